@@ -4,11 +4,13 @@ import (
 	"os/exec"
 	"strings"
 	"testing"
+
+	"github.com/kafkawire/kafkawire/internal/testenv"
 )
 
 // TestNothingAllocates covers the functions that run for every frame.
 func TestNothingAllocates(t *testing.T) {
-	if raceEnabled || debugBuild {
+	if testenv.Race || debugBuild {
 		t.Skip("the race detector drops from pools at random, and kafkawiredebug keeps records of buffers")
 	}
 	tags := section(tag(3, "three"), tag(9, "nine"))
@@ -91,7 +93,7 @@ func TestErrorsAllocateOneValue(t *testing.T) {
 
 // TestFastPathsInline: a call would cost more than these functions do.
 func TestFastPathsInline(t *testing.T) {
-	if raceEnabled || testing.Short() {
+	if testenv.Race || testing.Short() {
 		t.Skip("asks the compiler; once is enough")
 	}
 	if _, err := exec.LookPath("go"); err != nil {

@@ -6,6 +6,8 @@ import (
 	"math"
 	"strconv"
 	"testing"
+
+	"github.com/kafkawire/kafkawire/internal/testenv"
 )
 
 func TestEncoderWritesFrames(t *testing.T) {
@@ -44,7 +46,7 @@ func TestEncoderWritesFrames(t *testing.T) {
 // TestEncoderReset: the buffer stays between frames, and the pool learns the length of
 // the longest content.
 func TestEncoderReset(t *testing.T) {
-	if raceEnabled || debugBuild {
+	if testenv.Race || debugBuild {
 		t.Skip("buffers are kept without the race detector and kafkawiredebug only")
 	}
 	e, h := Encoder{Class: Medium}, ResponseHeaderData{Key: Metadata}
@@ -111,7 +113,7 @@ func TestFramesOnAnErrorReturnDstAsItWas(t *testing.T) {
 // TestEncoderKeepsBuffersThatGrew: once the pool has learned the usual size, it keeps
 // buffers of that size that grew by appends.
 func TestEncoderKeepsBuffersThatGrew(t *testing.T) {
-	if raceEnabled || debugBuild {
+	if testenv.Race || debugBuild {
 		t.Skip("buffers are pooled without the race detector and kafkawiredebug only")
 	}
 	small, large := Raw(bytes.Repeat([]byte{1}, 400)), Raw(bytes.Repeat([]byte{1}, 900))
@@ -170,7 +172,7 @@ func TestBodyOfAnotherAPI(t *testing.T) {
 
 // TestTooLargeFramesAreRefusedFirst: before 2 GB are copied.
 func TestTooLargeFramesAreRefusedFirst(t *testing.T) {
-	if strconv.IntSize == 32 || raceEnabled {
+	if strconv.IntSize == 32 || testenv.Race {
 		t.Skip("a slice can't be that long on 32 bits; the race detector would touch all of it")
 	}
 	most := math.MaxInt32

@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"testing"
 	"time"
+
+	"github.com/kafkawire/kafkawire/internal/testenv"
 )
 
 // faultRows are the faults of frames, headers and wire values, each named after its row in
@@ -111,7 +113,7 @@ var faultRows = []struct {
 		}
 	}},
 	{"L12", "frame above 2^31-1", func(t *testing.T) {
-		if strconv.IntSize == 32 || raceEnabled {
+		if strconv.IntSize == 32 || testenv.Race {
 			t.Skip("a slice can't be that long on 32 bits; the race detector would touch all of it")
 		}
 		h := RequestHeaderData{Key: Metadata, Version: 1} // a header of 10 bytes

@@ -12,6 +12,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"testing/iotest"
+
+	"github.com/kafkawire/kafkawire/internal/testenv"
 )
 
 // stream returns frames with payloads of the given sizes, and the payloads.
@@ -285,7 +287,7 @@ type readFunc func([]byte) (int, error)
 func (f readFunc) Read(p []byte) (int, error) { return f(p) }
 
 func TestFrameBuffersAreReused(t *testing.T) {
-	if raceEnabled || debugBuild {
+	if testenv.Race || debugBuild {
 		t.Skip("frames are pooled without the race detector and kafkawiredebug only")
 	}
 	b, payloads := stream(10, 100, 5000, 70_000)

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"testing"
 	"time"
+
+	"github.com/kafkawire/kafkawire/internal/testenv"
 )
 
 // section returns a tag section with the fields in the order given.
@@ -169,7 +171,7 @@ func TestManyTagsAreLinear(t *testing.T) {
 		if d := time.Since(start); d > time.Minute {
 			t.Errorf("ascending %v: took %v", ascending, d)
 		}
-		if raceEnabled {
+		if testenv.Race {
 			continue
 		}
 		if n := testing.AllocsPerRun(5, func() {

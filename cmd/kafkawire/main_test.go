@@ -14,6 +14,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/kafkawire/kafkawire/internal/testenv"
 )
 
 var update = flag.Bool("update", false, "write the golden files")
@@ -361,7 +363,7 @@ func TestNodesOfThePage(t *testing.T) {
 // long skips a test that takes long where it isn't worth it.
 func long(t *testing.T) {
 	t.Helper()
-	if underRace {
+	if testenv.Race {
 		t.Skip("takes long under the race detector, and has no goroutines to race: run without -race")
 	}
 }

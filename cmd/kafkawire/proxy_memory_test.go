@@ -18,6 +18,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/api/fetch"
 	"github.com/kafkawire/kafkawire/fastcodec/api/metadata"
 	"github.com/kafkawire/kafkawire/internal/page"
+	"github.com/kafkawire/kafkawire/internal/testenv"
 )
 
 // TestMain lets the tests start this program as a process of its own.
@@ -45,7 +46,7 @@ func resident(t *testing.T, pid int) (size int) {
 // whole, and don't read them (row P4 of the faults that proxies had). The proxy stays
 // below 350 MB, serves others, and returns the memory.
 func TestProxyMemory(t *testing.T) {
-	if testing.Short() || underRace {
+	if testing.Short() || testenv.Race {
 		t.Skip("measures memory for half a minute; the race detector would add its own")
 	}
 	var view, host = fetch.NewResponseData(), []byte("internal.test")
@@ -162,7 +163,7 @@ func TestProxyMemory(t *testing.T) {
 
 // TestPageMemory: a page keeps only the fields of its frames that it shows.
 func TestPageMemory(t *testing.T) {
-	if underRace {
+	if testenv.Race {
 		t.Skip("limits memory; the race detector would add its own")
 	}
 	const tags = 50_000 // each has 4 nodes and 2 bytes

@@ -25,6 +25,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/life"
 	"github.com/kafkawire/kafkawire/fastcodec/layout"
 	"github.com/kafkawire/kafkawire/fastcodec/rewrite"
+	"github.com/kafkawire/kafkawire/internal/testenv"
 )
 
 // said is one frame of a conversation.
@@ -397,7 +398,7 @@ func TestUnreadable(t *testing.T) {
 
 // TestAllocations: traffic costs no allocation, edited or not.
 func TestAllocations(t *testing.T) {
-	if raceEnabled {
+	if testenv.Race {
 		t.Skip("the race detector drops from pools at random")
 	}
 	host := []byte("proxy.test")

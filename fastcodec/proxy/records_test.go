@@ -18,6 +18,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/life"
 	"github.com/kafkawire/kafkawire/fastcodec/records"
 	"github.com/kafkawire/kafkawire/fastcodec/rewrite"
+	"github.com/kafkawire/kafkawire/internal/testenv"
 )
 
 // batchOf returns a batch of one record.
@@ -176,7 +177,7 @@ func TestRecordsAtATime(t *testing.T) {
 // TestRecordsAllocations: edits of records, and a look at records that stay, cost no
 // allocation. That is for topics with names: to check topic ids takes a few.
 func TestRecordsAllocations(t *testing.T) {
-	if raceEnabled || life.Debug {
+	if testenv.Race || life.Debug {
 		t.Skip("the race detector drops from pools at random")
 	}
 	add := func(_ records.Record, e *records.Edit) { e.AddHeader([]byte("origin"), nil) }

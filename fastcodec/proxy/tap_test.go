@@ -15,6 +15,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/life"
 	"github.com/kafkawire/kafkawire/fastcodec/layout"
+	"github.com/kafkawire/kafkawire/internal/testenv"
 )
 
 // part is a segment of one direction, passed to a Tap in one call.
@@ -175,7 +176,7 @@ func TestTapBeginsAnywhere(t *testing.T) {
 				var atFrame, within tally
 				for _, talk := range talks {
 					for i, f := range talk {
-						if (segment == 1 || raceEnabled) && r.IntN(20) > 0 || order != "in order" && r.IntN(3) > 0 {
+						if (segment == 1 || testenv.Race) && r.IntN(20) > 0 || order != "in order" && r.IntN(3) > 0 {
 							continue // to save time
 						}
 						parts := partsOf(talk[i:])
@@ -485,7 +486,7 @@ var hostile = map[string]func(r *rand.Rand, left int) []byte{
 // TestTapHostileBytes: they take a time and memory that grow with their number only, and real
 // frames are found afterwards.
 func TestTapHostileBytes(t *testing.T) {
-	if raceEnabled {
+	if testenv.Race {
 		t.Skip("takes long, and has one goroutine")
 	}
 	const size = 1 << 18
@@ -543,7 +544,7 @@ func TestTapHostileBytes(t *testing.T) {
 // TestTapAllocations: a Tap allocates nothing per frame, and holds little while nothing is
 // sent.
 func TestTapAllocations(t *testing.T) {
-	if raceEnabled || life.Debug {
+	if testenv.Race || life.Debug {
 		t.Skip("pools and marks allocate")
 	}
 	var all [][]part

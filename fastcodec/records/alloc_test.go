@@ -9,6 +9,7 @@ import (
 
 	"github.com/kafkawire/kafkawire/fastcodec/internal/life"
 	"github.com/kafkawire/kafkawire/fastcodec/records"
+	"github.com/kafkawire/kafkawire/internal/testenv"
 )
 
 var sink int // keeps results alive
@@ -86,7 +87,7 @@ func readOnce(field []byte) {
 // TestNothingAllocates: reading, building, editing and mapping allocate nothing once the
 // pools are warm.
 func TestNothingAllocates(t *testing.T) {
-	if raceEnabled || life.Debug {
+	if testenv.Race || life.Debug {
 		t.Skip("the race detector empties pools at random, and kafkawiredebug allocates")
 	}
 	var r records.Reader
@@ -153,7 +154,7 @@ func TestNothingAllocates(t *testing.T) {
 // TestPoolsKeepBuffers: pools still reuse buffers after they have learned the usual sizes,
 // which takes them 42,000 calls.
 func TestPoolsKeepBuffers(t *testing.T) {
-	if raceEnabled || life.Debug || testing.Short() {
+	if testenv.Race || life.Debug || testing.Short() {
 		t.Skip("the race detector empties pools at random, and kafkawiredebug allocates")
 	}
 	var b records.Builder
@@ -202,7 +203,7 @@ func TestErrorsAllocateOneValue(t *testing.T) {
 
 // TestInlines: the compiler inlines what is called for every batch or record.
 func TestInlines(t *testing.T) {
-	if testing.Short() || raceEnabled {
+	if testing.Short() || testenv.Race {
 		t.Skip("runs the compiler")
 	}
 	out, err := exec.Command("go", "build", "-gcflags=-m", ".").CombinedOutput()

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/kafkawire/kafkawire/fastcodec/records"
+	"github.com/kafkawire/kafkawire/internal/testenv"
 )
 
 // build returns a batch with the records that appends adds.
@@ -70,7 +71,7 @@ func TestBuilder(t *testing.T) {
 // TestBuilderSizes: records are right when their varints get another byte.
 func TestBuilderSizes(t *testing.T) {
 	for around, width := range map[int]int{30: 30, 64: 30, 8000: 5, 8192: 30, 1 << 20: 12} {
-		if raceEnabled {
+		if testenv.Race {
 			width /= 6
 		}
 		for n := around - width; n <= around+width; n++ {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/kafkawire/kafkawire/fastcodec/internal/life"
 	"github.com/kafkawire/kafkawire/fastcodec/records"
+	"github.com/kafkawire/kafkawire/internal/testenv"
 )
 
 // int32Limits are sizes whose sums overflow 32 bits.
@@ -168,7 +169,7 @@ func worstFields(t *testing.T, size int) map[string][]byte {
 // -v, the test measures longer and prints the worst time and memory of each function: per
 // byte of its input, and per byte of the Budget.
 func TestWorstCosts(t *testing.T) {
-	if testing.Short() || raceEnabled || life.Debug {
+	if testing.Short() || testenv.Race || life.Debug {
 		t.Skip("measures")
 	}
 	rounds := 1

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/kafkawire/kafkawire/fastcodec/records"
+	"github.com/kafkawire/kafkawire/internal/testenv"
 )
 
 func keep(records.Record, *records.Edit) bool { return true }
@@ -28,7 +29,7 @@ func TestMapKeeps(t *testing.T) {
 func TestMapChanges(t *testing.T) {
 	long := bytes.Repeat([]byte("x"), 9000)
 	all := references(t)
-	if raceEnabled {
+	if testenv.Race {
 		all = all[:len(all)/4]
 	}
 	for name, f := range map[string]func(r records.Record, e *records.Edit) (keep bool){

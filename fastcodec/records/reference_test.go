@@ -11,6 +11,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/api/produce"
 	"github.com/kafkawire/kafkawire/fastcodec/records"
 	"github.com/kafkawire/kafkawire/internal/conform"
+	"github.com/kafkawire/kafkawire/internal/testenv"
 	"github.com/kafkawire/kafkawire/internal/unsafeio/pages"
 )
 
@@ -183,7 +184,7 @@ func TestStaysInside(t *testing.T) {
 		dst, _, _ = m.Map(dst[:0], g, keep)
 	}
 	step := 37
-	if testing.Short() || raceEnabled {
+	if testing.Short() || testenv.Race {
 		step = 101
 	}
 	for i, x := range references(t) {

@@ -1,7 +1,0 @@
-//go:build !race
-
-// See race_test.go.
-
-package main
-
-const underRace = false

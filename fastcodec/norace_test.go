@@ -1,5 +1,0 @@
-//go:build !race
-
-package fastcodec
-
-const raceEnabled = false
