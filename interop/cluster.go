@@ -174,14 +174,12 @@ func (c *cluster) stop(n int) {
 	}
 }
 
-// stopAll ends them at the same time: the last ones can't elect anybody any more.
-func (c *cluster) stopAll() {
-	done := make(chan bool)
-	for n := range c.procs {
-		go func() { c.stop(n); done <- true }()
-	}
-	for range c.procs {
-		<-done
+// kill ends all nodes at once. Their data isn't used again.
+func (c *cluster) kill() {
+	for _, p := range c.procs {
+		if p != nil {
+			p.end(0)
+		}
 	}
 }
 

@@ -2,17 +2,15 @@
 // three nodes, and prints a table of clients and scenarios. It needs Java 17, Maven and,
 // for kafka-python and librdkafka, Python 3, on Linux.
 //
-// First, clients use the mock broker of the examples, and 20,000 connections come and go. Then
-// a cluster of one node tests the batches that fastcodec/records writes. Then clients log in by
-// each SASL mechanism, and a policy refuses one partition.
+// A run consists of the parts in parts.go, of which -parts chooses some.
 //
-// Then there are three rounds: a plain proxy; one that shows other broker ids and another
+// Three parts are rounds: a plain proxy; one that shows other broker ids and another
 // cluster id; and one with TLS on both sides, SASL, and one port for all brokers. An inspector
 // between clients and proxy looks at every answer for addresses that aren't the proxy's. In each
 // round, idempotent producers go on while leaders move and a broker is restarted; in the last
 // one, while the proxy and all brokers are.
 //
-//	go run . [-clients NAMES] [-rounds NAMES] [-keep]
+//	go run . [-clients NAMES] [-parts NAMES] [-keep]
 package main
 
 import (
@@ -55,7 +53,6 @@ type interop struct {
 	authority *certs.Authority
 	classpath string
 	clients   []string
-	rounds    string
 	commands  map[string][]string // of clients that are programs of their own
 	cluster   *cluster
 	proxy     *process // of the current round
@@ -64,13 +61,14 @@ type interop struct {
 
 func main() {
 	clients := flag.String("clients", "tools,java,franz,sarama,python,librdkafka", "`NAMES` of the clients to run")
-	rounds := flag.String("rounds", "connections,plain,shifted,tls", "`NAMES` of the rounds to run")
+	names := flag.String("parts", partNames(), "`NAMES` of the parts to run")
+	flag.StringVar(names, "rounds", *names, "`NAMES`, as for -parts")
 	keep := flag.Bool("keep", false, "keep the folder with logs and data")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	x := &interop{ctx: ctx, clients: strings.Split(*clients, ","), rounds: *rounds, commands: map[string][]string{}}
-	err := x.run()
+	x := &interop{ctx: ctx, clients: strings.Split(*clients, ","), commands: map[string][]string{}}
+	err := x.run(*names)
 	if !*keep && x.dir != "" && err == nil && !x.failed {
 		os.RemoveAll(x.dir)
 	} else if x.dir != "" {
@@ -85,7 +83,11 @@ func main() {
 	fmt.Println("interop: all passed")
 }
 
-func (x *interop) run() (err error) {
+func (x *interop) run(names string) error {
+	chosen, err := chooseParts(names)
+	if err != nil {
+		return err
+	}
 	if x.here, err = os.Getwd(); err != nil {
 		return err
 	}
@@ -98,62 +100,29 @@ func (x *interop) run() (err error) {
 	if err := x.prepare(); err != nil {
 		return err
 	}
-	if err := x.mockBroker(); err != nil {
-		return fmt.Errorf("mockbroker: %w", err)
-	}
-	if strings.Contains(x.rounds, "connections") {
-		if err := x.connections(); err != nil {
-			return fmt.Errorf("connections: %w", err)
-		}
-	}
-	if err := x.records(); err != nil {
-		return fmt.Errorf("records: %w", err)
-	}
-	begun := time.Now()
-	x.cluster, err = startCluster(x.ctx, x.here, filepath.Join(x.dir, "kafka"), x.certs, x.classpath, nodes)
-	if x.cluster != nil {
-		defer x.cluster.stopAll()
-	}
-	if err != nil {
-		return err
-	}
-	fmt.Printf("cluster %s of %d nodes in %.0f s\n", x.cluster.id, nodes, time.Since(begun).Seconds())
-	if err := x.secure(); err != nil {
-		return fmt.Errorf("SASL: %w", err)
-	}
-	if err := x.policy(); err != nil {
-		return fmt.Errorf("policy: %w", err)
-	}
-	for _, r := range []round{
-		{name: "plain", hidden: []string{brokerHost}},
-		{name: "shifted", cluster: "interop-shows-this-id", offset: 100, hidden: []string{brokerHost, x.cluster.id}},
-		{name: "tls", certs: x.certs, hidden: []string{brokerHost}},
-	} {
-		if !strings.Contains(x.rounds, r.name) {
-			continue
-		}
-		if err := x.round(r); err != nil {
-			return fmt.Errorf("%s: %w", r.name, err)
-		}
-	}
-	return nil
+	return x.runParts(chosen)
+}
+
+func (x *interop) plainRound() error {
+	return x.round(round{name: "plain", hidden: []string{brokerHost}})
+}
+
+func (x *interop) shiftedRound() error {
+	return x.round(round{name: "shifted", cluster: "interop-shows-this-id", offset: 100, hidden: []string{brokerHost, x.cluster.id}})
+}
+
+func (x *interop) tlsRound() error {
+	return x.round(round{name: "tls", certs: x.certs, hidden: []string{brokerHost}})
 }
 
 // records runs the tests of fastcodec/records that need a broker, and Kafka's console
 // consumer.
 func (x *interop) records() error {
 	begun := time.Now()
-	c, err := startCluster(x.ctx, x.here, filepath.Join(x.dir, "one"), x.certs, x.classpath, 1)
-	if c != nil {
-		defer c.stopAll()
-	}
-	if err != nil {
-		return err
-	}
 	consumer := java(x.ctx, x.here, x.classpath, "org.apache.kafka.tools.consumer.ConsoleConsumer").Args
 	test := exec.CommandContext(x.ctx, "go", "test", "-count=1", "-v", "-run", "Broker", "./fastcodec/records")
 	test.Dir = filepath.Dir(x.here)
-	test.Env = append(os.Environ(), "KAFKAWIRE_BROKER="+c.addresses(brokerPort)[0], "KAFKAWIRE_CONSUMER="+strings.Join(consumer, " "))
+	test.Env = append(os.Environ(), "KAFKAWIRE_BROKER="+x.cluster.addresses(brokerPort)[0], "KAFKAWIRE_CONSUMER="+strings.Join(consumer, " "))
 	out, err := test.CombinedOutput()
 	if err != nil || strings.Contains(string(out), "--- SKIP") {
 		return fmt.Errorf("go test: %v\n%s", err, out)
@@ -189,7 +158,11 @@ func (x *interop) prepare() (err error) {
 		}
 	}
 	classes := filepath.Join(x.dir, "classes")
-	javac := exec.CommandContext(x.ctx, "javac", "-nowarn", "-cp", x.classpath, "-d", classes, filepath.Join(x.here, "java", "Client.java"), filepath.Join(x.here, "java", "Tools.java"))
+	sources, err := filepath.Glob(filepath.Join("java", "*.java"))
+	if err != nil {
+		return err
+	}
+	javac := exec.CommandContext(x.ctx, "javac", append([]string{"-J-XX:TieredStopAtLevel=1", "-nowarn", "-cp", x.classpath, "-d", classes}, sources...)...)
 	if out, err := javac.CombinedOutput(); err != nil {
 		return fmt.Errorf("javac: %w\n%s", err, out)
 	}

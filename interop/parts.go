@@ -1,0 +1,89 @@
+// The parts of a run, each of which can run alone.
+
+package main
+
+import (
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"time"
+)
+
+// A part is one check with real clients or brokers. It leaves all nodes running.
+type part struct {
+	name  string
+	nodes int // of the cluster that it needs; neighbors with the same number share one
+	run   func(*interop) error
+}
+
+// parts run in this order.
+var parts = []part{
+	{"mockbroker", 0, (*interop).mockBroker},
+	{"connections", 0, (*interop).connections},
+	{"sasl", nodes, (*interop).secure},
+	{"policy", nodes, (*interop).policy},
+	{"plain", nodes, (*interop).plainRound},
+	{"shifted", nodes, (*interop).shiftedRound},
+	{"tls", nodes, (*interop).tlsRound},
+	{"records", 1, (*interop).records},
+}
+
+// partNames returns the names of all parts, separated by commas.
+func partNames() string {
+	var names []string
+	for _, p := range parts {
+		names = append(names, p.name)
+	}
+	return strings.Join(names, ",")
+}
+
+// chooseParts returns the parts whose names are in a list.
+func chooseParts(list string) (chosen []part, err error) {
+	for name := range strings.SplitSeq(list, ",") {
+		i := slices.IndexFunc(parts, func(p part) bool { return p.name == name })
+		if i < 0 {
+			return nil, fmt.Errorf("there is no part %q; want some of %s", name, partNames())
+		}
+		chosen = append(chosen, parts[i])
+	}
+	return chosen, nil
+}
+
+// runParts runs parts until one fails.
+func (x *interop) runParts(chosen []part) error {
+	defer x.useCluster(0)
+	for _, p := range chosen {
+		if err := x.useCluster(p.nodes); err != nil {
+			return err
+		}
+		if err := p.run(x); err != nil {
+			return fmt.Errorf("%s: %w", p.name, err)
+		}
+	}
+	return nil
+}
+
+// useCluster replaces the running cluster, unless it has the given number of nodes.
+func (x *interop) useCluster(nodes int) error {
+	if x.cluster != nil {
+		if len(x.cluster.procs) == nodes {
+			return nil
+		}
+		x.cluster.kill()
+		x.cluster = nil
+	}
+	if nodes == 0 {
+		return nil
+	}
+	begun := time.Now()
+	dir, err := os.MkdirTemp(x.dir, "kafka-")
+	if err != nil {
+		return err
+	}
+	if x.cluster, err = startCluster(x.ctx, x.here, dir, x.certs, x.classpath, nodes); err != nil {
+		return err
+	}
+	fmt.Printf("\ncluster %s, nodes: %d, started in %.0f s\n", x.cluster.id, nodes, time.Since(begun).Seconds())
+	return nil
+}
