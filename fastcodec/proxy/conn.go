@@ -66,7 +66,7 @@ type conn struct {
 func (p *Proxy) newConn(client net.Conn) *conn {
 	c := &conn{proxy: p, client: client, woken: make(chan struct{}, 1), ended: make(chan struct{})}
 	c.session.proxy, c.session.client, c.session.wake = p, client, c.wake
-	c.session.auth.required = p.sasl
+	c.session.auth.Required = p.sasl
 	for _, r := range []*reader{&c.in, &c.out} {
 		r.claim = claim{memory: &p.memory, end: c.end, ended: c.ended}
 	}

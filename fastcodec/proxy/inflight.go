@@ -25,7 +25,6 @@ type entry struct {
 type extra struct {
 	answer  []byte // the response, which was made here
 	refused []refusal
-	login   []byte // for a Tap: what the client sent to authenticate
 }
 
 func (e *entry) key() fastcodec.APIKey { return fastcodec.APIKey(e.head >> 48) }

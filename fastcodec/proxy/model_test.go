@@ -12,6 +12,7 @@ import (
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/api/metadata"
+	"github.com/kafkawire/kafkawire/fastcodec/internal/sasl"
 	"github.com/kafkawire/kafkawire/fastcodec/layout"
 )
 
@@ -35,7 +36,7 @@ type model struct {
 	out    []byte
 	closed bool
 
-	phase     authPhase
+	phase     sasl.Phase
 	ready     bool // authenticated, or no SASL
 	begun     bool
 	mechanism string
@@ -58,7 +59,7 @@ func (m *model) read(p []byte) {
 		}
 		payload := m.in[4 : 4+size]
 		m.in = m.in[4+size:]
-		if m.phase == bareTokens {
+		if m.phase == sasl.BareTokens {
 			m.token(payload, func(p []byte) { m.out = append(m.out, frame(p)...) })
 		} else if err := m.request(payload); err != nil {
 			m.closed = true
@@ -98,7 +99,7 @@ func (m *model) request(p []byte) error {
 	m.begun = true
 	if !key.Known() {
 		if first && m.sasl && len(p) > 0 && p[0] == 0x60 {
-			m.phase, m.mechanism = bareTokens, gssapi
+			m.phase, m.mechanism = sasl.BareTokens, "GSSAPI"
 			m.token(p, func(p []byte) { m.out = append(m.out, frame(p)...) })
 			return nil
 		}
@@ -140,7 +141,7 @@ func (m *model) request(p []byte) error {
 		}
 	}
 	switch {
-	case m.phase == inRequests:
+	case m.phase == sasl.InRequests:
 		if key != fastcodec.SaslAuthenticate {
 			return errModel
 		}
@@ -170,9 +171,9 @@ func (m *model) request(p []byte) error {
 		} else if string(name) == "X-OTHER" {
 			code = 33
 		} else {
-			m.phase, m.mechanism, m.steps = inRequests, string(name), 0
+			m.phase, m.mechanism, m.steps = sasl.InRequests, string(name), 0
 			if version == 0 {
-				m.phase = bareTokens
+				m.phase = sasl.BareTokens
 			}
 		}
 		m.answer(correlation, []byte{0, code, 0, 0, 0, 0})
@@ -258,7 +259,7 @@ func (m *model) token(p []byte, reply func([]byte)) {
 		} else {
 			reply([]byte(`{"status":"invalid_token"}`))
 		}
-	case gssapi:
+	case "GSSAPI":
 		switch {
 		case len(p) > 1 && p[0] == 0x60 && m.steps == 1:
 			reply([]byte("\x60\x00\x00\x01 token"))
@@ -266,7 +267,7 @@ func (m *model) token(p []byte, reply func([]byte)) {
 			reply([]byte("\x05\x04\x00\x01 wrapped"))
 		case len(p) > 1 && p[0] == 5 && p[1] == 4 && m.steps == 3:
 			done = true
-			if m.phase == inRequests {
+			if m.phase == sasl.InRequests {
 				reply(nil)
 			}
 		default:
@@ -278,7 +279,7 @@ func (m *model) token(p []byte, reply func([]byte)) {
 		done = m.steps == 2
 	}
 	if done {
-		m.phase, m.ready = noExchange, true
+		m.phase, m.ready = sasl.NoExchange, true
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/internal/sasl"
 )
 
 // handshake is a SaslHandshake request.
@@ -48,8 +49,8 @@ func isPrincipal(want Principal) func(*testing.T, *Session) {
 		if want.Name == "" {
 			want = Principal{}
 		}
-		if s.Principal() != want || !s.auth.succeeded || !s.auth.idle() {
-			t.Errorf("principal %+v, want %+v; succeeded: %v, phase %v", s.Principal(), want, s.auth.succeeded, s.auth.phase)
+		if s.Principal() != want || !s.auth.Succeeded || !s.auth.Idle() {
+			t.Errorf("principal %+v, want %+v; succeeded: %v, phase %v", s.Principal(), want, s.auth.Succeeded, s.auth.Phase)
 		}
 	}
 }
@@ -126,7 +127,7 @@ func TestS4Bare(t *testing.T) {
 
 // TestS4Unknown: tokens of other mechanisms can't be told from requests.
 func TestS4Unknown(t *testing.T) {
-	x := script{name: "other", turns: []turn{client(handshake(0, 2, "X-OURS")), broker(accepted(2))}, err: errMechanism}
+	x := script{name: "other", turns: []turn{client(handshake(0, 2, "X-OURS")), broker(accepted(2))}, err: sasl.ErrMechanism}
 	x.run(t)
 }
 
@@ -162,7 +163,7 @@ func TestS5(t *testing.T) {
 // TestP7: a failure isn't a success because its error code is 0.
 func TestP7(t *testing.T) {
 	failed := func(t *testing.T, s *Session) {
-		if s.auth.succeeded || s.Principal() != (Principal{}) {
+		if s.auth.Succeeded || s.Principal() != (Principal{}) {
 			t.Errorf("authenticated as %+v", s.Principal())
 		}
 	}

@@ -93,7 +93,7 @@ func (s *Session) serve(b *batch, e entry, rule rule, payload []byte, silent boo
 		last = r.last
 	}
 	if rule&authenticates != 0 {
-		s.auth.request(e.key(), e.version(), body)
+		s.auth.Request(e.key(), e.version(), body)
 	}
 	if e.key() == fastcodec.APIVersions && e.version() >= 5 && (s.anyNode || s.proxy.cluster != nil) {
 		if out, err = s.expectLess(out); err != nil {
@@ -143,7 +143,7 @@ func (s *Session) serve(b *batch, e entry, rule rule, payload []byte, silent boo
 func (s *Session) serveResponse(e *entry, frame []byte) (out []byte, err error) {
 	p, f := s.proxy, &s.responses
 	if e.rule&token != 0 {
-		s.auth.tokenAnswer(frame[fastcodec.SizePrefix:])
+		s.auth.TokenAnswer(frame[fastcodec.SizePrefix:])
 		return nil, nil
 	}
 	key, version := e.key(), e.version()
@@ -161,7 +161,7 @@ func (s *Session) serveResponse(e *entry, frame []byte) (out []byte, err error) 
 		return nil, nil
 	}
 	if e.rule&authenticates != 0 {
-		if err := s.auth.response(key, version, body); err != nil {
+		if err := s.auth.Response(key, version, body); err != nil {
 			return nil, err
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/internal/sasl"
 	"github.com/kafkawire/kafkawire/fastcodec/rewrite"
 )
 
@@ -28,7 +29,7 @@ type Session struct {
 	// The owner passes in bytes by fromClient and fromBroker, in one call at a time.
 	requests, responses flow
 	inflight            inflight
-	auth                auth
+	auth                sasl.State
 	answered            int                               // bytes of answers that wait for their turn
 	node                int32                             // of the broker; -1 for one of ServerOptions.Bootstrap
 	now                 time.Duration                     // set by clock
@@ -47,12 +48,12 @@ type Session struct {
 
 // Principal returns who the client is, once the broker has accepted it.
 func (s *Session) Principal() Principal {
-	if c, ok := s.client.(*tls.Conn); ok && s.auth.principal == (Principal{}) {
+	if c, ok := s.client.(*tls.Conn); ok && s.auth.Principal == (sasl.Principal{}) {
 		if certs := c.ConnectionState().PeerCertificates; len(certs) > 0 {
 			return Principal{Mechanism: "SSL", Name: certs[0].Subject.String()}
 		}
 	}
-	return s.auth.principal
+	return Principal(s.auth.Principal)
 }
 
 // RemoteAddr returns the client's address.
@@ -224,7 +225,7 @@ func (s *Session) fromClient(in []byte) step {
 			st.wait = true
 			return st
 		}
-		if s.begun && s.auth.idle() && !s.looking && !s.anyNode && !s.held.Load() && !draining {
+		if s.begun && s.auth.Idle() && !s.looking && !s.anyNode && !s.held.Load() && !draining {
 			s.passRequests(&b)
 			if s.requests.left > 0 {
 				continue
@@ -321,21 +322,21 @@ func (s *Session) request(b *batch) (status, int, error) {
 	if err != nil {
 		return fail, 0, s.requestError(nil, -1, err)
 	}
-	if s.full() || s.auth.pending || s.looking || s.held.Load() {
+	if s.full() || s.auth.Pending || s.looking || s.held.Load() {
 		return wait, 0, nil
 	}
-	if limit := s.proxy.limits.Unauthenticated; size > limit && s.auth.limited() {
+	if limit := s.proxy.limits.Unauthenticated; size > limit && s.auth.Limited() {
 		return fail, 0, s.requestError(nil, size, tooLarge(size, limit))
 	}
 	payload := in[fastcodec.SizePrefix:]
 	if len(payload) > size {
 		payload = payload[:size:size]
 	}
-	if !s.begun || s.auth.phase != noExchange {
+	if !s.begun || s.auth.Phase != sasl.NoExchange {
 		if need := min(size, 2); len(payload) < need {
 			return more, need - len(payload), nil
 		}
-		if s.auth.isToken(payload, !s.begun) {
+		if s.auth.IsToken(payload, !s.begun) {
 			return s.token(b, payload, size)
 		}
 	}
@@ -364,7 +365,7 @@ func (s *Session) token(b *batch, payload []byte, size int) (status, int, error)
 	}
 	b.pass(fastcodec.SizePrefix + size)
 	s.begun = true
-	if s.auth.token(payload) {
+	if s.auth.Token(payload) {
 		s.inflight.push(0, served|token)
 	}
 	return done, 0, nil
@@ -391,7 +392,7 @@ func (s *Session) known(b *batch, payload []byte, size int) (status, int, error)
 	if rule == refused {
 		return fail, 0, s.requestError(&e, size, fastcodec.UnsupportedVersion(key, true, version))
 	}
-	if !s.auth.allows(key) {
+	if !s.auth.Allows(key) {
 		return fail, 0, s.requestError(&e, size, errUnauthenticated)
 	}
 	needsWhole := rule&wholeRequest != 0 || s.anyNode && key == fastcodec.APIVersions

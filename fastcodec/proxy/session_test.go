@@ -249,7 +249,7 @@ func TestP3(t *testing.T) {
 						t.Errorf("size %x passes", size)
 					}
 					w = newWire(p, piece)
-					w.s.auth.succeeded = true
+					w.s.auth.Succeeded = true
 					w.fromClient(request(key, 0, 1, "me", produceBody(0, 1, "")...))
 					w.fromBroker(join(prefix, []byte{0, 0, 0, 1, 0, 0, 0}))
 				}

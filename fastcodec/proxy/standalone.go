@@ -10,6 +10,7 @@ import (
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/api/apiversions"
+	"github.com/kafkawire/kafkawire/fastcodec/internal/sasl"
 	"github.com/kafkawire/kafkawire/fastcodec/rewrite"
 )
 
@@ -81,14 +82,14 @@ func (s *Session) noteAnswer(e *entry, body, answer []byte) error {
 	if learns {
 		return s.proxy.learnTopics(answer, e.version())
 	}
-	s.auth.request(e.key(), e.version(), body)
-	err = s.auth.response(e.key(), e.version(), answer)
+	s.auth.Request(e.key(), e.version(), body)
+	err = s.auth.Response(e.key(), e.version(), answer)
 	switch {
 	case err != nil:
 		return err
-	case s.auth.phase == bareTokens:
+	case s.auth.Phase == sasl.BareTokens:
 		return errTokens
-	case s.proxy.sasl && s.auth.phase == inRequests && s.auth.left == 0:
+	case s.proxy.sasl && s.auth.Phase == sasl.InRequests && s.auth.Left == 0:
 		return errSteps
 	}
 	return nil

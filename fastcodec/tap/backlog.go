@@ -1,6 +1,6 @@
 // backlog: bytes of a tapped connection that can't be used yet.
 
-package proxy
+package tap
 
 import (
 	"math/bits"

@@ -1,6 +1,6 @@
 // Tap: it finds all frames, whatever is missing and however the bytes arrive.
 
-package proxy
+package tap
 
 import (
 	"encoding/binary"
@@ -25,7 +25,7 @@ type part struct {
 	lost   int // bytes that are missing instead: their number, or -1 if that isn't told
 }
 
-// seen is a TapMessage, as a value that can be compared.
+// seen is a Message, as a value that can be compared.
 type seen struct {
 	kind        string
 	key         fastcodec.APIKey
@@ -38,7 +38,7 @@ func (s seen) String() string {
 	return fmt.Sprintf("%s %v v%d #%d", s.kind, s.key, s.version, s.correlation)
 }
 
-func seenIn(m *TapMessage) seen {
+func seenIn(m *Message) seen {
 	kind := "request"
 	if m.Response {
 		kind = "response"
@@ -307,7 +307,7 @@ func TestTapPairs(t *testing.T) {
 		return part{b: request(fastcodec.Heartbeat, 0, id, "me", 0, 1, 'g', 0, 0, 0, 0, 0, 0)}
 	}
 	produces := func(id int32, acks int16) part {
-		return part{b: request(fastcodec.Produce, 3, id, "me", join(produceBody(3, acks, "null"))...)}
+		return part{b: request(fastcodec.Produce, 3, id, "me", 0xff, 0xff, 0, byte(acks), 0, 0, 0, 9, 0, 0, 0, 0)}
 	}
 	vendor := part{b: request(10_000, 1, 2, "me", 1, 2, 3)}
 	large := part{b: request(fastcodec.Metadata, 0, 2, "me", join([]byte{0, 0, 0, 1, 0x70, 0}, make([]byte, 0x7000))...)}
@@ -420,8 +420,8 @@ func TestTapPrincipal(t *testing.T) {
 		login []part
 		want  Principal
 	}{
-		{"PLAIN", []part{client(handshake(1, 1, "PLAIN")), broker(accepted(1)), client(authenticate(1, 2, "\x00alice\x00secret")), broker(authenticated(1, 2, 0, ""))}, Principal{Mechanism: "PLAIN", Name: "alice"}},
-		{"PLAIN refused", []part{client(handshake(1, 1, "PLAIN")), broker(accepted(1)), client(authenticate(1, 2, "\x00alice\x00wrong")), broker(authenticated(1, 2, 58, ""))}, Principal{}},
+		{"PLAIN", []part{client(handshake(1, 1, "PLAIN")), broker(accepted(1)), client(authenticate(2, "\x00alice\x00secret")), broker(authenticated(2, 0))}, Principal{Mechanism: "PLAIN", Name: "alice"}},
+		{"PLAIN refused", []part{client(handshake(1, 1, "PLAIN")), broker(accepted(1)), client(authenticate(2, "\x00alice\x00wrong")), broker(authenticated(2, 58))}, Principal{}},
 		{"PLAIN token", []part{client(handshake(0, 1, "PLAIN")), broker(accepted(1)), client(bare("\x00alice\x00secret")), broker(bare(""))}, Principal{Mechanism: "PLAIN", Name: "alice"}},
 		{"SCRAM tokens", []part{client(handshake(0, 1, "SCRAM-SHA-256")), broker(accepted(1)), client(bare("n,,n=alice,r=1")), broker(bare("r=12,s=QQ==,i=4096")), client(bare("c=biws,r=12,p=x")), broker(bare("v=y"))}, Principal{Mechanism: "SCRAM-SHA-256", Name: "alice"}},
 		{"GSSAPI tokens", []part{client(handshake(0, 1, "GSSAPI")), broker(accepted(1)), client(bare("\x60\x82token")), broker(bare("\x60answer")), client(bare("")), broker(bare("\x05\x04wrapped")), client(bare("\x05\x04wrapped"))}, Principal{}},
@@ -643,7 +643,7 @@ func FuzzTap(f *testing.F) {
 	f.Fuzz(func(t *testing.T, program []byte) {
 		var x Tap
 		given, shown := 0, 0
-		see := func(m *TapMessage) {
+		see := func(m *Message) {
 			if shown += len(m.Body); m.Lost || !m.Key.HasVersion(m.Version) {
 				return
 			}

@@ -1,111 +1,110 @@
-// SASL: which frames are tokens rather than requests, and who the client is.
-
-package proxy
+// Package sasl follows an authentication: which frames are tokens rather than requests, and who
+// the client is.
+package sasl
 
 import (
 	"bytes"
 	"encoding/base64"
 	"encoding/json"
+	"errors"
 	"strings"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 )
 
-// Principal is who a client is, as far as the proxy can tell. It is the zero value if
-// the client hasn't authenticated, or used a mechanism that isn't listed here.
+// Principal is who a client is. Package tap documents its fields.
 type Principal struct {
-	// Mechanism is the SASL mechanism, PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 or
-	// OAUTHBEARER, or SSL for a TLS certificate.
-	Mechanism string
-	// Name is the user name, the token's claim "sub", or the certificate's subject.
-	Name string
-	// Token says that Name is the id of a delegation token, not its owner.
-	Token bool
+	Mechanism, Name string
+	Token           bool
 }
 
-// auth follows the authentication of a client. It takes one step at a time: while the
+// ErrMechanism is the error for an exchange whose end can't be recognized.
+var ErrMechanism = errors.New("SaslHandshake v0 with a mechanism whose tokens can't be told from requests")
+
+// State follows the authentication of a client. It takes one step at a time: while the
 // answer to a step is missing, no later frame of the client is looked at.
-type auth struct {
-	required  bool // by the brokers' listener
-	succeeded bool // at least once
-	phase     authPhase
-	pending   bool // the answer to the last step is missing
+type State struct {
+	Required  bool // by the brokers' listener
+	Succeeded bool // at least once
+	Phase     Phase
+	Pending   bool // the answer to the last step is missing
 	mechanism string
 	version   int16 // of the SaslHandshake request
-	left      int   // steps until the exchange is complete; 0 if that isn't known
+	Left      int   // steps until the exchange is complete; 0 if that isn't known
 	steps     int   // that the broker accepted
-	named     Principal
-	principal Principal // accepted by the broker
+	Named     Principal
+	Principal Principal // accepted by the broker
 }
 
-type authPhase uint8
+// Phase is how far an exchange has come.
+type Phase uint8
 
 const (
-	noExchange   authPhase = iota
-	handshaking            // SaslHandshake was sent
-	bareTokens             // it was accepted at version 0: what follows are tokens
-	gssapiTokens           // tokens of GSSAPI follow: any number, but of a known form
-	inRequests             // it was accepted at a higher version: SaslAuthenticate follows
+	NoExchange   Phase = iota
+	handshaking        // SaslHandshake was sent
+	BareTokens         // it was accepted at version 0: what follows are tokens
+	gssapiTokens       // tokens of GSSAPI follow: any number, but of a known form
+	InRequests         // it was accepted at a higher version: SaslAuthenticate follows
 )
 
 const gssapi = "GSSAPI"
 
-// idle reports whether a client's frames are ordinary requests.
-func (a *auth) idle() bool { return a.phase == noExchange && (a.succeeded || !a.required) }
+// Idle reports whether a client's frames are ordinary requests.
+func (a *State) Idle() bool { return a.Phase == NoExchange && (a.Succeeded || !a.Required) }
 
-// limited reports whether Limits.Unauthenticated applies.
-func (a *auth) limited() bool { return a.phase != noExchange || a.required && !a.succeeded }
+// Limited reports whether Limits.Unauthenticated applies.
+func (a *State) Limited() bool { return a.Phase != NoExchange || a.Required && !a.Succeeded }
 
-// allows reports whether a request may be sent now. If not, the broker would close the
+// Allows reports whether a request may be sent now. If not, the broker would close the
 // connection; this check keeps such requests from the Handler, too.
-func (a *auth) allows(key fastcodec.APIKey) bool {
+func (a *State) Allows(key fastcodec.APIKey) bool {
 	switch key {
 	case fastcodec.APIVersions, fastcodec.SaslHandshake, fastcodec.SaslAuthenticate:
 		return true
 	}
-	if a.phase == inRequests && a.left == 0 && a.steps > 0 {
+	if a.Phase == InRequests && a.Left == 0 && a.steps > 0 {
 		a.complete() // the client says that it is done; if it isn't, the broker will close
 	}
-	return a.idle()
+	return a.Idle()
 }
 
-// isToken reports whether a frame of a client is a token. payload has at least its
+// IsToken reports whether a frame of a client is a token. payload has at least its
 // first two bytes, if there are any.
-func (a *auth) isToken(payload []byte, first bool) bool {
-	switch a.phase {
-	case bareTokens:
+func (a *State) IsToken(payload []byte, first bool) bool {
+	switch a.Phase {
+	case BareTokens:
 		return true
 	case gssapiTokens:
 		if len(payload) == 0 || payload[0] == 0x60 || len(payload) >= 2 && payload[0] == 5 && payload[1] == 4 {
 			return true
 		}
 		a.complete()
-	case noExchange:
+	case NoExchange:
 		if first && len(payload) > 0 && payload[0] == 0x60 {
-			a.phase, a.mechanism = gssapiTokens, gssapi
+			a.Phase, a.mechanism = gssapiTokens, gssapi
 			return true
 		}
 	}
 	return false
 }
 
-// token notes a token that is sent to the broker. It reports whether the broker will
+// Token notes a token that is sent to the broker. It reports whether the broker will
 // answer it: all but the last token of GSSAPI, a wrap token, are answered.
-func (a *auth) token(payload []byte) (answered bool) {
-	if a.phase == gssapiTokens {
-		if isWrapToken(payload) {
+func (a *State) Token(payload []byte) (answered bool) {
+	if a.Phase == gssapiTokens {
+		if IsWrapToken(payload) {
 			a.complete()
 			return false
 		}
 	} else {
 		a.name(payload)
 	}
-	a.pending = true
+	a.Pending = true
 	return true
 }
 
-// isWrapToken reports whether a token of GSSAPI is the last one.
-func isWrapToken(payload []byte) bool {
+// IsWrapToken reports whether a token of GSSAPI is the last one.
+func IsWrapToken(payload []byte) bool {
 	return len(payload) > 0 && payload[0] == 5 || bytes.Contains(payload[:min(len(payload), 20)], gssapiWrap)
 }
 
@@ -113,21 +112,21 @@ func isWrapToken(payload []byte) bool {
 // which old types of encryption use.
 var gssapiWrap = []byte("\x2a\x86\x48\x86\xf7\x12\x01\x02\x02\x02\x01")
 
-// tokenAnswer notes the broker's answer to a token.
-func (a *auth) tokenAnswer(payload []byte) {
-	a.pending = false
-	if a.phase == bareTokens {
+// TokenAnswer notes the broker's answer to a token.
+func (a *State) TokenAnswer(payload []byte) {
+	a.Pending = false
+	if a.Phase == BareTokens {
 		a.stepDone(payload)
 	}
 }
 
-// request notes a SaslHandshake or SaslAuthenticate request. body is what follows its
+// Request notes a SaslHandshake or SaslAuthenticate request. body is what follows its
 // header.
-func (a *auth) request(key fastcodec.APIKey, version int16, body []byte) {
-	a.pending = true
+func (a *State) Request(key fastcodec.APIKey, version int16, body []byte) {
+	a.Pending = true
 	if key == fastcodec.SaslHandshake {
 		name, _ := fastcodec.ConsumeString(body)
-		a.phase, a.mechanism, a.version = handshaking, string(name), version
+		a.Phase, a.mechanism, a.version = handshaking, string(name), version
 		return
 	}
 	consume := fastcodec.ConsumeBytes
@@ -138,16 +137,16 @@ func (a *auth) request(key fastcodec.APIKey, version int16, body []byte) {
 	a.name(token)
 }
 
-// response notes the response to a SaslHandshake or SaslAuthenticate request. It
-// returns errMechanism if the tokens that follow couldn't be told from requests.
-func (a *auth) response(key fastcodec.APIKey, version int16, body []byte) error {
-	a.pending = false
+// Response notes the response to a SaslHandshake or SaslAuthenticate request. It
+// returns ErrMechanism if the tokens that follow couldn't be told from requests.
+func (a *State) Response(key fastcodec.APIKey, version int16, body []byte) error {
+	a.Pending = false
 	if len(body) < 2 {
 		return fastcodec.ErrShort
 	}
 	accepted := body[0]|body[1] == 0
 	if key == fastcodec.SaslAuthenticate {
-		if a.phase != inRequests || !accepted {
+		if a.Phase != InRequests || !accepted {
 			return nil
 		}
 		message, consume := fastcodec.ConsumeNullableString, fastcodec.ConsumeBytes
@@ -166,60 +165,60 @@ func (a *auth) response(key fastcodec.APIKey, version int16, body []byte) error 
 		return nil
 	}
 	if !accepted {
-		a.phase = noExchange
+		a.Phase = NoExchange
 		return nil
 	}
-	a.phase, a.steps = inRequests, 0
+	a.Phase, a.steps = InRequests, 0
 	if a.version == 0 {
-		a.phase = bareTokens
+		a.Phase = BareTokens
 	}
 	switch a.mechanism {
 	case "PLAIN", "OAUTHBEARER":
-		a.left = 1
+		a.Left = 1
 	case "SCRAM-SHA-256", "SCRAM-SHA-512":
-		a.left = 2
+		a.Left = 2
 	case gssapi:
-		if a.left = 0; a.version == 0 {
-			a.phase = gssapiTokens
+		if a.Left = 0; a.version == 0 {
+			a.Phase = gssapiTokens
 		}
 	default:
-		if a.left = 0; a.version == 0 {
-			return errMechanism
+		if a.Left = 0; a.version == 0 {
+			return ErrMechanism
 		}
 	}
 	return nil
 }
 
 // stepDone notes that the broker accepted a step, and answered with a token.
-func (a *auth) stepDone(token []byte) {
-	if a.steps++; a.left == 0 {
+func (a *State) stepDone(token []byte) {
+	if a.steps++; a.Left == 0 {
 		return
 	}
 	if a.mechanism == "OAUTHBEARER" && len(token) > 0 {
 		return // this says why it failed; the client's next token ends the connection
 	}
-	if a.left--; a.left == 0 {
-		a.principal = a.named
+	if a.Left--; a.Left == 0 {
+		a.Principal = a.Named
 		a.complete()
 	}
 }
 
 // complete ends an exchange that succeeded.
-func (a *auth) complete() {
-	a.phase, a.succeeded, a.named = noExchange, true, Principal{}
+func (a *State) complete() {
+	a.Phase, a.Succeeded, a.Named = NoExchange, true, Principal{}
 }
 
 // name notes the name that the client gives in a token.
-func (a *auth) name(token []byte) {
+func (a *State) name(token []byte) {
 	switch {
 	case a.mechanism == "PLAIN":
 		if parts := bytes.SplitN(token, []byte{0}, 3); len(parts) == 3 {
-			a.named = Principal{Mechanism: a.mechanism, Name: string(parts[1])}
+			a.Named = Principal{Mechanism: a.mechanism, Name: string(parts[1])}
 		}
 	case a.mechanism == "OAUTHBEARER":
-		a.named = Principal{Mechanism: a.mechanism, Name: subject(token)}
-	case strings.HasPrefix(a.mechanism, "SCRAM-") && a.left == 2:
-		a.named = scramUser(a.mechanism, token)
+		a.Named = Principal{Mechanism: a.mechanism, Name: subject(token)}
+	case strings.HasPrefix(a.mechanism, "SCRAM-") && a.Left == 2:
+		a.Named = scramUser(a.mechanism, token)
 	}
 }
 

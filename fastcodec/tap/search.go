@@ -1,6 +1,6 @@
 // What tells frames from other bytes, and search, which finds the next one after a gap.
 
-package proxy
+package tap
 
 import (
 	"encoding/binary"
@@ -21,6 +21,12 @@ const (
 )
 
 const (
+	requestFixed  = 8 // key, version, correlation id
+	responseFixed = 4 // correlation id
+	// frameFixed is the size of what all requests begin with, up to the length of the client id.
+	frameFixed = fastcodec.SizePrefix + requestFixed + 2
+	// maxToken is the size of the largest SASL token: brokers' sasl.server.max.receive.size.
+	maxToken = 512 << 10
 	// sizeMost is the largest size of a frame that is believed.
 	sizeMost = 1 << 30
 	// trailingMost is how many trailing bytes a frame may have that a search finds.
@@ -116,7 +122,7 @@ func tokenAt(b []byte) (end int, g guess) {
 		return fastcodec.SizePrefix, partly
 	}
 	size := binary.BigEndian.Uint32(b)
-	if size > uint32(DefaultLimits.Unauthenticated) {
+	if size > maxToken {
 		return 0, noFrame
 	}
 	if end = fastcodec.SizePrefix + int(size); len(b) < end {
@@ -133,7 +139,7 @@ func (t *Tap) responseAt(b []byte, c *chain) (end int, g guess, request int) {
 		return fastcodec.SizePrefix, partly, -1
 	}
 	size, least := binary.BigEndian.Uint32(b), responseFixed
-	isToken := c == nil && t.inflight.len() > 0 && t.inflight.front().rule&token != 0
+	isToken := c == nil && t.inflight.len() > 0 && t.inflight.front().token
 	if isToken {
 		least = 0
 	}
@@ -153,7 +159,7 @@ func (t *Tap) responseAt(b []byte, c *chain) (end int, g guess, request int) {
 	payload := b[fastcodec.SizePrefix:end]
 	id, tries := idAt(b), 0
 	for i := 0; i < t.inflight.len() && tries < triesMost; i++ {
-		if e := t.inflight.at(i); e.rule&token == 0 && e.correlation() == id {
+		if e := t.inflight.at(i); !e.token && e.correlation() == id {
 			switch trailing := t.trailing(e, payload); {
 			case trailing == 0:
 				return end, surely, i
@@ -184,6 +190,18 @@ func (t *Tap) trailing(e *entry, payload []byte) int {
 		return len(body) // nobody can tell
 	}
 	return t.read(key, true, version, body)
+}
+
+// bodyVersion returns the version at which to parse the body of a response.
+func bodyVersion(key fastcodec.APIKey, version int16, body []byte) int16 {
+	return fastcodec.ResponseBodyVersion(key, version, body, func(body []byte, version int16) bool {
+		m, err := layout.For(key, true, version)
+		if err != nil {
+			return false
+		}
+		end, err := m.Walk(body, nil)
+		return err == nil && end == len(body)
+	})
 }
 
 // continues reports whether a response with a correlation id can be the next of a chain, or of

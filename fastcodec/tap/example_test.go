@@ -1,4 +1,4 @@
-package proxy_test
+package tap_test
 
 import (
 	"fmt"
@@ -6,23 +6,23 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/api/metadata"
 	"github.com/kafkawire/kafkawire/fastcodec/api/produce"
-	"github.com/kafkawire/kafkawire/fastcodec/proxy"
+	"github.com/kafkawire/kafkawire/fastcodec/tap"
 )
 
 // This program adds up the bytes that each client produces to each topic. Requests may name a
 // topic by its id only; Metadata responses tell its name.
 func ExampleTap() {
 	var (
-		tap    proxy.Tap
+		conn   tap.Tap
 		topics fastcodec.TopicNames
 		names  metadata.Response
 		req    produce.Request
 		total  = map[string]int{}
 	)
 	for _, segment := range recording() {
-		messages := tap.FromClient(segment.bytes)
+		messages := conn.FromClient(segment.bytes)
 		if segment.fromBroker {
-			messages = tap.FromBroker(segment.bytes)
+			messages = conn.FromBroker(segment.bytes)
 		}
 		for m := range messages {
 			switch {

@@ -1,0 +1,493 @@
+// Package tap follows a Kafka connection from copies of its bytes, and pairs its requests and
+// responses. It opens no sockets and links no TLS. See [Tap] for an example and the limits.
+package tap
+
+import (
+	"bytes"
+	"encoding/binary"
+	"iter"
+
+	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/internal/sasl"
+)
+
+// Tap reads a connection between a client and a broker from copies of its bytes: from a
+// packet capture, a mirrored port or an io.TeeReader. The zero value is ready to use. Use
+// one Tap per connection, in one goroutine at a time.
+//
+//	var conn tap.Tap
+//	for m := range conn.FromClient(segment) {
+//		if m.Request && m.Key == fastcodec.Produce {
+//			err := req.Parse(m.Body, m.Version)
+//			...
+//		}
+//	}
+//
+// A Tap may begin in the middle of a connection, and bytes may be missing: it finds the next
+// frame again. Report gaps by LostFromClient and LostFromBroker. Otherwise the message with the
+// gap may be shown as if it were whole, with bytes of the next one at its end. Right after a gap it can rarely mistake other bytes for a message, such as a
+// record that looks like one. So use a proxy.Handler, not a Tap, to enforce a policy. A Tap can't
+// read TLS.
+//
+// A request is shown as soon as it is complete, and a response once its request is known. A
+// response that is passed in first waits for its request, so FromClient shows responses, too.
+//
+// Brokers answer requests in their order. Once a response has found its request, nothing
+// earlier waits any longer: requests are shown as Lost, and responses with the key NoAPI. The
+// same happens to the oldest if more than 1,024 wait, or responses of more than 4 MiB.
+type Tap struct {
+	// MaxFrame is the size of the largest frame to hold and show; 0 means 100 MiB. Larger
+	// ones are skipped. Set it before the first use.
+	MaxFrame int
+
+	client, broker side
+	inflight       inflight // requests that wait for their responses
+	early          early    // responses that wait for their requests
+	auth           sasl.State
+	tokens         bool   // the client may send SASL tokens without a header
+	asked          bool   // a request was seen
+	clientID       string // the last that isn't null
+	lastID         int32  // the correlation id of the last response
+	budget         int64  // bytes that may be read to find frames
+	ended          bool   // nothing more will be passed in
+
+	// What to show next: the oldest requests and responses that have waited in vain, then
+	// the response that has found its request.
+	message       Message
+	shown         bool // message was set
+	lost, unknown int
+	found         bool
+	payload       []byte // of that response; nil if it is the oldest that was early
+}
+
+// Message is a request or response that a Tap shows. It is valid until the next iteration,
+// and so are all messages that were parsed from it.
+type Message struct {
+	// Exactly one of these is set. Lost stands for a response that wasn't seen.
+	Request, Response, Lost bool
+
+	Key           fastcodec.APIKey // fastcodec.NoAPI for a response whose request wasn't seen
+	Version       int16            // at which to parse Body
+	CorrelationID int32
+	ClientID      string // the last that the client gave, or ""
+	Size          int    // of the frame in bytes, with its size prefix; 0 if Lost is set
+	Payload       []byte // the frame without its size prefix; nil if Lost is set
+	Body          []byte // what follows the header in Payload
+}
+
+// Principal is who a client is, as far as its connection tells. It is the zero value if
+// the client hasn't authenticated, or used a mechanism that isn't listed here.
+type Principal struct {
+	// Mechanism is the SASL mechanism, PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 or
+	// OAUTHBEARER, or SSL for a TLS certificate.
+	Mechanism string
+	// Name is the user name, the token's claim "sub", or the certificate's subject.
+	Name string
+	// Token says that Name is the id of a delegation token, not its owner.
+	Token bool
+}
+
+// FromClient takes the next bytes that the client has sent, and iterates over the messages
+// that can be shown now. The loop takes the bytes, so it is needed even if nobody looks at the
+// messages. If it ends early, it skips the rest of them. It allocates nothing.
+func (t *Tap) FromClient(segment []byte) iter.Seq[*Message] {
+	return func(yield func(*Message) bool) {
+		for t.add(&t.client, segment); t.next(); {
+			if !yield(&t.message) {
+				t.finish()
+				return
+			}
+		}
+	}
+}
+
+// FromBroker is like FromClient for bytes that the broker has sent.
+func (t *Tap) FromBroker(segment []byte) iter.Seq[*Message] {
+	return func(yield func(*Message) bool) {
+		for t.add(&t.broker, segment); t.next(); {
+			if !yield(&t.message) {
+				t.finish()
+				return
+			}
+		}
+	}
+}
+
+// End iterates over what still waits when the connection has ended.
+func (t *Tap) End() iter.Seq[*Message] {
+	return func(yield func(*Message) bool) {
+		for t.end(); t.next(); {
+			if !yield(&t.message) {
+				t.finish()
+				return
+			}
+		}
+	}
+}
+
+// LostFromClient says that the next n bytes of the client are missing; 0 stands for an unknown
+// number. The Tap also notices a gap when the bytes after it make no sense, but then it misses
+// more messages.
+func (t *Tap) LostFromClient(n int) { t.client.lose(n) }
+
+// LostFromBroker is like LostFromClient for bytes of the broker.
+func (t *Tap) LostFromBroker(n int) { t.broker.lose(n) }
+
+// Begin says that what follows are the first bytes of the connection. Without it, a Tap shows
+// the first frames only when it is sure that they are frames. For clients without a client id,
+// that can take three requests.
+func (t *Tap) Begin() { t.client.synced, t.broker.synced = true, true }
+
+// Incomplete returns the beginning of a request whose end wasn't passed in yet, with its size
+// prefix. It is empty if there is none. It is valid until more is passed in.
+func (t *Tap) Incomplete() []byte {
+	if !t.client.synced {
+		return nil
+	}
+	return t.client.b
+}
+
+// Held returns how many bytes the Tap has kept, until it can show them.
+func (t *Tap) Held() int { return len(t.client.b) + len(t.broker.b) + len(t.early.b) }
+
+// Skipped returns how many bytes of each side were missing, or were passed in and couldn't be
+// shown.
+func (t *Tap) Skipped() (client, broker int64) { return t.client.skipped, t.broker.skipped }
+
+// Principal returns who the client is, once the broker has accepted it. It is the zero value
+// if the Tap hasn't seen the client authenticate.
+func (t *Tap) Principal() Principal { return Principal(t.auth.Principal) }
+
+// Login returns who the client says it is. Unlike Principal, it also names a client that the
+// broker has refused.
+func (t *Tap) Login() Principal {
+	if t.auth.Named != (sasl.Principal{}) {
+		return Principal(t.auth.Named)
+	}
+	return Principal(t.auth.Principal)
+}
+
+const (
+	// pairMost is how many requests may wait for their responses, and the reverse.
+	pairMost = 1 << 10
+	// earlyMost is how many bytes of responses may wait, unless there is only one.
+	earlyMost = 4 << 20
+	// loginMost is the largest token or SASL request to keep until its response is there.
+	loginMost = 64 << 10
+)
+
+// side is one direction of the connection.
+type side struct {
+	backlog
+	need    int  // bytes that the backlog must have before it is worth a look
+	skip    int  // bytes to skip: the rest of a frame that isn't shown
+	synced  bool // the backlog begins with a frame; if not, search looks for one
+	search  search
+	skipped int64 // in total
+
+	gap     bool   // bytes are missing after the backlog
+	missing int    // how many, or 0 if that isn't known
+	after   []byte // what follows them
+}
+
+// add takes a segment.
+func (s *side) add(segment []byte) {
+	n := min(s.skip, len(segment))
+	s.skip -= n
+	s.skipped += int64(n)
+	s.backlog.add(segment[n:])
+}
+
+// lose notes that bytes are missing after the backlog.
+func (s *side) lose(n int) {
+	if !s.synced {
+		s.need = 0 // the search has to end
+	}
+	if n = max(n, 0); !s.gap {
+		s.gap, s.missing = true, n
+	} else if s.missing > 0 && n > 0 {
+		s.missing += n
+	} else {
+		s.missing = 0
+	}
+	s.skipped += int64(n)
+}
+
+// discard skips the first n bytes of the backlog.
+func (s *side) discard(n int) {
+	s.take(n)
+	s.skipped += int64(n)
+}
+
+// takeFrame takes the first frame, which ends at end.
+func (s *side) takeFrame(end int) []byte {
+	s.need = 0
+	return s.take(end)
+}
+
+// ready reports whether the backlog is worth a look.
+func (s *side) ready() bool { return len(s.b) > 0 && len(s.b) >= s.need }
+
+// skipFrame skips the first frame, which ends at end. The rest of it may follow.
+func (s *side) skipFrame(end int) {
+	n := min(end, len(s.b))
+	s.skip, s.need = end-n, 0
+	s.discard(n)
+}
+
+// early holds responses that were passed in before their requests: whole frames in a row.
+type early struct {
+	backlog
+	n int
+}
+
+// push adds n frames.
+func (e *early) push(frames []byte, n int) {
+	e.append(frames)
+	e.n += n
+}
+
+// pop removes the oldest frame and returns its payload.
+func (e *early) pop() []byte {
+	e.n--
+	payload, rest := cutFrame(e.b)
+	e.b = rest
+	return payload
+}
+
+// cutFrame splits frames that are known to be whole.
+func cutFrame(b []byte) (payload, rest []byte) {
+	end := fastcodec.SizePrefix + int(binary.BigEndian.Uint32(b))
+	return b[fastcodec.SizePrefix:end:end], b[end:]
+}
+
+// maxEnd returns the largest end of a frame to show.
+func (t *Tap) maxEnd() int {
+	if t.MaxFrame <= 0 {
+		return fastcodec.SizePrefix + fastcodec.DefaultLimits.Frame
+	}
+	return fastcodec.SizePrefix + min(t.MaxFrame, sizeMost)
+}
+
+// add takes a segment of one side.
+func (t *Tap) add(s *side, segment []byte) {
+	t.budget = min(t.budget+budgetPerByte*int64(len(segment)), 2*int64(t.maxEnd()))
+	if s.gap {
+		s.after = segment
+	} else {
+		s.add(segment)
+	}
+}
+
+// end notes that nothing more will be passed in.
+func (t *Tap) end() {
+	t.ended = true
+	t.client.lose(0)
+	t.broker.lose(0)
+}
+
+// next shows the next message. It returns false if there is none.
+func (t *Tap) next() bool {
+	for t.shown = false; !t.shown; {
+		if t.settle() || t.request() || t.response() || t.cross(&t.client) || t.cross(&t.broker) {
+			continue // with the first that has something to do
+		}
+		if t.ended && t.inflight.len()+t.early.n > 0 {
+			t.lost, t.unknown = t.inflight.len(), t.early.n
+			continue
+		}
+		t.ended = false
+		t.client.keep()
+		t.broker.keep()
+		t.early.keep()
+		t.inflight.trim()
+		return false
+	}
+	return true
+}
+
+func (t *Tap) show(m Message) { t.message, t.shown = m, true }
+
+// finish skips the messages that are left.
+func (t *Tap) finish() {
+	for t.next() {
+	}
+}
+
+// cross goes on after a gap. It returns false if there is none.
+func (t *Tap) cross(s *side) bool {
+	if !s.gap {
+		return false
+	}
+	left := s.skip // bytes of the last frame that are missing or follow the gap
+	if s.synced && len(s.b) >= fastcodec.SizePrefix {
+		left = fastcodec.SizePrefix + int(binary.BigEndian.Uint32(s.b)) - len(s.b)
+	}
+	if s == &t.broker {
+		t.salvage()
+	} else if s.synced && len(s.b) >= frameFixed && !t.ended {
+		if _, g := t.requestAt(s.b); g != noFrame {
+			t.sent(s.b[fastcodec.SizePrefix:], nil) // its response can still be read
+		}
+	}
+	s.discard(len(s.b))
+	s.skip, s.need, s.search = left-s.missing, 0, search{}
+	if s.missing == 0 || s.skip < 0 {
+		s.skip, s.synced = 0, false
+	}
+	after := s.after
+	s.gap, s.missing, s.after = false, 0, nil
+	s.add(after)
+	return true
+}
+
+// settle shows one of those that have waited for a request and a response to find each other.
+func (t *Tap) settle() bool {
+	switch {
+	case t.lost > 0:
+		t.lost--
+		if e := t.inflight.pop(); !e.token {
+			t.show(Message{Lost: true, Key: e.key(), Version: e.version(), CorrelationID: e.correlation(), ClientID: t.clientID})
+		}
+	case t.unknown > 0:
+		t.unknown--
+		payload := t.early.pop()
+		t.show(Message{Response: true, Key: fastcodec.NoAPI, CorrelationID: int32(binary.BigEndian.Uint32(payload)), ClientID: t.clientID, Size: fastcodec.SizePrefix + len(payload), Payload: payload, Body: payload[responseFixed:]})
+	case t.found:
+		payload := t.payload
+		if payload == nil {
+			payload = t.early.pop()
+		}
+		t.found, t.payload = false, nil
+		t.pair(t.inflight.pop(), payload)
+	default:
+		return false
+	}
+	return true
+}
+
+// pair shows the response to a request.
+func (t *Tap) pair(e *entry, payload []byte) {
+	if e.token {
+		if e.login != nil {
+			t.auth.Token(e.login)
+			t.auth.TokenAnswer(payload)
+		}
+		return
+	}
+	key, version := e.key(), e.version()
+	_, body, _ := fastcodec.ParseResponse(payload, key, version)
+	if e.login != nil {
+		t.auth.Request(key, version, e.login)
+		t.auth.Response(key, version, body)
+	}
+	t.show(Message{Response: true, Key: key, Version: bodyVersion(key, version, body), CorrelationID: e.correlation(), ClientID: t.clientID, Size: fastcodec.SizePrefix + len(payload), Payload: payload, Body: body})
+}
+
+// request takes the next frame of the client, and shows it if it is a request.
+func (t *Tap) request() bool {
+	s := &t.client
+	if !s.ready() || !s.synced && !t.find(s) {
+		return false
+	}
+	end, g := t.requestAt(s.b)
+	bare := g == noFrame && t.tokens
+	if bare {
+		end, g = tokenAt(s.b)
+	}
+	switch {
+	case g == noFrame, g == partly && end > doubtMost && !t.looksRight(s, s.b, end):
+		s.synced = false
+	case end > t.maxEnd() && !bare:
+		t.sent(s.b[fastcodec.SizePrefix:], nil)
+		s.skipFrame(end)
+	case g == partly:
+		s.need = end
+		return false
+	case bare:
+		if payload := s.takeFrame(end)[fastcodec.SizePrefix:]; !sasl.IsWrapToken(payload) {
+			t.wait(0, true, payload)
+		}
+	default:
+		payload := s.takeFrame(end)[fastcodec.SizePrefix:]
+		h, body, _ := fastcodec.ParseRequest(payload)
+		if id := h.ClientID(); id != nil && string(id) != t.clientID {
+			t.clientID = string(id)
+		}
+		t.asked = true
+		t.sent(payload, body)
+		t.show(Message{Request: true, Key: h.Key(), Version: h.Version(), CorrelationID: h.CorrelationID(), ClientID: t.clientID, Size: end, Payload: payload, Body: body})
+	}
+	return true
+}
+
+// sent notes a request. body is nil if only the beginning of payload was seen.
+func (t *Tap) sent(payload, body []byte) {
+	key, version, _, _, _ := fastcodec.PeekRequest(payload)
+	if acks, ok := fastcodec.PeekProduceAcks(payload); ok && acks == 0 {
+		return // no response follows
+	}
+	t.tokens = key == fastcodec.SaslHandshake && version == 0
+	if key != fastcodec.SaslHandshake && key != fastcodec.SaslAuthenticate {
+		body = nil
+	}
+	t.wait(binary.BigEndian.Uint64(payload), false, body)
+}
+
+// wait adds a request or SASL token to those that wait for a response, and looks whether that
+// was early. login is what the client sends to authenticate, or nil.
+func (t *Tap) wait(head uint64, token bool, login []byte) {
+	e, before := t.inflight.push(head, token), t.inflight.len()-1
+	if login != nil && len(login) <= loginMost {
+		e.login = bytes.Clone(login)
+	}
+	tries := 0
+	for i, b := 0, t.early.b; i < t.early.n && tries < triesMost && !token; i++ {
+		payload, rest := cutFrame(b)
+		if idAt(b) == e.correlation() {
+			if t.trailing(e, payload) >= 0 {
+				t.lost, t.unknown, t.found = before, i, true
+				return
+			}
+			tries++
+		}
+		b = rest
+	}
+	if before == pairMost {
+		t.lost = 1
+	}
+	if !t.broker.synced {
+		t.recall(e)
+	}
+}
+
+// response takes the next frame of the broker, and looks for the request that it answers.
+func (t *Tap) response() bool {
+	s := &t.broker
+	if !s.ready() || !s.synced && !t.find(s) {
+		return false
+	}
+	end, g, request := t.responseAt(s.b, nil)
+	switch {
+	case g == noFrame:
+		s.synced = false
+		return true
+	case end > t.maxEnd():
+		t.lastID = idAt(s.b)
+		s.skipFrame(end)
+		return true
+	case g == partly:
+		s.need = end
+		return false
+	}
+	frame := s.takeFrame(end)
+	if request < 0 || !t.inflight.at(request).token {
+		t.lastID = idAt(frame)
+	}
+	if request >= 0 {
+		t.lost, t.unknown, t.found, t.payload = request, t.early.n, true, frame[fastcodec.SizePrefix:]
+	} else if t.early.push(frame, 1); t.early.n > pairMost || t.early.n > 1 && len(t.early.b) > earlyMost {
+		t.unknown = 1
+	}
+	return true
+}
