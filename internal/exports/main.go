@@ -1,9 +1,9 @@
-// Command exports fails if an exported name that the last release had is gone or has
-// another type. It compares package fastcodec and the packages below it with exports.txt,
-// which lists the names of that release.
+// Command exports fails if a released name is gone or has another type or value. It checks
+// package fastcodec, the packages below it, and the subcommands and flags of kafkawire.
+// exports.txt lists the names of the baseline and never changes; added.txt lists later ones.
 //
-//	go run ./internal/exports                   compare
-//	go run ./internal/exports -release v0.2.0   list the names of a new release
+//	go run ./internal/exports                 compare
+//	go run ./internal/exports -release main   also record the new names in added.txt
 //
 // golang.org/x/exp/apidiff would need a binary file per release, which later releases of Go
 // can't read.
@@ -26,12 +26,13 @@ import (
 )
 
 const (
-	module = "github.com/kafkawire/kafkawire"
-	file   = "internal/exports/exports.txt"
+	module       = "github.com/kafkawire/kafkawire"
+	baselineFile = "internal/exports/exports.txt"
+	addedFile    = "internal/exports/added.txt"
 )
 
 func main() {
-	release := flag.String("release", "", "write the names to "+file+" as those of this `version`")
+	release := flag.String("release", "", "record the new names in "+addedFile+" as those of this `version`")
 	flag.Parse()
 	if err := run(*release); err != nil {
 		fmt.Fprintln(os.Stderr, "exports:", err)
@@ -44,47 +45,35 @@ func run(release string) error {
 	if err != nil {
 		return err
 	}
-	var now strings.Builder
-	for _, p := range pkgs {
-		now.WriteString(exports(p))
-	}
-	if release != "" {
-		return os.WriteFile(file, []byte(release+"\n"+now.String()), 0o644)
-	}
-	text, err := os.ReadFile(file)
+	now, err := commandFlags()
 	if err != nil {
 		return err
 	}
-	version, then, _ := strings.Cut(string(text), "\n")
-	if gone := missing(then, now.String()); len(gone) > 0 {
-		return fmt.Errorf("gone since %s, or of another type now:\n%s", version, strings.Join(gone, "\n"))
+	for _, p := range pkgs {
+		now += exports(p)
 	}
-	fmt.Println("every name of", version, "is there")
-	return nil
-}
-
-// missing returns the names of then that now lacks.
-func missing(then, now string) []string {
-	has := map[string]bool{}
-	for _, name := range names(now) {
-		has[name] = true
+	baseline, err := os.ReadFile(baselineFile)
+	if err != nil {
+		return err
 	}
-	return slices.DeleteFunc(names(then), func(name string) bool { return has[name] })
-}
-
-// names returns the indented lines of text, each after the line of its package.
-func names(text string) []string {
-	var all []string
-	var pkg string
-	for line := range strings.Lines(text) {
-		line = strings.TrimSuffix(line, "\n")
-		if name, ok := strings.CutPrefix(line, "\t"); ok {
-			all = append(all, pkg+": "+name)
-		} else {
-			pkg = line
-		}
+	later, err := os.ReadFile(addedFile)
+	if err != nil {
+		return err
 	}
-	return all
+	then := string(baseline) + string(later)
+	if gone := missing(then, now); len(gone) > 0 {
+		return fmt.Errorf("gone, or of another type or value now:\n%s", strings.Join(gone, "\n"))
+	}
+	fmt.Println("all", len(names(then)), "released names are there")
+	fresh := added(then, now)
+	if fresh == "" {
+		return nil
+	}
+	if release == "" {
+		fmt.Print("new names, which -release records:\n", fresh)
+		return nil
+	}
+	return os.WriteFile(addedFile, fmt.Appendf(later, "%s\n%s", release, fresh), 0o644)
 }
 
 // load returns the packages that users can import.
@@ -134,15 +123,14 @@ func exports(p *types.Package) string {
 		typ := typeString(object.Type(), p)
 		switch object := object.(type) {
 		case *types.Const:
-			add("const %s %s", name, typ)
+			add("const %s %s = %s", name, typ, object.Val().ExactString())
 		case *types.Var:
 			add("var %s %s", name, typ)
 		case *types.Func:
 			add("func %s%s", name, strings.TrimPrefix(typ, "func"))
 		case *types.TypeName:
 			if object.IsAlias() {
-				add("type %s = %s", name, typ)
-				continue
+				add("type %s = %s", name, typeString(types.Unalias(object.Type()), p))
 			}
 			addType(add, object, p)
 		}
