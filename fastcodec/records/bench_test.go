@@ -199,6 +199,7 @@ func BenchmarkRecordsMap(b *testing.B) {
 				return true
 			}},
 			{"mask all", func(r records.Record, e *records.Edit) bool { e.SetValue(mask); return true }},
+			{"add header", func(r records.Record, e *records.Edit) bool { e.AddHeader(mask[:7], mask[:2]); return true }},
 			{"drop half", func(r records.Record, e *records.Edit) bool { return r.Index()%2 != 0 }},
 		} {
 			eachRecord(b, fmt.Sprint(codec, ", ", c.name), batch.Size(), func() {

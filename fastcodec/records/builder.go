@@ -113,7 +113,9 @@ func (b *Builder) Append(timestamp int64, key, value []byte, headers ...Header) 
 	if b.nextDelta != int64(int32(b.nextDelta)) {
 		b.fail(ErrTooLarge)
 	}
-	d := RecordData{TimestampDelta: timestamp - b.header.BaseTimestamp, OffsetDelta: int32(b.nextDelta), Key: key, Value: value, Headers: headers}
+	var d RecordData // a literal would be built elsewhere and copied
+	d.TimestampDelta, d.OffsetDelta = timestamp-b.header.BaseTimestamp, int32(b.nextDelta)
+	d.Key, d.Value, d.Headers = key, value, headers
 	b.append(&d)
 }
 

@@ -6,25 +6,6 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec"
 )
 
-// longVarint reads the rest of a varint of more than two bytes. v is the value of the
-// first two, with the continuation bit of the second one, and i is the position of the
-// third. longVarint returns the value and the position after it. That is 0 if the varint
-// is malformed, incomplete, or too large for an integer of the given number of bits.
-func longVarint(b []byte, i uint, v uint64, bits uint) (uint64, uint) {
-	for shift := uint(14); shift < bits && i < uint(len(b)); shift += 7 {
-		c := uint64(b[i])
-		i++
-		v += (c - 1) << (shift & 63) // the 1 is the last continuation bit
-		if c < 0x80 {
-			if c>>((bits-shift)&63) != 0 {
-				break
-			}
-			return v, i
-		}
-	}
-	return 0, 0
-}
-
 // parser reads the fields of a record or a message one after another. It stops at the
 // first invalid one: pos is then its position, and the other fields say what is wrong.
 type parser struct {
@@ -85,12 +66,12 @@ func (p *parser) varbytes(field string) span {
 // bytes32 reads bytes after an int32 length.
 func (p *parser) bytes32(field string) span {
 	if p.err != nil {
-		return 0
+		return span{}
 	}
 	start := p.pos
 	if len(p.data)-start < 4 {
 		p.fail(start, p.short, field, "is missing")
-		return 0
+		return span{}
 	}
 	p.pos += 4
 	return p.bytes(start, int32(binary.BigEndian.Uint32(p.data[start:p.pos])), field)
@@ -99,13 +80,13 @@ func (p *parser) bytes32(field string) span {
 // bytes reads bytes after their length, which begins at start.
 func (p *parser) bytes(start int, length int32, field string) span {
 	if p.err != nil || length < 0 {
-		return 0
+		return span{}
 	}
 	if rest := len(p.data) - p.pos; int(length) > rest {
 		p.fail(start, p.short, field, "# exceeds the # remaining bytes", int64(length), int64(rest))
-		return 0
+		return span{}
 	}
-	s := newSpan(uint(p.pos), uint(p.pos)+uint(length))
+	s := span{uint32(p.pos), uint32(p.pos) + uint32(length)}
 	p.pos += int(length)
 	return s
 }
@@ -133,8 +114,8 @@ func (p *parser) record() (f fields) {
 		return f
 	}
 	p.pos++ // attributes
-	f.timestampDelta = zigzag64(p.varlong("timestamp delta"))
-	f.offsetDelta = zigzag32(p.varint("offset delta"))
+	f.timestampDelta = p.varlong("timestamp delta")
+	f.offsetDelta = p.varint("offset delta")
 	f.key = p.varbytes("key length")
 	f.value = p.varbytes("value length")
 	f.headers = p.headers()
@@ -155,12 +136,12 @@ func (p *parser) headers() headerSpan {
 		p.fail(start, fastcodec.ErrCount, "header count", "# with # bytes remaining", int64(count), int64(rest))
 	}
 	if p.err != nil || count == 0 {
-		return 0
+		return headerSpan{}
 	}
-	h := newHeaderSpan(uint(p.pos), uint(count))
+	h := headerSpan{uint32(p.pos), uint32(count)}
 	for ; count > 0 && p.err == nil; count-- {
 		start := p.pos
-		if key := p.varbytes("header key length"); key == 0 && p.err == nil {
+		if key := p.varbytes("header key length"); key.null() && p.err == nil {
 			p.fail(start, fastcodec.ErrNull, "header key", "")
 		}
 		p.varbytes("header value length")

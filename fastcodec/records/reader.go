@@ -36,7 +36,6 @@ type Reader struct {
 	err          *Error
 	spent        int64 // of Budget
 	buffer       buffer
-	tail         [frontSize]byte // see lastFront
 	mark         life.Mark
 	_            byte // a mark has no size and must not be last
 }
@@ -46,28 +45,25 @@ type fields struct {
 	start, end     int
 	key, value     span
 	headers        headerSpan
-	baseOffset     int64  // what offsetDelta is added to
-	timestampDelta uint64 // zigzag
-	offsetDelta    uint32 // zigzag
+	baseOffset     int64 // what offsetDelta is added to
+	timestampDelta int64
+	offsetDelta    int32
 }
 
-// span is the start of some bytes and, in its upper half, their end. 0 is null. One word
-// is faster than two.
-type span uint64
+// span says where some bytes are. A start of 0 is null.
+type span struct{ start, end uint32 }
 
-func newSpan(start, end uint) span { return span(start) | span(end)<<32 }
+func (s span) null() bool { return s.start == 0 }
 
-func (s span) of(b []byte) []byte {
-	if s == 0 {
-		return nil
+func (s span) of(b []byte) (p []byte) {
+	if s.start != 0 {
+		p = b[s.start:s.end:s.end]
 	}
-	return b[uint32(s) : s>>32 : s>>32]
+	return p
 }
 
-// headerSpan is the start of record headers and, in its upper half, their number.
-type headerSpan uint64
-
-func newHeaderSpan(start, count uint) headerSpan { return headerSpan(start) | headerSpan(count)<<32 }
+// headerSpan is the start of record headers and their number.
+type headerSpan struct{ start, count uint32 }
 
 // state says what more has to do before a record can be read.
 type state uint8
@@ -130,201 +126,6 @@ func (r *Reader) OpenChecked(batch Batch) error {
 	return nil
 }
 
-// frontSize is the number of bytes that Next looks at before the key. They have at most
-// 26: the length, attributes, two deltas and the key's length. It is a power of two, so
-// that masked indexes need no bounds checks.
-const frontSize = 32
-
-// Next moves to the next record and reports whether there is one. It returns false after
-// the last one, and at an invalid batch or record. Then Err returns an error; if r reads a
-// whole field, the following Next continues with the next batch.
-func (r *Reader) Next() bool {
-	if r.left <= 0 {
-		return r.next()
-	}
-	// This reads nearly all valid records. It leaves the others to parse, which also finds
-	// out what is wrong with invalid ones.
-	data, start := r.data, uint(r.pos)
-	var front *[frontSize]byte
-	if uint(len(data))-start >= frontSize {
-		front = (*[frontSize]byte)(data[start:])
-	} else {
-		front = r.lastFront(data[start:])
-	}
-
-	// Varints of one and two bytes are read in place, since calls would take longer.
-	v := uint(front[0])
-	i := uint(1)
-	if v >= 0x80 {
-		c := uint(front[1])
-		v = v&0x7f | c<<7
-		i = 2
-		if c >= 0x80 {
-			if v, i = longVarint32(front[:], i, v); i == 0 {
-				return r.parse()
-			}
-		}
-	}
-	end := i + v>>1
-	if v&1 != 0 || end > uint(len(data))-start {
-		return r.parse()
-	}
-	end += start
-	i++ // attributes
-
-	v = uint(front[i%frontSize])
-	i++
-	r.record.timestampDelta = uint64(v)
-	if v >= 0x80 {
-		c := uint(front[i%frontSize])
-		i++
-		r.record.timestampDelta = uint64(v&0x7f | c<<7)
-		if c >= 0x80 {
-			if r.record.timestampDelta, i = longVarint(front[:], i, r.record.timestampDelta, 64); i == 0 {
-				return r.parse()
-			}
-		}
-	}
-
-	v = uint(front[i%frontSize])
-	i++
-	if v >= 0x80 {
-		c := uint(front[i%frontSize])
-		i++
-		v = v&0x7f | c<<7
-		if c >= 0x80 {
-			if v, i = longVarint32(front[:], i, v); i == 0 {
-				return r.parse()
-			}
-		}
-	}
-	r.record.offsetDelta = uint32(v)
-
-	v = uint(front[i%frontSize])
-	i++
-	if v >= 0x80 {
-		c := uint(front[i%frontSize])
-		i++
-		v = v&0x7f | c<<7
-		if c >= 0x80 {
-			if v, i = longVarint32(front[:], i, v); i == 0 {
-				return r.parse()
-			}
-		}
-	}
-	i += start
-	if i >= end {
-		return r.parse()
-	}
-	r.record.key = 0 // odd lengths are negative: null
-	if v&1 == 0 {
-		r.record.key = newSpan(i, i+v>>1)
-		i += v >> 1
-	}
-
-	data = data[:end]
-	if i >= uint(len(data)) {
-		return r.parse()
-	}
-	v = uint(data[i])
-	i++
-	if v >= 0x80 {
-		if i >= uint(len(data)) {
-			return r.parse()
-		}
-		c := uint(data[i])
-		i++
-		v = v&0x7f | c<<7
-		if c >= 0x80 {
-			if v, i = longVarint32(data, i, v); i == 0 {
-				return r.parse()
-			}
-		}
-	}
-	r.record.value = 0
-	if v&1 == 0 {
-		r.record.value = newSpan(i, i+v>>1)
-		i += v >> 1
-	}
-
-	if i >= uint(len(data)) {
-		return r.parse()
-	}
-	r.record.headers = 0
-	if data[i] != 0 {
-		return r.nextHeaders(data, i)
-	}
-	if i+1 != end {
-		return r.parse()
-	}
-	r.record.start, r.record.end = int(start), int(end)
-	r.pos = int(end)
-	r.left--
-	return true
-}
-
-// longVarint32 is longVarint for 32 bits.
-func longVarint32(b []byte, i, v uint) (uint, uint) {
-	w, i := longVarint(b, i, uint64(v), 32)
-	return uint(w), i
-}
-
-// lastFront returns the bytes before the key of a record near the end of data, followed
-// by zeros. Next compares all positions with the end of the record.
-func (r *Reader) lastFront(b []byte) *[frontSize]byte {
-	r.tail = [frontSize]byte{}
-	copy(r.tail[:], b)
-	return &r.tail
-}
-
-// nextHeaders is the rest of Next for a record with headers. data ends with the record,
-// and the header count is at i.
-func (r *Reader) nextHeaders(data []byte, i uint) bool {
-	count := uint(data[i])
-	i++
-	if count >= 0x80 || count&1 != 0 {
-		return r.parse()
-	}
-	count >>= 1
-	r.record.headers = newHeaderSpan(i, count)
-	for ; count > 0; count-- {
-		if i >= uint(len(data)) {
-			return r.parse()
-		}
-		v := uint(data[i])
-		if v >= 0x80 || v&1 != 0 {
-			return r.parse()
-		}
-		i += 1 + v>>1
-		if i >= uint(len(data)) {
-			return r.parse()
-		}
-		v = uint(data[i])
-		i++
-		if v >= 0x80 {
-			if i >= uint(len(data)) {
-				return r.parse()
-			}
-			c := uint(data[i])
-			i++
-			v = v&0x7f | c<<7
-			if c >= 0x80 {
-				return r.parse()
-			}
-		}
-		if v&1 == 0 {
-			i += v >> 1
-		}
-	}
-	if i != uint(len(data)) {
-		return r.parse()
-	}
-	r.record.start, r.record.end = r.pos, len(data)
-	r.pos = len(data)
-	r.left--
-	return true
-}
-
 // parse is Next for all records of magic 2. It is slower, and says what is wrong with
 // invalid ones.
 func (r *Reader) parse() bool {
@@ -340,8 +141,11 @@ func (r *Reader) parse() bool {
 	return true
 }
 
-// next is Next when left isn't above 0.
+// next is Next for unusual records, for messages, and at the start and the end of a batch.
 func (r *Reader) next() bool {
+	if r.left > 0 {
+		return r.parse()
+	}
 	if !r.more() {
 		return false
 	}
@@ -472,9 +276,9 @@ func (r *Reader) skipRecords(n int) (skipped int) {
 				size = 2 + low&0x7f>>1 + high<<6
 			default:
 				last = none
-				length, end := longVarint32(data, pos+2, low&0x7f|high<<7)
-				size = end - pos + length>>1
-				if end == 0 {
+				length, n := fastcodec.ConsumeVarint(data[pos:])
+				size = uint(n) + uint(length)
+				if n < 0 {
 					size = uint(len(data)) + 1
 				}
 			}

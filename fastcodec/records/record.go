@@ -13,21 +13,21 @@ type Record struct{ r *Reader }
 
 // Offset is the offset of the record.
 func (r Record) Offset() int64 {
-	return r.r.record.baseOffset + int64(unzigzag32(r.r.record.offsetDelta))
+	return r.r.record.baseOffset + int64(r.r.record.offsetDelta)
 }
 
 // OffsetDelta is the offset minus the batch's BaseOffset, as written in the record.
-func (r Record) OffsetDelta() int32 { return unzigzag32(r.r.record.offsetDelta) }
+func (r Record) OffsetDelta() int32 { return r.r.record.offsetDelta }
 
 // Timestamp is the timestamp of the record in ms, or -1 in magic 0. With LogAppendTime all
 // records have the batch's MaxTimestamp.
 func (r Record) Timestamp() int64 {
-	return r.r.timestamp + unzigzag64(r.r.record.timestampDelta)&r.r.deltaMask
+	return r.r.timestamp + r.r.record.timestampDelta&r.r.deltaMask
 }
 
 // TimestampDelta is the producer's timestamp minus the batch's BaseTimestamp in ms, as
 // written in the record.
-func (r Record) TimestampDelta() int64 { return unzigzag64(r.r.record.timestampDelta) }
+func (r Record) TimestampDelta() int64 { return r.r.record.timestampDelta }
 
 // Key is the key, or nil if it is null.
 func (r Record) Key() []byte { return r.r.record.key.of(r.r.bytes()) }
@@ -38,10 +38,10 @@ func (r Record) Value() []byte { return r.r.record.value.of(r.r.bytes()) }
 // Headers are the headers of the record.
 func (r Record) Headers() Headers {
 	h := r.r.record.headers
-	if h == 0 {
+	if h.count == 0 {
 		return Headers{}
 	}
-	return Headers{r.r.bytes()[uint32(h):r.r.record.end], int(h >> 32)}
+	return Headers{r.r.bytes()[h.start:r.r.record.end], int(h.count)}
 }
 
 // Attributes are the attribute bits of the record. Kafka doesn't use them yet.
@@ -163,5 +163,4 @@ func skipVarint(b []byte, i int) int {
 
 func zigzag32(v int32) uint32   { return uint32(v<<1) ^ uint32(v>>31) }
 func zigzag64(v int64) uint64   { return uint64(v<<1) ^ uint64(v>>63) }
-func unzigzag32(u uint32) int32 { return int32(u>>1) ^ -int32(u&1) }
 func unzigzag64(u uint64) int64 { return int64(u>>1) ^ -int64(u&1) }

@@ -1,0 +1,186 @@
+package records
+
+import "github.com/kafkawire/kafkawire/fastcodec"
+
+// Edit takes the changes to one record. Without any, the record stays as it is. The slices
+// in an Edit are copied after the function of the Mapper has returned.
+type Edit struct {
+	changes    changes
+	key, value []byte
+	headers    []Header
+	added      []byte // encoded headers, to follow the others
+	addedCount int
+	err        error
+}
+
+type changes uint8
+
+const (
+	setKey changes = 1 << iota
+	setValue
+	setHeaders
+	addHeaders
+	failed
+)
+
+// reset prepares e for the next record.
+func (e *Edit) reset() {
+	e.changes, e.addedCount = 0, 0
+	e.key, e.value, e.headers, e.err = nil, nil, nil, nil
+	e.added = e.added[:0]
+}
+
+// SetKey replaces the key. nil is null.
+func (e *Edit) SetKey(key []byte) {
+	e.changes |= setKey
+	e.key = key
+}
+
+// SetValue replaces the value. nil is null.
+func (e *Edit) SetValue(value []byte) {
+	e.changes |= setValue
+	e.value = value
+}
+
+// SetHeaders replaces all headers. In magic 0 and 1, which have none, it makes Map return
+// ErrMagic.
+func (e *Edit) SetHeaders(headers []Header) {
+	e.changes |= setHeaders
+	e.headers = headers
+	e.added, e.addedCount = e.added[:0], 0
+}
+
+// AddHeader adds a header after those that the record has. A nil value is null. The key and
+// the value are copied at once. In magic 0 and 1, which have no headers, it makes Map return
+// ErrMagic: Record.Batch tells the magic.
+func (e *Edit) AddHeader(key, value []byte) {
+	e.changes |= addHeaders
+	e.addedCount++
+	at, size := len(e.added), 2+len(key)+len(value)
+	if len(key)|len(value) >= 64 || value == nil || size > cap(e.added)-at {
+		e.added = appendHeader(e.added, key, value)
+		return
+	}
+	// Both lengths have one byte.
+	e.added = e.added[:at+size]
+	b, valueAt := e.added[at:], 2+len(key)
+	b[0], b[valueAt-1] = byte(len(key)<<1), byte(len(value)<<1)
+	newKey, newValue := b[1:][:len(key)], b[valueAt:][:len(value)]
+	copy(newKey, key)
+	copy(newValue, value)
+}
+
+// Fail makes Map return err, in an *Error that says which record it was. It is for a record
+// that can't be changed as it must be.
+func (e *Edit) Fail(err error) {
+	e.changes |= failed
+	e.err = err
+}
+
+// appendRecord appends a changed record of magic 2. It copies the encoding of what doesn't
+// change. ok is false if the result is too large.
+func (e *Edit) appendRecord(dst []byte, r Record) (_ []byte, ok bool) {
+	b := r.Bytes()
+	front := skipVarint(b, 0)
+	keyStart := skipVarint(b, skipVarint(b, front+1))
+	valueStart := r.after(r.r.record.key, keyStart)
+	headersStart := r.after(r.r.record.value, valueStart)
+
+	size := int64(len(b) - front)
+	if e.changes&setKey != 0 {
+		size += bytesSize(e.key) - int64(valueStart-keyStart)
+	}
+	if e.changes&setValue != 0 {
+		size += bytesSize(e.value) - int64(headersStart-valueStart)
+	}
+	headers := r.Headers() // those to keep
+	if e.changes&setHeaders != 0 {
+		headers = Headers{}
+	}
+	count := headers.Len() + len(e.headers) + e.addedCount
+	if e.changes&(setHeaders|addHeaders) != 0 {
+		size += int64(fastcodec.SizeVarint(int32(count))+len(headers.data)+len(e.added)) + headersSize(e.headers) - int64(len(b)-headersStart)
+	}
+	if size > maxContent {
+		return dst, false
+	}
+	dst = fastcodec.AppendVarint(dst, int32(size))
+	copied := front
+	if e.changes&setKey != 0 {
+		dst = appendBytes(append(dst, b[copied:keyStart]...), e.key)
+		copied = valueStart
+	}
+	if e.changes&setValue != 0 {
+		dst = appendBytes(append(dst, b[copied:valueStart]...), e.value)
+		copied = headersStart
+	}
+	if e.changes&(setHeaders|addHeaders) == 0 {
+		return append(dst, b[copied:]...), true
+	}
+	dst = append(dst, b[copied:headersStart]...)
+	dst = fastcodec.AppendVarint(dst, int32(count))
+	dst = append(dst, headers.data...)
+	for i := range e.headers {
+		dst = appendHeader(dst, e.headers[i].Key, e.headers[i].Value)
+	}
+	return append(dst, e.added...), true
+}
+
+// after returns the position in Bytes after a key or value, whose length is at i.
+func (r Record) after(s span, i int) int {
+	if s.null() { // there is only a length
+		return skipVarint(r.Bytes(), i)
+	}
+	return int(s.end) - r.r.record.start
+}
+
+// appendMessage is appendRecord for magic 0 and 1.
+func (e *Edit) appendMessage(dst []byte, r Record) (_ []byte, ok bool) {
+	key, value := r.Key(), r.Value()
+	if e.changes&setKey != 0 {
+		key = e.key
+	}
+	if e.changes&setValue != 0 {
+		value = e.value
+	}
+	if int64(len(key))+int64(len(value)) > maxContent {
+		return dst, false
+	}
+	m := r.Bytes()
+	keyStart := atMessageTimestamp
+	if int8(m[atMagic]) == Magic1 {
+		keyStart += 8
+	}
+	start := len(dst)
+	dst = append(dst, m[:keyStart]...)
+	dst = fastcodec.AppendNullableBytes(dst, key)
+	dst = fastcodec.AppendNullableBytes(dst, value)
+	finishMessage(dst[start:])
+	return dst, true
+}
+
+// headersSize is the size of headers without their count.
+func headersSize(headers []Header) (size int64) {
+	for i := range headers {
+		size += bytesSize(headers[i].Key) + bytesSize(headers[i].Value)
+	}
+	return size
+}
+
+// bytesSize is the size of p with its varint length. That of null has one byte, like 0.
+func bytesSize(p []byte) int64 {
+	return int64(fastcodec.SizeVarint(int32(len(p)))) + int64(len(p))
+}
+
+func appendHeader(dst, key, value []byte) []byte {
+	dst = fastcodec.AppendVarint(dst, int32(len(key)))
+	return appendBytes(append(dst, key...), value)
+}
+
+// appendBytes appends p, or null, after its varint length.
+func appendBytes(dst, p []byte) []byte {
+	if p == nil {
+		return append(dst, 1) // -1
+	}
+	return append(fastcodec.AppendVarint(dst, int32(len(p))), p...)
+}

@@ -1,0 +1,105 @@
+package records
+
+import (
+	"bytes"
+	"math/rand/v2"
+	"reflect"
+	"slices"
+	"testing"
+)
+
+// edgeRecord returns a record whose numbers are near those at which varints change their size.
+func edgeRecord(r *rand.Rand) RecordData {
+	near := func(edges ...int64) int64 { return edges[r.IntN(len(edges))] - 2 + r.Int64N(4) }
+	content := func(n int64) []byte {
+		if n < 0 {
+			return nil
+		}
+		return bytes.Repeat([]byte{byte(r.Uint32())}, int(n))
+	}
+	d := RecordData{
+		Attributes:     int8(r.Uint32()),
+		TimestampDelta: near(1, 64, 64, 8192, 8192, -64, 1<<20, 1<<41, 1<<62),
+		OffsetDelta:    int32(near(1, 64, 64, 8192, 8192, -64, 1<<20, 1<<30)),
+		Key:            content(near(1, 1, 14, 64)),
+		Value:          content(near(1, 64, r.Int64N(64), r.Int64N(64), 8192-r.Int64N(64))),
+	}
+	for range near(0, 0, 0, 1, 1, 64) {
+		d.Headers = append(d.Headers, Header{content(near(2, 2, 64)), content(near(1, 1, 64))})
+	}
+	return d
+}
+
+func batchOf(t *testing.T, all ...RecordData) Batch {
+	var b Builder
+	b.Begin(NewBatchHeader())
+	for i := range all {
+		b.AppendRecord(&all[i])
+	}
+	data, err := b.Finish()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return Batch{data: data}
+}
+
+// Next has fast paths, which must accept only what the parser accepts, with the same fields.
+func TestNextAgreesWithParserOnValidAndDamagedRecords(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 2))
+	compare := func(data []byte) {
+		fast, slow := Reader{}, Reader{}
+		fast.OpenBatch(Batch{data: data})
+		slow.OpenBatch(Batch{data: data})
+		slow.begin()
+		var got, want RecordData
+		fast.Next()
+		slow.parse()
+		fast.Record().Fill(&got)
+		slow.Record().Fill(&want)
+		if !reflect.DeepEqual(got, want) || fast.pos != slow.pos || !reflect.DeepEqual(fast.err, slow.err) {
+			t.Fatalf("%.40x: got %.40v, %v\nwant %.40v, %v", data[BatchHeaderSize:], got, fast.Err(), want, slow.Err())
+		}
+	}
+	for range 1000 {
+		data := batchOf(t, edgeRecord(random)).data
+		compare(data)
+		for i := range min(12, len(data)-BatchHeaderSize) {
+			for _, at := range []int{BatchHeaderSize + i, len(data) - 1 - i} {
+				compare(data[:at:at])
+				for _, bit := range []byte{0x01, 0x02, 0x80} {
+					data[at] ^= bit
+					compare(data)
+					data[at] ^= bit
+				}
+			}
+		}
+	}
+}
+
+func TestAddedHeadersGiveTheBytesOfABuilder(t *testing.T) {
+	random := rand.New(rand.NewPCG(3, 4))
+	var m Mapper
+	for range 300 {
+		var before, after []RecordData
+		for range 20 {
+			d := edgeRecord(random)
+			before = append(before, d)
+			d.Headers = slices.Concat(d.Headers, edgeRecord(random).Headers)
+			if random.IntN(8) > 0 {
+				d.Headers = append(d.Headers, Header{[]byte("gateway"), []byte("eu")})
+			}
+			after = append(after, d)
+		}
+		want := batchOf(t, after...).data
+		dst := make([]byte, 0, random.IntN(2*len(want)))
+		got, _, err := m.MapBatch(dst, batchOf(t, before...), func(r Record, e *Edit) bool {
+			for _, h := range after[r.Index()].Headers[r.Headers().Len():] {
+				e.AddHeader(h.Key, h.Value)
+			}
+			return true
+		})
+		if err != nil || !bytes.Equal(got, want) {
+			t.Fatalf("got %d bytes, %v; they differ from the %d of a Builder", len(got), err, len(want))
+		}
+	}
+}
