@@ -45,6 +45,9 @@ func (r *Reader) decompress(codec Codec, src []byte, position, count int) bool {
 	most := min(limit, left)
 
 	err := r.buffer.decompress(codec, r.batch.Magic(), src, int(most))
+	if err == nil && r.Strict {
+		err = checkStrict(codec, src)
+	}
 	size := len(r.buffer.bytes())
 	cost := max(int64(size), int64(r.buffer.allocated-freeAllocation), minRecordCost*int64(min(count, size/minRecordSize)))
 	r.spent = min(max(0, r.spent+cost-free), budget)

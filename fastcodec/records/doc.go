@@ -60,4 +60,11 @@
 // around them, and bytes after the value of a message, after the last message in a compressed
 // one, and after compressed data. Kafka ignores those. The records before an error are
 // returned.
+//
+// It also reads compressed data that Kafka refuses, unless [Reader.Strict] is set:
+//
+//   - snappy with the S2 extension, or with a xerial version below 1
+//   - lz4 with linked blocks, with data after its first frame, with an empty block, or with a
+//     block that doesn't end in 5 literal bytes
+//   - zstd with a window above 128 MiB
 package records

@@ -19,6 +19,8 @@ type Mapper struct {
 	// IgnoreCRC allows changes to batches with a wrong checksum. The new checksum would
 	// hide the damage, so they are ErrCRC otherwise.
 	IgnoreCRC bool
+	// Strict is that of a Reader.
+	Strict bool
 
 	reader Reader
 	edit   Edit
@@ -68,7 +70,7 @@ func (m *Mapper) MapBatch(dst []byte, batch Batch, f func(r Record, e *Edit) (ke
 		return append(dst, batch.Bytes()...), false, nil
 	}
 	r, e := &m.reader, &m.edit
-	r.MaxDecompressed, r.Budget = m.MaxDecompressed, m.Budget
+	r.MaxDecompressed, r.Budget, r.Strict = m.MaxDecompressed, m.Budget, m.Strict
 	r.OpenBatch(batch)
 	m.out = dst
 	m.changed, m.dropped, m.kept, m.maxTimestamp, m.lastOffset = false, false, 0, math.MinInt64, -1

@@ -17,6 +17,10 @@ type Reader struct {
 	// to 32 times their size, and to Budget more bytes in total. A record counts as at
 	// least 32 bytes. 0 means DefaultBudget, 64 MiB.
 	Budget int
+	// Strict refuses compressed data that this package can read and Kafka can't, with
+	// [ErrCompressed]. The package comment lists those forms. Brokers and policies set it, so
+	// that they accept nothing that would stop a Java consumer.
+	Strict bool
 
 	data []byte // what records are read from: the batch, or its decompressed records
 	pos  int    // of the next record in data

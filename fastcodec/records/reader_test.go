@@ -145,3 +145,14 @@ func TestBudget(t *testing.T) {
 		}
 	}
 }
+
+func TestStrictReaderAcceptsAllThatKafkaWrote(t *testing.T) {
+	r := records.Reader{Strict: true}
+	for _, x := range references(t) {
+		r.Open(x.Bytes)
+		if r.Skip(math.MaxInt); r.Err() != nil {
+			t.Fatalf("%.50x: %v", []byte(x.Bytes), r.Err())
+		}
+		r.Release()
+	}
+}

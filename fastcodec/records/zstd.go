@@ -22,34 +22,35 @@ const (
 var errZstdFrame = errors.New("zstd: malformed frame")
 
 // maxZstdSize returns the most bytes that src can decompress to, according to the headers
-// of its blocks. A frame that claims a larger size is malformed: the decoder would allocate
-// that much.
-func maxZstdSize(src []byte) (most uint64, err error) {
+// of its blocks, and the largest window of its frames. A frame that claims a larger size is
+// malformed: the decoder would allocate that much.
+func maxZstdSize(src []byte) (most, window uint64, err error) {
 	for len(src) > 0 {
 		if len(src) < 8 {
-			return 0, errIncomplete
+			return 0, 0, errIncomplete
 		}
 		magic := binary.LittleEndian.Uint32(src)
 		if magic&^15 == zstdSkippable {
 			size := binary.LittleEndian.Uint32(src[4:])
 			if uint64(size) > uint64(len(src)-8) {
-				return 0, errIncomplete
+				return 0, 0, errIncomplete
 			}
 			src = src[8+size:]
 			continue
 		}
 		if magic != zstdMagic {
-			return 0, errZstdFrame
+			return 0, 0, errZstdFrame
 		}
 		header, contentSize, checksum := zstdFrameHeader(src)
 		if header > len(src) {
-			return 0, errIncomplete
+			return 0, 0, errIncomplete
 		}
+		window = max(window, zstdWindow(src, contentSize))
 		src = src[header:]
 		frame := uint64(0)
 		for last := false; !last; {
 			if len(src) < 3 {
-				return 0, errIncomplete
+				return 0, 0, errIncomplete
 			}
 			block := uint32(src[0]) | uint32(src[1])<<8 | uint32(src[2])<<16
 			last = block&1 != 0
@@ -63,23 +64,23 @@ func maxZstdSize(src []byte) (most uint64, err error) {
 			case 2:
 				frame += zstdBlockSize
 			default:
-				return 0, errZstdFrame
+				return 0, 0, errZstdFrame
 			}
 			if size > len(src)-3 {
-				return 0, errIncomplete
+				return 0, 0, errIncomplete
 			}
 			src = src[3+size:]
 		}
 		if contentSize > frame {
-			return 0, errZstdFrame
+			return 0, 0, errZstdFrame
 		}
 		most += frame
 		if len(src) < checksum {
-			return 0, errIncomplete
+			return 0, 0, errIncomplete
 		}
 		src = src[checksum:]
 	}
-	return most, nil
+	return most, window, nil
 }
 
 // zstdFrameHeader returns the size of a frame's header with the magic, the size of the
@@ -101,6 +102,14 @@ func zstdFrameHeader(b []byte) (size int, contentSize uint64, checksum int) {
 	return size, contentSize, int(descriptor>>2&1) * 4
 }
 
+// zstdWindow returns the size of the window that the header of a frame asks for.
+func zstdWindow(header []byte, contentSize uint64) uint64 {
+	if singleSegment := header[4]>>5&1 != 0; singleSegment {
+		return contentSize
+	}
+	return uint64(8+header[5]&7) << (7 + header[5]>>3)
+}
+
 // Most data can't exceed the limit. Decoders that have to stop at it are slower, so there
 // are two kinds.
 var (
@@ -117,7 +126,7 @@ func newZstdDecoder(stopping bool) *zstd.Decoder {
 }
 
 func (b *buffer) unzstd(src []byte, limit int) error {
-	most, err := maxZstdSize(src)
+	most, _, err := maxZstdSize(src)
 	if err != nil {
 		return err
 	}
