@@ -28,7 +28,7 @@ func (e *editor) versions(b []byte, off int) int {
 	if off+6 > len(b) {
 		return message.Malformed
 	}
-	r := e.plan.rewriter
+	r := e.rewriter
 	v := &r.edits.Versions
 	key := fastcodec.APIKey(binary.BigEndian.Uint16(b[off:]))
 	lowest, highest := int16(binary.BigEndian.Uint16(b[off+2:])), int16(binary.BigEndian.Uint16(b[off+4:]))

@@ -21,17 +21,18 @@ import (
 // new value is known.
 type editor struct {
 	message.Reader
-	src     []byte // the frame
-	dst     []byte
-	copied  int  // src up to here is in dst, or left out of it
-	ahead   int  // bytes to copy beyond an edited number
-	changed bool // dst differs from src
-	force   bool // write values that didn't change, too: for tests
-	offsets [maxSlots]int32
-	plan    *plan
-	ctx     *Context
-	ids     *idTable // nil until needed
-	failure *failure
+	src      []byte // the frame
+	dst      []byte
+	copied   int  // src up to here is in dst, or left out of it
+	ahead    int  // bytes to copy beyond an edited number
+	changed  bool // dst differs from src
+	force    bool // write values that didn't change, too: for tests
+	offsets  [maxSlots]int32
+	plan     *plan
+	rewriter *Rewriter
+	ctx      Context  // a copy, so that the caller's can stay on its stack
+	ids      *idTable // nil until needed
+	failure  *failure
 
 	// The address that askEndpoint got, if asked is set.
 	asked bool
@@ -52,12 +53,16 @@ func (r *Rewriter) rewrite(dst, frame []byte, body int, p *plan, ctx *Context) (
 	// If sizes can change, a copy that runs ahead is often cut back: keep it short.
 	const aheadOfNames = 128
 	var e editor // not a literal: copying it would take as long as the rest of a small frame
-	e.src, e.dst, e.ahead, e.force, e.plan, e.ctx = frame, dst, aheadOfNames, r.force, p, ctx
+	e.src, e.dst, e.ahead, e.force, e.plan, e.ctx = frame, dst, aheadOfNames, r.force, p, *ctx
+	e.rewriter = r
 	if p.sameSize {
 		e.ahead = len(frame)
 	}
 	end := e.read(frame, p.program, body, 1)
 	e.Close()
+	if e.ctx != *ctx { // goroutines may share the Context of responses
+		*ctx = e.ctx
+	}
 	if e.ids != nil {
 		idTables.Put(e.ids)
 	}

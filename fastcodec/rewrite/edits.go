@@ -140,12 +140,46 @@ type Versions struct {
 	Hide []fastcodec.APIKey
 }
 
-func (n *Names) active() bool { return n.Request != nil || n.Response != nil }
-func (n *IDs) active() bool   { return n.Request != nil || n.Response != nil }
+func (n *Names) active() bool   { return n.Request != nil || n.Response != nil }
+func (n *IDs) active() bool     { return n.Request != nil || n.Response != nil }
+func (r *Records) active() bool { return r.Request != nil || r.Response != nil }
+
+// nameKind is a kind of name that Edits has Names for.
+type nameKind uint8
+
+const (
+	topicName nameKind = iota
+	groupName
+	transactionName
+	clusterName
+	nameKinds
+)
+
+// nameKindOf has the kinds by their words in schemas.
+var nameKindOf = map[string]nameKind{"topic": topicName, "group": groupName, "transaction": transactionName, "cluster": clusterName}
+
+func (e *Edits) names(kind nameKind) *Names {
+	return [...]*Names{&e.Topics, &e.Groups, &e.Transactions, &e.Clusters}[kind]
+}
+
+// outline is all that plans depend on in the edits that Rewriter.With can replace.
+type outline struct {
+	names             [nameKinds]struct{ request, response, prefixes bool }
+	produced, fetched bool
+}
+
+func (e *Edits) outline() (v outline) {
+	for kind := range nameKinds {
+		n, has := e.names(kind), &v.names[kind]
+		has.request, has.response, has.prefixes = n.Request != nil, n.Response != nil, n.Prefixes
+	}
+	v.produced, v.fetched = e.Records.Request != nil, e.Records.Response != nil
+	return v
+}
 
 // isolates reports whether names, ids or records are edited. Then what can't be read must
 // not pass: it could contain them.
 func (e *Edits) isolates() bool {
 	return e.Topics.active() || e.Groups.active() || e.Transactions.active() || e.Clusters.active() ||
-		e.Brokers.active() || e.Producers.active() || e.Records.Request != nil || e.Records.Response != nil
+		e.Brokers.active() || e.Producers.active() || e.Records.active()
 }

@@ -245,7 +245,7 @@ func stopOf(t testing.TB, r *Rewriter, frame []byte, at int, v *vector) int {
 	if !p.touched {
 		return 0
 	}
-	e := editor{src: frame, ctx: contextOf(v, 1), plan: p}
+	e := editor{src: frame, rewriter: r, ctx: *contextOf(v, 1), plan: p}
 	return e.read(frame, p.program, at, 1)
 }
 

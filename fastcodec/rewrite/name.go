@@ -74,7 +74,7 @@ func (e *editor) names(b []byte, o *message.Op, off int) int {
 // hidden.
 func (e *editor) replace(o *message.Op, r *rule, off, start, end int) int {
 	old := e.src[start:end:end]
-	name, action := r.name(old, e.scratch(off, len(old)))
+	name, action := e.rewriter.names[r.name](old, e.scratch(off, len(old)))
 	if action != Replace || len(name) > fastcodec.MaxString {
 		return e.settle(r, off, end, action)
 	}
@@ -125,7 +125,7 @@ func (e *editor) apply(b []byte, o *message.Op, r *rule, off, start, end int) in
 		}
 	}
 	scratch := e.scratch(off, end-start)
-	name, action := r.name(old, scratch)
+	name, action := e.rewriter.names[r.name](old, scratch)
 	if action != Replace || len(name)+len(rest) > fastcodec.MaxString {
 		return e.settle(r, off, end, action)
 	}

@@ -120,8 +120,7 @@ func (c *compiler) markEntity(n *node, at int, f *field, e *schema.Entity) {
 	if cond.Arg == inBatches {
 		c.markRecords(n, f)
 	}
-	names, ids, active := c.editsOf(e.Kind)
-	if !active {
+	if _, _, active := c.editsOf(e.Kind); !active {
 		return
 	}
 	refuse := func(want string) {
@@ -145,8 +144,8 @@ func (c *compiler) markEntity(n *node, at int, f *field, e *schema.Entity) {
 		return
 	}
 
-	r := c.newRule(cond.Form, names, ids)
-	if r.name == nil && r.id == nil {
+	r := c.newRule(cond.Form, e.Kind)
+	if !r.named && r.id == nil {
 		return // only the other direction is edited
 	}
 	possible := false
@@ -166,20 +165,19 @@ func (c *compiler) markEntity(n *node, at int, f *field, e *schema.Entity) {
 			f.edit.anyType = &test{how: byNumber, field: r.test.field, number: aclTypeAny}
 		}
 	}
-	r.element = f.Schema.Array || r.name != nil && r.form != schema.EmbeddedForm && n.hide()
+	r.element = f.Schema.Array || r.named && r.form != schema.EmbeddedForm && n.hide()
 	f.edit.rules = append(f.edit.rules, r)
 	f.edit.always = len(f.edit.rules) == 1 && r.test.how == always && r.form == schema.Plain
 	f.code = c.codeOf(f, &cond)
 }
 
 // newRule returns a rule with the functions for this direction.
-func (c *compiler) newRule(form schema.Form, names *Names, ids *IDs) rule {
+func (c *compiler) newRule(form schema.Form, kind string) rule {
 	r := rule{form: form, response: c.response}
-	switch {
-	case names != nil && c.response:
-		r.name, r.prefixes = names.Response, names.Prefixes
+	switch names, ids, _ := c.editsOf(kind); {
 	case names != nil:
-		r.name, r.prefixes = names.Request, names.Prefixes
+		r.name, r.prefixes = nameFunc(nameKindOf[kind], c.response), names.Prefixes
+		r.named = c.r.names[r.name] != nil
 	case ids != nil && c.response:
 		r.id = ids.Response
 	case ids != nil:
@@ -226,15 +224,10 @@ func (n *node) hide() bool {
 // editsOf returns the edits for a kind of entity. active reports whether there are any.
 func (c *compiler) editsOf(kind string) (names *Names, ids *IDs, active bool) {
 	e := &c.r.edits
+	if k, ok := nameKindOf[kind]; ok {
+		names = e.names(k)
+	}
 	switch kind {
-	case "topic":
-		names = &e.Topics
-	case "group":
-		names = &e.Groups
-	case "transaction":
-		names = &e.Transactions
-	case "cluster":
-		names = &e.Clusters
 	case "broker":
 		ids = &e.Brokers
 	case "producer":

@@ -10,7 +10,6 @@ import (
 
 // plan is what to do with a message at one version. It is immutable.
 type plan struct {
-	rewriter *Rewriter
 	schema   *schema.Message
 	version  int16
 	key      fastcodec.APIKey
@@ -67,7 +66,7 @@ type edit struct {
 // compile returns the plan for a message at a version. response selects the functions
 // that edit it.
 func (r *Rewriter) compile(m *schema.Message, version int16, response bool) *plan {
-	p := &plan{rewriter: r, schema: m, version: version, key: fastcodec.APIKey(m.API.Key)}
+	p := &plan{schema: m, version: version, key: fastcodec.APIKey(m.API.Key)}
 	if m.Kind == schema.Request || m.Kind == schema.Response {
 		p.header = m.HeaderVersion(version)
 	}

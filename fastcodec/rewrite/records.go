@@ -15,21 +15,23 @@ const inBatches = "batches"
 
 // recordsEdit says how to edit the records in a field.
 type recordsEdit struct {
-	choose RecordsFunc
-	rename NameFunc // turns the topic's name into the client's; nil if it already is
-	name   *source  // of the topic; nil if the version lacks it
-	id     *source  // the same
-	cut    bool     // the last batch may be incomplete: brokers cut it at a size limit
+	name     *source // of the topic; nil if the version lacks it
+	id       *source // the same
+	response bool
+}
+
+func (r *Records) function(response bool) RecordsFunc {
+	if response {
+		return r.Response
+	}
+	return r.Request
 }
 
 // markRecords sets the edit of a field with records. The struct around its partition has
 // the topic.
 func (c *compiler) markRecords(n *node, f *field) {
-	r := &recordsEdit{choose: c.r.edits.Records.Request}
-	if c.response {
-		r.choose, r.rename, r.cut = c.r.edits.Records.Response, c.r.edits.Topics.Response, true
-	}
-	if r.choose == nil {
+	r := &recordsEdit{response: c.response}
+	if c.r.edits.Records.function(c.response) == nil {
 		return
 	}
 	if n.parent != nil {
@@ -91,14 +93,14 @@ func (e *editor) chosen(b []byte, r *recordsEdit, off int) func(records.Record, 
 	}
 	if r.name != nil {
 		name := e.text(b, r.name)
-		if r.rename != nil {
-			if changed, action := r.rename(name, e.scratch(off, len(name))); action == Replace {
+		if rename := e.rewriter.edits.Topics.Response; r.response && rename != nil {
+			if changed, action := rename(name, e.scratch(off, len(name))); action == Replace {
 				name = changed
 			}
 		}
-		t.Name = e.plan.rewriter.topics.Name(name, fastcodec.UUID{})
+		t.Name = e.rewriter.topics.Name(name, fastcodec.UUID{})
 	}
-	e.editRecord = r.choose(t)
+	e.editRecord = e.rewriter.edits.Records.function(r.response)(t)
 	return e.editRecord
 }
 
@@ -112,7 +114,7 @@ func (e *editor) mapRecords(o *message.Op, f func(records.Record, *records.Edit)
 		e.mapper = mappers.Get().(*records.Mapper)
 	}
 	at, field := e.dstOffset(off), wholeBatches(e.src[start:end:end])
-	if len(field) < end-start && !o.Edit.(*edit).records.cut {
+	if len(field) < end-start && !o.Edit.(*edit).records.response {
 		return nil, fastcodec.ErrShort
 	}
 	e.copyTo(start)

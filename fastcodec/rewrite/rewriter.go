@@ -15,14 +15,23 @@ import (
 
 // Rewriter edits frames. Any number of goroutines may use one.
 type Rewriter struct {
-	edits     Edits
-	isolates  bool
-	versions  bool // ApiVersions responses are edited
-	requests  plans
-	responses plans
-	topics    fastcodec.TopicNames // to have names as strings without allocating them
-	force     bool                 // for tests: write values that didn't change, too
+	edits    Edits
+	names    [2 * nameKinds]NameFunc // see nameFunc
+	isolates bool
+	versions bool // ApiVersions responses are edited
+	*planSet
+	*family
+	force bool // for tests: write values that didn't change, too
 }
+
+// family is what a Rewriter shares with those that With makes of it.
+type family struct {
+	topics fastcodec.TopicNames // to have names as strings without allocating them
+	sets   sync.Map             // Edits.outline -> *planSet
+}
+
+// planSet has the plans of all Rewriters of a family whose edits have the same outline.
+type planSet struct{ requests, responses plans }
 
 // plans has the plans for requests or responses by API key, compiled or not.
 type plans []struct {
@@ -37,11 +46,55 @@ func Compile(edits Edits) (*Rewriter, error) {
 	if slices.Contains(v.Hide, fastcodec.APIVersions) {
 		return nil, fmt.Errorf("rewrite: clients need %v: it can't be hidden", fastcodec.APIVersions)
 	}
-	r := &Rewriter{edits: edits, isolates: edits.isolates()}
+	return new(family).rewriter(edits), nil
+}
+
+// With returns a Rewriter for one client or tenant. It is like r, but has the Topics, Groups,
+// Transactions and Records of edits, where those have a function. Other fields of edits are
+// ignored. The result shares its compiled messages with r, so it takes only a few hundred bytes.
+func (r *Rewriter) With(edits Edits) *Rewriter {
+	all := r.edits
+	for kind := range clusterName {
+		if n := edits.names(kind); n.active() {
+			*all.names(kind) = *n
+		}
+	}
+	if edits.Records.active() {
+		all.Records = edits.Records
+	}
+	return r.family.rewriter(all)
+}
+
+func (f *family) rewriter(edits Edits) *Rewriter {
+	r := &Rewriter{edits: edits, isolates: edits.isolates(), family: f}
+	v := &edits.Versions
 	r.versions = r.isolates || v.Clamp || v.Range != nil || len(v.Hide) > 0
+	for kind := range nameKinds {
+		n := edits.names(kind)
+		r.names[nameFunc(kind, false)], r.names[nameFunc(kind, true)] = n.Request, n.Response
+	}
+	set, ok := f.sets.Load(edits.outline())
+	if !ok {
+		set, _ = f.sets.LoadOrStore(edits.outline(), newPlanSet())
+	}
+	r.planSet = set.(*planSet)
+	return r
+}
+
+// nameFunc returns the index of a function in Rewriter.names. Plans are shared, so they
+// have that in place of the function.
+func nameFunc(kind nameKind, response bool) uint8 {
+	if response {
+		kind += nameKinds
+	}
+	return uint8(kind)
+}
+
+func newPlanSet() *planSet {
+	set := new(planSet)
 	for key := range fastcodec.APIKeys() {
 		lowest, highest, _ := key.Versions()
-		for _, p := range []*plans{&r.requests, &r.responses} {
+		for _, p := range []*plans{&set.requests, &set.responses} {
 			for len(*p) <= int(key) {
 				*p = append(*p, plans{{}}...)
 			}
@@ -49,7 +102,7 @@ func Compile(edits Edits) (*Rewriter, error) {
 			(*p)[key].versions = make([]atomic.Pointer[plan], int(highest)-int(lowest)+1)
 		}
 	}
-	return r, nil
+	return set
 }
 
 // at returns where the plan for an API and version is kept, or nil if this module

@@ -15,7 +15,8 @@ import (
 type rule struct {
 	test     test
 	form     schema.Form
-	name     NameFunc
+	named    bool  // the field has a name, and there is a function for it
+	name     uint8 // index of that function in Rewriter.names
 	id       func(int64) int64
 	element  bool    // the name is an array element, or inside of one, and can be hidden
 	prefixes bool    // Names.Prefixes
