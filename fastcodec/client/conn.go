@@ -1,0 +1,168 @@
+package client
+
+import (
+	"context"
+	"fmt"
+	"math"
+	"net"
+	"sync/atomic"
+	"time"
+
+	"github.com/kafkawire/kafkawire/fastcodec"
+)
+
+// Conn is a connection to a broker or controller. Any number of goroutines may use it, each
+// with a response value of its own. It has one request in flight at a time.
+type Conn struct {
+	conn      net.Conn
+	socket    net.Conn // conn without TLS, whose Close can block
+	timeout   time.Duration
+	limits    fastcodec.Limits
+	mechanism *Mechanism
+	served    map[fastcodec.APIKey]versionSet // nil if the broker wasn't asked
+	closed    atomic.Pointer[error]           // the reason; nil while open
+
+	// turn is a lock that a context can stop waiting for. It guards the following fields.
+	turn     chan struct{}
+	header   fastcodec.RequestHeaderData
+	encoder  fastcodec.Encoder
+	reader   *fastcodec.Reader
+	timer    *time.Timer // enforces timeout
+	loans    loans
+	session  session
+	answered bool // the peer has sent a frame
+	admitted bool // it has answered a request that a SASL listener refuses to strangers
+}
+
+// Do sends a request and parses the response into resp. req points to the RequestData of a
+// package below fastcodec/api, and resp to its Response. Error codes in the response aren't
+// errors of Do. After an error, don't read resp.
+//
+// Do uses the highest version that the broker serves and that can carry the request. It
+// never drops what identifies a topic: a Produce request that has only names is sent at
+// version 12 at most. resp.Version tells the choice.
+//
+// A Produce request with acks 0 has no response: Do returns when it is written, and leaves
+// resp as it is. resp may always be nil, which discards the response.
+//
+// Do allocates nothing if req and resp are reused and ctx can't be cancelled.
+func (c *Conn) Do(ctx context.Context, req fastcodec.Appender, resp fastcodec.Message) error {
+	return c.DoVersion(ctx, fastcodec.NoVersion, req, resp)
+}
+
+// DoVersion is like [Conn.Do] at the given version; [fastcodec.NoVersion] lets it choose. It
+// sends nothing if the broker doesn't serve the version, or if that would drop what
+// identifies a topic. req and resp may be of the caller's own types.
+func (c *Conn) DoVersion(ctx context.Context, version int16, req fastcodec.Appender, resp fastcodec.Message) error {
+	version, err := c.choose(version, req, resp)
+	if err != nil {
+		return err
+	}
+	select {
+	case c.turn <- struct{}{}:
+	case <-ctx.Done():
+		return fmt.Errorf("%v request: not sent: %w", req.APIKey(), ctx.Err())
+	}
+	defer func() { <-c.turn }()
+	if c.session.due() && c.closed.Load() == nil {
+		if err := c.reauthenticate(ctx); err != nil {
+			return err
+		}
+	}
+	return c.request(ctx, version, req, resp)
+}
+
+// Close closes the connection. Calls that are in progress fail; responses stay valid.
+func (c *Conn) Close() error {
+	if !c.closed.CompareAndSwap(nil, new(net.ErrClosed)) {
+		return nil
+	}
+	return c.conn.Close()
+}
+
+// abort closes the connection at once. It returns the first reason for which it was closed.
+func (c *Conn) abort(reason error) error {
+	c.closed.CompareAndSwap(nil, &reason)
+	c.socket.Close()
+	return *c.closed.Load()
+}
+
+// request sends a request and parses its response. The caller has the turn.
+func (c *Conn) request(ctx context.Context, version int16, req fastcodec.Appender, resp fastcodec.Message) error {
+	key, h := req.APIKey(), &c.header
+	h.Key, h.Version, h.CorrelationID = key, version, (h.CorrelationID+1)&math.MaxInt32
+	c.encoder.Class = fastcodec.Medium
+	if key == fastcodec.Produce {
+		c.encoder.Class = fastcodec.Bulk
+	}
+	defer c.encoder.Release()
+	if err := c.encoder.Request(h, req); err != nil {
+		return err
+	}
+	acks, produce := fastcodec.PeekProduceAcks(c.encoder.Bytes()[fastcodec.SizePrefix:])
+	oneWay := produce && acks == 0
+	frame, err := c.exchange(ctx, c.encoder.Bytes(), oneWay)
+	if err != nil {
+		return fmt.Errorf("%v request v%d: %w", key, version, err)
+	}
+	if oneWay {
+		return nil
+	}
+	body, err := c.body(frame.Payload())
+	if err != nil {
+		frame.Release()
+		return c.abort(fmt.Errorf("%v response v%d: %w", key, version, err))
+	}
+	c.admitted = c.admitted || key != fastcodec.APIVersions
+	if resp == nil {
+		frame.Release()
+		return nil
+	}
+	c.loans.lend(resp, frame)
+	return resp.Parse(body, fastcodec.ResponseBodyVersion(key, version, body, func(body []byte, version int16) bool {
+		return resp.Parse(body, version) == nil && len(resp.Trailing()) == 0
+	}))
+}
+
+// body checks that payload is the response to the last request, and returns its body.
+func (c *Conn) body(payload []byte) ([]byte, error) {
+	if id, ok := fastcodec.PeekCorrelationID(payload); ok && id != c.header.CorrelationID {
+		return nil, fmt.Errorf("wrong correlation id %d, want %d", id, c.header.CorrelationID)
+	}
+	_, body, err := fastcodec.ParseResponse(payload, c.header.Key, c.header.Version)
+	return body, err
+}
+
+// exchange writes a frame and, unless oneWay is set, reads one. Once it has begun to write,
+// any failure closes the connection.
+func (c *Conn) exchange(ctx context.Context, out []byte, oneWay bool) (in fastcodec.Frame, err error) {
+	if reason := c.closed.Load(); reason != nil {
+		return in, closedError(*reason)
+	}
+	if ctx.Done() != nil {
+		if err := ctx.Err(); err != nil {
+			return in, fmt.Errorf("not sent: %w", err)
+		}
+		defer context.AfterFunc(ctx, func() { c.abort(silenceError(ctx.Err())) })()
+	}
+	if _, ok := ctx.Deadline(); !ok && c.timeout > 0 {
+		c.startTimer()
+		defer c.timer.Stop()
+	}
+	if _, err = c.conn.Write(out); err == nil && !oneWay {
+		in, err = c.reader.Next()
+		c.answered = c.answered || err == nil
+	}
+	if err != nil {
+		return in, c.abort(c.diagnose(err))
+	}
+	return in, nil
+}
+
+func (c *Conn) startTimer() {
+	if c.timer != nil {
+		c.timer.Reset(c.timeout)
+		return
+	}
+	c.timer = time.AfterFunc(c.timeout, func() { c.abort(silenceError(context.DeadlineExceeded)) })
+}

@@ -1,0 +1,168 @@
+package client_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/api/findcoordinator"
+	"github.com/kafkawire/kafkawire/fastcodec/api/produce"
+	"github.com/kafkawire/kafkawire/fastcodec/client"
+	"github.com/kafkawire/kafkawire/fastcodec/internal/life"
+	"github.com/kafkawire/kafkawire/internal/brokertest"
+	"github.com/kafkawire/kafkawire/internal/testenv"
+)
+
+func must(t testing.TB, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func wantError(t *testing.T, err error, text string) {
+	t.Helper()
+	if err == nil || !strings.Contains(err.Error(), text) || strings.Contains(err.Error(), "\n") {
+		t.Errorf("error %q, want one line with %q", err, text)
+	}
+}
+
+// connect connects to b in memory.
+func connect(t *testing.T, b *brokertest.Broker, o client.Options) *client.Conn {
+	t.Helper()
+	o.DialFunc = b.Pipe
+	c, err := client.Dial(t.Context(), "broker:9092", o)
+	must(t, err)
+	t.Cleanup(func() { c.Close() })
+	return c
+}
+
+// echo answers FindCoordinator with the key as the host. The key "slow" takes a minute.
+func echo(r brokertest.Request) fastcodec.Appender {
+	var req findcoordinator.Request
+	if r.Key() != fastcodec.FindCoordinator || req.Parse(r.Body, r.Version()) != nil {
+		return nil
+	}
+	if string(req.Key()) == "slow" {
+		time.Sleep(time.Minute)
+	}
+	return &findcoordinator.ResponseData{Host: req.Key()}
+}
+
+func find(key string) *findcoordinator.RequestData {
+	return &findcoordinator.RequestData{Key: []byte(key)}
+}
+
+// ping checks that echo answers.
+func ping(ctx context.Context, c *client.Conn, key string) error {
+	var resp findcoordinator.Response
+	if err := c.Do(ctx, find(key), &resp); err != nil {
+		return err
+	}
+	if string(resp.Host()) != key {
+		return fmt.Errorf("response %q to request %q", resp.Host(), key)
+	}
+	return nil
+}
+
+func TestResponsesOutliveOtherCallsAndClose(t *testing.T) {
+	c := connect(t, &brokertest.Broker{Answer: echo}, client.Options{})
+	responses := make([]findcoordinator.Response, 200)
+	var callers sync.WaitGroup
+	for i := range responses {
+		callers.Go(func() {
+			for round := range 3 {
+				if err := c.Do(t.Context(), find(fmt.Sprint(i, round)), &responses[i]); err != nil {
+					t.Error(err)
+				}
+			}
+		})
+	}
+	callers.Wait()
+	must(t, c.Close())
+	for i := range responses {
+		if got, want := string(responses[i].Host()), fmt.Sprint(i, 2); got != want {
+			t.Errorf("response %q, want %q", got, want)
+		}
+	}
+}
+
+func TestLateResponseReachesNobody(t *testing.T) {
+	for _, want := range []error{context.Canceled, context.DeadlineExceeded, net.ErrClosed} {
+		synctest.Test(t, func(t *testing.T) {
+			c := connect(t, &brokertest.Broker{Answer: echo}, client.Options{})
+			ctx, cancel := context.WithCancel(t.Context())
+			defer cancel()
+			switch want {
+			case context.Canceled:
+				time.AfterFunc(time.Second, cancel)
+			case net.ErrClosed:
+				time.AfterFunc(time.Second, func() { c.Close() })
+			}
+			if err := ping(ctx, c, "slow"); !errors.Is(err, want) {
+				t.Errorf("error %v, want %v", err, want)
+			}
+			time.Sleep(time.Minute)
+			if err := ping(t.Context(), c, "next"); !errors.Is(err, net.ErrClosed) || errors.Is(err, context.Canceled) {
+				t.Errorf("after %v: error %v, want net.ErrClosed alone", want, err)
+			}
+		})
+	}
+}
+
+func TestCancellationBeforeSendingKeepsTheConnection(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := connect(t, &brokertest.Broker{Answer: echo}, client.Options{})
+		long, cancel := context.WithTimeout(t.Context(), time.Hour) // replaces Options.Timeout
+		defer cancel()
+		slow := make(chan error)
+		go func() { slow <- ping(long, c, "slow") }()
+		synctest.Wait()
+		short, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		wantError(t, ping(short, c, "waits"), "not sent")
+		must(t, <-slow)
+		for range 20 {
+			wantError(t, ping(short, c, "expired"), "not sent")
+		}
+		must(t, ping(t.Context(), c, "next"))
+		time.Sleep(time.Hour)
+		must(t, ping(t.Context(), c, "idle"))
+	})
+}
+
+func TestProduceWithAcksZeroAwaitsNoResponse(t *testing.T) {
+	c := connect(t, &brokertest.Broker{Answer: echo}, client.Options{})
+	must(t, c.Do(t.Context(), &produce.RequestData{}, new(produce.Response)))
+	must(t, ping(t.Context(), c, "next"))
+}
+
+func TestDoAllocatesNothing(t *testing.T) {
+	if testenv.Race || life.Debug {
+		t.Skip("pools drop buffers in this build")
+	}
+	answers := map[fastcodec.APIKey]fastcodec.Appender{
+		fastcodec.Produce:         &produce.ResponseData{},
+		fastcodec.FindCoordinator: &findcoordinator.ResponseData{Host: make([]byte, 30000)},
+	}
+	b := brokertest.Broker{Answer: func(r brokertest.Request) fastcodec.Appender { return answers[r.Key()] }}
+	c, err := client.Dial(t.Context(), brokertest.Listen(t, b.Serve), client.Options{})
+	must(t, err)
+	defer c.Close()
+	records, key := &produce.RequestData{Acks: 1}, find("group")
+	records.AddPartition([]byte("orders"), fastcodec.UUID{}, 0).Records = make([]byte, 1<<20)
+	produced, found := new(produce.Response), new(findcoordinator.Response)
+	if n := testing.AllocsPerRun(100, func() {
+		must(t, c.Do(context.Background(), records, produced))
+		must(t, c.Do(context.Background(), key, found))
+	}); n != 0 {
+		t.Errorf("%v allocations per two requests", n)
+	}
+}

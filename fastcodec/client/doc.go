@@ -1,0 +1,27 @@
+// Package client sends requests over one connection to one Kafka broker or controller. It is
+// no producer or consumer: it doesn't route, retry, reconnect or join groups.
+//
+//	c, err := client.Dial(ctx, "localhost:9092", client.Options{})
+//	if err != nil {
+//		return err
+//	}
+//	defer c.Close()
+//	req := describecluster.NewRequestData()
+//	var resp describecluster.Response
+//	if err := c.Do(ctx, &req, &resp); err != nil {
+//		return err
+//	}
+//	fmt.Printf("%v %s\n", resp.ErrorCode(), resp.ClusterID())
+//
+// # How long a response is valid
+//
+// A response is read in place. It is valid until the same response value is passed to
+// [Conn.Do] or [Conn.DoVersion] again, and so is everything that its accessors returned.
+// Other requests and [Conn.Close] don't affect it.
+//
+// # Timeouts
+//
+// If a call times out or is cancelled while its request is in flight, the connection is
+// closed, so that the late response reaches nobody. The broker may have carried out the
+// request. Later calls return an error that wraps [net.ErrClosed].
+package client

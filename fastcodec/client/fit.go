@@ -1,0 +1,193 @@
+// Which versions can carry a request. The encoder can't tell: like Kafka's, it silently drops
+// ignorable fields, and the names and ids of topics are ignorable.
+
+package client
+
+import (
+	"fmt"
+	"reflect"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+
+	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/internal/schema"
+)
+
+// fit holds the versions that suit the values of a struct.
+type fit struct {
+	writable   versionSet // they have all fields that are set and not ignorable
+	identified versionSet // each topic keeps its name or its id
+}
+
+// requestType describes a generated RequestData.
+type requestType struct {
+	path   string // of its package
+	fields []field
+}
+
+// field is a field whose value can rule out versions.
+type field struct {
+	index      int
+	versions   versionSet
+	required   bool // it isn't ignorable, and some versions lack it
+	identifies bool // it is a topic's name or id
+	isSet      func(reflect.Value) bool
+	nested     []field
+}
+
+var (
+	requestTypes sync.Map // from reflect.Type to *requestType
+	apiPath      = reflect.TypeFor[fastcodec.APIKey]().PkgPath() + "/api/"
+)
+
+// generated returns the struct that t points to if it is of a package below fastcodec/api.
+func generated(t reflect.Type) reflect.Type {
+	if t == nil || t.Kind() != reflect.Pointer || !strings.HasPrefix(t.Elem().PkgPath(), apiPath) {
+		return nil
+	}
+	return t.Elem()
+}
+
+// typeOf returns the description of req, or nil if its type is the caller's own. It fails if
+// req is no request, or resp isn't its response.
+func typeOf(req fastcodec.Appender, resp fastcodec.Message) (*requestType, error) {
+	data := generated(reflect.TypeOf(req))
+	if data == nil {
+		return nil, nil
+	}
+	cached, ok := requestTypes.Load(data)
+	if !ok {
+		if data.Name() != "RequestData" {
+			return nil, fmt.Errorf("%T is not a request: %w", req, fastcodec.ErrWrongBody)
+		}
+		m, err := schema.ByName(req.APIKey().String() + "Request")
+		if err != nil {
+			return nil, err
+		}
+		cached = &requestType{data.PkgPath(), fieldsOf(m.Root, data, m.Valid)}
+		requestTypes.Store(data, cached)
+	}
+	t := cached.(*requestType)
+	if view := generated(reflect.TypeOf(resp)); view != nil && (view.PkgPath() != t.path || view.Name() != "Response") {
+		return nil, fmt.Errorf("%T is not the response to %T: %w", resp, req, fastcodec.ErrWrongBody)
+	}
+	return t, nil
+}
+
+// fieldsOf returns the fields that can rule out some of the versions in which s occurs.
+func fieldsOf(s *schema.Struct, t reflect.Type, occurs schema.Versions) (fields []field) {
+	topicVaries := slices.ContainsFunc(s.Fields, func(f *schema.Field) bool {
+		return identifiesTopic(f) && !f.Versions.Covers(occurs)
+	})
+	for i, f := range s.Fields {
+		there := f.Versions.And(occurs)
+		if there.Empty() {
+			continue
+		}
+		member := t.Field(i) // the generator keeps the order
+		x := field{
+			index: i, versions: between(there.Min, there.Max), isSet: isSet(f, member.Type),
+			required: !f.Ignorable && there != occurs, identifies: topicVaries && identifiesTopic(f),
+		}
+		if f.Struct != nil {
+			x.nested = fieldsOf(f.Struct, structOf(member.Type), there)
+		}
+		if x.required || x.identifies || x.nested != nil {
+			fields = append(fields, x)
+		}
+	}
+	return fields
+}
+
+func identifiesTopic(f *schema.Field) bool {
+	return f.Name == "TopicId" || slices.ContainsFunc(f.Entities, func(e schema.Entity) bool { return e.Kind == "topic" })
+}
+
+// structOf returns t if it is a struct, or the struct that a slice or pointer type holds.
+func structOf(t reflect.Type) reflect.Type {
+	if t.Kind() == reflect.Struct {
+		return t
+	}
+	return t.Elem()
+}
+
+// isSet returns a function that reports whether a value of f differs from its default.
+func isSet(f *schema.Field, t reflect.Type) func(reflect.Value) bool {
+	nullIsSet := !f.Nullable.Empty() && !identifiesTopic(f)
+	switch {
+	case f.Default == "null" || f.Type == schema.Records:
+		return func(v reflect.Value) bool { return !v.IsNil() }
+	case t.Kind() == reflect.Slice:
+		return func(v reflect.Value) bool { return v.Len() > 0 || nullIsSet && v.IsNil() }
+	case f.Struct != nil:
+		return structIsSet(f.Struct, structOf(t))
+	case f.Default == "":
+		return func(v reflect.Value) bool { return !v.IsZero() }
+	case f.Default == "true":
+		return reflect.Value.IsZero
+	}
+	number, _ := strconv.ParseInt(f.Default, 0, 64)
+	return func(v reflect.Value) bool { return v.Int() != number }
+}
+
+// structIsSet is like isSet for a struct.
+func structIsSet(s *schema.Struct, t reflect.Type) func(reflect.Value) bool {
+	var tests []func(reflect.Value) bool
+	for i, f := range s.Fields {
+		tests = append(tests, isSet(f, t.Field(i).Type))
+	}
+	return func(v reflect.Value) bool {
+		v = reflect.Indirect(v)
+		for i, test := range tests {
+			if !v.IsValid() || test(v.Field(i)) {
+				return true
+			}
+		}
+		return false
+	}
+}
+
+func (t *requestType) fit(req fastcodec.Appender) fit {
+	return fitOf(t.fields, reflect.ValueOf(req))
+}
+
+// fitOf returns the fit of a struct, a pointer to one, or a slice of them.
+func fitOf(fields []field, v reflect.Value) fit {
+	all := fit{allVersions, allVersions}
+	switch v = reflect.Indirect(v); v.Kind() {
+	case reflect.Slice:
+		for i := range v.Len() {
+			all.narrow(fitOf(fields, v.Index(i)), allVersions)
+		}
+	case reflect.Struct:
+		var identified versionSet
+		for i := range fields {
+			f := &fields[i]
+			value := v.Field(f.index)
+			if !f.isSet(value) {
+				continue
+			}
+			if f.required {
+				all.writable &= f.versions
+			}
+			if f.identifies {
+				identified |= f.versions
+			}
+			if f.nested != nil {
+				all.narrow(fitOf(f.nested, value), f.versions)
+			}
+		}
+		if identified != 0 {
+			all.identified &= identified
+		}
+	}
+	return all
+}
+
+// narrow removes the versions that don't suit a part which is written at the given versions.
+func (f *fit) narrow(part fit, written versionSet) {
+	f.writable &= part.writable | ^written
+	f.identified &= part.identified | ^written
+}

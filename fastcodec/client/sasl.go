@@ -1,0 +1,130 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"time"
+
+	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/api/saslauthenticate"
+	"github.com/kafkawire/kafkawire/fastcodec/api/saslhandshake"
+)
+
+// session is the time for which an authentication holds (KIP-368).
+type session struct {
+	renewAt time.Time // zero if it doesn't expire
+	renewed time.Time // the end of the last re-authentication
+}
+
+func (s *session) due() bool { return !s.renewAt.IsZero() && time.Until(s.renewAt) <= 0 }
+
+// reauthenticate renews the session. Brokers allow that even after it has expired, so idle
+// connections need no timer. They allow it only once per second.
+func (c *Conn) reauthenticate(ctx context.Context) error {
+	ctx, cancel := withTimeout(ctx, c.timeout)
+	defer cancel()
+	select {
+	case <-time.After(time.Until(c.session.renewed.Add(time.Second))):
+	case <-ctx.Done():
+	}
+	err := ctx.Err()
+	if err == nil {
+		err = c.authenticate(ctx)
+	}
+	if err != nil {
+		return fmt.Errorf("re-authentication: %w", err)
+	}
+	c.session.renewed = time.Now()
+	return nil
+}
+
+// authenticate logs in. If the mechanism can't start, the connection stays usable.
+func (c *Conn) authenticate(ctx context.Context) error {
+	first, next, err := c.mechanism.Start(ctx)
+	if err != nil {
+		return fmt.Errorf("SASL %s: %w", c.mechanism.Name, err)
+	}
+	if err := c.converse(ctx, first, next); err != nil {
+		err = fmt.Errorf("SASL %s: %w", c.mechanism.Name, err)
+		c.abort(err)
+		return err
+	}
+	return nil
+}
+
+func (c *Conn) converse(ctx context.Context, message []byte, next Step) error {
+	version, send := c.served[fastcodec.SaslHandshake].highest(), c.sendToken
+	if version < 0 {
+		return errors.New("the peer doesn't serve SaslHandshake")
+	}
+	if version == 0 || c.served[fastcodec.SaslAuthenticate] == 0 {
+		version, send = 0, c.sendBareToken
+	}
+	if err := c.handshake(ctx, version); err != nil {
+		return err
+	}
+	for {
+		challenge, err := send(ctx, message)
+		if err != nil {
+			return err
+		}
+		if message, err = next(challenge); err != nil || message == nil {
+			return err
+		}
+	}
+}
+
+func (c *Conn) handshake(ctx context.Context, version int16) error {
+	var resp saslhandshake.Response
+	if err := c.request(ctx, version, &saslhandshake.RequestData{Mechanism: []byte(c.mechanism.Name)}, &resp); err != nil {
+		return err
+	}
+	switch code := resp.ErrorCode(); code {
+	case 0:
+		return nil
+	case fastcodec.CodeIllegalSaslState:
+		return fmt.Errorf("the port doesn't expect SASL: %v", code)
+	default:
+		var offered [][]byte
+		for i := range min(resp.Mechanisms().Len(), 10) {
+			offered = append(offered, resp.Mechanisms().At(i))
+		}
+		return fmt.Errorf("the peer offers %.40q: %v", offered, code)
+	}
+}
+
+// sendToken sends a message of the mechanism in a SaslAuthenticate request.
+func (c *Conn) sendToken(ctx context.Context, token []byte) ([]byte, error) {
+	var resp saslauthenticate.Response
+	sent := time.Now()
+	if err := c.request(ctx, c.served[fastcodec.SaslAuthenticate].highest(), &saslauthenticate.RequestData{AuthBytes: token}, &resp); err != nil {
+		return nil, err
+	}
+	if code := resp.ErrorCode(); code != 0 {
+		return nil, fmt.Errorf("%v: %.300q", code, resp.ErrorMessage())
+	}
+	c.session.renewAt = time.Time{}
+	if ms := resp.SessionLifetimeMs(); ms > 0 && ms < math.MaxInt64/int64(time.Millisecond) {
+		// The remaining fifth is for a request that is on its way.
+		c.session.renewAt = sent.Add(time.Duration(ms) * time.Millisecond / 5 * 4)
+	}
+	return resp.AuthBytes(), nil
+}
+
+// sendBareToken sends a message of the mechanism without a header, as brokers before Kafka
+// 1.0 expect. They refuse it by closing the connection.
+func (c *Conn) sendBareToken(ctx context.Context, token []byte) ([]byte, error) {
+	out, err := fastcodec.AppendFrame(nil, token)
+	if err != nil {
+		return nil, err
+	}
+	frame, err := c.exchange(ctx, out, false)
+	if closedByPeer(err) {
+		return nil, fmt.Errorf("the credentials may be wrong: %w", err)
+	} else if err != nil {
+		return nil, err
+	}
+	return frame.Payload(), nil
+}

@@ -1,0 +1,95 @@
+package client_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/client"
+	"github.com/kafkawire/kafkawire/internal/brokertest"
+)
+
+func plainBroker() *brokertest.Broker {
+	return &brokertest.Broker{Answer: echo, Mechanism: "PLAIN", Token: brokertest.Accept("\x00alice\x00hunter2")}
+}
+
+func TestDialContextReturnsAnAuthenticatedConnection(t *testing.T) {
+	b := plainBroker()
+	b.TLS = brokertest.TLS(t)
+	o := client.Options{TLS: b.TLS, SASL: client.Plain("alice", "hunter2")}
+	ctx, cancel := context.WithCancel(t.Context())
+	conn, err := o.DialContext(ctx, "tcp", brokertest.Listen(t, b.Serve))
+	cancel()
+	must(t, err)
+	c, err := client.New(t.Context(), conn, client.Options{})
+	must(t, err)
+	defer c.Close()
+	must(t, ping(t.Context(), c, "group"))
+	if text := fmt.Sprintf("%+v %+v", o, o.SASL); strings.Contains(text, "hunter2") {
+		t.Errorf("printed options show the password: %s", text)
+	}
+}
+
+func TestOldBrokerGetsBareTokens(t *testing.T) {
+	b := plainBroker()
+	b.Highest = highest{fastcodec.APIVersions: 0, fastcodec.SaslHandshake: 0, fastcodec.SaslAuthenticate: -1}
+	must(t, ping(t.Context(), connect(t, b, client.Options{SASL: client.Plain("alice", "hunter2")}), "group"))
+	_, err := client.Dial(t.Context(), "broker:9092", client.Options{SASL: client.Plain("alice", "wrong"), DialFunc: b.Pipe})
+	wantError(t, err, "credentials may be wrong")
+}
+
+func TestSessionIsRenewedWithANewToken(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var seen []string
+		b := brokertest.Broker{Answer: echo, Mechanism: "OAUTHBEARER", LifetimeMs: 10000, Token: func(token string) (string, error) {
+			switch seen = append(seen, token); {
+			case token == "\x01":
+				return "", errors.New("invalid_token")
+			case strings.Contains(token, "revoked"):
+				return `{"status":"invalid_token"}`, nil
+			}
+			return "", nil
+		}}
+		token, failure := "first", error(nil)
+		c := connect(t, &b, client.Options{SASL: client.OAuthBearer(func(context.Context) (string, error) { return token, failure }, map[string]string{"pool": "p"})})
+		token, failure = "second", errors.New("provider is down")
+		time.Sleep(7 * time.Second)
+		must(t, ping(t.Context(), c, "not due"))
+		time.Sleep(2 * time.Second)
+		wantError(t, ping(t.Context(), c, "due"), "provider is down")
+		failure = nil
+		must(t, ping(t.Context(), c, "renews"))
+		must(t, ping(t.Context(), c, "not due"))
+		if want := []string{"n,,\x01auth=Bearer first\x01pool=p\x01\x01", "n,,\x01auth=Bearer second\x01pool=p\x01\x01"}; !slices.Equal(seen, want) {
+			t.Errorf("tokens %q, want %q", seen, want)
+		}
+		token = "revoked"
+		time.Sleep(time.Hour)
+		wantError(t, ping(t.Context(), c, "refused"), "invalid_token")
+		if err := ping(t.Context(), c, "closed"); !errors.Is(err, net.ErrClosed) {
+			t.Errorf("error %v, want net.ErrClosed", err)
+		}
+	})
+}
+
+func TestShortSessionIsRenewedOncePerSecond(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := plainBroker()
+		b.LifetimeMs = 100
+		c, start := connect(t, b, client.Options{SASL: client.Plain("alice", "hunter2")}), time.Now()
+		for range 3 {
+			time.Sleep(100 * time.Millisecond)
+			must(t, ping(t.Context(), c, "group"))
+		}
+		if took := time.Since(start); took != 2100*time.Millisecond {
+			t.Errorf("three renewals took %v", took)
+		}
+	})
+}

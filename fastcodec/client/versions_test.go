@@ -1,0 +1,101 @@
+package client_test
+
+import (
+	"testing"
+
+	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/api/apiversions"
+	"github.com/kafkawire/kafkawire/fastcodec/api/deletetopics"
+	"github.com/kafkawire/kafkawire/fastcodec/api/fetch"
+	"github.com/kafkawire/kafkawire/fastcodec/api/findcoordinator"
+	"github.com/kafkawire/kafkawire/fastcodec/api/metadata"
+	"github.com/kafkawire/kafkawire/fastcodec/api/produce"
+	"github.com/kafkawire/kafkawire/fastcodec/client"
+	"github.com/kafkawire/kafkawire/internal/brokertest"
+)
+
+type highest = map[fastcodec.APIKey]int16
+
+// wrapped is a request of a type that the client can't look into.
+type wrapped struct{ fastcodec.Appender }
+
+func TestChosenVersionCarriesTheRequest(t *testing.T) {
+	name, id := []byte("orders"), fastcodec.UUID{Lo: 7}
+	named, numbered := produce.RequestTopicData{Topic: name}, produce.RequestTopicData{TopicID: id}
+	both := produce.RequestTopicData{Topic: name, TopicID: id}
+	produces := func(topics ...produce.RequestTopicData) fastcodec.Appender {
+		return &produce.RequestData{Acks: 1, Topics: topics}
+	}
+	forgets := fetch.NewRequestData()
+	forgets.ForgottenTopicsData = []fetch.RequestForgottenTopicData{{Topic: name}}
+	const choose, lost = fastcodec.NoVersion, "name or id would be lost"
+	for _, tt := range []struct {
+		name                string
+		req                 fastcodec.Appender
+		served, given, want int16
+		err                 string
+	}{
+		{"names", produces(named), 13, choose, 12, ""},
+		{"ids", produces(numbered), 13, choose, 13, ""},
+		{"names and ids", produces(both), 13, choose, 13, ""},
+		{"names and ids, old broker", produces(both), 7, choose, 7, ""},
+		{"one topic lacks its id", produces(both, named), 13, choose, 12, ""},
+		{"newer broker", produces(named), 1000, choose, 12, ""},
+		{"a name and an id", produces(numbered, named), 13, choose, 0, lost},
+		{"ids, old broker", produces(numbered), 12, choose, 0, lost},
+		{"names at given v13", produces(named), 13, 13, 0, lost},
+		{"given", produces(named), 13, 5, 5, ""},
+		{"given and not served", produces(named), 7, 9, 0, "serves v0 to v7"},
+		{"given and unknown", produces(named), 1000, 999, 0, "unsupported version"},
+		{"API not served", produces(named), -1, choose, 0, "serves no known version"},
+		{"forgotten topics", &forgets, 18, choose, 12, ""},
+		{"list of names", &deletetopics.RequestData{TopicNames: [][]byte{name}}, 6, choose, 5, ""},
+		{"Metadata by id, old broker", &metadata.RequestData{Topics: []metadata.RequestTopicData{{TopicID: id}}}, 9, choose, 0, lost},
+		{"removed field", find("group"), 6, choose, 3, ""},
+		{"added field, old broker", &findcoordinator.RequestData{KeyType: 1}, 0, choose, 0, "KeyType"},
+		{"own type", wrapped{produces(named)}, 13, choose, 0, "use DoVersion"},
+		{"own type, given", wrapped{produces(named)}, 13, 12, 12, ""},
+		{"a response", &produce.ResponseData{}, 13, choose, 0, "is not a request"},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			var sent int16
+			b := brokertest.Broker{Highest: highest{tt.req.APIKey(): tt.served}, Answer: func(r brokertest.Request) fastcodec.Appender {
+				sent = r.Version()
+				return new(fastcodec.Raw)
+			}}
+			if err := connect(t, &b, client.Options{}).DoVersion(t.Context(), tt.given, tt.req, nil); tt.err != "" {
+				wantError(t, err, tt.err)
+			} else {
+				must(t, err)
+			}
+			if sent != tt.want {
+				t.Errorf("sent v%d, want v%d", sent, tt.want)
+			}
+		})
+	}
+}
+
+func TestResponseOfAnotherTypeIsRefused(t *testing.T) {
+	c := connect(t, &brokertest.Broker{Answer: echo}, client.Options{})
+	wantError(t, c.Do(t.Context(), find("group"), new(metadata.Response)), "is not the response")
+	wantError(t, c.Do(t.Context(), find("group"), new(findcoordinator.Request)), "is not the response")
+}
+
+func TestOldBrokerIsAskedAtVersionZero(t *testing.T) {
+	c := connect(t, &brokertest.Broker{Answer: echo, Highest: highest{fastcodec.APIVersions: 0, fastcodec.FindCoordinator: 1}}, client.Options{})
+	if lo, hi, ok := c.Versions(fastcodec.FindCoordinator); lo != 0 || hi != 1 || !ok {
+		t.Errorf("Versions = %d, %d, %v", lo, hi, ok)
+	}
+	must(t, ping(t.Context(), c, "group"))
+	req, resp := apiversions.NewRequestData(), apiversions.Response{}
+	must(t, c.DoVersion(t.Context(), 4, &req, &resp))
+	if resp.Version() != 0 || resp.ErrorCode() != fastcodec.CodeUnsupportedVersion {
+		t.Errorf("ApiVersions v4 gave v%d with %v", resp.Version(), resp.ErrorCode())
+	}
+}
+
+func TestBrokerWithoutAPIVersionsTakesGivenVersions(t *testing.T) {
+	c := connect(t, &brokertest.Broker{Answer: echo, Highest: highest{fastcodec.APIVersions: -1}}, client.Options{NoAPIVersions: true})
+	wantError(t, ping(t.Context(), c, "group"), "use DoVersion")
+	must(t, c.DoVersion(t.Context(), 0, find("group"), new(findcoordinator.Response)))
+}
