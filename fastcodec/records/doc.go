@@ -63,7 +63,7 @@
 //
 // It also reads compressed data that Kafka refuses, unless [Reader.Strict] is set:
 //
-//   - snappy with the S2 extension, or with a xerial version below 1
+//   - snappy with the S2 extension
 //   - lz4 with linked blocks, with data after its first frame, with an empty block, or with a
 //     block that doesn't end in 5 literal bytes
 //   - zstd with a window above 128 MiB

@@ -8,13 +8,12 @@ import (
 // The decoders of this package read more than Kafka's. These are the causes for which a Strict
 // Reader refuses such data.
 var (
-	errS2            = errors.New("snappy: block uses the S2 extension, which Kafka can't read")
-	errXerialVersion = errors.New("snappy: xerial version below 1, which Kafka refuses")
-	errLZ4Frames     = errors.New("lz4: data after the first frame, which Kafka doesn't read")
-	errLZ4Linked     = errors.New("lz4: linked blocks, which Kafka can't read")
-	errLZ4Empty      = errors.New("lz4: empty block, at which Kafka stops reading")
-	errLZ4End        = errors.New("lz4: block doesn't end in 5 literal bytes, which Kafka's decoder requires")
-	errZstdWindow    = errors.New("zstd: window above 128 MiB, which Kafka refuses")
+	errS2         = errors.New("snappy: block uses the S2 extension, which Kafka can't read")
+	errLZ4Frames  = errors.New("lz4: data after the first frame, which Kafka doesn't read")
+	errLZ4Linked  = errors.New("lz4: linked blocks, which Kafka can't read")
+	errLZ4Empty   = errors.New("lz4: empty block, at which Kafka stops reading")
+	errLZ4End     = errors.New("lz4: block doesn't end in 5 literal bytes, which Kafka's decoder requires")
+	errZstdWindow = errors.New("zstd: window above 128 MiB, which Kafka refuses")
 )
 
 // maxKafkaZstdWindow is the default limit of libzstd, which Kafka keeps.
@@ -38,9 +37,6 @@ func checkStrict(codec Codec, src []byte) error {
 func checkSnappy(src []byte) (err error) {
 	if !isXerial(src) {
 		return checkSnappyBlock(src)
-	}
-	if int32(binary.BigEndian.Uint32(src[len(xerialMagic):])) < 1 {
-		return errXerialVersion
 	}
 	for len(src) > 0 && err == nil {
 		var block []byte

@@ -51,7 +51,7 @@ func strictCases() []strictCase {
 		{"snappy block", Snappy, snappy, nil},
 		{"xerial", Snappy, xerial(xerialVersions, snappy), nil},
 		{"xerial with little-endian versions", Snappy, xerial("\x01\x00\x00\x00\x01\x00\x00\x00", snappy), nil},
-		{"xerial version 0", Snappy, xerial("\x00\x00\x00\x00\x00\x00\x00\x00", snappy), errXerialVersion},
+		{"xerial version 0", Snappy, xerial("\x00\x00\x00\x00\x00\x00\x00\x00", snappy), nil},
 		{"S2 block", Snappy, repeat, errS2},
 		{"S2 in the second xerial block", Snappy, xerial(xerialVersions, []byte{0}, repeat), errS2},
 		{"lz4 in two blocks", LZ4, stored(front, plain[7:]), nil},
