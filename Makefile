@@ -9,7 +9,11 @@ CLIENTS ?= tools,java,franz,sarama,python,librdkafka
 # which has the codec as WebAssembly, and what Go needs to run it.
 ATLAS ?= atlas
 
-.PHONY: ci interop atlas
+# Reference data, written by Kafka's own classes below OUT. Needs a JDK 17 and Maven.
+SEED ?= 1
+OUT ?= .
+
+.PHONY: ci interop atlas testdata
 ci:
 	.ci/run
 
@@ -23,3 +27,6 @@ atlas:
 	echo "const zippedCodec = '$$(gzip -9 < $(ATLAS)/codec.wasm | base64 | tr -d '\n')';" >> $(ATLAS)/codec.js
 	rm $(ATLAS)/codec.wasm
 	go run ./cmd/kafkawire page -all $(ATLAS)
+
+testdata:
+	interop/reference/make.sh $(OUT) $(SEED)
