@@ -1,20 +1,15 @@
-// Package conform proves that the module reads and writes the same bytes as Kafka. The tests,
-// the fuzz targets and the command kafkawire verify use it.
+// Package conform proves that the module reads and writes the same bytes as Kafka. The tests
+// and the fuzz targets use it.
 //
 // The proof has three parts:
 //
 //  1. Reference data. Kafka's own codec has written every message at every version, as bytes
 //     and as JSON. It has also judged thousands of damaged messages. [Vectors] returns both,
-//     [Captures] returns recorded traffic. [CompareJSON] compares the values of messages, and
-//     [Rebuilder] writes record batches again to compare them.
+//     [Captures] returns recorded traffic. Package verify compares with them.
 //  2. Independent readers. A [Checker] reads a message with the generated views, with package
 //     layout and with the naive reader, writes it again, and reports every difference. The
 //     naive reader is [Struct.Read]: it follows the protocol field by field, in the most
 //     obvious way, and shares no code with the others.
 //  3. Random inputs. A [Mutator] damages valid messages, and [Fuzz] gives as many of them to
 //     the Checker as wanted.
-//
-// Kafka accepts some messages that are dangerous in a proxy, because two readers could
-// understand them differently. Where kafkawire deliberately differs from Kafka, there is a
-// [Rule] for it: D1 to D5. Any other difference is a bug.
 package conform

@@ -1,4 +1,4 @@
-package conform
+package verify
 
 import (
 	"errors"
@@ -65,7 +65,7 @@ func RefusalRule(s *schema.Message, m *layout.Message, body []byte, err error) R
 // AcceptanceRule returns the rule by which kafkawire may accept a body that Kafka refuses.
 func AcceptanceRule(s *schema.Message, m *layout.Message, body []byte) Rule {
 	found := false
-	_, err := m.Walk(body, leafFunc(func(n *layout.Node) {
+	_, err := m.Walk(body, LeafFunc(func(n *layout.Node) {
 		if n.Kind == layout.UnknownTag && len(n.Path) > 0 {
 			in := structAt(s, n.Path[:len(n.Path)-1])
 			found = found || in != nil && tagOf(in, uint32(n.Value)) != nil
@@ -81,7 +81,7 @@ func AcceptanceRule(s *schema.Message, m *layout.Message, body []byte) Rule {
 // another string then, and JSON can't represent it.
 func TextRule(m *layout.Message, body []byte) Rule {
 	rule := NoRule
-	m.Walk(body, leafFunc(func(n *layout.Node) {
+	m.Walk(body, LeafFunc(func(n *layout.Node) {
 		if n.Kind == layout.String && !utf8.Valid(n.Content) {
 			rule = D5
 		}
@@ -151,12 +151,12 @@ func (l *lastNode) Leaf(n *layout.Node) { l.end = n.Offset + n.Size }
 
 func (l *lastNode) Close(*layout.Node) {}
 
-// leafFunc is a visitor that is called for leaves only.
-type leafFunc func(n *layout.Node)
+// LeafFunc is a visitor that is called for leaves only.
+type LeafFunc func(n *layout.Node)
 
-func (f leafFunc) Open(*layout.Node)   {}
-func (f leafFunc) Close(*layout.Node)  {}
-func (f leafFunc) Leaf(n *layout.Node) { f(n) }
+func (f LeafFunc) Open(*layout.Node)   {}
+func (f LeafFunc) Close(*layout.Node)  {}
+func (f LeafFunc) Leaf(n *layout.Node) { f(n) }
 
 // tagOf returns the tagged field that has a number in any version of a struct, or nil.
 func tagOf(s *schema.Struct, number uint32) *schema.Field {
