@@ -101,23 +101,14 @@ func (w *frameWalker) frame() (*Cut, error) {
 // peek finds out the name and version of the message, and returns the version of the
 // header or fastcodec.UnknownHeader.
 func (w *frameWalker) peek(payload []byte) int16 {
-	headerVersion := w.Key.ResponseHeaderVersion
-	if !w.Response {
-		if len(payload) < 4 {
-			w.Version = 0
-			return 0 // the nodes end in the header, at what is missing
-		}
-		w.Key = fastcodec.APIKey(binary.BigEndian.Uint16(payload))
-		w.Version = int16(binary.BigEndian.Uint16(payload[2:]))
-		headerVersion = w.Key.RequestHeaderVersion
+	if !w.Response && !w.peekRequest(payload) {
+		w.Version = 0
+		return 0 // the nodes end in the header, at what is missing
 	}
 	if w.Key.Known() {
 		w.name = w.Key.String() + w.name
 	}
-	v, ok := headerVersion(w.Version)
-	if !ok {
-		return fastcodec.UnknownHeader
-	}
+	v := w.headerVersion()
 	const correlationID = 4 // all that a response to ApiVersions has in its header
 	if w.Response && w.Key == fastcodec.APIVersions && len(payload) > correlationID {
 		if m, err := ForResponse(w.Key, w.Version, payload[correlationID:]); err == nil {
@@ -143,27 +134,17 @@ func (w *frameWalker) message(name, kind string, m *Message, off int) int {
 
 // header shows the header.
 func (w *frameWalker) header(version int16, off int) int {
-	name, kind := "RequestHeader", fmt.Sprintf("v%d", version)
-	if w.Response {
-		name = "ResponseHeader"
-	}
+	kind, clientID := fmt.Sprintf("v%d", version), false
 	if version == fastcodec.UnknownHeader {
-		kind = "of unknown version"
-		// All versions begin with the fields of version 0. Whether a client id follows can
-		// be seen.
-		version = 0
-		if !w.Response {
-			if h, _, err := fastcodec.ParseRequest(w.b[off:]); err == nil && len(h.Bytes()) > 8 {
-				version = 1
-			}
-		}
+		h, _, err := fastcodec.ParseRequest(w.b[off:])
+		kind, clientID = "of unknown version", err == nil && len(h.Bytes()) > withoutClientID
 	}
-	m, err := Named(name, version)
+	m, err := w.headerLayout(version, clientID)
 	if err != nil {
 		w.err = err
 		return -1
 	}
-	return w.message(name, kind, m, off)
+	return w.message(m.Name(), kind, m, off)
 }
 
 // body shows the body, and the bytes after it.

@@ -11,6 +11,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/fault"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/message"
+	"github.com/kafkawire/kafkawire/internal/jsonline"
 	"github.com/kafkawire/kafkawire/internal/schema"
 	"github.com/kafkawire/kafkawire/internal/unsafeio"
 )
@@ -35,7 +36,7 @@ func (m *Message) AppendFromJSON(dst, text []byte) ([]byte, error) {
 		r.fail(ErrJSON, "valid JSON")
 		return dst, r.err
 	}
-	out := r.structure(dst, m.root, jsonValue(bytes.Trim(text, " \t\r\n")))
+	out := r.structure(dst, m.root, jsonline.Value(bytes.Trim(text, " \t\r\n")))
 	if r.err == nil && len(out)-len(dst) > math.MaxInt32 {
 		r.fail(fastcodec.ErrTooLong, "a body of at most 2 GiB")
 	}
@@ -75,15 +76,15 @@ func (r *jsonReader) failAt(name string, err error, want string) {
 // unknownTagsName is the member with the unknown tagged fields of a struct.
 const unknownTagsName = "unknownTags"
 
-func (r *jsonReader) structure(dst []byte, s *message.Struct, v jsonValue) []byte {
-	if !v.isObject() {
-		r.fail(ErrJSON, "an object, not "+v.kind())
+func (r *jsonReader) structure(dst []byte, s *message.Struct, v jsonline.Value) []byte {
+	if !v.IsObject() {
+		r.fail(ErrJSON, "an object, not "+v.Kind())
 		return dst
 	}
-	fields, tags := make([]jsonValue, len(s.Fields)), make([]jsonValue, len(s.Tags))
-	var unknown jsonValue
-	v.members(func(name, value jsonValue) bool {
-		text, err := name.text()
+	fields, tags := make([]jsonline.Value, len(s.Fields)), make([]jsonline.Value, len(s.Tags))
+	var unknown jsonline.Value
+	v.Members(func(name, value jsonline.Value) bool {
+		text, err := name.Text()
 		member := &unknown
 		if string(text) != unknownTagsName {
 			if member = find(s.Fields, fields, text); member == nil {
@@ -126,7 +127,7 @@ func (r *jsonReader) structure(dst []byte, s *message.Struct, v jsonValue) []byt
 }
 
 // find returns where the value of the field with a name in JSON goes, or nil.
-func find(fields []message.Field, values []jsonValue, name []byte) *jsonValue {
+func find(fields []message.Field, values []jsonline.Value, name []byte) *jsonline.Value {
 	for i := range fields {
 		if fields[i].JSON == string(name) {
 			return &values[i]
@@ -137,7 +138,7 @@ func find(fields []message.Field, values []jsonValue, name []byte) *jsonValue {
 
 // tags appends the tagged field section of s: known fields that don't have their
 // default value, and unknown ones.
-func (r *jsonReader) tags(dst []byte, s *message.Struct, known []jsonValue, unknown jsonValue) []byte {
+func (r *jsonReader) tags(dst []byte, s *message.Struct, known []jsonline.Value, unknown jsonline.Value) []byte {
 	var all []fastcodec.Tag
 	for i, v := range known {
 		if v == nil {
@@ -169,21 +170,21 @@ func (r *jsonReader) tags(dst []byte, s *message.Struct, known []jsonValue, unkn
 	return fastcodec.AppendTags(dst, all)
 }
 
-func (r *jsonReader) unknownTags(v jsonValue) (tags []fastcodec.Tag) {
+func (r *jsonReader) unknownTags(v jsonline.Value) (tags []fastcodec.Tag) {
 	const want = `objects {"tag": number, "data": base64}`
-	if !v.isArray() {
-		r.fail(ErrJSON, "an array, not "+v.kind())
+	if !v.IsArray() {
+		r.fail(ErrJSON, "an array, not "+v.Kind())
 		return nil
 	}
-	v.elements(func(i int, e jsonValue) bool {
+	v.Elements(func(i int, e jsonline.Value) bool {
 		r.path[len(r.path)-1].Index = int32(i)
-		if !e.isObject() {
+		if !e.IsObject() {
 			r.fail(ErrJSON, want)
 			return false
 		}
-		var number, data jsonValue
-		e.members(func(name, value jsonValue) bool {
-			switch text, _ := name.text(); {
+		var number, data jsonline.Value
+		e.Members(func(name, value jsonline.Value) bool {
+			switch text, _ := name.Text(); {
 			case string(text) == "tag" && number == nil:
 				number = value
 			case string(text) == "data" && data == nil:
@@ -205,14 +206,14 @@ func (r *jsonReader) unknownTags(v jsonValue) (tags []fastcodec.Tag) {
 }
 
 // field appends a field, or the payload of a tagged one.
-func (r *jsonReader) field(dst []byte, f *message.Field, v jsonValue) []byte {
+func (r *jsonReader) field(dst []byte, f *message.Field, v jsonline.Value) []byte {
 	switch {
 	case f.Schema.Array:
 		return r.array(dst, f, v)
 	case f.Struct != nil:
 		if f.Nullable {
-			dst = appendMarker(dst, f, v.isNull())
-			if v.isNull() {
+			dst = appendMarker(dst, f, v.IsNull())
+			if v.IsNull() {
 				return dst
 			}
 		}
@@ -221,20 +222,20 @@ func (r *jsonReader) field(dst []byte, f *message.Field, v jsonValue) []byte {
 	return r.value(dst, f, f.Kind, v)
 }
 
-func (r *jsonReader) array(dst []byte, f *message.Field, v jsonValue) []byte {
+func (r *jsonReader) array(dst []byte, f *message.Field, v jsonline.Value) []byte {
 	switch {
-	case v.isNull() && f.Nullable:
+	case v.IsNull() && f.Nullable:
 		return appendLength(dst, f.Kind, -1)
-	case v.isNull():
+	case v.IsNull():
 		r.fail(fastcodec.ErrNull, "")
 		return dst
-	case !v.isArray():
-		r.fail(ErrJSON, "an array, not "+v.kind())
+	case !v.IsArray():
+		r.fail(ErrJSON, "an array, not "+v.Kind())
 		return dst
 	}
-	dst = appendLength(dst, f.Kind, v.len())
+	dst = appendLength(dst, f.Kind, v.Len())
 	depth := len(r.path)
-	v.elements(func(i int, e jsonValue) bool {
+	v.Elements(func(i int, e jsonline.Value) bool {
 		r.path[depth-1].Index = int32(i)
 		if f.Struct != nil {
 			dst = r.structure(dst, f.Struct, e)
@@ -249,11 +250,11 @@ func (r *jsonReader) array(dst []byte, f *message.Field, v jsonValue) []byte {
 
 // value appends a value that is neither an array nor a struct. k is the kind of its
 // length.
-func (r *jsonReader) value(dst []byte, f *message.Field, k fault.Kind, v jsonValue) []byte {
+func (r *jsonReader) value(dst []byte, f *message.Field, k fault.Kind, v jsonline.Value) []byte {
 	switch f.Schema.Type {
 	case schema.Bool:
 		if string(v) != "true" && string(v) != "false" {
-			r.fail(ErrJSON, "a bool, not "+v.kind())
+			r.fail(ErrJSON, "a bool, not "+v.Kind())
 		}
 		return append(dst, boolByte(v[0] == 't'))
 	case schema.Float64:
@@ -271,7 +272,7 @@ func (r *jsonReader) value(dst []byte, f *message.Field, k fault.Kind, v jsonVal
 		most := int64(1)<<(8*f.Size-1) - 1
 		return appendInteger(dst, r.integer(v, -most-1, most), f.Size)
 	}
-	if v.isNull() {
+	if v.IsNull() {
 		if !k.Nullable() {
 			r.fail(fastcodec.ErrNull, "")
 		}
@@ -289,19 +290,19 @@ func (r *jsonReader) value(dst []byte, f *message.Field, k fault.Kind, v jsonVal
 	return append(appendLength(dst, k, len(text)), text...)
 }
 
-func (r *jsonReader) string(v jsonValue) []byte {
-	if !v.isString() {
-		r.fail(ErrJSON, "a string, not "+v.kind())
+func (r *jsonReader) string(v jsonline.Value) []byte {
+	if !v.IsString() {
+		r.fail(ErrJSON, "a string, not "+v.Kind())
 		return nil
 	}
-	text, err := v.text()
+	text, err := v.Text()
 	if err != nil {
 		r.fail(ErrJSON, "a string in UTF-8")
 	}
 	return text
 }
 
-func (r *jsonReader) base64(v jsonValue) []byte {
+func (r *jsonReader) base64(v jsonline.Value) []byte {
 	text := r.string(v)
 	b, err := base64.StdEncoding.Strict().AppendDecode(nil, text)
 	// The decoder skips line ends.
@@ -311,10 +312,10 @@ func (r *jsonReader) base64(v jsonValue) []byte {
 	return b
 }
 
-func (r *jsonReader) integer(v jsonValue, least, most int64) int64 {
+func (r *jsonReader) integer(v jsonline.Value, least, most int64) int64 {
 	n, err := strconv.ParseInt(unsafeio.String(v), 10, 64)
-	if !v.isNumber() || err != nil || n < least || n > most {
-		r.fail(ErrJSON, "an integer from "+strconv.FormatInt(least, 10)+" to "+strconv.FormatInt(most, 10)+", not "+v.describe())
+	if !v.IsNumber() || err != nil || n < least || n > most {
+		r.fail(ErrJSON, "an integer from "+strconv.FormatInt(least, 10)+" to "+strconv.FormatInt(most, 10)+", not "+describeJSON(v))
 	}
 	return n
 }
@@ -322,7 +323,7 @@ func (r *jsonReader) integer(v jsonValue, least, most int64) int64 {
 // javaNaN is the NaN that Java's Double.NaN has. JSON doesn't say which one it was.
 const javaNaN = 0x7ff8000000000000
 
-func (r *jsonReader) float(v jsonValue) float64 {
+func (r *jsonReader) float(v jsonline.Value) float64 {
 	switch string(v) {
 	case `"NaN"`:
 		return math.Float64frombits(javaNaN)
@@ -332,8 +333,8 @@ func (r *jsonReader) float(v jsonValue) float64 {
 		return math.Inf(-1)
 	}
 	n, err := strconv.ParseFloat(unsafeio.String(v), 64)
-	if !v.isNumber() || err != nil {
-		r.fail(ErrJSON, "a float64, not "+v.describe())
+	if !v.IsNumber() || err != nil {
+		r.fail(ErrJSON, "a float64, not "+describeJSON(v))
 	}
 	return n
 }
@@ -354,4 +355,12 @@ func clipText(s string) string {
 		return s[:32] + "..."
 	}
 	return s
+}
+
+// describeJSON returns the text of a number, and the type of any other value.
+func describeJSON(v jsonline.Value) string {
+	if v.IsNumber() {
+		return clipText(string(v))
+	}
+	return v.Kind()
 }

@@ -1,7 +1,9 @@
 package layout
 
 import (
+	"cmp"
 	"encoding/base64"
+	"fmt"
 	"math"
 	"strconv"
 	"unicode/utf8"
@@ -24,9 +26,14 @@ import (
 // the offset after the last field; trailing bytes follow. If there is an error, dst is
 // returned at its old length.
 func (m *Message) AppendJSON(dst, body []byte) (text []byte, end int, err error) {
-	j := jsonWriter{m: m, dst: append(dst, '{'), body: body, members: []bool{false}}
+	return m.appendJSON(dst, body, false)
+}
+
+// appendJSON is AppendJSON. If exact is set, a string that isn't UTF-8 is an error.
+func (m *Message) appendJSON(dst, body []byte, exact bool) (text []byte, end int, err error) {
+	j := jsonWriter{m: m, dst: append(dst, '{'), body: body, members: []bool{false}, exact: exact}
 	end, err = m.Walk(body, &j)
-	if err != nil {
+	if err = cmp.Or(err, j.err); err != nil {
 		return dst, 0, err
 	}
 	return append(j.dst, '}'), end, nil
@@ -42,6 +49,8 @@ type jsonWriter struct {
 	unknown  []fastcodec.Tag // of the enclosing tagged field sections
 	sections []int           // for each of these: the number of unknown fields before it
 	scratch  []byte
+	exact    bool
+	err      error // of the first string that isn't UTF-8, if exact is set
 }
 
 // jsonTag is where the member for a tagged field starts, to remove it again.
@@ -177,6 +186,9 @@ func (j *jsonWriter) Leaf(n *Node) {
 		u, _ := fastcodec.ConsumeUUID(n.Content)
 		j.dst = append(u.AppendBase64(append(j.dst, '"')), '"')
 	case n.Kind == String:
+		if j.exact && j.err == nil && !utf8.Valid(n.Content) {
+			j.err = fmt.Errorf("%s v%d: %s: string isn't UTF-8 (offset %d)", j.m.Name(), j.m.version, pathOf(n.Path), n.Offset)
+		}
 		j.dst = appendJSONString(j.dst, n.Content)
 	case n.Kind == Bytes || n.Kind == Records:
 		j.base64(n.Content)

@@ -1,4 +1,4 @@
-package layout
+package jsonline
 
 import (
 	"errors"
@@ -6,44 +6,36 @@ import (
 	"unicode/utf8"
 )
 
-// jsonValue is the text of one JSON value without space around it. encoding/json has
+// Value is the text of one JSON value without space around it. encoding/json has
 // found it valid, but would repair what matters here: it rounds large numbers, and
 // accepts repeated members and strings that aren't UTF-8.
-type jsonValue []byte
+type Value []byte
 
-func (v jsonValue) isNull() bool   { return v[0] == 'n' }
-func (v jsonValue) isString() bool { return v[0] == '"' }
-func (v jsonValue) isArray() bool  { return v[0] == '[' }
-func (v jsonValue) isObject() bool { return v[0] == '{' }
-func (v jsonValue) isNumber() bool { return v[0] == '-' || '0' <= v[0] && v[0] <= '9' }
+func (v Value) IsNull() bool   { return v[0] == 'n' }
+func (v Value) IsString() bool { return v[0] == '"' }
+func (v Value) IsArray() bool  { return v[0] == '[' }
+func (v Value) IsObject() bool { return v[0] == '{' }
+func (v Value) IsNumber() bool { return v[0] == '-' || '0' <= v[0] && v[0] <= '9' }
 
-// kind returns the value's type as errors name it.
-func (v jsonValue) kind() string {
+// Kind returns the value's type as errors name it.
+func (v Value) Kind() string {
 	switch {
-	case v.isNull():
+	case v.IsNull():
 		return "null"
-	case v.isString():
+	case v.IsString():
 		return "a string"
-	case v.isArray():
+	case v.IsArray():
 		return "an array"
-	case v.isObject():
+	case v.IsObject():
 		return "an object"
-	case v.isNumber():
+	case v.IsNumber():
 		return "a number"
 	}
 	return "a bool"
 }
 
-// describe returns the text of a number, and the type of any other value.
-func (v jsonValue) describe() string {
-	if v.isNumber() {
-		return clipText(string(v))
-	}
-	return v.kind()
-}
-
 // space returns the offset of the first byte from i on that isn't space.
-func (v jsonValue) space(i int) int {
+func (v Value) space(i int) int {
 	for i < len(v) && (v[i] == ' ' || v[i] == '\t' || v[i] == '\n' || v[i] == '\r') {
 		i++
 	}
@@ -51,7 +43,7 @@ func (v jsonValue) space(i int) int {
 }
 
 // skip returns the offset after the value at i.
-func (v jsonValue) skip(i int) int {
+func (v Value) skip(i int) int {
 	depth := 0
 	for {
 		switch v[i] {
@@ -89,8 +81,8 @@ func isDelimiter(c byte) bool {
 	return false
 }
 
-// elements calls yield for each element of an array until it returns false.
-func (v jsonValue) elements(yield func(i int, e jsonValue) bool) {
+// Elements calls yield for each element of an array until it returns false.
+func (v Value) Elements(yield func(i int, e Value) bool) {
 	n := 0
 	for i := v.space(1); v[i] != ']'; n++ {
 		end := v.skip(i)
@@ -103,14 +95,14 @@ func (v jsonValue) elements(yield func(i int, e jsonValue) bool) {
 	}
 }
 
-// len returns the number of elements of an array.
-func (v jsonValue) len() (n int) {
-	v.elements(func(int, jsonValue) bool { n++; return true })
+// Len returns the number of elements of an array.
+func (v Value) Len() (n int) {
+	v.Elements(func(int, Value) bool { n++; return true })
 	return n
 }
 
-// members calls yield for each member of an object until it returns false.
-func (v jsonValue) members(yield func(name, value jsonValue) bool) {
+// Members calls yield for each member of an object until it returns false.
+func (v Value) Members(yield func(name, value Value) bool) {
 	for i := v.space(1); v[i] != '}'; {
 		end := v.skip(i)
 		name := v[i:end]
@@ -127,8 +119,8 @@ func (v jsonValue) members(yield func(name, value jsonValue) bool) {
 
 var errNotUTF8 = errors.New("not UTF-8")
 
-// text returns the content of a JSON string.
-func (v jsonValue) text() ([]byte, error) {
+// Text returns the content of a JSON string.
+func (v Value) Text() ([]byte, error) {
 	s := v[1 : len(v)-1]
 	if !utf8.Valid(s) {
 		return nil, errNotUTF8
