@@ -14,9 +14,11 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/api/apiversions"
+	"github.com/kafkawire/kafkawire/internal/hostport"
 )
 
 // check checks what can be wrong with the addresses of the options.
@@ -30,10 +32,11 @@ func (o *ServerOptions) check() error {
 	if p, c := o.Ports, o.Controllers; p != (PortRange{}) && c != (PortRange{}) && p.Low <= c.High && c.Low <= p.High {
 		return fmt.Errorf("some ports are for brokers and for controllers: %d-%d and %d-%d", p.Low, p.High, c.Low, c.High)
 	}
-	for _, address := range slices.Concat(o.Bootstrap, slices.Collect(maps.Values(o.Brokers))) {
-		if _, _, err := net.SplitHostPort(address); err != nil {
-			return fmt.Errorf("address of a broker: %w", err)
-		}
+	if len(o.ControllerAddresses) > 0 && o.Controllers == (PortRange{}) {
+		return errors.New("ControllerAddresses needs ports in Controllers")
+	}
+	if err := o.readAddresses(); err != nil {
+		return err
 	}
 	_, first, err := net.SplitHostPort(o.Listen)
 	if err != nil {
@@ -62,6 +65,54 @@ func (o *ServerOptions) check() error {
 	return nil
 }
 
+// readAddresses replaces the addresses by copies in the form that net.Dial takes.
+func (o *ServerOptions) readAddresses() error {
+	read := func(text string) ([]string, error) {
+		list, err := hostport.List(text)
+		if _, _, noPort := net.SplitHostPort(text); err != nil && noPort == nil && o.DialFunc != nil {
+			return []string{text}, nil // DialFunc may have names of its own
+		}
+		return list, err
+	}
+	var bootstrap []string
+	for _, text := range o.Bootstrap {
+		if len(bootstrap) > 0 && strings.TrimSpace(text) == "" {
+			continue // what strings.Split makes of a trailing comma
+		}
+		list, err := read(text)
+		if err != nil {
+			return fmt.Errorf("bootstrap: %w", err)
+		}
+		bootstrap = append(bootstrap, list...)
+	}
+	o.Bootstrap, o.Listen, o.Advertise = bootstrap, strings.TrimSpace(o.Listen), strings.TrimSpace(o.Advertise)
+	o.Brokers, o.ControllerAddresses = maps.Clone(o.Brokers), maps.Clone(o.ControllerAddresses)
+	for _, nodes := range []map[int32]string{o.Brokers, o.ControllerAddresses} {
+		for node, text := range nodes {
+			list, err := read(text)
+			if err != nil {
+				return fmt.Errorf("node %d: %w", node, err)
+			}
+			if len(list) > 1 {
+				return fmt.Errorf("node %d: want one address, not %q", node, text)
+			}
+			nodes[node] = list[0]
+		}
+	}
+	return nil
+}
+
+// javaSendsSNI reports whether Java names a host in its TLS handshake. It doesn't for IP
+// addresses, and for names that break the rules of RFC 1123.
+func javaSendsSNI(host string) bool {
+	for label := range strings.SplitSeq(host, ".") {
+		if label == "" || len(label) > 63 || label != strings.Trim(label, "-") || strings.Contains(label, "_") {
+			return false
+		}
+	}
+	return net.ParseIP(host) == nil
+}
+
 // reachable returns an error if there is no port for a broker.
 func (o *ServerOptions) reachable(node int32) error {
 	if _, ok := o.Map[node]; ok || o.SNI || o.Ports == (PortRange{}) || node >= 0 && int(node) < o.Ports.len() {
@@ -79,7 +130,7 @@ func (o *ServerOptions) advertised(node int32, port int) (host string, _ int32, 
 	}
 	fill := strings.NewReplacer("{node}", strconv.Itoa(int(node)), "{port}", strconv.Itoa(port)).Replace
 	n, err := strconv.ParseUint(fill(text), 10, 16)
-	if err != nil || n == 0 || strings.ContainsAny(fill(host), "{}/ ") {
+	if err != nil || n == 0 || hostport.CheckHost(fill(host)) != nil {
 		return "", 0, fmt.Errorf("Advertise %q: want HOST or HOST:PORT, with {node} and {port} in them", o.Advertise)
 	}
 	return fill(host), int32(n), nil
@@ -103,14 +154,16 @@ func (o *ServerOptions) nodeOf(server string) (node int32, ok bool) {
 
 // listen opens a listener for clients.
 func (s *Server) listen(address string) (net.Listener, error) {
-	l, err := s.options.ListenFunc(s.ctx, "tcp", address)
+	ctx, cancel := context.WithTimeout(s.ctx, max(s.options.DialTimeout, time.Minute))
+	defer cancel()
+	l, err := contained(ctx, "listen at "+address, func() (net.Listener, error) { return s.options.ListenFunc(s.ctx, "tcp", address) })
 	if err == nil && s.options.TLS != nil {
 		l = tls.NewListener(l, s.options.TLS)
 	}
 	return l, err
 }
 
-// openKnown opens the listeners of all brokers whose ports are known from the start.
+// openKnown opens the listeners of all nodes whose ports are known from the start.
 func (s *Server) openKnown() error {
 	o, targets := &s.options, map[int32]target{}
 	if o.Ports != (PortRange{}) && !o.SNI {
@@ -124,13 +177,18 @@ func (s *Server) openKnown() error {
 	for node, to := range o.Brokers {
 		targets[node] = target{at: nodeListener{node: node}, address: parseAddress(to)}
 	}
-	return s.listeners.add(slices.SortedFunc(maps.Values(targets), func(a, b target) int { return cmp.Compare(a.at.node, b.at.node) }))
+	all := slices.Collect(maps.Values(targets))
+	for node, to := range o.ControllerAddresses {
+		all = append(all, target{nodeListener{node, unnamedController}, parseAddress(to)})
+	}
+	slices.SortFunc(all, func(a, b target) int { return cmp.Compare(a.at.node, b.at.node) })
+	return s.listeners.add(all)
 }
 
 func parseAddress(text string) address {
 	host, port, _ := net.SplitHostPort(text)
 	n, _ := strconv.Atoi(port)
-	return address{host, int32(n)}
+	return address{cmp.Or(host, "localhost"), int32(n)}
 }
 
 // open opens the listener for a node.
@@ -159,7 +217,8 @@ func (s *Server) open(at nodeListener) (*listener, error) {
 	if err != nil {
 		return nil, err
 	}
-	if first, ok := o.Brokers[at.node]; ok && at.controller == "" {
+	known := map[string]map[int32]string{"": o.Brokers, unnamedController: o.ControllerAddresses}
+	if first, ok := known[at.controller][at.node]; ok {
 		a := parseAddress(first)
 		l.first, l.stays = &a, true
 	}
@@ -203,9 +262,9 @@ func hostOf(address string) string {
 func (s *Server) moved(l *listener, from *address) {
 	if from != nil {
 		s.options.Logger.Info("broker moved", "broker", l.node, "from", from.String(), "to", l.upstream.Load().String())
-		return
+	} else {
+		s.options.Logger.Info("broker known", "broker", l.node, "clients", net.JoinHostPort(string(l.host), strconv.Itoa(int(l.port))), "at", l.upstream.Load().String())
 	}
-	s.options.Logger.Info("broker known", "broker", l.node, "clients", net.JoinHostPort(string(l.host), strconv.Itoa(int(l.port))), "at", l.upstream.Load().String())
 	s.dismiss(l.node)
 }
 
@@ -227,6 +286,9 @@ func (s *Server) connect(ctx context.Context, c *conn, l *listener) (net.Conn, e
 	c.session.node = -1
 	if s.proxy.alone {
 		return noBroker(ctx)
+	}
+	if err := s.refuseProbe(c.in.bytes()); err != nil {
+		return nil, err
 	}
 	var node int32
 	if l != nil {
@@ -253,7 +315,7 @@ func (s *Server) connect(ctx context.Context, c *conn, l *listener) (net.Conn, e
 			delete(s.guests, c)
 			s.mu.Unlock()
 			c.session.node = node
-			return s.dial(ctx, to.String())
+			return s.dialNode(ctx, c, l, to)
 		}
 	}
 	c.session.anyNode = true

@@ -35,7 +35,7 @@ type listener struct {
 	host         []byte // as clients see it
 	port         int32
 	stays        bool                    // it is open even if nobody has named the node
-	first        *address                // of the node, by ServerOptions.Brokers; else nil
+	first        *address                // of the node, by the options; else nil
 	upstream     atomic.Pointer[address] // nil until the node's address is known
 	named        atomic.Int64            // the round of listeners.tidy in which a broker last named it
 }
@@ -311,22 +311,24 @@ func (s *Server) controllers(body []byte, version int16) (fastcodec.Appender, er
 	}
 	for i := range data.Brokers {
 		b := &data.Brokers[i]
-		at := nodeListener{b.BrokerID, "CONTROLLER"}
-		for known, l := range s.listeners.get() {
-			if known.node == b.BrokerID && known.controller != "" && l.upstream.Load().is(b.Host, b.Port) {
-				at = known
-			}
-		}
 		var err error
-		if b.Host, b.Port, err = s.controller(at, b.Host, b.Port); err != nil {
+		if b.Host, b.Port, err = s.controller(nodeListener{b.BrokerID, unnamedController}, b.Host, b.Port); err != nil {
 			return nil, err
 		}
 	}
 	return &data, nil
 }
 
+// unnamedController stands for the name of a controller's listener where only its address is known.
+const unnamedController = "CONTROLLER"
+
 // controller returns the address of the listener in front of a controller.
 func (s *Server) controller(at nodeListener, host []byte, port int32) ([]byte, int32, error) {
+	for known, l := range s.listeners.get() {
+		if to := l.upstream.Load(); known.node == at.node && known.controller != "" && to != nil && to.is(host, port) {
+			at = known
+		}
+	}
 	l := s.listeners.find(at, host, port)
 	if l == nil {
 		if err := s.listeners.add([]target{{at, address{string(host), port}}}); err != nil {

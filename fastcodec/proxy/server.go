@@ -5,20 +5,18 @@ package proxy
 import (
 	"container/list"
 	"context"
+	"crypto/rand"
 	"crypto/tls"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
 	"log/slog"
-	"math/rand/v2"
 	"net"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
-	"github.com/kafkawire/kafkawire/fastcodec/api/metadata"
 	"github.com/kafkawire/kafkawire/fastcodec/rewrite"
 )
 
@@ -29,7 +27,7 @@ type ServerOptions struct {
 	// Listen is the address that clients connect to first.
 	Listen string
 	// Bootstrap are addresses of brokers, any of which may be down. Without any, the Server
-	// is a broker by itself: see Server.
+	// is a broker by itself: see Server. They have the forms of Kafka's bootstrap.servers.
 	Bootstrap []string
 	// Brokers are addresses of brokers that are known from the start, by node id. Clients can
 	// then connect to them again at once after the Server was restarted.
@@ -53,6 +51,9 @@ type ServerOptions struct {
 	// Controllers are the ports for controllers. The zero value means that clients can't
 	// reach controllers, and don't see their addresses.
 	Controllers PortRange
+	// ControllerAddresses are addresses of controllers that are known from the start, by node
+	// id. Their ports are then open even if no broker answers. It needs Controllers.
+	ControllerAddresses map[int32]string
 	// BrokerOffset is added to the node ids of brokers as clients see them.
 	BrokerOffset int32
 	// ClusterID, if not empty, is what clients see in place of the cluster's id.
@@ -107,6 +108,9 @@ type Server struct {
 	listeners listeners
 	cluster   clusterID
 	first     net.Listener
+	routes    routes
+	discovery discovery
+	probeID   string // begins the client id of this Server's probes
 
 	finding sync.Mutex        // guards found
 	finder  *rewrite.Rewriter // notes the addresses in a response
@@ -152,6 +156,8 @@ func NewServer(o ServerOptions) (*Server, error) {
 		s.proxy, err = newStandalone(o.Options)
 		return s, err
 	}
+	s.routes.all, s.probeID = make(map[string]*route), "kafkawire-probe-"+rand.Text()+"-"
+	s.discovery.init()
 	s.listeners = listeners{open: s.open, serve: s.serveListener, moved: s.moved, brokers: max(anyPorts, o.Ports.len()) + len(o.Map), controllers: o.Controllers.len()}
 	if by := int64(o.BrokerOffset); by != 0 {
 		o.Edits.Brokers = rewrite.IDs{
@@ -208,6 +214,10 @@ func (s *Server) Start() error {
 		attrs = append(attrs, "ports", fmt.Sprintf("%d-%d", p.Low, p.High))
 	}
 	s.options.Logger.Info("listening", attrs...)
+	if host, _, _ := s.options.advertised(1, 1); s.options.SNI && !javaSendsSNI(host) {
+		s.options.Logger.Warn("Java clients send no server name (SNI) for this host, and will reach the wrong brokers", "host", host,
+			"want", "a DNS name of letters, digits and inner hyphens")
+	}
 	s.work.Go(func() { s.accept(l, nil) })
 	if !s.options.SASL {
 		s.work.Go(s.discover)
@@ -215,6 +225,7 @@ func (s *Server) Start() error {
 	s.work.Go(func() {
 		for s.sleep(tidyEvery) {
 			s.listeners.tidy()
+			s.routes.tidy()
 		}
 	})
 	return nil
@@ -251,29 +262,33 @@ func (s *Server) Held() int {
 
 // Shutdown ends the Server: it takes no new connections and requests, and requests in
 // flight are answered first. If ctx ends before that, Shutdown closes the remaining
-// connections and returns the error of ctx.
+// connections and returns the error of ctx, even if a Handler's function hasn't returned.
 func (s *Server) Shutdown(ctx context.Context) error {
-	s.stop((*conn).drain)
-	done := make(chan struct{})
-	go func() { s.work.Wait(); close(done) }()
 	select {
-	case <-done:
+	case <-s.stop((*conn).drain):
 		return nil
 	case <-ctx.Done():
-		s.Close()
+		s.closeWithin(50 * time.Millisecond)
 		return ctx.Err()
 	}
 }
 
-// Close ends the Server at once.
+// Close ends the Server at once. It waits up to a second for running functions of the
+// options to return.
 func (s *Server) Close() error {
-	s.stop(func(c *conn) { c.end(net.ErrClosed) })
-	s.work.Wait()
+	s.closeWithin(time.Second)
 	return nil
 }
 
-// stop closes the listeners and ends the connections.
-func (s *Server) stop(end func(*conn)) {
+func (s *Server) closeWithin(wait time.Duration) {
+	select {
+	case <-s.stop(func(c *conn) { c.end(net.ErrClosed) }):
+	case <-time.After(wait):
+	}
+}
+
+// stop closes the listeners and ends the connections. The channel is closed when all have ended.
+func (s *Server) stop(end func(*conn)) <-chan struct{} {
 	s.mu.Lock()
 	s.ending = end
 	conns := make([]*conn, 0, len(s.conns))
@@ -285,10 +300,16 @@ func (s *Server) stop(end func(*conn)) {
 	if s.first != nil {
 		s.first.Close()
 	}
-	s.listeners.close()
 	for _, c := range conns {
-		end(c)
+		go end(c) // closing a TLS connection can wait for the client
 	}
+	done := make(chan struct{})
+	go func() {
+		s.listeners.close()
+		s.work.Wait()
+		close(done)
+	}()
+	return done
 }
 
 // accept serves the clients of a listener until it is closed. node is nil for the first one.
@@ -322,7 +343,10 @@ func (s *Server) serve(client net.Conn, node *listener) {
 		client.Close()
 		return
 	}
-	err := c.serve(s.ctx, func(ctx context.Context) (net.Conn, error) { return s.connect(ctx, c, node) })
+	err := withoutPanic(func() error { // of a function in ServerOptions.TLS
+		return c.serve(s.ctx, func(ctx context.Context) (net.Conn, error) { return s.connect(ctx, c, node) })
+	})
+	c.end(err)
 	s.mu.Lock()
 	delete(s.conns, c)
 	delete(s.guests, c)
@@ -335,8 +359,13 @@ func (s *Server) serve(client net.Conn, node *listener) {
 		s.log.error(slog.LevelDebug, client, "connection failed", err)
 	default:
 		s.log.error(slog.LevelWarn, client, "connection failed", err)
+		if _, inFrame := errors.AsType[*FrameError](err); !inFrame && c.broker != nil && c.session.node >= 0 {
+			s.discovery.request() // something else may have the broker's address now
+		}
 	}
-	c.session.noteFailure(err)
+	if err := withoutPanic(func() error { c.session.noteFailure(err); return nil }); err != nil {
+		s.log.error(slog.LevelError, nil, "Observe failed", err)
+	}
 }
 
 // admit adds a connection if there is room for it.
@@ -371,83 +400,6 @@ func (s *Server) dropSilent() bool {
 }
 
 var errSilent = errors.New("no request, and others wait for the connection")
-
-// dialBootstrap connects to one of the brokers in ServerOptions.Bootstrap.
-func (s *Server) dialBootstrap(ctx context.Context) (net.Conn, error) {
-	var errs []error
-	first := rand.IntN(len(s.options.Bootstrap))
-	for i := range s.options.Bootstrap {
-		conn, err := s.dial(ctx, s.options.Bootstrap[(first+i)%len(s.options.Bootstrap)])
-		if err == nil {
-			return conn, nil
-		}
-		errs = append(errs, err)
-	}
-	return nil, errors.Join(errs...)
-}
-
-func (s *Server) dial(ctx context.Context, address string) (conn net.Conn, err error) {
-	ctx, cancel := context.WithTimeout(ctx, s.options.DialTimeout)
-	defer cancel()
-	// Dialing needs a larger stack than forwarding. It has its own goroutine, so that an
-	// idle connection doesn't keep that stack.
-	var dialing sync.WaitGroup
-	dialing.Go(func() { conn, err = s.options.DialFunc(ctx, "tcp", address) })
-	dialing.Wait()
-	return conn, err
-}
-
-// discover asks for the brokers until there is an answer, and so opens their listeners.
-// Clients of an earlier Server may come back to them.
-func (s *Server) discover() {
-	logged := ""
-	for pause := 100 * time.Millisecond; ; pause = min(2*pause, 5*time.Second) {
-		err := s.askBrokers()
-		if err == nil || s.ctx.Err() != nil {
-			return
-		}
-		if text := err.Error(); text != logged {
-			s.options.Logger.Warn("brokers not known yet", "error", err)
-			logged = text
-		}
-		if !s.sleep(pause) {
-			return
-		}
-	}
-}
-
-// askBrokers asks one broker for the addresses of all. Editing the response opens the
-// listeners.
-func (s *Server) askBrokers() error {
-	conn, err := s.dialBootstrap(s.ctx)
-	if err != nil {
-		return err
-	}
-	defer conn.Close()
-	defer context.AfterFunc(s.ctx, func() { conn.Close() })()
-	conn.SetDeadline(time.Now().Add(s.options.DialTimeout))
-	const version = 2 // the first with a cluster id, which all brokers have
-	question := metadata.NewRequestData()
-	question.Topics, question.AllowAutoTopicCreation = []metadata.RequestTopicData{}, true // no topics; old versions can't say false
-	frame, err := fastcodec.AppendRequest(nil, &fastcodec.RequestHeaderData{Key: fastcodec.Metadata, Version: version, ClientID: []byte("kafkawire")}, &question)
-	if err != nil {
-		return err
-	}
-	if _, err := conn.Write(frame); err != nil {
-		return err
-	}
-	f, err := fastcodec.NewReader(conn, fastcodec.Limits{Frame: discoverMost}).Next()
-	if err != nil {
-		return err
-	}
-	defer f.Release()
-	frame = append(binary.BigEndian.AppendUint32(frame[:0], uint32(len(f.Payload()))), f.Payload()...)
-	_, _, err = s.respond(nil, frame, &rewrite.Context{Key: fastcodec.Metadata, Version: version})
-	return err
-}
-
-// discoverMost bounds the answer to askBrokers, in bytes.
-const discoverMost = 16 << 20
 
 // clusterID replaces the cluster id in responses, and restores it in requests: from
 // ApiVersions v5 on, brokers refuse a client that expects another cluster.

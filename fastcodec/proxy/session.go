@@ -30,9 +30,11 @@ type Session struct {
 	requests, responses flow
 	inflight            inflight
 	auth                sasl.State
-	answered            int                               // bytes of answers that wait for their turn
-	node                int32                             // of the broker; -1 for one of ServerOptions.Bootstrap
-	now                 time.Duration                     // set by clock
+	answered            int           // bytes of answers that wait for their turn
+	node                int32         // of the broker; -1 for one of ServerOptions.Bootstrap
+	now                 time.Duration // set by clock
+	subject             tlsSubject
+	standIn             bool                              // the broker stands in for one that is down
 	anyNode             bool                              // the broker isn't the one that the client means
 	begun               bool                              // the first frame of the client was decided on
 	looking, looked     bool                              // topic ids of the request at the front are asked for, or were
@@ -49,9 +51,7 @@ type Session struct {
 // Principal returns who the client is, once the broker has accepted it.
 func (s *Session) Principal() Principal {
 	if c, ok := s.client.(*tls.Conn); ok && s.auth.Principal == (sasl.Principal{}) {
-		if certs := c.ConnectionState().PeerCertificates; len(certs) > 0 {
-			return Principal{Mechanism: "SSL", Name: certs[0].Subject.String()}
-		}
+		return s.subject.of(c)
 	}
 	return Principal(s.auth.Principal)
 }
@@ -391,6 +391,9 @@ func (s *Session) known(b *batch, payload []byte, size int) (status, int, error)
 	}
 	if rule == refused {
 		return fail, 0, s.requestError(&e, size, fastcodec.UnsupportedVersion(key, true, version))
+	}
+	if s.standIn && !findsBrokers(key) {
+		return fail, 0, s.requestError(&e, size, errStandIn)
 	}
 	if !s.auth.Allows(key) {
 		return fail, 0, s.requestError(&e, size, errUnauthenticated)

@@ -1,0 +1,339 @@
+// A Server in front of clusters whose addresses are dead, stale or its own.
+
+package proxy
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/api/describequorum"
+	kafka "github.com/kafkawire/kafkawire/fastcodec/client"
+	"github.com/kafkawire/kafkawire/fastcodec/rewrite"
+	"github.com/kafkawire/kafkawire/internal/testenv"
+)
+
+// testNetwork leads made-up addresses to listeners on loopback. Others refuse connections.
+type testNetwork struct {
+	hosts sync.Map // address -> net.Addr, or blackHole
+	dials atomic.Int32
+}
+
+type blackHole struct{}
+
+// translated is a connection through a load balancer, which hides where it ends.
+type translated struct{ net.Conn }
+
+func (translated) RemoteAddr() net.Addr { return &net.TCPAddr{} }
+
+func (n *testNetwork) dial(ctx context.Context, network, address string) (net.Conn, error) {
+	if n.dials.Add(1) > 400 {
+		return nil, errors.New("too many dials")
+	}
+	host, _ := n.hosts.Load(address)
+	switch to := host.(type) {
+	case net.Addr:
+		return new(net.Dialer).DialContext(ctx, network, to.String())
+	case blackHole:
+		<-ctx.Done()
+		return nil, ctx.Err()
+	}
+	return nil, errors.New("connection refused")
+}
+
+func (n *testNetwork) dialTranslated(ctx context.Context, network, address string) (net.Conn, error) {
+	conn, err := n.dial(ctx, network, address)
+	return translated{conn}, err
+}
+
+// listenAnywhere is a ListenFunc that takes a free port in place of the given one.
+func listenAnywhere(_ context.Context, network, _ string) (net.Listener, error) {
+	return net.Listen(network, "127.0.0.1:0")
+}
+
+// movableBroker is node 1 of a cluster, at seed.test:1 and at the host that it advertises.
+type movableBroker struct {
+	*testBroker
+	testNetwork
+	host   atomic.Pointer[string]
+	listed atomic.Int32 // ListGroups requests
+}
+
+func startMovable(t *testing.T, host string) *movableBroker {
+	b := new(movableBroker)
+	b.testBroker = startBroker(t, answers(func(key fastcodec.APIKey, version int16, _ []byte) []byte {
+		switch key {
+		case fastcodec.Metadata:
+			return metadataBody(version, address{*b.host.Load(), 1})
+		case fastcodec.DescribeQuorum:
+			m := describequorum.NewResponseData()
+			m.Nodes = []describequorum.ResponseNodeData{{NodeID: 1, Listeners: []describequorum.ResponseListenerData{{Name: []byte("RAFT"), Host: []byte("raft.test"), Port: 1}}}}
+			out, _ := m.AppendTo([]byte{0}, version)
+			return out
+		case fastcodec.SaslAuthenticate:
+			return []byte{0, 0, 0xff, 0xff, 0, 0, 0, 0}
+		case fastcodec.ListGroups:
+			b.listed.Add(1)
+		}
+		return make([]byte, 6)
+	}))
+	b.hosts.Store("seed.test:1", b.Addr())
+	b.moveTo(host)
+	return b
+}
+
+func (b *movableBroker) moveTo(host string) {
+	b.hosts.Store(host+":1", b.Addr())
+	b.host.Store(&host)
+}
+
+func (b *movableBroker) options() ServerOptions {
+	return ServerOptions{Bootstrap: []string{"seed.test:1"}, DialFunc: b.dial}
+}
+
+// portOf waits for the listener of node 1.
+func portOf(t *testing.T, s *Server, controller string) net.Addr {
+	t.Helper()
+	at := nodeListener{1, controller}
+	eventually(t, "the node has a port", func() bool { return s.listeners.get()[at] != nil })
+	return s.listeners.get()[at].Addr()
+}
+
+var (
+	askVersionsV0 = request(fastcodec.APIVersions, 0, 1, "me")
+	listGroupsV0  = request(fastcodec.ListGroups, 0, 1, "me")
+)
+
+// wantHangUp sends a request, and wants the connection to end without a response.
+func wantHangUp(t *testing.T, c net.Conn, request []byte) {
+	t.Helper()
+	c.Write(request)
+	got, err := io.ReadAll(c)
+	if timeout, ok := errors.AsType[net.Error](err); len(got) > 0 || ok && timeout.Timeout() {
+		t.Fatalf("got %x, %v; want the connection closed", got, err)
+	}
+	c.Close()
+}
+
+func TestBrokerThatAdvertisesTheProxyIsRefused(t *testing.T) {
+	for _, test := range []struct {
+		name, advertise string
+		translated      bool
+		maxDials        int32
+	}{
+		{"own socket", "", false, 5},
+		{"own name through a load balancer", "public.test:1", true, 399},
+		{"other name through a load balancer", "", true, 399},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			t.Parallel()
+			b := startMovable(t, "public.test")
+			o := b.options()
+			if o.Advertise = test.advertise; test.translated {
+				o.DialFunc = b.dialTranslated
+			}
+			s, log := startServer(t, o)
+			port := portOf(t, s, "")
+			b.hosts.Store("public.test:1", port)
+			wantHangUp(t, connect(t, port), askVersionsV0)
+			wantHangUp(t, connect(t, port), askVersionsV0)
+			if lines, dials := log.count("broker 1 advertises this proxy"), b.dials.Load(); lines != 1 || dials > test.maxDials {
+				t.Errorf("%d log lines, %d dials", lines, dials)
+			}
+			ask(t, connect(t, s.Addr()), askVersionsV0)
+		})
+	}
+}
+
+func TestBootstrapAddressOfTheProxyItselfIsRefused(t *testing.T) {
+	var n testNetwork
+	s, log := startServer(t, ServerOptions{Bootstrap: []string{"self.test:1"}, DialFunc: n.dial})
+	n.hosts.Store("self.test:1", s.Addr())
+	wantHangUp(t, connect(t, s.Addr()), askVersionsV0)
+	eventually(t, "a log line", func() bool { return log.count("a bootstrap address is this proxy") == 1 })
+}
+
+func TestDialFuncThatLogsInAtTheProxyItselfEnds(t *testing.T) {
+	testenv.Load(t)
+	var n testNetwork
+	login := kafka.Options{SASL: kafka.Plain("proxy", "secret"), DialFunc: n.dial}
+	s, _ := startServer(t, ServerOptions{Options: Options{SASL: true}, Bootstrap: []string{"self.test:1"}, DialFunc: login.DialContext})
+	n.hosts.Store("self.test:1", s.Addr())
+	if wantHangUp(t, connect(t, s.Addr()), askVersionsV0); n.dials.Load() >= 400 {
+		t.Errorf("%d dials", n.dials.Load())
+	}
+}
+
+func TestSplitDNSWithOneNameForProxyAndBrokerWorks(t *testing.T) {
+	o := startMovable(t, "public.test").options()
+	o.Advertise = "public.test:1"
+	s, log := startServer(t, o)
+	ask(t, connect(t, portOf(t, s, "")), listGroupsV0)
+	if log.count("this proxy") > 0 {
+		t.Error("the log reports a loop")
+	}
+}
+
+func TestMovedBrokerIsFoundAtItsOldPort(t *testing.T) {
+	for _, drops := range []bool{false, true} {
+		b := startMovable(t, "old.test")
+		o := b.options()
+		o.DialTimeout = time.Hour
+		s, _ := startServer(t, o)
+		port := portOf(t, s, "")
+		b.moveTo("new.test")
+		if b.hosts.Delete("old.test:1"); drops {
+			b.hosts.Store("old.test:1", blackHole{})
+		}
+		ask(t, connect(t, port), listGroupsV0)
+	}
+}
+
+func TestMovedBrokerIsFoundIfItsOldAddressHangsUp(t *testing.T) {
+	b := startMovable(t, "old.test")
+	s, log := startServer(t, b.options())
+	port := portOf(t, s, "")
+	b.hosts.Store("old.test:1", startBroker(t, func(c net.Conn) { c.Read(make([]byte, 100)) }).Addr())
+	b.moveTo("new.test")
+	wantHangUp(t, connect(t, port), listGroupsV0)
+	eventually(t, "the move is noticed", func() bool { return log.count("broker moved") == 1 })
+}
+
+func TestMovedBrokerWithSASLIsFoundThroughAStandIn(t *testing.T) {
+	b := startMovable(t, "new.test")
+	o := b.options()
+	o.SASL, o.Brokers = true, map[int32]string{1: "old.test:1"}
+	s, _ := startServer(t, o)
+	login := func() net.Conn {
+		c := connect(t, portOf(t, s, ""))
+		ask(t, c, request(fastcodec.SaslHandshake, 1, 1, "me", []byte("\x00\x05PLAIN")...))
+		ask(t, c, request(fastcodec.SaslAuthenticate, 0, 1, "me", []byte("\x00\x00\x00\x04\x00a\x00b")...))
+		return c
+	}
+	wantHangUp(t, login(), listGroupsV0)
+	c := login()
+	ask(t, c, request(fastcodec.Metadata, 1, 1, "me", askAll...))
+	wantHangUp(t, c, nil)
+	if ask(t, login(), listGroupsV0); b.listed.Load() != 1 {
+		t.Errorf("%d ListGroups requests arrived, want only the last", b.listed.Load())
+	}
+}
+
+func TestDeadBootstrapAddressesAreSkippedAndLogged(t *testing.T) {
+	b := startMovable(t, "one.test")
+	o := b.options()
+	o.SASL, o.DialTimeout, o.Bootstrap = true, time.Hour, []string{"drops.test:1", "refuses.test:1", "seed.test:1"}
+	b.hosts.Store("drops.test:1", blackHole{})
+	s, log := startServer(t, o)
+	const clients = 40
+	for range clients {
+		ask(t, connect(t, s.Addr()), askVersionsV0)
+	}
+	if drops, refuses := log.count("address=drops.test:1"), log.count("address=refuses.test:1"); drops != 1 || refuses != 1 || b.dials.Load() > clients+10 {
+		t.Errorf("%d and %d log lines, %d dials", drops, refuses, b.dials.Load())
+	}
+}
+
+func TestControllersHavePortsBeforeAClientAsks(t *testing.T) {
+	b := startMovable(t, "one.test")
+	b.hosts.Store("raft.test:1", b.Addr())
+	o := b.options()
+	o.Controllers, o.ListenFunc = PortRange{1, 5}, listenAnywhere
+	s, _ := startServer(t, o)
+	ask(t, connect(t, portOf(t, s, "RAFT")), askVersionsV0)
+
+	b.hosts.Delete("seed.test:1")
+	o.ControllerAddresses = map[int32]string{1: "raft.test:1"}
+	s, _ = startServer(t, o)
+	ask(t, connect(t, portOf(t, s, "CONTROLLER")), request(fastcodec.DescribeQuorum, 2, 1, "me", 0, 1, 0))
+	if n := len(s.listeners.get()); n != 1 {
+		t.Errorf("%d ports for one controller", n)
+	}
+}
+
+func TestServerNamesThatJavaDoesNotSendGetAWarning(t *testing.T) {
+	for host, want := range map[string]int{"b-{node}.kafka.test": 0, "b_{node}.kafka.test": 1, "b{node}-.kafka.test": 1, "b{node}.kafka.test.": 1, "127.0.0.{node}": 1} {
+		_, log := startServer(t, ServerOptions{Bootstrap: []string{"seed.test:1"}, DialFunc: new(testNetwork).dial, SNI: true, TLS: &tls.Config{}, Advertise: host})
+		if got := log.count("Java clients send no server name"); got != want {
+			t.Errorf("%s: %d warnings", host, got)
+		}
+	}
+}
+
+func TestAddressesAreNormalizedOrRefused(t *testing.T) {
+	s, err := NewServer(ServerOptions{Listen: ":0", Advertise: "proxy.test\r", Bootstrap: []string{"SSL://a:1, b:2", " c:3\r", ""}, Brokers: map[int32]string{1: " a:1"}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if o := s.options; !slices.Equal(o.Bootstrap, []string{"a:1", "b:2", "c:3"}) || o.Brokers[1] != "a:1" || o.Advertise != "proxy.test" {
+		t.Errorf("%q, %v, %q", o.Bootstrap, o.Brokers, o.Advertise)
+	}
+	for i, o := range []ServerOptions{{Bootstrap: []string{""}}, {Bootstrap: []string{"a:99999"}}, {Brokers: map[int32]string{1: "a:1,b:1"}}, {Advertise: "a.test,b.test"}} {
+		o.Listen, o.Bootstrap = ":0", append(o.Bootstrap, "b:1")
+		if _, err := NewServer(o); err == nil {
+			t.Errorf("options %d are accepted", i)
+		}
+	}
+}
+
+func TestFunctionThatPanicsOrBlocksCostsOneConnection(t *testing.T) {
+	cert, roots := certificate(t, "proxy.test")
+	for _, function := range []string{"DialFunc", "ListenFunc", "GetCertificate", "Observe", "edit"} {
+		for _, blocks := range []bool{false, true} {
+			t.Run(fmt.Sprint(function, " blocks=", blocks), func(t *testing.T) {
+				b := startMovable(t, "one.test")
+				var armed atomic.Bool
+				trap := func(name string) {
+					if name == function && armed.CompareAndSwap(true, false) {
+						if blocks {
+							<-t.Context().Done()
+						}
+						panic("in " + name)
+					}
+				}
+				o := b.options()
+				o.DialFunc = func(ctx context.Context, network, address string) (net.Conn, error) {
+					trap("DialFunc")
+					return b.dial(ctx, network, address)
+				}
+				o.ListenFunc = func(ctx context.Context, network, address string) (net.Listener, error) {
+					trap("ListenFunc")
+					return listenAnywhere(ctx, network, address)
+				}
+				o.TLS = &tls.Config{GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) { trap("GetCertificate"); return &cert, nil }}
+				o.Observe = func(Exchange) { trap("Observe") }
+				same := func(id int64) int64 { trap("edit"); return id }
+				o.Edits.Brokers = rewrite.IDs{Request: same, Response: same}
+				armed.Store(function == "edit") // discovery must not be its victim
+				s, _ := startServer(t, o)
+				portOf(t, s, "")
+				dial := func() net.Conn {
+					return tls.Client(connect(t, s.Addr()), &tls.Config{RootCAs: roots, ServerName: "proxy.test"})
+				}
+				first := request(fastcodec.Metadata, 1, 1, "me", askAll...)
+				switch function {
+				case "Observe":
+					first = []byte("GET / HTTP/1.1\r\n\r\n")
+				case "ListenFunc":
+					(*s.listeners.all.Swap(nil))[nodeListener{node: 1}].close() // it needs a new port
+				}
+				armed.Store(true)
+				go dial().Write(first)
+				eventually(t, "the function is called", func() bool { return !armed.Load() })
+				ask(t, dial(), askVersionsV0)
+				ctx, cancel := context.WithCancel(t.Context())
+				cancel()
+				s.Shutdown(ctx) // must return while the function blocks
+			})
+		}
+	}
+}

@@ -1,0 +1,181 @@
+// How a Server connects to brokers, any of which may be down.
+
+package proxy
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"math/rand/v2"
+	"net"
+	"sync"
+	"time"
+)
+
+const (
+	// nextAddressAfter is how long one bootstrap address has before the next one is tried as
+	// well (RFC 8305).
+	nextAddressAfter = 250 * time.Millisecond
+	// avoidFor is how long a bootstrap address that has failed is tried last.
+	avoidFor = time.Minute
+	// maxDials is the number of connections that are being opened to one address at a time. It
+	// ends a loop in which DialFunc logs in at the Server itself, and so never returns.
+	maxDials = 256
+)
+
+// A route is what a Server has learned about an address that it dials.
+type route struct {
+	address string
+	dialing chan struct{} // holds one element per dial in progress
+	used    time.Time     // guarded by routes.mu
+
+	mu     sync.Mutex
+	failed time.Time // as a bootstrap address; zero if it has answered since
+	loop   loopState
+}
+
+// routes holds the routes that were used recently.
+type routes struct {
+	mu  sync.Mutex
+	all map[string]*route
+}
+
+func (x *routes) get(address string) *route {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	r := x.all[address]
+	if r == nil {
+		r = &route{address: address, dialing: make(chan struct{}, maxDials)}
+		x.all[address] = r
+	}
+	r.used = time.Now()
+	return r
+}
+
+func (x *routes) tidy() {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	maps.DeleteFunc(x.all, func(_ string, r *route) bool { return time.Since(r.used) > tidyAfter*tidyEvery })
+}
+
+// dial connects to a broker, unless its address leads back to the Server.
+func (s *Server) dial(ctx context.Context, address string) (net.Conn, error) {
+	r, advertised := s.routes.get(address), s.advertises(address)
+	if err := s.checkLoop(r, advertised); err != nil {
+		return nil, err
+	}
+	conn, err := s.dialRoute(ctx, r)
+	if err != nil && advertised && ctx.Err() == nil {
+		s.logLoop(r, err)
+	}
+	if err == nil && s.accepts(conn) {
+		conn.Close()
+		return nil, s.foundLoop(r)
+	}
+	return conn, err
+}
+
+// dialRoute calls DialFunc.
+func (s *Server) dialRoute(ctx context.Context, r *route) (net.Conn, error) {
+	ctx, cancel := context.WithTimeout(ctx, s.options.DialTimeout)
+	defer cancel()
+	select {
+	case r.dialing <- struct{}{}:
+		defer func() { <-r.dialing }()
+	case <-time.After(s.options.DialTimeout / 2): // before the oldest dial makes room
+		return nil, fmt.Errorf("dial %s: %d earlier connections got no answer yet", r.address, maxDials)
+	}
+	return contained(ctx, "dial "+r.address, func() (net.Conn, error) { return s.options.DialFunc(ctx, "tcp", r.address) })
+}
+
+// dialBootstrap connects to one of the brokers in ServerOptions.Bootstrap.
+func (s *Server) dialBootstrap(ctx context.Context) (net.Conn, error) {
+	return anyBootstrap(ctx, s, s.dial)
+}
+
+// anyBootstrap returns the result of open for the first bootstrap address that answers.
+func anyBootstrap[T io.Closer](ctx context.Context, s *Server, open func(context.Context, string) (T, error)) (T, error) {
+	order := s.bootstrapOrder()
+	result, winner, errs := firstOf(len(order), nextAddressAfter, func(i int) (T, error) { return open(ctx, order[i].address) })
+	if winner < 0 {
+		return result, errors.Join(errs...)
+	}
+	for i, r := range order[:winner+1] {
+		s.noteBootstrap(r, errs[i])
+	}
+	return result, nil
+}
+
+// bootstrapOrder returns the bootstrap addresses in random order, those that failed last.
+func (s *Server) bootstrapOrder() []*route {
+	var good, bad []*route
+	for _, i := range rand.Perm(len(s.options.Bootstrap)) {
+		r := s.routes.get(s.options.Bootstrap[i])
+		r.mu.Lock()
+		if time.Since(r.failed) < avoidFor {
+			bad = append(bad, r)
+		} else {
+			good = append(good, r)
+		}
+		r.mu.Unlock()
+	}
+	return append(good, bad...)
+}
+
+// noteBootstrap records whether a bootstrap address has answered, and logs a change.
+func (s *Server) noteBootstrap(r *route, err error) {
+	r.mu.Lock()
+	wasUp := r.failed.IsZero()
+	if r.failed = (time.Time{}); err != nil {
+		r.failed = time.Now()
+	}
+	r.mu.Unlock()
+	switch {
+	case wasUp && err != nil:
+		s.options.Logger.Warn("bootstrap address doesn't answer", "address", r.address, "error", err)
+	case !wasUp && err == nil:
+		s.options.Logger.Info("bootstrap address answers again", "address", r.address)
+	}
+}
+
+var errOvertaken = errors.New("an address that was tried later answered first")
+
+// firstOf makes up to n attempts, and returns the result and index of the first that succeeds,
+// or -1. The next attempt begins after a failure, or after delay. Later results are closed.
+// errs has the outcome of each attempt that was begun.
+func firstOf[T io.Closer](n int, delay time.Duration, attempt func(i int) (T, error)) (result T, winner int, errs []error) {
+	type outcome struct {
+		i     int
+		value T
+		err   error
+	}
+	outcomes, decided := make(chan outcome), make(chan struct{})
+	defer close(decided)
+	for failed := 0; failed < n; {
+		var next <-chan time.Time
+		if i := len(errs); i < n {
+			errs, next = append(errs, errOvertaken), time.After(delay)
+			go func() {
+				value, err := attempt(i)
+				select {
+				case outcomes <- outcome{i, value, err}:
+				case <-decided:
+					if err == nil {
+						value.Close()
+					}
+				}
+			}()
+		}
+		select {
+		case <-next:
+		case o := <-outcomes:
+			if errs[o.i] = o.err; o.err == nil {
+				return o.value, o.i, errs
+			}
+			failed++
+		}
+	}
+	return result, -1, errs
+}

@@ -1,0 +1,134 @@
+// Addresses of brokers that lead back to the Server, which would connect to itself without end.
+//
+// Comparing names isn't enough. A load balancer has any name, and with split DNS one name leads
+// clients to the proxy and the proxy to the broker. So a Server looks at where a socket ends, and
+// sends a probe that it recognizes if it comes back.
+
+package proxy
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"strings"
+	"time"
+
+	"github.com/kafkawire/kafkawire/fastcodec"
+	kafka "github.com/kafkawire/kafkawire/fastcodec/client"
+)
+
+const (
+	// probeEvery is the minimum time between two probes of an address.
+	probeEvery = time.Second
+	// probeAfter is the number of dials after which even an inconspicuous address is probed.
+	probeAfter = 100
+	// refuseLoopFor is how long an address isn't dialed after it has led back.
+	refuseLoopFor = 5 * time.Second
+)
+
+// loopState is the part of a route that tells whether it leads back.
+type loopState struct {
+	found, probed time.Time
+	dials         int // since probed
+	logged        bool
+}
+
+var errLoop = errors.New("leads back to this proxy")
+
+func loopError(r *route) error { return fmt.Errorf("%s %w", r.address, errLoop) }
+
+// checkLoop returns an error if a route is known to lead back, and starts a probe if one is due.
+func (s *Server) checkLoop(r *route, advertised bool) error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	l := &r.loop
+	if time.Since(l.found) < refuseLoopFor {
+		return loopError(r)
+	}
+	l.dials++
+	if suspect := advertised || l.found.After(l.probed) || l.dials >= probeAfter; suspect && time.Since(l.probed) >= probeEvery {
+		l.probed, l.dials = time.Now(), 0
+		go s.probe(r)
+	}
+	return nil
+}
+
+// probe sends an ApiVersions request whose client id names this Server and the route.
+func (s *Server) probe(r *route) {
+	ctx, cancel := context.WithTimeout(s.ctx, s.options.DialTimeout)
+	defer cancel()
+	conn, err := s.dialRoute(ctx, r)
+	if err != nil {
+		return
+	}
+	if c, err := kafka.New(ctx, conn, kafka.Options{ClientID: s.probeID + r.address, MaxResponse: maxOwnResponse}); err == nil {
+		c.Close()
+	}
+}
+
+// refuseProbe returns an error if the first bytes of a client are a probe of this Server.
+func (s *Server) refuseProbe(first []byte) error {
+	_, _, _, id, _ := fastcodec.PeekRequest(first[fastcodec.SizePrefix:])
+	if address, ok := strings.CutPrefix(string(id), s.probeID); ok {
+		return s.foundLoop(s.routes.get(address))
+	}
+	return nil
+}
+
+// foundLoop records that a route leads back, and returns the error for its connections.
+func (s *Server) foundLoop(r *route) error {
+	r.mu.Lock()
+	r.loop.found = time.Now()
+	r.mu.Unlock()
+	s.logLoop(r, loopError(r))
+	return loopError(r)
+}
+
+// logLoop logs, once per route, which setting names the Server.
+func (s *Server) logLoop(r *route, cause error) {
+	r.mu.Lock()
+	logged := r.loop.logged
+	r.loop.logged = true
+	r.mu.Unlock()
+	if logged {
+		return
+	}
+	text := "a bootstrap address is this proxy"
+	for _, l := range s.listeners.get() {
+		if to := l.upstream.Load(); to != nil && to.String() == r.address {
+			text = fmt.Sprintf("broker %d advertises this proxy", l.node)
+		}
+	}
+	s.options.Logger.Error(text, "address", r.address, "error", cause)
+}
+
+// advertises reports whether clients are told an address for any node.
+func (s *Server) advertises(address string) bool {
+	a := parseAddress(address)
+	for _, l := range s.listeners.get() {
+		if l.port == a.port && strings.EqualFold(string(l.host), a.host) {
+			return true
+		}
+	}
+	return false
+}
+
+// accepts reports whether an outgoing connection ends at one of the Server's listeners.
+func (s *Server) accepts(conn net.Conn) bool {
+	from, _ := conn.LocalAddr().(*net.TCPAddr)
+	to, _ := conn.RemoteAddr().(*net.TCPAddr)
+	if from == nil || to == nil || !to.IP.IsLoopback() && !to.IP.Equal(from.IP) {
+		return false
+	}
+	endsAt := func(l net.Listener) bool {
+		at, ok := l.Addr().(*net.TCPAddr)
+		return ok && at.Port == to.Port && (at.IP.IsUnspecified() || at.IP.Equal(to.IP))
+	}
+	for _, l := range s.listeners.get() {
+		if l.Listener != nil && endsAt(l) {
+			return true
+		}
+	}
+	return endsAt(s.first)
+}

@@ -1,0 +1,84 @@
+// The principal of a TLS client, spelled as Kafka spells it.
+
+package proxy
+
+import (
+	"crypto/tls"
+	"encoding/asn1"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+)
+
+// tlsSubject keeps the principal of a connection, since policies ask for it per request.
+type tlsSubject struct {
+	once      sync.Once
+	principal Principal
+}
+
+func (t *tlsSubject) of(c *tls.Conn) Principal {
+	t.once.Do(func() {
+		if certs := c.ConnectionState().PeerCertificates; len(certs) > 0 {
+			t.principal = Principal{Mechanism: "SSL", Name: subjectName(certs[0].RawSubject)}
+		}
+	})
+	return t.principal
+}
+
+// attributeSET is a relative distinguished name. The suffix makes package asn1 read a SET.
+type attributeSET []struct {
+	Type  asn1.ObjectIdentifier
+	Value asn1.RawValue
+}
+
+// attributeKeywords are the attribute types that have a name in RFC 2253.
+var attributeKeywords = map[string]string{
+	"2.5.4.3": "CN", "2.5.4.6": "C", "2.5.4.7": "L", "2.5.4.8": "ST", "2.5.4.9": "STREET", "2.5.4.10": "O", "2.5.4.11": "OU",
+	"0.9.2342.19200300.100.1.1": "UID", "0.9.2342.19200300.100.1.25": "DC",
+}
+
+// stringTags are the types of values that Java prints as text.
+var stringTags = []int{asn1.TagUTF8String, asn1.TagPrintableString, asn1.TagT61String, asn1.TagIA5String, asn1.TagGeneralString, asn1.TagBMPString}
+
+// subjectName formats a certificate's RawSubject as Java's X500Principal.getName does, which
+// is the name in Kafka's ACLs. pkix.Name.String reorders attributes and has other keywords.
+func subjectName(raw []byte) string {
+	var sets []attributeSET
+	if _, err := asn1.Unmarshal(raw, &sets); err != nil {
+		return fmt.Sprintf("#%x", raw)
+	}
+	var names []string
+	for _, set := range slices.Backward(sets) {
+		var attributes []string
+		for _, a := range set {
+			keyword, named := attributeKeywords[a.Type.String()]
+			value := fmt.Sprintf("#%x", a.Value.FullBytes)
+			if !named {
+				keyword = a.Type.String()
+			} else if slices.Contains(stringTags, a.Value.Tag) {
+				value = escapeAttribute(string(a.Value.Bytes)) // Java 17 reads them all as UTF-8
+			}
+			attributes = append(attributes, keyword+"="+value)
+		}
+		names = append(names, strings.Join(attributes, "+"))
+	}
+	return strings.Join(names, ",")
+}
+
+// escapeAttribute escapes special characters, and leading and trailing spaces.
+func escapeAttribute(value string) string {
+	start, end := len(value)-len(strings.TrimLeft(value, " \r")), len(strings.TrimRight(value, " \r"))
+	var b strings.Builder
+	for i, r := range value {
+		if r == 0 {
+			b.WriteString(`\00`)
+			continue
+		}
+		if i < start || i >= end || strings.ContainsRune(`,=+<>#;"\`, r) {
+			b.WriteByte('\\')
+		}
+		b.WriteRune(r)
+	}
+	return b.String()
+}
