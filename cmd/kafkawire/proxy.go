@@ -9,16 +9,22 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"maps"
 	"net"
 	"net/http"
 	"os"
 	"os/signal"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
 	"time"
 
+	"github.com/kafkawire/kafkawire/cmd/kafkawire/internal/bytesize"
+	"github.com/kafkawire/kafkawire/cmd/kafkawire/internal/monitor"
+	"github.com/kafkawire/kafkawire/cmd/kafkawire/internal/tlsfiles"
 	"github.com/kafkawire/kafkawire/fastcodec/proxy"
+	"github.com/kafkawire/kafkawire/internal/hostport"
 )
 
 var proxyCommand = command{
@@ -38,10 +44,11 @@ ways to reach broker N:
                        connections to the same broker.
 
 Controllers can't be reached, and clients don't see their addresses, unless -controllers
-is given. Certificates are read again when their files change; open connections stay.
+is given. Certificates are read again when their files change, and at SIGHUP; open
+connections stay. Sizes take units: kB, MB, GB, and KiB, MiB, GiB or just K, M, G.
 
 With -monitor, /metrics has requests, bytes, errors and latencies by API and broker.
-/health answers as long as the proxy runs, and /ready while a broker can be reached.
+/health answers as long as the proxy runs, and /ready while a broker answers.
 
 APIs and versions that this build can't read are neither offered nor forwarded. A frame
 that could hold an address and can't be read ends its connection, and the log says why.
@@ -60,7 +67,7 @@ type proxyFlags struct {
 	proxy.ServerOptions
 	bootstrap, logLevel string
 	monitor             string
-	clients, brokers    tlsFiles
+	clients, brokers    tlsfiles.Files
 	brokerTLS           bool
 	sharedIdentity      bool
 	brokerOffset        int
@@ -76,23 +83,27 @@ func (p *proxyFlags) define(fs *flag.FlagSet) {
 	fs.Func("map", "listen for broker N at another address, `N=ADDR`; may be repeated", addBroker(&p.Map))
 	fs.Func("ports", "listen for broker N on port LOW + N, `LOW-HIGH`; without it, on any free port", setPorts(&p.Ports))
 	fs.BoolVar(&p.SNI, "sni", false, "tell brokers apart by the server name in the TLS handshake")
-	fs.StringVar(&p.clients.cert, "tls-cert", "", "speak TLS to clients, with the certificate in this PEM `FILE`, followed by those of its authorities")
-	fs.StringVar(&p.clients.key, "tls-key", "", "the `FILE` with the key of -tls-cert")
-	fs.StringVar(&p.clients.ca, "tls-client-ca", "", "accept only clients with a certificate of the authorities in this `FILE`")
+	fs.StringVar(&p.clients.Cert, "tls-cert", "", "speak TLS to clients, with the certificate in this PEM `FILE`, followed by those of its authorities")
+	fs.StringVar(&p.clients.Key, "tls-key", "", "the `FILE` with the key of -tls-cert")
+	fs.StringVar(&p.clients.CA, "tls-client-ca", "", "accept only clients with a certificate of the authorities in this `FILE`")
 	fs.BoolVar(&p.brokerTLS, "broker-tls", false, "speak TLS to brokers; -broker-ca and -broker-cert imply it")
-	fs.StringVar(&p.brokers.ca, "broker-ca", "", "the `FILE` with the authorities of the brokers' certificates; without it, those that this machine trusts")
-	fs.StringVar(&p.brokers.cert, "broker-cert", "", "the `FILE` with the proxy's certificate, if brokers ask for one")
-	fs.StringVar(&p.brokers.key, "broker-key", "", "the `FILE` with the key of -broker-cert")
+	fs.StringVar(&p.brokers.CA, "broker-ca", "", "the `FILE` with the authorities of the brokers' certificates; without it, those that this machine trusts")
+	fs.StringVar(&p.brokers.Cert, "broker-cert", "", "the `FILE` with the proxy's certificate, if brokers ask for one")
+	fs.StringVar(&p.brokers.Key, "broker-key", "", "the `FILE` with the key of -broker-cert")
+	fs.StringVar((*string)(&p.brokers.Verify), "broker-verify", string(tlsfiles.VerifySAN), "`HOW` to check a broker's host name: san by its certificate's alternative names, cn also by the common name as Java does, ca not at all")
 	fs.BoolVar(&p.sharedIdentity, "shared-identity", false, "let brokers take all clients for the owner of -broker-cert")
 	fs.Func("controllers", "let clients reach controllers, on the ports `LOW-HIGH`", setPorts(&p.Controllers))
+	fs.Func("controller", "know from the start where a controller is, `N=HOST:PORT`, so that its port is open even if no broker answers; may be repeated", addBroker(&p.ControllerAddresses))
+	fs.Func("on-error", "what to do at a frame that can't be edited; the only `MODE` is close", checkOnError)
 	fs.BoolVar(&p.FetchEndpoints, "fetch-endpoints", false, "offer Fetch versions 16 and later: they tell clients new leaders sooner, and cost the memory of a whole response each")
 	fs.IntVar(&p.brokerOffset, "broker-offset", 0, "add `N` to the ids of brokers as clients see them")
 	fs.StringVar(&p.ClusterID, "cluster-id", "", "show clients this cluster `ID` in place of the cluster's own")
 	fs.BoolVar(&p.SASL, "sasl", false, "the brokers ask clients to authenticate: refuse their requests until they have")
-	fs.IntVar(&p.Limits.Held, "max-held", proxy.DefaultLimits.Held, "hold at most `N` bytes of requests and responses in memory, in all connections together")
-	fs.IntVar(&p.Limits.Request, "max-request", proxy.DefaultLimits.Request, "hold requests of at most `N` bytes whole")
-	fs.IntVar(&p.Limits.Response, "max-response", proxy.DefaultLimits.Response, "hold responses of at most `N` bytes whole")
-	fs.IntVar(&p.Limits.Unauthenticated, "max-unauthenticated", proxy.DefaultLimits.Unauthenticated, "take frames of at most `N` bytes before a client has authenticated")
+	p.Limits = proxy.DefaultLimits
+	fs.Var((*bytesize.Size)(&p.Limits.Held), "max-held", "hold at most `N` bytes of requests and responses in memory, in all connections together")
+	fs.Var((*bytesize.Size)(&p.Limits.Request), "max-request", "hold requests of at most `N` bytes whole")
+	fs.Var((*bytesize.Size)(&p.Limits.Response), "max-response", "hold responses of at most `N` bytes whole")
+	fs.Var((*bytesize.Size)(&p.Limits.Unauthenticated), "max-unauthenticated", "take frames of at most `N` bytes before a client has authenticated")
 	fs.IntVar(&p.Limits.InFlight, "max-in-flight", proxy.DefaultLimits.InFlight, "let at most `N` requests of a connection wait for their answers")
 	fs.IntVar(&p.MaxConnections, "max-connections", 0, "serve at most `N` clients at once; 0 is no limit")
 	fs.StringVar(&p.monitor, "monitor", "", "serve /metrics for Prometheus, /health and /ready at this `ADDR`")
@@ -101,11 +112,21 @@ func (p *proxyFlags) define(fs *flag.FlagSet) {
 	fs.BoolVar(&p.logJSON, "log-json", false, "log as JSON lines")
 }
 
+func checkOnError(mode string) error {
+	switch mode {
+	case "close":
+		return nil
+	case "forward":
+		return errors.New("forwarding a frame that can't be edited could leak a broker's address and let clients bypass the proxy; use close")
+	}
+	return errors.New("want close")
+}
+
 // addBroker returns the function of a flag for addresses by broker.
 func addBroker(all *map[int32]string) func(text string) error {
 	return func(text string) error {
 		id, address, ok := strings.Cut(text, "=")
-		node, err := strconv.ParseInt(id, 10, 32)
+		node, err := strconv.ParseInt(strings.TrimSpace(id), 10, 32)
 		if !ok || err != nil || node < 0 || address == "" {
 			return errors.New("want N=ADDR, as in 1=kafka1:9092")
 		}
@@ -115,7 +136,7 @@ func addBroker(all *map[int32]string) func(text string) error {
 		if *all == nil {
 			*all = map[int32]string{}
 		}
-		(*all)[int32(node)] = address
+		(*all)[int32(node)] = strings.TrimSpace(address)
 		return nil
 	}
 }
@@ -124,8 +145,8 @@ func addBroker(all *map[int32]string) func(text string) error {
 func setPorts(r *proxy.PortRange) func(text string) error {
 	return func(text string) error {
 		low, high, ok := strings.Cut(text, "-")
-		l, err := strconv.ParseUint(low, 10, 16)
-		h, err2 := strconv.ParseUint(high, 10, 16)
+		l, err := strconv.ParseUint(strings.TrimSpace(low), 10, 16)
+		h, err2 := strconv.ParseUint(strings.TrimSpace(high), 10, 16)
 		if !ok || err != nil || err2 != nil || l == 0 || l > h {
 			return errors.New("want LOW-HIGH, as in 19100-19199")
 		}
@@ -146,7 +167,17 @@ func (p *proxyFlags) options(log io.Writer) (o proxy.ServerOptions, err error) {
 		return o, err
 	}
 	o = p.ServerOptions
-	o.Bootstrap = strings.Split(p.bootstrap, ",")
+	if o.Bootstrap, err = hostport.List(p.bootstrap); err != nil {
+		return o, fmt.Errorf("-bootstrap: %w", err)
+	}
+	for _, address := range slices.AppendSeq(slices.Collect(maps.Values(o.Brokers)), maps.Values(o.ControllerAddresses)) {
+		if _, err := hostport.Parse(address); err != nil {
+			return o, err
+		}
+	}
+	if o.ControllerAddresses != nil && o.Controllers == (proxy.PortRange{}) {
+		return o, errors.New("-controller needs ports for controllers: add -controllers LOW-HIGH")
+	}
 	for name, n := range map[string]int{"-max-held": o.Limits.Held, "-max-request": o.Limits.Request, "-max-response": o.Limits.Response,
 		"-max-unauthenticated": o.Limits.Unauthenticated, "-max-in-flight": o.Limits.InFlight} {
 		if n <= 0 {
@@ -182,10 +213,20 @@ func (p *proxyFlags) run(e *env, args []string) error {
 	stop := make(chan os.Signal, 2)
 	signal.Notify(stop, os.Interrupt, syscall.SIGTERM)
 	defer signal.Stop(stop)
-	var m *monitor
+	reload := make(chan os.Signal, 1)
+	signal.Notify(reload, syscall.SIGHUP)
+	defer close(reload)
+	defer signal.Stop(reload)
+	go func() {
+		for range reload {
+			p.Logger.Info("SIGHUP: reading certificates again")
+			p.readTLS() // it logs errors, and keeps the old ones
+		}
+	}()
+	var m *monitor.Monitor
 	if p.monitor != "" {
-		m = newMonitor(&o)
-		l, err := net.Listen("tcp", p.monitor)
+		m = monitor.New(&o)
+		l, err := net.Listen("tcp", strings.TrimSpace(p.monitor))
 		if err != nil {
 			return err
 		}
@@ -197,7 +238,7 @@ func (p *proxyFlags) run(e *env, args []string) error {
 }
 
 // serveProxy runs a proxy until it is told to stop. m may be nil.
-func serveProxy(o proxy.ServerOptions, drain time.Duration, stop <-chan os.Signal, m *monitor) error {
+func serveProxy(o proxy.ServerOptions, drain time.Duration, stop <-chan os.Signal, m *monitor.Monitor) error {
 	s, err := proxy.NewServer(o)
 	if err != nil {
 		return err
@@ -206,12 +247,11 @@ func serveProxy(o proxy.ServerOptions, drain time.Duration, stop <-chan os.Signa
 		return err
 	}
 	if m != nil {
-		m.server.Store(s)
-		defer m.server.Store(nil)
+		m.Started(s)
 	}
 	why := <-stop
 	if m != nil {
-		m.stopping.Store(true)
+		m.Stopping()
 	}
 	o.Logger.Info("stopping", "signal", why.String(), "connections", s.Connections())
 	ctx, cancel := context.WithTimeout(context.Background(), drain)

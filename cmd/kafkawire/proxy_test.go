@@ -31,6 +31,14 @@ func TestProxyFlags(t *testing.T) {
 		{append(both, "-ports", "9-8"), "want LOW-HIGH"},
 		{append(both, "-ports", "9"), "want LOW-HIGH"},
 		{append(both, "-broker-offset", "-1"), "-broker-offset -1"},
+		{append(both, "-on-error", "forward"), "could leak a broker's address"},
+		{append(both, "-on-error", "ignore"), "want close"},
+		{append(both, "-max-held", "1,5GiB"), "want a size"},
+		{append(both, "-bootstrap", "127.0.0.1:1,127.0.0.1:99999"), `-bootstrap: address "127.0.0.1:99999": invalid port`},
+		{append(both, "-broker-tls", "-broker", "1=127.0.0.1:1/"), "invalid port"},
+		{append(both, "-controller", "1=127.0.0.1:1"), "add -controllers"},
+		{append(both, "-broker-verify", "none"), "want san, cn or ca"},
+		{append(both, "-broker-verify", "ca"), "needs -broker-ca"},
 		{append(both, "-log-level", "loud"), `-log-level "loud"`},
 		{append(both, "-max-request", "0"), "-max-request 0"},
 		{[]string{"-listen", "127.0.0.1:0", "-bootstrap", "nowhere"}, "missing port"},
@@ -49,6 +57,13 @@ func TestProxyFlags(t *testing.T) {
 	}
 	if err := setPorts(&p.Ports)("19100-19199"); err != nil || p.Ports != (proxy.PortRange{Low: 19100, High: 19199}) || p.Map[2] != "127.0.0.1:19094" {
 		t.Error(err, p.ServerOptions)
+	}
+}
+
+func TestProxyFlagsTakeListsAndSizesAsPeopleWriteThem(t *testing.T) {
+	_, o, err := parseProxyFlags(io.Discard, "-listen", ":0", "-bootstrap", "PLAINTEXT://a:1, b:2,\r", "-max-held", "1GiB", "-on-error", "close")
+	if err != nil || strings.Join(o.Bootstrap, ",") != "a:1,b:2" || o.Limits.Held != 1<<30 {
+		t.Errorf("%q, %d, %v", o.Bootstrap, o.Limits.Held, err)
 	}
 }
 

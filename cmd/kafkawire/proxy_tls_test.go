@@ -168,13 +168,6 @@ func TestProxyTLSFlags(t *testing.T) {
 	}
 }
 
-// checkAgain lets the files be looked at again, as if checkEvery had passed.
-func checkAgain(f *tlsFiles) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	f.checked = time.Time{}
-}
-
 // TestProxyCertificateReplaced: new connections get the certificate that is in the files, or
 // the last one that could be read. Open connections stay.
 func TestProxyCertificateReplaced(t *testing.T) {
@@ -205,7 +198,7 @@ func TestProxyCertificateReplaced(t *testing.T) {
 		}, "third.test", "names=[third.test]"},
 	} {
 		step.change()
-		checkAgain(&p.clients)
+		p.readTLS()
 		conn, err := tls.Dial("tcp", address, &tls.Config{InsecureSkipVerify: true})
 		if err != nil {
 			t.Fatalf("%s: %v", step.name, err)
@@ -256,7 +249,7 @@ func TestProxyAuthorityRemoved(t *testing.T) {
 	}
 	other, _ := certificateFiles(t, "another-client.test")
 	replaceFile(t, authority, other)
-	checkAgain(&p.clients)
+	p.readTLS()
 	if resumed, err := ask(); err == nil {
 		t.Errorf("the client has connected again; resumed %v", resumed)
 	}
@@ -268,12 +261,17 @@ func TestProxyTLS(t *testing.T) {
 	proxyCert, proxyKey := certificateFiles(t, "proxy.test")
 	clientCert, clientKey := certificateFiles(t, "client.test")
 	config := func(cert, key, ca string) *tls.Config {
-		f := tlsFiles{cert: cert, key: key, ca: ca, config: func(certs []tls.Certificate, ca *x509.CertPool) *tls.Config {
-			return &tls.Config{Certificates: certs, RootCAs: ca, ClientCAs: ca}
-		}}
-		c, err := f.read()
-		if err != nil {
+		pool := x509.NewCertPool()
+		if text, err := os.ReadFile(ca); !pool.AppendCertsFromPEM(text) {
 			t.Fatal(err)
+		}
+		c := &tls.Config{RootCAs: pool, ClientCAs: pool}
+		if cert != "" {
+			pair, err := tls.LoadX509KeyPair(cert, key)
+			if err != nil {
+				t.Fatal(err)
+			}
+			c.Certificates = []tls.Certificate{pair}
 		}
 		return c
 	}

@@ -1,29 +1,62 @@
-package main
+package monitor
 
 import (
+	"context"
+	"crypto/tls"
 	"io"
+	"log/slog"
 	"net"
 	"net/http/httptest"
 	"strings"
 	"testing"
-	"time"
+
+	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/api/listgroups"
+	"github.com/kafkawire/kafkawire/fastcodec/client"
+	"github.com/kafkawire/kafkawire/fastcodec/proxy"
 )
 
+func startServer(t *testing.T, o proxy.ServerOptions) *proxy.Server {
+	t.Helper()
+	o.Listen, o.Logger = "127.0.0.1:0", slog.New(slog.DiscardHandler)
+	s, err := proxy.NewServer(o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { s.Close() })
+	if err := s.Start(); err != nil {
+		t.Fatal(err)
+	}
+	return s
+}
+
+// startBroker starts a broker that answers ListGroups.
+func startBroker(t *testing.T, secure *tls.Config) (address string) {
+	var h proxy.Handler
+	h.HandleRequest(fastcodec.ListGroups, func(r *proxy.Request) { r.Answer(new(listgroups.NewResponseData())) })
+	return startServer(t, proxy.ServerOptions{Options: proxy.Options{Handler: &h}, TLS: secure}).Addr().String()
+}
+
+func askGroups(conn net.Conn) error {
+	c, err := client.New(context.Background(), conn, client.Options{ClientID: "me", NoAPIVersions: true})
+	if err != nil {
+		return err
+	}
+	return c.DoVersion(context.Background(), 4, new(listgroups.NewRequestData()), nil)
+}
+
 // get returns what the monitor answers.
-func get(m *monitor, path string) (status int, text string) {
+func get(m *Monitor, path string) (status int, text string) {
 	w := httptest.NewRecorder()
 	m.ServeHTTP(w, httptest.NewRequest("GET", path, nil))
 	return w.Code, w.Body.String()
 }
 
 // startMonitored starts a proxy in front of a broker, and its monitor.
-func startMonitored(t *testing.T, broker string) (m *monitor, address string) {
+func startMonitored(t *testing.T, broker string) (m *Monitor, address string) {
 	t.Helper()
-	_, o, err := parseProxyFlags(io.Discard, "-listen", "127.0.0.1:0", "-bootstrap", broker)
-	if err != nil {
-		t.Fatal(err)
-	}
-	m = newMonitor(&o)
+	o := proxy.ServerOptions{Bootstrap: []string{broker}}
+	m = New(&o)
 	s := startServer(t, o)
 	m.server.Store(s)
 	return m, s.Addr().String()
@@ -57,19 +90,23 @@ func TestMonitorMetrics(t *testing.T) {
 		stranger := dial(t, address)
 		io.WriteString(stranger, frame)
 		io.Copy(io.Discard, stranger)
+		stranger.Close()
 	}
 	client.Close()
 	m.server.Load().Shutdown(t.Context()) // connections are over, and so counted
 	_, text := get(m, "/metrics")
 	for _, want := range []string{
 		`kafkawire_requests_total{api="ListGroups"} 3`,
-		`kafkawire_request_bytes_total{api="ListGroups"} 51`,
+		`kafkawire_request_bytes_total{api="ListGroups"} 57`,
 		`kafkawire_response_bytes_total{api="ListGroups"} 51`,
 		`kafkawire_latency_seconds_count{api="ListGroups"} 3`,
 		`kafkawire_broker_latency_seconds_count{broker="bootstrap"} 3`,
 		`kafkawire_errors_total{api="unknown"} 3`,
 		`kafkawire_connections 0`,
 		`result="ok"`,
+		"# TYPE kafkawire_requests_total counter",
+		"# TYPE kafkawire_latency_seconds histogram",
+		"# TYPE kafkawire_connections gauge",
 	} {
 		if !strings.Contains(text, want) {
 			t.Errorf("%s is missing", want)
@@ -111,12 +148,37 @@ func TestMonitorReady(t *testing.T) {
 			m.server.Store(server)
 		}
 		m.stopping.Store(test.stopping)
-		m.bootstrap, m.checked = test.brokers, time.Time{} // as if reachEvery had passed
+		m.bootstrap = test.brokers
 		if status, text := get(m, "/ready"); status != test.status || !strings.Contains(text, test.text) {
 			t.Errorf("%s: %d %s", test.name, status, text)
 		}
 		if status, _ := get(m, "/health"); status != 200 {
 			t.Errorf("%s: health %d", test.name, status)
+		}
+	}
+}
+
+func TestBrokerThatRefusesTheProxyAfterTheHandshakeIsNotUp(t *testing.T) {
+	donor := httptest.NewTLSServer(nil) // of a certificate
+	donor.Close()
+	for _, test := range []struct {
+		auth      tls.ClientAuthType
+		ready, up string
+	}{{tls.NoClientCert, "ok", "1"}, {tls.RequireAnyClientCert, "127.0.0.1", "0"}} {
+		broker := startBroker(t, &tls.Config{Certificates: donor.TLS.Certificates, ClientAuth: test.auth})
+		o := proxy.ServerOptions{Bootstrap: []string{broker}, DialFunc: (&tls.Dialer{Config: &tls.Config{InsecureSkipVerify: true}}).DialContext}
+		m := New(&o)
+		m.Started(startServer(t, o))
+		if _, text := get(m, "/ready"); !strings.HasPrefix(text, test.ready) {
+			t.Errorf("%v: /ready says %s", test.auth, text)
+		}
+		conn, err := o.DialFunc(t.Context(), "tcp", broker)
+		if err != nil {
+			t.Fatal(err)
+		}
+		conn.Close()
+		if _, text := get(m, "/metrics"); !strings.Contains(text, `kafkawire_broker_up{address="`+broker+`"} `+test.up) {
+			t.Errorf("%v: kafkawire_broker_up isn't %s", test.auth, test.up)
 		}
 	}
 }
