@@ -46,6 +46,7 @@ func resident(t *testing.T, pid int) (size int) {
 // whole, and don't read them (row P4 of the faults that proxies had). The proxy stays
 // below 350 MB, serves others, and returns the memory.
 func TestProxyMemory(t *testing.T) {
+	testenv.Load(t)
 	if testing.Short() || testenv.Race {
 		t.Skip("measures memory for half a minute; the race detector would add its own")
 	}

@@ -4,15 +4,16 @@ package proxy
 
 import (
 	"bytes"
+	"cmp"
 	"container/list"
 	"context"
 	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"net"
 	"os"
-	"runtime/debug"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -27,11 +28,20 @@ type Dial func(ctx context.Context) (net.Conn, error)
 // connections. The broker is dialed once the client has sent the beginning of a Kafka
 // request. When ctx ends, the connection ends at once. The error says what was wrong
 // with the client, the broker or a frame; it is nil if both sides ended as they should.
+// Once the connection has ended, ServeConn doesn't wait for a Handler that blocks.
+// [Session.Context] has the values of ctx.
 func (p *Proxy) ServeConn(ctx context.Context, client net.Conn, dial Dial) error {
-	c := p.newConn(client)
+	c := p.newConn(ctx, client)
 	stop := context.AfterFunc(ctx, func() { c.end(ctx.Err()) })
 	defer stop()
-	return c.serve(ctx, dial)
+	over := make(chan struct{}, 1)
+	c.abandon = func() { signal(over) }
+	go func() {
+		defer signal(over)
+		c.end(withoutPanic(func() error { return c.serve(ctx, dial) }))
+	}()
+	<-over
+	return c.err
 }
 
 // conn has two goroutines, one per direction. Each reads from one socket, passes the
@@ -52,34 +62,42 @@ type conn struct {
 	// it is written. Lock it before mu.
 	toClient sync.Mutex
 
-	woken    chan struct{} // the session's wake
-	begun    atomic.Bool   // the client has sent a request
-	finished atomic.Bool   // finish was called
+	woken, resumed chan struct{} // wake the goroutine of requests, of responses
+	probing        atomic.Bool   // the watchdog asks for a call of probe
+	begun          atomic.Bool   // the client has sent a request
+	finished       atomic.Bool   // finish was called
 
 	silent *list.Element // of Server.silent
 
-	ending sync.Mutex    // guards broker, err and the end
-	ended  chan struct{} // closed when both connections are
-	err    error         // what ended the connection
+	watchdog watchdog
+	abandon  func() // called if the connection has ended and serve may never return
+
+	ending sync.Mutex      // guards broker, timer, err and the end
+	timer  *time.Timer     // of the watchdog
+	ended  <-chan struct{} // closed when both connections are
+	cancel context.CancelCauseFunc
+	err    error // what ended the connection
 }
 
-func (p *Proxy) newConn(client net.Conn) *conn {
-	c := &conn{proxy: p, client: client, woken: make(chan struct{}, 1), ended: make(chan struct{})}
+// newConn returns a connection whose session has the values of ctx. The caller sets abandon.
+func (p *Proxy) newConn(ctx context.Context, client net.Conn) *conn {
+	c := &conn{proxy: p, client: client, woken: make(chan struct{}, 1), resumed: make(chan struct{}, 1)}
 	c.session.proxy, c.session.client, c.session.wake = p, client, c.wake
 	c.session.auth.Required = p.sasl
+	c.session.ctx, c.cancel = context.WithCancelCause(context.WithoutCancel(ctx))
+	c.ended = c.session.ctx.Done()
+	evict := func(err error) { go c.end(err) } // closing TLS can take seconds
 	for _, r := range []*reader{&c.in, &c.out} {
-		r.claim = claim{memory: &p.memory, end: c.end, ended: c.ended}
+		r.claim = claim{memory: &p.memory, end: evict, ended: c.ended}
 	}
-	c.in.init(client, c.session.requests.trim)
+	c.in.init(client, &c.session.requests)
 	return c
 }
 
-// wake makes the client's goroutine call the session again.
+// wake makes both goroutines call the session again if they wait.
 func (c *conn) wake() {
-	select {
-	case c.woken <- struct{}{}:
-	default:
-	}
+	signal(c.woken)
+	signal(c.resumed)
 }
 
 // end closes both connections. The first error is the one that serve returns.
@@ -92,7 +110,7 @@ func (c *conn) end(err error) {
 	if c.err == nil {
 		c.err = err
 	}
-	close(c.ended)
+	c.cancel(c.err)
 	c.client.Close()
 	if c.broker != nil {
 		c.broker.Close()
@@ -117,6 +135,7 @@ func (c *conn) drain() {
 }
 
 func (c *conn) serve(ctx context.Context, dial Dial) error {
+	defer c.in.free()
 	err := c.first()
 	if err == nil {
 		c.begun.Store(true)
@@ -124,20 +143,19 @@ func (c *conn) serve(ctx context.Context, dial Dial) error {
 	}
 	if err != nil {
 		c.end(err)
-		c.in.free()
 		return c.err
 	}
 	var responses sync.WaitGroup
 	responses.Go(func() {
 		defer c.out.free()
 		if c.proxy.passive {
-			c.copy(c.client, c.broker, &c.out)
+			c.copy(c.client, &c.out)
 		} else {
 			c.responses()
 		}
 	})
 	if c.proxy.passive {
-		c.copy(c.broker, c.client, &c.in)
+		c.copy(c.broker, &c.in)
 	} else {
 		c.requests()
 	}
@@ -146,6 +164,7 @@ func (c *conn) serve(ctx context.Context, dial Dial) error {
 	c.end(nil)
 	c.session.requests.trim()
 	c.session.responses.trim()
+	c.session.handledRequest, c.session.handledResponse = nil, nil
 	c.session.Value = nil // somebody may keep the session
 	return c.err
 }
@@ -179,7 +198,8 @@ func (c *conn) connect(ctx context.Context, dial Dial) error {
 		broker.Close()
 		return c.err
 	}
-	c.out.init(broker, c.session.responses.trim)
+	c.out.init(broker, &c.session.responses)
+	c.out.proven = math.MaxInt // brokers are trusted
 	return nil
 }
 
@@ -220,13 +240,20 @@ func checkFirst(b []byte) (need int, err error) {
 const firstMost = 100 << 20
 
 // copy forwards bytes without parsing them.
-func (c *conn) copy(to, from net.Conn, in *reader) {
-	_, err := to.Write(in.bytes())
-	in.free()
-	if err == nil {
-		_, err = io.Copy(to, from)
+func (c *conn) copy(to net.Conn, in *reader) {
+	var err error
+	for err == nil {
+		if p := in.bytes(); len(p) > 0 {
+			_, err = to.Write(p)
+			in.take(len(p))
+			continue
+		}
+		_, readErr, writeErr := in.splice(to, math.MaxInt64)
+		if err = cmp.Or(readErr, writeErr); err == nil {
+			err = in.fill(1)
+		}
 	}
-	if err != nil && !c.session.draining.Load() {
+	if err != io.EOF && !c.session.draining.Load() {
 		c.end(err)
 	} else if half, ok := to.(halfCloser); ok {
 		half.CloseWrite()
@@ -241,16 +268,23 @@ type halfCloser interface{ CloseWrite() error }
 
 // call passes bytes to the session. waiting reports whether the client's goroutine was
 // waiting and should try again. last reports whether no more requests will be read and
-// all are answered. A panic, of a Handler for example, ends only this connection.
+// all are answered.
 func (c *conn) call(from func([]byte) step, in []byte) (st step, waiting, last bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	returned := false
 	defer func() {
-		if cause := recover(); cause != nil {
-			st = step{err: fmt.Errorf("panic: %v\n%s", cause, debug.Stack())}
+		if c.watchdog.calls.Add(1); !returned { // runtime.Goexit, as in t.Fatal
+			c.end(errBlocked)
+			c.abandon()
 		}
 	}()
-	st = from(in)
+	c.watchdog.calls.Add(1)
+	c.watch()
+	st, returned = from(in), true
+	if st.taken > 0 && !c.watchdog.moved.Load() {
+		c.watchdog.moved.Store(true)
+	}
 	waiting, c.waiting = c.waiting, st.wait
 	return st, waiting, c.last && c.session.idle()
 }
@@ -258,12 +292,8 @@ func (c *conn) call(from func([]byte) step, in []byte) (st step, waiting, last b
 // requests forwards from the client to the broker.
 func (c *conn) requests() {
 	for {
-		if !c.in.hold() {
-			c.end(nil)
-			return
-		}
 		step, _, _ := c.call(c.session.fromClient, c.in.bytes())
-		if !c.write(c.broker, &c.in, &c.session.requests, step) {
+		if !c.write(c.broker, &c.in, step) {
 			return
 		}
 		if step.answers {
@@ -284,10 +314,11 @@ func (c *conn) requests() {
 				c.lastRequest(nil)
 				return
 			}
-			select {
-			case <-c.woken:
-			case <-c.ended:
+			if !c.sleep(c.woken) {
 				return
+			}
+			if c.probing.Swap(false) {
+				c.probe()
 			}
 			continue
 		case step.need == 0:
@@ -297,12 +328,12 @@ func (c *conn) requests() {
 			c.lastRequest(nil)
 			return
 		}
-		switch err := c.in.fill(step.need); {
+		switch err := c.receive(&c.in, c.broker, step.need); {
 		case err == nil:
 		case c.finished.Load():
 			return
 		case c.session.draining.Load() && errors.Is(err, os.ErrDeadlineExceeded):
-			c.client.SetReadDeadline(time.Time{}) // the rest of a request that has begun
+			c.setReadDeadline(time.Time{}) // the rest of a request that has begun
 		case err == io.EOF:
 			if half, ok := c.broker.(halfCloser); ok {
 				half.CloseWrite()
@@ -315,6 +346,40 @@ func (c *conn) requests() {
 			return
 		}
 	}
+}
+
+// setReadDeadline sets the client's deadline, unless finish has taken over.
+func (c *conn) setReadDeadline(t time.Time) {
+	c.ending.Lock()
+	defer c.ending.Unlock()
+	if !c.finished.Load() {
+		c.client.SetReadDeadline(t)
+	}
+}
+
+// minSplice is the smallest rest of a frame that is worth the system calls of splice.
+const minSplice = 128 << 10
+
+// receive reads need more bytes, or lets the kernel forward the rest of a large frame that
+// passes. It returns the error of reading; an error of writing ends the connection.
+func (c *conn) receive(in *reader, to net.Conn, need int) error {
+	f := in.flow
+	if f.left < minSplice || f.drop || len(in.bytes()) > 0 {
+		return in.fill(need)
+	}
+	moved, err, writeErr := in.splice(to, f.left)
+	if writeErr != nil {
+		c.writeFailed(to, writeErr)
+		return net.ErrClosed
+	}
+	if moved == 0 && err == nil {
+		return in.fill(need)
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	f.left -= moved
+	in.peek = f.left == 0
+	return err
 }
 
 // lastRequest ends the connection once the requests in flight are answered. err, if not
@@ -366,19 +431,9 @@ const lingerMost = time.Second
 // responses forwards from the broker to the client.
 func (c *conn) responses() {
 	for {
-		if !c.out.hold() {
-			c.end(nil)
-			return
-		}
-		c.toClient.Lock()
-		step, waiting, last := c.call(c.session.fromBroker, c.out.bytes())
-		ok := c.write(c.client, &c.out, &c.session.responses, step)
-		c.toClient.Unlock()
+		step, last, ok := c.respond(c.session.fromBroker, &c.out)
 		if !ok {
 			return
-		}
-		if waiting {
-			c.wake()
 		}
 		if step.err != nil {
 			c.finish(step.err)
@@ -388,10 +443,13 @@ func (c *conn) responses() {
 			c.finish(nil)
 			return
 		}
+		if step.wait && !c.sleep(c.resumed) {
+			return
+		}
 		if step.need == 0 {
 			continue
 		}
-		if err := c.out.fill(step.need); err != nil {
+		if err := c.receive(&c.out, c.client, step.need); err != nil {
 			c.finish(c.brokerEnded(err))
 			return
 		}
@@ -417,44 +475,62 @@ func (c *conn) brokerEnded(err error) error {
 
 // writeAnswers writes the responses that the proxy made and that are next.
 func (c *conn) writeAnswers() bool {
-	c.toClient.Lock()
-	defer c.toClient.Unlock()
-	c.mu.Lock()
-	frames := c.session.takeAnswers()
-	c.mu.Unlock()
-	return c.write(c.client, nil, nil, step{send: frames})
+	step, _, ok := c.respond(c.session.answers, nil)
+	if step.err != nil {
+		c.finish(step.err)
+	}
+	return ok && step.err == nil
 }
 
-// write writes the output of a step and removes the used bytes from the input. in and
-// flow are nil for responses that the proxy made.
-func (c *conn) write(to net.Conn, in *reader, flow *flow, step step) bool {
-	if in != nil && step.own {
-		in.take(step.taken) // before a write that may take long
+// respond calls the session and writes the result to the client. in is nil for responses
+// that the proxy made. ok is false if the connection has ended.
+func (c *conn) respond(from func([]byte) step, in *reader) (st step, last, ok bool) {
+	c.toClient.Lock()
+	defer c.toClient.Unlock()
+	var input []byte
+	if in != nil {
+		input = in.bytes()
+	}
+	st, waiting, last := c.call(from, input)
+	if ok = c.write(c.client, in, st); waiting {
+		signal(c.woken)
+	}
+	return st, last, ok
+}
+
+// write writes the output of a step and removes the used bytes from the input, if any.
+func (c *conn) write(to net.Conn, in *reader, step step) bool {
+	// The write may take long, so it keeps only the memory that it needs.
+	if step.taken > 0 {
+		if step.own {
+			in.take(step.taken)
+		}
+		in.settle(step.send)
 	}
 	for p := step.send; len(p) > 0; {
 		n, err := to.Write(p[:min(len(p), largeBuffer)])
 		if err != nil {
-			if to == c.broker {
-				err = fmt.Errorf("broker: %w", err)
-			} else {
-				err = &clientError{err}
-			}
-			c.end(err)
+			c.writeFailed(to, err)
 			return false
 		}
-		if p = p[n:]; in != nil {
+		if p = p[n:]; in != nil && in.flow.claim != nil {
 			in.claim.progress(n)
 		}
 	}
-	if in == nil {
-		return true
-	}
-	if !step.own {
-		in.take(step.taken)
-	}
-	if in.claim.size > 0 {
-		flow.trim()
-		in.settle()
+	if step.taken > 0 {
+		if !step.own {
+			in.take(step.taken)
+		}
+		in.settle(nil)
 	}
 	return true
+}
+
+// writeFailed ends the connection with the error of a write.
+func (c *conn) writeFailed(to net.Conn, err error) {
+	if to == c.broker {
+		c.end(fmt.Errorf("broker: %w", err))
+	} else {
+		c.end(&clientError{err})
+	}
 }

@@ -5,7 +5,6 @@ package proxy
 import (
 	"errors"
 	"fmt"
-	"maps"
 	"math"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
@@ -18,10 +17,12 @@ import (
 //
 // For each connection, functions are called one at a time, in the order of its frames,
 // and the connection waits until they return. Different connections call them at the same
-// time.
+// time. A function that panics or never returns costs only its own connection.
+//
+// A Handler has one function per API and direction. To combine policies, use [Chain].
 type Handler struct {
-	requests  map[fastcodec.APIKey]func(*Request)
-	responses map[fastcodec.APIKey]func(*Response)
+	link
+	before chain // set by Chain
 }
 
 // AnyAPI stands for all APIs that have no function of their own. For a policy on Fetch, set a
@@ -45,31 +46,19 @@ func (h *Handler) HandleResponse(key fastcodec.APIKey, f func(*Response)) {
 	h.responses[key] = f
 }
 
-func (h *Handler) clone() Handler {
-	return Handler{maps.Clone(h.requests), maps.Clone(h.responses)}
-}
-
-func (h *Handler) empty() bool { return len(h.requests)+len(h.responses) == 0 }
-
-func (h *Handler) request(key fastcodec.APIKey) func(*Request) {
-	if f := h.requests[key]; f != nil {
-		return f
-	}
-	return h.requests[AnyAPI]
-}
-
-func (h *Handler) response(key fastcodec.APIKey) func(*Response) {
-	if f := h.responses[key]; f != nil {
-		return f
-	}
-	return h.responses[AnyAPI]
-}
-
 // Request is a request of a client. It is forwarded to the broker unless the Handler's
 // function calls Answer, Replace, Close or Hold; the last call counts. RefusePartition also
 // works together with Answer and Replace. A Request is valid until the function returns, and so are
 // all messages that were parsed from it.
 type Request struct {
+	// Value becomes the Value of the response, for the same Handler. It is nil at first,
+	// and is kept during a Hold.
+	Value any
+
+	link      int       // of the chain, whose function is called
+	forwarded []byte    // the frame as the links before have left it; nil if unchanged
+	answer    *Response // on its way back through the links before
+
 	session *Session
 	entry   entry
 	header  fastcodec.RequestHeader
@@ -114,6 +103,9 @@ func (r *Request) ClientID() string {
 	return string(r.session.clientID)
 }
 
+// Body returns the request's bytes after its header. Don't change them.
+func (r *Request) Body() []byte { return r.body }
+
 // Parse parses the request's body into m, which is the request's message. A request that
 // can't be parsed ends its connection, unless the function then calls Answer.
 func (r *Request) Parse(m fastcodec.Message) error {
@@ -145,7 +137,8 @@ func (r *Request) Answer(m fastcodec.Appender) {
 
 // Replace sends another request of the same API and version to the broker.
 func (r *Request) Replace(m fastcodec.Appender) {
-	frame, err := appendFrame(nil, r.header.Bytes(), m, r.Version())
+	r.check()
+	frame, err := r.session.requests.replace(r.header.Bytes(), r.body, m, r.Version())
 	r.decide(replaced, frame, err)
 }
 
@@ -161,15 +154,10 @@ func (r *Request) Close(err error) {
 // Hold keeps this request and the later ones of its connection, while responses still
 // pass. Once resume is called, by any goroutine, the Handler's function is called again
 // with the request. Hold is for long waits: for short ones the function can just block.
+// If the client leaves meanwhile, the connection and [Session.Context] end.
 func (r *Request) Hold() (resume func()) {
-	s := r.session
-	s.held.Store(true)
 	r.decide(held, nil, nil)
-	return func() {
-		if s.held.CompareAndSwap(true, false) {
-			s.wake()
-		}
-	}
+	return r.session.requests.hold(r.session)
 }
 
 // RefusePartition answers a partition of a Produce or Fetch request with an error code.
@@ -197,23 +185,36 @@ func (r *Request) TopicName(name []byte, id fastcodec.UUID) string {
 	return known
 }
 
-func (r *Request) decide(v verdict, frame []byte, err error) {
+func (r *Request) check() {
 	if r.session == nil {
 		panic("proxy: Request used after its Handler returned")
 	}
+}
+
+func (r *Request) decide(v verdict, frame []byte, err error) {
+	r.check()
 	if err != nil {
 		v = closes
 	}
 	if v != held && r.verdict == held {
-		r.session.held.Store(false)
+		r.session.requests.held.Store(false)
 	}
 	r.verdict, r.frame, r.err = v, frame, err
 }
 
 // Response is a response to a client. It is forwarded unless the Handler's function calls
-// Replace or Close. It is valid until the function returns, and so are all messages that
-// were parsed from it.
+// Replace, Close or Hold; the last call counts. It is valid until the function returns, and
+// so are all messages that were parsed from it.
 type Response struct {
+	// Value is what the same Handler has left in the Value of the request. A change is
+	// kept during a Hold.
+	Value any
+
+	flow      *flow  // has the memory for edits: that of requests if a Handler has answered
+	link      int    // of the chain, whose function is called
+	forwarded []byte // the frame as the edits and later links have left it; nil if unchanged
+	held      bool
+
 	session *Session
 	key     fastcodec.APIKey
 	version int16
@@ -234,6 +235,9 @@ func (r *Response) Key() fastcodec.APIKey { return r.key }
 // didn't know the version of an ApiVersions request.
 func (r *Response) Version() int16 { return r.version }
 
+// Body returns the response's bytes after its header. Don't change them.
+func (r *Response) Body() []byte { return r.body }
+
 // Parse parses the response's body into m, which is the response's message. A response
 // that can't be parsed ends its connection.
 func (r *Response) Parse(m fastcodec.Message) error {
@@ -247,17 +251,43 @@ func (r *Response) Parse(m fastcodec.Message) error {
 
 // Replace sends another response to the client.
 func (r *Response) Replace(m fastcodec.Appender) {
-	if r.session == nil {
-		panic("proxy: Response used after its Handler returned")
-	}
-	r.frame, r.err = appendFrame(nil, r.header.Bytes(), m, r.version)
+	r.undecide()
+	r.frame, r.err = r.flow.replace(r.header.Bytes(), r.body, m, r.version)
 }
 
 // Close ends the connection before the response is sent. The error is logged.
 func (r *Response) Close(err error) {
+	if r.session == nil {
+		return // too late
+	}
+	r.undecide()
 	if r.err = err; err == nil {
 		r.err = ErrRefused
 	}
+}
+
+// Hold keeps this response and the later ones of its connection, while requests still
+// pass. Once resume is called, by any goroutine, the Handler's function is called again
+// with the response. If the client leaves meanwhile, the connection and [Session.Context] end.
+func (r *Response) Hold() (resume func()) {
+	r.undecide()
+	r.held = true
+	return r.flow.hold(r.session)
+}
+
+// undecide takes back an earlier Replace, Close or Hold.
+func (r *Response) undecide() {
+	if r.session == nil {
+		panic("proxy: Response used after its Handler returned")
+	}
+	r.flow.held.Store(false)
+	r.frame, r.err, r.held = nil, nil, false
+}
+
+// replace returns the current frame with m in place of its body.
+func (f *flow) replace(header, body []byte, m fastcodec.Appender, version int16) ([]byte, error) {
+	frame, err := appendFrame(f.room(fastcodec.SizePrefix+len(header)+len(body)), header, m, version)
+	return f.keep(frame), err
 }
 
 // appendFrame appends a frame with the given header and a new body.

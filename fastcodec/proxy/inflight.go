@@ -18,13 +18,13 @@ type entry struct {
 	size    uint32        // of the request; only set for Options.Observe, like sent
 	sent    time.Duration // when the request was read, since the program began
 	context rewrite.Context
+	notes   *notes // of the Handlers; nil if they left none
 	x       *extra // nil for nearly all
 }
 
 // extra holds what only a few requests need for their responses.
 type extra struct {
-	answer  []byte // the response, which was made here
-	refused []refusal
+	answer []byte // the response, which was made here
 }
 
 func (e *entry) key() fastcodec.APIKey { return fastcodec.APIKey(e.head >> 48) }

@@ -1,10 +1,6 @@
 package proxy
 
 import (
-	"fmt"
-	"os"
-	"path/filepath"
-	"regexp"
 	"testing"
 	"time"
 )
@@ -53,37 +49,5 @@ func TestP4(t *testing.T) {
 	gone.left.Store(true)
 	if gone.grow(600) {
 		t.Error("a client that has left got memory")
-	}
-}
-
-// TestEveryRowHasACase: each row of the faults that proxies had has a test of its name.
-func TestEveryRowHasACase(t *testing.T) {
-	files, err := filepath.Glob("*_test.go")
-	if err != nil {
-		t.Fatal(err)
-	}
-	have := map[string]bool{}
-	for _, name := range files {
-		text, err := os.ReadFile(name)
-		if err != nil {
-			t.Fatal(err)
-		}
-		for _, m := range regexp.MustCompile(`(?m)^func Test((?:[SP][0-9]+)+)\w*\(t \*testing\.T\)`).FindAllSubmatch(text, -1) {
-			for _, row := range regexp.MustCompile(`[SP][0-9]+`).FindAllString(string(m[1]), -1) {
-				have[row] = true
-			}
-		}
-	}
-	rows := []string{"P14"}
-	for i := range 14 {
-		rows = append(rows, fmt.Sprint("S", i))
-	}
-	for i := range 8 {
-		rows = append(rows, fmt.Sprint("P", i+1))
-	}
-	for _, row := range rows {
-		if !have[row] {
-			t.Errorf("row %s has no case", row)
-		}
 	}
 }

@@ -95,7 +95,7 @@ func (r *Request) withoutRefused() {
 	if r.verdict == replaced {
 		_, r.body, _ = fastcodec.ParseRequest(r.frame[fastcodec.SizePrefix:])
 	}
-	if r.Key() == fastcodec.Fetch && (len(r.refused) > 0 || r.session.proxy.handler.requests[fastcodec.Fetch] != nil) {
+	if r.Key() == fastcodec.Fetch && (len(r.refused) > 0 || r.session.proxy.handler.names(fastcodec.Fetch)) {
 		r.withoutSession()
 	}
 	if len(r.refused) == 0 || r.verdict == answered {

@@ -51,7 +51,9 @@ type Options struct {
 // Frames that aren't held in memory as a whole have no limit.
 type Limits struct {
 	// Held is the memory for frames that are held as a whole, in all connections
-	// together. Default 256 MiB.
+	// together, with their edited copies and spare buffers. A frame that needs more than
+	// seven eighths of it waits for its turn, and other frames then share one eighth; see
+	// docs/memory.md. Default 256 MiB.
 	Held int
 	// Request and Response are the largest frames that are held as a whole, in bytes.
 	// Default 100 MiB each, as Kafka's socket.request.max.bytes.
@@ -63,7 +65,7 @@ type Limits struct {
 	// many isn't read until a response arrives. Default 8,192.
 	InFlight int
 	// Idle is how long a frame may make no progress while others wait for its memory.
-	// Default 10 seconds.
+	// A small frame that has waited for half of it displaces others sooner. Default 10 seconds.
 	Idle time.Duration
 }
 
@@ -98,7 +100,7 @@ func (l Limits) withDefaults() Limits {
 // Proxy serves client connections, each with a broker connection of its own. Any
 // number of goroutines may use one.
 type Proxy struct {
-	handler  Handler
+	handler  chain
 	edits    rewrite.Edits
 	rewriter *rewrite.Rewriter
 	limits   Limits
@@ -106,6 +108,7 @@ type Proxy struct {
 	alone    bool // there is no broker: the Handler answers all requests
 	cluster  *clusterID
 	memory   memory
+	slots    slots
 	topics   fastcodec.TopicNames
 
 	// passive is set if there are neither edits nor a Handler.
@@ -155,6 +158,7 @@ const (
 	local        // a response that was made here
 	lookup       // the response to a question of the session's own
 	changedFrame // the request or the response was changed
+	noted        // a Handler has left a note for the response
 )
 
 // The table of rules holds the keys and versions below these: all that Kafka has.
@@ -170,11 +174,9 @@ const fetchStreams = 15
 func New(o Options) (*Proxy, error) {
 	p := &Proxy{limits: o.Limits.withDefaults(), sasl: o.SASL, alone: o.alone, cluster: o.cluster, observe: o.Observe, edits: o.Edits, fetch: math.MaxInt16, secret: make([]byte, 16)}
 	rand.Read(p.secret)
-	if o.Handler != nil {
-		p.handler = o.Handler.clone()
-	}
+	p.handler = o.Handler.links()
 	p.memory.init(p.limits.Held, p.limits.Idle)
-	if p.passive = reflect.ValueOf(o.Edits).IsZero() && p.handler.empty(); p.passive {
+	if p.passive = reflect.ValueOf(o.Edits).IsZero() && len(p.handler) == 0; p.passive {
 		return p, nil
 	}
 	if p.edits.Endpoints.Response != nil && !o.FetchEndpoints {
@@ -189,7 +191,7 @@ func New(o Options) (*Proxy, error) {
 	if p.rewriter, err = rewrite.Compile(p.edits); err != nil {
 		return nil, err
 	}
-	p.skipsProduced = onlyAddresses(p.edits) && p.handler.response(fastcodec.Produce) == nil
+	p.skipsProduced = onlyAddresses(p.edits) && !p.handler.handlesResponse(fastcodec.Produce)
 	if p.edit = o.respond; p.edit == nil {
 		p.edit = p.rewriter.Response
 	}
@@ -242,14 +244,14 @@ func (p *Proxy) rule(key fastcodec.APIKey, version int16) rule {
 		return refused
 	}
 	r := served
-	if request || p.handler.request(key) != nil {
+	if request || p.handler.handlesRequest(key) {
 		r |= wholeRequest
 	}
-	if response || p.handler.response(key) != nil {
+	if response || p.handler.handlesResponse(key) {
 		r |= wholeResponse
 	}
 	topics := p.edits.Topics.Request != nil || p.edits.Topics.Response != nil
-	if !p.alone && (topics || p.editsRecords(key) || p.handler.request(key) != nil) && hasTopicIDs(key, false, version) {
+	if !p.alone && (topics || p.editsRecords(key) || p.handler.handlesRequest(key)) && hasTopicIDs(key, false, version) {
 		r |= wholeRequest | topicIDs
 		p.learns = true
 	}

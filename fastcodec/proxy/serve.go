@@ -42,22 +42,11 @@ func (s *Session) serve(b *batch, e entry, rule rule, payload []byte, silent boo
 	out := frame
 	var last error
 	e.rule = rule
-	if handle := s.proxy.handler.request(e.key()); handle != nil {
-		r := &Request{session: s, entry: e, header: header, body: body, silent: silent}
-		handle(r)
-		switch {
-		case r.verdict == passes || r.verdict == replaced:
-			r.withoutRefused()
-		case r.verdict == answered && len(r.refused) > 0:
-			r.answerRefused()
-		}
-		r.session = nil
+	if s.proxy.handler.handlesRequest(e.key()) {
+		r := s.handleRequest(&e, header, body, silent)
 		if s.proxy.alone && (r.verdict == passes || r.verdict == replaced) {
-			if r.last == nil && !silent {
-				r.last = errUnanswered
-			}
-			if r.last != nil {
-				return refuse(r.last)
+			if r.err == nil && !silent {
+				r.err = errUnanswered
 			}
 			r.verdict = answered
 		}
@@ -67,6 +56,9 @@ func (s *Session) serve(b *batch, e entry, rule rule, payload []byte, silent boo
 		case held:
 			return wait, 0, nil
 		case answered:
+			if r.err != nil {
+				return refuse(r.err)
+			}
 			if !silent {
 				if err := s.noteAnswer(&e, body, r.frame); err != nil {
 					return refuse(err)
@@ -86,11 +78,7 @@ func (s *Session) serve(b *batch, e entry, rule rule, payload []byte, silent boo
 				}
 			}
 		}
-		if len(r.refused) > 0 {
-			e.x = &extra{refused: r.refused}
-			e.rule |= wholeResponse
-		}
-		last = r.last
+		last = r.err
 	}
 	if rule&authenticates != 0 {
 		s.auth.Request(e.key(), e.version(), body)
@@ -105,13 +93,12 @@ func (s *Session) serve(b *batch, e entry, rule rule, payload []byte, silent boo
 		return refuse(err)
 	}
 	e.context = f.context
-	if f.scratch = edited; changed {
+	if f.keep(edited); changed {
 		out = edited
 	}
 	if len(hide) > 0 {
 		if !changed {
-			f.scratch = append(f.room(len(out)), out...)
-			out = f.scratch
+			out = f.keep(append(f.room(len(out)), out...))
 		}
 		if err := s.hideTopics(out, hide); err != nil {
 			return refuse(err)
@@ -170,40 +157,19 @@ func (s *Session) serveResponse(e *entry, frame []byte) (out []byte, err error) 
 	if err != nil {
 		return nil, err
 	}
-	if f.scratch = edited; changed {
+	if f.keep(edited); changed {
 		out, frame = edited, edited
 	}
 	if len(s.hidden) > 0 && hasTopicIDs(key, true, version) {
 		if !changed {
-			f.scratch = append(f.room(len(frame)), frame...)
-			out, frame = f.scratch, f.scratch
+			frame = f.keep(append(f.room(len(frame)), frame...))
+			out = frame
 		}
 		if err := s.showTopics(frame, key, version); err != nil {
 			return nil, err
 		}
 	}
-	if e.x != nil && len(e.x.refused) > 0 {
-		if frame, err = withRefused(frame, key, version, e.x.refused); err != nil {
-			return nil, err
-		}
-		out = frame
-	}
-	if handle := p.handler.response(key); handle != nil {
-		header, body, err := fastcodec.ParseResponse(frame[fastcodec.SizePrefix:], key, version)
-		if err != nil {
-			return nil, err
-		}
-		r := &Response{session: s, key: key, version: bodyVersion(key, version, body), header: header, body: body}
-		handle(r)
-		r.session = nil
-		if r.err != nil {
-			return nil, r.err
-		}
-		if r.frame != nil {
-			out = r.frame
-		}
-	}
-	return out, nil
+	return s.handleResponse(e, frame, out)
 }
 
 // sized writes the size prefix of the frame that begins at start.

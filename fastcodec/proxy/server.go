@@ -193,7 +193,7 @@ func (s *Server) Start() error {
 	if err != nil {
 		return err
 	}
-	s.first = l
+	s.first, s.proxy.memory.log = l, &s.log
 	if s.proxy.alone {
 		var apis []string
 		for key := range fastcodec.APIKeys() {
@@ -249,15 +249,6 @@ func (s *Server) Connections() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return len(s.conns)
-}
-
-// Held returns the memory that frames take which are held as a whole, in bytes. It is part
-// of Limits.Held.
-func (s *Server) Held() int {
-	m := &s.proxy.memory
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	return m.used
 }
 
 // Shutdown ends the Server: it takes no new connections and requests, and requests in
@@ -337,7 +328,11 @@ func (s *Server) accept(l net.Listener, node *listener) {
 
 // serve serves one client.
 func (s *Server) serve(client net.Conn, node *listener) {
-	c := s.proxy.newConn(client)
+	c := s.proxy.newConn(context.Background(), client)
+	c.abandon = func() {
+		s.forget(c)
+		s.log.error(slog.LevelWarn, client, "connection abandoned", errBlocked)
+	}
 	if !s.admit(c) {
 		s.log.error(slog.LevelWarn, client, "connection refused", fmt.Errorf("%d clients are connected", s.options.MaxConnections))
 		client.Close()
@@ -347,11 +342,7 @@ func (s *Server) serve(client net.Conn, node *listener) {
 		return c.serve(s.ctx, func(ctx context.Context) (net.Conn, error) { return s.connect(ctx, c, node) })
 	})
 	c.end(err)
-	s.mu.Lock()
-	delete(s.conns, c)
-	delete(s.guests, c)
-	s.silent.Remove(c.silent)
-	s.mu.Unlock()
+	s.forget(c)
 	switch {
 	case err == nil || err == io.EOF || errors.Is(err, net.ErrClosed):
 		return
@@ -366,6 +357,15 @@ func (s *Server) serve(client net.Conn, node *listener) {
 	if err := withoutPanic(func() error { c.session.noteFailure(err); return nil }); err != nil {
 		s.log.error(slog.LevelError, nil, "Observe failed", err)
 	}
+}
+
+// forget removes a connection that has ended.
+func (s *Server) forget(c *conn) {
+	s.mu.Lock()
+	delete(s.conns, c)
+	delete(s.guests, c)
+	s.silent.Remove(c.silent)
+	s.mu.Unlock()
 }
 
 // admit adds a connection if there is room for it.

@@ -4,22 +4,24 @@ package proxy
 
 import (
 	"bytes"
+	"context"
 	"crypto/tls"
 	"encoding/binary"
+	"fmt"
 	"math"
 	"net"
-	"sync"
+	"runtime/debug"
 	"sync/atomic"
 	"time"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/sasl"
-	"github.com/kafkawire/kafkawire/fastcodec/rewrite"
 )
 
 // Session is a client connection as a Handler sees it.
 type Session struct {
-	// Value is for the Handler, which can keep here what it knows about the client.
+	// Value is for the Handler, which can keep here what it knows about the client. The
+	// Handlers of a [Chain] share it.
 	Value any
 
 	proxy    *Proxy
@@ -40,11 +42,17 @@ type Session struct {
 	looking, looked     bool                              // topic ids of the request at the front are asked for, or were
 	hidden              map[fastcodec.UUID]fastcodec.UUID // topic ids as they were, by those sent in their place
 
-	// held is set by Request.Hold. Unlike the other fields it can change at any time.
-	held atomic.Bool
-	wake func() // tells the owner that held has changed
+	handledRequest  *Request // reused for each frame; nil until needed
+	handledResponse *Response
+	slot            slot
+
+	ctx  context.Context // nil in tests
+	wake func()          // tells the owner that a flow is no longer held
+	// unacknowledged says that the client has sent a Produce request with acks 0. Unlike
+	// the fields above it can be read at any time.
+	unacknowledged atomic.Bool
 	// draining says that no request is begun that hasn't arrived as a whole. It can change at
-	// any time, too.
+	// any time.
 	draining atomic.Bool
 }
 
@@ -56,148 +64,23 @@ func (s *Session) Principal() Principal {
 	return Principal(s.auth.Principal)
 }
 
+// Context returns a context that ends with the connection; [context.Cause] tells why. A
+// function that blocks, and whoever is to resume a Hold, should give up then. If a client
+// leaves while it is kept waiting, its connection ends after about a second. Any goroutine
+// may call Context.
+func (s *Session) Context() context.Context {
+	if s.ctx == nil {
+		return context.Background()
+	}
+	return s.ctx
+}
+
 // RemoteAddr returns the client's address.
 func (s *Session) RemoteAddr() net.Addr { return s.client.RemoteAddr() }
 
 // LocalAddr returns the address that the client has connected to. A Handler that answers
 // Metadata can name it as that of the broker.
 func (s *Session) LocalAddr() net.Addr { return s.client.LocalAddr() }
-
-// flow is one direction of a Session.
-type flow struct {
-	left     int64 // remaining bytes of a frame that was decided on
-	drop     bool  // those bytes aren't forwarded
-	context  rewrite.Context
-	*buffers // nil while there is no traffic
-}
-
-// buffers hold the output of a flow.
-type buffers struct {
-	out     []byte // what was sent last, if it wasn't a part of the input
-	scratch []byte // where frames are edited
-}
-
-var flowBuffers = sync.Pool{New: func() any { return new(buffers) }}
-
-// between reports whether the other side has received only whole frames.
-func (f *flow) between() bool { return f.left == 0 || f.drop }
-
-// step is the result of fromClient and fromBroker.
-type step struct {
-	send  []byte // for the other side, valid until the next call for the same side
-	own   bool   // send isn't a part of the input
-	taken int    // bytes of the input that were used
-	need  int    // missing bytes, as far as is known; 0 means to call again at once
-	wait  bool   // don't call again before wake is called
-	// answers says that takeAnswers has something for the client.
-	answers bool
-	err     error // ends the session, after send was sent
-}
-
-const (
-	requestFixed  = 8 // key, version, correlation id
-	responseFixed = 4 // correlation id
-	// copyMost is the most input that is copied to be sent together with other bytes: up
-	// to this size, a copy costs less than another write.
-	copyMost = 16 << 10
-	// sendMost is the size from which on output is sent before more is added.
-	sendMost = 128 << 10
-	// answersMost is how many bytes of answers may wait for their turn.
-	answersMost = 256 << 10
-)
-
-// A batch collects the output of one call. While all frames pass unchanged, that is
-// in[from:to], without a copy. From the first other byte on, it is out.
-type batch struct {
-	flow     *flow
-	in       []byte
-	from, to int
-	out      []byte
-}
-
-func newBatch(f *flow, in []byte) batch {
-	if f.buffers == nil {
-		f.buffers = flowBuffers.Get().(*buffers)
-	}
-	return batch{flow: f, in: in, out: f.out[:0]}
-}
-
-// rest returns the input that wasn't used yet.
-func (b *batch) rest() []byte { return b.in[b.to:] }
-
-// pass sends the next n bytes of the input as they are.
-func (b *batch) pass(n int) {
-	if len(b.out) > 0 {
-		b.out = append(b.out, b.in[b.to:b.to+n]...)
-		b.from += n
-	}
-	b.to += n
-}
-
-// fits reports whether n more bytes can pass now. If not, send the batch first: copying
-// the bytes would cost more than another write.
-func (b *batch) fits(n int) bool { return len(b.out) == 0 || n <= copyMost }
-
-// skip drops the next n bytes of the input.
-func (b *batch) skip(n int) {
-	b.settle()
-	b.to += n
-	b.from = b.to
-}
-
-// joins reports whether the batch is short enough to be copied to out, so that other
-// bytes can follow.
-func (b *batch) joins() bool { return b.to-b.from <= copyMost && len(b.out) < sendMost }
-
-// settle copies what passes to out.
-func (b *batch) settle() {
-	if b.to > b.from {
-		b.out = append(b.out, b.in[b.from:b.to]...)
-		b.from = b.to
-	}
-}
-
-// insert sends p, which is the flow's scratch if that is where it was written.
-func (b *batch) insert(p []byte) {
-	b.settle()
-	if s := b.flow.scratch; len(b.out) == 0 && len(p) > 0 && cap(s) > 0 && &p[0] == &s[:1][0] {
-		b.out, b.flow.scratch = p, b.out // without a copy
-		return
-	}
-	b.out = append(b.out, p...)
-}
-
-func (b *batch) step(need int) step {
-	b.flow.out = b.out
-	if len(b.out) > 0 {
-		return step{send: b.out, own: true, taken: b.to, need: need}
-	}
-	return step{send: b.in[b.from:b.to:b.to], taken: b.to, need: need}
-}
-
-// finish passes or drops the rest of a frame that was decided on, as far as it has
-// arrived. It returns false if the call has to end here; need is then the number of
-// missing bytes.
-func (b *batch) finish() (ok bool, need int) {
-	f := b.flow
-	if f.left == 0 {
-		return true, 0
-	}
-	n := int(min(f.left, int64(len(b.rest()))))
-	switch {
-	case f.drop:
-		b.skip(n)
-	case !b.fits(n):
-		return false, 0
-	default:
-		b.pass(n)
-	}
-	if f.left -= int64(n); f.left > 0 {
-		return false, 1
-	}
-	f.drop = false
-	return true, 0
-}
 
 // status says what was done with the first frame that waits.
 type status uint8
@@ -206,15 +89,16 @@ const (
 	done status = iota // it was decided on
 	more               // more bytes are needed to decide
 	send               // the batch has to be sent first
-	wait               // the session has to wait for a response or for Request.Hold
+	wait               // the session has to wait for a response or for the end of a Hold
 	fail               // it ends the session
 )
 
 // fromClient processes what the client has sent, without the bytes that earlier steps
 // have taken.
-func (s *Session) fromClient(in []byte) step {
+func (s *Session) fromClient(in []byte) (result step) {
 	s.clock()
 	b := newBatch(&s.requests, in)
+	defer b.contain(&result)
 	for {
 		if ok, need := b.finish(); !ok {
 			return b.step(need)
@@ -225,7 +109,7 @@ func (s *Session) fromClient(in []byte) step {
 			st.wait = true
 			return st
 		}
-		if s.begun && s.auth.Idle() && !s.looking && !s.anyNode && !s.held.Load() && !draining {
+		if s.begun && s.auth.Idle() && !s.looking && !s.anyNode && !s.requests.held.Load() && !draining {
 			s.passRequests(&b)
 			if s.requests.left > 0 {
 				continue
@@ -256,6 +140,15 @@ func (s *Session) fromClient(in []byte) step {
 	}
 }
 
+// contain, when deferred, turns the panic of a user's function into the error of a step.
+// The frames before it are still sent.
+func (b *batch) contain(result *step) {
+	if cause := recover(); cause != nil {
+		*result = b.step(0)
+		result.err = fmt.Errorf("panic: %v\n%s", cause, debug.Stack())
+	}
+}
+
 // passRequests passes consecutive requests that needn't be edited, handled or checked. It
 // leaves rare cases to request.
 func (s *Session) passRequests(b *batch) {
@@ -268,7 +161,7 @@ func (s *Session) passRequests(b *batch) {
 			break
 		}
 		rule := rules[key][version]
-		if rule&^(wholeResponse|produces) != served {
+		if rule&^(wholeResponse|produces) != served || !b.fits(int(size)) {
 			break
 		}
 		if rule&produces != 0 {
@@ -322,7 +215,7 @@ func (s *Session) request(b *batch) (status, int, error) {
 	if err != nil {
 		return fail, 0, s.requestError(nil, -1, err)
 	}
-	if s.full() || s.auth.Pending || s.looking || s.held.Load() {
+	if s.full() || s.auth.Pending || s.looking || s.requests.held.Load() {
 		return wait, 0, nil
 	}
 	if limit := s.proxy.limits.Unauthenticated; size > limit && s.auth.Limited() {
@@ -420,14 +313,20 @@ func (s *Session) known(b *batch, payload []byte, size int) (status, int, error)
 		if err != nil {
 			if len(payload) < size && len(payload) < headerMost {
 				// Wait for as many bytes again. Otherwise a header that arrives byte by
-				// byte would be parsed after each byte.
+				// byte would be parsed after each byte. Memory is claimed only once.
+				if len(payload) > smallBuffer {
+					return more, min(size, headerMost) - len(payload), nil
+				}
 				return more, min(size-len(payload), len(payload)), nil
 			}
 			return fail, 0, s.requestError(&e, size, err)
 		}
-		silent = acks == 0
+		if silent = acks == 0; silent {
+			s.unacknowledged.Store(true)
+		}
 	}
 	if needsWhole {
+		s.requests.begin(fastcodec.SizePrefix + size)
 		return s.serve(b, e, rule, payload, silent)
 	}
 	if !b.fits(fastcodec.SizePrefix + len(payload)) {
@@ -505,9 +404,20 @@ func (s *Session) takeAnswers() (frames []byte) {
 		answer := e.x.answer
 		s.noteResponse(e, len(answer)-fastcodec.SizePrefix)
 		s.answered -= len(answer)
-		frames = append(frames, answer...)
+		if e.x = nil; frames == nil {
+			frames = answer
+		} else {
+			frames = append(frames, answer...)
+		}
 	}
 	return frames
+}
+
+// answers is takeAnswers as a step.
+func (s *Session) answers([]byte) (result step) {
+	b := batch{lent: true}
+	defer b.contain(&result)
+	return step{send: s.takeAnswers()}
 }
 
 // full reports whether too many requests are in flight to take another.
@@ -517,9 +427,10 @@ func (s *Session) full() bool {
 
 // fromBroker processes what the broker has sent, without the bytes that earlier steps
 // have taken.
-func (s *Session) fromBroker(in []byte) step {
+func (s *Session) fromBroker(in []byte) (result step) {
 	s.clock()
 	b := newBatch(&s.responses, in)
+	defer b.contain(&result)
 	for {
 		if ok, need := b.finish(); !ok {
 			return b.step(need)
@@ -542,6 +453,10 @@ func (s *Session) fromBroker(in []byte) step {
 			return b.step(need)
 		case send:
 			return b.step(0)
+		case wait:
+			st := b.step(0)
+			st.wait = true
+			return st
 		case fail:
 			st := b.step(0)
 			st.err = err
@@ -559,6 +474,9 @@ func (s *Session) passResponses(b *batch) {
 		e := s.inflight.front()
 		size := binary.BigEndian.Uint32(in[at:])
 		if size < responseFixed || size > math.MaxInt32 || e.correlation() != int32(binary.BigEndian.Uint32(in[at+fastcodec.SizePrefix:])) {
+			return
+		}
+		if !b.fits(int(size)) {
 			return
 		}
 		whole := size <= uint32(len(in)-at-fastcodec.SizePrefix)
@@ -641,7 +559,7 @@ func (s *Session) response(b *batch) (status, int, error) {
 			return fail, 0, s.responseError(e, size, ErrCorrelation)
 		}
 	}
-	if e.rule&(wholeResponse|token|lookup) == 0 && e.x == nil {
+	if e.rule&(wholeResponse|token|lookup) == 0 {
 		if !b.fits(fastcodec.SizePrefix + len(payload)) {
 			return send, 0, nil
 		}
@@ -660,11 +578,21 @@ func (s *Session) response(b *batch) (status, int, error) {
 	if len(frame) > copyMost && (b.to > b.from || len(b.out) > 0) {
 		return send, 0, nil
 	}
-	edited, err := s.serveResponse(e, frame)
+	var edited []byte
+	switch f := &s.responses; {
+	case f.held.Load():
+	case f.resumes:
+		edited, err = s.handleResponse(e, frame, nil)
+	default:
+		f.begin(len(frame))
+		edited, err = s.serveResponse(e, frame)
+	}
 	if err != nil {
 		return fail, 0, s.responseError(e, size, err)
 	}
 	switch {
+	case s.responses.resumes:
+		return wait, 0, nil
 	case e.rule&lookup != 0:
 		b.skip(len(frame))
 	case edited != nil:
@@ -682,22 +610,6 @@ func (s *Session) response(b *batch) (status, int, error) {
 // losing a response.
 func (s *Session) idle() bool {
 	return s.inflight.len() == 0 && s.responses.between()
-}
-
-// room returns scratch with room for the edited form of a frame of n bytes.
-func (f *flow) room(n int) []byte {
-	if n > largeBuffer && cap(f.scratch) < n+smallBuffer {
-		f.scratch = make([]byte, 0, n+smallBuffer) // append would make it larger
-	}
-	return f.scratch[:0]
-}
-
-// trim returns the memory that a flow without traffic doesn't need.
-func (f *flow) trim() {
-	if f.buffers != nil && cap(f.out)+cap(f.scratch) <= 2*largeBuffer {
-		flowBuffers.Put(f.buffers)
-	}
-	f.buffers = nil
 }
 
 // beginsWhole reports whether b begins with a whole frame.

@@ -15,20 +15,22 @@ import (
 )
 
 // newStandalone returns a Proxy that has no broker. Clients can use the APIs for which the
-// Handler has a function.
+// Handler has a function. In a chain, AnyAPI counts only at the end: before that, it is a policy.
 func newStandalone(o Options) (*Proxy, error) {
-	if o.Handler == nil || len(o.Handler.requests) == 0 {
+	handler := o.Handler.links()
+	if !slices.ContainsFunc(handler, func(l link) bool { return len(l.requests) > 0 }) {
 		return nil, errors.New("proxy: a Server needs Bootstrap, or a Handler that answers requests")
 	}
 	var p *Proxy
-	handler := o.Handler.clone()
-	if handler.requests[fastcodec.APIVersions] == nil {
-		handler.HandleRequest(fastcodec.APIVersions, func(r *Request) { r.Answer(p.apiVersions()) })
+	if !handler.names(fastcodec.APIVersions) {
+		var first Handler
+		first.HandleRequest(fastcodec.APIVersions, func(r *Request) { r.Answer(p.apiVersions()) })
+		handler = append(first.links(), handler...)
 	}
 	versions := o.Edits.Versions
-	o.Handler, o.alone = &handler, true
+	o.Handler, o.alone = &Handler{before: handler}, true
 	o.Edits = rewrite.Edits{Versions: rewrite.Versions{Range: func(key fastcodec.APIKey) (lowest, highest int16, ok bool) {
-		if handler.request(key) == nil || slices.Contains(versions.Hide, key) {
+		if !handler[len(handler)-1:].handlesRequest(key) && !handler.names(key) || slices.Contains(versions.Hide, key) {
 			return 0, 0, false
 		}
 		lowest, highest, ok = clientVersions(key)

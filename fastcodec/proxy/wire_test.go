@@ -101,7 +101,7 @@ func (w *wire) pump() {
 			if w.waits && step.taken > 0 {
 				w.waits, again = false, true
 			}
-			if step.need > 0 {
+			if step.need > 0 || step.wait {
 				break
 			}
 		}

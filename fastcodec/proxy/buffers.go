@@ -1,0 +1,231 @@
+// Buffers: those of large frames, which count against the budget, and read buffers.
+
+package proxy
+
+import (
+	"math"
+	"math/bits"
+	"slices"
+	"sync"
+	"time"
+)
+
+// framePool reuses the buffers of large frames. Unlike a sync.Pool it has a bound: spare
+// buffers only fill what the others leave of limit.
+type framePool struct {
+	mu           *sync.Mutex // of the memory; callers hold it
+	limit        int
+	taken, spare int      // in bytes
+	spares       [][]byte // oldest first
+	stale        int      // spares that were already there at the last sweep
+	timer        *time.Timer
+	sweeping     bool
+}
+
+// sweepEvery is how long spare buffers and pipes stay at least. They stay twice as long
+// at most.
+const sweepEvery = 2 * time.Second
+
+// frameBufferSize rounds n up by at most an eighth, and at most 1 MiB.
+func frameBufferSize(n int) int {
+	step := min(1<<max(bits.Len(uint(n))-4, 0), 1<<20)
+	return sum(n, -n&(step-1))
+}
+
+// sum returns a+b, or the largest int if that is less.
+func sum(a, b int) int { return a + min(b, math.MaxInt-a) }
+
+// reuse removes and returns the smallest spare buffer of n to n+excess bytes, or nil.
+func (p *framePool) reuse(n, excess int) []byte {
+	best := -1
+	for i := len(p.spares) - 1; i >= 0 && excess >= 0; i-- { // recent ones may still be in the cache
+		if over := cap(p.spares[i]) - n; over >= 0 && over <= excess {
+			best, excess = i, over-1
+		}
+	}
+	if best < 0 {
+		return nil
+	}
+	return p.remove(best)
+}
+
+func (p *framePool) remove(i int) []byte {
+	b := p.spares[i]
+	p.spares, p.spare = slices.Delete(p.spares, i, i+1), p.spare-cap(b)
+	if i < p.stale {
+		p.stale--
+	}
+	return b
+}
+
+// count adds n bytes to those that are taken, and drops spare buffers that have no room.
+func (p *framePool) count(n int) {
+	for p.taken += n; p.spare > max(0, p.limit-p.taken); {
+		releasePages(p.remove(0))
+	}
+}
+
+// put takes a buffer back.
+func (p *framePool) put(b []byte) {
+	p.spares, p.spare = append(p.spares, b[:0]), p.spare+cap(b)
+	p.count(-cap(b))
+	if p.timer == nil {
+		p.timer = time.AfterFunc(sweepEvery, p.sweep)
+	} else if !p.sweeping {
+		p.timer.Reset(sweepEvery)
+	}
+	p.sweeping = true
+}
+
+// sweep drops the buffers that nobody has used since the last sweep.
+func (p *framePool) sweep() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for p.stale > 0 {
+		releasePages(p.remove(0))
+	}
+	p.stale = len(p.spares)
+	if p.sweeping = p.stale > 0; p.sweeping {
+		p.timer.Reset(sweepEvery)
+	}
+}
+
+// buffer returns an empty buffer for at least n bytes. It never waits: a reservation that
+// turns out too small grows.
+func (c *claim) buffer(n int) []byte {
+	m := c.memory
+	n = frameBufferSize(n)
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	excess := 0
+	if len(m.waiters) == 0 && c.express == 0 {
+		excess = max(0, min(n, m.limit/2-m.used))
+	}
+	b := m.pool.reuse(n, excess)
+	if b != nil {
+		m.pool.count(cap(b))
+		c.resize(c.size + cap(b) - n)
+	} else {
+		m.pool.count(n)
+		m.mu.Unlock() // clearing megabytes takes long
+		b = make([]byte, 0, n)
+		m.mu.Lock()
+	}
+	c.add(b)
+	return b
+}
+
+// adopt counts a buffer that append has allocated.
+func (c *claim) adopt(b []byte) {
+	c.memory.mu.Lock()
+	defer c.memory.mu.Unlock()
+	c.memory.pool.count(cap(b))
+	c.add(b)
+}
+
+func (c *claim) add(b []byte) {
+	c.buffers = append(c.buffers, b)
+	if taken := c.taken(); taken > c.size {
+		c.resize(taken)
+	}
+}
+
+// taken returns the size of the claim's buffers. The caller holds memory.mu.
+func (c *claim) taken() (n int) {
+	for _, b := range c.buffers {
+		n += cap(b)
+	}
+	return n
+}
+
+// put returns a buffer, and keeps its bytes reserved.
+func (c *claim) put(b []byte) {
+	c.memory.mu.Lock()
+	defer c.memory.mu.Unlock()
+	c.putIf(func(x []byte) bool { return sameStart(x, b) })
+}
+
+func (c *claim) putIf(unused func([]byte) bool) {
+	c.buffers = slices.DeleteFunc(c.buffers, func(b []byte) bool {
+		if !unused(b) {
+			return false
+		}
+		c.memory.pool.put(b)
+		return true
+	})
+}
+
+// keepOnly returns all memory but the buffers that begin as a or b do. Both may be nil.
+func (c *claim) keepOnly(a, b []byte) {
+	c.memory.mu.Lock()
+	defer c.memory.mu.Unlock()
+	c.putIf(func(x []byte) bool { return !sameStart(x, a) && !sameStart(x, b) })
+	c.shrink(c.taken())
+}
+
+// writeOff returns the reservation of a connection that has ended while a user's function
+// blocks. The function may still read the buffers, so they are never reused.
+func (c *claim) writeOff() {
+	c.memory.mu.Lock()
+	defer c.memory.mu.Unlock()
+	c.memory.pool.count(-c.taken())
+	c.memory.readBuffers.Add(-c.reads.Swap(0))
+	c.buffers = nil
+	c.shrink(0)
+}
+
+// sameStart reports whether two slices begin at the same address.
+func sameStart(a, b []byte) bool { return cap(a) > 0 && cap(b) > 0 && &a[:1][0] == &b[:1][0] }
+
+// The sizes of read buffers. Most connections have none, as they are idle.
+const (
+	tinyBuffer   = 1 << 10
+	smallBuffer  = 16 << 10
+	mediumBuffer = 64 << 10
+	largeBuffer  = 256 << 10
+)
+
+var (
+	tinyBuffers   = sync.Pool{New: func() any { return new([tinyBuffer]byte) }}
+	smallBuffers  = sync.Pool{New: func() any { return new([smallBuffer]byte) }}
+	mediumBuffers = sync.Pool{New: func() any { return new([mediumBuffer]byte) }}
+	largeBuffers  = sync.Pool{New: func() any { return new([largeBuffer]byte) }}
+)
+
+// readBuffer returns the smallest read buffer for n bytes, n at most mediumBuffer.
+func readBuffer(n int) []byte {
+	switch {
+	case n <= tinyBuffer:
+		return tinyBuffers.Get().(*[tinyBuffer]byte)[:]
+	case n <= smallBuffer:
+		return smallBuffers.Get().(*[smallBuffer]byte)[:]
+	}
+	return mediumBuffers.Get().(*[mediumBuffer]byte)[:]
+}
+
+// largeReadBuffer returns a large read buffer, or nil if too many are in use: stalled
+// clients keep theirs. There is one per MiB of the budget.
+func (c *claim) largeReadBuffer() []byte {
+	m := c.memory
+	if int(m.readBuffers.Add(1)) > m.limit>>20 {
+		m.readBuffers.Add(-1)
+		return nil
+	}
+	c.reads.Store(1)
+	return largeBuffers.Get().(*[largeBuffer]byte)[:]
+}
+
+// putReadBuffer takes a read buffer back. It may be nil.
+func (c *claim) putReadBuffer(b []byte) {
+	switch len(b) {
+	case tinyBuffer:
+		tinyBuffers.Put((*[tinyBuffer]byte)(b))
+	case smallBuffer:
+		smallBuffers.Put((*[smallBuffer]byte)(b))
+	case mediumBuffer:
+		mediumBuffers.Put((*[mediumBuffer]byte)(b))
+	case largeBuffer:
+		c.memory.readBuffers.Add(-c.reads.Swap(0))
+		largeBuffers.Put((*[largeBuffer]byte)(b))
+	}
+}

@@ -1,0 +1,247 @@
+// Chains of Handlers, and how a Session calls them. A single Handler is a chain of one.
+
+package proxy
+
+import (
+	"bytes"
+	"maps"
+	"slices"
+	"sync"
+
+	"github.com/kafkawire/kafkawire/fastcodec"
+)
+
+// Chain returns a Handler that combines others, as if each were a proxy of its own and the
+// first were nearest to the client. It copies their functions; nil Handlers are skipped.
+//
+// Requests pass the Handlers in order, and responses in reverse order. Each sees what the
+// one before it left. A refusal is final: later Handlers never see what an earlier one has
+// answered, refused or closed. An answer passes the response functions of the earlier
+// Handlers only. After a Hold, the chain resumes at the Handler that called it.
+//
+// Functions that are added to the result form one more Handler at its end.
+func Chain(handlers ...*Handler) *Handler {
+	c := new(Handler)
+	for _, h := range handlers {
+		c.before = append(c.before, h.links()...)
+	}
+	return c
+}
+
+// link is the functions of one Handler.
+type link struct {
+	requests  map[fastcodec.APIKey]func(*Request)
+	responses map[fastcodec.APIKey]func(*Response)
+}
+
+// function returns the function for an API, or nil.
+func function[T Request | Response](functions map[fastcodec.APIKey]func(*T), key fastcodec.APIKey) func(*T) {
+	if f := functions[key]; f != nil {
+		return f
+	}
+	return functions[AnyAPI]
+}
+
+// chain is a list of links that never changes.
+type chain []link
+
+// links returns the current functions of h, which may be nil.
+func (h *Handler) links() chain {
+	if h == nil {
+		return nil
+	}
+	if len(h.requests)+len(h.responses) == 0 {
+		return h.before
+	}
+	own := h.link
+	own.requests, own.responses = maps.Clone(h.requests), maps.Clone(h.responses)
+	return append(slices.Clip(h.before), own)
+}
+
+func (c chain) handlesRequest(key fastcodec.APIKey) bool {
+	return slices.ContainsFunc(c, func(l link) bool { return function(l.requests, key) != nil })
+}
+
+func (c chain) handlesResponse(key fastcodec.APIKey) bool {
+	return slices.ContainsFunc(c, func(l link) bool { return function(l.responses, key) != nil })
+}
+
+// names is like handlesRequest, but ignores AnyAPI.
+func (c chain) names(key fastcodec.APIKey) bool {
+	return slices.ContainsFunc(c, func(l link) bool { return l.requests[key] != nil })
+}
+
+// note is what a link leaves for the response to a request.
+type note struct {
+	value   any
+	refused []refusal
+}
+
+// notes has a note for each link.
+type notes []note
+
+var notePool = sync.Pool{New: func() any { return new(notes) }}
+
+// note returns the note of the current link, and makes sure that the response is read.
+func (r *Request) note() *note {
+	if r.entry.notes == nil {
+		all, n := notePool.Get().(*notes), len(r.session.proxy.handler)
+		*all = slices.Grow((*all)[:0], n)[:n]
+		r.entry.notes = all
+		r.entry.rule |= wholeResponse | noted
+	}
+	return &(*r.entry.notes)[r.link]
+}
+
+func (e *entry) dropNotes() {
+	if e.notes != nil {
+		clear(*e.notes)
+		notePool.Put(e.notes)
+		e.notes = nil
+	}
+}
+
+// outcome is what the chain has made of a request.
+type outcome struct {
+	verdict verdict
+	frame   []byte // the answer, or what is sent in place of the request
+	err     error  // ends the connection: after the request was sent, unless the verdict is closes
+}
+
+// handleRequest shows a request to the chain, from the link on that has held it, and
+// updates e for the response.
+func (s *Session) handleRequest(e *entry, header fastcodec.RequestHeader, body []byte, silent bool) outcome {
+	if s.handledRequest == nil {
+		s.handledRequest = new(Request)
+	}
+	r := s.handledRequest
+	if !s.requests.resumes {
+		r.entry, r.silent = *e, silent
+	}
+	r.session, r.header = s, header
+	if r.answer == nil {
+		r.run(body)
+	}
+	if r.verdict == answered && !silent && r.link > 0 && r.answer == nil {
+		r.answer = &Response{flow: &s.requests, link: r.link - 1}
+	}
+	if r.answer != nil {
+		switch frame, err := r.answer.run(s, &r.entry, r.frame); {
+		case err != nil:
+			r.Close(err)
+		case frame != nil:
+			r.frame = bytes.Clone(frame) // it waits for its turn
+		}
+	}
+	r.session = nil
+	if s.requests.resumes = r.verdict == held || r.answer != nil && r.answer.held; s.requests.resumes {
+		return outcome{verdict: held}
+	}
+	o := outcome{r.verdict, r.frame, r.last}
+	if r.verdict == closes {
+		o.err = r.err
+	}
+	if r.verdict == answered || silent {
+		r.entry.dropNotes()
+	}
+	*e, *r = r.entry, Request{}
+	return o
+}
+
+// run calls the request functions until one doesn't forward the request. body is the client's.
+func (r *Request) run(body []byte) {
+	for links := r.session.proxy.handler; r.link < len(links); r.link++ {
+		handle := function(links[r.link].requests, r.Key())
+		if handle == nil {
+			continue
+		}
+		if r.body = body; r.forwarded != nil {
+			r.body = r.forwarded[fastcodec.SizePrefix+len(r.header.Bytes()):]
+		}
+		r.verdict, r.refused = passes, nil
+		handle(r)
+		switch {
+		case r.verdict == passes || r.verdict == replaced:
+			r.withoutRefused()
+		case r.verdict == answered && len(r.refused) > 0:
+			r.answerRefused()
+		}
+		if r.verdict == replaced {
+			r.forwarded = r.frame
+		} else if r.verdict != passes {
+			return
+		}
+		if len(r.refused) > 0 {
+			r.note().refused = r.refused
+		}
+		if r.Value != nil && function(links[r.link].responses, r.Key()) != nil {
+			r.note().value = r.Value
+		}
+		r.Value = nil
+	}
+	if r.forwarded != nil {
+		r.verdict, r.frame = replaced, r.forwarded
+	}
+}
+
+// handleResponse shows a response to the chain, from the link on that has held it. frame is
+// the broker's, and edited what the edits have made of it, or nil. It returns what to
+// send in place of frame, or nil. If a link holds the response, it sets s.responses.resumes.
+func (s *Session) handleResponse(e *entry, frame, edited []byte) ([]byte, error) {
+	if e.notes == nil && !s.proxy.handler.handlesResponse(e.key()) {
+		return edited, nil
+	}
+	if s.handledResponse == nil {
+		s.handledResponse = new(Response)
+	}
+	r := s.handledResponse
+	if !s.responses.resumes {
+		r.flow, r.link, r.forwarded = &s.responses, len(s.proxy.handler)-1, edited
+	}
+	out, err := r.run(s, e, frame)
+	if s.responses.resumes = r.held; !r.held {
+		e.dropNotes()
+		*r = Response{}
+	}
+	return out, err
+}
+
+// run calls the response functions until one holds the response or closes the connection.
+// It returns what to send in place of frame, or nil.
+func (r *Response) run(s *Session, e *entry, frame []byte) (_ []byte, err error) {
+	r.session, r.key = s, e.key()
+	defer func() { r.session = nil }()
+	for ; r.link >= 0; r.link-- {
+		if r.forwarded != nil {
+			frame = r.forwarded
+		}
+		var n note
+		if e.notes != nil {
+			n = (*e.notes)[r.link]
+		}
+		if !r.held {
+			if r.Value = n.value; len(n.refused) > 0 {
+				if frame, err = withRefused(frame, r.key, e.version(), n.refused); err != nil {
+					return nil, err
+				}
+				r.forwarded = frame
+			}
+		}
+		handle := function(s.proxy.handler[r.link].responses, r.key)
+		if handle == nil {
+			continue
+		}
+		r.held, r.frame = false, nil
+		if r.header, r.body, err = fastcodec.ParseResponse(frame[fastcodec.SizePrefix:], r.key, e.version()); err != nil {
+			return nil, err
+		}
+		r.version = bodyVersion(r.key, e.version(), r.body)
+		if handle(r); r.held || r.err != nil {
+			return nil, r.err
+		}
+		if r.frame != nil {
+			r.forwarded = r.frame
+		}
+	}
+	return r.forwarded, nil
+}

@@ -1,0 +1,38 @@
+// What only Linux offers, apart from splice.
+
+package proxy
+
+import (
+	"net"
+	"os"
+	"syscall"
+
+	"golang.org/x/sys/unix"
+)
+
+// releasePages gives the pages of a dropped buffer back to the system now. The garbage
+// collector may not run for minutes in a program that allocates nothing.
+func releasePages(b []byte) {
+	// This fails, and does no harm, unless b begins at a page.
+	unix.Madvise(b[:cap(b)&-os.Getpagesize()], unix.MADV_DONTNEED)
+}
+
+// hungUp reports whether the peer has closed its side, even if bytes are left to read.
+// known is false if conn isn't a socket.
+func hungUp(conn net.Conn) (closed, known bool) {
+	if wrapper, ok := conn.(interface{ NetConn() net.Conn }); ok {
+		conn = wrapper.NetConn()
+	}
+	socket, ok := conn.(syscall.Conn)
+	if !ok {
+		return false, false
+	}
+	raw, err := socket.SyscallConn()
+	if err == nil {
+		err = raw.Control(func(fd uintptr) {
+			n, _ := unix.Poll([]unix.PollFd{{Fd: int32(fd), Events: unix.POLLRDHUP}}, 0)
+			closed = n > 0
+		})
+	}
+	return closed, err == nil
+}

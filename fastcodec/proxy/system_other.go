@@ -1,0 +1,15 @@
+//go:build !linux
+
+// Other systems leave dropped buffers to the garbage collector, and copy all bytes.
+
+package proxy
+
+import "net"
+
+func releasePages([]byte) {}
+
+func hungUp(net.Conn) (closed, known bool) { return false, false }
+
+type splicer struct{}
+
+func (r *reader) splice(net.Conn, int64) (moved int64, readErr, writeErr error) { return 0, nil, nil }

@@ -1,0 +1,118 @@
+// watchdog: ends a connection whose client leaves while a user's function blocks or holds
+// a frame. Nobody reads from the client then.
+
+package proxy
+
+import (
+	"errors"
+	"os"
+	"sync/atomic"
+	"time"
+)
+
+// watchdog looks at a connection regularly while its session is being called or waits.
+// Idle connections have no timer.
+type watchdog struct {
+	calls   atomic.Uint32 // odd during a call of the session
+	waits   atomic.Int32  // goroutines that wait to be woken
+	moved   atomic.Bool   // the session has taken input since the last look
+	running atomic.Bool
+
+	// Only look uses these.
+	seen     uint32        // calls at the last look
+	deserted time.Duration // how long nothing has moved since the client left
+}
+
+const (
+	watchEvery = 250 * time.Millisecond
+	// leftGrace is how long a function may keep a client waiting that has closed its
+	// side. Such a client may still read.
+	leftGrace = time.Second
+)
+
+var (
+	errLeft    = &clientError{errors.New("left while a frame was waiting")}
+	errBlocked = errors.New("a function that the proxy called hasn't returned")
+)
+
+// watch starts the watchdog unless it runs.
+func (c *conn) watch() {
+	if w := &c.watchdog; !w.running.Load() && w.running.CompareAndSwap(false, true) {
+		c.ending.Lock()
+		defer c.ending.Unlock()
+		if c.timer == nil {
+			c.timer = time.AfterFunc(watchEvery, c.look)
+		} else {
+			c.timer.Reset(watchEvery)
+		}
+	}
+}
+
+// look is one round of the watchdog.
+func (c *conn) look() {
+	w, s := &c.watchdog, &c.session
+	calls := w.calls.Load()
+	blocked := calls%2 == 1 && calls == w.seen
+	w.seen = calls
+	switch moved := w.moved.Swap(false); {
+	case blocked && c.hasEnded():
+		c.in.claim.writeOff()
+		c.out.claim.writeOff()
+		c.abandon()
+		return
+	case moved || calls%2 == 0 && !s.requests.held.Load() && !s.responses.held.Load() || !c.clientLeft():
+		w.deserted = 0
+	default:
+		grace := c.proxy.limits.Idle
+		if !s.unacknowledged.Load() { // such producers leave without waiting
+			grace = min(grace, leftGrace)
+		}
+		if w.deserted += watchEvery; w.deserted >= grace {
+			c.end(errLeft)
+		}
+	}
+	if w.running.Store(false); w.calls.Load()%2 == 1 || w.waits.Load() > 0 {
+		c.watch()
+	}
+}
+
+// clientLeft reports whether the client has closed its side. If only a read can tell, it
+// asks for one.
+func (c *conn) clientLeft() bool {
+	closed, known := hungUp(c.client)
+	if !known {
+		c.probing.Store(true)
+		signal(c.woken)
+	}
+	return closed || c.out.claim.left.Load()
+}
+
+// probe reads ahead for a moment, to learn whether a waiting client has left.
+func (c *conn) probe() {
+	c.setReadDeadline(time.Now().Add(10 * time.Millisecond))
+	if err := c.in.readAhead(); err != nil && !errors.Is(err, os.ErrDeadlineExceeded) {
+		c.out.claim.left.Store(true)
+	}
+	c.setReadDeadline(time.Time{})
+}
+
+// sleep waits to be woken. It returns false if the connection ends before.
+func (c *conn) sleep(woken <-chan struct{}) bool {
+	c.watchdog.waits.Add(1)
+	defer c.watchdog.waits.Add(-1)
+	c.watch()
+	select {
+	case <-woken:
+		return true
+	case <-c.ended:
+		return false
+	}
+}
+
+// signal wakes the goroutine that sleeps on a channel, now or next.
+func signal(woken chan<- struct{}) {
+	select {
+	case woken <- struct{}{}:
+	default:
+	}
+}
