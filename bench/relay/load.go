@@ -55,6 +55,11 @@ func (w work) answers() ([][]byte, error) {
 
 // upstream listens as a broker that replies to each request with the next of the answers.
 func upstream(answers [][]byte) (net.Listener, error) {
+	return listen(func(conn net.Conn) { replay(conn, answers) })
+}
+
+// listen serves connections on loopback.
+func listen(serve func(net.Conn)) (net.Listener, error) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		return nil, err
@@ -65,7 +70,7 @@ func upstream(answers [][]byte) (net.Listener, error) {
 			if err != nil {
 				return
 			}
-			go replay(conn, answers)
+			go serve(conn)
 		}
 	}()
 	return l, nil

@@ -1,7 +1,8 @@
 // Relay measures what the proxy costs: frames per second and CPU per frame, compared with a
 // relay that only calls io.Copy, and the memory of idle connections. Each
 // runs as its own process on loopback, one after the other. The broker that they connect to
-// replays recorded responses.
+// replays recorded responses. For frames of 16 KiB to 16 MiB, which are generated, it measures
+// CPU per GB and allocations; -only "; 1000 KiB" selects the rows that have a bar.
 //
 //	go run -C bench ./relay [-rounds 7] [-time 2s] [-idle 2000] [-check] [-json FILE]
 //
@@ -28,6 +29,7 @@ func main() {
 	var o options
 	role := flag.String("role", "", "run as this process: proxy or relay")
 	upstream := flag.String("upstream", "", "the address of the broker")
+	job := flag.String("job", "", "what the proxy does with large frames, with -role")
 	secure := flag.Bool("tls", false, "speak TLS to clients, with -role")
 	flag.IntVar(&o.rounds, "rounds", 7, "rounds of each")
 	flag.DurationVar(&o.span, "time", 2*time.Second, "length of a round")
@@ -40,7 +42,7 @@ func main() {
 	var err error
 	switch *role {
 	case "proxy":
-		err = runProxy(*upstream, o.profile, *secure)
+		err = runProxy(*upstream, o.profile, *job, *secure)
 	case "relay":
 		err = runRelay(*upstream, *secure)
 	default:
@@ -71,6 +73,17 @@ func (o *options) measure() error {
 			return fmt.Errorf("%s: %w", w.name, err)
 		}
 		lines = append(lines, l)
+	}
+	for _, j := range jobs {
+		for _, at := range scales {
+			if name := j.name + "; " + at.name; strings.Contains(name, o.only) {
+				l, err := o.compareLarge(name, j, at)
+				if err != nil {
+					return fmt.Errorf("%s: %w", name, err)
+				}
+				lines = append(lines, l)
+			}
+		}
 	}
 	if strings.Contains("idle connections", o.only) {
 		l, err := o.memory()
@@ -139,6 +152,7 @@ func (o *options) compare(w work) (l result.Line, err error) {
 		fmt.Printf("  %-6s %12.0f frames/s %10.0f ns CPU per frame\n", role, median(rate[role]), median(cpu[role]))
 	}
 	l = result.Line{Work: "Proxy", Input: w.name, Against: "io.Copy", Bar: w.bar, Aim: 1,
+		OursRounds: cpu["proxy"], TheirsRounds: cpu["relay"], Unit: "ns/op",
 		Ratio: median(rate["proxy"]) / median(rate["relay"]), Ours: median(cpu["proxy"]), Theirs: median(cpu["relay"])}
 	fmt.Printf("  proxy/relay: %.2f of the frames, %.2f of the CPU\n\n", l.Ratio, l.Ours/l.Theirs)
 	return l, nil
@@ -159,6 +173,7 @@ func (o *options) latency() (l result.Line, err error) {
 	}
 	defer to.Close()
 	fastest := map[string][]float64{} // in µs, sorted
+	medians := map[string][]float64{} // of each round, in ns
 	for range o.rounds {
 		for _, role := range []string{"direct", "relay", "proxy"} {
 			at := to.Addr().String()
@@ -184,6 +199,7 @@ func (o *options) latency() (l result.Line, err error) {
 			}
 			conn.Close()
 			slices.Sort(all)
+			medians[role] = append(medians[role], 1000*median(all))
 			if best := fastest[role]; best == nil || median(all) < median(best) {
 				fastest[role] = all
 			}
@@ -196,6 +212,7 @@ func (o *options) latency() (l result.Line, err error) {
 	}
 	fmt.Println()
 	return result.Line{Work: "Proxy", Input: "latency of small Produce requests, median", Against: "io.Copy", Aim: 1,
+		OursRounds: medians["proxy"], TheirsRounds: medians["relay"], Unit: "ns/op",
 		Ratio: median(fastest["relay"]) / median(fastest["proxy"]), Ours: 1000 * median(fastest["proxy"]), Theirs: 1000 * median(fastest["relay"])}, nil
 }
 
@@ -225,7 +242,7 @@ func (o *options) memory() (l result.Line, err error) {
 		if err != nil {
 			return l, err
 		}
-		inUse, resident := c.memory("collect")
+		inUse, resident := c.ask("collect")
 		all := make([]net.Conn, 0, o.idle)
 		for range o.idle {
 			conn, err := net.Dial("tcp", c.at)
@@ -238,8 +255,8 @@ func (o *options) memory() (l result.Line, err error) {
 			}
 		}
 		n := int64(o.idle)
-		inUse1, resident1 := c.memory("now")
-		inUse2, resident2 := c.memory("collect")
+		inUse1, resident1 := c.ask("now")
+		inUse2, resident2 := c.ask("collect")
 		fmt.Printf("%s, %d idle connections: %d bytes resident each, %d of heap and stacks; %d and %d after a collection\n",
 			role, n, (resident1-resident)/n, (inUse1-inUse)/n, (resident2-resident)/n, (inUse2-inUse)/n)
 		each[role] = float64((resident1 - resident) / n)
@@ -252,5 +269,6 @@ func (o *options) memory() (l result.Line, err error) {
 		c.end()
 	}
 	return result.Line{Work: "Memory", Input: fmt.Sprintf("%d idle connections, resident", o.idle), Against: "io.Copy", Bar: 1,
+		OursRounds: []float64{each["proxy"]}, TheirsRounds: []float64{each["relay"]}, Unit: "B/conn",
 		Ratio: idleBar / each["proxy"], Ours: each["proxy"], Theirs: each["relay"]}, nil
 }

@@ -23,13 +23,19 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/proxy"
 )
 
-// runProxy runs the proxy as "kafkawire proxy" does.
-func runProxy(upstream, profile string, secure bool) error {
+// runProxy runs the proxy as "kafkawire proxy" does, with the options of a job if one is named.
+func runProxy(upstream, profile, job string, secure bool) error {
 	config, err := serverTLS(secure)
 	if err != nil {
 		return err
 	}
-	s, err := proxy.NewServer(proxy.ServerOptions{TLS: config, Listen: "127.0.0.1:0", Bootstrap: []string{upstream}, Options: proxy.Options{FetchEndpoints: true}, Logger: slog.New(slog.DiscardHandler)})
+	options := proxy.Options{FetchEndpoints: true}
+	for _, j := range jobs {
+		if j.name == job && j.configure != nil {
+			j.configure(&options)
+		}
+	}
+	s, err := proxy.NewServer(proxy.ServerOptions{TLS: config, Listen: "127.0.0.1:0", Bootstrap: []string{upstream}, Options: options, Logger: slog.New(slog.DiscardHandler)})
 	if err != nil {
 		return err
 	}
@@ -101,6 +107,7 @@ func serverTLS(secure bool) (*tls.Config, error) {
 }
 
 // serve prints the address, and then the memory in use for each line on standard input.
+// For the line "usage" it prints the CPU time and the number of allocations instead.
 func serve(at net.Addr) error {
 	fmt.Println(at)
 	lines := bufio.NewScanner(os.Stdin)
@@ -110,6 +117,10 @@ func serve(at net.Addr) error {
 		}
 		var m runtime.MemStats
 		runtime.ReadMemStats(&m)
+		if lines.Text() == "usage" {
+			fmt.Println(cpuTime(), m.Mallocs)
+			continue
+		}
 		fmt.Println(m.HeapInuse+m.StackInuse, resident())
 	}
 	return nil
@@ -138,8 +149,9 @@ type child struct {
 	at  string
 }
 
-func start(role, upstream, profile string, secure bool) (*child, error) {
+func start(role, upstream, profile string, secure bool, flags ...string) (*child, error) {
 	cmd := exec.Command(os.Args[0], "-role", role, "-upstream", upstream, "-profile", profile, fmt.Sprintf("-tls=%v", secure))
+	cmd.Args = append(cmd.Args, flags...)
 	cmd.Stderr = os.Stderr
 	in, err := cmd.StdinPipe()
 	if err != nil {
@@ -158,12 +170,12 @@ func start(role, upstream, profile string, secure bool) (*child, error) {
 	return c, nil
 }
 
-// memory returns the heap and stacks in use, and the resident memory.
-func (c *child) memory(how string) (inUse, resident int64) {
-	fmt.Fprintln(c.in, how)
+// ask returns the two numbers that serve prints for a line.
+func (c *child) ask(line string) (a, b int64) {
+	fmt.Fprintln(c.in, line)
 	c.out.Scan()
-	fmt.Sscan(c.out.Text(), &inUse, &resident)
-	return inUse, resident
+	fmt.Sscan(c.out.Text(), &a, &b)
+	return a, b
 }
 
 // end stops the process and returns its CPU time.
