@@ -30,6 +30,8 @@ type Reader struct {
 	// buffer, once it has one.
 	size int
 	buf  *buffer
+
+	largest int // size of the largest frame that the stream has delivered whole
 }
 
 // NewReader returns a Reader of r that accepts frames of up to limits.Frame bytes.
@@ -46,7 +48,7 @@ func (x *Reader) Reset(r io.Reader) {
 		x.buf.free()
 	}
 	x.r, x.err = r, nil
-	x.start, x.end = 0, 0
+	x.start, x.end, x.largest = 0, 0, 0
 	x.size, x.buf = -1, nil
 }
 
@@ -57,8 +59,9 @@ func (x *Reader) Reset(r io.Reader) {
 // then keeps returning them. Other errors are those of the stream. If one is temporary, as
 // a deadline is, call Next again: it continues where it stopped.
 //
-// The buffer of a frame grows with the bytes received, never to the size that the prefix
-// claims: it has at most twice as many bytes, or 64.
+// Next never allocates by the size that a prefix claims: a new buffer has at most twice the
+// bytes received of its frame, or 64. To save copying, a frame may start in a spare buffer from
+// the pool, of at most twice the largest frame that the stream has delivered whole.
 func (x *Reader) Next() (Frame, error) {
 	if x.err != nil {
 		return Frame{}, x.err
@@ -76,11 +79,16 @@ func (x *Reader) Next() (Frame, error) {
 		x.size = size
 	}
 	if x.buf == nil {
-		if err := x.fill(min(x.size, readAhead), true); err != nil {
+		if err := x.fill(min(x.size, readAhead-SizePrefix), true); err != nil {
 			return Frame{}, err
 		}
 		have := min(x.size, x.end-x.start)
-		x.buf = newBuffer(have)
+		if expected := min(x.size, x.largest); expected > have {
+			x.buf = spareBuffer(expected)
+		}
+		if x.buf == nil {
+			x.buf = newBuffer(have)
+		}
 		x.buf.b = append(x.buf.b, x.ahead[x.start:x.start+have]...)
 		x.start += have
 	}
@@ -95,6 +103,7 @@ func (x *Reader) Next() (Frame, error) {
 			return Frame{}, endInside(err)
 		}
 	}
+	x.largest = max(x.largest, x.size)
 	f := Frame{x.buf, x.buf.releases.Load()}
 	x.size, x.buf = -1, nil
 	life.Begin(f.buf.b)
@@ -191,15 +200,24 @@ var bufferPools [maxClass - minClass + 1]sync.Pool
 
 // newBuffer returns an empty buffer with a capacity of at least size bytes.
 func newBuffer(size int) *buffer {
-	class := max(bits.Len(uint(max(size, 1)-1)), minClass)
-	if class > maxClass {
-		return &buffer{b: make([]byte, 0, size)}
-	}
-	if b, ok := bufferPools[class-minClass].Get().(*buffer); ok {
+	if b := spareBuffer(size); b != nil {
 		return b
 	}
-	return &buffer{b: make([]byte, 0, 1<<class)}
+	if class := sizeClass(size); class <= maxClass {
+		size = 1 << class
+	}
+	return &buffer{b: make([]byte, 0, size)}
 }
+
+// spareBuffer is like newBuffer, but returns nil instead of allocating.
+func spareBuffer(size int) (b *buffer) {
+	if class := sizeClass(size); class <= maxClass {
+		b, _ = bufferPools[class-minClass].Get().(*buffer)
+	}
+	return b
+}
+
+func sizeClass(size int) int { return max(bits.Len(uint(max(size, 1)-1)), minClass) }
 
 // grow moves a full buffer into one of twice the size, or of size if that is less.
 func (f *buffer) grow(size int) *buffer {

@@ -197,6 +197,20 @@ func appendTags(dst []byte, tags []Tag) []byte {
 	return m.AppendRest(dst)
 }
 
+// SizeTags returns the number of bytes that [AppendTags] appends.
+func SizeTags(tags []Tag) int {
+	size := SizeUvarint(uint32(len(tags)))
+	for i := range tags {
+		size += SizeTag(&tags[i])
+	}
+	return size
+}
+
+// SizeTag returns the size of one field in a tag section, with its number and its length.
+func SizeTag(t *Tag) int {
+	return SizeUvarint(t.Number) + SizeUvarint(uint32(len(t.Data))) + len(t.Data)
+}
+
 // CheckTags returns the error of unknown fields that can't be written: ErrTagKnown if the
 // schema knows one of the numbers, whose bits are set in known, and ErrTooLong for more
 // than 2^31-1 fields or bytes in one.

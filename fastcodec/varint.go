@@ -12,22 +12,68 @@ import (
 // other lengths.
 func ConsumeError(n int) error { return fault.Reason(n) }
 
+// A call costs more than a varint does, so the functions for 32 bits inline whole. They are too
+// long for that as plain functions. But the compiler counts a function literal as small, and
+// inlines it later, when it sees which function a parameter is. TestVarintsMakeNoCalls holds that.
+
 // AppendUvarint appends v as an unsigned varint, 1 to 5 bytes.
-func AppendUvarint(dst []byte, v uint32) []byte { return binary.AppendUvarint(dst, uint64(v)) }
+func AppendUvarint(dst []byte, v uint32) []byte {
+	return appendWith(dst, v, func(dst []byte, v uint32) []byte {
+		switch {
+		case v < 1<<7:
+			return append(dst, byte(v))
+		case v < 1<<14:
+			return append(dst, byte(v)|0x80, byte(v>>7))
+		case v < 1<<21:
+			return append(dst, byte(v)|0x80, byte(v>>7)|0x80, byte(v>>14))
+		case v < 1<<28:
+			return append(dst, byte(v)|0x80, byte(v>>7)|0x80, byte(v>>14)|0x80, byte(v>>21))
+		}
+		return append(dst, byte(v)|0x80, byte(v>>7)|0x80, byte(v>>14)|0x80, byte(v>>21)|0x80, byte(v>>28))
+	})
+}
+
+func appendWith(dst []byte, v uint32, f func([]byte, uint32) []byte) []byte { return f(dst, v) }
 
 // ConsumeUvarint reads an unsigned varint from the front of b. It returns the value and
 // its length in bytes, or a negative length for ConsumeError. Like Kafka it accepts
 // overlong forms, up to 5 bytes; a value above 2^32-1 is ErrVarint.
 func ConsumeUvarint(b []byte) (v uint32, n int) {
-	// Nearly all varints have one byte. In this form, and no other that was tried,
-	// the compiler inlines that case: it costs 79 of the 80 that inlining allows.
-	for _, c := range b {
-		if c < 0x80 {
-			return uint32(c), 1
+	v, n = uvarintOr(b, func(b []byte) (uint32, int) {
+		// v still has the continuation bits; each return subtracts them.
+		if len(b) > 1 {
+			v := uint32(b[0]) + uint32(b[1])<<7
+			if b[1] < 0x80 {
+				return v - 0x80, 2
+			}
+			if len(b) > 2 {
+				if v += uint32(b[2]) << 14; b[2] < 0x80 {
+					return v - 0x4080, 3
+				}
+				if len(b) > 3 {
+					if v += uint32(b[3]) << 21; b[3] < 0x80 {
+						return v - 0x204080, 4
+					}
+					if len(b) > 4 {
+						if b[4] < 0x10 {
+							return v + uint32(b[4])<<28 - 0x10204080, 5
+						}
+						return 0, fault.CodeVarint
+					}
+				}
+			}
 		}
-		break
+		return 0, fault.CodeShort
+	})
+	return
+}
+
+// uvarintOr reads a varint of one byte, as nearly all are, and leaves others to long.
+func uvarintOr(b []byte, long func([]byte) (uint32, int)) (v uint32, n int) {
+	if len(b) > 0 && b[0] < 0x80 {
+		return uint32(b[0]), 1
 	}
-	v, n = longUvarint(b)
+	v, n = long(b)
 	return
 }
 
@@ -35,12 +81,17 @@ func ConsumeUvarint(b []byte) (v uint32, n int) {
 func SizeUvarint(v uint32) int { return (9*bits.Len32(v) + 64) / 64 }
 
 // AppendVarint appends v as a zigzag varint, 1 to 5 bytes.
-func AppendVarint(dst []byte, v int32) []byte { return binary.AppendVarint(dst, int64(v)) }
+func AppendVarint(dst []byte, v int32) []byte { return AppendUvarint(dst, uint32(v<<1)^uint32(v>>31)) }
 
 // ConsumeVarint reads a zigzag varint of at most 5 bytes. Otherwise it is like
 // ConsumeUvarint.
 func ConsumeVarint(b []byte) (v int32, n int) {
-	u, n := fault.Uvarint32(b)
+	v, n = unzigzag(b, ConsumeUvarint)
+	return
+}
+
+func unzigzag(b []byte, consume func([]byte) (uint32, int)) (int32, int) {
+	u, n := consume(b)
 	return int32(u>>1) ^ -int32(u&1), n
 }
 
@@ -142,44 +193,4 @@ func consumeUvarlong(b []byte) (v uint64, n int) {
 		return v - 0x8102040810204080, 10
 	}
 	return 0, fault.CodeVarint
-}
-
-// longUvarint is ConsumeUvarint for more than one byte: fault.Uvarint32 without its first
-// step.
-//
-//go:noinline
-func longUvarint(b []byte) (v uint32, n int) {
-	if len(b) >= 5 {
-		c := uint32(b[1])
-		v = uint32(b[0]) + c<<7
-		if c < 0x80 {
-			return v - 0x80, 2
-		}
-		c = uint32(b[2])
-		v += c << 14
-		if c < 0x80 {
-			return v - 0x4080, 3
-		}
-		c = uint32(b[3])
-		v += c << 21
-		if c < 0x80 {
-			return v - 0x204080, 4
-		}
-		c = uint32(b[4])
-		v += c << 28
-		if c < 0x10 {
-			return v - 0x10204080, 5
-		}
-		return 0, fault.CodeVarint
-	}
-	if len(b) >= 2 && b[1] < 0x80 {
-		return uint32(b[0]) + uint32(b[1])<<7 - 0x80, 2
-	}
-	if len(b) >= 3 && b[2] < 0x80 {
-		return uint32(b[0]) + uint32(b[1])<<7 + uint32(b[2])<<14 - 0x4080, 3
-	}
-	if len(b) >= 4 && b[3] < 0x80 {
-		return uint32(b[0]) + uint32(b[1])<<7 + uint32(b[2])<<14 + uint32(b[3])<<21 - 0x204080, 4
-	}
-	return 0, fault.CodeShort
 }

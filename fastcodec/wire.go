@@ -21,51 +21,49 @@ func AppendCompactLength(dst []byte, n int) []byte { return AppendUvarint(dst, u
 // ErrCount: Kafka would read a negative number. The length isn't compared with the
 // remaining bytes.
 func ConsumeCompactLength(b []byte) (length, n int) {
-	// As in fault.Uvarint32, with 1 subtracted.
-	if len(b) < 1 {
+	// As in ConsumeUvarint, with 1 subtracted.
+	length, n = lengthOr(b, func(b []byte) (int, int) {
+		if len(b) > 1 {
+			v := int(b[0]) + int(b[1])<<7
+			if b[1] < 0x80 {
+				return v - 0x81, 2
+			}
+			if len(b) > 2 {
+				if v += int(b[2]) << 14; b[2] < 0x80 {
+					return v - 0x4081, 3
+				}
+				if len(b) > 3 {
+					if v += int(b[3]) << 21; b[3] < 0x80 {
+						return v - 0x204081, 4
+					}
+					if len(b) > 4 {
+						if v := int64(v) + int64(b[4])<<28 - 0x10204081; v <= math.MaxInt32 {
+							return int(v), 5
+						}
+						if b[4] < 0x10 {
+							return 0, fault.CodeCount
+						}
+						return 0, fault.CodeVarint
+					}
+				}
+			}
+		}
 		return 0, fault.CodeShort
-	}
-	v := uint32(b[0])
-	if v < 0x80 {
-		return int(v) - 1, 1
-	}
-	if len(b) < 2 {
-		return 0, fault.CodeShort
-	}
-	c := uint32(b[1])
-	v += c << 7
-	if c < 0x80 {
-		return int(v) - 0x81, 2
-	}
-	if len(b) < 3 {
-		return 0, fault.CodeShort
-	}
-	c = uint32(b[2])
-	v += c << 14
-	if c < 0x80 {
-		return int(v) - 0x4081, 3
-	}
-	if len(b) < 4 {
-		return 0, fault.CodeShort
-	}
-	c = uint32(b[3])
-	v += c << 21
-	if c < 0x80 {
-		return int(v) - 0x204081, 4
-	}
-	if len(b) < 5 {
-		return 0, fault.CodeShort
-	}
-	c = uint32(b[4])
-	v += c<<28 - 0x10204080
-	if c >= 0x10 {
-		return 0, fault.CodeVarint
-	}
-	if v > 1<<31 {
-		return 0, fault.CodeCount
-	}
-	return int(v) - 1, 5
+	})
+	return
 }
+
+// lengthOr reads a compact length of one byte, and leaves others to long.
+func lengthOr(b []byte, long func([]byte) (int, int)) (length, n int) {
+	if len(b) > 0 && b[0] < 0x80 {
+		return int(b[0]) - 1, 1
+	}
+	length, n = long(b)
+	return
+}
+
+// SizeCompactLength returns the number of bytes that [AppendCompactLength] appends.
+func SizeCompactLength(n int) int { return SizeUvarint(uint32(n) + 1) }
 
 // Sizes of the lengths and counts in versions that aren't flexible.
 const (
@@ -127,6 +125,10 @@ func ConsumeNullableString(b []byte) (s []byte, n int) {
 	return content(b, length, n)
 }
 
+// SizeString returns the number of bytes that [AppendString] appends for
+// a string of n bytes. For null, n is 0.
+func SizeString(n int) int { return SizeInt16Length + n }
+
 // AppendCompactString appends a string with a compact length. It panics if s has more than
 // MaxString bytes.
 func AppendCompactString(dst, s []byte) []byte {
@@ -157,6 +159,10 @@ func ConsumeNullableCompactString(b []byte) (s []byte, n int) {
 	return content(b, int(v)-1, n)
 }
 
+// SizeCompactString returns the number of bytes that [AppendCompactString] appends for
+// a string of n bytes. For null, n is 0.
+func SizeCompactString(n int) int { return SizeCompactLength(n) + n }
+
 // AppendBytes appends bytes with an int32 length. It panics if p has more than 2^31-1
 // bytes.
 func AppendBytes(dst, p []byte) []byte {
@@ -180,6 +186,10 @@ func ConsumeNullableBytes(b []byte) (p []byte, n int) {
 	length, n := ConsumeInt32Length(b)
 	return content(b, length, n)
 }
+
+// SizeBytes returns the number of bytes that [AppendBytes] appends for
+// n bytes. For null, n is 0.
+func SizeBytes(n int) int { return SizeInt32Length + n }
 
 // AppendCompactBytes appends bytes with a compact length. It panics if p has more than
 // 2^31-1 bytes.
@@ -210,6 +220,10 @@ func ConsumeNullableCompactBytes(b []byte) (p []byte, n int) {
 	return content(b, int(v)-1, n)
 }
 
+// SizeCompactBytes returns the number of bytes that [AppendCompactBytes] appends for
+// n bytes. For null, n is 0.
+func SizeCompactBytes(n int) int { return SizeCompactLength(n) + n }
+
 // SizeUUID is the number of bytes that AppendUUID appends.
 const SizeUUID = 16
 
@@ -225,6 +239,9 @@ func ConsumeUUID(b []byte) (u UUID, n int) {
 	}
 	return UUID{binary.BigEndian.Uint64(b), binary.BigEndian.Uint64(b[8:])}, SizeUUID
 }
+
+// SizeFloat64 is the number of bytes that [AppendFloat64] appends.
+const SizeFloat64 = 8
 
 // AppendFloat64 appends a float64 (IEEE 754).
 func AppendFloat64(dst []byte, v float64) []byte {
