@@ -1,10 +1,12 @@
 package main
 
 import (
+	"cmp"
 	"flag"
 
+	"github.com/kafkawire/kafkawire/cmd/kafkawire/internal/fieldpath"
 	"github.com/kafkawire/kafkawire/fastcodec/layout"
-	"github.com/kafkawire/kafkawire/internal/identify"
+	"github.com/kafkawire/kafkawire/internal/capture"
 )
 
 var explainCommand = command{
@@ -27,6 +29,9 @@ A header or body of an unknown API or version is shown as bytes. If a frame is
 incomplete or malformed, the tree ends at the fault, and the exit code is 1. For a
 malformed batch, a line in the tree says what is wrong.
 
+A frame with more than about a million fields needs -path, or the command json. Of the
+fields in its records, the first 500,000 are read; the command records lists all.
+
 ` + pathHelp + `
 
 Examples:
@@ -47,24 +52,39 @@ Examples:
 	},
 }
 
+const pathHelp = `With -path, only the values of some fields are printed, one per line:
+
+  kafkawire explain -path 'Topics[*].Partitions[0].LeaderId' FILE
+
+Names are those in the tree, in upper or lower case. [*] stands for all elements of an
+array, and can be left out. Strings are printed without quotes, and bytes in hex. The
+number of an error code or API is followed by its name: "6 NOT_LEADER_OR_FOLLOWER".`
+
 func explain(e *env, s *source, args []string) error {
-	var text []byte
-	return s.each(e, args, func(it *item) error {
-		if len(text) > 0 {
-			e.out.WriteByte('\n')
-		}
-		e.out.WriteString(it.notes())
-		nodes, err := it.nodes()
-		text = layout.AppendTree(text[:0], nodes)
-		e.out.Write(text)
-		return err
+	gap := ""
+	return s.each(e, args, func(f *capture.Frame) error {
+		e.out.WriteString(gap + frameNotes(f))
+		gap = "\n"
+		return printTree(e, f)
 	})
 }
 
-// nodes returns the nodes of an item, up to the first error.
-func (it *item) nodes() ([]layout.Node, error) {
-	if it.message != nil {
-		return it.message.Nodes(it.data)
+// printTree prints the fields of a frame up to its fault, and returns that.
+func printTree(e *env, f *capture.Frame) error {
+	nodes, err := f.Nodes()
+	e.out.Write(layout.AppendTree(e.out.AvailableBuffer(), nodes))
+	return err
+}
+
+// printValues prints the values at a path, one per line.
+func printValues(e *env, s *source, args []string, text string) error {
+	path, err := fieldpath.Parse(text)
+	if err != nil {
+		return misuse(err.Error())
 	}
-	return identify.Nodes(layout.Frame{Data: it.data, Response: it.response, Key: it.key, Version: it.version, Topics: it.topics})
+	err = s.each(e, args, func(f *capture.Frame) error {
+		warnOfGuess(e, f)
+		return path.Print(e.out, f)
+	})
+	return cmp.Or(err, path.Err())
 }

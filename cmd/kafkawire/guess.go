@@ -3,18 +3,17 @@ package main
 import (
 	"fmt"
 	"strings"
+
+	"github.com/kafkawire/kafkawire/internal/capture"
 )
 
-// maxGuesses is the most frames of an input that don't say what they are.
-const maxGuesses = 10_000
-
-// notes returns lines about what the source of a frame doesn't say, or "".
-func (it *item) notes() string {
+// frameNotes returns lines about what the source of a frame doesn't say, or "".
+func frameNotes(f *capture.Frame) string {
 	var b strings.Builder
-	for _, note := range it.found.Notes() {
+	for _, note := range f.Notes() {
 		b.WriteString(note + ".\n")
 	}
-	guesses := it.found.Guesses
+	guesses := f.Guesses
 	if len(guesses) < 2 || !guesses[0].Whole {
 		return b.String()
 	}
@@ -38,16 +37,16 @@ func (it *item) notes() string {
 	return b.String()
 }
 
-// warn says on stderr that other messages are as likely as the one that is shown. It is for
+// warnOfGuess says on stderr that other messages are as likely as the one that is shown. It is for
 // output that has no room for notes.
-func (it *item) warn(e *env) {
+func warnOfGuess(e *env, f *capture.Frame) {
 	same := 0
-	for _, x := range it.found.Guesses {
-		if x.Whole && x.Bits == it.found.Guesses[0].Bits {
+	for _, x := range f.Guesses {
+		if x.Whole && x.Bits == f.Guesses[0].Bits {
 			same++
 		}
 	}
 	if same > 1 {
-		e.say(fmt.Sprintf("kafkawire: %s is a guess: %s as likely; choose with -key and -version", it.title(), count(same-1, "other message")))
+		e.say(fmt.Sprintf("kafkawire: %s is a guess: %s as likely; choose with -key and -version", f.Title(), count(same-1, "other message")))
 	}
 }

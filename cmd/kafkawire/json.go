@@ -1,15 +1,11 @@
 package main
 
 import (
-	"bytes"
-	"encoding/base64"
 	"flag"
-	"fmt"
-	"strconv"
-	"unicode/utf8"
+	"slices"
 
-	"github.com/kafkawire/kafkawire/fastcodec"
-	"github.com/kafkawire/kafkawire/fastcodec/layout"
+	"github.com/kafkawire/kafkawire/cmd/kafkawire/internal/input"
+	"github.com/kafkawire/kafkawire/internal/capture"
 )
 
 var jsonCommand = command{
@@ -42,98 +38,23 @@ UTF-8 can't be shown in JSON and is an error; explain shows it.
 	define: func(fs *flag.FlagSet) func(*env, []string) error {
 		var s source
 		s.define(fs)
-		return func(e *env, args []string) error { return toJSON(e, &s, args) }
+		return func(e *env, args []string) error {
+			return s.each(e, args, func(f *capture.Frame) error { return printJSON(e, f) })
+		}
 	},
 }
 
-// toJSON runs the command json.
-func toJSON(e *env, s *source, args []string) error {
-	var text []byte
-	return s.each(e, args, func(it *item) (err error) {
-		it.warn(e)
-		if it.message != nil {
-			return fmt.Errorf("%s without a frame; explain shows it", it.message.Name())
-		}
-		p, err := takeApart(it.frame)
-		if err != nil {
-			return err
-		}
-		if text, err = p.appendJSON(text[:0]); err != nil {
-			return err
-		}
-		e.out.Write(append(text, '\n'))
-		return nil
-	})
-}
-
-// appendJSON appends a frame's line.
-func (p *parts) appendJSON(dst []byte) ([]byte, error) {
-	dst = strconv.AppendInt(append(dst, `{"api":`...), int64(p.key), 10)
-	dst = append(append(dst, `,"name":"`...), p.key.String()...)
-	dst = append(append(dst, `","kind":"`...), kindName(p.response)...)
-	dst = strconv.AppendInt(append(dst, `","version":`...), int64(p.bodyVersion), 10)
-	dst = strconv.AppendInt(append(dst, `,"headerVersion":`...), int64(p.headerVersion), 10)
-	dst = strconv.AppendInt(append(dst, `,"bodyAt":`...), int64(p.bodyAt()), 10)
-	dst, _, err := appendExactJSON(append(dst, `,"header":`...), p.headerLayout, p.header)
-	if err != nil {
-		return dst, err
-	}
-	if p.bodyLayout == nil {
-		return append(appendBase64(append(dst, `,"opaque":`...), p.body), '}'), nil
-	}
-	dst, end, err := appendExactJSON(append(dst, `,"body":`...), p.bodyLayout, p.body)
-	if err != nil {
-		return dst, err
-	}
-	if trailing := p.body[end:]; len(trailing) > 0 {
-		dst = appendBase64(append(dst, `,"trailing":`...), trailing)
-	}
-	return append(dst, '}'), nil
-}
-
-// appendExactJSON appends a message as JSON. It returns an error if a string in it isn't
-// UTF-8, since JSON can't hold it.
-func appendExactJSON(dst []byte, m *layout.Message, body []byte) (text []byte, end int, err error) {
-	text, end, err = m.AppendJSON(dst, body)
-	if err == nil && bytes.ContainsRune(text[len(dst):], utf8.RuneError) {
-		err = checkText(m, body)
-	}
-	return text, end, err
-}
-
-func appendBase64(dst, b []byte) []byte {
-	return append(base64.StdEncoding.AppendEncode(append(dst, '"'), b), '"')
-}
-
-// checkText returns an error for the first string of a message that isn't UTF-8.
-func checkText(m *layout.Message, body []byte) error {
-	c := textChecker{m: m}
-	if _, err := m.Walk(body, &c); err != nil {
+// printJSON prints the line of a frame.
+func printJSON(e *env, f *capture.Frame) error {
+	warnOfGuess(e, f)
+	if _, err := f.Split(); err != nil {
 		return err
 	}
-	return c.err
-}
-
-// textChecker is a visitor that looks for strings that aren't UTF-8.
-type textChecker struct {
-	m   *layout.Message
-	err error
-}
-
-func (c *textChecker) Open(*layout.Node)  {}
-func (c *textChecker) Close(*layout.Node) {}
-
-func (c *textChecker) Leaf(n *layout.Node) {
-	if n.Kind == layout.String && c.err == nil && !utf8.Valid(n.Content) {
-		c.err = fmt.Errorf("%s v%d: %s: string isn't UTF-8 (offset %d)", c.m.Name(), c.m.Version(), pathText(n.Path), n.Offset)
+	// Growing a large line step by step would take twice the memory. Few are longer than this.
+	text, err := f.AppendJSON(slices.Grow(e.out.AvailableBuffer(), 4*min(len(f.Data), input.MaxSize/4)))
+	if err != nil {
+		return err
 	}
-}
-
-// pathText returns a path as errors write it.
-func pathText(steps []fastcodec.PathStep) string {
-	var p fastcodec.Path
-	for i := len(steps) - 1; i >= 0; i-- {
-		p.Prepend(steps[i].Name, int(steps[i].Index))
-	}
-	return p.String()
+	e.out.Write(append(text, '\n'))
+	return f.Fault
 }

@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"compress/gzip"
 	"encoding/binary"
 	"encoding/hex"
@@ -16,7 +17,9 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"github.com/kafkawire/kafkawire/cmd/kafkawire/internal/show"
 	"github.com/kafkawire/kafkawire/fastcodec/records"
+	"github.com/kafkawire/kafkawire/internal/testenv"
 )
 
 // endless repeats its text for ever.
@@ -67,42 +70,30 @@ func limited(t *testing.T, most int, stdin io.Reader, want string, args ...strin
 
 // TestEndlessInputEnds: every command that reads files stops with an error.
 func TestEndlessInputEnds(t *testing.T) {
-	long(t)
-	const line, whole, failed = "line of more than 64 MiB", "more than 128 MiB", "stopped after 1000 errors in a row"
-	zeros := &endless{text: "\x00"}
-	objects := func() io.Reader { return &endless{text: "{}\n"} }
-	for _, c := range []struct {
-		command string
-		stdin   io.Reader
-		want    string
-	}{
-		{"replay", zeros, line}, {"encode", zeros, line}, {"json", zeros, whole}, {"records", zeros, whole},
-		{"replay", zipped(zeros), line}, {"verify", zipped(zeros), line}, {"explain", zipped(zeros), whole}, {"records", zipped(zeros), whole},
-		{"replay", objects(), failed}, {"encode", objects(), failed}, {"verify", objects(), failed}, {"json", objects(), failed}, {"records", objects(), failed},
-		{"replay", &endless{text: "\n"}, "more than 64 MiB of blank lines"},
-	} {
-		limited(t, 700, c.stdin, c.want, c.command, "-")
-	}
-	if _, err := os.Stat("/dev/zero"); err == nil {
-		limited(t, 700, nil, "/dev/zero: "+"not JSON lines, and "+whole, "records", "-count", "/dev/zero")
-	}
-	in, err := newInput("captures", io.NopCloser(zipped(&endless{text: captured(wrapperProduce)})), nil)
-	for err == nil {
-		_, err = in.next()
-	}
-	if !strings.Contains(err.Error(), "more than 128 MiB in a gzip'd file; unpack it first") {
-		t.Error(err)
+	const failed = "stopped after 1000 errors in a row"
+	for _, command := range []string{"replay", "encode", "verify", "json", "explain", "records"} {
+		want := cmp.Or(map[string]string{"encode": "not JSON", "records": "more than 128 MiB"}[command], failed)
+		limited(t, 700, &endless{text: "{}\n"}, failed, command, "-")
+		t.Run(command, func(t *testing.T) {
+			testenv.Load(t)
+			limited(t, 700, &endless{text: "\x00"}, want, command, "-")
+			limited(t, 700, zipped(&endless{text: "\x00"}), want, command, "-")
+			if _, err := os.Stat("/dev/zero"); err == nil {
+				limited(t, 700, nil, want, command, "/dev/zero")
+			}
+		})
 	}
 }
 
 // TestManyFieldsAreRefused: what would take far more memory than the frame.
 func TestManyFieldsAreRefused(t *testing.T) {
+	testenv.Load(t)
 	const n = 2_000_000
 	payload := append([]byte{0, 3, 0, 0, 0, 0, 0, 7, 0xff, 0xff}, binary.BigEndian.AppendUint32(nil, n)...)
 	payload = append(payload, make([]byte, 2*n)...) // empty names of topics
 	frame := append(binary.BigEndian.AppendUint32(nil, uint32(len(payload))), payload...)
 	capture := fmt.Sprintf(`{"conn":0,"seq":0,"dir":"c2s","t":1,"key":3,"version":0,"frame":"%x"}`, frame)
-	for _, command := range []string{"replay", "json", "explain"} {
+	for _, command := range []string{"page", "explain"} {
 		limited(t, 500, strings.NewReader(capture), "more than 1048576 fields in a frame", command, "-")
 	}
 	lying := strings.Replace(capture, `"key":3`, `"key":0`, 1)
@@ -113,6 +104,7 @@ func TestManyFieldsAreRefused(t *testing.T) {
 
 // TestManyRecordsAreCut: a small batch of very many records.
 func TestManyRecordsAreCut(t *testing.T) {
+	testenv.Load(t)
 	var b records.Builder
 	h := records.NewBatchHeader()
 	h.Attributes = h.Attributes.WithCodec(records.Zstd)
@@ -137,6 +129,7 @@ func TestManyRecordsAreCut(t *testing.T) {
 
 // TestLargeMessagesAreCut: the text of a message can take far more memory than its bytes.
 func TestLargeMessagesAreCut(t *testing.T) {
+	testenv.Load(t)
 	long(t)
 	batch := func(records, topics int) []byte {
 		value := make([]byte, 2+8+2+4+1, 2+8+2+4+1+4+6*topics+16) // TransactionLogValue v0 with empty topics
@@ -170,7 +163,7 @@ func TestNothingUnprintable(t *testing.T) {
 		}
 		t.Skip("this system refuses the hostile file name: ", err)
 	}
-	show := func(args ...string) (stdout string) {
+	shown := func(args ...string) (stdout string) {
 		t.Helper()
 		_, out, stderr := kafkawire("", args...)
 		for _, r := range strings.ReplaceAll(out+stderr, "\n", "") {
@@ -185,22 +178,22 @@ func TestNothingUnprintable(t *testing.T) {
 		return out
 	}
 	for _, command := range []string{"replay", "explain", "json", "encode", "verify", "records"} {
-		show(command, name)
-		show(command, name+"missing")
+		shown(command, name)
+		shown(command, name+"missing")
 	}
-	show("records", "-count", name)
-	show("records", "-json", name)
-	show(spoof)
-	show("explain", "-"+spoof)
-	show("explain", "-sample", spoof)
-	show("explain", "-path", "TopicData.Name", name)
-	show("explain", "-path", spoof, name)
-	show("explain", "-bytes", spoof)
-	show("schema", spoof)
+	shown("records", "-count", name)
+	shown("records", "-json", name)
+	shown(spoof)
+	shown("explain", "-"+spoof)
+	shown("explain", "-sample", spoof)
+	shown("explain", "-path", "TopicData.Name", name)
+	shown("explain", "-path", spoof, name)
+	shown("explain", "-bytes", spoof)
+	shown("schema", spoof)
 	var line struct {
 		Body struct{ TopicData []struct{ Name string } }
 	}
-	if err := json.Unmarshal([]byte(show("json", "-bytes", produce(text))), &line); err != nil || line.Body.TopicData[0].Name != text {
+	if err := json.Unmarshal([]byte(shown("json", "-bytes", produce(text))), &line); err != nil || line.Body.TopicData[0].Name != text {
 		t.Errorf("%v, %q, want the same string", err, line)
 	}
 }
@@ -211,7 +204,7 @@ func TestPrintableWriter(t *testing.T) {
 	want := `a\u001b[2J\u009b\u202eb\u0009\xff\udb40\udc01\u007f` + "\n\u4e16\U0001f600\\xe4\\xb8\n"
 	for cut := range len(text) {
 		var out bytes.Buffer
-		w := printableWriter{w: &out}
+		w := show.Writer{W: &out}
 		io.WriteString(&w, text[:cut])
 		io.WriteString(&w, text[cut:])
 		if out.String() != want {

@@ -14,6 +14,9 @@ import (
 	"os"
 	"strings"
 	"text/tabwriter"
+
+	"github.com/kafkawire/kafkawire/cmd/kafkawire/internal/input"
+	"github.com/kafkawire/kafkawire/cmd/kafkawire/internal/show"
 )
 
 func main() { os.Exit(run(os.Args[1:], os.Stdin, os.Stdout, os.Stderr)) }
@@ -26,7 +29,7 @@ type command struct {
 }
 
 func commands() []command {
-	return []command{replayCommand, explainCommand, pageCommand, jsonCommand, encodeCommand, verifyCommand, recordsCommand, talkCommand, apisCommand, schemaCommand, proxyCommand}
+	return []command{replayCommand, explainCommand, pageCommand, jsonCommand, encodeCommand, verifyCommand, recordsCommand, talkCommand, apisCommand, schemaCommand, proxyCommand, versionCommand}
 }
 
 // env holds the standard streams of a command.
@@ -37,14 +40,17 @@ type env struct {
 	terminal    bool // err is a terminal, so it can show a progress bar
 	outTerminal bool // out is a terminal, where a bar would get between the lines
 	bar         *progress
+	output      os.FileInfo // of standard output, or nil
+	failed      bool        // complain was called
 }
 
 // errFailed is returned after all errors have been reported. The exit code is then 1.
-var errFailed = errors.New("failed")
+var errFailed = input.ErrFailed
 
-// complain reports an error that doesn't end the command.
+// complain reports an error that doesn't end the command, but makes its exit code 1. err can be nil.
 func (e *env) complain(err error) {
-	if !errors.Is(err, errFailed) {
+	e.failed = e.failed || err != nil
+	if err != nil && !errors.Is(err, errFailed) {
 		e.say("kafkawire: " + err.Error())
 	}
 }
@@ -64,13 +70,15 @@ func (e *env) say(text string) {
 
 // run runs the command that args name. It returns the exit code: 0, or 1 after any error.
 func run(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
-	e := &env{in: stdin, out: bufio.NewWriterSize(&printableWriter{w: stdout}, 1<<16), err: stderr, terminal: isTerminal(stderr), outTerminal: isTerminal(stdout)}
+	e := &env{in: stdin, out: bufio.NewWriterSize(&show.Writer{W: stdout}, 1<<16), err: stderr, terminal: isTerminal(stderr), outTerminal: isTerminal(stdout)}
+	if f, ok := stdout.(*os.File); ok {
+		e.output, _ = f.Stat()
+	}
 	err := dispatch(e, args)
 	if flushed := e.out.Flush(); err == nil && flushed != nil {
 		err = flushed
 	}
-	if err != nil {
-		e.complain(err)
+	if e.complain(err); e.failed {
 		return 1
 	}
 	return 0
@@ -82,6 +90,8 @@ func dispatch(e *env, args []string) error {
 		name, args = args[0], args[1:]
 	}
 	switch name {
+	case "-version", "--version":
+		name = versionCommand.name
 	case "help", "-h", "-help", "--help":
 		if len(args) == 0 {
 			usage(e.out)
@@ -119,7 +129,12 @@ func (c command) run(e *env, args []string) error {
 		c.usage(e.out, fs)
 		return nil
 	case err == nil:
-		err = do(e, args)
+		if strings.Contains(c.synopsis, "FILE") {
+			err = e.checkNotOutput(args, e.output)
+		}
+		if err == nil {
+			err = do(e, args)
+		}
 	default:
 		err = misuse(err.Error())
 	}

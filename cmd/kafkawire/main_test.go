@@ -15,6 +15,10 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/kafkawire/kafkawire/cmd/kafkawire/internal/input"
+	"github.com/kafkawire/kafkawire/fastcodec/layout"
+	"github.com/kafkawire/kafkawire/internal/capture"
+	"github.com/kafkawire/kafkawire/internal/jsonline"
 	"github.com/kafkawire/kafkawire/internal/testenv"
 )
 
@@ -35,7 +39,7 @@ const (
 
 // TestOutput has a golden file for each of these.
 func TestOutput(t *testing.T) {
-	captures, vectors := "../../testdata/captures/", vectorsDir
+	captures, reference := "../../testdata/captures/", "testdata/reference.jsonl"
 	tests := []struct {
 		name  string
 		stdin string
@@ -64,8 +68,8 @@ func TestOutput(t *testing.T) {
 		{"explain-sample-version", "", []string{"explain", "-sample", "DescribeQuorum", "-version", "3"}},
 		{"explain-line", "", []string{"explain", captures + "librdkafka.jsonl.gz", "-line", "13"}},
 		{"explain-line-unknown", "", []string{"explain", "-line", "9000", captures + "librdkafka.jsonl.gz"}},
-		{"explain-data-line", "", []string{"explain", "-line", "2", vectors + "data.jsonl.gz"}},
-		{"explain-verdict-line", "", []string{"explain", "-line", "3", vectors + "verdicts.jsonl.gz"}},
+		{"explain-data-line", "", []string{"explain", "-line", "2", reference}},
+		{"explain-verdict-line", "", []string{"explain", "-line", "3", reference}},
 		{"explain-stdin-hex", "0000 000a  0012 0002\n0000 0007 ffff ff", []string{"explain", "-"}},
 		{"explain-binary", "\x00\x00\x00\x0a\x00\x12\x00\x02\x00\x00\x00\x07\xff\xff", []string{"explain", "-"}},
 		{"explain-two-frames", "0000000a0012000200000007ffff\n0000000a0012000100000008ffff\n", []string{"explain", "-"}},
@@ -110,7 +114,7 @@ func TestOutput(t *testing.T) {
 
 		{"json-line", "", []string{"json", captures + "librdkafka.jsonl.gz", "-line", "13"}},
 		{"json-tags", "", []string{"json", "-bytes", "00000015003700020000000700000209026162070001010000"}},
-		{"json-int64", "", []string{"json", "-line", "100", vectors + "vectors.jsonl.gz"}},
+		{"json-int64", "", []string{"json", "-line", "4", reference}},
 		{"json-unknown-key", "", []string{"json", "-bytes", "0000000c271000010000000700026162"}},
 		{"json-unknown-response", "", []string{"json", "-response", "-key", "10000", "-version", "1", "-bytes", "0000000600000007abcd"}},
 		{"json-api-versions-ahead", "", []string{"json", "-bytes", "0000000e00120009000000070001610002ff"}},
@@ -118,7 +122,7 @@ func TestOutput(t *testing.T) {
 		{"json-not-utf8", "", []string{"json", "-bytes", "00000013000c00000000000700000001ff000000010000"}},
 		{"json-several", "0000000a0012000200000007ffff\n000000020003\n0000000a0012000100000008ffff\n", []string{"json", "-"}},
 		{"json-bad-line", `{"conn":0}` + "\n" + `{"conn":0,"dir":"c2s","key":18,"version":2,"frame":"0000000a0012000200000007ffff"}` + "\n" + `{"conn"`, []string{"json", "-"}},
-		{"json-verdict", "", []string{"json", "-line", "1", vectors + "verdicts.jsonl.gz"}},
+		{"json-verdict", "", []string{"json", "-line", "1", reference}},
 		{"encode-sample", lines(
 			`{"api":12,"name":"Heartbeat","kind":"request","version":4,"headerVersion":2,"bodyAt":99,"header":{"requestApiKey":12,"requestApiVersion":4,"correlationId":1,"clientId":null,"unknownTags":[{"tag":7,"data":"AQ=="}]},"body":{"groupId":"g","generationId":-1,"memberId":"m","groupInstanceId":null},"trailing":"AP8="}`,
 			`{"api":10000,"kind":"request","version":1,"header":{"requestApiKey":10000,"requestApiVersion":1,"correlationId":7,"clientId":"ab"},"opaque":"AQI="}`,
@@ -192,8 +196,6 @@ func TestOutput(t *testing.T) {
 		{"talk-api-only", conversations(t), []string{"talk", "-api", "Produce", "-"}},
 		{"talk-bad-api", "", []string{"talk", "-api", "Prodduce", "-"}},
 
-		{"verify-data", "", []string{"verify", vectors + "data.jsonl.gz"}},
-		{"verify-topics", "", []string{"verify", vectors + "topics.jsonl.gz"}},
 		{"verify-captures", "", []string{"verify", captures + "librdkafka.jsonl.gz", captures + "sarama.jsonl.gz"}},
 		{"verify-opaque", unknownCapture, []string{"verify", "-"}},
 		{"verify-allow-opaque", unknownCapture, []string{"verify", "-allow-opaque", "-"}},
@@ -382,7 +384,7 @@ func eachLine(t *testing.T, name string, do func(n int, text []byte)) {
 	}
 	n := 0
 	s := bufio.NewScanner(z)
-	for s.Buffer(nil, maxLine); s.Scan(); {
+	for s.Buffer(nil, input.MaxSize); s.Scan(); {
 		n++
 		do(n, s.Bytes())
 	}
@@ -396,20 +398,19 @@ func TestSamplesAreTheSmallestVectors(t *testing.T) {
 	long(t)
 	pairs := 0
 	eachLine(t, vectorsDir+"vectors.jsonl.gz", func(n int, text []byte) {
-		l, err := parseLine(text)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if l.text("flavor") != "smallest" {
+		if !bytes.Contains(text, []byte(`"flavor":"smallest"`)) {
 			return
 		}
-		f, err := l.frame()
+		f, err := capture.Parse(text)
 		if err != nil {
 			t.Fatal(err)
 		}
-		got, err := smallest(f.key, f.response, f.version)
-		if err != nil || !bytes.Equal(got, f.data) {
-			t.Errorf("%s: %x, %v, want %x", f.title(), got, err, f.data)
+		m, err := layout.For(f.Key, f.Response, f.Version)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got, err := capture.Smallest(m); err != nil || !bytes.Equal(got.Data, f.Data) {
+			t.Errorf("%s: %x, %v, want %x", f.Title(), got.Data, err, f.Data)
 		}
 		pairs++
 	})
@@ -424,11 +425,11 @@ func TestJSONAndBack(t *testing.T) {
 	for _, file := range append(glob(t, "../../testdata/captures/*.jsonl.gz"), vectorsDir+"vectors.jsonl.gz") {
 		var want strings.Builder
 		eachLine(t, file, func(n int, text []byte) {
-			l, err := parseLine(text)
+			l, err := jsonline.Parse(text)
 			if err != nil {
 				t.Fatal(err)
 			}
-			fmt.Fprintf(&want, "%x\n", l.hex("frame"))
+			fmt.Fprintf(&want, "%x\n", l.Hex("frame"))
 		})
 		code, text, stderr := kafkawire("", "json", file)
 		if code != 0 {

@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/kafkawire/kafkawire/internal/capture"
 	"github.com/kafkawire/kafkawire/internal/page"
 	"github.com/kafkawire/kafkawire/internal/schema"
 )
@@ -24,7 +25,8 @@ byte to see its field. The URL of the page contains the chosen version, comparis
 field, so a link leads to the same view.
 
 NAME is the name or key of an API, or the name of a message. For a file with such a name,
-write ./NAME.
+write ./NAME. A page has up to 20 frames, each of at most a million fields, and shows the first
+5,000 of these.
 
 ` + sourceHelp + `
 
@@ -60,6 +62,12 @@ Examples:
 func drawPage(e *env, s *source, args []string, out string) error {
 	if out == "" && e.outTerminal {
 		return misused("the page is for a browser; add -o FILE.html")
+	}
+	output, _ := os.Stat(out)
+	if _, named := namedMessage(args); !named {
+		if err := e.checkNotOutput(args, output); err != nil {
+			return err
+		}
 	}
 	var text bytes.Buffer
 	if err := draw(e, s, args, &text); err != nil {
@@ -99,25 +107,22 @@ func namedMessage(args []string) (*schema.Message, bool) {
 func drawFrames(e *env, s *source, args []string, text *bytes.Buffer) error {
 	var frames []page.Frame
 	left := 0
-	err := s.each(e, args, func(it *item) error {
+	err := s.each(e, args, func(f *capture.Frame) (err error) {
 		if len(frames) == page.MaxFrames {
 			left++
 			return nil
 		}
-		it.warn(e)
-		nodes, err := it.nodes()
-		if len(nodes) == 0 {
-			return err
-		}
-		frames = append(frames, page.Frame{Data: it.data, Nodes: page.FirstNodes(nodes), Err: err, Found: it.found})
-		return nil
+		warnOfGuess(e, f)
+		frames, err = page.Append(frames, f)
+		return err
 	})
 	if errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("%w, and no API or message has that name", err)
 	}
-	if err != nil {
+	if len(frames) == 0 {
 		return err
 	}
+	e.complain(err) // the frames that could be read are still drawn
 	if left > 0 {
 		e.say(fmt.Sprintf("kafkawire: the page lacks %s; -line chooses one", count(left, "more frame")))
 	}

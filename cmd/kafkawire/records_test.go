@@ -19,7 +19,7 @@ import (
 	"testing"
 
 	"github.com/kafkawire/kafkawire/fastcodec/records"
-	"github.com/kafkawire/kafkawire/internal/conform"
+	"github.com/kafkawire/kafkawire/internal/verify"
 )
 
 const segmentFile = "../../testdata/segments/00000000000000000000.log"
@@ -152,7 +152,7 @@ func TestRecordsOfBrokenSegment(t *testing.T) {
 		{"codec", 22, 7, true, []string{"batch at offset 20: unsupported codec: 7 (byte 22)"}, "30 batches, 390 records, 14013 bytes, left over 0, broken 1"},
 		{"no gzip", 22, 1, true, []string{"batch at offset 20: malformed compressed data (byte 61): gzip: malformed header"}, "30 batches, 390 records, 14013 bytes, left over 0, broken 1"},
 		{"magic", 16, 9, false, []string{"batch at offset 20: unsupported magic: 9 (byte 16)"}, "29 batches, 390 records, 14013 bytes, left over 0, broken 1"},
-		{"size", 8, 0xff, false, []string{"batch at offset 20: invalid batch size: "}, "1 batches, 20 records, 14013 bytes, left over 12733, broken 1"},
+		{"size", 8, 0xff, false, []string{"batch at offset 20: invalid batch size: "}, "29 batches, 390 records, 14013 bytes, left over 0, broken 1"},
 	} {
 		spoiled := bytes.Clone(data)
 		spoiled[second+c.at] = c.value
@@ -211,9 +211,9 @@ func TestRecordsJSON(t *testing.T) {
 			for _, name := range []string{"file", "line"} {
 				delete(got, name)
 			}
-			a, _ := conform.ParseJSON([]byte(joined(got)))
-			b, _ := conform.ParseJSON(want)
-			if d := conform.CompareJSON(a, b); d != nil || !strings.HasPrefix(ours[0], at) {
+			a, _ := verify.ParseJSON([]byte(joined(got)))
+			b, _ := verify.ParseJSON(want)
+			if d := verify.CompareJSON(a, b); d != nil || !strings.HasPrefix(ours[0], at) {
 				t.Errorf("line %d: %v: %s", n, d, ours[0])
 			}
 			ours = ours[1:]

@@ -17,6 +17,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/layout"
 	"github.com/kafkawire/kafkawire/fastcodec/records"
 	"github.com/kafkawire/kafkawire/internal/conform"
+	"github.com/kafkawire/kafkawire/internal/verify"
 )
 
 const (
@@ -90,15 +91,15 @@ func sameMessage(t *testing.T, file string, offset int64, got, want json.RawMess
 		}
 		return
 	}
-	a, err := conform.ParseJSON(got)
+	a, err := verify.ParseJSON(got)
 	if err != nil {
 		t.Fatal(err)
 	}
-	b, err := conform.ParseJSON(want)
+	b, err := verify.ParseJSON(want)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if d := conform.CompareJSON(a, b); d != nil {
+	if d := verify.CompareJSON(a, b); d != nil {
 		t.Errorf("%s: record %d: %v\n%s, want\n%s", file, offset, d, got, want)
 	}
 }

@@ -29,7 +29,8 @@ versions. The columns are:
              ignorable: dropped when written in a version without the field; other
              fields must then have their default`,
 	define: func(fs *flag.FlagSet) func(*env, []string) error {
-		version := fs.Int("version", noVersion, "list only the fields of `VERSION`, in the order of the encoding")
+		version := new(int)
+		versionFlag(fs, version, "list only the fields of `VERSION`, in the order of the encoding")
 		return func(e *env, args []string) error { return listSchema(e, args, *version) }
 	},
 }

@@ -2,7 +2,6 @@ package main
 
 import (
 	"bufio"
-	"cmp"
 	"context"
 	"errors"
 	"flag"
@@ -15,7 +14,10 @@ import (
 	"strings"
 	"time"
 
+	"github.com/kafkawire/kafkawire/cmd/kafkawire/internal/input"
 	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/internal/capture"
+	"github.com/kafkawire/kafkawire/internal/jsonline"
 	"github.com/kafkawire/kafkawire/internal/talk"
 )
 
@@ -122,19 +124,13 @@ func (t *talker) run(e *env, args []string) error {
 		context.AfterFunc(interrupted, stop)
 		defer stop()
 	}
-	var bar *progress
 	if !e.outTerminal {
-		bar = e.newProgress("talk", totalSize(args))
+		e.newProgress("talk", totalSize(args))
 	}
-	in, err := e.openInput(args[0], bar)
-	if err != nil {
-		return err
-	}
-	defer in.close()
 	t.e, t.shown = e, map[int]bool{}
 	t.talk.Exchanged, t.talk.Ended = t.exchanged, t.ended
-	err = t.read(in)
-	bar.clear()
+	err := e.read(args[0], t.read)
+	e.bar.clear()
 	if err != nil && t.talk.Start.IsZero() {
 		return err
 	}
@@ -147,30 +143,26 @@ func (t *talker) run(e *env, args []string) error {
 	return err
 }
 
-func (t *talker) read(in *input) error {
-	if magic, _ := in.r.Peek(4); len(magic) == 4 && talk.IsPackets(magic) {
+func (t *talker) read(in *input.Input) error {
+	if packets := in.Packets(); packets != nil {
 		t.dated = true
-		in.unlimit()
-		return at(in.name, t.talk.ReadPackets(in.r))
+		return input.At(in.Name, t.talk.ReadPackets(packets))
 	}
-	if lines, err := in.isLines(); err != nil || !lines {
-		return cmp.Or(err, fmt.Errorf("%s: neither a pcap or pcapng nor JSON lines", in.name))
+	if in.Format != input.JSON {
+		return fmt.Errorf("%s: neither a pcap or pcapng nor JSON lines; \"kafkawire explain\" shows frames without connections", in.Name)
 	}
 	defer t.talk.Close()
-	return in.each(t.e, func(text []byte) error {
-		l, err := parseLine(text)
+	return in.Each(func(f *capture.Frame, err error) error {
+		if f.Line != nil && !f.Is(capture.Recorded) {
+			return errors.New("want a line of a capture")
+		}
 		if err != nil {
 			return err
 		}
-		if l.form() != captureForm {
-			return errors.New("want a line of a capture")
+		if conn, seconds := f.Line.Int("conn"), jsonline.Get[float64](f.Line.Object, "t"); f.Line.Err == nil {
+			t.talk.Frame(conn, f.Response, time.UnixMicro(int64(seconds*1e6)), f.Data)
 		}
-		conn, seconds := l.int("conn"), l.number("t")
-		f, err := l.frame()
-		if err == nil {
-			t.talk.Frame(conn, f.response, time.UnixMicro(int64(seconds*1e6)), f.data)
-		}
-		return err
+		return f.Line.Err
 	})
 }
 

@@ -10,6 +10,7 @@ import (
 
 	"github.com/gopacket/gopacket/layers"
 
+	"github.com/kafkawire/kafkawire/cmd/kafkawire/internal/input"
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/internal/talk/talktest"
 )
@@ -78,7 +79,7 @@ func unprintable(t *testing.T) string {
 	var c talktest.Capture
 	at := time.Unix(1.8e9, 0)
 	x := c.Dial(at, "10.0.0.1:40000", "10.0.0.9:9092")
-	for range maxFailures + 100 {
+	for range input.MaxFailures + 100 {
 		x.Say(at, false, frameOf("\x00\x03\x00\x00\x00\x00\x00\x01\x00\x02\xff\xff\x00\x00\x00\x00"))
 	}
 	return pcap(t, &c)

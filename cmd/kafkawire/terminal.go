@@ -1,77 +1,23 @@
 package main
 
 import (
-	"fmt"
 	"io"
 	"os"
-	"slices"
 	"time"
-	"unicode"
-	"unicode/utf8"
 
 	"github.com/schollz/progressbar/v3"
 	"golang.org/x/term"
+
+	"github.com/kafkawire/kafkawire/cmd/kafkawire/internal/show"
 )
 
-// printable returns text with escapes for everything that could control a terminal or
-// mislead its reader: control characters, marks that reverse the direction of text, other
-// characters that can't be seen, and bytes that aren't UTF-8.
-func printable(text string) string { return string(appendPrintable(nil, []byte(text), false)) }
+func printable(text string) string { return show.Printable(text) }
 
-// appendPrintable appends text like printable, which also escapes newlines. The escapes
-// are those of JSON, so that a JSON value stays the same.
 func appendPrintable(dst, text []byte, newlines bool) []byte {
-	for {
-		n := 0 // most text is ASCII
-		for n < len(text) && (' ' <= text[n] && text[n] <= '~' || newlines && text[n] == '\n') {
-			n++
-		}
-		dst = append(dst, text[:n]...)
-		if text = text[n:]; len(text) == 0 {
-			return dst
-		}
-		r, n := utf8.DecodeRune(text)
-		switch {
-		case r == utf8.RuneError && n == 1:
-			dst = fmt.Appendf(dst, `\x%02x`, text[0])
-		case unicode.IsPrint(r):
-			dst = append(dst, text[:n]...)
-		case r > 0xffff:
-			dst = fmt.Appendf(dst, `\u%04x\u%04x`, 0xd800+(r-0x10000)>>10, 0xdc00+r&0x3ff)
-		default:
-			dst = fmt.Appendf(dst, `\u%04x`, r)
-		}
-		text = text[n:]
-	}
+	return show.AppendPrintable(dst, text, newlines)
 }
 
-// printableWriter writes lines to w, each as printable returns it.
-type printableWriter struct {
-	w    io.Writer
-	text []byte // starts with the first bytes of a character from the last Write
-	out  []byte
-}
-
-func (p *printableWriter) Write(text []byte) (int, error) {
-	for chunk := range slices.Chunk(text, 1<<16) {
-		p.text = append(p.text, chunk...)
-		end := len(p.text)
-		for i := end - 1; i >= max(0, end-utf8.UTFMax); i-- {
-			if utf8.RuneStart(p.text[i]) {
-				if !utf8.FullRune(p.text[i:]) {
-					end = i
-				}
-				break
-			}
-		}
-		p.out = appendPrintable(p.out[:0], p.text[:end], true)
-		p.text = append(p.text[:0], p.text[end:]...)
-		if _, err := p.w.Write(p.out); err != nil {
-			return 0, err
-		}
-	}
-	return len(text), nil
-}
+func count(n int, noun string) string { return show.Count(n, noun) }
 
 func isTerminal(w io.Writer) bool {
 	f, ok := w.(*os.File)

@@ -10,23 +10,32 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/kafkawire/kafkawire/internal/testenv"
 )
 
 const recordsFile = vectorsDir + "records.jsonl.gz"
 
+// recordsResult returns what verify prints if all of recordsFile passes.
+func recordsResult(t *testing.T) string {
+	buffers := sampled(t, recordsFile, 1)
+	text := strings.Join(buffers, "")
+	return fmt.Sprintf("verify: %d buffers, batches %d, records %d, rebuilt %[2]d, failed 0\n", len(buffers), strings.Count(text, `"baseOffset":`), strings.Count(text, `"offset":`))
+}
+
 func TestVerifyRecords(t *testing.T) {
 	code, out, stderr := kafkawire("", "verify", recordsFile)
-	if want := "verify: 162 buffers, batches 430, records 1498, rebuilt 430, failed 0\n"; code != 0 || stderr != "" || out != want {
+	if want := recordsResult(t); code != 0 || stderr != "" || out != want {
 		t.Errorf("exit %d, %s%s, want %s", code, out, stderr, want)
 	}
 }
 
 // TestVerifyOfBothKinds: each kind of file has its own line of results. That of records is the last.
 func TestVerifyOfBothKinds(t *testing.T) {
-	const frames = "verify: 89 frames, header 0, json 89, from-json 89, from-struct 89, verdict 0, opaque 0, trailing 0, failed 0\n"
+	frames := fmt.Sprintf(dataResult, len(sampled(t, vectorsDir+"data.jsonl.gz", 1)))
 	for _, files := range [][]string{{vectorsDir + "data.jsonl.gz", recordsFile}, {recordsFile, vectorsDir + "data.jsonl.gz"}} {
 		code, out, stderr := kafkawire("", append([]string{"verify"}, files...)...)
-		want := "classes: D1 0, D2 0, D3 0, D4 0, D5 0\n" + frames + "verify: 162 buffers, batches 430, records 1498, rebuilt 430, failed 0\n"
+		want := "classes: D1 0, D2 0, D3 0, D4 0, D5 0\n" + frames + recordsResult(t)
 		if code != 0 || stderr != "" || out != want {
 			t.Errorf("exit %d, %s%s", code, out, stderr)
 		}
@@ -54,6 +63,7 @@ func damagedBuffer(t *testing.T, what, text string) (stderr string) {
 // TestDamagedRecordsFail: verify notices a change of any member of a buffer, batch, record or header,
 // and of the bytes of a batch.
 func TestDamagedRecordsFail(t *testing.T) {
+	testenv.Load(t)
 	long(t)
 	kinds := map[string]bool{} // of buffers: one of each
 	n := 0

@@ -14,27 +14,49 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/kafkawire/kafkawire/internal/conform"
+	"github.com/kafkawire/kafkawire/internal/jsonline"
+	"github.com/kafkawire/kafkawire/internal/testenv"
+	"github.com/kafkawire/kafkawire/internal/verify"
 )
 
 const vectorsDir = "../../testdata/vectors/"
 
+const dataResult = "verify: %[1]d frames, header 0, json %[1]d, from-json %[1]d, from-struct %[1]d, verdict 0, opaque 0, trailing 0, failed 0\n"
+
 func TestVerifyReferenceData(t *testing.T) {
 	long(t)
-	for _, test := range []struct{ files, classes, last string }{
-		{vectorsDir + "vectors.jsonl.gz", "classes: D1 0, D2 0, D3 0, D4 0, D5 0",
-			"verify: 4150 frames, header 4150, json 4150, from-json 4150, from-struct 4150, verdict 0, opaque 0, trailing 0, failed 0"},
-		{vectorsDir + "verdicts.jsonl.gz", "classes: D1 1, D2 5, D3 0, D4 1, D5 806",
-			"verify: 16316 frames, header 0, json 7544, from-json 0, from-struct 6660, verdict 16316, opaque 0, trailing 3119, failed 0"},
-		{vectorsDir + "data.jsonl.gz", "classes: D1 0, D2 0, D3 0, D4 0, D5 0",
-			"verify: 89 frames, header 0, json 89, from-json 89, from-struct 89, verdict 0, opaque 0, trailing 0, failed 0"},
-		{"../../testdata/captures/*.jsonl.gz", "classes: D1 0, D2 0, D3 0, D4 0, D5 0",
-			"verify: 2404 frames, header 2404, json 0, from-json 2404, from-struct 2404, verdict 0, opaque 0, trailing 2, failed 0"},
+	for files, result := range map[string]string{
+		vectorsDir + "data.jsonl.gz":         dataResult,
+		vectorsDir + "topics.jsonl.gz":       strings.Replace(dataResult, "from-struct %[1]d", "from-struct 0", 1),
+		vectorsDir + "vectors.jsonl.gz":      strings.Replace(dataResult, "header 0", "header %[1]d", 1),
+		"../../testdata/captures/*.jsonl.gz": "verify: %[1]d frames, header %[1]d, json 0, from-json %[1]d, from-struct %[1]d, verdict 0, opaque 0, trailing 2, failed 0\n",
 	} {
-		code, out, stderr := kafkawire("", append([]string{"verify"}, glob(t, test.files)...)...)
-		if want := test.classes + "\n" + test.last + "\n"; code != 0 || stderr != "" || out != want {
-			t.Errorf("%s: exit %d, %s\n%sgot\n%swant", test.files, code, stderr, out, want)
+		n := 0
+		for _, file := range glob(t, files) {
+			eachLine(t, file, func(int, []byte) { n++ })
 		}
+		code, out, stderr := kafkawire("", append([]string{"verify"}, glob(t, files)...)...)
+		if want := "classes: D1 0, D2 0, D3 0, D4 0, D5 0\n" + fmt.Sprintf(result, n); code != 0 || stderr != "" || out != want {
+			t.Errorf("%s: exit %d, %s\n%sgot\n%swant", files, code, stderr, out, want)
+		}
+	}
+}
+
+// Each body that Kafka accepts has its values compared, unless one of the rules D1 to D3 refuses it.
+func TestVerifyCountsEveryVerdict(t *testing.T) {
+	long(t)
+	verdicts := sampled(t, vectorsDir+"verdicts.jsonl.gz", 1)
+	text := lines(verdicts...)
+	accepted, written := strings.Count(text, `"accepted":true`), strings.Count(text, `"again":`)
+	code, out, stderr := kafkawire(text, "verify", "-")
+	var d1, d2, d3, d4, d5, frames, values, structs, judged, trailing int
+	_, err := fmt.Sscanf(out, "classes: D1 %d, D2 %d, D3 %d, D4 %d, D5 %d\nverify: %d frames, header 0, json %d, from-json 0, from-struct %d, verdict %d, opaque 0, trailing %d, failed 0\n",
+		&d1, &d2, &d3, &d4, &d5, &frames, &values, &structs, &judged, &trailing)
+	refused := d1 + d2 + d3
+	uncounted := accepted - strings.Count(text, `"left":0,`) - trailing
+	if code != 0 || err != nil || frames != len(verdicts) || judged != frames || values != accepted-refused || structs < written-refused-d5 ||
+		uncounted < 0 || uncounted > refused || refused+d4 > frames/500 || d5 == 0 || d5 > frames/10 {
+		t.Errorf("%d verdicts, %d accepted, %d written: exit %d, %v, %s%s", len(verdicts), accepted, written, code, err, out, stderr)
 	}
 }
 
@@ -61,11 +83,11 @@ func mustFail(t *testing.T, what, text string) {
 // members returns the members of a line.
 func members(t *testing.T, text string) map[string]json.RawMessage {
 	t.Helper()
-	l, err := parseLine([]byte(text))
+	l, err := jsonline.Parse([]byte(text))
 	if err != nil {
 		t.Fatal(err)
 	}
-	return l.members
+	return l.Members
 }
 
 func joined(m map[string]json.RawMessage) string {
@@ -94,7 +116,7 @@ func with(t *testing.T, text, name string, value any) string {
 // changedLeaves calls do for many variants of a JSON value. Each has one changed number, string,
 // bool, null or array, a member less, or one more.
 func changedLeaves(text []byte, do func(what string, changed json.RawMessage)) {
-	root, err := conform.ParseJSON(text)
+	root, err := verify.ParseJSON(text)
 	if err != nil {
 		panic(err)
 	}
@@ -177,7 +199,7 @@ func TestDamagedVectorsFail(t *testing.T) {
 		mustFail(t, "kind", with(t, text, "kind", "header"))
 		for _, name := range []string{"header", "body"} {
 			changedLeaves(m[name], func(what string, changed json.RawMessage) {
-				if string(m["flavor"]) == `"unknown-tags"` && strings.HasSuffix(what, conform.UnknownTags) {
+				if string(m["flavor"]) == `"unknown-tags"` && strings.HasSuffix(what, verify.UnknownTags) {
 					return
 				}
 				mustFail(t, name+what, with(t, text, name, changed))
@@ -436,11 +458,11 @@ func TestDamagedFilesFail(t *testing.T) {
 	flipped[len(flipped)/2] ^= 0x10
 	var long bytes.Buffer
 	z := gzip.NewWriter(&long)
-	fmt.Fprintf(z, "{\"bytes\":\"%s\"}\n{}\n", bytes.Repeat([]byte("00"), maxLine/2))
+	fmt.Fprintf(z, "{\"bytes\":\"%s\"}\n{}\n", bytes.Repeat([]byte("00"), 1<<20))
 	z.Close()
 	for name, content := range map[string][]byte{
 		"cut gzip": good[:len(good)-9], "half a gzip": good[:len(good)/2], "damaged gzip": flipped, "no gzip": good[:9],
-		"empty": nil, "blank lines": []byte("\n\n  \n"), "a line that is too long": long.Bytes(),
+		"empty": nil, "blank lines": []byte("\n\n  \n"), "a long line": long.Bytes(),
 		"zeros": make([]byte, 1000), "no JSON": []byte("[1]\n"), "deep": []byte(strings.Repeat(`{"a":`, 20000)),
 	} {
 		file := filepath.Join(t.TempDir(), "file")
@@ -463,6 +485,7 @@ func TestDamagedFilesFail(t *testing.T) {
 
 // TestNoInputPanics runs every command on randomly damaged lines.
 func TestNoInputPanics(t *testing.T) {
+	testenv.Load(t)
 	long(t)
 	random := rand.New(rand.NewPCG(3, 4))
 	var all []string

@@ -83,7 +83,7 @@ func FrameFromJSON(text []byte) (Frame, error) {
 }
 
 func (f *Frame) headerFromJSON(o *jsonline.Object) ([]byte, error) {
-	text, version := o.Object("header"), f.headerVersion()
+	text, version := o.Nested("header"), f.headerVersion()
 	given := version
 	if o.Has("headerVersion") {
 		given = o.Int16("headerVersion")
@@ -119,7 +119,7 @@ func (f *Frame) appendBodyFromJSON(dst []byte, o *jsonline.Object) ([]byte, erro
 		dst = append(dst, jsonline.Get[[]byte](o, "opaque")...)
 		return dst, o.Err
 	}
-	text := o.Object("body")
+	text := o.Nested("body")
 	m, err := For(f.Key, f.Response, f.Version)
 	if err = cmp.Or(o.Err, err); err != nil {
 		return nil, err

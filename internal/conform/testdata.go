@@ -13,6 +13,7 @@ import (
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/layout"
+	"github.com/kafkawire/kafkawire/internal/capture"
 )
 
 // Vector is a line of reference data: a message that Kafka's own codec wrote or read. See
@@ -94,24 +95,16 @@ func (c *Capture) String() string { return fmt.Sprintf("%s: frame %d", c.File, c
 
 // Captures reads all recorded conversations.
 func Captures() (all []Capture, err error) {
-	root, err := Root()
-	if err != nil {
-		return nil, err
-	}
-	files, err := filepath.Glob(filepath.Join(root, "testdata/captures/*.jsonl.gz"))
-	if err != nil || len(files) == 0 {
-		return nil, fmt.Errorf("no captures: %w", err)
-	}
-	for _, file := range files {
-		name := filepath.Base(file)
-		if err := EachLine(filepath.Join("captures", name), func(line []byte) error {
-			all = append(all, Capture{File: name})
-			return json.Unmarshal(line, &all[len(all)-1])
-		}); err != nil {
-			return nil, err
+	err = capture.EachRecorded(func(name string, f *capture.Frame) error {
+		l := f.Line
+		c := Capture{File: name, Conn: l.Int("conn"), Seq: l.Int("seq"), Dir: l.Text("dir"), Key: f.Key, Version: f.Version, Frame: f.Data}
+		if l.Has("tap") {
+			c.Tap = l.Int("tap")
 		}
-	}
-	return all, nil
+		all = append(all, c)
+		return l.Err
+	})
+	return all, err
 }
 
 // Unhex decodes hex digits. It panics if there is anything else in text.

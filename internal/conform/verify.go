@@ -8,23 +8,18 @@ type (
 	Difference = verify.Difference
 	Hex        = verify.Hex
 	Rebuilder  = verify.Rebuilder
-	Record     = verify.Record
 )
 
 // Constants of package verify.
 const (
-	NoRule      = verify.NoRule
-	D1          = verify.D1
-	D4          = verify.D4
-	D5          = verify.D5
-	Rules       = verify.Rules
-	UnknownTags = verify.UnknownTags
+	NoRule = verify.NoRule
+	D4     = verify.D4
+	Rules  = verify.Rules
 )
 
 // Functions of package verify.
 var (
 	AcceptanceRule = verify.AcceptanceRule
-	AddUnknownTags = verify.AddUnknownTags
 	CompareJSON    = verify.CompareJSON
 	ParseJSON      = verify.ParseJSON
 	ReadBatch      = verify.ReadBatch

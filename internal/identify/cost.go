@@ -14,9 +14,10 @@ import (
 // small numbers, names, known error codes. If several messages fit the same bytes, the one
 // with the lowest cost is the most likely.
 type cost struct {
-	key  fastcodec.APIKey
-	bits int
-	end  int // of the last field
+	key     fastcodec.APIKey
+	bits    int
+	end     int  // of the last field
+	records bool // there are some
 }
 
 const (
@@ -81,6 +82,7 @@ func (c *cost) Leaf(n *layout.Node) {
 		c.bits += 8 * len(n.Content)
 	case layout.Records:
 		c.length(n.Value)
+		c.records = c.records || n.Value > 0
 		const magic = 16 // offset in a batch
 		c.either(len(n.Content) > magic && n.Content[magic] <= 2, 4*len(n.Content), 9*len(n.Content))
 	case layout.UnknownTag:

@@ -2,21 +2,78 @@ package identify
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
+	"time"
+	"unicode/utf8"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 )
 
-// dump is what was read of a dump. Each of its lines has an offset, bytes in hex, and often
-// the same bytes as text.
-type dump struct {
-	data  []byte
-	start int  // the first offset
-	width int  // bytes in the last line
-	words bool // pairs of bytes are swapped, as hexdump prints them without -C
+// row is a line of a dump. It has an offset, bytes in hex, and often the same bytes as text. The
+// prefix of a log can precede them.
+type row struct {
+	prefix, offset, rest []byte
+	marked               bool // ":" or "|" follows the offset
+}
+
+// rowIn finds the first word of a line that can be an offset of at least so many digits, and for
+// which fits returns true.
+func rowIn(line []byte, digits int, fits func(row) bool) (row, bool) {
+	const maxPrefix = 500
+	for i := range min(len(line), maxPrefix) {
+		if i > 0 && !isGap(line[i-1]) {
+			continue
+		}
+		word := bytes.TrimPrefix(line[i:], []byte("0x"))
+		n := countHex(word)
+		if n < digits || n < len(word) && !isGap(word[n]) && word[n] != ':' {
+			continue
+		}
+		r := row{prefix: line[:i], offset: word[:n], rest: bytes.TrimLeft(word[n:], " \t:|-")}
+		if r.marked = bytes.ContainsAny(word[n:len(word)-len(r.rest)], ":|"); fits(r) {
+			return r, true
+		}
+	}
+	return row{}, false
+}
+
+func isGap(c byte) bool { return c == ' ' || c == '\t' || c == '|' }
+
+// group returns the number of hex digits at the start of text if they are a word of whole bytes.
+func group(text []byte) int {
+	n := countHex(text)
+	if n%2 != 0 || n < len(text) && !isGap(text[n]) && text[n] != '-' {
+		return 0
+	}
+	return n
+}
+
+// firstRow returns the first row of a text that is a dump. After a heading or prefix, its offset
+// must be 0.
+func firstRow(text []byte) (row, bool) {
+	text = text[:min(len(text), 1<<14)]
+	if isDump(text[:min(len(text), 64)]) {
+		return rowIn(text, 4, func(row) bool { return true })
+	}
+	// Hex can be grouped by field, and strings can contain anything.
+	begin := bytes.TrimLeftFunc(comments().ReplaceAll(text, nil), separates)
+	isHex := bytes.HasPrefix(bytes.TrimPrefix(begin, []byte("0x")), []byte("00")) && countHex(begin) != 2 && !isDump(begin)
+	for line := range bytes.Lines(text) {
+		r, ok := rowIn(bytes.TrimSpace(line), 4, func(r row) bool {
+			n := group(r.rest)
+			afterBytes := bytes.ContainsRune(r.prefix, '\\') || group(r.prefix) > 0 && r.prefix[0] == '0'
+			return len(bytes.Trim(r.offset, "0")) == 0 && !afterBytes && n > 0 && (r.marked || !isHex && (len(r.offset) == 7 || n == 2 && len(r.rest) > 20))
+		})
+		if ok {
+			return r, true
+		}
+	}
+	return row{}, false
 }
 
 // isDump reports whether text begins with an offset and a byte, and not with the size of a
@@ -41,41 +98,59 @@ func isDump(text []byte) bool {
 	return isByte && (bytes.HasPrefix(text[digits:], []byte("  ")) || len(bytes.Trim(offset, "0")) == 0)
 }
 
-func decodeDump(text []byte) ([]byte, error) {
-	var first error
-	for _, radix := range []int{16, 8, 10} { // od has octal offsets, xxd -d decimal ones
-		d := dump{start: -1}
-		err := d.read(text, radix)
-		if err == nil {
-			return d.data, nil
-		}
-		if first == nil {
-			first = err
-		}
-	}
-	return nil, first
+// dump is what was read of the dumps in a text.
+type dump struct {
+	pieces []Piece
+	// Wireshark's "Follow TCP Stream" alternates between two directions with their own offsets.
+	now, other direction
+	time       time.Duration // in the last heading
+	width      int           // bytes in the last row
+	words      bool          // pairs of bytes are swapped, as hexdump prints them without -C
+	repeated   int           // bytes that "*" has stood for
 }
 
-func (d *dump) read(text []byte, radix int) error {
+// direction says which piece the next row belongs to, and at which offset that begins.
+type direction struct {
+	piece int
+	start int64
+	whole int // bytes of the piece that are known to be whole frames
+}
+
+func decodeDump(text []byte, first row) ([]Piece, error) {
+	var firstErr error
+	for _, radix := range []int{16, 8, 10} { // od has octal offsets, xxd -d decimal ones
+		var d dump
+		err := d.read(text, first, radix)
+		if err == nil {
+			return d.pieces, nil
+		}
+		firstErr = cmp.Or(firstErr, err)
+	}
+	return nil, firstErr
+}
+
+// read reads the rows that look like the first one. Other lines are headings and borders.
+func (d *dump) read(text []byte, first row, radix int) error {
 	n, repeated := 0, false
 	for line := range bytes.Lines(text) {
 		n++
-		switch line = bytes.TrimSpace(line); string(line) {
-		case "":
-		case "*":
+		line = bytes.TrimSpace(line)
+		r, ok := rowIn(line, len(first.offset), func(r row) bool {
+			return len(r.prefix)+len(first.prefix) == 0 || r.marked == first.marked && group(r.rest) > 0
+		})
+		switch {
+		case string(line) == "*":
 			repeated = true
-		case "...", "…":
-			return nil
+		case !ok:
+			if t, ok := timeIn(line); ok {
+				d.time = t
+			}
 		default:
-			digits := countHex(line)
-			offset, err := strconv.ParseInt(string(line[:digits]), radix, 32)
-			if err == nil {
-				err = d.moveTo(int(offset), repeated)
-			}
-			if err == nil {
-				err = d.line(line[digits:])
-			}
+			offset, err := strconv.ParseInt(string(r.offset), radix, 62)
 			if err != nil {
+				return fmt.Errorf("line %d of the dump: want an offset, not %.20q", n, r.offset)
+			}
+			if err = cmp.Or(d.moveTo(offset, repeated), d.row(r)); err != nil {
 				return fmt.Errorf("line %d of the dump: %w", n, err)
 			}
 			repeated = false
@@ -84,63 +159,81 @@ func (d *dump) read(text []byte, radix int) error {
 	return nil
 }
 
-// moveTo checks the offset of a line. If there was a "*" before it, the line before that
-// repeats up to the offset.
-func (d *dump) moveTo(offset int, repeated bool) error {
-	if d.start < 0 {
-		d.start = offset
+// end returns the offset at which a direction continues.
+func (d *dump) end(of direction) int64 { return of.start + int64(len(d.pieces[of.piece].Data)) }
+
+func (d *dump) begin(offset int64) {
+	d.now = direction{piece: len(d.pieces), start: offset}
+	d.pieces = append(d.pieces, Piece{Time: d.time})
+}
+
+// moveTo checks the offset of a row. If there was a "*" before it, the row before that repeats up
+// to the offset.
+func (d *dump) moveTo(offset int64, repeated bool) error {
+	if d.pieces == nil || offset == 0 {
+		d.other = d.now
+		d.begin(offset)
 	}
-	missing := offset - d.start - len(d.data)
-	switch {
-	case missing == -1 && d.words: // the last word has only one byte
-		d.data = d.data[:len(d.data)-1]
-	case repeated && d.width > 0 && missing > 0 && missing%d.width == 0 && offset-d.start <= fastcodec.DefaultLimits.Frame:
-		d.data = append(d.data, bytes.Repeat(d.data[len(d.data)-d.width:], missing/d.width)...)
-	case missing != 0:
-		return fmt.Errorf("offset %#x, want %#x", offset, d.start+len(d.data))
+	p := &d.pieces[d.now.piece]
+	switch missing := offset - d.end(d.now); {
+	case missing == 0:
+	case missing == -1 && d.words && d.width > 0: // the last word has only one byte
+		p.Data = p.Data[:len(p.Data)-1]
+	case repeated && d.width > 0 && missing > 0 && missing%int64(d.width) == 0 && missing <= int64(fastcodec.DefaultLimits.Frame-d.repeated):
+		d.repeated += int(missing)
+		p.Data = append(p.Data, bytes.Repeat(p.Data[len(p.Data)-d.width:], int(missing)/d.width)...)
+	case len(d.pieces) > 1 && offset == d.end(d.other):
+		// A frame that the other direction has interrupted stays in one piece.
+		d.now, d.other = d.other, d.now
+		data := d.pieces[d.now.piece].Data
+		if d.now.whole = len(data) - len(afterFrames(data[min(d.now.whole, len(data)):])); d.now.whole == len(data) {
+			d.begin(offset)
+		}
+	default:
+		return fmt.Errorf("offset %#x, want %#x", offset, d.end(d.now))
 	}
 	return nil
 }
 
-// line reads a line after its offset.
-func (d *dump) line(text []byte) error {
-	text, colon := bytes.CutPrefix(text, []byte(":"))
-	start := len(d.data)
-	for d.width = 0; ; d.width = len(d.data) - start {
-		after := bytes.TrimLeft(text, " \t")
-		gap := len(text) - len(after)
-		text = after
-		if len(text) == 0 || gap > 1 && shows(text, d.data[start:]) {
-			return nil
-		}
-		digits := countHex(text)
+// row reads the bytes of a row.
+func (d *dump) row(r row) error {
+	const usual = 16 // bytes in a row
+	p := &d.pieces[d.now.piece]
+	text, start, apart := r.rest, len(p.Data), false
+	for d.width = 0; len(text) > 0; {
+		digits := group(text)
 		switch {
-		case digits == 0 && gap > 1 && d.width > 0:
+		case text[0] == '|' || apart && (digits == 0 || shows(text, p.Data[start:])):
 			return nil // the bytes as text
-		case digits%2 != 0 || digits == 0 || digits > 4 && !colon || d.width > 256:
+		case digits == 0 || digits > 4 && !r.marked || d.width > 256:
 			return errors.New("want bytes in hex, as xxd, hexdump -C and od -tx1 print them")
 		}
-		d.data, _ = hex.AppendDecode(d.data, text[:digits])
-		if d.words = digits == 4 && !colon; d.words {
-			last := d.data[len(d.data)-2:]
-			last[0], last[1] = last[1], last[0]
+		p.Data, _ = hex.AppendDecode(p.Data, text[:digits])
+		if d.words = digits == 4 && !r.marked; d.words {
+			slices.Reverse(p.Data[len(p.Data)-2:])
 		}
-		text = text[digits:]
+		after := bytes.TrimLeft(bytes.TrimPrefix(text[digits:], []byte("-")), " \t")
+		d.width = len(p.Data) - start
+		// Mail and chat shrink gaps to one space.
+		apart, text = len(text)-digits-len(after) > 1 || d.width == usual || group(after) != digits && shows(after, p.Data[start:]), after
 	}
+	return nil
 }
 
-// shows reports whether text is b in the text column of a dump.
+// shows reports whether text is b in the text column of a dump. Programs differ in their gaps and
+// in the signs for other bytes, so only ASCII characters other than space and "." are compared.
 func shows(text, b []byte) bool {
-	if len(text) > len(b) {
+	if len(text) > utf8.UTFMax*len(b) || utf8.RuneCount(text) > len(b)+len(b)/8 {
 		return false
 	}
-	shown := make([]byte, len(b))
-	for i, c := range b {
-		if shown[i] = c; c < ' ' || c > '~' {
-			shown[i] = '.'
-		}
+	visible := func(b []byte) []byte {
+		return slices.DeleteFunc(bytes.Clone(b), func(c byte) bool { return c <= ' ' || c > '~' || c == '.' })
 	}
-	return bytes.Equal(bytes.TrimSpace(shown), text)
+	// Text that has only hex digits must account for every byte, or it is more bytes.
+	if len(bytes.Trim(text, "0123456789abcdefABCDEF ")) == 0 && len(visible(b))+bytes.Count(b, []byte(" ")) < len(b) {
+		return false
+	}
+	return bytes.Equal(visible(text), visible(b))
 }
 
 func countHex(text []byte) int {

@@ -4,11 +4,11 @@ import (
 	"cmp"
 	"encoding/binary"
 	"errors"
-	"fmt"
 	"slices"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/layout"
+	"github.com/kafkawire/kafkawire/internal/capture"
 )
 
 // Known has the facts about frames that the caller knows.
@@ -22,32 +22,15 @@ type Known struct {
 type Reader struct {
 	Known
 	asked    map[int32]Reading // requests without a response so far, by correlation id
-	sizeless bool              // Frames has added the size prefix
+	sizeless bool              // WithSize has added the size prefix
 	checked  int               // bytes that fits has read
 }
 
-// Reading is one way to read a payload: as this message.
-type Reading struct {
-	Response bool
-	Key      fastcodec.APIKey
-	// Version is the latest of the versions that are equally likely, Oldest the first.
-	Version, Oldest int16
-	Whole           bool // valid fields take up the whole payload
-	Answer          bool // it answers a request that the Reader has read
-	// Bits says how unlikely the values of the fields are: each bit halves the likelihood.
-	Bits int
-}
-
-// String returns the name and versions, such as "Fetch v12 to v14".
-func (x Reading) String() string {
-	if x.Oldest < x.Version {
-		return fmt.Sprintf("%s v%d to v%d", x.Key, x.Oldest, x.Version)
-	}
-	return fmt.Sprintf("%s v%d", x.Key, x.Version)
-}
+// Reading is one way to read a payload.
+type Reading = capture.Reading
 
 const (
-	maxWhole = 16 << 20 // of a larger payload, only the first bytes are read
+	maxDamaged = 16 << 20 // of a larger payload that fits no response, only the first bytes are compared
 	// maxChecked is how many bytes a Reader compares with the schemas of responses. After that,
 	// it only looks at the first ones of a payload. Real responses fit few schemas for long, but
 	// others can be made that fit hundreds.
@@ -70,11 +53,11 @@ func (r *Reader) Read(b []byte, size int) []Reading {
 	if len(b) < 4 {
 		return nil
 	}
-	if size > maxWhole || r.checked > maxChecked {
+	if r.checked > maxChecked {
 		b = b[:min(len(b), front)]
 	}
 	key, version := fastcodec.APIKey(binary.BigEndian.Uint16(b)), int16(binary.BigEndian.Uint16(b[2:]))
-	isRequest := !r.Response && r.allows(key, version)
+	isRequest := !r.Response && r.Allows(key, version)
 	var request Reading
 	if isRequest {
 		request = read(b, size, false, key, version)
@@ -96,11 +79,14 @@ func (r *Reader) Read(b []byte, size int) []Reading {
 		return []Reading{answer}
 	}
 	_, highest, known := key.Versions()
-	likeRequest := isRequest && known && key != fastcodec.Produce && 0 <= version && version <= highest+maxNew
+	likeRequest := isRequest && known && 0 <= version && version <= highest+maxNew && (key != fastcodec.Produce || reachesRecords(b, size, version))
 	all := r.responses(b, size, true)
 	if len(all) == 0 {
 		if likeRequest {
 			return r.request(b, request)
+		}
+		if size > maxDamaged {
+			b = b[:min(len(b), front)]
 		}
 		all = r.responses(b, size, false)
 	}
@@ -130,8 +116,21 @@ func (r *Reader) request(b []byte, x Reading) []Reading {
 	return []Reading{x}
 }
 
-func (r *Reader) allows(key fastcodec.APIKey, version int16) bool {
-	return (r.Key == fastcodec.NoAPI || r.Key == key) && (r.Version == fastcodec.NoVersion || r.Version == version)
+// Allows reports whether a frame can be of an API and version.
+func (k Known) Allows(key fastcodec.APIKey, version int16) bool {
+	return (k.Key == fastcodec.NoAPI || k.Key == key) && (k.Version == fastcodec.NoVersion || k.Version == version)
+}
+
+// reachesRecords reports whether a payload is a well-formed Produce request up to the content of
+// its first records. A response can begin like one, but hardly gets that far.
+func reachesRecords(b []byte, size int, version int16) bool {
+	_, body, err := fastcodec.ParseRequest(b)
+	m, _ := layout.For(fastcodec.Produce, false, version)
+	var c cost
+	if err == nil && m != nil {
+		c.message(m, body, size-len(b)+len(body))
+	}
+	return c.records
 }
 
 // responses returns the most likely version of each response: of those that take up the
@@ -145,7 +144,7 @@ func (r *Reader) responses(b []byte, size int, whole bool) (all []Reading) {
 		found := false
 		var best Reading
 		for version := highest; version >= lowest; version-- {
-			if !r.allows(key, version) || whole && !r.fits(b, key, version) {
+			if !r.Allows(key, version) || whole && !r.fits(b, key, version) {
 				continue
 			}
 			x := read(b, size, true, key, version)
@@ -167,7 +166,7 @@ func (r *Reader) responses(b []byte, size int, whole bool) (all []Reading) {
 func (r *Reader) fits(b []byte, key fastcodec.APIKey, version int16) bool {
 	// Real headers are short. A long one would be read for each API and version.
 	h, _, err := fastcodec.ParseResponse(b[:min(len(b), front)], key, version)
-	if err != nil {
+	if err != nil || r.checked > maxChecked && len(b) > front {
 		return false
 	}
 	body := b[len(h.Bytes()):]
@@ -234,7 +233,7 @@ func (r *Reader) HasSize(data []byte) bool {
 	if missing > 0 {
 		payload, rest = data[fastcodec.SizePrefix:], nil
 	}
-	if len(payload) > 0 && missing == 0 && isStream(rest) {
+	if len(payload) > 0 && missing == 0 && len(afterFrames(rest)) == 0 {
 		return true
 	}
 	one := Reader{Known: r.Known}
@@ -260,14 +259,13 @@ func (r *Reader) HasSize(data []byte) bool {
 	return c.bits <= without[0].Bits
 }
 
-// isStream reports whether data consists of whole frames.
-func isStream(data []byte) bool {
-	for len(data) > 0 {
-		payload, rest, _, err := fastcodec.Split(data)
-		if err != nil || payload == nil {
-			return false
+// afterFrames returns what follows the whole frames at the start of data.
+func afterFrames(data []byte) []byte {
+	for {
+		payload, rest, _, _ := fastcodec.Split(data)
+		if payload == nil {
+			return data
 		}
 		data = rest
 	}
-	return true
 }

@@ -15,43 +15,100 @@ import (
 // IsText reports whether data is text for Decode, and not binary.
 func IsText(data []byte) bool {
 	for _, c := range data[:min(len(data), 64)] {
-		if c < ' ' && c != '\t' && c != '\r' && c != '\n' || c == 0x7f {
+		if c < ' ' && c != '\t' && c != '\r' && c != '\n' && c != escape || c == 0x7f {
 			return false
 		}
 	}
 	return len(data) > 0
 }
 
+// escape begins the sequences that colour a log.
+const escape = 0x1b
+
+var colours = lazy("\x1b\\[[0-9;]*m")
+
 // Decode returns the bytes that a text stands for. These are its forms:
 //
 //	0000000a 00:12 0x00, 02              hex, with any separators
 //	AAAACgASAAI=                         base64, also its URL-safe form
-//	"\x00\x00\x00\n"                     a string in C, Go or Python
-//	[]byte{0x0, 0x12}  [0 0 0 10]        a list of numbers
-//	00000000  00 00 00 0a  |....|        a dump by hexdump, xxd, od -tx1 or Wireshark
+//	"\x00\x00\x00\n"                     a string with escapes
+//	[]byte{0x0, 0x12}  <<0,0,0,10>>      lists of numbers
+//	00000000  00 00 00 0a  |....|        dumps: rows of an offset and bytes
 //
-// "..." at the end stands for bytes that were left out.
+// "..." at the end stands for bytes that were left out. A TCP packet stands for its payload.
 func Decode(text []byte) ([]byte, error) {
-	text = bytes.TrimSpace(text)
-	if isDump(text[:min(len(text), 64)]) {
-		return decodeDump(text)
+	pieces, err := Pieces(text)
+	return Join(pieces), err
+}
+
+// Pieces is like Decode, but keeps dumps apart, and the headers of packets.
+func Pieces(text []byte) (pieces []Piece, err error) {
+	if bytes.IndexByte(text, escape) >= 0 {
+		text = colours().ReplaceAll(text, nil)
 	}
+	if nbsp := []byte("\u00a0"); bytes.Contains(text, nbsp) { // from a web page
+		text = bytes.ReplaceAll(text, nbsp, []byte(" "))
+	}
+	text = bytes.TrimSpace(text)
+	if first, ok := firstRow(text); ok {
+		pieces, err = decodeDump(text, first)
+	} else {
+		pieces = make([]Piece, 1)
+		pieces[0].Data, err = decodeLiteral(text)
+	}
+	if err != nil {
+		return nil, err
+	}
+	for i := range pieces {
+		pieces[i].findPayload()
+	}
+	return pieces, nil
+}
+
+// decodeLiteral decodes all forms but dumps.
+func decodeLiteral(text []byte) ([]byte, error) {
 	all := len(text)
 	text = bytes.TrimSuffix(bytes.TrimSuffix(text, []byte("...")), []byte("…"))
 	cut := len(text) < all
-	if bytes.IndexByte(text, '\\') >= 0 {
+	// Wireshark's C arrays have the bytes as text in comments.
+	if before, _, ok := bytes.Cut(text, []byte(`\`)); ok && bytes.LastIndex(before, []byte("/*")) <= bytes.LastIndex(before, []byte("*/")) {
 		return decodeString(string(text), cut)
 	}
-	for _, bracket := range []string{"{", "["} { // []byte{0x0} has both
-		if _, list, found := bytes.Cut(text, []byte(bracket)); found {
-			if data, ok := decodeList(list); ok {
-				return data, nil
-			}
+	if data, err := decodeDigits(text, cut); err == nil {
+		return data, nil
+	}
+	text = comments().ReplaceAll(text, []byte(" "))
+	data, digitsErr := decodeDigits(text, cut)
+	if digitsErr == nil {
+		return data, nil
+	}
+	if data, err := decodeLists(text); data != nil || err != nil {
+		return data, err
+	}
+	for _, match := range quoted().FindAllSubmatch(text, -1) {
+		more, err := decodeDigits(match[1], cut)
+		if err != nil {
+			return nil, err
+		}
+		data = append(data, more...)
+	}
+	if data == nil {
+		return nil, digitsErr
+	}
+	return data, nil
+}
+
+// decodeDigits decodes a text that has only base64, hex or decimal numbers. Most frames begin with
+// a byte of 0, which tells them apart: that is A in base64, 00 in hex, and 0 or 0x0 in a list.
+func decodeDigits(text []byte, cut bool) ([]byte, error) {
+	first := bytes.TrimPrefix(bytes.TrimLeftFunc(text, separates), []byte("0x"))
+	if bytes.HasPrefix(first, []byte("A")) {
+		if data, err := decodeBase64(text, cut); err == nil {
+			return data, nil
 		}
 	}
-	// Most frames begin with a byte of 0: that is 00 in hex, and A in base64.
-	if bytes.HasPrefix(bytes.TrimLeft(text, "\"'`"), []byte("A")) {
-		if data, err := decodeBase64(text, cut); err == nil {
+	if n := countHex(first); n%2 == 1 && n < 4 || n == 2 && first[0] != '0' && strings.ContainsRune("[{", rune(text[0])) {
+		if data, _ := decodeLists(text); data != nil && !bytes.ContainsAny(text, "(/#") {
 			return data, nil
 		}
 	}
@@ -63,7 +120,7 @@ func separates(r rune) bool { return strings.ContainsRune(" \t\r\n,:;-'\"`[](){}
 
 // decodeHex decodes hex digits. If the text was cut, half a byte at its end is dropped.
 func decodeHex(text []byte, cut bool) ([]byte, error) {
-	var digits []byte
+	digits := make([]byte, 0, len(text))
 	for word := range bytes.FieldsFuncSeq(text, separates) {
 		word = bytes.TrimPrefix(bytes.TrimPrefix(word, []byte("0x")), []byte("0X"))
 		if n := countHex(word); n < len(word) {
@@ -108,27 +165,14 @@ func decodeBase64(text []byte, cut bool) (data []byte, err error) {
 	return data, nil
 }
 
-// decodeList decodes numbers up to a closing bracket. Bytes can be signed, as in Java.
-func decodeList(text []byte) (data []byte, ok bool) {
-	if end := bytes.IndexAny(text, "}]"); end >= 0 {
-		text = text[:end]
-	}
-	for word := range bytes.FieldsFuncSeq(text, func(r rune) bool { return r != '-' && separates(r) }) {
-		if len(word) > 1 && word[0] == '0' && word[1]|' ' != 'x' {
-			return nil, false // 0a or 00 is hex
-		}
-		n, err := strconv.ParseInt(string(word), 0, 16)
-		if err != nil || n < -128 || n > 255 {
-			return nil, false
-		}
-		data = append(data, byte(n))
-	}
-	return data, len(data) > 0
-}
-
 // decodeString decodes the quoted parts of a text with escapes, or all of it if it has no
 // quotes. If the text was cut, half an escape at its end is dropped.
 func decodeString(text string, cut bool) (data []byte, err error) {
+	// In Rust, a digit after \0 is a character. In C and strace, it belongs to an octal escape.
+	rust := strings.Contains(text, `\0\`) && strings.Contains(text, `\x`)
+	if i := strings.IndexByte(text, '\\'); i > 0 && (text[i-1] == '"' || text[i-1] == '\'') {
+		text = text[i-1:] // other quotes can precede the string
+	}
 	quote := text[strings.IndexAny(text, "\"'\\")]
 	if quote == '\\' {
 		quote = 0
@@ -140,7 +184,7 @@ func decodeString(text string, cut bool) (data []byte, err error) {
 			_, text, _ = strings.Cut(text[1:], string(quote))
 			continue
 		}
-		r, wide, rest, err := strconv.UnquoteChar(text, quote)
+		r, wide, rest, err := unquoteChar(text, quote, rust)
 		switch {
 		case err != nil && cut && len(text) < len(`\x00`):
 			return data, nil
@@ -158,4 +202,24 @@ func decodeString(text string, cut bool) (data []byte, err error) {
 		text = rest
 	}
 	return data, nil
+}
+
+// unquoteChar is like strconv.UnquoteChar, with the escapes that other languages add to Go's.
+func unquoteChar(text string, quote byte, rust bool) (r rune, wide bool, rest string, err error) {
+	if len(text) > 1 && text[0] == '\\' {
+		digits := text[1:min(len(text), 4)]
+		digits = digits[:len(digits)-len(strings.TrimLeft(digits, "01234567"))]
+		switch c := text[1]; {
+		case c == '0' && rust:
+			return 0, false, text[2:], nil
+		case digits != "":
+			n, err := strconv.ParseUint(digits, 8, 8)
+			return rune(n), false, text[1+len(digits):], err
+		case c == 'e':
+			return escape, false, text[2:], nil
+		case strings.IndexByte(`"'#$/?`, c) >= 0:
+			return rune(c), false, text[2:], nil
+		}
+	}
+	return strconv.UnquoteChar(text, quote)
 }

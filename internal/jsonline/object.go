@@ -94,8 +94,8 @@ func (o *Object) Int(name string) int { return Get[int](o, name) }
 // Int16 returns a member that is an integer of 16 bits.
 func (o *Object) Int16(name string) int16 { return Get[int16](o, name) }
 
-// Object returns the text of a member that is an object.
-func (o *Object) Object(name string) json.RawMessage {
+// Nested returns the text of a member that is an object.
+func (o *Object) Nested(name string) json.RawMessage {
 	value := o.require(name)
 	if o.Err == nil && !Value(value).IsObject() {
 		o.Err = fmt.Errorf("member %q: want an object", name)

@@ -8,16 +8,16 @@ import (
 	"unicode"
 
 	"github.com/kafkawire/kafkawire/fastcodec/layout"
-	"github.com/kafkawire/kafkawire/internal/identify"
+	"github.com/kafkawire/kafkawire/internal/capture"
 	"github.com/kafkawire/kafkawire/internal/schema"
 )
 
 // Frame is a frame, or a message without one, to draw.
 type Frame struct {
 	Data  []byte
-	Nodes []layout.Node  // of Data, at least one
-	Err   error          // why the nodes end early, or nil
-	Found identify.Frame // if the source has only bytes
+	Nodes []layout.Node // of Data, at least one
+	Err   error         // why the nodes end early, or nil
+	Found capture.Frame // what the source says about it
 }
 
 const (
@@ -25,10 +25,14 @@ const (
 	maxGuesses = 8  // ways to read a frame
 )
 
-// FirstNodes returns a copy of the nodes that a page shows, and one more if there are more. All
-// nodes of many frames would take gigabytes.
-func FirstNodes(nodes []layout.Node) []layout.Node {
-	return slices.Clone(nodes[:min(len(nodes), maxNodes+1)])
+// Append appends f as far as it can be read. It returns an error if there is nothing to draw.
+func Append(frames []Frame, f *capture.Frame) ([]Frame, error) {
+	nodes, err := f.Nodes()
+	if len(nodes) == 0 {
+		return frames, err
+	}
+	// All nodes of many frames would take gigabytes. One more shows that some are left out.
+	return append(frames, Frame{f.Data, slices.Clone(nodes[:min(len(nodes), maxNodes+1)]), err, *f}), nil
 }
 
 // Frames writes a page of up to MaxFrames frames, and says whether there are more.
@@ -66,7 +70,7 @@ func Frames(w io.Writer, frames []Frame, more bool) error {
 		}
 		v.Kinds = nil
 		for _, g := range guesses[:min(len(guesses), maxGuesses)] {
-			f.Nodes, f.Err = identify.Nodes(layout.Frame{Data: f.Data, Response: g.Response, Key: g.Key, Version: g.Version})
+			f.Nodes, f.Err = (&capture.Frame{Frame: layout.Frame{Data: f.Data, Response: g.Response, Key: g.Key, Version: g.Version}}).Nodes()
 			if len(f.Nodes) == 0 {
 				continue // it has too many fields
 			}

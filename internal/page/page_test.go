@@ -285,12 +285,12 @@ func TestTooManyFields(t *testing.T) {
 	data = append(data, make([]byte, 4+size-len(data))...)
 	r := identify.Reader{Known: identify.Known{Response: true, Key: fastcodec.NoAPI, Version: fastcodec.NoVersion}}
 	f, _ := r.Next(data)
-	nodes, err := identify.Nodes(layout.Frame{Data: f.Data, Response: f.Response, Key: f.Key, Version: f.Version})
+	nodes, err := f.Nodes()
 	if len(nodes) == 0 {
 		t.Fatal(err)
 	}
 	var text bytes.Buffer
-	if err := Frames(&text, []Frame{{Data: data, Nodes: nodes, Err: err, Found: f}}, false); err != nil {
+	if err := Frames(&text, []Frame{{Data: data, Nodes: nodes, Err: err, Found: *f}}, false); err != nil {
 		t.Fatal(err)
 	}
 	if ways := strings.Count(text.String(), `name="bytes"`); ways < 2 || ways >= maxGuesses {

@@ -1,18 +1,12 @@
 package page
 
 import (
-	"compress/gzip"
-	"encoding/hex"
-	"encoding/json"
-	"errors"
-	"fmt"
-	"io"
-	"io/fs"
+	"cmp"
 	"strings"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/layout"
-	"github.com/kafkawire/kafkawire/testdata"
+	"github.com/kafkawire/kafkawire/internal/capture"
 )
 
 // exchange is a recorded request with its response.
@@ -31,77 +25,31 @@ var origins = map[string]string{
 	"acks0-pipelining": "a Java producer", "java-compressions": "a Java producer", "three-nodes": "a Java client", "java-admin": "a Java admin client",
 }
 
-// recorded returns exchanges from the captures that are part of the program.
+// recorded returns the exchange that shows the most of each API, from the captures that are part
+// of the program.
 func recorded() (examples, error) {
-	best := examples{}
-	files, err := fs.Glob(testdata.Captures, "captures/*.gz")
-	if err != nil {
-		return nil, err
-	}
-	for _, name := range files {
-		if err := addRecorded(best, name); err != nil {
-			return nil, fmt.Errorf("%s: %w", name, err)
-		}
-	}
-	return best, nil
-}
-
-// addRecorded adds the exchanges in a capture that show more of their APIs than those in best.
-func addRecorded(best examples, name string) error {
-	file, err := testdata.Captures.Open(name)
-	if err != nil {
-		return err
-	}
-	text, err := gzip.NewReader(file)
-	if err != nil {
-		return err
-	}
-	origin := strings.TrimSuffix(strings.TrimPrefix(name, "captures/"), ".jsonl.gz")
-	if who := origins[origin]; who != "" {
-		origin = who
-	}
 	type call struct {
 		conn        int
 		correlation int32
 	}
-	requests := map[call]exchange{}
-	for lines := json.NewDecoder(text); ; {
-		var line struct {
-			Conn    int
-			Dir     string
-			Key     fastcodec.APIKey
-			Version int16
-			Frame   string
-		}
-		if err := lines.Decode(&line); errors.Is(err, io.EOF) {
-			return nil
-		} else if err != nil {
-			return err
-		}
-		data, err := hex.DecodeString(line.Frame)
-		if err != nil {
-			return err
-		}
-		payload := data[fastcodec.SizePrefix:]
-		if line.Dir == "c2s" {
+	best, requests := examples{}, map[call]exchange{}
+	return best, capture.EachRecorded(func(name string, f *capture.Frame) error {
+		conn, payload := f.Line.Int("conn"), f.Data[fastcodec.SizePrefix:]
+		if !f.Response {
 			h, body, err := fastcodec.ParseRequest(payload)
-			if err != nil {
-				return err
-			}
-			requests[call{line.Conn, h.CorrelationID()}] = exchange{version: line.Version, frames: [2][]byte{data}, bodies: [2][]byte{body},
-				correlation: h.CorrelationID(), client: h.ClientID(), origin: origin}
-			continue
-		}
-		h, body, err := fastcodec.ParseResponse(payload, line.Key, line.Version)
-		if err != nil {
+			name = strings.TrimSuffix(name, ".jsonl.gz")
+			requests[call{conn, h.CorrelationID()}] = exchange{version: f.Version, frames: [2][]byte{f.Data}, bodies: [2][]byte{body},
+				correlation: h.CorrelationID(), client: h.ClientID(), origin: cmp.Or(origins[name], name)}
 			return err
 		}
-		e := requests[call{line.Conn, h.CorrelationID()}]
-		e.frames[1], e.bodies[1] = data, body
-		if e.count(line.Key); e.shows > best[line.Key].shows {
-			best[line.Key] = e
+		h, body, err := fastcodec.ParseResponse(payload, f.Key, f.Version)
+		e := requests[call{conn, h.CorrelationID()}]
+		e.frames[1], e.bodies[1] = f.Data, body
+		if e.count(f.Key); e.shows > best[f.Key].shows {
+			best[f.Key] = e
 		}
-	}
+		return err
+	})
 }
 
 // mostShown is the most nodes of an exchange that a reader wants to see.

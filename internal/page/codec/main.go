@@ -5,12 +5,13 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"strings"
 	"syscall/js"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
-	"github.com/kafkawire/kafkawire/fastcodec/layout"
+	"github.com/kafkawire/kafkawire/internal/capture"
 	"github.com/kafkawire/kafkawire/internal/identify"
 	"github.com/kafkawire/kafkawire/internal/page"
 )
@@ -27,20 +28,19 @@ func main() {
 
 func draw(w *strings.Builder, text []byte) error {
 	reader := identify.Reader{Known: identify.Known{Key: fastcodec.NoAPI, Version: fastcodec.NoVersion}}
-	rest, err := reader.Frames(text)
-	if err != nil {
+	rest, err := identify.Decode(text)
+	if err = cmp.Or(err, identify.CheckProtocol(rest)); err != nil {
 		return err
 	}
 	var frames []page.Frame
 	var topics fastcodec.TopicNames
-	for len(rest) > 0 && len(frames) < page.MaxFrames {
-		var f identify.Frame
+	for rest = reader.WithSize(rest); len(rest) > 0 && len(frames) < page.MaxFrames; {
+		var f *capture.Frame
 		f, rest = reader.Next(rest)
-		nodes, err := identify.Nodes(layout.Frame{Data: f.Data, Response: f.Response, Key: f.Key, Version: f.Version, Topics: &topics})
-		if len(nodes) == 0 {
+		f.Topics = &topics
+		if frames, err = page.Append(frames, f); err != nil {
 			return err
 		}
-		frames = append(frames, page.Frame{Data: f.Data, Nodes: page.FirstNodes(nodes), Err: err, Found: f})
 	}
 	if len(frames) == 0 {
 		return errors.New("no frame")

@@ -1,7 +1,8 @@
-package main
+package check
 
 import (
 	"encoding/hex"
+	"errors"
 	"fmt"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
@@ -65,49 +66,6 @@ func offsetOf(m *layout.Message, body []byte, path []fastcodec.PathStep) int {
 	return 0
 }
 
-// recordsFinder is a visitor that finds the records fields of a body, and the topic and
-// partition of each.
-type recordsFinder struct {
-	names *fastcodec.TopicNames // learns those that the body has with ids
-	found func(topic string, partition int, n *layout.Node)
-
-	topic     []byte // the name; newer versions have only the id
-	id        fastcodec.UUID
-	depth     int // of these fields
-	partition int
-}
-
-func (f *recordsFinder) Open(n *layout.Node) {
-	if n.Kind == layout.Struct && n.Depth < f.depth {
-		f.topic, f.id = nil, fastcodec.UUID{} // the next topic
-	}
-}
-
-func (f *recordsFinder) Close(*layout.Node) {}
-
-func (f *recordsFinder) Leaf(n *layout.Node) {
-	switch n.Kind {
-	case layout.String:
-		if n.Name == "Name" || n.Name == "Topic" {
-			f.topic, f.depth = n.Content[:min(len(n.Content), 249)], n.Depth // Kafka has no longer names
-		}
-	case layout.UUID:
-		if n.Name == "TopicId" {
-			f.id, _ = fastcodec.ConsumeUUID(n.Content)
-			f.depth = n.Depth
-			f.names.Learn(f.topic, f.id)
-		}
-	case layout.Int32:
-		if n.Name == "Index" || n.Name == "PartitionIndex" {
-			f.partition = int(n.Value)
-		}
-	case layout.Records:
-		if len(n.Content) > 0 {
-			f.found(printable(f.names.Name(f.topic, f.id)), f.partition, n)
-		}
-	}
-}
-
 // bodyPlace describes an offset of a body: the field, and the offset itself.
 func bodyPlace(m *layout.Message, body []byte, at int) string {
 	field := fieldAt(m, body, at)
@@ -125,9 +83,9 @@ func (p *parts) describeAt(at int) string {
 		name, field = "size", ""
 	case at < p.bodyAt():
 		name = "header"
-		field = fieldAt(p.headerLayout, p.header, at-fastcodec.SizePrefix)
-	case p.bodyLayout != nil:
-		field = fieldAt(p.bodyLayout, p.body, at-p.bodyAt())
+		field = fieldAt(p.HeaderLayout, p.Header, at-fastcodec.SizePrefix)
+	case p.BodyLayout != nil:
+		field = fieldAt(p.BodyLayout, p.Body, at-p.bodyAt())
 	}
 	if field == "" {
 		field = name
@@ -158,4 +116,19 @@ func shownBytes(b []byte, at int) string {
 		return hex.EncodeToString(b[at:at+most]) + "..."
 	}
 	return hex.EncodeToString(b[at:])
+}
+
+// pathText returns a path as errors write it.
+func pathText(steps []fastcodec.PathStep) string {
+	var p fastcodec.Path
+	for i := len(steps) - 1; i >= 0; i-- {
+		p.Prepend(steps[i].Name, int(steps[i].Index))
+	}
+	return p.String()
+}
+
+// difference returns the error of a frame that was written as got.
+func (p *parts) difference(got []byte) error {
+	at := firstDifference(got, p.frame.Data)
+	return errors.New("the re-encoding differs: " + p.describeAt(at) + ": " + shownBytes(got, at) + ", not " + shownBytes(p.frame.Data, at))
 }

@@ -1,35 +1,31 @@
-package main
+package check
 
 import (
 	"encoding/json"
 	"errors"
 	"fmt"
 
+	"github.com/kafkawire/kafkawire/cmd/kafkawire/internal/show"
 	"github.com/kafkawire/kafkawire/fastcodec/records"
-	"github.com/kafkawire/kafkawire/internal/conform"
+	"github.com/kafkawire/kafkawire/internal/capture"
+	"github.com/kafkawire/kafkawire/internal/jsonline"
+	"github.com/kafkawire/kafkawire/internal/verify"
 )
 
-// batchVerifier has the part of a verifier that is about batches.
+// batchVerifier has the part of a Verifier that is about batches.
 type batchVerifier struct {
 	reader                    records.Reader
-	rebuilder                 conform.Rebuilder
+	rebuilder                 verify.Rebuilder
 	batches, records, rebuilt int
 }
 
-func (v *verifier) printBuffers() {
-	b := &v.batches
-	fmt.Fprintf(v.e.out, "verify: %d buffers, batches %d, records %d, rebuilt %d, failed %d\n",
-		v.buffers.lines, b.batches, b.records, b.rebuilt, v.buffers.failed)
-}
-
 // records checks a buffer of batches.
-func (v *verifier) records(l *line) error {
-	var want []json.RawMessage
-	magic, codec, field, tail := l.int("magic"), l.text("codec"), l.hex("bytes"), l.int("tail")
-	l.text("flavor")
-	l.read("batches", &want)
-	if l.err != nil {
-		return l.err
+func (v *Verifier) records(l *capture.Line) error {
+	magic, codec, field, tail := l.Int("magic"), l.Text("codec"), l.Hex("bytes"), l.Int("tail")
+	l.Text("flavor")
+	want := jsonline.Get[[]json.RawMessage](l.Object, "batches")
+	if l.Err != nil {
+		return l.Err
 	}
 	v.title = fmt.Sprintf("magic %d, %s", magic, codec)
 	if _, ok := records.ParseCodec(codec); !ok {
@@ -63,22 +59,22 @@ func (v *verifier) records(l *line) error {
 	case n < len(want):
 		v.problem(place, fmt.Errorf("missing or incomplete; the reference has %d", len(want)))
 	case it.Remaining() != tail:
-		v.problem("tail", fmt.Errorf("%s left over, not %d as in the reference", count(it.Remaining(), "byte"), tail))
+		v.problem("tail", fmt.Errorf("%s left over, not %d as in the reference", show.Count(it.Remaining(), "byte"), tail))
 	}
 	return nil
 }
 
 // batch checks a batch and its records. place describes the batch in failures, at is its offset.
 // An error means that the reference is malformed.
-func (v *verifier) batch(place string, b records.Batch, at int, text json.RawMessage) error {
+func (v *Verifier) batch(place string, b records.Batch, at int, text json.RawMessage) error {
 	problems := v.problems
 	defer v.batches.reader.Release()
-	read, readErr := conform.ReadBatch(&v.batches.reader, b, at)
+	read, readErr := verify.ReadBatch(&v.batches.reader, b, at)
 	ours, err := asValues(&read)
 	if err != nil {
 		return err
 	}
-	want, err := conform.ParseJSON(text)
+	want, err := verify.ParseJSON(text)
 	if err != nil {
 		return err
 	}
@@ -103,7 +99,7 @@ func (v *verifier) batch(place string, b records.Batch, at int, text json.RawMes
 	case readErr != nil:
 		v.problem(place, readErr)
 	case len(ourRecords) != len(wantedRecords):
-		v.problem(place, fmt.Errorf("%s, not %d as in the reference", count(len(ourRecords), "record"), len(wantedRecords)))
+		v.problem(place, fmt.Errorf("%s, not %d as in the reference", show.Count(len(ourRecords), "record"), len(wantedRecords)))
 	}
 	if v.problems == problems {
 		v.batches.batches++
@@ -120,12 +116,12 @@ func (v *verifier) batch(place string, b records.Batch, at int, text json.RawMes
 }
 
 // asValues converts a batch to parsed JSON.
-func asValues(b *conform.Batch) (map[string]any, error) {
+func asValues(b *verify.Batch) (map[string]any, error) {
 	text, err := json.Marshal(b)
 	if err != nil {
 		return nil, err
 	}
-	v, err := conform.ParseJSON(text)
+	v, err := verify.ParseJSON(text)
 	if err != nil {
 		return nil, err
 	}
@@ -133,8 +129,8 @@ func asValues(b *conform.Batch) (map[string]any, error) {
 }
 
 // sameAs reports whether values are those of the reference, and records a failure if not.
-func (v *verifier) sameAs(place string, ours, want any) bool {
-	d := conform.CompareJSON(ours, want)
+func (v *Verifier) sameAs(place string, ours, want any) bool {
+	d := verify.CompareJSON(ours, want)
 	if d != nil {
 		v.problem(place, fmt.Errorf("%s: %s", pathText(d.Path), d.Text))
 	}

@@ -1,4 +1,4 @@
-package main
+package check
 
 import (
 	"bytes"
@@ -6,11 +6,14 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/kafkawire/kafkawire/cmd/kafkawire/internal/show"
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/api/all"
 	"github.com/kafkawire/kafkawire/fastcodec/layout"
-	"github.com/kafkawire/kafkawire/internal/conform"
+	"github.com/kafkawire/kafkawire/internal/capture"
+	"github.com/kafkawire/kafkawire/internal/jsonline"
 	"github.com/kafkawire/kafkawire/internal/schema"
+	"github.com/kafkawire/kafkawire/internal/verify"
 )
 
 // verdict is the result of Kafka's reader for a body.
@@ -21,43 +24,35 @@ type verdict struct {
 	again    []byte          // the fields as Kafka writes them; nil if it can't
 }
 
-func (l *line) verdict() (w verdict) {
-	if w.accepted = l.flag("accepted"); !w.accepted {
-		l.text("error")
+func verdictIn(l *capture.Line) (w verdict) {
+	if w.accepted = jsonline.Get[bool](l.Object, "accepted"); !w.accepted {
+		l.Text("error")
 		return w
 	}
-	w.left, w.values = l.int("left"), l.object("body")
-	if l.has("againError") && !l.has("again") {
-		l.text("againError")
+	w.left, w.values = l.Int("left"), l.Nested("body")
+	if l.Has("againError") && !l.Has("again") {
+		l.Text("againError")
 	} else {
-		w.again = l.hex("again")
+		w.again = l.Hex("again")
 	}
 	return w
 }
 
 // judged compares the result for a body with Kafka's verdict.
-func (v *verifier) judged(l *line) error {
-	response, key, version := l.isResponse(), l.api(), l.int16("version")
-	body, want := l.hex("bytes"), l.verdict()
-	l.text("name")
-	l.text("change")
-	if l.err != nil {
-		return l.err
+func (v *Verifier) judged(f *capture.Frame) error {
+	l, m, version, body, want := f.Line, f.Message, f.Version, f.Data, verdictIn(f.Line)
+	l.Text("name")
+	if l.Text("change"); l.Err != nil {
+		return l.Err
 	}
-	f := frame{response: response, key: key, version: version}
-	v.title = f.title()
-	c := v.codecs.get(key, response)
-	if !key.HasVersion(version) || c == nil {
+	if m == nil {
 		v.opaque++
 		return nil
 	}
-	m, err := layout.For(key, response, version)
-	if err != nil {
-		return err
-	}
+	c := v.codec(m, f.Response)
 	typed := c.View.Parse(body, version)
 	_, generic := m.Check(body)
-	err = v.agree(typed, generic)
+	err := v.agree(typed, generic)
 	switch {
 	case (typed == nil) != (generic == nil):
 		v.problem("verdict", err)
@@ -73,20 +68,20 @@ func (v *verifier) judged(l *line) error {
 }
 
 // differs checks that a rule allows the verdict on a body to differ from Kafka's.
-func (v *verifier) differs(m *layout.Message, body []byte, err error, want *verdict) error {
+func (v *Verifier) differs(m *layout.Message, body []byte, err error, want *verdict) error {
 	s, schemaErr := schema.ByName(m.Name())
 	if schemaErr != nil {
 		return schemaErr
 	}
-	rule := conform.NoRule
+	rule := verify.NoRule
 	if err != nil {
-		rule = conform.RefusalRule(s, m, body, err)
+		rule = verify.RefusalRule(s, m, body, err)
 		err = fmt.Errorf("Kafka accepts it: %w", err)
 	} else {
-		rule = conform.AcceptanceRule(s, m, body)
+		rule = verify.AcceptanceRule(s, m, body)
 		err = errors.New("Kafka refuses it, and it has no tag of another version")
 	}
-	if rule == conform.NoRule {
+	if rule == verify.NoRule {
 		v.problem("verdict", err)
 		return nil
 	}
@@ -97,19 +92,19 @@ func (v *verifier) differs(m *layout.Message, body []byte, err error, want *verd
 }
 
 // accepted checks the values of a body that both accept.
-func (v *verifier) accepted(m *layout.Message, c *all.Codec, body []byte, want *verdict) {
+func (v *Verifier) accepted(m *layout.Message, c *all.Codec, body []byte, want *verdict) {
 	left := len(c.View.Trailing())
 	if left > 0 {
 		v.trailing++
 	}
 	if left != want.left {
-		v.problem("trailing", fmt.Errorf("%s after the last field, body offset %d, not %d as in the reference", count(left, "byte"), len(body)-left, want.left))
+		v.problem("trailing", fmt.Errorf("%s after the last field, body offset %d, not %d as in the reference", show.Count(left, "byte"), len(body)-left, want.left))
 	}
 	if v.values(m, body, want.values) {
 		v.json++
 	}
-	text := conform.TextRule(m, body)
-	if text != conform.NoRule {
+	text := verify.TextRule(m, body)
+	if text != verify.NoRule {
 		v.rules[text]++
 	}
 	c.Copy()
@@ -118,7 +113,7 @@ func (v *verifier) accepted(m *layout.Message, c *all.Codec, body []byte, want *
 	if err == nil {
 		err = v.canonical(m, body, out, left)
 	}
-	if again := want.again; err == nil && again != nil && text == conform.NoRule { // else Kafka wrote other strings
+	if again := want.again; err == nil && again != nil && text == verify.NoRule { // else Kafka wrote other strings
 		if at := firstDifference(out, again); !bytes.Equal(out, again) {
 			err = fmt.Errorf("%s: %s, Kafka writes %s", bodyPlace(m, out, at), shownBytes(out, at), shownBytes(again, at))
 		} else {
@@ -133,7 +128,7 @@ func (v *verifier) accepted(m *layout.Message, c *all.Codec, body []byte, want *
 
 // canonical compares out, which a struct wrote, with the canonical form of the body. left is
 // the number of trailing bytes.
-func (v *verifier) canonical(m *layout.Message, body, out []byte, left int) error {
+func (v *Verifier) canonical(m *layout.Message, body, out []byte, left int) error {
 	generic, err := m.AppendCanonical(v.text[:0], body)
 	v.text = generic
 	if err != nil {
@@ -147,7 +142,7 @@ func (v *verifier) canonical(m *layout.Message, body, out []byte, left int) erro
 }
 
 // sameAgain checks that the bytes that Kafka wrote have the values that it read.
-func (v *verifier) sameAgain(m *layout.Message, want *verdict) {
+func (v *Verifier) sameAgain(m *layout.Message, want *verdict) {
 	if want.again == nil {
 		return
 	}

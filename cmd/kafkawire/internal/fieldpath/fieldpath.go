@@ -1,6 +1,8 @@
-package main
+// Package fieldpath prints the values that a path such as Topics[*].Name selects in frames.
+package fieldpath
 
 import (
+	"bufio"
 	"encoding/hex"
 	"fmt"
 	"maps"
@@ -9,18 +11,12 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/kafkawire/kafkawire/cmd/kafkawire/internal/show"
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/layout"
+	"github.com/kafkawire/kafkawire/internal/capture"
 	"github.com/kafkawire/kafkawire/internal/schema"
 )
-
-const pathHelp = `With -path, only the values of some fields are printed, one per line:
-
-  kafkawire explain -path 'Topics[*].Partitions[0].LeaderId' FILE
-
-Names are those in the tree, in upper or lower case. [*] stands for all elements of an
-array, and can be left out. Strings are printed without quotes, and bytes in hex. The
-number of an error code or API is followed by its name: "6 NOT_LEADER_OR_FOLLOWER".`
 
 // fieldPath selects fields by their names. An Index of everyElement stands for all elements
 // of an array, or for a field that isn't one.
@@ -28,20 +24,22 @@ type fieldPath []fastcodec.PathStep
 
 const everyElement = -1
 
-func parsePath(text string) (p fieldPath, err error) {
+// Parse parses the value of -path.
+func Parse(text string) (*Printer, error) {
+	var p fieldPath
 	for part := range strings.SplitSeq(text, ".") {
 		name, index, indexed := strings.Cut(part, "[")
 		step := fastcodec.PathStep{Name: strings.ReplaceAll(name, "_", ""), Index: everyElement}
 		if indexed && index != "*]" {
 			n, err := strconv.ParseUint(strings.TrimSuffix(index, "]"), 10, 31)
 			if err != nil || !strings.HasSuffix(index, "]") {
-				return nil, misused("-path %q: want names, with indexes in brackets", text)
+				return nil, fmt.Errorf("-path %q: want names, with indexes in brackets", text)
 			}
 			step.Index = int32(n)
 		}
 		p = append(p, step)
 	}
-	return p, nil
+	return &Printer{text: text, path: p, messages: map[string][]*schema.Field{}}, nil
 }
 
 // selects reports whether a node is the value of a selected field.
@@ -70,39 +68,54 @@ func (p fieldPath) in(fields []*schema.Field) bool {
 	return false
 }
 
-// printValues prints the values at a path, one per line.
-func printValues(e *env, s *source, args []string, text string) error {
-	path, err := parsePath(text)
-	if err != nil {
-		return err
+// Printer prints the values at a path, one per line.
+type Printer struct {
+	text     string
+	path     fieldPath
+	out      *bufio.Writer
+	known    bool                       // a message has the path
+	messages map[string][]*schema.Field // the fields of those that lack it, by name
+}
+
+// Print prints the values in a frame up to its fault, and returns that.
+func (p *Printer) Print(out *bufio.Writer, f *capture.Frame) error {
+	if p.out = out; f.Message != nil {
+		p.see(f.Message.Name())
 	}
-	var line []byte
-	known := false                           // a message has the path
-	messages := map[string][]*schema.Field{} // the fields of those that lack it, by name
-	err = s.each(e, args, func(it *item) error {
-		it.warn(e)
-		nodes, err := it.nodes()
-		for i := range nodes {
-			n := &nodes[i]
-			if path.selects(n) {
-				known = true // also a field of a message in records
-				line = append(appendPlain(line[:0], n), '\n')
-				e.out.Write(line)
-			}
-			if _, seen := messages[n.Name]; n.Kind != layout.Part || known || seen {
-				continue
-			}
-			messages[n.Name] = nil
-			if m, err := schema.ByName(n.Name); err == nil { // else it is the size prefix
-				messages[n.Name], known = m.Root.Fields, path.in(m.Root.Fields)
-			}
-		}
-		return err
-	})
-	if err == nil && !known {
-		return fmt.Errorf("no version of these messages has %s; the nearest is %s", text, path.nearest(messages))
+	return f.Walk(visitor{p})
+}
+
+// Err returns an error that names the nearest path if no message so far can have this one.
+func (p *Printer) Err() error {
+	if p.known {
+		return nil
 	}
-	return err
+	return fmt.Errorf("no version of these messages has %s; the nearest is %s", p.text, p.path.nearest(p.messages))
+}
+
+// see looks for the path in a message.
+func (p *Printer) see(name string) {
+	if _, seen := p.messages[name]; p.known || seen {
+		return
+	}
+	p.messages[name] = nil
+	if m, err := schema.ByName(name); err == nil { // else it is the size prefix
+		p.messages[name], p.known = m.Root.Fields, p.path.in(m.Root.Fields)
+	}
+}
+
+type visitor struct{ *Printer }
+
+func (v visitor) Open(n *layout.Node) { v.Leaf(n) }
+func (v visitor) Close(*layout.Node)  {}
+
+func (v visitor) Leaf(n *layout.Node) {
+	if n.Kind == layout.Part {
+		v.see(n.Name)
+	} else if v.path.selects(n) {
+		v.known = true // also a field of a message in records
+		v.out.Write(append(appendPlain(v.out.AvailableBuffer(), n), '\n'))
+	}
 }
 
 // appendPlain appends a value as scripts want it.
@@ -111,7 +124,7 @@ func appendPlain(dst []byte, n *layout.Node) []byte {
 	case n.Null:
 		return append(dst, "null"...)
 	case n.Kind == layout.String:
-		return appendPrintable(dst, n.Content, false)
+		return show.AppendPrintable(dst, n.Content, false)
 	case n.Kind == layout.Bytes || n.Kind == layout.Records:
 		return hex.AppendEncode(dst, n.Content)
 	}
@@ -143,7 +156,7 @@ func (p fieldPath) nearest(messages map[string][]*schema.Field) string {
 				continue
 			}
 			all := strings.Join(names, ".")
-			if d := 1000*distance(f.Name, p[len(p)-1].Name) + distance(all, whole); d < least {
+			if d := 1000*Distance(f.Name, p[len(p)-1].Name) + Distance(all, whole); d < least {
 				best, least = all, d
 			}
 		}
@@ -154,8 +167,8 @@ func (p fieldPath) nearest(messages map[string][]*schema.Field) string {
 	return best
 }
 
-// distance returns how many letters must be added, removed or replaced to turn a into b.
-func distance(a, b string) int {
+// Distance returns how many letters must be added, removed or replaced to turn a into b.
+func Distance(a, b string) int {
 	a, b = strings.ToLower(a), strings.ToLower(b)
 	row := make([]int, len(b)+1)
 	for j := range row {

@@ -1,0 +1,183 @@
+package check
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"runtime"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/kafkawire/kafkawire/cmd/kafkawire/internal/input"
+	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/api/all"
+	"github.com/kafkawire/kafkawire/internal/capture"
+)
+
+const (
+	timedFrames = 1000     // frames of a row that are measured
+	timedBytes  = 16 << 20 // bytes after which a frame isn't repeated
+	maxRows     = 2000     // rows of the table, for unknown APIs and versions too
+)
+
+type rowKey struct {
+	key     fastcodec.APIKey
+	version int16
+}
+
+// row is a row of the table.
+type row struct {
+	frames, bytes, trailing, mismatch, opaque int
+	timed                                     int
+	decode, copy, encode                      float64 // sums, in ns
+	allocs                                    float64
+}
+
+func (r *row) add(o *row) {
+	r.frames += o.frames
+	r.bytes += o.bytes
+	r.trailing += o.trailing
+	r.mismatch += o.mismatch
+	r.opaque += o.opaque
+	r.timed += o.timed
+	r.decode += o.decode
+	r.copy += o.copy
+	r.encode += o.encode
+	r.allocs += o.allocs
+}
+
+// Replayer parses frames, copies them into structs, writes them again, and measures each step.
+type Replayer struct {
+	Repeat int // how often each frame is measured
+
+	rewriter
+	rows  map[rowKey]*row
+	shown int // failures
+}
+
+// Read replays the frames of an input.
+func (r *Replayer) Read(in *input.Input) error {
+	if r.rows == nil {
+		r.rows = map[rowKey]*row{}
+	}
+	return in.Each(func(f *capture.Frame, err error) error {
+		if err == nil && f.Message != nil {
+			err = capture.ErrNoFrame
+		}
+		if err == nil {
+			if err = r.frame(f); err == nil {
+				return nil
+			}
+			if !strings.HasPrefix(err.Error(), f.Title()) {
+				err = input.At(f.Title(), err)
+			}
+		}
+		if r.shown++; r.shown > input.ShownFailures {
+			return input.ErrFailed
+		}
+		return err
+	})
+}
+
+// frame replays a frame and counts it.
+func (r *Replayer) frame(f *capture.Frame) error {
+	k := rowKey{f.Key, f.Version}
+	if r.rows[k] == nil && len(r.rows) >= maxRows {
+		return errors.New("too many different APIs and versions")
+	}
+	w := r.rows[k]
+	if w == nil {
+		w = new(row)
+		r.rows[k] = w
+	}
+	w.frames++
+	w.bytes += len(f.Data)
+	p, err := split(f)
+	if err != nil {
+		w.mismatch++
+		return err
+	}
+	if p.BodyLayout == nil {
+		w.opaque++
+		return nil
+	}
+	c := r.codec(p.BodyLayout, f.Response)
+	if err = r.parse(&p, c); err == nil {
+		if r.copy(&p, c); len(r.body.trailing) > 0 {
+			w.trailing++
+		}
+		err = r.write(&p)
+	}
+	if err == nil && !bytes.Equal(r.out, f.Data) {
+		err = p.difference(r.out)
+	}
+	if err != nil {
+		w.mismatch++
+		return err
+	}
+	if r.Repeat > 0 && w.timed < timedFrames {
+		r.time(w, &p, c)
+	}
+	return nil
+}
+
+// time measures a frame that has passed, so that all objects have their memory.
+func (r *Replayer) time(w *row, p *parts, c *all.Codec) {
+	repeat := min(r.Repeat, 1+timedBytes/len(p.frame.Data))
+	var before, after runtime.MemStats
+	w.timed++
+	runtime.ReadMemStats(&before)
+	w.decode += fastest(repeat, func() {
+		p.parseHeader()
+		_ = r.parse(p, c)
+	})
+	w.copy += fastest(repeat, func() { r.copy(p, c) })
+	w.encode += fastest(repeat, func() { _ = r.write(p) })
+	runtime.ReadMemStats(&after)
+	// The integer division drops what the runtime itself allocates now and then.
+	w.allocs += float64((after.Mallocs - before.Mallocs) / uint64(rounds*repeat))
+}
+
+const rounds = 3
+
+// fastest returns the time of one call of do in ns, in the fastest of some rounds.
+func fastest(repeat int, do func()) float64 {
+	least := time.Duration(1<<63 - 1)
+	for range rounds {
+		start := time.Now()
+		for range repeat {
+			do()
+		}
+		least = min(least, time.Since(start))
+	}
+	return float64(least.Nanoseconds()) / float64(repeat)
+}
+
+// Table returns the cells of a row per API and version, and those of their total.
+func (r *Replayer) Table() (rows [][]string, total []string) {
+	var sum row
+	for _, k := range slices.SortedFunc(maps.Keys(r.rows), func(a, b rowKey) int {
+		return cmp.Or(cmp.Compare(a.key, b.key), cmp.Compare(a.version, b.version))
+	}) {
+		sum.add(r.rows[k])
+		rows = append(rows, r.rows[k].cells(k.key.String(), fmt.Sprint(k.version)))
+	}
+	return rows, sum.cells(fmt.Sprintf("all %d", len(rows)), "")
+}
+
+func (r *row) cells(name, version string) []string {
+	mean := func(sum float64, format string) string {
+		if r.timed == 0 {
+			return "-"
+		}
+		return fmt.Sprintf(format, sum/float64(r.timed))
+	}
+	allocs := mean(r.allocs, "%.2f")
+	allocs = strings.TrimSuffix(allocs, ".00")
+	return []string{name, version, fmt.Sprint(r.frames), fmt.Sprint(r.bytes),
+		mean(r.decode, "%.0f"), mean(r.copy, "%.0f"), mean(r.encode, "%.0f"), allocs,
+		fmt.Sprint(r.trailing), fmt.Sprint(r.mismatch), fmt.Sprint(r.opaque)}
+}

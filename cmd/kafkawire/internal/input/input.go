@@ -1,0 +1,148 @@
+// Package input is the one way in which commands read files. [New] recognizes gzip, UTF-16, packet
+// captures, JSON, bytes written as text, and binary data. [Input.Each] yields the frames in any of
+// them.
+package input
+
+import (
+	"bufio"
+	"bytes"
+	"cmp"
+	"compress/gzip"
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/kafkawire/kafkawire/cmd/kafkawire/internal/show"
+	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/internal/identify"
+	"github.com/kafkawire/kafkawire/internal/jsonline"
+	"github.com/kafkawire/kafkawire/internal/talk"
+)
+
+// MaxSize is the maximum size of what is held in memory at once: a frame, a JSON object, or a text
+// in another form. Files of binary frames, packets or JSON can have any size.
+const MaxSize = 512 << 20
+
+// Format is what an input holds, once it is decompressed and decoded.
+type Format int
+
+// The formats.
+const (
+	Binary  Format = iota // frames or record batches
+	Packets               // pcap or pcapng
+	JSON                  // objects in the forms of package capture
+)
+
+// Input is a file that is being read.
+type Input struct {
+	Name   string // as messages show it
+	Format Format
+	R      *bufio.Reader // has the content in that format
+	// Known says what binary frames are. In the other formats, it chooses frames.
+	Known identify.Known
+	// Only chooses a JSON line, or one of the frames that Known chooses, by its number from 1.
+	Only int
+	// Topics has the names of topics that the frames so far have given with their ids.
+	Topics fastcodec.TopicNames
+
+	failures
+	objects jsonline.Scanner
+	frame   int    // number of the current frame; 0 if it is the only one
+	packet  []byte // a pcap of the single packet whose payload R has
+}
+
+// New finds out the format of r. say prints the errors of single frames and lines.
+func New(name string, r io.Reader, say func(string)) (*Input, error) {
+	in := &Input{Name: show.Printable(name), Known: identify.Known{Key: fastcodec.NoAPI, Version: fastcodec.NoVersion}, failures: failures{say: say}}
+	in.use(r)
+	return in, At(in.Name, in.recognize())
+}
+
+func (in *Input) use(r io.Reader) { in.R = bufio.NewReaderSize(&stickyReader{r: r}, 1<<16) }
+
+// stickyReader repeats the first error, which a Peek would otherwise consume.
+type stickyReader struct {
+	r   io.Reader
+	err error
+}
+
+func (s *stickyReader) Read(p []byte) (n int, _ error) {
+	if s.err == nil {
+		n, s.err = s.r.Read(p)
+	}
+	return n, s.err
+}
+
+// front returns the next n bytes, or all if there are fewer.
+func (in *Input) front(n int) []byte {
+	b, _ := in.R.Peek(n) // the next read has the error
+	return b
+}
+
+// IsGzip reports whether data begins like a gzip'd file.
+func IsGzip(data []byte) bool { return bytes.HasPrefix(data, []byte{0x1f, 0x8b}) }
+
+func (in *Input) recognize() error {
+	if IsGzip(in.front(2)) {
+		z, err := gzip.NewReader(in.R)
+		if err != nil {
+			return err
+		}
+		in.use(z)
+	}
+	if magic := in.front(4); len(magic) == 4 && talk.IsPackets(magic) {
+		in.Format = Packets
+		return nil
+	}
+	if err := in.toUTF8(); err != nil {
+		return err
+	}
+	// A stream of lines is recognized without waiting for a full buffer.
+	switch {
+	case string(in.front(2)) == `{"`:
+		in.Format = JSON
+	case !identify.IsText(in.front(64)) || identify.CheckProtocol(in.front(64)) != nil:
+	case isJSON(in.front(in.R.Size())):
+		in.Format = JSON
+	default:
+		return in.decode()
+	}
+	return nil
+}
+
+// ReadAll returns the rest of the content, which must not exceed limit bytes.
+func (in *Input) ReadAll(limit int) ([]byte, error) {
+	data, err := io.ReadAll(io.LimitReader(in.R, int64(limit)+1))
+	if err == nil && len(data) > limit {
+		err = fmt.Errorf("not JSON lines, and more than %d MiB", limit>>20)
+	}
+	return data, err
+}
+
+// Packets returns the content as a packet capture, or nil if it is none.
+func (in *Input) Packets() *bufio.Reader {
+	switch {
+	case in.Format == Packets:
+		return in.R
+	case in.packet != nil:
+		return bufio.NewReader(bytes.NewReader(in.packet))
+	}
+	return nil
+}
+
+// Line returns the number of the line in which the current JSON object begins, or 0.
+func (in *Input) Line() int { return in.objects.Line }
+
+// Frame returns the number of the current frame if the input has several and isn't JSON, else 0.
+func (in *Input) Frame() int { return in.frame }
+
+// Where names the input and the current line or frame.
+func (in *Input) Where() string {
+	switch {
+	case in.Line() > 0:
+		return fmt.Sprintf("%s:%d", cmp.Or(in.Name, "line"), in.Line())
+	case in.frame > 0:
+		return strings.TrimPrefix(fmt.Sprintf("%s: frame %d", in.Name, in.frame), ": ")
+	}
+	return in.Name
+}

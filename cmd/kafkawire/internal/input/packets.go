@@ -1,0 +1,71 @@
+package input
+
+import (
+	"bufio"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+
+	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/layout"
+	"github.com/kafkawire/kafkawire/fastcodec/proxy"
+	"github.com/kafkawire/kafkawire/internal/capture"
+	"github.com/kafkawire/kafkawire/internal/identify"
+	"github.com/kafkawire/kafkawire/internal/talk"
+)
+
+// packets yields the frames in a packet capture, broken ones included.
+func (in *Input) packets(do Handler) error {
+	source := &stickyReader{r: in.R}
+	guesser := identify.Reader{Known: identify.Known{Response: true, Key: fastcodec.NoAPI, Version: fastcodec.NoVersion}}
+	seen, guesses, ended := 0, 0, false
+	var stopped error
+	t := talk.Talk{Message: func(m *proxy.TapMessage) {
+		if ended {
+			return
+		}
+		seen++
+		f := &capture.Frame{Frame: layout.Frame{Response: m.Response, Key: m.Key, Version: m.Version, Topics: &in.Topics}}
+		if m.Response && m.Key == fastcodec.NoAPI && guesses < maxGuesses { // its request isn't in the capture
+			guesses++
+			if all := guesser.Read(m.Payload, m.Size-fastcodec.SizePrefix); len(all) > 0 && all[0].Whole {
+				f.Key, f.Version, f.Guesses = all[0].Key, all[0].Version, all
+			}
+		}
+		chosen := in.chooses(f)
+		if chosen {
+			in.frame++
+			chosen = in.frame >= in.Only
+		}
+		if chosen || namesTopics(f) {
+			f.Data = append(binary.BigEndian.AppendUint32(nil, uint32(m.Size-fastcodec.SizePrefix)), m.Payload...)
+		}
+		if !chosen {
+			learn(f)
+		} else if stopped = in.report(do(f, nil)); stopped != nil || in.Only > 0 {
+			ended, source.err = true, io.EOF
+		}
+	}}
+	unseen := 0
+	t.Exchanged = func(x *talk.Exchange) {
+		if x.Answer == talk.NotSeen {
+			unseen++
+		}
+	}
+	switch err := t.ReadPackets(bufio.NewReader(source)); {
+	case ended:
+		return stopped
+	case err != nil:
+		return err
+	case seen == 0:
+		return errors.New(`no requests or responses found; "kafkawire talk" says more`)
+	case in.frame == 0:
+		return errNoneChosen
+	case in.Only > 0:
+		return fmt.Errorf("no frame %d; the last is %d", in.Only, in.frame)
+	case t.Stats.Unread+t.Stats.Crowded+unseen > 0:
+		return errors.New(`not all requests and responses could be read; "kafkawire talk" says more`)
+	}
+	return nil
+}

@@ -1,0 +1,103 @@
+package input
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"io"
+	"slices"
+	"time"
+
+	"golang.org/x/text/encoding/unicode"
+
+	"github.com/kafkawire/kafkawire/internal/identify"
+)
+
+// Text returns all text in r as UTF-8, without a byte order mark.
+func Text(r io.Reader) ([]byte, error) {
+	var in Input
+	in.use(r)
+	if err := in.toUTF8(); err != nil {
+		return nil, err
+	}
+	return in.ReadAll(MaxSize)
+}
+
+// toUTF8 removes a byte order mark and converts UTF-16. Other content stays as it is.
+func (in *Input) toUTF8() error {
+	front, order := in.front(8), unicode.LittleEndian
+	// Without a mark, UTF-16 shows in ASCII characters with zeros between them.
+	ascii := func(low int) bool {
+		for i := 0; i < 8; i += 2 {
+			if len(front) < 8 || front[i+1-low] != 0 || !identify.IsText(front[i+low:][:1]) {
+				return false
+			}
+		}
+		return true
+	}
+	switch {
+	case bytes.HasPrefix(front, []byte("\ufeff")):
+		_, err := in.R.Discard(len("\ufeff"))
+		return err
+	case bytes.HasPrefix(front, []byte{0xfe, 0xff}) || ascii(1):
+		order = unicode.BigEndian
+	case !bytes.HasPrefix(front, []byte{0xff, 0xfe}) && !ascii(0):
+		return nil
+	}
+	in.use(unicode.UTF16(order, unicode.UseBOM).NewDecoder().Reader(in.R))
+	if front = in.front(64); len(front) > 0 && !identify.IsText(front) {
+		return errors.New(`this is UTF-32, or binary data that was saved as UTF-16 text, as by PowerShell's ">"; save it again`)
+	}
+	return nil
+}
+
+// isJSON reports whether the beginning of a text has JSON objects, and not a list of bytes in
+// braces. The first line can be damaged.
+func isJSON(text []byte) bool {
+	const space = " \t\r\n"
+	if rest, ok := bytes.CutPrefix(bytes.TrimLeft(text, space+"["), []byte("{")); ok {
+		rest = bytes.TrimLeft(rest, space)
+		return len(rest) == 0 || !bytes.ContainsAny(rest[:1], "0123456789-(/")
+	}
+	return bytes.Contains(text, []byte("\n{\"")) || len(bytes.Trim(text, space+"[]")) == 0
+}
+
+// decode replaces a text by the bytes that it stands for. Dumps of several packets become a packet
+// capture, so that their connections are put together like any others.
+func (in *Input) decode() error {
+	text, err := in.ReadAll(MaxSize)
+	if err != nil {
+		return err
+	}
+	pieces, err := identify.Pieces(text)
+	if err != nil {
+		return err
+	}
+	if slices.ContainsFunc(pieces, identify.Piece.IsPacket) {
+		in.packet = pcapOf(pieces)
+	}
+	if in.packet != nil && len(pieces) > 1 {
+		in.Format = Packets
+		in.use(bytes.NewReader(in.packet))
+	} else {
+		in.use(bytes.NewReader(identify.Join(pieces)))
+	}
+	return nil
+}
+
+// pcapOf returns a pcap file of raw IP packets.
+func pcapOf(pieces []identify.Piece) []byte {
+	const magic, version, snapLength, rawIP = 0xa1b2c3d4, 2<<16 | 4, 1 << 18, 101
+	var file []byte
+	put := func(words ...uint32) {
+		for _, w := range words {
+			file = binary.BigEndian.AppendUint32(file, w)
+		}
+	}
+	put(magic, version, 0, 0, snapLength, rawIP)
+	for _, p := range pieces {
+		put(uint32(p.Time/time.Second), uint32(p.Time%time.Second/time.Microsecond), uint32(len(p.Data)), uint32(len(p.Data)))
+		file = append(file, p.Data...)
+	}
+	return file
+}

@@ -1,0 +1,108 @@
+package listing
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+
+	"github.com/kafkawire/kafkawire/cmd/kafkawire/internal/input"
+	"github.com/kafkawire/kafkawire/cmd/kafkawire/internal/show"
+	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/layout"
+	"github.com/kafkawire/kafkawire/internal/capture"
+)
+
+// maxRead is the maximum size of a segment that can't be mapped.
+const maxRead = 128 << 20
+
+// Read lists the records in an input, whose file has a name.
+func (l *Lister) Read(name string, in *input.Input) error {
+	o := origin{file: in.Name, internal: cmp.Or(l.Topic, internalTopic(name))}
+	if front, _ := in.R.Peek(in.R.Size()); in.Format != input.Binary || !isSegment(name, front) {
+		return in.Each(func(f *capture.Frame, err error) error {
+			switch o.line, o.frame = in.Line(), in.Frame(); {
+			case f.Is(capture.Batches):
+				if field := f.Line.Hex("bytes"); f.Line.Err == nil {
+					l.field(o, in.Where(), field, 0, false)
+				}
+				return f.Line.Err
+			case err != nil:
+				return err
+			case f.Message != nil:
+				return capture.ErrNoFrame
+			}
+			return input.At(f.Title(), cmp.Or(l.frame(o, in.Where(), f), f.Fault))
+		})
+	}
+	data, err := in.ReadAll(maxRead)
+	if len(data) > maxRead {
+		return fmt.Errorf("%s: %w; only a segment in a file that isn't compressed can be larger", in.Name, err)
+	}
+	o.segment = true
+	l.field(o, in.Name, data, 0, false)
+	return input.At(in.Name, err)
+}
+
+// frame lists the records in a frame.
+func (l *Lister) frame(o origin, where string, f *capture.Frame) error {
+	p, err := f.Split()
+	if err != nil {
+		return err
+	}
+	if p.BodyLayout == nil {
+		switch p.Key {
+		case fastcodec.Produce, fastcodec.Fetch, fastcodec.ShareFetch, fastcodec.FetchSnapshot:
+			return errors.New("unknown version, which may hold records")
+		}
+		return nil
+	}
+	_, err = p.BodyLayout.Walk(p.Body, &recordsFinder{names: &l.names, found: func(topic string, partition int, n *layout.Node) {
+		o.api, o.topic, o.partition, o.internal = fmt.Sprintf("%s %s", p.Key, f.Kind()), topic, partition, layout.InternalTopic(topic)
+		l.field(o, fmt.Sprintf("%s: %s, topic %s, partition %d", where, f.Title(), topic, partition), n.Content,
+			len(f.Data)-len(p.Body)+n.Offset+n.LengthSize, layout.BeginsInBatch(n.Name, n.Content))
+	}})
+	return err
+}
+
+// recordsFinder is a visitor that finds the records fields of a body, and the topic and
+// partition of each.
+type recordsFinder struct {
+	names *fastcodec.TopicNames // learns those that the body has with ids
+	found func(topic string, partition int, n *layout.Node)
+
+	topic     []byte // the name; newer versions have only the id
+	id        fastcodec.UUID
+	depth     int // of these fields
+	partition int
+}
+
+func (f *recordsFinder) Open(n *layout.Node) {
+	if n.Kind == layout.Struct && n.Depth < f.depth {
+		f.topic, f.id = nil, fastcodec.UUID{} // the next topic
+	}
+}
+
+func (f *recordsFinder) Close(*layout.Node) {}
+
+func (f *recordsFinder) Leaf(n *layout.Node) {
+	switch n.Kind {
+	case layout.String:
+		if n.Name == "Name" || n.Name == "Topic" {
+			f.topic, f.depth = n.Content[:min(len(n.Content), 249)], n.Depth // Kafka has no longer names
+		}
+	case layout.UUID:
+		if n.Name == "TopicId" {
+			f.id, _ = fastcodec.ConsumeUUID(n.Content)
+			f.depth = n.Depth
+			f.names.Learn(f.topic, f.id)
+		}
+	case layout.Int32:
+		if n.Name == "Index" || n.Name == "PartitionIndex" {
+			f.partition = int(n.Value)
+		}
+	case layout.Records:
+		if len(n.Content) > 0 {
+			f.found(show.Printable(f.names.Name(f.topic, f.id)), f.partition, n)
+		}
+	}
+}

@@ -1,0 +1,209 @@
+// Package listing lists the batches and records in log segments and frames, as text or JSON.
+package listing
+
+import (
+	"bufio"
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/kafkawire/kafkawire/cmd/kafkawire/internal/show"
+	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/layout"
+	"github.com/kafkawire/kafkawire/fastcodec/records"
+	"github.com/kafkawire/kafkawire/internal/verify"
+)
+
+// Lister lists the records of any number of files, and adds up their totals.
+type Lister struct {
+	Out      *bufio.Writer
+	Problem  func(error) // reports an error that doesn't end the list
+	Reader   records.Reader
+	Count    bool          // print nothing
+	Batches  bool          // print no records
+	JSON     bool          // print JSON lines
+	MaxBytes int           // shown of a key or value; 0 for all
+	Topic    *layout.Topic // of all segments, whatever their folder; can be nil
+
+	progress func(bytes int) // of a file that is mapped, not read
+	names    fastcodec.TopicNames
+	line     []byte
+	rows     map[origin]*listed
+}
+
+// origin says where records are.
+type origin struct {
+	file, api, topic       string // api is "Produce request", for example; "" in a segment
+	partition, line, frame int
+	segment                bool
+	internal               *layout.Topic // nil for all other topics
+}
+
+// maxOrigins is the most rows of the table of totals.
+const maxOrigins = 10000
+
+// listed has the totals of an origin.
+type listed struct{ batches, records, bytes, left, broken int }
+
+func (t *listed) add(o *listed) {
+	t.batches += o.batches
+	t.records += o.records
+	t.bytes += o.bytes
+	t.left += o.left
+	t.broken += o.broken
+}
+
+// heading prints the line before the batches of a field.
+func (l *Lister) heading(format string, args ...any) {
+	if !l.Count && !l.JSON {
+		fmt.Fprintf(l.Out, format+"\n", args...)
+	}
+}
+
+// field lists the batches in a records field, which is at some offset in its frame.
+// inBatch says that the field begins inside a batch.
+func (l *Lister) field(o origin, where string, field []byte, at int, inBatch bool) {
+	l.heading("%s: %s", where, show.Count(len(field), "byte"))
+	if l.rows == nil {
+		l.rows = map[origin]*listed{}
+	}
+	key := o
+	key.line, key.frame = 0, 0
+	if l.rows[key] == nil && len(l.rows) >= maxOrigins {
+		key = origin{file: "(others)"}
+	}
+	row := l.rows[key]
+	if row == nil {
+		row = new(listed)
+		l.rows[key] = row
+	}
+	row.bytes += len(field)
+	if inBatch {
+		l.left(&o, row, len(field), at, "a piece of a snapshot that begins inside a batch")
+		return
+	}
+	d := damage{data: field}
+	for pos := 0; pos < len(field); {
+		rest := field[pos:]
+		it := records.Batches(rest)
+		whole := it.Next()
+		size, err := len(rest)-it.Remaining(), it.Err()
+		if whole {
+			err = it.Batch().CheckCRC()
+		} else if err != nil && len(bytes.TrimLeft(rest, "\x00")) == 0 {
+			// The broker has allocated the segment in its full size.
+			l.left(&o, row, len(rest), at+pos, "zeros")
+			return
+		}
+		switch {
+		case !o.segment:
+		case whole && err == nil:
+			err = d.checkOffset(it.Batch(), pos)
+		default:
+			if n := d.extent(pos, size); n != size {
+				size, whole, err = n, false, fmt.Errorf("%w; %s skipped", cmp.Or(it.Err(), errLength), show.Count(n, "byte"))
+			}
+		}
+		var errs []error
+		if err != nil {
+			errs = append(errs, err)
+		}
+		if whole {
+			var n int
+			n, errs = l.batch(&o, it.Batch(), at+pos, errs)
+			row.batches++
+			row.records += n
+		} else if err != nil && l.JSON {
+			l.print(&o, &jsonBatch{At: at + pos, Error: err.Error()})
+		}
+		row.broken += min(len(errs), 1)
+		for _, err := range errs {
+			l.Problem(fmt.Errorf("%s: at %d: %w", where, at+pos, err))
+		}
+		if size == 0 {
+			l.left(&o, row, len(rest), at+pos, "an incomplete batch")
+			return
+		}
+		if pos += size; l.progress != nil {
+			l.progress(size)
+		}
+	}
+}
+
+// left prints how many bytes are left over at an offset, and what they are.
+func (l *Lister) left(o *origin, row *listed, n, at int, what string) {
+	row.left += n
+	switch {
+	case l.Count:
+	case l.JSON:
+		l.print(o, &jsonBatch{At: at, Left: n})
+	default:
+		fmt.Fprintf(l.Out, "left over at=%d size=%d: %s\n", at, n, what)
+	}
+}
+
+// batch prints a batch. It returns the number of records in it, up to the first that is
+// malformed, and errs with its errors appended.
+func (l *Lister) batch(o *origin, b records.Batch, at int, errs []error) (n int, _ []error) {
+	defer l.Reader.Release() // its limits hold per batch
+	if l.JSON && !l.fitsJSON(b) {
+		err := errors.New("more records than -json can print")
+		l.print(o, &jsonBatch{At: at, Error: err.Error()})
+		return 0, append(errs, err)
+	}
+	topic := o.internal
+	if b.Control() {
+		topic = nil
+	}
+	if l.JSON {
+		read, err := verify.ReadBatch(&l.Reader, b, at)
+		if err != nil {
+			errs = append(errs, err)
+		}
+		out := jsonBatch{At: at, Batch: &read}
+		if !l.Batches {
+			all, err := jsonRecords(&read, topic)
+			if err != nil {
+				errs = append(errs, err)
+			}
+			out.Records = &all
+		}
+		if len(errs) > 0 {
+			out.Error = errors.Join(errs...).Error()
+		}
+		l.print(o, &out)
+		return len(read.Records), errs
+	}
+	if !l.Count {
+		l.line = append(appendBatch(l.line[:0], b, at), '\n')
+		l.Out.Write(l.line)
+	}
+	for l.Reader.OpenBatch(b); l.Reader.Next(); n++ {
+		if !l.Count && !l.Batches {
+			l.line = append(appendRecord(l.line[:0], l.Reader.Record(), b.Control(), topic, l.MaxBytes), '\n')
+			l.Out.Write(l.line)
+		}
+	}
+	if err := l.Reader.Err(); err != nil {
+		errs = append(errs, err)
+	}
+	return n, errs
+}
+
+// Totals returns the cells of a row per file, API, topic and partition, and a line with their sums.
+func (l *Lister) Totals() (rows [][]string, sums string) {
+	var t listed
+	for _, o := range slices.SortedFunc(maps.Keys(l.rows), func(a, b origin) int {
+		return cmp.Or(cmp.Compare(a.file, b.file), cmp.Compare(a.api, b.api), cmp.Compare(a.topic, b.topic), cmp.Compare(a.partition, b.partition))
+	}) {
+		w, partition := l.rows[o], ""
+		if t.add(w); o.api != "" {
+			partition = fmt.Sprint(o.partition)
+		}
+		rows = append(rows, []string{o.file, o.api, o.topic, partition, fmt.Sprint(w.batches), fmt.Sprint(w.records), fmt.Sprint(w.bytes), fmt.Sprint(w.left), fmt.Sprint(w.broken)})
+	}
+	return rows, fmt.Sprintf("records: %d batches, %d records, %d bytes, left over %d, broken %d", t.batches, t.records, t.bytes, t.left, t.broken)
+}

@@ -1,0 +1,44 @@
+package capture
+
+import (
+	"fmt"
+
+	"github.com/kafkawire/kafkawire/fastcodec"
+)
+
+// Reading is one way to read a payload: as this message.
+type Reading struct {
+	Response bool
+	Key      fastcodec.APIKey
+	// Version is the latest of the versions that are equally likely, Oldest the first.
+	Version, Oldest int16
+	Whole           bool // valid fields take up the whole payload
+	Answer          bool // it answers a request that precedes it
+	// Bits says how unlikely the values of the fields are: each bit halves the likelihood.
+	Bits int
+}
+
+// String returns the name and versions, such as "Fetch v12 to v14".
+func (x Reading) String() string {
+	if x.Oldest < x.Version {
+		return fmt.Sprintf("%s v%d to v%d", x.Key, x.Oldest, x.Version)
+	}
+	return fmt.Sprintf("%s v%d", x.Key, x.Version)
+}
+
+// Notes returns sentences about what the source of the frame doesn't say.
+func (f *Frame) Notes() (notes []string) {
+	if f.Sizeless {
+		notes = append(notes, "The size prefix is missing. Offsets are as if it were there")
+	}
+	switch {
+	case !f.Response || len(f.Guesses) == 0:
+	case !f.Guesses[0].Whole:
+		notes = append(notes, fmt.Sprintf("The request is unknown, and no response fits completely. The most likely is %s", f.Guesses[0]))
+	case len(f.Guesses) == 1:
+		notes = append(notes, fmt.Sprintf("The request is unknown. Only a response of %s fits", f.Guesses[0]))
+	default:
+		notes = append(notes, fmt.Sprintf("The request is unknown. Responses of %d APIs fit", len(f.Guesses)))
+	}
+	return notes
+}
