@@ -56,14 +56,16 @@ func group(text []byte) int {
 // firstRow returns the first row of a text that is a dump. After a heading or prefix, its offset
 // must be 0.
 func firstRow(text []byte) (row, bool) {
-	text = text[:min(len(text), 1<<14)]
 	if isDump(text[:min(len(text), 64)]) {
-		return rowIn(text, 4, func(row) bool { return true })
+		return rowIn(text[:min(len(text), 64)], 4, func(row) bool { return true })
 	}
 	// Hex can be grouped by field, and strings can contain anything.
-	begin := bytes.TrimLeftFunc(comments().ReplaceAll(text, nil), separates)
+	begin := bytes.TrimLeftFunc(comments().ReplaceAll(text[:min(len(text), 512)], nil), separates)
 	isHex := bytes.HasPrefix(bytes.TrimPrefix(begin, []byte("0x")), []byte("00")) && countHex(begin) != 2 && !isDump(begin)
 	for line := range bytes.Lines(text) {
+		if !bytes.Contains(line, []byte("0000")) {
+			continue
+		}
 		r, ok := rowIn(bytes.TrimSpace(line), 4, func(r row) bool {
 			n := group(r.rest)
 			afterBytes := bytes.ContainsRune(r.prefix, '\\') || group(r.prefix) > 0 && r.prefix[0] == '0'

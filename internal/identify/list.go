@@ -15,8 +15,10 @@ var (
 	// comments matches comments, the fences of Markdown, and what programs add to the numbers in a
 	// list of bytes.
 	comments = lazy("(?s:/\\*.*?\\*/)|(?m:(^|[\\s,])(//|#).*)|```[a-z]+\\s|\\( *byte *\\)|\\.toByte(\\(\\))?|_?u8\\b|\\bBuffer |(\\.\\.\\.|…)( \\d+ more \\w+)?\\s*[]>}]")
-	// quoted matches the hex or base64 of a frame that is in quotes, or follows a label and ends a line.
-	quoted = lazy(`(?m)(?:["'=]|: ) *((?:0x)?00[[:xdigit:]\s]{14,}|AA[\w+/=-]{10,})(?:["']|\r?$)`)
+	// quoted matches the hex or base64 of a frame in other text: it is in quotes, or ends a line.
+	quoted = lazy(`(?m)(?:^|["'=]|[:a-z] )[ \t]*((?:0x)?00[[:xdigit:]\s]{14,}|AA[\w+/=-]{10,}(?:\r?\n *[\w+/]+=*)*)(?:["']|\r?$)`)
+	// stray matches what must not remain of a text without those, because it looks like bytes.
+	stray = lazy(`(?m)\b0000[[:xdigit:]]{4}|\b00 00 |^\s*[[:alnum:]+/]{24}`)
 )
 
 // lazy compiles an expression on first use, so that it doesn't slow the start of every command.

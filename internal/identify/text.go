@@ -92,14 +92,14 @@ func decodeLiteral(text []byte) ([]byte, error) {
 		}
 		data = append(data, more...)
 	}
-	if data == nil {
+	if data == nil || stray().Match(quoted().ReplaceAll(text, nil)) {
 		return nil, digitsErr
 	}
 	return data, nil
 }
 
-// decodeDigits decodes a text that has only base64, hex or decimal numbers. Most frames begin with
-// a byte of 0, which tells them apart: that is A in base64, 00 in hex, and 0 or 0x0 in a list.
+// decodeDigits decodes a text that has only base64 or hex. Most frames begin with
+// a byte of 0, which tells the forms apart: it is A in base64, 00 in hex, and 0 or 0x0 in a list.
 func decodeDigits(text []byte, cut bool) ([]byte, error) {
 	first := bytes.TrimPrefix(bytes.TrimLeftFunc(text, separates), []byte("0x"))
 	if bytes.HasPrefix(first, []byte("A")) {
@@ -107,12 +107,11 @@ func decodeDigits(text []byte, cut bool) ([]byte, error) {
 			return data, nil
 		}
 	}
-	if n := countHex(first); n%2 == 1 && n < 4 || n == 2 && first[0] != '0' && strings.ContainsRune("[{", rune(text[0])) {
-		if data, _ := decodeLists(text); data != nil && !bytes.ContainsAny(text, "(/#") {
-			return data, nil
-		}
+	data, err := decodeHex(text, cut)
+	if n := countHex(first); err == nil && (n == 1 || n <= 3 && !bytes.HasPrefix(first, []byte("0")) && bytes.ContainsAny(text, "[{")) {
+		return nil, errors.New("want two hex digits per byte, or a list of numbers")
 	}
-	return decodeHex(text, cut)
+	return data, err
 }
 
 // separates reports whether r can stand between bytes.

@@ -97,9 +97,11 @@ func (in *Input) recognize() error {
 	if err := in.toUTF8(); err != nil {
 		return err
 	}
-	// A stream of lines is recognized without waiting for a full buffer.
+	const nodeBuffer = `{"type":"Buffer"`
 	switch {
-	case string(in.front(2)) == `{"`:
+	case string(in.front(len(nodeBuffer))) == nodeBuffer:
+		return in.decode()
+	case string(in.front(2)) == `{"`: // without waiting for a full buffer
 		in.Format = JSON
 	case !identify.IsText(in.front(64)) || identify.CheckProtocol(in.front(64)) != nil:
 	case isJSON(in.front(in.R.Size())):

@@ -57,7 +57,7 @@ func (d *damage) extent(pos, size int) int {
 		return size
 	case d.found < len(d.data):
 		return len(rest)
-	case size == 0 && isHeader(rest) && crc32.Checksum(rest[atAttributes:], crc32.MakeTable(crc32.Castagnoli)) == binary.BigEndian.Uint32(rest[atCRC:]):
+	case len(rest) >= records.BatchHeaderSize && crc32.Checksum(rest[atAttributes:], crc32.MakeTable(crc32.Castagnoli)) == binary.BigEndian.Uint32(rest[atCRC:]):
 		return len(rest) // the last batch is whole, but for its length
 	}
 	return size

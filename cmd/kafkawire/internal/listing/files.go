@@ -123,25 +123,35 @@ func isFrames(data []byte) bool {
 // false if the file is something else, which is for Read.
 func (l *Lister) Mapped(name string, progress func(bytes int)) (done bool, err error) {
 	before, err := os.Stat(name)
-	if err != nil || !before.Mode().IsRegular() {
+	if name == "-" || err != nil || !before.Mode().IsRegular() {
 		return false, nil
 	}
 	data, release, err := pages.Map(name)
 	if err != nil {
 		return false, nil
 	}
-	// Brokers truncate segments. Reading a page that is gone then faults.
+	// Brokers truncate segments. What is gone then reads as zeros in the last page, and faults after it.
+	shrank := func() bool {
+		now, err := os.Stat(name)
+		return err == nil && os.SameFile(before, now) && now.Size() < int64(len(data))
+	}
+	problem := l.Problem
+	l.Problem = func(err error) {
+		if !shrank() {
+			problem(err)
+		}
+	}
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
 	defer func() {
 		p := recover()
-		if _, fault := p.(interface{ Addr() uintptr }); fault {
-			done, err = true, fmt.Errorf("%s: the file shrank while it was read, or its disk failed", name)
-		} else if now, statErr := os.Stat(name); statErr == nil && os.SameFile(before, now) && now.Size() < int64(len(data)) {
+		if shrank() {
 			done, err = true, fmt.Errorf("%s: the file shrank while it was read", name)
+		} else if _, fault := p.(interface{ Addr() uintptr }); fault {
+			done, err = true, fmt.Errorf("%s: the file shrank and grew again while it was read, or its disk failed", name)
 		} else if p != nil {
 			panic(p)
 		}
-		l.progress, err = nil, cmp.Or(err, release())
+		l.Problem, l.progress, err = problem, nil, cmp.Or(err, release())
 	}()
 	if input.IsGzip(data) || !isSegment(name, data) {
 		return false, nil

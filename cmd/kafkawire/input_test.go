@@ -1,0 +1,280 @@
+package main
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/base64"
+	"encoding/binary"
+	"encoding/hex"
+	"encoding/json"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"regexp"
+	"runtime"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+	"unicode/utf16"
+
+	"github.com/gopacket/gopacket/layers"
+	"github.com/gopacket/gopacket/pcapgo"
+
+	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/internal/conform"
+	"github.com/kafkawire/kafkawire/internal/talk/talktest"
+	"github.com/kafkawire/kafkawire/internal/testenv"
+)
+
+// succeed runs a command that must not fail, and returns what it prints.
+func succeed(t *testing.T, stdin string, args ...string) string {
+	t.Helper()
+	code, out, stderr := kafkawire(stdin, args...)
+	if code != 0 || stderr != "" {
+		t.Fatalf("%.60q: exit %d, %s", args, code, stderr)
+	}
+	return out
+}
+
+func inUTF16(order binary.AppendByteOrder, text string) string {
+	var b []byte
+	for _, unit := range utf16.Encode([]rune(text)) {
+		b = order.AppendUint16(b, unit)
+	}
+	return string(b)
+}
+
+// exchangeForms returns a Produce request and its response in every form of input.
+func exchangeForms(t *testing.T) map[string]string {
+	forms := map[string]string{}
+	var c talktest.Capture
+	at := time.Unix(1.8e9, 0)
+	x := c.Dial(at, "10.0.0.1:40000", "10.0.0.9:9092")
+	response := frameOf("\x00\x00\x00\x07\x00\x00\x00\x01\x00\x03old\x00\x00\x00\x01\x00\x00\x00\x03" + strings.Repeat("\x00", 22))
+	for i, frame := range [][]byte{conform.Unhex(wrapperProduce), response} {
+		x.Say(at.Add(time.Duration(i)*25*time.Millisecond), i == 1, frame)
+		forms["binary"] += string(frame)
+		forms["hex"] += fmt.Sprintf("%x\n", frame)
+		forms["base64"] += base64.StdEncoding.EncodeToString(frame) + "\n"
+		forms["string"] += fmt.Sprintf("%+q\n", frame)
+		forms["list"] += fmt.Sprintf("%#v\n", frame)[len("[]byte"):]
+		forms["dump"] += hex.Dump(frame)
+		forms["capture"] += fmt.Sprintf(`{"conn":0,"seq":%d,"dir":%q,"t":%g,"key":0,"version":2,"frame":"%x"}`+"\n", i, []string{"c2s", "s2c"}[i], 0.025*float64(i), frame)
+	}
+	var ng, indented bytes.Buffer
+	forms["pcap"], forms["json"] = pcap(t, &c), succeed(t, forms["hex"], "json", "-")
+	forms["array"] = "[" + strings.Replace(forms["json"], "\n", ",", 1) + "]"
+	packets, err := pcapgo.NewReader(strings.NewReader(forms["pcap"]))
+	for line := range strings.Lines(forms["json"]) {
+		err = cmp.Or(err, json.Indent(&indented, []byte(line), "", "  "))
+	}
+	if err = cmp.Or(err, c.Write(&ng, layers.LinkTypeEthernet, true)); err != nil {
+		t.Fatal(err)
+	}
+	for data, info, err := packets.ReadPacketData(); err == nil; data, info, err = packets.ReadPacketData() {
+		forms["tcpdump"] += info.Timestamp.UTC().Format("15:04:05.000000 IP\n") + hex.Dump(data)
+	}
+	forms["pcapng"], forms["indented"] = ng.String(), indented.String()
+	return forms
+}
+
+func TestEveryCommandReadsEveryForm(t *testing.T) {
+	forms := exchangeForms(t)
+	commands := []struct{ args, want, only string }{
+		{"explain", succeed(t, forms["binary"], "explain", "-"), ""},
+		{"explain -line 2 -path responses.name", "old\n", ""},
+		{"json", forms["json"], ""},
+		{"page", `["part","ProduceResponse",`, ""},
+		{"records", "records: 2 batches, 3 records, 144 bytes, left over 0, broken 0\n", ""},
+		{"replay -repeat 0", succeed(t, forms["capture"], "replay", "-repeat=0", "-"), ""},
+		{"verify", "2 frames, header 2, json 0, from-json 2, from-struct 2, verdict 0, opaque 0, trailing 0, failed 0\n", ""},
+		{"encode", forms["hex"], "json indented array"},
+		{"talk", "25.0 ms", "pcap pcapng tcpdump capture"},
+	}
+	for form, content := range forms {
+		saved := map[string]string{"plain": content, "gzip": string(packed(t, []byte(content)))}
+		if form != "binary" && !strings.HasPrefix(form, "pcap") {
+			windows := strings.ReplaceAll(content, "\n", "\r\n")
+			saved["BOM"] = "\ufeff" + windows
+			saved["UTF-16"] = inUTF16(binary.LittleEndian, "\ufeff"+windows)
+			saved["UTF-16BE without BOM"] = inUTF16(binary.BigEndian, content)
+		}
+		for how, content := range saved {
+			for _, file := range []string{"-", written(t, []byte(content))} {
+				for _, c := range commands {
+					code, out, stderr := kafkawire(content, append(strings.Fields(c.args), file)...)
+					if c.only != "" && !slices.Contains(strings.Fields(c.only), form) {
+						if code != 1 || stderr == "" {
+							t.Errorf("%s of %s, %s: exit %d, want an error", c.args, form, how, code)
+						}
+					} else if code != 0 || stderr != "" || !strings.Contains(out, c.want) {
+						t.Errorf("%s of %s, %s: exit %d, %s%.300s", c.args, form, how, code, stderr, out)
+					}
+				}
+			}
+		}
+	}
+}
+
+func TestPastedFilesShowTheirMessages(t *testing.T) {
+	const request, three = "ApiVersionsRequest", "ApiVersionsRequest MetadataRequest MetadataResponse"
+	for name, want := range map[string]struct {
+		code           int
+		messages, text string
+	}{
+		"erlang.txt": {0, request, `"0.1"`}, "netty.txt": {0, request, `"0.1"`}, "node.txt": {0, request, `"0.1"`},
+		"tcpdump-X.txt": {0, request, `"0.1"`}, "tester.txt": {0, request, `"0.1"`}, "wireshark-follow.txt": {0, request, `"3.0.0"`},
+		"indented.json": {0, request, `"rd-admin"`}, "hex-utf16.txt": {0, three, `"rack-1"`}, "three-dumps.txt": {0, three, `"rack-1"`},
+		"pass-partial-batch.hex":       {0, "FetchResponse", "of an incomplete batch"},
+		"produce-text-for-records.hex": {1, "ProduceRequest", "Produce request v9: tagged_fields: needs 1 byte"},
+	} {
+		code, out, stderr := kafkawire("", "explain", "testdata/text/"+name)
+		messages := strings.Join(regexp.MustCompile(`(?m)^\w+Re(quest|sponse)`).FindAllString(out, -1), " ")
+		if code != want.code || messages != want.messages || !strings.Contains(out+stderr, want.text) {
+			t.Errorf("%s: exit %d, %s%s", name, code, stderr, out)
+		}
+	}
+}
+
+func TestBinarySavedAsUTF16IsNamed(t *testing.T) {
+	for _, command := range []string{"explain", "encode", "records", "talk"} {
+		if code, _, stderr := kafkawire(inUTF16(binary.LittleEndian, "\ufeff"+conversations(t)), command, "-"); code != 1 || !strings.Contains(stderr, "saved as UTF-16") {
+			t.Errorf("%s: exit %d, %s", command, code, stderr)
+		}
+	}
+}
+
+func TestOtherSpellingsGiveTheSameOutput(t *testing.T) {
+	for other, usual := range map[string]string{
+		"explain -sample JOIN_GROUP -version v5":                                   "explain -sample JoinGroup -version 5",
+		"schema -version V10 list-offsets":                                         "schema -version 10 2",
+		"json -key API_VERSIONS -version v3 -hex " + apiVersions35:                 "json -key 18 -version 3 -bytes " + apiVersions35,
+		"explain -hex 0x" + oddProduce:                                             "explain -bytes " + oddProduce,
+		`json -bytes {"type":"Buffer","data":[0,0,0,10,0,18,0,2,0,0,0,7,255,255]}`: "json -bytes 0000000a0012000200000007ffff",
+		"--version": "version",
+	} {
+		if got, want := succeed(t, "", strings.Fields(other)...), succeed(t, "", strings.Fields(usual)...); got != want || got == "" {
+			t.Errorf("%s: %s, want %s", other, got, want)
+		}
+	}
+}
+
+func TestVersionNamesTheKafkaReleases(t *testing.T) {
+	if out := succeed(t, "", "version"); !regexp.MustCompile(`^kafkawire \S+ .*\nKafka 3\.9 to \d+\.\d+: \d+ APIs\n$`).MatchString(out) {
+		t.Error(out)
+	}
+}
+
+func TestInputIsNeverOverwritten(t *testing.T) {
+	name := written(t, []byte(wrapperProduce))
+	file, err := os.OpenFile(name, os.O_RDWR|os.O_APPEND, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer file.Close()
+	other := filepath.Dir(name) + "/./" + filepath.Base(name)
+	for _, args := range [][]string{{"page", "-o", other, name}, {"page", "-o", name, "-"}, {"json", name}, {"records", name}} {
+		var stderr strings.Builder
+		stdout := io.Writer(file)
+		if args[0] == "page" {
+			stdout = io.Discard
+		}
+		code := run(args, file, stdout, &stderr)
+		if now, _ := os.ReadFile(name); code != 1 || string(now) != wrapperProduce || !strings.Contains(stderr.String(), "also the output") {
+			t.Fatalf("%s: exit %d, %s, %d bytes", args, code, &stderr, len(now))
+		}
+	}
+}
+
+// testdata/version1 has capture lines as of commit 16c24df, and what its command json printed for
+// them. These files never change.
+func TestLinesOfVersion1OpenWhole(t *testing.T) {
+	const captureFile, jsonFile = "testdata/version1/capture.jsonl.gz", "testdata/version1/json.jsonl.gz"
+	frames := ""
+	for _, line := range sampled(t, captureFile, 1) {
+		frames += unquoted(members(t, line)["frame"]) + "\n"
+	}
+	if succeed(t, "", "encode", jsonFile) != frames {
+		t.Error("encode gives other frames")
+	}
+	for _, file := range []string{captureFile, jsonFile} {
+		if succeed(t, "", "json", file) != lines(sampled(t, jsonFile, 1)...) {
+			t.Errorf("%s: json prints other lines", file)
+		}
+		if n := strings.Count(succeed(t, "", "explain", file), "+-- Frame "); n != 255 {
+			t.Errorf("%s: explain shows %d frames", file, n)
+		}
+		if out := succeed(t, "", "verify", "-allow-opaque", file); !strings.Contains(out, "255 frames, header 252, json 0, from-json 252, from-struct 252") {
+			t.Errorf("%s: %s", file, out)
+		}
+	}
+}
+
+// largeMetadata returns a Metadata v12 response with 100 partitions per topic.
+func largeMetadata(partitions int) []byte {
+	const nodes = "\x04\x00\x00\x00\x01\x00\x00\x00\x02\x00\x00\x00\x03"
+	b := []byte("size\x00\x00\x00\x07\x00\x00\x00\x00\x00\x02\x00\x00\x00\x01\x06kafka\x00\x00\x23\x84\x00\x00\x00\x00\x00\x00\x01")
+	b = fastcodec.AppendUvarint(slices.Grow(b, 43*partitions), uint32(partitions/100+1))
+	for topic := range partitions / 100 {
+		b = fmt.Appendf(b, "\x00\x00\x0ctopic-%05d%016[1]d\x00\x65", topic)
+		for i := range byte(100) {
+			b = append(append(b, 0, 0, 0, 0, 0, i, 0, 0, 0, 2, 0, 0, 0, 0), nodes+nodes+"\x01\x00"...)
+		}
+		b = append(b, "\x80\x00\x00\x00\x00"...)
+	}
+	b = append(b, 0)
+	binary.BigEndian.PutUint32(b, uint32(len(b)-4))
+	return b
+}
+
+// byteCounter is a writer that counts one byte value.
+type byteCounter struct {
+	of byte
+	n  int
+}
+
+func (c *byteCounter) Write(p []byte) (int, error) {
+	c.n += bytes.Count(p, []byte{c.of})
+	return len(p), nil
+}
+
+func TestLargeMetadataIsReadInProportionalMemory(t *testing.T) {
+	for _, partitions := range []int{70_000, 2_000_000} {
+		t.Run(strconv.Itoa(partitions), func(t *testing.T) {
+			if long(t); partitions > 100_000 {
+				testenv.Load(t)
+			}
+			frame := largeMetadata(partitions)
+			for args, want := range map[string]byteCounter{
+				"json -": {'{', 4 + partitions/100 + partitions},
+				"explain -path Topics.Partitions.LeaderId -": {'2', partitions},
+			} {
+				var before, after runtime.MemStats
+				var stderr strings.Builder
+				got := byteCounter{of: want.of}
+				runtime.GC()
+				runtime.ReadMemStats(&before)
+				code := run(strings.Fields(args), bytes.NewReader(frame), &got, &stderr)
+				runtime.ReadMemStats(&after)
+				if used := after.TotalAlloc - before.TotalAlloc; code != 0 || got != want || used > 8*uint64(len(frame))+16<<20 {
+					t.Errorf("%s: exit %d, %s%d of %d, %d bytes allocated for %d", args, code, &stderr, got.n, want.n, used, len(frame))
+				}
+			}
+		})
+	}
+}
+
+func TestLongFilesAreReadToTheirEnd(t *testing.T) {
+	testenv.Load(t)
+	long(t)
+	frame := frameOf("\x00\x12\x00\x02\x00\x00\x00\x07\xff\xff" + strings.Repeat("x", 1<<20))
+	for _, one := range []string{string(frame), fmt.Sprintf(`{"dir":"c2s","key":18,"version":2,"frame":"%x"}`+"\n", frame)} {
+		members := strings.Repeat(string(packed(t, []byte(one))), 150)
+		if got := succeed(t, members, "explain", "-path", "CorrelationId", "-"); got != strings.Repeat("7\n", 150) {
+			t.Errorf("%d of 150 frames", len(got)/2)
+		}
+	}
+}

@@ -1,0 +1,127 @@
+package main
+
+import (
+	"bytes"
+	"encoding/binary"
+	"encoding/hex"
+	"hash/crc32"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/kafkawire/kafkawire/fastcodec/records"
+)
+
+func TestPartitionFolderListsSegmentsAndNamesTheRest(t *testing.T) {
+	for _, args := range [][]string{{"testdata/orders-0"}, glob(t, "testdata/orders-0/*")} {
+		out := succeed(t, "", append([]string{"records"}, args...)...)
+		for _, want := range []string{".index: an offset index", ".timeindex: a time index", "30 batches, 30 records, 11180 bytes, left over 0, broken 0"} {
+			if !strings.Contains(out, want) {
+				t.Errorf("%s: no %q", args, want)
+			}
+		}
+	}
+	if out := succeed(t, "", "records", segmentsDir); !strings.Contains(out, "key=OffsetCommitKey") || !strings.Contains(out, "README.md: not named like a segment") {
+		t.Errorf("the folder above partitions: %.500s", out)
+	}
+	if code, _, stderr := kafkawire("", "records", t.TempDir()); code != 1 || !strings.Contains(stderr, "no log segments") {
+		t.Errorf("an empty folder: exit %d, %s", code, stderr)
+	}
+}
+
+func TestTimestampsFarApartAreListed(t *testing.T) {
+	if out := succeed(t, "", "records", "testdata/pass-timestamps-far-apart.log"); !strings.Contains(out, " time=1970-") || !strings.Contains(out, " time=2026-") {
+		t.Error(out)
+	}
+}
+
+// No checksum covers the length and the base offset.
+func TestFlippedBitInLengthOrOffsetCostsOneBatch(t *testing.T) {
+	data := segmentBytes(t)
+	ends := batchEnds(data)
+	for _, c := range []struct{ at, size int }{{8, 4}, {ends[0], 12}, {ends[14] + 8, 4}, {ends[28] + 8, 4}} {
+		for bit := range 8 * c.size {
+			damaged := bytes.Clone(data)
+			damaged[c.at+bit/8] ^= 1 << (bit % 8)
+			code, out, stderr := kafkawire(string(damaged), "records", "-batches", "-")
+			if code != 1 || strings.Count(out, "crc=right") < 29 || !strings.HasSuffix(out, "left over 0, broken 1\n") {
+				t.Fatalf("bit %d from byte %d: exit %d, %s%s", bit, c.at, code, stderr, out[len(out)-80:])
+			}
+		}
+	}
+}
+
+func TestOverwrittenBlockHidesNoLaterBatch(t *testing.T) {
+	data := segmentBytes(t)
+	ends := batchEnds(data)
+	name := filepath.Join(t.TempDir(), "00000000000000000000.log")
+	for _, filler := range []string{"\x00", "\xff", "{text", "\x01"} {
+		for from, intact := range map[int]int{0: 27, ends[0]: 28, ends[0] + 100: 28} {
+			damaged := bytes.Clone(data)
+			copy(damaged[from:ends[1]+30], strings.Repeat(filler, len(data)))
+			if err := os.WriteFile(name, damaged, 0o644); err != nil {
+				t.Fatal(err)
+			}
+			if code, out, stderr := kafkawire("", "records", "-batches", name); code != 1 || strings.Count(out, "crc=right") != intact {
+				t.Errorf("%q from %d: exit %d, %s%s", filler, from, code, stderr, out)
+			}
+		}
+	}
+}
+
+func TestTornBatchWithABatchInItsValueIsNotDamage(t *testing.T) {
+	data := segmentBytes(t)
+	var b records.Builder
+	b.Begin(records.NewBatchHeader())
+	b.Append(0, nil, data)
+	outer, err := b.Finish()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if out := succeed(t, string(data)+string(outer[:9000]), "records", "-count", "-"); !strings.HasSuffix(out, "left over 9000, broken 0\n") {
+		t.Error(out)
+	}
+}
+
+// truncater is a writer that cuts a file.
+type truncater struct {
+	name string
+	size int64
+}
+
+func (w truncater) Write(p []byte) (int, error) { return len(p), os.Truncate(w.name, w.size) }
+
+func TestSegmentThatShrinksIsOneError(t *testing.T) {
+	data := bytes.Repeat(segmentBytes(t), 10)
+	for _, size := range []int{0, 14013, 100_000, len(data) - 10} {
+		name := written(t, data)
+		var stderr strings.Builder
+		code := run([]string{"records", name}, nil, truncater{name, int64(size)}, &stderr)
+		if code != 1 || strings.Count(stderr.String(), "\n") != 1 || !strings.Contains(stderr.String(), "shrank") {
+			t.Errorf("cut to %d: exit %d, %s", size, code, &stderr)
+		}
+	}
+}
+
+func TestStrictRefusesCompressionThatKafkaCannotRead(t *testing.T) {
+	var b records.Builder
+	h := records.NewBatchHeader()
+	h.Attributes = h.Attributes.WithCodec(records.LZ4)
+	b.Begin(h)
+	b.Append(0, nil, []byte("value"))
+	batch, err := b.Finish()
+	if err != nil {
+		t.Fatal(err)
+	}
+	batch = slices.Insert(batch, records.BatchHeaderSize, 0x50, 0x2a, 0x4d, 0x18, 0, 0, 0, 0) // a skippable frame
+	binary.BigEndian.PutUint32(batch[8:], uint32(len(batch)-12))
+	binary.BigEndian.PutUint32(batch[17:], crc32.Checksum(batch[21:], crc32.MakeTable(crc32.Castagnoli)))
+	if out := succeed(t, hex.EncodeToString(batch), "records", "-"); !strings.Contains(out, `value="value"`) {
+		t.Error(out)
+	}
+	if code, out, _ := kafkawire(string(batch), "records", "-strict", "-"); code != 1 || !strings.HasSuffix(out, "broken 1\n") {
+		t.Errorf("exit %d, %s", code, out)
+	}
+}
