@@ -48,3 +48,26 @@ func (c ErrorCode) Retriable() bool {
 	info := c.info()
 	return info != nil && info.retriable
 }
+
+// Err returns the code as a [CodeError], or nil for 0. Errors of the same code are equal:
+//
+//	errors.Is(err, fastcodec.CodeNotController.Err())
+func (c ErrorCode) Err() error {
+	if c == 0 {
+		return nil
+	}
+	return CodeError{c}
+}
+
+// CodeError is an error code as a Go error.
+type CodeError struct {
+	Code ErrorCode
+}
+
+// Error returns Kafka's name of the code and its description.
+func (e CodeError) Error() string {
+	if info := e.Code.info(); info != nil {
+		return info.name + ": " + info.description
+	}
+	return e.Code.String()
+}

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"math"
 	"strconv"
+	"strings"
 )
 
 // SizePrefix is the number of bytes of a frame's size.
@@ -110,8 +111,8 @@ func (r Raw) AppendTo(dst []byte, version int16) ([]byte, error) { return append
 
 // AppendRequest appends a whole frame to dst: size, header and body. On an error it
 // returns dst as it was. The errors are those of AppendRequestHeader and of the body,
-// ErrWrongBody if the body belongs to another API than h.Key, and ErrFrameSize for a frame
-// of more than 2^31-1 bytes.
+// ErrWrongBody if the body belongs to another API than h.Key or is a response, and
+// ErrFrameSize for a frame of more than 2^31-1 bytes.
 func AppendRequest(dst []byte, h *RequestHeaderData, body Appender) ([]byte, error) {
 	start, api := len(dst), h.Key.info()
 	if api.hasRegular(h.Version, exceptionalRequest) && len(h.ClientID) <= MaxString && len(h.UnknownTags) == 0 && h.ClientInstanceID.IsZero() {
@@ -120,13 +121,13 @@ func AppendRequest(dst []byte, h *RequestHeaderData, body Appender) ([]byte, err
 		if api.isFlexible(h.Version) {
 			dst = append(dst, 0) // no tagged fields
 		}
-		return appendBody(dst, start, h.Key, h.Version, body)
+		return appendBody(dst, start, h.Key, h.Version, body, false)
 	}
 	dst, err := AppendRequestHeader(append(dst, 0, 0, 0, 0), h)
 	if err != nil {
 		return dst[:start], err
 	}
-	return appendBody(dst, start, h.Key, h.Version, body)
+	return appendBody(dst, start, h.Key, h.Version, body, false)
 }
 
 // AppendResponse is like AppendRequest for a response. RequestHeader.Reply returns the
@@ -141,23 +142,27 @@ func AppendResponse(dst []byte, h *ResponseHeaderData, body Appender) ([]byte, e
 		if api.isFlexible(h.Version) {
 			dst = append(dst, 0) // no tagged fields
 		}
-		return appendBody(dst, start, h.Key, h.Version, body)
+		return appendBody(dst, start, h.Key, h.Version, body, true)
 	}
 	dst, err := AppendResponseHeader(append(dst, 0, 0, 0, 0), h)
 	if err != nil {
 		return dst[:start], err
 	}
-	return appendBody(dst, start, h.Key, h.Version, body)
+	return appendBody(dst, start, h.Key, h.Version, body, true)
 }
 
 // appendBody appends the body of a frame that starts at start, and sets the frame's size.
-func appendBody(dst []byte, start int, key APIKey, version int16, body Appender) ([]byte, error) {
+func appendBody(dst []byte, start int, key APIKey, version int16, body Appender, response bool) ([]byte, error) {
 	if raw, ok := body.(*Raw); ok {
 		if size := int64(len(dst)-start-SizePrefix) + int64(len(*raw)); size > math.MaxInt32 {
 			return dst[:start], tooLarge(size) // before a copy of 2 GB
 		}
 	} else if of := body.APIKey(); of != key && of != NoAPI {
 		return dst[:start], wrongBody(key, version, of)
+	} else if named, ok := body.(interface{ MessageName() string }); ok && of != NoAPI {
+		if name := named.MessageName(); response && strings.HasSuffix(name, "Request") || !response && strings.HasSuffix(name, "Response") {
+			return dst[:start], wrongDirection(key, version, name, response)
+		}
 	}
 	dst, err := body.AppendTo(dst, version)
 	if err != nil {
@@ -182,6 +187,14 @@ func AppendFrame(dst, payload []byte) ([]byte, error) {
 
 func tooLarge(size int64) error {
 	return &Error{Message: "frame", Version: NoVersion, Offset: -1, Err: ErrFrameSize, Refused: size, Want: "at most 2147483647"}
+}
+
+func wrongDirection(key APIKey, version int16, name string, response bool) error {
+	want := "a request"
+	if response {
+		want = "a response"
+	}
+	return &Error{Message: key.String(), Version: version, Offset: -1, Err: ErrWrongBody, Want: want + ", not " + name}
 }
 
 func wrongBody(key APIKey, version int16, of APIKey) error {

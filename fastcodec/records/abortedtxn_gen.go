@@ -49,6 +49,9 @@ func (m *AbortedTxn) LastStableOffset() int64 { return m.c.Int64(24) }
 // UnknownTags returns the tagged fields that the schema of this version lacks.
 func (m *AbortedTxn) UnknownTags() fastcodec.Tags { return fastcodec.Tags{} }
 
+// MessageName returns Kafka's name for the message, as layout.Named takes it.
+func (m *AbortedTxn) MessageName() string { return "AbortedTxn" }
+
 // Version returns the version of the last Parse.
 func (m *AbortedTxn) Version() int16 { return m.c.Version }
 

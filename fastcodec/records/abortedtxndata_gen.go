@@ -30,6 +30,9 @@ func NewAbortedTxnData() AbortedTxnData { return AbortedTxnData{} }
 // APIKey returns fastcodec.NoAPI.
 func (x *AbortedTxnData) APIKey() fastcodec.APIKey { return fastcodec.NoAPI }
 
+// MessageName returns Kafka's name for the message, as layout.Named takes it.
+func (x *AbortedTxnData) MessageName() string { return "AbortedTxn" }
+
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field.
 func (x *AbortedTxnData) AppendTo(dst []byte, version int16) ([]byte, error) {

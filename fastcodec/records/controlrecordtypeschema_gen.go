@@ -37,6 +37,9 @@ func (m *ControlRecordTypeSchema) Type() int16 { return m.c.Int16(0) }
 // UnknownTags returns the tagged fields that the schema of this version lacks.
 func (m *ControlRecordTypeSchema) UnknownTags() fastcodec.Tags { return fastcodec.Tags{} }
 
+// MessageName returns Kafka's name for the message, as layout.Named takes it.
+func (m *ControlRecordTypeSchema) MessageName() string { return "ControlRecordTypeSchema" }
+
 // Version returns the version of the last Parse.
 func (m *ControlRecordTypeSchema) Version() int16 { return m.c.Version }
 

@@ -28,6 +28,9 @@ func NewControlRecordTypeSchemaData() ControlRecordTypeSchemaData {
 // APIKey returns fastcodec.NoAPI.
 func (x *ControlRecordTypeSchemaData) APIKey() fastcodec.APIKey { return fastcodec.NoAPI }
 
+// MessageName returns Kafka's name for the message, as layout.Named takes it.
+func (x *ControlRecordTypeSchemaData) MessageName() string { return "ControlRecordTypeSchema" }
+
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field.
 func (x *ControlRecordTypeSchemaData) AppendTo(dst []byte, version int16) ([]byte, error) {

@@ -36,6 +36,9 @@ func (m *EndTxnMarker) CoordinatorEpoch() int32 { return m.c.Int32(0) }
 // UnknownTags returns the tagged fields that the schema of this version lacks.
 func (m *EndTxnMarker) UnknownTags() fastcodec.Tags { return fastcodec.Tags{} }
 
+// MessageName returns Kafka's name for the message, as layout.Named takes it.
+func (m *EndTxnMarker) MessageName() string { return "EndTxnMarker" }
+
 // Version returns the version of the last Parse.
 func (m *EndTxnMarker) Version() int16 { return m.c.Version }
 

@@ -23,6 +23,9 @@ func NewEndTxnMarkerData() EndTxnMarkerData { return EndTxnMarkerData{} }
 // APIKey returns fastcodec.NoAPI.
 func (x *EndTxnMarkerData) APIKey() fastcodec.APIKey { return fastcodec.NoAPI }
 
+// MessageName returns Kafka's name for the message, as layout.Named takes it.
+func (x *EndTxnMarkerData) MessageName() string { return "EndTxnMarker" }
+
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field.
 func (x *EndTxnMarkerData) AppendTo(dst []byte, version int16) ([]byte, error) {

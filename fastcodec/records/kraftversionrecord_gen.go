@@ -41,6 +41,9 @@ func (m *KRaftVersionRecord) KRaftVersion() int16 { return m.c.Int16(2) }
 // UnknownTags returns the tagged fields that the schema of this version lacks.
 func (m *KRaftVersionRecord) UnknownTags() fastcodec.Tags { return m.c.Tags(4, 0) }
 
+// MessageName returns Kafka's name for the message, as layout.Named takes it.
+func (m *KRaftVersionRecord) MessageName() string { return "KRaftVersionRecord" }
+
 // Version returns the version of the last Parse.
 func (m *KRaftVersionRecord) Version() int16 { return m.c.Version }
 

@@ -55,6 +55,9 @@ func (m *LeaderChangeMessage) GrantingVoters() LeaderChangeMessageVoters {
 // UnknownTags returns the tagged fields that the schema of this version lacks.
 func (m *LeaderChangeMessage) UnknownTags() fastcodec.Tags { return m.c.Tags(m.s[4], 0) }
 
+// MessageName returns Kafka's name for the message, as layout.Named takes it.
+func (m *LeaderChangeMessage) MessageName() string { return "LeaderChangeMessage" }
+
 // Version returns the version of the last Parse.
 func (m *LeaderChangeMessage) Version() int16 { return m.c.Version }
 

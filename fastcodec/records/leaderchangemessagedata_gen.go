@@ -50,6 +50,9 @@ func NewLeaderChangeMessageVoterData() LeaderChangeMessageVoterData {
 // APIKey returns fastcodec.NoAPI.
 func (x *LeaderChangeMessageData) APIKey() fastcodec.APIKey { return fastcodec.NoAPI }
 
+// MessageName returns Kafka's name for the message, as layout.Named takes it.
+func (x *LeaderChangeMessageData) MessageName() string { return "LeaderChangeMessage" }
+
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field.
 func (x *LeaderChangeMessageData) AppendTo(dst []byte, version int16) ([]byte, error) {

@@ -36,6 +36,9 @@ func (m *SnapshotFooterRecord) VersionField() int16 { return m.c.Int16(0) }
 // UnknownTags returns the tagged fields that the schema of this version lacks.
 func (m *SnapshotFooterRecord) UnknownTags() fastcodec.Tags { return m.c.Tags(2, 0) }
 
+// MessageName returns Kafka's name for the message, as layout.Named takes it.
+func (m *SnapshotFooterRecord) MessageName() string { return "SnapshotFooterRecord" }
+
 // Version returns the version of the last Parse.
 func (m *SnapshotFooterRecord) Version() int16 { return m.c.Version }
 

@@ -26,6 +26,9 @@ func NewSnapshotFooterRecordData() SnapshotFooterRecordData { return SnapshotFoo
 // APIKey returns fastcodec.NoAPI.
 func (x *SnapshotFooterRecordData) APIKey() fastcodec.APIKey { return fastcodec.NoAPI }
 
+// MessageName returns Kafka's name for the message, as layout.Named takes it.
+func (x *SnapshotFooterRecordData) MessageName() string { return "SnapshotFooterRecord" }
+
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field.
 func (x *SnapshotFooterRecordData) AppendTo(dst []byte, version int16) ([]byte, error) {

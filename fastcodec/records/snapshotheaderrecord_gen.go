@@ -41,6 +41,9 @@ func (m *SnapshotHeaderRecord) LastContainedLogTimestamp() int64 { return m.c.In
 // UnknownTags returns the tagged fields that the schema of this version lacks.
 func (m *SnapshotHeaderRecord) UnknownTags() fastcodec.Tags { return m.c.Tags(10, 0) }
 
+// MessageName returns Kafka's name for the message, as layout.Named takes it.
+func (m *SnapshotHeaderRecord) MessageName() string { return "SnapshotHeaderRecord" }
+
 // Version returns the version of the last Parse.
 func (m *SnapshotHeaderRecord) Version() int16 { return m.c.Version }
 

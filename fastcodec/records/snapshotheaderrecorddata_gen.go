@@ -29,6 +29,9 @@ func NewSnapshotHeaderRecordData() SnapshotHeaderRecordData { return SnapshotHea
 // APIKey returns fastcodec.NoAPI.
 func (x *SnapshotHeaderRecordData) APIKey() fastcodec.APIKey { return fastcodec.NoAPI }
 
+// MessageName returns Kafka's name for the message, as layout.Named takes it.
+func (x *SnapshotHeaderRecordData) MessageName() string { return "SnapshotHeaderRecord" }
+
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field.
 func (x *SnapshotHeaderRecordData) AppendTo(dst []byte, version int16) ([]byte, error) {

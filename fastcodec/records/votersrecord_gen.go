@@ -45,6 +45,9 @@ func (m *VotersRecord) Voters() VotersRecordVoters {
 // UnknownTags returns the tagged fields that the schema of this version lacks.
 func (m *VotersRecord) UnknownTags() fastcodec.Tags { return m.c.Tags(m.s[2], 0) }
 
+// MessageName returns Kafka's name for the message, as layout.Named takes it.
+func (m *VotersRecord) MessageName() string { return "VotersRecord" }
+
 // Version returns the version of the last Parse.
 func (m *VotersRecord) Version() int16 { return m.c.Version }
 

@@ -79,6 +79,9 @@ func NewVotersRecordKRaftVersionFeatureData() VotersRecordKRaftVersionFeatureDat
 // APIKey returns fastcodec.NoAPI.
 func (x *VotersRecordData) APIKey() fastcodec.APIKey { return fastcodec.NoAPI }
 
+// MessageName returns Kafka's name for the message, as layout.Named takes it.
+func (x *VotersRecordData) MessageName() string { return "VotersRecord" }
+
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field.
 func (x *VotersRecordData) AppendTo(dst []byte, version int16) ([]byte, error) {

@@ -152,6 +152,8 @@ func fieldTag(f *schema.Field, all schema.Versions) string {
 func initial(f *schema.Field) string {
 	null := f.Default == "null"
 	switch {
+	case f.InitiallyEmpty:
+		return dataType(f) + "{}"
 	case f.Array:
 		if !null && !f.Nullable.Empty() {
 			return dataType(f) + "{}"
@@ -263,6 +265,7 @@ func (g *writer) appendTo() {
 		api = schema.GoName(g.m.Schema.API.Name)
 	}
 	g.p("// APIKey returns fastcodec.%s.\nfunc (x *%s) APIKey() fastcodec.APIKey { return fastcodec.%s }\n", api, name, api)
+	g.messageName("x", name)
 	g.comment("AppendTo appends the message's body at the given version to dst. If a field can't be written, it returns dst as it was, and an *fastcodec.Error that names the field.")
 	g.p("func (x *%s) AppendTo(dst []byte, version int16) ([]byte, error) {", name)
 	g.p("e := &encode.Encoder{Start: len(dst), Version: version, Flexible: %s}", isFlexible)

@@ -134,5 +134,8 @@ func (g *writer) fieldDoc(s *slots.Struct, f *schema.Field) {
 	if more := strings.Join(all, ", "); more != "" {
 		text += " " + strings.ToUpper(more[:1]) + more[1:] + "."
 	}
+	if f.Enum != nil {
+		text += fmt.Sprintf(" See the constants such as [fastcodec.%s].", constantName(f.Enum.Name, f.Enum.Values[1].Name))
+	}
 	g.comment(text)
 }

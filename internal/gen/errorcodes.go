@@ -17,7 +17,7 @@ func ErrorCodes() string {
 			text += " Retriable."
 		}
 		constants.comment(text)
-		constants.p("%s ErrorCode = %d", errorName(e.Name), e.Code)
+		constants.p("%s ErrorCode = %d", constantName("Code", e.Name), e.Code)
 	}
 	return fmt.Sprintf(`// The error codes, each with Kafka's name, the meaning and the remedy.
 const (
@@ -29,10 +29,10 @@ var errorCodes = [...]errorInfo{
 `, constants, rows)
 }
 
-// errorName returns the Go name of an error code: CodeNotController for NOT_CONTROLLER.
-func errorName(kafkaName string) string {
+// constantName returns the Go name of a constant: CodeNotController for Code and NOT_CONTROLLER.
+func constantName(prefix, kafkaName string) string {
 	var name strings.Builder
-	name.WriteString("Code")
+	name.WriteString(prefix)
 	for word := range strings.SplitSeq(kafkaName, "_") {
 		name.WriteString(word[:1] + strings.ToLower(word[1:]))
 	}

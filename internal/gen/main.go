@@ -40,6 +40,7 @@ func run(root string) error {
 	files := map[string]string{
 		"fastcodec/apis_gen.go":       goFile("fastcodec", "", APITable(apis)),
 		"fastcodec/errorcodes_gen.go": goFile("fastcodec", "", ErrorCodes()),
+		"fastcodec/enums_gen.go":      goFile("fastcodec", "", enums()),
 	}
 	about := schema.Glossary()
 	for _, a := range apis {

@@ -72,7 +72,7 @@ func setNames(m *schema.Message, root string) error {
 // have methods of these names.
 var methods = map[string]bool{
 	"AppendTo": true, "Body": true, "CopyTo": true, "IsNull": true, "Parse": true, "SetIndexLimit": true,
-	"SetStrict": true, "Trailing": true, "UnknownTags": true, "Version": true,
+	"SetStrict": true, "Trailing": true, "UnknownTags": true, "Version": true, "MessageName": true,
 }
 
 // structName returns the name of a struct inside its message: that of the field that
@@ -123,10 +123,10 @@ func isTopicName(f *schema.Field) bool {
 		slices.ContainsFunc(f.Entities, func(e schema.Entity) bool { return e.Kind == "topic" && e.Condition == "" })
 }
 
-func isTopicID(f *schema.Field) bool { return !f.Array && f.Type == schema.UUID && f.Name == "TopicId" }
+func isTopicID(f *schema.Field) bool { return !f.Array && f.Role == schema.RoleTopicID }
 
 func isPartitionNumber(f *schema.Field) bool {
-	return !f.Array && f.Type == schema.Int32 && slices.Contains([]string{"Index", "Partition", "PartitionIndex", "PartitionId"}, f.Name)
+	return !f.Array && f.Role == schema.RolePartition
 }
 
 // isTopics reports whether a field is an array of topics, named or with their ids.
@@ -137,8 +137,7 @@ func isTopics(f *schema.Field) bool {
 
 // isPartitions reports whether a field is an array of partitions, or of their numbers.
 func isPartitions(f *schema.Field) bool {
-	return f.Array && (f.Struct != nil && slices.ContainsFunc(f.Struct.Fields, isPartitionNumber) ||
-		f.Type == schema.Int32 && slices.Contains([]string{"PartitionIndexes", "Partitions"}, f.Name))
+	return f.Array && (f.Struct != nil && slices.ContainsFunc(f.Struct.Fields, isPartitionNumber) || f.Role == schema.RolePartition)
 }
 
 // repeated returns a name that two of all have, or "".

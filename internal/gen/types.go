@@ -145,9 +145,9 @@ func goType(f *schema.Field) string {
 	case schema.Int16:
 		switch {
 		case f.Array:
-		case strings.HasSuffix(f.Name, "ErrorCode"):
+		case f.Role == schema.RoleErrorCode:
 			return "fastcodec.ErrorCode"
-		case f.Name == "ApiKey", f.Name == "RequestApiKey":
+		case f.Role == schema.RoleAPIKey:
 			return "fastcodec.APIKey"
 		}
 		return "int16"

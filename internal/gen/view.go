@@ -46,12 +46,19 @@ func (g *writer) message() {
 	g.p("if m.c.End < 0 || m.c.Strict && m.c.End < len(body) {\nreturn m.c.Failed(%q)\n}\nreturn nil\n}\n", g.m.Schema.Name)
 	g.flatLoop(s)
 	g.accessors(s)
+	g.messageName("m", name)
 	g.p("// Version returns the version of the last Parse.\nfunc (m *%s) Version() int16 { return m.c.Version }\n", name)
 	g.p("// Body returns the body of the last Parse, not a copy.\nfunc (m *%s) Body() []byte { return m.c.Checked() }\n", name)
 	g.p("// Trailing returns the bytes after the last field. Usually there are none.\nfunc (m *%s) Trailing() []byte { return m.c.Trailing() }\n", name)
 	g.p("// SetStrict sets whether Parse refuses trailing bytes, with fastcodec.ErrTrailing.\nfunc (m *%s) SetStrict(strict bool) { m.c.Strict = strict }\n", name)
 	g.comment("SetIndexLimit limits the memory that Parse may take, in words of 4 bytes; 0 means the default. Call it before Parse.")
 	g.p("func (m *%s) SetIndexLimit(words int) { m.c.Limit, m.c.Index = words, nil }\n", name)
+}
+
+// messageName writes the method MessageName of a view or a struct.
+func (g *writer) messageName(receiver, typ string) {
+	g.p("// MessageName returns Kafka's name for the message, as layout.Named takes it.")
+	g.p("func (%s *%s) MessageName() string { return %q }\n", receiver, typ, g.m.Schema.Name)
 }
 
 func rootWords(s *slots.Struct) string { return fmt.Sprintf("s [%d]uint32", s.Words) }

@@ -61,6 +61,9 @@ func (m *Message) format(b *bytes.Buffer) {
 	for _, h := range m.HeaderVersions {
 		fmt.Fprintf(b, ", header %d for %s", h.Header, h.Versions)
 	}
+	for _, e := range m.Lists {
+		fmt.Fprintf(b, ", lists %s %s", e.Kind, e.Versions)
+	}
 	b.WriteByte('\n')
 
 	sections := m.sections()
@@ -104,7 +107,7 @@ func (m *Message) sections() (shared []*Struct) {
 // nested structs unless they are in sections.
 func rows(to [][3]string, s *Struct, sections []*Struct, indent string) [][3]string {
 	for _, f := range s.Fields {
-		to = append(to, [3]string{indent + f.Name, f.typeColumn(s), f.marksColumn()})
+		to = append(to, [3]string{indent + f.Name, f.typeColumn(s), strings.Join(f.Marks(), ", ")})
 		if f.Struct == nil {
 			continue
 		}
@@ -163,8 +166,8 @@ func (f *Field) typeColumn(in *Struct) string {
 	return text
 }
 
-// marksColumn returns the marks in a fixed order.
-func (f *Field) marksColumn() string {
+// Marks returns the marks of the field in a fixed order.
+func (f *Field) Marks() []string {
 	var marks []string
 	within := func(r Versions) string {
 		if r == f.Versions {
@@ -182,6 +185,7 @@ func (f *Field) marksColumn() string {
 	if f.Endpoint != NotEndpoint {
 		marks = append(marks, "endpoint "+endpointNames[f.Endpoint])
 	}
+	marks = append(marks, f.meaningMarks()...)
 	if f.MapKey {
 		marks = append(marks, "key")
 	}
@@ -197,5 +201,5 @@ func (f *Field) marksColumn() string {
 	if f.GoName != GoName(f.Name) {
 		marks = append(marks, "go "+f.GoName)
 	}
-	return strings.Join(marks, ", ")
+	return marks
 }

@@ -63,6 +63,7 @@ type Message struct {
 	HeaderVersions []HeaderRange
 	Root           *Struct   // the message itself; Root.Name is Name
 	Structs        []*Struct // all nested struct types, in order of first use
+	Lists          []Entity  // a request is about all of these, without a field that says so
 }
 
 // HeaderRange gives the header version of a range of message versions.
@@ -99,6 +100,7 @@ type Field struct {
 
 	Entities []Entity
 	Endpoint Endpoint
+	Meaning
 }
 
 // Entity marks a field that identifies a topic, a group or the like.

@@ -22,7 +22,7 @@
 //	  Topics              []TopicData
 //	    TopicName         string       topic, key
 //	    Partitions        []PartitionData
-//	      PartitionIndex  int32
+//	      PartitionIndex  int32        partition
 //
 //	response 0-2, flexible 0+
 //	  ...
@@ -34,7 +34,8 @@
 // It consists of these lines:
 //
 //	api KEY NAME [LISTENER, ...] [, unstable]    unstable: servers do not advertise the highest version by default
-//	request VERSIONS [, flexible N+] [, header H for VERSIONS]...
+//	request VERSIONS [, flexible N+] [, header H for VERSIONS]... [, lists ENTITY VERSIONS]...
+//	                                             lists: it is about all of them, without a field that says so
 //	response VERSIONS ...                        header: only if the header version does not follow from flexible
 //	header NAME VERSIONS [, flexible N+]         instead of api, request and response
 //	data NAME VERSIONS [, flexible N+]           instead of api, request and response
@@ -69,6 +70,15 @@
 //	ENTITY [VERSIONS] [CONDITION]
 //	                       the field identifies an ENTITY: topic, group, transaction, producer, broker
 //	                       or cluster; or any, for a whole message or log that contains entities
+//	topic-id, partition, error-code, error-message, throttle-time, api-key
+//	                       the field contains that; the first code and message of a struct are its main ones
+//	max-wait               the time for which the broker may delay its response on purpose
+//	secret                 the field can contain a password, a token or a key
+//	cursor                 the name says where a list continues
+//	enum NAME              the values have names, see [Enums]
+//	all-if-null [VERSIONS], all-if-empty [VERSIONS]
+//	                       null, or an empty array or string, stands for all names
+//	initially-empty        constructors make the field empty, because brokers never send its default, null
 //
 // A node or rack belongs to the hosts in the same struct or in nested ones. If there are
 // none, as in BeginQuorumEpochRequest, it belongs to the hosts of the message.
@@ -83,6 +93,16 @@
 //	as pattern                        a regular expression for names
 //	as index SourceTopics             positions in the array SourceTopics of an enclosing struct
 //	as embedded VotersRecord          within this data message, a request, a response, batches or a log
+//
+// These marks of a response describe a refusal, the error response to a request:
+//
+//	answers PATH...        an array has an element for each one in these arrays of the request; another field
+//	                       repeats that field. A path such as Dirs.Topics starts at the answered element or request.
+//	                       Elements repeat names, topic ids and partitions without this mark.
+//	sorted                 the array answers each name once, in ascending order
+//	alone                  the struct with this error code gets no elements
+//	fallback [VERSIONS]    this error code is set only if no element has one
+//	refused VALUE          the field has this number, text or null in place of its default
 //
 // The notation has no comments.
 package schema
@@ -294,7 +314,7 @@ func (p *parser) message(kind Kind, name, rest string) error {
 			}
 			h.Versions, err = p.within(words[3], m.open())
 			m.HeaderVersions = append(m.HeaderVersions, h)
-		default:
+		case !m.Mark(part):
 			err = fmt.Errorf("unknown %q", part)
 		}
 		if err != nil {
@@ -505,7 +525,7 @@ func (f *Field) Mark(mark string) error {
 			return fmt.Errorf("duplicate mark %q", mark)
 		}
 		f.Entities = append(f.Entities, e)
-	default:
+	case !f.markMeaning(words[0], words[1:]):
 		return bad
 	}
 	return nil

@@ -335,13 +335,13 @@ func TestTopics(t *testing.T) {
 				t.Errorf("%s: %+v, %v", m.Name, found, err)
 			}
 		}
-		if keys := types[RecordKey]; a.Name != "__cluster_metadata" && !maps.Equal(keys, types[RecordValue]) || a.Name == "__cluster_metadata" && len(keys) > 0 {
+		if keys, log := types[RecordKey], strings.HasSuffix(a.Name, "_metadata"); !log && !maps.Equal(keys, types[RecordValue]) || log && len(keys) > 0 {
 			t.Errorf("%s: keys %v, values %v", a.Name, keys, types[RecordValue])
 		}
 		messages += len(a.Messages)
 	}
-	if messages != 77 {
-		t.Errorf("%d messages, want 77", messages)
+	if messages != 81 {
+		t.Errorf("%d messages, want 81", messages)
 	}
 	for _, name := range []string{"", "orders", "__consumer_offsets.txt", "../apis/003-Metadata", "/"} {
 		if a, err := Topic(name); err == nil {

@@ -54,6 +54,9 @@ func (m *Request) ValidateOnly() bool { return m.c.Bool(m.s[2]) }
 // UnknownTags returns the tagged fields that the schema of this version lacks.
 func (m *Request) UnknownTags() fastcodec.Tags { return m.c.TagsSince(2, m.s[2]+1, 0) }
 
+// MessageName returns Kafka's name for the message, as layout.Named takes it.
+func (m *Request) MessageName() string { return "AlterConfigsRequest" }
+
 // Version returns the version of the last Parse.
 func (m *Request) Version() int16 { return m.c.Version }
 
@@ -82,7 +85,7 @@ type RequestResource struct {
 }
 
 // ResourceType is the type of the resource: 2 topic, 4 broker, 8 broker logger, 16
-// client metrics, 32 group.
+// client metrics, 32 group. See the constants such as [fastcodec.ConfigResourceTopic].
 func (v RequestResource) ResourceType() int8 { return v.m.Int8(v.s[0]) }
 
 // ResourceName is the name of the resource; for a broker its ID, or empty for the

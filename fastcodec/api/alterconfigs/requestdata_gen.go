@@ -28,7 +28,7 @@ func NewRequestData() RequestData { return RequestData{} }
 // defaults.
 type RequestResourceData struct {
 	// ResourceType is the type of the resource: 2 topic, 4 broker, 8 broker logger, 16
-	// client metrics, 32 group.
+	// client metrics, 32 group. See the constants such as [fastcodec.ConfigResourceTopic].
 	ResourceType int8
 	// ResourceName is the name of the resource; for a broker its ID, or empty for the
 	// default of all brokers.
@@ -58,6 +58,9 @@ func NewRequestConfigData() RequestConfigData { return RequestConfigData{Value: 
 
 // APIKey returns fastcodec.AlterConfigs.
 func (x *RequestData) APIKey() fastcodec.APIKey { return fastcodec.AlterConfigs }
+
+// MessageName returns Kafka's name for the message, as layout.Named takes it.
+func (x *RequestData) MessageName() string { return "AlterConfigsRequest" }
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field.

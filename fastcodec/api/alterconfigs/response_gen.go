@@ -50,6 +50,9 @@ func (m *Response) Responses() ResponseResponses {
 // UnknownTags returns the tagged fields that the schema of this version lacks.
 func (m *Response) UnknownTags() fastcodec.Tags { return m.c.TagsSince(2, m.s[2], 0) }
 
+// MessageName returns Kafka's name for the message, as layout.Named takes it.
+func (m *Response) MessageName() string { return "AlterConfigsResponse" }
+
 // Version returns the version of the last Parse.
 func (m *Response) Version() int16 { return m.c.Version }
 
@@ -85,7 +88,7 @@ func (v ResponseResponse) ErrorCode() fastcodec.ErrorCode { return v.m.ErrorCode
 func (v ResponseResponse) ErrorMessage() []byte { return v.m.Bytes(v.s[1], v.s[2]) }
 
 // ResourceType is the type of the resource: 2 topic, 4 broker, 8 broker logger, 16
-// client metrics, 32 group.
+// client metrics, 32 group. See the constants such as [fastcodec.ConfigResourceTopic].
 func (v ResponseResponse) ResourceType() int8 { return v.m.Int8(v.s[2]) }
 
 // ResourceName is the name of the resource; for a broker its ID, or empty for the

@@ -96,6 +96,9 @@ func (m *Request) UnknownTags() fastcodec.Tags {
 	return m.c.Tags(22, known)
 }
 
+// MessageName returns Kafka's name for the message, as layout.Named takes it.
+func (m *Request) MessageName() string { return "BrokerHeartbeatRequest" }
+
 // Version returns the version of the last Parse.
 func (m *Request) Version() int16 { return m.c.Version }
 

@@ -50,6 +50,9 @@ func (m *Assignment) UserData() []byte { return m.c.Bytes(m.s[2], m.s[3]) }
 // UnknownTags returns the tagged fields that the schema of this version lacks.
 func (m *Assignment) UnknownTags() fastcodec.Tags { return fastcodec.Tags{} }
 
+// MessageName returns Kafka's name for the message, as layout.Named takes it.
+func (m *Assignment) MessageName() string { return "ConsumerProtocolAssignment" }
+
 // Version returns the version of the last Parse.
 func (m *Assignment) Version() int16 { return m.c.Version }
 

@@ -38,6 +38,9 @@ func NewAssignmentTopicData() AssignmentTopicData { return AssignmentTopicData{}
 // APIKey returns fastcodec.NoAPI.
 func (x *AssignmentData) APIKey() fastcodec.APIKey { return fastcodec.NoAPI }
 
+// MessageName returns Kafka's name for the message, as layout.Named takes it.
+func (x *AssignmentData) MessageName() string { return "ConsumerProtocolAssignment" }
+
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field.
 func (x *AssignmentData) AppendTo(dst []byte, version int16) ([]byte, error) {

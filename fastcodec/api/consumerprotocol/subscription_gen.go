@@ -74,6 +74,9 @@ func (m *Subscription) RackID() []byte {
 // UnknownTags returns the tagged fields that the schema of this version lacks.
 func (m *Subscription) UnknownTags() fastcodec.Tags { return fastcodec.Tags{} }
 
+// MessageName returns Kafka's name for the message, as layout.Named takes it.
+func (m *Subscription) MessageName() string { return "ConsumerProtocolSubscription" }
+
 // Version returns the version of the last Parse.
 func (m *Subscription) Version() int16 { return m.c.Version }
 

@@ -55,6 +55,9 @@ func (m *Request) BrokerEpoch() int64 {
 // UnknownTags returns the tagged fields that the schema of this version lacks.
 func (m *Request) UnknownTags() fastcodec.Tags { return m.c.TagsSince(3, 12, 0) }
 
+// MessageName returns Kafka's name for the message, as layout.Named takes it.
+func (m *Request) MessageName() string { return "ControlledShutdownRequest" }
+
 // Version returns the version of the last Parse.
 func (m *Request) Version() int16 { return m.c.Version }
 

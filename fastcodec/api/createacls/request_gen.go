@@ -50,6 +50,9 @@ func (m *Request) Creations() RequestCreations {
 // UnknownTags returns the tagged fields that the schema of this version lacks.
 func (m *Request) UnknownTags() fastcodec.Tags { return m.c.TagsSince(2, m.s[2], 0) }
 
+// MessageName returns Kafka's name for the message, as layout.Named takes it.
+func (m *Request) MessageName() string { return "CreateAclsRequest" }
+
 // Version returns the version of the last Parse.
 func (m *Request) Version() int16 { return m.c.Version }
 
@@ -81,14 +84,14 @@ type RequestCreation struct {
 }
 
 // ResourceType is the type of the resource: 2 topic, 3 group, 4 cluster, 5 transactional
-// ID, 6 delegation token, 7 user.
+// ID, 6 delegation token, 7 user. See the constants such as [fastcodec.ACLResourceAny].
 func (v RequestCreation) ResourceType() int8 { return v.m.Int8(v.s[0]) }
 
 // ResourceName is the name or the prefix of the resources; * for all of this type.
 func (v RequestCreation) ResourceName() []byte { return v.m.Bytes(v.s[1], v.s[2]) }
 
 // ResourcePatternType is the meaning of ResourceName: 3 literal, 4 prefix. From version
-// 1, default 3.
+// 1, default 3. See the constants such as [fastcodec.PatternAny].
 func (v RequestCreation) ResourcePatternType() int8 {
 	if v.m.Version < 1 {
 		return 3
@@ -104,10 +107,12 @@ func (v RequestCreation) Principal() []byte { return v.m.Bytes(v.s[3], v.s[4]) }
 func (v RequestCreation) Host() []byte { return v.m.Bytes(v.s[5], v.s[6]) }
 
 // Operation is the operation, such as 2 all, 3 read, 4 write, 5 create, 6 delete, 7
-// alter, 8 describe or 9 cluster action.
+// alter, 8 describe or 9 cluster action. See the constants such as
+// [fastcodec.ACLOperationAny].
 func (v RequestCreation) Operation() int8 { return v.m.Int8(v.s[6]) }
 
-// PermissionType is the effect of the rule: 2 deny, 3 allow; deny takes precedence.
+// PermissionType is the effect of the rule: 2 deny, 3 allow; deny takes precedence. See
+// the constants such as [fastcodec.ACLPermissionAny].
 func (v RequestCreation) PermissionType() int8 { return v.m.Int8(v.s[6] + 1) }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.

@@ -26,12 +26,12 @@ func NewRequestData() RequestData { return RequestData{} }
 // except for ResourcePatternType, which NewRequestCreationData sets.
 type RequestCreationData struct {
 	// ResourceType is the type of the resource: 2 topic, 3 group, 4 cluster, 5 transactional
-	// ID, 6 delegation token, 7 user.
+	// ID, 6 delegation token, 7 user. See the constants such as [fastcodec.ACLResourceAny].
 	ResourceType int8
 	// ResourceName is the name or the prefix of the resources; * for all of this type.
 	ResourceName []byte `kafka:"ResourceName string"`
 	// ResourcePatternType is the meaning of ResourceName: 3 literal, 4 prefix. From version
-	// 1, default 3.
+	// 1, default 3. See the constants such as [fastcodec.PatternAny].
 	ResourcePatternType int8 `kafka:"ResourcePatternType 1+ = 3"`
 	// Principal is the principal that the rule applies to, such as User:alice; User:* for
 	// all.
@@ -39,9 +39,11 @@ type RequestCreationData struct {
 	// Host is the client address that the rule applies to; * for any.
 	Host []byte `kafka:"Host string"`
 	// Operation is the operation, such as 2 all, 3 read, 4 write, 5 create, 6 delete, 7
-	// alter, 8 describe or 9 cluster action.
+	// alter, 8 describe or 9 cluster action. See the constants such as
+	// [fastcodec.ACLOperationAny].
 	Operation int8
-	// PermissionType is the effect of the rule: 2 deny, 3 allow; deny takes precedence.
+	// PermissionType is the effect of the rule: 2 deny, 3 allow; deny takes precedence. See
+	// the constants such as [fastcodec.ACLPermissionAny].
 	PermissionType int8
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
@@ -52,6 +54,9 @@ func NewRequestCreationData() RequestCreationData { return RequestCreationData{R
 
 // APIKey returns fastcodec.CreateACLs.
 func (x *RequestData) APIKey() fastcodec.APIKey { return fastcodec.CreateACLs }
+
+// MessageName returns Kafka's name for the message, as layout.Named takes it.
+func (x *RequestData) MessageName() string { return "CreateAclsRequest" }
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field.

@@ -53,6 +53,9 @@ func NewRequestRenewerData() RequestRenewerData { return RequestRenewerData{} }
 // APIKey returns fastcodec.CreateDelegationToken.
 func (x *RequestData) APIKey() fastcodec.APIKey { return fastcodec.CreateDelegationToken }
 
+// MessageName returns Kafka's name for the message, as layout.Named takes it.
+func (x *RequestData) MessageName() string { return "CreateDelegationTokenRequest" }
+
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field.
 func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {

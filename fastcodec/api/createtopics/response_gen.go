@@ -55,6 +55,9 @@ func (m *Response) Topics() ResponseTopics {
 // UnknownTags returns the tagged fields that the schema of this version lacks.
 func (m *Response) UnknownTags() fastcodec.Tags { return m.c.TagsSince(5, m.s[2], 0) }
 
+// MessageName returns Kafka's name for the message, as layout.Named takes it.
+func (m *Response) MessageName() string { return "CreateTopicsResponse" }
+
 // Version returns the version of the last Parse.
 func (m *Response) Version() int16 { return m.c.Version }
 
@@ -209,7 +212,8 @@ func (v ResponseConfig) Value() []byte { return v.m.Bytes(v.s[2], v.s[3]) }
 func (v ResponseConfig) ReadOnly() bool { return v.m.Bool(v.s[3]) }
 
 // ConfigSource is the origin of the value: 1 topic, 2 broker, 3 default of all brokers,
-// 4 broker's properties file, 5 Kafka's default; -1 unknown. Default -1.
+// 4 broker's properties file, 5 Kafka's default; -1 unknown. Default -1. See the
+// constants such as [fastcodec.ConfigSourceTopic].
 func (v ResponseConfig) ConfigSource() int8 { return v.m.Int8(v.s[3] + 1) }
 
 // IsSensitive reports whether the value is secret, and therefore left out.

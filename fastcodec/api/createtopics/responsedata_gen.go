@@ -76,7 +76,8 @@ type ResponseConfigData struct {
 	// ReadOnly reports whether the setting is fixed while the broker runs.
 	ReadOnly bool
 	// ConfigSource is the origin of the value: 1 topic, 2 broker, 3 default of all brokers,
-	// 4 broker's properties file, 5 Kafka's default; -1 unknown. Default -1.
+	// 4 broker's properties file, 5 Kafka's default; -1 unknown. Default -1. See the
+	// constants such as [fastcodec.ConfigSourceTopic].
 	ConfigSource int8 `kafka:"ConfigSource = -1 ignorable"`
 	// IsSensitive reports whether the value is secret, and therefore left out.
 	IsSensitive bool
@@ -94,6 +95,9 @@ func NewResponseConfigData() ResponseConfigData {
 
 // APIKey returns fastcodec.CreateTopics.
 func (x *ResponseData) APIKey() fastcodec.APIKey { return fastcodec.CreateTopics }
+
+// MessageName returns Kafka's name for the message, as layout.Named takes it.
+func (x *ResponseData) MessageName() string { return "CreateTopicsResponse" }
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field.

@@ -50,6 +50,9 @@ func (m *Request) Filters() RequestFilters {
 // UnknownTags returns the tagged fields that the schema of this version lacks.
 func (m *Request) UnknownTags() fastcodec.Tags { return m.c.TagsSince(2, m.s[2], 0) }
 
+// MessageName returns Kafka's name for the message, as layout.Named takes it.
+func (m *Request) MessageName() string { return "DeleteAclsRequest" }
+
 // Version returns the version of the last Parse.
 func (m *Request) Version() int16 { return m.c.Version }
 
@@ -81,7 +84,8 @@ type RequestFilter struct {
 }
 
 // ResourceTypeFilter is the resource type to match: 1 any, 2 topic, 3 group, 4 cluster,
-// 5 transactional ID, 6 delegation token, 7 user.
+// 5 transactional ID, 6 delegation token, 7 user. See the constants such as
+// [fastcodec.ACLResourceAny].
 func (v RequestFilter) ResourceTypeFilter() int8 { return v.m.Int8(v.s[0]) }
 
 // ResourceNameFilter is the resource name to match, in the way that PatternTypeFilter
@@ -89,7 +93,8 @@ func (v RequestFilter) ResourceTypeFilter() int8 { return v.m.Int8(v.s[0]) }
 func (v RequestFilter) ResourceNameFilter() []byte { return v.m.Bytes(v.s[1], v.s[2]) }
 
 // PatternTypeFilter is the pattern type to match: 1 any, 2 all patterns that apply to
-// the name, 3 literal, 4 prefix. From version 1, default 3.
+// the name, 3 literal, 4 prefix. From version 1, default 3. See the constants such as
+// [fastcodec.PatternAny].
 func (v RequestFilter) PatternTypeFilter() int8 {
 	if v.m.Version < 1 {
 		return 3
@@ -105,10 +110,11 @@ func (v RequestFilter) PrincipalFilter() []byte { return v.m.Bytes(v.s[3], v.s[4
 func (v RequestFilter) HostFilter() []byte { return v.m.Bytes(v.s[5], v.s[6]) }
 
 // Operation is the operation to match, such as 1 any, 2 all, 3 read, 4 write, 5 create
-// or 6 delete.
+// or 6 delete. See the constants such as [fastcodec.ACLOperationAny].
 func (v RequestFilter) Operation() int8 { return v.m.Int8(v.s[6]) }
 
-// PermissionType is the permission type to match: 1 any, 2 deny, 3 allow.
+// PermissionType is the permission type to match: 1 any, 2 deny, 3 allow. See the
+// constants such as [fastcodec.ACLPermissionAny].
 func (v RequestFilter) PermissionType() int8 { return v.m.Int8(v.s[6] + 1) }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.

@@ -27,13 +27,15 @@ func NewRequestData() RequestData { return RequestData{} }
 // which NewRequestFilterData sets.
 type RequestFilterData struct {
 	// ResourceTypeFilter is the resource type to match: 1 any, 2 topic, 3 group, 4 cluster,
-	// 5 transactional ID, 6 delegation token, 7 user.
+	// 5 transactional ID, 6 delegation token, 7 user. See the constants such as
+	// [fastcodec.ACLResourceAny].
 	ResourceTypeFilter int8
 	// ResourceNameFilter is the resource name to match, in the way that PatternTypeFilter
 	// says; null for any.
 	ResourceNameFilter []byte `kafka:"ResourceNameFilter string null"`
 	// PatternTypeFilter is the pattern type to match: 1 any, 2 all patterns that apply to
-	// the name, 3 literal, 4 prefix. From version 1, default 3.
+	// the name, 3 literal, 4 prefix. From version 1, default 3. See the constants such as
+	// [fastcodec.PatternAny].
 	PatternTypeFilter int8 `kafka:"PatternTypeFilter 1+ = 3"`
 	// PrincipalFilter is the principal that the ACLs must name, such as User:alice; null for
 	// any.
@@ -41,9 +43,10 @@ type RequestFilterData struct {
 	// HostFilter is the host that the ACLs must name; null for any.
 	HostFilter []byte `kafka:"HostFilter string null"`
 	// Operation is the operation to match, such as 1 any, 2 all, 3 read, 4 write, 5 create
-	// or 6 delete.
+	// or 6 delete. See the constants such as [fastcodec.ACLOperationAny].
 	Operation int8
-	// PermissionType is the permission type to match: 1 any, 2 deny, 3 allow.
+	// PermissionType is the permission type to match: 1 any, 2 deny, 3 allow. See the
+	// constants such as [fastcodec.ACLPermissionAny].
 	PermissionType int8
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
@@ -61,6 +64,9 @@ func NewRequestFilterData() RequestFilterData {
 
 // APIKey returns fastcodec.DeleteACLs.
 func (x *RequestData) APIKey() fastcodec.APIKey { return fastcodec.DeleteACLs }
+
+// MessageName returns Kafka's name for the message, as layout.Named takes it.
+func (x *RequestData) MessageName() string { return "DeleteAclsRequest" }
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field.

@@ -50,6 +50,9 @@ func (m *Response) FilterResults() ResponseFilterResults {
 // UnknownTags returns the tagged fields that the schema of this version lacks.
 func (m *Response) UnknownTags() fastcodec.Tags { return m.c.TagsSince(2, m.s[2], 0) }
 
+// MessageName returns Kafka's name for the message, as layout.Named takes it.
+func (m *Response) MessageName() string { return "DeleteAclsResponse" }
+
 // Version returns the version of the last Parse.
 func (m *Response) Version() int16 { return m.c.Version }
 
@@ -142,14 +145,14 @@ func (v ResponseMatchingACL) ErrorCode() fastcodec.ErrorCode { return v.m.ErrorC
 func (v ResponseMatchingACL) ErrorMessage() []byte { return v.m.Bytes(v.s[1], v.s[2]) }
 
 // ResourceType is the type of the resource: 2 topic, 3 group, 4 cluster, 5 transactional
-// ID, 6 delegation token, 7 user.
+// ID, 6 delegation token, 7 user. See the constants such as [fastcodec.ACLResourceAny].
 func (v ResponseMatchingACL) ResourceType() int8 { return v.m.Int8(v.s[2]) }
 
 // ResourceName is the name or the prefix of the resources; * for all of this type.
 func (v ResponseMatchingACL) ResourceName() []byte { return v.m.Bytes(v.s[3], v.s[4]) }
 
 // PatternType is the meaning of the resource name: 3 literal, 4 prefix. From version 1,
-// default 3.
+// default 3. See the constants such as [fastcodec.PatternAny].
 func (v ResponseMatchingACL) PatternType() int8 {
 	if v.m.Version < 1 {
 		return 3
@@ -165,10 +168,12 @@ func (v ResponseMatchingACL) Principal() []byte { return v.m.Bytes(v.s[5], v.s[6
 func (v ResponseMatchingACL) Host() []byte { return v.m.Bytes(v.s[7], v.s[8]) }
 
 // Operation is the operation, such as 2 all, 3 read, 4 write, 5 create, 6 delete, 7
-// alter, 8 describe or 9 cluster action.
+// alter, 8 describe or 9 cluster action. See the constants such as
+// [fastcodec.ACLOperationAny].
 func (v ResponseMatchingACL) Operation() int8 { return v.m.Int8(v.s[8]) }
 
-// PermissionType is the effect of the rule: 2 deny, 3 allow; deny takes precedence.
+// PermissionType is the effect of the rule: 2 deny, 3 allow; deny takes precedence. See
+// the constants such as [fastcodec.ACLPermissionAny].
 func (v ResponseMatchingACL) PermissionType() int8 { return v.m.Int8(v.s[8] + 1) }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.

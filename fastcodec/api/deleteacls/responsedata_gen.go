@@ -52,12 +52,12 @@ type ResponseMatchingACLData struct {
 	// ErrorMessage is the server's explanation of the error; null or empty if it gives none.
 	ErrorMessage []byte `kafka:"ErrorMessage string null"`
 	// ResourceType is the type of the resource: 2 topic, 3 group, 4 cluster, 5 transactional
-	// ID, 6 delegation token, 7 user.
+	// ID, 6 delegation token, 7 user. See the constants such as [fastcodec.ACLResourceAny].
 	ResourceType int8
 	// ResourceName is the name or the prefix of the resources; * for all of this type.
 	ResourceName []byte `kafka:"ResourceName string"`
 	// PatternType is the meaning of the resource name: 3 literal, 4 prefix. From version 1,
-	// default 3.
+	// default 3. See the constants such as [fastcodec.PatternAny].
 	PatternType int8 `kafka:"PatternType 1+ = 3"`
 	// Principal is the principal that the rule applies to, such as User:alice; User:* for
 	// all.
@@ -65,9 +65,11 @@ type ResponseMatchingACLData struct {
 	// Host is the client address that the rule applies to; * for any.
 	Host []byte `kafka:"Host string"`
 	// Operation is the operation, such as 2 all, 3 read, 4 write, 5 create, 6 delete, 7
-	// alter, 8 describe or 9 cluster action.
+	// alter, 8 describe or 9 cluster action. See the constants such as
+	// [fastcodec.ACLOperationAny].
 	Operation int8
-	// PermissionType is the effect of the rule: 2 deny, 3 allow; deny takes precedence.
+	// PermissionType is the effect of the rule: 2 deny, 3 allow; deny takes precedence. See
+	// the constants such as [fastcodec.ACLPermissionAny].
 	PermissionType int8
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
@@ -83,6 +85,9 @@ func NewResponseMatchingACLData() ResponseMatchingACLData {
 
 // APIKey returns fastcodec.DeleteACLs.
 func (x *ResponseData) APIKey() fastcodec.APIKey { return fastcodec.DeleteACLs }
+
+// MessageName returns Kafka's name for the message, as layout.Named takes it.
+func (x *ResponseData) MessageName() string { return "DeleteAclsResponse" }
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field.

@@ -69,6 +69,9 @@ func NewRequestPartitionData() RequestPartitionData { return RequestPartitionDat
 // APIKey returns fastcodec.DeleteShareGroupState.
 func (x *RequestData) APIKey() fastcodec.APIKey { return fastcodec.DeleteShareGroupState }
 
+// MessageName returns Kafka's name for the message, as layout.Named takes it.
+func (x *RequestData) MessageName() string { return "DeleteShareGroupStateRequest" }
+
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field.
 func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {

@@ -47,7 +47,8 @@ func (m *Request) Parse(body []byte, version int16) error {
 }
 
 // ResourceTypeFilter is the resource type to match: 1 any, 2 topic, 3 group, 4 cluster,
-// 5 transactional ID, 6 delegation token, 7 user.
+// 5 transactional ID, 6 delegation token, 7 user. See the constants such as
+// [fastcodec.ACLResourceAny].
 func (m *Request) ResourceTypeFilter() int8 { return m.c.Int8(0) }
 
 // ResourceNameFilter is the resource name to match, in the way that PatternTypeFilter
@@ -55,7 +56,8 @@ func (m *Request) ResourceTypeFilter() int8 { return m.c.Int8(0) }
 func (m *Request) ResourceNameFilter() []byte { return m.c.Bytes(m.s[0], m.s[1]) }
 
 // PatternTypeFilter is the pattern type to match: 1 any, 2 all patterns that apply to
-// the name, 3 literal, 4 prefix. From version 1, default 3.
+// the name, 3 literal, 4 prefix. From version 1, default 3. See the constants such as
+// [fastcodec.PatternAny].
 func (m *Request) PatternTypeFilter() int8 {
 	if m.c.Version < 1 {
 		return 3
@@ -71,14 +73,18 @@ func (m *Request) PrincipalFilter() []byte { return m.c.Bytes(m.s[2], m.s[3]) }
 func (m *Request) HostFilter() []byte { return m.c.Bytes(m.s[4], m.s[5]) }
 
 // Operation is the operation to match, such as 1 any, 2 all, 3 read, 4 write, 5 create
-// or 6 delete.
+// or 6 delete. See the constants such as [fastcodec.ACLOperationAny].
 func (m *Request) Operation() int8 { return m.c.Int8(m.s[5]) }
 
-// PermissionType is the permission type to match: 1 any, 2 deny, 3 allow.
+// PermissionType is the permission type to match: 1 any, 2 deny, 3 allow. See the
+// constants such as [fastcodec.ACLPermissionAny].
 func (m *Request) PermissionType() int8 { return m.c.Int8(m.s[5] + 1) }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
 func (m *Request) UnknownTags() fastcodec.Tags { return m.c.TagsSince(2, m.s[5]+2, 0) }
+
+// MessageName returns Kafka's name for the message, as layout.Named takes it.
+func (m *Request) MessageName() string { return "DescribeAclsRequest" }
 
 // Version returns the version of the last Parse.
 func (m *Request) Version() int16 { return m.c.Version }

@@ -57,6 +57,9 @@ func (m *Response) Resources() ResponseResources {
 // UnknownTags returns the tagged fields that the schema of this version lacks.
 func (m *Response) UnknownTags() fastcodec.Tags { return m.c.TagsSince(2, m.s[4], 0) }
 
+// MessageName returns Kafka's name for the message, as layout.Named takes it.
+func (m *Response) MessageName() string { return "DescribeAclsResponse" }
+
 // Version returns the version of the last Parse.
 func (m *Response) Version() int16 { return m.c.Version }
 
@@ -85,14 +88,14 @@ type ResponseResource struct {
 }
 
 // ResourceType is the type of the resource: 2 topic, 3 group, 4 cluster, 5 transactional
-// ID, 6 delegation token, 7 user.
+// ID, 6 delegation token, 7 user. See the constants such as [fastcodec.ACLResourceAny].
 func (v ResponseResource) ResourceType() int8 { return v.m.Int8(v.s[0]) }
 
 // ResourceName is the name or the prefix of the resources; * for all of this type.
 func (v ResponseResource) ResourceName() []byte { return v.m.Bytes(v.s[1], v.s[2]) }
 
 // PatternType is the meaning of the resource name: 3 literal, 4 prefix. From version 1,
-// default 3.
+// default 3. See the constants such as [fastcodec.PatternAny].
 func (v ResponseResource) PatternType() int8 {
 	if v.m.Version < 1 {
 		return 3
@@ -155,10 +158,12 @@ func (v ResponseACL) Principal() []byte { return v.m.Bytes(v.s[0], v.s[1]) }
 func (v ResponseACL) Host() []byte { return v.m.Bytes(v.s[2], v.s[3]) }
 
 // Operation is the operation, such as 2 all, 3 read, 4 write, 5 create, 6 delete, 7
-// alter, 8 describe or 9 cluster action.
+// alter, 8 describe or 9 cluster action. See the constants such as
+// [fastcodec.ACLOperationAny].
 func (v ResponseACL) Operation() int8 { return v.m.Int8(v.s[3]) }
 
-// PermissionType is the effect of the rule: 2 deny, 3 allow; deny takes precedence.
+// PermissionType is the effect of the rule: 2 deny, 3 allow; deny takes precedence. See
+// the constants such as [fastcodec.ACLPermissionAny].
 func (v ResponseACL) PermissionType() int8 { return v.m.Int8(v.s[3] + 1) }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.

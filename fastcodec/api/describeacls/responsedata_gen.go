@@ -34,12 +34,12 @@ func NewResponseData() ResponseData { return ResponseData{ErrorMessage: []byte{}
 // defaults except for PatternType, which NewResponseResourceData sets.
 type ResponseResourceData struct {
 	// ResourceType is the type of the resource: 2 topic, 3 group, 4 cluster, 5 transactional
-	// ID, 6 delegation token, 7 user.
+	// ID, 6 delegation token, 7 user. See the constants such as [fastcodec.ACLResourceAny].
 	ResourceType int8
 	// ResourceName is the name or the prefix of the resources; * for all of this type.
 	ResourceName []byte `kafka:"ResourceName string"`
 	// PatternType is the meaning of the resource name: 3 literal, 4 prefix. From version 1,
-	// default 3.
+	// default 3. See the constants such as [fastcodec.PatternAny].
 	PatternType int8 `kafka:"PatternType 1+ = 3"`
 	// ACLs are the ACLs of the resource.
 	ACLs []ResponseACLData `kafka:"Acls"`
@@ -58,9 +58,11 @@ type ResponseACLData struct {
 	// Host is the client address that the rule applies to; * for any.
 	Host []byte `kafka:"Host string"`
 	// Operation is the operation, such as 2 all, 3 read, 4 write, 5 create, 6 delete, 7
-	// alter, 8 describe or 9 cluster action.
+	// alter, 8 describe or 9 cluster action. See the constants such as
+	// [fastcodec.ACLOperationAny].
 	Operation int8
-	// PermissionType is the effect of the rule: 2 deny, 3 allow; deny takes precedence.
+	// PermissionType is the effect of the rule: 2 deny, 3 allow; deny takes precedence. See
+	// the constants such as [fastcodec.ACLPermissionAny].
 	PermissionType int8
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
@@ -71,6 +73,9 @@ func NewResponseACLData() ResponseACLData { return ResponseACLData{} }
 
 // APIKey returns fastcodec.DescribeACLs.
 func (x *ResponseData) APIKey() fastcodec.APIKey { return fastcodec.DescribeACLs }
+
+// MessageName returns Kafka's name for the message, as layout.Named takes it.
+func (x *ResponseData) MessageName() string { return "DescribeAclsResponse" }
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field.

@@ -42,7 +42,8 @@ func (m *Request) Parse(body []byte, version int16) error {
 func (m *Request) IncludeClusterAuthorizedOperations() bool { return m.c.Bool(0) }
 
 // EndpointType is the type of the nodes to list: 1 brokers, 2 controllers; only
-// controllers can list controllers. From version 1, default 1.
+// controllers can list controllers. From version 1, default 1. See the constants such as
+// [fastcodec.EndpointBroker].
 func (m *Request) EndpointType() int8 {
 	if m.c.Version < 1 {
 		return 1
@@ -70,6 +71,9 @@ func (m *Request) UnknownTags() fastcodec.Tags {
 	}
 	return m.c.Tags(d, 0)
 }
+
+// MessageName returns Kafka's name for the message, as layout.Named takes it.
+func (m *Request) MessageName() string { return "DescribeClusterRequest" }
 
 // Version returns the version of the last Parse.
 func (m *Request) Version() int16 { return m.c.Version }

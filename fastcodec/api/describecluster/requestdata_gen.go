@@ -14,7 +14,8 @@ type RequestData struct {
 	// ClusterAuthorizedOperations.
 	IncludeClusterAuthorizedOperations bool
 	// EndpointType is the type of the nodes to list: 1 brokers, 2 controllers; only
-	// controllers can list controllers. From version 1, default 1.
+	// controllers can list controllers. From version 1, default 1. See the constants such as
+	// [fastcodec.EndpointBroker].
 	EndpointType int8 `kafka:"EndpointType 1+ = 1"`
 	// IncludeFencedBrokers reports whether to list fenced brokers, which do not serve
 	// clients. Version 2 only.
@@ -30,6 +31,9 @@ func NewRequestData() RequestData { return RequestData{EndpointType: 1} }
 
 // APIKey returns fastcodec.DescribeCluster.
 func (x *RequestData) APIKey() fastcodec.APIKey { return fastcodec.DescribeCluster }
+
+// MessageName returns Kafka's name for the message, as layout.Named takes it.
+func (x *RequestData) MessageName() string { return "DescribeClusterRequest" }
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field.

@@ -51,7 +51,7 @@ func (m *Response) ErrorCode() fastcodec.ErrorCode { return m.c.ErrorCode(4) }
 func (m *Response) ErrorMessage() []byte { return m.c.Bytes(m.s[0], m.s[1]) }
 
 // EndpointType is the type of the listed nodes: 1 brokers, 2 controllers. From version
-// 1, default 1.
+// 1, default 1. See the constants such as [fastcodec.EndpointBroker].
 func (m *Response) EndpointType() int8 {
 	if m.c.Version < 1 {
 		return 1
@@ -78,6 +78,9 @@ func (m *Response) ClusterAuthorizedOperations() int32 { return m.c.Int32(m.s[6]
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
 func (m *Response) UnknownTags() fastcodec.Tags { return m.c.Tags(m.s[6]+4, 0) }
+
+// MessageName returns Kafka's name for the message, as layout.Named takes it.
+func (m *Response) MessageName() string { return "DescribeClusterResponse" }
 
 // Version returns the version of the last Parse.
 func (m *Response) Version() int16 { return m.c.Version }

@@ -21,7 +21,7 @@ type ResponseData struct {
 	// ErrorMessage is the server's explanation of the error; null or empty if it gives none.
 	ErrorMessage []byte `kafka:"ErrorMessage string null = null"`
 	// EndpointType is the type of the listed nodes: 1 brokers, 2 controllers. From version
-	// 1, default 1.
+	// 1, default 1. See the constants such as [fastcodec.EndpointBroker].
 	EndpointType int8 `kafka:"EndpointType 1+ = 1"`
 	// ClusterID is the ID of the cluster; null if unknown.
 	ClusterID []byte `kafka:"ClusterId string"`
@@ -71,6 +71,9 @@ func NewResponseBrokerData() ResponseBrokerData { return ResponseBrokerData{} }
 
 // APIKey returns fastcodec.DescribeCluster.
 func (x *ResponseData) APIKey() fastcodec.APIKey { return fastcodec.DescribeCluster }
+
+// MessageName returns Kafka's name for the message, as layout.Named takes it.
+func (x *ResponseData) MessageName() string { return "DescribeClusterResponse" }
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field.

@@ -69,6 +69,9 @@ func (m *Request) IncludeDocumentation() bool {
 // UnknownTags returns the tagged fields that the schema of this version lacks.
 func (m *Request) UnknownTags() fastcodec.Tags { return m.c.TagsSince(4, m.s[2]+2, 0) }
 
+// MessageName returns Kafka's name for the message, as layout.Named takes it.
+func (m *Request) MessageName() string { return "DescribeConfigsRequest" }
+
 // Version returns the version of the last Parse.
 func (m *Request) Version() int16 { return m.c.Version }
 
@@ -97,7 +100,7 @@ type RequestResource struct {
 }
 
 // ResourceType is the type of the resource: 2 topic, 4 broker, 8 broker logger, 16
-// client metrics, 32 group.
+// client metrics, 32 group. See the constants such as [fastcodec.ConfigResourceTopic].
 func (v RequestResource) ResourceType() int8 { return v.m.Int8(v.s[0]) }
 
 // ResourceName is the name of the resource; for a broker its ID, or empty for the

@@ -29,7 +29,7 @@ func NewRequestData() RequestData { return RequestData{} }
 // except for ConfigurationKeys, which NewRequestResourceData sets.
 type RequestResourceData struct {
 	// ResourceType is the type of the resource: 2 topic, 4 broker, 8 broker logger, 16
-	// client metrics, 32 group.
+	// client metrics, 32 group. See the constants such as [fastcodec.ConfigResourceTopic].
 	ResourceType int8
 	// ResourceName is the name of the resource; for a broker its ID, or empty for the
 	// default of all brokers.
@@ -49,6 +49,9 @@ func NewRequestResourceData() RequestResourceData {
 
 // APIKey returns fastcodec.DescribeConfigs.
 func (x *RequestData) APIKey() fastcodec.APIKey { return fastcodec.DescribeConfigs }
+
+// MessageName returns Kafka's name for the message, as layout.Named takes it.
+func (x *RequestData) MessageName() string { return "DescribeConfigsRequest" }
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field.

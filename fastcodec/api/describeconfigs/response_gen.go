@@ -50,6 +50,9 @@ func (m *Response) Results() ResponseResults {
 // UnknownTags returns the tagged fields that the schema of this version lacks.
 func (m *Response) UnknownTags() fastcodec.Tags { return m.c.TagsSince(4, m.s[2], 0) }
 
+// MessageName returns Kafka's name for the message, as layout.Named takes it.
+func (m *Response) MessageName() string { return "DescribeConfigsResponse" }
+
 // Version returns the version of the last Parse.
 func (m *Response) Version() int16 { return m.c.Version }
 
@@ -85,7 +88,7 @@ func (v ResponseResult) ErrorCode() fastcodec.ErrorCode { return v.m.ErrorCode(v
 func (v ResponseResult) ErrorMessage() []byte { return v.m.Bytes(v.s[1], v.s[2]) }
 
 // ResourceType is the type of the resource: 2 topic, 4 broker, 8 broker logger, 16
-// client metrics, 32 group.
+// client metrics, 32 group. See the constants such as [fastcodec.ConfigResourceTopic].
 func (v ResponseResult) ResourceType() int8 { return v.m.Int8(v.s[2]) }
 
 // ResourceName is the name of the resource; for a broker its ID, or empty for the
@@ -164,6 +167,7 @@ func (v ResponseConfig) IsDefault() bool {
 
 // ConfigSource is the origin of the value, such as 1 topic, 2 broker, 3 default of all
 // brokers, 4 broker's properties file or 5 Kafka's default. From version 1, default -1.
+// See the constants such as [fastcodec.ConfigSourceTopic].
 func (v ResponseConfig) ConfigSource() int8 {
 	if v.m.Version < 1 {
 		return -1
@@ -183,7 +187,8 @@ func (v ResponseConfig) Synonyms() ResponseSynonyms {
 }
 
 // ConfigType is the data type: 1 boolean, 2 string, 3 int, 4 short, 5 long, 6 double, 7
-// list, 8 class, 9 password; 0 unknown. From version 3.
+// list, 8 class, 9 password; 0 unknown. From version 3. See the constants such as
+// [fastcodec.ConfigTypeBoolean].
 func (v ResponseConfig) ConfigType() int8 {
 	if v.m.Version < 3 {
 		return 0
@@ -250,7 +255,8 @@ func (v ResponseSynonym) Name() []byte { return v.m.Bytes(v.s[0], v.s[1]) }
 func (v ResponseSynonym) Value() []byte { return v.m.Bytes(v.s[2], v.s[3]) }
 
 // Source is the place, such as 1 topic, 2 broker, 3 default of all brokers, 4 broker's
-// properties file or 5 Kafka's default.
+// properties file or 5 Kafka's default. See the constants such as
+// [fastcodec.ConfigSourceTopic].
 func (v ResponseSynonym) Source() int8 { return v.m.Int8(v.s[3]) }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.

@@ -33,7 +33,7 @@ type ResponseResultData struct {
 	// ErrorMessage is the server's explanation of the error; null or empty if it gives none.
 	ErrorMessage []byte `kafka:"ErrorMessage string null"`
 	// ResourceType is the type of the resource: 2 topic, 4 broker, 8 broker logger, 16
-	// client metrics, 32 group.
+	// client metrics, 32 group. See the constants such as [fastcodec.ConfigResourceTopic].
 	ResourceType int8
 	// ResourceName is the name of the resource; for a broker its ID, or empty for the
 	// default of all brokers.
@@ -60,13 +60,15 @@ type ResponseConfigData struct {
 	IsDefault bool `kafka:"IsDefault 0"`
 	// ConfigSource is the origin of the value, such as 1 topic, 2 broker, 3 default of all
 	// brokers, 4 broker's properties file or 5 Kafka's default. From version 1, default -1.
+	// See the constants such as [fastcodec.ConfigSourceTopic].
 	ConfigSource int8 `kafka:"ConfigSource 1+ = -1 ignorable"`
 	// IsSensitive reports whether the value is secret, and therefore left out.
 	IsSensitive bool
 	// Synonyms are all places that set the value, in order of precedence. From version 1.
 	Synonyms []ResponseSynonymData `kafka:"Synonyms 1+ ignorable"`
 	// ConfigType is the data type: 1 boolean, 2 string, 3 int, 4 short, 5 long, 6 double, 7
-	// list, 8 class, 9 password; 0 unknown. From version 3.
+	// list, 8 class, 9 password; 0 unknown. From version 3. See the constants such as
+	// [fastcodec.ConfigTypeBoolean].
 	ConfigType int8 `kafka:"ConfigType 3+ ignorable"`
 	// Documentation is the documentation of the setting; null if it was not requested. From
 	// version 3.
@@ -93,7 +95,8 @@ type ResponseSynonymData struct {
 	// Value is the value at this place, as text; null if it is secret.
 	Value []byte `kafka:"Value string null"`
 	// Source is the place, such as 1 topic, 2 broker, 3 default of all brokers, 4 broker's
-	// properties file or 5 Kafka's default.
+	// properties file or 5 Kafka's default. See the constants such as
+	// [fastcodec.ConfigSourceTopic].
 	Source int8
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
@@ -104,6 +107,9 @@ func NewResponseSynonymData() ResponseSynonymData { return ResponseSynonymData{V
 
 // APIKey returns fastcodec.DescribeConfigs.
 func (x *ResponseData) APIKey() fastcodec.APIKey { return fastcodec.DescribeConfigs }
+
+// MessageName returns Kafka's name for the message, as layout.Named takes it.
+func (x *ResponseData) MessageName() string { return "DescribeConfigsResponse" }
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field.

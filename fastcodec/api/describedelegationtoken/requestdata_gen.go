@@ -40,6 +40,9 @@ func NewRequestOwnerData() RequestOwnerData { return RequestOwnerData{} }
 // APIKey returns fastcodec.DescribeDelegationToken.
 func (x *RequestData) APIKey() fastcodec.APIKey { return fastcodec.DescribeDelegationToken }
 
+// MessageName returns Kafka's name for the message, as layout.Named takes it.
+func (x *RequestData) MessageName() string { return "DescribeDelegationTokenRequest" }
+
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field.
 func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {

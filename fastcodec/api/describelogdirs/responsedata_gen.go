@@ -111,6 +111,9 @@ func NewResponsePartitionData() ResponsePartitionData { return ResponsePartition
 // APIKey returns fastcodec.DescribeLogDirs.
 func (x *ResponseData) APIKey() fastcodec.APIKey { return fastcodec.DescribeLogDirs }
 
+// MessageName returns Kafka's name for the message, as layout.Named takes it.
+func (x *ResponseData) MessageName() string { return "DescribeLogDirsResponse" }
+
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field.
 func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {

@@ -74,7 +74,8 @@ func NewResponseTopicData() ResponseTopicData {
 }
 
 // ResponsePartitionData is a ResponsePartition to write. Its zero value has Kafka's
-// defaults except for LeaderEpoch, which NewResponsePartitionData sets.
+// defaults except for LeaderEpoch, EligibleLeaderReplicas and LastKnownElr, which
+// NewResponsePartitionData sets.
 type ResponsePartitionData struct {
 	// ErrorCode is the error; 0 if there is none.
 	ErrorCode fastcodec.ErrorCode
@@ -107,7 +108,13 @@ type ResponsePartitionData struct {
 }
 
 // NewResponsePartitionData returns a ResponsePartitionData with Kafka's defaults.
-func NewResponsePartitionData() ResponsePartitionData { return ResponsePartitionData{LeaderEpoch: -1} }
+func NewResponsePartitionData() ResponsePartitionData {
+	return ResponsePartitionData{
+		LeaderEpoch:            -1,
+		EligibleLeaderReplicas: []int32{},
+		LastKnownElr:           []int32{},
+	}
+}
 
 // ResponseNextCursorData is a ResponseNextCursor to write. Its zero value has Kafka's
 // defaults.
@@ -125,6 +132,9 @@ func NewResponseNextCursorData() ResponseNextCursorData { return ResponseNextCur
 
 // APIKey returns fastcodec.DescribeTopicPartitions.
 func (x *ResponseData) APIKey() fastcodec.APIKey { return fastcodec.DescribeTopicPartitions }
+
+// MessageName returns Kafka's name for the message, as layout.Named takes it.
+func (x *ResponseData) MessageName() string { return "DescribeTopicPartitionsResponse" }
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field.

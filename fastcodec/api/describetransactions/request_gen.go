@@ -41,6 +41,9 @@ func (m *Request) TransactionalIDs() fastcodec.Strings { return m.c.Strings(m.s[
 // UnknownTags returns the tagged fields that the schema of this version lacks.
 func (m *Request) UnknownTags() fastcodec.Tags { return m.c.Tags(m.s[2], 0) }
 
+// MessageName returns Kafka's name for the message, as layout.Named takes it.
+func (m *Request) MessageName() string { return "DescribeTransactionsRequest" }
+
 // Version returns the version of the last Parse.
 func (m *Request) Version() int16 { return m.c.Version }
 

@@ -67,6 +67,9 @@ func NewResponseCredentialInfoData() ResponseCredentialInfoData { return Respons
 // APIKey returns fastcodec.DescribeUserScramCredentials.
 func (x *ResponseData) APIKey() fastcodec.APIKey { return fastcodec.DescribeUserScramCredentials }
 
+// MessageName returns Kafka's name for the message, as layout.Named takes it.
+func (x *ResponseData) MessageName() string { return "DescribeUserScramCredentialsResponse" }
+
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field.
 func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {

@@ -45,7 +45,8 @@ func (m *Request) Parse(body []byte, version int16) error {
 }
 
 // ElectionType is the type of election: 0 elects the preferred leader; 1 elects any live
-// replica, which can lose records. From version 1.
+// replica, which can lose records. From version 1. See the constants such as
+// [fastcodec.ElectionUnclean].
 func (m *Request) ElectionType() int8 {
 	if m.c.Version < 1 {
 		return 0
@@ -65,6 +66,9 @@ func (m *Request) TimeoutMs() int32 { return m.c.Int32(m.s[2]) }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
 func (m *Request) UnknownTags() fastcodec.Tags { return m.c.TagsSince(2, m.s[2]+4, 0) }
+
+// MessageName returns Kafka's name for the message, as layout.Named takes it.
+func (m *Request) MessageName() string { return "ElectLeadersRequest" }
 
 // Version returns the version of the last Parse.
 func (m *Request) Version() int16 { return m.c.Version }

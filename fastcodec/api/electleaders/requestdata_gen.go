@@ -13,7 +13,8 @@ import (
 // Topics and TimeoutMs, which NewRequestData sets.
 type RequestData struct {
 	// ElectionType is the type of election: 0 elects the preferred leader; 1 elects any live
-	// replica, which can lose records. From version 1.
+	// replica, which can lose records. From version 1. See the constants such as
+	// [fastcodec.ElectionUnclean].
 	ElectionType int8 `kafka:"ElectionType 1+"`
 	// Topics are the partitions that need an election, by topic; null for all. Kafka's
 	// TopicPartitions.
@@ -51,6 +52,9 @@ func NewRequestTopicData() RequestTopicData { return RequestTopicData{} }
 
 // APIKey returns fastcodec.ElectLeaders.
 func (x *RequestData) APIKey() fastcodec.APIKey { return fastcodec.ElectLeaders }
+
+// MessageName returns Kafka's name for the message, as layout.Named takes it.
+func (x *RequestData) MessageName() string { return "ElectLeadersRequest" }
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field.

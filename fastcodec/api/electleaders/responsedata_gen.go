@@ -81,6 +81,9 @@ func NewResponsePartitionData() ResponsePartitionData {
 // APIKey returns fastcodec.ElectLeaders.
 func (x *ResponseData) APIKey() fastcodec.APIKey { return fastcodec.ElectLeaders }
 
+// MessageName returns Kafka's name for the message, as layout.Named takes it.
+func (x *ResponseData) MessageName() string { return "ElectLeadersResponse" }
+
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field.
 func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {

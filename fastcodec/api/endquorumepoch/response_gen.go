@@ -75,6 +75,9 @@ func (m *Response) NodeEndpoints() ResponseNodeEndpoints {
 // UnknownTags returns the tagged fields that the schema of this version lacks.
 func (m *Response) UnknownTags() fastcodec.Tags { return m.c.TagsSince(1, m.s[2], 1) }
 
+// MessageName returns Kafka's name for the message, as layout.Named takes it.
+func (m *Response) MessageName() string { return "EndQuorumEpochResponse" }
+
 // Version returns the version of the last Parse.
 func (m *Response) Version() int16 { return m.c.Version }
 

@@ -45,6 +45,9 @@ func (m *DefaultPrincipal) TokenAuthenticated() bool { return m.c.Bool(m.s[3]) }
 // UnknownTags returns the tagged fields that the schema of this version lacks.
 func (m *DefaultPrincipal) UnknownTags() fastcodec.Tags { return m.c.Tags(m.s[3]+1, 0) }
 
+// MessageName returns Kafka's name for the message, as layout.Named takes it.
+func (m *DefaultPrincipal) MessageName() string { return "DefaultPrincipalData" }
+
 // Version returns the version of the last Parse.
 func (m *DefaultPrincipal) Version() int16 { return m.c.Version }
 

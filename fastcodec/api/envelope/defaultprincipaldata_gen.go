@@ -28,6 +28,9 @@ func NewDefaultPrincipalData() DefaultPrincipalData { return DefaultPrincipalDat
 // APIKey returns fastcodec.NoAPI.
 func (x *DefaultPrincipalData) APIKey() fastcodec.APIKey { return fastcodec.NoAPI }
 
+// MessageName returns Kafka's name for the message, as layout.Named takes it.
+func (x *DefaultPrincipalData) MessageName() string { return "DefaultPrincipalData" }
+
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field.
 func (x *DefaultPrincipalData) AppendTo(dst []byte, version int16) ([]byte, error) {

@@ -49,6 +49,9 @@ func (m *Response) ThrottleTimeMs() int32 { return m.c.Int32(10) }
 // UnknownTags returns the tagged fields that the schema of this version lacks.
 func (m *Response) UnknownTags() fastcodec.Tags { return m.c.TagsSince(2, 14, 0) }
 
+// MessageName returns Kafka's name for the message, as layout.Named takes it.
+func (m *Response) MessageName() string { return "ExpireDelegationTokenResponse" }
+
 // Version returns the version of the last Parse.
 func (m *Response) Version() int16 { return m.c.Version }
 

@@ -133,7 +133,7 @@ func (m *Request) MaxBytes() int32 {
 }
 
 // IsolationLevel is the isolation level: 0 for all records, 1 for committed records
-// only. From version 4.
+// only. From version 4. See the constants such as [fastcodec.IsolationReadCommitted].
 func (m *Request) IsolationLevel() int8 {
 	if m.c.Version < 4 {
 		return 0
@@ -206,6 +206,9 @@ func (m *Request) UnknownTags() fastcodec.Tags {
 	}
 	return m.c.Tags(m.s[5], known)
 }
+
+// MessageName returns Kafka's name for the message, as layout.Named takes it.
+func (m *Request) MessageName() string { return "FetchRequest" }
 
 // Version returns the version of the last Parse.
 func (m *Request) Version() int16 { return m.c.Version }

@@ -30,7 +30,7 @@ type RequestData struct {
 	// exceed it. From version 3, default 2147483647.
 	MaxBytes int32 `kafka:"MaxBytes 3+ = 2147483647 ignorable"`
 	// IsolationLevel is the isolation level: 0 for all records, 1 for committed records
-	// only. From version 4.
+	// only. From version 4. See the constants such as [fastcodec.IsolationReadCommitted].
 	IsolationLevel int8 `kafka:"IsolationLevel 4+ ignorable"`
 	// SessionID is the ID of the fetch session to continue; 0 for none or a new one. From
 	// version 7.
@@ -174,6 +174,9 @@ func NewRequestForgottenTopicData() RequestForgottenTopicData { return RequestFo
 
 // APIKey returns fastcodec.Fetch.
 func (x *RequestData) APIKey() fastcodec.APIKey { return fastcodec.Fetch }
+
+// MessageName returns Kafka's name for the message, as layout.Named takes it.
+func (x *RequestData) MessageName() string { return "FetchRequest" }
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field.

@@ -69,7 +69,7 @@ func NewResponseTopicData() ResponseTopicData { return ResponseTopicData{} }
 
 // ResponsePartitionData is a ResponsePartition to write. Its zero value has Kafka's
 // defaults except for LastStableOffset, LogStartOffset, DivergingEpoch, CurrentLeader,
-// SnapshotID, AbortedTransactions and PreferredReadReplica, which
+// SnapshotID, AbortedTransactions, PreferredReadReplica and Records, which
 // NewResponsePartitionData sets.
 type ResponsePartitionData struct {
 	// Partition is the number of the partition, counted from 0 within its topic. Kafka's
@@ -120,6 +120,7 @@ func NewResponsePartitionData() ResponsePartitionData {
 		SnapshotID:           NewResponseSnapshotIDData(),
 		AbortedTransactions:  []ResponseAbortedTransactionData{},
 		PreferredReadReplica: -1,
+		Records:              []byte{},
 	}
 }
 
@@ -228,6 +229,9 @@ func NewResponseNodeEndpointData() ResponseNodeEndpointData { return ResponseNod
 
 // APIKey returns fastcodec.Fetch.
 func (x *ResponseData) APIKey() fastcodec.APIKey { return fastcodec.Fetch }
+
+// MessageName returns Kafka's name for the message, as layout.Named takes it.
+func (x *ResponseData) MessageName() string { return "FetchResponse" }
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field.

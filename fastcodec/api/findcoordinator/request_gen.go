@@ -52,7 +52,7 @@ func (m *Request) Key() []byte {
 }
 
 // KeyType is the type of the keys: 0 group IDs, 1 transactional IDs, 2 share partitions.
-// From version 1.
+// From version 1. See the constants such as [fastcodec.CoordinatorTransaction].
 func (m *Request) KeyType() int8 {
 	if m.c.Version < 1 {
 		return 0
@@ -71,6 +71,9 @@ func (m *Request) CoordinatorKeys() fastcodec.Strings {
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
 func (m *Request) UnknownTags() fastcodec.Tags { return m.c.TagsSince(3, m.s[4], 0) }
+
+// MessageName returns Kafka's name for the message, as layout.Named takes it.
+func (m *Request) MessageName() string { return "FindCoordinatorRequest" }
 
 // Version returns the version of the last Parse.
 func (m *Request) Version() int16 { return m.c.Version }

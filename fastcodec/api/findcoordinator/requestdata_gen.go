@@ -12,7 +12,7 @@ type RequestData struct {
 	// Key is the group ID or transactional ID to find the coordinator of. Up to version 3.
 	Key []byte `kafka:"Key string 0-3"`
 	// KeyType is the type of the keys: 0 group IDs, 1 transactional IDs, 2 share partitions.
-	// From version 1.
+	// From version 1. See the constants such as [fastcodec.CoordinatorTransaction].
 	KeyType int8 `kafka:"KeyType 1+"`
 	// CoordinatorKeys are the group IDs or transactional IDs to find the coordinators of;
 	// GROUP:TOPICID:PARTITION for share partitions. From version 4.
@@ -28,6 +28,9 @@ func NewRequestData() RequestData { return RequestData{} }
 
 // APIKey returns fastcodec.FindCoordinator.
 func (x *RequestData) APIKey() fastcodec.APIKey { return fastcodec.FindCoordinator }
+
+// MessageName returns Kafka's name for the message, as layout.Named takes it.
+func (x *RequestData) MessageName() string { return "FindCoordinatorRequest" }
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field.

@@ -42,6 +42,9 @@ func (m *Request) ClientInstanceID() fastcodec.UUID { return m.c.UUID(0) }
 // UnknownTags returns the tagged fields that the schema of this version lacks.
 func (m *Request) UnknownTags() fastcodec.Tags { return m.c.Tags(16, 0) }
 
+// MessageName returns Kafka's name for the message, as layout.Named takes it.
+func (m *Request) MessageName() string { return "GetTelemetrySubscriptionsRequest" }
+
 // Version returns the version of the last Parse.
 func (m *Request) Version() int16 { return m.c.Version }
 

@@ -32,6 +32,9 @@ func NewRequestData() RequestData { return RequestData{} }
 // APIKey returns fastcodec.Heartbeat.
 func (x *RequestData) APIKey() fastcodec.APIKey { return fastcodec.Heartbeat }
 
+// MessageName returns Kafka's name for the message, as layout.Named takes it.
+func (x *RequestData) MessageName() string { return "HeartbeatRequest" }
+
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field.
 func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {

@@ -55,6 +55,9 @@ func (m *Request) ValidateOnly() bool { return m.c.Bool(m.s[2]) }
 // UnknownTags returns the tagged fields that the schema of this version lacks.
 func (m *Request) UnknownTags() fastcodec.Tags { return m.c.TagsSince(1, m.s[2]+1, 0) }
 
+// MessageName returns Kafka's name for the message, as layout.Named takes it.
+func (m *Request) MessageName() string { return "IncrementalAlterConfigsRequest" }
+
 // Version returns the version of the last Parse.
 func (m *Request) Version() int16 { return m.c.Version }
 
@@ -83,7 +86,7 @@ type RequestResource struct {
 }
 
 // ResourceType is the type of the resource: 2 topic, 4 broker, 8 broker logger, 16
-// client metrics, 32 group.
+// client metrics, 32 group. See the constants such as [fastcodec.ConfigResourceTopic].
 func (v RequestResource) ResourceType() int8 { return v.m.Int8(v.s[0]) }
 
 // ResourceName is the name of the resource; for a broker its ID, or empty for the
@@ -140,7 +143,8 @@ type RequestConfig struct {
 func (v RequestConfig) Name() []byte { return v.m.Bytes(v.s[0], v.s[1]) }
 
 // ConfigOperation is the change: 0 set the value, 1 return to the default, 2 add to a
-// list, 3 remove from a list.
+// list, 3 remove from a list. See the constants such as
+// [fastcodec.ConfigOperationDelete].
 func (v RequestConfig) ConfigOperation() int8 { return v.m.Int8(v.s[1]) }
 
 // Value is the value to set, add or remove, as text; null to return to the default.

@@ -28,7 +28,7 @@ func NewRequestData() RequestData { return RequestData{} }
 // defaults.
 type RequestResourceData struct {
 	// ResourceType is the type of the resource: 2 topic, 4 broker, 8 broker logger, 16
-	// client metrics, 32 group.
+	// client metrics, 32 group. See the constants such as [fastcodec.ConfigResourceTopic].
 	ResourceType int8
 	// ResourceName is the name of the resource; for a broker its ID, or empty for the
 	// default of all brokers.
@@ -48,7 +48,8 @@ type RequestConfigData struct {
 	// Name is the name of the setting, such as retention.ms.
 	Name []byte `kafka:"Name string"`
 	// ConfigOperation is the change: 0 set the value, 1 return to the default, 2 add to a
-	// list, 3 remove from a list.
+	// list, 3 remove from a list. See the constants such as
+	// [fastcodec.ConfigOperationDelete].
 	ConfigOperation int8
 	// Value is the value to set, add or remove, as text; null to return to the default.
 	Value []byte `kafka:"Value string null"`
@@ -61,6 +62,9 @@ func NewRequestConfigData() RequestConfigData { return RequestConfigData{Value: 
 
 // APIKey returns fastcodec.IncrementalAlterConfigs.
 func (x *RequestData) APIKey() fastcodec.APIKey { return fastcodec.IncrementalAlterConfigs }
+
+// MessageName returns Kafka's name for the message, as layout.Named takes it.
+func (x *RequestData) MessageName() string { return "IncrementalAlterConfigsRequest" }
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field.

@@ -33,7 +33,7 @@ type ResponseResponseData struct {
 	// ErrorMessage is the server's explanation of the error; null or empty if it gives none.
 	ErrorMessage []byte `kafka:"ErrorMessage string null"`
 	// ResourceType is the type of the resource: 2 topic, 4 broker, 8 broker logger, 16
-	// client metrics, 32 group.
+	// client metrics, 32 group. See the constants such as [fastcodec.ConfigResourceTopic].
 	ResourceType int8
 	// ResourceName is the name of the resource; for a broker its ID, or empty for the
 	// default of all brokers.
@@ -49,6 +49,9 @@ func NewResponseResponseData() ResponseResponseData {
 
 // APIKey returns fastcodec.IncrementalAlterConfigs.
 func (x *ResponseData) APIKey() fastcodec.APIKey { return fastcodec.IncrementalAlterConfigs }
+
+// MessageName returns Kafka's name for the message, as layout.Named takes it.
+func (x *ResponseData) MessageName() string { return "IncrementalAlterConfigsResponse" }
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field.

@@ -104,6 +104,9 @@ func (m *Request) UnknownTags() fastcodec.Tags {
 	return m.c.Tags(m.s[1]+d, 0)
 }
 
+// MessageName returns Kafka's name for the message, as layout.Named takes it.
+func (m *Request) MessageName() string { return "InitProducerIdRequest" }
+
 // Version returns the version of the last Parse.
 func (m *Request) Version() int16 { return m.c.Version }
 

@@ -82,6 +82,9 @@ func (m *Response) UnknownTags() fastcodec.Tags {
 	return m.c.Tags(d, 0)
 }
 
+// MessageName returns Kafka's name for the message, as layout.Named takes it.
+func (m *Response) MessageName() string { return "InitProducerIdResponse" }
+
 // Version returns the version of the last Parse.
 func (m *Response) Version() int16 { return m.c.Version }
 

@@ -47,6 +47,9 @@ func NewResponseMemberData() ResponseMemberData { return ResponseMemberData{Grou
 // APIKey returns fastcodec.LeaveGroup.
 func (x *ResponseData) APIKey() fastcodec.APIKey { return fastcodec.LeaveGroup }
 
+// MessageName returns Kafka's name for the message, as layout.Named takes it.
+func (x *ResponseData) MessageName() string { return "LeaveGroupResponse" }
+
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field.
 func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {

@@ -38,7 +38,8 @@ func (m *Request) Parse(body []byte, version int16) error {
 }
 
 // ResourceTypes are the types to list: 2 topic, 4 broker, 8 broker logger, 16 client
-// metrics, 32 group; empty for all. Version 1 only.
+// metrics, 32 group; empty for all. Version 1 only. See the constants such as
+// [fastcodec.ConfigResourceTopic].
 func (m *Request) ResourceTypes() fastcodec.Int8s {
 	if m.c.Version < 1 {
 		return fastcodec.Int8s{Wire: view.Empty}
@@ -48,6 +49,9 @@ func (m *Request) ResourceTypes() fastcodec.Int8s {
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
 func (m *Request) UnknownTags() fastcodec.Tags { return m.c.Tags(m.s[1], 0) }
+
+// MessageName returns Kafka's name for the message, as layout.Named takes it.
+func (m *Request) MessageName() string { return "ListConfigResourcesRequest" }
 
 // Version returns the version of the last Parse.
 func (m *Request) Version() int16 { return m.c.Version }

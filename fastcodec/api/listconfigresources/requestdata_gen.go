@@ -10,7 +10,8 @@ import (
 // RequestData is a Request to write. Its zero value has Kafka's defaults.
 type RequestData struct {
 	// ResourceTypes are the types to list: 2 topic, 4 broker, 8 broker logger, 16 client
-	// metrics, 32 group; empty for all. Version 1 only.
+	// metrics, 32 group; empty for all. Version 1 only. See the constants such as
+	// [fastcodec.ConfigResourceTopic].
 	ResourceTypes []int8 `kafka:"ResourceTypes 1+"`
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
@@ -23,6 +24,9 @@ func NewRequestData() RequestData { return RequestData{} }
 
 // APIKey returns fastcodec.ListConfigResources.
 func (x *RequestData) APIKey() fastcodec.APIKey { return fastcodec.ListConfigResources }
+
+// MessageName returns Kafka's name for the message, as layout.Named takes it.
+func (x *RequestData) MessageName() string { return "ListConfigResourcesRequest" }
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field.

@@ -50,6 +50,9 @@ func (m *Response) ConfigResources() ResponseConfigResources {
 // UnknownTags returns the tagged fields that the schema of this version lacks.
 func (m *Response) UnknownTags() fastcodec.Tags { return m.c.Tags(m.s[2], 0) }
 
+// MessageName returns Kafka's name for the message, as layout.Named takes it.
+func (m *Response) MessageName() string { return "ListConfigResourcesResponse" }
+
 // Version returns the version of the last Parse.
 func (m *Response) Version() int16 { return m.c.Version }
 
@@ -80,7 +83,8 @@ type ResponseConfigResource struct {
 func (v ResponseConfigResource) ResourceName() []byte { return v.m.Bytes(v.s[0], v.s[1]) }
 
 // ResourceType is the type of the resource: 2 topic, 4 broker, 8 broker logger, 16
-// client metrics, 32 group. Version 1 only, default 16.
+// client metrics, 32 group. Version 1 only, default 16. See the constants such as
+// [fastcodec.ConfigResourceTopic].
 func (v ResponseConfigResource) ResourceType() int8 {
 	if v.m.Version < 1 {
 		return 16

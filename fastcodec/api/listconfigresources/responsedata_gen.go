@@ -34,7 +34,8 @@ type ResponseConfigResourceData struct {
 	// of the broker.
 	ResourceName []byte `kafka:"ResourceName string"`
 	// ResourceType is the type of the resource: 2 topic, 4 broker, 8 broker logger, 16
-	// client metrics, 32 group. Version 1 only, default 16.
+	// client metrics, 32 group. Version 1 only, default 16. See the constants such as
+	// [fastcodec.ConfigResourceTopic].
 	ResourceType int8 `kafka:"ResourceType 1+ = 16 ignorable"`
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
@@ -48,6 +49,9 @@ func NewResponseConfigResourceData() ResponseConfigResourceData {
 
 // APIKey returns fastcodec.ListConfigResources.
 func (x *ResponseData) APIKey() fastcodec.APIKey { return fastcodec.ListConfigResources }
+
+// MessageName returns Kafka's name for the message, as layout.Named takes it.
+func (x *ResponseData) MessageName() string { return "ListConfigResourcesResponse" }
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field.

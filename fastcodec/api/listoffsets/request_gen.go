@@ -64,7 +64,8 @@ func (m *Request) Partitions() iter.Seq[RequestPartition] {
 func (m *Request) ReplicaID() int32 { return m.c.Int32(0) }
 
 // IsolationLevel is the isolation level: the latest offset is the high watermark for 0,
-// the last stable offset for 1. From version 2.
+// the last stable offset for 1. From version 2. See the constants such as
+// [fastcodec.IsolationReadCommitted].
 func (m *Request) IsolationLevel() int8 {
 	if m.c.Version < 2 {
 		return 0
@@ -96,6 +97,9 @@ func (m *Request) UnknownTags() fastcodec.Tags {
 	}
 	return m.c.Tags(m.s[2]+d, 0)
 }
+
+// MessageName returns Kafka's name for the message, as layout.Named takes it.
+func (m *Request) MessageName() string { return "ListOffsetsRequest" }
 
 // Version returns the version of the last Parse.
 func (m *Request) Version() int16 { return m.c.Version }
@@ -192,7 +196,8 @@ func (v RequestPartition) CurrentLeaderEpoch() int32 {
 }
 
 // Timestamp is the timestamp to find, in Unix ms; or -1 latest, -2 earliest, -3 newest
-// record, -4 earliest local, -5 latest remote, -6 next to upload.
+// record, -4 earliest local, -5 latest remote, -6 next to upload. See the constants such
+// as [fastcodec.TimestampEarliest].
 func (v RequestPartition) Timestamp() int64 {
 	d := uint32(4)
 	if v.m.Version >= 4 {

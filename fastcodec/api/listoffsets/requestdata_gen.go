@@ -14,7 +14,8 @@ type RequestData struct {
 	// ReplicaID is the broker that sends the request; -1 for clients, -2 for debugging.
 	ReplicaID int32 `kafka:"ReplicaId"`
 	// IsolationLevel is the isolation level: the latest offset is the high watermark for 0,
-	// the last stable offset for 1. From version 2.
+	// the last stable offset for 1. From version 2. See the constants such as
+	// [fastcodec.IsolationReadCommitted].
 	IsolationLevel int8 `kafka:"IsolationLevel 2+"`
 	// Topics are the topics, with the partitions to search.
 	Topics []RequestTopicData
@@ -69,7 +70,8 @@ type RequestPartitionData struct {
 	// receiver knows another; -1 to skip this check. From version 4, default -1.
 	CurrentLeaderEpoch int32 `kafka:"CurrentLeaderEpoch 4+ = -1 ignorable"`
 	// Timestamp is the timestamp to find, in Unix ms; or -1 latest, -2 earliest, -3 newest
-	// record, -4 earliest local, -5 latest remote, -6 next to upload.
+	// record, -4 earliest local, -5 latest remote, -6 next to upload. See the constants such
+	// as [fastcodec.TimestampEarliest].
 	Timestamp int64
 	// MaxNumOffsets is the maximum number of offsets to return. Version 0 only, default 1.
 	MaxNumOffsets int32 `kafka:"MaxNumOffsets 0 = 1"`
@@ -87,6 +89,9 @@ func NewRequestPartitionData() RequestPartitionData {
 
 // APIKey returns fastcodec.ListOffsets.
 func (x *RequestData) APIKey() fastcodec.APIKey { return fastcodec.ListOffsets }
+
+// MessageName returns Kafka's name for the message, as layout.Named takes it.
+func (x *RequestData) MessageName() string { return "ListOffsetsRequest" }
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field.

@@ -52,6 +52,9 @@ func NewResponseTransactionStateData() ResponseTransactionStateData {
 // APIKey returns fastcodec.ListTransactions.
 func (x *ResponseData) APIKey() fastcodec.APIKey { return fastcodec.ListTransactions }
 
+// MessageName returns Kafka's name for the message, as layout.Named takes it.
+func (x *ResponseData) MessageName() string { return "ListTransactionsResponse" }
+
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field.
 func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {

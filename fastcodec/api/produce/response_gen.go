@@ -91,6 +91,9 @@ func (m *Response) UnknownTags() fastcodec.Tags {
 	return m.c.Tags(m.s[2]+4, known)
 }
 
+// MessageName returns Kafka's name for the message, as layout.Named takes it.
+func (m *Response) MessageName() string { return "ProduceResponse" }
+
 // Version returns the version of the last Parse.
 func (m *Response) Version() int16 { return m.c.Version }
 

@@ -41,6 +41,9 @@ func (m *Response) ErrorCode() fastcodec.ErrorCode { return m.c.ErrorCode(4) }
 // UnknownTags returns the tagged fields that the schema of this version lacks.
 func (m *Response) UnknownTags() fastcodec.Tags { return m.c.Tags(6, 0) }
 
+// MessageName returns Kafka's name for the message, as layout.Named takes it.
+func (m *Response) MessageName() string { return "PushTelemetryResponse" }
+
 // Version returns the version of the last Parse.
 func (m *Response) Version() int16 { return m.c.Version }
 

@@ -65,6 +65,9 @@ func (m *Request) Topics() RequestTopics {
 // UnknownTags returns the tagged fields that the schema of this version lacks.
 func (m *Request) UnknownTags() fastcodec.Tags { return m.c.Tags(m.s[4], 0) }
 
+// MessageName returns Kafka's name for the message, as layout.Named takes it.
+func (m *Request) MessageName() string { return "ReadShareGroupStateSummaryRequest" }
+
 // Version returns the version of the last Parse.
 func (m *Request) Version() int16 { return m.c.Version }
 

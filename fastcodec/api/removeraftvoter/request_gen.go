@@ -49,6 +49,9 @@ func (m *Request) VoterDirectoryID() fastcodec.UUID { return m.c.UUID(m.s[1] + 4
 // UnknownTags returns the tagged fields that the schema of this version lacks.
 func (m *Request) UnknownTags() fastcodec.Tags { return m.c.Tags(m.s[1]+20, 0) }
 
+// MessageName returns Kafka's name for the message, as layout.Named takes it.
+func (m *Request) MessageName() string { return "RemoveRaftVoterRequest" }
+
 // Version returns the version of the last Parse.
 func (m *Request) Version() int16 { return m.c.Version }
 

@@ -42,6 +42,9 @@ func (m *Request) Mechanism() []byte { return m.c.Bytes(m.s[0], m.s[1]) }
 // UnknownTags returns the tagged fields that the schema of this version lacks.
 func (m *Request) UnknownTags() fastcodec.Tags { return fastcodec.Tags{} }
 
+// MessageName returns Kafka's name for the message, as layout.Named takes it.
+func (m *Request) MessageName() string { return "SaslHandshakeRequest" }
+
 // Version returns the version of the last Parse.
 func (m *Request) Version() int16 { return m.c.Version }
 

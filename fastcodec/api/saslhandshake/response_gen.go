@@ -41,6 +41,9 @@ func (m *Response) Mechanisms() fastcodec.Strings { return m.c.Strings(m.s[0], m
 // UnknownTags returns the tagged fields that the schema of this version lacks.
 func (m *Response) UnknownTags() fastcodec.Tags { return fastcodec.Tags{} }
 
+// MessageName returns Kafka's name for the message, as layout.Named takes it.
+func (m *Response) MessageName() string { return "SaslHandshakeResponse" }
+
 // Version returns the version of the last Parse.
 func (m *Response) Version() int16 { return m.c.Version }
 

@@ -83,6 +83,9 @@ func (m *Request) Topics() RequestTopics {
 // UnknownTags returns the tagged fields that the schema of this version lacks.
 func (m *Request) UnknownTags() fastcodec.Tags { return m.c.Tags(m.s[6], 0) }
 
+// MessageName returns Kafka's name for the message, as layout.Named takes it.
+func (m *Request) MessageName() string { return "ShareAcknowledgeRequest" }
+
 // Version returns the version of the last Parse.
 func (m *Request) Version() int16 { return m.c.Version }
 
@@ -221,7 +224,8 @@ func (v RequestAcknowledgementBatch) FirstOffset() int64 { return v.m.Int64(v.s[
 func (v RequestAcknowledgementBatch) LastOffset() int64 { return v.m.Int64(v.s[0] + 8) }
 
 // AcknowledgeTypes are the outcomes, one per offset or one for all: 0 no record, 1
-// accepted, 2 released, 3 rejected, 4 lock renewed.
+// accepted, 2 released, 3 rejected, 4 lock renewed. See the constants such as
+// [fastcodec.AcknowledgeAccept].
 func (v RequestAcknowledgementBatch) AcknowledgeTypes() fastcodec.Int8s {
 	return fastcodec.Int8s{Wire: v.m.Bytes(v.s[1], v.s[2])}
 }

@@ -85,7 +85,8 @@ type RequestAcknowledgementBatchData struct {
 	// LastOffset is the offset of the last record.
 	LastOffset int64
 	// AcknowledgeTypes are the outcomes, one per offset or one for all: 0 no record, 1
-	// accepted, 2 released, 3 rejected, 4 lock renewed.
+	// accepted, 2 released, 3 rejected, 4 lock renewed. See the constants such as
+	// [fastcodec.AcknowledgeAccept].
 	AcknowledgeTypes []int8
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
@@ -99,6 +100,9 @@ func NewRequestAcknowledgementBatchData() RequestAcknowledgementBatchData {
 
 // APIKey returns fastcodec.ShareAcknowledge.
 func (x *RequestData) APIKey() fastcodec.APIKey { return fastcodec.ShareAcknowledge }
+
+// MessageName returns Kafka's name for the message, as layout.Named takes it.
+func (x *RequestData) MessageName() string { return "ShareAcknowledgeRequest" }
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field.

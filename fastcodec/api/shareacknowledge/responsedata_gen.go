@@ -121,6 +121,9 @@ func NewResponseNodeEndpointData() ResponseNodeEndpointData { return ResponseNod
 // APIKey returns fastcodec.ShareAcknowledge.
 func (x *ResponseData) APIKey() fastcodec.APIKey { return fastcodec.ShareAcknowledge }
 
+// MessageName returns Kafka's name for the message, as layout.Named takes it.
+func (x *ResponseData) MessageName() string { return "ShareAcknowledgeResponse" }
+
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field.
 func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {

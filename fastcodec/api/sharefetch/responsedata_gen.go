@@ -64,7 +64,7 @@ type ResponseTopicData struct {
 func NewResponseTopicData() ResponseTopicData { return ResponseTopicData{} }
 
 // ResponsePartitionData is a ResponsePartition to write. Its zero value has Kafka's
-// defaults.
+// defaults except for Records, which NewResponsePartitionData sets.
 type ResponsePartitionData struct {
 	// Partition is the number of the partition, counted from 0 within its topic. Kafka's
 	// PartitionIndex.
@@ -91,7 +91,9 @@ type ResponsePartitionData struct {
 }
 
 // NewResponsePartitionData returns a ResponsePartitionData with Kafka's defaults.
-func NewResponsePartitionData() ResponsePartitionData { return ResponsePartitionData{} }
+func NewResponsePartitionData() ResponsePartitionData {
+	return ResponsePartitionData{Records: []byte{}}
+}
 
 // ResponseCurrentLeaderData is a ResponseCurrentLeader to write. Its zero value has
 // Kafka's defaults.
@@ -147,6 +149,9 @@ func NewResponseNodeEndpointData() ResponseNodeEndpointData { return ResponseNod
 
 // APIKey returns fastcodec.ShareFetch.
 func (x *ResponseData) APIKey() fastcodec.APIKey { return fastcodec.ShareFetch }
+
+// MessageName returns Kafka's name for the message, as layout.Named takes it.
+func (x *ResponseData) MessageName() string { return "ShareFetchResponse" }
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field.

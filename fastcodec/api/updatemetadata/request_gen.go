@@ -153,6 +153,9 @@ func (m *Request) UnknownTags() fastcodec.Tags {
 	return m.c.Tags(m.s[6], known)
 }
 
+// MessageName returns Kafka's name for the message, as layout.Named takes it.
+func (m *Request) MessageName() string { return "UpdateMetadataRequest" }
+
 // Version returns the version of the last Parse.
 func (m *Request) Version() int16 { return m.c.Version }
 

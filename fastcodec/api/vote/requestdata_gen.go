@@ -90,6 +90,9 @@ func NewRequestPartitionData() RequestPartitionData { return RequestPartitionDat
 // APIKey returns fastcodec.Vote.
 func (x *RequestData) APIKey() fastcodec.APIKey { return fastcodec.Vote }
 
+// MessageName returns Kafka's name for the message, as layout.Named takes it.
+func (x *RequestData) MessageName() string { return "VoteRequest" }
+
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field.
 func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {

@@ -101,6 +101,9 @@ func NewRequestStateBatchData() RequestStateBatchData { return RequestStateBatch
 // APIKey returns fastcodec.WriteShareGroupState.
 func (x *RequestData) APIKey() fastcodec.APIKey { return fastcodec.WriteShareGroupState }
 
+// MessageName returns Kafka's name for the message, as layout.Named takes it.
+func (x *RequestData) MessageName() string { return "WriteShareGroupStateRequest" }
+
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field.
 func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {

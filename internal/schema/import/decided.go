@@ -41,7 +41,11 @@ var decidedConflicts = []conflict{
 var topics = map[string]string{
 	"kafka-group-coordinator": "__consumer_offsets", "kafka-transaction-coordinator": "__transaction_state",
 	"kafka-share-coordinator": "__share_group_state", "kafka-metadata": "__cluster_metadata",
+	"kafka-storage": "__remote_log_metadata",
 }
+
+// schemaFolders lists the folders in which jars have their schemas.
+var schemaFolders = []string{"common/message/", "common/metadata/", "message/"}
 
 // ignoredKeywords lists keywords that affect neither the encoding nor names.
 var ignoredKeywords = []string{"about", "deprecatedVersions", "zeroCopy"}

@@ -265,31 +265,71 @@ decided rename: D S[].C was B in 2.0
 
 // TestMarksAreInTheNotation compares marks.tsv with the files in internal/schema/apis.
 func TestMarksAreInTheNotation(t *testing.T) {
+	apis, err := schema.Load()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, name := range schema.Topics() {
+		a, err := schema.Topic(name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		apis = append(apis, a)
+	}
 	rows := readMarks(marksTable)
 	if len(rows) < 100 {
 		t.Errorf("%d rows", len(rows))
 	}
 	for _, row := range rows {
-		m, err := schema.ByName(row.message)
-		if err != nil {
-			t.Error(err)
-			continue
+		used := false
+		for _, a := range apis {
+			for _, m := range a.Messages {
+				used = used || row.message == m.Name && row.path == wholeMessage && len(m.Lists) == len(row.marks)
+				for _, f := range row.fields(m) {
+					used = true
+					for _, text := range row.marks {
+						if text != noMark && !slices.Contains(f.Marks(), text) {
+							t.Errorf("%s %s isn't marked %s", m.Name, row.path, text)
+						}
+					}
+				}
+			}
 		}
-		f := fieldAt(m.Root, row.path)
-		if f == nil {
+		if !used {
 			t.Errorf("%s has no field %s", row.message, row.path)
-			continue
 		}
-		for _, text := range row.marks {
-			probe := schema.Field{Name: f.Name, Versions: f.Versions, Tag: -1}
-			if err := probe.Mark(text); err != nil {
-				t.Errorf("%s %s: %v", row.message, row.path, err)
-				continue
-			}
-			if probe.Endpoint != f.Endpoint && probe.Entities == nil || probe.Entities != nil && !slices.Contains(f.Entities, probe.Entities[0]) {
-				t.Errorf("%s %s isn't marked %s", row.message, row.path, text)
-			}
-		}
+	}
+	if err := askForMarks(apis); err != nil {
+		t.Error(err)
+	}
+}
+
+func TestNewFieldsThatMayNeedAMarkAreAskedFor(t *testing.T) {
+	a, err := schema.ParseAPI("new", []byte(`api 999 New
+request 0
+  SourceId  uuid
+  TopicId   uuid       topic-id
+  Groups    []string?  group
+  Proof     bytes
+  Count     int32
+response 0
+  ThrottleMs   int32
+  MirrorError  int16
+  Results      []Result
+    ErrorCode  int16  error-code
+`))
+	if err != nil {
+		t.Fatal(err)
+	}
+	const want = `for:
+NewRequest	SourceId	topic-id?
+NewRequest	Groups[]	all-if-null?
+NewRequest	Proof	secret?
+NewResponse	ThrottleMs	throttle-time?
+NewResponse	MirrorError	error-code?
+NewResponse	Results[]	answers?`
+	if err := askForMarks([]*schema.API{a}); err == nil || !strings.HasSuffix(err.Error(), want) {
+		t.Errorf("got %v\nwant %s", err, want)
 	}
 }
 

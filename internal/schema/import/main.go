@@ -10,7 +10,8 @@
 //
 // The command fails on an unknown keyword, on a renamed field, and if two releases encode
 // a version differently. Decide what to do and add it to decided.go. It also fails if
-// internal/schema/glossary.txt lacks a description of something new.
+// internal/schema/glossary.txt lacks a description of something new, or if marks.tsv lacks a
+// decision about a field that may need a mark.
 package main
 
 import (
@@ -63,7 +64,7 @@ func run(out io.Writer, only string, check bool, dir string, jars []string) erro
 	for _, a := range apis {
 		files[a.FileName()] = string(schema.Format(a))
 	}
-	return errors.Join(sync(out, files, only == "", check, dir), describe(apis))
+	return errors.Join(sync(out, files, only == "", check, dir), describe(apis), askForMarks(apis))
 }
 
 var glossary = schema.Glossary()

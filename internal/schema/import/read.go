@@ -77,14 +77,15 @@ func readJar(name string, order int) ([]*definition, error) {
 			return nil, fmt.Errorf("%s: add the topic of its records to decided.go", name)
 		}
 	}
-	return all, err
+	// The jar of a topic can also describe files, such as ProducerSnapshot.
+	return slices.DeleteFunc(all, func(d *definition) bool { return d.topic != "" && d.kind == schema.Data }), err
 }
 
 func readSchemas(jar *zip.Reader, release string, order int) ([]*definition, error) {
 	var all []*definition
 	var problems []string
 	for _, f := range jar.File {
-		if dir, file := path.Split(f.Name); dir != "common/message/" && dir != "common/metadata/" || path.Ext(file) != ".json" {
+		if dir, file := path.Split(f.Name); !slices.Contains(schemaFolders, dir) || path.Ext(file) != ".json" {
 			continue
 		}
 		text, err := readFile(f)

@@ -1,0 +1,165 @@
+package schema
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// Meaning holds the marks that say what a field is for, apart from its entities and its
+// endpoint. The package comment has their notation.
+type Meaning struct {
+	Role Role
+	Enum *Enum // names the field's values, or nil
+
+	// InitiallyEmpty says that brokers send the field empty, although its default is null.
+	InitiallyEmpty bool
+
+	// Answers has the paths of the request's fields that this field of a response answers.
+	Answers []string
+	// Sorted says that an array answers each name once, in ascending order.
+	Sorted bool
+	// Alone says that a refusal has no elements in the struct of this error code.
+	Alone bool
+	// Refused is the field's value in a refusal, or "" for its default.
+	Refused string
+
+	// The marks with versions are nil if the field lacks them.
+	allIfNull, allIfEmpty, fallback *Versions
+}
+
+// Role is what a field contains, if that is no Entity.
+type Role uint8
+
+// The roles. The package comment explains them.
+const (
+	NoRole Role = iota
+	RoleTopicID
+	RolePartition
+	RoleErrorCode
+	RoleErrorMessage
+	RoleThrottleTime
+	RoleMaxWait
+	RoleAPIKey
+	RoleSecret
+	RoleCursor
+)
+
+// roles has the word of each role, and the types of the fields that can have it.
+var roles = []struct {
+	word  string
+	types []Type
+}{
+	RoleTopicID:      {"topic-id", []Type{UUID}},
+	RolePartition:    {"partition", []Type{Int32}},
+	RoleErrorCode:    {"error-code", []Type{Int16}},
+	RoleErrorMessage: {"error-message", []Type{String}},
+	RoleThrottleTime: {"throttle-time", []Type{Int32}},
+	RoleMaxWait:      {"max-wait", []Type{Int32}},
+	RoleAPIKey:       {"api-key", []Type{Int16}},
+	RoleSecret:       {"secret", []Type{String, Bytes}},
+	RoleCursor:       {"cursor", []Type{String}},
+}
+
+// NullMeansAll reports whether null in version v stands for all entities of the kinds that
+// the field or its elements name.
+func (m *Meaning) NullMeansAll(v int16) bool { return m.allIfNull != nil && m.allIfNull.Has(v) }
+
+// EmptyMeansAll is like NullMeansAll for an empty array or string.
+func (m *Meaning) EmptyMeansAll(v int16) bool { return m.allIfEmpty != nil && m.allIfEmpty.Has(v) }
+
+// IsFallback reports whether a refusal in version v sets this error code only if no element
+// of its struct has one.
+func (m *Meaning) IsFallback(v int16) bool { return m.fallback != nil && m.fallback.Has(v) }
+
+// markMeaning adds a mark to f.Meaning, and reports whether it is valid for the field.
+func (f *Field) markMeaning(word string, args []string) bool {
+	flag := func(to *bool, suits bool) bool {
+		ok := suits && !*to && len(args) == 0
+		*to = true
+		return ok
+	}
+	versions := func(to **Versions, suits bool) bool {
+		r, rest, err := f.markVersions(args)
+		ok := suits && *to == nil && err == nil && len(rest) == 0
+		*to = &r
+		return ok
+	}
+	switch {
+	case word == "all-if-null":
+		return versions(&f.allIfNull, !f.Nullable.Empty())
+	case word == "all-if-empty":
+		return versions(&f.allIfEmpty, f.Array || f.Type == String)
+	case word == "fallback":
+		return versions(&f.fallback, f.Role == RoleErrorCode)
+	case word == "alone":
+		return flag(&f.Alone, f.Role == RoleErrorCode)
+	case word == "sorted":
+		return flag(&f.Sorted, f.Array && f.Answers != nil)
+	case word == "initially-empty":
+		return flag(&f.InitiallyEmpty, !f.Nullable.Empty() && (f.Array || f.Type == Records))
+	case word == "answers" && len(args) > 0 && f.Answers == nil:
+		f.Answers = args
+		return true
+	case word == "refused" && len(args) == 1 && f.Refused == "":
+		f.Refused = args[0]
+		if f.Refused == "null" {
+			return !f.Nullable.Empty()
+		}
+		_, err := strconv.ParseInt(f.Refused, 10, 8*f.Type.FixedSize())
+		return !f.Array && (f.Type == String || f.isInteger() && err == nil)
+	case word == "enum" && len(args) == 1 && f.Enum == nil:
+		if i := slices.IndexFunc(Enums, func(e Enum) bool { return e.Name == args[0] }); i >= 0 {
+			f.Enum = &Enums[i]
+		}
+		return f.Enum != nil && f.isInteger()
+	}
+	for role, r := range roles {
+		if r.word == word && len(args) == 0 && f.Role == NoRole && slices.Contains(r.types, f.Type) {
+			f.Role = Role(role)
+			return true
+		}
+	}
+	return false
+}
+
+func (f *Field) isInteger() bool { return Int8 <= f.Type && f.Type <= Int64 }
+
+// meaningMarks returns the marks of f.Meaning in a fixed order.
+func (f *Field) meaningMarks() (marks []string) {
+	add := func(has bool, mark string) {
+		if has {
+			marks = append(marks, mark)
+		}
+	}
+	versions := func(r *Versions, mark string) {
+		if r != nil && *r != f.Versions {
+			mark += " " + r.String()
+		}
+		add(r != nil, mark)
+	}
+	add(f.Role != NoRole, roles[f.Role].word)
+	if f.Enum != nil {
+		marks = append(marks, "enum "+f.Enum.Name)
+	}
+	versions(f.allIfNull, "all-if-null")
+	versions(f.allIfEmpty, "all-if-empty")
+	add(f.InitiallyEmpty, "initially-empty")
+	add(f.Answers != nil, "answers "+strings.Join(f.Answers, " "))
+	add(f.Sorted, "sorted")
+	add(f.Alone, "alone")
+	versions(f.fallback, "fallback")
+	add(f.Refused != "", "refused "+f.Refused)
+	return marks
+}
+
+// Mark adds the mark "lists ENTITY VERSIONS" to a message, and reports whether it has that form.
+func (m *Message) Mark(mark string) bool {
+	words := strings.Fields(mark)
+	if len(words) != 3 || words[0] != "lists" || !slices.Contains(entityKinds, words[1]) {
+		return false
+	}
+	r, err := parseRange(words[2])
+	m.Lists = append(m.Lists, Entity{Kind: words[1], Versions: r})
+	return err == nil
+}
