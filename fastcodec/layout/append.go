@@ -3,87 +3,17 @@ package layout
 import (
 	"encoding/binary"
 	"math"
-	"strconv"
 
-	"github.com/kafkawire/kafkawire/fastcodec"
-	"github.com/kafkawire/kafkawire/fastcodec/internal/fault"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/message"
 	"github.com/kafkawire/kafkawire/internal/schema"
 )
 
-// appendLength appends the length or count of a field of kind k, where -1 is null.
-func appendLength(dst []byte, k fault.Kind, n int) []byte {
-	switch {
-	case k.Compact():
-		return fastcodec.AppendCompactLength(dst, n)
-	case k.Short():
-		return fastcodec.AppendInt16Length(dst, n)
-	}
-	return fastcodec.AppendInt32Length(dst, n)
-}
-
-// appendMarker appends the null marker of a nullable struct.
-func appendMarker(dst []byte, f *message.Field, null bool) []byte {
-	switch {
-	case f.Tagged && null:
-		return append(dst, 0)
-	case null:
-		return append(dst, 0xff)
-	}
-	return append(dst, 1)
-}
-
-// appendInteger appends an integer or bool of size bytes.
-func appendInteger(dst []byte, v int64, size int) []byte {
-	switch size {
-	case 1:
-		return append(dst, byte(v))
-	case 2:
-		return binary.BigEndian.AppendUint16(dst, uint16(v))
-	case 4:
-		return binary.BigEndian.AppendUint32(dst, uint32(v))
-	}
-	return binary.BigEndian.AppendUint64(dst, uint64(v))
-}
-
-// appendDefault appends the default value of a field, or of a tagged field's payload.
-func appendDefault(dst []byte, f *message.Field) []byte {
-	s := f.Schema
-	// Records without a default are null if they can be, as in Kafka's generator.
-	null := f.Nullable && (s.Default == "null" || s.Default == "" && s.Type == schema.Records)
-	switch {
-	case s.Array && !null:
-		return appendLength(dst, f.Kind, 0)
-	case f.Struct != nil && !s.Array:
-		if f.Nullable {
-			dst = appendMarker(dst, f, null)
-		}
-		if null {
-			return dst
-		}
-		for i := range f.Struct.Fields {
-			dst = appendDefault(dst, &f.Struct.Fields[i])
-		}
-		if f.Struct.Flexible {
-			dst = append(dst, 0)
-		}
-		return dst
-	case null:
-		return appendLength(dst, f.Kind, -1)
-	case s.Type == schema.UUID:
-		u, _ := fastcodec.ParseUUID(s.Default)
-		return fastcodec.AppendUUID(dst, u)
-	case s.Type == schema.Float64:
-		v, _ := strconv.ParseFloat(s.Default, 64)
-		return fastcodec.AppendFloat64(dst, v)
-	case s.Default == "true":
-		return append(dst, 1)
-	case f.Size > 0:
-		v, _ := strconv.ParseInt(s.Default, 0, 64)
-		return appendInteger(dst, v, f.Size)
-	}
-	return append(appendLength(dst, f.Kind, len(s.Default)), s.Default...)
-}
+var (
+	appendLength  = message.AppendLength
+	appendMarker  = message.AppendMarker
+	appendInteger = message.AppendInteger
+	appendDefault = message.AppendDefault
+)
 
 // atDefault reports whether the payload of a tagged field, in its canonical form, is
 // the field's default, so that a writer leaves the field out.

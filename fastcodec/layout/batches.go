@@ -3,7 +3,6 @@ package layout
 import (
 	"encoding/binary"
 	"fmt"
-	"slices"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/records"
@@ -303,13 +302,10 @@ type topicFinder struct {
 // see looks at a field that precedes the records.
 func (t *topicFinder) see(w *walker, n *Node) {
 	in := w.open[len(w.open)-1].Offset
-	switch {
-	case n.field == nil:
-	case n.Kind == String:
-		if slices.ContainsFunc(n.field.Schema.Entities, func(e schema.Entity) bool { return e.Kind == "topic" }) {
-			t.name, t.in = string(n.Content), in
-		}
-	case n.Kind == UUID && n.Name == "TopicId":
+	switch n.Entity() {
+	case EntityTopic:
+		t.name, t.in = string(n.Content), in
+	case EntityTopicID:
 		id, _ := fastcodec.ConsumeUUID(n.Content)
 		if t.name != "" && t.in == in {
 			t.names.Learn([]byte(t.name), id)

@@ -18,6 +18,7 @@ type Message struct {
 	version int16
 	root    *message.Struct
 	program *message.Program
+	scans   scans
 }
 
 // For returns the request or response of an API at a version. The error wraps

@@ -23,7 +23,8 @@ var (
 )
 
 // InternalTopic returns the topic __consumer_offsets, __transaction_state,
-// __share_group_state or __cluster_metadata. It returns nil for any other name.
+// __share_group_state, __cluster_metadata or __remote_log_metadata. It returns nil for any
+// other name.
 func InternalTopic(name string) *Topic {
 	// All are read at once, so that other names cost little: frames can have many and long ones.
 	readTopics.Do(func() {
@@ -83,10 +84,10 @@ func (t *Topic) Value(key, value []byte) (m *Message, body []byte, err error) {
 	return t.message(t.values, record, version, body)
 }
 
-// framed reports whether the topic is the metadata log, whose records have no key.
+// framed reports whether the topic is a metadata log, whose keys are no messages.
 func (t *Topic) framed() bool { return len(t.keys) == 0 }
 
-// framedValue is Value for the metadata log. A value begins with the version of this
+// framedValue is Value for a metadata log. A value begins with the version of this
 // frame, the record type and the version of the message.
 func (t *Topic) framedValue(b []byte) (*Message, []byte, error) {
 	var frame [3]int16
@@ -141,6 +142,7 @@ func (m *Message) AppendRecordJSON(dst, body []byte) (text []byte, end int, err 
 		return m.AppendJSON(dst, body)
 	}
 	j := groupWriter{jsonWriter: jsonWriter{m: m, dst: append(dst, '{'), body: body, members: []bool{false}}}
+	j.texts = map[string][]byte{}
 	end, err = m.Walk(body, &j)
 	if err != nil {
 		return dst, 0, err
@@ -151,23 +153,21 @@ func (m *Message) AppendRecordJSON(dst, body []byte) (text []byte, end int, err 
 // groupWriter is the visitor of AppendRecordJSON.
 type groupWriter struct {
 	jsonWriter
-	consumers bool
-	fields    fieldCounter // in embedded messages
+	texts  map[string][]byte // the message's own strings, which conditions refer to
+	fields fieldCounter      // in embedded messages
 }
 
 func (j *groupWriter) Leaf(n *Node) {
-	name := ""
-	switch n.Name {
-	case "protocolType":
-		j.consumers = string(n.Content) == "consumer"
-	case "subscription":
-		name = "ConsumerProtocolSubscription"
-	case "assignment":
-		name = "ConsumerProtocolAssignment"
+	if n.Kind == String && n.Depth == 0 {
+		j.texts[n.Name] = n.Content
 	}
-	if name == "" || !j.consumers || !j.embedded(n, name) {
-		j.jsonWriter.Leaf(n)
+	if n.Kind == Bytes && len(n.field.Schema.Entities) > 0 {
+		c := conditionOf(n.field.Schema.Entities[0])
+		if string(j.texts[c.Field]) == c.Value && j.embedded(n, c.Arg) {
+			return
+		}
 	}
+	j.jsonWriter.Leaf(n)
 }
 
 // embedded appends the message in a bytes field, which follows its version. It returns

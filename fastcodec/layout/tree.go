@@ -7,7 +7,6 @@ import (
 	"math"
 	"slices"
 	"strconv"
-	"strings"
 	"sync"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
@@ -240,19 +239,21 @@ func (n *Node) AppendValue(dst []byte) []byte {
 	return strconv.AppendInt(dst, n.Value, 10)
 }
 
-// Meaning returns what the value of a number stands for: the name of an error code or
-// API, a time, or the flags that are set. It is "" if that isn't known.
+// Meaning returns what the value of a number stands for: the name of an error code, an API
+// or a constant, a time, or the flags that are set. It is "" if that isn't known.
 func (n *Node) Meaning() string {
 	switch {
 	case n.Kind == Struct || n.Kind == Rest:
 		return "" // the note is the value
-	case n.Kind != Int16 || n.note != "":
+	case n.Kind > Int64 || n.field == nil || n.note != "":
 		return n.note
-	case strings.HasSuffix(n.Name, "ErrorCode"):
+	case n.field.Schema.Enum != nil:
+		return n.field.Schema.Enum.NameOf(n.Value)
+	case n.Entity() == EntityErrorCode:
 		if c := fastcodec.ErrorCode(n.Value); c != 0 && c.Description() != "" {
 			return c.String()
 		}
-	case n.Name == "RequestApiKey" || n.Name == "ApiKey":
+	case n.Entity() == EntityAPIKey:
 		if k := fastcodec.APIKey(n.Value); k.Known() {
 			return k.String()
 		}

@@ -59,6 +59,7 @@ type walker struct {
 	open     []Node // enclosing nodes
 	err      error
 	cut      *Cut
+	noCut    bool // leave cut nil, which saves its allocation
 }
 
 func (w *walker) push(name string) {
@@ -133,6 +134,9 @@ func pathOf(steps []fastcodec.PathStep) (p fastcodec.Path) {
 func (w *walker) short(off, at int, n int64, k fault.Kind, arg int) int {
 	if n > int64(w.size-at) {
 		return w.fail(off, k, arg)
+	}
+	if w.noCut {
+		return -1
 	}
 	w.cut = &Cut{Path: pathOf(w.path), Offset: off, Have: len(w.b) - off, Missing: int(n) - (len(w.b) - at)}
 	return -1

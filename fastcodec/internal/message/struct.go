@@ -6,6 +6,7 @@
 package message
 
 import (
+	"iter"
 	"slices"
 
 	"github.com/kafkawire/kafkawire/fastcodec/internal/fault"
@@ -150,4 +151,22 @@ func (s *Struct) fixedSize() (size int) {
 		return size + 1
 	}
 	return size
+}
+
+// All iterates over the fields, then over the known tagged fields.
+func (s *Struct) All() iter.Seq[*Field] {
+	return func(yield func(*Field) bool) {
+		for _, fields := range [...][]Field{s.Fields, s.Tags} {
+			for i := range fields {
+				if !yield(&fields[i]) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// Index returns the position in Fields of the field that a mark refers to, or -1.
+func (s *Struct) Index(name string) int {
+	return slices.IndexFunc(s.Fields, func(f Field) bool { return f.Schema.Name == name })
 }

@@ -1,0 +1,101 @@
+// Package refusal writes the error response to any request. The marks in the response's schema
+// say which elements of the request it repeats, and where the error code goes.
+package refusal
+
+import (
+	"encoding/binary"
+	"errors"
+	"strconv"
+	"sync"
+	"unicode/utf8"
+
+	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/internal/message"
+	"github.com/kafkawire/kafkawire/internal/schema"
+)
+
+var (
+	// ErrNoRefusal is layout.ErrNoRefusal.
+	ErrNoRefusal = errors.New("no response to this request can carry the error code")
+	// ErrMalformed is the error for a request that layout.Message.Check refuses, which knows why.
+	ErrMalformed = errors.New("malformed request")
+)
+
+// Append implements layout.AppendRefusal.
+func Append(dst []byte, key fastcodec.APIKey, version int16, request []byte, code fastcodec.ErrorCode, text string) ([]byte, error) {
+	return appendRefusal(dst, planID{key, planner{version, false}}, request, code, text)
+}
+
+// AppendElements is like Append, but repeats all elements that the response has a place for, and
+// sets the code only in the innermost ones. A proxy can merge those into a broker's response.
+func AppendElements(dst []byte, key fastcodec.APIKey, version int16, request []byte, code fastcodec.ErrorCode, text string) ([]byte, error) {
+	return appendRefusal(dst, planID{key, planner{version, true}}, request, code, text)
+}
+
+func appendRefusal(dst []byte, id planID, request []byte, code fastcodec.ErrorCode, text string) ([]byte, error) {
+	p, err := planOf(id)
+	if err != nil {
+		return dst, err
+	}
+	w := writer{request: request, code: code, text: clip(text), start: len(dst)}
+	defer w.reader.Close()
+	if len(request) > message.MaxInput || w.reader.Read(request, p.check, 0, 1, nil) < 0 {
+		return dst, ErrMalformed
+	}
+	if code == 0 || id.key == fastcodec.Produce && binary.BigEndian.Uint16(request[w.find(&p.acks):]) == 0 {
+		return dst, ErrNoRefusal
+	}
+	switch out := w.appendStruct(dst, p.parts); {
+	case w.full(out):
+		return dst, &fastcodec.Error{
+			Message: "refusal of " + id.key.String(), Version: id.version, Offset: -1, Err: fastcodec.ErrFrameSize,
+			Refused: int64(len(out) - len(dst)), Want: "at most " + strconv.Itoa(fastcodec.DefaultLimits.Frame),
+		}
+	case w.codes == 0:
+		return dst, ErrNoRefusal
+	default:
+		return out, nil
+	}
+}
+
+// clip shortens a text to whole characters that fit a string field.
+func clip(text string) string {
+	n := min(len(text), fastcodec.MaxString)
+	for 0 < n && n < len(text) && !utf8.RuneStart(text[n]) {
+		n--
+	}
+	return text[:n]
+}
+
+// plan refuses the requests of one API and version.
+type plan struct {
+	check *message.Program
+	parts []part
+	acks  locator // of Produce, which has no response if this is 0
+}
+
+type planID struct {
+	key fastcodec.APIKey
+	planner
+}
+
+var plans sync.Map // planID to *plan
+
+func planOf(id planID) (*plan, error) {
+	if p, ok := plans.Load(id); ok {
+		return p.(*plan), nil
+	}
+	api, err := schema.ByKey(int16(id.key))
+	if err != nil || !api.Messages[0].Valid.Has(id.version) {
+		return nil, fastcodec.UnsupportedVersion(id.key, true, id.version)
+	}
+	scope := []*message.Struct{message.New(api.Messages[0], id.version)}
+	var b message.Builder
+	b.Struct(scope[0])
+	p := &plan{check: b.Program(), parts: id.parts(message.New(api.Messages[1], id.version), scope)}
+	if id.key == fastcodec.Produce {
+		p.acks = locate(scope, 0, scope[0].Index("Acks"))
+	}
+	plans.Store(id, p)
+	return p, nil
+}

@@ -1,0 +1,34 @@
+package layout
+
+import (
+	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/internal/refusal"
+)
+
+// ErrNoRefusal means that no response could tell the client of a refusal. Close the connection.
+var ErrNoRefusal = refusal.ErrNoRefusal
+
+// AppendRefusal appends the body of the error response to the body of a request. As in Kafka's own
+// error responses, it repeats the request's topics, partitions, groups or other elements, and has
+// the code and the message wherever clients look for them. An empty message is written as null,
+// and a long one is cut to 32,767 bytes. AppendRefusal allocates nothing if dst has room.
+//
+// Unlike Kafka's, a refusal of Metadata, or of Fetch from version 13, has an outer code only if the
+// request has no topics or partitions to carry it. A refusal of Metadata has no brokers, and some
+// clients ignore it until the caller has added them.
+//
+// A refusal never looks like success. The error is [ErrNoRefusal] if code is 0, if a Produce
+// request has acks 0, or if the response has no field for the code, as with Metadata for all topics
+// before version 13. It wraps fastcodec.ErrFrameSize if the response would exceed
+// fastcodec.DefaultLimits.Frame. Other errors are those of [For] and [Message.Check]. After an
+// error, dst is returned at its old length.
+func AppendRefusal(dst []byte, key fastcodec.APIKey, version int16, request []byte, code fastcodec.ErrorCode, message string) ([]byte, error) {
+	m, err := For(key, false, version)
+	if err != nil {
+		return dst, err
+	}
+	if dst, err = refusal.Append(dst, key, version, request, code, message); err == refusal.ErrMalformed {
+		_, err = m.Check(request)
+	}
+	return dst, err
+}
