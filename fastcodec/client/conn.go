@@ -72,6 +72,20 @@ func (c *Conn) DoVersion(ctx context.Context, version int16, req fastcodec.Appen
 	return c.request(ctx, version, req, resp)
 }
 
+// DoFrame is like [Conn.DoVersion] but returns a copy of the response's whole frame, with
+// size and header, and doesn't check its body. The frame is nil after acks 0.
+func (c *Conn) DoFrame(ctx context.Context, version int16, req fastcodec.Appender) ([]byte, error) {
+	var whole frameCopy
+	err := c.DoVersion(ctx, version, req, &whole)
+	return whole.frame, err
+}
+
+// frameCopy takes the place of a response in DoFrame. Its methods aren't called.
+type frameCopy struct {
+	fastcodec.Message
+	frame []byte
+}
+
 // Close closes the connection. Calls that are in progress fail; responses stay valid.
 func (c *Conn) Close() error {
 	if !c.closed.CompareAndSwap(nil, new(net.ErrClosed)) {
@@ -114,9 +128,14 @@ func (c *Conn) request(ctx context.Context, version int16, req fastcodec.Appende
 		return c.abort(fmt.Errorf("%v response v%d: %w", key, version, err))
 	}
 	c.admitted = c.admitted || key != fastcodec.APIVersions
-	if resp == nil {
+	switch resp := resp.(type) {
+	case nil:
 		frame.Release()
 		return nil
+	case *frameCopy:
+		resp.frame, err = fastcodec.AppendFrame(nil, frame.Payload())
+		frame.Release()
+		return err
 	}
 	c.loans.lend(resp, frame)
 	return resp.Parse(body, fastcodec.ResponseBodyVersion(key, version, body, func(body []byte, version int16) bool {

@@ -79,7 +79,7 @@ func typeOf(req fastcodec.Appender, resp fastcodec.Message) (*requestType, error
 // fieldsOf returns the fields that can rule out some of the versions in which s occurs.
 func fieldsOf(s *schema.Struct, t reflect.Type, occurs schema.Versions) (fields []field) {
 	topicVaries := slices.ContainsFunc(s.Fields, func(f *schema.Field) bool {
-		return identifiesTopic(f) && !f.Versions.Covers(occurs)
+		return f.IdentifiesTopic() && !f.Versions.Covers(occurs)
 	})
 	for i, f := range s.Fields {
 		there := f.Versions.And(occurs)
@@ -89,7 +89,7 @@ func fieldsOf(s *schema.Struct, t reflect.Type, occurs schema.Versions) (fields 
 		member := t.Field(i) // the generator keeps the order
 		x := field{
 			index: i, versions: between(there.Min, there.Max), isSet: isSet(f, member.Type),
-			required: !f.Ignorable && there != occurs, identifies: topicVaries && identifiesTopic(f),
+			required: !f.Ignorable && there != occurs, identifies: topicVaries && f.IdentifiesTopic(),
 		}
 		if f.Struct != nil {
 			x.nested = fieldsOf(f.Struct, structOf(member.Type), there)
@@ -99,10 +99,6 @@ func fieldsOf(s *schema.Struct, t reflect.Type, occurs schema.Versions) (fields 
 		}
 	}
 	return fields
-}
-
-func identifiesTopic(f *schema.Field) bool {
-	return f.Name == "TopicId" || slices.ContainsFunc(f.Entities, func(e schema.Entity) bool { return e.Kind == "topic" })
 }
 
 // structOf returns t if it is a struct, or the struct that a slice or pointer type holds.
@@ -115,7 +111,7 @@ func structOf(t reflect.Type) reflect.Type {
 
 // isSet returns a function that reports whether a value of f differs from its default.
 func isSet(f *schema.Field, t reflect.Type) func(reflect.Value) bool {
-	nullIsSet := !f.Nullable.Empty() && !identifiesTopic(f)
+	nullIsSet := !f.Nullable.Empty() && !f.IdentifiesTopic()
 	switch {
 	case f.Default == "null" || f.Type == schema.Records:
 		return func(v reflect.Value) bool { return !v.IsNil() }

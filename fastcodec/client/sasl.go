@@ -85,13 +85,13 @@ func (c *Conn) handshake(ctx context.Context, version int16) error {
 	case 0:
 		return nil
 	case fastcodec.CodeIllegalSaslState:
-		return fmt.Errorf("the port doesn't expect SASL: %v", code)
+		return fmt.Errorf("the port doesn't expect SASL: %w", code.Err())
 	default:
 		var offered [][]byte
 		for i := range min(resp.Mechanisms().Len(), 10) {
 			offered = append(offered, resp.Mechanisms().At(i))
 		}
-		return fmt.Errorf("the peer offers %.40q: %v", offered, code)
+		return fmt.Errorf("the peer offers %.40q: %w", offered, code.Err())
 	}
 }
 
@@ -103,7 +103,7 @@ func (c *Conn) sendToken(ctx context.Context, token []byte) ([]byte, error) {
 		return nil, err
 	}
 	if code := resp.ErrorCode(); code != 0 {
-		return nil, fmt.Errorf("%v: %.300q", code, resp.ErrorMessage())
+		return nil, fmt.Errorf("%w (the peer says %.300q)", code.Err(), resp.ErrorMessage())
 	}
 	c.session.renewAt = time.Time{}
 	if ms := resp.SessionLifetimeMs(); ms > 0 && ms < math.MaxInt64/int64(time.Millisecond) {

@@ -72,7 +72,9 @@ func TestSessionIsRenewedWithANewToken(t *testing.T) {
 		}
 		token = "revoked"
 		time.Sleep(time.Hour)
-		wantError(t, ping(t.Context(), c, "refused"), "invalid_token")
+		if err := ping(t.Context(), c, "refused"); !errors.Is(err, fastcodec.CodeSaslAuthenticationFailed.Err()) {
+			t.Errorf("error %v, want SASL_AUTHENTICATION_FAILED", err)
+		}
 		if err := ping(t.Context(), c, "closed"); !errors.Is(err, net.ErrClosed) {
 			t.Errorf("error %v, want net.ErrClosed", err)
 		}

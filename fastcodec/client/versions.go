@@ -75,7 +75,7 @@ func (c *Conn) askVersions(ctx context.Context) error {
 		version = max(c.served[fastcodec.APIVersions].highest(), 0)
 	}
 	if code := resp.ErrorCode(); code != 0 {
-		return fmt.Errorf("ApiVersions request v%d: %v", version, code)
+		return fmt.Errorf("ApiVersions request v%d: %w", version, code.Err())
 	}
 	return nil
 }
