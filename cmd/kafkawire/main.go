@@ -29,7 +29,7 @@ type command struct {
 }
 
 func commands() []command {
-	return []command{replayCommand, explainCommand, pageCommand, jsonCommand, encodeCommand, verifyCommand, recordsCommand, talkCommand, apisCommand, schemaCommand, proxyCommand, versionCommand}
+	return []command{replayCommand, explainCommand, pageCommand, jsonCommand, encodeCommand, verifyCommand, recordsCommand, talkCommand, askCommand, quorumCommand, apisCommand, schemaCommand, proxyCommand, versionCommand}
 }
 
 // env holds the standard streams of a command.

@@ -1,0 +1,87 @@
+package main
+
+import (
+	"io"
+	"net"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/api/metadata"
+	"github.com/kafkawire/kafkawire/internal/brokertest"
+)
+
+// liveCase is a command line with parts of its output. An error is expected on one line.
+type liveCase struct {
+	args           string
+	code           int
+	stdout, stderr string
+}
+
+func (c liveCase) run(t *testing.T, stdin string, first ...string) {
+	t.Helper()
+	code, stdout, stderr := kafkawire(stdin, append(first, strings.Fields(c.args)...)...)
+	if code != c.code || !strings.Contains(stdout, c.stdout) || !strings.Contains(stderr, c.stderr) ||
+		strings.Count(stderr, "\n") != min(len(c.stderr), 1) || strings.Contains(stdout+stderr, "hunter") {
+		t.Errorf("exit code %d\n%s\n%s\nwant %+v", code, stdout, stderr, c)
+	}
+}
+
+func TestAskPrintsTheResponseOrOneLine(t *testing.T) {
+	b := brokertest.Broker{Mechanism: "PLAIN", Token: brokertest.Accept("\x00alice\x00hunter2")}
+	b.Highest = map[fastcodec.APIKey]int16{fastcodec.Metadata: 12, fastcodec.DescribeQuorum: -1}
+	b.Answer = func(r brokertest.Request) fastcodec.Appender {
+		switch r.Key() {
+		case fastcodec.Metadata:
+			topic := metadata.NewResponseTopicData()
+			if topic.Topic = []byte("orders"); strings.Contains(string(r.Body), "missing") {
+				topic.Topic, topic.ErrorCode = []byte("missing"), fastcodec.CodeUnknownTopicOrPartition
+			}
+			resp := metadata.NewResponseData()
+			resp.Topics = append(resp.Topics, topic)
+			return &resp
+		case fastcodec.ListGroups:
+			return &fastcodec.Raw{0}
+		case fastcodec.Produce:
+		default:
+			t.Errorf("%v was sent", r.Key())
+		}
+		return nil
+	}
+	address, silent := brokertest.Listen(t, b.Serve), brokertest.Listen(t, func(c net.Conn) { io.Copy(io.Discard, c) })
+	const body = `{"topics":[{"name":"missing"}]}`
+	config := "\ufeffsecurity.protocol=SASL_PLAINTEXT\nbootstrap.servers=" + address + "\nsasl.mechanism=PLAIN\nsasl.jaas.config=PlainLoginModule required username=alice password="
+	dir := t.TempDir()
+	for name, text := range map[string]string{"right": config + "hunter2;", "wrong": config + "hunter3;", "body": body} {
+		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	t.Chdir(dir)
+	const unknown = `topic "missing": UNKNOWN_TOPIC_OR_PARTITION: `
+	for _, c := range []liveCase{
+		{"Metadata", 0, `= "orders"`, ""},
+		{"Metadata -json", 0, `{"api":3,"name":"Metadata","kind":"response","version":12,`, ""},
+		{"Metadata -json -version 0", 0, `"version":0,`, ""},
+		{"Metadata -path Topics[*].Name -bootstrap " + silent + "," + address, 0, "orders\n", ""},
+		{"DeleteTopics {} -path Respones", 1, "", "the nearest is Responses"},
+		{"Metadata " + body, 1, `= "missing"`, unknown},
+		{"Metadata -json -", 1, `"errorCode":3`, unknown},
+		{"Metadata -path Topics[*].Name body", 1, "missing\n", unknown},
+		{"Metadata -version 13", 1, "", "serves v0 to v12"},
+		{"Metadata -version 65536", 1, "", "out of range"},
+		{"Metadata -config wrong", 1, "", "SASL_AUTHENTICATION_FAILED"},
+		{"Metadata -config=", 1, "", "-config"},
+		{"Metadata -timeout 100ms -bootstrap " + silent, 1, "", silent},
+		{"DescribeQuorum", 1, "", "doesn't serve"},
+		{"ListGroups", 1, "correlation_id", "needs 4 bytes"},
+		{"Produce {}", 0, "", "no response"},
+		{"ElectLeaders", 1, "", "can change a cluster"},
+		{"ElectLeaders -template", 0, `"timeoutMs": 60000`, ""},
+		{"9999", 1, "", "unknown"},
+	} {
+		c.run(t, body, "ask", "-config", "right")
+	}
+}

@@ -1,0 +1,169 @@
+package ask
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/kafkawire/kafkawire/cmd/kafkawire/internal/fieldpath"
+	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/internal/jsonline"
+	"github.com/kafkawire/kafkawire/internal/schema"
+)
+
+var errNotInVersion = errors.New("not in this version")
+
+// filler completes JSON with the defaults of one version. It copies values of the wrong type,
+// which package layout then reports.
+type filler struct {
+	version  int16
+	template bool // arrays of structs get one element
+	lenient  bool // what the version can't carry is dropped
+	out      []byte
+	err      error // the first one
+}
+
+func (f *filler) fail(err error) { f.err = cmp.Or(f.err, err) }
+
+// object appends a struct. path is empty or ends with a dot.
+func (f *filler) object(s *schema.Struct, v jsonline.Value, path string) {
+	if !v.IsObject() {
+		f.out = append(f.out, v...)
+		return
+	}
+	f.out = append(f.out, '{')
+	given := f.members(s, v, path)
+	for i, field := range s.Fields {
+		switch name := schema.JSONName(field.Name); {
+		case field.Versions.Has(f.version):
+			f.name(name)
+			f.field(field, given[i], path+name)
+		case !f.lenient && !isDefault(field, given[i]) && !f.replaced(field, s, given):
+			f.fail(fmt.Errorf("%s%s: %w, only in %v", path, name, errNotInVersion, field.Versions))
+		}
+	}
+	f.out = append(f.out, '}')
+}
+
+func (f *filler) name(name string) {
+	if f.out[len(f.out)-1] != '{' {
+		f.out = append(f.out, ',')
+	}
+	f.out = fmt.Appendf(f.out, "%q:", name)
+}
+
+// members returns the values of an object by field. It appends unknown tagged fields.
+func (f *filler) members(s *schema.Struct, v jsonline.Value, path string) []jsonline.Value {
+	given := make([]jsonline.Value, len(s.Fields))
+	for quoted, value := range v.Members {
+		name, _ := quoted.Text() // a name that isn't UTF-8 is unknown
+		switch i := fieldIndex(s, name); {
+		case f.err != nil:
+			return given
+		case string(name) == "unknownTags":
+			f.name("unknownTags")
+			f.out = append(f.out, value...)
+		case i < 0:
+			f.fail(unknownField(s, path, string(name[:min(len(name), 100)])))
+		case given[i] != nil:
+			f.fail(fmt.Errorf("%s%s is given twice", path, name))
+		default:
+			given[i] = value
+		}
+	}
+	return given
+}
+
+func fieldIndex(s *schema.Struct, name []byte) int {
+	return slices.IndexFunc(s.Fields, func(f *schema.Field) bool { return schema.JSONName(f.Name) == string(name) })
+}
+
+func unknownField(s *schema.Struct, path, name string) error {
+	if len(s.Fields) == 0 {
+		return fmt.Errorf("unknown field %q: there are none", path+name)
+	}
+	distance := func(f *schema.Field) int {
+		known, given := strings.ToLower(f.Name), strings.ToLower(strings.ReplaceAll(name, "_", ""))
+		// Letters that only one name has count half, so that "partition" finds "partitionIndex".
+		return 2*fieldpath.Distance(known, given) - max(len(known)-len(given), 0)
+	}
+	nearest := slices.MinFunc(s.Fields, func(a, b *schema.Field) int { return distance(a) - distance(b) })
+	return fmt.Errorf("unknown field %q; the nearest is %q", path+name, schema.JSONName(nearest.Name))
+}
+
+// replaced reports whether a field names a topic whose id is sent instead, or the reverse.
+func (f *filler) replaced(field *schema.Field, s *schema.Struct, given []jsonline.Value) bool {
+	for i, other := range s.Fields {
+		if field.IdentifiesTopic() && other.IdentifiesTopic() && other.Versions.Has(f.version) && !isDefault(other, given[i]) {
+			return true
+		}
+	}
+	return false
+}
+
+// field appends the value of a field, or its default if v is nil.
+func (f *filler) field(field *schema.Field, v jsonline.Value, path string) {
+	if v == nil || f.lenient && v.IsNull() && !field.Nullable.Has(f.version) {
+		v = jsonline.Value(defaultOf(field))
+	}
+	if f.template && field.Array && field.Struct != nil {
+		v = jsonline.Value(`[{}]`)
+	}
+	switch {
+	case field.Struct == nil || field.Array && !v.IsArray():
+		f.out = append(f.out, v...)
+	case !field.Array:
+		f.object(field.Struct, v, path+".")
+	default:
+		f.out = append(f.out, '[')
+		for i, element := range v.Elements {
+			if f.err != nil {
+				return
+			}
+			if i > 0 {
+				f.out = append(f.out, ',')
+			}
+			f.object(field.Struct, element, fmt.Sprintf("%s[%d].", path, i))
+		}
+		f.out = append(f.out, ']')
+	}
+}
+
+func defaultOf(f *schema.Field) string {
+	switch {
+	case f.Default != "":
+		return f.Default
+	case f.Array:
+		return `[]`
+	}
+	return cmp.Or(zeros[f.Type], `0`)
+}
+
+var zeros = map[schema.Type]string{
+	schema.Bool: `false`, schema.String: `""`, schema.Bytes: `""`, schema.Records: `null`,
+	schema.UUID: `"AAAAAAAAAAAAAAAAAAAAAA"`, schema.StructType: `{}`,
+}
+
+// isDefault reports whether v is missing or the default, so that nothing is lost without it.
+func isDefault(f *schema.Field, v jsonline.Value) bool {
+	switch want := defaultOf(f); {
+	case v == nil || string(v) == want || f.IdentifiesTopic() && v.IsNull():
+		return true
+	case want == `[]`:
+		return v.IsArray() && v.Len() == 0
+	case f.Type == schema.UUID && v.IsString():
+		id, err := fastcodec.ParseUUID(string(v[1 : len(v)-1]))
+		return err == nil && id.IsZero()
+	case want != `{}` || !v.IsObject():
+		return false
+	}
+	for quoted, value := range v.Members {
+		name, _ := quoted.Text()
+		if i := fieldIndex(f.Struct, name); i < 0 || !isDefault(f.Struct.Fields[i], value) {
+			return false
+		}
+	}
+	return true
+}

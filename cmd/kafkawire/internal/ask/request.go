@@ -1,0 +1,146 @@
+// Package ask makes a request of any API from partial JSON, and sends it to one broker.
+package ask
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+
+	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/layout"
+	"github.com/kafkawire/kafkawire/internal/jsonline"
+	"github.com/kafkawire/kafkawire/internal/schema"
+)
+
+// Request is a body in JSON that can be written at any version that has its fields.
+type Request struct {
+	schema  *schema.Message
+	body    jsonline.Value // nil for the API's entry in readOnly
+	version int16          // the user's choice, or NoVersion
+}
+
+// readOnly has the APIs that may be sent without JSON, with the body that they then have. It
+// asks for everything where the defaults ask for nothing or are invalid. FindCoordinator is
+// absent because it can create an internal topic.
+var readOnly = map[fastcodec.APIKey]string{
+	fastcodec.APIVersions:                  `{"clientSoftwareName":"kafkawire","clientSoftwareVersion":"1"}`,
+	fastcodec.ConsumerGroupDescribe:        `{}`,
+	fastcodec.DescribeACLs:                 `{"resourceTypeFilter":1,"resourceNameFilter":null,"patternTypeFilter":1,"principalFilter":null,"hostFilter":null,"operation":1,"permissionType":1}`,
+	fastcodec.DescribeClientQuotas:         `{}`,
+	fastcodec.DescribeCluster:              `{}`,
+	fastcodec.DescribeConfigs:              `{}`,
+	fastcodec.DescribeDelegationToken:      `{}`, // all tokens would print their secrets
+	fastcodec.DescribeGroups:               `{}`,
+	fastcodec.DescribeLogDirs:              `{"topics":null}`,
+	fastcodec.DescribeProducers:            `{}`,
+	fastcodec.DescribeQuorum:               `{"topics":[{"topicName":"__cluster_metadata","partitions":[{"partitionIndex":0}]}]}`,
+	fastcodec.DescribeShareGroupOffsets:    `{}`,
+	fastcodec.DescribeTopicPartitions:      `{}`,
+	fastcodec.DescribeTransactions:         `{}`,
+	fastcodec.DescribeUserScramCredentials: `{}`,
+	fastcodec.Fetch:                        `{}`,
+	fastcodec.ListConfigResources:          `{}`,
+	fastcodec.ListGroups:                   `{}`,
+	fastcodec.ListOffsets:                  `{}`,
+	fastcodec.ListPartitionReassignments:   `{}`,
+	fastcodec.ListTransactions:             `{}`,
+	fastcodec.Metadata:                     `{"topics":null}`,
+	fastcodec.OffsetFetch:                  `{}`,
+	fastcodec.OffsetForLeaderEpoch:         `{}`,
+	fastcodec.ReadShareGroupStateSummary:   `{}`,
+	fastcodec.ShareGroupDescribe:           `{}`,
+	fastcodec.StreamsGroupDescribe:         `{}`,
+}
+
+func newRequest(key fastcodec.APIKey, version int16) (*Request, error) {
+	if !key.Known() || version != fastcodec.NoVersion && !key.HasVersion(version) {
+		return nil, fastcodec.UnsupportedVersion(key, true, version)
+	}
+	m, err := schema.ByName(key.String() + "Request")
+	return &Request{schema: m, version: version}, err
+}
+
+// WithoutJSON returns the request of an API that only reads. version may be NoVersion.
+func WithoutJSON(key fastcodec.APIKey, version int16) (*Request, error) {
+	if key.Known() && readOnly[key] == "" {
+		return nil, fmt.Errorf("%v can change a cluster, so it needs JSON; -template prints a body to fill in", key)
+	}
+	return newRequest(key, version)
+}
+
+// FromJSON returns the request with the given body. It fails if no version can carry that.
+func FromJSON(key fastcodec.APIKey, version int16, text []byte) (*Request, error) {
+	r, err := newRequest(key, version)
+	if err != nil {
+		return nil, err
+	}
+	if e, ok := errors.AsType[*json.SyntaxError](json.Unmarshal(text, (*json.RawMessage)(&r.body))); ok {
+		return nil, fmt.Errorf("JSON, line %d: %w", 1+bytes.Count(text[:e.Offset], []byte("\n")), e)
+	}
+	_, err = r.choose(r.schema.Valid.Min, r.schema.Valid.Max)
+	return r, err
+}
+
+// Template returns a body with all fields of a version, by default the highest stable one.
+func Template(key fastcodec.APIKey, version int16) ([]byte, error) {
+	r, err := newRequest(key, version)
+	if err != nil {
+		return nil, err
+	}
+	version = r.candidates(r.schema.Valid.Min, r.schema.Valid.Max)[0]
+	f := filler{version: version, template: true}
+	f.object(r.schema.Root, jsonline.Value(`{}`), "")
+	return json.MarshalIndent(json.RawMessage(f.out), "", "  ")
+}
+
+// APIKey returns the request's API.
+func (r *Request) APIKey() fastcodec.APIKey { return fastcodec.APIKey(r.schema.API.Key) }
+
+// AppendTo appends the body at a version, with defaults for the missing fields.
+func (r *Request) AppendTo(dst []byte, version int16) ([]byte, error) {
+	m, err := layout.For(r.APIKey(), false, version)
+	if err != nil {
+		return dst, err
+	}
+	f, body := filler{version: version, lenient: r.body == nil}, r.body
+	if body == nil {
+		body = jsonline.Value(readOnly[r.APIKey()])
+	}
+	if f.object(r.schema.Root, body, ""); f.err != nil {
+		return dst, fmt.Errorf("%v request v%d: %w", r.APIKey(), version, f.err)
+	}
+	return m.AppendFromJSON(dst, f.out)
+}
+
+// candidates returns the versions to try, best first.
+func (r *Request) candidates(lowest, highest int16) (versions []int16) {
+	if r.version != fastcodec.NoVersion {
+		return []int16{r.version}
+	}
+	for v := highest; v >= lowest; v-- {
+		versions = append(versions, v)
+	}
+	if r.schema.API.Unstable && highest == r.schema.Valid.Max {
+		versions = append(versions[1:], highest)
+	}
+	return versions
+}
+
+// choose returns the best version that can carry the request. If there is none, a mistake at
+// a version that has the fields says more than the lack of a field.
+func (r *Request) choose(lowest, highest int16) (int16, error) {
+	var mistake, lack error
+	for _, version := range r.candidates(lowest, highest) {
+		switch _, err := r.AppendTo(nil, version); {
+		case err == nil:
+			return version, nil
+		case errors.Is(err, errNotInVersion):
+			lack = cmp.Or(lack, err)
+		default:
+			mistake = cmp.Or(mistake, err)
+		}
+	}
+	return 0, cmp.Or(mistake, lack)
+}

@@ -1,0 +1,96 @@
+package ask
+
+import (
+	"bytes"
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/api/all"
+	"github.com/kafkawire/kafkawire/fastcodec/layout"
+)
+
+func TestEveryVersionHasKafkasDefaultsAndATemplate(t *testing.T) {
+	for key := range fastcodec.APIKeys() {
+		lowest, highest, _ := key.Versions()
+		for version := lowest; version <= highest; version++ {
+			write := func(r *Request, err error) (body []byte) {
+				if err == nil {
+					body, err = r.AppendTo(nil, version)
+				}
+				if err != nil {
+					t.Errorf("%v v%d: %v", key, version, err)
+				}
+				return body
+			}
+			want, _ := all.Request(key).Data.AppendTo(nil, version)
+			if got := write(FromJSON(key, version, []byte(" {}\n"))); !bytes.Equal(got, want) {
+				t.Errorf("%v v%d: {} is %x, want %x", key, version, got, want)
+			}
+			template, _ := Template(key, version)
+			write(FromJSON(key, version, template))
+			if readOnly[key] != "" {
+				write(WithoutJSON(key, version))
+			}
+		}
+	}
+}
+
+var bodies = []struct {
+	key        fastcodec.APIKey
+	served     int16
+	body, want string
+}{
+	{fastcodec.Produce, 13, `{"topicData":[{"name":"t"}]}`, "chose v12"},
+	{fastcodec.Produce, 13, `{"topicData":[{"name":"t","topicId":"AAAAAAAAAAAAAAAAAAAAAA"}]}`, "chose v12"},
+	{fastcodec.Produce, 13, `{"topicData":[{"name":"t","topicId":"00000000-0000-0000-0000-000000000000"}]}`, "chose v12"},
+	{fastcodec.Produce, 13, `{"topicData":[{"name":"t","topicId":"AAAAAAAAAAAAAAAAAAAAAg"}]}`, "chose v13"},
+	{fastcodec.Produce, 9, `{"topicData":[{"topicId":"AAAAAAAAAAAAAAAAAAAAAg"}]}`, "topicData[0].topicId: not in this version, only in 13+"},
+	{fastcodec.Produce, 13, `{"topicData":[{"name":"t","partitionData":[{"index":"0"}]}]}`, "want an integer"},
+	{fastcodec.Produce, 13, `{"topics":[]}`, `the nearest is "topicData"`},
+	{fastcodec.Produce, 13, `{"timeout_ms":1}`, `the nearest is "timeoutMs"`},
+	{fastcodec.Produce, 13, `{"acks":1,"acks":0}`, "given twice"},
+	{fastcodec.Produce, 13, `{"unknownTags":[{"tag":9,"data":""}]}`, "chose v13"},
+	{fastcodec.DeleteTopics, 6, `{"topicNames":["a"]}`, "chose v5"},
+	{fastcodec.DeleteTopics, 6, `{"topicNames":["a"],"topics":[{"name":"b"}]}`, "topicNames: not in this version"},
+	{fastcodec.CreateTopics, 0, `{"validateOnly":true}`, "validateOnly: not in this version"},
+	{fastcodec.Fetch, 3, `{"isolationLevel":1}`, "isolationLevel: not in this version"},
+	{fastcodec.Fetch, 11, `{"replicaState":{"replicaId":-1}}`, "chose v11"},
+	{fastcodec.ListOffsets, 9, `{"topics":[{"partitions":[{"partition":0}]}]}`, `"topics[0].partitions[0].partition"; the nearest is "partitionIndex"`},
+	{fastcodec.Metadata, 13, `{"topics":["t"]}`, "want an object"},
+	{fastcodec.ElectLeaders, 2, `null`, "want an object"},
+	{fastcodec.ElectLeaders, 2, ``, "unexpected end"},
+	{fastcodec.ElectLeaders, 2, "{}\n{}", "line 2"},
+}
+
+func TestVersionCarriesTheGivenFieldsOrTheErrorNamesOne(t *testing.T) {
+	for _, tt := range bodies {
+		r, err := FromJSON(tt.key, fastcodec.NoVersion, []byte(tt.body))
+		var version int16
+		if err == nil {
+			version, err = r.choose(0, tt.served)
+		}
+		if got := fmt.Sprintf("chose v%d, error %v", version, err); !strings.Contains(got, tt.want) {
+			t.Errorf("%v %s: %s; want %s", tt.key, tt.body, got, tt.want)
+		}
+	}
+}
+
+// FuzzFromJSON checks that an accepted body is written as a well-formed request.
+func FuzzFromJSON(f *testing.F) {
+	for _, tt := range bodies {
+		f.Add(uint8(tt.key), uint8(tt.served), tt.body)
+	}
+	f.Fuzz(func(t *testing.T, key, version uint8, text string) {
+		r, err := FromJSON(fastcodec.APIKey(key), int16(version), []byte(text))
+		if err != nil {
+			return
+		}
+		body, _ := r.AppendTo(nil, r.version)
+		m, _ := layout.For(r.APIKey(), false, r.version)
+		if end, err := m.Check(body); err != nil || end != len(body) {
+			t.Errorf("%x: end %d, %v", body, end, err)
+		}
+	})
+}

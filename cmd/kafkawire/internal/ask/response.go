@@ -1,0 +1,67 @@
+package ask
+
+import (
+	"bufio"
+	"fmt"
+	"io"
+
+	"github.com/kafkawire/kafkawire/cmd/kafkawire/internal/fieldpath"
+	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/layout"
+	"github.com/kafkawire/kafkawire/internal/capture"
+)
+
+// maxFailures is the number of error codes that are explained.
+const maxFailures = 20
+
+// Failures explains the error codes in a response, up to a fault in it.
+func Failures(f layout.Frame) (failures []error) {
+	parts, err := f.Split()
+	if err != nil {
+		return nil
+	}
+	count := 0
+	for r, err := range parts.BodyLayout.ErrorCodes(parts.Body) {
+		if err != nil || r.Code == 0 {
+			continue
+		}
+		if count++; count <= maxFailures {
+			failures = append(failures, explain(r))
+		}
+	}
+	if count > maxFailures {
+		failures = append(failures, fmt.Errorf("%d error codes in all", count))
+	}
+	return failures
+}
+
+func explain(r layout.Result) error {
+	err := r.Code.Err()
+	if len(r.Message) > 0 {
+		err = fmt.Errorf("%w (the peer says %q)", err, r.Message)
+	}
+	if r.Partition >= 0 {
+		err = fmt.Errorf("partition %d: %w", r.Partition, err)
+	}
+	if r.Name.Entity != layout.NoEntity {
+		err = fmt.Errorf("%v: %w", r.Name, err)
+	}
+	return err
+}
+
+// Path parses the value of -path and checks it against the responses of an API. After the
+// request was sent, a mistake in it would lose the response.
+func Path(key fastcodec.APIKey, text string) (*fieldpath.Printer, error) {
+	p, err := fieldpath.Parse(text)
+	if err != nil {
+		return nil, err
+	}
+	_, version, _ := key.Versions()
+	empty, err := fastcodec.AppendResponse(nil, &fastcodec.ResponseHeaderData{Key: key, Version: version}, new(fastcodec.Raw))
+	if err != nil {
+		return nil, err
+	}
+	// This tells p the message. That the body is missing doesn't matter.
+	_ = p.Print(bufio.NewWriter(io.Discard), &capture.Frame{Frame: layout.Frame{Data: empty, Response: true, Key: key, Version: version}})
+	return p, p.Err()
+}

@@ -1,0 +1,126 @@
+// Package clientconfig reads client.properties, the file that Kafka's tools take. A security
+// setting is either honored or an error, and errors never quote a password.
+package clientconfig
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/kafkawire/kafkawire/fastcodec/client"
+	"github.com/kafkawire/kafkawire/internal/hostport"
+)
+
+// Config says where and how to connect.
+type Config struct {
+	Bootstrap []string
+	Options   client.Options
+}
+
+// Parse reads the text of a properties file, which may be empty. bootstrap, if set, replaces
+// the file's addresses.
+func Parse(text []byte, bootstrap string) (c Config, err error) {
+	s, err := parseProperties(text)
+	if err != nil {
+		return c, err
+	}
+	c.Options.ClientID = s["client.id"]
+	if bootstrap = cmp.Or(bootstrap, s.take("bootstrap.servers"), s.take("bootstrap.controllers")); bootstrap != "" {
+		if strings.Contains(bootstrap, "@") {
+			return c, errors.New(`a bootstrap address contains "@": want HOST:PORT, without a user or a node id`)
+		}
+		if c.Bootstrap, err = hostport.List(bootstrap); err != nil {
+			return c, err
+		}
+	}
+	protocol := strings.ToUpper(s.take("security.protocol"))
+	switch protocol {
+	case "PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL":
+	case "":
+		if s.mentionsSecurity() || secureListener.MatchString(bootstrap) {
+			return c, errors.New("TLS or SASL is mentioned, but security.protocol isn't set: set it in the -config file to " + protocols)
+		}
+	default:
+		return c, fmt.Errorf("unknown security.protocol %s: want %s, without quotes or a comment", word(protocol), protocols)
+	}
+	if err := s.refuseRest("security."); err != nil {
+		return c, err
+	}
+	if strings.HasSuffix(protocol, "SSL") {
+		if c.Options.TLS, err = s.tls(); err != nil {
+			return c, err
+		}
+	}
+	if strings.HasPrefix(protocol, "SASL") {
+		c.Options.SASL, err = s.sasl()
+	}
+	return c, err
+}
+
+const protocols = "SSL, SASL_SSL, SASL_PLAINTEXT or PLAINTEXT"
+
+var (
+	secureListener = regexp.MustCompile(`(?i)(ssl|sasl|tls)\w*://`)
+	securityKey    = regexp.MustCompile(`(?i)ssl|sasl|tls|security|-----BEGIN`)
+	securityValue  = regexp.MustCompile(`(?i)(^|[\s"'=:])(ssl|sasl_\w+)($|[\s"',;])`)
+)
+
+// settings holds the properties that haven't been used yet.
+type settings map[string]string
+
+// take removes a setting and returns its value.
+func (s settings) take(key string) string {
+	defer delete(s, key)
+	return s[key]
+}
+
+// mentionsSecurity reports whether the author seems to expect more than plaintext, though
+// security.protocol is missing, misspelled or prefixed.
+func (s settings) mentionsSecurity() bool {
+	for key, value := range s {
+		if securityKey.MatchString(key) || securityValue.MatchString(value) {
+			return true
+		}
+	}
+	return false
+}
+
+// harmless matches settings that only tune Java, brokers, or a mechanism that isn't in use.
+var harmless = regexp.MustCompile(`^(ssl\.((key|trust)manager\.algorithm|secure\.random\.implementation|client\.auth)$` +
+	`|sasl\.(kerberos\.|login\.(refresh|retry|connect|read)\.|enabled\.mechanisms$|mechanism\.)|security\.inter\.broker\.protocol$)`)
+
+// javaName has Java's counterparts of librdkafka's settings.
+var javaName = map[string]string{
+	"sasl.mechanisms": "sasl.mechanism", "sasl.username": "sasl.jaas.config", "sasl.password": "sasl.jaas.config",
+	"ssl.ca.location": "ssl.truststore.location", "ssl.certificate.location": "ssl.keystore.location", "ssl.key.location": "ssl.keystore.location",
+}
+
+// refuseRest returns an error if a setting with the prefix has not been used.
+func (s settings) refuseRest(prefix string) error {
+	for _, key := range slices.Sorted(maps.Keys(s)) {
+		switch {
+		case !strings.HasPrefix(strings.ToLower(key), prefix) || s[key] == "" || harmless.MatchString(key):
+		case javaName[key] != "":
+			return fmt.Errorf("%s is a setting of librdkafka: use %s", key, javaName[key])
+		case strings.HasSuffix(key, ".class"):
+			return fmt.Errorf("%s is not supported, since Java classes can't be loaded: remove it and give the credentials in this file", word(key))
+		default:
+			return fmt.Errorf("%s is not supported: correct its name, or remove it if the cluster doesn't need it", word(key))
+		}
+	}
+	return nil
+}
+
+var firstWord = regexp.MustCompile(`^"?[\w.-]{0,80}`)
+
+// word quotes the beginning of a key or value. The rest may be a secret that slipped in.
+func word(text string) string {
+	if start := firstWord.FindString(text); start != text {
+		text = start + "..."
+	}
+	return fmt.Sprintf("%q", text)
+}

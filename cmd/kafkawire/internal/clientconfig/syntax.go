@@ -1,0 +1,110 @@
+package clientconfig
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"regexp"
+	"strconv"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/magiconair/properties"
+)
+
+var (
+	lineEnds = strings.NewReplacer("\r\n", "\n", "\r", "\n")
+	// An escaped backslash is matched so that a following "u" isn't taken for an escape.
+	surrogatePair = regexp.MustCompile(`\\\\|\\u[dD][89abAB][[:xdigit:]]{2}\\u[dD][c-fC-F][[:xdigit:]]{2}`)
+	lineNumber    = regexp.MustCompile(`Line \d+`)
+	secretKey     = regexp.MustCompile(`(?i)password|secret|jaas`)
+	secretInValue = regexp.MustCompile(`(?i)(password|secret)\s*=`)
+	placeholder   = regexp.MustCompile(`\$\{\w+:.*\}`)
+)
+
+// parseProperties reads Java's properties syntax, in UTF-8 or else in ISO 8859-1.
+func parseProperties(data []byte) (settings, error) {
+	if bytes.IndexByte(data, 0) >= 0 {
+		return nil, errors.New("binary data: want a properties file with lines like security.protocol=SSL")
+	}
+	if !utf8.Valid(data) {
+		latin1 := data
+		data = nil
+		for _, b := range latin1 {
+			data = utf8.AppendRune(data, rune(b))
+		}
+	}
+	// The library can neither continue a line that ends in CR LF nor join surrogates.
+	text := surrogatePair.ReplaceAllStringFunc(lineEnds.Replace(string(data)), func(escape string) (char string) {
+		if escape == `\\` || json.Unmarshal([]byte(`"`+escape+`"`), &char) != nil {
+			return escape
+		}
+		return char
+	})
+	p, err := (&properties.Loader{Encoding: properties.UTF8, DisableExpansion: true}).LoadBytes([]byte(text + "\n"))
+	if err != nil { // its text may quote a password
+		return nil, fmt.Errorf(`%s: want KEY=VALUE, with each backslash doubled`, strings.ToLower(lineNumber.FindString(err.Error())))
+	}
+	s := settings(p.Map())
+	for _, key := range p.Keys() {
+		s[key] = strings.Trim(s[key], " \t\f\r\n")
+		switch group, _, _ := strings.Cut(key, "."); {
+		case key == "security.protocol" && s[key] == "":
+			return nil, errors.New("security.protocol is empty: want " + protocols)
+		case group != "ssl" && group != "sasl" && group != "bootstrap" && group != "client":
+		case secretInValue.MatchString(s[key]) && !secretKey.MatchString(key):
+			return nil, fmt.Errorf("%s runs into the next setting: end its line, without a backslash", word(key))
+		case s["config.providers"] != "" && placeholder.MatchString(s[key]):
+			return nil, fmt.Errorf("%s: config.providers is not supported: replace ${...} by its value", word(key))
+		}
+	}
+	return s, nil
+}
+
+var (
+	jaasToken  = regexp.MustCompile(`(?s)//[^\n]*|/\*.*?\*/|"(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'|[^\s=;"']+|\S`)
+	jaasFlag   = regexp.MustCompile(`(?i)^(required|requisite|sufficient|optional)$`)
+	jaasEscape = regexp.MustCompile(`\\([0-3][0-7]{2}|[0-7]{1,2}|.)`)
+	errJAAS    = errors.New(`sasl.jaas.config: want one entry like MODULE required username="..." password="..."; with a backslash at the end of each line but the last`)
+)
+
+// parseJAAS returns the options of a login module's entry.
+func parseJAAS(text string) (module string, options settings, err error) {
+	var tokens []string
+	for _, t := range jaasToken.FindAllString(text, -1) {
+		if t == `"` || t == `'` || strings.HasPrefix(t, "\u201c") { // unmatched, or from a word processor
+			return "", nil, errJAAS
+		}
+		if !strings.HasPrefix(t, "//") && !strings.HasPrefix(t, "/*") {
+			tokens = append(tokens, t)
+		}
+	}
+	if len(tokens) < 3 || !jaasFlag.MatchString(tokens[1]) {
+		return "", nil, errJAAS
+	}
+	module, options = tokens[0], settings{}
+	for tokens = tokens[2:]; len(tokens) > 3 && tokens[1] == "="; tokens = tokens[3:] {
+		options[unquote(tokens[0])] = unquote(tokens[2])
+	}
+	if len(tokens) != 1 || tokens[0] != ";" {
+		return "", nil, errJAAS
+	}
+	return module, options, nil
+}
+
+// unquote returns the value of a token, as java.io.StreamTokenizer reads it.
+func unquote(token string) string {
+	if token[0] != '"' && token[0] != '\'' {
+		return token
+	}
+	return jaasEscape.ReplaceAllStringFunc(token[1:len(token)-1], func(escape string) string {
+		if n, err := strconv.ParseUint(escape[1:], 8, 8); err == nil {
+			return string(rune(n))
+		}
+		if control, err := strconv.Unquote(`"` + escape + `"`); err == nil {
+			return control
+		}
+		return escape[1:]
+	})
+}

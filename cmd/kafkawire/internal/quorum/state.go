@@ -1,0 +1,119 @@
+// Package quorum finds the leader of a cluster's metadata quorum, and judges whether a
+// majority of its voters is caught up.
+package quorum
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/kafkawire/kafkawire/fastcodec/api/describequorum"
+)
+
+// State is the leader's view of the quorum. Offsets and timestamps are -1 if unknown.
+type State struct {
+	LeaderID      int32     `json:"leaderId"`
+	LeaderEpoch   int32     `json:"leaderEpoch"`
+	HighWatermark int64     `json:"highWatermark"`
+	Voters        []Replica `json:"voters"`
+	Observers     []Replica `json:"observers"`
+
+	now int64 // the leader's clock
+}
+
+// Replica is a voter or observer. Lag and ages are nil if unknown.
+type Replica struct {
+	ID                    int32  `json:"id"`
+	DirectoryID           string `json:"directoryId,omitempty"`
+	Role                  string `json:"role"` // leader, follower or observer
+	LogEndOffset          int64  `json:"logEndOffset"`
+	Lag                   *int64 `json:"lag"`
+	LastFetchTimestamp    int64  `json:"lastFetchTimestamp"`
+	LastCaughtUpTimestamp int64  `json:"lastCaughtUpTimestamp"`
+	LastFetchAgeMs        *int64 `json:"lastFetchAgeMs"`
+	LastCaughtUpAgeMs     *int64 `json:"lastCaughtUpAgeMs"`
+	CaughtUp              bool   `json:"caughtUp"`
+}
+
+// newState counts a replica as caught up if it had the leader's whole log less than maxAge
+// ago. The leader's own row has its current time (KIP-836).
+func newState(p describequorum.ResponsePartition, maxAge time.Duration) *State {
+	s := &State{LeaderID: p.LeaderID(), LeaderEpoch: p.LeaderEpoch(), HighWatermark: p.HighWatermark(), now: -1}
+	all := append(replicas(p.CurrentVoters(), "follower"), replicas(p.Observers(), "observer")...)
+	voters := p.CurrentVoters().Len()
+	s.Voters, s.Observers = all[:voters:voters], all[voters:]
+	end := int64(-1)
+	// A leader that is being removed from the voters is among the observers.
+	if i := slices.IndexFunc(all, func(r Replica) bool { return r.ID == s.LeaderID }); i >= 0 {
+		all[i].Role, end, s.now = "leader", all[i].LogEndOffset, all[i].LastCaughtUpTimestamp
+	}
+	for i := range all {
+		r := &all[i]
+		r.Lag = distance(r.LogEndOffset, end)
+		r.LastFetchAgeMs, r.LastCaughtUpAgeMs = distance(r.LastFetchTimestamp, s.now), distance(r.LastCaughtUpTimestamp, s.now)
+		r.CaughtUp = s.now > 0 && r.Lag != nil && r.LastFetchAgeMs != nil && r.LastCaughtUpAgeMs != nil &&
+			max(*r.LastFetchAgeMs, *r.LastCaughtUpAgeMs) < maxAge.Milliseconds()
+	}
+	return s
+}
+
+func replicas(list describequorum.ResponseReplicaStates, role string) []Replica {
+	all := []Replica{}
+	for r := range list.All() {
+		x := Replica{ID: r.ReplicaID(), Role: role, LogEndOffset: r.LogEndOffset(), LastFetchTimestamp: r.LastFetchTimestamp(), LastCaughtUpTimestamp: r.LastCaughtUpTimestamp()}
+		if id := r.ReplicaDirectoryID(); !id.IsZero() {
+			x.DirectoryID = id.Base64()
+		}
+		all = append(all, x)
+	}
+	slices.SortStableFunc(all, func(a, b Replica) int { return cmp.Compare(a.ID, b.ID) })
+	return all
+}
+
+// distance returns how far a replica's value is before the leader's. It returns nil if one
+// is unknown or the replica is ahead, as it is after the leader's clock was set back.
+func distance(replica, leader int64) *int64 {
+	if replica < 0 || leader < replica {
+		return nil
+	}
+	return new(leader - replica)
+}
+
+// majority is the number of voters that the quorum needs. Stopped ones remain voters.
+func (s *State) majority() int { return len(s.Voters)/2 + 1 }
+
+// caughtUp counts the voters, other than without, that were caught up at or after since.
+func (s *State) caughtUp(without []int32, since int64) int {
+	nodes := map[int32]bool{}
+	for _, r := range s.Voters {
+		if r.CaughtUp && r.LastCaughtUpTimestamp >= since && !slices.Contains(without, r.ID) {
+			nodes[r.ID] = true
+		}
+	}
+	return len(nodes)
+}
+
+// Judge returns a summary if a majority of the voters is caught up without the given nodes,
+// and otherwise an error.
+func (s *State) Judge(without []int32) (summary string, err error) {
+	summary = fmt.Sprintf("%d of %d voters caught up", s.caughtUp(without, 0), len(s.Voters))
+	joint := "without node"
+	for _, id := range without {
+		if !slices.ContainsFunc(slices.Concat(s.Voters, s.Observers), func(r Replica) bool { return r.ID == id }) {
+			return "", fmt.Errorf("node %d is neither a voter nor an observer of this quorum", id)
+		}
+		summary, joint = fmt.Sprintf("%s %s %d", summary, joint, id), "and"
+	}
+	summary += fmt.Sprintf(", a majority is %d", s.majority())
+	switch {
+	case s.now <= 0:
+		return "", errors.New("majority unknown: the leader sent no timestamps, which need DescribeQuorum v1 (Kafka 3.3)")
+	case s.caughtUp(without, 0) < s.majority():
+		return "", errors.New("no majority: " + summary)
+	case s.HighWatermark < 0:
+		return "", errors.New("majority unknown: the leader has no high watermark yet")
+	}
+	return summary, nil
+}

@@ -1,0 +1,133 @@
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"flag"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/kafkawire/kafkawire/cmd/kafkawire/internal/quorum"
+)
+
+var quorumCommand = command{
+	name:     "quorum",
+	synopsis: "-bootstrap HOST:PORT [FLAGS]",
+	short:    "show and check the metadata quorum of a live cluster",
+	help: `Prints the leader, epoch and high watermark of a KRaft cluster, and a row per voter and
+observer. Any broker or controller will do. Times are by the leader's clock.
+
+-check exits with 0 only if a majority of the voters is caught up; what is unknown never
+counts. Before it says yes, it waits up to 2.5 seconds for them to fetch again, so that a
+node that has just stopped is noticed. Before a restart of node 2, ask:
+
+  kafkawire quorum -bootstrap localhost:9092 -check -without 2
+
+` + configHelp,
+	define: func(fs *flag.FlagSet) func(*env, []string) error {
+		var q quorumFlags
+		q.define(fs)
+		fs.BoolVar(&q.json, "json", false, "print a line of JSON")
+		fs.BoolVar(&q.check, "check", false, "exit with 1 unless a majority of the voters is caught up")
+		fs.Func("without", "-check as if node `ID` were stopped; may be repeated", q.addWithout)
+		fs.DurationVar(&q.maxAge, "max-age", quorum.FetchTimeout, "a voter counts if it was caught up less than `DURATION` ago")
+		fs.BoolVar(&q.watch, "watch", false, "repeat until interrupted, also after errors")
+		fs.DurationVar(&q.interval, "interval", time.Second, "with -watch, pause for `DURATION`")
+		return q.run
+	},
+}
+
+type quorumFlags struct {
+	target
+	json, check, watch bool
+	without            []int32
+	maxAge, interval   time.Duration
+}
+
+func (q *quorumFlags) addWithout(list string) error {
+	for text := range strings.SplitSeq(list, ",") {
+		id, err := strconv.ParseUint(strings.TrimSpace(text), 10, 31)
+		if err != nil {
+			return misused("want a node id")
+		}
+		q.without = append(q.without, int32(id))
+	}
+	return nil
+}
+
+func (q *quorumFlags) run(e *env, args []string) error {
+	switch {
+	case len(args) > 0:
+		return misused("unexpected argument %q", args[0])
+	case q.watch && q.check:
+		return misused("-watch never exits, so it excludes -check")
+	case q.maxAge < time.Millisecond || q.interval < time.Millisecond:
+		return misused("-max-age and -interval must be at least 1ms")
+	}
+	config, err := q.load(e)
+	if err != nil {
+		return err
+	}
+	q.check = q.check || len(q.without) > 0 && !q.watch
+	cluster := &quorum.Cluster{Addresses: config.Bootstrap, Options: config.Options, Timeout: q.timeout, MaxAge: q.maxAge}
+	for ; q.watch; time.Sleep(q.interval) {
+		if !q.json {
+			fmt.Fprintf(e.out, "\n%s\n", time.Now().Format(time.DateTime))
+		}
+		if err := q.report(e, cluster); err != nil {
+			e.complain(err)
+		}
+		if err := e.out.Flush(); err != nil {
+			return err
+		}
+	}
+	return q.report(e, cluster)
+}
+
+func (q *quorumFlags) report(e *env, cluster *quorum.Cluster) (err error) {
+	var line struct {
+		*quorum.State
+		Healthy bool   `json:"healthy"`
+		Summary string `json:"summary"`
+	}
+	if q.check {
+		line.State, err = cluster.Check(context.Background(), q.without)
+	} else {
+		line.State, err = cluster.Describe(context.Background())
+	}
+	verdict := err
+	if err == nil {
+		line.Summary, verdict = line.Judge(q.without)
+	}
+	if line.Healthy = verdict == nil; !line.Healthy {
+		line.Summary = verdict.Error()
+	}
+	if q.json {
+		json.NewEncoder(e.out).Encode(line) // Flush reports errors
+	} else if line.State != nil {
+		printQuorum(e, line.State)
+		if err == nil {
+			fmt.Fprintf(e.out, "\n%s\n", line.Summary)
+		}
+	}
+	return err
+}
+
+func printQuorum(e *env, s *quorum.State) {
+	known := func(n *int64, unit string) string {
+		if n == nil || *n < 0 {
+			return "unknown"
+		}
+		return fmt.Sprint(*n, unit)
+	}
+	fmt.Fprintf(e.out, "leader %d, epoch %d, high watermark %s\n\n", s.LeaderID, s.LeaderEpoch, known(&s.HighWatermark, ""))
+	t := newTable("node>", "role", "log end>", "lag>", "last fetch>", "last caught up>", "caught up")
+	for _, r := range slices.Concat(s.Voters, s.Observers) {
+		t.add(fmt.Sprint(r.ID), r.Role, known(&r.LogEndOffset, ""), known(r.Lag, ""), known(r.LastFetchAgeMs, " ms ago"),
+			known(r.LastCaughtUpAgeMs, " ms ago"), map[bool]string{true: "yes", false: "no"}[r.CaughtUp])
+	}
+	t.write(e.out)
+}

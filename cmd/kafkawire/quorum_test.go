@@ -1,0 +1,81 @@
+package main
+
+import (
+	"io"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/api/describequorum"
+	"github.com/kafkawire/kafkawire/internal/brokertest"
+)
+
+// quorumLeader leads voters 1 to 3, of which 3 has never fetched. It refuses the first requests.
+func quorumLeader(t *testing.T, refused int64) (address string) {
+	var requests atomic.Int64
+	b := brokertest.Broker{Answer: func(brokertest.Request) fastcodec.Appender {
+		resp, n := describequorum.NewResponseData(), requests.Add(1)
+		if n <= refused {
+			resp.ErrorCode = fastcodec.CodeClusterAuthorizationFailed
+			return &resp
+		}
+		p, now := resp.AddPartition([]byte("__cluster_metadata"), 0), 10000*n
+		p.LeaderID, p.LeaderEpoch, p.HighWatermark = 2, 7, 98
+		p.CurrentVoters = []describequorum.ResponseReplicaStateData{
+			{ReplicaID: 2, LogEndOffset: 100, LastFetchTimestamp: now, LastCaughtUpTimestamp: now},
+			{ReplicaID: 3, LogEndOffset: -1, LastFetchTimestamp: -1, LastCaughtUpTimestamp: -1},
+			{ReplicaID: 1, LogEndOffset: 98, LastFetchTimestamp: now - 30, LastCaughtUpTimestamp: now - 530},
+		}
+		p.Observers = []describequorum.ResponseReplicaStateData{{ReplicaID: 4, LogEndOffset: 60, LastFetchTimestamp: now - 5, LastCaughtUpTimestamp: now - 9000}}
+		return &resp
+	}}
+	return brokertest.Listen(t, b.Serve)
+}
+
+func TestQuorumPrintsTheStateAndChecksIt(t *testing.T) {
+	const table = `leader 2, epoch 7, high watermark 98
+
+node  role      log end      lag  last fetch  last caught up  caught up
+----  --------  -------  -------  ----------  --------------  ---------
+   1  follower       98        2   30 ms ago      530 ms ago  yes
+   2  leader        100        0    0 ms ago        0 ms ago  yes
+   3  follower  unknown  unknown     unknown         unknown  no
+   4  observer       60       40    5 ms ago     9000 ms ago  no
+`
+	address := quorumLeader(t, 0)
+	for _, c := range []liveCase{
+		{"", 0, table + "\n2 of 3 voters caught up, a majority is 2\n", ""},
+		{"-json", 0, `{"id":3,"role":"follower","logEndOffset":-1,"lag":null,`, ""},
+		{"-check -without 3 -json", 0, `"healthy":true`, ""},
+		{"-without 1", 1, table, "no majority: 1 of 3 voters caught up without node 1"},
+		{"-without 1 -without 3 -json", 1, `"healthy":false`, "no majority"},
+		{"-max-age 500ms", 0, "no majority", ""},
+		{"-max-age 500ms -check", 1, "", "no majority"},
+		{"-check -without=", 1, "", "want a node id"},
+		{"-check -without -1", 1, "", "want a node id"},
+		{"-check 1", 1, "", "unexpected argument"},
+		{"-check -watch", 1, "", "excludes -check"},
+	} {
+		c.run(t, "", "quorum", "-bootstrap", address)
+	}
+}
+
+// firstWrites keeps as many writes as it has capacity for, and fails after that.
+type firstWrites []string
+
+func (w *firstWrites) Write(p []byte) (int, error) {
+	if len(*w) == cap(*w) {
+		return 0, io.ErrClosedPipe
+	}
+	*w = append(*w, string(p))
+	return len(p), nil
+}
+
+func TestQuorumWatchGoesOnAfterAnError(t *testing.T) {
+	lines := make(firstWrites, 0, 2)
+	run([]string{"quorum", "-watch", "-interval", "1ms", "-json", "-bootstrap", quorumLeader(t, 1)}, nil, &lines, io.Discard)
+	if len(lines) != 2 || !strings.HasPrefix(lines[0], `{"healthy":false`) || !strings.Contains(lines[1], `"healthy":true`) {
+		t.Errorf("lines %q", lines)
+	}
+}
