@@ -21,6 +21,7 @@ const (
 	setHeaders
 	addHeaders
 	failed
+	dropped
 )
 
 // reset prepares e for the next record.
@@ -76,6 +77,20 @@ func (e *Edit) Fail(err error) {
 	e.changes |= failed
 	e.err = err
 }
+
+// Refuse is like Fail, with an error code for the client. In packages rewrite and proxy, only
+// the record's partition fails, not the connection. Code 0 stands for UNKNOWN_SERVER_ERROR.
+func (e *Edit) Refuse(code fastcodec.ErrorCode) {
+	if code == 0 {
+		code = fastcodec.CodeUnknownServerError
+	}
+	e.Fail(code.Err())
+}
+
+// Drop leaves the record out, as log compaction does: consumers get past its offset, even if
+// its batch has no record left. Magic 0 and 1 can't tell them that, so there it makes Map return
+// ErrMagic.
+func (e *Edit) Drop() { e.changes |= dropped }
 
 // appendRecord appends a changed record of magic 2. It copies the encoding of what doesn't
 // change. ok is false if the result is too large.

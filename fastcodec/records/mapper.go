@@ -84,6 +84,7 @@ func (m *Mapper) MapBatch(dst []byte, batch Batch, f func(r Record, e *Edit) (ke
 			e.changes, e.addedCount = 0, 0
 			e.added = e.added[:0]
 		} else if !keep || e.changes != 0 {
+			keep = keep && e.changes&dropped == 0
 			if err := m.apply(keep); err != nil {
 				return dst, false, err
 			}
@@ -115,6 +116,9 @@ func (m *Mapper) apply(keep bool) error {
 	if m.edit.changes&failed != 0 {
 		r.fail(r.index(), r.record.start, m.edit.err, "")
 		return r.err
+	}
+	if m.edit.changes&dropped != 0 && r.batch.isMessage() {
+		return r.batch.magicError()
 	}
 	if !m.changed {
 		if err := m.begin(); err != nil {

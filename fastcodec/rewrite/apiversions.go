@@ -6,6 +6,7 @@ import (
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/message"
+	"github.com/kafkawire/kafkawire/internal/schema"
 )
 
 // markVersions marks the elements of an ApiVersions response.
@@ -15,7 +16,7 @@ func (c *compiler) markVersions(root *node) {
 	}
 	for i := range root.fields {
 		n := root.fields[i].node
-		if n != nil && len(n.fields) >= 3 && n.fields[0].Schema.Name == "ApiKey" && n.fields[1].Schema.Name == "MinVersion" && n.fields[2].Schema.Name == "MaxVersion" {
+		if n != nil && len(n.fields) >= 3 && n.fields[0].Schema.Role == schema.RoleAPIKey {
 			n.fields[0].versions, n.hides = true, true
 			n.touch()
 		}

@@ -45,7 +45,7 @@
 //     GROUP:TOPICID:PARTITION, and only the group is edited.
 //   - Resource names of configs can be topics, groups, or node ids as decimal text.
 //   - Resource names of ACLs can be topics, groups, transactional ids and others. The name
-//     "*" stands for all and stays. Names that aren't literal are edited only if
+//     "*" stands for all and stays in lists. Names that aren't literal are edited only if
 //     Names.Prefixes is set.
 //   - Metadata and assignments of group members contain topics if the group's protocol
 //     type is "consumer". See [Protocol].
@@ -86,6 +86,12 @@
 //     serve these. They are refused if records are edited, too.
 //   - Names in ACL filters for any resource type. In requests also names of ACLs that
 //     aren't literal, unless Names.Prefixes is set; in responses those are hidden.
+//
+// A request that changes something is refused if it stands for more than the names that it
+// gives: ElectLeaders for all partitions, CreateAcls and DeleteAcls for "*", and DeleteAcls with
+// a null name or the pattern type MATCH. Requests that only list pass; their responses are edited.
+// If the cursor of a DescribeTopicPartitions response has a hidden name, the client gets it
+// encrypted. Only the same Rewriter, and those from its With, can continue the list there.
 //
 // Also refused are names to hide outside of any array, or in an array whose elements are
 // referred to by position: SourceTopics and RepartitionSourceTopics, to which

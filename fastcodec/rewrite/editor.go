@@ -42,6 +42,10 @@ type editor struct {
 	mapper     *records.Mapper                     // nil until needed
 	topic      int32                               // offset of the topic that editRecord is for
 	editRecord func(records.Record, *records.Edit) // nil if the topic's records stay
+	reserve    bool                                // the budget is spent, see fetchedBatch
+	cut        bool                                // the partition's records from the offset cutAt on were left out
+	cutAt      int64
+	refused    *refusedPartitions // nil for none
 }
 
 // hidden is returned in place of an offset if the innermost array element is to be
@@ -82,6 +86,9 @@ func (r *Rewriter) rewrite(dst, frame []byte, body int, p *plan, ctx *Context) (
 		return dst, false, &fastcodec.Error{Message: p.schema.Name, Version: p.version, Offset: -1, Err: fastcodec.ErrFrameSize, Want: "at most 2147483647 bytes"}
 	}
 	binary.BigEndian.PutUint32(e.dst[len(dst):], uint32(size))
+	if e.refused != nil {
+		return dst, false, e.partitionsError(body)
+	}
 	return e.dst, true, nil
 }
 
@@ -117,6 +124,12 @@ func (e *editor) edit(b []byte, o *message.Op, off int) int {
 		return e.embedded(b, o, off)
 	case editRecords:
 		return e.records(b, o, off)
+	case editAcquired:
+		return e.acquired(b, o, off)
+	case editCursor:
+		return e.cursor(b, o, off)
+	case editChangedACL:
+		return e.changedACL(b, o, off)
 	case refuseContent:
 		return e.refuse(b, o, off)
 	case noteField:
@@ -142,10 +155,13 @@ func (e *editor) edit(b []byte, o *message.Op, off int) int {
 // elements edits an array whose elements can be hidden.
 func (e *editor) elements(b []byte, o *message.Op, off int) int {
 	next, n := message.Count(b, off, o)
-	if next < 0 || n == 0 {
+	if next < 0 {
 		return next
 	}
-	ed := o.Edit.(*edit)
+	ed, count := o.Edit.(*edit), off
+	if n == 0 {
+		return e.noElements(b, o, count, next)
+	}
 	at, size, left := e.dstOffset(off), next-off, n
 	off = next
 	for range n {
@@ -153,7 +169,7 @@ func (e *editor) elements(b []byte, o *message.Op, off int) int {
 		end := e.read(b, o.Elements, off, 1)
 		if end == hidden {
 			if ed.indexed {
-				return e.fail(off, ErrRefused, wantIndexed)
+				return e.fail(off, refusals[topicName], wantIndexed)
 			}
 			if end = e.read(b, ed.unedited, off, 1); end >= 0 {
 				e.undo(start, off)
@@ -168,6 +184,9 @@ func (e *editor) elements(b []byte, o *message.Op, off int) int {
 	}
 	if left < n {
 		e.patchLength(o.Compact, at, size, left)
+	}
+	if left == 0 {
+		return e.noElements(b, o, count, off)
 	}
 	return off
 }
@@ -191,13 +210,13 @@ func (e *editor) refuse(b []byte, o *message.Op, off int) int {
 	if o.Elements != nil {
 		end, n := message.Count(b, off, o)
 		if n > 0 {
-			return e.fail(off, ErrRefused, o.Edit.(*edit).want)
+			return e.fail(off, o.Edit.(*edit).err, o.Edit.(*edit).want)
 		}
 		return end
 	}
 	start, end := message.Span(b, off, o)
 	if start > 0 && start < end {
-		return e.fail(off, ErrRefused, o.Edit.(*edit).want)
+		return e.fail(off, o.Edit.(*edit).err, o.Edit.(*edit).want)
 	}
 	return end
 }

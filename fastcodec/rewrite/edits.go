@@ -105,19 +105,34 @@ type IDs struct {
 }
 
 // Records edits records: Request those that clients produce, Response those that they
-// fetch. Records can't be dropped, since clients count them.
+// fetch.
 type Records struct {
 	Request, Response RecordsFunc
+	// Budget limits the work for one frame: its batches may decompress to 32 times their size,
+	// and to Budget more bytes in total. 0 means [records.DefaultBudget], 64 MiB.
+	//
+	// A response keeps the batches that fit, and the client fetches the others next. The first
+	// batches of its partitions may take another 256 MiB, or Budget if that is more. In a request,
+	// a partition that doesn't fit is refused with MESSAGE_TOO_LARGE.
+	Budget int
+	// Strict refuses a partition of a request with INVALID_RECORD if Kafka can't read its
+	// compressed data. See [records.Reader].
+	Strict bool
 }
 
 // RecordsFunc returns the function that edits the records of a topic, or nil if they stay
 // as they are. Then they aren't even decompressed. It is called once for each topic in a
 // frame that has records, and the function that it returns for each of them.
 //
-// A batch without changes keeps its compressed bytes. For batches with records to edit, the
-// default limits of a records.Mapper hold, with one Budget per frame. An incomplete batch at the
-// end of a response, where a broker has cut the records at a size limit, is left out: clients
-// ignore it. In a request it is an error.
+// A batch without changes keeps its compressed bytes. An incomplete batch at the end of a
+// response, where a broker has cut the records at a size limit, is left out: clients ignore it.
+// In a request it is an error.
+//
+// In a response, [records.Edit.Drop] leaves a record out. After [records.Edit.Refuse], the
+// partition has the batches before that of the record, or the error code if there are none.
+// In a request, Refuse makes an error that wraps the code; package proxy answers the partition
+// with it and forwards the others. There, Drop refuses with INVALID_RECORD, since producers count
+// their records.
 type RecordsFunc func(t Topic) func(r records.Record, e *records.Edit)
 
 // Topic is the topic of some records. A message has either its name or its id: Produce and

@@ -164,9 +164,23 @@ type walk struct {
 	changed int
 }
 
+// changesACLs reports whether the row is for the ACLs that a request creates or deletes.
+func (r *entityRow) changesACLs() bool {
+	return r.message == "CreateAclsRequest" || r.message == "DeleteAclsRequest"
+}
+
+// null refuses a null that would make a request change all names.
+func (w *walk) null() any {
+	if w.row.changesACLs() {
+		w.leaf("*")
+	}
+	w.refused = w.refused || w.row.message == "ElectLeadersRequest"
+	return nil
+}
+
 func (w *walk) at(v any, path []string) any {
 	if v == nil {
-		return nil
+		return w.null()
 	}
 	if len(path) == 0 {
 		return w.leaf(v)
@@ -211,7 +225,7 @@ func (w *walk) leaf(old any) any {
 				got = fmt.Sprint(v)
 			}
 		}
-		if r.acl != "" && got == "1" && old != "*" {
+		if r.acl != "" && got == "1" && (old != "*" || r.changesACLs()) {
 			w.refused = true // a name without its kind
 		}
 		if got == "" {
@@ -223,6 +237,9 @@ func (w *walk) leaf(old any) any {
 	}
 	text, _ := old.(string)
 	switch {
+	case r.changesACLs() && (text == "*" || fmt.Sprint(w.around[len(w.around)-1][r.acl]) == "2"):
+		w.refused = true
+		return old
 	case r.acl != "" && text == "*":
 		return old
 	case r.decimal:

@@ -11,13 +11,28 @@ import (
 
 var (
 	// ErrRefused: the frame contains something that can't be edited as asked, or that an
-	// edit function refused. To forward it could reveal a name.
+	// edit function refused. To forward it could reveal a name. If the request can be
+	// answered, the error also wraps a [fastcodec.CodeError] for [layout.AppendRefusal].
 	ErrRefused = errors.New("can't be rewritten")
 	// ErrResult: an edit function returned a port that doesn't exist.
 	ErrResult = errors.New("edit function returned an illegal value")
 	// ErrContext: the response can't be read without the Context of its request.
 	ErrContext = errors.New("response without its request")
 )
+
+// refusal is ErrRefused with the code to answer the request with.
+type refusal fastcodec.ErrorCode
+
+func (r refusal) Error() string   { return ErrRefused.Error() }
+func (r refusal) Unwrap() []error { return []error{ErrRefused, fastcodec.ErrorCode(r).Err()} }
+
+// refusals has the error of a refused name, by its kind.
+var refusals = [nameKinds]error{
+	topicName:       refusal(fastcodec.CodeTopicAuthorizationFailed),
+	groupName:       refusal(fastcodec.CodeGroupAuthorizationFailed),
+	transactionName: refusal(fastcodec.CodeTransactionalIDAuthorizationFailed),
+	clusterName:     ErrRefused,
+}
 
 const wantIndexed = "no hidden element in an array whose elements are referred to by position"
 

@@ -33,10 +33,13 @@ func (e *editor) name(b []byte, o *message.Op, off int) int {
 // names edits an array of strings.
 func (e *editor) names(b []byte, o *message.Op, off int) int {
 	next, n := message.Count(b, off, o)
-	if next < 0 || n == 0 {
+	if next < 0 {
 		return next
 	}
-	ed := o.Edit.(*edit)
+	ed, count := o.Edit.(*edit), off
+	if n == 0 {
+		return e.noElements(b, o, count, next)
+	}
 	r, ok := e.match(b, ed, off)
 	switch {
 	case !ok:
@@ -58,7 +61,7 @@ func (e *editor) names(b []byte, o *message.Op, off int) int {
 			e.copied = end
 			left--
 		case next == hidden:
-			return e.fail(off, ErrRefused, wantIndexed)
+			return e.fail(off, r.refusal, wantIndexed)
 		default:
 			return message.Malformed
 		}
@@ -66,6 +69,9 @@ func (e *editor) names(b []byte, o *message.Op, off int) int {
 	}
 	if left < n {
 		e.patchLength(o.Compact, at, size, left)
+	}
+	if left == 0 {
+		return e.noElements(b, o, count, off)
 	}
 	return off
 }
@@ -92,11 +98,11 @@ func (e *editor) settle(r *rule, off, end int, action Action) int {
 	case action == Hide && r.element:
 		return hidden
 	case action == Hide:
-		return e.fail(off, ErrRefused, wantElement)
+		return e.fail(off, r.refusal, wantElement)
 	case action == Replace:
 		return e.fail(off, fastcodec.ErrTooLong, "at most 32767 bytes")
 	}
-	return e.fail(off, ErrRefused, "a name that the edit function accepts")
+	return e.fail(off, r.refusal, "a name that the edit function accepts")
 }
 
 const wantElement = "a name that can be hidden: an array element"
@@ -113,11 +119,11 @@ func (e *editor) apply(b []byte, o *message.Op, r *rule, off, start, end int) in
 		switch {
 		case string(old) == "*": // all names
 			return end
-		case r.pattern == nil || r.prefixes || e.number(b, r.pattern) == patternLiteral:
+		case r.pattern == nil || r.prefixes || e.number(b, r.pattern) == fastcodec.PatternLiteral:
 		case r.response && r.element:
 			return hidden
 		default:
-			return e.fail(off, ErrRefused, "a literal resource name")
+			return e.fail(off, errWide, "a literal resource name")
 		}
 	case schema.ShareKey:
 		if old, rest = cutShareKey(old); old == nil {
@@ -134,12 +140,6 @@ func (e *editor) apply(b []byte, o *message.Op, r *rule, off, start, end int) in
 	}
 	return end
 }
-
-// Kafka's numbers for ACL resource types and pattern types.
-const (
-	aclTypeAny     = 1
-	patternLiteral = 3
-)
 
 // cutShareKey splits the key of a share coordinator, GROUP:TOPICID:PARTITION, after the
 // group. Both results are nil if it has another form.

@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/message"
 	"github.com/kafkawire/kafkawire/internal/schema"
 )
@@ -118,19 +119,19 @@ func (c *compiler) markEntity(n *node, at int, f *field, e *schema.Entity) {
 		return
 	}
 	if cond.Arg == inBatches {
-		c.markRecords(n, f)
+		c.markRecords(n, at, f)
 	}
 	if _, _, active := c.editsOf(e.Kind); !active {
 		return
 	}
-	refuse := func(want string) {
-		f.code, f.edit.want = refuseContent, want
+	refuse := func(err error, want string) {
+		f.code, f.edit.err, f.edit.want = refuseContent, err, want
 		n.touch()
 	}
 	isMessage := cond.Arg != "" && strings.ToUpper(cond.Arg[:1]) == cond.Arg[:1]
 	switch {
 	case cond.Form == schema.Pattern:
-		refuse("no pattern of names")
+		refuse(refusal(fastcodec.CodeInvalidRegularExpression), "no pattern of names")
 		return
 	case cond.Form == schema.IndexForm:
 		if m, i, _ := find(n.parent, n.at, cond.Arg); i >= 0 {
@@ -140,11 +141,16 @@ func (c *compiler) markEntity(n *node, at int, f *field, e *schema.Entity) {
 		}
 		return
 	case cond.Form == schema.EmbeddedForm && !isMessage && cond.Arg != inBatches:
-		refuse("no " + cond.Arg + " inside")
+		refuse(ErrRefused, "no "+cond.Arg+" inside")
 		return
 	}
 
 	r := c.newRule(cond.Form, e.Kind)
+	if f.Schema.Role == schema.RoleCursor {
+		f.code, f.edit.rules = editCursor, []rule{r}
+		n.touch()
+		return
+	}
 	if !r.named && r.id == nil {
 		return // only the other direction is edited
 	}
@@ -162,13 +168,16 @@ func (c *compiler) markEntity(n *node, at int, f *field, e *schema.Entity) {
 			r.pattern = c.need(m, i, pos)
 		}
 		if r.test.how == byNumber {
-			f.edit.anyType = &test{how: byNumber, field: r.test.field, number: aclTypeAny}
+			f.edit.anyType = &test{how: byNumber, field: r.test.field, number: fastcodec.ACLResourceAny}
 		}
 	}
 	r.element = f.Schema.Array || r.named && r.form != schema.EmbeddedForm && n.hide()
 	f.edit.rules = append(f.edit.rules, r)
 	f.edit.always = len(f.edit.rules) == 1 && r.test.how == always && r.form == schema.Plain
 	f.code = c.codeOf(f, &cond)
+	if r.named {
+		c.markWide(n, f, &r)
+	}
 }
 
 // newRule returns a rule with the functions for this direction.
@@ -177,7 +186,7 @@ func (c *compiler) newRule(form schema.Form, kind string) rule {
 	switch names, ids, _ := c.editsOf(kind); {
 	case names != nil:
 		r.name, r.prefixes = nameFunc(nameKindOf[kind], c.response), names.Prefixes
-		r.named = c.r.names[r.name] != nil
+		r.named, r.refusal = c.r.names[r.name] != nil, refusals[nameKindOf[kind]]
 	case ids != nil && c.response:
 		r.id = ids.Response
 	case ids != nil:

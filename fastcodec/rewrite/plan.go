@@ -35,18 +35,21 @@ const (
 	askEndpoint                             // gets the new address for editHost and editPort
 
 	editName
-	editNames     // an array of names
-	editID        // a number that message.EditNumber isn't for
-	editIDs       // an array of those
-	editEndpoint  // a host, and the port after it
-	editHost      // a host apart from its port
-	editPort      // the port of such a host
-	editEmbedded  // bytes that contain a message
-	editRecords   // records, and the headers of their batches
-	editElements  // an array whose elements can be hidden
-	refuseContent // a field that must be null or empty
-	noteField     // the number on which the response depends
-	noteProtocol  // the group's protocol type
+	editNames      // an array of names
+	editID         // a number that message.EditNumber isn't for
+	editIDs        // an array of those
+	editEndpoint   // a host, and the port after it
+	editHost       // a host apart from its port
+	editPort       // the port of such a host
+	editEmbedded   // bytes that contain a message
+	editRecords    // records, and the headers of their batches
+	editAcquired   // the offsets of the records in a ShareFetch response
+	editCursor     // the name at which the next page of a list begins
+	editChangedACL // the resource name of ACLs that are created or deleted
+	editElements   // an array whose elements can be hidden
+	refuseContent  // a field that must be null or empty
+	noteField      // the number on which the response depends
+	noteProtocol   // the group's protocol type
 )
 
 // edit has the parameters of an operation. Most operations need only some of them.
@@ -60,6 +63,8 @@ type edit struct {
 	payload  *message.Program // of a tagged field
 	unedited *message.Program // of an array element, without edits
 	indexed  bool             // other fields refer to the elements by position
+	all      all              // when an array stands for all names, which is refused
+	err      error            // of refuseContent
 	want     string           // what refuseContent accepts
 }
 
@@ -206,7 +211,7 @@ func (b *builder) array(f *field) {
 	b.sameSize = b.sameSize && elements.sameSize
 	o := message.NewOp(f.Field)
 	if f.node.hides {
-		o.Code, o.Edit = editElements, &edit{unedited: o.Elements, indexed: f.edit.indexed}
+		o.Code, o.Edit = editElements, &edit{unedited: o.Elements, indexed: f.edit.indexed, all: f.edit.all}
 		b.sameSize = false
 	}
 	b.effect(o.WithElements(elements.Program()))

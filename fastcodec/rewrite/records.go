@@ -2,7 +2,7 @@ package rewrite
 
 import (
 	"math"
-	"sync"
+	"slices"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/message"
@@ -18,6 +18,8 @@ type recordsEdit struct {
 	name     *source // of the topic; nil if the version lacks it
 	id       *source // the same
 	response bool
+	code     *source // the partition's error code, in a response
+	acquired bool    // the offsets of the records follow them, see editor.acquired
 }
 
 func (r *Records) function(response bool) RecordsFunc {
@@ -29,17 +31,17 @@ func (r *Records) function(response bool) RecordsFunc {
 
 // markRecords sets the edit of a field with records. The struct around its partition has
 // the topic.
-func (c *compiler) markRecords(n *node, f *field) {
+func (c *compiler) markRecords(n *node, at int, f *field) {
 	r := &recordsEdit{response: c.response}
 	if c.r.edits.Records.function(c.response) == nil {
 		return
 	}
 	if n.parent != nil {
-		for i := range n.parent.fields {
-			switch n.parent.fields[i].Schema.Type {
-			case schema.String:
+		for i, g := range n.parent.fields {
+			switch {
+			case slices.ContainsFunc(g.Schema.Entities, func(e schema.Entity) bool { return e.Kind == "topic" }):
 				r.name = c.need(n.parent, i, n.at)
-			case schema.UUID:
+			case g.Schema.Role == schema.RoleTopicID:
 				r.id = c.need(n.parent, i, n.at)
 			}
 		}
@@ -47,6 +49,19 @@ func (c *compiler) markRecords(n *node, f *field) {
 	if r.name == nil && r.id == nil {
 		c.fail(f.Schema, "records without a topic")
 		return
+	}
+	if c.response {
+		i := slices.IndexFunc(n.fields[:at], func(f field) bool { return f.Schema.Role == schema.RoleErrorCode })
+		if i < 0 {
+			c.fail(f.Schema, "records without an error code before them")
+			return
+		}
+		r.code = c.need(n, i, at)
+		if r.acquired = c.plan.key == fastcodec.ShareFetch; r.acquired {
+			n.fields[at+1].code = editAcquired
+		}
+	} else {
+		n.hide() // a partition that is refused
 	}
 	f.code, f.edit.records = editRecords, r
 	n.touch()
@@ -64,7 +79,7 @@ func (e *editor) records(b []byte, o *message.Op, off int) int {
 		if f := e.chosen(b, ed.records, off); f != nil {
 			var err error
 			if field, err = e.mapRecords(o, f, off, start, end); err != nil {
-				return e.fail(off, err, "")
+				return e.failRecords(off, err)
 			}
 		}
 	}
@@ -102,51 +117,6 @@ func (e *editor) chosen(b []byte, r *recordsEdit, off int) func(records.Record, 
 	}
 	e.editRecord = e.rewriter.edits.Records.function(r.response)(t)
 	return e.editRecord
-}
-
-// mappers have the buffers to edit records with.
-var mappers = sync.Pool{New: func() any { return new(records.Mapper) }}
-
-// mapRecords edits the records in src[start:end], whose length begins at off, and returns
-// the result.
-func (e *editor) mapRecords(o *message.Op, f func(records.Record, *records.Edit), off, start, end int) ([]byte, error) {
-	if e.mapper == nil {
-		e.mapper = mappers.Get().(*records.Mapper)
-	}
-	at, field := e.dstOffset(off), wholeBatches(e.src[start:end:end])
-	if len(field) < end-start && !o.Edit.(*edit).records.response {
-		return nil, fastcodec.ErrShort
-	}
-	e.copyTo(start)
-	out, changed, err := e.mapper.Map(e.dst, field, func(r records.Record, x *records.Edit) (keep bool) {
-		f(r, x)
-		return true
-	})
-	if err != nil {
-		return nil, err
-	}
-	size := len(out) - len(e.dst)
-	if !changed && len(field) == end-start && !e.force {
-		e.dst = out[:len(e.dst)]
-		return field, nil
-	}
-	e.dst, e.copied, e.changed = out, end, true
-	if size != end-start {
-		e.patchLength(o.Compact, at, start-off, size)
-	}
-	return e.dst[len(e.dst)-size:], nil
-}
-
-// wholeBatches returns a field without the incomplete batch at its end, if there is one. Its
-// records can't be edited, but could be read.
-func wholeBatches(field []byte) []byte {
-	it := records.Batches(field)
-	for it.Next() {
-	}
-	if it.Err() != nil {
-		return field // Map says what is wrong
-	}
-	return field[:len(field)-it.Remaining()]
 }
 
 // producers edits the producer ids in the headers of record batches. field is the end of

@@ -1,6 +1,7 @@
 package rewrite
 
 import (
+	"cmp"
 	"encoding/binary"
 	"fmt"
 	"slices"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/message"
+	"github.com/kafkawire/kafkawire/fastcodec/internal/partial"
 	"github.com/kafkawire/kafkawire/fastcodec/layout"
 	"github.com/kafkawire/kafkawire/internal/schema"
 )
@@ -26,8 +28,9 @@ type Rewriter struct {
 
 // family is what a Rewriter shares with those that With makes of it.
 type family struct {
-	topics fastcodec.TopicNames // to have names as strings without allocating them
-	sets   sync.Map             // Edits.outline -> *planSet
+	topics  fastcodec.TopicNames // to have names as strings without allocating them
+	cursors partial.Cursors
+	sets    sync.Map // Edits.outline -> *planSet
 }
 
 // planSet has the plans of all Rewriters of a family whose edits have the same outline.
@@ -50,7 +53,7 @@ func Compile(edits Edits) (*Rewriter, error) {
 }
 
 // With returns a Rewriter for one client or tenant. It is like r, but has the Topics, Groups,
-// Transactions and Records of edits, where those have a function. Other fields of edits are
+// Transactions and Records of edits, where those are set. Other fields of edits are
 // ignored. The result shares its compiled messages with r, so it takes only a few hundred bytes.
 func (r *Rewriter) With(edits Edits) *Rewriter {
 	all := r.edits
@@ -60,8 +63,10 @@ func (r *Rewriter) With(edits Edits) *Rewriter {
 		}
 	}
 	if edits.Records.active() {
-		all.Records = edits.Records
+		all.Records.Request, all.Records.Response = edits.Records.Request, edits.Records.Response
 	}
+	all.Records.Budget = cmp.Or(edits.Records.Budget, all.Records.Budget)
+	all.Records.Strict = all.Records.Strict || edits.Records.Strict
 	return r.family.rewriter(all)
 }
 

@@ -17,6 +17,7 @@ type rule struct {
 	form     schema.Form
 	named    bool  // the field has a name, and there is a function for it
 	name     uint8 // index of that function in Rewriter.names
+	refusal  error // for a name that the function refuses
 	id       func(int64) int64
 	element  bool    // the name is an array element, or inside of one, and can be hidden
 	prefixes bool    // Names.Prefixes
@@ -131,7 +132,7 @@ func (e *editor) test(b []byte, ed *edit, off int) (r *rule, ok bool) {
 		}
 	}
 	if ed.anyType != nil && e.holds(b, ed.anyType) == yes {
-		e.fail(off, ErrRefused, "a filter for one resource type, or without a name")
+		e.fail(off, errWide, "a filter for one resource type")
 		return nil, false
 	}
 	return nil, true

@@ -1,0 +1,204 @@
+package rewrite
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"sync"
+
+	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/internal/message"
+	"github.com/kafkawire/kafkawire/fastcodec/internal/partial"
+	"github.com/kafkawire/kafkawire/fastcodec/records"
+)
+
+// mappers have the buffers to edit records with.
+var mappers = sync.Pool{New: func() any { return new(records.Mapper) }}
+
+var (
+	errNextFetch = errors.New("batch left for the next fetch")
+	errDropped   = fmt.Errorf("a produced record can't be dropped: %w", fastcodec.CodeInvalidRecord.Err())
+)
+
+// mapRecords edits the records in src[start:end], whose length begins at off, and returns
+// the result.
+func (e *editor) mapRecords(o *message.Op, f func(records.Record, *records.Edit), off, start, end int) ([]byte, error) {
+	r := o.Edit.(*edit).records
+	if e.mapper == nil {
+		m, options := mappers.Get().(*records.Mapper), &e.rewriter.edits.Records
+		m.Budget, m.MaxDecompressed = options.Budget, max(options.Budget, records.DefaultMaxDecompressed)
+		m.Strict = options.Strict && !r.response
+		e.mapper = m
+	}
+	each := func(r records.Record, x *records.Edit) (keep bool) {
+		f(r, x)
+		return true
+	}
+	at, field := e.dstOffset(off), e.src[start:end:end]
+	e.copyTo(start)
+	var (
+		out     []byte
+		changed bool
+		err     error
+	)
+	if r.response {
+		out, changed, err = e.fetched(r, field, each)
+	} else {
+		out, changed, err = e.produced(field, each)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if !changed && !e.force {
+		e.dst = out[:len(e.dst)]
+		return field, nil
+	}
+	size := len(out) - len(e.dst)
+	e.dst, e.copied, e.changed = out, end, true
+	if size != len(field) {
+		e.patchLength(o.Compact, at, start-off, size)
+	}
+	return e.dst[len(e.dst)-size:], nil
+}
+
+type mapFunc = func(records.Record, *records.Edit) (keep bool)
+
+// produced returns dst with the edited batches of a partition in a request.
+func (e *editor) produced(field []byte, f mapFunc) (out []byte, changed bool, err error) {
+	out = e.dst
+	it := records.Batches(field)
+	for it.Next() {
+		at, edited := len(out), false
+		if out, edited, err = e.mapper.MapBatch(out, it.Batch(), f); err != nil {
+			if e.mapper.Strict && errors.Is(err, records.ErrCompressed) {
+				err = fmt.Errorf("%w: %w", err, fastcodec.CodeInvalidRecord.Err())
+			}
+			return nil, false, err
+		}
+		if edited {
+			if batch, err := records.ParseBatch(out[at:]); err != nil || batch.Count() != it.Batch().Count() {
+				return nil, false, errDropped
+			}
+			changed = true
+		}
+	}
+	if it.Err() == nil && it.Remaining() > 0 {
+		return nil, false, fastcodec.ErrShort
+	}
+	return out, changed, it.Err()
+}
+
+// fetched returns dst with the edited batches of a partition in a response, up to the first one
+// that is incomplete, is refused or exceeds the budget.
+func (e *editor) fetched(r *recordsEdit, field []byte, f mapFunc) (out []byte, changed bool, err error) {
+	out = e.dst
+	it := records.Batches(field)
+	for it.Next() {
+		first, edited := it.Position() == 0, false
+		// Acquired records that are left out come back only when their lock expires.
+		if out, edited, err = e.fetchedBatch(out, it.Batch(), f, first || r.acquired); err == nil {
+			changed = changed || edited
+			continue
+		}
+		if err != errNextFetch {
+			code := partitionCode(err)
+			if code == 0 {
+				return nil, false, err
+			}
+			if first {
+				binary.BigEndian.PutUint16(out[e.dstOffset(int(e.offsets[r.code.slot])):], uint16(code))
+			}
+		}
+		e.cut, e.cutAt = true, it.Batch().BaseOffset()
+		return out, true, nil
+	}
+	return out, changed || it.Remaining() > 0, it.Err()
+}
+
+// fetchedBatch appends an edited batch, or returns errNextFetch if the budget is spent. Then there
+// is one reserve for the batches that the consumer needs to get on, large enough for any one.
+func (e *editor) fetchedBatch(dst []byte, batch records.Batch, f mapFunc, needed bool) ([]byte, bool, error) {
+	if e.reserve && !needed && batch.Codec() != records.None {
+		return dst, false, errNextFetch
+	}
+	m := e.mapper
+	out, changed, err := m.MapBatch(dst, batch, f)
+	switch {
+	case err == nil || !errors.Is(err, records.ErrLimit):
+		return out, changed, err
+	case e.reserve || !needed:
+		return dst, false, errNextFetch
+	}
+	m.Release()
+	m.Budget, e.reserve = m.MaxDecompressed, true
+	return m.MapBatch(dst, batch, f)
+}
+
+// acquired edits the ranges of offsets that follow the records in a ShareFetch response. They
+// must end where the records do: clients acknowledge an offset without a record as a gap, and the
+// record would be lost.
+func (e *editor) acquired(b []byte, o *message.Op, off int) int {
+	next, n := message.Count(b, off, o)
+	at, size, left, cut := e.dstOffset(off), next-off, n, e.cut
+	e.cut = false
+	for range n {
+		off = next
+		if next = e.read(b, o.Elements, off, 1); next < 0 {
+			return next
+		}
+		switch first, last := int64(binary.BigEndian.Uint64(b[off:])), int64(binary.BigEndian.Uint64(b[off+8:])); {
+		case cut && first >= e.cutAt:
+			e.copyTo(off)
+			e.copied = next
+			left--
+		case cut && last >= e.cutAt:
+			e.setNumber(off+8, 8, e.cutAt-1)
+		}
+	}
+	if left < n {
+		e.patchLength(o.Compact, at, size, left)
+	}
+	return next
+}
+
+// partitionCode returns the code for an error that concerns only the partition of a batch, or 0.
+func partitionCode(err error) fastcodec.ErrorCode {
+	if errors.Is(err, records.ErrLimit) {
+		return fastcodec.CodeMessageTooLarge
+	}
+	var refused fastcodec.CodeError
+	errors.As(err, &refused)
+	return refused.Code
+}
+
+// refusedPartitions are those that were left out of a request.
+type refusedPartitions struct {
+	first failure
+	all   []partial.Refused // with offsets in the frame
+}
+
+// failRecords handles an error in the records at off. If it has a code, the editing goes on
+// without the partition.
+func (e *editor) failRecords(off int, err error) int {
+	code := partitionCode(err)
+	if code == 0 {
+		return e.fail(off, err, "")
+	}
+	if e.refused == nil {
+		e.refused = &refusedPartitions{first: failure{err: err, off: off}}
+	}
+	e.refused.all = append(e.refused.all, partial.Refused{Offset: off, Code: code})
+	return hidden
+}
+
+// partitionsError returns the error of a request with refused partitions, whose body begins at
+// offset body.
+func (e *editor) partitionsError(body int) error {
+	r := e.refused
+	for i := range r.all {
+		r.all[i].Offset -= body
+	}
+	r.first.err = &partial.PartitionsError{Err: r.first.err, Refused: r.all, Rest: e.dst}
+	e.failure = &r.first
+	return e.error(body)
+}

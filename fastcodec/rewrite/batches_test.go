@@ -1,0 +1,157 @@
+package rewrite
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"testing"
+
+	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/api/fetch"
+	"github.com/kafkawire/kafkawire/fastcodec/api/sharefetch"
+	"github.com/kafkawire/kafkawire/fastcodec/internal/partial"
+	"github.com/kafkawire/kafkawire/fastcodec/records"
+)
+
+// logOf returns n batches of two records each, from an offset on. A batch has 100 kB of zeros.
+func logOf(t *testing.T, codec records.Codec, from, n int64) []byte {
+	t.Helper()
+	var b records.Builder
+	for i := range n {
+		h := records.NewBatchHeader()
+		h.BaseOffset, h.Attributes = from+2*i, records.Attributes(codec)
+		b.Begin(h)
+		b.Append(0, nil, make([]byte, 50_000))
+		b.Append(0, nil, make([]byte, 50_000))
+		if _, err := b.Finish(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return b.Bytes()
+}
+
+// fetchThrough returns what a consumer learns of each partition: the error code, the offsets of
+// the records, and the offset to fetch next.
+func fetchThrough(t *testing.T, edits Edits, version int16, partitions ...[]byte) (text string) {
+	t.Helper()
+	frame := withRecords(t, fastcodec.Fetch, version, partitions, nil)
+	out, _, err := compiled(t, edits, true).Response(nil, frame, &Context{Key: fastcodec.Fetch, Version: version})
+	if err != nil {
+		t.Fatal(err)
+	}
+	var resp fetch.Response
+	if err := resp.Parse(out[bodyOf(t, out, fastcodec.Fetch, version, true):], version); err != nil {
+		t.Fatal(err)
+	}
+	for p := range resp.Partitions() {
+		var r records.Reader
+		var offsets []int64
+		var next int64
+		for it := records.Batches(p.Records()); it.Next(); {
+			next = it.Batch().LastOffset() + 1
+			for r.OpenBatch(it.Batch()); r.Next(); {
+				offsets = append(offsets, r.Record().Offset())
+			}
+		}
+		text += fmt.Sprintf("%d %v %d;", p.ErrorCode(), offsets, next)
+	}
+	return text
+}
+
+func TestFetchAboveTheBudgetGivesEachPartitionTheBatchesThatFit(t *testing.T) {
+	log, plain := logOf(t, records.Zstd, 0, 3), logOf(t, records.None, 0, 2)
+	for budget, want := range map[int]string{
+		1:       "0 [0 1] 2;0 [0 1] 2;0 [0 1 2 3] 4;",
+		250_000: "0 [0 1 2 3] 4;0 [0 1] 2;0 [0 1 2 3] 4;",
+		0:       "0 [0 1 2 3 4 5] 6;0 [0 1 2 3 4 5] 6;0 [0 1 2 3] 4;",
+	} {
+		edits := ofOrders(mark)
+		edits.Records.Budget = budget
+		if got := fetchThrough(t, edits, 12, log, log, plain); got != want {
+			t.Errorf("budget %d: got %s, want %s", budget, got, want)
+		}
+	}
+}
+
+func refuseOffset3(r records.Record, e *records.Edit) {
+	if mark(r, e); r.Offset() == 3 {
+		e.Refuse(fastcodec.CodeCorruptMessage)
+	}
+}
+
+func TestRefusedRecordFailsItsPartitionAfterTheBatchesBeforeIt(t *testing.T) {
+	for version := int16(0); fastcodec.Fetch.HasVersion(version); version++ {
+		got := fetchThrough(t, ofOrders(refuseOffset3), version, logOf(t, records.None, 0, 3), logOf(t, records.None, 2, 2), logOf(t, records.None, 4, 1))
+		if want := "0 [0 1] 2;2 [] 0;0 [4 5] 6;"; got != want {
+			t.Errorf("v%d: got %s, want %s", version, got, want)
+		}
+	}
+}
+
+func TestDroppedRecordsStillMoveTheConsumerOn(t *testing.T) {
+	drop := ofOrders(func(r records.Record, e *records.Edit) {
+		if mark(r, e); r.Offset() > 0 {
+			e.Drop()
+		}
+	})
+	if got, want := fetchThrough(t, drop, 12, logOf(t, records.None, 0, 2), logOf(t, records.Gzip, 8, 1)), "0 [0] 4;0 [] 10;"; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+	for magic, want := range map[int8]error{2: fastcodec.CodeInvalidRecord.Err(), 1: records.ErrMagic} {
+		frame := withRecords(t, fastcodec.Produce, 9, [][]byte{batchOf(t, magic, records.Gzip, false)}, nil)
+		if _, _, err := compiled(t, drop, false).Request(nil, frame, nil); !errors.Is(err, want) {
+			t.Errorf("Produce, magic %d: %v", magic, err)
+		}
+	}
+}
+
+func TestShareFetchAcquiresNoRecordsThatWereLeftOut(t *testing.T) {
+	data := sharefetch.NewResponseData()
+	for i, from := range []int64{0, 2, 4} {
+		p := data.AddPartition(ordersID, int32(i))
+		p.Records = logOf(t, records.None, from, 3)
+		p.AcquiredRecords = []sharefetch.ResponseAcquiredRecordData{{FirstOffset: from, LastOffset: from + 3}, {FirstOffset: from + 4, LastOffset: from + 5}}
+	}
+	frame, err := fastcodec.AppendResponse(nil, &fastcodec.ResponseHeaderData{Key: fastcodec.ShareFetch, Version: 1}, &data)
+	if err != nil {
+		t.Fatal(err)
+	}
+	out, _, err := compiled(t, ofOrders(refuseOffset3), false).Response(nil, frame, &Context{Key: fastcodec.ShareFetch, Version: 1})
+	if err != nil {
+		t.Fatal(err)
+	}
+	var resp sharefetch.Response
+	if err := resp.Parse(out[bodyOf(t, out, fastcodec.ShareFetch, 1, true):], 1); err != nil {
+		t.Fatal(err)
+	}
+	got := ""
+	for p := range resp.Partitions() {
+		got += fmt.Sprintf(";%d", p.ErrorCode())
+		for a := range p.AcquiredRecords().All() {
+			got += fmt.Sprintf(" %d-%d", a.FirstOffset(), a.LastOffset())
+		}
+	}
+	if want := ";0 0-1;2;0 4-7 8-9"; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}
+
+func TestRefusedPartitionsOfARequestLeaveTheOthersEdited(t *testing.T) {
+	edits := ofOrders(refuseOffset3)
+	edits.Records.Budget, edits.Records.Strict = 1, true
+	good, marked := batchOf(t, 2, records.None, false), batchOf(t, 2, records.None, true)
+	unreadable := batchOf(t, 2, records.Gzip, false)
+	unreadable[records.BatchHeaderSize]++
+	frame := withRecords(t, fastcodec.Produce, 9, [][]byte{good, logOf(t, records.None, 0, 2), logOf(t, records.Zstd, 0, 1), unreadable}, [][]byte{good})
+	out, _, err := compiled(t, edits, false).Request(nil, frame, nil)
+	var some *partial.PartitionsError
+	if len(out) > 0 || !errors.Is(err, fastcodec.CodeCorruptMessage.Err()) || !errors.As(err, &some) {
+		t.Fatal(err)
+	}
+	if r := some.Refused; len(r) != 3 || r[1].Code != fastcodec.CodeMessageTooLarge || r[2].Code != fastcodec.CodeInvalidRecord {
+		t.Errorf("refused: %v", r)
+	}
+	if want := withRecords(t, fastcodec.Produce, 9, [][]byte{marked}, [][]byte{good}); !bytes.Equal(some.Rest, want) {
+		t.Errorf("got  %x\nwant %x", some.Rest, want)
+	}
+}

@@ -1,0 +1,197 @@
+package rewrite
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/internal/partial"
+	"github.com/kafkawire/kafkawire/fastcodec/layout"
+	"github.com/kafkawire/kafkawire/internal/schema"
+)
+
+var tenantA = Edits{Topics: Prefix("a."), Groups: Prefix("a."), Transactions: Prefix("a.")}
+
+// decision says why a field can't reach the names of other tenants.
+type decision int
+
+const (
+	meansNone  decision = iota + 1 // null stands for no name, or for no change
+	isFiltered                     // the request only lists, and the response is edited
+	isRefused                      // wideRequests shows it
+)
+
+var decisions = map[string]decision{
+	"Produce.TransactionalId":                                       meansNone,
+	"Metadata.Topics":                                               isFiltered,
+	"Metadata.Topics.Name":                                          meansNone,
+	"OffsetFetch.Topics":                                            isFiltered,
+	"OffsetFetch.Groups.Topics":                                     isFiltered,
+	"ListGroups":                                                    isFiltered,
+	"DeleteTopics.Topics.Name":                                      meansNone,
+	"InitProducerId.TransactionalId":                                meansNone,
+	"DescribeAcls.ResourceNameFilter":                               isFiltered,
+	"CreateAcls.Creations.ResourceName":                             isRefused,
+	"DeleteAcls.Filters.ResourceNameFilter":                         isRefused,
+	"DescribeLogDirs.Topics":                                        isFiltered,
+	"ElectLeaders.TopicPartitions":                                  isRefused,
+	"ListPartitionReassignments.Topics":                             isFiltered,
+	"ListTransactions":                                              isFiltered,
+	"ListTransactions.TransactionalIdPattern":                       isRefused,
+	"ConsumerGroupHeartbeat.SubscribedTopicNames":                   meansNone,
+	"ConsumerGroupHeartbeat.SubscribedTopicRegex":                   isRefused,
+	"ConsumerGroupHeartbeat.TopicPartitions":                        meansNone,
+	"ListConfigResources":                                           isFiltered,
+	"DescribeTopicPartitions.Topics":                                isFiltered,
+	"DescribeTopicPartitions.Cursor":                                isFiltered,
+	"ShareGroupHeartbeat.SubscribedTopicNames":                      meansNone,
+	"ShareFetch.GroupId":                                            meansNone,
+	"ShareAcknowledge.GroupId":                                      meansNone,
+	"StreamsGroupHeartbeat.Topology":                                meansNone,
+	"StreamsGroupHeartbeat.Topology.Subtopologies.SourceTopicRegex": isRefused,
+	"DescribeShareGroupOffsets.Groups.Topics":                       isFiltered,
+
+	"StreamsGroupTopologyDescriptionUpdate.TopologyDescription.Subtopologies.Nodes.SinkTopic":    meansNone,
+	"StreamsGroupTopologyDescriptionUpdate.TopologyDescription.GlobalStores.Source.SinkTopic":    meansNone,
+	"StreamsGroupTopologyDescriptionUpdate.TopologyDescription.GlobalStores.Processor.SinkTopic": meansNone,
+}
+
+// wideFields calls found for each field of s that has names, and can be null, a pattern or the
+// like. marked says that the schema knows it to mean more. It reports whether s has names.
+func wideFields(s *schema.Struct, path string, found func(path string, marked bool)) (hasNames bool) {
+	for _, f := range s.Fields {
+		at, marked := path+"."+f.Name, false
+		names := f.Role == schema.RoleTopicID || f.Struct != nil && wideFields(f.Struct, at, found)
+		for _, e := range f.Entities {
+			if kind, ok := nameKindOf[e.Kind]; ok && kind != clusterName {
+				c, _ := schema.ParseCondition(e.Condition)
+				names, marked = true, marked || c.Form == schema.Pattern || c.Form == schema.ACLName
+			}
+		}
+		for v := range int16(32) {
+			marked = marked || f.NullMeansAll(v) || f.EmptyMeansAll(v)
+		}
+		if names && (marked || !f.Nullable.Empty()) {
+			found(at, marked)
+		}
+		hasNames = hasNames || names
+	}
+	return hasNames
+}
+
+func TestEveryFieldThatMayMeanMoreNamesHasADecision(t *testing.T) {
+	left := maps.Clone(decisions)
+	for key := range fastcodec.APIKeys() {
+		check := func(path string, marked bool) {
+			delete(left, path)
+			switch d := decisions[path]; {
+			case d == 0:
+				t.Errorf("%s may stand for more than the names given: decide what happens to it", path)
+			case d == meansNone && marked:
+				t.Errorf("%s: the schema says that it stands for more names", path)
+			case d == isFiltered && !partial.OnlyLists(key):
+				t.Errorf("%s isn't known to only list", path)
+			case d == isRefused && !slices.ContainsFunc(wideRequests, func(r wideRequest) bool { return r.key == key && r.code != 0 }):
+				t.Errorf("%s: no test shows that it is refused", path)
+			}
+		}
+		request := schemaOf(key, false)
+		names := wideFields(request.Root, request.API.Name, check)
+		answersNames := wideFields(schemaOf(key, true).Root, "", func(string, bool) {})
+		if len(request.Lists) > 0 || !names && answersNames && slices.Contains(request.API.Listeners, "broker") {
+			check(request.API.Name, true)
+		}
+	}
+	for path := range left {
+		t.Errorf("%s needs no decision", path)
+	}
+}
+
+type wideRequest struct {
+	key  fastcodec.APIKey
+	body string
+	code fastcodec.ErrorCode // 0 if it is forwarded
+}
+
+func deleteACLs(resource int, name string, pattern int, code fastcodec.ErrorCode) wideRequest {
+	return wideRequest{fastcodec.DeleteACLs, fmt.Sprintf(`{"filters":[{"resourceTypeFilter":%d,"resourceNameFilter":%s,"patternTypeFilter":%d,"principalFilter":"User:app","hostFilter":null,"operation":1,"permissionType":1}]}`, resource, name, pattern), code}
+}
+
+func createACLs(name string, pattern int, code fastcodec.ErrorCode) wideRequest {
+	return wideRequest{fastcodec.CreateACLs, fmt.Sprintf(`{"creations":[{"resourceType":2,"resourceName":%q,"resourcePatternType":%d,"principal":"User:app","host":"*","operation":2,"permissionType":2}]}`, name, pattern), code}
+}
+
+// smallestWith returns the JSON of a message at its highest version, with one change.
+func smallestWith(key fastcodec.APIKey, response bool, from, to string) string {
+	_, version, _ := key.Versions()
+	m, _ := layout.For(key, response, version)
+	text, _, _ := m.AppendJSON(nil, m.AppendSmallest(nil))
+	return strings.Replace(string(text), from, to, 1)
+}
+
+const (
+	tooWide   = fastcodec.CodeClusterAuthorizationFailed
+	noPattern = fastcodec.CodeInvalidRegularExpression
+)
+
+var wideRequests = []wideRequest{
+	deleteACLs(fastcodec.ACLResourceAny, "null", fastcodec.PatternAny, tooWide),
+	deleteACLs(fastcodec.ACLResourceAny, `"t"`, fastcodec.PatternLiteral, tooWide),
+	deleteACLs(fastcodec.ACLResourceTopic, "null", fastcodec.PatternLiteral, tooWide),
+	deleteACLs(fastcodec.ACLResourceGroup, "null", fastcodec.PatternPrefixed, tooWide),
+	deleteACLs(fastcodec.ACLResourceTransactionalID, `"*"`, fastcodec.PatternLiteral, tooWide),
+	deleteACLs(fastcodec.ACLResourceTopic, `"t"`, fastcodec.PatternMatch, tooWide),
+	deleteACLs(fastcodec.ACLResourceTopic, `"t"`, fastcodec.PatternAny, 0),
+	deleteACLs(fastcodec.ACLResourceTopic, `"t"`, fastcodec.PatternPrefixed, 0),
+	createACLs("*", fastcodec.PatternLiteral, tooWide),
+	createACLs("t", fastcodec.PatternPrefixed, 0),
+	{fastcodec.ElectLeaders, `{"electionType":1,"topicPartitions":null,"timeoutMs":1}`, tooWide},
+	{fastcodec.ElectLeaders, `{"electionType":1,"topicPartitions":[],"timeoutMs":1}`, 0},
+	{fastcodec.ElectLeaders, `{"electionType":1,"topicPartitions":[{"topic":"t","partitions":[0]}],"timeoutMs":1}`, 0},
+	{fastcodec.ListTransactions, smallestWith(fastcodec.ListTransactions, false, `Pattern":""`, `Pattern":".*"`), noPattern},
+	{fastcodec.ConsumerGroupHeartbeat, smallestWith(fastcodec.ConsumerGroupHeartbeat, false, `Regex":""`, `Regex":".*"`), noPattern},
+	{fastcodec.StreamsGroupHeartbeat, smallestWith(fastcodec.StreamsGroupHeartbeat, false, `Regex":[""]`, `Regex":[".*"]`), noPattern},
+}
+
+func TestRequestsForMoreThanTheirNamesAreRefusedWithACode(t *testing.T) {
+	r := compiled(t, tenantA, false)
+	for _, c := range wideRequests {
+		_, version, _ := c.key.Versions()
+		got, err := exchange(t, r, c.key, version, false, &Context{}, c.body)
+		if c.code != 0 && (!errors.Is(err, ErrRefused) || !errors.Is(err, c.code.Err())) ||
+			c.code == 0 && (err != nil || got != strings.Replace(c.body, `"t"`, `"a.t"`, 1)) {
+			t.Errorf("%v %s: got %s, %v; want %v", c.key, c.body, got, err, c.code)
+		}
+	}
+}
+
+func TestCursorAtAHiddenTopicContinuesTheListWithoutShowingIt(t *testing.T) {
+	cursorOf := func(r *Rewriter, response bool, name string) string {
+		t.Helper()
+		in := smallestWith(fastcodec.DescribeTopicPartitions, response, `"topicName":"`, `"topicName":"`+name)
+		got, err := exchange(t, r, fastcodec.DescribeTopicPartitions, 0, response, &Context{}, in)
+		if err != nil {
+			t.Fatal(err)
+		}
+		_, got, _ = strings.Cut(got, `"topicName":"`)
+		got, _, _ = strings.Cut(got, `"`)
+		return got
+	}
+	for _, edits := range []Edits{tenantA, {Topics: Names{Response: tenantA.Topics.Response}}} {
+		r := compiled(t, edits, false)
+		if got := cursorOf(r, true, "a.own"); got != "own" {
+			t.Errorf("own topic: %q", got)
+		}
+		shown := cursorOf(r, true, "b.secret")
+		if back := cursorOf(r.With(Edits{}), false, shown); strings.Contains(shown, "secret") || back != "b.secret" {
+			t.Errorf("the client gets %q, the broker %q", shown, back)
+		}
+		if got := cursorOf(compiled(t, edits, false), false, shown); got != "" {
+			t.Errorf("another Rewriter makes %q of it", got)
+		}
+	}
+}
