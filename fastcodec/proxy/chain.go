@@ -9,6 +9,7 @@ import (
 	"sync"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/internal/partial"
 )
 
 // Chain returns a Handler that combines others, as if each were a proxy of its own and the
@@ -32,6 +33,7 @@ func Chain(handlers ...*Handler) *Handler {
 type link struct {
 	requests  map[fastcodec.APIKey]func(*Request)
 	responses map[fastcodec.APIKey]func(*Response)
+	hides     bool // names are left out of responses
 }
 
 // function returns the function for an API, or nil.
@@ -75,9 +77,10 @@ func (c chain) names(key fastcodec.APIKey) bool {
 type note struct {
 	value   any
 	refused []refusal
+	parts   []partial.Part
 }
 
-// notes has a note for each link.
+// notes has a note for each link, and one for the edits.
 type notes []note
 
 var notePool = sync.Pool{New: func() any { return new(notes) }}
@@ -85,7 +88,7 @@ var notePool = sync.Pool{New: func() any { return new(notes) }}
 // note returns the note of the current link, and makes sure that the response is read.
 func (r *Request) note() *note {
 	if r.entry.notes == nil {
-		all, n := notePool.Get().(*notes), len(r.session.proxy.handler)
+		all, n := notePool.Get().(*notes), len(r.session.proxy.handler)+1
 		*all = slices.Grow((*all)[:0], n)[:n]
 		r.entry.notes = all
 		r.entry.rule |= wholeResponse | noted
@@ -110,7 +113,7 @@ type outcome struct {
 
 // handleRequest shows a request to the chain, from the link on that has held it, and
 // updates e for the response.
-func (s *Session) handleRequest(e *entry, header fastcodec.RequestHeader, body []byte, silent bool) outcome {
+func (s *Session) handleRequest(e *entry, header fastcodec.RequestHeader, frame []byte, silent bool) outcome {
 	if s.handledRequest == nil {
 		s.handledRequest = new(Request)
 	}
@@ -118,9 +121,9 @@ func (s *Session) handleRequest(e *entry, header fastcodec.RequestHeader, body [
 	if !s.requests.resumes {
 		r.entry, r.silent = *e, silent
 	}
-	r.session, r.header = s, header
+	r.session, r.header, r.received = s, header, frame
 	if r.answer == nil {
-		r.run(body)
+		r.run()
 	}
 	if r.verdict == answered && !silent && r.link > 0 && r.answer == nil {
 		r.answer = &Response{flow: &s.requests, link: r.link - 1}
@@ -148,24 +151,23 @@ func (s *Session) handleRequest(e *entry, header fastcodec.RequestHeader, body [
 	return o
 }
 
-// run calls the request functions until one doesn't forward the request. body is the client's.
-func (r *Request) run(body []byte) {
-	for links := r.session.proxy.handler; r.link < len(links); r.link++ {
-		handle := function(links[r.link].requests, r.Key())
+// run calls the request functions, then makes the edits, until one doesn't forward the request.
+func (r *Request) run() {
+	for links := r.session.proxy.handler; r.link <= len(links); r.link++ {
+		handle := (*Request).edit
+		if r.link < len(links) {
+			handle = function(links[r.link].requests, r.Key())
+		}
 		if handle == nil {
 			continue
 		}
-		if r.body = body; r.forwarded != nil {
-			r.body = r.forwarded[fastcodec.SizePrefix+len(r.header.Bytes()):]
-		}
 		r.verdict, r.refused = passes, nil
-		handle(r)
-		switch {
-		case r.verdict == passes || r.verdict == replaced:
-			r.withoutRefused()
-		case r.verdict == answered && len(r.refused) > 0:
-			r.answerRefused()
+		r.current()
+		last := r.last
+		if handle(r); r.verdict == held {
+			r.last = last
 		}
+		r.settle()
 		if r.verdict == replaced {
 			r.forwarded = r.frame
 		} else if r.verdict != passes {
@@ -227,20 +229,24 @@ func (r *Response) run(s *Session, e *entry, frame []byte) (_ []byte, err error)
 				r.forwarded = frame
 			}
 		}
-		handle := function(s.proxy.handler[r.link].responses, r.key)
-		if handle == nil {
-			continue
+		if handle := function(s.proxy.handler[r.link].responses, r.key); handle != nil {
+			r.held, r.frame, r.received = false, nil, frame
+			if r.header, r.body, err = fastcodec.ParseResponse(frame[fastcodec.SizePrefix:], r.key, e.version()); err != nil {
+				return nil, err
+			}
+			r.version = bodyVersion(r.key, e.version(), r.body)
+			if handle(r); r.held || r.err != nil {
+				return nil, r.err
+			}
+			if r.frame != nil {
+				frame, r.forwarded = r.frame, r.frame
+			}
 		}
-		r.held, r.frame = false, nil
-		if r.header, r.body, err = fastcodec.ParseResponse(frame[fastcodec.SizePrefix:], r.key, e.version()); err != nil {
-			return nil, err
-		}
-		r.version = bodyVersion(r.key, e.version(), r.body)
-		if handle(r); r.held || r.err != nil {
-			return nil, r.err
-		}
-		if r.frame != nil {
-			r.forwarded = r.frame
+		// Refused names are added only now, since the function may hide them.
+		if len(n.parts) > 0 {
+			if r.forwarded, err = r.flow.withParts(frame, e, r.link); err != nil {
+				return nil, err
+			}
 		}
 	}
 	return r.forwarded, nil

@@ -8,6 +8,7 @@ import (
 	"math"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/internal/partial"
 	"github.com/kafkawire/kafkawire/fastcodec/layout"
 )
 
@@ -47,7 +48,7 @@ func (h *Handler) HandleResponse(key fastcodec.APIKey, f func(*Response)) {
 }
 
 // Request is a request of a client. It is forwarded to the broker unless the Handler's
-// function calls Answer, Replace, Close or Hold; the last call counts. RefusePartition also
+// function calls Answer, Refuse, Replace, Close or Hold; the last call counts. RefusePartition also
 // works together with Answer and Replace. A Request is valid until the function returns, and so are
 // all messages that were parsed from it.
 type Request struct {
@@ -56,6 +57,7 @@ type Request struct {
 	Value any
 
 	link      int       // of the chain, whose function is called
+	received  []byte    // the client's frame
 	forwarded []byte    // the frame as the links before have left it; nil if unchanged
 	answer    *Response // on its way back through the links before
 
@@ -72,6 +74,10 @@ type Request struct {
 	codes   map[partitionKey]fastcodec.ErrorCode // of the refused partitions, see matchRefused
 	found   map[partitionKey]bool                // those that the request has
 	last    error                                // ends the connection after the request was sent
+
+	denied     map[nameKey]fastcodec.ErrorCode // by RefuseNames
+	deniedCode fastcodec.ErrorCode             // one of those
+	parts      []partial.Part                  // responses to what this link has taken out of the request
 }
 
 // verdict says what becomes of a request.
@@ -181,8 +187,7 @@ func (r *Request) TopicName(name []byte, id fastcodec.UUID) string {
 	if len(name) > 0 {
 		return string(name)
 	}
-	known, _ := r.session.proxy.topicName(id)
-	return known
+	return r.session.topicName(id)
 }
 
 func (r *Request) check() {
@@ -213,6 +218,7 @@ type Response struct {
 	flow      *flow  // has the memory for edits: that of requests if a Handler has answered
 	link      int    // of the chain, whose function is called
 	forwarded []byte // the frame as the edits and later links have left it; nil if unchanged
+	received  []byte // the frame as this link got it
 	held      bool
 
 	session *Session
@@ -293,8 +299,7 @@ func (f *flow) replace(header, body []byte, m fastcodec.Appender, version int16)
 // appendFrame appends a frame with the given header and a new body.
 func appendFrame(dst, header []byte, m fastcodec.Appender, version int16) ([]byte, error) {
 	start := len(dst)
-	dst = append(append(dst, 0, 0, 0, 0), header...)
-	dst, err := m.AppendTo(dst, version)
+	dst, err := m.AppendTo(appendHeader(dst, header), version)
 	if err != nil {
 		return nil, err
 	}

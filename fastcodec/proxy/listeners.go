@@ -205,24 +205,24 @@ func (s *Server) endpoint(e rewrite.Endpoint) (host []byte, port int32) {
 }
 
 // respond edits a response.
-func (s *Server) respond(dst, frame []byte, ctx *rewrite.Context) ([]byte, bool, error) {
+func (s *Server) respond(edits *clientEdits, dst, frame []byte, ctx *rewrite.Context) ([]byte, bool, error) {
 	if slices.Contains(anew, ctx.Key) {
 		written, err := s.writeAnew(frame, ctx)
 		if err != nil {
 			return dst, false, err
 		}
 		if written != nil {
-			out, changed, err := s.others.Response(dst, written, ctx)
+			out, changed, err := s.others.With(edits.own).Response(dst, written, ctx)
 			if err == nil && !changed {
 				out = append(dst, written...)
 			}
 			return out, err == nil, err
 		}
 	}
-	out, changed, err := s.proxy.rewriter.Response(dst, frame, ctx)
+	out, changed, err := edits.rewriter.Response(dst, frame, ctx)
 	if errors.Is(err, rewrite.ErrResult) {
 		if err = s.openFor(frame, *ctx); err == nil {
-			out, changed, err = s.proxy.rewriter.Response(dst, frame, ctx)
+			out, changed, err = edits.rewriter.Response(dst, frame, ctx)
 		}
 	}
 	return out, changed, err

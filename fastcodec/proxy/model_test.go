@@ -286,6 +286,12 @@ func (m *model) token(p []byte, reply func([]byte)) {
 // modelBodies has the bodies of responses and requests by what they are.
 var modelBodies sync.Map
 
+type messageVersion struct {
+	key      fastcodec.APIKey
+	response bool
+	version  int16
+}
+
 type modelBody struct {
 	messageVersion
 	topic string

@@ -3,9 +3,7 @@
 package proxy
 
 import (
-	"encoding/binary"
 	"fmt"
-	"math"
 	"slices"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
@@ -92,10 +90,8 @@ func (r *Request) refusedError() error {
 // withoutRefused replaces the request by one without the refused partitions, or answers
 // it if none are left.
 func (r *Request) withoutRefused() {
-	if r.verdict == replaced {
-		_, r.body, _ = fastcodec.ParseRequest(r.frame[fastcodec.SizePrefix:])
-	}
-	if r.Key() == fastcodec.Fetch && (len(r.refused) > 0 || r.session.proxy.handler.names(fastcodec.Fetch)) {
+	r.current()
+	if r.Key() == fastcodec.Fetch && (len(r.refused)+len(r.parts) > 0 || r.session.proxy.handler.names(fastcodec.Fetch)) {
 		r.withoutSession()
 	}
 	if len(r.refused) == 0 || r.verdict == answered {
@@ -148,31 +144,6 @@ func (r *Request) withoutRefused() {
 		} else {
 			r.Answer(fetchRefused(fetch.NewResponseData(), r.refused))
 		}
-	}
-}
-
-// withoutSession keeps a client from using fetch sessions. In a session, requests name
-// only the partitions that have changed, so the Handler wouldn't see the others.
-func (r *Request) withoutSession() {
-	at := 17 // MaxWaitMs, MinBytes, MaxBytes, IsolationLevel, SessionId
-	if r.Version() < 15 {
-		at += 4 // ReplicaId
-	}
-	if r.Version() < 7 || len(r.body) < at+4 {
-		return
-	}
-	switch epoch := int32(binary.BigEndian.Uint32(r.body[at:])); {
-	case epoch == 0: // begins a session
-		r.body = slices.Clone(r.body)
-		binary.BigEndian.PutUint32(r.body[at:], math.MaxUint32) // -1: no session
-		raw := fastcodec.Raw(r.body)
-		r.Replace(&raw)
-	case epoch > 0:
-		// The session began on another connection. After this error the client begins a
-		// new one.
-		response := fetch.NewResponseData()
-		response.ErrorCode = fastcodec.CodeFetchSessionIDNotFound
-		r.Answer(&response)
 	}
 }
 

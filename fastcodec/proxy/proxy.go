@@ -6,11 +6,12 @@ import (
 	"crypto/rand"
 	"math"
 	"reflect"
-	"runtime"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/layout"
 	"github.com/kafkawire/kafkawire/fastcodec/rewrite"
 )
 
@@ -25,6 +26,11 @@ type Options struct {
 	// id. It is called for as many frames at a time as there are processors, to limit the
 	// memory for decompressed records.
 	Edits rewrite.Edits
+	// EditsFor, if not nil, chooses the Topics, Groups, Transactions and Records of a client;
+	// those that are set replace those of Edits. It is called before the first request other
+	// than ApiVersions and SASL, and again if the principal changes. An error ends the
+	// connection. All requests are then held in memory as a whole.
+	EditsFor func(*Session) (rewrite.Edits, error)
 	// FetchEndpoints lets clients use Fetch versions 16 and later even if addresses are
 	// edited. Their responses end with addresses, so each is held in memory as a whole.
 	FetchEndpoints bool
@@ -39,13 +45,15 @@ type Options struct {
 
 	// respond, if not nil, edits responses in place of the rewriter. It gets all
 	// responses of the APIs in responds, even if no edit touches them.
-	respond  func(dst, frame []byte, ctx *rewrite.Context) ([]byte, bool, error)
+	respond  respondFunc
 	responds []fastcodec.APIKey
 	// alone says that there is no broker.
 	alone bool
 	// cluster, if not nil, has the id that Edits.Clusters puts in the place of the cluster's.
 	cluster *clusterID
 }
+
+type respondFunc func(edits *clientEdits, dst, frame []byte, ctx *rewrite.Context) ([]byte, bool, error)
 
 // Limits bound what clients and brokers can cost. A zero field means its default.
 // Frames that aren't held in memory as a whole have no limit.
@@ -67,6 +75,9 @@ type Limits struct {
 	// Idle is how long a frame may make no progress while others wait for its memory.
 	// A small frame that has waited for half of it displaces others sooner. Default 10 seconds.
 	Idle time.Duration
+	// Topics is the number of topics whose names are kept by their ids. The broker is asked
+	// for others. Default 524,288.
+	Topics int
 }
 
 // DefaultLimits holds the values that zero fields of Limits stand for.
@@ -77,6 +88,7 @@ var DefaultLimits = Limits{
 	Unauthenticated: 512 << 10,
 	InFlight:        1 << 13,
 	Idle:            10 * time.Second,
+	Topics:          1 << 19,
 }
 
 func (l Limits) withDefaults() Limits {
@@ -91,6 +103,7 @@ func (l Limits) withDefaults() Limits {
 	set(&l.Response, d.Response)
 	set(&l.Unauthenticated, d.Unauthenticated)
 	set(&l.InFlight, d.InFlight)
+	set(&l.Topics, d.Topics)
 	if l.Idle <= 0 {
 		l.Idle = d.Idle
 	}
@@ -109,7 +122,14 @@ type Proxy struct {
 	cluster  *clusterID
 	memory   memory
 	slots    slots
-	topics   fastcodec.TopicNames
+
+	editsFor    func(*Session) (rewrite.Edits, error)
+	shared      clientEdits       // of sessions without edits of their own
+	onlyRecords *rewrite.Rewriter // without edits, for With
+
+	topics     fastcodec.TopicNames // as the brokers have them
+	learned    atomic.Int64         // ids that were added to topics
+	shownNames fastcodec.TopicNames // strings for the names that clients see
 
 	// passive is set if there are neither edits nor a Handler.
 	passive bool
@@ -120,14 +140,14 @@ type Proxy struct {
 	// them.
 	skipsProduced bool
 	secret        []byte // makes ids that no topic has
-	// recordEdits has room for the frames whose records may be edited at a time.
-	recordEdits chan struct{}
+	// editsFetched is set once a Handler has edited fetched records, for which it needs names.
+	editsFetched atomic.Bool
 	// fetch is the highest version of Fetch that clients may use.
 	fetch int16
 
-	// edit makes the edits in a response.
-	edit    func(dst, frame []byte, ctx *rewrite.Context) ([]byte, bool, error)
-	observe func(Exchange)
+	respond  respondFunc
+	responds []fastcodec.APIKey
+	observe  func(Exchange)
 }
 
 // rule says how much of the requests of one API and version, and of their responses,
@@ -176,25 +196,23 @@ func New(o Options) (*Proxy, error) {
 	rand.Read(p.secret)
 	p.handler = o.Handler.links()
 	p.memory.init(p.limits.Held, p.limits.Idle)
-	if p.passive = reflect.ValueOf(o.Edits).IsZero() && len(p.handler) == 0; p.passive {
+	if p.passive = reflect.ValueOf(o.Edits).IsZero() && len(p.handler) == 0 && o.EditsFor == nil; p.passive {
 		return p, nil
 	}
 	if p.edits.Endpoints.Response != nil && !o.FetchEndpoints {
 		p.fetch = fetchStreams
 	}
-	p.edits.Records = rewrite.Records{Request: p.withNames(o.Edits.Records.Request), Response: p.withNames(o.Edits.Records.Response)}
-	p.recordEdits = make(chan struct{}, runtime.GOMAXPROCS(0))
 	if p.edits.Versions.Range == nil {
 		p.edits.Versions.Range = p.versions
 	}
-	var err error
-	if p.rewriter, err = rewrite.Compile(p.edits); err != nil {
+	if p.topics.Max = p.limits.Topics; !p.alone {
+		p.editsFor = o.EditsFor
+	}
+	if err := p.compile(); err != nil {
 		return nil, err
 	}
 	p.skipsProduced = onlyAddresses(p.edits) && !p.handler.handlesResponse(fastcodec.Produce)
-	if p.edit = o.respond; p.edit == nil {
-		p.edit = p.rewriter.Response
-	}
+	p.respond, p.responds = o.respond, o.responds
 	for key := range fastcodec.APIKeys() {
 		for version := range int16(tableVersions) {
 			p.rules[key][version] = p.rule(key, version)
@@ -244,15 +262,19 @@ func (p *Proxy) rule(key fastcodec.APIKey, version int16) rule {
 		return refused
 	}
 	r := served
-	if request || p.handler.handlesRequest(key) {
+	if request || p.editsFor != nil || p.handler.handlesRequest(key) {
 		r |= wholeRequest
 	}
 	if response || p.handler.handlesResponse(key) {
 		r |= wholeResponse
 	}
-	topics := p.edits.Topics.Request != nil || p.edits.Topics.Response != nil
-	if !p.alone && (topics || p.editsRecords(key) || p.handler.handlesRequest(key)) && hasTopicIDs(key, false, version) {
+	topics := p.shared.editsTopics() || p.editsFor != nil
+	if !p.alone && (topics || p.editsRecords(key) || p.handler.handlesRequest(key)) && has(key, false, version, layout.EntityTopicID) {
 		r |= wholeRequest | topicIDs
+		p.learns = true
+	}
+	if topics && has(key, true, version, layout.EntityTopicID) || fetches(key) && p.handler.handlesResponse(key) {
+		r |= wholeRequest // serve decides whether the ids matter
 		p.learns = true
 	}
 	if response && !onlyAddresses(p.edits) {

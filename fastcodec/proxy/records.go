@@ -3,8 +3,6 @@
 package proxy
 
 import (
-	"errors"
-
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/records"
 	"github.com/kafkawire/kafkawire/fastcodec/rewrite"
@@ -21,33 +19,82 @@ func (p *Proxy) editsRecords(key fastcodec.APIKey) bool {
 	return false
 }
 
-// withNames returns f for topics of which the message has only the id.
-func (p *Proxy) withNames(f rewrite.RecordsFunc) rewrite.RecordsFunc {
-	if f == nil {
+// EditRecords edits the records of a Produce request, as Edits.Records does, and with its Budget.
+// Afterwards Parse sees the result. It does nothing for other APIs, nor after Answer, Refuse, Close
+// or Hold. choose may call one of those, for example to wait for a key; the edits are then dropped.
+func (r *Request) EditRecords(choose rewrite.RecordsFunc) {
+	if r.check(); r.forwards() && r.Key() == fastcodec.Produce {
+		if r.rewrite(r.session.recordsRewriter(choose), nil); r.forwards() {
+			r.current()
+		}
+	}
+}
+
+// EditRecords is like [Request.EditRecords], for the responses to Fetch and ShareFetch. Clients can
+// read records with either.
+func (r *Response) EditRecords(choose rewrite.RecordsFunc) {
+	if r.session == nil {
+		panic("proxy: Response used after its Handler returned")
+	}
+	if r.held || r.err != nil || !fetches(r.key) {
+		return
+	}
+	s, frame := r.session, r.received
+	if r.frame != nil {
+		frame = r.frame
+	}
+	s.proxy.editsFetched.Store(true)
+	defer s.slot.release()
+	out, changed, err := s.recordsRewriter(choose).Response(r.flow.room(len(frame)), frame, &rewrite.Context{Key: r.key, Version: r.version})
+	decided := r.held || r.err != nil
+	if changed && !decided {
+		r.frame = r.flow.keep(out)
+		r.body = out[fastcodec.SizePrefix+len(r.header.Bytes()):]
+		return
+	}
+	if r.flow.keep(out[:0]); err != nil && !decided {
+		r.Close(err)
+	}
+}
+
+func fetches(key fastcodec.APIKey) bool { return key == fastcodec.Fetch || key == fastcodec.ShareFetch }
+
+// handlerRecords edits records for the Handlers of a session.
+type handlerRecords struct {
+	rewriter *rewrite.Rewriter
+	choose   rewrite.RecordsFunc // of the current call
+}
+
+// recordsRewriter returns a Rewriter that edits only records, by choose, until the next call.
+func (s *Session) recordsRewriter(choose rewrite.RecordsFunc) *rewrite.Rewriter {
+	h := &s.handlerRecords
+	if h.choose = choose; h.rewriter == nil {
+		options := s.edits().own.Records
+		options.Request = s.recordsFunc(func(t rewrite.Topic) func(records.Record, *records.Edit) { return h.choose(t) })
+		options.Response = options.Request
+		h.rewriter = s.proxy.onlyRecords.With(rewrite.Edits{Records: options})
+	}
+	return h.rewriter
+}
+
+// recordsFunc returns a function like choose that gives it the name of each topic, and limits how
+// many frames are edited at a time.
+func (s *Session) recordsFunc(choose rewrite.RecordsFunc) rewrite.RecordsFunc {
+	if choose == nil {
 		return nil
 	}
-	return func(t rewrite.Topic) func(records.Record, *records.Edit) {
+	return s.limitEdits(func(t rewrite.Topic) func(records.Record, *records.Edit) {
 		if t.Name == "" {
-			t.Name, _ = p.topicName(t.ID)
+			t.Name = s.topicName(t.ID)
 		}
 		if t.Name == "" {
+			s.ids.miss(t.ID)
 			return refuseRecord
 		}
-		return f(t)
-	}
+		return choose(t)
+	})
 }
 
-var errTopicID = errors.New("records of an unknown topic id")
-
-// refuseRecord ends the connection: without the topic's name, nobody knows whether the
+// refuseRecord refuses the partition: without the topic's name, nobody knows whether the
 // record has to be edited.
-func refuseRecord(_ records.Record, e *records.Edit) { e.Fail(errTopicID) }
-
-// editFrame calls edit. If that edits records, it waits until few others do.
-func (p *Proxy) editFrame(edit func(dst, frame []byte, ctx *rewrite.Context) ([]byte, bool, error), key fastcodec.APIKey, dst, frame []byte, ctx *rewrite.Context) ([]byte, bool, error) {
-	if p.editsRecords(key) {
-		p.recordEdits <- struct{}{}
-		defer func() { <-p.recordEdits }()
-	}
-	return edit(dst, frame, ctx)
-}
+func refuseRecord(_ records.Record, e *records.Edit) { e.Refuse(fastcodec.CodeUnknownTopicID) }

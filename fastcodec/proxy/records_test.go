@@ -7,6 +7,7 @@ import (
 	"errors"
 	"runtime"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -102,7 +103,9 @@ func TestRecords(t *testing.T) {
 			// In a fetch session that began elsewhere, the response has topics that the
 			// request doesn't name.
 			w.fromClient(fetchOf(t, 5))
-			if w.fromBroker(fetchedOf(t, missingID, "as it was")); !errors.Is(w.err, errTopicID) {
+			got = len(w.toClient)
+			w.fromBroker(fetchedOf(t, missingID, "as it was"))
+			if w.err != nil || bytes.Contains(w.toClient, []byte("as it was")) || !strings.Contains(jsonOf(t, w.toClient[got:], fastcodec.Fetch, 13), `"errorCode":100`) {
 				t.Errorf("%s, %s: unknown id in a response: %v", name, how, w.err)
 			}
 		}
@@ -110,7 +113,7 @@ func TestRecords(t *testing.T) {
 		w.fromClient(produceOf(t, 13, missingID, "as it was"))
 		m.read(w.toBroker)
 		asked := len(w.toBroker)
-		if w.fromBroker(m.out); !errors.Is(w.err, errTopicID) || len(w.toBroker) != asked {
+		if w.fromBroker(m.out); w.err != nil || bytes.Contains(w.toBroker[asked:], []byte("as it was")) {
 			t.Errorf("%s: unknown id in a request: %v", name, w.err)
 		}
 	}
@@ -175,7 +178,7 @@ func TestRecordsAtATime(t *testing.T) {
 }
 
 // TestRecordsAllocations: edits of records, and a look at records that stay, cost no
-// allocation. That is for topics with names: to check topic ids takes a few.
+// allocation.
 func TestRecordsAllocations(t *testing.T) {
 	if testenv.Race || life.Debug {
 		t.Skip("the race detector drops from pools at random")

@@ -8,6 +8,7 @@ import (
 	"math"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/layout"
 )
 
 // serve shows a whole request to the Handler, edits it and sends it to the broker.
@@ -22,89 +23,65 @@ func (s *Session) serve(b *batch, e entry, rule rule, payload []byte, silent boo
 	if err != nil {
 		return refuse(err)
 	}
-	var hide []fastcodec.UUID
-	if rule&topicIDs != 0 {
-		var unknown []fastcodec.UUID
-		if unknown, hide, err = s.proxy.checkTopics(e.key(), e.version(), body); err != nil {
+	if !f.resumes { // what the Handlers have seen of a request holds until it is sent
+		e.rule = rule
+		ask, err := s.prepare(&e, body)
+		if err != nil {
 			return refuse(err)
 		}
-		if len(unknown) > 0 && !s.looked {
-			question := topicQuestion(unknown)
+		if len(ask) > 0 {
+			question := topicQuestion(ask)
 			b.insert(question)
 			s.inflight.push(binary.BigEndian.Uint64(question[fastcodec.SizePrefix:]), served|wholeResponse|lookup)
 			s.looking = true
 			return wait, 0, nil
 		}
-		// Ids that the broker doesn't know either are hidden, too.
-		hide, s.looked = append(hide, unknown...), false
 	}
 
-	out := frame
-	var last error
-	e.rule = rule
-	if s.proxy.handler.handlesRequest(e.key()) {
-		r := s.handleRequest(&e, header, body, silent)
-		if s.proxy.alone && (r.verdict == passes || r.verdict == replaced) {
-			if r.err == nil && !silent {
-				r.err = errUnanswered
-			}
-			r.verdict = answered
+	out, r := frame, s.handleRequest(&e, header, frame, silent)
+	if s.proxy.alone && (r.verdict == passes || r.verdict == replaced) {
+		if r.err == nil && !silent {
+			r.err = errUnanswered
 		}
-		switch r.verdict {
-		case closes:
+		r.verdict = answered
+	}
+	switch r.verdict {
+	case closes:
+		return refuse(r.err)
+	case held:
+		return wait, 0, nil
+	case answered:
+		if r.err != nil {
 			return refuse(r.err)
-		case held:
-			return wait, 0, nil
-		case answered:
-			if r.err != nil {
-				return refuse(r.err)
-			}
-			if !silent {
-				if err := s.noteAnswer(&e, body, r.frame); err != nil {
-					return refuse(err)
-				}
-				s.answer(e, r.frame)
-			}
-			s.drop(len(payload))
-			return done, 0, nil
-		case replaced:
-			out = r.frame
-			if _, body, err = fastcodec.ParseRequest(out[fastcodec.SizePrefix:]); err != nil {
+		}
+		if !silent {
+			if err := s.noteAnswer(&e, body, r.frame); err != nil {
 				return refuse(err)
 			}
-			if rule&produces != 0 {
-				if acks, err := produceAcks(body, e.version()); err != nil || silent != (acks == 0) {
-					return refuse(errAcks)
-				}
+			s.answer(e, r.frame)
+		}
+		s.drop(len(payload))
+		return done, 0, nil
+	case replaced:
+		out, body = r.frame, r.frame[size-len(body):]
+		if rule&produces != 0 {
+			if acks, err := produceAcks(body, e.version()); err != nil || silent != (acks == 0) {
+				return refuse(errAcks)
 			}
 		}
-		last = r.err
 	}
 	if rule&authenticates != 0 {
 		s.auth.Request(e.key(), e.version(), body)
 	}
-	if e.key() == fastcodec.APIVersions && e.version() >= 5 && (s.anyNode || s.proxy.cluster != nil) {
-		if out, err = s.expectLess(out); err != nil {
-			return refuse(err)
-		}
-	}
-	edited, changed, err := s.proxy.editFrame(s.proxy.rewriter.Request, e.key(), f.room(len(out)), out, &f.context)
-	if err != nil {
-		return refuse(err)
-	}
-	e.context = f.context
-	if f.keep(edited); changed {
-		out = edited
-	}
-	if len(hide) > 0 {
-		if !changed {
+	if len(s.ids.hide) > 0 {
+		if r.verdict == passes {
 			out = f.keep(append(f.room(len(out)), out...))
 		}
-		if err := s.hideTopics(out, hide); err != nil {
+		if err := s.hideTopics(out); err != nil {
 			return refuse(err)
 		}
 	}
-	if len(s.hidden) > 0 && hasTopicIDs(e.key(), true, e.version()) {
+	if s.showsTopics(&e) || s.filtersTopics(&e) {
 		e.rule |= wholeResponse
 	}
 	if &out[0] == &frame[0] {
@@ -114,8 +91,8 @@ func (s *Session) serve(b *batch, e entry, rule rule, payload []byte, silent boo
 		b.insert(out)
 		b.skip(size)
 	}
-	if last != nil {
-		return refuse(last)
+	if r.err != nil {
+		return refuse(r.err)
 	}
 	if silent {
 		s.noteResponse(&e, 0)
@@ -125,10 +102,24 @@ func (s *Session) serve(b *batch, e entry, rule rule, payload []byte, silent boo
 	return done, 0, nil
 }
 
+// prepare chooses the edits for a request and checks its topic ids. It returns the ids to ask the
+// broker for first.
+func (s *Session) prepare(e *entry, body []byte) (ask []fastcodec.UUID, err error) {
+	if err := s.chooseEdits(e); err != nil {
+		return nil, err
+	}
+	if fetches(e.key()) && !s.proxy.alone && s.proxy.editsFetched.Load() && has(e.key(), false, e.version(), layout.EntityTopicID) {
+		e.rule |= topicIDs
+	}
+	if s.ids.hide = nil; e.rule&topicIDs == 0 {
+		return nil, nil
+	}
+	return s.checkTopics(e, body)
+}
+
 // serveResponse edits a whole response and shows it to the Handler. It returns what to
 // send in its place, or nil if it passes.
 func (s *Session) serveResponse(e *entry, frame []byte) (out []byte, err error) {
-	p, f := s.proxy, &s.responses
 	if e.rule&token != 0 {
 		s.auth.TokenAnswer(frame[fastcodec.SizePrefix:])
 		return nil, nil
@@ -138,8 +129,8 @@ func (s *Session) serveResponse(e *entry, frame []byte) (out []byte, err error) 
 	if err != nil {
 		return nil, err
 	}
-	if key == fastcodec.Metadata && p.learns {
-		if err := p.learnTopics(body, version); err != nil {
+	if key == fastcodec.Metadata && s.proxy.learns {
+		if err := s.learnTopics(body, version, e.rule&lookup != 0); err != nil {
 			return nil, err
 		}
 	}
@@ -152,21 +143,18 @@ func (s *Session) serveResponse(e *entry, frame []byte) (out []byte, err error) 
 			return nil, err
 		}
 	}
-	e.context.Key, e.context.Version = key, version
-	edited, changed, err := p.editFrame(p.edit, key, f.room(len(frame)), frame, &e.context)
-	if err != nil {
-		return nil, err
+	if key == fastcodec.Fetch && e.rule&topicIDs != 0 {
+		s.noteFetchSession(body)
 	}
-	if f.keep(edited); changed {
-		out, frame = edited, edited
-	}
-	if len(s.hidden) > 0 && hasTopicIDs(key, true, version) {
-		if !changed {
-			frame = f.keep(append(f.room(len(frame)), frame...))
-			out = frame
-		}
-		if err := s.showTopics(frame, key, version); err != nil {
+	// Each step returns nil if it changes nothing.
+	for _, step := range [...]func(*Session, *entry, []byte) ([]byte, error){
+		(*Session).filterTopics, (*Session).editResponse, (*Session).showTopics, (*Session).addRefused,
+	} {
+		switch next, err := step(s, e, frame); {
+		case err != nil:
 			return nil, err
+		case next != nil:
+			out, frame = next, next
 		}
 	}
 	return s.handleResponse(e, frame, out)

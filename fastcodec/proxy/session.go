@@ -36,11 +36,13 @@ type Session struct {
 	node                int32         // of the broker; -1 for one of ServerOptions.Bootstrap
 	now                 time.Duration // set by clock
 	subject             tlsSubject
-	standIn             bool                              // the broker stands in for one that is down
-	anyNode             bool                              // the broker isn't the one that the client means
-	begun               bool                              // the first frame of the client was decided on
-	looking, looked     bool                              // topic ids of the request at the front are asked for, or were
-	hidden              map[fastcodec.UUID]fastcodec.UUID // topic ids as they were, by those sent in their place
+	standIn             bool // the broker stands in for one that is down
+	anyNode             bool // the broker isn't the one that the client means
+	begun               bool // the first frame of the client was decided on
+	looking, looked     bool // topic ids of the request at the front are asked for, or were
+	ids                 sessionIDs
+	clientEdits         *clientEdits // nil until needed
+	handlerRecords      handlerRecords
 
 	handledRequest  *Request // reused for each frame; nil until needed
 	handledResponse *Response

@@ -82,7 +82,7 @@ func (s *Session) noteAnswer(e *entry, body, answer []byte) error {
 		return err
 	}
 	if learns {
-		return s.proxy.learnTopics(answer, e.version())
+		return s.learnTopics(answer, e.version(), false)
 	}
 	s.auth.Request(e.key(), e.version(), body)
 	err = s.auth.Response(e.key(), e.version(), answer)

@@ -4,6 +4,7 @@
 package proxy
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"errors"
 	"slices"
@@ -11,51 +12,116 @@ import (
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/api/metadata"
+	"github.com/kafkawire/kafkawire/fastcodec/internal/partial"
 	"github.com/kafkawire/kafkawire/fastcodec/layout"
 	"github.com/kafkawire/kafkawire/fastcodec/rewrite"
 )
 
-// topicName returns the name of a topic as clients see it. known is false if the broker
-// has to be asked for it. name is empty then, and if the edits hide the topic.
-func (p *Proxy) topicName(id fastcodec.UUID) (name string, known bool) {
-	name, known = p.topics.Lookup(id)
-	if edit := p.edits.Topics.Response; known && edit != nil {
-		switch changed, action := edit([]byte(name), make([]byte, 0, len(name)+256)); action {
-		case rewrite.Replace:
-			name = string(changed)
-		case rewrite.Hide, rewrite.Refuse:
-			name = ""
-		}
-	}
-	return name, known
+type idSet map[fastcodec.UUID]bool
+
+// sessionIDs is what a Session keeps of topic ids. Usually all maps are nil.
+type sessionIDs struct {
+	hide        idSet                             // in the current request: hidden or unknown ones
+	substitutes map[fastcodec.UUID]fastcodec.UUID // ids as they were, by those sent in their place
+	shared      idSet                             // those whose substitutes are in a share session
+	missed      idSet                             // unknown ones in responses, to ask for next
+	pinned      map[fastcodec.UUID]string         // names for requests in flight, which the Proxy may forget
+	buffer      []byte                            // for topicText
+
+	fetchSession int32 // that began on this connection
 }
 
-// checkTopics returns the topic ids of a request's body that have to be asked for, and
-// those that the client may not see.
-func (p *Proxy) checkTopics(key fastcodec.APIKey, version int16, body []byte) (unknown, hidden []fastcodec.UUID, err error) {
-	var seen map[fastcodec.UUID]bool // unknown and hidden ones
-	err = eachTopicID(body, key, false, version, func(b []byte) {
-		id, _ := fastcodec.ConsumeUUID(b)
-		if id.IsZero() || seen[id] || len(seen) > unknownMost {
+func (set *idSet) add(id fastcodec.UUID) {
+	if *set == nil {
+		*set = make(idSet)
+	}
+	(*set)[id] = true
+}
+
+func (ids *sessionIDs) miss(id fastcodec.UUID) {
+	if len(ids.missed) < unknownMost && !id.IsZero() && !ids.hide[id] {
+		ids.missed.add(id)
+	}
+}
+
+// pin keeps a name until no request is in flight, if the Proxy is about to forget some.
+func (s *Session) pin(id fastcodec.UUID, name string) {
+	if s.proxy.learned.Load()+unknownMost < int64(s.proxy.limits.Topics) {
+		return
+	}
+	if s.ids.pinned == nil {
+		s.ids.pinned = make(map[fastcodec.UUID]string)
+	}
+	s.ids.pinned[id] = name
+}
+
+// topicText returns the name of a topic as the client sees it, valid until the next call. known is
+// false if the broker has to be asked for it. name is nil then, and if the edits hide the topic.
+func (s *Session) topicText(id fastcodec.UUID) (name []byte, known bool) {
+	text, known := s.ids.pinned[id]
+	if !known {
+		if text, known = s.proxy.topics.Lookup(id); !known {
+			return nil, false
+		}
+		s.pin(id, text)
+	}
+	n := len(text)
+	s.ids.buffer = append(slices.Grow(s.ids.buffer[:0], 2*n+256), text...)
+	name = s.ids.buffer[:n:n]
+	if edit := s.edits().topics.Response; edit != nil {
+		switch changed, action := edit(name, s.ids.buffer[n:]); {
+		case action == rewrite.Replace && len(changed) > 0:
+			name = changed
+		case action != rewrite.Keep:
+			name = nil
+		}
+	}
+	return name, true
+}
+
+// topicName is like topicText, but returns a string.
+func (s *Session) topicName(id fastcodec.UUID) string {
+	name, _ := s.topicText(id)
+	return s.proxy.shownNames.Name(name, fastcodec.UUID{})
+}
+
+// checkTopics notes the topic ids of a request's body that must not reach the broker. It returns
+// those to ask the broker for first; then it is called again.
+func (s *Session) checkTopics(e *entry, body []byte) (ask []fastcodec.UUID, err error) {
+	ids, asked := &s.ids, s.looked
+	if s.looked = false; !asked && s.inflight.len() == 0 {
+		if ids.pinned = nil; ids.shared == nil {
+			ids.substitutes = nil
+		}
+	}
+	err = eachTopicID(body, e.key(), false, e.version(), func(id fastcodec.UUID, _ []byte) {
+		if id.IsZero() || ids.hide[id] || len(ids.hide) > unknownMost {
 			return
 		}
-		name, known := p.topicName(id)
-		if name != "" {
-			return
-		}
-		if seen == nil {
-			seen = make(map[fastcodec.UUID]bool)
-		}
-		if seen[id] = true; !known {
-			unknown = append(unknown, id)
-		} else {
-			hidden = append(hidden, id)
+		if name, known := s.topicText(id); name == nil {
+			if ids.hide.add(id); !known {
+				ask = append(ask, id)
+			}
 		}
 	})
-	if err == nil && len(seen) > unknownMost {
+	if err == nil && len(ids.hide) > unknownMost {
 		err = errManyTopics
 	}
-	return unknown, hidden, err
+	if asked || err != nil {
+		return nil, err
+	}
+	if len(ids.shared)+len(ids.missed) > 0 {
+		for id := range ids.shared {
+			ids.miss(id)
+		}
+		for id := range ids.missed {
+			if _, known := s.topicText(id); !known && !ids.hide[id] {
+				ask = append(ask, id)
+			}
+		}
+		ids.missed = nil
+	}
+	return ask, nil
 }
 
 // unknownMost is the number of unknown topics that one request may name. To ask for them takes
@@ -85,95 +151,118 @@ func topicQuestion(ids []fastcodec.UUID) []byte {
 	return frame
 }
 
-// hiddenMost is the number of hidden topics that one connection may ask for.
-const hiddenMost = 1000
+// substitute returns an id that no topic has, always the same for the same id.
+func (p *Proxy) substitute(id fastcodec.UUID) fastcodec.UUID {
+	sum := sha256.Sum256(fastcodec.AppendUUID(slices.Clip(p.secret), id))
+	id, _ = fastcodec.ConsumeUUID(sum[:])
+	return id
+}
 
-// hideTopics replaces topic ids in a request by ids that no topic has. The broker then
+// hideTopics replaces the ids that checkTopics has noted by substitutes. The broker then
 // answers that the topics don't exist.
-func (s *Session) hideTopics(frame []byte, hide []fastcodec.UUID) error {
+func (s *Session) hideTopics(frame []byte) error {
 	h, body, err := fastcodec.ParseRequest(frame[fastcodec.SizePrefix:])
 	if err != nil {
 		return err
 	}
-	if len(s.hidden)+len(hide) > hiddenMost {
+	if len(s.ids.substitutes) > unknownMost {
 		return errManyTopics
 	}
-	if s.hidden == nil {
-		s.hidden = make(map[fastcodec.UUID]fastcodec.UUID)
+	if s.ids.substitutes == nil {
+		s.ids.substitutes = make(map[fastcodec.UUID]fastcodec.UUID)
 	}
-	return eachTopicID(body, h.Key(), false, h.Version(), func(b []byte) {
-		id, _ := fastcodec.ConsumeUUID(b)
-		if slices.Contains(hide, id) {
-			sum := sha256.Sum256(append(s.proxy.secret[:len(s.proxy.secret):len(s.proxy.secret)], b...))
-			copy(b, sum[:])
-			instead, _ := fastcodec.ConsumeUUID(b)
-			s.hidden[instead] = id
+	return eachTopicID(body, h.Key(), false, h.Version(), func(id fastcodec.UUID, b []byte) {
+		if s.ids.hide[id] {
+			instead := s.proxy.substitute(id)
+			s.ids.substitutes[instead] = id
+			fastcodec.AppendUUID(b[:0], instead)
 		}
 	})
 }
 
-// showTopics restores the ids that hideTopics replaced in a response.
-func (s *Session) showTopics(frame []byte, key fastcodec.APIKey, version int16) error {
-	_, body, err := fastcodec.ParseResponse(frame[fastcodec.SizePrefix:], key, version)
-	if err != nil {
-		return err
+// showsTopics reports whether the response to e may have substitutes.
+func (s *Session) showsTopics(e *entry) bool {
+	return len(s.ids.substitutes) > 0 && has(e.key(), true, e.version(), layout.EntityTopicID)
+}
+
+// showTopics returns a response with the ids that hideTopics replaced, or nil if there are none.
+func (s *Session) showTopics(e *entry, frame []byte) ([]byte, error) {
+	if !s.showsTopics(e) {
+		return nil, nil
 	}
-	return eachTopicID(body, key, true, version, func(b []byte) {
-		id, _ := fastcodec.ConsumeUUID(b)
-		if was, ok := s.hidden[id]; ok {
+	frame = s.responses.keep(append(s.responses.room(len(frame)), frame...))
+	_, body, err := fastcodec.ParseResponse(frame[fastcodec.SizePrefix:], e.key(), e.version())
+	if err != nil {
+		return nil, err
+	}
+	return frame, eachTopicID(body, e.key(), true, e.version(), func(id fastcodec.UUID, b []byte) {
+		if was, ok := s.ids.substitutes[id]; ok {
 			fastcodec.AppendUUID(b[:0], was)
 		}
 	})
 }
 
-// withTopicIDs caches the results of hasTopicIDs.
-var withTopicIDs sync.Map // messageVersion -> bool
-
-type messageVersion struct {
-	key      fastcodec.APIKey
-	response bool
-	version  int16
+// filtersTopics reports whether the response to e may have hidden topics by id only, which the
+// Rewriter can't tell.
+func (s *Session) filtersTopics(e *entry) bool {
+	return s.edits().topics.Response != nil && !repeatsNames(e.key()) &&
+		has(e.key(), true, e.version(), layout.EntityTopicID) && !has(e.key(), true, e.version(), layout.EntityTopic)
 }
 
-// hasTopicIDs reports whether a message may hold topic ids.
-func hasTopicIDs(key fastcodec.APIKey, response bool, version int16) bool {
-	at := messageVersion{key, response, version}
-	if has, ok := withTopicIDs.Load(at); ok {
-		return has.(bool)
+// filterTopics returns a response without the ids of hidden topics, or nil if it has none.
+func (s *Session) filterTopics(e *entry, frame []byte) ([]byte, error) {
+	if !s.filtersTopics(e) {
+		return nil, nil
 	}
-	has := false
-	if m, err := layout.For(key, response, version); err == nil {
-		m.Walk(m.AppendSmallest(nil), topicVisitor(func([]byte) { has = true }))
-	}
-	withTopicIDs.Store(at, has)
-	return has
+	return s.responses.withoutNames(frame, e.key(), e.version(), func(n layout.Name) bool {
+		if !onlyID(n) {
+			return false
+		}
+		name, known := s.topicText(n.ID)
+		return name == nil && (known || s.hidesUnknown(e.key(), n.ID, n.ID))
+	})
 }
 
-// eachTopicID calls f with each topic id in a body, which f may overwrite.
-func eachTopicID(body []byte, key fastcodec.APIKey, response bool, version int16, f func(id []byte)) error {
+// hidesUnknown reports whether an id without a known name is left out of a response. It is if
+// offsets or records come with it, unless they are only the error for the substitute sent. An
+// assignment keeps it: the topic may be new, and the id alone reaches nothing.
+func (s *Session) hidesUnknown(key fastcodec.APIKey, id, sent fastcodec.UUID) bool {
+	if _, ok := s.ids.substitutes[sent]; ok || !partial.OnlyLists(key) && !fetches(key) {
+		return false
+	}
+	s.ids.miss(id)
+	return true
+}
+
+// has reports whether a message has a field with an entity.
+func has(key fastcodec.APIKey, response bool, version int16, entity layout.Entity) bool {
 	m, err := layout.For(key, response, version)
-	if err == nil {
-		_, err = m.Walk(body, topicVisitor(f))
-	}
-	return err
+	return err == nil && m.Has(entity)
 }
 
-// topicVisitor is a layout.Visitor that finds topic ids.
-type topicVisitor func(id []byte)
-
-func (f topicVisitor) Open(*layout.Node)  {}
-func (f topicVisitor) Close(*layout.Node) {}
-func (f topicVisitor) Leaf(n *layout.Node) {
-	if n.Kind == layout.UUID && n.Name == "TopicId" {
-		f(n.Content)
+// eachTopicID calls f with each topic id in a body and its bytes, which f may overwrite.
+func eachTopicID(body []byte, key fastcodec.APIKey, response bool, version int16, f func(id fastcodec.UUID, b []byte)) error {
+	m, err := layout.For(key, response, version)
+	if err != nil {
+		return err
 	}
+	for b, err := range m.Find(body, layout.EntityTopicID) {
+		if err != nil {
+			_, detailed := m.Check(body)
+			return cmp.Or(detailed, err)
+		}
+		id, _ := fastcodec.ConsumeUUID(b)
+		f(id, b)
+	}
+	return nil
 }
 
 // metadataViews are views to read Metadata responses with.
 var metadataViews = sync.Pool{New: func() any { return new(metadata.Response) }}
 
-// learnTopics remembers the topics that a Metadata response names.
-func (p *Proxy) learnTopics(body []byte, version int16) error {
+// learnTopics remembers the topics that a Metadata response names. asked says that it answers
+// the session's own question.
+func (s *Session) learnTopics(body []byte, version int16, asked bool) error {
 	m := metadataViews.Get().(*metadata.Response)
 	defer metadataViews.Put(m)
 	if err := m.Parse(body, version); err != nil {
@@ -181,8 +270,17 @@ func (p *Proxy) learnTopics(body []byte, version int16) error {
 	}
 	topics := m.Topics()
 	for i := range topics.Len() {
-		topic := topics.At(i)
-		p.topics.Learn(topic.Topic(), topic.TopicID())
+		name, id := topics.At(i).Topic(), topics.At(i).TopicID()
+		if len(name) == 0 || id.IsZero() {
+			continue
+		}
+		if known, _ := s.proxy.topics.Lookup(id); known != string(name) {
+			s.proxy.learned.Add(1)
+			s.proxy.topics.Learn(name, id)
+		}
+		if asked {
+			s.pin(id, string(name))
+		}
 	}
 	return nil
 }

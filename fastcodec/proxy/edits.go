@@ -1,0 +1,217 @@
+// The edits of a Session: those of the Proxy, and those chosen for its client.
+
+package proxy
+
+import (
+	"errors"
+	"fmt"
+	"reflect"
+	"slices"
+
+	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/api/consumergroupdescribe"
+	"github.com/kafkawire/kafkawire/fastcodec/internal/partial"
+	"github.com/kafkawire/kafkawire/fastcodec/rewrite"
+)
+
+// clientEdits are the edits for a connection. Those without EditsFor and Records share them.
+type clientEdits struct {
+	rewriter  *rewrite.Rewriter
+	topics    rewrite.Names
+	own       rewrite.Edits // what replaces the edits of the Proxy
+	chosen    bool          // by EditsFor
+	principal Principal     // at that time
+}
+
+func (c *clientEdits) editsTopics() bool { return c.topics.Request != nil || c.topics.Response != nil }
+
+func hasFunction(r rewrite.Records) bool { return r.Request != nil || r.Response != nil }
+
+// compile makes the Rewriters that those of sessions come from.
+func (p *Proxy) compile() (err error) {
+	edits := p.edits
+	edits.Versions.Range = p.offered
+	if p.rewriter, err = rewrite.Compile(edits); err != nil {
+		return err
+	}
+	p.shared = clientEdits{rewriter: p.rewriter, topics: edits.Topics}
+	edits.Records.Request, edits.Records.Response = nil, nil
+	p.onlyRecords, err = rewrite.Compile(rewrite.Edits{Records: edits.Records})
+	return err
+}
+
+// edits returns the edits for the session's next frame.
+func (s *Session) edits() *clientEdits {
+	if s.clientEdits == nil {
+		if s.clientEdits = &s.proxy.shared; hasFunction(s.proxy.edits.Records) {
+			s.setEdits(rewrite.Edits{})
+		}
+	}
+	return s.clientEdits
+}
+
+func (s *Session) setEdits(own rewrite.Edits) {
+	functions := own.Records
+	if !hasFunction(functions) {
+		functions = s.proxy.edits.Records
+	}
+	own.Records.Request, own.Records.Response = s.recordsFunc(functions.Request), s.recordsFunc(functions.Response)
+	s.clientEdits = &clientEdits{rewriter: s.proxy.rewriter.With(own), topics: own.Topics, own: own}
+	if !s.clientEdits.editsTopics() {
+		s.clientEdits.topics = s.proxy.edits.Topics
+	}
+}
+
+var errEditsFor = errors.New("the edits of a client can only be Topics, Groups, Transactions and Records")
+
+// chooseEdits calls Options.EditsFor if it is time to, and notes in e whether the result needs the
+// response. The principal changes only while no request is in flight.
+func (s *Session) chooseEdits(e *entry) error {
+	if s.proxy.editsFor == nil || e.key() == fastcodec.APIVersions || e.rule.has(authenticates) {
+		return nil
+	}
+	if c, who := s.edits(), s.Principal(); !c.chosen || c.principal != who {
+		own, err := s.proxy.editsFor(s)
+		if err != nil {
+			return fmt.Errorf("no edits for %q: %w", who.Name, err)
+		}
+		if !reflect.ValueOf(rewrite.Edits{Endpoints: own.Endpoints, Clusters: own.Clusters, Brokers: own.Brokers, Producers: own.Producers, Versions: own.Versions}).IsZero() {
+			return errEditsFor
+		}
+		s.setEdits(own)
+		s.clientEdits.chosen, s.clientEdits.principal = true, who
+	}
+	touched, err := s.clientEdits.rewriter.Touches(e.key(), e.version(), true)
+	if touched {
+		e.rule |= wholeResponse
+	}
+	return err
+}
+
+// edit makes the edits in a request that has passed all Handlers. It is like the function of one
+// more, so that its refusals take the same way back.
+func (r *Request) edit() {
+	s := r.session
+	switch key := r.Key(); {
+	case key == fastcodec.Fetch && r.entry.rule.has(topicIDs):
+		r.checkFetchSession()
+	case key == fastcodec.ShareFetch:
+		r.checkShareSession()
+	case key == fastcodec.APIVersions && r.Version() >= 5 && (s.anyNode || s.proxy.cluster != nil):
+		if frame, err := s.expectLess(r.current()); err != nil || !sameStart(frame, r.current()) {
+			r.decide(replaced, frame, err)
+		}
+	}
+	if r.forwards() {
+		r.rewrite(s.edits().rewriter, &s.requests.context)
+		r.entry.context = s.requests.context
+	}
+}
+
+// rewrite replaces the request by what a Rewriter makes of it, and answers what that refuses.
+func (r *Request) rewrite(rewriter *rewrite.Rewriter, ctx *rewrite.Context) {
+	s, frame := r.session, r.current()
+	if touched, err := rewriter.Touches(r.Key(), r.Version(), false); !touched && err == nil {
+		if _, _, err := rewriter.Request(nil, frame, ctx); err != nil { // it fills ctx
+			r.Close(err)
+		}
+		return
+	}
+	defer s.slot.release()
+	out, changed, err := rewriter.Request(s.requests.room(len(frame)), frame, ctx)
+	if err != nil && r.forwards() {
+		out, changed = r.refuseEdited(err)
+	}
+	if changed && r.forwards() { // a record function may have decided otherwise
+		r.decide(replaced, s.requests.keep(out), nil)
+	} else {
+		s.requests.keep(out[:0])
+	}
+}
+
+// refuseEdited handles an error of a Rewriter. It returns the rest of the request, if there is one.
+func (r *Request) refuseEdited(err error) (rest []byte, ok bool) {
+	var (
+		some  *partial.PartitionsError
+		whole fastcodec.CodeError
+	)
+	switch {
+	case errors.As(err, &some):
+		_, ok = r.split(some.Refused)
+		return some.Rest, ok
+	case errors.As(err, &whole):
+		if r.Refuse(whole.Code, err.Error()); r.verdict != closes {
+			return nil, false
+		}
+	}
+	r.Close(err)
+	return nil, false
+}
+
+// editResponse returns what the edits make of a response, or nil if it stays as it is.
+func (s *Session) editResponse(e *entry, frame []byte) (out []byte, err error) {
+	p, f, c := s.proxy, &s.responses, s.edits()
+	e.context.Key, e.context.Version = e.key(), e.version()
+	if touched, err := c.rewriter.Touches(e.key(), e.version(), true); !touched && !slices.Contains(p.responds, e.key()) {
+		return nil, err
+	}
+	defer s.slot.release()
+	var changed bool
+	if p.respond != nil {
+		out, changed, err = p.respond(c, f.room(len(frame)), frame, &e.context)
+	} else {
+		out, changed, err = c.rewriter.Response(f.room(len(frame)), frame, &e.context)
+	}
+	if f.keep(out); changed {
+		return out, nil
+	}
+	if err == nil || e.key() != fastcodec.ConsumerGroupDescribe || !errors.Is(err, fastcodec.CodeInvalidRegularExpression.Err()) {
+		return nil, err
+	}
+	if frame, err = withoutPatterns(e, frame); err != nil {
+		return nil, err
+	}
+	if out, err = s.editResponse(e, frame); out == nil {
+		out = frame
+	}
+	return out, err
+}
+
+// withoutPatterns returns the description of a group without the regular expressions of its members,
+// which a Rewriter of topics refuses. Those members reach the brokers in another way.
+func withoutPatterns(e *entry, frame []byte) ([]byte, error) {
+	var view consumergroupdescribe.Response
+	header, body, err := fastcodec.ParseResponse(frame[fastcodec.SizePrefix:], e.key(), e.version())
+	if err == nil {
+		err = view.Parse(body, e.version())
+	}
+	if err != nil {
+		return nil, err
+	}
+	data := consumergroupdescribe.NewResponseData()
+	view.CopyTo(&data)
+	for _, g := range data.Groups {
+		for i := range g.Members {
+			g.Members[i].SubscribedTopicRegex = nil
+		}
+	}
+	return appendFrame(nil, header.Bytes(), &data, e.version())
+}
+
+// addRefused returns a response with what the edits have refused of its request, or nil.
+func (s *Session) addRefused(e *entry, frame []byte) ([]byte, error) {
+	return s.responses.withParts(frame, e, len(s.proxy.handler))
+}
+
+// offsetFetchNames is the last version of OffsetFetch with the names of topics.
+const offsetFetchNames = 9
+
+// offered returns the versions that clients are told. Where topics can be hidden, they don't
+// include lists of ids: it is too late to ask for a name when the response is there.
+func (p *Proxy) offered(key fastcodec.APIKey) (lowest, highest int16, ok bool) {
+	lowest, highest, ok = p.edits.Versions.Range(key)
+	if key == fastcodec.OffsetFetch && (p.edits.Topics.Response != nil || p.editsFor != nil || slices.ContainsFunc(p.handler, func(l link) bool { return l.hides })) {
+		highest = min(highest, max(lowest, offsetFetchNames))
+	}
+	return lowest, highest, ok
+}

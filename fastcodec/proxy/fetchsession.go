@@ -1,0 +1,99 @@
+// Sessions of Fetch and ShareFetch, in which the broker remembers the topics of earlier requests
+// (KIP-227, KIP-932).
+
+package proxy
+
+import (
+	"encoding/binary"
+	"math"
+
+	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/api/fetch"
+	"github.com/kafkawire/kafkawire/fastcodec/api/sharefetch"
+)
+
+// fetchSession returns the session of a Fetch request, and the offset of the epoch in its body.
+// Epoch 0 begins a session, and -1 is for none.
+func (r *Request) fetchSession() (id, epoch int32, at int) {
+	at = 17 // MaxWaitMs, MinBytes, MaxBytes, IsolationLevel, SessionId
+	if r.Version() < 15 {
+		at += 4 // ReplicaId
+	}
+	if r.Version() < 7 || len(r.body) < at+4 {
+		return 0, -1, 0
+	}
+	return int32(binary.BigEndian.Uint32(r.body[at-4:])), int32(binary.BigEndian.Uint32(r.body[at:])), at
+}
+
+// withoutSession keeps a client from using fetch sessions. In a session, requests name
+// only the partitions that have changed, so the Handler wouldn't see the others.
+func (r *Request) withoutSession() {
+	f, frame := &r.session.requests, r.current()
+	switch _, epoch, at := r.fetchSession(); {
+	case epoch == 0:
+		r.decide(replaced, f.keep(append(f.room(len(frame)), frame...)), nil)
+		r.current()
+		binary.BigEndian.PutUint32(r.body[at:], math.MaxUint32)
+	case epoch > 0:
+		// After this error the client begins a new session.
+		response := fetch.NewResponseData()
+		response.ErrorCode = fastcodec.CodeFetchSessionIDNotFound
+		r.Answer(&response)
+	}
+}
+
+// checkFetchSession keeps two things out of a Fetch by topic ids. A substitute would stay in the
+// session after its topic has become known. And the session of another connection could have
+// hidden topics: brokers don't check whose it is.
+func (r *Request) checkFetchSession() {
+	s := r.session
+	switch id, epoch, _ := r.fetchSession(); {
+	case len(s.ids.hide) > 0:
+		r.withoutSession()
+	case !s.edits().editsTopics():
+	case epoch == 0:
+		r.entry.rule |= wholeResponse // for noteFetchSession
+	case id != s.ids.fetchSession:
+		r.withoutSession()
+	}
+}
+
+// noteFetchSession notes the session in the body of a Fetch response by topic ids.
+func (s *Session) noteFetchSession(body []byte) {
+	const at = 6 // ThrottleTimeMs, ErrorCode
+	if len(body) >= at+4 {
+		if id := int32(binary.BigEndian.Uint32(body[at:])); id != 0 {
+			s.ids.fetchSession = id
+		}
+	}
+}
+
+// checkShareSession follows the substitutes in a share session, which clients can't do without.
+// Once the topic of one is known, the client has to begin a new session.
+func (r *Request) checkShareSession() {
+	s, ids := r.session, &r.session.ids
+	if len(ids.hide)+len(ids.shared) == 0 {
+		return
+	}
+	var req sharefetch.Request
+	if r.Parse(&req) != nil {
+		return
+	}
+	if req.ShareSessionEpoch() <= 0 || ids.shared == nil {
+		ids.shared = make(idSet)
+	}
+	for id := range ids.shared {
+		if name, _ := s.topicText(id); name != nil {
+			r.refuseAll(fastcodec.CodeShareSessionNotFound, "")
+			return
+		}
+	}
+	for t := range req.ForgottenTopicsData().All() {
+		delete(ids.shared, t.TopicID())
+	}
+	for t := range req.Topics().All() {
+		if ids.hide[t.TopicID()] {
+			ids.shared[t.TopicID()] = true
+		}
+	}
+}
