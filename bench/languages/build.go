@@ -54,7 +54,8 @@ func build(frames []frame, against string) ([]*worker, error) {
 	}{
 		{"kmsg", false, func() ([]string, error) { return []string{binary, "kmsg", b.frames}, nil }},
 		{"kafka-go", true, func() ([]string, error) { return []string{binary, "kafka-go", b.frames}, nil }},
-		{"kafka-protocol (Rust)", false, b.buildRust},
+		{"krabka-protocol (Rust)", false, func() ([]string, error) { return b.buildRust(krabka) }},
+		{"kafka-protocol (Rust)", false, func() ([]string, error) { return b.buildRust(kafkaProtocol) }},
 		{"kafka-clients (Java)", false, b.buildJava},
 	} {
 		if !strings.Contains(other.name, against) {
@@ -94,41 +95,14 @@ func (b *builder) buildGo() (string, error) {
 	if err := replace(list, string(text)); err != nil {
 		return "", err
 	}
-	_, err = b.run("", "go", "build", "-overlay", list, "-o", binary, "./worker")
+	_, err = b.run("go", "build", "-overlay", list, "-o", binary, "./worker")
 	return binary, err
-}
-
-func (b *builder) buildRust() ([]string, error) {
-	manifest := filepath.Join(b.source, "rust", "Cargo.toml")
-	text, err := b.run("", "cargo", "metadata", "--quiet", "--locked", "--format-version", "1", "--manifest-path", manifest)
-	if err != nil {
-		return nil, err
-	}
-	var found struct {
-		Packages []struct {
-			Name string
-			Path string `json:"manifest_path"`
-		}
-	}
-	if err := json.Unmarshal(text, &found); err != nil {
-		return nil, err
-	}
-	reads, target := filepath.Join(b.dir, "reads.rs"), filepath.Join(b.dir, "rust")
-	for _, p := range found.Packages {
-		if p.Name == "kafka-protocol" {
-			if err := generateRust(reads, filepath.Dir(p.Path), b.messages); err != nil {
-				return nil, err
-			}
-		}
-	}
-	_, err = b.run("READS="+reads, "cargo", "build", "--quiet", "--locked", "--release", "--manifest-path", manifest, "--target-dir", target)
-	return []string{filepath.Join(target, "release", "worker"), b.frames}, err
 }
 
 func (b *builder) buildJava() ([]string, error) {
 	jar := filepath.Join(b.dir, "kafka-clients-"+kafkaClients+".jar")
 	if _, err := os.Stat(jar); err != nil {
-		if _, err := b.run("", "mvn", "-q", "-B", "org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy",
+		if _, err := b.run("mvn", "-q", "-B", "org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy",
 			"-Dartifact=org.apache.kafka:kafka-clients:"+kafkaClients, "-DoutputDirectory="+b.dir); err != nil {
 			return nil, err
 		}
@@ -137,7 +111,7 @@ func (b *builder) buildJava() ([]string, error) {
 	if err := generateJava(reads, b.messages); err != nil {
 		return nil, err
 	}
-	if _, err := b.run("", "javac", "-cp", jar, "-d", classes, filepath.Join(b.source, "java", "Worker.java"), reads); err != nil {
+	if _, err := b.run("javac", "-cp", jar, "-d", classes, filepath.Join(b.source, "java", "Worker.java"), reads); err != nil {
 		return nil, err
 	}
 	// The serial collector takes the least CPU time. The thresholds are a tenth of the defaults:
@@ -148,10 +122,10 @@ func (b *builder) buildJava() ([]string, error) {
 }
 
 // run runs a command in the folder of the workers' source and returns what it prints.
-func (b *builder) run(env, name string, args ...string) ([]byte, error) {
+func (b *builder) run(name string, args ...string) ([]byte, error) {
 	var errs bytes.Buffer
 	c := exec.Command(name, args...)
-	c.Dir, c.Env, c.Stderr = b.source, append(os.Environ(), env), &errs
+	c.Dir, c.Stderr = b.source, &errs
 	out, err := c.Output()
 	if err != nil && !errors.Is(err, exec.ErrNotFound) {
 		err = fmt.Errorf("%s: %w\n%s%s", name, err, out, &errs)

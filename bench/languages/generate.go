@@ -354,47 +354,6 @@ throw new IllegalArgumentException("unknown");
 `, &cases, &readers))
 }
 
-// generateRust writes the module with the readers, for the messages that the crate has. crate is
-// the folder with its source.
-func generateRust(file, crate string, messages []message) error {
-	var cases, readers strings.Builder
-	for _, m := range messages {
-		text, err := os.ReadFile(filepath.Join(crate, "src", "messages", snake(m.Name)+".rs"))
-		source := string(text)
-		if err != nil || !rustHas(source, m) {
-			continue
-		}
-		d := rustDialect
-		d.field = func(f *schema.Field) string { return "&%s." + rustName(source, f) }
-		fmt.Fprintf(&cases, "%q => job(b, %d, %s),\n", m.name(), m.version, m.function())
-		fmt.Fprintf(&readers, "fn %s(m: &%s::%s) -> u64 {\nlet mut s = 0u64;\n%ss\n}\n", m.function(), snake(m.Name), m.Name, d.read(m.Root, m.version, "m"))
-	}
-	return replace(file, fmt.Sprintf("fn find(message: &str, b: Vec<u8>) -> Job {\nmatch message {\n%s_ => panic!(\"unknown\"),\n}\n}\n%s", &cases, &readers))
-}
-
-// rustHas reports whether the source of a message has the version.
-func rustHas(source string, m message) bool {
-	found := regexp.MustCompile(`impl Message for ` + m.Name + ` \{\s+const VERSIONS: VersionRange = VersionRange \{ min: (\d+), max: (\d+) \}`).FindStringSubmatch(source)
-	if found == nil {
-		return false
-	}
-	lowest, _ := strconv.Atoi(found[1])
-	highest, _ := strconv.Atoi(found[2])
-	return lowest <= int(m.version) && int(m.version) <= highest
-}
-
-// rustName returns the name of a field in the source of its message. Rust has some words for
-// itself, and Kafka has given fields new names since.
-func rustName(source string, f *schema.Field) string {
-	name := snake(f.Name)
-	for _, other := range []string{"r#" + name, "_" + name, snake(f.GoName)} {
-		if !strings.Contains(source, "pub "+name+":") {
-			name = other
-		}
-	}
-	return name
-}
-
 // replace writes a file unless it has that text already: a build may take minutes.
 func replace(file, text string) error {
 	if old, err := os.ReadFile(file); err == nil && string(old) == text {

@@ -51,7 +51,8 @@ type row struct {
 	job    string // "read" or "write"
 	name   string
 	frames []int
-	times  []float64 // ns of CPU per frame for each worker, or 0
+	times  []float64   // ns of CPU per frame for each worker, or 0
+	rounds [][]float64 // the same in each round
 }
 
 // ratio returns the least time of the other codecs divided by that of kafkawire, or infinity if no
@@ -175,7 +176,7 @@ func (o *options) measure(rows []row, workers []*worker, sample time.Duration) e
 	var cells []cell
 	for i := range rows {
 		r := &rows[i]
-		r.times = make([]float64, len(workers))
+		r.times, r.rounds = make([]float64, len(workers)), make([][]float64, len(workers))
 		for at, w := range workers {
 			if !slices.ContainsFunc(r.frames, func(i int) bool { return !w.has(i) }) {
 				cells = append(cells, cell{w: w, r: r, at: at})
@@ -210,6 +211,7 @@ func (o *options) measure(rows []row, workers []*worker, sample time.Duration) e
 		}
 	}
 	for _, c := range cells {
+		c.r.rounds[c.at] = slices.Clone(c.times)
 		slices.Sort(c.times)
 		c.r.times[c.at] = c.times[len(c.times)/2]
 		if o.least { // not quite: some samples are too short, since the clock of another process lags
@@ -247,7 +249,8 @@ func compare(rows []row, workers []*worker) (lines []result.Line) {
 		for i, ns := range r.times[1:] {
 			if ns > 0 {
 				lines = append(lines, result.Line{Work: "Languages " + r.job, Input: r.name, Against: workers[i+1].name,
-					Ratio: ns / r.times[0], Ours: r.times[0], Theirs: ns})
+					Ratio: ns / r.times[0], Ours: r.times[0], Theirs: ns,
+					OursRounds: r.rounds[0], TheirsRounds: r.rounds[i+1], Unit: "ns/op"})
 			}
 		}
 	}

@@ -1,28 +1,21 @@
-//! The worker for the crate kafka-protocol: ../worker.go says what it does. READS is a generated file.
+//! The worker for the crate that a feature selects: ../worker.go says what it does. reads.rs is generated.
 
 use bytes::{Buf, Bytes, BytesMut};
-use kafka_protocol::{messages::*, protocol::*};
 use std::hint::black_box;
 use std::io::{stdin, BufRead};
 use std::panic::{catch_unwind, set_hook};
 
-include!(env!("READS"));
+#[cfg(feature = "kafka-protocol")]
+include!("kafka_protocol.rs");
+#[cfg(feature = "krabka-protocol")]
+include!("krabka.rs");
+include!("reads.rs");
 
 /// Reads and writes a frame.
 struct Job {
     read: Box<dyn Fn() -> u64>,
     write: Box<dyn Fn(&mut BytesMut)>,
     want: Vec<u8>,
-}
-
-fn job<M: Decodable + Encodable + 'static>(b: Vec<u8>, version: i16, sum: impl Fn(&M) -> u64 + 'static) -> Job {
-    let body = Bytes::from(b.clone());
-    let m = M::decode(&mut body.clone(), version).unwrap();
-    Job {
-        read: Box::new(move || sum(&M::decode(&mut body.clone(), version).unwrap())),
-        write: Box::new(move |out| m.encode(out, version).unwrap()),
-        want: b,
-    }
 }
 
 fn main() {
@@ -89,12 +82,7 @@ macro_rules! values {
 }
 values!(i8 i16 i32 i64 u16 u32 f64);
 
-macro_rules! inner {
-    ($($t:ty)*) => {$(impl Value for $t { fn value(&self) -> u64 { self.0.value() } })*};
-}
-inner!(BrokerId ProducerId GroupId TopicName TransactionalId);
-
-impl Value for StrBytes {
+impl Value for &str {
     fn value(&self) -> u64 {
         self.as_bytes().last().map_or(0, |&b| self.len() as u64 + b as u64)
     }
@@ -120,11 +108,6 @@ use {number as size, number as text};
 
 fn flag(x: &bool) -> u64 {
     *x as u64
-}
-
-fn uuid(x: &uuid::Uuid) -> u64 {
-    let (high, low) = x.as_u64_pair();
-    high.wrapping_add(low)
 }
 
 trait Array<T> {
