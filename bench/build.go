@@ -3,78 +3,36 @@ package main
 import (
 	"bytes"
 	"fmt"
-	"go/ast"
-	"go/parser"
-	"go/token"
-	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
 	"time"
-
-	"github.com/kafkawire/kafkawire/internal/conform"
 )
 
 const module = "github.com/kafkawire/kafkawire"
 
-// A cost is one measurement of building or testing the library. Less is better. Bar and
-// Aim are 0 if there is none.
-type cost struct {
-	What, Unit      string
-	Value, Bar, Aim float64
-}
-
 // builds measures what the library costs to build, and the size of programs with it.
 func (r *runner) builds() error {
-	root, err := conform.Root()
-	if err != nil {
-		return err
-	}
-	for _, c := range []struct {
-		pkg      string
-		bar, aim float64
-	}{{"fastcodec/api/describequorum", 1.5, 0.6}, {"fastcodec/proxy", 8, 5}} {
-		took, err := compile(root, "./"+c.pkg)
+	for _, pkg := range []string{"fastcodec/api/describequorum", "fastcodec/proxy"} {
+		took, err := compile(r.root, "./"+pkg)
 		if err != nil {
 			return err
 		}
-		r.addCost(cost{"compile " + c.pkg + " and what it imports, with the standard library built", "s of user CPU", took.Seconds(), c.bar, c.aim})
+		r.addCost("Compiling `%s` and its imports, the standard library aside, takes %.1f s of CPU.", pkg, took.Seconds())
 	}
-	lines, longest, err := generated(root)
-	if err != nil {
-		return err
-	}
-	r.addCost(cost{"generated lines without comments and blank lines", "", float64(lines), 75_000, 65_000})
-	r.addCost(cost{"longest name of a generated type: " + longest, "bytes", float64(len(longest)), 45, 40})
-	return r.sizes(root)
+	return r.sizes(r.root)
 }
 
 // compile returns the user CPU time that a build of a package takes if only the standard library
 // has been built.
 func compile(root, pkg string) (time.Duration, error) {
-	cache, err := os.MkdirTemp("", "kafkawire-build")
-	if err != nil {
+	if _, err := run(root, "", "go", "build", pkg); err != nil {
 		return 0, err
 	}
-	defer os.RemoveAll(cache)
-	env := "GOCACHE=" + cache
-	list := exec.Command("go", "list", "-deps", "-f", `{{if .Standard}}{{.ImportPath}}{{end}}`, pkg)
-	list.Dir = root
-	std, err := list.Output()
-	if err != nil {
-		return 0, err
-	}
-	args := []string{"build"}
-	for _, p := range strings.Fields(string(std)) {
-		if p != "unsafe" && !strings.HasPrefix(p, "vendor/") {
-			args = append(args, p)
-		}
-	}
-	if _, err := run(root, env, "go", args...); err != nil {
-		return 0, err
-	}
-	state, err := run(root, env, "go", "build", pkg)
+	// A flag without effect that the build cache hasn't seen.
+	fresh := fmt.Sprintf("-gcflags=all=-D=/%d", time.Now().UnixNano())
+	state, err := run(root, "", "go", "build", fresh, "-gcflags=std=", pkg)
 	if err != nil {
 		return 0, err
 	}
@@ -92,43 +50,6 @@ func run(dir, env, name string, args ...string) (*os.ProcessState, error) {
 	return c.ProcessState, nil
 }
 
-// generated counts the lines of code in all generated files, and finds the longest name of
-// a type there.
-func generated(root string) (lines int, longest string, err error) {
-	err = filepath.WalkDir(filepath.Join(root, "fastcodec"), func(path string, d fs.DirEntry, err error) error {
-		if err != nil || !strings.HasSuffix(path, "_gen.go") {
-			return err
-		}
-		if strings.Contains(path, "fixtures") { // only tests import them
-			return nil
-		}
-		text, err := os.ReadFile(path)
-		if err != nil {
-			return err
-		}
-		for line := range bytes.Lines(text) {
-			if line = bytes.TrimSpace(line); len(line) > 0 && !bytes.HasPrefix(line, []byte("//")) {
-				lines++
-			}
-		}
-		file, err := parser.ParseFile(token.NewFileSet(), path, text, parser.SkipObjectResolution)
-		if err != nil {
-			return err
-		}
-		for _, decl := range file.Decls {
-			if types, ok := decl.(*ast.GenDecl); ok && types.Tok == token.TYPE {
-				for _, spec := range types.Specs {
-					if name := spec.(*ast.TypeSpec).Name.Name; len(name) > len(longest) {
-						longest = name
-					}
-				}
-			}
-		}
-		return nil
-	})
-	return lines, longest, err
-}
-
 // sizes compares the size of programs with that of one that doesn't import the library.
 func (r *runner) sizes(root string) error {
 	empty, err := programSize(root, "", "")
@@ -137,28 +58,27 @@ func (r *runner) sizes(root string) error {
 	}
 	for _, p := range []struct {
 		what, imports, statements string
-		bar                       float64
 	}{
-		{"size of a program that reads DescribeQuorum responses", `"` + module + `/fastcodec/api/describequorum"`, `
+		{"reads DescribeQuorum responses", `"` + module + `/fastcodec/api/describequorum"`, `
 	var m describequorum.Response
 	if err = m.Parse(b, 2); err == nil {
 		for p := range m.Partitions() {
 			fmt.Println(string(p.Topic()), p.Partition(), p.LeaderID(), p.HighWatermark(), p.CurrentVoters().Len())
 		}
-	}`, 200},
-		{"size of a program that reads, copies and writes every message", `"` + module + `/fastcodec"; "` + module + `/fastcodec/api/all"`, `
+	}`},
+		{"reads, copies and writes every message", `"` + module + `/fastcodec"; "` + module + `/fastcodec/api/all"`, `
 	for _, c := range []*all.Codec{all.Request(fastcodec.APIKey(b[0])), all.Response(fastcodec.APIKey(b[0]))} {
 		if err = c.View.Parse(b[2:], int16(b[1])); err == nil {
 			c.Copy()
 			b, err = c.Data.AppendTo(nil, int16(b[1]))
 		}
-	}`, 4096},
+	}`},
 	} {
 		size, err := programSize(root, p.imports, p.statements)
 		if err != nil {
 			return err
 		}
-		r.addCost(cost{p.what + ", without that of an empty one", "KB", float64((size - empty) / 1024), p.bar, 0})
+		r.addCost("A program that %s grows by %d KB.", p.what, (size-empty)/1024)
 	}
 	return nil
 }
@@ -199,10 +119,7 @@ func programSize(root, imports, statements string) (int64, error) {
 // tests runs the tests of every package and prints the peak memory of each; the largest is
 // a cost.
 func (r *runner) tests() error {
-	root, err := conform.Root()
-	if err != nil {
-		return err
-	}
+	root := r.root
 	list := exec.Command("go", "list", "-f", `{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}`, "./...")
 	list.Dir = root
 	packages, err := list.Output()
@@ -214,7 +131,7 @@ func (r *runner) tests() error {
 		return err
 	}
 	defer os.RemoveAll(dir)
-	largest := cost{Unit: "MB", Bar: 1000, Aim: 500}
+	largest, most := "", 0.0
 	for _, pkg := range strings.Fields(string(packages)) {
 		binary := filepath.Join(dir, "test")
 		if _, err := run(root, "", "go", "test", "-c", "-o", binary, pkg); err != nil {
@@ -227,20 +144,14 @@ func (r *runner) tests() error {
 		}
 		mb := peakMemory(state)
 		fmt.Printf("%-40s %6.0f MB\n", name, mb)
-		if mb > largest.Value {
-			largest.Value, largest.What = mb, "peak memory of a test binary, the largest: "+name
+		if mb > most {
+			largest, most = name, mb
 		}
 	}
-	r.addCost(largest)
+	r.addCost("The tests of %s take the most memory: %.0f MB.", largest, most)
 	return nil
 }
 
-// addCost collects a cost and prints it.
-func (r *runner) addCost(c cost) {
-	r.costs = append(r.costs, c)
-	note := ""
-	if c.Bar > 0 && c.Value > c.Bar {
-		note = "MISSED"
-	}
-	fmt.Printf("%-12s %s: %s %s (bar %s, aim %s) %s\n", "Build", c.What, number(c.Value), c.Unit, short(c.Bar), short(c.Aim), note)
+func (r *runner) addCost(format string, args ...any) {
+	fmt.Fprint(&r.raw, note{"Build", fmt.Sprintf(format, args...)})
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/kafkawire/kafkawire/internal/sample"
 )
 
-// TestFactsAboutKmsg checks what BENCHMARKS.md says about kmsg.
+// TestFactsAboutKmsg checks what docs/kmsg.md says about kmsg.
 func TestFactsAboutKmsg(t *testing.T) {
 	// ApiVersionsResponse v3: error code, no keys, throttle time, then tags.
 	versions := func(t *testing.T, body ...byte) (k kmsg.ApiVersionsResponse, err error) {

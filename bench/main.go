@@ -1,182 +1,136 @@
-// Bench compares kafkawire with other codecs, above all with kmsg of franz-go. Both get the
-// same bytes, and must read the same values and write the same bytes before anything is
-// timed. Measurements alternate between the two; the medians are compared.
+// Bench compares kafkawire with other codecs, above all with kmsg of franz-go. The comparisons
+// are the benchmarks of this package:
 //
-//	go run -C bench . [-only WORK] [-rounds 9] [-capture FILE] [-check] [-write]
+//	go test -C bench -bench Parse -count 6 | benchstat -col /codec -
 //
-// It prints a table. -capture FILE measures your own traffic. -only Build measures what the
-// library costs to build, and -only Tests the memory that its tests take, which takes minutes.
-// With -write it measures everything, the proxy included, and writes BENCHMARKS.md: run that
-// on a machine that does nothing else. With -check, the exit status is 1 if a ratio has lost
-// more than a fifth since then.
+// This command runs them in rounds, so that the codecs alternate, and prints the ratios:
+//
+//	go run -C bench . [-only WORK] [-rounds 9] [-time 20ms] [-capture FILE] [-check] [-write]
+//
+// -capture FILE measures your own traffic. Languages, Proxy, Build and Tests take minutes, and
+// run only if -only names them. -write measures all but Tests, and writes BENCHMARKS.md with its
+// chart and raw results: run that on a machine that does nothing else.
+//
+// The exit status is 1 if -check finds that a ratio has lost more than a fifth since then. It is
+// 2 for any failure, such as a crash, unequal results or an allocation by kafkawire.
 package main
 
 import (
+	"cmp"
+	"errors"
 	"flag"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
+	"text/tabwriter"
 	"time"
 
-	"github.com/kafkawire/kafkawire/bench/result"
 	"github.com/kafkawire/kafkawire/internal/conform"
-	"github.com/kafkawire/kafkawire/internal/sample"
 )
+
+// The files that -write writes, from the root of the repository.
+const (
+	reportFile  = "BENCHMARKS.md"
+	chartFile   = "bench/jobs.svg"
+	resultsFile = "bench/results.txt"
+)
+
+type options struct {
+	rounds, slowest             int
+	time                        time.Duration
+	check, least, write, stored bool
+	only, capture, auditor      string
+}
 
 func main() {
 	var o options
-	flag.IntVar(&o.rounds, "rounds", 9, "interleaved rounds of each measurement")
-	flag.BoolVar(&o.check, "check", false, "fail if a ratio has lost more than a fifth since BENCHMARKS.md was written")
+	flag.IntVar(&o.rounds, "rounds", 9, "rounds of each measurement; a confidence interval needs 6")
+	flag.DurationVar(&o.time, "time", 20*time.Millisecond, "time per benchmark and round")
+	flag.BoolVar(&o.check, "check", false, "exit with 1 if a ratio has lost more than a fifth since BENCHMARKS.md was written")
 	flag.BoolVar(&o.write, "write", false, "measure everything and write BENCHMARKS.md")
-	flag.StringVar(&o.only, "only", "", "measure only `WORK` that starts with this: Job, Growth, Parse, Read, Layout, Header, Write, Records, Rewrite, Build, Tests")
-	flag.IntVar(&o.slowest, "slowest", 5, "number of frames to name among those with the least ratios")
+	flag.BoolVar(&o.stored, "stored", false, "measure nothing, and use "+resultsFile)
+	flag.StringVar(&o.only, "only", "", "measure only `WORK` that starts with this: a benchmark such as Job, Parse or Records, or Languages, Proxy, Build, Tests")
+	flag.IntVar(&o.slowest, "slowest", 5, "number of inputs to name among those with the lowest ratios")
 	flag.StringVar(&o.capture, "capture", "", "measure the frames of `FILE`, a packet capture or lines in the form of testdata/captures")
-	auditor := flag.String("auditor", "", "be the process of an auditor with this `CODEC`")
+	flag.StringVar(&o.auditor, "auditor", "", "only audit, with this `CODEC`, and print the raw results")
 	flag.BoolVar(&o.least, "least", false, "compare the least times instead of the medians, to try code on a busy machine")
 	flag.Parse()
-	err := error(nil)
-	if *auditor != "" {
-		err = audit(*auditor, o.capture)
-	} else {
-		err = measure(o)
-	}
-	if err != nil {
+	if err := o.run(); err != nil {
 		fmt.Fprintln(os.Stderr, "bench:", err)
-		os.Exit(1)
+		if errors.Is(err, errSlower) {
+			os.Exit(1)
+		}
+		os.Exit(2)
 	}
 }
 
-type options struct {
-	rounds, slowest int
-	check, least    bool
-	write           bool
-	only, capture   string
-}
-
-func measure(o options) error {
-	vectors, err := sample.Vectors()
-	if err != nil {
-		return err
-	}
-	r := runner{options: o, vectors: selectFrames(vectors)}
-	r.big = sampler{rounds: o.rounds, least: o.least, sample: 20 * time.Millisecond, collect: true}
-	r.small = sampler{rounds: o.rounds, least: o.least, sample: 50 * time.Microsecond}
-	if o.capture != "" {
-		return r.ownTraffic()
-	}
-	for _, group := range []struct {
-		work string // the names that run measures
-		run  func() error
-	}{
-		{"Job", r.jobs},
-		{"Growth", r.growths},
-		{"Parse Read Layout Header", r.reads},
-		{"Write", r.writes},
-		{"Records", r.records},
-		{"Rewrite", r.rewrites},
-		{"Build", r.builds},
-		{"Tests", r.tests},
-	} {
-		slow := group.work == "Build" && !o.write || group.work == "Tests"
-		if slow && o.only == "" || !strings.Contains(" "+group.work, " "+o.only) {
-			continue
-		}
-		if err := group.run(); err != nil {
-			return err
-		}
-	}
-	if o.write {
-		if err := r.report(); err != nil {
-			return err
-		}
-	}
-	if !o.check {
-		return nil
+func (o options) run() error {
+	switch {
+	case o.rounds < 1 || o.time <= 0:
+		return errors.New("-rounds and -time must be above 0")
+	case o.write && o.only+o.capture+o.auditor != "":
+		return errors.New("-write measures everything: leave out -only, -capture and -auditor")
 	}
 	root, err := conform.Root()
 	if err != nil {
 		return err
 	}
-	text, err := os.ReadFile(filepath.Join(root, reportFile))
+	raw, err := os.ReadFile(filepath.Join(root, resultsFile))
+	if err != nil && (o.check || o.stored) {
+		return err
+	}
+	stored := raw
+	if !o.stored {
+		if raw, err = (&runner{options: o, root: root}).measure(); err != nil {
+			return err
+		}
+	}
+	if o.auditor != "" {
+		_, err = os.Stdout.Write(raw)
+		return err
+	}
+	now, err := parseResults(raw, o.least)
 	if err != nil {
 		return err
 	}
-	return r.compareWith(text)
-}
-
-// runner measures, prints the results and collects them.
-type runner struct {
-	options
-	vectors    selection
-	big, small sampler // with long samples, and with short ones
-	lines      []result.Line
-	costs      []cost
-	alone      float64 // ns per frame of one goroutine, see shared
-}
-
-// workload is something to measure, with its description.
-type workload struct {
-	result.Line
-	pair
-	frames int      // per operation; times and allocations are per frame
-	bytes  [][]byte // that the operation reads or writes; copying them is its limit
-}
-
-// measure runs workloads, in rounds over all of them.
-func (r *runner) measure(work []workload) { r.measureWith(r.big, work) }
-
-// measureSmall is like measure, with short samples, of which there are many.
-func (r *runner) measureSmall(work []workload) {
-	s := r.small
-	s.rounds *= 10
-	r.measureWith(s, work)
-}
-
-func (r *runner) measureWith(s sampler, work []workload) {
-	work = slices.DeleteFunc(work, func(w workload) bool { return r.skips(w.Work) })
-	pairs := make([]pair, len(work))
-	copies := make([]pair, len(work))
-	for i := range work {
-		pairs[i] = work[i].pair
-		copies[i] = copyPair(work[i].bytes)
-	}
-	limits := s.run(copies)
-	for i, t := range s.run(pairs) {
-		w, n := &work[i], float64(max(work[i].frames, 1))
-		if len(w.bytes) > 0 {
-			w.Limit = limits[i].Ours / n
+	now.print(os.Stdout, o.slowest)
+	if o.write {
+		for name, text := range map[string][]byte{resultsFile: raw, reportFile: now.markdown(), chartFile: now.chart()} {
+			if err := os.WriteFile(filepath.Join(root, name), text, 0o644); err != nil {
+				return err
+			}
 		}
-		w.Ratio, w.Ours, w.Theirs = t.ratio(), t.Ours/n, t.Theirs/n
-		w.OursAllocs, w.TheirsAllocs = allocations(w.ours)/n, allocations(w.theirs)/n
-		r.add(w.Line)
 	}
+	if !o.check || o.capture != "" {
+		return nil
+	}
+	before, err := parseResults(stored, o.least)
+	if err != nil {
+		return err
+	}
+	return now.check(before)
 }
 
-func (r *runner) skips(work string) bool { return !strings.HasPrefix(work, r.only) }
-
-// add collects a result and prints it.
-func (r *runner) add(l result.Line) {
-	r.lines = append(r.lines, l)
-	note := ""
-	if l.Missed() {
-		note = "MISSED"
+// print writes all comparisons as a table, then the given number with the lowest ratios.
+func (r *results) print(w io.Writer, slowest int) {
+	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
+	table := func(title string, rows []row) {
+		fmt.Fprintf(t, "%s\tkafkawire\tother\t\tratio\tallocations per op\n", title)
+		for _, x := range rows {
+			fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%s\t%s\n", x.label(), x.cost(x.ours), x.peer, x.cost(x.theirs), withSpread(x.ratio), x.allocations)
+		}
+		fmt.Fprintln(t)
 	}
-	fmt.Printf("%-12s %-52s %7.2f x", l.Work, l.Input, l.Ratio)
-	bars := ""
-	if l.Bar > 0 {
-		bars = fmt.Sprintf("bar %5.2f", l.Bar)
+	if len(r.rows) > 0 {
+		table("benchmark", r.rows)
 	}
-	if l.Aim > 0 {
-		bars += fmt.Sprintf("  aim %5.2f", l.Aim)
+	if 0 < slowest && slowest < len(r.rows) {
+		table("lowest ratios", slices.SortedFunc(slices.Values(r.rows), func(a, b row) int { return cmp.Compare(a.ratio.Center, b.ratio.Center) })[:slowest])
 	}
-	fmt.Printf("  %-20s", bars)
-	if l.Ours > 0 {
-		fmt.Printf("  %9.1f against %10.1f ns", l.Ours, l.Theirs)
-	}
-	fmt.Printf("  allocations %.4g against %.4g  %s\n", l.OursAllocs, l.TheirsAllocs, note)
-	for _, s := range l.Slowest {
-		fmt.Printf("%-12s   %-50s %7.2f x %22s  %9.1f against %10.1f ns\n", "", s.Frame, s.Theirs/s.Ours, "", s.Ours, s.Theirs)
+	t.Flush()
+	for _, n := range r.notes {
+		fmt.Fprintln(w, n.text)
 	}
 }

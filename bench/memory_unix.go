@@ -21,6 +21,6 @@ func peakMemory(p *os.ProcessState) float64 {
 // cpuTime returns the CPU time that this process has taken.
 func cpuTime() time.Duration {
 	var u syscall.Rusage
-	must(syscall.Getrusage(syscall.RUSAGE_SELF, &u))
+	syscall.Getrusage(syscall.RUSAGE_SELF, &u) // fails only for invalid arguments
 	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
 }

@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strings"
 
 	"github.com/kafkawire/kafkawire/internal/conform"
@@ -23,8 +24,8 @@ type builder struct {
 	messages    []message
 }
 
-// build returns a worker for kafkawire, followed by those for codecs whose names contain against.
-// It says what is missing for one.
+// build returns a worker for kafkawire, followed by those for codecs whose names contain one of
+// the texts in against, which commas separate. It says what is missing for one.
 func build(frames []frame, against string) ([]*worker, error) {
 	root, err := conform.Root()
 	if err != nil {
@@ -58,7 +59,7 @@ func build(frames []frame, against string) ([]*worker, error) {
 		{"kafka-protocol (Rust)", false, func() ([]string, error) { return b.buildRust(kafkaProtocol) }},
 		{"kafka-clients (Java)", false, b.buildJava},
 	} {
-		if !strings.Contains(other.name, against) {
+		if !slices.ContainsFunc(strings.Split(against, ","), func(text string) bool { return strings.Contains(other.name, text) }) {
 			continue
 		}
 		command, err := other.build()

@@ -30,7 +30,7 @@ func main() {
 	flag.IntVar(&o.rounds, "rounds", 15, "interleaved rounds of each measurement")
 	flag.BoolVar(&o.least, "least", false, "compare the least times instead of the medians, to try code on a busy machine")
 	flag.BoolVar(&o.each, "each", false, "measure each recorded frame alone, and list those first at which kafkawire is slowest")
-	flag.StringVar(&o.against, "against", "", "compare only with codecs with `TEXT` in their names")
+	flag.StringVar(&o.against, "against", "", "compare only with codecs with `TEXT` in their names; commas separate several")
 	flag.StringVar(&o.json, "json", "", "append JSON lines to `FILE`")
 	flag.Parse()
 	if err := o.run(); err != nil {
@@ -92,7 +92,7 @@ func (o *options) run() error {
 	rows := o.rows(frames, workers)
 	sample := 20 * time.Millisecond
 	if o.each {
-		sample = 2 * time.Millisecond
+		sample = time.Millisecond
 	}
 	if err := o.measure(rows, workers, sample); err != nil {
 		return err

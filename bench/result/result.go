@@ -17,20 +17,12 @@ type Line struct {
 	Ours, Theirs    float64 `json:",omitzero"` // ns per operation
 	OursAllocs      float64
 	TheirsAllocs    float64
-	Limit           float64 `json:",omitzero"`  // ns that no codec can go below, such as to copy the same bytes
-	Slowest         []Slow  `json:",omitempty"` // the frames with the least ratios
-	Note            string  `json:",omitempty"` // a sentence for the report
+	Note            string `json:",omitempty"` // a sentence for the report
 
 	// OursRounds and TheirsRounds have the cost in each round, in a Unit such as "ns/op".
 	// BENCHMARKS.md is made from these.
 	OursRounds, TheirsRounds []float64 `json:",omitempty"`
 	Unit                     string    `json:",omitempty"`
-}
-
-// Slow is a frame with a low ratio.
-type Slow struct {
-	Frame        string
-	Ours, Theirs float64
 }
 
 // Missed reports whether the ratio is below its bar, or kafkawire allocates.

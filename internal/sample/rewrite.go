@@ -18,8 +18,7 @@ type Rewriting struct {
 	Frame    []byte // with size and header
 	BodyAt   int
 	Edits    rewrite.Edits
-	Bar, Aim float64 // ratios to the time that kmsg takes, or to that of a copy if Copy is set
-	Copy     bool
+	Copy     bool // compare it with a plain copy rather than with kmsg
 }
 
 // What the edits do.
@@ -53,15 +52,15 @@ func Rewritings() []Rewriting {
 	metadata := Metadata100x10()
 	group := text("payments-consumer-group-", 1, 26)
 	return []Rewriting{
-		answer("Metadata 100x10, endpoints", fastcodec.Metadata, 12, (*fastcodec.Raw)(&metadata.Body), endpoints, 60, 100),
-		answer("Metadata 100x10, topics", fastcodec.Metadata, 12, (*fastcodec.Raw)(&metadata.Body), topics, 12, 25),
-		answer("Metadata 100x10, broker ids", fastcodec.Metadata, 12, (*fastcodec.Raw)(&metadata.Body), brokers, 3, 5),
-		answer("Metadata 100x10, all three", fastcodec.Metadata, 12, (*fastcodec.Raw)(&metadata.Body), all, 0, 0),
+		answer("Metadata 100x10, endpoints", fastcodec.Metadata, 12, (*fastcodec.Raw)(&metadata.Body), endpoints),
+		answer("Metadata 100x10, topics", fastcodec.Metadata, 12, (*fastcodec.Raw)(&metadata.Body), topics),
+		answer("Metadata 100x10, broker ids", fastcodec.Metadata, 12, (*fastcodec.Raw)(&metadata.Body), brokers),
+		answer("Metadata 100x10, all three", fastcodec.Metadata, 12, (*fastcodec.Raw)(&metadata.Body), all),
 		request("FindCoordinator request, group", fastcodec.FindCoordinator, 4, &findcoordinator.RequestData{CoordinatorKeys: [][]byte{group}}, groups),
 		answer("FindCoordinator response, endpoint", fastcodec.FindCoordinator, 4, &findcoordinator.ResponseData{Coordinators: []findcoordinator.ResponseCoordinatorData{
 			{Key: group, NodeID: 3, Host: text("broker.example.internal-", 3, 25), Port: 9092},
-		}}, endpoints, 1.7, 3),
-		answer("DescribeCluster response, endpoints", fastcodec.DescribeCluster, 1, cluster(3), endpoints, 1.7, 3),
+		}}, endpoints),
+		answer("DescribeCluster response, endpoints", fastcodec.DescribeCluster, 1, cluster(3), endpoints),
 		request("Heartbeat request, group", fastcodec.Heartbeat, 4, &heartbeat.RequestData{GroupID: group, GenerationID: 17, MemberID: text("consumer-payments-consumer-group-1-", 1, 72)}, groups),
 		fetchOfRecords(endpoints),
 	}
@@ -70,7 +69,7 @@ func Rewritings() []Rewriting {
 // request and answer build frames. They panic on errors, which are mistakes of this package.
 func request(name string, key fastcodec.APIKey, version int16, body fastcodec.Appender, e rewrite.Edits) Rewriting {
 	frame, err := fastcodec.AppendRequest(nil, &fastcodec.RequestHeaderData{Key: key, Version: version, CorrelationID: 7, ClientID: []byte("client-01")}, body)
-	r := Rewriting{Name: name, Key: key, Version: version, Frame: frame, Edits: e, Bar: 1.7, Aim: 3}
+	r := Rewriting{Name: name, Key: key, Version: version, Frame: frame, Edits: e}
 	if err == nil {
 		_, rest, err2 := fastcodec.ParseRequest(frame[4:])
 		r.BodyAt, err = len(frame)-len(rest), err2
@@ -81,9 +80,9 @@ func request(name string, key fastcodec.APIKey, version int16, body fastcodec.Ap
 	return r
 }
 
-func answer(name string, key fastcodec.APIKey, version int16, body fastcodec.Appender, e rewrite.Edits, bar, aim float64) Rewriting {
+func answer(name string, key fastcodec.APIKey, version int16, body fastcodec.Appender, e rewrite.Edits) Rewriting {
 	frame, err := fastcodec.AppendResponse(nil, &fastcodec.ResponseHeaderData{Key: key, Version: version, CorrelationID: 7}, body)
-	r := Rewriting{Name: name, Key: key, Response: true, Version: version, Frame: frame, Edits: e, Bar: bar, Aim: aim}
+	r := Rewriting{Name: name, Key: key, Response: true, Version: version, Frame: frame, Edits: e}
 	if err == nil {
 		_, rest, err2 := fastcodec.ParseResponse(frame[4:], key, version)
 		r.BodyAt, err = len(frame)-len(rest), err2
@@ -120,7 +119,7 @@ func fetchOfRecords(e rewrite.Edits) Rewriting {
 	for i := range 2 {
 		d.NodeEndpoints = append(d.NodeEndpoints, fetch.ResponseNodeEndpointData{NodeID: int32(i + 1), Host: text("broker.example.internal-", i, 25), Port: 9092})
 	}
-	r := answer("Fetch 1 MB, tagged endpoints", fastcodec.Fetch, 16, &d, e, 1/1.15, 1)
+	r := answer("Fetch 1 MB, tagged endpoints", fastcodec.Fetch, 16, &d, e)
 	r.Copy = true
 	return r
 }

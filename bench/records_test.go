@@ -6,15 +6,14 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io"
-	"math"
 	"math/rand/v2"
+	"testing"
 
 	"github.com/segmentio/kafka-go/protocol"
 	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/kafkawire/kafkawire/bench/result"
 	"github.com/kafkawire/kafkawire/fastcodec/records"
 )
 
@@ -89,71 +88,85 @@ func recordData(d *records.RecordData, k *kmsg.Record) {
 	}
 }
 
-// records measures the records of a batch, also against franz-go's kgo and segmentio's
-// kafka-go.
-func (r *runner) records() error {
+// BenchmarkRecords works on one batch. Its peers are also franz-go's kgo and segmentio's kafka-go.
+func BenchmarkRecords(b *testing.B) {
 	all := sampleRecords()
 	plain := sampleBatch(all, records.None)
-	var work []workload
-	add := func(name, input, against string, bar, aim float64, n int, p pair) {
-		l := result.Line{Work: "Records " + name, Input: input, Against: against, Bar: bar, Aim: aim}
-		work = append(work, workload{Line: l, pair: p, frames: n})
+	in := func(name string) input {
+		return input{name: name, bytes: len(plain), item: "record", items: recordCount}
 	}
-	input := fmt.Sprintf("%d records of %d bytes, %d bytes", recordCount, valueSize, len(plain))
 	var reader records.Reader
-	ours := func(b []byte) func() {
-		batch, err := records.ParseBatch(b)
-		must(err)
-		return func() { sink = iterate(&reader, batch) }
-	}
-	add("iterate", input, "kmsg Record.ReadFrom", 4, 6, recordCount, pair{ours(plain), func() { sink = kmsgIterate(plain) }})
-	add("iterate", input, "kgo.ProcessFetchPartition", 6, 9, recordCount, pair{ours(plain), func() { sink = kgoIterate(plain) }})
-	add("iterate", input, "kafka-go RecordSet", 20, 40, recordCount, pair{ours(plain), func() { sink = segmentioIterate(plain) }})
-	add("skip", input, "kmsg Record.ReadFrom", 15, 20, recordCount, pair{func() {
-		batch, err := records.ParseBatch(plain)
-		must(err)
-		reader.OpenBatch(batch)
-		sink = uint64(reader.Skip(math.MaxInt))
-	}, func() { sink = kmsgIterate(plain) }})
-	headers := bytes.Repeat(sampleBatch(nil, records.None), recordCount)
-	add("header", fmt.Sprintf("%d headers, all fields", recordCount), "kmsg RecordBatch.ReadFrom", 0, 0, recordCount, pair{func() { sink = readHeaders(headers) }, func() { sink = kmsgHeaders(headers) }})
-	add("header", fmt.Sprintf("%d headers, offsets and count", recordCount), "kmsg RecordBatch.ReadFrom", 0, 0, recordCount, pair{func() { sink = viewHeaders(headers) }, func() { sink = kmsgViewHeaders(headers) }})
-	table := crc32.MakeTable(crc32.Castagnoli)
-	add("crc", input, "hash/crc32", 0.9, 1, 1, pair{func() {
-		batch, err := records.ParseBatch(plain)
-		must(err)
-		must(batch.CheckCRC())
-	}, func() {
-		if crc32.Checksum(plain[21:], table) != binary.BigEndian.Uint32(plain[17:]) {
-			panic("crc")
+	for codec := records.None; codec <= records.Zstd; codec++ {
+		data := sampleBatch(all, codec)
+		name := "read " + codec.String()
+		sides := []side{{kafkawire, func() { sink = iterate(&reader, parseBatch(data)) }}, {"kgo", func() { sink = kgoIterate(data) }}}
+		if codec == records.None {
+			name, sides = "read", append(sides, side{"kafka-go", func() { sink = segmentioIterate(data) }})
 		}
-	}})
-	add("check", input, "kmsg Record.ReadFrom", 0, 0, recordCount, pair{func() {
-		batch, err := records.ParseBatch(plain)
-		must(err)
-		must(reader.OpenChecked(batch))
-	}, func() { sink = kmsgIterate(plain) }})
-	for _, codec := range []records.Codec{records.Gzip, records.Snappy, records.LZ4, records.Zstd} {
-		packed := sampleBatch(all, codec)
-		add("unpack", fmt.Sprintf("%s, %d to %d bytes", codec, len(packed), len(plain)), "kgo.ProcessFetchPartition", 1.3, 1.6, recordCount, pair{ours(packed), func() { sink = kgoIterate(packed) }})
+		compare(b, in(name), sides)
 	}
-	add("build", input, "kmsg Record.AppendTo", 2, 3, recordCount, buildPair(all))
-	for i := range work {
-		same(&work[i])
-	}
-	r.measureSmall(work)
-	return nil
+	compare(b, in("verify and read"), withKmsg(func() {
+		batch := parseBatch(plain)
+		must(batch.CheckCRC())
+		sink = iterate(&reader, batch)
+	}, func() {
+		checkCRC(plain)
+		sink = kmsgIterate(plain)
+	}))
+	ours, theirs := builders(all)
+	compare(b, in("build"), withKmsg(func() { written = ours() }, func() { written = theirs() }))
+	compare(b, in("add a header"), addHeaderSides(plain))
+
+	empty := bytes.Repeat(sampleBatch(nil, records.None), recordCount)
+	compare(b, input{name: "batch headers", bytes: len(empty), item: "batch", items: recordCount},
+		withKmsg(func() { sink = readHeaders(empty) }, func() { sink = kmsgHeaders(empty) }))
 }
 
-// same panics if the codecs read different values.
-func same(w *workload) {
-	sink = 0
-	w.ours()
-	ours := sink
-	sink = 0
-	if w.theirs(); sink != ours && w.Work != "Records skip" && w.Work != "Records check" {
-		panic(fmt.Sprintf("%s: kafkawire read %d, the peer %d", w.Work, ours, sink))
+func parseBatch(b []byte) records.Batch {
+	batch, err := records.ParseBatch(b)
+	must(err)
+	return batch
+}
+
+var castagnoli = crc32.MakeTable(crc32.Castagnoli)
+
+func checkCRC(batch []byte) {
+	if crc32.Checksum(batch[21:], castagnoli) != binary.BigEndian.Uint32(batch[17:]) {
+		panic("wrong checksum")
 	}
+}
+
+// addHeaderSides verify a batch and write it again with one more header in each record.
+func addHeaderSides(batch []byte) []side {
+	const name = "gateway"
+	key, value := []byte(name), []byte("eu")
+	var m records.Mapper
+	var x kmsg.Record
+	out, encoded := make([]byte, 0, 2*len(batch)), make([]byte, 0, 2*len(batch))
+	return withKmsg(func() {
+		var err error
+		written, _, err = m.Map(out, batch, func(_ records.Record, e *records.Edit) bool {
+			e.AddHeader(key, value)
+			return true
+		})
+		must(err)
+	}, func() {
+		checkCRC(batch)
+		var k kmsg.RecordBatch
+		must(k.ReadFrom(batch))
+		in := k.Records
+		for k.Records = encoded; len(in) > 0; {
+			length, n := kbin.Varint(in)
+			must(x.UnsafeReadFrom(in[:n+int(length)]))
+			in = in[n+int(length):]
+			x.Headers = append(x.Headers, kmsg.Header{Key: name, Value: value})
+			x.Length = kmsgLength(&x)
+			k.Records = x.AppendTo(k.Records)
+		}
+		k.Length = int32(49 + len(k.Records))
+		written = k.AppendTo(out)
+		binary.BigEndian.PutUint32(written[17:], crc32.Checksum(written[21:], castagnoli))
+	})
 }
 
 // iterate reads every record.
@@ -235,39 +248,6 @@ func kmsgHeaders(field []byte) (sum uint64) {
 	return sum
 }
 
-// viewHeaders reads the offsets and the count of each batch.
-func viewHeaders(field []byte) (sum uint64) {
-	it := records.Batches(field)
-	for it.Next() {
-		b := it.Batch()
-		sum += uint64(b.BaseOffset()) + uint64(b.LastOffset()) + uint64(b.Count())
-	}
-	return sum
-}
-
-func kmsgViewHeaders(field []byte) (sum uint64) {
-	for len(field) > 0 {
-		size := 12 + int(binary.BigEndian.Uint32(field[8:]))
-		var b kmsg.RecordBatch
-		must(b.ReadFrom(field[:size]))
-		field = field[size:]
-		sum += 2*uint64(b.FirstOffset) + uint64(b.LastOffsetDelta) + uint64(b.NumRecords)
-	}
-	return sum
-}
-
-// buildPair returns the work to write a batch.
-func buildPair(all []kmsg.Record) pair {
-	ours, theirs := builders(all)
-	return pair{func() {
-		b := ours()
-		sink = uint64(len(b)) + uint64(b[17])<<32
-	}, func() {
-		b := theirs()
-		sink = uint64(len(b)) + uint64(b[17])<<32
-	}}
-}
-
 // builders return the batch that they write, until they are called again. With kmsg, users
 // also set the length of each record, and pass the records to the batch as bytes.
 func builders(all []kmsg.Record) (ours, theirs func() []byte) {
@@ -276,11 +256,11 @@ func builders(all []kmsg.Record) (ours, theirs func() []byte) {
 	for i := range all {
 		recordData(&data[i], &all[i])
 	}
-	table := crc32.MakeTable(crc32.Castagnoli)
-	batch, written := make([]byte, 0, 1<<20), make([]byte, 0, 1<<20)
+	batch, encoded := make([]byte, 0, 1<<20), make([]byte, 0, 1<<20)
 	return func() []byte {
 			h := records.NewBatchHeader()
 			h.BaseTimestamp = firstTimestamp
+			b.Release()
 			b.Begin(h)
 			for i := range data {
 				b.AppendRecord(&data[i])
@@ -289,18 +269,18 @@ func builders(all []kmsg.Record) (ours, theirs func() []byte) {
 			must(err)
 			return batch
 		}, func() []byte {
-			written = written[:0]
+			encoded = encoded[:0]
 			for i := range all {
 				all[i].Length = kmsgLength(&all[i])
-				written = all[i].AppendTo(written)
+				encoded = all[i].AppendTo(encoded)
 			}
 			k := kmsg.RecordBatch{
-				Length: int32(49 + len(written)), PartitionLeaderEpoch: -1, Magic: 2, LastOffsetDelta: int32(len(all) - 1),
+				Length: int32(49 + len(encoded)), PartitionLeaderEpoch: -1, Magic: 2, LastOffsetDelta: int32(len(all) - 1),
 				FirstTimestamp: firstTimestamp, MaxTimestamp: firstTimestamp + all[len(all)-1].TimestampDelta64,
-				ProducerID: -1, ProducerEpoch: -1, FirstSequence: -1, NumRecords: int32(len(all)), Records: written,
+				ProducerID: -1, ProducerEpoch: -1, FirstSequence: -1, NumRecords: int32(len(all)), Records: encoded,
 			}
 			batch = k.AppendTo(batch[:0])
-			binary.BigEndian.PutUint32(batch[17:], crc32.Checksum(batch[21:], table))
+			binary.BigEndian.PutUint32(batch[17:], crc32.Checksum(batch[21:], castagnoli))
 			return batch
 		}
 }

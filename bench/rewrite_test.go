@@ -4,36 +4,29 @@ import (
 	"bytes"
 	"encoding/binary"
 	"fmt"
+	"testing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/kafkawire/kafkawire/bench/result"
 	"github.com/kafkawire/kafkawire/fastcodec/rewrite"
 	"github.com/kafkawire/kafkawire/internal/sample"
 )
 
-// rewrites measures edits of frames.
-func (r *runner) rewrites() error {
-	var work []workload
-	for _, w := range sample.Rewritings() {
-		l := result.Line{Work: "Rewrite", Input: fmt.Sprintf("%s, %d bytes", w.Name, len(w.Frame)), Against: "ReadFrom, set, AppendTo", Bar: w.Bar, Aim: w.Aim}
-		if w.Copy {
-			l.Against = "a plain copy"
-		}
-		work = append(work, workload{Line: l, pair: rewritePair(&w), bytes: [][]byte{w.Frame}})
+// BenchmarkRewrite edits frames. kmsg reads a frame, sets the fields and writes it.
+func BenchmarkRewrite(b *testing.B) {
+	for _, w := range sample.Rewritings()[1:] { // the first is one of the jobs
+		compare(b, input{name: w.Name, bytes: len(w.Frame)}, rewriteSides(&w))
 	}
-	r.measure(work)
-	return nil
 }
 
-// rewritePair returns the work to edit a frame, into buffers that are large enough.
-func rewritePair(w *sample.Rewriting) pair {
+// rewriteSides returns the work to edit a frame, into buffers that are large enough.
+func rewriteSides(w *sample.Rewriting) []side {
 	rewriter, err := rewrite.Compile(w.Edits)
 	must(err)
 	ctx := rewrite.Context{Key: w.Key, Version: w.Version}
 	ours, theirs := make([]byte, 0, 2*len(w.Frame)+1024), make([]byte, 0, 2*len(w.Frame)+1024)
 	frame, at, version, response := w.Frame, w.BodyAt, w.Version, w.Response
-	p := pair{ours: func() {
+	edit := func() {
 		var changed bool
 		var err error
 		if response {
@@ -44,13 +37,15 @@ func rewritePair(w *sample.Rewriting) pair {
 		if must(err); !changed {
 			panic("nothing changed")
 		}
-	}}
+		written = ours
+	}
 	if w.Copy {
-		p.theirs = func() { theirs = append(theirs[:0], frame...) }
-		return p
+		edit()
+		edited := bytes.Clone(ours)
+		return []side{{kafkawire, edit}, {"copy", func() { written = append(theirs, edited...) }}}
 	}
 	set := kmsgSet(w)
-	p.theirs = func() {
+	return withKmsg(edit, func() {
 		var k kmsgMessage
 		if response {
 			k = kmsg.ResponseForKey(int16(w.Key)).(kmsgMessage)
@@ -62,13 +57,8 @@ func rewritePair(w *sample.Rewriting) pair {
 		set(k)
 		theirs = k.AppendTo(append(theirs[:0], frame[:at]...))
 		binary.BigEndian.PutUint32(theirs, uint32(len(theirs)-4))
-	}
-	p.ours()
-	p.theirs()
-	if !bytes.Equal(ours, theirs) {
-		panic("kafkawire and kmsg rewrite differently: " + w.Name)
-	}
-	return p
+		written = theirs
+	})
 }
 
 // kmsgSet returns the function that makes the edits of w in a kmsg message.

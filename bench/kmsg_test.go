@@ -2,7 +2,6 @@ package main
 
 import (
 	"encoding/binary"
-	"reflect"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -31,30 +30,6 @@ func newKmsg(f *frame) kmsgMessage {
 	k := m.(kmsgMessage)
 	k.SetVersion(f.Version)
 	return k
-}
-
-// textBytes counts the bytes in strings and bytes fields.
-func textBytes(v reflect.Value) (n int) {
-	switch v.Kind() {
-	case reflect.String:
-		return v.Len()
-	case reflect.Pointer:
-		if !v.IsNil() {
-			return textBytes(v.Elem())
-		}
-	case reflect.Slice:
-		if v.Type().Elem().Kind() == reflect.Uint8 {
-			return v.Len()
-		}
-		for i := range v.Len() {
-			n += textBytes(v.Index(i))
-		}
-	case reflect.Struct:
-		for i := range v.NumField() {
-			n += textBytes(v.Field(i))
-		}
-	}
-	return n
 }
 
 // The functions below read every field, like those of package sample.

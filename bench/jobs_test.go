@@ -3,11 +3,10 @@ package main
 import (
 	"bytes"
 	"encoding/binary"
-	"fmt"
+	"testing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/kafkawire/kafkawire/bench/result"
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/api/metadata"
 	"github.com/kafkawire/kafkawire/fastcodec/api/produce"
@@ -15,47 +14,26 @@ import (
 	"github.com/kafkawire/kafkawire/internal/sample"
 )
 
-// jobs measures what programs do, from the first byte to the last.
-func (r *runner) jobs() error {
-	if err := r.audits(); err != nil {
-		return err
-	}
-	cluster := sample.Metadata10x12()
-	hide := sample.Rewritings()[0]
-	segment := bytes.Repeat(sampleBatch(sampleRecords(), records.None), 20)
-	work := []workload{
-		{result.Line{Input: "answer a Metadata request: 10 topics of 12 partitions", Against: "ReadFrom, AppendTo", Bar: 2.5, Aim: 3.5}, answerPair(&cluster), 1, [][]byte{cluster.Body}},
-		{result.Line{Input: "hide the addresses in a Metadata response: 100 topics of 10 partitions", Against: "ReadFrom, set, AppendTo", Bar: 60, Aim: 100}, rewritePair(&hide), 1, [][]byte{hide.Frame}},
-		{result.Line{Input: "find the leader of a partition in a Metadata response", Against: "ReadFrom", Bar: 10, Aim: 20}, findPair(&cluster), 1, [][]byte{cluster.Body}},
-		{result.Line{Input: "produce a batch of 100 records of 100 bytes", Against: "AppendTo", Bar: 1.8, Aim: 2.5}, producePair(sampleRecords()[:100]), 1, nil},
-		{result.Line{Input: fmt.Sprintf("read a log segment of %d records, ns per record", 20*recordCount), Against: "Record.ReadFrom", Bar: 4, Aim: 6}, segmentPair(segment), 20 * recordCount, [][]byte{segment}},
-	}
-	for i := range work {
-		work[i].Work = "Job"
-		same(&work[i])
-	}
-	r.measureSmall(work)
-	return nil
+// BenchmarkJob measures what programs do, from the first byte to the last.
+func BenchmarkJob(b *testing.B) {
+	frames := recorded(b)
+	audit := framesInput("audit", frames)
+	audit.cpu = true // with what garbage collection costs on other CPUs
+	compare(b, audit, auditSides(frames))
+
+	cluster, hide := sample.Metadata10x12(), sample.Rewritings()[0]
+	compare(b, input{name: "answer", bytes: len(cluster.Body)}, answerSides(&cluster))
+	compare(b, input{name: "hide", bytes: len(hide.Frame)}, rewriteSides(&hide))
+	compare(b, input{name: "find", bytes: len(cluster.Body)}, findSides(&cluster))
+
+	all := sampleRecords()
+	compare(b, input{name: "produce", bytes: len(sampleBatch(all[:100], records.None))}, produceSides(all[:100]))
+	segment := bytes.Repeat(sampleBatch(all, records.None), 20)
+	compare(b, input{name: "segment", bytes: len(segment), item: "record", items: 20 * recordCount}, segmentSides(segment))
 }
 
-// copyPair copies bytes. Both sides are the same, so that it can be measured like others.
-func copyPair(all [][]byte) pair {
-	size := 0
-	for _, b := range all {
-		size += len(b)
-	}
-	to := make([]byte, size)
-	op := func() {
-		at := 0
-		for _, b := range all {
-			at += copy(to[at:], b)
-		}
-	}
-	return pair{op, op}
-}
-
-// answerPair reads a Metadata request and writes the response that a broker has at hand.
-func answerPair(cluster *sample.Frame) pair {
+// answerSides reads a Metadata request and writes the response that a broker has at hand.
+func answerSides(cluster *sample.Frame) []side {
 	topics := metadata.NewRequestData()
 	var answer metadata.ResponseData
 	var m metadata.Response
@@ -73,13 +51,13 @@ func answerPair(cluster *sample.Frame) pair {
 	must(k.ReadFrom(cluster.Body))
 	var req metadata.Request
 	buf := make([]byte, 0, 1<<16)
-	return pair{func() {
+	return withKmsg(func() {
 		h, body, err := fastcodec.ParseRequest(payload)
 		must(err)
 		must(req.Parse(body, h.Version()))
 		buf, err = fastcodec.AppendResponse(buf[:0], h.Reply(), &answer)
 		must(err)
-		sink = uint64(req.Topics().Len()) + digest(buf)
+		sink, written = uint64(req.Topics().Len()), buf
 	}, func() {
 		h, body, err := fastcodec.ParseRequest(payload) // kmsg has nothing for headers
 		must(err)
@@ -87,15 +65,12 @@ func answerPair(cluster *sample.Frame) pair {
 		req.Version = h.Version()
 		must(req.ReadFrom(body))
 		buf = appendKmsgResponse(buf[:0], h.CorrelationID(), k)
-		sink = uint64(len(req.Topics)) + digest(buf)
-	}}
+		sink, written = uint64(len(req.Topics)), buf
+	})
 }
 
-// digest stands for the whole of what was written, at little cost.
-func digest(b []byte) uint64 { return uint64(binary.BigEndian.Uint32(b[len(b)/2:])) + uint64(len(b)) }
-
-// findPair looks up the leader of the last partition of a topic in the middle.
-func findPair(cluster *sample.Frame) pair {
+// findSides looks up the leader of the last partition of a topic in the middle.
+func findSides(cluster *sample.Frame) []side {
 	var m metadata.Response
 	must(m.Parse(cluster.Body, cluster.Version))
 	name, n := "", 0
@@ -105,7 +80,7 @@ func findPair(cluster *sample.Frame) pair {
 		}
 	}
 	const partition = 11
-	return pair{func() {
+	return withKmsg(func() {
 		must(m.Parse(cluster.Body, cluster.Version))
 		for p := range m.Partitions() {
 			if p.Partition() == partition && string(p.Topic()) == name {
@@ -129,11 +104,11 @@ func findPair(cluster *sample.Frame) pair {
 			}
 		}
 		panic("not found")
-	}}
+	})
 }
 
-// producePair builds a batch of records and writes the request that carries it.
-func producePair(all []kmsg.Record) pair {
+// produceSides builds a batch of records and writes the request that carries it.
+func produceSides(all []kmsg.Record) []side {
 	ours, theirs := builders(all)
 	const topic, client, version = "orders", "checkout", 9
 	req, header := produce.NewRequestData(), fastcodec.RequestHeaderData{Key: fastcodec.Produce, Version: version, ClientID: []byte(client)}
@@ -144,23 +119,23 @@ func producePair(all []kmsg.Record) pair {
 	k.Topics = []kmsg.ProduceRequestTopic{{Topic: topic, Partitions: []kmsg.ProduceRequestTopicPartition{{Partition: 3}}}}
 	formatter := kmsg.NewRequestFormatter(kmsg.FormatterClientID(client))
 	a, b := make([]byte, 0, 1<<16), make([]byte, 0, 1<<16)
-	return pair{func() {
+	return withKmsg(func() {
 		partition.Records = ours()
 		var err error
 		a, err = fastcodec.AppendRequest(a[:0], &header, &req)
 		must(err)
-		sink = digest(a)
+		written = a
 	}, func() {
 		k.Topics[0].Partitions[0].Records = theirs()
 		b = formatter.AppendRequest(b[:0], k, 0)
-		sink = digest(b)
-	}}
+		written = b
+	})
 }
 
-// segmentPair reads the records of a log segment.
-func segmentPair(segment []byte) pair {
+// segmentSides reads the records of a log segment.
+func segmentSides(segment []byte) []side {
 	var r records.Reader
-	return pair{func() {
+	return withKmsg(func() {
 		sum := uint64(0)
 		for r.Open(segment); r.Next(); {
 			x := r.Record()
@@ -176,5 +151,5 @@ func segmentPair(segment []byte) pair {
 			rest = rest[size:]
 		}
 		sink = sum
-	}}
+	})
 }

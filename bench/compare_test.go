@@ -1,0 +1,106 @@
+package main
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"testing"
+
+	"github.com/kafkawire/kafkawire/internal/testenv"
+)
+
+// An operation leaves its result here: a sum of what it has read, and what it has written.
+var (
+	sink    uint64
+	written []byte
+)
+
+// A side is an operation, done with one codec.
+type side struct {
+	codec string
+	op    func()
+}
+
+// withKmsg returns the sides of kafkawire and kmsg.
+func withKmsg(ours, theirs func()) []side { return []side{{kafkawire, ours}, {"kmsg", theirs}} }
+
+// An input says what one operation works on.
+type input struct {
+	name  string
+	bytes int
+	// If an operation handles many items, such as frames, the time per item is reported, too.
+	item  string
+	items int
+	cpu   bool // that time is the CPU time of the process
+}
+
+// compare verifies the sides, of which kafkawire is the first, and runs a benchmark for each.
+func compare(b *testing.B, in input, sides []side) {
+	b.Run("input="+in.name, func(b *testing.B) {
+		if err := verify(sides); err != nil {
+			b.Fatal(err)
+		}
+		for _, s := range sides {
+			b.Run("codec="+s.codec, func(b *testing.B) {
+				b.SetBytes(int64(in.bytes))
+				b.ReportAllocs()
+				s.op() // refills the pools
+				start := cpuTime()
+				for b.Loop() {
+					s.op()
+				}
+				items := float64(b.N) * float64(in.items)
+				if in.cpu {
+					b.ReportMetric(float64(cpuTime()-start)/items, "cpu-ns/"+in.item)
+				} else if items > 0 {
+					b.ReportMetric(float64(b.Elapsed())/items, "ns/"+in.item)
+				}
+			})
+		}
+	})
+}
+
+// verify returns an error unless all sides leave the same result, and the first allocates nothing.
+func verify(sides []side) error {
+	do := func(s side) (uint64, []byte) {
+		sink, written = 0, nil
+		s.op()
+		return sink, bytes.Clone(written)
+	}
+	wantSum, wantBytes := do(sides[0])
+	if wantSum == 0 && wantBytes == nil {
+		return errors.New("the operation leaves no result")
+	}
+	for _, s := range sides[1:] {
+		if sum, b := do(s); sum != wantSum || !bytes.Equal(b, wantBytes) {
+			return fmt.Errorf("the result of %s differs: sum %d and %d bytes, want %d and %d", s.codec, sum, len(b), wantSum, len(wantBytes))
+		}
+	}
+	if n := allocations(sides[0].op); n > 0 && !testenv.Race {
+		return fmt.Errorf("%s allocates %v times", sides[0].codec, n)
+	}
+	return nil
+}
+
+func allocations(op func()) float64 { return testing.AllocsPerRun(10, op) }
+
+func TestUnequalResultsAndAllocationsFailBeforeTiming(t *testing.T) {
+	text := []byte("ab")
+	a, b := func() { written = text[:1] }, func() { written = text[1:] }
+	if err := verify(withKmsg(a, a)); err != nil {
+		t.Error(err)
+	}
+	wrong := map[string][]side{
+		"other bytes": withKmsg(a, b),
+		"another sum": withKmsg(a, func() { a(); sink = 1 }),
+		"no result":   withKmsg(func() {}, func() {}),
+	}
+	if !testenv.Race {
+		wrong["allocation"] = withKmsg(func() { written = bytes.Clone(text[:1]) }, a)
+	}
+	for name, sides := range wrong {
+		if verify(sides) == nil {
+			t.Errorf("%s: no error", name)
+		}
+	}
+}

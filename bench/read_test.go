@@ -1,0 +1,131 @@
+package main
+
+import (
+	"encoding/binary"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/api/describequorum"
+	"github.com/kafkawire/kafkawire/fastcodec/api/metadata"
+	"github.com/kafkawire/kafkawire/fastcodec/layout"
+	"github.com/kafkawire/kafkawire/internal/sample"
+)
+
+// BenchmarkParse checks and indexes a body. kmsg reads it into a struct.
+func BenchmarkParse(b *testing.B) {
+	for _, f := range responses() {
+		must(verify(readSides(&f, true)))
+		compare(b, f.input(), readSides(&f, false))
+	}
+	compareShuffled(b, (*frame).parse)
+}
+
+// BenchmarkRead parses a body and reads every field.
+func BenchmarkRead(b *testing.B) {
+	for _, f := range responses() {
+		compare(b, f.input(), readSides(&f, true))
+	}
+}
+
+// BenchmarkLayoutCheck checks bodies by key and version, without generated code.
+func BenchmarkLayoutCheck(b *testing.B) {
+	compareShuffled(b, func(f *frame) {
+		m, err := layout.For(f.Key, f.Response, f.Version)
+		must(err)
+		_, err = m.Check(f.Body)
+		must(err)
+	})
+}
+
+// readSides parse a Metadata or DescribeQuorum response, and read all of its fields or none.
+func readSides(f *frame, allFields bool) []side {
+	if f.Key == fastcodec.Metadata {
+		m := new(metadata.Response)
+		return withKmsg(func() {
+			must(m.Parse(f.Body, f.Version))
+			if sink = uint64(m.Topics().Len()); allFields {
+				sink = sample.ReadMetadata(m)
+			}
+		}, func() {
+			k := kmsg.NewPtrMetadataResponse()
+			k.Version = f.Version
+			must(k.ReadFrom(f.Body))
+			if sink = uint64(len(k.Topics)); allFields {
+				sink = kmsgMetadata(k)
+			}
+		})
+	}
+	m := new(describequorum.Response)
+	return withKmsg(func() {
+		must(m.Parse(f.Body, f.Version))
+		if sink = uint64(m.Topics().Len()); allFields {
+			sink = sample.ReadQuorum(m)
+		}
+	}, func() {
+		k := kmsg.NewPtrDescribeQuorumResponse()
+		k.Version = f.Version
+		must(k.ReadFrom(f.Body))
+		if sink = uint64(len(k.Topics)); allFields {
+			sink = kmsgQuorum(k)
+		}
+	})
+}
+
+// compareShuffled compares a function with kmsg's fastest way to read. That both codecs read the
+// same values has been checked by writing them again.
+func compareShuffled(b *testing.B, ours func(*frame)) {
+	frames := shuffled(b)
+	each := func(read func(*frame)) func() {
+		return func() {
+			for i := range frames {
+				read(&frames[i])
+				sink++
+			}
+		}
+	}
+	theirs := func(f *frame) { must(newKmsg(f).UnsafeReadFrom(f.Body)) }
+	compare(b, framesInput("shuffled", frames), withKmsg(each(ours), each(theirs)))
+}
+
+// BenchmarkHeaderPeek measures PeekRequest against a loop that reads only the same fields. The
+// headers are few, so that they are in the cache, as those that were just received are.
+func BenchmarkHeaderPeek(b *testing.B) {
+	var payloads [][]byte
+	in := input{name: "shuffled", item: "frame", items: 256}
+	for _, f := range shuffled(b) {
+		if size := len(f.Payload) - len(f.Body); !f.Response && size >= 10 && len(payloads) < in.items {
+			payloads = append(payloads, f.Payload)
+			in.bytes += size
+		}
+	}
+	ours := func() {
+		var sum uint64
+		for _, p := range payloads {
+			key, version, id, client, _ := fastcodec.PeekRequest(p)
+			sum += uint64(key) + uint64(version) + uint64(id) + uint64(len(client))
+		}
+		sink = sum
+	}
+	plain := func() {
+		var sum uint64
+		for _, p := range payloads {
+			key, version, id, client, _ := plainHeader(p)
+			sum += uint64(key) + uint64(version) + uint64(id) + uint64(len(client))
+		}
+		sink = sum
+	}
+	compare(b, in, []side{{kafkawire, ours}, {"binary", plain}})
+}
+
+// plainHeader reads the header of a request without tagged fields.
+func plainHeader(p []byte) (key, version int16, id int32, client []byte, ok bool) {
+	if len(p) < 10 {
+		return 0, 0, 0, nil, false
+	}
+	if n := int(int16(binary.BigEndian.Uint16(p[8:]))); n >= 0 && n <= len(p)-10 {
+		client = p[10 : 10+n]
+	}
+	return int16(binary.BigEndian.Uint16(p)), int16(binary.BigEndian.Uint16(p[2:])), int32(binary.BigEndian.Uint32(p[4:])), client, true
+}

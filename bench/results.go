@@ -1,0 +1,196 @@
+package main
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+
+	"golang.org/x/perf/benchfmt"
+	"golang.org/x/perf/benchmath"
+)
+
+// kafkawire is the codec that the others are compared with.
+const kafkawire = "kafkawire"
+
+// results are the comparisons in the output of Go benchmarks.
+type results struct {
+	rows   []row
+	notes  []note
+	config map[string]string // such as cpu and goos
+	least  bool              // the figures are least times, not medians
+}
+
+// A subject is the name of a benchmark without its codec.
+type subject struct{ work, input, loop string }
+
+// A row compares kafkawire with one other codec.
+type row struct {
+	subject
+	peer, unit   string
+	ours, theirs benchmath.Summary
+	ratio        benchmath.Summary // theirs divided by ours, round by round
+	allocations  string            // of both per operation, if they were counted
+}
+
+// A note is a sentence among the raw results, in a line that benchstat ignores.
+type note struct{ topic, text string }
+
+func (n note) String() string { return "# " + n.topic + ": " + n.text + "\n" }
+
+// A series has the figures of one benchmark, by round.
+type series struct {
+	subject
+	codec, unit        string
+	costs, allocations []float64
+}
+
+func parseResults(raw []byte, least bool) (*results, error) {
+	r := &results{config: map[string]string{}, least: least}
+	var all []*series
+	find := func(s subject, codec string) int {
+		return slices.IndexFunc(all, func(x *series) bool { return x.subject == s && x.codec == codec })
+	}
+	in := benchfmt.NewReader(bytes.NewReader(raw), "results")
+	for in.Scan() {
+		switch line := in.Result().(type) {
+		case *benchfmt.SyntaxError:
+			return nil, line
+		case *benchfmt.Result:
+			for _, c := range line.Config {
+				r.config[c.Key] = string(c.Value)
+			}
+			s, codec := splitName(line.Name)
+			i := find(s, codec)
+			if i < 0 {
+				i, all = len(all), append(all, &series{subject: s, codec: codec})
+			}
+			all[i].add(line)
+		}
+	}
+	for _, theirs := range all {
+		if theirs.codec == kafkawire {
+			continue
+		}
+		i := find(theirs.subject, kafkawire)
+		if i < 0 || len(all[i].costs) != len(theirs.costs) {
+			return nil, fmt.Errorf("%s: kafkawire and %q have different numbers of results", theirs.label(), theirs.codec)
+		}
+		r.rows = append(r.rows, r.compare(all[i], theirs))
+	}
+	for line := range strings.Lines(string(raw)) {
+		if rest, ok := strings.CutPrefix(line, "# "); ok {
+			topic, text, _ := strings.Cut(strings.TrimSpace(rest), ": ")
+			r.notes = append(r.notes, note{topic, text})
+		}
+	}
+	return r, in.Err()
+}
+
+func splitName(name benchfmt.Name) (s subject, codec string) {
+	base, parts := name.Parts()
+	values := map[string]string{}
+	for _, part := range parts {
+		key, value, _ := strings.Cut(string(part), "=")
+		values[key] = strings.ReplaceAll(value, "_", " ")
+	}
+	return subject{string(base), values["/input"], values["/loop"]}, values["/codec"]
+}
+
+// add takes the cost from a line: a time that the benchmark reports itself, such as ns/record,
+// or else its first figure.
+func (s *series) add(line *benchfmt.Result) {
+	var cost float64
+	for i, v := range line.Values {
+		if v.OrigUnit != "" {
+			v.Value, v.Unit = v.OrigValue, v.OrigUnit
+		}
+		if i == 0 || strings.Contains(v.Unit, "ns/") {
+			cost, s.unit = v.Value, strings.TrimPrefix(v.Unit, "cpu-")
+		}
+	}
+	s.costs = append(s.costs, cost)
+	if n, ok := line.Value("allocs/op"); ok {
+		s.allocations = append(s.allocations, n)
+	}
+}
+
+func (r *results) compare(ours, theirs *series) row {
+	x := row{subject: ours.subject, peer: theirs.codec, unit: ours.unit}
+	if len(ours.allocations) > 0 && len(theirs.allocations) > 0 {
+		x.allocations = fmt.Sprintf("%.0f / %.0f", median(ours.allocations).Center, median(theirs.allocations).Center)
+	}
+	if r.least {
+		a, b := slices.Min(ours.costs), slices.Min(theirs.costs)
+		x.ours, x.theirs, x.ratio = median([]float64{a}), median([]float64{b}), median([]float64{b / a})
+		return x
+	}
+	// The two times of a round are taken close together, so what slows the machine cancels out.
+	ratios := make([]float64, len(ours.costs))
+	for i := range ratios {
+		ratios[i] = theirs.costs[i] / ours.costs[i]
+	}
+	x.ours, x.theirs, x.ratio = median(ours.costs), median(theirs.costs), median(ratios)
+	return x
+}
+
+// median returns the median and its 95% confidence interval, as benchstat does. The interval of
+// fewer than 6 values is infinite.
+func median(values []float64) benchmath.Summary {
+	return benchmath.AssumeNothing.Summary(benchmath.NewSample(slices.Clone(values), &benchmath.DefaultThresholds), 0.95)
+}
+
+var errSlower = errors.New("slower than " + reportFile + " says")
+
+// check returns errSlower if a ratio has lost more than a fifth.
+func (r *results) check(before *results) error {
+	var lost []error
+	compared := false
+	for _, x := range r.rows {
+		for _, was := range before.rows {
+			if was.subject != x.subject || was.peer != x.peer {
+				continue
+			}
+			if compared = true; x.ratio.Center < 0.8*was.ratio.Center {
+				lost = append(lost, fmt.Errorf("%w: %s against %s: ratio %s, was %s", errSlower, x.label(), x.peer, number(x.ratio.Center), number(was.ratio.Center)))
+			}
+		}
+	}
+	if !compared {
+		return errors.New(resultsFile + " has none of these benchmarks")
+	}
+	return errors.Join(lost...)
+}
+
+func (s subject) label() string {
+	if s.loop != "" {
+		return s.work + ": " + s.input + " by " + s.loop
+	}
+	return s.work + ": " + s.input
+}
+
+// cost formats a cost in the unit of the row, with its spread.
+func (x row) cost(s benchmath.Summary) string {
+	v, unit := s.Center, strings.TrimSuffix(x.unit, "/op")
+	if per, ok := strings.CutPrefix(unit, "ns"); ok && v >= 1000 {
+		v, unit = v/1000, "µs"+per
+	}
+	return number(v) + " " + unit + spread(s)
+}
+
+func withSpread(s benchmath.Summary) string { return number(s.Center) + spread(s) }
+
+func spread(s benchmath.Summary) string {
+	if len(s.Warnings) > 0 { // too few values
+		return ""
+	}
+	return " ±" + s.PctRangeString()
+}
+
+// number formats a figure with three digits, or with all digits of its whole part.
+func number(v float64) string {
+	return strconv.FormatFloat(v, 'f', max(0, 2-int(math.Log10(max(v, 1)))), 64)
+}

@@ -1,0 +1,95 @@
+package main
+
+import (
+	"bytes"
+	"encoding/xml"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+// rounds returns six rounds in which the machine gets slower, and kmsg takes ratio times as long.
+func rounds(name string, ratio float64) (text string) {
+	for _, ns := range []float64{10, 10, 10, 10, 10, 15} {
+		text += fmt.Sprintf("Benchmark%s/codec=kafkawire-2 5 999 ns/op %v ns/record 0 allocs/op\n", name, ns)
+		text += fmt.Sprintf("Benchmark%s/codec=kmsg-2 5 999 ns/op %v ns/record 7 allocs/op\n", name, ratio*ns)
+	}
+	return text
+}
+
+func parsed(t *testing.T, text string, least bool) *results {
+	t.Helper()
+	r, err := parseResults([]byte(text), least)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return r
+}
+
+func TestCheckTellsSlownessFromMissingResults(t *testing.T) {
+	for _, least := range []bool{false, true} {
+		before := parsed(t, rounds("Job/input=audit", 10), least)
+		for _, c := range []struct {
+			now            string
+			failed, slower bool
+		}{
+			{rounds("Job/input=audit", 8.1), false, false},
+			{rounds("Job/input=audit", 7.9), true, true},
+			{rounds("Job/input=other", 1), true, false},
+			{"", true, false},
+		} {
+			if err := parsed(t, c.now, least).check(before); (err != nil) != c.failed || errors.Is(err, errSlower) != c.slower {
+				t.Errorf("%.160s: %v", c.now, err)
+			}
+		}
+	}
+}
+
+func TestIncompleteResultsAreAnError(t *testing.T) {
+	for _, last := range []string{"BenchmarkJob/input=audit/codec=kafkawire-2 5 10 ns/op\n", "BenchmarkJob/input=audit/codec=kmsg-2 panic: oops\n"} {
+		if _, err := parseResults([]byte(rounds("Job/input=audit", 2)+last), false); err == nil {
+			t.Errorf("no error for %q", last)
+		}
+	}
+}
+
+func TestReportHasEachRowOnceInItsSection(t *testing.T) {
+	r := parsed(t, rounds("Job/input=segment", 4)+rounds("Write/input=a_loss", 0.5)+rounds("New/input=a_win", 3)+rounds("Proxy/input=held;_1_MiB", 0.4), false)
+	text := string(r.markdown())
+	for heading, want := range map[string]string{
+		"# Benchmarks":               "| Read a log segment | **4.00** ±0% | 0 / 7 |",
+		"## The proxy":               "| held | *2.50* ±0% |",
+		"## Where others are faster": "| Write: a loss | 10.0 ns/record ±50% | 0.50 ±0% |",
+		"## All other results":       "| New: a win | 10.0 ns/record ±50% | 3.00 ±0% |",
+	} {
+		_, section, _ := strings.Cut(text, heading)
+		if section, _, _ = strings.Cut(section, "\n## "); !strings.Contains(section, want) || strings.Count(text, want) != 1 {
+			t.Errorf("want %q once, in %s%s", want, heading, section)
+		}
+	}
+	var chart struct {
+		Rects []struct {
+			Width string `xml:"width,attr"`
+		} `xml:"rect"`
+	}
+	if err := xml.Unmarshal(r.chart(), &chart); err != nil || fmt.Sprint(chart.Rects) != "[{100%} {112.5} {450.0}]" {
+		t.Errorf("widths in the chart: %v, %v", chart.Rects, err)
+	}
+}
+
+func TestCommittedReportIsMadeFromCommittedResults(t *testing.T) {
+	read := func(name string) []byte {
+		text, err := os.ReadFile(filepath.Join("..", name))
+		if err != nil {
+			t.Fatal(err)
+		}
+		return text
+	}
+	r := parsed(t, string(read(resultsFile)), bytes.Contains(read(reportFile), []byte("the least time")))
+	if !bytes.Equal(r.markdown(), read(reportFile)) || !bytes.Equal(r.chart(), read(chartFile)) {
+		t.Error("out of date: run go run -C bench . -write -stored")
+	}
+}

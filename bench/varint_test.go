@@ -1,0 +1,123 @@
+package main
+
+import (
+	"encoding/binary"
+	"fmt"
+	"math/rand/v2"
+	"testing"
+
+	"google.golang.org/protobuf/encoding/protowire"
+
+	"github.com/kafkawire/kafkawire/fastcodec"
+)
+
+// The loops below inline into each side with the function that they are given, so each is
+// compiled as if a user had written it out. Their shape matters as much as the function does.
+
+type integer interface {
+	int | int32 | int64 | uint32 | uint64
+}
+
+func byIndex[T integer](p []byte, consume func([]byte) (T, int)) (sum uint64) {
+	for at := 0; at < len(p); {
+		v, n := consume(p[at:])
+		sum += uint64(v)
+		at += n
+	}
+	return sum
+}
+
+func bySlice[T integer](p []byte, consume func([]byte) (T, int)) (sum uint64) {
+	for len(p) > 0 {
+		v, n := consume(p)
+		sum += uint64(v)
+		p = p[n:]
+	}
+	return sum
+}
+
+func appendAll[T integer](dst []byte, values []uint32, add func([]byte, T) []byte) []byte {
+	for _, v := range values {
+		dst = add(dst, T(v))
+	}
+	return dst
+}
+
+// Functions that don't inline are wrapped in ones that do. Their calls would be indirect otherwise.
+
+func protoUvarint(p []byte) (uint64, int)   { return protowire.ConsumeVarint(p) }
+func protoAppend(p []byte, v uint64) []byte { return protowire.AppendVarint(p, v) }
+func binaryVarint(p []byte) (int64, int)    { return binary.Varint(p) }
+
+// varintCount is large enough that no branch predictor learns mixed lengths.
+const varintCount = 1 << 16
+
+// varints are random integers and their encoding.
+type varints struct {
+	values  []uint32
+	encoded []byte
+}
+
+// compareVarints compares three functions on varints of each length, and of mixed lengths. suffix
+// follows the name of the input.
+func compareVarints(b *testing.B, suffix string, ours, proto, std func(x *varints)) {
+	for _, sizes := range [][2]int{{1, 1}, {2, 2}, {3, 3}, {4, 4}, {5, 5}, {1, 5}} {
+		var x varints
+		r := rand.New(rand.NewPCG(1, 2))
+		for range varintCount {
+			bits := 7 * (sizes[0] + r.IntN(sizes[1]-sizes[0]+1))
+			v := 1<<(bits-7) | r.Uint32()>>(32-min(bits, 31))
+			x.values, x.encoded = append(x.values, v), binary.AppendUvarint(x.encoded, uint64(v))
+		}
+		name := fmt.Sprintf("%dB", sizes[0])
+		if sizes[0] != sizes[1] {
+			name = "mixed"
+		}
+		compare(b, input{name: name + suffix, bytes: len(x.encoded), item: "varint", items: varintCount}, []side{
+			{kafkawire, func() { ours(&x) }}, {"protowire", func() { proto(&x) }}, {"binary", func() { std(&x) }},
+		})
+	}
+}
+
+func BenchmarkUvarintConsume(b *testing.B) {
+	compareVarints(b, "/loop=index",
+		func(x *varints) { sink = byIndex(x.encoded, fastcodec.ConsumeUvarint) },
+		func(x *varints) { sink = byIndex(x.encoded, protoUvarint) },
+		func(x *varints) { sink = byIndex(x.encoded, binary.Uvarint) })
+	compareVarints(b, "/loop=slice",
+		func(x *varints) { sink = bySlice(x.encoded, fastcodec.ConsumeUvarint) },
+		func(x *varints) { sink = bySlice(x.encoded, protoUvarint) },
+		func(x *varints) { sink = bySlice(x.encoded, binary.Uvarint) })
+}
+
+// The others subtract the 1 of all lengths at once, and don't check their range.
+func BenchmarkCompactLengthConsume(b *testing.B) {
+	compareVarints(b, "/loop=index",
+		func(x *varints) { sink = byIndex(x.encoded, fastcodec.ConsumeCompactLength) },
+		func(x *varints) { sink = byIndex(x.encoded, protoUvarint) - varintCount },
+		func(x *varints) { sink = byIndex(x.encoded, binary.Uvarint) - varintCount })
+	compareVarints(b, "/loop=slice",
+		func(x *varints) { sink = bySlice(x.encoded, fastcodec.ConsumeCompactLength) },
+		func(x *varints) { sink = bySlice(x.encoded, protoUvarint) - varintCount },
+		func(x *varints) { sink = bySlice(x.encoded, binary.Uvarint) - varintCount })
+}
+
+func BenchmarkVarintConsume(b *testing.B) {
+	compareVarints(b, "/loop=index",
+		func(x *varints) { sink = byIndex(x.encoded, fastcodec.ConsumeVarint) },
+		func(x *varints) {
+			sink = byIndex(x.encoded, func(p []byte) (int64, int) {
+				v, n := protowire.ConsumeVarint(p)
+				return protowire.DecodeZigZag(v), n
+			})
+		},
+		func(x *varints) { sink = byIndex(x.encoded, binaryVarint) })
+}
+
+func BenchmarkUvarintAppend(b *testing.B) {
+	dst := make([]byte, 0, 5*varintCount)
+	compareVarints(b, "",
+		func(x *varints) { written = appendAll(dst, x.values, fastcodec.AppendUvarint) },
+		func(x *varints) { written = appendAll(dst, x.values, protoAppend) },
+		func(x *varints) { written = appendAll(dst, x.values, binary.AppendUvarint) })
+}
