@@ -64,7 +64,7 @@ func build(frames []frame, against string) ([]*worker, error) {
 		}
 		command, err := other.build()
 		if errors.Is(err, exec.ErrNotFound) {
-			fmt.Printf("%s is left out: %v\n", other.name, err)
+			fmt.Fprintf(os.Stderr, "%s is left out: %v\n", other.name, err)
 		} else if err != nil {
 			return nil, fmt.Errorf("%s: %w", other.name, err)
 		} else {
