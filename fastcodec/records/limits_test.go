@@ -169,6 +169,7 @@ func worstFields(t *testing.T, size int) map[string][]byte {
 // -v, the test measures longer and prints the worst time and memory of each function: per
 // byte of its input, and per byte of the Budget.
 func TestWorstCosts(t *testing.T) {
+	testenv.Load(t)
 	if testing.Short() || testenv.Race || life.Debug {
 		t.Skip("measures")
 	}
