@@ -16,23 +16,30 @@ import (
 
 // BenchmarkWrite writes recorded frames whole, and the bodies of large and tiny messages.
 func BenchmarkWrite(b *testing.B) {
-	frames := recorded(b)
-	compare(b, framesInput("recorded", frames), recordedSides(frames))
+	compareRecorded(b)
 	tiny := frame{sample.Frame{Name: "Metadata request of 4 bytes", Key: fastcodec.Metadata, Version: 1, Body: make([]byte, 4)}}
 	for _, f := range append(responses(), offsetFetchResponse(), tiny) {
 		compare(b, f.input(), writeSides(&f))
 	}
 }
 
-// recordedSides write frames in their order, from the structs that each codec has read them into.
-func recordedSides(frames []frame) []side {
-	all := make([]readFrame, len(frames))
+// compareRecorded writes frames in their order, from the structs that each codec has read them into.
+func compareRecorded(b *testing.B) {
+	var all []readFrame
+	var frames []frame
 	formatters := map[string]*kmsg.RequestFormatter{}
-	for i := range frames {
-		all[i] = newReadFrame(&frames[i], formatters)
+	for _, in := range recorded(b) {
+		f := newReadFrame(&in, formatters)
+		if !bytes.Equal(f.writeKmsg(nil)[4:], f.Payload) {
+			continue // kmsg can't write tagged fields in a header
+		}
+		if !bytes.Equal(f.write(nil)[4:], f.Payload) {
+			b.Fatalf("%s is written differently", f.Name)
+		}
+		all, frames = append(all, f), append(frames, in)
 	}
 	var buf []byte
-	return withKmsg(func() {
+	compare(b, framesInput("recorded", frames), withKmsg(func() {
 		for i := range all {
 			buf = all[i].write(buf[:0])
 			sink += uint64(len(buf))
@@ -42,7 +49,7 @@ func recordedSides(frames []frame) []side {
 			buf = all[i].writeKmsg(buf[:0])
 			sink += uint64(len(buf))
 		}
-	})
+	}))
 }
 
 // readFrame is a frame with what both codecs read from it.
@@ -68,9 +75,6 @@ func newReadFrame(in *frame, formatters map[string]*kmsg.RequestFormatter) readF
 			}
 		}
 		f.formatter = formatters[id]
-	}
-	if !bytes.Equal(f.write(nil)[4:], f.Payload) || !bytes.Equal(f.writeKmsg(nil)[4:], f.Payload) {
-		panic("written differently: " + f.Name)
 	}
 	return f
 }
