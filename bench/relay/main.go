@@ -133,10 +133,12 @@ func (o *options) compare(w work) (l result.Line, err error) {
 			if err != nil {
 				return l, err
 			}
+			before, _ := c.ask("usage")
 			begun := time.Now()
 			n, err := w.run(c.at, o.span)
 			took := time.Since(begun)
-			used := c.end()
+			after, _ := c.ask("usage")
+			c.end()
 			if err == nil && n == 0 {
 				err = errors.New("no answers")
 			}
@@ -144,7 +146,7 @@ func (o *options) compare(w work) (l result.Line, err error) {
 				return l, fmt.Errorf("%s: %w", role, err)
 			}
 			rate[role] = append(rate[role], float64(n)/took.Seconds())
-			cpu[role] = append(cpu[role], float64(used.Nanoseconds())/float64(n))
+			cpu[role] = append(cpu[role], float64(after-before)/float64(n))
 		}
 	}
 	fmt.Printf("%s, %d connections, %d different answers\n", w.name, w.conns, len(answers))

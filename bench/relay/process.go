@@ -178,9 +178,8 @@ func (c *child) ask(line string) (a, b int64) {
 	return a, b
 }
 
-// end stops the process and returns its CPU time.
-func (c *child) end() time.Duration {
+// end stops the process.
+func (c *child) end() {
 	c.in.Close()
 	c.cmd.Wait()
-	return c.cmd.ProcessState.UserTime() + c.cmd.ProcessState.SystemTime()
 }
