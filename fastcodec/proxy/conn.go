@@ -358,12 +358,15 @@ func (c *conn) setReadDeadline(t time.Time) {
 }
 
 // minSplice is the smallest rest of a frame that is worth the system calls of splice.
-const minSplice = 128 << 10
+const minSplice = 64 << 10
 
 // receive reads need more bytes, or lets the kernel forward the rest of a large frame that
 // passes. It returns the error of reading; an error of writing ends the connection.
 func (c *conn) receive(in *reader, to net.Conn, need int) error {
 	f := in.flow
+	if f.left == 0 && f.passed >= minSplice+peekSize {
+		in.peek, f.passed = in.splices(to), 0
+	}
 	if f.left < minSplice || f.drop || len(in.bytes()) > 0 {
 		return in.fill(need)
 	}
@@ -507,15 +510,15 @@ func (c *conn) write(to net.Conn, in *reader, step step) bool {
 		}
 		in.settle(step.send)
 	}
-	for p := step.send; len(p) > 0; {
-		n, err := to.Write(p[:min(len(p), largeBuffer)])
-		if err != nil {
-			c.writeFailed(to, err)
-			return false
-		}
-		if p = p[n:]; in != nil && in.flow.claim != nil {
-			in.claim.progress(n)
-		}
+	var err error
+	if in != nil {
+		err = in.forward(to, step.send)
+	} else if len(step.send) > 0 {
+		_, err = to.Write(step.send)
+	}
+	if err != nil {
+		c.writeFailed(to, err)
+		return false
 	}
 	if step.taken > 0 {
 		if !step.own {

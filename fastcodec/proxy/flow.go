@@ -12,8 +12,9 @@ import (
 
 // flow is one direction of a Session.
 type flow struct {
-	left     int64 // remaining bytes of a frame that was decided on
-	drop     bool  // those bytes aren't forwarded
+	left     int64  // remaining bytes of a frame that was decided on
+	passed   uint32 // the size of the last frame that passed unread
+	drop     bool   // those bytes aren't forwarded
 	context  rewrite.Context
 	*buffers // nil while there is no traffic
 

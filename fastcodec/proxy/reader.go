@@ -30,7 +30,7 @@ type reader struct {
 	advance  int  // bytes that were reserved for the beginning of a frame
 	proven   int  // the largest frame that has arrived
 
-	splicer *splicer // nil until needed
+	sender *sender // nil until needed
 }
 
 const (
@@ -210,6 +210,20 @@ func (r *reader) readAhead() error {
 	n, err := r.conn.Read(r.space())
 	r.to += n
 	return err
+}
+
+// write writes p in pieces, so that the progress of a large frame shows.
+func (r *reader) write(to net.Conn, p []byte) error {
+	for len(p) > 0 {
+		n, err := to.Write(p[:min(len(p), largeBuffer)])
+		if err != nil {
+			return err
+		}
+		if p = p[n:]; r.flow.claim != nil {
+			r.claim.progress(n)
+		}
+	}
+	return nil
 }
 
 // replace moves the bytes to another buffer, and returns the old one to its pool.

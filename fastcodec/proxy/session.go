@@ -173,6 +173,7 @@ func (s *Session) passRequests(b *batch) {
 			}
 		}
 		s.noteRequest(s.inflight.push(head, rule), int(size))
+		s.requests.passed = size
 		if have := uint32(len(in) - at - fastcodec.SizePrefix); size > have {
 			// What has arrived of it is next.
 			s.requests.left = int64(size) + fastcodec.SizePrefix
@@ -484,7 +485,7 @@ func (s *Session) passResponses(b *batch) {
 		whole := size <= uint32(len(in)-at-fastcodec.SizePrefix)
 		switch e.rule {
 		case served, served | produces:
-			if !whole {
+			if s.responses.passed = size; !whole {
 				s.noteResponse(s.inflight.pop(), int(size))
 				s.responses.left = fastcodec.SizePrefix + int64(size) // what has arrived of it is next
 				return

@@ -1,0 +1,165 @@
+// sender: large frames to a TCP socket. Bytes that pass unread stay in the kernel.
+
+package proxy
+
+import (
+	"io"
+	"net"
+	"os"
+	"syscall"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/kafkawire/kafkawire/fastcodec"
+)
+
+// sender writes what a reader has received to the other socket of the connection.
+type sender struct {
+	to                syscall.RawConn
+	claim             *claim
+	send, fill, drain func(fd uintptr) bool // the methods, bound once
+	err               error
+
+	bytes []byte // to send
+	flags int
+
+	pipe *pipe
+	want int // bytes to read at most
+	have int // bytes in the pipe
+}
+
+// senderTo returns the sender for the other connection, or nil if that isn't plain TCP.
+func (r *reader) senderTo(to net.Conn) *sender {
+	if socket, ok := to.(*net.TCPConn); ok && r.sender == nil {
+		if raw, err := socket.SyscallConn(); err == nil {
+			s := &sender{to: raw, claim: &r.claim}
+			s.send, s.fill, s.drain, r.sender = s.sendBytes, s.fillPipe, s.drainPipe, s
+		}
+	}
+	return r.sender
+}
+
+// forward is like write, with fewer system calls for a large frame. The head of a frame
+// whose body will be spliced shares a segment with that.
+func (r *reader) forward(to net.Conn, p []byte) error {
+	f := r.flow
+	head := f.left >= minSplice && int64(len(p))+f.left == fastcodec.SizePrefix+int64(f.passed) && r.sender != nil
+	if !head && len(p) <= largeBuffer || r.senderTo(to) == nil {
+		return r.write(to, p)
+	}
+	s := r.sender
+	if s.bytes, s.flags, s.err = p, unix.MSG_NOSIGNAL, nil; head {
+		s.flags |= unix.MSG_MORE
+	}
+	err := s.to.Write(s.send)
+	if s.bytes = nil; err != nil {
+		return err
+	}
+	return s.err
+}
+
+// sendBytes is called by RawConn.Write. false means that the socket is full.
+func (s *sender) sendBytes(fd uintptr) bool {
+	for len(s.bytes) > 0 && s.err == nil {
+		switch n, err := unix.SendmsgN(int(fd), s.bytes, nil, nil, s.flags); err {
+		case nil:
+			s.bytes = s.bytes[n:]
+			s.claim.progress(n)
+		case unix.EAGAIN:
+			return false
+		case unix.EINTR:
+		default:
+			s.err = os.NewSyscallError("sendmsg", err)
+		}
+	}
+	return true
+}
+
+// splices reports whether both connections are plain TCP.
+func (r *reader) splices(to net.Conn) bool {
+	_, plain := r.conn.(*net.TCPConn)
+	return plain && r.raw != nil && r.senderTo(to) != nil
+}
+
+// splice moves up to n bytes from an empty reader to the other connection. Unlike io.Copy,
+// it has a pipe only while bytes are in it, and tells which socket has failed. It moves
+// less, without an error, if there is no pipe or a connection isn't plain TCP.
+func (r *reader) splice(to net.Conn, n int64) (moved int64, readErr, writeErr error) {
+	if !r.splices(to) {
+		return 0, nil, nil
+	}
+	s := r.sender
+	r.park()
+	defer s.putPipe()
+	for moved < n {
+		s.want, s.err = int(min(n-moved, pipeSize)), nil
+		if err := r.raw.Read(s.fill); err != nil {
+			return moved, err, nil
+		}
+		if s.have == 0 {
+			return moved, s.err, nil
+		}
+		moved += int64(s.have)
+		if err := s.to.Write(s.drain); err != nil {
+			return moved, nil, err
+		}
+		if s.err != nil {
+			return moved, nil, s.err
+		}
+	}
+	return moved, nil, nil
+}
+
+// fillPipe is called by RawConn.Read. false means that the socket has nothing.
+func (s *sender) fillPipe(fd uintptr) bool {
+	if s.pipe == nil {
+		if s.pipe = pipes.get(); s.pipe == nil {
+			return true
+		}
+	}
+	switch n, err := splice(int(fd), s.pipe[1], s.want); {
+	case err == unix.EAGAIN:
+		s.putPipe()
+		return false
+	case err == unix.EINVAL || err == unix.ENOSYS || err == unix.EPERM: // not in this sandbox
+	case err != nil:
+		s.err = os.NewSyscallError("splice", err)
+	case n == 0:
+		s.err = io.EOF
+	default:
+		s.have = n
+	}
+	return true
+}
+
+// drainPipe is called by RawConn.Write. false means that the socket is full.
+func (s *sender) drainPipe(fd uintptr) bool {
+	for s.have > 0 {
+		n, err := splice(s.pipe[0], int(fd), s.have)
+		if err == unix.EAGAIN {
+			return false
+		}
+		if err != nil {
+			s.err = os.NewSyscallError("splice", err)
+			break
+		}
+		s.have -= n
+	}
+	return true
+}
+
+func (s *sender) putPipe() {
+	if s.pipe != nil {
+		pipes.put(s.pipe, s.have == 0)
+		s.pipe, s.have = nil, 0
+	}
+}
+
+func splice(from, to, n int) (int, error) {
+	for {
+		moved, err := unix.Splice(from, nil, to, nil, n, unix.SPLICE_F_NONBLOCK)
+		if err != unix.EINTR {
+			return int(moved), err
+		}
+	}
+}
