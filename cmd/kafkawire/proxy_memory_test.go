@@ -164,6 +164,7 @@ func TestProxyMemory(t *testing.T) {
 
 // TestPageMemory: a page keeps only the fields of its frames that it shows.
 func TestPageMemory(t *testing.T) {
+	testenv.Load(t)
 	if testenv.Race {
 		t.Skip("limits memory; the race detector would add its own")
 	}

@@ -222,7 +222,7 @@ func (r *Response) run(s *Session, e *entry, frame []byte) (_ []byte, err error)
 			n = (*e.notes)[r.link]
 		}
 		if !r.held {
-			if r.Value = n.value; len(n.refused) > 0 {
+			if r.Value, r.throttle = n.value, 0; len(n.refused) > 0 {
 				if frame, err = withRefused(frame, r.key, e.version(), n.refused); err != nil {
 					return nil, err
 				}
@@ -235,7 +235,10 @@ func (r *Response) run(s *Session, e *entry, frame []byte) (_ []byte, err error)
 				return nil, err
 			}
 			r.version = bodyVersion(r.key, e.version(), r.body)
-			if handle(r); r.held || r.err != nil {
+			if handle(r); r.frame != nil {
+				r.raiseThrottle(r.frame[fastcodec.SizePrefix+len(r.header.Bytes()):])
+			}
+			if r.held || r.err != nil {
 				return nil, r.err
 			}
 			if r.frame != nil {
@@ -248,6 +251,9 @@ func (r *Response) run(s *Session, e *entry, frame []byte) (_ []byte, err error)
 				return nil, err
 			}
 		}
+	}
+	if r.raised {
+		e.rule |= changedFrame
 	}
 	return r.forwarded, nil
 }

@@ -5,9 +5,14 @@ import (
 	"encoding/binary"
 	"math/rand/v2"
 	"strings"
+	"sync"
 	"testing"
+	"time"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/api/deletetopics"
+	"github.com/kafkawire/kafkawire/fastcodec/layout"
+	"github.com/kafkawire/kafkawire/fastcodec/records"
 	"github.com/kafkawire/kafkawire/fastcodec/rewrite"
 )
 
@@ -130,20 +135,80 @@ func (c *choices) frames(sasl, first bool) (frames [][]byte, plain bool) {
 	return [][]byte{f}, true
 }
 
+// variation is the options of a Proxy for FuzzSession.
+type variation struct{ sasl, tenants, handlers, records bool }
+
+// unedited is a header that the record edits of a variation remove.
+var unedited = records.Header{Key: []byte("not edited yet")}
+
+func (v variation) proxy(t *testing.T) *Proxy {
+	o := Options{Edits: hideAddresses, SASL: v.sasl, FetchEndpoints: true, Limits: Limits{Held: 400_000, Idle: time.Minute}}
+	if v.tenants {
+		o.Edits = tenantEdits
+	}
+	if v.records {
+		edit := func(rewrite.Topic) func(records.Record, *records.Edit) {
+			return func(_ records.Record, e *records.Edit) { e.SetHeaders([]records.Header{{Key: make([]byte, 99)}}) }
+		}
+		o.Edits.Records = rewrite.Records{Request: edit, Response: edit}
+	}
+	if v.handlers {
+		answers := handle(fastcodec.DeleteTopics, func(r *Request) { r.Answer(new(deletetopics.NewResponseData())) })
+		answers.HandleRequest(fastcodec.Fetch, func(r *Request) { r.RefusePartition("own", 0, fastcodec.CodePolicyViolation) })
+		policy := Authorize(func(_ *Session, key fastcodec.APIKey, _ layout.Name) fastcodec.ErrorCode {
+			if key == fastcodec.ListOffsets || key == fastcodec.DescribeConfigs {
+				return fastcodec.CodeTopicAuthorizationFailed
+			}
+			return 0
+		})
+		o.Handler = Chain(replacesAll(), pauses(func(s *Session, resume func()) {
+			if s.client != nil { // else see resumeAll
+				go resume()
+			}
+		}), policy, answers)
+	}
+	if v.records {
+		return bulkJob{options: o}.proxy(t) // the model sends records that nobody asked for
+	}
+	return newProxy(t, o)
+}
+
+// resumeAll ends holds until there are none.
+func (w *wire) resumeAll() {
+	for w.err == nil && (w.s.requests.held.Swap(false) || w.s.responses.held.Swap(false)) {
+		w.s.wake()
+		w.pump()
+	}
+}
+
+// compete repeats a conversation on connections that have to share a small budget.
+func compete(t *testing.T, p *Proxy, broker model, sent, want []byte) {
+	var clients sync.WaitGroup
+	for range 3 {
+		e, m := openEnds(t, p, inMemory), broker
+		go func() {
+			for in := make([]byte, 50_000); ; m.out = nil {
+				n, err := e.broker.Read(in)
+				if err != nil {
+					return
+				}
+				if m.read(in[:n]); len(m.out) > 0 {
+					e.broker.Write(m.out)
+				}
+			}
+		}()
+		e.client.SetDeadline(time.Now().Add(30 * time.Second))
+		clients.Go(func() { carry(t, e.client, e.client, sent, want) })
+	}
+	clients.Wait()
+	eventually(t, "all memory is returned", func() bool { return unreserved(p) })
+}
+
 // FuzzSession: whatever a client sends, in whatever pieces, it sees no address of a broker
 // and no topic of another tenant, the broker gets what the client sent, and nothing waits
-// for ever.
+// for ever. The last byte of the program chooses a variation.
 func FuzzSession(f *testing.F) {
-	var proxies []*Proxy
-	for _, edits := range []rewrite.Edits{hideAddresses, tenantEdits} {
-		for _, sasl := range []bool{false, true} {
-			p, err := New(Options{Edits: edits, SASL: sasl, FetchEndpoints: true})
-			if err != nil {
-				f.Fatal(err)
-			}
-			proxies = append(proxies, p)
-		}
-	}
+	proxies := map[variation]*Proxy{}
 	for i := range 64 {
 		seed := make([]byte, 100)
 		r := rand.New(rand.NewPCG(uint64(i), 0))
@@ -153,9 +218,26 @@ func FuzzSession(f *testing.F) {
 		f.Add(byte(i), seed)
 	}
 	f.Fuzz(func(t *testing.T, kind byte, program []byte) {
-		p := proxies[kind%4]
-		tenants := kind%4 >= 2
+		v := variation{sasl: kind&1 != 0, tenants: kind&2 != 0}
+		var last byte
+		if len(program) > 0 {
+			last = program[len(program)-1]
+		}
+		v.handlers, v.records = last&1 != 0, last&2 != 0
+		if proxies[v] == nil {
+			proxies[v] = v.proxy(t)
+		}
+		p, tenants := proxies[v], v.tenants
 		m := &model{sasl: p.sasl || kind&4 != 0, refuses: kind>>6 == 3}
+		sizes := [2]int{1, 1} // of the records in requests and in responses
+		large := last&12 == 12 && kind>>4%4 != 3
+		if large {
+			sizes[last>>4&1] = mediumBuffer - 2000 + 20_000*int(last>>5)
+		}
+		produced := bulkTrip(t, fastcodec.Produce, 12, "own", sizes[0], unedited)
+		fetched := bulkTrip(t, fastcodec.Fetch, 12, ownTopic, sizes[1], unedited)
+		m.fetched = fetched.response[fastcodec.SizePrefix+responseFixed:]
+		fresh := *m
 		c := &choices{program}
 		w := newWire(p, []func(int) int{whole, whole, randomly(uint64(kind)), bytewise}[kind>>4%4])
 		var sent []byte
@@ -163,6 +245,7 @@ func FuzzSession(f *testing.F) {
 		got := 0
 		turn := func() {
 			for {
+				w.resumeAll()
 				m.read(w.toBroker[got:])
 				got = len(w.toBroker)
 				if len(m.out) == 0 {
@@ -176,7 +259,10 @@ func FuzzSession(f *testing.F) {
 		for n := 0; c.more() && n < 30 && w.err == nil && !m.closed; n++ {
 			frames, plain := c.frames(m.sasl, n == 0)
 			ordinary = ordinary && plain
-			exact = ordinary && !tenants
+			exact = ordinary && !tenants && !v.handlers && !v.records
+			if n%8 == 1 && (v.records || large) {
+				frames = append(frames, produced.request, fetched.request)
+			}
 			for _, frame := range frames {
 				sent = append(sent, frame...)
 				w.fromClient(frame)
@@ -194,6 +280,12 @@ func FuzzSession(f *testing.F) {
 		if tenants && ordinary && m.foreign {
 			t.Fatal("another tenant's topic is named by its id")
 		}
+		if v.handlers && m.deleted {
+			t.Fatal("a request that a Handler answers reached the broker")
+		}
+		if v.records && (bytes.Contains(w.toClient, unedited.Key) || w.s.auth.Idle() && !m.sasl && bytes.Contains(w.toBroker, unedited.Key)) {
+			t.Fatal("a record passed without its edit")
+		}
 		if exact && !bytes.HasPrefix(sent, w.toBroker) {
 			t.Fatalf("the broker got\n%x, the client sent\n%x", w.toBroker, sent)
 		}
@@ -201,7 +293,10 @@ func FuzzSession(f *testing.F) {
 			if _, _, need, err := fastcodec.Split(w.client); len(w.client) > 0 && (need == 0 || err != nil) || w.waits {
 				t.Fatalf("%d bytes of the client wait: %+v, %d in flight", len(w.client), w.s.auth, w.s.inflight.len())
 			}
-			if exact && w.s.inflight.len() > 0 {
+			if large && ordinary {
+				compete(t, p, fresh, sent, w.toClient)
+			}
+			if ordinary && !tenants && w.s.inflight.len() > 0 {
 				t.Fatalf("%d requests have no answer", w.s.inflight.len())
 			}
 		}

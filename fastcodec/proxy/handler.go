@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"strings"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/partial"
@@ -103,10 +104,10 @@ func (r *Request) Version() int16 { return r.entry.version() }
 // ClientID returns the request's client id. If it is null, ClientID returns that of the
 // connection's first request, since clients need not repeat it (KIP-1313).
 func (r *Request) ClientID() string {
-	if id := r.header.ClientID(); id != nil {
+	if id := r.header.ClientID(); id != nil && string(id) != r.session.clientID {
 		return string(id)
 	}
-	return string(r.session.clientID)
+	return r.session.clientID
 }
 
 // Body returns the request's bytes after its header. Don't change them.
@@ -144,6 +145,10 @@ func (r *Request) Answer(m fastcodec.Appender) {
 // Replace sends another request of the same API and version to the broker.
 func (r *Request) Replace(m fastcodec.Appender) {
 	r.check()
+	if err := checkBody(m, r.Key(), "Response"); err != nil {
+		r.Close(err)
+		return
+	}
 	frame, err := r.session.requests.replace(r.header.Bytes(), r.body, m, r.Version())
 	r.decide(replaced, frame, err)
 }
@@ -185,7 +190,7 @@ func (r *Request) RefusePartition(topic string, partition int32, code fastcodec.
 // client may not see it.
 func (r *Request) TopicName(name []byte, id fastcodec.UUID) string {
 	if len(name) > 0 {
-		return string(name)
+		return r.session.proxy.shownNames.Name(name, fastcodec.UUID{})
 	}
 	return r.session.topicName(id)
 }
@@ -220,6 +225,8 @@ type Response struct {
 	forwarded []byte // the frame as the edits and later links have left it; nil if unchanged
 	received  []byte // the frame as this link got it
 	held      bool
+	throttle  int32 // the least throttle time, in ms
+	raised    bool  // it was written in place
 
 	session *Session
 	key     fastcodec.APIKey
@@ -258,7 +265,9 @@ func (r *Response) Parse(m fastcodec.Message) error {
 // Replace sends another response to the client.
 func (r *Response) Replace(m fastcodec.Appender) {
 	r.undecide()
-	r.frame, r.err = r.flow.replace(r.header.Bytes(), r.body, m, r.version)
+	if r.err = checkBody(m, r.key, "Request"); r.err == nil {
+		r.frame, r.err = r.flow.replace(r.header.Bytes(), r.body, m, r.version)
+	}
 }
 
 // Close ends the connection before the response is sent. The error is logged.
@@ -281,13 +290,27 @@ func (r *Response) Hold() (resume func()) {
 	return r.flow.hold(r.session)
 }
 
-// undecide takes back an earlier Replace, Close or Hold.
-func (r *Response) undecide() {
+func (r *Response) check() {
 	if r.session == nil {
 		panic("proxy: Response used after its Handler returned")
 	}
+}
+
+// undecide takes back an earlier Replace, Close or Hold.
+func (r *Response) undecide() {
+	r.check()
 	r.flow.held.Store(false)
 	r.frame, r.err, r.held = nil, nil, false
+}
+
+// checkBody returns an error if m belongs to another API, or its name ends as those of the
+// opposite direction do.
+func checkBody(m fastcodec.Appender, key fastcodec.APIKey, opposite string) error {
+	named, ok := m.(interface{ MessageName() string })
+	if of := m.APIKey(); of != fastcodec.NoAPI && (of != key || ok && strings.HasSuffix(named.MessageName(), opposite)) {
+		return fmt.Errorf("the Handler passed a %T to Replace: %w", m, fastcodec.ErrWrongBody)
+	}
+	return nil
 }
 
 // replace returns the current frame with m in place of its body.

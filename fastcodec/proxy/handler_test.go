@@ -401,3 +401,18 @@ func TestRefuseAndReplace(t *testing.T) {
 		}
 	}
 }
+
+func TestReplaceByAnotherKindOfMessageEndsTheConnection(t *testing.T) {
+	backwards := new(Handler)
+	backwards.HandleResponse(AnyAPI, func(r *Response) { r.Replace(new(heartbeat.NewRequestData())) })
+	for i, h := range []*Handler{backwards,
+		handle(AnyAPI, func(r *Request) { r.Replace(new(heartbeat.NewResponseData())) }),
+		handle(AnyAPI, func(r *Request) { r.Replace(new(produce.NewRequestData())) }),
+	} {
+		w := newWire(newProxy(t, Options{Handler: h}), nil)
+		w.fromClient(beatWith(""))
+		if w.fromBroker(response(1, beaten...)); !errors.Is(w.err, fastcodec.ErrWrongBody) || len(w.toClient) > 0 {
+			t.Errorf("Handler %d: %v", i, w.err)
+		}
+	}
+}

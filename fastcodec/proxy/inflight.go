@@ -15,8 +15,9 @@ import (
 type entry struct {
 	head    uint64 // what the request begins with: key, version, correlation id
 	rule    rule
-	size    uint32        // of the request; only set for Options.Observe, like sent
-	sent    time.Duration // when the request was read, since the program began
+	code    fastcodec.ErrorCode // of the response; only set for Options.Observe
+	size    uint32              // of the request; only set for Options.Observe, like sent
+	sent    time.Duration       // when the request was read, since the program began
 	context rewrite.Context
 	notes   *notes // of the Handlers; nil if they left none
 	x       *extra // nil for nearly all

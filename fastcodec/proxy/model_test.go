@@ -41,8 +41,10 @@ type model struct {
 	begun     bool
 	mechanism string
 	steps     int
-	refuses   bool // passwords
-	foreign   bool // a client's request names another tenant's topic by its id
+	refuses   bool   // passwords
+	foreign   bool   // a client's request names another tenant's topic by its id
+	deleted   bool   // it got a DeleteTopics request
+	fetched   []byte // if not nil, the body of responses to Fetch v12
 }
 
 // read takes what the proxy sent.
@@ -209,6 +211,11 @@ func (m *model) request(p []byte) error {
 	}
 	if bytes.Contains(rest, fastcodec.AppendUUID(nil, othersID)) {
 		m.foreign = true
+	}
+	m.deleted = m.deleted || key == fastcodec.DeleteTopics
+	if key == fastcodec.Fetch && version == 12 && m.fetched != nil {
+		m.answer(correlation, m.fetched)
+		return nil
 	}
 	m.answer(correlation, modelResponse(key, version))
 	return nil

@@ -3,10 +3,12 @@
 package proxy
 
 import (
+	"encoding/binary"
 	"errors"
 	"time"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/layout"
 )
 
 // Exchange is a request and its response, as Options.Observe gets it.
@@ -26,6 +28,13 @@ type Exchange struct {
 	// Err is why a Server's connection has failed. Key is then that of the frame that was
 	// wrong, or NoAPI, and the sizes and the latency are 0.
 	Err error
+	// Principal is that of the Session when the response passes.
+	Principal Principal
+	// ClientID is that of the connection's first request. The client chooses it freely.
+	ClientID string
+	// ErrorCode is the first code other than 0 in the response as the client gets it. It
+	// is 0 for responses that pass unread: those without edits or a Handler's function.
+	ErrorCode fastcodec.ErrorCode
 }
 
 // noteFailure tells the observer of a connection that has failed.
@@ -33,7 +42,10 @@ func (s *Session) noteFailure(err error) {
 	if s.proxy.observe == nil {
 		return
 	}
-	x := Exchange{Key: fastcodec.NoAPI, Broker: s.node, Err: err}
+	x := Exchange{Key: fastcodec.NoAPI, Broker: s.node, Err: err, ClientID: s.clientID}
+	if s.begun { // else the TLS handshake may have failed
+		x.Principal = s.Principal()
+	}
 	if frame := (*FrameError)(nil); errors.As(err, &frame) && frame.Known {
 		x.Key, x.Version = frame.Key, frame.Version
 	}
@@ -54,6 +66,27 @@ func (s *Session) noteRequest(e *entry, payload int) {
 	e.size, e.sent = uint32(payload)+fastcodec.SizePrefix, s.now
 }
 
+// noteCode notes the first error code of a response that is held as a whole.
+func (s *Session) noteCode(e *entry, frame []byte) {
+	if s.proxy.observe == nil || e.rule&token != 0 {
+		return
+	}
+	_, body, err := fastcodec.ParseResponse(frame[fastcodec.SizePrefix:], e.key(), e.version())
+	if err != nil {
+		return
+	}
+	m, err := layout.ForResponse(e.key(), e.version(), body)
+	if err != nil {
+		return
+	}
+	for field := range m.Find(body, layout.EntityErrorCode) {
+		if len(field) == 2 && field[0]|field[1] != 0 {
+			e.code = fastcodec.ErrorCode(binary.BigEndian.Uint16(field))
+			return
+		}
+	}
+}
+
 // noteResponse tells the observer of a response that passes.
 func (s *Session) noteResponse(e *entry, payload int) {
 	if s.proxy.observe == nil || e.rule&(token|lookup) != 0 {
@@ -64,5 +97,5 @@ func (s *Session) noteResponse(e *entry, payload int) {
 		size += fastcodec.SizePrefix
 	}
 	s.proxy.observe(Exchange{Key: e.key(), Version: e.version(), Broker: s.node, Request: int(e.size), Response: size, Latency: s.now - e.sent,
-		Edited: e.rule&changedFrame != 0, Answered: e.rule&local != 0})
+		Edited: e.rule&changedFrame != 0, Answered: e.rule&local != 0, Principal: s.Principal(), ClientID: s.clientID, ErrorCode: e.code})
 }

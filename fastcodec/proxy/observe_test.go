@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/api/produce"
 )
 
 // TestObserve: the observer learns of each request with its response, whether that is the
@@ -65,8 +66,31 @@ func TestObserve(t *testing.T) {
 		if x.Latency, x.Err = 0, nil; want.Edited {
 			x.Request, x.Response = 0, 0
 		}
-		if x != want {
+		if want.ClientID = "me"; x != want {
 			t.Errorf("%d: %+v, want %+v", i, x, want)
+		}
+	}
+}
+
+func TestExchangeHasThePrincipalAndTheCodeThatTheClientGets(t *testing.T) {
+	h := handle(fastcodec.LeaveGroup, func(r *Request) { r.Answer(&fastcodec.Raw{0, 30}) })
+	h.HandleResponse(fastcodec.Heartbeat, func(r *Response) { r.Replace(&fastcodec.Raw{0, 27}) })
+	var last Exchange
+	w := newWire(newProxy(t, Options{Handler: h, Edits: hideAddresses, Observe: func(x Exchange) { last = x }}), nil)
+	w.s.auth.Principal.Name = "alice"
+	produced := produce.NewResponseData()
+	produced.AddPartition([]byte("t"), ownID, 0)
+	produced.AddPartition([]byte("t"), ownID, 1).ErrorCode = 6
+	body, _ := produced.AppendTo([]byte{0}, 12)
+	for want, x := range map[fastcodec.ErrorCode]trip{
+		30: {request(fastcodec.LeaveGroup, 0, 1, "me"), nil},
+		27: {beatWith(""), response(1, 0, 1)},
+		6:  {produceOf(t, 12, ownID, "value"), response(5, body...)},
+		0:  {request(fastcodec.ListGroups, 0, 1, "me"), response(1, 0, 31, 0, 0, 0, 0)}, // unread
+	} {
+		w.fromClient(x.request)
+		if w.fromBroker(x.response); last.ErrorCode != want || last.Principal.Name != "alice" || w.err != nil {
+			t.Errorf("%+v, want code %d; %v", last, want, w.err)
 		}
 	}
 }

@@ -3,7 +3,6 @@
 package proxy
 
 import (
-	"bytes"
 	"context"
 	"crypto/tls"
 	"encoding/binary"
@@ -26,7 +25,7 @@ type Session struct {
 
 	proxy    *Proxy
 	client   net.Conn // nil in tests
-	clientID []byte   // of the first request
+	clientID string   // of the first request
 
 	// The owner passes in bytes by fromClient and fromBroker, in one call at a time.
 	requests, responses flow
@@ -356,7 +355,7 @@ func (s *Session) identify(payload []byte, size int) (ok bool, need int) {
 		return false, end - len(payload)
 	}
 	_, _, _, id, _ := fastcodec.PeekRequest(payload)
-	s.clientID, s.begun = bytes.Clone(id), true
+	s.clientID, s.begun = string(id), true
 	return true, 0
 }
 
@@ -391,6 +390,7 @@ func (s *Session) drop(size int) {
 // earlier requests.
 func (s *Session) answer(e entry, frame []byte) {
 	s.answered += len(frame)
+	s.noteCode(&e, frame)
 	e.rule, e.x = served|local, &extra{answer: frame}
 	*s.inflight.push(e.head, e.rule) = e
 }
@@ -520,7 +520,7 @@ func namesNoBroker(b []byte, version int16) bool {
 		}
 		partitions := int(b[id]) - 1
 		for b = b[id+1:]; partitions > 0; partitions-- {
-			if len(b) < partition+3 || b[partition] != 1 || b[partition+1] != 0 || b[partition+2] != 0 {
+			if len(b) < partition+3 || b[4]|b[5] != 0 || b[partition] != 1 || b[partition+1] != 0 || b[partition+2] != 0 {
 				return false
 			}
 			b = b[partition+3:]
@@ -600,9 +600,11 @@ func (s *Session) response(b *batch) (status, int, error) {
 		b.skip(len(frame))
 	case edited != nil:
 		e.rule |= changedFrame
+		s.noteCode(e, edited)
 		b.insert(edited)
 		b.skip(len(frame))
 	default:
+		s.noteCode(e, frame)
 		b.pass(len(frame))
 	}
 	s.noteResponse(s.inflight.pop(), size)

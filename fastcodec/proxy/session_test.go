@@ -257,3 +257,34 @@ func TestP3(t *testing.T) {
 		}
 	}
 }
+
+func TestAcksAreReadAfterATransactionalID(t *testing.T) {
+	p := newProxy(t, Options{Edits: hideAddresses})
+	for version := int16(3); fastcodec.Produce.HasVersion(version); version++ {
+		for _, transactional := range []string{"null", "", "t", "tx", "\x00\x00", strings.Repeat("t", 255)} {
+			for acks := range int16(2) {
+				w, f := newWire(p, nil), request(fastcodec.Produce, version, 1, "me", produceBody(version, acks, transactional)...)
+				if w.fromClient(join(f, f)); w.err != nil || w.s.inflight.len() != 2*int(acks) {
+					t.Errorf("v%d, id %.5q, acks %d: %d in flight, %v", version, transactional, acks, w.s.inflight.len(), w.err)
+				}
+			}
+		}
+	}
+}
+
+func TestEachNewTopicIDOfAConnectionIsLookedUp(t *testing.T) {
+	var names []string
+	w, m := newWire(newProxy(t, Options{Handler: handle(fastcodec.Produce, func(r *Request) {
+		names = append(names, r.TopicName(nil, []fastcodec.UUID{ownID, othersID}[len(names)]))
+	})}), nil), &model{}
+	for _, id := range []fastcodec.UUID{ownID, othersID} {
+		for w.fromClient(produceOf(t, 13, id, "value")); len(w.toBroker) > 0; w.fromBroker(m.out) {
+			m.out = nil
+			m.read(w.toBroker)
+			w.toBroker = nil
+		}
+	}
+	if !reflect.DeepEqual(names, []string{ownTopic, othersTopic}) || w.err != nil {
+		t.Errorf("%q, %v", names, w.err)
+	}
+}

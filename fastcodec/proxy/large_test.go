@@ -1,0 +1,264 @@
+// Large frames on sockets: their bytes, and what they allocate.
+
+package proxy
+
+import (
+	"bytes"
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"net"
+	"runtime"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/api/fetch"
+	"github.com/kafkawire/kafkawire/fastcodec/api/produce"
+	"github.com/kafkawire/kafkawire/fastcodec/internal/life"
+	"github.com/kafkawire/kafkawire/fastcodec/layout"
+	"github.com/kafkawire/kafkawire/fastcodec/records"
+	"github.com/kafkawire/kafkawire/fastcodec/rewrite"
+	"github.com/kafkawire/kafkawire/internal/testenv"
+)
+
+// ends is a connection through a Proxy. The test plays client and broker.
+type ends struct {
+	client, broker net.Conn
+	result         chan error // of ServeConn
+}
+
+// transport returns two connected ends.
+type transport func(t *testing.T) (net.Conn, net.Conn)
+
+func inMemory(*testing.T) (net.Conn, net.Conn) { return net.Pipe() }
+
+func overTCP(t *testing.T) (net.Conn, net.Conn) {
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer l.Close()
+	outer := connect(t, l.Addr())
+	outer.SetDeadline(time.Now().Add(time.Minute))
+	inner, err := l.Accept()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return outer, inner
+}
+
+var transports = map[string]transport{"TCP": overTCP, "no socket": inMemory}
+
+func openEnds(t *testing.T, p *Proxy, pair transport) ends {
+	client, front := pair(t)
+	broker, back := pair(t)
+	e := ends{client, broker, make(chan error, 1)}
+	var serving sync.WaitGroup
+	serving.Go(func() {
+		e.result <- p.ServeConn(t.Context(), front, func(context.Context) (net.Conn, error) { return back, nil })
+		back.Close()
+	})
+	t.Cleanup(serving.Wait)
+	return e
+}
+
+// carry writes sent to one end, and expects want at the other.
+func carry(t *testing.T, from, to net.Conn, sent, want []byte) {
+	t.Helper()
+	go from.Write(sent)
+	expectBytes(t, to, want)
+}
+
+func expectBytes(t *testing.T, from net.Conn, want []byte) {
+	t.Helper()
+	got := make([]byte, len(want))
+	n, _ := io.ReadFull(from, got)
+	equal(t, "received", got[:n], want)
+}
+
+// trip is a request and its response.
+type trip struct{ request, response []byte }
+
+// bulkTrip returns a Produce request or Fetch response with about size bytes of records.
+func bulkTrip(t testing.TB, key fastcodec.APIKey, version int16, topic string, size int, headers ...records.Header) trip {
+	var b records.Builder
+	b.Begin(records.NewBatchHeader())
+	value := make([]byte, 500)
+	for left := size; left > 0; left -= len(value) {
+		binary.BigEndian.PutUint32(value, uint32(left))
+		b.Append(1, nil, value[:min(left, len(value))], headers...)
+	}
+	batch, err := b.Finish()
+	var request, response fastcodec.Appender
+	if key == fastcodec.Produce {
+		q, a := produce.RequestData{Acks: 1}, produce.NewResponseData()
+		q.AddPartition([]byte(topic), ownID, 0).Records = batch
+		a.AddPartition([]byte(topic), ownID, 0)
+		request, response = &q, &a
+	} else {
+		q, a := fetch.NewRequestData(), fetch.NewResponseData()
+		q.AddPartition([]byte(topic), ownID, 0)
+		a.AddPartition([]byte(topic), ownID, 0).Records = batch
+		request, response = &q, &a
+	}
+	asked, err1 := fastcodec.AppendRequest(nil, &fastcodec.RequestHeaderData{Key: key, Version: version, ClientID: []byte("me")}, request)
+	answer, err2 := fastcodec.AppendResponse(nil, &fastcodec.ResponseHeaderData{Key: key, Version: version}, response)
+	if err := errors.Join(err, err1, err2); err != nil {
+		t.Fatal(err)
+	}
+	return trip{asked, answer}
+}
+
+// bulkJob is something that a proxy does with large frames.
+type bulkJob struct {
+	key     fastcodec.APIKey
+	version int16
+	options Options
+	topic   string           // for the client
+	added   []records.Header // for the broker
+}
+
+// trips returns what client and broker see.
+func (j bulkJob) trips(t testing.TB, size int) (client, broker trip) {
+	return bulkTrip(t, j.key, j.version, j.topic, size), bulkTrip(t, j.key, j.version, ownTopic, size, j.added...)
+}
+
+// replacesAll returns a Handler that replaces each request and response by a copy.
+func replacesAll() *Handler {
+	raw := func(s *Session, body []byte) *fastcodec.Raw {
+		if s.Value == nil {
+			s.Value = new(fastcodec.Raw)
+		}
+		*s.Value.(*fastcodec.Raw) = body
+		return s.Value.(*fastcodec.Raw)
+	}
+	h := handle(AnyAPI, func(r *Request) { r.Value = r.Session(); r.Replace(raw(r.Session(), r.Body())) })
+	h.HandleResponse(AnyAPI, func(r *Response) { r.Replace(raw(r.Value.(*Session), r.Body())) })
+	return h
+}
+
+func bulkJobs() map[string]bulkJob {
+	header := records.Header{Key: []byte("gateway"), Value: bytes.Repeat([]byte("eu"), 60)}
+	add := func(_ records.Record, e *records.Edit) { e.AddHeader(header.Key, header.Value) }
+	adds := rewrite.Edits{Records: rewrite.Records{Request: func(rewrite.Topic) func(records.Record, *records.Edit) { return add }}}
+	renames := rewrite.Edits{Topics: rewrite.Prefix("a.")}
+	policy := Authorize(func(*Session, fastcodec.APIKey, layout.Name) fastcodec.ErrorCode { return 0 })
+	policy.HandleResponse(AnyAPI, func(r *Response) { r.Throttle(0) })
+	return map[string]bulkJob{
+		"nothing is read": {fastcodec.Fetch, 12, Options{}, ownTopic, nil},
+		"Produce passes":  {fastcodec.Produce, 12, Options{Edits: hideAddresses}, ownTopic, nil},
+		"Fetch passes":    {fastcodec.Fetch, 12, Options{Edits: hideAddresses}, ownTopic, nil},
+		"Fetch held":      {fastcodec.Fetch, 18, Options{Edits: hideAddresses, FetchEndpoints: true}, ownTopic, nil},
+		"observed policy": {fastcodec.Produce, 13, Options{Handler: policy, Observe: func(Exchange) {}}, ownTopic, nil},
+		"renamed by id":   {fastcodec.Fetch, 15, Options{Edits: renames}, "own", nil},
+		"header added":    {fastcodec.Produce, 13, Options{Edits: adds}, ownTopic, []records.Header{header}},
+		"chain and edits": {fastcodec.Fetch, 12, Options{Edits: renames, Handler: Chain(replacesAll(), replacesAll())}, "own", nil},
+	}
+}
+
+func (j bulkJob) proxy(t testing.TB) *Proxy {
+	p := newProxy(t, j.options)
+	m := &model{}
+	m.lookup(make([]byte, 4), fastcodec.AppendUUID(nil, ownID))
+	if err := newWire(p, nil).s.learnTopics(m.out[9:], metadataByIDs, false); err != nil {
+		t.Fatal(err)
+	}
+	return p
+}
+
+// unreserved reports whether no connection has memory of the budget.
+func unreserved(p *Proxy) bool {
+	m := &p.memory
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.used == 0 && m.express == 0 && m.pool.taken == 0 && len(m.claims)+len(m.waiters) == 0
+}
+
+func TestPipelinedFramesOfAllSizesArriveIntact(t *testing.T) {
+	for name, j := range bulkJobs() {
+		r := rand.New(rand.NewPCG(uint64(len(name)), 1))
+		var client, broker trip
+		for i := range 24 {
+			size := []int{600, 600, smallBuffer, mediumBuffer, 100_000, largeBuffer, 600_000}[r.IntN(7)]
+			if i == 1 {
+				size = 4_500_000 // far more than the connection has shown
+			}
+			c, b := j.trips(t, size-r.IntN(size/25))
+			client = trip{append(client.request, c.request...), append(client.response, c.response...)}
+			broker = trip{append(broker.request, b.request...), append(broker.response, b.response...)}
+		}
+		for _, held := range []int{1, 16 << 20} {
+			t.Run(fmt.Sprintf("%s, budget %d", name, held), func(t *testing.T) {
+				j.options.Limits = Limits{Held: held, Idle: time.Minute}
+				p := j.proxy(t)
+				var all sync.WaitGroup
+				for _, pair := range transports {
+					e := openEnds(t, p, pair)
+					all.Go(func() {
+						carry(t, e.client, e.broker, client.request, broker.request)
+						carry(t, e.broker, e.client, broker.response, client.response)
+					})
+				}
+				all.Wait()
+				eventually(t, "all memory is returned", func() bool { return unreserved(p) })
+			})
+		}
+	}
+}
+
+func TestLargeFramesAllocateNothingAndForceNoCollection(t *testing.T) {
+	if testenv.Race || life.Debug {
+		t.Skip("the race detector drops from pools at random")
+	}
+	for _, size := range []int{40 << 10, 240 << 10, 1000 << 10, 16 << 20} {
+		t.Run(fmt.Sprint(size), func(t *testing.T) {
+			if size > 1<<20 {
+				testenv.Load(t)
+			}
+			for name, j := range bulkJobs() {
+				client, broker := j.trips(t, size)
+				e := openEnds(t, j.proxy(t), overTCP)
+				go func() {
+					for in := make([]byte, len(broker.request)); ; e.broker.Write(broker.response) {
+						if _, err := io.ReadFull(e.broker, in); err != nil {
+							return
+						}
+					}
+				}()
+				in := make([]byte, len(client.response))
+				round := func() {
+					e.client.Write(client.request)
+					if _, err := io.ReadFull(e.client, in); err != nil {
+						t.Fatal(name, err)
+					}
+				}
+				var before, after runtime.MemStats
+				runtime.ReadMemStats(&before)
+				n := min(testing.AllocsPerRun(15, round), testing.AllocsPerRun(25, round))
+				if runtime.ReadMemStats(&after); n > 0 || after.NumForcedGC > before.NumForcedGC {
+					t.Errorf("%s: %v allocations per frame, %d forced collections", name, n, after.NumForcedGC-before.NumForcedGC)
+				}
+				e.client.Close()
+			}
+		})
+	}
+}
+
+func TestUneditedFrameAfterAnEditedOneIsNotCopied(t *testing.T) {
+	large := bulkTrip(t, fastcodec.Produce, 12, ownTopic, 100_000).request
+	for _, handled := range []fastcodec.APIKey{fastcodec.Produce, fastcodec.Metadata} {
+		h := handle(fastcodec.Heartbeat, func(r *Request) { r.Replace(&fastcodec.Raw{1}) })
+		h.HandleRequest(handled, func(*Request) {})
+		s := newWire(newProxy(t, Options{Handler: h}), nil).s
+		in := join(request(fastcodec.Heartbeat, 0, 1, "me", 0), large)
+		in = in[s.fromClient(in).taken:]
+		if st := s.fromClient(in); !sameStart(st.send, in) || len(st.send) != len(large) {
+			t.Errorf("function for %v: %d bytes, own %v", handled, len(st.send), st.own)
+		}
+	}
+}

@@ -1,0 +1,66 @@
+package proxy
+
+import (
+	"runtime"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/records"
+	"github.com/kafkawire/kafkawire/fastcodec/rewrite"
+)
+
+func TestWaitingRecordFunctionsDoNotStopOtherTopics(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := newProxy(t, Options{Edits: rewrite.Edits{Records: rewrite.Records{Request: func(topic rewrite.Topic) func(records.Record, *records.Edit) {
+			switch topic.Name {
+			case "plain":
+				return nil
+			case "slow choice":
+				time.Sleep(time.Minute)
+			}
+			return func(r records.Record, _ *records.Edit) {
+				if len(r.Value()) > 1 {
+					time.Sleep(time.Minute)
+				}
+			}
+		}}}})
+		for range 3 * runtime.GOMAXPROCS(0) {
+			go newWire(p, nil).fromClient(bulkTrip(t, fastcodec.Produce, 12, "slow choice", 1).request)
+			go newWire(p, nil).fromClient(bulkTrip(t, fastcodec.Produce, 12, "slow record", 2).request)
+		}
+		synctest.Wait()
+		for i, topic := range []string{"plain", "edited", "slow record"} {
+			w, began, sent := newWire(p, nil), time.Now(), bulkTrip(t, fastcodec.Produce, 12, topic, 1).request
+			w.fromClient(sent)
+			equal(t, topic, w.toBroker, sent)
+			if want := []time.Duration{0, 2 * otherTopicLease, 4 * sameTopicLease}[i]; time.Since(began) > want {
+				t.Errorf("%s: waited %v, want at most %v", topic, time.Since(began), want)
+			}
+		}
+		time.Sleep(2 * time.Minute)
+	})
+}
+
+func TestEditsThatDecompressKeepTheirSlots(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := &Proxy{slots: slots{limit: 1}}
+		busy, next := slot{session: &Session{proxy: p}}, slot{session: &Session{proxy: p}}
+		busy.take("one")
+		time.AfterFunc(time.Minute, busy.release)
+		if began := time.Now(); !next.take("other") || time.Since(began) != time.Minute {
+			t.Errorf("waited %v", time.Since(began))
+		}
+	})
+}
+
+func TestPanicInARecordFunctionReturnsItsSlot(t *testing.T) {
+	p := newProxy(t, Options{Edits: rewrite.Edits{Records: rewrite.Records{Request: func(rewrite.Topic) func(records.Record, *records.Edit) {
+		return func(records.Record, *records.Edit) { panic("bug") }
+	}}}})
+	w := newWire(p, nil)
+	if w.fromClient(produceOf(t, 12, ownID, "value")); w.err == nil || len(p.slots.holders) > 0 {
+		t.Errorf("%d slots are taken, %v", len(p.slots.holders), w.err)
+	}
+}

@@ -1,0 +1,117 @@
+// Users' functions that panic, block or never resume.
+
+package proxy
+
+import (
+	"context"
+	"errors"
+	"io"
+	"runtime"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/kafkawire/kafkawire/fastcodec"
+)
+
+func TestLeavingDuringAHoldEndsConnectionAndContext(t *testing.T) {
+	for _, responses := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			contexts, h := make(chan context.Context, 1), new(Handler)
+			if responses {
+				h.HandleResponse(AnyAPI, func(r *Response) { r.Hold(); contexts <- r.Session().Context() })
+			} else {
+				h.HandleRequest(fastcodec.ListGroups, func(r *Request) { r.Hold(); contexts <- r.Session().Context() })
+			}
+			p := newProxy(t, Options{Handler: h})
+			e := asking(t, p, filler(1<<20))
+			if !responses {
+				expectBytes(t, e.client, filler(1<<20))
+				e.client.Write(request(fastcodec.ListGroups, 0, 2, "me", make([]byte, 1<<20)...))
+			}
+			ctx := <-contexts
+			if time.Sleep(time.Minute); ctx.Err() != nil {
+				t.Fatal("ended while the client waits:", context.Cause(ctx))
+			}
+			e.client.Close()
+			if time.Sleep(2 * leftGrace); !errors.Is(context.Cause(ctx), errLeft) || len(e.result) == 0 || !unreserved(p) {
+				t.Errorf("responses %v: cause %v, %+v", responses, context.Cause(ctx), p.Memory())
+			}
+		})
+	}
+}
+
+func TestHeldRecordsWithoutAcksArriveAfterTheProducerLeft(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		e := openEnds(t, newProxy(t, Options{Handler: handle(fastcodec.Produce, func(r *Request) {
+			if r.Value == nil {
+				r.Value = time.AfterFunc(5*time.Second, r.Hold())
+			}
+		})}), inMemory)
+		one := request(fastcodec.Produce, 7, 1, "me", produceBody(7, 0, "null")...)
+		e.client.Write(join(one, one, one))
+		e.client.Close()
+		expectBytes(t, e.broker, join(one, one, one))
+	})
+}
+
+func TestStuckFunctionsCostNoConnectionOrMemoryOnceTheClientLeft(t *testing.T) {
+	if runtime.GOOS != "linux" {
+		t.Skip("only Linux tells of a hangup without a read")
+	}
+	called := make(chan struct{})
+	h := handle(fastcodec.Heartbeat, func(r *Request) {
+		called <- struct{}{}
+		switch r.ClientID() {
+		case "holds":
+			r.Hold()
+		case "blocks":
+			<-t.Context().Done()
+		case "gives up":
+			<-r.Session().Context().Done()
+		case "exits":
+			runtime.Goexit()
+		}
+	})
+	s, _ := startServer(t, ServerOptions{Options: Options{Handler: h, Limits: Limits{Idle: watchEvery}}})
+	for _, how := range []string{"holds", "blocks", "gives up", "exits"} {
+		c := connect(t, s.Addr())
+		c.Write(request(fastcodec.Heartbeat, 0, 1, how, make([]byte, 1<<20)...))
+		<-called
+		c.Write(make([]byte, 5000)) // stays unread
+		c.Close()
+	}
+	eventually(t, "nothing is left", func() bool { return s.Connections() == 0 && unreserved(s.proxy) })
+}
+
+func TestFramesBeforeAPanicAreDelivered(t *testing.T) {
+	beat, fatal := request(fastcodec.Heartbeat, 0, 1, "me"), request(fastcodec.ListGroups, 0, 2, "me")
+	onResponse := new(Handler)
+	onResponse.HandleResponse(fastcodec.ListGroups, func(*Response) { panic("bug") })
+	observe := func(x Exchange) {
+		if x.Key == fastcodec.ListGroups {
+			panic("bug")
+		}
+	}
+	answers := handle(AnyAPI, func(r *Request) { r.Answer(&fastcodec.Raw{0, 0}) })
+	for name, c := range map[string]struct {
+		options Options
+		broker  trip
+	}{
+		"request":           {Options{Handler: handle(fastcodec.ListGroups, func(*Request) { panic("bug") })}, trip{beat, response(1, beaten...)}},
+		"response":          {Options{Handler: onResponse}, trip{join(beat, fatal), join(response(1, beaten...), response(2))}},
+		"Observe":           {Options{Edits: hideAddresses, Observe: observe}, trip{join(beat, fatal), join(response(1, beaten...), response(2))}},
+		"Observe of answer": {Options{Handler: answers, Observe: observe}, trip{}},
+	} {
+		e := openEnds(t, newProxy(t, c.options), overTCP)
+		carry(t, e.client, e.broker, join(beat, fatal), c.broker.request)
+		e.broker.Write(c.broker.response)
+		got, _ := io.ReadAll(e.client)
+		e.client.Close()
+		equal(t, name, got, response(1, beaten...))
+		if err := <-e.result; err == nil || !strings.Contains(err.Error(), "panic: bug") {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+}
