@@ -27,6 +27,12 @@
 //		err = s.Start() // returns at once
 //	}
 //
+// # Policies
+//
+// [Request.Refuse] answers any request with an error, and [Authorize] decides on the names in
+// all APIs. [Chain] combines Handlers. A function that has to wait calls [Request.Hold] or
+// [Response.Hold], and gives up when [Session.Context] ends.
+//
 // # Edits
 //
 // Options.Edits changes names, ids and records on their way. This adds a header to each
@@ -86,14 +92,19 @@
 //
 // # SASL
 //
-// Clients authenticate with the brokers, by any mechanism; Session.Principal says who
+// Clients authenticate with the brokers; Session.Principal says who
 // they are. After a SaslHandshake of version 0, only PLAIN, SCRAM, OAUTHBEARER and GSSAPI
 // are supported.
+//
+// With Kerberos (GSSAPI) a client asks for a ticket for the host that it connects to. It must
+// therefore know the proxy by the host names of the brokers, or the brokers need a principal
+// for the name of the proxy.
 //
 // # Memory
 //
 // All connections of a Proxy share Limits.Held bytes for frames that have to be held as a
-// whole. A frame takes its part as its bytes arrive, and isn't read further while there
-// is no room. If others wait, a connection that makes no progress for Limits.Idle is
-// closed. Frames below 64 KiB never wait.
+// whole, and reuse their buffers. A frame isn't read further while there is no room for it.
+// Frames wait in order, but small ones pass large ones, and those below 64 KiB never wait.
+// If others wait, a connection that makes no progress for Limits.Idle is closed. The file
+// docs/memory.md has the exact rules, and says what a function that blocks or panics costs.
 package proxy
