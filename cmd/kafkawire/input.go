@@ -8,7 +8,7 @@ import (
 	"github.com/kafkawire/kafkawire/cmd/kafkawire/internal/input"
 )
 
-const inputHelp = `FILE can hold any of these, also gzip'd or in UTF-16; "-" is standard input:
+const inputHelp = `Frames can have any of these forms. FILE can be gzip'd or in UTF-16; "-" is standard input.
 
   packets              pcap or pcapng, or what tcpdump -X prints
   JSON                 lines of "kafkawire json", of captures or of vectors; also indented, or

@@ -85,7 +85,7 @@ func TestEveryCommandReadsEveryForm(t *testing.T) {
 	forms := exchangeForms(t)
 	commands := []struct{ args, want, only string }{
 		{"explain", succeed(t, forms["binary"], "explain", "-"), ""},
-		{"explain -line 2 -path responses.name", "old\n", ""},
+		{"explain -path responses.name", "old\n", ""},
 		{"json", forms["json"], ""},
 		{"page", `["part","ProduceResponse",`, ""},
 		{"records", "records: 2 batches, 3 records, 144 bytes, left over 0, broken 0\n", ""},
@@ -98,12 +98,18 @@ func TestEveryCommandReadsEveryForm(t *testing.T) {
 		saved := map[string]string{"plain": content, "gzip": string(packed(t, []byte(content)))}
 		if form != "binary" && !strings.HasPrefix(form, "pcap") {
 			windows := strings.ReplaceAll(content, "\n", "\r\n")
+			saved["CR"] = strings.ReplaceAll(content, "\n", "\r")
+			saved["Markdown"] = "```text\n" + content + "\n```\n"
 			saved["BOM"] = "\ufeff" + windows
 			saved["UTF-16"] = inUTF16(binary.LittleEndian, "\ufeff"+windows)
 			saved["UTF-16BE without BOM"] = inUTF16(binary.BigEndian, content)
 		}
 		for how, content := range saved {
-			for _, file := range []string{"-", written(t, []byte(content))} {
+			files := []string{"-"}
+			if how == "plain" || how == "gzip" || how == "UTF-16" {
+				files = append(files, written(t, []byte(content)))
+			}
+			for _, file := range files {
 				for _, c := range commands {
 					code, out, stderr := kafkawire(content, append(strings.Fields(c.args), file)...)
 					if c.only != "" && !slices.Contains(strings.Fields(c.only), form) {

@@ -51,7 +51,7 @@ func printJSON(e *env, f *capture.Frame) error {
 		return err
 	}
 	// Growing a large line step by step would take twice the memory. Few are longer than this.
-	text, err := f.AppendJSON(slices.Grow(e.out.AvailableBuffer(), 4*min(len(f.Data), input.MaxSize/4)))
+	text, err := f.AppendJSON(slices.Grow(e.out.AvailableBuffer(), 4*min(len(f.Data), input.MaxSize/2)))
 	if err != nil {
 		return err
 	}

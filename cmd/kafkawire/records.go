@@ -19,7 +19,7 @@ snapshot). DIR is the folder of a partition, or one above it. Indexes and the br
 files are named and skipped. Files are only read, never changed. A segment can have any size,
 or up to 128 MiB if it is gzip'd or comes from a pipe.
 
-Besides a segment, ` + inputHelp + `
+` + inputHelp + `
 
 A line with the name of the file comes first, then a line per batch and per record. In
 frames, each records field has such a first line, with its API, topic and partition:
@@ -48,10 +48,10 @@ version and all fields:
 
   key=OffsetCommitKey v0 {"group":"g",...} value=OffsetCommitValue v4 {"offset":12,...}
 
-The topics are __consumer_offsets, __transaction_state, __share_group_state and
-__cluster_metadata. The folder of a segment, such as __consumer_offsets-12, says which topic
-it belongs to. If the file was copied elsewhere, use -topic. A malformed message is shown as
-bytes, with an error.
+The topics are __consumer_offsets, __transaction_state, __share_group_state,
+__remote_log_metadata and __cluster_metadata. The folder of a segment, such as
+__consumer_offsets-12, says which topic it belongs to. If the file was copied elsewhere, use
+-topic. A malformed message is shown as bytes, with an error.
 
 With -json each batch is a line, in the form of testdata/vectors/records.jsonl.gz with
 file, line or frame, API, topic and partition. A malformed batch has an "error" as well. Left over
@@ -65,7 +65,7 @@ Examples:
 
 Which group has committed which offsets:
 
-  kafkawire records /var/lib/kafka/__consumer_offsets-*/*.log | grep OffsetCommitKey`,
+  kafkawire records /var/lib/kafka/__consumer_offsets-* | grep OffsetCommitKey`,
 	define: func(fs *flag.FlagSet) func(*env, []string) error {
 		l := new(listing.Lister)
 		fs.BoolVar(&l.Count, "count", false, "print only a table of totals per file, API, topic and partition")

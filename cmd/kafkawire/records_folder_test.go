@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/binary"
 	"encoding/hex"
+	"errors"
 	"hash/crc32"
 	"os"
 	"path/filepath"
@@ -11,6 +12,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/kafkawire/kafkawire/fastcodec/layout"
 	"github.com/kafkawire/kafkawire/fastcodec/records"
 )
 
@@ -71,6 +73,15 @@ func TestOverwrittenBlockHidesNoLaterBatch(t *testing.T) {
 	}
 }
 
+func TestDamagedLengthIsFoundWhenOffsetsRepeat(t *testing.T) {
+	batch := oneBatch(t, 1, nil, []byte("value"))
+	data := bytes.Repeat(batch, 4)
+	data[len(batch)+9] = 1
+	if code, out, _ := kafkawire(string(data), "records", "-"); code != 1 || !strings.Contains(out, "records: 3 batches") {
+		t.Errorf("exit %d, %s", code, out)
+	}
+}
+
 func TestTornBatchWithABatchInItsValueIsNotDamage(t *testing.T) {
 	data := segmentBytes(t)
 	var b records.Builder
@@ -123,5 +134,20 @@ func TestStrictRefusesCompressionThatKafkaCannotRead(t *testing.T) {
 	}
 	if code, out, _ := kafkawire(string(batch), "records", "-strict", "-"); code != 1 || !strings.HasSuffix(out, "broken 1\n") {
 		t.Errorf("exit %d, %s", code, out)
+	}
+}
+
+func TestRemoteLogMetadataFolderShowsMessages(t *testing.T) {
+	dir := filepath.Join(t.TempDir(), "__remote_log_metadata-7")
+	m, err := layout.Named("RemotePartitionDeleteMetadataRecord", 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	segment := oneBatch(t, 1, nil, m.AppendSmallest([]byte{1, 2, 0}))
+	if err := errors.Join(os.Mkdir(dir, 0o755), os.WriteFile(filepath.Join(dir, "00000000000000000000.log"), segment, 0o644)); err != nil {
+		t.Fatal(err)
+	}
+	if out := succeed(t, "", "records", dir); !strings.Contains(out, `value=RemotePartitionDeleteMetadataRecord v0 {"topicIdPartition":`) {
+		t.Error(out)
 	}
 }

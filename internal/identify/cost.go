@@ -91,7 +91,7 @@ func (c *cost) Leaf(n *layout.Node) {
 		c.length(n.Value)
 	default:
 		switch code := fastcodec.ErrorCode(n.Value); {
-		case !strings.HasSuffix(n.Name, "ErrorCode") || code == 0:
+		case n.Entity() != layout.EntityErrorCode || code == 0:
 			c.number(n.Value)
 		case code == fastcodec.CodeUnsupportedVersion: // brokers refuse other requests in other ways
 			c.either(c.key == fastcodec.APIVersions, 8, 20)

@@ -50,6 +50,9 @@ func Pieces(text []byte) (pieces []Piece, err error) {
 		text = bytes.ReplaceAll(text, nbsp, []byte(" "))
 	}
 	text = bytes.TrimSpace(text)
+	if bytes.IndexByte(text, '\n') < 0 && bytes.IndexByte(text, '\r') >= 0 {
+		text = bytes.ReplaceAll(text, []byte("\r"), []byte("\n"))
+	}
 	if first, ok := firstRow(text); ok {
 		pieces, err = decodeDump(text, first)
 	} else {

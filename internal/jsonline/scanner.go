@@ -10,7 +10,8 @@ import (
 
 // Scanner splits text into JSON objects: one per line, indented ones, or the elements of arrays.
 // It doesn't validate them. A line that is cut or isn't JSON is returned like an object, so that
-// it hides none of the following ones.
+// it hides none of the following ones. Lines with comments or Markdown fences between objects are
+// skipped.
 type Scanner struct {
 	R   *bufio.Reader
 	Max int // bytes of an object, with the space before it
@@ -40,10 +41,22 @@ func (s *Scanner) Next() ([]byte, error) {
 	return bytes.TrimSpace(s.text), nil
 }
 
+// readByte returns the next byte, with a newline in place of a carriage return that stands alone.
+func (s *Scanner) readByte() (byte, error) {
+	c, err := s.R.ReadByte()
+	if c == '\r' {
+		if next, _ := s.R.Peek(1); string(next) != "\n" && string(next) != "\r" {
+			c = '\n'
+		}
+	}
+	return c, err
+}
+
 // skip reads up to the first byte of an object.
 func (s *Scanner) skip() error {
+	comment := false
 	for range s.Max {
-		c, err := s.R.ReadByte()
+		c, err := s.readByte()
 		switch {
 		case err == io.EOF && s.inArray:
 			return errors.New("bad JSON: the array ends early")
@@ -51,14 +64,20 @@ func (s *Scanner) skip() error {
 			return err
 		case c == '\n':
 			s.lines++
+			comment = false
+		case comment:
 		case c == ' ' || c == '\t' || c == '\r' || c == ',' && s.inArray:
 		case c == '[' && !s.inArray && (s.objects == 0 || s.loose):
 			s.inArray, s.loose = true, true
 		case c == ']' && s.inArray:
 			s.inArray = false
 		default:
-			s.Line = s.lines + 1
-			return s.R.UnreadByte()
+			_ = s.R.UnreadByte()
+			next, _ := s.R.Peek(2)
+			if comment = string(next) == "//" || string(next) == "# " || string(next) == "``"; !comment {
+				s.Line = s.lines + 1
+				return nil
+			}
 		}
 	}
 	return fmt.Errorf("more than %d MiB of blank lines", s.Max>>20)
@@ -69,7 +88,7 @@ func (s *Scanner) object() error {
 	s.text = s.text[:0]
 	depth, quoted, escaped := 0, false, false
 	for len(s.text) < s.Max {
-		c, err := s.R.ReadByte()
+		c, err := s.readByte()
 		if err != nil {
 			return err
 		}

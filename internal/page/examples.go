@@ -156,15 +156,11 @@ func (x example) value(f *schema.Field, given any) any {
 	return x.invent(f)
 }
 
-// invented has values by the end of a field's name, in upper or lower case.
+// invented has values that look natural, by the end of a field's name, in upper or lower case.
 var invented = []struct {
 	name  string
 	value any
 }{
-	{"ErrorCode", 0},
-	{"ErrorMessage", ""},
-	{"ThrottleTimeMs", 0},
-	{"RequestApiKey", fastcodec.Metadata},
 	{"RequestApiVersion", 12},
 	{"CorrelationId", 7},
 	{"ClientId", "my-app"},
@@ -188,6 +184,14 @@ var invented = []struct {
 
 // invent returns a value for a field.
 func (x example) invent(f *schema.Field) any {
+	switch f.Role {
+	case schema.RoleErrorCode, schema.RoleThrottleTime:
+		return 0
+	case schema.RoleErrorMessage:
+		return ""
+	case schema.RoleAPIKey:
+		return fastcodec.Metadata
+	}
 	isText := f.Type == schema.String
 	for _, e := range f.Entities {
 		if e.Kind == "topic" && isText && e.Condition == "" {

@@ -66,7 +66,7 @@ func (d *data) tree(nodes []layout.Node) [][]any {
 		all[i] = []any{d.Labels.number([3]string{class(n, inHeader), name, n.Type}), n.Depth, at, n.Size, n.LengthSize, text}
 		if meaning := n.Meaning(); meaning != "" {
 			all[i] = append(all[i], meaning)
-			if strings.HasSuffix(n.Name, "ErrorCode") {
+			if n.Entity() == layout.EntityErrorCode {
 				d.Errors[meaning] = fastcodec.ErrorCode(n.Value).Description()
 			}
 		}

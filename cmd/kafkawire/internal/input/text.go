@@ -52,14 +52,21 @@ func (in *Input) toUTF8() error {
 }
 
 // isJSON reports whether the beginning of a text has JSON objects, and not a list of bytes in
-// braces. The first line can be damaged.
+// braces. Comments or damaged lines can precede them.
 func isJSON(text []byte) bool {
 	const space = " \t\r\n"
-	if rest, ok := bytes.CutPrefix(bytes.TrimLeft(text, space+"["), []byte("{")); ok {
-		rest = bytes.TrimLeft(rest, space)
+	rest := bytes.TrimLeft(text, space+"[")
+	if len(rest) == 0 || rest[0] == '{' || rest[0] == ']' {
+		rest = bytes.TrimLeft(rest, space+"{")
 		return len(rest) == 0 || !bytes.ContainsAny(rest[:1], "0123456789-(/")
 	}
-	return bytes.Contains(text, []byte("\n{\"")) || len(bytes.Trim(text, space+"[]")) == 0
+	for len(rest) > 0 {
+		_, rest, _ = bytes.Cut(rest, []byte("\n"))
+		if after, ok := bytes.CutPrefix(bytes.TrimLeft(rest, " \t["), []byte("{")); ok && bytes.HasPrefix(bytes.TrimLeft(after, space), []byte(`"`)) {
+			return true
+		}
+	}
+	return false
 }
 
 // decode replaces a text by the bytes that it stands for. Dumps of several packets become a packet

@@ -1,6 +1,7 @@
 package listing
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -46,36 +47,46 @@ func (d *damage) checkOffset(b records.Batch, pos int) error {
 // extent returns the number of bytes to skip for a batch at pos that isn't intact. size is what it
 // claims, or 0 if that is impossible. The result is 0 if the segment just ends within it.
 func (d *damage) extent(pos, size int) int {
+	rest := d.data[pos:]
 	if d.found <= pos {
-		for d.found = pos + 1; d.found < len(d.data) && !d.isIntact(d.data[d.found:]); {
-			d.found++
-		}
+		d.found = pos + d.search(rest, size)
 	}
-	rest := d.data[pos:d.found]
-	switch {
-	case size > 0 && size < len(rest) && isHeader(rest[size:]): // the following batch is damaged too
-		return size
-	case d.found < len(d.data):
-		return len(rest)
-	case len(rest) >= records.BatchHeaderSize && crc32.Checksum(rest[atAttributes:], crc32.MakeTable(crc32.Castagnoli)) == binary.BigEndian.Uint32(rest[atCRC:]):
-		return len(rest) // the last batch is whole, but for its length
+	if n := d.found - pos; n <= len(rest) && (size == 0 || size >= n || !isHeader(rest[size:])) {
+		return n
 	}
-	return size
+	return size // the following batch is damaged too, or there is none
 }
 
-// isIntact reports whether b begins with a later batch of the segment. Batches that are nested in
-// records have other offsets.
-func (d *damage) isIntact(b []byte) bool {
-	if !isHeader(b) || int64(binary.BigEndian.Uint64(b)) < max(d.next, 1) {
-		return false
+// search returns where the batch at the start of b really ends, or the next intact one begins. The
+// result exceeds len(b) if there is no such place.
+func (d *damage) search(b []byte, size int) int {
+	// Records can contain batches. Within what a header claims, only later offsets count.
+	claimed := 0
+	if isHeader(b) {
+		claimed = cmp.Or(size, len(b))
 	}
-	batch, err := records.ParseBatch(b)
-	// Data can be made of headers that all claim the rest of it. The search gives up at some point.
-	if err != nil || d.checked > 8*int64(len(d.data)) || batch.CheckCRC() == nil {
-		return err == nil
+	sum, summed := uint32(0), atAttributes
+	for i := 1; i <= len(b); i++ {
+		if i < len(b) && !isHeader(b[i:]) {
+			continue
+		}
+		if i >= records.BatchHeaderSize {
+			sum, summed = crc32.Update(sum, crc32.MakeTable(crc32.Castagnoli), b[summed:i]), i
+			if sum == binary.BigEndian.Uint32(b[atCRC:]) {
+				return i // only its length is wrong
+			}
+		}
+		batch, err := records.ParseBatch(b[i:])
+		if err != nil || i < claimed && batch.BaseOffset() < max(d.next, 1) {
+			continue
+		}
+		// Data can consist of headers that all claim the rest of it, so the work is limited.
+		if d.checked > 8*int64(len(d.data)) || batch.CheckCRC() == nil {
+			return i
+		}
+		d.checked += int64(batch.Size())
 	}
-	d.checked += int64(batch.Size())
-	return false
+	return len(b) + 1
 }
 
 // isHeader reports whether the fields at the start of b agree with each other as a batch's do.

@@ -85,24 +85,17 @@ func (f *recordsFinder) Open(n *layout.Node) {
 func (f *recordsFinder) Close(*layout.Node) {}
 
 func (f *recordsFinder) Leaf(n *layout.Node) {
-	switch n.Kind {
-	case layout.String:
-		if n.Name == "Name" || n.Name == "Topic" {
-			f.topic, f.depth = n.Content[:min(len(n.Content), 249)], n.Depth // Kafka has no longer names
-		}
-	case layout.UUID:
-		if n.Name == "TopicId" {
-			f.id, _ = fastcodec.ConsumeUUID(n.Content)
-			f.depth = n.Depth
-			f.names.Learn(f.topic, f.id)
-		}
-	case layout.Int32:
-		if n.Name == "Index" || n.Name == "PartitionIndex" {
-			f.partition = int(n.Value)
-		}
-	case layout.Records:
-		if len(n.Content) > 0 {
-			f.found(show.Printable(f.names.Name(f.topic, f.id)), f.partition, n)
-		}
+	switch n.Entity() {
+	case layout.EntityTopic:
+		f.topic, f.depth = n.Content[:min(len(n.Content), 249)], n.Depth // Kafka has no longer names
+	case layout.EntityTopicID:
+		f.id, _ = fastcodec.ConsumeUUID(n.Content)
+		f.depth = n.Depth
+		f.names.Learn(f.topic, f.id)
+	case layout.EntityPartition:
+		f.partition = int(n.Value)
+	}
+	if n.Kind == layout.Records && len(n.Content) > 0 {
+		f.found(show.Printable(f.names.Name(f.topic, f.id)), f.partition, n)
 	}
 }
