@@ -19,6 +19,7 @@ import (
 	"testing"
 
 	"github.com/kafkawire/kafkawire/fastcodec/records"
+	"github.com/kafkawire/kafkawire/internal/testenv"
 	"github.com/kafkawire/kafkawire/internal/verify"
 )
 
@@ -283,6 +284,7 @@ func TestRecordsProgress(t *testing.T) {
 // TestRecordsDamaged: whatever is in a segment, the list ends with the count, and no
 // byte is lost: whole batches, broken ones and what is left over.
 func TestRecordsDamaged(t *testing.T) {
+	testenv.Load(t)
 	data := segmentBytes(t)
 	r := rand.New(rand.NewPCG(5, 6))
 	for range 300 {

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/kafkawire/kafkawire/internal/conform"
+	"github.com/kafkawire/kafkawire/internal/testenv"
 )
 
 func recorded(t *testing.T) []conform.Capture {
@@ -59,6 +60,7 @@ func TestWithoutSize(t *testing.T) {
 
 // TestDamagedFrames: what can be read is shown, then what is wrong.
 func TestDamagedFrames(t *testing.T) {
+	testenv.Load(t)
 	long(t)
 	random := rand.New(rand.NewPCG(1, 2))
 	all := recorded(t)

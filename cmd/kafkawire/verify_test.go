@@ -232,6 +232,7 @@ func TestDamagedVectorsFail(t *testing.T) {
 // TestDamagedVerdictsFail: verify notices a change of a verdict, of the values that Kafka read, of the
 // number of trailing bytes, and of what Kafka wrote.
 func TestDamagedVerdictsFail(t *testing.T) {
+	testenv.Load(t)
 	long(t)
 	for _, text := range sampled(t, vectorsDir+"verdicts.jsonl.gz", 211) {
 		m := members(t, text)
