@@ -114,6 +114,16 @@ func TestRefusedNamesOfAllVectorsReachNeitherBrokerNorLists(t *testing.T) {
 	}
 }
 
+func TestVeryManyRefusedNamesRefuseTheWholeRequest(t *testing.T) {
+	c := newTrial(t, newProxy(t, Options{Handler: denying()}))
+	for n, forwarded := range map[int]int{deniedMost: 1, deniedMost + 1: 0} {
+		req := deletetopics.RequestData{TopicNames: append(slices.Repeat([][]byte{[]byte("secret")}, n), []byte("a"))}
+		if got := c.ask(fastcodec.DeleteTopics, 5, &req).results(); len(got) != n+1 || len(c.seen) != forwarded {
+			t.Errorf("%d refused: %d results, %d requests at the broker", n, len(got), len(c.seen))
+		}
+	}
+}
+
 func TestResultsWithoutNamesKeepTheOrderOfTheRequest(t *testing.T) {
 	var req createacls.RequestData
 	for i, name := range []string{"secret", "a", "secret", "secret", "b", "*", "secret"} {
@@ -149,8 +159,8 @@ func TestIDThatBecomesKnownDuringAHoldStaysHidden(t *testing.T) {
 func TestRefusedMetadataHasBrokersAndNoOtherTopics(t *testing.T) {
 	refuses := handle(AnyAPI, func(r *Request) { r.Refuse(fastcodec.CodeTopicAuthorizationFailed, "") })
 	for _, h := range []*Handler{denying(), refuses} {
+		c := newTrial(t, newProxy(t, Options{Handler: h}))
 		for version := int16(0); fastcodec.Metadata.HasVersion(version); version++ {
-			c := newTrial(t, newProxy(t, Options{Handler: h}))
 			c.broker = func(parcel) []byte {
 				resp := metadata.NewResponseData()
 				resp.Brokers, resp.Topics = []metadata.ResponseBrokerData{{Host: []byte("broker")}}, []metadata.ResponseTopicData{metadata.NewResponseTopicData()}
@@ -172,6 +182,8 @@ func TestRefuseAnswersOrEndsTheConnection(t *testing.T) {
 	if got.wantResults("a=44"); !bytes.Contains(got.body, []byte("not today")) {
 		t.Errorf("no message in %q", got.body)
 	}
+	c.ask(fastcodec.Fetch, 12, fetchIn(9, 1)).wantResults("=70")
+	c.ask(fastcodec.Fetch, 12, fetchIn(0, 0, ownID)).wantResults("=44") // no outer code
 	unacknowledged := produceTo(t, ownID)
 	unacknowledged.Acks = 0
 	if c.try(fastcodec.Produce, 13, unacknowledged); !errors.Is(c.err, ErrRefused) || len(c.seen) > 0 {

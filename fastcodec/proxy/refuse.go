@@ -8,6 +8,7 @@ import (
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/partial"
+	refusals "github.com/kafkawire/kafkawire/fastcodec/internal/refusal"
 	"github.com/kafkawire/kafkawire/fastcodec/layout"
 )
 
@@ -15,10 +16,16 @@ import (
 // place for one. If no field can carry the code, the connection ends: see [layout.AppendRefusal].
 //
 // Clients ignore a Metadata response without brokers. So a request for some topics is forwarded
-// without them, and the client gets the code for each.
+// without them, and the client gets the code for each. A Fetch in a session first makes the client
+// begin a new one.
 func (r *Request) Refuse(code fastcodec.ErrorCode, message string) {
 	r.decide(passes, nil, nil)
-	if r.denied = nil; r.Key() == fastcodec.Metadata && !r.session.proxy.alone {
+	r.denied = nil
+	if _, epoch, _ := r.fetchSession(); r.Key() == fastcodec.Fetch && epoch > 0 {
+		r.withoutSession() // the next request names all partitions, which can then carry the code
+		return
+	}
+	if r.Key() == fastcodec.Metadata && !r.session.proxy.alone {
 		if r.RefuseNames(func(layout.Name) fastcodec.ErrorCode { return code }); len(r.denied) > 0 {
 			return
 		}
@@ -27,6 +34,12 @@ func (r *Request) Refuse(code fastcodec.ErrorCode, message string) {
 }
 
 func (r *Request) refuseAll(code fastcodec.ErrorCode, message string) {
+	if r.Key() == fastcodec.Fetch { // after an outer code, Java's consumer repeats the request at once
+		if body, err := refusals.AppendElements(nil, r.Key(), r.Version(), r.body, code, message); err == nil {
+			r.Answer((*fastcodec.Raw)(&body))
+			return
+		}
+	}
 	body, err := layout.AppendRefusal(nil, r.Key(), r.Version(), r.body, code, message)
 	if err != nil {
 		r.Close(fmt.Errorf("%w with %v %q: %w", ErrRefused, code, message, err))

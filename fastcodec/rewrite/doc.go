@@ -69,6 +69,7 @@
 //     Envelope.
 //   - Values of configs, such as advertised.listeners and controller.quorum.voters in the
 //     response of DescribeConfigs.
+//   - The topic __cluster_metadata in DescribeQuorum.
 //   - Topic ids, client ids, member ids, instance ids, metadata of committed offsets, and
 //     names in error messages.
 //

@@ -76,10 +76,17 @@ func (e *editor) names(b []byte, o *message.Op, off int) int {
 	return off
 }
 
+// metadataLog is the only topic that DescribeQuorum can ask about. It belongs to no tenant, and
+// clients retry for a minute if the broker gets another name.
+const metadataLog = "__cluster_metadata"
+
 // replace edits the name src[start:end], whose length begins at off. It returns end or
 // hidden.
 func (e *editor) replace(o *message.Op, r *rule, off, start, end int) int {
 	old := e.src[start:end:end]
+	if e.plan.key == fastcodec.DescribeQuorum && string(old) == metadataLog {
+		return end
+	}
 	name, action := e.rewriter.names[r.name](old, e.scratch(off, len(old)))
 	if action != Replace || len(name) > fastcodec.MaxString {
 		return e.settle(r, off, end, action)

@@ -132,7 +132,7 @@ func (e *editor) test(b []byte, ed *edit, off int) (r *rule, ok bool) {
 		}
 	}
 	if ed.anyType != nil && e.holds(b, ed.anyType) == yes {
-		e.fail(off, errWide, "a filter for one resource type")
+		e.fail(off, errWide, "a filter with one resource type and a name")
 		return nil, false
 	}
 	return nil, true

@@ -169,6 +169,19 @@ func TestRequestsForMoreThanTheirNamesAreRefusedWithACode(t *testing.T) {
 	}
 }
 
+func TestMetadataLogKeepsItsNameOnlyInDescribeQuorum(t *testing.T) {
+	r := compiled(t, tenantA, false)
+	for key, kept := range map[fastcodec.APIKey]bool{fastcodec.DescribeQuorum: true, fastcodec.DeleteRecords: false} {
+		for _, response := range []bool{false, true} {
+			_, version, _ := key.Versions()
+			in := smallestWith(key, response, `ame":""`, `ame":"__cluster_metadata"`)
+			if got, err := exchange(t, r, key, version, response, &Context{}, in); err != nil || (got == in) != kept {
+				t.Errorf("%v: %s, %v", key, got, err)
+			}
+		}
+	}
+}
+
 func TestCursorAtAHiddenTopicContinuesTheListWithoutShowingIt(t *testing.T) {
 	cursorOf := func(r *Rewriter, response bool, name string) string {
 		t.Helper()

@@ -1,0 +1,96 @@
+// Hidden topic ids: a client that may not see a topic by name must neither see nor reach it by
+// its id.
+
+package proxy
+
+import (
+	"crypto/sha256"
+	"slices"
+
+	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/internal/partial"
+	"github.com/kafkawire/kafkawire/fastcodec/layout"
+)
+
+// substitute returns an id that no topic has, always the same for the same id.
+func (p *Proxy) substitute(id fastcodec.UUID) fastcodec.UUID {
+	sum := sha256.Sum256(fastcodec.AppendUUID(slices.Clip(p.secret), id))
+	id, _ = fastcodec.ConsumeUUID(sum[:])
+	return id
+}
+
+// hideTopics replaces the ids that checkTopics has noted by substitutes. The broker then
+// answers that the topics don't exist.
+func (s *Session) hideTopics(frame []byte) error {
+	h, body, err := fastcodec.ParseRequest(frame[fastcodec.SizePrefix:])
+	if err != nil {
+		return err
+	}
+	if len(s.ids.substitutes) > unknownMost {
+		return errManyTopics
+	}
+	if s.ids.substitutes == nil {
+		s.ids.substitutes = make(map[fastcodec.UUID]fastcodec.UUID)
+	}
+	return eachTopicID(body, h.Key(), false, h.Version(), func(id fastcodec.UUID, b []byte) {
+		if s.ids.hide[id] {
+			instead := s.proxy.substitute(id)
+			s.ids.substitutes[instead] = id
+			fastcodec.AppendUUID(b[:0], instead)
+		}
+	})
+}
+
+// showsTopics reports whether the response to e may have substitutes.
+func (s *Session) showsTopics(e *entry) bool {
+	return len(s.ids.substitutes) > 0 && has(e.key(), true, e.version(), layout.EntityTopicID)
+}
+
+// showTopics returns a response with the ids that hideTopics replaced, or nil if there are none.
+func (s *Session) showTopics(e *entry, frame []byte) ([]byte, error) {
+	if !s.showsTopics(e) {
+		return nil, nil
+	}
+	frame = s.responses.keep(append(s.responses.room(len(frame)), frame...))
+	_, body, err := fastcodec.ParseResponse(frame[fastcodec.SizePrefix:], e.key(), e.version())
+	if err != nil {
+		return nil, err
+	}
+	return frame, eachTopicID(body, e.key(), true, e.version(), func(id fastcodec.UUID, b []byte) {
+		if was, ok := s.ids.substitutes[id]; ok {
+			fastcodec.AppendUUID(b[:0], was)
+		}
+	})
+}
+
+// filtersTopics reports whether the response to e may have hidden topics by id only, which the
+// Rewriter can't tell.
+func (s *Session) filtersTopics(e *entry) bool {
+	return s.edits().topics.Response != nil && !repeatsNames(e.key()) &&
+		has(e.key(), true, e.version(), layout.EntityTopicID) && !has(e.key(), true, e.version(), layout.EntityTopic)
+}
+
+// filterTopics returns a response without the ids of hidden topics, or nil if it has none.
+func (s *Session) filterTopics(e *entry, frame []byte) ([]byte, error) {
+	if !s.filtersTopics(e) {
+		return nil, nil
+	}
+	return s.responses.withoutNames(frame, e.key(), e.version(), func(n layout.Name) bool {
+		if !onlyID(n) {
+			return false
+		}
+		name, known := s.topicText(n.ID)
+		return name == nil && (known || s.hidesUnknown(e.key(), n.ID, n.ID))
+	})
+}
+
+// hidesUnknown reports whether an id without a known name is left out of a response. It is if
+// offsets or records come with it, unless they are only the error for the substitute sent. An
+// assignment keeps it: the topic may be new, and the id alone reaches nothing.
+func (s *Session) hidesUnknown(key fastcodec.APIKey, id, sent fastcodec.UUID) bool {
+	if _, ok := s.ids.substitutes[sent]; ok || !partial.OnlyLists(key) && !fetches(key) {
+		return false
+	}
+	s.ids.miss(id)
+	return true
+}
