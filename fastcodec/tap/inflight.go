@@ -6,9 +6,10 @@ import "github.com/kafkawire/kafkawire/fastcodec"
 
 // entry is a request or SASL token that waits for its response.
 type entry struct {
-	head  uint64 // what the request begins with: key, version, correlation id
-	token bool   // it is a SASL token without a header
-	login []byte // what the client sent to authenticate, or nil
+	head   uint64 // what the request begins with: key, version, correlation id
+	token  bool   // it is a SASL token without a header
+	inStep bool   // it directly follows the preceding entry
+	login  []byte // what the client sent to authenticate, or nil
 }
 
 func (e *entry) key() fastcodec.APIKey { return fastcodec.APIKey(e.head >> 48) }
@@ -27,6 +28,16 @@ const maxIdleEntries = 256
 func (q *inflight) len() int        { return len(q.entries) - q.oldest }
 func (q *inflight) front() *entry   { return q.at(0) }
 func (q *inflight) at(i int) *entry { return &q.entries[q.oldest+i] }
+
+// index returns the position of the oldest request with a correlation id, or -1.
+func (q *inflight) index(id int32) int {
+	for i := range q.len() {
+		if e := q.at(i); !e.token && e.correlation() == id {
+			return i
+		}
+	}
+	return -1
+}
 
 // push adds an entry and returns it.
 func (q *inflight) push(head uint64, token bool) *entry {

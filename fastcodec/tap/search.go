@@ -265,6 +265,9 @@ const (
 
 // find skips the bytes before the next frame. It returns false if it hasn't found one yet.
 func (t *Tap) find(s *side) bool {
+	if t.Broken && t.fillsSegment(s) {
+		return t.resume(s, &chain{})
+	}
 	f, right, wait := &s.search, false, false // right: an earlier chain looks so
 	for i := 0; i < len(f.chains) && !wait; i++ {
 		c := &f.chains[i]
@@ -316,24 +319,35 @@ func (t *Tap) find(s *side) bool {
 // resume ends a search at the start of a chain.
 func (t *Tap) resume(s *side, c *chain) bool {
 	s.discard(c.start)
-	s.need, s.synced, s.search = 0, true, search{}
+	s.need, s.synced, s.unsure, s.search = 0, true, true, search{}
 	if s == &t.broker {
 		t.lastID = idAt(s.b) - 1
 	}
 	return true
 }
 
-// salvage takes responses that were probably found, when none can follow to confirm them.
-func (t *Tap) salvage() {
-	s := &t.broker
+// salvage accepts frames that were probably found, when none can follow to confirm them. It reports
+// whether there are requests to show now.
+func (t *Tap) salvage(s *side) bool {
 	for _, c := range s.search.chains {
-		if c.frames > 0 && (t.ended && c.next == len(s.b) || c.start == 0 && !s.search.moved) {
+		switch first := c.start == 0 && !s.search.moved; {
+		case c.frames == 0 || !first && !(t.ended && c.next == len(s.b)):
+		case s == &t.broker:
 			s.discard(c.start)
-			t.early.push(s.take(c.next-c.start), c.frames)
-			return
+			for range c.frames {
+				t.early.push(s)
+			}
+			s.search = search{}
+			return false
+		case !isZeros(s.b[c.start:]):
+			return t.resume(s, &c)
 		}
 	}
+	return false
 }
+
+// isZeros reports whether a request is Produce v0, which any run of zeros resembles.
+func isZeros(frame []byte) bool { return binary.BigEndian.Uint32(frame[fastcodec.SizePrefix:]) == 0 }
 
 // follow follows a chain as far as the bytes reach.
 func (t *Tap) follow(s *side, c *chain) guess {

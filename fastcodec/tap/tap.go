@@ -39,6 +39,10 @@ type Tap struct {
 	// MaxFrame is the size of the largest frame to hold and show; 0 means 100 MiB. Larger
 	// ones are skipped. Set it before the first use.
 	MaxFrame int
+	// Broken makes the Tap also show frames that are malformed, cut, or have a wrong correlation
+	// id; see [Message.Err]. It then trusts the sizes of frames, so all gaps must be reported.
+	// Set it before the first use.
+	Broken bool
 
 	client, broker side
 	inflight       inflight // requests that wait for their responses
@@ -58,6 +62,9 @@ type Tap struct {
 	lost, unknown int
 	found         bool
 	payload       []byte // of that response; nil if it is the oldest that was early
+	offset        int64  // of its frame
+	size          int
+	fault         error
 }
 
 // Message is a request or response that a Tap shows. It is valid until the next iteration,
@@ -73,6 +80,18 @@ type Message struct {
 	Size          int    // of the frame in bytes, with its size prefix; 0 if Lost is set
 	Payload       []byte // the frame without its size prefix; nil if Lost is set
 	Body          []byte // what follows the header in Payload
+
+	// Offset is the number of bytes that the sender has sent before the frame: those that were
+	// passed in or reported as missing. It finds the segment of a message that is shown late.
+	Offset int64
+	// Err says what is wrong with the frame. It is always nil unless [Tap.Broken] is set.
+	//
+	//   - A malformed frame has a [*fastcodec.Error]. Body is nil if the header is malformed.
+	//   - A frame that is cut by a gap or by the end has [io.ErrUnexpectedEOF]. Payload and Body
+	//     hold the bytes before the cut, and Size is what the size prefix claims.
+	//   - A response with a wrong correlation id has another error. Key, Version and
+	//     CorrelationID are those of the request whose turn it was.
+	Err error
 }
 
 // Principal is who a client is, as far as its connection tells. It is the zero value if
@@ -136,7 +155,10 @@ func (t *Tap) LostFromBroker(n int) { t.broker.lose(n) }
 // Begin says that what follows are the first bytes of the connection. Without it, a Tap shows
 // the first frames only when it is sure that they are frames. For clients without a client id,
 // that can take three requests.
-func (t *Tap) Begin() { t.client.synced, t.broker.synced = true, true }
+func (t *Tap) Begin() {
+	t.client.synced, t.broker.synced = true, true
+	t.client.inStep, t.broker.inStep = true, true
+}
 
 // Incomplete returns the beginning of a request whose end wasn't passed in yet, with its size
 // prefix. It is empty if there is none. It is valid until more is passed in.
@@ -175,91 +197,6 @@ const (
 	// loginMost is the largest token or SASL request to keep until its response is there.
 	loginMost = 64 << 10
 )
-
-// side is one direction of the connection.
-type side struct {
-	backlog
-	need    int  // bytes that the backlog must have before it is worth a look
-	skip    int  // bytes to skip: the rest of a frame that isn't shown
-	synced  bool // the backlog begins with a frame; if not, search looks for one
-	search  search
-	skipped int64 // in total
-
-	gap     bool   // bytes are missing after the backlog
-	missing int    // how many, or 0 if that isn't known
-	after   []byte // what follows them
-}
-
-// add takes a segment.
-func (s *side) add(segment []byte) {
-	n := min(s.skip, len(segment))
-	s.skip -= n
-	s.skipped += int64(n)
-	s.backlog.add(segment[n:])
-}
-
-// lose notes that bytes are missing after the backlog.
-func (s *side) lose(n int) {
-	if !s.synced {
-		s.need = 0 // the search has to end
-	}
-	if n = max(n, 0); !s.gap {
-		s.gap, s.missing = true, n
-	} else if s.missing > 0 && n > 0 {
-		s.missing += n
-	} else {
-		s.missing = 0
-	}
-	s.skipped += int64(n)
-}
-
-// discard skips the first n bytes of the backlog.
-func (s *side) discard(n int) {
-	s.take(n)
-	s.skipped += int64(n)
-}
-
-// takeFrame takes the first frame, which ends at end.
-func (s *side) takeFrame(end int) []byte {
-	s.need = 0
-	return s.take(end)
-}
-
-// ready reports whether the backlog is worth a look.
-func (s *side) ready() bool { return len(s.b) > 0 && len(s.b) >= s.need }
-
-// skipFrame skips the first frame, which ends at end. The rest of it may follow.
-func (s *side) skipFrame(end int) {
-	n := min(end, len(s.b))
-	s.skip, s.need = end-n, 0
-	s.discard(n)
-}
-
-// early holds responses that were passed in before their requests: whole frames in a row.
-type early struct {
-	backlog
-	n int
-}
-
-// push adds n frames.
-func (e *early) push(frames []byte, n int) {
-	e.append(frames)
-	e.n += n
-}
-
-// pop removes the oldest frame and returns its payload.
-func (e *early) pop() []byte {
-	e.n--
-	payload, rest := cutFrame(e.b)
-	e.b = rest
-	return payload
-}
-
-// cutFrame splits frames that are known to be whole.
-func cutFrame(b []byte) (payload, rest []byte) {
-	end := fastcodec.SizePrefix + int(binary.BigEndian.Uint32(b))
-	return b[fastcodec.SizePrefix:end:end], b[end:]
-}
 
 // maxEnd returns the largest end of a frame to show.
 func (t *Tap) maxEnd() int {
@@ -319,13 +256,14 @@ func (t *Tap) cross(s *side) bool {
 	if !s.gap {
 		return false
 	}
+	if t.salvage(s) || t.Broken && t.showCut(s) {
+		return true
+	}
 	left := s.skip // bytes of the last frame that are missing or follow the gap
 	if s.synced && len(s.b) >= fastcodec.SizePrefix {
-		left = fastcodec.SizePrefix + int(binary.BigEndian.Uint32(s.b)) - len(s.b)
+		left = frameEnd(s.b) - len(s.b)
 	}
-	if s == &t.broker {
-		t.salvage()
-	} else if s.synced && len(s.b) >= frameFixed && !t.ended {
+	if s == &t.client && s.synced && len(s.b) >= frameFixed && !t.ended {
 		if _, g := t.requestAt(s.b); g != noFrame {
 			t.sent(s.b[fastcodec.SizePrefix:], nil) // its response can still be read
 		}
@@ -336,7 +274,8 @@ func (t *Tap) cross(s *side) bool {
 		s.skip, s.synced = 0, false
 	}
 	after := s.after
-	s.gap, s.missing, s.after = false, 0, nil
+	s.passed += s.told
+	s.gap, s.missing, s.told, s.after, s.inStep = false, 0, 0, nil, false
 	s.add(after)
 	return true
 }
@@ -351,19 +290,26 @@ func (t *Tap) settle() bool {
 		}
 	case t.unknown > 0:
 		t.unknown--
-		payload := t.early.pop()
-		t.show(Message{Response: true, Key: fastcodec.NoAPI, CorrelationID: int32(binary.BigEndian.Uint32(payload)), ClientID: t.clientID, Size: fastcodec.SizePrefix + len(payload), Payload: payload, Body: payload[responseFixed:]})
+		payload, offset := t.early.pop()
+		t.showUnmatched(payload, fastcodec.SizePrefix+len(payload), offset, nil)
 	case t.found:
 		payload := t.payload
 		if payload == nil {
-			payload = t.early.pop()
+			payload, t.offset = t.early.pop()
+			t.size = fastcodec.SizePrefix + len(payload)
 		}
-		t.found, t.payload = false, nil
 		t.pair(t.inflight.pop(), payload)
+		t.found, t.payload, t.fault = false, nil, nil
 	default:
 		return false
 	}
 	return true
+}
+
+// showUnmatched shows a response whose request wasn't seen.
+func (t *Tap) showUnmatched(payload []byte, size int, offset int64, err error) {
+	t.show(Message{Response: true, Key: fastcodec.NoAPI, CorrelationID: int32(binary.BigEndian.Uint32(payload)), ClientID: t.clientID,
+		Size: size, Payload: payload, Body: payload[responseFixed:], Offset: offset, Err: err})
 }
 
 // pair shows the response to a request.
@@ -377,11 +323,12 @@ func (t *Tap) pair(e *entry, payload []byte) {
 	}
 	key, version := e.key(), e.version()
 	_, body, _ := fastcodec.ParseResponse(payload, key, version)
-	if e.login != nil {
+	if e.login != nil && t.fault == nil {
 		t.auth.Request(key, version, e.login)
 		t.auth.Response(key, version, body)
 	}
-	t.show(Message{Response: true, Key: key, Version: bodyVersion(key, version, body), CorrelationID: e.correlation(), ClientID: t.clientID, Size: fastcodec.SizePrefix + len(payload), Payload: payload, Body: body})
+	t.show(Message{Response: true, Key: key, Version: bodyVersion(key, version, body), CorrelationID: e.correlation(), ClientID: t.clientID,
+		Size: t.size, Payload: payload, Body: body, Offset: t.offset, Err: t.fault})
 }
 
 // request takes the next frame of the client, and shows it if it is a request.
@@ -395,8 +342,11 @@ func (t *Tap) request() bool {
 	if bare {
 		end, g = tokenAt(s.b)
 	}
+	doubtful := g == noFrame || g == partly && end > doubtMost && !t.looksRight(s, s.b, end)
 	switch {
-	case g == noFrame, g == partly && end > doubtMost && !t.looksRight(s, s.b, end):
+	case doubtful && t.Broken && t.mayBeRequest(s.b):
+		return t.brokenRequest()
+	case doubtful:
 		s.synced = false
 	case end > t.maxEnd() && !bare:
 		t.sent(s.b[fastcodec.SizePrefix:], nil)
@@ -409,23 +359,32 @@ func (t *Tap) request() bool {
 			t.wait(0, true, payload)
 		}
 	default:
-		payload := s.takeFrame(end)[fastcodec.SizePrefix:]
-		h, body, _ := fastcodec.ParseRequest(payload)
-		if id := h.ClientID(); id != nil && string(id) != t.clientID {
-			t.clientID = string(id)
-		}
-		t.asked = true
-		t.sent(payload, body)
-		t.show(Message{Request: true, Key: h.Key(), Version: h.Version(), CorrelationID: h.CorrelationID(), ClientID: t.clientID, Size: end, Payload: payload, Body: body})
+		t.showRequest(end, nil)
 	}
 	return true
+}
+
+// showRequest takes the client's first frame, which ends at end, and shows it.
+func (t *Tap) showRequest(end int, err error) {
+	offset := t.client.offset()
+	payload := t.client.takePayload(end)
+	_, body, _ := fastcodec.ParseRequest(payload)
+	if _, _, _, id, _ := fastcodec.PeekRequest(payload); id != nil && string(id) != t.clientID {
+		t.clientID = string(id)
+	}
+	t.asked = true
+	t.sent(payload, body)
+	e := entry{head: binary.BigEndian.Uint64(payload)}
+	t.show(Message{Request: true, Key: e.key(), Version: e.version(), CorrelationID: e.correlation(), ClientID: t.clientID,
+		Size: end, Payload: payload, Body: body, Offset: offset, Err: err})
 }
 
 // sent notes a request. body is nil if only the beginning of payload was seen.
 func (t *Tap) sent(payload, body []byte) {
 	key, version, _, _, _ := fastcodec.PeekRequest(payload)
 	if acks, ok := fastcodec.PeekProduceAcks(payload); ok && acks == 0 {
-		return // no response follows
+		t.client.inStep = false // no response should follow, but a faulty broker sends one
+		return
 	}
 	t.tokens = key == fastcodec.SaslHandshake && version == 0
 	if key != fastcodec.SaslHandshake && key != fastcodec.SaslAuthenticate {
@@ -438,6 +397,7 @@ func (t *Tap) sent(payload, body []byte) {
 // was early. login is what the client sends to authenticate, or nil.
 func (t *Tap) wait(head uint64, token bool, login []byte) {
 	e, before := t.inflight.push(head, token), t.inflight.len()-1
+	e.inStep, t.client.inStep = t.client.inStep, true
 	if login != nil && len(login) <= loginMost {
 		e.login = bytes.Clone(login)
 	}
@@ -445,7 +405,10 @@ func (t *Tap) wait(head uint64, token bool, login []byte) {
 	for i, b := 0, t.early.b; i < t.early.n && tries < triesMost && !token; i++ {
 		payload, rest := cutFrame(b)
 		if idAt(b) == e.correlation() {
-			if t.trailing(e, payload) >= 0 {
+			if readable := t.trailing(e, payload) >= 0; readable || t.Broken {
+				if !readable {
+					t.fault = checkResponse(e, payload)
+				}
 				t.lost, t.unknown, t.found = before, i, true
 				return
 			}
@@ -454,7 +417,7 @@ func (t *Tap) wait(head uint64, token bool, login []byte) {
 		b = rest
 	}
 	if before == pairMost {
-		t.lost = 1
+		t.lost, t.broker.inStep = 1, false
 	}
 	if !t.broker.synced {
 		t.recall(e)
@@ -469,6 +432,8 @@ func (t *Tap) response() bool {
 	}
 	end, g, request := t.responseAt(s.b, nil)
 	switch {
+	case request < 0 && g != partly && t.Broken && t.mayBeResponse(s.b):
+		return t.brokenResponse()
 	case g == noFrame:
 		s.synced = false
 		return true
@@ -480,14 +445,23 @@ func (t *Tap) response() bool {
 		s.need = end
 		return false
 	}
-	frame := s.takeFrame(end)
+	t.takeResponse(end, request, nil)
+	return true
+}
+
+// takeResponse takes the broker's first frame, which ends at end. request is the index in inflight
+// of the request that it answers. If that is -1, the frame must be whole, and waits for its request.
+func (t *Tap) takeResponse(end, request int, err error) {
+	s := &t.broker
 	if request < 0 || !t.inflight.at(request).token {
-		t.lastID = idAt(frame)
+		t.lastID = idAt(s.b)
 	}
-	if request >= 0 {
-		t.lost, t.unknown, t.found, t.payload = request, t.early.n, true, frame[fastcodec.SizePrefix:]
-	} else if t.early.push(frame, 1); t.early.n > pairMost || t.early.n > 1 && len(t.early.b) > earlyMost {
+	if s.inStep = false; request >= 0 {
+		t.lost, t.unknown, t.found = request, t.early.n, true
+		t.offset, t.size, t.fault = s.offset(), end, err
+		t.payload = s.takePayload(end)
+		s.inStep = !s.unsure
+	} else if t.early.push(s); t.early.n > pairMost || t.early.n > 1 && len(t.early.b) > earlyMost {
 		t.unknown = 1
 	}
-	return true
 }

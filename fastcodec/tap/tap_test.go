@@ -45,6 +45,9 @@ func seenIn(m *Message) seen {
 	} else if m.Lost {
 		kind = "lost"
 	}
+	if m.Err != nil {
+		kind = fmt.Sprintf("%s (%v; %d of %d bytes at %d)", kind, m.Err, 4+len(m.Payload), m.Size, m.Offset)
+	}
 	return seen{kind, m.Key, m.Version, m.CorrelationID, string(m.Body)}
 }
 
@@ -168,8 +171,24 @@ func partsOf(talk []said) (parts []part) {
 // TestTapBeginsAnywhere: begun at a frame, a Tap shows that and all later ones, and nothing
 // else. Begun within a frame, it misses none of the later ones; if the directions aren't
 // passed in in order, it rarely does.
-func TestTapBeginsAnywhere(t *testing.T) {
-	talks, r := conversations(t), rand.New(rand.NewPCG(1, 2))
+func TestTapBeginsAnywhere(t *testing.T) { beginAnywhere(t, someConversations(t)) }
+
+// someConversations returns every tenth conversation.
+func someConversations(t *testing.T) (some [][]said) {
+	for talks := range slices.Chunk(conversations(t), 10) {
+		some = append(some, talks[0])
+	}
+	return some
+}
+
+func TestTapFindsTheFramesOfAllConversations(t *testing.T) {
+	testenv.Load(t)
+	beginAnywhere(t, conversations(t))
+	leaveGaps(t, conversations(t))
+}
+
+func beginAnywhere(t *testing.T, talks [][]said) {
+	r := rand.New(rand.NewPCG(1, 2))
 	for _, order := range orders {
 		for _, segment := range []int{0, 1448, 1} {
 			t.Run(fmt.Sprintf("%s, segments of %d", order, segment), func(t *testing.T) {
@@ -198,8 +217,10 @@ func TestTapBeginsAnywhere(t *testing.T) {
 
 // TestTapGaps: with any bytes of one direction missing, a Tap shows all frames that were
 // passed in whole.
-func TestTapGaps(t *testing.T) {
-	talks, r := conversations(t), rand.New(rand.NewPCG(1, 2))
+func TestTapGaps(t *testing.T) { leaveGaps(t, someConversations(t)) }
+
+func leaveGaps(t *testing.T, talks [][]said) {
+	r := rand.New(rand.NewPCG(1, 2))
 	for _, told := range []string{"with the number", "without the number", "untold"} {
 		for _, order := range orders {
 			t.Run(told+", "+order, func(t *testing.T) {
@@ -641,10 +662,13 @@ func FuzzTap(f *testing.F) {
 		}
 	}
 	f.Fuzz(func(t *testing.T, program []byte) {
-		var x Tap
+		x := Tap{Broken: len(program)&1 != 0}
+		if len(program)&2 != 0 {
+			x.Begin()
+		}
 		given, shown := 0, 0
 		see := func(m *Message) {
-			if shown += len(m.Body); m.Lost || !m.Key.HasVersion(m.Version) {
+			if shown += len(m.Body); m.Lost || x.Broken && m.Err != nil || !m.Key.HasVersion(m.Version) {
 				return
 			}
 			l, err := layout.For(m.Key, m.Response, m.Version)
