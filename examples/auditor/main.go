@@ -1,5 +1,5 @@
 // Command auditor says which clients produce and consume how much of which topics. It reads
-// packets from a file, or from tcpdump while it runs:
+// packets from a pcap or pcapng, or from tcpdump while it runs, until Ctrl-C:
 //
 //	go run ./examples/auditor FILE.pcap
 //	tcpdump -i any -U -w - tcp port 9092 | go run ./examples/auditor -
@@ -13,9 +13,12 @@ import (
 	"log"
 	"maps"
 	"os"
+	"os/signal"
 	"slices"
 	"strings"
+	"sync"
 	"text/tabwriter"
+	"time"
 
 	"github.com/gopacket/gopacket"
 	"github.com/gopacket/gopacket/layers"
@@ -26,8 +29,8 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/api/fetch"
 	"github.com/kafkawire/kafkawire/fastcodec/api/metadata"
 	"github.com/kafkawire/kafkawire/fastcodec/api/produce"
-	"github.com/kafkawire/kafkawire/fastcodec/proxy"
 	"github.com/kafkawire/kafkawire/fastcodec/records"
+	"github.com/kafkawire/kafkawire/fastcodec/tap"
 )
 
 func main() {
@@ -41,31 +44,71 @@ func main() {
 		log.Fatal(err)
 	}
 	a := &auditor{broker: layers.NewTCPPortEndpoint(layers.TCPPort(*port)), used: map[use]amount{}}
-	if err := a.read(in); err != nil {
-		log.Print(err)
+	interrupt := make(chan os.Signal, 1)
+	signal.Notify(interrupt, os.Interrupt)
+	a.run(in, os.Stdout, interrupt)
+}
+
+// run prints the totals at the end of the input, or after an interrupt.
+func (a *auditor) run(in io.Reader, out io.Writer, interrupt <-chan os.Signal) {
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		if err := a.read(in); err != nil {
+			log.Print(err)
+		}
+	}()
+	select {
+	case <-done:
+	case <-interrupt:
+		select {
+		case <-done: // Ctrl-C also ends tcpdump, which first writes the packets that it holds
+		case <-time.After(time.Second):
+		}
 	}
-	a.print(os.Stdout)
+	a.print(out)
 }
 
 type auditor struct {
 	broker gopacket.Endpoint
 	topics fastcodec.TopicNames
-	used   map[use]amount
+
+	mu   sync.Mutex
+	used map[use]amount
 }
 
 type use struct{ client, verb, topic string }
 
 type amount struct{ records, bytes int }
 
+// open returns a function that reads the next packet of a pcap or pcapng.
+func open(in *bufio.Reader) (func() ([]byte, layers.LinkType, error), error) {
+	if magic, _ := in.Peek(4); string(magic) != "\n\r\r\n" {
+		r, err := pcapgo.NewReader(in)
+		return func() ([]byte, layers.LinkType, error) {
+			data, _, err := r.ReadPacketData()
+			return data, r.LinkType(), err
+		}, err
+	}
+	r, err := pcapgo.NewNgReader(in, pcapgo.NgReaderOptions{WantMixedLinkType: true})
+	return func() ([]byte, layers.LinkType, error) {
+		data, info, err := r.ReadPacketData()
+		if err != nil {
+			return nil, 0, err
+		}
+		return data, info.AncillaryData[0].(layers.LinkType), nil
+	}, err
+}
+
 // read passes the packets to a Tap for each connection.
 func (a *auditor) read(in io.Reader) error {
-	packets, err := pcapgo.NewReader(bufio.NewReader(in))
+	next, err := open(bufio.NewReader(in))
 	if err != nil {
 		return err
 	}
 	assembler := reassembly.NewAssembler(reassembly.NewStreamPool(a))
 	for {
-		data, _, err := packets.ReadPacketData()
+		data, link, err := next()
 		if err != nil {
 			assembler.FlushAll()
 			if err == io.EOF {
@@ -73,9 +116,14 @@ func (a *auditor) read(in io.Reader) error {
 			}
 			return err
 		}
-		packet := gopacket.NewPacket(data, packets.LinkType(), gopacket.Lazy)
-		if tcp, ok := packet.TransportLayer().(*layers.TCP); ok {
-			assembler.Assemble(packet.NetworkLayer().NetworkFlow(), tcp)
+		var flow gopacket.Flow // in a tunnel, that of the inner packet
+		for _, layer := range gopacket.NewPacket(data, link, gopacket.NoCopy).Layers() {
+			switch layer := layer.(type) {
+			case gopacket.NetworkLayer:
+				flow = layer.NetworkFlow()
+			case *layers.TCP:
+				assembler.Assemble(flow, layer)
+			}
 		}
 	}
 }
@@ -88,7 +136,7 @@ func (a *auditor) New(_, ports gopacket.Flow, _ *layers.TCP, _ reassembly.Assemb
 type stream struct {
 	*auditor
 	fromClient reassembly.TCPFlowDirection
-	tap        proxy.Tap
+	tap        tap.Tap
 }
 
 func (s *stream) Accept(_ *layers.TCP, _ gopacket.CaptureInfo, _ reassembly.TCPFlowDirection, _ reassembly.Sequence, start *bool, _ reassembly.AssemblerContext) bool {
@@ -114,16 +162,18 @@ func (s *stream) ReassembledSG(sg reassembly.ScatterGather, _ reassembly.Assembl
 func (s *stream) ReassemblyComplete(reassembly.AssemblerContext) bool { return true }
 
 // count adds the records of a message.
-func (s *stream) count(m *proxy.TapMessage) {
+func (s *stream) count(m *tap.Message) {
 	client := m.ClientID
 	if name := s.tap.Principal().Name; name != "" {
 		client = name
 	}
 	add := func(verb string, topic []byte, id fastcodec.UUID, field []byte) {
 		u := use{client, verb, s.topics.Name(topic, id)}
+		s.mu.Lock()
+		defer s.mu.Unlock()
 		n := s.used[u]
 		for batches := records.Batches(field); batches.Next(); {
-			n.records += int(batches.Batch().Count())
+			n.records += recordsIn(batches.Batch())
 		}
 		n.bytes += len(field)
 		s.used[u] = n
@@ -153,7 +203,22 @@ func (s *stream) count(m *proxy.TapMessage) {
 	}
 }
 
+// recordsIn counts the records of a batch. Compressed batches of magic 0 and 1 don't state that number.
+func recordsIn(batch records.Batch) (n int) {
+	if batch.Count() >= 0 {
+		return int(batch.Count())
+	}
+	var r records.Reader
+	defer r.Release()
+	for r.OpenBatch(batch); r.Next(); {
+		n++
+	}
+	return n
+}
+
 func (a *auditor) print(out io.Writer) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	for _, u := range slices.SortedFunc(maps.Keys(a.used), func(a, b use) int {
 		return strings.Compare(a.client+a.verb+a.topic, b.client+b.verb+b.topic)

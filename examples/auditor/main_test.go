@@ -1,0 +1,55 @@
+package main
+
+import (
+	"io"
+	"os"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/gopacket/gopacket/layers"
+
+	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/api/produce"
+	"github.com/kafkawire/kafkawire/fastcodec/records"
+	"github.com/kafkawire/kafkawire/internal/talk/talktest"
+)
+
+func TestInterruptPrintsTheOldCompressedRecordsOfALivePcapng(t *testing.T) {
+	var set records.MessageSetBuilder
+	set.Begin(1, records.Attributes(records.Gzip))
+	for offset := range int64(3) {
+		set.Append(offset, 0, nil, []byte("value"))
+	}
+	field, err := set.Finish()
+	if err != nil {
+		t.Fatal(err)
+	}
+	req := produce.NewRequestData()
+	req.Topics = []produce.RequestTopicData{{Topic: []byte("orders"), Partitions: []produce.RequestPartitionData{{Records: field}}}}
+	frame, err := fastcodec.AppendRequest(nil, &fastcodec.RequestHeaderData{Key: fastcodec.Produce, Version: 2, ClientID: []byte("shop")}, &req)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var c talktest.Capture
+	at := time.Unix(1e9, 0)
+	c.Dial(at, "10.0.0.1:40000", "10.0.0.2:9092").Say(at, false, frame)
+
+	synctest.Test(t, func(t *testing.T) {
+		in, feed := io.Pipe()
+		defer feed.Close()
+		interrupt := make(chan os.Signal, 1)
+		go func() {
+			if err := c.WriteNg(feed); err != nil {
+				t.Error(err)
+			}
+			interrupt <- os.Interrupt
+		}()
+		var out strings.Builder
+		a := &auditor{broker: layers.NewTCPPortEndpoint(9092), used: map[use]amount{}}
+		if a.run(in, &out, interrupt); !strings.HasPrefix(out.String(), `"shop"  produces  orders  3 records`) {
+			t.Errorf("output %q", &out)
+		}
+	})
+}
