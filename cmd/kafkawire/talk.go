@@ -43,8 +43,9 @@ A line is printed for each request when its response arrives:
 It shows when the request was sent, in seconds since the start of the capture, the number of the
 connection, the client id, the API and its version, the sizes of request and response, and the
 time between them. The topics follow, or the errors with the partitions that they are about:
-"events-0" is partition 0 of topic "events". "!" marks requests with errors, and connections that
-failed, with the reason.
+"events-0" is partition 0 of topic "events". "!" marks requests with errors or broken frames, and
+connections that failed, with the reason if the capture tells it. Normal steps, such as joining a
+group, aren't marked. Lines can wait up to 5 s of the capture for a retry that shows which it is.
 
 The totals come last: what each client sends, the latencies per API, what the errors mean, and why
 connections failed. A broker can hold a Fetch until there are new records, for as long as the
@@ -57,7 +58,9 @@ explain shows the fields of requests and responses:
 With -json, each request is an object, and so is each connection when it ends. The last object has
 the totals. Sizes are in bytes, latencies in ms.
 
-Connections that are encrypted by TLS can't be read.`,
+Connections that are encrypted by TLS can't be read, but a failed handshake is named. Give -port
+for TLS at other ports than 9092 and 9093. Tunnels and IP fragments are unpacked; the last lines
+count the packets that were skipped.`,
 	define: func(fs *flag.FlagSet) func(*env, []string) error {
 		t := &talker{}
 		fs.BoolVar(&t.errors, "errors", false, "print only requests with errors, and connections that failed")
@@ -187,11 +190,11 @@ func (t *talker) wants(c *talk.Conn, key fastcodec.APIKey) bool {
 }
 
 func (t *talker) exchanged(x *talk.Exchange) {
-	if !t.wants(x.Conn, x.Key) {
+	if !t.wants(x.Conn, x.Key) || x.Key == fastcodec.NoAPI && len(t.apis) > 0 {
 		return
 	}
 	t.totals.Add(x)
-	if (t.errors || t.slow > 0) && !(t.errors && len(x.Errors) > 0 || t.slow > 0 && x.Latency-x.Wait >= t.slow) {
+	if (t.errors || t.slow > 0) && !(t.errors && x.Failed() || t.slow > 0 && x.Latency-x.Wait >= t.slow) {
 		return
 	}
 	if t.json {

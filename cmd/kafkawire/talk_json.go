@@ -33,6 +33,9 @@ type talkRequest struct {
 	Group       string      `json:"group,omitempty"`
 	Transaction string      `json:"transaction,omitempty"`
 	Errors      []talkError `json:"errors,omitempty"`
+	Steps       []talkError `json:"steps,omitempty"` // codes that are no errors
+	Fault       string      `json:"fault,omitempty"`
+	Remark      string      `json:"remark,omitempty"`
 }
 
 type talkError struct {
@@ -67,14 +70,21 @@ func (t *talker) lineOf(at time.Time, c *talk.Conn) talkLine {
 	if t.dated {
 		l.Time, l.Client, l.Broker = at.UTC().Format(time.RFC3339Nano), c.Client.String(), c.Broker.String()
 	}
+	if t.talk.Untimed {
+		l.Time = ""
+	}
 	return l
 }
 
 func (t *talker) requestOf(x *talk.Exchange) *talkRequest {
-	r := &talkRequest{talkLine: t.lineOf(x.At, x.Conn), API: x.Key.String(), Version: x.Version, Request: x.Request, Response: x.Response,
-		Latency: float64(x.Latency.Microseconds()) / 1e3, Missing: x.Answer.String(), Topics: x.Topics.Names(), Group: x.Group, Transaction: x.Transaction}
+	r := &talkRequest{talkLine: t.lineOf(x.At, x.Conn), API: apiOf(x), Version: x.Version, Request: x.Request, Response: x.Response,
+		Latency: float64(x.Latency.Microseconds()) / 1e3, Missing: x.Answer.String(), Topics: x.Topics.Names(), Group: x.Group, Transaction: x.Transaction,
+		Fault: x.Fault, Remark: x.Remark}
 	for _, e := range x.Errors {
 		r.Errors = append(r.Errors, talkError{e.Code.String(), e.Count, e.Places, e.Text})
+	}
+	if x.Normal {
+		r.Errors, r.Steps = nil, r.Errors
 	}
 	return r
 }

@@ -4,10 +4,7 @@ package main
 
 import (
 	"bytes"
-	"cmp"
 	"fmt"
-	"maps"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -29,22 +26,26 @@ const (
 // printExchange prints the line of a request.
 func (t *talker) printExchange(x *talk.Exchange) {
 	t.introduce(x.Conn)
-	b := t.begin(x.At, x.Conn, len(x.Errors) > 0)
+	b := t.begin(x.At, x.Conn, x.Failed())
 	b = append(b, "  "...)
 	at := len(b)
-	b = append(append(b, x.Key.String()...), " v"...)
-	b = align(strconv.AppendInt(b, int64(x.Version), 10), at, requestWidth, false)
+	if b = append(b, apiOf(x)...); x.Key != fastcodec.NoAPI {
+		b = strconv.AppendInt(append(b, " v"...), int64(x.Version), 10)
+	}
+	b = align(b, at, requestWidth, false)
 	b = append(appendSize(b, x.Request), " -> "...)
 	b = appendSize(b, x.Response)
 	at = len(b)
-	if x.Answer == talk.OneWay || x.Request == 0 {
+	if x.Answer == talk.OneWay || x.Request == 0 || x.Answer == talk.NotSeen && x.Response == 0 || t.talk.Untimed {
 		b = append(b, '-')
 	} else {
 		b = appendLatency(b, x.Latency)
 	}
 	b = align(b, at, latencyWidth, true)
-	if x.Answer != talk.Answered {
-		b = append(append(b, "  "...), x.Answer.String()...)
+	for _, text := range []string{x.Answer.String(), x.Fault, x.Remark} {
+		if text != "" {
+			b = append(append(b, "  "...), text...)
+		}
 	}
 	placed := false
 	for i := range x.Errors {
@@ -64,6 +65,14 @@ func (t *talker) printExchange(x *talk.Exchange) {
 		b = append(append(b, "  user "...), who.Name...)
 	}
 	t.print(b)
+}
+
+// apiOf returns the name of an exchange's API.
+func apiOf(x *talk.Exchange) string {
+	if x.Key == fastcodec.NoAPI {
+		return "unknown"
+	}
+	return x.Key.String()
 }
 
 // introduce prints who a client is, before its first line.
@@ -117,7 +126,7 @@ func (t *talker) begin(at time.Time, c *talk.Conn, wrong bool) []byte {
 
 // print prints a line. Line breaks in it are escaped here, and other control characters by out.
 func (t *talker) print(line []byte) {
-	if t.dated && !t.started {
+	if t.dated && !t.talk.Untimed && !t.started {
 		fmt.Fprintf(t.e.out, "The capture begins at %s.\n\n", t.talk.Start.UTC().Format("2006-01-02 15:04:05.000 MST"))
 	}
 	t.started = true
@@ -270,7 +279,6 @@ func latency(ms float64) string {
 func (t *talker) notes(r *talk.Report) []string {
 	notes := []string{}
 	note := func(format string, args ...any) { notes = append(notes, fmt.Sprintf(format, args...)) }
-	s := &t.talk.Stats
 	switch {
 	case len(r.Clients) > 0:
 	case t.client != "":
@@ -278,31 +286,8 @@ func (t *talker) notes(r *talk.Report) []string {
 	default:
 		note("no Kafka requests found")
 	}
-	for _, port := range slices.Sorted(maps.Keys(s.Others)) {
-		if o := s.Others[port]; len(notes) < 10 {
-			note("%s to port %d had no Kafka request; the last one: %s", count(o.Conns, "connection"), port, cmp.Or(o.Ending, "still open"))
-		}
-	}
-	if s.Gaps > 0 {
-		note("the capture lacks %d bytes in %s; tcpdump loses less with a larger buffer (-B 65536)", s.Lost, count(s.Gaps, "place"))
-	}
-	if unread := s.Unread - s.Lost - s.Skipped; unread > 0 {
-		note("%s between requests and responses couldn't be read: something is malformed, or follows a gap", count(unread, "byte"))
-	}
-	if s.Reordered > 0 {
-		note("%s came late, after others that were sent later", count(s.Reordered, "packet"))
-	}
-	if s.Repeated > 0 {
-		note("%s came twice: sent again after a loss, or captured twice", count(s.Repeated, "packet"))
-	}
-	if s.Cut > 0 {
-		note("the capture has only the beginning of %s, so much is missing above; capture them whole (tcpdump -s 0)", count(s.Cut, "packet"))
-	}
-	if s.Skipped > 0 {
-		note("%d bytes were skipped: too many requests and responses were incomplete at the same time", s.Skipped)
-	}
-	if s.Crowded > 0 {
-		note("%s not followed, since there were too many at the same time", count(s.Crowded, "connection"))
+	for _, text := range t.talk.Notes() {
+		notes = append(notes, printable(text))
 	}
 	if r.Full {
 		note("there were too many clients, versions or errors to count each separately; %s has the rest", talk.Others)

@@ -37,15 +37,13 @@ type assembler struct {
 	conns   int
 	packets int            // since the last flush
 	flushed int64          // second of the last flush
-	late    int            // packets until acknowledgements can be skipped, since no segment waits
-	closing []*Conn        // by the current flush
+	closing []*stream      // by the current flush
 	ended   [256]endpoints // the last ones, in a ring
 	ends    int
 
 	// The current segment.
 	captured *captured
 	kept     bool    // by the Assembler, with captured
-	cut      int     // bytes at its end that weren't captured
 	stream   *stream // that it belongs to
 	dir      reassembly.TCPFlowDirection
 	over     bool // the connection has ended with it, or before it
@@ -72,11 +70,15 @@ const (
 // reassembly.AssemblerContext, which the Assembler keeps with the segment.
 type captured struct {
 	at   time.Time
-	size int
+	end  uint32 // sequence number after it
+	cut  int    // bytes at its end that weren't captured; the Assembler gets zeros for them
+	ack  uint32
+	self [1]any // the way back from the CaptureInfo, which is all that the Assembler returns
 }
 
 func (c *captured) GetCaptureInfo() gopacket.CaptureInfo {
-	return gopacket.CaptureInfo{Timestamp: c.at, Length: c.size}
+	c.self[0] = c
+	return gopacket.CaptureInfo{Timestamp: c.at, AncillaryData: c.self[:]}
 }
 
 func newAssembler(t *Talk) *assembler {
@@ -86,25 +88,22 @@ func newAssembler(t *Talk) *assembler {
 	return a
 }
 
-// add takes the next segment.
-func (a *assembler) add(flow gopacket.Flow, tcp *layers.TCP, info gopacket.CaptureInfo) {
-	a.flush(info.Timestamp)
-	if len(tcp.Payload) == 0 && !tcp.SYN && !tcp.FIN && !tcp.RST {
-		if a.late == 0 {
-			return // half of all packets only acknowledge others
-		}
-		a.late--
-	}
-	if a.cut = min(max(info.Length-info.CaptureLength, 0), len(zeros)); a.cut > 0 && len(tcp.Payload) > 0 {
+// add takes the next segment, whose last cut bytes weren't captured.
+func (a *assembler) add(flow gopacket.Flow, tcp *layers.TCP, cut int, at time.Time) {
+	a.flush(at)
+	if cut = min(max(cut, 0), len(zeros)); cut > 0 {
 		a.t.Stats.Cut++
-		a.padded = append(append(a.padded[:0], tcp.Payload...), zeros[:a.cut]...)
+		a.padded = append(append(a.padded[:0], tcp.Payload...), zeros[:cut]...)
 		tcp.Payload = a.padded
 	}
 	a.stream, a.over = nil, false
 	if a.captured == nil || a.kept {
 		a.captured, a.kept = new(captured), false
 	}
-	*a.captured = captured{info.Timestamp, len(tcp.Payload)}
+	*a.captured = captured{at: at, end: tcp.Seq + uint32(len(tcp.Payload)), cut: cut, ack: tcp.Ack}
+	if tcp.SYN {
+		a.captured.end++
+	}
 	a.AssembleWithContext(flow, tcp, a.captured)
 	s, dir := a.stream, a.dir
 	if s == nil {
@@ -169,13 +168,13 @@ func (a *assembler) end() { a.closeAll(func() { a.FlushAll() }) }
 
 // closeAll ends the connections that flush closes, in the order in which they began.
 func (a *assembler) closeAll(flush func()) {
-	a.closing = make([]*Conn, 0, 8)
+	a.closing = make([]*stream, 0, 8)
 	flush()
-	slices.SortStableFunc(a.closing, func(x, y *Conn) int {
-		return cmp.Or(x.First.Compare(y.First), x.Client.Compare(y.Client), x.Broker.Compare(y.Broker))
+	slices.SortStableFunc(a.closing, func(x, y *stream) int {
+		return cmp.Or(x.c.First.Compare(y.c.First), x.c.Client.Compare(y.c.Client), x.c.Broker.Compare(y.c.Broker))
 	})
-	for _, c := range a.closing {
-		c.end()
+	for _, s := range a.closing {
+		s.end()
 	}
 	a.closing = nil
 }
@@ -212,8 +211,7 @@ func (a *assembler) New(flow, _ gopacket.Flow, tcp *layers.TCP, _ reassembly.Ass
 		return nil
 	}
 	a.conns++
-	c := a.t.newConn(tcp.SYN)
-	c.Client, c.Broker = e.client, e.broker
+	c := a.t.newConn(e, tcp.SYN)
 	return &stream{a: a, c: c, fromClient: reassembly.TCPFlowDirection(fromBroker), first: tcp.Seq}
 }
 
@@ -225,7 +223,7 @@ func address(e gopacket.Endpoint, port layers.TCPPort) netip.AddrPort {
 // stream passes the bytes of a connection on to a Conn.
 type stream struct {
 	a          *assembler
-	c          *Conn
+	c          *conn
 	fromClient reassembly.TCPFlowDirection // of what the client sends
 	first      uint32                      // sequence number of the first segment
 	halves     [2]half
@@ -233,9 +231,31 @@ type stream struct {
 
 // half is one direction of a connection.
 type half struct {
-	next  uint32 // sequence number of the next byte
-	acked uint32 // the receiver has all bytes before this one
-	waits bool   // later segments wait for a missing one
+	next     uint32 // sequence number of the next byte
+	acked    uint32 // the receiver has all bytes before this one
+	given    uint32 // the Conn knows of all bytes before this one
+	fin      uint32 // sequence number of the FIN
+	begun    bool   // acked and given are set
+	finished bool   // fin is set
+	waits    bool   // later segments wait for a missing one
+}
+
+// begin notes the first sequence number that is known.
+func (h *half) begin(seq uint32) {
+	if !h.begun {
+		h.begun, h.acked, h.given = true, seq, seq
+	}
+}
+
+// tail returns how many bytes were sent after the last that the capture has.
+func (h *half) tail() int {
+	if h.finished {
+		return int(int32(h.fin - h.given))
+	}
+	if n := int(int32(h.acked - h.given)); n > 1 { // a FIN is acknowledged like one byte
+		return n
+	}
+	return 0
 }
 
 func (s *stream) half(d reassembly.TCPFlowDirection) *half {
@@ -273,14 +293,28 @@ func (s *stream) Accept(tcp *layers.TCP, _ gopacket.CaptureInfo, dir reassembly.
 	if a.over = tcp.RST || tcp.SYN && !tcp.ACK && !(c.whole && tcp.Seq == s.first); a.over && tcp.SYN {
 		return false
 	}
-	if c.saw(s.side(dir), tcp.RST || tcp.FIN, a.captured.at); tcp.RST {
+	side := s.side(dir)
+	c.sides[side].seen = true
+	if other := s.half(!dir); tcp.ACK && !tcp.RST {
+		if other.begin(tcp.Ack); int32(tcp.Ack-other.acked) > 0 {
+			other.acked = tcp.Ack
+		}
+	}
+	if !tcp.RST && (tcp.ACK || !tcp.SYN) {
+		c.accepted, c.route.reached = true, true
+	}
+	if len(tcp.Payload) == 0 && !tcp.SYN && !tcp.FIN && !tcp.RST {
 		return false
 	}
-	if len(tcp.Payload) > 0 && int32(tcp.Seq-h.next) > 0 {
-		h.waits, a.late, a.kept = true, 1000, true
+	if c.saw(side, tcp.RST || tcp.FIN, a.captured.at); tcp.RST {
+		c.reset = side == fromBroker
+		return false
 	}
-	if other := s.half(!dir); tcp.ACK {
-		other.acked = tcp.Ack
+	if h.begin(h.next); tcp.FIN {
+		h.fin, h.finished = a.captured.end, true
+	}
+	if len(tcp.Payload) > 0 && int32(tcp.Seq-h.next) > 0 {
+		h.waits, a.kept = true, true
 	}
 	return true
 }
@@ -294,37 +328,56 @@ func (s *stream) ReassembledSG(sg reassembly.ScatterGather, _ reassembly.Assembl
 	c.t.Stats.Reordered += stats.QueuedPackets
 	c.t.Stats.Repeated += stats.OverlapPackets
 	missing = max(missing, 0)
-	s.half(dir).next += uint32(missing + size)
+	h, other := s.half(dir), s.half(!dir)
+	h.next += uint32(missing + size)
 	if size == 0 {
 		return
 	}
 	a.passed = true
 	side := s.side(dir)
-	if missing > 0 {
+	// Before the first segment, only the other side's acknowledgements tell of a gap.
+	s.lose(side, max(missing, int(int32(h.next-uint32(size)-h.given))))
+	h.given = h.next
+	var arrived arrival
+	for b := sg.Fetch(size); len(b) > 0; {
+		n, segment := len(b), a.captured
+		if info := sg.CaptureInfo(size - n); len(info.AncillaryData) > 0 {
+			segment = info.AncillaryData[0].(*captured)
+		}
+		if after := int(int32(h.next - segment.end)); 0 < after && after < n {
+			n -= after
+		}
+		if segment.at.After(arrived.at) {
+			arrived.at = segment.at // a segment that waited for an earlier one arrives with it
+		}
+		arrived.received = c.sides[1-side].offset + int64(int32(segment.ack-other.given))
+		cut := min(segment.cut, n)
+		if cut < n {
+			c.take(side, b[:n-cut], arrived)
+		}
+		if b = b[n:]; cut > 0 {
+			c.lose(side, cut)
+		}
+	}
+}
+
+// lose notes a gap, if n is positive.
+func (s *stream) lose(side, n int) {
+	if n <= 0 {
+		return
+	}
+	if c := s.c; c.sides[side].seen && (c.whole || c.sides[side].offset > 0) {
 		c.t.Stats.Gaps++
-		c.t.Stats.Lost += missing
-		c.lose(side, missing)
+		c.t.Stats.Lost += n
 	}
-	cut := 0
-	if stats.Chunks == 1 {
-		cut = min(a.cut, size)
-	}
-	b, at := sg.Fetch(size)[:size-cut], time.Time{}
-	for len(b) > 0 {
-		info := sg.CaptureInfo(size - cut - len(b))
-		if info.Timestamp.After(at) {
-			at = info.Timestamp // a segment that waited for an earlier one arrives with it
-		}
-		n := len(b)
-		if info.Length > 0 {
-			n = min(n, info.Length)
-		}
-		c.take(side, b[:n], at)
-		b = b[n:]
-	}
-	if cut > 0 {
-		c.lose(side, cut)
-	}
+	s.c.lose(side, n)
+}
+
+// end ends the Conn.
+func (s *stream) end() {
+	s.lose(fromClient, s.half(s.fromClient).tail())
+	s.lose(fromBroker, s.half(!s.fromClient).tail())
+	s.c.end()
 }
 
 // ReassemblyComplete ends the Conn.
@@ -334,9 +387,9 @@ func (s *stream) ReassemblyComplete(reassembly.AssemblerContext) bool {
 	a.ended[a.ends%len(a.ended)] = endpoints{s.c.Client, s.c.Broker}
 	a.ends++
 	if a.closing != nil {
-		a.closing = append(a.closing, s.c)
+		a.closing = append(a.closing, s)
 	} else {
-		s.c.end()
+		s.end()
 	}
 	return true
 }

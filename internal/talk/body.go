@@ -34,7 +34,7 @@ type body struct {
 	topics             Topics
 	group, transaction string // their ids
 	errors             []Error
-	acks               int64         // of Produce
+	trailing           int           // bytes after the last field
 	wait               time.Duration // of Fetch: how long the broker may wait for records
 
 	produce  produce.Request
@@ -66,15 +66,17 @@ type element struct {
 	places      int // that were there before
 }
 
-// read reads a body, up to the first error.
-func (b *body) read(key fastcodec.APIKey, response bool, version int16, data []byte) {
-	b.topics, b.group, b.transaction, b.acks, b.wait = Topics{}, "", "", 1, 0
+// read reads a body, up to the first error. Its last bytes can be missing.
+func (b *body) read(key fastcodec.APIKey, response bool, version int16, data []byte, missing int) {
+	b.topics, b.group, b.transaction, b.trailing, b.wait = Topics{}, "", "", 0, 0
 	b.errors, b.places, b.elements, b.beside = b.errors[:0], b.places[:0], append(b.elements[:0], element{}), 0
-	if b.skim(key, response, version, data) {
+	if missing == 0 && b.skim(key, response, version, data) {
 		return
 	}
 	if m, err := layout.For(key, response, version); err == nil {
-		_, _ = m.Walk(data, b)
+		if end, _, err := m.WalkCut(data, len(data)+missing, b); err == nil {
+			b.trailing = len(data) - end
+		}
 	}
 	for _, p := range b.places {
 		e := &b.errors[p.error]
@@ -83,22 +85,21 @@ func (b *body) read(key fastcodec.APIKey, response bool, version int16, data []b
 }
 
 // skim does the same as read for Produce and Fetch, which most traffic consists of, several times
-// as fast. It returns false for other messages, and for responses with errors.
+// as fast. It returns false for other messages, and for those with errors or trailing bytes.
 func (b *body) skim(key fastcodec.APIKey, response bool, version int16, data []byte) bool {
 	switch {
 	case key == fastcodec.Produce && !response:
 		m := &b.produce
-		if m.Parse(data, version) != nil {
+		if m.Parse(data, version) != nil || len(m.Trailing()) > 0 {
 			return false
 		}
-		b.acks = int64(m.Acks())
 		b.transaction = b.name(m.TransactionalID())
 		for t := range m.Topics().All() {
 			b.topics.add(b.names, t.Topic(), t.TopicID())
 		}
 	case key == fastcodec.Produce:
 		m := &b.produced
-		if m.Parse(data, version) != nil {
+		if m.Parse(data, version) != nil || len(m.Trailing()) > 0 {
 			return false
 		}
 		for p := range m.Partitions() {
@@ -108,7 +109,7 @@ func (b *body) skim(key fastcodec.APIKey, response bool, version int16, data []b
 		}
 	case key == fastcodec.Fetch && !response:
 		m := &b.fetch
-		if m.Parse(data, version) != nil {
+		if m.Parse(data, version) != nil || len(m.Trailing()) > 0 {
 			return false
 		}
 		b.wait = time.Duration(m.MaxWaitMs()) * time.Millisecond
@@ -117,7 +118,7 @@ func (b *body) skim(key fastcodec.APIKey, response bool, version int16, data []b
 		}
 	case key == fastcodec.Fetch:
 		m := &b.fetched
-		if m.Parse(data, version) != nil || m.ErrorCode() != 0 {
+		if m.Parse(data, version) != nil || len(m.Trailing()) > 0 || m.ErrorCode() != 0 {
 			return false
 		}
 		for t := range m.Topics().All() {
@@ -184,8 +185,6 @@ func (b *body) Leaf(n *layout.Node) {
 	case layout.Int16:
 		if n.Value != 0 && strings.HasSuffix(n.Name, "ErrorCode") {
 			b.fail(fastcodec.ErrorCode(n.Value), n.Depth)
-		} else if n.Name == "Acks" {
-			b.acks = n.Value
 		}
 	case layout.Int32, layout.Int64:
 		if !e.numbered {

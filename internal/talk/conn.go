@@ -6,8 +6,7 @@ import (
 	"time"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
-	"github.com/kafkawire/kafkawire/fastcodec/api/apiversions"
-	"github.com/kafkawire/kafkawire/fastcodec/proxy"
+	"github.com/kafkawire/kafkawire/fastcodec/tap"
 )
 
 // Conn is a connection between a client and a broker.
@@ -22,49 +21,52 @@ type Conn struct {
 	Ending string
 	Failed bool
 
+	principal tap.Principal
+}
+
+// conn follows a connection.
+type conn struct {
+	Conn
 	t       *Talk
-	tap     proxy.Tap
-	held    int          // bytes, until requests and responses are complete and paired
-	sent    [2]time.Time // when each side has last sent something
-	pending []Exchange   // requests that wait for their responses, from first on
+	route   *route
+	tap     tap.Tap
+	sides   [2]side
+	held    int        // bytes, until requests and responses are complete and paired
+	pending []Exchange // requests that wait for their responses, from first on
 	first   int
 	clues
 }
 
-// Exchange is a request and its response. It is valid until the function that gets it returns.
-type Exchange struct {
-	Conn              *Conn
-	At                time.Time // of the request
-	Key               fastcodec.APIKey
-	Version           int16
-	Request, Response int           // sizes in bytes, with their size prefix
-	Latency           time.Duration // without a response, how long the client has waited
-	// Wait is how long the client allows the broker to wait for records, in Fetch and ShareFetch.
-	// Brokers answer in order, so the requests after one of these can have a Wait, too.
-	Wait   time.Duration
-	Topics Topics
-	// Group and Transaction are the ids that the request has, or "".
-	Group, Transaction string
-	Errors             []Error
-	Answer             Answer
-
-	correlation int32
+// side is what the client or the broker has sent. Offsets count as [tap.Message.Offset] does.
+type side struct {
+	seen     bool      // the capture has one of its packets
+	begin    []byte    // its first bytes
+	offset   int64     // of the next byte
+	shownEnd int64     // offset after the last frame
+	lostEnd  int64     // offset after the last gap
+	atClose  int64     // offset when either side first closed the connection
+	lost     int64     // bytes in gaps
+	arrivals []arrival // of the segments whose bytes the Tap may hold
 }
 
-// Answer says whether a request has got its response.
-type Answer uint8
+// arrival describes a segment.
+type arrival struct {
+	at       time.Time
+	received int64 // offset up to which it acknowledges the other side's bytes
+	end      int64 // offset after it
+}
 
-const (
-	Answered Answer = iota
-	OneWay          // Produce with acks 0 gets no response
-	NotSeen         // the response isn't in the capture
-	None            // the connection has ended first
-	Waiting         // the capture has ended first
-)
-
-// String returns why there is no response, or "".
-func (a Answer) String() string {
-	return [...]string{"", "acks=0", "response not captured", "no response", "no response yet"}[a]
+// show notes a frame, and returns the arrival of its last byte.
+func (s *side) show(m *tap.Message) arrival {
+	s.shownEnd = max(s.shownEnd, m.Offset+int64(m.Size))
+	end, i := m.Offset+int64(fastcodec.SizePrefix+len(m.Payload)), 0
+	for i < len(s.arrivals)-1 && s.arrivals[i].end < end {
+		i++
+	}
+	if s.arrivals = slices.Delete(s.arrivals, 0, i); cap(s.arrivals) > 64*len(s.arrivals) {
+		s.arrivals = slices.Clone(s.arrivals) // after a large frame
+	}
+	return s.arrivals[0]
 }
 
 // The sides of a connection.
@@ -73,13 +75,23 @@ const (
 	fromBroker
 )
 
-// pendingSize is about how many bytes a request takes until its response arrives.
-const pendingSize = 256
+var (
+	sideNames  = [2]string{"client", "broker"}
+	frameNames = [2]string{"request", "response"}
+)
+
+const (
+	// pendingSize is about how many bytes a request takes until its response arrives.
+	pendingSize = 320
+	// maxArrivals is how many segments of one side are remembered, in arrivalSize bytes each.
+	maxArrivals = 2 << 10
+	arrivalSize = 40
+)
 
 // newConn returns a connection. whole says that the capture contains its beginning.
-func (t *Talk) newConn(whole bool) *Conn {
-	c := &Conn{t: t, clues: clues{whole: whole}}
-	c.tap.MaxFrame = maxFrame
+func (t *Talk) newConn(e endpoints, whole bool) *conn {
+	c := &conn{Conn: Conn{Client: e.client, Broker: e.broker}, t: t, route: t.routeOf(e.client, e.broker), clues: clues{whole: whole}}
+	c.tap.MaxFrame, c.tap.Broken = maxFrame, true
 	if whole {
 		c.tap.Begin()
 	}
@@ -87,28 +99,49 @@ func (t *Talk) newConn(whole bool) *Conn {
 }
 
 // saw notes that one side has sent a packet, and whether it has closed the connection.
-func (c *Conn) saw(side int, closes bool, at time.Time) {
+func (c *conn) saw(side int, closes bool, at time.Time) {
 	if c.First.IsZero() {
 		c.First = at
 	}
 	c.Last = at
-	c.accepted = c.accepted || side == fromBroker && !closes
 	if closes && !c.closed {
-		c.closed, c.closer = true, side
+		c.closed, c.closer, c.closedAt = true, side, at
+		c.sides[1-side].atClose = c.sides[1-side].offset
 	}
 }
 
 // take takes the next bytes of one side.
-func (c *Conn) take(side int, b []byte, at time.Time) {
-	c.sent[side] = at
-	if len(c.begin[side]) < beginKept && !c.speaksKafka(side, b) || c.other != "" {
-		return
+func (c *conn) take(side int, b []byte, a arrival) {
+	s := &c.sides[side]
+	if side == fromClient && s.offset == 0 && c.whole && !c.proxied {
+		b, c.proxied = cutProxyHeader(b)
 	}
-	if c.t.held > maxHeld {
+	if len(s.begin) < beginKept && s.lostEnd == 0 {
+		c.recognize(side, b)
+	}
+	switch {
+	case c.tls != nil && (!c.closed || c.closer == side): // OpenSSL answers a close with an alert
+		c.tls.take(side, b)
+		fallthrough
+	case c.tls != nil || c.other != "":
+		s.offset += int64(len(b))
+		return
+	case c.t.held > maxHeld:
 		c.t.Stats.Skipped += len(b)
 		c.lose(side, len(b))
-		b = nil
+		return
 	}
+	if len(s.arrivals) == maxArrivals {
+		s.arrivals = slices.Delete(s.arrivals, 0, maxArrivals/2)
+	}
+	s.offset += int64(len(b))
+	a.end = s.offset
+	s.arrivals = append(s.arrivals, a)
+	c.feed(side, b)
+}
+
+// feed passes bytes to the Tap.
+func (c *conn) feed(side int, b []byte) {
 	if side == fromClient {
 		for m := range c.tap.FromClient(b) {
 			c.message(m)
@@ -118,129 +151,39 @@ func (c *Conn) take(side int, b []byte, at time.Time) {
 			c.message(m)
 		}
 	}
-	held := c.tap.Held() + pendingSize*(len(c.pending)-c.first)
+	held := c.tap.Held() + pendingSize*(len(c.pending)-c.first) + arrivalSize*(len(c.sides[0].arrivals)+len(c.sides[1].arrivals))
 	c.t.held += held - c.held
 	c.held = held
 }
 
 // lose notes that the next n bytes of one side are missing.
-func (c *Conn) lose(side, n int) {
-	c.whole = c.whole && c.heard // before the first request, its first bytes can be missing
-	if side == fromClient {
+func (c *conn) lose(side, n int) {
+	s := &c.sides[side]
+	s.offset += int64(n)
+	s.lostEnd, s.lost = s.offset, s.lost+int64(n)
+	switch {
+	case c.tls != nil:
+		c.tls.lose(side, n)
+		return
+	case side == fromClient:
 		c.tap.LostFromClient(n)
-	} else {
+	default:
 		c.tap.LostFromBroker(n)
 	}
+	c.feed(side, nil) // shows the frame that the gap has cut
 }
 
-// speaksKafka keeps the first bytes of a connection. It reports whether they can be Kafka's.
-func (c *Conn) speaksKafka(side int, b []byte) bool {
-	begin := &c.begin[side]
-	*begin = append(*begin, b[:min(len(b), beginKept-len(*begin))]...)
-	if side == fromClient && c.whole && !c.heard && len(*begin) >= beginMost {
-		c.other = protocolOf(*begin)
-	}
-	return c.other == ""
+// lossless reports whether all that one side has sent was captured and read. Only packets can tell.
+func (c *conn) lossless(side int) bool {
+	var skipped [2]int64
+	skipped[fromClient], skipped[fromBroker] = c.tap.Skipped()
+	return c.whole && c.Broker.IsValid() && skipped[side] == 0
 }
 
-func (c *Conn) message(m *proxy.TapMessage) {
-	if m.ClientID != c.ClientID {
-		c.ClientID = clip(m.ClientID, maxName)
-	}
-	if m.Key == fastcodec.NoAPI {
-		return // the response to a request that the capture lacks
-	}
-	if !c.heard {
-		c.heard = true
-		if !c.t.isBroker(c.Broker.Port()) {
-			c.t.brokers[c.Broker.Port()] = false
-		}
-	}
-	if c.t.Message != nil && !m.Lost {
-		c.t.Message(m)
-	}
-	if m.Request {
-		c.request(m)
-	} else {
-		c.response(m)
-	}
-}
-
-// request keeps a request until its response arrives.
-func (c *Conn) request(m *proxy.TapMessage) {
-	b := &c.t.body
-	b.read(m.Key, false, m.Version, m.Body)
-	x := Exchange{Conn: c, At: c.sent[fromClient], Key: m.Key, Version: m.Version, Request: m.Size, Wait: b.wait,
-		Topics: b.topics, Group: b.group, Transaction: b.transaction, correlation: m.CorrelationID}
-	if m.Key == fastcodec.APIVersions {
-		c.introduce(m)
-	}
-	c.tokens = false
-	if c.Requests++; m.Key == fastcodec.Produce && b.acks == 0 {
-		x.Answer, c.oneWay = OneWay, x
-		c.report(x)
-		return
-	}
-	if n := len(c.pending); n > 0 { // brokers answer in order
-		before := &c.pending[n-1]
-		x.Wait = max(x.Wait, before.At.Add(before.Wait).Sub(x.At))
-	}
-	if len(c.pending) == cap(c.pending) && c.first > 0 {
-		c.pending, c.first = slices.Delete(c.pending, 0, c.first), 0
-	}
-	c.pending = append(c.pending, x)
-}
-
-// introduce notes the client's software.
-func (c *Conn) introduce(m *proxy.TapMessage) {
-	var req apiversions.Request
-	if req.Parse(m.Body, m.Version) == nil && len(req.ClientSoftwareName()) > 0 {
-		c.Software = clip(string(req.ClientSoftwareName())+" "+string(req.ClientSoftwareVersion()), maxName)
-	}
-}
-
-// response reports a request whose response has arrived, or won't.
-func (c *Conn) response(m *proxy.TapMessage) {
-	x := Exchange{Conn: c, At: c.sent[fromBroker], Key: m.Key, Version: m.Version} // if the capture has only a part of the request
-	for i := c.first; i < len(c.pending); i++ {
-		if p := &c.pending[i]; p.correlation == m.CorrelationID && p.Key == m.Key {
-			x, c.first = *p, i+1
-			break
-		}
-	}
-	if c.first == len(c.pending) {
-		c.pending, c.first = c.pending[:0], 0
-	}
-	if m.Lost {
-		if x.Answer = NotSeen; c.ending {
-			x.Answer, x.Latency = None, c.Last.Sub(x.At)
-			if !c.closed {
-				x.Answer = Waiting
-			}
-			if c.unanswered.Conn == nil {
-				c.unanswered = x
-			}
-		}
-		c.report(x)
-		return
-	}
-	b := &c.t.body
-	b.read(m.Key, true, m.Version, m.Body)
-	x.Response, x.Errors = m.Size, b.errors
-	if (m.Key == fastcodec.Fetch || m.Key == fastcodec.ShareFetch) && b.topics.Count > 0 {
-		x.Topics = b.topics // the requests of a session don't repeat them
-	}
-	x.Latency = max(0, c.sent[fromBroker].Sub(x.At))
-	c.learn(m, x.Errors)
-	c.report(x)
-}
-
-func (c *Conn) report(x Exchange) {
-	c.number()
-	if c.t.Exchanged != nil {
-		c.t.reported = x // so that x isn't allocated
-		c.t.Exchanged(&c.t.reported)
-	}
+// atBoundary reports whether a frame should follow the last one of a side, and no gap hides it.
+func (c *conn) atBoundary(side int) bool {
+	s := &c.sides[side]
+	return s.lostEnd <= s.shownEnd && (c.whole || s.shownEnd > 0)
 }
 
 // Name returns the client id, or the client's address if it has none.
@@ -255,10 +198,10 @@ func (c *Conn) Name() string {
 }
 
 // Principal returns who has logged in, or the zero value.
-func (c *Conn) Principal() proxy.Principal { return c.tap.Principal() }
+func (c *Conn) Principal() tap.Principal { return c.principal }
 
 // number gives the connection its number.
-func (c *Conn) number() {
+func (c *conn) number() {
 	if c.ID == 0 {
 		c.t.lastID++
 		c.ID = c.t.lastID

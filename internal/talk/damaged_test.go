@@ -47,6 +47,7 @@ func readAny(b []byte) {
 	l.Ended = totals.AddConn
 	_ = l.ReadPackets(bufio.NewReader(bytes.NewReader(b)))
 	totals.Report()
+	l.Notes()
 }
 
 // TestDamagedFiles: whatever bytes of a file are missing or wrong, ReadPackets returns.

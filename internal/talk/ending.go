@@ -3,96 +3,80 @@ package talk
 import (
 	"bytes"
 	"cmp"
-	"encoding/binary"
 	"fmt"
-	"net/netip"
 	"strings"
 	"time"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
-	"github.com/kafkawire/kafkawire/fastcodec/api/apiversions"
+	"github.com/kafkawire/kafkawire/fastcodec/api/saslauthenticate"
 	"github.com/kafkawire/kafkawire/fastcodec/api/saslhandshake"
-	"github.com/kafkawire/kafkawire/fastcodec/proxy"
+	"github.com/kafkawire/kafkawire/fastcodec/tap"
 	"github.com/kafkawire/kafkawire/internal/identify"
 )
 
 // clues tell why a connection has ended.
 type clues struct {
-	whole      bool      // the capture has the first packet
-	accepted   bool      // the broker has answered the first packet
-	closed     bool      // by closer
-	closer     int       // fromClient or fromBroker
-	begin      [2][]byte // the first bytes of each side
-	other      string    // what the client has sent, if it isn't a request
-	heard      bool      // a request was seen
-	refusal    string    // why the client couldn't log in
-	tokens     bool      // SASL tokens follow that aren't in requests
-	oneWay     Exchange  // the last request, if it gets no response
-	unanswered Exchange  // the first request that got no response until the end
-	ending     bool      // the Tap was told that the connection has ended
+	whole       bool // the capture has the first packet
+	accepted    bool // a packet shows that the broker has accepted the connection
+	closed      bool // by closer
+	closer      int  // fromClient or fromBroker
+	closedAt    time.Time
+	reset       bool           // by the broker, as when it closes with unread bytes
+	proxied     bool           // a PROXY protocol header came first
+	tls         *handshake     // if the client speaks TLS
+	other       string         // what else the client has sent, if it isn't a request
+	heard       bool           // the connection is Kafka's
+	answered    bool           // a request got its response
+	admitted    bool           // one other than ApiVersions did
+	versions    [maxKeys]uint8 // by API, the last version that got a response, plus 1
+	refusal     string         // why the client couldn't log in
+	disagreed   bool           // the broker has refused the version of the last ApiVersions request
+	tokens      bool           // SASL tokens follow that aren't in requests
+	loggedIn    time.Time
+	lifetime    time.Duration // of that login, or 0
+	oldLogin    bool          // it was made at a version that tells no lifetime
+	badResponse string        // if the last response was broken, how to say so
+	oneWay      *Exchange     // the last request, if it gets no response
+	lastOneWay  Exchange      // the memory of oneWay
+	unanswered  *Exchange     // the first request that got no response until the end
+	ending      bool          // the Tap was told that the connection has ended
 }
 
-const (
-	beginMost = 12 // bytes that tell what a client speaks
-	beginKept = 64 // bytes to show
-
-	handshake = "\x16\x03" // of TLS
-	alert     = "\x15\x03"
-)
-
-// protocolOf returns what a client has sent, if it isn't a request.
-func protocolOf(begin []byte) string {
-	if what, _ := identify.Protocol(begin); what != "" {
-		return what
-	}
-	if len(begin) < 8 || isRequest(begin) || begin[4] == 0x60 { // a GSSAPI token
-		return ""
-	}
-	return "no Kafka request"
-}
-
-// isRequest reports whether b begins with the size, key and version of a request.
-func isRequest(b []byte) bool {
-	if len(b) < 8 {
-		return false
-	}
-	key, version := fastcodec.APIKey(binary.BigEndian.Uint16(b[4:])), int16(binary.BigEndian.Uint16(b[6:]))
-	return b[0] < 0x40 && (key.HasVersion(version) || key == fastcodec.APIVersions && version > 0)
-}
-
-// hasClientID reports whether the request in b has a client id. A response that looks like a
-// request to isRequest seldom does.
-func hasClientID(b []byte) bool {
-	_, _, _, id, _ := fastcodec.PeekRequest(b[fastcodec.SizePrefix:])
-	return len(id) > 0 && !bytes.ContainsFunc(id, func(r rune) bool { return r < ' ' })
-}
-
-// served are the versions that a broker serves.
-type served struct {
-	body     []byte // of the response that said so
-	versions map[fastcodec.APIKey][2]int16
-}
+// maxKeys exceeds the API keys of Kafka.
+const maxKeys = 128
 
 // learn notes what a response says about the broker and the client.
-func (c *Conn) learn(m *proxy.TapMessage, errors []Error) {
+func (c *conn) learn(m *tap.Message, x *Exchange) {
+	c.versions[uint8(x.Key)%maxKeys], c.refusal = uint8(x.Version+1), ""
 	switch m.Key {
 	case fastcodec.APIVersions:
 		c.t.learnVersions(c.Broker, m)
+		c.disagreed = len(x.Errors) > 0 && x.all(isStep)
+	case fastcodec.Metadata:
+		c.learnAddresses(m)
 	case fastcodec.SaslHandshake, fastcodec.SaslAuthenticate:
-		if c.refusal = ""; len(errors) == 0 {
-			c.t.brokers[c.Broker.Port()] = true
-			c.tokens = m.Key == fastcodec.SaslHandshake && m.Version == 0
+		if len(x.Errors) > 0 {
+			c.refuse(m, x.Errors[0])
 			return
 		}
-		c.refuse(m, errors[0])
+		if len(c.t.logins) < maxServed {
+			c.t.logins[c.Broker] = true
+		}
+		c.tokens = m.Key == fastcodec.SaslHandshake && m.Version == 0
+		c.loggedIn, c.oldLogin = x.At, m.Version == 0
+		var resp saslauthenticate.Response
+		if m.Key == fastcodec.SaslAuthenticate && resp.Parse(m.Body, m.Version) == nil {
+			const forever = 1 << 40 // ms; more could overflow
+			c.lifetime = time.Duration(min(resp.SessionLifetimeMs(), forever)) * time.Millisecond
+		}
 	}
 }
 
 // refuse notes why a client couldn't log in.
-func (c *Conn) refuse(m *proxy.TapMessage, e Error) {
+func (c *conn) refuse(m *tap.Message, e Error) {
 	who := c.tap.Login()
-	switch e.Code {
-	case fastcodec.CodeSaslAuthenticationFailed:
+	switch {
+	case e.Code == fastcodec.CodeSaslAuthenticationFailed:
 		c.refusal = "the broker has refused the login"
 		if who.Name != "" {
 			c.refusal += fmt.Sprintf(" of %q by %s", clip(who.Name, maxName), who.Mechanism)
@@ -100,7 +84,7 @@ func (c *Conn) refuse(m *proxy.TapMessage, e Error) {
 		if e.Text != "" {
 			c.refusal += ": " + e.Text
 		}
-	case fastcodec.CodeUnsupportedSaslMechanism:
+	case e.Code == fastcodec.CodeUnsupportedSaslMechanism:
 		c.refusal = "the broker doesn't support the client's sasl.mechanism"
 		var resp saslhandshake.Response
 		if resp.Parse(m.Body, m.Version) == nil {
@@ -110,137 +94,85 @@ func (c *Conn) refuse(m *proxy.TapMessage, e Error) {
 			}
 			c.refusal += ", only " + clip(strings.Join(names, ", "), maxText)
 		}
-	case fastcodec.CodeIllegalSaslState:
+	case e.Code == fastcodec.CodeIllegalSaslState && m.Key == fastcodec.SaslHandshake && c.lossless(fromClient) && !c.admitted:
 		c.refusal = "the client tries to log in by SASL, which this port doesn't support: use security.protocol=PLAINTEXT, or another port"
 	default:
 		c.refusal = "the broker has refused the login: " + e.Code.String()
 	}
 }
 
-// learnVersions notes which versions a broker serves.
-func (t *Talk) learnVersions(broker netip.AddrPort, m *proxy.TapMessage) {
-	if s := t.served[broker]; len(m.Body) > maxVersions || s != nil && bytes.Equal(s.body, m.Body) {
-		return
-	}
-	var resp apiversions.Response
-	if resp.Parse(m.Body, m.Version) != nil || resp.APIKeys().Len() < 2 {
-		return // the broker has refused the version of the request
-	}
-	s := &served{body: bytes.Clone(m.Body), versions: map[fastcodec.APIKey][2]int16{}}
-	for k := range resp.APIKeys().All() {
-		s.versions[k.APIKey()] = [2]int16{k.MinVersion(), k.MaxVersion()}
-	}
-	if len(t.served) < maxServed {
-		t.served[broker] = s
-	}
-	if _, ok := s.versions[fastcodec.Metadata]; ok { // controllers don't serve it
-		t.served[netip.AddrPort{}] = s // for brokers of which nothing else is known
-	}
-}
-
-// kafka4 has the first version that Kafka 4 serves, for each API that clients use and that had
-// older versions. Brokers advertise Produce from version 0, but close the connection when they
-// get an older one than this.
-var kafka4 = map[fastcodec.APIKey]int16{
-	fastcodec.Produce: 3, fastcodec.Fetch: 4, fastcodec.ListOffsets: 1, fastcodec.OffsetCommit: 2, fastcodec.OffsetFetch: 1,
-	fastcodec.CreateTopics: 2, fastcodec.DeleteTopics: 1, fastcodec.OffsetForLeaderEpoch: 2, fastcodec.DescribeACLs: 1,
-	fastcodec.CreateACLs: 1, fastcodec.DeleteACLs: 1, fastcodec.DescribeConfigs: 1, fastcodec.AlterReplicaLogDirs: 1,
-	fastcodec.DescribeLogDirs: 1, fastcodec.CreateDelegationToken: 1, fastcodec.RenewDelegationToken: 1,
-	fastcodec.ExpireDelegationToken: 1, fastcodec.DescribeDelegationToken: 1,
-}
-
-// unserved returns a text if the broker doesn't serve the version of a request, else "".
-func (c *Conn) unserved(x *Exchange) string {
-	s := cmp.Or(c.t.served[c.Broker], c.t.served[netip.AddrPort{}])
-	first, old := kafka4[x.Key]
-	if s == nil {
-		if old && x.Version < first {
-			return fmt.Sprintf("Kafka 4 doesn't serve %v v%d any more, only v%d and later: update the client", x.Key, x.Version, first)
-		}
-		return ""
-	}
-	versions, ok := s.versions[x.Key]
-	if !ok {
-		return fmt.Sprintf("it doesn't serve %v", x.Key)
-	}
-	if x.Key == fastcodec.Produce && s.versions[fastcodec.Fetch][0] >= kafka4[fastcodec.Fetch] {
-		versions[0] = max(versions[0], first)
-	}
-	if versions[0] <= x.Version && x.Version <= versions[1] {
-		return ""
-	}
-	text := fmt.Sprintf("it doesn't serve %v v%d, only v%d to v%d", x.Key, x.Version, versions[0], versions[1])
-	if x.Version < versions[0] {
-		text += ": update the client"
-	}
-	return text
-}
-
 // end reports that the connection has ended.
-func (c *Conn) end() {
+func (c *conn) end() {
 	c.ending = true
-	request := bytes.Clone(c.tap.Incomplete()[:min(8, len(c.tap.Incomplete()))])
 	for m := range c.tap.End() {
 		c.message(m)
 	}
-	c.t.held -= c.held
+	t, port := c.t, c.Broker.Port()
+	t.held -= c.held
 	if c.heard {
 		client, broker := c.tap.Skipped()
-		c.t.Stats.Unread += int(client + broker)
-	}
-	c.Ending, c.Failed = c.why(request)
-	switch {
-	case c.heard || c.Failed && c.t.isBroker(c.Broker.Port()):
-		c.number()
-		if c.t.Ended != nil {
-			c.t.Ended(c)
+		t.Stats.Unread += int(client + broker)
+		t.Stats.Missing += int(c.sides[fromClient].lost + c.sides[fromBroker].lost)
+		if c.oneSided() {
+			t.Stats.OneSided++
 		}
+	}
+	c.principal = c.tap.Principal()
+	c.Ending, c.Failed = c.why()
+	switch {
+	case c.heard || c.Failed && (t.isBroker(port) || t.advertOf(c.route) != nil || c.tls != nil && port == usualTLSPort):
+		c.number()
+		t.ended(&c.Conn)
 	case c.Broker.IsValid():
-		o := c.t.Stats.Others[c.Broker.Port()]
+		o := t.Stats.Others[port]
 		if o == nil {
 			o = new(Other)
-			c.t.Stats.Others[c.Broker.Port()] = o
+			t.Stats.Others[port] = o
 		}
-		o.Conns++
-		o.Ending = c.Ending
+		if o.Conns++; c.Failed && c.tls != nil {
+			o.FailedTLS++
+			o.Ending = c.Ending
+		} else if o.FailedTLS == 0 {
+			o.Ending = c.Ending
+		}
 	}
 }
 
-// why says why the connection has ended, and whether that was because of an error. request is
-// the beginning of a request that the client hasn't sent completely.
-func (c *Conn) why(request []byte) (text string, failed bool) {
-	if c.other == "" && !c.heard && c.whole {
-		c.other = protocolOf(c.begin[fromClient])
+// oneSided reports whether one side has sent something, of which the capture has no packet.
+func (c *conn) oneSided() bool {
+	client, broker := &c.sides[fromClient], &c.sides[fromBroker]
+	return client.seen != broker.seen && (c.whole || min(client.offset, broker.offset) > 0)
+}
+
+// why says why the connection has ended, and whether that was because of an error.
+func (c *conn) why() (text string, failed bool) {
+	client := c.sides[fromClient].begin
+	if !c.accepted {
+		return c.whyNotAccepted()
 	}
-	begins := func(side int, text string) bool { return bytes.HasPrefix(c.begin[side], []byte(text)) }
+	proxied := c.proxied || bytes.HasPrefix(client, []byte(proxyV1)) || bytes.HasPrefix(client, []byte(proxyV2))
 	switch {
-	case c.whole && !c.accepted && c.closed:
-		return "refused: no broker listens at this port", true
-	case c.whole && !c.accepted && c.t.End.Sub(c.First) < patience:
-		return "", false // the answer may still arrive
-	case c.whole && !c.accepted:
-		return "no answer: the broker is down, or a firewall blocks the connection", true
-	case begins(fromClient, handshake) && begins(fromBroker, handshake):
-		return "encrypted by TLS: it can't be read", false
-	case begins(fromClient, handshake):
-		return "the client speaks TLS, but this port doesn't: use security.protocol=PLAINTEXT or SASL_PLAINTEXT, or another port", true
-	case begins(fromClient, "PROXY "), begins(fromClient, "\r\n\r\n\x00"):
+	case proxied && c.closed && c.closer == fromBroker && c.sides[fromBroker].offset == 0:
 		return "a load balancer sends a PROXY protocol header, which brokers don't understand: turn it off there", true
-	case c.other != "":
-		return fmt.Sprintf("the client sends %s: %q", c.other, c.begin[fromClient]), true
-	case begins(fromBroker, alert):
-		return "this port speaks TLS, but the client doesn't: use security.protocol=SSL or SASL_SSL, or another port", true
-	case c.refusal != "":
-		return c.refusal, true
+	case c.tls != nil:
+		return c.whyTLS()
+	case !c.heard && (isRecord(client) || len(client) == 0 && isRecord(c.sides[fromBroker].begin)):
+		return encrypted, false
+	}
+	if text := cmp.Or(c.foreign(), c.refusal); text != "" {
+		return text, true
+	}
+	switch {
 	case !c.closed:
 		return "", false
+	case c.oneSided():
+		return "closed; the capture has only one direction, and doesn't tell by whom", false
+	case c.badResponse != "" && (c.closer == fromClient || c.sides[fromBroker].shownEnd > c.sides[fromBroker].offset):
+		return fmt.Sprintf("closed by the %s %s", sideNames[c.closer], c.badResponse), true
 	case c.closer == fromClient:
-		if x := &c.unanswered; x.Conn != nil && x.Latency > x.Wait+patience {
-			return fmt.Sprintf("the client gave up after %v without a response to %v", max(x.Latency.Round(time.Second), time.Second), x.Key), true
-		}
-		return "closed by the client", false
+		return c.closedByClient()
 	}
-	if text := c.closedByBroker(request); text != "" {
+	if text := c.closedByBroker(); text != "" {
 		return "closed by the broker: " + text, true
 	}
 	return "closed by the broker", false
@@ -249,39 +181,135 @@ func (c *Conn) why(request []byte) (text string, failed bool) {
 // patience is the shortest wait after which a client is said to have given up.
 const patience = time.Second
 
+// whyNotAccepted is why for a connection that was never opened.
+func (c *conn) whyNotAccepted() (text string, failed bool) {
+	misled := c.misled()
+	switch {
+	case c.closed && c.closer == fromBroker && misled != "":
+		return "refused" + misled, true
+	case c.closed && c.closer == fromBroker:
+		return "refused: no broker listens at this port", true
+	case c.closed || c.t.End.Sub(c.First) < patience:
+		return "", false // the answer may still arrive
+	case misled != "":
+		return "no answer" + misled, true
+	case c.Last.Sub(c.First) < patience/2: // without an answer, the client would have repeated its SYN
+		return "no answer to the first packet was captured; the capture doesn't tell why", true
+	}
+	return "no answer: the broker is down, or a firewall blocks the connection", true
+}
+
+// foreign says which side has sent something other than frames, or returns "".
+func (c *conn) foreign() string {
+	client, broker := &c.sides[fromClient], &c.sides[fromBroker]
+	if !c.heard && c.whole {
+		if what := cmp.Or(c.other, protocolOf(client.begin)); what != "" {
+			return fmt.Sprintf("the client sends %s: %q", what, client.begin)
+		}
+	}
+	if !c.answered && c.whole && len(client.begin) > 0 {
+		if isRecord(broker.begin) {
+			return "this port speaks TLS, but the client doesn't: use security.protocol=SSL or SASL_SSL, or another port"
+		}
+		if what, _ := identify.Protocol(broker.begin); what != "" && broker.begin[0] != 0 {
+			return fmt.Sprintf("this port isn't a broker's: it sends %s: %q", what, broker.begin)
+		}
+	}
+	// Fewer bytes than a header can be the beginning of a frame, where the capture ends.
+	stray := func(side int, from int64) int {
+		s := &c.sides[side]
+		if n := int(s.offset - max(from, s.shownEnd)); c.atBoundary(side) && !c.lossless(side) && !c.tokens && (c.closed || n >= beginEnough) {
+			return n
+		}
+		return 0
+	}
+	switch x := c.unanswered; {
+	case x != nil && broker.shownEnd == 0 && stray(fromBroker, 0) > 0:
+		return fmt.Sprintf("this port sends no Kafka response: %q", broker.begin)
+	case x != nil && stray(fromBroker, x.received) > 0:
+		return fmt.Sprintf("the broker answers %v v%d with bytes that are no frame", x.Key, x.Version)
+	case x == nil && c.heard && c.refusal == "" && stray(fromClient, 0) > 0:
+		return "the client sends bytes that are no frame after its last request"
+	case !c.heard && stray(fromClient, 0) >= beginEnough && client.begin[4] != 0x60:
+		return fmt.Sprintf("the client sends %s: %q", noRequest, client.begin)
+	}
+	return ""
+}
+
+// closedByClient is why for a connection that the client has closed.
+func (c *conn) closedByClient() (text string, failed bool) {
+	switch x := c.unanswered; {
+	case x == nil && c.disagreed && !c.admitted && c.lossless(fromBroker):
+		return "closed by the client after UNSUPPORTED_VERSION for ApiVersions, without trying an older version", true
+	case x == nil:
+	case x.unfinished:
+		return fmt.Sprintf("closed by the client in the middle of a %v request", x.Key), true
+	case c.closedAt.Sub(x.At) > x.Wait+patience:
+		return fmt.Sprintf("the client gave up after %v without a response to %v", c.closedAt.Sub(x.At).Round(time.Second), x.Key), true
+	}
+	return "closed by the client", false
+}
+
 const (
 	maxRequest    = 100 << 20 // the default of socket.request.max.bytes
 	maxBeforeSasl = 512 << 10 // the default of sasl.server.max.receive.size
+	largeRequest  = 64 << 10  // from here on, the size alone is worth a hint
+	minLimit      = 1000      // no broker is taken to have a lower one
 )
 
 // closedByBroker says which error made the broker close the connection, or returns "".
-func (c *Conn) closedByBroker(request []byte) string {
-	if len(request) == 8 {
-		size, key := int(binary.BigEndian.Uint32(request)), fastcodec.APIKey(binary.BigEndian.Uint16(request[4:]))
-		text := fmt.Sprintf("a %v request of %.1f MB is too large for it; see socket.request.max.bytes", key, float64(size)/1e6)
-		switch {
-		case size > maxRequest:
-			return text
-		case size > maxBeforeSasl:
-			return "perhaps " + text + ", and sasl.server.max.receive.size for requests before the login"
-		}
-	}
-	if c.tokens && c.tap.Principal() == (proxy.Principal{}) {
+func (c *conn) closedByBroker() string {
+	if c.tokens && c.principal == (tap.Principal{}) && c.lossless(fromBroker) && c.sides[fromClient].offset > c.sides[fromClient].shownEnd {
 		return "it has refused the login"
 	}
-	x := &c.unanswered
-	if x.Conn == nil {
-		if o := &c.oneWay; o.Conn != nil && c.Last.Sub(o.At) < patience {
-			return "perhaps because of an error in the last Produce: with acks=0, brokers report errors only by closing the connection"
-		}
+	x := cmp.Or(c.unanswered, c.oneWay)
+	if x == nil {
 		return ""
 	}
-	if text := c.unserved(x); text != "" {
+	// A broker that refuses a request closes at once.
+	prompt := c.closedAt.Sub(x.At) < patience
+	switch {
+	case x.Answer == OneWay && !prompt:
+		return ""
+	case x.At.After(c.closedAt) && x.Request < minLimit:
+		return fmt.Sprintf("%v v%d was sent after that; the capture doesn't tell why it closed", x.Key, x.Version)
+	case x.Request > maxRequest && x.Request > c.route.largest && (x.unfinished || c.reset):
+		return tooLarge(x, "")
+	}
+	if text := c.unserved(x); text != "" && (c.t.served[c.Broker] != nil || x.Answer != OneWay && !x.malformed) {
 		return text
 	}
 	text := fmt.Sprintf("no response to %v v%d", x.Key, x.Version)
-	if c.t.brokers[c.Broker.Port()] && c.tap.Principal() == (proxy.Principal{}) {
+	login := x.Key == fastcodec.SaslHandshake || x.Key == fastcodec.SaslAuthenticate
+	first := c.lossless(fromClient) && c.lossless(fromBroker) && !c.admitted && !login && x.Key != fastcodec.APIVersions
+	switch {
+	case x.malformed:
+		return x.Fault
+	case c.lifetime > 0 && !login && x.At.Sub(c.loggedIn) >= c.lifetime && c.sides[fromBroker].lost == 0: // KIP-368
+		return fmt.Sprintf("the SASL session has expired: its lifetime was %v, and the client didn't authenticate again; see connections.max.reauth.ms", c.lifetime)
+	case first && c.t.logins[c.Broker]:
 		return text + ": clients have to log in at this port; use security.protocol=SASL_PLAINTEXT"
+	case prompt && (x.unfinished || c.reset) && x.Request > max(minLimit, c.route.largest):
+		if text = "it didn't read the whole request; " + tooLarge(x, "probably "); login || first && x.Request > maxBeforeSasl {
+			text += ", and sasl.server.max.receive.size for requests before the login"
+		}
+		return text
+	case prompt && x.Request > max(largeRequest, c.route.largest) && x.Answer != OneWay:
+		return text + "; the capture doesn't tell why, but it has answered none so large: " + tooLarge(x, "perhaps ")
+	case prompt && c.oldLogin && !login && x.At.Sub(c.loggedIn) > patience:
+		return text + "; the capture doesn't tell why, but this client can't renew a SASL session; see connections.max.reauth.ms"
+	case x.Answer == OneWay:
+		return "perhaps because of an error in the last Produce: with acks=0, brokers report errors only by closing the connection"
+	case first && prompt:
+		return text + "; the capture doesn't tell why, but a listener that requires a SASL login does this"
 	}
-	return text + "; its log may say why"
+	return text + "; the capture doesn't tell why, its log may"
+}
+
+func tooLarge(x *Exchange, hedge string) string {
+	size := fmt.Sprintf("%.1f MB", float64(x.Request)/1e6)
+	if x.Request < 1e6 {
+		size = fmt.Sprintf("%.1f kB", float64(x.Request)/1e3)
+	}
+	return fmt.Sprintf("a %v request of %s is %stoo large for it; see socket.request.max.bytes", x.Key, size, hedge)
 }

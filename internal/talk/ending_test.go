@@ -87,7 +87,7 @@ func TestEndings(t *testing.T) {
 		failed bool
 	}{
 		{"TLS at a plaintext port", func(p *player) { p.client([]byte("\x16\x03\x01\x02\x00\x01\x00\x01\xfc\x03\x03")) },
-			"the client speaks TLS, but this port doesn't: use security.protocol=PLAINTEXT or SASL_PLAINTEXT, or another port", true},
+			"closed by the broker without an answer to the TLS hello; the capture doesn't tell why: a listener without TLS does this, and so does a load balancer without a backend", true},
 		{"plaintext at a TLS port", func(p *player) { p.client(askVersions); p.broker([]byte("\x15\x03\x03\x00\x02\x02\x50")) },
 			"this port speaks TLS, but the client doesn't: use security.protocol=SSL or SASL_SSL, or another port", true},
 		{"HTTP", func(p *player) { p.client([]byte("GET /metrics HTTP/1.1\r\n\r\n")) }, `the client sends an HTTP request: "GET /metrics HTTP/1.1\r\n\r\n"`, true},
@@ -103,14 +103,14 @@ func TestEndings(t *testing.T) {
 		},
 			"closed by the broker: it doesn't serve Produce v1, only v3 to v13: update the client", true},
 		{"a version that Kafka 4 has dropped", func(p *player) { p.client(request(fastcodec.Produce, 1, "me", produces)) },
-			"closed by the broker: Kafka 4 doesn't serve Produce v1 any more, only v3 and later: update the client", true},
+			"closed by the broker: the capture doesn't tell its versions, but Kafka 4 doesn't serve Produce v1 any more, only v3 and later: update the client", true},
 		{"a version that is too new", func(p *player) {
 			p.client(askVersions)
 			p.broker(versions())
 			p.client(request(fastcodec.Metadata, 14, "me"))
 		},
 			"closed by the broker: it doesn't serve Metadata v14, only v0 to v13", true},
-		{"no answer", func(p *player) { p.client(askAll); p.broker(noTopics); p.client(askAll) }, "closed by the broker: no response to Metadata v0; its log may say why", true},
+		{"no answer", func(p *player) { p.client(askAll); p.broker(noTopics); p.client(askAll) }, "closed by the broker: no response to Metadata v0; the capture doesn't tell why, its log may", true},
 		{"acks 0", func(p *player) { p.client(request(fastcodec.Produce, 1, "me", []byte{0, 0}, produces[2:])) },
 			"closed by the broker: perhaps because of an error in the last Produce: with acks=0, brokers report errors only by closing the connection", true},
 		{"too large", func(p *player) {

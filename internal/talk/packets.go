@@ -1,3 +1,5 @@
+// Files of packets: pcap and pcapng.
+
 package talk
 
 import (
@@ -6,79 +8,81 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math/bits"
+	"slices"
 	"strconv"
+	"time"
 
-	"github.com/gopacket/gopacket"
 	"github.com/gopacket/gopacket/layers"
 	"github.com/gopacket/gopacket/pcapgo"
 )
 
-// IsPackets reports whether a file with these first 4 bytes is a pcap or a pcapng.
-func IsPackets(magic []byte) bool {
-	switch binary.BigEndian.Uint32(magic) {
-	case ngMagic, 0xa1b2c3d4, 0xd4c3b2a1, 0xa1b23c4d, 0x4d3cb2a1:
-		return true
-	}
-	return false
-}
-
 const ngMagic = 0x0a0d0d0a // of a pcapng
 
-// packetReader reads packets. The data of one is valid until the next is read.
-type packetReader interface {
-	ZeroCopyReadPacketData() (data []byte, info gopacket.CaptureInfo, err error)
+// pcapFormat is what the magic number of a pcap stands for.
+type pcapFormat struct {
+	header int           // bytes before each packet
+	unit   time.Duration // of the fraction in its timestamp
 }
 
-// ReadPackets reads a pcap or pcapng to its end, and ends the connections in it.
-func (t *Talk) ReadPackets(r *bufio.Reader) (err error) {
-	if strconv.IntSize == 32 { // there, gopacket panics at some numbers of 2^31 and more
-		defer func() {
-			if recover() != nil {
-				err = errors.New("a damaged packet")
-			}
-		}()
-	}
-	magic, err := r.Peek(4)
-	if err != nil {
-		return err
-	}
-	var in packetReader
-	var link layers.LinkType
-	if binary.BigEndian.Uint32(magic) == ngMagic {
-		in, err = pcapgo.NewNgReader(r, pcapgo.NgReaderOptions{WantMixedLinkType: true, SkipUnknownVersion: true})
-	} else {
-		var pcap *pcapgo.Reader
-		if pcap, err = pcapgo.NewReader(r); err == nil {
-			in, link = pcap, pcap.LinkType()
-		}
-	}
+var pcapFormats = map[uint32]pcapFormat{
+	0xa1b2c3d4: {16, time.Microsecond},
+	0xa1b23c4d: {16, time.Nanosecond},
+	0xa1b2cd34: {24, time.Microsecond}, // "modified" pcap, which adds interface and protocol
+}
+
+// IsPackets reports whether a file with these first 4 bytes is a pcap or a pcapng.
+func IsPackets(magic []byte) bool {
+	m := binary.BigEndian.Uint32(magic)
+	return m == ngMagic || pcapFormats[m].header > 0 || pcapFormats[bits.ReverseBytes32(m)].header > 0
+}
+
+// packet is a packet in a file. Its data is valid until the next is read.
+type packet struct {
+	data []byte
+	link layers.LinkType
+	at   time.Time // zero if the file doesn't say
+	size int       // before the capture cut it; some tools write a wrong one
+}
+
+// ReadPackets reads a pcap or pcapng to its end, and ends the connections in it. If the file is
+// damaged, it reports all that precedes the damage before it returns the error.
+func (t *Talk) ReadPackets(r *bufio.Reader) error {
+	next, err := openPackets(r)
 	if err != nil {
 		return fileError(err)
 	}
 	t.begin()
-	a := newAssembler(t)
-	defer a.end()
-	d := newDecoder()
-	for {
-		data, info, err := in.ZeroCopyReadPacketData()
-		if err == io.EOF {
-			return nil
-		}
-		if err != nil {
-			return fileError(err)
-		}
-		if len(info.AncillaryData) > 0 {
-			link = info.AncillaryData[0].(layers.LinkType)
-		}
-		flow, ok, err := d.decode(link, data)
-		if err != nil {
-			return err
-		}
-		t.see(info.Timestamp)
-		if ok {
-			a.add(flow, &d.tcp, info)
+	a, d := newAssembler(t), newDecoder(t.Stats.Ignored)
+	var p packet
+	for err = next(&p); err == nil; err = next(&p) {
+		t.date(&p)
+		if d.decode(&p) {
+			a.add(d.flow, &d.tcp, d.cut, p.at)
 		}
 	}
+	d.dropFragments()
+	a.end()
+	t.release(true)
+	switch {
+	case err != io.EOF:
+		return fileError(err)
+	case !d.knownLink && !t.Start.IsZero():
+		return fmt.Errorf("packets of link type %d (%v), want Ethernet, IP, loopback or Linux cooked", p.link, p.link)
+	}
+	return nil
+}
+
+// date notes the time of a packet. One without a time gets that of the preceding packet.
+func (t *Talk) date(p *packet) {
+	if p.at.IsZero() || t.Untimed {
+		if t.Start.IsZero() {
+			t.Untimed, t.End = true, time.Unix(0, 0)
+		}
+		t.Stats.Untimed++
+		p.at = t.End
+	}
+	t.see(p.at)
 }
 
 // fileError returns the error for a file that can't be read to its end.
@@ -89,60 +93,95 @@ func fileError(err error) error {
 	return err
 }
 
-// decoder finds the TCP segments in packets.
-type decoder struct {
-	layers gopacket.DecodingLayerSparse // ip4, ip6, tcp, and those that can surround them
-	ip4    layers.IPv4
-	ip6    layers.IPv6
-	tcp    layers.TCP
+// openPackets returns a function that reads the next packet.
+func openPackets(r *bufio.Reader) (next func(*packet) error, err error) {
+	magic, err := r.Peek(4)
+	if err != nil {
+		return nil, err
+	}
+	if binary.BigEndian.Uint32(magic) != ngMagic {
+		pcap := &pcapReader{r: bufio.NewReaderSize(r, 256<<10)}
+		return pcap.next, pcap.readHeader()
+	}
+	ng, err := pcapgo.NewNgReader(r, pcapgo.NgReaderOptions{WantMixedLinkType: true, SkipUnknownVersion: true})
+	return func(p *packet) (err error) {
+		if strconv.IntSize == 32 { // there, gopacket panics at some numbers of 2^31 and more
+			defer func() {
+				if recover() != nil {
+					err = errors.New("a damaged packet")
+				}
+			}()
+		}
+		data, info, err := ng.ZeroCopyReadPacketData()
+		if err == nil {
+			*p = packet{data, info.AncillaryData[0].(layers.LinkType), info.Timestamp, info.Length}
+		}
+		return err
+	}, err
 }
 
-func newDecoder() *decoder {
-	d := new(decoder)
-	for _, l := range []gopacket.DecodingLayer{&d.ip4, &d.ip6, &d.tcp, new(layers.Ethernet), new(layers.Dot1Q), new(layers.Loopback),
-		new(layers.LinuxSLL), new(layers.LinuxSLL2), new(layers.IPv6ExtensionSkipper)} {
-		d.layers = d.layers.Put(l).(gopacket.DecodingLayerSparse)
-	}
-	return d
+// pcapReader reads a pcap. gopacket's reader refuses the modified format, and packets that are
+// longer than their stated original length, which tcpdump -i any writes on RHEL 7.
+type pcapReader struct {
+	r *bufio.Reader
+	pcapFormat
+	order binary.ByteOrder
+	begin [8]byte // magic and version
+	link  layers.LinkType
+	large []byte // a packet that doesn't fit r's buffer
 }
 
-// decode sets tcp. ok is false for packets of other protocols and damaged ones.
-func (d *decoder) decode(link layers.LinkType, packet []byte) (flow gopacket.Flow, ok bool, err error) {
-	next := layers.LayerTypeIPv4
-	switch link {
-	case layers.LinkTypeEthernet:
-		next = layers.LayerTypeEthernet
-	case layers.LinkTypeNull, layers.LinkTypeLoop:
-		next = layers.LayerTypeLoopback
-	case layers.LinkTypeLinuxSLL:
-		next = layers.LayerTypeLinuxSLL
-	case layers.LinkTypeLinuxSLL2:
-		next = layers.LayerTypeLinuxSLL2
-	case layers.LinkTypeRaw, layers.LinkTypeIPv4, layers.LinkTypeIPv6, 12, 14: // raw IP of some BSDs
-		if len(packet) > 0 && packet[0]>>4 == 6 {
-			next = layers.LayerTypeIPv6
-		}
-	default:
-		return flow, false, fmt.Errorf("packets of link type %d (%v), want Ethernet, IP, loopback or Linux cooked", link, link)
+// maxPacket is the size of the largest packet. tcpdump writes at most 256 KiB.
+const maxPacket = 16 << 20
+
+func (r *pcapReader) readHeader() error {
+	b, err := r.take(24)
+	if err != nil {
+		return err
 	}
-	defer func() {
-		if recover() != nil { // gopacket's own parser expects that, too
-			ok = false
+	for _, r.order = range []binary.ByteOrder{binary.LittleEndian, binary.BigEndian} {
+		if r.pcapFormat = pcapFormats[r.order.Uint32(b)]; r.header > 0 {
+			r.begin, r.link = [8]byte(b), layers.LinkType(r.order.Uint32(b[20:])&0xffff)
+			return nil
 		}
-	}()
-	for {
-		l, known := d.layers.Decoder(next)
-		if !known || l.DecodeFromBytes(packet, gopacket.NilDecodeFeedback) != nil {
-			return flow, false, nil
-		}
-		switch next {
-		case layers.LayerTypeTCP:
-			return flow, true, nil
-		case layers.LayerTypeIPv4:
-			flow = d.ip4.NetworkFlow()
-		case layers.LayerTypeIPv6:
-			flow = d.ip6.NetworkFlow()
-		}
-		next, packet = l.NextLayerType(), l.LayerPayload()
 	}
+	return errors.New("neither a pcap nor a pcapng")
+}
+
+func (r *pcapReader) next(p *packet) error {
+	b, err := r.r.Peek(len(r.begin))
+	for ; err == nil && [8]byte(b) == r.begin; b, err = r.r.Peek(len(r.begin)) { // files joined by cat
+		if err := r.readHeader(); err != nil {
+			return err
+		}
+	}
+	if len(b) == 0 {
+		return err
+	}
+	if b, err = r.take(r.header); err != nil {
+		return err
+	}
+	n := r.order.Uint32(b[8:])
+	if n > maxPacket {
+		return fmt.Errorf("the file is damaged: a packet claims %d bytes", n)
+	}
+	p.at = time.Unix(int64(r.order.Uint32(b)), int64(r.order.Uint32(b[4:]))*int64(r.unit))
+	p.link, p.size = r.link, int(r.order.Uint32(b[12:]))
+	p.data, err = r.take(int(n))
+	return err
+}
+
+// take returns the next n bytes, without a copy if they fit the buffer.
+func (r *pcapReader) take(n int) (b []byte, err error) {
+	if n > r.r.Size() {
+		r.large = slices.Grow(r.large[:0], n)[:n]
+		b = r.large
+		_, err = io.ReadFull(r.r, b)
+	} else if b, err = r.r.Peek(n); err == nil {
+		_, err = r.r.Discard(n)
+	}
+	if err == io.EOF {
+		err = io.ErrUnexpectedEOF
+	}
+	return slices.Clip(b), err
 }

@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
-	"github.com/kafkawire/kafkawire/fastcodec/proxy"
+	"github.com/kafkawire/kafkawire/fastcodec/tap"
 )
 
 // Talk follows the connections of a capture. Set its functions and Ports before the first use.
@@ -24,21 +24,28 @@ type Talk struct {
 	Exchanged func(*Exchange)
 	// Ended is called when a connection has ended.
 	Ended func(*Conn)
-	// Message is called for each request and response, before Exchanged.
-	Message func(*proxy.TapMessage)
+	// Message is called for each request and response, before Exchanged. It also gets broken
+	// frames, which have an Err, and responses without a request, whose Key is NoAPI.
+	Message func(*tap.Message)
 	// Ports are the brokers' ports. If there are none, these are 9092 and every port that gets
 	// a Kafka request.
 	Ports []uint16
 
 	Start, End time.Time // of the capture, as far as it was read
+	Untimed    bool      // its packets have no times
 	Stats      Stats
 
 	reported Exchange
+	delayed  []*delayed
+	retries  map[attempt][]*delayed // those with a deadline, oldest first
+	routes   map[routeID]*route
+	adverts  map[routeID]*advert
+	logins   map[netip.AddrPort]bool // brokers that have accepted a SASL handshake
 	names    fastcodec.TopicNames
 	body     body
 	served   map[netip.AddrPort]*served
-	brokers  map[uint16]bool // the brokers' ports, and whether clients log in there
-	frames   map[int]*Conn   // those of Frame
+	brokers  map[uint16]bool // the brokers' ports
+	frames   map[int]*conn   // those of Frame
 	lastID   int
 	held     int // bytes that all connections hold
 }
@@ -51,15 +58,22 @@ type Stats struct {
 	Cut        int // packets of which the capture has only the beginning
 	Skipped    int // bytes that exceeded maxHeld
 	Unread     int // bytes of clients and brokers that are missing, or in nothing that could be read
+	Missing    int // of those, the missing ones
+	Unseen     int // requests whose response isn't in the capture
+	OneSided   int // connections of which the capture has one direction
+	Untimed    int // packets without a time
 	Crowded    int // connections that exceeded maxConns, or frames in them
+	// Ignored counts the packets without a TCP segment, by what they have.
+	Ignored map[string]int
 	// Others are the connections to ports that get no Kafka requests.
 	Others map[uint16]*Other
 }
 
 // Other counts connections to a port that gets no Kafka requests.
 type Other struct {
-	Conns  int
-	Ending string // of the last one
+	Conns     int
+	FailedTLS int    // of those, the ones whose TLS handshake has failed
+	Ending    string // of the last one that has failed so, or else of the last one
 }
 
 const (
@@ -73,21 +87,21 @@ const (
 	maxVersions = 16 << 10
 )
 
-// Frame reads a request or response of the connection with the number conn. Call Close after the
+// Frame reads a request or response of the connection with the number id. Call Close after the
 // last one.
-func (t *Talk) Frame(conn int, response bool, at time.Time, frame []byte) {
-	c := t.frames[conn]
+func (t *Talk) Frame(id int, response bool, at time.Time, frame []byte) {
+	c := t.frames[id]
 	if c == nil {
 		if t.begin(); t.frames == nil {
-			t.frames = map[int]*Conn{}
+			t.frames = map[int]*conn{}
 		}
 		if len(t.frames) >= maxConns {
 			t.Stats.Crowded++
 			return
 		}
-		c = t.newConn(true)
+		c = t.newConn(endpoints{}, true)
 		c.accepted = true
-		t.frames[conn] = c
+		t.frames[id] = c
 	}
 	side := fromClient
 	if response {
@@ -95,7 +109,7 @@ func (t *Talk) Frame(conn int, response bool, at time.Time, frame []byte) {
 	}
 	t.see(at)
 	c.saw(side, false, at)
-	c.take(side, frame, at)
+	c.take(side, frame, arrival{at: at, received: c.sides[1-side].offset})
 }
 
 // begin makes the maps.
@@ -105,29 +119,32 @@ func (t *Talk) begin() {
 	}
 	t.body.names = &t.names
 	t.served, t.brokers, t.Stats.Others = map[netip.AddrPort]*served{}, map[uint16]bool{}, map[uint16]*Other{}
+	t.retries, t.routes, t.adverts = map[attempt][]*delayed{}, map[routeID]*route{}, map[routeID]*advert{}
+	t.logins, t.Stats.Ignored = map[netip.AddrPort]bool{}, map[string]int{}
 	if len(t.Ports) == 0 {
-		t.brokers[defaultPort] = false
+		t.brokers[defaultPort] = true
 	}
 	for _, port := range t.Ports {
-		t.brokers[port] = false
+		t.brokers[port] = true
 	}
 }
 
 // isBroker reports whether a port is known to be one of a broker.
-func (t *Talk) isBroker(port uint16) bool {
-	_, ok := t.brokers[port]
-	return ok
-}
+func (t *Talk) isBroker(port uint16) bool { return t.brokers[port] }
 
 // defaultPort is where brokers listen if nothing else is configured.
 const defaultPort = 9092
 
+// usualTLSPort is where they listen for TLS by convention.
+const usualTLSPort = 9093
+
 // Close ends the connections of Frame.
 func (t *Talk) Close() {
-	for _, conn := range slices.Sorted(maps.Keys(t.frames)) {
-		t.frames[conn].end()
+	for _, id := range slices.Sorted(maps.Keys(t.frames)) {
+		t.frames[id].end()
 	}
 	t.frames = nil
+	t.release(true)
 }
 
 // see notes the time of a packet or frame.
@@ -137,5 +154,6 @@ func (t *Talk) see(at time.Time) {
 	}
 	if at.After(t.End) {
 		t.End = at
+		t.release(false)
 	}
 }

@@ -58,7 +58,7 @@ type ClientTotal struct {
 	Software    string         `json:"software,omitempty"` // of the last one
 	Connections int            `json:"connections"`
 	Failed      int            `json:"failed"` // connections that have ended because of an error
-	Errors      int            `json:"errors"` // requests that got an error code
+	Errors      int            `json:"errors"` // requests with an error code or a broken frame
 	Count       int            `json:"count"`  // requests
 	Requests    []RequestTotal `json:"requests"`
 }
@@ -114,6 +114,12 @@ func row[K comparable, V any](t *Totals, m map[K]*V, key, others K) *V {
 // Add counts a request.
 func (t *Totals) Add(x *Exchange) {
 	c := t.client(x.Conn)
+	if x.Failed() {
+		c.Errors++
+	}
+	if x.Key == fastcodec.NoAPI {
+		return
+	}
 	c.Count++
 	*row(t, c.sent, request{x.Key, x.Version}, request{key: fastcodec.NoAPI})++
 	a := row(t, t.apis, x.Key, fastcodec.NoAPI)
@@ -121,9 +127,11 @@ func (t *Totals) Add(x *Exchange) {
 	if x.Answer == Answered && x.Request > 0 {
 		a.add(x.Latency)
 	}
-	if len(x.Errors) > 0 {
-		c.Errors++
+	if x.Failed() {
 		a.Errors++
+	}
+	if x.Normal {
+		return
 	}
 	for i := range x.Errors {
 		*row(t, t.errors, ErrorTotal{key: x.Key, code: x.Errors[i].Code}, ErrorTotal{key: fastcodec.NoAPI})++

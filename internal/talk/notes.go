@@ -1,0 +1,72 @@
+package talk
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+)
+
+// Incomplete reports whether requests or responses are missing in what Message got.
+func (t *Talk) Incomplete() bool { return t.Stats.Unread+t.Stats.Crowded+t.Stats.Unseen > 0 }
+
+// maxNotes is the number of notes of one kind.
+const maxNotes = 10
+
+// Notes returns sentences on what was skipped, what the capture lacks, and what no single
+// connection shows. They can contain any text from the capture.
+func (t *Talk) Notes() []string {
+	s := &t.Stats
+	notes := append(firstNotes(t.untried(), "client"), firstNotes(s.otherPorts(), "port")...)
+	note := func(n int, noun, before, after string) {
+		if n > 0 {
+			notes = append(notes, before+count(n, noun)+after)
+		}
+	}
+	var kinds []string
+	ignored := 0
+	for _, kind := range slices.Sorted(maps.Keys(s.Ignored)) {
+		kinds = append(kinds, fmt.Sprintf("%d with %s", s.Ignored[kind], kind))
+		ignored += s.Ignored[kind]
+	}
+	note(ignored, "packet", "skipped ", ": "+strings.Join(kinds, ", "))
+	note(s.OneSided, "connection", "the capture has only one direction of ", `; filter by "port", not "dst port" or "src port"`)
+	note(s.Gaps, "place", fmt.Sprintf("the capture lacks %d bytes in ", s.Lost), "; tcpdump loses less with a larger buffer (-B 65536)")
+	note(s.Unread-s.Missing, "byte", "", " between requests and responses couldn't be read: something is malformed, or follows a gap")
+	note(s.Reordered, "packet", "", " came late, after others that were sent later")
+	note(s.Repeated, "packet", "", " came twice: sent again after a loss, or captured twice")
+	note(s.Cut, "packet", "the capture has only the beginning of ", ", so much is missing above; capture them whole (tcpdump -s 0)")
+	note(s.Untimed, "packet", "the capture has no time for ", ", so their latencies are unknown")
+	note(s.Skipped, "byte", "", " were skipped: too many requests and responses were incomplete at the same time")
+	note(s.Crowded, "connection", "", " not followed, since there were too many at the same time")
+	return notes
+}
+
+// otherPorts returns a note for each port in Others. Failed TLS handshakes come first: they may be
+// those of Kafka clients.
+func (s *Stats) otherPorts() []string {
+	var failed, rest []string
+	for _, port := range slices.Sorted(maps.Keys(s.Others)) {
+		if o := s.Others[port]; o.FailedTLS > 0 {
+			failed = append(failed, fmt.Sprintf("%d of %s to port %d failed (if that is a broker's, -port %[3]d lists them); the last one: %s", o.FailedTLS, count(o.Conns, "connection"), port, o.Ending))
+		} else {
+			rest = append(rest, fmt.Sprintf("%s to port %d had no Kafka request; the last one: %s", count(o.Conns, "connection"), port, cmp.Or(o.Ending, "still open")))
+		}
+	}
+	return append(failed, rest...)
+}
+
+func firstNotes(notes []string, noun string) []string {
+	if more := len(notes) - maxNotes; more > 0 {
+		return append(notes[:maxNotes], "... and "+count(more, "more "+noun))
+	}
+	return notes
+}
+
+func count(n int, noun string) string {
+	if n != 1 {
+		noun += "s"
+	}
+	return fmt.Sprintf("%d %s", n, noun)
+}

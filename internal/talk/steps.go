@@ -1,0 +1,126 @@
+// Error codes that are normal steps of the protocol.
+
+package talk
+
+import (
+	"net/netip"
+	"slices"
+	"time"
+
+	"github.com/kafkawire/kafkawire/fastcodec"
+)
+
+// isStep reports whether a code only tells the client what to do next.
+func isStep(key fastcodec.APIKey, code fastcodec.ErrorCode) bool {
+	switch code {
+	case fastcodec.CodeUnsupportedVersion: // KIP-511
+		return key == fastcodec.APIVersions
+	case fastcodec.CodeMemberIDRequired: // KIP-394
+		return key == fastcodec.JoinGroup
+	case fastcodec.CodeRebalanceInProgress:
+		return key == fastcodec.Heartbeat || key == fastcodec.JoinGroup || key == fastcodec.SyncGroup
+	}
+	return false
+}
+
+// isNotYet reports whether a code can mean that the broker is still preparing something: a topic
+// that is created on first use, a coordinator, or the end of a transaction. The same codes also stand
+// for lasting faults, so they are normal only if a retry succeeds within maxRetryTime.
+func isNotYet(key fastcodec.APIKey, code fastcodec.ErrorCode) bool {
+	switch code {
+	case fastcodec.CodeUnknownTopicOrPartition, fastcodec.CodeLeaderNotAvailable:
+		return key == fastcodec.Metadata
+	case fastcodec.CodeCoordinatorNotAvailable, fastcodec.CodeCoordinatorLoadInProgress, fastcodec.CodeNotCoordinator,
+		fastcodec.CodeConcurrentTransactions, fastcodec.CodeUnstableOffsetCommit:
+		return true
+	}
+	return false
+}
+
+// all reports whether all error codes of an exchange are of a kind.
+func (x *Exchange) all(is func(fastcodec.APIKey, fastcodec.ErrorCode) bool) bool {
+	return !slices.ContainsFunc(x.Errors, func(e Error) bool { return !is(x.Key, e.Code) })
+}
+
+const (
+	maxRetryTime = 5 * time.Second
+	maxDelayed   = 20_000
+)
+
+// attempt is what a request and its retries have in common.
+type attempt struct {
+	client                       netip.Addr
+	clientID, group, transaction string
+	key                          fastcodec.APIKey
+	topics                       Topics
+}
+
+func (x *Exchange) attempt() attempt {
+	return attempt{x.Conn.Client.Addr(), x.Conn.ClientID, x.Group, x.Transaction, x.Key, x.Topics}
+}
+
+// delayed is a report that waits for the outcome of a retry, or follows one that does.
+type delayed struct {
+	conn     Conn      // as it was
+	exchange Exchange  // without a Conn if the report is that conn has ended
+	deadline time.Time // for the retry; zero if none is awaited
+}
+
+// exchanged reports an exchange, as soon as it is known whether its codes are normal.
+func (t *Talk) exchanged(x *Exchange) {
+	if t.Exchanged == nil {
+		return
+	}
+	succeeded := x.all(isStep)
+	x.Normal = succeeded && len(x.Errors) > 0
+	if len(t.retries) > 0 && succeeded && x.Answer == Answered && x.Fault == "" {
+		for _, d := range t.retries[x.attempt()] {
+			d.exchange.Normal, d.deadline = true, time.Time{}
+		}
+		delete(t.retries, x.attempt())
+	}
+	waits := !succeeded && x.all(isNotYet)
+	if !waits && len(t.delayed) == 0 {
+		t.reported = *x // so that x isn't allocated
+		t.Exchanged(&t.reported)
+		return
+	}
+	d := &delayed{conn: *x.Conn, exchange: *x}
+	d.exchange.Conn, d.exchange.Errors = &d.conn, slices.Clone(x.Errors)
+	if waits {
+		d.deadline = t.End.Add(maxRetryTime)
+		t.retries[x.attempt()] = append(t.retries[x.attempt()], d)
+	}
+	t.delayed = append(t.delayed, d)
+	t.release(false)
+}
+
+// ended reports the end of a connection in its turn.
+func (t *Talk) ended(c *Conn) {
+	if t.Ended != nil {
+		t.delayed = append(t.delayed, &delayed{conn: *c})
+		t.release(false)
+	}
+}
+
+// release passes on the reports that needn't wait any longer, or all.
+func (t *Talk) release(all bool) {
+	for len(t.delayed) > 0 {
+		d := t.delayed[0]
+		if !d.deadline.IsZero() {
+			if !all && len(t.delayed) < maxDelayed && !t.End.After(d.deadline) {
+				return
+			}
+			a := d.exchange.attempt()
+			if t.retries[a] = t.retries[a][1:]; len(t.retries[a]) == 0 {
+				delete(t.retries, a)
+			}
+		}
+		t.delayed[0], t.delayed = nil, t.delayed[1:]
+		if d.exchange.Conn != nil {
+			t.Exchanged(&d.exchange)
+		} else {
+			t.Ended(&d.conn)
+		}
+	}
+}
