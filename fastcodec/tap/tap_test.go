@@ -171,9 +171,10 @@ func partsOf(talk []said) (parts []part) {
 // TestTapBeginsAnywhere: begun at a frame, a Tap shows that and all later ones, and nothing
 // else. Begun within a frame, it misses none of the later ones; if the directions aren't
 // passed in in order, it rarely does.
-func TestTapBeginsAnywhere(t *testing.T) { beginAnywhere(t, someConversations(t)) }
+func TestTapBeginsAnywhere(t *testing.T) { beginAnywhere(t, someConversations(t), 50) }
 
-// someConversations returns every tenth conversation.
+// someConversations returns every tenth conversation. Rates vary more among so few, so their tests
+// allow more extra frames than the test of all.
 func someConversations(t *testing.T) (some [][]said) {
 	for talks := range slices.Chunk(conversations(t), 10) {
 		some = append(some, talks[0])
@@ -183,11 +184,11 @@ func someConversations(t *testing.T) (some [][]said) {
 
 func TestTapFindsTheFramesOfAllConversations(t *testing.T) {
 	testenv.Load(t)
-	beginAnywhere(t, conversations(t))
-	leaveGaps(t, conversations(t))
+	beginAnywhere(t, conversations(t), 20)
+	leaveGaps(t, conversations(t), 20)
 }
 
-func beginAnywhere(t *testing.T, talks [][]said) {
+func beginAnywhere(t *testing.T, talks [][]said, extra int) {
 	r := rand.New(rand.NewPCG(1, 2))
 	for _, order := range orders {
 		for _, segment := range []int{0, 1448, 1} {
@@ -209,7 +210,7 @@ func beginAnywhere(t *testing.T, talks [][]said) {
 				if order == "in order" {
 					missed = 0
 				}
-				within.check(t, missed, 20)
+				within.check(t, missed, extra)
 			})
 		}
 	}
@@ -217,9 +218,9 @@ func beginAnywhere(t *testing.T, talks [][]said) {
 
 // TestTapGaps: with any bytes of one direction missing, a Tap shows all frames that were
 // passed in whole.
-func TestTapGaps(t *testing.T) { leaveGaps(t, someConversations(t)) }
+func TestTapGaps(t *testing.T) { leaveGaps(t, someConversations(t), 50) }
 
-func leaveGaps(t *testing.T, talks [][]said) {
+func leaveGaps(t *testing.T, talks [][]said, extra int) {
 	r := rand.New(rand.NewPCG(1, 2))
 	for _, told := range []string{"with the number", "without the number", "untold"} {
 		for _, order := range orders {
@@ -244,9 +245,9 @@ func leaveGaps(t *testing.T, talks [][]said) {
 				case told == "untold":
 					c.check(t, 50, 150)
 				case order == "in order":
-					c.check(t, 0, 20)
+					c.check(t, 0, extra)
 				default:
-					c.check(t, 1, 20)
+					c.check(t, 1, extra)
 				}
 			})
 		}
