@@ -9,7 +9,7 @@ import (
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/layout"
-	"github.com/kafkawire/kafkawire/fastcodec/proxy"
+	"github.com/kafkawire/kafkawire/fastcodec/tap"
 	"github.com/kafkawire/kafkawire/internal/capture"
 	"github.com/kafkawire/kafkawire/internal/identify"
 	"github.com/kafkawire/kafkawire/internal/talk"
@@ -21,12 +21,15 @@ func (in *Input) packets(do Handler) error {
 	guesser := identify.Reader{Known: identify.Known{Response: true, Key: fastcodec.NoAPI, Version: fastcodec.NoVersion}}
 	seen, guesses, ended := 0, 0, false
 	var stopped error
-	t := talk.Talk{Message: func(m *proxy.TapMessage) {
+	t := talk.Talk{Message: func(m *tap.Message) {
 		if ended {
 			return
 		}
 		seen++
-		f := &capture.Frame{Frame: layout.Frame{Response: m.Response, Key: m.Key, Version: m.Version, Topics: &in.Topics}}
+		f := &capture.Frame{Frame: layout.Frame{Response: m.Response, Key: m.Key, Version: m.Version, Topics: &in.Topics}, Fault: m.Err}
+		if m.Err == io.ErrUnexpectedEOF {
+			f.Fault = fmt.Errorf("the capture has only the first %d of the frame's %d bytes", fastcodec.SizePrefix+len(m.Payload), m.Size)
+		}
 		if m.Response && m.Key == fastcodec.NoAPI && guesses < maxGuesses { // its request isn't in the capture
 			guesses++
 			if all := guesser.Read(m.Payload, m.Size-fastcodec.SizePrefix); len(all) > 0 && all[0].Whole {
@@ -47,12 +50,6 @@ func (in *Input) packets(do Handler) error {
 			ended, source.err = true, io.EOF
 		}
 	}}
-	unseen := 0
-	t.Exchanged = func(x *talk.Exchange) {
-		if x.Answer == talk.NotSeen {
-			unseen++
-		}
-	}
 	switch err := t.ReadPackets(bufio.NewReader(source)); {
 	case ended:
 		return stopped
@@ -64,7 +61,7 @@ func (in *Input) packets(do Handler) error {
 		return errNoneChosen
 	case in.Only > 0:
 		return fmt.Errorf("no frame %d; the last is %d", in.Only, in.frame)
-	case t.Stats.Unread+t.Stats.Crowded+unseen > 0:
+	case t.Incomplete():
 		return errors.New(`not all requests and responses could be read; "kafkawire talk" says more`)
 	}
 	return nil
