@@ -13,7 +13,7 @@ import (
 
 	"github.com/gopacket/gopacket/layers"
 
-	"github.com/kafkawire/kafkawire/fastcodec/proxy"
+	"github.com/kafkawire/kafkawire/fastcodec/tap"
 	"github.com/kafkawire/kafkawire/internal/conform"
 	"github.com/kafkawire/kafkawire/internal/sample"
 	"github.com/kafkawire/kafkawire/internal/talk"
@@ -47,7 +47,11 @@ func traffic(name string) (frames []sample.Frame, err error) {
 	defer file.Close()
 	in := bufio.NewReader(file)
 	if magic, err := in.Peek(4); err == nil && talk.IsPackets(magic) {
-		t := talk.Talk{Message: func(m *proxy.TapMessage) { frames = append(frames, tapped(m)) }}
+		t := talk.Talk{Message: func(m *tap.Message) {
+			if m.Err == nil && m.Key.HasVersion(m.Version) {
+				frames = append(frames, tapped(m))
+			}
+		}}
 		return frames, t.ReadPackets(in)
 	}
 	var captured []conform.Capture
@@ -59,7 +63,7 @@ func traffic(name string) (frames []sample.Frame, err error) {
 }
 
 // tapped returns a message of a packet capture as a frame.
-func tapped(m *proxy.TapMessage) sample.Frame {
+func tapped(m *tap.Message) sample.Frame {
 	payload := bytes.Clone(m.Payload)
 	return sample.Frame{Name: m.Key.String(), Key: m.Key, Version: m.Version, Response: m.Response,
 		Payload: payload, Body: payload[len(payload)-len(m.Body):]}

@@ -45,7 +45,7 @@ connection, the client id, the API and its version, the sizes of request and res
 time between them. The topics follow, or the errors with the partitions that they are about:
 "events-0" is partition 0 of topic "events". "!" marks requests with errors or broken frames, and
 connections that failed, with the reason if the capture tells it. Normal steps, such as joining a
-group, aren't marked. Lines can wait up to 5 s of the capture for a retry that shows which it is.
+group, aren't marked. Nor is a topic or coordinator that is ready at a retry within 5 s.
 
 The totals come last: what each client sends, the latencies per API, what the errors mean, and why
 connections failed. A broker can hold a Fetch until there are new records, for as long as the
@@ -120,7 +120,7 @@ func (t *talker) run(e *env, args []string) error {
 		return misused("want one FILE, or - for standard input")
 	}
 	if args[0] == "-" {
-		e.in = flushingReader{e.in, e.out}
+		e.in = flushingReader{e.in, e.out, &t.talk}
 		// Ctrl-C ends tcpdump, too. The first one doesn't end this command: it prints what
 		// tcpdump still had, and the totals.
 		interrupted, stop := signal.NotifyContext(context.Background(), os.Interrupt)
@@ -171,15 +171,34 @@ func (t *talker) read(in *input.Input) error {
 
 // flushingReader writes all output before it waits for more input.
 type flushingReader struct {
-	in  io.Reader
-	out *bufio.Writer
+	in   io.Reader
+	out  *bufio.Writer
+	talk *talk.Talk
 }
 
-func (f flushingReader) Read(p []byte) (int, error) {
+// maxPause is how long lines wait for a retry while no input arrives. Clients retry within 1 s.
+const maxPause = 2 * time.Second
+
+func (f flushingReader) Read(p []byte) (n int, err error) {
 	if err := f.out.Flush(); err != nil {
 		return 0, err
 	}
-	return f.in.Read(p)
+	if !f.talk.Waiting() {
+		return f.in.Read(p)
+	}
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		n, err = f.in.Read(p)
+	}()
+	select {
+	case <-done:
+	case <-time.After(maxPause):
+		f.talk.Flush()
+		f.out.Flush() // the next call returns its error
+		<-done
+	}
+	return n, err
 }
 
 // wants reports whether -client and -api select a request or connection. key is NoAPI for a

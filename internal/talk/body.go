@@ -56,9 +56,8 @@ type place struct {
 }
 
 // element is a struct in an array that is being read. The place of an error in it is named after
-// its topic, another string, or its first number.
+// its topic, another string, its partition, or its first number.
 type element struct {
-	kind        string // the name of its struct
 	name, topic []byte
 	id          fastcodec.UUID
 	number      int64
@@ -116,6 +115,9 @@ func (b *body) skim(key fastcodec.APIKey, response bool, version int16, data []b
 		for t := range m.Topics().All() {
 			b.topics.add(b.names, t.Topic(), t.TopicID())
 		}
+		for t := range m.ForgottenTopicsData().All() {
+			b.topics.add(b.names, t.Topic(), t.TopicID())
+		}
 	case key == fastcodec.Fetch:
 		m := &b.fetched
 		if m.Parse(data, version) != nil || len(m.Trailing()) > 0 || m.ErrorCode() != 0 {
@@ -141,7 +143,7 @@ func (b *body) name(name []byte) string { return clip(b.names.Name(name, fastcod
 
 func (b *body) Open(n *layout.Node) {
 	if n.Kind == layout.Struct && n.Index >= 0 {
-		b.elements = append(b.elements, element{kind: n.Name, places: len(b.places)})
+		b.elements = append(b.elements, element{places: len(b.places)})
 	}
 }
 
@@ -181,47 +183,40 @@ func (b *body) Close(n *layout.Node) {
 
 func (b *body) Leaf(n *layout.Node) {
 	e := &b.elements[len(b.elements)-1]
-	switch n.Kind {
-	case layout.Int16:
-		if n.Value != 0 && strings.HasSuffix(n.Name, "ErrorCode") {
+	if n.Cut || n.Kind == layout.String && len(n.Content) == 0 {
+		return
+	}
+	alone := n.Index >= 0 || len(b.elements) == 1 // the value doesn't name an element
+	switch entity := n.Entity(); {
+	case entity == layout.EntityErrorCode:
+		if n.Value != 0 {
 			b.fail(fastcodec.ErrorCode(n.Value), n.Depth)
 		}
-	case layout.Int32, layout.Int64:
-		if !e.numbered {
-			e.number, e.numbered = n.Value, true
+	case entity == layout.EntityErrorMessage:
+		if b.beside == n.Depth+1 {
+			b.errors[b.last].Text, b.beside = clip(n.Content, maxText), 0
 		}
-		if n.Name == "MaxWaitMs" {
-			b.wait = time.Duration(n.Value) * time.Millisecond
+	case entity == layout.EntityTopic && (alone || e.topic != nil):
+		b.topics.add(b.names, n.Content, fastcodec.UUID{})
+	case entity == layout.EntityTopic:
+		e.topic = n.Content
+	case entity == layout.EntityTopicID:
+		if id, _ := fastcodec.ConsumeUUID(n.Content); !alone {
+			e.id = id
+		} else if !id.IsZero() {
+			b.topics.add(b.names, nil, id)
 		}
-	case layout.UUID:
-		if n.Name == "TopicId" {
-			e.id, _ = fastcodec.ConsumeUUID(n.Content)
-		}
-	case layout.String:
-		switch {
-		case len(n.Content) == 0:
-		case isTopic(e.kind, n.Name):
-			e.topic = n.Content
-		case n.Name == "TopicNames" || n.Name == "SubscribedTopicNames":
-			b.topics.add(b.names, n.Content, fastcodec.UUID{})
-		case n.Name == "ErrorMessage":
-			if b.beside == n.Depth+1 {
-				b.errors[b.last].Text, b.beside = clip(n.Content, maxText), 0
-			}
-		case n.Depth == 0 && n.Name == "GroupId":
-			b.group = b.name(n.Content)
-		case n.Depth == 0 && n.Name == "TransactionalId":
-			b.transaction = b.name(n.Content)
-		case e.name == nil:
-			e.name = n.Content
-		}
+	case entity == layout.EntityGroup && n.Depth == 0:
+		b.group = b.name(n.Content)
+	case entity == layout.EntityTransaction && n.Depth == 0:
+		b.transaction = b.name(n.Content)
+	case entity == layout.EntityMaxWait:
+		b.wait = time.Duration(n.Value) * time.Millisecond
+	case entity == layout.EntityPartition && n.Index < 0, (n.Kind == layout.Int32 || n.Kind == layout.Int64) && !e.numbered:
+		e.number, e.numbered = n.Value, true
+	case n.Kind == layout.String && e.name == nil && entity != layout.EntitySecret:
+		e.name = n.Content
 	}
-}
-
-// isTopic reports whether a string in a struct is the name of a topic. Schemas say so, too, but
-// nodes of package layout don't.
-func isTopic(in, field string) bool {
-	return strings.HasSuffix(field, "Topic") || field == "TopicName" || field == "Name" && strings.Contains(in, "Topic") && !strings.Contains(in, "Config")
 }
 
 // fail counts an error code at a depth.

@@ -5,36 +5,34 @@ import (
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/api/apiversions"
-	"github.com/kafkawire/kafkawire/internal/schema"
+	"github.com/kafkawire/kafkawire/fastcodec/layout"
+	"github.com/kafkawire/kafkawire/internal/sample"
 	"github.com/kafkawire/kafkawire/internal/talk"
 )
 
-// TestIsTopic: the names of topics are found where the schemas say that they are.
-func TestIsTopic(t *testing.T) {
-	apis, err := schema.Load()
+func TestEveryTopicInTheVectorsIsCounted(t *testing.T) {
+	vectors, err := sample.Vectors()
 	if err != nil {
 		t.Fatal(err)
 	}
-	topics := 0
-	for _, api := range apis {
-		for _, m := range api.Messages {
-			for _, s := range append(m.Structs, m.Root) {
-				for _, f := range s.Fields {
-					if f.Type != schema.String || f.Array {
-						continue
-					}
-					want := len(f.Entities) > 0 && f.Entities[0].Kind == "topic" && f.Entities[0].Condition == ""
-					if got := talk.IsTopic(s.Name, f.Name); got != want {
-						t.Errorf("%s: %s.%s: %v", m.Name, s.Name, f.Name, got)
-					} else if got {
-						topics++
-					}
-				}
-			}
+	total := 0
+	for _, v := range vectors {
+		m, err := layout.For(v.Key, v.Response, v.Version)
+		if err != nil || v.Key == fastcodec.Produce && v.Response { // its line has the topics of the request
+			continue
+		}
+		names := map[string]bool{}
+		for name := range m.Find(v.Body, layout.EntityTopic) {
+			names[string(name[:min(len(name), 249)])] = true
+		}
+		delete(names, "")
+		total += len(names)
+		if got := talk.TopicsIn(v.Key, v.Response, v.Version, v.Body); got.Count < len(names) {
+			t.Errorf("%s v%d: %d topics, want %d", m.Name(), v.Version, got.Count, len(names))
 		}
 	}
-	if topics < 80 {
-		t.Errorf("only %d fields with topics", topics)
+	if total < 500 {
+		t.Errorf("only %d topics", total)
 	}
 }
 

@@ -1,12 +1,18 @@
 package talk
 
+import "github.com/kafkawire/kafkawire/fastcodec"
+
 // MaxConns is how many connections are followed at a time.
 const MaxConns = maxConns
 
 // Fill makes a Talk believe that it holds all that it may.
 func (t *Talk) Fill() { t.held = maxHeld + 1 }
 
-var (
-	IsTopic = isTopic
-	Kafka4  = kafka4
-)
+var Kafka4 = kafka4
+
+// TopicsIn returns the topics that are reported for a body.
+func TopicsIn(key fastcodec.APIKey, response bool, version int16, data []byte) Topics {
+	b := body{names: new(fastcodec.TopicNames)}
+	b.read(key, response, version, data, 0)
+	return b.topics
+}

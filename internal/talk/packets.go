@@ -63,7 +63,7 @@ func (t *Talk) ReadPackets(r *bufio.Reader) error {
 	}
 	d.dropFragments()
 	a.end()
-	t.release(true)
+	t.Flush()
 	switch {
 	case err != io.EOF:
 		return fileError(err)

@@ -103,6 +103,13 @@ func (t *Talk) ended(c *Conn) {
 	}
 }
 
+// Flush makes the reports that wait for a retry. Call it when a live capture has been silent for a
+// while; the reader that ReadPackets waits for may do so.
+func (t *Talk) Flush() { t.release(true) }
+
+// Waiting reports whether Flush has something to do.
+func (t *Talk) Waiting() bool { return len(t.delayed) > 0 }
+
 // release passes on the reports that needn't wait any longer, or all.
 func (t *Talk) release(all bool) {
 	for len(t.delayed) > 0 {

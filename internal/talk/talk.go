@@ -144,7 +144,7 @@ func (t *Talk) Close() {
 		t.frames[id].end()
 	}
 	t.frames = nil
-	t.release(true)
+	t.Flush()
 }
 
 // see notes the time of a packet or frame.
