@@ -17,6 +17,9 @@ func Recorded() ([]Frame, error) {
 // Captured returns the frames of a capture in the same way.
 func Captured(captured []conform.Capture) (frames []Frame) {
 	for _, c := range captured {
+		if len(c.Frame) < fastcodec.SizePrefix {
+			continue
+		}
 		payload := c.Frame[fastcodec.SizePrefix:]
 		f := Frame{Key: c.Key, Response: c.Response(), Version: c.Version, Payload: payload}
 		if !c.Key.HasVersion(c.Version) {
