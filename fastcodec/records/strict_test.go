@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/binary"
 	"errors"
+	"math/rand/v2"
 	"slices"
 	"testing"
 
@@ -92,5 +93,22 @@ func TestCompressionThatKafkaRefusesIsReadUnlessStrict(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+func TestStrictAcceptsWhatABuilderCompresses(t *testing.T) {
+	random := rand.New(rand.NewPCG(5, 6))
+	r := Reader{Strict: true}
+	for i := range 200 {
+		plain := batchOf(t, edgeRecord(random), edgeRecord(random)).data[BatchHeaderSize:]
+		for codec := Snappy; codec <= Zstd; codec++ {
+			data, err := appendCompressed(nil, plain, codec, Magic2, i%3)
+			if err == nil {
+				err = r.OpenChecked(compressedBatch(codec, 2, data))
+			}
+			if err != nil {
+				t.Fatalf("%v, level %d: %v", codec, i%3, err)
+			}
+		}
 	}
 }
