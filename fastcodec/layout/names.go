@@ -90,12 +90,29 @@ func (m *Message) names(body []byte, yield func(Name, error) bool) {
 	var s message.Scanner
 	end := s.Run(body, p.scan, func(i int) bool {
 		r := p.rules[i]
-		switch text, id := &s.Values[r.text], &s.Values[r.id]; {
+		text, id := &s.Values[r.text], &s.Values[r.id]
+		switch { // the common cases of r.yield, at a fraction of its cost
 		case !r.plain:
-		case r.id == 0:
-			return text.End == 0 || yield(Name{Entity: r.entity, Text: body[text.Start:text.End:text.End], Offset: int(text.At)}, nil)
 		case r.text == 0:
-			return yield(Name{Entity: EntityTopic, ID: uuid(body[id.At:]), Offset: int(id.At)}, nil)
+			at := int(id.At)
+			for ; yield(Name{Entity: EntityTopic, ID: uuid(body[at:]), Offset: at}, nil); s.Repeats-- {
+				if at += s.Stride; s.Repeats == 0 {
+					return true
+				}
+			}
+			return false
+		case r.id == 0 && text.End != 0:
+			at, start, end := int(text.At), int(text.Start), int(text.End)
+			for d := 0; yield(Name{Entity: r.entity, Text: body[start+d : end+d : end+d], Offset: at + d}, nil); s.Repeats-- {
+				if d += s.Stride; s.Repeats == 0 {
+					return true
+				}
+			}
+			return false
+		case r.id == 0:
+			return true // null
+		case !r.request && text.End > text.Start:
+			return yield(Name{Entity: EntityTopic, Text: text.Bytes(body), ID: uuid(body[id.At:]), Offset: int(text.At)}, nil)
 		}
 		return r.yield(body, &s.Values, yield)
 	})

@@ -85,6 +85,24 @@ func TestNamesAndCodesEqualThoseOfTheNaiveReader(t *testing.T) {
 	for _, v := range slices.Concat(vectors(t, "vectors"), vectors(t, "verdicts"), vectors(t, "data")) {
 		check(v.m, v.body)
 	}
+	for _, m := range all { // elements with the same layout and other names, which scans guess
+		v, serial := m.Naive.Small(), byte(0)
+		m.Naive.Each(&v, func(f *conform.Field, _ *conform.Struct, v *conform.Value) {
+			if f != nil && f.Type == "string" {
+				v.Bytes = []byte("name")
+			}
+			if len(v.Items) == 1 {
+				v.Items = slices.Repeat(v.Items, 5)
+			}
+		})
+		body := m.Naive.Write(&v, nil)
+		m.Layout.Walk(body, leafFunc(func(n *layout.Node) {
+			if serial++; len(n.Content) > 0 {
+				n.Content[0] = serial % 7
+			}
+		}))
+		check(m.Layout, body)
+	}
 	recorded, err := messages.Recorded()
 	if err != nil {
 		t.Fatal(err)

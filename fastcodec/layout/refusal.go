@@ -14,8 +14,9 @@ var ErrNoRefusal = refusal.ErrNoRefusal
 // and a long one is cut to 32,767 bytes. AppendRefusal allocates nothing if dst has room.
 //
 // Unlike Kafka's, a refusal of Metadata, or of Fetch from version 13, has an outer code only if the
-// request has no topics or partitions to carry it. A refusal of Metadata has no brokers, and some
-// clients ignore it until the caller has added them.
+// request has no topics or partitions to carry it. A refusal of Metadata has no brokers, and Java's
+// client ignores it unless the caller adds them. A refusal of Fetch at versions 7 to 12 has the
+// outer code too, as Kafka's does; Java's consumer reports it only if the caller sets that to 0.
 //
 // A refusal never looks like success. The error is [ErrNoRefusal] if code is 0, if a Produce
 // request has acks 0, or if the response has no field for the code, as with Metadata for all topics

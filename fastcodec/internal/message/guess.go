@@ -44,15 +44,20 @@ type memory struct {
 
 var memories = sync.Pool{New: func() any { return new(memory) }}
 
+// guess returns the place of the guess for the elements of p.
+func (r *Reader) guess(p *Program) *Guess {
+	if r.memory == nil {
+		r.memory = memories.Get().(*memory)
+	}
+	return &r.memory.guesses[p.guess]
+}
+
 // elements is like Read, for the elements of an array.
 func (r *Reader) elements(b []byte, p *Program, off, n int, edit Editor) int {
 	if n < 3 || p.guess == noGuess {
 		return r.Read(b, p, off, n, edit)
 	}
-	if r.memory == nil {
-		r.memory = memories.Get().(*memory)
-	}
-	g := &r.memory.guesses[p.guess]
+	g := r.guess(p)
 	for misses := 0; ; {
 		if g.elements == p {
 			if hits := g.same(b, off, n); hits > 0 {

@@ -87,6 +87,7 @@ type scanStep struct {
 	inner   *Scan            // of an element or a struct
 	tags    map[uint32]*Scan // of the wanted tagged fields
 	reports []int
+	flat    bool // an array whose elements have one report, and no kept fields in nested structs or arrays
 }
 
 type scanKind uint8
@@ -153,7 +154,18 @@ func (q *Query) step(f *Field) scanStep {
 		}
 		step = scanStep{kind: scanArray, op: step.op, inner: &Scan{[]scanStep{element}}}
 	}
+	step.flat = step.kind == scanArray && step.op.Elements != nil && step.inner.flat()
 	return step
+}
+
+func (scan *Scan) flat() bool {
+	reports := 0
+	for _, step := range scan.steps {
+		if reports += len(step.reports); step.kind > scanSpan {
+			return false
+		}
+	}
+	return reports == 1
 }
 
 // Stopped is returned in place of an offset if a report has ended a scan.
@@ -165,6 +177,10 @@ type Scanner struct {
 	Values Values
 	// Reported is the offset at which the last report was made.
 	Reported int32
+
+	// Repeats is the number of following array elements that have the layout of the reported one,
+	// and Stride is their size. Each gets its report, unless this one handles them and sets Repeats to 0.
+	Repeats, Stride int
 
 	reader Reader
 }
@@ -218,7 +234,12 @@ func (s *Scanner) run(b []byte, scan *Scan, off, n int, report func(int) bool) i
 					return Malformed
 				}
 				if count > 0 || step.slot == 0 {
-					if off = s.run(b, step.inner, next, count, report); off < 0 {
+					if count > 2 && step.flat {
+						off = s.guessed(b, step, next, count, report)
+					} else {
+						off = s.run(b, step.inner, next, count, report)
+					}
+					if off < 0 {
 						return off
 					}
 					continue
@@ -243,6 +264,51 @@ func (s *Scanner) run(b []byte, scan *Scan, off, n int, report func(int) bool) i
 		}
 	}
 	return off
+}
+
+// guessed is like run for the elements of a flat array. As a Reader does, it skips elements that
+// have the layout of the one before: their fields are at the same distances.
+func (s *Scanner) guessed(b []byte, step *scanStep, off, n int, report func(int) bool) int {
+	p := step.op.Elements
+	g := s.reader.guess(p)
+	for misses := 0; n > 1 && misses < maxMisses; {
+		start := off
+		if off, n = s.run(b, step.inner, off, 1, report), n-1; off < 0 {
+			return off
+		}
+		if (g.elements != p || g.same(b, start, 1) == 0) && !g.learn(b, p, start, off) {
+			break
+		}
+		hits := g.same(b, off, n)
+		if misses++; hits > 0 {
+			misses = 0
+		}
+		off, n = off+hits*g.Size, n-hits
+		for s.Repeats, s.Stride = hits, g.Size; s.Repeats > 0; {
+			if s.Repeats--; !report(s.advance(step.inner)) {
+				return Stopped
+			}
+		}
+		s.Reported = int32(off)
+	}
+	return s.run(b, step.inner, off, n, report)
+}
+
+// advance moves the kept fields of a flat scan to the next element, and returns its report.
+func (s *Scanner) advance(scan *Scan) (number int) {
+	stride := int32(s.Stride)
+	for i := range scan.steps {
+		step := &scan.steps[i]
+		if v := &s.Values[step.slot]; v.End != 0 {
+			*v = Value{v.At + stride, v.Start + stride, v.End + stride}
+		} else if step.slot != 0 {
+			v.At += stride
+		}
+		if step.reports != nil {
+			number = step.reports[0]
+		}
+	}
+	return number
 }
 
 // structure scans a struct that isn't an array element.

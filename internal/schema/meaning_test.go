@@ -1,0 +1,53 @@
+package schema
+
+import (
+	"slices"
+	"strings"
+	"testing"
+)
+
+func TestMarksThatDoNotSuitTheirFieldAreErrors(t *testing.T) {
+	for _, field := range []string{
+		"string topic-id", "int32 error-code", "int16 error-code, api-key", "int16 alone", "int16 error-code, fallback 9-",
+		"int8 enum Nothing", "string enum Pattern", "[]string all-if-null", "int8 all-if-empty", "records initially-empty",
+		"[]string sorted", "[]string answers", "int8 refused 300", "string refused null",
+	} {
+		if _, err := ParseAPI("test", []byte("data D 0\n  A "+field+"\n")); err == nil || !strings.Contains(err.Error(), "mark") {
+			t.Errorf("%s: %v", field, err)
+		}
+	}
+}
+
+// A refusal takes a misspelt path for one that the version lacks.
+func TestAnswersLeadToFieldsOfTheRequest(t *testing.T) {
+	var check func(response, request *Struct)
+	check = func(response, request *Struct) {
+		for _, f := range response.Fields {
+			for _, path := range f.Answers {
+				to := &Field{Struct: request}
+				for name := range strings.SplitSeq(path, ".") {
+					i := slices.IndexFunc(to.Struct.Fields, func(f *Field) bool { return f.Name == name })
+					if i < 0 {
+						t.Fatalf("%s.%s answers %s, which %s lacks", response.Name, f.Name, path, request.Name)
+					}
+					to = to.Struct.Fields[i]
+				}
+				if to.Array != f.Array || !f.Array && to.Type != f.Type {
+					t.Errorf("%s.%s answers %s, which has another type", response.Name, f.Name, path)
+				}
+				if f.Struct != nil {
+					check(f.Struct, to.Struct)
+				}
+			}
+		}
+	}
+	apis, err := Load()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, a := range apis {
+		if a.Key >= 0 {
+			check(a.Messages[1].Root, a.Messages[0].Root)
+		}
+	}
+}
