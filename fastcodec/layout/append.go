@@ -8,18 +8,11 @@ import (
 	"github.com/kafkawire/kafkawire/internal/schema"
 )
 
-var (
-	appendLength  = message.AppendLength
-	appendMarker  = message.AppendMarker
-	appendInteger = message.AppendInteger
-	appendDefault = message.AppendDefault
-)
-
 // atDefault reports whether the payload of a tagged field, in its canonical form, is
 // the field's default, so that a writer leaves the field out.
 func atDefault(f *message.Field, payload []byte) bool {
 	var buf [64]byte
-	initial := appendDefault(buf[:0], f)
+	initial := message.AppendDefault(buf[:0], f)
 	if f.Schema.Type == schema.Float64 && !f.Schema.Array {
 		return float(payload) == float(initial) // Kafka compares numbers: -0 equals 0
 	}
@@ -39,10 +32,10 @@ func appendSmallest(dst []byte, s *message.Struct) []byte {
 		length := f.Kind
 		switch {
 		case f.Schema.Array:
-			dst = appendLength(dst, f.Kind, 1)
+			dst = message.AppendLength(dst, f.Kind, 1)
 			length = f.Element
 		case f.Struct != nil && f.Nullable:
-			dst = appendMarker(dst, f, false)
+			dst = message.AppendMarker(dst, f, false)
 		}
 		switch {
 		case f.Struct != nil:
@@ -50,9 +43,9 @@ func appendSmallest(dst []byte, s *message.Struct) []byte {
 		case f.Size > 0:
 			dst = append(dst, make([]byte, f.Size)...)
 		case f.Schema.Type == schema.Records:
-			dst = append(appendLength(dst, length, len(emptyBatch)), emptyBatch...)
+			dst = append(message.AppendLength(dst, length, len(emptyBatch)), emptyBatch...)
 		default:
-			dst = appendLength(dst, length, 0)
+			dst = message.AppendLength(dst, length, 0)
 		}
 	}
 	if s.Flexible {

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/internal/message"
 )
 
 // AppendCanonical appends body in the form that an encoder gives to the same values.
@@ -52,10 +53,10 @@ func (c *canonical) Leaf(n *Node) {
 			k = n.field.Element
 		}
 		if n.Null {
-			c.dst = appendLength(c.dst, k, -1)
+			c.dst = message.AppendLength(c.dst, k, -1)
 			return
 		}
-		c.dst = append(appendLength(c.dst, k, len(n.Content)), n.Content...)
+		c.dst = append(message.AppendLength(c.dst, k, len(n.Content)), n.Content...)
 	default:
 		c.dst = append(c.dst, n.Content...)
 	}
@@ -75,10 +76,10 @@ func (c *canonical) Open(n *Node) {
 		if n.Null {
 			count = -1
 		}
-		c.dst = appendLength(c.dst, n.field.Kind, count)
+		c.dst = message.AppendLength(c.dst, n.field.Kind, count)
 	case Struct:
 		if n.Index < 0 && n.field.Nullable {
-			c.dst = appendMarker(c.dst, n.field, n.Null)
+			c.dst = message.AppendMarker(c.dst, n.field, n.Null)
 		}
 	case TagSection:
 		c.sections = append(c.sections, section{len(c.dst), len(c.payloads)})

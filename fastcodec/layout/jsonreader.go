@@ -212,7 +212,7 @@ func (r *jsonReader) field(dst []byte, f *message.Field, v jsonline.Value) []byt
 		return r.array(dst, f, v)
 	case f.Struct != nil:
 		if f.Nullable {
-			dst = appendMarker(dst, f, v.IsNull())
+			dst = message.AppendMarker(dst, f, v.IsNull())
 			if v.IsNull() {
 				return dst
 			}
@@ -225,7 +225,7 @@ func (r *jsonReader) field(dst []byte, f *message.Field, v jsonline.Value) []byt
 func (r *jsonReader) array(dst []byte, f *message.Field, v jsonline.Value) []byte {
 	switch {
 	case v.IsNull() && f.Nullable:
-		return appendLength(dst, f.Kind, -1)
+		return message.AppendLength(dst, f.Kind, -1)
 	case v.IsNull():
 		r.fail(fastcodec.ErrNull, "")
 		return dst
@@ -233,7 +233,7 @@ func (r *jsonReader) array(dst []byte, f *message.Field, v jsonline.Value) []byt
 		r.fail(ErrJSON, "an array, not "+v.Kind())
 		return dst
 	}
-	dst = appendLength(dst, f.Kind, v.Len())
+	dst = message.AppendLength(dst, f.Kind, v.Len())
 	depth := len(r.path)
 	v.Elements(func(i int, e jsonline.Value) bool {
 		r.path[depth-1].Index = int32(i)
@@ -267,27 +267,27 @@ func (r *jsonReader) value(dst []byte, f *message.Field, k fault.Kind, v jsonlin
 		}
 		return fastcodec.AppendUUID(dst, u)
 	case schema.Uint16, schema.Uint32:
-		return appendInteger(dst, r.integer(v, 0, 1<<(8*f.Size)-1), f.Size)
+		return message.AppendInteger(dst, r.integer(v, 0, 1<<(8*f.Size)-1), f.Size)
 	case schema.Int8, schema.Int16, schema.Int32, schema.Int64:
 		most := int64(1)<<(8*f.Size-1) - 1
-		return appendInteger(dst, r.integer(v, -most-1, most), f.Size)
+		return message.AppendInteger(dst, r.integer(v, -most-1, most), f.Size)
 	}
 	if v.IsNull() {
 		if !k.Nullable() {
 			r.fail(fastcodec.ErrNull, "")
 		}
-		return appendLength(dst, k, -1)
+		return message.AppendLength(dst, k, -1)
 	}
 	if f.Schema.Type != schema.String {
 		b := r.base64(v)
-		return append(appendLength(dst, k, len(b)), b...)
+		return append(message.AppendLength(dst, k, len(b)), b...)
 	}
 	text := r.string(v)
 	if len(text) > fastcodec.MaxString {
 		r.fail(fastcodec.ErrTooLong, "at most 32767 bytes")
 		return dst
 	}
-	return append(appendLength(dst, k, len(text)), text...)
+	return append(message.AppendLength(dst, k, len(text)), text...)
 }
 
 func (r *jsonReader) string(v jsonline.Value) []byte {

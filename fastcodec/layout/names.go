@@ -90,29 +90,12 @@ func (m *Message) names(body []byte, yield func(Name, error) bool) {
 	var s message.Scanner
 	end := s.Run(body, p.scan, func(i int) bool {
 		r := p.rules[i]
-		text, id := &s.Values[r.text], &s.Values[r.id]
-		switch { // the common cases of r.yield, at a fraction of its cost
+		switch text := s.Values[r.text]; {
 		case !r.plain:
-		case r.text == 0:
-			at := int(id.At)
-			for ; yield(Name{Entity: EntityTopic, ID: uuid(body[at:]), Offset: at}, nil); s.Repeats-- {
-				if at += s.Stride; s.Repeats == 0 {
-					return true
-				}
-			}
-			return false
-		case r.id == 0 && text.End != 0:
-			at, start, end := int(text.At), int(text.Start), int(text.End)
-			for d := 0; yield(Name{Entity: r.entity, Text: body[start+d : end+d : end+d], Offset: at + d}, nil); s.Repeats-- {
-				if d += s.Stride; s.Repeats == 0 {
-					return true
-				}
-			}
-			return false
-		case r.id == 0:
+		case r.id == 0 && text.End == 0:
 			return true // null
-		case !r.request && text.End > text.Start:
-			return yield(Name{Entity: EntityTopic, Text: text.Bytes(body), ID: uuid(body[id.At:]), Offset: int(text.At)}, nil)
+		case r.id == 0, r.text == 0, !r.request && text.End > text.Start:
+			return r.yieldPlain(body, &s, yield)
 		}
 		return r.yield(body, &s.Values, yield)
 	})
@@ -204,6 +187,31 @@ func (r *nameRule) yield(body []byte, v *message.Values, yield func(Name, error)
 		n, id = id, n
 	}
 	return yield(n, nil) && yield(id, nil)
+}
+
+// yieldPlain is like yield for the common case, one Name of the fields as they are. It also handles
+// the following elements with the same layout, which takes a third of the time of their reports.
+func (r *nameRule) yieldPlain(body []byte, s *message.Scanner, yield func(Name, error) bool) bool {
+	v, idAt := s.Values[r.text], int(s.Values[r.id].At)
+	at, start, end := int(v.At), int(v.Start), int(v.End)
+	if r.text == 0 {
+		at = idAt
+	}
+	last := s.Repeats * s.Stride
+	s.Repeats = 0
+	for d := 0; ; d += s.Stride {
+		var text []byte
+		var id fastcodec.UUID
+		if r.text != 0 {
+			text = body[start+d : end+d : end+d]
+		}
+		if r.id != 0 {
+			id = uuid(body[idAt+d : idAt+d+16])
+		}
+		if more := yield(Name{r.entity, MatchExact, 0, text, id, at + d}, nil); !more || d == last {
+			return more
+		}
+	}
 }
 
 // splitShareKey returns the parts of GROUP:TOPICID:PARTITION. The group can contain colons.

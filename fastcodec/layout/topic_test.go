@@ -52,6 +52,7 @@ func TestInternalTopic(t *testing.T) {
 		want       string // the names of the messages, "" for none
 		err        error
 	}{
+		{layout.InternalTopic("__remote_log_metadata"), "61", "010100", " RemoteLogSegmentMetadataUpdateRecord", nil},
 		{offsets, "0002", "0004", "GroupMetadataKey GroupMetadataValue", nil},
 		{offsets, "0002", "", "GroupMetadataKey ", nil},
 		{offsets, "0002", "0005", "GroupMetadataKey ", fastcodec.ErrVersion},
