@@ -20,8 +20,9 @@ func fuzzBodies(f *testing.F, check func(*testing.T, *conform.Message, []byte), 
 	var messages []*conform.Message
 	for _, m := range all {
 		if slices.Contains(kinds, m.Schema.Kind) {
-			small := m.Naive.Small()
-			f.Add(uint16(len(messages)), m.Naive.Write(&small, nil))
+			if small := m.Naive.Small(); m.Version == m.Schema.Valid.Max {
+				f.Add(uint16(len(messages)), m.Naive.Write(&small, nil))
+			}
 			messages = append(messages, m)
 		}
 	}
