@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// A part is one check with real clients or brokers. It leaves all nodes running.
+// A part is one check with real clients or brokers. It leaves all nodes running, or none.
 type part struct {
 	name  string
 	nodes int // of the cluster that it needs; neighbors with the same number share one
@@ -26,6 +26,8 @@ var parts = []part{
 	{"plain", nodes, (*interop).plainRound},
 	{"shifted", nodes, (*interop).shiftedRound},
 	{"tls", nodes, (*interop).tlsRound},
+	{"ask", nodes, (*interop).ask},
+	{"quorum", nodes, (*interop).quorum},
 	{"records", 1, (*interop).records},
 }
 

@@ -40,9 +40,11 @@ const (
 
 // secureSettings are those of the brokers' listeners with SASL.
 var secureSettings = []string{
-	"sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-256,OAUTHBEARER",
+	"sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-256,SCRAM-SHA-512,OAUTHBEARER",
 	`listener.name.secure.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required user_` + user + `="` + password + `";`,
 	"listener.name.secure.scram-sha-256.sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required;",
+	"listener.name.secure.scram-sha-512.sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required;",
+	"listener.name.secure.scram-sha-512.connections.max.reauth.ms=2000",
 	`listener.name.secure.oauthbearer.sasl.jaas.config=org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required unsecuredLoginStringClaim_sub="broker";`,
 	`listener.name.tls.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required user_` + user + `="` + password + `";`,
 	"listener.name.tls.sasl.enabled.mechanisms=PLAIN",
