@@ -123,7 +123,7 @@ func isFrames(data []byte) bool {
 // false if the file is something else, which is for Read.
 func (l *Lister) Mapped(name string, progress func(bytes int)) (done bool, err error) {
 	before, err := os.Stat(name)
-	if name == "-" || err != nil || !before.Mode().IsRegular() {
+	if name == "-" || err != nil || !before.Mode().IsRegular() || before.Size() < fastcodec.SizePrefix {
 		return false, nil
 	}
 	data, release, err := pages.Map(name)
