@@ -145,6 +145,33 @@ func TestPastedFilesShowTheirMessages(t *testing.T) {
 	}
 }
 
+func TestBrokenFramesInPacketsAreShownUpToTheirFault(t *testing.T) {
+	var c talktest.Capture
+	at := time.Unix(1.8e9, 0)
+	x := c.Dial(at, "10.0.0.1:40000", "10.0.0.9:9092")
+	x.Say(at, false, frameOf("\x00\x03\x00\x00\x00\x00\x00\x01\x00\x02me\x00\x00\x00\x00"))
+	x.Say(at, true, frameOf("\x00\x00\x00\x09\x00\x00\x00\x00\x00\x00\x00\x00"))
+	x.Close(at, false)
+	const made = "../../testdata/packets/made/"
+	for _, test := range []struct{ file, message, fault string }{
+		{made + "null-member-id.pcap", "OffsetCommitRequest", "MemberId: null is not allowed"},
+		{made + "response-of-version-0.pcap", "MetadataResponse", "Metadata response v1: "},
+		{made + "response-header-with-tags.pcap", "ApiVersionsResponse", "ApiVersions response v3: "},
+		{made + "cut.pcap", "MetadataResponse", "incomplete frame"},
+		{written(t, []byte(pcap(t, &c))), "MetadataResponse", "correlation id"},
+	} {
+		for command, want := range map[string]string{"explain": test.message + " struct", "json": "", "verify": "", "replay": "", "records": ""} {
+			if code, out, stderr := kafkawire("", command, test.file); code != 1 || !strings.Contains(out, want) || !strings.Contains(stderr, test.fault) {
+				t.Errorf("%s %s: exit %d, %s", command, test.file, code, stderr)
+			}
+		}
+		_, out, stderr := kafkawire("", "page", test.file)
+		if !strings.Contains(out, `["part","`+test.message) || !regexp.MustCompile(`"fault":"[^"]*`+test.fault).MatchString(out) {
+			t.Errorf("page %s: %d bytes, %s", test.file, len(out), stderr)
+		}
+	}
+}
+
 func TestBinarySavedAsUTF16IsNamed(t *testing.T) {
 	for _, command := range []string{"explain", "encode", "records", "talk"} {
 		if code, _, stderr := kafkawire(inUTF16(binary.LittleEndian, "\ufeff"+conversations(t)), command, "-"); code != 1 || !strings.Contains(stderr, "saved as UTF-16") {

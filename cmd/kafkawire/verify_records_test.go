@@ -127,7 +127,9 @@ func TestDamagedRecordsAreNamed(t *testing.T) {
 		}
 	}
 	var buffer map[string]any
-	if err := json.Unmarshal([]byte(line), &buffer); err != nil {
+	d := json.NewDecoder(strings.NewReader(line))
+	d.UseNumber()
+	if err := d.Decode(&buffer); err != nil {
 		t.Fatal(err)
 	}
 	batch := buffer["batches"].([]any)[1].(map[string]any)

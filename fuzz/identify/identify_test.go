@@ -45,6 +45,9 @@ func FuzzForms(f *testing.F) {
 	f.Add([]byte("00 00 0a  00|\\\"'[]{}"))
 	f.Fuzz(func(t *testing.T, data []byte) {
 		data = append([]byte("\x00\x00"), data...)
+		if p, err := identify.Pieces(hex.AppendEncode(nil, data)); err == nil && p[0].IsPacket() {
+			return // it stands for its payload
+		}
 		for _, text := range []string{
 			hex.EncodeToString(data), fmt.Sprintf("% x", data), hex.Dump(data), xxd(data), base64.StdEncoding.EncodeToString(data),
 			fmt.Sprintf("%+q", data), fmt.Sprint(data), fmt.Sprintf("%#v", data),

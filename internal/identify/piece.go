@@ -4,6 +4,8 @@ import (
 	"encoding/binary"
 	"strings"
 	"time"
+
+	"github.com/kafkawire/kafkawire/fastcodec"
 )
 
 // Piece has the bytes of one dump, or of a text in another form.
@@ -50,6 +52,9 @@ var links = []struct {
 // packet library would be too large.
 func (p *Piece) findPayload() {
 	const tcp, shortest, padding = 6, 20, 10 // shortest of IP and TCP headers; Ethernet pads
+	if payload, rest, _, _ := fastcodec.Split(p.Data); len(payload) > 0 && len(afterFrames(rest)) == 0 {
+		return // frames can contain anything
+	}
 	for _, l := range links {
 		if len(p.Data) < l.size+2*shortest {
 			continue
