@@ -4,6 +4,7 @@ package monitor
 import (
 	"context"
 	"fmt"
+	"io"
 	"net"
 	"net/http"
 	"strconv"
@@ -44,8 +45,7 @@ func New(o *proxy.ServerOptions) *Monitor {
 		m.dial = new(net.Dialer).DialContext
 	}
 	o.Observe, o.DialFunc = m.observe, m.countDial
-	m.set.NewGauge("kafkawire_connections", func() float64 { return m.ask((*proxy.Server).Connections) })
-	m.set.NewGauge("kafkawire_held_bytes", func() float64 { return m.ask((*proxy.Server).Held) })
+	m.set.RegisterMetricsWriter(m.writeServer)
 	m.HandleFunc("GET /metrics", func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "text/plain; version=0.0.4; charset=utf-8")
 		m.set.WritePrometheus(w)
@@ -63,12 +63,20 @@ func (m *Monitor) Started(s *proxy.Server) { m.server.Store(s) }
 // Stopping tells the monitor that the proxy takes no more clients.
 func (m *Monitor) Stopping() { m.stopping.Store(true) }
 
-// ask returns a number of the proxy, or 0 if it doesn't run.
-func (m *Monitor) ask(number func(*proxy.Server) int) float64 {
+// writeServer writes the numbers that the Server keeps itself. They are 0 until it runs.
+func (m *Monitor) writeServer(w io.Writer) {
+	var connections int
+	var memory proxy.MemoryStats
 	if s := m.server.Load(); s != nil {
-		return float64(number(s))
+		connections, memory = s.Connections(), s.Memory()
 	}
-	return 0
+	metrics.WriteGaugeUint64(w, "kafkawire_connections", uint64(connections))
+	metrics.WriteGaugeUint64(w, "kafkawire_held_bytes", uint64(memory.Held))
+	metrics.WriteGaugeUint64(w, "kafkawire_spare_bytes", uint64(memory.Spare))
+	metrics.WriteGaugeUint64(w, "kafkawire_memory_waiting", uint64(memory.Waiting))
+	metrics.WriteCounterFloat64(w, "kafkawire_memory_wait_seconds_total", memory.Waited.Seconds())
+	metrics.WriteCounterUint64(w, "kafkawire_memory_long_waits_total", memory.LongWaits)
+	metrics.WriteCounterUint64(w, "kafkawire_memory_evictions_total", memory.Evicted)
 }
 
 // observe counts a request and its response.

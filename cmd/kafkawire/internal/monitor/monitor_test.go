@@ -9,6 +9,7 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/api/listgroups"
@@ -179,6 +180,30 @@ func TestBrokerThatRefusesTheProxyAfterTheHandshakeIsNotUp(t *testing.T) {
 		conn.Close()
 		if _, text := get(m, "/metrics"); !strings.Contains(text, `kafkawire_broker_up{address="`+broker+`"} `+test.up) {
 			t.Errorf("%v: kafkawire_broker_up isn't %s", test.auth, test.up)
+		}
+	}
+}
+
+func TestStalledFramesShowAsLongWaitsAndEvictions(t *testing.T) {
+	var h proxy.Handler
+	h.HandleRequest(fastcodec.ListGroups, func(*proxy.Request) {})
+	o := proxy.ServerOptions{Options: proxy.Options{Handler: &h, Limits: proxy.Limits{Held: 1 << 20, Idle: 200 * time.Millisecond}}}
+	m := New(&o)
+	s := startServer(t, o)
+	m.Started(s)
+	incomplete := append([]byte{0, 0x10, 0, 0, 0, byte(fastcodec.ListGroups)}, make([]byte, 900<<10)...)
+	for range 4 {
+		go dial(t, s.Addr().String()).Write(incomplete)
+	}
+	for _, name := range []string{"long_waits", "evictions", "wait_seconds"} {
+		line := "\nkafkawire_memory_" + name + "_total "
+		for end := time.Now().Add(20 * time.Second); ; time.Sleep(20 * time.Millisecond) {
+			if _, text := get(m, "/metrics"); strings.Contains(text, line) && !strings.Contains(text, line+"0\n") {
+				break
+			}
+			if time.Now().After(end) {
+				t.Fatalf("%s stays 0", name)
+			}
 		}
 	}
 }
