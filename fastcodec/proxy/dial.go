@@ -3,6 +3,7 @@
 package proxy
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,6 +11,7 @@ import (
 	"maps"
 	"math/rand/v2"
 	"net"
+	"slices"
 	"sync"
 	"time"
 )
@@ -100,6 +102,8 @@ func anyBootstrap[T io.Closer](ctx context.Context, s *Server, open func(context
 	order := s.bootstrapOrder()
 	result, winner, errs := firstOf(len(order), nextAddressAfter, func(i int) (T, error) { return open(ctx, order[i].address) })
 	if winner < 0 {
+		// Sorted, so that the same failures are logged once.
+		slices.SortFunc(errs, func(a, b error) int { return cmp.Compare(a.Error(), b.Error()) })
 		return result, errors.Join(errs...)
 	}
 	for i, r := range order[:winner+1] {
