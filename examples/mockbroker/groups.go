@@ -18,16 +18,27 @@ import (
 type group struct {
 	member     string
 	generation int32
-	committed  map[string]int64 // offsets by topic
+	committed  map[string]offsetfetch.ResponsePartitionData // offsets by topic
 }
 
 func (b *broker) group(id []byte) *group {
 	g := b.groups[string(id)]
 	if g == nil {
-		g = &group{committed: map[string]int64{}}
+		g = &group{committed: map[string]offsetfetch.ResponsePartitionData{}}
 		b.groups[string(id)] = g
 	}
 	return g
+}
+
+// check returns the error code for a request of a member.
+func (g *group) check(member []byte, generation int32) fastcodec.ErrorCode {
+	switch {
+	case g.member != string(member):
+		return fastcodec.CodeUnknownMemberID
+	case g.member != "" && g.generation != generation:
+		return fastcodec.CodeIllegalGeneration
+	}
+	return fastcodec.CodeNone
 }
 
 func (b *broker) findCoordinator(r *proxy.Request) {
@@ -58,6 +69,7 @@ func (b *broker) syncGroup(r *proxy.Request) {
 		return
 	}
 	resp := syncgroup.NewResponseData()
+	resp.ErrorCode = b.group(req.GroupID()).check(req.MemberID(), req.GenerationID())
 	resp.ProtocolType, resp.ProtocolName = req.ProtocolType(), req.ProtocolName()
 	for a := range req.Assignments().All() {
 		resp.Assignment = a.Assignment() // of the only member
@@ -71,14 +83,29 @@ func (b *broker) heartbeat(r *proxy.Request) {
 		return
 	}
 	resp := heartbeat.NewResponseData()
-	if b.group(req.GroupID()).member != string(req.MemberID()) {
-		resp.ErrorCode = fastcodec.CodeUnknownMemberID
-	}
+	resp.ErrorCode = b.group(req.GroupID()).check(req.MemberID(), req.GenerationID())
 	r.Answer(&resp)
 }
 
 func (b *broker) leaveGroup(r *proxy.Request) {
-	resp := leavegroup.NewResponseData()
+	var req leavegroup.Request
+	if r.Parse(&req) != nil {
+		return
+	}
+	resp, g := leavegroup.NewResponseData(), b.group(req.GroupID())
+	leave := func(member []byte) fastcodec.ErrorCode {
+		code := g.check(member, g.generation)
+		if code == fastcodec.CodeNone {
+			g.member = ""
+		}
+		return code
+	}
+	if r.Version() < 3 {
+		resp.ErrorCode = leave(req.MemberID())
+	}
+	for m := range req.Members().All() {
+		resp.Members = append(resp.Members, leavegroup.ResponseMemberData{MemberID: m.MemberID(), GroupInstanceID: m.GroupInstanceID(), ErrorCode: leave(m.MemberID())})
+	}
 	r.Answer(&resp)
 }
 
@@ -87,10 +114,17 @@ func (b *broker) offsetCommit(r *proxy.Request) {
 	if r.Parse(&req) != nil {
 		return
 	}
-	resp := offsetcommit.NewResponseData()
+	resp, g := offsetcommit.NewResponseData(), b.group(req.GroupID())
 	for p := range req.Partitions() {
-		b.group(req.GroupID()).committed[r.TopicName(p.Topic(), p.TopicID())] = p.CommittedOffset()
-		resp.AddPartition(p.Topic(), p.TopicID(), p.Partition())
+		t, code := b.partition(p.Topic(), p.TopicID(), p.Partition())
+		if t != nil && len(req.MemberID()) > 0 { // members don't expire here, so non-members may always commit
+			code = g.check(req.MemberID(), req.GenerationIDOrMemberEpoch())
+		}
+		if code == fastcodec.CodeNone {
+			g.committed[t.name] = offsetfetch.ResponsePartitionData{CommittedOffset: p.CommittedOffset(), CommittedLeaderEpoch: p.CommittedLeaderEpoch(),
+				Metadata: append([]byte{}, p.CommittedMetadata()...)}
+		}
+		resp.AddPartition(p.Topic(), p.TopicID(), p.Partition()).ErrorCode = code
 	}
 	r.Answer(&resp)
 }
@@ -100,14 +134,23 @@ func (b *broker) offsetFetch(r *proxy.Request) {
 	if r.Parse(&req) != nil {
 		return
 	}
-	resp := offsetfetch.NewResponseData()
-	for t := range req.Topics().All() {
-		answer := offsetfetch.NewResponsePartitionData()
-		answer.CommittedOffset = -1
-		if offset, ok := b.group(req.GroupID()).committed[string(t.Topic())]; ok {
-			answer.CommittedOffset = offset
+	resp, g := offsetfetch.NewResponseData(), b.group(req.GroupID())
+	if req.Topics().IsNull() {
+		for name, p := range g.committed {
+			resp.Topics = append(resp.Topics, offsetfetch.ResponseTopicData{Topic: []byte(name), Partitions: []offsetfetch.ResponsePartitionData{p}})
 		}
-		resp.Topics = append(resp.Topics, offsetfetch.ResponseTopicData{Topic: t.Topic(), Partitions: []offsetfetch.ResponsePartitionData{answer}})
+	}
+	for t := range req.Topics().All() {
+		answer := offsetfetch.ResponseTopicData{Topic: t.Topic()}
+		for partition := range t.Partitions().All() {
+			p, ok := g.committed[string(t.Topic())]
+			if !ok || partition != 0 {
+				p = offsetfetch.NewResponsePartitionData()
+				p.Partition, p.CommittedOffset = partition, -1
+			}
+			answer.Partitions = append(answer.Partitions, p)
+		}
+		resp.Topics = append(resp.Topics, answer)
 	}
 	r.Answer(&resp)
 }

@@ -42,7 +42,7 @@ func requireSchema(r *proxy.Request) {
 	if r.Parse(&req) != nil {
 		return
 	}
-	var reader records.Reader
+	reader := records.Reader{Strict: true} // refuses compression that Kafka can't read
 	defer reader.Release()
 	for p := range req.Partitions() {
 		valid := true

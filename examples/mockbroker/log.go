@@ -1,0 +1,176 @@
+package main
+
+import (
+	"bytes"
+	"slices"
+	"sort"
+	"time"
+
+	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/api/fetch"
+	"github.com/kafkawire/kafkawire/fastcodec/api/listoffsets"
+	"github.com/kafkawire/kafkawire/fastcodec/api/produce"
+	"github.com/kafkawire/kafkawire/fastcodec/proxy"
+	"github.com/kafkawire/kafkawire/fastcodec/records"
+)
+
+// topic is the log of one partition.
+type topic struct {
+	name       string
+	id         fastcodec.UUID
+	batches    []records.Batch
+	timestamps []int64            // by offset
+	written    map[sequence]int64 // base offsets, for batches that are sent again
+}
+
+// sequence identifies a batch of an idempotent producer.
+type sequence struct {
+	producer int64
+	epoch    int16
+	first    int32
+}
+
+// end returns the offset of the next record.
+func (t *topic) end() int64 { return int64(len(t.timestamps)) }
+
+func (b *broker) produce(r *proxy.Request) {
+	var req produce.Request
+	if r.Parse(&req) != nil {
+		return
+	}
+	resp := produce.NewResponseData()
+	for p := range req.Partitions() {
+		answer := resp.AddPartition(p.Topic(), p.TopicID(), p.Partition())
+		answer.BaseOffset = -1
+		switch t, code := b.partition(p.Topic(), p.TopicID(), p.Partition()); {
+		case t == nil:
+			answer.ErrorCode = code
+		case req.Acks() < -1 || req.Acks() > 1:
+			answer.ErrorCode = fastcodec.CodeInvalidRequiredAcks
+		default:
+			answer.LogStartOffset = 0
+			answer.BaseOffset, answer.ErrorCode = t.append(bytes.Clone(p.Records())) // the request's bytes are used again
+		}
+	}
+	b.appended.Broadcast()
+	r.Answer(&resp)
+}
+
+// append stores all batches of a records field or none, and returns their first offset.
+func (t *topic) append(field []byte) (int64, fastcodec.ErrorCode) {
+	reader := records.Reader{Strict: true}
+	defer reader.Release()
+	next, batches := *t, records.Batches(field)
+	for batches.Next() {
+		batch := batches.Batch()
+		if batch.CheckCRC() != nil {
+			return -1, fastcodec.CodeCorruptMessage
+		}
+		err := batch.SetBaseOffset(next.end())
+		for reader.OpenBatch(batch); reader.Next(); {
+			next.timestamps = append(next.timestamps, reader.Record().Timestamp())
+		}
+		if err != nil || reader.Err() != nil || batch.NextOffset() != next.end() {
+			return -1, fastcodec.CodeInvalidRecord
+		}
+		next.batches = append(next.batches, batch)
+	}
+	if batches.Err() != nil || batches.Remaining() > 0 {
+		return -1, fastcodec.CodeCorruptMessage
+	}
+	base := t.end()
+	if next.end() == base {
+		return -1, fastcodec.CodeInvalidRecord
+	}
+	if first := next.batches[len(t.batches)]; first.ProducerID() > 0 {
+		s := sequence{first.ProducerID(), first.ProducerEpoch(), first.BaseSequence()}
+		if earlier, again := t.written[s]; again {
+			return earlier, fastcodec.CodeNone
+		}
+		t.written[s] = base
+	}
+	*t = next
+	return base, fastcodec.CodeNone
+}
+
+func (b *broker) listOffsets(r *proxy.Request) {
+	var req listoffsets.Request
+	if r.Parse(&req) != nil {
+		return
+	}
+	resp := listoffsets.NewResponseData()
+	for p := range req.Partitions() {
+		answer := resp.AddPartition(p.Topic(), p.Partition())
+		t, code := b.partition(p.Topic(), fastcodec.UUID{}, p.Partition())
+		if answer.ErrorCode = code; t != nil {
+			answer.Offset, answer.Timestamp = t.lookup(p.Timestamp())
+		}
+	}
+	r.Answer(&resp)
+}
+
+// lookup finds the first record at or after a time, or what a special timestamp stands for.
+func (t *topic) lookup(at int64) (offset, timestamp int64) {
+	switch {
+	case at == fastcodec.TimestampLatest:
+		return t.end(), -1
+	case at == fastcodec.TimestampEarliest || at == fastcodec.TimestampEarliestLocal:
+		return 0, -1
+	case at == fastcodec.TimestampMax && t.end() > 0:
+		at = slices.Max(t.timestamps)
+	}
+	i := slices.IndexFunc(t.timestamps, func(ms int64) bool { return ms >= at })
+	if i < 0 || at < 0 { // there is no tiered storage
+		return -1, -1
+	}
+	return int64(i), t.timestamps[i]
+}
+
+// fetch waits for records as long as the client wants.
+func (b *broker) fetch(r *proxy.Request) {
+	var req fetch.Request
+	if r.Parse(&req) != nil {
+		return
+	}
+	late := false
+	defer time.AfterFunc(time.Duration(req.MaxWaitMs())*time.Millisecond, func() {
+		b.mu.Lock()
+		defer b.mu.Unlock()
+		late = true
+		b.appended.Broadcast()
+	}).Stop()
+	for {
+		if resp, ready := b.read(&req); ready || late {
+			r.Answer(&resp)
+			return
+		}
+		b.appended.Wait()
+	}
+}
+
+// read returns what there is for a Fetch request. It is ready if it has enough bytes, or an error.
+func (b *broker) read(req *fetch.Request) (resp fetch.ResponseData, ready bool) {
+	resp, size := fetch.NewResponseData(), 0
+	for p := range req.Partitions() {
+		answer := resp.AddPartition(p.Topic(), p.TopicID(), p.Partition())
+		t, code := b.partition(p.Topic(), p.TopicID(), p.Partition())
+		if t != nil && (p.FetchOffset() < 0 || p.FetchOffset() > t.end()) {
+			code = fastcodec.CodeOffsetOutOfRange
+		}
+		if code != fastcodec.CodeNone {
+			answer.ErrorCode, answer.HighWatermark, ready = code, -1, true
+			continue
+		}
+		answer.HighWatermark, answer.LastStableOffset, answer.LogStartOffset = t.end(), t.end(), 0
+		first := sort.Search(len(t.batches), func(i int) bool { return t.batches[i].NextOffset() > p.FetchOffset() })
+		for _, batch := range t.batches[first:] {
+			// The first batch of a response may exceed the limits (KIP-74).
+			if size > 0 && batch.Size() > min(int(req.MaxBytes())-size, int(p.PartitionMaxBytes())-len(answer.Records)) {
+				break
+			}
+			answer.Records = append(answer.Records, batch.Bytes()...)
+			size += batch.Size()
+		}
+	}
+	return resp, ready || size >= int(req.MinBytes())
+}

@@ -1,0 +1,77 @@
+package main
+
+import (
+	"errors"
+	"os"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// With KAFKAWIRE_BROKER set to a cluster of one node, the test asks that in place of the mock.
+func TestMockBrokerAnswersAsKafka(t *testing.T) {
+	address, ctx, topic := os.Getenv("KAFKAWIRE_BROKER"), t.Context(), "mock-"+kafkaID()
+	if address == "" {
+		address = example(t, "mockbroker")
+	}
+	must := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	c, err := kgo.NewClient(kgo.SeedBrokers(address), kgo.AllowAutoTopicCreation(), kgo.DefaultProduceTopic(topic), kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	must(err)
+	defer c.Close()
+	now := time.Now().UnixMilli()
+	at := func(ms int64) *kgo.Record { return &kgo.Record{Timestamp: time.UnixMilli(now + ms)} }
+	must(c.ProduceSync(ctx, at(10), at(30), at(20), &kgo.Record{Topic: topic + "-other"}).FirstErr())
+	broker := c.SeedBrokers()[0]
+
+	m, err := (&kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{{Topic: &topic}, {Topic: new("a b")}}}).RequestWith(ctx, broker)
+	must(err)
+	slices.SortFunc(m.Topics, func(a, b kmsg.MetadataResponseTopic) int { return int(a.ErrorCode - b.ErrorCode) })
+	if len(m.Topics) != 2 || m.Topics[1].ErrorCode != kerr.InvalidTopicException.Code || m.ClusterID == nil || m.ControllerID != m.Brokers[0].NodeID {
+		t.Fatalf("Metadata: %+v", m)
+	}
+
+	for timestamp, want := range map[int64][2]int64{now + 10: {0, now + 10}, now + 15: {1, now + 30}, now + 31: {-1, -1},
+		-1: {3, -1}, -2: {0, -1}, -3: {1, now + 30}, -4: {0, -1}, -5: {-1, -1}} {
+		req := kmsg.NewListOffsetsRequest()
+		req.Topics = []kmsg.ListOffsetsRequestTopic{{Topic: topic, Partitions: []kmsg.ListOffsetsRequestTopicPartition{{CurrentLeaderEpoch: -1, Timestamp: timestamp}}}}
+		resp, err := req.RequestWith(ctx, broker)
+		must(err)
+		if p := resp.Topics[0].Partitions[0]; [2]int64{p.Offset, p.Timestamp} != want {
+			t.Errorf("ListOffsets %d: %+v, want %v", timestamp, p, want)
+		}
+	}
+
+	id := m.Topics[0].TopicID
+	for _, test := range []struct {
+		id        [16]byte
+		partition int32
+		offset    int64
+		want      error
+	}{{id, 0, 3, nil}, {id, 0, 4, kerr.OffsetOutOfRange}, {id, 0, -1, kerr.OffsetOutOfRange}, {id, 99, 0, kerr.UnknownTopicOrPartition}, {[16]byte{9}, 0, 0, kerr.UnknownTopicID}} {
+		req, p := kmsg.NewFetchRequest(), kmsg.NewFetchRequestTopicPartition()
+		p.Partition, p.FetchOffset = test.partition, test.offset
+		req.Topics = []kmsg.FetchRequestTopic{{TopicID: test.id, Partitions: []kmsg.FetchRequestTopicPartition{p}}}
+		resp, err := req.RequestWith(ctx, broker)
+		must(err)
+		if p := resp.Topics[0].Partitions[0]; !errors.Is(kerr.ErrorForCode(p.ErrorCode), test.want) || p.RecordBatches == nil {
+			t.Errorf("Fetch %+v: %+v", test, p)
+		}
+	}
+
+	a, offset := kadm.NewClient(c), kadm.Offset{Topic: topic, At: 2, LeaderEpoch: -1, Metadata: "note"}
+	must(a.CommitAllOffsets(ctx, topic, kadm.Offsets{topic: {0: offset}}))
+	all, err := a.FetchOffsets(ctx, topic)
+	if got, _ := all.Lookup(topic, 0); err != nil || got.At != 2 || got.Metadata != "note" {
+		t.Errorf("OffsetFetch for all topics: %+v, %v", all, err)
+	}
+}
