@@ -14,8 +14,8 @@ import (
 	"time"
 )
 
-// mockBroker produces and consumes 10,000 records with Kafka's console tools and with
-// kafka-python, at the mock broker of the examples.
+// mockBroker produces and consumes 10,000 records with Kafka's console tools, kafka-python
+// and librdkafka, at the mock broker of the examples.
 func (x *interop) mockBroker() error {
 	const count = 10_000
 	address := net.JoinHostPort(clientHost, "29701")
@@ -50,15 +50,19 @@ func (x *interop) mockBroker() error {
 		}
 		fmt.Printf("mockbroker: console tools produced and consumed %d records, %.0f s\n", count, time.Since(begun).Seconds())
 	}
-	if python := x.commands["python"]; python != nil {
+	for _, c := range x.clients {
+		script, ok := map[string]string{"python": "many.py", "librdkafka": "mockbroker.py"}[c]
+		if !ok {
+			continue
+		}
 		begun := time.Now()
 		ctx, cancel := context.WithTimeout(x.ctx, time.Minute)
 		defer cancel()
-		out, err := exec.CommandContext(ctx, python[0], filepath.Join(x.here, "python", "many.py"), address, fmt.Sprint(count)).CombinedOutput()
+		out, err := exec.CommandContext(ctx, x.python, filepath.Join(x.here, "python", script), address, fmt.Sprint(count)).CombinedOutput()
 		if err != nil {
-			return fmt.Errorf("kafka-python: %w\n%s", err, out)
+			return fmt.Errorf("%s: %w\n%s", c, err, out)
 		}
-		fmt.Printf("mockbroker: kafka-python produced and consumed %d records, %.0f s\n", count, time.Since(begun).Seconds())
+		fmt.Printf("mockbroker: %s produced and consumed %d records, %.0f s\n", c, count, time.Since(begun).Seconds())
 	}
 	return nil
 }

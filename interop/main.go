@@ -10,11 +10,12 @@
 // round, idempotent producers go on while leaders move and a broker is restarted; in the last
 // one, while the proxy and all brokers are.
 //
-//	go run . [-clients NAMES] [-parts NAMES] [-keep]
+//	go run . [-clients NAMES] [-parts NAMES] [-megabytes SIZE] [-keep]
 package main
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"flag"
@@ -52,6 +53,8 @@ type interop struct {
 	hosts     string // a file like /etc/hosts, with the names in them
 	authority *certs.Authority
 	classpath string
+	python    string // with the clients' packages
+	megabytes int    // for the part volume
 	clients   []string
 	commands  map[string][]string // of clients that are programs of their own
 	cluster   *cluster
@@ -63,11 +66,12 @@ func main() {
 	clients := flag.String("clients", "tools,java,franz,sarama,python,librdkafka", "`NAMES` of the clients to run")
 	names := flag.String("parts", partNames(), "`NAMES` of the parts to run")
 	flag.StringVar(names, "rounds", *names, "`NAMES`, as for -parts")
+	megabytes := flag.Int("megabytes", 2000, "`SIZE` of the records in the part volume")
 	keep := flag.Bool("keep", false, "keep the folder with logs and data")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	x := &interop{ctx: ctx, clients: strings.Split(*clients, ","), commands: map[string][]string{}}
+	x := &interop{ctx: ctx, megabytes: *megabytes, clients: strings.Split(*clients, ","), commands: map[string][]string{}}
 	err := x.run(*names)
 	if !*keep && x.dir != "" && err == nil && !x.failed {
 		os.RemoveAll(x.dir)
@@ -182,6 +186,7 @@ func (x *interop) prepare() (err error) {
 			if err != nil {
 				return err
 			}
+			x.python = python
 			x.commands[c] = []string{python, filepath.Join(x.here, "python", c+".py")}
 			if c == "librdkafka" { // it finds names only in /etc/hosts, so it gets one of its own
 				x.commands[c] = append([]string{"unshare", "-rm", "sh", "-c", `mount --bind "$0" /etc/hosts && exec "$@"`, x.hosts}, x.commands[c]...)
@@ -217,6 +222,7 @@ type round struct {
 	cluster string // that clients see; "" is the cluster's own
 	offset  int    // of broker ids
 	certs   string // the folder for TLS on both sides, with SASL and one port for all brokers; "" is plaintext
+	port    int    // to bootstrap at; 0 is firstPort
 	hidden  []string
 }
 
@@ -228,7 +234,7 @@ func (r round) host() string {
 	return clientHost
 }
 
-func (r round) bootstrap() string { return fmt.Sprintf("%s:%d", r.host(), firstPort) }
+func (r round) bootstrap() string { return fmt.Sprintf("%s:%d", r.host(), cmp.Or(r.port, firstPort)) }
 
 // startProxy starts the proxy of a round, and waits until it listens.
 func (x *interop) startProxy(r round, host string) error {
@@ -333,7 +339,7 @@ func (x *interop) client(t *table, name, mode string, r round, stdin io.Reader) 
 	args := append(x.commands[name][1:len(x.commands[name]):len(x.commands[name])], mode, r.bootstrap(), r.name, r.cluster, fmt.Sprint(r.offset), r.certs)
 	cmd := exec.CommandContext(ctx, x.commands[name][0], args...)
 	cmd.Stdin = stdin
-	errs, err := os.Create(filepath.Join(x.dir, fmt.Sprintf("%s-%s-%s.err", r.name, name, mode)))
+	errs, err := os.CreateTemp(x.dir, fmt.Sprintf("%s-%s-%s-*.err", r.name, name, mode))
 	if err != nil {
 		t.set(name, "admin", false, err.Error())
 		return

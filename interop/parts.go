@@ -23,12 +23,14 @@ var parts = []part{
 	{"connections", 0, (*interop).connections},
 	{"sasl", nodes, (*interop).secure},
 	{"policy", nodes, (*interop).policy},
+	{"tenants", nodes, (*interop).tenants},
 	{"plain", nodes, (*interop).plainRound},
 	{"shifted", nodes, (*interop).shiftedRound},
 	{"tls", nodes, (*interop).tlsRound},
 	{"ask", nodes, (*interop).ask},
 	{"quorum", nodes, (*interop).quorum},
 	{"records", 1, (*interop).records},
+	{"volume", 1, (*interop).volume},
 }
 
 // partNames returns the names of all parts, separated by commas.

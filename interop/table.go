@@ -4,6 +4,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -45,17 +46,23 @@ func (t *table) set(client, scenario string, ok bool, detail string) {
 	}
 }
 
-func (t *table) passed() bool {
+func (t *table) passed() bool { return t.require(scenarios...) == nil }
+
+// require returns an error if anything has failed, or a client hasn't run one of the scenarios.
+func (t *table) require(scenarios ...string) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	if len(t.details) > 0 {
+		return errors.New(strings.Join(t.details, "\n"))
+	}
 	for _, c := range t.clients {
 		for _, s := range scenarios {
 			if _, ran := t.cells[[2]string{c, s}]; !ran && !slices.Contains(lacking[c], s) {
-				return false
+				return fmt.Errorf("%s didn't run %s", c, s)
 			}
 		}
 	}
-	return len(t.details) == 0
+	return nil
 }
 
 // count compares what clients say of their streams with the topics, and prints the sum.

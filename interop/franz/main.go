@@ -36,7 +36,7 @@ func main() {
 	defer cancel()
 	mode, bootstrap, prefix, cluster := os.Args[1], os.Args[2], os.Args[3], os.Args[4]
 	offset, _ := strconv.Atoi(os.Args[5])
-	base := []kgo.Opt{kgo.SeedBrokers(bootstrap), kgo.ClientID("franz"), kgo.MetadataMinAge(250 * time.Millisecond), kgo.FetchMaxWait(300 * time.Millisecond)}
+	base := []kgo.Opt{kgo.SeedBrokers(bootstrap), kgo.ClientID("franz"), kgo.UnknownTopicRetries(100), kgo.MetadataMinAge(250 * time.Millisecond), kgo.FetchMaxWait(300 * time.Millisecond)}
 	if folder := os.Args[6]; folder != "" {
 		config, err := certs.Config(folder, "client")
 		if err != nil {
