@@ -93,6 +93,9 @@ func (m *Monitor) observe(x proxy.Exchange) {
 	a.requests.Inc()
 	a.received.Add(x.Request)
 	a.sent.Add(x.Response)
+	if x.ErrorCode != 0 {
+		m.set.GetOrCreateCounter(fmt.Sprintf("kafkawire_error_codes_total{api=%q,code=%q}", name, x.ErrorCode)).Inc()
+	}
 	if x.Edited {
 		a.edited.Inc()
 	}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/api/findcoordinator"
 	"github.com/kafkawire/kafkawire/fastcodec/api/listgroups"
 	"github.com/kafkawire/kafkawire/fastcodec/client"
 	"github.com/kafkawire/kafkawire/fastcodec/proxy"
@@ -31,10 +32,11 @@ func startServer(t *testing.T, o proxy.ServerOptions) *proxy.Server {
 	return s
 }
 
-// startBroker starts a broker that answers ListGroups.
+// startBroker starts a broker that answers ListGroups, and refuses FindCoordinator.
 func startBroker(t *testing.T, secure *tls.Config) (address string) {
 	var h proxy.Handler
 	h.HandleRequest(fastcodec.ListGroups, func(r *proxy.Request) { r.Answer(new(listgroups.NewResponseData())) })
+	h.HandleRequest(fastcodec.FindCoordinator, func(r *proxy.Request) { r.Refuse(fastcodec.CodeGroupAuthorizationFailed, "") })
 	return startServer(t, proxy.ServerOptions{Options: proxy.Options{Handler: &h}, TLS: secure}).Addr().String()
 }
 
@@ -205,5 +207,17 @@ func TestStalledFramesShowAsLongWaitsAndEvictions(t *testing.T) {
 				t.Fatalf("%s stays 0", name)
 			}
 		}
+	}
+}
+
+func TestErrorCodesAreCountedByAPIAndName(t *testing.T) {
+	m, address := startMonitored(t, startBroker(t, nil))
+	c, err := client.New(t.Context(), dial(t, address), client.Options{})
+	if err == nil {
+		err = c.DoVersion(t.Context(), 3, new(findcoordinator.NewRequestData()), nil)
+	}
+	const want = `kafkawire_error_codes_total{api="FindCoordinator",code="GROUP_AUTHORIZATION_FAILED"} 1`
+	if _, text := get(m, "/metrics"); err != nil || !strings.Contains(text, want) || strings.Contains(text, `code="NONE"`) {
+		t.Errorf("%v, want %s in\n%s", err, want, text)
 	}
 }
