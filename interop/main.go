@@ -156,7 +156,7 @@ func (x *interop) prepare() (err error) {
 		}
 		return nil
 	}
-	for _, pkg := range []string{"./cmd/kafkawire", "./examples/mockbroker"} {
+	for _, pkg := range []string{"./cmd/kafkawire", "./examples/mockbroker", "./examples/gateway"} {
 		if err := build(filepath.Dir(x.here), filepath.Base(pkg), pkg); err != nil {
 			return err
 		}

@@ -24,6 +24,7 @@ var parts = []part{
 	{"sasl", nodes, (*interop).secure},
 	{"policy", nodes, (*interop).policy},
 	{"tenants", nodes, (*interop).tenants},
+	{"gateway", nodes, (*interop).gateway},
 	{"plain", nodes, (*interop).plainRound},
 	{"shifted", nodes, (*interop).shiftedRound},
 	{"tls", nodes, (*interop).tlsRound},

@@ -34,6 +34,10 @@ func check(name string, f func() (any, error)) {
 
 func main() {
 	defer cancel()
+	if os.Args[1] == "gateway" { // with BOOTSTRAP only
+		gateway(os.Args[2])
+		return
+	}
 	mode, bootstrap, prefix, cluster := os.Args[1], os.Args[2], os.Args[3], os.Args[4]
 	offset, _ := strconv.Atoi(os.Args[5])
 	base := []kgo.Opt{kgo.SeedBrokers(bootstrap), kgo.ClientID("franz"), kgo.UnknownTopicRetries(100), kgo.MetadataMinAge(250 * time.Millisecond), kgo.FetchMaxWait(300 * time.Millisecond)}

@@ -1,0 +1,135 @@
+package main
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"testing"
+
+	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/api/metadata"
+	"github.com/kafkawire/kafkawire/fastcodec/layout"
+	"github.com/kafkawire/kafkawire/internal/schema"
+)
+
+// controllersOnly are the APIs that a proxy never offers.
+var controllersOnly = []fastcodec.APIKey{fastcodec.Vote, fastcodec.BeginQuorumEpoch, fastcodec.EndQuorumEpoch, fastcodec.FetchSnapshot}
+
+// Where the response has no code per name, the request is refused whole or the name is left out.
+var (
+	refusedWhole = []fastcodec.APIKey{fastcodec.UpdateMetadata, fastcodec.ListPartitionReassignments, fastcodec.ConsumerGroupHeartbeat,
+		fastcodec.ShareGroupHeartbeat, fastcodec.StreamsGroupHeartbeat, fastcodec.StreamsGroupTopologyDescriptionUpdate}
+	leftOut = []string{"Fetch ForgottenTopicsData", "ShareFetch ForgottenTopicsData", "DescribeLogDirs Topics", "DescribeTopicPartitions Cursor"}
+)
+
+// eachVersion calls f for every version of every API, with a gateway that knows the topics' ids.
+func eachVersion(t *testing.T, f func(r *rig, key fastcodec.APIKey, request, response fixture)) {
+	r, topics := newRig(t, math.MaxInt32, nil), metadata.NewResponseData()
+	for _, n := range []name{allowed, denied, other} {
+		id, _ := fastcodec.ConsumeUUID([]byte(n.id))
+		topics.AddPartition([]byte(n.text), id, 0)
+	}
+	r.prepare(encode(t, &topics, 12))
+	exchange(t, r.connect(t, aliceToken), fastcodec.Metadata, 12, encode(t, &metadata.RequestData{}, 12))
+	for key := range fastcodec.APIKeys() {
+		api, err := schema.ByKey(int16(key))
+		if err != nil {
+			t.Fatal(err)
+		}
+		for version, highest, _ := key.Versions(); version <= highest; version++ {
+			f(r, key, fixture{Message: api.Messages[0], version: version}, fixture{Message: api.Messages[1], version: version})
+		}
+	}
+}
+
+func TestDeniedNameNeverReachesTheBrokerInAnyAPI(t *testing.T) {
+	codes := map[string]fastcodec.ErrorCode{"topic": fastcodec.CodeTopicAuthorizationFailed, "group": fastcodec.CodeGroupAuthorizationFailed}
+	tested := 0
+	eachVersion(t, func(r *rig, key fastcodec.APIKey, request, response fixture) {
+		for _, s := range sites(request.Root, request.version) {
+			tested++
+			t.Run(fmt.Sprintf("%v/v%d/%v/%s", key, request.version, s, s.kind), func(t *testing.T) {
+				request.site, request.fill = s, allowed
+				response.site.when, response.fill = s.when, allowed
+				c, answer := r.connect(t, aliceToken), response.body(t)
+				send := func(names ...name) (got, forwarded []byte) {
+					request.names = names
+					r.prepare(answer)
+					return exchange(t, c, key, request.version, request.body(t)), r.prepare(nil)
+				}
+				offered := !slices.Contains(controllersOnly, key)
+				got, alone := send(allowed)
+				if offered && (!allowed.in(alone) || !slices.Equal(got, answer)) {
+					t.Fatalf("the allowed name alone: forwarded %q, got %q, want %q", alone, got, answer)
+				}
+				got, forwarded := send(allowed, denied)
+				if denied.in(forwarded) {
+					t.Fatalf("the broker got %q", forwarded)
+				}
+				if !offered {
+					return
+				}
+				m, _ := layout.For(key, true, request.version)
+				var served, refused bool
+				for result, err := range m.ErrorCodes(got) {
+					if err != nil {
+						t.Fatal(err)
+					}
+					served, refused = served || result.Code == 0, refused || result.Code == codes[s.kind]
+				}
+				hasBoth := slices.ContainsFunc(s.path, func(f *schema.Field) bool { return f.Array }) && !slices.Contains(refusedWhole, key)
+				wantCode := !slices.Contains(leftOut, fmt.Sprint(key, " ", s.path[0].Name))
+				if refused != wantCode || hasBoth && (!served || !slices.Equal(forwarded, alone) || allowed.in(got) != allowed.in(answer)) {
+					t.Errorf("forwarded %q, got %s", forwarded, m.Show(got))
+				}
+			})
+		}
+	})
+	if tested < 300 {
+		t.Errorf("only %d fields were found", tested)
+	}
+}
+
+func TestDeniedNameAppearsInNoList(t *testing.T) {
+	// Their responses only repeat the names of requests.
+	repeat := []fastcodec.APIKey{fastcodec.Produce, fastcodec.Fetch, fastcodec.FindCoordinator}
+	tested := 0
+	eachVersion(t, func(r *rig, key fastcodec.APIKey, request, response fixture) {
+		if slices.Contains(controllersOnly, key) || slices.Contains(repeat, key) {
+			return
+		}
+		for _, s := range sites(response.Root, response.version) {
+			tested++
+			t.Run(fmt.Sprintf("%v/v%d/%v/%s", key, request.version, s, s.kind), func(t *testing.T) {
+				request.site.when = s.when
+				response.site, response.names, response.fill = s, []name{allowed, denied}, other
+				answer := response.body(t)
+				for _, request.fill = range []name{allowed, {}} {
+					r.prepare(answer)
+					got := exchange(t, r.connect(t, aliceToken), key, request.version, request.body(t))
+					// These would change the names of others if they were about all.
+					refused := request.fill == name{} && (key == fastcodec.DeleteACLs || key == fastcodec.ElectLeaders)
+					if got == nil && !refused || denied.in(got) || !denied.in(answer) {
+						t.Fatalf("%q became %q", answer, got)
+					}
+					if allowed.in(got) != (allowed.in(answer) && !refused) {
+						t.Errorf("asked for %q: %q became %q", request.fill.text, answer, got)
+					}
+				}
+			})
+		}
+	})
+	if tested < 150 {
+		t.Errorf("only %d fields were found", tested)
+	}
+}
+
+func TestClientWithoutValidLoginReachesNothing(t *testing.T) {
+	r := newRig(t, 1, nil)
+	r.prepare(make([]byte, 6))
+	for _, token := range []string{aliceToken, "", "\x00alice\x00bob-secret", "\x00nobody\x00", "alice\x00bob\x00bob-secret", "alice"} {
+		if got := exchange(t, r.connect(t, token), fastcodec.ListGroups, 0, nil); (got != nil) != (token == aliceToken) {
+			t.Errorf("%q: response %q", token, got)
+		}
+	}
+}

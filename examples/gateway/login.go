@@ -1,0 +1,41 @@
+package main
+
+import (
+	"crypto/subtle"
+	"strings"
+
+	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/api/saslauthenticate"
+	"github.com/kafkawire/kafkawire/fastcodec/api/saslhandshake"
+	"github.com/kafkawire/kafkawire/fastcodec/proxy"
+)
+
+// login ends SASL PLAIN in the proxy. An answer without an error code sets Session.Principal.
+func login(passwords map[string]string) *proxy.Handler {
+	var h proxy.Handler
+	h.HandleRequest(fastcodec.SaslHandshake, func(r *proxy.Request) {
+		var req saslhandshake.Request
+		resp := saslhandshake.ResponseData{Mechanisms: [][]byte{[]byte("PLAIN")}}
+		if r.Parse(&req) != nil || string(req.Mechanism()) != "PLAIN" {
+			resp.ErrorCode = fastcodec.CodeUnsupportedSaslMechanism
+		}
+		r.Answer(&resp)
+	})
+	h.HandleRequest(fastcodec.SaslAuthenticate, func(r *proxy.Request) {
+		var req saslauthenticate.Request
+		if r.Parse(&req) != nil || !validToken(passwords, string(req.AuthBytes())) {
+			r.Refuse(fastcodec.CodeSaslAuthenticationFailed, "wrong user or password")
+			return
+		}
+		r.Answer(&saslauthenticate.ResponseData{})
+	})
+	return &h
+}
+
+// validToken checks a token of PLAIN: an optional role, the user and the password (RFC 4616).
+func validToken(passwords map[string]string, token string) bool {
+	role, rest, _ := strings.Cut(token, "\x00")
+	user, password, _ := strings.Cut(rest, "\x00")
+	want, known := passwords[user]
+	return known && (role == "" || role == user) && subtle.ConstantTimeCompare([]byte(password), []byte(want)) == 1
+}

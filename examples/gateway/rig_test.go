@@ -1,0 +1,98 @@
+package main
+
+import (
+	"bytes"
+	"context"
+	"net"
+	"sync"
+	"testing"
+
+	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/proxy"
+)
+
+// A rig is the gateway in front of a broker that sends prepared responses. It has no sockets.
+type rig struct {
+	*proxy.Proxy
+	mu       sync.Mutex
+	response []byte // the body of the next ones
+	received []byte // the bodies of the requests since
+}
+
+func newRig(t *testing.T, rate int, fetchKey func(string) ([]byte, error)) *rig {
+	p, err := proxy.New(options(rate, fetchKey))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return &rig{Proxy: p}
+}
+
+// prepare sets the broker's response, and returns what it has received since the last call.
+func (r *rig) prepare(response []byte) (received []byte) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	received, r.received, r.response = r.received, nil, response
+	return received
+}
+
+func (r *rig) dialBroker(context.Context) (net.Conn, error) {
+	near, far := net.Pipe()
+	go func() {
+		for frames := fastcodec.NewReader(far, fastcodec.Limits{}); ; {
+			f, err := frames.Next()
+			if err != nil {
+				far.Close()
+				return
+			}
+			h, body, _ := fastcodec.ParseRequest(f.Payload())
+			r.mu.Lock()
+			r.received = append(r.received, body...)
+			out, _ := fastcodec.AppendResponse(nil, &fastcodec.ResponseHeaderData{Key: h.Key(), Version: h.Version(), CorrelationID: h.CorrelationID()}, new(fastcodec.Raw(r.response)))
+			r.mu.Unlock()
+			f.Release()
+			far.Write(out)
+		}
+	}()
+	return near, nil
+}
+
+// connect returns a connection that has sent a token of SASL PLAIN, unless that is empty.
+func (r *rig) connect(t *testing.T, token string) net.Conn {
+	near, far := net.Pipe()
+	go r.ServeConn(t.Context(), far, r.dialBroker)
+	if token != "" {
+		exchange(t, near, fastcodec.SaslHandshake, 1, []byte("\x00\x05PLAIN"))
+		exchange(t, near, fastcodec.SaslAuthenticate, 0, append([]byte{0, 0, 0, byte(len(token))}, token...))
+	}
+	return near
+}
+
+const aliceToken = "\x00alice\x00alice-secret"
+
+// exchange returns the body of the response to a request, or nil if the connection ends.
+func exchange(t *testing.T, c net.Conn, key fastcodec.APIKey, version int16, body []byte) []byte {
+	t.Helper()
+	out, err := fastcodec.AppendRequest(nil, &fastcodec.RequestHeaderData{Key: key, Version: version}, new(fastcodec.Raw(body)))
+	if err != nil {
+		t.Fatal(err)
+	}
+	c.Write(out)
+	f, err := fastcodec.NewReader(c, fastcodec.Limits{}).Next()
+	if err != nil {
+		return nil
+	}
+	defer f.Release()
+	if _, body, err = fastcodec.ParseResponse(f.Payload(), key, version); err != nil {
+		t.Fatal(err)
+	}
+	return bytes.Clone(body)
+}
+
+func encode(t *testing.T, m fastcodec.Appender, version int16) []byte {
+	t.Helper()
+	body, err := m.AppendTo(nil, version)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return body
+}

@@ -1,0 +1,139 @@
+// examples/gateway with real clients, each of which logs in as alice and runs these scenarios:
+//
+//	slow-key    while a topic waits 3 s for its key, the same producer writes to another
+//	bad-record  a consumer reads both topics, past a record that can't be decrypted
+//	produce, consume, txn, admin
+//	            the client reports the authorization error for each name of bob's
+//
+// A client prints "ok SCENARIO SECONDS" for each.
+
+package main
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+const (
+	gatewayAddress = clientHost + ":29702"
+	deniedName     = "bob.private"
+	// A client that misses an error waits for a timeout of 30 s or more, or sends thousands of requests.
+	maxScenarioSeconds = 20
+	maxClientRequests  = 1000
+)
+
+var gatewayScenarios = []string{"slow-key", "bad-record", "produce", "consume", "txn", "admin"}
+
+func (x *interop) gateway() error {
+	brokers, log := x.cluster.addresses(brokerPort), filepath.Join(x.dir, "gateway.log")
+	p, err := launch(exec.Command(filepath.Join(x.dir, "gateway"), "-listen", gatewayAddress, "-bootstrap", strings.Join(brokers, ","), "-key-delay", "3s", "-v"), log)
+	if err != nil {
+		return err
+	}
+	defer p.end(time.Second)
+	direct, err := kgo.NewClient(kgo.SeedBrokers(brokers...), kgo.MetadataMinAge(100*time.Millisecond))
+	if err != nil {
+		return err
+	}
+	defer direct.Close()
+	if err := errors.Join(listens(x.ctx, gatewayAddress), createOnOneBroker(x.ctx, direct, 1, deniedName)); err != nil {
+		return err
+	}
+	requests := func() int {
+		text, _ := os.ReadFile(log)
+		return bytes.Count(text, []byte(" api="))
+	}
+	for i, client := range []string{"java", "librdkafka", "franz"} {
+		if !slices.Contains(x.clients, client) {
+			continue
+		}
+		before := requests()
+		times, err := x.gatewayClient(direct, client, int32(i+1))
+		if err != nil {
+			return fmt.Errorf("%s: %w", client, err)
+		}
+		sent := requests() - before
+		fmt.Printf("gateway: %s: %s%d requests\n", client, times, sent)
+		if sent == 0 || sent > maxClientRequests {
+			return fmt.Errorf("%s: want 1 to %d requests", client, maxClientRequests)
+		}
+	}
+	a := kadm.NewClient(direct)
+	topics, listErr := a.ListTopics(x.ctx)
+	written, err := sizes(x.ctx, a, []string{deniedName})
+	if err = errors.Join(listErr, err); err == nil && (!topics.Has(deniedName) || topics.Has("bob.new") || written[deniedName] > 0) {
+		err = fmt.Errorf("a denied request has reached the brokers: %v, %v", topics.Names(), written)
+	}
+	return err
+}
+
+// createOnOneBroker creates topics whose requests share a connection.
+func createOnOneBroker(ctx context.Context, c *kgo.Client, broker int32, topics ...string) error {
+	req := kmsg.NewCreateTopicsRequest()
+	for _, topic := range topics {
+		req.Topics = append(req.Topics, kmsg.CreateTopicsRequestTopic{Topic: topic, NumPartitions: -1, ReplicationFactor: -1,
+			ReplicaAssignment: []kmsg.CreateTopicsRequestTopicReplicaAssignment{{Replicas: []int32{broker}}}})
+	}
+	_, err := req.RequestWith(ctx, c)
+	return err
+}
+
+// gatewayClient runs the scenarios of one client, and returns their times.
+func (x *interop) gatewayClient(direct *kgo.Client, client string, broker int32) (times string, err error) {
+	ctx, cancel := context.WithTimeout(x.ctx, 90*time.Second)
+	defer cancel()
+	secret := "alice." + client + ".secret"
+	if err := createOnOneBroker(ctx, direct, broker, "alice."+client, secret); err != nil {
+		return "", err
+	}
+	if err := direct.ProduceSync(ctx, &kgo.Record{Topic: secret, Value: []byte("no ciphertext")}).FirstErr(); err != nil {
+		return "", err
+	}
+	var out []byte
+	switch client {
+	case "java":
+		out, err = java(ctx, x.here, x.classpath, "-Xmx192m", "Gateway", gatewayAddress).CombinedOutput()
+	case "librdkafka":
+		out, err = exec.CommandContext(ctx, x.python, filepath.Join(x.here, "python", "gateway.py"), gatewayAddress).CombinedOutput()
+	case "franz":
+		out, err = exec.CommandContext(ctx, x.commands[client][0], "gateway", gatewayAddress).CombinedOutput()
+	}
+	for _, name := range gatewayScenarios {
+		m := regexp.MustCompile(`(?m)^ok ` + name + ` (\S+)$`).FindSubmatch(out)
+		if m == nil || err != nil {
+			return "", fmt.Errorf("not all scenarios passed: %v\n%s", err, out)
+		}
+		seconds, err := strconv.ParseFloat(string(m[1]), 64)
+		if err != nil || seconds > maxScenarioSeconds {
+			return "", fmt.Errorf("%s took %s s", name, m[1])
+		}
+		times += fmt.Sprintf("%s %.1f s, ", name, seconds)
+	}
+	direct.AddConsumeTopics(secret)
+	for read := 0; read < 3; { // the bad record, and two of the client's
+		fetches := direct.PollFetches(ctx)
+		if err := fetches.Err(); err != nil {
+			return "", err
+		}
+		for r := range fetches.RecordsAll() {
+			if read++; bytes.Contains(r.Value, []byte("secret")) {
+				return "", errors.New("the broker has a value in plaintext")
+			}
+		}
+	}
+	return times, nil
+}
