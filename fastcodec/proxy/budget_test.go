@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/internal/testenv"
 )
 
 // holding returns a Proxy that holds all frames.
@@ -54,16 +55,28 @@ func waitFor(t *testing.T, p *Proxy, answer []byte) time.Duration {
 }
 
 func TestSmallFramePassesSlowAndStalledReaders(t *testing.T) {
-	large, small := filler(50_000_000), filler(900_000)
+	passReaders(t, 32<<20, filler(6_000_000), filler(900_000), filler(270_000))
+}
+
+func TestSmallFramePassesReadersOf50MBAtTheDefaultLimits(t *testing.T) {
+	if testenv.Load(t); testenv.Race {
+		t.Skip("needs more than 1 GB with the race detector")
+	}
+	passReaders(t, DefaultLimits.Held, filler(50_000_000), filler(5_000_000), filler(900_000))
+}
+
+// passReaders asks for small frames beside 6 slow readers of large ones, and 120 stalled
+// readers of each size in turn.
+func passReaders(t *testing.T, held int, large, medium, small []byte) {
 	for _, c := range []struct {
 		stalled []byte
 		within  time.Duration
-	}{{large, 0}, {filler(5_000_000), 0}, {small, DefaultLimits.Idle}} {
+	}{{large, 0}, {medium, 0}, {small, DefaultLimits.Idle}} {
 		synctest.Test(t, func(t *testing.T) {
-			p, log := holding(t, Limits{}), &lines{}
+			p, log := holding(t, Limits{Held: held}), &lines{}
 			p.memory.log = &limitedLog{log: slog.New(slog.NewTextHandler(log, nil))}
 			for range 6 {
-				go asking(t, p, large).sip(t, 1<<20)
+				go asking(t, p, large).sip(t, int64(len(large)/50))
 			}
 			for range 120 {
 				synctest.Wait()
@@ -75,7 +88,7 @@ func TestSmallFramePassesSlowAndStalledReaders(t *testing.T) {
 					t.Errorf("beside stalled frames of %d bytes: waited %v, want at most %v", len(c.stalled), wait, c.within)
 				}
 				time.Sleep(3 * time.Second)
-				if m := p.Memory(); m.Held+m.Spare > DefaultLimits.Held || m.LongWaits == 0 || log.count("waiting for memory") == 0 {
+				if m := p.Memory(); m.Held+m.Spare > held || m.LongWaits == 0 || log.count("waiting for memory") == 0 {
 					t.Errorf("%+v, %d lines in the log", m, log.count("waiting for memory"))
 				}
 			}
@@ -220,4 +233,27 @@ func TestRequestsAndResponsesHaveTheirOwnLimit(t *testing.T) {
 			}
 		}
 	}
+}
+
+func TestCopiesThatAHoldDropsAreReturned(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var p *Proxy
+		calls := 0
+		again := func(body []byte, replace func(fastcodec.Appender), hold func() func()) {
+			if replace(new(fastcodec.Raw(body))); p.Memory().Held > 4<<20 {
+				t.Errorf("call %d: %+v", calls, p.Memory())
+			}
+			if calls++; calls%5 != 0 {
+				hold()()
+			}
+		}
+		h := handle(AnyAPI, func(r *Request) { again(r.Body(), r.Replace, r.Hold) })
+		h.HandleResponse(AnyAPI, func(r *Response) { again(r.Body(), r.Replace, r.Hold) })
+		p = newProxy(t, Options{Handler: Chain(replacesAll(), h)})
+		e, sent := openEnds(t, p, inMemory), bulkTrip(t, fastcodec.Produce, 12, ownTopic, 1<<20).request
+		carry(t, e.client, e.broker, sent, sent)
+		synctest.Wait()
+		answer := response(0, make([]byte, 1<<20)...)
+		carry(t, e.broker, e.client, answer, answer)
+	})
 }

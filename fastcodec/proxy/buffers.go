@@ -145,6 +145,14 @@ func (c *claim) put(b []byte) {
 	c.putIf(func(x []byte) bool { return sameStart(x, b) })
 }
 
+// putLast is like put for the n newest buffers.
+func (c *claim) putLast(n int) {
+	c.memory.mu.Lock()
+	defer c.memory.mu.Unlock()
+	older := len(c.buffers) - n
+	c.putIf(func([]byte) bool { older--; return older < 0 })
+}
+
 func (c *claim) putIf(unused func([]byte) bool) {
 	c.buffers = slices.DeleteFunc(c.buffers, func(b []byte) bool {
 		if !unused(b) {

@@ -163,9 +163,10 @@ func (r *Request) run() {
 		}
 		r.verdict, r.refused = passes, nil
 		r.current()
-		last := r.last
+		last, made := r.last, r.session.requests.made
 		if handle(r); r.verdict == held {
 			r.last = last
+			r.session.requests.rewind(made)
 		}
 		r.settle()
 		if r.verdict == replaced {
@@ -235,7 +236,10 @@ func (r *Response) run(s *Session, e *entry, frame []byte) (_ []byte, err error)
 				return nil, err
 			}
 			r.version = bodyVersion(r.key, e.version(), r.body)
-			if handle(r); r.frame != nil {
+			made := r.flow.made
+			if handle(r); r.held {
+				r.flow.rewind(made)
+			} else if r.frame != nil {
 				r.raiseThrottle(r.frame[fastcodec.SizePrefix+len(r.header.Bytes()):])
 			}
 			if r.held || r.err != nil {

@@ -118,6 +118,14 @@ func (f *flow) keep(out []byte) []byte {
 	return out
 }
 
+// rewind drops the edited forms of the current frame after the first n.
+func (f *flow) rewind(n int) {
+	if f.large {
+		f.claim.putLast(f.made - n)
+	}
+	f.made = n
+}
+
 // trim returns the memory that a flow without traffic doesn't need.
 func (f *flow) trim() {
 	if f.buffers == nil {

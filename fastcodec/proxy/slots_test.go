@@ -56,11 +56,19 @@ func TestEditsThatDecompressKeepTheirSlots(t *testing.T) {
 }
 
 func TestPanicInARecordFunctionReturnsItsSlot(t *testing.T) {
-	p := newProxy(t, Options{Edits: rewrite.Edits{Records: rewrite.Records{Request: func(rewrite.Topic) func(records.Record, *records.Edit) {
+	bug := func(rewrite.Topic) func(records.Record, *records.Edit) {
 		return func(records.Record, *records.Edit) { panic("bug") }
-	}}}})
-	w := newWire(p, nil)
-	if w.fromClient(produceOf(t, 12, ownID, "value")); w.err == nil || len(p.slots.holders) > 0 {
-		t.Errorf("%d slots are taken, %v", len(p.slots.holders), w.err)
+	}
+	h := handle(fastcodec.Produce, func(r *Request) { r.EditRecords(bug) })
+	h.HandleResponse(fastcodec.Fetch, func(r *Response) { r.EditRecords(bug) })
+	for i, o := range []Options{{Handler: h}, {Edits: rewrite.Edits{Records: rewrite.Records{Request: bug, Response: bug}}}} {
+		p := newProxy(t, o)
+		for _, key := range []fastcodec.APIKey{fastcodec.Produce, fastcodec.Fetch} {
+			w, x := newWire(p, nil), bulkTrip(t, key, 12, ownTopic, 1)
+			w.fromClient(x.request)
+			if w.fromBroker(x.response); w.err == nil || len(p.slots.holders) > 0 {
+				t.Fatalf("options %d, %v: %d slots are taken, %v", i, key, len(p.slots.holders), w.err)
+			}
+		}
 	}
 }
