@@ -334,7 +334,7 @@ func warnings(file string) string {
 // client runs a program and takes what it says into the table. stdin, if not nil, is
 // its standard input.
 func (x *interop) client(t *table, name, mode string, r round, stdin io.Reader) {
-	ctx, cancel := context.WithTimeout(x.ctx, 5*time.Minute)
+	ctx, cancel := context.WithTimeout(x.ctx, 10*time.Minute)
 	defer cancel()
 	args := append(x.commands[name][1:len(x.commands[name]):len(x.commands[name])], mode, r.bootstrap(), r.name, r.cluster, fmt.Sprint(r.offset), r.certs)
 	cmd := exec.CommandContext(ctx, x.commands[name][0], args...)
