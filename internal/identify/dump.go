@@ -42,6 +42,9 @@ func rowIn(line []byte, digits int, fits func(row) bool) (row, bool) {
 	return row{}, false
 }
 
+// otherOffset matches the other ways to begin a row: "10:", "0010h:", "[0010]", "0x4010 <buf+16>:".
+var otherOffset = lazy(`(?m)^[ \t]*(?:(?:0x)?([[:xdigit:]]{2,16})h?(?: <[^>\n]*>)?:|\[([[:xdigit:]]{4,16})\])[ \t]+((?:0x)?[[:xdigit:]]{2}(?:[ \t\r]|$))`)
+
 func isGap(c byte) bool { return c == ' ' || c == '\t' || c == '|' }
 
 // group returns the number of hex digits at the start of text if they are a word of whole bytes.
@@ -131,6 +134,17 @@ func decodeDump(text []byte, first row) ([]Piece, error) {
 	return nil, firstErr
 }
 
+// decodeRows decodes a dump without offsets, or returns nil.
+func decodeRows(text []byte) []byte {
+	d := dump{pieces: make([]Piece, 1)}
+	for line := range bytes.Lines(text) {
+		if d.row(row{rest: bytes.TrimSpace(line), marked: true}) != nil {
+			return nil
+		}
+	}
+	return d.pieces[0].Data
+}
+
 // read reads the rows that look like the first one. Other lines are headings and borders.
 func (d *dump) read(text []byte, first row, radix int) error {
 	n, repeated := 0, false
@@ -138,7 +152,7 @@ func (d *dump) read(text []byte, first row, radix int) error {
 		n++
 		line = bytes.TrimSpace(line)
 		r, ok := rowIn(line, len(first.offset), func(r row) bool {
-			return len(r.prefix)+len(first.prefix) == 0 || r.marked == first.marked && group(r.rest) > 0
+			return len(r.prefix)+len(first.prefix) == 0 || r.marked == first.marked && group(r.rest) > 0 && (r.marked || group(r.rest) <= group(first.rest))
 		})
 		switch {
 		case string(line) == "*":
@@ -202,6 +216,9 @@ func (d *dump) row(r row) error {
 	const usual = 16 // bytes in a row
 	p := &d.pieces[d.now.piece]
 	text, start, apart := r.rest, len(p.Data), false
+	if bytes.HasPrefix(text, []byte("0x")) {
+		text = bytes.ReplaceAll(text, []byte("0x"), nil)
+	}
 	for d.width = 0; len(text) > 0; {
 		digits := group(text)
 		switch {

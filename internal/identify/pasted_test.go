@@ -76,6 +76,49 @@ func TestLiteralsAndLogLinesGiveTheFrame(t *testing.T) {
 	}
 }
 
+func TestTextAroundBytesIsNotPartOfTheFrame(t *testing.T) {
+	const (
+		frame = "\x00\x00\x00\x0d\x00\x12\x00\x02\x00\x00\x00\x9c\x00\x03a,}"
+		head  = `\x00\x00\x00\r\x00\x12\x00\x02\x00\x00\x00\x9c\x00\x03`
+		list  = "0, 0, 0, 13, 0, 18, 0, 2, 0, 0, 0, 156, 0, 3, 97, 44, 125"
+	)
+	digits, spaced := fmt.Sprintf("%x", frame), fmt.Sprintf("% x", frame)
+	with := func(text string, pairs ...string) string { return strings.NewReplacer(pairs...).Replace(text) }
+	for name, text := range map[string]string{
+		"quotes in a comment":    `"` + head + `" + // the "header"` + "\n" + `"a,}"`,
+		"both kinds of quotes":   `b'` + head + "' # it's the header\n" + `b"a,}"`,
+		"strings in a log":       `C:\app can't send b'` + head + `a,}' to 'broker'`,
+		"second argument":        `Buffer.from('` + head + `a,}', 'latin1')`,
+		"template string":        "`" + head + "a,}`",
+		"continued line":         `b"` + head + "\\\n    a,}\"",
+		"escaped twice":          fmt.Sprintf("%q", `b"`+head+`a,}"`),
+		"a character per byte":   `"` + with(head, `\x`, `\u00`) + `a,}"`,
+		"characters in a list":   "{" + with(list, "13", `'\r'`, "97", "b'a'", "44", "','", "125", "'}'") + "}",
+		"casts and suffixes":     "{" + with(list, "156", "byte(156)", "13", "(char)13", "18", "0x12U") + "}",
+		"other lists":            "partitions [0, 1] got [" + list + "] from [1, 2, 3]",
+		"sign extended":          with(spaced, "00", "0", "9c", "ffffff9c"),
+		"joined hex":             `decode("` + digits[:20] + "\" +\n\"" + digits[20:] + `")`,
+		"dashes in a log":        "Sent: " + with(spaced, " ", "-"),
+		"hex within a line":      "frame=" + digits + " len=17",
+		"socat":                  "> 2026/12/01 10:00:00  length=17 from=0 to=16\n " + spaced,
+		"gdb":                    fmt.Sprintf("(gdb) x/17xb buf\n0x404040 <buf>:\t% #x\n0x404048 <buf+8>:\t% #x", frame[:8], frame[8:]),
+		"lldb":                   rows("%#x: %s %s  %s%s", 0x16fdff000, frame),
+		"short offsets":          rows("%02x: %s %s  %s%s", 0, frame),
+		"offsets in brackets":    rows("[%04x] %s %s  %s%s", 0, frame),
+		"box drawing":            rows("│%08x│ %s ┊ %s │%s┊%s│", 0, frame),
+		"no offsets":             rows("%[2]s %s  |%s%s|", 0, frame),
+		"process id before rows": rows("10:00:00 1234 %04x  %s %s  %s%s", 0, frame),
+	} {
+		if got, err := Decode([]byte(text)); err != nil || string(got) != frame {
+			t.Errorf("%s: %q, %v", name, got, err)
+		}
+	}
+	text := `to 'a': b'` + head + "a,}'\n" + `to 'b': b"` + head + `a,}"`
+	if got, err := Decode([]byte(text)); err != nil || string(got) != frame+frame {
+		t.Errorf("%s: %q, %v", text, got, err)
+	}
+}
+
 // The bytes look like hex digits, offsets and borders in the text column.
 func TestTextColumnOfDumpsIsNeverReadAsBytes(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
@@ -114,11 +157,14 @@ func TestFollowedStreamKeepsInterruptedFramesWhole(t *testing.T) {
 func TestDamagedTextIsAnErrorNotFewerBytes(t *testing.T) {
 	digits := each("%02x", "")
 	for text, want := range map[string]string{
-		"[0, 0, 0, 300]": `not "300"`,
-		digits + "\n" + digits[:30] + "g" + digits[31:]:  "want hex",
-		"sent: " + digits + "\nsent: " + digits + "g":    "want hex",
-		hex.Dump([]byte(sampleFrame)) + digits:           "line 4 of the dump: want an offset",
-		"log |0000| 00 00 |..|\nlog |0004| 00 12 |..|\n": "line 2 of the dump: offset 0x4, want 0x2",
+		"[0, 0, 0, 300]":                                            `not "300"`,
+		`"\0\0\0\40", 'a' <repeats 32 times>`:                       "set print repeats",
+		`write(3, "\0\0\0\40"..., 36) write(3, "\0\0\0\40"..., 36)`: "strace -s",
+		`"\u0000\u0000\u0000\ufffd\u0000"`:                          "U+FFFD",
+		digits + "\n" + digits[:30] + "g" + digits[31:]:             "want hex",
+		"sent: " + digits + "\nsent: " + digits + "g":               "want hex",
+		hex.Dump([]byte(sampleFrame)) + digits:                      "line 4 of the dump: want an offset",
+		"log |0000| 00 00 |..|\nlog |0004| 00 12 |..|\n":            "line 2 of the dump: offset 0x4, want 0x2",
 	} {
 		if got, err := Decode([]byte(text)); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %x, %v, want %s", text, got, err, want)

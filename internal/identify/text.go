@@ -6,10 +6,8 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
-	"strconv"
+	"slices"
 	"strings"
-	"unicode"
-	"unicode/utf8"
 )
 
 // IsText reports whether data is text for Decode, and not binary.
@@ -46,18 +44,30 @@ func Pieces(text []byte) (pieces []Piece, err error) {
 	if bytes.IndexByte(text, escape) >= 0 {
 		text = colours().ReplaceAll(text, nil)
 	}
-	if nbsp := []byte("\u00a0"); bytes.Contains(text, nbsp) { // from a web page
-		text = bytes.ReplaceAll(text, nbsp, []byte(" "))
+	// These come from web pages, word processors and terminals.
+	for from, to := range map[string]string{"\u00a0": " ", "┊": " ", "│": "|", "“": `"`, "”": `"`} {
+		if bytes.Contains(text, []byte(from)) && (from == "\u00a0" || !escaped().Match(head(text))) {
+			text = bytes.ReplaceAll(text, []byte(from), []byte(to))
+		}
 	}
 	text = bytes.TrimSpace(text)
 	if bytes.IndexByte(text, '\n') < 0 && bytes.IndexByte(text, '\r') >= 0 {
 		text = bytes.ReplaceAll(text, []byte("\r"), []byte("\n"))
 	}
-	if first, ok := firstRow(text); ok {
+	first, ok := firstRow(text)
+	if at := otherOffset().FindIndex(head(text)); !ok && at != nil && !stray().Match(text[:at[0]]) {
+		text = otherOffset().ReplaceAll(text[at[0]:], []byte("00$1$2: $3"))
+		first, ok = firstRow(text)
+	}
+	if ok {
 		pieces, err = decodeDump(text, first)
 	} else {
 		pieces = make([]Piece, 1)
-		pieces[0].Data, err = decodeLiteral(text)
+		if pieces[0].Data, err = decodeLiteral(text); err != nil {
+			if data := decodeRows(text); isFrames(data) {
+				pieces[0].Data, err = data, nil
+			}
+		}
 	}
 	if err != nil {
 		return nil, err
@@ -68,19 +78,31 @@ func Pieces(text []byte) (pieces []Piece, err error) {
 	return pieces, nil
 }
 
+// head returns as much of a text as tells its form.
+func head(text []byte) []byte { return text[:min(len(text), 4<<10)] }
+
+// isFrames reports whether data is one or more whole frames.
+func isFrames(data []byte) bool { return len(data) > 0 && len(afterFrames(data)) == 0 }
+
 // decodeLiteral decodes all forms but dumps.
 func decodeLiteral(text []byte) ([]byte, error) {
 	all := len(text)
 	text = bytes.TrimSuffix(bytes.TrimSuffix(text, []byte("...")), []byte("…"))
 	cut := len(text) < all
-	// Wireshark's C arrays have the bytes as text in comments.
-	if before, _, ok := bytes.Cut(text, []byte(`\`)); ok && bytes.LastIndex(before, []byte("/*")) <= bytes.LastIndex(before, []byte("*/")) {
-		return decodeString(string(text), cut)
+	if at := escaped().FindIndex(text); at != nil {
+		// Lists can have escapes in characters and comments.
+		if bytes.ContainsAny(text[:at[0]], "[{(") {
+			list := bare(text)
+			if data, err := decodeLists(list); (len(data) >= shortList || err != nil) && !escaped().Match(list) {
+				return data, err
+			}
+		}
+		return decodeString(string(text), at[0], cut)
 	}
 	if data, err := decodeDigits(text, cut); err == nil {
 		return data, nil
 	}
-	text = comments().ReplaceAll(text, []byte(" "))
+	text = bare(text)
 	data, digitsErr := decodeDigits(text, cut)
 	if digitsErr == nil {
 		return data, nil
@@ -89,7 +111,7 @@ func decodeLiteral(text []byte) ([]byte, error) {
 		return data, err
 	}
 	for _, match := range quoted().FindAllSubmatch(text, -1) {
-		more, err := decodeDigits(match[1], cut)
+		more, err := decodeDigits(slices.Concat(match[1:]...), cut)
 		if err != nil {
 			return nil, err
 		}
@@ -165,63 +187,4 @@ func decodeBase64(text []byte, cut bool) (data []byte, err error) {
 		}
 	}
 	return data, nil
-}
-
-// decodeString decodes the quoted parts of a text with escapes, or all of it if it has no
-// quotes. If the text was cut, half an escape at its end is dropped.
-func decodeString(text string, cut bool) (data []byte, err error) {
-	// In Rust, a digit after \0 is a character. In C and strace, it belongs to an octal escape.
-	rust := strings.Contains(text, `\0\`) && strings.Contains(text, `\x`)
-	if i := strings.IndexByte(text, '\\'); i > 0 && (text[i-1] == '"' || text[i-1] == '\'') {
-		text = text[i-1:] // other quotes can precede the string
-	}
-	quote := text[strings.IndexAny(text, "\"'\\")]
-	if quote == '\\' {
-		quote = 0
-	} else {
-		_, text, _ = strings.Cut(text, string(quote))
-	}
-	for len(text) > 0 {
-		if quote != 0 && text[0] == quote { // go on with the next part
-			_, text, _ = strings.Cut(text[1:], string(quote))
-			continue
-		}
-		r, wide, rest, err := unquoteChar(text, quote, rust)
-		switch {
-		case err != nil && cut && len(text) < len(`\x00`):
-			return data, nil
-		case err != nil:
-			return data, fmt.Errorf("bad escape in a string: %.4q", text)
-		case text[0] != '\\':
-			if quote != 0 || !unicode.IsSpace(r) { // without quotes, spaces are between escapes
-				data = append(data, text[:len(text)-len(rest)]...)
-			}
-		case wide:
-			data = utf8.AppendRune(data, r)
-		default:
-			data = append(data, byte(r))
-		}
-		text = rest
-	}
-	return data, nil
-}
-
-// unquoteChar is like strconv.UnquoteChar, with the escapes that other languages add to Go's.
-func unquoteChar(text string, quote byte, rust bool) (r rune, wide bool, rest string, err error) {
-	if len(text) > 1 && text[0] == '\\' {
-		digits := text[1:min(len(text), 4)]
-		digits = digits[:len(digits)-len(strings.TrimLeft(digits, "01234567"))]
-		switch c := text[1]; {
-		case c == '0' && rust:
-			return 0, false, text[2:], nil
-		case digits != "":
-			n, err := strconv.ParseUint(digits, 8, 8)
-			return rune(n), false, text[1+len(digits):], err
-		case c == 'e':
-			return escape, false, text[2:], nil
-		case strings.IndexByte(`"'#$/?`, c) >= 0:
-			return rune(c), false, text[2:], nil
-		}
-	}
-	return strconv.UnquoteChar(text, quote)
 }
