@@ -82,6 +82,42 @@ func TestDamagedLengthIsFoundWhenOffsetsRepeat(t *testing.T) {
 	}
 }
 
+func TestDamageInFirstAndLastBatchIsReported(t *testing.T) {
+	const segment = "00000000000000000000.log"
+	data := segmentBytes(t)
+	last := batchEnds(data)[28]
+	for _, c := range []struct {
+		name, file string
+		at         int
+		with       string
+		zeros      int
+	}{
+		{"first offset too high", segment, 7, "\x01", 0},
+		{"first offset negative", segment, 0, "\x80", 0},
+		{"last offset too low", segment, last + 6, "\x00", 0},
+		{"last offset too high", segment, last + 2, "\x01", 0},
+		{"last length, before preallocated space", segment, last + 9, "\x01", 500},
+		{"first header of a renamed file", "copy.log", 0, "some text over the header", 0},
+	} {
+		damaged, file := slices.Concat(data, make([]byte, c.zeros)), filepath.Join(t.TempDir(), c.file)
+		copy(damaged[c.at:], c.with)
+		if err := os.WriteFile(file, damaged, 0o644); err != nil {
+			t.Fatal(err)
+		}
+		if code, out, stderr := kafkawire("", "records", "-batches", file); code != 1 || strings.Count(out, "crc=right") < 29 || !strings.HasSuffix(out, "broken 1\n") {
+			t.Errorf("%s: exit %d, %s", c.name, code, stderr)
+		}
+	}
+}
+
+func TestJoinedSegmentsAreNotDamage(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "00000000000000000000.log")
+	if err := os.WriteFile(file, bytes.Repeat(segmentBytes(t), 3), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	succeed(t, "", "records", "-count", file)
+}
+
 func TestTornBatchWithABatchInItsValueIsNotDamage(t *testing.T) {
 	data := segmentBytes(t)
 	var b records.Builder

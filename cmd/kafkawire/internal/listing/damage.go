@@ -1,6 +1,7 @@
 package listing
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/binary"
 	"errors"
@@ -23,25 +24,41 @@ var errLength = errors.New("the batch's length is damaged, or a part of it is mi
 // nor the base offset of a batch.
 type damage struct {
 	data    []byte
+	ordered bool  // it is a broker's file; a producer's batches can have any offsets
+	first   int64 // the base offset of the first batch
 	next    int64 // the offset after the last intact batch, or 0
 	end     int   // of that batch in data
+	used    int   // bytes before the zeros at the end of data, once a search has needed them
 	found   int   // where the last search has ended
 	checked int64 // bytes of wrong checksums in all searches
 }
 
-// checkOffset takes the intact batch at pos. It returns an error if its neighbours leave exactly
-// the room for it, but it claims to be elsewhere.
+// checkOffset takes the intact batch at pos. It returns an error if its offsets don't fit those of
+// its neighbours.
 func (d *damage) checkOffset(b records.Batch, pos int) error {
-	want, adjacent := d.next, pos > 0 && pos == d.end
-	if d.next, d.end = b.NextOffset(), pos+b.Size(); !adjacent || b.BaseOffset() == want || b.Magic() != records.Magic2 {
+	base, want, adjacent := b.BaseOffset(), d.next, pos > 0 && pos == d.end
+	if d.next, d.end = b.NextOffset(), pos+b.Size(); pos == 0 {
+		d.first = base
+	}
+	if base == want || b.Magic() != records.Magic2 {
 		return nil
 	}
-	after, err := records.ParseBatch(d.data[d.end:])
-	if err != nil || after.BaseOffset()-want != b.NextOffset()-b.BaseOffset() {
-		return nil
+	if after, err := records.ParseBatch(d.data[d.end:]); adjacent && err == nil && after.BaseOffset()-want == d.next-base {
+		d.next = after.BaseOffset() // they leave exactly the room for it
+		return fmt.Errorf("the base offset is damaged: %d, want %d", base, want)
 	}
-	d.next = after.BaseOffset()
-	return fmt.Errorf("the base offset is damaged: %d, want %d", b.BaseOffset(), want)
+	// Compaction leaves gaps, but the offsets of a segment rise, and its index holds them in 31 bits.
+	// Files that were joined begin again.
+	switch {
+	case !d.ordered:
+	case base < 0:
+		d.next, d.end = want, 0
+		return fmt.Errorf("the base offset is damaged: %d", base)
+	case adjacent && base != d.first && (base < want || base-want > math.MaxInt32):
+		d.next, d.end = min(want, d.next), 0
+		return fmt.Errorf("offset %d follows %d: a base offset is damaged, or batches are out of order", base, want-1)
+	}
+	return nil
 }
 
 // extent returns the number of bytes to skip for a batch at pos that isn't intact. size is what it
@@ -65,9 +82,15 @@ func (d *damage) search(b []byte, size int) int {
 	if isHeader(b) {
 		claimed = cmp.Or(size, len(b))
 	}
+	// Preallocated space can follow the last batch, which can end with some zeros itself.
+	const lastZeros = 64
+	if d.used == 0 {
+		d.used = len(bytes.TrimRight(d.data, "\x00"))
+	}
+	used := d.used - (len(d.data) - len(b))
 	sum, summed := uint32(0), atAttributes
 	for i := 1; i <= len(b); i++ {
-		if i < len(b) && !isHeader(b[i:]) {
+		if i < len(b) && !isHeader(b[i:]) && (i < used || i > used+lastZeros) {
 			continue
 		}
 		if i >= records.BatchHeaderSize {

@@ -10,6 +10,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/layout"
 	"github.com/kafkawire/kafkawire/internal/capture"
+	"github.com/kafkawire/kafkawire/internal/identify"
 )
 
 // maxRead is the maximum size of a segment that can't be mapped.
@@ -18,7 +19,7 @@ const maxRead = 128 << 20
 // Read lists the records in an input, whose file has a name.
 func (l *Lister) Read(name string, in *input.Input) error {
 	o := origin{file: in.Name, internal: cmp.Or(l.Topic, internalTopic(name))}
-	if front, _ := in.R.Peek(in.R.Size()); in.Format != input.Binary || !isSegment(name, front) {
+	if front, _ := in.R.Peek(in.R.Size()); in.Format != input.Binary || !isSegment(name, front) && !isNoise(front) {
 		return in.Each(func(f *capture.Frame, err error) error {
 			switch o.line, o.frame = in.Line(), in.Frame(); {
 			case f.Is(capture.Batches):
@@ -41,6 +42,13 @@ func (l *Lister) Read(name string, in *input.Input) error {
 	o.segment = true
 	l.field(o, in.Name, data, 0, false)
 	return input.At(in.Name, err)
+}
+
+// isNoise reports whether binary data begins like no frame or other protocol. It can be a segment
+// whose first batch is damaged.
+func isNoise(front []byte) bool {
+	_, _, _, err := fastcodec.Limits{Frame: input.MaxSize}.Split(front)
+	return err != nil && identify.CheckProtocol(front) == nil
 }
 
 // frame lists the records in a frame.

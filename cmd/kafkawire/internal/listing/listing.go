@@ -85,7 +85,7 @@ func (l *Lister) field(o origin, where string, field []byte, at int, inBatch boo
 		l.left(&o, row, len(field), at, "a piece of a snapshot that begins inside a batch")
 		return
 	}
-	d := damage{data: field}
+	d := damage{data: field, ordered: kindOf(o.file) == segmentKind}
 	for pos := 0; pos < len(field); {
 		rest := field[pos:]
 		it := records.Batches(rest)
