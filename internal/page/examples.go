@@ -156,7 +156,7 @@ func (x example) value(f *schema.Field, given any) any {
 	return x.invent(f)
 }
 
-// invented has values that look natural, by the end of a field's name, in upper or lower case.
+// invented has natural values for fields without a mark, by the end of their name in either case.
 var invented = []struct {
 	name  string
 	value any
@@ -165,37 +165,42 @@ var invented = []struct {
 	{"CorrelationId", 7},
 	{"ClientId", "my-app"},
 	{"ClientHost", "/10.0.0.17"},
-	{"Host", "kafka-1.example.com"},
-	{"Port", 9092},
-	{"GroupId", "billing"},
-	{"Group", "billing"},
-	{"Topic", "orders"},
-	{"TransactionalId", "billing-1"},
-	{"ProducerId", 4001},
 	{"Epoch", 5},
 	{"Offset", 1200},
 	{"Timestamp", int64(recordTime)},
 	{"TimestampMs", int64(recordTime)},
 	{"TimeoutMs", 30000},
-	{"Partition", 0},
-	{"Index", 0},
 	{"Mechanism", "SCRAM-SHA-256"},
 }
 
 // invent returns a value for a field.
 func (x example) invent(f *schema.Field) any {
 	switch f.Role {
-	case schema.RoleErrorCode, schema.RoleThrottleTime:
+	case schema.RoleErrorCode, schema.RoleThrottleTime, schema.RolePartition:
 		return 0
 	case schema.RoleErrorMessage:
 		return ""
 	case schema.RoleAPIKey:
 		return fastcodec.Metadata
 	}
+	switch f.Endpoint {
+	case schema.EndpointHost:
+		return "kafka-1.example.com"
+	case schema.EndpointPort:
+		return 9092
+	}
 	isText := f.Type == schema.String
 	for _, e := range f.Entities {
-		if e.Kind == "topic" && isText && e.Condition == "" {
+		switch {
+		case e.Condition != "":
+		case e.Kind == "topic" && isText:
 			return x.topic
+		case e.Kind == "group":
+			return "billing"
+		case e.Kind == "transaction":
+			return "billing-1"
+		case e.Kind == "producer":
+			return 4001
 		}
 	}
 	for _, i := range invented {
