@@ -20,7 +20,8 @@ const inputHelp = `Frames can have any of these forms. FILE can be gzip'd or in 
   dumps                by hexdump, xxd, od -tx1, Wireshark or Netty, also within a log
 
 "..." at the end means that the rest was left out. A single frame of up to 16 MiB can lack its
-size prefix. A binary frame, a JSON object, or a text in another form can have up to 512 MiB.`
+size prefix. A binary frame, a JSON object, or a text in another form can have up to 512 MiB,
+but only 130 MiB if gzip has shrunk it more than 200 times.`
 
 // open opens a file, or standard input if name is "-".
 func (e *env) open(name string) (io.ReadCloser, error) {

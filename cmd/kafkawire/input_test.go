@@ -20,7 +20,6 @@ import (
 	"time"
 	"unicode/utf16"
 
-	"github.com/gopacket/gopacket/layers"
 	"github.com/gopacket/gopacket/pcapgo"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
@@ -60,7 +59,7 @@ func exchangeForms(t *testing.T) map[string]string {
 		forms["hex"] += fmt.Sprintf("%x\n", frame)
 		forms["base64"] += base64.StdEncoding.EncodeToString(frame) + "\n"
 		forms["string"] += fmt.Sprintf("%+q\n", frame)
-		forms["list"] += fmt.Sprintf("%#v\n", frame)[len("[]byte"):]
+		forms["list"] += fmt.Sprintf("%#v\n", frame)
 		forms["dump"] += hex.Dump(frame)
 		forms["capture"] += fmt.Sprintf(`{"conn":0,"seq":%d,"dir":%q,"t":%g,"key":0,"version":2,"frame":"%x"}`+"\n", i, []string{"c2s", "s2c"}[i], 0.025*float64(i), frame)
 	}
@@ -71,7 +70,7 @@ func exchangeForms(t *testing.T) map[string]string {
 	for line := range strings.Lines(forms["json"]) {
 		err = cmp.Or(err, json.Indent(&indented, []byte(line), "", "  "))
 	}
-	if err = cmp.Or(err, c.Write(&ng, layers.LinkTypeEthernet, true)); err != nil {
+	if err = cmp.Or(err, c.WriteNg(&ng)); err != nil {
 		t.Fatal(err)
 	}
 	for data, info, err := packets.ReadPacketData(); err == nil; data, info, err = packets.ReadPacketData() {
@@ -182,11 +181,12 @@ func TestBinarySavedAsUTF16IsNamed(t *testing.T) {
 
 func TestOtherSpellingsGiveTheSameOutput(t *testing.T) {
 	for other, usual := range map[string]string{
-		"explain -sample JOIN_GROUP -version v5":                                   "explain -sample JoinGroup -version 5",
-		"schema -version V10 list-offsets":                                         "schema -version 10 2",
-		"json -key API_VERSIONS -version v3 -hex " + apiVersions35:                 "json -key 18 -version 3 -bytes " + apiVersions35,
-		"explain -hex 0x" + oddProduce:                                             "explain -bytes " + oddProduce,
-		`json -bytes {"type":"Buffer","data":[0,0,0,10,0,18,0,2,0,0,0,7,255,255]}`: "json -bytes 0000000a0012000200000007ffff",
+		"explain -sample JOIN_GROUP -version v5":                                               "explain -sample JoinGroup -version 5",
+		"schema -version V10 list-offsets":                                                     "schema -version 10 2",
+		"json -key API_VERSIONS -version v3 -hex " + apiVersions35:                             "json -key 18 -version 3 -bytes " + apiVersions35,
+		"explain -hex 0x" + oddProduce:                                                         "explain -bytes " + oddProduce,
+		`json -bytes {"type":"Buffer","data":[0,0,0,10,0,18,0,2,0,0,0,7,255,255]}`:             "json -bytes 0000000a0012000200000007ffff",
+		`json -bytes {"payload":{"type":"Buffer","data":[0,0,0,10,0,18,0,2,0,0,0,7,255,255]}}`: "json -bytes 0000000a0012000200000007ffff",
 		"--version": "version",
 	} {
 		if got, want := succeed(t, "", strings.Fields(other)...), succeed(t, "", strings.Fields(usual)...); got != want || got == "" {

@@ -2,6 +2,7 @@ package main
 
 import (
 	"flag"
+	"fmt"
 	"slices"
 
 	"github.com/kafkawire/kafkawire/cmd/kafkawire/internal/input"
@@ -56,5 +57,8 @@ func printJSON(e *env, f *capture.Frame) error {
 		return err
 	}
 	e.out.Write(append(text, '\n'))
+	if len(text) >= input.MaxSize {
+		e.say(fmt.Sprintf("kafkawire: warning: the line of %s has %d MiB; commands read back at most %d MiB, so keep the frame", f.Title(), len(text)>>20, input.MaxSize>>20))
+	}
 	return f.Fault
 }

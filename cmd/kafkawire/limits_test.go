@@ -85,6 +85,19 @@ func TestEndlessInputEnds(t *testing.T) {
 	}
 }
 
+func TestSmallGzipFileCannotFillMemory(t *testing.T) {
+	testenv.Load(t)
+	bomb := func(begin, filler string) []byte {
+		return append(packed(t, []byte(begin)), bytes.Repeat(packed(t, bytes.Repeat([]byte(filler), 1<<20)), 140)...)
+	}
+	for begin, filler := range map[string]string{"\x1f\x00\x00\x00": "\x00", `{"frame":"`: "0", "00": "0"} {
+		limited(t, 900, bytes.NewReader(bomb(begin, filler)), "decompress the file first", "json", "-")
+	}
+	// Many frames can expand as much, since they aren't held together.
+	frame := frameOf("\x00\x12\x00\x00" + strings.Repeat("\x00", 1<<20))
+	succeed(t, strings.Repeat(string(packed(t, frame)), 140), "records", "-")
+}
+
 // TestManyFieldsAreRefused: what would take far more memory than the frame.
 func TestManyFieldsAreRefused(t *testing.T) {
 	testenv.Load(t)

@@ -48,6 +48,7 @@ func (in *Input) Objects(do func(text []byte) error) error {
 	}
 	in.objects = jsonline.Scanner{R: in.R, Max: MaxSize}
 	for in.Only == 0 || in.objects.Number != in.Only {
+		in.gzip.release()
 		text, err := in.objects.Next()
 		switch {
 		case err == io.EOF && in.Only > 0:
@@ -154,6 +155,7 @@ func (in *Input) binary(do Handler) error {
 // the result. Memory grows with the bytes read, not with the size that a prefix claims.
 func (in *Input) fill(data []byte) ([]byte, error) {
 	const ahead = 16 << 20 // also the maximum size of a frame without a size prefix
+	in.gzip.release()
 	for {
 		_, _, missing, err := fastcodec.Limits{Frame: MaxSize}.Split(data)
 		switch {

@@ -7,7 +7,6 @@ import (
 	"bufio"
 	"bytes"
 	"cmp"
-	"compress/gzip"
 	"fmt"
 	"io"
 	"strings"
@@ -46,6 +45,7 @@ type Input struct {
 	Topics fastcodec.TopicNames
 
 	failures
+	gzip    gzipReader
 	objects jsonline.Scanner
 	frame   int    // number of the current frame; 0 if it is the only one
 	packet  []byte // a pcap of the single packet whose payload R has
@@ -79,27 +79,22 @@ func (in *Input) front(n int) []byte {
 	return b
 }
 
-// IsGzip reports whether data begins like a gzip'd file.
-func IsGzip(data []byte) bool { return bytes.HasPrefix(data, []byte{0x1f, 0x8b}) }
-
 func (in *Input) recognize() error {
 	if IsGzip(in.front(2)) {
-		z, err := gzip.NewReader(in.R)
-		if err != nil {
+		if err := in.gzip.open(in.R); err != nil {
 			return err
 		}
-		in.use(z)
+		in.use(&in.gzip)
 	}
 	if magic := in.front(4); len(magic) == 4 && talk.IsPackets(magic) {
-		in.Format = Packets
+		in.Format, in.gzip.unlimited = Packets, true // package talk limits what it holds
 		return nil
 	}
 	if err := in.toUTF8(); err != nil {
 		return err
 	}
-	const nodeBuffer = `{"type":"Buffer"`
 	switch {
-	case string(in.front(len(nodeBuffer))) == nodeBuffer:
+	case identify.IsText(in.front(64)) && hasNodeBuffer(in.front(in.R.Buffered())):
 		return in.decode()
 	case string(in.front(2)) == `{"`: // without waiting for a full buffer
 		in.Format = JSON

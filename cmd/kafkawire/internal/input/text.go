@@ -55,8 +55,8 @@ func (in *Input) toUTF8() error {
 // braces. Comments or damaged lines can precede them.
 func isJSON(text []byte) bool {
 	const space = " \t\r\n"
-	rest := bytes.TrimLeft(text, space+"[")
-	if len(rest) == 0 || rest[0] == '{' || rest[0] == ']' {
+	rest := bytes.TrimLeft(text, space+"[]")
+	if len(rest) == 0 || rest[0] == '{' {
 		rest = bytes.TrimLeft(rest, space+"{")
 		return len(rest) == 0 || !bytes.ContainsAny(rest[:1], "0123456789-(/")
 	}
@@ -67,6 +67,13 @@ func isJSON(text []byte) bool {
 		}
 	}
 	return false
+}
+
+// hasNodeBuffer reports whether the beginning of a text has a Buffer of Node.js as JSON.
+func hasNodeBuffer(text []byte) bool {
+	_, after, _ := bytes.Cut(text, []byte(`"Buffer",`))
+	after, ok := bytes.CutPrefix(bytes.TrimSpace(after), []byte(`"data":`))
+	return ok && bytes.HasPrefix(bytes.TrimSpace(after), []byte("["))
 }
 
 // decode replaces a text by the bytes that it stands for. Dumps of several packets become a packet
