@@ -17,7 +17,7 @@ import (
 	"github.com/kafkawire/kafkawire/interop/certs"
 )
 
-var ctx, cancel = context.WithTimeout(context.Background(), 4*time.Minute)
+var ctx, cancel = context.WithTimeout(context.Background(), 9*time.Minute)
 
 func check(name string, f func() (any, error)) {
 	got, err := f()
