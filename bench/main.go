@@ -5,7 +5,7 @@
 //
 // This command runs them in rounds, so that the codecs alternate, and prints the ratios:
 //
-//	go run -C bench . [-only WORK] [-rounds 9] [-time 20ms] [-capture FILE] [-check] [-write]
+//	go run -C bench . [-only WORK] [-rounds 9] [-time 15ms] [-capture FILE] [-check] [-write]
 //
 // -capture FILE measures your own traffic. Languages, Proxy, Build and Tests take minutes, and
 // run only if -only names them. -write measures all but Tests, and writes BENCHMARKS.md with its
@@ -47,7 +47,7 @@ type options struct {
 func main() {
 	var o options
 	flag.IntVar(&o.rounds, "rounds", 9, "rounds of each measurement; a confidence interval needs 6")
-	flag.DurationVar(&o.time, "time", 20*time.Millisecond, "time per benchmark and round")
+	flag.DurationVar(&o.time, "time", 15*time.Millisecond, "time per benchmark and round")
 	flag.BoolVar(&o.check, "check", false, "exit with 1 if a ratio has lost more than a fifth since BENCHMARKS.md was written")
 	flag.BoolVar(&o.write, "write", false, "measure everything and write BENCHMARKS.md")
 	flag.BoolVar(&o.stored, "stored", false, "measure nothing, and use "+resultsFile)

@@ -81,7 +81,7 @@ func (r *results) markdown() []byte {
 		case x.work == "Growth":
 			job, partitions, _ := strings.Cut(x.input, " ")
 			growth.set(job, partitions, x.cost(x.ours))
-		case x.slower():
+		case x.slower() && x.peer != "Check": // which is no other codec
 			slower.add(x)
 		default:
 			others.add(x)

@@ -109,7 +109,7 @@ func (r *runner) languages() error {
 }
 
 func (r *runner) proxy() error {
-	return r.program("./relay", "-rounds", strconv.Itoa(min(r.rounds, 6)), "-time", (7 * r.time).String())
+	return r.program("./relay", "-rounds", strconv.Itoa(min(r.rounds, 6)), "-time", (9 * r.time).String())
 }
 
 // program runs a program that measures other processes, and converts its results.
