@@ -62,6 +62,7 @@ func targetOf(host string, port uint16) netip.AddrPort {
 type route struct {
 	routeID
 	reached bool // one was accepted
+	ipv4    bool // the last such one was IPv4; only routes to localhost have both
 	worked  bool // one had a request that is no part of bootstrapping
 	tls     bool // the broker has answered one by TLS
 	largest int  // size of the largest request that got a response

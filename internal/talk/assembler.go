@@ -301,7 +301,7 @@ func (s *stream) Accept(tcp *layers.TCP, _ gopacket.CaptureInfo, dir reassembly.
 		}
 	}
 	if !tcp.RST && (tcp.ACK || !tcp.SYN) {
-		c.accepted, c.route.reached = true, true
+		c.accepted, c.route.reached, c.route.ipv4 = true, true, c.Broker.Addr().Is4()
 	}
 	if len(tcp.Payload) == 0 && !tcp.SYN && !tcp.FIN && !tcp.RST {
 		return false
@@ -384,8 +384,10 @@ func (s *stream) end() {
 func (s *stream) ReassemblyComplete(reassembly.AssemblerContext) bool {
 	a := s.a
 	a.conns--
-	a.ended[a.ends%len(a.ended)] = endpoints{s.c.Client, s.c.Broker}
-	a.ends++
+	if s.c.closed { // one that was only silent can go on
+		a.ended[a.ends%len(a.ended)] = endpoints{s.c.Client, s.c.Broker}
+		a.ends++
+	}
 	if a.closing != nil {
 		a.closing = append(a.closing, s)
 	} else {

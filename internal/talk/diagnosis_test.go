@@ -158,6 +158,25 @@ func TestDiagnosesFollowFromEvidence(t *testing.T) {
 			s.dial("10.0.0.3:9092")
 			s.heartbeat(0)
 		}},
+		{"localhost by IPv6, then by IPv4", "20>16", func(s *scene) {
+			s.Packets = nil
+			x := s.Dial(s.at, "[::1]:40000", "[::1]:9092")
+			s.Packets = s.Packets[:1]
+			x.Reset(s.at, true)
+			s.Conn = s.Dial(s.at, "127.0.0.1:40001", "127.0.0.1:9092")
+			s.exchange(askAll, noTopics)
+		}},
+		{"localhost by IPv6 only", "!refused", func(s *scene) {
+			s.Packets = nil
+			x := s.Dial(s.at, "[::1]:40000", "[::1]:9092")
+			s.Packets = s.Packets[:1]
+			x.Reset(s.at, true)
+		}},
+		{"an hour of silence", "20>16|at 1h0m0.003s 20>16", func(s *scene) {
+			s.exchange(askAll, noTopics)
+			s.wait(time.Hour)
+			s.exchange(askAll, noTopics)
+		}},
 		{"broker stops", "Metadata|!refused: no broker listens", func(s *scene) {
 			s.advertise("10.0.0.2", 9092)
 			s.refused(broker)

@@ -122,7 +122,7 @@ func (c *conn) end() {
 	switch {
 	case c.heard || c.Failed && (t.isBroker(port) || t.advertOf(c.route) != nil || c.tls != nil && port == usualTLSPort):
 		c.number()
-		t.ended(&c.Conn)
+		t.ended(c)
 	case c.Broker.IsValid():
 		o := t.Stats.Others[port]
 		if o == nil {

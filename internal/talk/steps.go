@@ -64,6 +64,7 @@ type delayed struct {
 	conn     Conn      // as it was
 	exchange Exchange  // without a Conn if the report is that conn has ended
 	deadline time.Time // for the retry; zero if none is awaited
+	fallback *route    // if ::1 has refused conn; clients of "localhost" then try 127.0.0.1
 }
 
 // exchanged reports an exchange, as soon as it is known whether its codes are normal.
@@ -96,11 +97,16 @@ func (t *Talk) exchanged(x *Exchange) {
 }
 
 // ended reports the end of a connection in its turn.
-func (t *Talk) ended(c *Conn) {
-	if t.Ended != nil {
-		t.delayed = append(t.delayed, &delayed{conn: *c})
-		t.release(false)
+func (t *Talk) ended(c *conn) {
+	if t.Ended == nil {
+		return
 	}
+	d := &delayed{conn: c.Conn}
+	if !c.accepted && c.closed && c.Broker.Addr() == netip.IPv6Loopback() {
+		d.fallback, d.deadline = c.route, t.End.Add(maxRetryTime)
+	}
+	t.delayed = append(t.delayed, d)
+	t.release(false)
 }
 
 // Flush makes the reports that wait for a retry. Call it when a live capture has been silent for a
@@ -114,10 +120,13 @@ func (t *Talk) Waiting() bool { return len(t.delayed) > 0 }
 func (t *Talk) release(all bool) {
 	for len(t.delayed) > 0 {
 		d := t.delayed[0]
-		if !d.deadline.IsZero() {
-			if !all && len(t.delayed) < maxDelayed && !t.End.After(d.deadline) {
-				return
-			}
+		switch {
+		case d.deadline.IsZero():
+		case d.fallback != nil && d.fallback.ipv4:
+			d.conn.Ending, d.conn.Failed = "refused: the broker listens at 127.0.0.1 only", false
+		case !all && len(t.delayed) < maxDelayed && !t.End.After(d.deadline):
+			return
+		case d.fallback == nil:
 			a := d.exchange.attempt()
 			if t.retries[a] = t.retries[a][1:]; len(t.retries[a]) == 0 {
 				delete(t.retries, a)
