@@ -40,6 +40,7 @@ type assembler struct {
 	closing []*stream      // by the current flush
 	ended   [256]endpoints // the last ones, in a ring
 	ends    int
+	recent  [1024]*stream // by a hash of their ports
 
 	// The current segment.
 	captured *captured
@@ -96,6 +97,10 @@ func (a *assembler) add(flow gopacket.Flow, tcp *layers.TCP, cut int, at time.Ti
 		a.padded = append(append(a.padded[:0], tcp.Payload...), zeros[:cut]...)
 		tcp.Payload = a.padded
 	}
+	recent := &a.recent[int(tcp.SrcPort^tcp.DstPort)%len(a.recent)]
+	if onlyAcknowledges(tcp) && *recent != nil && (*recent).acknowledge(flow, tcp) {
+		return
+	}
 	a.stream, a.over = nil, false
 	if a.captured == nil || a.kept {
 		a.captured, a.kept = new(captured), false
@@ -109,6 +114,7 @@ func (a *assembler) add(flow gopacket.Flow, tcp *layers.TCP, cut int, at time.Ti
 	if s == nil {
 		return
 	}
+	*recent = s
 	for _, d := range []reassembly.TCPFlowDirection{dir, !dir} {
 		h := s.half(d)
 		for h.waits && (a.over || int32(h.acked-h.next) > 0) {
@@ -212,186 +218,10 @@ func (a *assembler) New(flow, _ gopacket.Flow, tcp *layers.TCP, _ reassembly.Ass
 	}
 	a.conns++
 	c := a.t.newConn(e, tcp.SYN)
-	return &stream{a: a, c: c, fromClient: reassembly.TCPFlowDirection(fromBroker), first: tcp.Seq}
+	return &stream{a: a, c: c, fromClient: reassembly.TCPFlowDirection(fromBroker), first: tcp.Seq, flow: flow, from: tcp.SrcPort, to: tcp.DstPort}
 }
 
 func address(e gopacket.Endpoint, port layers.TCPPort) netip.AddrPort {
 	ip, _ := netip.AddrFromSlice(e.Raw())
 	return netip.AddrPortFrom(ip, uint16(port))
-}
-
-// stream passes the bytes of a connection on to a Conn.
-type stream struct {
-	a          *assembler
-	c          *conn
-	fromClient reassembly.TCPFlowDirection // of what the client sends
-	first      uint32                      // sequence number of the first segment
-	halves     [2]half
-}
-
-// half is one direction of a connection.
-type half struct {
-	next     uint32 // sequence number of the next byte
-	acked    uint32 // the receiver has all bytes before this one
-	given    uint32 // the Conn knows of all bytes before this one
-	fin      uint32 // sequence number of the FIN
-	begun    bool   // acked and given are set
-	finished bool   // fin is set
-	waits    bool   // later segments wait for a missing one
-}
-
-// begin notes the first sequence number that is known.
-func (h *half) begin(seq uint32) {
-	if !h.begun {
-		h.begun, h.acked, h.given = true, seq, seq
-	}
-}
-
-// tail returns how many bytes were sent after the last that the capture has.
-func (h *half) tail() int {
-	if h.finished {
-		return int(int32(h.fin - h.given))
-	}
-	if n := int(int32(h.acked - h.given)); n > 1 { // a FIN is acknowledged like one byte
-		return n
-	}
-	return 0
-}
-
-func (s *stream) half(d reassembly.TCPFlowDirection) *half {
-	if d {
-		return &s.halves[1]
-	}
-	return &s.halves[0]
-}
-
-func (s *stream) side(d reassembly.TCPFlowDirection) int {
-	if d == s.fromClient {
-		return fromClient
-	}
-	return fromBroker
-}
-
-// Accept looks at a segment before the Assembler does.
-func (s *stream) Accept(tcp *layers.TCP, _ gopacket.CaptureInfo, dir reassembly.TCPFlowDirection, next reassembly.Sequence, start *bool, _ reassembly.AssemblerContext) bool {
-	a, c, h := s.a, s.c, s.half(dir)
-	*start = true // also within a connection
-	if next >= 0 {
-		h.next = uint32(next)
-	} else if h.next = tcp.Seq; tcp.SYN {
-		h.next++
-	}
-	switch a.probe {
-	case skipGap:
-		tcp.Seq = h.next + 1 // so that it has to wait
-		return next >= 0
-	case endAtAll:
-		tcp.Seq = h.next
-		return true
-	}
-	a.stream, a.dir = s, dir
-	if a.over = tcp.RST || tcp.SYN && !tcp.ACK && !(c.whole && tcp.Seq == s.first); a.over && tcp.SYN {
-		return false
-	}
-	side := s.side(dir)
-	c.sides[side].seen = true
-	if other := s.half(!dir); tcp.ACK && !tcp.RST {
-		if other.begin(tcp.Ack); int32(tcp.Ack-other.acked) > 0 {
-			other.acked = tcp.Ack
-		}
-	}
-	if !tcp.RST && (tcp.ACK || !tcp.SYN) {
-		c.accepted, c.route.reached, c.route.ipv4 = true, true, c.Broker.Addr().Is4()
-	}
-	if len(tcp.Payload) == 0 && !tcp.SYN && !tcp.FIN && !tcp.RST {
-		return false
-	}
-	if c.saw(side, tcp.RST || tcp.FIN, a.captured.at); tcp.RST {
-		c.reset = side == fromBroker
-		return false
-	}
-	if h.begin(h.next); tcp.FIN {
-		h.fin, h.finished = a.captured.end, true
-	}
-	if len(tcp.Payload) > 0 && int32(tcp.Seq-h.next) > 0 {
-		h.waits, a.kept = true, true
-	}
-	return true
-}
-
-// ReassembledSG passes the next bytes on to the Conn.
-func (s *stream) ReassembledSG(sg reassembly.ScatterGather, _ reassembly.AssemblerContext) {
-	a, c := s.a, s.c
-	dir, _, _, missing := sg.Info()
-	size, _ := sg.Lengths()
-	stats := sg.Stats()
-	c.t.Stats.Reordered += stats.QueuedPackets
-	c.t.Stats.Repeated += stats.OverlapPackets
-	missing = max(missing, 0)
-	h, other := s.half(dir), s.half(!dir)
-	h.next += uint32(missing + size)
-	if size == 0 {
-		return
-	}
-	a.passed = true
-	side := s.side(dir)
-	// Before the first segment, only the other side's acknowledgements tell of a gap.
-	s.lose(side, max(missing, int(int32(h.next-uint32(size)-h.given))))
-	h.given = h.next
-	var arrived arrival
-	for b := sg.Fetch(size); len(b) > 0; {
-		n, segment := len(b), a.captured
-		if info := sg.CaptureInfo(size - n); len(info.AncillaryData) > 0 {
-			segment = info.AncillaryData[0].(*captured)
-		}
-		if after := int(int32(h.next - segment.end)); 0 < after && after < n {
-			n -= after
-		}
-		if segment.at.After(arrived.at) {
-			arrived.at = segment.at // a segment that waited for an earlier one arrives with it
-		}
-		arrived.received = c.sides[1-side].offset + int64(int32(segment.ack-other.given))
-		cut := min(segment.cut, n)
-		if cut < n {
-			c.take(side, b[:n-cut], arrived)
-		}
-		if b = b[n:]; cut > 0 {
-			c.lose(side, cut)
-		}
-	}
-}
-
-// lose notes a gap, if n is positive.
-func (s *stream) lose(side, n int) {
-	if n <= 0 {
-		return
-	}
-	if c := s.c; c.sides[side].seen && (c.whole || c.sides[side].offset > 0) {
-		c.t.Stats.Gaps++
-		c.t.Stats.Lost += n
-	}
-	s.c.lose(side, n)
-}
-
-// end ends the Conn.
-func (s *stream) end() {
-	s.lose(fromClient, s.half(s.fromClient).tail())
-	s.lose(fromBroker, s.half(!s.fromClient).tail())
-	s.c.end()
-}
-
-// ReassemblyComplete ends the Conn.
-func (s *stream) ReassemblyComplete(reassembly.AssemblerContext) bool {
-	a := s.a
-	a.conns--
-	if s.c.closed { // one that was only silent can go on
-		a.ended[a.ends%len(a.ended)] = endpoints{s.c.Client, s.c.Broker}
-		a.ends++
-	}
-	if a.closing != nil {
-		a.closing = append(a.closing, s)
-	} else {
-		s.end()
-	}
-	return true
 }

@@ -72,15 +72,34 @@ func (b *body) read(key fastcodec.APIKey, response bool, version int16, data []b
 	if missing == 0 && b.skim(key, response, version, data) {
 		return
 	}
-	if m, err := layout.For(key, response, version); err == nil {
-		if end, _, err := m.WalkCut(data, len(data)+missing, b); err == nil {
-			b.trailing = len(data) - end
-		}
+	m, err := layout.For(key, response, version)
+	if err != nil || response && isUneventful(m, data) {
+		return
+	}
+	if missing > 0 {
+		_, _, _ = m.WalkCut(data, len(data)+missing, b)
+	} else if end, err := m.Walk(data, b); err == nil {
+		b.trailing = len(data) - end
 	}
 	for _, p := range b.places {
 		e := &b.errors[p.error]
 		e.Places = append(e.Places, strings.TrimPrefix(p.text, "-"))
 	}
+}
+
+// isUneventful reports whether a response has no error code, topic id or trailing byte. Its line
+// then shows only what the request has. Finding that out is much faster than Walk.
+func isUneventful(m *layout.Message, data []byte) bool {
+	if m.Has(layout.EntityTopicID) {
+		return false
+	}
+	for code, err := range m.Find(data, layout.EntityErrorCode) {
+		if err != nil || string(code) != "\x00\x00" {
+			return false
+		}
+	}
+	end, err := m.Check(data)
+	return err == nil && end == len(data)
 }
 
 // skim does the same as read for Produce and Fetch, which most traffic consists of, several times

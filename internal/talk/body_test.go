@@ -1,6 +1,7 @@
 package talk_test
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
@@ -18,7 +19,7 @@ func TestEveryTopicInTheVectorsIsCounted(t *testing.T) {
 	total := 0
 	for _, v := range vectors {
 		m, err := layout.For(v.Key, v.Response, v.Version)
-		if err != nil || v.Key == fastcodec.Produce && v.Response { // its line has the topics of the request
+		if err != nil {
 			continue
 		}
 		names := map[string]bool{}
@@ -27,6 +28,9 @@ func TestEveryTopicInTheVectorsIsCounted(t *testing.T) {
 		}
 		delete(names, "")
 		total += len(names)
+		if v.Response { // a flawless one isn't read
+			v.Body = append(slices.Clip(v.Body), 0)
+		}
 		if got := talk.TopicsIn(v.Key, v.Response, v.Version, v.Body); got.Count < len(names) {
 			t.Errorf("%s v%d: %d topics, want %d", m.Name(), v.Version, got.Count, len(names))
 		}

@@ -64,7 +64,7 @@ func (s *side) show(m *tap.Message) arrival {
 		i++
 	}
 	if s.arrivals = slices.Delete(s.arrivals, 0, i); cap(s.arrivals) > 64*len(s.arrivals) {
-		s.arrivals = slices.Clone(s.arrivals) // after a large frame
+		s.arrivals = slices.Clone(s.arrivals) // after a long wait
 	}
 	return s.arrivals[0]
 }
@@ -131,7 +131,11 @@ func (c *conn) take(side int, b []byte, a arrival) {
 		c.lose(side, len(b))
 		return
 	}
-	if len(s.arrivals) == maxArrivals {
+	switch {
+	case side == fromClient && len(c.tap.Incomplete()) > 0,
+		side == fromBroker && len(c.pending) > 0 && c.atBoundary(side) && c.lossless(fromClient):
+		s.arrivals = s.arrivals[:0] // no frame that has ended waits to be shown
+	case len(s.arrivals) == maxArrivals:
 		s.arrivals = slices.Delete(s.arrivals, 0, maxArrivals/2)
 	}
 	s.offset += int64(len(b))

@@ -100,7 +100,7 @@ func openPackets(r *bufio.Reader) (next func(*packet) error, err error) {
 		return nil, err
 	}
 	if binary.BigEndian.Uint32(magic) != ngMagic {
-		pcap := &pcapReader{r: bufio.NewReaderSize(r, 256<<10)}
+		pcap := &pcapReader{r: bufio.NewReaderSize(r, 128<<10)}
 		return pcap.next, pcap.readHeader()
 	}
 	ng, err := pcapgo.NewNgReader(r, pcapgo.NgReaderOptions{WantMixedLinkType: true, SkipUnknownVersion: true})

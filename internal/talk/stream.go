@@ -1,0 +1,214 @@
+package talk
+
+import (
+	"github.com/gopacket/gopacket"
+	"github.com/gopacket/gopacket/layers"
+	"github.com/gopacket/gopacket/reassembly"
+)
+
+// stream passes the bytes of a connection on to a Conn.
+type stream struct {
+	a          *assembler
+	c          *conn
+	fromClient reassembly.TCPFlowDirection // of what the client sends
+	first      uint32                      // sequence number of the first segment
+	flow       gopacket.Flow               // of that segment
+	from, to   layers.TCPPort
+	ended      bool
+	halves     [2]half
+}
+
+// half is one direction of a connection.
+type half struct {
+	next     uint32 // sequence number of the next byte
+	acked    uint32 // the receiver has all bytes before this one
+	given    uint32 // the Conn knows of all bytes before this one
+	fin      uint32 // sequence number of the FIN
+	begun    bool   // acked and given are set
+	finished bool   // fin is set
+	waits    bool   // later segments wait for a missing one
+}
+
+// begin notes the first sequence number that is known.
+func (h *half) begin(seq uint32) {
+	if !h.begun {
+		h.begun, h.acked, h.given = true, seq, seq
+	}
+}
+
+// tail returns how many bytes were sent after the last that the capture has.
+func (h *half) tail() int {
+	if h.finished {
+		return int(int32(h.fin - h.given))
+	}
+	if n := int(int32(h.acked - h.given)); n > 1 { // a FIN is acknowledged like one byte
+		return n
+	}
+	return 0
+}
+
+func (s *stream) half(d reassembly.TCPFlowDirection) *half {
+	if d {
+		return &s.halves[1]
+	}
+	return &s.halves[0]
+}
+
+func (s *stream) side(d reassembly.TCPFlowDirection) int {
+	if d == s.fromClient {
+		return fromClient
+	}
+	return fromBroker
+}
+
+func onlyAcknowledges(tcp *layers.TCP) bool {
+	return len(tcp.Payload) == 0 && !tcp.SYN && !tcp.FIN && !tcp.RST
+}
+
+// acknowledge takes a segment that only acknowledges others, as half of all do, without the
+// Assembler. It returns false if the segment isn't the stream's, or may end the wait for a missing one.
+func (s *stream) acknowledge(flow gopacket.Flow, tcp *layers.TCP) bool {
+	switch {
+	case s.ended || s.halves[0].waits || s.halves[1].waits:
+		return false
+	case tcp.SrcPort == s.from && tcp.DstPort == s.to && flow == s.flow:
+		s.note(tcp, reassembly.TCPDirClientToServer)
+	case tcp.SrcPort == s.to && tcp.DstPort == s.from && flow.Reverse() == s.flow:
+		s.note(tcp, reassembly.TCPDirServerToClient)
+	default:
+		return false
+	}
+	return true
+}
+
+// note notes what the header of any segment proves.
+func (s *stream) note(tcp *layers.TCP, dir reassembly.TCPFlowDirection) {
+	c := s.c
+	if c.sides[s.side(dir)].seen = true; tcp.RST {
+		return
+	}
+	if other := s.half(!dir); tcp.ACK {
+		if other.begin(tcp.Ack); int32(tcp.Ack-other.acked) > 0 {
+			other.acked = tcp.Ack
+		}
+	}
+	if !c.accepted && (tcp.ACK || !tcp.SYN) {
+		c.accepted, c.route.reached, c.route.ipv4 = true, true, c.Broker.Addr().Is4()
+	}
+}
+
+// Accept looks at a segment before the Assembler does.
+func (s *stream) Accept(tcp *layers.TCP, _ gopacket.CaptureInfo, dir reassembly.TCPFlowDirection, next reassembly.Sequence, start *bool, _ reassembly.AssemblerContext) bool {
+	a, c, h := s.a, s.c, s.half(dir)
+	*start = true // also within a connection
+	if next >= 0 {
+		h.next = uint32(next)
+	} else if h.next = tcp.Seq; tcp.SYN {
+		h.next++
+	}
+	switch a.probe {
+	case skipGap:
+		tcp.Seq = h.next + 1 // so that it has to wait
+		return next >= 0
+	case endAtAll:
+		tcp.Seq = h.next
+		return true
+	}
+	a.stream, a.dir = s, dir
+	if a.over = tcp.RST || tcp.SYN && !tcp.ACK && !(c.whole && tcp.Seq == s.first); a.over && tcp.SYN {
+		return false
+	}
+	side := s.side(dir)
+	if s.note(tcp, dir); onlyAcknowledges(tcp) {
+		return false
+	}
+	if c.saw(side, tcp.RST || tcp.FIN, a.captured.at); tcp.RST {
+		c.reset = side == fromBroker
+		return false
+	}
+	if h.begin(h.next); tcp.FIN {
+		h.fin, h.finished = a.captured.end, true
+	}
+	if len(tcp.Payload) > 0 && int32(tcp.Seq-h.next) > 0 {
+		h.waits, a.kept = true, true
+	}
+	return true
+}
+
+// ReassembledSG passes the next bytes on to the Conn.
+func (s *stream) ReassembledSG(sg reassembly.ScatterGather, _ reassembly.AssemblerContext) {
+	a, c := s.a, s.c
+	dir, _, _, missing := sg.Info()
+	size, _ := sg.Lengths()
+	stats := sg.Stats()
+	c.t.Stats.Reordered += stats.QueuedPackets
+	c.t.Stats.Repeated += stats.OverlapPackets
+	missing = max(missing, 0)
+	h, other := s.half(dir), s.half(!dir)
+	h.next += uint32(missing + size)
+	if size == 0 {
+		return
+	}
+	a.passed = true
+	side := s.side(dir)
+	// Before the first segment, only the other side's acknowledgements tell of a gap.
+	s.lose(side, max(missing, int(int32(h.next-uint32(size)-h.given))))
+	h.given = h.next
+	var arrived arrival
+	for b := sg.Fetch(size); len(b) > 0; {
+		n, segment := len(b), a.captured
+		if info := sg.CaptureInfo(size - n); len(info.AncillaryData) > 0 {
+			segment = info.AncillaryData[0].(*captured)
+		}
+		if after := int(int32(h.next - segment.end)); 0 < after && after < n {
+			n -= after
+		}
+		if segment.at.After(arrived.at) {
+			arrived.at = segment.at // a segment that waited for an earlier one arrives with it
+		}
+		arrived.received = c.sides[1-side].offset + int64(int32(segment.ack-other.given))
+		cut := min(segment.cut, n)
+		if cut < n {
+			c.take(side, b[:n-cut], arrived)
+		}
+		if b = b[n:]; cut > 0 {
+			c.lose(side, cut)
+		}
+	}
+}
+
+// lose notes a gap, if n is positive.
+func (s *stream) lose(side, n int) {
+	if n <= 0 {
+		return
+	}
+	if c := s.c; c.sides[side].seen && (c.whole || c.sides[side].offset > 0) {
+		c.t.Stats.Gaps++
+		c.t.Stats.Lost += n
+	}
+	s.c.lose(side, n)
+}
+
+// end ends the Conn.
+func (s *stream) end() {
+	s.lose(fromClient, s.half(s.fromClient).tail())
+	s.lose(fromBroker, s.half(!s.fromClient).tail())
+	s.c.end()
+}
+
+// ReassemblyComplete ends the Conn.
+func (s *stream) ReassemblyComplete(reassembly.AssemblerContext) bool {
+	a := s.a
+	a.conns--
+	s.ended = true
+	if s.c.closed { // one that was only silent can go on
+		a.ended[a.ends%len(a.ended)] = endpoints{s.c.Client, s.c.Broker}
+		a.ends++
+	}
+	if a.closing != nil {
+		a.closing = append(a.closing, s)
+	} else {
+		s.end()
+	}
+	return true
+}
