@@ -98,7 +98,7 @@ func (a *assembler) add(flow gopacket.Flow, tcp *layers.TCP, cut int, at time.Ti
 		tcp.Payload = a.padded
 	}
 	recent := &a.recent[int(tcp.SrcPort^tcp.DstPort)%len(a.recent)]
-	if onlyAcknowledges(tcp) && *recent != nil && (*recent).acknowledge(flow, tcp) {
+	if cut == 0 && *recent != nil && (*recent).bypass(flow, tcp, at) {
 		return
 	}
 	a.stream, a.over = nil, false
@@ -114,11 +114,13 @@ func (a *assembler) add(flow gopacket.Flow, tcp *layers.TCP, cut int, at time.Ti
 	if s == nil {
 		return
 	}
-	*recent = s
+	*recent, s.second = s, at.Unix()
 	for _, d := range []reassembly.TCPFlowDirection{dir, !dir} {
 		h := s.half(d)
 		for h.waits && (a.over || int32(h.acked-h.next) > 0) {
-			h.waits = a.send(skipGap, flow, tcp, d == dir)
+			if !a.send(skipGap, flow, tcp, d == dir) {
+				h.waits = false
+			}
 		}
 	}
 	if a.over {

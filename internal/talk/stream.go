@@ -1,6 +1,8 @@
 package talk
 
 import (
+	"time"
+
 	"github.com/gopacket/gopacket"
 	"github.com/gopacket/gopacket/layers"
 	"github.com/gopacket/gopacket/reassembly"
@@ -14,6 +16,7 @@ type stream struct {
 	first      uint32                      // sequence number of the first segment
 	flow       gopacket.Flow               // of that segment
 	from, to   layers.TCPPort
+	second     int64 // when the Assembler last got a segment
 	ended      bool
 	halves     [2]half
 }
@@ -27,6 +30,10 @@ type half struct {
 	begun    bool   // acked and given are set
 	finished bool   // fin is set
 	waits    bool   // later segments wait for a missing one
+	waitEnd  uint32 // sequence number after the last of those
+	flowing  bool   // the Assembler has passed on bytes
+	// bypassed counts the bytes that the Assembler hasn't seen. Its sequence numbers are lower by that.
+	bypassed uint32
 }
 
 // begin notes the first sequence number that is known.
@@ -61,24 +68,35 @@ func (s *stream) side(d reassembly.TCPFlowDirection) int {
 	return fromBroker
 }
 
-func onlyAcknowledges(tcp *layers.TCP) bool {
-	return len(tcp.Payload) == 0 && !tcp.SYN && !tcp.FIN && !tcp.RST
-}
-
-// acknowledge takes a segment that only acknowledges others, as half of all do, without the
-// Assembler. It returns false if the segment isn't the stream's, or may end the wait for a missing one.
-func (s *stream) acknowledge(flow gopacket.Flow, tcp *layers.TCP) bool {
+// bypass takes a segment that arrives in order, or only acknowledges others, as nearly all do. That
+// is much faster without the Assembler. It returns false for all other segments, and for one per
+// second, which tells the Assembler that the connection isn't silent.
+func (s *stream) bypass(flow gopacket.Flow, tcp *layers.TCP, at time.Time) bool {
+	dir := reassembly.TCPDirClientToServer
 	switch {
-	case s.ended || s.halves[0].waits || s.halves[1].waits:
+	case s.ended || s.halves[0].waits || s.halves[1].waits || tcp.SYN || tcp.FIN || tcp.RST || at.Unix() != s.second:
 		return false
 	case tcp.SrcPort == s.from && tcp.DstPort == s.to && flow == s.flow:
-		s.note(tcp, reassembly.TCPDirClientToServer)
 	case tcp.SrcPort == s.to && tcp.DstPort == s.from && flow.Reverse() == s.flow:
-		s.note(tcp, reassembly.TCPDirServerToClient)
+		dir = !dir
 	default:
 		return false
 	}
+	h, side, n := s.half(dir), s.side(dir), uint32(len(tcp.Payload))
+	if n > 0 && (!h.flowing || h.finished || tcp.Seq != h.given) {
+		return false
+	}
+	if s.note(tcp, dir); n > 0 {
+		h.next, h.given, h.bypassed = h.next+n, h.given+n, h.bypassed+n
+		s.c.saw(side, false, at)
+		s.c.take(side, tcp.Payload, arrival{at: at, received: s.offsetOf(tcp.Ack, !dir)})
+	}
 	return true
+}
+
+// offsetOf converts a sequence number of one direction to an offset of its side.
+func (s *stream) offsetOf(seq uint32, dir reassembly.TCPFlowDirection) int64 {
+	return s.c.sides[s.side(dir)].offset + int64(int32(seq-s.half(dir).given))
 }
 
 // note notes what the header of any segment proves.
@@ -102,16 +120,16 @@ func (s *stream) Accept(tcp *layers.TCP, _ gopacket.CaptureInfo, dir reassembly.
 	a, c, h := s.a, s.c, s.half(dir)
 	*start = true // also within a connection
 	if next >= 0 {
-		h.next = uint32(next)
+		h.next = uint32(next) + h.bypassed
 	} else if h.next = tcp.Seq; tcp.SYN {
 		h.next++
 	}
 	switch a.probe {
 	case skipGap:
-		tcp.Seq = h.next + 1 // so that it has to wait
+		tcp.Seq = h.next - h.bypassed + 1 // so that it has to wait
 		return next >= 0
 	case endAtAll:
-		tcp.Seq = h.next
+		tcp.Seq = h.next - h.bypassed
 		return true
 	}
 	a.stream, a.dir = s, dir
@@ -119,7 +137,7 @@ func (s *stream) Accept(tcp *layers.TCP, _ gopacket.CaptureInfo, dir reassembly.
 		return false
 	}
 	side := s.side(dir)
-	if s.note(tcp, dir); onlyAcknowledges(tcp) {
+	if s.note(tcp, dir); len(tcp.Payload) == 0 && !tcp.SYN && !tcp.FIN && !tcp.RST {
 		return false
 	}
 	if c.saw(side, tcp.RST || tcp.FIN, a.captured.at); tcp.RST {
@@ -130,8 +148,12 @@ func (s *stream) Accept(tcp *layers.TCP, _ gopacket.CaptureInfo, dir reassembly.
 		h.fin, h.finished = a.captured.end, true
 	}
 	if len(tcp.Payload) > 0 && int32(tcp.Seq-h.next) > 0 {
+		if !h.waits || int32(a.captured.end-h.waitEnd) > 0 {
+			h.waitEnd = a.captured.end
+		}
 		h.waits, a.kept = true, true
 	}
+	tcp.Seq -= h.bypassed
 	return true
 }
 
@@ -144,7 +166,7 @@ func (s *stream) ReassembledSG(sg reassembly.ScatterGather, _ reassembly.Assembl
 	c.t.Stats.Reordered += stats.QueuedPackets
 	c.t.Stats.Repeated += stats.OverlapPackets
 	missing = max(missing, 0)
-	h, other := s.half(dir), s.half(!dir)
+	h := s.half(dir)
 	h.next += uint32(missing + size)
 	if size == 0 {
 		return
@@ -153,7 +175,7 @@ func (s *stream) ReassembledSG(sg reassembly.ScatterGather, _ reassembly.Assembl
 	side := s.side(dir)
 	// Before the first segment, only the other side's acknowledgements tell of a gap.
 	s.lose(side, max(missing, int(int32(h.next-uint32(size)-h.given))))
-	h.given = h.next
+	h.given, h.flowing, h.waits = h.next, true, h.waits && int32(h.waitEnd-h.next) > 0
 	var arrived arrival
 	for b := sg.Fetch(size); len(b) > 0; {
 		n, segment := len(b), a.captured
@@ -166,7 +188,7 @@ func (s *stream) ReassembledSG(sg reassembly.ScatterGather, _ reassembly.Assembl
 		if segment.at.After(arrived.at) {
 			arrived.at = segment.at // a segment that waited for an earlier one arrives with it
 		}
-		arrived.received = c.sides[1-side].offset + int64(int32(segment.ack-other.given))
+		arrived.received = s.offsetOf(segment.ack, !dir)
 		cut := min(segment.cut, n)
 		if cut < n {
 			c.take(side, b[:n-cut], arrived)
