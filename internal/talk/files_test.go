@@ -9,6 +9,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"io"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"strings"
@@ -16,6 +17,7 @@ import (
 
 	"github.com/kafkawire/kafkawire/fastcodec/tap"
 	"github.com/kafkawire/kafkawire/internal/talk"
+	"github.com/kafkawire/kafkawire/internal/testenv"
 )
 
 const folder = "../../testdata/packets/"
@@ -229,4 +231,32 @@ func FuzzPackets(f *testing.F) {
 		}}
 		_ = x.ReadPackets(bufio.NewReader(bytes.NewReader(file)))
 	})
+}
+
+// Damage within packets reaches further than damage to a file, which mostly ends the reading.
+func TestDamagedPacketsAreReadToTheEnd(t *testing.T) {
+	testenv.Load(t)
+	r := rand.New(rand.NewPCG(1, 2))
+	for _, name := range glob(t, "staged/[^t]*") {
+		file := load(t, name)
+		for range 500 {
+			packets := packetsOf(bytes.Clone(file))
+			for range 1 + r.IntN(30) {
+				i := r.IntN(len(packets) - 1)
+				switch p := packets[i]; r.IntN(5) {
+				case 0:
+					packets[i] = p[:35+r.IntN(len(p)-34)]
+				case 1:
+					packets[i], packets[i+1] = packets[i+1], p
+				default: // from the TCP header on
+					p[34+r.IntN(min(len(p)-34, 60))] ^= 1 << r.IntN(8)
+				}
+			}
+			for _, line := range transcript(pcapOf(packets[r.IntN(5):]), stagedPorts...) {
+				if strings.HasPrefix(line, "error:") {
+					t.Fatal(name, line)
+				}
+			}
+		}
+	}
 }
