@@ -21,7 +21,7 @@ var quorumCommand = command{
 observer. Any broker or controller will do. Times are by the leader's clock.
 
 -check exits with 0 only if a majority of the voters is caught up; what is unknown never
-counts. Before it says yes, it waits up to 2.5 seconds for them to fetch again, so that a
+counts. Before it says yes, it waits within -timeout for them to fetch again, so that a
 node that has just stopped is noticed. Before a restart of node 2, ask:
 
   kafkawire quorum -bootstrap localhost:9092 -check -without 2

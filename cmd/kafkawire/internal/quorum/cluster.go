@@ -25,7 +25,7 @@ const (
 type Cluster struct {
 	Addresses []string // of brokers or controllers; those that controllers name are added
 	Options   client.Options
-	Timeout   time.Duration // for finding the leader
+	Timeout   time.Duration // for each Describe or Check
 	MaxAge    time.Duration // since a replica was caught up, for it to count
 }
 

@@ -107,11 +107,56 @@ func TestCheckSaysYesOnlyWithAMajority(t *testing.T) {
 			{"no high watermark", node(3, func(p *partition) { p.HighWatermark = -1 }), nil, "unknown"},
 			{"no voters", node(0, nil), nil, "unknown"},
 			{"version 0", old, nil, "no timestamps"},
-			{"leaders keep changing", node(3, func(p *partition) { p.LeaderEpoch = int32(clock() - start) }), nil, "deadline"},
+			{"leaders keep changing", node(3, func(p *partition) { p.LeaderEpoch = int32(clock() - start) }), nil, "majority unknown"},
 		} {
 			start = clock()
 			_, err := cluster(nodes{"a:1": tt.leader}, "a:1").Check(t.Context(), tt.without)
 			checkError(t, tt.name, err, tt.want)
+		}
+	})
+}
+
+func TestCheckDecidesWithinItsTimeout(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const ms = time.Millisecond
+		var start int64
+		at := func(p *partition, leader, follower int64) {
+			for i, at := range []int64{leader, follower} {
+				p.CurrentVoters[i].LastFetchTimestamp, p.CurrentVoters[i].LastCaughtUpTimestamp = at, at
+			}
+		}
+		constant := func(p *partition) { at(p, 9000, 7500) }
+		trailing := func(p *partition) { at(p, clock(), clock()-1500) }
+		idle := func(p *partition) { at(p, clock(), clock()-(clock()-start)%500) }
+		stopped := func(p *partition) { at(p, clock(), start) }
+		slow := func(*partition) { time.Sleep(600 * ms) }
+		resigns := func(p *partition) {
+			if clock() > start {
+				*p = partition{ErrorCode: fastcodec.CodeNotLeaderOrFollower}
+			}
+		}
+		for _, tt := range []struct {
+			name            string
+			edit            func(*partition)
+			timeout, within time.Duration
+			want            string
+		}{
+			{"always the same response", constant, 1000 * ms, 100 * ms, ""},
+			{"follower trails the leader", trailing, 1000 * ms, 100 * ms, ""},
+			{"idle", idle, 1000 * ms, 500 * ms, ""},
+			{"idle, no time for a fetch", idle, 300 * ms, 300 * ms, ""},
+			{"no time for a second response", slow, 1000 * ms, 1000 * ms, ""},
+			{"just stopped", stopped, 10000 * ms, 2000 * ms, "no majority"},
+			{"just stopped, short timeout", stopped, 1000 * ms, 1000 * ms, "majority unknown"},
+			{"leader resigns", resigns, 1000 * ms, 1000 * ms, "no leader answered"},
+		} {
+			c, begun := cluster(nodes{"a:1": node(2, tt.edit)}, "a:1"), time.Now()
+			start, c.Timeout = clock(), tt.timeout
+			_, err := c.Check(t.Context(), nil)
+			checkError(t, tt.name, err, tt.want)
+			if took := time.Since(begun); took > tt.within {
+				t.Errorf("%s: took %v, want at most %v", tt.name, took, tt.within)
+			}
 		}
 	})
 }

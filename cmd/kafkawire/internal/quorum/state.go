@@ -84,11 +84,11 @@ func distance(replica, leader int64) *int64 {
 // majority is the number of voters that the quorum needs. Stopped ones remain voters.
 func (s *State) majority() int { return len(s.Voters)/2 + 1 }
 
-// caughtUp counts the voters, other than without, that were caught up at or after since.
-func (s *State) caughtUp(without []int32, since int64) int {
+// caughtUp counts the voters, other than without, that are caught up and running.
+func (s *State) caughtUp(without []int32, running func(Replica) bool) int {
 	nodes := map[int32]bool{}
 	for _, r := range s.Voters {
-		if r.CaughtUp && r.LastCaughtUpTimestamp >= since && !slices.Contains(without, r.ID) {
+		if r.CaughtUp && running(r) && !slices.Contains(without, r.ID) {
 			nodes[r.ID] = true
 		}
 	}
@@ -98,7 +98,8 @@ func (s *State) caughtUp(without []int32, since int64) int {
 // Judge returns a summary if a majority of the voters is caught up without the given nodes,
 // and otherwise an error.
 func (s *State) Judge(without []int32) (summary string, err error) {
-	summary = fmt.Sprintf("%d of %d voters caught up", s.caughtUp(without, 0), len(s.Voters))
+	count := s.caughtUp(without, func(Replica) bool { return true })
+	summary = fmt.Sprintf("%d of %d voters caught up", count, len(s.Voters))
 	joint := "without node"
 	for _, id := range without {
 		if !slices.ContainsFunc(slices.Concat(s.Voters, s.Observers), func(r Replica) bool { return r.ID == id }) {
@@ -110,7 +111,7 @@ func (s *State) Judge(without []int32) (summary string, err error) {
 	switch {
 	case s.now <= 0:
 		return "", errors.New("majority unknown: the leader sent no timestamps, which need DescribeQuorum v1 (Kafka 3.3)")
-	case s.caughtUp(without, 0) < s.majority():
+	case count < s.majority():
 		return "", errors.New("no majority: " + summary)
 	case s.HighWatermark < 0:
 		return "", errors.New("majority unknown: the leader has no high watermark yet")
