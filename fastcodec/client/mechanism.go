@@ -55,8 +55,29 @@ func OAuthBearer(token func(context.Context) (string, error), extensions map[str
 				return nil, refusal
 			}
 			// A challenge is a refusal. The broker sends its error code once it is acknowledged.
-			refusal = fmt.Errorf("token refused: %.200q", challenge)
+			refusal = fmt.Errorf("token refused: %s", quotePeer(challenge, bearer))
 			return []byte(separator), nil
 		}, nil
 	}}
+}
+
+// secretOf returns the password or token in a mechanism's first message, or "" if it has none.
+func secretOf(mechanism string, first []byte) (secret string) {
+	switch text := string(first); mechanism {
+	case "PLAIN":
+		secret = text[strings.LastIndexByte(text, 0)+1:]
+	case "OAUTHBEARER":
+		_, text, _ = strings.Cut(text, "auth=Bearer ")
+		secret, _, _ = strings.Cut(text, "\x01")
+	}
+	return secret
+}
+
+// quotePeer quotes the peer's text for an error. If that contains the secret, all of it is
+// hidden: a gap in a known sentence would give the secret away.
+func quotePeer(text []byte, secret string) string {
+	if secret != "" && strings.Contains(string(text), secret) {
+		return "<hidden>"
+	}
+	return fmt.Sprintf("%.300q", text)
 }

@@ -55,7 +55,8 @@ func (c *Conn) authenticate(ctx context.Context) error {
 }
 
 func (c *Conn) converse(ctx context.Context, message []byte, next Step) error {
-	version, send := c.served[fastcodec.SaslHandshake].highest(), c.sendToken
+	version, secret := c.served[fastcodec.SaslHandshake].highest(), secretOf(c.mechanism.Name, message)
+	send := func(ctx context.Context, token []byte) ([]byte, error) { return c.sendToken(ctx, token, secret) }
 	if version < 0 {
 		return errors.New("the peer doesn't serve SaslHandshake")
 	}
@@ -95,15 +96,16 @@ func (c *Conn) handshake(ctx context.Context, version int16) error {
 	}
 }
 
-// sendToken sends a message of the mechanism in a SaslAuthenticate request.
-func (c *Conn) sendToken(ctx context.Context, token []byte) ([]byte, error) {
+// sendToken sends a message of the mechanism in a SaslAuthenticate request. Its errors don't
+// contain secret.
+func (c *Conn) sendToken(ctx context.Context, token []byte, secret string) ([]byte, error) {
 	var resp saslauthenticate.Response
 	sent := time.Now()
 	if err := c.request(ctx, c.served[fastcodec.SaslAuthenticate].highest(), &saslauthenticate.RequestData{AuthBytes: token}, &resp); err != nil {
 		return nil, err
 	}
 	if code := resp.ErrorCode(); code != 0 {
-		return nil, fmt.Errorf("%w (the peer says %.300q)", code.Err(), resp.ErrorMessage())
+		return nil, fmt.Errorf("%w (the peer says %s)", code.Err(), quotePeer(resp.ErrorMessage(), secret))
 	}
 	c.session.renewAt = time.Time{}
 	if ms := resp.SessionLifetimeMs(); ms > 0 && ms < math.MaxInt64/int64(time.Millisecond) {

@@ -95,3 +95,28 @@ func TestShortSessionIsRenewedOncePerSecond(t *testing.T) {
 		}
 	})
 }
+
+func TestSecretThatThePeerRepeatsIsNotInTheError(t *testing.T) {
+	bearer := client.OAuthBearer(func(context.Context) (string, error) { return "hunter2", nil }, map[string]string{"pool": "p"})
+	refuses := func(string) (string, error) { return "", errors.New("hunter2 is wrong") }
+	for _, tt := range []struct {
+		mechanism *client.Mechanism
+		token     func(string) (string, error)
+	}{
+		{client.Plain("alice", "hunter2"), refuses},
+		{bearer, refuses},
+		{bearer, func(string) (string, error) { return "hunter2 is wrong", nil }},
+		{bearer, func(token string) (string, error) {
+			if token == "\x01" {
+				return refuses(token)
+			}
+			return "{}", nil
+		}},
+	} {
+		b := brokertest.Broker{Mechanism: tt.mechanism.Name, Token: tt.token}
+		_, err := client.Dial(t.Context(), "broker:9092", client.Options{SASL: tt.mechanism, DialFunc: b.Pipe})
+		if err == nil || strings.Contains(err.Error(), "hunter2") {
+			t.Errorf("%s: error %v", b.Mechanism, err)
+		}
+	}
+}

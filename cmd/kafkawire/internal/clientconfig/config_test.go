@@ -204,6 +204,22 @@ func TestBearerTokenComesFromFileProviderOrClaims(t *testing.T) {
 	}
 }
 
+func TestClientSecretGoesOnlyToTheProvider(t *testing.T) {
+	other := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { t.Error("the redirect was followed") }))
+	defer other.Close()
+	provider := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path != "/moved" {
+			panic(http.ErrAbortHandler)
+		}
+		http.Redirect(w, r, other.URL, http.StatusTemporaryRedirect)
+	}))
+	defer provider.Close()
+	for path, want := range map[string]string{"/moved": "status 307", "/?key=hunter2": provider.Listener.Addr().String()} {
+		_, err := firstMessage(t, oauth+endpointKey+"="+provider.URL+path+"\nsasl.jaas.config=OAuthBearerLoginModule required clientId=me clientSecret=hunter2;")
+		checkError(t, path, err, want)
+	}
+}
+
 // FuzzSyntax checks that both parsers end with settings or one line. It opens no files.
 func FuzzSyntax(f *testing.F) {
 	f.Add(plain + login)

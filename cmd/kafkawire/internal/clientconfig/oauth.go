@@ -86,7 +86,11 @@ func (s settings) clientCredentials(endpoint *url.URL, options settings) (tokenF
 	if err != nil {
 		return nil, fmt.Errorf("sasl.jaas.config: %w", err)
 	}
-	web := &http.Client{Transport: &http.Transport{Proxy: http.ProxyFromEnvironment, TLSClientConfig: config}}
+	web := &http.Client{
+		Transport: &http.Transport{Proxy: http.ProxyFromEnvironment, TLSClientConfig: config},
+		// A redirect could take the secret to another host, or to plaintext.
+		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+	}
 	last := make(chan *oauth2.Token, 1) // connections share a token while it is valid
 	last <- nil
 	return func(ctx context.Context) (_ string, err error) {
@@ -97,6 +101,8 @@ func (s settings) clientCredentials(endpoint *url.URL, options settings) (tokenF
 		}
 		if refusal, ok := errors.AsType[*oauth2.RetrieveError](err); ok { // its body may repeat the secret
 			return "", fmt.Errorf("%s answers with status %d and error %s", endpoint.Host, refusal.Response.StatusCode, word(refusal.ErrorCode))
+		} else if failure, ok := errors.AsType[*url.Error](err); ok { // so may the URL's query
+			return "", fmt.Errorf("%s: %w", endpoint.Host, failure.Err)
 		} else if err != nil {
 			return "", err
 		}
