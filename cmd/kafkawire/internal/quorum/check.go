@@ -51,7 +51,7 @@ func (c *Cluster) Check(ctx context.Context, without []int32) (*State, error) {
 		case s.caughtUp(without, running) >= s.majority():
 			return s, nil
 		case last:
-			return s, fmt.Errorf("majority unknown: too few voters fetched again within the timeout of %v", c.Timeout)
+			return s, fmt.Errorf("no majority confirmed: too few voters fetched again within the timeout of %v", c.Timeout)
 		}
 	}
 }

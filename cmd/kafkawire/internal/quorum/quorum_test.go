@@ -107,7 +107,7 @@ func TestCheckSaysYesOnlyWithAMajority(t *testing.T) {
 			{"no high watermark", node(3, func(p *partition) { p.HighWatermark = -1 }), nil, "unknown"},
 			{"no voters", node(0, nil), nil, "unknown"},
 			{"version 0", old, nil, "no timestamps"},
-			{"leaders keep changing", node(3, func(p *partition) { p.LeaderEpoch = int32(clock() - start) }), nil, "majority unknown"},
+			{"leaders keep changing", node(3, func(p *partition) { p.LeaderEpoch = int32(clock() - start) }), nil, "no majority confirmed"},
 		} {
 			start = clock()
 			_, err := cluster(nodes{"a:1": tt.leader}, "a:1").Check(t.Context(), tt.without)
@@ -147,7 +147,7 @@ func TestCheckDecidesWithinItsTimeout(t *testing.T) {
 			{"idle, no time for a fetch", idle, 300 * ms, 300 * ms, ""},
 			{"no time for a second response", slow, 1000 * ms, 1000 * ms, ""},
 			{"just stopped", stopped, 10000 * ms, 2000 * ms, "no majority"},
-			{"just stopped, short timeout", stopped, 1000 * ms, 1000 * ms, "majority unknown"},
+			{"just stopped, short timeout", stopped, 1000 * ms, 1000 * ms, "no majority confirmed"},
 			{"leader resigns", resigns, 1000 * ms, 1000 * ms, "no leader answered"},
 		} {
 			c, begun := cluster(nodes{"a:1": node(2, tt.edit)}, "a:1"), time.Now()
