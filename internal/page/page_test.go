@@ -142,6 +142,22 @@ func TestExamplesHaveEveryField(t *testing.T) {
 	}
 }
 
+func TestEnumerationsAreShownByName(t *testing.T) {
+	m, err := schema.ByName("CreateAclsRequest")
+	if err != nil {
+		t.Fatal(err)
+	}
+	var page strings.Builder
+	if err := pages(t).Message(&page, m, 3); err != nil {
+		t.Fatal(err)
+	}
+	for _, want := range []string{`"2","TOPIC"`, `"3","LITERAL"`, `"3","READ"`, `"3","ALLOW"`} {
+		if !strings.Contains(page.String(), want) {
+			t.Errorf("the page lacks %s", want)
+		}
+	}
+}
+
 // TestRecordsAreDescribed: records.txt has every field that layout shows in record batches.
 func TestRecordsAreDescribed(t *testing.T) {
 	fields := map[string]string{}
