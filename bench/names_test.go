@@ -6,6 +6,7 @@ import (
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/api/fetch"
+	"github.com/kafkawire/kafkawire/fastcodec/api/metadata"
 	"github.com/kafkawire/kafkawire/fastcodec/api/produce"
 	"github.com/kafkawire/kafkawire/fastcodec/layout"
 	"github.com/kafkawire/kafkawire/internal/sample"
@@ -24,9 +25,12 @@ func BenchmarkNames(b *testing.B) {
 	}
 	besideCheck(b, "Recorded", names, recorded...)
 	besideCheck(b, "Produce", names, produceOfTopics(b, 9, 1))
+	besideCheck(b, "Produce20", names, produceOfTopics(b, 9, 20))
 	besideCheck(b, "Fetch100x3", names, fetchOfTopics(b, 100, 3))
 	besideCheck(b, "Metadata1000x1", names, sample.Metadata("Metadata 1000x1", 6, 1000, 1, 3))
 	besideCheck(b, "Metadata100x10", names, sample.Metadata100x10())
+	besideCheck(b, "MetadataRequest100", names, metadataOfTopics(b, 100, 1))
+	besideCheck(b, "MetadataRequest100Uneven", names, metadataOfTopics(b, 100, 7))
 }
 
 // BenchmarkTopicIDs finds the topic ids in Produce requests, beside checking them.
@@ -88,6 +92,15 @@ func fetchOfTopics(b *testing.B, topics, partitions int) sample.Frame {
 		req.AddPartition(nil, fastcodec.UUID{Hi: 1, Lo: uint64(i / partitions)}, int32(i%partitions))
 	}
 	return frameOfRequest(b, &req, 17)
+}
+
+// metadataOfTopics returns a request whose names have the given number of different lengths.
+func metadataOfTopics(b *testing.B, topics, lengths int) sample.Frame {
+	req := metadata.NewRequestData()
+	for i := range topics {
+		req.Topics = append(req.Topics, metadata.RequestTopicData{Topic: fmt.Appendf(nil, "orders-%0*d", 3+i%lengths, i)})
+	}
+	return frameOfRequest(b, &req, 12)
 }
 
 func frameOfRequest(b *testing.B, req fastcodec.Appender, version int16) sample.Frame {

@@ -25,6 +25,7 @@ type nameRule struct {
 	types        []nameType // nil unless the entity depends on typ
 	typ, pattern selector
 	typeFollows  bool // typ comes after text
+	config       bool // typ directly precedes text, and a text that isn't empty is an exact name
 
 	array                 bool // text is an array of structs, which is null or empty
 	allIfNull, allIfEmpty bool
@@ -38,6 +39,16 @@ type nameType struct {
 	number int8
 	entity Entity
 	form   schema.Form
+}
+
+// typeOf returns the meaning of a type, which is the rule's own if the type is unknown.
+func (r *nameRule) typeOf(number int8) nameType {
+	for _, t := range r.types {
+		if t.number == number {
+			return t
+		}
+	}
+	return nameType{number, r.entity, r.form}
 }
 
 // selector is an int8 field that says how to read a name.
@@ -129,10 +140,12 @@ func (r *nameRule) addTypes(q *message.Query, s *message.Struct, f *message.Fiel
 	if c.Form == schema.ACLName {
 		r.form, r.pattern = c.Form, r.selector(q, s, c.Arg)
 	}
+	r.config = r.typ.slot != 0 && !f.Schema.Array && s.Index(c.Field)+1 == s.Index(f.Schema.Name)
 	for _, e := range f.Schema.Entities {
 		if c := conditionOf(e); e.Versions.Has(version) {
 			number, _ := strconv.ParseInt(c.Value, 10, 8)
 			r.types = append(r.types, nameType{int8(number), entityOfKind(e.Kind), c.Form})
+			r.config = r.config && (c.Form == schema.Plain || c.Form == schema.Decimal)
 		}
 	}
 }

@@ -91,11 +91,17 @@ func (m *Message) names(body []byte, yield func(Name, error) bool) {
 	end := s.Run(body, p.scan, func(i int) bool {
 		r := p.rules[i]
 		switch text := s.Values[r.text]; {
+		case r.config && text.End > text.Start:
+			return r.yieldResources(body, &s, yield)
 		case !r.plain:
+		case r.text == 0:
+			return r.yieldIDs(body, &s, yield)
+		case text.End > text.Start && s.Repeats > 0:
+			return r.yieldRepeats(body, &s, yield)
+		case text.End > text.Start:
+			return r.yieldTexts(body, &s, yield)
 		case r.id == 0 && text.End == 0:
 			return true // null
-		case r.id == 0, r.text == 0, !r.request && text.End > text.Start:
-			return r.yieldPlain(body, &s, yield)
 		}
 		return r.yield(body, &s.Values, yield)
 	})
@@ -123,12 +129,8 @@ func (r *nameRule) read(body []byte, v *message.Values) (Name, schema.Form) {
 	n := Name{Entity: r.entity, Text: v[r.text].Bytes(body), Offset: int(v[r.text].At)}
 	form := r.form
 	if r.types != nil {
-		n.Type = r.typ.read(body, v)
-		for _, t := range r.types {
-			if t.number == n.Type {
-				n.Entity, form = t.entity, t.form
-			}
-		}
+		t := r.typeOf(r.typ.read(body, v))
+		n.Type, n.Entity, form = t.number, t.entity, t.form
 	}
 	switch {
 	case r.id != 0:
@@ -163,7 +165,6 @@ func aclMatch(name []byte, pattern int8) Match {
 // yield yields the Names in the rule's fields.
 func (r *nameRule) yield(body []byte, v *message.Values, yield func(Name, error) bool) bool {
 	n, form := r.read(body, v)
-	var id Name // follows n
 	switch {
 	case n.Entity == NoEntity:
 		return true
@@ -175,43 +176,22 @@ func (r *nameRule) yield(body []byte, v *message.Values, yield func(Name, error)
 		}
 		return true
 	case form == schema.ShareKey:
-		n.Text, id.ID = splitShareKey(n.Text)
-		id.Type, id.Offset = n.Type, n.Offset
-	case r.request && n.Text != nil:
-		id.ID, id.Offset, n.ID = n.ID, int(v[r.id].At), fastcodec.UUID{}
+		if n.Text, n.ID = splitShareKey(n.Text); !n.ID.IsZero() {
+			return yieldApart(n, n.Offset, yield)
+		}
+	case r.request && n.Text != nil && !n.ID.IsZero():
+		return yieldApart(n, int(v[r.id].At), yield)
 	}
-	if id.ID.IsZero() {
-		return yield(n, nil)
-	}
-	if id.Entity = EntityTopic; id.Offset < n.Offset {
+	return yield(n, nil)
+}
+
+// yieldApart yields the text and the topic id of n as two Names, in wire order.
+func yieldApart(n Name, idAt int, yield func(Name, error) bool) bool {
+	id := Name{Entity: EntityTopic, Type: n.Type, ID: n.ID, Offset: idAt}
+	if n.ID = (fastcodec.UUID{}); idAt < n.Offset {
 		n, id = id, n
 	}
 	return yield(n, nil) && yield(id, nil)
-}
-
-// yieldPlain is like yield for the common case, one Name of the fields as they are. It also handles
-// the following elements with the same layout, which takes a third of the time of their reports.
-func (r *nameRule) yieldPlain(body []byte, s *message.Scanner, yield func(Name, error) bool) bool {
-	v, idAt := s.Values[r.text], int(s.Values[r.id].At)
-	at, start, end := int(v.At), int(v.Start), int(v.End)
-	if r.text == 0 {
-		at = idAt
-	}
-	last := s.Repeats * s.Stride
-	s.Repeats = 0
-	for d := 0; ; d += s.Stride {
-		var text []byte
-		var id fastcodec.UUID
-		if r.text != 0 {
-			text = body[start+d : end+d : end+d]
-		}
-		if r.id != 0 {
-			id = uuid(body[idAt+d : idAt+d+16])
-		}
-		if more := yield(Name{r.entity, MatchExact, 0, text, id, at + d}, nil); !more || d == last {
-			return more
-		}
-	}
 }
 
 // splitShareKey returns the parts of GROUP:TOPICID:PARTITION. The group can contain colons.

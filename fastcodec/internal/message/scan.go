@@ -88,6 +88,7 @@ type scanStep struct {
 	tags    map[uint32]*Scan // of the wanted tagged fields
 	reports []int
 	flat    bool // an array whose elements have one report, and no kept fields in nested structs or arrays
+	row     *row // of a flat array, or nil
 }
 
 type scanKind uint8
@@ -155,6 +156,9 @@ func (q *Query) step(f *Field) scanStep {
 		step = scanStep{kind: scanArray, op: step.op, inner: &Scan{[]scanStep{element}}}
 	}
 	step.flat = step.kind == scanArray && step.op.Elements != nil && step.inner.flat()
+	if step.flat {
+		step.row = step.inner.row()
+	}
 	return step
 }
 
@@ -182,7 +186,9 @@ type Scanner struct {
 	// and Stride is their size. Each gets its report, unless this one handles them and sets Repeats to 0.
 	Repeats, Stride int
 
-	reader Reader
+	row       *row // of the current array
+	following int  // its elements that NextString can reach
+	reader    Reader
 }
 
 // Run calls report with the numbers of the Query until it returns false. It returns the offset
@@ -260,6 +266,7 @@ func (s *Scanner) run(b []byte, scan *Scan, off, n int, report func(int) bool) i
 				if s.Reported = int32(off); !report(number) {
 					return Stopped
 				}
+				off = int(s.Reported) // NextString moves it
 			}
 		}
 	}
@@ -291,7 +298,7 @@ func (s *Scanner) guessed(b []byte, step *scanStep, off, n int, report func(int)
 		}
 		s.Reported = int32(off)
 	}
-	return s.run(b, step.inner, off, n, report)
+	return s.rows(b, step, off, n, report)
 }
 
 // advance moves the kept fields of a flat scan to the next element, and returns its report.
