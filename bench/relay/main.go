@@ -133,6 +133,7 @@ func (o *options) compare(w work) (l result.Line, err error) {
 			if err != nil {
 				return l, err
 			}
+			w.run(c.at, o.span/4) // warms up; an error recurs below
 			before, _ := c.ask("usage")
 			begun := time.Now()
 			n, err := w.run(c.at, o.span)
