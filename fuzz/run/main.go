@@ -3,16 +3,16 @@
 //
 //	go run ./fuzz/run -count 1000000 -out FILE           # guided by coverage
 //	go run ./fuzz/run -count 10000000 -blind -out FILE   # faster, from the inputs found before
+//	go run ./fuzz/run -fresh                             # from the committed corpus alone, as CI does
+//	go run ./fuzz/run -keep 8                            # add found inputs to the committed corpus
+//	go run ./fuzz/run -planted                           # check that fuzzing finds planted bugs
 package main
 
 import (
-	"bufio"
-	"bytes"
 	"flag"
 	"fmt"
 	"io"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -20,13 +20,19 @@ import (
 	"time"
 )
 
+var (
+	count   = flag.Int("count", 300_000, "number of executions per target")
+	out     = flag.String("out", "", "also write the results to this `FILE`")
+	only    = flag.String("only", "", "run only the targets that match this `PATTERN`")
+	blind   = flag.Bool("blind", false, "run without coverage, which is many times as fast; starts from the inputs that earlier runs with coverage have found")
+	fresh   = flag.Bool("fresh", false, "ignore the inputs that earlier runs on this machine have found")
+	keep    = flag.Int("keep", 0, "fill each target's committed corpus with found inputs, up to `N` files")
+	planted = flag.Bool("planted", false, "plant bugs in the codec, one at a time, and fail unless fuzzing finds each")
+)
+
 func main() {
-	count := flag.Int("count", 300_000, "number of executions per target")
-	out := flag.String("out", "", "also write the results to this `FILE`")
-	only := flag.String("only", "", "run only the targets that match this `PATTERN`")
-	blind := flag.Bool("blind", false, "run without coverage, which is many times as fast; starts from the inputs that earlier runs with coverage have found")
 	flag.Parse()
-	if err := run(*count, *out, *only, *blind); err != nil {
+	if err := run(); err != nil {
 		fmt.Fprintln(os.Stderr, "fuzz:", err)
 		os.Exit(1)
 	}
@@ -68,8 +74,22 @@ func targets(only *regexp.Regexp) ([]target, error) {
 	return all, err
 }
 
-func run(count int, out, only string, blind bool) error {
-	pattern, err := regexp.Compile(only)
+func run() error {
+	work, err := os.MkdirTemp("", "kafkawire-fuzz-")
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(work)
+	if *planted {
+		return findPlanted(work)
+	}
+	cache := work
+	if !*fresh {
+		if cache, err = goFuzzCache(); err != nil {
+			return err
+		}
+	}
+	pattern, err := regexp.Compile(*only)
 	if err != nil {
 		return err
 	}
@@ -81,8 +101,8 @@ func run(count int, out, only string, blind bool) error {
 		return fmt.Errorf("no fuzz target here: run it in the module's root")
 	}
 	to := io.Writer(os.Stdout)
-	if out != "" {
-		f, err := os.Create(out)
+	if *out != "" {
+		f, err := os.Create(*out)
 		if err != nil {
 			return err
 		}
@@ -93,71 +113,15 @@ func run(count int, out, only string, blind bool) error {
 	for _, t := range all {
 		start := time.Now()
 		result := "passed"
-		last, err := t.run(count, blind)
+		last, err := t.run(work, filepath.Join(cache, t.dir))
 		if err != nil {
 			result = "FAILED: " + err.Error()
 			failed++
 		}
-		fmt.Fprintf(to, "%-40s %-18s %s, %.0f s: %s\n", t.dir, t.name, result, time.Since(start).Seconds(), last)
+		fmt.Fprintf(to, "%-40s %-22s %s, %.0f s: %s\n", t.dir, t.name, result, time.Since(start).Seconds(), last)
 	}
 	if failed > 0 {
 		return fmt.Errorf("%d of %d targets failed", failed, len(all))
 	}
 	return nil
-}
-
-// run runs a target and returns the last counts that Go printed.
-func (t target) run(count int, blind bool) (string, error) {
-	args := []string{"fuzz", "^" + t.name + "$", "fuzztime", fmt.Sprintf("%dx", count), "fuzzminimizetime", "200x", "run", "^$"}
-	cmd := exec.Command("go", "test")
-	prefix := "-"
-	if blind {
-		// Only "go test -fuzz" builds with coverage counters.
-		program, cache, err := t.build()
-		if err != nil {
-			return "", err
-		}
-		defer os.Remove(program)
-		cmd = exec.Command(program, "-test.fuzzcachedir", cache)
-		cmd.Dir, prefix = t.dir, "-test."
-	}
-	for i := 0; i < len(args); i += 2 {
-		cmd.Args = append(cmd.Args, prefix+args[i], args[i+1])
-	}
-	if !blind {
-		cmd.Args = append(cmd.Args, t.dir)
-	}
-	var output bytes.Buffer
-	cmd.Stdout, cmd.Stderr = &output, &output
-	err := cmd.Run()
-	last := ""
-	for lines := bufio.NewScanner(bytes.NewReader(output.Bytes())); lines.Scan(); {
-		if text := lines.Text(); strings.Contains(text, "execs:") {
-			_, last, _ = strings.Cut(text, "execs: ")
-		}
-	}
-	if err != nil {
-		os.Stderr.Write(output.Bytes())
-	}
-	return "execs " + last, err
-}
-
-// build builds the test binary of a target's package. cache is the directory with the inputs
-// that runs with coverage have found.
-func (t target) build() (program, cache string, err error) {
-	out, err := exec.Command("go", "list", "-f", "{{.ImportPath}}", t.dir).Output()
-	if err != nil {
-		return "", "", err
-	}
-	root, err := exec.Command("go", "env", "GOCACHE").Output()
-	if err != nil {
-		return "", "", err
-	}
-	f, err := os.CreateTemp("", "kafkawire-fuzz-*")
-	if err != nil {
-		return "", "", err
-	}
-	f.Close()
-	cache = filepath.Join(strings.TrimSpace(string(root)), "fuzz", strings.TrimSpace(string(out)))
-	return f.Name(), cache, exec.Command("go", "test", "-c", "-o", f.Name(), t.dir).Run()
 }
