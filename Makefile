@@ -10,7 +10,7 @@ CLIENTS ?= tools,java,franz,sarama,python,librdkafka
 ATLAS ?= atlas
 
 # Reference data, written by Kafka's own classes below OUT. Needs a JDK 17 and Maven.
-SEED ?= 1
+SEED ?= 20261129
 OUT ?= .
 
 .PHONY: ci interop atlas testdata
