@@ -230,7 +230,7 @@ func TestBuffersGrowWithoutOverflow(t *testing.T) {
 	}
 }
 
-// TestFrameReleasedTwicePanics: otherwise two readers would share a buffer.
+// TestFrameReleasedTwicePanics is P13: otherwise two readers would share a buffer.
 func TestFrameReleasedTwicePanics(t *testing.T) {
 	src, _ := stream(10, 10)
 	r := NewReader(bytes.NewReader(src), Limits{})
