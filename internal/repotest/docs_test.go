@@ -1,0 +1,96 @@
+package repotest
+
+import (
+	"encoding/json"
+	"fmt"
+	"go/parser"
+	"go/token"
+	"os"
+	"path"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+)
+
+// standard lists the packages of the standard library that snippets may use.
+const standard = `bufio bytes context crypto/aes crypto/cipher crypto/subtle crypto/tls encoding/binary
+	errors fmt io iter log log/slog maps net os slices strings sync time`
+
+// TestSnippetsCompile compiles the Go blocks of each document as one package. A block consists
+// of declarations, without imports.
+func TestSnippetsCompile(t *testing.T) {
+	imports := map[string]string{}
+	for _, pkg := range strings.Fields(standard + " " + goTool(t, "list", "./fastcodec/...")) {
+		if !strings.Contains(pkg, "/internal/") {
+			imports[path.Base(pkg)] = pkg
+		}
+	}
+	dir := t.TempDir()
+	write := func(name, text string) string {
+		name = filepath.Join(dir, name)
+		if err := os.WriteFile(name, []byte(text), 0o644); err != nil {
+			t.Fatal(err)
+		}
+		return name
+	}
+	replace := map[string]string{}
+	for i, name := range files(t, ".", ".md") {
+		if source := snippets(t, name, imports); source != "" {
+			replace[fmt.Sprintf("docs/page%d/page.go", i)] = write(fmt.Sprint(i), source)
+		}
+	}
+	overlay, err := json.Marshal(struct{ Replace map[string]string }{replace})
+	if err != nil || len(replace) == 0 {
+		t.Fatalf("%d documents with snippets: %v", len(replace), err)
+	}
+	args := []string{"build", "-overlay", write("overlay.json", string(overlay))}
+	for file := range replace {
+		args = append(args, "./"+path.Dir(file))
+	}
+	goTool(t, args...)
+}
+
+// snippets returns a Go file with the blocks of a document, or "" if it has none.
+func snippets(t *testing.T, name string, imports map[string]string) string {
+	text := read(t, name)
+	head, body := "package page\n", ""
+	for _, at := range regexp.MustCompile("(?s)```go\r?\n(.*?)```").FindAllStringSubmatchIndex(text, -1) {
+		body += fmt.Sprintf("\n//line %s:%d\n%s", name, 1+strings.Count(text[:at[2]], "\n"), text[at[2]:at[3]])
+	}
+	if body == "" {
+		return ""
+	}
+	file, err := parser.ParseFile(token.NewFileSet(), "", head+body, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	//lint:ignore SA1019 a guess is enough: the compiler checks the imports
+	for _, id := range file.Unresolved {
+		if line := fmt.Sprintf("import %q\n", imports[id.Name]); imports[id.Name] != "" && !strings.Contains(head, line) {
+			head += line
+		}
+	}
+	return head + body
+}
+
+func TestLinksLeadToFiles(t *testing.T) {
+	link := regexp.MustCompile(`\]\(([\w./-]+)(#[\w-]*)?\)`)
+	code := regexp.MustCompile("(?s)```.*?```")
+	for _, name := range files(t, ".", ".md") {
+		for _, m := range link.FindAllStringSubmatch(code.ReplaceAllString(read(t, name), ""), -1) {
+			if _, err := os.Stat(filepath.Join(root, path.Dir(name), m[1])); err != nil {
+				t.Errorf("%s: %v", name, err)
+			}
+		}
+	}
+}
+
+func TestReadmeListsEveryPage(t *testing.T) {
+	readme := read(t, "README.md")
+	for _, name := range files(t, "docs", ".md") {
+		if !strings.Contains(readme, "("+name+")") {
+			t.Errorf("README.md has no link to %s", name)
+		}
+	}
+}
