@@ -65,7 +65,6 @@ func snippets(t *testing.T, name string, imports map[string]string) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	//lint:ignore SA1019 a guess is enough: the compiler checks the imports
 	for _, id := range file.Unresolved {
 		if line := fmt.Sprintf("import %q\n", imports[id.Name]); imports[id.Name] != "" && !strings.Contains(head, line) {
 			head += line

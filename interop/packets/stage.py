@@ -17,7 +17,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 import confluent_kafka
-import kafka  # type: ignore[import-untyped]
+import kafka
 
 HOST = "127.0.0.1"
 # The listeners have the ports from FIRST_PORT on. Nothing listens at the port before that one.
