@@ -22,6 +22,7 @@ import (
 
 	"github.com/kafkawire/kafkawire/fastcodec/records"
 	"github.com/kafkawire/kafkawire/internal/conform"
+	"github.com/kafkawire/kafkawire/internal/verify"
 )
 
 // unpackLimit is the maximum size of a decompressed batch in these tests.
@@ -67,7 +68,7 @@ func TestRecordsDamaged(t *testing.T) {
 // recordFields returns the records fields of the reference data.
 func recordFields(t testing.TB) (fields [][]byte) {
 	err := conform.EachLine("vectors/records.jsonl.gz", func(line []byte) error {
-		var l struct{ Bytes conform.Hex }
+		var l struct{ Bytes verify.Hex }
 		err := json.Unmarshal(line, &l)
 		fields = append(fields, l.Bytes)
 		return err

@@ -17,12 +17,13 @@ import (
 	. "github.com/kafkawire/kafkawire/fastcodec/layout"
 	"github.com/kafkawire/kafkawire/fastcodec/records"
 	"github.com/kafkawire/kafkawire/internal/conform"
+	"github.com/kafkawire/kafkawire/internal/verify"
 )
 
 // buffer is a records field of the reference data.
 type buffer struct {
-	Bytes   conform.Hex
-	Batches []conform.Batch
+	Bytes   verify.Hex
+	Batches []verify.Batch
 }
 
 func buffers(t *testing.T) (all []buffer) {

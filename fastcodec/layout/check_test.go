@@ -15,6 +15,7 @@ import (
 	. "github.com/kafkawire/kafkawire/fastcodec/layout"
 	"github.com/kafkawire/kafkawire/internal/conform"
 	"github.com/kafkawire/kafkawire/internal/unsafeio/pages"
+	"github.com/kafkawire/kafkawire/internal/verify"
 )
 
 // TestEveryPrefixIsRefused: no strict prefix of a body that ends where its fields
@@ -135,7 +136,7 @@ func FuzzReaders(f *testing.F) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if conform.TextRule(m, body) == conform.NoRule && !hasOddNaN(m, body) {
+		if verify.TextRule(m, body) == verify.NoRule && !hasOddNaN(m, body) {
 			back, err := m.AppendFromJSON(nil, text)
 			if err != nil || !bytes.Equal(back, canonical) {
 				t.Fatalf("%v: %x from %s, canonical %x", err, back, text, canonical)

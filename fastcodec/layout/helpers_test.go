@@ -10,6 +10,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/fixtures"
 	. "github.com/kafkawire/kafkawire/fastcodec/layout"
 	"github.com/kafkawire/kafkawire/internal/conform"
+	"github.com/kafkawire/kafkawire/internal/verify"
 )
 
 // vector is a body of the reference data.
@@ -71,15 +72,15 @@ func agree(t testing.TB, m *Message, body []byte) (end int, err error) {
 // sameJSON checks that two JSON texts have the same values.
 func sameJSON(t testing.TB, got, want []byte) {
 	t.Helper()
-	a, err := conform.ParseJSON(got)
+	a, err := verify.ParseJSON(got)
 	if err != nil {
 		t.Fatalf("%v in %.200s", err, got)
 	}
-	b, err := conform.ParseJSON(want)
+	b, err := verify.ParseJSON(want)
 	if err != nil {
 		t.Fatalf("%v in %.200s", err, want)
 	}
-	if d := conform.CompareJSON(a, b); d != nil {
+	if d := verify.CompareJSON(a, b); d != nil {
 		t.Fatal(d)
 	}
 }

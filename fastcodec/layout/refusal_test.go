@@ -13,6 +13,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/refusal"
 	"github.com/kafkawire/kafkawire/fastcodec/layout"
 	"github.com/kafkawire/kafkawire/internal/conform"
+	"github.com/kafkawire/kafkawire/internal/verify"
 )
 
 // failures lists the codes of a response other than 0, each with what it belongs to.
@@ -45,7 +46,7 @@ func TestRefusalsEqualKafkas(t *testing.T) {
 	err := conform.EachLine("vectors/refusals.jsonl.gz", func(line []byte) error {
 		var v struct {
 			Code              fastcodec.ErrorCode
-			Request, Response conform.Hex
+			Request, Response verify.Hex
 			Stage             string
 		}
 		if err := json.Unmarshal(line, &v); err != nil {

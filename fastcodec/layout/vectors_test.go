@@ -8,6 +8,7 @@ import (
 	. "github.com/kafkawire/kafkawire/fastcodec/layout"
 	"github.com/kafkawire/kafkawire/internal/conform"
 	"github.com/kafkawire/kafkawire/internal/schema"
+	"github.com/kafkawire/kafkawire/internal/verify"
 )
 
 // survivesJSON checks that a message has the values of Kafka's JSON and that it can be
@@ -83,7 +84,7 @@ func TestHeaders(t *testing.T) {
 // TestVerdicts: a damaged body is accepted if Kafka accepts it, except for rules D1 to D4,
 // and has the same values.
 func TestVerdicts(t *testing.T) {
-	rules := [conform.Rules]int{}
+	rules := [verify.Rules]int{}
 	list := vectors(t, "verdicts")
 	for i := range list {
 		v := &list[i]
@@ -95,22 +96,22 @@ func TestVerdicts(t *testing.T) {
 		end, err := agree(t, m, body)
 		switch {
 		case err == nil && !v.Accepted:
-			rule := conform.AcceptanceRule(s, m, body)
-			if rules[rule]++; rule == conform.NoRule {
+			rule := verify.AcceptanceRule(s, m, body)
+			if rules[rule]++; rule == verify.NoRule {
 				t.Errorf("%v: Kafka refuses it", v)
 			}
 			continue
 		case err != nil:
-			rule := conform.NoRule
+			rule := verify.NoRule
 			if v.Accepted {
-				if rule = conform.RefusalRule(s, m, body, err); rule == conform.NoRule {
+				if rule = verify.RefusalRule(s, m, body, err); rule == verify.NoRule {
 					t.Errorf("%v: %v, but Kafka accepts it", v, err)
 				}
 			}
 			rules[rule]++
 			continue
 		}
-		rule := conform.TextRule(m, body)
+		rule := verify.TextRule(m, body)
 		rules[rule]++
 		if left := len(body) - end; left != v.Left {
 			t.Errorf("%v: %d trailing bytes, Kafka leaves %d", v, left, v.Left)
@@ -120,7 +121,7 @@ func TestVerdicts(t *testing.T) {
 			t.Fatalf("%v: %v", v, err)
 		}
 		sameJSON(t, text, v.BodyJSON)
-		if v.Again == nil || rule != conform.NoRule {
+		if v.Again == nil || rule != verify.NoRule {
 			continue
 		}
 		again, err := m.AppendCanonical(nil, body[:end])

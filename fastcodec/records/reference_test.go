@@ -13,11 +13,12 @@ import (
 	"github.com/kafkawire/kafkawire/internal/conform"
 	"github.com/kafkawire/kafkawire/internal/testenv"
 	"github.com/kafkawire/kafkawire/internal/unsafeio/pages"
+	"github.com/kafkawire/kafkawire/internal/verify"
 )
 
 // reference is a records field with what Kafka reads in it.
 type reference struct {
-	Bytes   conform.Hex
+	Bytes   verify.Hex
 	Batches []json.RawMessage
 	Tail    int // size of the incomplete batch at the end
 }
@@ -39,7 +40,7 @@ func references(t testing.TB) (all []reference) {
 // each batch can be written again from it.
 func TestReferenceData(t *testing.T) {
 	var r records.Reader
-	var rebuilder conform.Rebuilder
+	var rebuilder verify.Rebuilder
 	all := references(t)
 	total := 0
 	for i, want := range all {
@@ -47,11 +48,11 @@ func TestReferenceData(t *testing.T) {
 		n := 0
 		for ; batches.Next() && n < len(want.Batches); n++ {
 			b := batches.Batch()
-			got, err := conform.ReadBatch(&r, b, batches.Position())
+			got, err := verify.ReadBatch(&r, b, batches.Position())
 			if err != nil {
 				t.Fatalf("line %d, batch %d: %v", i+1, n, err)
 			}
-			if d := conform.CompareJSON(parsed(t, got), parsed(t, want.Batches[n])); d != nil {
+			if d := verify.CompareJSON(parsed(t, got), parsed(t, want.Batches[n])); d != nil {
 				t.Errorf("line %d, batch %d: %v", i+1, n, d)
 			}
 			if next := b.NextOffset(); next != got.LastOffset+1 {
@@ -78,7 +79,7 @@ func parsed(t testing.TB, v any) any {
 	if err != nil {
 		t.Fatal(err)
 	}
-	out, err := conform.ParseJSON(text)
+	out, err := verify.ParseJSON(text)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -92,7 +93,7 @@ func TestCaptures(t *testing.T) {
 		t.Fatal(err)
 	}
 	var r records.Reader
-	var rebuilder conform.Rebuilder
+	var rebuilder verify.Rebuilder
 	counts := map[string]int{}
 	for i := range frames {
 		name := &frames[i]

@@ -13,6 +13,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/layout"
 	"github.com/kafkawire/kafkawire/internal/conform"
+	"github.com/kafkawire/kafkawire/internal/verify"
 )
 
 // captured is a line of testdata/captures.
@@ -165,7 +166,7 @@ func TestCapturedConsumers(t *testing.T) {
 			t.Fatalf("%s %d %s v%d: changed %v, %d blobs", c.file, c.Seq, m.Name(), c.Version, changed, edits)
 		}
 		if changed {
-			if d := conform.CompareJSON(jsonOf(t, m, out[at:]), want); d != nil {
+			if d := verify.CompareJSON(jsonOf(t, m, out[at:]), want); d != nil {
 				t.Fatalf("%v: %v", m.Name(), d)
 			}
 		}
@@ -327,7 +328,7 @@ func TestBlobs(t *testing.T) {
 			if !changed {
 				out = frame
 			}
-			if d := conform.CompareJSON(jsonOf(t, m, out[len(head):]), decode(t, text(row.want))); d != nil {
+			if d := verify.CompareJSON(jsonOf(t, m, out[len(head):]), decode(t, text(row.want))); d != nil {
 				t.Fatal(d)
 			}
 		})

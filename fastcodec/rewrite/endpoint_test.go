@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/kafkawire/kafkawire/internal/conform"
+	"github.com/kafkawire/kafkawire/internal/verify"
 )
 
 // endpointRow is a row of the table of all fields that contain an address. Its walk over
@@ -177,7 +177,7 @@ func TestEndpoints(t *testing.T) {
 			continue
 		}
 		m := messageAt(t, v.API, v.Response(), v.Version)
-		if d := conform.CompareJSON(jsonOf(t, m, out[v.BodyAt:]), want); d != nil {
+		if d := verify.CompareJSON(jsonOf(t, m, out[v.BodyAt:]), want); d != nil {
 			t.Fatalf("%v: %v", &v, d)
 		}
 	}

@@ -20,6 +20,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/layout"
 	"github.com/kafkawire/kafkawire/internal/conform"
 	"github.com/kafkawire/kafkawire/internal/schema"
+	"github.com/kafkawire/kafkawire/internal/verify"
 )
 
 // kinds has the kinds of entities in the table of all fields that contain one, each with
@@ -395,7 +396,7 @@ func checkEntities(t *testing.T, r *Rewriter, v *vector, frame []byte, body vari
 		t.Fatalf("%v, %s: size or header", v, kind)
 	}
 	m := messageAt(t, v.API, v.Response(), v.Version)
-	if d := conform.CompareJSON(jsonOf(t, m, out[v.BodyAt:]), want); d != nil {
+	if d := verify.CompareJSON(jsonOf(t, m, out[v.BodyAt:]), want); d != nil {
 		t.Fatalf("%s: %s", kind, d)
 	}
 	if again, err := m.AppendCanonical(nil, out[v.BodyAt:]); err != nil || !bytes.Equal(again, out[v.BodyAt:]) {
@@ -526,7 +527,7 @@ func TestDataMessages(t *testing.T) {
 			}
 			want := decode(t, d.BodyJSON)
 			edit(want)
-			if d := conform.CompareJSON(jsonOf(t, run.m, out), want); d != nil {
+			if d := verify.CompareJSON(jsonOf(t, run.m, out), want); d != nil {
 				t.Fatalf("%s: %v", m.Name, d)
 			}
 		}

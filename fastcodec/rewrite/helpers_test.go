@@ -14,6 +14,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/layout"
 	"github.com/kafkawire/kafkawire/internal/conform"
 	"github.com/kafkawire/kafkawire/internal/schema"
+	"github.com/kafkawire/kafkawire/internal/verify"
 )
 
 // vector is a message of the reference data.
@@ -156,7 +157,7 @@ func jsonOf(t testing.TB, m *layout.Message, body []byte) any {
 // decode decodes JSON and keeps its numbers as text.
 func decode(t testing.TB, text []byte) any {
 	t.Helper()
-	v, err := conform.ParseJSON(text)
+	v, err := verify.ParseJSON(text)
 	if err != nil {
 		t.Fatal(err)
 	}

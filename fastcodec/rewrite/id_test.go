@@ -13,6 +13,7 @@ import (
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/internal/conform"
+	"github.com/kafkawire/kafkawire/internal/verify"
 )
 
 // TestBatches: the producer ids of record batches are edited. Correct checksums stay
@@ -125,7 +126,7 @@ func TestGuesses(t *testing.T) {
 				if err != nil || !changed {
 					t.Fatalf("v%d: changed %v, %v", version, changed, err)
 				}
-				if d := conform.CompareJSON(jsonOf(t, m, out[len(head):]), want); d != nil {
+				if d := verify.CompareJSON(jsonOf(t, m, out[len(head):]), want); d != nil {
 					t.Fatalf("v%d: %s", version, d)
 				}
 				// Damaged, it has the error that package layout finds.
@@ -244,7 +245,7 @@ func TestManyIDs(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if d := conform.CompareJSON(decode(t, []byte(got)), want); d != nil {
+		if d := verify.CompareJSON(decode(t, []byte(got)), want); d != nil {
 			t.Fatalf("%v: %v", m.Name(), d)
 		}
 	}

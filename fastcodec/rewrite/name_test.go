@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
-	"github.com/kafkawire/kafkawire/internal/conform"
+	"github.com/kafkawire/kafkawire/internal/verify"
 )
 
 // hideSome hides names whose last byte is even, and renames the others.
@@ -137,7 +137,7 @@ func TestHide(t *testing.T) {
 			}
 			hidden += dropped
 			m := messageAt(t, v.API, v.Response(), v.Version)
-			if d := conform.CompareJSON(jsonOf(t, m, out[v.BodyAt:]), want); d != nil {
+			if d := verify.CompareJSON(jsonOf(t, m, out[v.BodyAt:]), want); d != nil {
 				t.Fatalf("%v: %v", &v, d)
 			}
 			if again, err := m.AppendCanonical(nil, out[v.BodyAt:]); err != nil || !bytes.Equal(again, out[v.BodyAt:]) {
@@ -237,7 +237,7 @@ response 0, flexible 0+
 }
 
 // jsonEqual compares two JSON texts by value.
-func jsonEqual(t testing.TB, got, want []byte) *conform.Difference {
+func jsonEqual(t testing.TB, got, want []byte) *verify.Difference {
 	t.Helper()
-	return conform.CompareJSON(decode(t, got), decode(t, want))
+	return verify.CompareJSON(decode(t, got), decode(t, want))
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/layout"
 	"github.com/kafkawire/kafkawire/internal/schema"
 	"github.com/kafkawire/kafkawire/internal/slots/slotstest"
+	"github.com/kafkawire/kafkawire/internal/verify"
 )
 
 // Message is one version of a message, in the form that each reader needs.
@@ -287,7 +288,7 @@ func (m *Message) defaults(d *Dump, f *schema.Field, null bool) {
 // count.
 func (m *Message) Ends(body []byte) map[int]bool {
 	ends := map[int]bool{}
-	m.Layout.Walk(body, leafFunc(func(n *layout.Node) {
+	m.Layout.Walk(body, verify.LeafFunc(func(n *layout.Node) {
 		if n.Index < 0 || n.Kind == layout.String {
 			ends[n.Offset+n.Size] = true
 		}
@@ -299,7 +300,7 @@ func (m *Message) Ends(body []byte) map[int]bool {
 // bytes can have any value.
 func (m *Message) Numbers(body []byte) []bool {
 	in := make([]bool, len(body))
-	m.Layout.Walk(body, leafFunc(func(n *layout.Node) {
+	m.Layout.Walk(body, verify.LeafFunc(func(n *layout.Node) {
 		if n.Kind <= layout.UUID {
 			for i := range n.Size {
 				in[n.Offset+i] = true

@@ -14,6 +14,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/layout"
 	"github.com/kafkawire/kafkawire/internal/capture"
+	"github.com/kafkawire/kafkawire/internal/verify"
 )
 
 // Vector is a line of reference data: a message that Kafka's own codec wrote or read. See
@@ -24,14 +25,14 @@ type Vector struct {
 	Version        int16
 	Flavor, Change string
 	HeaderVersion  int16
-	Frame          Hex
+	Frame          verify.Hex
 	BodyAt         int
 	HeaderJSON     json.RawMessage `json:"header"` // Kafka's values
 	BodyJSON       json.RawMessage `json:"body"`
-	Bytes          Hex             // the body, where there is no frame
+	Bytes          verify.Hex      // the body, where there is no frame
 	Accepted       bool            // Kafka's verdict on Bytes
 	Left           int             // number of trailing bytes that Kafka saw
-	Again          Hex             // Kafka's encoding of what it read
+	Again          verify.Hex      // Kafka's encoding of what it read
 	Error          string
 }
 
@@ -84,7 +85,7 @@ type Capture struct {
 	Dir     string // "c2s" for requests, "s2c" for responses
 	Key     fastcodec.APIKey
 	Version int16
-	Frame   Hex
+	Frame   verify.Hex
 }
 
 // Response reports whether the frame is a response.

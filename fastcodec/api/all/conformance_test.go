@@ -7,6 +7,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec"
 	byKey "github.com/kafkawire/kafkawire/fastcodec/api/all"
 	"github.com/kafkawire/kafkawire/internal/conform"
+	"github.com/kafkawire/kafkawire/internal/verify"
 )
 
 const guardSize = 1 << 17
@@ -44,25 +45,25 @@ func TestVerdicts(t *testing.T) {
 	g := newGuard(guardSize)
 	defer g.free()
 	all, c := inputs(t, "verdicts"), checkers{}
-	rules := [conform.Rules]int{}
+	rules := [verify.Rules]int{}
 	for i := range all {
 		in := &all[i]
 		v, err := c.of(in.Message).Check(g.end(in.body))
 		if err != nil {
 			t.Fatalf("%v: %v", in, err)
 		}
-		rule := conform.NoRule
+		rule := verify.NoRule
 		switch {
 		case v.Accepted && in.Accepted:
 			if left := len(in.body) - v.End; left != in.Left {
 				t.Errorf("%v: %d trailing bytes, Kafka leaves %d", in, left, in.Left)
 			}
 		case v.Accepted:
-			if rule = conform.AcceptanceRule(in.Schema, in.Message.Layout, in.body); rule == conform.NoRule {
+			if rule = verify.AcceptanceRule(in.Schema, in.Message.Layout, in.body); rule == verify.NoRule {
 				t.Errorf("%v: accepted, but Kafka refuses it: %s", in, in.Error)
 			}
 		case in.Accepted:
-			if rule = conform.RefusalRule(in.Schema, in.Message.Layout, in.body, v.Err); rule == conform.NoRule {
+			if rule = verify.RefusalRule(in.Schema, in.Message.Layout, in.body, v.Err); rule == verify.NoRule {
 				t.Errorf("%v: %v, but Kafka accepts it", in, v.Err)
 			}
 		}

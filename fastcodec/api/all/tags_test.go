@@ -14,6 +14,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/api/produce"
 	"github.com/kafkawire/kafkawire/internal/conform"
 	"github.com/kafkawire/kafkawire/internal/schema"
+	"github.com/kafkawire/kafkawire/internal/verify"
 )
 
 // sections calls each for every struct with a tagged field section, in a value of each message in
@@ -176,7 +177,7 @@ func earlyTags(t *testing.T) {
 			v.Tags = append(slices.Clone(old), unknown(uint32(f.Tag), "anything"))
 			v.SortTags()
 			body := c.Naive.Write(root, nil)
-			if got := wantAccepted(t, c, body, nil); got.Odd != 0 || conform.AcceptanceRule(c.Schema, c.Layout, body) != conform.D4 {
+			if got := wantAccepted(t, c, body, nil); got.Odd != 0 || verify.AcceptanceRule(c.Schema, c.Layout, body) != verify.D4 {
 				t.Errorf("%v: %s: odd %v", c.Message, f.Name, got.Odd.Names())
 			}
 			v.Tags = old
@@ -309,7 +310,7 @@ func unknownTagKnown(t *testing.T) {
 			if err != nil {
 				t.Errorf("%v: %s: %v", m, path, err)
 			}
-			if got := wantAccepted(t, m.Checker(), body, nil); got.Odd != 0 || conform.AcceptanceRule(m.Schema, m.Layout, body) != conform.D4 {
+			if got := wantAccepted(t, m.Checker(), body, nil); got.Odd != 0 || verify.AcceptanceRule(m.Schema, m.Layout, body) != verify.D4 {
 				t.Errorf("%v: %s: odd %v", m, path, got.Odd.Names())
 			}
 		}
