@@ -38,6 +38,9 @@ func lazy(expr string) func() *regexp.Regexp {
 
 // bare removes comments and the like from source code, and turns its characters into numbers.
 func bare(text []byte) []byte {
+	if !bytes.ContainsAny(text, quotes+"/#(.=uB") && !bytes.Contains(text, []byte("…")) {
+		return text // the expressions are slow
+	}
 	numerals := bytes.Contains(head(text), []byte("['0',")) // a list of numbers in quotes
 	text = comments().ReplaceAllFunc(text, func(match []byte) []byte {
 		parts := comments().FindSubmatch(match)

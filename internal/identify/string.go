@@ -66,7 +66,7 @@ func (d dialect) parts(text string) (data []byte, err error) {
 			return nil, err
 		}
 		whole = len(data) - len(afterFrames(data[whole:]))
-		gap := between().FindString(text)
+		gap := between().FindString(text[:min(len(text), headSize)])
 		next := strings.IndexAny(text[len(gap):], `"'`)
 		switch cut := strings.HasPrefix(text, "..."); {
 		case strings.HasPrefix(text, " <repeats "):

@@ -78,8 +78,10 @@ func Pieces(text []byte) (pieces []Piece, err error) {
 	return pieces, nil
 }
 
-// head returns as much of a text as tells its form.
-func head(text []byte) []byte { return text[:min(len(text), 4<<10)] }
+// headSize is how much of a text tells its form.
+const headSize = 4 << 10
+
+func head(text []byte) []byte { return text[:min(len(text), headSize)] }
 
 // isFrames reports whether data is one or more whole frames.
 func isFrames(data []byte) bool { return len(data) > 0 && len(afterFrames(data)) == 0 }
@@ -90,8 +92,8 @@ func decodeLiteral(text []byte) ([]byte, error) {
 	text = bytes.TrimSuffix(bytes.TrimSuffix(text, []byte("...")), []byte("…"))
 	cut := len(text) < all
 	if at := escaped().FindIndex(text); at != nil {
-		// Lists can have escapes in characters and comments.
-		if bytes.ContainsAny(text[:at[0]], "[{(") {
+		// Lists can have escapes in characters and comments. The beginning rules out most strings.
+		if data, err := decodeLists(bare(text[:at[0]+len(head(text[at[0]:]))])); data != nil || err != nil {
 			list := bare(text)
 			if data, err := decodeLists(list); (len(data) >= shortList || err != nil) && !escaped().Match(list) {
 				return data, err
