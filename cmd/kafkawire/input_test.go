@@ -171,6 +171,12 @@ func TestBrokenFramesInPacketsAreShownUpToTheirFault(t *testing.T) {
 	}
 }
 
+func TestCaptureOfOnlyTheClientGivesItsRequests(t *testing.T) {
+	if out := succeed(t, "", "json", "../../testdata/packets/made/only-client.pcap"); strings.Count(out, `"kind":"request"`) != 2 {
+		t.Error(out)
+	}
+}
+
 func TestBinarySavedAsUTF16IsNamed(t *testing.T) {
 	for _, command := range []string{"explain", "encode", "records", "talk"} {
 		if code, _, stderr := kafkawire(inUTF16(binary.LittleEndian, "\ufeff"+conversations(t)), command, "-"); code != 1 || !strings.Contains(stderr, "saved as UTF-16") {

@@ -31,7 +31,7 @@ func (t *Tap) mayBeRequest(b []byte) bool {
 		return false
 	}
 	e := entry{head: binary.BigEndian.Uint64(b[fastcodec.SizePrefix:])}
-	return e.key() == fastcodec.APIVersions || uint16(e.key()) < maxKey && uint16(e.version()) < maxVersion
+	return e.key() == fastcodec.APIVersions || uint16(e.key()) < maxKey && -maxVersion < e.version() && e.version() < maxVersion
 }
 
 // mayBeResponse is like mayBeRequest for a response.

@@ -24,6 +24,7 @@ const (
 // advert is an address in a Metadata response.
 type advert struct {
 	teller netip.AddrPort // the broker that sent the response
+	via    *route         // to the teller
 	at     time.Time
 	node   int32
 	only   bool // the response has no other broker
@@ -98,7 +99,7 @@ func (c *conn) learnAddresses(m *tap.Message) {
 	}
 	first, same := r.ports == nil && c.whole, false
 	for b := range resp.Brokers().All() {
-		a := advert{teller: c.Broker, at: c.Last, node: b.NodeID(), only: resp.Brokers().Len() == 1, host: clip(b.Host(), maxName)}
+		a := advert{teller: c.Broker, via: r, at: c.Last, node: b.NodeID(), only: resp.Brokers().Len() == 1, host: clip(b.Host(), maxName)}
 		a.target = targetOf(a.host, uint16(b.Port()))
 		for _, id := range []routeID{{r.client, a.target}, {localhost, a.target}} { // the source of a connection to oneself
 			if t.adverts[id] == nil && len(t.adverts) < maxAdverts {
@@ -129,6 +130,8 @@ func (c *conn) misled() string {
 	switch {
 	case a == nil || c.route.reached || a.at.After(c.First):
 		return ""
+	case !a.target.Addr().IsValid() && a.only && a.via.worked && a.teller.Port() == a.target.Port():
+		return "" // the name stands for the teller, which the client uses
 	case !a.target.Addr().IsValid() && a.only:
 		return fmt.Sprintf("; %v: if that name leads here, see its advertised.listeners", a)
 	case !a.target.Addr().IsValid():

@@ -49,6 +49,9 @@ type side struct {
 	arrivals []arrival // of the segments whose bytes the Tap may hold
 }
 
+// filtered reports whether only acknowledgements tell of this side, as with "tcpdump dst port".
+func (s *side) filtered() bool { return !s.seen && s.lost > 0 }
+
 // arrival describes a segment.
 type arrival struct {
 	at       time.Time
@@ -121,6 +124,7 @@ func (c *conn) take(side int, b []byte, a arrival) {
 	}
 	switch {
 	case c.tls != nil && (!c.closed || c.closer == side): // OpenSSL answers a close with an alert
+		c.tls.late = a.at.Sub(c.First) > maxHandshake
 		c.tls.take(side, b)
 		fallthrough
 	case c.tls != nil || c.other != "":

@@ -85,6 +85,10 @@ func TestDiagnosesFollowFromEvidence(t *testing.T) {
 			s.client([]byte("some text, no frame"))
 			s.brokerCloses()
 		}},
+		{"negative version first", "unknown API or version|!no response to Metadata v-1", func(s *scene) {
+			s.client(withByte(withByte(askAll, 6, 0xff), 7, 0xff))
+			s.brokerCloses()
+		}},
 		{"unknown version first", "unknown API or version|!no response to Metadata v99; the capture doesn't tell", func(s *scene) {
 			s.client(request(fastcodec.Metadata, 99, "me"))
 			s.brokerCloses()
@@ -116,6 +120,22 @@ func TestDiagnosesFollowFromEvidence(t *testing.T) {
 		{"encrypted alert after the client's certificate", "!the client's certificate is missing or not trusted", func(s *scene) {
 			s.exchange(hello, flight)
 			s.exchange(slices.Concat(record(23, 25), record(23, 53)), record(23, 19))
+		}},
+		{"idle TLS 1.3 connection is closed", "encrypted by TLS", func(s *scene) {
+			s.exchange(hello, flight)
+			s.client(record(23, 53))
+			s.wait(10 * time.Minute)
+			s.broker(record(23, 19))
+			s.brokerCloses()
+		}},
+		{"close after a warning", "!closed by the client during the TLS handshake, after the broker sent the alert unrecognized_name", func(s *scene) {
+			s.exchange(hello, []byte("\x15\x03\x03\x00\x02\x01\x70"))
+			s.clientCloses()
+		}},
+		{"close after HelloRetryRequest", "!closed by the broker during the TLS handshake", func(s *scene) {
+			s.exchange(hello, slices.Concat(record(22, 90), record(20, 1)))
+			s.client(hello)
+			s.brokerCloses()
 		}},
 		{"TLS health check", "encrypted by TLS", func(s *scene) {
 			s.exchange(hello, flight)
@@ -177,6 +197,18 @@ func TestDiagnosesFollowFromEvidence(t *testing.T) {
 			s.wait(time.Hour)
 			s.exchange(askAll, noTopics)
 		}},
+		{"advertised address works at a retry", "Metadata|!refused: the address accepts a later connection|Heartbeat", func(s *scene) {
+			s.advertise("10.0.0.3", 9092)
+			s.refused("10.0.0.3:9092")
+			s.wait(time.Second)
+			s.dial("10.0.0.3:9092")
+			s.heartbeat(0)
+		}},
+		{"dead bootstrap address beside a name that works", "Metadata|Heartbeat|!refused: no broker listens", func(s *scene) {
+			s.advertise("kafka", 9092)
+			s.heartbeat(0)
+			s.refused("10.0.0.9:9092")
+		}},
 		{"broker stops", "Metadata|!refused: no broker listens", func(s *scene) {
 			s.advertise("10.0.0.2", 9092)
 			s.refused(broker)
@@ -210,6 +242,11 @@ func TestDiagnosesFollowFromEvidence(t *testing.T) {
 		}},
 		{"not agreeing on a version", "UNSUPPORTED_VERSION|!without trying an older version", func(s *scene) {
 			s.exchange(request(fastcodec.APIVersions, 99, "me", []byte{0}), fastcodec.AppendVersionReply(nil, 7, 0, 2))
+			s.clientCloses()
+		}},
+		{"consumer stops while its group forms", "no response", func(s *scene) {
+			s.client(request(fastcodec.JoinGroup, 0, "me", text("g"), make([]byte, 12)))
+			s.wait(2 * time.Second)
 			s.clientCloses()
 		}},
 		{"rebalance", "REBALANCE_IN_PROGRESS", func(s *scene) { s.heartbeat(27) }},

@@ -111,8 +111,12 @@ func (c *conn) end() {
 	t.held -= c.held
 	if c.heard {
 		client, broker := c.tap.Skipped()
-		t.Stats.Unread += int(client + broker)
-		t.Stats.Missing += int(c.sides[fromClient].lost + c.sides[fromBroker].lost)
+		for side, skipped := range []int64{client, broker} {
+			if s := &c.sides[side]; !s.filtered() {
+				t.Stats.Unread += int(skipped)
+				t.Stats.Missing += int(s.lost)
+			}
+		}
 		if c.oneSided() {
 			t.Stats.OneSided++
 		}
@@ -181,6 +185,9 @@ func (c *conn) why() (text string, failed bool) {
 // patience is the shortest wait after which a client is said to have given up.
 const patience = time.Second
 
+// usualRebalance is how long a healthy broker can hold the requests of a group that is forming.
+const usualRebalance = 10 * time.Second
+
 // whyNotAccepted is why for a connection that was never opened.
 func (c *conn) whyNotAccepted() (text string, failed bool) {
 	misled := c.misled()
@@ -244,6 +251,7 @@ func (c *conn) closedByClient() (text string, failed bool) {
 	case x == nil:
 	case x.unfinished:
 		return fmt.Sprintf("closed by the client in the middle of a %v request", x.Key), true
+	case (x.Key == fastcodec.JoinGroup || x.Key == fastcodec.SyncGroup) && c.closedAt.Sub(x.At) < usualRebalance:
 	case c.closedAt.Sub(x.At) > x.Wait+patience:
 		return fmt.Sprintf("the client gave up after %v without a response to %v", c.closedAt.Sub(x.At).Round(time.Second), x.Key), true
 	}

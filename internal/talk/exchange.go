@@ -251,7 +251,7 @@ func (c *conn) unmatched(m *tap.Message) {
 }
 
 func (c *conn) report(x *Exchange) {
-	if c.number(); x.Answer == NotSeen {
+	if c.number(); x.Answer == NotSeen && !c.sides[fromBroker].filtered() {
 		c.t.Stats.Unseen++
 	}
 	c.principal = c.tap.Principal()

@@ -48,7 +48,7 @@ func protocolOf(begin []byte) string {
 	if len(begin) < 8 || isRequest(begin) || begin[4] == 0x60 { // a GSSAPI token
 		return ""
 	}
-	if begin[0] == 0 && begin[4] < 0x40 && begin[6] < 4 { // perhaps of an unknown API or version
+	if begin[0] == 0 && begin[4] < 0x40 && (begin[6] < 4 || begin[6] == 0xff) { // perhaps of an unknown API or version
 		return ""
 	}
 	return noRequest

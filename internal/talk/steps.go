@@ -5,6 +5,7 @@ package talk
 import (
 	"net/netip"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
@@ -65,6 +66,7 @@ type delayed struct {
 	exchange Exchange  // without a Conn if the report is that conn has ended
 	deadline time.Time // for the retry; zero if none is awaited
 	fallback *route    // if ::1 has refused conn; clients of "localhost" then try 127.0.0.1
+	blamed   *route    // if conn's failure is put down to an advertised address
 }
 
 // exchanged reports an exchange, as soon as it is known whether its codes are normal.
@@ -104,6 +106,8 @@ func (t *Talk) ended(c *conn) {
 	d := &delayed{conn: c.Conn}
 	if !c.accepted && c.closed && c.Broker.Addr() == netip.IPv6Loopback() {
 		d.fallback, d.deadline = c.route, t.End.Add(maxRetryTime)
+	} else if !c.accepted && c.Failed && c.misled() != "" {
+		d.blamed, d.deadline = c.route, t.End.Add(maxRetryTime)
 	}
 	t.delayed = append(t.delayed, d)
 	t.release(false)
@@ -124,9 +128,12 @@ func (t *Talk) release(all bool) {
 		case d.deadline.IsZero():
 		case d.fallback != nil && d.fallback.ipv4:
 			d.conn.Ending, d.conn.Failed = "refused: the broker listens at 127.0.0.1 only", false
+		case d.blamed != nil && d.blamed.reached:
+			failure, _, _ := strings.Cut(d.conn.Ending, ";")
+			d.conn.Ending = failure + ": the address accepts a later connection"
 		case !all && len(t.delayed) < maxDelayed && !t.End.After(d.deadline):
 			return
-		case d.fallback == nil:
+		case d.exchange.Conn != nil:
 			a := d.exchange.attempt()
 			if t.retries[a] = t.retries[a][1:]; len(t.retries[a]) == 0 {
 				delete(t.retries, a)

@@ -5,6 +5,7 @@ package talk
 import (
 	"encoding/binary"
 	"fmt"
+	"time"
 )
 
 // The types of TLS records (RFC 8446, section 5.1).
@@ -33,8 +34,14 @@ type handshake struct {
 	tls13   bool   // the broker was the first to send an encrypted record
 	done    bool   // the client has finished its part
 	over    bool   // later records tell nothing
+	changed bool   // the broker has sent ChangeCipherSpec
+	late    bool   // the connection is older than maxHandshake
 	failure string // by an alert
+	warning string // the last alert that needn't end the handshake
 }
+
+// maxHandshake is how long a handshake is taken to last. A broker's later alert ends an idle connection.
+const maxHandshake = 10 * time.Second
 
 // records splits one direction into records.
 type records struct {
@@ -85,8 +92,10 @@ func (h *handshake) lose(side, n int) {
 // record notes a record whose content can't be read.
 func (h *handshake) record(side int, kind byte, size int) {
 	if kind != recordData {
-		// In TLS 1.2, each side ends the handshake with this. In TLS 1.3 it means nothing.
-		h.done = h.done || kind == recordChangeCipher && side == fromBroker && !h.tls13
+		// TLS 1.2 ends with ChangeCipherSpec and one more record. In TLS 1.3 the former means nothing.
+		if side == fromBroker && !h.tls13 {
+			h.done, h.changed = h.done || h.changed, kind == recordChangeCipher
+		}
 		return
 	}
 	client := &h.sides[fromClient]
@@ -101,7 +110,7 @@ func (h *handshake) record(side int, kind byte, size int) {
 	switch {
 	case alert && side == fromClient && !client.encrypted:
 		h.failure = "the client answered the broker's certificate with an alert; " + unnamed + ": usually an unknown CA (unknown_ca), or a wrong host name"
-	case alert && side == fromBroker && !client.lost:
+	case alert && side == fromBroker && !h.late && !client.lost:
 		h.failure = "the broker answered the client's last step with an alert; " + unnamed + ": usually the client's certificate is missing or not trusted"
 	}
 	client.encrypted, h.done, h.over = true, true, alert || side == fromBroker
@@ -109,15 +118,19 @@ func (h *handshake) record(side int, kind byte, size int) {
 
 // alert notes an alert that isn't encrypted.
 func (h *handshake) alert(side int, level, code byte) {
-	const warning = 1
-	if level == warning || code == 0 {
+	const warning, closeNotify = 1, 0
+	if code == closeNotify {
 		return
 	}
 	text, ok := alerts[code]
 	if !ok {
 		text = fmt.Sprint(code)
 	}
-	h.failure, h.over = fmt.Sprintf("the %s sent the alert %s", sideNames[side], text), true
+	if text = fmt.Sprintf("the %s sent the alert %s", sideNames[side], text); level == warning {
+		h.warning = text
+	} else {
+		h.failure, h.over = text, true
+	}
 }
 
 // alerts has the names of RFC 8446, section 6, and of earlier versions, and what to check.
@@ -151,6 +164,8 @@ func (c *conn) whyTLS() (text string, failed bool) {
 		return encrypted, false
 	case !c.closed:
 		return "the capture ends during the TLS handshake, and doesn't tell its outcome", false
+	case h.warning != "":
+		return fmt.Sprintf("closed by the %s during the TLS handshake, after %s", sideNames[c.closer], h.warning), true
 	case c.closer == fromClient || broker.offset > 0 || c.route.tls:
 		return fmt.Sprintf("closed by the %s during the TLS handshake; the capture doesn't tell why", sideNames[c.closer]), true
 	case c.t.served[c.Broker] != nil:
