@@ -66,8 +66,16 @@ func (m *Mapper) Map(dst, field []byte, f func(r Record, e *Edit) (keep bool)) (
 
 // MapBatch is like Map for one batch.
 func (m *Mapper) MapBatch(dst []byte, batch Batch, f func(r Record, e *Edit) (keep bool)) (_ []byte, changed bool, err error) {
+	if dst, changed, err = m.AppendChanged(dst, batch, f); changed || err != nil {
+		return dst, changed, err
+	}
+	return append(dst, batch.Bytes()...), false, nil
+}
+
+// AppendChanged is like MapBatch, but appends nothing if the batch stays as it is.
+func (m *Mapper) AppendChanged(dst []byte, batch Batch, f func(r Record, e *Edit) (keep bool)) (_ []byte, changed bool, err error) {
 	if batch.Control() {
-		return append(dst, batch.Bytes()...), false, nil
+		return dst, false, nil
 	}
 	r, e := &m.reader, &m.edit
 	r.MaxDecompressed, r.Budget, r.Strict = m.MaxDecompressed, m.Budget, m.Strict
@@ -100,7 +108,7 @@ func (m *Mapper) MapBatch(dst []byte, batch Batch, f func(r Record, e *Edit) (ke
 		return dst, false, r.err
 	}
 	if !m.changed {
-		return append(dst, batch.Bytes()...), false, nil
+		return dst, false, nil
 	}
 	m.out = append(m.out, r.data[m.copied:]...)
 	out, err := m.appendBatch(dst)

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
@@ -35,26 +36,19 @@ func (e *editor) mapRecords(o *message.Op, f func(records.Record, *records.Edit)
 		return true
 	}
 	at, field := e.dstOffset(off), e.src[start:end:end]
-	e.copyTo(start)
-	var (
-		out     []byte
-		changed bool
-		err     error
-	)
+	e.copyTo(min(e.copied, start)) // from here on, e.copied passes start only by a change
+	var err error
 	if r.response {
-		out, changed, err = e.fetched(r, field, each)
+		err = e.fetched(r, start, end, each)
 	} else {
-		out, changed, err = e.produced(field, each)
+		err = e.produced(start, end, each)
 	}
-	if err != nil {
-		return nil, err
+	if err != nil || e.copied <= start && !e.force {
+		return field, err
 	}
-	if !changed && !e.force {
-		e.dst = out[:len(e.dst)]
-		return field, nil
-	}
-	size := len(out) - len(e.dst)
-	e.dst, e.copied, e.changed = out, end, true
+	e.copyTo(end)
+	e.changed = true
+	size := len(e.dst) - at - (start - off)
 	if size != len(field) {
 		e.patchLength(o.Compact, at, start-off, size)
 	}
@@ -63,75 +57,92 @@ func (e *editor) mapRecords(o *message.Op, f func(records.Record, *records.Edit)
 
 type mapFunc = func(records.Record, *records.Edit) (keep bool)
 
-// produced returns dst with the edited batches of a partition in a request.
-func (e *editor) produced(field []byte, f mapFunc) (out []byte, changed bool, err error) {
-	out = e.dst
-	it := records.Batches(field)
+// mapBatch edits the batch at off and returns the result, or nil if it stays as it is. The bytes
+// before it get their room first, and are copied only if it changes.
+func (e *editor) mapBatch(off int, batch records.Batch, f mapFunc) ([]byte, error) {
+	at := e.dstOffset(off)
+	e.dst = slices.Grow(e.dst, at-len(e.dst))
+	out, changed, err := e.mapper.AppendChanged(e.dst[:at], batch, f)
+	if !changed {
+		return nil, err
+	}
+	copy(out[len(e.dst):], e.src[e.copied:off])
+	e.dst, e.copied = out, off+len(batch.Bytes())
+	return out[at:], nil
+}
+
+// produced edits the batches src[start:end] of a partition in a request.
+func (e *editor) produced(start, end int, f mapFunc) error {
+	it := records.Batches(e.src[start:end:end])
 	for it.Next() {
-		at, edited := len(out), false
-		if out, edited, err = e.mapper.MapBatch(out, it.Batch(), f); err != nil {
+		edited, err := e.mapBatch(start+it.Position(), it.Batch(), f)
+		if err != nil {
 			if e.mapper.Strict && errors.Is(err, records.ErrCompressed) {
 				err = fmt.Errorf("%w: %w", err, fastcodec.CodeInvalidRecord.Err())
 			}
-			return nil, false, err
+			return err
 		}
-		if edited {
-			if batch, err := records.ParseBatch(out[at:]); err != nil || batch.Count() != it.Batch().Count() {
-				return nil, false, errDropped
+		if edited != nil {
+			if batch, err := records.ParseBatch(edited); err != nil || batch.Count() != it.Batch().Count() {
+				return errDropped
 			}
-			changed = true
 		}
 	}
 	if it.Err() == nil && it.Remaining() > 0 {
-		return nil, false, fastcodec.ErrShort
+		return fastcodec.ErrShort
 	}
-	return out, changed, it.Err()
+	return it.Err()
 }
 
-// fetched returns dst with the edited batches of a partition in a response, up to the first one
-// that is incomplete, is refused or exceeds the budget.
-func (e *editor) fetched(r *recordsEdit, field []byte, f mapFunc) (out []byte, changed bool, err error) {
-	out = e.dst
-	it := records.Batches(field)
+// fetched edits the batches src[start:end] of a partition in a response. It leaves out all from the
+// first one on that is incomplete, is refused or exceeds the budget.
+func (e *editor) fetched(r *recordsEdit, start, end int, f mapFunc) error {
+	it := records.Batches(e.src[start:end:end])
 	for it.Next() {
-		first, edited := it.Position() == 0, false
+		off := start + it.Position()
 		// Acquired records that are left out come back only when their lock expires.
-		if out, edited, err = e.fetchedBatch(out, it.Batch(), f, first || r.acquired); err == nil {
-			changed = changed || edited
+		err := e.fetchedBatch(off, it.Batch(), f, off == start || r.acquired)
+		if err == nil {
 			continue
 		}
+		e.copyTo(off)
 		if err != errNextFetch {
 			code := partitionCode(err)
 			if code == 0 {
-				return nil, false, err
+				return err
 			}
-			if first {
-				binary.BigEndian.PutUint16(out[e.dstOffset(int(e.offsets[r.code.slot])):], uint16(code))
+			if off == start {
+				binary.BigEndian.PutUint16(e.dst[e.dstOffset(int(e.offsets[r.code.slot])):], uint16(code))
 			}
 		}
-		e.cut, e.cutAt = true, it.Batch().BaseOffset()
-		return out, true, nil
+		e.copied, e.cut, e.cutAt = end, true, it.Batch().BaseOffset()
+		return nil
 	}
-	return out, changed || it.Remaining() > 0, it.Err()
+	if it.Err() == nil && it.Remaining() > 0 {
+		e.copyTo(end - it.Remaining())
+		e.copied = end
+	}
+	return it.Err()
 }
 
-// fetchedBatch appends an edited batch, or returns errNextFetch if the budget is spent. Then there
+// fetchedBatch edits the batch at off, or returns errNextFetch if the budget is spent. Then there
 // is one reserve for the batches that the consumer needs to get on, large enough for any one.
-func (e *editor) fetchedBatch(dst []byte, batch records.Batch, f mapFunc, needed bool) ([]byte, bool, error) {
+func (e *editor) fetchedBatch(off int, batch records.Batch, f mapFunc, needed bool) error {
 	if e.reserve && !needed && batch.Codec() != records.None {
-		return dst, false, errNextFetch
+		return errNextFetch
 	}
-	m := e.mapper
-	out, changed, err := m.MapBatch(dst, batch, f)
+	_, err := e.mapBatch(off, batch, f)
 	switch {
 	case err == nil || !errors.Is(err, records.ErrLimit):
-		return out, changed, err
+		return err
 	case e.reserve || !needed:
-		return dst, false, errNextFetch
+		return errNextFetch
 	}
+	m := e.mapper
 	m.Release()
 	m.Budget, e.reserve = m.MaxDecompressed, true
-	return m.MapBatch(dst, batch, f)
+	_, err = e.mapBatch(off, batch, f)
+	return err
 }
 
 // acquired edits the ranges of offsets that follow the records in a ShareFetch response. They

@@ -155,3 +155,20 @@ func TestRefusedPartitionsOfARequestLeaveTheOthersEdited(t *testing.T) {
 		t.Errorf("got  %x\nwant %x", some.Rest, want)
 	}
 }
+
+func TestRecordsThatAreOnlyReadAreNotCopied(t *testing.T) {
+	seen := 0
+	reads := func(Topic) func(records.Record, *records.Edit) {
+		return func(records.Record, *records.Edit) { seen++ }
+	}
+	r := compiled(t, Edits{Records: Records{Request: reads, Response: reads}}, false)
+	for key, run := range map[fastcodec.APIKey]func(dst, frame []byte, ctx *Context) ([]byte, bool, error){fastcodec.Produce: r.Request, fastcodec.Fetch: r.Response} {
+		frame := withRecords(t, key, 12, [][]byte{logOf(t, records.None, 0, 2), logOf(t, records.Gzip, 0, 1)}, nil)
+		dst := bytes.Repeat([]byte{'?'}, 2*len(frame))
+		seen = 0
+		_, changed, err := run(dst[:0], frame, &Context{Key: key, Version: 12})
+		if written := len(dst) - bytes.Count(dst, []byte{'?'}); written > 0 || seen != 6 || changed || err != nil {
+			t.Errorf("%v: %d bytes written, %d records seen, changed: %v, %v", key, written, seen, changed, err)
+		}
+	}
+}
