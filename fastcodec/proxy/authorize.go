@@ -10,6 +10,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/api/describetopicpartitions"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/partial"
 	"github.com/kafkawire/kafkawire/fastcodec/layout"
+	"github.com/kafkawire/kafkawire/fastcodec/rewrite"
 )
 
 // Authorize returns a Handler that decides on topics, groups, transactional ids and other resources
@@ -88,13 +89,44 @@ func (a *authorizer) response(r *Response) {
 				return !known && s.hidesUnknown(r.key, n.ID, s.proxy.substitute(n.ID))
 			}
 		}
+		if n.Match != layout.MatchPattern && a.code(s, r.key, n) != 0 {
+			s.noteHidden(r.key)
+			return true
+		}
 		// A cursor that the edits have sealed is sealed again, so that all cursors are ours.
-		return r.key == fastcodec.DescribeTopicPartitions && partial.IsSealed(n.Text) ||
-			n.Match != layout.MatchPattern && a.code(s, r.key, n) != 0
+		return r.key == fastcodec.DescribeTopicPartitions && partial.IsSealed(n.Text)
 	}
 	r.frame, r.err = r.flow.withoutNames(r.received, r.key, r.version, hides)
 	if r.err == errNoElement && r.key == fastcodec.DescribeTopicPartitions {
 		a.sealCursor(r, hides)
+	}
+	if r.err == nil && r.key == fastcodec.DescribeGroups {
+		a.filterMembers(r)
+	}
+}
+
+// memberFilter hides topics in the subscriptions and assignments of a classic group's members.
+// Those are bytes to [layout.Message.Names], but a Rewriter reads them.
+type memberFilter struct {
+	rewriter   *rewrite.Rewriter
+	authorizer *authorizer // of the current call
+}
+
+// filterMembers removes the refused topics from the members in a DescribeGroups response.
+func (a *authorizer) filterMembers(r *Response) {
+	s, frame := r.session, r.current()
+	f := &s.ids.members
+	if f.authorizer = a; f.rewriter == nil {
+		f.rewriter = s.proxy.onlyRecords.With(rewrite.Edits{Topics: rewrite.Names{Response: func(name, _ []byte) ([]byte, rewrite.Action) {
+			if f.authorizer.check(s, fastcodec.DescribeGroups, layout.Name{Entity: layout.EntityTopic, Text: name}) != 0 {
+				return nil, rewrite.Hide
+			}
+			return nil, rewrite.Keep
+		}}})
+	}
+	out, changed, err := f.rewriter.Response(r.flow.room(len(frame)), frame, &rewrite.Context{Key: r.key, Version: r.version})
+	if out, r.err = r.flow.keep(out), err; changed {
+		r.frame = out
 	}
 }
 

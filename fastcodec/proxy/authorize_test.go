@@ -257,7 +257,8 @@ func TestAllowedFramesOfATenantAllocateNothing(t *testing.T) {
 	lists := metadata.NewRequestData()
 	lists.Topics = []metadata.RequestTopicData{{Topic: []byte("own")}}
 	for key, req := range map[fastcodec.APIKey]fastcodec.Appender{fastcodec.Produce: produceTo(t, ownID), fastcodec.Fetch: &fetches, fastcodec.Metadata: &lists} {
-		c := newTrial(t, newProxy(t, Options{Handler: denying(), Edits: edits}))
+		reads := handle(fastcodec.Produce, func(r *Request) { r.EditRecords(edits.Records.Request) })
+		c := newTrial(t, newProxy(t, Options{Handler: Chain(denying(), reads), Edits: edits}))
 		c.ask(key, 13, req)
 		in, out := parcel{t, key, 13, false, encoded(t, req, 13)}.frame(1), c.seen[0].served().frame(1)
 		n := testing.AllocsPerRun(20, func() {

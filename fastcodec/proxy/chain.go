@@ -108,6 +108,7 @@ func (e *entry) dropNotes() {
 type outcome struct {
 	verdict verdict
 	frame   []byte // the answer, or what is sent in place of the request
+	asked   []byte // the request as the Handler that answered got it; nil if unchanged
 	err     error  // ends the connection: after the request was sent, unless the verdict is closes
 }
 
@@ -140,7 +141,7 @@ func (s *Session) handleRequest(e *entry, header fastcodec.RequestHeader, frame 
 	if s.requests.resumes = r.verdict == held || r.answer != nil && r.answer.held; s.requests.resumes {
 		return outcome{verdict: held}
 	}
-	o := outcome{r.verdict, r.frame, r.last}
+	o := outcome{r.verdict, r.frame, r.forwarded, r.last}
 	if r.verdict == closes {
 		o.err = r.err
 	}

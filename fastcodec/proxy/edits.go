@@ -80,6 +80,7 @@ func (s *Session) chooseEdits(e *entry) error {
 		}
 		s.setEdits(own)
 		s.clientEdits.chosen, s.clientEdits.principal = true, who
+		s.ids.fetchSession, s.handlerRecords.rewriter = 0, nil // those of the previous principal
 	}
 	touched, err := s.clientEdits.rewriter.Touches(e.key(), e.version(), true)
 	if touched {
@@ -120,7 +121,7 @@ func (r *Request) rewrite(rewriter *rewrite.Rewriter, ctx *rewrite.Context) {
 	defer s.slot.release()
 	out, changed, err := rewriter.Request(s.requests.room(len(frame)), frame, ctx)
 	if err != nil && r.forwards() {
-		out, changed = r.refuseEdited(err)
+		out, changed = r.refuseEdited(err, ctx.Refusal())
 	}
 	if changed && r.forwards() { // a record function may have decided otherwise
 		r.decide(replaced, s.requests.keep(out), nil)
@@ -130,17 +131,14 @@ func (r *Request) rewrite(rewriter *rewrite.Rewriter, ctx *rewrite.Context) {
 }
 
 // refuseEdited handles an error of a Rewriter. It returns the rest of the request, if there is one.
-func (r *Request) refuseEdited(err error) (rest []byte, ok bool) {
-	var (
-		some  *partial.PartitionsError
-		whole fastcodec.CodeError
-	)
+func (r *Request) refuseEdited(err error, code fastcodec.ErrorCode) (rest []byte, ok bool) {
+	var some *partial.PartitionsError
 	switch {
 	case errors.As(err, &some):
 		_, ok = r.split(some.Refused)
 		return some.Rest, ok
-	case errors.As(err, &whole):
-		if r.Refuse(whole.Code, err.Error()); r.verdict != closes {
+	case code != 0:
+		if r.Refuse(code, err.Error()); r.verdict != closes {
 			return nil, false
 		}
 	}
@@ -149,7 +147,21 @@ func (r *Request) refuseEdited(err error) (rest []byte, ok bool) {
 }
 
 // editResponse returns what the edits make of a response, or nil if it stays as it is.
-func (s *Session) editResponse(e *entry, frame []byte) (out []byte, err error) {
+func (s *Session) editResponse(e *entry, frame []byte) ([]byte, error) {
+	out, err := s.rewriteResponse(e, frame)
+	if e.key() != fastcodec.ConsumerGroupDescribe || !errors.Is(err, rewrite.ErrRefused) {
+		return out, err
+	}
+	if frame, err = withoutPatterns(e, frame); err != nil {
+		return nil, err
+	}
+	if out, err = s.rewriteResponse(e, frame); out == nil {
+		out = frame
+	}
+	return out, err
+}
+
+func (s *Session) rewriteResponse(e *entry, frame []byte) (out []byte, err error) {
 	p, f, c := s.proxy, &s.responses, s.edits()
 	e.context.Key, e.context.Version = e.key(), e.version()
 	if touched, err := c.rewriter.Touches(e.key(), e.version(), true); !touched && !slices.Contains(p.responds, e.key()) {
@@ -165,16 +177,7 @@ func (s *Session) editResponse(e *entry, frame []byte) (out []byte, err error) {
 	if f.keep(out); changed {
 		return out, nil
 	}
-	if err == nil || e.key() != fastcodec.ConsumerGroupDescribe || !errors.Is(err, fastcodec.CodeInvalidRegularExpression.Err()) {
-		return nil, err
-	}
-	if frame, err = withoutPatterns(e, frame); err != nil {
-		return nil, err
-	}
-	if out, err = s.editResponse(e, frame); out == nil {
-		out = frame
-	}
-	return out, err
+	return nil, err
 }
 
 // withoutPatterns returns the description of a group without the regular expressions of its members,

@@ -69,24 +69,31 @@ func (s *Session) noteFetchSession(body []byte) {
 }
 
 // checkShareSession follows the substitutes in a share session, which clients can't do without.
-// Once the topic of one is known, the client has to begin a new session.
+// Once the topic of one is known, the client has to begin a new session. So it has if a topic in the
+// session has become hidden: the broker would go on acquiring records that nobody gets.
 func (r *Request) checkShareSession() {
 	s, ids := r.session, &r.session.ids
-	if len(ids.hide)+len(ids.shared) == 0 {
+	if len(ids.hide)+len(ids.shared) == 0 && !ids.sharesHidden {
 		return
 	}
 	var req sharefetch.Request
 	if r.Parse(&req) != nil {
 		return
 	}
-	if req.ShareSessionEpoch() <= 0 || ids.shared == nil {
-		ids.shared = make(idSet)
+	if req.ShareSessionEpoch() <= 0 {
+		ids.shared, ids.sharesHidden = nil, false
 	}
+	stale := ids.sharesHidden
 	for id := range ids.shared {
-		if name, _ := s.topicText(id); name != nil {
-			r.refuseAll(fastcodec.CodeShareSessionNotFound, "")
-			return
-		}
+		name, _ := s.topicText(id)
+		stale = stale || name != nil
+	}
+	if stale {
+		r.refuseAll(fastcodec.CodeShareSessionNotFound, "")
+		return
+	}
+	if ids.shared == nil {
+		ids.shared = make(idSet) // keeps the substitutes, see checkTopics
 	}
 	for t := range req.ForgottenTopicsData().All() {
 		delete(ids.shared, t.TopicID())
@@ -95,5 +102,12 @@ func (r *Request) checkShareSession() {
 		if ids.hide[t.TopicID()] {
 			ids.shared[t.TopicID()] = true
 		}
+	}
+}
+
+// noteHidden notes that a known topic is left out of a response.
+func (s *Session) noteHidden(key fastcodec.APIKey) {
+	if key == fastcodec.ShareFetch {
+		s.ids.sharesHidden = true
 	}
 }

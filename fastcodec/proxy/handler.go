@@ -166,6 +166,8 @@ func (r *Request) Close(err error) {
 // pass. Once resume is called, by any goroutine, the Handler's function is called again
 // with the request. Hold is for long waits: for short ones the function can just block.
 // If the client leaves meanwhile, the connection and [Session.Context] end.
+//
+// Of the call that holds, only Value is kept: make refusals and edits in the last one.
 func (r *Request) Hold() (resume func()) {
 	r.decide(held, nil, nil)
 	return r.session.requests.hold(r.session)
@@ -296,6 +298,14 @@ func (r *Response) check() {
 	}
 }
 
+// current returns the frame that would be forwarded.
+func (r *Response) current() []byte {
+	if r.frame != nil {
+		return r.frame
+	}
+	return r.received
+}
+
 // undecide takes back an earlier Replace, Close or Hold.
 func (r *Response) undecide() {
 	r.check()
@@ -352,5 +362,4 @@ var (
 
 	errAcks            = errors.New("Replace made a Produce request with acks 0 one with others, or the reverse")
 	errUnauthenticated = errors.New("request before the client has authenticated")
-	errMechanism       = errors.New("SaslHandshake v0 with a mechanism whose tokens can't be told from requests")
 )

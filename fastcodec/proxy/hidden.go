@@ -80,6 +80,9 @@ func (s *Session) filterTopics(e *entry, frame []byte) ([]byte, error) {
 			return false
 		}
 		name, known := s.topicText(n.ID)
+		if name == nil && known {
+			s.noteHidden(e.key())
+		}
 		return name == nil && (known || s.hidesUnknown(e.key(), n.ID, n.ID))
 	})
 }

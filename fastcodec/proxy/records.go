@@ -22,9 +22,11 @@ func (p *Proxy) editsRecords(key fastcodec.APIKey) bool {
 // EditRecords edits the records of a Produce request, as Edits.Records does, and with its Budget.
 // Afterwards Parse sees the result. It does nothing for other APIs, nor after Answer, Refuse, Close
 // or Hold. choose may call one of those, for example to wait for a key; the edits are then dropped.
+//
+// Call it after Replace, or parse again: a message from before has the unedited and refused records.
 func (r *Request) EditRecords(choose rewrite.RecordsFunc) {
 	if r.check(); r.forwards() && r.Key() == fastcodec.Produce {
-		if r.rewrite(r.session.recordsRewriter(choose), nil); r.forwards() {
+		if r.rewrite(r.session.recordsRewriter(choose), new(rewrite.Context)); r.forwards() {
 			r.current()
 		}
 	}
@@ -33,16 +35,11 @@ func (r *Request) EditRecords(choose rewrite.RecordsFunc) {
 // EditRecords is like [Request.EditRecords], for the responses to Fetch and ShareFetch. Clients can
 // read records with either.
 func (r *Response) EditRecords(choose rewrite.RecordsFunc) {
-	if r.session == nil {
-		panic("proxy: Response used after its Handler returned")
-	}
+	r.check()
 	if r.held || r.err != nil || !fetches(r.key) {
 		return
 	}
-	s, frame := r.session, r.received
-	if r.frame != nil {
-		frame = r.frame
-	}
+	s, frame := r.session, r.current()
 	s.proxy.editsFetched.Store(true)
 	defer s.slot.release()
 	out, changed, err := s.recordsRewriter(choose).Response(r.flow.room(len(frame)), frame, &rewrite.Context{Key: r.key, Version: r.version})

@@ -24,6 +24,9 @@ func (s *Session) serve(b *batch, e entry, rule rule, payload []byte, silent boo
 		return refuse(err)
 	}
 	if !f.resumes { // what the Handlers have seen of a request holds until it is sent
+		if rule.has(authenticates) && s.inflight.len() > 0 && s.proxy.handler.handlesRequest(e.key()) {
+			return wait, 0, nil // a Handler's answer would change the principal of earlier responses
+		}
 		e.rule = rule
 		ask, err := s.prepare(&e, body)
 		if err != nil {
@@ -53,6 +56,9 @@ func (s *Session) serve(b *batch, e entry, rule rule, payload []byte, silent boo
 	case answered:
 		if r.err != nil {
 			return refuse(r.err)
+		}
+		if r.asked != nil {
+			body = r.asked[size-len(body):]
 		}
 		if !silent {
 			if err := s.noteAnswer(&e, body, r.frame); err != nil {

@@ -16,9 +16,10 @@ import (
 
 // newStandalone returns a Proxy that has no broker. Clients can use the APIs for which the
 // Handler has a function. In a chain, AnyAPI counts only at the end: before that, it is a policy.
+// So is Authorize.
 func newStandalone(o Options) (*Proxy, error) {
 	handler := o.Handler.links()
-	if !slices.ContainsFunc(handler, func(l link) bool { return len(l.requests) > 0 }) {
+	if !slices.ContainsFunc(handler, func(l link) bool { return len(l.requests) > 0 && !l.hides }) {
 		return nil, errors.New("proxy: a Server needs Bootstrap, or a Handler that answers requests")
 	}
 	var p *Proxy
@@ -28,9 +29,10 @@ func newStandalone(o Options) (*Proxy, error) {
 		handler = append(first.links(), handler...)
 	}
 	versions := o.Edits.Versions
+	serving := slices.DeleteFunc(slices.Clone(handler), func(l link) bool { return l.hides })
 	o.Handler, o.alone = &Handler{before: handler}, true
 	o.Edits = rewrite.Edits{Versions: rewrite.Versions{Range: func(key fastcodec.APIKey) (lowest, highest int16, ok bool) {
-		if !handler[len(handler)-1:].handlesRequest(key) && !handler.names(key) || slices.Contains(versions.Hide, key) {
+		if !serving[len(serving)-1:].handlesRequest(key) && !serving.names(key) || slices.Contains(versions.Hide, key) {
 			return 0, 0, false
 		}
 		lowest, highest, ok = clientVersions(key)

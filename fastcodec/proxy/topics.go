@@ -16,7 +16,7 @@ import (
 
 type idSet map[fastcodec.UUID]bool
 
-// sessionIDs is what a Session keeps of topic ids. Usually all maps are nil.
+// sessionIDs is what a Session keeps of topics and their ids. Usually all maps are nil.
 type sessionIDs struct {
 	hide        idSet                             // in the current request: hidden or unknown ones
 	substitutes map[fastcodec.UUID]fastcodec.UUID // ids as they were, by those sent in their place
@@ -26,6 +26,9 @@ type sessionIDs struct {
 	buffer      []byte                            // for topicText
 
 	fetchSession int32 // that began on this connection
+	sharesHidden bool  // the share session has a topic that the client may no longer see
+
+	members memberFilter
 }
 
 func (set *idSet) add(id fastcodec.UUID) {

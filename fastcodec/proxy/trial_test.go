@@ -124,16 +124,7 @@ func (c *trial) try(key fastcodec.APIKey, version int16, req fastcodec.Appender)
 	p := parcel{c.t, key, version, false, encoded(c.t, req, version)}
 	c.seen, c.toClient = nil, nil
 	for c.fromClient(p.frame(1)); len(c.toBroker) > 0; {
-		h, body, err := fastcodec.ParseRequest(c.toBroker[fastcodec.SizePrefix:])
-		p.check(err)
-		q := parcel{c.t, h.Key(), h.Version(), false, body}
-		if h.CorrelationID() == 0 {
-			body = c.lookup(q)
-		} else {
-			c.seen, body = append(c.seen, q), c.broker(q)
-		}
-		c.toBroker = nil
-		c.fromBroker(parcel{c.t, q.key, q.version, true, body}.frame(h.CorrelationID()))
+		c.answerNext()
 	}
 	if p.response, p.body = true, nil; len(c.toClient) > 0 {
 		_, body, err := fastcodec.ParseResponse(c.toClient[fastcodec.SizePrefix:], key, version)
@@ -141,6 +132,27 @@ func (c *trial) try(key fastcodec.APIKey, version int16, req fastcodec.Appender)
 		p.body = body
 	}
 	return p
+}
+
+// answerNext lets the broker answer the oldest request that it has.
+func (c *trial) answerNext() {
+	h, body, err := fastcodec.ParseRequest(takeFrame(&c.toBroker))
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	q := parcel{c.t, h.Key(), h.Version(), false, body}
+	if h.CorrelationID() == 0 {
+		body = c.lookup(q)
+	} else {
+		c.seen, body = append(c.seen, q), c.broker(q)
+	}
+	c.fromBroker(parcel{c.t, q.key, q.version, true, body}.frame(h.CorrelationID()))
+}
+
+// takeFrame removes the first frame from b and returns its payload, or nil if there is none.
+func takeFrame(b *[]byte) (payload []byte) {
+	payload, *b, _, _ = fastcodec.Split(*b)
+	return payload
 }
 
 // ask is like try, for a request that must not end the connection.

@@ -20,7 +20,13 @@ type Context struct {
 
 	field int32 // the field of the request that the response depends on
 	known bool
+
+	refusal fastcodec.ErrorCode
 }
+
+// Refusal returns the error code to answer a request with, after [Rewriter.Request] has returned
+// [ErrRefused] for it. It is 0 if no code fits, and after any other result.
+func (c *Context) Refusal() fastcodec.ErrorCode { return c.refusal }
 
 // Protocol is a group's protocol type. It decides how the metadata and assignments of
 // the group's members are read. Older versions of SyncGroup and of the JoinGroup

@@ -11,8 +11,8 @@ import (
 
 var (
 	// ErrRefused: the frame contains something that can't be edited as asked, or that an
-	// edit function refused. To forward it could reveal a name. If the request can be
-	// answered, the error also wraps a [fastcodec.CodeError] for [layout.AppendRefusal].
+	// edit function refused. To forward it could reveal a name. [Context.Refusal] has
+	// the code to answer a request with.
 	ErrRefused = errors.New("can't be rewritten")
 	// ErrResult: an edit function returned a port that doesn't exist.
 	ErrResult = errors.New("edit function returned an illegal value")
@@ -20,11 +20,10 @@ var (
 	ErrContext = errors.New("response without its request")
 )
 
-// refusal is ErrRefused with the code to answer the request with.
+// refusal is ErrRefused with the code to answer the request with. Callers get the two apart.
 type refusal fastcodec.ErrorCode
 
-func (r refusal) Error() string   { return ErrRefused.Error() }
-func (r refusal) Unwrap() []error { return []error{ErrRefused, fastcodec.ErrorCode(r).Err()} }
+func (refusal) Error() string { return ErrRefused.Error() }
 
 // refusals has the error of a refused name, by its kind.
 var refusals = [nameKinds]error{
@@ -53,6 +52,11 @@ type failure struct {
 // fail sets the failure for the field at off, unless there is one.
 func (e *editor) fail(off int, err error, want string) int {
 	if e.failure == nil {
+		if code, ok := err.(refusal); ok {
+			if err = ErrRefused; e.plan.schema.Kind == schema.Request {
+				e.ctx.refusal = fastcodec.ErrorCode(code)
+			}
+		}
 		e.failure = &failure{err: err, off: off, want: want}
 	}
 	return message.Malformed

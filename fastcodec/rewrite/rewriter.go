@@ -200,6 +200,7 @@ func (r *Rewriter) Request(dst, frame []byte, ctx *Context) (out []byte, changed
 	if ctx == nil {
 		ctx = &Context{}
 	}
+	ctx.refusal = 0
 	if len(frame) < requestStart || !whole(frame) {
 		return dst, false, frameError(frame, true)
 	}

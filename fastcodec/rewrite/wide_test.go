@@ -1,7 +1,6 @@
 package rewrite
 
 import (
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -159,10 +158,11 @@ var wideRequests = []wideRequest{
 
 func TestRequestsForMoreThanTheirNamesAreRefusedWithACode(t *testing.T) {
 	r := compiled(t, tenantA, false)
+	var ctx Context
 	for _, c := range wideRequests {
 		_, version, _ := c.key.Versions()
-		got, err := exchange(t, r, c.key, version, false, &Context{}, c.body)
-		if c.code != 0 && (!errors.Is(err, ErrRefused) || !errors.Is(err, c.code.Err())) ||
+		got, err := exchange(t, r, c.key, version, false, &ctx, c.body)
+		if e, ok := err.(*fastcodec.Error); c.code != 0 && (!ok || e.Err != ErrRefused) || ctx.Refusal() != c.code ||
 			c.code == 0 && (err != nil || got != strings.Replace(c.body, `"t"`, `"a.t"`, 1)) {
 			t.Errorf("%v %s: got %s, %v; want %v", c.key, c.body, got, err, c.code)
 		}

@@ -17,8 +17,10 @@ func (m *Message) Locate(body []byte, offsets []int) (elements []Element, outsid
 		return nil, -1, err
 	}
 	l := locator{body: body, offsets: offsets}
-	outside = l.node(m.root, 0, len(body))
-	return l.found, outside, nil
+	if l.node(m.root, 0, len(body)); l.next < len(offsets) { // also in an empty body
+		return l.found, l.next, nil
+	}
+	return l.found, -1, nil
 }
 
 type locator struct {
