@@ -160,7 +160,8 @@ func appendBody(dst []byte, start int, key APIKey, version int16, body Appender,
 	} else if of := body.APIKey(); of != key && of != NoAPI {
 		return dst[:start], wrongBody(key, version, of)
 	} else if named, ok := body.(interface{ MessageName() string }); ok && of != NoAPI {
-		if name := named.MessageName(); response && strings.HasSuffix(name, "Request") || !response && strings.HasSuffix(name, "Response") {
+		// The last letter clears nearly every body without a comparison of strings.
+		if name := named.MessageName(); name != "" && (name[len(name)-1] == 't') == response && (strings.HasSuffix(name, "Request") || strings.HasSuffix(name, "Response")) {
 			return dst[:start], wrongDirection(key, version, name, response)
 		}
 	}
