@@ -222,6 +222,8 @@ func (d *dump) row(r row) error {
 	for d.width = 0; len(text) > 0; {
 		digits := group(text)
 		switch {
+		case apart && digits == 0 && r.marked && showsSwapped(text, p.Data[start:], group(r.rest)/2):
+			return errors.New("the words are little-endian; use xxd without -e")
 		case text[0] == '|' || apart && (digits == 0 || shows(text, p.Data[start:])):
 			return nil // the bytes as text
 		case digits == 0 || digits > 4 && !r.marked || d.width > 256:
@@ -253,6 +255,18 @@ func shows(text, b []byte) bool {
 		return false
 	}
 	return bytes.Equal(visible(text), visible(b))
+}
+
+// showsSwapped reports whether text shows b only if each word of so many bytes is reversed.
+func showsSwapped(text, b []byte, word int) bool {
+	if word < 2 || shows(text, b) {
+		return false
+	}
+	b = bytes.Clone(b)
+	for w := range slices.Chunk(b, word) {
+		slices.Reverse(w)
+	}
+	return shows(text, b)
 }
 
 func countHex(text []byte) int {

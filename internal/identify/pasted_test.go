@@ -157,14 +157,15 @@ func TestFollowedStreamKeepsInterruptedFramesWhole(t *testing.T) {
 func TestDamagedTextIsAnErrorNotFewerBytes(t *testing.T) {
 	digits := each("%02x", "")
 	for text, want := range map[string]string{
-		"[0, 0, 0, 300]":                                            `not "300"`,
-		`"\0\0\0\40", 'a' <repeats 32 times>`:                       "set print repeats",
-		`write(3, "\0\0\0\40"..., 36) write(3, "\0\0\0\40"..., 36)`: "strace -s",
-		`"\u0000\u0000\u0000\ufffd\u0000"`:                          "U+FFFD",
-		digits + "\n" + digits[:30] + "g" + digits[31:]:             "want hex",
-		"sent: " + digits + "\nsent: " + digits + "g":               "want hex",
-		hex.Dump([]byte(sampleFrame)) + digits:                      "line 4 of the dump: want an offset",
-		"log |0000| 00 00 |..|\nlog |0004| 00 12 |..|\n":            "line 2 of the dump: offset 0x4, want 0x2",
+		"[0, 0, 0, 300]":                                                  `not "300"`,
+		`"\0\0\0\40", 'a' <repeats 32 times>`:                             "set print repeats",
+		`write(3, "\0\0\0\40"..., 36) write(3, "\0\0\0\40"..., 36)`:       "strace -s",
+		"00000000: 0c000000 02001200 07000000 656d0200  ..............me": "without -e",
+		`"\u0000\u0000\u0000\ufffd\u0000"`:                                "U+FFFD",
+		digits + "\n" + digits[:30] + "g" + digits[31:]:                   "want hex",
+		"sent: " + digits + "\nsent: " + digits + "g":                     "want hex",
+		hex.Dump([]byte(sampleFrame)) + digits:                            "line 4 of the dump: want an offset",
+		"log |0000| 00 00 |..|\nlog |0004| 00 12 |..|\n":                  "line 2 of the dump: offset 0x4, want 0x2",
 	} {
 		if got, err := Decode([]byte(text)); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %x, %v, want %s", text, got, err, want)
