@@ -156,6 +156,8 @@ func (x example) value(f *schema.Field, given any) any {
 	return x.invent(f)
 }
 
+const inventedHost, inventedPort, inventedProducer = "kafka-1.example.com", 9092, 4001
+
 // invented has natural values for fields without a mark, by the end of their name in either case.
 var invented = []struct {
 	name  string
@@ -165,6 +167,9 @@ var invented = []struct {
 	{"CorrelationId", 7},
 	{"ClientId", "my-app"},
 	{"ClientHost", "/10.0.0.17"},
+	{"Host", inventedHost},
+	{"Port", inventedPort},
+	{"ProducerId", inventedProducer},
 	{"Epoch", 5},
 	{"Offset", 1200},
 	{"Timestamp", int64(recordTime)},
@@ -185,9 +190,9 @@ func (x example) invent(f *schema.Field) any {
 	}
 	switch f.Endpoint {
 	case schema.EndpointHost:
-		return "kafka-1.example.com"
+		return inventedHost
 	case schema.EndpointPort:
-		return 9092
+		return inventedPort
 	}
 	isText := f.Type == schema.String
 	for _, e := range f.Entities {
@@ -200,7 +205,7 @@ func (x example) invent(f *schema.Field) any {
 		case e.Kind == "transaction":
 			return "billing-1"
 		case e.Kind == "producer":
-			return 4001
+			return inventedProducer
 		}
 	}
 	for _, i := range invented {
