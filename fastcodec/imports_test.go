@@ -26,6 +26,9 @@ func TestImports(t *testing.T) {
 			if filepath.Dir(name) == filepath.Join("api", "all") {
 				continue // it links everything, control records included
 			}
+			if filepath.Dir(name) == filepath.Join("internal", "partial") {
+				continue // it lies above layout, so the messages must not import it
+			}
 			dir := filepath.Join("fastcodec", filepath.Dir(name))
 			allowed[module+filepath.ToSlash(dir)] = true
 			checked[name] = true
