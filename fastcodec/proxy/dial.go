@@ -69,10 +69,13 @@ func (s *Server) dial(ctx context.Context, address string) (net.Conn, error) {
 		return nil, err
 	}
 	conn, err := s.dialRoute(ctx, r)
-	if err != nil && advertised && ctx.Err() == nil {
+	// A failed handshake may have met the Server. An address that nobody answers at has not.
+	op, _ := errors.AsType[*net.OpError](err)
+	down := op != nil && op.Op == "dial" || errors.Is(err, context.DeadlineExceeded)
+	if err != nil && !down && advertised && ctx.Err() == nil {
 		s.logLoop(r, err)
 	}
-	if err == nil && s.accepts(conn) {
+	if err == nil && s.accepts(conn, r) {
 		conn.Close()
 		return nil, s.foundLoop(r)
 	}

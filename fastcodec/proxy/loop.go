@@ -67,6 +67,14 @@ func (s *Server) probe(r *route) {
 	}
 }
 
+// probeReturns sends a probe, and reports whether it has reached this Server.
+func (s *Server) probeReturns(r *route) bool {
+	s.probe(r)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return time.Since(r.loop.found) < refuseLoopFor
+}
+
 // refuseProbe returns an error if the first bytes of a client are a probe of this Server.
 func (s *Server) refuseProbe(first []byte) error {
 	_, _, _, id, _ := fastcodec.PeekRequest(first[fastcodec.SizePrefix:])
@@ -114,8 +122,9 @@ func (s *Server) advertises(address string) bool {
 	return false
 }
 
-// accepts reports whether an outgoing connection ends at one of the Server's listeners.
-func (s *Server) accepts(conn net.Conn) bool {
+// accepts reports whether an outgoing connection ends at one of the Server's listeners. For a
+// wildcard address that takes a probe: on some systems a broker can share its port.
+func (s *Server) accepts(conn net.Conn, r *route) bool {
 	from, _ := conn.LocalAddr().(*net.TCPAddr)
 	to, _ := conn.RemoteAddr().(*net.TCPAddr)
 	if from == nil || to == nil || !to.IP.IsLoopback() && !to.IP.Equal(from.IP) {
@@ -123,7 +132,7 @@ func (s *Server) accepts(conn net.Conn) bool {
 	}
 	endsAt := func(l net.Listener) bool {
 		at, ok := l.Addr().(*net.TCPAddr)
-		return ok && at.Port == to.Port && (at.IP.IsUnspecified() || at.IP.Equal(to.IP))
+		return ok && at.Port == to.Port && (at.IP.IsUnspecified() && s.probeReturns(r) || at.IP.Equal(to.IP))
 	}
 	for _, l := range s.listeners.get() {
 		if l.Listener != nil && endsAt(l) {
