@@ -124,6 +124,11 @@ func (c *claim) adopt(b []byte) {
 }
 
 func (c *claim) add(b []byte) {
+	if c.writtenOff {
+		c.memory.pool.count(-cap(b))
+		c.shrink(0)
+		return
+	}
 	c.buffers = append(c.buffers, b)
 	if taken := c.taken(); taken > c.size {
 		c.resize(taken)
@@ -173,12 +178,13 @@ func (c *claim) keepOnly(a, b []byte) {
 
 // writeOff returns the reservation of a connection that has ended while a user's function
 // blocks. The function may still read the buffers, so they are never reused.
+// Neither are those that it takes later.
 func (c *claim) writeOff() {
 	c.memory.mu.Lock()
 	defer c.memory.mu.Unlock()
 	c.memory.pool.count(-c.taken())
 	c.memory.readBuffers.Add(-c.reads.Swap(0))
-	c.buffers = nil
+	c.buffers, c.writtenOff = nil, true
 	c.shrink(0)
 }
 

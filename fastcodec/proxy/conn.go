@@ -88,7 +88,7 @@ func (p *Proxy) newConn(ctx context.Context, client net.Conn) *conn {
 	c.ended = c.session.ctx.Done()
 	evict := func(err error) { go c.end(err) } // closing TLS can take seconds
 	for _, r := range []*reader{&c.in, &c.out} {
-		r.claim = claim{memory: &p.memory, end: evict, ended: c.ended}
+		r.claim = claim{memory: &p.memory, end: evict, ended: c.ended, request: r == &c.in}
 	}
 	c.in.init(client, &c.session.requests)
 	return c
@@ -269,9 +269,13 @@ type halfCloser interface{ CloseWrite() error }
 // call passes bytes to the session. waiting reports whether the client's goroutine was
 // waiting and should try again. last reports whether no more requests will be read and
 // all are answered.
-func (c *conn) call(from func([]byte) step, in []byte) (st step, waiting, last bool) {
+func (c *conn) call(from func([]byte) step, in *reader) (st step, waiting, last bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	var input []byte
+	if in != nil {
+		input, c.session.slot.claim = in.bytes(), &in.claim
+	}
 	returned := false
 	defer func() {
 		if c.watchdog.calls.Add(1); !returned { // runtime.Goexit, as in t.Fatal
@@ -281,7 +285,7 @@ func (c *conn) call(from func([]byte) step, in []byte) (st step, waiting, last b
 	}()
 	c.watchdog.calls.Add(1)
 	c.watch()
-	st, returned = from(in), true
+	st, returned = from(input), true
 	if st.taken > 0 && !c.watchdog.moved.Load() {
 		c.watchdog.moved.Store(true)
 	}
@@ -292,7 +296,7 @@ func (c *conn) call(from func([]byte) step, in []byte) (st step, waiting, last b
 // requests forwards from the client to the broker.
 func (c *conn) requests() {
 	for {
-		step, _, _ := c.call(c.session.fromClient, c.in.bytes())
+		step, _, _ := c.call(c.session.fromClient, &c.in)
 		if !c.write(c.broker, &c.in, step) {
 			return
 		}
@@ -329,9 +333,9 @@ func (c *conn) requests() {
 			return
 		}
 		switch err := c.receive(&c.in, c.broker, step.need); {
-		case err == nil:
 		case c.finished.Load():
 			return
+		case err == nil:
 		case c.session.draining.Load() && errors.Is(err, os.ErrDeadlineExceeded):
 			c.setReadDeadline(time.Time{}) // the rest of a request that has begun
 		case err == io.EOF:
@@ -422,6 +426,8 @@ func (c *conn) finish(err error) {
 	c.ending.Unlock()
 	if half, ok := c.client.(halfCloser); ok && !c.hasEnded() {
 		half.CloseWrite()
+		// From here on the client's stream has gaps, so a splice in progress must stop.
+		c.broker.SetWriteDeadline(time.Unix(1, 0))
 		c.client.SetReadDeadline(time.Now().Add(lingerMost))
 		io.Copy(io.Discard, struct{ io.Reader }{c.client})
 	}
@@ -453,7 +459,9 @@ func (c *conn) responses() {
 			continue
 		}
 		if err := c.receive(&c.out, c.client, step.need); err != nil {
-			c.finish(c.brokerEnded(err))
+			if !c.hasEnded() { // else a blocked function may have the session for ever
+				c.finish(c.brokerEnded(err))
+			}
 			return
 		}
 	}
@@ -490,11 +498,7 @@ func (c *conn) writeAnswers() bool {
 func (c *conn) respond(from func([]byte) step, in *reader) (st step, last, ok bool) {
 	c.toClient.Lock()
 	defer c.toClient.Unlock()
-	var input []byte
-	if in != nil {
-		input = in.bytes()
-	}
-	st, waiting, last := c.call(from, input)
+	st, waiting, last := c.call(from, in)
 	if ok = c.write(c.client, in, st); waiting {
 		signal(c.woken)
 	}
@@ -531,9 +535,9 @@ func (c *conn) write(to net.Conn, in *reader, step step) bool {
 
 // writeFailed ends the connection with the error of a write.
 func (c *conn) writeFailed(to net.Conn, err error) {
-	if to == c.broker {
-		c.end(fmt.Errorf("broker: %w", err))
-	} else {
+	if to != c.broker {
 		c.end(&clientError{err})
+	} else if !c.finished.Load() { // else finish ends it
+		c.end(fmt.Errorf("broker: %w", err))
 	}
 }

@@ -31,31 +31,35 @@ type memory struct {
 	express int    // the part of used that is in the express lane
 	sole    *claim // was admitted without fitting, because nothing else could be waited for
 	claims  map[*claim]struct{}
-	waiters []*claim // oldest first
+	waiters []*claim  // oldest first
+	cutOff  time.Time // when an unfinished request was last evicted
 	pool    framePool
 	counts  MemoryStats // only the counters
 }
 
 // claim is the memory of one direction of a connection.
 type claim struct {
-	memory *memory
-	end    func(error) // ends the connection
-	ended  <-chan struct{}
+	memory  *memory
+	end     func(error) // ends the connection
+	ended   <-chan struct{}
+	request bool // the direction
 
 	// Guarded by memory.mu.
-	size     int       // bytes reserved
-	express  int       // the part of size that is in the express lane
-	buffers  [][]byte  // taken within size
-	wants    int       // bytes that it waits for
-	began    time.Time // of the wait, and then of the reservation
-	evicted  bool
-	admitted chan struct{}
-	timer    *time.Timer
+	size       int       // bytes reserved
+	express    int       // the part of size that is in the express lane
+	buffers    [][]byte  // taken within size
+	wants      int       // bytes that it waits for
+	began      time.Time // of the wait, and then of the reservation
+	evicted    bool
+	writtenOff bool
+	admitted   chan struct{}
+	timer      *time.Timer
 
-	reads atomic.Int32 // its part of memory.readBuffers, 0 or 1
-	left  atomic.Bool  // the client has closed its side: it isn't worth waiting for it
-	moved atomic.Int64 // bytes since the last progress
-	since atomic.Int64 // the time of the last progress, from programBegan
+	arriving atomic.Bool  // a part of the frame is missing
+	reads    atomic.Int32 // its part of memory.readBuffers, 0 or 1
+	left     atomic.Bool  // the client has closed its side: it isn't worth waiting for it
+	moved    atomic.Int64 // bytes since the last progress
+	since    atomic.Int64 // the time of the last progress, from programBegan
 }
 
 // MemoryStats describes the memory for large frames, which [Limits].Held bounds.
@@ -183,11 +187,16 @@ func (m *memory) urgent(c *claim, now time.Time) bool {
 	return c.wants <= m.lane() && now.Sub(c.began) >= m.idle/2
 }
 
-// next returns the waiter to serve next: the smallest urgent one, the oldest, or nil.
+// next returns the waiter to serve next: the smallest urgent one, the oldest, or nil. A response
+// that an unfinished request has kept waiting passes other requests, whose sizes may be false too.
 func (m *memory) next() (next *claim) {
 	now := time.Now()
 	for _, c := range m.waiters {
-		if c.wants > 0 && (next == nil || c.wants < next.wants && m.urgent(c, now)) {
+		switch {
+		case c.wants == 0:
+		case next == nil, c.wants < next.wants && m.urgent(c, now):
+			next = c
+		case next.request && !c.request && c.began.Before(m.cutOff) && !m.urgent(next, now):
 			next = c
 		}
 	}
@@ -254,6 +263,7 @@ func (c *claim) resize(size int) {
 // victims marks and returns the claims whose connections have to end for the waiters:
 // all without progress for the idle time. An urgent waiter also takes what it needs from
 // those that have paused for a tenth of that time, or have had their memory for all of it.
+// A larger response takes it only from those among them that are unfinished requests.
 func (m *memory) victims() (victims []*claim) {
 	if len(m.waiters) == 0 {
 		return nil
@@ -280,11 +290,31 @@ func (m *memory) victims() (victims []*claim) {
 			used += w.wants
 		}
 	}
+	if i := slices.IndexFunc(m.waiters, func(w *claim) bool { return !w.request }); i >= 0 && now.Sub(m.waiters[i].began) >= m.idle/2 {
+		for _, c := range slow {
+			if wants := m.waiters[i].wants; wants > m.lane() && c.unfinished() && c.size > c.express && !m.fits(wants, used) {
+				victims, used = append(victims, c), used-c.size
+			}
+		}
+	}
 	for _, c := range victims {
-		c.evicted = true
+		if c.evicted = true; c.unfinished() {
+			m.cutOff = now
+		}
 	}
 	m.counts.Evicted += uint64(len(victims))
 	return victims
+}
+
+// unfinished reports whether the claim waits for its client to send the rest of a frame.
+func (c *claim) unfinished() bool { return c.request && c.arriving.Load() }
+
+// renew restarts the clocks of a claim that the proxy itself keeps waiting.
+func (c *claim) renew() {
+	c.memory.mu.Lock()
+	defer c.memory.mu.Unlock()
+	c.began = time.Now()
+	c.since.Store(int64(c.began.Sub(programBegan)))
 }
 
 // minProgress is how many bytes have to move before that counts as progress.

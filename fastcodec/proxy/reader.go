@@ -97,6 +97,7 @@ func (r *reader) fill(need int) error {
 		r.to += r.n
 		if r.peek = false; r.claimed {
 			r.claim.progress(r.n)
+			r.claim.arriving.Store(r.to-r.from < r.size)
 		}
 	}
 	return nil
@@ -144,6 +145,7 @@ func (r *reader) hold(n int) bool {
 	}
 	r.replace(r.claim.buffer(n)[:n])
 	r.claimed = true
+	r.claim.arriving.Store(true)
 	return true
 }
 

@@ -33,6 +33,7 @@ const (
 // slot is a session's place in the slots.
 type slot struct {
 	session *Session
+	claim   *claim // of the current frame; nil without a connection
 
 	// Guarded by slots.mu.
 	topic    string
@@ -112,8 +113,19 @@ func (x *slot) take(topic string) bool {
 		if len(all.waiters) > 0 && all.waiters[0] == x { // one looks for all
 			all.admit()
 		}
+		if x.claim != nil && !all.blocked(topic) {
+			x.claim.renew()
+		}
 	}
 	return !x.since.IsZero()
+}
+
+// blocked reports whether an edit of a topic lingers in the user's function. Frames behind
+// it wait for that function rather than for a processor.
+func (all *slots) blocked(topic string) bool {
+	return slices.ContainsFunc(all.holders, func(x *slot) bool {
+		return x.topic == topic && x.calling.Load() && time.Since(x.since) >= sameTopicLease
+	})
 }
 
 // release returns the slot, if one was taken.

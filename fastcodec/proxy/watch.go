@@ -20,6 +20,7 @@ type watchdog struct {
 
 	// Only look uses these.
 	seen     uint32        // calls at the last look
+	since    int64         // the last known progress of the requests
 	deserted time.Duration // how long nothing has moved since the client left
 }
 
@@ -66,6 +67,8 @@ func (c *conn) look() {
 		grace := c.proxy.limits.Idle
 		if !s.unacknowledged.Load() { // such producers leave without waiting
 			grace = min(grace, leftGrace)
+		} else if since := c.in.claim.since.Load(); since != w.since { // a request that waits for a processor isn't stuck
+			w.since, w.deserted = since, 0
 		}
 		if w.deserted += watchEvery; w.deserted >= grace {
 			c.end(errLeft)

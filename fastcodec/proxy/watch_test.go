@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"net"
 	"runtime"
 	"strings"
 	"testing"
@@ -114,4 +115,50 @@ func TestFramesBeforeAPanicAreDelivered(t *testing.T) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
+}
+
+func TestFunctionThatBlocksAgainAfterItWasAbandonedReservesNothing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := newProxy(t, Options{Limits: Limits{Held: 4 << 20}, Handler: handle(fastcodec.ListGroups, func(r *Request) {
+			if len(r.Body()) > 1<<20 {
+				time.Sleep(time.Minute)
+				r.Replace(new(fastcodec.Raw(r.Body())))
+				<-t.Context().Done()
+			}
+		})})
+		established(t, p).client.Write(request(fastcodec.ListGroups, 0, 1, "me", make([]byte, 3<<19)...))
+		e, sent := openEnds(t, p, inMemory), request(fastcodec.ListGroups, 0, 1, "me", make([]byte, 1<<20)...)
+		carry(t, e.client, e.broker, sent, sent)
+		if time.Sleep(time.Minute); !unreserved(p) {
+			t.Errorf("%+v", p.Memory())
+		}
+	})
+}
+
+// halfClosing is a connection in memory that lingers like a socket.
+type halfClosing struct{ net.Conn }
+
+func (halfClosing) CloseWrite() error { return nil }
+
+func TestNothingIsForwardedWhileAFailedConnectionDiscardsInput(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := new(Handler)
+		h.HandleResponse(AnyAPI, func(*Response) { panic("bug") })
+		e := openEnds(t, newProxy(t, Options{Handler: h}), func(*testing.T) (net.Conn, net.Conn) {
+			outer, inner := net.Pipe()
+			return outer, halfClosing{inner}
+		})
+		beat := request(fastcodec.Heartbeat, 0, 1, "me")
+		carry(t, e.client, e.broker, beat, beat)
+		e.broker.Write(response(1, beaten...))
+		synctest.Wait()
+		go func() {
+			for range 10 {
+				e.client.Write(beat)
+			}
+		}()
+		if got, _ := io.ReadAll(e.broker); len(got) > 0 {
+			t.Errorf("the broker got %d of 10 requests", len(got)/len(beat))
+		}
+	})
 }
