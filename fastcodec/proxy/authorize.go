@@ -141,7 +141,7 @@ func (a *authorizer) openCursor(r *Request) {
 	case data.Cursor == nil:
 		return
 	case partial.IsSealed(data.Cursor.Topic):
-		data.Cursor.Topic = a.cursors.Open(data.Cursor.Topic)
+		data.Cursor.Topic = a.cursors.Open(nil, data.Cursor.Topic)
 	case r.denied[nameKey{entity: layout.EntityTopic, text: string(data.Cursor.Topic)}] != 0:
 		data.Cursor = nil
 	}
@@ -159,7 +159,7 @@ func (a *authorizer) sealCursor(r *Response, hides func(layout.Name) bool) {
 	data.Topics = slices.DeleteFunc(data.Topics, func(t describetopicpartitions.ResponseTopicData) bool {
 		return hides(layout.Name{Entity: layout.EntityTopic, Text: t.Topic, ID: t.TopicID})
 	})
-	data.NextCursor.Topic = a.cursors.Seal(data.NextCursor.Topic)
+	data.NextCursor.Topic = a.cursors.Seal(nil, data.NextCursor.Topic)
 	r.Replace(&data)
 }
 

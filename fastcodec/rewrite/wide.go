@@ -70,7 +70,7 @@ func (e *editor) cursor(b []byte, o *message.Op, off int) int {
 	}
 	r, name := o.Edit.(*edit).rules[0], b[start:end]
 	if !r.response && partial.IsSealed(name) {
-		e.splice(o, off, start, end, e.rewriter.cursors.Open(name))
+		e.splice(o, off, start, end, e.rewriter.cursors.Open(e.scratch(off, 3*len(name)), name))
 		return end
 	}
 	if !r.named {
@@ -80,6 +80,6 @@ func (e *editor) cursor(b []byte, o *message.Op, off int) int {
 	if next := e.replace(o, &r, off, start, end); next != hidden {
 		return next
 	}
-	e.splice(o, off, start, end, e.rewriter.cursors.Seal(name))
+	e.splice(o, off, start, end, e.rewriter.cursors.Seal(e.scratch(off, 3*len(name)), name))
 	return end
 }

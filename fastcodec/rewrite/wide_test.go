@@ -8,9 +8,12 @@ import (
 	"testing"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/api/describetopicpartitions"
+	"github.com/kafkawire/kafkawire/fastcodec/internal/life"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/partial"
 	"github.com/kafkawire/kafkawire/fastcodec/layout"
 	"github.com/kafkawire/kafkawire/internal/schema"
+	"github.com/kafkawire/kafkawire/internal/testenv"
 )
 
 var tenantA = Edits{Topics: Prefix("a."), Groups: Prefix("a."), Transactions: Prefix("a.")}
@@ -206,5 +209,24 @@ func TestCursorAtAHiddenTopicContinuesTheListWithoutShowingIt(t *testing.T) {
 		if got := cursorOf(compiled(t, edits, false), false, shown); got != "" {
 			t.Errorf("another Rewriter makes %q of it", got)
 		}
+	}
+}
+
+func TestHiddenCursorAllocatesNothing(t *testing.T) {
+	if testenv.Race || life.Debug {
+		t.Skip("the race detector and kafkawiredebug allocate themselves")
+	}
+	data := describetopicpartitions.NewResponseData()
+	data.NextCursor = &describetopicpartitions.ResponseNextCursorData{Topic: []byte(strings.Repeat("b", 249))}
+	frame, err := fastcodec.AppendResponse(nil, &fastcodec.ResponseHeaderData{Key: fastcodec.DescribeTopicPartitions}, &data)
+	if err != nil {
+		t.Fatal(err)
+	}
+	r, ctx := compiled(t, tenantA, false), &Context{Key: fastcodec.DescribeTopicPartitions}
+	var out []byte
+	var changed bool
+	allocs := testing.AllocsPerRun(10, func() { out, changed, err = r.Response(out[:0], frame, ctx) })
+	if allocs != 0 || !changed || err != nil {
+		t.Errorf("%v allocations, changed %t, error %v", allocs, changed, err)
 	}
 }

@@ -23,17 +23,19 @@ const sealedMark = "~sealed~"
 // IsSealed reports whether name has the form of a result of Seal.
 func IsSealed(name []byte) bool { return bytes.HasPrefix(name, []byte(sealedMark)) }
 
-// Seal returns a text that only Open can turn into name.
-func (c *Cursors) Seal(name []byte) []byte {
-	return base64.RawURLEncoding.AppendEncode([]byte(sealedMark), c.cipher().Seal(nil, nil, name, nil))
+// Seal returns a text that only Open can turn into name. It allocates nothing if scratch has room
+// for three times the name and 100 bytes.
+func (c *Cursors) Seal(scratch, name []byte) []byte {
+	encrypted := c.cipher().Seal(scratch[:0], nil, name, nil)
+	return base64.RawURLEncoding.AppendEncode(append(encrypted[len(encrypted):], sealedMark...), encrypted)
 }
 
-// Open returns the name that c has sealed. For any other text, such as the cursor of another
-// process, it returns the empty name, with which the list begins again.
-func (c *Cursors) Open(sealed []byte) []byte {
-	b, err := base64.RawURLEncoding.AppendDecode(nil, bytes.TrimPrefix(sealed, []byte(sealedMark)))
+// Open returns the name that c has sealed, using scratch as Seal does. For any other text, such as
+// the cursor of another process, it returns the empty name, with which the list begins again.
+func (c *Cursors) Open(scratch, sealed []byte) []byte {
+	b, err := base64.RawURLEncoding.AppendDecode(scratch[:0], bytes.TrimPrefix(sealed, []byte(sealedMark)))
 	if err == nil {
-		b, err = c.cipher().Open([]byte{}, nil, b, nil)
+		b, err = c.cipher().Open(b[len(b):], nil, b, nil)
 	}
 	if err != nil {
 		return []byte{}
