@@ -59,7 +59,8 @@ func apiIndex(apis []*schema.API, about schema.Descriptions) string {
 //
 // # Reading
 //
-// Parse checks everything that Kafka's own reader checks. A field that the version lacks
+// Parse accepts what Kafka's own reader accepts, with the five exceptions in
+// docs/differences.md. A field that the version lacks
 // reads as Kafka's default, which isn't always zero. Null and empty are kept apart: a null
 // string is a nil slice, an empty one isn't, and arrays have IsNull.
 //
