@@ -144,6 +144,11 @@ func (s *stream) Accept(tcp *layers.TCP, _ gopacket.CaptureInfo, dir reassembly.
 		c.reset = side == fromBroker
 		return false
 	}
+	// Half of all sequence numbers away, a segment is neither early nor late. With 32-bit ints, that
+	// distance overflows in the Assembler.
+	if ahead := tcp.Seq - h.next; 1<<31-1<<20 < ahead && ahead < 1<<31+1<<20 {
+		return false
+	}
 	if h.begin(h.next); tcp.FIN {
 		h.fin, h.finished = a.captured.end, true
 	}
