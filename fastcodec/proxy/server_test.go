@@ -310,6 +310,7 @@ func TestP14(t *testing.T) {
 	for _, controllers := range []PortRange{{}, {21880, 21889}} {
 		moved.Store(false)
 		s, log := startServer(t, ServerOptions{Bootstrap: []string{b.Addr().String()}, Controllers: controllers})
+		eventually(t, "discovery", func() bool { return len(s.listeners.get()) == 1+min(controllers.len(), 2) })
 		c := connect(t, s.Addr())
 		ask(t, c, request(fastcodec.Metadata, 1, 1, "me", askAll...))
 		broker := s.listeners.get()[nodeListener{node: 1}]

@@ -24,7 +24,7 @@ func each(format, separator string) string {
 }
 
 // rows returns a dump of data. format takes the offset, the halves of a row, and their texts.
-func rows(format string, offset int, data string) string {
+func rows(format string, offset int64, data string) string {
 	var b strings.Builder
 	for row := range slices.Chunk([]byte(data), 16) {
 		text, half := bytes.Clone(row), min(8, len(row))
@@ -34,7 +34,7 @@ func rows(format string, offset int, data string) string {
 			}
 		}
 		fmt.Fprintf(&b, format+"\n", offset, fmt.Sprintf("% x", row[:half]), fmt.Sprintf("% x", row[half:]), text[:half], text[half:])
-		offset += len(row)
+		offset += int64(len(row))
 	}
 	return b.String()
 }
