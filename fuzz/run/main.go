@@ -21,7 +21,7 @@ import (
 )
 
 var (
-	count   = flag.Int("count", 300_000, "number of executions per target")
+	count   = flag.Int("count", 300_000, "number of executions per target; ten times as many in fuzz/wire and fuzz/records")
 	out     = flag.String("out", "", "also write the results to this `FILE`")
 	only    = flag.String("only", "", "run only the targets that match this `PATTERN`")
 	blind   = flag.Bool("blind", false, "run without coverage, which is many times as fast; starts from the inputs that earlier runs with coverage have found")

@@ -54,10 +54,19 @@ func (t target) build(work string, flags ...string) (program string, err error) 
 	return program, nil
 }
 
+// executions returns how many inputs the target gets. Those of varints, lengths and frames get
+// more: all else depends on them, and they run that much faster.
+func (t target) executions() int {
+	if t.dir == "./fuzz/wire" || t.dir == "./fuzz/records" {
+		return 10 * *count
+	}
+	return *count
+}
+
 // fuzz runs program in dir, below which it reads the committed corpus and writes failing inputs.
 func (t target) fuzz(program, dir, cache string) (string, error) {
 	cmd := exec.Command(program, "-test.run=^$", "-test.fuzz=^"+t.name+"$", "-test.fuzzcachedir="+cache,
-		fmt.Sprintf("-test.fuzztime=%dx", *count), "-test.fuzzminimizetime=50x")
+		fmt.Sprintf("-test.fuzztime=%dx", t.executions()), "-test.fuzzminimizetime=50x")
 	cmd.Dir = dir
 	output, err := cmd.CombinedOutput()
 	return string(output), err
