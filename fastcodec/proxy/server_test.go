@@ -310,7 +310,11 @@ func TestP14(t *testing.T) {
 	for _, controllers := range []PortRange{{}, {21880, 21889}} {
 		moved.Store(false)
 		s, log := startServer(t, ServerOptions{Bootstrap: []string{b.Addr().String()}, Controllers: controllers})
-		eventually(t, "discovery", func() bool { return len(s.listeners.get()) == 1+min(controllers.len(), 2) })
+		want := 0
+		if controllers.Low > 0 {
+			want = 2
+		}
+		eventually(t, "discovery", func() bool { return len(s.listeners.get()) == 1+want })
 		c := connect(t, s.Addr())
 		ask(t, c, request(fastcodec.Metadata, 1, 1, "me", askAll...))
 		broker := s.listeners.get()[nodeListener{node: 1}]
@@ -318,10 +322,6 @@ func TestP14(t *testing.T) {
 		var quorum describequorum.Response
 		if err := quorum.Parse(answer[5:], 2); err != nil {
 			t.Fatal(err)
-		}
-		want := 0
-		if controllers.Low > 0 {
-			want = 2
 		}
 		if n := quorum.Nodes().At(0).Listeners().Len(); n != want || len(s.listeners.get()) != 1+want || bytes.Contains(answer, []byte("internal")) {
 			t.Errorf("%d listeners in the response, %d in all: %q", n, len(s.listeners.get()), answer)
