@@ -10,6 +10,7 @@ import (
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/partial"
+	"github.com/kafkawire/kafkawire/internal/fallback"
 )
 
 // Chain returns a Handler that combines others, as if each were a proxy of its own and the
@@ -73,7 +74,7 @@ func (c chain) names(key fastcodec.APIKey) bool {
 	return slices.ContainsFunc(c, func(l link) bool { return l.requests[key] != nil })
 }
 
-// note is what a link leaves for the response to a request.
+// note holds a link's state from a request until its response.
 type note struct {
 	value   any
 	refused []refusal
@@ -104,7 +105,7 @@ func (e *entry) dropNotes() {
 	}
 }
 
-// outcome is what the chain has made of a request.
+// outcome is the chain's decision on a request.
 type outcome struct {
 	verdict verdict
 	frame   []byte // the answer, or what is sent in place of the request
@@ -236,7 +237,7 @@ func (r *Response) run(s *Session, e *entry, frame []byte) (_ []byte, err error)
 			if r.header, r.body, err = fastcodec.ParseResponse(frame[fastcodec.SizePrefix:], r.key, e.version()); err != nil {
 				return nil, err
 			}
-			r.version = bodyVersion(r.key, e.version(), r.body)
+			r.version = fallback.BodyVersion(r.key, e.version(), r.body)
 			made := r.flow.made
 			if handle(r); r.held {
 				r.flow.rewind(made)

@@ -25,6 +25,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/life"
 	"github.com/kafkawire/kafkawire/fastcodec/layout"
 	"github.com/kafkawire/kafkawire/fastcodec/rewrite"
+	"github.com/kafkawire/kafkawire/internal/fallback"
 	"github.com/kafkawire/kafkawire/internal/testenv"
 )
 
@@ -87,7 +88,7 @@ func jsonOf(t *testing.T, f []byte, key fastcodec.APIKey, version int16) string 
 	if err != nil {
 		t.Fatal(err)
 	}
-	m, err := layout.For(key, true, bodyVersion(key, version, body))
+	m, err := layout.For(key, true, fallback.BodyVersion(key, version, body))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -10,7 +10,6 @@ import (
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/partial"
-	"github.com/kafkawire/kafkawire/fastcodec/layout"
 )
 
 // Handler holds functions for the requests and responses that a program wants to see,
@@ -218,7 +217,7 @@ func (r *Request) decide(v verdict, frame []byte, err error) {
 // Replace, Close or Hold; the last call counts. It is valid until the function returns, and
 // so are all messages that were parsed from it.
 type Response struct {
-	// Value is what the same Handler has left in the Value of the request. A change is
+	// Value is the Value that the same Handler set on the request. A change is
 	// kept during a Hold.
 	Value any
 
@@ -337,18 +336,6 @@ func appendFrame(dst, header []byte, m fastcodec.Appender, version int16) ([]byt
 		return nil, err
 	}
 	return sized(dst, start)
-}
-
-// bodyVersion returns the version at which to parse the body of a response.
-func bodyVersion(key fastcodec.APIKey, version int16, body []byte) int16 {
-	return fastcodec.ResponseBodyVersion(key, version, body, func(body []byte, version int16) bool {
-		m, err := layout.For(key, true, version)
-		if err != nil {
-			return false
-		}
-		end, err := m.Walk(body, nil)
-		return err == nil && end == len(body)
-	})
 }
 
 var (

@@ -9,6 +9,7 @@ import (
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/layout"
+	"github.com/kafkawire/kafkawire/internal/fallback"
 )
 
 // Bytes at a frame boundary are taken for a frame only within these limits. Text, TLS records and
@@ -134,7 +135,7 @@ func checkResponse(e *entry, payload []byte) error {
 	if err != nil {
 		return err
 	}
-	return checkBody(e.key(), true, bodyVersion(e.key(), e.version(), body), body)
+	return checkBody(e.key(), true, fallback.BodyVersion(e.key(), e.version(), body), body)
 }
 
 // checkBody returns the fault in a body. An unknown API or version has none that could be found.

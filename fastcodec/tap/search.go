@@ -8,6 +8,7 @@ import (
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/layout"
+	"github.com/kafkawire/kafkawire/internal/fallback"
 )
 
 // guess says whether bytes begin with a frame.
@@ -186,22 +187,10 @@ func (t *Tap) trailing(e *entry, payload []byte) int {
 	if err != nil {
 		return -1
 	}
-	if version = bodyVersion(key, version, body); !key.HasVersion(version) {
+	if version = fallback.BodyVersion(key, version, body); !key.HasVersion(version) {
 		return len(body) // nobody can tell
 	}
 	return t.read(key, true, version, body)
-}
-
-// bodyVersion returns the version at which to parse the body of a response.
-func bodyVersion(key fastcodec.APIKey, version int16, body []byte) int16 {
-	return fastcodec.ResponseBodyVersion(key, version, body, func(body []byte, version int16) bool {
-		m, err := layout.For(key, true, version)
-		if err != nil {
-			return false
-		}
-		end, err := m.Walk(body, nil)
-		return err == nil && end == len(body)
-	})
 }
 
 // continues reports whether a response with a correlation id can be the next of a chain, or of

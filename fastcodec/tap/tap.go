@@ -9,6 +9,7 @@ import (
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/sasl"
+	"github.com/kafkawire/kafkawire/internal/fallback"
 )
 
 // Tap reads a connection between a client and a broker from copies of its bytes: from a
@@ -327,7 +328,7 @@ func (t *Tap) pair(e *entry, payload []byte) {
 		t.auth.Request(key, version, e.login)
 		t.auth.Response(key, version, body)
 	}
-	t.show(Message{Response: true, Key: key, Version: bodyVersion(key, version, body), CorrelationID: e.correlation(), ClientID: t.clientID,
+	t.show(Message{Response: true, Key: key, Version: fallback.BodyVersion(key, version, body), CorrelationID: e.correlation(), ClientID: t.clientID,
 		Size: t.size, Payload: payload, Body: body, Offset: t.offset, Err: t.fault})
 }
 

@@ -14,7 +14,7 @@ var layers = []string{
 	`fastcodec/(api|records|internal/fixtures)(/.*)?`,
 	`fastcodec/(layout|internal/(message|refusal))`,
 	`fastcodec/(rewrite|internal/partial)`,
-	`fastcodec/(client|client/scram|tap|internal/sasl)`,
+	`fastcodec/(client|client/scram|tap|internal/sasl)|internal/fallback`,
 	`fastcodec/proxy(/.*)?`,
 	`internal/.*`,
 	`(cmd|examples|fuzz)(/.*)?`,
