@@ -3,13 +3,12 @@ package layout_test
 import (
 	"encoding/binary"
 	"math"
-	"runtime/debug"
-	"slices"
 	"testing"
 
 	"github.com/kafkawire/kafkawire/fastcodec/internal/fixtures"
 	. "github.com/kafkawire/kafkawire/fastcodec/layout"
 	"github.com/kafkawire/kafkawire/internal/conform"
+	"github.com/kafkawire/kafkawire/internal/testenv"
 	"github.com/kafkawire/kafkawire/internal/verify"
 )
 
@@ -87,10 +86,7 @@ func sameJSON(t testing.TB, got, want []byte) {
 
 // raceEnabled reports whether the race detector is on: it makes pools drop what they
 // are given now and then.
-var raceEnabled = func() bool {
-	info, _ := debug.ReadBuildInfo()
-	return slices.Contains(info.Settings, debug.BuildSetting{Key: "-race", Value: "true"})
-}()
+const raceEnabled = testenv.Race
 
 // hasOddNaN reports whether a body has a NaN other than the one that JSON stands for.
 func hasOddNaN(m *Message, body []byte) (odd bool) {

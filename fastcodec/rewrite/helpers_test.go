@@ -5,8 +5,6 @@ import (
 	"encoding/binary"
 	"encoding/hex"
 	"flag"
-	"runtime/debug"
-	"slices"
 	"strings"
 	"testing"
 
@@ -14,6 +12,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/layout"
 	"github.com/kafkawire/kafkawire/internal/conform"
 	"github.com/kafkawire/kafkawire/internal/schema"
+	"github.com/kafkawire/kafkawire/internal/testenv"
 	"github.com/kafkawire/kafkawire/internal/verify"
 )
 
@@ -22,10 +21,7 @@ type vector = conform.Vector
 
 // raceEnabled reports whether the race detector is on: it makes pools drop what they
 // are given now and then.
-var raceEnabled = func() bool {
-	info, _ := debug.ReadBuildInfo()
-	return slices.Contains(info.Settings, debug.BuildSetting{Key: "-race", Value: "true"})
-}()
+const raceEnabled = testenv.Race
 
 // oneGoroutine skips a long test under the race detector, which finds nothing in it.
 func oneGoroutine(t *testing.T) {
