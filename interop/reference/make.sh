@@ -11,8 +11,8 @@ here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 root=${1:?usage: make.sh ROOT SEED} seed=${2:?usage: make.sh ROOT SEED}
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
-out=$work/root/testdata/vectors
-mkdir -p "$out" "$work/root/fastcodec/testdata" "$root"
+out=$work/staged/testdata/vectors
+mkdir -p "$out" "$work/staged/fastcodec/testdata" "$root"
 
 run() { # run RELEASE PROGRAM ARGUMENT...
   java -Xmx2g -XX:TieredStopAtLevel=1 -cp "$work/$1:$(<"$work/$1.classpath")" "${@:2}"
@@ -45,8 +45,8 @@ merge refusals
 
 run "$newest" Embedded "$out" "$seed"
 run "$newest" RecordBuffers "$out/records.jsonl.gz" "$seed"
-run "$newest" Facts "$work/root" "$here" "${jars[@]}"
+run "$newest" Facts "$work/staged" "$here" "${jars[@]}"
 
 # Only a complete set replaces the old files.
-cp -R "$work/root/." "$root"
+cp -R "$work/staged/." "$root"
 echo "wrote $root/testdata with seed $seed"
