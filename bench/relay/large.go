@@ -26,7 +26,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/rewrite"
 )
 
-// job is what the proxy does with Produce requests or Fetch responses.
+// job describes how the proxy handles Produce requests or Fetch responses.
 type job struct {
 	name      string
 	key       fastcodec.APIKey

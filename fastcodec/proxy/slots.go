@@ -120,7 +120,7 @@ func (x *slot) take(topic string) bool {
 	return !x.since.IsZero()
 }
 
-// blocked reports whether an edit of a topic lingers in the user's function. Frames behind
+// blocked reports whether an edit of a topic is waiting in the user's function. Frames after
 // it wait for that function rather than for a processor.
 func (all *slots) blocked(topic string) bool {
 	return slices.ContainsFunc(all.holders, func(x *slot) bool {

@@ -16,7 +16,7 @@ import (
 
 type idSet map[fastcodec.UUID]bool
 
-// sessionIDs is what a Session keeps of topics and their ids. Usually all maps are nil.
+// sessionIDs holds a Session's state about topic ids. Usually all maps are nil.
 type sessionIDs struct {
 	hide        idSet                             // in the current request: hidden or unknown ones
 	substitutes map[fastcodec.UUID]fastcodec.UUID // ids as they were, by those sent in their place

@@ -26,7 +26,7 @@ type Rewriter struct {
 	force bool // for tests: write values that didn't change, too
 }
 
-// family is what a Rewriter shares with those that With makes of it.
+// family holds the state shared by a Rewriter and those derived from it by With.
 type family struct {
 	topics  fastcodec.TopicNames // to have names as strings without allocating them
 	cursors partial.Cursors

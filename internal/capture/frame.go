@@ -18,7 +18,7 @@ type Frame struct {
 	// Message is set if Data is only the body of this message, without a size and a header.
 	Message *layout.Message
 	Line    *Line // that holds the frame, or nil
-	// Fault is what the frame's connection shows to be wrong with it, such as its correlation id.
+	// Fault is an error found by following the connection, such as a wrong correlation id.
 	Fault error
 	// Guesses are all ways to read a frame that doesn't say what it is, the most likely first.
 	Guesses  []Reading

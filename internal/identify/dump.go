@@ -103,7 +103,7 @@ func isDump(text []byte) bool {
 	return isByte && (bytes.HasPrefix(text[digits:], []byte("  ")) || len(bytes.Trim(offset, "0")) == 0)
 }
 
-// dump is what was read of the dumps in a text.
+// dump is the result of reading the dumps in a text.
 type dump struct {
 	pieces []Piece
 	// Wireshark's "Follow TCP Stream" alternates between two directions with their own offsets.

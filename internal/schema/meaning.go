@@ -28,7 +28,7 @@ type Meaning struct {
 	allIfNull, allIfEmpty, fallback *Versions
 }
 
-// Role is what a field contains, if that is no Entity.
+// Role is the meaning of a field that isn't an Entity.
 type Role uint8
 
 // The roles. The package comment explains them.

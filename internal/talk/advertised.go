@@ -59,7 +59,7 @@ func targetOf(host string, port uint16) netip.AddrPort {
 	return netip.AddrPortFrom(canonical(ip), port)
 }
 
-// route is what the connections from one host to one address have shown.
+// route summarizes the connections from one host to one address.
 type route struct {
 	routeID
 	reached bool // one was accepted

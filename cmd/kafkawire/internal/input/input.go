@@ -22,7 +22,7 @@ import (
 // in another form. Files of binary frames, packets or JSON can have any size.
 const MaxSize = 512 << 20
 
-// Format is what an input holds, once it is decompressed and decoded.
+// Format is the format of an input after decompression and decoding.
 type Format int
 
 // The formats.
