@@ -139,6 +139,7 @@ func (r *Request) Answer(m fastcodec.Appender) {
 	h := fastcodec.ResponseHeaderData{Key: r.Key(), Version: r.Version(), CorrelationID: r.entry.correlation()}
 	frame, err := fastcodec.AppendResponse(nil, &h, m)
 	r.decide(answered, frame, err)
+	r.session.auth.give(r.Key(), r.Version(), m)
 }
 
 // Replace sends another request of the same API and version to the broker.
@@ -268,6 +269,7 @@ func (r *Response) Replace(m fastcodec.Appender) {
 	r.undecide()
 	if r.err = checkBody(m, r.key, "Request"); r.err == nil {
 		r.frame, r.err = r.flow.replace(r.header.Bytes(), r.body, m, r.version)
+		r.session.auth.give(r.key, r.version, m)
 	}
 }
 

@@ -282,8 +282,11 @@ func (m *model) token(p []byte, reply func([]byte)) {
 			return
 		}
 	default: // SCRAM
-		reply([]byte("r=1,s=QQ==,i=4096"))
-		done = m.steps == 2
+		if done = m.steps == 2; done {
+			reply([]byte("v=QQ=="))
+		} else {
+			reply([]byte("r=1,s=QQ==,i=4096"))
+		}
 	}
 	if done {
 		m.phase, m.ready = sasl.NoExchange, true

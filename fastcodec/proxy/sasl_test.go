@@ -169,11 +169,11 @@ func TestP7(t *testing.T) {
 	}
 	const status = `{"status":"invalid_token"}`
 	for _, x := range []script{
-		{name: "challenge", turns: []turn{client(handshake(1, 1, "OAUTHBEARER")), broker(accepted(1)), client(authenticate(2, 2, bearer(`{"sub":"alice"}`))), broker(authenticated(2, 2, 0, status)),
+		{name: "challenge", err: errLoginRefused, turns: []turn{client(handshake(1, 1, "OAUTHBEARER")), broker(accepted(1)), client(authenticate(2, 2, bearer(`{"sub":"alice"}`))), broker(authenticated(2, 2, 0, status)),
 			client(authenticate(2, 3, "\x01")), broker(authenticated(2, 3, 58, ""))}},
 		{name: "challenge to a bare token", turns: []turn{client(handshake(0, 1, "OAUTHBEARER")), broker(accepted(1)), client(bare(bearer(`{"sub":"alice"}`))), broker(bare(status)), client(bare("\x01"))}},
-		{name: "mechanism refused", turns: []turn{client(handshake(1, 1, "PLAIN")), broker(response(1, 0, 33, 0, 0, 0, 0))}},
-		{name: "password refused", turns: []turn{client(handshake(1, 1, "PLAIN")), broker(accepted(1)), client(authenticate(1, 2, "\x00a\x00b")), broker(authenticated(1, 2, 58, ""))}},
+		{name: "mechanism refused", err: errLoginRefused, turns: []turn{client(handshake(1, 1, "PLAIN")), broker(response(1, 0, 33, 0, 0, 0, 0))}},
+		{name: "password refused", err: errLoginRefused, turns: []turn{client(handshake(1, 1, "PLAIN")), broker(accepted(1)), client(authenticate(1, 2, "\x00a\x00b")), broker(authenticated(1, 2, 58, ""))}},
 	} {
 		x.options.SASL, x.check = true, failed
 		x.run(t)

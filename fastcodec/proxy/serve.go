@@ -77,7 +77,7 @@ func (s *Session) serve(b *batch, e entry, rule rule, payload []byte, silent boo
 		}
 	}
 	if rule&authenticates != 0 {
-		s.auth.Request(e.key(), e.version(), body)
+		s.auth.ask(&e, body, false)
 	}
 	if len(s.ids.hide) > 0 {
 		if r.verdict == passes {
@@ -145,7 +145,7 @@ func (s *Session) serveResponse(e *entry, frame []byte) (out []byte, err error) 
 		return nil, nil
 	}
 	if e.rule&authenticates != 0 {
-		if err := s.auth.Response(key, version, body); err != nil {
+		if err := s.auth.decide(e, body, false); err != nil {
 			return nil, err
 		}
 	}

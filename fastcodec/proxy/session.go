@@ -30,7 +30,7 @@ type Session struct {
 	// The owner passes in bytes by fromClient and fromBroker, in one call at a time.
 	requests, responses flow
 	inflight            inflight
-	auth                sasl.State
+	auth                login
 	answered            int           // bytes of answers that wait for their turn
 	node                int32         // of the broker; -1 for one of ServerOptions.Bootstrap
 	now                 time.Duration // set by clock
@@ -110,7 +110,7 @@ func (s *Session) fromClient(in []byte) (result step) {
 			st.wait = true
 			return st
 		}
-		if s.begun && s.auth.Idle() && !s.looking && !s.anyNode && !s.requests.held.Load() && !draining {
+		if s.begun && s.auth.Idle() && !s.auth.Pending && !s.auth.expired() && !s.looking && !s.anyNode && !s.requests.held.Load() && !draining {
 			s.passRequests(&b)
 			if s.requests.left > 0 {
 				continue
@@ -209,6 +209,9 @@ func quickAcks(payload []byte, version uint64) (acks int16, ok bool) {
 
 // request decides on the request at the front.
 func (s *Session) request(b *batch) (status, int, error) {
+	if s.auth.Phase == sasl.Refused {
+		return fail, 0, errLoginRefused
+	}
 	in := b.rest()
 	if len(in) < fastcodec.SizePrefix {
 		return more, fastcodec.SizePrefix - len(in), nil
@@ -290,8 +293,8 @@ func (s *Session) known(b *batch, payload []byte, size int) (status, int, error)
 	if s.standIn && !findsBrokers(key) {
 		return fail, 0, s.requestError(&e, size, errStandIn)
 	}
-	if !s.auth.Allows(key) {
-		return fail, 0, s.requestError(&e, size, errUnauthenticated)
+	if err := s.auth.admit(key); err != nil && !s.requests.resumes {
+		return fail, 0, s.requestError(&e, size, err)
 	}
 	needsWhole := rule&wholeRequest != 0 || s.anyNode && key == fastcodec.APIVersions
 	if needsWhole && size > s.proxy.limits.Request {
@@ -535,6 +538,9 @@ func namesNoBroker(b []byte, version int16) bool {
 
 // response decides on the response at the front.
 func (s *Session) response(b *batch) (status, int, error) {
+	if s.auth.Phase == sasl.Refused && s.inflight.len() == 0 {
+		return fail, 0, errLoginRefused
+	}
 	in := b.rest()
 	if len(in) < fastcodec.SizePrefix {
 		return more, fastcodec.SizePrefix - len(in), nil
@@ -589,6 +595,13 @@ func (s *Session) response(b *batch) (status, int, error) {
 	default:
 		f.begin(len(frame))
 		edited, err = s.serveResponse(e, frame)
+	}
+	if err == nil && e.rule.has(authenticates) && !s.responses.resumes {
+		sent := frame
+		if edited != nil {
+			sent = edited
+		}
+		err = s.auth.send(e, sent)
 	}
 	if err != nil {
 		return fail, 0, s.responseError(e, size, err)

@@ -10,7 +10,6 @@ import (
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/api/apiversions"
-	"github.com/kafkawire/kafkawire/fastcodec/internal/sasl"
 	"github.com/kafkawire/kafkawire/fastcodec/rewrite"
 )
 
@@ -73,34 +72,24 @@ func noBroker(context.Context) (net.Conn, error) {
 
 // noteAnswer notes what the session has to know of an answer that a Handler made. body is
 // that of the request.
-func (s *Session) noteAnswer(e *entry, body, answer []byte) error {
+func (s *Session) noteAnswer(e *entry, body, frame []byte) error {
 	learns := s.proxy.alone && e.key() == fastcodec.Metadata
 	authenticates := e.key() == fastcodec.SaslHandshake || e.key() == fastcodec.SaslAuthenticate
 	if !learns && !authenticates {
 		return nil
 	}
-	_, answer, err := fastcodec.ParseResponse(answer[fastcodec.SizePrefix:], e.key(), e.version())
+	_, answer, err := fastcodec.ParseResponse(frame[fastcodec.SizePrefix:], e.key(), e.version())
 	if err != nil {
 		return err
 	}
 	if learns {
 		return s.learnTopics(answer, e.version(), false)
 	}
-	s.auth.Request(e.key(), e.version(), body)
-	err = s.auth.Response(e.key(), e.version(), answer)
-	switch {
-	case err != nil:
+	s.auth.ask(e, body, true)
+	if err := s.auth.decide(e, answer, true); err != nil {
 		return err
-	case s.auth.Phase == sasl.BareTokens:
-		return errTokens
-	case s.proxy.sasl && s.auth.Phase == sasl.InRequests && s.auth.Left == 0:
-		return errSteps
 	}
-	return nil
+	return s.auth.send(e, frame)
 }
 
-var (
-	errUnanswered = errors.New("the Handler didn't answer the request, and there is no broker")
-	errTokens     = errors.New("a Handler can't answer SASL tokens that aren't requests, as after SaslHandshake v0")
-	errSteps      = errors.New("a Handler can't accept this SASL mechanism, since nobody knows when the client has authenticated")
-)
+var errUnanswered = errors.New("the Handler didn't answer the request, and there is no broker")

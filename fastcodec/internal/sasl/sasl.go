@@ -21,6 +21,9 @@ type Principal struct {
 // ErrMechanism is the error for an exchange whose end can't be recognized.
 var ErrMechanism = errors.New("SaslHandshake v0 with a mechanism whose tokens can't be told from requests")
 
+// ErrSequence is the error for a step that was accepted although its mechanism doesn't allow it.
+var ErrSequence = errors.New("SASL step that doesn't belong to the agreed exchange")
+
 // State follows the authentication of a client. It takes one step at a time: while the
 // answer to a step is missing, no later frame of the client is looked at.
 type State struct {
@@ -32,6 +35,8 @@ type State struct {
 	version   int16 // of the SaslHandshake request
 	Left      int   // steps until the exchange is complete; 0 if that isn't known
 	steps     int   // that the broker accepted
+	expected  bool  // the last token is one that the mechanism allows at this step
+	wrapped   bool  // the broker has sent the wrap token of GSSAPI, so it has accepted the ticket
 	Named     Principal
 	Principal Principal // accepted by the broker
 }
@@ -45,6 +50,7 @@ const (
 	BareTokens         // it was accepted at version 0: what follows are tokens
 	gssapiTokens       // tokens of GSSAPI follow: any number, but of a known form
 	InRequests         // it was accepted at a higher version: SaslAuthenticate follows
+	Refused            // a step has failed
 )
 
 const gssapi = "GSSAPI"
@@ -59,13 +65,13 @@ func (a *State) Limited() bool { return a.Phase != NoExchange || a.Required && !
 // connection; this check keeps such requests from the Handler, too.
 func (a *State) Allows(key fastcodec.APIKey) bool {
 	switch key {
-	case fastcodec.APIVersions, fastcodec.SaslHandshake, fastcodec.SaslAuthenticate:
+	case fastcodec.APIVersions, fastcodec.SaslAuthenticate:
 		return true
 	}
 	if a.Phase == InRequests && a.Left == 0 && a.steps > 0 {
 		a.complete() // the client says that it is done; if it isn't, the broker will close
 	}
-	return a.Idle()
+	return a.Idle() || key == fastcodec.SaslHandshake && a.Phase == NoExchange
 }
 
 // IsToken reports whether a frame of a client is a token. payload has at least its
@@ -118,6 +124,7 @@ func (a *State) TokenAnswer(payload []byte) {
 	if a.Phase == BareTokens {
 		a.stepDone(payload)
 	}
+	a.wrapped = a.wrapped || IsWrapToken(payload)
 }
 
 // Request notes a SaslHandshake or SaslAuthenticate request. body is what follows its
@@ -127,6 +134,7 @@ func (a *State) Request(key fastcodec.APIKey, version int16, body []byte) {
 	if key == fastcodec.SaslHandshake {
 		name, _ := fastcodec.ConsumeString(body)
 		a.Phase, a.mechanism, a.version = handshaking, string(name), version
+		a.Named, a.wrapped = Principal{}, false
 		return
 	}
 	consume := fastcodec.ConsumeBytes
@@ -138,7 +146,8 @@ func (a *State) Request(key fastcodec.APIKey, version int16, body []byte) {
 }
 
 // Response notes the response to a SaslHandshake or SaslAuthenticate request. It
-// returns ErrMechanism if the tokens that follow couldn't be told from requests.
+// returns ErrMechanism if the tokens that follow couldn't be told from requests, and
+// ErrSequence if the response accepts a step that is out of place.
 func (a *State) Response(key fastcodec.APIKey, version int16, body []byte) error {
 	a.Pending = false
 	if len(body) < 2 {
@@ -146,7 +155,11 @@ func (a *State) Response(key fastcodec.APIKey, version int16, body []byte) error
 	}
 	accepted := body[0]|body[1] == 0
 	if key == fastcodec.SaslAuthenticate {
-		if a.Phase != InRequests || !accepted {
+		if a.Phase != InRequests {
+			return nil
+		}
+		if !accepted {
+			a.Phase = Refused
 			return nil
 		}
 		message, consume := fastcodec.ConsumeNullableString, fastcodec.ConsumeBytes
@@ -161,8 +174,7 @@ func (a *State) Response(key fastcodec.APIKey, version int16, body []byte) error
 		if n < 0 {
 			return fastcodec.ConsumeError(n)
 		}
-		a.stepDone(token)
-		return nil
+		return a.stepDone(token)
 	}
 	if !accepted {
 		a.Phase = NoExchange
@@ -190,35 +202,53 @@ func (a *State) Response(key fastcodec.APIKey, version int16, body []byte) error
 }
 
 // stepDone notes that the broker accepted a step, and answered with a token.
-func (a *State) stepDone(token []byte) {
+func (a *State) stepDone(token []byte) error {
 	if a.steps++; a.Left == 0 {
+		a.wrapped = a.wrapped || IsWrapToken(token)
+		return nil
+	}
+	switch {
+	case a.mechanism == "OAUTHBEARER" && len(token) > 0 && a.steps == 1:
+		// This says why it failed; the client's next token ends the connection.
+	case bytes.HasPrefix(token, []byte("e=")): // SCRAM's own form of a refusal
+		a.Phase = Refused
+	case !a.expected || a.Left == 1 && bytes.HasPrefix(token, []byte("r=")): // or SCRAM's challenge
+		a.Phase = Refused
+		return ErrSequence
+	default:
+		if a.Left--; a.Left == 0 {
+			a.complete()
+		}
+	}
+	return nil
+}
+
+// complete ends an exchange. That of GSSAPI fails unless the broker has come to its last step.
+func (a *State) complete() {
+	if a.mechanism == gssapi && a.Required && !a.wrapped {
+		a.Phase = Refused
 		return
 	}
-	if a.mechanism == "OAUTHBEARER" && len(token) > 0 {
-		return // this says why it failed; the client's next token ends the connection
-	}
-	if a.Left--; a.Left == 0 {
-		a.Principal = a.Named
-		a.complete()
-	}
+	a.Phase, a.Succeeded, a.Principal, a.Named = NoExchange, true, a.Named, Principal{}
 }
 
-// complete ends an exchange that succeeded.
-func (a *State) complete() {
-	a.Phase, a.Succeeded, a.Named = NoExchange, true, Principal{}
-}
-
-// name notes the name that the client gives in a token.
+// name notes the name that the client gives in a token, and whether the token is in its place.
 func (a *State) name(token []byte) {
-	switch {
+	switch a.expected = false; {
+	case a.Left == 0:
 	case a.mechanism == "PLAIN":
 		if parts := bytes.SplitN(token, []byte{0}, 3); len(parts) == 3 {
-			a.Named = Principal{Mechanism: a.mechanism, Name: string(parts[1])}
+			a.Named, a.expected = Principal{Mechanism: a.mechanism, Name: string(parts[1])}, true
 		}
 	case a.mechanism == "OAUTHBEARER":
-		a.Named = Principal{Mechanism: a.mechanism, Name: subject(token)}
-	case strings.HasPrefix(a.mechanism, "SCRAM-") && a.Left == 2:
+		if a.steps == 0 {
+			a.Named, a.expected = Principal{Mechanism: a.mechanism, Name: subject(token)}, bytes.Contains(token, []byte("\x01auth="))
+		}
+	case a.Left == 2:
 		a.Named = scramUser(a.mechanism, token)
+		a.expected = a.Named.Name != "" && !bytes.HasPrefix(token, []byte("c="))
+	default:
+		a.expected = bytes.HasPrefix(token, []byte("c="))
 	}
 }
 

@@ -1,0 +1,126 @@
+// The login of a client, at the broker or at a Handler.
+
+package proxy
+
+import (
+	"errors"
+	"math"
+	"time"
+
+	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/api/saslauthenticate"
+	"github.com/kafkawire/kafkawire/fastcodec/internal/sasl"
+)
+
+// login adds to the state of SASL what a proxy has to enforce itself, since Handlers act on it.
+type login struct {
+	sasl.State
+	stray    bool      // the current step belongs to no exchange
+	local    bool      // a Handler has answered a token of this exchange
+	remote   bool      // the broker has
+	lifetime int64     // in ms, as a Handler gave it at version 0, which has no field for it
+	expires  time.Time // zero if the login doesn't
+}
+
+var (
+	errLoginRefused = errors.New("the client's login was refused")
+	errLoginExpired = errors.New("request after the lifetime of the client's login")
+	errTokens       = errors.New("a Handler can't answer SASL tokens that aren't requests, as after SaslHandshake v0")
+	errSteps        = errors.New("a Handler can't accept this SASL mechanism, since nobody knows when the client has authenticated")
+)
+
+func (l *login) expired() bool { return !l.expires.IsZero() && time.Until(l.expires) < 0 }
+
+// admit returns an error unless a new request of an API may be sent.
+func (l *login) admit(key fastcodec.APIKey) error {
+	switch {
+	case !l.Allows(key):
+		return errUnauthenticated
+	case l.Phase == sasl.NoExchange && key != fastcodec.SaslHandshake && l.expired():
+		return errLoginExpired
+	}
+	return nil
+}
+
+// ask notes a step, which a Handler answers if local is set.
+func (l *login) ask(e *entry, body []byte, local bool) {
+	token := e.key() == fastcodec.SaslAuthenticate
+	l.stray = token && l.Phase != sasl.InRequests
+	l.local, l.remote = token && (l.local || local), token && (l.remote || !local)
+	l.Request(e.key(), e.version(), body)
+}
+
+// decide notes the body of the answer to a step. Requests wait until send is called, since a
+// response function may still refuse the step.
+func (l *login) decide(e *entry, body []byte, local bool) error {
+	err := l.Response(e.key(), e.version(), body)
+	switch l.Pending = true; {
+	case err != nil:
+	case !accepts(body):
+		// A listener without SASL refuses the handshake, and goes on serving.
+		if local || l.Required || l.Phase == sasl.Refused {
+			l.refuse()
+		}
+	case l.stray && local, l.local && l.remote:
+		err = sasl.ErrSequence
+	case local && e.key() == fastcodec.SaslHandshake && e.version() == 0:
+		err = errTokens
+	case local && l.Required && l.Phase == sasl.InRequests && l.Left == 0:
+		err = errSteps
+	}
+	if l.stray = l.stray || !accepts(body); err != nil {
+		l.refuse()
+	}
+	return err
+}
+
+// send notes the response to a step as the client gets it.
+func (l *login) send(e *entry, frame []byte) error {
+	_, body, err := fastcodec.ParseResponse(frame[fastcodec.SizePrefix:], e.key(), e.version())
+	if err != nil {
+		return err
+	}
+	switch {
+	case l.stray:
+	case !accepts(body):
+		l.refuse()
+	case e.key() == fastcodec.SaslHandshake:
+		l.expires = time.Time{}
+	default:
+		if ms := max(l.lifetime, lifetimeOf(body, e.version())); ms > 0 && ms < math.MaxInt64/int64(time.Millisecond) {
+			l.expires = time.Now().Add(time.Duration(ms) * time.Millisecond)
+		}
+	}
+	l.Pending, l.lifetime = false, 0
+	return nil
+}
+
+// refuse ends the login for good. Named keeps the name that the client gave.
+func (l *login) refuse() {
+	if l.Named == (sasl.Principal{}) {
+		l.Named = l.Principal
+	}
+	l.Phase, l.Principal = sasl.Refused, sasl.Principal{}
+}
+
+// give notes the lifetime in a Handler's response. Otherwise a client could escape it by its
+// choice of version.
+func (l *login) give(key fastcodec.APIKey, version int16, m fastcodec.Appender) {
+	if key == fastcodec.SaslAuthenticate && version == 0 {
+		body, _ := m.AppendTo(nil, 1)
+		if ms := lifetimeOf(body, 1); ms > 0 {
+			l.lifetime = ms
+		}
+	}
+}
+
+// accepts reports whether the body of a response to a step has no error code.
+func accepts(body []byte) bool { return len(body) >= 2 && body[0]|body[1] == 0 }
+
+func lifetimeOf(body []byte, version int16) int64 {
+	var resp saslauthenticate.Response
+	if resp.Parse(body, version) != nil {
+		return 0
+	}
+	return resp.SessionLifetimeMs()
+}

@@ -1,0 +1,222 @@
+package proxy
+
+import (
+	"bytes"
+	"fmt"
+	"math"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/api/saslauthenticate"
+	"github.com/kafkawire/kafkawire/fastcodec/api/saslhandshake"
+)
+
+// A loginStep is a SaslHandshake or a token, with the answer that it gets.
+type loginStep struct {
+	mechanism, token, reply string
+	code                    fastcodec.ErrorCode
+	lifetime                int64
+}
+
+func (l loginStep) request(version int16) []byte {
+	if l.mechanism != "" {
+		return handshake(1, 1, l.mechanism)
+	}
+	return authenticate(version, 1, l.token)
+}
+
+func (l loginStep) answer() fastcodec.Appender {
+	if l.mechanism != "" {
+		return &saslhandshake.ResponseData{ErrorCode: l.code}
+	}
+	return &saslauthenticate.ResponseData{ErrorCode: l.code, AuthBytes: []byte(l.reply), SessionLifetimeMs: l.lifetime}
+}
+
+func (l loginStep) response(version int16) []byte {
+	if l.mechanism != "" {
+		version = 1
+	}
+	frame, _ := fastcodec.AppendResponse(nil, &fastcodec.ResponseHeaderData{Key: l.answer().APIKey(), Version: version, CorrelationID: 1}, l.answer())
+	return frame
+}
+
+// completeLogins are the complete exchanges, by the name that they prove.
+var completeLogins = map[string][]loginStep{
+	"pat":  {{mechanism: "PLAIN"}, {token: "\x00pat\x00secret"}},
+	"sam":  {{mechanism: "SCRAM-SHA-256"}, {token: "n,,n=sam,r=a", reply: "r=ab,s=QQ==,i=4096"}, {token: "c=biws,r=ab,n=admin,p=x", reply: "v=y"}},
+	"olga": {{mechanism: "OAUTHBEARER"}, {token: bearer(`{"sub":"olga"}`)}},
+}
+
+// provenBy is the model: steps prove a name if they consist of complete exchanges alone.
+func provenBy(steps []loginStep) string {
+	for name, login := range completeLogins {
+		if n := len(steps) - len(login); n >= 0 && slices.Equal(steps[n:], login) && (n == 0 || provenBy(steps[:n]) != "") {
+			return name
+		}
+	}
+	return ""
+}
+
+// A loginRig is a proxy at which the given party decides on each step.
+type loginRig struct {
+	party string
+	proxy *Proxy
+	step  loginStep
+}
+
+var loginParties = []string{"broker", "watching Handler", "answering Handler", "overruling Handler"}
+
+func newLoginRig(t *testing.T, party string) *loginRig {
+	g, h := &loginRig{party: party}, new(Handler)
+	for _, key := range []fastcodec.APIKey{fastcodec.SaslHandshake, fastcodec.SaslAuthenticate} {
+		switch party {
+		case "watching Handler":
+			h.HandleRequest(key, func(*Request) {})
+			h.HandleResponse(key, func(*Response) {})
+		case "answering Handler":
+			h.HandleRequest(key, func(r *Request) { r.Answer(g.step.answer()) })
+		case "overruling Handler":
+			h.HandleResponse(key, func(r *Response) { r.Replace(g.step.answer()) })
+		}
+	}
+	g.proxy = newProxy(t, Options{SASL: true, Handler: h, Edits: hideAddresses})
+	return g
+}
+
+func (g *loginRig) play(w *wire, version int16, steps ...loginStep) {
+	for _, step := range steps {
+		g.step, w.toBroker, w.toClient = step, nil, nil
+		if g.party == "overruling Handler" {
+			step.code, step.lifetime = 0, 0
+		}
+		if w.fromClient(step.request(version)); len(w.toBroker) > 0 {
+			w.fromBroker(step.response(version))
+		}
+	}
+}
+
+// isServed reports whether an ordinary request reaches the broker.
+func isServed(w *wire) bool {
+	w.toBroker = nil
+	if w.fromClient(request(fastcodec.Heartbeat, 0, 9, "me")); len(w.toBroker) == 0 {
+		return false
+	}
+	w.fromBroker(response(9, beaten...))
+	return true
+}
+
+func TestOnlyCompleteExchangesLogIn(t *testing.T) {
+	alphabet := slices.Concat(completeLogins["pat"], completeLogins["sam"], completeLogins["olga"], []loginStep{
+		{token: "c=biws,r=ab,p=wrong", reply: "e=invalid-proof"},
+		{token: "n,,n=nobody,r=a", reply: "e=unknown-user"},
+		{token: bearer(`{"sub":"admin"}`), reply: `{"status":"invalid_token"}`},
+		{token: "\x01"},
+	})
+	for _, step := range alphabet {
+		step.code = fastcodec.CodeSaslAuthenticationFailed
+		alphabet = append(alphabet, step)
+	}
+	for _, party := range loginParties {
+		t.Run(party, func(t *testing.T) {
+			g := newLoginRig(t, party)
+			var try func(steps []loginStep, version int16)
+			try = func(steps []loginStep, version int16) {
+				w := newWire(g.proxy, nil)
+				g.play(w, version, steps...)
+				ended, want := w.err != nil, provenBy(steps)
+				if n := len(steps) - 1; n >= 0 && party != "answering Handler" && steps[n].mechanism == "" && (n == 0 || provenBy(steps[:n]) != "") {
+					// A token outside an exchange is the broker's business, but proves nothing.
+					if before := provenBy(steps[:n]); isServed(w) && (before == "" || w.s.Principal().Name != before) {
+						t.Fatalf("%#v: served as %q", steps, w.s.Principal().Name)
+					}
+					return
+				}
+				if n := len(steps) - 1; n >= 0 && steps[n].code != 0 {
+					accepted := slices.Clone(steps)
+					accepted[n].code = 0
+					if !ended || provenBy(accepted) != "" && !bytes.Equal(w.toClient, steps[n].response(version)) {
+						t.Fatalf("%#v: the client got %x, then %v", steps, w.toClient, w.err)
+					}
+				}
+				if w.err = nil; isServed(w) != (want != "") || want != "" && (ended || w.s.Principal().Name != want) {
+					t.Fatalf("%#v: principal %q, %v; want %q", steps, w.s.Principal().Name, w.err, want)
+				}
+				if !ended && len(steps) < 5 {
+					for _, next := range alphabet {
+						try(append(steps, next), version)
+					}
+				}
+			}
+			for version := range int16(3) {
+				try(nil, version)
+			}
+		})
+	}
+}
+
+func TestExpiredLoginAllowsOnlyANewOne(t *testing.T) {
+	for _, party := range loginParties {
+		for version := range int16(3) {
+			if version == 0 && (party == "broker" || party == "watching Handler") {
+				continue // only the broker knows the lifetime
+			}
+			t.Run(fmt.Sprint(party, version), func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) {
+					g, login := newLoginRig(t, party), slices.Clone(completeLogins["pat"])
+					w := newWire(g.proxy, nil)
+					for _, login[1].lifetime = range []int64{1000, 0, 1000, math.MaxInt64, 1000} {
+						g.play(w, version, login...)
+						if time.Sleep(999 * time.Millisecond); !isServed(w) {
+							t.Fatal("not served within the lifetime:", w.err)
+						}
+						if time.Sleep(2 * time.Millisecond); login[1].lifetime != 1000 && !isServed(w) {
+							t.Fatal("an earlier lifetime applies:", w.err)
+						}
+					}
+					if isServed(w) || w.err == nil {
+						t.Error("served after the lifetime")
+					}
+				})
+			})
+		}
+	}
+}
+
+func TestHeldLoginResponseHoldsRequests(t *testing.T) {
+	var h Handler
+	h.HandleResponse(fastcodec.SaslAuthenticate, func(r *Response) { r.Hold() })
+	w := newWire(newProxy(t, Options{SASL: true, Handler: &h}), nil)
+	if new(loginRig).play(w, 1, completeLogins["pat"]...); isServed(w) {
+		t.Error("served before the Handler has decided")
+	}
+}
+
+func TestUnfinishedKerberosIsNoLogin(t *testing.T) {
+	const wrap = "\x60\x0d\x06\x09\x2a\x86\x48\x86\xf7\x12\x01\x02\x02\x02\x01"
+	v0 := []turn{client(handshake(0, 1, "GSSAPI")), broker(accepted(1))}
+	v1 := []turn{client(handshake(1, 1, "GSSAPI")), broker(accepted(1)), client(authenticate(1, 2, "\x60a")), broker(authenticated(1, 2, 0, "\x60b"))}
+	for name, turns := range map[string][]turn{
+		"last token first":     {client(bare(wrap))},
+		"no token":             v0,
+		"only the last token":  append(v0, client(bare(wrap))),
+		"only the first token": append(v0, client(bare("\x60a")), broker(bare("\x60b"))),
+		"only one request":     v1,
+		"finished": append(v1, client(authenticate(1, 3, "")), broker(authenticated(1, 3, 0, wrap)),
+			client(authenticate(1, 4, wrap)), broker(authenticated(1, 4, 0, ""))),
+	} {
+		w := newWire(newLoginRig(t, "watching Handler").proxy, nil)
+		for _, turn := range turns {
+			if turn.broker {
+				w.fromBroker(turn.bytes)
+			} else {
+				w.fromClient(turn.bytes)
+			}
+		}
+		if got := isServed(w); got != (name == "finished") {
+			t.Errorf("%s: served: %v", name, got)
+		}
+	}
+}
