@@ -22,7 +22,7 @@ interop:
 
 atlas:
 	mkdir -p $(ATLAS)
-	GOOS=js GOARCH=wasm go build -trimpath -ldflags='-s -w' -o $(ATLAS)/codec.wasm ./internal/page/codec
+	GOOS=js GOARCH=wasm go build -trimpath -ldflags='-s -w' -o $(ATLAS)/codec.wasm ./internal/inspect/page/codec
 	cat "$$(go env GOROOT)/lib/wasm/wasm_exec.js" > $(ATLAS)/codec.js
 	echo "const zippedCodec = '$$(gzip -9 < $(ATLAS)/codec.wasm | base64 | tr -d '\n')';" >> $(ATLAS)/codec.js
 	rm $(ATLAS)/codec.wasm

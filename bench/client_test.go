@@ -22,8 +22,8 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/api/describequorum"
 	"github.com/kafkawire/kafkawire/fastcodec/api/metadata"
 	"github.com/kafkawire/kafkawire/fastcodec/client"
-	"github.com/kafkawire/kafkawire/internal/brokertest"
-	"github.com/kafkawire/kafkawire/internal/sample"
+	"github.com/kafkawire/kafkawire/internal/testkit/brokertest"
+	"github.com/kafkawire/kafkawire/internal/testkit/sample"
 )
 
 func BenchmarkDo(b *testing.B) {

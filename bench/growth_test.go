@@ -6,7 +6,7 @@ import (
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/api/heartbeat"
-	"github.com/kafkawire/kafkawire/internal/sample"
+	"github.com/kafkawire/kafkawire/internal/testkit/sample"
 )
 
 // BenchmarkGrowth shows how the time grows with a Metadata response, and with the goroutines per

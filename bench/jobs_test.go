@@ -11,7 +11,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/api/metadata"
 	"github.com/kafkawire/kafkawire/fastcodec/api/produce"
 	"github.com/kafkawire/kafkawire/fastcodec/records"
-	"github.com/kafkawire/kafkawire/internal/sample"
+	"github.com/kafkawire/kafkawire/internal/testkit/sample"
 )
 
 // BenchmarkJob measures what programs do, from the first byte to the last.

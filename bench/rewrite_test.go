@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kafkawire/kafkawire/fastcodec/rewrite"
-	"github.com/kafkawire/kafkawire/internal/sample"
+	"github.com/kafkawire/kafkawire/internal/testkit/sample"
 )
 
 // BenchmarkRewrite edits frames. kmsg reads a frame, sets the fields and writes it.

@@ -14,10 +14,10 @@ import (
 	"github.com/gopacket/gopacket/layers"
 
 	"github.com/kafkawire/kafkawire/fastcodec/tap"
-	"github.com/kafkawire/kafkawire/internal/conform"
-	"github.com/kafkawire/kafkawire/internal/sample"
-	"github.com/kafkawire/kafkawire/internal/talk"
-	"github.com/kafkawire/kafkawire/internal/talk/talktest"
+	"github.com/kafkawire/kafkawire/internal/inspect/talk"
+	"github.com/kafkawire/kafkawire/internal/inspect/talk/talktest"
+	"github.com/kafkawire/kafkawire/internal/testkit/conform"
+	"github.com/kafkawire/kafkawire/internal/testkit/sample"
 )
 
 var captureFile = flag.String("capture", "", "use the frames of `FILE` in place of the recorded ones")

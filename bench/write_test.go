@@ -11,7 +11,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/api/all"
 	"github.com/kafkawire/kafkawire/fastcodec/api/offsetfetch"
-	"github.com/kafkawire/kafkawire/internal/sample"
+	"github.com/kafkawire/kafkawire/internal/testkit/sample"
 )
 
 // BenchmarkWrite writes recorded frames whole, and the bodies of large and tiny messages.

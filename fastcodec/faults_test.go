@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kafkawire/kafkawire/internal/testenv"
+	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
 )
 
 // faultRows are the faults of frames, headers and wire values, each named after its row in

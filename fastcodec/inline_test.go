@@ -8,7 +8,7 @@ import (
 	"regexp"
 	"testing"
 
-	"github.com/kafkawire/kafkawire/internal/testenv"
+	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
 )
 
 // TestVarintsMakeNoCalls reads the assembly of a package outside the module. That the compiler

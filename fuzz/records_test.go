@@ -21,8 +21,8 @@ import (
 	"github.com/pierrec/lz4/v4"
 
 	"github.com/kafkawire/kafkawire/fastcodec/records"
-	"github.com/kafkawire/kafkawire/internal/conform"
-	"github.com/kafkawire/kafkawire/internal/verify"
+	"github.com/kafkawire/kafkawire/internal/inspect/verify"
+	"github.com/kafkawire/kafkawire/internal/testkit/conform"
 )
 
 // unpackLimit is the maximum size of a decompressed batch in these tests.

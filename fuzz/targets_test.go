@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"testing"
 
-	"github.com/kafkawire/kafkawire/internal/conform"
+	"github.com/kafkawire/kafkawire/internal/testkit/conform"
 )
 
 // FuzzParse compares all readers on one body; see conform.Checker.

@@ -12,7 +12,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/kafkawire/kafkawire/internal/conform"
+	"github.com/kafkawire/kafkawire/internal/testkit/conform"
 )
 
 const kafkaClients = "4.4.0"

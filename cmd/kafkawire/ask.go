@@ -10,7 +10,7 @@ import (
 
 	"github.com/kafkawire/kafkawire/cmd/kafkawire/internal/ask"
 	"github.com/kafkawire/kafkawire/fastcodec"
-	"github.com/kafkawire/kafkawire/internal/capture"
+	"github.com/kafkawire/kafkawire/internal/inspect/capture"
 )
 
 var askCommand = command{

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/kafkawire/kafkawire/cmd/kafkawire/internal/input"
-	"github.com/kafkawire/kafkawire/internal/capture"
+	"github.com/kafkawire/kafkawire/internal/inspect/capture"
 )
 
 var jsonCommand = command{

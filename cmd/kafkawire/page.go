@@ -10,8 +10,8 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/kafkawire/kafkawire/internal/capture"
-	"github.com/kafkawire/kafkawire/internal/page"
+	"github.com/kafkawire/kafkawire/internal/inspect/capture"
+	"github.com/kafkawire/kafkawire/internal/inspect/page"
 	"github.com/kafkawire/kafkawire/internal/schema"
 )
 

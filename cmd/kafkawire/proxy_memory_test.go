@@ -17,8 +17,8 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/api/fetch"
 	"github.com/kafkawire/kafkawire/fastcodec/api/metadata"
-	"github.com/kafkawire/kafkawire/internal/page"
-	"github.com/kafkawire/kafkawire/internal/testenv"
+	"github.com/kafkawire/kafkawire/internal/inspect/page"
+	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
 )
 
 // TestMain lets the tests start this program as a process of its own.

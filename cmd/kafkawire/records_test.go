@@ -19,8 +19,8 @@ import (
 	"testing"
 
 	"github.com/kafkawire/kafkawire/fastcodec/records"
-	"github.com/kafkawire/kafkawire/internal/testenv"
-	"github.com/kafkawire/kafkawire/internal/verify"
+	"github.com/kafkawire/kafkawire/internal/inspect/verify"
+	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
 )
 
 const segmentFile = "../../testdata/segments/00000000000000000000.log"

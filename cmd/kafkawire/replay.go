@@ -5,7 +5,7 @@ import (
 	"flag"
 
 	"github.com/kafkawire/kafkawire/cmd/kafkawire/internal/check"
-	"github.com/kafkawire/kafkawire/internal/capture"
+	"github.com/kafkawire/kafkawire/internal/inspect/capture"
 )
 
 var replayCommand = command{

@@ -16,9 +16,9 @@ import (
 
 	"github.com/kafkawire/kafkawire/cmd/kafkawire/internal/input"
 	"github.com/kafkawire/kafkawire/fastcodec"
-	"github.com/kafkawire/kafkawire/internal/capture"
+	"github.com/kafkawire/kafkawire/internal/inspect/capture"
+	"github.com/kafkawire/kafkawire/internal/inspect/talk"
 	"github.com/kafkawire/kafkawire/internal/jsonline"
-	"github.com/kafkawire/kafkawire/internal/talk"
 )
 
 var talkCommand = command{

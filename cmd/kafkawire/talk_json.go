@@ -6,7 +6,7 @@ import (
 	"encoding/json"
 	"time"
 
-	"github.com/kafkawire/kafkawire/internal/talk"
+	"github.com/kafkawire/kafkawire/internal/inspect/talk"
 )
 
 // talkLine is what the objects of requests and of ended connections have in common.

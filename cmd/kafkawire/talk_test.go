@@ -12,7 +12,7 @@ import (
 
 	"github.com/kafkawire/kafkawire/cmd/kafkawire/internal/input"
 	"github.com/kafkawire/kafkawire/fastcodec"
-	"github.com/kafkawire/kafkawire/internal/talk/talktest"
+	"github.com/kafkawire/kafkawire/internal/inspect/talk/talktest"
 )
 
 // conversations returns a pcap in which much goes wrong.

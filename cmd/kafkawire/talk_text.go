@@ -11,7 +11,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
-	"github.com/kafkawire/kafkawire/internal/talk"
+	"github.com/kafkawire/kafkawire/internal/inspect/talk"
 )
 
 // Widths of columns. A longer text moves the rest of its line.

@@ -14,9 +14,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/kafkawire/kafkawire/internal/inspect/verify"
 	"github.com/kafkawire/kafkawire/internal/jsonline"
-	"github.com/kafkawire/kafkawire/internal/testenv"
-	"github.com/kafkawire/kafkawire/internal/verify"
+	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
 )
 
 const vectorsDir = "../../testdata/vectors/"

@@ -16,8 +16,8 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/api/produce"
 	"github.com/kafkawire/kafkawire/fastcodec/client"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/life"
-	"github.com/kafkawire/kafkawire/internal/brokertest"
-	"github.com/kafkawire/kafkawire/internal/testenv"
+	"github.com/kafkawire/kafkawire/internal/testkit/brokertest"
+	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
 )
 
 func must(t testing.TB, err error) {

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/kafkawire/kafkawire/fastcodec/client"
-	"github.com/kafkawire/kafkawire/internal/brokertest"
+	"github.com/kafkawire/kafkawire/internal/testkit/brokertest"
 )
 
 func TestWrongPeerGivesOneLineWithTheCause(t *testing.T) {

@@ -13,7 +13,7 @@ import (
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/client"
-	"github.com/kafkawire/kafkawire/internal/brokertest"
+	"github.com/kafkawire/kafkawire/internal/testkit/brokertest"
 )
 
 func plainBroker() *brokertest.Broker {

@@ -11,7 +11,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/api/metadata"
 	"github.com/kafkawire/kafkawire/fastcodec/api/produce"
 	"github.com/kafkawire/kafkawire/fastcodec/client"
-	"github.com/kafkawire/kafkawire/internal/brokertest"
+	"github.com/kafkawire/kafkawire/internal/testkit/brokertest"
 )
 
 type highest = map[fastcodec.APIKey]int16

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/kafkawire/kafkawire/fastcodec/layout"
-	messages "github.com/kafkawire/kafkawire/internal/sample"
+	messages "github.com/kafkawire/kafkawire/internal/testkit/sample"
 )
 
 func BenchmarkCheck(b *testing.B) {

@@ -13,9 +13,9 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/message"
 	. "github.com/kafkawire/kafkawire/fastcodec/layout"
-	"github.com/kafkawire/kafkawire/internal/conform"
+	"github.com/kafkawire/kafkawire/internal/inspect/verify"
+	"github.com/kafkawire/kafkawire/internal/testkit/conform"
 	"github.com/kafkawire/kafkawire/internal/unsafeio/pages"
-	"github.com/kafkawire/kafkawire/internal/verify"
 )
 
 // TestEveryPrefixIsRefused: no strict prefix of a body that ends where its fields

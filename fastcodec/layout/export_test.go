@@ -1,6 +1,6 @@
 package layout
 
-// The tests are in package layout_test, since internal/conform imports this package. These
+// The tests are in package layout_test, since internal/testkit/conform imports this package. These
 // are the internals that they use.
 
 const JavaNaN = javaNaN

@@ -10,7 +10,7 @@ import (
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	. "github.com/kafkawire/kafkawire/fastcodec/layout"
-	"github.com/kafkawire/kafkawire/internal/conform"
+	"github.com/kafkawire/kafkawire/internal/testkit/conform"
 )
 
 // TestFromJSONErrors: JSON that doesn't fit is refused, and the error says where.

@@ -12,10 +12,10 @@ import (
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/layout"
-	"github.com/kafkawire/kafkawire/internal/conform"
-	messages "github.com/kafkawire/kafkawire/internal/sample"
 	"github.com/kafkawire/kafkawire/internal/schema"
-	"github.com/kafkawire/kafkawire/internal/testenv"
+	"github.com/kafkawire/kafkawire/internal/testkit/conform"
+	messages "github.com/kafkawire/kafkawire/internal/testkit/sample"
+	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
 )
 
 // One topic id, as JSON has it and as it is printed.

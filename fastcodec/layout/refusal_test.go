@@ -12,8 +12,8 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/refusal"
 	"github.com/kafkawire/kafkawire/fastcodec/layout"
-	"github.com/kafkawire/kafkawire/internal/conform"
-	"github.com/kafkawire/kafkawire/internal/verify"
+	"github.com/kafkawire/kafkawire/internal/inspect/verify"
+	"github.com/kafkawire/kafkawire/internal/testkit/conform"
 )
 
 // failures lists the codes of a response other than 0, each with what it belongs to.

@@ -6,9 +6,9 @@ import (
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	. "github.com/kafkawire/kafkawire/fastcodec/layout"
-	"github.com/kafkawire/kafkawire/internal/conform"
+	"github.com/kafkawire/kafkawire/internal/inspect/verify"
 	"github.com/kafkawire/kafkawire/internal/schema"
-	"github.com/kafkawire/kafkawire/internal/verify"
+	"github.com/kafkawire/kafkawire/internal/testkit/conform"
 )
 
 // survivesJSON checks that a message has the values of Kafka's JSON and that it can be

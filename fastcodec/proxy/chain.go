@@ -9,8 +9,8 @@ import (
 	"sync"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/internal/fallback"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/partial"
-	"github.com/kafkawire/kafkawire/internal/fallback"
 )
 
 // Chain returns a Handler that combines others, as if each were a proxy of its own and the

@@ -19,7 +19,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/api/describequorum"
 	kafka "github.com/kafkawire/kafkawire/fastcodec/client"
 	"github.com/kafkawire/kafkawire/fastcodec/rewrite"
-	"github.com/kafkawire/kafkawire/internal/testenv"
+	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
 )
 
 // testNetwork leads made-up addresses to listeners on loopback. Others refuse connections.

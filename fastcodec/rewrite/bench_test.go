@@ -7,7 +7,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/api/produce"
 	"github.com/kafkawire/kafkawire/fastcodec/records"
 	"github.com/kafkawire/kafkawire/fastcodec/rewrite"
-	"github.com/kafkawire/kafkawire/internal/sample"
+	"github.com/kafkawire/kafkawire/internal/testkit/sample"
 )
 
 // total keeps results alive.

@@ -12,8 +12,8 @@ import (
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/layout"
-	"github.com/kafkawire/kafkawire/internal/conform"
-	"github.com/kafkawire/kafkawire/internal/verify"
+	"github.com/kafkawire/kafkawire/internal/inspect/verify"
+	"github.com/kafkawire/kafkawire/internal/testkit/conform"
 )
 
 // captured is a line of testdata/captures.

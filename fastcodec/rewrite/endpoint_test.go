@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/kafkawire/kafkawire/internal/verify"
+	"github.com/kafkawire/kafkawire/internal/inspect/verify"
 )
 
 // endpointRow is a row of the table of all fields that contain an address. Its walk over

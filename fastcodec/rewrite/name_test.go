@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
-	"github.com/kafkawire/kafkawire/internal/verify"
+	"github.com/kafkawire/kafkawire/internal/inspect/verify"
 )
 
 // hideSome hides names whose last byte is even, and renames the others.

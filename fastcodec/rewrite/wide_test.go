@@ -13,7 +13,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/partial"
 	"github.com/kafkawire/kafkawire/fastcodec/layout"
 	"github.com/kafkawire/kafkawire/internal/schema"
-	"github.com/kafkawire/kafkawire/internal/testenv"
+	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
 )
 
 var tenantA = Edits{Topics: Prefix("a."), Groups: Prefix("a."), Transactions: Prefix("a.")}

@@ -8,8 +8,8 @@ import (
 	"io"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/internal/fallback"
 	"github.com/kafkawire/kafkawire/fastcodec/layout"
-	"github.com/kafkawire/kafkawire/internal/fallback"
 )
 
 // Bytes at a frame boundary are taken for a frame only within these limits. Text, TLS records and

@@ -8,8 +8,8 @@ import (
 	"iter"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/internal/fallback"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/sasl"
-	"github.com/kafkawire/kafkawire/internal/fallback"
 )
 
 // Tap reads a connection between a client and a broker from copies of its bytes: from a

@@ -15,7 +15,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/life"
 	"github.com/kafkawire/kafkawire/fastcodec/layout"
-	"github.com/kafkawire/kafkawire/internal/testenv"
+	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
 )
 
 // part is a segment of one direction, passed to a Tap in one call.

@@ -13,7 +13,7 @@ import (
 	"runtime"
 	"time"
 
-	"github.com/kafkawire/kafkawire/internal/conform"
+	"github.com/kafkawire/kafkawire/internal/testkit/conform"
 )
 
 func main() {

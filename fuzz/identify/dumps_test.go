@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/kafkawire/kafkawire/internal/identify"
+	"github.com/kafkawire/kafkawire/internal/inspect/identify"
 )
 
 // FuzzPieces decodes dumps within logs, packets, and literals. A payload must be part of its packet.

@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
-	"github.com/kafkawire/kafkawire/internal/identify"
+	"github.com/kafkawire/kafkawire/internal/inspect/identify"
 )
 
 const request = "\x00\x00\x00\x0c\x00\x12\x00\x02\x00\x00\x00\x07\x00\x02ab"

@@ -22,7 +22,7 @@ import (
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/layout"
-	"github.com/kafkawire/kafkawire/internal/page"
+	"github.com/kafkawire/kafkawire/internal/inspect/page"
 )
 
 var (

@@ -3,7 +3,7 @@ package all_test
 import (
 	"testing"
 
-	"github.com/kafkawire/kafkawire/internal/conform"
+	"github.com/kafkawire/kafkawire/internal/testkit/conform"
 )
 
 // TestNoAllocations: parsing a message, copying it to its struct and writing that allocates nothing

@@ -8,7 +8,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/api/all"
 	"github.com/kafkawire/kafkawire/fastcodec/client"
 	"github.com/kafkawire/kafkawire/fastcodec/layout"
-	"github.com/kafkawire/kafkawire/internal/brokertest"
+	"github.com/kafkawire/kafkawire/internal/testkit/brokertest"
 )
 
 // A request of any version, with all fields set, goes out at that version or a later one, and

@@ -6,8 +6,8 @@ import (
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	byKey "github.com/kafkawire/kafkawire/fastcodec/api/all"
-	"github.com/kafkawire/kafkawire/internal/conform"
-	"github.com/kafkawire/kafkawire/internal/verify"
+	"github.com/kafkawire/kafkawire/internal/inspect/verify"
+	"github.com/kafkawire/kafkawire/internal/testkit/conform"
 )
 
 const guardSize = 1 << 17

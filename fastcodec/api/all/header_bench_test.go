@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
-	"github.com/kafkawire/kafkawire/internal/sample"
+	"github.com/kafkawire/kafkawire/internal/testkit/sample"
 )
 
 // BenchmarkHeader reads the headers of requests: with a plain loop, with PeekRequest and with

@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"github.com/kafkawire/kafkawire/fastcodec/api/fetch"
-	"github.com/kafkawire/kafkawire/internal/conform"
+	"github.com/kafkawire/kafkawire/internal/testkit/conform"
 )
 
 func newFetch(t *testing.T, body []byte, version int16) *fetch.Response {

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/kafkawire/kafkawire/fastcodec/internal/fixtures"
-	"github.com/kafkawire/kafkawire/internal/conform"
+	"github.com/kafkawire/kafkawire/internal/testkit/conform"
 	"github.com/kafkawire/kafkawire/internal/unsafeio/pages"
 )
 

@@ -7,7 +7,7 @@ import (
 	"github.com/xdg-go/scram"
 
 	"github.com/kafkawire/kafkawire/fastcodec/client"
-	"github.com/kafkawire/kafkawire/internal/brokertest"
+	"github.com/kafkawire/kafkawire/internal/testkit/brokertest"
 )
 
 func TestBothSidesMustKnowThePassword(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 	"github.com/kafkawire/kafkawire/cmd/kafkawire/internal/fieldpath"
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/layout"
-	"github.com/kafkawire/kafkawire/internal/capture"
+	"github.com/kafkawire/kafkawire/internal/inspect/capture"
 )
 
 // maxFailures is the number of error codes that are explained.

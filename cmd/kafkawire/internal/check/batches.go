@@ -7,9 +7,9 @@ import (
 
 	"github.com/kafkawire/kafkawire/cmd/kafkawire/internal/show"
 	"github.com/kafkawire/kafkawire/fastcodec/records"
-	"github.com/kafkawire/kafkawire/internal/capture"
+	"github.com/kafkawire/kafkawire/internal/inspect/capture"
+	"github.com/kafkawire/kafkawire/internal/inspect/verify"
 	"github.com/kafkawire/kafkawire/internal/jsonline"
-	"github.com/kafkawire/kafkawire/internal/verify"
 )
 
 // batchVerifier has the part of a Verifier that is about batches.

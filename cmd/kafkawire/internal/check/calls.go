@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
-	"github.com/kafkawire/kafkawire/internal/capture"
+	"github.com/kafkawire/kafkawire/internal/inspect/capture"
 )
 
 // call is a request that has no response yet.

@@ -7,8 +7,8 @@ import (
 	"io"
 
 	"github.com/kafkawire/kafkawire/cmd/kafkawire/internal/input"
-	"github.com/kafkawire/kafkawire/internal/capture"
-	"github.com/kafkawire/kafkawire/internal/verify"
+	"github.com/kafkawire/kafkawire/internal/inspect/capture"
+	"github.com/kafkawire/kafkawire/internal/inspect/verify"
 )
 
 // tally counts lines. A file that can't be read counts as failed.

@@ -17,7 +17,7 @@ import (
 	"software.sslmate.com/src/go-pkcs12"
 
 	"github.com/kafkawire/kafkawire/fastcodec/client"
-	"github.com/kafkawire/kafkawire/internal/brokertest"
+	"github.com/kafkawire/kafkawire/internal/testkit/brokertest"
 )
 
 const (

@@ -8,8 +8,8 @@ import (
 	"io"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
-	"github.com/kafkawire/kafkawire/internal/capture"
-	"github.com/kafkawire/kafkawire/internal/identify"
+	"github.com/kafkawire/kafkawire/internal/inspect/capture"
+	"github.com/kafkawire/kafkawire/internal/inspect/identify"
 	"github.com/kafkawire/kafkawire/internal/jsonline"
 )
 

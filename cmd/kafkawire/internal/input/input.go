@@ -13,9 +13,9 @@ import (
 
 	"github.com/kafkawire/kafkawire/cmd/kafkawire/internal/show"
 	"github.com/kafkawire/kafkawire/fastcodec"
-	"github.com/kafkawire/kafkawire/internal/identify"
+	"github.com/kafkawire/kafkawire/internal/inspect/identify"
+	"github.com/kafkawire/kafkawire/internal/inspect/talk"
 	"github.com/kafkawire/kafkawire/internal/jsonline"
-	"github.com/kafkawire/kafkawire/internal/talk"
 )
 
 // MaxSize is the maximum size of what is held in memory at once: a frame, a JSON object, or a text

@@ -10,9 +10,9 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/layout"
 	"github.com/kafkawire/kafkawire/fastcodec/tap"
-	"github.com/kafkawire/kafkawire/internal/capture"
-	"github.com/kafkawire/kafkawire/internal/identify"
-	"github.com/kafkawire/kafkawire/internal/talk"
+	"github.com/kafkawire/kafkawire/internal/inspect/capture"
+	"github.com/kafkawire/kafkawire/internal/inspect/identify"
+	"github.com/kafkawire/kafkawire/internal/inspect/talk"
 )
 
 // packets yields the frames in a packet capture, broken ones included.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/kafkawire/kafkawire/fastcodec/layout"
 	"github.com/kafkawire/kafkawire/fastcodec/records"
-	"github.com/kafkawire/kafkawire/internal/verify"
+	"github.com/kafkawire/kafkawire/internal/inspect/verify"
 )
 
 // maxJSON is the most that a batch may hold to be printed with -json: bytes in its keys and

@@ -17,7 +17,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/layout"
 	"github.com/kafkawire/kafkawire/fastcodec/records"
-	"github.com/kafkawire/kafkawire/internal/identify"
+	"github.com/kafkawire/kafkawire/internal/inspect/identify"
 	"github.com/kafkawire/kafkawire/internal/schema"
 )
 
@@ -187,7 +187,7 @@ func TestRecordsAreDescribed(t *testing.T) {
 // TestInternalTopics: messages in the records of a frame are described, too.
 func TestInternalTopics(t *testing.T) {
 	const topic = "__consumer_offsets"
-	segment, err := os.ReadFile("../../testdata/segments/" + topic + "-0/00000000000000000000.log")
+	segment, err := os.ReadFile("../../../testdata/segments/" + topic + "-0/00000000000000000000.log")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -9,9 +9,9 @@ import (
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/layout"
+	"github.com/kafkawire/kafkawire/internal/inspect/verify"
 	"github.com/kafkawire/kafkawire/internal/schema"
 	"github.com/kafkawire/kafkawire/internal/slots/slotstest"
-	"github.com/kafkawire/kafkawire/internal/verify"
 )
 
 // Message is one version of a message, in the form that each reader needs.

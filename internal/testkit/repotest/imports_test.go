@@ -9,12 +9,12 @@ import (
 
 // layers has patterns for the packages of each layer of docs/design.md, the lowest first.
 var layers = []string{
-	`internal/(schema|slots|unsafeio|unsafeio/pages|hostport|testenv)`,
+	`internal/(schema|slots|unsafeio|unsafeio/pages|hostport|testkit/testenv)`,
 	`fastcodec|internal/jsonline|fastcodec/internal/(fault|life|view|encode)`,
 	`fastcodec/(api|records|internal/fixtures)(/.*)?`,
 	`fastcodec/(layout|internal/(message|refusal))`,
 	`fastcodec/(rewrite|internal/partial)`,
-	`fastcodec/(client|client/scram|tap|internal/sasl)|internal/fallback`,
+	`fastcodec/(client|client/scram|tap|internal/sasl)|fastcodec/internal/fallback`,
 	`fastcodec/proxy(/.*)?`,
 	`internal/.*`,
 	`(cmd|examples|fuzz)(/.*)?`,
@@ -57,13 +57,13 @@ func TestPackagesLinkNothingHeavy(t *testing.T) {
 	const gopacket = `github.com/gopacket/.*`
 	deps := list(t, "Deps")
 	for pkg, forbidden := range map[string]string{
-		"fastcodec/tap":    `crypto/tls|net`,
-		"fastcodec/client": `github.com/(xdg-go|klauspost|pierrec)/.*`,
-		"fastcodec/proxy":  `github.com/xdg-go/.*|` + gopacket,
-		"internal/capture": gopacket,
-		"internal/verify":  gopacket,
-		"internal/page":    gopacket,
-		"cmd/kafkawire":    `internal/conform|testing`,
+		"fastcodec/tap":            `crypto/tls|net`,
+		"fastcodec/client":         `github.com/(xdg-go|klauspost|pierrec)/.*`,
+		"fastcodec/proxy":          `github.com/xdg-go/.*|` + gopacket,
+		"internal/inspect/capture": gopacket,
+		"internal/inspect/verify":  gopacket,
+		"internal/inspect/page":    gopacket,
+		"cmd/kafkawire":            `internal/testkit/conform|testing`,
 	} {
 		if len(deps[pkg]) == 0 {
 			t.Errorf("no package %s", pkg)

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
-	"github.com/kafkawire/kafkawire/internal/talk"
+	"github.com/kafkawire/kafkawire/internal/inspect/talk"
 )
 
 // TestTotals: a Report counts by client, API, error and ending, and has percentiles of the

@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
-	"github.com/kafkawire/kafkawire/internal/conform"
+	"github.com/kafkawire/kafkawire/internal/testkit/conform"
 )
 
 // Recorded returns the frames of all recorded connections, in their order, without those

@@ -9,8 +9,8 @@ import (
 
 	"github.com/gopacket/gopacket/layers"
 
-	"github.com/kafkawire/kafkawire/internal/talk"
-	"github.com/kafkawire/kafkawire/internal/talk/talktest"
+	"github.com/kafkawire/kafkawire/internal/inspect/talk"
+	"github.com/kafkawire/kafkawire/internal/inspect/talk/talktest"
 )
 
 // files returns small files of packets: a pcap and a pcapng.

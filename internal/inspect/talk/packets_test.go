@@ -19,8 +19,8 @@ import (
 
 	"github.com/gopacket/gopacket/layers"
 
-	"github.com/kafkawire/kafkawire/internal/talk"
-	"github.com/kafkawire/kafkawire/internal/talk/talktest"
+	"github.com/kafkawire/kafkawire/internal/inspect/talk"
+	"github.com/kafkawire/kafkawire/internal/inspect/talk/talktest"
 	"github.com/kafkawire/kafkawire/testdata"
 )
 

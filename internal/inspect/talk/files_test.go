@@ -16,11 +16,11 @@ import (
 	"testing"
 
 	"github.com/kafkawire/kafkawire/fastcodec/tap"
-	"github.com/kafkawire/kafkawire/internal/talk"
-	"github.com/kafkawire/kafkawire/internal/testenv"
+	"github.com/kafkawire/kafkawire/internal/inspect/talk"
+	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
 )
 
-const folder = "../../testdata/packets/"
+const folder = "../../../testdata/packets/"
 
 func load(t testing.TB, name string) []byte {
 	t.Helper()

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
-	"github.com/kafkawire/kafkawire/internal/talk/talktest"
+	"github.com/kafkawire/kafkawire/internal/inspect/talk/talktest"
 )
 
 // scene is a capture, and its latest connection.

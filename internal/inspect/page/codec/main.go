@@ -11,9 +11,9 @@ import (
 	"syscall/js"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
-	"github.com/kafkawire/kafkawire/internal/capture"
-	"github.com/kafkawire/kafkawire/internal/identify"
-	"github.com/kafkawire/kafkawire/internal/page"
+	"github.com/kafkawire/kafkawire/internal/inspect/capture"
+	"github.com/kafkawire/kafkawire/internal/inspect/identify"
+	"github.com/kafkawire/kafkawire/internal/inspect/page"
 )
 
 func main() {

@@ -11,7 +11,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/api/saslauthenticate"
 	"github.com/kafkawire/kafkawire/fastcodec/api/saslhandshake"
 	"github.com/kafkawire/kafkawire/fastcodec/tap"
-	"github.com/kafkawire/kafkawire/internal/identify"
+	"github.com/kafkawire/kafkawire/internal/inspect/identify"
 )
 
 // clues tell why a connection has ended.

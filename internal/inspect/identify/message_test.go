@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
-	"github.com/kafkawire/kafkawire/internal/conform"
+	"github.com/kafkawire/kafkawire/internal/testkit/conform"
 )
 
 var unknown = Known{Key: fastcodec.NoAPI, Version: fastcodec.NoVersion}

@@ -10,7 +10,7 @@ import (
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/api/apiversions"
-	"github.com/kafkawire/kafkawire/internal/talk/talktest"
+	"github.com/kafkawire/kafkawire/internal/inspect/talk/talktest"
 )
 
 // request returns a request at a version that isn't flexible.

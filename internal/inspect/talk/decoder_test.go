@@ -12,8 +12,8 @@ import (
 
 	"github.com/gopacket/gopacket/layers"
 
-	"github.com/kafkawire/kafkawire/internal/talk"
-	"github.com/kafkawire/kafkawire/internal/talk/talktest"
+	"github.com/kafkawire/kafkawire/internal/inspect/talk"
+	"github.com/kafkawire/kafkawire/internal/inspect/talk/talktest"
 )
 
 func le32(values ...uint32) (b []byte) {
