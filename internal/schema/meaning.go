@@ -24,6 +24,15 @@ type Meaning struct {
 	// Refused is the field's value in a refusal, or "" for its default.
 	Refused string
 
+	// Usual is the JSON of what a client sends unless its user chooses, or "" for the default.
+	Usual string
+	// Timeout says that a client sends how long it waits for the response.
+	Timeout bool
+	// Selects says that the field's default selects nothing, which is no error to a broker.
+	Selects bool
+	// Required says that the field's default widens a change to all brokers or settings.
+	Required bool
+
 	// The marks with versions are nil if the field lacks them.
 	allIfNull, allIfEmpty, fallback *Versions
 }
@@ -108,6 +117,15 @@ func (f *Field) markMeaning(word string, args []string) bool {
 		}
 		_, err := strconv.ParseInt(f.Refused, 10, 8*f.Type.FixedSize())
 		return !f.Array && (f.Type == String || f.isInteger() && err == nil)
+	case word == "timeout":
+		return flag(&f.Timeout, f.Type == Int32)
+	case word == "selects":
+		return flag(&f.Selects, f.Array || f.Type == String)
+	case word == "required":
+		return flag(&f.Required, true)
+	case word == "usual" && len(args) == 1 && f.Usual == "":
+		f.Usual = args[0]
+		return f.Usual != "null" || !f.Nullable.Empty()
 	case word == "enum" && len(args) == 1 && f.Enum == nil:
 		if i := slices.IndexFunc(Enums, func(e Enum) bool { return e.Name == args[0] }); i >= 0 {
 			f.Enum = &Enums[i]
@@ -150,6 +168,10 @@ func (f *Field) meaningMarks() (marks []string) {
 	add(f.Alone, "alone")
 	versions(f.fallback, "fallback")
 	add(f.Refused != "", "refused "+f.Refused)
+	add(f.Timeout, "timeout")
+	add(f.Selects, "selects")
+	add(f.Required, "required")
+	add(f.Usual != "", "usual "+f.Usual)
 	return marks
 }
 

@@ -104,6 +104,13 @@
 //	fallback [VERSIONS]    this error code is set only if no element has one
 //	refused VALUE          the field has this number, text or null in place of its default
 //
+// These marks of a request are for tools that fill in missing fields. The codec ignores them.
+//
+//	usual JSON             a client sends this value unless its user chooses; null only where it is allowed
+//	timeout                a client sends how many milliseconds it waits for the response
+//	selects                the default selects nothing, which is no error to a broker
+//	required               the default widens a change to all brokers or settings
+//
 // The notation has no comments.
 package schema
 

@@ -71,5 +71,8 @@ func likelyMark(m *schema.Message, f *schema.Field) string {
 			return h.mark
 		}
 	}
+	if m.Kind == schema.Request && f.Default == "" && (!f.Nullable.Empty() || strings.HasSuffix(f.Name, "TimeoutMs")) {
+		return "usual"
+	}
 	return ""
 }

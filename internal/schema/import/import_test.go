@@ -312,6 +312,7 @@ request 0
   Groups    []string?  group
   Proof     bytes
   Count     int32
+  Filter    string?
 response 0
   ThrottleMs   int32
   MirrorError  int16
@@ -325,6 +326,7 @@ response 0
 NewRequest	SourceId	topic-id?
 NewRequest	Groups[]	all-if-null?
 NewRequest	Proof	secret?
+NewRequest	Filter	usual?
 NewResponse	ThrottleMs	throttle-time?
 NewResponse	MirrorError	error-code?
 NewResponse	Results[]	answers?`
