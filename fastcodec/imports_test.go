@@ -26,7 +26,7 @@ func TestImports(t *testing.T) {
 			if filepath.Dir(name) == filepath.Join("api", "all") {
 				continue // it links everything, control records included
 			}
-			if filepath.Dir(name) == filepath.Join("internal", "partial") {
+			if filepath.Dir(name) == filepath.Join("internal", "partial") || filepath.Dir(name) == filepath.Join("internal", "fallback") {
 				continue // it lies above layout, so the messages must not import it
 			}
 			dir := filepath.Join("fastcodec", filepath.Dir(name))
