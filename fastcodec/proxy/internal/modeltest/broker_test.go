@@ -1,0 +1,150 @@
+package modeltest
+
+import (
+	"net"
+	"slices"
+	"strings"
+
+	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/api/metadata"
+	"github.com/kafkawire/kafkawire/fastcodec/api/saslauthenticate"
+	"github.com/kafkawire/kafkawire/fastcodec/api/saslhandshake"
+)
+
+// A broker serves one connection, and checks that requests arrive as the model says.
+type broker struct {
+	*world
+	last    int32 // the serial of the last request
+	session fetchSession
+}
+
+// A fetchSession has the partitions that requests needn't repeat (KIP-227).
+type fetchSession struct {
+	id, epoch int32
+	login     int32
+	elements  []element
+}
+
+func (b *broker) serve(c net.Conn) {
+	for frame, err := readFrame(c); err == nil; frame, err = readFrame(c) {
+		h, body, err := fastcodec.ParseRequest(frame)
+		var response fastcodec.Appender
+		if err == nil {
+			response, err = b.respond(&h, body)
+		}
+		if err != nil {
+			b.t.Error("broker:", err)
+			return
+		}
+		if response == nil {
+			continue
+		}
+		out := must(fastcodec.AppendResponse(nil, h.Reply(), response))
+		if b.last >= 0 && b.requests[b.last].cut {
+			c.Write(out[:b.roll("cut", b.last).IntN(len(out))])
+			return
+		}
+		c.Write(out)
+	}
+}
+
+func (b *broker) respond(h *fastcodec.RequestHeader, body []byte) (fastcodec.Appender, error) {
+	switch h.Key() {
+	case fastcodec.Metadata:
+		return describeTopics(body, h.Version())
+	case fastcodec.SaslHandshake:
+		return &saslhandshake.ResponseData{}, nil
+	case fastcodec.SaslAuthenticate:
+		return &saslauthenticate.ResponseData{}, nil
+	}
+	m, err := decodeRequest(h.Key(), h.Version(), body)
+	if err != nil {
+		return nil, err
+	}
+	q := b.requests[m.serial]
+	if q.arrived.Swap(true) || q.serial < b.last {
+		b.t.Errorf("%v arrived twice, or after request %d", q, b.last)
+	} else if q.shutsDown {
+		close(b.shutDown)
+	}
+	b.last = q.serial
+	if q.key == fastcodec.Fetch && m.epoch >= 0 {
+		b.updateSession(q, m)
+		m.session, m.elements = b.session.id, b.session.elements
+	}
+	b.check(q, m.elements)
+	if q.noAcks {
+		return nil, nil
+	}
+	response := b.answer(atBroker, q, m.elements)
+	response.session = m.session
+	return encodeResponse(q.key, response), nil
+}
+
+func (b *broker) updateSession(q *request, m message) {
+	s := &b.session
+	if m.epoch == 0 {
+		*s = fetchSession{id: q.serial}
+	} else if m.session != s.id || m.epoch != s.epoch {
+		b.t.Errorf("%v has session %d and epoch %d, want %d and %d", q, m.session, m.epoch, s.id, s.epoch)
+	}
+	s.elements = append(without(s.elements, m.forgotten), m.elements...)
+	s.epoch++
+}
+
+func (b *broker) check(q *request, elements []element) {
+	want := b.outcomes(q)
+	for _, e := range elements {
+		p := b.partitionOf(q, e)
+		if want[p].reaches != atBroker || e.topic() != b.prefix(q)+p.topic {
+			b.t.Errorf("%v: %v must not reach the broker as %q, or only once", q, p, e.topic())
+		} else if q.key == fastcodec.Produce {
+			b.checkRecords(q, p, e.records, want[p].batches)
+		} else if q.key != fastcodec.Fetch && e.offset != offsetOf(q, p) {
+			b.t.Errorf("%v: %v arrived with offset %d, want %d", q, p, e.offset, offsetOf(q, p))
+		}
+		delete(want, p)
+	}
+	for p, o := range want {
+		if o.reaches == atBroker {
+			b.t.Errorf("%v arrived without %v", q, p)
+		}
+	}
+}
+
+// answer returns the response of the broker or of a link.
+func (w *world) answer(author int, q *request, elements []element) message {
+	m := message{elements: slices.Clone(elements)}
+	for i, e := range elements {
+		p := w.partitionOf(q, e)
+		if e.offset, e.records = signature(author, q), []byte{}; author == atBroker {
+			e.code = w.partitionCode(atBroker, q, p)
+		}
+		if q.fetches() && e.code == 0 {
+			e.records = w.encodeBatches(q, p)
+		}
+		m.elements[i] = e
+	}
+	return m
+}
+
+// signature returns an offset that tells who has answered which request.
+func signature(author int, q *request) int64 { return 10*int64(q.serial) + int64(author) }
+
+func (w *world) partitionOf(q *request, e element) partition {
+	return partition{strings.TrimPrefix(e.topic(), w.prefix(q)), e.index}
+}
+
+func describeTopics(body []byte, version int16) (fastcodec.Appender, error) {
+	var req metadata.Request
+	if err := req.Parse(body, version); err != nil {
+		return nil, err
+	}
+	resp := metadata.NewResponseData()
+	for t := range req.Topics().All() {
+		if name := (address{name: string(t.Topic()), id: t.TopicID()}).topic(); name != "" {
+			resp.AddPartition([]byte(name), idOf(name), 0)
+		}
+	}
+	return &resp, nil
+}

@@ -1,0 +1,175 @@
+// The Handlers and edits that carry out the decisions.
+
+package modeltest
+
+import (
+	"bytes"
+	"sync/atomic"
+	"time"
+
+	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/api/saslauthenticate"
+	"github.com/kafkawire/kafkawire/fastcodec/api/saslhandshake"
+	"github.com/kafkawire/kafkawire/fastcodec/layout"
+	"github.com/kafkawire/kafkawire/fastcodec/proxy"
+	"github.com/kafkawire/kafkawire/fastcodec/records"
+	"github.com/kafkawire/kafkawire/fastcodec/rewrite"
+)
+
+func (w *world) options() proxy.Options {
+	var login proxy.Handler
+	if w.ownLogin {
+		login.HandleRequest(fastcodec.SaslHandshake, func(r *proxy.Request) { r.Answer(&saslhandshake.ResponseData{}) })
+		login.HandleRequest(fastcodec.SaslAuthenticate, func(r *proxy.Request) { r.Answer(&saslauthenticate.ResponseData{}) })
+	}
+	chain := []*proxy.Handler{&login}
+	for i, l := range w.links {
+		chain = append(chain, handler{l, w, i}.build())
+	}
+	o := proxy.Options{Handler: proxy.Chain(chain...), SASL: true, Limits: w.limits}
+	if w.editsRecords {
+		o.Edits.Records = rewrite.Records{Request: w.recordsFunc(atEdits, false), Response: w.recordsFunc(atEdits, true)}
+	}
+	if w.tenants {
+		o.EditsFor = func(s *proxy.Session) (rewrite.Edits, error) {
+			return rewrite.Edits{Topics: rewrite.Prefix(s.Principal().Name + ".")}, nil
+		}
+	}
+	return o
+}
+
+func (w *world) recordsFunc(link int, fetched bool) rewrite.RecordsFunc {
+	return func(t rewrite.Topic) func(records.Record, *records.Edit) {
+		return func(r records.Record, e *records.Edit) {
+			if !bytes.HasPrefix(r.Key(), []byte(t.Name+"/")) {
+				w.t.Errorf("record %q came as one of topic %q", r.Key(), t.Name)
+			}
+			switch c := w.change(link, string(r.Key()), fetched); {
+			case c.code != 0:
+				e.Refuse(c.code)
+			case c.drop:
+				e.Drop()
+			case c.suffix != "":
+				e.SetValue(append(bytes.Clone(r.Value()), c.suffix...))
+			}
+		}
+	}
+}
+
+type handler struct {
+	link
+	w     *world
+	index int
+}
+
+// A visit is a Handler's Value for a request and its response.
+type visit struct {
+	*request
+	link, calls int
+	held        atomic.Bool
+}
+
+func (h handler) build() *proxy.Handler {
+	if h.authorize {
+		return proxy.Authorize(h.checkName)
+	}
+	var built proxy.Handler
+	for key := range versions {
+		if key == h.skips {
+			continue
+		}
+		built.HandleRequest(key, h.request)
+		if h.replaces || h.editsRecords || h.holds {
+			built.HandleResponse(key, h.response)
+		}
+	}
+	return &built
+}
+
+func (h handler) checkName(s *proxy.Session, _ fastcodec.APIKey, n layout.Name) fastcodec.ErrorCode {
+	if n.Entity != layout.EntityTopic {
+		return 0
+	}
+	return h.w.topicCode(h.index, s.Principal().Name, string(n.Text))
+}
+
+func (h handler) request(r *proxy.Request) {
+	w := h.w
+	m, err := decodeRequest(r.Key(), r.Version(), r.Body())
+	if err != nil {
+		w.t.Errorf("link %d: %v", h.index, err)
+		return
+	}
+	q := w.requests[m.serial]
+	if r.Value == nil {
+		r.Value = &visit{request: q, link: h.index}
+	}
+	defer h.maybeHold(r.Value.(*visit), r.Hold)
+	for _, e := range m.elements {
+		if p := w.partitionOf(q, e); w.expectRequest(q, p).reaches < h.index {
+			w.t.Errorf("%v: link %d sees %v, which an earlier link has settled", q, h.index, p)
+		}
+	}
+
+	if code := w.requestCode(h.index, q); h.refusesAll && code != 0 {
+		r.Refuse(code, "no")
+		return
+	}
+	answers := h.answers && w.answers(h.index, q)
+	if answers {
+		r.Answer(encodeResponse(q.key, w.answer(h.index, q, m.elements)))
+	} else {
+		h.edit(r)
+	}
+	for _, p := range q.partitions {
+		byName := !answers && h.refusesNames && w.topicCode(h.index, q.user, p.topic) != 0
+		if code := w.partitionCode(h.index, q, p); h.refusesPartitions && code != 0 && !byName {
+			r.RefusePartition(p.topic, p.index, code)
+		}
+	}
+}
+
+func (h handler) edit(r *proxy.Request) {
+	if h.replaces {
+		r.Replace(new(fastcodec.Raw(r.Body())))
+	}
+	if h.editsRecords {
+		r.EditRecords(h.w.recordsFunc(h.index, false))
+	}
+	if h.refusesNames {
+		r.RefuseNames(func(n layout.Name) fastcodec.ErrorCode { return h.checkName(r.Session(), r.Key(), n) })
+	}
+}
+
+func (h handler) response(r *proxy.Response) {
+	v := r.Value.(*visit)
+	if v.link != h.index || v.key != r.Key() || v.user != r.Session().Principal().Name {
+		h.w.t.Errorf("%v: at link %d, the response has another Value or principal", v, h.index)
+	}
+	if h.replaces {
+		r.Replace(new(fastcodec.Raw(r.Body())))
+		r.Throttle(time.Millisecond)
+	}
+	if h.editsRecords {
+		r.EditRecords(h.w.recordsFunc(h.index, true))
+	}
+	h.maybeHold(v, r.Hold)
+}
+
+// maybeHold ends some calls with a Hold, which takes back all that they have done.
+func (h handler) maybeHold(v *visit, hold func() (resume func())) {
+	if v.held.Load() {
+		h.w.t.Errorf("%v: the Hold of link %d ended before its resume", v, h.index)
+	}
+	v.calls++
+	d := h.w.roll("hold", h.index, v.serial, v.calls)
+	if !h.holds || !d.oneIn(3) {
+		return
+	}
+	v.held.Store(true)
+	resume := hold()
+	time.AfterFunc(time.Duration(d.IntN(500))*time.Microsecond, func() {
+		v.held.Store(false)
+		resume()
+	})
+}

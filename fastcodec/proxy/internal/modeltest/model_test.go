@@ -1,0 +1,165 @@
+// The decisions of the Handlers, and what must follow from them.
+
+package modeltest
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/kafkawire/kafkawire/fastcodec"
+)
+
+// A request passes the links, which count from 0, and then these.
+const (
+	atEdits  = 8
+	atBroker = 9
+)
+
+// refusal returns, once in n times, one of two codes that only this link uses.
+func refusal(d dice, n, link int) fastcodec.ErrorCode {
+	if !d.oneIn(n) {
+		return 0
+	}
+	return fastcodec.ErrorCode(40 + 2*link + d.IntN(2))
+}
+
+func (w *world) requestCode(link int, q *request) fastcodec.ErrorCode {
+	if q.key == fastcodec.Produce && slices.ContainsFunc(w.links[:link], editsRecords) {
+		return 0
+	}
+	return refusal(w.roll("request", link, q.serial), 12, link)
+}
+
+func editsRecords(l link) bool { return l.editsRecords }
+
+func (w *world) topicCode(link int, user, topic string) fastcodec.ErrorCode {
+	return refusal(w.roll("topic", link, user, topic), 7, link)
+}
+
+func (w *world) partitionCode(link int, q *request, p partition) fastcodec.ErrorCode {
+	if link != atBroker && q.key != fastcodec.Produce && q.key != fastcodec.Fetch {
+		return 0
+	}
+	return refusal(w.roll("partition", link, q.serial, p), 8, link)
+}
+
+func (w *world) answers(link int, q *request) bool { return w.roll("answer", link, q.serial).oneIn(8) }
+
+// A change is what a link does with a record.
+type change struct {
+	code   fastcodec.ErrorCode
+	drop   bool
+	suffix string
+}
+
+func (w *world) change(link int, key string, fetched bool) change {
+	d := w.roll("record", link, key)
+	return change{refusal(d, 30, link), fetched && d.oneIn(7), strings.Repeat(fmt.Sprint(link), pick(d, 0, 1, 1, 130, 9000))}
+}
+
+// An outcome is what becomes of one partition of a request.
+type outcome struct {
+	reaches int                 // who answers or refuses it
+	refused bool                // on its way to the broker
+	code    fastcodec.ErrorCode // for the client
+	batches []batch             // as they are written, or consumed
+}
+
+// expect is the model of the proxy.
+func (w *world) expect(q *request, p partition) outcome {
+	o := w.expectRequest(q, p)
+	if o.refused = o.code != 0; o.reaches == atBroker {
+		o.code = w.partitionCode(atBroker, q, p)
+	}
+	if !q.fetches() {
+		return o
+	}
+	if o.reaches == atBroker && w.editsRecords {
+		w.edit(&o, atEdits, true)
+	}
+	for i, l := range slices.Backward(w.links) {
+		if i < o.reaches && l.editsRecords && l.skips != q.key {
+			w.edit(&o, i, true)
+		}
+	}
+	if o.code != 0 {
+		o.batches = nil
+	}
+	return o
+}
+
+// expectRequest follows a partition until it is refused or answered.
+func (w *world) expectRequest(q *request, p partition) outcome {
+	o, produces := outcome{batches: w.batches(q, p)}, q.key == fastcodec.Produce
+	for i, l := range w.links {
+		if l.skips == q.key {
+			continue
+		}
+		if o.reaches = i; l.refusesAll {
+			o.code = w.requestCode(i, q)
+		}
+		answers := l.answers && w.answers(i, q)
+		if !answers && l.editsRecords && produces {
+			w.edit(&o, i, false)
+		}
+		if !answers && o.code == 0 && (l.refusesNames || l.authorize) {
+			o.code = w.topicCode(i, q.user, p.topic)
+		}
+		if o.code == 0 && l.refusesPartitions {
+			o.code = w.partitionCode(i, q, p)
+		}
+		if answers || o.code != 0 {
+			return o
+		}
+	}
+	if o.reaches = atEdits; w.editsRecords && produces {
+		w.edit(&o, atEdits, false)
+	}
+	if o.code == 0 {
+		o.reaches = atBroker
+	}
+	return o
+}
+
+// edit applies a link's changes to the records of a partition that has no error.
+func (w *world) edit(o *outcome, link int, fetched bool) {
+	if o.code != 0 {
+		return
+	}
+	for i, b := range o.batches {
+		var kept batch
+		for _, r := range b {
+			switch c := w.change(link, r.key, fetched); {
+			case c.code != 0 && fetched && i > 0: // a consumer first gets the earlier batches
+				o.batches = o.batches[:i]
+				return
+			case c.code != 0:
+				o.code = c.code
+				return
+			case !c.drop:
+				kept = append(kept, record{r.key, r.value + c.suffix})
+			}
+		}
+		o.batches[i] = kept
+	}
+}
+
+// outcomes returns the outcome of each partition of a request.
+func (w *world) outcomes(q *request) map[partition]outcome {
+	all := make(map[partition]outcome)
+	for _, p := range q.partitions {
+		all[p] = w.expect(q, p)
+	}
+	return all
+}
+
+// refusesAllWith reports whether a link refuses the whole request with a code.
+func (w *world) refusesAllWith(q *request, code fastcodec.ErrorCode) bool {
+	for i, l := range w.links {
+		if l.refusesAll && w.requestCode(i, q) == code {
+			return true
+		}
+	}
+	return false
+}

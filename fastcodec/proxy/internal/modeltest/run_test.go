@@ -1,0 +1,159 @@
+// Package modeltest compares the proxy with a model, through its exported API.
+//
+// A seed chooses a chain of Handlers, edits, limits and transports, and clients that pipeline
+// requests, log in again and get cut off. Each decision of a Handler is a hash of its input, so the
+// model can compute what the broker and the clients must see:
+//
+//   - Each success comes from the broker or from a Handler's own answer.
+//   - Each partition of a request gets one result, and a refused one never reaches the broker.
+//   - Requests arrive once and in order, and records have exactly the chain's edits.
+//   - No buffer, goroutine or descriptor is left.
+//
+// A seed fixes the input but not the timing, so repeat one that has failed:
+//
+//	go test ./fastcodec/proxy/internal/modeltest -seed 17 -seeds 1 -count 50
+package modeltest
+
+import (
+	"bytes"
+	"context"
+	"crypto/tls"
+	"flag"
+	"fmt"
+	"log/slog"
+	"net"
+	"os"
+	"runtime"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/kafkawire/kafkawire/fastcodec/proxy"
+	"github.com/kafkawire/kafkawire/internal/testkit/brokertest"
+)
+
+var (
+	firstSeed = flag.Uint64("seed", 1, "the first seed")
+	seeds     = flag.Uint64("seeds", 40, "the number of seeds")
+)
+
+// patience only turns a hang into a failure. No passing run waits for it.
+const patience = time.Minute
+
+func TestRandomChainsAgreeWithModel(t *testing.T) {
+	must(net.Listen("tcp", "127.0.0.1:0")).Close() // opens the runtime's own descriptors
+	goroutines, open := runtime.NumGoroutine(), descriptors()
+	for seed := *firstSeed; seed < *firstSeed+*seeds; seed++ {
+		if !t.Run(fmt.Sprint(seed), func(t *testing.T) { newWorld(t, seed).run() }) {
+			return
+		}
+	}
+	if !eventually(func() bool { return runtime.NumGoroutine() <= goroutines && descriptors() <= open }) {
+		t.Errorf("%d goroutines and %d descriptors are left", runtime.NumGoroutine()-goroutines, descriptors()-open)
+	}
+}
+
+func (w *world) run() {
+	var log lockedBuffer
+	config := brokertest.TLS(w.t)
+	config.ServerName = "127.0.0.1"
+	s := w.startProxy(config, slog.New(slog.NewTextHandler(&log, nil)))
+	connect := func() net.Conn { return must(net.Dial("tcp", s.Addr().String())) }
+	secure := func(c net.Conn) net.Conn {
+		c.SetDeadline(time.Now().Add(patience))
+		if w.clientTLS {
+			return tls.Client(c, config)
+		}
+		return c
+	}
+	if w.limits.Held != 0 {
+		w.teachTopics(secure(connect()))
+	}
+
+	var clients sync.WaitGroup
+	for _, c := range w.clients {
+		socket := connect()
+		clients.Go(func() { c.run(secure(socket), socket.(*net.TCPConn)) })
+	}
+	done := make(chan struct{})
+	go func() { clients.Wait(); close(done) }()
+	select {
+	case <-done:
+	case <-w.shutDown:
+	}
+	ctx, cancel := context.WithTimeout(w.t.Context(), patience)
+	defer cancel()
+	if err := s.Shutdown(ctx); err != nil {
+		w.t.Error("Shutdown:", err)
+	}
+	<-done
+
+	if m := s.Memory(); m.Held != 0 || m.Waiting != 0 || m.Evicted != 0 || s.Connections() != 0 {
+		w.t.Errorf("after Shutdown: %+v, %d connections", m, s.Connections())
+	}
+	if w.t.Failed() {
+		w.t.Logf("%+v\n%s", w.settings, &log)
+	}
+}
+
+// startProxy starts the broker and a Server in front of it.
+func (w *world) startProxy(config *tls.Config, log *slog.Logger) *proxy.Server {
+	broker := brokertest.Listen(w.t, func(c net.Conn) {
+		if w.brokerTLS {
+			c = tls.Server(c, config)
+		}
+		defer c.Close()
+		(&broker{world: w, last: -1}).serve(c)
+	})
+	o := proxy.ServerOptions{Options: w.options(), Listen: "127.0.0.1:0", Bootstrap: []string{broker}, Logger: log, DialTimeout: patience}
+	if w.clientTLS {
+		o.TLS = config
+	}
+	if w.brokerTLS {
+		o.DialFunc = (&tls.Dialer{Config: config}).DialContext
+	}
+	s := must(proxy.NewServer(o))
+	if err := s.Start(); err != nil {
+		w.t.Fatal(err)
+	}
+	return s
+}
+
+// descriptors counts the open files, where the system lists them.
+func descriptors() int {
+	all, _ := os.ReadDir("/proc/self/fd")
+	return len(all)
+}
+
+func eventually(ok func() bool) bool {
+	for end := time.Now().Add(patience); !ok(); time.Sleep(time.Millisecond) {
+		if time.Now().After(end) {
+			return false
+		}
+	}
+	return true
+}
+
+func must[T any](v T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return v
+}
+
+type lockedBuffer struct {
+	mu  sync.Mutex
+	buf bytes.Buffer
+}
+
+func (b *lockedBuffer) Write(p []byte) (int, error) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.buf.Write(p)
+}
+
+func (b *lockedBuffer) String() string {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.buf.String()
+}

@@ -1,0 +1,171 @@
+// What a seed chooses.
+
+package modeltest
+
+import (
+	"fmt"
+	"hash/fnv"
+	"math/rand/v2"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/proxy"
+)
+
+// A world is a proxy with its broker and clients.
+type world struct {
+	settings
+	t        *testing.T
+	clients  []*client
+	requests []*request    // of all clients, by serial
+	shutDown chan struct{} // if not nil, Shutdown begins once this is closed
+}
+
+type settings struct {
+	seed                 uint64
+	links                []link
+	limits               proxy.Limits
+	tenants              bool // the broker knows topics with the user's name as a prefix
+	editsRecords         bool // in Options.Edits
+	ownLogin             bool // a Handler answers SASL
+	clientTLS, brokerTLS bool
+}
+
+// A link describes a Handler of the chain.
+type link struct {
+	authorize bool             // it is proxy.Authorize, and has no other field set
+	skips     fastcodec.APIKey // it has no function for this API
+
+	refusesAll, answers, replaces, editsRecords, refusesNames, refusesPartitions, holds bool
+}
+
+// A partition has the name that the client knows.
+type partition struct {
+	topic string
+	index int32
+}
+
+// A request is one step of a client's script.
+type request struct {
+	serial     int32 // also the correlation id
+	key        fastcodec.APIKey
+	version    int16
+	user       string
+	login      int32 // counts the logins of its connection
+	partitions []partition
+	valueSize  int  // the limit for its records
+	noAcks     bool // a Produce without a response
+	inSession  bool // a Fetch that names only the changes since the last one
+	leaves     bool // the client resets the connection instead of reading the response
+	cut        bool // the broker closes the connection within the response
+	shutsDown  bool // Shutdown begins when it reaches the broker
+
+	arrived atomic.Bool // at the broker
+}
+
+func (q *request) String() string {
+	return fmt.Sprintf("request %d (%v v%d)", q.serial, q.key, q.version)
+}
+
+func (q *request) fetches() bool { return q.key == fastcodec.Fetch || q.key == fastcodec.ShareFetch }
+
+// versions has classic and flexible versions, and those with topic ids.
+var versions = map[fastcodec.APIKey][]int16{
+	fastcodec.Produce:         {3, 8, 9, 12, 13},
+	fastcodec.Fetch:           {4, 11, 12, 13, 15},
+	fastcodec.ShareFetch:      {1, 2},
+	fastcodec.OffsetCommit:    {2, 8, 10},
+	fastcodec.TxnOffsetCommit: {3, 6},
+}
+
+type dice struct{ *rand.Rand }
+
+func (d dice) oneIn(n int) bool { return d.IntN(n) == 0 }
+
+func pick[T any](d dice, of ...T) T { return of[d.IntN(len(of))] }
+
+// roll returns dice that depend only on the seed and on what fmt prints for the arguments.
+func (w *world) roll(about ...any) dice {
+	h := fnv.New64a()
+	fmt.Fprintln(h, about...)
+	return dice{rand.New(rand.NewPCG(w.seed, h.Sum64()))}
+}
+
+func newWorld(t *testing.T, seed uint64) *world {
+	w := &world{t: t, settings: settings{seed: seed}}
+	d := w.roll("world")
+	w.tenants, w.editsRecords, w.ownLogin = d.oneIn(3), d.oneIn(3), d.oneIn(2)
+	w.clientTLS, w.brokerTLS = d.oneIn(4), d.oneIn(5)
+	w.limits = proxy.Limits{Held: pick(d, 512<<10, 4<<20, 16<<20, 0), InFlight: pick(d, 1, 3, 0), Topics: pick(d, 2, 0), Idle: time.Hour}
+	if w.limits.Held != 0 {
+		w.limits.Topics = 0
+	}
+	for range pick(d, 0, 1, 1, 2, 3, 4) {
+		w.links = append(w.links, newLink(d))
+	}
+	for range 5 {
+		w.clients = append(w.clients, w.newClient(d))
+	}
+	if d.oneIn(4) {
+		w.shutDown = make(chan struct{})
+		pick(d, w.requests...).shutsDown = true
+	}
+	return w
+}
+
+func newLink(d dice) link {
+	if d.oneIn(5) {
+		return link{authorize: true, skips: fastcodec.NoAPI}
+	}
+	n := pick(d, 2, 2, 5)
+	return link{
+		skips:      pick(d, fastcodec.NoAPI, fastcodec.NoAPI, fastcodec.Fetch, fastcodec.Produce),
+		refusesAll: d.oneIn(n), answers: d.oneIn(n), replaces: d.oneIn(n), editsRecords: d.oneIn(n),
+		refusesNames: d.oneIn(n), refusesPartitions: d.oneIn(n), holds: d.oneIn(n),
+	}
+}
+
+func (w *world) newClient(d dice) *client {
+	c, user, login := &client{world: w}, "", int32(0)
+	add := func(key fastcodec.APIKey, version int16) *request {
+		q := &request{serial: int32(len(w.requests)), key: key, version: version, user: user, login: login}
+		w.requests, c.script = append(w.requests, q), append(c.script, q)
+		return q
+	}
+	usesSessions, sessionVersion := d.oneIn(2), pick[int16](d, 7, 12, 13, 15)
+	for range 16 {
+		if user == "" || d.oneIn(10) {
+			user, login = pick(d, "red", "green", "blue"), login+1
+			add(fastcodec.SaslHandshake, 1)
+			add(fastcodec.SaslAuthenticate, 1)
+		}
+		key := pick(d, fastcodec.Produce, fastcodec.Fetch, pick(d, fastcodec.ShareFetch, fastcodec.OffsetCommit, fastcodec.TxnOffsetCommit))
+		q := add(key, pick(d, versions[key]...))
+		q.noAcks = key == fastcodec.Produce && d.oneIn(6)
+		if key == fastcodec.Fetch && usesSessions {
+			q.inSession, q.version = true, sessionVersion
+		}
+		q.valueSize = pick(d, 50, 50, 50, 50, 500, 4000, 20_000, 150_000)
+		for _, topic := range d.Perm(6)[:1+d.IntN(3)] {
+			for index := range 1 + d.Int32N(2) {
+				q.partitions = append(q.partitions, partition{fmt.Sprint("t", topic), index})
+			}
+		}
+	}
+	if c.disturbed = d.oneIn(3); c.disturbed {
+		q := pick(d, c.script...)
+		q.leaves = d.oneIn(2)
+		q.cut = !q.leaves
+	}
+	return c
+}
+
+// prefix returns what the broker's topic names begin with.
+func (w *world) prefix(q *request) string {
+	if w.tenants {
+		return q.user + "."
+	}
+	return ""
+}
