@@ -54,7 +54,7 @@ func (x *interop) quorum() error {
 	}
 	follower := (leader + 1) % nodes
 	kill(follower) // its last fetch is still recent
-	if err := x.commandFails("no majority", "quorum", "-bootstrap", controllers, "-check", "-without", fmt.Sprint(leader+1)); err != nil {
+	if err := x.commandFails("no majority", "quorum", "-bootstrap", controllers, "-check", "-without", fmt.Sprint(leader+1), "-max-age", "1m", "-timeout", "3s"); err != nil {
 		return err
 	}
 	if _, err := x.quorumAgrees(box, "a follower stopped"); err != nil {

@@ -21,8 +21,8 @@ var quorumCommand = command{
 observer. Any broker or controller will do. Times are by the leader's clock.
 
 -check exits with 0 only if a majority of the voters is caught up; what is unknown never
-counts. Before it says yes, it waits within -timeout for them to fetch again, so that a
-node that has just stopped is noticed. Before a restart of node 2, ask:
+counts. It says yes only after it has seen them catch up again, so a node that has just
+stopped never counts. If -timeout ends first, it says no. Before a restart of node 2, ask:
 
   kafkawire quorum -bootstrap localhost:9092 -check -without 2
 
@@ -125,8 +125,16 @@ func printQuorum(e *env, s *quorum.State) {
 	}
 	fmt.Fprintf(e.out, "leader %d, epoch %d, high watermark %s\n\n", s.LeaderID, s.LeaderEpoch, known(&s.HighWatermark, ""))
 	t := newTable("node>", "role", "log end>", "lag>", "last fetch>", "last caught up>", "caught up")
-	for _, r := range slices.Concat(s.Voters, s.Observers) {
-		t.add(fmt.Sprint(r.ID), r.Role, known(&r.LogEndOffset, ""), known(r.Lag, ""), known(r.LastFetchAgeMs, " ms ago"),
+	replicas, rows := slices.Concat(s.Voters, s.Observers), map[int32]int{}
+	for _, r := range replicas {
+		rows[r.ID]++
+	}
+	for _, r := range replicas {
+		node := fmt.Sprint(r.ID)
+		if rows[r.ID] > 1 && r.DirectoryID != "" {
+			node += " (directory " + r.DirectoryID + ")"
+		}
+		t.add(node, r.Role, known(&r.LogEndOffset, ""), known(r.Lag, ""), known(r.LastFetchAgeMs, " ms ago"),
 			known(r.LastCaughtUpAgeMs, " ms ago"), map[bool]string{true: "yes", false: "no"}[r.CaughtUp])
 	}
 	t.write(e.out)

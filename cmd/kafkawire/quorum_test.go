@@ -79,3 +79,16 @@ func TestQuorumWatchGoesOnAfterAnError(t *testing.T) {
 		t.Errorf("lines %q", lines)
 	}
 }
+
+func TestQuorumShowsTheDirectoriesOfANodeWithTwoRows(t *testing.T) {
+	b := brokertest.Broker{Answer: func(brokertest.Request) fastcodec.Appender {
+		resp := describequorum.NewResponseData()
+		p := resp.AddPartition([]byte("__cluster_metadata"), 0)
+		p.CurrentVoters = []describequorum.ResponseReplicaStateData{{ReplicaID: 3, ReplicaDirectoryID: fastcodec.UUID{Lo: 1}}}
+		p.Observers = []describequorum.ResponseReplicaStateData{{ReplicaID: 3, ReplicaDirectoryID: fastcodec.UUID{Lo: 2}}}
+		return &resp
+	}}
+	for _, row := range []string{"3 (directory AAAAAAAAAAAAAAAAAAAAAQ)  follower", "3 (directory AAAAAAAAAAAAAAAAAAAAAg)  observer"} {
+		liveCase{stdout: row}.run(t, "", "quorum", "-bootstrap", brokertest.Listen(t, b.Serve))
+	}
+}

@@ -1,4 +1,5 @@
-// Command quorum prints the leader of the metadata quorum and the lag of each voter.
+// Command quorum prints the leader of the metadata quorum and the lag of each voter. A voter
+// that has just stopped has no lag yet, so ask "kafkawire quorum -check" before a restart.
 package main
 
 import (
@@ -22,9 +23,16 @@ func main() {
 		log.Fatal(err)
 	}
 	for p := range resp.Partitions() {
-		fmt.Println("error", p.ErrorCode(), "leader", p.LeaderID(), "high watermark", p.HighWatermark())
+		if err := p.ErrorCode().Err(); err != nil {
+			log.Fatal(err)
+		}
+		fmt.Println("leader", p.LeaderID(), "high watermark", p.HighWatermark())
 		for v := range p.CurrentVoters().All() {
-			fmt.Println("voter", v.ReplicaID(), "lag", max(0, p.HighWatermark()-v.LogEndOffset()))
+			if p.HighWatermark() < 0 || v.LogEndOffset() < 0 {
+				fmt.Println("voter", v.ReplicaID(), "lag unknown")
+			} else {
+				fmt.Println("voter", v.ReplicaID(), "lag", max(0, p.HighWatermark()-v.LogEndOffset()))
+			}
 		}
 	}
 }

@@ -17,47 +17,53 @@ const recheck = 100 * time.Millisecond
 // Check returns a nil error only if a majority of the voters is caught up without the given
 // nodes. It also returns the last state, if a leader answered. It ends within the timeout.
 //
-// A voter that has just stopped still looks caught up. So Check asks again until the majority
-// has caught up anew, or for as long as it takes a stopped voter to show. If the timeout is too
-// short for that, a voter counts unless its next fetch is overdue.
+// A voter that has just stopped still looks caught up. So Check asks again until it has seen
+// the majority catch up anew under one leader.
 func (c *Cluster) Check(ctx context.Context, without []int32) (*State, error) {
 	ctx, cancel := context.WithTimeout(ctx, c.Timeout)
 	defer cancel()
-	deadline, _ := ctx.Deadline()
-	var first *State
-	for steady := true; ; sleep(ctx, recheck) {
-		asked := time.Now()
+	unconfirmed := fmt.Errorf("no majority confirmed: too few voters caught up again within the timeout of %v", c.Timeout)
+	var last *State
+	for ; ctx.Err() == nil; sleep(ctx, recheck) {
 		s, err := c.Describe(ctx)
-		if err != nil {
+		if err != nil && last != nil && expired(ctx) {
+			return last, fmt.Errorf("%w; at the last request, %w", unconfirmed, err)
+		} else if err != nil {
 			return nil, err
 		}
 		if _, err := s.Judge(without); err != nil {
 			return s, err
 		}
-		switch {
-		case first == nil || s.LeaderEpoch != first.LeaderEpoch || s.now < first.now:
-			first, steady = s, first == nil
-		case s.now == first.now: // a clock that stands still, as in a mock, has nothing more to show
-			return s, nil
-		case s.now-first.now >= FetchTimeout.Milliseconds():
+		if last != nil && s.LeaderEpoch == last.LeaderEpoch && s.now >= last.now {
+			s.confirm(last)
+		}
+		if s.caughtUp(without, func(r Replica) bool { return r.confirmed }) >= s.majority() {
 			return s, nil
 		}
-		// The time of an election says nothing about that of the next response.
-		last := time.Until(deadline) <= 2*(recheck+min(time.Since(asked), time.Second))
-		running := func(r Replica) bool {
-			return r.ID == s.LeaderID || first.precedes(r) || last && steady && *r.LastCaughtUpAgeMs < c.MaxAge.Milliseconds()/3
+		last = s
+	}
+	return last, unconfirmed
+}
+
+// confirm marks the voters that were confirmed in an earlier state, or have caught up since.
+//
+// The leader holds a fetch until there is news, and then counts it again, even if the voter has
+// stopped. New records move only the time of the last fetch. A high watermark that rises
+// towards the voter's log end also moves the time at which it was caught up.
+func (s *State) confirm(earlier *State) {
+	for i := range s.Voters {
+		r := &s.Voters[i]
+		j := slices.IndexFunc(earlier.Voters, r.is)
+		if j < 0 || slices.ContainsFunc(earlier.Voters[j+1:], r.is) { // before v2, there are no directories
+			continue
 		}
-		switch {
-		case s.caughtUp(without, running) >= s.majority():
-			return s, nil
-		case last:
-			return s, fmt.Errorf("no majority confirmed: too few voters fetched again within the timeout of %v", c.Timeout)
-		}
+		old := earlier.Voters[j]
+		held := r.LogEndOffset == old.LogEndOffset && earlier.HighWatermark < min(s.HighWatermark, r.LogEndOffset)
+		r.confirmed = r.confirmed || old.confirmed || r.LastCaughtUpTimestamp > old.LastCaughtUpTimestamp && !held
 	}
 }
 
-// precedes reports whether a voter has caught up again since the state s.
-func (s *State) precedes(r Replica) bool {
-	i := slices.IndexFunc(s.Voters, func(old Replica) bool { return old.ID == r.ID })
-	return i >= 0 && s.Voters[i].LastCaughtUpTimestamp < r.LastCaughtUpTimestamp
+// is reports whether two rows are of one replica. A node with a new disk is another replica.
+func (r *Replica) is(other Replica) bool {
+	return r.ID == other.ID && r.DirectoryID == other.DirectoryID
 }

@@ -62,14 +62,13 @@ func (c *Cluster) Describe(ctx context.Context) (*State, error) {
 	for _, address := range c.Addresses {
 		start(address)
 	}
-	deadline, _ := ctx.Deadline()
 	for len(asking) > 0 {
 		a := <-answers
 		if a.err == nil {
 			return a.state, nil
 		}
 		delete(asking, a.address)
-		late := ctx.Err() != nil || time.Until(deadline) <= 0
+		late := expired(ctx)
 		if _, again := last[a.address]; !again || !late { // the timeout says less than an earlier answer
 			last[a.address] = a
 		}
@@ -156,6 +155,12 @@ func controllers(ctx context.Context, conn *client.Conn) (addresses []string, er
 		addresses = append(addresses, net.JoinHostPort(string(node.Host()), strconv.Itoa(int(node.Port()))))
 	}
 	return addresses, resp.ErrorCode().Err()
+}
+
+// expired reports whether ctx has ended. A dial can notice the deadline before ctx does.
+func expired(ctx context.Context) bool {
+	deadline, _ := ctx.Deadline()
+	return ctx.Err() != nil || time.Until(deadline) <= 0
 }
 
 func sleep(ctx context.Context, d time.Duration) {

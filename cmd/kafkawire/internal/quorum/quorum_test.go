@@ -103,6 +103,17 @@ func TestCheckSaysYesOnlyWithAMajority(t *testing.T) {
 			{"leader is an observer", node(3, func(p *partition) {
 				p.Observers, p.CurrentVoters = p.CurrentVoters[:1], p.CurrentVoters[1:]
 			}), []int32{1}, ""},
+			{"the leader's former disk is a voter", node(3, func(p *partition) {
+				p.Observers[0] = p.CurrentVoters[0]
+				p.CurrentVoters[0].ReplicaDirectoryID.Lo = 7
+				p.CurrentVoters[0].LastFetchTimestamp, p.CurrentVoters[0].LastCaughtUpTimestamp = start-1, start-1
+			}), []int32{3}, no},
+			{"two disks of a stopped node", node(3, func(p *partition) {
+				for i := range int64(2) {
+					r := &p.CurrentVoters[1+i]
+					r.ReplicaID, r.ReplicaDirectoryID.Lo, r.LastCaughtUpTimestamp = 2, uint64(1+i), start-10+i
+				}
+			}), nil, no},
 			{"leader has no row", node(3, func(p *partition) { p.LeaderID = 7 }), nil, "unknown"},
 			{"no high watermark", node(3, func(p *partition) { p.HighWatermark = -1 }), nil, "unknown"},
 			{"no voters", node(0, nil), nil, "unknown"},
@@ -141,11 +152,11 @@ func TestCheckDecidesWithinItsTimeout(t *testing.T) {
 			timeout, within time.Duration
 			want            string
 		}{
-			{"always the same response", constant, 1000 * ms, 100 * ms, ""},
+			{"always the same response", constant, 1000 * ms, 1000 * ms, "no majority confirmed"},
 			{"follower trails the leader", trailing, 1000 * ms, 100 * ms, ""},
 			{"idle", idle, 1000 * ms, 500 * ms, ""},
-			{"idle, no time for a fetch", idle, 300 * ms, 300 * ms, ""},
-			{"no time for a second response", slow, 1000 * ms, 1000 * ms, ""},
+			{"idle, no time for a fetch", idle, 300 * ms, 300 * ms, "within the timeout of 300ms"},
+			{"no time for a second response", slow, 1000 * ms, 1000 * ms, "within the timeout of 1s"},
 			{"just stopped", stopped, 10000 * ms, 2000 * ms, "no majority"},
 			{"just stopped, short timeout", stopped, 1000 * ms, 1000 * ms, "no majority confirmed"},
 			{"leader resigns", resigns, 1000 * ms, 1000 * ms, "no leader answered"},

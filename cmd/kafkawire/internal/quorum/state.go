@@ -35,6 +35,8 @@ type Replica struct {
 	LastFetchAgeMs        *int64 `json:"lastFetchAgeMs"`
 	LastCaughtUpAgeMs     *int64 `json:"lastCaughtUpAgeMs"`
 	CaughtUp              bool   `json:"caughtUp"`
+
+	confirmed bool // it has run since the check began
 }
 
 // newState counts a replica as caught up if it had the leader's whole log less than maxAge
@@ -45,9 +47,17 @@ func newState(p describequorum.ResponsePartition, maxAge time.Duration) *State {
 	voters := p.CurrentVoters().Len()
 	s.Voters, s.Observers = all[:voters:voters], all[voters:]
 	end := int64(-1)
-	// A leader that is being removed from the voters is among the observers.
-	if i := slices.IndexFunc(all, func(r Replica) bool { return r.ID == s.LeaderID }); i >= 0 {
-		all[i].Role, end, s.now = "leader", all[i].LogEndOffset, all[i].LastCaughtUpTimestamp
+	// A leader that is being removed from the voters is among the observers. Its former disk
+	// can have a row as well, with an older time.
+	var leader *Replica
+	for i, r := range all {
+		if r.ID == s.LeaderID && (leader == nil || r.LastCaughtUpTimestamp > leader.LastCaughtUpTimestamp) {
+			leader = &all[i]
+		}
+	}
+	if leader != nil {
+		leader.Role, leader.confirmed = "leader", true
+		end, s.now = leader.LogEndOffset, leader.LastCaughtUpTimestamp
 	}
 	for i := range all {
 		r := &all[i]

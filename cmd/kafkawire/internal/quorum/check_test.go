@@ -1,0 +1,68 @@
+package quorum
+
+import (
+	"math/rand/v2"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+// The leader appends a record per period, and its followers fetch that after their delays. A
+// follower that stops leaves a fetch behind, which the leader counts again at the next news.
+func TestRandomQuorumsPassOnlyWithALiveMajority(t *testing.T) {
+	const period, commit = 500, 300 // ms; the high watermark follows a record after commit
+	synctest.Test(t, func(t *testing.T) {
+		passed, dead := 0, 0
+		for seed := range uint64(400) {
+			random := rand.New(rand.NewPCG(seed, 0))
+			pick := func(ms ...time.Duration) time.Duration { return ms[random.IntN(len(ms))] * time.Millisecond }
+			time.Sleep(time.Duration(random.IntN(period)) * time.Millisecond)
+			voters, live := 1+random.Int32N(7), int32(0)
+			delays, stopped := make([]int64, voters), make([]int64, voters)
+			var without []int32
+			for i := range voters {
+				if delays[i] = random.Int64N(commit); i > 0 && random.IntN(3) == 0 {
+					stopped[i] = clock() - pick(0, 1, 50, 400, 1900, 8000).Milliseconds()
+				}
+				if random.IntN(5) == 0 {
+					without = append(without, i+1)
+				} else if stopped[i] == 0 {
+					live++
+				}
+			}
+			c := cluster(nodes{"a:1": node(voters, func(p *partition) {
+				now := clock()
+				p.CurrentVoters[0].LogEndOffset, p.HighWatermark = now/period, (now-commit)/period
+				for i := int32(1); i < voters; i++ {
+					r, ran := &p.CurrentVoters[i], now
+					if stopped[i] != 0 {
+						ran = stopped[i]
+					}
+					r.LogEndOffset = (ran - delays[i]) / period
+					appended := r.LogEndOffset * period
+					if r.LastCaughtUpTimestamp = appended + delays[i]; now >= appended+commit {
+						r.LastCaughtUpTimestamp = appended + commit
+					}
+					if r.LastFetchTimestamp = r.LastCaughtUpTimestamp; now >= appended+period && ran >= appended+commit {
+						r.LastFetchTimestamp = appended + period
+					}
+				}
+			})}, "a:1")
+			c.MaxAge, c.Timeout = pick(1, 300, 2000, 3000, 10000, 3600000), pick(1, 50, 200, 700, 1500, 4000)
+			begun := time.Now()
+			_, err := c.Check(t.Context(), without)
+			majority, patient := live > voters/2, c.MaxAge >= FetchTimeout && c.Timeout > time.Second
+			if took := time.Since(begun); err == nil && !majority || err != nil && majority && patient || took > c.Timeout {
+				t.Errorf("seed %d: %d of %d voters live, max age %v, timeout %v: error %v after %v", seed, live, voters, c.MaxAge, c.Timeout, err, took)
+			}
+			if err == nil {
+				passed++
+			} else if !majority {
+				dead++
+			}
+		}
+		if passed < 100 || dead < 100 {
+			t.Errorf("only %d checks passed and %d had no majority", passed, dead)
+		}
+	})
+}
