@@ -108,13 +108,13 @@ func (x *interop) askPrepare(address string) (map[fastcodec.APIKey]string, error
 		return nil, err
 	}
 	id, err := x.runCommand("ask", "-bootstrap", address, "-path", "Topics[0].TopicId", "CreateTopics",
-		`{"topics":[{"name":"ask","numPartitions":-1,"replicationFactor":-1,"assignments":[{"brokerIds":[1]}]}]}`)
+		`{"topics":[{"name":"ask","assignments":[{"brokerIds":[1]}]}]}`)
 	return map[fastcodec.APIKey]string{
 		fastcodec.Fetch:                 fmt.Sprintf(`{"topics":[{"topic":"ask","topicId":%q,"partitions":[{}]}]}`, strings.TrimSpace(string(id))),
-		fastcodec.ListOffsets:           `{"replicaId":-1,"topics":[{"name":"ask","partitions":[{"timestamp":-1}]}]}`,
+		fastcodec.ListOffsets:           `{"topics":[{"name":"ask","partitions":[{"timestamp":-1}]}]}`,
 		fastcodec.OffsetForLeaderEpoch:  `{"topics":[{"topic":"ask","partitions":[{}]}]}`,
 		fastcodec.DescribeProducers:     `{"topics":[{"name":"ask","partitionIndexes":[0]}]}`,
-		fastcodec.DescribeConfigs:       `{"resources":[{"resourceType":2,"resourceName":"ask","configurationKeys":null}]}`,
+		fastcodec.DescribeConfigs:       `{"resources":[{"resourceType":2,"resourceName":"ask"}]}`,
 		fastcodec.DescribeGroups:        `{"groups":["ask"]}`,
 		fastcodec.ConsumerGroupDescribe: `{"groupIds":["ask"]}`,
 		fastcodec.DescribeTransactions:  `{"transactionalIds":["ask"]}`,

@@ -20,8 +20,9 @@ var askCommand = command{
 	help: `Sends one request to one broker or controller, and shows the response as explain does.
 Error codes in the response are explained, and the exit code is then 1.
 
-JSON is the request's body, as "kafkawire json" prints it. Missing fields have Kafka's
-defaults: Metadata creates the topics it names unless allowAutoTopicCreation is false.
+JSON is the request's body, as "kafkawire json" prints it. A missing field has what an
+ordinary client sends, and never widens a change to "all". Produce has acks 0, though, and
+Metadata creates the topics it names unless allowAutoTopicCreation is false.
 Without JSON, only requests that change nothing are sent. The version is the highest one
 that the broker serves and that has the given fields. A response may have 100 MiB.
 
@@ -76,6 +77,7 @@ func (a *askFlags) run(e *env, args []string) error {
 	if err != nil {
 		return err
 	}
+	req.Timeout = a.timeout
 	return a.send(e, req)
 }
 
@@ -112,7 +114,10 @@ func (a *askFlags) send(e *env, req *ask.Request) error {
 		return nil
 	}
 	err = show(e, &capture.Frame{Frame: frame})
-	for _, failure := range ask.Failures(frame) {
+	if path := req.Unselected(frame.Version); path != "" {
+		e.say(path + " is missing, so it selects nothing")
+	}
+	for _, failure := range req.Failures(frame) {
 		e.complain(failure)
 		err = cmp.Or(err, errFailed)
 	}

@@ -44,6 +44,8 @@ func TestAskPrintsTheResponseOrOneLine(t *testing.T) {
 			return &resp
 		case fastcodec.ListGroups:
 			return &fastcodec.Raw{0}
+		case fastcodec.ElectLeaders:
+			return new(make(fastcodec.Raw, 8))
 		case fastcodec.Produce:
 		default:
 			t.Errorf("%v was sent", r.Key())
@@ -68,6 +70,10 @@ func TestAskPrintsTheResponseOrOneLine(t *testing.T) {
 		{"Metadata -path Topics[*].Name -bootstrap " + silent + "," + address, 0, "orders\n", ""},
 		{"DeleteTopics {} -path Respones", 1, "", "the nearest is Responses"},
 		{"Metadata " + body, 1, `= "missing"`, unknown},
+		{"Metadata " + body, 1, "", "the topic may now exist"},
+		{"Metadata -version 1 " + body, 1, "", "the topic may now exist"},
+		{`Metadata {"topics":[{"name":"missing"}],"allowAutoTopicCreation":false}`, 1, "", fastcodec.CodeUnknownTopicOrPartition.Err().Error() + "\n"},
+		{"ElectLeaders {} -version 0", 0, "", "topicPartitions is missing, so it selects nothing"},
 		{"Metadata -json -", 1, `"errorCode":3`, unknown},
 		{"Metadata -path Topics[*].Name body", 1, "missing\n", unknown},
 		{"Metadata -version 13", 1, "", "serves v0 to v12"},

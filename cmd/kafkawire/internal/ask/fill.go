@@ -4,8 +4,10 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/kafkawire/kafkawire/cmd/kafkawire/internal/fieldpath"
 	"github.com/kafkawire/kafkawire/fastcodec"
@@ -15,14 +17,15 @@ import (
 
 var errNotInVersion = errors.New("not in this version")
 
-// filler completes JSON with the defaults of one version. It copies values of the wrong type,
-// which package layout then reports.
+// filler completes JSON with what a client sends at one version. It copies values of the wrong
+// type, which package layout then reports.
 type filler struct {
-	version  int16
-	template bool // arrays of structs get one element
-	lenient  bool // what the version can't carry is dropped
-	out      []byte
-	err      error // the first one
+	version    int16
+	template   bool          // arrays of structs get one element
+	timeout    time.Duration // if positive, the value of missing timeouts
+	unselected string        // the path of the first missing field that selects nothing
+	out        []byte
+	err        error // the first one
 }
 
 func (f *filler) fail(err error) { f.err = cmp.Or(f.err, err) }
@@ -39,8 +42,12 @@ func (f *filler) object(s *schema.Struct, v jsonline.Value, path string) {
 		switch name := schema.JSONName(field.Name); {
 		case field.Versions.Has(f.version):
 			f.name(name)
-			f.field(field, given[i], path+name)
-		case !f.lenient && !isDefault(field, given[i]) && !f.replaced(field, s, given):
+			if given[i] != nil {
+				f.field(field, given[i], path+name)
+			} else {
+				f.field(field, jsonline.Value(f.missing(field, s, path+name)), path+name)
+			}
+		case !isDefault(field, given[i]) && !f.replaced(field, s, given):
 			f.fail(fmt.Errorf("%s%s: %w, only in %v", path, name, errNotInVersion, field.Versions))
 		}
 	}
@@ -103,14 +110,30 @@ func (f *filler) replaced(field *schema.Field, s *schema.Struct, given []jsonlin
 	return false
 }
 
-// field appends the value of a field, or its default if v is nil.
+// missing returns the JSON of a field of s that isn't given.
+func (f *filler) missing(field *schema.Field, s *schema.Struct, path string) string {
+	usual := field.Usual
+	if usual == `null` && !field.Nullable.Has(f.version) {
+		usual = ""
+	}
+	switch {
+	case f.template && field.Array && field.Struct != nil:
+		// Beside a name, an optional array stays null, so that it is enough to fill in the name.
+		if usual == "" || !slices.ContainsFunc(s.Fields, func(f *schema.Field) bool { return f.Entities != nil }) {
+			return `[{}]`
+		}
+	case field.Timeout && f.timeout > 0:
+		return fmt.Sprint(min(max(f.timeout.Milliseconds(), 1), math.MaxInt32))
+	case field.Required && !f.template:
+		f.fail(fmt.Errorf("%s is missing; it isn't filled in, since %s can change all brokers or settings", path, defaultOf(field)))
+	case field.Selects && usual == "":
+		f.unselected = cmp.Or(f.unselected, path)
+	}
+	return cmp.Or(usual, defaultOf(field))
+}
+
+// field appends the value of a field.
 func (f *filler) field(field *schema.Field, v jsonline.Value, path string) {
-	if v == nil || f.lenient && v.IsNull() && !field.Nullable.Has(f.version) {
-		v = jsonline.Value(defaultOf(field))
-	}
-	if f.template && field.Array && field.Struct != nil {
-		v = jsonline.Value(`[{}]`)
-	}
 	switch {
 	case field.Struct == nil || field.Array && !v.IsArray():
 		f.out = append(f.out, v...)
@@ -146,10 +169,10 @@ var zeros = map[schema.Type]string{
 	schema.UUID: `"AAAAAAAAAAAAAAAAAAAAAA"`, schema.StructType: `{}`,
 }
 
-// isDefault reports whether v is missing or the default, so that nothing is lost without it.
+// isDefault reports whether v is missing, the default or usual, so that nothing is lost without it.
 func isDefault(f *schema.Field, v jsonline.Value) bool {
 	switch want := defaultOf(f); {
-	case v == nil || string(v) == want || f.IdentifiesTopic() && v.IsNull():
+	case v == nil || string(v) == want || string(v) == f.Usual || f.IdentifiesTopic() && v.IsNull():
 		return true
 	case want == `[]`:
 		return v.IsArray() && v.Len() == 0

@@ -7,6 +7,8 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
+	"time"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/layout"
@@ -16,42 +18,44 @@ import (
 
 // Request is a body in JSON that can be written at any version that has its fields.
 type Request struct {
+	// Timeout is sent in missing timeout fields, if it is positive.
+	Timeout time.Duration
+
 	schema  *schema.Message
-	body    jsonline.Value // nil for the API's entry in readOnly
-	version int16          // the user's choice, or NoVersion
+	body    jsonline.Value
+	version int16 // the user's choice, or NoVersion
 }
 
-// readOnly has the APIs that may be sent without JSON, with the body that they then have. It
-// asks for everything where the defaults ask for nothing or are invalid. FindCoordinator is
-// absent because it can create an internal topic.
-var readOnly = map[fastcodec.APIKey]string{
-	fastcodec.APIVersions:                  `{"clientSoftwareName":"kafkawire","clientSoftwareVersion":"1"}`,
-	fastcodec.ConsumerGroupDescribe:        `{}`,
-	fastcodec.DescribeACLs:                 `{"resourceTypeFilter":1,"resourceNameFilter":null,"patternTypeFilter":1,"principalFilter":null,"hostFilter":null,"operation":1,"permissionType":1}`,
-	fastcodec.DescribeClientQuotas:         `{}`,
-	fastcodec.DescribeCluster:              `{}`,
-	fastcodec.DescribeConfigs:              `{}`,
-	fastcodec.DescribeDelegationToken:      `{}`, // all tokens would print their secrets
-	fastcodec.DescribeGroups:               `{}`,
-	fastcodec.DescribeLogDirs:              `{"topics":null}`,
-	fastcodec.DescribeProducers:            `{}`,
-	fastcodec.DescribeQuorum:               `{"topics":[{"topicName":"__cluster_metadata","partitions":[{"partitionIndex":0}]}]}`,
-	fastcodec.DescribeShareGroupOffsets:    `{}`,
-	fastcodec.DescribeTopicPartitions:      `{}`,
-	fastcodec.DescribeTransactions:         `{}`,
-	fastcodec.DescribeUserScramCredentials: `{}`,
-	fastcodec.Fetch:                        `{}`,
-	fastcodec.ListConfigResources:          `{}`,
-	fastcodec.ListGroups:                   `{}`,
-	fastcodec.ListOffsets:                  `{}`,
-	fastcodec.ListPartitionReassignments:   `{}`,
-	fastcodec.ListTransactions:             `{}`,
-	fastcodec.Metadata:                     `{"topics":null}`,
-	fastcodec.OffsetFetch:                  `{}`,
-	fastcodec.OffsetForLeaderEpoch:         `{}`,
-	fastcodec.ReadShareGroupStateSummary:   `{}`,
-	fastcodec.ShareGroupDescribe:           `{}`,
-	fastcodec.StreamsGroupDescribe:         `{}`,
+// readOnly has the APIs that may be sent without JSON. FindCoordinator is absent because it can
+// create an internal topic.
+var readOnly = []fastcodec.APIKey{
+	fastcodec.APIVersions,
+	fastcodec.ConsumerGroupDescribe,
+	fastcodec.DescribeACLs,
+	fastcodec.DescribeClientQuotas,
+	fastcodec.DescribeCluster,
+	fastcodec.DescribeConfigs,
+	fastcodec.DescribeDelegationToken,
+	fastcodec.DescribeGroups,
+	fastcodec.DescribeLogDirs,
+	fastcodec.DescribeProducers,
+	fastcodec.DescribeQuorum,
+	fastcodec.DescribeShareGroupOffsets,
+	fastcodec.DescribeTopicPartitions,
+	fastcodec.DescribeTransactions,
+	fastcodec.DescribeUserScramCredentials,
+	fastcodec.Fetch,
+	fastcodec.ListConfigResources,
+	fastcodec.ListGroups,
+	fastcodec.ListOffsets,
+	fastcodec.ListPartitionReassignments,
+	fastcodec.ListTransactions,
+	fastcodec.Metadata,
+	fastcodec.OffsetFetch,
+	fastcodec.OffsetForLeaderEpoch,
+	fastcodec.ReadShareGroupStateSummary,
+	fastcodec.ShareGroupDescribe,
+	fastcodec.StreamsGroupDescribe,
 }
 
 func newRequest(key fastcodec.APIKey, version int16) (*Request, error) {
@@ -64,10 +68,10 @@ func newRequest(key fastcodec.APIKey, version int16) (*Request, error) {
 
 // WithoutJSON returns the request of an API that only reads. version may be NoVersion.
 func WithoutJSON(key fastcodec.APIKey, version int16) (*Request, error) {
-	if key.Known() && readOnly[key] == "" {
+	if key.Known() && !slices.Contains(readOnly, key) {
 		return nil, fmt.Errorf("%v can change a cluster, so it needs JSON; -template prints a body to fill in", key)
 	}
-	return newRequest(key, version)
+	return FromJSON(key, version, []byte(`{}`))
 }
 
 // FromJSON returns the request with the given body. It fails if no version can carry that.
@@ -83,7 +87,7 @@ func FromJSON(key fastcodec.APIKey, version int16, text []byte) (*Request, error
 	return r, err
 }
 
-// Template returns a body with all fields of a version, by default the highest stable one.
+// Template returns a body with the fields of a version, by default the highest stable one.
 func Template(key fastcodec.APIKey, version int16) ([]byte, error) {
 	r, err := newRequest(key, version)
 	if err != nil {
@@ -98,21 +102,27 @@ func Template(key fastcodec.APIKey, version int16) ([]byte, error) {
 // APIKey returns the request's API.
 func (r *Request) APIKey() fastcodec.APIKey { return fastcodec.APIKey(r.schema.API.Key) }
 
-// AppendTo appends the body at a version, with defaults for the missing fields.
+// AppendTo appends the body at a version, with what a client sends in the missing fields.
 func (r *Request) AppendTo(dst []byte, version int16) ([]byte, error) {
 	m, err := layout.For(r.APIKey(), false, version)
 	if err != nil {
 		return dst, err
 	}
-	f, body := filler{version: version, lenient: r.body == nil}, r.body
-	if body == nil {
-		body = jsonline.Value(readOnly[r.APIKey()])
-	}
-	if f.object(r.schema.Root, body, ""); f.err != nil {
+	f := r.fill(version)
+	if f.err != nil {
 		return dst, fmt.Errorf("%v request v%d: %w", r.APIKey(), version, f.err)
 	}
 	return m.AppendFromJSON(dst, f.out)
 }
+
+func (r *Request) fill(version int16) *filler {
+	f := &filler{version: version, timeout: r.Timeout}
+	f.object(r.schema.Root, r.body, "")
+	return f
+}
+
+// Unselected returns the path of the first missing field that selects nothing at a version, or "".
+func (r *Request) Unselected(version int16) string { return r.fill(version).unselected }
 
 // candidates returns the versions to try, best first.
 func (r *Request) candidates(lowest, highest int16) (versions []int16) {

@@ -3,15 +3,17 @@ package ask
 import (
 	"bytes"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/api/all"
 	"github.com/kafkawire/kafkawire/fastcodec/layout"
+	"github.com/kafkawire/kafkawire/internal/schema"
 )
 
-func TestEveryVersionHasKafkasDefaultsAndATemplate(t *testing.T) {
+func TestEveryVersionHasATemplateAndKafkasDefaultsUnlessMarked(t *testing.T) {
 	for key := range fastcodec.APIKeys() {
 		lowest, highest, _ := key.Versions()
 		for version := lowest; version <= highest; version++ {
@@ -25,12 +27,14 @@ func TestEveryVersionHasKafkasDefaultsAndATemplate(t *testing.T) {
 				return body
 			}
 			want, _ := all.Request(key).Data.AppendTo(nil, version)
-			if got := write(FromJSON(key, version, []byte(" {}\n"))); !bytes.Equal(got, want) {
+			r, err := FromJSON(key, version, []byte(" {}\n"))
+			marked := slices.ContainsFunc(r.schema.Root.Fields, func(f *schema.Field) bool { return f.Usual != "" })
+			if got := write(r, err); !marked && !bytes.Equal(got, want) {
 				t.Errorf("%v v%d: {} is %x, want %x", key, version, got, want)
 			}
 			template, _ := Template(key, version)
 			write(FromJSON(key, version, template))
-			if readOnly[key] != "" {
+			if slices.Contains(readOnly, key) {
 				write(WithoutJSON(key, version))
 			}
 		}
@@ -58,6 +62,11 @@ var bodies = []struct {
 	{fastcodec.Fetch, 3, `{"isolationLevel":1}`, "isolationLevel: not in this version"},
 	{fastcodec.Fetch, 11, `{"replicaState":{"replicaId":-1}}`, "chose v11"},
 	{fastcodec.ListOffsets, 9, `{"topics":[{"partitions":[{"partition":0}]}]}`, `"topics[0].partitions[0].partition"; the nearest is "partitionIndex"`},
+	{fastcodec.ListOffsets, 9, `{"timeoutMs":30000}`, "chose v9"},
+	{fastcodec.ListOffsets, 9, `{"timeoutMs":5}`, "timeoutMs: not in this version"},
+	{fastcodec.IncrementalAlterConfigs, 1, `{"resources":[{"resourceType":4}]}`, "resources[0].resourceName is missing"},
+	{fastcodec.IncrementalAlterConfigs, 1, `{"resources":[{"resourceType":4,"resourceName":""}]}`, "chose v1"},
+	{fastcodec.AlterConfigs, 2, `{"resources":[{"resourceType":2,"resourceName":"t"}]}`, "resources[0].configs is missing"},
 	{fastcodec.Metadata, 13, `{"topics":["t"]}`, "want an object"},
 	{fastcodec.ElectLeaders, 2, `null`, "want an object"},
 	{fastcodec.ElectLeaders, 2, ``, "unexpected end"},

@@ -7,6 +7,7 @@ import (
 
 	"github.com/kafkawire/kafkawire/cmd/kafkawire/internal/fieldpath"
 	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/api/metadata"
 	"github.com/kafkawire/kafkawire/fastcodec/layout"
 	"github.com/kafkawire/kafkawire/internal/inspect/capture"
 )
@@ -15,18 +16,18 @@ import (
 const maxFailures = 20
 
 // Failures explains the error codes in a response, up to a fault in it.
-func Failures(f layout.Frame) (failures []error) {
+func (r *Request) Failures(f layout.Frame) (failures []error) {
 	parts, err := f.Split()
 	if err != nil {
 		return nil
 	}
-	count := 0
-	for r, err := range parts.BodyLayout.ErrorCodes(parts.Body) {
-		if err != nil || r.Code == 0 {
+	count, creates := 0, r.createsTopics(f.Version)
+	for result, err := range parts.BodyLayout.ErrorCodes(parts.Body) {
+		if err != nil || result.Code == 0 {
 			continue
 		}
 		if count++; count <= maxFailures {
-			failures = append(failures, explain(r))
+			failures = append(failures, explain(result, creates))
 		}
 	}
 	if count > maxFailures {
@@ -35,13 +36,25 @@ func Failures(f layout.Frame) (failures []error) {
 	return failures
 }
 
-func explain(r layout.Result) error {
+// createsTopics reports whether the request lets the broker create the topics that it asks about.
+func (r *Request) createsTopics(version int16) bool {
+	if r.APIKey() != fastcodec.Metadata {
+		return false
+	}
+	var sent metadata.Request
+	body, err := r.AppendTo(nil, version)
+	return err == nil && sent.Parse(body, version) == nil && sent.Topics().Len() > 0 && sent.AllowAutoTopicCreation()
+}
+
+func explain(r layout.Result, createsTopics bool) error {
 	err := r.Code.Err()
 	if len(r.Message) > 0 {
 		err = fmt.Errorf("%w (the peer says %q)", err, r.Message)
 	}
 	if r.Partition >= 0 {
 		err = fmt.Errorf("partition %d: %w", r.Partition, err)
+	} else if createsTopics && (r.Code == fastcodec.CodeUnknownTopicOrPartition || r.Code == fastcodec.CodeLeaderNotAvailable) {
+		err = fmt.Errorf("%w (the topic may now exist: Metadata creates topics unless allowAutoTopicCreation is false)", err)
 	}
 	if r.Name.Entity != layout.NoEntity {
 		err = fmt.Errorf("%v: %w", r.Name, err)

@@ -1,0 +1,90 @@
+package ask
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/internal/schema"
+)
+
+func TestMissingFieldsHaveWhatAClientSendsAndGivenOnesStay(t *testing.T) {
+	for _, tt := range []struct {
+		key                    fastcodec.APIKey
+		version                int16
+		body, want, unselected string
+	}{
+		{fastcodec.ListOffsets, 2, `{"isolationLevel":1}`, `"replicaId":-1`, ""},
+		{fastcodec.ListOffsets, 2, `{"replicaId":0}`, `"replicaId":0`, ""},
+		{fastcodec.ListOffsets, 2, `{"topics":[{"partitions":[{}]}]}`, `"timestamp":-1`, ""},
+		{fastcodec.ListOffsets, 2, `{"topics":[{"name":"t"}]}`, `"partitions":[]`, "topics[0].partitions"},
+		{fastcodec.OffsetFetch, 7, `{"groupId":"g"}`, `"topics":null`, ""},
+		{fastcodec.OffsetFetch, 7, `{"topics":[]}`, `"topics":[]`, ""},
+		{fastcodec.OffsetFetch, 1, `{"groupId":"g"}`, `"topics":[]`, "topics"},
+		{fastcodec.OffsetFetch, 9, `{"groups":[{"groupId":"g"}]}`, `"topics":null`, ""},
+		{fastcodec.DescribeConfigs, 2, `{"resources":[{}]}`, `"configurationKeys":null`, ""},
+		{fastcodec.DeleteTopics, 5, `{}`, `"timeoutMs":7000`, ""},
+		{fastcodec.DeleteTopics, 5, `{"timeoutMs":0}`, `"timeoutMs":0`, ""},
+		{fastcodec.CreatePartitions, 3, `{"topics":[{}]}`, `"assignments":null}],"timeoutMs":7000`, ""},
+		{fastcodec.CreateTopics, 7, `{"topics":[{}]}`, `"numPartitions":-1,"replicationFactor":-1`, ""},
+		{fastcodec.RemoveRaftVoter, 0, `{}`, `"clusterId":null`, ""},
+		{fastcodec.UnregisterBroker, 0, `{}`, `"brokerId":-1`, ""},
+		{fastcodec.Metadata, 0, `{}`, `"topics":[]`, ""},
+		{fastcodec.Metadata, 4, `{}`, `"topics":null,"allowAutoTopicCreation":true`, ""},
+		{fastcodec.Produce, 9, `{}`, `"acks":0,"timeoutMs":7000`, ""},
+		{fastcodec.DescribeACLs, 3, `{"operation":3}`, `"hostFilter":null,"operation":3,"permissionType":1`, ""},
+		{fastcodec.APIVersions, 3, `{}`, `"clientSoftwareName":"kafkawire"`, ""},
+		{fastcodec.DescribeQuorum, 2, `{}`, `"__cluster_metadata","partitions":[{"partitionIndex":0}]`, ""},
+		{fastcodec.ElectLeaders, 2, `{}`, `"topicPartitions":[]`, "topicPartitions"},
+		{fastcodec.DeleteACLs, 3, `{"filters":[{}]}`, `"principalFilter":"","hostFilter":"","operation":0`, "filters[0].resourceNameFilter"},
+		{fastcodec.AlterClientQuotas, 1, `{"entries":[{"entity":[{}]}]}`, `"entityName":""`, ""},
+		{fastcodec.DescribeDelegationToken, 3, `{}`, `"owners":[]`, "owners"},
+	} {
+		r, err := FromJSON(tt.key, tt.version, []byte(tt.body))
+		if err != nil {
+			t.Fatal(err)
+		}
+		r.Timeout = 7 * time.Second
+		if f := r.fill(tt.version); !strings.Contains(string(f.out), tt.want) || f.unselected != tt.unselected {
+			t.Errorf("%s, unselected %q; want %+v", f.out, f.unselected, tt)
+		}
+	}
+}
+
+func TestTemplatesHaveWhatAClientSends(t *testing.T) {
+	for key, want := range map[fastcodec.APIKey]string{
+		fastcodec.ListOffsets:      `"replicaId": -1`,
+		fastcodec.OffsetFetch:      `"topics": null`,
+		fastcodec.CreatePartitions: `"assignments": null`,
+		fastcodec.DeleteTopics:     `"timeoutMs": 30000`,
+		fastcodec.Metadata:         `"name": ""`,
+	} {
+		if text, err := Template(key, fastcodec.NoVersion); !strings.Contains(string(text), want) {
+			t.Errorf("%v: %s, %v; want %s", key, text, err, want)
+		}
+	}
+}
+
+func TestNoMissingFieldOfAChangeMeansAll(t *testing.T) {
+	for key := range fastcodec.APIKeys() {
+		if slices.Contains(readOnly, key) {
+			continue
+		}
+		r, err := newRequest(key, fastcodec.NoVersion)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, s := range append([]*schema.Struct{r.schema.Root}, r.schema.Structs...) {
+			for _, field := range s.Fields {
+				for v := range r.schema.Valid.Max + 1 {
+					f := filler{version: v}
+					if value := f.missing(field, s, ""); value == `null` && field.NullMeansAll(v) || field.EmptyMeansAll(v) {
+						t.Errorf("%v v%d: %s is %s, which means all", key, v, field.Name, value)
+					}
+				}
+			}
+		}
+	}
+}
