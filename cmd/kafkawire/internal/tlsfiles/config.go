@@ -3,11 +3,11 @@ package tlsfiles
 import (
 	"context"
 	"crypto/tls"
-	"crypto/x509"
 	"fmt"
 	"net"
 
 	"github.com/kafkawire/kafkawire/cmd/kafkawire/internal/pemfile"
+	"github.com/kafkawire/kafkawire/internal/hostcheck"
 )
 
 // ServerConfig returns the configuration of a listener. With CAs, clients need a certificate.
@@ -40,7 +40,7 @@ func (f *Files) Dial(ctx context.Context, network, address string) (net.Conn, er
 			if err := verifyChain(s); err != nil {
 				return err
 			}
-			return verifyHostAsJava(*s.PeerCertificates[0], host)
+			return hostcheck.Verify(s.PeerCertificates[0], host)
 		}
 	}
 	conn, err := (&tls.Dialer{Config: config}).DialContext(ctx, network, address)
@@ -48,12 +48,4 @@ func (f *Files) Dial(ctx context.Context, network, address string) (net.Conn, er
 		return nil, fmt.Errorf("TLS with %s: %w", address, err) // else it may be no more than "EOF"
 	}
 	return conn, nil
-}
-
-// verifyHostAsJava is like VerifyHostname, but falls back to the common name.
-func verifyHostAsJava(cert x509.Certificate, host string) error {
-	if len(cert.DNSNames) == 0 {
-		cert.DNSNames = []string{cert.Subject.CommonName}
-	}
-	return cert.VerifyHostname(host)
 }

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/kafkawire/kafkawire/cmd/kafkawire/internal/pemfile"
+	"github.com/kafkawire/kafkawire/internal/hostcheck"
 )
 
 // Files are the files for the connections of one side. They are read again when they
@@ -90,7 +91,7 @@ func (f *Files) report() {
 	}
 	switch err := cert.VerifyHostname(f.Host); {
 	case f.Host == "" || err == nil:
-	case verifyHostAsJava(*cert, f.Host) == nil:
+	case hostcheck.Verify(cert, f.Host) == nil:
 		f.Log.Warn("the certificate has only a common name: Java clients accept that, Go clients don't", "file", f.Cert)
 	default:
 		f.Log.Warn("clients will refuse the certificate", "error", err)
