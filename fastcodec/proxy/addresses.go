@@ -287,7 +287,7 @@ func (s *Server) connect(ctx context.Context, c *conn, l *listener) (net.Conn, e
 	if s.proxy.alone {
 		return noBroker(ctx)
 	}
-	if err := s.refuseProbe(c.in.bytes()); err != nil {
+	if err := s.refuseProbe(c.in.Bytes()); err != nil {
 		return nil, err
 	}
 	var node int32

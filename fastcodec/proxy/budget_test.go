@@ -5,8 +5,8 @@ package proxy
 import (
 	"encoding/binary"
 	"errors"
+	"fmt"
 	"io"
-	"log/slog"
 	"math/rand/v2"
 	"sync"
 	"testing"
@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/proxy/internal/budget"
 	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
 )
 
@@ -74,7 +75,7 @@ func passReaders(t *testing.T, held int, large, medium, small []byte) {
 	}{{large, 0}, {medium, 0}, {small, DefaultLimits.Idle}} {
 		synctest.Test(t, func(t *testing.T) {
 			p, log := holding(t, Limits{Held: held}), &lines{}
-			p.memory.log = &limitedLog{log: slog.New(slog.NewTextHandler(log, nil))}
+			p.memory.Log = func(err error) { fmt.Fprintln(log, "waiting for memory:", err) }
 			for range 6 {
 				go asking(t, p, large).sip(t, int64(len(large)/50))
 			}
@@ -124,21 +125,10 @@ func TestSteadyReaderStaysAndStalledReaderIsEvicted(t *testing.T) {
 		}
 		stalled := asking(t, p, large)
 		synctest.Wait()
-		if wait, err := waitFor(t, p, large), <-stalled.result; wait != DefaultLimits.Idle || !errors.Is(err, errStalled) {
+		if wait, err := waitFor(t, p, large), <-stalled.result; wait != DefaultLimits.Idle || !errors.Is(err, budget.ErrStalled) {
 			t.Errorf("beside a stalled reader: waited %v, it ended with %v", wait, err)
 		}
 	})
-}
-
-func TestWritingToASocketCountsAsProgress(t *testing.T) {
-	outer, inner := overTCP(t)
-	defer inner.Close()
-	go io.Copy(io.Discard, outer)
-	r := reader{flow: new(flow)}
-	r.flow.claim = &r.claim
-	if err := r.forward(inner, filler(1<<20)); err != nil || r.claim.since.Load() == 0 {
-		t.Error("no progress:", err)
-	}
 }
 
 func TestFramesAboveTheBudgetAreHeldOneAtATime(t *testing.T) {
@@ -190,7 +180,7 @@ func TestBuffersOfMixedSizesStayWithinTheBudgetAndExpire(t *testing.T) {
 		if !unreserved(p) || p.Memory().Spare == 0 {
 			t.Errorf("after the traffic: %+v", p.Memory())
 		}
-		if time.Sleep(2*sweepEvery + 1); p.Memory().Spare > 0 {
+		if time.Sleep(2*budget.SweepEvery + 1); p.Memory().Spare > 0 {
 			t.Errorf("later: %+v", p.Memory())
 		}
 	})

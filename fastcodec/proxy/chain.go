@@ -120,7 +120,7 @@ func (s *Session) handleRequest(e *entry, header fastcodec.RequestHeader, frame 
 		s.handledRequest = new(Request)
 	}
 	r := s.handledRequest
-	if !s.requests.resumes {
+	if !s.requests.resumes() {
 		r.entry, r.silent = *e, silent
 	}
 	r.session, r.header, r.received = s, header, frame
@@ -139,7 +139,7 @@ func (s *Session) handleRequest(e *entry, header fastcodec.RequestHeader, frame 
 		}
 	}
 	r.session = nil
-	if s.requests.resumes = r.verdict == held || r.answer != nil && r.answer.held; s.requests.resumes {
+	if s.requests.suspended(r.verdict == held || r.answer != nil && r.answer.held) {
 		return outcome{verdict: held}
 	}
 	o := outcome{r.verdict, r.frame, r.forwarded, r.last}
@@ -165,7 +165,7 @@ func (r *Request) run() {
 		}
 		r.verdict, r.refused = passes, nil
 		r.current()
-		last, made := r.last, r.session.requests.made
+		last, made := r.last, r.session.requests.Made()
 		if handle(r); r.verdict == held {
 			r.last = last
 			r.session.requests.rewind(made)
@@ -191,7 +191,7 @@ func (r *Request) run() {
 
 // handleResponse shows a response to the chain, from the link on that has held it. frame is
 // the broker's, and edited what the edits have made of it, or nil. It returns what to
-// send in place of frame, or nil. If a link holds the response, it sets s.responses.resumes.
+// send in place of frame, or nil. If a link holds the response, s.responses is suspended.
 func (s *Session) handleResponse(e *entry, frame, edited []byte) ([]byte, error) {
 	if e.notes == nil && !s.proxy.handler.handlesResponse(e.key()) {
 		return edited, nil
@@ -200,11 +200,11 @@ func (s *Session) handleResponse(e *entry, frame, edited []byte) ([]byte, error)
 		s.handledResponse = new(Response)
 	}
 	r := s.handledResponse
-	if !s.responses.resumes {
+	if !s.responses.resumes() {
 		r.flow, r.link, r.forwarded = &s.responses, len(s.proxy.handler)-1, edited
 	}
 	out, err := r.run(s, e, frame)
-	if s.responses.resumes = r.held; !r.held {
+	if !s.responses.suspended(r.held) {
 		e.dropNotes()
 		*r = Response{}
 	}
@@ -238,7 +238,7 @@ func (r *Response) run(s *Session, e *entry, frame []byte) (_ []byte, err error)
 				return nil, err
 			}
 			r.version = fallback.BodyVersion(r.key, e.version(), r.body)
-			made := r.flow.made
+			made := r.flow.Made()
 			if handle(r); r.held {
 				r.flow.rewind(made)
 			} else if r.frame != nil {

@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/proxy/internal/socket"
 )
 
 // Dial connects to the broker of one client.
@@ -79,6 +80,12 @@ type conn struct {
 	err    error // what ended the connection
 }
 
+// reader is the input of a flow.
+type reader struct {
+	socket.Reader
+	flow *flow
+}
+
 // newConn returns a connection whose session has the values of ctx. The caller sets abandon.
 func (p *Proxy) newConn(ctx context.Context, client net.Conn) *conn {
 	c := &conn{proxy: p, client: client, woken: make(chan struct{}, 1), resumed: make(chan struct{}, 1)}
@@ -87,10 +94,9 @@ func (p *Proxy) newConn(ctx context.Context, client net.Conn) *conn {
 	c.session.ctx, c.cancel = context.WithCancelCause(context.WithoutCancel(ctx))
 	c.ended = c.session.ctx.Done()
 	evict := func(err error) { go c.end(err) } // closing TLS can take seconds
-	for _, r := range []*reader{&c.in, &c.out} {
-		r.claim = claim{memory: &p.memory, end: evict, ended: c.ended, request: r == &c.in}
-	}
-	c.in.init(client, &c.session.requests)
+	p.memory.Join(&c.session.requests.Claim, &c.session.responses.Claim, c.ended, evict)
+	c.in.Init(client, &c.session.requests.Claim, false)
+	c.in.flow, c.out.flow = &c.session.requests, &c.session.responses
 	return c
 }
 
@@ -135,7 +141,7 @@ func (c *conn) drain() {
 }
 
 func (c *conn) serve(ctx context.Context, dial Dial) error {
-	defer c.in.free()
+	defer c.in.Free()
 	err := c.first()
 	if err == nil {
 		c.begun.Store(true)
@@ -147,7 +153,7 @@ func (c *conn) serve(ctx context.Context, dial Dial) error {
 	}
 	var responses sync.WaitGroup
 	responses.Go(func() {
-		defer c.out.free()
+		defer c.out.Free()
 		if c.proxy.passive {
 			c.copy(c.client, &c.out)
 		} else {
@@ -159,11 +165,11 @@ func (c *conn) serve(ctx context.Context, dial Dial) error {
 	} else {
 		c.requests()
 	}
-	c.in.free()
+	c.in.Free()
 	responses.Wait()
 	c.end(nil)
-	c.session.requests.trim()
-	c.session.responses.trim()
+	c.session.requests.Trim()
+	c.session.responses.Trim()
 	c.session.handledRequest, c.session.handledResponse = nil, nil
 	c.session.Value = nil // somebody may keep the session
 	return c.err
@@ -173,11 +179,11 @@ func (c *conn) serve(ctx context.Context, dial Dial) error {
 // before that.
 func (c *conn) first() error {
 	for {
-		need, err := checkFirst(c.in.bytes())
+		need, err := checkFirst(c.in.Bytes())
 		if err != nil || need == 0 {
 			return err
 		}
-		if err := c.in.fill(need); err != nil {
+		if err := c.in.Fill(need); err != nil {
 			if c.session.draining.Load() {
 				return io.EOF
 			}
@@ -198,8 +204,7 @@ func (c *conn) connect(ctx context.Context, dial Dial) error {
 		broker.Close()
 		return c.err
 	}
-	c.out.init(broker, &c.session.responses)
-	c.out.proven = math.MaxInt // brokers are trusted
+	c.out.Init(broker, &c.session.responses.Claim, true)
 	return nil
 }
 
@@ -243,14 +248,14 @@ const firstMost = 100 << 20
 func (c *conn) copy(to net.Conn, in *reader) {
 	var err error
 	for err == nil {
-		if p := in.bytes(); len(p) > 0 {
+		if p := in.Bytes(); len(p) > 0 {
 			_, err = to.Write(p)
-			in.take(len(p))
+			in.Take(len(p))
 			continue
 		}
-		_, readErr, writeErr := in.splice(to, math.MaxInt64)
+		_, readErr, writeErr := in.Splice(to, math.MaxInt64)
 		if err = cmp.Or(readErr, writeErr); err == nil {
-			err = in.fill(1)
+			err = in.Fill(1)
 		}
 	}
 	if err != io.EOF && !c.session.draining.Load() {
@@ -274,7 +279,7 @@ func (c *conn) call(from func([]byte) step, in *reader) (st step, waiting, last 
 	defer c.mu.Unlock()
 	var input []byte
 	if in != nil {
-		input, c.session.slot.claim = in.bytes(), &in.claim
+		input = in.Bytes()
 	}
 	returned := false
 	defer func() {
@@ -313,11 +318,10 @@ func (c *conn) requests() {
 			// Earlier requests are answered before the connection ends.
 			c.lastRequest(step.err)
 			return
+		case step.drained:
+			c.lastRequest(nil)
+			return
 		case step.wait:
-			if c.session.draining.Load() {
-				c.lastRequest(nil)
-				return
-			}
 			if !c.sleep(c.woken) {
 				return
 			}
@@ -325,12 +329,8 @@ func (c *conn) requests() {
 				c.probe()
 			}
 			continue
-		case step.need == 0:
+		case step.need == 0, c.session.draining.Load() && !c.session.stopping:
 			continue
-		}
-		if c.session.draining.Load() && c.session.requests.between() {
-			c.lastRequest(nil)
-			return
 		}
 		switch err := c.receive(&c.in, c.broker, step.need); {
 		case c.finished.Load():
@@ -342,7 +342,7 @@ func (c *conn) requests() {
 			if half, ok := c.broker.(halfCloser); ok {
 				half.CloseWrite()
 			}
-			c.out.claim.left.Store(true)
+			c.out.flow.Left.Store(true)
 			c.lastRequest(nil)
 			return
 		default:
@@ -361,31 +361,28 @@ func (c *conn) setReadDeadline(t time.Time) {
 	}
 }
 
-// minSplice is the smallest rest of a frame that is worth the system calls of splice.
-const minSplice = 64 << 10
-
 // receive reads need more bytes, or lets the kernel forward the rest of a large frame that
 // passes. It returns the error of reading; an error of writing ends the connection.
 func (c *conn) receive(in *reader, to net.Conn, need int) error {
 	f := in.flow
-	if f.left == 0 && f.passed >= minSplice+peekSize {
-		in.peek, f.passed = in.splices(to), 0
+	if f.left == 0 {
+		in.Passed(to, f.passed)
+		f.passed = 0
 	}
-	if f.left < minSplice || f.drop || len(in.bytes()) > 0 {
-		return in.fill(need)
+	if f.left < socket.MinSplice || f.drop || len(in.Bytes()) > 0 {
+		return in.Fill(need)
 	}
-	moved, err, writeErr := in.splice(to, f.left)
+	moved, err, writeErr := in.Splice(to, f.left)
 	if writeErr != nil {
 		c.writeFailed(to, writeErr)
 		return net.ErrClosed
 	}
 	if moved == 0 && err == nil {
-		return in.fill(need)
+		return in.Fill(need)
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	f.left -= moved
-	in.peek = f.left == 0
 	return err
 }
 
@@ -508,15 +505,20 @@ func (c *conn) respond(from func([]byte) step, in *reader) (st step, last, ok bo
 // write writes the output of a step and removes the used bytes from the input, if any.
 func (c *conn) write(to net.Conn, in *reader, step step) bool {
 	// The write may take long, so it keeps only the memory that it needs.
-	if step.taken > 0 {
-		if step.own {
-			in.take(step.taken)
-		}
-		in.settle(step.send)
+	settles := step.taken > 0 && !in.flow.resumes() // a held frame keeps its copies
+	if step.taken > 0 && step.own {
+		in.Take(step.taken)
+	}
+	if settles {
+		in.Settle(step.then)
 	}
 	var err error
 	if in != nil {
-		err = in.forward(to, step.send)
+		f := in.flow
+		head := f.left >= socket.MinSplice && int64(len(step.send))+f.left == fastcodec.SizePrefix+int64(f.passed)
+		if err = in.Forward(to, step.send, head); err == nil {
+			err = in.Forward(to, step.then, false)
+		}
 	} else if len(step.send) > 0 {
 		_, err = to.Write(step.send)
 	}
@@ -524,11 +526,11 @@ func (c *conn) write(to net.Conn, in *reader, step step) bool {
 		c.writeFailed(to, err)
 		return false
 	}
-	if step.taken > 0 {
-		if !step.own {
-			in.take(step.taken)
-		}
-		in.settle(nil)
+	if step.taken > 0 && !step.own {
+		in.Take(step.taken)
+	}
+	if settles {
+		in.Settle(nil)
 	}
 	return true
 }

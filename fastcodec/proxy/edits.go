@@ -11,6 +11,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/api/consumergroupdescribe"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/partial"
+	"github.com/kafkawire/kafkawire/fastcodec/internal/working"
 	"github.com/kafkawire/kafkawire/fastcodec/rewrite"
 )
 
@@ -57,6 +58,7 @@ func (s *Session) setEdits(own rewrite.Edits) {
 	}
 	own.Records.Request, own.Records.Response = s.recordsFunc(functions.Request), s.recordsFunc(functions.Response)
 	s.clientEdits = &clientEdits{rewriter: s.proxy.rewriter.With(own), topics: own.Topics, own: own}
+	working.Watch(s.clientEdits.rewriter, &s.turn.Working)
 	if !s.clientEdits.editsTopics() {
 		s.clientEdits.topics = s.proxy.edits.Topics
 	}
@@ -118,7 +120,7 @@ func (r *Request) rewrite(rewriter *rewrite.Rewriter, ctx *rewrite.Context) {
 		}
 		return
 	}
-	defer s.slot.release()
+	defer s.turn.Release()
 	out, changed, err := rewriter.Request(s.requests.room(len(frame)), frame, ctx)
 	if err != nil && r.forwards() {
 		out, changed = r.refuseEdited(err, ctx.Refusal())
@@ -167,7 +169,7 @@ func (s *Session) rewriteResponse(e *entry, frame []byte) (out []byte, err error
 	if touched, err := c.rewriter.Touches(e.key(), e.version(), true); !touched && !slices.Contains(p.responds, e.key()) {
 		return nil, err
 	}
-	defer s.slot.release()
+	defer s.turn.Release()
 	var changed bool
 	if p.respond != nil {
 		out, changed, err = p.respond(c, f.room(len(frame)), frame, &e.context)

@@ -429,8 +429,8 @@ func TestAllocations(t *testing.T) {
 				in = in[step.taken:]
 			}
 		}
-		s.requests.trim()
-		s.responses.trim()
+		s.requests.Trim()
+		s.responses.Trim()
 	}
 	for range 4 {
 		round()

@@ -12,6 +12,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/api/deletetopics"
 	"github.com/kafkawire/kafkawire/fastcodec/layout"
+	"github.com/kafkawire/kafkawire/fastcodec/proxy/internal/budget"
 	"github.com/kafkawire/kafkawire/fastcodec/records"
 	"github.com/kafkawire/kafkawire/fastcodec/rewrite"
 )
@@ -175,7 +176,12 @@ func (v variation) proxy(t *testing.T) *Proxy {
 
 // resumeAll ends holds until there are none.
 func (w *wire) resumeAll() {
-	for w.err == nil && (w.s.requests.held.Swap(false) || w.s.responses.held.Swap(false)) {
+	for w.err == nil && (w.s.requests.pause.cause() == forHandler || w.s.responses.pause.cause() == forHandler) {
+		if w.s.requests.pause.cause() == forHandler {
+			w.s.requests.pause.end()
+		} else {
+			w.s.responses.pause.end()
+		}
 		w.s.wake()
 		w.pump()
 	}
@@ -232,7 +238,7 @@ func FuzzSession(f *testing.F) {
 		sizes := [2]int{1, 1} // of the records in requests and in responses
 		large := last&12 == 12 && kind>>4%4 != 3
 		if large {
-			sizes[last>>4&1] = mediumBuffer - 2000 + 20_000*int(last>>5)
+			sizes[last>>4&1] = budget.MediumBuffer - 2000 + 20_000*int(last>>5)
 		}
 		produced := bulkTrip(t, fastcodec.Produce, 12, "own", sizes[0], unedited)
 		fetched := bulkTrip(t, fastcodec.Fetch, 12, ownTopic, sizes[1], unedited)

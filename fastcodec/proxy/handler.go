@@ -168,9 +168,10 @@ func (r *Request) Close(err error) {
 // If the client leaves meanwhile, the connection and [Session.Context] end.
 //
 // Of the call that holds, only Value is kept: make refusals and edits in the last one.
+// Once the function has been called again, resume has no effect.
 func (r *Request) Hold() (resume func()) {
 	r.decide(held, nil, nil)
-	return r.session.requests.hold(r.session)
+	return r.session.requests.pause.begin(forHandler, r.session.wake)
 }
 
 // RefusePartition answers a partition of a Produce or Fetch request with an error code.
@@ -209,7 +210,7 @@ func (r *Request) decide(v verdict, frame []byte, err error) {
 		v = closes
 	}
 	if v != held && r.verdict == held {
-		r.session.requests.held.Store(false)
+		r.session.requests.pause.end()
 	}
 	r.verdict, r.frame, r.err = v, frame, err
 }
@@ -288,9 +289,9 @@ func (r *Response) Close(err error) {
 // pass. Once resume is called, by any goroutine, the Handler's function is called again
 // with the response. If the client leaves meanwhile, the connection and [Session.Context] end.
 func (r *Response) Hold() (resume func()) {
-	r.undecide()
-	r.held = true
-	return r.flow.hold(r.session)
+	r.check()
+	r.frame, r.err, r.held = nil, nil, true
+	return r.flow.pause.begin(forHandler, r.session.wake)
 }
 
 func (r *Response) check() {
@@ -310,7 +311,7 @@ func (r *Response) current() []byte {
 // undecide takes back an earlier Replace, Close or Hold.
 func (r *Response) undecide() {
 	r.check()
-	r.flow.held.Store(false)
+	r.flow.pause.end()
 	r.frame, r.err, r.held = nil, nil, false
 }
 

@@ -21,6 +21,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/api/produce"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/life"
 	"github.com/kafkawire/kafkawire/fastcodec/layout"
+	"github.com/kafkawire/kafkawire/fastcodec/proxy/internal/budget"
 	"github.com/kafkawire/kafkawire/fastcodec/records"
 	"github.com/kafkawire/kafkawire/fastcodec/rewrite"
 	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
@@ -173,10 +174,8 @@ func (j bulkJob) proxy(t testing.TB) *Proxy {
 
 // unreserved reports whether no connection has memory of the budget.
 func unreserved(p *Proxy) bool {
-	m := &p.memory
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	return m.used == 0 && m.express == 0 && m.pool.taken == 0 && len(m.claims)+len(m.waiters) == 0
+	m, reserved := p.memory.Stats()
+	return reserved == 0 && m.Held == 0 && m.Waiting == 0 && p.memory.Turns.Taken() == 0
 }
 
 func TestPipelinedFramesOfAllSizesArriveIntact(t *testing.T) {
@@ -184,7 +183,7 @@ func TestPipelinedFramesOfAllSizesArriveIntact(t *testing.T) {
 		r := rand.New(rand.NewPCG(uint64(len(name)), 1))
 		var client, broker trip
 		for i := range 24 {
-			size := []int{600, 600, smallBuffer, mediumBuffer, 100_000, largeBuffer, 600_000}[r.IntN(7)]
+			size := []int{600, 600, budget.SmallBuffer, budget.MediumBuffer, 100_000, budget.LargeBuffer, 600_000}[r.IntN(7)]
 			if i == 1 {
 				size = 4_500_000 // far more than the connection has shown
 			}

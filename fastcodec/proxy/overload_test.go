@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/proxy/internal/budget"
 	"github.com/kafkawire/kafkawire/fastcodec/records"
 	"github.com/kafkawire/kafkawire/fastcodec/rewrite"
 )
@@ -16,7 +17,7 @@ import (
 // drip sends p in pieces that count as progress, with a pause after each.
 func (e ends) drip(t *testing.T, p []byte, pause time.Duration) {
 	for len(p) > 0 {
-		n, err := e.client.Write(p[:min(len(p), minProgress)])
+		n, err := e.client.Write(p[:min(len(p), budget.MinProgress)])
 		if p = p[n:]; err != nil {
 			return
 		}
@@ -75,15 +76,16 @@ func editing(t *testing.T, edit func(topic string)) *Proxy {
 		return func(records.Record, *records.Edit) { edit(topic.Name) }
 	}
 	p := newProxy(t, Options{Limits: Limits{Held: 8 << 20}, Edits: rewrite.Edits{Records: rewrite.Records{Request: choose}}})
-	p.slots.limit = 1
+	p.memory.Turns.Limit = 1
 	return p
 }
 
 func TestProducersThatWaitForAProcessorAreNotEvicted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p, sent := editing(t, func(string) {}), bulkTrip(t, fastcodec.Produce, 12, ownTopic, 300_000).request
-		busy := slot{session: &Session{proxy: p}}
-		busy.take(ownTopic)
+		busy := new(budget.Turn)
+		p.memory.Turns.Take(busy, new(budget.Claim), ownTopic)
+		busy.Working.Store(true)
 		for range 16 {
 			e := established(t, p)
 			go carry(t, e.client, e.broker, sent, sent)
@@ -92,7 +94,7 @@ func TestProducersThatWaitForAProcessorAreNotEvicted(t *testing.T) {
 		if m := p.Memory(); m.Waiting == 0 || m.Evicted > 0 {
 			t.Errorf("%+v, want waits and no eviction", m)
 		}
-		busy.release()
+		busy.Release()
 		time.Sleep(time.Second)
 	})
 }
@@ -121,13 +123,15 @@ func TestRecordsWithoutAcksWaitForAProcessorAfterTheProducerLeft(t *testing.T) {
 		p, sent := editing(t, func(string) {}), bulkTrip(t, fastcodec.Produce, 12, ownTopic, 1).request
 		_, body, _ := fastcodec.ParseRequest(sent[fastcodec.SizePrefix:])
 		clear(body[1:3]) // acks
-		busy := slot{session: &Session{proxy: p}}
-		busy.take(ownTopic)
-		time.AfterFunc(2*DefaultLimits.Idle, busy.release)
-		client, _ := inMemory(t)
+		busy := new(budget.Turn)
+		p.memory.Turns.Take(busy, new(budget.Claim), ownTopic)
+		busy.Working.Store(true)
+		time.AfterFunc(2*DefaultLimits.Idle, busy.Release)
+		client, far := inMemory(t)
 		c := p.newConn(t.Context(), client)
-		c.out.claim.left.Store(true)
-		c.in.buf, c.in.to = sent, len(sent)
+		c.out.flow.Left.Store(true)
+		go far.Write(sent)
+		c.in.Fill(len(sent))
 		st, _, _ := c.call(c.session.fromClient, &c.in)
 		equal(t, "forwarded", st.send, sent)
 	})

@@ -12,6 +12,7 @@ import (
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/layout"
+	"github.com/kafkawire/kafkawire/fastcodec/proxy/internal/budget"
 	"github.com/kafkawire/kafkawire/fastcodec/rewrite"
 )
 
@@ -120,8 +121,7 @@ type Proxy struct {
 	sasl     bool
 	alone    bool // there is no broker: the Handler answers all requests
 	cluster  *clusterID
-	memory   memory
-	slots    slots
+	memory   budget.Memory
 
 	editsFor    func(*Session) (rewrite.Edits, error)
 	shared      clientEdits       // of sessions without edits of their own
@@ -195,7 +195,7 @@ func New(o Options) (*Proxy, error) {
 	p := &Proxy{limits: o.Limits.withDefaults(), sasl: o.SASL, alone: o.alone, cluster: o.cluster, observe: o.Observe, edits: o.Edits, fetch: math.MaxInt16, secret: make([]byte, 16)}
 	rand.Read(p.secret)
 	p.handler = o.Handler.links()
-	p.memory.init(p.limits.Held, p.limits.Idle)
+	p.memory.Init(p.limits.Held, p.limits.Idle)
 	if p.passive = reflect.ValueOf(o.Edits).IsZero() && len(p.handler) == 0 && o.EditsFor == nil; p.passive {
 		return p, nil
 	}

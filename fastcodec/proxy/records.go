@@ -4,6 +4,7 @@ package proxy
 
 import (
 	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/internal/working"
 	"github.com/kafkawire/kafkawire/fastcodec/records"
 	"github.com/kafkawire/kafkawire/fastcodec/rewrite"
 )
@@ -41,7 +42,7 @@ func (r *Response) EditRecords(choose rewrite.RecordsFunc) {
 	}
 	s, frame := r.session, r.current()
 	s.proxy.editsFetched.Store(true)
-	defer s.slot.release()
+	defer s.turn.Release()
 	out, changed, err := s.recordsRewriter(choose).Response(r.flow.room(len(frame)), frame, &rewrite.Context{Key: r.key, Version: r.version})
 	decided := r.held || r.err != nil
 	if changed && !decided {
@@ -70,6 +71,7 @@ func (s *Session) recordsRewriter(choose rewrite.RecordsFunc) *rewrite.Rewriter 
 		options.Request = s.recordsFunc(func(t rewrite.Topic) func(records.Record, *records.Edit) { return h.choose(t) })
 		options.Response = options.Request
 		h.rewriter = s.proxy.onlyRecords.With(rewrite.Edits{Records: options})
+		working.Watch(h.rewriter, &s.turn.Working)
 	}
 	return h.rewriter
 }

@@ -7,12 +7,17 @@ import (
 	"testing"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/proxy/internal/socket"
 )
 
 func pipesInUse() int {
-	pipes.mu.Lock()
-	defer pipes.mu.Unlock()
-	return pipes.open - len(pipes.spares)
+	used, _ := socket.Pipes()
+	return used
+}
+
+func maxPipes() int {
+	_, limit := socket.Pipes()
+	return limit
 }
 
 // narrowTCP is a transport that takes little before it blocks the proxy.

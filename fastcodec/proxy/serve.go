@@ -23,7 +23,7 @@ func (s *Session) serve(b *batch, e entry, rule rule, payload []byte, silent boo
 	if err != nil {
 		return refuse(err)
 	}
-	if !f.resumes { // what the Handlers have seen of a request holds until it is sent
+	if !f.resumes() { // what the Handlers have seen of a request holds until it is sent
 		if rule.has(authenticates) && s.inflight.len() > 0 && s.proxy.handler.handlesRequest(e.key()) {
 			return wait, 0, nil // a Handler's answer would change the principal of earlier responses
 		}
@@ -36,7 +36,8 @@ func (s *Session) serve(b *batch, e entry, rule rule, payload []byte, silent boo
 			question := topicQuestion(ask)
 			b.insert(question)
 			s.inflight.push(binary.BigEndian.Uint64(question[fastcodec.SizePrefix:]), served|wholeResponse|lookup)
-			s.looking = true
+			f.stage = lookedUp
+			f.pause.begin(forLookup, s.wake)
 			return wait, 0, nil
 		}
 	}
@@ -141,7 +142,7 @@ func (s *Session) serveResponse(e *entry, frame []byte) (out []byte, err error) 
 		}
 	}
 	if e.rule&lookup != 0 {
-		s.looking, s.looked = false, true
+		s.requests.pause.end()
 		return nil, nil
 	}
 	if e.rule&authenticates != 0 {

@@ -193,7 +193,8 @@ func (s *Server) Start() error {
 	if err != nil {
 		return err
 	}
-	s.first, s.proxy.memory.log = l, &s.log
+	s.first = l
+	s.proxy.memory.Log = func(err error) { s.log.error(slog.LevelWarn, nil, "waiting for memory", err) }
 	if s.proxy.alone {
 		var apis []string
 		for key := range fastcodec.APIKeys() {

@@ -15,6 +15,7 @@ import (
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/sasl"
+	"github.com/kafkawire/kafkawire/fastcodec/proxy/internal/budget"
 )
 
 // Session is a client connection as a Handler sees it.
@@ -38,22 +39,23 @@ type Session struct {
 	standIn             bool // the broker stands in for one that is down
 	anyNode             bool // the broker isn't the one that the client means
 	begun               bool // the first frame of the client was decided on
-	looking, looked     bool // topic ids of the request at the front are asked for, or were
+	stopping            bool // draining was seen
+	unread              int  // input that had arrived by then, and isn't taken yet
 	ids                 sessionIDs
 	clientEdits         *clientEdits // nil until needed
 	handlerRecords      handlerRecords
 
 	handledRequest  *Request // reused for each frame; nil until needed
 	handledResponse *Response
-	slot            slot
+	turn            recordTurn
 
 	ctx  context.Context // nil in tests
 	wake func()          // tells the owner that a flow is no longer held
 	// unacknowledged says that the client has sent a Produce request with acks 0. Unlike
 	// the fields above it can be read at any time.
 	unacknowledged atomic.Bool
-	// draining says that no request is begun that hasn't arrived as a whole. It can change at
-	// any time.
+	// draining says that the session ends after the requests that have begun to arrive. It can
+	// change at any time.
 	draining atomic.Bool
 }
 
@@ -98,19 +100,23 @@ const (
 // have taken.
 func (s *Session) fromClient(in []byte) (result step) {
 	s.clock()
+	s.turn.claim = &s.requests.Claim
 	b := newBatch(&s.requests, in)
+	if !s.stopping && s.draining.Load() {
+		s.stopping, s.unread = true, len(in)
+	}
+	defer func() { s.unread = max(0, s.unread-b.to) }()
 	defer b.contain(&result)
 	for {
 		if ok, need := b.finish(); !ok {
 			return b.step(need)
 		}
-		draining := s.draining.Load()
-		if draining && !beginsWhole(b.rest()) {
+		if s.stopping && b.to >= s.unread && !beginsWhole(b.rest()) {
 			st := b.step(0)
-			st.wait = true
+			st.drained = true
 			return st
 		}
-		if s.begun && s.auth.Idle() && !s.auth.Pending && !s.auth.expired() && !s.looking && !s.anyNode && !s.requests.held.Load() && !draining {
+		if s.begun && s.auth.Idle() && !s.auth.Pending && !s.auth.expired() && !s.anyNode && s.requests.stage == fresh && !s.stopping {
 			s.passRequests(&b)
 			if s.requests.left > 0 {
 				continue
@@ -220,7 +226,7 @@ func (s *Session) request(b *batch) (status, int, error) {
 	if err != nil {
 		return fail, 0, s.requestError(nil, -1, err)
 	}
-	if s.full() || s.auth.Pending || s.looking || s.requests.held.Load() {
+	if s.full() || s.auth.Pending || s.requests.pause.cause() != running {
 		return wait, 0, nil
 	}
 	if limit := s.proxy.limits.Unauthenticated; size > limit && s.auth.Limited() {
@@ -293,7 +299,7 @@ func (s *Session) known(b *batch, payload []byte, size int) (status, int, error)
 	if s.standIn && !findsBrokers(key) {
 		return fail, 0, s.requestError(&e, size, errStandIn)
 	}
-	if err := s.auth.admit(key); err != nil && !s.requests.resumes {
+	if err := s.auth.admit(key); err != nil && !s.requests.resumes() {
 		return fail, 0, s.requestError(&e, size, err)
 	}
 	needsWhole := rule&wholeRequest != 0 || s.anyNode && key == fastcodec.APIVersions
@@ -319,7 +325,7 @@ func (s *Session) known(b *batch, payload []byte, size int) (status, int, error)
 			if len(payload) < size && len(payload) < headerMost {
 				// Wait for as many bytes again. Otherwise a header that arrives byte by
 				// byte would be parsed after each byte. Memory is claimed only once.
-				if len(payload) > smallBuffer {
+				if len(payload) > budget.SmallBuffer {
 					return more, min(size, headerMost) - len(payload), nil
 				}
 				return more, min(size-len(payload), len(payload)), nil
@@ -331,7 +337,9 @@ func (s *Session) known(b *batch, payload []byte, size int) (status, int, error)
 		}
 	}
 	if needsWhole {
-		s.requests.begin(fastcodec.SizePrefix + size)
+		if !s.requests.resumes() {
+			s.requests.Begin(int(key), fastcodec.SizePrefix+size)
+		}
 		return s.serve(b, e, rule, payload, silent)
 	}
 	if !b.fits(fastcodec.SizePrefix + len(payload)) {
@@ -421,7 +429,7 @@ func (s *Session) takeAnswers() (frames []byte) {
 
 // answers is takeAnswers as a step.
 func (s *Session) answers([]byte) (result step) {
-	b := batch{lent: true}
+	var b batch
 	defer b.contain(&result)
 	return step{send: s.takeAnswers()}
 }
@@ -435,6 +443,7 @@ func (s *Session) full() bool {
 // have taken.
 func (s *Session) fromBroker(in []byte) (result step) {
 	s.clock()
+	s.turn.claim = &s.responses.Claim
 	b := newBatch(&s.responses, in)
 	defer b.contain(&result)
 	for {
@@ -589,14 +598,14 @@ func (s *Session) response(b *batch) (status, int, error) {
 	}
 	var edited []byte
 	switch f := &s.responses; {
-	case f.held.Load():
-	case f.resumes:
+	case f.pause.cause() != running:
+	case f.resumes():
 		edited, err = s.handleResponse(e, frame, nil)
 	default:
-		f.begin(len(frame))
+		f.Begin(^int(e.key()), len(frame))
 		edited, err = s.serveResponse(e, frame)
 	}
-	if err == nil && e.rule.has(authenticates) && !s.responses.resumes {
+	if err == nil && e.rule.has(authenticates) && !s.responses.resumes() {
 		sent := frame
 		if edited != nil {
 			sent = edited
@@ -607,7 +616,7 @@ func (s *Session) response(b *batch) (status, int, error) {
 		return fail, 0, s.responseError(e, size, err)
 	}
 	switch {
-	case s.responses.resumes:
+	case s.responses.resumes():
 		return wait, 0, nil
 	case e.rule&lookup != 0:
 		b.skip(len(frame))

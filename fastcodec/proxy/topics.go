@@ -88,8 +88,8 @@ func (s *Session) topicName(id fastcodec.UUID) string {
 // checkTopics notes the topic ids of a request's body that must not reach the broker. It returns
 // those to ask the broker for first; then it is called again.
 func (s *Session) checkTopics(e *entry, body []byte) (ask []fastcodec.UUID, err error) {
-	ids, asked := &s.ids, s.looked
-	if s.looked = false; !asked && s.inflight.len() == 0 {
+	ids, asked := &s.ids, s.requests.stage == lookedUp
+	if !asked && s.inflight.len() == 0 {
 		if ids.pinned = nil; ids.shared == nil {
 			ids.substitutes = nil
 		}

@@ -8,6 +8,8 @@ import (
 	"os"
 	"sync/atomic"
 	"time"
+
+	"github.com/kafkawire/kafkawire/fastcodec/proxy/internal/socket"
 )
 
 // watchdog looks at a connection regularly while its session is being called or waits.
@@ -20,7 +22,6 @@ type watchdog struct {
 
 	// Only look uses these.
 	seen     uint32        // calls at the last look
-	since    int64         // the last known progress of the requests
 	deserted time.Duration // how long nothing has moved since the client left
 }
 
@@ -57,18 +58,19 @@ func (c *conn) look() {
 	w.seen = calls
 	switch moved := w.moved.Swap(false); {
 	case blocked && c.hasEnded():
-		c.in.claim.writeOff()
-		c.out.claim.writeOff()
+		c.in.flow.WriteOff()
+		c.out.flow.WriteOff()
+		c.proxy.memory.Turns.Forget(&s.turn.Turn)
 		c.abandon()
 		return
-	case moved || calls%2 == 0 && !s.requests.held.Load() && !s.responses.held.Load() || !c.clientLeft():
+	case moved || calls%2 == 0 && s.requests.pause.cause() != forHandler && s.responses.pause.cause() != forHandler || !c.clientLeft():
 		w.deserted = 0
 	default:
 		grace := c.proxy.limits.Idle
 		if !s.unacknowledged.Load() { // such producers leave without waiting
 			grace = min(grace, leftGrace)
-		} else if since := c.in.claim.since.Load(); since != w.since { // a request that waits for a processor isn't stuck
-			w.since, w.deserted = since, 0
+		} else if c.proxy.memory.Turns.Delays(&s.requests.Claim) { // a request that waits for a processor isn't stuck
+			w.deserted = -watchEvery
 		}
 		if w.deserted += watchEvery; w.deserted >= grace {
 			c.end(errLeft)
@@ -82,19 +84,19 @@ func (c *conn) look() {
 // clientLeft reports whether the client has closed its side. If only a read can tell, it
 // asks for one.
 func (c *conn) clientLeft() bool {
-	closed, known := hungUp(c.client)
+	closed, known := socket.HungUp(c.client)
 	if !known {
 		c.probing.Store(true)
 		signal(c.woken)
 	}
-	return closed || c.out.claim.left.Load()
+	return closed || c.out.flow.Left.Load()
 }
 
 // probe reads ahead for a moment, to learn whether a waiting client has left.
 func (c *conn) probe() {
 	c.setReadDeadline(time.Now().Add(10 * time.Millisecond))
-	if err := c.in.readAhead(); err != nil && !errors.Is(err, os.ErrDeadlineExceeded) {
-		c.out.claim.left.Store(true)
+	if err := c.in.ReadAhead(); err != nil && !errors.Is(err, os.ErrDeadlineExceeded) {
+		c.out.flow.Left.Store(true)
 	}
 	c.setReadDeadline(time.Time{})
 }

@@ -85,7 +85,7 @@ func (w *wire) pump() {
 		again = false
 		for !w.waits && w.err == nil {
 			step := w.call(w.s.fromClient, &w.client, &w.toBroker)
-			if len(step.send) > 0 {
+			if len(step.send)+len(step.then) > 0 {
 				w.writes++
 			}
 			if step.answers {
@@ -113,7 +113,7 @@ func (w *wire) pump() {
 func (w *wire) call(from func([]byte) step, in, out *[]byte) step {
 	given := slices.Clone(*in)
 	step := from(given)
-	*out = append(*out, step.send...)
+	*out = append(append(*out, step.send...), step.then...)
 	*in = (*in)[step.taken:]
 	clear(given)
 	w.err = step.err

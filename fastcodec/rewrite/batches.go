@@ -10,6 +10,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/message"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/partial"
+	"github.com/kafkawire/kafkawire/fastcodec/internal/working"
 	"github.com/kafkawire/kafkawire/fastcodec/records"
 )
 
@@ -24,6 +25,8 @@ var (
 // mapRecords edits the records in src[start:end], whose length begins at off, and returns
 // the result.
 func (e *editor) mapRecords(o *message.Op, f func(records.Record, *records.Edit), off, start, end int) ([]byte, error) {
+	working.Set(e.rewriter.workSignal, true)
+	defer working.Set(e.rewriter.workSignal, false)
 	r := o.Edit.(*edit).records
 	if e.mapper == nil {
 		m, options := mappers.Get().(*records.Mapper), &e.rewriter.edits.Records

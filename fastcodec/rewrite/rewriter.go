@@ -11,6 +11,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/message"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/partial"
+	"github.com/kafkawire/kafkawire/fastcodec/internal/working"
 	"github.com/kafkawire/kafkawire/fastcodec/layout"
 	"github.com/kafkawire/kafkawire/internal/schema"
 )
@@ -23,8 +24,11 @@ type Rewriter struct {
 	versions bool // ApiVersions responses are edited
 	*planSet
 	*family
+	workSignal
 	force bool // for tests: write values that didn't change, too
 }
+
+type workSignal = working.Signal
 
 // family holds the state shared by a Rewriter and those derived from it by With.
 type family struct {

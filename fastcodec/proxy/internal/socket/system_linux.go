@@ -1,25 +1,17 @@
 // What only Linux offers, apart from splice.
 
-package proxy
+package socket
 
 import (
 	"net"
-	"os"
 	"syscall"
 
 	"golang.org/x/sys/unix"
 )
 
-// releasePages gives the pages of a dropped buffer back to the system now. The garbage
-// collector may not run for minutes in a program that allocates nothing.
-func releasePages(b []byte) {
-	// This fails, and does no harm, unless b begins at a page.
-	unix.Madvise(b[:cap(b)&-os.Getpagesize()], unix.MADV_DONTNEED)
-}
-
-// hungUp reports whether the peer has closed its side, even if bytes are left to read.
+// HungUp reports whether the peer has closed its side, even if bytes are left to read.
 // known is false if conn isn't a socket.
-func hungUp(conn net.Conn) (closed, known bool) {
+func HungUp(conn net.Conn) (closed, known bool) {
 	if wrapper, ok := conn.(interface{ NetConn() net.Conn }); ok {
 		conn = wrapper.NetConn()
 	}

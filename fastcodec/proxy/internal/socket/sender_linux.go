@@ -1,6 +1,6 @@
 // sender: large frames to a TCP socket. Bytes that pass unread stay in the kernel.
 
-package proxy
+package socket
 
 import (
 	"io"
@@ -10,13 +10,13 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/proxy/internal/budget"
 )
 
 // sender writes what a reader has received to the other socket of the connection.
 type sender struct {
 	to                syscall.RawConn
-	claim             *claim
+	claim             *budget.Claim
 	send, fill, drain func(fd uintptr) bool // the methods, bound once
 	err               error
 
@@ -29,22 +29,21 @@ type sender struct {
 }
 
 // senderTo returns the sender for the other connection, or nil if that isn't plain TCP.
-func (r *reader) senderTo(to net.Conn) *sender {
+func (r *Reader) senderTo(to net.Conn) *sender {
 	if socket, ok := to.(*net.TCPConn); ok && r.sender == nil {
 		if raw, err := socket.SyscallConn(); err == nil {
-			s := &sender{to: raw, claim: &r.claim}
+			s := &sender{to: raw, claim: r.claim}
 			s.send, s.fill, s.drain, r.sender = s.sendBytes, s.fillPipe, s.drainPipe, s
 		}
 	}
 	return r.sender
 }
 
-// forward is like write, with fewer system calls for a large frame. The head of a frame
+// Forward is like write, with fewer system calls for a large frame. The head of a frame
 // whose body will be spliced shares a segment with that.
-func (r *reader) forward(to net.Conn, p []byte) error {
-	f := r.flow
-	head := f.left >= minSplice && int64(len(p))+f.left == fastcodec.SizePrefix+int64(f.passed) && r.sender != nil
-	if !head && len(p) <= largeBuffer || r.senderTo(to) == nil {
+func (r *Reader) Forward(to net.Conn, p []byte, head bool) error {
+	head = head && r.sender != nil
+	if !head && len(p) <= budget.LargeBuffer || r.senderTo(to) == nil {
 		return r.write(to, p)
 	}
 	s := r.sender
@@ -64,7 +63,7 @@ func (s *sender) sendBytes(fd uintptr) bool {
 		switch n, err := unix.SendmsgN(int(fd), s.bytes, nil, nil, s.flags); err {
 		case nil:
 			s.bytes = s.bytes[n:]
-			s.claim.progress(n)
+			s.claim.Progress(n)
 		case unix.EAGAIN:
 			return false
 		case unix.EINTR:
@@ -76,15 +75,15 @@ func (s *sender) sendBytes(fd uintptr) bool {
 }
 
 // splices reports whether both connections are plain TCP.
-func (r *reader) splices(to net.Conn) bool {
+func (r *Reader) splices(to net.Conn) bool {
 	_, plain := r.conn.(*net.TCPConn)
 	return plain && r.raw != nil && r.senderTo(to) != nil
 }
 
-// splice moves up to n bytes from an empty reader to the other connection. Unlike io.Copy,
+// Splice moves up to n bytes from an empty reader to the other connection. Unlike io.Copy,
 // it has a pipe only while bytes are in it, and tells which socket has failed. It moves
 // less, without an error, if there is no pipe or a connection isn't plain TCP.
-func (r *reader) splice(to net.Conn, n int64) (moved int64, readErr, writeErr error) {
+func (r *Reader) Splice(to net.Conn, n int64) (moved int64, readErr, writeErr error) {
 	if !r.splices(to) {
 		return 0, nil, nil
 	}
@@ -107,6 +106,7 @@ func (r *reader) splice(to net.Conn, n int64) (moved int64, readErr, writeErr er
 			return moved, nil, s.err
 		}
 	}
+	r.peek = true
 	return moved, nil, nil
 }
 

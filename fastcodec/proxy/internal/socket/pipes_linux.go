@@ -1,6 +1,6 @@
 // The pipes for splice(2).
 
-package proxy
+package socket
 
 import (
 	"slices"
@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/kafkawire/kafkawire/fastcodec/proxy/internal/budget"
 )
 
 // pipe is the descriptors for reading and for writing.
@@ -49,7 +51,7 @@ func (p *pipePool) get() *pipe {
 	}
 	if !p.sweeping {
 		p.sweeping = true
-		time.AfterFunc(sweepEvery, p.sweep)
+		time.AfterFunc(budget.SweepEvery, p.sweep)
 	}
 	x := new(pipe)
 	if p.refused = unix.Pipe2(x[:], unix.O_CLOEXEC|unix.O_NONBLOCK) != nil; p.refused {
@@ -59,7 +61,7 @@ func (p *pipePool) get() *pipe {
 	// A user above fs.pipe-user-pages-soft gets pipes of two pages. Copying is faster.
 	unix.FcntlInt(uintptr(x[0]), unix.F_SETPIPE_SZ, pipeSize)
 	size, _ := unix.FcntlInt(uintptr(x[0]), unix.F_GETPIPE_SZ, 0)
-	if p.refused = size < mediumBuffer; p.refused {
+	if p.refused = size < budget.MediumBuffer; p.refused {
 		p.close(x)
 		return nil
 	}
@@ -93,6 +95,13 @@ func (p *pipePool) sweep() {
 	p.spares = slices.Delete(p.spares, 0, p.stale)
 	p.stale, p.refused = len(p.spares), false
 	if p.sweeping = p.open > 0; p.sweeping {
-		time.AfterFunc(sweepEvery, p.sweep)
+		time.AfterFunc(budget.SweepEvery, p.sweep)
 	}
+}
+
+// Pipes returns how many pipes have bytes in them, and how many there may be.
+func Pipes() (used, limit int) {
+	pipes.mu.Lock()
+	defer pipes.mu.Unlock()
+	return pipes.open - len(pipes.spares), maxPipes()
 }

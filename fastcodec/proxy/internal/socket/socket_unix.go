@@ -2,7 +2,7 @@
 
 // Reading a socket only when it has bytes, so that nobody waits with a buffer.
 
-package proxy
+package socket
 
 import (
 	"os"

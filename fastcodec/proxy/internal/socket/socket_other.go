@@ -3,7 +3,7 @@
 // Where a socket can't be asked whether it has bytes, it is read into a small buffer
 // first.
 
-package proxy
+package socket
 
 import "errors"
 

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/proxy/internal/budget"
 	"github.com/kafkawire/kafkawire/fastcodec/records"
 	"github.com/kafkawire/kafkawire/fastcodec/rewrite"
 )
@@ -35,23 +36,11 @@ func TestWaitingRecordFunctionsDoNotStopOtherTopics(t *testing.T) {
 			w, began, sent := newWire(p, nil), time.Now(), bulkTrip(t, fastcodec.Produce, 12, topic, 1).request
 			w.fromClient(sent)
 			equal(t, topic, w.toBroker, sent)
-			if want := []time.Duration{0, 2 * otherTopicLease, 4 * sameTopicLease}[i]; time.Since(began) > want {
+			if want := []time.Duration{0, 2 * budget.OtherTopicLease, 4 * budget.SameTopicLease}[i]; time.Since(began) > want {
 				t.Errorf("%s: waited %v, want at most %v", topic, time.Since(began), want)
 			}
 		}
 		time.Sleep(2 * time.Minute)
-	})
-}
-
-func TestEditsThatDecompressKeepTheirSlots(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		p := &Proxy{slots: slots{limit: 1}}
-		busy, next := slot{session: &Session{proxy: p}}, slot{session: &Session{proxy: p}}
-		busy.take("one")
-		time.AfterFunc(time.Minute, busy.release)
-		if began := time.Now(); !next.take("other") || time.Since(began) != time.Minute {
-			t.Errorf("waited %v", time.Since(began))
-		}
 	})
 }
 
@@ -66,8 +55,8 @@ func TestPanicInARecordFunctionReturnsItsSlot(t *testing.T) {
 		for _, key := range []fastcodec.APIKey{fastcodec.Produce, fastcodec.Fetch} {
 			w, x := newWire(p, nil), bulkTrip(t, key, 12, ownTopic, 1)
 			w.fromClient(x.request)
-			if w.fromBroker(x.response); w.err == nil || len(p.slots.holders) > 0 {
-				t.Fatalf("options %d, %v: %d slots are taken, %v", i, key, len(p.slots.holders), w.err)
+			if w.fromBroker(x.response); w.err == nil || p.memory.Turns.Taken() > 0 {
+				t.Fatalf("options %d, %v: %d slots are taken, %v", i, key, p.memory.Turns.Taken(), w.err)
 			}
 		}
 	}

@@ -1,6 +1,6 @@
 // Buffers: those of large frames, which count against the budget, and read buffers.
 
-package proxy
+package budget
 
 import (
 	"math"
@@ -18,22 +18,21 @@ type framePool struct {
 	taken, spare int      // in bytes
 	spares       [][]byte // oldest first
 	stale        int      // spares that were already there at the last sweep
-	timer        *time.Timer
-	sweeping     bool
+	ticker       ticker
 }
 
-// sweepEvery is how long spare buffers and pipes stay at least. They stay twice as long
+// SweepEvery is how long spare buffers and pipes stay at least. They stay twice as long
 // at most.
-const sweepEvery = 2 * time.Second
+const SweepEvery = 2 * time.Second
 
 // frameBufferSize rounds n up by at most an eighth, and at most 1 MiB.
 func frameBufferSize(n int) int {
 	step := min(1<<max(bits.Len(uint(n))-4, 0), 1<<20)
-	return sum(n, -n&(step-1))
+	return Sum(n, -n&(step-1))
 }
 
-// sum returns a+b, or the largest int if that is less.
-func sum(a, b int) int { return a + min(b, math.MaxInt-a) }
+// Sum returns a+b, or the largest int if that is less.
+func Sum(a, b int) int { return a + min(b, math.MaxInt-a) }
 
 // reuse removes and returns the smallest spare buffer of n to n+excess bytes, or nil.
 func (p *framePool) reuse(n, excess int) []byte {
@@ -69,30 +68,25 @@ func (p *framePool) count(n int) {
 func (p *framePool) put(b []byte) {
 	p.spares, p.spare = append(p.spares, b[:0]), p.spare+cap(b)
 	p.count(-cap(b))
-	if p.timer == nil {
-		p.timer = time.AfterFunc(sweepEvery, p.sweep)
-	} else if !p.sweeping {
-		p.timer.Reset(sweepEvery)
-	}
-	p.sweeping = true
+	p.ticker.start(SweepEvery, p)
 }
 
-// sweep drops the buffers that nobody has used since the last sweep.
-func (p *framePool) sweep() {
+// tick drops the buffers that nobody has used since the last sweep.
+func (p *framePool) tick() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for p.stale > 0 {
 		releasePages(p.remove(0))
 	}
 	p.stale = len(p.spares)
-	if p.sweeping = p.stale > 0; p.sweeping {
-		p.timer.Reset(sweepEvery)
+	if p.ticker.running = false; p.stale > 0 {
+		p.ticker.start(SweepEvery, p)
 	}
 }
 
 // buffer returns an empty buffer for at least n bytes. It never waits: a reservation that
 // turns out too small grows.
-func (c *claim) buffer(n int) []byte {
+func (c *Claim) buffer(n int) []byte {
 	m := c.memory
 	n = frameBufferSize(n)
 	m.mu.Lock()
@@ -116,14 +110,19 @@ func (c *claim) buffer(n int) []byte {
 }
 
 // adopt counts a buffer that append has allocated.
-func (c *claim) adopt(b []byte) {
+func (c *Claim) adopt(b []byte) {
 	c.memory.mu.Lock()
 	defer c.memory.mu.Unlock()
 	c.memory.pool.count(cap(b))
-	c.add(b)
+	if c.add(b); !c.reserved {
+		c.restart()
+	}
+	if m := c.memory; !c.large && m.used > m.limit/4 {
+		m.surprise.Store(new(c.growth))
+	}
 }
 
-func (c *claim) add(b []byte) {
+func (c *Claim) add(b []byte) {
 	if c.writtenOff {
 		c.memory.pool.count(-cap(b))
 		c.shrink(0)
@@ -136,29 +135,29 @@ func (c *claim) add(b []byte) {
 }
 
 // taken returns the size of the claim's buffers. The caller holds memory.mu.
-func (c *claim) taken() (n int) {
+func (c *Claim) taken() (n int) {
 	for _, b := range c.buffers {
 		n += cap(b)
 	}
 	return n
 }
 
-// put returns a buffer, and keeps its bytes reserved.
-func (c *claim) put(b []byte) {
+// Put returns a buffer, and keeps its bytes reserved.
+func (c *Claim) Put(b []byte) {
 	c.memory.mu.Lock()
 	defer c.memory.mu.Unlock()
-	c.putIf(func(x []byte) bool { return sameStart(x, b) })
+	c.putIf(func(x []byte) bool { return SameStart(x, b) })
 }
 
-// putLast is like put for the n newest buffers.
-func (c *claim) putLast(n int) {
+// putLast is like Put for the n newest buffers.
+func (c *Claim) putLast(n int) {
 	c.memory.mu.Lock()
 	defer c.memory.mu.Unlock()
 	older := len(c.buffers) - n
 	c.putIf(func([]byte) bool { older--; return older < 0 })
 }
 
-func (c *claim) putIf(unused func([]byte) bool) {
+func (c *Claim) putIf(unused func([]byte) bool) {
 	c.buffers = slices.DeleteFunc(c.buffers, func(b []byte) bool {
 		if !unused(b) {
 			return false
@@ -169,17 +168,17 @@ func (c *claim) putIf(unused func([]byte) bool) {
 }
 
 // keepOnly returns all memory but the buffers that begin as a or b do. Both may be nil.
-func (c *claim) keepOnly(a, b []byte) {
+func (c *Claim) keepOnly(a, b []byte) {
 	c.memory.mu.Lock()
 	defer c.memory.mu.Unlock()
-	c.putIf(func(x []byte) bool { return !sameStart(x, a) && !sameStart(x, b) })
+	c.putIf(func(x []byte) bool { return !SameStart(x, a) && !SameStart(x, b) })
 	c.shrink(c.taken())
 }
 
-// writeOff returns the reservation of a connection that has ended while a user's function
+// WriteOff returns the reservation of a connection that has ended while a user's function
 // blocks. The function may still read the buffers, so they are never reused.
 // Neither are those that it takes later.
-func (c *claim) writeOff() {
+func (c *Claim) WriteOff() {
 	c.memory.mu.Lock()
 	defer c.memory.mu.Unlock()
 	c.memory.pool.count(-c.taken())
@@ -188,58 +187,58 @@ func (c *claim) writeOff() {
 	c.shrink(0)
 }
 
-// sameStart reports whether two slices begin at the same address.
-func sameStart(a, b []byte) bool { return cap(a) > 0 && cap(b) > 0 && &a[:1][0] == &b[:1][0] }
+// SameStart reports whether two slices begin at the same address.
+func SameStart(a, b []byte) bool { return cap(a) > 0 && cap(b) > 0 && &a[:1][0] == &b[:1][0] }
 
 // The sizes of read buffers. Most connections have none, as they are idle.
 const (
 	tinyBuffer   = 1 << 10
-	smallBuffer  = 16 << 10
-	mediumBuffer = 64 << 10
-	largeBuffer  = 256 << 10
+	SmallBuffer  = 16 << 10
+	MediumBuffer = 64 << 10
+	LargeBuffer  = 256 << 10
 )
 
 var (
 	tinyBuffers   = sync.Pool{New: func() any { return new([tinyBuffer]byte) }}
-	smallBuffers  = sync.Pool{New: func() any { return new([smallBuffer]byte) }}
-	mediumBuffers = sync.Pool{New: func() any { return new([mediumBuffer]byte) }}
-	largeBuffers  = sync.Pool{New: func() any { return new([largeBuffer]byte) }}
+	smallBuffers  = sync.Pool{New: func() any { return new([SmallBuffer]byte) }}
+	mediumBuffers = sync.Pool{New: func() any { return new([MediumBuffer]byte) }}
+	largeBuffers  = sync.Pool{New: func() any { return new([LargeBuffer]byte) }}
 )
 
-// readBuffer returns the smallest read buffer for n bytes, n at most mediumBuffer.
-func readBuffer(n int) []byte {
+// ReadBuffer returns the smallest read buffer for n bytes, n at most MediumBuffer.
+func ReadBuffer(n int) []byte {
 	switch {
 	case n <= tinyBuffer:
 		return tinyBuffers.Get().(*[tinyBuffer]byte)[:]
-	case n <= smallBuffer:
-		return smallBuffers.Get().(*[smallBuffer]byte)[:]
+	case n <= SmallBuffer:
+		return smallBuffers.Get().(*[SmallBuffer]byte)[:]
 	}
-	return mediumBuffers.Get().(*[mediumBuffer]byte)[:]
+	return mediumBuffers.Get().(*[MediumBuffer]byte)[:]
 }
 
-// largeReadBuffer returns a large read buffer, or nil if too many are in use: stalled
+// LargeReadBuffer returns a large read buffer, or nil if too many are in use: stalled
 // clients keep theirs. There is one per MiB of the budget.
-func (c *claim) largeReadBuffer() []byte {
+func (c *Claim) LargeReadBuffer() []byte {
 	m := c.memory
 	if int(m.readBuffers.Add(1)) > m.limit>>20 {
 		m.readBuffers.Add(-1)
 		return nil
 	}
 	c.reads.Store(1)
-	return largeBuffers.Get().(*[largeBuffer]byte)[:]
+	return largeBuffers.Get().(*[LargeBuffer]byte)[:]
 }
 
-// putReadBuffer takes a read buffer back. It may be nil.
-func (c *claim) putReadBuffer(b []byte) {
+// PutReadBuffer takes a read buffer back. It may be nil.
+func (c *Claim) PutReadBuffer(b []byte) {
 	switch len(b) {
 	case tinyBuffer:
 		tinyBuffers.Put((*[tinyBuffer]byte)(b))
-	case smallBuffer:
-		smallBuffers.Put((*[smallBuffer]byte)(b))
-	case mediumBuffer:
-		mediumBuffers.Put((*[mediumBuffer]byte)(b))
-	case largeBuffer:
+	case SmallBuffer:
+		smallBuffers.Put((*[SmallBuffer]byte)(b))
+	case MediumBuffer:
+		mediumBuffers.Put((*[MediumBuffer]byte)(b))
+	case LargeBuffer:
 		c.memory.readBuffers.Add(-c.reads.Swap(0))
-		largeBuffers.Put((*[largeBuffer]byte)(b))
+		largeBuffers.Put((*[LargeBuffer]byte)(b))
 	}
 }

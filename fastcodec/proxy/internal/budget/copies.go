@@ -1,0 +1,201 @@
+// The edited copies of a Claim's current frame.
+
+package budget
+
+import (
+	"math"
+	"net"
+	"sync"
+)
+
+// copies is the part of a Claim that only its own goroutine uses.
+type copies struct {
+	*scratch // nil while there is no traffic
+
+	reserved bool // the frame at the front has its need
+	tight    bool // the reservation exceeds the budget
+	advance  int  // bytes that were reserved for the beginning of a frame
+
+	kind  int    // of the current frame
+	large bool   // its further copies are made in the budget's memory
+	made  int    // copies of it
+	small int    // those among them in scratch buffers
+	dst   []byte // the last result of Room, if large
+	input int    // its argument
+
+	most   int // copies of one frame so far
+	growth growth
+}
+
+// growth is the most that edits have added to a frame so far.
+type growth struct {
+	kind  int
+	rate  float64 // per byte
+	added int     // in all
+}
+
+// room returns the size of the buffer for the copy of a frame of n bytes.
+func (g *growth) room(n int) int {
+	added := min(float64(n)*g.rate*17/16, 2*float64(g.added), math.MaxInt32/2)
+	return frameBufferSize(Sum(n, max(int(added), 4<<10)))
+}
+
+// scratch holds small output, which is outside the budget.
+type scratch struct {
+	out    []byte
+	frames [][]byte
+}
+
+// maxScratch is the size of the largest copy outside the budget.
+const maxScratch = LargeBuffer + MediumBuffer
+
+var scratches = sync.Pool{New: func() any { return new(scratch) }}
+
+// Output returns the buffer in which small frames are collected. Call it before Begin.
+func (c *Claim) Output() *[]byte {
+	if c.scratch == nil {
+		c.scratch = scratches.Get().(*scratch)
+	}
+	return &c.out
+}
+
+// Trim returns the memory that a Claim without traffic doesn't need.
+func (c *Claim) Trim() {
+	if c.scratch != nil && cap(c.out) <= 2*LargeBuffer {
+		scratches.Put(c.scratch)
+	}
+	c.scratch = nil
+}
+
+// Begin prepares for edits of a frame of n bytes. Those of the previous frame become invalid.
+// Frames of one kind are expected to grow alike.
+func (c *Claim) Begin(kind, n int) {
+	c.Rewind(0)
+	c.kind, c.large = kind, c.reserved && n > MediumBuffer
+}
+
+// needs returns the memory to reserve for the copies of a frame of n bytes.
+func (c *Claim) needs(g *growth, n int) (total int) {
+	for range max(c.most, 1) {
+		n = g.room(n)
+		total = Sum(total, n)
+	}
+	return total
+}
+
+// grows reports whether g predicts a large copy of the current frame.
+func (c *Claim) grows(g *growth) bool {
+	return g != nil && g.added > 0 && g.kind == c.kind && g.room(c.input) > maxScratch
+}
+
+// lacks returns what a small frame has to reserve before it is edited.
+func (c *Claim) lacks() int {
+	if c.reserved || c.memory == nil {
+		return 0
+	}
+	for _, g := range [...]*growth{&c.growth, c.memory.surprise.Load()} {
+		if c.grows(g) {
+			return c.needs(g, c.input)
+		}
+	}
+	return 0
+}
+
+// reserve waits for what the frame lacks. It returns false if the connection ends instead.
+func (c *Claim) reserve() bool {
+	n := c.lacks()
+	if n == 0 {
+		return true
+	}
+	if c.reserved, c.tight = c.grow(n, true), false; !c.reserved {
+		c.end(net.ErrClosed)
+	}
+	return c.reserved
+}
+
+// Room returns an empty buffer to which an edited form of the current frame, now of n
+// bytes, can be appended. Pass the result to Keep before the next call.
+func (c *Claim) Room(n int) []byte {
+	if c.dst, c.input = nil, n; c.large || c.reserve() && c.grows(&c.growth) {
+		c.large, c.most = true, max(c.most, c.made-c.small+1)
+		// Beyond the budget, leave it to append: most frames don't change.
+		if !c.tight || c.growth.added > 0 {
+			c.dst = c.buffer(c.growth.room(n))
+		}
+		return c.dst
+	}
+	if c.made == len(c.frames) {
+		c.frames = append(c.frames, nil)
+	}
+	return c.frames[c.made][:0]
+}
+
+// Keep returns out, which was appended to the result of Room. It is valid until the frame
+// has been sent. If it is empty, the room is free again.
+func (c *Claim) Keep(out []byte) []byte {
+	if !c.large {
+		if c.frames[c.made] = nil; len(out) <= maxScratch || c.memory == nil {
+			if cap(out) <= 2*LargeBuffer {
+				c.frames[c.made] = out
+			}
+			c.made += min(len(out), 1)
+			c.small = c.made
+			return out
+		}
+	}
+	moved := !SameStart(out, c.dst)
+	if moved || len(out) == 0 {
+		c.Put(c.dst)
+	}
+	if c.dst = nil; len(out) == 0 {
+		return nil
+	}
+	if g, added := &c.growth, len(out)-c.input; added > 0 {
+		*g = growth{c.kind, max(g.rate, float64(added)/float64(c.input)), max(g.added, added)}
+	}
+	if moved {
+		c.adopt(out)
+	}
+	c.made++
+	c.large, c.reserved = true, true
+	return out
+}
+
+// Made returns the number of copies of the current frame.
+func (c *Claim) Made() int { return c.made }
+
+// Rewind drops the copies of the current frame after the first n.
+func (c *Claim) Rewind(n int) {
+	if large := c.made - max(n, c.small); large > 0 {
+		c.putLast(large)
+	}
+	c.made, c.small = n, min(n, c.small)
+}
+
+// Input returns a buffer for n of the size bytes of a large frame, or nil if the connection
+// ends before. While that is only a part of the frame, it tries to reserve no more, so that a
+// false size keeps nobody waiting.
+func (c *Claim) Input(n, size int) []byte {
+	switch n = frameBufferSize(n); {
+	case c.reserved:
+	case n < size && c.tryGrow(n):
+		c.advance += n
+	default:
+		all := Sum(frameBufferSize(size), c.needs(&c.growth, size))
+		if !c.grow(all-c.advance, false) {
+			return nil
+		}
+		c.advance, c.reserved, c.tight = 0, true, !c.memory.fits(all, 0)
+	}
+	c.Arriving.Store(true)
+	return c.buffer(n)[:n]
+}
+
+// Settle returns the memory of a large frame, except for input and output, which may be nil.
+func (c *Claim) Settle(input, output []byte) {
+	if c.reserved || c.advance > 0 && input == nil {
+		c.keepOnly(input, output)
+		c.reserved = input != nil || output != nil
+		c.advance, c.made, c.large = 0, c.small, false
+	}
+}

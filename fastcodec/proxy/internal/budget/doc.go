@@ -1,0 +1,32 @@
+// Package budget decides which frames get memory, and whose turn it is to edit records.
+//
+// # Who owns bytes
+//
+// Each direction of a connection has a [Claim], which one goroutine uses. The Claim lends it
+// the buffer that it reads into, and those of edited copies. Copies are valid until the next
+// Begin, Settle or Trim. After WriteOff, its large buffers are never lent again.
+//
+// # Reservations
+//
+// A large frame reserves its need at once: room for itself and for one edited copy. Each gets up
+// to 4 KiB of slack and is rounded up by at most an eighth, or 1 MiB if that is less. More or larger
+// copies are counted once they exist, and belong to the need of the Claim's later frames. So do
+// large copies of small frames. Before a frame is written, all that isn't sent is returned.
+//
+// # Who waits
+//
+//  1. Frames are served in order of arrival. Each must leave as much free as it takes, up to an
+//     eighth of the limit. One that can never fit is served alone.
+//  2. That eighth is an express lane. A frame passes the queue if it needs at most half of what is
+//     free there. Half of the lane also holds the beginnings of requests whose size isn't trusted.
+//  3. While any frame waits, a Claim that has moved less than 64 KiB in the idle time is evicted.
+//  4. A frame that needs at most an eighth and has waited for half the idle time goes first, smallest
+//     first. It evicts Claims that have paused for a tenth of that time, or had memory for all of it.
+//  5. A larger response evicts in the same way, but only requests that are still arriving. Once one
+//     of those is evicted, the response passes the large requests in the queue.
+//  6. If all memory belongs to frames that wait for the other direction of their own connection,
+//     one of those directions is served beyond the limit.
+//
+// A wait for a [Turn] doesn't count against a Claim, unless the topic's function blocks.
+// Waiters sleep until they are served; each queue has one timer.
+package budget

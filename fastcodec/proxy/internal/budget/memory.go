@@ -1,0 +1,398 @@
+// The budget for large frames: who gets memory, who waits, and who loses it.
+
+package budget
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"math"
+	"runtime"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+// Memory is the budget of all connections of a Proxy. A frame reserves all that it needs
+// at once, so frames never wait for each other with half of their memory.
+type Memory struct {
+	Log   func(error) // gets long waits; may be nil
+	Turns Turns
+
+	limit int
+	idle  time.Duration
+
+	readBuffers atomic.Int32 // large ones in use
+	// surprise is how the last small frame grew, while memory is short. Without it, each new
+	// connection could exceed the limit once.
+	surprise atomic.Pointer[growth]
+
+	mu      sync.Mutex
+	used    int    // bytes that claims have reserved
+	express int    // the part of used that is in the express lane
+	sole    *Claim // was admitted without fitting, because nothing else could be waited for
+	claims  map[*Claim]struct{}
+	waiters []*Claim // oldest first
+	least   int      // no waiter wants less
+	knotted bool     // some memory may be stuck
+	ticker  ticker
+	cutOff  time.Time // when an unfinished request was last evicted
+	pool    framePool
+	counts  Stats // only the counters
+}
+
+// Claim is the memory of one direction of a connection.
+type Claim struct {
+	memory  *Memory
+	end     func(error) // ends the connection
+	ended   <-chan struct{}
+	request bool   // the direction
+	other   *Claim // of the opposite one
+	turn    *Turn  // guarded by Turns.mu
+	copies
+
+	// Guarded by memory.mu.
+	size       int       // bytes reserved
+	express    int       // the part of size that is in the express lane
+	buffers    [][]byte  // taken within size
+	wants      int       // bytes that it waits for
+	began      time.Time // of the wait, and then of the reservation
+	both       bool      // the other direction waits with it
+	reported   bool      // as a long wait
+	evicted    bool
+	writtenOff bool
+	admitted   chan struct{}
+
+	Arriving atomic.Bool  // a part of the frame is missing
+	reads    atomic.Int32 // its part of memory.readBuffers, 0 or 1
+	Left     atomic.Bool  // the client has closed its side: it isn't worth waiting for it
+	moved    atomic.Int64 // bytes since the last progress
+	since    atomic.Int64 // the time of the last progress, from programBegan
+}
+
+// Stats has the fields of proxy.MemoryStats.
+type Stats struct {
+	Held, Spare, Waiting int
+	Waited               time.Duration
+	LongWaits, Evicted   uint64
+}
+
+// Stats returns the current state, and the bytes that are reserved.
+func (m *Memory) Stats() (stats Stats, reserved int) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	stats = m.counts
+	stats.Held, stats.Spare, stats.Waiting = m.pool.taken, m.pool.spare, len(m.waiters)
+	return stats, m.used
+}
+
+// ErrStalled ends a connection that others wait for.
+var ErrStalled = errors.New("no progress, or too little, and others wait for the memory")
+
+// Init sets the limit in bytes, and how long a frame may stall while others wait.
+func (m *Memory) Init(limit int, idle time.Duration) {
+	m.limit, m.idle, m.claims = limit, idle, make(map[*Claim]struct{})
+	m.pool.limit, m.pool.mu = limit, &m.mu
+	m.Turns.Limit = runtime.GOMAXPROCS(0)
+}
+
+// lane returns the size of the express lane.
+func (m *Memory) lane() int { return m.limit / 8 }
+
+// Join prepares the Claims of a connection, which end ends. It must not block.
+func (m *Memory) Join(requests, responses *Claim, ended <-chan struct{}, end func(error)) {
+	requests.request, requests.other, responses.other = true, responses, requests
+	for _, c := range [...]*Claim{requests, responses} {
+		c.memory, c.ended, c.end = m, ended, end
+	}
+}
+
+// grow reserves n more bytes. It waits until there is room, and returns false if the
+// connection ends or the client leaves before that. both says that the other direction waits too.
+func (c *Claim) grow(n int, both bool) bool {
+	m, began := c.memory, time.Now()
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	c.wants, c.began, c.both, c.reported = n, began, both, false
+	m.waiters, m.least = append(m.waiters, c), min(m.least, n)
+	if m.admit(); c.wants == 0 {
+		return true
+	}
+	if c.admitted == nil {
+		c.admitted = make(chan struct{}, 1)
+	}
+	m.ticker.running = m.ticker.running && len(m.waiters) > 1
+	m.ticker.start(m.period(), m)
+	for ended := false; c.wants > 0 && !ended && !c.Left.Load(); {
+		m.mu.Unlock()
+		select {
+		case <-c.admitted:
+		case <-c.ended:
+			ended = true
+		}
+		m.mu.Lock()
+	}
+	m.counts.Waited += time.Since(began)
+	if m.waitsLong(c, began); c.wants == 0 {
+		return true
+	}
+	m.dequeue(c)
+	m.admit()
+	return false
+}
+
+func (m *Memory) dequeue(c *Claim) {
+	if c.wants > 0 {
+		i := slices.Index(m.waiters, c)
+		m.waiters, c.wants = slices.Delete(m.waiters, i, i+1), 0
+	}
+}
+
+// tryGrow reserves n more bytes if the first half of the express lane has room now. Only
+// such memory may be kept during a call of grow, since no frame has to wait for it.
+func (c *Claim) tryGrow(n int) bool {
+	m := c.memory
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if n > m.lane()/2-m.express || !m.fitsExpress(n) {
+		return false
+	}
+	m.grant(c, n, c.express+n)
+	return true
+}
+
+// period returns the time between ticks, which is also the shortest long wait.
+func (m *Memory) period() time.Duration { return max(min(m.idle/10, time.Second), time.Millisecond) }
+
+// waitsLong counts and reports a long wait, once.
+func (m *Memory) waitsLong(c *Claim, began time.Time) bool {
+	if c.reported || time.Since(began) < m.period() {
+		return false
+	}
+	m.counts.LongWaits++
+	c.reported = true
+	return true
+}
+
+// tick reports long waits, and ends the connections that are in the way.
+func (m *Memory) tick() {
+	m.mu.Lock()
+	m.knotted = true
+	m.admit() // the order changes with time
+	var long error
+	for _, c := range m.waiters {
+		if m.waitsLong(c, c.began) && long == nil {
+			long = fmt.Errorf("a frame needs %d bytes; %d of %d are reserved, and %d frames wait", c.wants, m.used, m.limit, len(m.waiters))
+		}
+		if c.Left.Load() {
+			signal(c.admitted)
+		}
+	}
+	victims := m.victims()
+	if m.ticker.running = false; len(m.waiters) > 0 {
+		m.ticker.start(m.period(), m)
+	}
+	m.mu.Unlock()
+	for _, x := range victims {
+		x.end(ErrStalled)
+	}
+	if long != nil && m.Log != nil {
+		m.Log(long)
+	}
+}
+
+// urgent reports whether a waiter is small and has waited too long.
+func (m *Memory) urgent(c *Claim, now time.Time) bool {
+	return c.wants <= m.lane() && now.Sub(c.began) >= m.idle/2
+}
+
+// next returns the waiter to serve next: the smallest urgent one, the oldest, or nil. A response
+// that an unfinished request has kept waiting passes other requests, whose sizes may be false too.
+func (m *Memory) next() (next *Claim) {
+	now := time.Now()
+	for _, c := range m.waiters {
+		switch {
+		case next != nil && now.Sub(c.began) < m.idle/2 && !c.began.Before(m.cutOff):
+			return next // the others are younger still
+		case next == nil, c.wants < next.wants && m.urgent(c, now):
+			next = c
+		case next.request && !c.request && c.began.Before(m.cutOff) && !m.urgent(next, now):
+			next = c
+		}
+	}
+	return next
+}
+
+// admit gives memory to the waiters that fit.
+func (m *Memory) admit() {
+	if len(m.waiters) == 0 {
+		return
+	}
+	for c := m.next(); c != nil; c = m.next() {
+		if !m.fits(c.wants, m.used) {
+			if m.used > m.express {
+				break
+			}
+			m.sole = c
+		}
+		m.grant(c, c.wants, 0)
+	}
+	if m.knotted {
+		m.untie()
+	}
+	least := math.MaxInt
+	for i := 0; i < len(m.waiters); {
+		if !m.fitsExpress(m.least) {
+			return
+		}
+		if c := m.waiters[i]; m.fitsExpress(c.wants) {
+			m.grant(c, c.wants, c.express+c.wants)
+		} else {
+			least, i = min(least, c.wants), i+1
+		}
+	}
+	m.least = least
+}
+
+// stuck reports whether c may have to keep its memory until the other direction gets some. A
+// broker doesn't take a request, or name its topics, before it has sent the earlier responses.
+func (c *Claim) stuck() bool {
+	return c.other.wants > 0 && (c.request || c.other.both) && !c.Arriving.Load()
+}
+
+// untie serves a waiter beyond the limit if all memory is stuck.
+func (m *Memory) untie() {
+	var oldest *Claim
+	stuck := 0
+	for _, w := range m.waiters {
+		if c := w.other; c.size > c.express && c.stuck() {
+			oldest, stuck = cmp.Or(oldest, w), stuck+c.size-c.express
+		}
+	}
+	if m.knotted = stuck > 0; m.knotted && stuck == m.used-m.express {
+		m.grant(oldest, oldest.wants, 0)
+	}
+}
+
+// fits reports whether n bytes have room beside used bytes. As much again must stay free,
+// up to the size of the express lane, so frames of one size never shut out much smaller ones.
+func (m *Memory) fits(n, used int) bool { return n <= m.limit-used-min(n, m.lane()) }
+
+// fitsExpress is like fits for the express lane, which stays open beside a frame that
+// exceeds the budget.
+func (m *Memory) fitsExpress(n int) bool {
+	return n <= (m.lane()-m.express)/2 && (m.fits(n, m.used) || m.sole != nil && m.used-m.express == m.sole.size)
+}
+
+// grant adds n bytes to a claim, of which express are then in the express lane.
+func (m *Memory) grant(c *Claim, n, express int) {
+	m.express += express - c.express
+	c.express = express
+	m.dequeue(c)
+	c.restart()
+	c.resize(c.size + n)
+	signal(c.admitted)
+}
+
+// resize sets the size of the reservation. The caller holds memory.mu.
+func (c *Claim) resize(size int) {
+	m := c.memory
+	m.used += size - c.size
+	m.express -= max(0, c.express-size)
+	c.size, c.express = size, min(c.express, size)
+	if size > 0 {
+		m.claims[c] = struct{}{}
+		return
+	}
+	delete(m.claims, c)
+	if m.sole == c {
+		m.sole = nil
+	}
+}
+
+// victims marks and returns the claims whose connections have to end for the waiters:
+// all without progress for the idle time. An urgent waiter also takes what it needs from
+// those that have paused for a tenth of that time, or have had their memory for all of it.
+// A larger response takes it only from those among them that are unfinished requests.
+func (m *Memory) victims() (victims []*Claim) {
+	if len(m.waiters) == 0 {
+		return nil
+	}
+	now, used := time.Now(), m.used
+	var slow []*Claim
+	for c := range m.claims {
+		switch paused := now.Sub(programBegan) - c.LastProgress(); {
+		case c.wants > 0:
+		case c.evicted:
+			used -= c.size
+		case c.stuck() || m.Turns.Delays(c):
+			c.restart()
+		case paused >= m.idle:
+			victims, used = append(victims, c), used-c.size
+		case paused >= m.idle/10 || now.Sub(c.began) >= m.idle:
+			slow = append(slow, c)
+		}
+	}
+	slices.SortFunc(slow, func(a, b *Claim) int { return cmp.Compare(a.since.Load(), b.since.Load()) })
+	for _, w := range m.waiters {
+		if len(slow) > 0 && m.urgent(w, now) {
+			for ; len(slow) > 0 && !m.fits(w.wants, used); slow = slow[1:] {
+				victims, used = append(victims, slow[0]), used-slow[0].size
+			}
+			used += w.wants
+		}
+	}
+	if i := slices.IndexFunc(m.waiters, func(w *Claim) bool { return !w.request }); i >= 0 && now.Sub(m.waiters[i].began) >= m.idle/2 {
+		for _, c := range slow {
+			if wants := m.waiters[i].wants; wants > m.lane() && c.unfinished() && c.size > c.express && !m.fits(wants, used) {
+				victims, used = append(victims, c), used-c.size
+			}
+		}
+	}
+	for _, c := range victims {
+		if c.evicted = true; c.unfinished() {
+			m.cutOff = now
+		}
+	}
+	m.counts.Evicted += uint64(len(victims))
+	return victims
+}
+
+// unfinished reports whether the claim waits for its client to send the rest of a frame.
+func (c *Claim) unfinished() bool { return c.request && c.Arriving.Load() }
+
+// renew restarts the clocks of a claim that the proxy itself keeps waiting.
+func (c *Claim) renew() {
+	c.memory.mu.Lock()
+	defer c.memory.mu.Unlock()
+	c.restart()
+}
+
+func (c *Claim) restart() {
+	c.began = time.Now()
+	c.since.Store(int64(c.began.Sub(programBegan)))
+}
+
+// MinProgress is how many bytes have to move before that counts as progress.
+const MinProgress = 64 << 10
+
+// Progress notes that n bytes arrived or were sent.
+func (c *Claim) Progress(n int) {
+	if (c.reserved || c.advance > 0) && c.moved.Add(int64(n)) >= MinProgress {
+		c.moved.Store(0)
+		c.since.Store(int64(time.Since(programBegan)))
+	}
+}
+
+// LastProgress returns the time of the last progress, since the program began.
+func (c *Claim) LastProgress() time.Duration { return time.Duration(c.since.Load()) }
+
+// shrink is like resize, and passes the difference on to the waiters.
+func (c *Claim) shrink(size int) {
+	c.resize(size)
+	m := c.memory
+	if m.admit(); m.used <= m.limit/4 {
+		m.surprise.Store(nil)
+	}
+}

@@ -1,0 +1,28 @@
+package budget
+
+import "time"
+
+var programBegan = time.Now()
+
+// A ticker is the timer of a queue or pool, whose mutex guards it.
+type ticker struct {
+	timer   *time.Timer
+	running bool // the owner's tick clears it
+}
+
+// start calls the owner's tick after d, unless a call is due.
+func (t *ticker) start(d time.Duration, owner interface{ tick() }) {
+	if t.timer == nil {
+		t.timer = time.AfterFunc(d, owner.tick)
+	} else if !t.running {
+		t.timer.Reset(d)
+	}
+	t.running = true
+}
+
+func signal(woken chan<- struct{}) {
+	select {
+	case woken <- struct{}{}:
+	default:
+	}
+}

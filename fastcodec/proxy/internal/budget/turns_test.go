@@ -1,0 +1,72 @@
+package budget
+
+import (
+	"fmt"
+	"runtime"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+func TestEditsThatDecompressKeepTheirTurns(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		all, busy := &Turns{Limit: 1}, new(Turn)
+		all.Take(busy, new(Claim), "one")
+		busy.Working.Store(true)
+		time.AfterFunc(time.Minute, busy.Release)
+		if began := time.Now(); !all.Take(new(Turn), new(Claim), "other") || time.Since(began) != time.Minute {
+			t.Errorf("waited %v", time.Since(began))
+		}
+	})
+}
+
+func TestTurnsComeInOrderAndSkipThoseWhoLeft(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		all, busy, left := &Turns{Limit: 1}, new(Turn), make(chan struct{})
+		all.Take(busy, new(Claim), "a")
+		var order []int
+		for i, topic := range []string{"a", "b", "a", "a", "b", "c"} {
+			x, c := new(Turn), new(Claim)
+			if i == 2 {
+				c.ended = left
+			}
+			go func() {
+				defer x.Release()
+				if all.Take(x, c, topic) {
+					order = append(order, i)
+				}
+			}()
+			synctest.Wait()
+		}
+		close(left)
+		time.Sleep(2 * OtherTopicLease)
+		busy.Release()
+		if synctest.Wait(); fmt.Sprint(order) != "[1 4 5 0 3]" || all.Taken() > 0 {
+			t.Errorf("order %v, %d turns are left", order, all.Taken())
+		}
+	})
+}
+
+// BenchmarkTurns measures the queue alone: an edit only yields its processor.
+func BenchmarkTurns(b *testing.B) {
+	for _, limit := range []int{2, 32} {
+		for _, waiting := range []int{200, 2000} {
+			b.Run(fmt.Sprintf("turns=%d/waiting=%d", limit, waiting), func(b *testing.B) {
+				all := &Turns{Limit: limit}
+				var done atomic.Int64
+				var workers sync.WaitGroup
+				for range waiting {
+					workers.Go(func() {
+						for x, c := new(Turn), new(Claim); done.Add(1) <= int64(b.N); x.Release() {
+							all.Take(x, c, "orders")
+							runtime.Gosched()
+						}
+					})
+				}
+				workers.Wait()
+			})
+		}
+	}
+}

@@ -1,0 +1,256 @@
+// Package socket reads one side of a connection, and writes or splices to the other. It uses
+// descriptors only of package net's own types, so a wrapper's Read and Write are always called.
+package socket
+
+import (
+	"io"
+	"math"
+	"net"
+	"syscall"
+
+	"github.com/kafkawire/kafkawire/fastcodec/proxy/internal/budget"
+)
+
+// Reader reads a connection. It has a buffer only while there are bytes in it. A frame
+// that exceeds the read buffer gets a buffer of its own from the claim. A reader is for one
+// goroutine.
+type Reader struct {
+	conn  net.Conn
+	claim *budget.Claim
+
+	raw   syscall.RawConn // nil if readiness can't be asked for
+	ready func(fd uintptr) bool
+	n     int // the result of ready
+	err   error
+	full  bool // the last read filled the buffer
+	peek  bool // the last frame was large: read only the head of the next one
+
+	buf      []byte
+	from, to int  // what was read and not taken
+	size     int  // what fill waits for, from buf[from] on
+	claimed  bool // buf is the claim's
+	proven   int  // the largest frame that has arrived
+
+	sender *sender // nil until needed
+}
+
+const (
+	// MinSplice is the smallest rest of a frame that is worth the system calls of splice.
+	MinSplice = 64 << 10
+	// peekSize is how much is read past a large frame. If the next one is large too,
+	// its body then goes straight to its own buffer or through a pipe.
+	peekSize = 512
+	// trust is how many times larger a frame may claim to be than what its connection
+	// has delivered, and still get all its memory at once.
+	trust = 16
+)
+
+// Init prepares r. The sizes that a trusted peer claims get their memory at once.
+func (r *Reader) Init(conn net.Conn, claim *budget.Claim, trusted bool) {
+	if r.conn, r.claim = conn, claim; trusted {
+		r.proven = math.MaxInt
+	}
+	switch conn.(type) {
+	case *net.TCPConn, *net.UnixConn:
+		if raw, err := conn.(syscall.Conn).SyscallConn(); err == nil && readsReady {
+			r.raw, r.ready = raw, r.readReady
+		}
+	}
+}
+
+// Bytes returns what was read and not taken. It is valid until the next fill or take.
+func (r *Reader) Bytes() []byte { return r.buf[r.from:r.to:r.to] }
+
+// Take drops n bytes from the front.
+func (r *Reader) Take(n int) {
+	if r.from += n; r.from == r.to {
+		r.from, r.to = 0, 0
+	}
+	if have := r.to - r.from; r.claimed && n > 0 && have <= peekSize {
+		r.proven, r.peek = max(r.proven, n), n > budget.LargeBuffer
+		r.replace(budget.ReadBuffer(have))
+	}
+}
+
+// Settle returns the memory of a large frame, except for the input that wasn't taken and
+// for output, which may be nil.
+func (r *Reader) Settle(output []byte) {
+	if r.claimed {
+		r.claim.Settle(r.buf, output)
+	} else {
+		r.claim.Settle(nil, output)
+	}
+}
+
+// Passed notes that a frame of the given size has passed unread to the other connection.
+func (r *Reader) Passed(to net.Conn, size uint32) {
+	if size >= MinSplice+peekSize {
+		r.peek = r.splices(to)
+	}
+}
+
+// Fill waits until need more bytes are there, and reads those that follow them, too.
+func (r *Reader) Fill(need int) error {
+	for r.size = budget.Sum(r.to-r.from, need); r.to-r.from < r.size; {
+		if !r.room() {
+			return net.ErrClosed
+		}
+		if r.raw == nil {
+			r.readBlocking()
+		} else if err := r.raw.Read(r.ready); err != nil {
+			return err
+		}
+		if r.err == nil && r.n == 0 {
+			r.err = io.EOF
+		}
+		if r.err != nil {
+			return r.err
+		}
+		r.to += r.n
+		if r.peek = false; r.claimed {
+			r.claim.Progress(r.n)
+			r.claim.Arriving.Store(r.to-r.from < r.size)
+		}
+	}
+	return nil
+}
+
+// room makes room for more bytes. It returns false if the connection ends before there is
+// memory for them.
+func (r *Reader) room() bool {
+	have := r.to - r.from
+	if have == 0 {
+		return true
+	}
+	proven := max(have, r.proven)
+	trusted := proven >= budget.MediumBuffer && r.size/trust <= proven
+	if !r.claimed && r.size > len(r.buf) && (r.size <= budget.LargeBuffer || !trusted) {
+		r.enlarge()
+	}
+	switch {
+	case r.size <= len(r.buf) || !trusted && have < len(r.buf):
+		if r.from > 0 && (len(r.buf)-r.from < r.size || r.from > len(r.buf)/2) {
+			r.from, r.to = 0, copy(r.buf, r.Bytes())
+		}
+		return true
+	case trusted:
+		return r.hold(budget.Sum(r.size, peekSize))
+	}
+	return r.hold(4 * have)
+}
+
+// hold moves the beginning of a large frame to a buffer of the claim for n bytes.
+func (r *Reader) hold(n int) bool {
+	b := r.claim.Input(n, budget.Sum(r.size, peekSize))
+	if b != nil {
+		r.replace(b)
+		r.claimed = true
+	}
+	return b != nil
+}
+
+// enlarge changes to a large read buffer if there is one, and else to one that suits the frame.
+func (r *Reader) enlarge() {
+	if len(r.buf) == budget.LargeBuffer {
+		return
+	}
+	if b := r.claim.LargeReadBuffer(); b != nil {
+		r.replace(b)
+	} else if n := min(max(r.size, budget.SmallBuffer), budget.MediumBuffer); n > len(r.buf) {
+		r.replace(budget.ReadBuffer(n))
+	}
+}
+
+// space returns where to read to.
+func (r *Reader) space() []byte {
+	if r.claimed || r.peek {
+		return r.buf[r.to:min(len(r.buf), budget.Sum(r.size, r.from+peekSize))]
+	}
+	return r.buf[r.to:]
+}
+
+// readBlocking reads a connection that can't be asked whether it has bytes. It waits with
+// a small buffer, unless the last one was filled.
+func (r *Reader) readBlocking() {
+	if r.from == r.to {
+		r.claim.Trim()
+		if r.Free(); r.full {
+			r.enlarge()
+		} else {
+			r.replace(budget.ReadBuffer(budget.SmallBuffer))
+		}
+	}
+	r.n, r.err = r.conn.Read(r.space())
+	if r.full = r.to+r.n == len(r.buf); r.n > 0 {
+		r.err = nil
+	}
+}
+
+// readReady is called by RawConn.Read: first at once, then whenever the socket has
+// something. false means that it has nothing.
+func (r *Reader) readReady(fd uintptr) bool {
+	if !r.claimed {
+		r.enlarge()
+	}
+	r.n, r.err = readSocket(fd, r.space())
+	if r.err != errDry {
+		return true
+	}
+	r.n, r.err = 0, nil
+	r.park()
+	return false
+}
+
+// ReadAhead reads once, as far as that needs no memory of the claim.
+func (r *Reader) ReadAhead() error {
+	if !r.claimed {
+		r.enlarge()
+	}
+	if len(r.space()) == 0 {
+		return nil
+	}
+	n, err := r.conn.Read(r.space())
+	r.to += n
+	return err
+}
+
+// write writes p in pieces, so that the progress of a large frame shows.
+func (r *Reader) write(to net.Conn, p []byte) error {
+	for len(p) > 0 {
+		n, err := to.Write(p[:min(len(p), budget.LargeBuffer)])
+		if err != nil {
+			return err
+		}
+		p = p[n:]
+		r.claim.Progress(n)
+	}
+	return nil
+}
+
+// replace moves the bytes to another buffer, and returns the old one to its pool.
+func (r *Reader) replace(b []byte) {
+	n := copy(b, r.Bytes())
+	if r.claimed {
+		r.claim.Put(r.buf)
+	} else {
+		r.claim.PutReadBuffer(r.buf)
+	}
+	r.buf, r.from, r.to, r.claimed = b, 0, n, false
+}
+
+// park returns the buffers to their pools while there is nothing to read. A few remaining
+// Bytes move to a smaller one.
+func (r *Reader) park() {
+	r.claim.Trim()
+	if have := r.to - r.from; have == 0 {
+		r.Free()
+	} else if !r.claimed && have < min(len(r.buf)/16, budget.SmallBuffer) {
+		r.replace(budget.ReadBuffer(have + 1))
+	}
+}
+
+// Free returns all memory.
+func (r *Reader) Free() {
+	r.replace(nil)
+	r.Settle(nil)
+}

@@ -1,0 +1,18 @@
+//go:build !linux
+
+// Other systems copy all bytes.
+
+package socket
+
+import "net"
+
+func HungUp(net.Conn) (closed, known bool) { return false, false }
+
+// sender is never made here.
+type sender struct{}
+
+func (r *Reader) Forward(to net.Conn, p []byte, _ bool) error { return r.write(to, p) }
+
+func (r *Reader) splices(net.Conn) bool { return r.sender != nil }
+
+func (r *Reader) Splice(net.Conn, int64) (moved int64, readErr, writeErr error) { return 0, nil, nil }
