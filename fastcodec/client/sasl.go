@@ -124,7 +124,7 @@ func (c *Conn) sendBareToken(ctx context.Context, token []byte) ([]byte, error) 
 	}
 	frame, err := c.exchange(ctx, out, false)
 	if closedByPeer(err) {
-		return nil, fmt.Errorf("the credentials may be wrong: %w", err)
+		return nil, fmt.Errorf("the credentials may be wrong: %w: %w", err, fastcodec.CodeSaslAuthenticationFailed.Err())
 	} else if err != nil {
 		return nil, err
 	}

@@ -43,6 +43,9 @@ func TestOldBrokerGetsBareTokens(t *testing.T) {
 	must(t, ping(t.Context(), connect(t, b, client.Options{SASL: client.Plain("alice", "hunter2")}), "group"))
 	_, err := client.Dial(t.Context(), "broker:9092", client.Options{SASL: client.Plain("alice", "wrong"), DialFunc: b.Pipe})
 	wantError(t, err, "credentials may be wrong")
+	if !errors.Is(err, fastcodec.CodeSaslAuthenticationFailed.Err()) {
+		t.Errorf("error %v, want SASL_AUTHENTICATION_FAILED", err)
+	}
 }
 
 func TestSessionIsRenewedWithANewToken(t *testing.T) {

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"math/bits"
@@ -52,12 +53,27 @@ func (c *Conn) Versions(key fastcodec.APIKey) (lowest, highest int16, ok bool) {
 	return 0, -1, false
 }
 
+// versionsResponse reads a malformed refusal, as librdkafka's mock cluster sends, as one that
+// names no versions.
+type versionsResponse struct{ apiversions.Response }
+
+func (r *versionsResponse) Parse(body []byte, version int16) error {
+	err := r.Response.Parse(body, version)
+	if err != nil {
+		refusal := []byte{0, byte(fastcodec.CodeUnsupportedVersion), 0, 0, 0, 0}
+		if version == 0 && bytes.HasPrefix(body, refusal[:2]) {
+			return r.Response.Parse(refusal, 0)
+		}
+	}
+	return err
+}
+
 // askVersions fills c.served. A broker that lacks the version of the request names its own,
 // or none if it is older than Kafka 2.4 (KIP-511).
 func (c *Conn) askVersions(ctx context.Context) error {
 	req := apiversions.NewRequestData()
 	req.ClientSoftwareName, req.ClientSoftwareVersion = []byte(software), []byte("1")
-	var resp apiversions.Response
+	var resp versionsResponse
 	version := int16(3) // later versions add nothing that is needed here
 	for range 2 {
 		if err := c.request(ctx, version, &req, &resp); err != nil {

@@ -1,6 +1,7 @@
 package client_test
 
 import (
+	"net"
 	"testing"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
@@ -98,4 +99,31 @@ func TestBrokerWithoutAPIVersionsTakesGivenVersions(t *testing.T) {
 	c := connect(t, &brokertest.Broker{Answer: echo, Highest: highest{fastcodec.APIVersions: -1}}, client.Options{NoAPIVersions: true})
 	wantError(t, ping(t.Context(), c, "group"), "use DoVersion")
 	must(t, c.DoVersion(t.Context(), 0, find("group"), new(findcoordinator.Response)))
+}
+
+func TestUnreadableRefusalOfAPIVersionsLeadsToVersionZero(t *testing.T) {
+	for body, connects := range map[string]bool{
+		"\x00\x23\x01\x00\x12\x00\x00\x00\x02\x00\x00\x00\x00": true, // librdkafka's mock cluster
+		"\x00\x23":     true,
+		"\x00\x00\x09": false,
+		"\x00":         false,
+	} {
+		b := brokertest.Broker{Highest: highest{fastcodec.APIVersions: 0}}
+		c, err := client.Dial(t.Context(), brokertest.Listen(t, func(conn net.Conn) {
+			frame, err := fastcodec.NewReader(conn, fastcodec.Limits{}).Next()
+			if err != nil {
+				return
+			}
+			h, _, _ := fastcodec.ParseRequest(frame.Payload())
+			out, _ := fastcodec.AppendResponse(nil, h.Reply(), new(fastcodec.Raw(body)))
+			conn.Write(out)
+			b.Serve(conn)
+		}), client.Options{})
+		if (err == nil) != connects {
+			t.Errorf("%x: error %v", body, err)
+		}
+		if err == nil {
+			c.Close()
+		}
+	}
 }
