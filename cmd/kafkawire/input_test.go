@@ -317,3 +317,16 @@ func TestLongFilesAreReadToTheirEnd(t *testing.T) {
 		}
 	}
 }
+
+func TestTextBeforeACaptureIsNamed(t *testing.T) {
+	forms := exchangeForms(t)
+	for _, banner := range []string{
+		"Capturing on 'eth0'\r\n",
+		"[sudo] password for admin: ",
+		"Defaulted container \"kafka\"\ntcpdump: listening on eth0, link-type EN10MB (Ethernet), snapshot length 262144 bytes\n",
+	} {
+		for _, form := range []string{"pcap", "pcapng"} {
+			liveCase{code: 1, stderr: fmt.Sprintf(`"tail -c +%d"`, len(banner)+1)}.run(t, banner+forms[form], "talk", "-")
+		}
+	}
+}

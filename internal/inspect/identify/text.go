@@ -92,6 +92,9 @@ func decodeLiteral(text []byte) ([]byte, error) {
 	text = bytes.TrimSuffix(bytes.TrimSuffix(text, []byte("...")), []byte("…"))
 	cut := len(text) < all
 	if at := escaped().FindIndex(text); at != nil {
+		if digits := byteaDigits(text[at[0]:]); digits != nil {
+			return decodeHex(digits, cut)
+		}
 		// Lists can have escapes in characters and comments. The beginning rules out most strings.
 		if data, err := decodeLists(bare(text[:at[0]+len(head(text[at[0]:]))])); data != nil || err != nil {
 			list := bare(text)
@@ -102,12 +105,15 @@ func decodeLiteral(text []byte) ([]byte, error) {
 		return decodeString(string(text), at[0], cut)
 	}
 	if data, err := decodeDigits(text, cut); err == nil {
-		return data, nil
+		return unswapped(data, text), nil
+	}
+	if starred().Match(text) {
+		return nil, errors.New(`without offsets, "*" doesn't say how many rows are left out; use od -v`)
 	}
 	text = bare(text)
 	data, digitsErr := decodeDigits(text, cut)
 	if digitsErr == nil {
-		return data, nil
+		return unswapped(data, text), nil
 	}
 	if data, err := decodeLists(text); data != nil || err != nil {
 		return data, err
@@ -123,6 +129,45 @@ func decodeLiteral(text []byte) ([]byte, error) {
 		return nil, digitsErr
 	}
 	return data, nil
+}
+
+var (
+	// bytea matches PostgreSQL's hex at the start of a text, also if it is wrapped.
+	bytea = lazy(`^\\x([[:xdigit:]]{8,}(?m:\s*\n *[[:xdigit:]]+[ \r]*$)*)`)
+	// starred matches rows of hex up to the mark for repeated rows.
+	starred = lazy(`^[[:xdigit:]\s]+\n\*\s*(?:\n|$)`)
+)
+
+// byteaDigits returns the digits of PostgreSQL's values in a text that begins with one. It returns
+// nil if the text has other escapes.
+func byteaDigits(text []byte) (digits []byte) {
+	for at := []int{0}; at != nil; at = escaped().FindIndex(text) {
+		match := bytea().FindSubmatch(text[at[0]:])
+		if match == nil {
+			return nil
+		}
+		digits, text = append(digits, match[1]...), text[at[0]+len(match[0]):]
+	}
+	return digits
+}
+
+// unswapped reverses the bytes in each word of text, if only that makes data whole frames.
+// "od -An -x" prints little-endian words, and pads the last one with zeros.
+func unswapped(data, text []byte) []byte {
+	size := countHex(bytes.TrimLeftFunc(text, separates)) / 2
+	if size != 2 && size != 4 && size != 8 || len(data) <= size || len(data)%size != 0 || isFrames(data) {
+		return data
+	}
+	swapped := bytes.Clone(data)
+	for word := range slices.Chunk(swapped, size) {
+		slices.Reverse(word)
+	}
+	for end := max(len(bytes.TrimRight(swapped, "\x00")), len(data)-size+1); end <= len(data); end++ {
+		if isFrames(swapped[:end]) {
+			return swapped[:end]
+		}
+	}
+	return data
 }
 
 // decodeDigits decodes a text that has only base64 or hex. Most frames begin with

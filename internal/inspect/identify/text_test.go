@@ -99,6 +99,31 @@ unsigned int frame_len = 34;
 	}
 }
 
+func TestWordsWithoutOffsetsAndPostgreSQLsHexGiveTheFrame(t *testing.T) {
+	const digits = "0000000f0012000200000007000568656c6c6f"
+	for _, text := range []string{
+		" 0000 0f00 1200 0200 0000 0700 0500 6568\n 6c6c 006f\n", // od -An -x
+		" 0f000000 02001200 07000000 65680500\n 006f6c6c\n",      // od -An -tx4
+		"0000 000f 0012 0002 0000 0007 0005 6865 6c6c 6f",
+		`\x` + digits,
+		`\x` + digits[:20] + "\n" + digits[20:],
+		`\\x` + digits,
+		`'\x` + digits + `'::bytea`,
+		`E'\\x` + digits + `'`,
+		"  frame\n---------\n \\x" + digits + "\n(1 row)\n",
+		" id | frame | n\n----+-------+---\n 10 | \\x" + digits + " | 12\n(1 row)\n",
+		"-[ RECORD 1 ]---\nframe | \\x" + digits + "\n",
+		"10,\\x" + digits + "\n",
+	} {
+		if got, err := Decode([]byte(text)); err != nil || fmt.Sprintf("%x", got) != digits {
+			t.Errorf("%q: %x, %v", text, got, err)
+		}
+	}
+	if got, err := Decode([]byte(" 0000 4000 0000 0000 0000 0000 0000 0000\n 0000 0000 0000 0000 0000 0000 0000 0000\n*\n 0000 0000\n")); err == nil || !strings.Contains(err.Error(), "od -v") {
+		t.Errorf("rows left out: %x, %v", got, err)
+	}
+}
+
 // TestDecodeCut: "..." stands for what was left out, and may follow half a byte.
 func TestDecodeCut(t *testing.T) {
 	const want = "\x00\x00\x00\x1d\x00"

@@ -150,6 +150,33 @@ func TestOddFilesGiveTheirPackets(t *testing.T) {
 	expect(t, "simple packet blocks", transcript(ng), "20>16|no time for 7 packets")
 }
 
+func TestJoinedFilesOfAnyFormatsGiveAllPackets(t *testing.T) {
+	const at = 1_000_000_000_000_000 // the time of pcapOf, in µs
+	ng := func(version uint32, packets [][]byte) []byte {
+		file := le32(0x0a0d0d0a, 28, 0x1a2b3c4d, version, 1<<32-1, 1<<32-1, 28, 1, 20, 1, 0, 20)
+		for _, p := range packets {
+			size := uint32(32 + (len(p)+3)&^3)
+			file = slices.Concat(file, le32(6, size, 0, at>>32, at%(1<<32), uint32(len(p)), uint32(len(p))), p, make([]byte, -len(p)&3), le32(size))
+		}
+		return file
+	}
+	formats := func(packets [][]byte) map[string][]byte {
+		return map[string][]byte{
+			"µs": pcapOf(packets), "ns": append(le32(0xa1b23c4d), pcapOf(packets)[4:]...),
+			"pcapng 1.0": ng(1, packets), "pcapng 1.2": ng(2<<16|1, packets),
+		}
+	}
+	packets := packetsOf(wrapped(t, unwrapped))
+	for a, first := range formats(packets[:4]) {
+		for b, second := range formats(packets[4:]) {
+			file := slices.Concat(first, second)
+			expect(t, a+" and "+b, transcript(file), "20>16")
+			expect(t, a+" and cut "+b, transcript(file[:len(file)-6]), "20>16|error: the file ends within")
+		}
+	}
+	expect(t, "pcapng 2.0", transcript(append(ng(1, packets), ng(2, packets)...)), "20>16|error: pcapng version 2.0")
+}
+
 func TestIncompleteDatagramsTakeBoundedMemory(t *testing.T) {
 	var packets [][]byte
 	for i := range 150_000 {

@@ -37,6 +37,19 @@ func IsPackets(magic []byte) bool {
 	return m == ngMagic || pcapFormats[m].header > 0 || pcapFormats[bits.ReverseBytes32(m)].header > 0
 }
 
+// beginSize is the number of bytes that BeginsFile needs.
+const beginSize = 12
+
+// BeginsFile is like IsPackets, but looks at enough bytes to find a file within other data.
+func BeginsFile(b []byte) bool {
+	return len(b) >= beginSize && (sectionOrder(b) != nil || beginsPcap(b))
+}
+
+func beginsPcap(b []byte) bool {
+	version := binary.BigEndian.Uint32(b[4:]) // 2.0 to 2.7, in either order
+	return (version&^7 == 2<<16 || version&^(7<<8) == 2<<24) && IsPackets(b) && binary.BigEndian.Uint32(b) != ngMagic
+}
+
 // packet is a packet in a file. Its data is valid until the next is read.
 type packet struct {
 	data []byte
@@ -48,6 +61,7 @@ type packet struct {
 // ReadPackets reads a pcap or pcapng to its end, and ends the connections in it. If the file is
 // damaged, it reports all that precedes the damage before it returns the error.
 func (t *Talk) ReadPackets(r *bufio.Reader) error {
+	r = bufio.NewReaderSize(r, 128<<10)
 	next, err := openPackets(r)
 	if err != nil {
 		return fileError(err)
@@ -55,10 +69,13 @@ func (t *Talk) ReadPackets(r *bufio.Reader) error {
 	t.begin()
 	a, d := newAssembler(t), newDecoder(t.Stats.Ignored)
 	var p packet
-	for err = next(&p); err == nil; err = next(&p) {
-		t.date(&p)
-		if d.decode(&p) {
-			a.add(d.flow, &d.tcp, d.cut, p.at)
+	for err == nil {
+		if err = next(&p); err == nil {
+			if t.date(&p); d.decode(&p) {
+				a.add(d.flow, &d.tcp, d.cut, p.at)
+			}
+		} else if err == io.EOF && r.Buffered() > 0 { // files joined by cat
+			next, err = openPackets(r)
 		}
 	}
 	d.dropFragments()
@@ -93,17 +110,18 @@ func fileError(err error) error {
 	return err
 }
 
-// openPackets returns a function that reads the next packet.
+// openPackets returns a function that reads the next packet. That returns io.EOF where another
+// file begins, too.
 func openPackets(r *bufio.Reader) (next func(*packet) error, err error) {
 	magic, err := r.Peek(4)
 	if err != nil {
 		return nil, err
 	}
 	if binary.BigEndian.Uint32(magic) != ngMagic {
-		pcap := &pcapReader{r: bufio.NewReaderSize(r, 128<<10)}
+		pcap := &pcapReader{r: r}
 		return pcap.next, pcap.readHeader()
 	}
-	ng, err := pcapgo.NewNgReader(r, pcapgo.NgReaderOptions{WantMixedLinkType: true, SkipUnknownVersion: true})
+	ng, err := pcapgo.NewNgReader(&ngBlocks{r: r}, pcapgo.NgReaderOptions{WantMixedLinkType: true})
 	return func(p *packet) (err error) {
 		if strconv.IntSize == 32 { // there, gopacket panics at some numbers of 2^31 and more
 			defer func() {
@@ -126,7 +144,6 @@ type pcapReader struct {
 	r *bufio.Reader
 	pcapFormat
 	order binary.ByteOrder
-	begin [8]byte // magic and version
 	link  layers.LinkType
 	large []byte // a packet that doesn't fit r's buffer
 }
@@ -141,7 +158,7 @@ func (r *pcapReader) readHeader() error {
 	}
 	for _, r.order = range []binary.ByteOrder{binary.LittleEndian, binary.BigEndian} {
 		if r.pcapFormat = pcapFormats[r.order.Uint32(b)]; r.header > 0 {
-			r.begin, r.link = [8]byte(b), layers.LinkType(r.order.Uint32(b[20:])&0xffff)
+			r.link = layers.LinkType(r.order.Uint32(b[20:]) & 0xffff)
 			return nil
 		}
 	}
@@ -149,11 +166,9 @@ func (r *pcapReader) readHeader() error {
 }
 
 func (r *pcapReader) next(p *packet) error {
-	b, err := r.r.Peek(len(r.begin))
-	for ; err == nil && [8]byte(b) == r.begin; b, err = r.r.Peek(len(r.begin)) { // files joined by cat
-		if err := r.readHeader(); err != nil {
-			return err
-		}
+	b, err := r.r.Peek(beginSize)
+	if BeginsFile(b) {
+		return io.EOF
 	}
 	if len(b) == 0 {
 		return err

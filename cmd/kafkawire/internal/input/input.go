@@ -93,6 +93,9 @@ func (in *Input) recognize() error {
 	if err := in.toUTF8(); err != nil {
 		return err
 	}
+	if err := in.checkBanner(); err != nil {
+		return err
+	}
 	switch {
 	case identify.IsText(in.front(64)) && hasNodeBuffer(in.front(in.R.Buffered())):
 		return in.decode()

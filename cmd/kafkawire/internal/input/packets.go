@@ -66,3 +66,18 @@ func (in *Input) packets(do Handler) error {
 	}
 	return nil
 }
+
+// checkBanner returns an error if text precedes a packet capture. The text isn't skipped, because
+// its source may have written among the packets as well.
+func (in *Input) checkBanner() error {
+	if !identify.IsText(in.front(4)) || string(in.front(2)) == `{"` { // without waiting for a full buffer
+		return nil
+	}
+	front := in.front(in.R.Size())
+	for n := 1; n < len(front) && identify.IsText(front[n-1:n]); n++ {
+		if talk.BeginsFile(front[n:]) {
+			return fmt.Errorf(`text precedes the packet capture (%.30q); keep standard error out of the file, or cut the text with "tail -c +%d"`, front[:n], n+1)
+		}
+	}
+	return nil
+}
