@@ -96,8 +96,15 @@ func (p *Proxy) newConn(ctx context.Context, client net.Conn) *conn {
 	evict := func(err error) { go c.end(err) } // closing TLS can take seconds
 	p.memory.Join(&c.session.requests.Claim, &c.session.responses.Claim, c.ended, evict)
 	c.in.Init(client, &c.session.requests.Claim, false)
+	c.in.Calls.Raw, c.out.Calls.Raw = p.computesLittle(), p.computesLittle()
 	c.in.flow, c.out.flow = &c.session.requests, &c.session.responses
 	return c
+}
+
+// computesLittle reports whether system calls may skip the scheduler. A Handler or record
+// function can run for long, and has to be preempted then.
+func (p *Proxy) computesLittle() bool {
+	return len(p.handler) == 0 && p.editsFor == nil && !hasFunction(p.edits.Records)
 }
 
 // wake makes both goroutines call the session again if they wait.

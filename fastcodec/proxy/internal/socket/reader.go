@@ -9,12 +9,16 @@ import (
 	"syscall"
 
 	"github.com/kafkawire/kafkawire/fastcodec/proxy/internal/budget"
+	"github.com/kafkawire/kafkawire/internal/unsafeio/sockets"
 )
 
 // Reader reads a connection. It has a buffer only while there are bytes in it. A frame
 // that exceeds the read buffer gets a buffer of its own from the claim. A reader is for one
 // goroutine.
 type Reader struct {
+	// Calls makes the system calls. Set its Raw if little is computed between them.
+	Calls sockets.Calls
+
 	conn  net.Conn
 	claim *budget.Claim
 
@@ -192,7 +196,7 @@ func (r *Reader) readReady(fd uintptr) bool {
 	if !r.claimed {
 		r.enlarge()
 	}
-	r.n, r.err = readSocket(fd, r.space())
+	r.n, r.err = r.readSocket(fd, r.space())
 	if r.err != errDry {
 		return true
 	}

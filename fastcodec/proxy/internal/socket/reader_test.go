@@ -33,6 +33,7 @@ func newReader(t *testing.T, conn net.Conn) (*Reader, *budget.Memory) {
 	m, claim, r := new(budget.Memory), new(budget.Claim), new(Reader)
 	m.Init(64<<20, time.Minute)
 	m.Join(claim, new(budget.Claim), t.Context().Done(), nil)
+	r.Calls.Raw = true
 	r.Init(conn, claim, false)
 	return r, m
 }

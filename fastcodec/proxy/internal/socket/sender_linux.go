@@ -1,4 +1,4 @@
-// sender: large frames to a TCP socket. Bytes that pass unread stay in the kernel.
+// sender: frames to a TCP socket. Bytes that pass unread stay in the kernel.
 
 package socket
 
@@ -11,11 +11,13 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/kafkawire/kafkawire/fastcodec/proxy/internal/budget"
+	"github.com/kafkawire/kafkawire/internal/unsafeio/sockets"
 )
 
 // sender writes what a reader has received to the other socket of the connection.
 type sender struct {
 	to                syscall.RawConn
+	calls             *sockets.Calls
 	claim             *budget.Claim
 	send, fill, drain func(fd uintptr) bool // the methods, bound once
 	err               error
@@ -32,22 +34,26 @@ type sender struct {
 func (r *Reader) senderTo(to net.Conn) *sender {
 	if socket, ok := to.(*net.TCPConn); ok && r.sender == nil {
 		if raw, err := socket.SyscallConn(); err == nil {
-			s := &sender{to: raw, claim: r.claim}
+			s := &sender{to: raw, claim: r.claim, calls: &r.Calls}
+			for _, side := range [...]syscall.RawConn{r.raw, raw} {
+				if side != nil {
+					side.Control(func(fd uintptr) { r.Calls.Raw = r.Calls.Raw && sockets.Nonblocking(fd) })
+				}
+			}
 			s.send, s.fill, s.drain, r.sender = s.sendBytes, s.fillPipe, s.drainPipe, s
 		}
 	}
 	return r.sender
 }
 
-// Forward is like write, with fewer system calls for a large frame. The head of a frame
+// Forward is like write, with fewer and cheaper system calls. The head of a frame
 // whose body will be spliced shares a segment with that.
 func (r *Reader) Forward(to net.Conn, p []byte, head bool) error {
-	head = head && r.sender != nil
-	if !head && len(p) <= budget.LargeBuffer || r.senderTo(to) == nil {
+	if len(p) == 0 || r.senderTo(to) == nil {
 		return r.write(to, p)
 	}
 	s := r.sender
-	if s.bytes, s.flags, s.err = p, unix.MSG_NOSIGNAL, nil; head {
+	if s.bytes, s.flags, s.err = p, 0, nil; head && r.splices(to) {
 		s.flags |= unix.MSG_MORE
 	}
 	err := s.to.Write(s.send)
@@ -60,7 +66,7 @@ func (r *Reader) Forward(to net.Conn, p []byte, head bool) error {
 // sendBytes is called by RawConn.Write. false means that the socket is full.
 func (s *sender) sendBytes(fd uintptr) bool {
 	for len(s.bytes) > 0 && s.err == nil {
-		switch n, err := unix.SendmsgN(int(fd), s.bytes, nil, nil, s.flags); err {
+		switch n, err := s.calls.Send(fd, s.bytes, s.flags); err {
 		case nil:
 			s.bytes = s.bytes[n:]
 			s.claim.Progress(n)
@@ -117,7 +123,7 @@ func (s *sender) fillPipe(fd uintptr) bool {
 			return true
 		}
 	}
-	switch n, err := splice(int(fd), s.pipe[1], s.want); {
+	switch n, err := s.splice(int(fd), s.pipe[1], s.want); {
 	case err == unix.EAGAIN:
 		s.putPipe()
 		return false
@@ -135,7 +141,7 @@ func (s *sender) fillPipe(fd uintptr) bool {
 // drainPipe is called by RawConn.Write. false means that the socket is full.
 func (s *sender) drainPipe(fd uintptr) bool {
 	for s.have > 0 {
-		n, err := splice(s.pipe[0], int(fd), s.have)
+		n, err := s.splice(s.pipe[0], int(fd), s.have)
 		if err == unix.EAGAIN {
 			return false
 		}
@@ -155,11 +161,11 @@ func (s *sender) putPipe() {
 	}
 }
 
-func splice(from, to, n int) (int, error) {
+func (s *sender) splice(from, to, n int) (int, error) {
 	for {
-		moved, err := unix.Splice(from, nil, to, nil, n, unix.SPLICE_F_NONBLOCK)
+		moved, err := s.calls.Splice(from, to, n)
 		if err != unix.EINTR {
-			return int(moved), err
+			return moved, err
 		}
 	}
 }

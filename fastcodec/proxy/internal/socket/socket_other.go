@@ -11,4 +11,4 @@ const readsReady = false
 
 var errDry = errors.New("nothing to read")
 
-func readSocket(uintptr, []byte) (int, error) { return 0, errDry }
+func (*Reader) readSocket(uintptr, []byte) (int, error) { return 0, errDry }

@@ -16,9 +16,9 @@ const readsReady = true
 const errDry = syscall.EAGAIN
 
 // readSocket reads from a socket that doesn't block.
-func readSocket(fd uintptr, p []byte) (int, error) {
+func (r *Reader) readSocket(fd uintptr, p []byte) (int, error) {
 	for {
-		n, err := syscall.Read(int(fd), p)
+		n, err := r.Calls.Read(fd, p)
 		switch {
 		case err == syscall.EINTR:
 		case err == nil || err == syscall.EAGAIN:

@@ -1,0 +1,57 @@
+package sockets
+
+import (
+	"testing"
+
+	"golang.org/x/sys/unix"
+)
+
+func pair(t *testing.T, flags int) (a, b uintptr) {
+	fds, err := unix.Socketpair(unix.AF_UNIX, unix.SOCK_STREAM|flags, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { unix.Close(fds[0]); unix.Close(fds[1]) })
+	return uintptr(fds[0]), uintptr(fds[1])
+}
+
+func TestRawAndOrdinaryCallsAgree(t *testing.T) {
+	for _, c := range []Calls{{}, {Raw: true}} {
+		a, b := pair(t, unix.SOCK_NONBLOCK)
+		p := make([]byte, 8)
+		if n, err := c.Read(b, p); n != 0 || err != unix.EAGAIN {
+			t.Errorf("%+v, empty: %d, %v", c, n, err)
+		}
+		c.Send(a, []byte("abc"), 0)
+		if n, err := c.Read(b, p); string(p[:n]) != "abc" || err != nil {
+			t.Errorf("%+v: %q, %v", c, p[:n], err)
+		}
+		unix.Shutdown(int(b), unix.SHUT_RDWR)
+		if n, err := c.Send(a, p, 0); n != 0 || err != unix.EPIPE {
+			t.Errorf("%+v, closed: %d, %v", c, n, err)
+		}
+	}
+}
+
+func TestLongStreakGoesThroughTheScheduler(t *testing.T) {
+	a, b := pair(t, unix.SOCK_NONBLOCK)
+	c, p := Calls{Raw: true}, make([]byte, 4096)
+	for range maxStreak / len(p) {
+		c.Send(a, p, 0)
+		c.Read(b, p)
+	}
+	if c.raw() {
+		t.Error("still raw")
+	}
+	if c.Read(b, p); !c.raw() {
+		t.Error("not raw after a wait")
+	}
+}
+
+func TestBlockingSocketIsRecognized(t *testing.T) {
+	blocking, _ := pair(t, 0)
+	other, _ := pair(t, unix.SOCK_NONBLOCK)
+	if Nonblocking(blocking) || !Nonblocking(other) {
+		t.Error(Nonblocking(blocking), Nonblocking(other))
+	}
+}
