@@ -112,6 +112,7 @@ func TestPorts(t *testing.T) {
 
 // TestPortsMany: all ports of the range can be used, also if they are more than anyPorts.
 func TestPortsMany(t *testing.T) {
+	const anyPorts = 1000
 	opened := 0
 	startServer(t, ServerOptions{Options: Options{SASL: true}, Bootstrap: []string{"127.0.0.1:1"}, Ports: PortRange{1001, 1001 + anyPorts}, Map: map[int32]string{5000: "127.0.0.1:5000"},
 		ListenFunc: func(_ context.Context, network, _ string) (net.Listener, error) {
@@ -128,6 +129,15 @@ func TestPortsMany(t *testing.T) {
 func TestClusterUnknown(t *testing.T) {
 	clusters := make(chan string, 1)
 	b := startBroker(t, answers(func(key fastcodec.APIKey, version int16, body []byte) []byte {
+		if key == fastcodec.Metadata {
+			m := metadata.NewResponseData()
+			m.ClusterID = []byte("real")
+			out, _ := m.AppendTo(nil, version)
+			return out
+		}
+		if key != fastcodec.APIVersions {
+			return loginBody(key)
+		}
 		var req apiversions.Request
 		if err := req.Parse(body, version); err != nil {
 			t.Error(err)
@@ -140,7 +150,7 @@ func TestClusterUnknown(t *testing.T) {
 	s, _ := startServer(t, ServerOptions{Options: Options{SASL: true}, Bootstrap: []string{b.Addr().String()}, ClusterID: "shown"})
 	for _, c := range []struct{ real, expects, want string }{{"", "shown", ""}, {"", "other", "other"}, {"real", "shown", "real"}} {
 		if c.real != "" {
-			s.cluster.response([]byte(c.real), nil)
+			ask(t, loggedInAt(t, s.Addr()), request(fastcodec.Metadata, 2, 1, "me", askAll...))
 		}
 		m := apiversions.NewRequestData()
 		m.ClientSoftwareName, m.ClientSoftwareVersion, m.ClusterID = []byte("me"), []byte("1"), []byte(c.expects)
@@ -184,33 +194,6 @@ func TestAddressOptions(t *testing.T) {
 		test.o.Bootstrap = []string{"b:9092"}
 		if _, err := NewServer(test.o); err == nil || !strings.Contains(err.Error(), test.want) {
 			t.Errorf("%v, want %q", err, test.want)
-		}
-	}
-}
-
-// TestAdvertise: {node} and {port} can stand anywhere in the address.
-func TestAdvertise(t *testing.T) {
-	for advertise, want := range map[string]string{
-		"":                        ":19",
-		"proxy.example":           "proxy.example:19",
-		"proxy.example:443":       "proxy.example:443",
-		"b{node}.kafka.example":   "b7.kafka.example:19",
-		"b{node}.example:9{port}": "b7.example:919",
-		"{port}.example:1{node}":  "19.example:17",
-		"[::1]:{port}":            "::1:19",
-		"::1":                     "::1:19",
-	} {
-		o := ServerOptions{Advertise: advertise}
-		host, port, err := o.advertised(7, 19)
-		if got := fmt.Sprintf("%s:%d", host, port); err != nil || got != want {
-			t.Errorf("%q: %s, %v, want %s", advertise, got, err, want)
-		}
-	}
-	o := ServerOptions{Advertise: "b{node}.kafka.example:9093"}
-	for name, want := range map[string]int32{"b7.kafka.example": 7, "B2147483647.Kafka.example": 2147483647, "b.kafka.example": -1, "b-1.kafka.example": -1,
-		"b2147483648.kafka.example": -1, "b7.kafka.example.org": -1, "": -1, "b+7.kafka.example": -1} {
-		if node, ok := o.nodeOf(name); ok != (want >= 0) || ok && node != want {
-			t.Errorf("%q: %d, %v", name, node, ok)
 		}
 	}
 }

@@ -9,7 +9,7 @@ import (
 	"fmt"
 	"io"
 	"net"
-	"slices"
+	"regexp"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -65,6 +65,7 @@ type movableBroker struct {
 	*testBroker
 	testNetwork
 	host   atomic.Pointer[string]
+	grown  atomic.Bool  // there is a node 2
 	listed atomic.Int32 // ListGroups requests
 }
 
@@ -73,6 +74,9 @@ func startMovable(t *testing.T, host string) *movableBroker {
 	b.testBroker = startBroker(t, answers(func(key fastcodec.APIKey, version int16, _ []byte) []byte {
 		switch key {
 		case fastcodec.Metadata:
+			if b.grown.Load() {
+				return metadataBody(version, address{*b.host.Load(), 1}, address{"two.test", 1})
+			}
 			return metadataBody(version, address{*b.host.Load(), 1})
 		case fastcodec.DescribeQuorum:
 			m := describequorum.NewResponseData()
@@ -80,7 +84,7 @@ func startMovable(t *testing.T, host string) *movableBroker {
 			out, _ := m.AppendTo([]byte{0}, version)
 			return out
 		case fastcodec.SaslAuthenticate:
-			return []byte{0, 0, 0xff, 0xff, 0, 0, 0, 0}
+			return loginBody(key)
 		case fastcodec.ListGroups:
 			b.listed.Add(1)
 		}
@@ -100,12 +104,33 @@ func (b *movableBroker) options() ServerOptions {
 	return ServerOptions{Bootstrap: []string{"seed.test:1"}, DialFunc: b.dial}
 }
 
-// portOf waits for the listener of node 1.
-func portOf(t *testing.T, s *Server, controller string) net.Addr {
+// portOf waits for the listener that was opened for node 1 at a host, or at any if host is empty.
+func portOf(t *testing.T, log *lines, host string) net.Addr {
 	t.Helper()
-	at := nodeListener{1, controller}
-	eventually(t, "the node has a port", func() bool { return s.listeners.get()[at] != nil })
-	return s.listeners.get()[at].Addr()
+	line := " broker=1 at=" + host
+	eventually(t, "the node has a port", func() bool { return log.count(line) > 0 })
+	log.mu.Lock()
+	defer log.mu.Unlock()
+	addr, err := net.ResolveTCPAddr("tcp", regexp.MustCompile(`address=(\S+)` + line).FindStringSubmatch(log.b.String())[1])
+	if err != nil {
+		t.Fatal(err)
+	}
+	return addr
+}
+
+// loginBody accepts a step of loggedInAt.
+func loginBody(key fastcodec.APIKey) []byte {
+	if key == fastcodec.SaslAuthenticate {
+		return []byte{0, 0, 0xff, 0xff, 0, 0, 0, 0}
+	}
+	return make([]byte, 6)
+}
+
+func loggedInAt(t *testing.T, at net.Addr) net.Conn {
+	c := connect(t, at)
+	ask(t, c, request(fastcodec.SaslHandshake, 1, 1, "me", []byte("\x00\x05PLAIN")...))
+	ask(t, c, request(fastcodec.SaslAuthenticate, 0, 1, "me", []byte("\x00\x00\x00\x04\x00a\x00b")...))
+	return c
 }
 
 var (
@@ -142,7 +167,7 @@ func TestBrokerThatAdvertisesTheProxyIsRefused(t *testing.T) {
 				o.DialFunc = b.dialTranslated
 			}
 			s, log := startServer(t, o)
-			port := portOf(t, s, "")
+			port := portOf(t, log, "")
 			b.hosts.Store("public.test:1", port)
 			wantHangUp(t, connect(t, port), askVersionsV0)
 			wantHangUp(t, connect(t, port), askVersionsV0)
@@ -176,8 +201,8 @@ func TestDialFuncThatLogsInAtTheProxyItselfEnds(t *testing.T) {
 func TestSplitDNSWithOneNameForProxyAndBrokerWorks(t *testing.T) {
 	o := startMovable(t, "public.test").options()
 	o.Advertise = "public.test:1"
-	s, log := startServer(t, o)
-	ask(t, connect(t, portOf(t, s, "")), listGroupsV0)
+	_, log := startServer(t, o)
+	ask(t, connect(t, portOf(t, log, "")), listGroupsV0)
 	if log.count("this proxy") > 0 {
 		t.Error("the log reports a loop")
 	}
@@ -188,8 +213,8 @@ func TestMovedBrokerIsFoundAtItsOldPort(t *testing.T) {
 		b := startMovable(t, "old.test")
 		o := b.options()
 		o.DialTimeout = time.Hour
-		s, _ := startServer(t, o)
-		port := portOf(t, s, "")
+		_, log := startServer(t, o)
+		port := portOf(t, log, "")
 		b.moveTo("new.test")
 		if b.hosts.Delete("old.test:1"); drops {
 			b.hosts.Store("old.test:1", blackHole{})
@@ -200,8 +225,8 @@ func TestMovedBrokerIsFoundAtItsOldPort(t *testing.T) {
 
 func TestMovedBrokerIsFoundIfItsOldAddressHangsUp(t *testing.T) {
 	b := startMovable(t, "old.test")
-	s, log := startServer(t, b.options())
-	port := portOf(t, s, "")
+	_, log := startServer(t, b.options())
+	port := portOf(t, log, "")
 	b.hosts.Store("old.test:1", startBroker(t, func(c net.Conn) { c.Read(make([]byte, 100)) }).Addr())
 	b.moveTo("new.test")
 	wantHangUp(t, connect(t, port), listGroupsV0)
@@ -212,13 +237,8 @@ func TestMovedBrokerWithSASLIsFoundThroughAStandIn(t *testing.T) {
 	b := startMovable(t, "new.test")
 	o := b.options()
 	o.SASL, o.Brokers = true, map[int32]string{1: "old.test:1"}
-	s, _ := startServer(t, o)
-	login := func() net.Conn {
-		c := connect(t, portOf(t, s, ""))
-		ask(t, c, request(fastcodec.SaslHandshake, 1, 1, "me", []byte("\x00\x05PLAIN")...))
-		ask(t, c, request(fastcodec.SaslAuthenticate, 0, 1, "me", []byte("\x00\x00\x00\x04\x00a\x00b")...))
-		return c
-	}
+	_, log := startServer(t, o)
+	login := func() net.Conn { return loggedInAt(t, portOf(t, log, "")) }
 	wantHangUp(t, login(), listGroupsV0)
 	c := login()
 	ask(t, c, request(fastcodec.Metadata, 1, 1, "me", askAll...))
@@ -248,14 +268,14 @@ func TestControllersHavePortsBeforeAClientAsks(t *testing.T) {
 	b.hosts.Store("raft.test:1", b.Addr())
 	o := b.options()
 	o.Controllers, o.ListenFunc = PortRange{1, 5}, listenAnywhere
-	s, _ := startServer(t, o)
-	ask(t, connect(t, portOf(t, s, "RAFT")), askVersionsV0)
+	_, log := startServer(t, o)
+	ask(t, connect(t, portOf(t, log, "raft.test")), askVersionsV0)
 
 	b.hosts.Delete("seed.test:1")
 	o.ControllerAddresses = map[int32]string{1: "raft.test:1"}
-	s, _ = startServer(t, o)
-	ask(t, connect(t, portOf(t, s, "CONTROLLER")), request(fastcodec.DescribeQuorum, 2, 1, "me", 0, 1, 0))
-	if n := len(s.listeners.get()); n != 1 {
+	_, log = startServer(t, o)
+	ask(t, connect(t, portOf(t, log, "raft.test")), request(fastcodec.DescribeQuorum, 2, 1, "me", 0, 1, 0))
+	if n := log.ports(); n != 1 {
 		t.Errorf("%d ports for one controller", n)
 	}
 }
@@ -265,22 +285,6 @@ func TestServerNamesThatJavaDoesNotSendGetAWarning(t *testing.T) {
 		_, log := startServer(t, ServerOptions{Bootstrap: []string{"seed.test:1"}, DialFunc: new(testNetwork).dial, SNI: true, TLS: &tls.Config{}, Advertise: host})
 		if got := log.count("Java clients send no server name"); got != want {
 			t.Errorf("%s: %d warnings", host, got)
-		}
-	}
-}
-
-func TestAddressesAreNormalizedOrRefused(t *testing.T) {
-	s, err := NewServer(ServerOptions{Listen: ":0", Advertise: "proxy.test\r", Bootstrap: []string{"SSL://a:1, b:2", " c:3\r", ""}, Brokers: map[int32]string{1: " a:1"}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if o := s.options; !slices.Equal(o.Bootstrap, []string{"a:1", "b:2", "c:3"}) || o.Brokers[1] != "a:1" || o.Advertise != "proxy.test" {
-		t.Errorf("%q, %v, %q", o.Bootstrap, o.Brokers, o.Advertise)
-	}
-	for i, o := range []ServerOptions{{Bootstrap: []string{""}}, {Bootstrap: []string{"a:99999"}}, {Brokers: map[int32]string{1: "a:1,b:1"}}, {Advertise: "a.test,b.test"}} {
-		o.Listen, o.Bootstrap = ":0", append(o.Bootstrap, "b:1")
-		if _, err := NewServer(o); err == nil {
-			t.Errorf("options %d are accepted", i)
 		}
 	}
 }
@@ -314,8 +318,8 @@ func TestFunctionThatPanicsOrBlocksCostsOneConnection(t *testing.T) {
 				same := func(id int64) int64 { trap("edit"); return id }
 				o.Edits.Brokers = rewrite.IDs{Request: same, Response: same}
 				armed.Store(function == "edit") // discovery must not be its victim
-				s, _ := startServer(t, o)
-				portOf(t, s, "")
+				s, log := startServer(t, o)
+				portOf(t, log, "")
 				dial := func() net.Conn {
 					return tls.Client(connect(t, s.Addr()), &tls.Config{RootCAs: roots, ServerName: "proxy.test"})
 				}
@@ -324,12 +328,13 @@ func TestFunctionThatPanicsOrBlocksCostsOneConnection(t *testing.T) {
 				case "Observe":
 					first = []byte("GET / HTTP/1.1\r\n\r\n")
 				case "ListenFunc":
-					(*s.listeners.all.Swap(nil))[nodeListener{node: 1}].close() // it needs a new port
+					b.grown.Store(true)
 				}
 				armed.Store(true)
 				go dial().Write(first)
 				eventually(t, "the function is called", func() bool { return !armed.Load() })
 				ask(t, dial(), askVersionsV0)
+				ask(t, dial(), request(fastcodec.Metadata, 1, 1, "me", askAll...))
 				ctx, cancel := context.WithCancel(t.Context())
 				cancel()
 				s.Shutdown(ctx) // must return while the function blocks

@@ -100,8 +100,8 @@ func (r *Request) edit() {
 		r.checkFetchSession()
 	case key == fastcodec.ShareFetch:
 		r.checkShareSession()
-	case key == fastcodec.APIVersions && r.Version() >= 5 && (s.anyNode || s.proxy.cluster != nil):
-		if frame, err := s.expectLess(r.current()); err != nil || !sameStart(frame, r.current()) {
+	case key == fastcodec.APIVersions && r.Version() >= 5 && s.proxy.cluster != nil:
+		if frame, err := s.proxy.cluster.ExpectLess(r.current(), s.anyNode); err != nil || !sameStart(frame, r.current()) {
 			r.decide(replaced, frame, err)
 		}
 	}
@@ -166,13 +166,13 @@ func (s *Session) editResponse(e *entry, frame []byte) ([]byte, error) {
 func (s *Session) rewriteResponse(e *entry, frame []byte) (out []byte, err error) {
 	p, f, c := s.proxy, &s.responses, s.edits()
 	e.context.Key, e.context.Version = e.key(), e.version()
-	if touched, err := c.rewriter.Touches(e.key(), e.version(), true); !touched && !slices.Contains(p.responds, e.key()) {
+	if touched, err := c.rewriter.Touches(e.key(), e.version(), true); !touched && !p.cluster.WritesAnew(e.key()) {
 		return nil, err
 	}
 	defer s.turn.Release()
 	var changed bool
-	if p.respond != nil {
-		out, changed, err = p.respond(c, f.room(len(frame)), frame, &e.context)
+	if p.cluster != nil {
+		out, changed, err = p.cluster.Respond(c.rewriter, &c.own, f.room(len(frame)), frame, &e.context)
 	} else {
 		out, changed, err = c.rewriter.Response(f.room(len(frame)), frame, &e.context)
 	}

@@ -19,8 +19,8 @@ func TestBrokerThatIsDownUnderSplitDNSIsNotReportedAsALoop(t *testing.T) {
 		}
 		return b.dial(ctx, network, address)
 	}
-	s, log := startServer(t, o)
-	if wantHangUp(t, connect(t, portOf(t, s, "")), askVersionsV0); log.count("this proxy") > 0 {
+	_, log := startServer(t, o)
+	if wantHangUp(t, connect(t, portOf(t, log, "")), askVersionsV0); log.count("this proxy") > 0 {
 		t.Error("the log reports a loop")
 	}
 }
@@ -42,11 +42,7 @@ func TestBrokerOnLoopbackAtThePortOfAWildcardListenerIsReached(t *testing.T) {
 		return wildcardListener{l, b.Addr().(*net.TCPAddr).Port}, err
 	}
 	s, _ := startServer(t, o)
-	conn, err := s.dialBootstrap(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
-	conn.Close()
+	ask(t, connect(t, s.first.(wildcardListener).Listener.Addr()), askVersionsV0)
 }
 
 func TestWildcardListenerAsBootstrapAddressIsRefusedAtTheFirstDial(t *testing.T) {
@@ -60,8 +56,10 @@ func TestWildcardListenerAsBootstrapAddressIsRefusedAtTheFirstDial(t *testing.T)
 		n.hosts.Store("self.test:1", l.Addr())
 		return wildcardListener{l, l.Addr().(*net.TCPAddr).Port}, nil
 	}
-	s, _ := startServer(t, o)
-	if _, err := s.dialBootstrap(t.Context()); !errors.Is(err, errLoop) {
-		t.Error(err)
+	s, log := startServer(t, o)
+	wantHangUp(t, connect(t, s.first.(wildcardListener).Listener.Addr()), askVersionsV0)
+	eventually(t, "a log line", func() bool { return log.count("a bootstrap address is this proxy") == 1 })
+	if dials := n.dials.Load(); dials != 2 {
+		t.Errorf("%d dials, want the client's and a probe", dials)
 	}
 }

@@ -6,13 +6,13 @@ import (
 	"crypto/rand"
 	"math"
 	"reflect"
-	"slices"
 	"sync/atomic"
 	"time"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/layout"
 	"github.com/kafkawire/kafkawire/fastcodec/proxy/internal/budget"
+	"github.com/kafkawire/kafkawire/fastcodec/proxy/internal/cluster"
 	"github.com/kafkawire/kafkawire/fastcodec/rewrite"
 )
 
@@ -44,17 +44,11 @@ type Options struct {
 	// connection waits for it.
 	Observe func(Exchange)
 
-	// respond, if not nil, edits responses in place of the rewriter. It gets all
-	// responses of the APIs in responds, even if no edit touches them.
-	respond  respondFunc
-	responds []fastcodec.APIKey
 	// alone says that there is no broker.
 	alone bool
-	// cluster, if not nil, has the id that Edits.Clusters puts in the place of the cluster's.
-	cluster *clusterID
+	// cluster, if not nil, is that of a Server. It edits responses in place of the rewriter.
+	cluster *cluster.Cluster
 }
-
-type respondFunc func(edits *clientEdits, dst, frame []byte, ctx *rewrite.Context) ([]byte, bool, error)
 
 // Limits bound what clients and brokers can cost. A zero field means its default.
 // Frames that aren't held in memory as a whole have no limit.
@@ -120,7 +114,7 @@ type Proxy struct {
 	limits   Limits
 	sasl     bool
 	alone    bool // there is no broker: the Handler answers all requests
-	cluster  *clusterID
+	cluster  *cluster.Cluster
 	memory   budget.Memory
 
 	editsFor    func(*Session) (rewrite.Edits, error)
@@ -145,9 +139,7 @@ type Proxy struct {
 	// fetch is the highest version of Fetch that clients may use.
 	fetch int16
 
-	respond  respondFunc
-	responds []fastcodec.APIKey
-	observe  func(Exchange)
+	observe func(Exchange)
 }
 
 // rule says how much of the requests of one API and version, and of their responses,
@@ -212,11 +204,10 @@ func New(o Options) (*Proxy, error) {
 		return nil, err
 	}
 	p.skipsProduced = onlyAddresses(p.edits) && !p.handler.handlesResponse(fastcodec.Produce)
-	p.respond, p.responds = o.respond, o.responds
 	for key := range fastcodec.APIKeys() {
 		for version := range int16(tableVersions) {
 			p.rules[key][version] = p.rule(key, version)
-			if p.rules[key][version] != refused && slices.Contains(o.responds, key) {
+			if p.rules[key][version] != refused && p.cluster.WritesAnew(key) {
 				p.rules[key][version] |= wholeResponse
 			}
 		}

@@ -3,21 +3,21 @@
 package proxy
 
 import (
+	"cmp"
 	"container/list"
 	"context"
-	"crypto/rand"
 	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
 	"log/slog"
 	"net"
+	"strings"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
-	"github.com/kafkawire/kafkawire/fastcodec/rewrite"
+	"github.com/kafkawire/kafkawire/fastcodec/proxy/internal/cluster"
 )
 
 // ServerOptions say what a Server does. Listen is needed, and Bootstrap if there are brokers.
@@ -70,24 +70,13 @@ type ServerOptions struct {
 	// ListenFunc and DialFunc default to those of package net. The method DialContext of a
 	// tls.Dialer connects to the brokers with TLS. If it has a client certificate and the
 	// brokers don't ask for SASL, all clients are the owner of that certificate for them.
+	// Both may be called while an earlier call hasn't returned.
 	ListenFunc func(ctx context.Context, network, address string) (net.Listener, error)
 	DialFunc   func(ctx context.Context, network, address string) (net.Conn, error)
 }
 
 // PortRange is a range of ports, both ends included.
 type PortRange struct{ Low, High int }
-
-// anyPorts is the number of listeners if there is no range.
-const anyPorts = 1000
-
-func (r PortRange) len() int {
-	if r == (PortRange{}) {
-		return anyPorts
-	}
-	return r.High - r.Low + 1
-}
-
-func (r PortRange) valid() bool { return r.Low >= 0 && r.Low <= r.High && r.High <= 65535 }
 
 // Server is a proxy in front of one cluster. Clients first connect to
 // ServerOptions.Listen. For each broker that a response names, the Server opens another
@@ -101,20 +90,11 @@ func (r PortRange) valid() bool { return r.Low >= 0 && r.Low <= r.High && r.High
 // need another API. A request that isn't answered ends its connection. Of the options, only
 // Handler, Limits, SASL, Edits.Versions, Listen, MaxConnections, Logger and ListenFunc matter.
 type Server struct {
-	options   ServerOptions
-	log       limitedLog
-	proxy     *Proxy
-	others    *rewrite.Rewriter // makes all edits but those of addresses
-	listeners listeners
-	cluster   clusterID
-	first     net.Listener
-	routes    routes
-	discovery discovery
-	probeID   string // begins the client id of this Server's probes
-
-	finding sync.Mutex        // guards found
-	finder  *rewrite.Rewriter // notes the addresses in a response
-	found   []target
+	options ServerOptions
+	log     limitedLog
+	proxy   *Proxy
+	cluster *cluster.Cluster
+	first   net.Listener
 
 	ctx    context.Context // ends with the Server
 	cancel context.CancelFunc
@@ -122,10 +102,7 @@ type Server struct {
 
 	mu     sync.Mutex
 	conns  map[*conn]struct{}
-	silent list.List // of *conn, by age; some have sent a request since
-	// guests are clients of brokers that aren't known yet, by node id. They are connected to
-	// one of Bootstrap.
-	guests map[*conn]int32
+	silent list.List   // of *conn, by age; some have sent a request since
 	ending func(*conn) // called for new connections; nil while the Server runs
 }
 
@@ -134,54 +111,35 @@ func NewServer(o ServerOptions) (*Server, error) {
 	if o.Listen == "" {
 		return nil, errors.New("proxy: a Server needs an address to listen at")
 	}
-	if err := o.check(); err != nil {
-		return nil, fmt.Errorf("proxy: %w", err)
-	}
-	if o.DialTimeout == 0 {
-		o.DialTimeout = 10 * time.Second
-	}
-	if o.Logger == nil {
-		o.Logger = slog.Default()
-	}
+	o.Listen, o.DialTimeout, o.Logger = strings.TrimSpace(o.Listen), cmp.Or(o.DialTimeout, 10*time.Second), cmp.Or(o.Logger, slog.Default())
+	ownNames := o.DialFunc != nil
 	if o.ListenFunc == nil {
 		o.ListenFunc = new(net.ListenConfig).Listen
 	}
 	if o.DialFunc == nil {
 		o.DialFunc = new(net.Dialer).DialContext
 	}
-	s := &Server{options: o, log: limitedLog{log: o.Logger}, conns: make(map[*conn]struct{}), guests: make(map[*conn]int32)}
+	s := &Server{options: o, log: limitedLog{log: o.Logger}, conns: make(map[*conn]struct{})}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	var err error
+	s.cluster, err = cluster.New(s.ctx, cluster.Options{
+		Listen: o.Listen, Advertise: o.Advertise, Map: o.Map, Ports: cluster.PortRange(o.Ports), Controllers: cluster.PortRange(o.Controllers),
+		Bootstrap: o.Bootstrap, Brokers: o.Brokers, ControllerAddresses: o.ControllerAddresses, OwnNames: ownNames,
+		BrokerOffset: o.BrokerOffset, ClusterID: o.ClusterID, SASL: o.SASL, SNI: o.SNI, TLS: o.TLS != nil,
+		DialTimeout: o.DialTimeout, Logger: o.Logger, DialFunc: s.dial, ListenFunc: s.listen,
+		Serve: func(l net.Listener) { s.work.Go(func() { s.accept(l) }) },
+	})
+	if err != nil {
+		return nil, fmt.Errorf("proxy: %w", err)
+	}
 	if len(o.Bootstrap) == 0 {
 		s.proxy, err = newStandalone(o.Options)
 		return s, err
 	}
-	s.routes.all, s.probeID = make(map[string]*route), "kafkawire-probe-"+rand.Text()+"-"
-	s.discovery.init()
-	s.listeners = listeners{open: s.open, serve: s.serveListener, moved: s.moved, brokers: max(anyPorts, o.Ports.len()) + len(o.Map), controllers: o.Controllers.len()}
-	if by := int64(o.BrokerOffset); by != 0 {
-		o.Edits.Brokers = rewrite.IDs{
-			Response: func(id int64) int64 { return id + by },
-			Request:  func(id int64) int64 { return id - by },
-		}
+	o.cluster = s.cluster
+	if o.Edits, err = s.cluster.Edits(o.Edits); err != nil {
+		return nil, err
 	}
-	if o.ClusterID != "" {
-		s.cluster.shown, o.cluster = []byte(o.ClusterID), &s.cluster
-		o.Edits.Clusters = rewrite.Names{Response: s.cluster.response, Request: s.cluster.request}
-	}
-	o.respond, o.responds = s.respond, anew
-	for _, r := range []struct {
-		rewriter **rewrite.Rewriter
-		edits    rewrite.Edits
-	}{
-		{&s.finder, rewrite.Edits{Endpoints: rewrite.Endpoints{Response: s.find}}},
-		{&s.others, o.Edits},
-	} {
-		if *r.rewriter, err = rewrite.Compile(r.edits); err != nil {
-			return nil, err
-		}
-	}
-	o.Edits.Endpoints.Response = s.endpoint
 	s.proxy, err = New(o.Options)
 	return s, err
 }
@@ -203,43 +161,27 @@ func (s *Server) Start() error {
 			}
 		}
 		s.options.Logger.Info("listening", "address", l.Addr().String(), "apis", apis)
-		s.work.Go(func() { s.accept(l, nil) })
-		return nil
-	}
-	if err := s.openKnown(); err != nil {
+	} else if err := s.cluster.Open(l.Addr(), &s.work); err != nil {
 		s.Close()
 		return err
 	}
-	attrs := []any{"address", l.Addr().String(), "bootstrap", s.options.Bootstrap}
-	if p := s.options.Ports; p != (PortRange{}) && !s.options.SNI {
-		attrs = append(attrs, "ports", fmt.Sprintf("%d-%d", p.Low, p.High))
-	}
-	s.options.Logger.Info("listening", attrs...)
-	if host, _, _ := s.options.advertised(1, 1); s.options.SNI && !javaSendsSNI(host) {
-		s.options.Logger.Warn("Java clients send no server name (SNI) for this host, and will reach the wrong brokers", "host", host,
-			"want", "a DNS name of letters, digits and inner hyphens")
-	}
-	s.work.Go(func() { s.accept(l, nil) })
-	if !s.options.SASL {
-		s.work.Go(s.discover)
-	}
-	s.work.Go(func() {
-		for s.sleep(tidyEvery) {
-			s.listeners.tidy()
-			s.routes.tidy()
-		}
-	})
+	s.work.Go(func() { s.accept(l) })
 	return nil
 }
 
-// sleep waits, and returns false if the Server ends before.
-func (s *Server) sleep(d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-s.ctx.Done():
-		return false
+// listen opens a listener for clients.
+func (s *Server) listen(address string) (net.Listener, error) {
+	ctx, cancel := context.WithTimeout(s.ctx, max(s.options.DialTimeout, time.Minute))
+	defer cancel()
+	l, err := contained(ctx, "listen at "+address, func() (net.Listener, error) { return s.options.ListenFunc(s.ctx, "tcp", address) })
+	if err == nil && s.options.TLS != nil {
+		l = tls.NewListener(l, s.options.TLS)
 	}
+	return l, err
+}
+
+func (s *Server) dial(ctx context.Context, address string) (net.Conn, error) {
+	return contained(ctx, "dial "+address, func() (net.Conn, error) { return s.options.DialFunc(ctx, "tcp", address) })
 }
 
 // Addr returns the address that clients connect to first. Call it after Start.
@@ -297,20 +239,20 @@ func (s *Server) stop(end func(*conn)) <-chan struct{} {
 	}
 	done := make(chan struct{})
 	go func() {
-		s.listeners.close()
+		s.cluster.Close()
 		s.work.Wait()
 		close(done)
 	}()
 	return done
 }
 
-// accept serves the clients of a listener until it is closed. node is nil for the first one.
-func (s *Server) accept(l net.Listener, node *listener) {
+// accept serves the clients of a listener until it is closed.
+func (s *Server) accept(l net.Listener) {
 	defer l.Close()
 	for {
 		client, err := l.Accept()
 		if err == nil {
-			s.work.Go(func() { s.serve(client, node) })
+			s.work.Go(func() { s.serve(client, l) })
 			continue
 		}
 		if errors.Is(err, net.ErrClosed) {
@@ -321,14 +263,17 @@ func (s *Server) accept(l net.Listener, node *listener) {
 		s.mu.Lock()
 		dropped := s.dropSilent()
 		s.mu.Unlock()
-		if !dropped && !s.sleep(100*time.Millisecond) {
+		select {
+		case <-dropped:
+		case <-time.After(100 * time.Millisecond):
+		case <-s.ctx.Done():
 			return
 		}
 	}
 }
 
 // serve serves one client.
-func (s *Server) serve(client net.Conn, node *listener) {
+func (s *Server) serve(client net.Conn, l net.Listener) {
 	c := s.proxy.newConn(context.Background(), client)
 	c.abandon = func() {
 		s.forget(c)
@@ -340,7 +285,7 @@ func (s *Server) serve(client net.Conn, node *listener) {
 		return
 	}
 	err := withoutPanic(func() error { // of a function in ServerOptions.TLS
-		return c.serve(s.ctx, func(ctx context.Context) (net.Conn, error) { return s.connect(ctx, c, node) })
+		return c.serve(s.ctx, func(ctx context.Context) (net.Conn, error) { return s.connect(ctx, c, l) })
 	})
 	c.end(err)
 	s.forget(c)
@@ -352,7 +297,7 @@ func (s *Server) serve(client net.Conn, node *listener) {
 	default:
 		s.log.error(slog.LevelWarn, client, "connection failed", err)
 		if _, inFrame := errors.AsType[*FrameError](err); !inFrame && c.broker != nil && c.session.node >= 0 {
-			s.discovery.request() // something else may have the broker's address now
+			s.cluster.Rediscover() // something else may have the broker's address now
 		}
 	}
 	if err := withoutPanic(func() error { c.session.noteFailure(err); return nil }); err != nil {
@@ -360,11 +305,29 @@ func (s *Server) serve(client net.Conn, node *listener) {
 	}
 }
 
+// connect connects a client of a listener to the broker that it means.
+func (s *Server) connect(ctx context.Context, c *conn, l net.Listener) (net.Conn, error) {
+	if c.session.node = -1; s.proxy.alone {
+		return noBroker(ctx)
+	}
+	client := &cluster.Client{Context: c.session.ctx, Listener: l, Dismiss: c.drain}
+	if secure, ok := c.client.(*tls.Conn); ok {
+		client.ServerName = secure.ConnectionState().ServerName
+	}
+	conn, b, err := s.cluster.Connect(ctx, client, c.in.Bytes())
+	if b.Down != nil {
+		s.log.error(slog.LevelWarn, c.client, "broker not reachable", b.Down)
+	}
+	c.session.node, c.session.anyNode, c.session.standIn = b.Node, b.Guest, b.Down != nil
+	return conn, err
+}
+
+var errStandIn = errors.New("broker not reachable, and no other can answer for it")
+
 // forget removes a connection that has ended.
 func (s *Server) forget(c *conn) {
 	s.mu.Lock()
 	delete(s.conns, c)
-	delete(s.guests, c)
 	s.silent.Remove(c.silent)
 	s.mu.Unlock()
 }
@@ -372,7 +335,7 @@ func (s *Server) forget(c *conn) {
 // admit adds a connection if there is room for it.
 func (s *Server) admit(c *conn) bool {
 	s.mu.Lock()
-	if s.options.MaxConnections > 0 && len(s.conns) >= s.options.MaxConnections && !s.dropSilent() {
+	if s.options.MaxConnections > 0 && len(s.conns) >= s.options.MaxConnections && s.dropSilent() == nil {
 		s.mu.Unlock()
 		return false
 	}
@@ -386,47 +349,19 @@ func (s *Server) admit(c *conn) bool {
 	return true
 }
 
-// dropSilent ends the oldest connection that hasn't sent a request. It returns false if
-// there is none. The caller holds mu.
-func (s *Server) dropSilent() bool {
+// dropSilent ends the oldest connection that hasn't sent a request. It returns a channel that is
+// closed after the connection, or nil if there is none. The caller holds mu.
+func (s *Server) dropSilent() <-chan struct{} {
 	for s.silent.Len() > 0 {
 		c := s.silent.Remove(s.silent.Front()).(*conn)
 		if !c.begun.Load() && !c.hasEnded() {
 			delete(s.conns, c)
-			c.end(errSilent)
-			return true
+			closed := make(chan struct{})
+			go func() { c.end(errSilent); close(closed) }() // Close may block
+			return closed
 		}
 	}
-	return false
+	return nil
 }
 
 var errSilent = errors.New("no request, and others wait for the connection")
-
-// clusterID replaces the cluster id in responses, and restores it in requests: from
-// ApiVersions v5 on, brokers refuse a client that expects another cluster.
-type clusterID struct {
-	shown []byte
-	real  atomic.Pointer[[]byte] // nil until a response had it
-}
-
-func (c *clusterID) response(old, scratch []byte) ([]byte, rewrite.Action) {
-	if len(old) == 0 {
-		return nil, rewrite.Keep
-	}
-	if known := c.real.Load(); known == nil || string(*known) != string(old) {
-		id := append([]byte(nil), old...)
-		c.real.Store(&id)
-	}
-	return c.shown, rewrite.Replace
-}
-
-func (c *clusterID) request(old, scratch []byte) ([]byte, rewrite.Action) {
-	known := c.real.Load()
-	switch {
-	case string(old) != string(c.shown):
-		return nil, rewrite.Keep // the broker refuses it
-	case known == nil:
-		return nil, rewrite.Refuse // the client will try again
-	}
-	return *known, rewrite.Replace
-}

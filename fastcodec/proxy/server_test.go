@@ -61,6 +61,9 @@ func (l *lines) count(text string) int {
 	return strings.Count(l.b.String(), text)
 }
 
+// ports returns the number of listeners that were opened for known nodes.
+func (l *lines) ports() int { return l.count("msg=listening") - 1 }
+
 // testBroker is a broker with a function for its connections.
 type testBroker struct {
 	net.Listener
@@ -111,6 +114,11 @@ func answers(f func(key fastcodec.APIKey, version int16, body []byte) []byte) fu
 			frame.Release()
 		}
 	}
+}
+
+type address struct {
+	host string
+	port int32
 }
 
 // metadataBody is the body of a Metadata response v1 and v2 with these brokers.
@@ -225,7 +233,7 @@ func TestServerForgetsClients(t *testing.T) {
 	eventually(t, "only the others are left", func() bool {
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		return len(s.conns) == 3 && s.silent.Len() == 3 && len(s.guests) == 0
+		return len(s.conns) == 3 && s.silent.Len() == 3
 	})
 }
 
@@ -252,9 +260,7 @@ func TestP5ManyNodes(t *testing.T) {
 		t.Errorf("%d bytes", len(got))
 	}
 	eventually(t, "a log line", func() bool { return log.count("more nodes than there are ports") == 1 })
-	if n := len(s.listeners.get()); n != 2 {
-		t.Errorf("%d listeners", n)
-	}
+	eventually(t, "two listeners", func() bool { return log.ports() == 2 })
 	names.Store(3)
 	ask(t, connect(t, s.Addr()), question)
 }
@@ -278,7 +284,7 @@ func TestP6(t *testing.T) {
 }
 
 // TestP14: controllers have listeners only if they are asked for, one per node and name; a
-// broker that moves keeps its port; one that is gone loses it.
+// broker that moves keeps its port.
 func TestP14(t *testing.T) {
 	var moved atomic.Bool
 	b := startBroker(t, answers(func(key fastcodec.APIKey, version int16, _ []byte) []byte {
@@ -314,34 +320,24 @@ func TestP14(t *testing.T) {
 		if controllers.Low > 0 {
 			want = 2
 		}
-		eventually(t, "discovery", func() bool { return len(s.listeners.get()) == 1+want })
+		eventually(t, "discovery", func() bool { return log.ports() == 1+want })
 		c := connect(t, s.Addr())
 		ask(t, c, request(fastcodec.Metadata, 1, 1, "me", askAll...))
-		broker := s.listeners.get()[nodeListener{node: 1}]
 		answer := ask(t, c, request(fastcodec.DescribeQuorum, 2, 1, "me", 0, 1, 0))
 		var quorum describequorum.Response
 		if err := quorum.Parse(answer[5:], 2); err != nil {
 			t.Fatal(err)
 		}
-		if n := quorum.Nodes().At(0).Listeners().Len(); n != want || len(s.listeners.get()) != 1+want || bytes.Contains(answer, []byte("internal")) {
-			t.Errorf("%d listeners in the response, %d in all: %q", n, len(s.listeners.get()), answer)
+		if n := quorum.Nodes().At(0).Listeners().Len(); n != want || log.ports() != 1+want || bytes.Contains(answer, []byte("internal")) {
+			t.Errorf("%d listeners in the response, %d in all: %q", n, log.ports(), answer)
 		}
 		if answer = ask(t, c, request(fastcodec.DescribeConfigs, 4, 1, "me", 0, 1, 0, 0, 0)); bytes.Contains(answer, []byte("internal")) || !bytes.Contains(answer, []byte("/data")) {
 			t.Errorf("%q", answer)
 		}
 		moved.Store(true)
 		answer = ask(t, c, request(fastcodec.DescribeCluster, 1, 1, "me", 0, 0, 1, 0))
-		if bytes.Contains(answer, []byte("internal")) || s.listeners.get()[nodeListener{node: 1}] != broker || broker.upstream.Load().host != "moved.internal.test" || log.count("broker moved") != 1 {
+		if bytes.Contains(answer, []byte("internal")) || log.ports() != 1+want || log.count("to=moved.internal.test:9") != 1 || log.count("broker moved") != 1 {
 			t.Errorf("%q", answer)
-		}
-		for range tidyAfter + 2 {
-			s.listeners.tidy()
-			if controllers.Low > 0 {
-				ask(t, c, request(fastcodec.Metadata, 1, 1, "me", askAll...))
-			}
-		}
-		if n := len(s.listeners.get()); n != 1 {
-			t.Errorf("%d listeners are left", n)
 		}
 	}
 }

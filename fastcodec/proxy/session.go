@@ -16,6 +16,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/sasl"
 	"github.com/kafkawire/kafkawire/fastcodec/proxy/internal/budget"
+	"github.com/kafkawire/kafkawire/fastcodec/proxy/internal/cluster"
 )
 
 // Session is a client connection as a Handler sees it.
@@ -296,7 +297,7 @@ func (s *Session) known(b *batch, payload []byte, size int) (status, int, error)
 	if rule == refused {
 		return fail, 0, s.requestError(&e, size, fastcodec.UnsupportedVersion(key, true, version))
 	}
-	if s.standIn && !findsBrokers(key) {
+	if s.standIn && !cluster.FindsBrokers(key) {
 		return fail, 0, s.requestError(&e, size, errStandIn)
 	}
 	if err := s.auth.admit(key); err != nil && !s.requests.resumes() {

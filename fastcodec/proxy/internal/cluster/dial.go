@@ -1,6 +1,6 @@
 // How a Server connects to brokers, any of which may be down.
 
-package proxy
+package cluster
 
 import (
 	"cmp"
@@ -63,46 +63,41 @@ func (x *routes) tidy() {
 }
 
 // dial connects to a broker, unless its address leads back to the Server.
-func (s *Server) dial(ctx context.Context, address string) (net.Conn, error) {
-	r, advertised := s.routes.get(address), s.advertises(address)
-	if err := s.checkLoop(r, advertised); err != nil {
+func (x *Cluster) dial(ctx context.Context, address string) (net.Conn, error) {
+	r, advertised := x.routes.get(address), x.advertises(address)
+	if err := x.checkLoop(r, advertised); err != nil {
 		return nil, err
 	}
-	conn, err := s.dialRoute(ctx, r)
+	conn, err := x.dialRoute(ctx, r)
 	// A failed handshake may have met the Server. An address that nobody answers at has not.
 	op, _ := errors.AsType[*net.OpError](err)
 	down := op != nil && op.Op == "dial" || errors.Is(err, context.DeadlineExceeded)
 	if err != nil && !down && advertised && ctx.Err() == nil {
-		s.logLoop(r, err)
+		x.logLoop(r, err)
 	}
-	if err == nil && s.accepts(conn, r) {
+	if err == nil && x.accepts(conn, r) {
 		conn.Close()
-		return nil, s.foundLoop(r)
+		return nil, x.foundLoop(r)
 	}
 	return conn, err
 }
 
 // dialRoute calls DialFunc.
-func (s *Server) dialRoute(ctx context.Context, r *route) (net.Conn, error) {
-	ctx, cancel := context.WithTimeout(ctx, s.options.DialTimeout)
+func (x *Cluster) dialRoute(ctx context.Context, r *route) (net.Conn, error) {
+	ctx, cancel := context.WithTimeout(ctx, x.options.DialTimeout)
 	defer cancel()
 	select {
 	case r.dialing <- struct{}{}:
 		defer func() { <-r.dialing }()
-	case <-time.After(s.options.DialTimeout / 2): // before the oldest dial makes room
+	case <-time.After(x.options.DialTimeout / 2): // before the oldest dial makes room
 		return nil, fmt.Errorf("dial %s: %d earlier connections got no answer yet", r.address, maxDials)
 	}
-	return contained(ctx, "dial "+r.address, func() (net.Conn, error) { return s.options.DialFunc(ctx, "tcp", r.address) })
-}
-
-// dialBootstrap connects to one of the brokers in ServerOptions.Bootstrap.
-func (s *Server) dialBootstrap(ctx context.Context) (net.Conn, error) {
-	return anyBootstrap(ctx, s, s.dial)
+	return x.options.DialFunc(ctx, r.address)
 }
 
 // anyBootstrap returns the result of open for the first bootstrap address that answers.
-func anyBootstrap[T io.Closer](ctx context.Context, s *Server, open func(context.Context, string) (T, error)) (T, error) {
-	order := s.bootstrapOrder()
+func anyBootstrap[T io.Closer](ctx context.Context, x *Cluster, open func(context.Context, string) (T, error)) (T, error) {
+	order := x.bootstrapOrder()
 	result, winner, errs := firstOf(len(order), nextAddressAfter, func(i int) (T, error) { return open(ctx, order[i].address) })
 	if winner < 0 {
 		// Sorted, so that the same failures are logged once.
@@ -110,16 +105,16 @@ func anyBootstrap[T io.Closer](ctx context.Context, s *Server, open func(context
 		return result, errors.Join(errs...)
 	}
 	for i, r := range order[:winner+1] {
-		s.noteBootstrap(r, errs[i])
+		x.noteBootstrap(r, errs[i])
 	}
 	return result, nil
 }
 
 // bootstrapOrder returns the bootstrap addresses in random order, those that failed last.
-func (s *Server) bootstrapOrder() []*route {
+func (x *Cluster) bootstrapOrder() []*route {
 	var good, bad []*route
-	for _, i := range rand.Perm(len(s.options.Bootstrap)) {
-		r := s.routes.get(s.options.Bootstrap[i])
+	for _, i := range rand.Perm(len(x.options.Bootstrap)) {
+		r := x.routes.get(x.options.Bootstrap[i])
 		r.mu.Lock()
 		if time.Since(r.failed) < avoidFor {
 			bad = append(bad, r)
@@ -132,7 +127,7 @@ func (s *Server) bootstrapOrder() []*route {
 }
 
 // noteBootstrap records whether a bootstrap address has answered, and logs a change.
-func (s *Server) noteBootstrap(r *route, err error) {
+func (x *Cluster) noteBootstrap(r *route, err error) {
 	r.mu.Lock()
 	wasUp := r.failed.IsZero()
 	if r.failed = (time.Time{}); err != nil {
@@ -141,9 +136,9 @@ func (s *Server) noteBootstrap(r *route, err error) {
 	r.mu.Unlock()
 	switch {
 	case wasUp && err != nil:
-		s.options.Logger.Warn("bootstrap address doesn't answer", "address", r.address, "error", err)
+		x.options.Logger.Warn("bootstrap address doesn't answer", "address", r.address, "error", err)
 	case !wasUp && err == nil:
-		s.options.Logger.Info("bootstrap address answers again", "address", r.address)
+		x.options.Logger.Info("bootstrap address answers again", "address", r.address)
 	}
 }
 

@@ -4,7 +4,7 @@
 // clients to the proxy and the proxy to the broker. So a Server looks at where a socket ends, and
 // sends a probe that it recognizes if it comes back.
 
-package proxy
+package cluster
 
 import (
 	"context"
@@ -39,7 +39,7 @@ var errLoop = errors.New("leads back to this proxy")
 func loopError(r *route) error { return fmt.Errorf("%s %w", r.address, errLoop) }
 
 // checkLoop returns an error if a route is known to lead back, and starts a probe if one is due.
-func (s *Server) checkLoop(r *route, advertised bool) error {
+func (x *Cluster) checkLoop(r *route, advertised bool) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	l := &r.loop
@@ -49,52 +49,52 @@ func (s *Server) checkLoop(r *route, advertised bool) error {
 	l.dials++
 	if suspect := advertised || l.found.After(l.probed) || l.dials >= probeAfter; suspect && time.Since(l.probed) >= probeEvery {
 		l.probed, l.dials = time.Now(), 0
-		go s.probe(r)
+		go x.probe(r)
 	}
 	return nil
 }
 
 // probe sends an ApiVersions request whose client id names this Server and the route.
-func (s *Server) probe(r *route) {
-	ctx, cancel := context.WithTimeout(s.ctx, s.options.DialTimeout)
+func (x *Cluster) probe(r *route) {
+	ctx, cancel := context.WithTimeout(x.ctx, x.options.DialTimeout)
 	defer cancel()
-	conn, err := s.dialRoute(ctx, r)
+	conn, err := x.dialRoute(ctx, r)
 	if err != nil {
 		return
 	}
-	if c, err := kafka.New(ctx, conn, kafka.Options{ClientID: s.probeID + r.address, MaxResponse: maxOwnResponse}); err == nil {
+	if c, err := kafka.New(ctx, conn, kafka.Options{ClientID: x.probeID + r.address, MaxResponse: maxOwnResponse}); err == nil {
 		c.Close()
 	}
 }
 
 // probeReturns sends a probe, and reports whether it has reached this Server.
-func (s *Server) probeReturns(r *route) bool {
-	s.probe(r)
+func (x *Cluster) probeReturns(r *route) bool {
+	x.probe(r)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return time.Since(r.loop.found) < refuseLoopFor
 }
 
 // refuseProbe returns an error if the first bytes of a client are a probe of this Server.
-func (s *Server) refuseProbe(first []byte) error {
+func (x *Cluster) refuseProbe(first []byte) error {
 	_, _, _, id, _ := fastcodec.PeekRequest(first[fastcodec.SizePrefix:])
-	if address, ok := strings.CutPrefix(string(id), s.probeID); ok {
-		return s.foundLoop(s.routes.get(address))
+	if address, ok := strings.CutPrefix(string(id), x.probeID); ok {
+		return x.foundLoop(x.routes.get(address))
 	}
 	return nil
 }
 
 // foundLoop records that a route leads back, and returns the error for its connections.
-func (s *Server) foundLoop(r *route) error {
+func (x *Cluster) foundLoop(r *route) error {
 	r.mu.Lock()
 	r.loop.found = time.Now()
 	r.mu.Unlock()
-	s.logLoop(r, loopError(r))
+	x.logLoop(r, loopError(r))
 	return loopError(r)
 }
 
 // logLoop logs, once per route, which setting names the Server.
-func (s *Server) logLoop(r *route, cause error) {
+func (x *Cluster) logLoop(r *route, cause error) {
 	r.mu.Lock()
 	logged := r.loop.logged
 	r.loop.logged = true
@@ -103,18 +103,18 @@ func (s *Server) logLoop(r *route, cause error) {
 		return
 	}
 	text := "a bootstrap address is this proxy"
-	for _, l := range s.listeners.get() {
+	for _, l := range x.listeners.get() {
 		if to := l.upstream.Load(); to != nil && to.String() == r.address {
 			text = fmt.Sprintf("broker %d advertises this proxy", l.node)
 		}
 	}
-	s.options.Logger.Error(text, "address", r.address, "error", cause)
+	x.options.Logger.Error(text, "address", r.address, "error", cause)
 }
 
 // advertises reports whether clients are told an address for any node.
-func (s *Server) advertises(address string) bool {
+func (x *Cluster) advertises(address string) bool {
 	a := parseAddress(address)
-	for _, l := range s.listeners.get() {
+	for _, l := range x.listeners.get() {
 		if l.port == a.port && strings.EqualFold(string(l.host), a.host) {
 			return true
 		}
@@ -124,20 +124,20 @@ func (s *Server) advertises(address string) bool {
 
 // accepts reports whether an outgoing connection ends at one of the Server's listeners. For a
 // wildcard address that takes a probe: on some systems a broker can share its port.
-func (s *Server) accepts(conn net.Conn, r *route) bool {
+func (x *Cluster) accepts(conn net.Conn, r *route) bool {
 	from, _ := conn.LocalAddr().(*net.TCPAddr)
 	to, _ := conn.RemoteAddr().(*net.TCPAddr)
 	if from == nil || to == nil || !to.IP.IsLoopback() && !to.IP.Equal(from.IP) {
 		return false
 	}
-	endsAt := func(l net.Listener) bool {
-		at, ok := l.Addr().(*net.TCPAddr)
-		return ok && at.Port == to.Port && (at.IP.IsUnspecified() && s.probeReturns(r) || at.IP.Equal(to.IP))
+	endsAt := func(a net.Addr) bool {
+		at, ok := a.(*net.TCPAddr)
+		return ok && at.Port == to.Port && (at.IP.IsUnspecified() && x.probeReturns(r) || at.IP.Equal(to.IP))
 	}
-	for _, l := range s.listeners.get() {
-		if l.Listener != nil && endsAt(l) {
+	for _, l := range x.listeners.get() {
+		if l.Listener != nil && endsAt(l.Addr()) {
 			return true
 		}
 	}
-	return endsAt(s.first)
+	return endsAt(x.first)
 }

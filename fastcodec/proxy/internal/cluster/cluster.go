@@ -1,0 +1,111 @@
+// Package cluster knows where the brokers behind a proxy's Server are, and which of the Server's
+// ports leads to which. It opens those ports, puts them into responses, and dials the brokers.
+package cluster
+
+import (
+	"context"
+	"crypto/rand"
+	"fmt"
+	"log/slog"
+	"net"
+	"sync"
+	"time"
+
+	"github.com/kafkawire/kafkawire/fastcodec/rewrite"
+)
+
+// Options have the meaning of the fields of proxy.ServerOptions, and no defaults.
+type Options struct {
+	Listen, Advertise, ClusterID      string
+	Bootstrap                         []string
+	Brokers, ControllerAddresses, Map map[int32]string
+	Ports, Controllers                PortRange
+	BrokerOffset                      int32
+	SASL, SNI, TLS                    bool
+	OwnNames                          bool // DialFunc may take hosts that package net doesn't
+	DialTimeout                       time.Duration
+	Logger                            *slog.Logger
+
+	// These must not panic, and must return when their context or that of the Cluster ends.
+	DialFunc   func(ctx context.Context, address string) (net.Conn, error)
+	ListenFunc func(address string) (net.Listener, error)
+	// Serve begins to accept the clients of a node, and returns at once.
+	Serve func(net.Listener)
+}
+
+// A Cluster holds what is known of the nodes. After Open, any number of goroutines may use it.
+type Cluster struct {
+	ctx       context.Context
+	options   Options
+	others    *rewrite.Rewriter // makes all edits but those of addresses
+	listeners listeners
+	id        clusterID
+	first     net.Addr
+	routes    routes
+	discovery discovery
+	probeID   string   // begins the client id of this Server's probes
+	guests    sync.Map // the nodeListener that each *Client means and isn't connected to
+}
+
+// New checks the options and returns a Cluster that ends with ctx. Nothing is opened yet.
+func New(ctx context.Context, o Options) (*Cluster, error) {
+	x := &Cluster{ctx: ctx, options: o, id: clusterID{shown: []byte(o.ClusterID)}, probeID: "kafkawire-probe-" + rand.Text() + "-"}
+	x.routes.all, x.discovery.wanted = make(map[string]*route), make(chan struct{}, 1)
+	x.listeners.all.Store(&map[nodeListener]*listener{})
+	x.discovery.begin()
+	return x, x.options.check()
+}
+
+// Edits adds the edits of addresses and ids to others. Call it once, before Respond.
+func (x *Cluster) Edits(edits rewrite.Edits) (_ rewrite.Edits, err error) {
+	if by := int64(x.options.BrokerOffset); by != 0 {
+		edits.Brokers = rewrite.IDs{
+			Response: func(id int64) int64 { return id + by },
+			Request:  func(id int64) int64 { return id - by },
+		}
+	}
+	if x.options.ClusterID != "" {
+		edits.Clusters = rewrite.Names{Response: x.id.response, Request: x.id.request}
+	}
+	x.others, err = rewrite.Compile(edits)
+	edits.Endpoints.Response = x.endpoint
+	return edits, err
+}
+
+// Open opens the ports that the options name, and keeps the tables current in goroutines of work.
+// first is the address that clients connect to first.
+func (x *Cluster) Open(first net.Addr, work *sync.WaitGroup) error {
+	x.first = first
+	if err := x.openKnown(); err != nil {
+		return err
+	}
+	attrs := []any{"address", first.String(), "bootstrap", x.options.Bootstrap}
+	if p := x.options.Ports; p != (PortRange{}) && !x.options.SNI {
+		attrs = append(attrs, "ports", fmt.Sprintf("%d-%d", p.Low, p.High))
+	}
+	x.options.Logger.Info("listening", attrs...)
+	if host, _, _ := x.options.advertised(1, 1); x.options.SNI && !javaSendsSNI(host) {
+		x.options.Logger.Warn("Java clients send no server name (SNI) for this host, and will reach the wrong brokers", "host", host,
+			"want", "a DNS name of letters, digits and inner hyphens")
+	}
+	if !x.options.SASL {
+		work.Go(x.discover)
+	}
+	work.Go(func() {
+		for x.sleep(tidyEvery) {
+			x.listeners.tidy()
+			x.routes.tidy()
+		}
+	})
+	return nil
+}
+
+// sleep waits, and returns false if the Server ends before.
+func (x *Cluster) sleep(d time.Duration) bool {
+	select {
+	case <-time.After(d):
+		return true
+	case <-x.ctx.Done():
+		return false
+	}
+}

@@ -1,0 +1,136 @@
+// Which broker a client gets.
+
+package cluster
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"net"
+	"strconv"
+
+	"github.com/kafkawire/kafkawire/fastcodec"
+)
+
+// A Client is a connection that needs a broker.
+type Client struct {
+	Context    context.Context // ends with the connection
+	Listener   net.Listener    // that has accepted it
+	ServerName string          // in its TLS handshake
+	// Dismiss is called for a guest once its broker is known or has moved. The connection should
+	// end then, so that the client connects again, to the broker that it means.
+	Dismiss func()
+}
+
+// A Broker is the node that a client has reached.
+type Broker struct {
+	Node  int32 // -1 for one of Bootstrap
+	Guest bool  // the client means another node
+	Down  error // why that node can't be reached, if this one stands in for it
+}
+
+// Connect connects a client to the broker that it means. first is the beginning of its first frame.
+func (x *Cluster) Connect(ctx context.Context, c *Client, first []byte) (net.Conn, Broker, error) {
+	b := Broker{Node: -1}
+	if err := x.refuseProbe(first); err != nil {
+		return nil, b, err
+	}
+	var at nodeListener
+	if l, ok := c.Listener.(*listener); ok {
+		at, b.Guest = l.nodeListener, true
+	} else if x.options.SNI {
+		at.node, b.Guest = x.options.nodeOf(c.ServerName)
+	}
+	last := x.upstream(at)
+	if b.Guest && last != nil {
+		conn, standIn, err := x.dialNode(ctx, at, last)
+		if b.Down = err; !standIn {
+			return conn, Broker{Node: at.node}, err
+		}
+	}
+	conn, err := anyBootstrap(ctx, x, x.dial)
+	if err != nil && b.Down != nil {
+		return nil, Broker{Node: at.node}, b.Down
+	}
+	if b.Guest {
+		x.guests.Store(c, at)
+		context.AfterFunc(c.Context, func() { x.guests.Delete(c) })
+		if x.upstream(at) != last { // during the dial
+			c.Dismiss()
+		}
+	}
+	return conn, b, err
+}
+
+// upstream returns the address of a node, or nil if it isn't known.
+func (x *Cluster) upstream(at nodeListener) *address {
+	if l := x.listeners.get()[at]; l != nil {
+		return l.upstream.Load()
+	}
+	return nil
+}
+
+// moved is called when a broker's address is known or has changed.
+func (x *Cluster) moved(l *listener, from *address) {
+	if from != nil {
+		x.options.Logger.Info("broker moved", "broker", l.node, "from", from.String(), "to", l.upstream.Load().String())
+	} else {
+		x.options.Logger.Info("broker known", "broker", l.node, "clients", net.JoinHostPort(string(l.host), strconv.Itoa(int(l.port))), "at", l.upstream.Load().String())
+	}
+	for c, at := range x.guests.Range {
+		if at == l.nodeListener {
+			c.(*Client).Dismiss()
+		}
+	}
+}
+
+var (
+	errNotMoved  = errors.New("the node has not moved")
+	errCannotAsk = errors.New("the proxy has no login to ask for the brokers")
+)
+
+// dialNode connects a client to a node that was last seen at an address. Many clients never
+// return to their bootstrap address (KIP-1102), so the Server has to notice a move itself.
+func (x *Cluster) dialNode(ctx context.Context, at nodeListener, last *address) (conn net.Conn, standIn bool, err error) {
+	conn, winner, errs := firstOf(2, rediscoverAfter, func(i int) (net.Conn, error) {
+		if i == 0 {
+			return x.dial(ctx, last.String())
+		}
+		return x.dialMoved(ctx, at, last)
+	})
+	if winner >= 0 {
+		return conn, false, nil
+	}
+	// If only the client can ask, another broker stands in for that. Its response tells the
+	// Server the new address.
+	return nil, at.controller == "" && errs[1] != errNotMoved && !errors.Is(errs[0], errLoop), errs[0]
+}
+
+// dialMoved asks where a node is, and connects to it if that isn't the last address.
+func (x *Cluster) dialMoved(ctx context.Context, at nodeListener, last *address) (net.Conn, error) {
+	err := errCannotAsk
+	if !x.options.SASL {
+		round := x.discovery.request()
+		select {
+		case <-round.done:
+			err = cmp.Or(round.err, errNotMoved)
+		case <-x.ctx.Done():
+			return nil, x.ctx.Err()
+		}
+	}
+	if now := x.upstream(at); now != nil && *now != *last {
+		return x.dial(ctx, now.String())
+	}
+	return nil, err
+}
+
+// FindsBrokers reports whether clients use an API to log in and find the brokers. A stand-in
+// gets no others: its groups or log directories would pass for those of the missing broker.
+func FindsBrokers(key fastcodec.APIKey) bool {
+	switch key {
+	case fastcodec.APIVersions, fastcodec.SaslHandshake, fastcodec.SaslAuthenticate, fastcodec.GetTelemetrySubscriptions,
+		fastcodec.Metadata, fastcodec.DescribeCluster, fastcodec.FindCoordinator, fastcodec.DescribeTopicPartitions:
+		return true
+	}
+	return false
+}

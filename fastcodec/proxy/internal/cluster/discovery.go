@@ -1,0 +1,161 @@
+// How a Server learns where brokers and controllers are, without waiting for a client to ask.
+
+package cluster
+
+import (
+	"context"
+	"fmt"
+	"sync/atomic"
+	"time"
+
+	"github.com/kafkawire/kafkawire/fastcodec/api/describequorum"
+	"github.com/kafkawire/kafkawire/fastcodec/api/metadata"
+	kafka "github.com/kafkawire/kafkawire/fastcodec/client"
+)
+
+// rediscoverAfter is the minimum time between rounds that clients cause. It is also how long
+// a dial takes before the Server asks whether the node has moved.
+const rediscoverAfter = time.Second
+
+// maxOwnResponse bounds the responses to requests of the Server itself, in bytes.
+const maxOwnResponse = 16 << 20
+
+// discovery lets connections ask for a round, and share its result.
+type discovery struct {
+	wanted chan struct{}
+	next   atomic.Pointer[discoveryRound] // hasn't begun
+}
+
+type discoveryRound struct {
+	done chan struct{}
+	err  error // set before done is closed
+}
+
+// begin returns the next round, and makes a new one the next.
+func (d *discovery) begin() *discoveryRound {
+	select {
+	case <-d.wanted:
+	default:
+	}
+	return d.next.Swap(&discoveryRound{done: make(chan struct{})})
+}
+
+// request asks for another round, and returns it.
+func (d *discovery) request() *discoveryRound {
+	round := d.next.Load()
+	select {
+	case d.wanted <- struct{}{}:
+	default:
+	}
+	return round
+}
+
+// Rediscover asks the brokers for their addresses again, soon.
+func (x *Cluster) Rediscover() { x.discovery.request() }
+
+// discover opens the listeners of all nodes, to which clients of an earlier Server may come
+// back, and keeps their addresses current until the Server ends. It calls no edits.
+func (x *Cluster) discover() {
+	logged := map[string]string{}
+	warn := func(text string, err error) {
+		if err != nil && err.Error() != logged[text] && x.ctx.Err() == nil {
+			x.options.Logger.Warn(text, "error", err)
+		}
+		logged[text] = fmt.Sprint(err)
+	}
+	var requested time.Time
+	failure := "brokers not known yet"
+	for pause := 50 * time.Millisecond; ; {
+		round := x.discovery.begin()
+		var controllers error
+		round.err, controllers = x.askNodes()
+		close(round.done)
+		warn(failure, round.err)
+		warn("controllers not known", controllers)
+		switch {
+		case round.err != nil:
+			pause = min(2*pause, 5*time.Second)
+		case controllers != nil: // the cluster may never allow the question
+			pause = min(2*pause, tidyEvery)
+		default:
+			pause, failure = tidyEvery, "addresses of brokers not refreshed"
+		}
+		select {
+		case <-time.After(pause):
+		case <-x.discovery.wanted:
+			x.sleep(rediscoverAfter - time.Since(requested))
+			requested = time.Now()
+		case <-x.ctx.Done():
+		}
+		if x.ctx.Err() != nil {
+			return
+		}
+	}
+}
+
+// askNodes asks a bootstrap broker for the brokers and, if they have ports, the controllers.
+func (x *Cluster) askNodes() (brokers, controllers error) {
+	c, err := anyBootstrap(x.ctx, x, x.askBrokers)
+	if err != nil {
+		return err, nil
+	}
+	defer c.Close()
+	brokers = x.learnBrokers(&c.metadata)
+	if x.options.Controllers != (PortRange{}) {
+		controllers = x.askControllers(c.Conn)
+	}
+	return brokers, controllers
+}
+
+// An informant is a connection to a broker that has named the others.
+type informant struct {
+	*kafka.Conn
+	metadata metadata.Response
+}
+
+func (x *Cluster) askBrokers(ctx context.Context, address string) (*informant, error) {
+	conn, err := x.dial(ctx, address)
+	if err != nil {
+		return nil, err
+	}
+	var c informant
+	c.Conn, err = kafka.New(ctx, conn, kafka.Options{Timeout: x.options.DialTimeout, MaxResponse: maxOwnResponse, NoAPIVersions: true})
+	if err != nil {
+		return nil, err
+	}
+	const version = 2 // the first with a cluster id, which all brokers have
+	req := metadata.NewRequestData()
+	req.Topics, req.AllowAutoTopicCreation = []metadata.RequestTopicData{}, true // no topics; old versions can't say false
+	if err := c.DoVersion(ctx, version, &req, &c.metadata); err != nil {
+		c.Close()
+		return nil, fmt.Errorf("%s: %w", address, err)
+	}
+	return &c, nil
+}
+
+func (x *Cluster) learnBrokers(m *metadata.Response) error {
+	x.id.response(m.ClusterID(), nil)
+	missing := targets{}
+	for b := range m.Brokers().All() {
+		at := nodeListener{node: b.NodeID()}
+		if at.node >= 0 && len(b.Host()) > 0 && x.find(at, b.Host(), b.Port()) == nil {
+			missing[at] = &address{string(b.Host()), b.Port()}
+		}
+	}
+	return x.add(missing)
+}
+
+func (x *Cluster) askControllers(c *kafka.Conn) error {
+	const version = 2 // the first with addresses (KIP-853)
+	req := describequorum.NewRequestData()
+	req.AddPartition([]byte("__cluster_metadata"), 0)
+	var resp describequorum.Response
+	if err := c.DoVersion(x.ctx, version, &req, &resp); err != nil {
+		return err
+	}
+	if resp.Nodes().Len() == 0 {
+		return fmt.Errorf("DescribeQuorum names no node: error code %v", resp.ErrorCode())
+	}
+	_, err := x.quorum(resp.Body(), version)
+	return err
+}

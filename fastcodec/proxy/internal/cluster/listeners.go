@@ -1,0 +1,185 @@
+// The listeners of a Server.
+
+package cluster
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"net"
+	"slices"
+	"strconv"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+// nodeListener identifies a listener of a broker or controller, for which the proxy has
+// one of its own. A node has one for clients, and any number for controllers.
+type nodeListener struct {
+	node       int32
+	controller string // the name of the controller listener; empty for brokers
+}
+
+// listener leads clients to one node.
+type listener struct {
+	nodeListener
+	net.Listener        // nil if clients mean the node by a server name
+	host         []byte // as clients see it
+	port         int32
+	stays        bool                    // it is open even if nobody has named the node
+	first        *address                // of the node, by the options; else nil
+	upstream     atomic.Pointer[address] // nil until the node's address is known
+	named        atomic.Int64            // the round of listeners.tidy in which a broker last named it
+}
+
+// listeners are those of a Server. Lookups take no lock.
+type listeners struct {
+	all   atomic.Pointer[map[nodeListener]*listener] // replaced, never changed
+	round atomic.Int64
+
+	adding sync.Mutex // held to open listeners, see add
+	mu     sync.Mutex // held to replace all
+}
+
+func (x *listeners) get() map[nodeListener]*listener { return *x.all.Load() }
+
+// find returns the proxy's listener for a node, or nil if there is none. host and port
+// are the node's current address.
+func (x *Cluster) find(at nodeListener, host []byte, port int32) *listener {
+	l := x.listeners.get()[at]
+	if l == nil {
+		return nil
+	}
+	if round := x.listeners.round.Load(); l.named.Load() != round {
+		l.named.Store(round)
+	}
+	if was := l.upstream.Load(); was == nil || !was.is(host, port) {
+		l.upstream.Store(&address{string(host), port})
+		x.moved(l, was)
+	}
+	return l
+}
+
+// address is where a node listens.
+type address struct {
+	host string
+	port int32
+}
+
+// String returns the address in the form that net.Dial takes.
+func (a *address) String() string { return net.JoinHostPort(a.host, strconv.Itoa(int(a.port))) }
+
+func (a *address) is(host []byte, port int32) bool { return a.port == port && a.host == string(host) }
+
+// targets are nodes and the addresses that a response names. nil stands for that of the options.
+type targets map[nodeListener]*address
+
+// listenTurn is how long a call of ListenFunc keeps others waiting.
+const listenTurn = time.Second
+
+// add opens the listeners that are missing: all of them, or none if there are too many. Callers
+// take turns, since they mostly want the same port.
+func (x *Cluster) add(wanted targets) error {
+	x.listeners.adding.Lock()
+	unlock := sync.OnceFunc(x.listeners.adding.Unlock)
+	defer unlock()
+	turn := time.AfterFunc(listenTurn, unlock)
+	defer turn.Stop()
+	for at := range x.listeners.get() {
+		delete(wanted, at)
+	}
+	missing := slices.SortedFunc(maps.Keys(wanted), func(a, b nodeListener) int { return cmp.Compare(a.node, b.node) })
+	all := slices.AppendSeq(slices.Clone(missing), maps.Keys(x.listeners.get()))
+	brokers := len(slices.DeleteFunc(all, func(at nodeListener) bool { return at.controller != "" }))
+	o, controllers := &x.options, len(all)-brokers
+	if ports := max(anyPorts, o.Ports.len()) + len(o.Map); brokers > ports || controllers > o.Controllers.len() {
+		return fmt.Errorf("%w: %d brokers for %d ports, %d controllers for %d", errPorts, brokers, ports, controllers, o.Controllers.len())
+	}
+	for _, at := range missing {
+		turn.Reset(listenTurn)
+		if l, err := x.open(at); err == nil {
+			x.serveListener(l, cmp.Or(wanted[at], l.first))
+		} else if x.listeners.get()[at] == nil {
+			return fmt.Errorf("no listener for node %d: %w", at.node, err)
+		}
+	}
+	return nil
+}
+
+// serveListener begins to serve the clients of a node, whose address may be nil.
+func (x *Cluster) serveListener(l *listener, to *address) {
+	switch l.upstream.Store(to); {
+	case !x.insert(l):
+		l.close()
+	case to == nil:
+	case l.Listener == nil: // by server name: clients may have meant the node before
+		x.moved(l, nil)
+	default:
+		x.options.Logger.Info("listening", "address", l.Addr().String(), "broker", l.node, "at", to.String())
+	}
+}
+
+// insert reports whether a listener was still needed, and is now served.
+func (x *Cluster) insert(l *listener) bool {
+	x.listeners.mu.Lock()
+	defer x.listeners.mu.Unlock()
+	next := maps.Clone(x.listeners.get())
+	if x.ctx.Err() != nil || next[l.nodeListener] != nil {
+		return false
+	}
+	l.named.Store(x.listeners.round.Load())
+	next[l.nodeListener] = l
+	if x.listeners.all.Store(&next); l.Listener != nil {
+		x.options.Serve(l)
+	}
+	return true
+}
+
+var errPorts = errors.New("a response names more nodes than there are ports")
+
+// Close closes all listeners. Call it once the context has ended; there will be no others.
+func (x *Cluster) Close() {
+	x.listeners.mu.Lock()
+	defer x.listeners.mu.Unlock()
+	for _, l := range x.listeners.get() {
+		l.close()
+	}
+}
+
+func (l *listener) close() {
+	if l.Listener != nil {
+		l.Close()
+	}
+}
+
+const (
+	tidyEvery = time.Minute
+	// tidyAfter is the number of rounds after which a listener is closed if responses
+	// have named other nodes, but not its own.
+	tidyAfter = 30
+)
+
+// tidy forgets nodes that are gone, and closes their listeners.
+func (x *listeners) tidy() {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	latest := int64(0)
+	for _, l := range x.get() {
+		latest = max(latest, l.named.Load())
+	}
+	next := maps.Clone(x.get())
+	for at, l := range next {
+		switch {
+		case latest-l.named.Load() <= tidyAfter:
+		case l.stays:
+			l.upstream.Store(l.first)
+		default:
+			go l.close() // it is the user's, and may block
+			delete(next, at)
+		}
+	}
+	x.all.Store(&next)
+	x.round.Add(1)
+}
