@@ -67,6 +67,7 @@ type conn struct {
 	probing        atomic.Bool   // the watchdog asks for a call of probe
 	begun          atomic.Bool   // the client has sent a request
 	finished       atomic.Bool   // finish was called
+	dropped        atomic.Bool   // input of the client wasn't forwarded
 
 	silent *list.Element // of Server.silent
 
@@ -139,8 +140,7 @@ func (c *conn) hasEnded() bool {
 	}
 }
 
-// drain ends the connection once all requests in flight are answered. No further
-// requests are read.
+// drain ends the connection once all requests that have begun to arrive are answered.
 func (c *conn) drain() {
 	c.session.draining.Store(true)
 	c.client.SetReadDeadline(time.Unix(1, 0))
@@ -153,6 +153,7 @@ func (c *conn) serve(ctx context.Context, dial Dial) error {
 	if err == nil {
 		c.begun.Store(true)
 		err = c.connect(ctx, dial)
+		c.dropped.Store(err != nil)
 	}
 	if err != nil {
 		c.end(err)
@@ -171,6 +172,10 @@ func (c *conn) serve(ctx context.Context, dial Dial) error {
 		c.copy(c.broker, &c.in)
 	} else {
 		c.requests()
+	}
+	// A client that waits for responses sends again what began only after a shutdown.
+	if s := &c.session; !s.requests.between() || len(c.in.Bytes()) > 0 && (!s.stopping || s.unread > 0 || s.unacknowledged.Load()) {
+		c.dropped.Store(true)
 	}
 	c.in.Free()
 	responses.Wait()
@@ -433,7 +438,9 @@ func (c *conn) finish(err error) {
 		// From here on the client's stream has gaps, so a splice in progress must stop.
 		c.broker.SetWriteDeadline(time.Unix(1, 0))
 		c.client.SetReadDeadline(time.Now().Add(lingerMost))
-		io.Copy(io.Discard, struct{ io.Reader }{c.client})
+		if n, _ := io.Copy(io.Discard, struct{ io.Reader }{c.client}); n > 0 && c.session.unacknowledged.Load() {
+			c.dropped.Store(true)
+		}
 	}
 	c.end(err)
 }
@@ -546,7 +553,7 @@ func (c *conn) write(to net.Conn, in *reader, step step) bool {
 func (c *conn) writeFailed(to net.Conn, err error) {
 	if to != c.broker {
 		c.end(&clientError{err})
-	} else if !c.finished.Load() { // else finish ends it
+	} else if c.dropped.Store(true); !c.finished.Load() { // else finish ends it
 		c.end(fmt.Errorf("broker: %w", err))
 	}
 }

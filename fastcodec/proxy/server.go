@@ -14,6 +14,7 @@ import (
 	"net"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
@@ -96,9 +97,10 @@ type Server struct {
 	cluster *cluster.Cluster
 	first   net.Listener
 
-	ctx    context.Context // ends with the Server
-	cancel context.CancelFunc
-	work   sync.WaitGroup
+	ctx     context.Context // ends with the Server
+	cancel  context.CancelFunc
+	work    sync.WaitGroup
+	dropped atomic.Int32 // connections that have lost requests during the shutdown
 
 	mu     sync.Mutex
 	conns  map[*conn]struct{}
@@ -194,12 +196,18 @@ func (s *Server) Connections() int {
 	return len(s.conns)
 }
 
-// Shutdown ends the Server: it takes no new connections and requests, and requests in
-// flight are answered first. If ctx ends before that, Shutdown closes the remaining
-// connections and returns the error of ctx, even if a Handler's function hasn't returned.
+// Shutdown ends the Server: it takes no new connections and requests. Those that it has begun
+// to read, held ones included, are forwarded and answered first. It returns an error if one
+// couldn't be forwarded, or if a producer with acks 0 went on sending.
+//
+// If ctx ends before that, Shutdown closes the remaining connections and returns the error
+// of ctx, even if a Handler's function hasn't returned.
 func (s *Server) Shutdown(ctx context.Context) error {
 	select {
 	case <-s.stop((*conn).drain):
+		if n := s.dropped.Load(); n > 0 {
+			return fmt.Errorf("proxy: requests of %d connections were not forwarded", n)
+		}
 		return nil
 	case <-ctx.Done():
 		s.closeWithin(50 * time.Millisecond)
@@ -285,10 +293,12 @@ func (s *Server) serve(client net.Conn, l net.Listener) {
 		return
 	}
 	err := withoutPanic(func() error { // of a function in ServerOptions.TLS
-		return c.serve(s.ctx, func(ctx context.Context) (net.Conn, error) { return s.connect(ctx, c, l) })
+		return c.serve(c.session.ctx, func(ctx context.Context) (net.Conn, error) { return s.connect(ctx, c, l) })
 	})
 	c.end(err)
-	s.forget(c)
+	if s.forget(c); c.dropped.Load() && s.ctx.Err() != nil {
+		s.dropped.Add(1)
+	}
 	switch {
 	case err == nil || err == io.EOF || errors.Is(err, net.ErrClosed):
 		return
