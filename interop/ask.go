@@ -110,7 +110,7 @@ func (x *interop) askPrepare(address string) (map[fastcodec.APIKey]string, error
 	id, err := x.runCommand("ask", "-bootstrap", address, "-path", "Topics[0].TopicId", "CreateTopics",
 		`{"topics":[{"name":"ask","assignments":[{"brokerIds":[1]}]}]}`)
 	return map[fastcodec.APIKey]string{
-		fastcodec.Fetch:                 fmt.Sprintf(`{"topics":[{"topic":"ask","topicId":%q,"partitions":[{}]}]}`, strings.TrimSpace(string(id))),
+		fastcodec.Fetch:                 fmt.Sprintf(`{"maxWaitMs":0,"topics":[{"topic":"ask","topicId":%q,"partitions":[{}]}]}`, strings.TrimSpace(string(id))),
 		fastcodec.ListOffsets:           `{"topics":[{"name":"ask","partitions":[{"timestamp":-1}]}]}`,
 		fastcodec.OffsetForLeaderEpoch:  `{"topics":[{"topic":"ask","partitions":[{}]}]}`,
 		fastcodec.DescribeProducers:     `{"topics":[{"name":"ask","partitionIndexes":[0]}]}`,
