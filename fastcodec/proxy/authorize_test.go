@@ -116,7 +116,7 @@ func TestRefusedNamesOfAllVectorsReachNeitherBrokerNorLists(t *testing.T) {
 
 func TestVeryManyRefusedNamesRefuseTheWholeRequest(t *testing.T) {
 	c := newTrial(t, newProxy(t, Options{Handler: denying()}))
-	for n, forwarded := range map[int]int{deniedMost: 1, deniedMost + 1: 0} {
+	for n, forwarded := range map[int]int{partial.MaxNames: 1, partial.MaxNames + 1: 0} {
 		req := deletetopics.RequestData{TopicNames: append(slices.Repeat([][]byte{[]byte("secret")}, n), []byte("a"))}
 		if got := c.ask(fastcodec.DeleteTopics, 5, &req).results(); len(got) != n+1 || len(c.seen) != forwarded {
 			t.Errorf("%d refused: %d results, %d requests at the broker", n, len(got), len(c.seen))

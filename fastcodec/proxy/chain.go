@@ -19,7 +19,9 @@ import (
 // Requests pass the Handlers in order, and responses in reverse order. Each sees what the
 // one before it left. A refusal is final: later Handlers never see what an earlier one has
 // answered, refused or closed. An answer passes the response functions of the earlier
-// Handlers only. After a Hold, the chain resumes at the Handler that called it.
+// Handlers only. It does so at once, so they may see it before the broker's responses to earlier
+// requests: pair requests and responses by Value. The client gets all in order. After a Hold, the
+// chain resumes at the Handler that called it.
 //
 // Functions that are added to the result form one more Handler at its end.
 func Chain(handlers ...*Handler) *Handler {
@@ -76,9 +78,10 @@ func (c chain) names(key fastcodec.APIKey) bool {
 
 // note holds a link's state from a request until its response.
 type note struct {
-	value   any
-	refused []refusal
-	parts   []partial.Part
+	value any
+	// Refused partitions are merged before the link's response function. Refused names follow
+	// it, since it may hide them.
+	early, late []partial.Part
 }
 
 // notes has a note for each link, and one for the edits.
@@ -95,6 +98,16 @@ func (r *Request) note() *note {
 		r.entry.rule |= wholeResponse | noted
 	}
 	return &(*r.entry.notes)[r.link]
+}
+
+// waiting returns the size of the parts that wait for the response. They count like answers.
+func (e *entry) waiting() (size int) {
+	if e.notes != nil {
+		for _, n := range *e.notes {
+			size += partial.Size(n.early) + partial.Size(n.late)
+		}
+	}
+	return size
 }
 
 func (e *entry) dropNotes() {
@@ -163,11 +176,11 @@ func (r *Request) run() {
 		if handle == nil {
 			continue
 		}
-		r.verdict, r.refused = passes, nil
+		r.verdict, r.reason, r.refused, r.parts = passes, "", partial.Selection{}, nil
 		r.current()
-		last, made := r.last, r.session.requests.Made()
+		last, reduced, made := r.last, r.reduced, r.session.requests.Made()
 		if handle(r); r.verdict == held {
-			r.last = last
+			r.last, r.reduced = last, reduced
 			r.session.requests.rewind(made)
 		}
 		r.settle()
@@ -175,9 +188,6 @@ func (r *Request) run() {
 			r.forwarded = r.frame
 		} else if r.verdict != passes {
 			return
-		}
-		if len(r.refused) > 0 {
-			r.note().refused = r.refused
 		}
 		if r.Value != nil && function(links[r.link].responses, r.Key()) != nil {
 			r.note().value = r.Value
@@ -205,6 +215,7 @@ func (s *Session) handleResponse(e *entry, frame, edited []byte) ([]byte, error)
 	}
 	out, err := r.run(s, e, frame)
 	if !s.responses.suspended(r.held) {
+		s.answered -= e.waiting()
 		e.dropNotes()
 		*r = Response{}
 	}
@@ -225,8 +236,8 @@ func (r *Response) run(s *Session, e *entry, frame []byte) (_ []byte, err error)
 			n = (*e.notes)[r.link]
 		}
 		if !r.held {
-			if r.Value, r.throttle = n.value, 0; len(n.refused) > 0 {
-				if frame, err = withRefused(frame, r.key, e.version(), n.refused); err != nil {
+			if r.Value, r.throttle = n.value, 0; len(n.early) > 0 {
+				if frame, err = r.flow.merge(frame, n.early); err != nil {
 					return nil, err
 				}
 				r.forwarded = frame
@@ -251,9 +262,8 @@ func (r *Response) run(s *Session, e *entry, frame []byte) (_ []byte, err error)
 				frame, r.forwarded = r.frame, r.frame
 			}
 		}
-		// Refused names are added only now, since the function may hide them.
-		if len(n.parts) > 0 {
-			if r.forwarded, err = r.flow.withParts(frame, e, r.link); err != nil {
+		if len(n.late) > 0 {
+			if r.forwarded, err = r.flow.merge(frame, n.late); err != nil {
 				return nil, err
 			}
 		}

@@ -12,6 +12,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/api/consumergroupdescribe"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/partial"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/working"
+	"github.com/kafkawire/kafkawire/fastcodec/layout"
 	"github.com/kafkawire/kafkawire/fastcodec/rewrite"
 )
 
@@ -30,7 +31,7 @@ func hasFunction(r rewrite.Records) bool { return r.Request != nil || r.Response
 
 // compile makes the Rewriters that those of sessions come from.
 func (p *Proxy) compile() (err error) {
-	edits := p.edits
+	edits := withoutHide(p.edits)
 	edits.Versions.Range = p.offered
 	if p.rewriter, err = rewrite.Compile(edits); err != nil {
 		return err
@@ -57,11 +58,16 @@ func (s *Session) setEdits(own rewrite.Edits) {
 		functions = s.proxy.edits.Records
 	}
 	own.Records.Request, own.Records.Response = s.recordsFunc(functions.Request), s.recordsFunc(functions.Response)
-	s.clientEdits = &clientEdits{rewriter: s.proxy.rewriter.With(own), topics: own.Topics, own: own}
+	s.clientEdits = &clientEdits{rewriter: s.proxy.rewriter.With(withoutHide(own)), topics: chosen(own.Topics, s.proxy.edits.Topics), own: own}
 	working.Watch(s.clientEdits.rewriter, &s.turn.Working)
-	if !s.clientEdits.editsTopics() {
-		s.clientEdits.topics = s.proxy.edits.Topics
+}
+
+// chosen returns a client's own Names if they are set, and otherwise those of all clients.
+func chosen(own, all rewrite.Names) rewrite.Names {
+	if own.Request != nil || own.Response != nil {
+		return own
 	}
+	return all
 }
 
 var errEditsFor = errors.New("the edits of a client can only be Topics, Groups, Transactions and Records")
@@ -105,10 +111,80 @@ func (r *Request) edit() {
 			r.decide(replaced, frame, err)
 		}
 	}
+	// The Rewriter doesn't know the names of ids, and must not begin with records that it would edit again.
+	c := s.edits()
+	if r.forwards() && (s.ids.refused || r.Key() == fastcodec.Produce && c.topics.Request != nil && c.own.Records.Request != nil) {
+		r.withoutHidden()
+	}
 	if r.forwards() {
-		r.rewrite(s.edits().rewriter, &s.requests.context)
+		r.rewrite(c.rewriter, &s.requests.context)
 		r.entry.context = s.requests.context
 	}
+}
+
+// withoutHide returns edits that refuse in requests what the given ones hide. A Rewriter would leave
+// the name out, and the client would get no result for it.
+func withoutHide(edits rewrite.Edits) rewrite.Edits {
+	for _, names := range []*rewrite.Names{&edits.Topics, &edits.Groups, &edits.Transactions} {
+		if edit := names.Request; edit != nil {
+			names.Request = func(old, scratch []byte) (name []byte, action rewrite.Action) {
+				if name, action = edit(old, scratch); action == rewrite.Hide {
+					action = rewrite.Refuse
+				}
+				return name, action
+			}
+		}
+	}
+	return edits
+}
+
+// action returns what a function, which may be nil, does with a name.
+func (s *Session) action(edit rewrite.NameFunc, name []byte) (action rewrite.Action) {
+	if edit != nil {
+		s.ids.scratch = slices.Grow(s.ids.scratch, len(name)+256)
+		_, action = edit(name, s.ids.scratch)
+	}
+	return action
+}
+
+// withoutHidden refuses the names that the edits hide, or the request if they refuse a name. It
+// reports whether there was one.
+func (r *Request) withoutHidden() (found bool) {
+	s, whole := r.session, fastcodec.CodeNone
+	r.current()
+	r.RefuseNames(func(n layout.Name) fastcodec.ErrorCode {
+		edit, code := s.requestFunc(n)
+		switch s.action(edit, n.Text) {
+		case rewrite.Keep, rewrite.Replace:
+			return 0
+		case rewrite.Hide:
+		default:
+			whole = code
+		}
+		return code
+	})
+	if found = r.refused.HasNames(); whole != 0 && r.forwards() {
+		r.Refuse(whole, "a name is refused")
+	}
+	if r.refused.HasNames() && r.forwards() {
+		r.withoutFound(r.refused.Names(r.message(), r.body))
+		r.refused.ClearNames()
+	}
+	return found
+}
+
+// requestFunc returns the function that edits n in requests, or nil, and the code to refuse n with.
+func (s *Session) requestFunc(n layout.Name) (rewrite.NameFunc, fastcodec.ErrorCode) {
+	switch own, all := &s.edits().own, &s.proxy.edits; {
+	case n.Match != layout.MatchExact && n.Match != layout.MatchPrefix, partial.IsSealed(n.Text):
+	case n.Entity == layout.EntityTopic:
+		return chosen(own.Topics, all.Topics).Request, fastcodec.CodeTopicAuthorizationFailed
+	case n.Entity == layout.EntityGroup:
+		return chosen(own.Groups, all.Groups).Request, fastcodec.CodeGroupAuthorizationFailed
+	case n.Entity == layout.EntityTransaction:
+		return chosen(own.Transactions, all.Transactions).Request, fastcodec.CodeTransactionalIDAuthorizationFailed
+	}
+	return nil, 0
 }
 
 // rewrite replaces the request by what a Rewriter makes of it, and answers what that refuses.
@@ -123,29 +199,29 @@ func (r *Request) rewrite(rewriter *rewrite.Rewriter, ctx *rewrite.Context) {
 	defer s.turn.Release()
 	out, changed, err := rewriter.Request(s.requests.room(len(frame)), frame, ctx)
 	if err != nil && r.forwards() {
-		out, changed = r.refuseEdited(err, ctx.Refusal())
+		if some := (*partial.PartitionsError)(nil); errors.As(err, &some) {
+			r.split(some.Refused)
+			out, changed, err = some.Rest, true, nil
+			if slices.ContainsFunc(some.Refused, func(f partial.Refused) bool { return f.Code == fastcodec.CodeUnknownServerError }) {
+				s.warnOfNoCode(r.Key())
+			}
+		}
 	}
 	if changed && r.forwards() { // a record function may have decided otherwise
 		r.decide(replaced, s.requests.keep(out), nil)
-	} else {
-		s.requests.keep(out[:0])
+		return
 	}
-}
-
-// refuseEdited handles an error of a Rewriter. It returns the rest of the request, if there is one.
-func (r *Request) refuseEdited(err error, code fastcodec.ErrorCode) (rest []byte, ok bool) {
-	var some *partial.PartitionsError
-	switch {
-	case errors.As(err, &some):
-		_, ok = r.split(some.Refused)
-		return some.Rest, ok
-	case code != 0:
-		if r.Refuse(code, err.Error()); r.verdict != closes {
-			return nil, false
+	switch s.requests.keep(out[:0]); {
+	case err == nil || !r.forwards():
+	case ctx.Refusal() == 0:
+		r.Close(err)
+	case len(r.parts) > 0 || !r.withoutHidden():
+		if r.Refuse(ctx.Refusal(), err.Error()); r.verdict == closes {
+			r.Close(err)
 		}
+	case r.forwards():
+		r.rewrite(rewriter, ctx)
 	}
-	r.Close(err)
-	return nil, false
 }
 
 // editResponse returns what the edits make of a response, or nil if it stays as it is.
@@ -205,7 +281,10 @@ func withoutPatterns(e *entry, frame []byte) ([]byte, error) {
 
 // addRefused returns a response with what the edits have refused of its request, or nil.
 func (s *Session) addRefused(e *entry, frame []byte) ([]byte, error) {
-	return s.responses.withParts(frame, e, len(s.proxy.handler))
+	if e.notes == nil {
+		return nil, nil
+	}
+	return s.responses.merge(frame, (*e.notes)[len(s.proxy.handler)].late)
 }
 
 // offsetFetchNames is the last version of OffsetFetch with the names of topics.

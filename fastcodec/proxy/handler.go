@@ -70,14 +70,14 @@ type Request struct {
 	verdict verdict
 	err     error
 	frame   []byte // the answer, or what is sent in place of the request
-	refused []refusal
-	codes   map[partitionKey]fastcodec.ErrorCode // of the refused partitions, see matchRefused
-	found   map[partitionKey]bool                // those that the request has
-	last    error                                // ends the connection after the request was sent
+	last    error  // ends the connection after the request was sent
+	reduced bool   // a link has refused a part
+	emptied bool   // and nothing is left of a Metadata request
 
-	denied     map[nameKey]fastcodec.ErrorCode // by RefuseNames
-	deniedCode fastcodec.ErrorCode             // one of those
-	parts      []partial.Part                  // responses to what this link has taken out of the request
+	// What the current link refuses.
+	reason  string
+	refused partial.Selection
+	parts   []partial.Part // responses to what it has taken out of the request
 }
 
 // verdict says what becomes of a request.
@@ -174,18 +174,6 @@ func (r *Request) Hold() (resume func()) {
 	return r.session.requests.pause.begin(forHandler, r.session.wake)
 }
 
-// RefusePartition answers a partition of a Produce or Fetch request with an error code.
-// The others are forwarded, and the client gets one response for all of them. If a
-// Produce request has acks 0, which has no response, the connection ends after the others
-// were forwarded, as with Kafka. A single bad record refuses all of its partition. topic is the
-// name that the client knows, as TopicName returns it.
-func (r *Request) RefusePartition(topic string, partition int32, code fastcodec.ErrorCode) {
-	if r.Key() != fastcodec.Produce && r.Key() != fastcodec.Fetch {
-		panic(fmt.Sprintf("proxy: RefusePartition of a %v request", r.Key()))
-	}
-	r.refused = append(r.refused, refusal{partitionKey{topic: topic, partition: partition}, code})
-}
-
 // TopicName returns the name that the client knows a topic by. name and id are what the
 // request has of the topic: newer versions have only the id. Names come from Metadata
 // responses, also those that the Handler makes; the proxy asks the broker for unknown ids
@@ -196,6 +184,21 @@ func (r *Request) TopicName(name []byte, id fastcodec.UUID) string {
 		return r.session.proxy.shownNames.Name(name, fastcodec.UUID{})
 	}
 	return r.session.topicName(id)
+}
+
+// forwards reports whether the request goes on, as it is or replaced.
+func (r *Request) forwards() bool { return r.verdict == passes || r.verdict == replaced }
+
+// current returns the frame that would be forwarded, and makes r.body its body.
+func (r *Request) current() []byte {
+	frame := r.received
+	if r.verdict == replaced {
+		frame = r.frame
+	} else if r.forwarded != nil {
+		frame = r.forwarded
+	}
+	r.body = frame[fastcodec.SizePrefix+len(r.header.Bytes()):]
+	return frame
 }
 
 func (r *Request) check() {
@@ -334,7 +337,7 @@ func (f *flow) replace(header, body []byte, m fastcodec.Appender, version int16)
 // appendFrame appends a frame with the given header and a new body.
 func appendFrame(dst, header []byte, m fastcodec.Appender, version int16) ([]byte, error) {
 	start := len(dst)
-	dst, err := m.AppendTo(appendHeader(dst, header), version)
+	dst, err := m.AppendTo(append(append(dst, 0, 0, 0, 0), header...), version)
 	if err != nil {
 		return nil, err
 	}

@@ -1,4 +1,4 @@
-// Hidden topic ids: a client that may not see a topic by name must neither see nor reach it by
+// Hidden names. A client that may not see a topic by name must neither see nor reach it by
 // its id.
 
 package proxy
@@ -8,8 +8,10 @@ import (
 	"slices"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/api/describetopicpartitions"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/partial"
 	"github.com/kafkawire/kafkawire/fastcodec/layout"
+	"github.com/kafkawire/kafkawire/fastcodec/rewrite"
 )
 
 // substitute returns an id that no topic has, always the same for the same id.
@@ -96,4 +98,84 @@ func (s *Session) hidesUnknown(key fastcodec.APIKey, id, sent fastcodec.UUID) bo
 	}
 	s.ids.miss(id)
 	return true
+}
+
+// withoutNames returns a response without its hidden names, or nil if it has none.
+func (f *flow) withoutNames(frame []byte, key fastcodec.APIKey, version int16, hides func(layout.Name) bool) (out []byte, err error) {
+	if out, err = partial.Hide(f.room, frame, key, version, hides); out != nil {
+		f.keep(out)
+	}
+	return out, err
+}
+
+// hide leaves names out of the response. hides gets topics by name, and no patterns.
+func (r *Response) hide(hides func(*Response, layout.Name) bool) {
+	if r.err != nil {
+		return
+	}
+	s, paged := r.session, r.key == fastcodec.DescribeTopicPartitions
+	out, err := r.flow.withoutNames(r.current(), r.key, r.version, func(n layout.Name) bool {
+		if onlyID(n) {
+			var known bool
+			if n.Text, known = s.topicText(n.ID); n.Text == nil {
+				return !known && s.hidesUnknown(r.key, n.ID, s.proxy.substitute(n.ID))
+			}
+		}
+		if n.Match != layout.MatchPattern && hides(r, n) {
+			s.noteHidden(r.key)
+			return true
+		}
+		return paged && partial.IsSealed(n.Text)
+	})
+	if r.err = err; out != nil {
+		r.frame = out
+	}
+	if err == nil && (paged && out != nil || r.key == fastcodec.DescribeGroups) {
+		frame := r.current()
+		s.ids.filter.response, s.ids.filter.hides = r, hides
+		out, changed, err := s.filterRewriter().Response(r.flow.room(len(frame)), frame, &rewrite.Context{Key: r.key, Version: r.version})
+		if out, r.err = r.flow.keep(out), err; changed {
+			r.frame = out
+		}
+	}
+}
+
+// topicFilter hides topics where it takes a Rewriter: in cursors, and in the bytes that members of a
+// classic group exchange.
+type topicFilter struct {
+	rewriter *rewrite.Rewriter
+	response *Response // of the current call, like hides
+	hides    func(*Response, layout.Name) bool
+}
+
+func (s *Session) filterRewriter() *rewrite.Rewriter {
+	f := &s.ids.filter
+	if f.rewriter == nil {
+		f.rewriter = s.proxy.onlyRecords.With(rewrite.Edits{Topics: rewrite.Names{Response: func(name, _ []byte) ([]byte, rewrite.Action) {
+			// A sealed cursor is sealed again, since openCursor opens each once.
+			if partial.IsSealed(name) || f.hides(f.response, layout.Name{Entity: layout.EntityTopic, Text: name}) {
+				return nil, rewrite.Hide
+			}
+			return nil, rewrite.Keep
+		}}})
+	}
+	return f.rewriter
+}
+
+// openCursor restores a cursor that hide has sealed, and removes one that names a refused topic.
+func (r *Request) openCursor() {
+	if r.Key() != fastcodec.DescribeTopicPartitions || !r.forwards() {
+		return
+	}
+	if r.rewrite(r.session.filterRewriter(), new(rewrite.Context)); !r.forwards() || !r.refused.HasNames() {
+		return
+	}
+	var view describetopicpartitions.Request
+	if r.current(); r.Parse(&view) == nil {
+		data := describetopicpartitions.NewRequestData()
+		if view.CopyTo(&data); data.Cursor != nil && r.refused.Has(layout.Name{Entity: layout.EntityTopic, Text: data.Cursor.Topic}) {
+			data.Cursor = nil
+			r.Replace(&data)
+		}
+	}
 }

@@ -5,6 +5,7 @@ package proxy
 import (
 	"encoding/binary"
 	"errors"
+	"log/slog"
 	"time"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
@@ -98,4 +99,9 @@ func (s *Session) noteResponse(e *entry, payload int) {
 	}
 	s.proxy.observe(Exchange{Key: e.key(), Version: e.version(), Broker: s.node, Request: int(e.size), Response: size, Latency: s.now - e.sent,
 		Edited: e.rule&changedFrame != 0, Answered: e.rule&local != 0, Principal: s.Principal(), ClientID: s.clientID, ErrorCode: e.code})
+}
+
+// warn logs a mistake that doesn't end the connection.
+func (s *Session) warn(text string, err error) {
+	s.proxy.log.error(slog.LevelWarn, s.client, text, err)
 }

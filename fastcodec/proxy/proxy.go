@@ -4,6 +4,7 @@ package proxy
 
 import (
 	"crypto/rand"
+	"log/slog"
 	"math"
 	"reflect"
 	"sync/atomic"
@@ -140,6 +141,7 @@ type Proxy struct {
 	fetch int16
 
 	observe func(Exchange)
+	log     limitedLog // for Session.warn
 }
 
 // rule says how much of the requests of one API and version, and of their responses,
@@ -186,6 +188,7 @@ const fetchStreams = 15
 func New(o Options) (*Proxy, error) {
 	p := &Proxy{limits: o.Limits.withDefaults(), sasl: o.SASL, alone: o.alone, cluster: o.cluster, observe: o.Observe, edits: o.Edits, fetch: math.MaxInt16, secret: make([]byte, 16)}
 	rand.Read(p.secret)
+	p.log.log = slog.Default()
 	p.handler = o.Handler.links()
 	p.memory.Init(p.limits.Held, p.limits.Idle)
 	if p.passive = reflect.ValueOf(o.Edits).IsZero() && len(p.handler) == 0 && o.EditsFor == nil; p.passive {

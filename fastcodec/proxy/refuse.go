@@ -1,32 +1,36 @@
-// Refusals of a request or of some of its names, in any API.
+// Refusals of a request or of its parts. Package partial splits the request and merges the responses.
 
 package proxy
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/partial"
-	refusals "github.com/kafkawire/kafkawire/fastcodec/internal/refusal"
 	"github.com/kafkawire/kafkawire/fastcodec/layout"
 )
 
 // Refuse answers the request with an error code, and with the message where the response has a
 // place for one. If no field can carry the code, the connection ends: see [layout.AppendRefusal].
+// Code 0 is logged as a mistake, and sent as UNKNOWN_SERVER_ERROR.
 //
 // Clients ignore a Metadata response without brokers. So a request for some topics is forwarded
 // without them, and the client gets the code for each. A Fetch in a session first makes the client
 // begin a new one.
 func (r *Request) Refuse(code fastcodec.ErrorCode, message string) {
 	r.decide(passes, nil, nil)
-	r.denied = nil
+	r.refused.ClearNames()
+	code = r.failure(code)
 	if _, epoch, _ := r.fetchSession(); r.Key() == fastcodec.Fetch && epoch > 0 {
 		r.withoutSession() // the next request names all partitions, which can then carry the code
 		return
 	}
 	if r.Key() == fastcodec.Metadata && !r.session.proxy.alone {
-		if r.RefuseNames(func(layout.Name) fastcodec.ErrorCode { return code }); len(r.denied) > 0 {
+		r.parts = nil // the request is whole again
+		r.current()
+		if r.RefuseNames(func(layout.Name) fastcodec.ErrorCode { return code }); r.refused.HasNames() || r.emptied {
 			return
 		}
 	}
@@ -34,13 +38,7 @@ func (r *Request) Refuse(code fastcodec.ErrorCode, message string) {
 }
 
 func (r *Request) refuseAll(code fastcodec.ErrorCode, message string) {
-	if r.Key() == fastcodec.Fetch { // after an outer code, Java's consumer repeats the request at once
-		if body, err := refusals.AppendElements(nil, r.Key(), r.Version(), r.body, code, message); err == nil {
-			r.Answer((*fastcodec.Raw)(&body))
-			return
-		}
-	}
-	body, err := layout.AppendRefusal(nil, r.Key(), r.Version(), r.body, code, message)
+	body, err := r.message().Refusal(r.body, code, message, r.reduced && !r.silent)
 	if err != nil {
 		r.Close(fmt.Errorf("%w with %v %q: %w", ErrRefused, code, message, err))
 		return
@@ -59,17 +57,16 @@ func (r *Request) refuseAll(code fastcodec.ErrorCode, message string) {
 // the rest in a later Handler of a [Chain]. To hide the names from lists as well, use [Authorize].
 func (r *Request) RefuseNames(f func(layout.Name) fastcodec.ErrorCode) {
 	r.check()
-	m, err := layout.For(r.Key(), false, r.Version())
-	if err != nil {
-		r.Close(err)
-		return
-	}
+	m, _ := layout.For(r.Key(), false, r.Version()) // only known versions are served
 	for n, err := range m.Names(r.body) {
 		if err != nil {
 			r.Close(err)
 			return
 		}
 		code, named := fastcodec.CodeUnknownTopicID, n
+		if r.emptied && n.Match == layout.MatchAll {
+			continue // no topics, in Metadata v0: the client gets none of the list
+		}
 		if onlyID(n) {
 			if r.session.ids.hide[n.ID] {
 				continue // the broker answers that there is no such topic
@@ -79,166 +76,150 @@ func (r *Request) RefuseNames(f func(layout.Name) fastcodec.ErrorCode) {
 		if !onlyID(named) {
 			code = f(named)
 		}
-		if code != 0 && len(r.denied) <= deniedMost {
-			if r.denied == nil {
-				r.denied = make(map[nameKey]fastcodec.ErrorCode)
-			}
-			r.denied[keyOf(n)], r.deniedCode = code, code
+		if code != 0 {
+			r.refused.AddName(n, partial.Cause{Code: code, Message: r.reason})
 		}
 	}
 }
 
-// deniedMost is the number of refused names above which the whole request is refused. Each takes
-// many times the memory that it has in the request.
-const deniedMost = 100_000
-
 func onlyID(n layout.Name) bool { return n.Text == nil && !n.ID.IsZero() }
 
-// nameKey is a layout.Name as the key of a map.
-type nameKey struct {
-	entity layout.Entity
-	match  layout.Match
-	typ    int8
-	text   string
-	id     fastcodec.UUID
+// RefusePartition answers a partition of a Produce or Fetch request with an error code.
+// The others are forwarded, and the client gets one response for all of them. If a
+// Produce request has acks 0, which has no response, the connection ends after the others
+// were forwarded, as with Kafka. A single bad record refuses all of its partition. topic is the
+// name that the client knows, as TopicName returns it. Code 0 is treated as by Refuse.
+//
+// Don't give a producer a retriable code: its next batch may be written first, and the refused
+// records then arrive out of order or expire. Use Hold to make it wait.
+func (r *Request) RefusePartition(topic string, partition int32, code fastcodec.ErrorCode) {
+	if r.check(); r.Key() != fastcodec.Produce && r.Key() != fastcodec.Fetch {
+		panic(fmt.Sprintf("proxy: RefusePartition of a %v request", r.Key()))
+	}
+	why := partial.Cause{Code: r.failure(code), Message: r.reason}
+	if r.silent { // only the log will tell
+		why.Message = fmt.Sprintf("%s-%d %s", topic, partition, r.reason)
+	}
+	r.refused.AddPartition(topic, partition, why)
 }
 
-func keyOf(n layout.Name) nameKey { return nameKey{n.Entity, n.Match, n.Type, string(n.Text), n.ID} }
+// Reason sets the message for the names and partitions that this call of the Handler's function
+// refuses from now on. The function that RefuseNames calls may set one per name. The client gets it
+// where the response has a place for one. For a refused record, see records.Edit.Fail.
+func (r *Request) Reason(message string) {
+	r.check()
+	r.reason = message
+}
 
-// forwards reports whether the request goes on, as it is or replaced.
-func (r *Request) forwards() bool { return r.verdict == passes || r.verdict == replaced }
+var errNoCode = errors.New("the client gets UNKNOWN_SERVER_ERROR, which stands in for code 0")
 
-// current returns the frame that would be forwarded, and makes r.body its body.
-func (r *Request) current() []byte {
-	frame := r.received
-	if r.verdict == replaced {
-		frame = r.frame
-	} else if r.forwarded != nil {
-		frame = r.forwarded
+// failure returns the code of a refusal, which is never 0.
+func (r *Request) failure(code fastcodec.ErrorCode) fastcodec.ErrorCode {
+	if code != 0 {
+		return code
 	}
-	r.body = frame[fastcodec.SizePrefix+len(r.header.Bytes()):]
-	return frame
+	r.session.warnOfNoCode(r.Key())
+	return fastcodec.CodeUnknownServerError
+}
+
+func (s *Session) warnOfNoCode(key fastcodec.APIKey) {
+	s.warn("refusal without an error code", fmt.Errorf("%v: %w", key, errNoCode))
+}
+
+func (r *Request) message() *partial.Message {
+	m, _ := partial.For(r.Key(), false, r.Version()) // only known versions are served
+	return m
 }
 
 // settle carries out the refusals of a link whose function has returned.
 func (r *Request) settle() {
-	if len(r.denied) > 0 {
-		r.withoutDenied()
-	}
-	switch {
-	case r.forwards():
-		r.withoutRefused()
-	case r.verdict == answered && len(r.refused) > 0:
-		r.answerRefused()
-	}
-	switch {
-	case len(r.parts) == 0:
-	case r.forwards():
-		r.note().parts = r.parts
-	case r.verdict == answered:
-		frame, err := withParts(nil, r.frame, &r.entry, r.parts)
-		r.decide(answered, frame, err)
-	}
-	r.denied, r.parts = nil, nil
-}
-
-// withoutDenied replaces the request by one without the refused names, or answers it.
-func (r *Request) withoutDenied() {
-	if r.verdict == held || r.verdict == closes {
-		return
-	}
-	if r.verdict == answered || len(r.denied) > deniedMost {
-		r.refuseAll(r.deniedCode, "")
-		return
-	}
-	r.current()
-	var fields []partial.Refused
-	m, _ := layout.For(r.Key(), false, r.Version()) // RefuseNames has found it
-	for n, err := range m.Names(r.body) {
-		switch code := r.denied[keyOf(n)]; {
-		case err != nil:
-			r.Close(err)
+	names, partitions := r.refused.HasNames(), r.refused.HasPartitions()
+	if r.Key() == fastcodec.Fetch && r.forwards() && (names || partitions || len(r.parts) > 0 || r.session.proxy.handler.names(fastcodec.Fetch)) {
+		if r.withoutSession(); !r.forwards() {
 			return
-		case code != 0 && len(fields) == deniedMost:
-			r.refuseAll(code, "")
-			return
-		case code != 0:
-			fields = append(fields, partial.Refused{Offset: n.Offset, Code: code, Outer: n.Entity != layout.EntityTopic})
 		}
 	}
-	if len(fields) == 0 {
-		return
+	if names && r.verdict == answered {
+		r.refuseAll(r.refused.Last.Code, r.refused.Last.Message)
+	} else if names && r.forwards() {
+		r.current()
+		r.withoutFound(r.refused.Names(r.message(), r.body))
 	}
-	split, ok := r.split(fields)
-	if !ok {
-		return
+	late := len(r.parts)
+	if partitions && r.forwards() {
+		r.current()
 	}
-	f := &r.session.requests
-	frame, empty := split.AppendRest(appendHeader(f.room(len(r.current())), r.header.Bytes()))
-	frame, err := sized(f.keep(frame), 0)
-	r.decide(replaced, frame, err)
-	switch key := r.Key(); {
-	case !empty || key == fastcodec.ShareFetch || key == fastcodec.ShareAcknowledge: // their sessions count requests
+	if partitions && (r.forwards() || r.verdict == answered) {
+		r.withoutFound(r.refused.Partitions(r.message(), r.body, r.TopicName))
+	}
+	if r.forwards() && (len(r.parts) > 0 || r.last != nil) {
+		r.answerIfEmpty()
+	}
+	if r.forwards() && len(r.parts) > 0 {
+		r.note().late, r.note().early = r.parts[:late], r.parts[late:]
+	}
+	for i := len(r.parts) - 1; i >= 0 && r.verdict == answered; i-- {
+		frame, err := r.parts[i].Merge(nil, r.frame)
+		r.decide(answered, frame, err)
+	}
+}
+
+func (r *Request) withoutFound(fields []partial.Refused, err error) {
+	if err != nil {
+		r.Close(err)
+	} else if len(fields) > 0 {
+		r.without(fields)
+	}
+}
+
+// without refuses some fields of r.body, and replaces the request by the rest.
+func (r *Request) without(fields []partial.Refused) {
+	if split := r.split(fields); r.forwards() {
+		f, frame := &r.session.requests, r.current()
+		frame, err := split.Rest(f.room(len(frame)), frame)
+		r.decide(replaced, f.keep(frame), err)
+		r.current()
+	}
+}
+
+// split notes the response to some fields of r.body, or refuses the whole request.
+func (r *Request) split(fields []partial.Refused) partial.Split {
+	split, err := r.message().Refuse(r.body, fields)
+	switch {
+	case err != nil:
+		r.Close(err)
+	case split.Whole.Code != 0:
+		r.refuseAll(split.Whole.Code, split.Whole.Message)
+	case r.silent:
+		r.last = fmt.Errorf("%w with %v %q", ErrRefused, fields[0].Code, fields[0].Message)
+	case split.Part.Body != nil:
+		r.parts, r.reduced = append(r.parts, split.Part), true
+	}
+	return split
+}
+
+// answerIfEmpty keeps a request from the broker and from later links if all its parts are refused.
+func (r *Request) answerIfEmpty() {
+	last := len(r.parts) - 1
+	switch r.current(); {
+	case !r.message().IsEmpty(r.body):
 	case r.silent:
 		r.Close(r.last)
-	case len(split.Parts) == 0:
-	case key == fastcodec.Metadata: // for the brokers
-		r.parts[len(r.parts)-1].Alone = true // in version 0, no topics means all
+	case r.Key() == fastcodec.Metadata: // the client needs the brokers
+		r.parts[last].Alone, r.emptied = true, true // in version 0, no topics means all
 	default:
-		last := len(r.parts) - 1
 		r.Answer((*fastcodec.Raw)(&r.parts[last].Body))
 		r.parts = r.parts[:last]
 	}
 }
 
-// split notes the responses to some fields of r.body. If the rest can't be forwarded, it refuses
-// the whole request and returns false.
-func (r *Request) split(fields []partial.Refused) (_ partial.Split, ok bool) {
-	split, err := partial.Refuse(r.Key(), r.Version(), r.body, fields)
-	switch {
-	case err != nil:
-		r.Close(err)
-		return split, false
-	case split.Whole != 0:
-		r.refuseAll(split.Whole, "")
-		return split, false
-	case r.silent:
-		r.last = fmt.Errorf("%w: %v", ErrRefused, fields[0].Code)
-	}
-	r.parts = append(r.parts, split.Parts...)
-	return split, true
-}
-
-// appendHeader begins a frame; sized completes it.
-func appendHeader(dst, header []byte) []byte { return append(append(dst, 0, 0, 0, 0), header...) }
-
-// withParts writes a response with the results for the refused parts of its request to room.
-func withParts(room, frame []byte, e *entry, parts []partial.Part) ([]byte, error) {
-	header, body, err := fastcodec.ParseResponse(frame[fastcodec.SizePrefix:], e.key(), e.version())
-	if err != nil {
-		return nil, err
-	}
-	m, err := partial.For(e.key(), true, e.version())
-	if err != nil {
-		return nil, err
-	}
-	for _, part := range slices.Backward(parts[1:]) {
-		if body, err = m.AppendMerged(nil, body, part); err != nil {
+// merge returns a response with the results of refused parts, or nil if there are none.
+func (f *flow) merge(frame []byte, parts []partial.Part) (out []byte, err error) {
+	for _, part := range slices.Backward(parts) {
+		out, err = part.Merge(f.room(len(frame)), frame)
+		if frame = f.keep(out); err != nil {
 			return nil, err
 		}
 	}
-	if frame, err = m.AppendMerged(appendHeader(room, header.Bytes()), body, parts[0]); err != nil {
-		return nil, err
-	}
-	return sized(frame, 0)
-}
-
-// withParts is like the function withParts, for the parts that a link has noted. It returns nil if
-// there are none.
-func (f *flow) withParts(frame []byte, e *entry, link int) ([]byte, error) {
-	if e.notes == nil || len((*e.notes)[link].parts) == 0 {
-		return nil, nil
-	}
-	frame, err := withParts(f.room(len(frame)), frame, e, (*e.notes)[link].parts)
-	return f.keep(frame), err
+	return out, nil
 }

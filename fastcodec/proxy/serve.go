@@ -104,6 +104,7 @@ func (s *Session) serve(b *batch, e entry, rule rule, payload []byte, silent boo
 	if silent {
 		s.noteResponse(&e, 0)
 	} else {
+		s.answered += e.waiting()
 		*s.inflight.push(e.head, e.rule) = e
 	}
 	return done, 0, nil
@@ -118,7 +119,7 @@ func (s *Session) prepare(e *entry, body []byte) (ask []fastcodec.UUID, err erro
 	if fetches(e.key()) && !s.proxy.alone && s.proxy.editsFetched.Load() && has(e.key(), false, e.version(), layout.EntityTopicID) {
 		e.rule |= topicIDs
 	}
-	if s.ids.hide = nil; e.rule&topicIDs == 0 {
+	if s.ids.hide, s.ids.refused = nil, false; e.rule&topicIDs == 0 {
 		return nil, nil
 	}
 	return s.checkTopics(e, body)

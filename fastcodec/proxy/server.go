@@ -154,6 +154,7 @@ func (s *Server) Start() error {
 		return err
 	}
 	s.first = l
+	s.proxy.log.log = s.log.log
 	s.proxy.memory.Log = func(err error) { s.log.error(slog.LevelWarn, nil, "waiting for memory", err) }
 	if s.proxy.alone {
 		var apis []string

@@ -24,11 +24,13 @@ type sessionIDs struct {
 	missed      idSet                             // unknown ones in responses, to ask for next
 	pinned      map[fastcodec.UUID]string         // names for requests in flight, which the Proxy may forget
 	buffer      []byte                            // for topicText
+	scratch     []byte                            // for action
 
 	fetchSession int32 // that began on this connection
+	refused      bool  // the edits refuse or hide the name of an id in the current request
 	sharesHidden bool  // the share session has a topic that the client may no longer see
 
-	members memberFilter
+	filter topicFilter
 }
 
 func (set *idSet) add(id fastcodec.UUID) {
@@ -102,6 +104,8 @@ func (s *Session) checkTopics(e *entry, body []byte) (ask []fastcodec.UUID, err 
 			if ids.hide.add(id); !known {
 				ask = append(ask, id)
 			}
+		} else if s.action(s.edits().topics.Request, name) > rewrite.Replace {
+			ids.refused = true
 		}
 	})
 	if err == nil && len(ids.hide) > unknownMost {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
@@ -201,8 +202,22 @@ func (e *editor) failRecords(off int, err error) int {
 	if e.refused == nil {
 		e.refused = &refusedPartitions{first: failure{err: err, off: off}}
 	}
-	e.refused.all = append(e.refused.all, partial.Refused{Offset: off, Code: code})
+	e.refused.all = append(e.refused.all, partial.Refused{Offset: off, Cause: causeOf(err, code)})
 	return hidden
+}
+
+// causeOf returns what a producer is told of an error with a code.
+func causeOf(err error, code fastcodec.ErrorCode) partial.Cause {
+	why, coded := partial.Cause{Code: code}, code.Err()
+	if at := (*records.Error)(nil); errors.As(err, &at) && errors.Is(at.Err, coded) {
+		if err = at.Err; code != fastcodec.CodeUnknownTopicID { // that is no record's fault
+			why.Record = int32(at.Record) + 1
+		}
+	}
+	if err != coded { // clients know the code's own text
+		why.Message = strings.TrimSuffix(err.Error(), ": "+coded.Error())
+	}
+	return why
 }
 
 // partitionsError returns the error of a request with refused partitions, whose body begins at

@@ -4,11 +4,15 @@ package partial
 
 import (
 	"encoding/binary"
+	"iter"
+	"math"
 	"slices"
+	"strings"
 	"sync"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/message"
+	"github.com/kafkawire/kafkawire/fastcodec/internal/refusal"
 	"github.com/kafkawire/kafkawire/fastcodec/layout"
 	"github.com/kafkawire/kafkawire/internal/schema"
 )
@@ -16,7 +20,9 @@ import (
 // Message is a request or response at one version. It is immutable.
 type Message struct {
 	*layout.Message
-	root *node
+	key      fastcodec.APIKey
+	root     *node
+	response *Message // to a request; nil for a response
 }
 
 // node is a struct, or the string in an array of strings, which has no fields.
@@ -30,6 +36,8 @@ type field struct {
 	whole *message.Program
 	count message.Op // of an array with a node
 	node  *node      // of a struct, or of the elements of an array of structs or strings
+
+	answered bool // the response has a result for each element of this array
 }
 
 var messages sync.Map // *layout.Message -> *Message
@@ -46,7 +54,14 @@ func For(key fastcodec.APIKey, response bool, version int16) (*Message, error) {
 		if err != nil {
 			return nil, err
 		}
-		m, _ = messages.LoadOrStore(l, &Message{l, newNode(message.New(s, version))})
+		made := &Message{Message: l, key: key, root: newNode(message.New(s, version))}
+		if !response {
+			if made.response, err = For(key, true, version); err != nil {
+				return nil, err
+			}
+			made.root.markAnswered(made.response.root)
+		}
+		m, _ = messages.LoadOrStore(l, made)
 	}
 	return m.(*Message), nil
 }
@@ -71,6 +86,46 @@ func newNode(s *message.Struct) *node {
 	return n
 }
 
+// markAnswered marks the arrays of a request's struct for which the response's struct has results.
+// Sorted results can't be merged.
+func (n *node) markAnswered(response *node) {
+	for _, results := range response.fields {
+		if refusal.HasResults(*results.Field) && !results.Schema.Sorted {
+			for _, path := range results.Schema.Answers {
+				n.markPath(path, results.node)
+			}
+		}
+	}
+}
+
+func (n *node) markPath(path string, result *node) {
+	for name := range strings.SplitSeq(path, ".") {
+		i := slices.IndexFunc(n.fields, func(f field) bool { return f.Schema.Name == name && f.isList() })
+		if i < 0 {
+			return
+		}
+		n.fields[i].answered = true
+		n = n.fields[i].node
+	}
+	n.markAnswered(result)
+}
+
+// elements iterates over the starts and ends of the elements of the field at off, if it is a list.
+func (f *field) elements(body []byte, off int) iter.Seq2[int, int] {
+	return func(yield func(start, end int) bool) {
+		if !f.isList() {
+			return
+		}
+		for start, count := message.Count(body, off, &f.count); count > 0; count-- {
+			end := skip(body, f.node.whole, start)
+			if !yield(start, end) {
+				return
+			}
+			start = end
+		}
+	}
+}
+
 // isList reports whether f is an array of structs or strings.
 func (f *field) isList() bool { return f.node != nil && f.Schema.Array }
 
@@ -82,13 +137,19 @@ func (f *field) first(off int) int {
 	return off
 }
 
-// insertCount inserts the count of the array f at dst[at].
-func (f *field) insertCount(dst []byte, at, n int) []byte {
-	var count [5]byte
-	if f.Compact {
-		return slices.Insert(dst, at, fastcodec.AppendCompactLength(count[:0], n)...)
+// setCount replaces the count of the array f, which has size bytes at dst[at].
+func (f *field) setCount(dst []byte, at, size, n int) []byte {
+	var count [binary.MaxVarintLen32]byte
+	return slices.Replace(dst, at, at+size, message.AppendLength(count[:0], f.Kind, n)...)
+}
+
+// sized corrects the size prefix of a frame.
+func sized(frame []byte) ([]byte, error) {
+	if len(frame)-fastcodec.SizePrefix > math.MaxInt32 {
+		return frame[:0], fastcodec.ErrFrameSize
 	}
-	return slices.Insert(dst, at, binary.BigEndian.AppendUint32(count[:0], uint32(n))...)
+	binary.BigEndian.PutUint32(frame, uint32(len(frame)-fastcodec.SizePrefix))
+	return frame, nil
 }
 
 // skip returns the offset after what p reads at off. The body has been checked.

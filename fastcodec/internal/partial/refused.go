@@ -5,6 +5,7 @@ import (
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/refusal"
+	"github.com/kafkawire/kafkawire/fastcodec/layout"
 )
 
 // OnlyLists reports whether a request for more than the names that it gives does nothing but
@@ -20,79 +21,94 @@ func OnlyLists(key fastcodec.APIKey) bool {
 	return false
 }
 
-// Refused is a field of a request whose array element is refused.
-type Refused struct {
-	Offset int // in the body
-	Code   fastcodec.ErrorCode
-	Outer  bool // the code belongs to the element itself, as for a group, not to its partitions
-}
-
-// Part is the response to some refused elements of a request.
-type Part struct {
-	Body []byte
-	// Alone says that no other elements were asked for, so that these replace those of the broker.
-	Alone bool
-	// Clients find results without names by their position. positions has those of the elements
-	// in the outermost array, once the part is merged.
-	positions []int
-}
+type (
+	// Cause says why something is refused.
+	Cause = refusal.Cause
+	// Refused is a field of a request whose array element is refused.
+	Refused = refusal.Refused
+)
 
 // Split is a request of which some elements are refused.
 type Split struct {
-	// Whole, if not 0, is the code for the whole request: its response has no place for a part.
-	Whole fastcodec.ErrorCode
-	// Parts are merged into the response to the rest, from the last to the first.
-	Parts []Part
+	// Whole, if it has a code, refuses the whole request: its response has no place for a part.
+	Whole Cause
+	Part  Part
 
 	request  *Message
 	body     []byte
-	elements []Element
+	elements []element
 }
 
-// Refuse answers the innermost array elements around some fields of a request's body. It sorts
-// fields.
-func Refuse(key fastcodec.APIKey, version int16, body []byte, fields []Refused) (s Split, err error) {
-	if s.request, err = For(key, false, version); err != nil {
-		return s, err
-	}
+// Refuse answers the array elements around some fields of a request's body: for each field, the
+// innermost one that the response has a result for. It sorts fields.
+func (m *Message) Refuse(body []byte, fields []Refused) (Split, error) {
 	slices.SortStableFunc(fields, func(a, b Refused) int { return a.Offset - b.Offset })
 	offsets := make([]int, len(fields))
 	for i, f := range fields {
 		offsets[i] = f.Offset
 	}
-	elements, outside, err := s.request.Locate(body, offsets)
-	if outside >= 0 {
-		return Split{Whole: fields[outside].Code}, nil
+	elements, outside, err := m.locate(body, offsets)
+	if err != nil {
+		return Split{}, err
 	}
-	s.body, s.elements = body, elements
-	for err == nil && s.Whole == 0 && len(elements) > 0 {
-		// One part has the elements that get the same answer as the first.
-		var same, others []Element
-		var part Part
-		first := fields[elements[0].field]
-		for _, e := range elements {
-			if f := fields[e.field]; f.Code == first.Code && f.Outer == first.Outer {
-				same, part.positions = append(same, e), append(part.positions, e.index)
-			} else {
-				e.index -= len(same)
-				others = append(others, e)
-			}
-		}
-		elements = others
-		only, write := s.request.appendOnly(nil, body, same), refusal.AppendElements
-		if first.Outer && key != fastcodec.AddPartitionsToTxn { // its transactions have no code
-			write = refusal.Append
-		}
-		switch part.Body, err = write(nil, key, version, only, first.Code, ""); err {
-		case nil:
-			s.Parts = append(s.Parts, part)
-		case refusal.ErrNoRefusal:
-			if err = nil; needsResult(key) {
-				s.Whole = first.Code
-			}
+	if outside >= 0 {
+		return Split{Whole: fields[outside].Cause}, nil
+	}
+	s := Split{request: m, body: body, elements: elements, Part: Part{response: m.response, positions: make([]int32, len(elements))}}
+	starts := make([]Refused, len(elements))
+	for i, e := range elements {
+		starts[i], s.Part.positions[i] = Refused{Offset: e.start, Cause: fields[e.field].Cause}, int32(e.index)
+	}
+	if s.Part.Body, err = refusal.AppendSome(nil, m.key, m.Version(), body, starts); err == refusal.ErrNoRefusal {
+		if err = nil; needsResult(m.key) {
+			s.Whole = fields[0].Cause
 		}
 	}
 	return s, err
+}
+
+// Refusal returns the response that refuses all of a request's body. rest says that parts will be
+// merged into it, so that it needs no code of its own if no element is left to carry one.
+func (m *Message) Refusal(body []byte, code fastcodec.ErrorCode, text string, rest bool) ([]byte, error) {
+	if m.key == fastcodec.Fetch { // after an outer code, Java's consumer repeats the request at once
+		if response, err := refusal.AppendElements(nil, m.key, m.Version(), body, code, text); err == nil {
+			return response, nil
+		}
+	}
+	response, err := layout.AppendRefusal(nil, m.key, m.Version(), body, code, text)
+	if rest && err == refusal.ErrNoRefusal {
+		return refusal.AppendSome(nil, m.key, m.Version(), body, nil)
+	}
+	return response, err
+}
+
+// IsEmpty reports whether the rest of a request has nothing left that a broker has to see.
+func (m *Message) IsEmpty(body []byte) bool {
+	if m.key == fastcodec.ShareFetch || m.key == fastcodec.ShareAcknowledge { // their sessions count requests
+		return false
+	}
+	_, err := m.Check(body)
+	return err == nil && !m.root.asks(body, 0, byPartition(m.key))
+}
+
+// asks reports whether the struct at off has an element that gets a result. With nested, only the
+// elements of its elements count.
+func (n *node) asks(body []byte, off int, nested bool) bool {
+	for i := range n.fields {
+		f := &n.fields[i]
+		for start := range f.elements(body, off) {
+			if f.answered && (!nested || f.node.asks(body, start, false)) {
+				return true
+			}
+		}
+		off = skip(body, f.whole, off)
+	}
+	return false
+}
+
+// byPartition reports whether single partitions of an API can be refused.
+func byPartition(key fastcodec.APIKey) bool {
+	return key == fastcodec.Produce || key == fastcodec.Fetch
 }
 
 // needsResult reports whether the client must be told of each refused element. Nothing answers
@@ -102,9 +118,9 @@ func needsResult(key fastcodec.APIKey) bool {
 	return key != fastcodec.Produce && key != fastcodec.Fetch && key != fastcodec.ShareFetch && key != fastcodec.DescribeLogDirs
 }
 
-// AppendRest appends the body without the refused elements, like [Message.AppendWithout].
-func (s Split) AppendRest(dst []byte) (_ []byte, empty bool) {
-	return s.request.AppendWithout(dst, s.body, s.elements)
+// Rest writes to room the request's frame without the refused elements.
+func (s Split) Rest(room, frame []byte) ([]byte, error) {
+	return s.request.without(room, frame, s.body, s.elements)
 }
 
 // PartitionsError is the error of a Produce request in which the records of some partitions were

@@ -2,21 +2,22 @@ package partial
 
 import "github.com/kafkawire/kafkawire/fastcodec/internal/message"
 
-// Element is an array element in a body.
-type Element struct {
-	field      int // index of the offset that Locate found it by
-	index      int // in its array
-	start, end int
+// element is an array element in a body.
+type element struct {
+	field int // index of the offset that locate found it by
+	index int // in its array
+	start int
 }
 
-// Locate returns the innermost array element around each of the fields at offsets, which are in
+// locate returns the innermost array element around each of the fields at offsets, which are in
 // ascending order. An element inside of another one in the result is left out. outside is the
-// index of the first offset that is in no element, or -1.
-func (m *Message) Locate(body []byte, offsets []int) (elements []Element, outside int, err error) {
+// index of the first offset that is in no element, or -1. Where a request needs results, only
+// elements that get one count.
+func (m *Message) locate(body []byte, offsets []int) (elements []element, outside int, err error) {
 	if _, err := m.Check(body); err != nil {
 		return nil, -1, err
 	}
-	l := locator{body: body, offsets: offsets}
+	l := locator{body: body, offsets: offsets, answered: m.response != nil && needsResult(m.key)}
 	if l.node(m.root, 0, len(body)); l.next < len(offsets) { // also in an empty body
 		return l.found, l.next, nil
 	}
@@ -24,10 +25,11 @@ func (m *Message) Locate(body []byte, offsets []int) (elements []Element, outsid
 }
 
 type locator struct {
-	body    []byte
-	offsets []int
-	next    int // index of the first offset that hasn't been passed
-	found   []Element
+	body     []byte
+	offsets  []int
+	next     int // index of the first offset that hasn't been passed
+	found    []element
+	answered bool // other arrays aren't entered
 }
 
 func (l *locator) hasBefore(end int) bool { return l.next < len(l.offsets) && l.offsets[l.next] < end }
@@ -39,7 +41,7 @@ func (l *locator) node(n *node, off, end int) int {
 		f := &n.fields[i]
 		next := skip(l.body, f.whole, off)
 		switch {
-		case !l.hasBefore(next):
+		case !l.hasBefore(next), l.answered && !f.answered:
 		case f.isList():
 			l.array(f, off)
 		case f.node != nil && !l.hasBefore(f.first(off)):
@@ -63,7 +65,7 @@ func (l *locator) array(f *field, off int) {
 	for i := range count {
 		end, before := skip(l.body, f.node.whole, off), len(l.found)
 		if l.hasBefore(end) && l.node(f.node, off, end) >= 0 {
-			l.found = append(l.found[:before], Element{l.next, i, off, end})
+			l.found = append(l.found[:before], element{l.next, i, off})
 			for l.hasBefore(end) {
 				l.next++
 			}
@@ -72,43 +74,34 @@ func (l *locator) array(f *field, off int) {
 	}
 }
 
-// AppendWithout appends body without some of the elements that Locate found in it. empty
-// reports whether the outermost arrays of structs and strings have no element left.
-func (m *Message) AppendWithout(dst, body []byte, elements []Element) (_ []byte, empty bool) {
-	c := copier{body: body, dst: dst, elements: elements}
-	left := c.node(m.root, 0, len(body))
-	return c.dst, left == 0
-}
-
-// appendOnly appends body with no other array elements than the given ones, those inside of
-// them and those around them.
-func (m *Message) appendOnly(dst, body []byte, elements []Element) []byte {
-	c := copier{body: body, dst: dst, elements: elements, only: true}
+// without writes to room the frame that ends with body, without the elements that locate found.
+func (m *Message) without(room, frame, body []byte, elements []element) ([]byte, error) {
+	c := copier{body: body, dst: append(room, frame[:len(frame)-len(body)]...), elements: elements, prunes: m.response != nil && byPartition(m.key)}
 	c.node(m.root, 0, len(body))
-	return c.dst
+	return sized(c.dst)
 }
 
 type copier struct {
 	body, dst []byte
-	elements  []Element // those that haven't been passed
-	only      bool      // they are kept, rather than the others
+	elements  []element // those that haven't been passed
+	prunes    bool      // an element that loses all its own elements is left out too
 }
 
 func (c *copier) hasBefore(end int) bool { return len(c.elements) > 0 && c.elements[0].start < end }
 
-// node copies body[off:end] and returns the number of elements that its own arrays keep.
+// node copies body[off:end] and returns the number of elements that its changed arrays keep.
 func (c *copier) node(n *node, off, end int) (kept int) {
 	for i := range n.fields {
 		f := &n.fields[i]
 		next := skip(c.body, f.whole, off)
 		switch {
+		case !c.hasBefore(next):
+			c.dst = append(c.dst, c.body[off:next]...)
 		case f.isList():
 			kept += c.array(f, off)
-		case c.hasBefore(next):
+		default:
 			c.dst = append(c.dst, c.body[off:f.first(off)]...)
 			kept += c.node(f.node, f.first(off), next)
-		default:
-			c.dst = append(c.dst, c.body[off:next]...)
 		}
 		off = next
 	}
@@ -116,29 +109,23 @@ func (c *copier) node(n *node, off, end int) (kept int) {
 	return kept
 }
 
-func (c *copier) array(f *field, start int) (kept int) {
-	off, count := message.Count(c.body, start, &f.count)
-	if count == 0 {
-		c.dst = append(c.dst, c.body[start:off]...) // null stays null
-		return 0
-	}
+func (c *copier) array(f *field, off int) (kept int) {
+	first, _ := message.Count(c.body, off, &f.count)
 	at := len(c.dst)
-	for range count {
-		end := skip(c.body, f.node.whole, off)
-		given := c.hasBefore(end) && c.elements[0].start == off
-		if given {
+	c.dst = append(c.dst, c.body[off:first]...)
+	for start, end := range f.elements(c.body, off) {
+		switch before := len(c.dst); {
+		case !c.hasBefore(end):
+			c.dst = append(c.dst, c.body[start:end]...)
+			kept++
+		case c.elements[0].start == start:
 			c.elements = c.elements[1:]
-		}
-		switch {
-		case c.hasBefore(end):
-			c.node(f.node, off, end)
-			kept++
-		case given == c.only:
-			c.dst = append(c.dst, c.body[off:end]...)
+		case c.node(f.node, start, end) == 0 && c.prunes:
+			c.dst = c.dst[:before]
+		default:
 			kept++
 		}
-		off = end
 	}
-	c.dst = f.insertCount(c.dst, at, kept)
+	c.dst = f.setCount(c.dst, at, first-off, kept)
 	return kept
 }

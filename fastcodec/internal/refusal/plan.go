@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/message"
 	"github.com/kafkawire/kafkawire/internal/schema"
 )
@@ -13,7 +14,8 @@ type part struct {
 	constant []byte
 	kind     partKind
 	field    *message.Field
-	from     locator  // of a repeated field
+	only     condition
+	from     locator  // of a repeated field, or of the array that ifAsked looks at
 	sources  []source // of an array
 }
 
@@ -26,6 +28,17 @@ const (
 	errorMessage
 	repeated
 	array
+	recordErrors
+)
+
+// condition says when a field has the refusal. Otherwise it is 0, null or empty.
+type condition uint8
+
+const (
+	always condition = iota
+	ifOuter
+	unlessOuter
+	ifAsked // the request's element has elements of its own
 )
 
 // locator finds a field of the request.
@@ -43,6 +56,7 @@ type source struct {
 
 // planner makes the parts of a response from the marks in its schema.
 type planner struct {
+	key          fastcodec.APIKey
 	version      int16
 	elementsOnly bool
 }
@@ -51,9 +65,14 @@ type planner struct {
 // last of which s answers.
 func (p planner) parts(s *message.Struct, scope []*message.Struct) (parts []part) {
 	code, text := first(s, schema.RoleErrorCode), first(s, schema.RoleErrorMessage)
-	if p.elementsOnly && (len(scope) == 1 || hasInnerCodes(s)) {
+	depth, own := len(scope)-1, always
+	if p.elementsOnly && depth == 0 {
 		code, text = nil, nil
+	} else if p.elementsOnly && hasInnerCodes(s) {
+		own = ifOuter
 	}
+	// A second code is the result of what the element carries: the acknowledgements in ShareFetch.
+	carried := slices.IndexFunc(scope[depth].Fields, func(f message.Field) bool { return f.Schema.Array })
 	var next part
 	for i := range s.Fields {
 		f := &s.Fields[i]
@@ -61,15 +80,24 @@ func (p planner) parts(s *message.Struct, scope []*message.Struct) (parts []part
 		case f == code && f.Schema.IsFallback(p.version):
 			next.kind = fallbackCode
 		case f == code:
-			next.kind = errorCode
+			next.kind, next.only = errorCode, own
 		case f == text:
-			next.kind = errorMessage
+			next.kind, next.only = errorMessage, own
+		case code != nil && carried >= 0 && f.Schema.Role == schema.RoleErrorCode:
+			next.kind, next.only, next.from = errorCode, ifAsked, locate(scope, depth, carried)
+		case code != nil && carried >= 0 && f.Schema.Role == schema.RoleErrorMessage:
+			next.kind, next.only, next.from = errorMessage, ifAsked, locate(scope, depth, carried)
+		case code != nil && p.key == fastcodec.Produce && f.Schema.Array:
+			next.kind = recordErrors
+		case !f.Schema.Array && p.elementsOnly && depth == 0: // a refused Fetch begins no session
 		case !f.Schema.Array:
 			if from, ok := origin(f, scope); ok {
 				next.kind, next.from = repeated, from
 			}
-		case f.Schema.Answers != nil && (code == nil || !code.Schema.Alone):
-			next.kind = array
+		case f.Schema.Answers != nil && (code == nil || !code.Schema.Alone || own == ifOuter):
+			if next.kind = array; code != nil && code.Schema.Alone {
+				next.only = unlessOuter
+			}
 			for _, path := range f.Schema.Answers {
 				if src, ok := p.source(f.Struct, path, scope); ok {
 					next.sources = append(next.sources, src)
@@ -158,9 +186,12 @@ func first(s *message.Struct, role schema.Role) *message.Field {
 
 // hasInnerCodes reports whether s answers elements of the request with error codes.
 func hasInnerCodes(s *message.Struct) bool {
-	return slices.ContainsFunc(s.Fields, func(f message.Field) bool {
-		return f.Struct != nil && f.Schema.Answers != nil && (first(f.Struct, schema.RoleErrorCode) != nil || hasInnerCodes(f.Struct))
-	})
+	return slices.ContainsFunc(s.Fields, HasResults)
+}
+
+// HasResults reports whether a field of a response has error codes for elements of the request.
+func HasResults(f message.Field) bool {
+	return f.Struct != nil && f.Schema.Answers != nil && (first(f.Struct, schema.RoleErrorCode) != nil || hasInnerCodes(f.Struct))
 }
 
 // appendFiller appends a field that depends neither on the request nor on the error.

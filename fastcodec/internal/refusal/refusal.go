@@ -21,28 +21,48 @@ var (
 	ErrMalformed = errors.New("malformed request")
 )
 
+// Cause says why something is refused.
+type Cause struct {
+	Message string
+	Record  int32 // 1 + the index of the produced record that caused it, or 0
+	Code    fastcodec.ErrorCode
+	Outer   bool // the code belongs to the element itself, as for a group, not only to its partitions
+}
+
+// Refused is a position in the body of a request, and why the array element there is refused.
+type Refused struct {
+	Offset int
+	Cause
+}
+
 // Append implements layout.AppendRefusal.
 func Append(dst []byte, key fastcodec.APIKey, version int16, request []byte, code fastcodec.ErrorCode, text string) ([]byte, error) {
-	return appendRefusal(dst, planID{key, planner{version, false}}, request, code, text)
+	return appendRefusal(dst, planner{key, version, false}, request, Cause{Code: code, Message: text}, nil)
 }
 
 // AppendElements is like Append, but repeats all elements that the response has a place for, and
 // sets the code only in the innermost ones. A proxy can merge those into a broker's response.
 func AppendElements(dst []byte, key fastcodec.APIKey, version int16, request []byte, code fastcodec.ErrorCode, text string) ([]byte, error) {
-	return appendRefusal(dst, planID{key, planner{version, true}}, request, code, text)
+	return appendRefusal(dst, planner{key, version, true}, request, Cause{Code: code, Message: text}, nil)
 }
 
-func appendRefusal(dst []byte, id planID, request []byte, code fastcodec.ErrorCode, text string) ([]byte, error) {
+// AppendSome is like AppendElements, for the elements that begin at the given offsets, in ascending
+// order, and for those around them. Without any, it appends an empty response.
+func AppendSome(dst []byte, key fastcodec.APIKey, version int16, request []byte, elements []Refused) ([]byte, error) {
+	return appendRefusal(dst, planner{key, version, true}, request, Cause{}, elements)
+}
+
+func appendRefusal(dst []byte, id planner, request []byte, all Cause, some []Refused) ([]byte, error) {
 	p, err := planOf(id)
 	if err != nil {
 		return dst, err
 	}
-	w := writer{request: request, code: code, text: clip(text), start: len(dst)}
+	w := writer{request: request, cause: all, some: some, start: len(dst)}
 	defer w.reader.Close()
 	if len(request) > message.MaxInput || w.reader.Read(request, p.check, 0, 1, nil) < 0 {
 		return dst, ErrMalformed
 	}
-	if code == 0 || id.key == fastcodec.Produce && binary.BigEndian.Uint16(request[w.find(&p.acks):]) == 0 {
+	if all.Code == 0 && !id.elementsOnly || id.key == fastcodec.Produce && binary.BigEndian.Uint16(request[w.find(&p.acks):]) == 0 {
 		return dst, ErrNoRefusal
 	}
 	switch out := w.appendStruct(dst, p.parts); {
@@ -51,7 +71,7 @@ func appendRefusal(dst []byte, id planID, request []byte, code fastcodec.ErrorCo
 			Message: "refusal of " + id.key.String(), Version: id.version, Offset: -1, Err: fastcodec.ErrFrameSize,
 			Refused: int64(len(out) - len(dst)), Want: "at most " + strconv.Itoa(fastcodec.DefaultLimits.Frame),
 		}
-	case w.codes == 0:
+	case w.codes == 0 && (all.Code != 0 || len(some) > 0):
 		return dst, ErrNoRefusal
 	default:
 		return out, nil
@@ -74,14 +94,9 @@ type plan struct {
 	acks  locator // of Produce, which has no response if this is 0
 }
 
-type planID struct {
-	key fastcodec.APIKey
-	planner
-}
+var plans sync.Map // planner to *plan
 
-var plans sync.Map // planID to *plan
-
-func planOf(id planID) (*plan, error) {
+func planOf(id planner) (*plan, error) {
 	if p, ok := plans.Load(id); ok {
 		return p.(*plan), nil
 	}

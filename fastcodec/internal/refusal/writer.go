@@ -13,8 +13,8 @@ import (
 // writer writes the refusal of a request that has been checked.
 type writer struct {
 	request []byte
-	code    fastcodec.ErrorCode
-	text    string
+	cause   Cause // of the current element; zero if it only encloses refused ones
+	some    []Refused
 	start   int // of the response in dst
 
 	reader   message.Reader
@@ -35,14 +35,22 @@ func (w *writer) appendStruct(dst []byte, parts []part) []byte {
 	for i := range parts {
 		p := &parts[i]
 		dst = append(dst, p.constant...)
+		var why Cause
+		applies := w.applies(p)
+		if applies {
+			why = w.cause
+		}
 		switch p.kind {
 		case errorCode:
-			dst = binary.BigEndian.AppendUint16(dst, uint16(w.code))
-			w.codes++
+			if dst = binary.BigEndian.AppendUint16(dst, uint16(why.Code)); why.Code != 0 {
+				w.codes++
+			}
 		case fallbackCode:
 			fallback, dst = len(dst), append(dst, 0, 0)
 		case errorMessage:
-			dst = append(appendLength(dst, p.field, len(w.text), w.text == ""), w.text...)
+			dst = appendText(dst, p.field, why.Message)
+		case recordErrors:
+			dst = appendRecordErrors(dst, p.field, why)
 		case repeated:
 			value := w.value(&p.from)
 			if p.field.Size == 0 {
@@ -50,12 +58,41 @@ func (w *writer) appendStruct(dst []byte, parts []part) []byte {
 			}
 			dst = append(dst, value...)
 		case array:
-			dst = w.appendArray(dst, p)
+			if applies {
+				dst = w.appendArray(dst, p)
+			} else {
+				dst = appendLength(dst, p.field, 0, false)
+			}
 		}
 	}
 	if fallback >= 0 && w.codes == codes {
-		binary.BigEndian.PutUint16(dst[fallback:], uint16(w.code))
+		binary.BigEndian.PutUint16(dst[fallback:], uint16(w.cause.Code))
 		w.codes++
+	}
+	return dst
+}
+
+func (w *writer) applies(p *part) bool {
+	if p.only == ifAsked {
+		_, count := message.Count(w.request, w.find(&p.from), &p.from.op)
+		return count > 0
+	}
+	return p.only == always || (p.only == ifOuter) == w.cause.Outer
+}
+
+func appendText(dst []byte, f *message.Field, text string) []byte {
+	text = clip(text)
+	return append(appendLength(dst, f, len(text), text == ""), text...)
+}
+
+// appendRecordErrors appends the array that tells a producer which record was refused (KIP-467).
+func appendRecordErrors(dst []byte, f *message.Field, why Cause) []byte {
+	if why.Record == 0 {
+		return appendLength(dst, f, 0, false)
+	}
+	dst = binary.BigEndian.AppendUint32(appendLength(dst, f, 1, false), uint32(why.Record-1))
+	if dst = appendText(dst, &f.Struct.Fields[1], why.Message); f.Struct.Flexible {
+		dst = append(dst, 0)
 	}
 	return dst
 }
@@ -98,14 +135,27 @@ func (w *writer) appendElements(dst []byte, n int, path []locator, parts []part)
 	if len(path) == 0 {
 		return w.appendStruct(dst, parts), n + 1
 	}
-	l := &path[0]
+	l, enclosing := &path[0], w.cause
 	for off, count := message.Count(w.request, w.find(l), &l.op); count > 0 && !w.full(dst); count-- {
-		w.elements[l.depth+1] = off
-		if dst, n = w.appendElements(dst, n, path[1:], parts); count > 1 {
+		start := off
+		if w.elements[l.depth+1] = start; count > 1 || enclosing.Code == 0 {
 			off = w.reader.Read(w.request, l.op.Elements, off, 1, nil)
+		}
+		if enclosing.Code != 0 || w.enter(start, off) {
+			dst, n = w.appendElements(dst, n, path[1:], parts)
+			w.cause = enclosing
 		}
 	}
 	return dst, n
+}
+
+// enter reports whether the element request[start:end] is or encloses one of w.some, and sets its cause.
+func (w *writer) enter(start, end int) bool {
+	i, found := slices.BinarySearchFunc(w.some, start, func(r Refused, off int) int { return r.Offset - off })
+	if found {
+		w.cause = w.some[i].Cause
+	}
+	return i < len(w.some) && w.some[i].Offset < end
 }
 
 // element is the position of an element of the request.

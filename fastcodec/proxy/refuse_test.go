@@ -1,0 +1,246 @@
+package proxy
+
+import (
+	"bytes"
+	"fmt"
+	"log/slog"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/api/deletegroups"
+	"github.com/kafkawire/kafkawire/fastcodec/api/metadata"
+	"github.com/kafkawire/kafkawire/fastcodec/api/offsetcommit"
+	"github.com/kafkawire/kafkawire/fastcodec/api/produce"
+	"github.com/kafkawire/kafkawire/fastcodec/api/sharefetch"
+	"github.com/kafkawire/kafkawire/fastcodec/internal/life"
+	"github.com/kafkawire/kafkawire/fastcodec/layout"
+	"github.com/kafkawire/kafkawire/fastcodec/records"
+	"github.com/kafkawire/kafkawire/fastcodec/rewrite"
+	"github.com/kafkawire/kafkawire/internal/testkit/conform"
+	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
+)
+
+func loggedTrial(t *testing.T, o Options) (*trial, *lines) {
+	p, log := newProxy(t, o), new(lines)
+	p.log.log = slog.New(slog.NewTextHandler(log, nil))
+	return newTrial(t, p), log
+}
+
+func inAllTopics(f func(records.Record, *records.Edit)) rewrite.RecordsFunc {
+	return func(rewrite.Topic) func(records.Record, *records.Edit) { return f }
+}
+
+func refusingRecords(code fastcodec.ErrorCode) rewrite.RecordsFunc {
+	return inAllTopics(func(_ records.Record, e *records.Edit) { e.Refuse(code) })
+}
+
+// onSecrets returns Names that take an action in requests, for the names that contain "secret".
+func onSecrets(action rewrite.Action) rewrite.Names {
+	return rewrite.Names{Request: func(old, _ []byte) ([]byte, rewrite.Action) {
+		if bytes.Contains(old, []byte("secret")) {
+			return nil, action
+		}
+		return nil, rewrite.Keep
+	}}
+}
+
+// produceToBoth returns a request for ownTopic and othersTopic, at any version.
+func produceToBoth(t *testing.T) *produce.RequestData {
+	req := produceTo(t, ownID, othersID)
+	req.Topics[0].Topic, req.Topics[1].Topic = []byte(ownTopic), []byte(othersTopic)
+	return req
+}
+
+func TestRefusalWithCodeZeroIsAnErrorAndALogLine(t *testing.T) {
+	for name, f := range map[string]func(*Request){
+		"Refuse":          func(r *Request) { r.Refuse(0, "") },
+		"RefusePartition": func(r *Request) { r.RefusePartition(ownTopic, 0, 0) },
+		"Edit.Refuse":     func(r *Request) { r.EditRecords(refusingRecords(0)) },
+	} {
+		c, log := loggedTrial(t, Options{Handler: handle(fastcodec.Produce, f)})
+		c.ask(fastcodec.Produce, 13, produceTo(t, ownID)).wantResults("#a1=-1")
+		if n := log.count("without an error code"); n != 1 || len(c.seen) > 0 {
+			t.Errorf("%s: %d lines, %d requests at the broker", name, n, len(c.seen))
+		}
+	}
+}
+
+func TestRefusedAcknowledgementsGetTheCode(t *testing.T) {
+	req := sharefetch.NewRequestData()
+	req.GroupID, req.ShareSessionEpoch = []byte("g"), 3
+	req.AddPartition(othersID, 0).AcknowledgementBatches = []sharefetch.RequestAcknowledgementBatchData{{AcknowledgeTypes: []int8{1}}}
+	req.AddPartition(othersID, 1)
+	for _, o := range []Options{{Handler: denying()}, {Edits: rewrite.Edits{Topics: onSecrets(rewrite.Hide)}}} {
+		c := newTrial(t, newProxy(t, o))
+		c.broker = func(parcel) []byte { return encoded(t, new(sharefetch.NewResponseData()), 1) }
+		got := c.ask(fastcodec.ShareFetch, 1, &req)
+		var resp sharefetch.Response
+		got.check(resp.Parse(got.body, 1))
+		var codes []fastcodec.ErrorCode
+		for p := range resp.Partitions() {
+			codes = append(codes, p.ErrorCode(), p.AcknowledgeErrorCode())
+		}
+		if !slices.Equal(codes, []fastcodec.ErrorCode{29, 29, 29, 0}) {
+			t.Errorf("got %v", codes)
+		}
+	}
+}
+
+func TestNamesThatEditsHideOrRefuseGetErrorsByNameAndByID(t *testing.T) {
+	commit := offsetcommit.NewRequestData()
+	commit.AddPartition([]byte(ownTopic), ownID, 0)
+	commit.AddPartition([]byte(othersTopic), othersID, 0)
+	for action, rest := range map[rewrite.Action]int{rewrite.Hide: 7, rewrite.Refuse: 29} {
+		edits := rewrite.Edits{Topics: onSecrets(action), Groups: onSecrets(action)}
+		for _, o := range []Options{{Edits: edits}, {EditsFor: func(*Session) (rewrite.Edits, error) { return edits, nil }}} {
+			c := newTrial(t, newProxy(t, o))
+			byName, byID := fmt.Sprintf("%s=%d %s=29", ownTopic, rest, othersTopic), fmt.Sprintf("#a1=%d #b1=29", rest)
+			c.ask(fastcodec.OffsetCommit, 8, &commit).wantResults(byName)
+			c.ask(fastcodec.OffsetCommit, 10, &commit).wantResults(byID)
+			c.ask(fastcodec.Produce, 12, produceToBoth(t)).wantResults(byName)
+			c.ask(fastcodec.Produce, 13, produceToBoth(t)).wantResults(byID)
+			c.ask(fastcodec.Fetch, 15, fetchIn(0, 0, ownID, othersID)).wantResults(byID)
+			c.ask(fastcodec.DeleteGroups, 2, &deletegroups.RequestData{GroupsNames: [][]byte{[]byte("secret")}}).wantResults("secret=30")
+		}
+	}
+}
+
+func TestHiddenNamesOfAllVectorsGetAnErrorAndReachNoBroker(t *testing.T) {
+	vectors, err := conform.Vectors("vectors")
+	if err != nil {
+		t.Fatal(err)
+	}
+	names := rewrite.Names{Request: func(old, _ []byte) ([]byte, rewrite.Action) {
+		if denyThird(layout.Name{Text: old}) != 0 {
+			return nil, rewrite.Hide
+		}
+		return nil, rewrite.Keep
+	}}
+	isHidden := func(n layout.Name) bool {
+		return denyThird(n) != 0 && n.Entity != layout.EntityResource && n.Entity != layout.EntityBroker
+	}
+	p, tried := newProxy(t, Options{Edits: rewrite.Edits{Topics: names, Groups: names, Transactions: names}}), 0
+	for _, v := range vectors {
+		sent := parcel{t, v.API, v.Version, false, v.Frame[v.BodyAt:]}
+		if v.Response() || p.rules[v.API][v.Version] == refused || !slices.ContainsFunc(sent.names(), isHidden) {
+			continue
+		}
+		for _, n := range sent.names() {
+			p.topics.Learn([]byte(n.ID.String()), n.ID)
+		}
+		c := newTrial(t, p)
+		got := c.try(v.API, v.Version, (*fastcodec.Raw)(&sent.body))
+		if len(c.seen) > 0 && slices.ContainsFunc(c.seen[0].names(), isHidden) {
+			t.Errorf("%v: the broker sees a hidden name", &v)
+		}
+		if c.err != nil || len(c.seen) > 0 && len(c.seen[0].served().results()) == len(sent.served().results()) {
+			continue // the broker wouldn't have given a result for the name either
+		}
+		if tried++; !slices.ContainsFunc(got.results(), func(r string) bool { return !strings.HasSuffix(r, "=7") }) {
+			t.Errorf("%v: no error in %v", &v, got.results())
+		}
+	}
+	if tried < 200 {
+		t.Errorf("only %d vectors have hidden names", tried)
+	}
+}
+
+func TestRecordsBesideAHiddenTopicAreEditedOnce(t *testing.T) {
+	calls := 0
+	edits := rewrite.Edits{Topics: onSecrets(rewrite.Hide)}
+	edits.Records.Request = inAllTopics(func(records.Record, *records.Edit) { calls++ })
+	newTrial(t, newProxy(t, Options{Edits: edits})).ask(fastcodec.Produce, 12, produceToBoth(t))
+	if calls != 1 {
+		t.Errorf("%d calls", calls)
+	}
+}
+
+func TestRefusalOfAllPartsIsFinal(t *testing.T) {
+	invalid := func(r *Request) { r.EditRecords(refusingRecords(87)) }
+	refuse := func(r *Request) { r.Refuse(44, "") }
+	for _, h := range []*Handler{
+		Chain(handle(AnyAPI, invalid), handle(AnyAPI, func(r *Request) { r.Close(nil) })),
+		handle(AnyAPI, func(r *Request) { invalid(r); refuse(r) }),
+	} {
+		got := newTrial(t, newProxy(t, Options{Handler: h})).ask(fastcodec.Produce, 13, produceTo(t, ownID))
+		if got.wantResults("#a1=87"); len(got.names()) != 1 {
+			t.Errorf("results for %v", got.names())
+		}
+	}
+	req := metadata.NewRequestData()
+	req.Topics = []metadata.RequestTopicData{{Topic: []byte("secret")}}
+	c := newTrial(t, newProxy(t, Options{Handler: Chain(denying(), handle(AnyAPI, refuse))}))
+	for version := int16(0); fastcodec.Metadata.HasVersion(version); version++ {
+		if c.ask(fastcodec.Metadata, version, &req).wantResults("secret=29"); len(c.seen) != 1 {
+			t.Errorf("v%d: the client gets no brokers", version)
+		}
+	}
+}
+
+func TestRefusalReplacesEachResultOfItsPartitionInAnAnswer(t *testing.T) {
+	req := produceTo(t, ownID, othersID)
+	req.Topics = append(req.Topics, req.Topics[0])
+	req.Topics[2].Partitions = []produce.RequestPartitionData{{Partition: 1}, {Partition: 2}}
+	h := handle(fastcodec.Produce, func(r *Request) {
+		answer := fastcodec.Raw(parcel{t, r.Key(), r.Version(), false, r.Body()}.served().body)
+		r.EditRecords(refusingRecords(87))
+		r.RefusePartition(ownTopic, 1, 44)
+		r.Answer(&answer)
+	})
+	newTrial(t, newProxy(t, Options{Handler: h})).ask(fastcodec.Produce, 13, req).wantResults("#a1=44 #a1=87 #b1=87 #a1=7")
+}
+
+func TestWaitingPartsPauseReadingUntilTheyAreSent(t *testing.T) {
+	req := fetchIn(0, -1, ownID)
+	for i := range int32(3000) { // their results take over 100 kB
+		req.AddPartition(nil, othersID, i)
+	}
+	c := newTrial(t, newProxy(t, Options{Handler: denying()}))
+	c.ask(fastcodec.Fetch, 15, req)
+	one := len(c.toClient)
+	c.fromClient(bytes.Repeat(parcel{t, fastcodec.Fetch, 15, false, encoded(t, req, 15)}.frame(1), 10))
+	if n := c.s.inflight.len(); n > 3 {
+		t.Errorf("%d requests in flight", n)
+	}
+	for len(c.toBroker) > 0 {
+		c.answerNext()
+	}
+	if len(c.toClient) != 11*one || c.s.answered != 0 {
+		t.Errorf("%d responses, and %d bytes still count", len(c.toClient)/one, c.s.answered)
+	}
+}
+
+func TestMergedResponsesAllocateNothing(t *testing.T) {
+	if testenv.Race || life.Debug {
+		t.Skip("these builds allocate on purpose")
+	}
+	const runs = 20
+	req := fetchIn(0, -1, othersID, ownID)
+	req.AddPartition(nil, ownID, 1)
+	c := newTrial(t, newProxy(t, Options{Handler: Chain(denying(), handle(fastcodec.Fetch, func(r *Request) { r.RefusePartition(ownTopic, 1, 44) }))}))
+	c.ask(fastcodec.Fetch, 15, req).wantResults("#a1=7 #a1=44 #b1=29")
+	c.fromClient(bytes.Repeat(parcel{t, fastcodec.Fetch, 15, false, encoded(t, req, 15)}.frame(1), runs+1))
+	out := c.seen[0].served().frame(1)
+	if n := testing.AllocsPerRun(runs, func() {
+		if step := c.s.fromBroker(out); !bytes.Equal(step.send, c.toClient) {
+			t.Fatalf("got %x, %v", step.send, step.err)
+		}
+	}); n > 0 {
+		t.Errorf("%v allocations", n)
+	}
+}
+
+func TestChangedAnswersKeepTheirBytesWhileTheyWait(t *testing.T) {
+	var changes Handler
+	changes.HandleResponse(AnyAPI, func(r *Response) { r.Replace(new(fastcodec.Raw(bytes.ToUpper(r.Body())))) })
+	w := newWire(newProxy(t, Options{Handler: Chain(&changes, handle(AnyAPI, func(r *Request) {
+		if string(r.Body()) != "slow" {
+			r.Answer(new(fastcodec.Raw(r.Body())))
+		}
+	}))}), nil)
+	w.fromClient(join(beatWith("slow"), beatWith("one"), beatWith("two")))
+	w.fromBroker(beatenWith("slow"))
+	equal(t, "to the client", w.toClient, join(beatenWith("SLOW"), beatenWith("ONE"), beatenWith("TWO")))
+}
