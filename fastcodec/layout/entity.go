@@ -107,6 +107,7 @@ func (m *Message) find(body []byte, e Entity, yield func([]byte, error) bool) {
 type scans struct {
 	entities [len(entityNames)]atomic.Pointer[entityScan]
 	names    atomic.Pointer[nameScan]
+	actions  atomic.Pointer[actionScan]
 	codes    atomic.Pointer[codeScan]
 }
 

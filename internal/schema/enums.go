@@ -23,6 +23,16 @@ func (e *Enum) NameOf(number int64) string {
 	return ""
 }
 
+// EnumNamed returns the enumeration with a name, or nil.
+func EnumNamed(name string) *Enum {
+	for i := range Enums {
+		if Enums[i].Name == name {
+			return &Enums[i]
+		}
+	}
+	return nil
+}
+
 // Enums lists all enumerations.
 var Enums = []Enum{
 	{"ACLResource", "the types of the resources in ACLs", []EnumValue{

@@ -64,6 +64,9 @@ func (m *Message) format(b *bytes.Buffer) {
 	for _, e := range m.Lists {
 		fmt.Fprintf(b, ", lists %s %s", e.Kind, e.Versions)
 	}
+	for _, n := range m.Needs {
+		b.WriteString(", " + n.mark)
+	}
 	b.WriteByte('\n')
 
 	sections := m.sections()

@@ -50,6 +50,8 @@ const (
 	RoleThrottleTime
 	RoleMaxWait
 	RoleAPIKey
+	RoleOperations
+	RoleCreated
 	RoleSecret
 	RoleCursor
 )
@@ -66,6 +68,8 @@ var roles = []struct {
 	RoleThrottleTime: {"throttle-time", []Type{Int32}},
 	RoleMaxWait:      {"max-wait", []Type{Int32}},
 	RoleAPIKey:       {"api-key", []Type{Int16}},
+	RoleOperations:   {"operations", []Type{Int32}},
+	RoleCreated:      {"created", []Type{String}},
 	RoleSecret:       {"secret", []Type{String, Bytes}},
 	RoleCursor:       {"cursor", []Type{String}},
 }
@@ -127,9 +131,7 @@ func (f *Field) markMeaning(word string, args []string) bool {
 		f.Usual = args[0]
 		return f.Usual != "null" || !f.Nullable.Empty()
 	case word == "enum" && len(args) == 1 && f.Enum == nil:
-		if i := slices.IndexFunc(Enums, func(e Enum) bool { return e.Name == args[0] }); i >= 0 {
-			f.Enum = &Enums[i]
-		}
+		f.Enum = EnumNamed(args[0])
 		return f.Enum != nil && f.isInteger()
 	}
 	for role, r := range roles {
@@ -175,8 +177,11 @@ func (f *Field) meaningMarks() (marks []string) {
 	return marks
 }
 
-// Mark adds the mark "lists ENTITY VERSIONS" to a message, and reports whether it has that form.
+// Mark adds a mark that begins with "lists" or "needs" to a message, and reports whether it is valid.
 func (m *Message) Mark(mark string) bool {
+	if strings.HasPrefix(mark, "needs ") {
+		return m.markNeed(mark)
+	}
 	words := strings.Fields(mark)
 	if len(words) != 3 || words[0] != "lists" || !slices.Contains(entityKinds, words[1]) {
 		return false

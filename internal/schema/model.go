@@ -64,6 +64,7 @@ type Message struct {
 	Root           *Struct   // the message itself; Root.Name is Name
 	Structs        []*Struct // all nested struct types, in order of first use
 	Lists          []Entity  // a request is about all of these, without a field that says so
+	Needs          []Need
 }
 
 // HeaderRange gives the header version of a range of message versions.

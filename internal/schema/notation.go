@@ -34,7 +34,7 @@
 // It consists of these lines:
 //
 //	api KEY NAME [LISTENER, ...] [, unstable]    unstable: servers do not advertise the highest version by default
-//	request VERSIONS [, flexible N+] [, header H for VERSIONS]... [, lists ENTITY VERSIONS]...
+//	request VERSIONS [, flexible N+] [, header H for VERSIONS]... [, lists ENTITY VERSIONS]... [, NEED]...
 //	                                             lists: it is about all of them, without a field that says so
 //	response VERSIONS ...                        header: only if the header version does not follow from flexible
 //	header NAME VERSIONS [, flexible N+]         instead of api, request and response
@@ -75,6 +75,8 @@
 //	max-wait               the time for which the broker may delay its response on purpose
 //	secret                 the field can contain a password, a token or a key
 //	cursor                 the name says where a list continues
+//	created                the broker may create this topic if it is missing
+//	operations             a bit for each operation that is allowed on the struct's name, or else on the cluster
 //	enum NAME              the values have names, see [Enums]
 //	all-if-null [VERSIONS], all-if-empty [VERSIONS]
 //	                       null, or an empty array or string, stands for all names
@@ -110,6 +112,24 @@
 //	timeout                a client sends how many milliseconds it waits for the response
 //	selects                the default selects nothing, which is no error to a broker
 //	required               the default widens a change to all brokers or settings
+//
+// A NEED is a right that Kafka asks its authorizer for, see [Need]:
+//
+//	needs SUBJECT OPERATION [or OPERATION] [VERSIONS] [if FIELD=VALUE]
+//	needs nothing
+//
+// An OPERATION is a name such as READ. The one after "or" is a right on the cluster that is enough
+// instead. VALUE is a number, 0+, true or null. A SUBJECT is one of:
+//
+//	cluster                    the cluster; the other needs then don't apply
+//	any-topic                  at least one topic; likewise
+//	topic, group, transaction  each such name
+//	other                      the cluster, for each name of another type, such as a broker
+//	config-topic               each topic in the value of a config
+//	created                    each topic with the mark created, if it is missing
+//
+// A request without needs, or a name in it without one, needs CLUSTER_ACTION on the cluster. The
+// need of a response says which names a client may see.
 //
 // The notation has no comments.
 package schema
@@ -647,7 +667,7 @@ func (p *parser) finish() error {
 		return err
 	}
 	p.msg.nameStructs()
-	return nil
+	return p.msg.checkNeeds()
 }
 
 // collect appends the structs within s to m.Structs. above are the structs around s.

@@ -9,12 +9,16 @@ import (
 )
 
 // askForMarks returns an error that lists the fields that may need a mark and have no row in
-// marks.tsv. Nothing else guesses a meaning, so a proxy would overlook such a field.
+// marks.tsv. Nothing else guesses a meaning, so a proxy would overlook such a field. It also
+// lists the requests that don't say which rights they need.
 func askForMarks(apis []*schema.API) error {
 	rows := readMarks(marksTable)
 	var open []string
 	for _, a := range apis {
 		for _, m := range a.Messages {
+			if m.Kind == schema.Request && m.Needs == nil {
+				open = append(open, m.Name+"\t"+wholeMessage+"\tneeds cluster CLUSTER_ACTION?")
+			}
 			decided := map[*schema.Field]bool{}
 			for _, row := range rows {
 				for _, f := range row.fields(m) {
@@ -44,6 +48,7 @@ var hints = []struct {
 	{schema.Bytes, regexp.MustCompile(``), "secret"},
 	{schema.Int16, regexp.MustCompile(`(?i)error|code`), "error-code"},
 	{schema.Int16, regexp.MustCompile(`(?i)key`), "api-key"},
+	{schema.Int32, regexp.MustCompile(`(?i)operations`), "operations"},
 	{schema.Int32, regexp.MustCompile(`(?i)throttle`), "throttle-time"},
 	{schema.Int32, regexp.MustCompile(`(?i)partition(id|index)?(e?s)?$`), "partition"},
 	{schema.String, regexp.MustCompile(`(?i)error`), "error-message"},

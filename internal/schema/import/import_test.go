@@ -284,7 +284,7 @@ func TestMarksAreInTheNotation(t *testing.T) {
 		used := false
 		for _, a := range apis {
 			for _, m := range a.Messages {
-				used = used || row.message == m.Name && row.path == wholeMessage && len(m.Lists) == len(row.marks)
+				used = used || row.message == m.Name && row.path == wholeMessage && strings.Contains(string(schema.Format(a)), strings.Join(row.marks, ", "))
 				for _, f := range row.fields(m) {
 					used = true
 					for _, text := range row.marks {
@@ -323,6 +323,7 @@ response 0
 		t.Fatal(err)
 	}
 	const want = `for:
+NewRequest	.	needs cluster CLUSTER_ACTION?
 NewRequest	SourceId	topic-id?
 NewRequest	Groups[]	all-if-null?
 NewRequest	Proof	secret?
