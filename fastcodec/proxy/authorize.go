@@ -13,7 +13,8 @@ import (
 // Authorize returns a Handler that decides on topics, groups, transactional ids and other resources
 // in all APIs. check returns 0 to allow a name, or the code to refuse it with, as for
 // [Request.RefuseNames]. It is also asked about the names in responses, and those that it refuses
-// are left out. Requests without names pass.
+// are left out. Requests without names pass, such as UnregisterBroker: for access control, use
+// [Permit].
 //
 // A request that only lists, such as Metadata for all topics, is forwarded without asking. Other
 // Names that aren't [layout.MatchExact] come without Text, so that a pattern can't be taken for a

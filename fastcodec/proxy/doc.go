@@ -29,8 +29,9 @@
 //
 // # Policies
 //
-// [Request.Refuse] answers any request with an error, and [Authorize] decides on the names in
-// all APIs. [Chain] combines Handlers. A function that has to wait calls [Request.Hold] or
+// [Permit] checks rights as Kafka does, [Authorize] hides names, and [Request.Refuse] answers any
+// request with an error.
+// [Chain] combines Handlers. A function that has to wait calls [Request.Hold] or
 // [Response.Hold], and gives up when [Session.Context] ends.
 //
 // # Edits

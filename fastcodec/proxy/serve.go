@@ -33,11 +33,8 @@ func (s *Session) serve(b *batch, e entry, rule rule, payload []byte, silent boo
 			return refuse(err)
 		}
 		if len(ask) > 0 {
-			question := topicQuestion(ask)
-			b.insert(question)
-			s.inflight.push(binary.BigEndian.Uint64(question[fastcodec.SizePrefix:]), served|wholeResponse|lookup)
+			s.lookUp(b, topicQuestion(ask))
 			f.stage = lookedUp
-			f.pause.begin(forLookup, s.wake)
 			return wait, 0, nil
 		}
 	}
@@ -53,6 +50,9 @@ func (s *Session) serve(b *batch, e entry, rule rule, payload []byte, silent boo
 	case closes:
 		return refuse(r.err)
 	case held:
+		if s.ids.probe != nil {
+			s.lookUp(b, s.ids.probe.Question)
+		}
 		return wait, 0, nil
 	case answered:
 		if r.err != nil {
@@ -110,6 +110,16 @@ func (s *Session) serve(b *batch, e entry, rule rule, payload []byte, silent boo
 	return done, 0, nil
 }
 
+// lookUp sends the broker a Metadata request of the session's own. The current request waits for it.
+func (s *Session) lookUp(b *batch, question []byte) {
+	b.insert(question)
+	s.inflight.push(headOf(question), served|wholeResponse|lookup)
+	s.requests.pause.begin(forLookup, s.wake)
+}
+
+// headOf returns the key, version and correlation id of a request's frame.
+func headOf(frame []byte) uint64 { return binary.BigEndian.Uint64(frame[fastcodec.SizePrefix:]) }
+
 // prepare chooses the edits for a request and checks its topic ids. It returns the ids to ask the
 // broker for first.
 func (s *Session) prepare(e *entry, body []byte) (ask []fastcodec.UUID, err error) {
@@ -143,8 +153,11 @@ func (s *Session) serveResponse(e *entry, frame []byte) (out []byte, err error) 
 		}
 	}
 	if e.rule&lookup != 0 {
+		if probe := s.ids.probe; probe != nil {
+			s.ids.probe, err = nil, probe.Read(frame)
+		}
 		s.requests.pause.end()
-		return nil, nil
+		return nil, err
 	}
 	if e.rule&authenticates != 0 {
 		if err := s.auth.decide(e, body, false); err != nil {

@@ -15,7 +15,7 @@ import (
 
 // newStandalone returns a Proxy that has no broker. Clients can use the APIs for which the
 // Handler has a function. In a chain, AnyAPI counts only at the end: before that, it is a policy.
-// So is Authorize.
+// So are Authorize and Permit.
 func newStandalone(o Options) (*Proxy, error) {
 	handler := o.Handler.links()
 	if !slices.ContainsFunc(handler, func(l link) bool { return len(l.requests) > 0 && !l.hides }) {

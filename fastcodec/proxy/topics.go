@@ -10,6 +10,7 @@ import (
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/api/metadata"
+	"github.com/kafkawire/kafkawire/fastcodec/internal/rights"
 	"github.com/kafkawire/kafkawire/fastcodec/layout"
 	"github.com/kafkawire/kafkawire/fastcodec/rewrite"
 )
@@ -24,6 +25,7 @@ type sessionIDs struct {
 	missed      idSet                             // unknown ones in responses, to ask for next
 	pinned      map[fastcodec.UUID]string         // names for requests in flight, which the Proxy may forget
 	buffer      []byte                            // for topicText
+	probe       *rights.Probe                     // that the current request waits for
 	scratch     []byte                            // for action
 
 	fetchSession int32 // that began on this connection

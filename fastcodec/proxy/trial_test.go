@@ -141,7 +141,7 @@ func (c *trial) answerNext() {
 		c.t.Fatal(err)
 	}
 	q := parcel{c.t, h.Key(), h.Version(), false, body}
-	if h.CorrelationID() == 0 {
+	if h.CorrelationID() == 0 && q.version == metadataByIDs {
 		body = c.lookup(q)
 	} else {
 		c.seen, body = append(c.seen, q), c.broker(q)

@@ -1,0 +1,183 @@
+// Rights as Kafka has them.
+
+package proxy
+
+import (
+	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/internal/partial"
+	"github.com/kafkawire/kafkawire/fastcodec/internal/rights"
+	"github.com/kafkawire/kafkawire/fastcodec/layout"
+	"github.com/kafkawire/kafkawire/fastcodec/rewrite"
+)
+
+// Permit returns a Handler that asks allow what Kafka would ask its authorizer, in all APIs, and
+// refuses with Kafka's codes. The allowed parts of a request are forwarded. Lists and
+// AuthorizedOperations show only what the client has a right to.
+//
+// No operation implies another: allow DESCRIBE wherever you allow READ or WRITE, as Kafka's ACLs
+// do. Idempotent producers need WRITE on a topic with a nil Name, which means "at least one".
+// Permit itself asks for an Action's alternative on the cluster.
+//
+// What a proxy can't decide is refused. A subscription by regular expression needs CLUSTER_ACTION,
+// the internal topics of a streams group need CREATE even if they exist, and nobody gets
+// delegation tokens. docs/access.md has the details.
+//
+// All connections call allow at once. Allowed frames cost no allocation.
+func Permit(allow func(*Session, layout.Action) bool) *Handler {
+	h := &Handler{link: link{hides: true}}
+	for key, api := range rights.APIs() {
+		p := &permit{api: api, allow: allow}
+		p.hides = func(r *Response, n layout.Name) bool { return api.Hides(n, p.of(r.session)) }
+		if api.Tokens {
+			h.HandleRequest(key, refuseTokens)
+		} else if !api.Free {
+			h.HandleRequest(key, p.request)
+		}
+		if api.Adapts {
+			h.HandleResponse(key, p.response)
+		}
+	}
+	return Chain(h) // functions that are added to it replace none of these
+}
+
+func refuseTokens(r *Request) {
+	r.Refuse(fastcodec.CodeDelegationTokenAuthorizationFailed, "delegation tokens aren't available through this proxy")
+}
+
+// permit is the part of Permit for one API.
+type permit struct {
+	api   *rights.API
+	allow func(*Session, layout.Action) bool
+	hides func(*Response, layout.Name) bool
+}
+
+func (p *permit) of(s *Session) rights.Allow {
+	return func(a layout.Action) bool { return p.allow(s, a) }
+}
+
+// deniedActionsMost is the number of denials above which the whole request is refused. Each takes
+// many times the memory that its name has in the request.
+const deniedActionsMost = 100_000
+
+func (p *permit) request(r *Request) {
+	s := r.session
+	m, _ := layout.For(r.Key(), false, r.Version()) // only known versions are served
+	probe, _ := r.Value.(*rights.Probe)
+	var denied map[int]partial.Cause // by offset
+	var mayCreate, mayNotCreate bool
+	for a, err := range m.Actions(r.body, s.reachableTopic) {
+		if err != nil {
+			r.Close(err)
+			return
+		}
+		// Each later heartbeat of a streams group can create its topics, so there the right is a must.
+		a.Optional = a.Optional && a.Key == fastcodec.Metadata
+		switch {
+		case denied != nil && denied[a.Offset].Code != 0:
+		case a.Optional && probe != nil && probe.Exists(a.Name):
+		case a.Code != fastcodec.CodeUnknownTopicID && p.of(s).Grants(&a):
+			mayCreate = mayCreate || a.Optional
+		case a.Optional && probe == nil:
+			mayNotCreate = true
+		case a.Offset < 0 || len(denied) == deniedActionsMost:
+			r.Refuse(a.Code, rights.Reason(a))
+			return
+		default:
+			if denied == nil {
+				denied = make(map[int]partial.Cause)
+			}
+			denied[a.Offset] = partial.Cause{Code: a.Code, Message: rights.Reason(a)}
+		}
+	}
+	if mayNotCreate && (mayCreate || r.Version() < rights.FlagVersion) {
+		p.probe(r, m)
+		return
+	}
+	if mayNotCreate {
+		r.Replace((*fastcodec.Raw)(&r.body))
+		r.current()
+		p.api.ForbidCreation(r.body, r.Version())
+		r.Value = creationForbidden{}
+	}
+	if denied != nil {
+		r.RefuseNames(func(n layout.Name) fastcodec.ErrorCode {
+			r.Reason(denied[n.Offset].Message)
+			return denied[n.Offset].Code
+		})
+	}
+	r.openCursor()
+}
+
+// creationForbidden is the Value of a Metadata request whose flag was cleared.
+type creationForbidden struct{}
+
+// probe finds out which topics of a Metadata request exist. Then the request is decided again.
+func (p *permit) probe(r *Request, m *layout.Message) {
+	s := r.session
+	probe, err := rights.NewProbe(m, r.body, s.brokersTopic)
+	if r.Value = probe; err != nil {
+		r.Close(err)
+		return
+	}
+	if !s.proxy.alone {
+		r.decide(held, nil, nil)
+		s.ids.probe = probe // serve sends it
+		return
+	}
+	// The later Handlers are the broker. Unless they answer at once, no topic is known to exist.
+	q := Request{session: s, link: r.link + 1, received: probe.Question, entry: entry{head: headOf(probe.Question)}}
+	q.header, _, _ = fastcodec.ParseRequest(probe.Question[fastcodec.SizePrefix:])
+	if q.run(); q.verdict == answered {
+		err = probe.Read(q.frame)
+	}
+	q.Close(nil) // ends a Hold
+	if q.entry.dropNotes(); err != nil {
+		r.Close(err)
+		return
+	}
+	p.request(r)
+}
+
+func (p *permit) response(r *Response) {
+	allow := p.of(r.session)
+	if _, ok := r.Value.(creationForbidden); ok {
+		rights.RefuseMissing(r.body, r.version)
+	}
+	switch r.key {
+	case fastcodec.CreateTopics:
+		data, err := rights.WithoutConfigs(r.body, r.version, allow)
+		if r.err = err; data != nil {
+			r.Replace(data)
+		}
+	case fastcodec.ConsumerGroupDescribe, fastcodec.ShareGroupDescribe, fastcodec.StreamsGroupDescribe:
+		r.frame, r.err = p.api.RefuseGroups(r.received, r.body, r.version, allow)
+	default:
+		if p.api.Filters {
+			r.hide(p.hides)
+		}
+	}
+	if r.err == nil {
+		changed, err := p.api.MaskOperations(r.current()[fastcodec.SizePrefix+len(r.header.Bytes()):], r.version, allow)
+		r.raised, r.err = r.raised || changed, err
+	}
+}
+
+// reachableTopic returns the client's name for a topic id of the current request, or nil.
+func (s *Session) reachableTopic(id fastcodec.UUID) (name []byte) {
+	if s.ids.hide == nil || !s.ids.hide[id] {
+		name, _ = s.topicText(id)
+	}
+	return name
+}
+
+// brokersTopic returns the name that the edits give a topic in requests, or nil.
+func (s *Session) brokersTopic(name []byte) []byte {
+	if edit := s.edits().topics.Request; edit != nil {
+		if changed, action := edit(name, nil); action == rewrite.Replace {
+			return changed
+		} else if action != rewrite.Keep {
+			return nil
+		}
+	}
+	return name
+}

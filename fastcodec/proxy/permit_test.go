@@ -1,0 +1,304 @@
+package proxy
+
+import (
+	"bytes"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/api/fetch"
+	"github.com/kafkawire/kafkawire/fastcodec/api/metadata"
+	"github.com/kafkawire/kafkawire/fastcodec/api/produce"
+	"github.com/kafkawire/kafkawire/fastcodec/internal/life"
+	"github.com/kafkawire/kafkawire/fastcodec/layout"
+	"github.com/kafkawire/kafkawire/fastcodec/rewrite"
+	"github.com/kafkawire/kafkawire/internal/testkit/conform"
+	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
+	"github.com/kafkawire/kafkawire/internal/testkit/verdicts"
+)
+
+// withJSON returns p with a body from JSON, in which fields may be missing.
+func (p parcel) withJSON(text string) parcel {
+	var err error
+	p.body, err = verdicts.Body(p.layout(), []byte(text))
+	p.check(err)
+	return p
+}
+
+func (c *trial) askJSON(key fastcodec.APIKey, version int16, text string) parcel {
+	c.t.Helper()
+	body := parcel{t: c.t, key: key, version: version}.withJSON(text).body
+	return c.ask(key, version, (*fastcodec.Raw)(&body))
+}
+
+// permitting allows the actions whose text is in a list.
+func permitting(list string) *Handler {
+	return Permit(func(_ *Session, a layout.Action) bool { return slices.Contains(strings.Split(list, ", "), a.String()) })
+}
+
+// creatingBroker has the topics whose names end in "topic", and notes those that it would create.
+type creatingBroker struct{ created []string }
+
+func (b *creatingBroker) answer(q parcel) []byte {
+	names := q.names()
+	if len(names) > 0 && names[0].Match == layout.MatchAll {
+		q.response = true
+		return q.withJSON(`{"topics":[{"name":"p.topic"}],"groups":[{"groupId":"p.group"}],"transactionStates":[{"transactionalId":"p.txn"}]}`).body
+	}
+	if q.key == fastcodec.StreamsGroupHeartbeat && bytes.Contains(q.body, []byte("p.new")) {
+		b.created = append(b.created, "p.new")
+	}
+	if q.key != fastcodec.Metadata {
+		return q.served().body
+	}
+	var req metadata.Request
+	q.check(req.Parse(q.body, q.version))
+	resp := metadata.NewResponseData()
+	for _, n := range names {
+		topic := metadata.NewResponseTopicData()
+		if topic.Topic, topic.TopicID = n.Text, n.ID; onlyID(n) {
+			topic.Topic = []byte("p.topic")
+		}
+		if !bytes.HasSuffix(topic.Topic, []byte("topic")) {
+			if topic.ErrorCode = fastcodec.CodeUnknownTopicOrPartition; req.AllowAutoTopicCreation() {
+				b.created = append(b.created, string(n.Text))
+			}
+		}
+		resp.Topics = append(resp.Topics, topic)
+	}
+	return encoded(q.t, &resp, q.version)
+}
+
+func TestPermitGivesKafkasVerdicts(t *testing.T) {
+	acls, requests, err := verdicts.Load()
+	if err != nil {
+		t.Fatal(err)
+	}
+	var user, want string
+	p := newProxy(t, Options{Handler: Permit(func(_ *Session, a layout.Action) bool { return verdicts.Allows(acls, user, a) })})
+	equal, stricter := 0, 0
+	for _, r := range requests {
+		m, err := layout.Named(r.API+"Request", r.Version)
+		if err != nil {
+			t.Fatal(err)
+		}
+		key, _ := m.Key()
+		for user, want = range r.Kafka {
+			c, broker := newTrial(t, p), new(creatingBroker)
+			c.topics[verdicts.TopicID], c.broker = "p.topic", broker.answer
+			response := c.askJSON(key, r.Version, string(r.Body))
+			codes, err := verdicts.Denials(response.layout(), response.body)
+			response.check(err)
+			got := "allow"
+			switch {
+			case strings.HasPrefix(r.Case, "missing"):
+				if broker.created == nil {
+					got = "deny"
+				}
+			case codes != nil:
+				got = fmt.Sprint("deny", codes)
+				for _, q := range c.seen { // only what is left without the topic
+					if got != "deny[29]" || bytes.Contains(q.body, []byte("p.topic")) {
+						got = "forwarded"
+					}
+				}
+			case len(c.seen) == 0:
+				got = "not forwarded"
+			case r.Kafka["none"] == "deny(empty)" && len(response.names()) == 0:
+				got = "deny(empty)"
+			}
+			switch {
+			case got == want:
+				equal++
+			case want == "allow" && (got == "deny[65]" || got == "deny[29]" && r.Case == "regular expression"):
+				stricter++
+			default:
+				t.Errorf("%s v%d %s, as %s: %s, Kafka says %s", r.API, r.Version, r.Case, user, got, want)
+			}
+		}
+	}
+	if equal != 1922 || stricter != 69 {
+		t.Errorf("%d verdicts are equal and %d stricter", equal, stricter)
+	}
+}
+
+func TestWithoutRightsNoVectorBringsANameToTheBroker(t *testing.T) {
+	vectors, err := conform.Vectors("vectors")
+	if err != nil {
+		t.Fatal(err)
+	}
+	p := newProxy(t, Options{Handler: permitting("")})
+	for _, v := range vectors {
+		if v.Response() {
+			continue
+		}
+		sent := parcel{t, v.API, v.Version, false, v.Frame[v.BodyAt:]}
+		for _, n := range sent.names() {
+			p.topics.Learn([]byte(n.ID.String()), n.ID)
+		}
+		if len(sent.names()) == 0 {
+			continue
+		}
+		c := newTrial(t, p)
+		c.try(v.API, v.Version, (*fastcodec.Raw)(&sent.body))
+		for _, q := range c.seen {
+			if slices.ContainsFunc(q.names(), func(n layout.Name) bool { return n.Match == layout.MatchExact }) {
+				t.Errorf("%v: the broker sees %v", &v, q.names())
+			}
+		}
+	}
+}
+
+func TestMetadataCreatesOnlyTopicsWithTheRight(t *testing.T) {
+	broker := new(creatingBroker)
+	policy := permitting(`DESCRIBE on TOPIC "topic", DESCRIBE on TOPIC "no", DESCRIBE on TOPIC "yes", CREATE on TOPIC "yes", CREATE on TOPIC "unseen"`)
+	alone, err := newStandalone(Options{Handler: Chain(policy, handle(fastcodec.Metadata, func(r *Request) {
+		body := broker.answer(parcel{t, r.Key(), r.Version(), false, r.Body()})
+		r.Answer((*fastcodec.Raw)(&body))
+	}))})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for p, prefix := range map[*Proxy]string{
+		alone:                                 "",
+		newProxy(t, Options{Handler: policy}): "",
+		newProxy(t, Options{Handler: Chain(policy, policy), Edits: rewrite.Edits{Topics: rewrite.Prefix("a.")}}): "a.",
+	} {
+		c := newTrial(t, p)
+		c.broker = broker.answer
+		for version := int16(0); fastcodec.Metadata.HasVersion(version); version++ {
+			for topics, want := range map[string]string{
+				"topic": "[] []", "no": "[no=29] []", "topic no unseen": "[no=29 unseen=29] []",
+				"yes": "[yes=3] [" + prefix + "yes]", "no topic yes": "[no=29 yes=3] [" + prefix + "yes]",
+			} {
+				broker.created = nil
+				response := c.askJSON(fastcodec.Metadata, version, `{"topics":[{"name":"`+strings.ReplaceAll(topics, " ", `"},{"name":"`)+`"}]}`)
+				got := fmt.Sprint(slices.Sorted(slices.Values(response.results())), broker.created)
+				if got != want || len(response.names()) != len(strings.Fields(topics)) {
+					t.Errorf("v%d, %s: got %s for %v, want %s", version, topics, got, response.names(), want)
+				}
+			}
+		}
+	}
+}
+
+func TestRightsOnTheClusterAreAlternatives(t *testing.T) {
+	for key, operation := range map[fastcodec.APIKey]string{
+		fastcodec.CreateTopics: "CREATE", fastcodec.DeleteTopics: "DELETE", fastcodec.InitProducerID: "IDEMPOTENT_WRITE",
+		fastcodec.OffsetForLeaderEpoch: "CLUSTER_ACTION", fastcodec.Fetch: "CLUSTER_ACTION", fastcodec.WriteTxnMarkers: "CLUSTER_ACTION",
+	} {
+		c := newTrial(t, newProxy(t, Options{Handler: permitting(operation + " on CLUSTER")}))
+		c.askJSON(key, 2, `{"replicaId":1,"transactionalId":null,"topics":[{"name":"a","topic":"a"}],"topicNames":["a"]}`)
+		if len(c.seen) != 1 {
+			t.Errorf("%s isn't enough for %v", operation, key)
+		}
+	}
+}
+
+func TestResponsesShowOnlyWhatIsPermitted(t *testing.T) {
+	const rights = `DESCRIBE on TOPIC "a", READ on TOPIC "a", DESCRIBE_CONFIGS on TOPIC "c", DESCRIBE on GROUP "g", CREATE on CLUSTER`
+	for _, x := range []struct {
+		key              fastcodec.APIKey
+		version          int16
+		more, sent, want string
+	}{
+		{fastcodec.Metadata, 10, "",
+			`{"topics":[{"name":"b"},{"name":"a","topicAuthorizedOperations":3576}],"clusterAuthorizedOperations":8096}`,
+			`{"topics":[{"name":"a","topicAuthorizedOperations":264}],"clusterAuthorizedOperations":0}`},
+		{fastcodec.DescribeCluster, 0, "DESCRIBE on CLUSTER", `{"clusterAuthorizedOperations":8096}`, `{"clusterAuthorizedOperations":288}`},
+		{fastcodec.DescribeCluster, 0, "", `{}`, `{}`},
+		{fastcodec.ListGroups, 5, "DESCRIBE on CLUSTER", `{"groups":[{"groupId":"h"}]}`, `{"groups":[{"groupId":"h"}]}`},
+		{fastcodec.CreateTopics, 7, "",
+			`{"topics":[{"name":"c","configs":[{"name":"x"}]},{"name":"a","numPartitions":1,"configs":[{"name":"x"}]}]}`,
+			`{"topics":[{"name":"c","configs":[{"name":"x"}]},{"name":"a","topicConfigErrorCode":29}]}`},
+		{fastcodec.ConsumerGroupDescribe, 1, "",
+			`{"groups":[{"groupId":"g","authorizedOperations":328,"members":[{"subscribedTopicNames":["a"]}]},{"groupId":"h","members":[{"subscribedTopicNames":["b","c"]}]}]}`,
+			`{"groups":[{"groupId":"g","authorizedOperations":256,"members":[{"subscribedTopicNames":["a"]}]},` +
+				`{"groupId":"h","errorCode":29,"errorMessage":"authorization failed: needs DESCRIBE on the group's topics"}]}`},
+	} {
+		c := newTrial(t, newProxy(t, Options{Handler: permitting(rights + ", " + x.more)}))
+		response := parcel{t: t, key: x.key, version: x.version, response: true}
+		c.broker = func(parcel) []byte { return response.withJSON(x.sent).body }
+		if got := c.askJSON(x.key, x.version, `{}`); !bytes.Equal(got.body, response.withJSON(x.want).body) {
+			t.Errorf("%v: got %s, want %s", x.key, got.layout().Show(got.body), x.want)
+		}
+	}
+}
+
+func TestUnknownTopicIDIsNeverAskedAsAnyTopic(t *testing.T) {
+	c := newTrial(t, newProxy(t, Options{Handler: permitting(`WRITE on any TOPIC, CLUSTER_ACTION on CLUSTER, WRITE on TOPIC "a.own"`)}))
+	c.ask(fastcodec.Produce, 13, produceTo(t, ownID, missingID, othersID, fastcodec.UUID{})).wantResults("#a1=7 #c1=7 #b1=29 =100")
+	c.wantUnseen(othersID, missingID)
+}
+
+var (
+	authorizesPrefix = func(_ *Session, _ fastcodec.APIKey, n layout.Name) fastcodec.ErrorCode {
+		if bytes.HasPrefix(n.Text, []byte("a.")) {
+			return 0
+		}
+		return fastcodec.CodeTopicAuthorizationFailed
+	}
+	permitsPrefix = func(_ *Session, a layout.Action) bool {
+		return a.Operation != fastcodec.ACLOperationCreate && bytes.HasPrefix(a.Name, []byte("a."))
+	}
+)
+
+// allowedExchange returns a function that passes a request and its response through a policy.
+func allowedExchange(t testing.TB, policy *Handler, key fastcodec.APIKey, version int16, topics, partitions int) func() {
+	p := newProxy(t, Options{Handler: policy})
+	produces, fetches, lists := produce.RequestData{Acks: 1}, fetch.NewRequestData(), metadata.NewRequestData()
+	fetches.SessionEpoch = 0
+	for i := range topics {
+		name, id := fmt.Appendf(nil, "a.topic-%d", i), fastcodec.UUID{Hi: 1, Lo: uint64(i)}
+		p.topics.Learn(name, id)
+		lists.Topics = append(lists.Topics, metadata.RequestTopicData{Topic: name})
+		for partition := range int32(partitions) {
+			produces.AddPartition(name, id, partition).Records = make([]byte, 100)
+			fetches.AddPartition(name, id, partition)
+		}
+	}
+	body, err := map[fastcodec.APIKey]fastcodec.Appender{fastcodec.Produce: &produces, fastcodec.Fetch: &fetches, fastcodec.Metadata: &lists}[key].AppendTo(nil, version)
+	if err != nil {
+		t.Fatal(err)
+	}
+	q := parcel{key: key, version: version, body: body}
+	s, in, out := newWire(p, nil).s, q.frame(1), q.served().frame(1)
+	return func() {
+		if a, b := s.fromClient(in), s.fromBroker(out); a.taken != len(in) || b.taken != len(out) {
+			t.Fatal(a.err, b.err)
+		}
+	}
+}
+
+func TestPermittedFramesAllocateNothing(t *testing.T) {
+	if testenv.Race || life.Debug {
+		t.Skip("these builds allocate on purpose")
+	}
+	for key, versions := range map[fastcodec.APIKey][]int16{fastcodec.Produce: {3, 13}, fastcodec.Fetch: {4, 12, 18}, fastcodec.Metadata: {4, 13}} {
+		for _, version := range versions {
+			if n := testing.AllocsPerRun(20, allowedExchange(t, Permit(permitsPrefix), key, version, 20, 3)); n > 0 {
+				t.Errorf("%v v%d: %v allocations", key, version, n)
+			}
+		}
+	}
+}
+
+// BenchmarkAccess measures a request and its response in a Session, without sockets.
+func BenchmarkAccess(b *testing.B) {
+	for _, m := range []parcel{{key: fastcodec.Produce, version: 9}, {key: fastcodec.Produce, version: 13}, {key: fastcodec.Fetch, version: 12}, {key: fastcodec.Fetch, version: 15}} {
+		for _, size := range [][2]int{{1, 1}, {10, 10}, {100, 1}} {
+			run := func(name string, policy *Handler) {
+				b.Run(fmt.Sprintf("%v-v%d/%dx%d/%s", m.key, m.version, size[0], size[1], name), func(b *testing.B) {
+					exchange := allowedExchange(b, policy, m.key, m.version, size[0], size[1])
+					for b.ReportAllocs(); b.Loop(); {
+						exchange()
+					}
+				})
+			}
+			run("Authorize", Authorize(authorizesPrefix))
+			run("Permit", Permit(permitsPrefix))
+		}
+	}
+}
