@@ -47,7 +47,7 @@ func (p *proxyFlags) setTLS(log *slog.Logger) error {
 	p.clients.Log, p.brokers.Log = log, log
 	if p.clients.Cert != "" {
 		p.clients.Host = p.advertisedHost()
-		p.TLS = p.clients.ServerConfig()
+		p.TLS, p.ListenFunc = p.clients.ServerConfig(), tlsfiles.Listen
 	}
 	if p.brokerTLS || p.brokers.CA != "" || p.brokers.Cert != "" || p.brokers.Verify != tlsfiles.VerifySAN {
 		p.DialFunc = p.brokers.Dial

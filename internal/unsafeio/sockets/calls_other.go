@@ -2,5 +2,10 @@
 
 package sockets
 
+import "net"
+
+// BeneathTLS returns c.
+func BeneathTLS(c net.Conn) net.Conn { return c }
+
 // Calls has no effect here.
 type Calls struct{ Raw bool }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/kafkawire/kafkawire/cmd/kafkawire/internal/pemfile"
 	"github.com/kafkawire/kafkawire/internal/hostcheck"
+	"github.com/kafkawire/kafkawire/internal/unsafeio/sockets"
 )
 
 // ServerConfig returns the configuration of a listener. With CAs, clients need a certificate.
@@ -30,12 +31,13 @@ func (f *Files) Dial(ctx context.Context, network, address string) (net.Conn, er
 	if err != nil {
 		return nil, err
 	}
+	host, _, _ := net.SplitHostPort(address)
+	config = config.Clone()
+	config.ServerName = host
 	if f.Verify == VerifyCN || f.Verify == VerifyCA {
-		config = config.Clone()
 		pemfile.VerifyChainOnly(config)
 	}
 	if verifyChain := config.VerifyConnection; f.Verify == VerifyCN {
-		host, _, _ := net.SplitHostPort(address)
 		config.VerifyConnection = func(s tls.ConnectionState) error {
 			if err := verifyChain(s); err != nil {
 				return err
@@ -43,9 +45,29 @@ func (f *Files) Dial(ctx context.Context, network, address string) (net.Conn, er
 			return hostcheck.Verify(s.PeerCertificates[0], host)
 		}
 	}
-	conn, err := (&tls.Dialer{Config: config}).DialContext(ctx, network, address)
-	if err != nil {
-		return nil, fmt.Errorf("TLS with %s: %w", address, err) // else it may be no more than "EOF"
+	plain, err := new(net.Dialer).DialContext(ctx, network, address)
+	if err == nil {
+		conn := tls.Client(sockets.BeneathTLS(plain), config)
+		if err = conn.HandshakeContext(ctx); err == nil {
+			return conn, nil
+		}
+		plain.Close()
 	}
-	return conn, nil
+	return nil, fmt.Errorf("TLS with %s: %w", address, err) // else it may be no more than "EOF"
+}
+
+// Listen opens a listener for use beneath TLS.
+func Listen(ctx context.Context, network, address string) (net.Listener, error) {
+	l, err := new(net.ListenConfig).Listen(ctx, network, address)
+	if err != nil {
+		return nil, err
+	}
+	return listener{l}, nil
+}
+
+type listener struct{ net.Listener }
+
+func (l listener) Accept() (net.Conn, error) {
+	conn, err := l.Listener.Accept()
+	return sockets.BeneathTLS(conn), err
 }
