@@ -1,3 +1,6 @@
+// Java accepts negative serial numbers, and old CAs in trust stores have them.
+//go:debug x509negativeserial=1
+
 package main
 
 import (
@@ -17,7 +20,7 @@ type target struct {
 
 const configHelp = `-config takes the client.properties of Kafka's tools: bootstrap.servers,
 security.protocol, sasl.mechanism (PLAIN, SCRAM, OAUTHBEARER), sasl.jaas.config, and
-PEM or PKCS#12 stores. A security setting that isn't supported is an error.`
+PEM, PKCS#12 or JKS stores. A security setting that isn't supported is an error.`
 
 func (t *target) define(fs *flag.FlagSet) {
 	fs.StringVar(&t.bootstrap, "bootstrap", "", "`HOST:PORT` of a broker or controller, or several with commas")

@@ -16,6 +16,7 @@ type Options struct {
 	// ClientID names the client in the broker's logs and quotas. Default "kafkawire".
 	ClientID string
 	// TLS turns on TLS. Dial uses the host of its address if ServerName is empty.
+	// VerifyConnection gets that name even if it is an IP address.
 	TLS *tls.Config
 	// SASL turns on authentication: see Plain, OAuthBearer and package scram.
 	SASL *Mechanism
@@ -94,9 +95,21 @@ func New(ctx context.Context, conn net.Conn, o Options) (*Conn, error) {
 	return c, nil
 }
 
+// withServerName lets VerifyConnection check the host: crypto/tls leaves out an IP address.
+func withServerName(config *tls.Config) *tls.Config {
+	if verify := config.VerifyConnection; verify != nil {
+		config = config.Clone()
+		config.VerifyConnection = func(s tls.ConnectionState) error {
+			s.ServerName = cmp.Or(s.ServerName, config.ServerName)
+			return verify(s)
+		}
+	}
+	return config
+}
+
 func (c *Conn) open(ctx context.Context, o Options) error {
 	if o.TLS != nil {
-		c.conn = tls.Client(c.conn, o.TLS)
+		c.conn = tls.Client(c.conn, withServerName(o.TLS))
 	}
 	if secure, ok := c.conn.(*tls.Conn); ok {
 		c.socket = secure.NetConn()

@@ -51,7 +51,7 @@ func Parse(text []byte, bootstrap string) (c Config, err error) {
 		return c, err
 	}
 	if strings.HasSuffix(protocol, "SSL") {
-		if c.Options.TLS, err = s.tls(); err != nil {
+		if c.Options.TLS, err = s.tls(""); err != nil {
 			return c, err
 		}
 	}
@@ -91,26 +91,48 @@ func (s settings) mentionsSecurity() bool {
 
 // harmless matches settings that only tune Java, brokers, or a mechanism that isn't in use.
 var harmless = regexp.MustCompile(`^(ssl\.((key|trust)manager\.algorithm|secure\.random\.implementation|client\.auth)$` +
-	`|sasl\.(kerberos\.|login\.(refresh|retry|connect|read)\.|enabled\.mechanisms$|mechanism\.)|security\.inter\.broker\.protocol$)`)
+	`|sasl\.(kerberos\.|login\.(refresh|retry|connect|read)\.|enabled\.mechanisms$|mechanism\.)` +
+	`|sasl\.oauthbearer\.((sub|scope)\.claim\.name$|expected\.|jwks\.|clock\.|header\.urlencode$)|sasl\.server\.|security\.inter\.broker\.protocol$)`)
 
 // javaName has Java's counterparts of librdkafka's settings.
 var javaName = map[string]string{
 	"sasl.mechanisms": "sasl.mechanism", "sasl.username": "sasl.jaas.config", "sasl.password": "sasl.jaas.config",
 	"ssl.ca.location": "ssl.truststore.location", "ssl.certificate.location": "ssl.keystore.location", "ssl.key.location": "ssl.keystore.location",
+	"ssl.ca.pem": "ssl.truststore.certificates", "ssl.certificate.pem": "ssl.keystore.certificate.chain", "ssl.key.pem": "ssl.keystore.key",
+	"sasl.oauthbearer.method": endpointKey, "sasl.oauthbearer.config": "sasl.jaas.config",
+	"sasl.oauthbearer.client.id": "sasl.jaas.config", "sasl.oauthbearer.client.secret": "sasl.jaas.config",
+}
+
+// inCopy begins advice that would break the file for the programs that it was written for.
+const inCopy = "in a copy of this file, "
+
+// unused returns the keys with a prefix that are left and matter.
+func (s settings) unused(prefix string) []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(s)), func(key string) bool {
+		return !strings.HasPrefix(strings.ToLower(key), prefix) || s[key] == "" || harmless.MatchString(key)
+	})
+}
+
+// refuseForeign returns an error if a setting with the prefix needs another client. That is
+// the true cause when other settings seem to be missing.
+func (s settings) refuseForeign(prefix string) error {
+	for _, key := range s.unused(prefix) {
+		switch {
+		case javaName[key] != "":
+			return fmt.Errorf("%s is a setting of librdkafka: %suse %s", key, inCopy, javaName[key])
+		case strings.HasPrefix(key, "sasl.oauthbearer.assertion."):
+			return fmt.Errorf("%s: JWT assertions are not supported: %sset %s to the file: URL of a token instead", word(key), inCopy, endpointKey)
+		case strings.HasSuffix(key, ".class"):
+			return fmt.Errorf("%s is not supported, since Java classes can't be loaded: %sgive the credentials instead", word(key), inCopy)
+		}
+	}
+	return nil
 }
 
 // refuseRest returns an error if a setting with the prefix has not been used.
 func (s settings) refuseRest(prefix string) error {
-	for _, key := range slices.Sorted(maps.Keys(s)) {
-		switch {
-		case !strings.HasPrefix(strings.ToLower(key), prefix) || s[key] == "" || harmless.MatchString(key):
-		case javaName[key] != "":
-			return fmt.Errorf("%s is a setting of librdkafka: use %s", key, javaName[key])
-		case strings.HasSuffix(key, ".class"):
-			return fmt.Errorf("%s is not supported, since Java classes can't be loaded: remove it and give the credentials in this file", word(key))
-		default:
-			return fmt.Errorf("%s is not supported: correct its name, or remove it if the cluster doesn't need it", word(key))
-		}
+	if keys := s.unused(prefix); len(keys) > 0 {
+		return cmp.Or(s.refuseForeign(prefix), fmt.Errorf("%s is not supported: correct its name or, %sremove it if the cluster doesn't need it", word(keys[0]), inCopy))
 	}
 	return nil
 }

@@ -91,6 +91,13 @@ func TestFlagReplacesTheAddressesOfTheFile(t *testing.T) {
 }
 
 var refused = map[string]string{
+	"security.protocol=SASL_SSL\nsasl.mechanisms=PLAIN": "librdkafka: in a copy",
+	plain + "sasl.mechanism=GSSAPI":                     "Kerberos",
+	plain + "sasl.jaas.config=":                         "JAAS files",
+	oauth + "sasl.oauthbearer.assertion.file=a":         "JWT assertions",
+	oauth + "sasl.oauthbearer.method=oidc":              "librdkafka",
+	oauth + "sasl.login.callback.handler.class=x.Y":     "Java classes",
+
 	login:                                          "security.protocol isn't set",
 	"securty.protocol=SSL":                         "security.protocol isn't set",
 	"consumer.security.protocol=SSL":               "security.protocol isn't set",

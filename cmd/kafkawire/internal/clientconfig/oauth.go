@@ -7,14 +7,10 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"net/http"
 	"net/url"
 	"strconv"
 	"strings"
 	"time"
-
-	"golang.org/x/oauth2"
-	"golang.org/x/oauth2/clientcredentials"
 
 	"github.com/kafkawire/kafkawire/fastcodec/client"
 )
@@ -31,9 +27,13 @@ func (s settings) oauth(jaas string) (*client.Mechanism, error) {
 	}
 	for key, class := range s {
 		switch strings.TrimPrefix(class, "org.apache.kafka.common.security.oauthbearer.") {
-		case "OAuthBearerLoginCallbackHandler", "secured.OAuthBearerLoginCallbackHandler", "DefaultJwtRetriever", "ClientCredentialsJwtRetriever", "FileJwtRetriever":
+		case "OAuthBearerLoginCallbackHandler", "secured.OAuthBearerLoginCallbackHandler", "DefaultJwtRetriever", "ClientCredentialsJwtRetriever", "FileJwtRetriever",
+			"DefaultJwtValidator", "ClientJwtValidator":
 			delete(s, key) // the URL's scheme tells the same
 		}
+	}
+	if err := s.refuseForeign("sasl."); err != nil {
+		return nil, err
 	}
 	var token tokenFunc
 	switch endpoint, bad := url.Parse(s.take(endpointKey)); {
@@ -68,46 +68,6 @@ func (s settings) below(prefixes ...string) settings {
 		}
 	}
 	return found
-}
-
-// clientCredentials gets tokens from a provider (KIP-768). As in Kafka, the TLS settings for
-// the provider are options of the login module.
-func (s settings) clientCredentials(endpoint *url.URL, options settings) (tokenFunc, error) {
-	grant := clientcredentials.Config{
-		TokenURL:     endpoint.String(),
-		ClientID:     cmp.Or(s.take("sasl.oauthbearer.client.credentials.client.id"), options["clientId"]),
-		ClientSecret: cmp.Or(s.take("sasl.oauthbearer.client.credentials.client.secret"), options["clientSecret"]),
-		Scopes:       strings.Fields(cmp.Or(s.take("sasl.oauthbearer.scope"), options["scope"])),
-	}
-	if grant.ClientID == "" || grant.ClientSecret == "" {
-		return nil, errors.New(`sasl.jaas.config: want clientId="..." and clientSecret="..."`)
-	}
-	config, err := options.tls()
-	if err != nil {
-		return nil, fmt.Errorf("sasl.jaas.config: %w", err)
-	}
-	web := &http.Client{
-		Transport: &http.Transport{Proxy: http.ProxyFromEnvironment, TLSClientConfig: config},
-		// A redirect could take the secret to another host, or to plaintext.
-		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
-	}
-	last := make(chan *oauth2.Token, 1) // connections share a token while it is valid
-	last <- nil
-	return func(ctx context.Context) (_ string, err error) {
-		token := <-last
-		defer func() { last <- token }()
-		if !token.Valid() {
-			token, err = grant.Token(context.WithValue(ctx, oauth2.HTTPClient, web))
-		}
-		if refusal, ok := errors.AsType[*oauth2.RetrieveError](err); ok { // its body may repeat the secret
-			return "", fmt.Errorf("%s answers with status %d and error %s", endpoint.Host, refusal.Response.StatusCode, word(refusal.ErrorCode))
-		} else if failure, ok := errors.AsType[*url.Error](err); ok { // so may the URL's query
-			return "", fmt.Errorf("%s: %w", endpoint.Host, failure.Err)
-		} else if err != nil {
-			return "", err
-		}
-		return token.AccessToken, nil
-	}, nil
 }
 
 // unsecured makes tokens without a signature, which brokers accept in test setups (KIP-255).

@@ -1,6 +1,7 @@
 package clientconfig
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"strings"
@@ -20,8 +21,10 @@ func (s settings) sasl() (*client.Mechanism, error) {
 	switch {
 	case name == "OAUTHBEARER":
 		return s.oauth(jaas)
+	case name == "GSSAPI" || name == "" && strings.Contains(jaas, "Krb5LoginModule"):
+		return nil, errors.New("sasl.mechanism GSSAPI is not supported: in place of Kerberos, use a listener with " + mechanisms + ", or with client certificates")
 	case name == "":
-		return nil, errors.New("sasl.mechanism isn't set, and its default GSSAPI is not supported: set it to " + mechanisms)
+		return nil, cmp.Or(s.refuseForeign("sasl."), errors.New("sasl.mechanism isn't set, and its default GSSAPI is not supported: "+inCopy+"set it to "+mechanisms))
 	case byPassword[name] == nil:
 		return nil, fmt.Errorf("sasl.mechanism %s is not supported: use a listener with %s, or with client certificates", word(name), mechanisms)
 	}
@@ -30,6 +33,8 @@ func (s settings) sasl() (*client.Mechanism, error) {
 	}
 	module, options, err := parseJAAS(jaas)
 	switch {
+	case jaas == "":
+		return nil, errors.New("sasl.jaas.config isn't set, and JAAS files aren't read: want one entry there, as in the file's KafkaClient section")
 	case err != nil:
 		return nil, err
 	case !strings.HasSuffix(module, "PlainLoginModule") && !strings.HasSuffix(module, "ScramLoginModule"):

@@ -5,7 +5,9 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"unicode/utf8"
@@ -20,11 +22,10 @@ var (
 	lineNumber    = regexp.MustCompile(`Line \d+`)
 	secretKey     = regexp.MustCompile(`(?i)password|secret|jaas`)
 	secretInValue = regexp.MustCompile(`(?i)(password|secret)\s*=`)
-	placeholder   = regexp.MustCompile(`\$\{\w+:.*\}`)
 )
 
-// parseProperties reads Java's properties syntax, in UTF-8 or else in ISO 8859-1.
-func parseProperties(data []byte) (settings, error) {
+// readProperties reads Java's properties syntax, in UTF-8 or else in ISO 8859-1.
+func readProperties(data []byte) (settings, error) {
 	if bytes.IndexByte(data, 0) >= 0 {
 		return nil, errors.New("binary data: want a properties file with lines like security.protocol=SSL")
 	}
@@ -46,20 +47,34 @@ func parseProperties(data []byte) (settings, error) {
 	if err != nil { // its text may quote a password
 		return nil, fmt.Errorf(`%s: want KEY=VALUE, with each backslash doubled`, strings.ToLower(lineNumber.FindString(err.Error())))
 	}
-	s := settings(p.Map())
-	for _, key := range p.Keys() {
-		s[key] = strings.Trim(s[key], " \t\f\r\n")
-		switch group, _, _ := strings.Cut(key, "."); {
-		case key == "security.protocol" && s[key] == "":
-			return nil, errors.New("security.protocol is empty: want " + protocols)
-		case group != "ssl" && group != "sasl" && group != "bootstrap" && group != "client":
-		case secretInValue.MatchString(s[key]) && !secretKey.MatchString(key):
+	return p.Map(), nil
+}
+
+const blanks = " \t\f\r\n"
+
+// parseProperties reads a client's settings, and asks the config providers for those that matter.
+func parseProperties(data []byte) (settings, error) {
+	s, err := readProperties(data)
+	for key, value := range s {
+		s[key] = strings.Trim(value, blanks)
+	}
+	for _, key := range slices.Sorted(maps.Keys(s)) {
+		group, _, _ := strings.Cut(key, ".")
+		if !slices.Contains([]string{"security", "ssl", "sasl", "bootstrap", "client"}, group) {
+			continue
+		}
+		if group != "security" && secretInValue.MatchString(s[key]) && !secretKey.MatchString(key) {
 			return nil, fmt.Errorf("%s runs into the next setting: end its line, without a backslash", word(key))
-		case s["config.providers"] != "" && placeholder.MatchString(s[key]):
-			return nil, fmt.Errorf("%s: config.providers is not supported: replace ${...} by its value", word(key))
+		}
+		value, err := s.expand(s[key])
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", word(key), err)
+		}
+		if s[key] = strings.Trim(value, blanks); key == "security.protocol" && s[key] == "" {
+			return nil, errors.New("security.protocol is empty: want " + protocols)
 		}
 	}
-	return s, nil
+	return s, err
 }
 
 var (

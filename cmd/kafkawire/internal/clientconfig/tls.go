@@ -1,9 +1,7 @@
 package clientconfig
 
 import (
-	"bytes"
 	"cmp"
-	"crypto"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
@@ -13,12 +11,13 @@ import (
 	"slices"
 	"strings"
 
-	"software.sslmate.com/src/go-pkcs12"
-
+	"github.com/kafkawire/kafkawire/cmd/kafkawire/internal/keystore"
 	"github.com/kafkawire/kafkawire/cmd/kafkawire/internal/pemfile"
+	"github.com/kafkawire/kafkawire/internal/hostcheck"
 )
 
-func (s settings) tls() (config *tls.Config, err error) {
+// tls returns the configuration for one host, or with "" for the hosts that package client dials.
+func (s settings) tls(host string) (config *tls.Config, err error) {
 	config = &tls.Config{}
 	if config.MinVersion, config.MaxVersion, err = s.tlsVersions(); err != nil {
 		return nil, err
@@ -26,18 +25,22 @@ func (s settings) tls() (config *tls.Config, err error) {
 	if config.RootCAs, err = s.trusted(); err != nil {
 		return nil, err
 	}
-	own, err := s.certificate()
-	if err != nil {
+	if config.Certificates, err = s.certificates(); err != nil {
 		return nil, err
 	}
-	if own.Leaf != nil {
-		config.Certificates = []tls.Certificate{own}
-	}
 	const identification = "ssl.endpoint.identification.algorithm"
+	pemfile.VerifyChainOnly(config)
 	if algorithm, set := s[identification]; set && algorithm == "" {
-		pemfile.VerifyChainOnly(config)
+		return config, s.refuseRest("ssl.")
 	} else if set && !strings.EqualFold(s.take(identification), "https") {
 		return nil, errors.New(identification + ": want https, or nothing to accept any host name")
+	}
+	verifyChain := config.VerifyConnection
+	config.VerifyConnection = func(c tls.ConnectionState) error {
+		if err := hostcheck.Verify(c.PeerCertificates[0], cmp.Or(c.ServerName, host)); err != nil {
+			return &tls.CertificateVerificationError{UnverifiedCertificates: c.PeerCertificates, Err: fmt.Errorf("not valid for this host: %w", err)}
+		}
+		return verifyChain(c)
 	}
 	return config, s.refuseRest("ssl.")
 }
@@ -86,22 +89,7 @@ func (s settings) store(prefix, inline string) (store, error) {
 	if err != nil {
 		return store{}, fmt.Errorf("%s.location: %w", prefix, err)
 	}
-	if bytes.HasPrefix(data, []byte("\xfe\xed\xfe\xed")) {
-		return store{}, fmt.Errorf("%s.location: JKS is not supported: convert it with keytool -importkeystore -srckeystore %s -destkeystore NEW.p12 -deststoretype PKCS12", prefix, path)
-	}
 	return store{prefix + ".location " + path, data, password}, nil
-}
-
-// isPKCS12 reports whether the store begins with an ASN.1 sequence and version 3.
-func (s store) isPKCS12() bool {
-	return len(s.data) > 8 && s.data[0] == 0x30 && bytes.Contains(s.data[:8], []byte{2, 1, 3})
-}
-
-func (s store) pkcs12Error(err error) error {
-	if errors.Is(err, pkcs12.ErrIncorrectPassword) {
-		return fmt.Errorf("%s: the store's password is wrong or missing", s.name)
-	}
-	return fmt.Errorf("%s: %w; convert it to PEM with openssl pkcs12 -nodes", s.name, err)
 }
 
 // trusted returns the CAs of the trust store, or nil for those of the system.
@@ -110,78 +98,71 @@ func (s settings) trusted() (*x509.CertPool, error) {
 	if store.name == "" {
 		return nil, err
 	}
-	if !store.isPKCS12() {
+	entries, err := keystore.Read(store.data, store.password, "")
+	switch {
+	case err != nil:
+		return nil, store.wrap(err)
+	case entries == nil:
 		return pemfile.Pool(store.name, store.data)
-	}
-	certs, err := pkcs12.DecodeTrustStore(store.data, store.password)
-	if err != nil {
-		_, first, rest, notKeyStore := pkcs12.DecodeChain(store.data, store.password) // one file may be both stores
-		if notKeyStore != nil {
-			return nil, store.pkcs12Error(err)
-		}
-		certs = append(rest, first)
+	case len(entries.Trusted) == 0:
+		return nil, store.wrap(errors.New("no certificate is marked as trusted: add the CA with keytool -importcert"))
 	}
 	pool := x509.NewCertPool()
-	for _, cert := range certs {
+	for _, cert := range entries.Trusted {
 		pool.AddCert(cert)
 	}
 	return pool, nil
 }
 
-// certificate returns the client's certificate, or the zero value.
-func (s settings) certificate() (tls.Certificate, error) {
+// certificates returns the client's certificates, if any.
+func (s settings) certificates() ([]tls.Certificate, error) {
 	const chainKey = "ssl.keystore.certificate.chain"
 	chain, password := s.take(chainKey), s.take("ssl.key.password")
 	keys, err := s.store("ssl.keystore", "ssl.keystore.key")
 	switch {
 	case err != nil || keys.name == "" && chain == "":
-		return tls.Certificate{}, err
+		return nil, err
 	case keys.name == "":
-		return tls.Certificate{}, errors.New(chainKey + " needs ssl.keystore.key")
-	case keys.isPKCS12():
-		return keys.pkcs12Certificate()
+		return nil, errors.New(chainKey + " needs ssl.keystore.key")
+	}
+	if entries, err := keystore.Read(keys.data, keys.password, password); err != nil {
+		return nil, keys.wrap(err)
+	} else if entries != nil {
+		pairs, err := entries.Keys()
+		return pairs, keys.wrap(err)
 	}
 	certs := keys
 	if chain != "" {
 		certs = store{name: chainKey, data: []byte(chain)}
 	}
 	pair, err := pemfile.KeyPair(certs.name, certs.data, keys.name, keys.data)
-	if !errors.Is(err, pemfile.ErrEncrypted) {
-		return pair, err
+	if errors.Is(err, pemfile.ErrEncrypted) {
+		pair, err = encryptedPair(certs, keys, password)
 	}
+	return []tls.Certificate{pair}, err
+}
+
+func encryptedPair(certs, keys store, password string) (tls.Certificate, error) {
 	if password == "" {
-		return pair, fmt.Errorf("%s: the private key is encrypted: set ssl.key.password", keys.name)
+		return tls.Certificate{}, keys.wrap(errors.New("the private key is encrypted: set ssl.key.password"))
 	}
-	if keys.data, err = pemfile.DecryptKey(keys.name, keys.data, password); err != nil {
-		return pair, err
+	chain, _ := pemfile.Certificates(certs.name, certs.data) // KeyPair has read them
+	key, err := keystore.DecryptKey(pemfile.EncryptedKey(keys.data), password, chain[0])
+	if err == nil {
+		keys.data, err = x509.MarshalPKCS8PrivateKey(key)
+	}
+	if err != nil {
+		return tls.Certificate{}, keys.wrap(err)
 	}
 	return pemfile.KeyPair(certs.name, certs.data, keys.name, keys.data)
 }
 
-// pkcs12Certificate returns the store's key with its chain. A store may hold the certificates
-// in any order, twice, and among unrelated ones.
-func (s store) pkcs12Certificate() (tls.Certificate, error) {
-	key, first, certs, err := pkcs12.DecodeChain(s.data, s.password)
-	if err != nil {
-		return tls.Certificate{}, s.pkcs12Error(err)
+// wrap puts the store's name before an error, if there is one.
+func (s store) wrap(err error) error {
+	if err == nil {
+		return nil
 	}
-	certs = slices.Insert(certs, 0, first)
-	signer, _ := key.(crypto.Signer)
-	i := slices.IndexFunc(certs, func(c *x509.Certificate) bool {
-		public, ok := c.PublicKey.(interface{ Equal(crypto.PublicKey) bool })
-		return ok && signer != nil && public.Equal(signer.Public())
-	})
-	if i < 0 {
-		return tls.Certificate{}, fmt.Errorf("%s: no certificate belongs to the private key", s.name)
-	}
-	pair := tls.Certificate{PrivateKey: key, Leaf: certs[i]}
-	for i >= 0 {
-		cert := certs[i]
-		pair.Certificate = append(pair.Certificate, cert.Raw)
-		certs = slices.DeleteFunc(certs, cert.Equal)
-		i = slices.IndexFunc(certs, func(c *x509.Certificate) bool { return cert.CheckSignatureFrom(c) == nil })
-	}
-	return pair, nil
+	return fmt.Errorf("%s: %w", s.name, err)
 }
 
 // readFile reads a store or token.

@@ -67,18 +67,18 @@ func binaryBlocks(data []byte) (all []pem.Block, err error) {
 		}
 		return all, nil
 	}
-	var fields []asn1.RawValue
-	if rest, err := asn1.Unmarshal(data, &fields); err != nil || len(rest) > 0 || len(fields) < 2 {
+	var fields struct{ First, Second asn1.RawValue }
+	if rest, err := asn1.Unmarshal(data, &fields); err != nil || len(rest) > 0 {
 		return nil, nil
 	}
-	switch first := fields[0]; {
+	switch first := fields.First; {
 	case first.Tag == asn1.TagInteger && string(first.Bytes) == "\x03":
 		return nil, errors.New("a PKCS#12 store, not PEM; convert it with openssl pkcs12 -nodes")
 	case first.Tag == asn1.TagInteger:
 		return []pem.Block{{Type: "PRIVATE KEY", Bytes: data}}, nil
 	case first.Tag == asn1.TagOID:
 		return []pem.Block{{Type: "PKCS7", Bytes: data}}, nil
-	case fields[1].Tag == asn1.TagOctetString:
+	case fields.Second.Tag == asn1.TagOctetString:
 		return []pem.Block{{Type: encryptedKey, Bytes: data}}, nil
 	}
 	return []pem.Block{{Type: "CERTIFICATE", Bytes: data}}, nil

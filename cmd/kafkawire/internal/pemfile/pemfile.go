@@ -91,6 +91,15 @@ func KeyPair(certName string, certData []byte, keyName string, keyData []byte) (
 	return pair, nil
 }
 
+// EncryptedKey returns the first encrypted key in data, or nil if that isn't in PKCS#8.
+func EncryptedKey(data []byte) []byte {
+	all, _ := blocks(data)
+	if i := slices.IndexFunc(all, func(b pem.Block) bool { return b.Type == encryptedKey }); i >= 0 {
+		return all[i].Bytes
+	}
+	return nil
+}
+
 func missing(name, what string, found []pem.Block) error {
 	if len(found) > 0 {
 		return fmt.Errorf("%s: no %s in PEM form, found %s", name, what, found[0].Type)
@@ -104,7 +113,11 @@ func VerifyChainOnly(config *tls.Config) {
 	config.InsecureSkipVerify = true // VerifyConnection replaces the default check
 	config.VerifyConnection = func(s tls.ConnectionState) error {
 		certs := s.PeerCertificates // never empty for a client
-		if _, err := certs[0].Verify(x509.VerifyOptions{Roots: config.RootCAs, Intermediates: poolOf(certs[1:])}); err != nil {
+		o := x509.VerifyOptions{Roots: config.RootCAs, Intermediates: poolOf(certs[1:])}
+		if config.Time != nil {
+			o.CurrentTime = config.Time()
+		}
+		if _, err := certs[0].Verify(o); err != nil {
 			return &tls.CertificateVerificationError{UnverifiedCertificates: certs, Err: err}
 		}
 		return nil
