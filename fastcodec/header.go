@@ -5,6 +5,7 @@ import (
 
 	"github.com/kafkawire/kafkawire/fastcodec/internal/fault"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/life"
+	"github.com/kafkawire/kafkawire/fastcodec/internal/own"
 )
 
 // UnknownHeader is the version of a header whose version can't be known.
@@ -129,16 +130,32 @@ func (h *RequestHeader) Reply() *ResponseHeaderData {
 	return &ResponseHeaderData{Key: APIKey(head >> 48), Version: int16(head >> 32), CorrelationID: int32(head)}
 }
 
-// CopyTo copies all fields into d. It reuses the memory of d.
+// CopyTo copies all fields into d. It reuses the memory of the last copy into d, and leaves
+// slices alone that were assigned to d.
 func (h *RequestHeader) CopyTo(d *RequestHeaderData) {
 	d.Key, d.Version, d.CorrelationID = h.Key(), h.Version(), h.CorrelationID()
-	if id := h.ClientID(); id == nil {
-		d.ClientID = nil
-	} else if d.ClientID = append(d.ClientID[:0], id...); d.ClientID == nil {
+	d.ClientID, d.ClientInstanceID, d.UnknownTags = nil, h.ClientInstanceID(), nil
+	if id := h.ClientID(); len(id) > 0 {
+		mem := d.mem.Get()
+		mem.clientID = append(mem.clientID[:0], id...)
+		d.ClientID = mem.clientID[:len(id):len(id)]
+	} else if id != nil {
 		d.ClientID = []byte{}
 	}
-	d.ClientInstanceID = h.ClientInstanceID()
-	d.UnknownTags = h.UnknownTags().CopyTo(d.UnknownTags)
+	if tags := h.UnknownTags(); tags.Len() > 0 {
+		d.UnknownTags = d.mem.Get().copyTags(tags)
+	}
+}
+
+// headerMemory is what CopyTo reuses in the struct of a header.
+type headerMemory struct {
+	clientID []byte
+	tags     []Tag
+}
+
+func (m *headerMemory) copyTags(t Tags) []Tag {
+	m.tags = t.CopyTo(m.tags)
+	return m.tags[:len(m.tags):len(m.tags)]
 }
 
 // head returns the fixed fields, or 0 for the zero value.
@@ -250,11 +267,13 @@ func (h *ResponseHeader) Bytes() []byte {
 	return h.b
 }
 
-// CopyTo copies all fields into d. It reuses the memory of d. Key and Version stay, as a
-// response doesn't carry them.
+// CopyTo copies all fields into d. It reuses memory as RequestHeader.CopyTo does. Key and
+// Version stay, as a response doesn't carry them.
 func (h *ResponseHeader) CopyTo(d *ResponseHeaderData) {
-	d.CorrelationID = h.CorrelationID()
-	d.UnknownTags = h.UnknownTags().CopyTo(d.UnknownTags)
+	d.CorrelationID, d.UnknownTags = h.CorrelationID(), nil
+	if tags := h.UnknownTags(); tags.Len() > 0 {
+		d.UnknownTags = d.mem.Get().copyTags(tags)
+	}
 }
 
 // headerTags checks the tag section at offset at and returns the offset after it.
@@ -322,6 +341,8 @@ type RequestHeaderData struct {
 	ClientID         []byte // nil is null
 	ClientInstanceID UUID   // only in headers of version 3 (KIP-1313); zero is left out
 	UnknownTags      []Tag  // written in ascending order
+
+	mem own.Memory[headerMemory]
 }
 
 // ResponseHeaderData is the header of a response to write. Key and Version are those of
@@ -331,6 +352,8 @@ type ResponseHeaderData struct {
 	Version       int16
 	CorrelationID int32
 	UnknownTags   []Tag // written in ascending order
+
+	mem own.Memory[headerMemory]
 }
 
 // AppendRequestHeader appends the header to dst. On an error, of type *Error, it returns

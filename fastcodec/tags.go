@@ -53,6 +53,13 @@ func (t Tags) All() iter.Seq2[uint32, []byte] {
 
 // Len returns the number of unknown fields. It reads the whole section.
 func (t Tags) Len() (n int) {
+	if len(t.section) == 0 || t.section[0] == 0 {
+		return // the common case, which inlines
+	}
+	return t.count()
+}
+
+func (t Tags) count() (n int) {
 	for left, b := t.start(); left > 0; left-- {
 		var number uint32
 		number, _, b = nextTag(b)
@@ -88,25 +95,32 @@ func (t Tags) appendTo(dst []Tag) []Tag {
 	return dst
 }
 
-// CopyTo replaces the elements of dst by copies of the unknown fields, and returns it. It
-// reuses the memory of dst.
+// copiedTags marks the results of Tags.CopyTo. Their capacity ends with two more elements:
+// one with this mark, which an append overwrites first, and one with the buffer of all data.
+var copiedTags [1]byte
+
+// CopyTo returns copies of the unknown fields. If dst is the result of an earlier call, it
+// reuses that call's memory. It never writes to Data that the caller has set.
 func (t Tags) CopyTo(dst []Tag) []Tag {
-	full := dst[:cap(dst)]
-	dst = dst[:0]
-	for left, b := t.start(); left > 0; left-- {
-		number, data, rest := nextTag(b)
-		if rest == nil {
-			return dst
-		}
-		b = rest
-		if isKnown(t.known, number) {
-			continue
-		}
-		var buf []byte
-		if i := len(dst); i < len(full) {
-			buf = full[i].Data[:0]
-		}
-		dst = append(dst, Tag{number, append(buf, data...)})
+	n, size := 0, 0
+	for _, data := range t.All() {
+		n, size = n+1, size+len(data)
+	}
+	if n == 0 {
+		return dst[:0]
+	}
+	dst, mark := dst[:cap(dst)], cap(dst)-2
+	if mark < n || len(dst[mark].Data) == 0 || &dst[mark].Data[0] != &copiedTags[0] {
+		dst, mark = make([]Tag, n+2), n
+		dst[mark].Data = copiedTags[:]
+	}
+	buf := slices.Grow(dst[mark+1].Data[:0], size)
+	dst[mark+1].Data = buf
+	dst = t.appendTo(dst[:0])
+	for i := range dst {
+		at := len(buf)
+		buf = append(buf, dst[i].Data...)
+		dst[i].Data = buf[at:len(buf):len(buf)]
 	}
 	return dst
 }

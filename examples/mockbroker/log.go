@@ -19,6 +19,7 @@ type topic struct {
 	name       string
 	id         fastcodec.UUID
 	batches    []records.Batch
+	stored     [][]byte           // the bytes of each batch
 	timestamps []int64            // by offset
 	written    map[sequence]int64 // base offsets, for batches that are sent again
 }
@@ -38,7 +39,8 @@ func (b *broker) produce(r *proxy.Request) {
 	if r.Parse(&req) != nil {
 		return
 	}
-	resp := produce.NewResponseData()
+	resp := &b.produced
+	resp.Reset()
 	for p := range req.Partitions() {
 		answer := resp.AddPartition(p.Topic(), p.TopicID(), p.Partition())
 		answer.BaseOffset = -1
@@ -53,7 +55,7 @@ func (b *broker) produce(r *proxy.Request) {
 		}
 	}
 	b.appended.Broadcast()
-	r.Answer(&resp)
+	r.Answer(resp)
 }
 
 // append stores all batches of a records field or none, and returns their first offset.
@@ -73,7 +75,7 @@ func (t *topic) append(field []byte) (int64, fastcodec.ErrorCode) {
 		if err != nil || reader.Err() != nil || batch.NextOffset() != next.end() {
 			return -1, fastcodec.CodeInvalidRecord
 		}
-		next.batches = append(next.batches, batch)
+		next.batches, next.stored = append(next.batches, batch), append(next.stored, batch.Bytes())
 	}
 	if batches.Err() != nil || batches.Remaining() > 0 {
 		return -1, fastcodec.CodeCorruptMessage
@@ -141,7 +143,7 @@ func (b *broker) fetch(r *proxy.Request) {
 	}).Stop()
 	for {
 		if resp, ready := b.read(&req); ready || late {
-			r.Answer(&resp)
+			r.Answer(resp)
 			return
 		}
 		b.appended.Wait()
@@ -149,8 +151,9 @@ func (b *broker) fetch(r *proxy.Request) {
 }
 
 // read returns what there is for a Fetch request. It is ready if it has enough bytes, or an error.
-func (b *broker) read(req *fetch.Request) (resp fetch.ResponseData, ready bool) {
-	resp, size := fetch.NewResponseData(), 0
+func (b *broker) read(req *fetch.Request) (resp *fetch.ResponseData, ready bool) {
+	resp, size := &b.fetched, 0
+	resp.Reset()
 	for p := range req.Partitions() {
 		answer := resp.AddPartition(p.Topic(), p.TopicID(), p.Partition())
 		t, code := b.partition(p.Topic(), p.TopicID(), p.Partition())
@@ -163,14 +166,12 @@ func (b *broker) read(req *fetch.Request) (resp fetch.ResponseData, ready bool) 
 		}
 		answer.HighWatermark, answer.LastStableOffset, answer.LogStartOffset = t.end(), t.end(), 0
 		first := sort.Search(len(t.batches), func(i int) bool { return t.batches[i].NextOffset() > p.FetchOffset() })
-		for _, batch := range t.batches[first:] {
-			// The first batch of a response may exceed the limits (KIP-74).
-			if size > 0 && batch.Size() > min(int(req.MaxBytes())-size, int(p.PartitionMaxBytes())-len(answer.Records)) {
-				break
-			}
-			answer.Records = append(answer.Records, batch.Bytes()...)
-			size += batch.Size()
+		end, limit := first, min(int64(req.MaxBytes()), int64(size)+int64(p.PartitionMaxBytes()))
+		// The first batch of a response may exceed the limits (KIP-74).
+		for ; end < len(t.stored) && (size == 0 || int64(size+len(t.stored[end])) <= limit); end++ {
+			size += len(t.stored[end])
 		}
+		answer.BorrowRecords(t.stored[first:end])
 	}
 	return resp, ready || size >= int(req.MinBytes())
 }

@@ -15,8 +15,10 @@ import (
 	"sync"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/api/fetch"
 	"github.com/kafkawire/kafkawire/fastcodec/api/initproducerid"
 	"github.com/kafkawire/kafkawire/fastcodec/api/metadata"
+	"github.com/kafkawire/kafkawire/fastcodec/api/produce"
 	"github.com/kafkawire/kafkawire/fastcodec/proxy"
 )
 
@@ -57,6 +59,11 @@ type broker struct {
 	topics    []*topic
 	groups    map[string]*group
 	producers int64
+
+	// The frequent responses are reused. Answer has written one when it returns.
+	described metadata.ResponseData
+	produced  produce.ResponseData
+	fetched   fetch.ResponseData
 }
 
 var topicName = regexp.MustCompile(`^[a-zA-Z0-9._-]{1,249}$`)
@@ -108,9 +115,10 @@ func (b *broker) metadata(r *proxy.Request) {
 	if r.Parse(&req) != nil {
 		return
 	}
-	resp := metadata.NewResponseData()
+	resp := &b.described
+	resp.Reset()
 	host, port := address(r)
-	resp.Brokers = []metadata.ResponseBrokerData{{Host: host, Port: port}}
+	resp.Brokers = append(resp.Brokers, metadata.ResponseBrokerData{Host: host, Port: port})
 	resp.ClusterID, resp.ControllerID = []byte("mockbroker"), 0
 	var topics []*topic
 	if req.Topics().IsNull() || r.Version() == 0 && req.Topics().Len() == 0 {
@@ -129,7 +137,7 @@ func (b *broker) metadata(r *proxy.Request) {
 		p := resp.AddPartition([]byte(t.name), t.id, 0)
 		p.ReplicaNodes, p.IsrNodes = []int32{0}, []int32{0}
 	}
-	r.Answer(&resp)
+	r.Answer(resp)
 }
 
 // address returns the address that the client has connected to.

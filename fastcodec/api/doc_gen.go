@@ -60,8 +60,12 @@
 // The struct tags named kafka are for the errors of AppendTo: they repeat what the schema
 // says of a field.
 //
-// CopyTo reuses the memory of the struct, down to the arrays inside arrays. Don't fill a
-// copy of a struct and the struct itself: they share that memory.
+// # Reusing a struct
+//
+// Reset, CopyTo and BorrowTo fill a struct again, in memory that the struct made itself. They
+// invalidate the arrays in that memory, and never write to a slice that you assigned. A copy
+// of a struct by assignment shares its arrays until the copy is filled, in memory of its own.
+// AddPartitionOf splits and merges messages; docs/embedding.md shows how.
 //
 // # Packages
 //

@@ -9,6 +9,7 @@ import (
 	"github.com/valyala/bytebufferpool"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/internal/own"
 )
 
 // BatchHeader holds the header fields of a batch that don't follow from its records.
@@ -31,13 +32,15 @@ func NewBatchHeader() BatchHeader {
 	return BatchHeader{LeaderEpoch: -1, BaseTimestamp: -1, MaxTimestamp: -1, ProducerID: -1, ProducerEpoch: -1, BaseSequence: -1}
 }
 
-// RecordData is a record to be written by Builder.AppendRecord. Record.CopyTo fills it.
+// RecordData is a record to be written by Builder.AppendRecord. Record.Fill fills it.
 type RecordData struct {
 	Attributes     int8  // unused by Kafka
 	TimestampDelta int64 // ms after the batch's BaseTimestamp
 	OffsetDelta    int32
 	Key, Value     []byte // nil is null
 	Headers        []Header
+
+	headers own.Memory[[]Header] // what Fill reuses; Headers may be the caller's slice
 }
 
 // Builder writes batches of magic 2, one after another. The zero value is ready for Begin.

@@ -16,7 +16,7 @@ type ControlRecordTypeSchemaData struct {
 	// 4 snapshot end, 5 KRaft version, 6 voters.
 	Type int16
 
-	held []byte // a copy of the body that CopyTo read
+	mem []memoryControlRecordTypeSchema // one, beyond the length, where reflect.DeepEqual and fmt don't look
 }
 
 // NewControlRecordTypeSchemaData returns a ControlRecordTypeSchemaData with Kafka's
@@ -34,6 +34,9 @@ func (x *ControlRecordTypeSchemaData) MessageName() string { return "ControlReco
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field.
 func (x *ControlRecordTypeSchemaData) AppendTo(dst []byte, version int16) ([]byte, error) {
+	if cap(x.mem) > 0 {
+		x.mem[:1][0].common.Borrowed.Check()
+	}
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: false}
 	if version >= 0 && version <= 0 {
 		dst := dst
@@ -46,11 +49,49 @@ func (x *ControlRecordTypeSchemaData) AppendTo(dst []byte, version int16) ([]byt
 	return dst, encode.Explain(&y, "ControlRecordTypeSchema", version, 0, 0, 32767)
 }
 
+type memoryControlRecordTypeSchema struct {
+	common encode.Memory
+	owner  *ControlRecordTypeSchemaData // a copy of the struct gets its own memory
+}
+
+//go:noinline
+func (x *ControlRecordTypeSchemaData) resetMemory() *memoryControlRecordTypeSchema {
+	if cap(x.mem) == 0 || x.mem[:1][0].owner != x {
+		x.mem = []memoryControlRecordTypeSchema{{owner: x}}[:0]
+	}
+	mem := &x.mem[:1][0]
+	mem.common.Reset()
+	return mem
+}
+
+// Reset gives x Kafka's defaults and keeps its memory for the next message. The arrays
+// that x made are no longer valid; slices that were assigned to it are left alone.
+func (x *ControlRecordTypeSchemaData) Reset() {
+	x.resetMemory()
+	kept := x.mem
+	*x = ControlRecordTypeSchemaData{}
+	x.mem = kept
+}
+
 // CopyTo copies the whole message into d, with its strings and bytes. It reuses the
-// memory of d, so what d had before is no longer valid.
+// memory that d made, so what d had before is no longer valid; slices that were assigned
+// to d are left alone.
 func (m *ControlRecordTypeSchema) CopyTo(d *ControlRecordTypeSchemaData) {
-	d.held = append(d.held[:0], m.Body()...)
+	mem := d.resetMemory()
+	mem.common.Body, mem.common.Copied = append(mem.common.Body[:0], m.Body()...), true
 	v := *m
-	v.c.Rebase(d.held)
+	v.c.Rebase(mem.common.Body)
+	v.copyTo(d, mem)
+}
+
+// BorrowTo is like CopyTo, but strings, bytes and records alias the body: leave it
+// unchanged until d is written. m may parse another body before that.
+func (m *ControlRecordTypeSchema) BorrowTo(d *ControlRecordTypeSchemaData) {
+	mem := d.resetMemory()
+	mem.common.Borrowed.Add(m.Body())
+	m.copyTo(d, mem)
+}
+
+func (v *ControlRecordTypeSchema) copyTo(d *ControlRecordTypeSchemaData, mem *memoryControlRecordTypeSchema) {
 	d.Type = v.Type()
 }

@@ -14,7 +14,7 @@ type EndTxnMarkerData struct {
 	// CoordinatorEpoch is the epoch of the transaction coordinator that wrote the marker.
 	CoordinatorEpoch int32
 
-	held []byte // a copy of the body that CopyTo read
+	mem []memoryEndTxnMarker // one, beyond the length, where reflect.DeepEqual and fmt don't look
 }
 
 // NewEndTxnMarkerData returns an EndTxnMarkerData with Kafka's defaults.
@@ -29,6 +29,9 @@ func (x *EndTxnMarkerData) MessageName() string { return "EndTxnMarker" }
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field.
 func (x *EndTxnMarkerData) AppendTo(dst []byte, version int16) ([]byte, error) {
+	if cap(x.mem) > 0 {
+		x.mem[:1][0].common.Borrowed.Check()
+	}
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: false}
 	if version >= 0 && version <= 0 {
 		dst := dst
@@ -41,11 +44,49 @@ func (x *EndTxnMarkerData) AppendTo(dst []byte, version int16) ([]byte, error) {
 	return dst, encode.Explain(&y, "EndTxnMarker", version, 0, 0, 32767)
 }
 
+type memoryEndTxnMarker struct {
+	common encode.Memory
+	owner  *EndTxnMarkerData // a copy of the struct gets its own memory
+}
+
+//go:noinline
+func (x *EndTxnMarkerData) resetMemory() *memoryEndTxnMarker {
+	if cap(x.mem) == 0 || x.mem[:1][0].owner != x {
+		x.mem = []memoryEndTxnMarker{{owner: x}}[:0]
+	}
+	mem := &x.mem[:1][0]
+	mem.common.Reset()
+	return mem
+}
+
+// Reset gives x Kafka's defaults and keeps its memory for the next message. The arrays
+// that x made are no longer valid; slices that were assigned to it are left alone.
+func (x *EndTxnMarkerData) Reset() {
+	x.resetMemory()
+	kept := x.mem
+	*x = EndTxnMarkerData{}
+	x.mem = kept
+}
+
 // CopyTo copies the whole message into d, with its strings and bytes. It reuses the
-// memory of d, so what d had before is no longer valid.
+// memory that d made, so what d had before is no longer valid; slices that were assigned
+// to d are left alone.
 func (m *EndTxnMarker) CopyTo(d *EndTxnMarkerData) {
-	d.held = append(d.held[:0], m.Body()...)
+	mem := d.resetMemory()
+	mem.common.Body, mem.common.Copied = append(mem.common.Body[:0], m.Body()...), true
 	v := *m
-	v.c.Rebase(d.held)
+	v.c.Rebase(mem.common.Body)
+	v.copyTo(d, mem)
+}
+
+// BorrowTo is like CopyTo, but strings, bytes and records alias the body: leave it
+// unchanged until d is written. m may parse another body before that.
+func (m *EndTxnMarker) BorrowTo(d *EndTxnMarkerData) {
+	mem := d.resetMemory()
+	mem.common.Borrowed.Add(m.Body())
+	m.copyTo(d, mem)
+}
+
+func (v *EndTxnMarker) copyTo(d *EndTxnMarkerData, mem *memoryEndTxnMarker) {
 	d.CoordinatorEpoch = v.CoordinatorEpoch()
 }

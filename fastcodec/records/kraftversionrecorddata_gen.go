@@ -20,7 +20,7 @@ type KRaftVersionRecordData struct {
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
 
-	held []byte // a copy of the body that CopyTo read
+	mem []memoryKRaftVersionRecord // one, beyond the length, where reflect.DeepEqual and fmt don't look
 }
 
 // NewKRaftVersionRecordData returns a KRaftVersionRecordData with Kafka's defaults.
@@ -35,6 +35,9 @@ func (x *KRaftVersionRecordData) MessageName() string { return "KRaftVersionReco
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field.
 func (x *KRaftVersionRecordData) AppendTo(dst []byte, version int16) ([]byte, error) {
+	if cap(x.mem) > 0 {
+		x.mem[:1][0].common.Borrowed.Check()
+	}
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: true}
 	if version >= 0 && version <= 0 {
 		dst := dst
@@ -49,13 +52,54 @@ func (x *KRaftVersionRecordData) AppendTo(dst []byte, version int16) ([]byte, er
 	return dst, encode.Explain(&y, "KRaftVersionRecord", version, 0, 0, 0)
 }
 
+type memoryKRaftVersionRecord struct {
+	common encode.Memory
+	owner  *KRaftVersionRecordData // a copy of the struct gets its own memory
+}
+
+//go:noinline
+func (x *KRaftVersionRecordData) resetMemory() *memoryKRaftVersionRecord {
+	if cap(x.mem) == 0 || x.mem[:1][0].owner != x {
+		x.mem = []memoryKRaftVersionRecord{{owner: x}}[:0]
+	}
+	mem := &x.mem[:1][0]
+	mem.common.Reset()
+	return mem
+}
+
+// Reset gives x Kafka's defaults and keeps its memory for the next message. The arrays
+// that x made are no longer valid; slices that were assigned to it are left alone.
+func (x *KRaftVersionRecordData) Reset() {
+	x.resetMemory()
+	kept := x.mem
+	*x = KRaftVersionRecordData{}
+	x.mem = kept
+}
+
 // CopyTo copies the whole message into d, with its strings and bytes. It reuses the
-// memory of d, so what d had before is no longer valid.
+// memory that d made, so what d had before is no longer valid; slices that were assigned
+// to d are left alone.
 func (m *KRaftVersionRecord) CopyTo(d *KRaftVersionRecordData) {
-	d.held = append(d.held[:0], m.Body()...)
+	mem := d.resetMemory()
+	mem.common.Body, mem.common.Copied = append(mem.common.Body[:0], m.Body()...), true
 	v := *m
-	v.c.Rebase(d.held)
+	v.c.Rebase(mem.common.Body)
+	v.copyTo(d, mem)
+}
+
+// BorrowTo is like CopyTo, but strings, bytes and records alias the body: leave it
+// unchanged until d is written. m may parse another body before that.
+func (m *KRaftVersionRecord) BorrowTo(d *KRaftVersionRecordData) {
+	mem := d.resetMemory()
+	mem.common.Borrowed.Add(m.Body())
+	m.copyTo(d, mem)
+}
+
+func (v *KRaftVersionRecord) copyTo(d *KRaftVersionRecordData, mem *memoryKRaftVersionRecord) {
 	d.VersionField = v.VersionField()
 	d.KRaftVersion = v.KRaftVersion()
-	d.UnknownTags = v.UnknownTags().AppendTo(d.UnknownTags[:0])
+	d.UnknownTags = nil
+	if t := v.UnknownTags(); t.Len() > 0 {
+		d.UnknownTags = mem.common.Tags(t)
+	}
 }

@@ -23,7 +23,7 @@ type LeaderChangeMessageData struct {
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
 
-	held []byte // a copy of the body that CopyTo read
+	mem []memoryLeaderChangeMessage // one, beyond the length, where reflect.DeepEqual and fmt don't look
 }
 
 // NewLeaderChangeMessageData returns a LeaderChangeMessageData with Kafka's defaults.
@@ -56,6 +56,9 @@ func (x *LeaderChangeMessageData) MessageName() string { return "LeaderChangeMes
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field.
 func (x *LeaderChangeMessageData) AppendTo(dst []byte, version int16) ([]byte, error) {
+	if cap(x.mem) > 0 {
+		x.mem[:1][0].common.Borrowed.Check()
+	}
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: true}
 	if version >= 0 && version <= 1 {
 		dst := dst
@@ -103,27 +106,91 @@ func (x *LeaderChangeMessageVoterData) append(dst []byte, e *encode.Encoder) []b
 	return dst
 }
 
-// CopyTo copies the whole message into d, with its strings and bytes. It reuses the
-// memory of d, so what d had before is no longer valid.
-func (m *LeaderChangeMessage) CopyTo(d *LeaderChangeMessageData) {
-	d.held = append(d.held[:0], m.Body()...)
-	v := *m
-	v.c.Rebase(d.held)
-	d.VersionField = v.VersionField()
-	d.LeaderID = v.LeaderID()
-	d.Voters = encode.Resize(d.Voters, v.Voters().Len())
-	for i := range d.Voters {
-		v.Voters().At(i).copyTo(&d.Voters[i])
-	}
-	d.GrantingVoters = encode.Resize(d.GrantingVoters, v.GrantingVoters().Len())
-	for i := range d.GrantingVoters {
-		v.GrantingVoters().At(i).copyTo(&d.GrantingVoters[i])
-	}
-	d.UnknownTags = v.UnknownTags().AppendTo(d.UnknownTags[:0])
+type memoryLeaderChangeMessage struct {
+	common                       encode.Memory
+	owner                        *LeaderChangeMessageData // a copy of the struct gets its own memory
+	slabLeaderChangeMessageVoter []LeaderChangeMessageVoterData
+	spareVoters                  []LeaderChangeMessageVoterData
+	spareGrantingVoters          []LeaderChangeMessageVoterData
 }
 
-func (v LeaderChangeMessageVoter) copyTo(d *LeaderChangeMessageVoterData) {
+//go:noinline
+func (x *LeaderChangeMessageData) resetMemory() *memoryLeaderChangeMessage {
+	if cap(x.mem) == 0 || x.mem[:1][0].owner != x {
+		x.mem = []memoryLeaderChangeMessage{{owner: x}}[:0]
+	}
+	mem := &x.mem[:1][0]
+	mem.common.Reset()
+	mem.slabLeaderChangeMessageVoter = mem.slabLeaderChangeMessageVoter[:0]
+	return mem
+}
+
+// Reset gives x Kafka's defaults and keeps its memory for the next message. The arrays
+// that x made are no longer valid; slices that were assigned to it are left alone.
+func (x *LeaderChangeMessageData) Reset() {
+	mem := x.resetMemory()
+	oldVoters := len(x.Voters)
+	oldGrantingVoters := len(x.GrantingVoters)
+	kept := x.mem
+	*x = LeaderChangeMessageData{}
+	x.mem = kept
+	if room := encode.Room(&mem.spareVoters, oldVoters); room != nil {
+		x.Voters = room
+	}
+	if room := encode.Room(&mem.spareGrantingVoters, oldGrantingVoters); room != nil {
+		x.GrantingVoters = room
+	}
+}
+
+// CopyTo copies the whole message into d, with its strings and bytes. It reuses the
+// memory that d made, so what d had before is no longer valid; slices that were assigned
+// to d are left alone.
+func (m *LeaderChangeMessage) CopyTo(d *LeaderChangeMessageData) {
+	mem := d.resetMemory()
+	mem.common.Body, mem.common.Copied = append(mem.common.Body[:0], m.Body()...), true
+	v := *m
+	v.c.Rebase(mem.common.Body)
+	v.copyTo(d, mem)
+}
+
+// BorrowTo is like CopyTo, but strings, bytes and records alias the body: leave it
+// unchanged until d is written. m may parse another body before that.
+func (m *LeaderChangeMessage) BorrowTo(d *LeaderChangeMessageData) {
+	mem := d.resetMemory()
+	mem.common.Borrowed.Add(m.Body())
+	m.copyTo(d, mem)
+}
+
+func (v *LeaderChangeMessage) copyTo(d *LeaderChangeMessageData, mem *memoryLeaderChangeMessage) {
+	d.VersionField = v.VersionField()
+	d.LeaderID = v.LeaderID()
+	d.Voters = []LeaderChangeMessageVoterData{}
+	if v := v.Voters(); v.Len() > 0 {
+		all := encode.Take(&mem.slabLeaderChangeMessageVoter, v.Len())
+		for i := range all {
+			v.At(i).copyTo(&all[i], mem)
+		}
+		d.Voters = all
+	}
+	d.GrantingVoters = []LeaderChangeMessageVoterData{}
+	if v := v.GrantingVoters(); v.Len() > 0 {
+		all := encode.Take(&mem.slabLeaderChangeMessageVoter, v.Len())
+		for i := range all {
+			v.At(i).copyTo(&all[i], mem)
+		}
+		d.GrantingVoters = all
+	}
+	d.UnknownTags = nil
+	if t := v.UnknownTags(); t.Len() > 0 {
+		d.UnknownTags = mem.common.Tags(t)
+	}
+}
+
+func (v LeaderChangeMessageVoter) copyTo(d *LeaderChangeMessageVoterData, mem *memoryLeaderChangeMessage) {
 	d.VoterID = v.VoterID()
 	d.VoterDirectoryID = v.VoterDirectoryID()
-	d.UnknownTags = v.UnknownTags().AppendTo(d.UnknownTags[:0])
+	d.UnknownTags = nil
+	if t := v.UnknownTags(); t.Len() > 0 {
+		d.UnknownTags = mem.common.Tags(t)
+	}
 }

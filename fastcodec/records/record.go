@@ -2,6 +2,7 @@ package records
 
 import (
 	"iter"
+	"slices"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 )
@@ -75,7 +76,12 @@ func (r Record) Fill(d *RecordData) {
 	d.TimestampDelta = r.TimestampDelta()
 	d.OffsetDelta = r.OffsetDelta()
 	d.Key, d.Value = r.Key(), r.Value()
-	d.Headers = r.Headers().AppendTo(d.Headers[:0])
+	if had := len(d.Headers); r.Headers().Len() > 0 || d.Headers != nil {
+		// The capacity leaves room for the headers that the caller added to the last record.
+		mem := d.headers.Get()
+		*mem = r.Headers().AppendTo(slices.Grow((*mem)[:0], had))
+		d.Headers = *mem
+	}
 }
 
 // Header is a header of a record. Its key can't be null: nil is empty. A nil value is

@@ -18,7 +18,7 @@ type VotersRecordData struct {
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
 
-	held []byte // a copy of the body that CopyTo read
+	mem []memoryVotersRecord // one, beyond the length, where reflect.DeepEqual and fmt don't look
 }
 
 // NewVotersRecordData returns a VotersRecordData with Kafka's defaults.
@@ -85,6 +85,9 @@ func (x *VotersRecordData) MessageName() string { return "VotersRecord" }
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field.
 func (x *VotersRecordData) AppendTo(dst []byte, version int16) ([]byte, error) {
+	if cap(x.mem) > 0 {
+		x.mem[:1][0].common.Borrowed.Check()
+	}
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: true}
 	if version >= 0 && version <= 0 {
 		dst := dst
@@ -141,40 +144,108 @@ func (x *VotersRecordKRaftVersionFeatureData) append(dst []byte, e *encode.Encod
 	return dst
 }
 
-// CopyTo copies the whole message into d, with its strings and bytes. It reuses the
-// memory of d, so what d had before is no longer valid.
-func (m *VotersRecord) CopyTo(d *VotersRecordData) {
-	d.held = append(d.held[:0], m.Body()...)
-	v := *m
-	v.c.Rebase(d.held)
-	d.VersionField = v.VersionField()
-	d.Voters = encode.Resize(d.Voters, v.Voters().Len())
-	for i := range d.Voters {
-		v.Voters().At(i).copyTo(&d.Voters[i])
-	}
-	d.UnknownTags = v.UnknownTags().AppendTo(d.UnknownTags[:0])
+type memoryVotersRecord struct {
+	common                   encode.Memory
+	owner                    *VotersRecordData // a copy of the struct gets its own memory
+	slabVotersRecordVoter    []VotersRecordVoterData
+	spareVoters              []VotersRecordVoterData
+	slabVotersRecordEndpoint []VotersRecordEndpointData
 }
 
-func (v VotersRecordVoter) copyTo(d *VotersRecordVoterData) {
+//go:noinline
+func (x *VotersRecordData) resetMemory() *memoryVotersRecord {
+	if cap(x.mem) == 0 || x.mem[:1][0].owner != x {
+		x.mem = []memoryVotersRecord{{owner: x}}[:0]
+	}
+	mem := &x.mem[:1][0]
+	mem.common.Reset()
+	mem.slabVotersRecordVoter = mem.slabVotersRecordVoter[:0]
+	clear(mem.slabVotersRecordEndpoint)
+	mem.slabVotersRecordEndpoint = mem.slabVotersRecordEndpoint[:0]
+	return mem
+}
+
+// Reset gives x Kafka's defaults and keeps its memory for the next message. The arrays
+// that x made are no longer valid; slices that were assigned to it are left alone.
+func (x *VotersRecordData) Reset() {
+	mem := x.resetMemory()
+	oldVoters := len(x.Voters)
+	kept := x.mem
+	*x = VotersRecordData{}
+	x.mem = kept
+	if room := encode.Room(&mem.spareVoters, oldVoters); room != nil {
+		x.Voters = room
+	}
+}
+
+// CopyTo copies the whole message into d, with its strings and bytes. It reuses the
+// memory that d made, so what d had before is no longer valid; slices that were assigned
+// to d are left alone.
+func (m *VotersRecord) CopyTo(d *VotersRecordData) {
+	mem := d.resetMemory()
+	mem.common.Body, mem.common.Copied = append(mem.common.Body[:0], m.Body()...), true
+	v := *m
+	v.c.Rebase(mem.common.Body)
+	v.copyTo(d, mem)
+}
+
+// BorrowTo is like CopyTo, but strings, bytes and records alias the body: leave it
+// unchanged until d is written. m may parse another body before that.
+func (m *VotersRecord) BorrowTo(d *VotersRecordData) {
+	mem := d.resetMemory()
+	mem.common.Borrowed.Add(m.Body())
+	m.copyTo(d, mem)
+}
+
+func (v *VotersRecord) copyTo(d *VotersRecordData, mem *memoryVotersRecord) {
+	d.VersionField = v.VersionField()
+	d.Voters = []VotersRecordVoterData{}
+	if v := v.Voters(); v.Len() > 0 {
+		all := encode.Take(&mem.slabVotersRecordVoter, v.Len())
+		for i := range all {
+			v.At(i).copyTo(&all[i], mem)
+		}
+		d.Voters = all
+	}
+	d.UnknownTags = nil
+	if t := v.UnknownTags(); t.Len() > 0 {
+		d.UnknownTags = mem.common.Tags(t)
+	}
+}
+
+func (v VotersRecordVoter) copyTo(d *VotersRecordVoterData, mem *memoryVotersRecord) {
 	d.VoterID = v.VoterID()
 	d.VoterDirectoryID = v.VoterDirectoryID()
-	d.Endpoints = encode.Resize(d.Endpoints, v.Endpoints().Len())
-	for i := range d.Endpoints {
-		v.Endpoints().At(i).copyTo(&d.Endpoints[i])
+	d.Endpoints = []VotersRecordEndpointData{}
+	if v := v.Endpoints(); v.Len() > 0 {
+		all := encode.Take(&mem.slabVotersRecordEndpoint, v.Len())
+		for i := range all {
+			v.At(i).copyTo(&all[i], mem)
+		}
+		d.Endpoints = all
 	}
-	v.KRaftVersionFeature().copyTo(&d.KRaftVersionFeature)
-	d.UnknownTags = v.UnknownTags().AppendTo(d.UnknownTags[:0])
+	v.KRaftVersionFeature().copyTo(&d.KRaftVersionFeature, mem)
+	d.UnknownTags = nil
+	if t := v.UnknownTags(); t.Len() > 0 {
+		d.UnknownTags = mem.common.Tags(t)
+	}
 }
 
-func (v VotersRecordEndpoint) copyTo(d *VotersRecordEndpointData) {
+func (v VotersRecordEndpoint) copyTo(d *VotersRecordEndpointData, mem *memoryVotersRecord) {
 	d.Name = v.Name()
 	d.Host = v.Host()
 	d.Port = v.Port()
-	d.UnknownTags = v.UnknownTags().AppendTo(d.UnknownTags[:0])
+	d.UnknownTags = nil
+	if t := v.UnknownTags(); t.Len() > 0 {
+		d.UnknownTags = mem.common.Tags(t)
+	}
 }
 
-func (v VotersRecordKRaftVersionFeature) copyTo(d *VotersRecordKRaftVersionFeatureData) {
+func (v VotersRecordKRaftVersionFeature) copyTo(d *VotersRecordKRaftVersionFeatureData, mem *memoryVotersRecord) {
 	d.MinSupportedVersion = v.MinSupportedVersion()
 	d.MaxSupportedVersion = v.MaxSupportedVersion()
-	d.UnknownTags = v.UnknownTags().AppendTo(d.UnknownTags[:0])
+	d.UnknownTags = nil
+	if t := v.UnknownTags(); t.Len() > 0 {
+		d.UnknownTags = mem.common.Tags(t)
+	}
 }

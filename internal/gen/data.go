@@ -28,6 +28,8 @@ func (g *writer) data() {
 			g.isDefault(s)
 		}
 	}
+	g.memory()
+	g.reset()
 	g.copyTo()
 }
 
@@ -48,11 +50,6 @@ func dataType(f *schema.Field) string {
 	return t
 }
 
-// hasSpare reports whether the memory of a field is kept while it is null.
-func hasSpare(f *schema.Field) bool {
-	return !f.Nullable.Empty() && (f.Array || f.Type == schema.StructType)
-}
-
 // structType writes the type of a struct and its constructor.
 func (g *writer) structType(s *slots.Struct) {
 	name, all, root := dataName(s.Schema), g.versions(s), s == g.m.Root
@@ -67,8 +64,8 @@ func (g *writer) structType(s *slots.Struct) {
 	for _, f := range s.Schema.Fields {
 		g.fieldDoc(s, f)
 		g.p("%s %s%s", f.GoName, dataType(f), fieldTag(f, all))
-		if hasSpare(f) {
-			hidden = append(hidden, fmt.Sprintf("spare%s %s", f.GoName, dataType(f)))
+		if g.hasBatches(f) {
+			hidden = append(hidden, "batches [][]byte // of BorrowRecords")
 		}
 		if v := initial(f); v != "" {
 			values = append(values, fmt.Sprintf("%s: %s", f.GoName, v))
@@ -79,7 +76,7 @@ func (g *writer) structType(s *slots.Struct) {
 		g.p("UnknownTags []fastcodec.Tag")
 	}
 	if root {
-		hidden = append(hidden, "held []byte // a copy of the body that CopyTo read")
+		hidden = append(hidden, "mem []"+g.memoryType()+" // one, beyond the length, where reflect.DeepEqual and fmt don't look")
 	}
 	if len(hidden) > 0 {
 		g.p("\n%s", strings.Join(hidden, "\n"))
@@ -92,6 +89,7 @@ func (g *writer) structType(s *slots.Struct) {
 		g.p("func New%s() %s {\nreturn %s{\n%s,\n}\n}\n", name, name, name, strings.Join(values, ",\n"))
 	}
 	g.addPartition(s)
+	g.borrowRecords(s.Schema)
 }
 
 // defaultsDoc returns the sentence that says whether a literal of the struct called name
@@ -268,6 +266,7 @@ func (g *writer) appendTo() {
 	g.messageName("x", name)
 	g.comment("AppendTo appends the message's body at the given version to dst. If a field can't be written, it returns dst as it was, and an *fastcodec.Error that names the field.")
 	g.p("func (x *%s) AppendTo(dst []byte, version int16) ([]byte, error) {", name)
+	g.p("if cap(x.mem) > 0 {\nx.mem[:1][0].common.Borrowed.Check()\n}")
 	g.p("e := &encode.Encoder{Start: len(dst), Version: version, Flexible: %s}", isFlexible)
 	g.p("if version >= %d && version <= %d {\ndst := dst", valid.Min, valid.Max)
 	g.appendFields(g.m.Root)
@@ -407,6 +406,10 @@ func (g *writer) appendField(f *slots.Field, there schema.Versions) {
 		}
 		// Versions in which it can't be null have no marker.
 		g.p("if %s != nil {\nif %s {\ndst = append(dst, 1)\n}\ndst = %s.append(dst, e)\n} else if %s {\ndst = append(dst, %s)\n} else {\ne.Failed = true\n}", x, null, x, null, marker)
+	case g.hasBatches(sf):
+		g.p("dst = e.Batches(dst, %s, x.batches, %s)", x, null)
+	case sf.Type == schema.Records:
+		g.p("dst = e.Records(dst, %s, %s)", x, null)
 	case sf.LegacyText:
 		g.p("dst = e.LegacyString(dst, %s, %s)", x, null)
 	case sf.Type == schema.String:

@@ -177,37 +177,3 @@ func (g *writer) flatLoop(s *slots.Struct) {
 	g.p("if !yield(%s) {\nreturn\n}", list)
 	g.p("%s}\n}\n", strings.Repeat("}\n", depth))
 }
-
-// addPartition writes the counterpart of a flat loop for the struct that is written: a
-// method that adds one partition, and its topic if need be.
-func (g *writer) addPartition(s *slots.Struct) {
-	l := g.loops[s]
-	if l == nil || l.other != nil || len(l.path) != 2 {
-		return
-	}
-	topics, partitions := l.path[0].Schema, l.path[1].Schema
-	var params, fields, args, same []string
-	number := ""
-	for _, f := range topics.Struct.Fields {
-		switch {
-		case isTopicName(f):
-			params, fields, args = append(params, "topic []byte"), append(fields, "next."+f.GoName), append(args, "topic")
-			same = append(same, fmt.Sprintf("string(t[len(t)-1].%s) != string(topic)", f.GoName))
-		case isTopicID(f):
-			params, fields, args = append(params, "id fastcodec.UUID"), append(fields, "next."+f.GoName), append(args, "id")
-			same = append(same, fmt.Sprintf("t[len(t)-1].%s != id", f.GoName))
-		}
-	}
-	for _, f := range partitions.Struct.Fields {
-		if isPartitionNumber(f) {
-			number = f.GoName
-		}
-	}
-	typ, topic := dataName(partitions.Struct), dataName(topics.Struct)
-	g.comment(fmt.Sprintf("AddPartition appends a %s with Kafka's defaults, and a %s before it unless the last one is of the same topic. The result is valid until the next call.", typ, topic))
-	g.p("func (x *%s) AddPartition(%s, partition int32) *%s {", dataName(s.Schema), strings.Join(params, ", "), typ)
-	g.p("if t := x.%s; len(t) == 0 || %s {", topics.GoName, strings.Join(same, " || "))
-	g.p("next := New%s()\n%s = %s\nx.%s = append(t, next)\n}", topic, strings.Join(fields, ", "), strings.Join(args, ", "), topics.GoName)
-	g.p("t := &x.%s[len(x.%s)-1]\np := New%s()\np.%s = partition", topics.GoName, topics.GoName, typ, number)
-	g.p("t.%s = append(t.%s, p)\nreturn &t.%s[len(t.%s)-1]\n}\n", partitions.GoName, partitions.GoName, partitions.GoName, partitions.GoName)
-}

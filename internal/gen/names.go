@@ -73,6 +73,7 @@ func setNames(m *schema.Message, root string) error {
 var methods = map[string]bool{
 	"AppendTo": true, "Body": true, "CopyTo": true, "IsNull": true, "Parse": true, "SetIndexLimit": true,
 	"SetStrict": true, "Trailing": true, "UnknownTags": true, "Version": true, "MessageName": true,
+	"BorrowTo": true, "Reset": true,
 }
 
 // structName returns the name of a struct inside its message: that of the field that

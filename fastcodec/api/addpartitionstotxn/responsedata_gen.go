@@ -25,7 +25,7 @@ type ResponseData struct {
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
 
-	held []byte // a copy of the body that CopyTo read
+	mem []memoryResponse // one, beyond the length, where reflect.DeepEqual and fmt don't look
 }
 
 // NewResponseData returns a ResponseData with Kafka's defaults.
@@ -50,15 +50,15 @@ func NewResponseTransactionData() ResponseTransactionData { return ResponseTrans
 // is valid until the next call.
 func (x *ResponseTransactionData) AddPartition(topic []byte, partition int32) *ResponsePartitionData {
 	if t := x.Topics; len(t) == 0 || string(t[len(t)-1].Topic) != string(topic) {
-		next := NewResponseTopicResultData()
+		x.Topics = append(t, NewResponseTopicResultData())
+		next := &x.Topics[len(t)]
 		next.Topic = topic
-		x.Topics = append(t, next)
 	}
 	t := &x.Topics[len(x.Topics)-1]
-	p := NewResponsePartitionData()
+	t.Partitions = append(t.Partitions, NewResponsePartitionData())
+	p := &t.Partitions[len(t.Partitions)-1]
 	p.Partition = partition
-	t.Partitions = append(t.Partitions, p)
-	return &t.Partitions[len(t.Partitions)-1]
+	return p
 }
 
 // ResponseTopicResultData is a ResponseTopicResult to write. Its zero value has Kafka's
@@ -100,6 +100,9 @@ func (x *ResponseData) MessageName() string { return "AddPartitionsToTxnResponse
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field.
 func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
+	if cap(x.mem) > 0 {
+		x.mem[:1][0].common.Borrowed.Check()
+	}
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: version >= 3}
 	if version >= 0 && version <= 5 {
 		dst := dst
@@ -197,45 +200,129 @@ func (x *ResponsePartitionData) append(dst []byte, e *encode.Encoder) []byte {
 	return dst
 }
 
+type memoryResponse struct {
+	common                        encode.Memory
+	owner                         *ResponseData // a copy of the struct gets its own memory
+	slabResponseTransaction       []ResponseTransactionData
+	spareResultsByTransaction     []ResponseTransactionData
+	slabResponseTopicResult       []ResponseTopicResultData
+	spareResultsByTopicV3AndBelow []ResponseTopicResultData
+	slabResponsePartition         []ResponsePartitionData
+}
+
+//go:noinline
+func (x *ResponseData) resetMemory() *memoryResponse {
+	if cap(x.mem) == 0 || x.mem[:1][0].owner != x {
+		x.mem = []memoryResponse{{owner: x}}[:0]
+	}
+	mem := &x.mem[:1][0]
+	mem.common.Reset()
+	clear(mem.slabResponseTransaction)
+	mem.slabResponseTransaction = mem.slabResponseTransaction[:0]
+	clear(mem.slabResponseTopicResult)
+	mem.slabResponseTopicResult = mem.slabResponseTopicResult[:0]
+	mem.slabResponsePartition = mem.slabResponsePartition[:0]
+	return mem
+}
+
+// Reset gives x Kafka's defaults and keeps its memory for the next message. The arrays
+// that x made are no longer valid; slices that were assigned to it are left alone.
+func (x *ResponseData) Reset() {
+	mem := x.resetMemory()
+	oldResultsByTransaction := len(x.ResultsByTransaction)
+	oldResultsByTopicV3AndBelow := len(x.ResultsByTopicV3AndBelow)
+	kept := x.mem
+	*x = ResponseData{}
+	x.mem = kept
+	if room := encode.Room(&mem.spareResultsByTransaction, oldResultsByTransaction); room != nil {
+		x.ResultsByTransaction = room
+	}
+	if room := encode.Room(&mem.spareResultsByTopicV3AndBelow, oldResultsByTopicV3AndBelow); room != nil {
+		x.ResultsByTopicV3AndBelow = room
+	}
+}
+
 // CopyTo copies the whole message into d, with its strings and bytes. It reuses the
-// memory of d, so what d had before is no longer valid.
+// memory that d made, so what d had before is no longer valid; slices that were assigned
+// to d are left alone.
 func (m *Response) CopyTo(d *ResponseData) {
-	d.held = append(d.held[:0], m.Body()...)
+	mem := d.resetMemory()
+	mem.common.Body, mem.common.Copied = append(mem.common.Body[:0], m.Body()...), true
 	v := *m
-	v.c.Rebase(d.held)
+	v.c.Rebase(mem.common.Body)
+	v.copyTo(d, mem)
+}
+
+// BorrowTo is like CopyTo, but strings, bytes and records alias the body: leave it
+// unchanged until d is written. m may parse another body before that.
+func (m *Response) BorrowTo(d *ResponseData) {
+	mem := d.resetMemory()
+	mem.common.Borrowed.Add(m.Body())
+	m.copyTo(d, mem)
+}
+
+func (v *Response) copyTo(d *ResponseData, mem *memoryResponse) {
 	d.ThrottleTimeMs = v.ThrottleTimeMs()
 	d.ErrorCode = v.ErrorCode()
-	d.ResultsByTransaction = encode.Resize(d.ResultsByTransaction, v.ResultsByTransaction().Len())
-	for i := range d.ResultsByTransaction {
-		v.ResultsByTransaction().At(i).copyTo(&d.ResultsByTransaction[i])
+	d.ResultsByTransaction = []ResponseTransactionData{}
+	if v := v.ResultsByTransaction(); v.Len() > 0 {
+		all := encode.Take(&mem.slabResponseTransaction, v.Len())
+		for i := range all {
+			v.At(i).copyTo(&all[i], mem)
+		}
+		d.ResultsByTransaction = all
 	}
-	d.ResultsByTopicV3AndBelow = encode.Resize(d.ResultsByTopicV3AndBelow, v.ResultsByTopicV3AndBelow().Len())
-	for i := range d.ResultsByTopicV3AndBelow {
-		v.ResultsByTopicV3AndBelow().At(i).copyTo(&d.ResultsByTopicV3AndBelow[i])
+	d.ResultsByTopicV3AndBelow = []ResponseTopicResultData{}
+	if v := v.ResultsByTopicV3AndBelow(); v.Len() > 0 {
+		all := encode.Take(&mem.slabResponseTopicResult, v.Len())
+		for i := range all {
+			v.At(i).copyTo(&all[i], mem)
+		}
+		d.ResultsByTopicV3AndBelow = all
 	}
-	d.UnknownTags = v.UnknownTags().AppendTo(d.UnknownTags[:0])
+	d.UnknownTags = nil
+	if t := v.UnknownTags(); t.Len() > 0 {
+		d.UnknownTags = mem.common.Tags(t)
+	}
 }
 
-func (v ResponseTransaction) copyTo(d *ResponseTransactionData) {
+func (v ResponseTransaction) copyTo(d *ResponseTransactionData, mem *memoryResponse) {
 	d.TransactionalID = v.TransactionalID()
-	d.Topics = encode.Resize(d.Topics, v.Topics().Len())
-	for i := range d.Topics {
-		v.Topics().At(i).copyTo(&d.Topics[i])
+	d.Topics = []ResponseTopicResultData{}
+	if v := v.Topics(); v.Len() > 0 {
+		all := encode.Take(&mem.slabResponseTopicResult, v.Len())
+		for i := range all {
+			v.At(i).copyTo(&all[i], mem)
+		}
+		d.Topics = all
 	}
-	d.UnknownTags = v.UnknownTags().AppendTo(d.UnknownTags[:0])
+	d.UnknownTags = nil
+	if t := v.UnknownTags(); t.Len() > 0 {
+		d.UnknownTags = mem.common.Tags(t)
+	}
 }
 
-func (v ResponseTopicResult) copyTo(d *ResponseTopicResultData) {
+func (v ResponseTopicResult) copyTo(d *ResponseTopicResultData, mem *memoryResponse) {
 	d.Topic = v.Topic()
-	d.Partitions = encode.Resize(d.Partitions, v.Partitions().Len())
-	for i := range d.Partitions {
-		v.Partitions().At(i).copyTo(&d.Partitions[i])
+	d.Partitions = []ResponsePartitionData{}
+	if v := v.Partitions(); v.Len() > 0 {
+		all := encode.Take(&mem.slabResponsePartition, v.Len())
+		for i := range all {
+			v.At(i).copyTo(&all[i], mem)
+		}
+		d.Partitions = all
 	}
-	d.UnknownTags = v.UnknownTags().AppendTo(d.UnknownTags[:0])
+	d.UnknownTags = nil
+	if t := v.UnknownTags(); t.Len() > 0 {
+		d.UnknownTags = mem.common.Tags(t)
+	}
 }
 
-func (v ResponsePartition) copyTo(d *ResponsePartitionData) {
+func (v ResponsePartition) copyTo(d *ResponsePartitionData, mem *memoryResponse) {
 	d.Partition = v.Partition()
 	d.PartitionErrorCode = v.PartitionErrorCode()
-	d.UnknownTags = v.UnknownTags().AppendTo(d.UnknownTags[:0])
+	d.UnknownTags = nil
+	if t := v.UnknownTags(); t.Len() > 0 {
+		d.UnknownTags = mem.common.Tags(t)
+	}
 }

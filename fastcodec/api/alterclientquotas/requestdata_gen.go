@@ -19,7 +19,7 @@ type RequestData struct {
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
 
-	held []byte // a copy of the body that CopyTo read
+	mem []memoryRequest // one, beyond the length, where reflect.DeepEqual and fmt don't look
 }
 
 // NewRequestData returns a RequestData with Kafka's defaults.
@@ -79,6 +79,9 @@ func (x *RequestData) MessageName() string { return "AlterClientQuotasRequest" }
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field.
 func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
+	if cap(x.mem) > 0 {
+		x.mem[:1][0].common.Borrowed.Check()
+	}
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: version >= 1}
 	if version >= 0 && version <= 1 {
 		dst := dst
@@ -172,41 +175,116 @@ func (x *RequestOpData) append(dst []byte, e *encode.Encoder) []byte {
 	return dst
 }
 
+type memoryRequest struct {
+	common            encode.Memory
+	owner             *RequestData // a copy of the struct gets its own memory
+	slabRequestEntry  []RequestEntryData
+	spareEntries      []RequestEntryData
+	slabRequestEntity []RequestEntityData
+	slabRequestOp     []RequestOpData
+}
+
+//go:noinline
+func (x *RequestData) resetMemory() *memoryRequest {
+	if cap(x.mem) == 0 || x.mem[:1][0].owner != x {
+		x.mem = []memoryRequest{{owner: x}}[:0]
+	}
+	mem := &x.mem[:1][0]
+	mem.common.Reset()
+	mem.slabRequestEntry = mem.slabRequestEntry[:0]
+	clear(mem.slabRequestEntity)
+	mem.slabRequestEntity = mem.slabRequestEntity[:0]
+	clear(mem.slabRequestOp)
+	mem.slabRequestOp = mem.slabRequestOp[:0]
+	return mem
+}
+
+// Reset gives x Kafka's defaults and keeps its memory for the next message. The arrays
+// that x made are no longer valid; slices that were assigned to it are left alone.
+func (x *RequestData) Reset() {
+	mem := x.resetMemory()
+	oldEntries := len(x.Entries)
+	kept := x.mem
+	*x = RequestData{}
+	x.mem = kept
+	if room := encode.Room(&mem.spareEntries, oldEntries); room != nil {
+		x.Entries = room
+	}
+}
+
 // CopyTo copies the whole message into d, with its strings and bytes. It reuses the
-// memory of d, so what d had before is no longer valid.
+// memory that d made, so what d had before is no longer valid; slices that were assigned
+// to d are left alone.
 func (m *Request) CopyTo(d *RequestData) {
-	d.held = append(d.held[:0], m.Body()...)
+	mem := d.resetMemory()
+	mem.common.Body, mem.common.Copied = append(mem.common.Body[:0], m.Body()...), true
 	v := *m
-	v.c.Rebase(d.held)
-	d.Entries = encode.Resize(d.Entries, v.Entries().Len())
-	for i := range d.Entries {
-		v.Entries().At(i).copyTo(&d.Entries[i])
+	v.c.Rebase(mem.common.Body)
+	v.copyTo(d, mem)
+}
+
+// BorrowTo is like CopyTo, but strings, bytes and records alias the body: leave it
+// unchanged until d is written. m may parse another body before that.
+func (m *Request) BorrowTo(d *RequestData) {
+	mem := d.resetMemory()
+	mem.common.Borrowed.Add(m.Body())
+	m.copyTo(d, mem)
+}
+
+func (v *Request) copyTo(d *RequestData, mem *memoryRequest) {
+	d.Entries = []RequestEntryData{}
+	if v := v.Entries(); v.Len() > 0 {
+		all := encode.Take(&mem.slabRequestEntry, v.Len())
+		for i := range all {
+			v.At(i).copyTo(&all[i], mem)
+		}
+		d.Entries = all
 	}
 	d.ValidateOnly = v.ValidateOnly()
-	d.UnknownTags = v.UnknownTags().AppendTo(d.UnknownTags[:0])
+	d.UnknownTags = nil
+	if t := v.UnknownTags(); t.Len() > 0 {
+		d.UnknownTags = mem.common.Tags(t)
+	}
 }
 
-func (v RequestEntry) copyTo(d *RequestEntryData) {
-	d.Entity = encode.Resize(d.Entity, v.Entity().Len())
-	for i := range d.Entity {
-		v.Entity().At(i).copyTo(&d.Entity[i])
+func (v RequestEntry) copyTo(d *RequestEntryData, mem *memoryRequest) {
+	d.Entity = []RequestEntityData{}
+	if v := v.Entity(); v.Len() > 0 {
+		all := encode.Take(&mem.slabRequestEntity, v.Len())
+		for i := range all {
+			v.At(i).copyTo(&all[i], mem)
+		}
+		d.Entity = all
 	}
-	d.Ops = encode.Resize(d.Ops, v.Ops().Len())
-	for i := range d.Ops {
-		v.Ops().At(i).copyTo(&d.Ops[i])
+	d.Ops = []RequestOpData{}
+	if v := v.Ops(); v.Len() > 0 {
+		all := encode.Take(&mem.slabRequestOp, v.Len())
+		for i := range all {
+			v.At(i).copyTo(&all[i], mem)
+		}
+		d.Ops = all
 	}
-	d.UnknownTags = v.UnknownTags().AppendTo(d.UnknownTags[:0])
+	d.UnknownTags = nil
+	if t := v.UnknownTags(); t.Len() > 0 {
+		d.UnknownTags = mem.common.Tags(t)
+	}
 }
 
-func (v RequestEntity) copyTo(d *RequestEntityData) {
+func (v RequestEntity) copyTo(d *RequestEntityData, mem *memoryRequest) {
 	d.EntityType = v.EntityType()
 	d.EntityName = v.EntityName()
-	d.UnknownTags = v.UnknownTags().AppendTo(d.UnknownTags[:0])
+	d.UnknownTags = nil
+	if t := v.UnknownTags(); t.Len() > 0 {
+		d.UnknownTags = mem.common.Tags(t)
+	}
 }
 
-func (v RequestOp) copyTo(d *RequestOpData) {
+func (v RequestOp) copyTo(d *RequestOpData, mem *memoryRequest) {
 	d.Key = v.Key()
 	d.Value = v.Value()
 	d.Remove = v.Remove()
-	d.UnknownTags = v.UnknownTags().AppendTo(d.UnknownTags[:0])
+	d.UnknownTags = nil
+	if t := v.UnknownTags(); t.Len() > 0 {
+		d.UnknownTags = mem.common.Tags(t)
+	}
 }

@@ -18,7 +18,7 @@ type RequestData struct {
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
 
-	held []byte // a copy of the body that CopyTo read
+	mem []memoryRequest // one, beyond the length, where reflect.DeepEqual and fmt don't look
 }
 
 // NewRequestData returns a RequestData with Kafka's defaults.
@@ -68,6 +68,9 @@ func (x *RequestData) MessageName() string { return "AlterUserScramCredentialsRe
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field.
 func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
+	if cap(x.mem) > 0 {
+		x.mem[:1][0].common.Borrowed.Check()
+	}
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: true}
 	if version >= 0 && version <= 0 {
 		dst := dst
@@ -118,34 +121,105 @@ func (x *RequestDeletionData) append(dst []byte, e *encode.Encoder) []byte {
 	return dst
 }
 
-// CopyTo copies the whole message into d, with its strings and bytes. It reuses the
-// memory of d, so what d had before is no longer valid.
-func (m *Request) CopyTo(d *RequestData) {
-	d.held = append(d.held[:0], m.Body()...)
-	v := *m
-	v.c.Rebase(d.held)
-	d.Deletions = encode.Resize(d.Deletions, v.Deletions().Len())
-	for i := range d.Deletions {
-		v.Deletions().At(i).copyTo(&d.Deletions[i])
-	}
-	d.Upsertions = encode.Resize(d.Upsertions, v.Upsertions().Len())
-	for i := range d.Upsertions {
-		v.Upsertions().At(i).copyTo(&d.Upsertions[i])
-	}
-	d.UnknownTags = v.UnknownTags().AppendTo(d.UnknownTags[:0])
+type memoryRequest struct {
+	common               encode.Memory
+	owner                *RequestData // a copy of the struct gets its own memory
+	slabRequestDeletion  []RequestDeletionData
+	spareDeletions       []RequestDeletionData
+	slabRequestUpsertion []RequestUpsertionData
+	spareUpsertions      []RequestUpsertionData
 }
 
-func (v RequestDeletion) copyTo(d *RequestDeletionData) {
+//go:noinline
+func (x *RequestData) resetMemory() *memoryRequest {
+	if cap(x.mem) == 0 || x.mem[:1][0].owner != x {
+		x.mem = []memoryRequest{{owner: x}}[:0]
+	}
+	mem := &x.mem[:1][0]
+	mem.common.Reset()
+	clear(mem.slabRequestDeletion)
+	mem.slabRequestDeletion = mem.slabRequestDeletion[:0]
+	clear(mem.slabRequestUpsertion)
+	mem.slabRequestUpsertion = mem.slabRequestUpsertion[:0]
+	return mem
+}
+
+// Reset gives x Kafka's defaults and keeps its memory for the next message. The arrays
+// that x made are no longer valid; slices that were assigned to it are left alone.
+func (x *RequestData) Reset() {
+	mem := x.resetMemory()
+	oldDeletions := len(x.Deletions)
+	oldUpsertions := len(x.Upsertions)
+	kept := x.mem
+	*x = RequestData{}
+	x.mem = kept
+	if room := encode.Room(&mem.spareDeletions, oldDeletions); room != nil {
+		x.Deletions = room
+	}
+	if room := encode.Room(&mem.spareUpsertions, oldUpsertions); room != nil {
+		x.Upsertions = room
+	}
+}
+
+// CopyTo copies the whole message into d, with its strings and bytes. It reuses the
+// memory that d made, so what d had before is no longer valid; slices that were assigned
+// to d are left alone.
+func (m *Request) CopyTo(d *RequestData) {
+	mem := d.resetMemory()
+	mem.common.Body, mem.common.Copied = append(mem.common.Body[:0], m.Body()...), true
+	v := *m
+	v.c.Rebase(mem.common.Body)
+	v.copyTo(d, mem)
+}
+
+// BorrowTo is like CopyTo, but strings, bytes and records alias the body: leave it
+// unchanged until d is written. m may parse another body before that.
+func (m *Request) BorrowTo(d *RequestData) {
+	mem := d.resetMemory()
+	mem.common.Borrowed.Add(m.Body())
+	m.copyTo(d, mem)
+}
+
+func (v *Request) copyTo(d *RequestData, mem *memoryRequest) {
+	d.Deletions = []RequestDeletionData{}
+	if v := v.Deletions(); v.Len() > 0 {
+		all := encode.Take(&mem.slabRequestDeletion, v.Len())
+		for i := range all {
+			v.At(i).copyTo(&all[i], mem)
+		}
+		d.Deletions = all
+	}
+	d.Upsertions = []RequestUpsertionData{}
+	if v := v.Upsertions(); v.Len() > 0 {
+		all := encode.Take(&mem.slabRequestUpsertion, v.Len())
+		for i := range all {
+			v.At(i).copyTo(&all[i], mem)
+		}
+		d.Upsertions = all
+	}
+	d.UnknownTags = nil
+	if t := v.UnknownTags(); t.Len() > 0 {
+		d.UnknownTags = mem.common.Tags(t)
+	}
+}
+
+func (v RequestDeletion) copyTo(d *RequestDeletionData, mem *memoryRequest) {
 	d.Name = v.Name()
 	d.Mechanism = v.Mechanism()
-	d.UnknownTags = v.UnknownTags().AppendTo(d.UnknownTags[:0])
+	d.UnknownTags = nil
+	if t := v.UnknownTags(); t.Len() > 0 {
+		d.UnknownTags = mem.common.Tags(t)
+	}
 }
 
-func (v RequestUpsertion) copyTo(d *RequestUpsertionData) {
+func (v RequestUpsertion) copyTo(d *RequestUpsertionData, mem *memoryRequest) {
 	d.Name = v.Name()
 	d.Mechanism = v.Mechanism()
 	d.Iterations = v.Iterations()
 	d.Salt = v.Salt()
 	d.SaltedPassword = v.SaltedPassword()
-	d.UnknownTags = v.UnknownTags().AppendTo(d.UnknownTags[:0])
+	d.UnknownTags = nil
+	if t := v.UnknownTags(); t.Len() > 0 {
+		d.UnknownTags = mem.common.Tags(t)
+	}
 }

@@ -34,7 +34,7 @@ type ResponseData struct {
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
 
-	held []byte // a copy of the body that CopyTo read
+	mem []memoryResponse // one, beyond the length, where reflect.DeepEqual and fmt don't look
 }
 
 // NewResponseData returns a ResponseData with Kafka's defaults.
@@ -103,6 +103,9 @@ func (x *ResponseData) MessageName() string { return "ApiVersionsResponse" }
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field.
 func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
+	if cap(x.mem) > 0 {
+		x.mem[:1][0].common.Borrowed.Check()
+	}
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: version >= 3}
 	if version >= 0 && version <= 5 {
 		dst := dst
@@ -262,48 +265,134 @@ func (x *ResponseFinalizedFeatureData) append(dst []byte, e *encode.Encoder) []b
 	return dst
 }
 
-// CopyTo copies the whole message into d, with its strings and bytes. It reuses the
-// memory of d, so what d had before is no longer valid.
-func (m *Response) CopyTo(d *ResponseData) {
-	d.held = append(d.held[:0], m.Body()...)
-	v := *m
-	v.c.Rebase(d.held)
-	d.ErrorCode = v.ErrorCode()
-	d.APIKeys = encode.Resize(d.APIKeys, v.APIKeys().Len())
-	for i := range d.APIKeys {
-		v.APIKeys().At(i).copyTo(&d.APIKeys[i])
-	}
-	d.ThrottleTimeMs = v.ThrottleTimeMs()
-	d.SupportedFeatures = encode.Resize(d.SupportedFeatures, v.SupportedFeatures().Len())
-	for i := range d.SupportedFeatures {
-		v.SupportedFeatures().At(i).copyTo(&d.SupportedFeatures[i])
-	}
-	d.FinalizedFeaturesEpoch = v.FinalizedFeaturesEpoch()
-	d.FinalizedFeatures = encode.Resize(d.FinalizedFeatures, v.FinalizedFeatures().Len())
-	for i := range d.FinalizedFeatures {
-		v.FinalizedFeatures().At(i).copyTo(&d.FinalizedFeatures[i])
-	}
-	d.ZkMigrationReady = v.ZkMigrationReady()
-	d.UnknownTags = v.UnknownTags().AppendTo(d.UnknownTags[:0])
+type memoryResponse struct {
+	common                       encode.Memory
+	owner                        *ResponseData // a copy of the struct gets its own memory
+	slabResponseAPIKey           []ResponseAPIKeyData
+	spareAPIKeys                 []ResponseAPIKeyData
+	slabResponseSupportedFeature []ResponseSupportedFeatureData
+	spareSupportedFeatures       []ResponseSupportedFeatureData
+	slabResponseFinalizedFeature []ResponseFinalizedFeatureData
+	spareFinalizedFeatures       []ResponseFinalizedFeatureData
 }
 
-func (v ResponseAPIKey) copyTo(d *ResponseAPIKeyData) {
+//go:noinline
+func (x *ResponseData) resetMemory() *memoryResponse {
+	if cap(x.mem) == 0 || x.mem[:1][0].owner != x {
+		x.mem = []memoryResponse{{owner: x}}[:0]
+	}
+	mem := &x.mem[:1][0]
+	mem.common.Reset()
+	mem.slabResponseAPIKey = mem.slabResponseAPIKey[:0]
+	clear(mem.slabResponseSupportedFeature)
+	mem.slabResponseSupportedFeature = mem.slabResponseSupportedFeature[:0]
+	clear(mem.slabResponseFinalizedFeature)
+	mem.slabResponseFinalizedFeature = mem.slabResponseFinalizedFeature[:0]
+	return mem
+}
+
+// Reset gives x Kafka's defaults and keeps its memory for the next message. The arrays
+// that x made are no longer valid; slices that were assigned to it are left alone.
+func (x *ResponseData) Reset() {
+	mem := x.resetMemory()
+	oldAPIKeys := len(x.APIKeys)
+	oldSupportedFeatures := len(x.SupportedFeatures)
+	oldFinalizedFeatures := len(x.FinalizedFeatures)
+	kept := x.mem
+	*x = ResponseData{}
+	x.FinalizedFeaturesEpoch = -1
+	x.mem = kept
+	if room := encode.Room(&mem.spareAPIKeys, oldAPIKeys); room != nil {
+		x.APIKeys = room
+	}
+	if room := encode.Room(&mem.spareSupportedFeatures, oldSupportedFeatures); room != nil {
+		x.SupportedFeatures = room
+	}
+	if room := encode.Room(&mem.spareFinalizedFeatures, oldFinalizedFeatures); room != nil {
+		x.FinalizedFeatures = room
+	}
+}
+
+// CopyTo copies the whole message into d, with its strings and bytes. It reuses the
+// memory that d made, so what d had before is no longer valid; slices that were assigned
+// to d are left alone.
+func (m *Response) CopyTo(d *ResponseData) {
+	mem := d.resetMemory()
+	mem.common.Body, mem.common.Copied = append(mem.common.Body[:0], m.Body()...), true
+	v := *m
+	v.c.Rebase(mem.common.Body)
+	v.copyTo(d, mem)
+}
+
+// BorrowTo is like CopyTo, but strings, bytes and records alias the body: leave it
+// unchanged until d is written. m may parse another body before that.
+func (m *Response) BorrowTo(d *ResponseData) {
+	mem := d.resetMemory()
+	mem.common.Borrowed.Add(m.Body())
+	m.copyTo(d, mem)
+}
+
+func (v *Response) copyTo(d *ResponseData, mem *memoryResponse) {
+	d.ErrorCode = v.ErrorCode()
+	d.APIKeys = []ResponseAPIKeyData{}
+	if v := v.APIKeys(); v.Len() > 0 {
+		all := encode.Take(&mem.slabResponseAPIKey, v.Len())
+		for i := range all {
+			v.At(i).copyTo(&all[i], mem)
+		}
+		d.APIKeys = all
+	}
+	d.ThrottleTimeMs = v.ThrottleTimeMs()
+	d.SupportedFeatures = []ResponseSupportedFeatureData{}
+	if v := v.SupportedFeatures(); v.Len() > 0 {
+		all := encode.Take(&mem.slabResponseSupportedFeature, v.Len())
+		for i := range all {
+			v.At(i).copyTo(&all[i], mem)
+		}
+		d.SupportedFeatures = all
+	}
+	d.FinalizedFeaturesEpoch = v.FinalizedFeaturesEpoch()
+	d.FinalizedFeatures = []ResponseFinalizedFeatureData{}
+	if v := v.FinalizedFeatures(); v.Len() > 0 {
+		all := encode.Take(&mem.slabResponseFinalizedFeature, v.Len())
+		for i := range all {
+			v.At(i).copyTo(&all[i], mem)
+		}
+		d.FinalizedFeatures = all
+	}
+	d.ZkMigrationReady = v.ZkMigrationReady()
+	d.UnknownTags = nil
+	if t := v.UnknownTags(); t.Len() > 0 {
+		d.UnknownTags = mem.common.Tags(t)
+	}
+}
+
+func (v ResponseAPIKey) copyTo(d *ResponseAPIKeyData, mem *memoryResponse) {
 	d.APIKey = v.APIKey()
 	d.MinVersion = v.MinVersion()
 	d.MaxVersion = v.MaxVersion()
-	d.UnknownTags = v.UnknownTags().AppendTo(d.UnknownTags[:0])
+	d.UnknownTags = nil
+	if t := v.UnknownTags(); t.Len() > 0 {
+		d.UnknownTags = mem.common.Tags(t)
+	}
 }
 
-func (v ResponseSupportedFeature) copyTo(d *ResponseSupportedFeatureData) {
+func (v ResponseSupportedFeature) copyTo(d *ResponseSupportedFeatureData, mem *memoryResponse) {
 	d.Name = v.Name()
 	d.MinVersion = v.MinVersion()
 	d.MaxVersion = v.MaxVersion()
-	d.UnknownTags = v.UnknownTags().AppendTo(d.UnknownTags[:0])
+	d.UnknownTags = nil
+	if t := v.UnknownTags(); t.Len() > 0 {
+		d.UnknownTags = mem.common.Tags(t)
+	}
 }
 
-func (v ResponseFinalizedFeature) copyTo(d *ResponseFinalizedFeatureData) {
+func (v ResponseFinalizedFeature) copyTo(d *ResponseFinalizedFeatureData, mem *memoryResponse) {
 	d.Name = v.Name()
 	d.MaxVersionLevel = v.MaxVersionLevel()
 	d.MinVersionLevel = v.MinVersionLevel()
-	d.UnknownTags = v.UnknownTags().AppendTo(d.UnknownTags[:0])
+	d.UnknownTags = nil
+	if t := v.UnknownTags(); t.Len() > 0 {
+		d.UnknownTags = mem.common.Tags(t)
+	}
 }

@@ -22,7 +22,7 @@ type RequestData struct {
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
 
-	held []byte // a copy of the body that CopyTo read
+	mem []memoryRequest // one, beyond the length, where reflect.DeepEqual and fmt don't look
 }
 
 // NewRequestData returns a RequestData with Kafka's defaults.
@@ -47,15 +47,15 @@ func NewRequestDirectoryData() RequestDirectoryData { return RequestDirectoryDat
 // valid until the next call.
 func (x *RequestDirectoryData) AddPartition(id fastcodec.UUID, partition int32) *RequestPartitionData {
 	if t := x.Topics; len(t) == 0 || t[len(t)-1].TopicID != id {
-		next := NewRequestTopicData()
+		x.Topics = append(t, NewRequestTopicData())
+		next := &x.Topics[len(t)]
 		next.TopicID = id
-		x.Topics = append(t, next)
 	}
 	t := &x.Topics[len(x.Topics)-1]
-	p := NewRequestPartitionData()
+	t.Partitions = append(t.Partitions, NewRequestPartitionData())
+	p := &t.Partitions[len(t.Partitions)-1]
 	p.Partition = partition
-	t.Partitions = append(t.Partitions, p)
-	return &t.Partitions[len(t.Partitions)-1]
+	return p
 }
 
 // RequestTopicData is a RequestTopic to write. Its zero value has Kafka's defaults.
@@ -94,6 +94,9 @@ func (x *RequestData) MessageName() string { return "AssignReplicasToDirsRequest
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field.
 func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
+	if cap(x.mem) > 0 {
+		x.mem[:1][0].common.Borrowed.Check()
+	}
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: true}
 	if version >= 0 && version <= 0 {
 		dst := dst
@@ -138,40 +141,114 @@ func (x *RequestPartitionData) append(dst []byte, e *encode.Encoder) []byte {
 	return dst
 }
 
+type memoryRequest struct {
+	common               encode.Memory
+	owner                *RequestData // a copy of the struct gets its own memory
+	slabRequestDirectory []RequestDirectoryData
+	spareDirectories     []RequestDirectoryData
+	slabRequestTopic     []RequestTopicData
+	slabRequestPartition []RequestPartitionData
+}
+
+//go:noinline
+func (x *RequestData) resetMemory() *memoryRequest {
+	if cap(x.mem) == 0 || x.mem[:1][0].owner != x {
+		x.mem = []memoryRequest{{owner: x}}[:0]
+	}
+	mem := &x.mem[:1][0]
+	mem.common.Reset()
+	mem.slabRequestDirectory = mem.slabRequestDirectory[:0]
+	mem.slabRequestTopic = mem.slabRequestTopic[:0]
+	mem.slabRequestPartition = mem.slabRequestPartition[:0]
+	return mem
+}
+
+// Reset gives x Kafka's defaults and keeps its memory for the next message. The arrays
+// that x made are no longer valid; slices that were assigned to it are left alone.
+func (x *RequestData) Reset() {
+	mem := x.resetMemory()
+	oldDirectories := len(x.Directories)
+	kept := x.mem
+	*x = RequestData{}
+	x.BrokerEpoch = -1
+	x.mem = kept
+	if room := encode.Room(&mem.spareDirectories, oldDirectories); room != nil {
+		x.Directories = room
+	}
+}
+
 // CopyTo copies the whole message into d, with its strings and bytes. It reuses the
-// memory of d, so what d had before is no longer valid.
+// memory that d made, so what d had before is no longer valid; slices that were assigned
+// to d are left alone.
 func (m *Request) CopyTo(d *RequestData) {
-	d.held = append(d.held[:0], m.Body()...)
+	mem := d.resetMemory()
+	mem.common.Body, mem.common.Copied = append(mem.common.Body[:0], m.Body()...), true
 	v := *m
-	v.c.Rebase(d.held)
+	v.c.Rebase(mem.common.Body)
+	v.copyTo(d, mem)
+}
+
+// BorrowTo is like CopyTo, but strings, bytes and records alias the body: leave it
+// unchanged until d is written. m may parse another body before that.
+func (m *Request) BorrowTo(d *RequestData) {
+	mem := d.resetMemory()
+	mem.common.Borrowed.Add(m.Body())
+	m.copyTo(d, mem)
+}
+
+func (v *Request) copyTo(d *RequestData, mem *memoryRequest) {
 	d.BrokerID = v.BrokerID()
 	d.BrokerEpoch = v.BrokerEpoch()
-	d.Directories = encode.Resize(d.Directories, v.Directories().Len())
-	for i := range d.Directories {
-		v.Directories().At(i).copyTo(&d.Directories[i])
+	d.Directories = []RequestDirectoryData{}
+	if v := v.Directories(); v.Len() > 0 {
+		all := encode.Take(&mem.slabRequestDirectory, v.Len())
+		for i := range all {
+			v.At(i).copyTo(&all[i], mem)
+		}
+		d.Directories = all
 	}
-	d.UnknownTags = v.UnknownTags().AppendTo(d.UnknownTags[:0])
+	d.UnknownTags = nil
+	if t := v.UnknownTags(); t.Len() > 0 {
+		d.UnknownTags = mem.common.Tags(t)
+	}
 }
 
-func (v RequestDirectory) copyTo(d *RequestDirectoryData) {
+func (v RequestDirectory) copyTo(d *RequestDirectoryData, mem *memoryRequest) {
 	d.ID = v.ID()
-	d.Topics = encode.Resize(d.Topics, v.Topics().Len())
-	for i := range d.Topics {
-		v.Topics().At(i).copyTo(&d.Topics[i])
+	d.Topics = []RequestTopicData{}
+	if v := v.Topics(); v.Len() > 0 {
+		all := encode.Take(&mem.slabRequestTopic, v.Len())
+		for i := range all {
+			v.At(i).copyTo(&all[i], mem)
+		}
+		d.Topics = all
 	}
-	d.UnknownTags = v.UnknownTags().AppendTo(d.UnknownTags[:0])
+	d.UnknownTags = nil
+	if t := v.UnknownTags(); t.Len() > 0 {
+		d.UnknownTags = mem.common.Tags(t)
+	}
 }
 
-func (v RequestTopic) copyTo(d *RequestTopicData) {
+func (v RequestTopic) copyTo(d *RequestTopicData, mem *memoryRequest) {
 	d.TopicID = v.TopicID()
-	d.Partitions = encode.Resize(d.Partitions, v.Partitions().Len())
-	for i := range d.Partitions {
-		v.Partitions().At(i).copyTo(&d.Partitions[i])
+	d.Partitions = []RequestPartitionData{}
+	if v := v.Partitions(); v.Len() > 0 {
+		all := encode.Take(&mem.slabRequestPartition, v.Len())
+		for i := range all {
+			v.At(i).copyTo(&all[i], mem)
+		}
+		d.Partitions = all
 	}
-	d.UnknownTags = v.UnknownTags().AppendTo(d.UnknownTags[:0])
+	d.UnknownTags = nil
+	if t := v.UnknownTags(); t.Len() > 0 {
+		d.UnknownTags = mem.common.Tags(t)
+	}
 }
 
-func (v RequestPartition) copyTo(d *RequestPartitionData) {
+func (v RequestPartition) copyTo(d *RequestPartitionData, mem *memoryRequest) {
 	d.Partition = v.Partition()
-	d.UnknownTags = v.UnknownTags().AppendTo(d.UnknownTags[:0])
+	d.UnknownTags = nil
+	if t := v.UnknownTags(); t.Len() > 0 {
+		d.UnknownTags = mem.common.Tags(t)
+	}
 }

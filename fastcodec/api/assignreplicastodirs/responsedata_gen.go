@@ -21,7 +21,7 @@ type ResponseData struct {
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
 
-	held []byte // a copy of the body that CopyTo read
+	mem []memoryResponse // one, beyond the length, where reflect.DeepEqual and fmt don't look
 }
 
 // NewResponseData returns a ResponseData with Kafka's defaults.
@@ -46,15 +46,15 @@ func NewResponseDirectoryData() ResponseDirectoryData { return ResponseDirectory
 // valid until the next call.
 func (x *ResponseDirectoryData) AddPartition(id fastcodec.UUID, partition int32) *ResponsePartitionData {
 	if t := x.Topics; len(t) == 0 || t[len(t)-1].TopicID != id {
-		next := NewResponseTopicData()
+		x.Topics = append(t, NewResponseTopicData())
+		next := &x.Topics[len(t)]
 		next.TopicID = id
-		x.Topics = append(t, next)
 	}
 	t := &x.Topics[len(x.Topics)-1]
-	p := NewResponsePartitionData()
+	t.Partitions = append(t.Partitions, NewResponsePartitionData())
+	p := &t.Partitions[len(t.Partitions)-1]
 	p.Partition = partition
-	t.Partitions = append(t.Partitions, p)
-	return &t.Partitions[len(t.Partitions)-1]
+	return p
 }
 
 // ResponseTopicData is a ResponseTopic to write. Its zero value has Kafka's defaults.
@@ -95,6 +95,9 @@ func (x *ResponseData) MessageName() string { return "AssignReplicasToDirsRespon
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field.
 func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
+	if cap(x.mem) > 0 {
+		x.mem[:1][0].common.Borrowed.Check()
+	}
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: true}
 	if version >= 0 && version <= 0 {
 		dst := dst
@@ -141,41 +144,114 @@ func (x *ResponsePartitionData) append(dst []byte, e *encode.Encoder) []byte {
 	return dst
 }
 
+type memoryResponse struct {
+	common                encode.Memory
+	owner                 *ResponseData // a copy of the struct gets its own memory
+	slabResponseDirectory []ResponseDirectoryData
+	spareDirectories      []ResponseDirectoryData
+	slabResponseTopic     []ResponseTopicData
+	slabResponsePartition []ResponsePartitionData
+}
+
+//go:noinline
+func (x *ResponseData) resetMemory() *memoryResponse {
+	if cap(x.mem) == 0 || x.mem[:1][0].owner != x {
+		x.mem = []memoryResponse{{owner: x}}[:0]
+	}
+	mem := &x.mem[:1][0]
+	mem.common.Reset()
+	mem.slabResponseDirectory = mem.slabResponseDirectory[:0]
+	mem.slabResponseTopic = mem.slabResponseTopic[:0]
+	mem.slabResponsePartition = mem.slabResponsePartition[:0]
+	return mem
+}
+
+// Reset gives x Kafka's defaults and keeps its memory for the next message. The arrays
+// that x made are no longer valid; slices that were assigned to it are left alone.
+func (x *ResponseData) Reset() {
+	mem := x.resetMemory()
+	oldDirectories := len(x.Directories)
+	kept := x.mem
+	*x = ResponseData{}
+	x.mem = kept
+	if room := encode.Room(&mem.spareDirectories, oldDirectories); room != nil {
+		x.Directories = room
+	}
+}
+
 // CopyTo copies the whole message into d, with its strings and bytes. It reuses the
-// memory of d, so what d had before is no longer valid.
+// memory that d made, so what d had before is no longer valid; slices that were assigned
+// to d are left alone.
 func (m *Response) CopyTo(d *ResponseData) {
-	d.held = append(d.held[:0], m.Body()...)
+	mem := d.resetMemory()
+	mem.common.Body, mem.common.Copied = append(mem.common.Body[:0], m.Body()...), true
 	v := *m
-	v.c.Rebase(d.held)
+	v.c.Rebase(mem.common.Body)
+	v.copyTo(d, mem)
+}
+
+// BorrowTo is like CopyTo, but strings, bytes and records alias the body: leave it
+// unchanged until d is written. m may parse another body before that.
+func (m *Response) BorrowTo(d *ResponseData) {
+	mem := d.resetMemory()
+	mem.common.Borrowed.Add(m.Body())
+	m.copyTo(d, mem)
+}
+
+func (v *Response) copyTo(d *ResponseData, mem *memoryResponse) {
 	d.ThrottleTimeMs = v.ThrottleTimeMs()
 	d.ErrorCode = v.ErrorCode()
-	d.Directories = encode.Resize(d.Directories, v.Directories().Len())
-	for i := range d.Directories {
-		v.Directories().At(i).copyTo(&d.Directories[i])
+	d.Directories = []ResponseDirectoryData{}
+	if v := v.Directories(); v.Len() > 0 {
+		all := encode.Take(&mem.slabResponseDirectory, v.Len())
+		for i := range all {
+			v.At(i).copyTo(&all[i], mem)
+		}
+		d.Directories = all
 	}
-	d.UnknownTags = v.UnknownTags().AppendTo(d.UnknownTags[:0])
+	d.UnknownTags = nil
+	if t := v.UnknownTags(); t.Len() > 0 {
+		d.UnknownTags = mem.common.Tags(t)
+	}
 }
 
-func (v ResponseDirectory) copyTo(d *ResponseDirectoryData) {
+func (v ResponseDirectory) copyTo(d *ResponseDirectoryData, mem *memoryResponse) {
 	d.ID = v.ID()
-	d.Topics = encode.Resize(d.Topics, v.Topics().Len())
-	for i := range d.Topics {
-		v.Topics().At(i).copyTo(&d.Topics[i])
+	d.Topics = []ResponseTopicData{}
+	if v := v.Topics(); v.Len() > 0 {
+		all := encode.Take(&mem.slabResponseTopic, v.Len())
+		for i := range all {
+			v.At(i).copyTo(&all[i], mem)
+		}
+		d.Topics = all
 	}
-	d.UnknownTags = v.UnknownTags().AppendTo(d.UnknownTags[:0])
+	d.UnknownTags = nil
+	if t := v.UnknownTags(); t.Len() > 0 {
+		d.UnknownTags = mem.common.Tags(t)
+	}
 }
 
-func (v ResponseTopic) copyTo(d *ResponseTopicData) {
+func (v ResponseTopic) copyTo(d *ResponseTopicData, mem *memoryResponse) {
 	d.TopicID = v.TopicID()
-	d.Partitions = encode.Resize(d.Partitions, v.Partitions().Len())
-	for i := range d.Partitions {
-		v.Partitions().At(i).copyTo(&d.Partitions[i])
+	d.Partitions = []ResponsePartitionData{}
+	if v := v.Partitions(); v.Len() > 0 {
+		all := encode.Take(&mem.slabResponsePartition, v.Len())
+		for i := range all {
+			v.At(i).copyTo(&all[i], mem)
+		}
+		d.Partitions = all
 	}
-	d.UnknownTags = v.UnknownTags().AppendTo(d.UnknownTags[:0])
+	d.UnknownTags = nil
+	if t := v.UnknownTags(); t.Len() > 0 {
+		d.UnknownTags = mem.common.Tags(t)
+	}
 }
 
-func (v ResponsePartition) copyTo(d *ResponsePartitionData) {
+func (v ResponsePartition) copyTo(d *ResponsePartitionData, mem *memoryResponse) {
 	d.Partition = v.Partition()
 	d.ErrorCode = v.ErrorCode()
-	d.UnknownTags = v.UnknownTags().AppendTo(d.UnknownTags[:0])
+	d.UnknownTags = nil
+	if t := v.UnknownTags(); t.Len() > 0 {
+		d.UnknownTags = mem.common.Tags(t)
+	}
 }

@@ -29,8 +29,7 @@ type ResponseData struct {
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
 
-	spareAssignment *ResponseAssignmentData
-	held            []byte // a copy of the body that CopyTo read
+	mem []memoryResponse // one, beyond the length, where reflect.DeepEqual and fmt don't look
 }
 
 // NewResponseData returns a ResponseData with Kafka's defaults.
@@ -72,6 +71,9 @@ func (x *ResponseData) MessageName() string { return "ConsumerGroupHeartbeatResp
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field.
 func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
+	if cap(x.mem) > 0 {
+		x.mem[:1][0].common.Borrowed.Check()
+	}
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: true}
 	if version >= 0 && version <= 1 {
 		dst := dst
@@ -145,34 +147,100 @@ func (x *ResponseTopicData) append(dst []byte, e *encode.Encoder) []byte {
 	return dst
 }
 
+type memoryResponse struct {
+	common                 encode.Memory
+	owner                  *ResponseData // a copy of the struct gets its own memory
+	slabResponseAssignment []ResponseAssignmentData
+	slabResponseTopic      []ResponseTopicData
+	slabInt32              []int32
+}
+
+//go:noinline
+func (x *ResponseData) resetMemory() *memoryResponse {
+	if cap(x.mem) == 0 || x.mem[:1][0].owner != x {
+		x.mem = []memoryResponse{{owner: x}}[:0]
+	}
+	mem := &x.mem[:1][0]
+	mem.common.Reset()
+	mem.slabResponseAssignment = mem.slabResponseAssignment[:0]
+	mem.slabResponseTopic = mem.slabResponseTopic[:0]
+	mem.slabInt32 = mem.slabInt32[:0]
+	return mem
+}
+
+// Reset gives x Kafka's defaults and keeps its memory for the next message. The arrays
+// that x made are no longer valid; slices that were assigned to it are left alone.
+func (x *ResponseData) Reset() {
+	x.resetMemory()
+	kept := x.mem
+	*x = ResponseData{}
+	x.mem = kept
+}
+
 // CopyTo copies the whole message into d, with its strings and bytes. It reuses the
-// memory of d, so what d had before is no longer valid.
+// memory that d made, so what d had before is no longer valid; slices that were assigned
+// to d are left alone.
 func (m *Response) CopyTo(d *ResponseData) {
-	d.held = append(d.held[:0], m.Body()...)
+	mem := d.resetMemory()
+	mem.common.Body, mem.common.Copied = append(mem.common.Body[:0], m.Body()...), true
 	v := *m
-	v.c.Rebase(d.held)
+	v.c.Rebase(mem.common.Body)
+	v.copyTo(d, mem)
+}
+
+// BorrowTo is like CopyTo, but strings, bytes and records alias the body: leave it
+// unchanged until d is written. m may parse another body before that.
+func (m *Response) BorrowTo(d *ResponseData) {
+	mem := d.resetMemory()
+	mem.common.Borrowed.Add(m.Body())
+	m.copyTo(d, mem)
+}
+
+func (v *Response) copyTo(d *ResponseData, mem *memoryResponse) {
 	d.ThrottleTimeMs = v.ThrottleTimeMs()
 	d.ErrorCode = v.ErrorCode()
 	d.ErrorMessage = v.ErrorMessage()
 	d.MemberID = v.MemberID()
 	d.MemberEpoch = v.MemberEpoch()
 	d.HeartbeatIntervalMs = v.HeartbeatIntervalMs()
-	if v := v.Assignment(); encode.SetNull(&d.Assignment, &d.spareAssignment, v.IsNull()) {
-		v.copyTo(d.Assignment)
+	d.Assignment = nil
+	if v := v.Assignment(); !v.IsNull() {
+		d.Assignment = &encode.Take(&mem.slabResponseAssignment, 1)[0]
+		v.copyTo(d.Assignment, mem)
 	}
-	d.UnknownTags = v.UnknownTags().AppendTo(d.UnknownTags[:0])
+	d.UnknownTags = nil
+	if t := v.UnknownTags(); t.Len() > 0 {
+		d.UnknownTags = mem.common.Tags(t)
+	}
 }
 
-func (v ResponseAssignment) copyTo(d *ResponseAssignmentData) {
-	d.Topics = encode.Resize(d.Topics, v.Topics().Len())
-	for i := range d.Topics {
-		v.Topics().At(i).copyTo(&d.Topics[i])
+func (v ResponseAssignment) copyTo(d *ResponseAssignmentData, mem *memoryResponse) {
+	d.Topics = []ResponseTopicData{}
+	if v := v.Topics(); v.Len() > 0 {
+		all := encode.Take(&mem.slabResponseTopic, v.Len())
+		for i := range all {
+			v.At(i).copyTo(&all[i], mem)
+		}
+		d.Topics = all
 	}
-	d.UnknownTags = v.UnknownTags().AppendTo(d.UnknownTags[:0])
+	d.UnknownTags = nil
+	if t := v.UnknownTags(); t.Len() > 0 {
+		d.UnknownTags = mem.common.Tags(t)
+	}
 }
 
-func (v ResponseTopic) copyTo(d *ResponseTopicData) {
+func (v ResponseTopic) copyTo(d *ResponseTopicData, mem *memoryResponse) {
 	d.TopicID = v.TopicID()
-	d.Partitions = v.Partitions().AppendTo(d.Partitions[:0])
-	d.UnknownTags = v.UnknownTags().AppendTo(d.UnknownTags[:0])
+	d.Partitions = nil
+	if v := v.Partitions(); v.Len() > 0 {
+		all := encode.Take(&mem.slabInt32, v.Len())
+		for i := range all {
+			all[i] = v.At(i)
+		}
+		d.Partitions = all
+	}
+	d.UnknownTags = nil
+	if t := v.UnknownTags(); t.Len() > 0 {
+		d.UnknownTags = mem.common.Tags(t)
+	}
 }

@@ -17,7 +17,7 @@ type AssignmentData struct {
 	// UserData is the data of a custom assignor; null if there is none.
 	UserData []byte `kafka:"UserData bytes null = null"`
 
-	held []byte // a copy of the body that CopyTo read
+	mem []memoryAssignment // one, beyond the length, where reflect.DeepEqual and fmt don't look
 }
 
 // NewAssignmentData returns an AssignmentData with Kafka's defaults.
@@ -44,6 +44,9 @@ func (x *AssignmentData) MessageName() string { return "ConsumerProtocolAssignme
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field.
 func (x *AssignmentData) AppendTo(dst []byte, version int16) ([]byte, error) {
+	if cap(x.mem) > 0 {
+		x.mem[:1][0].common.Borrowed.Check()
+	}
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: false}
 	if version >= 0 && version <= 3 {
 		dst := dst
@@ -84,20 +87,79 @@ func (x *AssignmentTopicData) append(dst []byte, e *encode.Encoder) []byte {
 	return dst
 }
 
+type memoryAssignment struct {
+	common              encode.Memory
+	owner               *AssignmentData // a copy of the struct gets its own memory
+	slabAssignmentTopic []AssignmentTopicData
+	spareTopics         []AssignmentTopicData
+	slabInt32           []int32
+}
+
+//go:noinline
+func (x *AssignmentData) resetMemory() *memoryAssignment {
+	if cap(x.mem) == 0 || x.mem[:1][0].owner != x {
+		x.mem = []memoryAssignment{{owner: x}}[:0]
+	}
+	mem := &x.mem[:1][0]
+	mem.common.Reset()
+	clear(mem.slabAssignmentTopic)
+	mem.slabAssignmentTopic = mem.slabAssignmentTopic[:0]
+	mem.slabInt32 = mem.slabInt32[:0]
+	return mem
+}
+
+// Reset gives x Kafka's defaults and keeps its memory for the next message. The arrays
+// that x made are no longer valid; slices that were assigned to it are left alone.
+func (x *AssignmentData) Reset() {
+	mem := x.resetMemory()
+	oldTopics := len(x.Topics)
+	kept := x.mem
+	*x = AssignmentData{}
+	x.mem = kept
+	if room := encode.Room(&mem.spareTopics, oldTopics); room != nil {
+		x.Topics = room
+	}
+}
+
 // CopyTo copies the whole message into d, with its strings and bytes. It reuses the
-// memory of d, so what d had before is no longer valid.
+// memory that d made, so what d had before is no longer valid; slices that were assigned
+// to d are left alone.
 func (m *Assignment) CopyTo(d *AssignmentData) {
-	d.held = append(d.held[:0], m.Body()...)
+	mem := d.resetMemory()
+	mem.common.Body, mem.common.Copied = append(mem.common.Body[:0], m.Body()...), true
 	v := *m
-	v.c.Rebase(d.held)
-	d.Topics = encode.Resize(d.Topics, v.Topics().Len())
-	for i := range d.Topics {
-		v.Topics().At(i).copyTo(&d.Topics[i])
+	v.c.Rebase(mem.common.Body)
+	v.copyTo(d, mem)
+}
+
+// BorrowTo is like CopyTo, but strings, bytes and records alias the body: leave it
+// unchanged until d is written. m may parse another body before that.
+func (m *Assignment) BorrowTo(d *AssignmentData) {
+	mem := d.resetMemory()
+	mem.common.Borrowed.Add(m.Body())
+	m.copyTo(d, mem)
+}
+
+func (v *Assignment) copyTo(d *AssignmentData, mem *memoryAssignment) {
+	d.Topics = []AssignmentTopicData{}
+	if v := v.Topics(); v.Len() > 0 {
+		all := encode.Take(&mem.slabAssignmentTopic, v.Len())
+		for i := range all {
+			v.At(i).copyTo(&all[i], mem)
+		}
+		d.Topics = all
 	}
 	d.UserData = v.UserData()
 }
 
-func (v AssignmentTopic) copyTo(d *AssignmentTopicData) {
+func (v AssignmentTopic) copyTo(d *AssignmentTopicData, mem *memoryAssignment) {
 	d.Topic = v.Topic()
-	d.Partitions = v.Partitions().AppendTo(d.Partitions[:0])
+	d.Partitions = nil
+	if v := v.Partitions(); v.Len() > 0 {
+		all := encode.Take(&mem.slabInt32, v.Len())
+		for i := range all {
+			all[i] = v.At(i)
+		}
+		d.Partitions = all
+	}
 }

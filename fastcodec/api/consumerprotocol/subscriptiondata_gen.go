@@ -26,7 +26,7 @@ type SubscriptionData struct {
 	// only.
 	RackID []byte `kafka:"RackId string 3+ null = null ignorable"`
 
-	held []byte // a copy of the body that CopyTo read
+	mem []memorySubscription // one, beyond the length, where reflect.DeepEqual and fmt don't look
 }
 
 // NewSubscriptionData returns a SubscriptionData with Kafka's defaults.
@@ -56,6 +56,9 @@ func (x *SubscriptionData) MessageName() string { return "ConsumerProtocolSubscr
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field.
 func (x *SubscriptionData) AppendTo(dst []byte, version int16) ([]byte, error) {
+	if cap(x.mem) > 0 {
+		x.mem[:1][0].common.Borrowed.Check()
+	}
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: false}
 	if version >= 0 && version <= 3 {
 		dst := dst
@@ -105,26 +108,98 @@ func (x *SubscriptionOwnedPartitionData) append(dst []byte, e *encode.Encoder) [
 	return dst
 }
 
+type memorySubscription struct {
+	common                         encode.Memory
+	owner                          *SubscriptionData // a copy of the struct gets its own memory
+	slabString                     [][]byte
+	spareTopics                    [][]byte
+	slabSubscriptionOwnedPartition []SubscriptionOwnedPartitionData
+	spareOwnedPartitions           []SubscriptionOwnedPartitionData
+	slabInt32                      []int32
+}
+
+//go:noinline
+func (x *SubscriptionData) resetMemory() *memorySubscription {
+	if cap(x.mem) == 0 || x.mem[:1][0].owner != x {
+		x.mem = []memorySubscription{{owner: x}}[:0]
+	}
+	mem := &x.mem[:1][0]
+	mem.common.Reset()
+	clear(mem.slabString)
+	mem.slabString = mem.slabString[:0]
+	clear(mem.slabSubscriptionOwnedPartition)
+	mem.slabSubscriptionOwnedPartition = mem.slabSubscriptionOwnedPartition[:0]
+	mem.slabInt32 = mem.slabInt32[:0]
+	return mem
+}
+
+// Reset gives x Kafka's defaults and keeps its memory for the next message. The arrays
+// that x made are no longer valid; slices that were assigned to it are left alone.
+func (x *SubscriptionData) Reset() {
+	mem := x.resetMemory()
+	oldTopics := len(x.Topics)
+	oldOwnedPartitions := len(x.OwnedPartitions)
+	kept := x.mem
+	*x = SubscriptionData{}
+	x.GenerationID = -1
+	x.mem = kept
+	if room := encode.Room(&mem.spareTopics, oldTopics); room != nil {
+		x.Topics = room
+	}
+	if room := encode.Room(&mem.spareOwnedPartitions, oldOwnedPartitions); room != nil {
+		x.OwnedPartitions = room
+	}
+}
+
 // CopyTo copies the whole message into d, with its strings and bytes. It reuses the
-// memory of d, so what d had before is no longer valid.
+// memory that d made, so what d had before is no longer valid; slices that were assigned
+// to d are left alone.
 func (m *Subscription) CopyTo(d *SubscriptionData) {
-	d.held = append(d.held[:0], m.Body()...)
+	mem := d.resetMemory()
+	mem.common.Body, mem.common.Copied = append(mem.common.Body[:0], m.Body()...), true
 	v := *m
-	v.c.Rebase(d.held)
-	d.Topics = encode.Resize(d.Topics, v.Topics().Len())
-	for i := range d.Topics {
-		d.Topics[i] = v.Topics().At(i)
+	v.c.Rebase(mem.common.Body)
+	v.copyTo(d, mem)
+}
+
+// BorrowTo is like CopyTo, but strings, bytes and records alias the body: leave it
+// unchanged until d is written. m may parse another body before that.
+func (m *Subscription) BorrowTo(d *SubscriptionData) {
+	mem := d.resetMemory()
+	mem.common.Borrowed.Add(m.Body())
+	m.copyTo(d, mem)
+}
+
+func (v *Subscription) copyTo(d *SubscriptionData, mem *memorySubscription) {
+	d.Topics = [][]byte{}
+	if v := v.Topics(); v.Len() > 0 {
+		all := encode.Take(&mem.slabString, v.Len())
+		for i := range all {
+			all[i] = v.At(i)
+		}
+		d.Topics = all
 	}
 	d.UserData = v.UserData()
-	d.OwnedPartitions = encode.Resize(d.OwnedPartitions, v.OwnedPartitions().Len())
-	for i := range d.OwnedPartitions {
-		v.OwnedPartitions().At(i).copyTo(&d.OwnedPartitions[i])
+	d.OwnedPartitions = []SubscriptionOwnedPartitionData{}
+	if v := v.OwnedPartitions(); v.Len() > 0 {
+		all := encode.Take(&mem.slabSubscriptionOwnedPartition, v.Len())
+		for i := range all {
+			v.At(i).copyTo(&all[i], mem)
+		}
+		d.OwnedPartitions = all
 	}
 	d.GenerationID = v.GenerationID()
 	d.RackID = v.RackID()
 }
 
-func (v SubscriptionOwnedPartition) copyTo(d *SubscriptionOwnedPartitionData) {
+func (v SubscriptionOwnedPartition) copyTo(d *SubscriptionOwnedPartitionData, mem *memorySubscription) {
 	d.Topic = v.Topic()
-	d.Partitions = v.Partitions().AppendTo(d.Partitions[:0])
+	d.Partitions = nil
+	if v := v.Partitions(); v.Len() > 0 {
+		all := encode.Take(&mem.slabInt32, v.Len())
+		for i := range all {
+			all[i] = v.At(i)
+		}
+		d.Partitions = all
+	}
 }

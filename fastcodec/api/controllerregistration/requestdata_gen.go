@@ -25,7 +25,7 @@ type RequestData struct {
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
 
-	held []byte // a copy of the body that CopyTo read
+	mem []memoryRequest // one, beyond the length, where reflect.DeepEqual and fmt don't look
 }
 
 // NewRequestData returns a RequestData with Kafka's defaults.
@@ -74,6 +74,9 @@ func (x *RequestData) MessageName() string { return "ControllerRegistrationReque
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field.
 func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
+	if cap(x.mem) > 0 {
+		x.mem[:1][0].common.Borrowed.Check()
+	}
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: true}
 	if version >= 0 && version <= 0 {
 		dst := dst
@@ -164,37 +167,108 @@ func (x *RequestFeatureData) append(dst []byte, e *encode.Encoder) []byte {
 	return dst
 }
 
+type memoryRequest struct {
+	common              encode.Memory
+	owner               *RequestData // a copy of the struct gets its own memory
+	slabRequestListener []RequestListenerData
+	spareListeners      []RequestListenerData
+	slabRequestFeature  []RequestFeatureData
+	spareFeatures       []RequestFeatureData
+}
+
+//go:noinline
+func (x *RequestData) resetMemory() *memoryRequest {
+	if cap(x.mem) == 0 || x.mem[:1][0].owner != x {
+		x.mem = []memoryRequest{{owner: x}}[:0]
+	}
+	mem := &x.mem[:1][0]
+	mem.common.Reset()
+	clear(mem.slabRequestListener)
+	mem.slabRequestListener = mem.slabRequestListener[:0]
+	clear(mem.slabRequestFeature)
+	mem.slabRequestFeature = mem.slabRequestFeature[:0]
+	return mem
+}
+
+// Reset gives x Kafka's defaults and keeps its memory for the next message. The arrays
+// that x made are no longer valid; slices that were assigned to it are left alone.
+func (x *RequestData) Reset() {
+	mem := x.resetMemory()
+	oldListeners := len(x.Listeners)
+	oldFeatures := len(x.Features)
+	kept := x.mem
+	*x = RequestData{}
+	x.mem = kept
+	if room := encode.Room(&mem.spareListeners, oldListeners); room != nil {
+		x.Listeners = room
+	}
+	if room := encode.Room(&mem.spareFeatures, oldFeatures); room != nil {
+		x.Features = room
+	}
+}
+
 // CopyTo copies the whole message into d, with its strings and bytes. It reuses the
-// memory of d, so what d had before is no longer valid.
+// memory that d made, so what d had before is no longer valid; slices that were assigned
+// to d are left alone.
 func (m *Request) CopyTo(d *RequestData) {
-	d.held = append(d.held[:0], m.Body()...)
+	mem := d.resetMemory()
+	mem.common.Body, mem.common.Copied = append(mem.common.Body[:0], m.Body()...), true
 	v := *m
-	v.c.Rebase(d.held)
+	v.c.Rebase(mem.common.Body)
+	v.copyTo(d, mem)
+}
+
+// BorrowTo is like CopyTo, but strings, bytes and records alias the body: leave it
+// unchanged until d is written. m may parse another body before that.
+func (m *Request) BorrowTo(d *RequestData) {
+	mem := d.resetMemory()
+	mem.common.Borrowed.Add(m.Body())
+	m.copyTo(d, mem)
+}
+
+func (v *Request) copyTo(d *RequestData, mem *memoryRequest) {
 	d.ControllerID = v.ControllerID()
 	d.IncarnationID = v.IncarnationID()
 	d.ZkMigrationReady = v.ZkMigrationReady()
-	d.Listeners = encode.Resize(d.Listeners, v.Listeners().Len())
-	for i := range d.Listeners {
-		v.Listeners().At(i).copyTo(&d.Listeners[i])
+	d.Listeners = []RequestListenerData{}
+	if v := v.Listeners(); v.Len() > 0 {
+		all := encode.Take(&mem.slabRequestListener, v.Len())
+		for i := range all {
+			v.At(i).copyTo(&all[i], mem)
+		}
+		d.Listeners = all
 	}
-	d.Features = encode.Resize(d.Features, v.Features().Len())
-	for i := range d.Features {
-		v.Features().At(i).copyTo(&d.Features[i])
+	d.Features = []RequestFeatureData{}
+	if v := v.Features(); v.Len() > 0 {
+		all := encode.Take(&mem.slabRequestFeature, v.Len())
+		for i := range all {
+			v.At(i).copyTo(&all[i], mem)
+		}
+		d.Features = all
 	}
-	d.UnknownTags = v.UnknownTags().AppendTo(d.UnknownTags[:0])
+	d.UnknownTags = nil
+	if t := v.UnknownTags(); t.Len() > 0 {
+		d.UnknownTags = mem.common.Tags(t)
+	}
 }
 
-func (v RequestListener) copyTo(d *RequestListenerData) {
+func (v RequestListener) copyTo(d *RequestListenerData, mem *memoryRequest) {
 	d.Name = v.Name()
 	d.Host = v.Host()
 	d.Port = v.Port()
 	d.SecurityProtocol = v.SecurityProtocol()
-	d.UnknownTags = v.UnknownTags().AppendTo(d.UnknownTags[:0])
+	d.UnknownTags = nil
+	if t := v.UnknownTags(); t.Len() > 0 {
+		d.UnknownTags = mem.common.Tags(t)
+	}
 }
 
-func (v RequestFeature) copyTo(d *RequestFeatureData) {
+func (v RequestFeature) copyTo(d *RequestFeatureData, mem *memoryRequest) {
 	d.Name = v.Name()
 	d.MinSupportedVersion = v.MinSupportedVersion()
 	d.MaxSupportedVersion = v.MaxSupportedVersion()
-	d.UnknownTags = v.UnknownTags().AppendTo(d.UnknownTags[:0])
+	d.UnknownTags = nil
+	if t := v.UnknownTags(); t.Len() > 0 {
+		d.UnknownTags = mem.common.Tags(t)
+	}
 }

@@ -16,7 +16,7 @@ type RequestData struct {
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
 
-	held []byte // a copy of the body that CopyTo read
+	mem []memoryRequest // one, beyond the length, where reflect.DeepEqual and fmt don't look
 }
 
 // NewRequestData returns a RequestData with Kafka's defaults.
@@ -71,6 +71,9 @@ func (x *RequestData) MessageName() string { return "DeleteAclsRequest" }
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field.
 func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
+	if cap(x.mem) > 0 {
+		x.mem[:1][0].common.Borrowed.Check()
+	}
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: version >= 2}
 	if version >= 0 && version <= 3 {
 		dst := dst
@@ -156,20 +159,73 @@ func (x *RequestFilterData) append(dst []byte, e *encode.Encoder) []byte {
 	return dst
 }
 
-// CopyTo copies the whole message into d, with its strings and bytes. It reuses the
-// memory of d, so what d had before is no longer valid.
-func (m *Request) CopyTo(d *RequestData) {
-	d.held = append(d.held[:0], m.Body()...)
-	v := *m
-	v.c.Rebase(d.held)
-	d.Filters = encode.Resize(d.Filters, v.Filters().Len())
-	for i := range d.Filters {
-		v.Filters().At(i).copyTo(&d.Filters[i])
-	}
-	d.UnknownTags = v.UnknownTags().AppendTo(d.UnknownTags[:0])
+type memoryRequest struct {
+	common            encode.Memory
+	owner             *RequestData // a copy of the struct gets its own memory
+	slabRequestFilter []RequestFilterData
+	spareFilters      []RequestFilterData
 }
 
-func (v RequestFilter) copyTo(d *RequestFilterData) {
+//go:noinline
+func (x *RequestData) resetMemory() *memoryRequest {
+	if cap(x.mem) == 0 || x.mem[:1][0].owner != x {
+		x.mem = []memoryRequest{{owner: x}}[:0]
+	}
+	mem := &x.mem[:1][0]
+	mem.common.Reset()
+	clear(mem.slabRequestFilter)
+	mem.slabRequestFilter = mem.slabRequestFilter[:0]
+	return mem
+}
+
+// Reset gives x Kafka's defaults and keeps its memory for the next message. The arrays
+// that x made are no longer valid; slices that were assigned to it are left alone.
+func (x *RequestData) Reset() {
+	mem := x.resetMemory()
+	oldFilters := len(x.Filters)
+	kept := x.mem
+	*x = RequestData{}
+	x.mem = kept
+	if room := encode.Room(&mem.spareFilters, oldFilters); room != nil {
+		x.Filters = room
+	}
+}
+
+// CopyTo copies the whole message into d, with its strings and bytes. It reuses the
+// memory that d made, so what d had before is no longer valid; slices that were assigned
+// to d are left alone.
+func (m *Request) CopyTo(d *RequestData) {
+	mem := d.resetMemory()
+	mem.common.Body, mem.common.Copied = append(mem.common.Body[:0], m.Body()...), true
+	v := *m
+	v.c.Rebase(mem.common.Body)
+	v.copyTo(d, mem)
+}
+
+// BorrowTo is like CopyTo, but strings, bytes and records alias the body: leave it
+// unchanged until d is written. m may parse another body before that.
+func (m *Request) BorrowTo(d *RequestData) {
+	mem := d.resetMemory()
+	mem.common.Borrowed.Add(m.Body())
+	m.copyTo(d, mem)
+}
+
+func (v *Request) copyTo(d *RequestData, mem *memoryRequest) {
+	d.Filters = []RequestFilterData{}
+	if v := v.Filters(); v.Len() > 0 {
+		all := encode.Take(&mem.slabRequestFilter, v.Len())
+		for i := range all {
+			v.At(i).copyTo(&all[i], mem)
+		}
+		d.Filters = all
+	}
+	d.UnknownTags = nil
+	if t := v.UnknownTags(); t.Len() > 0 {
+		d.UnknownTags = mem.common.Tags(t)
+	}
+}
+
+func (v RequestFilter) copyTo(d *RequestFilterData, mem *memoryRequest) {
 	d.ResourceTypeFilter = v.ResourceTypeFilter()
 	d.ResourceNameFilter = v.ResourceNameFilter()
 	d.PatternTypeFilter = v.PatternTypeFilter()
@@ -177,5 +233,8 @@ func (v RequestFilter) copyTo(d *RequestFilterData) {
 	d.HostFilter = v.HostFilter()
 	d.Operation = v.Operation()
 	d.PermissionType = v.PermissionType()
-	d.UnknownTags = v.UnknownTags().AppendTo(d.UnknownTags[:0])
+	d.UnknownTags = nil
+	if t := v.UnknownTags(); t.Len() > 0 {
+		d.UnknownTags = mem.common.Tags(t)
+	}
 }

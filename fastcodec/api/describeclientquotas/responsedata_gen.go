@@ -25,8 +25,7 @@ type ResponseData struct {
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
 
-	spareEntries []ResponseEntryData
-	held         []byte // a copy of the body that CopyTo read
+	mem []memoryResponse // one, beyond the length, where reflect.DeepEqual and fmt don't look
 }
 
 // NewResponseData returns a ResponseData with Kafka's defaults.
@@ -88,6 +87,9 @@ func (x *ResponseData) MessageName() string { return "DescribeClientQuotasRespon
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field.
 func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
+	if cap(x.mem) > 0 {
+		x.mem[:1][0].common.Borrowed.Check()
+	}
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: version >= 1}
 	if version >= 0 && version <= 1 {
 		dst := dst
@@ -202,42 +204,119 @@ func (x *ResponseValueData) append(dst []byte, e *encode.Encoder) []byte {
 	return dst
 }
 
+type memoryResponse struct {
+	common             encode.Memory
+	owner              *ResponseData // a copy of the struct gets its own memory
+	slabResponseEntry  []ResponseEntryData
+	spareEntries       []ResponseEntryData
+	slabResponseEntity []ResponseEntityData
+	slabResponseValue  []ResponseValueData
+}
+
+//go:noinline
+func (x *ResponseData) resetMemory() *memoryResponse {
+	if cap(x.mem) == 0 || x.mem[:1][0].owner != x {
+		x.mem = []memoryResponse{{owner: x}}[:0]
+	}
+	mem := &x.mem[:1][0]
+	mem.common.Reset()
+	mem.slabResponseEntry = mem.slabResponseEntry[:0]
+	clear(mem.slabResponseEntity)
+	mem.slabResponseEntity = mem.slabResponseEntity[:0]
+	clear(mem.slabResponseValue)
+	mem.slabResponseValue = mem.slabResponseValue[:0]
+	return mem
+}
+
+// Reset gives x Kafka's defaults and keeps its memory for the next message. The arrays
+// that x made are no longer valid; slices that were assigned to it are left alone.
+func (x *ResponseData) Reset() {
+	mem := x.resetMemory()
+	oldEntries := len(x.Entries)
+	kept := x.mem
+	*x = ResponseData{}
+	x.ErrorMessage = []byte{}
+	x.Entries = []ResponseEntryData{}
+	x.mem = kept
+	if room := encode.Room(&mem.spareEntries, oldEntries); room != nil {
+		x.Entries = room
+	}
+}
+
 // CopyTo copies the whole message into d, with its strings and bytes. It reuses the
-// memory of d, so what d had before is no longer valid.
+// memory that d made, so what d had before is no longer valid; slices that were assigned
+// to d are left alone.
 func (m *Response) CopyTo(d *ResponseData) {
-	d.held = append(d.held[:0], m.Body()...)
+	mem := d.resetMemory()
+	mem.common.Body, mem.common.Copied = append(mem.common.Body[:0], m.Body()...), true
 	v := *m
-	v.c.Rebase(d.held)
+	v.c.Rebase(mem.common.Body)
+	v.copyTo(d, mem)
+}
+
+// BorrowTo is like CopyTo, but strings, bytes and records alias the body: leave it
+// unchanged until d is written. m may parse another body before that.
+func (m *Response) BorrowTo(d *ResponseData) {
+	mem := d.resetMemory()
+	mem.common.Borrowed.Add(m.Body())
+	m.copyTo(d, mem)
+}
+
+func (v *Response) copyTo(d *ResponseData, mem *memoryResponse) {
 	d.ThrottleTimeMs = v.ThrottleTimeMs()
 	d.ErrorCode = v.ErrorCode()
 	d.ErrorMessage = v.ErrorMessage()
-	encode.ResizeNullable(&d.Entries, &d.spareEntries, v.Entries().Len(), v.Entries().IsNull())
-	for i := range d.Entries {
-		v.Entries().At(i).copyTo(&d.Entries[i])
+	d.Entries = nil
+	if v := v.Entries(); !v.IsNull() {
+		all := encode.Take(&mem.slabResponseEntry, v.Len())
+		for i := range all {
+			v.At(i).copyTo(&all[i], mem)
+		}
+		d.Entries = all
 	}
-	d.UnknownTags = v.UnknownTags().AppendTo(d.UnknownTags[:0])
+	d.UnknownTags = nil
+	if t := v.UnknownTags(); t.Len() > 0 {
+		d.UnknownTags = mem.common.Tags(t)
+	}
 }
 
-func (v ResponseEntry) copyTo(d *ResponseEntryData) {
-	d.Entity = encode.Resize(d.Entity, v.Entity().Len())
-	for i := range d.Entity {
-		v.Entity().At(i).copyTo(&d.Entity[i])
+func (v ResponseEntry) copyTo(d *ResponseEntryData, mem *memoryResponse) {
+	d.Entity = []ResponseEntityData{}
+	if v := v.Entity(); v.Len() > 0 {
+		all := encode.Take(&mem.slabResponseEntity, v.Len())
+		for i := range all {
+			v.At(i).copyTo(&all[i], mem)
+		}
+		d.Entity = all
 	}
-	d.Values = encode.Resize(d.Values, v.Values().Len())
-	for i := range d.Values {
-		v.Values().At(i).copyTo(&d.Values[i])
+	d.Values = []ResponseValueData{}
+	if v := v.Values(); v.Len() > 0 {
+		all := encode.Take(&mem.slabResponseValue, v.Len())
+		for i := range all {
+			v.At(i).copyTo(&all[i], mem)
+		}
+		d.Values = all
 	}
-	d.UnknownTags = v.UnknownTags().AppendTo(d.UnknownTags[:0])
+	d.UnknownTags = nil
+	if t := v.UnknownTags(); t.Len() > 0 {
+		d.UnknownTags = mem.common.Tags(t)
+	}
 }
 
-func (v ResponseEntity) copyTo(d *ResponseEntityData) {
+func (v ResponseEntity) copyTo(d *ResponseEntityData, mem *memoryResponse) {
 	d.EntityType = v.EntityType()
 	d.EntityName = v.EntityName()
-	d.UnknownTags = v.UnknownTags().AppendTo(d.UnknownTags[:0])
+	d.UnknownTags = nil
+	if t := v.UnknownTags(); t.Len() > 0 {
+		d.UnknownTags = mem.common.Tags(t)
+	}
 }
 
-func (v ResponseValue) copyTo(d *ResponseValueData) {
+func (v ResponseValue) copyTo(d *ResponseValueData, mem *memoryResponse) {
 	d.Key = v.Key()
 	d.Value = v.Value()
-	d.UnknownTags = v.UnknownTags().AppendTo(d.UnknownTags[:0])
+	d.UnknownTags = nil
+	if t := v.UnknownTags(); t.Len() > 0 {
+		d.UnknownTags = mem.common.Tags(t)
+	}
 }

@@ -19,7 +19,7 @@ type RequestData struct {
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
 
-	held []byte // a copy of the body that CopyTo read
+	mem []memoryRequest // one, beyond the length, where reflect.DeepEqual and fmt don't look
 }
 
 // NewRequestData returns a RequestData with Kafka's defaults.
@@ -38,8 +38,6 @@ type RequestResourceData struct {
 	ConfigurationKeys [][]byte `kafka:"ConfigurationKeys string null"`
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
-
-	spareConfigurationKeys [][]byte
 }
 
 // NewRequestResourceData returns a RequestResourceData with Kafka's defaults.
@@ -56,6 +54,9 @@ func (x *RequestData) MessageName() string { return "DescribeConfigsRequest" }
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field.
 func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
+	if cap(x.mem) > 0 {
+		x.mem[:1][0].common.Borrowed.Check()
+	}
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: version >= 4}
 	if version >= 0 && version <= 4 {
 		dst := dst
@@ -86,27 +87,90 @@ func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 	return dst, encode.Explain(&y, "DescribeConfigsRequest", version, 0, 4, 4)
 }
 
+type memoryRequest struct {
+	common              encode.Memory
+	owner               *RequestData // a copy of the struct gets its own memory
+	slabRequestResource []RequestResourceData
+	spareResources      []RequestResourceData
+	slabString          [][]byte
+}
+
+//go:noinline
+func (x *RequestData) resetMemory() *memoryRequest {
+	if cap(x.mem) == 0 || x.mem[:1][0].owner != x {
+		x.mem = []memoryRequest{{owner: x}}[:0]
+	}
+	mem := &x.mem[:1][0]
+	mem.common.Reset()
+	clear(mem.slabRequestResource)
+	mem.slabRequestResource = mem.slabRequestResource[:0]
+	clear(mem.slabString)
+	mem.slabString = mem.slabString[:0]
+	return mem
+}
+
+// Reset gives x Kafka's defaults and keeps its memory for the next message. The arrays
+// that x made are no longer valid; slices that were assigned to it are left alone.
+func (x *RequestData) Reset() {
+	mem := x.resetMemory()
+	oldResources := len(x.Resources)
+	kept := x.mem
+	*x = RequestData{}
+	x.mem = kept
+	if room := encode.Room(&mem.spareResources, oldResources); room != nil {
+		x.Resources = room
+	}
+}
+
 // CopyTo copies the whole message into d, with its strings and bytes. It reuses the
-// memory of d, so what d had before is no longer valid.
+// memory that d made, so what d had before is no longer valid; slices that were assigned
+// to d are left alone.
 func (m *Request) CopyTo(d *RequestData) {
-	d.held = append(d.held[:0], m.Body()...)
+	mem := d.resetMemory()
+	mem.common.Body, mem.common.Copied = append(mem.common.Body[:0], m.Body()...), true
 	v := *m
-	v.c.Rebase(d.held)
-	d.Resources = encode.Resize(d.Resources, v.Resources().Len())
-	for i := range d.Resources {
-		v.Resources().At(i).copyTo(&d.Resources[i])
+	v.c.Rebase(mem.common.Body)
+	v.copyTo(d, mem)
+}
+
+// BorrowTo is like CopyTo, but strings, bytes and records alias the body: leave it
+// unchanged until d is written. m may parse another body before that.
+func (m *Request) BorrowTo(d *RequestData) {
+	mem := d.resetMemory()
+	mem.common.Borrowed.Add(m.Body())
+	m.copyTo(d, mem)
+}
+
+func (v *Request) copyTo(d *RequestData, mem *memoryRequest) {
+	d.Resources = []RequestResourceData{}
+	if v := v.Resources(); v.Len() > 0 {
+		all := encode.Take(&mem.slabRequestResource, v.Len())
+		for i := range all {
+			v.At(i).copyTo(&all[i], mem)
+		}
+		d.Resources = all
 	}
 	d.IncludeSynonyms = v.IncludeSynonyms()
 	d.IncludeDocumentation = v.IncludeDocumentation()
-	d.UnknownTags = v.UnknownTags().AppendTo(d.UnknownTags[:0])
+	d.UnknownTags = nil
+	if t := v.UnknownTags(); t.Len() > 0 {
+		d.UnknownTags = mem.common.Tags(t)
+	}
 }
 
-func (v RequestResource) copyTo(d *RequestResourceData) {
+func (v RequestResource) copyTo(d *RequestResourceData, mem *memoryRequest) {
 	d.ResourceType = v.ResourceType()
 	d.ResourceName = v.ResourceName()
-	encode.ResizeNullable(&d.ConfigurationKeys, &d.spareConfigurationKeys, v.ConfigurationKeys().Len(), v.ConfigurationKeys().IsNull())
-	for i := range d.ConfigurationKeys {
-		d.ConfigurationKeys[i] = v.ConfigurationKeys().At(i)
+	d.ConfigurationKeys = nil
+	if v := v.ConfigurationKeys(); !v.IsNull() {
+		all := encode.Take(&mem.slabString, v.Len())
+		for i := range all {
+			all[i] = v.At(i)
+		}
+		d.ConfigurationKeys = all
 	}
-	d.UnknownTags = v.UnknownTags().AppendTo(d.UnknownTags[:0])
+	d.UnknownTags = nil
+	if t := v.UnknownTags(); t.Len() > 0 {
+		d.UnknownTags = mem.common.Tags(t)
+	}
 }

@@ -21,7 +21,7 @@ type ResponseData struct {
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
 
-	held []byte // a copy of the body that CopyTo read
+	mem []memoryResponse // one, beyond the length, where reflect.DeepEqual and fmt don't look
 }
 
 // NewResponseData returns a ResponseData with Kafka's defaults.
@@ -82,6 +82,9 @@ func (x *ResponseData) MessageName() string { return "DescribeDelegationTokenRes
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field.
 func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
+	if cap(x.mem) > 0 {
+		x.mem[:1][0].common.Borrowed.Check()
+	}
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: version >= 2}
 	if version >= 0 && version <= 3 {
 		dst := dst
@@ -201,22 +204,78 @@ func (x *ResponseRenewerData) append(dst []byte, e *encode.Encoder) []byte {
 	return dst
 }
 
-// CopyTo copies the whole message into d, with its strings and bytes. It reuses the
-// memory of d, so what d had before is no longer valid.
-func (m *Response) CopyTo(d *ResponseData) {
-	d.held = append(d.held[:0], m.Body()...)
-	v := *m
-	v.c.Rebase(d.held)
-	d.ErrorCode = v.ErrorCode()
-	d.Tokens = encode.Resize(d.Tokens, v.Tokens().Len())
-	for i := range d.Tokens {
-		v.Tokens().At(i).copyTo(&d.Tokens[i])
-	}
-	d.ThrottleTimeMs = v.ThrottleTimeMs()
-	d.UnknownTags = v.UnknownTags().AppendTo(d.UnknownTags[:0])
+type memoryResponse struct {
+	common              encode.Memory
+	owner               *ResponseData // a copy of the struct gets its own memory
+	slabResponseToken   []ResponseTokenData
+	spareTokens         []ResponseTokenData
+	slabResponseRenewer []ResponseRenewerData
 }
 
-func (v ResponseToken) copyTo(d *ResponseTokenData) {
+//go:noinline
+func (x *ResponseData) resetMemory() *memoryResponse {
+	if cap(x.mem) == 0 || x.mem[:1][0].owner != x {
+		x.mem = []memoryResponse{{owner: x}}[:0]
+	}
+	mem := &x.mem[:1][0]
+	mem.common.Reset()
+	clear(mem.slabResponseToken)
+	mem.slabResponseToken = mem.slabResponseToken[:0]
+	clear(mem.slabResponseRenewer)
+	mem.slabResponseRenewer = mem.slabResponseRenewer[:0]
+	return mem
+}
+
+// Reset gives x Kafka's defaults and keeps its memory for the next message. The arrays
+// that x made are no longer valid; slices that were assigned to it are left alone.
+func (x *ResponseData) Reset() {
+	mem := x.resetMemory()
+	oldTokens := len(x.Tokens)
+	kept := x.mem
+	*x = ResponseData{}
+	x.mem = kept
+	if room := encode.Room(&mem.spareTokens, oldTokens); room != nil {
+		x.Tokens = room
+	}
+}
+
+// CopyTo copies the whole message into d, with its strings and bytes. It reuses the
+// memory that d made, so what d had before is no longer valid; slices that were assigned
+// to d are left alone.
+func (m *Response) CopyTo(d *ResponseData) {
+	mem := d.resetMemory()
+	mem.common.Body, mem.common.Copied = append(mem.common.Body[:0], m.Body()...), true
+	v := *m
+	v.c.Rebase(mem.common.Body)
+	v.copyTo(d, mem)
+}
+
+// BorrowTo is like CopyTo, but strings, bytes and records alias the body: leave it
+// unchanged until d is written. m may parse another body before that.
+func (m *Response) BorrowTo(d *ResponseData) {
+	mem := d.resetMemory()
+	mem.common.Borrowed.Add(m.Body())
+	m.copyTo(d, mem)
+}
+
+func (v *Response) copyTo(d *ResponseData, mem *memoryResponse) {
+	d.ErrorCode = v.ErrorCode()
+	d.Tokens = []ResponseTokenData{}
+	if v := v.Tokens(); v.Len() > 0 {
+		all := encode.Take(&mem.slabResponseToken, v.Len())
+		for i := range all {
+			v.At(i).copyTo(&all[i], mem)
+		}
+		d.Tokens = all
+	}
+	d.ThrottleTimeMs = v.ThrottleTimeMs()
+	d.UnknownTags = nil
+	if t := v.UnknownTags(); t.Len() > 0 {
+		d.UnknownTags = mem.common.Tags(t)
+	}
+}
+
+func (v ResponseToken) copyTo(d *ResponseTokenData, mem *memoryResponse) {
 	d.PrincipalType = v.PrincipalType()
 	d.PrincipalName = v.PrincipalName()
 	d.TokenRequesterPrincipalType = v.TokenRequesterPrincipalType()
@@ -226,15 +285,25 @@ func (v ResponseToken) copyTo(d *ResponseTokenData) {
 	d.MaxTimestamp = v.MaxTimestamp()
 	d.TokenID = v.TokenID()
 	d.Hmac = v.Hmac()
-	d.Renewers = encode.Resize(d.Renewers, v.Renewers().Len())
-	for i := range d.Renewers {
-		v.Renewers().At(i).copyTo(&d.Renewers[i])
+	d.Renewers = []ResponseRenewerData{}
+	if v := v.Renewers(); v.Len() > 0 {
+		all := encode.Take(&mem.slabResponseRenewer, v.Len())
+		for i := range all {
+			v.At(i).copyTo(&all[i], mem)
+		}
+		d.Renewers = all
 	}
-	d.UnknownTags = v.UnknownTags().AppendTo(d.UnknownTags[:0])
+	d.UnknownTags = nil
+	if t := v.UnknownTags(); t.Len() > 0 {
+		d.UnknownTags = mem.common.Tags(t)
+	}
 }
 
-func (v ResponseRenewer) copyTo(d *ResponseRenewerData) {
+func (v ResponseRenewer) copyTo(d *ResponseRenewerData, mem *memoryResponse) {
 	d.PrincipalType = v.PrincipalType()
 	d.PrincipalName = v.PrincipalName()
-	d.UnknownTags = v.UnknownTags().AppendTo(d.UnknownTags[:0])
+	d.UnknownTags = nil
+	if t := v.UnknownTags(); t.Len() > 0 {
+		d.UnknownTags = mem.common.Tags(t)
+	}
 }

@@ -14,7 +14,7 @@ type RequestData struct {
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
 
-	held []byte // a copy of the body that CopyTo read
+	mem []memoryRequest // one, beyond the length, where reflect.DeepEqual and fmt don't look
 }
 
 // NewRequestData returns a RequestData with Kafka's defaults.
@@ -29,8 +29,6 @@ type RequestGroupData struct {
 	Topics []RequestTopicData `kafka:"Topics null"`
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
-
-	spareTopics []RequestTopicData
 }
 
 // NewRequestGroupData returns a RequestGroupData with Kafka's defaults.
@@ -58,6 +56,9 @@ func (x *RequestData) MessageName() string { return "DescribeShareGroupOffsetsRe
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field.
 func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
+	if cap(x.mem) > 0 {
+		x.mem[:1][0].common.Borrowed.Check()
+	}
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: true}
 	if version >= 0 && version <= 1 {
 		dst := dst
@@ -111,30 +112,105 @@ func (x *RequestTopicData) append(dst []byte, e *encode.Encoder) []byte {
 	return dst
 }
 
+type memoryRequest struct {
+	common           encode.Memory
+	owner            *RequestData // a copy of the struct gets its own memory
+	slabRequestGroup []RequestGroupData
+	spareGroups      []RequestGroupData
+	slabRequestTopic []RequestTopicData
+	slabInt32        []int32
+}
+
+//go:noinline
+func (x *RequestData) resetMemory() *memoryRequest {
+	if cap(x.mem) == 0 || x.mem[:1][0].owner != x {
+		x.mem = []memoryRequest{{owner: x}}[:0]
+	}
+	mem := &x.mem[:1][0]
+	mem.common.Reset()
+	clear(mem.slabRequestGroup)
+	mem.slabRequestGroup = mem.slabRequestGroup[:0]
+	clear(mem.slabRequestTopic)
+	mem.slabRequestTopic = mem.slabRequestTopic[:0]
+	mem.slabInt32 = mem.slabInt32[:0]
+	return mem
+}
+
+// Reset gives x Kafka's defaults and keeps its memory for the next message. The arrays
+// that x made are no longer valid; slices that were assigned to it are left alone.
+func (x *RequestData) Reset() {
+	mem := x.resetMemory()
+	oldGroups := len(x.Groups)
+	kept := x.mem
+	*x = RequestData{}
+	x.mem = kept
+	if room := encode.Room(&mem.spareGroups, oldGroups); room != nil {
+		x.Groups = room
+	}
+}
+
 // CopyTo copies the whole message into d, with its strings and bytes. It reuses the
-// memory of d, so what d had before is no longer valid.
+// memory that d made, so what d had before is no longer valid; slices that were assigned
+// to d are left alone.
 func (m *Request) CopyTo(d *RequestData) {
-	d.held = append(d.held[:0], m.Body()...)
+	mem := d.resetMemory()
+	mem.common.Body, mem.common.Copied = append(mem.common.Body[:0], m.Body()...), true
 	v := *m
-	v.c.Rebase(d.held)
-	d.Groups = encode.Resize(d.Groups, v.Groups().Len())
-	for i := range d.Groups {
-		v.Groups().At(i).copyTo(&d.Groups[i])
-	}
-	d.UnknownTags = v.UnknownTags().AppendTo(d.UnknownTags[:0])
+	v.c.Rebase(mem.common.Body)
+	v.copyTo(d, mem)
 }
 
-func (v RequestGroup) copyTo(d *RequestGroupData) {
+// BorrowTo is like CopyTo, but strings, bytes and records alias the body: leave it
+// unchanged until d is written. m may parse another body before that.
+func (m *Request) BorrowTo(d *RequestData) {
+	mem := d.resetMemory()
+	mem.common.Borrowed.Add(m.Body())
+	m.copyTo(d, mem)
+}
+
+func (v *Request) copyTo(d *RequestData, mem *memoryRequest) {
+	d.Groups = []RequestGroupData{}
+	if v := v.Groups(); v.Len() > 0 {
+		all := encode.Take(&mem.slabRequestGroup, v.Len())
+		for i := range all {
+			v.At(i).copyTo(&all[i], mem)
+		}
+		d.Groups = all
+	}
+	d.UnknownTags = nil
+	if t := v.UnknownTags(); t.Len() > 0 {
+		d.UnknownTags = mem.common.Tags(t)
+	}
+}
+
+func (v RequestGroup) copyTo(d *RequestGroupData, mem *memoryRequest) {
 	d.GroupID = v.GroupID()
-	encode.ResizeNullable(&d.Topics, &d.spareTopics, v.Topics().Len(), v.Topics().IsNull())
-	for i := range d.Topics {
-		v.Topics().At(i).copyTo(&d.Topics[i])
+	d.Topics = nil
+	if v := v.Topics(); !v.IsNull() {
+		all := encode.Take(&mem.slabRequestTopic, v.Len())
+		for i := range all {
+			v.At(i).copyTo(&all[i], mem)
+		}
+		d.Topics = all
 	}
-	d.UnknownTags = v.UnknownTags().AppendTo(d.UnknownTags[:0])
+	d.UnknownTags = nil
+	if t := v.UnknownTags(); t.Len() > 0 {
+		d.UnknownTags = mem.common.Tags(t)
+	}
 }
 
-func (v RequestTopic) copyTo(d *RequestTopicData) {
+func (v RequestTopic) copyTo(d *RequestTopicData, mem *memoryRequest) {
 	d.Topic = v.Topic()
-	d.Partitions = v.Partitions().AppendTo(d.Partitions[:0])
-	d.UnknownTags = v.UnknownTags().AppendTo(d.UnknownTags[:0])
+	d.Partitions = nil
+	if v := v.Partitions(); v.Len() > 0 {
+		all := encode.Take(&mem.slabInt32, v.Len())
+		for i := range all {
+			all[i] = v.At(i)
+		}
+		d.Partitions = all
+	}
+	d.UnknownTags = nil
+	if t := v.UnknownTags(); t.Len() > 0 {
+		d.UnknownTags = mem.common.Tags(t)
+	}
 }

@@ -18,7 +18,7 @@ type RequestData struct {
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
 
-	held []byte // a copy of the body that CopyTo read
+	mem []memoryRequest // one, beyond the length, where reflect.DeepEqual and fmt don't look
 }
 
 // NewRequestData returns a RequestData with Kafka's defaults.
@@ -69,6 +69,9 @@ func (x *RequestData) MessageName() string { return "IncrementalAlterConfigsRequ
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field.
 func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
+	if cap(x.mem) > 0 {
+		x.mem[:1][0].common.Borrowed.Check()
+	}
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: version >= 1}
 	if version >= 0 && version <= 1 {
 		dst := dst
@@ -151,33 +154,99 @@ func (x *RequestConfigData) append(dst []byte, e *encode.Encoder) []byte {
 	return dst
 }
 
+type memoryRequest struct {
+	common              encode.Memory
+	owner               *RequestData // a copy of the struct gets its own memory
+	slabRequestResource []RequestResourceData
+	spareResources      []RequestResourceData
+	slabRequestConfig   []RequestConfigData
+}
+
+//go:noinline
+func (x *RequestData) resetMemory() *memoryRequest {
+	if cap(x.mem) == 0 || x.mem[:1][0].owner != x {
+		x.mem = []memoryRequest{{owner: x}}[:0]
+	}
+	mem := &x.mem[:1][0]
+	mem.common.Reset()
+	clear(mem.slabRequestResource)
+	mem.slabRequestResource = mem.slabRequestResource[:0]
+	clear(mem.slabRequestConfig)
+	mem.slabRequestConfig = mem.slabRequestConfig[:0]
+	return mem
+}
+
+// Reset gives x Kafka's defaults and keeps its memory for the next message. The arrays
+// that x made are no longer valid; slices that were assigned to it are left alone.
+func (x *RequestData) Reset() {
+	mem := x.resetMemory()
+	oldResources := len(x.Resources)
+	kept := x.mem
+	*x = RequestData{}
+	x.mem = kept
+	if room := encode.Room(&mem.spareResources, oldResources); room != nil {
+		x.Resources = room
+	}
+}
+
 // CopyTo copies the whole message into d, with its strings and bytes. It reuses the
-// memory of d, so what d had before is no longer valid.
+// memory that d made, so what d had before is no longer valid; slices that were assigned
+// to d are left alone.
 func (m *Request) CopyTo(d *RequestData) {
-	d.held = append(d.held[:0], m.Body()...)
+	mem := d.resetMemory()
+	mem.common.Body, mem.common.Copied = append(mem.common.Body[:0], m.Body()...), true
 	v := *m
-	v.c.Rebase(d.held)
-	d.Resources = encode.Resize(d.Resources, v.Resources().Len())
-	for i := range d.Resources {
-		v.Resources().At(i).copyTo(&d.Resources[i])
+	v.c.Rebase(mem.common.Body)
+	v.copyTo(d, mem)
+}
+
+// BorrowTo is like CopyTo, but strings, bytes and records alias the body: leave it
+// unchanged until d is written. m may parse another body before that.
+func (m *Request) BorrowTo(d *RequestData) {
+	mem := d.resetMemory()
+	mem.common.Borrowed.Add(m.Body())
+	m.copyTo(d, mem)
+}
+
+func (v *Request) copyTo(d *RequestData, mem *memoryRequest) {
+	d.Resources = []RequestResourceData{}
+	if v := v.Resources(); v.Len() > 0 {
+		all := encode.Take(&mem.slabRequestResource, v.Len())
+		for i := range all {
+			v.At(i).copyTo(&all[i], mem)
+		}
+		d.Resources = all
 	}
 	d.ValidateOnly = v.ValidateOnly()
-	d.UnknownTags = v.UnknownTags().AppendTo(d.UnknownTags[:0])
+	d.UnknownTags = nil
+	if t := v.UnknownTags(); t.Len() > 0 {
+		d.UnknownTags = mem.common.Tags(t)
+	}
 }
 
-func (v RequestResource) copyTo(d *RequestResourceData) {
+func (v RequestResource) copyTo(d *RequestResourceData, mem *memoryRequest) {
 	d.ResourceType = v.ResourceType()
 	d.ResourceName = v.ResourceName()
-	d.Configs = encode.Resize(d.Configs, v.Configs().Len())
-	for i := range d.Configs {
-		v.Configs().At(i).copyTo(&d.Configs[i])
+	d.Configs = []RequestConfigData{}
+	if v := v.Configs(); v.Len() > 0 {
+		all := encode.Take(&mem.slabRequestConfig, v.Len())
+		for i := range all {
+			v.At(i).copyTo(&all[i], mem)
+		}
+		d.Configs = all
 	}
-	d.UnknownTags = v.UnknownTags().AppendTo(d.UnknownTags[:0])
+	d.UnknownTags = nil
+	if t := v.UnknownTags(); t.Len() > 0 {
+		d.UnknownTags = mem.common.Tags(t)
+	}
 }
 
-func (v RequestConfig) copyTo(d *RequestConfigData) {
+func (v RequestConfig) copyTo(d *RequestConfigData, mem *memoryRequest) {
 	d.Name = v.Name()
 	d.ConfigOperation = v.ConfigOperation()
 	d.Value = v.Value()
-	d.UnknownTags = v.UnknownTags().AppendTo(d.UnknownTags[:0])
+	d.UnknownTags = nil
+	if t := v.UnknownTags(); t.Len() > 0 {
+		d.UnknownTags = mem.common.Tags(t)
+	}
 }

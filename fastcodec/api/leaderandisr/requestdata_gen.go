@@ -36,7 +36,7 @@ type RequestData struct {
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
 
-	held []byte // a copy of the body that CopyTo read
+	mem []memoryRequest // one, beyond the length, where reflect.DeepEqual and fmt don't look
 }
 
 // NewRequestData returns a RequestData with Kafka's defaults.
@@ -124,6 +124,9 @@ func (x *RequestData) MessageName() string { return "LeaderAndIsrRequest" }
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field.
 func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
+	if cap(x.mem) > 0 {
+		x.mem[:1][0].common.Borrowed.Check()
+	}
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: version >= 4}
 	if version >= 0 && version <= 7 {
 		dst := dst
@@ -318,33 +321,113 @@ func (x *RequestLiveLeaderData) append(dst []byte, e *encode.Encoder) []byte {
 	return dst
 }
 
+type memoryRequest struct {
+	common                        encode.Memory
+	owner                         *RequestData // a copy of the struct gets its own memory
+	slabRequestPartitionState     []RequestPartitionStateData
+	spareUngroupedPartitionStates []RequestPartitionStateData
+	slabRequestTopicState         []RequestTopicStateData
+	spareTopicStates              []RequestTopicStateData
+	slabRequestLiveLeader         []RequestLiveLeaderData
+	spareLiveLeaders              []RequestLiveLeaderData
+	slabInt32                     []int32
+}
+
+//go:noinline
+func (x *RequestData) resetMemory() *memoryRequest {
+	if cap(x.mem) == 0 || x.mem[:1][0].owner != x {
+		x.mem = []memoryRequest{{owner: x}}[:0]
+	}
+	mem := &x.mem[:1][0]
+	mem.common.Reset()
+	clear(mem.slabRequestPartitionState)
+	mem.slabRequestPartitionState = mem.slabRequestPartitionState[:0]
+	clear(mem.slabRequestTopicState)
+	mem.slabRequestTopicState = mem.slabRequestTopicState[:0]
+	clear(mem.slabRequestLiveLeader)
+	mem.slabRequestLiveLeader = mem.slabRequestLiveLeader[:0]
+	mem.slabInt32 = mem.slabInt32[:0]
+	return mem
+}
+
+// Reset gives x Kafka's defaults and keeps its memory for the next message. The arrays
+// that x made are no longer valid; slices that were assigned to it are left alone.
+func (x *RequestData) Reset() {
+	mem := x.resetMemory()
+	oldUngroupedPartitionStates := len(x.UngroupedPartitionStates)
+	oldTopicStates := len(x.TopicStates)
+	oldLiveLeaders := len(x.LiveLeaders)
+	kept := x.mem
+	*x = RequestData{}
+	x.BrokerEpoch = -1
+	x.mem = kept
+	if room := encode.Room(&mem.spareUngroupedPartitionStates, oldUngroupedPartitionStates); room != nil {
+		x.UngroupedPartitionStates = room
+	}
+	if room := encode.Room(&mem.spareTopicStates, oldTopicStates); room != nil {
+		x.TopicStates = room
+	}
+	if room := encode.Room(&mem.spareLiveLeaders, oldLiveLeaders); room != nil {
+		x.LiveLeaders = room
+	}
+}
+
 // CopyTo copies the whole message into d, with its strings and bytes. It reuses the
-// memory of d, so what d had before is no longer valid.
+// memory that d made, so what d had before is no longer valid; slices that were assigned
+// to d are left alone.
 func (m *Request) CopyTo(d *RequestData) {
-	d.held = append(d.held[:0], m.Body()...)
+	mem := d.resetMemory()
+	mem.common.Body, mem.common.Copied = append(mem.common.Body[:0], m.Body()...), true
 	v := *m
-	v.c.Rebase(d.held)
+	v.c.Rebase(mem.common.Body)
+	v.copyTo(d, mem)
+}
+
+// BorrowTo is like CopyTo, but strings, bytes and records alias the body: leave it
+// unchanged until d is written. m may parse another body before that.
+func (m *Request) BorrowTo(d *RequestData) {
+	mem := d.resetMemory()
+	mem.common.Borrowed.Add(m.Body())
+	m.copyTo(d, mem)
+}
+
+func (v *Request) copyTo(d *RequestData, mem *memoryRequest) {
 	d.ControllerID = v.ControllerID()
 	d.IsKRaftController = v.IsKRaftController()
 	d.ControllerEpoch = v.ControllerEpoch()
 	d.BrokerEpoch = v.BrokerEpoch()
 	d.Type = v.Type()
-	d.UngroupedPartitionStates = encode.Resize(d.UngroupedPartitionStates, v.UngroupedPartitionStates().Len())
-	for i := range d.UngroupedPartitionStates {
-		v.UngroupedPartitionStates().At(i).copyTo(&d.UngroupedPartitionStates[i])
+	d.UngroupedPartitionStates = []RequestPartitionStateData{}
+	if v := v.UngroupedPartitionStates(); v.Len() > 0 {
+		all := encode.Take(&mem.slabRequestPartitionState, v.Len())
+		for i := range all {
+			v.At(i).copyTo(&all[i], mem)
+		}
+		d.UngroupedPartitionStates = all
 	}
-	d.TopicStates = encode.Resize(d.TopicStates, v.TopicStates().Len())
-	for i := range d.TopicStates {
-		v.TopicStates().At(i).copyTo(&d.TopicStates[i])
+	d.TopicStates = []RequestTopicStateData{}
+	if v := v.TopicStates(); v.Len() > 0 {
+		all := encode.Take(&mem.slabRequestTopicState, v.Len())
+		for i := range all {
+			v.At(i).copyTo(&all[i], mem)
+		}
+		d.TopicStates = all
 	}
-	d.LiveLeaders = encode.Resize(d.LiveLeaders, v.LiveLeaders().Len())
-	for i := range d.LiveLeaders {
-		v.LiveLeaders().At(i).copyTo(&d.LiveLeaders[i])
+	d.LiveLeaders = []RequestLiveLeaderData{}
+	if v := v.LiveLeaders(); v.Len() > 0 {
+		all := encode.Take(&mem.slabRequestLiveLeader, v.Len())
+		for i := range all {
+			v.At(i).copyTo(&all[i], mem)
+		}
+		d.LiveLeaders = all
 	}
-	d.UnknownTags = v.UnknownTags().AppendTo(d.UnknownTags[:0])
+	d.UnknownTags = nil
+	if t := v.UnknownTags(); t.Len() > 0 {
+		d.UnknownTags = mem.common.Tags(t)
+	}
 }
 
-func (v RequestPartitionState) copyTo(d *RequestPartitionStateData) {
+func (v RequestPartitionState) copyTo(d *RequestPartitionStateData, mem *memoryRequest) {
 	if d.Topic = nil; v.topic == nil {
 		d.Topic = v.Topic()
 	}
@@ -352,29 +435,70 @@ func (v RequestPartitionState) copyTo(d *RequestPartitionStateData) {
 	d.ControllerEpoch = v.ControllerEpoch()
 	d.Leader = v.Leader()
 	d.LeaderEpoch = v.LeaderEpoch()
-	d.Isr = v.Isr().AppendTo(d.Isr[:0])
+	d.Isr = nil
+	if v := v.Isr(); v.Len() > 0 {
+		all := encode.Take(&mem.slabInt32, v.Len())
+		for i := range all {
+			all[i] = v.At(i)
+		}
+		d.Isr = all
+	}
 	d.PartitionEpoch = v.PartitionEpoch()
-	d.Replicas = v.Replicas().AppendTo(d.Replicas[:0])
-	d.AddingReplicas = v.AddingReplicas().AppendTo(d.AddingReplicas[:0])
-	d.RemovingReplicas = v.RemovingReplicas().AppendTo(d.RemovingReplicas[:0])
+	d.Replicas = nil
+	if v := v.Replicas(); v.Len() > 0 {
+		all := encode.Take(&mem.slabInt32, v.Len())
+		for i := range all {
+			all[i] = v.At(i)
+		}
+		d.Replicas = all
+	}
+	d.AddingReplicas = nil
+	if v := v.AddingReplicas(); v.Len() > 0 {
+		all := encode.Take(&mem.slabInt32, v.Len())
+		for i := range all {
+			all[i] = v.At(i)
+		}
+		d.AddingReplicas = all
+	}
+	d.RemovingReplicas = nil
+	if v := v.RemovingReplicas(); v.Len() > 0 {
+		all := encode.Take(&mem.slabInt32, v.Len())
+		for i := range all {
+			all[i] = v.At(i)
+		}
+		d.RemovingReplicas = all
+	}
 	d.IsNew = v.IsNew()
 	d.LeaderRecoveryState = v.LeaderRecoveryState()
-	d.UnknownTags = v.UnknownTags().AppendTo(d.UnknownTags[:0])
+	d.UnknownTags = nil
+	if t := v.UnknownTags(); t.Len() > 0 {
+		d.UnknownTags = mem.common.Tags(t)
+	}
 }
 
-func (v RequestTopicState) copyTo(d *RequestTopicStateData) {
+func (v RequestTopicState) copyTo(d *RequestTopicStateData, mem *memoryRequest) {
 	d.Topic = v.Topic()
 	d.TopicID = v.TopicID()
-	d.Partitions = encode.Resize(d.Partitions, v.Partitions().Len())
-	for i := range d.Partitions {
-		v.Partitions().At(i).copyTo(&d.Partitions[i])
+	d.Partitions = []RequestPartitionStateData{}
+	if v := v.Partitions(); v.Len() > 0 {
+		all := encode.Take(&mem.slabRequestPartitionState, v.Len())
+		for i := range all {
+			v.At(i).copyTo(&all[i], mem)
+		}
+		d.Partitions = all
 	}
-	d.UnknownTags = v.UnknownTags().AppendTo(d.UnknownTags[:0])
+	d.UnknownTags = nil
+	if t := v.UnknownTags(); t.Len() > 0 {
+		d.UnknownTags = mem.common.Tags(t)
+	}
 }
 
-func (v RequestLiveLeader) copyTo(d *RequestLiveLeaderData) {
+func (v RequestLiveLeader) copyTo(d *RequestLiveLeaderData, mem *memoryRequest) {
 	d.BrokerID = v.BrokerID()
 	d.HostName = v.HostName()
 	d.Port = v.Port()
-	d.UnknownTags = v.UnknownTags().AppendTo(d.UnknownTags[:0])
+	d.UnknownTags = nil
+	if t := v.UnknownTags(); t.Len() > 0 {
+		d.UnknownTags = mem.common.Tags(t)
+	}
 }

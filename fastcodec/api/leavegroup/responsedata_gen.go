@@ -21,7 +21,7 @@ type ResponseData struct {
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
 
-	held []byte // a copy of the body that CopyTo read
+	mem []memoryResponse // one, beyond the length, where reflect.DeepEqual and fmt don't look
 }
 
 // NewResponseData returns a ResponseData with Kafka's defaults.
@@ -53,6 +53,9 @@ func (x *ResponseData) MessageName() string { return "LeaveGroupResponse" }
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field.
 func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
+	if cap(x.mem) > 0 {
+		x.mem[:1][0].common.Borrowed.Check()
+	}
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: version >= 4}
 	if version >= 0 && version <= 5 {
 		dst := dst
@@ -121,24 +124,80 @@ func (x *ResponseMemberData) append(dst []byte, e *encode.Encoder) []byte {
 	return dst
 }
 
-// CopyTo copies the whole message into d, with its strings and bytes. It reuses the
-// memory of d, so what d had before is no longer valid.
-func (m *Response) CopyTo(d *ResponseData) {
-	d.held = append(d.held[:0], m.Body()...)
-	v := *m
-	v.c.Rebase(d.held)
-	d.ThrottleTimeMs = v.ThrottleTimeMs()
-	d.ErrorCode = v.ErrorCode()
-	d.Members = encode.Resize(d.Members, v.Members().Len())
-	for i := range d.Members {
-		v.Members().At(i).copyTo(&d.Members[i])
-	}
-	d.UnknownTags = v.UnknownTags().AppendTo(d.UnknownTags[:0])
+type memoryResponse struct {
+	common             encode.Memory
+	owner              *ResponseData // a copy of the struct gets its own memory
+	slabResponseMember []ResponseMemberData
+	spareMembers       []ResponseMemberData
 }
 
-func (v ResponseMember) copyTo(d *ResponseMemberData) {
+//go:noinline
+func (x *ResponseData) resetMemory() *memoryResponse {
+	if cap(x.mem) == 0 || x.mem[:1][0].owner != x {
+		x.mem = []memoryResponse{{owner: x}}[:0]
+	}
+	mem := &x.mem[:1][0]
+	mem.common.Reset()
+	clear(mem.slabResponseMember)
+	mem.slabResponseMember = mem.slabResponseMember[:0]
+	return mem
+}
+
+// Reset gives x Kafka's defaults and keeps its memory for the next message. The arrays
+// that x made are no longer valid; slices that were assigned to it are left alone.
+func (x *ResponseData) Reset() {
+	mem := x.resetMemory()
+	oldMembers := len(x.Members)
+	kept := x.mem
+	*x = ResponseData{}
+	x.mem = kept
+	if room := encode.Room(&mem.spareMembers, oldMembers); room != nil {
+		x.Members = room
+	}
+}
+
+// CopyTo copies the whole message into d, with its strings and bytes. It reuses the
+// memory that d made, so what d had before is no longer valid; slices that were assigned
+// to d are left alone.
+func (m *Response) CopyTo(d *ResponseData) {
+	mem := d.resetMemory()
+	mem.common.Body, mem.common.Copied = append(mem.common.Body[:0], m.Body()...), true
+	v := *m
+	v.c.Rebase(mem.common.Body)
+	v.copyTo(d, mem)
+}
+
+// BorrowTo is like CopyTo, but strings, bytes and records alias the body: leave it
+// unchanged until d is written. m may parse another body before that.
+func (m *Response) BorrowTo(d *ResponseData) {
+	mem := d.resetMemory()
+	mem.common.Borrowed.Add(m.Body())
+	m.copyTo(d, mem)
+}
+
+func (v *Response) copyTo(d *ResponseData, mem *memoryResponse) {
+	d.ThrottleTimeMs = v.ThrottleTimeMs()
+	d.ErrorCode = v.ErrorCode()
+	d.Members = []ResponseMemberData{}
+	if v := v.Members(); v.Len() > 0 {
+		all := encode.Take(&mem.slabResponseMember, v.Len())
+		for i := range all {
+			v.At(i).copyTo(&all[i], mem)
+		}
+		d.Members = all
+	}
+	d.UnknownTags = nil
+	if t := v.UnknownTags(); t.Len() > 0 {
+		d.UnknownTags = mem.common.Tags(t)
+	}
+}
+
+func (v ResponseMember) copyTo(d *ResponseMemberData, mem *memoryResponse) {
 	d.MemberID = v.MemberID()
 	d.GroupInstanceID = v.GroupInstanceID()
 	d.ErrorCode = v.ErrorCode()
-	d.UnknownTags = v.UnknownTags().AppendTo(d.UnknownTags[:0])
+	d.UnknownTags = nil
+	if t := v.UnknownTags(); t.Len() > 0 {
+		d.UnknownTags = mem.common.Tags(t)
+	}
 }

@@ -25,7 +25,7 @@ type RequestData struct {
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
 
-	held []byte // a copy of the body that CopyTo read
+	mem []memoryRequest // one, beyond the length, where reflect.DeepEqual and fmt don't look
 }
 
 // NewRequestData returns a RequestData with Kafka's defaults.
@@ -40,6 +40,9 @@ func (x *RequestData) MessageName() string { return "ListTransactionsRequest" }
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field.
 func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
+	if cap(x.mem) > 0 {
+		x.mem[:1][0].common.Borrowed.Check()
+	}
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: true}
 	if version >= 0 && version <= 2 {
 		dst := dst
@@ -75,18 +78,86 @@ func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 	return dst, encode.Explain(&y, "ListTransactionsRequest", version, 0, 2, 0)
 }
 
-// CopyTo copies the whole message into d, with its strings and bytes. It reuses the
-// memory of d, so what d had before is no longer valid.
-func (m *Request) CopyTo(d *RequestData) {
-	d.held = append(d.held[:0], m.Body()...)
-	v := *m
-	v.c.Rebase(d.held)
-	d.StateFilters = encode.Resize(d.StateFilters, v.StateFilters().Len())
-	for i := range d.StateFilters {
-		d.StateFilters[i] = v.StateFilters().At(i)
+type memoryRequest struct {
+	common                 encode.Memory
+	owner                  *RequestData // a copy of the struct gets its own memory
+	slabString             [][]byte
+	spareStateFilters      [][]byte
+	slabInt64              []int64
+	spareProducerIDFilters []int64
+}
+
+//go:noinline
+func (x *RequestData) resetMemory() *memoryRequest {
+	if cap(x.mem) == 0 || x.mem[:1][0].owner != x {
+		x.mem = []memoryRequest{{owner: x}}[:0]
 	}
-	d.ProducerIDFilters = v.ProducerIDFilters().AppendTo(d.ProducerIDFilters[:0])
+	mem := &x.mem[:1][0]
+	mem.common.Reset()
+	clear(mem.slabString)
+	mem.slabString = mem.slabString[:0]
+	mem.slabInt64 = mem.slabInt64[:0]
+	return mem
+}
+
+// Reset gives x Kafka's defaults and keeps its memory for the next message. The arrays
+// that x made are no longer valid; slices that were assigned to it are left alone.
+func (x *RequestData) Reset() {
+	mem := x.resetMemory()
+	oldStateFilters := len(x.StateFilters)
+	oldProducerIDFilters := len(x.ProducerIDFilters)
+	kept := x.mem
+	*x = RequestData{}
+	x.DurationFilter = -1
+	x.mem = kept
+	if room := encode.Room(&mem.spareStateFilters, oldStateFilters); room != nil {
+		x.StateFilters = room
+	}
+	if room := encode.Room(&mem.spareProducerIDFilters, oldProducerIDFilters); room != nil {
+		x.ProducerIDFilters = room
+	}
+}
+
+// CopyTo copies the whole message into d, with its strings and bytes. It reuses the
+// memory that d made, so what d had before is no longer valid; slices that were assigned
+// to d are left alone.
+func (m *Request) CopyTo(d *RequestData) {
+	mem := d.resetMemory()
+	mem.common.Body, mem.common.Copied = append(mem.common.Body[:0], m.Body()...), true
+	v := *m
+	v.c.Rebase(mem.common.Body)
+	v.copyTo(d, mem)
+}
+
+// BorrowTo is like CopyTo, but strings, bytes and records alias the body: leave it
+// unchanged until d is written. m may parse another body before that.
+func (m *Request) BorrowTo(d *RequestData) {
+	mem := d.resetMemory()
+	mem.common.Borrowed.Add(m.Body())
+	m.copyTo(d, mem)
+}
+
+func (v *Request) copyTo(d *RequestData, mem *memoryRequest) {
+	d.StateFilters = [][]byte{}
+	if v := v.StateFilters(); v.Len() > 0 {
+		all := encode.Take(&mem.slabString, v.Len())
+		for i := range all {
+			all[i] = v.At(i)
+		}
+		d.StateFilters = all
+	}
+	d.ProducerIDFilters = nil
+	if v := v.ProducerIDFilters(); v.Len() > 0 {
+		all := encode.Take(&mem.slabInt64, v.Len())
+		for i := range all {
+			all[i] = v.At(i)
+		}
+		d.ProducerIDFilters = all
+	}
 	d.DurationFilter = v.DurationFilter()
 	d.TransactionalIDPattern = v.TransactionalIDPattern()
-	d.UnknownTags = v.UnknownTags().AppendTo(d.UnknownTags[:0])
+	d.UnknownTags = nil
+	if t := v.UnknownTags(); t.Len() > 0 {
+		d.UnknownTags = mem.common.Tags(t)
+	}
 }

@@ -23,7 +23,7 @@ type ResponseData struct {
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
 
-	held []byte // a copy of the body that CopyTo read
+	mem []memoryResponse // one, beyond the length, where reflect.DeepEqual and fmt don't look
 }
 
 // NewResponseData returns a ResponseData with Kafka's defaults.
@@ -58,6 +58,9 @@ func (x *ResponseData) MessageName() string { return "ListTransactionsResponse" 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field.
 func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
+	if cap(x.mem) > 0 {
+		x.mem[:1][0].common.Borrowed.Check()
+	}
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: true}
 	if version >= 0 && version <= 2 {
 		dst := dst
@@ -106,28 +109,96 @@ func (x *ResponseTransactionStateData) append(dst []byte, e *encode.Encoder) []b
 	return dst
 }
 
-// CopyTo copies the whole message into d, with its strings and bytes. It reuses the
-// memory of d, so what d had before is no longer valid.
-func (m *Response) CopyTo(d *ResponseData) {
-	d.held = append(d.held[:0], m.Body()...)
-	v := *m
-	v.c.Rebase(d.held)
-	d.ThrottleTimeMs = v.ThrottleTimeMs()
-	d.ErrorCode = v.ErrorCode()
-	d.UnknownStateFilters = encode.Resize(d.UnknownStateFilters, v.UnknownStateFilters().Len())
-	for i := range d.UnknownStateFilters {
-		d.UnknownStateFilters[i] = v.UnknownStateFilters().At(i)
-	}
-	d.TransactionStates = encode.Resize(d.TransactionStates, v.TransactionStates().Len())
-	for i := range d.TransactionStates {
-		v.TransactionStates().At(i).copyTo(&d.TransactionStates[i])
-	}
-	d.UnknownTags = v.UnknownTags().AppendTo(d.UnknownTags[:0])
+type memoryResponse struct {
+	common                       encode.Memory
+	owner                        *ResponseData // a copy of the struct gets its own memory
+	slabString                   [][]byte
+	spareUnknownStateFilters     [][]byte
+	slabResponseTransactionState []ResponseTransactionStateData
+	spareTransactionStates       []ResponseTransactionStateData
 }
 
-func (v ResponseTransactionState) copyTo(d *ResponseTransactionStateData) {
+//go:noinline
+func (x *ResponseData) resetMemory() *memoryResponse {
+	if cap(x.mem) == 0 || x.mem[:1][0].owner != x {
+		x.mem = []memoryResponse{{owner: x}}[:0]
+	}
+	mem := &x.mem[:1][0]
+	mem.common.Reset()
+	clear(mem.slabString)
+	mem.slabString = mem.slabString[:0]
+	clear(mem.slabResponseTransactionState)
+	mem.slabResponseTransactionState = mem.slabResponseTransactionState[:0]
+	return mem
+}
+
+// Reset gives x Kafka's defaults and keeps its memory for the next message. The arrays
+// that x made are no longer valid; slices that were assigned to it are left alone.
+func (x *ResponseData) Reset() {
+	mem := x.resetMemory()
+	oldUnknownStateFilters := len(x.UnknownStateFilters)
+	oldTransactionStates := len(x.TransactionStates)
+	kept := x.mem
+	*x = ResponseData{}
+	x.mem = kept
+	if room := encode.Room(&mem.spareUnknownStateFilters, oldUnknownStateFilters); room != nil {
+		x.UnknownStateFilters = room
+	}
+	if room := encode.Room(&mem.spareTransactionStates, oldTransactionStates); room != nil {
+		x.TransactionStates = room
+	}
+}
+
+// CopyTo copies the whole message into d, with its strings and bytes. It reuses the
+// memory that d made, so what d had before is no longer valid; slices that were assigned
+// to d are left alone.
+func (m *Response) CopyTo(d *ResponseData) {
+	mem := d.resetMemory()
+	mem.common.Body, mem.common.Copied = append(mem.common.Body[:0], m.Body()...), true
+	v := *m
+	v.c.Rebase(mem.common.Body)
+	v.copyTo(d, mem)
+}
+
+// BorrowTo is like CopyTo, but strings, bytes and records alias the body: leave it
+// unchanged until d is written. m may parse another body before that.
+func (m *Response) BorrowTo(d *ResponseData) {
+	mem := d.resetMemory()
+	mem.common.Borrowed.Add(m.Body())
+	m.copyTo(d, mem)
+}
+
+func (v *Response) copyTo(d *ResponseData, mem *memoryResponse) {
+	d.ThrottleTimeMs = v.ThrottleTimeMs()
+	d.ErrorCode = v.ErrorCode()
+	d.UnknownStateFilters = [][]byte{}
+	if v := v.UnknownStateFilters(); v.Len() > 0 {
+		all := encode.Take(&mem.slabString, v.Len())
+		for i := range all {
+			all[i] = v.At(i)
+		}
+		d.UnknownStateFilters = all
+	}
+	d.TransactionStates = []ResponseTransactionStateData{}
+	if v := v.TransactionStates(); v.Len() > 0 {
+		all := encode.Take(&mem.slabResponseTransactionState, v.Len())
+		for i := range all {
+			v.At(i).copyTo(&all[i], mem)
+		}
+		d.TransactionStates = all
+	}
+	d.UnknownTags = nil
+	if t := v.UnknownTags(); t.Len() > 0 {
+		d.UnknownTags = mem.common.Tags(t)
+	}
+}
+
+func (v ResponseTransactionState) copyTo(d *ResponseTransactionStateData, mem *memoryResponse) {
 	d.TransactionalID = v.TransactionalID()
 	d.ProducerID = v.ProducerID()
 	d.TransactionState = v.TransactionState()
-	d.UnknownTags = v.UnknownTags().AppendTo(d.UnknownTags[:0])
+	d.UnknownTags = nil
+	if t := v.UnknownTags(); t.Len() > 0 {
+		d.UnknownTags = mem.common.Tags(t)
+	}
 }

@@ -25,8 +25,7 @@ type RequestData struct {
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
 
-	spareTopics []RequestTopicData
-	held        []byte // a copy of the body that CopyTo read
+	mem []memoryRequest // one, beyond the length, where reflect.DeepEqual and fmt don't look
 }
 
 // NewRequestData returns a RequestData with Kafka's defaults.
@@ -64,8 +63,6 @@ type RequestGroupData struct {
 	Topics []RequestTopicData `kafka:"Topics null"`
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
-
-	spareTopics []RequestTopicData
 }
 
 // NewRequestGroupData returns a RequestGroupData with Kafka's defaults.
@@ -85,6 +82,9 @@ func (x *RequestData) MessageName() string { return "OffsetFetchRequest" }
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field.
 func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
+	if cap(x.mem) > 0 {
+		x.mem[:1][0].common.Borrowed.Check()
+	}
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: version >= 6}
 	if version >= 0 && version <= 10 {
 		dst := dst
@@ -195,39 +195,124 @@ func (x *RequestTopicData) append(dst []byte, e *encode.Encoder) []byte {
 	return dst
 }
 
-// CopyTo copies the whole message into d, with its strings and bytes. It reuses the
-// memory of d, so what d had before is no longer valid.
-func (m *Request) CopyTo(d *RequestData) {
-	d.held = append(d.held[:0], m.Body()...)
-	v := *m
-	v.c.Rebase(d.held)
-	d.GroupID = v.GroupID()
-	encode.ResizeNullable(&d.Topics, &d.spareTopics, v.Topics().Len(), v.Topics().IsNull())
-	for i := range d.Topics {
-		v.Topics().At(i).copyTo(&d.Topics[i])
+type memoryRequest struct {
+	common           encode.Memory
+	owner            *RequestData // a copy of the struct gets its own memory
+	slabRequestTopic []RequestTopicData
+	spareTopics      []RequestTopicData
+	slabRequestGroup []RequestGroupData
+	spareGroups      []RequestGroupData
+	slabInt32        []int32
+}
+
+//go:noinline
+func (x *RequestData) resetMemory() *memoryRequest {
+	if cap(x.mem) == 0 || x.mem[:1][0].owner != x {
+		x.mem = []memoryRequest{{owner: x}}[:0]
 	}
-	d.Groups = encode.Resize(d.Groups, v.Groups().Len())
-	for i := range d.Groups {
-		v.Groups().At(i).copyTo(&d.Groups[i])
+	mem := &x.mem[:1][0]
+	mem.common.Reset()
+	clear(mem.slabRequestTopic)
+	mem.slabRequestTopic = mem.slabRequestTopic[:0]
+	clear(mem.slabRequestGroup)
+	mem.slabRequestGroup = mem.slabRequestGroup[:0]
+	mem.slabInt32 = mem.slabInt32[:0]
+	return mem
+}
+
+// Reset gives x Kafka's defaults and keeps its memory for the next message. The arrays
+// that x made are no longer valid; slices that were assigned to it are left alone.
+func (x *RequestData) Reset() {
+	mem := x.resetMemory()
+	oldTopics := len(x.Topics)
+	oldGroups := len(x.Groups)
+	kept := x.mem
+	*x = RequestData{}
+	x.Topics = []RequestTopicData{}
+	x.mem = kept
+	if room := encode.Room(&mem.spareTopics, oldTopics); room != nil {
+		x.Topics = room
+	}
+	if room := encode.Room(&mem.spareGroups, oldGroups); room != nil {
+		x.Groups = room
+	}
+}
+
+// CopyTo copies the whole message into d, with its strings and bytes. It reuses the
+// memory that d made, so what d had before is no longer valid; slices that were assigned
+// to d are left alone.
+func (m *Request) CopyTo(d *RequestData) {
+	mem := d.resetMemory()
+	mem.common.Body, mem.common.Copied = append(mem.common.Body[:0], m.Body()...), true
+	v := *m
+	v.c.Rebase(mem.common.Body)
+	v.copyTo(d, mem)
+}
+
+// BorrowTo is like CopyTo, but strings, bytes and records alias the body: leave it
+// unchanged until d is written. m may parse another body before that.
+func (m *Request) BorrowTo(d *RequestData) {
+	mem := d.resetMemory()
+	mem.common.Borrowed.Add(m.Body())
+	m.copyTo(d, mem)
+}
+
+func (v *Request) copyTo(d *RequestData, mem *memoryRequest) {
+	d.GroupID = v.GroupID()
+	d.Topics = nil
+	if v := v.Topics(); !v.IsNull() {
+		all := encode.Take(&mem.slabRequestTopic, v.Len())
+		for i := range all {
+			v.At(i).copyTo(&all[i], mem)
+		}
+		d.Topics = all
+	}
+	d.Groups = []RequestGroupData{}
+	if v := v.Groups(); v.Len() > 0 {
+		all := encode.Take(&mem.slabRequestGroup, v.Len())
+		for i := range all {
+			v.At(i).copyTo(&all[i], mem)
+		}
+		d.Groups = all
 	}
 	d.RequireStable = v.RequireStable()
-	d.UnknownTags = v.UnknownTags().AppendTo(d.UnknownTags[:0])
+	d.UnknownTags = nil
+	if t := v.UnknownTags(); t.Len() > 0 {
+		d.UnknownTags = mem.common.Tags(t)
+	}
 }
 
-func (v RequestTopic) copyTo(d *RequestTopicData) {
+func (v RequestTopic) copyTo(d *RequestTopicData, mem *memoryRequest) {
 	d.Topic = v.Topic()
 	d.TopicID = v.TopicID()
-	d.Partitions = v.Partitions().AppendTo(d.Partitions[:0])
-	d.UnknownTags = v.UnknownTags().AppendTo(d.UnknownTags[:0])
+	d.Partitions = nil
+	if v := v.Partitions(); v.Len() > 0 {
+		all := encode.Take(&mem.slabInt32, v.Len())
+		for i := range all {
+			all[i] = v.At(i)
+		}
+		d.Partitions = all
+	}
+	d.UnknownTags = nil
+	if t := v.UnknownTags(); t.Len() > 0 {
+		d.UnknownTags = mem.common.Tags(t)
+	}
 }
 
-func (v RequestGroup) copyTo(d *RequestGroupData) {
+func (v RequestGroup) copyTo(d *RequestGroupData, mem *memoryRequest) {
 	d.GroupID = v.GroupID()
 	d.MemberID = v.MemberID()
 	d.MemberEpoch = v.MemberEpoch()
-	encode.ResizeNullable(&d.Topics, &d.spareTopics, v.Topics().Len(), v.Topics().IsNull())
-	for i := range d.Topics {
-		v.Topics().At(i).copyTo(&d.Topics[i])
+	d.Topics = nil
+	if v := v.Topics(); !v.IsNull() {
+		all := encode.Take(&mem.slabRequestTopic, v.Len())
+		for i := range all {
+			v.At(i).copyTo(&all[i], mem)
+		}
+		d.Topics = all
 	}
-	d.UnknownTags = v.UnknownTags().AppendTo(d.UnknownTags[:0])
+	d.UnknownTags = nil
+	if t := v.UnknownTags(); t.Len() > 0 {
+		d.UnknownTags = mem.common.Tags(t)
+	}
 }

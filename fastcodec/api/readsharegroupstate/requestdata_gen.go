@@ -18,7 +18,7 @@ type RequestData struct {
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
 
-	held []byte // a copy of the body that CopyTo read
+	mem []memoryRequest // one, beyond the length, where reflect.DeepEqual and fmt don't look
 }
 
 // NewRequestData returns a RequestData with Kafka's defaults.
@@ -26,18 +26,133 @@ func NewRequestData() RequestData { return RequestData{} }
 
 // AddPartition appends a RequestPartitionData with Kafka's defaults, and a
 // RequestTopicData before it unless the last one is of the same topic. The result is
-// valid until the next call.
+// valid until the next call. After Reset or BorrowTo, it reuses the memory of x.
 func (x *RequestData) AddPartition(id fastcodec.UUID, partition int32) *RequestPartitionData {
+	var t *RequestTopicData
+	if n := len(x.Topics); n > 0 && (cap(x.mem) == 0 || x.mem[:1][0].owner == x) {
+		t = &x.Topics[n-1]
+	}
+	if t == nil || !(t.TopicID == id) || len(t.Partitions) == cap(t.Partitions) {
+		t = x.lastTopic(id)
+	}
+	n := len(t.Partitions)
+	t.Partitions = t.Partitions[:n+1]
+	p := &t.Partitions[n]
+	*p = RequestPartitionData{}
+	p.Partition = partition
+	return p
+}
+
+func (x *RequestData) lastTopic(id fastcodec.UUID) *RequestTopicData {
+	if cap(x.mem) > 0 && x.mem[:1][0].owner != x {
+		x.detach()
+	}
 	if t := x.Topics; len(t) == 0 || t[len(t)-1].TopicID != id {
-		next := NewRequestTopicData()
+		next := x.addTopic()
 		next.TopicID = id
-		x.Topics = append(t, next)
 	}
 	t := &x.Topics[len(x.Topics)-1]
-	p := NewRequestPartitionData()
-	p.Partition = partition
-	t.Partitions = append(t.Partitions, p)
-	return &t.Partitions[len(t.Partitions)-1]
+	if len(t.Partitions) == cap(t.Partitions) {
+		x.grow(t)
+	}
+	return t
+}
+
+// AddPartitionOf appends a parsed partition to its topic, with all fields and unknown
+// tags. If x lacks the topic, it is added in the same way. Strings, bytes and records
+// alias the body of v: leave it unchanged until x is written. Rename or replace topics
+// only after the last call. The result is valid until the next call.
+func (x *RequestData) AddPartitionOf(v RequestPartition) *RequestPartitionData {
+	if cap(x.mem) == 0 || x.mem[:1][0].owner != x {
+		x.detach()
+		x.resetMemory()
+	}
+	mem := &x.mem[:1][0]
+	mem.common.Copied = false
+	mem.common.Borrowed.Add(v.m.Checked())
+	i, id := mem.topics.Last, v.TopicID()
+	if i >= len(x.Topics) || x.Topics[i].TopicID != id {
+		if len(x.Topics) <= encode.FewTopics {
+			for i = 0; i < len(x.Topics) && x.Topics[i].TopicID != id; {
+				i++
+			}
+			mem.topics.Forget()
+		} else {
+			i = mem.topics.Find(nil, id, len(x.Topics), func(i int) ([]byte, fastcodec.UUID) {
+				return nil, x.Topics[i].TopicID
+			})
+		}
+		if mem.topics.Last = i; i == len(x.Topics) {
+			v, d := RequestTopic{m: v.m, s: v.topic}, x.addTopic()
+			d.TopicID = v.TopicID()
+			d.UnknownTags = nil
+			if t := v.UnknownTags(); t.Len() > 0 {
+				d.UnknownTags = mem.common.Tags(t)
+			}
+			d.Partitions = encode.Take(&mem.slabRequestPartition, min(v.Partitions().Len(), 6))[:0]
+		}
+	}
+	t := &x.Topics[i]
+	if len(t.Partitions) == cap(t.Partitions) {
+		x.grow(t)
+	}
+	n := len(t.Partitions)
+	t.Partitions = t.Partitions[:n+1]
+	p := &t.Partitions[n]
+	v.copyTo(p, mem)
+	if mem.topics.Due() {
+		x.dropWaste(mem)
+	}
+	return p
+}
+
+func (x *RequestData) grow(t *RequestTopicData) {
+	if cap(x.mem) == 0 || x.mem[:1][0].common.Copied {
+		t.Partitions = append(t.Partitions, RequestPartitionData{})[:len(t.Partitions)]
+		return
+	}
+	mem := &x.mem[:1][0]
+	if t.Partitions = encode.Grow(&mem.slabRequestPartition, t.Partitions); mem.topics.Due() {
+		x.dropWaste(mem)
+	}
+}
+
+//go:noinline
+func (x *RequestData) detach() {
+	x.mem, x.Topics = nil, append(x.Topics[:0:0], x.Topics...)
+	for i := range x.Topics {
+		p := x.Topics[i].Partitions
+		x.Topics[i].Partitions = p[:len(p):len(p)]
+	}
+}
+
+//go:noinline
+func (x *RequestData) dropWaste(mem *memoryRequest) {
+	n := 0
+	for i := range x.Topics {
+		n += len(x.Topics[i].Partitions)
+	}
+	if mem.topics.Wasted(n) {
+		x.mem = nil
+	}
+}
+
+func (x *RequestData) addTopic() *RequestTopicData {
+	n := len(x.Topics)
+	if cap(x.mem) > 0 {
+		if mem := &x.mem[:1][0]; mem.common.Copied {
+			mem.slabRequestTopic = nil // the array may lie there, and is now the caller's to keep
+		} else if n == cap(x.Topics) {
+			x.Topics = encode.Grow(&mem.slabRequestTopic, x.Topics)
+		}
+	}
+	if n == cap(x.Topics) {
+		x.Topics = append(x.Topics, RequestTopicData{})
+	}
+	x.Topics = x.Topics[:n+1]
+	t := &x.Topics[n]
+	*t = RequestTopicData{}
+	return t
 }
 
 // RequestTopicData is a RequestTopic to write. Its zero value has Kafka's defaults.
@@ -78,6 +193,9 @@ func (x *RequestData) MessageName() string { return "ReadShareGroupStateRequest"
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field.
 func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
+	if cap(x.mem) > 0 {
+		x.mem[:1][0].common.Borrowed.Check()
+	}
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: true}
 	if version >= 0 && version <= 0 {
 		dst := dst
@@ -127,31 +245,97 @@ func (x *RequestPartitionData) append(dst []byte, e *encode.Encoder) []byte {
 	return dst
 }
 
+type memoryRequest struct {
+	common               encode.Memory
+	owner                *RequestData // a copy of the struct gets its own memory
+	topics               encode.Topics
+	slabRequestTopic     []RequestTopicData
+	spareTopics          []RequestTopicData
+	slabRequestPartition []RequestPartitionData
+}
+
+//go:noinline
+func (x *RequestData) resetMemory() *memoryRequest {
+	if cap(x.mem) == 0 || x.mem[:1][0].owner != x {
+		x.mem = []memoryRequest{{owner: x}}[:0]
+	}
+	mem := &x.mem[:1][0]
+	mem.common.Reset()
+	mem.topics.Reset()
+	mem.slabRequestTopic = mem.slabRequestTopic[:0]
+	mem.slabRequestPartition = mem.slabRequestPartition[:0]
+	return mem
+}
+
+// Reset gives x Kafka's defaults and keeps its memory for the next message. The arrays
+// that x made are no longer valid; slices that were assigned to it are left alone.
+func (x *RequestData) Reset() {
+	mem := x.resetMemory()
+	oldTopics := len(x.Topics)
+	kept := x.mem
+	*x = RequestData{}
+	x.mem = kept
+	if room := encode.Room(&mem.spareTopics, oldTopics); room != nil {
+		x.Topics = room
+	}
+}
+
 // CopyTo copies the whole message into d, with its strings and bytes. It reuses the
-// memory of d, so what d had before is no longer valid.
+// memory that d made, so what d had before is no longer valid; slices that were assigned
+// to d are left alone.
 func (m *Request) CopyTo(d *RequestData) {
-	d.held = append(d.held[:0], m.Body()...)
+	mem := d.resetMemory()
+	mem.common.Body, mem.common.Copied = append(mem.common.Body[:0], m.Body()...), true
 	v := *m
-	v.c.Rebase(d.held)
+	v.c.Rebase(mem.common.Body)
+	v.copyTo(d, mem)
+}
+
+// BorrowTo is like CopyTo, but strings, bytes and records alias the body: leave it
+// unchanged until d is written. m may parse another body before that.
+func (m *Request) BorrowTo(d *RequestData) {
+	mem := d.resetMemory()
+	mem.common.Borrowed.Add(m.Body())
+	m.copyTo(d, mem)
+}
+
+func (v *Request) copyTo(d *RequestData, mem *memoryRequest) {
 	d.GroupID = v.GroupID()
-	d.Topics = encode.Resize(d.Topics, v.Topics().Len())
-	for i := range d.Topics {
-		v.Topics().At(i).copyTo(&d.Topics[i])
+	d.Topics = []RequestTopicData{}
+	if v := v.Topics(); v.Len() > 0 {
+		all := encode.Take(&mem.slabRequestTopic, v.Len())
+		for i := range all {
+			v.At(i).copyTo(&all[i], mem)
+		}
+		d.Topics = all
 	}
-	d.UnknownTags = v.UnknownTags().AppendTo(d.UnknownTags[:0])
+	d.UnknownTags = nil
+	if t := v.UnknownTags(); t.Len() > 0 {
+		d.UnknownTags = mem.common.Tags(t)
+	}
 }
 
-func (v RequestTopic) copyTo(d *RequestTopicData) {
+func (v RequestTopic) copyTo(d *RequestTopicData, mem *memoryRequest) {
 	d.TopicID = v.TopicID()
-	d.Partitions = encode.Resize(d.Partitions, v.Partitions().Len())
-	for i := range d.Partitions {
-		v.Partitions().At(i).copyTo(&d.Partitions[i])
+	d.Partitions = []RequestPartitionData{}
+	if v := v.Partitions(); v.Len() > 0 {
+		all := encode.Take(&mem.slabRequestPartition, v.Len())
+		for i := range all {
+			v.At(i).copyTo(&all[i], mem)
+		}
+		d.Partitions = all
 	}
-	d.UnknownTags = v.UnknownTags().AppendTo(d.UnknownTags[:0])
+	d.UnknownTags = nil
+	if t := v.UnknownTags(); t.Len() > 0 {
+		d.UnknownTags = mem.common.Tags(t)
+	}
 }
 
-func (v RequestPartition) copyTo(d *RequestPartitionData) {
+func (v RequestPartition) copyTo(d *RequestPartitionData, mem *memoryRequest) {
 	d.Partition = v.Partition()
 	d.LeaderEpoch = v.LeaderEpoch()
-	d.UnknownTags = v.UnknownTags().AppendTo(d.UnknownTags[:0])
+	d.UnknownTags = nil
+	if t := v.UnknownTags(); t.Len() > 0 {
+		d.UnknownTags = mem.common.Tags(t)
+	}
 }

@@ -16,7 +16,7 @@ type ResponseData struct {
 	// Mechanisms are the SASL mechanisms that the server supports.
 	Mechanisms [][]byte `kafka:"Mechanisms string"`
 
-	held []byte // a copy of the body that CopyTo read
+	mem []memoryResponse // one, beyond the length, where reflect.DeepEqual and fmt don't look
 }
 
 // NewResponseData returns a ResponseData with Kafka's defaults.
@@ -31,6 +31,9 @@ func (x *ResponseData) MessageName() string { return "SaslHandshakeResponse" }
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field.
 func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
+	if cap(x.mem) > 0 {
+		x.mem[:1][0].common.Borrowed.Check()
+	}
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: false}
 	if version >= 0 && version <= 1 {
 		dst := dst
@@ -44,15 +47,65 @@ func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 	return dst, encode.Explain(&y, "SaslHandshakeResponse", version, 0, 1, 32767)
 }
 
+type memoryResponse struct {
+	common          encode.Memory
+	owner           *ResponseData // a copy of the struct gets its own memory
+	slabString      [][]byte
+	spareMechanisms [][]byte
+}
+
+//go:noinline
+func (x *ResponseData) resetMemory() *memoryResponse {
+	if cap(x.mem) == 0 || x.mem[:1][0].owner != x {
+		x.mem = []memoryResponse{{owner: x}}[:0]
+	}
+	mem := &x.mem[:1][0]
+	mem.common.Reset()
+	clear(mem.slabString)
+	mem.slabString = mem.slabString[:0]
+	return mem
+}
+
+// Reset gives x Kafka's defaults and keeps its memory for the next message. The arrays
+// that x made are no longer valid; slices that were assigned to it are left alone.
+func (x *ResponseData) Reset() {
+	mem := x.resetMemory()
+	oldMechanisms := len(x.Mechanisms)
+	kept := x.mem
+	*x = ResponseData{}
+	x.mem = kept
+	if room := encode.Room(&mem.spareMechanisms, oldMechanisms); room != nil {
+		x.Mechanisms = room
+	}
+}
+
 // CopyTo copies the whole message into d, with its strings and bytes. It reuses the
-// memory of d, so what d had before is no longer valid.
+// memory that d made, so what d had before is no longer valid; slices that were assigned
+// to d are left alone.
 func (m *Response) CopyTo(d *ResponseData) {
-	d.held = append(d.held[:0], m.Body()...)
+	mem := d.resetMemory()
+	mem.common.Body, mem.common.Copied = append(mem.common.Body[:0], m.Body()...), true
 	v := *m
-	v.c.Rebase(d.held)
+	v.c.Rebase(mem.common.Body)
+	v.copyTo(d, mem)
+}
+
+// BorrowTo is like CopyTo, but strings, bytes and records alias the body: leave it
+// unchanged until d is written. m may parse another body before that.
+func (m *Response) BorrowTo(d *ResponseData) {
+	mem := d.resetMemory()
+	mem.common.Borrowed.Add(m.Body())
+	m.copyTo(d, mem)
+}
+
+func (v *Response) copyTo(d *ResponseData, mem *memoryResponse) {
 	d.ErrorCode = v.ErrorCode()
-	d.Mechanisms = encode.Resize(d.Mechanisms, v.Mechanisms().Len())
-	for i := range d.Mechanisms {
-		d.Mechanisms[i] = v.Mechanisms().At(i)
+	d.Mechanisms = [][]byte{}
+	if v := v.Mechanisms(); v.Len() > 0 {
+		all := encode.Take(&mem.slabString, v.Len())
+		for i := range all {
+			all[i] = v.At(i)
+		}
+		d.Mechanisms = all
 	}
 }

@@ -28,7 +28,7 @@ type ResponseData struct {
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
 
-	held []byte // a copy of the body that CopyTo read
+	mem []memoryResponse // one, beyond the length, where reflect.DeepEqual and fmt don't look
 }
 
 // NewResponseData returns a ResponseData with Kafka's defaults.
@@ -36,18 +36,133 @@ func NewResponseData() ResponseData { return ResponseData{} }
 
 // AddPartition appends a ResponsePartitionData with Kafka's defaults, and a
 // ResponseTopicData before it unless the last one is of the same topic. The result is
-// valid until the next call.
+// valid until the next call. After Reset or BorrowTo, it reuses the memory of x.
 func (x *ResponseData) AddPartition(id fastcodec.UUID, partition int32) *ResponsePartitionData {
+	var t *ResponseTopicData
+	if n := len(x.Topics); n > 0 && (cap(x.mem) == 0 || x.mem[:1][0].owner == x) {
+		t = &x.Topics[n-1]
+	}
+	if t == nil || !(t.TopicID == id) || len(t.Partitions) == cap(t.Partitions) {
+		t = x.lastTopic(id)
+	}
+	n := len(t.Partitions)
+	t.Partitions = t.Partitions[:n+1]
+	p := &t.Partitions[n]
+	*p = ResponsePartitionData{}
+	p.Partition = partition
+	return p
+}
+
+func (x *ResponseData) lastTopic(id fastcodec.UUID) *ResponseTopicData {
+	if cap(x.mem) > 0 && x.mem[:1][0].owner != x {
+		x.detach()
+	}
 	if t := x.Topics; len(t) == 0 || t[len(t)-1].TopicID != id {
-		next := NewResponseTopicData()
+		next := x.addTopic()
 		next.TopicID = id
-		x.Topics = append(t, next)
 	}
 	t := &x.Topics[len(x.Topics)-1]
-	p := NewResponsePartitionData()
-	p.Partition = partition
-	t.Partitions = append(t.Partitions, p)
-	return &t.Partitions[len(t.Partitions)-1]
+	if len(t.Partitions) == cap(t.Partitions) {
+		x.grow(t)
+	}
+	return t
+}
+
+// AddPartitionOf appends a parsed partition to its topic, with all fields and unknown
+// tags. If x lacks the topic, it is added in the same way. Strings, bytes and records
+// alias the body of v: leave it unchanged until x is written. Rename or replace topics
+// only after the last call. The result is valid until the next call.
+func (x *ResponseData) AddPartitionOf(v ResponsePartition) *ResponsePartitionData {
+	if cap(x.mem) == 0 || x.mem[:1][0].owner != x {
+		x.detach()
+		x.resetMemory()
+	}
+	mem := &x.mem[:1][0]
+	mem.common.Copied = false
+	mem.common.Borrowed.Add(v.m.Checked())
+	i, id := mem.topics.Last, v.TopicID()
+	if i >= len(x.Topics) || x.Topics[i].TopicID != id {
+		if len(x.Topics) <= encode.FewTopics {
+			for i = 0; i < len(x.Topics) && x.Topics[i].TopicID != id; {
+				i++
+			}
+			mem.topics.Forget()
+		} else {
+			i = mem.topics.Find(nil, id, len(x.Topics), func(i int) ([]byte, fastcodec.UUID) {
+				return nil, x.Topics[i].TopicID
+			})
+		}
+		if mem.topics.Last = i; i == len(x.Topics) {
+			v, d := ResponseTopic{m: v.m, s: v.topic}, x.addTopic()
+			d.TopicID = v.TopicID()
+			d.UnknownTags = nil
+			if t := v.UnknownTags(); t.Len() > 0 {
+				d.UnknownTags = mem.common.Tags(t)
+			}
+			d.Partitions = encode.Take(&mem.slabResponsePartition, min(4*v.Partitions().Len(), 16))[:0]
+		}
+	}
+	t := &x.Topics[i]
+	if len(t.Partitions) == cap(t.Partitions) {
+		x.grow(t)
+	}
+	n := len(t.Partitions)
+	t.Partitions = t.Partitions[:n+1]
+	p := &t.Partitions[n]
+	v.copyTo(p, mem)
+	if mem.topics.Due() {
+		x.dropWaste(mem)
+	}
+	return p
+}
+
+func (x *ResponseData) grow(t *ResponseTopicData) {
+	if cap(x.mem) == 0 || x.mem[:1][0].common.Copied {
+		t.Partitions = append(t.Partitions, ResponsePartitionData{})[:len(t.Partitions)]
+		return
+	}
+	mem := &x.mem[:1][0]
+	if t.Partitions = encode.Grow(&mem.slabResponsePartition, t.Partitions); mem.topics.Due() {
+		x.dropWaste(mem)
+	}
+}
+
+//go:noinline
+func (x *ResponseData) detach() {
+	x.mem, x.Topics = nil, append(x.Topics[:0:0], x.Topics...)
+	for i := range x.Topics {
+		p := x.Topics[i].Partitions
+		x.Topics[i].Partitions = p[:len(p):len(p)]
+	}
+}
+
+//go:noinline
+func (x *ResponseData) dropWaste(mem *memoryResponse) {
+	n := 0
+	for i := range x.Topics {
+		n += len(x.Topics[i].Partitions)
+	}
+	if mem.topics.Wasted(n) {
+		x.mem = nil
+	}
+}
+
+func (x *ResponseData) addTopic() *ResponseTopicData {
+	n := len(x.Topics)
+	if cap(x.mem) > 0 {
+		if mem := &x.mem[:1][0]; mem.common.Copied {
+			mem.slabResponseTopic = nil // the array may lie there, and is now the caller's to keep
+		} else if n == cap(x.Topics) {
+			x.Topics = encode.Grow(&mem.slabResponseTopic, x.Topics)
+		}
+	}
+	if n == cap(x.Topics) {
+		x.Topics = append(x.Topics, ResponseTopicData{})
+	}
+	x.Topics = x.Topics[:n+1]
+	t := &x.Topics[n]
+	*t = ResponseTopicData{}
+	return t
 }
 
 // ResponseTopicData is a ResponseTopic to write. Its zero value has Kafka's defaults.
@@ -127,6 +242,9 @@ func (x *ResponseData) MessageName() string { return "ShareAcknowledgeResponse" 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field.
 func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
+	if cap(x.mem) > 0 {
+		x.mem[:1][0].common.Borrowed.Check()
+	}
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: true}
 	if version >= 0 && version <= 2 {
 		dst := dst
@@ -218,54 +336,138 @@ func (x *ResponseNodeEndpointData) append(dst []byte, e *encode.Encoder) []byte 
 	return dst
 }
 
+type memoryResponse struct {
+	common                   encode.Memory
+	owner                    *ResponseData // a copy of the struct gets its own memory
+	topics                   encode.Topics
+	slabResponseTopic        []ResponseTopicData
+	spareTopics              []ResponseTopicData
+	slabResponseNodeEndpoint []ResponseNodeEndpointData
+	spareNodeEndpoints       []ResponseNodeEndpointData
+	slabResponsePartition    []ResponsePartitionData
+}
+
+//go:noinline
+func (x *ResponseData) resetMemory() *memoryResponse {
+	if cap(x.mem) == 0 || x.mem[:1][0].owner != x {
+		x.mem = []memoryResponse{{owner: x}}[:0]
+	}
+	mem := &x.mem[:1][0]
+	mem.common.Reset()
+	mem.topics.Reset()
+	mem.slabResponseTopic = mem.slabResponseTopic[:0]
+	clear(mem.slabResponseNodeEndpoint)
+	mem.slabResponseNodeEndpoint = mem.slabResponseNodeEndpoint[:0]
+	mem.slabResponsePartition = mem.slabResponsePartition[:0]
+	return mem
+}
+
+// Reset gives x Kafka's defaults and keeps its memory for the next message. The arrays
+// that x made are no longer valid; slices that were assigned to it are left alone.
+func (x *ResponseData) Reset() {
+	mem := x.resetMemory()
+	oldTopics := len(x.Topics)
+	oldNodeEndpoints := len(x.NodeEndpoints)
+	kept := x.mem
+	*x = ResponseData{}
+	x.mem = kept
+	if room := encode.Room(&mem.spareTopics, oldTopics); room != nil {
+		x.Topics = room
+	}
+	if room := encode.Room(&mem.spareNodeEndpoints, oldNodeEndpoints); room != nil {
+		x.NodeEndpoints = room
+	}
+}
+
 // CopyTo copies the whole message into d, with its strings and bytes. It reuses the
-// memory of d, so what d had before is no longer valid.
+// memory that d made, so what d had before is no longer valid; slices that were assigned
+// to d are left alone.
 func (m *Response) CopyTo(d *ResponseData) {
-	d.held = append(d.held[:0], m.Body()...)
+	mem := d.resetMemory()
+	mem.common.Body, mem.common.Copied = append(mem.common.Body[:0], m.Body()...), true
 	v := *m
-	v.c.Rebase(d.held)
+	v.c.Rebase(mem.common.Body)
+	v.copyTo(d, mem)
+}
+
+// BorrowTo is like CopyTo, but strings, bytes and records alias the body: leave it
+// unchanged until d is written. m may parse another body before that.
+func (m *Response) BorrowTo(d *ResponseData) {
+	mem := d.resetMemory()
+	mem.common.Borrowed.Add(m.Body())
+	m.copyTo(d, mem)
+}
+
+func (v *Response) copyTo(d *ResponseData, mem *memoryResponse) {
 	d.ThrottleTimeMs = v.ThrottleTimeMs()
 	d.ErrorCode = v.ErrorCode()
 	d.ErrorMessage = v.ErrorMessage()
 	d.AcquisitionLockTimeoutMs = v.AcquisitionLockTimeoutMs()
-	d.Topics = encode.Resize(d.Topics, v.Topics().Len())
-	for i := range d.Topics {
-		v.Topics().At(i).copyTo(&d.Topics[i])
+	d.Topics = []ResponseTopicData{}
+	if v := v.Topics(); v.Len() > 0 {
+		all := encode.Take(&mem.slabResponseTopic, v.Len())
+		for i := range all {
+			v.At(i).copyTo(&all[i], mem)
+		}
+		d.Topics = all
 	}
-	d.NodeEndpoints = encode.Resize(d.NodeEndpoints, v.NodeEndpoints().Len())
-	for i := range d.NodeEndpoints {
-		v.NodeEndpoints().At(i).copyTo(&d.NodeEndpoints[i])
+	d.NodeEndpoints = []ResponseNodeEndpointData{}
+	if v := v.NodeEndpoints(); v.Len() > 0 {
+		all := encode.Take(&mem.slabResponseNodeEndpoint, v.Len())
+		for i := range all {
+			v.At(i).copyTo(&all[i], mem)
+		}
+		d.NodeEndpoints = all
 	}
-	d.UnknownTags = v.UnknownTags().AppendTo(d.UnknownTags[:0])
+	d.UnknownTags = nil
+	if t := v.UnknownTags(); t.Len() > 0 {
+		d.UnknownTags = mem.common.Tags(t)
+	}
 }
 
-func (v ResponseTopic) copyTo(d *ResponseTopicData) {
+func (v ResponseTopic) copyTo(d *ResponseTopicData, mem *memoryResponse) {
 	d.TopicID = v.TopicID()
-	d.Partitions = encode.Resize(d.Partitions, v.Partitions().Len())
-	for i := range d.Partitions {
-		v.Partitions().At(i).copyTo(&d.Partitions[i])
+	d.Partitions = []ResponsePartitionData{}
+	if v := v.Partitions(); v.Len() > 0 {
+		all := encode.Take(&mem.slabResponsePartition, v.Len())
+		for i := range all {
+			v.At(i).copyTo(&all[i], mem)
+		}
+		d.Partitions = all
 	}
-	d.UnknownTags = v.UnknownTags().AppendTo(d.UnknownTags[:0])
+	d.UnknownTags = nil
+	if t := v.UnknownTags(); t.Len() > 0 {
+		d.UnknownTags = mem.common.Tags(t)
+	}
 }
 
-func (v ResponsePartition) copyTo(d *ResponsePartitionData) {
+func (v ResponsePartition) copyTo(d *ResponsePartitionData, mem *memoryResponse) {
 	d.Partition = v.Partition()
 	d.ErrorCode = v.ErrorCode()
 	d.ErrorMessage = v.ErrorMessage()
-	v.CurrentLeader().copyTo(&d.CurrentLeader)
-	d.UnknownTags = v.UnknownTags().AppendTo(d.UnknownTags[:0])
+	v.CurrentLeader().copyTo(&d.CurrentLeader, mem)
+	d.UnknownTags = nil
+	if t := v.UnknownTags(); t.Len() > 0 {
+		d.UnknownTags = mem.common.Tags(t)
+	}
 }
 
-func (v ResponseCurrentLeader) copyTo(d *ResponseCurrentLeaderData) {
+func (v ResponseCurrentLeader) copyTo(d *ResponseCurrentLeaderData, mem *memoryResponse) {
 	d.LeaderID = v.LeaderID()
 	d.LeaderEpoch = v.LeaderEpoch()
-	d.UnknownTags = v.UnknownTags().AppendTo(d.UnknownTags[:0])
+	d.UnknownTags = nil
+	if t := v.UnknownTags(); t.Len() > 0 {
+		d.UnknownTags = mem.common.Tags(t)
+	}
 }
 
-func (v ResponseNodeEndpoint) copyTo(d *ResponseNodeEndpointData) {
+func (v ResponseNodeEndpoint) copyTo(d *ResponseNodeEndpointData, mem *memoryResponse) {
 	d.NodeID = v.NodeID()
 	d.Host = v.Host()
 	d.Port = v.Port()
 	d.Rack = v.Rack()
-	d.UnknownTags = v.UnknownTags().AppendTo(d.UnknownTags[:0])
+	d.UnknownTags = nil
+	if t := v.UnknownTags(); t.Len() > 0 {
+		d.UnknownTags = mem.common.Tags(t)
+	}
 }

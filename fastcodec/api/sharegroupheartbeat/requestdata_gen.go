@@ -24,8 +24,7 @@ type RequestData struct {
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
 
-	spareSubscribedTopicNames [][]byte
-	held                      []byte // a copy of the body that CopyTo read
+	mem []memoryRequest // one, beyond the length, where reflect.DeepEqual and fmt don't look
 }
 
 // NewRequestData returns a RequestData with Kafka's defaults.
@@ -40,6 +39,9 @@ func (x *RequestData) MessageName() string { return "ShareGroupHeartbeatRequest"
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field.
 func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
+	if cap(x.mem) > 0 {
+		x.mem[:1][0].common.Borrowed.Check()
+	}
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: true}
 	if version >= 0 && version <= 1 {
 		dst := dst
@@ -75,19 +77,67 @@ func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 	return dst, encode.Explain(&y, "ShareGroupHeartbeatRequest", version, 0, 1, 0)
 }
 
+type memoryRequest struct {
+	common     encode.Memory
+	owner      *RequestData // a copy of the struct gets its own memory
+	slabString [][]byte
+}
+
+//go:noinline
+func (x *RequestData) resetMemory() *memoryRequest {
+	if cap(x.mem) == 0 || x.mem[:1][0].owner != x {
+		x.mem = []memoryRequest{{owner: x}}[:0]
+	}
+	mem := &x.mem[:1][0]
+	mem.common.Reset()
+	clear(mem.slabString)
+	mem.slabString = mem.slabString[:0]
+	return mem
+}
+
+// Reset gives x Kafka's defaults and keeps its memory for the next message. The arrays
+// that x made are no longer valid; slices that were assigned to it are left alone.
+func (x *RequestData) Reset() {
+	x.resetMemory()
+	kept := x.mem
+	*x = RequestData{}
+	x.mem = kept
+}
+
 // CopyTo copies the whole message into d, with its strings and bytes. It reuses the
-// memory of d, so what d had before is no longer valid.
+// memory that d made, so what d had before is no longer valid; slices that were assigned
+// to d are left alone.
 func (m *Request) CopyTo(d *RequestData) {
-	d.held = append(d.held[:0], m.Body()...)
+	mem := d.resetMemory()
+	mem.common.Body, mem.common.Copied = append(mem.common.Body[:0], m.Body()...), true
 	v := *m
-	v.c.Rebase(d.held)
+	v.c.Rebase(mem.common.Body)
+	v.copyTo(d, mem)
+}
+
+// BorrowTo is like CopyTo, but strings, bytes and records alias the body: leave it
+// unchanged until d is written. m may parse another body before that.
+func (m *Request) BorrowTo(d *RequestData) {
+	mem := d.resetMemory()
+	mem.common.Borrowed.Add(m.Body())
+	m.copyTo(d, mem)
+}
+
+func (v *Request) copyTo(d *RequestData, mem *memoryRequest) {
 	d.GroupID = v.GroupID()
 	d.MemberID = v.MemberID()
 	d.MemberEpoch = v.MemberEpoch()
 	d.RackID = v.RackID()
-	encode.ResizeNullable(&d.SubscribedTopicNames, &d.spareSubscribedTopicNames, v.SubscribedTopicNames().Len(), v.SubscribedTopicNames().IsNull())
-	for i := range d.SubscribedTopicNames {
-		d.SubscribedTopicNames[i] = v.SubscribedTopicNames().At(i)
+	d.SubscribedTopicNames = nil
+	if v := v.SubscribedTopicNames(); !v.IsNull() {
+		all := encode.Take(&mem.slabString, v.Len())
+		for i := range all {
+			all[i] = v.At(i)
+		}
+		d.SubscribedTopicNames = all
 	}
-	d.UnknownTags = v.UnknownTags().AppendTo(d.UnknownTags[:0])
+	d.UnknownTags = nil
+	if t := v.UnknownTags(); t.Len() > 0 {
+		d.UnknownTags = mem.common.Tags(t)
+	}
 }

@@ -36,7 +36,7 @@ type RequestData struct {
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
 
-	held []byte // a copy of the body that CopyTo read
+	mem []memoryRequest // one, beyond the length, where reflect.DeepEqual and fmt don't look
 }
 
 // NewRequestData returns a RequestData with Kafka's defaults.
@@ -114,6 +114,9 @@ func (x *RequestData) MessageName() string { return "StopReplicaRequest" }
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field.
 func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
+	if cap(x.mem) > 0 {
+		x.mem[:1][0].common.Borrowed.Check()
+	}
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: version >= 2}
 	if version >= 0 && version <= 4 {
 		dst := dst
@@ -257,56 +260,161 @@ func (x *RequestPartitionData) append(dst []byte, e *encode.Encoder) []byte {
 	return dst
 }
 
+type memoryRequest struct {
+	common                        encode.Memory
+	owner                         *RequestData // a copy of the struct gets its own memory
+	slabRequestUngroupedPartition []RequestUngroupedPartitionData
+	spareUngroupedPartitions      []RequestUngroupedPartitionData
+	slabRequestTopic              []RequestTopicData
+	spareTopics                   []RequestTopicData
+	slabRequestTopicState         []RequestTopicStateData
+	spareTopicStates              []RequestTopicStateData
+	slabInt32                     []int32
+	slabRequestPartition          []RequestPartitionData
+}
+
+//go:noinline
+func (x *RequestData) resetMemory() *memoryRequest {
+	if cap(x.mem) == 0 || x.mem[:1][0].owner != x {
+		x.mem = []memoryRequest{{owner: x}}[:0]
+	}
+	mem := &x.mem[:1][0]
+	mem.common.Reset()
+	clear(mem.slabRequestUngroupedPartition)
+	mem.slabRequestUngroupedPartition = mem.slabRequestUngroupedPartition[:0]
+	clear(mem.slabRequestTopic)
+	mem.slabRequestTopic = mem.slabRequestTopic[:0]
+	clear(mem.slabRequestTopicState)
+	mem.slabRequestTopicState = mem.slabRequestTopicState[:0]
+	mem.slabInt32 = mem.slabInt32[:0]
+	mem.slabRequestPartition = mem.slabRequestPartition[:0]
+	return mem
+}
+
+// Reset gives x Kafka's defaults and keeps its memory for the next message. The arrays
+// that x made are no longer valid; slices that were assigned to it are left alone.
+func (x *RequestData) Reset() {
+	mem := x.resetMemory()
+	oldUngroupedPartitions := len(x.UngroupedPartitions)
+	oldTopics := len(x.Topics)
+	oldTopicStates := len(x.TopicStates)
+	kept := x.mem
+	*x = RequestData{}
+	x.BrokerEpoch = -1
+	x.mem = kept
+	if room := encode.Room(&mem.spareUngroupedPartitions, oldUngroupedPartitions); room != nil {
+		x.UngroupedPartitions = room
+	}
+	if room := encode.Room(&mem.spareTopics, oldTopics); room != nil {
+		x.Topics = room
+	}
+	if room := encode.Room(&mem.spareTopicStates, oldTopicStates); room != nil {
+		x.TopicStates = room
+	}
+}
+
 // CopyTo copies the whole message into d, with its strings and bytes. It reuses the
-// memory of d, so what d had before is no longer valid.
+// memory that d made, so what d had before is no longer valid; slices that were assigned
+// to d are left alone.
 func (m *Request) CopyTo(d *RequestData) {
-	d.held = append(d.held[:0], m.Body()...)
+	mem := d.resetMemory()
+	mem.common.Body, mem.common.Copied = append(mem.common.Body[:0], m.Body()...), true
 	v := *m
-	v.c.Rebase(d.held)
+	v.c.Rebase(mem.common.Body)
+	v.copyTo(d, mem)
+}
+
+// BorrowTo is like CopyTo, but strings, bytes and records alias the body: leave it
+// unchanged until d is written. m may parse another body before that.
+func (m *Request) BorrowTo(d *RequestData) {
+	mem := d.resetMemory()
+	mem.common.Borrowed.Add(m.Body())
+	m.copyTo(d, mem)
+}
+
+func (v *Request) copyTo(d *RequestData, mem *memoryRequest) {
 	d.ControllerID = v.ControllerID()
 	d.IsKRaftController = v.IsKRaftController()
 	d.ControllerEpoch = v.ControllerEpoch()
 	d.BrokerEpoch = v.BrokerEpoch()
 	d.DeletePartitions = v.DeletePartitions()
-	d.UngroupedPartitions = encode.Resize(d.UngroupedPartitions, v.UngroupedPartitions().Len())
-	for i := range d.UngroupedPartitions {
-		v.UngroupedPartitions().At(i).copyTo(&d.UngroupedPartitions[i])
+	d.UngroupedPartitions = []RequestUngroupedPartitionData{}
+	if v := v.UngroupedPartitions(); v.Len() > 0 {
+		all := encode.Take(&mem.slabRequestUngroupedPartition, v.Len())
+		for i := range all {
+			v.At(i).copyTo(&all[i], mem)
+		}
+		d.UngroupedPartitions = all
 	}
-	d.Topics = encode.Resize(d.Topics, v.Topics().Len())
-	for i := range d.Topics {
-		v.Topics().At(i).copyTo(&d.Topics[i])
+	d.Topics = []RequestTopicData{}
+	if v := v.Topics(); v.Len() > 0 {
+		all := encode.Take(&mem.slabRequestTopic, v.Len())
+		for i := range all {
+			v.At(i).copyTo(&all[i], mem)
+		}
+		d.Topics = all
 	}
-	d.TopicStates = encode.Resize(d.TopicStates, v.TopicStates().Len())
-	for i := range d.TopicStates {
-		v.TopicStates().At(i).copyTo(&d.TopicStates[i])
+	d.TopicStates = []RequestTopicStateData{}
+	if v := v.TopicStates(); v.Len() > 0 {
+		all := encode.Take(&mem.slabRequestTopicState, v.Len())
+		for i := range all {
+			v.At(i).copyTo(&all[i], mem)
+		}
+		d.TopicStates = all
 	}
-	d.UnknownTags = v.UnknownTags().AppendTo(d.UnknownTags[:0])
+	d.UnknownTags = nil
+	if t := v.UnknownTags(); t.Len() > 0 {
+		d.UnknownTags = mem.common.Tags(t)
+	}
 }
 
-func (v RequestUngroupedPartition) copyTo(d *RequestUngroupedPartitionData) {
+func (v RequestUngroupedPartition) copyTo(d *RequestUngroupedPartitionData, mem *memoryRequest) {
 	d.Topic = v.Topic()
 	d.Partition = v.Partition()
-	d.UnknownTags = v.UnknownTags().AppendTo(d.UnknownTags[:0])
-}
-
-func (v RequestTopic) copyTo(d *RequestTopicData) {
-	d.Topic = v.Topic()
-	d.Partitions = v.Partitions().AppendTo(d.Partitions[:0])
-	d.UnknownTags = v.UnknownTags().AppendTo(d.UnknownTags[:0])
-}
-
-func (v RequestTopicState) copyTo(d *RequestTopicStateData) {
-	d.Topic = v.Topic()
-	d.Partitions = encode.Resize(d.Partitions, v.Partitions().Len())
-	for i := range d.Partitions {
-		v.Partitions().At(i).copyTo(&d.Partitions[i])
+	d.UnknownTags = nil
+	if t := v.UnknownTags(); t.Len() > 0 {
+		d.UnknownTags = mem.common.Tags(t)
 	}
-	d.UnknownTags = v.UnknownTags().AppendTo(d.UnknownTags[:0])
 }
 
-func (v RequestPartition) copyTo(d *RequestPartitionData) {
+func (v RequestTopic) copyTo(d *RequestTopicData, mem *memoryRequest) {
+	d.Topic = v.Topic()
+	d.Partitions = nil
+	if v := v.Partitions(); v.Len() > 0 {
+		all := encode.Take(&mem.slabInt32, v.Len())
+		for i := range all {
+			all[i] = v.At(i)
+		}
+		d.Partitions = all
+	}
+	d.UnknownTags = nil
+	if t := v.UnknownTags(); t.Len() > 0 {
+		d.UnknownTags = mem.common.Tags(t)
+	}
+}
+
+func (v RequestTopicState) copyTo(d *RequestTopicStateData, mem *memoryRequest) {
+	d.Topic = v.Topic()
+	d.Partitions = []RequestPartitionData{}
+	if v := v.Partitions(); v.Len() > 0 {
+		all := encode.Take(&mem.slabRequestPartition, v.Len())
+		for i := range all {
+			v.At(i).copyTo(&all[i], mem)
+		}
+		d.Partitions = all
+	}
+	d.UnknownTags = nil
+	if t := v.UnknownTags(); t.Len() > 0 {
+		d.UnknownTags = mem.common.Tags(t)
+	}
+}
+
+func (v RequestPartition) copyTo(d *RequestPartitionData, mem *memoryRequest) {
 	d.Partition = v.Partition()
 	d.LeaderEpoch = v.LeaderEpoch()
 	d.DeletePartition = v.DeletePartition()
-	d.UnknownTags = v.UnknownTags().AppendTo(d.UnknownTags[:0])
+	d.UnknownTags = nil
+	if t := v.UnknownTags(); t.Len() > 0 {
+		d.UnknownTags = mem.common.Tags(t)
+	}
 }

@@ -19,7 +19,7 @@ type ResponseData struct {
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
 
-	held []byte // a copy of the body that CopyTo read
+	mem []memoryResponse // one, beyond the length, where reflect.DeepEqual and fmt don't look
 }
 
 // NewResponseData returns a ResponseData with Kafka's defaults.
@@ -60,9 +60,6 @@ type ResponseGroupData struct {
 	AssignorName []byte `kafka:"AssignorName string 1+ null = null ignorable"`
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
-
-	spareTopology            *ResponseTopologyData
-	spareTopologyDescription *ResponseTopologyDescriptionData
 }
 
 // NewResponseGroupData returns a ResponseGroupData with Kafka's defaults.
@@ -80,8 +77,6 @@ type ResponseTopologyData struct {
 	Subtopologies []ResponseTopologySubtopologyData `kafka:"Subtopologies null = null"`
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
-
-	spareSubtopologies []ResponseTopologySubtopologyData
 }
 
 // NewResponseTopologyData returns a ResponseTopologyData with Kafka's defaults.
@@ -181,8 +176,6 @@ type ResponseMemberData struct {
 	IsClassic bool
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
-
-	spareUserEndpoint *ResponseUserEndpointData
 }
 
 // NewResponseMemberData returns a ResponseMemberData with Kafka's defaults.
@@ -331,6 +324,9 @@ func (x *ResponseData) MessageName() string { return "StreamsGroupDescribeRespon
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field.
 func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
+	if cap(x.mem) > 0 {
+		x.mem[:1][0].common.Borrowed.Check()
+	}
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: true}
 	if version >= 0 && version <= 1 {
 		dst := dst
@@ -655,91 +651,230 @@ func (x *ResponseTopologyDescriptionNodeData) append(dst []byte, e *encode.Encod
 	return dst
 }
 
-// CopyTo copies the whole message into d, with its strings and bytes. It reuses the
-// memory of d, so what d had before is no longer valid.
-func (m *Response) CopyTo(d *ResponseData) {
-	d.held = append(d.held[:0], m.Body()...)
-	v := *m
-	v.c.Rebase(d.held)
-	d.ThrottleTimeMs = v.ThrottleTimeMs()
-	d.Groups = encode.Resize(d.Groups, v.Groups().Len())
-	for i := range d.Groups {
-		v.Groups().At(i).copyTo(&d.Groups[i])
-	}
-	d.UnknownTags = v.UnknownTags().AppendTo(d.UnknownTags[:0])
+type memoryResponse struct {
+	common                                     encode.Memory
+	owner                                      *ResponseData // a copy of the struct gets its own memory
+	slabResponseGroup                          []ResponseGroupData
+	spareGroups                                []ResponseGroupData
+	slabResponseTopology                       []ResponseTopologyData
+	slabResponseMember                         []ResponseMemberData
+	slabResponseTopologyDescription            []ResponseTopologyDescriptionData
+	slabResponseTopologySubtopology            []ResponseTopologySubtopologyData
+	slabString                                 [][]byte
+	slabResponseTopicInfo                      []ResponseTopicInfoData
+	slabResponseKeyValue                       []ResponseKeyValueData
+	slabResponseUserEndpoint                   []ResponseUserEndpointData
+	slabResponseTaskOffset                     []ResponseTaskOffsetData
+	slabResponseTaskID                         []ResponseTaskIDData
+	slabInt32                                  []int32
+	slabResponseTopologyDescriptionSubtopology []ResponseTopologyDescriptionSubtopologyData
+	slabResponseGlobalStore                    []ResponseGlobalStoreData
+	slabResponseTopologyDescriptionNode        []ResponseTopologyDescriptionNodeData
 }
 
-func (v ResponseGroup) copyTo(d *ResponseGroupData) {
+//go:noinline
+func (x *ResponseData) resetMemory() *memoryResponse {
+	if cap(x.mem) == 0 || x.mem[:1][0].owner != x {
+		x.mem = []memoryResponse{{owner: x}}[:0]
+	}
+	mem := &x.mem[:1][0]
+	mem.common.Reset()
+	clear(mem.slabResponseGroup)
+	mem.slabResponseGroup = mem.slabResponseGroup[:0]
+	mem.slabResponseTopology = mem.slabResponseTopology[:0]
+	clear(mem.slabResponseMember)
+	mem.slabResponseMember = mem.slabResponseMember[:0]
+	mem.slabResponseTopologyDescription = mem.slabResponseTopologyDescription[:0]
+	clear(mem.slabResponseTopologySubtopology)
+	mem.slabResponseTopologySubtopology = mem.slabResponseTopologySubtopology[:0]
+	clear(mem.slabString)
+	mem.slabString = mem.slabString[:0]
+	clear(mem.slabResponseTopicInfo)
+	mem.slabResponseTopicInfo = mem.slabResponseTopicInfo[:0]
+	clear(mem.slabResponseKeyValue)
+	mem.slabResponseKeyValue = mem.slabResponseKeyValue[:0]
+	clear(mem.slabResponseUserEndpoint)
+	mem.slabResponseUserEndpoint = mem.slabResponseUserEndpoint[:0]
+	clear(mem.slabResponseTaskOffset)
+	mem.slabResponseTaskOffset = mem.slabResponseTaskOffset[:0]
+	clear(mem.slabResponseTaskID)
+	mem.slabResponseTaskID = mem.slabResponseTaskID[:0]
+	mem.slabInt32 = mem.slabInt32[:0]
+	clear(mem.slabResponseTopologyDescriptionSubtopology)
+	mem.slabResponseTopologyDescriptionSubtopology = mem.slabResponseTopologyDescriptionSubtopology[:0]
+	clear(mem.slabResponseGlobalStore)
+	mem.slabResponseGlobalStore = mem.slabResponseGlobalStore[:0]
+	clear(mem.slabResponseTopologyDescriptionNode)
+	mem.slabResponseTopologyDescriptionNode = mem.slabResponseTopologyDescriptionNode[:0]
+	return mem
+}
+
+// Reset gives x Kafka's defaults and keeps its memory for the next message. The arrays
+// that x made are no longer valid; slices that were assigned to it are left alone.
+func (x *ResponseData) Reset() {
+	mem := x.resetMemory()
+	oldGroups := len(x.Groups)
+	kept := x.mem
+	*x = ResponseData{}
+	x.mem = kept
+	if room := encode.Room(&mem.spareGroups, oldGroups); room != nil {
+		x.Groups = room
+	}
+}
+
+// CopyTo copies the whole message into d, with its strings and bytes. It reuses the
+// memory that d made, so what d had before is no longer valid; slices that were assigned
+// to d are left alone.
+func (m *Response) CopyTo(d *ResponseData) {
+	mem := d.resetMemory()
+	mem.common.Body, mem.common.Copied = append(mem.common.Body[:0], m.Body()...), true
+	v := *m
+	v.c.Rebase(mem.common.Body)
+	v.copyTo(d, mem)
+}
+
+// BorrowTo is like CopyTo, but strings, bytes and records alias the body: leave it
+// unchanged until d is written. m may parse another body before that.
+func (m *Response) BorrowTo(d *ResponseData) {
+	mem := d.resetMemory()
+	mem.common.Borrowed.Add(m.Body())
+	m.copyTo(d, mem)
+}
+
+func (v *Response) copyTo(d *ResponseData, mem *memoryResponse) {
+	d.ThrottleTimeMs = v.ThrottleTimeMs()
+	d.Groups = []ResponseGroupData{}
+	if v := v.Groups(); v.Len() > 0 {
+		all := encode.Take(&mem.slabResponseGroup, v.Len())
+		for i := range all {
+			v.At(i).copyTo(&all[i], mem)
+		}
+		d.Groups = all
+	}
+	d.UnknownTags = nil
+	if t := v.UnknownTags(); t.Len() > 0 {
+		d.UnknownTags = mem.common.Tags(t)
+	}
+}
+
+func (v ResponseGroup) copyTo(d *ResponseGroupData, mem *memoryResponse) {
 	d.ErrorCode = v.ErrorCode()
 	d.ErrorMessage = v.ErrorMessage()
 	d.GroupID = v.GroupID()
 	d.GroupState = v.GroupState()
 	d.GroupEpoch = v.GroupEpoch()
 	d.AssignmentEpoch = v.AssignmentEpoch()
-	if v := v.Topology(); encode.SetNull(&d.Topology, &d.spareTopology, v.IsNull()) {
-		v.copyTo(d.Topology)
+	d.Topology = nil
+	if v := v.Topology(); !v.IsNull() {
+		d.Topology = &encode.Take(&mem.slabResponseTopology, 1)[0]
+		v.copyTo(d.Topology, mem)
 	}
-	d.Members = encode.Resize(d.Members, v.Members().Len())
-	for i := range d.Members {
-		v.Members().At(i).copyTo(&d.Members[i])
+	d.Members = []ResponseMemberData{}
+	if v := v.Members(); v.Len() > 0 {
+		all := encode.Take(&mem.slabResponseMember, v.Len())
+		for i := range all {
+			v.At(i).copyTo(&all[i], mem)
+		}
+		d.Members = all
 	}
 	d.AuthorizedOperations = v.AuthorizedOperations()
-	if v := v.TopologyDescription(); encode.SetNull(&d.TopologyDescription, &d.spareTopologyDescription, v.IsNull()) {
-		v.copyTo(d.TopologyDescription)
+	d.TopologyDescription = nil
+	if v := v.TopologyDescription(); !v.IsNull() {
+		d.TopologyDescription = &encode.Take(&mem.slabResponseTopologyDescription, 1)[0]
+		v.copyTo(d.TopologyDescription, mem)
 	}
 	d.TopologyDescriptionStatus = v.TopologyDescriptionStatus()
 	d.AssignorName = v.AssignorName()
-	d.UnknownTags = v.UnknownTags().AppendTo(d.UnknownTags[:0])
+	d.UnknownTags = nil
+	if t := v.UnknownTags(); t.Len() > 0 {
+		d.UnknownTags = mem.common.Tags(t)
+	}
 }
 
-func (v ResponseTopology) copyTo(d *ResponseTopologyData) {
+func (v ResponseTopology) copyTo(d *ResponseTopologyData, mem *memoryResponse) {
 	d.Epoch = v.Epoch()
-	encode.ResizeNullable(&d.Subtopologies, &d.spareSubtopologies, v.Subtopologies().Len(), v.Subtopologies().IsNull())
-	for i := range d.Subtopologies {
-		v.Subtopologies().At(i).copyTo(&d.Subtopologies[i])
+	d.Subtopologies = nil
+	if v := v.Subtopologies(); !v.IsNull() {
+		all := encode.Take(&mem.slabResponseTopologySubtopology, v.Len())
+		for i := range all {
+			v.At(i).copyTo(&all[i], mem)
+		}
+		d.Subtopologies = all
 	}
-	d.UnknownTags = v.UnknownTags().AppendTo(d.UnknownTags[:0])
+	d.UnknownTags = nil
+	if t := v.UnknownTags(); t.Len() > 0 {
+		d.UnknownTags = mem.common.Tags(t)
+	}
 }
 
-func (v ResponseTopologySubtopology) copyTo(d *ResponseTopologySubtopologyData) {
+func (v ResponseTopologySubtopology) copyTo(d *ResponseTopologySubtopologyData, mem *memoryResponse) {
 	d.SubtopologyID = v.SubtopologyID()
-	d.SourceTopics = encode.Resize(d.SourceTopics, v.SourceTopics().Len())
-	for i := range d.SourceTopics {
-		d.SourceTopics[i] = v.SourceTopics().At(i)
+	d.SourceTopics = [][]byte{}
+	if v := v.SourceTopics(); v.Len() > 0 {
+		all := encode.Take(&mem.slabString, v.Len())
+		for i := range all {
+			all[i] = v.At(i)
+		}
+		d.SourceTopics = all
 	}
-	d.RepartitionSinkTopics = encode.Resize(d.RepartitionSinkTopics, v.RepartitionSinkTopics().Len())
-	for i := range d.RepartitionSinkTopics {
-		d.RepartitionSinkTopics[i] = v.RepartitionSinkTopics().At(i)
+	d.RepartitionSinkTopics = [][]byte{}
+	if v := v.RepartitionSinkTopics(); v.Len() > 0 {
+		all := encode.Take(&mem.slabString, v.Len())
+		for i := range all {
+			all[i] = v.At(i)
+		}
+		d.RepartitionSinkTopics = all
 	}
-	d.StateChangelogTopics = encode.Resize(d.StateChangelogTopics, v.StateChangelogTopics().Len())
-	for i := range d.StateChangelogTopics {
-		v.StateChangelogTopics().At(i).copyTo(&d.StateChangelogTopics[i])
+	d.StateChangelogTopics = []ResponseTopicInfoData{}
+	if v := v.StateChangelogTopics(); v.Len() > 0 {
+		all := encode.Take(&mem.slabResponseTopicInfo, v.Len())
+		for i := range all {
+			v.At(i).copyTo(&all[i], mem)
+		}
+		d.StateChangelogTopics = all
 	}
-	d.RepartitionSourceTopics = encode.Resize(d.RepartitionSourceTopics, v.RepartitionSourceTopics().Len())
-	for i := range d.RepartitionSourceTopics {
-		v.RepartitionSourceTopics().At(i).copyTo(&d.RepartitionSourceTopics[i])
+	d.RepartitionSourceTopics = []ResponseTopicInfoData{}
+	if v := v.RepartitionSourceTopics(); v.Len() > 0 {
+		all := encode.Take(&mem.slabResponseTopicInfo, v.Len())
+		for i := range all {
+			v.At(i).copyTo(&all[i], mem)
+		}
+		d.RepartitionSourceTopics = all
 	}
-	d.UnknownTags = v.UnknownTags().AppendTo(d.UnknownTags[:0])
+	d.UnknownTags = nil
+	if t := v.UnknownTags(); t.Len() > 0 {
+		d.UnknownTags = mem.common.Tags(t)
+	}
 }
 
-func (v ResponseTopicInfo) copyTo(d *ResponseTopicInfoData) {
+func (v ResponseTopicInfo) copyTo(d *ResponseTopicInfoData, mem *memoryResponse) {
 	d.Topic = v.Topic()
 	d.Partitions = v.Partitions()
 	d.ReplicationFactor = v.ReplicationFactor()
-	d.TopicConfigs = encode.Resize(d.TopicConfigs, v.TopicConfigs().Len())
-	for i := range d.TopicConfigs {
-		v.TopicConfigs().At(i).copyTo(&d.TopicConfigs[i])
+	d.TopicConfigs = []ResponseKeyValueData{}
+	if v := v.TopicConfigs(); v.Len() > 0 {
+		all := encode.Take(&mem.slabResponseKeyValue, v.Len())
+		for i := range all {
+			v.At(i).copyTo(&all[i], mem)
+		}
+		d.TopicConfigs = all
 	}
-	d.UnknownTags = v.UnknownTags().AppendTo(d.UnknownTags[:0])
+	d.UnknownTags = nil
+	if t := v.UnknownTags(); t.Len() > 0 {
+		d.UnknownTags = mem.common.Tags(t)
+	}
 }
 
-func (v ResponseKeyValue) copyTo(d *ResponseKeyValueData) {
+func (v ResponseKeyValue) copyTo(d *ResponseKeyValueData, mem *memoryResponse) {
 	d.Key = v.Key()
 	d.Value = v.Value()
-	d.UnknownTags = v.UnknownTags().AppendTo(d.UnknownTags[:0])
+	d.UnknownTags = nil
+	if t := v.UnknownTags(); t.Len() > 0 {
+		d.UnknownTags = mem.common.Tags(t)
+	}
 }
 
-func (v ResponseMember) copyTo(d *ResponseMemberData) {
+func (v ResponseMember) copyTo(d *ResponseMemberData, mem *memoryResponse) {
 	d.MemberID = v.MemberID()
 	d.MemberEpoch = v.MemberEpoch()
 	d.InstanceID = v.InstanceID()
@@ -748,104 +883,188 @@ func (v ResponseMember) copyTo(d *ResponseMemberData) {
 	d.ClientHost = v.ClientHost()
 	d.TopologyEpoch = v.TopologyEpoch()
 	d.ProcessID = v.ProcessID()
-	if v := v.UserEndpoint(); encode.SetNull(&d.UserEndpoint, &d.spareUserEndpoint, v.IsNull()) {
-		v.copyTo(d.UserEndpoint)
+	d.UserEndpoint = nil
+	if v := v.UserEndpoint(); !v.IsNull() {
+		d.UserEndpoint = &encode.Take(&mem.slabResponseUserEndpoint, 1)[0]
+		v.copyTo(d.UserEndpoint, mem)
 	}
-	d.ClientTags = encode.Resize(d.ClientTags, v.ClientTags().Len())
-	for i := range d.ClientTags {
-		v.ClientTags().At(i).copyTo(&d.ClientTags[i])
+	d.ClientTags = []ResponseKeyValueData{}
+	if v := v.ClientTags(); v.Len() > 0 {
+		all := encode.Take(&mem.slabResponseKeyValue, v.Len())
+		for i := range all {
+			v.At(i).copyTo(&all[i], mem)
+		}
+		d.ClientTags = all
 	}
-	d.TaskOffsets = encode.Resize(d.TaskOffsets, v.TaskOffsets().Len())
-	for i := range d.TaskOffsets {
-		v.TaskOffsets().At(i).copyTo(&d.TaskOffsets[i])
+	d.TaskOffsets = []ResponseTaskOffsetData{}
+	if v := v.TaskOffsets(); v.Len() > 0 {
+		all := encode.Take(&mem.slabResponseTaskOffset, v.Len())
+		for i := range all {
+			v.At(i).copyTo(&all[i], mem)
+		}
+		d.TaskOffsets = all
 	}
-	d.TaskEndOffsets = encode.Resize(d.TaskEndOffsets, v.TaskEndOffsets().Len())
-	for i := range d.TaskEndOffsets {
-		v.TaskEndOffsets().At(i).copyTo(&d.TaskEndOffsets[i])
+	d.TaskEndOffsets = []ResponseTaskOffsetData{}
+	if v := v.TaskEndOffsets(); v.Len() > 0 {
+		all := encode.Take(&mem.slabResponseTaskOffset, v.Len())
+		for i := range all {
+			v.At(i).copyTo(&all[i], mem)
+		}
+		d.TaskEndOffsets = all
 	}
-	v.Assignment().copyTo(&d.Assignment)
-	v.TargetAssignment().copyTo(&d.TargetAssignment)
+	v.Assignment().copyTo(&d.Assignment, mem)
+	v.TargetAssignment().copyTo(&d.TargetAssignment, mem)
 	d.IsClassic = v.IsClassic()
-	d.UnknownTags = v.UnknownTags().AppendTo(d.UnknownTags[:0])
+	d.UnknownTags = nil
+	if t := v.UnknownTags(); t.Len() > 0 {
+		d.UnknownTags = mem.common.Tags(t)
+	}
 }
 
-func (v ResponseUserEndpoint) copyTo(d *ResponseUserEndpointData) {
+func (v ResponseUserEndpoint) copyTo(d *ResponseUserEndpointData, mem *memoryResponse) {
 	d.Host = v.Host()
 	d.Port = v.Port()
-	d.UnknownTags = v.UnknownTags().AppendTo(d.UnknownTags[:0])
+	d.UnknownTags = nil
+	if t := v.UnknownTags(); t.Len() > 0 {
+		d.UnknownTags = mem.common.Tags(t)
+	}
 }
 
-func (v ResponseTaskOffset) copyTo(d *ResponseTaskOffsetData) {
+func (v ResponseTaskOffset) copyTo(d *ResponseTaskOffsetData, mem *memoryResponse) {
 	d.SubtopologyID = v.SubtopologyID()
 	d.Partition = v.Partition()
 	d.Offset = v.Offset()
-	d.UnknownTags = v.UnknownTags().AppendTo(d.UnknownTags[:0])
+	d.UnknownTags = nil
+	if t := v.UnknownTags(); t.Len() > 0 {
+		d.UnknownTags = mem.common.Tags(t)
+	}
 }
 
-func (v ResponseAssignment) copyTo(d *ResponseAssignmentData) {
-	d.ActiveTasks = encode.Resize(d.ActiveTasks, v.ActiveTasks().Len())
-	for i := range d.ActiveTasks {
-		v.ActiveTasks().At(i).copyTo(&d.ActiveTasks[i])
+func (v ResponseAssignment) copyTo(d *ResponseAssignmentData, mem *memoryResponse) {
+	d.ActiveTasks = []ResponseTaskIDData{}
+	if v := v.ActiveTasks(); v.Len() > 0 {
+		all := encode.Take(&mem.slabResponseTaskID, v.Len())
+		for i := range all {
+			v.At(i).copyTo(&all[i], mem)
+		}
+		d.ActiveTasks = all
 	}
-	d.StandbyTasks = encode.Resize(d.StandbyTasks, v.StandbyTasks().Len())
-	for i := range d.StandbyTasks {
-		v.StandbyTasks().At(i).copyTo(&d.StandbyTasks[i])
+	d.StandbyTasks = []ResponseTaskIDData{}
+	if v := v.StandbyTasks(); v.Len() > 0 {
+		all := encode.Take(&mem.slabResponseTaskID, v.Len())
+		for i := range all {
+			v.At(i).copyTo(&all[i], mem)
+		}
+		d.StandbyTasks = all
 	}
-	d.WarmupTasks = encode.Resize(d.WarmupTasks, v.WarmupTasks().Len())
-	for i := range d.WarmupTasks {
-		v.WarmupTasks().At(i).copyTo(&d.WarmupTasks[i])
+	d.WarmupTasks = []ResponseTaskIDData{}
+	if v := v.WarmupTasks(); v.Len() > 0 {
+		all := encode.Take(&mem.slabResponseTaskID, v.Len())
+		for i := range all {
+			v.At(i).copyTo(&all[i], mem)
+		}
+		d.WarmupTasks = all
 	}
-	d.UnknownTags = v.UnknownTags().AppendTo(d.UnknownTags[:0])
+	d.UnknownTags = nil
+	if t := v.UnknownTags(); t.Len() > 0 {
+		d.UnknownTags = mem.common.Tags(t)
+	}
 }
 
-func (v ResponseTaskID) copyTo(d *ResponseTaskIDData) {
+func (v ResponseTaskID) copyTo(d *ResponseTaskIDData, mem *memoryResponse) {
 	d.SubtopologyID = v.SubtopologyID()
-	d.Partitions = v.Partitions().AppendTo(d.Partitions[:0])
-	d.UnknownTags = v.UnknownTags().AppendTo(d.UnknownTags[:0])
+	d.Partitions = nil
+	if v := v.Partitions(); v.Len() > 0 {
+		all := encode.Take(&mem.slabInt32, v.Len())
+		for i := range all {
+			all[i] = v.At(i)
+		}
+		d.Partitions = all
+	}
+	d.UnknownTags = nil
+	if t := v.UnknownTags(); t.Len() > 0 {
+		d.UnknownTags = mem.common.Tags(t)
+	}
 }
 
-func (v ResponseTopologyDescription) copyTo(d *ResponseTopologyDescriptionData) {
-	d.Subtopologies = encode.Resize(d.Subtopologies, v.Subtopologies().Len())
-	for i := range d.Subtopologies {
-		v.Subtopologies().At(i).copyTo(&d.Subtopologies[i])
+func (v ResponseTopologyDescription) copyTo(d *ResponseTopologyDescriptionData, mem *memoryResponse) {
+	d.Subtopologies = []ResponseTopologyDescriptionSubtopologyData{}
+	if v := v.Subtopologies(); v.Len() > 0 {
+		all := encode.Take(&mem.slabResponseTopologyDescriptionSubtopology, v.Len())
+		for i := range all {
+			v.At(i).copyTo(&all[i], mem)
+		}
+		d.Subtopologies = all
 	}
-	d.GlobalStores = encode.Resize(d.GlobalStores, v.GlobalStores().Len())
-	for i := range d.GlobalStores {
-		v.GlobalStores().At(i).copyTo(&d.GlobalStores[i])
+	d.GlobalStores = []ResponseGlobalStoreData{}
+	if v := v.GlobalStores(); v.Len() > 0 {
+		all := encode.Take(&mem.slabResponseGlobalStore, v.Len())
+		for i := range all {
+			v.At(i).copyTo(&all[i], mem)
+		}
+		d.GlobalStores = all
 	}
-	d.UnknownTags = v.UnknownTags().AppendTo(d.UnknownTags[:0])
+	d.UnknownTags = nil
+	if t := v.UnknownTags(); t.Len() > 0 {
+		d.UnknownTags = mem.common.Tags(t)
+	}
 }
 
-func (v ResponseTopologyDescriptionSubtopology) copyTo(d *ResponseTopologyDescriptionSubtopologyData) {
+func (v ResponseTopologyDescriptionSubtopology) copyTo(d *ResponseTopologyDescriptionSubtopologyData, mem *memoryResponse) {
 	d.SubtopologyID = v.SubtopologyID()
-	d.Nodes = encode.Resize(d.Nodes, v.Nodes().Len())
-	for i := range d.Nodes {
-		v.Nodes().At(i).copyTo(&d.Nodes[i])
+	d.Nodes = []ResponseTopologyDescriptionNodeData{}
+	if v := v.Nodes(); v.Len() > 0 {
+		all := encode.Take(&mem.slabResponseTopologyDescriptionNode, v.Len())
+		for i := range all {
+			v.At(i).copyTo(&all[i], mem)
+		}
+		d.Nodes = all
 	}
-	d.UnknownTags = v.UnknownTags().AppendTo(d.UnknownTags[:0])
+	d.UnknownTags = nil
+	if t := v.UnknownTags(); t.Len() > 0 {
+		d.UnknownTags = mem.common.Tags(t)
+	}
 }
 
-func (v ResponseTopologyDescriptionNode) copyTo(d *ResponseTopologyDescriptionNodeData) {
+func (v ResponseTopologyDescriptionNode) copyTo(d *ResponseTopologyDescriptionNodeData, mem *memoryResponse) {
 	d.Name = v.Name()
 	d.NodeType = v.NodeType()
-	d.SourceTopics = encode.Resize(d.SourceTopics, v.SourceTopics().Len())
-	for i := range d.SourceTopics {
-		d.SourceTopics[i] = v.SourceTopics().At(i)
+	d.SourceTopics = [][]byte{}
+	if v := v.SourceTopics(); v.Len() > 0 {
+		all := encode.Take(&mem.slabString, v.Len())
+		for i := range all {
+			all[i] = v.At(i)
+		}
+		d.SourceTopics = all
 	}
 	d.SinkTopic = v.SinkTopic()
-	d.Stores = encode.Resize(d.Stores, v.Stores().Len())
-	for i := range d.Stores {
-		d.Stores[i] = v.Stores().At(i)
+	d.Stores = [][]byte{}
+	if v := v.Stores(); v.Len() > 0 {
+		all := encode.Take(&mem.slabString, v.Len())
+		for i := range all {
+			all[i] = v.At(i)
+		}
+		d.Stores = all
 	}
-	d.Successors = encode.Resize(d.Successors, v.Successors().Len())
-	for i := range d.Successors {
-		d.Successors[i] = v.Successors().At(i)
+	d.Successors = [][]byte{}
+	if v := v.Successors(); v.Len() > 0 {
+		all := encode.Take(&mem.slabString, v.Len())
+		for i := range all {
+			all[i] = v.At(i)
+		}
+		d.Successors = all
 	}
-	d.UnknownTags = v.UnknownTags().AppendTo(d.UnknownTags[:0])
+	d.UnknownTags = nil
+	if t := v.UnknownTags(); t.Len() > 0 {
+		d.UnknownTags = mem.common.Tags(t)
+	}
 }
 
-func (v ResponseGlobalStore) copyTo(d *ResponseGlobalStoreData) {
-	v.Source().copyTo(&d.Source)
-	v.Processor().copyTo(&d.Processor)
-	d.UnknownTags = v.UnknownTags().AppendTo(d.UnknownTags[:0])
+func (v ResponseGlobalStore) copyTo(d *ResponseGlobalStoreData, mem *memoryResponse) {
+	v.Source().copyTo(&d.Source, mem)
+	v.Processor().copyTo(&d.Processor, mem)
+	d.UnknownTags = nil
+	if t := v.UnknownTags(); t.Len() > 0 {
+		d.UnknownTags = mem.common.Tags(t)
+	}
 }

@@ -57,15 +57,7 @@ type RequestData struct {
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
 
-	spareTopology       *RequestTopologyData
-	spareActiveTasks    []RequestTaskIDData
-	spareStandbyTasks   []RequestTaskIDData
-	spareWarmupTasks    []RequestTaskIDData
-	spareUserEndpoint   *RequestUserEndpointData
-	spareClientTags     []RequestKeyValueData
-	spareTaskOffsets    []RequestTaskOffsetData
-	spareTaskEndOffsets []RequestTaskOffsetData
-	held                []byte // a copy of the body that CopyTo read
+	mem []memoryRequest // one, beyond the length, where reflect.DeepEqual and fmt don't look
 }
 
 // NewRequestData returns a RequestData with Kafka's defaults.
@@ -219,6 +211,9 @@ func (x *RequestData) MessageName() string { return "StreamsGroupHeartbeatReques
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field.
 func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
+	if cap(x.mem) > 0 {
+		x.mem[:1][0].common.Borrowed.Check()
+	}
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: true}
 	if version >= 0 && version <= 1 {
 		dst := dst
@@ -431,12 +426,80 @@ func (x *RequestTaskOffsetData) append(dst []byte, e *encode.Encoder) []byte {
 	return dst
 }
 
+type memoryRequest struct {
+	common                      encode.Memory
+	owner                       *RequestData // a copy of the struct gets its own memory
+	slabRequestTopology         []RequestTopologyData
+	slabRequestTaskID           []RequestTaskIDData
+	slabRequestUserEndpoint     []RequestUserEndpointData
+	slabRequestKeyValue         []RequestKeyValueData
+	slabRequestTaskOffset       []RequestTaskOffsetData
+	slabRequestSubtopology      []RequestSubtopologyData
+	slabString                  [][]byte
+	slabRequestTopicInfo        []RequestTopicInfoData
+	slabRequestCopartitionGroup []RequestCopartitionGroupData
+	slabInt16                   []int16
+	slabInt32                   []int32
+}
+
+//go:noinline
+func (x *RequestData) resetMemory() *memoryRequest {
+	if cap(x.mem) == 0 || x.mem[:1][0].owner != x {
+		x.mem = []memoryRequest{{owner: x}}[:0]
+	}
+	mem := &x.mem[:1][0]
+	mem.common.Reset()
+	mem.slabRequestTopology = mem.slabRequestTopology[:0]
+	clear(mem.slabRequestTaskID)
+	mem.slabRequestTaskID = mem.slabRequestTaskID[:0]
+	clear(mem.slabRequestUserEndpoint)
+	mem.slabRequestUserEndpoint = mem.slabRequestUserEndpoint[:0]
+	clear(mem.slabRequestKeyValue)
+	mem.slabRequestKeyValue = mem.slabRequestKeyValue[:0]
+	clear(mem.slabRequestTaskOffset)
+	mem.slabRequestTaskOffset = mem.slabRequestTaskOffset[:0]
+	clear(mem.slabRequestSubtopology)
+	mem.slabRequestSubtopology = mem.slabRequestSubtopology[:0]
+	clear(mem.slabString)
+	mem.slabString = mem.slabString[:0]
+	clear(mem.slabRequestTopicInfo)
+	mem.slabRequestTopicInfo = mem.slabRequestTopicInfo[:0]
+	mem.slabRequestCopartitionGroup = mem.slabRequestCopartitionGroup[:0]
+	mem.slabInt16 = mem.slabInt16[:0]
+	mem.slabInt32 = mem.slabInt32[:0]
+	return mem
+}
+
+// Reset gives x Kafka's defaults and keeps its memory for the next message. The arrays
+// that x made are no longer valid; slices that were assigned to it are left alone.
+func (x *RequestData) Reset() {
+	x.resetMemory()
+	kept := x.mem
+	*x = RequestData{}
+	x.RebalanceTimeoutMs = -1
+	x.mem = kept
+}
+
 // CopyTo copies the whole message into d, with its strings and bytes. It reuses the
-// memory of d, so what d had before is no longer valid.
+// memory that d made, so what d had before is no longer valid; slices that were assigned
+// to d are left alone.
 func (m *Request) CopyTo(d *RequestData) {
-	d.held = append(d.held[:0], m.Body()...)
+	mem := d.resetMemory()
+	mem.common.Body, mem.common.Copied = append(mem.common.Body[:0], m.Body()...), true
 	v := *m
-	v.c.Rebase(d.held)
+	v.c.Rebase(mem.common.Body)
+	v.copyTo(d, mem)
+}
+
+// BorrowTo is like CopyTo, but strings, bytes and records alias the body: leave it
+// unchanged until d is written. m may parse another body before that.
+func (m *Request) BorrowTo(d *RequestData) {
+	mem := d.resetMemory()
+	mem.common.Borrowed.Add(m.Body())
+	m.copyTo(d, mem)
+}
+
+func (v *Request) copyTo(d *RequestData, mem *memoryRequest) {
 	d.GroupID = v.GroupID()
 	d.MemberID = v.MemberID()
 	d.MemberEpoch = v.MemberEpoch()
@@ -444,118 +507,233 @@ func (m *Request) CopyTo(d *RequestData) {
 	d.InstanceID = v.InstanceID()
 	d.RackID = v.RackID()
 	d.RebalanceTimeoutMs = v.RebalanceTimeoutMs()
-	if v := v.Topology(); encode.SetNull(&d.Topology, &d.spareTopology, v.IsNull()) {
-		v.copyTo(d.Topology)
+	d.Topology = nil
+	if v := v.Topology(); !v.IsNull() {
+		d.Topology = &encode.Take(&mem.slabRequestTopology, 1)[0]
+		v.copyTo(d.Topology, mem)
 	}
-	encode.ResizeNullable(&d.ActiveTasks, &d.spareActiveTasks, v.ActiveTasks().Len(), v.ActiveTasks().IsNull())
-	for i := range d.ActiveTasks {
-		v.ActiveTasks().At(i).copyTo(&d.ActiveTasks[i])
+	d.ActiveTasks = nil
+	if v := v.ActiveTasks(); !v.IsNull() {
+		all := encode.Take(&mem.slabRequestTaskID, v.Len())
+		for i := range all {
+			v.At(i).copyTo(&all[i], mem)
+		}
+		d.ActiveTasks = all
 	}
-	encode.ResizeNullable(&d.StandbyTasks, &d.spareStandbyTasks, v.StandbyTasks().Len(), v.StandbyTasks().IsNull())
-	for i := range d.StandbyTasks {
-		v.StandbyTasks().At(i).copyTo(&d.StandbyTasks[i])
+	d.StandbyTasks = nil
+	if v := v.StandbyTasks(); !v.IsNull() {
+		all := encode.Take(&mem.slabRequestTaskID, v.Len())
+		for i := range all {
+			v.At(i).copyTo(&all[i], mem)
+		}
+		d.StandbyTasks = all
 	}
-	encode.ResizeNullable(&d.WarmupTasks, &d.spareWarmupTasks, v.WarmupTasks().Len(), v.WarmupTasks().IsNull())
-	for i := range d.WarmupTasks {
-		v.WarmupTasks().At(i).copyTo(&d.WarmupTasks[i])
+	d.WarmupTasks = nil
+	if v := v.WarmupTasks(); !v.IsNull() {
+		all := encode.Take(&mem.slabRequestTaskID, v.Len())
+		for i := range all {
+			v.At(i).copyTo(&all[i], mem)
+		}
+		d.WarmupTasks = all
 	}
 	d.ProcessID = v.ProcessID()
-	if v := v.UserEndpoint(); encode.SetNull(&d.UserEndpoint, &d.spareUserEndpoint, v.IsNull()) {
-		v.copyTo(d.UserEndpoint)
+	d.UserEndpoint = nil
+	if v := v.UserEndpoint(); !v.IsNull() {
+		d.UserEndpoint = &encode.Take(&mem.slabRequestUserEndpoint, 1)[0]
+		v.copyTo(d.UserEndpoint, mem)
 	}
-	encode.ResizeNullable(&d.ClientTags, &d.spareClientTags, v.ClientTags().Len(), v.ClientTags().IsNull())
-	for i := range d.ClientTags {
-		v.ClientTags().At(i).copyTo(&d.ClientTags[i])
+	d.ClientTags = nil
+	if v := v.ClientTags(); !v.IsNull() {
+		all := encode.Take(&mem.slabRequestKeyValue, v.Len())
+		for i := range all {
+			v.At(i).copyTo(&all[i], mem)
+		}
+		d.ClientTags = all
 	}
-	encode.ResizeNullable(&d.TaskOffsets, &d.spareTaskOffsets, v.TaskOffsets().Len(), v.TaskOffsets().IsNull())
-	for i := range d.TaskOffsets {
-		v.TaskOffsets().At(i).copyTo(&d.TaskOffsets[i])
+	d.TaskOffsets = nil
+	if v := v.TaskOffsets(); !v.IsNull() {
+		all := encode.Take(&mem.slabRequestTaskOffset, v.Len())
+		for i := range all {
+			v.At(i).copyTo(&all[i], mem)
+		}
+		d.TaskOffsets = all
 	}
-	encode.ResizeNullable(&d.TaskEndOffsets, &d.spareTaskEndOffsets, v.TaskEndOffsets().Len(), v.TaskEndOffsets().IsNull())
-	for i := range d.TaskEndOffsets {
-		v.TaskEndOffsets().At(i).copyTo(&d.TaskEndOffsets[i])
+	d.TaskEndOffsets = nil
+	if v := v.TaskEndOffsets(); !v.IsNull() {
+		all := encode.Take(&mem.slabRequestTaskOffset, v.Len())
+		for i := range all {
+			v.At(i).copyTo(&all[i], mem)
+		}
+		d.TaskEndOffsets = all
 	}
 	d.ShutdownApplication = v.ShutdownApplication()
-	d.UnknownTags = v.UnknownTags().AppendTo(d.UnknownTags[:0])
+	d.UnknownTags = nil
+	if t := v.UnknownTags(); t.Len() > 0 {
+		d.UnknownTags = mem.common.Tags(t)
+	}
 }
 
-func (v RequestTopology) copyTo(d *RequestTopologyData) {
+func (v RequestTopology) copyTo(d *RequestTopologyData, mem *memoryRequest) {
 	d.Epoch = v.Epoch()
-	d.Subtopologies = encode.Resize(d.Subtopologies, v.Subtopologies().Len())
-	for i := range d.Subtopologies {
-		v.Subtopologies().At(i).copyTo(&d.Subtopologies[i])
+	d.Subtopologies = []RequestSubtopologyData{}
+	if v := v.Subtopologies(); v.Len() > 0 {
+		all := encode.Take(&mem.slabRequestSubtopology, v.Len())
+		for i := range all {
+			v.At(i).copyTo(&all[i], mem)
+		}
+		d.Subtopologies = all
 	}
-	d.UnknownTags = v.UnknownTags().AppendTo(d.UnknownTags[:0])
+	d.UnknownTags = nil
+	if t := v.UnknownTags(); t.Len() > 0 {
+		d.UnknownTags = mem.common.Tags(t)
+	}
 }
 
-func (v RequestSubtopology) copyTo(d *RequestSubtopologyData) {
+func (v RequestSubtopology) copyTo(d *RequestSubtopologyData, mem *memoryRequest) {
 	d.SubtopologyID = v.SubtopologyID()
-	d.SourceTopics = encode.Resize(d.SourceTopics, v.SourceTopics().Len())
-	for i := range d.SourceTopics {
-		d.SourceTopics[i] = v.SourceTopics().At(i)
+	d.SourceTopics = [][]byte{}
+	if v := v.SourceTopics(); v.Len() > 0 {
+		all := encode.Take(&mem.slabString, v.Len())
+		for i := range all {
+			all[i] = v.At(i)
+		}
+		d.SourceTopics = all
 	}
-	d.SourceTopicRegex = encode.Resize(d.SourceTopicRegex, v.SourceTopicRegex().Len())
-	for i := range d.SourceTopicRegex {
-		d.SourceTopicRegex[i] = v.SourceTopicRegex().At(i)
+	d.SourceTopicRegex = [][]byte{}
+	if v := v.SourceTopicRegex(); v.Len() > 0 {
+		all := encode.Take(&mem.slabString, v.Len())
+		for i := range all {
+			all[i] = v.At(i)
+		}
+		d.SourceTopicRegex = all
 	}
-	d.StateChangelogTopics = encode.Resize(d.StateChangelogTopics, v.StateChangelogTopics().Len())
-	for i := range d.StateChangelogTopics {
-		v.StateChangelogTopics().At(i).copyTo(&d.StateChangelogTopics[i])
+	d.StateChangelogTopics = []RequestTopicInfoData{}
+	if v := v.StateChangelogTopics(); v.Len() > 0 {
+		all := encode.Take(&mem.slabRequestTopicInfo, v.Len())
+		for i := range all {
+			v.At(i).copyTo(&all[i], mem)
+		}
+		d.StateChangelogTopics = all
 	}
-	d.RepartitionSinkTopics = encode.Resize(d.RepartitionSinkTopics, v.RepartitionSinkTopics().Len())
-	for i := range d.RepartitionSinkTopics {
-		d.RepartitionSinkTopics[i] = v.RepartitionSinkTopics().At(i)
+	d.RepartitionSinkTopics = [][]byte{}
+	if v := v.RepartitionSinkTopics(); v.Len() > 0 {
+		all := encode.Take(&mem.slabString, v.Len())
+		for i := range all {
+			all[i] = v.At(i)
+		}
+		d.RepartitionSinkTopics = all
 	}
-	d.RepartitionSourceTopics = encode.Resize(d.RepartitionSourceTopics, v.RepartitionSourceTopics().Len())
-	for i := range d.RepartitionSourceTopics {
-		v.RepartitionSourceTopics().At(i).copyTo(&d.RepartitionSourceTopics[i])
+	d.RepartitionSourceTopics = []RequestTopicInfoData{}
+	if v := v.RepartitionSourceTopics(); v.Len() > 0 {
+		all := encode.Take(&mem.slabRequestTopicInfo, v.Len())
+		for i := range all {
+			v.At(i).copyTo(&all[i], mem)
+		}
+		d.RepartitionSourceTopics = all
 	}
-	d.CopartitionGroups = encode.Resize(d.CopartitionGroups, v.CopartitionGroups().Len())
-	for i := range d.CopartitionGroups {
-		v.CopartitionGroups().At(i).copyTo(&d.CopartitionGroups[i])
+	d.CopartitionGroups = []RequestCopartitionGroupData{}
+	if v := v.CopartitionGroups(); v.Len() > 0 {
+		all := encode.Take(&mem.slabRequestCopartitionGroup, v.Len())
+		for i := range all {
+			v.At(i).copyTo(&all[i], mem)
+		}
+		d.CopartitionGroups = all
 	}
-	d.UnknownTags = v.UnknownTags().AppendTo(d.UnknownTags[:0])
+	d.UnknownTags = nil
+	if t := v.UnknownTags(); t.Len() > 0 {
+		d.UnknownTags = mem.common.Tags(t)
+	}
 }
 
-func (v RequestTopicInfo) copyTo(d *RequestTopicInfoData) {
+func (v RequestTopicInfo) copyTo(d *RequestTopicInfoData, mem *memoryRequest) {
 	d.Topic = v.Topic()
 	d.Partitions = v.Partitions()
 	d.ReplicationFactor = v.ReplicationFactor()
-	d.TopicConfigs = encode.Resize(d.TopicConfigs, v.TopicConfigs().Len())
-	for i := range d.TopicConfigs {
-		v.TopicConfigs().At(i).copyTo(&d.TopicConfigs[i])
+	d.TopicConfigs = []RequestKeyValueData{}
+	if v := v.TopicConfigs(); v.Len() > 0 {
+		all := encode.Take(&mem.slabRequestKeyValue, v.Len())
+		for i := range all {
+			v.At(i).copyTo(&all[i], mem)
+		}
+		d.TopicConfigs = all
 	}
-	d.UnknownTags = v.UnknownTags().AppendTo(d.UnknownTags[:0])
+	d.UnknownTags = nil
+	if t := v.UnknownTags(); t.Len() > 0 {
+		d.UnknownTags = mem.common.Tags(t)
+	}
 }
 
-func (v RequestKeyValue) copyTo(d *RequestKeyValueData) {
+func (v RequestKeyValue) copyTo(d *RequestKeyValueData, mem *memoryRequest) {
 	d.Key = v.Key()
 	d.Value = v.Value()
-	d.UnknownTags = v.UnknownTags().AppendTo(d.UnknownTags[:0])
+	d.UnknownTags = nil
+	if t := v.UnknownTags(); t.Len() > 0 {
+		d.UnknownTags = mem.common.Tags(t)
+	}
 }
 
-func (v RequestCopartitionGroup) copyTo(d *RequestCopartitionGroupData) {
-	d.SourceTopics = v.SourceTopics().AppendTo(d.SourceTopics[:0])
-	d.SourceTopicRegex = v.SourceTopicRegex().AppendTo(d.SourceTopicRegex[:0])
-	d.RepartitionSourceTopics = v.RepartitionSourceTopics().AppendTo(d.RepartitionSourceTopics[:0])
-	d.UnknownTags = v.UnknownTags().AppendTo(d.UnknownTags[:0])
+func (v RequestCopartitionGroup) copyTo(d *RequestCopartitionGroupData, mem *memoryRequest) {
+	d.SourceTopics = nil
+	if v := v.SourceTopics(); v.Len() > 0 {
+		all := encode.Take(&mem.slabInt16, v.Len())
+		for i := range all {
+			all[i] = v.At(i)
+		}
+		d.SourceTopics = all
+	}
+	d.SourceTopicRegex = nil
+	if v := v.SourceTopicRegex(); v.Len() > 0 {
+		all := encode.Take(&mem.slabInt16, v.Len())
+		for i := range all {
+			all[i] = v.At(i)
+		}
+		d.SourceTopicRegex = all
+	}
+	d.RepartitionSourceTopics = nil
+	if v := v.RepartitionSourceTopics(); v.Len() > 0 {
+		all := encode.Take(&mem.slabInt16, v.Len())
+		for i := range all {
+			all[i] = v.At(i)
+		}
+		d.RepartitionSourceTopics = all
+	}
+	d.UnknownTags = nil
+	if t := v.UnknownTags(); t.Len() > 0 {
+		d.UnknownTags = mem.common.Tags(t)
+	}
 }
 
-func (v RequestTaskID) copyTo(d *RequestTaskIDData) {
+func (v RequestTaskID) copyTo(d *RequestTaskIDData, mem *memoryRequest) {
 	d.SubtopologyID = v.SubtopologyID()
-	d.Partitions = v.Partitions().AppendTo(d.Partitions[:0])
-	d.UnknownTags = v.UnknownTags().AppendTo(d.UnknownTags[:0])
+	d.Partitions = nil
+	if v := v.Partitions(); v.Len() > 0 {
+		all := encode.Take(&mem.slabInt32, v.Len())
+		for i := range all {
+			all[i] = v.At(i)
+		}
+		d.Partitions = all
+	}
+	d.UnknownTags = nil
+	if t := v.UnknownTags(); t.Len() > 0 {
+		d.UnknownTags = mem.common.Tags(t)
+	}
 }
 
-func (v RequestUserEndpoint) copyTo(d *RequestUserEndpointData) {
+func (v RequestUserEndpoint) copyTo(d *RequestUserEndpointData, mem *memoryRequest) {
 	d.Host = v.Host()
 	d.Port = v.Port()
-	d.UnknownTags = v.UnknownTags().AppendTo(d.UnknownTags[:0])
+	d.UnknownTags = nil
+	if t := v.UnknownTags(); t.Len() > 0 {
+		d.UnknownTags = mem.common.Tags(t)
+	}
 }
 
-func (v RequestTaskOffset) copyTo(d *RequestTaskOffsetData) {
+func (v RequestTaskOffset) copyTo(d *RequestTaskOffsetData, mem *memoryRequest) {
 	d.SubtopologyID = v.SubtopologyID()
 	d.Partition = v.Partition()
 	d.Offset = v.Offset()
-	d.UnknownTags = v.UnknownTags().AppendTo(d.UnknownTags[:0])
+	d.UnknownTags = nil
+	if t := v.UnknownTags(); t.Len() > 0 {
+		d.UnknownTags = mem.common.Tags(t)
+	}
 }

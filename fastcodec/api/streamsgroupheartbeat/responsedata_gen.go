@@ -57,12 +57,7 @@ type ResponseData struct {
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
 
-	spareStatus                   []ResponseStatusData
-	spareActiveTasks              []ResponseTaskIDData
-	spareStandbyTasks             []ResponseTaskIDData
-	spareWarmupTasks              []ResponseTaskIDData
-	sparePartitionsByUserEndpoint []ResponsePartitionsByUserEndpointData
-	held                          []byte // a copy of the body that CopyTo read
+	mem []memoryResponse // one, beyond the length, where reflect.DeepEqual and fmt don't look
 }
 
 // NewResponseData returns a ResponseData with Kafka's defaults.
@@ -159,6 +154,9 @@ func (x *ResponseData) MessageName() string { return "StreamsGroupHeartbeatRespo
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field.
 func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
+	if cap(x.mem) > 0 {
+		x.mem[:1][0].common.Borrowed.Check()
+	}
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: true}
 	if version >= 0 && version <= 1 {
 		dst := dst
@@ -328,12 +326,71 @@ func (x *ResponseTopicPartitionData) append(dst []byte, e *encode.Encoder) []byt
 	return dst
 }
 
+type memoryResponse struct {
+	common                               encode.Memory
+	owner                                *ResponseData // a copy of the struct gets its own memory
+	slabResponseStatus                   []ResponseStatusData
+	spareStatus                          []ResponseStatusData
+	slabResponseTaskID                   []ResponseTaskIDData
+	slabResponsePartitionsByUserEndpoint []ResponsePartitionsByUserEndpointData
+	slabInt32                            []int32
+	slabResponseTopicPartition           []ResponseTopicPartitionData
+}
+
+//go:noinline
+func (x *ResponseData) resetMemory() *memoryResponse {
+	if cap(x.mem) == 0 || x.mem[:1][0].owner != x {
+		x.mem = []memoryResponse{{owner: x}}[:0]
+	}
+	mem := &x.mem[:1][0]
+	mem.common.Reset()
+	clear(mem.slabResponseStatus)
+	mem.slabResponseStatus = mem.slabResponseStatus[:0]
+	clear(mem.slabResponseTaskID)
+	mem.slabResponseTaskID = mem.slabResponseTaskID[:0]
+	clear(mem.slabResponsePartitionsByUserEndpoint)
+	mem.slabResponsePartitionsByUserEndpoint = mem.slabResponsePartitionsByUserEndpoint[:0]
+	mem.slabInt32 = mem.slabInt32[:0]
+	clear(mem.slabResponseTopicPartition)
+	mem.slabResponseTopicPartition = mem.slabResponseTopicPartition[:0]
+	return mem
+}
+
+// Reset gives x Kafka's defaults and keeps its memory for the next message. The arrays
+// that x made are no longer valid; slices that were assigned to it are left alone.
+func (x *ResponseData) Reset() {
+	mem := x.resetMemory()
+	oldStatus := len(x.Status)
+	kept := x.mem
+	*x = ResponseData{}
+	x.AcceptableRecoveryLag = -1
+	x.Status = []ResponseStatusData{}
+	x.mem = kept
+	if room := encode.Room(&mem.spareStatus, oldStatus); room != nil {
+		x.Status = room
+	}
+}
+
 // CopyTo copies the whole message into d, with its strings and bytes. It reuses the
-// memory of d, so what d had before is no longer valid.
+// memory that d made, so what d had before is no longer valid; slices that were assigned
+// to d are left alone.
 func (m *Response) CopyTo(d *ResponseData) {
-	d.held = append(d.held[:0], m.Body()...)
+	mem := d.resetMemory()
+	mem.common.Body, mem.common.Copied = append(mem.common.Body[:0], m.Body()...), true
 	v := *m
-	v.c.Rebase(d.held)
+	v.c.Rebase(mem.common.Body)
+	v.copyTo(d, mem)
+}
+
+// BorrowTo is like CopyTo, but strings, bytes and records alias the body: leave it
+// unchanged until d is written. m may parse another body before that.
+func (m *Response) BorrowTo(d *ResponseData) {
+	mem := d.resetMemory()
+	mem.common.Borrowed.Add(m.Body())
+	m.copyTo(d, mem)
+}
+
+func (v *Response) copyTo(d *ResponseData, mem *memoryResponse) {
 	d.ThrottleTimeMs = v.ThrottleTimeMs()
 	d.ErrorCode = v.ErrorCode()
 	d.ErrorMessage = v.ErrorMessage()
@@ -343,64 +400,124 @@ func (m *Response) CopyTo(d *ResponseData) {
 	d.AcceptableRecoveryLagLegacy = v.AcceptableRecoveryLagLegacy()
 	d.TaskOffsetIntervalMs = v.TaskOffsetIntervalMs()
 	d.AcceptableRecoveryLag = v.AcceptableRecoveryLag()
-	encode.ResizeNullable(&d.Status, &d.spareStatus, v.Status().Len(), v.Status().IsNull())
-	for i := range d.Status {
-		v.Status().At(i).copyTo(&d.Status[i])
+	d.Status = nil
+	if v := v.Status(); !v.IsNull() {
+		all := encode.Take(&mem.slabResponseStatus, v.Len())
+		for i := range all {
+			v.At(i).copyTo(&all[i], mem)
+		}
+		d.Status = all
 	}
-	encode.ResizeNullable(&d.ActiveTasks, &d.spareActiveTasks, v.ActiveTasks().Len(), v.ActiveTasks().IsNull())
-	for i := range d.ActiveTasks {
-		v.ActiveTasks().At(i).copyTo(&d.ActiveTasks[i])
+	d.ActiveTasks = nil
+	if v := v.ActiveTasks(); !v.IsNull() {
+		all := encode.Take(&mem.slabResponseTaskID, v.Len())
+		for i := range all {
+			v.At(i).copyTo(&all[i], mem)
+		}
+		d.ActiveTasks = all
 	}
-	encode.ResizeNullable(&d.StandbyTasks, &d.spareStandbyTasks, v.StandbyTasks().Len(), v.StandbyTasks().IsNull())
-	for i := range d.StandbyTasks {
-		v.StandbyTasks().At(i).copyTo(&d.StandbyTasks[i])
+	d.StandbyTasks = nil
+	if v := v.StandbyTasks(); !v.IsNull() {
+		all := encode.Take(&mem.slabResponseTaskID, v.Len())
+		for i := range all {
+			v.At(i).copyTo(&all[i], mem)
+		}
+		d.StandbyTasks = all
 	}
-	encode.ResizeNullable(&d.WarmupTasks, &d.spareWarmupTasks, v.WarmupTasks().Len(), v.WarmupTasks().IsNull())
-	for i := range d.WarmupTasks {
-		v.WarmupTasks().At(i).copyTo(&d.WarmupTasks[i])
+	d.WarmupTasks = nil
+	if v := v.WarmupTasks(); !v.IsNull() {
+		all := encode.Take(&mem.slabResponseTaskID, v.Len())
+		for i := range all {
+			v.At(i).copyTo(&all[i], mem)
+		}
+		d.WarmupTasks = all
 	}
 	d.TopologyDescriptionRequired = v.TopologyDescriptionRequired()
 	d.EndpointInformationEpoch = v.EndpointInformationEpoch()
-	encode.ResizeNullable(&d.PartitionsByUserEndpoint, &d.sparePartitionsByUserEndpoint, v.PartitionsByUserEndpoint().Len(), v.PartitionsByUserEndpoint().IsNull())
-	for i := range d.PartitionsByUserEndpoint {
-		v.PartitionsByUserEndpoint().At(i).copyTo(&d.PartitionsByUserEndpoint[i])
+	d.PartitionsByUserEndpoint = nil
+	if v := v.PartitionsByUserEndpoint(); !v.IsNull() {
+		all := encode.Take(&mem.slabResponsePartitionsByUserEndpoint, v.Len())
+		for i := range all {
+			v.At(i).copyTo(&all[i], mem)
+		}
+		d.PartitionsByUserEndpoint = all
 	}
-	d.UnknownTags = v.UnknownTags().AppendTo(d.UnknownTags[:0])
+	d.UnknownTags = nil
+	if t := v.UnknownTags(); t.Len() > 0 {
+		d.UnknownTags = mem.common.Tags(t)
+	}
 }
 
-func (v ResponseStatus) copyTo(d *ResponseStatusData) {
+func (v ResponseStatus) copyTo(d *ResponseStatusData, mem *memoryResponse) {
 	d.StatusCode = v.StatusCode()
 	d.StatusDetail = v.StatusDetail()
-	d.UnknownTags = v.UnknownTags().AppendTo(d.UnknownTags[:0])
+	d.UnknownTags = nil
+	if t := v.UnknownTags(); t.Len() > 0 {
+		d.UnknownTags = mem.common.Tags(t)
+	}
 }
 
-func (v ResponseTaskID) copyTo(d *ResponseTaskIDData) {
+func (v ResponseTaskID) copyTo(d *ResponseTaskIDData, mem *memoryResponse) {
 	d.SubtopologyID = v.SubtopologyID()
-	d.Partitions = v.Partitions().AppendTo(d.Partitions[:0])
-	d.UnknownTags = v.UnknownTags().AppendTo(d.UnknownTags[:0])
+	d.Partitions = nil
+	if v := v.Partitions(); v.Len() > 0 {
+		all := encode.Take(&mem.slabInt32, v.Len())
+		for i := range all {
+			all[i] = v.At(i)
+		}
+		d.Partitions = all
+	}
+	d.UnknownTags = nil
+	if t := v.UnknownTags(); t.Len() > 0 {
+		d.UnknownTags = mem.common.Tags(t)
+	}
 }
 
-func (v ResponsePartitionsByUserEndpoint) copyTo(d *ResponsePartitionsByUserEndpointData) {
-	v.UserEndpoint().copyTo(&d.UserEndpoint)
-	d.ActivePartitions = encode.Resize(d.ActivePartitions, v.ActivePartitions().Len())
-	for i := range d.ActivePartitions {
-		v.ActivePartitions().At(i).copyTo(&d.ActivePartitions[i])
+func (v ResponsePartitionsByUserEndpoint) copyTo(d *ResponsePartitionsByUserEndpointData, mem *memoryResponse) {
+	v.UserEndpoint().copyTo(&d.UserEndpoint, mem)
+	d.ActivePartitions = []ResponseTopicPartitionData{}
+	if v := v.ActivePartitions(); v.Len() > 0 {
+		all := encode.Take(&mem.slabResponseTopicPartition, v.Len())
+		for i := range all {
+			v.At(i).copyTo(&all[i], mem)
+		}
+		d.ActivePartitions = all
 	}
-	d.StandbyPartitions = encode.Resize(d.StandbyPartitions, v.StandbyPartitions().Len())
-	for i := range d.StandbyPartitions {
-		v.StandbyPartitions().At(i).copyTo(&d.StandbyPartitions[i])
+	d.StandbyPartitions = []ResponseTopicPartitionData{}
+	if v := v.StandbyPartitions(); v.Len() > 0 {
+		all := encode.Take(&mem.slabResponseTopicPartition, v.Len())
+		for i := range all {
+			v.At(i).copyTo(&all[i], mem)
+		}
+		d.StandbyPartitions = all
 	}
-	d.UnknownTags = v.UnknownTags().AppendTo(d.UnknownTags[:0])
+	d.UnknownTags = nil
+	if t := v.UnknownTags(); t.Len() > 0 {
+		d.UnknownTags = mem.common.Tags(t)
+	}
 }
 
-func (v ResponseUserEndpoint) copyTo(d *ResponseUserEndpointData) {
+func (v ResponseUserEndpoint) copyTo(d *ResponseUserEndpointData, mem *memoryResponse) {
 	d.Host = v.Host()
 	d.Port = v.Port()
-	d.UnknownTags = v.UnknownTags().AppendTo(d.UnknownTags[:0])
+	d.UnknownTags = nil
+	if t := v.UnknownTags(); t.Len() > 0 {
+		d.UnknownTags = mem.common.Tags(t)
+	}
 }
 
-func (v ResponseTopicPartition) copyTo(d *ResponseTopicPartitionData) {
+func (v ResponseTopicPartition) copyTo(d *ResponseTopicPartitionData, mem *memoryResponse) {
 	d.Topic = v.Topic()
-	d.Partitions = v.Partitions().AppendTo(d.Partitions[:0])
-	d.UnknownTags = v.UnknownTags().AppendTo(d.UnknownTags[:0])
+	d.Partitions = nil
+	if v := v.Partitions(); v.Len() > 0 {
+		all := encode.Take(&mem.slabInt32, v.Len())
+		for i := range all {
+			all[i] = v.At(i)
+		}
+		d.Partitions = all
+	}
+	d.UnknownTags = nil
+	if t := v.UnknownTags(); t.Len() > 0 {
+		d.UnknownTags = mem.common.Tags(t)
+	}
 }

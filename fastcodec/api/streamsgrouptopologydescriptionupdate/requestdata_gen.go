@@ -22,7 +22,7 @@ type RequestData struct {
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
 
-	held []byte // a copy of the body that CopyTo read
+	mem []memoryRequest // one, beyond the length, where reflect.DeepEqual and fmt don't look
 }
 
 // NewRequestData returns a RequestData with Kafka's defaults.
@@ -111,6 +111,9 @@ func (x *RequestData) MessageName() string { return "StreamsGroupTopologyDescrip
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field.
 func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
+	if cap(x.mem) > 0 {
+		x.mem[:1][0].common.Borrowed.Check()
+	}
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: true}
 	if version >= 0 && version <= 0 {
 		dst := dst
@@ -184,61 +187,150 @@ func (x *RequestTopologyDescriptionNodeData) append(dst []byte, e *encode.Encode
 	return dst
 }
 
+type memoryRequest struct {
+	common                             encode.Memory
+	owner                              *RequestData // a copy of the struct gets its own memory
+	slabRequestSubtopology             []RequestSubtopologyData
+	slabRequestGlobalStore             []RequestGlobalStoreData
+	slabRequestTopologyDescriptionNode []RequestTopologyDescriptionNodeData
+	slabString                         [][]byte
+}
+
+//go:noinline
+func (x *RequestData) resetMemory() *memoryRequest {
+	if cap(x.mem) == 0 || x.mem[:1][0].owner != x {
+		x.mem = []memoryRequest{{owner: x}}[:0]
+	}
+	mem := &x.mem[:1][0]
+	mem.common.Reset()
+	clear(mem.slabRequestSubtopology)
+	mem.slabRequestSubtopology = mem.slabRequestSubtopology[:0]
+	clear(mem.slabRequestGlobalStore)
+	mem.slabRequestGlobalStore = mem.slabRequestGlobalStore[:0]
+	clear(mem.slabRequestTopologyDescriptionNode)
+	mem.slabRequestTopologyDescriptionNode = mem.slabRequestTopologyDescriptionNode[:0]
+	clear(mem.slabString)
+	mem.slabString = mem.slabString[:0]
+	return mem
+}
+
+// Reset gives x Kafka's defaults and keeps its memory for the next message. The arrays
+// that x made are no longer valid; slices that were assigned to it are left alone.
+func (x *RequestData) Reset() {
+	x.resetMemory()
+	kept := x.mem
+	*x = RequestData{}
+	x.mem = kept
+}
+
 // CopyTo copies the whole message into d, with its strings and bytes. It reuses the
-// memory of d, so what d had before is no longer valid.
+// memory that d made, so what d had before is no longer valid; slices that were assigned
+// to d are left alone.
 func (m *Request) CopyTo(d *RequestData) {
-	d.held = append(d.held[:0], m.Body()...)
+	mem := d.resetMemory()
+	mem.common.Body, mem.common.Copied = append(mem.common.Body[:0], m.Body()...), true
 	v := *m
-	v.c.Rebase(d.held)
+	v.c.Rebase(mem.common.Body)
+	v.copyTo(d, mem)
+}
+
+// BorrowTo is like CopyTo, but strings, bytes and records alias the body: leave it
+// unchanged until d is written. m may parse another body before that.
+func (m *Request) BorrowTo(d *RequestData) {
+	mem := d.resetMemory()
+	mem.common.Borrowed.Add(m.Body())
+	m.copyTo(d, mem)
+}
+
+func (v *Request) copyTo(d *RequestData, mem *memoryRequest) {
 	d.GroupID = v.GroupID()
 	d.MemberID = v.MemberID()
 	d.TopologyEpoch = v.TopologyEpoch()
-	v.TopologyDescription().copyTo(&d.TopologyDescription)
-	d.UnknownTags = v.UnknownTags().AppendTo(d.UnknownTags[:0])
+	v.TopologyDescription().copyTo(&d.TopologyDescription, mem)
+	d.UnknownTags = nil
+	if t := v.UnknownTags(); t.Len() > 0 {
+		d.UnknownTags = mem.common.Tags(t)
+	}
 }
 
-func (v RequestTopologyDescription) copyTo(d *RequestTopologyDescriptionData) {
-	d.Subtopologies = encode.Resize(d.Subtopologies, v.Subtopologies().Len())
-	for i := range d.Subtopologies {
-		v.Subtopologies().At(i).copyTo(&d.Subtopologies[i])
+func (v RequestTopologyDescription) copyTo(d *RequestTopologyDescriptionData, mem *memoryRequest) {
+	d.Subtopologies = []RequestSubtopologyData{}
+	if v := v.Subtopologies(); v.Len() > 0 {
+		all := encode.Take(&mem.slabRequestSubtopology, v.Len())
+		for i := range all {
+			v.At(i).copyTo(&all[i], mem)
+		}
+		d.Subtopologies = all
 	}
-	d.GlobalStores = encode.Resize(d.GlobalStores, v.GlobalStores().Len())
-	for i := range d.GlobalStores {
-		v.GlobalStores().At(i).copyTo(&d.GlobalStores[i])
+	d.GlobalStores = []RequestGlobalStoreData{}
+	if v := v.GlobalStores(); v.Len() > 0 {
+		all := encode.Take(&mem.slabRequestGlobalStore, v.Len())
+		for i := range all {
+			v.At(i).copyTo(&all[i], mem)
+		}
+		d.GlobalStores = all
 	}
-	d.UnknownTags = v.UnknownTags().AppendTo(d.UnknownTags[:0])
+	d.UnknownTags = nil
+	if t := v.UnknownTags(); t.Len() > 0 {
+		d.UnknownTags = mem.common.Tags(t)
+	}
 }
 
-func (v RequestSubtopology) copyTo(d *RequestSubtopologyData) {
+func (v RequestSubtopology) copyTo(d *RequestSubtopologyData, mem *memoryRequest) {
 	d.SubtopologyID = v.SubtopologyID()
-	d.Nodes = encode.Resize(d.Nodes, v.Nodes().Len())
-	for i := range d.Nodes {
-		v.Nodes().At(i).copyTo(&d.Nodes[i])
+	d.Nodes = []RequestTopologyDescriptionNodeData{}
+	if v := v.Nodes(); v.Len() > 0 {
+		all := encode.Take(&mem.slabRequestTopologyDescriptionNode, v.Len())
+		for i := range all {
+			v.At(i).copyTo(&all[i], mem)
+		}
+		d.Nodes = all
 	}
-	d.UnknownTags = v.UnknownTags().AppendTo(d.UnknownTags[:0])
+	d.UnknownTags = nil
+	if t := v.UnknownTags(); t.Len() > 0 {
+		d.UnknownTags = mem.common.Tags(t)
+	}
 }
 
-func (v RequestTopologyDescriptionNode) copyTo(d *RequestTopologyDescriptionNodeData) {
+func (v RequestTopologyDescriptionNode) copyTo(d *RequestTopologyDescriptionNodeData, mem *memoryRequest) {
 	d.Name = v.Name()
 	d.NodeType = v.NodeType()
-	d.SourceTopics = encode.Resize(d.SourceTopics, v.SourceTopics().Len())
-	for i := range d.SourceTopics {
-		d.SourceTopics[i] = v.SourceTopics().At(i)
+	d.SourceTopics = [][]byte{}
+	if v := v.SourceTopics(); v.Len() > 0 {
+		all := encode.Take(&mem.slabString, v.Len())
+		for i := range all {
+			all[i] = v.At(i)
+		}
+		d.SourceTopics = all
 	}
 	d.SinkTopic = v.SinkTopic()
-	d.Stores = encode.Resize(d.Stores, v.Stores().Len())
-	for i := range d.Stores {
-		d.Stores[i] = v.Stores().At(i)
+	d.Stores = [][]byte{}
+	if v := v.Stores(); v.Len() > 0 {
+		all := encode.Take(&mem.slabString, v.Len())
+		for i := range all {
+			all[i] = v.At(i)
+		}
+		d.Stores = all
 	}
-	d.Successors = encode.Resize(d.Successors, v.Successors().Len())
-	for i := range d.Successors {
-		d.Successors[i] = v.Successors().At(i)
+	d.Successors = [][]byte{}
+	if v := v.Successors(); v.Len() > 0 {
+		all := encode.Take(&mem.slabString, v.Len())
+		for i := range all {
+			all[i] = v.At(i)
+		}
+		d.Successors = all
 	}
-	d.UnknownTags = v.UnknownTags().AppendTo(d.UnknownTags[:0])
+	d.UnknownTags = nil
+	if t := v.UnknownTags(); t.Len() > 0 {
+		d.UnknownTags = mem.common.Tags(t)
+	}
 }
 
-func (v RequestGlobalStore) copyTo(d *RequestGlobalStoreData) {
-	v.Source().copyTo(&d.Source)
-	v.Processor().copyTo(&d.Processor)
-	d.UnknownTags = v.UnknownTags().AppendTo(d.UnknownTags[:0])
+func (v RequestGlobalStore) copyTo(d *RequestGlobalStoreData, mem *memoryRequest) {
+	v.Source().copyTo(&d.Source, mem)
+	v.Processor().copyTo(&d.Processor, mem)
+	d.UnknownTags = nil
+	if t := v.UnknownTags(); t.Len() > 0 {
+		d.UnknownTags = mem.common.Tags(t)
+	}
 }

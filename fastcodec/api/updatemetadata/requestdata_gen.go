@@ -36,7 +36,7 @@ type RequestData struct {
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
 
-	held []byte // a copy of the body that CopyTo read
+	mem []memoryRequest // one, beyond the length, where reflect.DeepEqual and fmt don't look
 }
 
 // NewRequestData returns a RequestData with Kafka's defaults.
@@ -141,6 +141,9 @@ func (x *RequestData) MessageName() string { return "UpdateMetadataRequest" }
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field.
 func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
+	if cap(x.mem) > 0 {
+		x.mem[:1][0].common.Borrowed.Check()
+	}
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: version >= 6}
 	if version >= 0 && version <= 8 {
 		dst := dst
@@ -368,33 +371,116 @@ func (x *RequestEndpointData) append(dst []byte, e *encode.Encoder) []byte {
 	return dst
 }
 
+type memoryRequest struct {
+	common                        encode.Memory
+	owner                         *RequestData // a copy of the struct gets its own memory
+	slabRequestPartitionState     []RequestPartitionStateData
+	spareUngroupedPartitionStates []RequestPartitionStateData
+	slabRequestTopicState         []RequestTopicStateData
+	spareTopicStates              []RequestTopicStateData
+	slabRequestLiveBroker         []RequestLiveBrokerData
+	spareLiveBrokers              []RequestLiveBrokerData
+	slabInt32                     []int32
+	slabRequestEndpoint           []RequestEndpointData
+}
+
+//go:noinline
+func (x *RequestData) resetMemory() *memoryRequest {
+	if cap(x.mem) == 0 || x.mem[:1][0].owner != x {
+		x.mem = []memoryRequest{{owner: x}}[:0]
+	}
+	mem := &x.mem[:1][0]
+	mem.common.Reset()
+	clear(mem.slabRequestPartitionState)
+	mem.slabRequestPartitionState = mem.slabRequestPartitionState[:0]
+	clear(mem.slabRequestTopicState)
+	mem.slabRequestTopicState = mem.slabRequestTopicState[:0]
+	clear(mem.slabRequestLiveBroker)
+	mem.slabRequestLiveBroker = mem.slabRequestLiveBroker[:0]
+	mem.slabInt32 = mem.slabInt32[:0]
+	clear(mem.slabRequestEndpoint)
+	mem.slabRequestEndpoint = mem.slabRequestEndpoint[:0]
+	return mem
+}
+
+// Reset gives x Kafka's defaults and keeps its memory for the next message. The arrays
+// that x made are no longer valid; slices that were assigned to it are left alone.
+func (x *RequestData) Reset() {
+	mem := x.resetMemory()
+	oldUngroupedPartitionStates := len(x.UngroupedPartitionStates)
+	oldTopicStates := len(x.TopicStates)
+	oldLiveBrokers := len(x.LiveBrokers)
+	kept := x.mem
+	*x = RequestData{}
+	x.BrokerEpoch = -1
+	x.mem = kept
+	if room := encode.Room(&mem.spareUngroupedPartitionStates, oldUngroupedPartitionStates); room != nil {
+		x.UngroupedPartitionStates = room
+	}
+	if room := encode.Room(&mem.spareTopicStates, oldTopicStates); room != nil {
+		x.TopicStates = room
+	}
+	if room := encode.Room(&mem.spareLiveBrokers, oldLiveBrokers); room != nil {
+		x.LiveBrokers = room
+	}
+}
+
 // CopyTo copies the whole message into d, with its strings and bytes. It reuses the
-// memory of d, so what d had before is no longer valid.
+// memory that d made, so what d had before is no longer valid; slices that were assigned
+// to d are left alone.
 func (m *Request) CopyTo(d *RequestData) {
-	d.held = append(d.held[:0], m.Body()...)
+	mem := d.resetMemory()
+	mem.common.Body, mem.common.Copied = append(mem.common.Body[:0], m.Body()...), true
 	v := *m
-	v.c.Rebase(d.held)
+	v.c.Rebase(mem.common.Body)
+	v.copyTo(d, mem)
+}
+
+// BorrowTo is like CopyTo, but strings, bytes and records alias the body: leave it
+// unchanged until d is written. m may parse another body before that.
+func (m *Request) BorrowTo(d *RequestData) {
+	mem := d.resetMemory()
+	mem.common.Borrowed.Add(m.Body())
+	m.copyTo(d, mem)
+}
+
+func (v *Request) copyTo(d *RequestData, mem *memoryRequest) {
 	d.ControllerID = v.ControllerID()
 	d.IsKRaftController = v.IsKRaftController()
 	d.Type = v.Type()
 	d.ControllerEpoch = v.ControllerEpoch()
 	d.BrokerEpoch = v.BrokerEpoch()
-	d.UngroupedPartitionStates = encode.Resize(d.UngroupedPartitionStates, v.UngroupedPartitionStates().Len())
-	for i := range d.UngroupedPartitionStates {
-		v.UngroupedPartitionStates().At(i).copyTo(&d.UngroupedPartitionStates[i])
+	d.UngroupedPartitionStates = []RequestPartitionStateData{}
+	if v := v.UngroupedPartitionStates(); v.Len() > 0 {
+		all := encode.Take(&mem.slabRequestPartitionState, v.Len())
+		for i := range all {
+			v.At(i).copyTo(&all[i], mem)
+		}
+		d.UngroupedPartitionStates = all
 	}
-	d.TopicStates = encode.Resize(d.TopicStates, v.TopicStates().Len())
-	for i := range d.TopicStates {
-		v.TopicStates().At(i).copyTo(&d.TopicStates[i])
+	d.TopicStates = []RequestTopicStateData{}
+	if v := v.TopicStates(); v.Len() > 0 {
+		all := encode.Take(&mem.slabRequestTopicState, v.Len())
+		for i := range all {
+			v.At(i).copyTo(&all[i], mem)
+		}
+		d.TopicStates = all
 	}
-	d.LiveBrokers = encode.Resize(d.LiveBrokers, v.LiveBrokers().Len())
-	for i := range d.LiveBrokers {
-		v.LiveBrokers().At(i).copyTo(&d.LiveBrokers[i])
+	d.LiveBrokers = []RequestLiveBrokerData{}
+	if v := v.LiveBrokers(); v.Len() > 0 {
+		all := encode.Take(&mem.slabRequestLiveBroker, v.Len())
+		for i := range all {
+			v.At(i).copyTo(&all[i], mem)
+		}
+		d.LiveBrokers = all
 	}
-	d.UnknownTags = v.UnknownTags().AppendTo(d.UnknownTags[:0])
+	d.UnknownTags = nil
+	if t := v.UnknownTags(); t.Len() > 0 {
+		d.UnknownTags = mem.common.Tags(t)
+	}
 }
 
-func (v RequestPartitionState) copyTo(d *RequestPartitionStateData) {
+func (v RequestPartitionState) copyTo(d *RequestPartitionStateData, mem *memoryRequest) {
 	if d.Topic = nil; v.topic == nil {
 		d.Topic = v.Topic()
 	}
@@ -402,39 +488,80 @@ func (v RequestPartitionState) copyTo(d *RequestPartitionStateData) {
 	d.ControllerEpoch = v.ControllerEpoch()
 	d.Leader = v.Leader()
 	d.LeaderEpoch = v.LeaderEpoch()
-	d.Isr = v.Isr().AppendTo(d.Isr[:0])
+	d.Isr = nil
+	if v := v.Isr(); v.Len() > 0 {
+		all := encode.Take(&mem.slabInt32, v.Len())
+		for i := range all {
+			all[i] = v.At(i)
+		}
+		d.Isr = all
+	}
 	d.ZkVersion = v.ZkVersion()
-	d.Replicas = v.Replicas().AppendTo(d.Replicas[:0])
-	d.OfflineReplicas = v.OfflineReplicas().AppendTo(d.OfflineReplicas[:0])
-	d.UnknownTags = v.UnknownTags().AppendTo(d.UnknownTags[:0])
+	d.Replicas = nil
+	if v := v.Replicas(); v.Len() > 0 {
+		all := encode.Take(&mem.slabInt32, v.Len())
+		for i := range all {
+			all[i] = v.At(i)
+		}
+		d.Replicas = all
+	}
+	d.OfflineReplicas = nil
+	if v := v.OfflineReplicas(); v.Len() > 0 {
+		all := encode.Take(&mem.slabInt32, v.Len())
+		for i := range all {
+			all[i] = v.At(i)
+		}
+		d.OfflineReplicas = all
+	}
+	d.UnknownTags = nil
+	if t := v.UnknownTags(); t.Len() > 0 {
+		d.UnknownTags = mem.common.Tags(t)
+	}
 }
 
-func (v RequestTopicState) copyTo(d *RequestTopicStateData) {
+func (v RequestTopicState) copyTo(d *RequestTopicStateData, mem *memoryRequest) {
 	d.Topic = v.Topic()
 	d.TopicID = v.TopicID()
-	d.Partitions = encode.Resize(d.Partitions, v.Partitions().Len())
-	for i := range d.Partitions {
-		v.Partitions().At(i).copyTo(&d.Partitions[i])
+	d.Partitions = []RequestPartitionStateData{}
+	if v := v.Partitions(); v.Len() > 0 {
+		all := encode.Take(&mem.slabRequestPartitionState, v.Len())
+		for i := range all {
+			v.At(i).copyTo(&all[i], mem)
+		}
+		d.Partitions = all
 	}
-	d.UnknownTags = v.UnknownTags().AppendTo(d.UnknownTags[:0])
+	d.UnknownTags = nil
+	if t := v.UnknownTags(); t.Len() > 0 {
+		d.UnknownTags = mem.common.Tags(t)
+	}
 }
 
-func (v RequestLiveBroker) copyTo(d *RequestLiveBrokerData) {
+func (v RequestLiveBroker) copyTo(d *RequestLiveBrokerData, mem *memoryRequest) {
 	d.ID = v.ID()
 	d.V0Host = v.V0Host()
 	d.V0Port = v.V0Port()
-	d.Endpoints = encode.Resize(d.Endpoints, v.Endpoints().Len())
-	for i := range d.Endpoints {
-		v.Endpoints().At(i).copyTo(&d.Endpoints[i])
+	d.Endpoints = []RequestEndpointData{}
+	if v := v.Endpoints(); v.Len() > 0 {
+		all := encode.Take(&mem.slabRequestEndpoint, v.Len())
+		for i := range all {
+			v.At(i).copyTo(&all[i], mem)
+		}
+		d.Endpoints = all
 	}
 	d.Rack = v.Rack()
-	d.UnknownTags = v.UnknownTags().AppendTo(d.UnknownTags[:0])
+	d.UnknownTags = nil
+	if t := v.UnknownTags(); t.Len() > 0 {
+		d.UnknownTags = mem.common.Tags(t)
+	}
 }
 
-func (v RequestEndpoint) copyTo(d *RequestEndpointData) {
+func (v RequestEndpoint) copyTo(d *RequestEndpointData, mem *memoryRequest) {
 	d.Port = v.Port()
 	d.Host = v.Host()
 	d.Listener = v.Listener()
 	d.SecurityProtocol = v.SecurityProtocol()
-	d.UnknownTags = v.UnknownTags().AppendTo(d.UnknownTags[:0])
+	d.UnknownTags = nil
+	if t := v.UnknownTags(); t.Len() > 0 {
+		d.UnknownTags = mem.common.Tags(t)
+	}
 }

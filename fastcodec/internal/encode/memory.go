@@ -1,46 +1,74 @@
 package encode
 
-// The functions below keep the memory of structs, so that filling one again allocates
-// nothing.
+// A message's struct takes its arrays from slabs: unexported slices, one per element type,
+// whose length is the part in use. It never refills an exported field, which may by then
+// hold the caller's slice, or share its array with another field.
 
-// Resize returns s with n elements, in its own memory if that is large enough. The
-// elements keep their old values, so that their memory can be reused: overwrite all
-// fields.
-func Resize[T any](s []T, n int) []T {
-	if n <= cap(s) && s != nil {
-		return s[:n]
-	}
-	t := make([]T, n)
-	copy(t, s[:cap(s)])
-	return t
+import (
+	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/internal/life"
+)
+
+// Memory is the part of a struct's memory that doesn't depend on its schema.
+type Memory struct {
+	Borrowed life.Marks // the frames that the struct refers to
+	Body     []byte     // a copy of the body that CopyTo read
+	// Copied is set after CopyTo. AddPartition then uses no slab, as in a new struct:
+	// programs that never call Reset may keep its arrays.
+	Copied bool
+	tags   []fastcodec.Tag
 }
 
-// ResizeNullable is like Resize for an array that can be null. If null is set, the
-// array becomes nil and spare keeps its memory.
-func ResizeNullable[T any](s, spare *[]T, n int, null bool) {
-	if *s != nil {
-		*spare = *s
-	}
-	if null {
-		*s = nil
-		return
-	}
-	*s = Resize(*spare, n)
+// Reset invalidates what m has returned. It leaves Body, which a view may be reading.
+func (m *Memory) Reset() {
+	clear(m.tags)
+	m.Borrowed, m.Copied, m.tags = life.Marks{}, false, m.tags[:0]
 }
 
-// SetNull makes *s nil if null is set, and a struct if not. While it is nil, spare
-// keeps the memory of the struct. SetNull returns !null.
-func SetNull[T any](s, spare **T, null bool) bool {
-	switch {
-	case null && *s != nil:
-		*s, *spare = nil, *s
-	case !null && *s == nil:
-		if *spare == nil {
-			*spare = new(T)
-		}
-		*s, *spare = *spare, nil
+// Tags returns the tags as a slice. Their data isn't copied.
+//
+//go:noinline
+func (m *Memory) Tags(t fastcodec.Tags) []fastcodec.Tag {
+	return t.AppendTo(Take(&m.tags, t.Len())[:0])
+}
+
+// Take returns the next n elements of a slab, never nil. The caller sets all their fields.
+// It doesn't inline, which keeps the generated packages quick to compile.
+//
+//go:noinline
+func Take[T any](slab *[]T, n int) []T {
+	at := len(*slab)
+	if n == 0 {
+		return []T{}
 	}
-	return !null
+	if n > cap(*slab)-at {
+		// Earlier arrays stay in the old slab. The new one has room for them next time.
+		*slab = make([]T, at, at+n+cap(*slab)/2)
+	}
+	*slab = (*slab)[:at+n]
+	return (*slab)[at : at+n : at+n]
+}
+
+// Grow returns s, which is full, with room for more elements from a slab.
+//
+//go:noinline
+func Grow[T any](slab *[]T, s []T) []T {
+	n, at := len(s), len(*slab)
+	if end := at + max(n, 4); n > 0 && n <= at && end <= cap(*slab) && &s[0] == &(*slab)[at-n] {
+		*slab = (*slab)[:end] // s is the last array, and can stay where it is
+		return (*slab)[at-n : at : end]
+	}
+	grown := Take(slab, max(2*n, 4))
+	return grown[:copy(grown, s)]
+}
+
+// Room returns an empty array in spare, for a field that had n elements before a Reset.
+func Room[T any](spare *[]T, n int) []T {
+	if n > len(*spare) {
+		*spare = make([]T, n+n/2)
+	}
+	clear((*spare)[:n])
+	return (*spare)[:0]
 }
 
 // Pointer returns a pointer to a copy of v.

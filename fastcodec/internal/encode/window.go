@@ -37,6 +37,11 @@ func PutShort(d *[64]byte, s []byte) {
 
 // PutInt32s copies the elements of a short array to d.
 func PutInt32s(d *[32]byte, s []int32) {
+	if len(s) == 3 { // the usual number of replicas
+		binary.BigEndian.PutUint64(d[:], uint64(s[0])<<32|uint64(uint32(s[1])))
+		binary.BigEndian.PutUint32(d[8:], uint32(s[2]))
+		return
+	}
 	for i, v := range s {
 		binary.BigEndian.PutUint32(d[4*i:4*i+4], uint32(v))
 	}

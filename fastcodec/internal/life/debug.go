@@ -97,3 +97,29 @@ func byAddress(o *owner, a uintptr) int {
 // address returns the address of the first byte, which reflect knows without package
 // unsafe.
 func address(b []byte) uintptr { return reflect.ValueOf(b).Pointer() }
+
+// Marks ties a struct to the buffers that it borrows from.
+type Marks struct{ all []Mark }
+
+// Add adds the buffer that b lies in.
+func (m *Marks) Add(b []byte) {
+	if mark := Of(b); mark.owner != nil && !slices.Contains(m.all, mark) {
+		m.all = append(m.all, mark)
+	}
+}
+
+// Check panics if one of the buffers was released.
+func (m *Marks) Check() {
+	for _, mark := range m.all {
+		mark.Check()
+	}
+}
+
+// CheckRecords panics if End has overwritten the records. It needs no Mark, since no batch
+// has Poison as its offset, length and magic.
+func CheckRecords(records []byte) {
+	const throughMagic = 17
+	if len(records) >= throughMagic && !slices.ContainsFunc(records[:throughMagic], func(b byte) bool { return b != Poison }) {
+		panic("kafkawire: read after release: the buffer that these records lie in was released")
+	}
+}

@@ -24,3 +24,15 @@ func End(buf []byte) {
 		overwrite(buf)
 	}
 }
+
+// Marks ties a struct to the buffers that it borrows from.
+type Marks struct{}
+
+// Add adds the buffer that b lies in.
+func (*Marks) Add(b []byte) {}
+
+// Check panics if one of the buffers was released.
+func (*Marks) Check() {}
+
+// CheckRecords panics if End has overwritten the records.
+func CheckRecords(records []byte) {}

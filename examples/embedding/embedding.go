@@ -1,0 +1,126 @@
+// Package embedding has the code of docs/embedding.md: what a proxy or a broker with its own
+// sockets does with messages. The benchmarks time it, and interop runs it against Kafka.
+package embedding
+
+import (
+	"cmp"
+
+	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/api/fetch"
+	"github.com/kafkawire/kafkawire/fastcodec/api/metadata"
+	"github.com/kafkawire/kafkawire/fastcodec/api/produce"
+)
+
+// OnData handles the whole frames in buf. It returns buf with the remaining bytes.
+func OnData(buf []byte, handle func(fastcodec.RequestHeader, []byte) error) ([]byte, error) {
+	for rest := buf; ; {
+		payload, next, need, err := fastcodec.Split(rest)
+		if err != nil || need > 0 {
+			return buf[:copy(buf, rest)], err
+		}
+		h, body, err := fastcodec.ParseRequest(payload)
+		if err == nil {
+			err = handle(h, body)
+		}
+		if err != nil {
+			return nil, err
+		}
+		rest = next
+	}
+}
+
+// RequireAllAcks fills d with a request that waits for all replicas, if it waits at all.
+func RequireAllAcks(d *produce.RequestData, req *produce.Request) {
+	req.BorrowTo(d)
+	if d.Acks == 1 {
+		d.Acks = -1
+	}
+}
+
+// Leader returns the index of a partition's broker. A request has either topic or id.
+type Leader func(topic []byte, id fastcodec.UUID, partition int32) int
+
+// SplitProduce fills one request per broker.
+func SplitProduce(parts []produce.RequestData, req *produce.Request, leader Leader) {
+	for i := range parts {
+		d := &parts[i]
+		d.Reset()
+		d.TransactionalID, d.Acks, d.TimeoutMs = req.TransactionalID(), req.Acks(), req.TimeoutMs()
+	}
+	for p := range req.Partitions() {
+		parts[leader(p.Topic(), p.TopicID(), p.Partition())].AddPartitionOf(p)
+	}
+}
+
+// MergeProduce adds a broker's response to d. Call d.Reset before the first one.
+func MergeProduce(d *produce.ResponseData, resp *produce.Response) {
+	d.ThrottleTimeMs = max(d.ThrottleTimeMs, resp.ThrottleTimeMs())
+	for p := range resp.Partitions() {
+		d.AddPartitionOf(p)
+	}
+}
+
+// SplitFetch fills one consumer's request per broker, without a fetch session.
+func SplitFetch(parts []fetch.RequestData, req *fetch.Request, leader Leader) {
+	for i := range parts {
+		d := &parts[i]
+		d.Reset()
+		d.MaxWaitMs, d.MinBytes, d.IsolationLevel = req.MaxWaitMs(), req.MinBytes(), req.IsolationLevel()
+		d.MaxBytes = req.MaxBytes() / int32(len(parts))
+	}
+	for p := range req.Partitions() {
+		parts[leader(p.Topic(), p.TopicID(), p.Partition())].AddPartitionOf(p)
+	}
+}
+
+// MergeFetch adds a broker's response to d. Call d.Reset before the first one.
+func MergeFetch(d *fetch.ResponseData, resp *fetch.Response) {
+	d.ThrottleTimeMs = max(d.ThrottleTimeMs, resp.ThrottleTimeMs())
+	d.ErrorCode = cmp.Or(d.ErrorCode, resp.ErrorCode())
+	for p := range resp.Partitions() {
+		d.AddPartitionOf(p)
+	}
+}
+
+// Partition is a partition in a broker's own model.
+type Partition struct {
+	Leader, Epoch int32
+	Replicas, ISR []int32
+}
+
+// DescribeTopic adds a topic to d. One without partitions doesn't exist.
+func DescribeTopic(d *metadata.ResponseData, name []byte, id fastcodec.UUID, model []Partition) {
+	if len(model) == 0 {
+		t := metadata.NewResponseTopicData()
+		t.Topic, t.TopicID, t.ErrorCode = name, id, fastcodec.CodeUnknownTopicOrPartition
+		d.Topics = append(d.Topics, t)
+	}
+	for i := range model {
+		p, m := d.AddPartition(name, id, int32(i)), &model[i]
+		p.LeaderID, p.LeaderEpoch, p.ReplicaNodes, p.IsrNodes = m.Leader, m.Epoch, m.Replicas, m.ISR
+	}
+}
+
+// Log returns the stored batches to send for a partition, and the offset of its next record.
+type Log func(fetch.RequestPartition) (batches [][]byte, end int64, code fastcodec.ErrorCode)
+
+// ServeFetch fills d from a log without transactions.
+func ServeFetch(d *fetch.ResponseData, req *fetch.Request, read Log) {
+	d.Reset()
+	for asked := range req.Partitions() {
+		batches, end, code := read(asked)
+		p := d.AddPartition(asked.Topic(), asked.TopicID(), asked.Partition())
+		p.ErrorCode, p.HighWatermark, p.LastStableOffset = code, end, end
+		p.BorrowRecords(batches)
+	}
+}
+
+// DropLeaderHints clears the fields that a Produce response lacks before version 10.
+func DropLeaderHints(d *produce.ResponseData) {
+	d.NodeEndpoints = nil
+	for _, t := range d.Topics {
+		for i := range t.Partitions {
+			t.Partitions[i].CurrentLeader = produce.NewResponseCurrentLeaderData()
+		}
+	}
+}

@@ -1,0 +1,171 @@
+package embedding
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"net"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/api/fetch"
+	"github.com/kafkawire/kafkawire/fastcodec/api/heartbeat"
+	"github.com/kafkawire/kafkawire/fastcodec/api/metadata"
+	"github.com/kafkawire/kafkawire/fastcodec/api/produce"
+	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
+)
+
+func check(err error) {
+	if err != nil {
+		panic(err)
+	}
+}
+
+func must[T any](v T, err error) T { check(err); return v }
+
+func TestManualShowsTheTestedCode(t *testing.T) {
+	read := func(name string) string { return strings.ReplaceAll(string(must(os.ReadFile(name))), "\r", "") }
+	source := read("embedding.go") + read("basics_test.go")
+	for _, page := range []string{"embedding", "messages", "kmsg"} {
+		for _, block := range regexp.MustCompile("(?s)```go\n(.*?)```").FindAllStringSubmatch(read("../../docs/"+page+".md"), -1) {
+			if !strings.Contains(source, block[1]) && !strings.Contains(block[1], "// copies") {
+				t.Errorf("%s.md has code that this package lacks:\n%s", page, block[1])
+			}
+		}
+	}
+}
+
+// messages are parsed messages about the same partitions.
+type messages struct {
+	produce   produce.Request
+	produced  produce.Response
+	fetch     fetch.Request
+	fetched   fetch.Response
+	described metadata.Response
+}
+
+func randomMessages(r *rand.Rand) *messages {
+	a, b, c, d, e := produce.NewRequestData(), produce.NewResponseData(), fetch.NewRequestData(), fetch.NewResponseData(), metadata.NewResponseData()
+	for _, topic := range r.Perm(80)[:1+r.IntN(80)] {
+		name, id := fmt.Append(nil, "topic-", topic), fastcodec.UUID{Hi: 1, Lo: uint64(topic)}
+		for p := range 1 + r.Int32N(20) {
+			a.AddPartition(name, id, p).Records = name
+			b.AddPartition(name, id, p).CurrentLeader.LeaderID = p
+			c.AddPartition(name, id, p).UnknownTags = []fastcodec.Tag{{Number: 9, Data: name}}
+			d.AddPartition(name, id, p).AbortedTransactions = make([]fetch.ResponseAbortedTransactionData, r.IntN(3))
+			e.AddPartition(name, id, p).IsrNodes = make([]int32, r.IntN(4))
+		}
+	}
+	m, version := new(messages), int16(12+r.IntN(2))
+	for view, data := range map[fastcodec.Message]fastcodec.Appender{&m.produce: &a, &m.produced: &b, &m.fetch: &c, &m.fetched: &d, &m.described: &e} {
+		check(view.Parse(must(data.AppendTo(nil, version)), version))
+	}
+	return m
+}
+
+func TestSnippetsAllocateNothingOnVariedMessages(t *testing.T) {
+	var (
+		all       []*messages
+		out       []byte
+		writes    [3]produce.RequestData
+		reads     [3]fetch.RequestData
+		produced  produce.ResponseData
+		fetched   fetch.ResponseData
+		described metadata.ResponseData
+		names     fastcodec.TopicNames
+	)
+	for r := rand.New(rand.NewPCG(1, 2)); len(all) < 20; {
+		all = append(all, randomMessages(r))
+	}
+	write := func(d fastcodec.Appender) { out = must(d.AppendTo(out[:0], 12)) }
+	leader := func(_ []byte, _ fastcodec.UUID, p int32) int { return int(p % 3) }
+	model, stored := make([]Partition, 20), [][]byte{{1}, {2}}
+	log := func(fetch.RequestPartition) ([][]byte, int64, fastcodec.ErrorCode) { return stored, 2, 0 }
+	for name, job := range map[string]func(*messages){
+		"RequireAllAcks": func(m *messages) { RequireAllAcks(&writes[0], &m.produce); write(&writes[0]) },
+		"SplitProduce":   func(m *messages) { SplitProduce(writes[:], &m.produce, leader); write(&writes[1]) },
+		"SplitFetch":     func(m *messages) { SplitFetch(reads[:], &m.fetch, leader); write(&reads[1]) },
+		"MergeFetch":     func(m *messages) { fetched.Reset(); MergeFetch(&fetched, &m.fetched); write(&fetched) },
+		"ServeFetch":     func(m *messages) { ServeFetch(&fetched, &m.fetch, log); write(&fetched) },
+		"setController":  func(m *messages) { out = must(setController(out[:0], &m.described, &described, 1)) },
+		"learn":          func(m *messages) { learn(&names, &m.described) },
+		"MergeProduce, as version 9": func(m *messages) {
+			produced.Reset()
+			MergeProduce(&produced, &m.produced)
+			MergeProduce(&produced, &all[0].produced)
+			DropLeaderHints(&produced)
+			out = must(produced.AppendTo(out[:0], 9))
+		},
+		"DescribeTopic": func(m *messages) {
+			described.Reset()
+			described.Brokers = append(described.Brokers, metadata.ResponseBrokerData{})
+			for t := range m.described.Topics().All() {
+				DescribeTopic(&described, t.Topic(), t.TopicID(), model[:t.Partitions().Len()-1])
+			}
+			write(&described)
+		},
+	} {
+		pass := func() {
+			for _, m := range all {
+				job(m)
+			}
+		}
+		pass()
+		if n := testing.AllocsPerRun(3, pass); n > 0 && !testenv.Race {
+			t.Errorf("%s: %v allocations for %d messages", name, n, len(all))
+		}
+	}
+}
+
+// replay is a connection that delivers given bytes, and drops what is written.
+type replay struct {
+	net.Conn
+	bytes bytes.Reader
+}
+
+func (c *replay) Read(b []byte) (int, error)  { return c.bytes.Read(b) }
+func (c *replay) Write(b []byte) (int, error) { return len(b), nil }
+
+// poolsReuse reports whether released buffers are used again in this build.
+func poolsReuse() bool {
+	var e fastcodec.Encoder
+	defer e.Release()
+	check(e.Frame(nil))
+	b := e.Bytes()
+	e.Reset()
+	return b[0] == 0 // the race detector and kafkawiredebug overwrite it
+}
+
+func TestLoopsHandleEveryFrameAndAllocateNothingPerFrame(t *testing.T) {
+	const frames = 1000
+	frame := must(fastcodec.AppendRequest(nil, &fastcodec.RequestHeaderData{Key: fastcodec.Heartbeat, Version: 4}, &heartbeat.RequestData{GroupID: []byte("group")}))
+	stream, conn, count := bytes.Repeat(frame, frames), new(replay), map[string]int{}
+	var buf []byte
+	var resp heartbeat.ResponseData
+	handle := func(h fastcodec.RequestHeader, _ []byte) error { count["group"]++; return answer(conn, h, &resp) }
+	for name, loop := range map[string]func(){
+		"OnData and answer": func() {
+			for piece := range slices.Chunk(stream, 2*len(frame)+1) {
+				buf = must(OnData(append(buf, piece...), handle))
+			}
+		},
+		"countHeartbeats": func() {
+			conn.bytes.Reset(stream)
+			if err := countHeartbeats(conn, count); !errors.Is(err, io.EOF) {
+				t.Error(err)
+			}
+		},
+	} {
+		const perConnection = 10
+		n := testing.AllocsPerRun(3, func() { clear(count); loop() })
+		if count["group"] != frames || n > perConnection && poolsReuse() {
+			t.Errorf("%s: %d of %d frames, %v allocations", name, count["group"], frames, n)
+		}
+	}
+}

@@ -1,0 +1,217 @@
+package api_test
+
+import (
+	"bytes"
+	"fmt"
+	"math/rand/v2"
+	"reflect"
+	"runtime"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/api/envelope"
+	"github.com/kafkawire/kafkawire/fastcodec/api/fetch"
+	"github.com/kafkawire/kafkawire/fastcodec/api/produce"
+	"github.com/kafkawire/kafkawire/fastcodec/internal/life"
+)
+
+var noID fastcodec.UUID
+
+func reparse(t *testing.T, m fastcodec.Message, d fastcodec.Appender, version int16) {
+	t.Helper()
+	body, err := d.AppendTo(nil, version)
+	if err == nil {
+		err = m.Parse(body, version)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// produceTo returns a request with one partition per name, whose records are that name.
+func produceTo(t *testing.T, topics ...string) *produce.Request {
+	var d produce.RequestData
+	for _, name := range topics {
+		d.AddPartition([]byte(name), noID, 0).Records = []byte(name)
+	}
+	m := new(produce.Request)
+	reparse(t, m, &d, 9)
+	return m
+}
+
+func wantTopics(t *testing.T, topics []produce.RequestTopicData, want string) {
+	t.Helper()
+	var got []string
+	for _, topic := range topics {
+		for _, p := range topic.Partitions {
+			got = append(got, fmt.Sprintf("%s=%s", topic.Topic, p.Records))
+		}
+	}
+	if strings.Join(got, " ") != want {
+		t.Errorf("got %v, want %s", got, want)
+	}
+}
+
+func addAll(d *produce.RequestData, m *produce.Request) {
+	for p := range m.Partitions() {
+		d.AddPartitionOf(p)
+	}
+}
+
+func TestCopyAfterFilterKeepsRecordsInTheirTopics(t *testing.T) {
+	var d, fresh produce.RequestData
+	produceTo(t, "denied", "public", "other").CopyTo(&d)
+	d.Topics = append(d.Topics[:0], d.Topics[1])
+	next := produceTo(t, "public", "salaries")
+	next.CopyTo(&d)
+	wantTopics(t, d.Topics, "public=public salaries=salaries")
+	if next.CopyTo(&fresh); !reflect.DeepEqual(d, fresh) {
+		t.Errorf("reflect.DeepEqual tells %v from %v", d, fresh)
+	}
+}
+
+func TestArraysOfAddPartitionOutliveTheNextCopy(t *testing.T) {
+	var d produce.RequestData
+	for range 3 {
+		d.Topics = d.Topics[:0]
+		d.AddPartition([]byte("kept"), noID, 0).Records = []byte("mine")
+		kept := d.Topics
+		produceTo(t, "a", "b").CopyTo(&d)
+		wantTopics(t, kept, "kept=mine")
+	}
+}
+
+func TestCopiesOfOneStructGrowApart(t *testing.T) {
+	var a produce.RequestData
+	a.Reset()
+	a.AddPartition([]byte("t"), noID, 0)
+	b, c := a, a
+	b.AddPartition(a.Topics[0].Topic, noID, 1).Records = []byte("b")
+	addAll(&c, produceTo(t, "t", "c"))
+	addAll(&a, produceTo(t, "a"))
+	wantTopics(t, a.Topics, "t= a=a")
+	wantTopics(t, b.Topics, "t= t=b")
+	wantTopics(t, c.Topics, "t= t=t c=c")
+}
+
+func TestCopyFromBytesInTheStructEqualsTheMessage(t *testing.T) {
+	for _, refill := range []func(*envelope.Request, *envelope.RequestData){(*envelope.Request).CopyTo, (*envelope.Request).BorrowTo} {
+		var m envelope.Request
+		var d envelope.RequestData
+		reparse(t, &m, &envelope.RequestData{RequestData: []byte("inner"), ClientHostAddress: []byte("host")}, 0)
+		reparse(t, &m, &envelope.RequestData{RequestData: m.Body()}, 0)
+		m.CopyTo(&d)
+		if err := m.Parse(d.RequestData, 0); err != nil {
+			t.Fatal(err)
+		}
+		if refill(&m, &d); string(d.RequestData) != "inner" || string(d.ClientHostAddress) != "host" {
+			t.Errorf("got %+v", d)
+		}
+	}
+}
+
+func TestMergeNamesEachTopicOnceDespiteEdits(t *testing.T) {
+	r := rand.New(rand.NewPCG(1, 2))
+	var d produce.RequestData
+	for step := range 6000 {
+		name := fmt.Sprint(r.IntN(step%1000/4 + 1))
+		isIt := func(t produce.RequestTopicData) bool { return string(t.Topic) == name }
+		switch n := len(d.Topics); {
+		case step%1000 == 0:
+			d.Reset()
+		case r.IntN(4) == 0:
+			d.Topics = slices.DeleteFunc(d.Topics, isIt)
+		case r.IntN(8) == 0:
+			r.Shuffle(n, reflect.Swapper(d.Topics))
+		case r.IntN(4) == 0 && !slices.ContainsFunc(d.Topics, isIt):
+			d.AddPartition([]byte(name), noID, 0)
+		default:
+			p := d.AddPartitionOf(produceTo(t, name).Topics().At(0).Partitions().At(0))
+			i := slices.IndexFunc(d.Topics, isIt)
+			if all := d.Topics[i].Partitions; p != &all[len(all)-1] {
+				t.Fatalf("step %d: the partition isn't in the first topic %s", step, name)
+			}
+		}
+	}
+}
+
+func TestStructKeepsASmallMultipleOfOneMessage(t *testing.T) {
+	heap := func() int64 {
+		var m runtime.MemStats
+		runtime.GC()
+		runtime.ReadMemStats(&m)
+		return int64(m.HeapAlloc)
+	}
+	for name, refill := range map[string]func(*produce.Request, *produce.RequestData){
+		"CopyTo":   (*produce.Request).CopyTo,
+		"BorrowTo": (*produce.Request).BorrowTo,
+		"Reset":    func(m *produce.Request, d *produce.RequestData) { d.Reset(); addAll(d, m) },
+		"no Reset": func(m *produce.Request, d *produce.RequestData) { d.Topics = d.Topics[:0]; addAll(d, m) },
+	} {
+		before, d := heap(), new(produce.RequestData)
+		for large := 200; large > 0; large-- { // the large topic moves, and leaves old elements after it
+			names := slices.Repeat([]string{strings.Repeat("x", 60)}, 500)
+			for i := range large {
+				names = slices.Insert(names, i, fmt.Sprint(i))
+			}
+			refill(produceTo(t, names...), d)
+		}
+		if kept := heap() - before; kept > 3<<20 || name != "no Reset" && kept > 400<<10 {
+			t.Errorf("%s: %d bytes for messages of 35 kB", name, kept)
+		}
+		runtime.KeepAlive(d)
+	}
+}
+
+func TestBorrowedBatchesAreJoinedUntilRecordsIsAssigned(t *testing.T) {
+	for _, version := range []int16{11, 12} {
+		var d fetch.ResponseData
+		var m fetch.Response
+		p := d.AddPartition([]byte("t"), noID, 0)
+		for i, want := range [][]byte{[]byte("onetwo"), nil, {}, []byte("other")} {
+			if p.BorrowRecords([][]byte{[]byte("one"), nil, []byte("two")}); i > 0 {
+				p.Records = want
+			}
+			reparse(t, &m, &d, version)
+			if got := m.Topics().At(0).Partitions().At(0).Records(); !reflect.DeepEqual(got, want) {
+				t.Errorf("v%d: got %q, want %q", version, got, want)
+			}
+		}
+	}
+}
+
+func TestWritingBorrowedBytesAfterReleasePanics(t *testing.T) {
+	if !life.Debug {
+		t.Skip("found with the build tag kafkawiredebug only")
+	}
+	stream, _ := fastcodec.AppendFrame(nil, produceTo(t, "a topic with a long name").Body())
+	frame, err := fastcodec.NewReader(bytes.NewReader(stream), fastcodec.Limits{}).Next()
+	var m produce.Request
+	if err != nil || m.Parse(frame.Payload(), 9) != nil {
+		t.Fatal("not parsed: ", err)
+	}
+	var copied, reset, borrowed, added, assigned produce.RequestData
+	var served fetch.ResponseData
+	m.CopyTo(&copied)
+	m.BorrowTo(&reset)
+	reset.Reset()
+	m.BorrowTo(&borrowed)
+	addAll(&added, &m)
+	records := added.Topics[0].Partitions[0].Records
+	added.Topics[0].Partitions, borrowed.Topics[0].Partitions = nil, nil // the name is enough
+	assigned.AddPartition(nil, noID, 0).Records = records
+	served.AddPartition(nil, noID, 0).BorrowRecords([][]byte{records})
+	frame.Release()
+	for i, d := range []fastcodec.Appender{&copied, &reset, &borrowed, &added, &assigned, &served} {
+		func() {
+			defer func() {
+				if p := recover(); strings.Contains(fmt.Sprint(p), "after release") != (i >= 2) {
+					t.Errorf("struct %d: panic %v", i, p)
+				}
+			}()
+			d.AppendTo(nil, 9)
+		}()
+	}
+}

@@ -1,0 +1,106 @@
+package encode
+
+import (
+	"hash/maphash"
+	"math/bits"
+	"slices"
+
+	"github.com/kafkawire/kafkawire/fastcodec"
+)
+
+// Topics finds a topic in the array of a struct, in constant time on average. The program
+// may filter, sort and extend the array between two searches, so every position is checked
+// against the array before it is returned.
+type Topics struct {
+	Last    int    // the result of the last search, which callers try first
+	adds    int    // calls of Due
+	slots   []slot // a hash table with linear probing, at most half full
+	indexed int    // the number of topics in slots
+	newest  uint64 // the hash of the last of them
+}
+
+// slot is an entry of the hash table. A hash of 0 marks a free one.
+type slot struct {
+	hash uint64
+	at   int
+}
+
+// topicAt returns the name and the id of element i of an array.
+type topicAt func(i int) ([]byte, fastcodec.UUID)
+
+// FewTopics is the length up to which callers search an array themselves, and call Forget.
+const FewTopics = 32
+
+// Identical reports whether two names are the same bytes in memory.
+func Identical(a, b []byte) bool { return len(a) == len(b) && (len(a) == 0 || &a[0] == &b[0]) }
+
+var seed = maphash.MakeSeed()
+
+func hashTopic(name []byte, id fastcodec.UUID) uint64 {
+	return maphash.Bytes(seed, name) ^ maphash.Comparable(seed, id) | 1<<63
+}
+
+// Forget empties the hash table.
+func (t *Topics) Forget() { t.indexed = 0 }
+
+// Reset prepares t for the next message.
+func (t *Topics) Reset() { t.Last, t.adds, t.indexed = 0, 0, 0 }
+
+// Find returns the position of a topic in an array of n, or n if it isn't there.
+func (t *Topics) Find(name []byte, id fastcodec.UUID, n int, topic topicAt) int {
+	is := func(i int) bool {
+		otherName, otherID := topic(i)
+		return otherID == id && string(otherName) == string(name)
+	}
+	if t.update(n, topic) {
+		if s := t.slot(hashTopic(name, id)); s.hash == 0 {
+			return n
+		} else if is(s.at) {
+			return s.at
+		}
+	}
+	t.Forget()
+	for i := range n {
+		if is(i) {
+			return i
+		}
+	}
+	return n
+}
+
+// update adds the new topics to the table. It returns false if it finds that one has moved.
+func (t *Topics) update(n int, topic topicAt) bool {
+	if t.indexed == 0 || t.indexed > n || 2*n > len(t.slots) || hashTopic(topic(t.indexed-1)) != t.newest {
+		size := 2 << bits.Len(uint(n))
+		t.slots, t.indexed = slices.Grow(t.slots[:0], size)[:size], 0
+		clear(t.slots)
+	}
+	for ; t.indexed < n; t.indexed++ {
+		t.newest = hashTopic(topic(t.indexed))
+		if s := t.slot(t.newest); s.hash == 0 {
+			*s = slot{t.newest, t.indexed}
+		} else if hashTopic(topic(s.at)) != s.hash {
+			return false
+		}
+	}
+	return true
+}
+
+// slot returns the entry with a hash, or the free one where it belongs.
+func (t *Topics) slot(hash uint64) *slot {
+	for i := hash; ; i++ {
+		if s := &t.slots[i&uint64(len(t.slots)-1)]; s.hash == hash || s.hash == 0 {
+			return s
+		}
+	}
+}
+
+// Due counts a use of the slabs, and reports whether it is time to call Wasted.
+func (t *Topics) Due() bool {
+	t.adds++
+	return t.adds >= 256 && t.adds&(t.adds-1) == 0
+}
+
+// Wasted reports whether most of what was added is gone, given the partitions that are left.
+// The program then empties the struct without Reset, and its slabs would grow for ever.
+func (t *Topics) Wasted(partitions int) bool { return partitions < t.adds/8 }
