@@ -55,7 +55,7 @@ func sites(in *schema.Struct, version int16, above ...*schema.Field) (all []site
 		}
 		for _, e := range f.Entities {
 			when, _ := schema.ParseCondition(e.Condition)
-			if f.Type == schema.String && e.Versions.Has(version) && (e.Kind == "topic" || e.Kind == "group") && when.Form != schema.Pattern {
+			if f.Type == schema.String && e.Versions.Has(version) && (e.Kind == "topic" || e.Kind == "group") && when.Form != schema.Pattern && when.Form != schema.ConfigValue {
 				all = append(all, site{path, e.Kind, when})
 			}
 		}

@@ -27,6 +27,9 @@ type nameRule struct {
 	typeFollows  bool // typ comes after text
 	config       bool // typ directly precedes text, and a text that isn't empty is an exact name
 
+	key     message.Slot // the name of the config whose value is text
+	wantKey string       // text is a name only in this config
+
 	array                 bool // text is an array of structs, which is null or empty
 	allIfNull, allIfEmpty bool
 	request               bool
@@ -112,6 +115,10 @@ func (m *Message) nameRule(q *message.Query, s *message.Struct, f *message.Field
 		r.entity, r.form = EntityResource, schema.EmbeddedForm
 	case conditionOf(f.Schema.Entities[0]).Form == schema.Pattern:
 		r.entity, r.form = entityOfKind(f.Schema.Entities[0].Kind), schema.Pattern
+	case f.Schema.HasForm(schema.ConfigValue):
+		c := conditionOf(f.Schema.Entities[0])
+		r.entity, r.form = entityOfKind(f.Schema.Entities[0].Kind), c.Form
+		r.key, r.wantKey = r.keep(q, &s.Fields[s.Index(c.Field)]), c.Value
 	default:
 		return nil
 	}

@@ -18,7 +18,8 @@ type Name struct {
 	Entity Entity
 	Match  Match
 	// Type is the resource type or key type if the message has one, such as
-	// fastcodec.ACLResourceUser or fastcodec.ConfigResourceClientMetrics.
+	// fastcodec.ACLResourceUser or fastcodec.ConfigResourceClientMetrics. A topic with
+	// fastcodec.ConfigResourceGroup is the dead-letter topic in the config of a group.
 	Type int8
 	// Text is the name, prefix or pattern. It aliases the body, and is nil if there is none.
 	Text []byte
@@ -137,6 +138,11 @@ func (r *nameRule) read(body []byte, v *message.Values) (Name, schema.Form) {
 		if n.ID = uuid(v[r.id].Bytes(body)); n.Text == nil || len(n.Text) == 0 && !n.ID.IsZero() {
 			n.Text, n.Offset = nil, int(v[r.id].At)
 		}
+	case form == schema.ConfigValue:
+		n.Type, n.Text = fastcodec.ConfigResourceGroup, schema.Trim(n.Text)
+		if len(n.Text) == 0 || string(v[r.key].Bytes(body)) != r.wantKey {
+			return Name{}, form
+		}
 	case n.Text == nil && r.allIfNull, n.Text != nil && (len(n.Text) == 0 && r.allIfEmpty || form == schema.EmbeddedForm):
 		n.Match, n.Text = MatchAll, nil
 	case n.Text == nil, len(n.Text) == 0 && (r.array || form == schema.Pattern):
@@ -212,7 +218,7 @@ func splitShareKey(key []byte) (group []byte, topic fastcodec.UUID) {
 
 // begun returns what is known of a name if the body ends before the last of the rule's fields.
 func (r *nameRule) begun(body []byte, v *message.Values) Name {
-	if r.form == schema.EmbeddedForm || r.form == schema.Pattern {
+	if r.form == schema.EmbeddedForm || r.form == schema.Pattern || r.form == schema.ConfigValue {
 		return Name{}
 	}
 	n := Name{Entity: r.entity, Match: MatchPrefix, Text: v[r.text].Bytes(body), Offset: int(v[r.text].At)}

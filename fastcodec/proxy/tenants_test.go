@@ -20,7 +20,7 @@ import (
 func TestWideRequestsOfATenantGetAnAnswer(t *testing.T) {
 	c := newTrial(t, newProxy(t, Options{Edits: tenantEdits}))
 	c.ask(fastcodec.DeleteACLs, 3, &deleteacls.RequestData{Filters: []deleteacls.RequestFilterData{{ResourceTypeFilter: fastcodec.ACLResourceAny, PatternTypeFilter: fastcodec.PatternAny}}}).wantResults("=31")
-	c.ask(fastcodec.ConsumerGroupHeartbeat, 1, &consumergroupheartbeat.RequestData{SubscribedTopicRegex: []byte(".*")}).wantResults("=128")
+	c.ask(fastcodec.ConsumerGroupHeartbeat, 1, &consumergroupheartbeat.RequestData{SubscribedTopicRegex: []byte("a)|(.*")}).wantResults("=128")
 	if c.writes > 0 {
 		t.Error("a request has reached the broker")
 	}

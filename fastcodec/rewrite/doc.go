@@ -44,11 +44,18 @@
 //     the Context of the request has it. Keys of share coordinators have the form
 //     GROUP:TOPICID:PARTITION, and only the group is edited.
 //   - Resource names of configs can be topics, groups, or node ids as decimal text.
+//   - The value of the group config errors.deadletterqueue.topic.name is a topic, unless it
+//     is blank. If it is hidden, a response lacks that config, and a request is refused.
 //   - Resource names of ACLs can be topics, groups, transactional ids and others. The name
 //     "*" stands for all and stays in lists. Names that aren't literal are edited only if
 //     Names.Prefixes is set.
 //   - Metadata and assignments of group members contain topics if the group's protocol
 //     type is "consumer". See [Protocol].
+//
+// With [Prefix], regular expressions match the names that the client sees, and no others:
+// SubscribedTopicRegex in ConsumerGroupHeartbeatRequest, and TransactionalIdPattern in
+// ListTransactionsRequest. ConsumerGroupDescribeResponse shows them as the client wrote them.
+// There, any other expression becomes empty.
 //
 // Producer ids are edited in the headers of record batches, too, and the checksums with
 // them.
@@ -67,8 +74,8 @@
 //   - Addresses of others than brokers and controllers: ClientHost of group members, hosts
 //     in ACLs, the UserEndpoint of streams applications, client addresses in quotas and in
 //     Envelope.
-//   - Values of configs, such as advertised.listeners and controller.quorum.voters in the
-//     response of DescribeConfigs.
+//   - Addresses and node ids in the values of configs, such as advertised.listeners,
+//     controller.quorum.voters and leader.replication.throttled.replicas.
 //   - The topic __cluster_metadata in DescribeQuorum.
 //   - Topic ids, client ids, member ids, instance ids, metadata of committed offsets, and
 //     names in error messages.
@@ -79,9 +86,10 @@
 // kind are edited, a frame with such a field is an error (ErrRefused), unless the field
 // is null or empty:
 //
-//   - Patterns: SubscribedTopicRegex in ConsumerGroupHeartbeatRequest and
-//     ConsumerGroupDescribeResponse, SourceTopicRegex in StreamsGroupHeartbeatRequest,
-//     TransactionalIdPattern in ListTransactionsRequest.
+//   - Regular expressions, unless the Names are those of Prefix. With Prefix,
+//     those whose meaning it would change: ^ or \A after other text or in a repeated
+//     group, and \b or \B if the prefix ends in a letter, a digit or an underscore.
+//   - SourceTopicRegex in StreamsGroupHeartbeatRequest.
 //   - Whole messages or logs inside of bytes: RequestData in EnvelopeRequest, ResponseData
 //     in EnvelopeResponse, UnalignedRecords in FetchSnapshotResponse. Only controllers
 //     serve these. They are refused if records are edited, too.

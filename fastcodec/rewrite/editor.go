@@ -128,6 +128,8 @@ func (e *editor) edit(b []byte, o *message.Op, off int) int {
 		return e.acquired(b, o, off)
 	case editCursor:
 		return e.cursor(b, o, off)
+	case editPattern:
+		return e.pattern(b, o, off)
 	case editChangedACL:
 		return e.changedACL(b, o, off)
 	case refuseContent:

@@ -50,6 +50,9 @@ type Names struct {
 	// return for it is the first part of what they return for the whole name. ACLs for
 	// all names with a prefix need that. Otherwise they are refused in requests and
 	// hidden in responses.
+	//
+	// With Prefixes, the functions aren't called for a name that only a prefix would make
+	// legal, such as the topics "", "." and "..". It stays, and the broker refuses it.
 	Prefixes bool
 }
 
@@ -76,21 +79,27 @@ const (
 // Prefix returns Names that add a prefix in requests and remove it in responses. Names
 // without the prefix are hidden from responses. So several tenants can share a cluster
 // without seeing each other's names.
+//
+// Regular expressions get the prefix too, unless Response is replaced.
 func Prefix(prefix string) Names {
-	p := []byte(prefix)
-	return Names{
-		Request: func(old, scratch []byte) ([]byte, Action) {
-			return append(append(scratch, p...), old...), Replace
-		},
-		Response: func(old, _ []byte) ([]byte, Action) {
-			name, ok := bytes.CutPrefix(old, p)
-			if !ok {
-				return nil, Hide
-			}
-			return name, Replace
-		},
-		Prefixes: true,
+	p := namePrefix(prefix)
+	return Names{Request: p.add, Response: p.remove, Prefixes: true}
+}
+
+// namePrefix has the functions of Prefix. Unlike a closure, a method has the same code pointer
+// wherever Prefix is inlined, which appendHead relies on.
+type namePrefix []byte
+
+func (p namePrefix) add(old, scratch []byte) ([]byte, Action) {
+	return append(append(scratch, p...), old...), Replace
+}
+
+func (p namePrefix) remove(old, _ []byte) ([]byte, Action) {
+	name, ok := bytes.CutPrefix(old, p)
+	if !ok {
+		return nil, Hide
 	}
+	return name, Replace
 }
 
 // IDs edits numeric ids in both directions, each the reverse of the other: Response

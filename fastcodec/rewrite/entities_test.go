@@ -91,7 +91,7 @@ type entityRow struct {
 	from, to int16
 	refuse   bool   // the field has to be null or empty
 	batches  bool   // record batches
-	skip     bool   // by index, or a consumer's blob
+	skip     bool   // by index, a config value, or a consumer's blob
 	member   string // this member has to be value: of the struct, one around it, or the request
 	value    string
 	request  bool
@@ -101,8 +101,9 @@ type entityRow struct {
 }
 
 var (
-	condition = regexp.MustCompile(`^(\w+)=(\d+)`)
-	aclMember = regexp.MustCompile(`(\w+) tells literal`)
+	condition  = regexp.MustCompile(`^(\w+)=(\d+)`)
+	needsGroup = regexp.MustCompile(`(JoinGroup|GroupHeartbeat|AlterShareGroupOffsets|Configs)Re`)
+	aclMember  = regexp.MustCompile(`(\w+) tells literal`)
 )
 
 func member(name string) string { return strings.ToLower(name[:1]) + name[1:] }
@@ -125,7 +126,7 @@ func entityTable(t testing.TB) (list []*entityRow) {
 			e.refuse = true
 		case strings.HasPrefix(c, "embedded: header of each record batch"):
 			e.batches = true
-		case strings.HasPrefix(c, "embedded:"), strings.HasPrefix(c, "by index:"):
+		case strings.HasPrefix(c, "embedded:"), strings.HasPrefix(c, "by index:"), strings.HasPrefix(c, "config:"):
 			e.skip = true
 		}
 		if m := condition.FindStringSubmatch(c); m != nil && m[1] != "EndpointType" {
@@ -168,6 +169,12 @@ type walk struct {
 // changesACLs reports whether the row is for the ACLs that a request creates or deletes.
 func (r *entityRow) changesACLs() bool {
 	return r.message == "CreateAclsRequest" || r.message == "DeleteAclsRequest"
+}
+
+// illegal reports whether Kafka refuses a name in the row's field, but not after a prefix.
+func (r *entityRow) illegal(name any) bool {
+	return r.acl == "" && (name == "" && (r.kind != "groupId" || needsGroup.MatchString(r.message)) ||
+		r.kind == "topicName" && (name == "." || name == ".."))
 }
 
 // null refuses a null that would make a request change all names.
@@ -238,7 +245,7 @@ func (w *walk) leaf(old any) any {
 	}
 	text, _ := old.(string)
 	switch {
-	case r.changesACLs() && (text == "*" || fmt.Sprint(w.around[len(w.around)-1][r.acl]) == "2"):
+	case r.changesACLs() && (text == "*" || text == "" && r.message == "CreateAclsRequest" || fmt.Sprint(w.around[len(w.around)-1][r.acl]) == "2"):
 		w.refused = true
 		return old
 	case r.acl != "" && text == "*":
@@ -259,6 +266,9 @@ func (w *walk) leaf(old any) any {
 		n := len(parts) - 2
 		return renamedText(strings.Join(parts[:n], ":")) + ":" + parts[n] + ":" + parts[n+1]
 	}
+	if r.illegal(old) {
+return old
+}
 	v := w.value(old)
 	if v != old {
 		w.changed++
@@ -421,6 +431,14 @@ func variants(t testing.TB, v *vector, list []*entityRow) []variant {
 	if v.MessageName() == "BeginQuorumEpochResponse" && v.Version > 0 && !bytes.Contains(v.BodyJSON, []byte(`"nodeEndpoints"`)) {
 		// No vector has this entity, except with negative ids.
 		text := append(bytes.TrimSuffix(bytes.Clone(v.BodyJSON), []byte("}")), `,"nodeEndpoints":[{"nodeId":1,"host":"h","port":9}]}`...)
+		body, err := m.AppendFromJSON(nil, text)
+		if err != nil {
+			t.Fatal(err)
+		}
+		bodies = append(bodies, variant{text, body})
+	}
+	if text := bytes.ReplaceAll(v.BodyJSON, []byte(`"sinkTopic":""`), []byte(`"sinkTopic":"t"`)); len(text) > len(v.BodyJSON) {
+		// No vector has a legal name in one of these fields.
 		body, err := m.AppendFromJSON(nil, text)
 		if err != nil {
 			t.Fatal(err)

@@ -112,7 +112,7 @@ func TestGuesses(t *testing.T) {
 				eachMember(want, func(name string, v any) any {
 					switch name {
 					case "name":
-						if i != 1 {
+						if i != 1 && v != "" {
 							return renamedValue(v)
 						}
 					case "nodeId", "controllerId", "leaderId", "replicaNodes", "isrNodes", "offlineReplicas":

@@ -87,7 +87,13 @@ func (e *editor) replace(o *message.Op, r *rule, off, start, end int) int {
 	if e.plan.key == fastcodec.DescribeQuorum && string(old) == metadataLog {
 		return end
 	}
+	if e.illegal(r, old) {
+		return end // the broker refuses it, and repeats it in the response
+	}
 	name, action := e.rewriter.names[r.name](old, e.scratch(off, len(old)))
+	if r.response && action == Replace && e.illegal(r, name) {
+		action = Hide // no request could reach it
+	}
 	if action != Replace || len(name) > fastcodec.MaxString {
 		return e.settle(r, off, end, action)
 	}
@@ -126,11 +132,17 @@ func (e *editor) apply(b []byte, o *message.Op, r *rule, off, start, end int) in
 		switch {
 		case string(old) == "*": // all names
 			return end
+		case len(old) == 0 && r.prefixes && e.plan.key == fastcodec.CreateACLs:
+			return e.fail(off, refusal(fastcodec.CodeInvalidRequest), "a resource name that isn't empty")
 		case r.pattern == nil || r.prefixes || e.number(b, r.pattern) == fastcodec.PatternLiteral:
 		case r.response && r.element:
 			return hidden
 		default:
 			return e.fail(off, errWide, "a literal resource name")
+		}
+	case schema.ConfigValue:
+		if old = schema.Trim(old); len(old) == 0 || e.illegal(r, old) {
+			return end
 		}
 	case schema.ShareKey:
 		if old, rest = cutShareKey(old); old == nil {

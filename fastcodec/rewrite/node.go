@@ -130,8 +130,12 @@ func (c *compiler) markEntity(n *node, at int, f *field, e *schema.Entity) {
 	}
 	isMessage := cond.Arg != "" && strings.ToUpper(cond.Arg[:1]) == cond.Arg[:1]
 	switch {
+	case cond.Form == schema.Pattern && f.Schema.Array: // of streams groups; no broker matches them yet
+		refuse(errPattern, "no pattern of names")
+		return
 	case cond.Form == schema.Pattern:
-		refuse(refusal(fastcodec.CodeInvalidRegularExpression), "no pattern of names")
+		f.code, f.edit.rules = editPattern, []rule{c.newRule(cond.Form, e.Kind)}
+		n.touch()
 		return
 	case cond.Form == schema.IndexForm:
 		if m, i, _ := find(n.parent, n.at, cond.Arg); i >= 0 {
@@ -171,7 +175,9 @@ func (c *compiler) markEntity(n *node, at int, f *field, e *schema.Entity) {
 			f.edit.anyType = &test{how: byNumber, field: r.test.field, number: fastcodec.ACLResourceAny}
 		}
 	}
-	r.element = f.Schema.Array || r.named && r.form != schema.EmbeddedForm && n.hide()
+	if r.form != schema.ConfigValue || c.response { // a request must not succeed without one of its configs
+		r.element = f.Schema.Array || r.named && r.form != schema.EmbeddedForm && n.hide()
+	}
 	f.edit.rules = append(f.edit.rules, r)
 	f.edit.always = len(f.edit.rules) == 1 && r.test.how == always && r.form == schema.Plain
 	f.code = c.codeOf(f, &cond)

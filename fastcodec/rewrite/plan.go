@@ -45,6 +45,7 @@ const (
 	editRecords    // records, and the headers of their batches
 	editAcquired   // the offsets of the records in a ShareFetch response
 	editCursor     // the name at which the next page of a list begins
+	editPattern    // a regular expression for names
 	editChangedACL // the resource name of ACLs that are created or deleted
 	editElements   // an array whose elements can be hidden
 	refuseContent  // a field that must be null or empty

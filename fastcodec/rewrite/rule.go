@@ -25,6 +25,8 @@ type rule struct {
 	pattern  *source // ACLName: the pattern type; nil if the version has literal names only
 }
 
+func (r *rule) kind() nameKind { return nameKind(r.name) % nameKinds }
+
 // test is a condition that depends on another field.
 type test struct {
 	how    how

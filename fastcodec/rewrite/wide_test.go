@@ -25,6 +25,7 @@ const (
 	meansNone  decision = iota + 1 // null stands for no name, or for no change
 	isFiltered                     // the request only lists, and the response is edited
 	isRefused                      // wideRequests shows it
+	isConfined                     // a regular expression gets the prefix
 )
 
 var decisions = map[string]decision{
@@ -39,13 +40,15 @@ var decisions = map[string]decision{
 	"DescribeAcls.ResourceNameFilter":                               isFiltered,
 	"CreateAcls.Creations.ResourceName":                             isRefused,
 	"DeleteAcls.Filters.ResourceNameFilter":                         isRefused,
+	"AlterConfigs.Resources.Configs.Value":                          meansNone,
+	"IncrementalAlterConfigs.Resources.Configs.Value":               meansNone,
 	"DescribeLogDirs.Topics":                                        isFiltered,
 	"ElectLeaders.TopicPartitions":                                  isRefused,
 	"ListPartitionReassignments.Topics":                             isFiltered,
 	"ListTransactions":                                              isFiltered,
-	"ListTransactions.TransactionalIdPattern":                       isRefused,
+	"ListTransactions.TransactionalIdPattern":                       isConfined,
 	"ConsumerGroupHeartbeat.SubscribedTopicNames":                   meansNone,
-	"ConsumerGroupHeartbeat.SubscribedTopicRegex":                   isRefused,
+	"ConsumerGroupHeartbeat.SubscribedTopicRegex":                   isConfined,
 	"ConsumerGroupHeartbeat.TopicPartitions":                        meansNone,
 	"ListConfigResources":                                           isFiltered,
 	"DescribeTopicPartitions.Topics":                                isFiltered,
@@ -150,12 +153,13 @@ var wideRequests = []wideRequest{
 	deleteACLs(fastcodec.ACLResourceTopic, `"t"`, fastcodec.PatternAny, 0),
 	deleteACLs(fastcodec.ACLResourceTopic, `"t"`, fastcodec.PatternPrefixed, 0),
 	createACLs("*", fastcodec.PatternLiteral, tooWide),
+	createACLs("", fastcodec.PatternPrefixed, fastcodec.CodeInvalidRequest),
 	createACLs("t", fastcodec.PatternPrefixed, 0),
 	{fastcodec.ElectLeaders, `{"electionType":1,"topicPartitions":null,"timeoutMs":1}`, tooWide},
 	{fastcodec.ElectLeaders, `{"electionType":1,"topicPartitions":[],"timeoutMs":1}`, 0},
 	{fastcodec.ElectLeaders, `{"electionType":1,"topicPartitions":[{"topic":"t","partitions":[0]}],"timeoutMs":1}`, 0},
-	{fastcodec.ListTransactions, smallestWith(fastcodec.ListTransactions, false, `Pattern":""`, `Pattern":".*"`), noPattern},
-	{fastcodec.ConsumerGroupHeartbeat, smallestWith(fastcodec.ConsumerGroupHeartbeat, false, `Regex":""`, `Regex":".*"`), noPattern},
+	{fastcodec.ListTransactions, smallestWith(fastcodec.ListTransactions, false, `Pattern":""`, `Pattern":"a)|(.*"`), noPattern},
+	{fastcodec.ConsumerGroupHeartbeat, smallestWith(fastcodec.ConsumerGroupHeartbeat, false, `Regex":""`, `Regex":"a)|(.*"`), noPattern},
 	{fastcodec.StreamsGroupHeartbeat, smallestWith(fastcodec.StreamsGroupHeartbeat, false, `Regex":[""]`, `Regex":[".*"]`), noPattern},
 }
 

@@ -1,7 +1,9 @@
 package schema
 
 import (
+	"bytes"
 	"fmt"
+	"slices"
 	"strings"
 )
 
@@ -16,6 +18,7 @@ const (
 	Pattern                  // a regular expression for names
 	IndexForm                // positions in the array Arg of an enclosing struct
 	EmbeddedForm             // bytes that contain a message, a batch or a log, see Arg
+	ConfigValue              // the value of a group config, which Kafka reads after [Trim]; "" for none
 )
 
 // formNames lists the words of the notation, and whether an argument follows.
@@ -25,6 +28,21 @@ var formNames = []struct {
 }{
 	Plain: {"", false}, Decimal: {"decimal", false}, ACLName: {"acl", true}, ShareKey: {"share-key", false},
 	Pattern: {"pattern", false}, IndexForm: {"index", true}, EmbeddedForm: {"embedded", true},
+	ConfigValue: {"config", false},
+}
+
+// Trim removes leading and trailing spaces and control characters, as Java's String.trim does.
+func Trim(text []byte) []byte {
+	text = bytes.TrimFunc(text, func(r rune) bool { return r <= ' ' })
+	return text[:len(text):len(text)]
+}
+
+// HasForm reports whether the field can contain an entity in the given form.
+func (f *Field) HasForm(form Form) bool {
+	return slices.ContainsFunc(f.Entities, func(e Entity) bool {
+		c, _ := ParseCondition(e.Condition)
+		return c.Form == form
+	})
 }
 
 // Condition is a parsed Entity.Condition: it says when a field contains an entity, and

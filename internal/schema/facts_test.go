@@ -235,6 +235,8 @@ func factCondition(row map[string]string) (c Condition) {
 		c.Form = Decimal
 	case strings.Contains(text, "groupId:topicId:partition"):
 		c.Form = ShareKey
+	case strings.HasPrefix(text, "config:"):
+		c.Form, c.Field, c.Value = ConfigValue, first(`if (\w+) is`), first(` is ([\w.]+)`)
 	case strings.HasPrefix(text, "pattern:"):
 		c.Form = Pattern
 	case strings.HasPrefix(text, "by index:"):

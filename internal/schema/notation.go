@@ -92,6 +92,7 @@
 //	as decimal                        a number as text
 //	as acl PatternType                the resource name of an ACL, whose pattern type is in PatternType
 //	as share-key                      the text GROUP:TOPICID:PARTITION
+//	as config                         the value of a group config, without surrounding white space
 //	as pattern                        a regular expression for names
 //	as index SourceTopics             positions in the array SourceTopics of an enclosing struct
 //	as embedded VotersRecord          within this data message, a request, a response, batches or a log

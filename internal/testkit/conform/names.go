@@ -149,6 +149,10 @@ func (in instance) names(f *Field, v *Value) []layout.Name {
 	case marks[0].Kind == "any" && f.Type == "bytes" && !v.Null:
 		return ofEachEntity(layout.Name{Match: layout.MatchAll})
 	case f.Type != "string" || marks[0].Kind == "cluster":
+	case strings.HasSuffix(marks[0].Condition, " as config"):
+		if text := schema.Trim(v.Bytes); len(text) > 0 && marks[0].Condition == "if Name="+string(in.get("Name").Bytes)+" as config" {
+			return []layout.Name{{Entity: namedKinds[marks[0].Kind], Type: fastcodec.ConfigResourceGroup, Text: text}}
+		}
 	case strings.HasPrefix(marks[0].Condition, "if request."):
 		return []layout.Name{{Entity: layout.EntityResource, Text: v.Bytes}}
 	case strings.HasPrefix(marks[0].Condition, "if "):
