@@ -32,6 +32,10 @@ type Dial func(ctx context.Context) (net.Conn, error)
 // Once the connection has ended, ServeConn doesn't wait for a Handler that blocks.
 // [Session.Context] has the values of ctx.
 func (p *Proxy) ServeConn(ctx context.Context, client net.Conn, dial Dial) error {
+	if dial == nil {
+		client.Close()
+		return errors.New("proxy: ServeConn needs a Dial; a Server without Bootstrap serves clients without a broker")
+	}
 	c := p.newConn(ctx, client)
 	stop := context.AfterFunc(ctx, func() { c.end(ctx.Err()) })
 	defer stop()
@@ -125,7 +129,7 @@ func (c *conn) end(err error) {
 		c.err = err
 	}
 	c.cancel(c.err)
-	c.client.Close()
+	closeClient(c.client, c.err)
 	if c.broker != nil {
 		c.broker.Close()
 	}
@@ -206,8 +210,11 @@ func (c *conn) first() error {
 
 func (c *conn) connect(ctx context.Context, dial Dial) error {
 	broker, err := dial(ctx)
+	if broker == nil && err == nil {
+		err = errors.New("the Dial returned neither a connection nor an error")
+	}
 	if err != nil {
-		return fmt.Errorf("broker not reachable: %w", err)
+		return outage{fmt.Errorf("broker not reachable: %w", err)}
 	}
 	c.ending.Lock()
 	defer c.ending.Unlock()
@@ -271,7 +278,7 @@ func (c *conn) copy(to net.Conn, in *reader) {
 		}
 	}
 	if err != io.EOF && !c.session.draining.Load() {
-		c.end(err)
+		c.end(outage{err}) // or the client is gone
 	} else if half, ok := to.(halfCloser); ok {
 		half.CloseWrite()
 	} else {
@@ -433,7 +440,7 @@ func (c *conn) finish(err error) {
 		c.err = err // even if the Server is closed meanwhile
 	}
 	c.ending.Unlock()
-	if half, ok := c.client.(halfCloser); ok && !c.hasEnded() {
+	if half, ok := c.client.(halfCloser); ok && !c.hasEnded() && !isOutage(err) {
 		half.CloseWrite()
 		// From here on the client's stream has gaps, so a splice in progress must stop.
 		c.broker.SetWriteDeadline(time.Unix(1, 0))
@@ -492,7 +499,7 @@ func (c *conn) brokerEnded(err error) error {
 		}
 		return fmt.Errorf("broker: closed with %d requests in flight", c.session.inflight.len())
 	}
-	return fmt.Errorf("broker: %w", err)
+	return outage{fmt.Errorf("broker: %w", err)}
 }
 
 // writeAnswers writes the responses that the proxy made and that are next.
@@ -554,6 +561,6 @@ func (c *conn) writeFailed(to net.Conn, err error) {
 	if to != c.broker {
 		c.end(&clientError{err})
 	} else if c.dropped.Store(true); !c.finished.Load() { // else finish ends it
-		c.end(fmt.Errorf("broker: %w", err))
+		c.end(outage{fmt.Errorf("broker: %w", err)})
 	}
 }

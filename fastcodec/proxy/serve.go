@@ -169,7 +169,7 @@ func (s *Session) serveResponse(e *entry, frame []byte) (out []byte, err error) 
 	}
 	// Each step returns nil if it changes nothing.
 	for _, step := range [...]func(*Session, *entry, []byte) ([]byte, error){
-		(*Session).filterTopics, (*Session).editResponse, (*Session).showTopics, (*Session).addRefused,
+		(*Session).mendVersionReply, (*Session).filterTopics, (*Session).editResponse, (*Session).showTopics, (*Session).addRefused,
 	} {
 		switch next, err := step(s, e, frame); {
 		case err != nil:

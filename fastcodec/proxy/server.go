@@ -333,8 +333,6 @@ func (s *Server) connect(ctx context.Context, c *conn, l net.Listener) (net.Conn
 	return conn, err
 }
 
-var errStandIn = errors.New("broker not reachable, and no other can answer for it")
-
 // forget removes a connection that has ended.
 func (s *Server) forget(c *conn) {
 	s.mu.Lock()

@@ -1,0 +1,32 @@
+// How a client learns that its broker is down.
+
+package proxy
+
+import (
+	"crypto/tls"
+	"errors"
+	"net"
+)
+
+// An outage is an error after which the client's connection is reset. Clients take an orderly close
+// of a new connection for a mistake in their TLS or SASL settings, and some don't try again.
+type outage struct{ error }
+
+func (o outage) Unwrap() error { return o.error }
+
+func isOutage(err error) bool { return errors.As(err, new(outage)) }
+
+var errStandIn = outage{errors.New("broker not reachable, and no other can answer for it")}
+
+// closeClient closes a client's connection after err, which may be nil.
+func closeClient(client net.Conn, err error) {
+	if isOutage(err) {
+		if secure, ok := client.(*tls.Conn); ok {
+			client = secure.NetConn() // a close_notify alert would read as an orderly close
+		}
+		if tcp, ok := client.(interface{ SetLinger(int) error }); ok {
+			tcp.SetLinger(0)
+		}
+	}
+	client.Close()
+}

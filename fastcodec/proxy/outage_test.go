@@ -1,0 +1,123 @@
+// What clients see of brokers that are down or odd.
+
+package proxy
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"net"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/kafkawire/kafkawire/fastcodec"
+)
+
+func TestOutageResetsTheClient(t *testing.T) {
+	cert, roots := certificate(t, "proxy.test")
+	for _, outage := range []string{"refuses", "resets", "has a stand-in"} {
+		for _, secure := range []bool{false, true} {
+			t.Run(fmt.Sprint(outage, " TLS=", secure), func(t *testing.T) {
+				b := startMovable(t, "one.test")
+				b.hosts.Delete("one.test:1")
+				o := b.options()
+				o.SASL, o.Brokers = outage == "has a stand-in", map[int32]string{1: "one.test:1"}
+				if outage == "resets" {
+					b.hosts.Store("one.test:1", startBroker(t, func(c net.Conn) {
+						c.Read(make([]byte, 1))
+						c.(*net.TCPConn).SetLinger(0)
+					}).Addr())
+				}
+				if secure {
+					o.TLS = &tls.Config{Certificates: []tls.Certificate{cert}}
+				}
+				_, log := startServer(t, o)
+				var c net.Conn = connect(t, portOf(t, log, ""))
+				if secure {
+					c = tls.Client(c, &tls.Config{RootCAs: roots, ServerName: "proxy.test"})
+				}
+				c.Write(listGroupsV0)
+				_, err := c.Read(make([]byte, 1))
+				if _, reset := errors.AsType[syscall.Errno](err); !reset {
+					t.Errorf("got %v, want a reset", err)
+				}
+			})
+		}
+	}
+}
+
+func TestUnreadableRefusalOfAPIVersionsNamesVersion0(t *testing.T) {
+	for body, highest := range map[string]int16{
+		"\x00\x23\x01\x00\x12\x00\x00\x00\x02\x00\x00\x00\x00": 0, // librdkafka's mock cluster
+		"\x00\x23":                         0,
+		"\x00\x23\x00\x00\x00\x01\x00\x12": 0,
+		"\x00\x23\x00\x00\x00\x01\x00\x12\x00\x00\x00\x02": 2,
+	} {
+		e, sent := openEnds(t, newProxy(t, Options{Edits: hideAddresses}), overTCP), versionsRequest(t, -1)
+		carry(t, e.client, e.broker, sent, sent)
+		carry(t, e.broker, e.client, response(7, []byte(body)...), fastcodec.AppendVersionReply(nil, 7, 0, highest))
+		carry(t, e.client, e.broker, askVersionsV0, askVersionsV0)
+	}
+}
+
+func TestServeConnWithoutABrokerNamesTheCause(t *testing.T) {
+	for want, dial := range map[string]Dial{
+		"needs a Dial":                      nil,
+		"neither a connection nor an error": func(context.Context) (net.Conn, error) { return nil, nil },
+	} {
+		outer, inner := net.Pipe()
+		go outer.Write(askVersionsV0)
+		if err := newProxy(t, Options{}).ServeConn(t.Context(), inner, dial); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("got %.80v, want %q", err, want)
+		}
+		wantHangUp(t, outer, nil)
+	}
+}
+
+func TestShutdownDuringADialForwardsTheRequest(t *testing.T) {
+	b, dialing, proceed := startMovable(t, "one.test"), make(chan bool), make(chan bool)
+	o := b.options()
+	o.SASL = true
+	o.DialFunc = func(ctx context.Context, network, address string) (net.Conn, error) {
+		dialing <- true
+		<-proceed
+		return b.dial(ctx, network, address)
+	}
+	s, _ := startServer(t, o)
+	context.AfterFunc(s.ctx, func() { close(proceed) })
+	go func() { <-dialing; s.Shutdown(t.Context()) }()
+	ask(t, connect(t, s.Addr()), askVersionsV0)
+}
+
+// stuckListener accepts connections whose Close blocks until a channel is closed.
+type stuckListener struct {
+	net.Listener
+	until <-chan struct{}
+}
+
+type stuckConn struct {
+	net.Conn
+	until <-chan struct{}
+}
+
+func (l stuckListener) Accept() (net.Conn, error) {
+	c, err := l.Listener.Accept()
+	return stuckConn{c, l.until}, err
+}
+
+func (c stuckConn) Close() error { <-c.until; return c.Conn.Close() }
+
+func TestSilentClientWhoseCloseBlocksDelaysNoOther(t *testing.T) {
+	o := startMovable(t, "one.test").options()
+	o.MaxConnections = 1
+	o.ListenFunc = func(ctx context.Context, network, address string) (net.Listener, error) {
+		l, err := listenAnywhere(ctx, network, address)
+		return stuckListener{l, t.Context().Done()}, err
+	}
+	s, _ := startServer(t, o)
+	connect(t, s.Addr())
+	eventually(t, "it is admitted", func() bool { return s.Connections() == 1 })
+	ask(t, connect(t, s.Addr()), askVersionsV0)
+}
