@@ -28,6 +28,7 @@ var parts = []part{
 	{"plain", nodes, (*interop).plainRound},
 	{"shifted", nodes, (*interop).shiftedRound},
 	{"tls", nodes, (*interop).tlsRound},
+	{"outage", nodes, (*interop).outage},
 	{"ask", nodes, (*interop).ask},
 	{"quorum", nodes, (*interop).quorum},
 	{"records", 1, (*interop).records},
