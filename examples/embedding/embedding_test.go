@@ -18,7 +18,6 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/api/heartbeat"
 	"github.com/kafkawire/kafkawire/fastcodec/api/metadata"
 	"github.com/kafkawire/kafkawire/fastcodec/api/produce"
-	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
 )
 
 func check(err error) {
@@ -117,7 +116,7 @@ func TestSnippetsAllocateNothingOnVariedMessages(t *testing.T) {
 			}
 		}
 		pass()
-		if n := testing.AllocsPerRun(3, pass); n > 0 && !testenv.Race {
+		if n := testing.AllocsPerRun(3, pass); n > 0 && plainBuild() {
 			t.Errorf("%s: %v allocations for %d messages", name, n, len(all))
 		}
 	}
@@ -132,8 +131,8 @@ type replay struct {
 func (c *replay) Read(b []byte) (int, error)  { return c.bytes.Read(b) }
 func (c *replay) Write(b []byte) (int, error) { return len(b), nil }
 
-// poolsReuse reports whether released buffers are used again in this build.
-func poolsReuse() bool {
+// plainBuild reports whether the build has no checks that allocate.
+func plainBuild() bool {
 	var e fastcodec.Encoder
 	defer e.Release()
 	check(e.Frame(nil))
@@ -164,7 +163,7 @@ func TestLoopsHandleEveryFrameAndAllocateNothingPerFrame(t *testing.T) {
 	} {
 		const perConnection = 10
 		n := testing.AllocsPerRun(3, func() { clear(count); loop() })
-		if count["group"] != frames || n > perConnection && poolsReuse() {
+		if count["group"] != frames || n > perConnection && plainBuild() {
 			t.Errorf("%s: %d of %d frames, %v allocations", name, count["group"], frames, n)
 		}
 	}
