@@ -25,6 +25,7 @@ var parts = []part{
 	{"policy", nodes, (*interop).policy},
 	{"tenants", nodes, (*interop).tenants},
 	{"gateway", nodes, (*interop).gateway},
+	{"split", nodes, (*interop).splitAndMerge},
 	{"plain", nodes, (*interop).plainRound},
 	{"shifted", nodes, (*interop).shiftedRound},
 	{"tls", nodes, (*interop).tlsRound},
