@@ -36,28 +36,30 @@ type input struct {
 
 // compare verifies the sides, of which kafkawire is the first, and runs a benchmark for each.
 func compare(b *testing.B, in input, sides []side) {
-	b.Run("input="+in.name, func(b *testing.B) {
-		if err := verify(sides); err != nil {
-			b.Fatal(err)
-		}
-		for _, s := range sides {
-			b.Run("codec="+s.codec, func(b *testing.B) {
-				b.SetBytes(int64(in.bytes))
-				b.ReportAllocs()
-				s.op() // refills the pools
-				start := cpuTime()
-				for b.Loop() {
-					s.op()
-				}
-				items := float64(b.N) * float64(in.items)
-				if in.cpu {
-					b.ReportMetric(float64(cpuTime()-start)/items, "cpu-ns/"+in.item)
-				} else if items > 0 {
-					b.ReportMetric(float64(b.Elapsed())/items, "ns/"+in.item)
-				}
-			})
-		}
-	})
+	b.Run("input="+in.name, func(b *testing.B) { timeSides(b, in, sides) })
+}
+
+func timeSides(b *testing.B, in input, sides []side) {
+	if err := verify(sides); err != nil {
+		b.Fatal(err)
+	}
+	for _, s := range sides {
+		b.Run("codec="+s.codec, func(b *testing.B) {
+			b.SetBytes(int64(in.bytes))
+			b.ReportAllocs()
+			s.op() // refills the pools
+			start := cpuTime()
+			for b.Loop() {
+				s.op()
+			}
+			items := float64(b.N) * float64(in.items)
+			if in.cpu {
+				b.ReportMetric(float64(cpuTime()-start)/items, "cpu-ns/"+in.item)
+			} else if items > 0 {
+				b.ReportMetric(float64(b.Elapsed())/items, "ns/"+in.item)
+			}
+		})
+	}
 }
 
 // verify returns an error unless all sides leave the same result, and the first allocates nothing.

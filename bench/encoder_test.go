@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/valyala/bytebufferpool"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/api/fetch"
@@ -17,8 +18,8 @@ import (
 )
 
 // BenchmarkEncoder builds requests of six kinds from plain values and writes them, in random
-// order. The values of both codecs are what a client would have at hand; arrays are reused. The
-// Encoder keeps its buffer, or takes one from the pool for each frame. kmsg has one buffer.
+// order. The values of both codecs are what a client would have at hand; arrays are reused. Both
+// keep their buffer, or both take one from a bytebufferpool for each frame.
 func BenchmarkEncoder(b *testing.B) {
 	group, member, topic := []byte("payments-consumer"), []byte("consumer-1-3f2a0c55-8d1e-4d6b-9a55-0a6b7c8d9e0f"), []byte("orders.v1")
 	kGroup, kMember, kTopic, kEmpty := string(group), string(member), string(topic), ""
@@ -144,14 +145,15 @@ func BenchmarkEncoder(b *testing.B) {
 		must(enc.Request(&fastcodec.RequestHeaderData{Key: r.key, Version: r.version, CorrelationID: i, ClientID: id}, r.ours(i)))
 		return enc.Bytes()
 	}
-	theirs := func(n int, i int32) []byte {
+	var pool bytebufferpool.Pool
+	theirs := func(buf []byte, n int, i int32) []byte {
 		r := &requests[n]
 		k := r.theirs(i)
 		k.SetVersion(r.version)
 		return formatter.AppendRequest(buf, k, i)
 	}
 	for n := range requests {
-		if !bytes.Equal(ours(n, 5), theirs(n, 5)) {
+		if !bytes.Equal(ours(n, 5), theirs(buf, n, 5)) {
 			b.Fatalf("%v is written differently", requests[n].key)
 		}
 		enc.Reset()
@@ -160,7 +162,7 @@ func BenchmarkEncoder(b *testing.B) {
 	in := input{item: "frame", items: len(order)}
 	for i := range order {
 		order[i] = random.IntN(len(requests))
-		in.bytes += len(theirs(order[i], 0))
+		in.bytes += len(theirs(buf, order[i], 0))
 	}
 	for _, in.name = range []string{"kept buffer", "pooled buffer"} {
 		pooled := in.name == "pooled buffer"
@@ -174,7 +176,14 @@ func BenchmarkEncoder(b *testing.B) {
 			}
 		}, func() {
 			for i, n := range order {
-				sink += uint64(len(theirs(n, int32(i))))
+				if !pooled {
+					sink += uint64(len(theirs(buf, n, int32(i))))
+					continue
+				}
+				b := pool.Get()
+				b.B = theirs(b.B, n, int32(i))
+				sink += uint64(len(b.B))
+				pool.Put(b)
 			}
 		}))
 	}

@@ -22,7 +22,6 @@ func BenchmarkJob(b *testing.B) {
 	compare(b, audit, auditSides(frames))
 
 	cluster, hide := sample.Metadata10x12(), sample.Rewritings()[0]
-	compare(b, input{name: "answer", bytes: len(cluster.Body)}, answerSides(&cluster))
 	compare(b, input{name: "hide", bytes: len(hide.Frame)}, rewriteSides(&hide))
 	compare(b, input{name: "find", bytes: len(cluster.Body)}, findSides(&cluster))
 
@@ -30,43 +29,8 @@ func BenchmarkJob(b *testing.B) {
 	compare(b, input{name: "produce", bytes: len(sampleBatch(all[:100], records.None))}, produceSides(all[:100]))
 	segment := bytes.Repeat(sampleBatch(all, records.None), 20)
 	compare(b, input{name: "segment", bytes: len(segment), item: "record", items: 20 * recordCount}, segmentSides(segment))
-}
 
-// answerSides reads a Metadata request and writes the response that a broker has at hand.
-func answerSides(cluster *sample.Frame) []side {
-	topics := metadata.NewRequestData()
-	var answer metadata.ResponseData
-	var m metadata.Response
-	must(m.Parse(cluster.Body, cluster.Version))
-	m.CopyTo(&answer)
-	for t := range m.Topics().All() {
-		topics.Topics = append(topics.Topics, metadata.RequestTopicData{Topic: bytes.Clone(t.Topic())})
-	}
-	frame, err := fastcodec.AppendRequest(nil, &fastcodec.RequestHeaderData{Key: cluster.Key, Version: cluster.Version, CorrelationID: 7, ClientID: []byte("orders")}, &topics)
-	must(err)
-	payload := frame[fastcodec.SizePrefix:]
-
-	k := kmsg.NewPtrMetadataResponse()
-	k.Version = cluster.Version
-	must(k.ReadFrom(cluster.Body))
-	var req metadata.Request
-	buf := make([]byte, 0, 1<<16)
-	return withKmsg(func() {
-		h, body, err := fastcodec.ParseRequest(payload)
-		must(err)
-		must(req.Parse(body, h.Version()))
-		buf, err = fastcodec.AppendResponse(buf[:0], h.Reply(), &answer)
-		must(err)
-		sink, written = uint64(req.Topics().Len()), buf
-	}, func() {
-		h, body, err := fastcodec.ParseRequest(payload) // kmsg has nothing for headers
-		must(err)
-		req := kmsg.NewPtrMetadataRequest()
-		req.Version = h.Version()
-		must(req.ReadFrom(body))
-		buf = appendKmsgResponse(buf[:0], h.CorrelationID(), k)
-		sink, written = uint64(len(req.Topics)), buf
-	})
+	benchmarkEmbedding(b)
 }
 
 // findSides looks up the leader of the last partition of a topic in the middle.
@@ -80,6 +44,7 @@ func findSides(cluster *sample.Frame) []side {
 		}
 	}
 	const partition = 11
+	k := kmsg.MetadataResponse{Version: cluster.Version}
 	return withKmsg(func() {
 		must(m.Parse(cluster.Body, cluster.Version))
 		for p := range m.Partitions() {
@@ -90,9 +55,7 @@ func findSides(cluster *sample.Frame) []side {
 		}
 		panic("not found")
 	}, func() {
-		k := kmsg.NewPtrMetadataResponse()
-		k.Version = cluster.Version
-		must(k.ReadFrom(cluster.Body))
+		must(k.UnsafeReadFrom(cluster.Body))
 		for i := range k.Topics {
 			if t := &k.Topics[i]; *t.Topic == name {
 				for _, p := range t.Partitions {

@@ -18,31 +18,38 @@ var reportText string
 
 var jobTitles = map[string]string{
 	"Job: audit":   "Audit recorded traffic",
-	"Job: answer":  "Answer a Metadata request, 120 partitions",
 	"Job: hide":    "Hide the addresses in Metadata, 1,000 partitions",
 	"Job: find":    "Find a leader in Metadata, 120 partitions",
 	"Job: produce": "Produce a batch of 100 records",
 	"Job: segment": "Read a log segment",
+
+	"Job: model":        "Answer Metadata from a model",
+	"Job: split":        "Split a Produce request by leader",
+	"Job: merge":        "Merge three Produce responses",
+	"Job: change":       "Change fields of a Fetch request",
+	"Job: large merge":  "Merge Fetch responses of 1 MB, to a socket",
+	"Job: large change": "Change a Produce request of 1 MB, to a socket",
+	"Job: serve":        "Serve 1 MB from stored batches, to a socket",
 }
 
 // differences says where the two sides do different work, by label, peer or benchmark.
 var differences = map[string]string{
-	"Job: audit":             "kafkawire checks and indexes; kmsg fills structs",
-	"Job: hide":              "kafkawire copies the topics unchecked; kmsg decodes and encodes them",
-	"Job: find":              "kafkawire checks and indexes; kmsg fills structs",
-	"Job: segment":           "kmsg copies the keys of headers",
-	"Parse":                  "an index against filled structs",
-	"LayoutCheck":            "a check against filled structs",
-	"Rewrite":                "kmsg decodes and encodes all fields",
-	"Encoder: pooled buffer": "kmsg keeps one buffer",
-	"HeaderPeek":             "the plain loop ignores ControlledShutdown v0",
-	"io.ReadFull":            "it trusts the size and has one buffer",
-	"copy":                   "a copy edits nothing",
-	"io.Copy":                "it doesn't look at frames",
-	"kgo":                    "kgo makes an object per record",
-	"kafka-go":               "kafka-go also verifies the checksum",
-	"franz-go":               "franz-go fills structs and can pipeline",
-	"Check":                  "kafkawire's own `Check` yields nothing",
+	"Job: audit":   "kafkawire checks and indexes; kmsg fills structs",
+	"Job: hide":    "kafkawire copies the topics unchecked; kmsg decodes and encodes them",
+	"Job: find":    "kafkawire checks and indexes; kmsg fills structs",
+	"Job: segment": "kmsg copies the keys of headers",
+	"Job: serve":   "kmsg needs the batches of a partition joined first",
+	"Parse":        "an index against filled structs",
+	"LayoutCheck":  "a check against filled structs",
+	"Rewrite":      "kmsg decodes and encodes all fields",
+	"HeaderPeek":   "the plain loop ignores ControlledShutdown v0",
+	"io.ReadFull":  "it trusts the size and has one buffer",
+	"copy":         "a copy edits nothing",
+	"io.Copy":      "it doesn't look at frames",
+	"kgo":          "kgo makes an object per record",
+	"kafka-go":     "kafka-go also verifies the checksum",
+	"franz-go":     "franz-go fills structs and can pipeline",
+	"Check":        "kafkawire's own `Check` yields nothing",
 }
 
 func (x row) title() string { return cmp.Or(jobTitles[x.label()], x.label()) }
