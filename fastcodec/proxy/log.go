@@ -76,14 +76,7 @@ func (l *limitedLog) error(level slog.Level, client net.Conn, text string, err e
 	l.log.LogAttrs(context.Background(), level, text, attrs...)
 }
 
-// isNetwork reports whether an error is that of a client's connection, which fails all
-// the time.
-func isNetwork(err error) bool {
-	var client *clientError
-	return errors.As(err, &client)
-}
-
-// clientError is an error of a client's connection.
+// clientError is an error of a client's connection, which fails all the time.
 type clientError struct{ err error }
 
 func (e *clientError) Error() string { return "client: " + e.err.Error() }

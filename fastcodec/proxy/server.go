@@ -11,13 +11,14 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"maps"
 	"net"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
-	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/proxy/internal/cluster"
 )
 
@@ -158,10 +159,8 @@ func (s *Server) Start() error {
 	s.proxy.memory.Log = func(err error) { s.log.error(slog.LevelWarn, nil, "waiting for memory", err) }
 	if s.proxy.alone {
 		var apis []string
-		for key := range fastcodec.APIKeys() {
-			if _, _, ok := s.proxy.edits.Versions.Range(key); ok {
-				apis = append(apis, key.String())
-			}
+		for _, api := range s.proxy.apiVersions().APIKeys {
+			apis = append(apis, api.APIKey.String())
 		}
 		s.options.Logger.Info("listening", "address", l.Addr().String(), "apis", apis)
 	} else if err := s.cluster.Open(l.Addr(), &s.work); err != nil {
@@ -234,10 +233,7 @@ func (s *Server) closeWithin(wait time.Duration) {
 func (s *Server) stop(end func(*conn)) <-chan struct{} {
 	s.mu.Lock()
 	s.ending = end
-	conns := make([]*conn, 0, len(s.conns))
-	for c := range s.conns {
-		conns = append(conns, c)
-	}
+	conns := slices.Collect(maps.Keys(s.conns))
 	s.mu.Unlock()
 	s.cancel()
 	if s.first != nil {
@@ -303,7 +299,7 @@ func (s *Server) serve(client net.Conn, l net.Listener) {
 	switch {
 	case err == nil || err == io.EOF || errors.Is(err, net.ErrClosed):
 		return
-	case isNetwork(err):
+	case errors.As(err, new(*clientError)):
 		s.log.error(slog.LevelDebug, client, "connection failed", err)
 	default:
 		s.log.error(slog.LevelWarn, client, "connection failed", err)

@@ -146,10 +146,7 @@ func (o *Options) advertised(node int32, port int) (host string, _ int32, err er
 // nodeOf returns the broker that a client means by a server name. ok is false if it means
 // none.
 func (o *Options) nodeOf(server string) (node int32, ok bool) {
-	host, _, err := net.SplitHostPort(o.Advertise)
-	if err != nil {
-		host = o.Advertise
-	}
+	host, _, _ := strings.Cut(o.Advertise, ":")
 	before, after, _ := strings.Cut(strings.ToLower(host), "{node}")
 	server = strings.ToLower(server)
 	if len(server) <= len(before)+len(after) || !strings.HasPrefix(server, before) || !strings.HasSuffix(server, after) {
@@ -194,14 +191,13 @@ func (x *Cluster) open(at nodeListener) (_ *listener, err error) {
 	case at.controller != "":
 		l.Listener, err = x.openController(host, at.node)
 	case o.SNI:
-		l.port = parseAddress(x.first.String()).port
 	case ok:
 		to, l.stays = mapped, true
 	case o.Ports != (PortRange{}):
 		err = o.reachable(at.node)
 		to, l.stays = net.JoinHostPort(host, strconv.Itoa(o.Ports.Low+int(at.node))), true
 	}
-	if err == nil && l.Listener == nil && l.port == 0 {
+	if err == nil && l.Listener == nil && !o.SNI {
 		l.Listener, err = x.options.ListenFunc(to)
 	}
 	if err != nil {
@@ -211,10 +207,11 @@ func (x *Cluster) open(at nodeListener) (_ *listener, err error) {
 	if first, ok := known[at.controller][at.node]; ok {
 		l.first, l.stays = new(parseAddress(first)), true
 	}
+	addr := x.first
 	if l.Listener != nil {
-		l.port = parseAddress(l.Addr().String()).port
+		addr = l.Addr()
 	}
-	name, port, err := o.advertised(at.node, int(l.port))
+	name, port, err := o.advertised(at.node, int(parseAddress(addr.String()).port))
 	if err != nil {
 		l.close()
 	}

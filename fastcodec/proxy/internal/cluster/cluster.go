@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"net"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/kafkawire/kafkawire/fastcodec/rewrite"
@@ -42,17 +43,17 @@ type Cluster struct {
 	id        clusterID
 	first     net.Addr
 	routes    routes
-	discovery discovery
-	probeID   string   // begins the client id of this Server's probes
-	guests    sync.Map // the nodeListener that each *Client means and isn't connected to
+	next      atomic.Pointer[discoveryRound] // hasn't begun
+	probeID   string                         // begins the client id of this Server's probes
+	guests    sync.Map                       // the nodeListener that each *Client means and isn't connected to
 }
 
 // New checks the options and returns a Cluster that ends with ctx. Nothing is opened yet.
 func New(ctx context.Context, o Options) (*Cluster, error) {
 	x := &Cluster{ctx: ctx, options: o, id: clusterID{shown: []byte(o.ClusterID)}, probeID: "kafkawire-probe-" + rand.Text() + "-"}
-	x.routes.all, x.discovery.wanted = make(map[string]*route), make(chan struct{}, 1)
+	x.routes.all = make(map[string]*route)
 	x.listeners.all.Store(&map[nodeListener]*listener{})
-	x.discovery.begin()
+	x.next.Store(newRound())
 	return x, x.options.check()
 }
 

@@ -110,7 +110,8 @@ func (x *Cluster) dialNode(ctx context.Context, at nodeListener, last *address) 
 func (x *Cluster) dialMoved(ctx context.Context, at nodeListener, last *address) (net.Conn, error) {
 	err := errCannotAsk
 	if !x.options.SASL {
-		round := x.discovery.request()
+		round := x.next.Load()
+		round.want()
 		select {
 		case <-round.done:
 			err = cmp.Or(round.err, errNotMoved)

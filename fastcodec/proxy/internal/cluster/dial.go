@@ -13,6 +13,7 @@ import (
 	"net"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -30,13 +31,13 @@ const (
 // A route is what a Server has learned about an address that it dials.
 type route struct {
 	address string
-	dialing chan struct{} // holds one element per dial in progress
-	used    time.Time     // guarded by routes.mu
-
-	mu     sync.Mutex
-	failed time.Time // as a bootstrap address; zero if it has answered since
-	loop   loopState
+	dialing chan struct{}             // holds one element per dial in progress
+	used    time.Time                 // guarded by routes.mu
+	failed  atomic.Pointer[time.Time] // as a bootstrap address; nil if it has answered since
+	loop    loopState
 }
+
+func within(t *time.Time, d time.Duration) bool { return t != nil && time.Since(*t) < d }
 
 // routes holds the routes that were used recently.
 type routes struct {
@@ -115,29 +116,21 @@ func (x *Cluster) bootstrapOrder() []*route {
 	var good, bad []*route
 	for _, i := range rand.Perm(len(x.options.Bootstrap)) {
 		r := x.routes.get(x.options.Bootstrap[i])
-		r.mu.Lock()
-		if time.Since(r.failed) < avoidFor {
+		if within(r.failed.Load(), avoidFor) {
 			bad = append(bad, r)
 		} else {
 			good = append(good, r)
 		}
-		r.mu.Unlock()
 	}
 	return append(good, bad...)
 }
 
 // noteBootstrap records whether a bootstrap address has answered, and logs a change.
 func (x *Cluster) noteBootstrap(r *route, err error) {
-	r.mu.Lock()
-	wasUp := r.failed.IsZero()
-	if r.failed = (time.Time{}); err != nil {
-		r.failed = time.Now()
-	}
-	r.mu.Unlock()
 	switch {
-	case wasUp && err != nil:
+	case err != nil && r.failed.Swap(new(time.Now())) == nil:
 		x.options.Logger.Warn("bootstrap address doesn't answer", "address", r.address, "error", err)
-	case !wasUp && err == nil:
+	case err == nil && r.failed.Swap(nil) != nil:
 		x.options.Logger.Info("bootstrap address answers again", "address", r.address)
 	}
 }

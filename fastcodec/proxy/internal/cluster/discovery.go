@@ -5,7 +5,7 @@ package cluster
 import (
 	"context"
 	"fmt"
-	"sync/atomic"
+	"sync"
 	"time"
 
 	"github.com/kafkawire/kafkawire/fastcodec/api/describequorum"
@@ -20,38 +20,20 @@ const rediscoverAfter = time.Second
 // maxOwnResponse bounds the responses to requests of the Server itself, in bytes.
 const maxOwnResponse = 16 << 20
 
-// discovery lets connections ask for a round, and share its result.
-type discovery struct {
-	wanted chan struct{}
-	next   atomic.Pointer[discoveryRound] // hasn't begun
-}
-
+// A discoveryRound is shared by the connections that ask for it before it begins.
 type discoveryRound struct {
-	done chan struct{}
-	err  error // set before done is closed
+	want         func() // closes wanted
+	wanted, done chan struct{}
+	err          error // set before done is closed
 }
 
-// begin returns the next round, and makes a new one the next.
-func (d *discovery) begin() *discoveryRound {
-	select {
-	case <-d.wanted:
-	default:
-	}
-	return d.next.Swap(&discoveryRound{done: make(chan struct{})})
-}
-
-// request asks for another round, and returns it.
-func (d *discovery) request() *discoveryRound {
-	round := d.next.Load()
-	select {
-	case d.wanted <- struct{}{}:
-	default:
-	}
-	return round
+func newRound() *discoveryRound {
+	wanted := make(chan struct{})
+	return &discoveryRound{want: sync.OnceFunc(func() { close(wanted) }), wanted: wanted, done: make(chan struct{})}
 }
 
 // Rediscover asks the brokers for their addresses again, soon.
-func (x *Cluster) Rediscover() { x.discovery.request() }
+func (x *Cluster) Rediscover() { x.next.Load().want() }
 
 // discover opens the listeners of all nodes, to which clients of an earlier Server may come
 // back, and keeps their addresses current until the Server ends. It calls no edits.
@@ -65,8 +47,8 @@ func (x *Cluster) discover() {
 	}
 	var requested time.Time
 	failure := "brokers not known yet"
-	for pause := 50 * time.Millisecond; ; {
-		round := x.discovery.begin()
+	for pause := 50 * time.Millisecond; x.ctx.Err() == nil; {
+		round := x.next.Swap(newRound())
 		var controllers error
 		round.err, controllers = x.askNodes()
 		close(round.done)
@@ -82,13 +64,10 @@ func (x *Cluster) discover() {
 		}
 		select {
 		case <-time.After(pause):
-		case <-x.discovery.wanted:
+		case <-x.next.Load().wanted:
 			x.sleep(rediscoverAfter - time.Since(requested))
 			requested = time.Now()
 		case <-x.ctx.Done():
-		}
-		if x.ctx.Err() != nil {
-			return
 		}
 	}
 }

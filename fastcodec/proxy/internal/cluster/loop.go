@@ -12,6 +12,7 @@ import (
 	"fmt"
 	"net"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
@@ -29,9 +30,9 @@ const (
 
 // loopState is the part of a route that tells whether it leads back.
 type loopState struct {
-	found, probed time.Time
-	dials         int // since probed
-	logged        bool
+	found, probed atomic.Pointer[time.Time]
+	dials         atomic.Int32 // since probed
+	logged        atomic.Bool
 }
 
 var errLoop = errors.New("leads back to this proxy")
@@ -40,15 +41,13 @@ func loopError(r *route) error { return fmt.Errorf("%s %w", r.address, errLoop) 
 
 // checkLoop returns an error if a route is known to lead back, and starts a probe if one is due.
 func (x *Cluster) checkLoop(r *route, advertised bool) error {
-	r.mu.Lock()
-	defer r.mu.Unlock()
 	l := &r.loop
-	if time.Since(l.found) < refuseLoopFor {
+	if within(l.found.Load(), refuseLoopFor) {
 		return loopError(r)
 	}
-	l.dials++
-	if suspect := advertised || l.found.After(l.probed) || l.dials >= probeAfter; suspect && time.Since(l.probed) >= probeEvery {
-		l.probed, l.dials = time.Now(), 0
+	suspect, probed := l.dials.Add(1) >= probeAfter || advertised, l.probed.Load()
+	if suspect && !within(probed, probeEvery) && l.probed.CompareAndSwap(probed, new(time.Now())) {
+		l.dials.Store(0)
 		go x.probe(r)
 	}
 	return nil
@@ -70,9 +69,7 @@ func (x *Cluster) probe(r *route) {
 // probeReturns sends a probe, and reports whether it has reached this Server.
 func (x *Cluster) probeReturns(r *route) bool {
 	x.probe(r)
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return time.Since(r.loop.found) < refuseLoopFor
+	return within(r.loop.found.Load(), refuseLoopFor)
 }
 
 // refuseProbe returns an error if the first bytes of a client are a probe of this Server.
@@ -86,20 +83,15 @@ func (x *Cluster) refuseProbe(first []byte) error {
 
 // foundLoop records that a route leads back, and returns the error for its connections.
 func (x *Cluster) foundLoop(r *route) error {
-	r.mu.Lock()
-	r.loop.found = time.Now()
-	r.mu.Unlock()
+	r.loop.found.Store(new(time.Now()))
+	r.loop.dials.Store(probeAfter) // the next dial probes again
 	x.logLoop(r, loopError(r))
 	return loopError(r)
 }
 
 // logLoop logs, once per route, which setting names the Server.
 func (x *Cluster) logLoop(r *route, cause error) {
-	r.mu.Lock()
-	logged := r.loop.logged
-	r.loop.logged = true
-	r.mu.Unlock()
-	if logged {
+	if r.loop.logged.Swap(true) {
 		return
 	}
 	text := "a bootstrap address is this proxy"

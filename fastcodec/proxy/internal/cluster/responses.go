@@ -65,11 +65,14 @@ func (x *Cluster) openFor(frame []byte, ctx rewrite.Context) error {
 	return x.add(found)
 }
 
-// WritesAnew reports whether Respond needs the responses of an API even if no edit touches them:
-// those that may name controllers, and configs with addresses in their values. x may be nil.
-func (x *Cluster) WritesAnew(key fastcodec.APIKey) bool {
-	return x != nil && (key == fastcodec.DescribeQuorum || key == fastcodec.DescribeCluster || key == fastcodec.DescribeConfigs)
+// anew has the APIs with responses that aren't edited in place: those that may name
+// controllers, and configs with addresses in their values.
+var anew = map[fastcodec.APIKey]func(*Cluster, []byte, int16) (fastcodec.Appender, error){
+	fastcodec.DescribeQuorum: (*Cluster).quorum, fastcodec.DescribeCluster: (*Cluster).controllers, fastcodec.DescribeConfigs: (*Cluster).hideConfigs,
 }
+
+// WritesAnew reports whether Respond needs an API's responses even without edits. x may be nil.
+func (x *Cluster) WritesAnew(key fastcodec.APIKey) bool { return x != nil && anew[key] != nil }
 
 // writeAnew returns a copy of a response without the addresses of nodes, or nil if the
 // response can be edited in place.
@@ -78,15 +81,7 @@ func (x *Cluster) writeAnew(frame []byte, ctx *rewrite.Context) ([]byte, error) 
 	if err != nil {
 		return nil, err
 	}
-	var response fastcodec.Appender
-	switch ctx.Key {
-	case fastcodec.DescribeQuorum:
-		response, err = x.quorum(body, ctx.Version)
-	case fastcodec.DescribeCluster:
-		response, err = x.controllers(body, ctx.Version)
-	case fastcodec.DescribeConfigs:
-		response, err = hideConfigs(body, ctx.Version)
-	}
+	response, err := anew[ctx.Key](x, body, ctx.Version)
 	if response == nil || err != nil {
 		return nil, err
 	}
@@ -170,7 +165,7 @@ func (x *Cluster) controller(at nodeListener, host []byte, port int32) ([]byte, 
 
 // hideConfigs hides the values of configs that hold addresses, as brokers hide those of
 // passwords.
-func hideConfigs(body []byte, version int16) (fastcodec.Appender, error) {
+func (*Cluster) hideConfigs(body []byte, version int16) (fastcodec.Appender, error) {
 	const broker = 4
 	var view describeconfigs.Response
 	if err := view.Parse(body, version); err != nil {
