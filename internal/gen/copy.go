@@ -55,7 +55,7 @@ func (g *writer) memory() {
 			if aliasesBody(f) { // old elements would keep frames alive
 				reset = fmt.Sprintf("clear(mem.%s)\n%s", slab(f), reset)
 			}
-			if slab(f) != "" && !slices.Contains(resets, reset) {
+			if slab(f) != "" && f.Type != schema.Int32 && !slices.Contains(resets, reset) {
 				g.p("%s %s", slab(f), strings.Replace(dataType(f), "*", "[]", 1))
 				resets = append(resets, reset)
 			}
@@ -159,6 +159,8 @@ func (g *writer) copyField(s *slots.Struct, f *slots.Field) {
 		g.p("%s = %s{}\nif v := %s; v.Len() > 0 {", to, dataType(sf), from)
 	}
 	switch {
+	case sf.Type == schema.Int32: // its slab is in encode.Memory
+		g.p("%s = mem.common.Int32s(v)\n}", to)
 	case !sf.Array:
 		g.p("%s = &encode.Take(&mem.%s, 1)[0]\nv.copyTo(%[1]s, mem)\n}", to, slab(sf))
 	case sf.Struct != nil:

@@ -306,7 +306,6 @@ type memoryRequest struct {
 	slabRequestTopic           []RequestTopicData
 	spareTopics                []RequestTopicData
 	slabRequestPartition       []RequestPartitionData
-	slabInt32                  []int32
 	slabRequestNewIsrWithEpoch []RequestNewIsrWithEpochData
 }
 
@@ -321,7 +320,6 @@ func (x *RequestData) resetMemory() *memoryRequest {
 	clear(mem.slabRequestTopic)
 	mem.slabRequestTopic = mem.slabRequestTopic[:0]
 	mem.slabRequestPartition = mem.slabRequestPartition[:0]
-	mem.slabInt32 = mem.slabInt32[:0]
 	mem.slabRequestNewIsrWithEpoch = mem.slabRequestNewIsrWithEpoch[:0]
 	return mem
 }
@@ -398,11 +396,7 @@ func (v RequestPartition) copyTo(d *RequestPartitionData, mem *memoryRequest) {
 	d.LeaderEpoch = v.LeaderEpoch()
 	d.NewIsr = nil
 	if v := v.NewIsr(); v.Len() > 0 {
-		all := encode.Take(&mem.slabInt32, v.Len())
-		for i := range all {
-			all[i] = v.At(i)
-		}
-		d.NewIsr = all
+		d.NewIsr = mem.common.Int32s(v)
 	}
 	d.NewIsrWithEpochs = []RequestNewIsrWithEpochData{}
 	if v := v.NewIsrWithEpochs(); v.Len() > 0 {

@@ -281,7 +281,6 @@ type memoryResponse struct {
 	slabResponseTopic     []ResponseTopicData
 	spareTopics           []ResponseTopicData
 	slabResponsePartition []ResponsePartitionData
-	slabInt32             []int32
 }
 
 //go:noinline
@@ -295,7 +294,6 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 	clear(mem.slabResponseTopic)
 	mem.slabResponseTopic = mem.slabResponseTopic[:0]
 	mem.slabResponsePartition = mem.slabResponsePartition[:0]
-	mem.slabInt32 = mem.slabInt32[:0]
 	return mem
 }
 
@@ -372,11 +370,7 @@ func (v ResponsePartition) copyTo(d *ResponsePartitionData, mem *memoryResponse)
 	d.LeaderEpoch = v.LeaderEpoch()
 	d.Isr = nil
 	if v := v.Isr(); v.Len() > 0 {
-		all := encode.Take(&mem.slabInt32, v.Len())
-		for i := range all {
-			all[i] = v.At(i)
-		}
-		d.Isr = all
+		d.Isr = mem.common.Int32s(v)
 	}
 	d.LeaderRecoveryState = v.LeaderRecoveryState()
 	d.PartitionEpoch = v.PartitionEpoch()

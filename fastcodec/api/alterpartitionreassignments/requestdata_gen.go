@@ -270,7 +270,6 @@ type memoryRequest struct {
 	slabRequestTopic     []RequestTopicData
 	spareTopics          []RequestTopicData
 	slabRequestPartition []RequestPartitionData
-	slabInt32            []int32
 }
 
 //go:noinline
@@ -284,7 +283,6 @@ func (x *RequestData) resetMemory() *memoryRequest {
 	clear(mem.slabRequestTopic)
 	mem.slabRequestTopic = mem.slabRequestTopic[:0]
 	mem.slabRequestPartition = mem.slabRequestPartition[:0]
-	mem.slabInt32 = mem.slabInt32[:0]
 	return mem
 }
 
@@ -359,11 +357,7 @@ func (v RequestPartition) copyTo(d *RequestPartitionData, mem *memoryRequest) {
 	d.Partition = v.Partition()
 	d.Replicas = nil
 	if v := v.Replicas(); !v.IsNull() {
-		all := encode.Take(&mem.slabInt32, v.Len())
-		for i := range all {
-			all[i] = v.At(i)
-		}
-		d.Replicas = all
+		d.Replicas = mem.common.Int32s(v)
 	}
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {

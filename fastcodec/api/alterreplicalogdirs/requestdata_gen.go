@@ -139,7 +139,6 @@ type memoryRequest struct {
 	slabRequestDir   []RequestDirData
 	spareDirs        []RequestDirData
 	slabRequestTopic []RequestTopicData
-	slabInt32        []int32
 }
 
 //go:noinline
@@ -153,7 +152,6 @@ func (x *RequestData) resetMemory() *memoryRequest {
 	mem.slabRequestDir = mem.slabRequestDir[:0]
 	clear(mem.slabRequestTopic)
 	mem.slabRequestTopic = mem.slabRequestTopic[:0]
-	mem.slabInt32 = mem.slabInt32[:0]
 	return mem
 }
 
@@ -224,11 +222,7 @@ func (v RequestTopic) copyTo(d *RequestTopicData, mem *memoryRequest) {
 	d.Topic = v.Topic()
 	d.Partitions = nil
 	if v := v.Partitions(); v.Len() > 0 {
-		all := encode.Take(&mem.slabInt32, v.Len())
-		for i := range all {
-			all[i] = v.At(i)
-		}
-		d.Partitions = all
+		d.Partitions = mem.common.Int32s(v)
 	}
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {

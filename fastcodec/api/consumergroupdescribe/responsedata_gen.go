@@ -276,7 +276,6 @@ type memoryResponse struct {
 	slabResponseMember []ResponseMemberData
 	slabString         [][]byte
 	slabResponseTopic  []ResponseTopicData
-	slabInt32          []int32
 }
 
 //go:noinline
@@ -294,7 +293,6 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 	mem.slabString = mem.slabString[:0]
 	clear(mem.slabResponseTopic)
 	mem.slabResponseTopic = mem.slabResponseTopic[:0]
-	mem.slabInt32 = mem.slabInt32[:0]
 	return mem
 }
 
@@ -414,11 +412,7 @@ func (v ResponseTopic) copyTo(d *ResponseTopicData, mem *memoryResponse) {
 	d.Topic = v.Topic()
 	d.Partitions = nil
 	if v := v.Partitions(); v.Len() > 0 {
-		all := encode.Take(&mem.slabInt32, v.Len())
-		for i := range all {
-			all[i] = v.At(i)
-		}
-		d.Partitions = all
+		d.Partitions = mem.common.Int32s(v)
 	}
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {

@@ -170,7 +170,6 @@ type memoryRequest struct {
 	owner            *RequestData // a copy of the struct gets its own memory
 	slabString       [][]byte
 	slabRequestTopic []RequestTopicData
-	slabInt32        []int32
 }
 
 //go:noinline
@@ -183,7 +182,6 @@ func (x *RequestData) resetMemory() *memoryRequest {
 	clear(mem.slabString)
 	mem.slabString = mem.slabString[:0]
 	mem.slabRequestTopic = mem.slabRequestTopic[:0]
-	mem.slabInt32 = mem.slabInt32[:0]
 	return mem
 }
 
@@ -251,11 +249,7 @@ func (v RequestTopic) copyTo(d *RequestTopicData, mem *memoryRequest) {
 	d.TopicID = v.TopicID()
 	d.Partitions = nil
 	if v := v.Partitions(); v.Len() > 0 {
-		all := encode.Take(&mem.slabInt32, v.Len())
-		for i := range all {
-			all[i] = v.At(i)
-		}
-		d.Partitions = all
+		d.Partitions = mem.common.Int32s(v)
 	}
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {

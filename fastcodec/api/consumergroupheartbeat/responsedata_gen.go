@@ -152,7 +152,6 @@ type memoryResponse struct {
 	owner                  *ResponseData // a copy of the struct gets its own memory
 	slabResponseAssignment []ResponseAssignmentData
 	slabResponseTopic      []ResponseTopicData
-	slabInt32              []int32
 }
 
 //go:noinline
@@ -164,7 +163,6 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 	mem.common.Reset()
 	mem.slabResponseAssignment = mem.slabResponseAssignment[:0]
 	mem.slabResponseTopic = mem.slabResponseTopic[:0]
-	mem.slabInt32 = mem.slabInt32[:0]
 	return mem
 }
 
@@ -233,11 +231,7 @@ func (v ResponseTopic) copyTo(d *ResponseTopicData, mem *memoryResponse) {
 	d.TopicID = v.TopicID()
 	d.Partitions = nil
 	if v := v.Partitions(); v.Len() > 0 {
-		all := encode.Take(&mem.slabInt32, v.Len())
-		for i := range all {
-			all[i] = v.At(i)
-		}
-		d.Partitions = all
+		d.Partitions = mem.common.Int32s(v)
 	}
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {

@@ -92,7 +92,6 @@ type memoryAssignment struct {
 	owner               *AssignmentData // a copy of the struct gets its own memory
 	slabAssignmentTopic []AssignmentTopicData
 	spareTopics         []AssignmentTopicData
-	slabInt32           []int32
 }
 
 //go:noinline
@@ -104,7 +103,6 @@ func (x *AssignmentData) resetMemory() *memoryAssignment {
 	mem.common.Reset()
 	clear(mem.slabAssignmentTopic)
 	mem.slabAssignmentTopic = mem.slabAssignmentTopic[:0]
-	mem.slabInt32 = mem.slabInt32[:0]
 	return mem
 }
 
@@ -156,10 +154,6 @@ func (v AssignmentTopic) copyTo(d *AssignmentTopicData, mem *memoryAssignment) {
 	d.Topic = v.Topic()
 	d.Partitions = nil
 	if v := v.Partitions(); v.Len() > 0 {
-		all := encode.Take(&mem.slabInt32, v.Len())
-		for i := range all {
-			all[i] = v.At(i)
-		}
-		d.Partitions = all
+		d.Partitions = mem.common.Int32s(v)
 	}
 }

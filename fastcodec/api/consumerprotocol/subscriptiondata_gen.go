@@ -115,7 +115,6 @@ type memorySubscription struct {
 	spareTopics                    [][]byte
 	slabSubscriptionOwnedPartition []SubscriptionOwnedPartitionData
 	spareOwnedPartitions           []SubscriptionOwnedPartitionData
-	slabInt32                      []int32
 }
 
 //go:noinline
@@ -129,7 +128,6 @@ func (x *SubscriptionData) resetMemory() *memorySubscription {
 	mem.slabString = mem.slabString[:0]
 	clear(mem.slabSubscriptionOwnedPartition)
 	mem.slabSubscriptionOwnedPartition = mem.slabSubscriptionOwnedPartition[:0]
-	mem.slabInt32 = mem.slabInt32[:0]
 	return mem
 }
 
@@ -196,10 +194,6 @@ func (v SubscriptionOwnedPartition) copyTo(d *SubscriptionOwnedPartitionData, me
 	d.Topic = v.Topic()
 	d.Partitions = nil
 	if v := v.Partitions(); v.Len() > 0 {
-		all := encode.Take(&mem.slabInt32, v.Len())
-		for i := range all {
-			all[i] = v.At(i)
-		}
-		d.Partitions = all
+		d.Partitions = mem.common.Int32s(v)
 	}
 }

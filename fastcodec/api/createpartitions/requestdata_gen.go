@@ -143,7 +143,6 @@ type memoryRequest struct {
 	slabRequestTopic      []RequestTopicData
 	spareTopics           []RequestTopicData
 	slabRequestAssignment []RequestAssignmentData
-	slabInt32             []int32
 }
 
 //go:noinline
@@ -156,7 +155,6 @@ func (x *RequestData) resetMemory() *memoryRequest {
 	clear(mem.slabRequestTopic)
 	mem.slabRequestTopic = mem.slabRequestTopic[:0]
 	mem.slabRequestAssignment = mem.slabRequestAssignment[:0]
-	mem.slabInt32 = mem.slabInt32[:0]
 	return mem
 }
 
@@ -229,11 +227,7 @@ func (v RequestTopic) copyTo(d *RequestTopicData, mem *memoryRequest) {
 func (v RequestAssignment) copyTo(d *RequestAssignmentData, mem *memoryRequest) {
 	d.BrokerIDs = nil
 	if v := v.BrokerIDs(); v.Len() > 0 {
-		all := encode.Take(&mem.slabInt32, v.Len())
-		for i := range all {
-			all[i] = v.At(i)
-		}
-		d.BrokerIDs = all
+		d.BrokerIDs = mem.common.Int32s(v)
 	}
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {

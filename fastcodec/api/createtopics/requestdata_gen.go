@@ -360,7 +360,6 @@ type memoryRequest struct {
 	spareTopics          []RequestTopicData
 	slabRequestPartition []RequestPartitionData
 	slabRequestConfig    []RequestConfigData
-	slabInt32            []int32
 }
 
 //go:noinline
@@ -376,7 +375,6 @@ func (x *RequestData) resetMemory() *memoryRequest {
 	mem.slabRequestPartition = mem.slabRequestPartition[:0]
 	clear(mem.slabRequestConfig)
 	mem.slabRequestConfig = mem.slabRequestConfig[:0]
-	mem.slabInt32 = mem.slabInt32[:0]
 	return mem
 }
 
@@ -460,11 +458,7 @@ func (v RequestPartition) copyTo(d *RequestPartitionData, mem *memoryRequest) {
 	d.Partition = v.Partition()
 	d.BrokerIDs = nil
 	if v := v.BrokerIDs(); v.Len() > 0 {
-		all := encode.Take(&mem.slabInt32, v.Len())
-		for i := range all {
-			all[i] = v.At(i)
-		}
-		d.BrokerIDs = all
+		d.BrokerIDs = mem.common.Int32s(v)
 	}
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {

@@ -390,7 +390,6 @@ type memoryRequest struct {
 	slabRequestLeaderEndpoint     []RequestLeaderEndpointData
 	spareLeaderEndpoints          []RequestLeaderEndpointData
 	slabRequestPartition          []RequestPartitionData
-	slabInt32                     []int32
 	slabRequestPreferredCandidate []RequestPreferredCandidateData
 }
 
@@ -407,7 +406,6 @@ func (x *RequestData) resetMemory() *memoryRequest {
 	clear(mem.slabRequestLeaderEndpoint)
 	mem.slabRequestLeaderEndpoint = mem.slabRequestLeaderEndpoint[:0]
 	mem.slabRequestPartition = mem.slabRequestPartition[:0]
-	mem.slabInt32 = mem.slabInt32[:0]
 	mem.slabRequestPreferredCandidate = mem.slabRequestPreferredCandidate[:0]
 	return mem
 }
@@ -494,11 +492,7 @@ func (v RequestPartition) copyTo(d *RequestPartitionData, mem *memoryRequest) {
 	d.LeaderEpoch = v.LeaderEpoch()
 	d.PreferredSuccessors = nil
 	if v := v.PreferredSuccessors(); v.Len() > 0 {
-		all := encode.Take(&mem.slabInt32, v.Len())
-		for i := range all {
-			all[i] = v.At(i)
-		}
-		d.PreferredSuccessors = all
+		d.PreferredSuccessors = mem.common.Int32s(v)
 	}
 	d.PreferredCandidates = []RequestPreferredCandidateData{}
 	if v := v.PreferredCandidates(); v.Len() > 0 {

@@ -596,7 +596,6 @@ type memoryRequest struct {
 	slabRequestForgottenTopic []RequestForgottenTopicData
 	spareForgottenTopicsData  []RequestForgottenTopicData
 	slabRequestPartition      []RequestPartitionData
-	slabInt32                 []int32
 }
 
 //go:noinline
@@ -612,7 +611,6 @@ func (x *RequestData) resetMemory() *memoryRequest {
 	clear(mem.slabRequestForgottenTopic)
 	mem.slabRequestForgottenTopic = mem.slabRequestForgottenTopic[:0]
 	mem.slabRequestPartition = mem.slabRequestPartition[:0]
-	mem.slabInt32 = mem.slabInt32[:0]
 	return mem
 }
 
@@ -735,11 +733,7 @@ func (v RequestForgottenTopic) copyTo(d *RequestForgottenTopicData, mem *memoryR
 	d.TopicID = v.TopicID()
 	d.Partitions = nil
 	if v := v.Partitions(); v.Len() > 0 {
-		all := encode.Take(&mem.slabInt32, v.Len())
-		for i := range all {
-			all[i] = v.At(i)
-		}
-		d.Partitions = all
+		d.Partitions = mem.common.Int32s(v)
 	}
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {

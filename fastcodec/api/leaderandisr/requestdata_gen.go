@@ -330,7 +330,6 @@ type memoryRequest struct {
 	spareTopicStates              []RequestTopicStateData
 	slabRequestLiveLeader         []RequestLiveLeaderData
 	spareLiveLeaders              []RequestLiveLeaderData
-	slabInt32                     []int32
 }
 
 //go:noinline
@@ -346,7 +345,6 @@ func (x *RequestData) resetMemory() *memoryRequest {
 	mem.slabRequestTopicState = mem.slabRequestTopicState[:0]
 	clear(mem.slabRequestLiveLeader)
 	mem.slabRequestLiveLeader = mem.slabRequestLiveLeader[:0]
-	mem.slabInt32 = mem.slabInt32[:0]
 	return mem
 }
 
@@ -437,36 +435,20 @@ func (v RequestPartitionState) copyTo(d *RequestPartitionStateData, mem *memoryR
 	d.LeaderEpoch = v.LeaderEpoch()
 	d.Isr = nil
 	if v := v.Isr(); v.Len() > 0 {
-		all := encode.Take(&mem.slabInt32, v.Len())
-		for i := range all {
-			all[i] = v.At(i)
-		}
-		d.Isr = all
+		d.Isr = mem.common.Int32s(v)
 	}
 	d.PartitionEpoch = v.PartitionEpoch()
 	d.Replicas = nil
 	if v := v.Replicas(); v.Len() > 0 {
-		all := encode.Take(&mem.slabInt32, v.Len())
-		for i := range all {
-			all[i] = v.At(i)
-		}
-		d.Replicas = all
+		d.Replicas = mem.common.Int32s(v)
 	}
 	d.AddingReplicas = nil
 	if v := v.AddingReplicas(); v.Len() > 0 {
-		all := encode.Take(&mem.slabInt32, v.Len())
-		for i := range all {
-			all[i] = v.At(i)
-		}
-		d.AddingReplicas = all
+		d.AddingReplicas = mem.common.Int32s(v)
 	}
 	d.RemovingReplicas = nil
 	if v := v.RemovingReplicas(); v.Len() > 0 {
-		all := encode.Take(&mem.slabInt32, v.Len())
-		for i := range all {
-			all[i] = v.At(i)
-		}
-		d.RemovingReplicas = all
+		d.RemovingReplicas = mem.common.Int32s(v)
 	}
 	d.IsNew = v.IsNew()
 	d.LeaderRecoveryState = v.LeaderRecoveryState()

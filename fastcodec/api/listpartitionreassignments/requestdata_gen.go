@@ -98,7 +98,6 @@ type memoryRequest struct {
 	common           encode.Memory
 	owner            *RequestData // a copy of the struct gets its own memory
 	slabRequestTopic []RequestTopicData
-	slabInt32        []int32
 }
 
 //go:noinline
@@ -110,7 +109,6 @@ func (x *RequestData) resetMemory() *memoryRequest {
 	mem.common.Reset()
 	clear(mem.slabRequestTopic)
 	mem.slabRequestTopic = mem.slabRequestTopic[:0]
-	mem.slabInt32 = mem.slabInt32[:0]
 	return mem
 }
 
@@ -163,11 +161,7 @@ func (v RequestTopic) copyTo(d *RequestTopicData, mem *memoryRequest) {
 	d.Topic = v.Topic()
 	d.Partitions = nil
 	if v := v.Partitions(); v.Len() > 0 {
-		all := encode.Take(&mem.slabInt32, v.Len())
-		for i := range all {
-			all[i] = v.At(i)
-		}
-		d.Partitions = all
+		d.Partitions = mem.common.Int32s(v)
 	}
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {

@@ -286,7 +286,6 @@ type memoryResponse struct {
 	slabResponseTopic     []ResponseTopicData
 	spareTopics           []ResponseTopicData
 	slabResponsePartition []ResponsePartitionData
-	slabInt32             []int32
 }
 
 //go:noinline
@@ -300,7 +299,6 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 	clear(mem.slabResponseTopic)
 	mem.slabResponseTopic = mem.slabResponseTopic[:0]
 	mem.slabResponsePartition = mem.slabResponsePartition[:0]
-	mem.slabInt32 = mem.slabInt32[:0]
 	return mem
 }
 
@@ -375,27 +373,15 @@ func (v ResponsePartition) copyTo(d *ResponsePartitionData, mem *memoryResponse)
 	d.Partition = v.Partition()
 	d.Replicas = nil
 	if v := v.Replicas(); v.Len() > 0 {
-		all := encode.Take(&mem.slabInt32, v.Len())
-		for i := range all {
-			all[i] = v.At(i)
-		}
-		d.Replicas = all
+		d.Replicas = mem.common.Int32s(v)
 	}
 	d.AddingReplicas = nil
 	if v := v.AddingReplicas(); v.Len() > 0 {
-		all := encode.Take(&mem.slabInt32, v.Len())
-		for i := range all {
-			all[i] = v.At(i)
-		}
-		d.AddingReplicas = all
+		d.AddingReplicas = mem.common.Int32s(v)
 	}
 	d.RemovingReplicas = nil
 	if v := v.RemovingReplicas(); v.Len() > 0 {
-		all := encode.Take(&mem.slabInt32, v.Len())
-		for i := range all {
-			all[i] = v.At(i)
-		}
-		d.RemovingReplicas = all
+		d.RemovingReplicas = mem.common.Int32s(v)
 	}
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {

@@ -493,7 +493,6 @@ type memoryResponse struct {
 	slabResponseTopic     []ResponseTopicData
 	spareTopics           []ResponseTopicData
 	slabResponsePartition []ResponsePartitionData
-	slabInt32             []int32
 }
 
 //go:noinline
@@ -509,7 +508,6 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 	clear(mem.slabResponseTopic)
 	mem.slabResponseTopic = mem.slabResponseTopic[:0]
 	mem.slabResponsePartition = mem.slabResponsePartition[:0]
-	mem.slabInt32 = mem.slabInt32[:0]
 	return mem
 }
 
@@ -617,27 +615,15 @@ func (v ResponsePartition) copyTo(d *ResponsePartitionData, mem *memoryResponse)
 	d.LeaderEpoch = v.LeaderEpoch()
 	d.ReplicaNodes = nil
 	if v := v.ReplicaNodes(); v.Len() > 0 {
-		all := encode.Take(&mem.slabInt32, v.Len())
-		for i := range all {
-			all[i] = v.At(i)
-		}
-		d.ReplicaNodes = all
+		d.ReplicaNodes = mem.common.Int32s(v)
 	}
 	d.IsrNodes = nil
 	if v := v.IsrNodes(); v.Len() > 0 {
-		all := encode.Take(&mem.slabInt32, v.Len())
-		for i := range all {
-			all[i] = v.At(i)
-		}
-		d.IsrNodes = all
+		d.IsrNodes = mem.common.Int32s(v)
 	}
 	d.OfflineReplicas = nil
 	if v := v.OfflineReplicas(); v.Len() > 0 {
-		all := encode.Take(&mem.slabInt32, v.Len())
-		for i := range all {
-			all[i] = v.At(i)
-		}
-		d.OfflineReplicas = all
+		d.OfflineReplicas = mem.common.Int32s(v)
 	}
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {

@@ -202,7 +202,6 @@ type memoryRequest struct {
 	spareTopics      []RequestTopicData
 	slabRequestGroup []RequestGroupData
 	spareGroups      []RequestGroupData
-	slabInt32        []int32
 }
 
 //go:noinline
@@ -216,7 +215,6 @@ func (x *RequestData) resetMemory() *memoryRequest {
 	mem.slabRequestTopic = mem.slabRequestTopic[:0]
 	clear(mem.slabRequestGroup)
 	mem.slabRequestGroup = mem.slabRequestGroup[:0]
-	mem.slabInt32 = mem.slabInt32[:0]
 	return mem
 }
 
@@ -287,11 +285,7 @@ func (v RequestTopic) copyTo(d *RequestTopicData, mem *memoryRequest) {
 	d.TopicID = v.TopicID()
 	d.Partitions = nil
 	if v := v.Partitions(); v.Len() > 0 {
-		all := encode.Take(&mem.slabInt32, v.Len())
-		for i := range all {
-			all[i] = v.At(i)
-		}
-		d.Partitions = all
+		d.Partitions = mem.common.Int32s(v)
 	}
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {

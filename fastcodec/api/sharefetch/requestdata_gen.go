@@ -402,7 +402,6 @@ type memoryRequest struct {
 	slabRequestPartition            []RequestPartitionData
 	slabRequestAcknowledgementBatch []RequestAcknowledgementBatchData
 	slabInt8                        []int8
-	slabInt32                       []int32
 }
 
 //go:noinline
@@ -418,7 +417,6 @@ func (x *RequestData) resetMemory() *memoryRequest {
 	mem.slabRequestPartition = mem.slabRequestPartition[:0]
 	mem.slabRequestAcknowledgementBatch = mem.slabRequestAcknowledgementBatch[:0]
 	mem.slabInt8 = mem.slabInt8[:0]
-	mem.slabInt32 = mem.slabInt32[:0]
 	return mem
 }
 
@@ -547,11 +545,7 @@ func (v RequestForgottenTopic) copyTo(d *RequestForgottenTopicData, mem *memoryR
 	d.TopicID = v.TopicID()
 	d.Partitions = nil
 	if v := v.Partitions(); v.Len() > 0 {
-		all := encode.Take(&mem.slabInt32, v.Len())
-		for i := range all {
-			all[i] = v.At(i)
-		}
-		d.Partitions = all
+		d.Partitions = mem.common.Int32s(v)
 	}
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {

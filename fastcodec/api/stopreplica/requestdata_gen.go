@@ -269,7 +269,6 @@ type memoryRequest struct {
 	spareTopics                   []RequestTopicData
 	slabRequestTopicState         []RequestTopicStateData
 	spareTopicStates              []RequestTopicStateData
-	slabInt32                     []int32
 	slabRequestPartition          []RequestPartitionData
 }
 
@@ -286,7 +285,6 @@ func (x *RequestData) resetMemory() *memoryRequest {
 	mem.slabRequestTopic = mem.slabRequestTopic[:0]
 	clear(mem.slabRequestTopicState)
 	mem.slabRequestTopicState = mem.slabRequestTopicState[:0]
-	mem.slabInt32 = mem.slabInt32[:0]
 	mem.slabRequestPartition = mem.slabRequestPartition[:0]
 	return mem
 }
@@ -381,11 +379,7 @@ func (v RequestTopic) copyTo(d *RequestTopicData, mem *memoryRequest) {
 	d.Topic = v.Topic()
 	d.Partitions = nil
 	if v := v.Partitions(); v.Len() > 0 {
-		all := encode.Take(&mem.slabInt32, v.Len())
-		for i := range all {
-			all[i] = v.At(i)
-		}
-		d.Partitions = all
+		d.Partitions = mem.common.Int32s(v)
 	}
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {

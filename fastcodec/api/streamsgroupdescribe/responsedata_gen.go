@@ -666,7 +666,6 @@ type memoryResponse struct {
 	slabResponseUserEndpoint                   []ResponseUserEndpointData
 	slabResponseTaskOffset                     []ResponseTaskOffsetData
 	slabResponseTaskID                         []ResponseTaskIDData
-	slabInt32                                  []int32
 	slabResponseTopologyDescriptionSubtopology []ResponseTopologyDescriptionSubtopologyData
 	slabResponseGlobalStore                    []ResponseGlobalStoreData
 	slabResponseTopologyDescriptionNode        []ResponseTopologyDescriptionNodeData
@@ -699,7 +698,6 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 	mem.slabResponseTaskOffset = mem.slabResponseTaskOffset[:0]
 	clear(mem.slabResponseTaskID)
 	mem.slabResponseTaskID = mem.slabResponseTaskID[:0]
-	mem.slabInt32 = mem.slabInt32[:0]
 	clear(mem.slabResponseTopologyDescriptionSubtopology)
 	mem.slabResponseTopologyDescriptionSubtopology = mem.slabResponseTopologyDescriptionSubtopology[:0]
 	clear(mem.slabResponseGlobalStore)
@@ -975,11 +973,7 @@ func (v ResponseTaskID) copyTo(d *ResponseTaskIDData, mem *memoryResponse) {
 	d.SubtopologyID = v.SubtopologyID()
 	d.Partitions = nil
 	if v := v.Partitions(); v.Len() > 0 {
-		all := encode.Take(&mem.slabInt32, v.Len())
-		for i := range all {
-			all[i] = v.At(i)
-		}
-		d.Partitions = all
+		d.Partitions = mem.common.Int32s(v)
 	}
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {

@@ -439,7 +439,6 @@ type memoryRequest struct {
 	slabRequestTopicInfo        []RequestTopicInfoData
 	slabRequestCopartitionGroup []RequestCopartitionGroupData
 	slabInt16                   []int16
-	slabInt32                   []int32
 }
 
 //go:noinline
@@ -466,7 +465,6 @@ func (x *RequestData) resetMemory() *memoryRequest {
 	mem.slabRequestTopicInfo = mem.slabRequestTopicInfo[:0]
 	mem.slabRequestCopartitionGroup = mem.slabRequestCopartitionGroup[:0]
 	mem.slabInt16 = mem.slabInt16[:0]
-	mem.slabInt32 = mem.slabInt32[:0]
 	return mem
 }
 
@@ -707,11 +705,7 @@ func (v RequestTaskID) copyTo(d *RequestTaskIDData, mem *memoryRequest) {
 	d.SubtopologyID = v.SubtopologyID()
 	d.Partitions = nil
 	if v := v.Partitions(); v.Len() > 0 {
-		all := encode.Take(&mem.slabInt32, v.Len())
-		for i := range all {
-			all[i] = v.At(i)
-		}
-		d.Partitions = all
+		d.Partitions = mem.common.Int32s(v)
 	}
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {

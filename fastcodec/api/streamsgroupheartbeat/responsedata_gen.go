@@ -333,7 +333,6 @@ type memoryResponse struct {
 	spareStatus                          []ResponseStatusData
 	slabResponseTaskID                   []ResponseTaskIDData
 	slabResponsePartitionsByUserEndpoint []ResponsePartitionsByUserEndpointData
-	slabInt32                            []int32
 	slabResponseTopicPartition           []ResponseTopicPartitionData
 }
 
@@ -350,7 +349,6 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 	mem.slabResponseTaskID = mem.slabResponseTaskID[:0]
 	clear(mem.slabResponsePartitionsByUserEndpoint)
 	mem.slabResponsePartitionsByUserEndpoint = mem.slabResponsePartitionsByUserEndpoint[:0]
-	mem.slabInt32 = mem.slabInt32[:0]
 	clear(mem.slabResponseTopicPartition)
 	mem.slabResponseTopicPartition = mem.slabResponseTopicPartition[:0]
 	return mem
@@ -461,11 +459,7 @@ func (v ResponseTaskID) copyTo(d *ResponseTaskIDData, mem *memoryResponse) {
 	d.SubtopologyID = v.SubtopologyID()
 	d.Partitions = nil
 	if v := v.Partitions(); v.Len() > 0 {
-		all := encode.Take(&mem.slabInt32, v.Len())
-		for i := range all {
-			all[i] = v.At(i)
-		}
-		d.Partitions = all
+		d.Partitions = mem.common.Int32s(v)
 	}
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
@@ -510,11 +504,7 @@ func (v ResponseTopicPartition) copyTo(d *ResponseTopicPartitionData, mem *memor
 	d.Topic = v.Topic()
 	d.Partitions = nil
 	if v := v.Partitions(); v.Len() > 0 {
-		all := encode.Take(&mem.slabInt32, v.Len())
-		for i := range all {
-			all[i] = v.At(i)
-		}
-		d.Partitions = all
+		d.Partitions = mem.common.Int32s(v)
 	}
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {

@@ -380,7 +380,6 @@ type memoryRequest struct {
 	spareTopicStates              []RequestTopicStateData
 	slabRequestLiveBroker         []RequestLiveBrokerData
 	spareLiveBrokers              []RequestLiveBrokerData
-	slabInt32                     []int32
 	slabRequestEndpoint           []RequestEndpointData
 }
 
@@ -397,7 +396,6 @@ func (x *RequestData) resetMemory() *memoryRequest {
 	mem.slabRequestTopicState = mem.slabRequestTopicState[:0]
 	clear(mem.slabRequestLiveBroker)
 	mem.slabRequestLiveBroker = mem.slabRequestLiveBroker[:0]
-	mem.slabInt32 = mem.slabInt32[:0]
 	clear(mem.slabRequestEndpoint)
 	mem.slabRequestEndpoint = mem.slabRequestEndpoint[:0]
 	return mem
@@ -490,28 +488,16 @@ func (v RequestPartitionState) copyTo(d *RequestPartitionStateData, mem *memoryR
 	d.LeaderEpoch = v.LeaderEpoch()
 	d.Isr = nil
 	if v := v.Isr(); v.Len() > 0 {
-		all := encode.Take(&mem.slabInt32, v.Len())
-		for i := range all {
-			all[i] = v.At(i)
-		}
-		d.Isr = all
+		d.Isr = mem.common.Int32s(v)
 	}
 	d.ZkVersion = v.ZkVersion()
 	d.Replicas = nil
 	if v := v.Replicas(); v.Len() > 0 {
-		all := encode.Take(&mem.slabInt32, v.Len())
-		for i := range all {
-			all[i] = v.At(i)
-		}
-		d.Replicas = all
+		d.Replicas = mem.common.Int32s(v)
 	}
 	d.OfflineReplicas = nil
 	if v := v.OfflineReplicas(); v.Len() > 0 {
-		all := encode.Take(&mem.slabInt32, v.Len())
-		for i := range all {
-			all[i] = v.At(i)
-		}
-		d.OfflineReplicas = all
+		d.OfflineReplicas = mem.common.Int32s(v)
 	}
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {

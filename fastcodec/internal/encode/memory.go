@@ -5,6 +5,8 @@ package encode
 // hold the caller's slice, or share its array with another field.
 
 import (
+	"encoding/binary"
+
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/life"
 )
@@ -17,12 +19,15 @@ type Memory struct {
 	// programs that never call Reset may keep its arrays.
 	Copied bool
 	tags   []fastcodec.Tag
+	int32s []int32
 }
 
 // Reset invalidates what m has returned. It leaves Body, which a view may be reading.
 func (m *Memory) Reset() {
 	clear(m.tags)
-	m.Borrowed, m.Copied, m.tags = life.Marks{}, false, m.tags[:0]
+	m.Borrowed, m.Copied = life.Marks{}, false
+	m.tags = m.tags[:0]
+	m.int32s = m.int32s[:0]
 }
 
 // Tags returns the tags as a slice. Their data isn't copied.
@@ -30,6 +35,21 @@ func (m *Memory) Reset() {
 //go:noinline
 func (m *Memory) Tags(t fastcodec.Tags) []fastcodec.Tag {
 	return t.AppendTo(Take(&m.tags, t.Len())[:0])
+}
+
+// Int32s returns a copy of an array. Metadata has several short ones per partition, so the
+// common case makes no further call.
+func (m *Memory) Int32s(s fastcodec.Int32s) []int32 {
+	at, end := len(m.int32s), len(m.int32s)+s.Len()
+	if end == at || end > cap(m.int32s) {
+		return s.AppendTo(Take(&m.int32s, s.Len())[:0])
+	}
+	m.int32s = m.int32s[:end]
+	all := m.int32s[at:end:end]
+	for i := range all {
+		all[i] = int32(binary.BigEndian.Uint32(s.Wire[4*i : 4*i+4]))
+	}
+	return all
 }
 
 // Take returns the next n elements of a slab, never nil. The caller sets all their fields.
