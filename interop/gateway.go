@@ -1,7 +1,10 @@
 // examples/gateway with real clients, each of which logs in as alice and runs these scenarios:
 //
 //	slow-key    while a topic waits 3 s for its key, the same producer writes to another
-//	bad-record  a consumer reads both topics, past a record that can't be decrypted
+//	decrypt     a consumer reads both topics
+//	bad-record  a consumer reports an error at a record that can't be decrypted
+//	bulk        full batches of tiny and of well-compressible values arrive, with and without
+//	            compression, in a topic with the max.message.bytes that the manual asks for
 //	produce, consume, txn, admin
 //	            the client reports the authorization error for each name of bob's
 //
@@ -34,13 +37,18 @@ const (
 	// A client that misses an error waits for a timeout of 30 s or more, or sends thousands of requests.
 	maxScenarioSeconds = 20
 	maxClientRequests  = 1000
+	// Each client sends 100,000 values of 1 byte and 3,000 of 1,000 bytes, twice.
+	bulkRecords = 206_000
+	maxBatch    = "8388608"
 )
 
-var gatewayScenarios = []string{"slow-key", "bad-record", "produce", "consume", "txn", "admin"}
+var gatewayScenarios = []string{"slow-key", "decrypt", "bad-record", "bulk", "produce", "consume", "txn", "admin"}
 
 func (x *interop) gateway() error {
 	brokers, log := x.cluster.addresses(brokerPort), filepath.Join(x.dir, "gateway.log")
-	p, err := launch(exec.Command(filepath.Join(x.dir, "gateway"), "-listen", gatewayAddress, "-bootstrap", strings.Join(brokers, ","), "-key-delay", "3s", "-v"), log)
+	cmd := exec.Command(filepath.Join(x.dir, "gateway"), "-listen", gatewayAddress, "-bootstrap", strings.Join(brokers, ","), "-key-delay", "3s", "-v")
+	cmd.Env = append(os.Environ(), "GATEWAY_SECRET=interop")
+	p, err := launch(cmd, log)
 	if err != nil {
 		return err
 	}
@@ -86,6 +94,7 @@ func createOnOneBroker(ctx context.Context, c *kgo.Client, broker int32, topics 
 	req := kmsg.NewCreateTopicsRequest()
 	for _, topic := range topics {
 		req.Topics = append(req.Topics, kmsg.CreateTopicsRequestTopic{Topic: topic, NumPartitions: -1, ReplicationFactor: -1,
+			Configs:           []kmsg.CreateTopicsRequestTopicConfig{{Name: "max.message.bytes", Value: new(maxBatch)}},
 			ReplicaAssignment: []kmsg.CreateTopicsRequestTopicReplicaAssignment{{Replicas: []int32{broker}}}})
 	}
 	_, err := req.RequestWith(ctx, c)
@@ -96,11 +105,12 @@ func createOnOneBroker(ctx context.Context, c *kgo.Client, broker int32, topics 
 func (x *interop) gatewayClient(direct *kgo.Client, client string, broker int32) (times string, err error) {
 	ctx, cancel := context.WithTimeout(x.ctx, 90*time.Second)
 	defer cancel()
-	secret := "alice." + client + ".secret"
-	if err := createOnOneBroker(ctx, direct, broker, "alice."+client, secret); err != nil {
+	own := "alice." + client
+	secret, bad, bulk := own+".secret", own+".bad.secret", own+".bulk.secret"
+	if err := createOnOneBroker(ctx, direct, broker, own, secret, bad, bulk); err != nil {
 		return "", err
 	}
-	if err := direct.ProduceSync(ctx, &kgo.Record{Topic: secret, Value: []byte("no ciphertext")}).FirstErr(); err != nil {
+	if err := direct.ProduceSync(ctx, &kgo.Record{Topic: bad, Value: []byte("no ciphertext")}).FirstErr(); err != nil {
 		return "", err
 	}
 	var out []byte
@@ -123,8 +133,12 @@ func (x *interop) gatewayClient(direct *kgo.Client, client string, broker int32)
 		}
 		times += fmt.Sprintf("%s %.1f s, ", name, seconds)
 	}
+	ends, err := kadm.NewClient(direct).ListEndOffsets(ctx, bulk)
+	if end, _ := ends.Lookup(bulk, 0); err != nil || end.Offset != bulkRecords {
+		return "", fmt.Errorf("%s has %d of %d records: %v", bulk, end.Offset, bulkRecords, err)
+	}
 	direct.AddConsumeTopics(secret)
-	for read := 0; read < 3; { // the bad record, and two of the client's
+	for read := 0; read < 2; {
 		fetches := direct.PollFetches(ctx)
 		if err := fetches.Err(); err != nil {
 			return "", err

@@ -37,6 +37,7 @@ func (x *interop) tenants() error {
 	begun := time.Now()
 	clients := slices.DeleteFunc(slices.Clone(x.clients), func(c string) bool { return c == "tools" })
 	results, admins := newTable(clients), map[string]*kadm.Client{}
+	var addresses []string
 	var running sync.WaitGroup
 	for _, prefix := range []string{"red.", "blue."} {
 		names := rewrite.Prefix(prefix)
@@ -45,6 +46,7 @@ func (x *interop) tenants() error {
 			return err
 		}
 		defer s.Close()
+		addresses = append(addresses, s.Addr().String())
 		if admins[prefix], err = kadm.NewOptClient(kgo.SeedBrokers(s.Addr().String())); err != nil {
 			return err
 		}
@@ -69,6 +71,13 @@ func (x *interop) tenants() error {
 	}
 	if err := keepsACLsOfOthers(x.ctx, admins["red."], admins["blue."]); err != nil {
 		return err
+	}
+	if slices.Contains(clients, "java") {
+		ctx, cancel := context.WithTimeout(x.ctx, 90*time.Second)
+		defer cancel()
+		if out, err := java(ctx, x.here, x.classpath, "-Xmx192m", "Tenant", addresses[0], x.cluster.addresses(brokerPort)[0]).CombinedOutput(); err != nil {
+			return fmt.Errorf("patterns, dead letters and illegal names: %w\n%s", err, out)
+		}
 	}
 	fmt.Printf("tenants: %s used the same names in two tenants; lists and ACLs stayed apart, %.0f s\n", strings.Join(clients, ", "), time.Since(begun).Seconds())
 	return nil

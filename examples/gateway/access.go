@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"slices"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
@@ -8,35 +9,34 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/proxy"
 )
 
-// grants holds, by user, the prefixes of the topics, groups and transactional ids that they may use.
-type grants map[string][]string
-
-// access refuses all other names in every request, and leaves them out of every list.
-func access(g grants) *proxy.Handler {
-	return proxy.Authorize(func(s *proxy.Session, _ fastcodec.APIKey, name layout.Name) fastcodec.ErrorCode {
-		var denied fastcodec.ErrorCode
-		switch name.Entity {
-		case layout.EntityTopic:
-			denied = fastcodec.CodeTopicAuthorizationFailed
-		case layout.EntityGroup:
-			denied = fastcodec.CodeGroupAuthorizationFailed
-		case layout.EntityTransaction:
-			denied = fastcodec.CodeTransactionalIDAuthorizationFailed
-		default: // such as the configuration of a broker
-			return fastcodec.CodeClusterAuthorizationFailed
-		}
-		if g.allow(s.Principal().Name, name) {
-			return fastcodec.CodeNone
-		}
-		return denied
-	})
+// A grant allows operations on the resources whose names have a prefix.
+type grant struct {
+	prefix                string
+	resources, operations []int8
 }
 
-func (g grants) allow(user string, name layout.Name) bool {
-	if name.Match != layout.MatchExact {
-		return false // a prefix, a pattern or "all" can reach the names of others
-	}
-	return slices.ContainsFunc(g[user], func(prefix string) bool {
-		return len(name.Text) >= len(prefix) && string(name.Text[:len(prefix)]) == prefix
+var (
+	topics = []int8{fastcodec.ACLResourceTopic}
+	groups = []int8{fastcodec.ACLResourceGroup}
+	named  = []int8{fastcodec.ACLResourceTopic, fastcodec.ACLResourceGroup, fastcodec.ACLResourceTransactionalID}
+
+	read = []int8{fastcodec.ACLOperationDescribe, fastcodec.ACLOperationDescribeConfigs, fastcodec.ACLOperationRead}
+	own  = slices.Concat(read, []int8{fastcodec.ACLOperationWrite, fastcodec.ACLOperationCreate,
+		fastcodec.ACLOperationDelete, fastcodec.ACLOperationAlter, fastcodec.ACLOperationAlterConfigs})
+)
+
+// grants holds the rights by user. A real gateway reads them from its configuration.
+var grants = map[string][]grant{
+	"alice": {{"alice.", named, own}, {"shared.", named, own}},
+	"bob":   {{"bob.", named, own}, {"shared.", named, own}},
+	"carol": {{"carol.", groups, read}, {"shared.", topics, read}}, // READ on a group includes its commits
+}
+
+// allow reports whether a grant covers an action. Nobody has rights on the cluster.
+func allow(s *proxy.Session, a layout.Action) bool {
+	anyTopic := a.Resource == fastcodec.ACLResourceTopic && a.Name == nil // asked for idempotent producers
+	return slices.ContainsFunc(grants[s.Principal().Name], func(g grant) bool {
+		return slices.Contains(g.resources, a.Resource) && slices.Contains(g.operations, a.Operation) &&
+			(anyTopic || bytes.HasPrefix(a.Name, []byte(g.prefix)))
 	})
 }

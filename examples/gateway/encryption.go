@@ -2,9 +2,9 @@ package main
 
 import (
 	"context"
-	"crypto/cipher"
 	"log"
 	"strings"
+	"time"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/api/metadata"
@@ -17,12 +17,18 @@ type recordFunc = func(records.Record, *records.Edit)
 
 func encrypted(topic string) bool { return strings.HasSuffix(topic, ".secret") }
 
-// encryption stores the values of some topics with AES-GCM. fetchKey may take long.
-func encryption(fetchKey func(topic string) ([]byte, error)) *proxy.Handler {
-	keys := &keyring{fetch: fetchKey, keys: map[string]*key{}}
+// encryption stores the values of some topics with AES-GCM. The first source has the keys for new records.
+func encryption(sources []keySource) *proxy.Handler {
+	keys := &keyring{sources: sources, keys: map[string]*key{}}
 	var h proxy.Handler
 	h.HandleRequest(fastcodec.Produce, func(r *proxy.Request) { r.EditRecords(withKey(keys, r.Hold, encrypt)) })
-	fetched := func(r *proxy.Response) { r.EditRecords(withKey(keys, r.Hold, decrypt)) }
+	var stopped stoppedGroups
+	fetched := func(r *proxy.Response) {
+		r.EditRecords(withKey(keys, r.Hold, func(topic string, k *key) recordFunc {
+			return decrypt(topic, k, func() { stopped.stop(r) })
+		}))
+	}
+	h.HandleRequest(fastcodec.ShareFetch, stopped.check)
 	h.HandleResponse(fastcodec.Fetch, fetched)
 	h.HandleResponse(fastcodec.ShareFetch, fetched)
 	h.HandleResponse(fastcodec.Metadata, func(r *proxy.Response) { hideLeaders(keys, r) })
@@ -30,7 +36,7 @@ func encryption(fetchKey func(topic string) ([]byte, error)) *proxy.Handler {
 }
 
 // withKey edits the records of encrypted topics. If a key is missing, it holds the frame.
-func withKey(keys *keyring, hold func() (resume func()), edit func(string, cipher.AEAD) recordFunc) rewrite.RecordsFunc {
+func withKey(keys *keyring, hold func() (resume func()), edit func(string, *key) recordFunc) rewrite.RecordsFunc {
 	return func(t rewrite.Topic) recordFunc {
 		if !encrypted(t.Name) {
 			return nil
@@ -40,37 +46,42 @@ func withKey(keys *keyring, hold func() (resume func()), edit func(string, ciphe
 			context.AfterFunc(k.loading, hold())
 			return nil
 		}
-		return edit(t.Name, k.aead)
+		return edit(t.Name, k)
 	}
 }
 
-func encrypt(_ string, aead cipher.AEAD) recordFunc {
+func encrypt(_ string, k *key) recordFunc {
 	var value []byte
 	return func(r records.Record, e *records.Edit) {
 		if r.Value() != nil { // compaction has to recognize tombstones
-			value = aead.Seal(value[:0], nil, r.Value(), r.Key())
+			value = k.ciphers[0].Seal(value[:0], nil, r.Value(), r.Key())
 			e.SetValue(value)
 		}
 	}
 }
 
-// decrypt leaves out records that can't be decrypted. They stay on the broker.
-func decrypt(topic string, aead cipher.AEAD) recordFunc {
-	buffer, logged := []byte{}, false // not nil, since an empty value is no tombstone
+// undecryptable is the code for a record that no key opens. Clients report it to the application.
+const undecryptable = fastcodec.CodeResourceNotFound
+
+// decrypt stops a consumer at a record that can't be decrypted, and calls failed. If the record were
+// left out, the consumer would commit an offset after it.
+func decrypt(topic string, k *key, failed func()) recordFunc {
+	buffer := []byte{} // not nil, since an empty value is no tombstone
 	return func(r records.Record, e *records.Edit) {
 		if r.Value() == nil {
 			return
 		}
-		value, err := aead.Open(buffer[:0], nil, r.Value(), r.Key())
-		if err == nil {
-			buffer = value
-			e.SetValue(value)
-			return
+		for _, aead := range k.ciphers {
+			if value, err := aead.Open(buffer[:0], nil, r.Value(), r.Key()); err == nil {
+				buffer = value
+				e.SetValue(value)
+				return
+			}
 		}
-		e.Drop()
-		if !logged {
-			log.Printf("leaving out records of %q, the first at offset %d: %v", topic, r.Offset(), err)
-			logged = true
+		e.Refuse(undecryptable)
+		failed()
+		if minute := time.Now().Unix() / 60; k.logged.Swap(minute) != minute {
+			log.Printf("consumers of %q stop at offset %d: it was written with another secret, or without the gateway", topic, r.Offset())
 		}
 	}
 }

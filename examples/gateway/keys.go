@@ -6,19 +6,24 @@ import (
 	"crypto/cipher"
 	"log"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
+// A keySource returns the key of a topic. It may take long.
+type keySource func(topic string) ([]byte, error)
+
 // A keyring fetches the key of each topic once, in the background.
 type keyring struct {
-	fetch func(topic string) ([]byte, error)
-	mu    sync.Mutex
-	keys  map[string]*key
+	sources []keySource
+	mu      sync.Mutex
+	keys    map[string]*key
 }
 
 type key struct {
-	loading context.Context // ends when aead is set
-	aead    cipher.AEAD
+	loading context.Context // ends when ciphers is set
+	ciphers []cipher.AEAD   // one per source
+	logged  atomic.Int64    // the minute of the last log line about the topic
 }
 
 func (k *key) ready() bool { return k.loading.Err() != nil }
@@ -37,7 +42,7 @@ func (r *keyring) get(topic string) *key {
 		defer loaded()
 		for {
 			var err error
-			if k.aead, err = r.load(topic); err == nil {
+			if k.ciphers, err = r.load(topic); err == nil {
 				return
 			}
 			log.Printf("no key for %q yet: %v", topic, err)
@@ -47,14 +52,20 @@ func (r *keyring) get(topic string) *key {
 	return k
 }
 
-func (r *keyring) load(topic string) (cipher.AEAD, error) {
-	secret, err := r.fetch(topic)
-	if err != nil {
-		return nil, err
+func (r *keyring) load(topic string) ([]cipher.AEAD, error) {
+	ciphers := make([]cipher.AEAD, len(r.sources))
+	for i, fetch := range r.sources {
+		secret, err := fetch(topic)
+		if err != nil {
+			return nil, err
+		}
+		block, err := aes.NewCipher(secret)
+		if err != nil {
+			return nil, err
+		}
+		if ciphers[i], err = cipher.NewGCMWithRandomNonce(block); err != nil {
+			return nil, err
+		}
 	}
-	block, err := aes.NewCipher(secret)
-	if err != nil {
-		return nil, err
-	}
-	return cipher.NewGCMWithRandomNonce(block)
+	return ciphers, nil
 }

@@ -1,27 +1,21 @@
-// Command gateway is a proxy with three policies in one chain: access to topics and groups by
-// principal, a byte quota, and encryption of values. docs/policies.md explains it.
+// Command gateway is a proxy with three policies in one chain: rights by user and
+// prefix, a byte quota, and encryption of values. docs/policies.md explains it.
 //
-//	go run ./examples/gateway [-listen 127.0.0.1:19092] [-bootstrap 127.0.0.1:9092]
+//	GATEWAY_SECRET=... go run ./examples/gateway [-listen 127.0.0.1:19092] [-bootstrap 127.0.0.1:9092]
 //
-// Clients log in by SASL PLAIN, as alice with the password alice-secret or as bob with
-// bob-secret. The brokers' listener must be one without SASL.
+// Clients log in by SASL PLAIN, as alice, bob or carol, with passwords such as alice-secret.
+// The brokers' listener must be one without SASL, which clients can't reach.
+//
+// Encryption enlarges batches. Set message.max.bytes=8388608 on the brokers, or they refuse the
+// full batches of producers with default settings.
 package main
 
 import (
-	"crypto/hkdf"
-	"crypto/sha256"
 	"flag"
 	"log"
-	"os"
 	"time"
 
 	"github.com/kafkawire/kafkawire/fastcodec/proxy"
-)
-
-// A real gateway reads these from its configuration.
-var (
-	passwords = map[string]string{"alice": "alice-secret", "bob": "bob-secret"}
-	prefixes  = grants{"alice": {"alice.", "shared."}, "bob": {"bob.", "shared."}}
 )
 
 func main() {
@@ -34,15 +28,15 @@ func main() {
 	if *rate <= 0 {
 		log.Fatal("-quota: want a number above 0")
 	}
-	secret := os.Getenv("GATEWAY_SECRET")
-	if secret == "" {
-		log.Print("GATEWAY_SECRET is not set, so anybody can derive the keys")
+	sources, err := keySources(*delay)
+	if err != nil {
+		log.Fatal(err)
 	}
-	fetchKey := func(topic string) ([]byte, error) {
-		time.Sleep(*delay)
-		return hkdf.Key(sha256.New, []byte(secret), nil, topic, 32)
+	passwords, err := readPasswords(*listen)
+	if err != nil {
+		log.Fatal(err)
 	}
-	o := options(*rate, fetchKey)
+	o := options(passwords, *rate, sources)
 	if *verbose {
 		o.Observe = func(x proxy.Exchange) {
 			log.Printf("user=%q client=%q api=%v code=%v", x.Principal.Name, x.ClientID, x.Key, x.ErrorCode)
@@ -59,9 +53,9 @@ func main() {
 }
 
 // options puts the policies in order: a denied request costs neither quota nor a key.
-func options(rate int, fetchKey func(topic string) ([]byte, error)) proxy.Options {
+func options(passwords map[string]string, rate int, sources []keySource) proxy.Options {
 	return proxy.Options{
 		SASL:    true, // refuses other requests until login has accepted the client
-		Handler: proxy.Chain(login(passwords), access(prefixes), quota(rate), encryption(fetchKey)),
+		Handler: proxy.Chain(login(passwords), proxy.Permit(allow), quota(rate), encryption(sources)),
 	}
 }

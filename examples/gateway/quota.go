@@ -1,59 +1,88 @@
 package main
 
 import (
+	"errors"
 	"sync"
 	"time"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/api/produce"
 	"github.com/kafkawire/kafkawire/fastcodec/proxy"
 )
 
 // quota limits the bytes per second that each user produces and consumes, on all connections
-// together. Responses tell clients how long to pause (KIP-219); those that don't are held.
+// together. Responses tell clients how long to pause (KIP-219); frames above the rate are held.
 func quota(rate int) *proxy.Handler {
-	m := &meter{rate: rate, paidAt: map[string]time.Time{}}
+	var mu sync.Mutex
+	meters := map[string]*meter{}
+	newTicket := func(r *proxy.Request) *ticket {
+		mu.Lock()
+		defer mu.Unlock()
+		s := r.Session()
+		user := s.Principal().Name
+		if meters[user] == nil {
+			meters[user] = &meter{rate: rate, paidAt: time.Now()}
+		}
+		c, known := s.Value.(*connection)
+		if !known || c.user != user {
+			c = &connection{ctx: s.Context(), user: user}
+		}
+		t := &ticket{meter: meters[user], client: bucket(r.ClientID()), connection: c, first: !known}
+		r.Value, s.Value = t, c
+		return t
+	}
+
 	var h proxy.Handler
 	h.HandleRequest(fastcodec.Produce, func(r *proxy.Request) {
-		if r.Value != nil {
-			return // it has waited
-		}
-		if wait := m.charge(r.Session().Principal().Name, len(r.Body())); wait > 0 {
-			r.Value = wait
-			time.AfterFunc(wait, r.Hold())
-		}
-	})
-	respond := func(r *proxy.Response) {
-		user := r.Session().Principal().Name
-		if r.Key() != fastcodec.Produce && r.Value == nil {
-			if wait := m.charge(user, len(r.Body())); wait > 0 {
-				r.Value = wait
-				time.AfterFunc(wait, r.Hold())
+		if t, waited := r.Value.(*ticket); !waited {
+			var req produce.Request
+			if r.Parse(&req) != nil {
 				return
 			}
+			t = newTicket(r)
+			t.deadline = deadline(&req)
+			t.meter.enter(t, len(r.Body()), r.Hold)
+		} else if !t.paid {
+			// An error code would let the following batches overtake this one.
+			r.Close(errors.New("over quota for longer than the request's timeout"))
 		}
-		r.Throttle(m.charge(user, 0))
+	})
+	h.HandleResponse(fastcodec.Produce, func(r *proxy.Response) {
+		if t := r.Value.(*ticket); !outOfOrder(r) || !t.meter.refund(t) {
+			r.Throttle(t.meter.pause())
+		}
+	})
+	for _, key := range []fastcodec.APIKey{fastcodec.Fetch, fastcodec.ShareFetch} {
+		h.HandleRequest(key, func(r *proxy.Request) { newTicket(r) })
+		h.HandleResponse(key, func(r *proxy.Response) {
+			if t := r.Value.(*ticket); t.paid || t.meter.enter(t, len(r.Body()), r.Hold) {
+				r.Throttle(t.meter.pause())
+			}
+		})
 	}
-	h.HandleResponse(fastcodec.Produce, respond)
-	h.HandleResponse(fastcodec.Fetch, respond)
-	h.HandleResponse(fastcodec.ShareFetch, respond)
 	return &h
 }
 
-// burst is how far a user may be ahead of the rate.
-const burst = time.Second
-
-// A meter knows for each user when the bytes so far will be paid for.
-type meter struct {
-	rate   int // bytes per second
-	mu     sync.Mutex
-	paidAt map[string]time.Time
+// outOfOrder reports whether the broker has refused all batches for their sequence numbers. That
+// happens after a batch has expired in a producer, which then sends the others again.
+func outOfOrder(r *proxy.Response) (all bool) {
+	var resp produce.Response
+	if r.Parse(&resp) != nil {
+		return false
+	}
+	for p := range resp.Partitions() {
+		if all = p.ErrorCode() == fastcodec.CodeOutOfOrderSequenceNumber; !all {
+			break
+		}
+	}
+	return all
 }
 
-// charge adds bytes to a user's debt, and returns how long they must wait for the earlier ones.
-func (m *meter) charge(user string, bytes int) time.Duration {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	debt := max(time.Until(m.paidAt[user]), 0)
-	m.paidAt[user] = time.Now().Add(debt + time.Duration(bytes)*time.Second/time.Duration(m.rate))
-	return max(debt-burst, 0)
+// deadline returns when a producer will have given up on a request, or zero if it doesn't wait.
+// Its connection may not tell: the end of a TCP stream arrives only after all unread requests.
+func deadline(req *produce.Request) time.Time {
+	if req.Acks() == 0 || req.TimeoutMs() <= 0 {
+		return time.Time{}
+	}
+	return time.Now().Add(max(time.Duration(req.TimeoutMs())*time.Millisecond, 10*time.Second))
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"math"
 	"reflect"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -61,7 +62,7 @@ func (r *rig) produce(t *testing.T, topic string, batch []byte) (stored []byte, 
 	return forwarded.Topics().At(0).Partitions().At(0).Records(), resp.ThrottleTimeMs()
 }
 
-func (r *rig) fetch(t *testing.T, topic string, stored []byte) (values [][]byte) {
+func (r *rig) fetch(t *testing.T, topic string, stored []byte) (values [][]byte, code fastcodec.ErrorCode) {
 	t.Helper()
 	req, answer := fetch.NewRequestData(), fetch.NewResponseData()
 	req.AddPartition([]byte(topic), fastcodec.UUID{}, 0)
@@ -73,10 +74,10 @@ func (r *rig) fetch(t *testing.T, topic string, stored []byte) (values [][]byte)
 	for reader.Open(resp.Topics().At(0).Partitions().At(0).Records()); reader.Next(); {
 		values = append(values, bytes.Clone(reader.Record().Value()))
 	}
-	return values
+	return values, resp.Topics().At(0).Partitions().At(0).ErrorCode()
 }
 
-func TestValuesAreEncryptedAndABadRecordIsLeftOut(t *testing.T) {
+func TestValuesAreEncryptedAndABadRecordStopsTheConsumer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		values := [][]byte{{}, []byte("confidential"), nil}
 		stored, _ := newRig(t, math.MaxInt32, slowKey).produce(t, "alice.secret", batchOf(t, values...))
@@ -84,8 +85,12 @@ func TestValuesAreEncryptedAndABadRecordIsLeftOut(t *testing.T) {
 			t.Errorf("the broker got %q", stored)
 		}
 		restarted := newRig(t, math.MaxInt32, slowKey)
-		if got := restarted.fetch(t, "alice.secret", append(batchOf(t, []byte("forged")), stored...)); !reflect.DeepEqual(got, values) {
-			t.Errorf("fetched %q", got)
+		forged := batchOf(t, []byte("forged"))
+		if got, code := restarted.fetch(t, "alice.secret", slices.Concat(stored, forged, stored)); !reflect.DeepEqual(got, values) || code != 0 {
+			t.Errorf("before the bad record: fetched %q, %v", got, code)
+		}
+		if got, code := restarted.fetch(t, "alice.secret", slices.Concat(forged, stored)); got != nil || code != undecryptable {
+			t.Errorf("at the bad record: fetched %q, %v", got, code)
 		}
 	})
 }

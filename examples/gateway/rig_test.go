@@ -19,8 +19,8 @@ type rig struct {
 	received []byte // the bodies of the requests since
 }
 
-func newRig(t *testing.T, rate int, fetchKey func(string) ([]byte, error)) *rig {
-	p, err := proxy.New(options(rate, fetchKey))
+func newRig(t *testing.T, rate int, sources ...keySource) *rig {
+	p, err := proxy.New(options(demoPasswords, rate, sources))
 	if err != nil {
 		t.Fatal(err)
 	}

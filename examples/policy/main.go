@@ -3,6 +3,10 @@
 // who connects.
 //
 //	go run ./examples/policy [-listen 127.0.0.1:19092] [-bootstrap 127.0.0.1:9092]
+//
+// The header enlarges batches. Set message.max.bytes=8388608 on the brokers, or they refuse the
+// full batches of producers with default settings. The command checks no rights: clients can do
+// all that the brokers allow them. See examples/gateway for access.
 package main
 
 import (
@@ -10,7 +14,6 @@ import (
 	"log"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
-	"github.com/kafkawire/kafkawire/fastcodec/api/produce"
 	"github.com/kafkawire/kafkawire/fastcodec/proxy"
 	"github.com/kafkawire/kafkawire/fastcodec/records"
 	"github.com/kafkawire/kafkawire/fastcodec/rewrite"
@@ -23,9 +26,9 @@ func main() {
 	flag.Parse()
 	o.Bootstrap = []string{*bootstrap}
 	o.Handler = &proxy.Handler{}
-	o.Handler.HandleRequest(fastcodec.Produce, requireSchema)
 	o.Handler.HandleRequest(fastcodec.Metadata, logClient)
-	o.Edits.Records.Request = addHeader
+	o.Edits.Records.Request = requireSchema
+	o.Edits.Records.Strict = true // refuses compression that Kafka can't read
 	s, err := proxy.NewServer(o)
 	if err == nil {
 		err = s.Start()
@@ -36,29 +39,13 @@ func main() {
 	select {}
 }
 
-// requireSchema refuses partitions with records that have no schema.
-func requireSchema(r *proxy.Request) {
-	var req produce.Request
-	if r.Parse(&req) != nil {
-		return
-	}
-	reader := records.Reader{Strict: true} // refuses compression that Kafka can't read
-	defer reader.Release()
-	for p := range req.Partitions() {
-		valid := true
-		for reader.Open(p.Records()); reader.Next(); {
-			_, ok := reader.Record().Headers().Last("schema-id")
-			valid = valid && ok
+// requireSchema is called for each topic, and the function that it returns for each record.
+func requireSchema(rewrite.Topic) func(records.Record, *records.Edit) {
+	return func(r records.Record, e *records.Edit) {
+		if _, ok := r.Headers().Last("schema-id"); !ok {
+			e.Refuse(fastcodec.CodeInvalidRecord)
+			return
 		}
-		if !valid || reader.Err() != nil {
-			r.RefusePartition(r.TopicName(p.Topic(), p.TopicID()), p.Partition(), fastcodec.CodeInvalidRecord)
-		}
-	}
-}
-
-// addHeader is called for each topic, and the function that it returns for each record.
-func addHeader(rewrite.Topic) func(records.Record, *records.Edit) {
-	return func(_ records.Record, e *records.Edit) {
 		e.AddHeader([]byte("gateway"), []byte("policy"))
 	}
 }

@@ -67,8 +67,21 @@ func gateway(bootstrap string) {
 		}
 		expect(nil, <-sent)
 	})
-	scenario("bad-record", func() {
+	scenario("decrypt", func() {
 		expect(nil, readValues(connect(kgo.ConsumerGroup(own), kgo.ConsumeTopics(own, secret)), "first", "plain", "secret"))
+	})
+	scenario("bad-record", func() {
+		expect(kerr.ResourceNotFound, readValues(connect(kgo.ConsumeTopics(own+".bad.secret")), "x"))
+	})
+	scenario("bulk", func() {
+		for _, p := range []*kgo.Client{c, connect(kgo.ProducerBatchCompression(kgo.NoCompression()))} {
+			for size, count := range map[int]int{1: 100_000, 1000: 3000} {
+				for range count {
+					p.Produce(ctx, &kgo.Record{Topic: own + ".bulk.secret", Value: make([]byte, size)}, func(_ *kgo.Record, err error) { expect(nil, err) })
+				}
+				expect(nil, p.Flush(ctx))
+			}
+		}
 	})
 	scenario("produce", func() { expect(kerr.TopicAuthorizationFailed, sendOne(c, denied, "x")) })
 	scenario("consume", func() {

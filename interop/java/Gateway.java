@@ -17,7 +17,7 @@ public class Gateway {
         System.out.println("ok " + name + " " + (System.nanoTime() - begun) / 1e9);
     }
 
-    static void refused(Class<? extends AuthorizationException> want, Action action) throws Exception {
+    static void refused(Class<? extends Exception> want, Action action) throws Exception {
         try {
             action.run();
         } catch (Exception e) {
@@ -49,9 +49,18 @@ public class Gateway {
                 Client.want(!secret.isDone(), "the other topic has waited for the key");
                 secret.get();
             });
-            scenario("bad-record", () -> {
+            scenario("decrypt", () -> {
                 var values = read(PLAIN, "consumer", 3, PLAIN, SECRET);
                 Client.want(values.equals(List.of("first", "plain", "secret")), values);
+            });
+            scenario("bad-record", () -> refused(IllegalStateException.class, () -> read(PLAIN + ".bad", "consumer", 1, PLAIN + ".bad.secret")));
+            scenario("bulk", () -> { // gateway.go counts the records
+                try (var large = Client.producer("compression.type", "zstd", "batch.size", 1_000_000, "linger.ms", 100)) {
+                    for (var producer : List.of(p, large)) {
+                        for (int i = 0; i < 103_000; i++) producer.send(new ProducerRecord<>(PLAIN + ".bulk.secret", "0".repeat(i < 100_000 ? 1 : 1000)));
+                        producer.flush();
+                    }
+                }
             });
             scenario("produce", () -> refused(TopicAuthorizationException.class, () -> p.send(new ProducerRecord<>(DENIED, "x")).get()));
             scenario("consume", () -> {

@@ -68,9 +68,18 @@ def main() -> None:
         send(producer, PLAIN, b"plain")
         assert producer.flush(0.1) > 0, "the other topic has waited for the key"
         assert producer.flush(30) == 0
-    with scenario("bad-record"):
+    with scenario("decrypt"):
         values = read(PLAIN, "consumer", 3, PLAIN, SECRET)
         assert values == [b"first", b"plain", b"secret"], values
+    with scenario("bad-record"), refused(KafkaError.RESOURCE_NOT_FOUND):
+        read(PLAIN + ".bad", "consumer", 1, PLAIN + ".bad.secret")
+    with scenario("bulk"):  # gateway.go counts the records
+        compressing = Producer({**CONFIG, "compression.type": "zstd", "linger.ms": 100})
+        for bulk in (producer, compressing):
+            for size, count in ((1000, 3000), (1, 100_000)):
+                for _ in range(count):
+                    bulk.produce(PLAIN + ".bulk.secret", bytes(size))
+                assert bulk.flush(30) == 0
     with scenario("produce"), refused(KafkaError.TOPIC_AUTHORIZATION_FAILED):
         send(producer, DENIED, b"x")
     with scenario("consume"):

@@ -1,0 +1,85 @@
+package main
+
+import (
+	"fmt"
+	"slices"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/api/produce"
+)
+
+// A producer sends one request after the other, and connects again after a timeout.
+type producer struct {
+	id      string
+	size    int
+	timeout time.Duration
+	lingers bool // its old connections stay open, as they do with requests that nobody reads
+}
+
+// run returns the bytes that were acknowledged before the end.
+func (p producer) run(t *testing.T, r *rig, end time.Time) (delivered int) {
+	req := produce.RequestData{Acks: 1, TimeoutMs: int32(p.timeout.Milliseconds())}
+	req.AddPartition([]byte("alice.plain"), fastcodec.UUID{}, 0).Records = make([]byte, p.size)
+	frame, _ := fastcodec.AppendRequest(nil, &fastcodec.RequestHeaderData{Key: fastcodec.Produce, Version: byName, ClientID: []byte(p.id)}, &req)
+	for time.Now().Before(end) {
+		c := r.connect(t, aliceToken)
+		for responses := fastcodec.NewReader(c, fastcodec.Limits{}); ; delivered += p.size {
+			c.SetDeadline(time.Now().Add(min(p.timeout, time.Until(end))))
+			c.Write(frame)
+			f, err := responses.Next()
+			if err != nil {
+				break
+			}
+			f.Release()
+		}
+		if !p.lingers {
+			c.Close()
+		}
+	}
+	return delivered
+}
+
+func TestOverloadedQuotaDeliversItsRateInEqualShares(t *testing.T) {
+	const rate, seconds, producers, timeout = 1000, 600, 24, 30 * time.Second
+	for name, nth := range map[string]func(int) producer{
+		"timeouts":        func(i int) producer { return producer{fmt.Sprint(i), 5000, timeout, false} },
+		"unseen timeouts": func(i int) producer { return producer{fmt.Sprint(i), 5000, timeout, true} },
+		"sizes differ":    func(i int) producer { return producer{fmt.Sprint(i), 1000 + i%2*4000, timeout, false} },
+		"one client id":   func(int) producer { return producer{"", 5000, time.Hour, false} },
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			r, end := newRig(t, rate), time.Now().Add(seconds*time.Second)
+			r.prepare(encode(t, &produce.ResponseData{}, byName))
+			shares, total := make([]int, producers), 0
+			var running sync.WaitGroup
+			for i := range shares {
+				running.Go(func() { shares[i] = nth(i).run(t, r, end) })
+			}
+			running.Wait()
+			for _, share := range shares {
+				total += share
+			}
+			if total < rate*seconds*9/10 || total > rate*(seconds+6) || slices.Max(shares)-slices.Min(shares) > 10_000 {
+				t.Errorf("%s: %d bytes in %d s, by producer %v", name, total, seconds, shares)
+			}
+		})
+	}
+}
+
+func TestOutOfOrderBatchesKeepTheTurnALimitedNumberOfTimes(t *testing.T) {
+	for code, want := range map[fastcodec.ErrorCode]int{fastcodec.CodeOutOfOrderSequenceNumber: 1 + maxRefunds, fastcodec.CodeInvalidRecord: 1} {
+		synctest.Test(t, func(t *testing.T) {
+			r, answer := newRig(t, 1000), produce.NewResponseData()
+			answer.AddPartition([]byte("alice.plain"), fastcodec.UUID{}, 0).ErrorCode = code
+			r.prepare(encode(t, &answer, byName))
+			p := producer{size: 5000, timeout: time.Hour}
+			if got := p.run(t, r, time.Now().Add(time.Second)) / p.size; got != want {
+				t.Errorf("%v: %d requests passed in one turn, want %d", code, got, want)
+			}
+		})
+	}
+}

@@ -1,0 +1,43 @@
+package main
+
+import (
+	"testing"
+
+	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/api/metadata"
+	"github.com/kafkawire/kafkawire/fastcodec/api/sharefetch"
+	"github.com/kafkawire/kafkawire/fastcodec/layout"
+)
+
+func TestShareGroupAcquiresNothingAfterABadRecord(t *testing.T) {
+	id, _ := fastcodec.ConsumeUUID([]byte(allowed.id))
+	r, topics, bad := rigWith(t, "first"), metadata.NewResponseData(), sharefetch.NewResponseData()
+	topics.AddPartition([]byte("alice.secret"), id, 0)
+	r.do(t, &metadata.RequestData{}, &topics, new(metadata.Response))
+	bad.AddPartition(id, 0).Records = batchOf(t, []byte("forged"))
+	m, _ := layout.For(fastcodec.ShareFetch, true, 1)
+	for _, c := range []struct {
+		group    string
+		epoch    int32
+		acquires bool
+		code     fastcodec.ErrorCode
+	}{
+		{"alice.g", 0, true, undecryptable},
+		{"alice.g", 1, false, fastcodec.CodeShareSessionNotFound},
+		{"alice.g", 0, false, undecryptable},
+		{"alice.other", 0, true, undecryptable},
+	} {
+		req := sharefetch.RequestData{GroupID: []byte(c.group), ShareSessionEpoch: c.epoch}
+		req.AddPartition(id, 0)
+		if r.prepare(encode(t, &sharefetch.ResponseData{}, 1)); c.acquires {
+			r.prepare(encode(t, &bad, 1))
+		}
+		got, told := exchange(t, r.connect(t, aliceToken), fastcodec.ShareFetch, 1, encode(t, &req, 1)), false
+		for result := range m.ErrorCodes(got) {
+			told = told || result.Code == c.code
+		}
+		if forwarded := r.prepare(nil); !told || allowed.in(forwarded) != c.acquires {
+			t.Errorf("%+v: forwarded %q, got %s", c, forwarded, m.Show(got))
+		}
+	}
+}
