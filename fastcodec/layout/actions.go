@@ -64,7 +64,7 @@ func (m *Message) actions(body []byte, topicName func(fastcodec.UUID) []byte, yi
 		yield(Action{}, m.scanError(body))
 		return
 	}
-	if whole := applies & (p.on[schema.OnCluster] | p.on[schema.OnAnyTopic]); whole != 0 {
+	if whole := applies & p.whole(); whole != 0 {
 		p.yield(whole, nil, -1, yield)
 		return
 	}

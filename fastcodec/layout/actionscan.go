@@ -106,17 +106,22 @@ func hasValue(k Kind, value string) func([]byte) bool {
 	return func(b []byte) bool { return integer(k, b) == number }
 }
 
+// whole returns the needs that replace those of the names.
+func (p *actionScan) whole() needSet { return p.on[schema.OnCluster] | p.on[schema.OnAnyTopic] }
+
 // applying returns the needs whose conditions hold. ok is false if it finds body malformed.
 func (p *actionScan) applying(body []byte) (set needSet, ok bool) {
 	if set = p.always; p.conditions == nil {
 		return set, true
 	}
 	var s message.Scanner
+	open := needSet(1)<<len(p.needs) - 1 - set
 	end := s.Run(body, p.conditions, func(i int) bool {
 		if n := &p.needs[i]; n.holds(s.Values[n.slot].Bytes(body)) {
 			set |= 1 << i
 		}
-		return true
+		open &^= 1 << i
+		return open != 0 || set&p.whole() != 0 // otherwise the scan for names checks the rest
 	})
 	return set, end != message.Malformed
 }

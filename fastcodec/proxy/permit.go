@@ -4,6 +4,7 @@ package proxy
 
 import (
 	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/api/describelogdirs"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/partial"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/rights"
 	"github.com/kafkawire/kafkawire/fastcodec/layout"
@@ -61,7 +62,7 @@ const deniedActionsMost = 100_000
 
 func (p *permit) request(r *Request) {
 	s := r.session
-	m, _ := layout.For(r.Key(), false, r.Version()) // only known versions are served
+	m := p.api.Requests[r.Version()] // only known versions are served
 	probe, _ := r.Value.(*rights.Probe)
 	var denied map[int]partial.Cause // by offset
 	var mayCreate, mayNotCreate bool
@@ -79,6 +80,9 @@ func (p *permit) request(r *Request) {
 			mayCreate = mayCreate || a.Optional
 		case a.Optional && probe == nil:
 			mayNotCreate = true
+		case a.Key == fastcodec.DescribeLogDirs && r.Version() < 3:
+			r.Answer(&describelogdirs.ResponseData{}) // Kafka's refusal in the versions without a code
+			return
 		case a.Offset < 0 || len(denied) == deniedActionsMost:
 			r.Refuse(a.Code, rights.Reason(a))
 			return

@@ -217,12 +217,24 @@ func TestResponsesShowOnlyWhatIsPermitted(t *testing.T) {
 			`{"groups":[{"groupId":"g","authorizedOperations":328,"members":[{"subscribedTopicNames":["a"]}]},{"groupId":"h","members":[{"subscribedTopicNames":["b","c"]}]}]}`,
 			`{"groups":[{"groupId":"g","authorizedOperations":256,"members":[{"subscribedTopicNames":["a"]}]},` +
 				`{"groupId":"h","errorCode":29,"errorMessage":"authorization failed: needs DESCRIBE on the group's topics"}]}`},
+		{fastcodec.DescribeConfigs, 4, "",
+			`{"results":[{"resourceType":2,"resourceName":"c"},{"resourceType":32,"resourceName":"g","configs":[{"name":"errors.deadletterqueue.topic.name","value":"b"}]}]}`,
+			`{"results":[{"resourceType":2,"resourceName":"c"},{"resourceType":32,"resourceName":"g"}]}`},
 	} {
 		c := newTrial(t, newProxy(t, Options{Handler: permitting(rights + ", " + x.more)}))
 		response := parcel{t: t, key: x.key, version: x.version, response: true}
 		c.broker = func(parcel) []byte { return response.withJSON(x.sent).body }
 		if got := c.askJSON(x.key, x.version, `{}`); !bytes.Equal(got.body, response.withJSON(x.want).body) {
 			t.Errorf("%v: got %s, want %s", x.key, got.layout().Show(got.body), x.want)
+		}
+	}
+}
+
+func TestDeadLetterTopicNeedsWrite(t *testing.T) {
+	c := newTrial(t, newProxy(t, Options{Handler: permitting(`ALTER_CONFIGS on GROUP "g", WRITE on TOPIC "a", ALTER_CONFIGS on TOPIC "b"`)}))
+	for _, key := range []fastcodec.APIKey{fastcodec.AlterConfigs, fastcodec.IncrementalAlterConfigs} {
+		for topic, want := range map[string]string{"a": "g=7", "b": "g=29"} {
+			c.askJSON(key, 1, `{"resources":[{"resourceType":32,"resourceName":"g","configs":[{"name":"errors.deadletterqueue.topic.name","value":"`+topic+`"}]}]}`).wantResults(want)
 		}
 	}
 }
@@ -288,7 +300,7 @@ func TestPermittedFramesAllocateNothing(t *testing.T) {
 // BenchmarkAccess measures a request and its response in a Session, without sockets.
 func BenchmarkAccess(b *testing.B) {
 	for _, m := range []parcel{{key: fastcodec.Produce, version: 9}, {key: fastcodec.Produce, version: 13}, {key: fastcodec.Fetch, version: 12}, {key: fastcodec.Fetch, version: 15}} {
-		for _, size := range [][2]int{{1, 1}, {10, 10}, {100, 1}} {
+		for _, size := range [][2]int{{1, 1}, {1, 100}, {10, 10}, {100, 1}} {
 			run := func(name string, policy *Handler) {
 				b.Run(fmt.Sprintf("%v-v%d/%dx%d/%s", m.key, m.version, size[0], size[1], name), func(b *testing.B) {
 					exchange := allowedExchange(b, policy, m.key, m.version, size[0], size[1])

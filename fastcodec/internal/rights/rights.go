@@ -37,6 +37,8 @@ type API struct {
 	Filters bool // responses have names that a client may not see
 	Adapts  bool // responses depend on rights in any way
 
+	Requests []*layout.Message // by version
+
 	key        fastcodec.APIKey
 	toSee      schema.Need
 	operations []operationScan // by version
@@ -65,6 +67,8 @@ func newAPI(key fastcodec.APIKey, request, response *schema.Message) *API {
 	}
 	api.Adapts = api.Filters || key == fastcodec.CreateTopics
 	for v := range response.Valid.Max + 1 {
+		m, _ := layout.Compile(request, v) // nil below the lowest version
+		api.Requests = append(api.Requests, m)
 		api.operations = append(api.operations, newOperationScan(message.New(response, v)))
 		api.Adapts = api.Adapts || api.operations[v].fields != nil
 		api.creation = append(api.creation, newCreationScan(request, v))
