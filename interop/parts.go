@@ -33,6 +33,7 @@ var parts = []part{
 	{"ask", nodes, (*interop).ask},
 	{"quorum", nodes, (*interop).quorum},
 	{"records", 1, (*interop).records},
+	{"rights", 1, (*interop).rights},
 	{"volume", 1, (*interop).volume},
 }
 
