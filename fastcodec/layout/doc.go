@@ -20,7 +20,8 @@
 //
 // [AppendTree] prints nodes as a tree, and [Show] prints a message as one line.
 //
-// Policies for all APIs use [Message.Names], [Message.ErrorCodes] and [AppendRefusal].
+// Policies for all APIs use [Message.Actions], [Message.Names], [Message.ErrorCodes] and
+// [AppendRefusal].
 //
 // A [Message] is compiled when it is first requested, then kept and shared by all
 // goroutines. Results alias the body only where the comments say so.
