@@ -212,6 +212,7 @@ func TestPagesOfAllTopicsHaveExactlyTheVisibleOnes(t *testing.T) {
 	for want, o := range map[string]Options{
 		"[a.one a.two]":    {Handler: denying()},
 		"[one secret two]": {Edits: tenantEdits},
+		"[a.two]":          {Handler: permitting(`DESCRIBE on TOPIC "a.two"`)},
 		"[one two]":        {Handler: denying(), Edits: tenantEdits},
 	} {
 		c := newTrial(t, newProxy(t, o))

@@ -12,6 +12,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/api/metadata"
 	"github.com/kafkawire/kafkawire/fastcodec/api/produce"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/life"
+	"github.com/kafkawire/kafkawire/fastcodec/internal/partial"
 	"github.com/kafkawire/kafkawire/fastcodec/layout"
 	"github.com/kafkawire/kafkawire/fastcodec/rewrite"
 	"github.com/kafkawire/kafkawire/internal/testkit/conform"
@@ -151,6 +152,31 @@ func TestWithoutRightsNoVectorBringsANameToTheBroker(t *testing.T) {
 	}
 }
 
+func TestResponsesOfAllVectorsLoseTheirDeniedNames(t *testing.T) {
+	vectors, err := conform.Vectors("vectors")
+	if err != nil {
+		t.Fatal(err)
+	}
+	p := newProxy(t, Options{Handler: Permit(func(_ *Session, a layout.Action) bool { return !a.Optional })})
+	for _, v := range vectors {
+		if !v.Response() || !p.handler.handlesResponse(v.API) {
+			continue
+		}
+		sent := parcel{t, v.API, v.Version, true, v.Frame[v.BodyAt:]}
+		for _, n := range sent.names() {
+			p.topics.Learn([]byte(n.ID.String()), n.ID)
+		}
+		c := newTrial(t, p)
+		c.broker = func(parcel) []byte { return sent.body }
+		got := c.askJSON(v.API, v.Version, `{}`)
+		for a, err := range got.layout().Actions(got.body, c.s.reachableTopic) {
+			if got.check(err); len(a.Name) > 0 && !partial.IsSealed(a.Name) {
+				t.Errorf("%v: the client sees what needs %v", &v, a)
+			}
+		}
+	}
+}
+
 func TestMetadataCreatesOnlyTopicsWithTheRight(t *testing.T) {
 	broker := new(creatingBroker)
 	policy := permitting(`DESCRIBE on TOPIC "topic", DESCRIBE on TOPIC "no", DESCRIBE on TOPIC "yes", CREATE on TOPIC "yes", CREATE on TOPIC "unseen"`)
@@ -236,6 +262,29 @@ func TestDeadLetterTopicNeedsWrite(t *testing.T) {
 		for topic, want := range map[string]string{"a": "g=7", "b": "g=29"} {
 			c.askJSON(key, 1, `{"resources":[{"resourceType":32,"resourceName":"g","configs":[{"name":"errors.deadletterqueue.topic.name","value":"`+topic+`"}]}]}`).wantResults(want)
 		}
+	}
+}
+
+func TestOldDescribeLogDirsIsRefusedWithAnEmptyList(t *testing.T) {
+	c := newTrial(t, newProxy(t, Options{Handler: permitting("")}))
+	if got := c.askJSON(fastcodec.DescribeLogDirs, 2, `{"topics":null}`); len(c.seen) > 0 || !bytes.Equal(got.body, got.withJSON(`{}`).body) {
+		t.Errorf("got %x after %d requests at the broker", got.body, len(c.seen))
+	}
+}
+
+func TestPipelinedRequestsWaitForTheQuestionAboutMissingTopics(t *testing.T) {
+	c, broker := newTrial(t, newProxy(t, Options{Handler: Permit(permitsPrefix)})), new(creatingBroker)
+	c.broker = broker.answer
+	q := parcel{t: t, key: fastcodec.Metadata, version: 1}.withJSON(`{"topics":[{"name":"a.topic"},{"name":"a.new"}]}`)
+	for c.fromClient(slices.Concat(q.frame(1), q.frame(2), q.frame(3))); len(c.toBroker) > 0; {
+		c.answerNext()
+	}
+	for i := range int32(3) {
+		h, body, err := fastcodec.ParseResponse(takeFrame(&c.toClient), q.key, q.version)
+		if err != nil || h.CorrelationID() != i+1 || broker.created != nil {
+			t.Fatalf("response %d: %v, created %v", i+1, err, broker.created)
+		}
+		parcel{t, q.key, q.version, true, body}.wantResults("a.new=29")
 	}
 }
 
