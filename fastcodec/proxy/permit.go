@@ -6,8 +6,8 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/api/describelogdirs"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/partial"
-	"github.com/kafkawire/kafkawire/fastcodec/internal/rights"
 	"github.com/kafkawire/kafkawire/fastcodec/layout"
+	"github.com/kafkawire/kafkawire/fastcodec/proxy/internal/rights"
 	"github.com/kafkawire/kafkawire/fastcodec/rewrite"
 )
 

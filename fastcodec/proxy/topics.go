@@ -10,8 +10,8 @@ import (
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/api/metadata"
-	"github.com/kafkawire/kafkawire/fastcodec/internal/rights"
 	"github.com/kafkawire/kafkawire/fastcodec/layout"
+	"github.com/kafkawire/kafkawire/fastcodec/proxy/internal/rights"
 	"github.com/kafkawire/kafkawire/fastcodec/rewrite"
 )
 
