@@ -95,6 +95,9 @@ func (b *broker) updateSession(q *request, m message) {
 func (b *broker) check(q *request, elements []element) {
 	want := b.outcomes(q)
 	for _, e := range elements {
+		if e.topic() == "" && b.secretInResponses {
+			continue // the substitute for a hidden id
+		}
 		p := b.partitionOf(q, e)
 		if want[p].reaches != atBroker || e.topic() != b.prefix(q)+p.topic {
 			b.t.Errorf("%v: %v must not reach the broker as %q, or only once", q, p, e.topic())
@@ -117,9 +120,14 @@ func (w *world) answer(author int, q *request, elements []element) message {
 	m := message{elements: slices.Clone(elements)}
 	for i, e := range elements {
 		p := w.partitionOf(q, e)
-		if e.offset, e.records = signature(author, q), []byte{}; author == atBroker {
+		if p.topic == "" || w.unknown(q, p) {
+			if e.code = fastcodec.CodeUnknownTopicID; e.offset != 0 {
+				e.acknowledgeCode = e.code
+			}
+		} else if author == atBroker {
 			e.code = w.partitionCode(atBroker, q, p)
 		}
+		e.offset, e.records = signature(author, q), []byte{}
 		if q.fetches() && e.code == 0 {
 			e.records = w.encodeBatches(q, p)
 		}

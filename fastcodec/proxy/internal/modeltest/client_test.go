@@ -9,9 +9,9 @@ import (
 	"sync"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
-	"github.com/kafkawire/kafkawire/fastcodec/api/metadata"
 	"github.com/kafkawire/kafkawire/fastcodec/api/saslauthenticate"
 	"github.com/kafkawire/kafkawire/fastcodec/api/saslhandshake"
+	"github.com/kafkawire/kafkawire/fastcodec/rewrite"
 )
 
 // A client sends its script on one connection, and checks that responses are as the model says.
@@ -21,14 +21,17 @@ type client struct {
 	disturbed bool              // it leaves, or its broker does
 	sessions  chan fetchSession // from the response to a Fetch to the next request
 	session   fetchSession      // as of the last response
+
+	unacknowledged []*request // with acks 0, and meant for the broker
+	unanswered     *request   // at which Shutdown ended the connection
 }
 
 func (c *client) run(conn net.Conn, socket *net.TCPConn) {
 	c.sessions = make(chan fetchSession, len(c.script))
 	var sender sync.WaitGroup
 	sender.Go(func() { c.send(conn) })
-	unacknowledged := c.receive(conn, socket)
-	for _, q := range unacknowledged {
+	c.unacknowledged = c.receive(conn, socket)
+	for _, q := range c.unacknowledged {
 		if !c.disturbed && c.shutDown == nil && !eventually(q.arrived.Load) {
 			c.t.Errorf("%v with acks 0 was lost", q)
 		}
@@ -141,6 +144,8 @@ func (c *client) receive(conn net.Conn, socket *net.TCPConn) (unacknowledged []*
 			continue
 		case !ends && !c.disturbed && (c.shutDown == nil || q.arrived.Load()):
 			c.t.Errorf("%v got no response: %v", q, err)
+		case !ends && !c.disturbed:
+			c.unanswered = q
 		}
 		break
 	}
@@ -158,28 +163,39 @@ func (c *client) check(q *request, frame []byte, want map[partition]outcome) {
 		c.sessions <- c.session
 	}
 	if m.code != 0 {
-		if q.arrived.Load() || !c.refusesAllWith(q, m.code) {
+		restarts := m.code == fastcodec.CodeFetchSessionIDNotFound && session.id != 0 && c.secret != rewrite.Keep
+		if q.arrived.Load() || !restarts && !c.refusesAllWith(q, m.code) {
 			c.t.Errorf("%v failed as a whole with code %d", q, m.code)
 		}
 		return
 	}
+	// A session's response can have ids whose names the proxy has had to forget. The client tries again.
+	forgotten := func(p partition) bool {
+		return c.limits.Topics != 0 && q.version >= firstByID[q.key] &&
+			slices.ContainsFunc(session.elements, func(e element) bool { return c.partitionOf(q, e) == p })
+	}
 	for _, e := range m.elements {
 		p := c.partitionOf(q, e)
-		if o, ok := want[p]; ok && (e.name == "" || e.name == p.topic) {
-			c.checkResult(q, p, e, o)
-		} else {
+		if o, ok := want[p]; !ok || e.name != "" && e.name != p.topic {
 			c.t.Errorf("%v: an extra result for %v, as %q", q, p, e.topic())
+		} else if e.code != fastcodec.CodeUnknownTopicID || len(e.records) > 0 || !forgotten(p) {
+			c.checkResult(q, p, e, o)
 		}
 		delete(want, p)
 	}
 	for p := range want {
-		c.t.Errorf("%v: no result for %v", q, p)
+		if !forgotten(p) {
+			c.t.Errorf("%v: no result for %v", q, p)
+		}
 	}
 }
 
 func (c *client) checkResult(q *request, p partition, got element, want outcome) {
 	signed := q.key == fastcodec.Produce || q.key == fastcodec.Fetch
 	switch {
+	case q.key == fastcodec.ShareFetch && (got.acknowledgeCode != 0) != (want.refused && offsetOf(q, p) != 0):
+		c.t.Errorf("%v: %v has code %d, but %d for its acknowledgements", q, p, got.code, got.acknowledgeCode)
+	case c.unknown(q, p) && got.code != 0 && len(got.records) == 0: // from whoever came first
 	case got.code != want.code:
 		c.t.Errorf("%v: %v has code %d, want %d", q, p, got.code, want.code)
 	case want.reaches == atBroker && !q.arrived.Load():
@@ -188,21 +204,5 @@ func (c *client) checkResult(q *request, p partition, got element, want outcome)
 		c.t.Errorf("%v: %v has offset %d, want %d", q, p, got.offset, signature(want.reaches, q))
 	case q.fetches():
 		c.checkRecords(q, p, got.records, want.batches)
-	}
-}
-
-// teachTopics makes the proxy look up all topic ids.
-func (w *world) teachTopics(c net.Conn) {
-	defer c.Close()
-	req := metadata.NewRequestData()
-	for _, q := range w.requests {
-		for _, p := range q.partitions {
-			req.Topics = append(req.Topics, metadata.RequestTopicData{TopicID: idOf(w.prefix(q) + p.topic)})
-		}
-	}
-	login := slices.Concat(w.frame(w.requests[0], fetchSession{}), w.frame(w.requests[1], fetchSession{}))
-	c.Write(must(fastcodec.AppendRequest(login, &fastcodec.RequestHeaderData{Key: fastcodec.Metadata, Version: 12}, &req)))
-	for range 3 {
-		must(readFrame(c))
 	}
 }

@@ -32,10 +32,46 @@ func (w *world) options() proxy.Options {
 	}
 	if w.tenants {
 		o.EditsFor = func(s *proxy.Session) (rewrite.Edits, error) {
-			return rewrite.Edits{Topics: rewrite.Prefix(s.Principal().Name + ".")}, nil
+			return rewrite.Edits{Topics: w.topicEdits(s.Principal().Name + ".")}, nil
 		}
+	} else if w.secret != rewrite.Keep {
+		o.Edits.Topics = w.topicEdits("")
 	}
 	return o
+}
+
+func (w *world) topicEdits(prefix string) (names rewrite.Names) {
+	if prefix != "" {
+		names = rewrite.Prefix(prefix)
+	}
+	if w.secret != rewrite.Keep {
+		names.Request = except(names.Request, secretTopic, w.secret)
+	}
+	if w.secretInResponses {
+		names.Response = except(names.Response, prefix+secretTopic, rewrite.Hide)
+	}
+	return names
+}
+
+// except returns a function like edit, which may be nil, with another action for one name.
+func except(edit rewrite.NameFunc, name string, action rewrite.Action) rewrite.NameFunc {
+	return func(old, scratch []byte) ([]byte, rewrite.Action) {
+		switch {
+		case string(old) == name:
+			return nil, action
+		case edit == nil:
+			return nil, rewrite.Keep
+		}
+		return edit(old, scratch)
+	}
+}
+
+// given returns what a function refuses with for the client to get a code.
+func given(code fastcodec.ErrorCode) fastcodec.ErrorCode {
+	if code == noCode {
+		return 0
+	}
+	return code
 }
 
 func (w *world) recordsFunc(link int, fetched bool) rewrite.RecordsFunc {
@@ -46,7 +82,7 @@ func (w *world) recordsFunc(link int, fetched bool) rewrite.RecordsFunc {
 			}
 			switch c := w.change(link, string(r.Key()), fetched); {
 			case c.code != 0:
-				e.Refuse(c.code)
+				e.Refuse(given(c.code))
 			case c.drop:
 				e.Drop()
 			case c.suffix != "":
@@ -72,6 +108,11 @@ type visit struct {
 func (h handler) build() *proxy.Handler {
 	if h.authorize {
 		return proxy.Authorize(h.checkName)
+	}
+	if h.permit {
+		return proxy.Permit(func(s *proxy.Session, a layout.Action) bool {
+			return a.Resource != fastcodec.ACLResourceTopic || h.w.topicCode(h.index, s.Principal().Name, string(a.Name)) == 0
+		})
 	}
 	var built proxy.Handler
 	for key := range versions {
@@ -101,10 +142,11 @@ func (h handler) request(r *proxy.Request) {
 		return
 	}
 	q := w.requests[m.serial]
+	q.seen.Store(true)
 	if r.Value == nil {
 		r.Value = &visit{request: q, link: h.index}
 	}
-	defer h.maybeHold(r.Value.(*visit), r.Hold)
+	defer h.maybeHold(r.Value.(*visit), r.Session(), r.Hold)
 	for _, e := range m.elements {
 		if p := w.partitionOf(q, e); w.expectRequest(q, p).reaches < h.index {
 			w.t.Errorf("%v: link %d sees %v, which an earlier link has settled", q, h.index, p)
@@ -112,7 +154,7 @@ func (h handler) request(r *proxy.Request) {
 	}
 
 	if code := w.requestCode(h.index, q); h.refusesAll && code != 0 {
-		r.Refuse(code, "no")
+		r.Refuse(given(code), "no")
 		return
 	}
 	answers := h.answers && w.answers(h.index, q)
@@ -124,7 +166,7 @@ func (h handler) request(r *proxy.Request) {
 	for _, p := range q.partitions {
 		byName := !answers && h.refusesNames && w.topicCode(h.index, q.user, p.topic) != 0
 		if code := w.partitionCode(h.index, q, p); h.refusesPartitions && code != 0 && !byName {
-			r.RefusePartition(p.topic, p.index, code)
+			r.RefusePartition(p.topic, p.index, given(code))
 		}
 	}
 }
@@ -153,11 +195,18 @@ func (h handler) response(r *proxy.Response) {
 	if h.editsRecords {
 		r.EditRecords(h.w.recordsFunc(h.index, true))
 	}
-	h.maybeHold(v, r.Hold)
+	h.maybeHold(v, r.Session(), r.Hold)
+}
+
+// An earlierHold is the last Hold of a connection, by any link.
+type earlierHold struct {
+	visit  *visit
+	call   int
+	resume func()
 }
 
 // maybeHold ends some calls with a Hold, which takes back all that they have done.
-func (h handler) maybeHold(v *visit, hold func() (resume func())) {
+func (h handler) maybeHold(v *visit, s *proxy.Session, hold func() (resume func())) {
 	if v.held.Load() {
 		h.w.t.Errorf("%v: the Hold of link %d ended before its resume", v, h.index)
 	}
@@ -168,6 +217,10 @@ func (h handler) maybeHold(v *visit, hold func() (resume func())) {
 	}
 	v.held.Store(true)
 	resume := hold()
+	if earlier, ok := s.Value.(*earlierHold); ok && earlier.visit.calls > earlier.call {
+		earlier.resume() // too late to have an effect
+	}
+	s.Value = &earlierHold{v, v.calls, resume}
 	time.AfterFunc(time.Duration(d.IntN(500))*time.Microsecond, func() {
 		v.held.Store(false)
 		resume()

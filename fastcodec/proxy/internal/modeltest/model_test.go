@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/rewrite"
 )
 
 // A request passes the links, which count from 0, and then these.
@@ -16,22 +17,23 @@ const (
 	atBroker = 9
 )
 
-// refusal returns, once in n times, one of two codes that only this link uses.
+// noCode is what a client gets if a function refuses with code 0.
+const noCode = fastcodec.CodeUnknownServerError
+
+// refusal returns, once in n times, a code that only this link uses, or noCode.
 func refusal(d dice, n, link int) fastcodec.ErrorCode {
 	if !d.oneIn(n) {
 		return 0
+	}
+	if d.oneIn(5) {
+		return noCode
 	}
 	return fastcodec.ErrorCode(40 + 2*link + d.IntN(2))
 }
 
 func (w *world) requestCode(link int, q *request) fastcodec.ErrorCode {
-	if q.key == fastcodec.Produce && slices.ContainsFunc(w.links[:link], editsRecords) {
-		return 0
-	}
 	return refusal(w.roll("request", link, q.serial), 12, link)
 }
-
-func editsRecords(l link) bool { return l.editsRecords }
 
 func (w *world) topicCode(link int, user, topic string) fastcodec.ErrorCode {
 	return refusal(w.roll("topic", link, user, topic), 7, link)
@@ -54,6 +56,9 @@ type change struct {
 }
 
 func (w *world) change(link int, key string, fetched bool) change {
+	if w.secret == rewrite.Refuse && strings.HasPrefix(key, secretTopic) {
+		return change{} // a topic whose records are all refused stays in the request by name, which the model doesn't follow
+	}
 	d := w.roll("record", link, key)
 	return change{refusal(d, 30, link), fetched && d.oneIn(7), strings.Repeat(fmt.Sprint(link), pick(d, 0, 1, 1, 130, 9000))}
 }
@@ -91,6 +96,37 @@ func (w *world) expect(q *request, p partition) outcome {
 
 // expectRequest follows a partition until it is refused or answered.
 func (w *world) expectRequest(q *request, p partition) outcome {
+	if w.unknown(q, p) {
+		return outcome{reaches: atEdits, code: fastcodec.CodeUnknownTopicID}
+	}
+	o := w.expectChain(q, p)
+	switch {
+	case o.reaches < atEdits:
+		return o
+	case w.secret == rewrite.Hide && p.topic == secretTopic, w.editsRefuseAll(q):
+		o.code = fastcodec.CodeTopicAuthorizationFailed
+	case w.editsRecords && q.key == fastcodec.Produce:
+		w.edit(&o, atEdits, false)
+	}
+	if o.code == 0 {
+		o.reaches = atBroker
+	}
+	return o
+}
+
+// unknown reports whether a request has the id of a topic that is hidden from the Handlers too.
+func (w *world) unknown(q *request, p partition) bool {
+	return w.secretInResponses && p.topic == secretTopic && q.version >= firstByID[q.key]
+}
+
+func (w *world) editsRefuseAll(q *request) bool {
+	return w.secret == rewrite.Refuse && slices.ContainsFunc(q.partitions, func(p partition) bool {
+		return p.topic == secretTopic && w.expectChain(q, p).reaches == atEdits
+	})
+}
+
+// expectChain follows a partition through the links.
+func (w *world) expectChain(q *request, p partition) outcome {
 	o, produces := outcome{batches: w.batches(q, p)}, q.key == fastcodec.Produce
 	for i, l := range w.links {
 		if l.skips == q.key {
@@ -106,6 +142,9 @@ func (w *world) expectRequest(q *request, p partition) outcome {
 		if !answers && o.code == 0 && (l.refusesNames || l.authorize) {
 			o.code = w.topicCode(i, q.user, p.topic)
 		}
+		if l.permit && w.topicCode(i, q.user, p.topic) != 0 {
+			o.code = fastcodec.CodeTopicAuthorizationFailed
+		}
 		if o.code == 0 && l.refusesPartitions {
 			o.code = w.partitionCode(i, q, p)
 		}
@@ -113,12 +152,7 @@ func (w *world) expectRequest(q *request, p partition) outcome {
 			return o
 		}
 	}
-	if o.reaches = atEdits; w.editsRecords && produces {
-		w.edit(&o, atEdits, false)
-	}
-	if o.code == 0 {
-		o.reaches = atBroker
-	}
+	o.reaches = atEdits
 	return o
 }
 
@@ -154,12 +188,12 @@ func (w *world) outcomes(q *request) map[partition]outcome {
 	return all
 }
 
-// refusesAllWith reports whether a link refuses the whole request with a code.
+// refusesAllWith reports whether a link or an edit refuses the whole request with a code.
 func (w *world) refusesAllWith(q *request, code fastcodec.ErrorCode) bool {
 	for i, l := range w.links {
 		if l.refusesAll && w.requestCode(i, q) == code {
 			return true
 		}
 	}
-	return false
+	return code == fastcodec.CodeTopicAuthorizationFailed && w.editsRefuseAll(q)
 }

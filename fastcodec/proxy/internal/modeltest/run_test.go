@@ -18,12 +18,14 @@ import (
 	"bytes"
 	"context"
 	"crypto/tls"
+	"errors"
 	"flag"
 	"fmt"
 	"log/slog"
 	"net"
 	"os"
 	"runtime"
+	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -43,9 +45,12 @@ const patience = time.Minute
 func TestRandomChainsAgreeWithModel(t *testing.T) {
 	must(net.Listen("tcp", "127.0.0.1:0")).Close() // opens the runtime's own descriptors
 	goroutines, open := runtime.NumGoroutine(), descriptors()
+	failures := 0
 	for seed := *firstSeed; seed < *firstSeed+*seeds; seed++ {
 		if !t.Run(fmt.Sprint(seed), func(t *testing.T) { newWorld(t, seed).run() }) {
-			return
+			if failures++; failures == 5 {
+				return
+			}
 		}
 	}
 	if !eventually(func() bool { return runtime.NumGoroutine() <= goroutines && descriptors() <= open }) {
@@ -58,22 +63,15 @@ func (w *world) run() {
 	config := brokertest.TLS(w.t)
 	config.ServerName = "127.0.0.1"
 	s := w.startProxy(config, slog.New(slog.NewTextHandler(&log, nil)))
-	connect := func() net.Conn { return must(net.Dial("tcp", s.Addr().String())) }
-	secure := func(c net.Conn) net.Conn {
-		c.SetDeadline(time.Now().Add(patience))
-		if w.clientTLS {
-			return tls.Client(c, config)
-		}
-		return c
-	}
-	if w.limits.Held != 0 {
-		w.teachTopics(secure(connect()))
-	}
-
 	var clients sync.WaitGroup
 	for _, c := range w.clients {
-		socket := connect()
-		clients.Go(func() { c.run(secure(socket), socket.(*net.TCPConn)) })
+		conn := must(net.Dial("tcp", s.Addr().String()))
+		conn.SetDeadline(time.Now().Add(patience))
+		socket := conn.(*net.TCPConn)
+		if w.clientTLS {
+			conn = tls.Client(conn, config)
+		}
+		clients.Go(func() { c.run(conn, socket) })
 	}
 	done := make(chan struct{})
 	go func() { clients.Wait(); close(done) }()
@@ -83,16 +81,36 @@ func (w *world) run() {
 	}
 	ctx, cancel := context.WithTimeout(w.t.Context(), patience)
 	defer cancel()
-	if err := s.Shutdown(ctx); err != nil {
-		w.t.Error("Shutdown:", err)
-	}
+	err := s.Shutdown(ctx)
 	<-done
+	w.checkShutdown(err)
 
 	if m := s.Memory(); m.Held != 0 || m.Waiting != 0 || m.Evicted != 0 || s.Connections() != 0 {
 		w.t.Errorf("after Shutdown: %+v, %d connections", m, s.Connections())
 	}
 	if w.t.Failed() {
 		w.t.Logf("%+v\n%s", w.settings, &log)
+	}
+}
+
+// checkShutdown checks that Shutdown has served what the proxy had read, or had a reason to fail.
+func (w *world) checkShutdown(err error) {
+	if err != nil {
+		hasReason := slices.ContainsFunc(w.requests, func(q *request) bool { return q.cut || q.leaves || q.noAcks })
+		if !hasReason || errors.Is(err, context.DeadlineExceeded) {
+			w.t.Error("Shutdown:", err)
+		}
+		return
+	}
+	for _, c := range w.clients {
+		if q := c.unanswered; q != nil && q.seen.Load() {
+			w.t.Errorf("Shutdown dropped %v", q)
+		}
+		for _, q := range c.unacknowledged {
+			if !c.disturbed && q.seen.Load() && !eventually(q.arrived.Load) {
+				w.t.Errorf("Shutdown dropped %v with acks 0", q)
+			}
+		}
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/proxy"
+	"github.com/kafkawire/kafkawire/fastcodec/rewrite"
 )
 
 // A world is a proxy with its broker and clients.
@@ -27,15 +28,20 @@ type settings struct {
 	seed                 uint64
 	links                []link
 	limits               proxy.Limits
-	tenants              bool // the broker knows topics with the user's name as a prefix
-	editsRecords         bool // in Options.Edits
-	ownLogin             bool // a Handler answers SASL
+	tenants              bool           // the broker knows topics with the user's name as a prefix
+	editsRecords         bool           // in Options.Edits
+	ownLogin             bool           // a Handler answers SASL
+	secret               rewrite.Action // what the edits do with secretTopic in requests
+	secretInResponses    bool           // they also hide it there, and so its id
 	clientTLS, brokerTLS bool
 }
+
+const secretTopic = "t5"
 
 // A link describes a Handler of the chain.
 type link struct {
 	authorize bool             // it is proxy.Authorize, and has no other field set
+	permit    bool             // likewise for proxy.Permit
 	skips     fastcodec.APIKey // it has no function for this API
 
 	refusesAll, answers, replaces, editsRecords, refusesNames, refusesPartitions, holds bool
@@ -62,6 +68,7 @@ type request struct {
 	cut        bool // the broker closes the connection within the response
 	shutsDown  bool // Shutdown begins when it reaches the broker
 
+	seen    atomic.Bool // by a link
 	arrived atomic.Bool // at the broker
 }
 
@@ -79,6 +86,9 @@ var versions = map[fastcodec.APIKey][]int16{
 	fastcodec.OffsetCommit:    {2, 8, 10},
 	fastcodec.TxnOffsetCommit: {3, 6},
 }
+
+// firstByID has the first versions with topic ids.
+var firstByID = map[fastcodec.APIKey]int16{fastcodec.Produce: 13, fastcodec.Fetch: 13, fastcodec.OffsetCommit: 10, fastcodec.TxnOffsetCommit: 6}
 
 type dice struct{ *rand.Rand }
 
@@ -99,9 +109,8 @@ func newWorld(t *testing.T, seed uint64) *world {
 	w.tenants, w.editsRecords, w.ownLogin = d.oneIn(3), d.oneIn(3), d.oneIn(2)
 	w.clientTLS, w.brokerTLS = d.oneIn(4), d.oneIn(5)
 	w.limits = proxy.Limits{Held: pick(d, 512<<10, 4<<20, 16<<20, 0), InFlight: pick(d, 1, 3, 0), Topics: pick(d, 2, 0), Idle: time.Hour}
-	if w.limits.Held != 0 {
-		w.limits.Topics = 0
-	}
+	w.secret = pick(d, rewrite.Keep, rewrite.Keep, rewrite.Hide, rewrite.Hide, rewrite.Refuse)
+	w.secretInResponses = w.secret == rewrite.Hide && d.oneIn(2)
 	for range pick(d, 0, 1, 1, 2, 3, 4) {
 		w.links = append(w.links, newLink(d))
 	}
@@ -116,8 +125,8 @@ func newWorld(t *testing.T, seed uint64) *world {
 }
 
 func newLink(d dice) link {
-	if d.oneIn(5) {
-		return link{authorize: true, skips: fastcodec.NoAPI}
+	if permit := d.oneIn(2); d.oneIn(4) {
+		return link{authorize: !permit, permit: permit, skips: fastcodec.NoAPI}
 	}
 	n := pick(d, 2, 2, 5)
 	return link{
@@ -143,7 +152,7 @@ func (w *world) newClient(d dice) *client {
 		}
 		key := pick(d, fastcodec.Produce, fastcodec.Fetch, pick(d, fastcodec.ShareFetch, fastcodec.OffsetCommit, fastcodec.TxnOffsetCommit))
 		q := add(key, pick(d, versions[key]...))
-		q.noAcks = key == fastcodec.Produce && d.oneIn(6)
+		q.noAcks = key == fastcodec.Produce && d.oneIn(6) && !w.unknown(q, partition{topic: secretTopic})
 		if key == fastcodec.Fetch && usesSessions {
 			q.inSession, q.version = true, sessionVersion
 		}
