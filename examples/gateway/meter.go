@@ -37,6 +37,7 @@ type connection struct {
 	user    string
 	credit  int // refunded bytes, with which the next frame passes at once
 	refunds int // in the current turn
+	charged int // bytes at the start of that turn
 }
 
 // A ticket is a frame's place in a meter.
@@ -96,6 +97,9 @@ func (m *meter) refund(t *ticket) bool {
 	defer m.mu.Unlock()
 	c := t.connection
 	if c.refunds++; c.refunds > maxRefunds {
+		// Java can repeat such a batch until it expires. The other clients get most of this turn.
+		m.paidAt = m.paidAt.Add(-m.cost(min(t.bytes, c.charged)) / 10 * 9)
+		c.charged = 0
 		return false
 	}
 	c.credit = t.bytes
@@ -121,12 +125,16 @@ func (m *meter) release(t *ticket) {
 func (m *meter) charge(t *ticket) {
 	c := t.connection
 	if c.credit == 0 { // a new turn
-		m.floor, c.refunds = m.used[t.client], 0
+		m.floor, c.refunds, c.charged = m.used[t.client], 0, t.bytes
 	}
 	bytes := max(t.bytes-c.credit, 0)
-	m.paidAt = time.Now().Add(max(time.Until(m.paidAt), 0) + time.Duration(bytes)*time.Second/time.Duration(m.rate))
+	m.paidAt = time.Now().Add(max(time.Until(m.paidAt), 0) + m.cost(bytes))
 	m.used[t.client] += int64(bytes)
 	t.paid, c.credit = true, 0
+}
+
+func (m *meter) cost(bytes int) time.Duration {
+	return time.Duration(bytes) * time.Second / time.Duration(m.rate)
 }
 
 // debt returns the time until the next frame may pass.

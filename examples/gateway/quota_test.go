@@ -71,14 +71,15 @@ func TestOverloadedQuotaDeliversItsRateInEqualShares(t *testing.T) {
 }
 
 func TestOutOfOrderBatchesKeepTheTurnALimitedNumberOfTimes(t *testing.T) {
-	for code, want := range map[fastcodec.ErrorCode]int{fastcodec.CodeOutOfOrderSequenceNumber: 1 + maxRefunds, fastcodec.CodeInvalidRecord: 1} {
+	for code, want := range map[fastcodec.ErrorCode]int{fastcodec.CodeOutOfOrderSequenceNumber: 2 * (1 + maxRefunds), fastcodec.CodeInvalidRecord: 1} {
 		synctest.Test(t, func(t *testing.T) {
-			r, answer := newRig(t, 1000), produce.NewResponseData()
+			r, answer := newRig(t, 100), produce.NewResponseData()
 			answer.AddPartition([]byte("alice.plain"), fastcodec.UUID{}, 0).ErrorCode = code
 			r.prepare(encode(t, &answer, byName))
+			// A turn takes 50 s, or 5 s if it is given back.
 			p := producer{size: 5000, timeout: time.Hour}
-			if got := p.run(t, r, time.Now().Add(time.Second)) / p.size; got != want {
-				t.Errorf("%v: %d requests passed in one turn, want %d", code, got, want)
+			if got := p.run(t, r, time.Now().Add(6*time.Second)) / p.size; got != want {
+				t.Errorf("%v: %d requests passed in 6 s, want %d", code, got, want)
 			}
 		})
 	}
