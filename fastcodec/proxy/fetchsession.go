@@ -10,6 +10,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/api/fetch"
 	"github.com/kafkawire/kafkawire/fastcodec/api/sharefetch"
+	"github.com/kafkawire/kafkawire/fastcodec/proxy/internal/topicid"
 )
 
 // fetchSession returns the session of a Fetch request, and the offset of the epoch in its body.
@@ -93,7 +94,7 @@ func (r *Request) checkShareSession() {
 		return
 	}
 	if ids.shared == nil {
-		ids.shared = make(idSet) // keeps the substitutes, see checkTopics
+		ids.shared = make(topicid.Set) // keeps the substitutes, see checkTopics
 	}
 	for t := range req.ForgottenTopicsData().All() {
 		delete(ids.shared, t.TopicID())

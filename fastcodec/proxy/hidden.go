@@ -4,43 +4,20 @@
 package proxy
 
 import (
-	"crypto/sha256"
-	"slices"
-
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/api/describetopicpartitions"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/partial"
 	"github.com/kafkawire/kafkawire/fastcodec/layout"
+	"github.com/kafkawire/kafkawire/fastcodec/proxy/internal/topicid"
 	"github.com/kafkawire/kafkawire/fastcodec/rewrite"
 )
 
-// substitute returns an id that no topic has, always the same for the same id.
-func (p *Proxy) substitute(id fastcodec.UUID) fastcodec.UUID {
-	sum := sha256.Sum256(fastcodec.AppendUUID(slices.Clip(p.secret), id))
-	id, _ = fastcodec.ConsumeUUID(sum[:])
-	return id
-}
-
-// hideTopics replaces the ids that checkTopics has noted by substitutes. The broker then
-// answers that the topics don't exist.
+// hideTopics replaces the ids that checkTopics has noted by substitutes.
 func (s *Session) hideTopics(frame []byte) error {
-	h, body, err := fastcodec.ParseRequest(frame[fastcodec.SizePrefix:])
-	if err != nil {
-		return err
-	}
 	if len(s.ids.substitutes) > unknownMost {
 		return errManyTopics
 	}
-	if s.ids.substitutes == nil {
-		s.ids.substitutes = make(map[fastcodec.UUID]fastcodec.UUID)
-	}
-	return eachTopicID(body, h.Key(), false, h.Version(), func(id fastcodec.UUID, b []byte) {
-		if s.ids.hide[id] {
-			instead := s.proxy.substitute(id)
-			s.ids.substitutes[instead] = id
-			fastcodec.AppendUUID(b[:0], instead)
-		}
-	})
+	return s.ids.substitutes.Hide(frame, s.ids.hide, s.proxy.secret)
 }
 
 // showsTopics reports whether the response to e may have substitutes.
@@ -54,15 +31,7 @@ func (s *Session) showTopics(e *entry, frame []byte) ([]byte, error) {
 		return nil, nil
 	}
 	frame = s.responses.keep(append(s.responses.room(len(frame)), frame...))
-	_, body, err := fastcodec.ParseResponse(frame[fastcodec.SizePrefix:], e.key(), e.version())
-	if err != nil {
-		return nil, err
-	}
-	return frame, eachTopicID(body, e.key(), true, e.version(), func(id fastcodec.UUID, b []byte) {
-		if was, ok := s.ids.substitutes[id]; ok {
-			fastcodec.AppendUUID(b[:0], was)
-		}
-	})
+	return frame, s.ids.substitutes.Show(frame, e.key(), e.version())
 }
 
 // filtersTopics reports whether the response to e may have hidden topics by id only, which the
@@ -118,7 +87,7 @@ func (r *Response) hide(hides func(*Response, layout.Name) bool) {
 		if onlyID(n) {
 			var known bool
 			if n.Text, known = s.topicText(n.ID); n.Text == nil {
-				return !known && s.hidesUnknown(r.key, n.ID, s.proxy.substitute(n.ID))
+				return !known && s.hidesUnknown(r.key, n.ID, topicid.Substitute(s.proxy.secret, n.ID))
 			}
 		}
 		if n.Match != layout.MatchPattern && hides(r, n) {

@@ -22,6 +22,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/life"
 	"github.com/kafkawire/kafkawire/fastcodec/layout"
 	"github.com/kafkawire/kafkawire/fastcodec/proxy/internal/budget"
+	"github.com/kafkawire/kafkawire/fastcodec/proxy/internal/topicid"
 	"github.com/kafkawire/kafkawire/fastcodec/records"
 	"github.com/kafkawire/kafkawire/fastcodec/rewrite"
 	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
@@ -166,7 +167,7 @@ func (j bulkJob) proxy(t testing.TB) *Proxy {
 	p := newProxy(t, j.options)
 	m := &model{}
 	m.lookup(make([]byte, 4), fastcodec.AppendUUID(nil, ownID))
-	if err := newWire(p, nil).s.learnTopics(m.out[9:], metadataByIDs, false); err != nil {
+	if err := newWire(p, nil).s.learnTopics(m.out[9:], topicid.QuestionVersion, false); err != nil {
 		t.Fatal(err)
 	}
 	return p

@@ -14,6 +14,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/api/metadata"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/sasl"
 	"github.com/kafkawire/kafkawire/fastcodec/layout"
+	"github.com/kafkawire/kafkawire/fastcodec/proxy/internal/topicid"
 )
 
 // Two tenants. Clients are those of tenant a, and call their topic "own".
@@ -205,7 +206,7 @@ func (m *model) request(p []byte) error {
 			return nil
 		}
 	}
-	if key == fastcodec.Metadata && version == metadataByIDs && binary.BigEndian.Uint32(correlation) == 0 {
+	if key == fastcodec.Metadata && version == topicid.QuestionVersion && binary.BigEndian.Uint32(correlation) == 0 {
 		m.lookup(correlation, rest)
 		return nil
 	}
@@ -231,7 +232,7 @@ func (m *model) lookup(correlation, question []byte) {
 			response.Topics = append(response.Topics, topic)
 		}
 	}
-	body, err := response.AppendTo([]byte{0}, metadataByIDs)
+	body, err := response.AppendTo([]byte{0}, topicid.QuestionVersion)
 	if err != nil {
 		panic(err)
 	}

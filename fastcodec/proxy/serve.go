@@ -9,6 +9,7 @@ import (
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/layout"
+	"github.com/kafkawire/kafkawire/fastcodec/proxy/internal/topicid"
 )
 
 // serve shows a whole request to the Handler, edits it and sends it to the broker.
@@ -33,7 +34,7 @@ func (s *Session) serve(b *batch, e entry, rule rule, payload []byte, silent boo
 			return refuse(err)
 		}
 		if len(ask) > 0 {
-			s.lookUp(b, topicQuestion(ask))
+			s.lookUp(b, topicid.Question(ask))
 			f.stage = lookedUp
 			return wait, 0, nil
 		}

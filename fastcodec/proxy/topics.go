@@ -3,30 +3,26 @@
 package proxy
 
 import (
-	"cmp"
 	"errors"
 	"slices"
-	"sync"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
-	"github.com/kafkawire/kafkawire/fastcodec/api/metadata"
 	"github.com/kafkawire/kafkawire/fastcodec/layout"
 	"github.com/kafkawire/kafkawire/fastcodec/proxy/internal/rights"
+	"github.com/kafkawire/kafkawire/fastcodec/proxy/internal/topicid"
 	"github.com/kafkawire/kafkawire/fastcodec/rewrite"
 )
 
-type idSet map[fastcodec.UUID]bool
-
 // sessionIDs holds a Session's state about topic ids. Usually all maps are nil.
 type sessionIDs struct {
-	hide        idSet                             // in the current request: hidden or unknown ones
-	substitutes map[fastcodec.UUID]fastcodec.UUID // ids as they were, by those sent in their place
-	shared      idSet                             // those whose substitutes are in a share session
-	missed      idSet                             // unknown ones in responses, to ask for next
-	pinned      map[fastcodec.UUID]string         // names for requests in flight, which the Proxy may forget
-	buffer      []byte                            // for topicText
-	probe       *rights.Probe                     // that the current request waits for
-	scratch     []byte                            // for action
+	hide        topicid.Set // in the current request: hidden or unknown ones
+	substitutes topicid.Substitutes
+	shared      topicid.Set               // those whose substitutes are in a share session
+	missed      topicid.Set               // unknown ones in responses, to ask for next
+	pinned      map[fastcodec.UUID]string // names for requests in flight, which the Proxy may forget
+	buffer      []byte                    // for topicText
+	scratch     []byte                    // for action
+	probe       *rights.Probe             // that the current request waits for
 
 	fetchSession int32 // that began on this connection
 	refused      bool  // the edits refuse or hide the name of an id in the current request
@@ -35,16 +31,9 @@ type sessionIDs struct {
 	filter topicFilter
 }
 
-func (set *idSet) add(id fastcodec.UUID) {
-	if *set == nil {
-		*set = make(idSet)
-	}
-	(*set)[id] = true
-}
-
 func (ids *sessionIDs) miss(id fastcodec.UUID) {
 	if len(ids.missed) < unknownMost && !id.IsZero() && !ids.hide[id] {
-		ids.missed.add(id)
+		ids.missed.Add(id)
 	}
 }
 
@@ -98,12 +87,12 @@ func (s *Session) checkTopics(e *entry, body []byte) (ask []fastcodec.UUID, err 
 			ids.substitutes = nil
 		}
 	}
-	err = eachTopicID(body, e.key(), false, e.version(), func(id fastcodec.UUID, _ []byte) {
+	err = topicid.Each(body, e.key(), false, e.version(), func(id fastcodec.UUID, _ []byte) {
 		if id.IsZero() || ids.hide[id] || len(ids.hide) > unknownMost {
 			return
 		}
 		if name, known := s.topicText(id); name == nil {
-			if ids.hide.add(id); !known {
+			if ids.hide.Add(id); !known {
 				ask = append(ask, id)
 			}
 		} else if s.action(s.edits().topics.Request, name) > rewrite.Replace {
@@ -137,66 +126,16 @@ const unknownMost = 10_000
 
 var errManyTopics = errors.New("too many ids of unknown topics")
 
-// metadataByIDs is the first version of Metadata that can ask for topics by their ids.
-const metadataByIDs = 12
-
-// topicQuestion returns a Metadata request for the names of topics.
-func topicQuestion(ids []fastcodec.UUID) []byte {
-	body := metadata.NewRequestData()
-	body.AllowAutoTopicCreation = false
-	for _, id := range ids {
-		topic := metadata.NewRequestTopicData()
-		topic.TopicID, topic.Topic = id, nil
-		body.Topics = append(body.Topics, topic)
-	}
-	h := fastcodec.RequestHeaderData{Key: fastcodec.Metadata, Version: metadataByIDs}
-	frame, err := fastcodec.AppendRequest(nil, &h, &body)
-	if err != nil {
-		panic(err) // nothing in it can be wrong
-	}
-	return frame
-}
-
 // has reports whether a message has a field with an entity.
 func has(key fastcodec.APIKey, response bool, version int16, entity layout.Entity) bool {
 	m, err := layout.For(key, response, version)
 	return err == nil && m.Has(entity)
 }
 
-// eachTopicID calls f with each topic id in a body and its bytes, which f may overwrite.
-func eachTopicID(body []byte, key fastcodec.APIKey, response bool, version int16, f func(id fastcodec.UUID, b []byte)) error {
-	m, err := layout.For(key, response, version)
-	if err != nil {
-		return err
-	}
-	for b, err := range m.Find(body, layout.EntityTopicID) {
-		if err != nil {
-			_, detailed := m.Check(body)
-			return cmp.Or(detailed, err)
-		}
-		id, _ := fastcodec.ConsumeUUID(b)
-		f(id, b)
-	}
-	return nil
-}
-
-// metadataViews are views to read Metadata responses with.
-var metadataViews = sync.Pool{New: func() any { return new(metadata.Response) }}
-
 // learnTopics remembers the topics that a Metadata response names. asked says that it answers
 // the session's own question.
 func (s *Session) learnTopics(body []byte, version int16, asked bool) error {
-	m := metadataViews.Get().(*metadata.Response)
-	defer metadataViews.Put(m)
-	if err := m.Parse(body, version); err != nil {
-		return err
-	}
-	topics := m.Topics()
-	for i := range topics.Len() {
-		name, id := topics.At(i).Topic(), topics.At(i).TopicID()
-		if len(name) == 0 || id.IsZero() {
-			continue
-		}
+	return topicid.Names(body, version, func(name []byte, id fastcodec.UUID) {
 		if known, _ := s.proxy.topics.Lookup(id); known != string(name) {
 			s.proxy.learned.Add(1)
 			s.proxy.topics.Learn(name, id)
@@ -204,6 +143,5 @@ func (s *Session) learnTopics(body []byte, version int16, asked bool) error {
 		if asked {
 			s.pin(id, string(name))
 		}
-	}
-	return nil
+	})
 }
