@@ -11,6 +11,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/fallback"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/partial"
+	"github.com/kafkawire/kafkawire/fastcodec/layout"
 )
 
 // Chain returns a Handler that combines others, as if each were a proxy of its own and the
@@ -71,6 +72,16 @@ func (c chain) handlesResponse(key fastcodec.APIKey) bool {
 	return slices.ContainsFunc(c, func(l link) bool { return function(l.responses, key) != nil })
 }
 
+// seesTopicIDs reports whether a response function can get topic ids.
+func (c chain) seesTopicIDs() bool {
+	for key := range fastcodec.APIKeys() {
+		if _, highest, _ := key.Versions(); c.handlesResponse(key) && has(key, true, highest, layout.EntityTopicID) {
+			return true
+		}
+	}
+	return false
+}
+
 // names is like handlesRequest, but ignores AnyAPI.
 func (c chain) names(key fastcodec.APIKey) bool {
 	return slices.ContainsFunc(c, func(l link) bool { return l.requests[key] != nil })
@@ -84,26 +95,33 @@ type note struct {
 	early, late []partial.Part
 }
 
-// notes has a note for each link, and one for the edits.
-type notes []note
+// notes holds what the response to a request needs.
+type notes struct {
+	links []note // and one more for the edits
+	batchSizes
+}
 
 var notePool = sync.Pool{New: func() any { return new(notes) }}
 
-// note returns the note of the current link, and makes sure that the response is read.
-func (r *Request) note() *note {
+// note returns the note of the current link.
+func (r *Request) note() *note { return &r.notes().links[r.link] }
+
+// notes returns the request's notes, and makes sure that the response is read.
+func (r *Request) notes() *notes {
 	if r.entry.notes == nil {
 		all, n := notePool.Get().(*notes), len(r.session.proxy.handler)+1
-		*all = slices.Grow((*all)[:0], n)[:n]
+		all.links, all.received, all.sent = slices.Grow(all.links[:0], n)[:n], all.received[:0], all.sent[:0]
 		r.entry.notes = all
 		r.entry.rule |= wholeResponse | noted
 	}
-	return &(*r.entry.notes)[r.link]
+	return r.entry.notes
 }
 
-// waiting returns the size of the parts that wait for the response. They count like answers.
+// waiting returns the size of what waits for the response. It counts like answers.
 func (e *entry) waiting() (size int) {
 	if e.notes != nil {
-		for _, n := range *e.notes {
+		size = 16 * (len(e.notes.received) + len(e.notes.sent))
+		for _, n := range e.notes.links {
 			size += partial.Size(n.early) + partial.Size(n.late)
 		}
 	}
@@ -112,7 +130,7 @@ func (e *entry) waiting() (size int) {
 
 func (e *entry) dropNotes() {
 	if e.notes != nil {
-		clear(*e.notes)
+		clear(e.notes.links)
 		notePool.Put(e.notes)
 		e.notes = nil
 	}
@@ -186,6 +204,7 @@ func (r *Request) run() {
 		r.settle()
 		if r.verdict == replaced {
 			r.forwarded = r.frame
+			r.resized = r.resized || r.link < len(links) || r.session.edits().own.Records.Request != nil
 		} else if r.verdict != passes {
 			return
 		}
@@ -196,6 +215,9 @@ func (r *Request) run() {
 	}
 	if r.forwarded != nil {
 		r.verdict, r.frame = replaced, r.forwarded
+	}
+	if r.resized && r.Key() == fastcodec.Produce && !r.silent && !r.session.proxy.alone {
+		r.noteSizes()
 	}
 }
 
@@ -233,7 +255,7 @@ func (r *Response) run(s *Session, e *entry, frame []byte) (_ []byte, err error)
 		}
 		var n note
 		if e.notes != nil {
-			n = (*e.notes)[r.link]
+			n = e.notes.links[r.link]
 		}
 		if !r.held {
 			if r.Value, r.throttle = n.value, 0; len(n.early) > 0 {

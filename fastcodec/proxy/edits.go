@@ -253,6 +253,9 @@ func (s *Session) rewriteResponse(e *entry, frame []byte) (out []byte, err error
 		out, changed, err = c.rewriter.Response(f.room(len(frame)), frame, &e.context)
 	}
 	if f.keep(out); changed {
+		if c.own.Records.Response != nil && fetches(e.key()) {
+			s.checkCodes(e.key(), e.version(), frame, out)
+		}
 		return out, nil
 	}
 	return nil, err
@@ -284,7 +287,7 @@ func (s *Session) addRefused(e *entry, frame []byte) ([]byte, error) {
 	if e.notes == nil {
 		return nil, nil
 	}
-	return s.responses.merge(frame, (*e.notes)[len(s.proxy.handler)].late)
+	return s.responses.merge(frame, e.notes.links[len(s.proxy.handler)].late)
 }
 
 // offsetFetchNames is the last version of OffsetFetch with the names of topics.

@@ -18,7 +18,8 @@ import (
 //
 // For each connection, functions are called one at a time, in the order of its frames,
 // and the connection waits until they return. Different connections call them at the same
-// time. A function that panics or never returns costs only its own connection.
+// time. A function that panics or never returns costs only its own connection. [Chain] has the
+// one exception to the order.
 //
 // A Handler has one function per API and direction. To combine policies, use [Chain].
 type Handler struct {
@@ -71,6 +72,7 @@ type Request struct {
 	err     error
 	frame   []byte // the answer, or what is sent in place of the request
 	last    error  // ends the connection after the request was sent
+	resized bool   // records may have changed
 	reduced bool   // a link has refused a part
 	emptied bool   // and nothing is left of a Metadata request
 
@@ -180,10 +182,7 @@ func (r *Request) Hold() (resume func()) {
 // before it calls the Handler. The result is "" if there is no topic with the id, or the
 // client may not see it.
 func (r *Request) TopicName(name []byte, id fastcodec.UUID) string {
-	if len(name) > 0 {
-		return r.session.proxy.shownNames.Name(name, fastcodec.UUID{})
-	}
-	return r.session.topicName(id)
+	return r.session.topicName(name, id)
 }
 
 // forwards reports whether the request goes on, as it is or replaced.
@@ -256,6 +255,13 @@ func (r *Response) Version() int16 { return r.version }
 
 // Body returns the response's bytes after its header. Don't change them.
 func (r *Response) Body() []byte { return r.body }
+
+// TopicName is like [Request.TopicName]. The broker is asked for an id only if a Handler also has a
+// function for the request. Otherwise the name must have been in a Metadata response, to any client.
+func (r *Response) TopicName(name []byte, id fastcodec.UUID) string {
+	r.check()
+	return r.session.topicName(name, id)
+}
 
 // Parse parses the response's body into m, which is the response's message. A response
 // that can't be parsed ends its connection.

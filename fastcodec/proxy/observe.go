@@ -6,9 +6,11 @@ import (
 	"encoding/binary"
 	"errors"
 	"log/slog"
+	"net"
 	"time"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/internal/sasl"
 	"github.com/kafkawire/kafkawire/fastcodec/layout"
 )
 
@@ -36,6 +38,21 @@ type Exchange struct {
 	// ErrorCode is the first code other than 0 in the response as the client gets it. It
 	// is 0 for responses that pass unread: those without edits or a Handler's function.
 	ErrorCode fastcodec.ErrorCode
+	// RemoteAddr is the client's address.
+	RemoteAddr net.Addr
+	// RefusedLogin is the name that the client gave, once its login is refused. Nobody has verified it.
+	RefusedLogin string
+}
+
+// observe adds to x what is known of the connection, and tells the observer.
+func (s *Session) observe(x *Exchange) {
+	if x.Broker, x.ClientID = s.node, s.clientID; s.client != nil {
+		x.RemoteAddr = s.client.RemoteAddr()
+	}
+	if s.auth.Phase == sasl.Refused {
+		x.RefusedLogin = s.auth.Named.Name
+	}
+	s.proxy.observe(*x)
 }
 
 // noteFailure tells the observer of a connection that has failed.
@@ -43,14 +60,14 @@ func (s *Session) noteFailure(err error) {
 	if s.proxy.observe == nil {
 		return
 	}
-	x := Exchange{Key: fastcodec.NoAPI, Broker: s.node, Err: err, ClientID: s.clientID}
+	x := Exchange{Key: fastcodec.NoAPI, Err: err}
 	if s.begun { // else the TLS handshake may have failed
 		x.Principal = s.Principal()
 	}
 	if frame := (*FrameError)(nil); errors.As(err, &frame) && frame.Known {
 		x.Key, x.Version = frame.Key, frame.Version
 	}
-	s.proxy.observe(x)
+	s.observe(&x)
 }
 
 var programBegan = time.Now()
@@ -69,23 +86,30 @@ func (s *Session) noteRequest(e *entry, payload int) {
 
 // noteCode notes the first error code of a response that is held as a whole.
 func (s *Session) noteCode(e *entry, frame []byte) {
-	if s.proxy.observe == nil || e.rule&token != 0 {
-		return
+	if s.proxy.observe != nil && e.rule&token == 0 {
+		e.code = firstCode(frame, e.key(), e.version(), func(code fastcodec.ErrorCode) bool { return code != 0 })
 	}
-	_, body, err := fastcodec.ParseResponse(frame[fastcodec.SizePrefix:], e.key(), e.version())
+}
+
+// firstCode returns the first error code of a response that matches, or 0.
+func firstCode(frame []byte, key fastcodec.APIKey, version int16, matches func(fastcodec.ErrorCode) bool) fastcodec.ErrorCode {
+	_, body, err := fastcodec.ParseResponse(frame[fastcodec.SizePrefix:], key, version)
 	if err != nil {
-		return
+		return 0
 	}
-	m, err := layout.ForResponse(e.key(), e.version(), body)
+	m, err := layout.ForResponse(key, version, body)
 	if err != nil {
-		return
+		return 0
 	}
-	for field := range m.Find(body, layout.EntityErrorCode) {
-		if len(field) == 2 && field[0]|field[1] != 0 {
-			e.code = fastcodec.ErrorCode(binary.BigEndian.Uint16(field))
-			return
+	for field, err := range m.Find(body, layout.EntityErrorCode) {
+		if err != nil {
+			break
+		}
+		if code := fastcodec.ErrorCode(binary.BigEndian.Uint16(field)); matches(code) {
+			return code
 		}
 	}
+	return 0
 }
 
 // noteResponse tells the observer of a response that passes.
@@ -97,8 +121,8 @@ func (s *Session) noteResponse(e *entry, payload int) {
 	if size > 0 {
 		size += fastcodec.SizePrefix
 	}
-	s.proxy.observe(Exchange{Key: e.key(), Version: e.version(), Broker: s.node, Request: int(e.size), Response: size, Latency: s.now - e.sent,
-		Edited: e.rule&changedFrame != 0, Answered: e.rule&local != 0, Principal: s.Principal(), ClientID: s.clientID, ErrorCode: e.code})
+	s.observe(&Exchange{Key: e.key(), Version: e.version(), Request: int(e.size), Response: size, Latency: s.now - e.sent,
+		Edited: e.rule&changedFrame != 0, Answered: e.rule&local != 0, Principal: s.Principal(), ErrorCode: e.code})
 }
 
 // warn logs a mistake that doesn't end the connection.

@@ -66,7 +66,7 @@ func TestObserve(t *testing.T) {
 		if x.Latency, x.Err = 0, nil; want.Edited {
 			x.Request, x.Response = 0, 0
 		}
-		if want.ClientID = "me"; x != want {
+		if want.ClientID, want.RemoteAddr = "me", x.RemoteAddr; x != want || x.RemoteAddr.String() != c.LocalAddr().String() {
 			t.Errorf("%d: %+v, want %+v", i, x, want)
 		}
 	}
@@ -91,6 +91,19 @@ func TestExchangeHasThePrincipalAndTheCodeThatTheClientGets(t *testing.T) {
 		w.fromClient(x.request)
 		if w.fromBroker(x.response); last.ErrorCode != want || last.Principal.Name != "alice" || w.err != nil {
 			t.Errorf("%+v, want code %d; %v", last, want, w.err)
+		}
+	}
+}
+
+func TestExchangeHasTheNameOfARefusedLoginOnly(t *testing.T) {
+	for code, want := range map[byte][2]string{0: {"ann", ""}, 58: {"", "ann"}} {
+		var last Exchange
+		w := newWire(newProxy(t, Options{SASL: true, Edits: hideAddresses, Observe: func(x Exchange) { last = x }}), nil)
+		w.fromClient(join(handshake(1, 1, "PLAIN"), authenticate(1, 2, "\x00ann\x00guess")))
+		w.fromBroker(accepted(1))
+		w.fromBroker(authenticated(1, 2, code, ""))
+		if got := [2]string{last.Principal.Name, last.RefusedLogin}; got != want {
+			t.Errorf("code %d: got %q, want %q", code, got, want)
 		}
 	}
 }

@@ -271,6 +271,10 @@ func (p *Proxy) rule(key fastcodec.APIKey, version int16) rule {
 		r |= wholeRequest // serve decides whether the ids matter
 		p.learns = true
 	}
+	if key == fastcodec.Metadata && p.handler.seesTopicIDs() && has(key, true, version, layout.EntityTopicID) {
+		r |= wholeResponse // for Response.TopicName
+		p.learns = true
+	}
 	if response && !onlyAddresses(p.edits) {
 		r |= wholeRequest // what the response means may depend on it
 	}

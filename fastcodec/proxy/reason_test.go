@@ -5,9 +5,11 @@ import (
 	"testing"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/api/metadata"
 	"github.com/kafkawire/kafkawire/fastcodec/api/produce"
 	"github.com/kafkawire/kafkawire/fastcodec/layout"
 	"github.com/kafkawire/kafkawire/fastcodec/records"
+	"github.com/kafkawire/kafkawire/fastcodec/rewrite"
 )
 
 func TestEachRefusedPartHasItsOwnMessageAndRecord(t *testing.T) {
@@ -56,6 +58,61 @@ func TestEachRefusedPartHasItsOwnMessageAndRecord(t *testing.T) {
 		}
 		if got != want {
 			t.Errorf("v%d:\ngot  %s\nwant %s", version, got, want)
+		}
+	}
+}
+
+func TestResponseFunctionAloneGetsTheNamesOfIDs(t *testing.T) {
+	for want, edits := range map[string]rewrite.Edits{ownTopic: {}, "own": tenantEdits} {
+		var h Handler
+		var got string
+		h.HandleResponse(fastcodec.Produce, func(r *Response) { got = r.TopicName(nil, ownID) })
+		c := newTrial(t, newProxy(t, Options{Handler: &h, Edits: edits}))
+		serve := c.broker
+		c.broker = c.lookup
+		c.ask(fastcodec.Metadata, 12, &metadata.RequestData{Topics: []metadata.RequestTopicData{{TopicID: ownID}}})
+		c.broker = serve
+		if c.ask(fastcodec.Produce, 13, produceTo(t, ownID)); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
+
+func TestBrokerThatRefusesAnEnlargedBatchIsLogged(t *testing.T) {
+	const long = "a much longer value"
+	edits := func(topic, value string) *Handler {
+		return handle(fastcodec.Produce, func(r *Request) { r.EditRecords(setValue(topic, value).Request) })
+	}
+	grows := rewrite.Edits{Records: setValue(ownTopic, long)}
+	for name, x := range map[string]struct {
+		options Options
+		topic   string
+		code    fastcodec.ErrorCode
+		setting string // "" for no line
+	}{
+		"Edits":           {Options{Edits: grows}, ownTopic, 10, "max.message.bytes"},
+		"two Handlers":    {Options{Handler: Chain(edits(ownTopic, "longer one"), edits(ownTopic, long))}, ownTopic, 10, "max.message.bytes"},
+		"tenant":          {Options{Handler: edits("own", long), Edits: tenantEdits}, "own", 10, "max.message.bytes"},
+		"above a segment": {Options{Edits: grows}, ownTopic, 18, "segment.bytes"},
+		"another code":    {Options{Edits: grows}, ownTopic, 6, ""},
+		"smaller":         {Options{Handler: edits(ownTopic, "x")}, ownTopic, 10, ""},
+	} {
+		for _, version := range []int16{3, 12, 13} {
+			c, log := loggedTrial(t, x.options)
+			c.broker = func(parcel) []byte {
+				var resp produce.ResponseData
+				resp.AddPartition([]byte(ownTopic), ownID, 3)
+				resp.AddPartition([]byte(ownTopic), ownID, 4).ErrorCode = x.code
+				return encoded(t, &resp, version)
+			}
+			req := produce.RequestData{Acks: 1}
+			req.AddPartition([]byte(x.topic), ownID, 3).Records = batchOf(t, "")
+			req.AddPartition([]byte(x.topic), ownID, 4).Records = batchOf(t, "plain")
+			c.ask(fastcodec.Produce, version, &req)
+			line := fmt.Sprintf("topic a.own, partition 4: %d bytes became %d: raise the topic's %s", len(batchOf(t, "plain")), len(batchOf(t, long)), x.setting)
+			if want := min(len(x.setting), 1); log.count(line) != want || log.count("enlarged") != want || c.s.answered != 0 {
+				t.Errorf("%s, v%d: log %q, %d bytes still count", name, version, log.b.String(), c.s.answered)
+			}
 		}
 	}
 }

@@ -46,12 +46,21 @@ func (r *Response) EditRecords(choose rewrite.RecordsFunc) {
 	out, changed, err := s.recordsRewriter(choose).Response(r.flow.room(len(frame)), frame, &rewrite.Context{Key: r.key, Version: r.version})
 	decided := r.held || r.err != nil
 	if changed && !decided {
+		s.checkCodes(r.key, r.version, frame, out)
 		r.frame = r.flow.keep(out)
 		r.body = out[fastcodec.SizePrefix+len(r.header.Bytes()):]
 		return
 	}
 	if r.flow.keep(out[:0]); err != nil && !decided {
 		r.Close(err)
+	}
+}
+
+// checkCodes warns if a record function has refused fetched records without a code.
+func (s *Session) checkCodes(key fastcodec.APIKey, version int16, frame, edited []byte) {
+	unknown := func(code fastcodec.ErrorCode) bool { return code == fastcodec.CodeUnknownServerError }
+	if firstCode(edited, key, version, unknown) != 0 && firstCode(frame, key, version, unknown) == 0 {
+		s.warnOfNoCode(key)
 	}
 }
 
@@ -84,7 +93,7 @@ func (s *Session) recordsFunc(choose rewrite.RecordsFunc) rewrite.RecordsFunc {
 	}
 	return s.limitEdits(func(t rewrite.Topic) func(records.Record, *records.Edit) {
 		if t.Name == "" {
-			t.Name = s.topicName(t.ID)
+			t.Name = s.topicName(nil, t.ID)
 		}
 		if t.Name == "" {
 			s.ids.miss(t.ID)

@@ -244,3 +244,16 @@ func TestChangedAnswersKeepTheirBytesWhileTheyWait(t *testing.T) {
 	w.fromBroker(beatenWith("slow"))
 	equal(t, "to the client", w.toClient, join(beatenWith("SLOW"), beatenWith("ONE"), beatenWith("TWO")))
 }
+
+func TestFetchedRecordRefusedWithCodeZeroIsAnErrorAndALogLine(t *testing.T) {
+	var h Handler
+	h.HandleRequest(fastcodec.Fetch, func(*Request) {})
+	h.HandleResponse(fastcodec.Fetch, func(r *Response) { r.EditRecords(refusingRecords(0)) })
+	for _, o := range []Options{{Handler: &h}, {Edits: rewrite.Edits{Records: rewrite.Records{Response: refusingRecords(0)}}}} {
+		c, log := loggedTrial(t, o)
+		c.broker = withRecord
+		if c.ask(fastcodec.Fetch, 15, fetchIn(0, -1, ownID)).wantResults("#a1=-1"); log.count("without an error code") != 1 {
+			t.Error("no log line")
+		}
+	}
+}

@@ -168,6 +168,9 @@ func (s *Session) serveResponse(e *entry, frame []byte) (out []byte, err error) 
 	if key == fastcodec.Fetch && e.rule&topicIDs != 0 {
 		s.noteFetchSession(body)
 	}
+	if e.notes != nil && len(e.notes.sent) > 0 {
+		s.checkSizes(&e.notes.batchSizes, body, version)
+	}
 	// Each step returns nil if it changes nothing.
 	for _, step := range [...]func(*Session, *entry, []byte) ([]byte, error){
 		(*Session).mendVersionReply, (*Session).filterTopics, (*Session).editResponse, (*Session).showTopics, (*Session).addRefused,

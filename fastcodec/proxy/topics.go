@@ -58,6 +58,11 @@ func (s *Session) topicText(id fastcodec.UUID) (name []byte, known bool) {
 		}
 		s.pin(id, text)
 	}
+	return s.shown(text), true
+}
+
+// shown returns a broker's name of a topic as the client sees it, or nil. It is valid until the next call.
+func (s *Session) shown(text string) (name []byte) {
 	n := len(text)
 	s.ids.buffer = append(slices.Grow(s.ids.buffer[:0], 2*n+256), text...)
 	name = s.ids.buffer[:n:n]
@@ -69,12 +74,14 @@ func (s *Session) topicText(id fastcodec.UUID) (name []byte, known bool) {
 			name = nil
 		}
 	}
-	return name, true
+	return name
 }
 
-// topicName is like topicText, but returns a string.
-func (s *Session) topicName(id fastcodec.UUID) string {
-	name, _ := s.topicText(id)
+// topicName is like topicText, but returns a string, and prefers the name that a message has.
+func (s *Session) topicName(name []byte, id fastcodec.UUID) string {
+	if len(name) == 0 {
+		name, _ = s.topicText(id)
+	}
 	return s.proxy.shownNames.Name(name, fastcodec.UUID{})
 }
 

@@ -72,7 +72,10 @@ func (e *Edit) AddHeader(key, value []byte) {
 }
 
 // Fail makes Map return err, in an *Error that says which record it was. It is for a record
-// that can't be changed as it must be.
+// that can't be changed as it must be. If err wraps an error code, Fail is like Refuse, and package
+// proxy sends its text to the producer:
+//
+//	e.Fail(fmt.Errorf("value is not JSON: %w", fastcodec.CodeInvalidRecord.Err()))
 func (e *Edit) Fail(err error) {
 	e.changes |= failed
 	e.err = err
@@ -80,6 +83,10 @@ func (e *Edit) Fail(err error) {
 
 // Refuse is like Fail, with an error code for the client. In packages rewrite and proxy, only
 // the record's partition fails, not the connection. Code 0 stands for UNKNOWN_SERVER_ERROR.
+// A producer also gets the record's index; to add a message, use Fail.
+//
+// Don't give a producer a retriable code: its next batch may be written first, and the refused
+// records then arrive out of order or expire.
 func (e *Edit) Refuse(code fastcodec.ErrorCode) {
 	if code == 0 {
 		code = fastcodec.CodeUnknownServerError

@@ -70,7 +70,8 @@ const (
 	// Replace replaces the name by the returned one.
 	Replace
 	// Hide removes the array element that has the name, from the innermost array. It is
-	// an error (ErrRefused) for a name outside of any array.
+	// an error (ErrRefused) for a name outside of any array. In a request, package proxy answers
+	// the name with an error code.
 	Hide
 	// Refuse is an error for the whole frame (ErrRefused).
 	Refuse
