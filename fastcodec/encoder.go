@@ -1,15 +1,12 @@
 package fastcodec
 
 import (
-	"math/bits"
-
-	"github.com/valyala/bytebufferpool"
-
 	"github.com/kafkawire/kafkawire/fastcodec/internal/life"
+	"github.com/kafkawire/kafkawire/fastcodec/internal/pool"
 )
 
-// Class is a class of traffic. Each has a pool of its own: a pool learns one size of
-// buffers, and would drop the large ones if most frames were small.
+// Class is a class of traffic. Encoders of one class learn from each other how much room the
+// frames of an API need. Every class handles frames of any size.
 type Class uint8
 
 const (
@@ -19,102 +16,99 @@ const (
 	classes
 )
 
-// The pools are pointers: their counters need 64-bit alignment, which the elements of an
-// array don't have on 32-bit systems.
-var encoderPools = [classes]*bytebufferpool.Pool{{}, {}, {}}
+// peaks has the size of the largest recent frame by class and API. Keys above 127 share entries.
+var peaks [classes][128]struct{ request, response pool.Peak }
 
-// Encoder writes frames one after another into a buffer from the pool of its class. The
+// Encoder writes frames one after another into a pooled buffer that fits their size. The
 // zero value is ready to use, with class Control; set Class before the first frame. An
 // Encoder is for one goroutine. If you have a buffer of your own, you need no Encoder: use
 // AppendRequest and AppendResponse.
 type Encoder struct {
-	Class   Class
-	buf     *bytebufferpool.ByteBuffer // nil between Release and the next frame
-	longest int                        // most bytes that buf held before a Reset
+	Class Class
+	buf   pool.Buffer
 }
 
 // Request appends the frame of a request. On an error, that of AppendRequest, the earlier
 // frames stay.
 func (e *Encoder) Request(h *RequestHeaderData, body Appender) (err error) {
-	buf := e.buffer()
-	buf.B, err = AppendRequest(buf.B, h, body)
+	peak := &peaks[e.class()][h.Key&127].request
+	b, start := e.room(peak)
+	b.B, err = AppendRequest(b.B, h, body)
+	e.keep(b, start, peak)
 	return err
 }
 
 // Response appends the frame of a response. On an error, that of AppendResponse, the
 // earlier frames stay.
 func (e *Encoder) Response(h *ResponseHeaderData, body Appender) (err error) {
-	buf := e.buffer()
-	buf.B, err = AppendResponse(buf.B, h, body)
+	peak := &peaks[e.class()][h.Key&127].response
+	b, start := e.room(peak)
+	b.B, err = AppendResponse(b.B, h, body)
+	e.keep(b, start, peak)
 	return err
 }
 
 // Frame appends a frame with the given payload.
 func (e *Encoder) Frame(payload []byte) (err error) {
-	buf := e.buffer()
-	buf.B, err = AppendFrame(buf.B, payload)
+	e.buf.Grow(SizePrefix + len(payload))
+	e.buf.B, err = AppendFrame(e.buf.B, payload)
 	return err
 }
 
 // Bytes returns the frames written since the last Reset or Release. They are valid
 // until the next frame is written, or until Reset or Release.
-func (e *Encoder) Bytes() []byte {
-	if e.buf == nil {
-		return nil
-	}
-	return e.buf.B
-}
+func (e *Encoder) Bytes() []byte { return e.buf.Bytes() }
 
-// Reset removes the frames and keeps their buffer for the next ones. A connection
+// Reset removes the frames, and keeps a small buffer for the next ones. A connection
 // writes frames, sends Bytes and calls Reset; when it falls idle, it calls Release.
 func (e *Encoder) Reset() {
-	if e.buf == nil {
-		return
+	if b := e.Bytes(); b == nil || life.Debug || cap(b) > 64<<10 || cap(b) > 4<<10 && !fills(b) {
+		e.buf.Release()
+	} else {
+		e.buf.Reset()
 	}
-	life.End(e.buf.B)
-	if life.Debug {
-		e.buf = nil // a released buffer is never written again
-		return
-	}
-	e.longest = max(e.longest, len(e.buf.B))
-	e.buf.B = e.buf.B[:0]
 }
 
 // Release removes the frames and gives their buffer back to the pool. The Encoder
 // takes another one for the next frame. Without a buffer, Release does nothing.
-func (e *Encoder) Release() {
-	buf := e.buf
-	if buf == nil {
-		return
-	}
-	e.buf = nil
-	life.End(buf.B)
-	if life.Debug {
-		return // a released buffer is never handed out again
-	}
-	// The pool learns from the length at Put.
-	buf.B, e.longest = buf.B[:max(e.longest, len(buf.B))], 0
-	buf.B = clipCapacity(buf.B)
-	encoderPools[e.class()].Put(buf)
-}
-
-func (e *Encoder) buffer() *bytebufferpool.ByteBuffer {
-	if e.buf == nil {
-		e.buf = encoderPools[e.class()].Get()
-	}
-	return e.buf
-}
+func (e *Encoder) Release() { e.buf.Release() }
 
 // class returns the Class, or Bulk for an undefined value.
 func (e *Encoder) class() Class { return min(e.Class, Bulk) }
 
-// clipCapacity cuts a capacity that is no power of two, as appends leave it, to the
-// next power of two above the length. The pool drops buffers whose capacity exceeds the
-// sizes it has learned, which are powers of two.
-func clipCapacity(b []byte) []byte {
-	if len(b) > 1<<30 || cap(b)&(cap(b)-1) == 0 { // 1<<31 overflows an int of 32 bits
-		return b
+// room returns the block to append a frame to, and its length. The size of a frame is known only
+// afterwards, so the Encoder borrows a block unless its own has room for the peak. A borrowed
+// block begins with a gap for the earlier frames.
+func (e *Encoder) room(peak *pool.Peak) (b *pool.Block, start int) {
+	own, size := e.Bytes(), peak.Size()
+	if cap(own)-len(own) < size && !life.Poisons { // those builds don't reuse every block
+		if b = pool.Roomy(len(own) + size); cap(b.B) > cap(own) {
+			b.B = b.B[:len(own)]
+			return b, len(own)
+		}
+		pool.Put(b)
 	}
-	size := 1 << bits.Len(uint(max(len(b), 1)-1))
-	return b[:len(b):min(size, cap(b))]
+	if own == nil {
+		e.buf.Grow(0)
+	}
+	return e.buf.Block, len(own)
 }
+
+// keep adds the frame at b.B[start:] to the Encoder's. It copies a small frame out of a large
+// borrowed block, so that the block is free for the next large frame.
+func (e *Encoder) keep(b *pool.Block, start int, peak *pool.Peak) {
+	frame := b.B[start:]
+	peak.Note(len(frame))
+	switch {
+	case b == e.buf.Block:
+	case fills(b.B):
+		e.buf.Move(b)
+	default:
+		e.buf.Grow(len(frame))
+		e.buf.B = append(e.buf.B, frame...)
+		pool.Put(b)
+	}
+}
+
+// fills reports whether b uses enough of its capacity to keep it.
+func fills(b []byte) bool { return cap(b) <= 1<<10 || len(b) >= cap(b)/4 }

@@ -43,8 +43,7 @@ func TestEncoderWritesFrames(t *testing.T) {
 	}
 }
 
-// TestEncoderReset: the buffer stays between frames, and the pool learns the length of
-// the longest content.
+// TestEncoderReset: the buffer stays between frames.
 func TestEncoderReset(t *testing.T) {
 	if testenv.Race || debugBuild {
 		t.Skip("buffers are kept without the race detector and kafkawiredebug only")
@@ -67,23 +66,9 @@ func TestEncoderReset(t *testing.T) {
 	if n := testing.AllocsPerRun(1000, write); n != 0 {
 		t.Errorf("%v allocations for 2 frames", n)
 	}
-	if e.longest != 908 {
-		t.Errorf("the pool would learn %d bytes, want 908", e.longest)
-	}
 	e.Release()
-	if e.buf != nil || e.longest != 0 {
+	if e.Bytes() != nil {
 		t.Error("the buffer is still there after Release")
-	}
-}
-
-func TestClipCapacity(t *testing.T) {
-	for _, c := range []struct{ length, capacity, want int }{
-		{0, 0, 0}, {0, 24, 1}, {1, 1, 1}, {5, 8, 8}, {5, 24, 8}, {908, 1152, 1024}, {1025, 1152, 1152}, {1024, 1152, 1024},
-	} {
-		b := clipCapacity(make([]byte, c.length, c.capacity))
-		if len(b) != c.length || cap(b) != c.want {
-			t.Errorf("%d of %d bytes: capacity %d, want %d", c.length, c.capacity, cap(b), c.want)
-		}
 	}
 }
 
@@ -172,6 +157,7 @@ func TestBodyOfAnotherAPI(t *testing.T) {
 
 // TestTooLargeFramesAreRefusedFirst: before 2 GB are copied.
 func TestTooLargeFramesAreRefusedFirst(t *testing.T) {
+	testenv.Load(t)
 	if strconv.IntSize == 32 || testenv.Race {
 		t.Skip("a slice can't be that long on 32 bits; the race detector would touch all of it")
 	}

@@ -113,6 +113,7 @@ var faultRows = []struct {
 		}
 	}},
 	{"L12", "frame above 2^31-1", func(t *testing.T) {
+		testenv.Load(t)
 		if strconv.IntSize == 32 || testenv.Race {
 			t.Skip("a slice can't be that long on 32 bits; the race detector would touch all of it")
 		}

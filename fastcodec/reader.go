@@ -193,7 +193,7 @@ type buffer struct {
 // left to the garbage collector.
 const (
 	minClass = 6
-	maxClass = 26
+	maxClass = 27
 )
 
 var bufferPools [maxClass - minClass + 1]sync.Pool

@@ -6,10 +6,9 @@ import (
 	"math"
 	"slices"
 
-	"github.com/valyala/bytebufferpool"
-
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/own"
+	"github.com/kafkawire/kafkawire/fastcodec/internal/pool"
 )
 
 // BatchHeader holds the header fields of a batch that don't follow from its records.
@@ -53,8 +52,8 @@ type Builder struct {
 	// the codec's default.
 	Level int
 
-	out *bytebufferpool.ByteBuffer // finished batches, and the current one if not compressed
-	raw *bytebufferpool.ByteBuffer // records to be compressed, else nil
+	out pool.Buffer // finished batches, and the current one if not compressed
+	raw pool.Buffer // records to be compressed, else without a block
 
 	// Where records are written: all memory of out or raw, with n bytes in use.
 	data []byte
@@ -84,21 +83,19 @@ func (b *Builder) Begin(h BatchHeader) { b.begin(h, false) }
 func (b *Builder) BeginExact(h BatchHeader) { b.begin(h, true) }
 
 func (b *Builder) begin(h BatchHeader, keepHeader bool) {
-	if b.out == nil {
-		b.out = batchPool.Get()
-	}
 	if b.open {
 		b.drop()
 	}
 	b.header, b.keepHeader, b.hasBase, b.open = h, keepHeader, keepHeader, true
 	b.count, b.nextDelta, b.latest, b.err = 0, 0, math.MinInt64, nil
+	b.out.Grow(firstRoom)
 	b.start = len(b.out.B)
 	b.out.B = slices.Grow(b.out.B, BatchHeaderSize)[:b.start+BatchHeaderSize]
 	data := b.out.B
 	codec := h.Attributes.Codec()
 	if codec != None {
-		b.raw = recordPool.Get()
-		data = b.raw.B[:0]
+		b.raw.Grow(firstRoom)
+		data = b.raw.B
 	}
 	b.data, b.n = data[:cap(data)], len(data)
 	if !codec.Known() {
@@ -136,6 +133,8 @@ func (b *Builder) AppendRecord(d *RecordData) {
 }
 
 const (
+	// firstRoom is the room that a batch begins with.
+	firstRoom = 1 << 10
 	// maxFrontSize is above the size of all fields before the key: 26 bytes. It is a power
 	// of two, so that masked indexes need no bounds checks.
 	maxFrontSize = 32
@@ -220,8 +219,14 @@ func (b *Builder) grow(size uint64) bool {
 		b.fail(ErrTooLarge)
 		return false
 	}
-	data := slices.Grow(b.data[:b.n], int(size)+maxOverhead)
-	b.data = data[:cap(data)]
+	buf := &b.out
+	if b.raw.Block != nil {
+		buf = &b.raw
+	}
+	buf.B = b.data[:b.n]
+	buf.Grow(int(size) + maxOverhead)
+	buf.B = slices.Grow(buf.B, int(size)+maxOverhead)
+	b.data = buf.B[:cap(buf.B)]
 	return true
 }
 
@@ -289,7 +294,7 @@ func (b *Builder) Count() int { return b.count }
 
 // RecordsSize is the size of the records in the current batch before compression.
 func (b *Builder) RecordsSize() int {
-	if b.raw != nil {
+	if b.raw.Block != nil {
 		return b.n
 	}
 	return b.n - b.start - BatchHeaderSize
@@ -327,15 +332,16 @@ func (b *Builder) Finish() ([]byte, error) {
 
 // finishRecords moves the records to out.
 func (b *Builder) finishRecords() (err error) {
-	if b.raw == nil {
+	if b.raw.Block == nil {
 		b.out.B = b.data[:b.n]
 		return nil
 	}
 	b.raw.B = b.data[:b.n]
 	if b.count > 0 {
+		b.out.Grow(compressedRoom(b.n))
 		b.out.B, err = appendCompressed(b.out.B, b.raw.B, b.header.Attributes.Codec(), Magic2, b.Level)
 	}
-	b.dropRaw()
+	b.raw.Release()
 	return err
 }
 
@@ -361,26 +367,16 @@ func (h *BatchHeader) write(batch []byte, count int) {
 func (b *Builder) drop() {
 	b.open, b.data, b.n = false, nil, 0
 	b.out.B = b.out.B[:b.start]
-	b.dropRaw()
-}
-
-func (b *Builder) dropRaw() {
-	if b.raw != nil {
-		putBuffer(&recordPool, b.raw)
-		b.raw = nil
-	}
+	b.raw.Release()
 }
 
 // Bytes returns the finished batches since the last Release. They are valid until the next
 // Begin or Release.
 func (b *Builder) Bytes() []byte {
-	if b.out == nil {
-		return nil
-	}
 	if b.open {
 		return b.out.B[:b.start]
 	}
-	return b.out.B
+	return b.out.Bytes()
 }
 
 // Release returns the buffer to a pool, which invalidates Bytes. It drops an unfinished
@@ -389,8 +385,5 @@ func (b *Builder) Release() {
 	if b.open {
 		b.drop()
 	}
-	if b.out != nil {
-		putBuffer(&batchPool, b.out)
-		b.out = nil
-	}
+	b.out.Release()
 }

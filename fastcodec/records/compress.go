@@ -5,9 +5,8 @@ import (
 	"math"
 	"math/bits"
 
-	"github.com/valyala/bytebufferpool"
-
 	"github.com/kafkawire/kafkawire/fastcodec/internal/life"
+	"github.com/kafkawire/kafkawire/fastcodec/internal/pool"
 )
 
 // The limits of a Reader or Mapper that doesn't set them.
@@ -67,42 +66,27 @@ func (r *Reader) decompress(codec Codec, src []byte, position, count int) bool {
 	return true
 }
 
-// A bytebufferpool learns the usual size of its buffers, so decompressed records and
-// written batches have a pool each.
-var recordPool, batchPool bytebufferpool.Pool
-
-// putBuffer returns a buffer to its pool and invalidates its bytes. The pool learns from
-// the length and drops buffers with more capacity, so putBuffer shows it the capacity.
-func putBuffer(pool *bytebufferpool.Pool, p *bytebufferpool.ByteBuffer) {
-	life.End(p.B)
-	if life.Debug {
-		return // invalid bytes are never used again
-	}
-	p.B = p.B[:cap(p.B)]
-	pool.Put(p)
-}
-
-// buffer is a buffer from recordPool, once it is needed.
+// buffer is a pooled buffer, once it is needed.
 type buffer struct {
-	p         *bytebufferpool.ByteBuffer
+	p         *pool.Block
 	allocated int // bytes that the last decompress allocated in advance
 }
 
 // maxIdleBuffer is the largest buffer that is kept while much smaller ones would do.
-const maxIdleBuffer = 16 << 20
+const maxIdleBuffer = 64 << 10
 
 // reserve empties the buffer and gives it room for n bytes. It rounds up, so that the next
 // batch fits, too, but not beyond most.
 func (b *buffer) reserve(n, most int) []byte {
-	if b.p == nil {
-		b.p = recordPool.Get()
+	if c := cap(b.bytes()); b.p == nil || c < n || c > maxIdleBuffer && n < c/8 {
+		b.release()
+		b.p = pool.Spare(n)
 	}
-	if c := cap(b.p.B); c < n || c > maxIdleBuffer && n < c/8 {
+	if cap(b.p.B) < n {
 		size := n
 		if n <= most/2 {
 			size = 1 << bits.Len(uint(max(n, 1)-1))
 		}
-		life.End(b.p.B)
 		b.p.B = make([]byte, 0, size)
 		b.allocated = size
 	}
@@ -129,7 +113,7 @@ func (b *buffer) bytes() []byte {
 // release returns the buffer to its pool.
 func (b *buffer) release() {
 	if b.p != nil {
-		putBuffer(&recordPool, b.p)
+		pool.Put(b.p)
 		b.p = nil
 	}
 }
@@ -153,6 +137,10 @@ func (b *buffer) decompress(codec Codec, magic int8, src []byte, limit int) erro
 		return b.unzstd(src, limit)
 	}
 }
+
+// compressedRoom returns the room that any codec needs to compress n bytes, in a wrapper or not.
+// Above 32 MiB it counts on compression.
+func compressedRoom(n int) int { return min(n+n/128+256, 32<<20) }
 
 // appendCompressed appends src to dst in compressed form. A level of 0 is the codec's
 // default.

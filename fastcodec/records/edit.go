@@ -99,6 +99,11 @@ func (e *Edit) Refuse(code fastcodec.ErrorCode) {
 // ErrMagic.
 func (e *Edit) Drop() { e.changes |= dropped }
 
+// maxGrowth returns the most bytes that the changes add to a record.
+func (e *Edit) maxGrowth() int {
+	return len(e.key) + len(e.value) + len(e.added) + int(maxHeadersSize(e.headers)) + maxOverhead
+}
+
 // appendRecord appends a changed record of magic 2. It copies the encoding of what doesn't
 // change. ok is false if the result is too large.
 func (e *Edit) appendRecord(dst []byte, r Record) (_ []byte, ok bool) {

@@ -209,7 +209,24 @@ func eachLZ4Block(src []byte, anyChecksum bool, do func(frame lz4Frame, block []
 	return nil
 }
 
-var lz4Compressors = sync.Pool{New: func() any { return new(lz4.Compressor) }}
+// lz4Compressor has the tables of the library's compressors.
+type lz4Compressor struct {
+	fast lz4.Compressor
+	slow *lz4.CompressorHC // once it is needed
+}
+
+var lz4Compressors = sync.Pool{New: func() any { return new(lz4Compressor) }}
+
+func (c *lz4Compressor) compress(block, out []byte, level int) (int, error) {
+	if level <= 1 {
+		return c.fast.CompressBlock(block, out)
+	}
+	if c.slow == nil {
+		c.slow = new(lz4.CompressorHC)
+	}
+	c.slow.Level = lz4.CompressionLevel(1 << (8 + min(level, 9)))
+	return c.slow.CompressBlock(block, out)
+}
 
 // appendLZ4 writes a frame as Kafka does. Levels 2 to 9 use the slower compressor.
 func appendLZ4(dst, src []byte, level int, wrongChecksum bool) ([]byte, error) {
@@ -222,22 +239,15 @@ func appendLZ4(dst, src []byte, level int, wrongChecksum bool) ([]byte, error) {
 	}
 	dst = append(dst, checksum)
 
-	fast := lz4Compressors.Get().(*lz4.Compressor)
-	defer lz4Compressors.Put(fast)
+	c := lz4Compressors.Get().(*lz4Compressor)
+	defer lz4Compressors.Put(c)
 	for len(src) > 0 {
 		block := src[:min(len(src), lz4BlockSize)]
 		src = src[len(block):]
 		dst = slices.Grow(dst, 4+lz4.CompressBlockBound(len(block)))
 		start := len(dst) + 4
 		out := dst[start : start+lz4.CompressBlockBound(len(block))]
-		var n int
-		var err error
-		if level > 1 {
-			slow := lz4.CompressorHC{Level: lz4.CompressionLevel(1 << (8 + min(level, 9)))}
-			n, err = slow.CompressBlock(block, out)
-		} else {
-			n, err = fast.CompressBlock(block, out)
-		}
+		n, err := c.compress(block, out, level)
 		if err != nil {
 			return dst, err
 		}

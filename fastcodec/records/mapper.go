@@ -3,7 +3,7 @@ package records
 import (
 	"math"
 
-	"github.com/valyala/bytebufferpool"
+	"github.com/kafkawire/kafkawire/fastcodec/internal/pool"
 )
 
 // Mapper rewrites batches: a function sees each record and may change or drop it. The zero
@@ -24,7 +24,7 @@ type Mapper struct {
 
 	reader Reader
 	edit   Edit
-	raw    *bytebufferpool.ByteBuffer // changed records to be compressed, else nil
+	raw    pool.Buffer // changed records to be compressed, else without a block
 
 	// From the first change on, records are written to out: dst, or the memory of raw.
 	// Unchanged ones are copied together. copied is how far that has got in reader.data.
@@ -110,6 +110,7 @@ func (m *Mapper) AppendChanged(dst []byte, batch Batch, f func(r Record, e *Edit
 	if !m.changed {
 		return dst, false, nil
 	}
+	m.grow(len(r.data) - m.copied)
 	m.out = append(m.out, r.data[m.copied:]...)
 	out, err := m.appendBatch(dst)
 	if err != nil {
@@ -133,6 +134,7 @@ func (m *Mapper) apply(keep bool) error {
 			return err
 		}
 	}
+	m.grow(r.record.end - m.copied + m.edit.maxGrowth())
 	m.out = append(m.out, r.data[m.copied:r.record.start]...)
 	m.copied = r.record.end
 	if !keep {
@@ -153,6 +155,15 @@ func (m *Mapper) apply(keep bool) error {
 		return r.err
 	}
 	return nil
+}
+
+// grow makes room for n more bytes in m.out, if that is pooled.
+func (m *Mapper) grow(n int) {
+	if n > cap(m.out)-len(m.out) && m.raw.Block != nil {
+		m.raw.B = m.out
+		m.raw.Grow(n)
+		m.out = m.raw.B
+	}
 }
 
 // applyAdded is a faster apply for a record that only gets more headers and follows a changed
@@ -198,8 +209,9 @@ func (m *Mapper) begin() error {
 	m.changed = true
 	switch {
 	case batch.Codec() != None:
-		m.raw = recordPool.Get()
-		m.out = m.raw.B[:0]
+		size := len(m.reader.data)
+		m.raw.Grow(size + min(size/4, 1<<20)) // most edits add little
+		m.out = m.raw.B
 	case !batch.isMessage():
 		m.out = append(m.out, batch.data[:BatchHeaderSize]...)
 	}
@@ -262,10 +274,9 @@ func (m *Mapper) appendWrapper(dst []byte) ([]byte, error) {
 
 // reset drops what m needed for one batch.
 func (m *Mapper) reset() {
-	if m.raw != nil {
+	if m.raw.Block != nil {
 		m.raw.B = m.out
-		putBuffer(&recordPool, m.raw)
-		m.raw = nil
+		m.raw.Release()
 	}
 	m.out = nil
 	m.edit.reset()

@@ -6,9 +6,8 @@ import (
 	"math"
 	"slices"
 
-	"github.com/valyala/bytebufferpool"
-
 	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/internal/pool"
 )
 
 // Message sets are the format before Kafka 0.11: messages of magic 0 or 1, one after
@@ -173,8 +172,8 @@ type MessageSetBuilder struct {
 	// Level is the compression level: 1 to 9 for gzip and lz4, 0 for the codec's default.
 	Level int
 
-	out   *bytebufferpool.ByteBuffer
-	inner *bytebufferpool.ByteBuffer // messages for a wrapper; nil without a codec
+	out   pool.Buffer
+	inner pool.Buffer // messages for a wrapper; it has a block only with a codec
 
 	magic        int8
 	attributes   Attributes
@@ -189,10 +188,8 @@ type MessageSetBuilder struct {
 // Begin starts a message set. If the attributes have a codec, there will be a wrapper with
 // these attributes.
 func (b *MessageSetBuilder) Begin(magic int8, a Attributes) {
-	if b.out == nil {
-		b.out = batchPool.Get()
-	}
-	b.dropInner()
+	b.out.Grow(firstRoom)
+	b.inner.Release()
 	b.magic, b.attributes, b.open = magic, a, true
 	b.start, b.count, b.maxTimestamp, b.err = len(b.out.B), 0, math.MinInt64, nil
 	switch {
@@ -201,8 +198,7 @@ func (b *MessageSetBuilder) Begin(magic int8, a Attributes) {
 	case !a.Codec().allowedIn(magic):
 		b.err = ErrCodec
 	case a.Codec() != None:
-		b.inner = recordPool.Get()
-		b.inner.B = b.inner.B[:0]
+		b.inner.Grow(firstRoom)
 	}
 }
 
@@ -218,13 +214,16 @@ func (b *MessageSetBuilder) Append(offset, timestamp int64, key, value []byte) {
 	b.last = offset
 	b.maxTimestamp = max(b.maxTimestamp, timestamp)
 	b.count++
-	if b.inner == nil {
+	size := minMessage1Size + len(key) + len(value)
+	if b.inner.Block == nil {
+		b.out.Grow(size)
 		b.out.B, b.err = appendMessage(b.out.B, b.magic, b.attributes, offset, timestamp, key, value)
 		return
 	}
 	if b.magic == Magic1 {
 		offset -= b.first // relative, see beginWrapper
 	}
+	b.inner.Grow(size)
 	b.inner.B, b.err = appendMessage(b.inner.B, b.magic, b.attributes.WithCodec(None), offset, timestamp, key, value)
 }
 
@@ -236,10 +235,11 @@ func (b *MessageSetBuilder) Finish() ([]byte, error) {
 		return nil, errNotBegun
 	}
 	b.open = false
-	if b.err == nil && b.inner != nil && b.count > 0 {
+	if b.err == nil && b.inner.Block != nil && b.count > 0 {
+		b.out.Grow(compressedRoom(len(b.inner.B)))
 		b.out.B, b.err = appendWrapper(b.out.B, b.magic, b.attributes, b.last, b.maxTimestamp, nil, b.inner.B, b.Level)
 	}
-	b.dropInner()
+	b.inner.Release()
 	if b.err != nil {
 		b.out.B = b.out.B[:b.start]
 		return nil, b.err
@@ -247,30 +247,15 @@ func (b *MessageSetBuilder) Finish() ([]byte, error) {
 	return b.out.B[b.start:len(b.out.B):len(b.out.B)], nil
 }
 
-func (b *MessageSetBuilder) dropInner() {
-	if b.inner != nil {
-		putBuffer(&recordPool, b.inner)
-		b.inner = nil
-	}
-}
-
 // Bytes returns all message sets since the last Release. They are valid until the next
 // Begin or Release.
-func (b *MessageSetBuilder) Bytes() []byte {
-	if b.out == nil {
-		return nil
-	}
-	return b.out.B
-}
+func (b *MessageSetBuilder) Bytes() []byte { return b.out.Bytes() }
 
 // Release returns the buffer to a pool, which invalidates Bytes.
 func (b *MessageSetBuilder) Release() {
 	b.open = false
-	b.dropInner()
-	if b.out != nil {
-		putBuffer(&batchPool, b.out)
-		b.out = nil
-	}
+	b.inner.Release()
+	b.out.Release()
 }
 
 // appendMessage appends a message, or nothing if it is too large.

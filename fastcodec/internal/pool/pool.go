@@ -1,0 +1,145 @@
+// Package pool reuses buffers of mixed sizes. It has a pool per power of two, since a single
+// bytebufferpool learns the usual size and drops all larger buffers. The garbage collector frees
+// buffers that stay unused.
+package pool
+
+import (
+	"math/bits"
+	"sync"
+
+	"github.com/valyala/bytebufferpool"
+
+	"github.com/kafkawire/kafkawire/fastcodec/internal/life"
+)
+
+// Class c has the buffers with a capacity above 2^(c-1), up to 2^c.
+const (
+	minClass   = 9
+	usualClass = 22
+	maxClass   = 27 // holds Kafka's largest request
+)
+
+var (
+	// The counters of a pool need 64-bit alignment, which array elements lack on 32-bit systems.
+	usual = func() (pools [usualClass + 1]*bytebufferpool.Pool) {
+		for c := minClass; c <= usualClass; c++ {
+			pools[c] = new(bytebufferpool.Pool)
+		}
+		return pools
+	}()
+	// A bytebufferpool allocates when it is empty, and keeps nothing above 32 MiB.
+	huge [maxClass + 1]sync.Pool
+)
+
+func class(size int) int { return max(bits.Len(uint(max(size, 1)-1)), minClass) }
+
+// Block is memory from a pool.
+type Block = bytebufferpool.ByteBuffer
+
+// Spare returns an empty block from the pool for size bytes. Its capacity may be less.
+func Spare(size int) *Block {
+	if c := class(size); c <= usualClass {
+		return usual[c].Get()
+	} else if c <= maxClass {
+		if b, ok := huge[c].Get().(*Block); ok {
+			return b
+		}
+	}
+	return new(Block)
+}
+
+// Get returns an empty block with room for size bytes.
+func Get(size int) *Block {
+	b := Spare(size)
+	if cap(b.B) < max(size, 1) {
+		if c := class(size); c <= maxClass {
+			size = 1 << c
+		}
+		b.B = make([]byte, 0, size)
+	}
+	return b
+}
+
+// Roomy is like Get for a size that may not be needed. It allocates at most 4 MiB, so the block
+// may be smaller.
+func Roomy(size int) *Block {
+	for c := min(class(size+size/4), maxClass); c > usualClass; c-- { // append leaves up to a quarter free
+		if b, ok := huge[c].Get().(*Block); ok {
+			return b
+		}
+	}
+	return Get(min(size, 1<<usualClass))
+}
+
+// Put invalidates the bytes of a block and returns it to its pool.
+func Put(b *Block) {
+	life.End(b.B)
+	switch c := class(cap(b.B)); {
+	case life.Debug: // invalid bytes are never used again
+	case c <= usualClass:
+		b.B = b.B[:cap(b.B)] // the pool learns from the length
+		usual[c].Put(b)
+	case c <= maxClass:
+		b.Reset()
+		huge[c].Put(b)
+	}
+}
+
+// Buffer grows by moving to larger blocks. As with append, slices of its earlier bytes stay valid:
+// it keeps the blocks that it has outgrown until Release. The zero value has no block.
+type Buffer struct {
+	*Block
+	outgrown [maxClass - minClass]*Block
+	moves    int
+}
+
+// Bytes returns the content.
+func (b *Buffer) Bytes() []byte {
+	if b.Block == nil {
+		return nil
+	}
+	return b.B
+}
+
+// Grow makes room for n more bytes. Beyond the largest class, it leaves that to append.
+func (b *Buffer) Grow(n int) {
+	if n > 1<<maxClass-len(b.Bytes()) {
+		n = 0
+	}
+	if b.Block == nil {
+		b.Block = Get(n)
+	} else if n > cap(b.B)-len(b.B) {
+		next := Get(max(len(b.B)+n, 4*min(cap(b.B), 256<<10))) // fewer copies than by doubling
+		next.B = next.B[:len(b.B)]
+		b.Move(next)
+	}
+}
+
+// Move copies the content over the first bytes of next, which becomes the buffer's block.
+func (b *Buffer) Move(next *Block) {
+	if b.Block != nil && b.moves < len(b.outgrown) {
+		b.outgrown[b.moves] = b.Block
+		b.moves++
+	}
+	copy(next.B, b.Bytes())
+	b.Block = next
+}
+
+// Reset invalidates the content, and keeps only the current block.
+func (b *Buffer) Reset() {
+	for ; b.moves > 0; b.moves-- {
+		Put(b.outgrown[b.moves-1])
+		b.outgrown[b.moves-1] = nil
+	}
+	life.End(b.B)
+	b.B = b.B[:0]
+}
+
+// Release invalidates the content, and returns all blocks to their pools.
+func (b *Buffer) Release() {
+	if b.Block != nil {
+		b.Reset()
+		Put(b.Block)
+		b.Block = nil
+	}
+}
