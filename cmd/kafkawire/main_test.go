@@ -298,7 +298,8 @@ func glob(t *testing.T, pattern string) []string {
 // TestReplayOfEmbeddedCaptures: the command without arguments.
 func TestReplayOfEmbeddedCaptures(t *testing.T) {
 	code, out, err := kafkawire("")
-	if code != 0 || err != "" {
+	summary := regexp.MustCompile(`^\nDecoded 2404 recorded frames of \d+ Kafka APIs.*: 0 differ.*\nPer frame: 0 allocations, [1-9]\d* ns to decode.*\nTry next: .*\n$`)
+	if code != 0 || !summary.MatchString(err) {
 		t.Fatalf("exit %d, stderr %q", code, err)
 	}
 	all := strings.Split(strings.TrimSpace(out), "\n")

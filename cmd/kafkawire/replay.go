@@ -66,5 +66,12 @@ func replay(e *env, files []string, repeat int) error {
 		t.add(total...)
 		t.write(e.out)
 	}
+	if len(files) == 0 {
+		e.say("")
+		for _, line := range r.Summary() {
+			e.say(line)
+		}
+		e.say(`Try next: "kafkawire schema Produce", "kafkawire talk FILE" on a packet capture, or "kafkawire help".`)
+	}
 	return nil
 }

@@ -168,6 +168,23 @@ func (r *Replayer) Table() (rows [][]string, total []string) {
 	return rows, sum.cells(fmt.Sprintf("all %d", len(rows)), "")
 }
 
+// Summary returns the total of the table in sentences.
+func (r *Replayer) Summary() []string {
+	var sum row
+	apis := map[fastcodec.APIKey]bool{}
+	for k, w := range r.rows {
+		sum.add(w)
+		apis[k.key] = true
+	}
+	lines := []string{fmt.Sprintf("Decoded %d recorded frames of %d Kafka APIs and encoded them again: %d differ from the original bytes.",
+		sum.frames-sum.opaque, len(apis), sum.mismatch)}
+	if n := float64(sum.timed); n > 0 {
+		lines = append(lines, fmt.Sprintf("Per frame: %.3g allocations, %.0f ns to decode, %.0f ns to copy into structs, %.0f ns to encode.",
+			sum.allocs/n, sum.decode/n, sum.copy/n, sum.encode/n))
+	}
+	return lines
+}
+
 func (r *row) cells(name, version string) []string {
 	mean := func(sum float64, format string) string {
 		if r.timed == 0 {
