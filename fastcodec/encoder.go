@@ -32,9 +32,15 @@ type Encoder struct {
 // frames stay.
 func (e *Encoder) Request(h *RequestHeaderData, body Appender) (err error) {
 	peak := &peaks[e.class()][h.Key&127].request
-	b, start := e.room(peak)
+	b := e.buf.Block
+	if b == nil || cap(b.B)-len(b.B) < peak.Size() {
+		b = e.borrow(peak.Size())
+	}
+	start := len(b.B)
 	b.B, err = AppendRequest(b.B, h, body)
-	e.keep(b, start, peak)
+	if peak.Note(len(b.B) - start); b != e.buf.Block {
+		e.keep(b, start)
+	}
 	return err
 }
 
@@ -42,9 +48,15 @@ func (e *Encoder) Request(h *RequestHeaderData, body Appender) (err error) {
 // earlier frames stay.
 func (e *Encoder) Response(h *ResponseHeaderData, body Appender) (err error) {
 	peak := &peaks[e.class()][h.Key&127].response
-	b, start := e.room(peak)
+	b := e.buf.Block
+	if b == nil || cap(b.B)-len(b.B) < peak.Size() {
+		b = e.borrow(peak.Size())
+	}
+	start := len(b.B)
 	b.B, err = AppendResponse(b.B, h, body)
-	e.keep(b, start, peak)
+	if peak.Note(len(b.B) - start); b != e.buf.Block {
+		e.keep(b, start)
+	}
 	return err
 }
 
@@ -62,7 +74,7 @@ func (e *Encoder) Bytes() []byte { return e.buf.Bytes() }
 // Reset removes the frames, and keeps a small buffer for the next ones. A connection
 // writes frames, sends Bytes and calls Reset; when it falls idle, it calls Release.
 func (e *Encoder) Reset() {
-	if b := e.Bytes(); b == nil || life.Debug || cap(b) > 64<<10 || cap(b) > 4<<10 && !fills(b) {
+	if b := e.Bytes(); b == nil || life.Debug || cap(b) > 64<<10 || !fills(b) {
 		e.buf.Release()
 	} else {
 		e.buf.Reset()
@@ -76,39 +88,35 @@ func (e *Encoder) Release() { e.buf.Release() }
 // class returns the Class, or Bulk for an undefined value.
 func (e *Encoder) class() Class { return min(e.Class, Bulk) }
 
-// room returns the block to append a frame to, and its length. The size of a frame is known only
-// afterwards, so the Encoder borrows a block unless its own has room for the peak. A borrowed
-// block begins with a gap for the earlier frames.
-func (e *Encoder) room(peak *pool.Peak) (b *pool.Block, start int) {
-	own, size := e.Bytes(), peak.Size()
-	if cap(own)-len(own) < size && !life.Poisons { // those builds don't reuse every block
-		if b = pool.Roomy(len(own) + size); cap(b.B) > cap(own) {
+// borrow returns a block to append a frame to, with room for the peak: the size of a frame is known
+// only afterwards. Unless the block is the Encoder's own, it begins with a gap for the earlier frames.
+func (e *Encoder) borrow(peak int) *pool.Block {
+	if own := e.Bytes(); len(own)+peak > smallBlock && !life.Poisons { // those builds drop blocks
+		b := pool.Roomy(len(own) + peak)
+		if cap(b.B) > cap(own) {
 			b.B = b.B[:len(own)]
-			return b, len(own)
+			return b
 		}
 		pool.Put(b)
 	}
-	if own == nil {
-		e.buf.Grow(0)
-	}
-	return e.buf.Block, len(own)
+	e.buf.Grow(min(peak, smallBlock))
+	return e.buf.Block
 }
 
-// keep adds the frame at b.B[start:] to the Encoder's. It copies a small frame out of a large
-// borrowed block, so that the block is free for the next large frame.
-func (e *Encoder) keep(b *pool.Block, start int, peak *pool.Peak) {
-	frame := b.B[start:]
-	peak.Note(len(frame))
-	switch {
-	case b == e.buf.Block:
-	case fills(b.B):
+// keep adds the frame at start in a borrowed block to the Encoder's. It copies a small frame, so
+// that the block is free for the next large one.
+func (e *Encoder) keep(b *pool.Block, start int) {
+	if fills(b.B) {
 		e.buf.Move(b)
-	default:
-		e.buf.Grow(len(frame))
-		e.buf.B = append(e.buf.B, frame...)
-		pool.Put(b)
+		return
 	}
+	e.buf.Grow(len(b.B) - start)
+	e.buf.B = append(e.buf.B, b.B[start:]...)
+	pool.Put(b)
 }
+
+// smallBlock is the capacity that an Encoder may hold for frames of any size.
+const smallBlock = 4 << 10
 
 // fills reports whether b uses enough of its capacity to keep it.
-func fills(b []byte) bool { return cap(b) <= 1<<10 || len(b) >= cap(b)/4 }
+func fills(b []byte) bool { return cap(b) <= smallBlock || len(b) >= cap(b)/4 }

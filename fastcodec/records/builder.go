@@ -59,6 +59,8 @@ type Builder struct {
 	data []byte
 	n    int
 
+	lastSize int // n at the last Finish; growing to it at once saves copies
+
 	header     BatchHeader
 	start      int // of the current batch in out
 	count      int
@@ -224,7 +226,7 @@ func (b *Builder) grow(size uint64) bool {
 		buf = &b.raw
 	}
 	buf.B = b.data[:b.n]
-	buf.Grow(int(size) + maxOverhead)
+	buf.Grow(max(int(size)+maxOverhead, min(b.lastSize, 64<<10)-b.n))
 	buf.B = slices.Grow(buf.B, int(size)+maxOverhead)
 	b.data = buf.B[:cap(buf.B)]
 	return true
@@ -324,7 +326,7 @@ func (b *Builder) Finish() ([]byte, error) {
 			b.header.MaxTimestamp = b.header.BaseTimestamp + b.latest
 		}
 	}
-	b.open, b.data, b.n = false, nil, 0
+	b.open, b.data, b.n, b.lastSize = false, nil, 0, b.n
 	batch := b.out.B[b.start:len(b.out.B):len(b.out.B)]
 	b.header.write(batch, b.count)
 	return batch, nil

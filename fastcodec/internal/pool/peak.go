@@ -19,9 +19,13 @@ func (p *Peak) Size() int { return int(max(p.now.Load(), p.before.Load())) }
 // Note records a size. Of concurrent calls, the smaller size may win.
 func (p *Peak) Note(size int) {
 	if size > int(p.now.Load()) {
-		p.now.Store(int32(min(size, 1<<maxClass)))
-		p.aging.Do(func() { runtime.SetFinalizer(&ager{p}, (*ager).age) })
+		p.raise(size)
 	}
+}
+
+func (p *Peak) raise(size int) {
+	p.now.Store(int32(min(size, 1<<maxClass)))
+	p.aging.Do(func() { runtime.SetFinalizer(&ager{p}, (*ager).age) })
 }
 
 // An ager is unreachable, so its finalizer runs after each collection.
