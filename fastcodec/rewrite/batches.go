@@ -33,6 +33,9 @@ func (e *editor) mapRecords(o *message.Op, f func(records.Record, *records.Edit)
 		m, options := mappers.Get().(*records.Mapper), &e.rewriter.edits.Records
 		m.Budget, m.MaxDecompressed = options.Budget, max(options.Budget, records.DefaultMaxDecompressed)
 		m.Strict = options.Strict && !r.response
+		if m.Level = options.RequestLevel; r.response {
+			m.Level = max(options.ResponseLevel, 1)
+		}
 		e.mapper = m
 	}
 	each := func(r records.Record, x *records.Edit) (keep bool) {

@@ -128,6 +128,10 @@ type Records struct {
 	// Strict refuses a partition of a request with INVALID_RECORD if Kafka can't read its
 	// compressed data. See [records.Reader].
 	Strict bool
+	// RequestLevel and ResponseLevel are the levels at which changed batches are compressed again,
+	// see [records.Builder]. In requests, 0 means the codec's default. In responses, which aren't
+	// stored, it means 1, the fastest.
+	RequestLevel, ResponseLevel int
 }
 
 // RecordsFunc returns the function that edits the records of a topic, or nil if they stay

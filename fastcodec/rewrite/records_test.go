@@ -28,7 +28,7 @@ func ofOrders(f func(records.Record, *records.Edit)) Edits {
 		}
 		return nil
 	}
-	return Edits{Records: Records{Request: choose, Response: choose}}
+	return Edits{Records: Records{Request: choose, Response: choose, RequestLevel: 1}}
 }
 
 // mark changes each record, in batches that can have headers by a header.
@@ -45,7 +45,7 @@ func batchOf(t testing.TB, magic int8, codec records.Codec, marked bool) []byte 
 	t.Helper()
 	values := [][]byte{[]byte("value"), nil, bytes.Repeat([]byte("long "), 50)}
 	if magic < records.Magic2 {
-		var b records.MessageSetBuilder
+		b := records.MessageSetBuilder{Level: 1}
 		b.Begin(magic, records.Attributes(codec))
 		for i, v := range values {
 			if marked {
@@ -59,7 +59,7 @@ func batchOf(t testing.TB, magic int8, codec records.Codec, marked bool) []byte 
 		}
 		return set
 	}
-	var b records.Builder
+	b := records.Builder{Level: 1} // as ofOrders writes both directions
 	h := records.NewBatchHeader()
 	h.Attributes, h.ProducerID = records.Attributes(codec), 77
 	b.Begin(h)

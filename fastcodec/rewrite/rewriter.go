@@ -70,6 +70,8 @@ func (r *Rewriter) With(edits Edits) *Rewriter {
 		all.Records.Request, all.Records.Response = edits.Records.Request, edits.Records.Response
 	}
 	all.Records.Budget = cmp.Or(edits.Records.Budget, all.Records.Budget)
+	all.Records.RequestLevel = cmp.Or(edits.Records.RequestLevel, all.Records.RequestLevel)
+	all.Records.ResponseLevel = cmp.Or(edits.Records.ResponseLevel, all.Records.ResponseLevel)
 	all.Records.Strict = all.Records.Strict || edits.Records.Strict
 	return r.family.rewriter(all)
 }
