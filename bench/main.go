@@ -5,11 +5,15 @@
 //
 // This command runs them in rounds, so that the codecs alternate, and prints the ratios:
 //
-//	go run -C bench . [-only WORK] [-rounds 9] [-time 15ms] [-capture FILE] [-check] [-write]
+//	go run -C bench . [-only WORK] [-rounds 15] [-time 25ms] [-capture FILE] [-check] [-write]
 //
-// -capture FILE measures your own traffic. Languages, Proxy, Build and Tests take minutes, and
-// run only if -only names them. -write measures all but Tests, and writes BENCHMARKS.md with its
-// chart and raw results: run that on a machine that does nothing else.
+// -capture FILE measures your own traffic. Languages, Broker, Build and Tests take minutes, and
+// run only if -only names them. Broker measures the proxy at a real broker, and needs Linux, a
+// JDK, Maven and HAProxy.
+//
+// -write writes BENCHMARKS.md with its chart and raw results, and keeps the results of what it
+// doesn't measure. Without -only, it measures all but Broker and Tests. Run it on a machine that
+// does nothing else.
 //
 // The exit status is 1 if -check finds that a ratio has lost more than a fifth since then. It is
 // 2 for any failure, such as a crash, unequal results or an allocation by kafkawire.
@@ -39,19 +43,24 @@ const (
 
 type options struct {
 	rounds, slowest             int
-	time                        time.Duration
+	time, settle, brokerTime    time.Duration
 	check, least, write, stored bool
 	only, capture, auditor      string
+	beside, rows                string
 }
 
 func main() {
 	var o options
-	flag.IntVar(&o.rounds, "rounds", 9, "rounds of each measurement; a confidence interval needs 6")
-	flag.DurationVar(&o.time, "time", 15*time.Millisecond, "time per benchmark and round")
+	flag.IntVar(&o.rounds, "rounds", 15, "rounds of each measurement; a confidence interval needs 6")
+	flag.DurationVar(&o.time, "time", 25*time.Millisecond, "time per benchmark and round")
+	flag.DurationVar(&o.settle, "settle", 90*time.Second, "with -write, the most time for further rounds of ratios with a wide spread")
+	flag.DurationVar(&o.brokerTime, "broker-time", 4*time.Minute, "the most time for all rounds of Broker")
+	flag.StringVar(&o.rows, "rows", "", "measure only the rows of Broker that match `REGEXP`")
+	flag.StringVar(&o.beside, "beside", "", "in Broker, also measure the proxy of the checkout in `DIR`")
 	flag.BoolVar(&o.check, "check", false, "exit with 1 if a ratio has lost more than a fifth since BENCHMARKS.md was written")
-	flag.BoolVar(&o.write, "write", false, "measure everything and write BENCHMARKS.md")
+	flag.BoolVar(&o.write, "write", false, "write the results to BENCHMARKS.md")
 	flag.BoolVar(&o.stored, "stored", false, "measure nothing, and use "+resultsFile)
-	flag.StringVar(&o.only, "only", "", "measure only `WORK` that starts with this: a benchmark such as Job, Parse or Records, or Languages, Proxy, Build, Tests")
+	flag.StringVar(&o.only, "only", "", "measure only `WORK` that starts with this: a benchmark such as Job, Parse or Records, or Languages, Broker, Build, Tests")
 	flag.IntVar(&o.slowest, "slowest", 5, "number of inputs to name among those with the lowest ratios")
 	flag.StringVar(&o.capture, "capture", "", "measure the frames of `FILE`, a packet capture or lines in the form of testdata/captures")
 	flag.StringVar(&o.auditor, "auditor", "", "only audit, with this `CODEC`, and print the raw results")
@@ -70,8 +79,8 @@ func (o options) run() error {
 	switch {
 	case o.rounds < 1 || o.time <= 0:
 		return errors.New("-rounds and -time must be above 0")
-	case o.write && o.only+o.capture+o.auditor != "":
-		return errors.New("-write measures everything: leave out -only, -capture and -auditor")
+	case o.write && o.capture+o.auditor != "":
+		return errors.New("-write can't be combined with -capture or -auditor")
 	}
 	root, err := conform.Root()
 	if err != nil {
@@ -97,6 +106,11 @@ func (o options) run() error {
 	}
 	now.print(os.Stdout, o.slowest)
 	if o.write {
+		raw := merge(stored, raw)
+		now, err := parseResults(raw, o.least)
+		if err != nil {
+			return err
+		}
 		for name, text := range map[string][]byte{resultsFile: raw, reportFile: now.markdown(), chartFile: now.chart()} {
 			if err := os.WriteFile(filepath.Join(root, name), text, 0o644); err != nil {
 				return err
@@ -123,13 +137,20 @@ func (r *results) print(w io.Writer, slowest int) {
 		}
 		fmt.Fprintln(t)
 	}
-	if len(r.rows) > 0 {
-		table("benchmark", r.rows)
+	rows := slices.DeleteFunc(slices.Clone(r.rows), func(x row) bool { return x.work == "Broker" })
+	if len(rows) < len(r.rows) {
+		fmt.Fprintf(t, "%s\n\n", r.brokerTables())
 	}
-	if 0 < slowest && slowest < len(r.rows) {
-		table("lowest ratios", slices.SortedFunc(slices.Values(r.rows), func(a, b row) int { return cmp.Compare(a.ratio.Center, b.ratio.Center) })[:slowest])
+	if len(rows) > 0 {
+		table("benchmark", rows)
+	}
+	if 0 < slowest && slowest < len(rows) {
+		table("lowest ratios", slices.SortedFunc(slices.Values(rows), func(a, b row) int { return cmp.Compare(a.ratio.Center, b.ratio.Center) })[:slowest])
 	}
 	t.Flush()
+	if !r.least {
+		fmt.Fprintln(w, r.spreads())
+	}
 	for _, n := range r.notes {
 		fmt.Fprintln(w, n.text)
 	}

@@ -40,16 +40,11 @@ var differences = map[string]string{
 	"Job: segment": "kmsg copies the keys of headers",
 	"Job: serve":   "kmsg needs the batches of a partition joined first",
 	"Parse":        "an index against filled structs",
-	"LayoutCheck":  "a check against filled structs",
 	"Rewrite":      "kmsg decodes and encodes all fields",
-	"HeaderPeek":   "the plain loop ignores ControlledShutdown v0",
 	"io.ReadFull":  "it trusts the size and has one buffer",
 	"copy":         "a copy edits nothing",
-	"io.Copy":      "it doesn't look at frames",
 	"kgo":          "kgo makes an object per record",
 	"kafka-go":     "kafka-go also verifies the checksum",
-	"franz-go":     "franz-go fills structs and can pipeline",
-	"Check":        "kafkawire's own `Check` yields nothing",
 }
 
 func (x row) title() string { return cmp.Or(jobTitles[x.label()], x.label()) }
@@ -65,39 +60,30 @@ func (r *results) of(work string) []row {
 
 // markdown returns BENCHMARKS.md. A row appears in at most one table.
 func (r *results) markdown() []byte {
-	var jobs, languages, proxy, varints, growth, slower, others table
+	var jobs, languages, varints, slower, others table
 	for _, x := range r.rows {
-		kind, size, sized := strings.Cut(x.input, "; ")
 		switch {
 		case x.work == "Job":
 			jobs.set(x.title(), "ratio", "**"+number(x.ratio.Center)+"**"+spread(x.ratio))
 			jobs.set(x.title(), allocationsColumn, x.allocations)
 			jobs.set(x.title(), differenceColumn, x.difference())
 		case x.work == "Languages":
-			if strings.HasSuffix(x.input, "recorded frames") || strings.HasSuffix(x.input, "all codecs have") {
-				languages.set(x.peer, x.input, marked(x, x.ratio))
-			}
-		case x.work == "Proxy" && sized:
-			inverse := x.ratio
-			inverse.Center, inverse.Lo, inverse.Hi = 1/x.ratio.Center, 1/x.ratio.Hi, 1/x.ratio.Lo
-			proxy.set(kind, size, marked(x, inverse))
+			languages.set(x.peer, x.input, marked(x, x.ratio))
+		case x.work == "Broker":
 		case x.unit == "ns/varint":
 			if !slices.ContainsFunc(r.rows, func(y row) bool { return y.subject == x.subject && y.ratio.Center < x.ratio.Center }) {
 				varints.set(strings.TrimSuffix(x.work+" by "+x.loop, " by "), x.input, marked(x, x.ratio))
 			}
-		case x.work == "Growth":
-			job, partitions, _ := strings.Cut(x.input, " ")
-			growth.set(job, partitions, x.cost(x.ours))
-		case x.slower() && x.peer != "Check": // which is no other codec
+		case x.slower():
 			slower.add(x)
 		default:
 			others.add(x)
 		}
 	}
 	parts := map[string]string{
-		"jobs": jobs.text("job"), "languages": languages.text("ratio"), "proxy": proxy.text("CPU, multiple of `io.Copy`"),
-		"varints": varints.text("ratio"), "growth": growth.text("partitions"), "slower": slower.text("benchmark"), "others": others.text("benchmark"),
-		"statistic": "A figure is the median over the rounds, and ± is its 95% confidence interval, which needs 6 rounds. Ratios are taken round by round.",
+		"jobs": jobs.text("job"), "languages": languages.text("ratio"), "proxy": r.brokerTables(),
+		"varints": varints.text("ratio"), "slower": slower.text("benchmark"), "others": others.text("benchmark"),
+		"statistic": "A figure is the median over the rounds, and ± is its 95% confidence interval, which needs 6 rounds. Ratios are taken round by round. " + r.spreads(),
 	}
 	if r.least {
 		parts["statistic"] = "Figures come from the least time of all rounds."
@@ -106,6 +92,62 @@ func (r *results) markdown() []byte {
 		parts[n.topic] += "- " + n.text + "\n"
 	}
 	return []byte(os.Expand(reportText, func(name string) string { return strings.TrimSpace(cmp.Or(parts[name], r.config[name])) }))
+}
+
+// brokerTables returns a table for each proxy that kafkawire's is compared with.
+func (r *results) brokerTables() string {
+	var peers, texts []string
+	tables := map[string]*table{}
+	for _, x := range r.of("Broker") {
+		if tables[x.peer] == nil {
+			peers, tables[x.peer] = append(peers, x.peer), new(table)
+		}
+		t := tables[x.peer]
+		t.set(x.input, "CPU per request", x.time())
+		t.set(x.input, "CPU, ours over theirs", marked(x, x.shown()))
+		t.set(x.input, "resident MiB, ours / theirs", fmt.Sprintf("%.0f / %.0f", x.resident[0], x.resident[1]))
+		t.set(x.input, "p99 in ms, ours / theirs", fmt.Sprintf("%.1f / %.1f", x.p99[0], x.p99[1]))
+	}
+	for _, peer := range peers {
+		t := tables[peer]
+		if peer != "HAProxy" {
+			peer = "kafkawire at " + peer
+		}
+		texts = append(texts, t.text("beside "+peer))
+	}
+	return cmp.Or(strings.Join(texts, "\n\n"), "None in this run.")
+}
+
+// shown returns the ratio as the report has it: for proxies, ours divided by theirs.
+func (x row) shown() benchmath.Summary {
+	s := x.ratio
+	if x.work == "Broker" && len(s.Warnings) == 0 {
+		s.Lo, s.Hi = 1/s.Hi, 1/s.Lo
+	}
+	if x.work == "Broker" {
+		s.Center = 1 / s.Center
+	}
+	return s
+}
+
+// time returns kafkawire's cost without its spread, which mostly shows how the machine varies.
+func (x row) time() string { return strings.TrimSuffix(x.cost(x.ours), spread(x.ours)) }
+
+// spreads says which ratios have more than maxSpread.
+func (r *results) spreads() string {
+	var works []string
+	for _, x := range r.rows {
+		if exceeds(x.shown(), maxSpread) {
+			works = append(works, x.work)
+		}
+	}
+	wide := len(works)
+	if wide == 0 {
+		return fmt.Sprintf("All ratios are within ±%.0f%%.", 100*maxSpread)
+	}
+	slices.Sort(works)
+	return fmt.Sprintf("The spread is above ±%.0f%% for %d of %d ratios, in %s: take those as rough.",
+		100*maxSpread, wide, len(r.rows), strings.Join(slices.Compact(works), ", "))
 }
 
 // slower reports whether kafkawire is slower by more than rounding.
@@ -148,7 +190,7 @@ func (t *table) add(x row) {
 	if x.peer != "kmsg" {
 		name += ", against " + x.peer
 	}
-	t.set(name, kafkawire, x.cost(x.ours))
+	t.set(name, kafkawire, x.time())
 	t.set(name, "ratio", withSpread(x.ratio))
 	t.set(name, differenceColumn, x.difference())
 }

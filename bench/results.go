@@ -30,10 +30,11 @@ type subject struct{ work, input, loop string }
 // A row compares kafkawire with one other codec.
 type row struct {
 	subject
-	peer, unit   string
-	ours, theirs benchmath.Summary
-	ratio        benchmath.Summary // theirs divided by ours, round by round
-	allocations  string            // of both per operation, if they were counted
+	peer, unit    string
+	ours, theirs  benchmath.Summary
+	ratio         benchmath.Summary // theirs divided by ours, round by round
+	allocations   string            // of both per operation, if they were counted
+	resident, p99 [2]float64        // of a proxy, ours and theirs, in MiB and ms
 }
 
 // A note is a sentence among the raw results, in a line that benchstat ignores.
@@ -46,6 +47,7 @@ type series struct {
 	subject
 	codec, unit        string
 	costs, allocations []float64
+	resident, p99      float64
 }
 
 func parseResults(raw []byte, least bool) (*results, error) {
@@ -113,6 +115,10 @@ func (s *series) add(line *benchfmt.Result) {
 		}
 	}
 	s.costs = append(s.costs, cost)
+	if p99, ok := line.Value("p99-ms"); ok {
+		s.p99 = p99
+		s.resident, _ = line.Value("resident-MiB")
+	}
 	if n, ok := line.Value("allocs/op"); ok {
 		s.allocations = append(s.allocations, n)
 	}
@@ -120,6 +126,7 @@ func (s *series) add(line *benchfmt.Result) {
 
 func (r *results) compare(ours, theirs *series) row {
 	x := row{subject: ours.subject, peer: theirs.codec, unit: ours.unit}
+	x.resident, x.p99 = [2]float64{ours.resident, theirs.resident}, [2]float64{ours.p99, theirs.p99}
 	if len(ours.allocations) > 0 && len(theirs.allocations) > 0 {
 		x.allocations = fmt.Sprintf("%.0f / %.0f", median(ours.allocations).Center, median(theirs.allocations).Center)
 	}
@@ -141,6 +148,14 @@ func (r *results) compare(ours, theirs *series) row {
 // fewer than 6 values is infinite.
 func median(values []float64) benchmath.Summary {
 	return benchmath.AssumeNothing.Summary(benchmath.NewSample(slices.Clone(values), &benchmath.DefaultThresholds), 0.95)
+}
+
+// maxSpread is the widest confidence interval of a figure that can be trusted.
+const maxSpread = 0.15
+
+// exceeds reports whether a confidence interval is wider than a share of its center, to either side.
+func exceeds(s benchmath.Summary, share float64) bool {
+	return max(s.Hi-s.Center, s.Center-s.Lo) > share*s.Center
 }
 
 var errSlower = errors.New("slower than " + reportFile + " says")

@@ -57,13 +57,13 @@ func TestIncompleteResultsAreAnError(t *testing.T) {
 }
 
 func TestReportHasEachRowOnceInItsSection(t *testing.T) {
-	r := parsed(t, rounds("Job/input=segment", 4)+rounds("Write/input=a_loss", 0.5)+rounds("New/input=a_win", 3)+rounds("Proxy/input=held;_1_MiB", 0.4), false)
+	r := parsed(t, rounds("Job/input=segment", 4)+rounds("Write/input=a_loss", 0.5)+rounds("New/input=a_win", 3)+strings.ReplaceAll(rounds("Broker/input=held", 0.4), "allocs/op", "p99-ms 20 resident-MiB"), false)
 	text := string(r.markdown())
 	for heading, want := range map[string]string{
 		"# Benchmarks":               "| Read a log segment | **4.00** ±0% | 0 / 7 |",
-		"## The proxy":               "| held | *2.50* ±0% |",
-		"## Where others are faster": "| Write: a loss | 10.0 ns/record ±50% | 0.50 ±0% |",
-		"## All other results":       "| New: a win | 10.0 ns/record ±50% | 3.00 ±0% |",
+		"## The proxy":               "| held | 10.0 ns/record | *2.50* ±0% | 20 / 20 | 0.0 / 7.0 |",
+		"## Where others are faster": "| Write: a loss | 10.0 ns/record | 0.50 ±0% |",
+		"## All other results":       "| New: a win | 10.0 ns/record | 3.00 ±0% |",
 	} {
 		_, section, _ := strings.Cut(text, heading)
 		if section, _, _ = strings.Cut(section, "\n## "); !strings.Contains(section, want) || strings.Count(text, want) != 1 {
@@ -77,6 +77,24 @@ func TestReportHasEachRowOnceInItsSection(t *testing.T) {
 	}
 	if err := xml.Unmarshal(r.chart(), &chart); err != nil || fmt.Sprint(chart.Rects) != "[{100%} {112.5} {450.0}]" {
 		t.Errorf("widths in the chart: %v, %v", chart.Rects, err)
+	}
+}
+
+func TestMeasuringAPartKeepsTheOtherResults(t *testing.T) {
+	results := func(job string, ratio float64, kept string) []byte {
+		return fmt.Appendf(nil, "rounds: %v\n%s%s%s# Build: takes %[1]v s\n", ratio, rounds(job, ratio), rounds("Broker/input=a", ratio), kept)
+	}
+	kept := rounds("Broker/input=b", 5) + rounds("Write/input=a", 5) + "# Build: grows by 5 KB\n"
+	got := merge(results("Job/input=old", 2, kept), results("Job/input=new", 3, ""))
+	if want := results("Job/input=new", 3, kept); !bytes.Equal(got, want) {
+		t.Errorf("got\n%swant\n%s", got, want)
+	}
+}
+
+func TestWideSpreadIsMeasuredAgainAndReported(t *testing.T) {
+	r := parsed(t, rounds("Job/input=a_b", 2)+rounds("Job/input=a_b", 4)+rounds("Write/input=c", 2), false)
+	if got := fmt.Sprint(r.unsettled()); got != "[BenchmarkJob$/^input=(a_b)]" || !bytes.Contains(r.markdown(), []byte("1 of 2 ratios, in Job:")) {
+		t.Errorf("measures %s again, and reports: %s", got, r.spreads())
 	}
 }
 

@@ -31,15 +31,16 @@ func (r *runner) measure() (raw []byte, err error) {
 	}
 	defer os.RemoveAll(r.temp)
 	named := func(work string) bool { return r.only != "" && strings.HasPrefix(work, r.only) }
+	all := r.write && r.only == ""
 	for _, step := range []struct {
 		name   string
 		wanted bool
 		run    func() error
 	}{
-		{"benchmarks", true, r.benchmarks},
-		{"other languages", r.write || named("Languages"), r.languages},
-		{"proxy", r.write || named("Proxy"), r.proxy},
-		{"build", r.write || named("Build"), r.builds},
+		{"benchmarks", !slices.Contains([]string{"Languages", "Broker", "Build", "Tests"}, r.only), r.benchmarks},
+		{"other languages", all || named("Languages"), r.languages},
+		{"broker", named("Broker") || named("Proxy"), r.broker},
+		{"build", all || named("Build"), r.builds},
 		{"tests", named("Tests"), r.tests},
 	} {
 		if !step.wanted {
@@ -54,10 +55,22 @@ func (r *runner) measure() (raw []byte, err error) {
 	if r.raw.Len() == 0 {
 		return nil, fmt.Errorf("no benchmark starts with %q", r.only)
 	}
+	if r.only != "" && r.write { // the page describes the full run
+		return r.raw.Bytes(), nil
+	}
 	peers, err := r.output("go", "list", "-m", "-f", "{{.Path}}@{{.Version}}", "github.com/twmb/franz-go/...", "github.com/segmentio/kafka-go", "google.golang.org/protobuf")
 	header := fmt.Appendf(nil, "go: %s\ncpus: %d\nrounds: %d\nbenchtime: %v\npeers: %s\n", runtime.Version(), runtime.NumCPU(), r.rounds, r.time, strings.Join(strings.Fields(peers), ", "))
 	return append(header, r.raw.Bytes()...), err
 }
+
+// Some benchmarks help to tune the library, but not to choose one. They run only if -only names
+// them. The others run with all inputs, unless reportedInputs has a pattern.
+var (
+	unreported     = []string{"Do", "Growth", "HeaderPeek", "LayoutCheck", "Names", "TopicIDs", "VarintConsume"}
+	reportedInputs = map[string]string{"UvarintConsume": usualVarints, "UvarintAppend": usualVarints, "CompactLengthConsume": usualVarints}
+)
+
+const usualVarints = "$/^input=(1B|2B|mixed)"
 
 // benchmarks runs each benchmark of this package in a process of its own, so that none inherits
 // the heap of another.
@@ -70,7 +83,15 @@ func (r *runner) benchmarks() error {
 	if err != nil {
 		return err
 	}
-	patterns := strings.Fields(names)
+	var patterns []string
+	for name := range strings.FieldsSeq(names) {
+		work := strings.TrimPrefix(name, "Benchmark")
+		if r.only != "" && !r.write {
+			patterns = append(patterns, name)
+		} else if !slices.Contains(unreported, work) {
+			patterns = append(patterns, name+reportedInputs[work])
+		}
+	}
 	if r.capture != "" {
 		patterns = []string{"BenchmarkJob/input=audit", "BenchmarkWrite/input=recorded"}
 		if r.capture, err = filepath.Abs(r.capture); err != nil {
@@ -81,7 +102,7 @@ func (r *runner) benchmarks() error {
 		patterns = []string{"BenchmarkJob/input=audit/codec=" + regexp.QuoteMeta(r.auditor)}
 	}
 	seen := map[string]bool{"PASS\n": true}
-	for range r.rounds {
+	round := func(patterns []string) error {
 		for _, pattern := range patterns {
 			out, err := r.output(binary, "-test.run=^$", "-test.bench=^"+pattern+"$", "-test.benchtime="+r.time.String(), "-capture="+r.capture)
 			if err != nil {
@@ -97,19 +118,65 @@ func (r *runner) benchmarks() error {
 				seen[line] = true
 			}
 		}
+		return nil
+	}
+	for range r.rounds {
+		if err := round(patterns); err != nil {
+			return err
+		}
+	}
+	for end := time.Now().Add(r.settle); r.write && time.Now().Before(end); {
+		now, err := parseResults(r.raw.Bytes(), false)
+		if err != nil {
+			return err
+		}
+		if patterns = now.unsettled(); len(patterns) == 0 {
+			break
+		}
+		// Several rounds at once, so that a lucky one doesn't end the measurement.
+		if err := round(slices.Repeat(patterns, 3)); err != nil {
+			return err
+		}
 	}
 	return nil
 }
 
-func (r *runner) languages() error {
-	if err := r.program("./languages", "-rounds", strconv.Itoa(r.rounds)); err != nil {
-		return err
+// unsettled returns patterns for the benchmarks whose spread isn't well within maxSpread.
+func (r *results) unsettled() (patterns []string) {
+	inputs := map[string][]string{}
+	for _, x := range r.rows {
+		if exceeds(x.ratio, maxSpread*2/3) {
+			inputs[x.work] = append(inputs[x.work], regexp.QuoteMeta(strings.ReplaceAll(x.input, " ", "_")))
+		}
 	}
-	return r.program("./languages", "-each", "-against", "kmsg,Rust", "-rounds", strconv.Itoa(min(r.rounds, 5)))
+	for work, names := range inputs {
+		patterns = append(patterns, "Benchmark"+work+"$/^input=("+strings.Join(names, "|")+")")
+	}
+	return patterns
 }
 
-func (r *runner) proxy() error {
-	return r.program("./relay", "-rounds", strconv.Itoa(min(r.rounds, 6)), "-time", (9 * r.time).String())
+// languages takes more rounds: its sides are processes, which the machine doesn't slow alike.
+func (r *runner) languages() error {
+	return r.program("./languages", "-recorded", "-rounds", strconv.Itoa(7*r.rounds))
+}
+
+// broker runs the part of interop that measures the proxy.
+func (r *runner) broker() (err error) {
+	if r.beside != "" {
+		if r.beside, err = filepath.Abs(r.beside); err != nil {
+			return err
+		}
+	}
+	file := filepath.Join(r.temp, "broker")
+	// interop starts Java without its optimizing compiler, which AES needs.
+	if _, err := run(filepath.Join(r.root, "interop"), "_JAVA_OPTIONS=-XX:TieredStopAtLevel=4 -Xms1g -Xmx1g",
+		"go", "run", ".", "-parts=speed", "-clients=tools", "-speed-results="+file,
+		"-speed-time="+r.brokerTime.String(), "-speed-rows="+r.rows, "-speed-beside="+r.beside); err != nil {
+		return err
+	}
+	results, err := os.ReadFile(file)
+	r.raw.Write(results)
+	return err
 }
 
 // program runs a program that measures other processes, and converts its results.
@@ -139,9 +206,6 @@ func (r *runner) program(args ...string) error {
 		}
 		add(kafkawire, l.OursRounds)
 		add(name(l.Against), l.TheirsRounds)
-		if l.Note != "" {
-			fmt.Fprint(&r.raw, note{work, l.Note})
-		}
 	}
 	return nil
 }

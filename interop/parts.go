@@ -35,6 +35,7 @@ var parts = []part{
 	{"records", 1, (*interop).records},
 	{"rights", 1, (*interop).rights},
 	{"volume", 1, (*interop).volume},
+	{"speed", 1, (*interop).speed},
 }
 
 // partNames returns the names of all parts, separated by commas.

@@ -1,7 +1,7 @@
 // Languages compares kafkawire with codecs in Go, Rust and Java. All get the same frames, and must
 // read the same values and write the same bytes.
 //
-//	go run -C bench ./languages [-rounds 15] [-least] [-each] [-against TEXT] [-json FILE]
+//	go run -C bench ./languages [-rounds 15] [-least] [-each] [-recorded] [-against TEXT] [-json FILE]
 //
 // Each codec runs in a process of its own, the worker, which reads or writes frames as often as
 // it is told. The measurements alternate between the workers. A time is the CPU time of the whole
@@ -30,6 +30,7 @@ func main() {
 	flag.IntVar(&o.rounds, "rounds", 15, "interleaved rounds of each measurement")
 	flag.BoolVar(&o.least, "least", false, "compare the least times instead of the medians, to try code on a busy machine")
 	flag.BoolVar(&o.each, "each", false, "measure each recorded frame alone, and list those first at which kafkawire is slowest")
+	flag.BoolVar(&o.recorded, "recorded", false, "measure only recorded frames")
 	flag.StringVar(&o.against, "against", "", "compare only with codecs with `TEXT` in their names; commas separate several")
 	flag.StringVar(&o.json, "json", "", "append JSON lines to `FILE`")
 	flag.Parse()
@@ -40,10 +41,10 @@ func main() {
 }
 
 type options struct {
-	rounds      int
-	least, each bool
-	against     string
-	json        string
+	rounds                int
+	least, each, recorded bool
+	against               string
+	json                  string
 }
 
 // A row is a line of the table: some frames, which are read or written in turn.
@@ -140,7 +141,7 @@ func (o *options) rows(frames []frame, workers []*worker) (rows []row) {
 	var recorded, everywhere, alone []int
 	for i, f := range frames {
 		switch {
-		case !workers[0].has(i):
+		case !workers[0].has(i), o.recorded && !f.recorded:
 		case o.each || !f.recorded:
 			alone = append(alone, i)
 		case !slices.ContainsFunc(workers, func(w *worker) bool { return !w.partial && !w.has(i) }):

@@ -11,22 +11,16 @@ type Line struct {
 	Work    string // what is measured, such as "Parse"
 	Input   string // such as "DescribeQuorum small, 193 bytes"
 	Against string // what the other codec does, such as "ReadFrom"
-	// Ratio is the other codec's time divided by ours. It must reach Bar and should reach
-	// Aim; 0 means that there is none.
-	Ratio, Bar, Aim float64
-	Ours, Theirs    float64 `json:",omitzero"` // ns per operation
-	OursAllocs      float64
-	TheirsAllocs    float64
-	Note            string `json:",omitempty"` // a sentence for the report
+	// Ratio is the other codec's time divided by ours.
+	Ratio        float64
+	Ours, Theirs float64 `json:",omitzero"`  // ns per operation
+	Note         string  `json:",omitempty"` // a sentence for the report
 
 	// OursRounds and TheirsRounds have the cost in each round, in a Unit such as "ns/op".
 	// BENCHMARKS.md is made from these.
 	OursRounds, TheirsRounds []float64 `json:",omitempty"`
 	Unit                     string    `json:",omitempty"`
 }
-
-// Missed reports whether the ratio is below its bar, or kafkawire allocates.
-func (l Line) Missed() bool { return l.Ratio < l.Bar || l.OursAllocs > 0 }
 
 // Write appends lines to a file, unless its name is "".
 func Write(file string, lines []Line) error {
