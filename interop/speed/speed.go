@@ -49,17 +49,17 @@ type row struct {
 }
 
 var rows = []row{
-	{name: "16 KB pass", size: 16e3, conns: 4, each: 100},
-	{name: "1 MB pass", size: 1e6, conns: 4, each: 8},
-	{name: "16 KB pass with TLS", size: 16e3, conns: 4, each: 100, tls: true},
-	{name: "1 MB pass with TLS", size: 1e6, conns: 4, each: 6, tls: true},
+	{name: "16 KB pass", size: 16e3, conns: 4, each: 40},
+	{name: "1 MB pass", size: 1e6, conns: 4, each: 4},
+	{name: "16 KB pass with TLS", size: 16e3, conns: 4, each: 40, tls: true},
+	{name: "1 MB pass with TLS", size: 1e6, conns: 4, each: 4, tls: true},
 	{name: "one record on 1,000 connections", size: 1, conns: 1000, each: 2, onlyProduce: true},
-	{name: "1 MB with an access policy", size: 1e6, conns: 4, each: 8, policy: "access"},
-	{name: "1 MB of lz4 edited", size: 1e6, conns: 4, each: 4, codec: records.LZ4, policy: "header"},
-	{name: "1 MB of zstd edited", size: 1e6, conns: 4, each: 4, codec: records.Zstd, policy: "header"},
+	{name: "1 MB with an access policy", size: 1e6, conns: 4, each: 4, policy: "access"},
+	{name: "1 MB of lz4 edited", size: 1e6, conns: 4, each: 2, codec: records.LZ4, policy: "header"},
+	{name: "1 MB of zstd edited", size: 1e6, conns: 4, each: 2, codec: records.Zstd, policy: "header"},
 }
 
-const maxRounds = 45
+const maxRounds = 90
 
 // Run returns the results in the format of Go benchmarks.
 func (b *Benchmark) Run(ctx context.Context) ([]byte, error) {
@@ -122,7 +122,7 @@ func (b *Benchmark) measure(ctx context.Context, w row, programs []program, span
 		return nil
 	}
 	// The first rounds warm up the JVM, and connect slowly enough for the broker's backlog.
-	if err := rounds(8, 16, span/6); err != nil {
+	if err := rounds(20, 16, span/6); err != nil {
 		return err
 	}
 	if err := rounds(maxRounds, w.conns, span); err != nil {
