@@ -156,7 +156,11 @@ func TestRareLargeFramesAndBatchesAllocateNothing(t *testing.T) {
 					}
 				}
 			}
-			run(50_000) // a bytebufferpool calibrates after 42,000
+			heap()             // empties the pools, with the collection in steady
+			for range 43_000 { // a bytebufferpool calibrates after 42,000
+				c.use(100)
+			}
+			run(5000)
 			n := allocated(func() { run(200_000) })
 			if t.Logf("%d bytes allocated", n); n > slack {
 				t.Fail()
