@@ -69,7 +69,7 @@ func (c *conn) look() {
 		grace := c.proxy.limits.Idle
 		if !s.unacknowledged.Load() { // such producers leave without waiting
 			grace = min(grace, leftGrace)
-		} else if c.proxy.memory.Turns.Delays(&s.requests.Claim) { // a request that waits for a processor isn't stuck
+		} else if s.requests.Queued() { // it isn't stuck
 			w.deserted = -watchEvery
 		}
 		if w.deserted += watchEvery; w.deserted >= grace {

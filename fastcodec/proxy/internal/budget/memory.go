@@ -326,7 +326,7 @@ func (m *Memory) victims() (victims []*Claim) {
 		case c.wants > 0:
 		case c.evicted:
 			used -= c.size
-		case c.stuck() || m.Turns.Delays(c):
+		case c.stuck() || m.Turns.delays(c):
 			c.restart()
 		case paused >= m.idle:
 			victims, used = append(victims, c), used-c.size
@@ -357,6 +357,13 @@ func (m *Memory) victims() (victims []*Claim) {
 	}
 	m.counts.Evicted += uint64(len(victims))
 	return victims
+}
+
+// Queued reports whether c waits for memory or a processor, rather than for a user's function.
+func (c *Claim) Queued() bool {
+	c.memory.mu.Lock()
+	defer c.memory.mu.Unlock()
+	return c.wants > 0 || c.memory.Turns.delays(c)
 }
 
 // unfinished reports whether the claim waits for its client to send the rest of a frame.

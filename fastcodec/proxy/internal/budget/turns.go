@@ -128,8 +128,8 @@ func (all *Turns) Taken() int {
 	return len(all.holders)
 }
 
-// Delays reports whether c's connection waits for a processor, rather than for a user's function.
-func (all *Turns) Delays(c *Claim) bool {
+// delays reports whether c's connection waits for a processor, rather than for a user's function.
+func (all *Turns) delays(c *Claim) bool {
 	all.mu.Lock()
 	if c.turn == nil || !c.turn.waiting {
 		all.mu.Unlock()

@@ -243,7 +243,7 @@ func (r *Reader) replace(b []byte) {
 }
 
 // park returns the buffers to their pools while there is nothing to read. A few remaining
-// Bytes move to a smaller one.
+// bytes move to a smaller one.
 func (r *Reader) park() {
 	r.claim.Trim()
 	if have := r.to - r.from; have == 0 {
