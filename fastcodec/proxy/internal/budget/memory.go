@@ -47,9 +47,9 @@ type Claim struct {
 	memory  *Memory
 	end     func(error) // ends the connection
 	ended   <-chan struct{}
-	request bool   // the direction
-	other   *Claim // of the opposite one
-	turn    *Turn  // guarded by Turns.mu
+	request bool                 // the direction
+	other   *Claim               // of the opposite one
+	turn    atomic.Pointer[Turn] // that it waits for
 	copies
 
 	// Guarded by memory.mu.

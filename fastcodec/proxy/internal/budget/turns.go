@@ -85,7 +85,9 @@ func (all *Turns) take(x *Turn, c *Claim, topic string) bool {
 	if x.woken == nil {
 		x.woken = make(chan struct{}, 1)
 	}
-	x.all, x.waiting, c.turn = all, true, x
+	x.all, x.waiting = all, true
+	c.turn.Store(x)
+	defer c.turn.Store(nil) // only after renew, or c could be evicted just as its turn comes
 	all.waiters.push(x)
 	all.admit()
 	waits := x.waiting
@@ -130,12 +132,12 @@ func (all *Turns) Taken() int {
 
 // delays reports whether c's connection waits for a processor, rather than for a user's function.
 func (all *Turns) delays(c *Claim) bool {
-	all.mu.Lock()
-	if c.turn == nil || !c.turn.waiting {
-		all.mu.Unlock()
+	x := c.turn.Load()
+	if x == nil {
 		return false
 	}
-	topic := c.turn.topic
+	all.mu.Lock()
+	topic := x.topic
 	all.mu.Unlock()
 	return !all.blocks(topic)
 }
