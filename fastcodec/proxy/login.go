@@ -3,6 +3,7 @@
 package proxy
 
 import (
+	"cmp"
 	"errors"
 	"math"
 	"time"
@@ -20,6 +21,7 @@ type login struct {
 	remote   bool      // the broker has
 	lifetime int64     // in ms, as a Handler gave it at version 0, which has no field for it
 	expires  time.Time // zero if the login doesn't
+	fault    error     // of a step that the proxy itself has refused
 }
 
 var (
@@ -69,6 +71,7 @@ func (l *login) decide(e *entry, body []byte, local bool) error {
 		err = errSteps
 	}
 	if l.stray = l.stray || !accepts(body); err != nil {
+		l.fault = err
 		l.refuse()
 	}
 	return err
@@ -102,6 +105,9 @@ func (l *login) refuse() {
 	}
 	l.Phase, l.Principal = sasl.Refused, sasl.Principal{}
 }
+
+// refusal returns the error that ends the connection after refuse.
+func (l *login) refusal() error { return cmp.Or(l.fault, errLoginRefused) }
 
 // give notes the lifetime in a Handler's response. Otherwise a client could escape it by its
 // choice of version.

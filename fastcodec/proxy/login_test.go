@@ -2,6 +2,7 @@ package proxy
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"math"
 	"slices"
@@ -218,5 +219,15 @@ func TestUnfinishedKerberosIsNoLogin(t *testing.T) {
 		if got := isServed(w); got != (name == "finished") {
 			t.Errorf("%s: served: %v", name, got)
 		}
+	}
+}
+
+// Either direction may be the first to end the connection.
+func TestFailedLoginHasOneCauseInBothDirections(t *testing.T) {
+	g := newLoginRig(t, "answering Handler")
+	w := newWire(g.proxy, nil)
+	g.play(w, 1, loginStep{mechanism: "GSSAPI"})
+	if err := w.s.fromBroker(nil).err; !errors.Is(err, errSteps) {
+		t.Errorf("got %v, want %v", err, errSteps)
 	}
 }

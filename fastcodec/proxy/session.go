@@ -217,7 +217,7 @@ func quickAcks(payload []byte, version uint64) (acks int16, ok bool) {
 // request decides on the request at the front.
 func (s *Session) request(b *batch) (status, int, error) {
 	if s.auth.Phase == sasl.Refused {
-		return fail, 0, errLoginRefused
+		return fail, 0, s.auth.refusal()
 	}
 	in := b.rest()
 	if len(in) < fastcodec.SizePrefix {
@@ -549,7 +549,7 @@ func namesNoBroker(b []byte, version int16) bool {
 // response decides on the response at the front.
 func (s *Session) response(b *batch) (status, int, error) {
 	if s.auth.Phase == sasl.Refused && s.inflight.len() == 0 {
-		return fail, 0, errLoginRefused
+		return fail, 0, s.auth.refusal()
 	}
 	in := b.rest()
 	if len(in) < fastcodec.SizePrefix {
