@@ -199,7 +199,7 @@ func (r *Request) run() {
 		last, reduced, made := r.last, r.reduced, r.session.requests.Made()
 		if handle(r); r.verdict == held {
 			r.last, r.reduced = last, reduced
-			r.session.requests.rewind(made)
+			r.session.requests.Rewind(made)
 		}
 		r.settle()
 		if r.verdict == replaced {
@@ -273,7 +273,7 @@ func (r *Response) run(s *Session, e *entry, frame []byte) (_ []byte, err error)
 			r.version = fallback.BodyVersion(r.key, e.version(), r.body)
 			made := r.flow.Made()
 			if handle(r); r.held {
-				r.flow.rewind(made)
+				r.flow.Rewind(made)
 			} else if r.frame != nil {
 				r.raiseThrottle(r.frame[fastcodec.SizePrefix+len(r.header.Bytes()):])
 			}

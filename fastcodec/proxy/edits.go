@@ -13,6 +13,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/partial"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/working"
 	"github.com/kafkawire/kafkawire/fastcodec/layout"
+	"github.com/kafkawire/kafkawire/fastcodec/proxy/internal/budget"
 	"github.com/kafkawire/kafkawire/fastcodec/rewrite"
 )
 
@@ -107,7 +108,7 @@ func (r *Request) edit() {
 	case key == fastcodec.ShareFetch:
 		r.checkShareSession()
 	case key == fastcodec.APIVersions && r.Version() >= 5 && s.proxy.cluster != nil:
-		if frame, err := s.proxy.cluster.ExpectLess(r.current(), s.anyNode); err != nil || !sameStart(frame, r.current()) {
+		if frame, err := s.proxy.cluster.ExpectLess(r.current(), s.anyNode); err != nil || !budget.SameStart(frame, r.current()) {
 			r.decide(replaced, frame, err)
 		}
 	}
@@ -197,7 +198,7 @@ func (r *Request) rewrite(rewriter *rewrite.Rewriter, ctx *rewrite.Context) {
 		return
 	}
 	defer s.turn.Release()
-	out, changed, err := rewriter.Request(s.requests.room(len(frame)), frame, ctx)
+	out, changed, err := rewriter.Request(s.requests.Room(len(frame)), frame, ctx)
 	if err != nil && r.forwards() {
 		if some := (*partial.PartitionsError)(nil); errors.As(err, &some) {
 			r.split(some.Refused)
@@ -208,10 +209,10 @@ func (r *Request) rewrite(rewriter *rewrite.Rewriter, ctx *rewrite.Context) {
 		}
 	}
 	if changed && r.forwards() { // a record function may have decided otherwise
-		r.decide(replaced, s.requests.keep(out), nil)
+		r.decide(replaced, s.requests.Keep(out), nil)
 		return
 	}
-	switch s.requests.keep(out[:0]); {
+	switch s.requests.Keep(out[:0]); {
 	case err == nil || !r.forwards():
 	case ctx.Refusal() == 0:
 		r.Close(err)
@@ -248,11 +249,11 @@ func (s *Session) rewriteResponse(e *entry, frame []byte) (out []byte, err error
 	defer s.turn.Release()
 	var changed bool
 	if p.cluster != nil {
-		out, changed, err = p.cluster.Respond(c.rewriter, &c.own, f.room(len(frame)), frame, &e.context)
+		out, changed, err = p.cluster.Respond(c.rewriter, &c.own, f.Room(len(frame)), frame, &e.context)
 	} else {
-		out, changed, err = c.rewriter.Response(f.room(len(frame)), frame, &e.context)
+		out, changed, err = c.rewriter.Response(f.Room(len(frame)), frame, &e.context)
 	}
-	if f.keep(out); changed {
+	if f.Keep(out); changed {
 		if c.own.Records.Response != nil && fetches(e.key()) {
 			s.checkCodes(e.key(), e.version(), frame, out)
 		}

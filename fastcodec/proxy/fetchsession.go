@@ -32,7 +32,7 @@ func (r *Request) withoutSession() {
 	f, frame := &r.session.requests, r.current()
 	switch _, epoch, at := r.fetchSession(); {
 	case epoch == 0:
-		r.decide(replaced, f.keep(append(f.room(len(frame)), frame...)), nil)
+		r.decide(replaced, f.Keep(append(f.Room(len(frame)), frame...)), nil)
 		r.current()
 		binary.BigEndian.PutUint32(r.body[at:], math.MaxUint32)
 	case epoch > 0:

@@ -24,11 +24,6 @@ func (f *flow) between() bool { return f.left == 0 || f.drop }
 // resumes reports whether the frame at the front was held, and has passed a part of the chain.
 func (f *flow) resumes() bool { return f.stage == inChain }
 
-func (f *flow) room(n int) []byte      { return f.Room(n) }
-func (f *flow) keep(out []byte) []byte { return f.Keep(out) }
-func (f *flow) rewind(n int)           { f.Rewind(n) }
-func sameStart(a, b []byte) bool       { return budget.SameStart(a, b) }
-
 // step is the result of fromClient and fromBroker.
 type step struct {
 	send    []byte // for the other side, valid until the next call for the same side

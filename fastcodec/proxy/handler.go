@@ -336,8 +336,8 @@ func checkBody(m fastcodec.Appender, key fastcodec.APIKey, opposite string) erro
 
 // replace returns the current frame with m in place of its body.
 func (f *flow) replace(header, body []byte, m fastcodec.Appender, version int16) ([]byte, error) {
-	frame, err := appendFrame(f.room(fastcodec.SizePrefix+len(header)+len(body)), header, m, version)
-	return f.keep(frame), err
+	frame, err := appendFrame(f.Room(fastcodec.SizePrefix+len(header)+len(body)), header, m, version)
+	return f.Keep(frame), err
 }
 
 // appendFrame appends a frame with the given header and a new body.

@@ -30,7 +30,7 @@ func (s *Session) showTopics(e *entry, frame []byte) ([]byte, error) {
 	if !s.showsTopics(e) {
 		return nil, nil
 	}
-	frame = s.responses.keep(append(s.responses.room(len(frame)), frame...))
+	frame = s.responses.Keep(append(s.responses.Room(len(frame)), frame...))
 	return frame, s.ids.substitutes.Show(frame, e.key(), e.version())
 }
 
@@ -71,8 +71,8 @@ func (s *Session) hidesUnknown(key fastcodec.APIKey, id, sent fastcodec.UUID) bo
 
 // withoutNames returns a response without its hidden names, or nil if it has none.
 func (f *flow) withoutNames(frame []byte, key fastcodec.APIKey, version int16, hides func(layout.Name) bool) (out []byte, err error) {
-	if out, err = partial.Hide(f.room, frame, key, version, hides); out != nil {
-		f.keep(out)
+	if out, err = partial.Hide(f.Room, frame, key, version, hides); out != nil {
+		f.Keep(out)
 	}
 	return out, err
 }
@@ -102,8 +102,8 @@ func (r *Response) hide(hides func(*Response, layout.Name) bool) {
 	if err == nil && (paged && out != nil || r.key == fastcodec.DescribeGroups) {
 		frame := r.current()
 		s.ids.filter.response, s.ids.filter.hides = r, hides
-		out, changed, err := s.filterRewriter().Response(r.flow.room(len(frame)), frame, &rewrite.Context{Key: r.key, Version: r.version})
-		if out, r.err = r.flow.keep(out), err; changed {
+		out, changed, err := s.filterRewriter().Response(r.flow.Room(len(frame)), frame, &rewrite.Context{Key: r.key, Version: r.version})
+		if out, r.err = r.flow.Keep(out), err; changed {
 			r.frame = out
 		}
 	}

@@ -257,7 +257,7 @@ func TestUneditedFrameAfterAnEditedOneIsNotCopied(t *testing.T) {
 		s := newWire(newProxy(t, Options{Handler: h}), nil).s
 		in := join(request(fastcodec.Heartbeat, 0, 1, "me", 0), large)
 		in = in[s.fromClient(in).taken:]
-		if st := s.fromClient(in); !sameStart(st.send, in) || len(st.send) != len(large) {
+		if st := s.fromClient(in); !budget.SameStart(st.send, in) || len(st.send) != len(large) {
 			t.Errorf("function for %v: %d bytes, own %v", handled, len(st.send), st.own)
 		}
 	}

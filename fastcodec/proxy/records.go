@@ -43,15 +43,15 @@ func (r *Response) EditRecords(choose rewrite.RecordsFunc) {
 	s, frame := r.session, r.current()
 	s.proxy.editsFetched.Store(true)
 	defer s.turn.Release()
-	out, changed, err := s.recordsRewriter(choose).Response(r.flow.room(len(frame)), frame, &rewrite.Context{Key: r.key, Version: r.version})
+	out, changed, err := s.recordsRewriter(choose).Response(r.flow.Room(len(frame)), frame, &rewrite.Context{Key: r.key, Version: r.version})
 	decided := r.held || r.err != nil
 	if changed && !decided {
 		s.checkCodes(r.key, r.version, frame, out)
-		r.frame = r.flow.keep(out)
+		r.frame = r.flow.Keep(out)
 		r.body = out[fastcodec.SizePrefix+len(r.header.Bytes()):]
 		return
 	}
-	if r.flow.keep(out[:0]); err != nil && !decided {
+	if r.flow.Keep(out[:0]); err != nil && !decided {
 		r.Close(err)
 	}
 }

@@ -176,8 +176,8 @@ func (r *Request) withoutFound(fields []partial.Refused, err error) {
 func (r *Request) without(fields []partial.Refused) {
 	if split := r.split(fields); r.forwards() {
 		f, frame := &r.session.requests, r.current()
-		frame, err := split.Rest(f.room(len(frame)), frame)
-		r.decide(replaced, f.keep(frame), err)
+		frame, err := split.Rest(f.Room(len(frame)), frame)
+		r.decide(replaced, f.Keep(frame), err)
 		r.current()
 	}
 }
@@ -216,8 +216,8 @@ func (r *Request) answerIfEmpty() {
 // merge returns a response with the results of refused parts, or nil if there are none.
 func (f *flow) merge(frame []byte, parts []partial.Part) (out []byte, err error) {
 	for _, part := range slices.Backward(parts) {
-		out, err = part.Merge(f.room(len(frame)), frame)
-		if frame = f.keep(out); err != nil {
+		out, err = part.Merge(f.Room(len(frame)), frame)
+		if frame = f.Keep(out); err != nil {
 			return nil, err
 		}
 	}

@@ -83,7 +83,7 @@ func (s *Session) serve(b *batch, e entry, rule rule, payload []byte, silent boo
 	}
 	if len(s.ids.hide) > 0 {
 		if r.verdict == passes {
-			out = f.keep(append(f.room(len(out)), out...))
+			out = f.Keep(append(f.Room(len(out)), out...))
 		}
 		if err := s.hideTopics(out); err != nil {
 			return refuse(err)
