@@ -138,6 +138,7 @@ func (o *Options) advertised(node int32, port int) (host string, _ int32, err er
 	fill := strings.NewReplacer("{node}", strconv.Itoa(int(node)), "{port}", strconv.Itoa(port)).Replace
 	n, err := strconv.ParseUint(fill(text), 10, 16)
 	if err != nil || n == 0 || hostport.CheckHost(fill(host)) != nil {
+		//lint:ignore ST1005 Advertise is the name of an option.
 		return "", 0, fmt.Errorf("Advertise %q: want HOST or HOST:PORT, with {node} and {port} in them", o.Advertise)
 	}
 	return fill(host), int32(n), nil
