@@ -88,7 +88,9 @@ func (g *grant) token(ctx context.Context) (_ string, err error) {
 }
 
 // request tries the styles for as long as the provider may not have recognized the client.
-func (g *grant) request(ctx context.Context) (_ *oauth2.Token, first error) {
+// If all fail, it prefers an error other than invalid_client, which a wrong style causes too.
+func (g *grant) request(ctx context.Context) (*oauth2.Token, error) {
+	var first, specific error
 	ctx = context.WithValue(ctx, oauth2.HTTPClient, &http.Client{
 		Transport: g,
 		// A redirect could take the secret to another host, or to plaintext.
@@ -103,12 +105,16 @@ func (g *grant) request(ctx context.Context) (_ *oauth2.Token, first error) {
 			g.styles, token.Expiry = []style{g.style}, expiry(token)
 			return token, nil
 		}
-		if refusal, ok := errors.AsType[*oauth2.RetrieveError](err); !ok || refusal.Response.StatusCode/100 != 4 || refusal.ErrorCode == "invalid_scope" {
+		refusal, ok := errors.AsType[*oauth2.RetrieveError](err)
+		if !ok || refusal.ErrorCode == "invalid_scope" {
 			return nil, err
 		}
 		first = cmp.Or(first, err)
+		if refusal.ErrorCode != "invalid_client" {
+			specific = cmp.Or(specific, err)
+		}
 	}
-	return nil, first
+	return nil, cmp.Or(specific, first)
 }
 
 // RoundTrip sends a request of the library, which always encodes the header.

@@ -18,7 +18,9 @@ func logIn(t *testing.T, times int, settings string, answer func(secret string) 
 		secret = cmp.Or(secret, "body:"+r.FormValue("client_secret"))
 		secrets = append(secrets, secret)
 		w.Header().Set("Content-Type", "application/json")
-		if strings.Contains(answer(secret), `"error"`) {
+		if strings.Contains(answer(secret), "server_error") {
+			w.WriteHeader(http.StatusInternalServerError)
+		} else if strings.Contains(answer(secret), `"error"`) {
 			w.WriteHeader(http.StatusBadRequest)
 		}
 		fmt.Fprint(w, answer(secret))
@@ -40,6 +42,7 @@ func TestSecretIsEncodedAsTheSettingSays(t *testing.T) {
 		{encode + "yes", "", "", "", "want true or false"},
 		{"", "a%2Bb", "invalid_client", "a+b a%2Bb a%2Bb", ""},
 		{"", "body:a+b", "invalid_client", "a+b a%2Bb body:a+b body:a+b", ""},
+		{"", "a%2Bb", "server_error", "a+b a%2Bb a%2Bb", ""},
 		{"", "", "invalid_scope", "a+b", "invalid_scope"},
 	} {
 		sent, err := logIn(t, 2, tt.settings, func(secret string) string {
@@ -66,4 +69,14 @@ func TestTokenIsKeptOnlyUntilItExpires(t *testing.T) {
 			t.Errorf("%s: %d requests, want %d; error %v", token, len(sent), want, err)
 		}
 	}
+}
+
+func TestRefusalOfARecognizedClientIsReported(t *testing.T) {
+	_, err := logIn(t, 1, "", func(secret string) string {
+		if secret == "a%2Bb" {
+			return `{"error":"unauthorized_client"}`
+		}
+		return `{"error":"invalid_client"}`
+	})
+	checkError(t, "encoded secret", err, "unauthorized_client")
 }

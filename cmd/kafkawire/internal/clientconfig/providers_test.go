@@ -32,3 +32,19 @@ func TestProvidersGiveThePasswordOrTheCause(t *testing.T) {
 		}
 	}
 }
+
+func TestTrustStoreThatExpandsToNothingIsAnError(t *testing.T) {
+	t.Setenv("EMPTY", "")
+	const env = "config.providers=env\nconfig.providers.env.class=org.apache.kafka.common.config.provider.EnvVarConfigProvider\n"
+	for text, want := range map[string]string{
+		"SSL\nssl.truststore.location=${env:EMPTY}":       "empty value",
+		"SSL\nssl.truststore.certificates=${env:EMPTY}":   "empty value",
+		"SSL\nssl.truststore.location=":                   "",
+		"PLAINTEXT\nssl.truststore.location=${env:EMPTY}": "",
+
+		"SASL_SSL\nsasl.jaas.config=M required ssl.truststore.location='${env:EMPTY}';": "empty value",
+	} {
+		_, err := Parse([]byte(env+"security.protocol="+text), "")
+		checkError(t, text, err, want)
+	}
+}

@@ -58,6 +58,7 @@ func parseProperties(data []byte) (settings, error) {
 	for key, value := range s {
 		s[key] = strings.Trim(value, blanks)
 	}
+	written := maps.Clone(s)
 	for _, key := range slices.Sorted(maps.Keys(s)) {
 		group, _, _ := strings.Cut(key, ".")
 		if !slices.Contains([]string{"security", "ssl", "sasl", "bootstrap", "client"}, group) {
@@ -72,6 +73,15 @@ func parseProperties(data []byte) (settings, error) {
 		}
 		if s[key] = strings.Trim(value, blanks); key == "security.protocol" && s[key] == "" {
 			return nil, errors.New("security.protocol is empty: want " + protocols)
+		}
+	}
+	if err := s.keepsTrust(written); err != nil && strings.HasSuffix(strings.ToUpper(s["security.protocol"]), "SSL") {
+		return nil, err
+	}
+	_, writtenOptions, _ := parseJAAS(written["sasl.jaas.config"])
+	if _, options, err := parseJAAS(s["sasl.jaas.config"]); err == nil { // else the login reports it
+		if err := options.keepsTrust(writtenOptions); err != nil {
+			return nil, fmt.Errorf("sasl.jaas.config: %w", err)
 		}
 	}
 	return s, err

@@ -35,12 +35,15 @@ func (s settings) tls(host string) (config *tls.Config, err error) {
 	} else if set && !strings.EqualFold(s.take(identification), "https") {
 		return nil, errors.New(identification + ": want https, or nothing to accept any host name")
 	}
-	verifyChain := config.VerifyConnection
 	config.VerifyConnection = func(c tls.ConnectionState) error {
-		if err := hostcheck.Verify(c.PeerCertificates[0], cmp.Or(c.ServerName, host)); err != nil {
+		chains, err := pemfile.Chains(config, c)
+		if err != nil {
+			return err
+		}
+		if err := hostcheck.VerifyChains(c.PeerCertificates[0], chains, cmp.Or(c.ServerName, host)); err != nil {
 			return &tls.CertificateVerificationError{UnverifiedCertificates: c.PeerCertificates, Err: fmt.Errorf("not valid for this host: %w", err)}
 		}
-		return verifyChain(c)
+		return nil
 	}
 	return config, s.refuseRest("ssl.")
 }

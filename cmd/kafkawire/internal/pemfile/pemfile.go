@@ -112,14 +112,21 @@ func missing(name, what string, found []pem.Block) error {
 func VerifyChainOnly(config *tls.Config) {
 	config.InsecureSkipVerify = true // VerifyConnection replaces the default check
 	config.VerifyConnection = func(s tls.ConnectionState) error {
-		certs := s.PeerCertificates // never empty for a client
-		o := x509.VerifyOptions{Roots: config.RootCAs, Intermediates: poolOf(certs[1:])}
-		if config.Time != nil {
-			o.CurrentTime = config.Time()
-		}
-		if _, err := certs[0].Verify(o); err != nil {
-			return &tls.CertificateVerificationError{UnverifiedCertificates: certs, Err: err}
-		}
-		return nil
+		_, err := Chains(config, s)
+		return err
 	}
+}
+
+// Chains returns the verified chains from a server's certificate to config.RootCAs.
+func Chains(config *tls.Config, s tls.ConnectionState) ([][]*x509.Certificate, error) {
+	certs := s.PeerCertificates // never empty for a client
+	o := x509.VerifyOptions{Roots: config.RootCAs, Intermediates: poolOf(certs[1:])}
+	if config.Time != nil {
+		o.CurrentTime = config.Time()
+	}
+	chains, err := certs[0].Verify(o)
+	if err != nil {
+		return nil, &tls.CertificateVerificationError{UnverifiedCertificates: certs, Err: err}
+	}
+	return chains, nil
 }

@@ -37,12 +37,17 @@ func (c *Cluster) Check(ctx context.Context, without []int32) (*State, error) {
 		if last != nil && s.LeaderEpoch == last.LeaderEpoch && s.now >= last.now {
 			s.confirm(last)
 		}
-		if s.caughtUp(without, func(r Replica) bool { return r.confirmed }) >= s.majority() {
+		if s.caughtUp(without, running) >= s.majority() {
 			return s, nil
 		}
 		last = s
 	}
 	return last, unconfirmed
+}
+
+// running reports whether a voter is confirmed, and hasn't fallen silent since.
+func running(r Replica) bool {
+	return r.confirmed && r.LastCaughtUpAgeMs != nil && *r.LastCaughtUpAgeMs < FetchTimeout.Milliseconds()
 }
 
 // confirm marks the voters that were confirmed in an earlier state, or have caught up since.

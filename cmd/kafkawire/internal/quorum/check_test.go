@@ -66,3 +66,19 @@ func TestRandomQuorumsPassOnlyWithALiveMajority(t *testing.T) {
 		}
 	})
 }
+
+func TestVoterThatStopsAfterItsConfirmationDoesNotCount(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		begun := clock()
+		c := cluster(nodes{"a:1": node(3, func(p *partition) {
+			p.CurrentVoters[1].LastCaughtUpTimestamp = min(clock(), begun+200)
+			if clock() < begun+5000 {
+				p.CurrentVoters[2].LastCaughtUpTimestamp = begun - 50
+			}
+		})}, "a:1")
+		c.MaxAge, c.Timeout = time.Minute, 8*time.Second
+		if _, err := c.Check(t.Context(), []int32{1}); err == nil {
+			t.Error("two voters that never ran together are a majority")
+		}
+	})
+}

@@ -37,12 +37,13 @@ func (f *Files) Dial(ctx context.Context, network, address string) (net.Conn, er
 	if f.Verify == VerifyCN || f.Verify == VerifyCA {
 		pemfile.VerifyChainOnly(config)
 	}
-	if verifyChain := config.VerifyConnection; f.Verify == VerifyCN {
+	if f.Verify == VerifyCN {
 		config.VerifyConnection = func(s tls.ConnectionState) error {
-			if err := verifyChain(s); err != nil {
+			chains, err := pemfile.Chains(config, s)
+			if err != nil {
 				return err
 			}
-			return hostcheck.Verify(s.PeerCertificates[0], host)
+			return hostcheck.VerifyChains(s.PeerCertificates[0], chains, host)
 		}
 	}
 	plain, err := new(net.Dialer).DialContext(ctx, network, address)
