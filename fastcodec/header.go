@@ -134,7 +134,10 @@ func (h *RequestHeader) Reply() *ResponseHeaderData {
 // slices alone that were assigned to d.
 func (h *RequestHeader) CopyTo(d *RequestHeaderData) {
 	d.Key, d.Version, d.CorrelationID = h.Key(), h.Version(), h.CorrelationID()
-	d.ClientID, d.ClientInstanceID, d.UnknownTags = nil, h.ClientInstanceID(), nil
+	if d.ClientID == nil && cap(d.mem) > 0 {
+		d.mem.Get().clientID = nil // the caller may have handed it on
+	}
+	d.ClientID, d.ClientInstanceID, d.UnknownTags = nil, h.ClientInstanceID(), d.UnknownTags[:0:0]
 	if id := h.ClientID(); len(id) > 0 {
 		mem := d.mem.Get()
 		mem.clientID = append(mem.clientID[:0], id...)
@@ -143,7 +146,7 @@ func (h *RequestHeader) CopyTo(d *RequestHeaderData) {
 		d.ClientID = []byte{}
 	}
 	if tags := h.UnknownTags(); tags.Len() > 0 {
-		d.UnknownTags = d.mem.Get().copyTags(tags)
+		d.UnknownTags = d.mem.Get().copyTags(tags, d.UnknownTags)
 	}
 }
 
@@ -153,7 +156,10 @@ type headerMemory struct {
 	tags     []Tag
 }
 
-func (m *headerMemory) copyTags(t Tags) []Tag {
+func (m *headerMemory) copyTags(t Tags, field []Tag) []Tag {
+	if field == nil {
+		m.tags = nil // the caller may have handed them on
+	}
 	m.tags = t.CopyTo(m.tags)
 	return m.tags[:len(m.tags):len(m.tags)]
 }
@@ -270,9 +276,9 @@ func (h *ResponseHeader) Bytes() []byte {
 // CopyTo copies all fields into d. It reuses memory as RequestHeader.CopyTo does. Key and
 // Version stay, as a response doesn't carry them.
 func (h *ResponseHeader) CopyTo(d *ResponseHeaderData) {
-	d.CorrelationID, d.UnknownTags = h.CorrelationID(), nil
+	d.CorrelationID, d.UnknownTags = h.CorrelationID(), d.UnknownTags[:0:0]
 	if tags := h.UnknownTags(); tags.Len() > 0 {
-		d.UnknownTags = d.mem.Get().copyTags(tags)
+		d.UnknownTags = d.mem.Get().copyTags(tags, d.UnknownTags)
 	}
 }
 

@@ -215,3 +215,46 @@ func TestWritingBorrowedBytesAfterReleasePanics(t *testing.T) {
 		}()
 	}
 }
+
+func TestArraysThatWereHandedOnSurviveTheNextCopy(t *testing.T) {
+	var d produce.RequestData
+	produceTo(t, "a").CopyTo(&d)
+	d.Topics[0].Partitions = d.Topics[0].Partitions[:0]
+	d.AddPartition([]byte("a"), noID, 7).Records = []byte("mine")
+	kept := d.Topics[0].Partitions
+	d.Topics = nil
+	if produceTo(t, "salaries").CopyTo(&d); string(kept[0].Records) != "mine" {
+		t.Errorf("the kept partition has %q", kept[0].Records)
+	}
+
+	var header fastcodec.RequestHeaderData
+	var ids [][]byte
+	for _, id := range [][]byte{[]byte("alice"), []byte("bobby")} {
+		frame, _ := fastcodec.AppendRequest(nil, &fastcodec.RequestHeaderData{Version: 9, ClientID: id, UnknownTags: []fastcodec.Tag{{Number: 9, Data: id}}}, &d)
+		h, _, _ := fastcodec.ParseRequest(frame[fastcodec.SizePrefix:])
+		h.CopyTo(&header)
+		ids = append(ids, header.ClientID, header.UnknownTags[0].Data)
+		header.ClientID, header.UnknownTags = nil, nil
+	}
+	if got := fmt.Sprintf("%s", ids); got != "[alice alice bobby bobby]" {
+		t.Errorf("the kept headers have %s", got)
+	}
+}
+
+func TestNewestTopicIsFoundAfterFilterAndSort(t *testing.T) {
+	var d produce.RequestData
+	add := func(topic string) {
+		for p := range produceTo(t, topic).Partitions() {
+			d.AddPartitionOf(p)
+		}
+	}
+	for i := range 40 {
+		add(fmt.Sprintf("t%02d", i))
+	}
+	add("a")
+	d.Topics = slices.Delete(d.Topics, 5, 6)
+	slices.SortFunc(d.Topics, func(a, b produce.RequestTopicData) int { return bytes.Compare(a.Topic, b.Topic) })
+	if add("a"); len(d.Topics) != 40 {
+		t.Errorf("%d topics, want 40", len(d.Topics))
+	}
+}

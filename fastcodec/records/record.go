@@ -70,12 +70,16 @@ func (r Record) Bytes() []byte {
 }
 
 // Fill sets the fields of d, so that a Builder can write the record again. It doesn't copy
-// the key, the value and the headers: d is valid as long as they are.
+// the key, the value and the headers: d is valid as long as they are. The next Fill reuses
+// the array of d.Headers, unless that field is set to nil.
 func (r Record) Fill(d *RecordData) {
 	d.Attributes = r.Attributes()
 	d.TimestampDelta = r.TimestampDelta()
 	d.OffsetDelta = r.OffsetDelta()
 	d.Key, d.Value = r.Key(), r.Value()
+	if d.Headers == nil {
+		d.headers = nil // the caller may have handed them on
+	}
 	if had := len(d.Headers); r.Headers().Len() > 0 || d.Headers != nil {
 		// The capacity leaves room for the headers that the caller added to the last record.
 		mem := d.headers.Get()

@@ -65,7 +65,7 @@ func (g *writer) addPartition(s *slots.Struct) {
 	g.p("func (x *%s) AddPartition(%s, partition int32) *%s {", dataName(s.Schema), strings.Join(k.params, ", "), typ)
 	if root {
 		// The common case makes no call, so that the arguments stay in registers.
-		g.p("var t *%s\nif n := len(x.%s); n > 0 && (cap(x.mem) == 0 || x.mem[:1][0].owner == x) {\nt = &x.%[2]s[n-1]\n}", dataName(topics.Struct), topics.GoName)
+		g.p("var t *%s\nif n := len(x.%s); n > 0 && (cap(x.mem) == 0 || x.mem[:1][0].owner == x && !x.mem[:1][0].common.Copied) {\nt = &x.%[2]s[n-1]\n}", dataName(topics.Struct), topics.GoName)
 		g.p("if t == nil || !(%s) || len(t.%s) == cap(t.%[2]s) {\nt = x.lastTopic(%s)\n}", joinFor("t", k.identical, " && "), partitions.GoName, strings.Join(k.args, ", "))
 		g.p(nextPartition, partitions.GoName)
 		g.setDefaults("p", partitions.Struct)
@@ -77,6 +77,7 @@ func (g *writer) addPartition(s *slots.Struct) {
 	if root {
 		g.p("func (x *%s) lastTopic(%s) *%s {", dataName(s.Schema), strings.Join(k.params, ", "), dataName(topics.Struct))
 		g.p("if cap(x.mem) > 0 && x.mem[:1][0].owner != x {\nx.detach()\n}")
+		g.p("if cap(x.mem) > 0 && x.mem[:1][0].common.Copied {\nx.mem[:1][0].%s = nil // the array may lie there, and is now the caller's to keep\n}", slab(partitions))
 		g.lastTopic(topics, k, "next := x.addTopic()")
 		g.p(growIfFull+"\nreturn t\n}\n", partitions.GoName)
 		g.addPartitionOf(k)
@@ -185,7 +186,7 @@ func (g *writer) hasBatches(f *schema.Field) bool {
 func (g *writer) borrowRecords(s *schema.Struct) {
 	if i := slices.IndexFunc(s.Fields, g.hasBatches); i >= 0 {
 		name := s.Fields[i].GoName
-		g.comment(fmt.Sprintf("BorrowRecords makes AppendTo write the batches, one after another, as %s. Leave the slice and its batches unchanged until then. %[1]s reads as empty; to assign it replaces the batches.", name))
+		g.comment(fmt.Sprintf("BorrowRecords makes AppendTo write the batches, one after another, as %s. Leave the slice and its batches unchanged until then. %[1]s reads as empty; to assign it nil or other bytes replaces the batches. To reslice it, or to assign it that of another borrowing partition, doesn't.", name))
 		g.p("func (x *%s) BorrowRecords(batches [][]byte) {\nx.%s, x.batches = encode.InBatches, batches\n}\n", dataName(s), name)
 	}
 }

@@ -29,7 +29,7 @@ func NewRequestData() RequestData { return RequestData{} }
 // valid until the next call. After Reset or BorrowTo, it reuses the memory of x.
 func (x *RequestData) AddPartition(topic []byte, partition int32) *RequestPartitionData {
 	var t *RequestTopicData
-	if n := len(x.Topics); n > 0 && (cap(x.mem) == 0 || x.mem[:1][0].owner == x) {
+	if n := len(x.Topics); n > 0 && (cap(x.mem) == 0 || x.mem[:1][0].owner == x && !x.mem[:1][0].common.Copied) {
 		t = &x.Topics[n-1]
 	}
 	if t == nil || !(encode.Identical(t.Topic, topic)) || len(t.Partitions) == cap(t.Partitions) {
@@ -46,6 +46,9 @@ func (x *RequestData) AddPartition(topic []byte, partition int32) *RequestPartit
 func (x *RequestData) lastTopic(topic []byte) *RequestTopicData {
 	if cap(x.mem) > 0 && x.mem[:1][0].owner != x {
 		x.detach()
+	}
+	if cap(x.mem) > 0 && x.mem[:1][0].common.Copied {
+		x.mem[:1][0].slabRequestPartition = nil // the array may lie there, and is now the caller's to keep
 	}
 	if t := x.Topics; len(t) == 0 || string(t[len(t)-1].Topic) != string(topic) {
 		next := x.addTopic()

@@ -68,7 +68,7 @@ func NewRequestData() RequestData {
 // valid until the next call. After Reset or BorrowTo, it reuses the memory of x.
 func (x *RequestData) AddPartition(topic []byte, id fastcodec.UUID, partition int32) *RequestPartitionData {
 	var t *RequestTopicData
-	if n := len(x.Topics); n > 0 && (cap(x.mem) == 0 || x.mem[:1][0].owner == x) {
+	if n := len(x.Topics); n > 0 && (cap(x.mem) == 0 || x.mem[:1][0].owner == x && !x.mem[:1][0].common.Copied) {
 		t = &x.Topics[n-1]
 	}
 	if t == nil || !(encode.Identical(t.Topic, topic) && t.TopicID == id) || len(t.Partitions) == cap(t.Partitions) {
@@ -89,6 +89,9 @@ func (x *RequestData) AddPartition(topic []byte, id fastcodec.UUID, partition in
 func (x *RequestData) lastTopic(topic []byte, id fastcodec.UUID) *RequestTopicData {
 	if cap(x.mem) > 0 && x.mem[:1][0].owner != x {
 		x.detach()
+	}
+	if cap(x.mem) > 0 && x.mem[:1][0].common.Copied {
+		x.mem[:1][0].slabRequestPartition = nil // the array may lie there, and is now the caller's to keep
 	}
 	if t := x.Topics; len(t) == 0 || string(t[len(t)-1].Topic) != string(topic) || t[len(t)-1].TopicID != id {
 		next := x.addTopic()

@@ -29,7 +29,7 @@ func NewRequestData() RequestData { return RequestData{} }
 // valid until the next call. After Reset or BorrowTo, it reuses the memory of x.
 func (x *RequestData) AddPartition(id fastcodec.UUID, partition int32) *RequestPartitionData {
 	var t *RequestTopicData
-	if n := len(x.Topics); n > 0 && (cap(x.mem) == 0 || x.mem[:1][0].owner == x) {
+	if n := len(x.Topics); n > 0 && (cap(x.mem) == 0 || x.mem[:1][0].owner == x && !x.mem[:1][0].common.Copied) {
 		t = &x.Topics[n-1]
 	}
 	if t == nil || !(t.TopicID == id) || len(t.Partitions) == cap(t.Partitions) {
@@ -46,6 +46,9 @@ func (x *RequestData) AddPartition(id fastcodec.UUID, partition int32) *RequestP
 func (x *RequestData) lastTopic(id fastcodec.UUID) *RequestTopicData {
 	if cap(x.mem) > 0 && x.mem[:1][0].owner != x {
 		x.detach()
+	}
+	if cap(x.mem) > 0 && x.mem[:1][0].common.Copied {
+		x.mem[:1][0].slabRequestPartition = nil // the array may lie there, and is now the caller's to keep
 	}
 	if t := x.Topics; len(t) == 0 || t[len(t)-1].TopicID != id {
 		next := x.addTopic()

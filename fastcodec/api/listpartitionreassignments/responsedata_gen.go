@@ -35,7 +35,7 @@ func NewResponseData() ResponseData { return ResponseData{ErrorMessage: []byte{}
 // valid until the next call. After Reset or BorrowTo, it reuses the memory of x.
 func (x *ResponseData) AddPartition(topic []byte, partition int32) *ResponsePartitionData {
 	var t *ResponseTopicData
-	if n := len(x.Topics); n > 0 && (cap(x.mem) == 0 || x.mem[:1][0].owner == x) {
+	if n := len(x.Topics); n > 0 && (cap(x.mem) == 0 || x.mem[:1][0].owner == x && !x.mem[:1][0].common.Copied) {
 		t = &x.Topics[n-1]
 	}
 	if t == nil || !(encode.Identical(t.Topic, topic)) || len(t.Partitions) == cap(t.Partitions) {
@@ -52,6 +52,9 @@ func (x *ResponseData) AddPartition(topic []byte, partition int32) *ResponsePart
 func (x *ResponseData) lastTopic(topic []byte) *ResponseTopicData {
 	if cap(x.mem) > 0 && x.mem[:1][0].owner != x {
 		x.detach()
+	}
+	if cap(x.mem) > 0 && x.mem[:1][0].common.Copied {
+		x.mem[:1][0].slabResponsePartition = nil // the array may lie there, and is now the caller's to keep
 	}
 	if t := x.Topics; len(t) == 0 || string(t[len(t)-1].Topic) != string(topic) {
 		next := x.addTopic()

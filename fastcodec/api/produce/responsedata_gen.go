@@ -34,7 +34,7 @@ func NewResponseData() ResponseData { return ResponseData{} }
 // valid until the next call. After Reset or BorrowTo, it reuses the memory of x.
 func (x *ResponseData) AddPartition(topic []byte, id fastcodec.UUID, partition int32) *ResponsePartitionData {
 	var t *ResponseTopicData
-	if n := len(x.Topics); n > 0 && (cap(x.mem) == 0 || x.mem[:1][0].owner == x) {
+	if n := len(x.Topics); n > 0 && (cap(x.mem) == 0 || x.mem[:1][0].owner == x && !x.mem[:1][0].common.Copied) {
 		t = &x.Topics[n-1]
 	}
 	if t == nil || !(encode.Identical(t.Topic, topic) && t.TopicID == id) || len(t.Partitions) == cap(t.Partitions) {
@@ -54,6 +54,9 @@ func (x *ResponseData) AddPartition(topic []byte, id fastcodec.UUID, partition i
 func (x *ResponseData) lastTopic(topic []byte, id fastcodec.UUID) *ResponseTopicData {
 	if cap(x.mem) > 0 && x.mem[:1][0].owner != x {
 		x.detach()
+	}
+	if cap(x.mem) > 0 && x.mem[:1][0].common.Copied {
+		x.mem[:1][0].slabResponsePartition = nil // the array may lie there, and is now the caller's to keep
 	}
 	if t := x.Topics; len(t) == 0 || string(t[len(t)-1].Topic) != string(topic) || t[len(t)-1].TopicID != id {
 		next := x.addTopic()

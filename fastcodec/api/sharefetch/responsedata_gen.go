@@ -38,7 +38,7 @@ func NewResponseData() ResponseData { return ResponseData{} }
 // valid until the next call. After Reset or BorrowTo, it reuses the memory of x.
 func (x *ResponseData) AddPartition(id fastcodec.UUID, partition int32) *ResponsePartitionData {
 	var t *ResponseTopicData
-	if n := len(x.Topics); n > 0 && (cap(x.mem) == 0 || x.mem[:1][0].owner == x) {
+	if n := len(x.Topics); n > 0 && (cap(x.mem) == 0 || x.mem[:1][0].owner == x && !x.mem[:1][0].common.Copied) {
 		t = &x.Topics[n-1]
 	}
 	if t == nil || !(t.TopicID == id) || len(t.Partitions) == cap(t.Partitions) {
@@ -56,6 +56,9 @@ func (x *ResponseData) AddPartition(id fastcodec.UUID, partition int32) *Respons
 func (x *ResponseData) lastTopic(id fastcodec.UUID) *ResponseTopicData {
 	if cap(x.mem) > 0 && x.mem[:1][0].owner != x {
 		x.detach()
+	}
+	if cap(x.mem) > 0 && x.mem[:1][0].common.Copied {
+		x.mem[:1][0].slabResponsePartition = nil // the array may lie there, and is now the caller's to keep
 	}
 	if t := x.Topics; len(t) == 0 || t[len(t)-1].TopicID != id {
 		next := x.addTopic()
@@ -215,7 +218,8 @@ func NewResponsePartitionData() ResponsePartitionData {
 
 // BorrowRecords makes AppendTo write the batches, one after another, as Records. Leave
 // the slice and its batches unchanged until then. Records reads as empty; to assign it
-// replaces the batches.
+// nil or other bytes replaces the batches. To reslice it, or to assign it that of
+// another borrowing partition, doesn't.
 func (x *ResponsePartitionData) BorrowRecords(batches [][]byte) {
 	x.Records, x.batches = encode.InBatches, batches
 }

@@ -46,7 +46,7 @@ func (t *Topics) Forget() { t.indexed = 0 }
 // Reset prepares t for the next message.
 func (t *Topics) Reset() { t.Last, t.adds, t.indexed = 0, 0, 0 }
 
-// Find returns the position of a topic in an array of n, or n if it isn't there.
+// Find returns the position of a topic in an array of n, or n, where the caller then adds it.
 func (t *Topics) Find(name []byte, id fastcodec.UUID, n int, topic topicAt) int {
 	is := func(i int) bool {
 		otherName, otherID := topic(i)
@@ -54,6 +54,8 @@ func (t *Topics) Find(name []byte, id fastcodec.UUID, n int, topic topicAt) int 
 	}
 	if t.update(n, topic) {
 		if s := t.slot(hashTopic(name, id)); s.hash == 0 {
+			t.newest, t.indexed = hashTopic(name, id), n+1
+			*s = slot{t.newest, n}
 			return n
 		} else if is(s.at) {
 			return s.at
