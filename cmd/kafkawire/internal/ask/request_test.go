@@ -66,6 +66,7 @@ var bodies = []struct {
 	{fastcodec.ListOffsets, 9, `{"timeoutMs":5}`, "timeoutMs: not in this version"},
 	{fastcodec.IncrementalAlterConfigs, 1, `{"resources":[{"resourceType":4}]}`, "resources[0].resourceName is missing"},
 	{fastcodec.IncrementalAlterConfigs, 1, `{"resources":[{"resourceType":4,"resourceName":""}]}`, "chose v1"},
+	{fastcodec.AlterPartitionReassignments, 0, `{"topics":[{"name":"t","partitions":[{"partitionIndex":0}]}]}`, "replicas is missing"},
 	{fastcodec.AlterConfigs, 2, `{"resources":[{"resourceType":2,"resourceName":"t"}]}`, "resources[0].configs is missing"},
 	{fastcodec.Metadata, 13, `{"topics":["t"]}`, "want an object"},
 	{fastcodec.ElectLeaders, 2, `null`, "want an object"},
