@@ -267,8 +267,8 @@ func (w *walk) leaf(old any) any {
 		return renamedText(strings.Join(parts[:n], ":")) + ":" + parts[n] + ":" + parts[n+1]
 	}
 	if r.illegal(old) {
-return old
-}
+		return old
+	}
 	v := w.value(old)
 	if v != old {
 		w.changed++
