@@ -1,4 +1,6 @@
-package pool_test
+// Package pooltest tests the pools through their users. In package pool, its import of records
+// would put the compression modules into the go.sum of every program.
+package pooltest
 
 import (
 	"bytes"
