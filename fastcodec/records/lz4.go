@@ -4,10 +4,11 @@ import (
 	"encoding/binary"
 	"errors"
 	"math/bits"
-	"slices"
 	"sync"
 
 	"github.com/pierrec/lz4/v4"
+
+	"github.com/kafkawire/kafkawire/fastcodec/internal/pool"
 )
 
 // LZ4 data is a sequence of frames. This file reads and writes the frames;
@@ -241,23 +242,20 @@ func appendLZ4(dst, src []byte, level int, wrongChecksum bool) ([]byte, error) {
 
 	c := lz4Compressors.Get().(*lz4Compressor)
 	defer lz4Compressors.Put(c)
+	out := pool.Get(lz4.CompressBlockBound(min(len(src), lz4BlockSize))) // dst may lack room for the worst case
+	defer pool.Put(out)
 	for len(src) > 0 {
 		block := src[:min(len(src), lz4BlockSize)]
 		src = src[len(block):]
-		dst = slices.Grow(dst, 4+lz4.CompressBlockBound(len(block)))
-		start := len(dst) + 4
-		out := dst[start : start+lz4.CompressBlockBound(len(block))]
-		n, err := c.compress(block, out, level)
+		n, err := c.compress(block, out.B[:cap(out.B)], level)
 		if err != nil {
 			return dst, err
 		}
-		size := uint32(n)
-		if n == 0 || n >= len(block) {
-			n = copy(out, block)
-			size = uint32(n) | lz4Uncompressed
+		size := uint32(len(block)) | lz4Uncompressed
+		if n > 0 && n < len(block) {
+			block, size = out.B[:n], uint32(n)
 		}
-		dst = dst[:start+n]
-		binary.LittleEndian.PutUint32(dst[start-4:], size)
+		dst = append(binary.LittleEndian.AppendUint32(dst, size), block...)
 	}
 	return append(dst, 0, 0, 0, 0), nil // the end of the frame
 }

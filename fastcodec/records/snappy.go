@@ -3,9 +3,10 @@ package records
 import (
 	"encoding/binary"
 	"errors"
-	"slices"
 
 	"github.com/klauspost/compress/s2"
+
+	"github.com/kafkawire/kafkawire/fastcodec/internal/pool"
 )
 
 // Snappy data is either one raw block, as librdkafka writes it, or a stream in the format
@@ -115,14 +116,13 @@ func snappySize(block []byte) (int, error) {
 func appendSnappy(dst, src []byte) []byte {
 	dst = append(dst, xerialMagic...)
 	dst = append(dst, xerialVersions...)
+	out := pool.Get(s2.MaxEncodedLen(min(len(src), xerialBlockSize))) // dst may lack room for the worst case
+	defer pool.Put(out)
 	for len(src) > 0 {
 		block := src[:min(len(src), xerialBlockSize)]
 		src = src[len(block):]
-		dst = slices.Grow(dst, 4+s2.MaxEncodedLen(len(block)))
-		start := len(dst) + 4
-		n := len(s2.EncodeSnappy(dst[start:cap(dst)], block)) // in place, since there is room
-		dst = dst[:start+n]
-		binary.BigEndian.PutUint32(dst[start-4:], uint32(n))
+		block = s2.EncodeSnappy(out.B[:cap(out.B)], block)
+		dst = append(binary.BigEndian.AppendUint32(dst, uint32(len(block))), block...)
 	}
 	return dst
 }
