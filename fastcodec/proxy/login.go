@@ -44,6 +44,30 @@ func (l *login) admit(key fastcodec.APIKey) error {
 	return nil
 }
 
+// endLogin ends an exchange of unknown length. If the client has stopped too early, the broker will
+// refuse its next request, but Handlers would have acted on that. So for them it asks the broker
+// first, and returns false. The tokens of Kerberos tell by themselves.
+func (s *Session) endLogin(b *batch) bool {
+	if !s.auth.Required || s.auth.Kerberos() || len(s.proxy.handler) == 0 && s.proxy.editsFor == nil {
+		s.auth.Complete()
+		return true
+	}
+	question, _ := fastcodec.AppendRequest(nil, &fastcodec.RequestHeaderData{Key: fastcodec.APIVersions}, new(fastcodec.Raw))
+	s.lookUp(b, question)
+	return false
+}
+
+// confirmLogin notes the answer to endLogin's question. During an exchange, brokers refuse it with
+// ILLEGAL_SASL_STATE.
+func (s *Session) confirmLogin(body []byte) {
+	if accepts(body) {
+		s.auth.Complete()
+	} else {
+		s.auth.refuse()
+	}
+	s.requests.pause.end()
+}
+
 // ask notes a step, which a Handler answers if local is set.
 func (l *login) ask(e *entry, body []byte, local bool) {
 	token := e.key() == fastcodec.SaslAuthenticate

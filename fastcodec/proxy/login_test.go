@@ -13,6 +13,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/api/saslauthenticate"
 	"github.com/kafkawire/kafkawire/fastcodec/api/saslhandshake"
+	"github.com/kafkawire/kafkawire/fastcodec/rewrite"
 )
 
 // A loginStep is a SaslHandshake or a token, with the answer that it gets.
@@ -229,5 +230,49 @@ func TestFailedLoginHasOneCauseInBothDirections(t *testing.T) {
 	g.play(w, 1, loginStep{mechanism: "GSSAPI"})
 	if err := w.s.fromBroker(nil).err; !errors.Is(err, errSteps) {
 		t.Errorf("got %v, want %v", err, errSteps)
+	}
+}
+
+// unknownLogin is an exchange of which only the broker knows whether it is complete.
+var unknownLogin = []loginStep{{mechanism: "X-OURS"}, {token: "one", reply: "two"}}
+
+func TestUnknownMechanismReachesHandlersOnlyOnceTheBrokerServes(t *testing.T) {
+	var calls int
+	for name, o := range map[string]Options{
+		"Handler":  {SASL: true, Handler: handle(fastcodec.Heartbeat, func(*Request) { calls++ })},
+		"EditsFor": {SASL: true, EditsFor: func(*Session) (rewrite.Edits, error) { calls++; return rewrite.Edits{}, nil }},
+	} {
+		p, beat := newProxy(t, o), request(fastcodec.Heartbeat, 0, 9, "me")
+		const unfinished = fastcodec.CodeIllegalSaslState
+		for _, codes := range [][]fastcodec.ErrorCode{{unfinished}, {0, 0, unfinished}} {
+			w := newWire(p, bytewise)
+			for _, code := range codes {
+				new(loginRig).play(w, 1, unknownLogin...)
+				calls, w.toBroker, w.toClient = 0, nil, nil
+				w.fromClient(beat)
+				equal(t, name+": the question", w.toBroker, request(fastcodec.APIVersions, 0, 0, "null"))
+				early := calls
+				w.toBroker = nil
+				w.fromBroker(response(0, 0, byte(code), 0, 0, 0, 0))
+				served := bytes.Equal(w.toBroker, beat)
+				if early > 0 || len(w.toClient) > 0 || served != (code == 0) || !served && (calls > 0 || w.err == nil) {
+					t.Fatalf("%s, %v: %d calls, %d early; served: %v, %v", name, code, calls, early, served, w.err)
+				}
+				w.fromBroker(response(9, beaten...))
+			}
+		}
+	}
+}
+
+func TestLargeRequestMayFollowALoginOfUnknownLength(t *testing.T) {
+	large := request(fastcodec.Produce, 3, 3, "me", append(produceBody(3, 1, "null"), make([]byte, 600<<10)...)...)
+	kerberos := []loginStep{{mechanism: "GSSAPI"}, {token: "\x60a", reply: "\x05\x04b"}, {token: "\x05\x04c"}}
+	g := newLoginRig(t, "broker")
+	for _, login := range [][]loginStep{kerberos, unknownLogin} {
+		w := newWire(g.proxy, nil)
+		g.play(w, 1, login...)
+		if w.fromClient(large); !bytes.HasSuffix(w.toBroker, large) {
+			t.Errorf("%s: %v", login[0].mechanism, w.err)
+		}
 	}
 }

@@ -13,7 +13,7 @@ type cause uint64
 const (
 	running    cause = iota
 	forHandler       // until the Handler calls resume
-	forLookup        // until the broker has named the frame's topics
+	forLookup        // until the broker has answered the session's own question
 	causes     = 4
 )
 

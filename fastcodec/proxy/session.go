@@ -230,9 +230,6 @@ func (s *Session) request(b *batch) (status, int, error) {
 	if s.full() || s.auth.Pending || s.requests.pause.cause() != running {
 		return wait, 0, nil
 	}
-	if limit := s.proxy.limits.Unauthenticated; size > limit && s.auth.Limited() {
-		return fail, 0, s.requestError(nil, size, tooLarge(size, limit))
-	}
 	payload := in[fastcodec.SizePrefix:]
 	if len(payload) > size {
 		payload = payload[:size:size]
@@ -283,6 +280,12 @@ func (s *Session) known(b *batch, payload []byte, size int) (status, int, error)
 	key, version := fastcodec.APIKey(head>>48), int16(head>>32)
 	e := entry{head: head}
 	s.noteRequest(&e, size)
+	if s.auth.EndsWith(key) && !s.endLogin(b) {
+		return wait, 0, nil
+	}
+	if limit := s.proxy.limits.Unauthenticated; size > limit && s.auth.Limited() {
+		return fail, 0, s.requestError(&e, size, tooLarge(size, limit))
+	}
 	rule := refused
 	if uint16(key) < tableKeys && uint16(version) < tableVersions {
 		rule = s.proxy.rules[key][version]
@@ -600,6 +603,8 @@ func (s *Session) response(b *batch) (status, int, error) {
 	var edited []byte
 	switch f := &s.responses; {
 	case f.pause.cause() != running:
+	case e.rule.has(lookup) && e.key() == fastcodec.APIVersions:
+		s.confirmLogin(payload[responseFixed:])
 	case f.resumes():
 		edited, err = s.handleResponse(e, frame, nil)
 	default:

@@ -68,11 +68,17 @@ func (a *State) Allows(key fastcodec.APIKey) bool {
 	case fastcodec.APIVersions, fastcodec.SaslAuthenticate:
 		return true
 	}
-	if a.Phase == InRequests && a.Left == 0 && a.steps > 0 {
-		a.complete() // the client says that it is done; if it isn't, the broker will close
-	}
 	return a.Idle() || key == fastcodec.SaslHandshake && a.Phase == NoExchange
 }
+
+// EndsWith reports whether a request shows that the client takes an exchange of unknown length
+// for complete.
+func (a *State) EndsWith(key fastcodec.APIKey) bool {
+	return a.Phase == InRequests && a.Left == 0 && a.steps > 0 && key != fastcodec.APIVersions && key != fastcodec.SaslAuthenticate
+}
+
+// Kerberos reports whether the mechanism is GSSAPI.
+func (a *State) Kerberos() bool { return a.mechanism == gssapi }
 
 // IsToken reports whether a frame of a client is a token. payload has at least its
 // first two bytes, if there are any.
@@ -84,7 +90,7 @@ func (a *State) IsToken(payload []byte, first bool) bool {
 		if len(payload) == 0 || payload[0] == 0x60 || len(payload) >= 2 && payload[0] == 5 && payload[1] == 4 {
 			return true
 		}
-		a.complete()
+		a.Complete()
 	case NoExchange:
 		if first && len(payload) > 0 && payload[0] == 0x60 {
 			a.Phase, a.mechanism = gssapiTokens, gssapi
@@ -99,7 +105,7 @@ func (a *State) IsToken(payload []byte, first bool) bool {
 func (a *State) Token(payload []byte) (answered bool) {
 	if a.Phase == gssapiTokens {
 		if IsWrapToken(payload) {
-			a.complete()
+			a.Complete()
 			return false
 		}
 	} else {
@@ -217,15 +223,15 @@ func (a *State) stepDone(token []byte) error {
 		return ErrSequence
 	default:
 		if a.Left--; a.Left == 0 {
-			a.complete()
+			a.Complete()
 		}
 	}
 	return nil
 }
 
-// complete ends an exchange. That of GSSAPI fails unless the broker has come to its last step.
-func (a *State) complete() {
-	if a.mechanism == gssapi && a.Required && !a.wrapped {
+// Complete ends an exchange. That of GSSAPI fails unless the broker has come to its last step.
+func (a *State) Complete() {
+	if a.Kerberos() && a.Required && !a.wrapped {
 		a.Phase = Refused
 		return
 	}
