@@ -21,7 +21,7 @@ var errNotInVersion = errors.New("not in this version")
 // type, which package layout then reports.
 type filler struct {
 	version    int16
-	template   bool          // arrays of structs get one element
+	template   bool          // arrays of structs get one element, unless they are optional
 	timeout    time.Duration // if positive, the value of missing timeouts
 	unselected string        // the path of the first missing field that selects nothing
 	out        []byte
@@ -118,8 +118,10 @@ func (f *filler) missing(field *schema.Field, s *schema.Struct, path string) str
 	}
 	switch {
 	case f.template && field.Array && field.Struct != nil:
-		// Beside a name, an optional array stays null, so that it is enough to fill in the name.
-		if usual == "" || !slices.ContainsFunc(s.Fields, func(f *schema.Field) bool { return f.Entities != nil }) {
+		// Optional arrays get no element, so that it is enough to fill in the names. The exception
+		// is a filter without a name beside it, such as the topics of Metadata.
+		named := slices.ContainsFunc(s.Fields, func(f *schema.Field) bool { return f.Entities != nil })
+		if sent := cmp.Or(usual, field.Default); sent == "" || sent == `null` && !named {
 			return `[{}]`
 		}
 	case field.Timeout && f.timeout > 0:

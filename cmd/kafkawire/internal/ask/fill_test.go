@@ -67,6 +67,24 @@ func TestTemplatesHaveWhatAClientSends(t *testing.T) {
 	}
 }
 
+func TestTemplatesHaveNoBlankElementsInOptionalArrays(t *testing.T) {
+	for key, want := range map[fastcodec.APIKey]string{
+		fastcodec.CreateTopics:                `"assignments":[],"configs":[]`,
+		fastcodec.Fetch:                       `"forgottenTopicsData":[]`,
+		fastcodec.ShareFetch:                  `"acknowledgementBatches":[]}]}],"forgottenTopicsData":[]`,
+		fastcodec.CreateDelegationToken:       `"renewers":[]`,
+		fastcodec.AlterUserScramCredentials:   `"deletions":[],"upsertions":[{`,
+		fastcodec.AlterPartitionReassignments: `"replicas":[]`, // null would cancel
+		fastcodec.ConsumerGroupHeartbeat:      `"topicPartitions":null`,
+		fastcodec.StreamsGroupHeartbeat:       `"clientTags":null,"taskOffsets":null`,
+	} {
+		text, err := Template(key, fastcodec.NoVersion)
+		if got := strings.Join(strings.Fields(string(text)), ""); !strings.Contains(got, want) {
+			t.Errorf("%v: %s, %v; want %s", key, got, err, want)
+		}
+	}
+}
+
 func TestNoMissingFieldOfAChangeMeansAll(t *testing.T) {
 	for key := range fastcodec.APIKeys() {
 		if slices.Contains(readOnly, key) {
