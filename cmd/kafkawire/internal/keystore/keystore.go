@@ -19,8 +19,8 @@ var (
 
 // A Store has the entries of a file.
 type Store struct {
-	// Trusted has the certificates that are marked as trusted, and each key's own certificate.
-	// The rest of a key's chain isn't trusted.
+	// Trusted has the certificates that are marked as trusted, and each encrypted key's own
+	// certificate. The rest of a key's chain isn't trusted.
 	Trusted []*x509.Certificate
 
 	keys   []tls.Certificate
@@ -66,8 +66,8 @@ func appendCertificate(certs []*x509.Certificate, der []byte) ([]*x509.Certifica
 }
 
 // addKey adds a key with its chain. The certificates may be in any order, twice, and among
-// unrelated ones.
-func (s *Store) addKey(key crypto.PrivateKey, certs []*x509.Certificate) {
+// unrelated ones. Java skips a key that isn't encrypted, so its certificate isn't trusted.
+func (s *Store) addKey(key crypto.PrivateKey, certs []*x509.Certificate, encrypted bool) {
 	signer, _ := key.(crypto.Signer)
 	i := slices.IndexFunc(certs, func(c *x509.Certificate) bool {
 		public, ok := c.PublicKey.(interface{ Equal(crypto.PublicKey) bool })
@@ -86,5 +86,7 @@ func (s *Store) addKey(key crypto.PrivateKey, certs []*x509.Certificate) {
 			return bytes.Equal(cert.RawIssuer, c.RawSubject) && c.CheckSignature(cert.SignatureAlgorithm, cert.RawTBSCertificate, cert.Signature) == nil
 		})
 	}
-	s.keys, s.Trusted = append(s.keys, pair), append(s.Trusted, pair.Leaf)
+	if s.keys = append(s.keys, pair); encrypted {
+		s.Trusted = append(s.Trusted, pair.Leaf)
+	}
 }

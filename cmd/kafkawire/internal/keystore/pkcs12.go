@@ -67,6 +67,8 @@ func (bag item) attribute(id asn1.ObjectIdentifier) string {
 	return ""
 }
 
+func (bag item) isEncryptedKey() bool { return bag.Type.Equal(oidEncryptedKey) }
+
 func parses[T any](der []byte, into *T) bool {
 	_, err := asn1.Unmarshal(der, into)
 	return err == nil
@@ -114,7 +116,7 @@ func (s *Store) readPKCS12(data []byte, password, keyPassword string) error {
 	}
 	var certs []*x509.Certificate
 	if !complete {
-		if certs, err = s.readLegacy(data, password); err != nil || len(s.keys) > 0 {
+		if certs, err = s.readLegacy(data, bags, password); err != nil || len(s.keys) > 0 {
 			return err
 		}
 	}
@@ -166,7 +168,7 @@ func openSafes(der []byte, password string) (bags []item, complete bool, err err
 func (s *Store) addBags(bags []item, certs []*x509.Certificate, password, keyPassword string) (err error) {
 	keyIDs := make(map[string]bool) // they tell a key's own certificate without the key's password
 	for _, bag := range bags {
-		if id := bag.attribute(oidKeyID); id != "" && bag.Type.Equal(oidEncryptedKey) {
+		if id := bag.attribute(oidKeyID); id != "" && bag.isEncryptedKey() {
 			keyIDs[id] = true
 		}
 	}
@@ -196,7 +198,7 @@ func (s *Store) addBags(bags []item, certs []*x509.Certificate, password, keyPas
 		switch {
 		case bag.Type.Equal(oidKey):
 			key, err = x509.ParsePKCS8PrivateKey(bag.Value.Bytes)
-		case bag.Type.Equal(oidEncryptedKey):
+		case bag.isEncryptedKey():
 			if key, err = DecryptKey(bag.Value.Bytes, password, certs[0]); err != nil && keyPassword != "" {
 				key, err = DecryptKey(bag.Value.Bytes, keyPassword, certs[0])
 			}
@@ -204,7 +206,7 @@ func (s *Store) addBags(bags []item, certs []*x509.Certificate, password, keyPas
 			continue
 		}
 		if s.keyErr = cmp.Or(s.keyErr, err); err == nil {
-			s.addKey(key, certs)
+			s.addKey(key, certs, bag.isEncryptedKey())
 		}
 	}
 	return nil
@@ -213,7 +215,7 @@ func (s *Store) addBags(bags []item, certs []*x509.Certificate, password, keyPas
 // readLegacy reads certificates under RC2 or 3DES, whose marks no library shows. One tells
 // whether there are any, and another gives the names: Java names a trusted certificate by its
 // alias, and those of a chain by their subjects.
-func (s *Store) readLegacy(data []byte, password string) (certs []*x509.Certificate, err error) {
+func (s *Store) readLegacy(data []byte, bags []item, password string) (certs []*x509.Certificate, err error) {
 	//lint:ignore SA1019 only its error is used
 	_, err = pkcs12.ToPEM(data, password)
 	marks := err != nil && strings.Contains(err.Error(), oidTrusted.String())
@@ -228,7 +230,7 @@ func (s *Store) readLegacy(data []byte, password string) (certs []*x509.Certific
 	}
 	key, first, rest, err := pkcs12.DecodeChain(data, password) // knows more algorithms, but only one key
 	if err == nil {
-		s.addKey(key, slices.Insert(rest, 0, first))
+		s.addKey(key, slices.Insert(rest, 0, first), slices.ContainsFunc(bags, item.isEncryptedKey))
 	} else if certs == nil {
 		return nil, unreadable(err)
 	}

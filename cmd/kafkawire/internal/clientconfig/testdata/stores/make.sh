@@ -41,6 +41,8 @@ bundle key-legacy.p12 -certfile chain.crt -legacy -caname team -caname users
 bundle key-nomac.p12 -certfile chain.crt -nomac -certpbe PBE-SHA1-3DES
 bundle key-plain.p12 -certfile chain.crt -certpbe NONE -keypbe PBE-SHA1-3DES
 bundle key-own.p12 -certfile chain.crt -nomac -certpbe NONE -passout pass:hunter3
+bundle bare.p12 -certfile chain.crt -keypbe NONE
+bundle bare-legacy.p12 -certfile chain.crt -legacy -keypbe NONE
 bundle unmarked.p12 -nokeys -in brokers.crt
 bundle spare -in spare.crt -inkey spare.key -name spare
 bundle issuer.p12 -certfile team.crt
