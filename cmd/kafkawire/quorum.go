@@ -20,9 +20,9 @@ var quorumCommand = command{
 	help: `Prints the leader, epoch and high watermark of a KRaft cluster, and a row per voter and
 observer. Any broker or controller will do. Times are by the leader's clock.
 
--check exits with 0 only if a majority of the voters is caught up; what is unknown never
-counts. It says yes only after it has seen them catch up again, so a node that has just
-stopped never counts. If -timeout ends first, it says no. Before a restart of node 2, ask:
+With -check, -json or -watch, a node counts only after it was seen to catch up again, so one
+that has just stopped never does. -check exits with 0 only if a majority of the voters
+counts before -timeout ends. Before a restart of node 2, ask:
 
   kafkawire quorum -bootstrap localhost:9092 -check -without 2
 
@@ -93,17 +93,22 @@ func (q *quorumFlags) report(e *env, cluster *quorum.Cluster) (err error) {
 		Healthy bool   `json:"healthy"`
 		Summary string `json:"summary"`
 	}
-	if q.check {
+	confirm := q.check || q.json || q.watch // a plain table is wanted at once
+	if confirm {
 		line.State, err = cluster.Check(context.Background(), q.without)
 	} else {
 		line.State, err = cluster.Describe(context.Background())
 	}
-	verdict := err
 	if err == nil {
-		line.Summary, verdict = line.Judge(q.without)
+		line.Summary, err = line.Judge(q.without)
 	}
-	if line.Healthy = verdict == nil; !line.Healthy {
-		line.Summary = verdict.Error()
+	if line.Healthy = err == nil; !line.Healthy {
+		line.Summary = err.Error()
+	} else if !confirm {
+		line.Summary += "\nunconfirmed: a node that has just stopped still looks caught up; -check tells"
+	}
+	if !q.check && line.State != nil {
+		err = nil // the summary has the verdict
 	}
 	if q.json {
 		json.NewEncoder(e.out).Encode(line) // Flush reports errors
@@ -134,8 +139,14 @@ func printQuorum(e *env, s *quorum.State) {
 		if rows[r.ID] > 1 && r.DirectoryID != "" {
 			node += " (directory " + r.DirectoryID + ")"
 		}
+		caughtUp := "no"
+		if r.CaughtUp {
+			caughtUp = "yes"
+		} else if r.Unconfirmed {
+			caughtUp = "unknown"
+		}
 		t.add(node, r.Role, known(&r.LogEndOffset, ""), known(r.Lag, ""), known(r.LastFetchAgeMs, " ms ago"),
-			known(r.LastCaughtUpAgeMs, " ms ago"), map[bool]string{true: "yes", false: "no"}[r.CaughtUp])
+			known(r.LastCaughtUpAgeMs, " ms ago"), caughtUp)
 	}
 	t.write(e.out)
 }

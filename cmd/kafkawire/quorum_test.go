@@ -1,12 +1,16 @@
 package main
 
 import (
+	"crypto/tls"
+	"encoding/pem"
 	"io"
+	"net/netip"
 	"strings"
 	"sync/atomic"
 	"testing"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/api/describecluster"
 	"github.com/kafkawire/kafkawire/fastcodec/api/describequorum"
 	"github.com/kafkawire/kafkawire/internal/testkit/brokertest"
 )
@@ -90,5 +94,68 @@ func TestQuorumShowsTheDirectoriesOfANodeWithTwoRows(t *testing.T) {
 	}}
 	for _, row := range []string{"3 (directory AAAAAAAAAAAAAAAAAAAAAQ)  follower", "3 (directory AAAAAAAAAAAAAAAAAAAAAg)  observer"} {
 		liveCase{stdout: row}.run(t, "", "quorum", "-bootstrap", brokertest.Listen(t, b.Serve))
+	}
+}
+
+func TestQuorumConfirmsNoNodeThatHasJustStopped(t *testing.T) {
+	for _, c := range []liveCase{
+		{"-json", 0, `"healthy":false`, ""},
+		{"-check", 1, "2500 ms ago  no\n", "no majority: 1 of 2 voters"},
+		{"", 0, "\nunconfirmed: ", ""},
+	} {
+		var requests atomic.Int64
+		b := brokertest.Broker{Answer: func(brokertest.Request) fastcodec.Appender {
+			resp, now := describequorum.NewResponseData(), 2500*requests.Add(1)
+			resp.AddPartition([]byte("__cluster_metadata"), 0).CurrentVoters = []describequorum.ResponseReplicaStateData{
+				{ReplicaID: 0, LastFetchTimestamp: now, LastCaughtUpTimestamp: now},
+				{ReplicaID: 1, LastFetchTimestamp: 2500, LastCaughtUpTimestamp: 2500},
+			}
+			return &resp
+		}}
+		c.run(t, "", "quorum", "-bootstrap", brokertest.Listen(t, b.Serve))
+	}
+}
+
+func TestQuorumLogsInAtANamedControllerOnlyAfterTheTLSChecks(t *testing.T) {
+	trusted := brokertest.TLS(t) // for 127.0.0.1
+	ca := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: trusted.Certificates[0].Leaf.Raw})
+	config := `security.protocol=SASL_SSL
+sasl.mechanism=PLAIN
+sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required username="u" password="p";
+ssl.truststore.certificates=` + strings.ReplaceAll(string(ca), "\n", `\n`)
+	for _, tt := range []struct {
+		host string
+		tls  *tls.Config
+		want liveCase
+	}{
+		{"127.0.0.1", trusted, liveCase{"", 0, "leader 7", ""}},
+		{"localhost", trusted, liveCase{"", 1, "", "not valid for this host"}},
+		{"127.0.0.1", brokertest.TLS(t), liveCase{"", 1, "", "unknown authority"}},
+		{"127.0.0.1", nil, liveCase{"", 1, "", "TLS"}},
+	} {
+		var loggedIn, named atomic.Bool
+		leader := brokertest.Broker{TLS: tt.tls, Mechanism: "PLAIN"}
+		leader.Token = func(string) (string, error) { loggedIn.Store(true); return "", nil }
+		leader.Answer = func(brokertest.Request) fastcodec.Appender {
+			resp := describequorum.NewResponseData()
+			resp.AddPartition([]byte("__cluster_metadata"), 0).LeaderID = 7
+			return &resp
+		}
+		port := netip.MustParseAddrPort(brokertest.Listen(t, leader.Serve)).Port()
+		follower := brokertest.Broker{TLS: trusted, Mechanism: "PLAIN", Token: brokertest.Accept("\x00u\x00p")}
+		follower.Answer = func(r brokertest.Request) fastcodec.Appender {
+			switch {
+			case r.Key() == fastcodec.DescribeCluster:
+				named.Store(true)
+				return &describecluster.ResponseData{Brokers: []describecluster.ResponseBrokerData{{Host: []byte(tt.host), Port: int32(port)}}}
+			case named.Load(): // ends the search before the timeout
+				return &describequorum.ResponseData{ErrorCode: fastcodec.CodeClusterAuthorizationFailed}
+			}
+			return &describequorum.ResponseData{ErrorCode: fastcodec.CodeNotLeaderOrFollower}
+		}
+		tt.want.run(t, config, "quorum", "-config", "-", "-bootstrap", brokertest.Listen(t, follower.Serve))
+		if want := tt.want.stderr == ""; loggedIn.Load() != want {
+			t.Errorf("%+v: the leader got the password: %v", tt.want, loggedIn.Load())
+		}
 	}
 }

@@ -17,52 +17,64 @@ const recheck = 100 * time.Millisecond
 // Check returns a nil error only if a majority of the voters is caught up without the given
 // nodes. It also returns the last state, if a leader answered. It ends within the timeout.
 //
-// A voter that has just stopped still looks caught up. So Check asks again until it has seen
-// the majority catch up anew under one leader.
-func (c *Cluster) Check(ctx context.Context, without []int32) (*State, error) {
+// A replica that has just stopped still looks caught up. So Check asks again, and counts only
+// those that it has seen catch up anew under one leader. For replicas that don't change the
+// verdict, it waits at most half of the timeout.
+func (c *Cluster) Check(ctx context.Context, without []int32) (last *State, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, c.Timeout)
 	defer cancel()
+	defer func() {
+		if last != nil {
+			last.discountUnconfirmed()
+		}
+	}()
 	unconfirmed := fmt.Errorf("no majority confirmed: too few voters caught up again within the timeout of %v", c.Timeout)
-	var last *State
-	for ; ctx.Err() == nil; sleep(ctx, recheck) {
+	for begun := time.Now(); ctx.Err() == nil; sleep(ctx, recheck) {
 		s, err := c.Describe(ctx)
 		if err != nil && last != nil && expired(ctx) {
 			return last, fmt.Errorf("%w; at the last request, %w", unconfirmed, err)
 		} else if err != nil {
 			return nil, err
 		}
-		if _, err := s.Judge(without); err != nil {
-			return s, err
-		}
 		if last != nil && s.LeaderEpoch == last.LeaderEpoch && s.now >= last.now {
 			s.confirm(last)
 		}
-		if s.caughtUp(without, running) >= s.majority() {
-			return s, nil
+		_, err = s.Judge(without)
+		decided := err != nil || s.caughtUp(without, running) >= s.majority()
+		if decided && (!slices.ContainsFunc(s.all, awaited) || time.Since(begun)+recheck > c.Timeout/2) {
+			return s, err
 		}
 		last = s
 	}
 	return last, unconfirmed
 }
 
-// running reports whether a voter is confirmed, and hasn't fallen silent since.
-func running(r Replica) bool {
-	return r.confirmed && r.LastCaughtUpAgeMs != nil && *r.LastCaughtUpAgeMs < FetchTimeout.Milliseconds()
+// recent reports whether a replica is caught up, and hasn't fallen silent.
+func recent(r Replica) bool { return r.CaughtUp && *r.LastFetchAgeMs < FetchTimeout.Milliseconds() }
+
+func running(r Replica) bool { return recent(r) && r.confirmed }
+func awaited(r Replica) bool { return recent(r) && !r.confirmed }
+
+// discountUnconfirmed leaves only running replicas caught up.
+func (s *State) discountUnconfirmed() {
+	for i, r := range s.all {
+		s.all[i].CaughtUp, s.all[i].Unconfirmed = running(r), awaited(r)
+	}
 }
 
-// confirm marks the voters that were confirmed in an earlier state, or have caught up since.
+// confirm marks the replicas that were confirmed in an earlier state, or have caught up since.
 //
-// The leader holds a fetch until there is news, and then counts it again, even if the voter has
-// stopped. New records move only the time of the last fetch. A high watermark that rises
-// towards the voter's log end also moves the time at which it was caught up.
+// A Fetch request waits at the leader, which updates the replica's timestamps when it answers,
+// even if the replica has stopped. New records move only the time of the last fetch. A high
+// watermark that rises towards the replica's log end also moves the time at which it was caught up.
 func (s *State) confirm(earlier *State) {
-	for i := range s.Voters {
-		r := &s.Voters[i]
-		j := slices.IndexFunc(earlier.Voters, r.is)
-		if j < 0 || slices.ContainsFunc(earlier.Voters[j+1:], r.is) { // before v2, there are no directories
+	for i := range s.all {
+		r := &s.all[i]
+		j := slices.IndexFunc(earlier.all, r.is)
+		if j < 0 || slices.ContainsFunc(earlier.all[j+1:], r.is) { // before v2, there are no directories
 			continue
 		}
-		old := earlier.Voters[j]
+		old := earlier.all[j]
 		held := r.LogEndOffset == old.LogEndOffset && earlier.HighWatermark < min(s.HighWatermark, r.LogEndOffset)
 		r.confirmed = r.confirmed || old.confirmed || r.LastCaughtUpTimestamp > old.LastCaughtUpTimestamp && !held
 	}
@@ -70,5 +82,5 @@ func (s *State) confirm(earlier *State) {
 
 // is reports whether two rows are of one replica. A node with a new disk is another replica.
 func (r *Replica) is(other Replica) bool {
-	return r.ID == other.ID && r.DirectoryID == other.DirectoryID
+	return r.ID == other.ID && r.DirectoryID == other.DirectoryID && r.Role == other.Role
 }

@@ -7,8 +7,9 @@ import (
 	"time"
 )
 
-// The leader appends a record per period, and its followers fetch that after their delays. A
-// follower that stops leaves a fetch behind, which the leader counts again at the next news.
+// The leader appends a record per period, and each follower fetches it after its own delay.
+// When a follower stops, its last Fetch request is still waiting at the leader. As in Kafka,
+// answering that request updates the follower's timestamps once more.
 func TestRandomQuorumsPassOnlyWithALiveMajority(t *testing.T) {
 	const period, commit = 500, 300 // ms; the high watermark follows a record after commit
 	synctest.Test(t, func(t *testing.T) {
@@ -50,10 +51,15 @@ func TestRandomQuorumsPassOnlyWithALiveMajority(t *testing.T) {
 			})}, "a:1")
 			c.MaxAge, c.Timeout = pick(1, 300, 2000, 3000, 10000, 3600000), pick(1, 50, 200, 700, 1500, 4000)
 			begun := time.Now()
-			_, err := c.Check(t.Context(), without)
+			s, err := c.Check(t.Context(), without)
 			majority, patient := live > voters/2, c.MaxAge >= FetchTimeout && c.Timeout > time.Second
 			if took := time.Since(begun); err == nil && !majority || err != nil && majority && patient || took > c.Timeout {
 				t.Errorf("seed %d: %d of %d voters live, max age %v, timeout %v: error %v after %v", seed, live, voters, c.MaxAge, c.Timeout, err, took)
+			}
+			for i, r := range s.Voters {
+				if runs := stopped[i] == 0; r.CaughtUp && !runs || !r.CaughtUp && runs && patient {
+					t.Errorf("seed %d: voter %d runs: %v, is shown as caught up: %v", seed, r.ID, runs, r.CaughtUp)
+				}
 			}
 			if err == nil {
 				passed++
@@ -72,6 +78,7 @@ func TestVoterThatStopsAfterItsConfirmationDoesNotCount(t *testing.T) {
 		begun := clock()
 		c := cluster(nodes{"a:1": node(3, func(p *partition) {
 			p.CurrentVoters[1].LastCaughtUpTimestamp = min(clock(), begun+200)
+			p.CurrentVoters[1].LastFetchTimestamp = min(clock(), begun+700)
 			if clock() < begun+5000 {
 				p.CurrentVoters[2].LastCaughtUpTimestamp = begun - 50
 			}
@@ -79,6 +86,20 @@ func TestVoterThatStopsAfterItsConfirmationDoesNotCount(t *testing.T) {
 		c.MaxAge, c.Timeout = time.Minute, 8*time.Second
 		if _, err := c.Check(t.Context(), []int32{1}); err == nil {
 			t.Error("two voters that never ran together are a majority")
+		}
+	})
+}
+
+func TestRunningReplicasCountWithinMaxAgeAndAStoppedObserverDoesNot(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		begun := clock()
+		c := cluster(nodes{"a:1": node(2, func(p *partition) {
+			p.CurrentVoters[1].LastCaughtUpTimestamp = clock() - 3000
+			p.Observers[0].LastFetchTimestamp, p.Observers[0].LastCaughtUpTimestamp = begun, begun
+		})}, "a:1")
+		c.MaxAge, c.Timeout = time.Minute, time.Second
+		if s, err := c.Check(t.Context(), nil); err != nil || s.Observers[0].CaughtUp || !s.Observers[0].Unconfirmed {
+			t.Errorf("%+v, error %v", s, err)
 		}
 	})
 }

@@ -20,7 +20,8 @@ type State struct {
 	Voters        []Replica `json:"voters"`
 	Observers     []Replica `json:"observers"`
 
-	now int64 // the leader's clock
+	all []Replica // Voters and Observers are its parts
+	now int64     // the leader's clock
 }
 
 // Replica is a voter or observer. Lag and ages are nil if unknown.
@@ -35,6 +36,7 @@ type Replica struct {
 	LastFetchAgeMs        *int64 `json:"lastFetchAgeMs"`
 	LastCaughtUpAgeMs     *int64 `json:"lastCaughtUpAgeMs"`
 	CaughtUp              bool   `json:"caughtUp"`
+	Unconfirmed           bool   `json:"-"` // the check ended too early to tell
 
 	confirmed bool // it has run since the check began
 }
@@ -45,7 +47,7 @@ func newState(p describequorum.ResponsePartition, maxAge time.Duration) *State {
 	s := &State{LeaderID: p.LeaderID(), LeaderEpoch: p.LeaderEpoch(), HighWatermark: p.HighWatermark(), now: -1}
 	all := append(replicas(p.CurrentVoters(), "follower"), replicas(p.Observers(), "observer")...)
 	voters := p.CurrentVoters().Len()
-	s.Voters, s.Observers = all[:voters:voters], all[voters:]
+	s.all, s.Voters, s.Observers = all, all[:voters:voters], all[voters:]
 	end := int64(-1)
 	// A leader that is being removed from the voters is among the observers. Its former disk
 	// can have a row as well, with an older time.
@@ -112,7 +114,7 @@ func (s *State) Judge(without []int32) (summary string, err error) {
 	summary = fmt.Sprintf("%d of %d voters caught up", count, len(s.Voters))
 	joint := "without node"
 	for _, id := range without {
-		if !slices.ContainsFunc(slices.Concat(s.Voters, s.Observers), func(r Replica) bool { return r.ID == id }) {
+		if !slices.ContainsFunc(s.all, func(r Replica) bool { return r.ID == id }) {
 			return "", fmt.Errorf("node %d is neither a voter nor an observer of this quorum", id)
 		}
 		summary, joint = fmt.Sprintf("%s %s %d", summary, joint, id), "and"
