@@ -113,6 +113,7 @@ func startCluster(ctx context.Context, here, dir, certs, classpath string, nodes
 			"share.coordinator.state.topic.num.partitions=3",
 			fmt.Sprintf("share.coordinator.state.topic.replication.factor=%d", nodes),
 			"share.coordinator.state.topic.min.isr=1",
+			"errors.deadletterqueue.topic.name.prefix=", // for tenants
 			"group.initial.rebalance.delay.ms=0",
 			"log.cleaner.dedupe.buffer.size=4194304",
 			"num.network.threads=2",

@@ -9,6 +9,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/api/alterconfigs"
 	"github.com/kafkawire/kafkawire/fastcodec/api/describeconfigs"
 	"github.com/kafkawire/kafkawire/fastcodec/api/incrementalalterconfigs"
+	"github.com/kafkawire/kafkawire/fastcodec/api/metadata"
 	"github.com/kafkawire/kafkawire/fastcodec/layout"
 	"github.com/kafkawire/kafkawire/fastcodec/rewrite"
 )
@@ -40,14 +41,44 @@ var denyingForeign = []*Handler{
 	Permit(func(_ *Session, a layout.Action) bool { return string(a.Name) != "foreign" }),
 }
 
-func wantDeadLettersSet(t *testing.T, o Options, sent, forwarded []string, results ...string) {
+// withDeadLetterPrefix makes the broker node 2 of three. It has a prefix, or doesn't tell it if that is "denied".
+func (c *trial) withDeadLetterPrefix(prefix string) *trial {
+	c.broker = func(q parcel) []byte {
+		var resp fastcodec.Appender
+		switch q.key {
+		case fastcodec.Metadata:
+			cluster := metadata.NewResponseData()
+			cluster.Brokers = []metadata.ResponseBrokerData{{NodeID: 1}, {NodeID: 2}, {NodeID: 3}}
+			resp = &cluster
+		case fastcodec.DescribeConfigs:
+			var configs describeconfigs.ResponseData
+			for _, n := range q.names() {
+				result := describeconfigs.ResponseResultData{ErrorCode: fastcodec.CodeInvalidRequest}
+				if prefix == "denied" {
+					result.ErrorCode = fastcodec.CodeClusterAuthorizationFailed
+				} else if string(n.Text) == "2" {
+					result = describeconfigs.ResponseResultData{Configs: []describeconfigs.ResponseConfigData{{Name: []byte(deadLetterSetting), Value: []byte(prefix)}}}
+				}
+				configs.Results = append(configs.Results, result)
+			}
+			resp = &configs
+		default:
+			return q.served().body
+		}
+		return encoded(c.t, resp, q.version)
+	}
+	return c
+}
+
+func wantDeadLettersSet(t *testing.T, o Options, brokersPrefix string, sent, forwarded []string, results ...string) {
 	t.Helper()
 	for i, req := range settingDeadLetters(sent...) {
 		for version, highest, _ := req.APIKey().Versions(); version <= highest; version++ {
-			c := newTrial(t, newProxy(t, o))
+			c := newTrial(t, newProxy(t, o)).withDeadLetterPrefix(brokersPrefix)
 			if got := c.ask(req.APIKey(), version, req).results(); !slices.Equal(slices.Sorted(slices.Values(got)), results) {
 				t.Errorf("%v v%d: results %v, want %v", req.APIKey(), version, got, results)
 			}
+			c.seen = slices.DeleteFunc(c.seen, func(q parcel) bool { return q.key != req.APIKey() })
 			if len(c.seen) != min(len(forwarded), 1) {
 				t.Fatalf("%v v%d: the broker got %d requests", req.APIKey(), version, len(c.seen))
 			}
@@ -59,18 +90,47 @@ func wantDeadLettersSet(t *testing.T, o Options, sent, forwarded []string, resul
 }
 
 func TestDeadLetterTopicGetsThePrefixUnlessBlank(t *testing.T) {
-	wantDeadLettersSet(t, Options{Edits: rewrite.Edits{Topics: rewrite.Prefix("a.")}},
+	wantDeadLettersSet(t, Options{Edits: rewrite.Edits{Topics: rewrite.Prefix("a.")}}, "",
 		[]string{"dlq", " dlq\n", "", " "}, []string{"a.dlq", "a.dlq", "", " "}, "g=7", "h=7", "i=7", "j=7")
+}
+
+func TestDeadLetterTopicThatTheBrokerWouldNotWriteToIsRefused(t *testing.T) {
+	for _, c := range []struct {
+		broker, tenant, topic string
+		works                 bool
+	}{
+		{"dlq.", "a.", "dlq.jobs", false}, {"dlq.", "a.", "jobs", false}, {"dead-", "a.", " dead-jobs", false},
+		{"dlq.", "dlq.a.", "jobs", true}, {"", "a.", "dlq.jobs", true},
+		{"denied", "a.", "dlq.jobs", false}, {"denied", "a.", "jobs", true}, {"denied", "dlq.a.", "dlq.jobs", true},
+		{"", "a.", "__jobs", false}, // illegal without the prefix
+	} {
+		edits := rewrite.Edits{Topics: rewrite.Prefix(c.tenant)}
+		for _, o := range []Options{{Edits: edits}, {Handler: denyingForeign[1], EditsFor: func(*Session) (rewrite.Edits, error) { return edits, nil }}} {
+			t.Run(c.broker+","+c.tenant+c.topic, func(t *testing.T) {
+				if c.works {
+					wantDeadLettersSet(t, o, c.broker, []string{c.topic}, []string{c.tenant + c.topic}, "g=7")
+				} else {
+					wantDeadLettersSet(t, o, c.broker, []string{c.topic}, nil, "g=40")
+				}
+			})
+		}
+	}
+}
+
+func TestRefusalOfAHandlerOutlastsTheQuestionAboutDeadLetters(t *testing.T) {
+	o := Options{Handler: denyingForeign[1], Edits: rewrite.Edits{Topics: rewrite.Prefix("a.")}}
+	wantDeadLettersSet(t, o, "", []string{"own", "foreign"}, []string{"a.own"}, "g=7", "h=29")
+	wantDeadLettersSet(t, o, "dlq.", []string{"own", "foreign"}, nil, "g=40", "h=29")
 }
 
 func TestHiddenDeadLetterTopicRefusesTheRequest(t *testing.T) {
 	hide := func(_, _ []byte) ([]byte, rewrite.Action) { return nil, rewrite.Hide }
-	wantDeadLettersSet(t, Options{Edits: rewrite.Edits{Topics: rewrite.Names{Request: hide}}}, []string{"dlq"}, nil, "g=29")
+	wantDeadLettersSet(t, Options{Edits: rewrite.Edits{Topics: rewrite.Names{Request: hide}}}, "", []string{"dlq"}, nil, "g=29")
 }
 
 func TestDeniedDeadLetterTopicRefusesAllConfigsOfItsGroup(t *testing.T) {
 	for _, h := range denyingForeign {
-		wantDeadLettersSet(t, Options{Handler: h}, []string{"own", "foreign", "\x00 foreign\t"}, []string{"own"}, "g=7", "h=29", "i=29")
+		wantDeadLettersSet(t, Options{Handler: h}, "dlq.", []string{"own", "foreign", "\x00 foreign\t"}, []string{"own"}, "g=7", "h=29", "i=29")
 	}
 }
 

@@ -107,6 +107,8 @@ func (r *Request) edit() {
 		r.checkFetchSession()
 	case key == fastcodec.ShareFetch:
 		r.checkShareSession()
+	case (key == fastcodec.AlterConfigs || key == fastcodec.IncrementalAlterConfigs) && !s.proxy.alone:
+		r.checkDeadLetters()
 	case key == fastcodec.APIVersions && r.Version() >= 5 && s.proxy.cluster != nil:
 		if frame, err := s.proxy.cluster.ExpectLess(r.current(), s.anyNode); err != nil || !budget.SameStart(frame, r.current()) {
 			r.decide(replaced, frame, err)

@@ -124,8 +124,7 @@ func (p *permit) probe(r *Request, m *layout.Message) {
 		return
 	}
 	if !s.proxy.alone {
-		r.decide(held, nil, nil)
-		s.ids.probe = probe // serve sends it
+		r.askBroker(probe.Question, probe.Read)
 		return
 	}
 	// The later Handlers are the broker. Unless they answer at once, no topic is known to exist.

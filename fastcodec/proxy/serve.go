@@ -52,7 +52,7 @@ func (s *Session) serve(b *batch, e entry, rule rule, payload []byte, silent boo
 		return refuse(r.err)
 	case held:
 		if s.ids.probe != nil {
-			s.lookUp(b, s.ids.probe.Question)
+			s.lookUp(b, s.ids.probe.question)
 		}
 		return wait, 0, nil
 	case answered:
@@ -111,7 +111,19 @@ func (s *Session) serve(b *batch, e entry, rule rule, payload []byte, silent boo
 	return done, 0, nil
 }
 
-// lookUp sends the broker a Metadata request of the session's own. The current request waits for it.
+// A probe is a request of the session's own, and the function that reads the frame of its response.
+type probe struct {
+	question []byte
+	read     func(frame []byte) error
+}
+
+// askBroker holds the request until read has seen the response to a question. serve sends it.
+func (r *Request) askBroker(question []byte, read func(frame []byte) error) {
+	r.decide(held, nil, nil)
+	r.session.ids.probe = &probe{question, read}
+}
+
+// lookUp sends the broker a request of the session's own. The current request waits for it.
 func (s *Session) lookUp(b *batch, question []byte) {
 	b.insert(question)
 	s.inflight.push(headOf(question), served|wholeResponse|lookup)
@@ -155,7 +167,7 @@ func (s *Session) serveResponse(e *entry, frame []byte) (out []byte, err error) 
 	}
 	if e.rule&lookup != 0 {
 		if probe := s.ids.probe; probe != nil {
-			s.ids.probe, err = nil, probe.Read(frame)
+			s.ids.probe, err = nil, probe.read(frame)
 		}
 		s.requests.pause.end()
 		return nil, err

@@ -8,7 +8,6 @@ import (
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/layout"
-	"github.com/kafkawire/kafkawire/fastcodec/proxy/internal/rights"
 	"github.com/kafkawire/kafkawire/fastcodec/proxy/internal/topicid"
 	"github.com/kafkawire/kafkawire/fastcodec/rewrite"
 )
@@ -22,7 +21,7 @@ type sessionIDs struct {
 	pinned      map[fastcodec.UUID]string // names for requests in flight, which the Proxy may forget
 	buffer      []byte                    // for topicText
 	scratch     []byte                    // for action
-	probe       *rights.Probe             // that the current request waits for
+	probe       *probe                    // that the current request waits for
 
 	fetchSession int32 // that began on this connection
 	refused      bool  // the edits refuse or hide the name of an id in the current request

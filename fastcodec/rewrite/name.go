@@ -144,6 +144,9 @@ func (e *editor) apply(b []byte, o *message.Op, r *rule, off, start, end int) in
 		if old = schema.Trim(old); len(old) == 0 || e.illegal(r, old) {
 			return end
 		}
+		if r.prefixes && !r.response && hasPrefix(old, "__") { // Kafka's own rule
+			return e.fail(off, refusal(fastcodec.CodeInvalidConfig), `a dead-letter topic that doesn't begin with "__"`)
+		}
 	case schema.ShareKey:
 		if old, rest = cutShareKey(old); old == nil {
 			return end
