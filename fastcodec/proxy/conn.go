@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/proxy/internal/budget"
 	"github.com/kafkawire/kafkawire/fastcodec/proxy/internal/socket"
 )
 
@@ -40,9 +41,9 @@ func (p *Proxy) ServeConn(ctx context.Context, client net.Conn, dial Dial) error
 	stop := context.AfterFunc(ctx, func() { c.end(ctx.Err()) })
 	defer stop()
 	over := make(chan struct{}, 1)
-	c.abandon = func() { signal(over) }
+	c.abandon = func() { budget.Signal(over) }
 	go func() {
-		defer signal(over)
+		defer budget.Signal(over)
 		c.end(withoutPanic(func() error { return c.serve(ctx, dial) }))
 	}()
 	<-over
@@ -78,9 +79,8 @@ type conn struct {
 	watchdog watchdog
 	abandon  func() // called if the connection has ended and serve may never return
 
-	ending sync.Mutex      // guards broker, timer, err and the end
-	timer  *time.Timer     // of the watchdog
-	ended  <-chan struct{} // closed when both connections are
+	ending sync.Mutex  // guards broker, timer, err and the end
+	timer  *time.Timer // of the watchdog
 	cancel context.CancelCauseFunc
 	err    error // what ended the connection
 }
@@ -97,9 +97,8 @@ func (p *Proxy) newConn(ctx context.Context, client net.Conn) *conn {
 	c.session.proxy, c.session.client, c.session.wake = p, client, c.wake
 	c.session.auth.Required = p.sasl
 	c.session.ctx, c.cancel = context.WithCancelCause(context.WithoutCancel(ctx))
-	c.ended = c.session.ctx.Done()
 	evict := func(err error) { go c.end(err) } // closing TLS can take seconds
-	p.memory.Join(&c.session.requests.Claim, &c.session.responses.Claim, c.ended, evict)
+	p.memory.Join(&c.session.requests.Claim, &c.session.responses.Claim, c.session.ctx.Done(), evict)
 	c.in.Init(client, &c.session.requests.Claim, false)
 	c.in.Calls.Raw, c.out.Calls.Raw = p.computesLittle(), p.computesLittle()
 	c.in.flow, c.out.flow = &c.session.requests, &c.session.responses
@@ -114,8 +113,8 @@ func (p *Proxy) computesLittle() bool {
 
 // wake makes both goroutines call the session again if they wait.
 func (c *conn) wake() {
-	signal(c.woken)
-	signal(c.resumed)
+	budget.Signal(c.woken)
+	budget.Signal(c.resumed)
 }
 
 // end closes both connections. The first error is the one that serve returns.
@@ -125,9 +124,7 @@ func (c *conn) end(err error) {
 	if c.hasEnded() {
 		return
 	}
-	if c.err == nil {
-		c.err = err
-	}
+	c.err = cmp.Or(c.err, err)
 	c.cancel(c.err)
 	closeClient(c.client, c.err)
 	if c.broker != nil {
@@ -135,14 +132,7 @@ func (c *conn) end(err error) {
 	}
 }
 
-func (c *conn) hasEnded() bool {
-	select {
-	case <-c.ended:
-		return true
-	default:
-		return false
-	}
-}
+func (c *conn) hasEnded() bool { return c.session.ctx.Err() != nil }
 
 // drain ends the connection once all requests that have begun to arrive are answered.
 func (c *conn) drain() {
@@ -321,25 +311,16 @@ func (c *conn) call(from func([]byte) step, in *reader) (st step, waiting, last 
 func (c *conn) requests() {
 	for {
 		step, _, _ := c.call(c.session.fromClient, &c.in)
-		if !c.write(c.broker, &c.in, step) {
+		if !c.write(c.broker, &c.in, step) || step.answers && !c.writeAnswers() {
 			return
 		}
-		if step.answers {
-			if !c.writeAnswers() {
-				return
-			}
-			if step.err == nil {
-				continue
-			}
-		}
 		switch {
-		case step.err != nil:
+		case step.err != nil, step.drained:
 			// Earlier requests are answered before the connection ends.
 			c.lastRequest(step.err)
 			return
-		case step.drained:
-			c.lastRequest(nil)
-			return
+		case step.answers:
+			continue
 		case step.wait:
 			if !c.sleep(c.woken) {
 				return
@@ -430,9 +411,7 @@ const owedMost = 10 * time.Second
 // responses could be lost.
 func (c *conn) finish(err error) {
 	c.mu.Lock()
-	if err == nil {
-		err = c.cause
-	}
+	err = cmp.Or(err, c.cause)
 	c.mu.Unlock()
 	c.finished.Store(true)
 	c.ending.Lock()
@@ -462,12 +441,8 @@ func (c *conn) responses() {
 		if !ok {
 			return
 		}
-		if step.err != nil {
+		if step.err != nil || last {
 			c.finish(step.err)
-			return
-		}
-		if last {
-			c.finish(nil)
 			return
 		}
 		if step.wait && !c.sleep(c.resumed) {
@@ -518,7 +493,7 @@ func (c *conn) respond(from func([]byte) step, in *reader) (st step, last, ok bo
 	defer c.toClient.Unlock()
 	st, waiting, last := c.call(from, in)
 	if ok = c.write(c.client, in, st); waiting {
-		signal(c.woken)
+		budget.Signal(c.woken)
 	}
 	return st, last, ok
 }

@@ -3,6 +3,7 @@
 package proxy
 
 import (
+	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/proxy/internal/budget"
 	"github.com/kafkawire/kafkawire/fastcodec/rewrite"
 )
@@ -17,6 +18,9 @@ type flow struct {
 	stage   stage
 	budget.Claim
 }
+
+// forward lets the frame at the front pass as it arrives. size is that of its payload.
+func (f *flow) forward(size int) { f.left = fastcodec.SizePrefix + int64(size) }
 
 // between reports whether the other side has received only whole frames.
 func (f *flow) between() bool { return f.left == 0 || f.drop }

@@ -19,13 +19,8 @@ type entry struct {
 	size    uint32              // of the request; only set for Options.Observe, like sent
 	sent    time.Duration       // when the request was read, since the program began
 	context rewrite.Context
-	notes   *notes // of the Handlers; nil if they left none
-	x       *extra // nil for nearly all
-}
-
-// extra holds what only a few requests need for their responses.
-type extra struct {
-	answer []byte // the response, which was made here
+	notes   *notes  // of the Handlers; nil if they left none
+	answer  *[]byte // the response, if it was made here
 }
 
 func (e *entry) key() fastcodec.APIKey { return fastcodec.APIKey(e.head >> 48) }
@@ -38,18 +33,12 @@ type inflight struct {
 	head, tail uint32 // the oldest entry, and the slot after the newest; both wrap
 }
 
-const (
-	inflightFirst = 8   // entries to begin with
-	inflightKeep  = 256 // entries that an idle session keeps at most
-)
+const inflightFirst = 8 // entries to begin with
 
 func (q *inflight) len() int { return int(q.tail - q.head) }
 
 // front returns the oldest entry of a queue that isn't empty.
-func (q *inflight) front() *entry { return q.at(0) }
-
-// at returns entry i, from the oldest on.
-func (q *inflight) at(i int) *entry { return &q.entries[(q.head+uint32(i))&uint32(len(q.entries)-1)] }
+func (q *inflight) front() *entry { return &q.entries[q.head&uint32(len(q.entries)-1)] }
 
 // push adds an entry and returns it.
 func (q *inflight) push(head uint64, rule rule) *entry {
@@ -76,11 +65,4 @@ func (q *inflight) grow() {
 		bigger[i] = q.entries[(q.head+uint32(i))&uint32(n-1)]
 	}
 	q.entries, q.head, q.tail = bigger, 0, uint32(n)
-}
-
-// trim returns memory that an idle session doesn't need.
-func (q *inflight) trim() {
-	if q.len() == 0 && len(q.entries) > inflightKeep {
-		*q = inflight{}
-	}
 }

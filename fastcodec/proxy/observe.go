@@ -12,6 +12,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/sasl"
 	"github.com/kafkawire/kafkawire/fastcodec/layout"
+	"github.com/kafkawire/kafkawire/fastcodec/proxy/internal/budget"
 )
 
 // Exchange is a request and its response, as Options.Observe gets it.
@@ -70,12 +71,10 @@ func (s *Session) noteFailure(err error) {
 	s.observe(&x)
 }
 
-var programBegan = time.Now()
-
 // clock sets the time for the frames of a call.
 func (s *Session) clock() {
 	if s.proxy.observe != nil {
-		s.now = time.Since(programBegan)
+		s.now = budget.Now()
 	}
 }
 

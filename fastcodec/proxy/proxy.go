@@ -3,6 +3,7 @@
 package proxy
 
 import (
+	"cmp"
 	"crypto/rand"
 	"log/slog"
 	"math"
@@ -89,20 +90,13 @@ var DefaultLimits = Limits{
 
 func (l Limits) withDefaults() Limits {
 	d := DefaultLimits
-	set := func(v *int, d int) {
-		if *v <= 0 {
-			*v = d
-		}
-	}
-	set(&l.Held, d.Held)
-	set(&l.Request, d.Request)
-	set(&l.Response, d.Response)
-	set(&l.Unauthenticated, d.Unauthenticated)
-	set(&l.InFlight, d.InFlight)
-	set(&l.Topics, d.Topics)
-	if l.Idle <= 0 {
-		l.Idle = d.Idle
-	}
+	l.Held = cmp.Or(max(l.Held, 0), d.Held)
+	l.Request = cmp.Or(max(l.Request, 0), d.Request)
+	l.Response = cmp.Or(max(l.Response, 0), d.Response)
+	l.Unauthenticated = cmp.Or(max(l.Unauthenticated, 0), d.Unauthenticated)
+	l.InFlight = cmp.Or(max(l.InFlight, 0), d.InFlight)
+	l.Idle = cmp.Or(max(l.Idle, 0), d.Idle)
+	l.Topics = cmp.Or(max(l.Topics, 0), d.Topics)
 	return l
 }
 
@@ -210,9 +204,6 @@ func New(o Options) (*Proxy, error) {
 	for key := range fastcodec.APIKeys() {
 		for version := range int16(tableVersions) {
 			p.rules[key][version] = p.rule(key, version)
-			if p.rules[key][version] != refused && p.cluster.WritesAnew(key) {
-				p.rules[key][version] |= wholeResponse
-			}
 		}
 	}
 	return p, nil
@@ -259,7 +250,7 @@ func (p *Proxy) rule(key fastcodec.APIKey, version int16) rule {
 	if request || p.editsFor != nil || p.handler.handlesRequest(key) {
 		r |= wholeRequest
 	}
-	if response || p.handler.handlesResponse(key) {
+	if response || p.handler.handlesResponse(key) || p.cluster.WritesAnew(key) {
 		r |= wholeResponse
 	}
 	topics := p.shared.editsTopics() || p.editsFor != nil

@@ -3,6 +3,7 @@
 package proxy
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"encoding/binary"
@@ -73,10 +74,7 @@ func (s *Session) Principal() Principal {
 // leaves while it is kept waiting, its connection ends after about a second. Any goroutine
 // may call Context.
 func (s *Session) Context() context.Context {
-	if s.ctx == nil {
-		return context.Background()
-	}
-	return s.ctx
+	return cmp.Or(s.ctx, context.Background())
 }
 
 // RemoteAddr returns the client's address.
@@ -126,23 +124,9 @@ func (s *Session) fromClient(in []byte) (result step) {
 		if !b.joins() {
 			return b.step(0)
 		}
-		switch status, need, err := s.request(&b); status {
-		case more:
-			return b.step(need)
-		case send:
-			return b.step(0)
-		case wait:
-			st := b.step(0)
-			st.wait, st.answers = true, s.answersReady()
-			return st
-		case fail:
-			st := b.step(0)
-			st.err = err
-			return st
-		}
-		if s.answersReady() {
-			st := b.step(0)
-			st.answers = true
+		if status, need, err := s.request(&b); status != done || s.answersReady() {
+			st := b.step(need)
+			st.wait, st.err, st.answers = status == wait, err, s.answersReady()
 			return st
 		}
 	}
@@ -181,8 +165,7 @@ func (s *Session) passRequests(b *batch) {
 		s.noteRequest(s.inflight.push(head, rule), int(size))
 		s.requests.passed = size
 		if have := uint32(len(in) - at - fastcodec.SizePrefix); size > have {
-			// What has arrived of it is next.
-			s.requests.left = int64(size) + fastcodec.SizePrefix
+			s.requests.forward(int(size))
 			break
 		}
 		at += fastcodec.SizePrefix + int(size)
@@ -223,23 +206,19 @@ func (s *Session) request(b *batch) (status, int, error) {
 	if len(in) < fastcodec.SizePrefix {
 		return more, fastcodec.SizePrefix - len(in), nil
 	}
-	size, err := frameSize(in)
+	payload, size, err := firstFrame(in)
 	if err != nil {
 		return fail, 0, s.requestError(nil, -1, err)
 	}
 	if s.full() || s.auth.Pending || s.requests.pause.cause() != running {
 		return wait, 0, nil
 	}
-	payload := in[fastcodec.SizePrefix:]
-	if len(payload) > size {
-		payload = payload[:size:size]
-	}
 	if !s.begun || s.auth.Phase != sasl.NoExchange {
 		if need := min(size, 2); len(payload) < need {
 			return more, need - len(payload), nil
 		}
 		if s.auth.IsToken(payload, !s.begun) {
-			return s.token(b, payload, size)
+			return s.token(payload, size)
 		}
 	}
 	if size < requestFixed {
@@ -252,7 +231,7 @@ func (s *Session) request(b *batch) (status, int, error) {
 }
 
 // token forwards a SASL token that isn't a request.
-func (s *Session) token(b *batch, payload []byte, size int) (status, int, error) {
+func (s *Session) token(payload []byte, size int) (status, int, error) {
 	if s.proxy.alone {
 		return fail, 0, s.requestError(nil, size, errTokens)
 	}
@@ -262,10 +241,7 @@ func (s *Session) token(b *batch, payload []byte, size int) (status, int, error)
 	if len(payload) < size {
 		return more, size - len(payload), nil
 	}
-	if !b.fits(fastcodec.SizePrefix + size) {
-		return send, 0, nil
-	}
-	b.pass(fastcodec.SizePrefix + size)
+	s.requests.forward(size)
 	s.begun = true
 	if s.auth.Token(payload) {
 		s.inflight.push(0, served|token)
@@ -346,11 +322,7 @@ func (s *Session) known(b *batch, payload []byte, size int) (status, int, error)
 		}
 		return s.serve(b, e, rule, payload, silent)
 	}
-	if !b.fits(fastcodec.SizePrefix + len(payload)) {
-		return send, 0, nil
-	}
-	b.pass(fastcodec.SizePrefix + len(payload))
-	s.requests.left = int64(size) - int64(len(payload))
+	s.requests.forward(size)
 	if silent {
 		s.noteResponse(&e, 0)
 	} else {
@@ -406,7 +378,7 @@ func (s *Session) drop(size int) {
 func (s *Session) answer(e entry, frame []byte) {
 	s.answered += len(frame)
 	s.noteCode(&e, frame)
-	e.rule, e.x = served|local, &extra{answer: frame}
+	e.rule, e.answer = served|local, &frame
 	*s.inflight.push(e.head, e.rule) = e
 }
 
@@ -419,10 +391,10 @@ func (s *Session) answersReady() bool {
 func (s *Session) takeAnswers() (frames []byte) {
 	for s.answersReady() {
 		e := s.inflight.pop()
-		answer := e.x.answer
+		answer := *e.answer
 		s.noteResponse(e, len(answer)-fastcodec.SizePrefix)
 		s.answered -= len(answer)
-		if e.x = nil; frames == nil {
+		if e.answer = nil; frames == nil {
 			frames = answer
 		} else {
 			frames = append(frames, answer...)
@@ -433,8 +405,7 @@ func (s *Session) takeAnswers() (frames []byte) {
 
 // answers is takeAnswers as a step.
 func (s *Session) answers([]byte) (result step) {
-	var b batch
-	defer b.contain(&result)
+	defer new(batch).contain(&result)
 	return step{send: s.takeAnswers()}
 }
 
@@ -467,18 +438,9 @@ func (s *Session) fromBroker(in []byte) (result step) {
 		if !b.joins() {
 			return b.step(0)
 		}
-		switch status, need, err := s.response(&b); status {
-		case more:
-			return b.step(need)
-		case send:
-			return b.step(0)
-		case wait:
-			st := b.step(0)
-			st.wait = true
-			return st
-		case fail:
-			st := b.step(0)
-			st.err = err
+		if status, need, err := s.response(&b); status != done {
+			st := b.step(need)
+			st.wait, st.err = status == wait, err
 			return st
 		}
 	}
@@ -503,7 +465,7 @@ func (s *Session) passResponses(b *batch) {
 		case served, served | produces:
 			if s.responses.passed = size; !whole {
 				s.noteResponse(s.inflight.pop(), int(size))
-				s.responses.left = fastcodec.SizePrefix + int64(size) // what has arrived of it is next
+				s.responses.forward(int(size))
 				return
 			}
 		case served | produces | wholeResponse:
@@ -558,7 +520,7 @@ func (s *Session) response(b *batch) (status, int, error) {
 	if len(in) < fastcodec.SizePrefix {
 		return more, fastcodec.SizePrefix - len(in), nil
 	}
-	size, err := frameSize(in)
+	payload, size, err := firstFrame(in)
 	if err != nil {
 		return fail, 0, s.responseError(nil, -1, err)
 	}
@@ -566,10 +528,6 @@ func (s *Session) response(b *batch) (status, int, error) {
 		return fail, 0, s.responseError(nil, size, ErrUnexpected)
 	}
 	e := s.inflight.front()
-	payload := in[fastcodec.SizePrefix:]
-	if len(payload) > size {
-		payload = payload[:size:size]
-	}
 	if e.rule&token == 0 {
 		if size < responseFixed {
 			return fail, 0, s.responseError(e, size, fastcodec.ErrShort)
@@ -582,11 +540,7 @@ func (s *Session) response(b *batch) (status, int, error) {
 		}
 	}
 	if e.rule&(wholeResponse|token|lookup) == 0 {
-		if !b.fits(fastcodec.SizePrefix + len(payload)) {
-			return send, 0, nil
-		}
-		b.pass(fastcodec.SizePrefix + len(payload))
-		s.responses.left = int64(size) - int64(len(payload))
+		s.responses.forward(size)
 		s.noteResponse(s.inflight.pop(), size)
 		return done, 0, nil
 	}
@@ -650,11 +604,11 @@ func beginsWhole(b []byte) bool {
 	return len(b) >= fastcodec.SizePrefix && uint64(len(b)-fastcodec.SizePrefix) >= uint64(binary.BigEndian.Uint32(b))
 }
 
-// frameSize reads a size prefix.
-func frameSize(b []byte) (int, error) {
-	size := binary.BigEndian.Uint32(b)
-	if size > math.MaxInt32 {
-		return 0, tooLarge(int(int32(size)), math.MaxInt32)
+// firstFrame reads a size prefix, and returns as much of the payload as has arrived.
+func firstFrame(b []byte) (payload []byte, size int, err error) {
+	if size = int(int32(binary.BigEndian.Uint32(b))); size < 0 {
+		return nil, 0, tooLarge(size, math.MaxInt32)
 	}
-	return int(size), nil
+	end := fastcodec.SizePrefix + min(size, len(b)-fastcodec.SizePrefix)
+	return b[fastcodec.SizePrefix:end:end], size, nil
 }

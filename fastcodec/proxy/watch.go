@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/kafkawire/kafkawire/fastcodec/proxy/internal/budget"
 	"github.com/kafkawire/kafkawire/fastcodec/proxy/internal/socket"
 )
 
@@ -87,7 +88,7 @@ func (c *conn) clientLeft() bool {
 	closed, known := socket.HungUp(c.client)
 	if !known {
 		c.probing.Store(true)
-		signal(c.woken)
+		budget.Signal(c.woken)
 	}
 	return closed || c.out.flow.Left.Load()
 }
@@ -109,15 +110,7 @@ func (c *conn) sleep(woken <-chan struct{}) bool {
 	select {
 	case <-woken:
 		return true
-	case <-c.ended:
+	case <-c.session.ctx.Done():
 		return false
-	}
-}
-
-// signal wakes the goroutine that sleeps on a channel, now or next.
-func signal(woken chan<- struct{}) {
-	select {
-	case woken <- struct{}{}:
-	default:
 	}
 }

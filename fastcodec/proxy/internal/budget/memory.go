@@ -186,7 +186,7 @@ func (m *Memory) tick() {
 			long = fmt.Errorf("a frame needs %d bytes; %d of %d are reserved, and %d frames wait", c.wants, m.used, m.limit, len(m.waiters))
 		}
 		if c.Left.Load() {
-			signal(c.admitted)
+			Signal(c.admitted)
 		}
 	}
 	victims := m.victims()
@@ -292,7 +292,7 @@ func (m *Memory) grant(c *Claim, n, express int) {
 	m.dequeue(c)
 	c.restart()
 	c.resize(c.size + n)
-	signal(c.admitted)
+	Signal(c.admitted)
 }
 
 // resize sets the size of the reservation. The caller holds memory.mu.
@@ -388,7 +388,7 @@ const MinProgress = 64 << 10
 func (c *Claim) Progress(n int) {
 	if (c.reserved || c.advance > 0) && c.moved.Add(int64(n)) >= MinProgress {
 		c.moved.Store(0)
-		c.since.Store(int64(time.Since(programBegan)))
+		c.since.Store(int64(Now()))
 	}
 }
 

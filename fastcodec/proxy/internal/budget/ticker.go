@@ -4,6 +4,9 @@ import "time"
 
 var programBegan = time.Now()
 
+// Now returns the time since the program began.
+func Now() time.Duration { return time.Since(programBegan) }
+
 // A ticker is the timer of a queue or pool, whose mutex guards it.
 type ticker struct {
 	timer   *time.Timer
@@ -20,7 +23,8 @@ func (t *ticker) start(d time.Duration, owner interface{ tick() }) {
 	t.running = true
 }
 
-func signal(woken chan<- struct{}) {
+// Signal wakes the goroutine that sleeps on a channel, now or next.
+func Signal(woken chan<- struct{}) {
 	select {
 	case woken <- struct{}{}:
 	default:

@@ -169,7 +169,7 @@ func (all *Turns) serve(q *queue, now time.Time) *Turn {
 	for x := q.first; x != nil && (!x.waiting || all.free(x, now)); x = q.first {
 		if q.first, x.next = x.next, nil; x.waiting {
 			x.waiting, x.since, all.holders = false, now, append(all.holders, x)
-			signal(x.woken)
+			Signal(x.woken)
 		}
 	}
 	return q.first
