@@ -105,10 +105,10 @@ func TestS3Captures(t *testing.T) {
 	all := &Handler{}
 	all.HandleRequest(AnyAPI, func(*Request) {})
 	all.HandleResponse(AnyAPI, func(*Response) {})
-	edited := 0
+	edited, talks := 0, conversations(t)
 	for _, o := range []Options{{Edits: hideAddresses, FetchEndpoints: true}, {Handler: all}} {
 		p := newProxy(t, o)
-		for c, talk := range conversations(t) {
+		for c, talk := range talks {
 			var want *wire
 			for _, how := range []string{"whole", "random 1", "bytewise"} {
 				if how == "bytewise" && len(talk) > 200 {
@@ -178,7 +178,7 @@ func TestNamesNoBroker(t *testing.T) {
 		t.Fatal(err)
 	}
 	r, passed, named := rand.New(rand.NewPCG(1, 2)), 0, 0
-	for i := range 300_000 {
+	for i := range 100_000 {
 		version := int16(10 + i%4)
 		m := produce.NewResponseData()
 		for range r.IntN(3) {

@@ -102,7 +102,7 @@ func TestS4(t *testing.T) {
 						requests = append(requests, turn.bytes...)
 					}
 				}
-				w := newWire(newProxy(t, Options{Edits: hideAddresses, SASL: required}), nil)
+				w := newWire(addressProxy(t, required), nil)
 				w.fromClient(requests)
 				for len(responses) > 0 && w.err == nil {
 					payload, rest, _, _ := fastcodec.Split(responses)
@@ -199,8 +199,7 @@ func TestS0Unauthenticated(t *testing.T) {
 		{name: "in progress", turns: append(login(0)[:2], produces...), err: fastcodec.ErrFrameSize},
 		{name: "a token", turns: []turn{client(handshake(0, 1, "PLAIN")), broker(accepted(1)), client(bare(string(make([]byte, 600<<10))))}, err: fastcodec.ErrFrameSize},
 	} {
-		x.options.Edits = hideAddresses
-		w := newWire(newProxy(t, x.options), randomly(7))
+		w := newWire(addressProxy(t, x.options.SASL), randomly(7))
 		for _, turn := range x.turns {
 			if turn.broker {
 				w.fromBroker(turn.bytes)

@@ -40,8 +40,11 @@ func TestStalledClientsGetOnlySoManyPipes(t *testing.T) {
 		for range maxPipes() + 10 {
 			e := openEnds(t, p, narrowTCP)
 			carry(t, e.client, e.broker, x.request, x.request)
-			carry(t, e.broker, e.client, x.response[:1000], x.response[:1000])
+			e.broker.Write(x.response[:1000])
 			stalled = append(stalled, e)
+		}
+		for _, e := range stalled { // together, since the kernel keeps each head for 200 ms
+			expectBytes(t, e.client, x.response[:1000])
 		}
 		eventually(t, "no pipe waits for input", func() bool { return pipesInUse() == 0 })
 		for _, e := range stalled {

@@ -29,7 +29,10 @@ import (
 // TestMain fails if the tests leave goroutines running.
 func TestMain(m *testing.M) {
 	before := runtime.NumGoroutine()
+	// Each New makes megabytes of garbage. With a small heap, collecting it takes a third of the time.
+	ballast := make([]byte, 48<<20)
 	code := m.Run()
+	runtime.KeepAlive(ballast)
 	if flag.Lookup("test.fuzz").Value.String() != "" {
 		os.Exit(code) // fuzzing leaves one that waits for signals
 	}

@@ -41,21 +41,24 @@ type turn struct {
 func client(parts ...[]byte) turn { return turn{false, join(parts...)} }
 func broker(parts ...[]byte) turn { return turn{true, join(parts...)} }
 
-// plainProxy is that of scripts without options.
-var plainProxy *Proxy
+var addressProxies = map[bool]*Proxy{}
+
+// addressProxy returns a Proxy that edits only addresses. Tests share it, since New takes some time.
+func addressProxy(t *testing.T, sasl bool) *Proxy {
+	if addressProxies[sasl] == nil {
+		addressProxies[sasl] = newProxy(t, Options{Edits: hideAddresses, SASL: sasl})
+	}
+	return addressProxies[sasl]
+}
 
 func (x *script) run(t *testing.T) {
 	t.Helper()
-	plain := reflect.ValueOf(x.options).IsZero()
-	if x.options.Edits.Endpoints.Response == nil {
-		x.options.Edits.Endpoints.Response = elsewhere
-	}
-	p := plainProxy
-	if p == nil || !plain {
-		p = newProxy(t, x.options) // takes some time
-	}
-	if plain {
-		plainProxy = p
+	p := addressProxy(t, x.options.SASL)
+	if !reflect.DeepEqual(x.options, Options{SASL: x.options.SASL}) {
+		if x.options.Edits.Endpoints.Response == nil {
+			x.options.Edits.Endpoints.Response = elsewhere
+		}
+		p = newProxy(t, x.options)
 	}
 	for how, piece := range pieces {
 		t.Run(x.name+"/"+how, func(t *testing.T) {
