@@ -81,7 +81,9 @@ func (r *Rewriter) compile(m *schema.Message, version int16, response bool) *pla
 	c.mark(root)
 	p.touched = root.touched
 	b := &builder{c: c, sameSize: true}
-	b.node(root)
+	if p.touched || m.Kind == schema.Data { // else the program is empty
+		b.node(root)
+	}
 	p.sameSize = b.sameSize
 	if m.Kind == schema.Data {
 		p.program = b.Program()

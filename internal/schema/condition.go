@@ -67,14 +67,14 @@ type Condition struct {
 //	[if [request.]FIELD=VALUE] [as FORM [ARG]]
 func ParseCondition(text string) (Condition, error) {
 	var c Condition
-	bad := fmt.Errorf("invalid condition %q", text)
+	bad := func() error { return fmt.Errorf("invalid condition %q", text) }
 	words := strings.Fields(text)
 	if len(words) >= 2 && words[0] == "if" {
 		field, value, ok := strings.Cut(words[1], "=")
 		c.Field, c.OfRequest = strings.CutPrefix(field, "request.")
 		c.Value = value
 		if !ok || !isName(c.Field) || value == "" {
-			return c, bad
+			return c, bad()
 		}
 		words = words[2:]
 	}
@@ -85,18 +85,18 @@ func ParseCondition(text string) (Condition, error) {
 			}
 		}
 		if c.Form == Plain {
-			return c, bad
+			return c, bad()
 		}
 		words = words[2:]
 		if formNames[c.Form].arg {
 			if len(words) == 0 || !isName(words[0]) {
-				return c, bad
+				return c, bad()
 			}
 			c.Arg, words = words[0], words[1:]
 		}
 	}
 	if len(words) > 0 {
-		return c, bad
+		return c, bad()
 	}
 	return c, nil
 }

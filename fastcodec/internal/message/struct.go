@@ -57,7 +57,7 @@ func (c *converter) convert(s *schema.Struct) *Struct {
 		return t
 	}
 	t := &Struct{Schema: s, Flexible: c.flexible, MinSize: c.sizes.MinSize(c.sizes.Structs[s], c.version)}
-	c.done[s] = t
+	c.done[s], t.Fields = t, make([]Field, 0, len(s.Fields))
 	for _, f := range s.Fields {
 		switch {
 		case !f.Versions.Has(c.version):
