@@ -14,6 +14,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/api/describeconfigs"
 	"github.com/kafkawire/kafkawire/fastcodec/api/metadata"
 	"github.com/kafkawire/kafkawire/fastcodec/layout"
+	"github.com/kafkawire/kafkawire/fastcodec/rewrite"
 )
 
 const (
@@ -32,15 +33,18 @@ func (r *Request) checkDeadLetters() {
 		if n.Entity != layout.EntityTopic || n.Type != fastcodec.ConfigResourceGroup {
 			continue
 		}
-		switch name := r.session.brokersTopic(n.Text); {
-		case name == nil || bytes.Equal(name, n.Text):
-		case p == nil:
+		name := r.session.brokersTopic(n.Text)
+		if name == nil || bytes.Equal(name, n.Text) {
+			continue
+		}
+		if p == nil {
 			p = new(deadLetterPrefix)
+		}
+		switch err := p.ask(r); {
+		case err != nil:
+			r.Close(err)
+		case !r.forwards():
 			r.Value = p
-			r.askFor(&metadata.RequestData{Topics: []metadata.RequestTopicData{}}, brokersVersion, p.readBrokers)
-		case p.question.Resources != nil:
-			r.Value = p
-			r.askFor(&p.question, configsVersion, p.readConfigs)
 		case !bytes.HasPrefix(name, p.value):
 			r.Refuse(fastcodec.CodeInvalidConfig, fmt.Sprintf("dead letters would be lost: the proxy renames their topic, and the broker's %s is %q; "+
 				"set it to the empty string", deadLetterSetting, p.value))
@@ -54,38 +58,45 @@ func (r *Request) checkDeadLetters() {
 	}
 }
 
-// askFor is like askBroker, for the bodies of the question and its response.
-func (r *Request) askFor(question fastcodec.Appender, version int16, read func(body []byte) error) {
-	frame, err := fastcodec.AppendRequest(nil, &fastcodec.RequestHeaderData{Key: question.APIKey(), Version: version}, question)
-	if err != nil {
-		r.Close(err)
-		return
+// brokersTopic returns the name that the edits give a topic in requests, or nil.
+func (s *Session) brokersTopic(name []byte) []byte {
+	if edit := s.edits().topics.Request; edit != nil {
+		if changed, action := edit(name, nil); action == rewrite.Replace {
+			return changed
+		} else if action != rewrite.Keep {
+			return nil
+		}
 	}
-	r.askBroker(frame, func(frame []byte) error {
-		_, body, _ := fastcodec.ParseResponse(frame[fastcodec.SizePrefix:], question.APIKey(), version) // serveResponse has checked it
-		return read(body)
-	})
+	return name
 }
 
 // deadLetterPrefix holds what a broker has told of its setting.
 type deadLetterPrefix struct {
-	question describeconfigs.RequestData // without Resources once it is answered
-	value    []byte
-	unknown  bool // as it is without DESCRIBE_CONFIGS on the cluster
+	brokers, configs question
+	value            []byte
+	unknown          bool // as it is without DESCRIBE_CONFIGS on the cluster
 }
 
-// readBrokers prepares a question about each broker. A broker describes only itself, and a
+// ask reads the setting, or holds r. It asks about each broker: a broker describes only itself, and a
 // session need not know which one it has reached.
-func (p *deadLetterPrefix) readBrokers(body []byte) error {
+func (p *deadLetterPrefix) ask(r *Request) error {
+	body := r.ask(&p.brokers, &metadata.RequestData{Topics: []metadata.RequestTopicData{}}, brokersVersion)
+	if body == nil {
+		return nil
+	}
 	var resp metadata.Response
 	if err := resp.Parse(body, brokersVersion); err != nil {
 		return err
 	}
+	var req describeconfigs.RequestData
 	for b := range resp.Brokers().All() {
-		p.question.Resources = append(p.question.Resources, describeconfigs.RequestResourceData{ResourceType: fastcodec.ConfigResourceBroker,
+		req.Resources = append(req.Resources, describeconfigs.RequestResourceData{ResourceType: fastcodec.ConfigResourceBroker,
 			ResourceName: strconv.AppendInt(nil, int64(b.NodeID()), 10), ConfigurationKeys: [][]byte{[]byte(deadLetterSetting)}})
 	}
-	return nil
+	if req.Resources == nil || r.ask(&p.configs, &req, configsVersion) == nil {
+		return nil
+	}
+	return p.readConfigs(p.configs.reply)
 }
 
 func (p *deadLetterPrefix) readConfigs(body []byte) error {
@@ -93,7 +104,7 @@ func (p *deadLetterPrefix) readConfigs(body []byte) error {
 	if err := resp.Parse(body, configsVersion); err != nil {
 		return err
 	}
-	p.question.Resources, p.unknown = nil, resp.Results().Len() > 0
+	p.unknown = resp.Results().Len() > 0
 	for result := range resp.Results().All() {
 		p.unknown = p.unknown && result.ErrorCode() != 0
 		for config := range result.Configs().All() {

@@ -8,7 +8,6 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/partial"
 	"github.com/kafkawire/kafkawire/fastcodec/layout"
 	"github.com/kafkawire/kafkawire/fastcodec/proxy/internal/rights"
-	"github.com/kafkawire/kafkawire/fastcodec/rewrite"
 )
 
 // Permit returns a Handler that asks allow what Kafka would ask its authorizer, in all APIs, and
@@ -23,7 +22,8 @@ import (
 // the internal topics of a streams group need CREATE even if they exist, and nobody gets
 // delegation tokens. docs/access.md has the details.
 //
-// All connections call allow at once. Allowed frames cost no allocation.
+// All connections call allow at once. Allowed frames cost no allocation, unless they could create a
+// topic and Permit has to ask the broker.
 func Permit(allow func(*Session, layout.Action) bool) *Handler {
 	h := &Handler{link: link{hides: true}}
 	for key, api := range rights.APIs() {
@@ -56,14 +56,9 @@ func (p *permit) of(s *Session) rights.Allow {
 	return func(a layout.Action) bool { return p.allow(s, a) }
 }
 
-// deniedActionsMost is the number of denials above which the whole request is refused. Each takes
-// many times the memory that its name has in the request.
-const deniedActionsMost = 100_000
-
 func (p *permit) request(r *Request) {
 	s := r.session
 	m := p.api.Requests[r.Version()] // only known versions are served
-	probe, _ := r.Value.(*rights.Probe)
 	var denied map[int]partial.Cause // by offset
 	var mayCreate, mayNotCreate bool
 	for a, err := range m.Actions(r.body, s.reachableTopic) {
@@ -75,15 +70,14 @@ func (p *permit) request(r *Request) {
 		a.Optional = a.Optional && a.Key == fastcodec.Metadata
 		switch {
 		case denied != nil && denied[a.Offset].Code != 0:
-		case a.Optional && probe != nil && probe.Exists(a.Name):
 		case a.Code != fastcodec.CodeUnknownTopicID && p.of(s).Grants(&a):
 			mayCreate = mayCreate || a.Optional
-		case a.Optional && probe == nil:
+		case a.Optional:
 			mayNotCreate = true
 		case a.Key == fastcodec.DescribeLogDirs && r.Version() < 3:
 			r.Answer(&describelogdirs.ResponseData{}) // Kafka's refusal in the versions without a code
 			return
-		case a.Offset < 0 || len(denied) == deniedActionsMost:
+		case a.Offset < 0 || len(denied) == partial.MaxNames:
 			r.Refuse(a.Code, rights.Reason(a))
 			return
 		default:
@@ -93,58 +87,38 @@ func (p *permit) request(r *Request) {
 			denied[a.Offset] = partial.Cause{Code: a.Code, Message: rights.Reason(a)}
 		}
 	}
-	if mayNotCreate && (mayCreate || r.Version() < rights.FlagVersion) {
-		p.probe(r, m)
-		return
-	}
-	if mayNotCreate {
-		r.Replace((*fastcodec.Raw)(&r.body))
-		r.current()
-		p.api.ForbidCreation(r.body, r.Version())
-		r.Value = creationForbidden{}
-	}
 	if denied != nil {
 		r.RefuseNames(func(n layout.Name) fastcodec.ErrorCode {
-			r.Reason(denied[n.Offset].Message)
-			return denied[n.Offset].Code
+			why := denied[n.Offset]
+			if why.Code == 0 && n.Entity == layout.EntityTopic && r.Key() == fastcodec.AddPartitionsToTxn {
+				why.Code = fastcodec.CodeOperationNotAttempted // Kafka adds all partitions or none
+			}
+			r.Reason(why.Message)
+			return why.Code
 		})
 	}
-	r.openCursor()
-}
-
-// creationForbidden is the Value of a Metadata request whose flag was cleared.
-type creationForbidden struct{}
-
-// probe finds out which topics of a Metadata request exist. Then the request is decided again.
-func (p *permit) probe(r *Request, m *layout.Message) {
-	s := r.session
-	probe, err := rights.NewProbe(m, r.body, s.brokersTopic)
-	if r.Value = probe; err != nil {
-		r.Close(err)
-		return
+	switch {
+	case mayNotCreate && (mayCreate || r.Version() < rights.FlagVersion):
+		p.splitMetadata(r)
+	case mayNotCreate:
+		p.forbidCreation(r)
+	case r.Key() == fastcodec.StreamsGroupHeartbeat && denied == nil:
+		p.checkTopology(r)
+	default:
+		r.openCursor()
 	}
-	if !s.proxy.alone {
-		r.askBroker(probe.Question, probe.Read)
-		return
-	}
-	// The later Handlers are the broker. Unless they answer at once, no topic is known to exist.
-	q := Request{session: s, link: r.link + 1, received: probe.Question, entry: entry{head: headOf(probe.Question)}}
-	q.header, _, _ = fastcodec.ParseRequest(probe.Question[fastcodec.SizePrefix:])
-	if q.run(); q.verdict == answered {
-		err = probe.Read(q.frame)
-	}
-	q.Close(nil) // ends a Hold
-	if q.entry.dropNotes(); err != nil {
-		r.Close(err)
-		return
-	}
-	p.request(r)
 }
 
 func (p *permit) response(r *Response) {
 	allow := p.of(r.session)
-	if _, ok := r.Value.(creationForbidden); ok {
+	switch value := r.Value.(type) {
+	case creationForbidden:
 		rights.RefuseMissing(r.body, r.version)
+	case *question:
+		defer value.take(r)
+		if r.key != fastcodec.Metadata { // the client sees nothing of it
+			return
+		}
 	}
 	switch r.key {
 	case fastcodec.CreateTopics:
@@ -160,7 +134,7 @@ func (p *permit) response(r *Response) {
 		}
 	}
 	if r.err == nil {
-		changed, err := p.api.MaskOperations(r.current()[fastcodec.SizePrefix+len(r.header.Bytes()):], r.version, allow)
+		changed, err := p.api.MaskOperations(r.currentBody(), r.version, allow)
 		r.raised, r.err = r.raised || changed, err
 	}
 }
@@ -169,18 +143,6 @@ func (p *permit) response(r *Response) {
 func (s *Session) reachableTopic(id fastcodec.UUID) (name []byte) {
 	if s.ids.hide == nil || !s.ids.hide[id] {
 		name, _ = s.topicText(id)
-	}
-	return name
-}
-
-// brokersTopic returns the name that the edits give a topic in requests, or nil.
-func (s *Session) brokersTopic(name []byte) []byte {
-	if edit := s.edits().topics.Request; edit != nil {
-		if changed, action := edit(name, nil); action == rewrite.Replace {
-			return changed
-		} else if action != rewrite.Keep {
-			return nil
-		}
 	}
 	return name
 }

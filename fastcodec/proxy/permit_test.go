@@ -39,7 +39,8 @@ func permitting(list string) *Handler {
 	return Permit(func(_ *Session, a layout.Action) bool { return slices.Contains(strings.Split(list, ", "), a.String()) })
 }
 
-// creatingBroker has the topics whose names end in "topic", and notes those that it would create.
+// creatingBroker has the topics whose names end in "topic". It notes those that it is allowed to
+// create, since any topic can be deleted just before a request.
 type creatingBroker struct{ created []string }
 
 func (b *creatingBroker) answer(q parcel) []byte {
@@ -50,6 +51,10 @@ func (b *creatingBroker) answer(q parcel) []byte {
 	}
 	if q.key == fastcodec.StreamsGroupHeartbeat && bytes.Contains(q.body, []byte("p.new")) {
 		b.created = append(b.created, "p.new")
+	}
+	if q.key == fastcodec.StreamsGroupDescribe {
+		q.response = true
+		return q.withJSON(`{"groups":[{"groupId":"p.group","errorCode":69}]}`).body
 	}
 	if q.key != fastcodec.Metadata {
 		return q.served().body
@@ -63,9 +68,10 @@ func (b *creatingBroker) answer(q parcel) []byte {
 			topic.Topic = []byte("p.topic")
 		}
 		if !bytes.HasSuffix(topic.Topic, []byte("topic")) {
-			if topic.ErrorCode = fastcodec.CodeUnknownTopicOrPartition; req.AllowAutoTopicCreation() {
-				b.created = append(b.created, string(n.Text))
-			}
+			topic.ErrorCode = fastcodec.CodeUnknownTopicOrPartition
+		}
+		if req.AllowAutoTopicCreation() {
+			b.created = append(b.created, string(n.Text))
 		}
 		resp.Topics = append(resp.Topics, topic)
 	}
@@ -105,7 +111,7 @@ func TestPermitGivesKafkasVerdicts(t *testing.T) {
 						got = "forwarded"
 					}
 				}
-			case len(c.seen) == 0:
+			case len(c.seen) == 0 || c.seen[len(c.seen)-1].key != key:
 				got = "not forwarded"
 			case r.Kafka["none"] == "deny(empty)" && len(response.names()) == 0:
 				got = "deny(empty)"
@@ -177,10 +183,41 @@ func TestResponsesOfAllVectorsLoseTheirDeniedNames(t *testing.T) {
 	}
 }
 
+// holdingOnce holds each request and response of an API, and resumes it at once.
+func holdingOnce(key fastcodec.APIKey) *Handler {
+	h := handle(key, func(r *Request) {
+		if r.Value == nil {
+			r.Value = "request"
+			r.Hold()()
+		}
+	})
+	h.HandleResponse(key, func(r *Response) {
+		if r.Value == "request" {
+			r.Value = "response"
+			r.Hold()()
+		}
+	})
+	return h
+}
+
+// afterHolds wakes the session until the client has the response p.
+func (c *trial) afterHolds(p parcel) parcel {
+	for i := 0; i < 100 && len(c.toClient) == 0; i++ {
+		c.waits = false
+		for c.pump(); len(c.toBroker) > 0; {
+			c.answerNext()
+		}
+	}
+	p.check(c.err)
+	_, p.body, c.err = fastcodec.ParseResponse(takeFrame(&c.toClient), p.key, p.version)
+	return p
+}
+
 func TestMetadataCreatesOnlyTopicsWithTheRight(t *testing.T) {
+	const rights = `DESCRIBE on TOPIC "topic", DESCRIBE on TOPIC "no", DESCRIBE on TOPIC "yes", CREATE on TOPIC "yes", CREATE on TOPIC "unseen"`
 	broker := new(creatingBroker)
-	policy := permitting(`DESCRIBE on TOPIC "topic", DESCRIBE on TOPIC "no", DESCRIBE on TOPIC "yes", CREATE on TOPIC "yes", CREATE on TOPIC "unseen"`)
-	alone, err := newStandalone(Options{Handler: Chain(policy, handle(fastcodec.Metadata, func(r *Request) {
+	policy, wider, holds := permitting(rights), permitting(rights+`, CREATE on TOPIC "no", DESCRIBE on TOPIC "unseen"`), holdingOnce(fastcodec.Metadata)
+	alone, err := newStandalone(Options{Handler: Chain(wider, holds, policy, holds, handle(fastcodec.Metadata, func(r *Request) {
 		body := broker.answer(parcel{t, r.Key(), r.Version(), false, r.Body()})
 		r.Answer((*fastcodec.Raw)(&body))
 	}))})
@@ -190,23 +227,125 @@ func TestMetadataCreatesOnlyTopicsWithTheRight(t *testing.T) {
 	for p, prefix := range map[*Proxy]string{
 		alone:                                 "",
 		newProxy(t, Options{Handler: policy}): "",
-		newProxy(t, Options{Handler: Chain(policy, policy), Edits: rewrite.Edits{Topics: rewrite.Prefix("a.")}}): "a.",
+		newProxy(t, Options{Handler: Chain(holds, wider, holds, policy, holds)}):                                "",
+		newProxy(t, Options{Handler: Chain(policy, wider), Edits: rewrite.Edits{Topics: rewrite.Prefix("a.")}}): "a.",
 	} {
 		c := newTrial(t, p)
 		c.broker = broker.answer
 		for version := int16(0); fastcodec.Metadata.HasVersion(version); version++ {
 			for topics, want := range map[string]string{
 				"topic": "[] []", "no": "[no=29] []", "topic no unseen": "[no=29 unseen=29] []",
-				"yes": "[yes=3] [" + prefix + "yes]", "no topic yes": "[no=29 yes=3] [" + prefix + "yes]",
+				"yes": "[yes=3] [" + prefix + "yes]", "no topic unseen yes": "[no=29 unseen=29 yes=3] [" + prefix + "yes]",
 			} {
 				broker.created = nil
-				response := c.askJSON(fastcodec.Metadata, version, `{"topics":[{"name":"`+strings.ReplaceAll(topics, " ", `"},{"name":"`)+`"}]}`)
+				response := c.afterHolds(c.askJSON(fastcodec.Metadata, version, `{"topics":[{"name":"`+strings.ReplaceAll(topics, " ", `"},{"name":"`)+`"}]}`))
 				got := fmt.Sprint(slices.Sorted(slices.Values(response.results())), broker.created)
 				if got != want || len(response.names()) != len(strings.Fields(topics)) {
 					t.Errorf("v%d, %s: got %s for %v, want %s", version, topics, got, response.names(), want)
 				}
 			}
 		}
+		if c.s.answered != 0 || !c.s.idle() {
+			t.Errorf("%d bytes and %d requests still wait", c.s.answered, c.s.inflight.len())
+		}
+	}
+}
+
+func TestMetadataWithNamesAndIDsCreatesNothingAndShowsNoForeignTopic(t *testing.T) {
+	c, broker := newTrial(t, newProxy(t, Options{Edits: tenantEdits,
+		Handler: permitting(`DESCRIBE on TOPIC "no", DESCRIBE on TOPIC "yes", CREATE on TOPIC "yes"`)})), new(creatingBroker)
+	c.broker = broker.answer
+	c.askJSON(fastcodec.Metadata, 12, `{"topics":[{"name":"no"},{"name":"yes"},{"name":null,"topicId":"`+othersID.String()+`"}]}`)
+	if c.wantUnseen(othersID); len(c.seen) != 1 || broker.created != nil {
+		t.Errorf("%d requests created %v", len(c.seen), broker.created)
+	}
+}
+
+func TestStreamsHeartbeatNeedsCreateOnTheTopicsOfTheGroupsTopology(t *testing.T) {
+	const (
+		both     = `CREATE on TOPIC "log", CREATE on TOPIC "sort"`
+		topology = `"topology":{"subtopologies":[{"sourceTopics":["a.in"],"stateChangelogTopics":[{"name":"a.log"}]},{"repartitionSourceTopics":[{"name":"a.sort"}]}]}`
+	)
+	var rights string
+	c := newTrial(t, newProxy(t, Options{Edits: rewrite.Edits{Topics: rewrite.Prefix("a."), Groups: rewrite.Prefix("a.")},
+		Handler: Permit(func(_ *Session, a layout.Action) bool {
+			return a.Resource == fastcodec.ACLResourceGroup || strings.Contains(rights, a.String())
+		})}))
+	for i, step := range []struct {
+		rights, group   string
+		epoch           int
+		described, want string // the code, and the keys that reach the broker
+	}{
+		{"", "g", 0, `"errorCode":69`, "[] 89 88"},
+		{"", "g", 0, topology, "[=29] 89"},
+		{both, "g", 1, `"errorCode":16`, "[=16] 89"},
+		{both, "g", 1, topology, "[] 89 88"},
+		{both, "g", 1, topology, "[] 88"},
+		{`CREATE on TOPIC "log"`, "g", 1, topology, "[=29]"},
+		{`CREATE on TOPIC "sort"`, "g", 2, topology, "[=29] 89"},
+		{"", "h", 2, `"topology":{"subtopologies":[{}]}`, "[] 89 88"},
+		{"", "g", 2, `"errorCode":69`, "[] 89 88"},
+		{"", "g", 2, topology, "[=29] 89"},
+		{"CREATE on CLUSTER", "g", 3, topology, "[] 88"},
+		{"", "g", -1, topology, "[] 88"},
+	} {
+		rights, c.broker = step.rights, func(q parcel) []byte {
+			if got := string(q.names()[0].Text); got != "a."+step.group {
+				t.Errorf("%v for the group %q", q.key, got)
+			}
+			q.response = true
+			return q.withJSON(`{"groups":[{"groupId":"a.` + step.group + `",` + step.described + `}]}`).body
+		}
+		got := fmt.Sprint(c.askJSON(fastcodec.StreamsGroupHeartbeat, 0, fmt.Sprintf(`{"groupId":%q,"memberEpoch":%d}`, step.group, step.epoch)).results())
+		for _, q := range c.seen {
+			got += fmt.Sprintf(" %d", q.key)
+		}
+		if got != step.want {
+			t.Errorf("step %d: got %s, want %s", i, got, step.want)
+		}
+	}
+}
+
+func TestDeleteTopicsNeedsDeleteAndDescribe(t *testing.T) {
+	c := newTrial(t, newProxy(t, Options{Handler: permitting(`DELETE on TOPIC "a", DESCRIBE on TOPIC "a", DELETE on TOPIC "b", DESCRIBE on TOPIC "c"`)}))
+	for version := int16(0); fastcodec.DeleteTopics.HasVersion(version); version++ {
+		c.askJSON(fastcodec.DeleteTopics, version, `{"topicNames":["a","b","c"],"topics":[{"name":"a"},{"name":"b"},{"name":"c"}]}`).wantResults("a=7 b=29 c=29")
+	}
+}
+
+func TestOneDeniedTopicAddsNoPartitionToATransaction(t *testing.T) {
+	c := newTrial(t, newProxy(t, Options{Handler: permitting(`WRITE on TRANSACTIONAL_ID "x", WRITE on TOPIC "a"`)}))
+	for version := range int16(4) {
+		for id, want := range map[string]string{"x": "a=55 b=29", "y": "a=53 b=53"} {
+			c.askJSON(fastcodec.AddPartitionsToTxn, version,
+				`{"v3AndBelowTransactionalId":"`+id+`","v3AndBelowTopics":[{"name":"a","partitions":[0]},{"name":"b","partitions":[0]}]}`).wantResults(want)
+			if len(c.seen) > 0 {
+				t.Errorf("v%d: the broker sees %v", version, c.seen[0].names())
+			}
+		}
+	}
+}
+
+func TestRevokedReadEndsFetchesThatNameNoTopic(t *testing.T) {
+	reads := true
+	c := newTrial(t, newProxy(t, Options{Edits: tenantEdits, FetchEndpoints: true, Handler: Permit(func(_ *Session, a layout.Action) bool {
+		return a.Resource == fastcodec.ACLResourceGroup || reads && a.String() == `READ on TOPIC "own"`
+	})}))
+	topics := `[{"topic":"own","topicId":"` + ownID.String() + `","partitions":[{}]}]`
+	c.broker = func(q parcel) []byte {
+		q.response = true
+		return q.withJSON(`{"responses":` + topics + `}`).body
+	}
+	if got := c.askJSON(fastcodec.ShareFetch, 1, `{"groupId":"g","topics":`+topics+`}`); len(got.names()) != 1 {
+		t.Errorf("with the right: %v", got.names())
+	}
+	reads = false
+	if got := c.askJSON(fastcodec.ShareFetch, 1, `{"groupId":"g","shareSessionEpoch":1}`); len(got.names()) != 0 {
+		t.Errorf("without the right: %v", got.names())
+	}
+	c.askJSON(fastcodec.ShareFetch, 1, `{"groupId":"g","shareSessionEpoch":2}`).wantResults("=122")
+	for version := int16(7); fastcodec.Fetch.HasVersion(version); version++ {
+		c.askJSON(fastcodec.Fetch, version, `{"sessionId":5,"sessionEpoch":1}`).wantResults("=70")
 	}
 }
 

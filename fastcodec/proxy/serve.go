@@ -51,8 +51,10 @@ func (s *Session) serve(b *batch, e entry, rule rule, payload []byte, silent boo
 	case closes:
 		return refuse(r.err)
 	case held:
-		if s.ids.probe != nil {
-			s.lookUp(b, s.ids.probe.question)
+		if q := s.ids.question; q != nil {
+			s.ids.question = nil
+			s.answered += q.entry.waiting()
+			*s.lookUp(b, q.frame) = q.entry
 		}
 		return wait, 0, nil
 	case answered:
@@ -111,23 +113,11 @@ func (s *Session) serve(b *batch, e entry, rule rule, payload []byte, silent boo
 	return done, 0, nil
 }
 
-// A probe is a request of the session's own, and the function that reads the frame of its response.
-type probe struct {
-	question []byte
-	read     func(frame []byte) error
-}
-
-// askBroker holds the request until read has seen the response to a question. serve sends it.
-func (r *Request) askBroker(question []byte, read func(frame []byte) error) {
-	r.decide(held, nil, nil)
-	r.session.ids.probe = &probe{question, read}
-}
-
 // lookUp sends the broker a request of the session's own. The current request waits for it.
-func (s *Session) lookUp(b *batch, question []byte) {
+func (s *Session) lookUp(b *batch, question []byte) *entry {
 	b.insert(question)
-	s.inflight.push(headOf(question), served|wholeResponse|lookup)
 	s.requests.pause.begin(forLookup, s.wake)
+	return s.inflight.push(headOf(question), served|wholeResponse|lookup)
 }
 
 // headOf returns the key, version and correlation id of a request's frame.
@@ -165,12 +155,9 @@ func (s *Session) serveResponse(e *entry, frame []byte) (out []byte, err error) 
 			return nil, err
 		}
 	}
-	if e.rule&lookup != 0 {
-		if probe := s.ids.probe; probe != nil {
-			s.ids.probe, err = nil, probe.read(frame)
-		}
+	if e.rule&lookup != 0 && !s.passesLinks(e, body) {
 		s.requests.pause.end()
-		return nil, err
+		return nil, nil
 	}
 	if e.rule&authenticates != 0 {
 		if err := s.auth.decide(e, body, false); err != nil {

@@ -21,7 +21,8 @@ type sessionIDs struct {
 	pinned      map[fastcodec.UUID]string // names for requests in flight, which the Proxy may forget
 	buffer      []byte                    // for topicText
 	scratch     []byte                    // for action
-	probe       *probe                    // that the current request waits for
+	question    *question                 // for serve to send
+	topology    *topology                 // of the last streams heartbeat
 
 	fetchSession int32 // that began on this connection
 	refused      bool  // the edits refuse or hide the name of an id in the current request

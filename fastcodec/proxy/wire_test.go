@@ -113,6 +113,7 @@ func (w *wire) pump() {
 func (w *wire) call(from func([]byte) step, in, out *[]byte) step {
 	given := slices.Clone(*in)
 	step := from(given)
+	copy(*in, given) // a held frame keeps what was changed in place
 	*out = append(append(*out, step.send...), step.then...)
 	*in = (*in)[step.taken:]
 	clear(given)

@@ -1,12 +1,13 @@
-// Topics that Metadata would create. Kafka asks for CREATE only if a topic is missing.
+// Topics that Metadata or a streams heartbeat would create.
 
 package rights
 
 import (
+	"bytes"
 	"encoding/binary"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
-	"github.com/kafkawire/kafkawire/fastcodec/api/metadata"
+	"github.com/kafkawire/kafkawire/fastcodec/api/streamsgroupdescribe"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/message"
 	"github.com/kafkawire/kafkawire/fastcodec/layout"
 	"github.com/kafkawire/kafkawire/internal/schema"
@@ -49,50 +50,38 @@ func RefuseMissing(body []byte, version int16) {
 	}
 }
 
-// A Probe finds out which topics of a Metadata request exist, without creating any.
-type Probe struct {
-	Question []byte // a frame at FlagVersion
-
-	rename func([]byte) []byte
-	exists map[string]bool
+// CreatesAll reports whether the client may create any topic.
+func (allow Allow) CreatesAll(key fastcodec.APIKey) bool {
+	return allow.may(key, fastcodec.ACLResourceCluster, fastcodec.ACLOperationCreate, nil)
 }
 
-// NewProbe returns the Probe for a checked request. rename returns the broker's name for a topic.
-func NewProbe(m *layout.Message, body []byte, rename func([]byte) []byte) (p *Probe, err error) {
-	question, count := make(fastcodec.Raw, 4, len(body)+4), uint32(0)
-	for n := range m.Names(body) {
-		if len(n.Text) == 0 {
-			continue
-		}
-		if name := rename(n.Text); len(name) > 0 && len(name) <= fastcodec.MaxString {
-			question = append(binary.BigEndian.AppendUint16(question, uint16(len(name))), name...)
-			count++
-		}
-	}
-	binary.BigEndian.PutUint32(question, count)
-	question = append(question, 0) // AllowAutoTopicCreation
-	p = &Probe{rename: rename, exists: make(map[string]bool)}
-	p.Question, err = fastcodec.AppendRequest(nil, &fastcodec.RequestHeaderData{Key: fastcodec.Metadata, Version: FlagVersion}, &question)
-	return p, err
+// Creates reports whether a client without CreatesAll may create a topic.
+func (allow Allow) Creates(key fastcodec.APIKey, name []byte) bool {
+	return len(name) > 0 && allow(layout.Action{Key: key, Resource: fastcodec.ACLResourceTopic, Operation: fastcodec.ACLOperationCreate,
+		Name: name, Optional: key == fastcodec.Metadata, Code: fastcodec.CodeTopicAuthorizationFailed, Offset: -1})
 }
 
-// Read notes the topics in the frame that answers the Question.
-func (p *Probe) Read(frame []byte) error {
-	_, body, err := fastcodec.ParseResponse(frame[fastcodec.SizePrefix:], fastcodec.Metadata, FlagVersion)
-	if err != nil {
-		return err
+// InternalTopics returns the internal topics in a StreamsGroupDescribe response of version 0, or
+// its error code. topics is nil only if there is no topology, as for a new group.
+func InternalTopics(body []byte) (topics [][]byte, code fastcodec.ErrorCode, err error) {
+	var response streamsgroupdescribe.Response
+	if err := response.Parse(body, 0); err != nil {
+		return nil, 0, err
 	}
-	var response metadata.Response
-	if err := response.Parse(body, FlagVersion); err != nil {
-		return err
-	}
-	for t := range response.Topics().All() {
-		if t.ErrorCode() == 0 {
-			p.exists[string(t.Topic())] = true
+	for g := range response.Groups().All() {
+		if code := g.ErrorCode(); code != 0 && code != fastcodec.CodeGroupIDNotFound {
+			return nil, code, nil
+		}
+		for s := range g.Topology().Subtopologies().All() {
+			if topics == nil {
+				topics = [][]byte{}
+			}
+			for _, list := range [...]streamsgroupdescribe.ResponseTopicInfos{s.StateChangelogTopics(), s.RepartitionSourceTopics()} {
+				for t := range list.All() {
+					topics = append(topics, bytes.Clone(t.Topic()))
+				}
+			}
 		}
 	}
-	return nil
+	return topics, 0, nil
 }
-
-// Exists reports whether the answer had a topic.
-func (p *Probe) Exists(name []byte) bool { return p.exists[string(p.rename(name))] }

@@ -1,0 +1,95 @@
+// Requests that a link makes up to decide on a client's request.
+
+package proxy
+
+import (
+	"bytes"
+	"fmt"
+
+	"github.com/kafkawire/kafkawire/fastcodec"
+)
+
+// A question passes the later links and the edits like a client's request, and so does its response.
+// It has no topic ids. The asking link's response function gets it as the Value, and must call take.
+// A question of the edits goes straight to the broker and back.
+type question struct {
+	Request
+	reply []byte // the body of the response
+}
+
+// ask returns the body of the response to m. If it returns nil, r is closed, or held: the link's
+// function then calls ask again with the same q, which it keeps in r.Value.
+func (r *Request) ask(q *question, m fastcodec.Appender, version int16) []byte {
+	if q.reply != nil {
+		return q.reply
+	}
+	q.session = r.session
+	err := q.advance(r, m, version)
+	if q.session = nil; err != nil {
+		r.Close(fmt.Errorf("asking for %v: %w", m.APIKey(), err))
+		return nil
+	}
+	if q.reply == nil {
+		r.decide(held, nil, nil)
+	}
+	return q.reply
+}
+
+// advance takes q as far as it gets without waiting. It clones the frames that wait, since a held
+// request gives up its copies.
+func (q *question) advance(r *Request, m fastcodec.Appender, version int16) (err error) {
+	s := q.session
+	if q.received == nil {
+		h := fastcodec.RequestHeaderData{Key: m.APIKey(), Version: version, CorrelationID: r.entry.correlation(), ClientID: r.header.ClientID()}
+		if q.received, err = fastcodec.AppendRequest(nil, &h, m); err != nil {
+			return err
+		}
+		q.header, _, _ = fastcodec.ParseRequest(q.received[fastcodec.SizePrefix:])
+		q.link, q.entry = r.link+1, entry{head: headOf(q.received), rule: served | lookup}
+		q.notes().links[r.link].value = q
+	}
+	if q.answer == nil {
+		q.run()
+	}
+	switch {
+	case q.verdict == closes:
+		return q.err
+	case q.verdict == held:
+		q.forwarded = bytes.Clone(q.forwarded)
+	case q.verdict == answered:
+		if q.answer == nil {
+			q.answer = &Response{flow: &s.requests, link: q.link - 1}
+		}
+		_, err = q.answer.run(s, &q.entry, q.frame)
+		q.answer.forwarded = bytes.Clone(q.answer.forwarded)
+	case s.proxy.alone:
+		return errUnanswered
+	default:
+		q.frame, s.ids.question = bytes.Clone(q.current()), q // serve sends it
+	}
+	return err
+}
+
+// passesLinks reports whether the response to a lookup is for a link. If the edits have asked, it
+// gives them the body.
+func (s *Session) passesLinks(e *entry, body []byte) bool {
+	if e.notes == nil {
+		return false
+	}
+	q, ofEdits := e.notes.links[len(s.proxy.handler)].value.(*question)
+	if ofEdits {
+		q.reply = bytes.Clone(body)
+	}
+	return !ofEdits
+}
+
+// take keeps a response from the earlier links, and resumes the request that waits for it.
+func (q *question) take(r *Response) {
+	q.reply, r.link = bytes.Clone(r.currentBody()), 0
+	r.session.requests.pause.end()
+}
+
+// currentBody returns the body that would be forwarded.
+func (r *Response) currentBody() []byte {
+	return r.current()[fastcodec.SizePrefix+len(r.header.Bytes()):]
+}
