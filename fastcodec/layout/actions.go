@@ -59,7 +59,10 @@ func (m *Message) actions(body []byte, topicName func(fastcodec.UUID) []byte, yi
 	if p == nil {
 		p = m.compileActions()
 	}
-	applies, ok := p.applying(body)
+	applies, ok := p.always, true
+	if p.replica == 0 || !endsLikeConsumer(body) {
+		applies, ok = p.applying(body)
+	}
 	if !ok {
 		yield(Action{}, m.scanError(body))
 		return
@@ -68,7 +71,8 @@ func (m *Message) actions(body []byte, topicName func(fastcodec.UUID) []byte, yi
 		p.yield(whole, nil, -1, yield)
 		return
 	}
-	m.names(body, func(n Name, err error) bool {
+	var names message.Scanner
+	m.scanNames(&names, p.names, body, func(n Name, err error) bool {
 		if err != nil {
 			yield(Action{}, err)
 			ok = false
@@ -77,6 +81,10 @@ func (m *Message) actions(body []byte, topicName func(fastcodec.UUID) []byte, yi
 		}
 		return ok
 	})
+	if ok && p.replica != 0 && names.Values[p.replica].End != 0 {
+		applies, _ = p.applying(body)
+		ok = p.yield(applies&p.whole(), nil, -1, yield)
+	}
 	if needs := applies & p.on[schema.OnCreated]; ok && needs != 0 {
 		var s message.Scanner
 		s.Run(body, p.created, func(slot int) bool {

@@ -75,6 +75,31 @@ func TestActionsDependOnFieldsAndVersions(t *testing.T) {
 	}
 }
 
+func TestReplicaFetchNeedsClusterActionHoweverItEnds(t *testing.T) {
+	const state = "\x00\x00\x00\x01\x00\x00\x00\x00\x00\x00\x00\x02"
+	for version := int16(15); fastcodec.Fetch.HasVersion(version); version++ {
+		m, _ := layout.For(fastcodec.Fetch, false, version)
+		body, err := verdicts.Body(m, []byte(`{"topics":[{"topicId":"AAAAAAAAAAAAAAAAAAAAAQ"}]}`))
+		if err != nil {
+			t.Fatal(err)
+		}
+		for tags, replica := range map[string]bool{
+			"\x01\x01\x0d" + state + "\x00":             true,
+			"\x01\x01\x0d" + state + "\x00\x00":         true, // a trailing byte
+			"\x02\x01\x0d" + state + "\x00\x09\x00":     true, // an unknown tag after it
+			"\x01\x01\x0f" + state + "\x01\x09\x00":     true, // and within it
+			"\x01\x81\x00\x8d\x00" + state + "\x00":     true, // padded varints
+			"\x01\x09\x0f\x01\x0d" + state + "\x00":     false,
+			"\x01\x01\x0d\xff" + state[1:] + "\x00\x00": false,
+		} {
+			got := actionsOf(t, m, []byte(string(body[:len(body)-1])+tags))
+			if strings.HasSuffix(got, "CLUSTER_ACTION on CLUSTER 29") != replica || !replica && got != `READ on TOPIC "one" 29` {
+				t.Errorf("v%d, %x: %s", version, tags, got)
+			}
+		}
+	}
+}
+
 func TestWhatHasNoMarkNeedsClusterAction(t *testing.T) {
 	for marks, code := range map[string]int{"": 31, ", needs topic READ 0": 31, ", needs group READ": 29} {
 		api, err := schema.ParseAPI("new", []byte("api 120 New\nrequest 0-1"+marks+"\n  Name string topic\nresponse 0-1\n"))

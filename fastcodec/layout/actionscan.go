@@ -16,6 +16,8 @@ type actionScan struct {
 	always    needSet                 // those without a condition
 	undecided Action
 
+	names      *nameScan
+	replica    message.Slot  // in names: the replica id of a Fetch, where it is a tagged field
 	conditions *message.Scan // reports the index of a need; nil if the scan for names is enough
 	created    *message.Scan // reports the slot of a topic with the mark created
 
@@ -52,7 +54,7 @@ func (m *Message) compileActions() *actionScan {
 	key, _ := m.Key()
 	p := &actionScan{response: m.schema.Kind != schema.Request, lists: m.schema.Lists != nil}
 	p.undecided = Action{Key: key, Resource: fastcodec.ACLResourceCluster, Operation: fastcodec.ACLOperationClusterAction, Optional: p.response}
-	var conditions, created message.Query
+	var names, conditions, created message.Query
 	for i, n := range m.schema.NeedsAt(m.version) {
 		r := resources[n.Subject]
 		if key == fastcodec.Fetch {
@@ -68,6 +70,9 @@ func (m *Message) compileActions() *actionScan {
 				if f.Schema.Name == n.Field {
 					p.needs[i].slot, p.needs[i].holds = conditions.Keep(f), hasValue(Kind(f.Schema.Type), n.Value)
 					conditions.Report(i, in[0], f)
+					if key == fastcodec.Fetch && in[0] != m.root {
+						p.replica = names.Keep(f)
+					}
 				}
 			}
 		})
@@ -88,6 +93,7 @@ func (m *Message) compileActions() *actionScan {
 			p.filtered[n.Subject] = true
 		}
 	}
+	p.names = m.compileNames(&names)
 	m.scans.actions.Store(p)
 	return p
 }
@@ -108,6 +114,14 @@ func hasValue(k Kind, value string) func([]byte) bool {
 
 // whole returns the needs that replace those of the names.
 func (p *actionScan) whole() needSet { return p.on[schema.OnCluster] | p.on[schema.OnAnyTopic] }
+
+// endsLikeConsumer guesses that a Fetch has no ReplicaState, which as a tagged field follows all
+// partitions. That saves a scan for it. The scan for names finds out if the guess was wrong.
+func endsLikeConsumer(body []byte) bool {
+	const tag, size = 1, 13
+	at := len(body) - size - 2
+	return at >= 0 && body[len(body)-1] == 0 && (body[at] != tag || body[at+1] != size)
+}
 
 // applying returns the needs whose conditions hold. ok is false if it finds body malformed.
 func (p *actionScan) applying(body []byte) (set needSet, ok bool) {

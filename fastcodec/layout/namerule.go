@@ -67,8 +67,8 @@ func (s selector) read(body []byte, v *message.Values) int8 {
 	return int8(body[v[s.slot].At])
 }
 
-func (m *Message) compileNames() *nameScan {
-	var q message.Query
+// compileNames adds the names to a query.
+func (m *Message) compileNames(q *message.Query) *nameScan {
 	p := new(nameScan)
 	for _, e := range m.schema.Lists {
 		if e.Versions.Has(m.version) {
@@ -77,14 +77,13 @@ func (m *Message) compileNames() *nameScan {
 	}
 	eachStruct(m.root, func(in scope) {
 		for f := range in[0].All() {
-			if r := m.nameRule(&q, in[0], f); r != nil {
+			if r := m.nameRule(q, in[0], f); r != nil {
 				q.Report(len(p.rules), in[0], r.fields...)
 				p.rules = append(p.rules, r)
 			}
 		}
 	})
 	p.scan = q.Compile(m.root)
-	m.scans.names.Store(p)
 	return p
 }
 

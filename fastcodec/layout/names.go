@@ -81,26 +81,30 @@ func (m *Message) Names(body []byte) iter.Seq2[Name, error] {
 func (m *Message) names(body []byte, yield func(Name, error) bool) {
 	p := m.scans.names.Load()
 	if p == nil {
-		p = m.compileNames()
+		p = m.compileNames(new(message.Query))
+		m.scans.names.Store(p)
 	}
+	m.scanNames(new(message.Scanner), p, body, yield)
+}
+
+func (m *Message) scanNames(s *message.Scanner, p *nameScan, body []byte, yield func(Name, error) bool) {
 	for _, e := range p.lists {
 		if !yield(Name{Entity: e, Match: MatchAll}, nil) {
 			return
 		}
 	}
-	var s message.Scanner
 	end := s.Run(body, p.scan, func(i int) bool {
 		r := p.rules[i]
 		switch text := s.Values[r.text]; {
 		case r.config && text.End > text.Start:
-			return r.yieldResources(body, &s, yield)
+			return r.yieldResources(body, s, yield)
 		case !r.plain:
 		case r.text == 0:
-			return r.yieldIDs(body, &s, yield)
+			return r.yieldIDs(body, s, yield)
 		case text.End > text.Start && s.Repeats > 0:
-			return r.yieldRepeats(body, &s, yield)
+			return r.yieldRepeats(body, s, yield)
 		case text.End > text.Start:
-			return r.yieldTexts(body, &s, yield)
+			return r.yieldTexts(body, s, yield)
 		case r.id == 0 && text.End == 0:
 			return true // null
 		}
