@@ -19,6 +19,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/api/apiversions"
 	"github.com/kafkawire/kafkawire/fastcodec/client"
 	"github.com/kafkawire/kafkawire/fastcodec/layout"
 	"github.com/kafkawire/kafkawire/fastcodec/proxy"
@@ -33,6 +34,9 @@ var moreRequests = []verdicts.Request{
 	{API: "DescribeCluster", Case: "operations", Body: []byte(`{"includeClusterAuthorizedOperations":true}`)},
 	{API: "DescribeGroups", Case: "operations", Body: []byte(`{"groups":["p.group","q.group"],"includeAuthorizedOperations":true}`)},
 	{API: "ConsumerGroupDescribe", Case: "operations", Body: []byte(`{"groupIds":["p.groupC","q.group"],"includeAuthorizedOperations":true}`)},
+	{API: "OffsetFetch", Case: "by id", Version: 10, Body: []byte(`{"groups":[{"groupId":"p.group","topics":[{"topicId":"` + verdicts.TopicID.String() + `","partitionIndexes":[0]}]}]}`)},
+	{API: "OffsetFetch", Case: "all by id", Version: 10, Body: []byte(`{"groups":[{"groupId":"p.group","topics":null}]}`)},
+	{API: "AddPartitionsToTxn", Case: "to v3", Body: []byte(`{"v3AndBelowTransactionalId":"p.txn","v3AndBelowTopics":[{"name":"q.topic","partitions":[0]},{"name":"p.topic","partitions":[0]}]}`)},
 	{API: "ListOffsets", Case: "mixed", Body: []byte(`{"replicaId":-1,"topics":[{"name":"q.topic","partitions":[{}]},{"name":"p.topic","partitions":[{}]}]}`)},
 }
 
@@ -139,10 +143,26 @@ func (c *comparison) setUp(direct *kgo.Client) error {
 	return direct.ProduceSync(c.ctx, &kgo.Record{Topic: "p.topic"}).FirstErr()
 }
 
+// offerOffsetsByID lets the client send OffsetFetch v10, which the proxy serves but doesn't offer.
+func offerOffsetsByID(r *proxy.Response) {
+	var view apiversions.Response
+	if r.Parse(&view) != nil {
+		return
+	}
+	var data apiversions.ResponseData
+	view.CopyTo(&data)
+	for i, api := range data.APIKeys {
+		if api.APIKey == fastcodec.OffsetFetch {
+			data.APIKeys[i].MaxVersion = 10
+		}
+	}
+	r.Replace(&data)
+}
+
 func (c *comparison) compareAs(user string) error {
-	s, err := c.startServer(proxy.Options{FetchEndpoints: true, Handler: proxy.Permit(func(_ *proxy.Session, a layout.Action) bool {
-		return verdicts.Allows(c.acls, user, a)
-	})})
+	h := proxy.Permit(func(_ *proxy.Session, a layout.Action) bool { return verdicts.Allows(c.acls, user, a) })
+	h.HandleResponse(fastcodec.APIVersions, offerOffsetsByID)
+	s, err := c.startServer(proxy.Options{FetchEndpoints: true, Handler: h})
 	if err != nil {
 		return err
 	}
@@ -211,7 +231,7 @@ func isStricter(r verdicts.Request, user, got string) bool {
 }
 
 // shown matches what a response reveals, of the things that don't change during the comparison.
-var shown = regexp.MustCompile(`"([pq]\.topic|p\.group|p\.txn)"|[aA]uthorizedOperations":\d+`)
+var shown = regexp.MustCompile(`"([pq]\.topic|p\.group|p\.txn)"|[aA]uthorizedOperations":\d+|ErrorCode":55`)
 
 // groupSuffixes give each type of group its own name, the one that the other requests describe.
 var groupSuffixes = map[fastcodec.APIKey]string{fastcodec.ConsumerGroupHeartbeat: "C", fastcodec.ShareGroupHeartbeat: "S", fastcodec.StreamsGroupHeartbeat: "R"}
@@ -257,7 +277,7 @@ func (c *comparison) verdict(conn *client.Conn, side string, forms []verdicts.Re
 	response, _ := layout.For(key, true, version)
 	codes, err := verdicts.Denials(response, body)
 	text, _, jsonErr := response.AppendJSON(nil, body)
-	all := shown.FindAll(text, -1)
+	all := shown.FindAll(bytes.ReplaceAll(text, []byte(c.topicID.String()), []byte("p.topic")), -1)
 	slices.SortFunc(all, bytes.Compare)
 	return fmt.Sprintf("%v %s", codes, slices.CompactFunc(all, bytes.Equal)), errors.Join(err, jsonErr)
 }
