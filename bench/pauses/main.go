@@ -74,18 +74,18 @@ func answer(c net.Conn) {
 	}
 }
 
-// send returns the latencies of requests that it sends until the proxy ends.
+// send returns the latencies of requests that it sends until shortly before the proxy ends.
 func send(address string, size int, pause time.Duration) (times []time.Duration) {
 	c, body := must(net.Dial("tcp", address)), make(fastcodec.Raw, size)
 	frame := must(fastcodec.AppendRequest(nil, &fastcodec.RequestHeaderData{Key: fastcodec.Heartbeat}, &body))
-	for response := make([]byte, 8); ; time.Sleep(pause) {
+	response := make([]byte, 8)
+	for end := time.Now().Add(duration - time.Second/2); time.Now().Before(end); time.Sleep(pause) {
 		began := time.Now()
-		c.Write(frame)
-		if _, err := io.ReadFull(c, response); err != nil {
-			return times
-		}
+		must(c.Write(frame))
+		must(io.ReadFull(c, response))
 		times = append(times, time.Since(began))
 	}
+	return times
 }
 
 func main() {
@@ -94,6 +94,7 @@ func main() {
 		return
 	}
 	cmd := exec.Command(must(os.Executable()), listen(answer))
+	cmd.Stderr = os.Stderr
 	out := must(cmd.StdoutPipe())
 	must(cmd, cmd.Start())
 	var address string

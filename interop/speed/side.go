@@ -86,8 +86,9 @@ func (b *Benchmark) command(p program, w row, listen string) ([]string, error) {
 	switch {
 	case p.dir == "":
 		file, config := filepath.Join(b.Dir, "haproxy.cfg"), fmt.Sprintf(haproxyConfig, 16<<10, listen, b.Broker)
-		if w.tls { // with the cipher that Go chooses
-			config = fmt.Sprintf(haproxyConfig, 64<<10, listen+" ssl crt proxy.pem ciphersuites TLS_AES_128_GCM_SHA256", b.TLSBroker+" ssl ca-file ca.pem crt client.pem")
+		if w.tls {
+			const ssl = " ssl ciphersuites TLS_AES_128_GCM_SHA256:TLS_AES_256_GCM_SHA384" // in Go's order
+			config = fmt.Sprintf(haproxyConfig, 64<<10, listen+ssl+" crt proxy.pem", b.TLSBroker+ssl+" ca-file ca.pem crt client.pem")
 		}
 		return []string{haproxy(), "-db", "-f", file}, os.WriteFile(file, []byte(config), 0o644)
 	case w.policy != "":
