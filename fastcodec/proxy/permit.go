@@ -104,9 +104,23 @@ func (p *permit) request(r *Request) {
 		p.forbidCreation(r)
 	case r.Key() == fastcodec.StreamsGroupHeartbeat && denied == nil:
 		p.checkTopology(r)
+	case r.Key() == fastcodec.IncrementalAlterConfigs && s.atController:
+		p.checkLogLevels(r)
 	default:
 		r.openCursor()
 	}
+}
+
+// checkLogLevels asks for the right that controllers require for them, unlike brokers.
+func (p *permit) checkLogLevels(r *Request) {
+	a := layout.Action{Key: r.Key(), Resource: fastcodec.ACLResourceCluster, Operation: fastcodec.ACLOperationClusterAction, Code: fastcodec.CodeClusterAuthorizationFailed}
+	r.Reason(rights.Reason(a))
+	r.RefuseNames(func(n layout.Name) fastcodec.ErrorCode {
+		if a.Offset = n.Offset; n.Type == fastcodec.ConfigResourceBrokerLogger && !p.allow(r.session, a) {
+			return a.Code
+		}
+		return 0
+	})
 }
 
 func (p *permit) response(r *Response) {

@@ -349,6 +349,21 @@ func TestRevokedReadEndsFetchesThatNameNoTopic(t *testing.T) {
 	}
 }
 
+func TestLogLevelOfAControllerNeedsClusterAction(t *testing.T) {
+	b := startMovable(t, "one.test")
+	b.hosts.Store("raft.test:1", b.Addr())
+	q := parcel{t: t, key: fastcodec.IncrementalAlterConfigs}.withJSON(`{"resources":[{"resourceType":4,"resourceName":"1"},{"resourceType":8,"resourceName":"1"}]}`)
+	for more, atController := range map[string]string{"": "1=7 1=31", ", CLUSTER_ACTION on CLUSTER": "1=7 1=7"} {
+		o := b.options()
+		o.Controllers, o.ListenFunc = PortRange{1, 5}, listenAnywhere
+		o.Handler = Chain(permitting("ALTER_CONFIGS on CLUSTER"+more), handle(q.key, func(r *Request) { r.Refuse(7, "") }))
+		_, log := startServer(t, o)
+		for host, want := range map[string]string{"one.test": "1=7 1=7", "raft.test": atController} {
+			parcel{t, q.key, 0, true, ask(t, connect(t, portOf(t, log, host)), q.frame(1))[4:]}.wantResults(want)
+		}
+	}
+}
+
 func TestRightsOnTheClusterAreAlternatives(t *testing.T) {
 	for key, operation := range map[fastcodec.APIKey]string{
 		fastcodec.CreateTopics: "CREATE", fastcodec.DeleteTopics: "DELETE", fastcodec.InitProducerID: "IDEMPOTENT_WRITE",

@@ -326,6 +326,7 @@ func (s *Server) connect(ctx context.Context, c *conn, l net.Listener) (net.Conn
 		s.log.error(slog.LevelWarn, c.client, "broker not reachable", b.Down)
 	}
 	c.session.node, c.session.anyNode, c.session.standIn = b.Node, b.Guest, b.Down != nil
+	c.session.atController = b.Controller
 	return conn, err
 }
 

@@ -40,6 +40,7 @@ type Session struct {
 	subject             tlsSubject
 	standIn             bool // the broker stands in for one that is down
 	anyNode             bool // the broker isn't the one that the client means
+	atController        bool // the broker is a controller
 	begun               bool // the first frame of the client was decided on
 	stopping            bool // draining was seen
 	unread              int  // input that had arrived by then, and isn't taken yet

@@ -24,9 +24,10 @@ type Client struct {
 
 // A Broker is the node that a client has reached.
 type Broker struct {
-	Node  int32 // -1 for one of Bootstrap
-	Guest bool  // the client means another node
-	Down  error // why that node can't be reached, if this one stands in for it
+	Node       int32 // -1 for one of Bootstrap
+	Controller bool  // it is reached at a controller listener
+	Guest      bool  // the client means another node
+	Down       error // why that node can't be reached, if this one stands in for it
 }
 
 // Connect connects a client to the broker that it means. first is the beginning of its first frame.
@@ -45,7 +46,7 @@ func (x *Cluster) Connect(ctx context.Context, c *Client, first []byte) (net.Con
 	if b.Guest && last != nil {
 		conn, standIn, err := x.dialNode(ctx, at, last)
 		if b.Down = err; !standIn {
-			return conn, Broker{Node: at.node}, err
+			return conn, Broker{Node: at.node, Controller: at.controller != ""}, err
 		}
 	}
 	conn, err := anyBootstrap(ctx, x, x.dial)
