@@ -30,7 +30,7 @@ type Meaning struct {
 	Timeout bool
 	// Selects says that the field's default selects nothing, which is no error to a broker.
 	Selects bool
-	// Required says that the field's default widens a change to all brokers or settings.
+	// Required says that the field's default widens or cancels a change, or rewinds a group.
 	Required bool
 
 	// The marks with versions are nil if the field lacks them.

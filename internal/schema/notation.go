@@ -112,7 +112,7 @@
 //	usual JSON             a client sends this value unless its user chooses; null only where it is allowed
 //	timeout                a client sends how many milliseconds it waits for the response
 //	selects                the default selects nothing, which is no error to a broker
-//	required               the default widens a change to all brokers or settings, or cancels one
+//	required               the default widens a change to all brokers or settings, cancels one, or rewinds a group
 //
 // A NEED is a right that Kafka asks its authorizer for, see [Need]:
 //

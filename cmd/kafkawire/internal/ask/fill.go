@@ -127,7 +127,7 @@ func (f *filler) missing(field *schema.Field, s *schema.Struct, path string) str
 	case field.Timeout && f.timeout > 0:
 		return fmt.Sprint(min(max(f.timeout.Milliseconds(), 1), math.MaxInt32))
 	case field.Required && !f.template:
-		f.fail(fmt.Errorf("%s is missing; it isn't filled in, since %s can widen or cancel a change", path, defaultOf(field)))
+		f.fail(fmt.Errorf("%s is missing; it isn't filled in, since %s can change more than is meant", path, defaultOf(field)))
 	case field.Selects && usual == "":
 		f.unselected = cmp.Or(f.unselected, path)
 	}
