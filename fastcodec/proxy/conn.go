@@ -79,10 +79,11 @@ type conn struct {
 	watchdog watchdog
 	abandon  func() // called if the connection has ended and serve may never return
 
-	ending sync.Mutex  // guards broker, timer, err and the end
+	ending sync.Mutex  // guards broker, the next ones and the end
 	timer  *time.Timer // of the watchdog
 	cancel context.CancelCauseFunc
 	err    error // what ended the connection
+	early  bool  // it was ending before drain was called
 }
 
 // reader is the input of a flow.
@@ -124,12 +125,25 @@ func (c *conn) end(err error) {
 	if c.hasEnded() {
 		return
 	}
-	c.err = cmp.Or(c.err, err)
+	c.noteEnd(err)
 	c.cancel(c.err)
 	closeClient(c.client, c.err)
 	if c.broker != nil {
 		c.broker.Close()
 	}
+}
+
+// noteEnd keeps the first error. The caller holds c.ending.
+func (c *conn) noteEnd(err error) {
+	c.err, c.early = cmp.Or(c.err, err), c.early || !c.session.draining.Load()
+}
+
+// endedByItself reports whether a shutdown owes an ended connection nothing: it was ending before,
+// a request was refused, or a client that would have got responses has left.
+func (c *conn) endedByItself() bool {
+	frame, _ := errors.AsType[*FrameError](c.err)
+	_, left := errors.AsType[*clientError](c.err)
+	return c.early || frame != nil && !frame.FromBroker && !isOutage(frame) || left && !c.session.unacknowledged.Load()
 }
 
 func (c *conn) hasEnded() bool { return c.session.ctx.Err() != nil }
@@ -173,7 +187,9 @@ func (c *conn) serve(ctx context.Context, dial Dial) error {
 	}
 	c.in.Free()
 	responses.Wait()
-	c.end(nil)
+	if c.end(nil); c.endedByItself() {
+		c.dropped.Store(false)
+	}
 	c.session.requests.Trim()
 	c.session.responses.Trim()
 	c.session.handledRequest, c.session.handledResponse = nil, nil
@@ -415,8 +431,8 @@ func (c *conn) finish(err error) {
 	c.mu.Unlock()
 	c.finished.Store(true)
 	c.ending.Lock()
-	if c.err == nil && !c.hasEnded() {
-		c.err = err // even if the Server is closed meanwhile
+	if !c.hasEnded() {
+		c.noteEnd(err) // even if the Server is closed meanwhile
 	}
 	c.ending.Unlock()
 	if half, ok := c.client.(halfCloser); ok && !c.hasEnded() && !isOutage(err) {
