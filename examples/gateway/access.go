@@ -32,9 +32,16 @@ var grants = map[string][]grant{
 	"carol": {{"carol.", groups, read}, {"shared.", topics, read}}, // READ on a group includes its commits
 }
 
+// deadLetters begins the only topics that brokers write dead letters to, by default. The topic
+// dlq.T has the rights and the key of T.
+const deadLetters = "dlq."
+
 // allow reports whether a grant covers an action. Nobody has rights on the cluster.
 func allow(s *proxy.Session, a layout.Action) bool {
 	anyTopic := a.Resource == fastcodec.ACLResourceTopic && a.Name == nil // asked for idempotent producers
+	if a.Resource == fastcodec.ACLResourceTopic {
+		a.Name = bytes.TrimPrefix(a.Name, []byte(deadLetters))
+	}
 	return slices.ContainsFunc(grants[s.Principal().Name], func(g grant) bool {
 		return slices.Contains(g.resources, a.Resource) && slices.Contains(g.operations, a.Operation) &&
 			(anyTopic || bytes.HasPrefix(a.Name, []byte(g.prefix)))

@@ -5,6 +5,7 @@ import (
 	"crypto/aes"
 	"crypto/cipher"
 	"log"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -55,7 +56,7 @@ func (r *keyring) get(topic string) *key {
 func (r *keyring) load(topic string) ([]cipher.AEAD, error) {
 	ciphers := make([]cipher.AEAD, len(r.sources))
 	for i, fetch := range r.sources {
-		secret, err := fetch(topic)
+		secret, err := fetch(strings.TrimPrefix(topic, deadLetters)) // brokers copy values as they are
 		if err != nil {
 			return nil, err
 		}

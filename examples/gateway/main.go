@@ -39,6 +39,10 @@ func main() {
 	o := options(passwords, *rate, sources)
 	if *verbose {
 		o.Observe = func(x proxy.Exchange) {
+			if x.Err != nil { // the connection has ended, without a response or a code
+				log.Printf("user=%q client=%q api=%v error=%q", x.Principal.Name, x.ClientID, x.Key, x.Err)
+				return
+			}
 			log.Printf("user=%q client=%q api=%v code=%v", x.Principal.Name, x.ClientID, x.Key, x.ErrorCode)
 		}
 	}

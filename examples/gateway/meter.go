@@ -127,10 +127,20 @@ func (m *meter) charge(t *ticket) {
 	if c.credit == 0 { // a new turn
 		m.floor, c.refunds, c.charged = m.used[t.client], 0, t.bytes
 	}
-	bytes := max(t.bytes-c.credit, 0)
-	m.paidAt = time.Now().Add(max(time.Until(m.paidAt), 0) + m.cost(bytes))
-	m.used[t.client] += int64(bytes)
+	m.add(t.client, max(t.bytes-c.credit, 0))
 	t.paid, c.credit = true, 0
+}
+
+// surcharge charges bytes that weren't known when a ticket had its turn.
+func (m *meter) surcharge(t *ticket, bytes int) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.add(t.client, bytes)
+}
+
+func (m *meter) add(client uint32, bytes int) {
+	m.paidAt = time.Now().Add(max(time.Until(m.paidAt), 0) + m.cost(bytes))
+	m.used[client] += int64(bytes)
 }
 
 func (m *meter) cost(bytes int) time.Duration {

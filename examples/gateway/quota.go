@@ -2,11 +2,14 @@ package main
 
 import (
 	"errors"
+	"math"
 	"sync"
 	"time"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/api/fetch"
 	"github.com/kafkawire/kafkawire/fastcodec/api/produce"
+	"github.com/kafkawire/kafkawire/fastcodec/api/sharefetch"
 	"github.com/kafkawire/kafkawire/fastcodec/proxy"
 )
 
@@ -52,15 +55,52 @@ func quota(rate int) *proxy.Handler {
 			r.Throttle(t.meter.pause())
 		}
 	})
-	for _, key := range []fastcodec.APIKey{fastcodec.Fetch, fastcodec.ShareFetch} {
-		h.HandleRequest(key, func(r *proxy.Request) { newTicket(r) })
-		h.HandleResponse(key, func(r *proxy.Response) {
-			if t := r.Value.(*ticket); t.paid || t.meter.enter(t, len(r.Body()), r.Hold) {
-				r.Throttle(t.meter.pause())
+	// Consumers ask for 50 MB at once. All clients of the user would wait until that is paid for.
+	maxBytes := int32(min(rate, math.MaxInt32))
+	h.HandleRequest(fastcodec.Fetch, func(r *proxy.Request) {
+		newTicket(r)
+		limitFetch(r, maxBytes)
+	})
+	h.HandleResponse(fastcodec.Fetch, func(r *proxy.Response) {
+		if t := r.Value.(*ticket); t.paid || t.meter.enter(t, len(r.Body()), r.Hold) {
+			r.Throttle(t.meter.pause())
+		}
+	})
+	// Here the request waits. A broker counts each response as a delivery, even if the client has
+	// timed out, and gives a record up after a few.
+	h.HandleRequest(fastcodec.ShareFetch, func(r *proxy.Request) {
+		if r.Value == nil {
+			if t := newTicket(r); !t.meter.enter(t, 0, r.Hold) {
+				return
 			}
-		})
-	}
+		}
+		limitShareFetch(r, maxBytes)
+	})
+	h.HandleResponse(fastcodec.ShareFetch, func(r *proxy.Response) {
+		t := r.Value.(*ticket)
+		t.meter.surcharge(t, len(r.Body()))
+	})
 	return &h
+}
+
+func limitFetch(r *proxy.Request, maxBytes int32) {
+	var req fetch.Request
+	if r.Parse(&req) == nil && req.MaxBytes() > maxBytes {
+		var data fetch.RequestData
+		req.CopyTo(&data)
+		data.MinBytes, data.MaxBytes = min(data.MinBytes, maxBytes), maxBytes
+		r.Replace(&data)
+	}
+}
+
+func limitShareFetch(r *proxy.Request, maxBytes int32) {
+	var req sharefetch.Request
+	if r.Parse(&req) == nil && req.MaxBytes() > maxBytes {
+		var data sharefetch.RequestData
+		req.CopyTo(&data)
+		data.MinBytes, data.MaxBytes = min(data.MinBytes, maxBytes), maxBytes
+		r.Replace(&data)
+	}
 }
 
 // outOfOrder reports whether the broker has refused all batches for their sequence numbers. That

@@ -9,7 +9,9 @@ import (
 	"time"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/api/fetch"
 	"github.com/kafkawire/kafkawire/fastcodec/api/produce"
+	"github.com/kafkawire/kafkawire/fastcodec/api/sharefetch"
 )
 
 // A producer sends one request after the other, and connects again after a timeout.
@@ -83,4 +85,35 @@ func TestOutOfOrderBatchesKeepTheTurnALimitedNumberOfTimes(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestFetchAsksForOneSecondOfQuotaAtMost(t *testing.T) {
+	r := newRig(t, 100_000)
+	for asked, want := range map[int32]int32{50 << 20: 100_000, 500: 500} {
+		req := fetch.NewRequestData()
+		req.MinBytes, req.MaxBytes = asked, asked
+		var got fetch.Request
+		if err := got.Parse(r.do(t, &req, &fetch.ResponseData{}, new(fetch.Response)), byName); err != nil || got.MinBytes() != want || got.MaxBytes() != want {
+			t.Errorf("asked for %d bytes: the broker got %d to %d, %v", asked, got.MinBytes(), got.MaxBytes(), err)
+		}
+	}
+}
+
+func TestShareFetchOverQuotaAcquiresNothingUntilItsTurn(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const rate = 100
+		r, answer := newRig(t, rate), encode(t, &sharefetch.ResponseData{ErrorMessage: make([]byte, 60*rate)}, 1)
+		req := encode(t, &sharefetch.RequestData{GroupID: []byte("alice.g"), MaxBytes: 50 << 20}, 1)
+		limited := encode(t, &sharefetch.RequestData{GroupID: []byte("alice.g"), MaxBytes: rate}, 1)
+		r.prepare(answer)
+		for i, want := range [][]byte{limited, nil, limited} { // a response takes 60 s of the quota
+			c := r.connect(t, aliceToken)
+			c.SetDeadline(time.Now().Add(40 * time.Second))
+			got := exchange(t, c, fastcodec.ShareFetch, 1, req)
+			c.Close()
+			if forwarded := r.prepare(answer); !slices.Equal(forwarded, want) || (got == nil) != (want == nil) {
+				t.Errorf("request %d: the broker got %q, and the client %d bytes", i, forwarded, len(got))
+			}
+		}
+	})
 }

@@ -41,3 +41,14 @@ func TestShareGroupAcquiresNothingAfterABadRecord(t *testing.T) {
 		}
 	}
 }
+
+func TestDeadLettersHaveTheRightsAndTheKeyOfTheirTopic(t *testing.T) {
+	r := rigWith(t, "first")
+	stored, _ := r.produce(t, "alice.secret", batchOf(t, []byte("job")))
+	for topic, want := range map[string]fastcodec.ErrorCode{"dlq.alice.secret": 0, "dlq.alice.other.secret": undecryptable,
+		"dlq.bob.secret": fastcodec.CodeTopicAuthorizationFailed, "dlq.": fastcodec.CodeTopicAuthorizationFailed} {
+		if got, code := r.fetch(t, topic, stored); code != want || want == 0 && (len(got) != 1 || string(got[0]) != "job") {
+			t.Errorf("%s: fetched %q, %v", topic, got, code)
+		}
+	}
+}
