@@ -13,8 +13,9 @@ import (
 )
 
 // Where the response has no code per name, the request is refused whole or the name is left out.
+// A transaction adds all partitions or none.
 var (
-	refusedWhole = []fastcodec.APIKey{fastcodec.ConsumerGroupHeartbeat,
+	refusedWhole = []fastcodec.APIKey{fastcodec.AddPartitionsToTxn, fastcodec.ConsumerGroupHeartbeat,
 		fastcodec.ShareGroupHeartbeat, fastcodec.StreamsGroupHeartbeat, fastcodec.StreamsGroupTopologyDescriptionUpdate}
 	leftOut = []string{"Fetch ForgottenTopicsData", "ShareFetch ForgottenTopicsData", "DescribeTopicPartitions Cursor"}
 )

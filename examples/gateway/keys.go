@@ -14,7 +14,8 @@ import (
 // A keySource returns the key of a topic. It may take long.
 type keySource func(topic string) ([]byte, error)
 
-// A keyring fetches the key of each topic once, in the background.
+// A keyring fetches the key of each topic once, in the background. Here a name is the same topic for
+// all users. If you add a prefix per tenant, pass it to get as part of the name.
 type keyring struct {
 	sources []keySource
 	mu      sync.Mutex

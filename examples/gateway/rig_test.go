@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/api/streamsgroupdescribe"
 	"github.com/kafkawire/kafkawire/fastcodec/proxy"
 )
 
@@ -46,8 +47,13 @@ func (r *rig) dialBroker(context.Context) (net.Conn, error) {
 			}
 			h, body, _ := fastcodec.ParseRequest(f.Payload())
 			r.mu.Lock()
-			r.received = append(r.received, body...)
-			out, _ := fastcodec.AppendResponse(nil, &fastcodec.ResponseHeaderData{Key: h.Key(), Version: h.Version(), CorrelationID: h.CorrelationID()}, new(fastcodec.Raw(r.response)))
+			var answer fastcodec.Appender = new(fastcodec.Raw(r.response))
+			if h.Key() == fastcodec.StreamsGroupDescribe && h.CorrelationID() != int32(h.Key()) { // from Permit, not from exchange
+				answer = &streamsgroupdescribe.ResponseData{Groups: []streamsgroupdescribe.ResponseGroupData{{ErrorCode: fastcodec.CodeGroupIDNotFound}}}
+			} else {
+				r.received = append(r.received, body...)
+			}
+			out, _ := fastcodec.AppendResponse(nil, &fastcodec.ResponseHeaderData{Key: h.Key(), Version: h.Version(), CorrelationID: h.CorrelationID()}, answer)
 			r.mu.Unlock()
 			f.Release()
 			far.Write(out)
@@ -72,7 +78,7 @@ const aliceToken = "\x00alice\x00alice-secret"
 // exchange returns the body of the response to a request, or nil if the connection ends.
 func exchange(t *testing.T, c net.Conn, key fastcodec.APIKey, version int16, body []byte) []byte {
 	t.Helper()
-	out, err := fastcodec.AppendRequest(nil, &fastcodec.RequestHeaderData{Key: key, Version: version}, new(fastcodec.Raw(body)))
+	out, err := fastcodec.AppendRequest(nil, &fastcodec.RequestHeaderData{Key: key, Version: version, CorrelationID: int32(key)}, new(fastcodec.Raw(body)))
 	if err != nil {
 		t.Fatal(err)
 	}
