@@ -76,7 +76,12 @@ func (e *Edit) AddHeader(key, value []byte) {
 // proxy sends its text to the producer:
 //
 //	e.Fail(fmt.Errorf("value is not JSON: %w", fastcodec.CodeInvalidRecord.Err()))
+//
+// A nil error is like code 0.
 func (e *Edit) Fail(err error) {
+	if err == nil {
+		err = fastcodec.CodeUnknownServerError.Err()
+	}
 	e.changes |= failed
 	e.err = err
 }
@@ -85,14 +90,9 @@ func (e *Edit) Fail(err error) {
 // the record's partition fails, not the connection. Code 0 stands for UNKNOWN_SERVER_ERROR.
 // A producer also gets the record's index; to add a message, use Fail.
 //
-// Don't give a producer a retriable code: its next batch may be written first, and the refused
-// records then arrive out of order or expire.
-func (e *Edit) Refuse(code fastcodec.ErrorCode) {
-	if code == 0 {
-		code = fastcodec.CodeUnknownServerError
-	}
-	e.Fail(code.Err())
-}
+// After a retriable code, a producer's next batch may be written first. Package proxy prevents that
+// only for idempotent producers.
+func (e *Edit) Refuse(code fastcodec.ErrorCode) { e.Fail(code.Err()) }
 
 // Drop leaves the record out, as log compaction does: consumers get past its offset, even if
 // its batch has no record left. Magic 0 and 1 can't tell them that, so there it makes Map return
