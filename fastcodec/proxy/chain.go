@@ -97,8 +97,8 @@ type note struct {
 
 // notes holds what the response to a request needs.
 type notes struct {
-	links []note // and one more for the edits
-	batchSizes
+	links []note      // and one more for the edits
+	sizes []batchSize // in the order of the edits
 }
 
 var notePool = sync.Pool{New: func() any { return new(notes) }}
@@ -110,7 +110,7 @@ func (r *Request) note() *note { return &r.notes().links[r.link] }
 func (r *Request) notes() *notes {
 	if r.entry.notes == nil {
 		all, n := notePool.Get().(*notes), len(r.session.proxy.handler)+1
-		all.links, all.received, all.sent = slices.Grow(all.links[:0], n)[:n], all.received[:0], all.sent[:0]
+		all.links, all.sizes = slices.Grow(all.links[:0], n)[:n], all.sizes[:0]
 		r.entry.notes = all
 		r.entry.rule |= wholeResponse | noted
 	}
@@ -120,7 +120,7 @@ func (r *Request) notes() *notes {
 // waiting returns the size of what waits for the response. It counts like answers.
 func (e *entry) waiting() (size int) {
 	if e.notes != nil {
-		size = 16 * (len(e.notes.received) + len(e.notes.sent))
+		size = 24 * len(e.notes.sizes)
 		for _, n := range e.notes.links {
 			size += partial.Size(n.early) + partial.Size(n.late)
 		}
@@ -204,7 +204,6 @@ func (r *Request) run() {
 		r.settle()
 		if r.verdict == replaced {
 			r.forwarded = r.frame
-			r.resized = r.resized || r.link < len(links) || r.session.edits().own.Records.Request != nil
 		} else if r.verdict != passes {
 			return
 		}
@@ -216,8 +215,8 @@ func (r *Request) run() {
 	if r.forwarded != nil {
 		r.verdict, r.frame = replaced, r.forwarded
 	}
-	if r.resized && r.Key() == fastcodec.Produce && !r.silent && !r.session.proxy.alone {
-		r.noteSizes()
+	if n := r.entry.notes; r.silent && n != nil && len(n.sizes) > 0 {
+		r.session.noteSilent(n.sizes)
 	}
 }
 

@@ -484,7 +484,7 @@ func (c *conn) brokerEnded(err error) error {
 	if c.last {
 		return c.cause
 	}
-	if err == io.EOF {
+	if c.session.checkSilent(); err == io.EOF {
 		if c.session.idle() {
 			return nil
 		}

@@ -11,7 +11,6 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/api/consumergroupdescribe"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/partial"
-	"github.com/kafkawire/kafkawire/fastcodec/internal/working"
 	"github.com/kafkawire/kafkawire/fastcodec/layout"
 	"github.com/kafkawire/kafkawire/fastcodec/proxy/internal/budget"
 	"github.com/kafkawire/kafkawire/fastcodec/rewrite"
@@ -60,7 +59,7 @@ func (s *Session) setEdits(own rewrite.Edits) {
 	}
 	own.Records.Request, own.Records.Response = s.recordsFunc(functions.Request), s.recordsFunc(functions.Response)
 	s.clientEdits = &clientEdits{rewriter: s.proxy.rewriter.With(withoutHide(own)), topics: chosen(own.Topics, s.proxy.edits.Topics), own: own}
-	working.Watch(s.clientEdits.rewriter, &s.turn.Working)
+	s.watch(s.clientEdits.rewriter)
 }
 
 // chosen returns a client's own Names if they are set, and otherwise those of all clients.
@@ -105,6 +104,8 @@ func (r *Request) edit() {
 	switch key := r.Key(); {
 	case key == fastcodec.Fetch && r.entry.rule.has(topicIDs):
 		r.checkFetchSession()
+	case key == fastcodec.Produce && len(s.ids.retries) > 0:
+		r.keepOrder()
 	case key == fastcodec.ShareFetch:
 		r.checkShareSession()
 	case (key == fastcodec.AlterConfigs || key == fastcodec.IncrementalAlterConfigs) && !s.proxy.alone:
@@ -116,7 +117,8 @@ func (r *Request) edit() {
 	}
 	// The Rewriter doesn't know the names of ids, and must not begin with records that it would edit again.
 	c := s.edits()
-	if r.forwards() && (s.ids.refused || r.Key() == fastcodec.Produce && c.topics.Request != nil && c.own.Records.Request != nil) {
+	byName := r.Key() == fastcodec.Produce && !r.entry.rule.has(topicIDs)
+	if r.forwards() && (s.ids.refused || byName && c.topics.Request != nil && c.own.Records.Request != nil) {
 		r.withoutHidden()
 	}
 	if r.forwards() {
@@ -169,8 +171,8 @@ func (r *Request) withoutHidden() (found bool) {
 	if found = r.refused.HasNames(); whole != 0 && r.forwards() {
 		r.Refuse(whole, "a name is refused")
 	}
-	if r.refused.HasNames() && r.forwards() {
-		r.withoutFound(r.refused.Names(r.message(), r.body))
+	if r.dropCursor(); r.refused.HasNames() && r.forwards() {
+		r.without(r.refused.Names(r.message(), r.body))
 		r.refused.ClearNames()
 	}
 	return found
@@ -199,15 +201,12 @@ func (r *Request) rewrite(rewriter *rewrite.Rewriter, ctx *rewrite.Context) {
 		}
 		return
 	}
-	defer s.turn.Release()
+	defer s.endEdit(r.Key())
 	out, changed, err := rewriter.Request(s.requests.Room(len(frame)), frame, ctx)
 	if err != nil && r.forwards() {
 		if some := (*partial.PartitionsError)(nil); errors.As(err, &some) {
 			r.split(some.Refused)
 			out, changed, err = some.Rest, true, nil
-			if slices.ContainsFunc(some.Refused, func(f partial.Refused) bool { return f.Code == fastcodec.CodeUnknownServerError }) {
-				s.warnOfNoCode(r.Key())
-			}
 		}
 	}
 	if changed && r.forwards() { // a record function may have decided otherwise
@@ -218,7 +217,7 @@ func (r *Request) rewrite(rewriter *rewrite.Rewriter, ctx *rewrite.Context) {
 	case err == nil || !r.forwards():
 	case ctx.Refusal() == 0:
 		r.Close(err)
-	case len(r.parts) > 0 || !r.withoutHidden():
+	case !r.withoutHidden():
 		if r.Refuse(ctx.Refusal(), err.Error()); r.verdict == closes {
 			r.Close(err)
 		}
@@ -248,7 +247,7 @@ func (s *Session) rewriteResponse(e *entry, frame []byte) (out []byte, err error
 	if touched, err := c.rewriter.Touches(e.key(), e.version(), true); !touched && !p.cluster.WritesAnew(e.key()) {
 		return nil, err
 	}
-	defer s.turn.Release()
+	defer s.endEdit(e.key())
 	var changed bool
 	if p.cluster != nil {
 		out, changed, err = p.cluster.Respond(c.rewriter, &c.own, f.Room(len(frame)), frame, &e.context)
@@ -256,9 +255,6 @@ func (s *Session) rewriteResponse(e *entry, frame []byte) (out []byte, err error
 		out, changed, err = c.rewriter.Response(f.Room(len(frame)), frame, &e.context)
 	}
 	if f.Keep(out); changed {
-		if c.own.Records.Response != nil && fetches(e.key()) {
-			s.checkCodes(e.key(), e.version(), frame, out)
-		}
 		return out, nil
 	}
 	return nil, err
@@ -282,7 +278,7 @@ func withoutPatterns(e *entry, frame []byte) ([]byte, error) {
 			g.Members[i].SubscribedTopicRegex = nil
 		}
 	}
-	return appendFrame(nil, header.Bytes(), &data, e.version())
+	return writeFrame(nil, header.Bytes(), &data, e.version())
 }
 
 // addRefused returns a response with what the edits have refused of its request, or nil.

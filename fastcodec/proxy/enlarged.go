@@ -4,8 +4,8 @@
 package proxy
 
 import (
+	"cmp"
 	"fmt"
-	"hash/maphash"
 	"slices"
 	"sync"
 
@@ -14,67 +14,100 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/layout"
 )
 
-// batchSizes has the sizes of the records in a Produce request, before and after all edits.
-type batchSizes struct{ received, sent []batchSize }
-
+// batchSize is the size of a partition's records, before or after an edit.
 type batchSize struct {
-	topic           uint64 // see topicHash
-	partition, size int32
+	topic            string // as the client knows it
+	partition, bytes int32
 }
 
-var (
-	topicSeed    = maphash.MakeSeed()
-	produceViews = sync.Pool{New: func() any { return new(produce.Request) }}
-)
+// growth is a batch after all edits, and its size before them.
+type growth struct {
+	batchSize
+	received int32
+}
 
-func topicHash(name []byte, id fastcodec.UUID) uint64 {
-	if id.IsZero() {
-		return maphash.Bytes(topicSeed, name)
+// growthOf returns the first and last size of a partition, and whether it has grown.
+func growthOf(sizes []batchSize, topic string, partition int32) (g growth, grown bool) {
+	for _, b := range sizes {
+		if b.partition == partition && b.topic == topic {
+			g = growth{b, cmp.Or(g.received, b.bytes)}
+		}
 	}
-	return maphash.Comparable(topicSeed, id)
+	return g, g.bytes > g.received
 }
 
-// noteSizes keeps the sizes of a Produce request whose records may have changed.
-func (r *Request) noteSizes() {
+const batchSettings = "max.message.bytes, or the brokers' message.max.bytes"
+
+func (g growth) advice(setting string) error {
+	return fmt.Errorf("topic %s, partition %d: %d bytes became %d: raise the topic's %s", g.topic, g.partition, g.received, g.bytes, setting)
+}
+
+func (r *Request) noteSize(topic string, partition int32, bytes int) {
+	const longestTopic = 249 // others would only take memory
+	if bytes > 0 && len(topic) <= longestTopic {
+		n := r.notes()
+		n.sizes = append(n.sizes, batchSize{topic, partition, int32(bytes)})
+	}
+}
+
+// noteSizes notes the sizes in a body that Replace takes or makes. A Rewriter reports its own.
+func (r *Request) noteSizes(body []byte) {
+	r.eachPartition(body, func(p produce.RequestPartition) {
+		r.noteSize(r.TopicName(p.Topic(), p.TopicID()), p.Partition(), len(p.Records()))
+	})
+}
+
+var produceViews = sync.Pool{New: func() any { return new(produce.Request) }}
+
+// eachPartition calls f with the partitions in a body of this Produce request, unless it is malformed.
+func (r *Request) eachPartition(body []byte, f func(produce.RequestPartition)) {
 	view := produceViews.Get().(*produce.Request)
 	defer produceViews.Put(view)
-	list := func(sizes []batchSize, frame []byte) []batchSize {
-		if view.Parse(frame[fastcodec.SizePrefix+len(r.header.Bytes()):], r.Version()) == nil {
-			for p := range view.Partitions() {
-				sizes = append(sizes, batchSize{topicHash(p.Topic(), p.TopicID()), p.Partition(), int32(len(p.Records()))})
-			}
+	if view.Parse(body, r.Version()) == nil {
+		for p := range view.Partitions() {
+			f(p)
 		}
-		return sizes
 	}
-	n := r.notes()
-	n.received, n.sent = list(n.received, r.received), list(n.sent, r.forwarded)
 }
 
-// checkSizes logs the first enlarged batch that the body of the broker's response refuses for its size.
-func (s *Session) checkSizes(sizes *batchSizes, body []byte, version int16) {
+// checkSizes logs the first enlarged batch that the broker's response refuses for its size.
+func (s *Session) checkSizes(sizes []batchSize, frame, body []byte, version int16) {
+	if version >= 10 && namesNoBroker(frame[fastcodec.SizePrefix+responseFixed:], version) {
+		return // it has no errors either
+	}
 	m, _ := layout.For(fastcodec.Produce, true, version) // only known versions are served
 	searches := 100                                      // each takes linear time
 	for result := range m.ErrorCodes(body) {
-		setting := "max.message.bytes, or the brokers' message.max.bytes"
+		setting := batchSettings
 		if result.Code == fastcodec.CodeRecordListTooLarge {
 			setting = "segment.bytes"
 		} else if result.Code != fastcodec.CodeMessageTooLarge {
 			continue
 		}
-		find := func(list []batchSize, name []byte) int32 {
-			topic := topicHash(name, result.Name.ID)
-			if i := slices.IndexFunc(list, func(b batchSize) bool { return b.topic == topic && b.partition == result.Partition }); i >= 0 {
-				return list[i].size
-			}
-			return 0
-		}
 		topic := s.proxy.topics.Name(result.Name.Text, result.Name.ID)
-		if received, sent := find(sizes.received, s.shown(topic)), find(sizes.sent, result.Name.Text); 0 < received && received < sent {
-			s.warn("broker refused a batch that an edit enlarged", fmt.Errorf("topic %s, partition %d: %d bytes became %d: raise the topic's %s", topic, result.Partition, received, sent, setting))
+		if g, grown := growthOf(sizes, string(s.shown(topic)), result.Partition); grown {
+			g.topic = topic
+			s.warn("broker refused a batch that an edit enlarged", g.advice(setting))
 			return
 		}
 		if searches--; searches == 0 {
 			return
 		}
+	}
+}
+
+// noteSilent keeps the largest enlarged batch with acks 0, which a broker refuses by closing the connection.
+func (s *Session) noteSilent(sizes []batchSize) {
+	b := slices.MaxFunc(sizes, func(a, b batchSize) int { return cmp.Compare(a.bytes, b.bytes) })
+	if g, grown := growthOf(sizes, b.topic, b.partition); grown && g.bytes > s.handlerRecords.silent.bytes {
+		g.topic = string(s.brokersTopic([]byte(g.topic)))
+		s.handlerRecords.silent = g
+	}
+}
+
+// checkSilent logs that batch once the broker has closed the connection.
+func (s *Session) checkSilent() {
+	if g := s.handlerRecords.silent; g.bytes > 0 {
+		s.warn("broker closed, perhaps for a batch with acks 0 that an edit enlarged", g.advice(batchSettings))
 	}
 }

@@ -72,7 +72,6 @@ type Request struct {
 	err     error
 	frame   []byte // the answer, or what is sent in place of the request
 	last    error  // ends the connection after the request was sent
-	resized bool   // records may have changed
 	reduced bool   // a link has refused a part
 	emptied bool   // and nothing is left of a Metadata request
 
@@ -152,7 +151,10 @@ func (r *Request) Replace(m fastcodec.Appender) {
 		return
 	}
 	frame, err := r.session.requests.replace(r.header.Bytes(), r.body, m, r.Version())
-	r.decide(replaced, frame, err)
+	if r.decide(replaced, frame, err); err == nil && r.Key() == fastcodec.Produce {
+		r.noteSizes(r.body)
+		r.noteSizes(frame[fastcodec.SizePrefix+len(r.header.Bytes()):])
+	}
 }
 
 // Close ends the connection, once the requests before this one are answered. The error
@@ -336,18 +338,17 @@ func checkBody(m fastcodec.Appender, key fastcodec.APIKey, opposite string) erro
 
 // replace returns the current frame with m in place of its body.
 func (f *flow) replace(header, body []byte, m fastcodec.Appender, version int16) ([]byte, error) {
-	frame, err := appendFrame(f.Room(fastcodec.SizePrefix+len(header)+len(body)), header, m, version)
+	frame, err := writeFrame(f.Room(fastcodec.SizePrefix+len(header)+len(body)), header, m, version)
 	return f.Keep(frame), err
 }
 
-// appendFrame appends a frame with the given header and a new body.
-func appendFrame(dst, header []byte, m fastcodec.Appender, version int16) ([]byte, error) {
-	start := len(dst)
-	dst, err := m.AppendTo(append(append(dst, 0, 0, 0, 0), header...), version)
+// writeFrame writes to room a frame with the given header and a new body.
+func writeFrame(room, header []byte, m fastcodec.Appender, version int16) ([]byte, error) {
+	frame, err := m.AppendTo(append(append(room, 0, 0, 0, 0), header...), version)
 	if err != nil {
 		return nil, err
 	}
-	return sized(dst, start)
+	return partial.Sized(frame)
 }
 
 var (

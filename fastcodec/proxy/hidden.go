@@ -133,10 +133,15 @@ func (s *Session) filterRewriter() *rewrite.Rewriter {
 
 // openCursor restores a cursor that hide has sealed, and removes one that names a refused topic.
 func (r *Request) openCursor() {
-	if r.Key() != fastcodec.DescribeTopicPartitions || !r.forwards() {
-		return
+	if r.Key() == fastcodec.DescribeTopicPartitions && r.forwards() {
+		r.rewrite(r.session.filterRewriter(), new(rewrite.Context))
+		r.dropCursor()
 	}
-	if r.rewrite(r.session.filterRewriter(), new(rewrite.Context)); !r.forwards() || !r.refused.HasNames() {
+}
+
+// dropCursor removes a cursor that names a refused topic, so that the list begins again.
+func (r *Request) dropCursor() {
+	if r.Key() != fastcodec.DescribeTopicPartitions || !r.forwards() || !r.refused.HasNames() {
 		return
 	}
 	var view describetopicpartitions.Request
@@ -145,6 +150,7 @@ func (r *Request) openCursor() {
 		if view.CopyTo(&data); data.Cursor != nil && r.refused.Has(layout.Name{Entity: layout.EntityTopic, Text: data.Cursor.Topic}) {
 			data.Cursor = nil
 			r.Replace(&data)
+			r.current()
 		}
 	}
 }

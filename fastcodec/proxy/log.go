@@ -13,8 +13,8 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec"
 )
 
-// limitedLog writes at most one line per client host and second, and at most sourcesMost
-// lines per second.
+// limitedLog writes at most one line per message, client host and second, and at most
+// sourcesMost lines per second.
 type limitedLog struct {
 	log *slog.Logger
 
@@ -53,7 +53,7 @@ func (l *limitedLog) error(level slog.Level, client net.Conn, text string, err e
 		source, _, _ = net.SplitHostPort(client.RemoteAddr().String())
 		attrs = append(attrs, slog.String("client", client.RemoteAddr().String()), slog.String("listener", client.LocalAddr().String()))
 	}
-	ok, left := l.allow(source)
+	ok, left := l.allow(source + " " + text)
 	if !ok {
 		return
 	}

@@ -86,12 +86,12 @@ func (s *Session) noteRequest(e *entry, payload int) {
 // noteCode notes the first error code of a response that is held as a whole.
 func (s *Session) noteCode(e *entry, frame []byte) {
 	if s.proxy.observe != nil && e.rule&token == 0 {
-		e.code = firstCode(frame, e.key(), e.version(), func(code fastcodec.ErrorCode) bool { return code != 0 })
+		e.code = firstCode(frame, e.key(), e.version())
 	}
 }
 
-// firstCode returns the first error code of a response that matches, or 0.
-func firstCode(frame []byte, key fastcodec.APIKey, version int16, matches func(fastcodec.ErrorCode) bool) fastcodec.ErrorCode {
+// firstCode returns the first error code of a response, or 0.
+func firstCode(frame []byte, key fastcodec.APIKey, version int16) fastcodec.ErrorCode {
 	_, body, err := fastcodec.ParseResponse(frame[fastcodec.SizePrefix:], key, version)
 	if err != nil {
 		return 0
@@ -104,7 +104,7 @@ func firstCode(frame []byte, key fastcodec.APIKey, version int16, matches func(f
 		if err != nil {
 			break
 		}
-		if code := fastcodec.ErrorCode(binary.BigEndian.Uint16(field)); matches(code) {
+		if code := fastcodec.ErrorCode(binary.BigEndian.Uint16(field)); code != 0 {
 			return code
 		}
 	}

@@ -36,7 +36,7 @@ func kept[T question | [2]question](r *Request) *T {
 // splitMetadata answers a Metadata request from two others: one that creates nothing, and one for
 // the topics that the client may create.
 func (p *permit) splitMetadata(r *Request) {
-	r.withoutFound(r.refused.Names(r.message(), r.body))
+	r.without(r.refused.Names(r.message(), r.body))
 	r.refused.ClearNames()
 	var view metadata.Request
 	if !r.forwards() || r.Parse(&view) != nil {

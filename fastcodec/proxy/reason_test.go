@@ -1,7 +1,10 @@
 package proxy
 
 import (
+	"context"
 	"fmt"
+	"io"
+	"net"
 	"testing"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
@@ -14,7 +17,7 @@ import (
 
 func TestEachRefusedPartHasItsOwnMessageAndRecord(t *testing.T) {
 	req := produceToBoth(t)
-	for i, values := range [][]string{{"{}", "{bad", "[]"}, {"{}", "{}", "mute"}, {"drop"}} {
+	for i, values := range [][]string{{"{}", "{bad", "[]"}, {"{}", "{}", "mute"}, {"{}", "drop", "{}", "drop"}, {"{}", "drop"}} {
 		var b records.Builder
 		b.Begin(records.NewBatchHeader())
 		for _, value := range values {
@@ -44,7 +47,8 @@ func TestEachRefusedPartHasItsOwnMessageAndRecord(t *testing.T) {
 			}
 		}))
 	})}))
-	const want = `0=44 "read-only"; 1=87 "no JSON" at 1 "no JSON"; 2=44 "" at 2 ""; 3=87 "a produced record can't be dropped"; 0=29 "not b.secret"; `
+	const dropped = `"a produced record can't be dropped"`
+	const want = `0=44 "read-only"; 1=87 "no JSON" at 1 "no JSON"; 2=44 "" at 2 ""; 3=87 ` + dropped + ` at 1 ` + dropped + `; 4=87 ` + dropped + ` at 1 ` + dropped + `; 0=29 "not b.secret"; `
 	for version := int16(8); fastcodec.Produce.HasVersion(version); version++ {
 		var resp produce.Response
 		answer, got := c.ask(fastcodec.Produce, version, req), ""
@@ -83,6 +87,11 @@ func TestBrokerThatRefusesAnEnlargedBatchIsLogged(t *testing.T) {
 	edits := func(topic, value string) *Handler {
 		return handle(fastcodec.Produce, func(r *Request) { r.EditRecords(setValue(topic, value).Request) })
 	}
+	replaces := handle(fastcodec.Produce, func(r *Request) {
+		req := produce.RequestData{Acks: 1}
+		req.AddPartition([]byte(ownTopic), ownID, 4).Records = batchOf(t, long)
+		r.Replace(&req)
+	})
 	grows := rewrite.Edits{Records: setValue(ownTopic, long)}
 	for name, x := range map[string]struct {
 		options Options
@@ -90,12 +99,14 @@ func TestBrokerThatRefusesAnEnlargedBatchIsLogged(t *testing.T) {
 		code    fastcodec.ErrorCode
 		setting string // "" for no line
 	}{
-		"Edits":           {Options{Edits: grows}, ownTopic, 10, "max.message.bytes"},
-		"two Handlers":    {Options{Handler: Chain(edits(ownTopic, "longer one"), edits(ownTopic, long))}, ownTopic, 10, "max.message.bytes"},
-		"tenant":          {Options{Handler: edits("own", long), Edits: tenantEdits}, "own", 10, "max.message.bytes"},
-		"above a segment": {Options{Edits: grows}, ownTopic, 18, "segment.bytes"},
-		"another code":    {Options{Edits: grows}, ownTopic, 6, ""},
-		"smaller":         {Options{Handler: edits(ownTopic, "x")}, ownTopic, 10, ""},
+		"Edits":            {Options{Edits: grows}, ownTopic, 10, "max.message.bytes"},
+		"two Handlers":     {Options{Handler: Chain(edits(ownTopic, "longer one"), edits(ownTopic, long))}, ownTopic, 10, "max.message.bytes"},
+		"tenant":           {Options{Handler: edits("own", long), Edits: tenantEdits}, "own", 10, "max.message.bytes"},
+		"Replace":          {Options{Handler: replaces}, ownTopic, 10, "max.message.bytes"},
+		"grown and shrunk": {Options{Handler: Chain(replaces, edits(ownTopic, "x"))}, ownTopic, 10, ""},
+		"above a segment":  {Options{Edits: grows}, ownTopic, 18, "segment.bytes"},
+		"another code":     {Options{Edits: grows}, ownTopic, 6, ""},
+		"smaller":          {Options{Handler: edits(ownTopic, "x")}, ownTopic, 10, ""},
 	} {
 		for _, version := range []int16{3, 12, 13} {
 			c, log := loggedTrial(t, x.options)
@@ -113,6 +124,29 @@ func TestBrokerThatRefusesAnEnlargedBatchIsLogged(t *testing.T) {
 			if want := min(len(x.setting), 1); log.count(line) != want || log.count("enlarged") != want || c.s.answered != 0 {
 				t.Errorf("%s, v%d: log %q, %d bytes still count", name, version, log.b.String(), c.s.answered)
 			}
+		}
+	}
+}
+
+func TestBrokerThatClosesAfterAnEnlargedBatchWithoutAcksIsLogged(t *testing.T) {
+	for value, want := range map[string]int{"plain, and more": 1, "less": 0} {
+		edits := tenantEdits
+		edits.Records = setValue("own", value)
+		c, log := loggedTrial(t, Options{Edits: edits})
+		var req produce.RequestData
+		req.AddPartition([]byte("own"), ownID, 4).Records = batchOf(t, "plain")
+		sent := parcel{t, fastcodec.Produce, 12, false, encoded(t, &req, 12)}.frame(1)
+		client, front := net.Pipe()
+		back, broker := net.Pipe()
+		go func() {
+			client.Write(sent)
+			broker.Read(make([]byte, 1000))
+			broker.Close()
+			io.Copy(io.Discard, client)
+		}()
+		c.s.proxy.ServeConn(t.Context(), front, func(context.Context) (net.Conn, error) { return back, nil })
+		if log.count("topic a.own, partition 4: 73 bytes became 83") != want || log.count("acks 0") != want {
+			t.Errorf("%s: log %q", value, log.b.String())
 		}
 	}
 }

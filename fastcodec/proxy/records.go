@@ -42,11 +42,10 @@ func (r *Response) EditRecords(choose rewrite.RecordsFunc) {
 	}
 	s, frame := r.session, r.current()
 	s.proxy.editsFetched.Store(true)
-	defer s.turn.Release()
+	defer s.endEdit(r.key)
 	out, changed, err := s.recordsRewriter(choose).Response(r.flow.Room(len(frame)), frame, &rewrite.Context{Key: r.key, Version: r.version})
 	decided := r.held || r.err != nil
 	if changed && !decided {
-		s.checkCodes(r.key, r.version, frame, out)
 		r.frame = r.flow.Keep(out)
 		r.body = out[fastcodec.SizePrefix+len(r.header.Bytes()):]
 		return
@@ -56,10 +55,20 @@ func (r *Response) EditRecords(choose rewrite.RecordsFunc) {
 	}
 }
 
-// checkCodes warns if a record function has refused fetched records without a code.
-func (s *Session) checkCodes(key fastcodec.APIKey, version int16, frame, edited []byte) {
-	unknown := func(code fastcodec.ErrorCode) bool { return code == fastcodec.CodeUnknownServerError }
-	if firstCode(edited, key, version, unknown) != 0 && firstCode(frame, key, version, unknown) == 0 {
+// watch makes a Rewriter of this session report on its batches.
+func (s *Session) watch(rewriter *rewrite.Rewriter) {
+	h := &s.handlerRecords
+	h.watcher = working.Watcher{Working: &s.turn.Working, Resized: func(partition int32, from, to int) {
+		s.handledRequest.noteSize(h.topic, partition, from)
+		s.handledRequest.noteSize(h.topic, partition, to)
+	}}
+	working.Watch(rewriter, &h.watcher)
+}
+
+// endEdit follows each call of a Rewriter that may edit records.
+func (s *Session) endEdit(key fastcodec.APIKey) {
+	if s.turn.Release(); s.handlerRecords.watcher.NoCode {
+		s.handlerRecords.watcher.NoCode = false
 		s.warnOfNoCode(key)
 	}
 }
@@ -70,6 +79,11 @@ func fetches(key fastcodec.APIKey) bool { return key == fastcodec.Fetch || key =
 type handlerRecords struct {
 	rewriter *rewrite.Rewriter
 	choose   rewrite.RecordsFunc // of the current call
+
+	// These are also for the record functions of the edits.
+	watcher working.Watcher
+	topic   string // whose records are being edited
+	silent  growth // the largest batch with acks 0 that was enlarged
 }
 
 // recordsRewriter returns a Rewriter that edits only records, by choose, until the next call.
@@ -80,7 +94,7 @@ func (s *Session) recordsRewriter(choose rewrite.RecordsFunc) *rewrite.Rewriter 
 		options.Request = s.recordsFunc(func(t rewrite.Topic) func(records.Record, *records.Edit) { return h.choose(t) })
 		options.Response = options.Request
 		h.rewriter = s.proxy.onlyRecords.With(rewrite.Edits{Records: options})
-		working.Watch(h.rewriter, &s.turn.Working)
+		s.watch(h.rewriter)
 	}
 	return h.rewriter
 }
@@ -99,6 +113,7 @@ func (s *Session) recordsFunc(choose rewrite.RecordsFunc) rewrite.RecordsFunc {
 			s.ids.miss(t.ID)
 			return refuseRecord
 		}
+		s.handlerRecords.topic = t.Name
 		return choose(t)
 	})
 }

@@ -3,7 +3,6 @@
 package proxy
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 
@@ -43,6 +42,7 @@ func (r *Request) refuseAll(code fastcodec.ErrorCode, message string) {
 		r.Close(fmt.Errorf("%w with %v %q: %w", ErrRefused, code, message, err))
 		return
 	}
+	r.expectRetries(body)
 	r.Answer((*fastcodec.Raw)(&body))
 }
 
@@ -90,8 +90,8 @@ func onlyID(n layout.Name) bool { return n.Text == nil && !n.ID.IsZero() }
 // were forwarded, as with Kafka. A single bad record refuses all of its partition. topic is the
 // name that the client knows, as TopicName returns it. Code 0 is treated as by Refuse.
 //
-// Don't give a producer a retriable code: its next batch may be written first, and the refused
-// records then arrive out of order or expire. Use Hold to make it wait.
+// After a retriable code, only an idempotent producer's batches stay in order, as with Kafka.
+// Use Hold to make a producer wait.
 func (r *Request) RefusePartition(topic string, partition int32, code fastcodec.ErrorCode) {
 	if r.check(); r.Key() != fastcodec.Produce && r.Key() != fastcodec.Fetch {
 		panic(fmt.Sprintf("proxy: RefusePartition of a %v request", r.Key()))
@@ -111,8 +111,6 @@ func (r *Request) Reason(message string) {
 	r.reason = message
 }
 
-var errNoCode = errors.New("the client gets UNKNOWN_SERVER_ERROR, which stands in for code 0")
-
 // failure returns the code of a refusal, which is never 0.
 func (r *Request) failure(code fastcodec.ErrorCode) fastcodec.ErrorCode {
 	if code != 0 {
@@ -123,7 +121,7 @@ func (r *Request) failure(code fastcodec.ErrorCode) fastcodec.ErrorCode {
 }
 
 func (s *Session) warnOfNoCode(key fastcodec.APIKey) {
-	s.warn("refusal without an error code", fmt.Errorf("%v: %w", key, errNoCode))
+	s.warn("refusal without an error code", fmt.Errorf("%v: the client gets UNKNOWN_SERVER_ERROR, which stands in for code 0", key))
 }
 
 func (r *Request) message() *partial.Message {
@@ -143,14 +141,14 @@ func (r *Request) settle() {
 		r.refuseAll(r.refused.Last.Code, r.refused.Last.Message)
 	} else if names && r.forwards() {
 		r.current()
-		r.withoutFound(r.refused.Names(r.message(), r.body))
+		r.without(r.refused.Names(r.message(), r.body))
 	}
 	late := len(r.parts)
 	if partitions && r.forwards() {
 		r.current()
 	}
 	if partitions && (r.forwards() || r.verdict == answered) {
-		r.withoutFound(r.refused.Partitions(r.message(), r.body, r.TopicName))
+		r.without(r.refused.Partitions(r.message(), r.body, r.TopicName))
 	}
 	if r.forwards() && (len(r.parts) > 0 || r.last != nil) {
 		r.answerIfEmpty()
@@ -164,16 +162,15 @@ func (r *Request) settle() {
 	}
 }
 
-func (r *Request) withoutFound(fields []partial.Refused, err error) {
+// without refuses some fields of r.body, and replaces the request by the rest. err is that of
+// finding them.
+func (r *Request) without(fields []partial.Refused, err error) {
 	if err != nil {
 		r.Close(err)
-	} else if len(fields) > 0 {
-		r.without(fields)
 	}
-}
-
-// without refuses some fields of r.body, and replaces the request by the rest.
-func (r *Request) without(fields []partial.Refused) {
+	if len(fields) == 0 {
+		return
+	}
 	if split := r.split(fields); r.forwards() {
 		f, frame := &r.session.requests, r.current()
 		frame, err := split.Rest(f.Room(len(frame)), frame)
@@ -194,6 +191,7 @@ func (r *Request) split(fields []partial.Refused) partial.Split {
 		r.last = fmt.Errorf("%w with %v %q", ErrRefused, fields[0].Code, fields[0].Message)
 	case split.Part.Body != nil:
 		r.parts, r.reduced = append(r.parts, split.Part), true
+		r.expectRetries(split.Part.Body)
 	}
 	return split
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/api/deletegroups"
+	"github.com/kafkawire/kafkawire/fastcodec/api/describetopicpartitions"
 	"github.com/kafkawire/kafkawire/fastcodec/api/metadata"
 	"github.com/kafkawire/kafkawire/fastcodec/api/offsetcommit"
 	"github.com/kafkawire/kafkawire/fastcodec/api/produce"
@@ -58,6 +59,9 @@ func TestRefusalWithCodeZeroIsAnErrorAndALogLine(t *testing.T) {
 		"Refuse":          func(r *Request) { r.Refuse(0, "") },
 		"RefusePartition": func(r *Request) { r.RefusePartition(ownTopic, 0, 0) },
 		"Edit.Refuse":     func(r *Request) { r.EditRecords(refusingRecords(0)) },
+		"Edit.Fail": func(r *Request) {
+			r.EditRecords(inAllTopics(func(_ records.Record, e *records.Edit) { e.Fail(fastcodec.CodeNone.Err()) }))
+		},
 	} {
 		c, log := loggedTrial(t, Options{Handler: handle(fastcodec.Produce, f)})
 		c.ask(fastcodec.Produce, 13, produceTo(t, ownID)).wantResults("#a1=-1")
@@ -255,5 +259,41 @@ func TestFetchedRecordRefusedWithCodeZeroIsAnErrorAndALogLine(t *testing.T) {
 		if c.ask(fastcodec.Fetch, 15, fetchIn(0, -1, ownID)).wantResults("#a1=-1"); log.count("without an error code") != 1 {
 			t.Error("no log line")
 		}
+	}
+}
+
+func TestCursorAtAHiddenTopicKeepsTheConnection(t *testing.T) {
+	tenant := tenantEdits.Topics
+	tenant.Request = onSecrets(rewrite.Hide).Request
+	for _, o := range []Options{
+		{Edits: rewrite.Edits{Topics: onSecrets(rewrite.Hide)}},
+		{Edits: rewrite.Edits{Topics: tenant}},
+		{Edits: rewrite.Edits{Topics: tenant}, Handler: denying()},
+	} {
+		c := newTrial(t, newProxy(t, o))
+		req := describetopicpartitions.RequestData{Cursor: &describetopicpartitions.RequestCursorData{Topic: []byte("secret")}}
+		c.broker = func(parcel) []byte {
+			return encoded(t, &describetopicpartitions.ResponseData{NextCursor: &describetopicpartitions.ResponseNextCursorData{Topic: []byte("a.secret")}}, 0)
+		}
+		// The client's own cursor is dropped. The broker's must come back, or the list would never end.
+		for _, brokers := range []bool{false, true} {
+			req.Cursor.Topic = c.ask(fastcodec.DescribeTopicPartitions, 0, &req).names()[0].Text
+			if sent := string(c.seen[0].body); strings.Contains(sent, "secret") != brokers || strings.Contains(sent, "a.secret") != brokers {
+				t.Errorf("the broker gets %q", sent)
+			}
+		}
+	}
+}
+
+func TestOneWarningSuppressesNoOther(t *testing.T) {
+	c, log := loggedTrial(t, Options{Edits: rewrite.Edits{Records: setValue(ownTopic, "a longer value")},
+		Handler: handle(fastcodec.Produce, func(r *Request) { r.RefusePartition(othersTopic, 0, 0) })})
+	c.broker = func(q parcel) []byte {
+		body, err := layout.AppendRefusal(nil, q.key, q.version, q.body, fastcodec.CodeMessageTooLarge, "")
+		q.check(err)
+		return body
+	}
+	if c.ask(fastcodec.Produce, 13, produceToBoth(t)); log.count("without an error code") != 1 || log.count("enlarged") != 1 {
+		t.Errorf("log %q", log.b.String())
 	}
 }

@@ -5,7 +5,6 @@ package proxy
 import (
 	"encoding/binary"
 	"fmt"
-	"math"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/layout"
@@ -167,8 +166,8 @@ func (s *Session) serveResponse(e *entry, frame []byte) (out []byte, err error) 
 	if key == fastcodec.Fetch && e.rule&topicIDs != 0 {
 		s.noteFetchSession(body)
 	}
-	if e.notes != nil && len(e.notes.sent) > 0 {
-		s.checkSizes(&e.notes.batchSizes, body, version)
+	if e.notes != nil && len(e.notes.sizes) > 0 {
+		s.checkSizes(e.notes.sizes, frame, body, version)
 	}
 	// Each step returns nil if it changes nothing.
 	for _, step := range [...]func(*Session, *entry, []byte) ([]byte, error){
@@ -182,16 +181,6 @@ func (s *Session) serveResponse(e *entry, frame []byte) (out []byte, err error) 
 		}
 	}
 	return s.handleResponse(e, frame, out)
-}
-
-// sized writes the size prefix of the frame that begins at start.
-func sized(b []byte, start int) ([]byte, error) {
-	size := len(b) - start - fastcodec.SizePrefix
-	if size > math.MaxInt32 {
-		return nil, tooLarge(size, math.MaxInt32)
-	}
-	binary.BigEndian.PutUint32(b[start:], uint32(size))
-	return b, nil
 }
 
 // tooLarge is the error of a frame above a limit.

@@ -12,7 +12,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/rewrite"
 )
 
-// sessionIDs holds a Session's state about topic ids. Usually all maps are nil.
+// sessionIDs holds a Session's state about topics and their ids. Usually all maps are nil.
 type sessionIDs struct {
 	hide        topicid.Set // in the current request: hidden or unknown ones
 	substitutes topicid.Substitutes
@@ -23,6 +23,7 @@ type sessionIDs struct {
 	scratch     []byte                    // for action
 	question    *question                 // for serve to send
 	topology    *topology                 // of the last streams heartbeat
+	retries     map[partitionHash]retry
 
 	fetchSession int32 // that began on this connection
 	refused      bool  // the edits refuse or hide the name of an id in the current request

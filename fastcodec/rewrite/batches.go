@@ -26,8 +26,11 @@ var (
 // mapRecords edits the records in src[start:end], whose length begins at off, and returns
 // the result.
 func (e *editor) mapRecords(o *message.Op, f func(records.Record, *records.Edit), off, start, end int) ([]byte, error) {
-	working.Set(e.rewriter.workSignal, true)
-	defer working.Set(e.rewriter.workSignal, false)
+	w := working.WatcherOf(e.rewriter.workSignal)
+	if w != nil {
+		w.Working.Store(true)
+		defer w.Working.Store(false)
+	}
 	r := o.Edit.(*edit).records
 	if e.mapper == nil {
 		m, options := mappers.Get().(*records.Mapper), &e.rewriter.edits.Records
@@ -58,6 +61,9 @@ func (e *editor) mapRecords(o *message.Op, f func(records.Record, *records.Edit)
 	size := len(e.dst) - at - (start - off)
 	if size != len(field) {
 		e.patchLength(o.Compact, at, start-off, size)
+		if w != nil && !r.response {
+			w.Resized(int32(binary.BigEndian.Uint32(e.src[off-4:])), len(field), size) // the index precedes the records
+		}
 	}
 	return e.dst[len(e.dst)-size:], nil
 }
@@ -91,7 +97,7 @@ func (e *editor) produced(start, end int, f mapFunc) error {
 		}
 		if edited != nil {
 			if batch, err := records.ParseBatch(edited); err != nil || batch.Count() != it.Batch().Count() {
-				return errDropped
+				return &records.Error{BaseOffset: it.Batch().BaseOffset(), Record: firstGap(batch), Err: errDropped}
 			}
 		}
 	}
@@ -99,6 +105,16 @@ func (e *editor) produced(start, end int, f mapFunc) error {
 		return fastcodec.ErrShort
 	}
 	return it.Err()
+}
+
+// firstGap returns the index of the first record that was dropped from a produced batch.
+func firstGap(batch records.Batch) (i int) {
+	var r records.Reader
+	defer r.Release()
+	for r.OpenBatch(batch); r.Next() && r.Record().Offset() == batch.BaseOffset()+int64(i); {
+		i++
+	}
+	return i
 }
 
 // fetched edits the batches src[start:end] of a partition in a response. It leaves out all from the
@@ -114,7 +130,7 @@ func (e *editor) fetched(r *recordsEdit, start, end int, f mapFunc) error {
 		}
 		e.copyTo(off)
 		if err != errNextFetch {
-			code := partitionCode(err)
+			code := e.partitionCode(err)
 			if code == 0 {
 				return err
 			}
@@ -180,12 +196,15 @@ func (e *editor) acquired(b []byte, o *message.Op, off int) int {
 }
 
 // partitionCode returns the code for an error that concerns only the partition of a batch, or 0.
-func partitionCode(err error) fastcodec.ErrorCode {
+func (e *editor) partitionCode(err error) fastcodec.ErrorCode {
 	if errors.Is(err, records.ErrLimit) {
 		return fastcodec.CodeMessageTooLarge
 	}
 	var refused fastcodec.CodeError
 	errors.As(err, &refused)
+	if w := working.WatcherOf(e.rewriter.workSignal); w != nil && refused.Code == fastcodec.CodeUnknownServerError {
+		w.NoCode = true
+	}
 	return refused.Code
 }
 
@@ -198,7 +217,7 @@ type refusedPartitions struct {
 // failRecords handles an error in the records at off. If it has a code, the editing goes on
 // without the partition.
 func (e *editor) failRecords(off int, err error) int {
-	code := partitionCode(err)
+	code := e.partitionCode(err)
 	if code == 0 {
 		return e.fail(off, err, "")
 	}

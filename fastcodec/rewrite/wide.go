@@ -62,7 +62,8 @@ func (e *editor) changedACL(b []byte, o *message.Op, off int) int {
 	return e.apply(b, o, r, off, start, end)
 }
 
-// cursor edits the name at which a page of a list begins. The client gets a hidden one sealed.
+// cursor edits the name at which a page of a list begins. The client gets one sealed that it may
+// not see, or not send.
 func (e *editor) cursor(b []byte, o *message.Op, off int) int {
 	start, end := message.Span(b, off, o)
 	if start <= 0 {
@@ -73,13 +74,35 @@ func (e *editor) cursor(b []byte, o *message.Op, off int) int {
 		e.splice(o, off, start, end, e.rewriter.cursors.Open(e.scratch(off, 3*len(name)), name))
 		return end
 	}
-	if !r.named {
-		return end
-	}
-	r.element = r.response
-	if next := e.replace(o, &r, off, start, end); next != hidden {
-		return next
+	if r.element = r.response; !r.response || e.comesBack(name, off) {
+		if !r.named {
+			return end
+		}
+		if next := e.replace(o, &r, off, start, end); next != hidden {
+			return next
+		}
 	}
 	e.splice(o, off, start, end, e.rewriter.cursors.Seal(e.scratch(off, 3*len(name)), name))
 	return end
+}
+
+// comesBack reports false if the topic that a response has at off would get a request refused.
+// Package proxy also passes Refuse for names that are hidden in requests.
+func (e *editor) comesBack(name []byte, off int) bool {
+	topics := &e.rewriter.edits.Topics
+	if topics.Request == nil {
+		return true
+	}
+	scratch := e.scratch(off, 2*len(name)+minScratch)
+	if topics.Response != nil {
+		shown, action := topics.Response(name, scratch)
+		if action == Replace {
+			name = append(scratch, shown...)
+			name, scratch = name[:len(name):len(name)], name[len(name):]
+		} else if action != Keep {
+			return true // the client doesn't get it
+		}
+	}
+	_, action := topics.Request(name, scratch)
+	return action != Refuse
 }

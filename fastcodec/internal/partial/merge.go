@@ -49,7 +49,7 @@ func (p *Part) Merge(room, frame []byte) ([]byte, error) {
 	defer g.release()
 	g.part = *p
 	g.index(m.root, p.Body, 0)
-	return sized(g.node(append(room, frame[:len(frame)-len(body)]...), m.root, body, 0))
+	return Sized(g.node(append(room, frame[:len(frame)-len(body)]...), m.root, body, 0))
 }
 
 // path is a hash of the names and numbers that lead to an array or element. It is the same in both

@@ -143,8 +143,8 @@ func (f *field) setCount(dst []byte, at, size, n int) []byte {
 	return slices.Replace(dst, at, at+size, message.AppendLength(count[:0], f.Kind, n)...)
 }
 
-// sized corrects the size prefix of a frame.
-func sized(frame []byte) ([]byte, error) {
+// Sized corrects the size prefix of a frame.
+func Sized(frame []byte) ([]byte, error) {
 	if len(frame)-fastcodec.SizePrefix > math.MaxInt32 {
 		return frame[:0], fastcodec.ErrFrameSize
 	}

@@ -78,7 +78,7 @@ func (l *locator) array(f *field, off int) {
 func (m *Message) without(room, frame, body []byte, elements []element) ([]byte, error) {
 	c := copier{body: body, dst: append(room, frame[:len(frame)-len(body)]...), elements: elements, prunes: m.response != nil && byPartition(m.key)}
 	c.node(m.root, 0, len(body))
-	return sized(c.dst)
+	return Sized(c.dst)
 }
 
 type copier struct {

@@ -1,19 +1,23 @@
-// Package working lets the proxy learn when a Rewriter works on batches, without an exported name.
+// Package working lets the proxy learn what a Rewriter does with batches, without an exported name.
 package working
 
 import "sync/atomic"
 
+// Watcher is told about the batches of each partition.
+type Watcher struct {
+	Working *atomic.Bool // set while the Rewriter works on them
+	NoCode  bool         // set if it refuses them with UNKNOWN_SERVER_ERROR, which stands in for code 0
+	// Resized is called if their size in a request changes.
+	Resized func(partition int32, from, to int)
+}
+
 // Signal is embedded in a Rewriter.
-type Signal struct{ flag *atomic.Bool }
+type Signal struct{ watcher *Watcher }
 
 func (s *Signal) signal() *Signal { return s }
 
-// Watch makes r set flag while it works on the batches of a partition.
-func Watch(r interface{ signal() *Signal }, flag *atomic.Bool) { r.signal().flag = flag }
+// Watch makes r report to w.
+func Watch(r interface{ signal() *Signal }, w *Watcher) { r.signal().watcher = w }
 
-// Set sets the flag that was passed to Watch, if any.
-func Set(s Signal, working bool) {
-	if s.flag != nil {
-		s.flag.Store(working)
-	}
-}
+// WatcherOf returns what was passed to Watch, or nil.
+func WatcherOf(s Signal) *Watcher { return s.watcher }
