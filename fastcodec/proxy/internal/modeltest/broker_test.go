@@ -136,7 +136,8 @@ func (w *world) answer(author int, q *request, elements []element) message {
 	return m
 }
 
-// signature returns an offset that tells who has answered which request.
+// signature returns the offset for a successful result. Its last digit is the author, a link or the
+// broker, and the others are the request's serial. So a client can check where a success came from.
 func signature(author int, q *request) int64 { return 10*int64(q.serial) + int64(author) }
 
 func (w *world) partitionOf(q *request, e element) partition {

@@ -17,7 +17,8 @@ const (
 	atBroker = 9
 )
 
-// noCode is what a client gets if a function refuses with code 0.
+// noCode is the code that the proxy sends in place of 0. Where the model expects it, the Handler
+// refuses with 0: see given.
 const noCode = fastcodec.CodeUnknownServerError
 
 // refusal returns, once in n times, a code that only this link uses, or noCode.
