@@ -1,6 +1,7 @@
 package fastcodec
 
 import (
+	"bytes"
 	"encoding/binary"
 
 	"github.com/kafkawire/kafkawire/fastcodec/internal/fault"
@@ -131,37 +132,50 @@ func (h *RequestHeader) Reply() *ResponseHeaderData {
 }
 
 // CopyTo copies all fields into d. It reuses the memory of the last copy into d, and leaves
-// slices alone that were assigned to d.
+// slices alone that were assigned to d. To keep ClientID or UnknownTags beyond the next copy,
+// set the field to nil or to a new slice.
 func (h *RequestHeader) CopyTo(d *RequestHeaderData) {
 	d.Key, d.Version, d.CorrelationID = h.Key(), h.Version(), h.CorrelationID()
-	if d.ClientID == nil && cap(d.mem) > 0 {
-		d.mem.Get().clientID = nil // the caller may have handed it on
-	}
-	d.ClientID, d.ClientInstanceID, d.UnknownTags = nil, h.ClientInstanceID(), d.UnknownTags[:0:0]
-	if id := h.ClientID(); len(id) > 0 {
-		mem := d.mem.Get()
-		mem.clientID = append(mem.clientID[:0], id...)
-		d.ClientID = mem.clientID[:len(id):len(id)]
-	} else if id != nil {
-		d.ClientID = []byte{}
-	}
-	if tags := h.UnknownTags(); tags.Len() > 0 {
-		d.UnknownTags = d.mem.Get().copyTags(tags, d.UnknownTags)
-	}
+	d.ClientInstanceID = h.ClientInstanceID()
+	mem := d.mem.Get()
+	mem.owner = d
+	d.ClientID = mem.copyID(h.ClientID(), d.ClientID)
+	d.UnknownTags = mem.copyTags(h.UnknownTags(), d.UnknownTags)
 }
 
-// headerMemory is what CopyTo reuses in the struct of a header.
+// headerMemory is what CopyTo reuses in the struct of a request header.
 type headerMemory struct {
-	clientID []byte
-	tags     []Tag
+	owner  *RequestHeaderData // keeps its address from recurring
+	ids    own.Array[byte]
+	lastID []byte
+	tags   []Tag
+}
+
+func (m *headerMemory) copyID(id, field []byte) []byte {
+	switch {
+	case id == nil:
+		m.lastID = nil
+	case len(id) == 0 && field == nil:
+		m.lastID = []byte{}
+	case len(field) > 0 && !m.ids.Free(field) && !bytes.HasPrefix(field, id) && string(id) == string(m.lastID):
+		// The program sends its own id, and may have kept the client's. That one needs no
+		// new copy if it is never overwritten.
+		m.ids, m.lastID = own.Array[byte]{}, m.lastID[:len(id):len(id)]
+	default:
+		m.lastID = append(m.ids.Next(field, len(id)), id...)
+	}
+	return m.lastID
 }
 
 func (m *headerMemory) copyTags(t Tags, field []Tag) []Tag {
-	if field == nil {
-		m.tags = nil // the caller may have handed them on
+	if !own.Same(field, m.tags) {
+		if m.tags = nil; t.Len() == 0 {
+			return field[:0:0]
+		}
+		field = newTags(max(t.Len(), len(field)))
 	}
-	m.tags = t.CopyTo(m.tags)
-	return m.tags[:len(m.tags):len(m.tags)]
+	m.tags = t.CopyTo(field)
+	return m.tags
 }
 
 // head returns the fixed fields, or 0 for the zero value.
@@ -273,13 +287,10 @@ func (h *ResponseHeader) Bytes() []byte {
 	return h.b
 }
 
-// CopyTo copies all fields into d. It reuses memory as RequestHeader.CopyTo does. Key and
-// Version stay, as a response doesn't carry them.
+// CopyTo copies all fields into d. Key and Version stay, as a response doesn't carry them.
+// Tagged fields, of which Kafka has none in this header, are copied to new memory.
 func (h *ResponseHeader) CopyTo(d *ResponseHeaderData) {
-	d.CorrelationID, d.UnknownTags = h.CorrelationID(), d.UnknownTags[:0:0]
-	if tags := h.UnknownTags(); tags.Len() > 0 {
-		d.UnknownTags = d.mem.Get().copyTags(tags, d.UnknownTags)
-	}
+	d.CorrelationID, d.UnknownTags = h.CorrelationID(), h.UnknownTags().CopyTo(d.UnknownTags[:0:0])
 }
 
 // headerTags checks the tag section at offset at and returns the offset after it.
@@ -358,8 +369,6 @@ type ResponseHeaderData struct {
 	Version       int16
 	CorrelationID int32
 	UnknownTags   []Tag // written in ascending order
-
-	mem own.Memory[headerMemory]
 }
 
 // AppendRequestHeader appends the header to dst. On an error, of type *Error, it returns

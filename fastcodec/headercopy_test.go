@@ -53,3 +53,72 @@ func TestCopyIntoALocalResponseHeaderAllocatesNothing(t *testing.T) {
 		t.Errorf("%v allocations", n)
 	}
 }
+
+// headerOf returns a header with id as its client id and as the data of a tag.
+func headerOf(id string) *RequestHeader {
+	h, _, _ := ParseRequest(requestPayload(Metadata, 12, 7, []byte(id), section(tag(9, id))))
+	return &h
+}
+
+//go:noinline
+func copyByValue(request RequestHeaderData, response ResponseHeaderData, id string) (RequestHeaderData, ResponseHeaderData) {
+	h, _, _ := ParseResponse(append(make([]byte, 4), section(tag(9, id))...), Metadata, 12)
+	h.CopyTo(&response)
+	headerOf(id).CopyTo(&request)
+	return request, response
+}
+
+func TestCopyIntoHeadersPassedByValueLeavesTheOriginals(t *testing.T) {
+	for range 2 { // the stack may move in the first round
+		a, b := copyByValue(RequestHeaderData{}, ResponseHeaderData{}, "one")
+		copyByValue(a, b, "two")
+		if got := fmt.Sprintf("%s %s %s", a.ClientID, a.UnknownTags[0].Data, b.UnknownTags[0].Data); got != "one one one" {
+			t.Errorf("the originals have %s", got)
+		}
+	}
+}
+
+func TestReplacedSlicesOfAHeaderSurviveLaterCopies(t *testing.T) {
+	short := []byte{'g', 'w'}
+	for name, replace := range map[string]func(*RequestHeaderData){
+		"empty":    func(d *RequestHeaderData) { d.ClientID, d.UnknownTags = []byte{}, []Tag{} },
+		"new":      func(d *RequestHeaderData) { d.ClientID, d.UnknownTags = make([]byte, 9), make([]Tag, 9) },
+		"rest":     func(d *RequestHeaderData) { d.ClientID, d.UnknownTags = d.ClientID[3:], d.UnknownTags[1:] },
+		"constant": func(d *RequestHeaderData) { d.ClientID, d.UnknownTags[0].Data = short, short },
+	} {
+		var d RequestHeaderData
+		var kept [][]byte
+		for _, id := range []string{"one", "two", "two"} {
+			headerOf(id).CopyTo(&d)
+			kept = append(kept, d.ClientID, d.UnknownTags[0].Data)
+			replace(&d)
+		}
+		headerOf("two").CopyTo(&d)
+		headerOf("end").CopyTo(&d)
+		if got := fmt.Sprintf("%s", kept); got != "[one one two two two two]" {
+			t.Errorf("%s: kept %s", name, got)
+		}
+	}
+}
+
+func TestCopyingAndEditingHeadersAllocatesNothing(t *testing.T) {
+	a, b, mine, myTags := headerOf("one"), headerOf("a longer one"), []byte("gateway"), []Tag{{Number: 20}}
+	plain, _, _ := ParseRequest(requestPayload(Metadata, 12, 7, nil, []byte{0}))
+	var d RequestHeaderData
+	var tags []Tag
+	for name, f := range map[string]func(){
+		"two clients":       func() { a.CopyTo(&d); b.CopyTo(&d) },
+		"assign id":         func() { b.CopyTo(&d); d.ClientID = mine },
+		"append to id":      func() { b.CopyTo(&d); d.ClientID = append(d.ClientID, mine...) },
+		"assign tags":       func() { plain.CopyTo(&d); d.UnknownTags = myTags },
+		"append to header":  func() { a.CopyTo(&d); d.UnknownTags = append(d.UnknownTags, myTags...) },
+		"append to tags":    func() { tags = append(a.UnknownTags().CopyTo(tags), myTags...) },
+		"append to no tags": func() { tags = append(Tags{}.CopyTo(tags), myTags...) },
+	} {
+		d, tags = RequestHeaderData{}, nil
+		f()
+		if n := testing.AllocsPerRun(10, f); n > 0 && !testenv.Race {
+			t.Errorf("%s: %v allocations", name, n)
+		}
+	}
+}

@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"github.com/kafkawire/kafkawire/fastcodec/internal/fault"
+	"github.com/kafkawire/kafkawire/fastcodec/internal/own"
 )
 
 // In flexible versions, every struct ends with a tag section: the number of tagged fields
@@ -99,23 +100,40 @@ func (t Tags) appendTo(dst []Tag) []Tag {
 // one with this mark, which an append overwrites first, and one with the buffer of all data.
 var copiedTags [1]byte
 
+// newTags returns an empty result of Tags.CopyTo with room for n tags.
+func newTags(n int) []Tag {
+	tags := make([]Tag, n+2)
+	tags[n].Data = copiedTags[:]
+	return tags[:0]
+}
+
 // CopyTo returns copies of the unknown fields. If dst is the result of an earlier call, it
-// reuses that call's memory. It never writes to Data that the caller has set.
+// reuses that call's memory. It never writes to Data that the caller has set or replaced.
 func (t Tags) CopyTo(dst []Tag) []Tag {
 	n, size := 0, 0
 	for _, data := range t.All() {
 		n, size = n+1, size+len(data)
 	}
-	if n == 0 {
-		return dst[:0]
+	if n == 0 && len(dst) == 0 {
+		return dst
+	}
+	if mark := cap(dst) - 2; mark < n || !own.Same(dst[:cap(dst)][mark].Data, copiedTags[:]) {
+		dst = newTags(max(n, len(dst))) // with room for what the caller appends
 	}
 	dst, mark := dst[:cap(dst)], cap(dst)-2
-	if mark < n || len(dst[mark].Data) == 0 || &dst[mark].Data[0] != &copiedTags[0] {
-		dst, mark = make([]Tag, n+2), n
-		dst[mark].Data = copiedTags[:]
+	buf := dst[mark+1].Data
+	missing := buf
+	for _, tag := range dst[:mark] {
+		if own.Same(tag.Data, missing) {
+			missing = missing[min(cap(tag.Data), len(missing)):]
+		}
 	}
-	buf := slices.Grow(dst[mark+1].Data[:0], size)
-	dst[mark+1].Data = buf
+	if len(missing) > 0 {
+		buf = nil // the caller may have handed it on
+	}
+	buf = slices.Grow(buf[:0], size)
+	dst[mark+1].Data = buf[:size]
+	clear(dst[:mark])
 	dst = t.appendTo(dst[:0])
 	for i := range dst {
 		at := len(buf)

@@ -39,7 +39,7 @@ type RecordData struct {
 	Key, Value     []byte // nil is null
 	Headers        []Header
 
-	headers own.Memory[[]Header] // what Fill reuses; Headers may be the caller's slice
+	headers own.Memory[own.Array[Header]] // what Fill reuses; Headers may be the caller's slice
 }
 
 // Builder writes batches of magic 2, one after another. The zero value is ready for Begin.
