@@ -91,6 +91,10 @@ func (e *Encoder) class() Class { return min(e.Class, Bulk) }
 // borrow returns a block to append a frame to, with room for the peak: the size of a frame is known
 // only afterwards. Unless the block is the Encoder's own, it begins with a gap for the earlier frames.
 func (e *Encoder) borrow(peak int) *pool.Block {
+	if e.buf.Block == nil && peak <= smallBlock {
+		e.buf.Block = pool.Get(peak)
+		return e.buf.Block
+	}
 	if own := e.Bytes(); len(own)+peak > smallBlock && !life.Poisons { // those builds drop blocks
 		b := pool.Roomy(len(own) + peak)
 		if cap(b.B) > cap(own) {

@@ -127,12 +127,18 @@ func (b *Buffer) Move(next *Block) {
 
 // Reset invalidates the content, and keeps only the current block.
 func (b *Buffer) Reset() {
+	if b.moves > 0 {
+		b.putOutgrown()
+	}
+	life.End(b.B)
+	b.B = b.B[:0]
+}
+
+func (b *Buffer) putOutgrown() {
 	for ; b.moves > 0; b.moves-- {
 		Put(b.outgrown[b.moves-1])
 		b.outgrown[b.moves-1] = nil
 	}
-	life.End(b.B)
-	b.B = b.B[:0]
 }
 
 // Release invalidates the content, and returns all blocks to their pools.
