@@ -47,8 +47,11 @@ func SplitProduce(parts []produce.RequestData, req *produce.Request, leader Lead
 		d.Reset()
 		d.TransactionalID, d.Acks, d.TimeoutMs = req.TransactionalID(), req.Acks(), req.TimeoutMs()
 	}
-	for p := range req.Partitions() {
-		parts[leader(p.Topic(), p.TopicID(), p.Partition())].AddPartitionOf(p)
+	for t := range req.Topics().All() {
+		topic, id := t.Topic(), t.TopicID()
+		for p := range t.Partitions().All() {
+			parts[leader(topic, id, p.Partition())].AddPartitionOf(p)
+		}
 	}
 }
 
@@ -68,8 +71,11 @@ func SplitFetch(parts []fetch.RequestData, req *fetch.Request, leader Leader) {
 		d.MaxWaitMs, d.MinBytes, d.IsolationLevel = req.MaxWaitMs(), req.MinBytes(), req.IsolationLevel()
 		d.MaxBytes = req.MaxBytes() / int32(len(parts))
 	}
-	for p := range req.Partitions() {
-		parts[leader(p.Topic(), p.TopicID(), p.Partition())].AddPartitionOf(p)
+	for t := range req.Topics().All() {
+		topic, id := t.Topic(), t.TopicID()
+		for p := range t.Partitions().All() {
+			parts[leader(topic, id, p.Partition())].AddPartitionOf(p)
+		}
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"weak"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/api/envelope"
@@ -256,5 +257,72 @@ func TestNewestTopicIsFoundAfterFilterAndSort(t *testing.T) {
 	slices.SortFunc(d.Topics, func(a, b produce.RequestTopicData) int { return bytes.Compare(a.Topic, b.Topic) })
 	if add("a"); len(d.Topics) != 40 {
 		t.Errorf("%d topics, want 40", len(d.Topics))
+	}
+}
+
+func TestTopicRenamedBetweenMessagesIsNamedOnce(t *testing.T) {
+	for _, n := range []int{10, 40, 4000} {
+		var d produce.RequestData
+		addAll(&d, produceTo(t, numbered(n)...))
+		d.Topics[5].Topic = []byte("renamed")
+		if addAll(&d, produceTo(t, "1", "renamed")); len(d.Topics) != n {
+			t.Errorf("%d topics, want %d", len(d.Topics), n)
+		}
+	}
+}
+
+func numbered(n int) (names []string) {
+	for i := range n {
+		names = append(names, fmt.Sprint(i))
+	}
+	return names
+}
+
+func TestResetAfterFilterKeepsNoFrameAlive(t *testing.T) {
+	for _, n := range []int{3, 400} {
+		var d produce.RequestData
+		addAll(&d, produceTo(t, numbered(n)...))
+		d.Reset()
+		addAll(&d, produceTo(t, numbered(n)...))
+		frame := weak.Make(&d.Topics[0].Topic[0])
+		d.Topics = d.Topics[:1]
+		d.Reset()
+		if runtime.GC(); frame.Value() != nil {
+			t.Errorf("the frame with %d topics is alive", n)
+		}
+		runtime.KeepAlive(&d)
+	}
+}
+
+func TestEditOfBorrowedRecordsTakesEffectOrFails(t *testing.T) {
+	type partitions = []fetch.ResponsePartitionData
+	const fails = "Partitions[0].Records: placeholder of BorrowRecords"
+	for name, c := range map[string]struct {
+		edit func(partitions)
+		want string
+	}{
+		"truncate":             {func(p partitions) { p[0].Records = p[0].Records[:0] }, `records ""`},
+		"refill":               {func(p partitions) { p[0].Records = append(p[0].Records[:0], 'x') }, `records "x"`},
+		"swap partitions":      {func(p partitions) { p[0], p[1] = p[1], p[0] }, `records "cd"`},
+		"assign one batch":     {func(p partitions) { p[0].Records = p[2].Records }, `records "e"`},
+		"assign batches":       {func(p partitions) { p[0].Records = p[1].Records }, fails},
+		"assign to a new one":  {func(p partitions) { p[0] = fetch.ResponsePartitionData{Records: p[1].Records} }, fails},
+		"append to the result": {func(p partitions) { p[0].Records = append(p[0].Records, 'x') }, fails},
+	} {
+		var d fetch.ResponseData
+		for _, batches := range []string{"a b", "c d", "e"} {
+			d.AddPartition([]byte("t"), noID, 0).BorrowRecords(bytes.Fields([]byte(batches)))
+		}
+		c.edit(d.Topics[0].Partitions)
+		_, err := d.AppendTo(nil, 12)
+		got := fmt.Sprint(err)
+		if err == nil {
+			var m fetch.Response
+			reparse(t, &m, &d, 12)
+			got = fmt.Sprintf("records %q", m.Topics().At(0).Partitions().At(0).Records())
+		}
+		if !strings.Contains(got, c.want) {
+			t.Errorf("%s: got %s, want %s", name, got, c.want)
+		}
 	}
 }

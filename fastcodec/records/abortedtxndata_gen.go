@@ -37,7 +37,7 @@ func (x *AbortedTxnData) MessageName() string { return "AbortedTxn" }
 // written, it returns dst as it was, and an *fastcodec.Error that names the field.
 func (x *AbortedTxnData) AppendTo(dst []byte, version int16) ([]byte, error) {
 	if cap(x.mem) > 0 {
-		x.mem[:1][0].common.Borrowed.Check()
+		x.mem[:1][0].common.CheckBorrowed()
 	}
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: false}
 	if version >= 0 && version <= 0 {
@@ -93,7 +93,7 @@ func (m *AbortedTxn) CopyTo(d *AbortedTxnData) {
 // unchanged until d is written. m may parse another body before that.
 func (m *AbortedTxn) BorrowTo(d *AbortedTxnData) {
 	mem := d.resetMemory()
-	mem.common.Borrowed.Add(m.Body())
+	mem.common.Borrow(m.Body())
 	m.copyTo(d, mem)
 }
 

@@ -35,7 +35,7 @@ func (x *ControlRecordTypeSchemaData) MessageName() string { return "ControlReco
 // written, it returns dst as it was, and an *fastcodec.Error that names the field.
 func (x *ControlRecordTypeSchemaData) AppendTo(dst []byte, version int16) ([]byte, error) {
 	if cap(x.mem) > 0 {
-		x.mem[:1][0].common.Borrowed.Check()
+		x.mem[:1][0].common.CheckBorrowed()
 	}
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: false}
 	if version >= 0 && version <= 0 {
@@ -88,7 +88,7 @@ func (m *ControlRecordTypeSchema) CopyTo(d *ControlRecordTypeSchemaData) {
 // unchanged until d is written. m may parse another body before that.
 func (m *ControlRecordTypeSchema) BorrowTo(d *ControlRecordTypeSchemaData) {
 	mem := d.resetMemory()
-	mem.common.Borrowed.Add(m.Body())
+	mem.common.Borrow(m.Body())
 	m.copyTo(d, mem)
 }
 

@@ -30,7 +30,7 @@ func (x *EndTxnMarkerData) MessageName() string { return "EndTxnMarker" }
 // written, it returns dst as it was, and an *fastcodec.Error that names the field.
 func (x *EndTxnMarkerData) AppendTo(dst []byte, version int16) ([]byte, error) {
 	if cap(x.mem) > 0 {
-		x.mem[:1][0].common.Borrowed.Check()
+		x.mem[:1][0].common.CheckBorrowed()
 	}
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: false}
 	if version >= 0 && version <= 0 {
@@ -83,7 +83,7 @@ func (m *EndTxnMarker) CopyTo(d *EndTxnMarkerData) {
 // unchanged until d is written. m may parse another body before that.
 func (m *EndTxnMarker) BorrowTo(d *EndTxnMarkerData) {
 	mem := d.resetMemory()
-	mem.common.Borrowed.Add(m.Body())
+	mem.common.Borrow(m.Body())
 	m.copyTo(d, mem)
 }
 

@@ -36,7 +36,7 @@ func (x *KRaftVersionRecordData) MessageName() string { return "KRaftVersionReco
 // written, it returns dst as it was, and an *fastcodec.Error that names the field.
 func (x *KRaftVersionRecordData) AppendTo(dst []byte, version int16) ([]byte, error) {
 	if cap(x.mem) > 0 {
-		x.mem[:1][0].common.Borrowed.Check()
+		x.mem[:1][0].common.CheckBorrowed()
 	}
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: true}
 	if version >= 0 && version <= 0 {
@@ -91,7 +91,7 @@ func (m *KRaftVersionRecord) CopyTo(d *KRaftVersionRecordData) {
 // unchanged until d is written. m may parse another body before that.
 func (m *KRaftVersionRecord) BorrowTo(d *KRaftVersionRecordData) {
 	mem := d.resetMemory()
-	mem.common.Borrowed.Add(m.Body())
+	mem.common.Borrow(m.Body())
 	m.copyTo(d, mem)
 }
 

@@ -57,7 +57,7 @@ func (x *LeaderChangeMessageData) MessageName() string { return "LeaderChangeMes
 // written, it returns dst as it was, and an *fastcodec.Error that names the field.
 func (x *LeaderChangeMessageData) AppendTo(dst []byte, version int16) ([]byte, error) {
 	if cap(x.mem) > 0 {
-		x.mem[:1][0].common.Borrowed.Check()
+		x.mem[:1][0].common.CheckBorrowed()
 	}
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: true}
 	if version >= 0 && version <= 1 {
@@ -157,7 +157,7 @@ func (m *LeaderChangeMessage) CopyTo(d *LeaderChangeMessageData) {
 // unchanged until d is written. m may parse another body before that.
 func (m *LeaderChangeMessage) BorrowTo(d *LeaderChangeMessageData) {
 	mem := d.resetMemory()
-	mem.common.Borrowed.Add(m.Body())
+	mem.common.Borrow(m.Body())
 	m.copyTo(d, mem)
 }
 

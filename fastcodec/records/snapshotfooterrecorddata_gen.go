@@ -33,7 +33,7 @@ func (x *SnapshotFooterRecordData) MessageName() string { return "SnapshotFooter
 // written, it returns dst as it was, and an *fastcodec.Error that names the field.
 func (x *SnapshotFooterRecordData) AppendTo(dst []byte, version int16) ([]byte, error) {
 	if cap(x.mem) > 0 {
-		x.mem[:1][0].common.Borrowed.Check()
+		x.mem[:1][0].common.CheckBorrowed()
 	}
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: true}
 	if version >= 0 && version <= 0 {
@@ -87,7 +87,7 @@ func (m *SnapshotFooterRecord) CopyTo(d *SnapshotFooterRecordData) {
 // unchanged until d is written. m may parse another body before that.
 func (m *SnapshotFooterRecord) BorrowTo(d *SnapshotFooterRecordData) {
 	mem := d.resetMemory()
-	mem.common.Borrowed.Add(m.Body())
+	mem.common.Borrow(m.Body())
 	m.copyTo(d, mem)
 }
 

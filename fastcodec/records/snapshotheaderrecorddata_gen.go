@@ -36,7 +36,7 @@ func (x *SnapshotHeaderRecordData) MessageName() string { return "SnapshotHeader
 // written, it returns dst as it was, and an *fastcodec.Error that names the field.
 func (x *SnapshotHeaderRecordData) AppendTo(dst []byte, version int16) ([]byte, error) {
 	if cap(x.mem) > 0 {
-		x.mem[:1][0].common.Borrowed.Check()
+		x.mem[:1][0].common.CheckBorrowed()
 	}
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: true}
 	if version >= 0 && version <= 0 {
@@ -91,7 +91,7 @@ func (m *SnapshotHeaderRecord) CopyTo(d *SnapshotHeaderRecordData) {
 // unchanged until d is written. m may parse another body before that.
 func (m *SnapshotHeaderRecord) BorrowTo(d *SnapshotHeaderRecordData) {
 	mem := d.resetMemory()
-	mem.common.Borrowed.Add(m.Body())
+	mem.common.Borrow(m.Body())
 	m.copyTo(d, mem)
 }
 

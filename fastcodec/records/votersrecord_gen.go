@@ -205,11 +205,15 @@ func parseVotersRecordFlexible(m *view.Core, s *[3]uint32) int {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 5
 		off++
+	} else if off < len(b) && b[off] == 1 {
+		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 5, 27, fault.CompactCount, "Voters", -1); off < 0 {
 		return -1
 	}
-	if off = parseVotersRecordVoterFlexible(m, off, count, base); off < 0 {
-		return m.In("Voters", -1)
+	if count > 0 {
+		if off = parseVotersRecordVoterFlexible(m, off, count, base); off < 0 {
+			return m.In("Voters", -1)
+		}
 	}
 	s[0], s[1], s[2] = uint32(count), base, uint32(off)
 	return m.Last(b, off)
@@ -228,13 +232,17 @@ func parseVotersRecordVoterFlexible(m *view.Core, off, n int, at uint32) int {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 4
 			off++
+		} else if off < len(b) && b[off] == 1 {
+			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 4, 5, fault.CompactCount, "Endpoints", i); off < 0 {
 			return -1
 		}
-		if off = parseVotersRecordEndpointFlexible(m, off, count, base); off < 0 {
-			return m.In("Endpoints", i)
+		if count > 0 {
+			if off = parseVotersRecordEndpointFlexible(m, off, count, base); off < 0 {
+				return m.In("Endpoints", i)
+			}
+			s = (*[5]uint32)(m.Index[at:])
 		}
-		s = (*[5]uint32)(m.Index[at:])
 		s[1], s[2] = uint32(count), base
 		s[3] = uint32(off)
 		if off = m.Fixed(off, 4, true, "MinSupportedVersion:2 MaxSupportedVersion:2", "KRaftVersionFeature", i); off < 0 {

@@ -86,7 +86,7 @@ func (x *VotersRecordData) MessageName() string { return "VotersRecord" }
 // written, it returns dst as it was, and an *fastcodec.Error that names the field.
 func (x *VotersRecordData) AppendTo(dst []byte, version int16) ([]byte, error) {
 	if cap(x.mem) > 0 {
-		x.mem[:1][0].common.Borrowed.Check()
+		x.mem[:1][0].common.CheckBorrowed()
 	}
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: true}
 	if version >= 0 && version <= 0 {
@@ -193,7 +193,7 @@ func (m *VotersRecord) CopyTo(d *VotersRecordData) {
 // unchanged until d is written. m may parse another body before that.
 func (m *VotersRecord) BorrowTo(d *VotersRecordData) {
 	mem := d.resetMemory()
-	mem.common.Borrowed.Add(m.Body())
+	mem.common.Borrow(m.Body())
 	m.copyTo(d, mem)
 }
 

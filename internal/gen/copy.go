@@ -112,7 +112,7 @@ func (g *writer) copyTo() {
 	g.p("func (m *%s) CopyTo(d *%s) {\nmem := d.resetMemory()", root.GoName, dataName(root))
 	g.p("mem.common.Body, mem.common.Copied = append(mem.common.Body[:0], m.Body()...), true\nv := *m\nv.c.Rebase(mem.common.Body)\nv.copyTo(d, mem)\n}\n")
 	g.comment("BorrowTo is like CopyTo, but strings, bytes and records alias the body: leave it unchanged until d is written. m may parse another body before that.")
-	g.p("func (m *%s) BorrowTo(d *%s) {\nmem := d.resetMemory()\nmem.common.Borrowed.Add(m.Body())\nm.copyTo(d, mem)\n}\n", root.GoName, dataName(root))
+	g.p("func (m *%s) BorrowTo(d *%s) {\nmem := d.resetMemory()\nmem.common.Borrow(m.Body())\nm.copyTo(d, mem)\n}\n", root.GoName, dataName(root))
 	for _, s := range g.all() {
 		view := s.Schema.GoName
 		if s == g.m.Root {

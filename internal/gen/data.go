@@ -65,7 +65,7 @@ func (g *writer) structType(s *slots.Struct) {
 		g.fieldDoc(s, f)
 		g.p("%s %s%s", f.GoName, dataType(f), fieldTag(f, all))
 		if g.hasBatches(f) {
-			hidden = append(hidden, "batches [][]byte // of BorrowRecords")
+			hidden = append(hidden, "batches encode.Batches // of BorrowRecords")
 		}
 		if v := initial(f); v != "" {
 			values = append(values, fmt.Sprintf("%s: %s", f.GoName, v))
@@ -266,7 +266,7 @@ func (g *writer) appendTo() {
 	g.messageName("x", name)
 	g.comment("AppendTo appends the message's body at the given version to dst. If a field can't be written, it returns dst as it was, and an *fastcodec.Error that names the field.")
 	g.p("func (x *%s) AppendTo(dst []byte, version int16) ([]byte, error) {", name)
-	g.p("if cap(x.mem) > 0 {\nx.mem[:1][0].common.Borrowed.Check()\n}")
+	g.p("if cap(x.mem) > 0 {\nx.mem[:1][0].common.CheckBorrowed()\n}")
 	g.p("e := &encode.Encoder{Start: len(dst), Version: version, Flexible: %s}", isFlexible)
 	g.p("if version >= %d && version <= %d {\ndst := dst", valid.Min, valid.Max)
 	g.appendFields(g.m.Root)
@@ -407,7 +407,7 @@ func (g *writer) appendField(f *slots.Field, there schema.Versions) {
 		// Versions in which it can't be null have no marker.
 		g.p("if %s != nil {\nif %s {\ndst = append(dst, 1)\n}\ndst = %s.append(dst, e)\n} else if %s {\ndst = append(dst, %s)\n} else {\ne.Failed = true\n}", x, null, x, null, marker)
 	case g.hasBatches(sf):
-		g.p("dst = e.Batches(dst, %s, x.batches, %s)", x, null)
+		g.p("dst = e.Batches(dst, %s, &x.batches, %s)", x, null)
 	case sf.Type == schema.Records:
 		g.p("dst = e.Records(dst, %s, %s)", x, null)
 	case sf.LegacyText:

@@ -267,8 +267,9 @@ func (p *parser) field(f *slots.Field, all schema.Versions) {
 			p.counted(f, w0, w1)
 		case slots.Structs:
 			p.array(f, all, nullable, failed)
-			p.f("if off = parse%s%s(m, off, count, base); off < 0 {\n%s\n}", f.Struct.Schema.GoName, encodingName(p.flexible), p.ret(fmt.Sprintf("m.In(%q, %s)", name, p.index)))
+			p.f("if count > 0 {\nif off = parse%s%s(m, off, count, base); off < 0 {\n%s\n}", f.Struct.Schema.GoName, encodingName(p.flexible), p.ret(fmt.Sprintf("m.In(%q, %s)", name, p.index)))
 			p.moved()
+			p.f("}")
 			p.counted(f, w0, w1)
 		case slots.One, slots.OneFixed:
 			p.inline(f, all, w0, nullable)
@@ -292,6 +293,7 @@ func (p *parser) array(f *slots.Field, all schema.Versions, nullable bool, faile
 	if p.flexible {
 		p.f("if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*%d < len(b)-off && m.Next+(int(b[off])-1)*%d <= len(m.Index) {", least, words)
 		p.f("count, base = int(b[off])-1, uint32(m.Next)\nm.Next += count * %d\noff++\n} else ", words)
+		p.f("if off < len(b) && b[off] == 1 {\noff, count, base = off+1, 0, view.EmptyBase\n} else ")
 	} else {
 		p.f("if off <= len(b)-4 && uint(view.Int32(b, off))-1 < 1<<16 && view.Int32(b, off)*%d <= len(b)-4-off && m.Next+view.Int32(b, off)*%d <= len(m.Index) {", least, words)
 		p.f("count, base = view.Int32(b, off), uint32(m.Next)\nm.Next += count * %d\noff += 4\n} else ", words)

@@ -107,11 +107,11 @@ func (g *writer) addPartitionOf(k topicKey) {
 		"Strings, bytes and records alias the body of v: leave it unchanged until x is written. Rename or replace topics only after the last call. The result is valid until the next call.")
 	g.p("func (x *%s) AddPartitionOf(v %s) *%s {", dataName(g.m.Root.Schema), partitions.Struct.GoName, dataName(partitions.Struct))
 	g.p("if cap(x.mem) == 0 || x.mem[:1][0].owner != x {\nx.detach()\nx.resetMemory()\n}")
-	g.p("mem := &x.mem[:1][0]\nmem.common.Copied = false\nmem.common.Borrowed.Add(v.m.Checked())")
+	g.p("mem := &x.mem[:1][0]\nmem.common.Copied = false\nmem.common.Borrow(v.m.Checked())")
 	g.p("i, %s := mem.topics.Last, %s", strings.Join(k.args, ", "), joinFor("v", k.reads, ", "))
 	differs := joinFor(topic, k.differs, " || ")
 	g.p("if i >= len(x.%s) || %s {\nif len(x.%[1]s) <= encode.FewTopics {", topics.GoName, differs)
-	g.p("for i = 0; i < len(x.%s) && %s; {\ni++\n}\nmem.topics.Forget()\n} else {", topics.GoName, operand(differs))
+	g.p("for i = 0; i < len(x.%s) && %s; {\ni++\n}\nmem.topics.Forget()\n} else {\nmem.topics.From(v.m.Body)", topics.GoName, operand(differs))
 	g.p("i = mem.topics.Find(%s, len(x.%s), func(i int) ([]byte, fastcodec.UUID) {\nreturn %s\n})\n}", strings.Join(k.pair[:], ", "), topics.GoName, joinFor(topic, k.fieldPair[:], ", "))
 	g.p("if mem.topics.Last = i; i == len(x.%s) {\nv, d := %s{m: v.m, s: v.topic}, x.addTopic()", topics.GoName, topics.Struct.GoName)
 	g.copyFields(path[0].Struct, path[1])
@@ -122,7 +122,13 @@ func (g *writer) addPartitionOf(k topicKey) {
 	g.p("d.%s = encode.Take(&mem.%s, %s)[:0]", partitions.GoName, slab(partitions), fmt.Sprintf(room, partitions.GoName))
 	g.p("}\n}\nt := &%s", topic)
 	g.p(growIfFull+"\n"+nextPartition, partitions.GoName)
-	g.p("v.copyTo(p, mem)\nif mem.topics.Due() {\nx.dropWaste(mem)\n}\nreturn p\n}\n")
+	if len(partitions.Struct.Fields) <= 2 { // a call would cost as much as the copy
+		g.p("d := p")
+		g.copyFields(path[1].Struct, nil)
+	} else {
+		g.p("v.copyTo(p, mem)")
+	}
+	g.p("if mem.topics.Due() {\nx.dropWaste(mem)\n}\nreturn p\n}\n")
 }
 
 // growth writes the methods that make room for topics and partitions. detach keeps a copy of
@@ -186,7 +192,7 @@ func (g *writer) hasBatches(f *schema.Field) bool {
 func (g *writer) borrowRecords(s *schema.Struct) {
 	if i := slices.IndexFunc(s.Fields, g.hasBatches); i >= 0 {
 		name := s.Fields[i].GoName
-		g.comment(fmt.Sprintf("BorrowRecords makes AppendTo write the batches, one after another, as %s. Leave the slice and its batches unchanged until then. %[1]s reads as empty; to assign it nil or other bytes replaces the batches. To reslice it, or to assign it that of another borrowing partition, doesn't.", name))
-		g.p("func (x *%s) BorrowRecords(batches [][]byte) {\nx.%s, x.batches = encode.InBatches, batches\n}\n", dataName(s), name)
+		g.comment(fmt.Sprintf("BorrowRecords makes AppendTo write the batches, one after another, as %s. Leave the slice and its batches unchanged until then. For several batches, %[1]s holds a placeholder. Assign or truncate the field to replace them; if you extend the placeholder or assign it to another partition, AppendTo fails.", name))
+		g.p("func (x *%s) BorrowRecords(batches [][]byte) {\nx.%s = x.batches.Borrow(batches)\n}\n", dataName(s), name)
 	}
 }

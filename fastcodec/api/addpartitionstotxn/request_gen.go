@@ -231,11 +231,15 @@ func parseRequestFlexible(m *view.Core, s *[7]uint32) int {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 5
 			off++
+		} else if off < len(b) && b[off] == 1 {
+			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 5, 14, fault.CompactCount, "Transactions", -1); off < 0 {
 			return -1
 		}
-		if off = parseRequestTransactionFlexible(m, off, count, base); off < 0 {
-			return m.In("Transactions", -1)
+		if count > 0 {
+			if off = parseRequestTransactionFlexible(m, off, count, base); off < 0 {
+				return m.In("Transactions", -1)
+			}
 		}
 		s[0], s[1] = uint32(count), base
 	}
@@ -258,11 +262,15 @@ func parseRequestFlexible(m *view.Core, s *[7]uint32) int {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 4
 			off++
+		} else if off < len(b) && b[off] == 1 {
+			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 4, 3, fault.CompactCount, "V3AndBelowTopics", -1); off < 0 {
 			return -1
 		}
-		if off = parseRequestTopicFlexible(m, off, count, base); off < 0 {
-			return m.In("V3AndBelowTopics", -1)
+		if count > 0 {
+			if off = parseRequestTopicFlexible(m, off, count, base); off < 0 {
+				return m.In("V3AndBelowTopics", -1)
+			}
 		}
 		s[4], s[5], s[6] = uint32(count), base, uint32(off)
 	} else {
@@ -291,8 +299,10 @@ func parseRequestLegacy(m *view.Core, s *[7]uint32) int {
 	} else if off, count, base = m.Array(off, 4, 6, fault.Count32, "V3AndBelowTopics", -1); off < 0 {
 		return -1
 	}
-	if off = parseRequestTopicLegacy(m, off, count, base); off < 0 {
-		return m.In("V3AndBelowTopics", -1)
+	if count > 0 {
+		if off = parseRequestTopicLegacy(m, off, count, base); off < 0 {
+			return m.In("V3AndBelowTopics", -1)
+		}
 	}
 	s[4], s[5] = uint32(count), base
 	return off
@@ -316,13 +326,17 @@ func parseRequestTransactionFlexible(m *view.Core, off, n int, at uint32) int {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 4
 			off++
+		} else if off < len(b) && b[off] == 1 {
+			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 4, 3, fault.CompactCount, "Topics", i); off < 0 {
 			return -1
 		}
-		if off = parseRequestTopicFlexible(m, off, count, base); off < 0 {
-			return m.In("Topics", i)
+		if count > 0 {
+			if off = parseRequestTopicFlexible(m, off, count, base); off < 0 {
+				return m.In("Topics", i)
+			}
+			s = (*[5]uint32)(m.Index[at:])
 		}
-		s = (*[5]uint32)(m.Index[at:])
 		s[2], s[3], s[4] = uint32(count), base, uint32(off)
 		if off < len(b) && b[off] == 0 {
 			off++

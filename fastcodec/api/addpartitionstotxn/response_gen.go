@@ -334,11 +334,15 @@ func parseResponseFlexible(m *view.Core, s *[5]uint32) int {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 5
 			off++
+		} else if off < len(b) && b[off] == 1 {
+			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 5, 3, fault.CompactCount, "ResultsByTransaction", -1); off < 0 {
 			return -1
 		}
-		if off = parseResponseTransactionFlexible(m, off, count, base); off < 0 {
-			return m.In("ResultsByTransaction", -1)
+		if count > 0 {
+			if off = parseResponseTransactionFlexible(m, off, count, base); off < 0 {
+				return m.In("ResultsByTransaction", -1)
+			}
 		}
 		s[0], s[1] = uint32(count), base
 	}
@@ -347,11 +351,15 @@ func parseResponseFlexible(m *view.Core, s *[5]uint32) int {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 5
 			off++
+		} else if off < len(b) && b[off] == 1 {
+			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 5, 3, fault.CompactCount, "ResultsByTopicV3AndBelow", -1); off < 0 {
 			return -1
 		}
-		if off = parseResponseTopicResultFlexible(m, off, count, base); off < 0 {
-			return m.In("ResultsByTopicV3AndBelow", -1)
+		if count > 0 {
+			if off = parseResponseTopicResultFlexible(m, off, count, base); off < 0 {
+				return m.In("ResultsByTopicV3AndBelow", -1)
+			}
 		}
 		s[2], s[3], s[4] = uint32(count), base, uint32(off)
 	} else {
@@ -374,8 +382,10 @@ func parseResponseLegacy(m *view.Core, s *[5]uint32) int {
 	} else if off, count, base = m.Array(off, 5, 6, fault.Count32, "ResultsByTopicV3AndBelow", -1); off < 0 {
 		return -1
 	}
-	if off = parseResponseTopicResultLegacy(m, off, count, base); off < 0 {
-		return m.In("ResultsByTopicV3AndBelow", -1)
+	if count > 0 {
+		if off = parseResponseTopicResultLegacy(m, off, count, base); off < 0 {
+			return m.In("ResultsByTopicV3AndBelow", -1)
+		}
 	}
 	s[2], s[3] = uint32(count), base
 	return off
@@ -395,13 +405,17 @@ func parseResponseTransactionFlexible(m *view.Core, off, n int, at uint32) int {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 5
 			off++
+		} else if off < len(b) && b[off] == 1 {
+			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 5, 3, fault.CompactCount, "TopicResults", i); off < 0 {
 			return -1
 		}
-		if off = parseResponseTopicResultFlexible(m, off, count, base); off < 0 {
-			return m.In("TopicResults", i)
+		if count > 0 {
+			if off = parseResponseTopicResultFlexible(m, off, count, base); off < 0 {
+				return m.In("TopicResults", i)
+			}
+			s = (*[5]uint32)(m.Index[at:])
 		}
-		s = (*[5]uint32)(m.Index[at:])
 		s[2], s[3], s[4] = uint32(count), base, uint32(off)
 		if off < len(b) && b[off] == 0 {
 			off++

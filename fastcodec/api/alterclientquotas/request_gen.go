@@ -228,11 +228,15 @@ func parseRequestFlexible(m *view.Core, s *[3]uint32) int {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 5
 		off++
+	} else if off < len(b) && b[off] == 1 {
+		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 5, 3, fault.CompactCount, "Entries", -1); off < 0 {
 		return -1
 	}
-	if off = parseRequestEntryFlexible(m, off, count, base); off < 0 {
-		return m.In("Entries", -1)
+	if count > 0 {
+		if off = parseRequestEntryFlexible(m, off, count, base); off < 0 {
+			return m.In("Entries", -1)
+		}
 	}
 	s[0], s[1], s[2] = uint32(count), base, uint32(off)
 	if off > len(b)-1 {
@@ -252,8 +256,10 @@ func parseRequestLegacy(m *view.Core, s *[3]uint32) int {
 	} else if off, count, base = m.Array(off, 5, 8, fault.Count32, "Entries", -1); off < 0 {
 		return -1
 	}
-	if off = parseRequestEntryLegacy(m, off, count, base); off < 0 {
-		return m.In("Entries", -1)
+	if count > 0 {
+		if off = parseRequestEntryLegacy(m, off, count, base); off < 0 {
+			return m.In("Entries", -1)
+		}
 	}
 	s[0], s[1], s[2] = uint32(count), base, uint32(off)
 	if off > len(b)-1 {
@@ -271,25 +277,33 @@ func parseRequestEntryFlexible(m *view.Core, off, n int, at uint32) int {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 4
 			off++
+		} else if off < len(b) && b[off] == 1 {
+			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 4, 3, fault.CompactCount, "Entity", i); off < 0 {
 			return -1
 		}
-		if off = parseRequestEntityFlexible(m, off, count, base); off < 0 {
-			return m.In("Entity", i)
+		if count > 0 {
+			if off = parseRequestEntityFlexible(m, off, count, base); off < 0 {
+				return m.In("Entity", i)
+			}
+			s = (*[5]uint32)(m.Index[at:])
 		}
-		s = (*[5]uint32)(m.Index[at:])
 		s[0], s[1] = uint32(count), base
 		if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*11 < len(b)-off && m.Next+(int(b[off])-1)*2 <= len(m.Index) {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 2
 			off++
+		} else if off < len(b) && b[off] == 1 {
+			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 2, 11, fault.CompactCount, "Ops", i); off < 0 {
 			return -1
 		}
-		if off = parseRequestOpFlexible(m, off, count, base); off < 0 {
-			return m.In("Ops", i)
+		if count > 0 {
+			if off = parseRequestOpFlexible(m, off, count, base); off < 0 {
+				return m.In("Ops", i)
+			}
+			s = (*[5]uint32)(m.Index[at:])
 		}
-		s = (*[5]uint32)(m.Index[at:])
 		s[2], s[3], s[4] = uint32(count), base, uint32(off)
 		if off < len(b) && b[off] == 0 {
 			off++
@@ -312,10 +326,12 @@ func parseRequestEntryLegacy(m *view.Core, off, n int, at uint32) int {
 		} else if off, count, base = m.Array(off, 4, 4, fault.Count32, "Entity", i); off < 0 {
 			return -1
 		}
-		if off = parseRequestEntityLegacy(m, off, count, base); off < 0 {
-			return m.In("Entity", i)
+		if count > 0 {
+			if off = parseRequestEntityLegacy(m, off, count, base); off < 0 {
+				return m.In("Entity", i)
+			}
+			s = (*[5]uint32)(m.Index[at:])
 		}
-		s = (*[5]uint32)(m.Index[at:])
 		s[0], s[1] = uint32(count), base
 		if off <= len(b)-4 && uint(view.Int32(b, off))-1 < 1<<16 && view.Int32(b, off)*11 <= len(b)-4-off && m.Next+view.Int32(b, off)*2 <= len(m.Index) {
 			count, base = view.Int32(b, off), uint32(m.Next)
@@ -324,10 +340,12 @@ func parseRequestEntryLegacy(m *view.Core, off, n int, at uint32) int {
 		} else if off, count, base = m.Array(off, 2, 11, fault.Count32, "Ops", i); off < 0 {
 			return -1
 		}
-		if off = parseRequestOpLegacy(m, off, count, base); off < 0 {
-			return m.In("Ops", i)
+		if count > 0 {
+			if off = parseRequestOpLegacy(m, off, count, base); off < 0 {
+				return m.In("Ops", i)
+			}
+			s = (*[5]uint32)(m.Index[at:])
 		}
-		s = (*[5]uint32)(m.Index[at:])
 		s[2], s[3] = uint32(count), base
 		at += 5
 	}

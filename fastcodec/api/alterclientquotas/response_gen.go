@@ -181,11 +181,15 @@ func parseResponseFlexible(m *view.Core, s *[3]uint32) int {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 6
 		off++
+	} else if off < len(b) && b[off] == 1 {
+		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 6, 5, fault.CompactCount, "Entries", -1); off < 0 {
 		return -1
 	}
-	if off = parseResponseEntryFlexible(m, off, count, base); off < 0 {
-		return m.In("Entries", -1)
+	if count > 0 {
+		if off = parseResponseEntryFlexible(m, off, count, base); off < 0 {
+			return m.In("Entries", -1)
+		}
 	}
 	s[0], s[1], s[2] = uint32(count), base, uint32(off)
 	return m.Last(b, off)
@@ -205,8 +209,10 @@ func parseResponseLegacy(m *view.Core, s *[3]uint32) int {
 	} else if off, count, base = m.Array(off, 6, 8, fault.Count32, "Entries", -1); off < 0 {
 		return -1
 	}
-	if off = parseResponseEntryLegacy(m, off, count, base); off < 0 {
-		return m.In("Entries", -1)
+	if count > 0 {
+		if off = parseResponseEntryLegacy(m, off, count, base); off < 0 {
+			return m.In("Entries", -1)
+		}
 	}
 	s[0], s[1] = uint32(count), base
 	return off
@@ -234,13 +240,17 @@ func parseResponseEntryFlexible(m *view.Core, off, n int, at uint32) int {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 4
 			off++
+		} else if off < len(b) && b[off] == 1 {
+			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 4, 3, fault.CompactCount, "Entity", i); off < 0 {
 			return -1
 		}
-		if off = parseResponseEntityFlexible(m, off, count, base); off < 0 {
-			return m.In("Entity", i)
+		if count > 0 {
+			if off = parseResponseEntityFlexible(m, off, count, base); off < 0 {
+				return m.In("Entity", i)
+			}
+			s = (*[6]uint32)(m.Index[at:])
 		}
-		s = (*[6]uint32)(m.Index[at:])
 		s[3], s[4], s[5] = uint32(count), base, uint32(off)
 		if off < len(b) && b[off] == 0 {
 			off++
@@ -277,10 +287,12 @@ func parseResponseEntryLegacy(m *view.Core, off, n int, at uint32) int {
 		} else if off, count, base = m.Array(off, 4, 4, fault.Count32, "Entity", i); off < 0 {
 			return -1
 		}
-		if off = parseResponseEntityLegacy(m, off, count, base); off < 0 {
-			return m.In("Entity", i)
+		if count > 0 {
+			if off = parseResponseEntityLegacy(m, off, count, base); off < 0 {
+				return m.In("Entity", i)
+			}
+			s = (*[6]uint32)(m.Index[at:])
 		}
-		s = (*[6]uint32)(m.Index[at:])
 		s[3], s[4] = uint32(count), base
 		at += 6
 	}

@@ -181,11 +181,15 @@ func parseRequestFlexible(m *view.Core, s *[3]uint32) int {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 6
 		off++
+	} else if off < len(b) && b[off] == 1 {
+		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 6, 4, fault.CompactCount, "Resources", -1); off < 0 {
 		return -1
 	}
-	if off = parseRequestResourceFlexible(m, off, count, base); off < 0 {
-		return m.In("Resources", -1)
+	if count > 0 {
+		if off = parseRequestResourceFlexible(m, off, count, base); off < 0 {
+			return m.In("Resources", -1)
+		}
 	}
 	s[0], s[1], s[2] = uint32(count), base, uint32(off)
 	if off > len(b)-1 {
@@ -205,8 +209,10 @@ func parseRequestLegacy(m *view.Core, s *[3]uint32) int {
 	} else if off, count, base = m.Array(off, 6, 7, fault.Count32, "Resources", -1); off < 0 {
 		return -1
 	}
-	if off = parseRequestResourceLegacy(m, off, count, base); off < 0 {
-		return m.In("Resources", -1)
+	if count > 0 {
+		if off = parseRequestResourceLegacy(m, off, count, base); off < 0 {
+			return m.In("Resources", -1)
+		}
 	}
 	s[0], s[1], s[2] = uint32(count), base, uint32(off)
 	if off > len(b)-1 {
@@ -235,13 +241,17 @@ func parseRequestResourceFlexible(m *view.Core, off, n int, at uint32) int {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 4
 			off++
+		} else if off < len(b) && b[off] == 1 {
+			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 4, 3, fault.CompactCount, "Configs", i); off < 0 {
 			return -1
 		}
-		if off = parseRequestConfigFlexible(m, off, count, base); off < 0 {
-			return m.In("Configs", i)
+		if count > 0 {
+			if off = parseRequestConfigFlexible(m, off, count, base); off < 0 {
+				return m.In("Configs", i)
+			}
+			s = (*[6]uint32)(m.Index[at:])
 		}
-		s = (*[6]uint32)(m.Index[at:])
 		s[3], s[4], s[5] = uint32(count), base, uint32(off)
 		if off < len(b) && b[off] == 0 {
 			off++
@@ -275,10 +285,12 @@ func parseRequestResourceLegacy(m *view.Core, off, n int, at uint32) int {
 		} else if off, count, base = m.Array(off, 4, 4, fault.Count32, "Configs", i); off < 0 {
 			return -1
 		}
-		if off = parseRequestConfigLegacy(m, off, count, base); off < 0 {
-			return m.In("Configs", i)
+		if count > 0 {
+			if off = parseRequestConfigLegacy(m, off, count, base); off < 0 {
+				return m.In("Configs", i)
+			}
+			s = (*[6]uint32)(m.Index[at:])
 		}
-		s = (*[6]uint32)(m.Index[at:])
 		s[3], s[4] = uint32(count), base
 		at += 6
 	}

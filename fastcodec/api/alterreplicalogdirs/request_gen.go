@@ -171,11 +171,15 @@ func parseRequestFlexible(m *view.Core, s *[3]uint32) int {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 5
 		off++
+	} else if off < len(b) && b[off] == 1 {
+		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 5, 3, fault.CompactCount, "Dirs", -1); off < 0 {
 		return -1
 	}
-	if off = parseRequestDirFlexible(m, off, count, base); off < 0 {
-		return m.In("Dirs", -1)
+	if count > 0 {
+		if off = parseRequestDirFlexible(m, off, count, base); off < 0 {
+			return m.In("Dirs", -1)
+		}
 	}
 	s[0], s[1], s[2] = uint32(count), base, uint32(off)
 	return m.Last(b, off)
@@ -191,8 +195,10 @@ func parseRequestLegacy(m *view.Core, s *[3]uint32) int {
 	} else if off, count, base = m.Array(off, 5, 6, fault.Count32, "Dirs", -1); off < 0 {
 		return -1
 	}
-	if off = parseRequestDirLegacy(m, off, count, base); off < 0 {
-		return m.In("Dirs", -1)
+	if count > 0 {
+		if off = parseRequestDirLegacy(m, off, count, base); off < 0 {
+			return m.In("Dirs", -1)
+		}
 	}
 	s[0], s[1] = uint32(count), base
 	return off
@@ -212,13 +218,17 @@ func parseRequestDirFlexible(m *view.Core, off, n int, at uint32) int {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 4
 			off++
+		} else if off < len(b) && b[off] == 1 {
+			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 4, 3, fault.CompactCount, "Topics", i); off < 0 {
 			return -1
 		}
-		if off = parseRequestTopicFlexible(m, off, count, base); off < 0 {
-			return m.In("Topics", i)
+		if count > 0 {
+			if off = parseRequestTopicFlexible(m, off, count, base); off < 0 {
+				return m.In("Topics", i)
+			}
+			s = (*[5]uint32)(m.Index[at:])
 		}
-		s = (*[5]uint32)(m.Index[at:])
 		s[2], s[3], s[4] = uint32(count), base, uint32(off)
 		if off < len(b) && b[off] == 0 {
 			off++
@@ -247,10 +257,12 @@ func parseRequestDirLegacy(m *view.Core, off, n int, at uint32) int {
 		} else if off, count, base = m.Array(off, 4, 6, fault.Count32, "Topics", i); off < 0 {
 			return -1
 		}
-		if off = parseRequestTopicLegacy(m, off, count, base); off < 0 {
-			return m.In("Topics", i)
+		if count > 0 {
+			if off = parseRequestTopicLegacy(m, off, count, base); off < 0 {
+				return m.In("Topics", i)
+			}
+			s = (*[5]uint32)(m.Index[at:])
 		}
-		s = (*[5]uint32)(m.Index[at:])
 		s[2], s[3] = uint32(count), base
 		at += 5
 	}

@@ -348,13 +348,17 @@ func tagsResponse(m *view.Core, off, i int) (int, uint32) {
 				count, base = int(b[off])-1, uint32(m.Next)
 				m.Next += count * 2
 				off++
+			} else if off < len(b) && b[off] == 1 {
+				off, count, base = off+1, 0, view.EmptyBase
 			} else if off, count, base = m.Array(off, 2, 6, fault.CompactCount, "SupportedFeatures", i); off < 0 {
 				return -1, 0
 			}
-			if off = parseResponseSupportedFeatureFlexible(m, off, count, base); off < 0 {
-				return m.In("SupportedFeatures", i), 0
+			if count > 0 {
+				if off = parseResponseSupportedFeatureFlexible(m, off, count, base); off < 0 {
+					return m.In("SupportedFeatures", i), 0
+				}
+				t = (*[6]uint32)(m.Index[block:])
 			}
-			t = (*[6]uint32)(m.Index[block:])
 			t[0], t[1] = uint32(count), base
 			if off != end {
 				return m.TagEnd(at, "SupportedFeatures", i), 0
@@ -383,13 +387,17 @@ func tagsResponse(m *view.Core, off, i int) (int, uint32) {
 				count, base = int(b[off])-1, uint32(m.Next)
 				m.Next += count * 2
 				off++
+			} else if off < len(b) && b[off] == 1 {
+				off, count, base = off+1, 0, view.EmptyBase
 			} else if off, count, base = m.Array(off, 2, 6, fault.CompactCount, "FinalizedFeatures", i); off < 0 {
 				return -1, 0
 			}
-			if off = parseResponseFinalizedFeatureFlexible(m, off, count, base); off < 0 {
-				return m.In("FinalizedFeatures", i), 0
+			if count > 0 {
+				if off = parseResponseFinalizedFeatureFlexible(m, off, count, base); off < 0 {
+					return m.In("FinalizedFeatures", i), 0
+				}
+				t = (*[6]uint32)(m.Index[block:])
 			}
-			t = (*[6]uint32)(m.Index[block:])
 			t[3], t[4] = uint32(count), base
 			if off != end {
 				return m.TagEnd(at, "FinalizedFeatures", i), 0

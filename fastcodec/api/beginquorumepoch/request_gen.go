@@ -312,22 +312,30 @@ func parseRequestFlexible(m *view.Core, s *[7]uint32) int {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 5
 		off++
+	} else if off < len(b) && b[off] == 1 {
+		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 5, 3, fault.CompactCount, "Topics", -1); off < 0 {
 		return -1
 	}
-	if off = parseRequestTopicFlexible(m, off, count, base); off < 0 {
-		return m.In("Topics", -1)
+	if count > 0 {
+		if off = parseRequestTopicFlexible(m, off, count, base); off < 0 {
+			return m.In("Topics", -1)
+		}
 	}
 	s[2], s[3] = uint32(count), base
 	if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*5 < len(b)-off && m.Next+(int(b[off])-1)*4 <= len(m.Index) {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 4
 		off++
+	} else if off < len(b) && b[off] == 1 {
+		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 4, 5, fault.CompactCount, "LeaderEndpoints", -1); off < 0 {
 		return -1
 	}
-	if off = parseRequestLeaderEndpointFlexible(m, off, count, base); off < 0 {
-		return m.In("LeaderEndpoints", -1)
+	if count > 0 {
+		if off = parseRequestLeaderEndpointFlexible(m, off, count, base); off < 0 {
+			return m.In("LeaderEndpoints", -1)
+		}
 	}
 	s[4], s[5], s[6] = uint32(count), base, uint32(off)
 	return m.Last(b, off)
@@ -352,8 +360,10 @@ func parseRequestLegacy(m *view.Core, s *[7]uint32) int {
 	} else if off, count, base = m.Array(off, 5, 6, fault.Count32, "Topics", -1); off < 0 {
 		return -1
 	}
-	if off = parseRequestTopicLegacy(m, off, count, base); off < 0 {
-		return m.In("Topics", -1)
+	if count > 0 {
+		if off = parseRequestTopicLegacy(m, off, count, base); off < 0 {
+			return m.In("Topics", -1)
+		}
 	}
 	s[2], s[3] = uint32(count), base
 	return off

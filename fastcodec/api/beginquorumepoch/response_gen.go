@@ -271,11 +271,15 @@ func parseResponseFlexible(m *view.Core, s *[4]uint32) int {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 5
 		off++
+	} else if off < len(b) && b[off] == 1 {
+		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 5, 3, fault.CompactCount, "Topics", -1); off < 0 {
 		return -1
 	}
-	if off = parseResponseTopicFlexible(m, off, count, base); off < 0 {
-		return m.In("Topics", -1)
+	if count > 0 {
+		if off = parseResponseTopicFlexible(m, off, count, base); off < 0 {
+			return m.In("Topics", -1)
+		}
 	}
 	s[0], s[1], s[2] = uint32(count), base, uint32(off)
 	if off < len(b) && b[off] == 0 {
@@ -310,13 +314,17 @@ func tagsResponse(m *view.Core, off, i int) (int, uint32) {
 				count, base = int(b[off])-1, uint32(m.Next)
 				m.Next += count * 3
 				off++
+			} else if off < len(b) && b[off] == 1 {
+				off, count, base = off+1, 0, view.EmptyBase
 			} else if off, count, base = m.Array(off, 3, 8, fault.CompactCount, "NodeEndpoints", i); off < 0 {
 				return -1, 0
 			}
-			if off = parseResponseNodeEndpointFlexible(m, off, count, base); off < 0 {
-				return m.In("NodeEndpoints", i), 0
+			if count > 0 {
+				if off = parseResponseNodeEndpointFlexible(m, off, count, base); off < 0 {
+					return m.In("NodeEndpoints", i), 0
+				}
+				t = (*[2]uint32)(m.Index[block:])
 			}
-			t = (*[2]uint32)(m.Index[block:])
 			t[0], t[1] = uint32(count), base
 			if off != end {
 				return m.TagEnd(at, "NodeEndpoints", i), 0
@@ -341,8 +349,10 @@ func parseResponseLegacy(m *view.Core, s *[4]uint32) int {
 	} else if off, count, base = m.Array(off, 5, 6, fault.Count32, "Topics", -1); off < 0 {
 		return -1
 	}
-	if off = parseResponseTopicLegacy(m, off, count, base); off < 0 {
-		return m.In("Topics", -1)
+	if count > 0 {
+		if off = parseResponseTopicLegacy(m, off, count, base); off < 0 {
+			return m.In("Topics", -1)
+		}
 	}
 	s[0], s[1] = uint32(count), base
 	return off

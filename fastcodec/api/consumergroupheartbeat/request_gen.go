@@ -232,11 +232,15 @@ func parseRequestFlexible(m *view.Core, s *[17]uint32) int {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 3
 		off++
+	} else if off < len(b) && b[off] == 1 {
+		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 3, 18, fault.CompactCountNullable, "TopicPartitions", -1); off < 0 {
 		return -1
 	}
-	if off = parseRequestTopicFlexible(m, off, count, base); off < 0 {
-		return m.In("TopicPartitions", -1)
+	if count > 0 {
+		if off = parseRequestTopicFlexible(m, off, count, base); off < 0 {
+			return m.In("TopicPartitions", -1)
+		}
 	}
 	s[14], s[15], s[16] = uint32(count), base, uint32(off)
 	return m.Last(b, off)

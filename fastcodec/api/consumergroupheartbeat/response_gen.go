@@ -220,13 +220,17 @@ func parseResponseAssignmentFlexible(m *view.Core, off, n int, at uint32) int {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 3
 			off++
+		} else if off < len(b) && b[off] == 1 {
+			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 3, 18, fault.CompactCount, "TopicPartitions", i); off < 0 {
 			return -1
 		}
-		if off = parseResponseTopicFlexible(m, off, count, base); off < 0 {
-			return m.In("TopicPartitions", i)
+		if count > 0 {
+			if off = parseResponseTopicFlexible(m, off, count, base); off < 0 {
+				return m.In("TopicPartitions", i)
+			}
+			s = (*[3]uint32)(m.Index[at:])
 		}
-		s = (*[3]uint32)(m.Index[at:])
 		s[0], s[1], s[2] = uint32(count), base, uint32(off)
 		if off < len(b) && b[off] == 0 {
 			off++

@@ -127,8 +127,10 @@ func parseAssignmentLegacy(m *view.Core, s *[4]uint32) int {
 	} else if off, count, base = m.Array(off, 4, 6, fault.Count32, "AssignedPartitions", -1); off < 0 {
 		return -1
 	}
-	if off = parseAssignmentTopicLegacy(m, off, count, base); off < 0 {
-		return m.In("AssignedPartitions", -1)
+	if count > 0 {
+		if off = parseAssignmentTopicLegacy(m, off, count, base); off < 0 {
+			return m.In("AssignedPartitions", -1)
+		}
 	}
 	s[0], s[1] = uint32(count), base
 	if off <= len(b)-4 && b[off] >= 0x80 {

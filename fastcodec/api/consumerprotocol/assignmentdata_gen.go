@@ -45,7 +45,7 @@ func (x *AssignmentData) MessageName() string { return "ConsumerProtocolAssignme
 // written, it returns dst as it was, and an *fastcodec.Error that names the field.
 func (x *AssignmentData) AppendTo(dst []byte, version int16) ([]byte, error) {
 	if cap(x.mem) > 0 {
-		x.mem[:1][0].common.Borrowed.Check()
+		x.mem[:1][0].common.CheckBorrowed()
 	}
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: false}
 	if version >= 0 && version <= 3 {
@@ -134,7 +134,7 @@ func (m *Assignment) CopyTo(d *AssignmentData) {
 // unchanged until d is written. m may parse another body before that.
 func (m *Assignment) BorrowTo(d *AssignmentData) {
 	mem := d.resetMemory()
-	mem.common.Borrowed.Add(m.Body())
+	mem.common.Borrow(m.Body())
 	m.copyTo(d, mem)
 }
 

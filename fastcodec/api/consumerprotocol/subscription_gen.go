@@ -170,8 +170,10 @@ func parseSubscriptionLegacy(m *view.Core, s *[9]uint32) int {
 		} else if off, count, base = m.Array(off, 4, 6, fault.Count32, "OwnedPartitions", -1); off < 0 {
 			return -1
 		}
-		if off = parseSubscriptionOwnedPartitionLegacy(m, off, count, base); off < 0 {
-			return m.In("OwnedPartitions", -1)
+		if count > 0 {
+			if off = parseSubscriptionOwnedPartitionLegacy(m, off, count, base); off < 0 {
+				return m.In("OwnedPartitions", -1)
+			}
 		}
 		s[4], s[5], s[6] = uint32(count), base, uint32(off)
 	} else {

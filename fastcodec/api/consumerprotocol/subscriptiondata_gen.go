@@ -57,7 +57,7 @@ func (x *SubscriptionData) MessageName() string { return "ConsumerProtocolSubscr
 // written, it returns dst as it was, and an *fastcodec.Error that names the field.
 func (x *SubscriptionData) AppendTo(dst []byte, version int16) ([]byte, error) {
 	if cap(x.mem) > 0 {
-		x.mem[:1][0].common.Borrowed.Check()
+		x.mem[:1][0].common.CheckBorrowed()
 	}
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: false}
 	if version >= 0 && version <= 3 {
@@ -164,7 +164,7 @@ func (m *Subscription) CopyTo(d *SubscriptionData) {
 // unchanged until d is written. m may parse another body before that.
 func (m *Subscription) BorrowTo(d *SubscriptionData) {
 	mem := d.resetMemory()
-	mem.common.Borrowed.Add(m.Body())
+	mem.common.Borrow(m.Body())
 	m.copyTo(d, mem)
 }
 

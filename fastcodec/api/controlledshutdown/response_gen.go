@@ -142,11 +142,15 @@ func parseResponseFlexible(m *view.Core, s *[3]uint32) int {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 2
 		off++
+	} else if off < len(b) && b[off] == 1 {
+		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 2, 6, fault.CompactCount, "RemainingPartitions", -1); off < 0 {
 		return -1
 	}
-	if off = parseResponseRemainingPartitionFlexible(m, off, count, base); off < 0 {
-		return m.In("RemainingPartitions", -1)
+	if count > 0 {
+		if off = parseResponseRemainingPartitionFlexible(m, off, count, base); off < 0 {
+			return m.In("RemainingPartitions", -1)
+		}
 	}
 	s[0], s[1], s[2] = uint32(count), base, uint32(off)
 	return m.Last(b, off)
@@ -166,8 +170,10 @@ func parseResponseLegacy(m *view.Core, s *[3]uint32) int {
 	} else if off, count, base = m.Array(off, 2, 6, fault.Count32, "RemainingPartitions", -1); off < 0 {
 		return -1
 	}
-	if off = parseResponseRemainingPartitionLegacy(m, off, count, base); off < 0 {
-		return m.In("RemainingPartitions", -1)
+	if count > 0 {
+		if off = parseResponseRemainingPartitionLegacy(m, off, count, base); off < 0 {
+			return m.In("RemainingPartitions", -1)
+		}
 	}
 	s[0], s[1] = uint32(count), base
 	return off

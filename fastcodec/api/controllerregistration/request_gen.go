@@ -200,22 +200,30 @@ func parseRequestFlexible(m *view.Core, s *[5]uint32) int {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 4
 		off++
+	} else if off < len(b) && b[off] == 1 {
+		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 4, 7, fault.CompactCount, "Listeners", -1); off < 0 {
 		return -1
 	}
-	if off = parseRequestListenerFlexible(m, off, count, base); off < 0 {
-		return m.In("Listeners", -1)
+	if count > 0 {
+		if off = parseRequestListenerFlexible(m, off, count, base); off < 0 {
+			return m.In("Listeners", -1)
+		}
 	}
 	s[0], s[1] = uint32(count), base
 	if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*6 < len(b)-off && m.Next+(int(b[off])-1)*2 <= len(m.Index) {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 2
 		off++
+	} else if off < len(b) && b[off] == 1 {
+		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 2, 6, fault.CompactCount, "Features", -1); off < 0 {
 		return -1
 	}
-	if off = parseRequestFeatureFlexible(m, off, count, base); off < 0 {
-		return m.In("Features", -1)
+	if count > 0 {
+		if off = parseRequestFeatureFlexible(m, off, count, base); off < 0 {
+			return m.In("Features", -1)
+		}
 	}
 	s[2], s[3], s[4] = uint32(count), base, uint32(off)
 	return m.Last(b, off)

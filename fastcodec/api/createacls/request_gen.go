@@ -153,11 +153,15 @@ func parseRequestFlexible(m *view.Core, s *[3]uint32) int {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 7
 		off++
+	} else if off < len(b) && b[off] == 1 {
+		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 7, 8, fault.CompactCount, "Creations", -1); off < 0 {
 		return -1
 	}
-	if off = parseRequestCreationFlexible(m, off, count, base); off < 0 {
-		return m.In("Creations", -1)
+	if count > 0 {
+		if off = parseRequestCreationFlexible(m, off, count, base); off < 0 {
+			return m.In("Creations", -1)
+		}
 	}
 	s[0], s[1], s[2] = uint32(count), base, uint32(off)
 	return m.Last(b, off)
@@ -173,8 +177,10 @@ func parseRequestLegacy(m *view.Core, s *[3]uint32) int {
 	} else if off, count, base = m.Array(off, 7, 9, fault.Count32, "Creations", -1); off < 0 {
 		return -1
 	}
-	if off = parseRequestCreationLegacy(m, off, count, base); off < 0 {
-		return m.In("Creations", -1)
+	if count > 0 {
+		if off = parseRequestCreationLegacy(m, off, count, base); off < 0 {
+			return m.In("Creations", -1)
+		}
 	}
 	s[0], s[1] = uint32(count), base
 	return off

@@ -171,11 +171,15 @@ func parseRequestFlexible(m *view.Core, s *[7]uint32) int {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 4
 		off++
+	} else if off < len(b) && b[off] == 1 {
+		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 4, 3, fault.CompactCount, "Renewers", -1); off < 0 {
 		return -1
 	}
-	if off = parseRequestRenewerFlexible(m, off, count, base); off < 0 {
-		return m.In("Renewers", -1)
+	if count > 0 {
+		if off = parseRequestRenewerFlexible(m, off, count, base); off < 0 {
+			return m.In("Renewers", -1)
+		}
 	}
 	s[4], s[5], s[6] = uint32(count), base, uint32(off)
 	if off > len(b)-8 {
@@ -195,8 +199,10 @@ func parseRequestLegacy(m *view.Core, s *[7]uint32) int {
 	} else if off, count, base = m.Array(off, 4, 4, fault.Count32, "Renewers", -1); off < 0 {
 		return -1
 	}
-	if off = parseRequestRenewerLegacy(m, off, count, base); off < 0 {
-		return m.In("Renewers", -1)
+	if count > 0 {
+		if off = parseRequestRenewerLegacy(m, off, count, base); off < 0 {
+			return m.In("Renewers", -1)
+		}
 	}
 	s[4], s[5], s[6] = uint32(count), base, uint32(off)
 	if off > len(b)-8 {

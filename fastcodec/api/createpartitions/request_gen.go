@@ -182,11 +182,15 @@ func parseRequestFlexible(m *view.Core, s *[3]uint32) int {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 5
 		off++
+	} else if off < len(b) && b[off] == 1 {
+		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 5, 7, fault.CompactCount, "Topics", -1); off < 0 {
 		return -1
 	}
-	if off = parseRequestTopicFlexible(m, off, count, base); off < 0 {
-		return m.In("Topics", -1)
+	if count > 0 {
+		if off = parseRequestTopicFlexible(m, off, count, base); off < 0 {
+			return m.In("Topics", -1)
+		}
 	}
 	s[0], s[1], s[2] = uint32(count), base, uint32(off)
 	if off > len(b)-5 {
@@ -206,8 +210,10 @@ func parseRequestLegacy(m *view.Core, s *[3]uint32) int {
 	} else if off, count, base = m.Array(off, 5, 10, fault.Count32, "Topics", -1); off < 0 {
 		return -1
 	}
-	if off = parseRequestTopicLegacy(m, off, count, base); off < 0 {
-		return m.In("Topics", -1)
+	if count > 0 {
+		if off = parseRequestTopicLegacy(m, off, count, base); off < 0 {
+			return m.In("Topics", -1)
+		}
 	}
 	s[0], s[1], s[2] = uint32(count), base, uint32(off)
 	if off > len(b)-5 {
@@ -235,13 +241,17 @@ func parseRequestTopicFlexible(m *view.Core, off, n int, at uint32) int {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 2
 			off++
+		} else if off < len(b) && b[off] == 1 {
+			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 2, 2, fault.CompactCountNullable, "Assignments", i); off < 0 {
 			return -1
 		}
-		if off = parseRequestAssignmentFlexible(m, off, count, base); off < 0 {
-			return m.In("Assignments", i)
+		if count > 0 {
+			if off = parseRequestAssignmentFlexible(m, off, count, base); off < 0 {
+				return m.In("Assignments", i)
+			}
+			s = (*[5]uint32)(m.Index[at:])
 		}
-		s = (*[5]uint32)(m.Index[at:])
 		s[2], s[3], s[4] = uint32(count), base, uint32(off)
 		if off < len(b) && b[off] == 0 {
 			off++
@@ -274,10 +284,12 @@ func parseRequestTopicLegacy(m *view.Core, off, n int, at uint32) int {
 		} else if off, count, base = m.Array(off, 2, 4, fault.Count32Nullable, "Assignments", i); off < 0 {
 			return -1
 		}
-		if off = parseRequestAssignmentLegacy(m, off, count, base); off < 0 {
-			return m.In("Assignments", i)
+		if count > 0 {
+			if off = parseRequestAssignmentLegacy(m, off, count, base); off < 0 {
+				return m.In("Assignments", i)
+			}
+			s = (*[5]uint32)(m.Index[at:])
 		}
-		s = (*[5]uint32)(m.Index[at:])
 		s[2], s[3] = uint32(count), base
 		at += 5
 	}

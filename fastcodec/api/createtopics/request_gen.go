@@ -272,11 +272,15 @@ func parseRequestFlexible(m *view.Core, s *[3]uint32) int {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 7
 		off++
+	} else if off < len(b) && b[off] == 1 {
+		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 7, 10, fault.CompactCount, "Topics", -1); off < 0 {
 		return -1
 	}
-	if off = parseRequestTopicFlexible(m, off, count, base); off < 0 {
-		return m.In("Topics", -1)
+	if count > 0 {
+		if off = parseRequestTopicFlexible(m, off, count, base); off < 0 {
+			return m.In("Topics", -1)
+		}
 	}
 	s[0], s[1], s[2] = uint32(count), base, uint32(off)
 	if off > len(b)-5 {
@@ -300,8 +304,10 @@ func parseRequestLegacy(m *view.Core, s *[3]uint32) int {
 	} else if off, count, base = m.Array(off, 7, 16, fault.Count32, "Topics", -1); off < 0 {
 		return -1
 	}
-	if off = parseRequestTopicLegacy(m, off, count, base); off < 0 {
-		return m.In("Topics", -1)
+	if count > 0 {
+		if off = parseRequestTopicLegacy(m, off, count, base); off < 0 {
+			return m.In("Topics", -1)
+		}
 	}
 	s[0], s[1], s[2] = uint32(count), base, uint32(off)
 	if off > len(b)-size1 {
@@ -329,25 +335,33 @@ func parseRequestTopicFlexible(m *view.Core, off, n int, at uint32) int {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 3
 			off++
+		} else if off < len(b) && b[off] == 1 {
+			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 3, 6, fault.CompactCount, "Assignments", i); off < 0 {
 			return -1
 		}
-		if off = parseRequestPartitionFlexible(m, off, count, base); off < 0 {
-			return m.In("Assignments", i)
+		if count > 0 {
+			if off = parseRequestPartitionFlexible(m, off, count, base); off < 0 {
+				return m.In("Assignments", i)
+			}
+			s = (*[7]uint32)(m.Index[at:])
 		}
-		s = (*[7]uint32)(m.Index[at:])
 		s[2], s[3] = uint32(count), base
 		if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*3 < len(b)-off && m.Next+(int(b[off])-1)*4 <= len(m.Index) {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 4
 			off++
+		} else if off < len(b) && b[off] == 1 {
+			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 4, 3, fault.CompactCount, "Configs", i); off < 0 {
 			return -1
 		}
-		if off = parseRequestConfigFlexible(m, off, count, base); off < 0 {
-			return m.In("Configs", i)
+		if count > 0 {
+			if off = parseRequestConfigFlexible(m, off, count, base); off < 0 {
+				return m.In("Configs", i)
+			}
+			s = (*[7]uint32)(m.Index[at:])
 		}
-		s = (*[7]uint32)(m.Index[at:])
 		s[4], s[5], s[6] = uint32(count), base, uint32(off)
 		if off < len(b) && b[off] == 0 {
 			off++
@@ -380,10 +394,12 @@ func parseRequestTopicLegacy(m *view.Core, off, n int, at uint32) int {
 		} else if off, count, base = m.Array(off, 3, 8, fault.Count32, "Assignments", i); off < 0 {
 			return -1
 		}
-		if off = parseRequestPartitionLegacy(m, off, count, base); off < 0 {
-			return m.In("Assignments", i)
+		if count > 0 {
+			if off = parseRequestPartitionLegacy(m, off, count, base); off < 0 {
+				return m.In("Assignments", i)
+			}
+			s = (*[7]uint32)(m.Index[at:])
 		}
-		s = (*[7]uint32)(m.Index[at:])
 		s[2], s[3] = uint32(count), base
 		if off <= len(b)-4 && uint(view.Int32(b, off))-1 < 1<<16 && view.Int32(b, off)*4 <= len(b)-4-off && m.Next+view.Int32(b, off)*4 <= len(m.Index) {
 			count, base = view.Int32(b, off), uint32(m.Next)
@@ -392,10 +408,12 @@ func parseRequestTopicLegacy(m *view.Core, off, n int, at uint32) int {
 		} else if off, count, base = m.Array(off, 4, 4, fault.Count32, "Configs", i); off < 0 {
 			return -1
 		}
-		if off = parseRequestConfigLegacy(m, off, count, base); off < 0 {
-			return m.In("Configs", i)
+		if count > 0 {
+			if off = parseRequestConfigLegacy(m, off, count, base); off < 0 {
+				return m.In("Configs", i)
+			}
+			s = (*[7]uint32)(m.Index[at:])
 		}
-		s = (*[7]uint32)(m.Index[at:])
 		s[4], s[5] = uint32(count), base
 		at += 7
 	}

@@ -155,11 +155,15 @@ func parseRequestFlexible(m *view.Core, s *[3]uint32) int {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 7
 		off++
+	} else if off < len(b) && b[off] == 1 {
+		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 7, 8, fault.CompactCount, "Filters", -1); off < 0 {
 		return -1
 	}
-	if off = parseRequestFilterFlexible(m, off, count, base); off < 0 {
-		return m.In("Filters", -1)
+	if count > 0 {
+		if off = parseRequestFilterFlexible(m, off, count, base); off < 0 {
+			return m.In("Filters", -1)
+		}
 	}
 	s[0], s[1], s[2] = uint32(count), base, uint32(off)
 	return m.Last(b, off)
@@ -175,8 +179,10 @@ func parseRequestLegacy(m *view.Core, s *[3]uint32) int {
 	} else if off, count, base = m.Array(off, 7, 9, fault.Count32, "Filters", -1); off < 0 {
 		return -1
 	}
-	if off = parseRequestFilterLegacy(m, off, count, base); off < 0 {
-		return m.In("Filters", -1)
+	if count > 0 {
+		if off = parseRequestFilterLegacy(m, off, count, base); off < 0 {
+			return m.In("Filters", -1)
+		}
 	}
 	s[0], s[1] = uint32(count), base
 	return off

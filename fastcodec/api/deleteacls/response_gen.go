@@ -218,11 +218,15 @@ func parseResponseFlexible(m *view.Core, s *[3]uint32) int {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 6
 		off++
+	} else if off < len(b) && b[off] == 1 {
+		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 6, 5, fault.CompactCount, "FilterResults", -1); off < 0 {
 		return -1
 	}
-	if off = parseResponseFilterResultFlexible(m, off, count, base); off < 0 {
-		return m.In("FilterResults", -1)
+	if count > 0 {
+		if off = parseResponseFilterResultFlexible(m, off, count, base); off < 0 {
+			return m.In("FilterResults", -1)
+		}
 	}
 	s[0], s[1], s[2] = uint32(count), base, uint32(off)
 	return m.Last(b, off)
@@ -242,8 +246,10 @@ func parseResponseLegacy(m *view.Core, s *[3]uint32) int {
 	} else if off, count, base = m.Array(off, 6, 8, fault.Count32, "FilterResults", -1); off < 0 {
 		return -1
 	}
-	if off = parseResponseFilterResultLegacy(m, off, count, base); off < 0 {
-		return m.In("FilterResults", -1)
+	if count > 0 {
+		if off = parseResponseFilterResultLegacy(m, off, count, base); off < 0 {
+			return m.In("FilterResults", -1)
+		}
 	}
 	s[0], s[1] = uint32(count), base
 	return off
@@ -271,13 +277,17 @@ func parseResponseFilterResultFlexible(m *view.Core, off, n int, at uint32) int 
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 9
 			off++
+		} else if off < len(b) && b[off] == 1 {
+			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 9, 11, fault.CompactCount, "MatchingAcls", i); off < 0 {
 			return -1
 		}
-		if off = parseResponseMatchingACLFlexible(m, off, count, base); off < 0 {
-			return m.In("MatchingAcls", i)
+		if count > 0 {
+			if off = parseResponseMatchingACLFlexible(m, off, count, base); off < 0 {
+				return m.In("MatchingAcls", i)
+			}
+			s = (*[6]uint32)(m.Index[at:])
 		}
-		s = (*[6]uint32)(m.Index[at:])
 		s[3], s[4], s[5] = uint32(count), base, uint32(off)
 		if off < len(b) && b[off] == 0 {
 			off++
@@ -314,10 +324,12 @@ func parseResponseFilterResultLegacy(m *view.Core, off, n int, at uint32) int {
 		} else if off, count, base = m.Array(off, 9, 13, fault.Count32, "MatchingAcls", i); off < 0 {
 			return -1
 		}
-		if off = parseResponseMatchingACLLegacy(m, off, count, base); off < 0 {
-			return m.In("MatchingAcls", i)
+		if count > 0 {
+			if off = parseResponseMatchingACLLegacy(m, off, count, base); off < 0 {
+				return m.In("MatchingAcls", i)
+			}
+			s = (*[6]uint32)(m.Index[at:])
 		}
-		s = (*[6]uint32)(m.Index[at:])
 		s[3], s[4] = uint32(count), base
 		at += 6
 	}

@@ -217,11 +217,15 @@ func parseResponseFlexible(m *view.Core, s *[5]uint32) int {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 6
 		off++
+	} else if off < len(b) && b[off] == 1 {
+		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 6, 5, fault.CompactCount, "Resources", -1); off < 0 {
 		return -1
 	}
-	if off = parseResponseResourceFlexible(m, off, count, base); off < 0 {
-		return m.In("Resources", -1)
+	if count > 0 {
+		if off = parseResponseResourceFlexible(m, off, count, base); off < 0 {
+			return m.In("Resources", -1)
+		}
 	}
 	s[2], s[3], s[4] = uint32(count), base, uint32(off)
 	return m.Last(b, off)
@@ -250,8 +254,10 @@ func parseResponseLegacy(m *view.Core, s *[5]uint32) int {
 	} else if off, count, base = m.Array(off, 6, 7, fault.Count32, "Resources", -1); off < 0 {
 		return -1
 	}
-	if off = parseResponseResourceLegacy(m, off, count, base); off < 0 {
-		return m.In("Resources", -1)
+	if count > 0 {
+		if off = parseResponseResourceLegacy(m, off, count, base); off < 0 {
+			return m.In("Resources", -1)
+		}
 	}
 	s[2], s[3] = uint32(count), base
 	return off
@@ -280,13 +286,17 @@ func parseResponseResourceFlexible(m *view.Core, off, n int, at uint32) int {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 4
 			off++
+		} else if off < len(b) && b[off] == 1 {
+			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 4, 5, fault.CompactCount, "Acls", i); off < 0 {
 			return -1
 		}
-		if off = parseResponseACLFlexible(m, off, count, base); off < 0 {
-			return m.In("Acls", i)
+		if count > 0 {
+			if off = parseResponseACLFlexible(m, off, count, base); off < 0 {
+				return m.In("Acls", i)
+			}
+			s = (*[6]uint32)(m.Index[at:])
 		}
-		s = (*[6]uint32)(m.Index[at:])
 		s[3], s[4], s[5] = uint32(count), base, uint32(off)
 		if off < len(b) && b[off] == 0 {
 			off++
@@ -328,10 +338,12 @@ func parseResponseResourceLegacy(m *view.Core, off, n int, at uint32) int {
 		} else if off, count, base = m.Array(off, 4, 6, fault.Count32, "Acls", i); off < 0 {
 			return -1
 		}
-		if off = parseResponseACLLegacy(m, off, count, base); off < 0 {
-			return m.In("Acls", i)
+		if count > 0 {
+			if off = parseResponseACLLegacy(m, off, count, base); off < 0 {
+				return m.In("Acls", i)
+			}
+			s = (*[6]uint32)(m.Index[at:])
 		}
-		s = (*[6]uint32)(m.Index[at:])
 		s[3], s[4] = uint32(count), base
 		at += 6
 	}

@@ -132,11 +132,15 @@ func parseRequestFlexible(m *view.Core, s *[3]uint32) int {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 4
 		off++
+	} else if off < len(b) && b[off] == 1 {
+		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 4, 4, fault.CompactCount, "Components", -1); off < 0 {
 		return -1
 	}
-	if off = parseRequestComponentFlexible(m, off, count, base); off < 0 {
-		return m.In("Components", -1)
+	if count > 0 {
+		if off = parseRequestComponentFlexible(m, off, count, base); off < 0 {
+			return m.In("Components", -1)
+		}
 	}
 	s[0], s[1], s[2] = uint32(count), base, uint32(off)
 	if off > len(b)-1 {
@@ -156,8 +160,10 @@ func parseRequestLegacy(m *view.Core, s *[3]uint32) int {
 	} else if off, count, base = m.Array(off, 4, 5, fault.Count32, "Components", -1); off < 0 {
 		return -1
 	}
-	if off = parseRequestComponentLegacy(m, off, count, base); off < 0 {
-		return m.In("Components", -1)
+	if count > 0 {
+		if off = parseRequestComponentLegacy(m, off, count, base); off < 0 {
+			return m.In("Components", -1)
+		}
 	}
 	s[0], s[1], s[2] = uint32(count), base, uint32(off)
 	if off > len(b)-1 {

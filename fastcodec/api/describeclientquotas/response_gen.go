@@ -242,11 +242,15 @@ func parseResponseFlexible(m *view.Core, s *[5]uint32) int {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 5
 		off++
+	} else if off < len(b) && b[off] == 1 {
+		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 5, 3, fault.CompactCountNullable, "Entries", -1); off < 0 {
 		return -1
 	}
-	if off = parseResponseEntryFlexible(m, off, count, base); off < 0 {
-		return m.In("Entries", -1)
+	if count > 0 {
+		if off = parseResponseEntryFlexible(m, off, count, base); off < 0 {
+			return m.In("Entries", -1)
+		}
 	}
 	s[2], s[3], s[4] = uint32(count), base, uint32(off)
 	return m.Last(b, off)
@@ -275,8 +279,10 @@ func parseResponseLegacy(m *view.Core, s *[5]uint32) int {
 	} else if off, count, base = m.Array(off, 5, 8, fault.Count32Nullable, "Entries", -1); off < 0 {
 		return -1
 	}
-	if off = parseResponseEntryLegacy(m, off, count, base); off < 0 {
-		return m.In("Entries", -1)
+	if count > 0 {
+		if off = parseResponseEntryLegacy(m, off, count, base); off < 0 {
+			return m.In("Entries", -1)
+		}
 	}
 	s[2], s[3] = uint32(count), base
 	return off
@@ -290,25 +296,33 @@ func parseResponseEntryFlexible(m *view.Core, off, n int, at uint32) int {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 4
 			off++
+		} else if off < len(b) && b[off] == 1 {
+			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 4, 3, fault.CompactCount, "Entity", i); off < 0 {
 			return -1
 		}
-		if off = parseResponseEntityFlexible(m, off, count, base); off < 0 {
-			return m.In("Entity", i)
+		if count > 0 {
+			if off = parseResponseEntityFlexible(m, off, count, base); off < 0 {
+				return m.In("Entity", i)
+			}
+			s = (*[5]uint32)(m.Index[at:])
 		}
-		s = (*[5]uint32)(m.Index[at:])
 		s[0], s[1] = uint32(count), base
 		if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*10 < len(b)-off && m.Next+(int(b[off])-1)*2 <= len(m.Index) {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 2
 			off++
+		} else if off < len(b) && b[off] == 1 {
+			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 2, 10, fault.CompactCount, "Values", i); off < 0 {
 			return -1
 		}
-		if off = parseResponseValueFlexible(m, off, count, base); off < 0 {
-			return m.In("Values", i)
+		if count > 0 {
+			if off = parseResponseValueFlexible(m, off, count, base); off < 0 {
+				return m.In("Values", i)
+			}
+			s = (*[5]uint32)(m.Index[at:])
 		}
-		s = (*[5]uint32)(m.Index[at:])
 		s[2], s[3], s[4] = uint32(count), base, uint32(off)
 		if off < len(b) && b[off] == 0 {
 			off++
@@ -331,10 +345,12 @@ func parseResponseEntryLegacy(m *view.Core, off, n int, at uint32) int {
 		} else if off, count, base = m.Array(off, 4, 4, fault.Count32, "Entity", i); off < 0 {
 			return -1
 		}
-		if off = parseResponseEntityLegacy(m, off, count, base); off < 0 {
-			return m.In("Entity", i)
+		if count > 0 {
+			if off = parseResponseEntityLegacy(m, off, count, base); off < 0 {
+				return m.In("Entity", i)
+			}
+			s = (*[5]uint32)(m.Index[at:])
 		}
-		s = (*[5]uint32)(m.Index[at:])
 		s[0], s[1] = uint32(count), base
 		if off <= len(b)-4 && uint(view.Int32(b, off))-1 < 1<<16 && view.Int32(b, off)*10 <= len(b)-4-off && m.Next+view.Int32(b, off)*2 <= len(m.Index) {
 			count, base = view.Int32(b, off), uint32(m.Next)
@@ -343,10 +359,12 @@ func parseResponseEntryLegacy(m *view.Core, off, n int, at uint32) int {
 		} else if off, count, base = m.Array(off, 2, 10, fault.Count32, "Values", i); off < 0 {
 			return -1
 		}
-		if off = parseResponseValueLegacy(m, off, count, base); off < 0 {
-			return m.In("Values", i)
+		if count > 0 {
+			if off = parseResponseValueLegacy(m, off, count, base); off < 0 {
+				return m.In("Values", i)
+			}
+			s = (*[5]uint32)(m.Index[at:])
 		}
-		s = (*[5]uint32)(m.Index[at:])
 		s[2], s[3] = uint32(count), base
 		at += 5
 	}

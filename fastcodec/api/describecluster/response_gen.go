@@ -207,11 +207,15 @@ func parseResponseFlexible(m *view.Core, s *[7]uint32) int {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 5
 		off++
+	} else if off < len(b) && b[off] == 1 {
+		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 5, 11, fault.CompactCount, "Brokers", -1); off < 0 {
 		return -1
 	}
-	if off = parseResponseBrokerFlexible(m, off, count, base); off < 0 {
-		return m.In("Brokers", -1)
+	if count > 0 {
+		if off = parseResponseBrokerFlexible(m, off, count, base); off < 0 {
+			return m.In("Brokers", -1)
+		}
 	}
 	s[4], s[5], s[6] = uint32(count), base, uint32(off)
 	if off > len(b)-4 {

@@ -148,11 +148,15 @@ func parseRequestFlexible(m *view.Core, s *[3]uint32) int {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 6
 		off++
+	} else if off < len(b) && b[off] == 1 {
+		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 6, 4, fault.CompactCount, "Resources", -1); off < 0 {
 		return -1
 	}
-	if off = parseRequestResourceFlexible(m, off, count, base); off < 0 {
-		return m.In("Resources", -1)
+	if count > 0 {
+		if off = parseRequestResourceFlexible(m, off, count, base); off < 0 {
+			return m.In("Resources", -1)
+		}
 	}
 	s[0], s[1], s[2] = uint32(count), base, uint32(off)
 	if off > len(b)-2 {
@@ -179,8 +183,10 @@ func parseRequestLegacy(m *view.Core, s *[3]uint32) int {
 	} else if off, count, base = m.Array(off, 6, 7, fault.Count32, "Resources", -1); off < 0 {
 		return -1
 	}
-	if off = parseRequestResourceLegacy(m, off, count, base); off < 0 {
-		return m.In("Resources", -1)
+	if count > 0 {
+		if off = parseRequestResourceLegacy(m, off, count, base); off < 0 {
+			return m.In("Resources", -1)
+		}
 	}
 	s[0], s[1], s[2] = uint32(count), base, uint32(off)
 	if off > len(b)-size1 {

@@ -301,11 +301,15 @@ func parseResponseFlexible(m *view.Core, s *[3]uint32) int {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 8
 		off++
+	} else if off < len(b) && b[off] == 1 {
+		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 8, 7, fault.CompactCount, "Results", -1); off < 0 {
 		return -1
 	}
-	if off = parseResponseResultFlexible(m, off, count, base); off < 0 {
-		return m.In("Results", -1)
+	if count > 0 {
+		if off = parseResponseResultFlexible(m, off, count, base); off < 0 {
+			return m.In("Results", -1)
+		}
 	}
 	s[0], s[1], s[2] = uint32(count), base, uint32(off)
 	return m.Last(b, off)
@@ -325,8 +329,10 @@ func parseResponseLegacy(m *view.Core, s *[3]uint32) int {
 	} else if off, count, base = m.Array(off, 8, 11, fault.Count32, "Results", -1); off < 0 {
 		return -1
 	}
-	if off = parseResponseResultLegacy(m, off, count, base); off < 0 {
-		return m.In("Results", -1)
+	if count > 0 {
+		if off = parseResponseResultLegacy(m, off, count, base); off < 0 {
+			return m.In("Results", -1)
+		}
 	}
 	s[0], s[1] = uint32(count), base
 	return off
@@ -364,13 +370,17 @@ func parseResponseResultFlexible(m *view.Core, off, n int, at uint32) int {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 9
 			off++
+		} else if off < len(b) && b[off] == 1 {
+			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 9, 9, fault.CompactCount, "Configs", i); off < 0 {
 			return -1
 		}
-		if off = parseResponseConfigFlexible(m, off, count, base); off < 0 {
-			return m.In("Configs", i)
+		if count > 0 {
+			if off = parseResponseConfigFlexible(m, off, count, base); off < 0 {
+				return m.In("Configs", i)
+			}
+			s = (*[8]uint32)(m.Index[at:])
 		}
-		s = (*[8]uint32)(m.Index[at:])
 		s[5], s[6], s[7] = uint32(count), base, uint32(off)
 		if off < len(b) && b[off] == 0 {
 			off++
@@ -417,10 +427,12 @@ func parseResponseResultLegacy(m *view.Core, off, n int, at uint32) int {
 		} else if off, count, base = m.Array(off, 9, 7, fault.Count32, "Configs", i); off < 0 {
 			return -1
 		}
-		if off = parseResponseConfigLegacy(m, off, count, base); off < 0 {
-			return m.In("Configs", i)
+		if count > 0 {
+			if off = parseResponseConfigLegacy(m, off, count, base); off < 0 {
+				return m.In("Configs", i)
+			}
+			s = (*[8]uint32)(m.Index[at:])
 		}
-		s = (*[8]uint32)(m.Index[at:])
 		s[5], s[6] = uint32(count), base
 		at += 8
 	}
@@ -454,13 +466,17 @@ func parseResponseConfigFlexible(m *view.Core, off, n int, at uint32) int {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 4
 			off++
+		} else if off < len(b) && b[off] == 1 {
+			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 4, 4, fault.CompactCount, "Synonyms", i); off < 0 {
 			return -1
 		}
-		if off = parseResponseSynonymFlexible(m, off, count, base); off < 0 {
-			return m.In("Synonyms", i)
+		if count > 0 {
+			if off = parseResponseSynonymFlexible(m, off, count, base); off < 0 {
+				return m.In("Synonyms", i)
+			}
+			s = (*[9]uint32)(m.Index[at:])
 		}
-		s = (*[9]uint32)(m.Index[at:])
 		s[4], s[5], s[6] = uint32(count), base, uint32(off)
 		if off > len(b)-1 {
 			return m.FailFixed(off, "ConfigType:1", i)
@@ -520,10 +536,12 @@ func parseResponseConfigLegacy(m *view.Core, off, n int, at uint32) int {
 			} else if off, count, base = m.Array(off, 4, 5, fault.Count32, "Synonyms", i); off < 0 {
 				return -1
 			}
-			if off = parseResponseSynonymLegacy(m, off, count, base); off < 0 {
-				return m.In("Synonyms", i)
+			if count > 0 {
+				if off = parseResponseSynonymLegacy(m, off, count, base); off < 0 {
+					return m.In("Synonyms", i)
+				}
+				s = (*[9]uint32)(m.Index[at:])
 			}
-			s = (*[9]uint32)(m.Index[at:])
 			s[4], s[5], s[6] = uint32(count), base, uint32(off)
 		} else {
 			s[6] = uint32(off)

@@ -122,11 +122,15 @@ func parseRequestFlexible(m *view.Core, s *[3]uint32) int {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 4
 		off++
+	} else if off < len(b) && b[off] == 1 {
+		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 4, 3, fault.CompactCountNullable, "Owners", -1); off < 0 {
 		return -1
 	}
-	if off = parseRequestOwnerFlexible(m, off, count, base); off < 0 {
-		return m.In("Owners", -1)
+	if count > 0 {
+		if off = parseRequestOwnerFlexible(m, off, count, base); off < 0 {
+			return m.In("Owners", -1)
+		}
 	}
 	s[0], s[1], s[2] = uint32(count), base, uint32(off)
 	return m.Last(b, off)
@@ -142,8 +146,10 @@ func parseRequestLegacy(m *view.Core, s *[3]uint32) int {
 	} else if off, count, base = m.Array(off, 4, 4, fault.Count32Nullable, "Owners", -1); off < 0 {
 		return -1
 	}
-	if off = parseRequestOwnerLegacy(m, off, count, base); off < 0 {
-		return m.In("Owners", -1)
+	if count > 0 {
+		if off = parseRequestOwnerLegacy(m, off, count, base); off < 0 {
+			return m.In("Owners", -1)
+		}
 	}
 	s[0], s[1] = uint32(count), base
 	return off

@@ -225,11 +225,15 @@ func parseResponseFlexible(m *view.Core, s *[3]uint32) int {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 15
 		off++
+	} else if off < len(b) && b[off] == 1 {
+		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 15, 30, fault.CompactCount, "Tokens", -1); off < 0 {
 		return -1
 	}
-	if off = parseResponseTokenFlexible(m, off, count, base); off < 0 {
-		return m.In("Tokens", -1)
+	if count > 0 {
+		if off = parseResponseTokenFlexible(m, off, count, base); off < 0 {
+			return m.In("Tokens", -1)
+		}
 	}
 	s[0], s[1], s[2] = uint32(count), base, uint32(off)
 	if off > len(b)-4 {
@@ -253,8 +257,10 @@ func parseResponseLegacy(m *view.Core, s *[3]uint32) int {
 	} else if off, count, base = m.Array(off, 15, 38, fault.Count32, "Tokens", -1); off < 0 {
 		return -1
 	}
-	if off = parseResponseTokenLegacy(m, off, count, base); off < 0 {
-		return m.In("Tokens", -1)
+	if count > 0 {
+		if off = parseResponseTokenLegacy(m, off, count, base); off < 0 {
+			return m.In("Tokens", -1)
+		}
 	}
 	s[0], s[1], s[2] = uint32(count), base, uint32(off)
 	if off > len(b)-4 {
@@ -321,13 +327,17 @@ func parseResponseTokenFlexible(m *view.Core, off, n int, at uint32) int {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 4
 			off++
+		} else if off < len(b) && b[off] == 1 {
+			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 4, 3, fault.CompactCount, "Renewers", i); off < 0 {
 			return -1
 		}
-		if off = parseResponseRenewerFlexible(m, off, count, base); off < 0 {
-			return m.In("Renewers", i)
+		if count > 0 {
+			if off = parseResponseRenewerFlexible(m, off, count, base); off < 0 {
+				return m.In("Renewers", i)
+			}
+			s = (*[15]uint32)(m.Index[at:])
 		}
-		s = (*[15]uint32)(m.Index[at:])
 		s[12], s[13], s[14] = uint32(count), base, uint32(off)
 		if off < len(b) && b[off] == 0 {
 			off++
@@ -379,10 +389,12 @@ func parseResponseTokenLegacy(m *view.Core, off, n int, at uint32) int {
 		} else if off, count, base = m.Array(off, 4, 4, fault.Count32, "Renewers", i); off < 0 {
 			return -1
 		}
-		if off = parseResponseRenewerLegacy(m, off, count, base); off < 0 {
-			return m.In("Renewers", i)
+		if count > 0 {
+			if off = parseResponseRenewerLegacy(m, off, count, base); off < 0 {
+				return m.In("Renewers", i)
+			}
+			s = (*[15]uint32)(m.Index[at:])
 		}
-		s = (*[15]uint32)(m.Index[at:])
 		s[12], s[13] = uint32(count), base
 		at += 15
 	}

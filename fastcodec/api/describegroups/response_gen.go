@@ -245,11 +245,15 @@ func parseResponseFlexible(m *view.Core, s *[3]uint32) int {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 14
 		off++
+	} else if off < len(b) && b[off] == 1 {
+		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 14, 12, fault.CompactCount, "Groups", -1); off < 0 {
 		return -1
 	}
-	if off = parseResponseGroupFlexible(m, off, count, base); off < 0 {
-		return m.In("Groups", -1)
+	if count > 0 {
+		if off = parseResponseGroupFlexible(m, off, count, base); off < 0 {
+			return m.In("Groups", -1)
+		}
 	}
 	s[0], s[1], s[2] = uint32(count), base, uint32(off)
 	return m.Last(b, off)
@@ -273,8 +277,10 @@ func parseResponseLegacy(m *view.Core, s *[3]uint32) int {
 	} else if off, count, base = m.Array(off, 14, 14, fault.Count32, "Groups", -1); off < 0 {
 		return -1
 	}
-	if off = parseResponseGroupLegacy(m, off, count, base); off < 0 {
-		return m.In("Groups", -1)
+	if count > 0 {
+		if off = parseResponseGroupLegacy(m, off, count, base); off < 0 {
+			return m.In("Groups", -1)
+		}
 	}
 	s[0], s[1] = uint32(count), base
 	return off
@@ -328,13 +334,17 @@ func parseResponseGroupFlexible(m *view.Core, off, n int, at uint32) int {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 12
 			off++
+		} else if off < len(b) && b[off] == 1 {
+			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 12, 7, fault.CompactCount, "Members", i); off < 0 {
 			return -1
 		}
-		if off = parseResponseMemberFlexible(m, off, count, base); off < 0 {
-			return m.In("Members", i)
+		if count > 0 {
+			if off = parseResponseMemberFlexible(m, off, count, base); off < 0 {
+				return m.In("Members", i)
+			}
+			s = (*[14]uint32)(m.Index[at:])
 		}
-		s = (*[14]uint32)(m.Index[at:])
 		s[11], s[12], s[13] = uint32(count), base, uint32(off)
 		if off > len(b)-4 {
 			return m.FailFixed(off, "AuthorizedOperations:4", i)
@@ -394,10 +404,12 @@ func parseResponseGroupLegacy(m *view.Core, off, n int, at uint32) int {
 		} else if off, count, base = m.Array(off, 12, 14, fault.Count32, "Members", i); off < 0 {
 			return -1
 		}
-		if off = parseResponseMemberLegacy(m, off, count, base); off < 0 {
-			return m.In("Members", i)
+		if count > 0 {
+			if off = parseResponseMemberLegacy(m, off, count, base); off < 0 {
+				return m.In("Members", i)
+			}
+			s = (*[14]uint32)(m.Index[at:])
 		}
-		s = (*[14]uint32)(m.Index[at:])
 		s[11], s[12], s[13] = uint32(count), base, uint32(off)
 		if off > len(b)-size1 {
 			return m.FailFixed(off, "AuthorizedOperations:4@3+", i)

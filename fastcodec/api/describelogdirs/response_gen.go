@@ -350,11 +350,15 @@ func parseResponseFlexible(m *view.Core, s *[3]uint32) int {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 6
 		off++
+	} else if off < len(b) && b[off] == 1 {
+		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 6, 5, fault.CompactCount, "Results", -1); off < 0 {
 		return -1
 	}
-	if off = parseResponseResultFlexible(m, off, count, base); off < 0 {
-		return m.In("Results", -1)
+	if count > 0 {
+		if off = parseResponseResultFlexible(m, off, count, base); off < 0 {
+			return m.In("Results", -1)
+		}
 	}
 	s[0], s[1], s[2] = uint32(count), base, uint32(off)
 	return m.Last(b, off)
@@ -374,8 +378,10 @@ func parseResponseLegacy(m *view.Core, s *[3]uint32) int {
 	} else if off, count, base = m.Array(off, 6, 8, fault.Count32, "Results", -1); off < 0 {
 		return -1
 	}
-	if off = parseResponseResultLegacy(m, off, count, base); off < 0 {
-		return m.In("Results", -1)
+	if count > 0 {
+		if off = parseResponseResultLegacy(m, off, count, base); off < 0 {
+			return m.In("Results", -1)
+		}
 	}
 	s[0], s[1] = uint32(count), base
 	return off
@@ -407,13 +413,17 @@ func parseResponseResultFlexible(m *view.Core, off, n int, at uint32) int {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 5
 			off++
+		} else if off < len(b) && b[off] == 1 {
+			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 5, 3, fault.CompactCount, "Topics", i); off < 0 {
 			return -1
 		}
-		if off = parseResponseTopicFlexible(m, off, count, base); off < 0 {
-			return m.In("Topics", i)
+		if count > 0 {
+			if off = parseResponseTopicFlexible(m, off, count, base); off < 0 {
+				return m.In("Topics", i)
+			}
+			s = (*[6]uint32)(m.Index[at:])
 		}
-		s = (*[6]uint32)(m.Index[at:])
 		s[3], s[4], s[5] = uint32(count), base, uint32(off)
 		if off > len(b)-size1 {
 			return m.FailFixed(off, "TotalBytes:8@4+ UsableBytes:8@4+ IsCordoned:1@5+", i)
@@ -451,10 +461,12 @@ func parseResponseResultLegacy(m *view.Core, off, n int, at uint32) int {
 		} else if off, count, base = m.Array(off, 5, 6, fault.Count32, "Topics", i); off < 0 {
 			return -1
 		}
-		if off = parseResponseTopicLegacy(m, off, count, base); off < 0 {
-			return m.In("Topics", i)
+		if count > 0 {
+			if off = parseResponseTopicLegacy(m, off, count, base); off < 0 {
+				return m.In("Topics", i)
+			}
+			s = (*[6]uint32)(m.Index[at:])
 		}
-		s = (*[6]uint32)(m.Index[at:])
 		s[3], s[4] = uint32(count), base
 		at += 6
 	}

@@ -183,11 +183,15 @@ func parseRequestFlexible(m *view.Core, s *[3]uint32) int {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 5
 		off++
+	} else if off < len(b) && b[off] == 1 {
+		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 5, 3, fault.CompactCount, "Topics", -1); off < 0 {
 		return -1
 	}
-	if off = parseRequestTopicFlexible(m, off, count, base); off < 0 {
-		return m.In("Topics", -1)
+	if count > 0 {
+		if off = parseRequestTopicFlexible(m, off, count, base); off < 0 {
+			return m.In("Topics", -1)
+		}
 	}
 	s[0], s[1], s[2] = uint32(count), base, uint32(off)
 	return m.Last(b, off)

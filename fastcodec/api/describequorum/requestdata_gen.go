@@ -70,7 +70,7 @@ func (x *RequestData) AddPartitionOf(v RequestPartition) *RequestPartitionData {
 	}
 	mem := &x.mem[:1][0]
 	mem.common.Copied = false
-	mem.common.Borrowed.Add(v.m.Checked())
+	mem.common.Borrow(v.m.Checked())
 	i, topic := mem.topics.Last, v.Topic()
 	if i >= len(x.Topics) || string(x.Topics[i].Topic) != string(topic) {
 		if len(x.Topics) <= encode.FewTopics {
@@ -79,6 +79,7 @@ func (x *RequestData) AddPartitionOf(v RequestPartition) *RequestPartitionData {
 			}
 			mem.topics.Forget()
 		} else {
+			mem.topics.From(v.m.Body)
 			i = mem.topics.Find(topic, fastcodec.UUID{}, len(x.Topics), func(i int) ([]byte, fastcodec.UUID) {
 				return x.Topics[i].Topic, fastcodec.UUID{}
 			})
@@ -100,7 +101,12 @@ func (x *RequestData) AddPartitionOf(v RequestPartition) *RequestPartitionData {
 	n := len(t.Partitions)
 	t.Partitions = t.Partitions[:n+1]
 	p := &t.Partitions[n]
-	v.copyTo(p, mem)
+	d := p
+	d.Partition = v.Partition()
+	d.UnknownTags = nil
+	if t := v.UnknownTags(); t.Len() > 0 {
+		d.UnknownTags = mem.common.Tags(t)
+	}
 	if mem.topics.Due() {
 		x.dropWaste(mem)
 	}
@@ -192,7 +198,7 @@ func (x *RequestData) MessageName() string { return "DescribeQuorumRequest" }
 // written, it returns dst as it was, and an *fastcodec.Error that names the field.
 func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 	if cap(x.mem) > 0 {
-		x.mem[:1][0].common.Borrowed.Check()
+		x.mem[:1][0].common.CheckBorrowed()
 	}
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: true}
 	if version >= 0 && version <= 2 {
@@ -291,7 +297,7 @@ func (m *Request) CopyTo(d *RequestData) {
 // unchanged until d is written. m may parse another body before that.
 func (m *Request) BorrowTo(d *RequestData) {
 	mem := d.resetMemory()
-	mem.common.Borrowed.Add(m.Body())
+	mem.common.Borrow(m.Body())
 	m.copyTo(d, mem)
 }
 

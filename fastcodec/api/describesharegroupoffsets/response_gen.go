@@ -318,11 +318,15 @@ func parseResponseFlexible(m *view.Core, s *[3]uint32) int {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 7
 		off++
+	} else if off < len(b) && b[off] == 1 {
+		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 7, 6, fault.CompactCount, "Groups", -1); off < 0 {
 		return -1
 	}
-	if off = parseResponseGroupFlexible(m, off, count, base); off < 0 {
-		return m.In("Groups", -1)
+	if count > 0 {
+		if off = parseResponseGroupFlexible(m, off, count, base); off < 0 {
+			return m.In("Groups", -1)
+		}
 	}
 	s[0], s[1], s[2] = uint32(count), base, uint32(off)
 	return m.Last(b, off)
@@ -342,13 +346,17 @@ func parseResponseGroupFlexible(m *view.Core, off, n int, at uint32) int {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 5
 			off++
+		} else if off < len(b) && b[off] == 1 {
+			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 5, 19, fault.CompactCount, "Topics", i); off < 0 {
 			return -1
 		}
-		if off = parseResponseTopicFlexible(m, off, count, base); off < 0 {
-			return m.In("Topics", i)
+		if count > 0 {
+			if off = parseResponseTopicFlexible(m, off, count, base); off < 0 {
+				return m.In("Topics", i)
+			}
+			s = (*[7]uint32)(m.Index[at:])
 		}
-		s = (*[7]uint32)(m.Index[at:])
 		s[2], s[3], s[4] = uint32(count), base, uint32(off)
 		if off > len(b)-2 {
 			return m.FailFixed(off, "ErrorCode:2", i)
@@ -391,13 +399,17 @@ func parseResponseTopicFlexible(m *view.Core, off, n int, at uint32) int {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 3
 			off++
+		} else if off < len(b) && b[off] == 1 {
+			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 3, 20, fault.CompactCount, "Partitions", i); off < 0 {
 			return -1
 		}
-		if off = parseResponsePartitionFlexible(m, off, count, base); off < 0 {
-			return m.In("Partitions", i)
+		if count > 0 {
+			if off = parseResponsePartitionFlexible(m, off, count, base); off < 0 {
+				return m.In("Partitions", i)
+			}
+			s = (*[5]uint32)(m.Index[at:])
 		}
-		s = (*[5]uint32)(m.Index[at:])
 		s[2], s[3], s[4] = uint32(count), base, uint32(off)
 		if off < len(b) && b[off] == 0 {
 			off++

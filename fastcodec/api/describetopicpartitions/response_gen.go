@@ -303,11 +303,15 @@ func parseResponseFlexible(m *view.Core, s *[4]uint32) int {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 6
 		off++
+	} else if off < len(b) && b[off] == 1 {
+		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 6, 26, fault.CompactCount, "Topics", -1); off < 0 {
 		return -1
 	}
-	if off = parseResponseTopicFlexible(m, off, count, base); off < 0 {
-		return m.In("Topics", -1)
+	if count > 0 {
+		if off = parseResponseTopicFlexible(m, off, count, base); off < 0 {
+			return m.In("Topics", -1)
+		}
 	}
 	s[0], s[1] = uint32(count), base
 	if off, null = m.Marker(off, "NextCursor", -1); off < 0 {
@@ -354,13 +358,17 @@ func parseResponseTopicFlexible(m *view.Core, off, n int, at uint32) int {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 11
 			off++
+		} else if off < len(b) && b[off] == 1 {
+			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 11, 20, fault.CompactCount, "Partitions", i); off < 0 {
 			return -1
 		}
-		if off = parseResponsePartitionFlexible(m, off, count, base); off < 0 {
-			return m.In("Partitions", i)
+		if count > 0 {
+			if off = parseResponsePartitionFlexible(m, off, count, base); off < 0 {
+				return m.In("Partitions", i)
+			}
+			s = (*[6]uint32)(m.Index[at:])
 		}
-		s = (*[6]uint32)(m.Index[at:])
 		s[3], s[4], s[5] = uint32(count), base, uint32(off)
 		if off > len(b)-4 {
 			return m.FailFixed(off, "TopicAuthorizedOperations:4", i)

@@ -200,11 +200,15 @@ func parseResponseFlexible(m *view.Core, s *[3]uint32) int {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 8
 		off++
+	} else if off < len(b) && b[off] == 1 {
+		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 8, 28, fault.CompactCount, "TransactionStates", -1); off < 0 {
 		return -1
 	}
-	if off = parseResponseTransactionStateFlexible(m, off, count, base); off < 0 {
-		return m.In("TransactionStates", -1)
+	if count > 0 {
+		if off = parseResponseTransactionStateFlexible(m, off, count, base); off < 0 {
+			return m.In("TransactionStates", -1)
+		}
 	}
 	s[0], s[1], s[2] = uint32(count), base, uint32(off)
 	return m.Last(b, off)
@@ -239,13 +243,17 @@ func parseResponseTransactionStateFlexible(m *view.Core, off, n int, at uint32) 
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 4
 			off++
+		} else if off < len(b) && b[off] == 1 {
+			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 4, 3, fault.CompactCount, "Topics", i); off < 0 {
 			return -1
 		}
-		if off = parseResponseTopicFlexible(m, off, count, base); off < 0 {
-			return m.In("Topics", i)
+		if count > 0 {
+			if off = parseResponseTopicFlexible(m, off, count, base); off < 0 {
+				return m.In("Topics", i)
+			}
+			s = (*[8]uint32)(m.Index[at:])
 		}
-		s = (*[8]uint32)(m.Index[at:])
 		s[5], s[6], s[7] = uint32(count), base, uint32(off)
 		if off < len(b) && b[off] == 0 {
 			off++

@@ -198,11 +198,15 @@ func parseResponseFlexible(m *view.Core, s *[5]uint32) int {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 7
 		off++
+	} else if off < len(b) && b[off] == 1 {
+		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 7, 6, fault.CompactCount, "Results", -1); off < 0 {
 		return -1
 	}
-	if off = parseResponseResultFlexible(m, off, count, base); off < 0 {
-		return m.In("Results", -1)
+	if count > 0 {
+		if off = parseResponseResultFlexible(m, off, count, base); off < 0 {
+			return m.In("Results", -1)
+		}
 	}
 	s[2], s[3], s[4] = uint32(count), base, uint32(off)
 	return m.Last(b, off)

@@ -211,11 +211,15 @@ func parseResponseFlexible(m *view.Core, s *[3]uint32) int {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 5
 		off++
+	} else if off < len(b) && b[off] == 1 {
+		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 5, 3, fault.CompactCount, "ReplicaElectionResults", -1); off < 0 {
 		return -1
 	}
-	if off = parseResponseTopicFlexible(m, off, count, base); off < 0 {
-		return m.In("ReplicaElectionResults", -1)
+	if count > 0 {
+		if off = parseResponseTopicFlexible(m, off, count, base); off < 0 {
+			return m.In("ReplicaElectionResults", -1)
+		}
 	}
 	s[0], s[1], s[2] = uint32(count), base, uint32(off)
 	return m.Last(b, off)
@@ -239,8 +243,10 @@ func parseResponseLegacy(m *view.Core, s *[3]uint32) int {
 	} else if off, count, base = m.Array(off, 5, 6, fault.Count32, "ReplicaElectionResults", -1); off < 0 {
 		return -1
 	}
-	if off = parseResponseTopicLegacy(m, off, count, base); off < 0 {
-		return m.In("ReplicaElectionResults", -1)
+	if count > 0 {
+		if off = parseResponseTopicLegacy(m, off, count, base); off < 0 {
+			return m.In("ReplicaElectionResults", -1)
+		}
 	}
 	s[0], s[1] = uint32(count), base
 	return off
@@ -260,13 +266,17 @@ func parseResponseTopicFlexible(m *view.Core, off, n int, at uint32) int {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 3
 			off++
+		} else if off < len(b) && b[off] == 1 {
+			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 3, 8, fault.CompactCount, "PartitionResult", i); off < 0 {
 			return -1
 		}
-		if off = parseResponsePartitionFlexible(m, off, count, base); off < 0 {
-			return m.In("PartitionResult", i)
+		if count > 0 {
+			if off = parseResponsePartitionFlexible(m, off, count, base); off < 0 {
+				return m.In("PartitionResult", i)
+			}
+			s = (*[5]uint32)(m.Index[at:])
 		}
-		s = (*[5]uint32)(m.Index[at:])
 		s[2], s[3], s[4] = uint32(count), base, uint32(off)
 		if off < len(b) && b[off] == 0 {
 			off++
@@ -295,10 +305,12 @@ func parseResponseTopicLegacy(m *view.Core, off, n int, at uint32) int {
 		} else if off, count, base = m.Array(off, 3, 8, fault.Count32, "PartitionResult", i); off < 0 {
 			return -1
 		}
-		if off = parseResponsePartitionLegacy(m, off, count, base); off < 0 {
-			return m.In("PartitionResult", i)
+		if count > 0 {
+			if off = parseResponsePartitionLegacy(m, off, count, base); off < 0 {
+				return m.In("PartitionResult", i)
+			}
+			s = (*[5]uint32)(m.Index[at:])
 		}
-		s = (*[5]uint32)(m.Index[at:])
 		s[2], s[3] = uint32(count), base
 		at += 5
 	}

@@ -35,7 +35,7 @@ func (x *DefaultPrincipalData) MessageName() string { return "DefaultPrincipalDa
 // written, it returns dst as it was, and an *fastcodec.Error that names the field.
 func (x *DefaultPrincipalData) AppendTo(dst []byte, version int16) ([]byte, error) {
 	if cap(x.mem) > 0 {
-		x.mem[:1][0].common.Borrowed.Check()
+		x.mem[:1][0].common.CheckBorrowed()
 	}
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: true}
 	if version >= 0 && version <= 0 {
@@ -106,7 +106,7 @@ func (m *DefaultPrincipal) CopyTo(d *DefaultPrincipalData) {
 // unchanged until d is written. m may parse another body before that.
 func (m *DefaultPrincipal) BorrowTo(d *DefaultPrincipalData) {
 	mem := d.resetMemory()
-	mem.common.Borrowed.Add(m.Body())
+	mem.common.Borrow(m.Body())
 	m.copyTo(d, mem)
 }
 

@@ -558,22 +558,30 @@ func parseRequestFlexible(m *view.Core, s *[7]uint32) int {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 5
 		off++
+	} else if off < len(b) && b[off] == 1 {
+		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 5, 3, fault.CompactCount, "Topics", -1); off < 0 {
 		return -1
 	}
-	if off = parseRequestTopicFlexible(m, off, count, base); off < 0 {
-		return m.In("Topics", -1)
+	if count > 0 {
+		if off = parseRequestTopicFlexible(m, off, count, base); off < 0 {
+			return m.In("Topics", -1)
+		}
 	}
 	s[0], s[1] = uint32(count), base
 	if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*3 < len(b)-off && m.Next+(int(b[off])-1)*4 <= len(m.Index) {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 4
 		off++
+	} else if off < len(b) && b[off] == 1 {
+		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 4, 3, fault.CompactCount, "ForgottenTopicsData", -1); off < 0 {
 		return -1
 	}
-	if off = parseRequestForgottenTopicFlexible(m, off, count, base); off < 0 {
-		return m.In("ForgottenTopicsData", -1)
+	if count > 0 {
+		if off = parseRequestForgottenTopicFlexible(m, off, count, base); off < 0 {
+			return m.In("ForgottenTopicsData", -1)
+		}
 	}
 	s[2], s[3] = uint32(count), base
 	if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {
@@ -665,8 +673,10 @@ func parseRequestLegacy(m *view.Core, s *[7]uint32) int {
 	} else if off, count, base = m.Array(off, 5, 6, fault.Count32, "Topics", -1); off < 0 {
 		return -1
 	}
-	if off = parseRequestTopicLegacy(m, off, count, base); off < 0 {
-		return m.In("Topics", -1)
+	if count > 0 {
+		if off = parseRequestTopicLegacy(m, off, count, base); off < 0 {
+			return m.In("Topics", -1)
+		}
 	}
 	s[0], s[1] = uint32(count), base
 	if v >= 7 {
@@ -677,8 +687,10 @@ func parseRequestLegacy(m *view.Core, s *[7]uint32) int {
 		} else if off, count, base = m.Array(off, 4, 6, fault.Count32, "ForgottenTopicsData", -1); off < 0 {
 			return -1
 		}
-		if off = parseRequestForgottenTopicLegacy(m, off, count, base); off < 0 {
-			return m.In("ForgottenTopicsData", -1)
+		if count > 0 {
+			if off = parseRequestForgottenTopicLegacy(m, off, count, base); off < 0 {
+				return m.In("ForgottenTopicsData", -1)
+			}
 		}
 		s[2], s[3] = uint32(count), base
 	}
@@ -719,13 +731,17 @@ func parseRequestTopicFlexible(m *view.Core, off, n int, at uint32) int {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 2
 			off++
+		} else if off < len(b) && b[off] == 1 {
+			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 2, 33, fault.CompactCount, "Partitions", i); off < 0 {
 			return -1
 		}
-		if off = parseRequestPartitionFlexible(m, off, count, base); off < 0 {
-			return m.In("Partitions", i)
+		if count > 0 {
+			if off = parseRequestPartitionFlexible(m, off, count, base); off < 0 {
+				return m.In("Partitions", i)
+			}
+			s = (*[5]uint32)(m.Index[at:])
 		}
-		s = (*[5]uint32)(m.Index[at:])
 		s[2], s[3], s[4] = uint32(count), base, uint32(off)
 		if off < len(b) && b[off] == 0 {
 			off++
@@ -754,10 +770,12 @@ func parseRequestTopicLegacy(m *view.Core, off, n int, at uint32) int {
 		} else if off, count, base = m.Array(off, 2, 16, fault.Count32, "Partitions", i); off < 0 {
 			return -1
 		}
-		if off = parseRequestPartitionLegacy(m, off, count, base); off < 0 {
-			return m.In("Partitions", i)
+		if count > 0 {
+			if off = parseRequestPartitionLegacy(m, off, count, base); off < 0 {
+				return m.In("Partitions", i)
+			}
+			s = (*[5]uint32)(m.Index[at:])
 		}
-		s = (*[5]uint32)(m.Index[at:])
 		s[2], s[3] = uint32(count), base
 		at += 5
 	}

@@ -91,7 +91,7 @@ func (x *ResponseData) AddPartitionOf(v ResponsePartition) *ResponsePartitionDat
 	}
 	mem := &x.mem[:1][0]
 	mem.common.Copied = false
-	mem.common.Borrowed.Add(v.m.Checked())
+	mem.common.Borrow(v.m.Checked())
 	i, topic, id := mem.topics.Last, v.Topic(), v.TopicID()
 	if i >= len(x.Topics) || string(x.Topics[i].Topic) != string(topic) || x.Topics[i].TopicID != id {
 		if len(x.Topics) <= encode.FewTopics {
@@ -100,6 +100,7 @@ func (x *ResponseData) AddPartitionOf(v ResponsePartition) *ResponsePartitionDat
 			}
 			mem.topics.Forget()
 		} else {
+			mem.topics.From(v.m.Body)
 			i = mem.topics.Find(topic, id, len(x.Topics), func(i int) ([]byte, fastcodec.UUID) {
 				return x.Topics[i].Topic, x.Topics[i].TopicID
 			})
@@ -234,7 +235,7 @@ type ResponsePartitionData struct {
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
 
-	batches [][]byte // of BorrowRecords
+	batches encode.Batches // of BorrowRecords
 }
 
 // NewResponsePartitionData returns a ResponsePartitionData with Kafka's defaults.
@@ -252,11 +253,11 @@ func NewResponsePartitionData() ResponsePartitionData {
 }
 
 // BorrowRecords makes AppendTo write the batches, one after another, as Records. Leave
-// the slice and its batches unchanged until then. Records reads as empty; to assign it
-// nil or other bytes replaces the batches. To reslice it, or to assign it that of
-// another borrowing partition, doesn't.
+// the slice and its batches unchanged until then. For several batches, Records holds a
+// placeholder. Assign or truncate the field to replace them; if you extend the
+// placeholder or assign it to another partition, AppendTo fails.
 func (x *ResponsePartitionData) BorrowRecords(batches [][]byte) {
-	x.Records, x.batches = encode.InBatches, batches
+	x.Records = x.batches.Borrow(batches)
 }
 
 // ResponseDivergingEpochData is a ResponseDivergingEpoch to write. Its zero value has
@@ -372,7 +373,7 @@ func (x *ResponseData) MessageName() string { return "FetchResponse" }
 // written, it returns dst as it was, and an *fastcodec.Error that names the field.
 func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 	if cap(x.mem) > 0 {
-		x.mem[:1][0].common.Borrowed.Check()
+		x.mem[:1][0].common.CheckBorrowed()
 	}
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: version >= 12}
 	if version >= 0 && version <= 18 {
@@ -502,7 +503,7 @@ func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 				if e.Version >= 11 {
 					dst = binary.BigEndian.AppendUint32(dst, uint32(x.PreferredReadReplica))
 				}
-				dst = e.Batches(dst, x.Records, x.batches, true)
+				dst = e.Batches(dst, x.Records, &x.batches, true)
 				if len(x.UnknownTags) > 0 ||
 					e.Version >= 12 && !x.DivergingEpoch.isDefault() ||
 					e.Version >= 12 && !x.CurrentLeader.isDefault() ||
@@ -722,7 +723,7 @@ func (m *Response) CopyTo(d *ResponseData) {
 // unchanged until d is written. m may parse another body before that.
 func (m *Response) BorrowTo(d *ResponseData) {
 	mem := d.resetMemory()
-	mem.common.Borrowed.Add(m.Body())
+	mem.common.Borrow(m.Body())
 	m.copyTo(d, mem)
 }
 

@@ -78,7 +78,7 @@ func (x *ResponseData) AddPartitionOf(v ResponsePartition) *ResponsePartitionDat
 	}
 	mem := &x.mem[:1][0]
 	mem.common.Copied = false
-	mem.common.Borrowed.Add(v.m.Checked())
+	mem.common.Borrow(v.m.Checked())
 	i, topic := mem.topics.Last, v.Topic()
 	if i >= len(x.Topics) || string(x.Topics[i].Topic) != string(topic) {
 		if len(x.Topics) <= encode.FewTopics {
@@ -87,6 +87,7 @@ func (x *ResponseData) AddPartitionOf(v ResponsePartition) *ResponsePartitionDat
 			}
 			mem.topics.Forget()
 		} else {
+			mem.topics.From(v.m.Body)
 			i = mem.topics.Find(topic, fastcodec.UUID{}, len(x.Topics), func(i int) ([]byte, fastcodec.UUID) {
 				return x.Topics[i].Topic, fastcodec.UUID{}
 			})
@@ -200,18 +201,18 @@ type ResponsePartitionData struct {
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
 
-	batches [][]byte // of BorrowRecords
+	batches encode.Batches // of BorrowRecords
 }
 
 // NewResponsePartitionData returns a ResponsePartitionData with Kafka's defaults.
 func NewResponsePartitionData() ResponsePartitionData { return ResponsePartitionData{} }
 
 // BorrowRecords makes AppendTo write the batches, one after another, as
-// UnalignedRecords. Leave the slice and its batches unchanged until then.
-// UnalignedRecords reads as empty; to assign it nil or other bytes replaces the batches.
-// To reslice it, or to assign it that of another borrowing partition, doesn't.
+// UnalignedRecords. Leave the slice and its batches unchanged until then. For several
+// batches, UnalignedRecords holds a placeholder. Assign or truncate the field to replace
+// them; if you extend the placeholder or assign it to another partition, AppendTo fails.
 func (x *ResponsePartitionData) BorrowRecords(batches [][]byte) {
-	x.UnalignedRecords, x.batches = encode.InBatches, batches
+	x.UnalignedRecords = x.batches.Borrow(batches)
 }
 
 // ResponseSnapshotIDData is a ResponseSnapshotID to write. Its zero value has Kafka's
@@ -270,7 +271,7 @@ func (x *ResponseData) MessageName() string { return "FetchSnapshotResponse" }
 // written, it returns dst as it was, and an *fastcodec.Error that names the field.
 func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 	if cap(x.mem) > 0 {
-		x.mem[:1][0].common.Borrowed.Check()
+		x.mem[:1][0].common.CheckBorrowed()
 	}
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: true}
 	if version >= 0 && version <= 1 {
@@ -302,7 +303,7 @@ func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 				dst = x.SnapshotID.append(dst, e)
 				dst = binary.BigEndian.AppendUint64(dst, uint64(x.Size))
 				dst = binary.BigEndian.AppendUint64(dst, uint64(x.Position))
-				dst = e.Batches(dst, x.UnalignedRecords, x.batches, false)
+				dst = e.Batches(dst, x.UnalignedRecords, &x.batches, false)
 				if len(x.UnknownTags) > 0 ||
 					!x.CurrentLeader.isDefault() {
 					dst = x.appendTags(dst, e)
@@ -469,7 +470,7 @@ func (m *Response) CopyTo(d *ResponseData) {
 // unchanged until d is written. m may parse another body before that.
 func (m *Response) BorrowTo(d *ResponseData) {
 	mem := d.resetMemory()
-	mem.common.Borrowed.Add(m.Body())
+	mem.common.Borrow(m.Body())
 	m.copyTo(d, mem)
 }
 

@@ -241,11 +241,15 @@ func parseResponseFlexible(m *view.Core, s *[7]uint32) int {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 6
 			off++
+		} else if off < len(b) && b[off] == 1 {
+			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 6, 14, fault.CompactCount, "Coordinators", -1); off < 0 {
 			return -1
 		}
-		if off = parseResponseCoordinatorFlexible(m, off, count, base); off < 0 {
-			return m.In("Coordinators", -1)
+		if count > 0 {
+			if off = parseResponseCoordinatorFlexible(m, off, count, base); off < 0 {
+				return m.In("Coordinators", -1)
+			}
 		}
 		s[4], s[5], s[6] = uint32(count), base, uint32(off)
 	} else {

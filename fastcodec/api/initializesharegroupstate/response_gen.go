@@ -189,11 +189,15 @@ func parseResponseFlexible(m *view.Core, s *[3]uint32) int {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 4
 		off++
+	} else if off < len(b) && b[off] == 1 {
+		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 4, 18, fault.CompactCount, "Results", -1); off < 0 {
 		return -1
 	}
-	if off = parseResponseTopicFlexible(m, off, count, base); off < 0 {
-		return m.In("Results", -1)
+	if count > 0 {
+		if off = parseResponseTopicFlexible(m, off, count, base); off < 0 {
+			return m.In("Results", -1)
+		}
 	}
 	s[0], s[1], s[2] = uint32(count), base, uint32(off)
 	return m.Last(b, off)
@@ -212,13 +216,17 @@ func parseResponseTopicFlexible(m *view.Core, off, n int, at uint32) int {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 3
 			off++
+		} else if off < len(b) && b[off] == 1 {
+			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 3, 8, fault.CompactCount, "Partitions", i); off < 0 {
 			return -1
 		}
-		if off = parseResponsePartitionFlexible(m, off, count, base); off < 0 {
-			return m.In("Partitions", i)
+		if count > 0 {
+			if off = parseResponsePartitionFlexible(m, off, count, base); off < 0 {
+				return m.In("Partitions", i)
+			}
+			s = (*[4]uint32)(m.Index[at:])
 		}
-		s = (*[4]uint32)(m.Index[at:])
 		s[1], s[2], s[3] = uint32(count), base, uint32(off)
 		if off < len(b) && b[off] == 0 {
 			off++

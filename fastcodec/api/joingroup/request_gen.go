@@ -204,11 +204,15 @@ func parseRequestFlexible(m *view.Core, s *[12]uint32) int {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 4
 		off++
+	} else if off < len(b) && b[off] == 1 {
+		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 4, 3, fault.CompactCount, "Protocols", -1); off < 0 {
 		return -1
 	}
-	if off = parseRequestProtocolFlexible(m, off, count, base); off < 0 {
-		return m.In("Protocols", -1)
+	if count > 0 {
+		if off = parseRequestProtocolFlexible(m, off, count, base); off < 0 {
+			return m.In("Protocols", -1)
+		}
 	}
 	s[8], s[9] = uint32(count), base
 	if v >= 8 {
@@ -274,8 +278,10 @@ func parseRequestLegacy(m *view.Core, s *[12]uint32) int {
 	} else if off, count, base = m.Array(off, 4, 6, fault.Count32, "Protocols", -1); off < 0 {
 		return -1
 	}
-	if off = parseRequestProtocolLegacy(m, off, count, base); off < 0 {
-		return m.In("Protocols", -1)
+	if count > 0 {
+		if off = parseRequestProtocolLegacy(m, off, count, base); off < 0 {
+			return m.In("Protocols", -1)
+		}
 	}
 	s[8], s[9] = uint32(count), base
 	return off

@@ -244,11 +244,15 @@ func parseResponseFlexible(m *view.Core, s *[11]uint32) int {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 6
 		off++
+	} else if off < len(b) && b[off] == 1 {
+		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 6, 4, fault.CompactCount, "Members", -1); off < 0 {
 		return -1
 	}
-	if off = parseResponseMemberFlexible(m, off, count, base); off < 0 {
-		return m.In("Members", -1)
+	if count > 0 {
+		if off = parseResponseMemberFlexible(m, off, count, base); off < 0 {
+			return m.In("Members", -1)
+		}
 	}
 	s[8], s[9], s[10] = uint32(count), base, uint32(off)
 	return m.Last(b, off)
@@ -290,8 +294,10 @@ func parseResponseLegacy(m *view.Core, s *[11]uint32) int {
 	} else if off, count, base = m.Array(off, 6, 6, fault.Count32, "Members", -1); off < 0 {
 		return -1
 	}
-	if off = parseResponseMemberLegacy(m, off, count, base); off < 0 {
-		return m.In("Members", -1)
+	if count > 0 {
+		if off = parseResponseMemberLegacy(m, off, count, base); off < 0 {
+			return m.In("Members", -1)
+		}
 	}
 	s[8], s[9] = uint32(count), base
 	return off

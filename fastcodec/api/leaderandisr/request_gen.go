@@ -443,22 +443,30 @@ func parseRequestFlexible(m *view.Core, s *[7]uint32) int {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 5
 		off++
+	} else if off < len(b) && b[off] == 1 {
+		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 5, 3, fault.CompactCount, "TopicStates", -1); off < 0 {
 		return -1
 	}
-	if off = parseRequestTopicStateFlexible(m, off, count, base); off < 0 {
-		return m.In("TopicStates", -1)
+	if count > 0 {
+		if off = parseRequestTopicStateFlexible(m, off, count, base); off < 0 {
+			return m.In("TopicStates", -1)
+		}
 	}
 	s[2], s[3] = uint32(count), base
 	if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*10 < len(b)-off && m.Next+(int(b[off])-1)*3 <= len(m.Index) {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 3
 		off++
+	} else if off < len(b) && b[off] == 1 {
+		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 3, 10, fault.CompactCount, "LiveLeaders", -1); off < 0 {
 		return -1
 	}
-	if off = parseRequestLiveLeaderFlexible(m, off, count, base); off < 0 {
-		return m.In("LiveLeaders", -1)
+	if count > 0 {
+		if off = parseRequestLiveLeaderFlexible(m, off, count, base); off < 0 {
+			return m.In("LiveLeaders", -1)
+		}
 	}
 	s[4], s[5], s[6] = uint32(count), base, uint32(off)
 	return m.Last(b, off)
@@ -483,8 +491,10 @@ func parseRequestLegacy(m *view.Core, s *[7]uint32) int {
 		} else if off, count, base = m.Array(off, 10, 29, fault.Count32, "UngroupedPartitionStates", -1); off < 0 {
 			return -1
 		}
-		if off = parseRequestPartitionStateLegacy(m, off, count, base); off < 0 {
-			return m.In("UngroupedPartitionStates", -1)
+		if count > 0 {
+			if off = parseRequestPartitionStateLegacy(m, off, count, base); off < 0 {
+				return m.In("UngroupedPartitionStates", -1)
+			}
 		}
 		s[0], s[1] = uint32(count), base
 	}
@@ -496,8 +506,10 @@ func parseRequestLegacy(m *view.Core, s *[7]uint32) int {
 		} else if off, count, base = m.Array(off, 5, 6, fault.Count32, "TopicStates", -1); off < 0 {
 			return -1
 		}
-		if off = parseRequestTopicStateLegacy(m, off, count, base); off < 0 {
-			return m.In("TopicStates", -1)
+		if count > 0 {
+			if off = parseRequestTopicStateLegacy(m, off, count, base); off < 0 {
+				return m.In("TopicStates", -1)
+			}
 		}
 		s[2], s[3] = uint32(count), base
 	}
@@ -508,8 +520,10 @@ func parseRequestLegacy(m *view.Core, s *[7]uint32) int {
 	} else if off, count, base = m.Array(off, 3, 10, fault.Count32, "LiveLeaders", -1); off < 0 {
 		return -1
 	}
-	if off = parseRequestLiveLeaderLegacy(m, off, count, base); off < 0 {
-		return m.In("LiveLeaders", -1)
+	if count > 0 {
+		if off = parseRequestLiveLeaderLegacy(m, off, count, base); off < 0 {
+			return m.In("LiveLeaders", -1)
+		}
 	}
 	s[4], s[5] = uint32(count), base
 	return off
@@ -657,13 +671,17 @@ func parseRequestTopicStateFlexible(m *view.Core, off, n int, at uint32) int {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 10
 			off++
+		} else if off < len(b) && b[off] == 1 {
+			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 10, 26, fault.CompactCount, "PartitionStates", i); off < 0 {
 			return -1
 		}
-		if off = parseRequestPartitionStateFlexible(m, off, count, base); off < 0 {
-			return m.In("PartitionStates", i)
+		if count > 0 {
+			if off = parseRequestPartitionStateFlexible(m, off, count, base); off < 0 {
+				return m.In("PartitionStates", i)
+			}
+			s = (*[5]uint32)(m.Index[at:])
 		}
-		s = (*[5]uint32)(m.Index[at:])
 		s[2], s[3], s[4] = uint32(count), base, uint32(off)
 		if off < len(b) && b[off] == 0 {
 			off++
@@ -692,10 +710,12 @@ func parseRequestTopicStateLegacy(m *view.Core, off, n int, at uint32) int {
 		} else if off, count, base = m.Array(off, 10, 29, fault.Count32, "PartitionStates", i); off < 0 {
 			return -1
 		}
-		if off = parseRequestPartitionStateLegacy(m, off, count, base); off < 0 {
-			return m.In("PartitionStates", i)
+		if count > 0 {
+			if off = parseRequestPartitionStateLegacy(m, off, count, base); off < 0 {
+				return m.In("PartitionStates", i)
+			}
+			s = (*[5]uint32)(m.Index[at:])
 		}
-		s = (*[5]uint32)(m.Index[at:])
 		s[2], s[3] = uint32(count), base
 		at += 5
 	}

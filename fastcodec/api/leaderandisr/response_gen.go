@@ -242,11 +242,15 @@ func parseResponseFlexible(m *view.Core, s *[5]uint32) int {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 2
 			off++
+		} else if off < len(b) && b[off] == 1 {
+			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 2, 7, fault.CompactCount, "PartitionErrors", -1); off < 0 {
 			return -1
 		}
-		if off = parseResponsePartitionErrorFlexible(m, off, count, base); off < 0 {
-			return m.In("PartitionErrors", -1)
+		if count > 0 {
+			if off = parseResponsePartitionErrorFlexible(m, off, count, base); off < 0 {
+				return m.In("PartitionErrors", -1)
+			}
 		}
 		s[0], s[1] = uint32(count), base
 	}
@@ -255,11 +259,15 @@ func parseResponseFlexible(m *view.Core, s *[5]uint32) int {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 4
 			off++
+		} else if off < len(b) && b[off] == 1 {
+			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 4, 18, fault.CompactCount, "Topics", -1); off < 0 {
 			return -1
 		}
-		if off = parseResponseTopicFlexible(m, off, count, base); off < 0 {
-			return m.In("Topics", -1)
+		if count > 0 {
+			if off = parseResponseTopicFlexible(m, off, count, base); off < 0 {
+				return m.In("Topics", -1)
+			}
 		}
 		s[2], s[3], s[4] = uint32(count), base, uint32(off)
 	} else {
@@ -282,8 +290,10 @@ func parseResponseLegacy(m *view.Core, s *[5]uint32) int {
 	} else if off, count, base = m.Array(off, 2, 8, fault.Count32, "PartitionErrors", -1); off < 0 {
 		return -1
 	}
-	if off = parseResponsePartitionErrorLegacy(m, off, count, base); off < 0 {
-		return m.In("PartitionErrors", -1)
+	if count > 0 {
+		if off = parseResponsePartitionErrorLegacy(m, off, count, base); off < 0 {
+			return m.In("PartitionErrors", -1)
+		}
 	}
 	s[0], s[1] = uint32(count), base
 	return off
@@ -349,13 +359,17 @@ func parseResponseTopicFlexible(m *view.Core, off, n int, at uint32) int {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 2
 			off++
+		} else if off < len(b) && b[off] == 1 {
+			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 2, 7, fault.CompactCount, "PartitionErrors", i); off < 0 {
 			return -1
 		}
-		if off = parseResponsePartitionErrorFlexible(m, off, count, base); off < 0 {
-			return m.In("PartitionErrors", i)
+		if count > 0 {
+			if off = parseResponsePartitionErrorFlexible(m, off, count, base); off < 0 {
+				return m.In("PartitionErrors", i)
+			}
+			s = (*[4]uint32)(m.Index[at:])
 		}
-		s = (*[4]uint32)(m.Index[at:])
 		s[1], s[2], s[3] = uint32(count), base, uint32(off)
 		if off < len(b) && b[off] == 0 {
 			off++

@@ -156,11 +156,15 @@ func parseRequestFlexible(m *view.Core, s *[7]uint32) int {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 6
 		off++
+	} else if off < len(b) && b[off] == 1 {
+		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 6, 3, fault.CompactCount, "Members", -1); off < 0 {
 		return -1
 	}
-	if off = parseRequestMemberFlexible(m, off, count, base); off < 0 {
-		return m.In("Members", -1)
+	if count > 0 {
+		if off = parseRequestMemberFlexible(m, off, count, base); off < 0 {
+			return m.In("Members", -1)
+		}
 	}
 	s[4], s[5], s[6] = uint32(count), base, uint32(off)
 	return m.Last(b, off)
@@ -191,8 +195,10 @@ func parseRequestLegacy(m *view.Core, s *[7]uint32) int {
 		} else if off, count, base = m.Array(off, 6, 4, fault.Count32, "Members", -1); off < 0 {
 			return -1
 		}
-		if off = parseRequestMemberLegacy(m, off, count, base); off < 0 {
-			return m.In("Members", -1)
+		if count > 0 {
+			if off = parseRequestMemberLegacy(m, off, count, base); off < 0 {
+				return m.In("Members", -1)
+			}
 		}
 		s[4], s[5] = uint32(count), base
 	}

@@ -150,11 +150,15 @@ func parseResponseFlexible(m *view.Core, s *[3]uint32) int {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 4
 		off++
+	} else if off < len(b) && b[off] == 1 {
+		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 4, 5, fault.CompactCount, "Members", -1); off < 0 {
 		return -1
 	}
-	if off = parseResponseMemberFlexible(m, off, count, base); off < 0 {
-		return m.In("Members", -1)
+	if count > 0 {
+		if off = parseResponseMemberFlexible(m, off, count, base); off < 0 {
+			return m.In("Members", -1)
+		}
 	}
 	s[0], s[1], s[2] = uint32(count), base, uint32(off)
 	return m.Last(b, off)
@@ -179,8 +183,10 @@ func parseResponseLegacy(m *view.Core, s *[3]uint32) int {
 		} else if off, count, base = m.Array(off, 4, 6, fault.Count32, "Members", -1); off < 0 {
 			return -1
 		}
-		if off = parseResponseMemberLegacy(m, off, count, base); off < 0 {
-			return m.In("Members", -1)
+		if count > 0 {
+			if off = parseResponseMemberLegacy(m, off, count, base); off < 0 {
+				return m.In("Members", -1)
+			}
 		}
 		s[0], s[1] = uint32(count), base
 	}

@@ -78,7 +78,7 @@ func (x *ResponseData) AddPartitionOf(v ResponsePartition) *ResponsePartitionDat
 	}
 	mem := &x.mem[:1][0]
 	mem.common.Copied = false
-	mem.common.Borrowed.Add(v.m.Checked())
+	mem.common.Borrow(v.m.Checked())
 	i, topic := mem.topics.Last, v.Topic()
 	if i >= len(x.Topics) || string(x.Topics[i].Topic) != string(topic) {
 		if len(x.Topics) <= encode.FewTopics {
@@ -87,6 +87,7 @@ func (x *ResponseData) AddPartitionOf(v ResponsePartition) *ResponsePartitionDat
 			}
 			mem.topics.Forget()
 		} else {
+			mem.topics.From(v.m.Body)
 			i = mem.topics.Find(topic, fastcodec.UUID{}, len(x.Topics), func(i int) ([]byte, fastcodec.UUID) {
 				return x.Topics[i].Topic, fastcodec.UUID{}
 			})
@@ -207,7 +208,7 @@ func (x *ResponseData) MessageName() string { return "ListPartitionReassignments
 // written, it returns dst as it was, and an *fastcodec.Error that names the field.
 func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 	if cap(x.mem) > 0 {
-		x.mem[:1][0].common.Borrowed.Check()
+		x.mem[:1][0].common.CheckBorrowed()
 	}
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: true}
 	if version >= 0 && version <= 0 {
@@ -334,7 +335,7 @@ func (m *Response) CopyTo(d *ResponseData) {
 // unchanged until d is written. m may parse another body before that.
 func (m *Response) BorrowTo(d *ResponseData) {
 	mem := d.resetMemory()
-	mem.common.Borrowed.Add(m.Body())
+	mem.common.Borrow(m.Body())
 	m.copyTo(d, mem)
 }
 

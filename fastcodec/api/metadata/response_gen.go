@@ -408,11 +408,15 @@ func parseResponseFlexible(m *view.Core, s *[7]uint32) int {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 5
 		off++
+	} else if off < len(b) && b[off] == 1 {
+		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 5, 11, fault.CompactCount, "Brokers", -1); off < 0 {
 		return -1
 	}
-	if off = parseResponseBrokerFlexible(m, off, count, base); off < 0 {
-		return m.In("Brokers", -1)
+	if count > 0 {
+		if off = parseResponseBrokerFlexible(m, off, count, base); off < 0 {
+			return m.In("Brokers", -1)
+		}
 	}
 	s[0], s[1] = uint32(count), base
 	if off < len(b) && b[off] == 0 {
@@ -432,11 +436,15 @@ func parseResponseFlexible(m *view.Core, s *[7]uint32) int {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 6
 		off++
+	} else if off < len(b) && b[off] == 1 {
+		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 6, 10, fault.CompactCount, "Topics", -1); off < 0 {
 		return -1
 	}
-	if off = parseResponseTopicFlexible(m, off, count, base); off < 0 {
-		return m.In("Topics", -1)
+	if count > 0 {
+		if off = parseResponseTopicFlexible(m, off, count, base); off < 0 {
+			return m.In("Topics", -1)
+		}
 	}
 	s[4], s[5], s[6] = uint32(count), base, uint32(off)
 	if off > len(b)-size1 {
@@ -472,8 +480,10 @@ func parseResponseLegacy(m *view.Core, s *[7]uint32) int {
 	} else if off, count, base = m.Array(off, 5, 10, fault.Count32, "Brokers", -1); off < 0 {
 		return -1
 	}
-	if off = parseResponseBrokerLegacy(m, off, count, base); off < 0 {
-		return m.In("Brokers", -1)
+	if count > 0 {
+		if off = parseResponseBrokerLegacy(m, off, count, base); off < 0 {
+			return m.In("Brokers", -1)
+		}
 	}
 	s[0], s[1] = uint32(count), base
 	if v >= 2 {
@@ -500,8 +510,10 @@ func parseResponseLegacy(m *view.Core, s *[7]uint32) int {
 	} else if off, count, base = m.Array(off, 6, 8, fault.Count32, "Topics", -1); off < 0 {
 		return -1
 	}
-	if off = parseResponseTopicLegacy(m, off, count, base); off < 0 {
-		return m.In("Topics", -1)
+	if count > 0 {
+		if off = parseResponseTopicLegacy(m, off, count, base); off < 0 {
+			return m.In("Topics", -1)
+		}
 	}
 	s[4], s[5], s[6] = uint32(count), base, uint32(off)
 	if off > len(b)-size3 {
@@ -623,13 +635,17 @@ func parseResponseTopicFlexible(m *view.Core, off, n int, at uint32) int {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 7
 			off++
+		} else if off < len(b) && b[off] == 1 {
+			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 7, 18, fault.CompactCount, "Partitions", i); off < 0 {
 			return -1
 		}
-		if off = parseResponsePartitionFlexible(m, off, count, base); off < 0 {
-			return m.In("Partitions", i)
+		if count > 0 {
+			if off = parseResponsePartitionFlexible(m, off, count, base); off < 0 {
+				return m.In("Partitions", i)
+			}
+			s = (*[6]uint32)(m.Index[at:])
 		}
-		s = (*[6]uint32)(m.Index[at:])
 		s[3], s[4], s[5] = uint32(count), base, uint32(off)
 		if off > len(b)-4 {
 			return m.FailFixed(off, "TopicAuthorizedOperations:4", i)
@@ -679,10 +695,12 @@ func parseResponseTopicLegacy(m *view.Core, off, n int, at uint32) int {
 		} else if off, count, base = m.Array(off, 7, 18, fault.Count32, "Partitions", i); off < 0 {
 			return -1
 		}
-		if off = parseResponsePartitionLegacy(m, off, count, base); off < 0 {
-			return m.In("Partitions", i)
+		if count > 0 {
+			if off = parseResponsePartitionLegacy(m, off, count, base); off < 0 {
+				return m.In("Partitions", i)
+			}
+			s = (*[6]uint32)(m.Index[at:])
 		}
-		s = (*[6]uint32)(m.Index[at:])
 		s[3], s[4], s[5] = uint32(count), base, uint32(off)
 		if off > len(b)-size2 {
 			return m.FailFixed(off, "TopicAuthorizedOperations:4@8+", i)

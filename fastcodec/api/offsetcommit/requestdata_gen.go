@@ -93,7 +93,7 @@ func (x *RequestData) AddPartitionOf(v RequestPartition) *RequestPartitionData {
 	}
 	mem := &x.mem[:1][0]
 	mem.common.Copied = false
-	mem.common.Borrowed.Add(v.m.Checked())
+	mem.common.Borrow(v.m.Checked())
 	i, topic, id := mem.topics.Last, v.Topic(), v.TopicID()
 	if i >= len(x.Topics) || string(x.Topics[i].Topic) != string(topic) || x.Topics[i].TopicID != id {
 		if len(x.Topics) <= encode.FewTopics {
@@ -102,6 +102,7 @@ func (x *RequestData) AddPartitionOf(v RequestPartition) *RequestPartitionData {
 			}
 			mem.topics.Forget()
 		} else {
+			mem.topics.From(v.m.Body)
 			i = mem.topics.Find(topic, id, len(x.Topics), func(i int) ([]byte, fastcodec.UUID) {
 				return x.Topics[i].Topic, x.Topics[i].TopicID
 			})
@@ -237,7 +238,7 @@ func (x *RequestData) MessageName() string { return "OffsetCommitRequest" }
 // written, it returns dst as it was, and an *fastcodec.Error that names the field.
 func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 	if cap(x.mem) > 0 {
-		x.mem[:1][0].common.Borrowed.Check()
+		x.mem[:1][0].common.CheckBorrowed()
 	}
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: version >= 8}
 	if version >= 0 && version <= 10 {
@@ -431,7 +432,7 @@ func (m *Request) CopyTo(d *RequestData) {
 // unchanged until d is written. m may parse another body before that.
 func (m *Request) BorrowTo(d *RequestData) {
 	mem := d.resetMemory()
-	mem.common.Borrowed.Add(m.Body())
+	mem.common.Borrow(m.Body())
 	m.copyTo(d, mem)
 }
 

@@ -73,7 +73,7 @@ func (x *ResponseData) AddPartitionOf(v ResponsePartition) *ResponsePartitionDat
 	}
 	mem := &x.mem[:1][0]
 	mem.common.Copied = false
-	mem.common.Borrowed.Add(v.m.Checked())
+	mem.common.Borrow(v.m.Checked())
 	i, topic, id := mem.topics.Last, v.Topic(), v.TopicID()
 	if i >= len(x.Topics) || string(x.Topics[i].Topic) != string(topic) || x.Topics[i].TopicID != id {
 		if len(x.Topics) <= encode.FewTopics {
@@ -82,6 +82,7 @@ func (x *ResponseData) AddPartitionOf(v ResponsePartition) *ResponsePartitionDat
 			}
 			mem.topics.Forget()
 		} else {
+			mem.topics.From(v.m.Body)
 			i = mem.topics.Find(topic, id, len(x.Topics), func(i int) ([]byte, fastcodec.UUID) {
 				return x.Topics[i].Topic, x.Topics[i].TopicID
 			})
@@ -104,7 +105,13 @@ func (x *ResponseData) AddPartitionOf(v ResponsePartition) *ResponsePartitionDat
 	n := len(t.Partitions)
 	t.Partitions = t.Partitions[:n+1]
 	p := &t.Partitions[n]
-	v.copyTo(p, mem)
+	d := p
+	d.Partition = v.Partition()
+	d.ErrorCode = v.ErrorCode()
+	d.UnknownTags = nil
+	if t := v.UnknownTags(); t.Len() > 0 {
+		d.UnknownTags = mem.common.Tags(t)
+	}
 	if mem.topics.Due() {
 		x.dropWaste(mem)
 	}
@@ -201,7 +208,7 @@ func (x *ResponseData) MessageName() string { return "OffsetCommitResponse" }
 // written, it returns dst as it was, and an *fastcodec.Error that names the field.
 func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 	if cap(x.mem) > 0 {
-		x.mem[:1][0].common.Borrowed.Check()
+		x.mem[:1][0].common.CheckBorrowed()
 	}
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: version >= 8}
 	if version >= 0 && version <= 10 {
@@ -317,7 +324,7 @@ func (m *Response) CopyTo(d *ResponseData) {
 // unchanged until d is written. m may parse another body before that.
 func (m *Response) BorrowTo(d *ResponseData) {
 	mem := d.resetMemory()
-	mem.common.Borrowed.Add(m.Body())
+	mem.common.Borrow(m.Body())
 	m.copyTo(d, mem)
 }
 

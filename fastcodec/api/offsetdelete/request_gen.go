@@ -196,8 +196,10 @@ func parseRequestLegacy(m *view.Core, s *[4]uint32) int {
 	} else if off, count, base = m.Array(off, 4, 6, fault.Count32, "Topics", -1); off < 0 {
 		return -1
 	}
-	if off = parseRequestTopicLegacy(m, off, count, base); off < 0 {
-		return m.In("Topics", -1)
+	if count > 0 {
+		if off = parseRequestTopicLegacy(m, off, count, base); off < 0 {
+			return m.In("Topics", -1)
+		}
 	}
 	s[2], s[3] = uint32(count), base
 	return off

@@ -70,7 +70,7 @@ func (x *RequestData) AddPartitionOf(v RequestPartition) *RequestPartitionData {
 	}
 	mem := &x.mem[:1][0]
 	mem.common.Copied = false
-	mem.common.Borrowed.Add(v.m.Checked())
+	mem.common.Borrow(v.m.Checked())
 	i, topic := mem.topics.Last, v.Topic()
 	if i >= len(x.Topics) || string(x.Topics[i].Topic) != string(topic) {
 		if len(x.Topics) <= encode.FewTopics {
@@ -79,6 +79,7 @@ func (x *RequestData) AddPartitionOf(v RequestPartition) *RequestPartitionData {
 			}
 			mem.topics.Forget()
 		} else {
+			mem.topics.From(v.m.Body)
 			i = mem.topics.Find(topic, fastcodec.UUID{}, len(x.Topics), func(i int) ([]byte, fastcodec.UUID) {
 				return x.Topics[i].Topic, fastcodec.UUID{}
 			})
@@ -96,7 +97,8 @@ func (x *RequestData) AddPartitionOf(v RequestPartition) *RequestPartitionData {
 	n := len(t.Partitions)
 	t.Partitions = t.Partitions[:n+1]
 	p := &t.Partitions[n]
-	v.copyTo(p, mem)
+	d := p
+	d.Partition = v.Partition()
 	if mem.topics.Due() {
 		x.dropWaste(mem)
 	}
@@ -184,7 +186,7 @@ func (x *RequestData) MessageName() string { return "OffsetDeleteRequest" }
 // written, it returns dst as it was, and an *fastcodec.Error that names the field.
 func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 	if cap(x.mem) > 0 {
-		x.mem[:1][0].common.Borrowed.Check()
+		x.mem[:1][0].common.CheckBorrowed()
 	}
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: false}
 	if version >= 0 && version <= 0 {
@@ -290,7 +292,7 @@ func (m *Request) CopyTo(d *RequestData) {
 // unchanged until d is written. m may parse another body before that.
 func (m *Request) BorrowTo(d *RequestData) {
 	mem := d.resetMemory()
-	mem.common.Borrowed.Add(m.Body())
+	mem.common.Borrow(m.Body())
 	m.copyTo(d, mem)
 }
 

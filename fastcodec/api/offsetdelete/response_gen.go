@@ -199,8 +199,10 @@ func parseResponseLegacy(m *view.Core, s *[2]uint32) int {
 	} else if off, count, base = m.Array(off, 4, 6, fault.Count32, "Topics", -1); off < 0 {
 		return -1
 	}
-	if off = parseResponseTopicLegacy(m, off, count, base); off < 0 {
-		return m.In("Topics", -1)
+	if count > 0 {
+		if off = parseResponseTopicLegacy(m, off, count, base); off < 0 {
+			return m.In("Topics", -1)
+		}
 	}
 	s[0], s[1] = uint32(count), base
 	return off

@@ -264,11 +264,15 @@ func parseRequestFlexible(m *view.Core, s *[7]uint32) int {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 4
 			off++
+		} else if off < len(b) && b[off] == 1 {
+			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 4, 3, fault.CompactCountNullable, "Topics", -1); off < 0 {
 			return -1
 		}
-		if off = parseRequestTopicFlexible(m, off, count, base); off < 0 {
-			return m.In("Topics", -1)
+		if count > 0 {
+			if off = parseRequestTopicFlexible(m, off, count, base); off < 0 {
+				return m.In("Topics", -1)
+			}
 		}
 		s[2], s[3] = uint32(count), base
 	}
@@ -277,11 +281,15 @@ func parseRequestFlexible(m *view.Core, s *[7]uint32) int {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 7
 			off++
+		} else if off < len(b) && b[off] == 1 {
+			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 7, 3, fault.CompactCount, "Groups", -1); off < 0 {
 			return -1
 		}
-		if off = parseRequestGroupFlexible(m, off, count, base); off < 0 {
-			return m.In("Groups", -1)
+		if count > 0 {
+			if off = parseRequestGroupFlexible(m, off, count, base); off < 0 {
+				return m.In("Groups", -1)
+			}
 		}
 		s[4], s[5], s[6] = uint32(count), base, uint32(off)
 	} else {
@@ -311,8 +319,10 @@ func parseRequestLegacy(m *view.Core, s *[7]uint32) int {
 		} else if off, count, base = m.Array(off, 4, 6, fault.Count32Nullable, "Topics", -1); off < 0 {
 			return -1
 		}
-		if off = parseRequestTopicLegacy(m, off, count, base); off < 0 {
-			return m.In("Topics", -1)
+		if count > 0 {
+			if off = parseRequestTopicLegacy(m, off, count, base); off < 0 {
+				return m.In("Topics", -1)
+			}
 		}
 		s[2], s[3] = uint32(count), base
 	} else {
@@ -323,8 +333,10 @@ func parseRequestLegacy(m *view.Core, s *[7]uint32) int {
 		} else if off, count, base = m.Array(off, 4, 6, fault.Count32, "Topics", -1); off < 0 {
 			return -1
 		}
-		if off = parseRequestTopicLegacy(m, off, count, base); off < 0 {
-			return m.In("Topics", -1)
+		if count > 0 {
+			if off = parseRequestTopicLegacy(m, off, count, base); off < 0 {
+				return m.In("Topics", -1)
+			}
 		}
 		s[2], s[3] = uint32(count), base
 	}
@@ -425,13 +437,17 @@ func parseRequestGroupFlexible(m *view.Core, off, n int, at uint32) int {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 4
 			off++
+		} else if off < len(b) && b[off] == 1 {
+			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 4, 3, fault.CompactCountNullable, "Topics", i); off < 0 {
 			return -1
 		}
-		if off = parseRequestTopicFlexible(m, off, count, base); off < 0 {
-			return m.In("Topics", i)
+		if count > 0 {
+			if off = parseRequestTopicFlexible(m, off, count, base); off < 0 {
+				return m.In("Topics", i)
+			}
+			s = (*[7]uint32)(m.Index[at:])
 		}
-		s = (*[7]uint32)(m.Index[at:])
 		s[4], s[5], s[6] = uint32(count), base, uint32(off)
 		if off < len(b) && b[off] == 0 {
 			off++

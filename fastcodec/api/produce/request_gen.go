@@ -243,11 +243,15 @@ func parseRequestFlexible(m *view.Core, s *[5]uint32) int {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 5
 		off++
+	} else if off < len(b) && b[off] == 1 {
+		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 5, 3, fault.CompactCount, "TopicData", -1); off < 0 {
 		return -1
 	}
-	if off = parseRequestTopicFlexible(m, off, count, base); off < 0 {
-		return m.In("TopicData", -1)
+	if count > 0 {
+		if off = parseRequestTopicFlexible(m, off, count, base); off < 0 {
+			return m.In("TopicData", -1)
+		}
 	}
 	s[2], s[3], s[4] = uint32(count), base, uint32(off)
 	return m.Last(b, off)
@@ -280,8 +284,10 @@ func parseRequestLegacy(m *view.Core, s *[5]uint32) int {
 	} else if off, count, base = m.Array(off, 5, 6, fault.Count32, "TopicData", -1); off < 0 {
 		return -1
 	}
-	if off = parseRequestTopicLegacy(m, off, count, base); off < 0 {
-		return m.In("TopicData", -1)
+	if count > 0 {
+		if off = parseRequestTopicLegacy(m, off, count, base); off < 0 {
+			return m.In("TopicData", -1)
+		}
 	}
 	s[2], s[3] = uint32(count), base
 	return off
@@ -313,13 +319,17 @@ func parseRequestTopicFlexible(m *view.Core, off, n int, at uint32) int {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 3
 			off++
+		} else if off < len(b) && b[off] == 1 {
+			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 3, 6, fault.CompactCount, "PartitionData", i); off < 0 {
 			return -1
 		}
-		if off = parseRequestPartitionFlexible(m, off, count, base); off < 0 {
-			return m.In("PartitionData", i)
+		if count > 0 {
+			if off = parseRequestPartitionFlexible(m, off, count, base); off < 0 {
+				return m.In("PartitionData", i)
+			}
+			s = (*[5]uint32)(m.Index[at:])
 		}
-		s = (*[5]uint32)(m.Index[at:])
 		s[2], s[3], s[4] = uint32(count), base, uint32(off)
 		if off < len(b) && b[off] == 0 {
 			off++
@@ -348,10 +358,12 @@ func parseRequestTopicLegacy(m *view.Core, off, n int, at uint32) int {
 		} else if off, count, base = m.Array(off, 3, 8, fault.Count32, "PartitionData", i); off < 0 {
 			return -1
 		}
-		if off = parseRequestPartitionLegacy(m, off, count, base); off < 0 {
-			return m.In("PartitionData", i)
+		if count > 0 {
+			if off = parseRequestPartitionLegacy(m, off, count, base); off < 0 {
+				return m.In("PartitionData", i)
+			}
+			s = (*[5]uint32)(m.Index[at:])
 		}
-		s = (*[5]uint32)(m.Index[at:])
 		s[2], s[3] = uint32(count), base
 		at += 5
 	}

@@ -446,11 +446,15 @@ func parseResponseFlexible(m *view.Core, s *[4]uint32) int {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 5
 		off++
+	} else if off < len(b) && b[off] == 1 {
+		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 5, 3, fault.CompactCount, "Responses", -1); off < 0 {
 		return -1
 	}
-	if off = parseResponseTopicFlexible(m, off, count, base); off < 0 {
-		return m.In("Responses", -1)
+	if count > 0 {
+		if off = parseResponseTopicFlexible(m, off, count, base); off < 0 {
+			return m.In("Responses", -1)
+		}
 	}
 	s[0], s[1], s[2] = uint32(count), base, uint32(off)
 	if off > len(b)-4 {
@@ -489,13 +493,17 @@ func tagsResponse(m *view.Core, off, i int) (int, uint32) {
 				count, base = int(b[off])-1, uint32(m.Next)
 				m.Next += count * 5
 				off++
+			} else if off < len(b) && b[off] == 1 {
+				off, count, base = off+1, 0, view.EmptyBase
 			} else if off, count, base = m.Array(off, 5, 11, fault.CompactCount, "NodeEndpoints", i); off < 0 {
 				return -1, 0
 			}
-			if off = parseResponseNodeEndpointFlexible(m, off, count, base); off < 0 {
-				return m.In("NodeEndpoints", i), 0
+			if count > 0 {
+				if off = parseResponseNodeEndpointFlexible(m, off, count, base); off < 0 {
+					return m.In("NodeEndpoints", i), 0
+				}
+				t = (*[2]uint32)(m.Index[block:])
 			}
-			t = (*[2]uint32)(m.Index[block:])
 			t[0], t[1] = uint32(count), base
 			if off != end {
 				return m.TagEnd(at, "NodeEndpoints", i), 0
@@ -520,8 +528,10 @@ func parseResponseLegacy(m *view.Core, s *[4]uint32) int {
 	} else if off, count, base = m.Array(off, 5, 6, fault.Count32, "Responses", -1); off < 0 {
 		return -1
 	}
-	if off = parseResponseTopicLegacy(m, off, count, base); off < 0 {
-		return m.In("Responses", -1)
+	if count > 0 {
+		if off = parseResponseTopicLegacy(m, off, count, base); off < 0 {
+			return m.In("Responses", -1)
+		}
 	}
 	s[0], s[1], s[2] = uint32(count), base, uint32(off)
 	if off > len(b)-size1 {
@@ -557,13 +567,17 @@ func parseResponseTopicFlexible(m *view.Core, off, n int, at uint32) int {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 6
 			off++
+		} else if off < len(b) && b[off] == 1 {
+			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 6, 33, fault.CompactCount, "PartitionResponses", i); off < 0 {
 			return -1
 		}
-		if off = parseResponsePartitionFlexible(m, off, count, base); off < 0 {
-			return m.In("PartitionResponses", i)
+		if count > 0 {
+			if off = parseResponsePartitionFlexible(m, off, count, base); off < 0 {
+				return m.In("PartitionResponses", i)
+			}
+			s = (*[5]uint32)(m.Index[at:])
 		}
-		s = (*[5]uint32)(m.Index[at:])
 		s[2], s[3], s[4] = uint32(count), base, uint32(off)
 		if off < len(b) && b[off] == 0 {
 			off++
@@ -592,10 +606,12 @@ func parseResponseTopicLegacy(m *view.Core, off, n int, at uint32) int {
 		} else if off, count, base = m.Array(off, 6, 14, fault.Count32, "PartitionResponses", i); off < 0 {
 			return -1
 		}
-		if off = parseResponsePartitionLegacy(m, off, count, base); off < 0 {
-			return m.In("PartitionResponses", i)
+		if count > 0 {
+			if off = parseResponsePartitionLegacy(m, off, count, base); off < 0 {
+				return m.In("PartitionResponses", i)
+			}
+			s = (*[5]uint32)(m.Index[at:])
 		}
-		s = (*[5]uint32)(m.Index[at:])
 		s[2], s[3] = uint32(count), base
 		at += 5
 	}
@@ -615,13 +631,17 @@ func parseResponsePartitionFlexible(m *view.Core, off, n int, at uint32) int {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 3
 			off++
+		} else if off < len(b) && b[off] == 1 {
+			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 3, 6, fault.CompactCount, "RecordErrors", i); off < 0 {
 			return -1
 		}
-		if off = parseResponseRecordErrorFlexible(m, off, count, base); off < 0 {
-			return m.In("RecordErrors", i)
+		if count > 0 {
+			if off = parseResponseRecordErrorFlexible(m, off, count, base); off < 0 {
+				return m.In("RecordErrors", i)
+			}
+			s = (*[6]uint32)(m.Index[at:])
 		}
-		s = (*[6]uint32)(m.Index[at:])
 		s[1], s[2] = uint32(count), base
 		if off < len(b) && b[off] == 0 {
 			off++
@@ -700,10 +720,12 @@ func parseResponsePartitionLegacy(m *view.Core, off, n int, at uint32) int {
 			} else if off, count, base = m.Array(off, 3, 6, fault.Count32, "RecordErrors", i); off < 0 {
 				return -1
 			}
-			if off = parseResponseRecordErrorLegacy(m, off, count, base); off < 0 {
-				return m.In("RecordErrors", i)
+			if count > 0 {
+				if off = parseResponseRecordErrorLegacy(m, off, count, base); off < 0 {
+					return m.In("RecordErrors", i)
+				}
+				s = (*[6]uint32)(m.Index[at:])
 			}
-			s = (*[6]uint32)(m.Index[at:])
 			s[1], s[2] = uint32(count), base
 		}
 		if v >= 8 {

@@ -71,7 +71,7 @@ func (x *ResponseData) AddPartitionOf(v ResponsePartition) *ResponsePartitionDat
 	}
 	mem := &x.mem[:1][0]
 	mem.common.Copied = false
-	mem.common.Borrowed.Add(v.m.Checked())
+	mem.common.Borrow(v.m.Checked())
 	i, id := mem.topics.Last, v.TopicID()
 	if i >= len(x.Topics) || x.Topics[i].TopicID != id {
 		if len(x.Topics) <= encode.FewTopics {
@@ -80,6 +80,7 @@ func (x *ResponseData) AddPartitionOf(v ResponsePartition) *ResponsePartitionDat
 			}
 			mem.topics.Forget()
 		} else {
+			mem.topics.From(v.m.Body)
 			i = mem.topics.Find(nil, id, len(x.Topics), func(i int) ([]byte, fastcodec.UUID) {
 				return nil, x.Topics[i].TopicID
 			})
@@ -210,7 +211,7 @@ func (x *ResponseData) MessageName() string { return "ReadShareGroupStateSummary
 // written, it returns dst as it was, and an *fastcodec.Error that names the field.
 func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 	if cap(x.mem) > 0 {
-		x.mem[:1][0].common.Borrowed.Check()
+		x.mem[:1][0].common.CheckBorrowed()
 	}
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: true}
 	if version >= 0 && version <= 1 {
@@ -315,7 +316,7 @@ func (m *Response) CopyTo(d *ResponseData) {
 // unchanged until d is written. m may parse another body before that.
 func (m *Response) BorrowTo(d *ResponseData) {
 	mem := d.resetMemory()
-	mem.common.Borrowed.Add(m.Body())
+	mem.common.Borrow(m.Body())
 	m.copyTo(d, mem)
 }
 

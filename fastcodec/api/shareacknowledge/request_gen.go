@@ -294,11 +294,15 @@ func parseRequestFlexible(m *view.Core, s *[7]uint32) int {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 4
 		off++
+	} else if off < len(b) && b[off] == 1 {
+		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 4, 18, fault.CompactCount, "Topics", -1); off < 0 {
 		return -1
 	}
-	if off = parseRequestTopicFlexible(m, off, count, base); off < 0 {
-		return m.In("Topics", -1)
+	if count > 0 {
+		if off = parseRequestTopicFlexible(m, off, count, base); off < 0 {
+			return m.In("Topics", -1)
+		}
 	}
 	s[4], s[5], s[6] = uint32(count), base, uint32(off)
 	return m.Last(b, off)
@@ -317,13 +321,17 @@ func parseRequestTopicFlexible(m *view.Core, off, n int, at uint32) int {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 4
 			off++
+		} else if off < len(b) && b[off] == 1 {
+			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 4, 6, fault.CompactCount, "Partitions", i); off < 0 {
 			return -1
 		}
-		if off = parseRequestPartitionFlexible(m, off, count, base); off < 0 {
-			return m.In("Partitions", i)
+		if count > 0 {
+			if off = parseRequestPartitionFlexible(m, off, count, base); off < 0 {
+				return m.In("Partitions", i)
+			}
+			s = (*[4]uint32)(m.Index[at:])
 		}
-		s = (*[4]uint32)(m.Index[at:])
 		s[1], s[2], s[3] = uint32(count), base, uint32(off)
 		if off < len(b) && b[off] == 0 {
 			off++
@@ -348,13 +356,17 @@ func parseRequestPartitionFlexible(m *view.Core, off, n int, at uint32) int {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 3
 			off++
+		} else if off < len(b) && b[off] == 1 {
+			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 3, 18, fault.CompactCount, "AcknowledgementBatches", i); off < 0 {
 			return -1
 		}
-		if off = parseRequestAcknowledgementBatchFlexible(m, off, count, base); off < 0 {
-			return m.In("AcknowledgementBatches", i)
+		if count > 0 {
+			if off = parseRequestAcknowledgementBatchFlexible(m, off, count, base); off < 0 {
+				return m.In("AcknowledgementBatches", i)
+			}
+			s = (*[4]uint32)(m.Index[at:])
 		}
-		s = (*[4]uint32)(m.Index[at:])
 		s[1], s[2], s[3] = uint32(count), base, uint32(off)
 		if off < len(b) && b[off] == 0 {
 			off++

@@ -294,11 +294,15 @@ func parseResponseFlexible(m *view.Core, s *[3]uint32) int {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 12
 		off++
+	} else if off < len(b) && b[off] == 1 {
+		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 12, 20, fault.CompactCount, "Groups", -1); off < 0 {
 		return -1
 	}
-	if off = parseResponseGroupFlexible(m, off, count, base); off < 0 {
-		return m.In("Groups", -1)
+	if count > 0 {
+		if off = parseResponseGroupFlexible(m, off, count, base); off < 0 {
+			return m.In("Groups", -1)
+		}
 	}
 	s[0], s[1], s[2] = uint32(count), base, uint32(off)
 	return m.Last(b, off)
@@ -348,13 +352,17 @@ func parseResponseGroupFlexible(m *view.Core, off, n int, at uint32) int {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 12
 			off++
+		} else if off < len(b) && b[off] == 1 {
+			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 12, 12, fault.CompactCount, "Members", i); off < 0 {
 			return -1
 		}
-		if off = parseResponseMemberFlexible(m, off, count, base); off < 0 {
-			return m.In("Members", i)
+		if count > 0 {
+			if off = parseResponseMemberFlexible(m, off, count, base); off < 0 {
+				return m.In("Members", i)
+			}
+			s = (*[12]uint32)(m.Index[at:])
 		}
-		s = (*[12]uint32)(m.Index[at:])
 		s[9], s[10], s[11] = uint32(count), base, uint32(off)
 		if off > len(b)-4 {
 			return m.FailFixed(off, "AuthorizedOperations:4", i)
@@ -437,13 +445,17 @@ func parseResponseAssignmentFlexible(m *view.Core, off, n int, at uint32) int {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 5
 			off++
+		} else if off < len(b) && b[off] == 1 {
+			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 5, 19, fault.CompactCount, "TopicPartitions", i); off < 0 {
 			return -1
 		}
-		if off = parseResponseTopicFlexible(m, off, count, base); off < 0 {
-			return m.In("TopicPartitions", i)
+		if count > 0 {
+			if off = parseResponseTopicFlexible(m, off, count, base); off < 0 {
+				return m.In("TopicPartitions", i)
+			}
+			s = (*[3]uint32)(m.Index[at:])
 		}
-		s = (*[3]uint32)(m.Index[at:])
 		s[0], s[1], s[2] = uint32(count), base, uint32(off)
 		if off < len(b) && b[off] == 0 {
 			off++

@@ -40,7 +40,7 @@ func (x *RequestData) MessageName() string { return "ShareGroupHeartbeatRequest"
 // written, it returns dst as it was, and an *fastcodec.Error that names the field.
 func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 	if cap(x.mem) > 0 {
-		x.mem[:1][0].common.Borrowed.Check()
+		x.mem[:1][0].common.CheckBorrowed()
 	}
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: true}
 	if version >= 0 && version <= 1 {
@@ -119,7 +119,7 @@ func (m *Request) CopyTo(d *RequestData) {
 // unchanged until d is written. m may parse another body before that.
 func (m *Request) BorrowTo(d *RequestData) {
 	mem := d.resetMemory()
-	mem.common.Borrowed.Add(m.Body())
+	mem.common.Borrow(m.Body())
 	m.copyTo(d, mem)
 }
 

@@ -362,11 +362,15 @@ func parseRequestFlexible(m *view.Core, s *[7]uint32) int {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 4
 			off++
+		} else if off < len(b) && b[off] == 1 {
+			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 4, 3, fault.CompactCount, "Topics", -1); off < 0 {
 			return -1
 		}
-		if off = parseRequestTopicFlexible(m, off, count, base); off < 0 {
-			return m.In("Topics", -1)
+		if count > 0 {
+			if off = parseRequestTopicFlexible(m, off, count, base); off < 0 {
+				return m.In("Topics", -1)
+			}
 		}
 		s[2], s[3] = uint32(count), base
 	}
@@ -375,11 +379,15 @@ func parseRequestFlexible(m *view.Core, s *[7]uint32) int {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 5
 			off++
+		} else if off < len(b) && b[off] == 1 {
+			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 5, 3, fault.CompactCount, "TopicStates", -1); off < 0 {
 			return -1
 		}
-		if off = parseRequestTopicStateFlexible(m, off, count, base); off < 0 {
-			return m.In("TopicStates", -1)
+		if count > 0 {
+			if off = parseRequestTopicStateFlexible(m, off, count, base); off < 0 {
+				return m.In("TopicStates", -1)
+			}
 		}
 		s[4], s[5], s[6] = uint32(count), base, uint32(off)
 	} else {
@@ -407,8 +415,10 @@ func parseRequestLegacy(m *view.Core, s *[7]uint32) int {
 		} else if off, count, base = m.Array(off, 2, 6, fault.Count32, "UngroupedPartitions", -1); off < 0 {
 			return -1
 		}
-		if off = parseRequestUngroupedPartitionLegacy(m, off, count, base); off < 0 {
-			return m.In("UngroupedPartitions", -1)
+		if count > 0 {
+			if off = parseRequestUngroupedPartitionLegacy(m, off, count, base); off < 0 {
+				return m.In("UngroupedPartitions", -1)
+			}
 		}
 		s[0], s[1] = uint32(count), base
 	}
@@ -420,8 +430,10 @@ func parseRequestLegacy(m *view.Core, s *[7]uint32) int {
 		} else if off, count, base = m.Array(off, 4, 6, fault.Count32, "Topics", -1); off < 0 {
 			return -1
 		}
-		if off = parseRequestTopicLegacy(m, off, count, base); off < 0 {
-			return m.In("Topics", -1)
+		if count > 0 {
+			if off = parseRequestTopicLegacy(m, off, count, base); off < 0 {
+				return m.In("Topics", -1)
+			}
 		}
 		s[2], s[3] = uint32(count), base
 	}

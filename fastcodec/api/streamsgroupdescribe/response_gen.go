@@ -893,11 +893,15 @@ func parseResponseFlexible(m *view.Core, s *[3]uint32) int {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 15
 		off++
+	} else if off < len(b) && b[off] == 1 {
+		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 15, 20, fault.CompactCount, "Groups", -1); off < 0 {
 		return -1
 	}
-	if off = parseResponseGroupFlexible(m, off, count, base); off < 0 {
-		return m.In("Groups", -1)
+	if count > 0 {
+		if off = parseResponseGroupFlexible(m, off, count, base); off < 0 {
+			return m.In("Groups", -1)
+		}
 	}
 	s[0], s[1], s[2] = uint32(count), base, uint32(off)
 	return m.Last(b, off)
@@ -960,13 +964,17 @@ func parseResponseGroupFlexible(m *view.Core, off, n int, at uint32) int {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 22
 			off++
+		} else if off < len(b) && b[off] == 1 {
+			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 22, 28, fault.CompactCount, "Members", i); off < 0 {
 			return -1
 		}
-		if off = parseResponseMemberFlexible(m, off, count, base); off < 0 {
-			return m.In("Members", i)
+		if count > 0 {
+			if off = parseResponseMemberFlexible(m, off, count, base); off < 0 {
+				return m.In("Members", i)
+			}
+			s = (*[15]uint32)(m.Index[at:])
 		}
-		s = (*[15]uint32)(m.Index[at:])
 		s[8], s[9], s[10] = uint32(count), base, uint32(off)
 		if off > len(b)-4 {
 			return m.FailFixed(off, "AuthorizedOperations:4", i)
@@ -1032,13 +1040,17 @@ func parseResponseTopologyFlexible(m *view.Core, off, n int, at uint32) int {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 11
 			off++
+		} else if off < len(b) && b[off] == 1 {
+			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 11, 6, fault.CompactCountNullable, "Subtopologies", i); off < 0 {
 			return -1
 		}
-		if off = parseResponseTopologySubtopologyFlexible(m, off, count, base); off < 0 {
-			return m.In("Subtopologies", i)
+		if count > 0 {
+			if off = parseResponseTopologySubtopologyFlexible(m, off, count, base); off < 0 {
+				return m.In("Subtopologies", i)
+			}
+			s = (*[4]uint32)(m.Index[at:])
 		}
-		s = (*[4]uint32)(m.Index[at:])
 		s[1], s[2], s[3] = uint32(count), base, uint32(off)
 		if off < len(b) && b[off] == 0 {
 			off++
@@ -1074,25 +1086,33 @@ func parseResponseTopologySubtopologyFlexible(m *view.Core, off, n int, at uint3
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 5
 			off++
+		} else if off < len(b) && b[off] == 1 {
+			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 5, 9, fault.CompactCount, "StateChangelogTopics", i); off < 0 {
 			return -1
 		}
-		if off = parseResponseTopicInfoFlexible(m, off, count, base); off < 0 {
-			return m.In("StateChangelogTopics", i)
+		if count > 0 {
+			if off = parseResponseTopicInfoFlexible(m, off, count, base); off < 0 {
+				return m.In("StateChangelogTopics", i)
+			}
+			s = (*[11]uint32)(m.Index[at:])
 		}
-		s = (*[11]uint32)(m.Index[at:])
 		s[6], s[7] = uint32(count), base
 		if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*9 < len(b)-off && m.Next+(int(b[off])-1)*5 <= len(m.Index) {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 5
 			off++
+		} else if off < len(b) && b[off] == 1 {
+			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 5, 9, fault.CompactCount, "RepartitionSourceTopics", i); off < 0 {
 			return -1
 		}
-		if off = parseResponseTopicInfoFlexible(m, off, count, base); off < 0 {
-			return m.In("RepartitionSourceTopics", i)
+		if count > 0 {
+			if off = parseResponseTopicInfoFlexible(m, off, count, base); off < 0 {
+				return m.In("RepartitionSourceTopics", i)
+			}
+			s = (*[11]uint32)(m.Index[at:])
 		}
-		s = (*[11]uint32)(m.Index[at:])
 		s[8], s[9], s[10] = uint32(count), base, uint32(off)
 		if off < len(b) && b[off] == 0 {
 			off++
@@ -1122,13 +1142,17 @@ func parseResponseTopicInfoFlexible(m *view.Core, off, n int, at uint32) int {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 4
 			off++
+		} else if off < len(b) && b[off] == 1 {
+			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 4, 3, fault.CompactCount, "TopicConfigs", i); off < 0 {
 			return -1
 		}
-		if off = parseResponseKeyValueFlexible(m, off, count, base); off < 0 {
-			return m.In("TopicConfigs", i)
+		if count > 0 {
+			if off = parseResponseKeyValueFlexible(m, off, count, base); off < 0 {
+				return m.In("TopicConfigs", i)
+			}
+			s = (*[5]uint32)(m.Index[at:])
 		}
-		s = (*[5]uint32)(m.Index[at:])
 		s[2], s[3], s[4] = uint32(count), base, uint32(off)
 		if off < len(b) && b[off] == 0 {
 			off++
@@ -1239,37 +1263,49 @@ func parseResponseMemberFlexible(m *view.Core, off, n int, at uint32) int {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 4
 			off++
+		} else if off < len(b) && b[off] == 1 {
+			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 4, 3, fault.CompactCount, "ClientTags", i); off < 0 {
 			return -1
 		}
-		if off = parseResponseKeyValueFlexible(m, off, count, base); off < 0 {
-			return m.In("ClientTags", i)
+		if count > 0 {
+			if off = parseResponseKeyValueFlexible(m, off, count, base); off < 0 {
+				return m.In("ClientTags", i)
+			}
+			s = (*[22]uint32)(m.Index[at:])
 		}
-		s = (*[22]uint32)(m.Index[at:])
 		s[13], s[14] = uint32(count), base
 		if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*14 < len(b)-off && m.Next+(int(b[off])-1)*2 <= len(m.Index) {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 2
 			off++
+		} else if off < len(b) && b[off] == 1 {
+			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 2, 14, fault.CompactCount, "TaskOffsets", i); off < 0 {
 			return -1
 		}
-		if off = parseResponseTaskOffsetFlexible(m, off, count, base); off < 0 {
-			return m.In("TaskOffsets", i)
+		if count > 0 {
+			if off = parseResponseTaskOffsetFlexible(m, off, count, base); off < 0 {
+				return m.In("TaskOffsets", i)
+			}
+			s = (*[22]uint32)(m.Index[at:])
 		}
-		s = (*[22]uint32)(m.Index[at:])
 		s[15], s[16] = uint32(count), base
 		if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*14 < len(b)-off && m.Next+(int(b[off])-1)*2 <= len(m.Index) {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 2
 			off++
+		} else if off < len(b) && b[off] == 1 {
+			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 2, 14, fault.CompactCount, "TaskEndOffsets", i); off < 0 {
 			return -1
 		}
-		if off = parseResponseTaskOffsetFlexible(m, off, count, base); off < 0 {
-			return m.In("TaskEndOffsets", i)
+		if count > 0 {
+			if off = parseResponseTaskOffsetFlexible(m, off, count, base); off < 0 {
+				return m.In("TaskEndOffsets", i)
+			}
+			s = (*[22]uint32)(m.Index[at:])
 		}
-		s = (*[22]uint32)(m.Index[at:])
 		s[17], s[18] = uint32(count), base
 		if off, base = m.One(off, 7, "Assignment", i); off < 0 {
 			return -1
@@ -1358,37 +1394,49 @@ func parseResponseAssignmentFlexible(m *view.Core, off, n int, at uint32) int {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 4
 			off++
+		} else if off < len(b) && b[off] == 1 {
+			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 4, 3, fault.CompactCount, "ActiveTasks", i); off < 0 {
 			return -1
 		}
-		if off = parseResponseTaskIDFlexible(m, off, count, base); off < 0 {
-			return m.In("ActiveTasks", i)
+		if count > 0 {
+			if off = parseResponseTaskIDFlexible(m, off, count, base); off < 0 {
+				return m.In("ActiveTasks", i)
+			}
+			s = (*[7]uint32)(m.Index[at:])
 		}
-		s = (*[7]uint32)(m.Index[at:])
 		s[0], s[1] = uint32(count), base
 		if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*3 < len(b)-off && m.Next+(int(b[off])-1)*4 <= len(m.Index) {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 4
 			off++
+		} else if off < len(b) && b[off] == 1 {
+			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 4, 3, fault.CompactCount, "StandbyTasks", i); off < 0 {
 			return -1
 		}
-		if off = parseResponseTaskIDFlexible(m, off, count, base); off < 0 {
-			return m.In("StandbyTasks", i)
+		if count > 0 {
+			if off = parseResponseTaskIDFlexible(m, off, count, base); off < 0 {
+				return m.In("StandbyTasks", i)
+			}
+			s = (*[7]uint32)(m.Index[at:])
 		}
-		s = (*[7]uint32)(m.Index[at:])
 		s[2], s[3] = uint32(count), base
 		if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*3 < len(b)-off && m.Next+(int(b[off])-1)*4 <= len(m.Index) {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 4
 			off++
+		} else if off < len(b) && b[off] == 1 {
+			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 4, 3, fault.CompactCount, "WarmupTasks", i); off < 0 {
 			return -1
 		}
-		if off = parseResponseTaskIDFlexible(m, off, count, base); off < 0 {
-			return m.In("WarmupTasks", i)
+		if count > 0 {
+			if off = parseResponseTaskIDFlexible(m, off, count, base); off < 0 {
+				return m.In("WarmupTasks", i)
+			}
+			s = (*[7]uint32)(m.Index[at:])
 		}
-		s = (*[7]uint32)(m.Index[at:])
 		s[4], s[5], s[6] = uint32(count), base, uint32(off)
 		if off < len(b) && b[off] == 0 {
 			off++
@@ -1434,25 +1482,33 @@ func parseResponseTopologyDescriptionFlexible(m *view.Core, off, n int, at uint3
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 5
 			off++
+		} else if off < len(b) && b[off] == 1 {
+			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 5, 3, fault.CompactCount, "Subtopologies", i); off < 0 {
 			return -1
 		}
-		if off = parseResponseTopologyDescriptionSubtopologyFlexible(m, off, count, base); off < 0 {
-			return m.In("Subtopologies", i)
+		if count > 0 {
+			if off = parseResponseTopologyDescriptionSubtopologyFlexible(m, off, count, base); off < 0 {
+				return m.In("Subtopologies", i)
+			}
+			s = (*[5]uint32)(m.Index[at:])
 		}
-		s = (*[5]uint32)(m.Index[at:])
 		s[0], s[1] = uint32(count), base
 		if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*15 < len(b)-off && m.Next+(int(b[off])-1)*3 <= len(m.Index) {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 3
 			off++
+		} else if off < len(b) && b[off] == 1 {
+			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 3, 15, fault.CompactCount, "GlobalStores", i); off < 0 {
 			return -1
 		}
-		if off = parseResponseGlobalStoreFlexible(m, off, count, base); off < 0 {
-			return m.In("GlobalStores", i)
+		if count > 0 {
+			if off = parseResponseGlobalStoreFlexible(m, off, count, base); off < 0 {
+				return m.In("GlobalStores", i)
+			}
+			s = (*[5]uint32)(m.Index[at:])
 		}
-		s = (*[5]uint32)(m.Index[at:])
 		s[2], s[3], s[4] = uint32(count), base, uint32(off)
 		if off < len(b) && b[off] == 0 {
 			off++
@@ -1478,13 +1534,17 @@ func parseResponseTopologyDescriptionSubtopologyFlexible(m *view.Core, off, n in
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 11
 			off++
+		} else if off < len(b) && b[off] == 1 {
+			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 11, 7, fault.CompactCount, "Nodes", i); off < 0 {
 			return -1
 		}
-		if off = parseResponseTopologyDescriptionNodeFlexible(m, off, count, base); off < 0 {
-			return m.In("Nodes", i)
+		if count > 0 {
+			if off = parseResponseTopologyDescriptionNodeFlexible(m, off, count, base); off < 0 {
+				return m.In("Nodes", i)
+			}
+			s = (*[5]uint32)(m.Index[at:])
 		}
-		s = (*[5]uint32)(m.Index[at:])
 		s[2], s[3], s[4] = uint32(count), base, uint32(off)
 		if off < len(b) && b[off] == 0 {
 			off++

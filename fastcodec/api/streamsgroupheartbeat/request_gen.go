@@ -628,33 +628,45 @@ func parseRequestFlexible(m *view.Core, s *[25]uint32) int {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 4
 		off++
+	} else if off < len(b) && b[off] == 1 {
+		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 4, 3, fault.CompactCountNullable, "ActiveTasks", -1); off < 0 {
 		return -1
 	}
-	if off = parseRequestTaskIDFlexible(m, off, count, base); off < 0 {
-		return m.In("ActiveTasks", -1)
+	if count > 0 {
+		if off = parseRequestTaskIDFlexible(m, off, count, base); off < 0 {
+			return m.In("ActiveTasks", -1)
+		}
 	}
 	s[9], s[10] = uint32(count), base
 	if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*3 < len(b)-off && m.Next+(int(b[off])-1)*4 <= len(m.Index) {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 4
 		off++
+	} else if off < len(b) && b[off] == 1 {
+		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 4, 3, fault.CompactCountNullable, "StandbyTasks", -1); off < 0 {
 		return -1
 	}
-	if off = parseRequestTaskIDFlexible(m, off, count, base); off < 0 {
-		return m.In("StandbyTasks", -1)
+	if count > 0 {
+		if off = parseRequestTaskIDFlexible(m, off, count, base); off < 0 {
+			return m.In("StandbyTasks", -1)
+		}
 	}
 	s[11], s[12] = uint32(count), base
 	if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*3 < len(b)-off && m.Next+(int(b[off])-1)*4 <= len(m.Index) {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 4
 		off++
+	} else if off < len(b) && b[off] == 1 {
+		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 4, 3, fault.CompactCountNullable, "WarmupTasks", -1); off < 0 {
 		return -1
 	}
-	if off = parseRequestTaskIDFlexible(m, off, count, base); off < 0 {
-		return m.In("WarmupTasks", -1)
+	if count > 0 {
+		if off = parseRequestTaskIDFlexible(m, off, count, base); off < 0 {
+			return m.In("WarmupTasks", -1)
+		}
 	}
 	s[13], s[14] = uint32(count), base
 	if off < len(b) && b[off] == 0 {
@@ -684,33 +696,45 @@ func parseRequestFlexible(m *view.Core, s *[25]uint32) int {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 4
 		off++
+	} else if off < len(b) && b[off] == 1 {
+		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 4, 3, fault.CompactCountNullable, "ClientTags", -1); off < 0 {
 		return -1
 	}
-	if off = parseRequestKeyValueFlexible(m, off, count, base); off < 0 {
-		return m.In("ClientTags", -1)
+	if count > 0 {
+		if off = parseRequestKeyValueFlexible(m, off, count, base); off < 0 {
+			return m.In("ClientTags", -1)
+		}
 	}
 	s[18], s[19] = uint32(count), base
 	if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*14 < len(b)-off && m.Next+(int(b[off])-1)*2 <= len(m.Index) {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 2
 		off++
+	} else if off < len(b) && b[off] == 1 {
+		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 2, 14, fault.CompactCountNullable, "TaskOffsets", -1); off < 0 {
 		return -1
 	}
-	if off = parseRequestTaskOffsetFlexible(m, off, count, base); off < 0 {
-		return m.In("TaskOffsets", -1)
+	if count > 0 {
+		if off = parseRequestTaskOffsetFlexible(m, off, count, base); off < 0 {
+			return m.In("TaskOffsets", -1)
+		}
 	}
 	s[20], s[21] = uint32(count), base
 	if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*14 < len(b)-off && m.Next+(int(b[off])-1)*2 <= len(m.Index) {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 2
 		off++
+	} else if off < len(b) && b[off] == 1 {
+		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 2, 14, fault.CompactCountNullable, "TaskEndOffsets", -1); off < 0 {
 		return -1
 	}
-	if off = parseRequestTaskOffsetFlexible(m, off, count, base); off < 0 {
-		return m.In("TaskEndOffsets", -1)
+	if count > 0 {
+		if off = parseRequestTaskOffsetFlexible(m, off, count, base); off < 0 {
+			return m.In("TaskEndOffsets", -1)
+		}
 	}
 	s[22], s[23], s[24] = uint32(count), base, uint32(off)
 	if off > len(b)-1 {
@@ -733,13 +757,17 @@ func parseRequestTopologyFlexible(m *view.Core, off, n int, at uint32) int {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 15
 			off++
+		} else if off < len(b) && b[off] == 1 {
+			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 15, 8, fault.CompactCount, "Subtopologies", i); off < 0 {
 			return -1
 		}
-		if off = parseRequestSubtopologyFlexible(m, off, count, base); off < 0 {
-			return m.In("Subtopologies", i)
+		if count > 0 {
+			if off = parseRequestSubtopologyFlexible(m, off, count, base); off < 0 {
+				return m.In("Subtopologies", i)
+			}
+			s = (*[4]uint32)(m.Index[at:])
 		}
-		s = (*[4]uint32)(m.Index[at:])
 		s[1], s[2], s[3] = uint32(count), base, uint32(off)
 		if off < len(b) && b[off] == 0 {
 			off++
@@ -775,13 +803,17 @@ func parseRequestSubtopologyFlexible(m *view.Core, off, n int, at uint32) int {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 5
 			off++
+		} else if off < len(b) && b[off] == 1 {
+			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 5, 9, fault.CompactCount, "StateChangelogTopics", i); off < 0 {
 			return -1
 		}
-		if off = parseRequestTopicInfoFlexible(m, off, count, base); off < 0 {
-			return m.In("StateChangelogTopics", i)
+		if count > 0 {
+			if off = parseRequestTopicInfoFlexible(m, off, count, base); off < 0 {
+				return m.In("StateChangelogTopics", i)
+			}
+			s = (*[15]uint32)(m.Index[at:])
 		}
-		s = (*[15]uint32)(m.Index[at:])
 		s[6], s[7] = uint32(count), base
 		if off, count, base = m.StringArray(off, fault.CompactCount, fault.CompactString, "RepartitionSinkTopics", i); off < 0 {
 			return -1
@@ -792,25 +824,33 @@ func parseRequestSubtopologyFlexible(m *view.Core, off, n int, at uint32) int {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 5
 			off++
+		} else if off < len(b) && b[off] == 1 {
+			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 5, 9, fault.CompactCount, "RepartitionSourceTopics", i); off < 0 {
 			return -1
 		}
-		if off = parseRequestTopicInfoFlexible(m, off, count, base); off < 0 {
-			return m.In("RepartitionSourceTopics", i)
+		if count > 0 {
+			if off = parseRequestTopicInfoFlexible(m, off, count, base); off < 0 {
+				return m.In("RepartitionSourceTopics", i)
+			}
+			s = (*[15]uint32)(m.Index[at:])
 		}
-		s = (*[15]uint32)(m.Index[at:])
 		s[10], s[11] = uint32(count), base
 		if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*4 < len(b)-off && m.Next+(int(b[off])-1)*6 <= len(m.Index) {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 6
 			off++
+		} else if off < len(b) && b[off] == 1 {
+			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 6, 4, fault.CompactCount, "CopartitionGroups", i); off < 0 {
 			return -1
 		}
-		if off = parseRequestCopartitionGroupFlexible(m, off, count, base); off < 0 {
-			return m.In("CopartitionGroups", i)
+		if count > 0 {
+			if off = parseRequestCopartitionGroupFlexible(m, off, count, base); off < 0 {
+				return m.In("CopartitionGroups", i)
+			}
+			s = (*[15]uint32)(m.Index[at:])
 		}
-		s = (*[15]uint32)(m.Index[at:])
 		s[12], s[13], s[14] = uint32(count), base, uint32(off)
 		if off < len(b) && b[off] == 0 {
 			off++
@@ -840,13 +880,17 @@ func parseRequestTopicInfoFlexible(m *view.Core, off, n int, at uint32) int {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 4
 			off++
+		} else if off < len(b) && b[off] == 1 {
+			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 4, 3, fault.CompactCount, "TopicConfigs", i); off < 0 {
 			return -1
 		}
-		if off = parseRequestKeyValueFlexible(m, off, count, base); off < 0 {
-			return m.In("TopicConfigs", i)
+		if count > 0 {
+			if off = parseRequestKeyValueFlexible(m, off, count, base); off < 0 {
+				return m.In("TopicConfigs", i)
+			}
+			s = (*[5]uint32)(m.Index[at:])
 		}
-		s = (*[5]uint32)(m.Index[at:])
 		s[2], s[3], s[4] = uint32(count), base, uint32(off)
 		if off < len(b) && b[off] == 0 {
 			off++

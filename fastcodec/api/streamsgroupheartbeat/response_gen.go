@@ -423,44 +423,60 @@ func parseResponseFlexible(m *view.Core, s *[16]uint32) int {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 3
 		off++
+	} else if off < len(b) && b[off] == 1 {
+		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 3, 3, fault.CompactCountNullable, "Status", -1); off < 0 {
 		return -1
 	}
-	if off = parseResponseStatusFlexible(m, off, count, base); off < 0 {
-		return m.In("Status", -1)
+	if count > 0 {
+		if off = parseResponseStatusFlexible(m, off, count, base); off < 0 {
+			return m.In("Status", -1)
+		}
 	}
 	s[4], s[5] = uint32(count), base
 	if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*3 < len(b)-off && m.Next+(int(b[off])-1)*4 <= len(m.Index) {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 4
 		off++
+	} else if off < len(b) && b[off] == 1 {
+		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 4, 3, fault.CompactCountNullable, "ActiveTasks", -1); off < 0 {
 		return -1
 	}
-	if off = parseResponseTaskIDFlexible(m, off, count, base); off < 0 {
-		return m.In("ActiveTasks", -1)
+	if count > 0 {
+		if off = parseResponseTaskIDFlexible(m, off, count, base); off < 0 {
+			return m.In("ActiveTasks", -1)
+		}
 	}
 	s[6], s[7] = uint32(count), base
 	if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*3 < len(b)-off && m.Next+(int(b[off])-1)*4 <= len(m.Index) {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 4
 		off++
+	} else if off < len(b) && b[off] == 1 {
+		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 4, 3, fault.CompactCountNullable, "StandbyTasks", -1); off < 0 {
 		return -1
 	}
-	if off = parseResponseTaskIDFlexible(m, off, count, base); off < 0 {
-		return m.In("StandbyTasks", -1)
+	if count > 0 {
+		if off = parseResponseTaskIDFlexible(m, off, count, base); off < 0 {
+			return m.In("StandbyTasks", -1)
+		}
 	}
 	s[8], s[9] = uint32(count), base
 	if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*3 < len(b)-off && m.Next+(int(b[off])-1)*4 <= len(m.Index) {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 4
 		off++
+	} else if off < len(b) && b[off] == 1 {
+		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 4, 3, fault.CompactCountNullable, "WarmupTasks", -1); off < 0 {
 		return -1
 	}
-	if off = parseResponseTaskIDFlexible(m, off, count, base); off < 0 {
-		return m.In("WarmupTasks", -1)
+	if count > 0 {
+		if off = parseResponseTaskIDFlexible(m, off, count, base); off < 0 {
+			return m.In("WarmupTasks", -1)
+		}
 	}
 	s[10], s[11], s[12] = uint32(count), base, uint32(off)
 	if off > len(b)-size2 {
@@ -471,11 +487,15 @@ func parseResponseFlexible(m *view.Core, s *[16]uint32) int {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 6
 		off++
+	} else if off < len(b) && b[off] == 1 {
+		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 6, 7, fault.CompactCountNullable, "PartitionsByUserEndpoint", -1); off < 0 {
 		return -1
 	}
-	if off = parseResponsePartitionsByUserEndpointFlexible(m, off, count, base); off < 0 {
-		return m.In("PartitionsByUserEndpoint", -1)
+	if count > 0 {
+		if off = parseResponsePartitionsByUserEndpointFlexible(m, off, count, base); off < 0 {
+			return m.In("PartitionsByUserEndpoint", -1)
+		}
 	}
 	s[13], s[14], s[15] = uint32(count), base, uint32(off)
 	return m.Last(b, off)
@@ -548,25 +568,33 @@ func parseResponsePartitionsByUserEndpointFlexible(m *view.Core, off, n int, at 
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 4
 			off++
+		} else if off < len(b) && b[off] == 1 {
+			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 4, 3, fault.CompactCount, "ActivePartitions", i); off < 0 {
 			return -1
 		}
-		if off = parseResponseTopicPartitionFlexible(m, off, count, base); off < 0 {
-			return m.In("ActivePartitions", i)
+		if count > 0 {
+			if off = parseResponseTopicPartitionFlexible(m, off, count, base); off < 0 {
+				return m.In("ActivePartitions", i)
+			}
+			s = (*[6]uint32)(m.Index[at:])
 		}
-		s = (*[6]uint32)(m.Index[at:])
 		s[1], s[2] = uint32(count), base
 		if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*3 < len(b)-off && m.Next+(int(b[off])-1)*4 <= len(m.Index) {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 4
 			off++
+		} else if off < len(b) && b[off] == 1 {
+			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 4, 3, fault.CompactCount, "StandbyPartitions", i); off < 0 {
 			return -1
 		}
-		if off = parseResponseTopicPartitionFlexible(m, off, count, base); off < 0 {
-			return m.In("StandbyPartitions", i)
+		if count > 0 {
+			if off = parseResponseTopicPartitionFlexible(m, off, count, base); off < 0 {
+				return m.In("StandbyPartitions", i)
+			}
+			s = (*[6]uint32)(m.Index[at:])
 		}
-		s = (*[6]uint32)(m.Index[at:])
 		s[3], s[4], s[5] = uint32(count), base, uint32(off)
 		if off < len(b) && b[off] == 0 {
 			off++

@@ -309,25 +309,33 @@ func parseRequestTopologyDescriptionFlexible(m *view.Core, off, n int, at uint32
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 5
 			off++
+		} else if off < len(b) && b[off] == 1 {
+			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 5, 3, fault.CompactCount, "Subtopologies", i); off < 0 {
 			return -1
 		}
-		if off = parseRequestSubtopologyFlexible(m, off, count, base); off < 0 {
-			return m.In("Subtopologies", i)
+		if count > 0 {
+			if off = parseRequestSubtopologyFlexible(m, off, count, base); off < 0 {
+				return m.In("Subtopologies", i)
+			}
+			s = (*[5]uint32)(m.Index[at:])
 		}
-		s = (*[5]uint32)(m.Index[at:])
 		s[0], s[1] = uint32(count), base
 		if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*15 < len(b)-off && m.Next+(int(b[off])-1)*3 <= len(m.Index) {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 3
 			off++
+		} else if off < len(b) && b[off] == 1 {
+			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 3, 15, fault.CompactCount, "GlobalStores", i); off < 0 {
 			return -1
 		}
-		if off = parseRequestGlobalStoreFlexible(m, off, count, base); off < 0 {
-			return m.In("GlobalStores", i)
+		if count > 0 {
+			if off = parseRequestGlobalStoreFlexible(m, off, count, base); off < 0 {
+				return m.In("GlobalStores", i)
+			}
+			s = (*[5]uint32)(m.Index[at:])
 		}
-		s = (*[5]uint32)(m.Index[at:])
 		s[2], s[3], s[4] = uint32(count), base, uint32(off)
 		if off < len(b) && b[off] == 0 {
 			off++
@@ -353,13 +361,17 @@ func parseRequestSubtopologyFlexible(m *view.Core, off, n int, at uint32) int {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 11
 			off++
+		} else if off < len(b) && b[off] == 1 {
+			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 11, 7, fault.CompactCount, "Nodes", i); off < 0 {
 			return -1
 		}
-		if off = parseRequestTopologyDescriptionNodeFlexible(m, off, count, base); off < 0 {
-			return m.In("Nodes", i)
+		if count > 0 {
+			if off = parseRequestTopologyDescriptionNodeFlexible(m, off, count, base); off < 0 {
+				return m.In("Nodes", i)
+			}
+			s = (*[5]uint32)(m.Index[at:])
 		}
-		s = (*[5]uint32)(m.Index[at:])
 		s[2], s[3], s[4] = uint32(count), base, uint32(off)
 		if off < len(b) && b[off] == 0 {
 			off++

@@ -213,11 +213,15 @@ func parseRequestFlexible(m *view.Core, s *[13]uint32) int {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 4
 		off++
+	} else if off < len(b) && b[off] == 1 {
+		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 4, 3, fault.CompactCount, "Assignments", -1); off < 0 {
 		return -1
 	}
-	if off = parseRequestAssignmentFlexible(m, off, count, base); off < 0 {
-		return m.In("Assignments", -1)
+	if count > 0 {
+		if off = parseRequestAssignmentFlexible(m, off, count, base); off < 0 {
+			return m.In("Assignments", -1)
+		}
 	}
 	s[10], s[11], s[12] = uint32(count), base, uint32(off)
 	return m.Last(b, off)
@@ -260,8 +264,10 @@ func parseRequestLegacy(m *view.Core, s *[13]uint32) int {
 	} else if off, count, base = m.Array(off, 4, 6, fault.Count32, "Assignments", -1); off < 0 {
 		return -1
 	}
-	if off = parseRequestAssignmentLegacy(m, off, count, base); off < 0 {
-		return m.In("Assignments", -1)
+	if count > 0 {
+		if off = parseRequestAssignmentLegacy(m, off, count, base); off < 0 {
+			return m.In("Assignments", -1)
+		}
 	}
 	s[10], s[11] = uint32(count), base
 	return off

@@ -503,22 +503,30 @@ func parseRequestFlexible(m *view.Core, s *[8]uint32) int {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 5
 		off++
+	} else if off < len(b) && b[off] == 1 {
+		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 5, 3, fault.CompactCount, "TopicStates", -1); off < 0 {
 		return -1
 	}
-	if off = parseRequestTopicStateFlexible(m, off, count, base); off < 0 {
-		return m.In("TopicStates", -1)
+	if count > 0 {
+		if off = parseRequestTopicStateFlexible(m, off, count, base); off < 0 {
+			return m.In("TopicStates", -1)
+		}
 	}
 	s[2], s[3] = uint32(count), base
 	if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*7 < len(b)-off && m.Next+(int(b[off])-1)*7 <= len(m.Index) {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 7
 		off++
+	} else if off < len(b) && b[off] == 1 {
+		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 7, 7, fault.CompactCount, "LiveBrokers", -1); off < 0 {
 		return -1
 	}
-	if off = parseRequestLiveBrokerFlexible(m, off, count, base); off < 0 {
-		return m.In("LiveBrokers", -1)
+	if count > 0 {
+		if off = parseRequestLiveBrokerFlexible(m, off, count, base); off < 0 {
+			return m.In("LiveBrokers", -1)
+		}
 	}
 	s[4], s[5], s[6] = uint32(count), base, uint32(off)
 	if off < len(b) && b[off] == 0 {
@@ -582,8 +590,10 @@ func parseRequestLegacy(m *view.Core, s *[8]uint32) int {
 		} else if off, count, base = m.Array(off, 8, 30, fault.Count32, "UngroupedPartitionStates", -1); off < 0 {
 			return -1
 		}
-		if off = parseRequestPartitionStateLegacy(m, off, count, base); off < 0 {
-			return m.In("UngroupedPartitionStates", -1)
+		if count > 0 {
+			if off = parseRequestPartitionStateLegacy(m, off, count, base); off < 0 {
+				return m.In("UngroupedPartitionStates", -1)
+			}
 		}
 		s[0], s[1] = uint32(count), base
 	}
@@ -595,8 +605,10 @@ func parseRequestLegacy(m *view.Core, s *[8]uint32) int {
 		} else if off, count, base = m.Array(off, 5, 6, fault.Count32, "TopicStates", -1); off < 0 {
 			return -1
 		}
-		if off = parseRequestTopicStateLegacy(m, off, count, base); off < 0 {
-			return m.In("TopicStates", -1)
+		if count > 0 {
+			if off = parseRequestTopicStateLegacy(m, off, count, base); off < 0 {
+				return m.In("TopicStates", -1)
+			}
 		}
 		s[2], s[3] = uint32(count), base
 	}
@@ -607,8 +619,10 @@ func parseRequestLegacy(m *view.Core, s *[8]uint32) int {
 	} else if off, count, base = m.Array(off, 7, 8, fault.Count32, "LiveBrokers", -1); off < 0 {
 		return -1
 	}
-	if off = parseRequestLiveBrokerLegacy(m, off, count, base); off < 0 {
-		return m.In("LiveBrokers", -1)
+	if count > 0 {
+		if off = parseRequestLiveBrokerLegacy(m, off, count, base); off < 0 {
+			return m.In("LiveBrokers", -1)
+		}
 	}
 	s[4], s[5] = uint32(count), base
 	return off
@@ -724,13 +738,17 @@ func parseRequestTopicStateFlexible(m *view.Core, off, n int, at uint32) int {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 8
 			off++
+		} else if off < len(b) && b[off] == 1 {
+			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 8, 24, fault.CompactCount, "PartitionStates", i); off < 0 {
 			return -1
 		}
-		if off = parseRequestPartitionStateFlexible(m, off, count, base); off < 0 {
-			return m.In("PartitionStates", i)
+		if count > 0 {
+			if off = parseRequestPartitionStateFlexible(m, off, count, base); off < 0 {
+				return m.In("PartitionStates", i)
+			}
+			s = (*[5]uint32)(m.Index[at:])
 		}
-		s = (*[5]uint32)(m.Index[at:])
 		s[2], s[3], s[4] = uint32(count), base, uint32(off)
 		if off < len(b) && b[off] == 0 {
 			off++
@@ -759,10 +777,12 @@ func parseRequestTopicStateLegacy(m *view.Core, off, n int, at uint32) int {
 		} else if off, count, base = m.Array(off, 8, 30, fault.Count32, "PartitionStates", i); off < 0 {
 			return -1
 		}
-		if off = parseRequestPartitionStateLegacy(m, off, count, base); off < 0 {
-			return m.In("PartitionStates", i)
+		if count > 0 {
+			if off = parseRequestPartitionStateLegacy(m, off, count, base); off < 0 {
+				return m.In("PartitionStates", i)
+			}
+			s = (*[5]uint32)(m.Index[at:])
 		}
-		s = (*[5]uint32)(m.Index[at:])
 		s[2], s[3] = uint32(count), base
 		at += 5
 	}
@@ -782,13 +802,17 @@ func parseRequestLiveBrokerFlexible(m *view.Core, off, n int, at uint32) int {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 5
 			off++
+		} else if off < len(b) && b[off] == 1 {
+			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 5, 9, fault.CompactCount, "Endpoints", i); off < 0 {
 			return -1
 		}
-		if off = parseRequestEndpointFlexible(m, off, count, base); off < 0 {
-			return m.In("Endpoints", i)
+		if count > 0 {
+			if off = parseRequestEndpointFlexible(m, off, count, base); off < 0 {
+				return m.In("Endpoints", i)
+			}
+			s = (*[7]uint32)(m.Index[at:])
 		}
-		s = (*[7]uint32)(m.Index[at:])
 		s[3], s[4] = uint32(count), base
 		if off < len(b) && b[off] == 0 {
 			off++
@@ -844,10 +868,12 @@ func parseRequestLiveBrokerLegacy(m *view.Core, off, n int, at uint32) int {
 			} else if off, count, base = m.Array(off, 5, 8, fault.Count32, "Endpoints", i); off < 0 {
 				return -1
 			}
-			if off = parseRequestEndpointLegacy(m, off, count, base); off < 0 {
-				return m.In("Endpoints", i)
+			if count > 0 {
+				if off = parseRequestEndpointLegacy(m, off, count, base); off < 0 {
+					return m.In("Endpoints", i)
+				}
+				s = (*[7]uint32)(m.Index[at:])
 			}
-			s = (*[7]uint32)(m.Index[at:])
 			s[3], s[4] = uint32(count), base
 		}
 		if v >= 2 {

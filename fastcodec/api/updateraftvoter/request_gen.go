@@ -176,11 +176,15 @@ func parseRequestFlexible(m *view.Core, s *[6]uint32) int {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 4
 		off++
+	} else if off < len(b) && b[off] == 1 {
+		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 4, 5, fault.CompactCount, "Listeners", -1); off < 0 {
 		return -1
 	}
-	if off = parseRequestListenerFlexible(m, off, count, base); off < 0 {
-		return m.In("Listeners", -1)
+	if count > 0 {
+		if off = parseRequestListenerFlexible(m, off, count, base); off < 0 {
+			return m.In("Listeners", -1)
+		}
 	}
 	s[2], s[3] = uint32(count), base
 	s[4] = uint32(off)

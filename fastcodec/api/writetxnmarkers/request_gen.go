@@ -205,11 +205,15 @@ func parseRequestFlexible(m *view.Core, s *[3]uint32) int {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 4
 		off++
+	} else if off < len(b) && b[off] == 1 {
+		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 4, 17, fault.CompactCount, "Markers", -1); off < 0 {
 		return -1
 	}
-	if off = parseRequestMarkerFlexible(m, off, count, base); off < 0 {
-		return m.In("Markers", -1)
+	if count > 0 {
+		if off = parseRequestMarkerFlexible(m, off, count, base); off < 0 {
+			return m.In("Markers", -1)
+		}
 	}
 	s[0], s[1], s[2] = uint32(count), base, uint32(off)
 	return m.Last(b, off)
@@ -225,8 +229,10 @@ func parseRequestLegacy(m *view.Core, s *[3]uint32) int {
 	} else if off, count, base = m.Array(off, 4, 19, fault.Count32, "Markers", -1); off < 0 {
 		return -1
 	}
-	if off = parseRequestMarkerLegacy(m, off, count, base); off < 0 {
-		return m.In("Markers", -1)
+	if count > 0 {
+		if off = parseRequestMarkerLegacy(m, off, count, base); off < 0 {
+			return m.In("Markers", -1)
+		}
 	}
 	s[0], s[1] = uint32(count), base
 	return off
@@ -249,13 +255,17 @@ func parseRequestMarkerFlexible(m *view.Core, off, n int, at uint32) int {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 4
 			off++
+		} else if off < len(b) && b[off] == 1 {
+			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 4, 3, fault.CompactCount, "Topics", i); off < 0 {
 			return -1
 		}
-		if off = parseRequestTopicFlexible(m, off, count, base); off < 0 {
-			return m.In("Topics", i)
+		if count > 0 {
+			if off = parseRequestTopicFlexible(m, off, count, base); off < 0 {
+				return m.In("Topics", i)
+			}
+			s = (*[4]uint32)(m.Index[at:])
 		}
-		s = (*[4]uint32)(m.Index[at:])
 		s[1], s[2], s[3] = uint32(count), base, uint32(off)
 		if off > len(b)-size1 {
 			return m.FailFixed(off, "CoordinatorEpoch:4 TransactionVersion:1@2+", i)
@@ -287,10 +297,12 @@ func parseRequestMarkerLegacy(m *view.Core, off, n int, at uint32) int {
 		} else if off, count, base = m.Array(off, 4, 6, fault.Count32, "Topics", i); off < 0 {
 			return -1
 		}
-		if off = parseRequestTopicLegacy(m, off, count, base); off < 0 {
-			return m.In("Topics", i)
+		if count > 0 {
+			if off = parseRequestTopicLegacy(m, off, count, base); off < 0 {
+				return m.In("Topics", i)
+			}
+			s = (*[4]uint32)(m.Index[at:])
 		}
-		s = (*[4]uint32)(m.Index[at:])
 		s[1], s[2], s[3] = uint32(count), base, uint32(off)
 		if off > len(b)-4 {
 			return m.FailFixed(off, "CoordinatorEpoch:4", i)

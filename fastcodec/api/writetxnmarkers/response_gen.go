@@ -273,11 +273,15 @@ func parseResponseFlexible(m *view.Core, s *[3]uint32) int {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 4
 		off++
+	} else if off < len(b) && b[off] == 1 {
+		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 4, 10, fault.CompactCount, "Markers", -1); off < 0 {
 		return -1
 	}
-	if off = parseResponseMarkerFlexible(m, off, count, base); off < 0 {
-		return m.In("Markers", -1)
+	if count > 0 {
+		if off = parseResponseMarkerFlexible(m, off, count, base); off < 0 {
+			return m.In("Markers", -1)
+		}
 	}
 	s[0], s[1], s[2] = uint32(count), base, uint32(off)
 	return m.Last(b, off)
@@ -293,8 +297,10 @@ func parseResponseLegacy(m *view.Core, s *[3]uint32) int {
 	} else if off, count, base = m.Array(off, 4, 12, fault.Count32, "Markers", -1); off < 0 {
 		return -1
 	}
-	if off = parseResponseMarkerLegacy(m, off, count, base); off < 0 {
-		return m.In("Markers", -1)
+	if count > 0 {
+		if off = parseResponseMarkerLegacy(m, off, count, base); off < 0 {
+			return m.In("Markers", -1)
+		}
 	}
 	s[0], s[1] = uint32(count), base
 	return off
@@ -313,13 +319,17 @@ func parseResponseMarkerFlexible(m *view.Core, off, n int, at uint32) int {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 5
 			off++
+		} else if off < len(b) && b[off] == 1 {
+			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 5, 3, fault.CompactCount, "Topics", i); off < 0 {
 			return -1
 		}
-		if off = parseResponseTopicFlexible(m, off, count, base); off < 0 {
-			return m.In("Topics", i)
+		if count > 0 {
+			if off = parseResponseTopicFlexible(m, off, count, base); off < 0 {
+				return m.In("Topics", i)
+			}
+			s = (*[4]uint32)(m.Index[at:])
 		}
-		s = (*[4]uint32)(m.Index[at:])
 		s[1], s[2], s[3] = uint32(count), base, uint32(off)
 		if off < len(b) && b[off] == 0 {
 			off++
@@ -347,10 +357,12 @@ func parseResponseMarkerLegacy(m *view.Core, off, n int, at uint32) int {
 		} else if off, count, base = m.Array(off, 5, 6, fault.Count32, "Topics", i); off < 0 {
 			return -1
 		}
-		if off = parseResponseTopicLegacy(m, off, count, base); off < 0 {
-			return m.In("Topics", i)
+		if count > 0 {
+			if off = parseResponseTopicLegacy(m, off, count, base); off < 0 {
+				return m.In("Topics", i)
+			}
+			s = (*[4]uint32)(m.Index[at:])
 		}
-		s = (*[4]uint32)(m.Index[at:])
 		s[1], s[2] = uint32(count), base
 		at += 4
 	}

@@ -75,6 +75,9 @@ func (c *search) inStruct(v reflect.Value) bool {
 			if c.inField(v.Field(i), r) {
 				return true
 			}
+			if r.kind == "records" && isStray(v.Field(i), v) {
+				return c.at(c.fail(errPlaceholder, ""), r.name, -1)
+			}
 		}
 	}
 	return false

@@ -6,6 +6,7 @@ package encode
 
 import (
 	"encoding/binary"
+	"reflect"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/life"
@@ -13,7 +14,7 @@ import (
 
 // Memory is the part of a struct's memory that doesn't depend on its schema.
 type Memory struct {
-	Borrowed life.Marks // the frames that the struct refers to
+	borrowed life.Marks // the frames that the struct refers to
 	Body     []byte     // a copy of the body that CopyTo read
 	// Copied is set after CopyTo. AddPartition then uses no slab, as in a new struct:
 	// programs that never call Reset may keep its arrays.
@@ -25,10 +26,17 @@ type Memory struct {
 // Reset invalidates what m has returned. It leaves Body, which a view may be reading.
 func (m *Memory) Reset() {
 	clear(m.tags)
-	m.Borrowed, m.Copied = life.Marks{}, false
+	m.borrowed, m.Copied = life.Marks{}, false
 	m.tags = m.tags[:0]
 	m.int32s = m.int32s[:0]
 }
+
+// Borrow notes that the struct refers to a body. The generated packages don't import life, so the
+// compiler would not inline a direct call.
+func (m *Memory) Borrow(body []byte) { m.borrowed.Add(body) }
+
+// CheckBorrowed panics in debug builds if one of the bodies was released.
+func (m *Memory) CheckBorrowed() { m.borrowed.Check() }
 
 // Tags returns the tags as a slice. Their data isn't copied.
 //
@@ -87,9 +95,20 @@ func Room[T any](spare *[]T, n int) []T {
 	if n > len(*spare) {
 		*spare = make([]T, n+n/2)
 	}
+	// A filter leaves elements beyond n, which would keep their frames alive. After a much larger
+	// message, to find their end is cheaper than to clear everything.
+	if len(*spare) <= 2*n+8 {
+		n = len(*spare)
+	}
+	for n < len(*spare) && !isZero(&(*spare)[n]) {
+		n++
+	}
 	clear((*spare)[:n])
 	return (*spare)[:0]
 }
+
+//go:noinline
+func isZero(pointer any) bool { return reflect.ValueOf(pointer).Elem().IsZero() }
 
 // Pointer returns a pointer to a copy of v.
 func Pointer[T any](v T) *T { return &v }

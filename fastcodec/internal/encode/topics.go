@@ -17,6 +17,8 @@ type Topics struct {
 	slots   []slot // a hash table with linear probing, at most half full
 	indexed int    // the number of topics in slots
 	newest  uint64 // the hash of the last of them
+	source  []byte // the body of the last search
+	reread  int    // the number of topics that From has taken out of slots
 }
 
 // slot is an entry of the hash table. A hash of 0 marks a free one.
@@ -44,7 +46,17 @@ func hashTopic(name []byte, id fastcodec.UUID) uint64 {
 func (t *Topics) Forget() { t.indexed = 0 }
 
 // Reset prepares t for the next message.
-func (t *Topics) Reset() { t.Last, t.adds, t.indexed = 0, 0, 0 }
+func (t *Topics) Reset() { t.Last, t.adds, t.indexed, t.source, t.reread = 0, 0, 0, nil, 0 }
+
+// From notes the body that the next search is for. The program may have renamed topics between two
+// messages, which only a new table shows. To stay linear, it rereads at most 64 topics per partition.
+func (t *Topics) From(body []byte) {
+	if !Identical(body, t.source) && t.reread/64 < t.adds {
+		t.reread += t.indexed
+		t.Forget()
+	}
+	t.source = body
+}
 
 // Find returns the position of a topic in an array of n, or n, where the caller then adds it.
 func (t *Topics) Find(name []byte, id fastcodec.UUID, n int, topic topicAt) int {

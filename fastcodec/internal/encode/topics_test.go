@@ -20,3 +20,18 @@ func TestFindingManyTopicsTakesLinearTime(t *testing.T) {
 		t.Errorf("%d reads for %d topics", reads, topics)
 	}
 }
+
+func TestMergingManyMessagesOfOneTopicTakesLinearTime(t *testing.T) {
+	const topics = 5000
+	var index Topics
+	reads, bodies := 0, make([]byte, topics)
+	at := func(i int) ([]byte, fastcodec.UUID) { reads++; return nil, fastcodec.UUID{Lo: uint64(i)} }
+	for i := range topics {
+		index.From(bodies[i:])
+		index.Find(nil, fastcodec.UUID{Lo: uint64(i)}, i, at)
+		index.Due()
+	}
+	if reads > 80*topics {
+		t.Errorf("%d reads for %d topics", reads, topics)
+	}
+}
