@@ -11,7 +11,7 @@ import (
 var layers = []string{
 	`internal/(schema|slots|unsafeio|unsafeio/.*|hostport|hostcheck|testkit/testenv)`,
 	`fastcodec|internal/jsonline|fastcodec/internal/(fault|life|pool|view|own|encode)`,
-	`fastcodec/(api|records|internal/fixtures)(/.*)?`,
+	`fastcodec/(api|records|internal/fixtures|internal/pool/pooltest)(/.*)?`,
 	`fastcodec/(layout|internal/(message|refusal))`,
 	`fastcodec/(rewrite|internal/working|internal/partial)`,
 	`fastcodec/(client|client/scram|tap|internal/sasl)|fastcodec/internal/fallback`,
