@@ -1,6 +1,10 @@
 package sockets
 
-import "golang.org/x/sys/unix"
+import (
+	"syscall"
+
+	"golang.org/x/sys/unix"
+)
 
 const (
 	// The collector can't stop a goroutine during a raw call, so each moves only so many bytes.
@@ -33,15 +37,15 @@ func (c *Calls) Read(fd uintptr, p []byte) (int, error) {
 	if c.raw() {
 		return c.count(rawRead(fd, p[:min(len(p), maxCopy)]))
 	}
-	return c.count(unix.Read(int(fd), p))
+	return c.count(read(fd, p))
 }
 
 // Send writes the beginning of p to a socket.
 func (c *Calls) Send(fd uintptr, p []byte, flags int) (int, error) {
-	if flags |= unix.MSG_NOSIGNAL | unix.MSG_DONTWAIT; c.raw() {
+	if c.raw() {
 		return c.count(rawSend(fd, p[:min(len(p), maxCopy)], flags))
 	}
-	return c.count(unix.SendmsgN(int(fd), p, nil, nil, flags))
+	return c.count(send(fd, p, flags))
 }
 
 // Splice moves up to n bytes between a pipe and a socket. If Raw is set, the socket must be Nonblocking.
@@ -50,6 +54,17 @@ func (c *Calls) Splice(from, to, n int) (int, error) {
 		return c.count(rawSplice(from, to, min(n, maxSplice)))
 	}
 	return c.count(splice(from, to, n))
+}
+
+// read and send use package syscall, as package net does: only its Read and Write tell the race
+// detector that bytes are written before they are read.
+func read(fd uintptr, p []byte) (int, error) { return syscall.Read(int(fd), p) }
+
+func send(fd uintptr, p []byte, flags int) (int, error) {
+	if flags == 0 {
+		return syscall.Write(int(fd), p)
+	}
+	return unix.SendmsgN(int(fd), p, nil, nil, flags|unix.MSG_NOSIGNAL)
 }
 
 func splice(from, to, n int) (int, error) {

@@ -1,6 +1,7 @@
 package sockets
 
 import (
+	"syscall"
 	"testing"
 
 	"golang.org/x/sys/unix"
@@ -30,6 +31,23 @@ func TestRawAndOrdinaryCallsAgree(t *testing.T) {
 		if n, err := c.Send(a, p, 0); n != 0 || err != unix.EPIPE {
 			t.Errorf("%+v, closed: %d, %v", c, n, err)
 		}
+	}
+}
+
+// A user's test may order its goroutines by a request alone.
+func TestRaceDetectorSeesThatWritesPrecedeReads(t *testing.T) {
+	a, b := pair(t, 0)
+	turns := 0
+	go func() {
+		var c Calls
+		c.Read(b, make([]byte, 1))
+		turns++
+		c.Send(b, []byte{1}, 0)
+	}()
+	turns++
+	syscall.Write(int(a), []byte{1})
+	if syscall.Read(int(a), make([]byte, 1)); turns != 2 {
+		t.Errorf("%d turns, want 2", turns)
 	}
 }
 

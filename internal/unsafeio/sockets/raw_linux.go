@@ -13,6 +13,7 @@ func rawRead(fd uintptr, p []byte) (int, error) {
 }
 
 func rawSend(fd uintptr, p []byte, flags int) (int, error) {
+	flags |= unix.MSG_NOSIGNAL | unix.MSG_DONTWAIT
 	return result(unix.RawSyscall6(unix.SYS_SENDTO, fd, uintptr(unsafe.Pointer(unsafe.SliceData(p))), uintptr(len(p)), uintptr(flags), 0, 0))
 }
 

@@ -2,12 +2,8 @@
 
 package sockets
 
-import "golang.org/x/sys/unix"
+func rawRead(fd uintptr, p []byte) (int, error) { return read(fd, p) }
 
-func rawRead(fd uintptr, p []byte) (int, error) { return unix.Read(int(fd), p) }
-
-func rawSend(fd uintptr, p []byte, flags int) (int, error) {
-	return unix.SendmsgN(int(fd), p, nil, nil, flags)
-}
+func rawSend(fd uintptr, p []byte, flags int) (int, error) { return send(fd, p, flags) }
 
 func rawSplice(from, to, n int) (int, error) { return splice(from, to, n) }

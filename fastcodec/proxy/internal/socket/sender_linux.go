@@ -74,7 +74,7 @@ func (s *sender) sendBytes(fd uintptr) bool {
 			return false
 		case unix.EINTR:
 		default:
-			s.err = os.NewSyscallError("sendmsg", err)
+			s.err = os.NewSyscallError("write", err)
 		}
 	}
 	return true
