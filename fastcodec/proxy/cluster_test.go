@@ -126,8 +126,9 @@ func loginBody(key fastcodec.APIKey) []byte {
 	return make([]byte, 6)
 }
 
-func loggedInAt(t *testing.T, at net.Addr) net.Conn {
-	c := connect(t, at)
+func loggedInAt(t *testing.T, at net.Addr) net.Conn { return withLogin(t, connect(t, at)) }
+
+func withLogin(t *testing.T, c net.Conn) net.Conn {
 	ask(t, c, request(fastcodec.SaslHandshake, 1, 1, "me", []byte("\x00\x05PLAIN")...))
 	ask(t, c, request(fastcodec.SaslAuthenticate, 0, 1, "me", []byte("\x00\x00\x00\x04\x00a\x00b")...))
 	return c
@@ -239,10 +240,12 @@ func TestMovedBrokerWithSASLIsFoundThroughAStandIn(t *testing.T) {
 	o.SASL, o.Brokers = true, map[int32]string{1: "old.test:1"}
 	_, log := startServer(t, o)
 	login := func() net.Conn { return loggedInAt(t, portOf(t, log, "")) }
-	wantHangUp(t, login(), listGroupsV0)
 	c := login()
 	ask(t, c, request(fastcodec.Metadata, 1, 1, "me", askAll...))
 	wantHangUp(t, c, nil)
+	b.hosts.Delete("new.test:1")
+	b.moveTo("newer.test")
+	wantHangUp(t, login(), listGroupsV0) // now the proxy asks
 	if ask(t, login(), listGroupsV0); b.listed.Load() != 1 {
 		t.Errorf("%d ListGroups requests arrived, want only the last", b.listed.Load())
 	}

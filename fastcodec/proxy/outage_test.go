@@ -38,11 +38,10 @@ func TestOutageResetsTheClient(t *testing.T) {
 				if secure {
 					c = tls.Client(c, &tls.Config{RootCAs: roots, ServerName: "proxy.test"})
 				}
-				c.Write(listGroupsV0)
-				_, err := c.Read(make([]byte, 1))
-				if _, reset := errors.AsType[syscall.Errno](err); !reset {
-					t.Errorf("got %v, want a reset", err)
+				if o.SASL {
+					withLogin(t, c)
 				}
+				wantReset(t, c)
 			})
 		}
 	}
@@ -120,4 +119,35 @@ func TestSilentClientWhoseCloseBlocksDelaysNoOther(t *testing.T) {
 	connect(t, s.Addr())
 	eventually(t, "it is admitted", func() bool { return s.Connections() == 1 })
 	ask(t, connect(t, s.Addr()), askVersionsV0)
+}
+
+func TestBootstrapBrokerListsNoGroupsForAnUnknownOne(t *testing.T) {
+	b, other := startMovable(t, "one.test"), startMovable(t, "one.test")
+	b.hosts.Store("seed.test:1", other.Addr())
+	var port net.Addr
+	o := b.options()
+	o.SASL, o.Ports = true, PortRange{100, 101}
+	o.ListenFunc = func(ctx context.Context, network, address string) (net.Listener, error) {
+		l, err := listenAnywhere(ctx, network, address)
+		if err == nil && strings.HasSuffix(address, ":101") {
+			port = l.Addr()
+		}
+		return l, err
+	}
+	startServer(t, o)
+	c := loggedInAt(t, port)
+	ask(t, c, request(fastcodec.Heartbeat, 0, 1, "me")) // a wrong broker says NOT_COORDINATOR
+	wantReset(t, c)
+	if ask(t, loggedInAt(t, port), listGroupsV0); b.listed.Load() != 1 || other.listed.Load() != 0 {
+		t.Errorf("the broker got %d requests, the other %d", b.listed.Load(), other.listed.Load())
+	}
+}
+
+func wantReset(t *testing.T, c net.Conn) {
+	t.Helper()
+	c.Write(listGroupsV0)
+	_, err := c.Read(make([]byte, 1))
+	if _, reset := errors.AsType[syscall.Errno](err); !reset {
+		t.Errorf("got %v, want a reset", err)
+	}
 }

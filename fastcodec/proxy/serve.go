@@ -155,8 +155,11 @@ func (s *Session) serveResponse(e *entry, frame []byte) (out []byte, err error) 
 		}
 	}
 	if e.rule&lookup != 0 && !s.passesLinks(e, body) {
+		if s.anyNode && key == fastcodec.Metadata {
+			err = s.proxy.cluster.Learn(body, version)
+		}
 		s.requests.pause.end()
-		return nil, nil
+		return nil, err
 	}
 	if e.rule&authenticates != 0 {
 		if err := s.auth.decide(e, body, false); err != nil {

@@ -318,7 +318,7 @@ func (s *Server) connect(ctx context.Context, c *conn, l net.Listener) (net.Conn
 	if c.session.node = -1; s.proxy.alone {
 		return noBroker(ctx)
 	}
-	client := &cluster.Client{Context: c.session.ctx, Listener: l, Dismiss: c.drain}
+	client := &cluster.Client{Listener: l, Dismiss: c.drain}
 	if secure, ok := c.client.(*tls.Conn); ok {
 		client.ServerName = secure.ConnectionState().ServerName
 	}

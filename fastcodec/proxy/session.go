@@ -277,11 +277,12 @@ func (s *Session) known(b *batch, payload []byte, size int) (status, int, error)
 	if rule == refused {
 		return fail, 0, s.requestError(&e, size, fastcodec.UnsupportedVersion(key, true, version))
 	}
-	if s.standIn && !cluster.FindsBrokers(key) {
-		return fail, 0, s.requestError(&e, size, errStandIn)
-	}
 	if err := s.auth.admit(key); err != nil && !s.requests.resumes() {
 		return fail, 0, s.requestError(&e, size, err)
+	}
+	if s.anyNode && !cluster.GuestMay(key, s.standIn) {
+		s.lookUp(b, cluster.Question) // so that the client's next try finds its broker
+		return fail, 0, s.requestError(&e, size, errStandIn)
 	}
 	needsWhole := rule&wholeRequest != 0 || s.anyNode && key == fastcodec.APIVersions
 	if needsWhole && size > s.proxy.limits.Request {

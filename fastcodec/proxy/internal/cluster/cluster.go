@@ -1,5 +1,9 @@
-// Package cluster knows where the brokers behind a proxy's Server are, and which of the Server's
-// ports leads to which. It opens those ports, puts them into responses, and dials the brokers.
+// Package cluster routes the clients of a proxy.Server to brokers. It opens a port per broker,
+// replaces the broker's address in responses by that port, and dials the broker for its clients.
+//
+// Addresses come from the options, from responses that pass, and from the Cluster's own Metadata
+// requests. While a broker is unknown or can't be reached, its clients may get a bootstrap broker
+// instead. Such a client is called a guest.
 package cluster
 
 import (

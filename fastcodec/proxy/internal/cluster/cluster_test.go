@@ -89,7 +89,7 @@ func start(t *testing.T, o Options, hosts ...string) (*Cluster, *network) {
 
 // reach returns the host that a client of node 1 gets, or "" if it gets none.
 func reach(ctx context.Context, x *Cluster, dismiss func()) (string, Broker) {
-	conn, b, err := x.Connect(ctx, &Client{Context: ctx, Listener: x.listeners.get()[nodeListener{node: 1}], Dismiss: dismiss}, make([]byte, 8))
+	conn, b, err := x.Connect(ctx, &Client{Listener: x.listeners.get()[nodeListener{node: 1}], Dismiss: dismiss}, make([]byte, 8))
 	if err != nil {
 		return "", b
 	}
@@ -121,6 +121,16 @@ func TestPortLeadsToItsBrokerOrAStandIn(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestUnknownBrokerIsAskedForBeforeAnotherGetsItsClient(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		x, n := start(t, Options{Ports: PortRange{100, 102}})
+		n.hosts.Store(&[]string{"a"})
+		if host, b := reach(t.Context(), x, nil); host != "a" || b.Guest {
+			t.Errorf("%q, %+v", host, b)
+		}
+	})
 }
 
 func TestGuestsAreDismissedOnceTheirBrokerIsKnownUnlessTheyLeft(t *testing.T) {
@@ -203,6 +213,9 @@ func TestAPIVersionsKeepsBothIDsOrNeither(t *testing.T) {
 	}{
 		{expects: "real", keeps: true},
 		{expects: "real", guest: true},
+		{expects: "other", guest: true, keeps: true},
+		{shown: "shown", expects: "other", sasl: true, guest: true, keeps: true},
+		{shown: "shown", expects: "shown", guest: true},
 		{expects: "real", sasl: true, guest: true},
 		{shown: "shown", expects: "shown", keeps: true},
 		{shown: "shown", expects: "shown", sasl: true},

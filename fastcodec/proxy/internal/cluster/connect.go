@@ -14,9 +14,8 @@ import (
 
 // A Client is a connection that needs a broker.
 type Client struct {
-	Context    context.Context // ends with the connection
-	Listener   net.Listener    // that has accepted it
-	ServerName string          // in its TLS handshake
+	Listener   net.Listener // that has accepted it
+	ServerName string       // in its TLS handshake
 	// Dismiss is called for a guest once its broker is known or has moved. The connection should
 	// end then, so that the client connects again, to the broker that it means.
 	Dismiss func()
@@ -31,6 +30,7 @@ type Broker struct {
 }
 
 // Connect connects a client to the broker that it means. first is the beginning of its first frame.
+// ctx must end with the connection.
 func (x *Cluster) Connect(ctx context.Context, c *Client, first []byte) (net.Conn, Broker, error) {
 	b := Broker{Node: -1}
 	if err := x.refuseProbe(first); err != nil {
@@ -41,6 +41,9 @@ func (x *Cluster) Connect(ctx context.Context, c *Client, first []byte) (net.Con
 		at, b.Guest = l.nodeListener, true
 	} else if x.options.SNI {
 		at.node, b.Guest = x.options.nodeOf(c.ServerName)
+	}
+	if b.Guest && x.upstream(at) == nil {
+		x.refresh(2 * rediscoverAfter) // if that fails, the client becomes a guest
 	}
 	last := x.upstream(at)
 	if b.Guest && last != nil {
@@ -55,7 +58,7 @@ func (x *Cluster) Connect(ctx context.Context, c *Client, first []byte) (net.Con
 	}
 	if b.Guest {
 		x.guests.Store(c, at)
-		context.AfterFunc(c.Context, func() { x.guests.Delete(c) })
+		context.AfterFunc(ctx, func() { x.guests.Delete(c) })
 		if x.upstream(at) != last { // during the dial
 			c.Dismiss()
 		}
@@ -85,10 +88,7 @@ func (x *Cluster) moved(l *listener, from *address) {
 	}
 }
 
-var (
-	errNotMoved  = errors.New("the node has not moved")
-	errCannotAsk = errors.New("the proxy has no login to ask for the brokers")
-)
+var errNotMoved = errors.New("the node has not moved")
 
 // dialNode connects a client to a node that was last seen at an address. Many clients never
 // return to their bootstrap address (KIP-1102), so the Server has to notice a move itself.
@@ -97,7 +97,11 @@ func (x *Cluster) dialNode(ctx context.Context, at nodeListener, last *address) 
 		if i == 0 {
 			return x.dial(ctx, last.String())
 		}
-		return x.dialMoved(ctx, at, last)
+		err := x.refresh(tidyEvery)
+		if now := x.upstream(at); now != nil && *now != *last {
+			return x.dial(ctx, now.String())
+		}
+		return nil, cmp.Or(err, errNotMoved)
 	})
 	if winner >= 0 {
 		return conn, false, nil
@@ -107,32 +111,16 @@ func (x *Cluster) dialNode(ctx context.Context, at nodeListener, last *address) 
 	return nil, at.controller == "" && errs[1] != errNotMoved && !errors.Is(errs[0], errLoop), errs[0]
 }
 
-// dialMoved asks where a node is, and connects to it if that isn't the last address.
-func (x *Cluster) dialMoved(ctx context.Context, at nodeListener, last *address) (net.Conn, error) {
-	err := errCannotAsk
-	if !x.options.SASL {
-		round := x.next.Load()
-		round.want()
-		select {
-		case <-round.done:
-			err = cmp.Or(round.err, errNotMoved)
-		case <-x.ctx.Done():
-			return nil, x.ctx.Err()
-		}
-	}
-	if now := x.upstream(at); now != nil && *now != *last {
-		return x.dial(ctx, now.String())
-	}
-	return nil, err
-}
-
-// FindsBrokers reports whether clients use an API to log in and find the brokers. A stand-in
-// gets no others: its groups or log directories would pass for those of the missing broker.
-func FindsBrokers(key fastcodec.APIKey) bool {
+// GuestMay reports whether a guest's requests of an API may go to the bootstrap broker. down says
+// that the guest's own broker is known and can't be reached.
+func GuestMay(key fastcodec.APIKey, down bool) bool {
 	switch key {
 	case fastcodec.APIVersions, fastcodec.SaslHandshake, fastcodec.SaslAuthenticate, fastcodec.GetTelemetrySubscriptions,
 		fastcodec.Metadata, fastcodec.DescribeCluster, fastcodec.FindCoordinator, fastcodec.DescribeTopicPartitions:
-		return true
+		return true // to log in and find the brokers
+	case fastcodec.ListGroups, fastcodec.ListTransactions, fastcodec.DescribeLogDirs, fastcodec.AlterReplicaLogDirs,
+		fastcodec.DescribeConfigs, fastcodec.AlterConfigs, fastcodec.IncrementalAlterConfigs:
+		return false // a wrong broker answers for itself, or calls the request invalid
 	}
-	return false
+	return !down // a wrong broker says that it isn't the leader or coordinator
 }

@@ -4,10 +4,12 @@ package cluster
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"sync"
 	"time"
 
+	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/api/describequorum"
 	"github.com/kafkawire/kafkawire/fastcodec/api/metadata"
 	kafka "github.com/kafkawire/kafkawire/fastcodec/client"
@@ -34,6 +36,23 @@ func newRound() *discoveryRound {
 
 // Rediscover asks the brokers for their addresses again, soon.
 func (x *Cluster) Rediscover() { x.next.Load().want() }
+
+// refresh is like Rediscover, but waits for the result.
+func (x *Cluster) refresh(timeout time.Duration) error {
+	if x.options.SASL {
+		return errors.New("the proxy has no login to ask for the brokers")
+	}
+	ctx, cancel := context.WithTimeout(x.ctx, timeout)
+	defer cancel()
+	round := x.next.Load()
+	round.want()
+	select {
+	case <-round.done:
+		return round.err
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
 
 // discover opens the listeners of all nodes, to which clients of an earlier Server may come
 // back, and keeps their addresses current until the Server ends. It calls no edits.
@@ -79,7 +98,7 @@ func (x *Cluster) askNodes() (brokers, controllers error) {
 		return err, nil
 	}
 	defer c.Close()
-	brokers = x.learnBrokers(&c.metadata)
+	brokers = x.Learn(c.metadata.Body(), brokersVersion)
 	if x.options.Controllers != (PortRange{}) {
 		controllers = x.askControllers(c.Conn)
 	}
@@ -102,17 +121,29 @@ func (x *Cluster) askBrokers(ctx context.Context, address string) (*informant, e
 	if err != nil {
 		return nil, err
 	}
-	const version = 2 // the first with a cluster id, which all brokers have
-	req := metadata.NewRequestData()
-	req.Topics, req.AllowAutoTopicCreation = []metadata.RequestTopicData{}, true // no topics; old versions can't say false
-	if err := c.DoVersion(ctx, version, &req, &c.metadata); err != nil {
+	if err := c.DoVersion(ctx, brokersVersion, brokersRequest(), &c.metadata); err != nil {
 		c.Close()
 		return nil, fmt.Errorf("%s: %w", address, err)
 	}
 	return &c, nil
 }
 
-func (x *Cluster) learnBrokers(m *metadata.Response) error {
+// brokersVersion is the first version of Metadata with a cluster id. All brokers have it.
+const brokersVersion = 2
+
+func brokersRequest() *metadata.RequestData { // no topics; old versions can't forbid their creation
+	return &metadata.RequestData{Topics: []metadata.RequestTopicData{}, AllowAutoTopicCreation: true}
+}
+
+// Question is the frame that asks for the brokers on a guest's connection, with the guest's login.
+var Question, _ = fastcodec.AppendRequest(nil, &fastcodec.RequestHeaderData{Key: fastcodec.Metadata, Version: brokersVersion}, brokersRequest())
+
+// Learn notes the cluster id and the brokers in the body of a Metadata response.
+func (x *Cluster) Learn(body []byte, version int16) error {
+	var m metadata.Response
+	if err := m.Parse(body, version); err != nil {
+		return err
+	}
 	x.id.response(m.ClusterID(), nil)
 	missing := targets{}
 	for b := range m.Brokers().All() {

@@ -39,11 +39,20 @@ func (c *clusterID) request(old, scratch []byte) ([]byte, rewrite.Action) {
 	return *known, rewrite.Replace
 }
 
+// differs reports whether a client is known to expect another cluster.
+func (c *clusterID) differs(expected []byte) bool {
+	id := c.real.Load()
+	if len(c.shown) > 0 {
+		id = &c.shown
+	}
+	return expected != nil && id != nil && string(expected) != string(*id)
+}
+
 // ExpectLess returns an ApiVersions request without the node and cluster ids, if the proxy can't
 // translate one of them yet. Otherwise it returns frame. From version 5 on, brokers refuse clients
 // that expect others (KIP-1242).
 func (x *Cluster) ExpectLess(frame []byte, guest bool) ([]byte, error) {
-	if !guest && len(x.id.shown) == 0 {
+	if !guest && (len(x.id.shown) == 0 || x.id.real.Load() != nil) {
 		return frame, nil
 	}
 	var req apiversions.Request
@@ -51,8 +60,8 @@ func (x *Cluster) ExpectLess(frame []byte, guest bool) ([]byte, error) {
 	if err == nil {
 		err = req.Parse(body, h.Version())
 	}
-	if err != nil || !guest && (x.id.real.Load() != nil || string(req.ClusterID()) != string(x.id.shown)) {
-		return frame, err
+	if err != nil || x.id.differs(req.ClusterID()) {
+		return frame, err // any broker refuses it
 	}
 	data := apiversions.NewRequestData()
 	req.CopyTo(&data)

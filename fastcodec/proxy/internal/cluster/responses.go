@@ -25,7 +25,7 @@ func (x *Cluster) endpoint(e rewrite.Endpoint) (host []byte, port int32) {
 	return nil, -1 // rewrite.ErrResult, at which Respond opens the listener
 }
 
-// Respond edits a response with a Rewriter of the result of Edits, to which a client's own were added.
+// Respond edits a response. rewriter makes the edits that Edits returned, and the client's own.
 func (x *Cluster) Respond(rewriter *rewrite.Rewriter, own *rewrite.Edits, dst, frame []byte, ctx *rewrite.Context) ([]byte, bool, error) {
 	if x.WritesAnew(ctx.Key) {
 		written, err := x.writeAnew(frame, ctx)
