@@ -151,3 +151,9 @@ func wantReset(t *testing.T, c net.Conn) {
 		t.Errorf("got %v, want a reset", err)
 	}
 }
+
+func TestFetchV18IsLoggedWithTheVersionsOfTheProxy(t *testing.T) {
+	s, log := startServer(t, startMovable(t, "one.test").options())
+	wantHangUp(t, connect(t, s.Addr()), request(fastcodec.Fetch, 18, 1, "me"))
+	eventually(t, "the log has the range", func() bool { return log.count("want 0 to 15") > 0 })
+}

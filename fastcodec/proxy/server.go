@@ -93,7 +93,7 @@ type PortRange struct{ Low, High int }
 // Handler, Limits, SASL, Edits.Versions, Listen, MaxConnections, Logger and ListenFunc matter.
 type Server struct {
 	options ServerOptions
-	log     limitedLog
+	log     *limitedLog // that of proxy
 	proxy   *Proxy
 	cluster *cluster.Cluster
 	first   net.Listener
@@ -105,8 +105,7 @@ type Server struct {
 
 	mu     sync.Mutex
 	conns  map[*conn]struct{}
-	silent list.List   // of *conn, by age; some have sent a request since
-	ending func(*conn) // called for new connections; nil while the Server runs
+	silent list.List // of *conn, by age; some have sent a request since
 }
 
 // NewServer checks the options and returns a Server. Nothing is opened yet.
@@ -122,7 +121,7 @@ func NewServer(o ServerOptions) (*Server, error) {
 	if o.DialFunc == nil {
 		o.DialFunc = new(net.Dialer).DialContext
 	}
-	s := &Server{options: o, log: limitedLog{log: o.Logger}, conns: make(map[*conn]struct{})}
+	s := &Server{options: o, conns: make(map[*conn]struct{})}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	var err error
 	s.cluster, err = cluster.New(s.ctx, cluster.Options{
@@ -154,8 +153,8 @@ func (s *Server) Start() error {
 	if err != nil {
 		return err
 	}
-	s.first = l
-	s.proxy.log.log = s.log.log
+	s.first, s.log = l, &s.proxy.log
+	s.log.log = s.options.Logger
 	s.proxy.memory.Log = func(err error) { s.log.error(slog.LevelWarn, nil, "waiting for memory", err) }
 	if s.proxy.alone {
 		var apis []string
@@ -232,11 +231,10 @@ func (s *Server) closeWithin(wait time.Duration) {
 
 // stop closes the listeners and ends the connections. The channel is closed when all have ended.
 func (s *Server) stop(end func(*conn)) <-chan struct{} {
+	s.cancel() // first, for connections that are admitted later
 	s.mu.Lock()
-	s.ending = end
 	conns := slices.Collect(maps.Keys(s.conns))
 	s.mu.Unlock()
-	s.cancel()
 	if s.first != nil {
 		s.first.Close()
 	}
@@ -290,6 +288,9 @@ func (s *Server) serve(client net.Conn, l net.Listener) {
 		client.Close()
 		return
 	}
+	if s.ctx.Err() != nil {
+		c.end(outage{net.ErrClosed})
+	}
 	err := withoutPanic(func() error { // of a function in ServerOptions.TLS
 		return c.serve(c.session.ctx, func(ctx context.Context) (net.Conn, error) { return s.connect(ctx, c, l) })
 	})
@@ -342,17 +343,12 @@ func (s *Server) forget(c *conn) {
 // admit adds a connection if there is room for it.
 func (s *Server) admit(c *conn) bool {
 	s.mu.Lock()
+	defer s.mu.Unlock()
 	if s.options.MaxConnections > 0 && len(s.conns) >= s.options.MaxConnections && s.dropSilent() == nil {
-		s.mu.Unlock()
 		return false
 	}
 	s.conns[c] = struct{}{}
 	c.silent = s.silent.PushBack(c)
-	ending := s.ending
-	s.mu.Unlock()
-	if ending != nil {
-		ending(c)
-	}
 	return true
 }
 

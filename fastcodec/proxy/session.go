@@ -275,6 +275,9 @@ func (s *Session) known(b *batch, payload []byte, size int) (status, int, error)
 		return done, 0, nil
 	}
 	if rule == refused {
+		if lowest, highest, ok := s.proxy.edits.Versions.Range(key); ok {
+			return fail, 0, s.requestError(&e, size, fastcodec.VersionError(key.String()+"Request", version, lowest, highest))
+		}
 		return fail, 0, s.requestError(&e, size, fastcodec.UnsupportedVersion(key, true, version))
 	}
 	if err := s.auth.admit(key); err != nil && !s.requests.resumes() {
