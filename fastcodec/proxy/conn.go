@@ -207,7 +207,7 @@ func (c *conn) first() error {
 		}
 		if err := c.in.Fill(need); err != nil {
 			if c.session.draining.Load() {
-				return io.EOF
+				return errTurnedAway
 			}
 			return err
 		}

@@ -18,6 +18,9 @@ func isOutage(err error) bool { return errors.As(err, new(outage)) }
 
 var errStandIn = outage{errors.New("broker not reachable, and no other can answer for it")}
 
+// errTurnedAway ends a connection that is drained before it has got past ApiVersions.
+var errTurnedAway = outage{net.ErrClosed}
+
 // closeClient closes a client's connection after err, which may be nil.
 func closeClient(client net.Conn, err error) {
 	if isOutage(err) {

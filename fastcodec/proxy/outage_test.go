@@ -157,3 +157,24 @@ func TestFetchV18IsLoggedWithTheVersionsOfTheProxy(t *testing.T) {
 	wantHangUp(t, connect(t, s.Addr()), request(fastcodec.Fetch, 18, 1, "me"))
 	eventually(t, "the log has the range", func() bool { return log.count("want 0 to 15") > 0 })
 }
+
+func TestShutdownResetsOnlyClientsThatHaveJustConnected(t *testing.T) {
+	s, _ := startServer(t, startMovable(t, "one.test").options())
+	silent, greeted, working := connect(t, s.Addr()), connect(t, s.Addr()), connect(t, s.Addr())
+	ask(t, greeted, askVersionsV0)
+	ask(t, greeted, askVersionsV0) // as after a refused version
+	ask(t, working, askVersionsV0)
+	ask(t, working, listGroupsV0)
+	done := make(chan error)
+	go func() { done <- s.Shutdown(t.Context()) }()
+	for i, c := range []net.Conn{silent, greeted, working} {
+		_, err := c.Read(make([]byte, 1))
+		if _, reset := errors.AsType[syscall.Errno](err); reset != (c != working) {
+			t.Errorf("client %d: %v", i, err)
+		}
+		c.Close()
+	}
+	if err := <-done; err != nil {
+		t.Error(err)
+	}
+}

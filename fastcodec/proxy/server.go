@@ -289,7 +289,7 @@ func (s *Server) serve(client net.Conn, l net.Listener) {
 		return
 	}
 	if s.ctx.Err() != nil {
-		c.end(outage{net.ErrClosed})
+		c.end(errTurnedAway)
 	}
 	err := withoutPanic(func() error { // of a function in ServerOptions.TLS
 		return c.serve(c.session.ctx, func(ctx context.Context) (net.Conn, error) { return s.connect(ctx, c, l) })

@@ -42,6 +42,8 @@ type Session struct {
 	anyNode             bool // the broker isn't the one that the client means
 	atController        bool // the broker is a controller
 	begun               bool // the first frame of the client was decided on
+	greeting            bool // it has sent only ApiVersions, and at most one retry of it
+	retried             bool
 	stopping            bool // draining was seen
 	unread              int  // input that had arrived by then, and isn't taken yet
 	ids                 sessionIDs
@@ -113,10 +115,12 @@ func (s *Session) fromClient(in []byte) (result step) {
 		}
 		if s.stopping && b.to >= s.unread && !beginsWhole(b.rest()) {
 			st := b.step(0)
-			st.drained = true
+			if st.drained = true; s.greeting {
+				st.err = errTurnedAway
+			}
 			return st
 		}
-		if s.begun && s.auth.Idle() && !s.auth.Pending && !s.auth.expired() && !s.anyNode && s.requests.stage == fresh && !s.stopping {
+		if s.begun && !s.greeting && s.auth.Idle() && !s.auth.Pending && !s.auth.expired() && !s.anyNode && s.requests.stage == fresh && !s.stopping {
 			s.passRequests(&b)
 			if s.requests.left > 0 {
 				continue
@@ -294,6 +298,7 @@ func (s *Session) known(b *batch, payload []byte, size int) (status, int, error)
 	if needsWhole && len(payload) < size {
 		return more, size - len(payload), nil
 	}
+	s.greeting, s.retried = key == fastcodec.APIVersions && (!s.begun || s.greeting && !s.retried), s.begun
 	if !s.begun {
 		if ok, need := s.identify(payload, size); !ok {
 			return more, need, nil
