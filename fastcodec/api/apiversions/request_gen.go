@@ -60,8 +60,8 @@ func (m *Request) ClientSoftwareVersion() []byte {
 	return m.c.Bytes(m.s[2], m.s[3])
 }
 
-// ClusterID is the cluster that the client expects to reach; null to skip this check.
-// Version 5 only.
+// ClusterID is the cluster that the client expects to reach, or null; brokers refuse it
+// without a node id. Version 5 only.
 func (m *Request) ClusterID() []byte {
 	if m.c.Version < 5 {
 		return nil
@@ -69,8 +69,8 @@ func (m *Request) ClusterID() []byte {
 	return m.c.Bytes(m.s[4], m.s[5])
 }
 
-// NodeID is the node that the client expects to reach; -1 to skip this check. Version 5
-// only, default -1.
+// NodeID is the node that the client expects to reach, or -1; brokers refuse it without
+// a cluster id. Version 5 only, default -1.
 func (m *Request) NodeID() int32 {
 	if m.c.Version < 5 {
 		return -1

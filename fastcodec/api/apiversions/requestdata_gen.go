@@ -17,11 +17,11 @@ type RequestData struct {
 	ClientSoftwareName []byte `kafka:"ClientSoftwareName string 3+ ignorable"`
 	// ClientSoftwareVersion is the version of the client library. From version 3.
 	ClientSoftwareVersion []byte `kafka:"ClientSoftwareVersion string 3+ ignorable"`
-	// ClusterID is the cluster that the client expects to reach; null to skip this check.
-	// Version 5 only.
+	// ClusterID is the cluster that the client expects to reach, or null; brokers refuse it
+	// without a node id. Version 5 only.
 	ClusterID []byte `kafka:"ClusterId string 5+ null = null ignorable"`
-	// NodeID is the node that the client expects to reach; -1 to skip this check. Version 5
-	// only, default -1.
+	// NodeID is the node that the client expects to reach, or -1; brokers refuse it without
+	// a cluster id. Version 5 only, default -1.
 	NodeID int32 `kafka:"NodeId 5+ = -1 ignorable"`
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
