@@ -105,10 +105,3 @@ func (r *Request) checkShareSession() {
 		}
 	}
 }
-
-// noteHidden notes that a known topic is left out of a response.
-func (s *Session) noteHidden(key fastcodec.APIKey) {
-	if key == fastcodec.ShareFetch {
-		s.ids.sharesHidden = true
-	}
-}

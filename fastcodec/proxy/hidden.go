@@ -51,8 +51,8 @@ func (s *Session) filterTopics(e *entry, frame []byte) ([]byte, error) {
 			return false
 		}
 		name, known := s.topicText(n.ID)
-		if name == nil && known {
-			s.noteHidden(e.key())
+		if name == nil && known && e.key() == fastcodec.ShareFetch {
+			s.ids.sharesHidden = true
 		}
 		return name == nil && (known || s.hidesUnknown(e.key(), n.ID, n.ID))
 	})
@@ -91,7 +91,7 @@ func (r *Response) hide(hides func(*Response, layout.Name) bool) {
 			}
 		}
 		if n.Match != layout.MatchPattern && hides(r, n) {
-			s.noteHidden(r.key)
+			s.ids.sharesHidden = s.ids.sharesHidden || r.key == fastcodec.ShareFetch
 			return true
 		}
 		return paged && partial.IsSealed(n.Text)

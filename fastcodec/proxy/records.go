@@ -11,13 +11,7 @@ import (
 
 // editsRecords reports whether records are edited in the requests or responses of an API.
 func (p *Proxy) editsRecords(key fastcodec.APIKey) bool {
-	switch key {
-	case fastcodec.Produce:
-		return p.edits.Records.Request != nil
-	case fastcodec.Fetch, fastcodec.ShareFetch:
-		return p.edits.Records.Response != nil
-	}
-	return false
+	return key == fastcodec.Produce && p.edits.Records.Request != nil || fetches(key) && p.edits.Records.Response != nil
 }
 
 // EditRecords edits the records of a Produce request, as Edits.Records does, and with its Budget.

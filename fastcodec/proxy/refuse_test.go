@@ -7,10 +7,12 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/api/deletegroups"
 	"github.com/kafkawire/kafkawire/fastcodec/api/describetopicpartitions"
+	"github.com/kafkawire/kafkawire/fastcodec/api/fetch"
 	"github.com/kafkawire/kafkawire/fastcodec/api/metadata"
 	"github.com/kafkawire/kafkawire/fastcodec/api/offsetcommit"
 	"github.com/kafkawire/kafkawire/fastcodec/api/produce"
@@ -296,4 +298,26 @@ func TestOneWarningSuppressesNoOther(t *testing.T) {
 	if c.ask(fastcodec.Produce, 13, produceToBoth(t)); log.count("without an error code") != 1 || log.count("enlarged") != 1 {
 		t.Errorf("log %q", log.b.String())
 	}
+}
+
+func TestMergedResponsesOfStalledReadersStayWithinTheBudget(t *testing.T) {
+	req, resp := fetchIn(0, -1), fetch.NewResponseData()
+	req.AddPartition([]byte(ownTopic), ownID, 0)
+	rest := parcel{t, fastcodec.Fetch, 12, false, encoded(t, req, 12)}.frame(1)
+	req.AddPartition([]byte(ownTopic), ownID, 1)
+	resp.AddPartition([]byte(ownTopic), ownID, 0).Records = make([]byte, 3<<20)
+	in, out := parcel{t, fastcodec.Fetch, 12, false, encoded(t, req, 12)}.frame(1), parcel{t, fastcodec.Fetch, 12, true, encoded(t, &resp, 12)}.frame(1)
+	synctest.Test(t, func(t *testing.T) {
+		const readers, held = 10, 16 << 20
+		p := newProxy(t, Options{Limits: Limits{Held: held}, Handler: handle(fastcodec.Fetch, func(r *Request) { r.RefusePartition(ownTopic, 1, 44) })})
+		for range readers {
+			e := openEnds(t, p, inMemory)
+			carry(t, e.client, e.broker, in, rest)
+			go e.broker.Write(out)
+			synctest.Wait()
+		}
+		if m := p.Memory(); m.Held > held || m.Held < (readers-m.Waiting)*len(out) {
+			t.Errorf("%+v, want each response to count or to wait", m)
+		}
+	})
 }
