@@ -74,7 +74,8 @@ type conn struct {
 	finished       atomic.Bool   // finish was called
 	dropped        atomic.Bool   // input of the client wasn't forwarded
 
-	silent *list.Element // of Server.silent
+	silent    *list.Element // of Server.silent
+	readUntil time.Time     // see readsOn
 
 	watchdog watchdog
 	abandon  func() // called if the connection has ended and serve may never return
@@ -138,22 +139,7 @@ func (c *conn) noteEnd(err error) {
 	c.err, c.early = cmp.Or(c.err, err), c.early || !c.session.draining.Load()
 }
 
-// endedByItself reports whether a shutdown owes an ended connection nothing: it was ending before,
-// a request was refused, or a client that would have got responses has left.
-func (c *conn) endedByItself() bool {
-	frame, _ := errors.AsType[*FrameError](c.err)
-	_, left := errors.AsType[*clientError](c.err)
-	return c.early || frame != nil && !frame.FromBroker && !isOutage(frame) || left && !c.session.unacknowledged.Load()
-}
-
 func (c *conn) hasEnded() bool { return c.session.ctx.Err() != nil }
-
-// drain ends the connection once all requests that have begun to arrive are answered.
-func (c *conn) drain() {
-	c.session.draining.Store(true)
-	c.client.SetReadDeadline(time.Unix(1, 0))
-	c.wake()
-}
 
 func (c *conn) serve(ctx context.Context, dial Dial) error {
 	defer c.in.Free()
@@ -331,6 +317,8 @@ func (c *conn) requests() {
 			return
 		}
 		switch {
+		case step.drained && step.err == nil && c.readsOn():
+			continue
 		case step.err != nil, step.drained:
 			// Earlier requests are answered before the connection ends.
 			c.lastRequest(step.err)

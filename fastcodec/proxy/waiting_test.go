@@ -186,7 +186,7 @@ func TestFailedConnectionStopsAWriteToTheBroker(t *testing.T) {
 func TestShutdownForwardsWhatItHasReadOrFails(t *testing.T) {
 	one := request(fastcodec.Produce, 7, 1, "me", produceBody(7, 0, "null")...)
 	sent := bytes.Repeat(one, 20)
-	for _, during := range []string{"Hold", "dial", "last frame", "failing dial", "further requests"} {
+	for _, during := range []string{"Hold", "dial", "last frame", "failing dial", "further requests", "endless requests"} {
 		waits, release, got := make(chan struct{}), make(chan struct{}), make(chan []byte, 1)
 		hold := !strings.HasSuffix(during, "dial")
 		h := handle(fastcodec.Produce, func(r *Request) {
@@ -217,7 +217,7 @@ func TestShutdownForwardsWhatItHasReadOrFails(t *testing.T) {
 		case "last frame":
 			first, rest = sent[:len(sent)-5], sent[len(sent)-5:]
 		case "further requests":
-			rest = bytes.Repeat(one, 20_000)
+			first, rest = sent[:len(one)], sent[len(one):]
 		}
 		served := func(ok func(*conn) bool) func() bool {
 			return func() bool {
@@ -233,11 +233,17 @@ func TestShutdownForwardsWhatItHasReadOrFails(t *testing.T) {
 		done := make(chan error)
 		go func() { done <- s.Shutdown(t.Context()) }()
 		eventually(t, "the shutdown has begun", served(func(c *conn) bool { return c.session.draining.Load() }))
-		close(release)
 		c.Write(rest)
+		close(release)
+		for during == "endless requests" {
+			if _, err := c.Write(one); err != nil {
+				break
+			}
+			time.Sleep(time.Millisecond)
+		}
 		io.ReadAll(c)
 		c.Close()
-		if err := <-done; (err != nil) != (during == "failing dial" || during == "further requests") {
+		if err := <-done; (err != nil) != (during == "failing dial" || during == "endless requests") {
 			t.Errorf("%s: Shutdown returned %v", during, err)
 		} else if err == nil {
 			equal(t, during, <-got, sent)
