@@ -21,10 +21,10 @@ func encrypted(topic string) bool { return strings.HasSuffix(topic, ".secret") }
 func encryption(sources []keySource) *proxy.Handler {
 	keys := &keyring{sources: sources, keys: map[string]*key{}}
 	var h proxy.Handler
-	h.HandleRequest(fastcodec.Produce, func(r *proxy.Request) { r.EditRecords(withKey(keys, r.Hold, encrypt)) })
+	h.HandleRequest(fastcodec.Produce, func(r *proxy.Request) { r.EditRecords(withKey(keys.getIfRoom, r.Hold, encrypt)) })
 	var stopped stoppedGroups
 	fetched := func(r *proxy.Response) {
-		r.EditRecords(withKey(keys, r.Hold, func(topic string, k *key) recordFunc {
+		r.EditRecords(withKey(keys.get, r.Hold, func(topic string, k *key) recordFunc {
 			return decrypt(topic, k, func() { stopped.stop(r) })
 		}))
 	}
@@ -36,12 +36,15 @@ func encryption(sources []keySource) *proxy.Handler {
 }
 
 // withKey edits the records of encrypted topics. If a key is missing, it holds the frame.
-func withKey(keys *keyring, hold func() (resume func()), edit func(string, *key) recordFunc) rewrite.RecordsFunc {
+func withKey(get func(topic string) *key, hold func() (resume func()), edit func(string, *key) recordFunc) rewrite.RecordsFunc {
 	return func(t rewrite.Topic) recordFunc {
 		if !encrypted(t.Name) {
 			return nil
 		}
-		k := keys.get(t.Name)
+		k := get(t.Name)
+		if k == nil { // the producer asks for Metadata, and hideLeaders fetches the key if the topic exists
+			return func(_ records.Record, e *records.Edit) { e.Refuse(fastcodec.CodeUnknownTopicOrPartition) }
+		}
 		if !k.ready() {
 			context.AfterFunc(k.loading, hold())
 			return nil

@@ -30,6 +30,23 @@ type key struct {
 
 func (k *key) ready() bool { return k.loading.Err() != nil }
 
+const (
+	manyKeys     = 1000
+	longestTopic = 249
+)
+
+// getIfRoom is like get, for a name that a client may have invented. It returns nil rather than
+// add to manyKeys.
+func (r *keyring) getIfRoom(topic string) *key {
+	r.mu.Lock()
+	k, full := r.keys[topic], len(r.keys) >= manyKeys
+	r.mu.Unlock()
+	if k != nil || full || len(topic) > longestTopic {
+		return k
+	}
+	return r.get(topic)
+}
+
 // get returns the key of a topic without waiting for it.
 func (r *keyring) get(topic string) *key {
 	r.mu.Lock()

@@ -2,9 +2,12 @@ package main
 
 import (
 	"bytes"
+	"fmt"
 	"math"
 	"reflect"
 	"slices"
+	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -128,6 +131,32 @@ func TestQuotaHoldsAcrossConnectionsThatIgnoreThrottling(t *testing.T) {
 		}
 		if took := time.Since(begun).Round(time.Second); took != 9*time.Second-burst || throttleMs < 900 || throttleMs > 1100 {
 			t.Errorf("ten seconds' worth took %v, and the last throttle time is %d ms", took, throttleMs)
+		}
+	})
+}
+
+func TestInventedTopicsGetFewKeysAndKeepNoRealOneOut(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var fetched atomic.Int64
+		r := newRig(t, math.MaxInt32, func(string) ([]byte, error) {
+			fetched.Add(1)
+			return make([]byte, 32), nil
+		})
+		req, batch := produce.RequestData{Acks: 1}, batchOf(t, []byte("confidential"))
+		req.AddPartition([]byte("alice."+strings.Repeat("x", 249)+".secret"), fastcodec.UUID{}, 0).Records = batch
+		for i := range manyKeys + 5 {
+			req.AddPartition(fmt.Appendf(nil, "alice.%d.secret", i), fastcodec.UUID{}, 0).Records = batch
+		}
+		var resp produce.Response
+		forwarded := r.do(t, &req, &produce.ResponseData{}, &resp)
+		if fetched.Load() != manyKeys || resp.Topics().Len() != 6 || bytes.Contains(forwarded, []byte("confidential")) || !bytes.Equal(resp.Topics().At(0).Topic(), req.Topics[0].Topic) {
+			t.Errorf("%d keys were fetched, and %d topics refused", fetched.Load(), resp.Topics().Len())
+		}
+		answer := metadata.NewResponseData()
+		answer.AddPartition([]byte("alice.secret"), fastcodec.UUID{}, 0)
+		r.do(t, &metadata.RequestData{}, &answer, new(metadata.Response))
+		if stored, _ := r.produce(t, "alice.secret", batch); len(stored) <= len(batch) {
+			t.Errorf("the broker got %q", stored)
 		}
 	})
 }
