@@ -172,6 +172,9 @@ func (d *dump) read(text []byte, first row, radix int) error {
 			repeated = false
 		}
 	}
+	if d.pieces == nil {
+		return errors.New("the text begins like a dump, but no row has an offset and bytes")
+	}
 	return nil
 }
 
