@@ -21,7 +21,7 @@ jobs:
         with:
           distribution: temurin
           java-version: "17"
-      - run: .ci/run fuzz testdata
+      - run: .ci/run vet-darwin newest fuzz blind testdata
         env:
           FUZZ_COUNT: "500000"
           FUZZ_BLIND_COUNT: "2000000"
