@@ -514,9 +514,7 @@ func (c *conn) write(to net.Conn, in *reader, step step) bool {
 	}
 	var err error
 	if in != nil {
-		f := in.flow
-		head := f.left >= socket.MinSplice && int64(len(step.send))+f.left == fastcodec.SizePrefix+int64(f.passed)
-		if err = in.Forward(to, step.send, head); err == nil {
+		if err = in.Forward(to, step.send, in.flow.completesNothing(step)); err == nil {
 			err = in.Forward(to, step.then, false)
 		}
 	} else if len(step.send) > 0 {

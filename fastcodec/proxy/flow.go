@@ -20,10 +20,15 @@ type flow struct {
 }
 
 // forward lets the frame at the front pass as it arrives. size is that of its payload.
-func (f *flow) forward(size int) { f.left = fastcodec.SizePrefix + int64(size) }
+func (f *flow) forward(size int) { f.left, f.passed = fastcodec.SizePrefix+int64(size), uint32(size) }
 
 // between reports whether the other side has received only whole frames.
 func (f *flow) between() bool { return f.left == 0 || f.drop }
+
+// completesNothing reports whether a step sends only bytes of a frame that goes on.
+func (f *flow) completesNothing(st step) bool {
+	return !f.between() && !st.own && int64(len(st.send))+f.left <= fastcodec.SizePrefix+int64(f.passed)
+}
 
 // resumes reports whether the frame at the front was held, and has passed a part of the chain.
 func (f *flow) resumes() bool { return f.stage == inChain }

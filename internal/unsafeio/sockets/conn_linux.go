@@ -4,6 +4,7 @@ import (
 	"io"
 	"net"
 	"os"
+	"sync/atomic"
 	"syscall"
 
 	"golang.org/x/sys/unix"
@@ -26,6 +27,16 @@ func BeneathTLS(c net.Conn) net.Conn {
 	return x
 }
 
+// SetMore says whether more follows what is written to a TLS connection over [BeneathTLS], so that
+// its records can share segments. It has no effect on other connections.
+func SetMore(c net.Conn, more bool) {
+	if secure, ok := c.(interface{ NetConn() net.Conn }); ok {
+		if x, ok := secure.NetConn().(*conn); ok {
+			x.out.more.Store(more)
+		}
+	}
+}
+
 type conn struct {
 	*net.TCPConn
 	raw     syscall.RawConn
@@ -36,6 +47,7 @@ type conn struct {
 type transfer struct {
 	calls Calls
 	ready func(fd uintptr) bool // read or write, bound once
+	more  atomic.Bool           // a Read of package tls can write, too
 	p     []byte
 	n     int
 	err   error
@@ -49,8 +61,12 @@ func (t *transfer) read(fd uintptr) bool {
 }
 
 func (t *transfer) write(fd uintptr) bool {
+	flags := 0
+	if t.more.Load() {
+		flags = unix.MSG_MORE
+	}
 	for t.err = nil; t.n < len(t.p) && (t.err == nil || t.err == unix.EINTR); {
-		n, err := t.calls.Send(fd, t.p[t.n:], 0)
+		n, err := t.calls.Send(fd, t.p[t.n:], flags)
 		t.n, t.err = t.n+n, err
 	}
 	return t.err != unix.EAGAIN

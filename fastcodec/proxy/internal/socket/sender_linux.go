@@ -46,14 +46,21 @@ func (r *Reader) senderTo(to net.Conn) *sender {
 	return r.sender
 }
 
-// Forward is like write, with fewer and cheaper system calls. The head of a frame
-// whose body will be spliced shares a segment with that.
-func (r *Reader) Forward(to net.Conn, p []byte, head bool) error {
-	if len(p) == 0 || r.senderTo(to) == nil {
+// Forward is like write, with fewer and cheaper system calls. more says that p completes no frame,
+// so that it can share a segment with what follows.
+func (r *Reader) Forward(to net.Conn, p []byte, more bool) error {
+	if len(p) == 0 {
+		return nil
+	}
+	if r.senderTo(to) == nil {
+		if more {
+			sockets.SetMore(to, true)
+			defer sockets.SetMore(to, false)
+		}
 		return r.write(to, p)
 	}
 	s := r.sender
-	if s.bytes, s.flags, s.err = p, 0, nil; head && r.splices(to) {
+	if s.bytes, s.flags, s.err = p, 0, nil; more {
 		s.flags |= unix.MSG_MORE
 	}
 	err := s.to.Write(s.send)
