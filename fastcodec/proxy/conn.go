@@ -103,6 +103,9 @@ func (p *Proxy) newConn(ctx context.Context, client net.Conn) *conn {
 	p.memory.Join(&c.session.requests.Claim, &c.session.responses.Claim, c.session.ctx.Done(), evict)
 	c.in.Init(client, &c.session.requests.Claim, false)
 	c.in.Calls.Raw, c.out.Calls.Raw = p.computesLittle(), p.computesLittle()
+	if p.computesLittle() && p.observe == nil {
+		c.session.startWatchdog = c.watch
+	}
 	c.in.flow, c.out.flow = &c.session.requests, &c.session.responses
 	return c
 }
@@ -300,7 +303,9 @@ func (c *conn) call(from func([]byte) step, in *reader) (st step, waiting, last 
 		}
 	}()
 	c.watchdog.calls.Add(1)
-	c.watch()
+	if c.session.startWatchdog == nil {
+		c.watch()
+	}
 	st, returned = from(input), true
 	if st.taken > 0 && !c.watchdog.moved.Load() {
 		c.watchdog.moved.Store(true)

@@ -56,6 +56,9 @@ type Session struct {
 
 	ctx  context.Context // nil in tests
 	wake func()          // tells the owner that a flow is no longer held
+	// startWatchdog is set if frames that pass unread call no function of the user,
+	// and so need no watchdog. Otherwise the owner starts one for each call.
+	startWatchdog func()
 	// unacknowledged says that the client has sent a Produce request with acks 0. Unlike
 	// the fields above it can be read at any time.
 	unacknowledged atomic.Bool
@@ -129,6 +132,7 @@ func (s *Session) fromClient(in []byte) (result step) {
 		if !b.joins() {
 			return b.step(0)
 		}
+		s.mayBlock(&b)
 		if status, need, err := s.request(&b); status != done || s.answersReady() {
 			st := b.step(need)
 			st.wait, st.err, st.answers = status == wait, err, s.answersReady()
@@ -448,6 +452,7 @@ func (s *Session) fromBroker(in []byte) (result step) {
 		if !b.joins() {
 			return b.step(0)
 		}
+		s.mayBlock(&b)
 		if status, need, err := s.response(&b); status != done {
 			st := b.step(need)
 			st.wait, st.err = status == wait, err

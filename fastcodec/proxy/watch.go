@@ -51,6 +51,13 @@ func (c *conn) watch() {
 	}
 }
 
+// mayBlock is called before a frame that can reach a function of the user.
+func (s *Session) mayBlock(b *batch) {
+	if s.startWatchdog != nil && len(b.rest()) > 0 {
+		s.startWatchdog()
+	}
+}
+
 // look is one round of the watchdog.
 func (c *conn) look() {
 	w, s := &c.watchdog, &c.session
