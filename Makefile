@@ -3,6 +3,7 @@
 # What the records builder writes, to a real broker; then real clients through the proxy
 # to a real cluster of three nodes, also with TLS. Needs a JDK 17, Maven, HAProxy, Linux, and Python 3
 # for the last two clients. CLIENTS chooses: make interop CLIENTS=tools,java,franz,sarama
+# SKIP leaves out parts: make interop SKIP=volume
 CLIENTS ?= tools,java,franz,sarama,python,librdkafka
 
 # A folder with a page for each API, for any web server. The pages draw pasted bytes by codec.js,
@@ -18,7 +19,7 @@ ci:
 	.ci/run
 
 interop:
-	cd interop && go run . -clients $(CLIENTS)
+	cd interop && go run . -clients $(CLIENTS) -skip "$(SKIP)"
 
 atlas:
 	mkdir -p $(ATLAS)

@@ -10,7 +10,7 @@
 // round, idempotent producers go on while leaders move and a broker is restarted; in the last
 // one, while the proxy and all brokers are.
 //
-//	go run . [-clients NAMES] [-parts NAMES] [-megabytes SIZE] [-keep]
+//	go run . [-clients NAMES] [-parts NAMES] [-skip NAMES] [-megabytes SIZE] [-keep]
 package main
 
 import (
@@ -66,13 +66,14 @@ func main() {
 	clients := flag.String("clients", "tools,java,franz,sarama,python,librdkafka", "`NAMES` of the clients to run")
 	names := flag.String("parts", partNames(), "`NAMES` of the parts to run")
 	flag.StringVar(names, "rounds", *names, "`NAMES`, as for -parts")
+	skip := flag.String("skip", "", "`NAMES` of parts to leave out")
 	megabytes := flag.Int("megabytes", 2000, "`SIZE` of the records in the part volume")
 	keep := flag.Bool("keep", false, "keep the folder with logs and data")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	x := &interop{ctx: ctx, megabytes: *megabytes, clients: strings.Split(*clients, ","), commands: map[string][]string{}}
-	err := x.run(*names)
+	err := x.run(*names, *skip)
 	if !*keep && x.dir != "" && err == nil && !x.failed {
 		os.RemoveAll(x.dir)
 	} else if x.dir != "" {
@@ -87,8 +88,8 @@ func main() {
 	fmt.Println("interop: all passed")
 }
 
-func (x *interop) run(names string) error {
-	chosen, err := chooseParts(names)
+func (x *interop) run(names, skip string) error {
+	chosen, err := chooseParts(names, skip)
 	if err != nil {
 		return err
 	}

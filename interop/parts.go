@@ -47,14 +47,16 @@ func partNames() string {
 	return strings.Join(names, ",")
 }
 
-// chooseParts returns the parts whose names are in a list.
-func chooseParts(list string) (chosen []part, err error) {
+// chooseParts returns the parts whose names are in list, and not in skip.
+func chooseParts(list, skip string) (chosen []part, err error) {
 	for name := range strings.SplitSeq(list, ",") {
 		i := slices.IndexFunc(parts, func(p part) bool { return p.name == name })
 		if i < 0 {
 			return nil, fmt.Errorf("there is no part %q; want some of %s", name, partNames())
 		}
-		chosen = append(chosen, parts[i])
+		if !slices.Contains(strings.Split(skip, ","), name) {
+			chosen = append(chosen, parts[i])
+		}
 	}
 	return chosen, nil
 }

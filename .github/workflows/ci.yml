@@ -23,6 +23,7 @@ jobs:
         with:
           distribution: temurin
           java-version: "17"
+      - run: sudo apt-get update -q && sudo apt-get install -yq haproxy
       - run: .ci/run
       - name: Keep failing inputs
         if: failure()

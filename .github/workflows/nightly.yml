@@ -21,7 +21,8 @@ jobs:
         with:
           distribution: temurin
           java-version: "17"
-      - run: .ci/run vet-darwin newest fuzz blind testdata
+      - run: sudo apt-get update -q && sudo apt-get install -yq haproxy
+      - run: .ci/run vet-darwin newest interop-all fuzz blind testdata
         env:
           FUZZ_COUNT: "500000"
           FUZZ_BLIND_COUNT: "2000000"
