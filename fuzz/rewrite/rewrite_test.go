@@ -71,10 +71,7 @@ func seeds(messages []*conform.Message) (map[*conform.Message][][]byte, error) {
 
 // TestRewriteMutated runs the checks of FuzzRewrite on many random bodies.
 func TestRewriteMutated(t *testing.T) {
-	n := 15
-	if testing.Short() {
-		n = 4
-	}
+	const n = 15
 	c := newRewriteChecker(t)
 	inputs, err := seeds(c.messages)
 	if err != nil {
