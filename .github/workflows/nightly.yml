@@ -22,7 +22,7 @@ jobs:
           distribution: temurin
           java-version: "17"
       - run: sudo apt-get update -q && sudo apt-get install -yq haproxy
-      - run: .ci/run vet-darwin 386 newest interop-all fuzz blind testdata
+      - run: .ci/run vet-windows vet-darwin thorough 386 newest interop-all fuzz blind testdata
         env:
           FUZZ_COUNT: "500000"
           FUZZ_BLIND_COUNT: "2000000"

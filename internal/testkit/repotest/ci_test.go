@@ -17,7 +17,7 @@ func TestCINamesWhatItDidNotRun(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Setenv("PATH", bin+":"+os.Getenv("PATH"))
-	const others = "test format drift exports load bench examples interop thorough safe debug race fuzz planted"
+	const others = "test format drift exports load bench examples interop safe debug race fuzz planted"
 	for _, test := range []struct {
 		stages, skip, goExit string
 		code                 int
@@ -27,7 +27,7 @@ func TestCINamesWhatItDidNotRun(t *testing.T) {
 		{"test", "tset", "0", 2, `unknown stage "tset"`},
 		{"test interop", "interop", "0", 0, " s: test; SKIPPED: interop\n"},
 		{"test exports", "", "0", 0, " s: test exports\n"},
-		{"", "lint install " + others, "0", 0, " s: vet-linux vet-windows; SKIPPED: test "},
+		{"", "lint install " + others, "0", 0, " s: vet-linux; SKIPPED: test "},
 		{"", "lint install " + others, "1", 1, "FAILED in stage vet-linux\n"},
 		{"bench", "", "1", 1, "FAILED in stage bench\n"},
 		{"newest", "", "1", 1, "FAILED in stage newest\n"},
