@@ -47,7 +47,8 @@ func decodeString(text string, at int, cut bool) ([]byte, error) {
 	if err != nil || isFrames(data) {
 		return data, err
 	}
-	d.latin = true
+	// Where \x stands for a byte, as in Go's %+q, \u stands for a character.
+	d.latin = !strings.Contains(text, `\x00`) || !strings.Contains(text, `\u00`)
 	if data, err := d.parts(text); err == nil && isFrames(data) {
 		return data, nil
 	}
