@@ -158,6 +158,9 @@ func unswapped(data, text []byte) []byte {
 	if size != 2 && size != 4 && size != 8 || len(data) <= size || len(data)%size != 0 || isFrames(data) {
 		return data
 	}
+	if len(bytes.Join(bytes.FieldsFunc(text, separates), nil)) < 2*len(data) { // base64
+		return data
+	}
 	swapped := bytes.Clone(data)
 	for word := range slices.Chunk(swapped, size) {
 		slices.Reverse(word)
