@@ -143,7 +143,7 @@ func (h *RequestHeader) CopyTo(d *RequestHeaderData) {
 	d.UnknownTags = mem.copyTags(h.UnknownTags(), d.UnknownTags)
 }
 
-// headerMemory is what CopyTo reuses in the struct of a request header.
+// headerMemory holds the buffers that RequestHeader.CopyTo reuses.
 type headerMemory struct {
 	owner  *RequestHeaderData // keeps its address from recurring
 	ids    own.Array[byte]
