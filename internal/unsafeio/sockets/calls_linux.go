@@ -1,6 +1,7 @@
 package sockets
 
 import (
+	"runtime"
 	"syscall"
 
 	"golang.org/x/sys/unix"
@@ -10,50 +11,67 @@ const (
 	// The collector can't stop a goroutine during a raw call, so each moves only so many bytes.
 	maxCopy   = 256 << 10
 	maxSplice = 1 << 20 // pages, which aren't copied
-	// maxStreak is how many bytes move without a wait before calls become ordinary, so that
-	// the scheduler can preempt the goroutine.
-	maxStreak = 2 << 20
+	// spliceGain is how many bytes are spliced in the time that one is copied.
+	spliceGain = 8
+
+	// While a goroutine runs, its thread doesn't poll the network. A streak yields after
+	// yieldEvery bytes, about half a millisecond with TLS, so that an idle thread does.
+	yieldEvery = 512 << 10
+	// If no thread is idle, only the monitor polls. One ordinary call wakes it after maxStreak bytes.
+	maxStreak = 8 << 20
 )
 
 // Calls makes the system calls of one goroutine. They return EAGAIN in place of waiting.
 type Calls struct {
 	Raw    bool // skip the scheduler
-	streak int  // bytes since the last EAGAIN
+	streak int  // bytes since the last EAGAIN or ordinary call
 }
 
 func (c *Calls) raw() bool { return c.Raw && c.streak < maxStreak }
 
-func (c *Calls) count(n int, err error) (int, error) {
-	if err != nil {
+// count adds a call that took the time of copying n bytes to the streak.
+func (c *Calls) count(n int, err error) {
+	if err != nil || !c.raw() {
 		c.streak = 0
-		return 0, err
+		return
 	}
-	c.streak = min(c.streak+n, maxStreak)
-	return n, nil
+	before := c.streak
+	if c.streak += n; c.streak/yieldEvery > before/yieldEvery {
+		runtime.Gosched()
+	}
 }
 
 // Read reads from a socket.
-func (c *Calls) Read(fd uintptr, p []byte) (int, error) {
+func (c *Calls) Read(fd uintptr, p []byte) (n int, err error) {
 	if c.raw() {
-		return c.count(rawRead(fd, p[:min(len(p), maxCopy)]))
+		n, err = rawRead(fd, p[:min(len(p), maxCopy)])
+	} else {
+		n, err = read(fd, p)
 	}
-	return c.count(read(fd, p))
+	c.count(n, err)
+	return max(n, 0), err
 }
 
 // Send writes the beginning of p to a socket.
-func (c *Calls) Send(fd uintptr, p []byte, flags int) (int, error) {
+func (c *Calls) Send(fd uintptr, p []byte, flags int) (n int, err error) {
 	if c.raw() {
-		return c.count(rawSend(fd, p[:min(len(p), maxCopy)], flags))
+		n, err = rawSend(fd, p[:min(len(p), maxCopy)], flags)
+	} else {
+		n, err = send(fd, p, flags)
 	}
-	return c.count(send(fd, p, flags))
+	c.count(n, err)
+	return max(n, 0), err
 }
 
-// Splice moves up to n bytes between a pipe and a socket. If Raw is set, the socket must be Nonblocking.
-func (c *Calls) Splice(from, to, n int) (int, error) {
+// Splice moves up to size bytes between a pipe and a socket. If Raw is set, the socket must be Nonblocking.
+func (c *Calls) Splice(from, to, size int) (n int, err error) {
 	if c.raw() {
-		return c.count(rawSplice(from, to, min(n, maxSplice)))
+		n, err = rawSplice(from, to, min(size, maxSplice))
+	} else {
+		n, err = splice(from, to, size)
 	}
-	return c.count(splice(from, to, n))
+	c.count(n/spliceGain, err)
+	return max(n, 0), err
 }
 
 // read and send use package syscall, as package net does: only its Read and Write tell the race

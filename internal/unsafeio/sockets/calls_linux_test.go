@@ -1,6 +1,9 @@
 package sockets
 
 import (
+	"runtime"
+	"sync"
+	"sync/atomic"
 	"syscall"
 	"testing"
 
@@ -51,18 +54,49 @@ func TestRaceDetectorSeesThatWritesPrecedeReads(t *testing.T) {
 	}
 }
 
-func TestLongStreakGoesThroughTheScheduler(t *testing.T) {
+// stream sends n bytes without a wait, and calls each before every call.
+func stream(t *testing.T, c *Calls, n int, each func()) {
 	a, b := pair(t, unix.SOCK_NONBLOCK)
-	c, p := Calls{Raw: true}, make([]byte, 4096)
-	for range maxStreak / len(p) {
-		c.Send(a, p, 0)
-		c.Read(b, p)
+	p := make([]byte, 4096)
+	for range n / len(p) {
+		each()
+		if n, err := c.Send(a, p, 0); n != len(p) {
+			t.Fatal(n, err)
+		}
+		rawRead(b, p)
 	}
-	if c.raw() {
+}
+
+// A writer beneath TLS is such a one: its goroutine waits at another socket.
+func TestWriterThatNeverWaitsMakesFewOrdinaryCalls(t *testing.T) {
+	c, ordinary := Calls{Raw: true}, 0
+	stream(t, &c, 3*maxStreak+maxStreak/2, func() {
+		if !c.raw() {
+			ordinary++
+		}
+	})
+	if ordinary != 3 {
+		t.Errorf("%d ordinary calls, want 3", ordinary)
+	}
+}
+
+func TestWaitEndsAStreak(t *testing.T) {
+	c := Calls{Raw: true}
+	if stream(t, &c, maxStreak, func() {}); c.raw() {
 		t.Error("still raw")
 	}
-	if c.Read(b, p); !c.raw() {
+	empty, _ := pair(t, unix.SOCK_NONBLOCK)
+	if c.Read(empty, make([]byte, 1)); !c.raw() {
 		t.Error("not raw after a wait")
+	}
+}
+
+func TestStreakLetsOtherGoroutinesRun(t *testing.T) {
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
+	var ran atomic.Bool
+	start := sync.OnceFunc(func() { go ran.Store(true) })
+	if stream(t, &Calls{Raw: true}, 2<<20, start); !ran.Load() {
+		t.Error("the other goroutine hasn't run")
 	}
 }
 
