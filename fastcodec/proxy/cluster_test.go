@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/api/deletetopics"
 	"github.com/kafkawire/kafkawire/fastcodec/api/describequorum"
 	kafka "github.com/kafkawire/kafkawire/fastcodec/client"
 	"github.com/kafkawire/kafkawire/fastcodec/rewrite"
@@ -344,4 +345,26 @@ func TestFunctionThatPanicsOrBlocksCostsOneConnection(t *testing.T) {
 			})
 		}
 	}
+}
+
+func TestControllerGetsNoMetadataRequest(t *testing.T) {
+	b := startMovable(t, "one.test")
+	b.hosts.Store("raft.test:1", startBroker(t, answers(func(key fastcodec.APIKey, version int16, _ []byte) []byte {
+		if key == fastcodec.Metadata {
+			t.Error("a controller would close the connection")
+		}
+		return []byte{0, 0, 0, 0, 0, 1, 0} // DeleteTopics without results
+	})).Addr())
+	o := b.options()
+	o.Controllers, o.ListenFunc, o.Edits.Topics = PortRange{1, 5}, listenAnywhere, rewrite.Prefix("a.")
+	_, log := startServer(t, o)
+	send := func(req fastcodec.Appender, version int16) parcel {
+		frame, err := fastcodec.AppendRequest(nil, &fastcodec.RequestHeaderData{Key: req.APIKey(), Version: version}, req)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return parcel{t, req.APIKey(), version, true, ask(t, connect(t, portOf(t, log, "raft.test")), frame)[4:]}
+	}
+	send(settingDeadLetters("dlq.jobs")[1], 0).wantResults("g=40")
+	send(&deletetopics.RequestData{Topics: []deletetopics.RequestTopicData{{TopicID: ownID}}}, 6)
 }

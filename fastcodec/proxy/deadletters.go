@@ -80,6 +80,10 @@ type deadLetterPrefix struct {
 // ask reads the setting, or holds r. It asks about each broker: a broker describes only itself, and a
 // session need not know which one it has reached.
 func (p *deadLetterPrefix) ask(r *Request) error {
+	if r.session.atController { // it serves no Metadata, and describes no broker
+		p.unknown = true
+		return nil
+	}
 	body := r.ask(&p.brokers, &metadata.RequestData{Topics: []metadata.RequestTopicData{}}, brokersVersion)
 	if body == nil {
 		return nil

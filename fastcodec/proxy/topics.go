@@ -110,7 +110,7 @@ func (s *Session) checkTopics(e *entry, body []byte) (ask []fastcodec.UUID, err 
 	if err == nil && len(ids.hide) > unknownMost {
 		err = errManyTopics
 	}
-	if asked || err != nil {
+	if asked || err != nil || s.atController { // a controller closes the connection at Metadata
 		return nil, err
 	}
 	if len(ids.shared)+len(ids.missed) > 0 {
