@@ -48,6 +48,7 @@ type Cluster struct {
 	first     net.Addr
 	routes    routes
 	next      atomic.Pointer[discoveryRound] // hasn't begun
+	latest    atomic.Pointer[discoveryRound] // has ended; nil before the first
 	probeID   string                         // begins the client id of this Server's probes
 	guests    sync.Map                       // the nodeListener that each *Client means and isn't connected to
 }

@@ -123,6 +123,26 @@ func TestPortLeadsToItsBrokerOrAStandIn(t *testing.T) {
 	}
 }
 
+func TestClientsOfABrokerThatStaysDownDoNotWait(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		x, n := start(t, Options{Ports: PortRange{100, 102}}, "a")
+		n.hosts.Store(new([]string))
+		for i := range 50 {
+			begun := time.Now()
+			if host, _ := reach(t.Context(), x, nil); host != "" || time.Since(begun) > 0 {
+				t.Fatalf("client %d got %q after %v", i, host, time.Since(begun))
+			}
+			time.Sleep(rediscoverAfter / 7)
+		}
+		n.hosts.Store(&[]string{"b"})
+		reach(t.Context(), x, nil)
+		time.Sleep(rediscoverAfter)
+		if host, _ := reach(t.Context(), x, nil); host != "b" {
+			t.Errorf("after a move: %q", host)
+		}
+	})
+}
+
 func TestUnknownBrokerIsAskedForBeforeAnotherGetsItsClient(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		x, n := start(t, Options{Ports: PortRange{100, 102}})

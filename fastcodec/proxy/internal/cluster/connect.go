@@ -97,7 +97,7 @@ func (x *Cluster) dialNode(ctx context.Context, at nodeListener, last *address) 
 		if i == 0 {
 			return x.dial(ctx, last.String())
 		}
-		err := x.refresh(tidyEvery)
+		err := x.refreshFor(x.routes.get(last.String()))
 		if now := x.upstream(at); now != nil && *now != *last {
 			return x.dial(ctx, now.String())
 		}

@@ -34,6 +34,7 @@ type route struct {
 	dialing chan struct{}             // holds one element per dial in progress
 	used    time.Time                 // guarded by routes.mu
 	failed  atomic.Pointer[time.Time] // as a bootstrap address; nil if it has answered since
+	missed  atomic.Pointer[time.Time] // when refreshFor last returned
 	loop    loopState
 }
 

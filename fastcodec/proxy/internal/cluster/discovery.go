@@ -54,6 +54,17 @@ func (x *Cluster) refresh(timeout time.Duration) error {
 	}
 }
 
+// refreshFor is like refresh, for a client whose broker doesn't answer at r. Only the first clients of
+// an outage wait. Later ones get the latest result, since each try would cost them up to a second.
+func (x *Cluster) refreshFor(r *route) error {
+	defer func() { r.missed.Store(new(time.Now())) }()
+	if round := x.latest.Load(); round != nil && within(r.missed.Load(), 2*rediscoverAfter) {
+		x.Rediscover()
+		return round.err
+	}
+	return x.refresh(tidyEvery)
+}
+
 // discover opens the listeners of all nodes, to which clients of an earlier Server may come
 // back, and keeps their addresses current until the Server ends. It calls no edits.
 func (x *Cluster) discover() {
@@ -70,6 +81,7 @@ func (x *Cluster) discover() {
 		round := x.next.Swap(newRound())
 		var controllers error
 		round.err, controllers = x.askNodes()
+		x.latest.Store(round)
 		close(round.done)
 		warn(failure, round.err)
 		warn("controllers not known", controllers)
