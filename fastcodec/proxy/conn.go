@@ -267,7 +267,7 @@ func (c *conn) copy(to net.Conn, in *reader) {
 			in.Take(len(p))
 			continue
 		}
-		_, readErr, writeErr := in.Splice(to, math.MaxInt64)
+		_, readErr, writeErr := in.Splice(to, math.MaxInt64, false)
 		if err = cmp.Or(readErr, writeErr); err == nil {
 			err = in.Fill(1)
 		}
@@ -381,7 +381,7 @@ func (c *conn) receive(in *reader, to net.Conn, need int) error {
 	if f.left < socket.MinSplice || f.drop || len(in.Bytes()) > 0 {
 		return in.Fill(need)
 	}
-	moved, err, writeErr := in.Splice(to, f.left)
+	moved, err, writeErr := in.Splice(to, f.left, true)
 	if writeErr != nil {
 		c.writeFailed(to, writeErr)
 		return net.ErrClosed

@@ -64,11 +64,11 @@ func (c *Calls) Send(fd uintptr, p []byte, flags int) (n int, err error) {
 }
 
 // Splice moves up to size bytes between a pipe and a socket. If Raw is set, the socket must be Nonblocking.
-func (c *Calls) Splice(from, to, size int) (n int, err error) {
+func (c *Calls) Splice(from, to, size, flags int) (n int, err error) {
 	if c.raw() {
-		n, err = rawSplice(from, to, min(size, maxSplice))
+		n, err = rawSplice(from, to, min(size, maxSplice), flags)
 	} else {
-		n, err = splice(from, to, size)
+		n, err = splice(from, to, size, flags)
 	}
 	c.count(n/spliceGain, err)
 	return max(n, 0), err
@@ -85,8 +85,8 @@ func send(fd uintptr, p []byte, flags int) (int, error) {
 	return unix.SendmsgN(int(fd), p, nil, nil, flags|unix.MSG_NOSIGNAL)
 }
 
-func splice(from, to, n int) (int, error) {
-	moved, err := unix.Splice(from, nil, to, nil, n, unix.SPLICE_F_NONBLOCK)
+func splice(from, to, n, flags int) (int, error) {
+	moved, err := unix.Splice(from, nil, to, nil, n, flags|unix.SPLICE_F_NONBLOCK)
 	return int(moved), err
 }
 

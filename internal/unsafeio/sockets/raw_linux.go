@@ -17,8 +17,9 @@ func rawSend(fd uintptr, p []byte, flags int) (int, error) {
 	return result(unix.RawSyscall6(unix.SYS_SENDTO, fd, uintptr(unsafe.Pointer(unsafe.SliceData(p))), uintptr(len(p)), uintptr(flags), 0, 0))
 }
 
-func rawSplice(from, to, n int) (int, error) {
-	return result(unix.RawSyscall6(unix.SYS_SPLICE, uintptr(from), 0, uintptr(to), 0, uintptr(n), unix.SPLICE_F_NONBLOCK))
+func rawSplice(from, to, n, flags int) (int, error) {
+	flags |= unix.SPLICE_F_NONBLOCK
+	return result(unix.RawSyscall6(unix.SYS_SPLICE, uintptr(from), 0, uintptr(to), 0, uintptr(n), uintptr(flags)))
 }
 
 func result(n, _ uintptr, errno unix.Errno) (int, error) {

@@ -59,7 +59,7 @@ func (c *counted) Write(p []byte) (int, error) {
 func relay(r *Reader, to net.Conn, n int) error {
 	for random := rand.New(rand.NewPCG(1, 2)); n > 0; {
 		if len(r.Bytes()) == 0 {
-			moved, readErr, writeErr := r.Splice(to, int64(min(n-1, 300_000)))
+			moved, readErr, writeErr := r.Splice(to, int64(min(n-1, 300_000)), true)
 			if n -= int(moved); readErr != nil || writeErr != nil {
 				return errors.Join(readErr, writeErr)
 			}

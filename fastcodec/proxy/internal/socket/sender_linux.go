@@ -23,7 +23,7 @@ type sender struct {
 	err               error
 
 	bytes []byte // to send
-	flags int
+	flags int    // of send or splice
 
 	pipe *pipe
 	want int // bytes to read at most
@@ -96,7 +96,9 @@ func (r *Reader) splices(to net.Conn) bool {
 // Splice moves up to n bytes from an empty reader to the other connection. Unlike io.Copy,
 // it has a pipe only while bytes are in it, and tells which socket has failed. It moves
 // less, without an error, if there is no pipe or a connection isn't plain TCP.
-func (r *Reader) Splice(to net.Conn, n int64) (moved int64, readErr, writeErr error) {
+//
+// oneFrame says that only the last byte completes a frame, so that the pieces can share segments.
+func (r *Reader) Splice(to net.Conn, n int64, oneFrame bool) (moved int64, readErr, writeErr error) {
 	if !r.splices(to) {
 		return 0, nil, nil
 	}
@@ -112,6 +114,9 @@ func (r *Reader) Splice(to net.Conn, n int64) (moved int64, readErr, writeErr er
 			return moved, s.err, nil
 		}
 		moved += int64(s.have)
+		if s.flags = 0; oneFrame && moved < n {
+			s.flags = unix.SPLICE_F_MORE
+		}
 		if err := s.to.Write(s.drain); err != nil {
 			return moved, nil, err
 		}
@@ -130,7 +135,7 @@ func (s *sender) fillPipe(fd uintptr) bool {
 			return true
 		}
 	}
-	switch n, err := s.splice(int(fd), s.pipe[1], s.want); {
+	switch n, err := s.splice(int(fd), s.pipe[1], s.want, 0); {
 	case err == unix.EAGAIN:
 		s.putPipe()
 		return false
@@ -148,7 +153,7 @@ func (s *sender) fillPipe(fd uintptr) bool {
 // drainPipe is called by RawConn.Write. false means that the socket is full.
 func (s *sender) drainPipe(fd uintptr) bool {
 	for s.have > 0 {
-		n, err := s.splice(s.pipe[0], int(fd), s.have)
+		n, err := s.splice(s.pipe[0], int(fd), s.have, s.flags)
 		if err == unix.EAGAIN {
 			return false
 		}
@@ -168,9 +173,9 @@ func (s *sender) putPipe() {
 	}
 }
 
-func (s *sender) splice(from, to, n int) (int, error) {
+func (s *sender) splice(from, to, n, flags int) (int, error) {
 	for {
-		moved, err := s.calls.Splice(from, to, n)
+		moved, err := s.calls.Splice(from, to, n, flags)
 		if err != unix.EINTR {
 			return moved, err
 		}

@@ -15,4 +15,6 @@ func (r *Reader) Forward(to net.Conn, p []byte, _ bool) error { return r.write(t
 
 func (r *Reader) splices(net.Conn) bool { return r.sender != nil }
 
-func (r *Reader) Splice(net.Conn, int64) (moved int64, readErr, writeErr error) { return 0, nil, nil }
+func (r *Reader) Splice(net.Conn, int64, bool) (moved int64, readErr, writeErr error) {
+	return 0, nil, nil
+}
