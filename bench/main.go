@@ -7,9 +7,9 @@
 //
 //	go run -C bench . [-only WORK] [-rounds 15] [-time 25ms] [-capture FILE] [-check] [-write]
 //
-// -capture FILE measures your own traffic. Languages, Broker, Build and Tests take minutes, and
-// run only if -only names them. Broker measures the proxy at a real broker, and needs Linux, a
-// JDK, Maven and HAProxy.
+// -capture FILE measures your own traffic. Languages, Broker, Pauses, Build and Tests take minutes,
+// and run only if -only names them. Broker measures the proxy at a real broker, and needs Linux, a
+// JDK, Maven, HAProxy and 20 GB of disk.
 //
 // -write writes BENCHMARKS.md with its chart and raw results, and keeps the results of what it
 // doesn't measure. Without -only, it measures all but Broker and Tests. Run it on a machine that
@@ -54,13 +54,13 @@ func main() {
 	flag.IntVar(&o.rounds, "rounds", 15, "rounds of each measurement; a confidence interval needs 6")
 	flag.DurationVar(&o.time, "time", 25*time.Millisecond, "time per benchmark and round")
 	flag.DurationVar(&o.settle, "settle", 90*time.Second, "with -write, the most time for further rounds of ratios with a wide spread")
-	flag.DurationVar(&o.brokerTime, "broker-time", 4*time.Minute, "the most time for all rounds of Broker")
+	flag.DurationVar(&o.brokerTime, "broker-time", 12*time.Minute, "the most time for all rounds of Broker")
 	flag.StringVar(&o.rows, "rows", "", "measure only the rows of Broker that match `REGEXP`")
 	flag.StringVar(&o.beside, "beside", "", "in Broker, also measure the proxy of the checkout in `DIR`")
 	flag.BoolVar(&o.check, "check", false, "exit with 1 if a ratio has lost more than a fifth since BENCHMARKS.md was written")
 	flag.BoolVar(&o.write, "write", false, "write the results to BENCHMARKS.md")
 	flag.BoolVar(&o.stored, "stored", false, "measure nothing, and use "+resultsFile)
-	flag.StringVar(&o.only, "only", "", "measure only `WORK` that starts with this: a benchmark such as Job, Parse or Records, or Languages, Broker, Build, Tests")
+	flag.StringVar(&o.only, "only", "", "measure only `WORK` that starts with this: a benchmark such as Job, Parse or Records, or Languages, Broker, Pauses, Build, Tests")
 	flag.IntVar(&o.slowest, "slowest", 5, "number of inputs to name among those with the lowest ratios")
 	flag.StringVar(&o.capture, "capture", "", "measure the frames of `FILE`, a packet capture or lines in the form of testdata/captures")
 	flag.StringVar(&o.auditor, "auditor", "", "only audit, with this `CODEC`, and print the raw results")

@@ -107,6 +107,7 @@ func (r *results) brokerTables() string {
 		t.set(x.input, "CPU, ours over theirs", marked(x, x.shown()))
 		t.set(x.input, "resident MiB, ours / theirs", fmt.Sprintf("%.0f / %.0f", x.resident[0], x.resident[1]))
 		t.set(x.input, "p99 in ms, ours / theirs", fmt.Sprintf("%.1f / %.1f", x.p99[0], x.p99[1]))
+		t.set(x.input, "p99, ours over theirs", withSpread(x.p99Ratio))
 	}
 	for _, peer := range peers {
 		t := tables[peer]
@@ -136,9 +137,15 @@ func (x row) time() string { return strings.TrimSuffix(x.cost(x.ours), spread(x.
 // spreads says which ratios have more than maxSpread.
 func (r *results) spreads() string {
 	var works []string
+	all := 0
+	check := func(work string, ratio benchmath.Summary) {
+		if all++; exceeds(ratio, maxSpread) {
+			works = append(works, work)
+		}
+	}
 	for _, x := range r.rows {
-		if exceeds(x.shown(), maxSpread) {
-			works = append(works, x.work)
+		if check(x.work, x.shown()); x.work == "Broker" {
+			check("the proxy's p99", x.p99Ratio)
 		}
 	}
 	wide := len(works)
@@ -147,7 +154,7 @@ func (r *results) spreads() string {
 	}
 	slices.Sort(works)
 	return fmt.Sprintf("The spread is above ±%.0f%% for %d of %d ratios, in %s: take those as rough.",
-		100*maxSpread, wide, len(r.rows), strings.Join(slices.Compact(works), ", "))
+		100*maxSpread, wide, all, strings.Join(slices.Compact(works), ", "))
 }
 
 // slower reports whether kafkawire is slower by more than rounding.

@@ -35,6 +35,7 @@ type row struct {
 	ratio         benchmath.Summary // theirs divided by ours, round by round
 	allocations   string            // of both per operation, if they were counted
 	resident, p99 [2]float64        // of a proxy, ours and theirs, in MiB and ms
+	p99Ratio      benchmath.Summary // ours divided by theirs, round by round
 }
 
 // A note is a sentence among the raw results, in a line that benchstat ignores.
@@ -45,9 +46,9 @@ func (n note) String() string { return "# " + n.topic + ": " + n.text + "\n" }
 // A series has the figures of one benchmark, by round.
 type series struct {
 	subject
-	codec, unit        string
-	costs, allocations []float64
-	resident, p99      float64
+	codec, unit             string
+	costs, allocations, p99 []float64
+	resident                float64
 }
 
 func parseResults(raw []byte, least bool) (*results, error) {
@@ -78,7 +79,7 @@ func parseResults(raw []byte, least bool) (*results, error) {
 			continue
 		}
 		i := find(theirs.subject, kafkawire)
-		if i < 0 || len(all[i].costs) != len(theirs.costs) {
+		if i < 0 || len(all[i].costs) != len(theirs.costs) || len(all[i].p99) != len(theirs.p99) {
 			return nil, fmt.Errorf("%s: kafkawire and %q have different numbers of results", theirs.label(), theirs.codec)
 		}
 		r.rows = append(r.rows, r.compare(all[i], theirs))
@@ -116,7 +117,7 @@ func (s *series) add(line *benchfmt.Result) {
 	}
 	s.costs = append(s.costs, cost)
 	if p99, ok := line.Value("p99-ms"); ok {
-		s.p99 = p99
+		s.p99 = append(s.p99, p99)
 		s.resident, _ = line.Value("resident-MiB")
 	}
 	if n, ok := line.Value("allocs/op"); ok {
@@ -126,7 +127,10 @@ func (s *series) add(line *benchfmt.Result) {
 
 func (r *results) compare(ours, theirs *series) row {
 	x := row{subject: ours.subject, peer: theirs.codec, unit: ours.unit}
-	x.resident, x.p99 = [2]float64{ours.resident, theirs.resident}, [2]float64{ours.p99, theirs.p99}
+	if len(ours.p99) > 0 {
+		x.resident, x.p99 = [2]float64{ours.resident, theirs.resident}, [2]float64{median(ours.p99).Center, median(theirs.p99).Center}
+		x.p99Ratio = medianRatio(ours.p99, theirs.p99)
+	}
 	if len(ours.allocations) > 0 && len(theirs.allocations) > 0 {
 		x.allocations = fmt.Sprintf("%.0f / %.0f", median(ours.allocations).Center, median(theirs.allocations).Center)
 	}
@@ -135,13 +139,18 @@ func (r *results) compare(ours, theirs *series) row {
 		x.ours, x.theirs, x.ratio = median([]float64{a}), median([]float64{b}), median([]float64{b / a})
 		return x
 	}
-	// The two times of a round are taken close together, so what slows the machine cancels out.
-	ratios := make([]float64, len(ours.costs))
-	for i := range ratios {
-		ratios[i] = theirs.costs[i] / ours.costs[i]
-	}
-	x.ours, x.theirs, x.ratio = median(ours.costs), median(theirs.costs), median(ratios)
+	x.ours, x.theirs, x.ratio = median(ours.costs), median(theirs.costs), medianRatio(theirs.costs, ours.costs)
 	return x
+}
+
+// medianRatio divides a by b round by round. The two figures of a round are taken close together,
+// so what slows the machine cancels out.
+func medianRatio(a, b []float64) benchmath.Summary {
+	ratios := make([]float64, len(a))
+	for i := range ratios {
+		ratios[i] = a[i] / b[i]
+	}
+	return median(ratios)
 }
 
 // median returns the median and its 95% confidence interval, as benchstat does. The interval of

@@ -61,7 +61,7 @@ func TestReportHasEachRowOnceInItsSection(t *testing.T) {
 	text := string(r.markdown())
 	for heading, want := range map[string]string{
 		"# Benchmarks":               "| Read a log segment | **4.00** ±0% | 0 / 7 |",
-		"## The proxy":               "| held | 10.0 ns/record | *2.50* ±0% | 20 / 20 | 0.0 / 7.0 |",
+		"## The proxy":               "| held | 10.0 ns/record | *2.50* ±0% | 20 / 20 | 0.0 / 7.0 | 0.00 ±0% |",
 		"## Where others are faster": "| Write: a loss | 10.0 ns/record | 0.50 ±0% |",
 		"## All other results":       "| New: a win | 10.0 ns/record | 3.00 ±0% |",
 	} {
@@ -95,6 +95,21 @@ func TestWideSpreadIsMeasuredAgainAndReported(t *testing.T) {
 	r := parsed(t, rounds("Job/input=a_b", 2)+rounds("Job/input=a_b", 4)+rounds("Write/input=c", 2), false)
 	if got := fmt.Sprint(r.unsettled()); got != "[BenchmarkJob$/^input=(a_b)]" || !bytes.Contains(r.markdown(), []byte("1 of 2 ratios, in Job:")) {
 		t.Errorf("measures %s again, and reports: %s", got, r.spreads())
+	}
+}
+
+func TestProxyLatenciesAreComparedRoundByRound(t *testing.T) {
+	text := ""
+	for _, p99 := range [][2]int{{1, 2}, {2, 4}, {3, 6}, {4, 8}, {5, 10}, {6, 12}, {70, 7}} {
+		text += fmt.Sprintf("BenchmarkBroker/input=a/codec=kafkawire 9 5 cpu-ns/op 20 resident-MiB %d p99-ms\n", p99[0])
+		text += fmt.Sprintf("BenchmarkBroker/input=a/codec=HAProxy 9 5 cpu-ns/op 10 resident-MiB %d p99-ms\n", p99[1])
+	}
+	r := parsed(t, text, false)
+	if got := r.brokerTables(); !strings.HasSuffix(got, "| 20 / 10 | 4.0 / 7.0 | 0.50 ±1900% |") {
+		t.Error(got)
+	}
+	if got := r.spreads(); !strings.Contains(got, "1 of 2 ratios, in the proxy's p99:") {
+		t.Error(got)
 	}
 }
 

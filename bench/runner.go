@@ -37,9 +37,10 @@ func (r *runner) measure() (raw []byte, err error) {
 		wanted bool
 		run    func() error
 	}{
-		{"benchmarks", !slices.Contains([]string{"Languages", "Broker", "Build", "Tests"}, r.only), r.benchmarks},
+		{"benchmarks", !slices.Contains([]string{"Languages", "Broker", "Pauses", "Build", "Tests"}, r.only), r.benchmarks},
 		{"other languages", all || named("Languages"), r.languages},
 		{"broker", named("Broker") || named("Proxy"), r.broker},
+		{"pauses", all || named("Pauses"), r.pauses},
 		{"build", all || named("Build"), r.builds},
 		{"tests", named("Tests"), r.tests},
 	} {
@@ -176,6 +177,15 @@ func (r *runner) broker() (err error) {
 	}
 	results, err := os.ReadFile(file)
 	r.raw.Write(results)
+	return err
+}
+
+// pauses keeps the lines of ./pauses as notes.
+func (r *runner) pauses() error {
+	out, err := r.output("go", "run", "./pauses")
+	for line := range strings.Lines(out) {
+		r.raw.WriteString(note{"Pauses", strings.TrimSpace(line)}.String())
+	}
 	return err
 }
 

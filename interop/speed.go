@@ -18,7 +18,7 @@ import (
 
 var (
 	speedResults = flag.String("speed-results", "", "let the part speed measure, and write Go benchmark results to `FILE`; without it, the part only checks that it works")
-	speedTime    = flag.Duration("speed-time", 4*time.Minute, "the most `TIME` for all rounds of the part speed")
+	speedTime    = flag.Duration("speed-time", 12*time.Minute, "the most `TIME` for all rounds of the part speed")
 	speedRows    = flag.String("speed-rows", "", "in the part speed, run only the rows that match `REGEXP`")
 	speedBeside  = flag.String("speed-beside", "", "in the part speed, also run the proxy of the checkout in `DIR`")
 )

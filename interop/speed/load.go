@@ -73,8 +73,8 @@ func (l *load) finish(ctx context.Context) error {
 	return err
 }
 
-// round produces batches through a proxy, fetches them, and then compares their records.
-func (l *load) round(ctx context.Context, s *side, atOnce int) error {
+// turn produces batches through a proxy, fetches them, and then compares their records.
+func (l *load) turn(ctx context.Context, s *side, atOnce int) error {
 	offsets := make([]int64, l.conns*l.each)
 	err := l.timed(s, &s.produce, atOnce, func(via *kgo.Broker, partition int32, i int) (err error) {
 		offsets[i], err = l.produce(ctx, via, partition, l.batches[i%len(l.batches)])
@@ -94,7 +94,7 @@ func (l *load) round(ctx context.Context, s *side, atOnce int) error {
 	return err
 }
 
-// timed makes the requests of a round and adds their costs to c. At most atOnce connections are
+// timed makes the requests of a turn and adds their costs to c. At most atOnce connections are
 // busy, each with one request in flight.
 func (l *load) timed(s *side, c *costs, atOnce int, request func(via *kgo.Broker, partition int32, i int) error) error {
 	latencies, errs := make([]time.Duration, l.conns*l.each), make([]error, l.conns)
@@ -117,8 +117,7 @@ func (l *load) timed(s *side, c *costs, atOnce int, request func(via *kgo.Broker
 	}
 	all.Wait()
 	after, err := s.cpu()
-	c.cpu = append(c.cpu, (after-before)/time.Duration(len(latencies)))
-	c.latencies = append(c.latencies, latencies...)
+	*c = append(*c, cost{after - before, latencies})
 	return cmp.Or(append(errs, err)...)
 }
 

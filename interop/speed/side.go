@@ -64,15 +64,13 @@ func haproxy() string {
 	return "/usr/sbin/haproxy"
 }
 
-// haproxyConfig tunes HAProxy for large frames, with splice and with larger buffers for TLS.
+// haproxyConfig tunes HAProxy for large frames, with large pipes and with larger buffers for TLS.
 const haproxyConfig = `global
   maxconn 1100
   tune.bufsize %d
   tune.pipesize 1048576
 listen kafka
   mode tcp
-  option splice-request
-  option splice-response
   timeout connect 1m
   timeout client 10m
   timeout server 10m
@@ -89,6 +87,9 @@ func (b *Benchmark) command(p program, w row, listen string) ([]string, error) {
 		if w.tls {
 			const ssl = " ssl ciphersuites TLS_AES_128_GCM_SHA256:TLS_AES_256_GCM_SHA384" // in Go's order
 			config = fmt.Sprintf(haproxyConfig, 64<<10, listen+ssl+" crt proxy.pem", b.TLSBroker+ssl+" ca-file ca.pem crt client.pem")
+		}
+		if !w.noSplice {
+			config += "  option splice-request\n  option splice-response\n"
 		}
 		return []string{haproxy(), "-db", "-f", file}, os.WriteFile(file, []byte(config), 0o644)
 	case w.policy != "":

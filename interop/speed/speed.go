@@ -1,7 +1,8 @@
 //go:build linux
 
-// Package speed measures what the proxy costs at a real broker, beside HAProxy. In each round,
-// franz-go produces the same batches through each proxy in turn, and fetches them back.
+// Package speed measures what the proxy costs at a real broker, beside HAProxy. In a turn,
+// franz-go produces batches through one proxy, and fetches them back. A round has several turns
+// for each proxy, and gives one figure for each.
 //
 //	go run -C bench . -only Broker
 package speed
@@ -10,6 +11,7 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"math/rand/v2"
 	"regexp"
 	"runtime/debug"
 	"slices"
@@ -26,7 +28,7 @@ type Benchmark struct {
 	Root, Beside string        // checkouts to build the proxy in; Beside is optional
 	Dir          string        // for programs and logs
 	Rows         string        // a regular expression
-	Time         time.Duration // the most for all rounds; with 0, each row runs one tiny round
+	Time         time.Duration // the most for all rounds; with 0, each row runs one tiny turn
 
 	Broker, TLSBroker string
 	Login             sasl.Mechanism // at TLSBroker
@@ -41,25 +43,30 @@ type Benchmark struct {
 type row struct {
 	name        string
 	size        int // of a batch before compression
-	conns, each int // connections, and batches per connection and round
+	conns, each int // connections, and batches per connection and turn
 	codec       records.Codec
 	policy      string // see ./policies; without one, the proxy is the command
 	tls         bool
 	onlyProduce bool
+	noSplice    bool // HAProxy copies, which is cheaper for small frames
 }
 
 var rows = []row{
-	{name: "16 KB pass", size: 16e3, conns: 4, each: 40},
+	{name: "16 KB pass", size: 16e3, conns: 4, each: 100},
 	{name: "1 MB pass", size: 1e6, conns: 4, each: 4},
-	{name: "16 KB pass with TLS", size: 16e3, conns: 4, each: 40, tls: true},
+	{name: "16 KB pass with TLS", size: 16e3, conns: 4, each: 100, tls: true},
 	{name: "1 MB pass with TLS", size: 1e6, conns: 4, each: 4, tls: true},
 	{name: "one record on 1,000 connections", size: 1, conns: 1000, each: 2, onlyProduce: true},
+	{name: "one record on 1,000 connections, HAProxy without splice", size: 1, conns: 1000, each: 2, onlyProduce: true, noSplice: true},
 	{name: "1 MB with an access policy", size: 1e6, conns: 4, each: 4, policy: "access"},
-	{name: "1 MB of lz4 edited", size: 1e6, conns: 4, each: 2, codec: records.LZ4, policy: "header"},
-	{name: "1 MB of zstd edited", size: 1e6, conns: 4, each: 2, codec: records.Zstd, policy: "header"},
+	{name: "1 MB of lz4 edited", size: 1e6, conns: 4, each: 4, codec: records.LZ4, policy: "header"},
+	{name: "1 MB of zstd edited", size: 1e6, conns: 4, each: 4, codec: records.Zstd, policy: "header"},
 }
 
-const maxRounds = 90
+const (
+	turns     = 8  // per round and proxy, for over 100 requests
+	maxRounds = 30 // the broker then has about 4 GB per proxy
+)
 
 // Run returns the results in the format of Go benchmarks.
 func (b *Benchmark) Run(ctx context.Context) ([]byte, error) {
@@ -107,26 +114,31 @@ func (b *Benchmark) measure(ctx context.Context, w row, programs []program, span
 		defer s.stop()
 		sides = append(sides, s)
 	}
-	rounds := func(most, atOnce int, until time.Duration) error {
+	// The order varies, since the kernel charges some work of a turn to the proxy that runs next.
+	random := rand.New(rand.NewPCG(1, 2))
+	rounds := func(most, turns, atOnce int, until time.Duration) error {
 		for _, s := range sides {
-			s.produce, s.fetch = costs{}, costs{}
+			s.produce, s.fetch = nil, nil
 		}
-		for i := 0; i == 0 || i < most && time.Since(begun) < until; i++ {
-			for j := range sides {
-				s := sides[(i+j)%len(sides)]
-				if err := l.round(ctx, s, atOnce); err != nil {
-					return fmt.Errorf("%s: %w", s.name, err)
+		for n := 0; n == 0 || n < most && time.Since(begun) < until; n++ {
+			for range turns {
+				for _, i := range random.Perm(len(sides)) {
+					if err := l.turn(ctx, sides[i], atOnce); err != nil {
+						return fmt.Errorf("%s: %w", sides[i].name, err)
+					}
 				}
 			}
 		}
 		return nil
 	}
-	// The first rounds warm up the JVM, and connect slowly enough for the broker's backlog.
-	if err := rounds(20, 16, span/6); err != nil {
+	// Short rounds first warm up the JVM, and connect slowly enough for the broker's backlog.
+	if err := rounds(20, 1, 16, span/6); err != nil {
 		return err
 	}
-	if err := rounds(maxRounds, w.conns, span); err != nil {
-		return err
+	if b.Time > 0 {
+		if err := rounds(maxRounds, turns, w.conns, span); err != nil {
+			return err
+		}
 	}
 	for _, s := range sides {
 		resident, err := s.peakResident()
@@ -139,20 +151,25 @@ func (b *Benchmark) measure(ctx context.Context, w row, programs []program, span
 	return l.finish(ctx)
 }
 
-// costs are those of one API at one proxy.
-type costs struct {
-	cpu       []time.Duration // per request, by round
-	latencies []time.Duration // of all requests
+// costs are those of one API at one proxy, by turn.
+type costs []cost
+
+type cost struct {
+	cpu       time.Duration
+	latencies []time.Duration // one per request
 }
 
-// write writes a line per round. The first also has the figures of all rounds together.
-func (c *costs) write(w *bytes.Buffer, input, side string, residentKiB int) {
-	slices.Sort(c.latencies)
-	for i, cpu := range c.cpu {
-		fmt.Fprintf(w, "BenchmarkBroker/input=%s/codec=%s 1 %d cpu-ns/op", strings.ReplaceAll(input, " ", "_"), side, cpu)
-		if i == 0 {
-			fmt.Fprintf(w, " %d resident-MiB %.2f p99-ms", residentKiB>>10, 1000*c.latencies[len(c.latencies)*99/100].Seconds())
+// write writes a line per round.
+func (c costs) write(w *bytes.Buffer, input, side string, residentKiB int) {
+	for round := range slices.Chunk(c, turns) {
+		var cpu time.Duration
+		var latencies []time.Duration
+		for _, turn := range round {
+			cpu, latencies = cpu+turn.cpu, append(latencies, turn.latencies...)
 		}
-		fmt.Fprintln(w)
+		slices.Sort(latencies)
+		n := len(latencies)
+		fmt.Fprintf(w, "BenchmarkBroker/input=%s/codec=%s %d %d cpu-ns/op %d resident-MiB %.2f p99-ms\n",
+			strings.ReplaceAll(input, " ", "_"), side, n, cpu/time.Duration(n), residentKiB>>10, 1000*latencies[n*99/100].Seconds())
 	}
 }
