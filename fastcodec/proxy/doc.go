@@ -83,7 +83,7 @@
 // # What passes
 //
 // Frames that nobody edits or handles pass byte for byte and aren't held in memory,
-// whatever their size. With neither edits nor a Handler, nothing is read at all.
+// whatever their size. Without edits, a Handler or Observe, nothing is read at all.
 //
 // Otherwise a connection ends at the first frame that can't be read for certain: a
 // malformed header, a malformed body where something could be edited, an API or version

@@ -107,3 +107,14 @@ func TestExchangeHasTheNameOfARefusedLoginOnly(t *testing.T) {
 		}
 	}
 }
+
+func TestObserveNeedsNeitherEditsNorAHandler(t *testing.T) {
+	seen := make(chan fastcodec.APIKey, 1)
+	e := openEnds(t, newProxy(t, Options{Observe: func(x Exchange) { seen <- x.Key }}), overTCP)
+	beat, answer := request(fastcodec.Heartbeat, 0, 1, "me"), response(1, beaten...)
+	carry(t, e.client, e.broker, beat, beat)
+	carry(t, e.broker, e.client, answer, answer)
+	if len(seen) == 0 || <-seen != fastcodec.Heartbeat {
+		t.Error("the request wasn't observed")
+	}
+}

@@ -43,7 +43,7 @@ type Options struct {
 	Limits Limits
 	// Observe, if not nil, is called for each request when its response passes. A Server also
 	// calls it for each connection that fails. Many goroutines call it at once, and each
-	// connection waits for it.
+	// connection waits for it. As with edits, only APIs and versions that this build knows pass then.
 	Observe func(Exchange)
 
 	// alone says that there is no broker.
@@ -120,7 +120,7 @@ type Proxy struct {
 	learned    atomic.Int64         // ids that were added to topics
 	shownNames fastcodec.TopicNames // strings for the names that clients see
 
-	// passive is set if there are neither edits nor a Handler.
+	// passive is set if there are no edits, no Handler and no Observe.
 	passive bool
 	rules   [tableKeys][tableVersions]rule
 	// learns is set if the names of topic ids matter.
@@ -185,7 +185,7 @@ func New(o Options) (*Proxy, error) {
 	p.log.log = slog.Default()
 	p.handler = o.Handler.links()
 	p.memory.Init(p.limits.Held, p.limits.Idle)
-	if p.passive = reflect.ValueOf(o.Edits).IsZero() && len(p.handler) == 0 && o.EditsFor == nil; p.passive {
+	if p.passive = reflect.ValueOf(o.Edits).IsZero() && len(p.handler) == 0 && o.EditsFor == nil && o.Observe == nil; p.passive {
 		return p, nil
 	}
 	if p.edits.Endpoints.Response != nil && !o.FetchEndpoints {
