@@ -104,14 +104,14 @@ func (p *Proxy) newConn(ctx context.Context, client net.Conn) *conn {
 	c.in.Init(client, &c.session.requests.Claim, false)
 	c.in.Calls.Raw, c.out.Calls.Raw = p.computesLittle(), p.computesLittle()
 	if p.computesLittle() && p.observe == nil {
-		c.session.startWatchdog = c.watch
+		c.session.startWatchdog = c.watchFunction
 	}
 	c.in.flow, c.out.flow = &c.session.requests, &c.session.responses
 	return c
 }
 
 // computesLittle reports whether system calls may skip the scheduler. A Handler or record
-// function can run for long, and has to be preempted then.
+// function usually runs for so long that this gains little.
 func (p *Proxy) computesLittle() bool {
 	return len(p.handler) == 0 && p.editsFor == nil && !hasFunction(p.edits.Records)
 }
@@ -304,7 +304,7 @@ func (c *conn) call(from func([]byte) step, in *reader) (st step, waiting, last 
 	}()
 	c.watchdog.calls.Add(1)
 	if c.session.startWatchdog == nil {
-		c.watch()
+		c.watchFunction()
 	}
 	st, returned = from(input), true
 	if st.taken > 0 && !c.watchdog.moved.Load() {

@@ -16,6 +16,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/proxy/internal/budget"
 	"github.com/kafkawire/kafkawire/fastcodec/proxy/internal/cluster"
 	"github.com/kafkawire/kafkawire/fastcodec/rewrite"
+	"github.com/kafkawire/kafkawire/internal/unsafeio/sockets"
 )
 
 // Options say what a Proxy does with the connections that it serves. With the zero value
@@ -111,6 +112,7 @@ type Proxy struct {
 	alone    bool // there is no broker: the Handler answers all requests
 	cluster  *cluster.Cluster
 	memory   budget.Memory
+	alarm    sockets.Alarm
 
 	editsFor    func(*Session) (rewrite.Edits, error)
 	shared      clientEdits       // of sessions without edits of their own

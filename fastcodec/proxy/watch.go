@@ -51,6 +51,13 @@ func (c *conn) watch() {
 	}
 }
 
+// watchFunction prepares for a function of the user, which may block or compute for long.
+func (c *conn) watchFunction() {
+	if c.watch(); c.proxy.computesLittle() {
+		c.proxy.alarm.Set()
+	}
+}
+
 // mayBlock is called before a frame that can reach a function of the user.
 func (s *Session) mayBlock(b *batch) {
 	if s.startWatchdog != nil && len(b.rest()) > 0 {

@@ -9,3 +9,9 @@ func BeneathTLS(c net.Conn) net.Conn { return c }
 
 // Calls has no effect here.
 type Calls struct{ Raw bool }
+
+// Alarm has no effect here.
+type Alarm struct{}
+
+// Set does nothing.
+func (*Alarm) Set() {}

@@ -3,7 +3,7 @@
 // The first ordinary system call after an idle moment wakes the runtime's monitor thread. That is
 // a large part of the CPU time of a program that mostly waits. A call that can't block needn't do so.
 //
-// While the monitor sleeps, no goroutine is preempted, so raw calls suit only those that compute
-// little between them. The tag kafkawiresafe, the race detector and processors other than amd64
-// and arm64 get ordinary calls.
+// While the monitor sleeps, no goroutine is preempted, and nobody may poll the network. So code
+// that can compute for long between raw calls needs an Alarm. The tag kafkawiresafe, the race
+// detector and processors other than amd64 and arm64 get ordinary calls.
 package sockets
