@@ -25,6 +25,7 @@ import (
 	"github.com/kafkawire/kafkawire/cmd/kafkawire/internal/tlsfiles"
 	"github.com/kafkawire/kafkawire/fastcodec/proxy"
 	"github.com/kafkawire/kafkawire/internal/hostport"
+	"github.com/kafkawire/kafkawire/internal/unsafeio/sockets"
 )
 
 var proxyCommand = command{
@@ -210,6 +211,7 @@ func (p *proxyFlags) run(e *env, args []string) error {
 	if err != nil {
 		return err
 	}
+	sockets.DisableAlarms() // the only Observe is that of -monitor
 	stop := make(chan os.Signal, 2)
 	signal.Notify(stop, os.Interrupt, syscall.SIGTERM)
 	defer signal.Stop(stop)

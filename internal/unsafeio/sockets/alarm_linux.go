@@ -19,9 +19,15 @@ type Alarm struct {
 	timer *time.Timer
 }
 
+var alarmsDisabled atomic.Bool
+
+// DisableAlarms makes Set do nothing, in the whole process. It is for a command that knows all its
+// functions to be short: where requests are rare, each would pay for an alarm.
+func DisableAlarms() { alarmsDisabled.Store(true) }
+
 // Set makes the monitor look at all goroutines within 10 ms. Call it before code that may compute for long.
 func (a *Alarm) Set() {
-	if a.set.Load() || !a.set.CompareAndSwap(false, true) {
+	if a.set.Load() || alarmsDisabled.Load() || !a.set.CompareAndSwap(false, true) {
 		return
 	}
 	a.once.Do(func() { a.timer = time.AfterFunc(alarmAfter, func() { a.set.Store(false) }) })

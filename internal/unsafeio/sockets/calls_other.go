@@ -15,3 +15,6 @@ type Alarm struct{}
 
 // Set does nothing.
 func (*Alarm) Set() {}
+
+// DisableAlarms does nothing.
+func DisableAlarms() {}
