@@ -53,7 +53,7 @@ func (c *conn) watch() {
 
 // watchFunction prepares for a function of the user, which may block or compute for long.
 func (c *conn) watchFunction() {
-	if c.watch(); c.proxy.computesLittle() {
+	if c.watch(); c.proxy.computesLittle() && (c.in.IsSocket() || c.out.IsSocket()) {
 		c.proxy.alarm.Set()
 	}
 }

@@ -62,6 +62,9 @@ func (r *Reader) Init(conn net.Conn, claim *budget.Claim, trusted bool) {
 	}
 }
 
+// IsSocket reports whether r reads a descriptor. Other connections get no raw calls.
+func (r *Reader) IsSocket() bool { return r.raw != nil }
+
 // Bytes returns what was read and not taken. It is valid until the next fill or take.
 func (r *Reader) Bytes() []byte { return r.buf[r.from:r.to:r.to] }
 
