@@ -366,5 +366,6 @@ func TestControllerGetsNoMetadataRequest(t *testing.T) {
 		return parcel{t, req.APIKey(), version, true, ask(t, connect(t, portOf(t, log, "raft.test")), frame)[4:]}
 	}
 	send(settingDeadLetters("dlq.jobs")[1], 0).wantResults("g=40")
+	send(settingDeadLetters("dead.jobs")[1], 0).wantResults("g=40") // brokers may want the prefix "dead."
 	send(&deletetopics.RequestData{Topics: []deletetopics.RequestTopicData{{TopicID: ownID}}}, 6)
 }

@@ -37,6 +37,11 @@ func (r *Request) checkDeadLetters() {
 		if name == nil || bytes.Equal(name, n.Text) {
 			continue
 		}
+		if r.session.atController { // it serves no Metadata, and describes no broker
+			r.Refuse(fastcodec.CodeInvalidConfig, fmt.Sprintf("dead letters could be lost: the proxy renames their topic, and can't read the brokers' %s "+
+				"at a controller; send this request to a broker", deadLetterSetting))
+			return
+		}
 		if p == nil {
 			p = new(deadLetterPrefix)
 		}
@@ -80,10 +85,6 @@ type deadLetterPrefix struct {
 // ask reads the setting, or holds r. It asks about each broker: a broker describes only itself, and a
 // session need not know which one it has reached.
 func (p *deadLetterPrefix) ask(r *Request) error {
-	if r.session.atController { // it serves no Metadata, and describes no broker
-		p.unknown = true
-		return nil
-	}
 	body := r.ask(&p.brokers, &metadata.RequestData{Topics: []metadata.RequestTopicData{}}, brokersVersion)
 	if body == nil {
 		return nil
