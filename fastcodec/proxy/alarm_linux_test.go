@@ -1,7 +1,6 @@
 package proxy
 
 import (
-	"net"
 	"reflect"
 	"testing"
 
@@ -11,19 +10,18 @@ import (
 
 // A timer that a Proxy made in a synctest bubble would end the process at its first use outside.
 func TestAlarmIsSetOnlyForFunctionsBetweenRawCalls(t *testing.T) {
-	pipe := func(*testing.T) (net.Conn, net.Conn) { return net.Pipe() }
 	observe := Options{Observe: func(Exchange) {}}
 	keep := func(_, _ []byte) ([]byte, rewrite.Action) { return nil, rewrite.Keep }
 	for _, test := range []struct {
 		name string
 		Options
-		over func(*testing.T) (net.Conn, net.Conn)
+		over transport
 		want bool
 	}{
 		{"Observe", observe, overTCP, true},
 		{"a name function", Options{Edits: rewrite.Edits{Groups: rewrite.Names{Request: keep}}}, overTCP, true},
 		{"no function", Options{}, overTCP, false},
-		{"no socket", observe, pipe, false},
+		{"no socket", observe, inMemory, false},
 	} {
 		p := newProxy(t, test.Options)
 		e, frame := openEnds(t, p, test.over), request(fastcodec.DeleteGroups, 0, 1, "me", 0, 0, 0, 1, 0, 1, 'g')

@@ -81,13 +81,33 @@ func TestWriterThatNeverWaitsMakesFewOrdinaryCalls(t *testing.T) {
 }
 
 func TestWaitEndsAStreak(t *testing.T) {
-	c := Calls{Raw: true}
-	if stream(t, &c, maxStreak, func() {}); c.raw() {
+	a, b := pair(t, unix.SOCK_NONBLOCK)
+	c, p := Calls{Raw: true}, make([]byte, 4096)
+	for range maxStreak / 2 / len(p) {
+		c.Send(a, p, 0)
+		c.Read(b, p)
+	}
+	if c.raw() {
 		t.Error("still raw")
 	}
-	empty, _ := pair(t, unix.SOCK_NONBLOCK)
-	if c.Read(empty, make([]byte, 1)); !c.raw() {
+	if c.Read(b, p); !c.raw() {
 		t.Error("not raw after a wait")
+	}
+}
+
+func TestRawCallsMoveOnlySoManyBytes(t *testing.T) {
+	a, b := pair(t, unix.SOCK_NONBLOCK)
+	if err := unix.SetsockoptInt(int(a), unix.SOL_SOCKET, unix.SO_SNDBUF, 1<<20); err != nil {
+		t.Fatal(err)
+	}
+	c, p := Calls{Raw: true}, make([]byte, 2*maxCopy)
+	for range 2 {
+		if n, err := c.Send(a, p, 0); n > maxCopy || err != nil && err != unix.EAGAIN {
+			t.Errorf("sent %d bytes, %v", n, err)
+		}
+	}
+	if n, err := c.Read(b, p); n > maxCopy || err != nil {
+		t.Errorf("read %d bytes, %v", n, err)
 	}
 }
 
