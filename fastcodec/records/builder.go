@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
-	"github.com/kafkawire/kafkawire/fastcodec/internal/own"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/pool"
 )
 
@@ -29,17 +28,6 @@ type BatchHeader struct {
 // epoch, the timestamps and the producer fields are -1, the rest is 0.
 func NewBatchHeader() BatchHeader {
 	return BatchHeader{LeaderEpoch: -1, BaseTimestamp: -1, MaxTimestamp: -1, ProducerID: -1, ProducerEpoch: -1, BaseSequence: -1}
-}
-
-// RecordData is a record to be written by Builder.AppendRecord. Record.Fill fills it.
-type RecordData struct {
-	Attributes     int8  // unused by Kafka
-	TimestampDelta int64 // ms after the batch's BaseTimestamp
-	OffsetDelta    int32
-	Key, Value     []byte // nil is null
-	Headers        []Header
-
-	headers own.Memory[own.Array[Header]] // what Fill reuses; Headers may be the caller's slice
 }
 
 // Builder writes batches of magic 2, one after another. The zero value is ready for Begin.

@@ -68,22 +68,6 @@ func (r Record) Bytes() []byte {
 	return r.r.bytes()[f.start:f.end:f.end]
 }
 
-// Fill sets the fields of d, so that a Builder can write the record again. It doesn't copy
-// the key, the value and the headers: d is valid as long as they are. The next Fill reuses
-// the array of d.Headers, unless that field is set to nil or to a new slice. Fill writes to a
-// slice of the caller's only in a new struct such as RecordData{Headers: scratch[:0]}.
-func (r Record) Fill(d *RecordData) {
-	headers, room := r.Headers(), d.Headers
-	isNew := d.headers == nil && d.Key == nil && d.Value == nil && len(room) == 0
-	if headers.Len() > cap(room) || !isNew && cap(room) > 0 {
-		room = d.headers.Get().Next(room, headers.Len())
-	}
-	d.Attributes = r.Attributes()
-	d.TimestampDelta = r.TimestampDelta()
-	d.OffsetDelta = r.OffsetDelta()
-	d.Key, d.Value, d.Headers = r.Key(), r.Value(), headers.AppendTo(room)
-}
-
 // Header is a header of a record. Its key can't be null: nil is empty. A nil value is
 // null.
 type Header struct {
