@@ -2,9 +2,7 @@ package embedding
 
 import (
 	"bytes"
-	"errors"
 	"fmt"
-	"io"
 	"math/rand/v2"
 	"net"
 	"os"
@@ -31,7 +29,7 @@ func must[T any](v T, err error) T { check(err); return v }
 func TestManualShowsTheTestedCode(t *testing.T) {
 	read := func(name string) string { return strings.ReplaceAll(string(must(os.ReadFile(name))), "\r", "") }
 	source := read("embedding.go") + read("basics_test.go")
-	for _, page := range []string{"embedding", "messages", "kmsg"} {
+	for _, page := range []string{"embedding", "kmsg"} {
 		for _, block := range regexp.MustCompile("(?s)```go\n(.*?)```").FindAllStringSubmatch(read("../../docs/"+page+".md"), -1) {
 			if !strings.Contains(source, block[1]) && !strings.Contains(block[1], "// copies") {
 				t.Errorf("%s.md has code that this package lacks:\n%s", page, block[1])
@@ -77,7 +75,6 @@ func TestSnippetsAllocateNothingOnVariedMessages(t *testing.T) {
 		produced  produce.ResponseData
 		fetched   fetch.ResponseData
 		described metadata.ResponseData
-		names     fastcodec.TopicNames
 	)
 	for r := rand.New(rand.NewPCG(1, 2)); len(all) < 20; {
 		all = append(all, randomMessages(r))
@@ -93,7 +90,6 @@ func TestSnippetsAllocateNothingOnVariedMessages(t *testing.T) {
 		"MergeFetch":     func(m *messages) { fetched.Reset(); MergeFetch(&fetched, &m.fetched); write(&fetched) },
 		"ServeFetch":     func(m *messages) { ServeFetch(&fetched, &m.fetch, log); write(&fetched) },
 		"setController":  func(m *messages) { out = must(setController(out[:0], &m.described, &described, 1)) },
-		"learn":          func(m *messages) { learn(&names, &m.described) },
 		"MergeProduce, as version 9": func(m *messages) {
 			produced.Reset()
 			MergeProduce(&produced, &m.produced)
@@ -122,14 +118,10 @@ func TestSnippetsAllocateNothingOnVariedMessages(t *testing.T) {
 	}
 }
 
-// replay is a connection that delivers given bytes, and drops what is written.
-type replay struct {
-	net.Conn
-	bytes bytes.Reader
-}
+// discard is a connection that drops what is written.
+type discard struct{ net.Conn }
 
-func (c *replay) Read(b []byte) (int, error)  { return c.bytes.Read(b) }
-func (c *replay) Write(b []byte) (int, error) { return len(b), nil }
+func (c *discard) Write(b []byte) (int, error) { return len(b), nil }
 
 // plainBuild reports whether the build has no checks that allocate.
 func plainBuild() bool {
@@ -144,7 +136,7 @@ func plainBuild() bool {
 func TestLoopsHandleEveryFrameAndAllocateNothingPerFrame(t *testing.T) {
 	const frames = 1000
 	frame := must(fastcodec.AppendRequest(nil, &fastcodec.RequestHeaderData{Key: fastcodec.Heartbeat, Version: 4}, &heartbeat.RequestData{GroupID: []byte("group")}))
-	stream, conn, count := bytes.Repeat(frame, frames), new(replay), map[string]int{}
+	stream, conn, count := bytes.Repeat(frame, frames), new(discard), map[string]int{}
 	var buf []byte
 	var resp heartbeat.ResponseData
 	handle := func(h fastcodec.RequestHeader, _ []byte) error { count["group"]++; return answer(conn, h, &resp) }
@@ -152,12 +144,6 @@ func TestLoopsHandleEveryFrameAndAllocateNothingPerFrame(t *testing.T) {
 		"OnData and answer": func() {
 			for piece := range slices.Chunk(stream, 2*len(frame)+1) {
 				buf = must(OnData(append(buf, piece...), handle))
-			}
-		},
-		"countHeartbeats": func() {
-			conn.bytes.Reset(stream)
-			if err := countHeartbeats(conn, count); !errors.Is(err, io.EOF) {
-				t.Error(err)
 			}
 		},
 	} {

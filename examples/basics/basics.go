@@ -1,0 +1,205 @@
+// Package basics has the code of README.md and docs/messages.md: a DescribeQuorum client and server.
+package basics
+
+import (
+	"bytes"
+	"encoding/binary"
+	"fmt"
+	"io"
+
+	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/api/apiversions"
+	"github.com/kafkawire/kafkawire/fastcodec/api/describequorum"
+	"github.com/kafkawire/kafkawire/fastcodec/api/metadata"
+	"github.com/kafkawire/kafkawire/fastcodec/api/produce"
+)
+
+// Leader returns the node that leads the quorum.
+func Leader(resp *describequorum.Response, body []byte, version int16) (int32, error) {
+	if err := resp.Parse(body, version); err != nil { // no accessor fails after this
+		return -1, err
+	}
+	for p := range resp.Partitions() {
+		return p.LeaderID(), p.ErrorCode().Err()
+	}
+	return -1, resp.ErrorCode().Err()
+}
+
+var metadataTopic = []byte("__cluster_metadata")
+
+// Reply encodes the response to the request with header h.
+func Reply(e *fastcodec.Encoder, h fastcodec.RequestHeader, d *describequorum.ResponseData) error {
+	d.Reset()
+	d.AddPartition(metadataTopic, 0).LeaderID = 3
+	return e.Response(h.Reply(), d) // send e.Bytes(), then call e.Release()
+}
+
+var topic, clientID = []byte("__cluster_metadata"), []byte("demo")
+
+// Ask sends a request for the state of the quorum.
+func Ask(conn io.Writer, req *describequorum.RequestData, version int16, correlationID int32) error {
+	req.Reset()
+	req.AddPartition(topic, 0)
+	h := fastcodec.RequestHeaderData{
+		Key: fastcodec.DescribeQuorum, Version: version, CorrelationID: correlationID, ClientID: clientID,
+	}
+
+	var e fastcodec.Encoder
+	defer e.Release() // returns the buffer to its pool
+	if err := e.Request(&h, req); err != nil {
+		return err
+	}
+	_, err := conn.Write(e.Bytes())
+	return err
+}
+
+// Server answers the requests of one connection.
+type Server struct {
+	LeaderID int32
+	Voters   []describequorum.ResponseReplicaStateData
+
+	req      describequorum.Request
+	resp     describequorum.ResponseData
+	versions apiversions.ResponseData
+	out      fastcodec.Encoder
+}
+
+// Serve returns io.EOF when the client has left. Close conn after any error.
+func (s *Server) Serve(conn io.ReadWriter) error {
+	defer s.out.Release()
+	frames := fastcodec.NewReader(conn, fastcodec.Limits{})
+	for {
+		frame, err := frames.Next()
+		if err != nil {
+			return err
+		}
+		err = s.handle(frame.Payload())
+		frame.Release() // the response has been encoded, so nothing needs the request any more
+		if err != nil {
+			return err
+		}
+		if _, err := conn.Write(s.out.Bytes()); err != nil {
+			return err
+		}
+		s.out.Reset()
+	}
+}
+
+func (s *Server) handle(payload []byte) error {
+	h, body, err := fastcodec.ParseRequest(payload)
+	if err != nil {
+		return err
+	}
+	switch h.Key() {
+	case fastcodec.DescribeQuorum:
+		return s.describeQuorum(h, body)
+	case fastcodec.APIVersions:
+		return s.apiVersions(h)
+	}
+	return fmt.Errorf("unexpected %v request", h.Key())
+}
+
+func (s *Server) describeQuorum(h fastcodec.RequestHeader, body []byte) error {
+	if err := s.req.Parse(body, h.Version()); err != nil {
+		return err
+	}
+	s.resp.Reset()
+	for asked := range s.req.Partitions() { // the partitions of all topics
+		p := s.resp.AddPartition(asked.Topic(), asked.Partition())
+		if bytes.Equal(asked.Topic(), topic) && asked.Partition() == 0 {
+			p.LeaderID, p.CurrentVoters = s.LeaderID, s.Voters
+		} else {
+			p.ErrorCode = fastcodec.CodeUnknownTopicOrPartition
+		}
+	}
+	return s.out.Response(h.Reply(), &s.resp)
+}
+
+func (s *Server) apiVersions(h fastcodec.RequestHeader) error {
+	reply := h.Reply()
+	s.versions.Reset()
+	if !h.Known() {
+		reply.Version, s.versions.ErrorCode = 0, fastcodec.CodeUnsupportedVersion
+	}
+	for _, key := range []fastcodec.APIKey{fastcodec.APIVersions, fastcodec.DescribeQuorum} {
+		lowest, highest, _ := key.Versions()
+		s.versions.APIKeys = append(s.versions.APIKeys,
+			apiversions.ResponseAPIKeyData{APIKey: key, MinVersion: lowest, MaxVersion: highest})
+	}
+	return s.out.Response(reply, &s.versions)
+}
+
+// ReadVoters reads the response to Ask, and notes the end of each voter's log in ends.
+func ReadVoters(frames *fastcodec.Reader, resp *describequorum.Response, version int16, ends map[int32]int64) error {
+	frame, err := frames.Next()
+	if err != nil {
+		return err
+	}
+	defer frame.Release()
+	_, body, err := fastcodec.ParseResponse(frame.Payload(), fastcodec.DescribeQuorum, version)
+	if err != nil {
+		return err
+	}
+	if err := resp.Parse(body, version); err != nil {
+		return err
+	}
+	for p := range resp.Partitions() {
+		if err := p.ErrorCode().Err(); err != nil {
+			return err
+		}
+		for v := range p.CurrentVoters().All() {
+			ends[v.ReplicaID()] = v.LogEndOffset()
+		}
+	}
+	return resp.ErrorCode().Err()
+}
+
+// AppendPatched appends a response frame to dst.
+func AppendPatched(dst []byte, h *fastcodec.ResponseHeaderData, body fastcodec.Appender) ([]byte, error) {
+	start := len(dst)
+	dst, err := fastcodec.AppendResponseHeader(append(dst, 0, 0, 0, 0), h)
+	if err == nil {
+		dst, err = body.AppendTo(dst, h.Version)
+	}
+	if err != nil {
+		return dst[:start], err // no partial frame
+	}
+	binary.BigEndian.PutUint32(dst[start:], uint32(len(dst)-start-fastcodec.SizePrefix))
+	return dst, nil
+}
+
+// AppendNames appends a compact array of compact strings.
+func AppendNames(dst []byte, names [][]byte) []byte {
+	dst = fastcodec.AppendCompactLength(dst, len(names))
+	for _, name := range names {
+		dst = fastcodec.AppendCompactString(dst, name)
+	}
+	return dst
+}
+
+// ConsumeNames reads such an array from b, and appends its strings to names. They point into b.
+func ConsumeNames(names [][]byte, b []byte) ([][]byte, error) {
+	count, n := fastcodec.ConsumeCompactLength(b) // count is untrusted: never allocate by it
+	for ; n >= 0 && count > 0; count-- {
+		b = b[n:]
+		var name []byte
+		if name, n = fastcodec.ConsumeCompactString(b); n >= 0 {
+			names = append(names, name)
+		}
+	}
+	return names, fastcodec.ConsumeError(n)
+}
+
+// Learn remembers the topic ids in a Metadata response.
+func Learn(topics *fastcodec.TopicNames, resp *metadata.Response) {
+	for t := range resp.Topics().All() {
+		topics.Learn(t.Topic(), t.TopicID())
+	}
+}
+
+// Count adds up the bytes of a Produce request by topic. The keys outlive the frame.
+func Count(total map[string]int, topics *fastcodec.TopicNames, req *produce.Request) {
+	for p := range req.Partitions() {
+		total[topics.Name(p.Topic(), p.TopicID())] += len(p.Records())
+	}
+}

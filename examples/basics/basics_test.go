@@ -1,0 +1,241 @@
+package basics
+
+import (
+	"bytes"
+	"context"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"net"
+	"os"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/api/describequorum"
+	"github.com/kafkawire/kafkawire/fastcodec/api/metadata"
+	"github.com/kafkawire/kafkawire/fastcodec/api/produce"
+	"github.com/kafkawire/kafkawire/fastcodec/client"
+)
+
+func check(err error) {
+	if err != nil {
+		panic(err)
+	}
+}
+
+func must[T any](v T, err error) T { check(err); return v }
+
+func read(name string) string {
+	return strings.ReplaceAll(string(must(os.ReadFile(name))), "\r", "")
+}
+
+const page = "../../docs/messages.md"
+
+// noAllocations runs job repeatedly, and fails if it allocates after the first runs.
+func noAllocations(t *testing.T, job func()) {
+	t.Helper()
+	job()
+	var e fastcodec.Encoder
+	defer e.Release()
+	check(e.Frame(nil))
+	b := e.Bytes()
+	e.Reset()
+	plain := b[0] == 0 // the race detector and kafkawiredebug overwrite it, and allocate
+	if n := testing.AllocsPerRun(20, job); n > 0 && plain {
+		t.Errorf("%v allocations", n)
+	}
+}
+
+func newServer() *Server {
+	return &Server{LeaderID: 3, Voters: []describequorum.ResponseReplicaStateData{
+		{ReplicaID: 1, LogEndOffset: 700, LastFetchTimestamp: 5}, {ReplicaID: 3, LogEndOffset: 739},
+	}}
+}
+
+func TestPagesShowExactlyThisCode(t *testing.T) {
+	var blocks []string
+	for _, m := range regexp.MustCompile("(?s)```go\n(.*?)```").FindAllStringSubmatch(read("../../README.md")+read(page), -1) {
+		blocks = append(blocks, m[1])
+	}
+	_, code, _ := strings.Cut(read("basics.go"), "\n)\n\n")
+	if want := strings.Join(blocks, "\n"); code != want {
+		t.Errorf("after its imports, basics.go must have the Go blocks of README.md and messages.md:\n%s", want)
+	}
+}
+
+func TestReadme(t *testing.T) {
+	var (
+		request bytes.Buffer
+		e       fastcodec.Encoder
+		d       describequorum.ResponseData
+		resp    describequorum.Response
+	)
+	check(Ask(&request, new(describequorum.RequestData), 2, 7))
+	h, _, err := fastcodec.ParseRequest(request.Bytes()[fastcodec.SizePrefix:])
+	check(err)
+	noAllocations(t, func() {
+		check(Reply(&e, h, &d))
+		defer e.Release()
+		reply, body, err := fastcodec.ParseResponse(e.Bytes()[fastcodec.SizePrefix:], h.Key(), h.Version())
+		check(err)
+		if id := must(Leader(&resp, body, h.Version())); id != 3 || reply.CorrelationID() != 7 {
+			t.Fatalf("leader %d, correlation id %d", id, reply.CorrelationID())
+		}
+	})
+}
+
+func TestPageShowsTheRequestAndAnError(t *testing.T) {
+	var shown []byte
+	for _, m := range regexp.MustCompile(`(?m)^[a-z ]{6}  ((?:[0-9a-f]{2} )+) `).FindAllStringSubmatch(read(page), -1) {
+		shown = append(shown, must(hex.DecodeString(strings.ReplaceAll(m[1], " ", "")))...)
+	}
+	var sent bytes.Buffer
+	check(Ask(&sent, new(describequorum.RequestData), 2, 7))
+	if !bytes.Equal(shown, sent.Bytes()) {
+		t.Fatalf("the page shows\n% x, but Ask sends\n% x", shown, sent.Bytes())
+	}
+	err := newServer().handle(shown[fastcodec.SizePrefix:29])
+	if !errors.Is(err, fastcodec.ErrShort) || !strings.Contains(read(page), "\n"+err.Error()+"\n") {
+		t.Errorf("the page lacks %q", err)
+	}
+}
+
+// TestExchange runs a whole exchange per frame within one call of Serve.
+func TestExchange(t *testing.T) {
+	var (
+		req  describequorum.RequestData
+		resp describequorum.Response
+	)
+	conn, serverConn := net.Pipe()
+	ended := make(chan error)
+	go func() { ended <- newServer().Serve(serverConn) }()
+	frames, ends, want := fastcodec.NewReader(conn, fastcodec.Limits{}), map[int32]int64{}, map[int32]int64{1: 700, 3: 739}
+	var hellos [][]byte
+	for _, version := range []byte{0, 99} {
+		hellos = append(hellos, []byte{0, 0, 0, 11, 0, 18, 0, version, 0, 0, 0, 1, 0, 0, 0})
+	}
+	noAllocations(t, func() {
+		for i, hello := range hellos {
+			must(conn.Write(hello))
+			frame := must(frames.Next())
+			if p := frame.Payload(); len(p) != 22 || int(p[5]) != 35*i { // version 0, with two APIs
+				t.Fatalf("ApiVersions v%d: % x", hello[7], p)
+			}
+			frame.Release()
+		}
+		for version := range int16(3) {
+			clear(ends)
+			check(Ask(conn, &req, version, 7))
+			check(ReadVoters(frames, &resp, version, ends))
+			if !maps.Equal(ends, want) {
+				t.Fatalf("version %d: %v", version, ends)
+			}
+		}
+	})
+	check(conn.Close())
+	if err := <-ended; err != io.EOF {
+		t.Error(err)
+	}
+}
+
+func TestServerAnswersTheClient(t *testing.T) {
+	listener := must(net.Listen("tcp", "127.0.0.1:0"))
+	defer listener.Close()
+	go func() {
+		conn := must(listener.Accept())
+		defer conn.Close()
+		newServer().Serve(conn)
+	}()
+	c := must(client.Dial(context.Background(), listener.Addr().String(), client.Options{}))
+	defer c.Close()
+	req, resp := describequorum.NewRequestData(), describequorum.Response{}
+	req.AddPartition(topic, 0)
+	req.AddPartition([]byte("orders"), 0)
+	check(c.Do(context.Background(), &req, &resp))
+	p := slices.Collect(resp.Partitions())
+	if len(p) != 2 || p[0].LeaderID() != 3 || p[1].ErrorCode() != fastcodec.CodeUnknownTopicOrPartition {
+		t.Errorf("% x", resp.Body())
+	}
+}
+
+func TestAppendPatchedEqualsAppendResponse(t *testing.T) {
+	d := describequorum.NewResponseData()
+	d.AddPartition(topic, 0).CurrentVoters = newServer().Voters
+	h := fastcodec.ResponseHeaderData{Key: fastcodec.DescribeQuorum, Version: 2, CorrelationID: 7}
+	got, want := []byte{9}, must(fastcodec.AppendResponse([]byte{9}, &h, &d))
+	noAllocations(t, func() { got = must(AppendPatched(got[:1], &h, &d)) })
+	if !bytes.Equal(got, want) {
+		t.Errorf("got % x, want % x", got, want)
+	}
+	h.Version, d.Nodes = 1, make([]describequorum.ResponseNodeData, 1)
+	if got, err := AppendPatched(got, &h, &d); !errors.Is(err, fastcodec.ErrNotInVersion) || !bytes.Equal(got, want) {
+		t.Errorf("% x, %v", got, err)
+	}
+}
+
+func TestPageShowsTheVarints(t *testing.T) {
+	rows := regexp.MustCompile("(?m)^\\| `(Append\\w+)` \\| (-?\\d+).* \\| `(.*)` \\|$").FindAllStringSubmatch(read(page), -1)
+	if len(rows) == 0 {
+		t.Fatal("no table")
+	}
+	for _, row := range rows {
+		v := must(strconv.Atoi(row[2]))
+		got := map[string][]byte{
+			"AppendUvarint":       fastcodec.AppendUvarint(nil, uint32(v)),
+			"AppendCompactLength": fastcodec.AppendCompactLength(nil, v),
+			"AppendVarint":        fastcodec.AppendVarint(nil, int32(v)),
+		}[row[1]]
+		if fmt.Sprintf("% x", got) != row[3] {
+			t.Errorf("%s: got % x", row[0], got)
+		}
+	}
+}
+
+func TestNames(t *testing.T) {
+	want := [][]byte{topic, {}, make([]byte, 200)}
+	var b []byte
+	var got [][]byte
+	noAllocations(t, func() {
+		b = AppendNames(b[:0], want)
+		got = must(ConsumeNames(got[:0], b))
+	})
+	if !slices.EqualFunc(got, want, bytes.Equal) {
+		t.Errorf("%q", got)
+	}
+	for n := range b {
+		if _, err := ConsumeNames(nil, b[:n]); !errors.Is(err, fastcodec.ErrShort) {
+			t.Errorf("first %d bytes: %v", n, err)
+		}
+	}
+}
+
+func TestCountByNameAndID(t *testing.T) {
+	name, id := []byte("orders"), fastcodec.UUID{Hi: 1, Lo: 2}
+	described, produced := metadata.NewResponseData(), produce.NewRequestData()
+	described.AddPartition(name, id, 0)
+	produced.AddPartition(name, id, 0).Records = make([]byte, 100)
+	var (
+		resp         metadata.Response
+		byName, byID produce.Request
+		topics       fastcodec.TopicNames
+	)
+	check(resp.Parse(must(described.AppendTo(nil, 12)), 12))
+	check(byName.Parse(must(produced.AppendTo(nil, 12)), 12))
+	check(byID.Parse(must(produced.AppendTo(nil, 13)), 13))
+	total := map[string]int{}
+	noAllocations(t, func() {
+		clear(total)
+		Learn(&topics, &resp)
+		Count(total, &topics, &byName)
+		Count(total, &topics, &byID)
+	})
+	if len(total) != 1 || total["orders"] != 200 {
+		t.Error(total)
+	}
+}
