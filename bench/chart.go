@@ -4,31 +4,37 @@ import (
 	"bytes"
 	"fmt"
 	"html"
-
-	"golang.org/x/perf/benchmath"
+	"math"
 )
 
-// chart draws the times of the jobs as an SVG image. Each job has its own scale.
+// chart draws the ratios of the jobs as an SVG image. The bars start at 1 on a logarithmic axis,
+// so a job that is slower points to the left.
 func (r *results) chart() []byte {
-	const width, top, jobHeight, left, longest = 720, 48, 74, 96, 450
+	const width, top, jobHeight, left, right = 840, 64, 26, 380, 740
 	jobs := r.of("Job")
+	lowest, highest := 1.0, 10.0
+	for _, x := range jobs {
+		lowest, highest = min(lowest, x.ratio.Center), max(highest, x.ratio.Center)
+	}
+	at := func(ratio float64) float64 {
+		return left + (right-left)*math.Log(ratio/lowest)/math.Log(highest/lowest)
+	}
+	bottom := top + len(jobs)*jobHeight
 	var w bytes.Buffer
 	fmt.Fprintf(&w, `<svg xmlns="http://www.w3.org/2000/svg" width="%[1]d" height="%[2]d" viewBox="0 0 %[1]d %[2]d" role="img" font-family="sans-serif" font-size="13" fill="#1f2328">
-<title>Time per job with kafkawire and with kmsg</title>
+<title>The ratio of each job</title>
 <rect width="100%%" height="100%%" rx="6" fill="#fff"/>
-<text x="16" y="28" fill="#59636e">Time per job; shorter is better. Each job has its own scale.</text>
-`, width, top+len(jobs)*jobHeight)
+<text x="16" y="26" fill="#59636e">Time of kmsg divided by time of kafkawire, on a logarithmic scale. Above 1, kafkawire is faster.</text>
+`, width, bottom+12)
+	for tick := 1.0; tick <= highest; tick *= 10 {
+		fmt.Fprintf(&w, `<path d="M%.1[1]f %[2]dV%[3]d" stroke="#d1d9e0"/><text x="%.1[1]f" y="%[4]d" text-anchor="middle" fill="#59636e">%[5]v</text>`+"\n", at(tick), top-4, bottom, top-10, tick)
+	}
 	for i, x := range jobs {
 		y := top + i*jobHeight
-		fmt.Fprintf(&w, `<text x="16" y="%d" font-weight="bold">%s</text>`+"\n", y+12, html.EscapeString(x.title()))
-		bar := func(y int, codec, color string, s benchmath.Summary) {
-			length := longest * s.Center / max(x.ours.Center, x.theirs.Center)
-			fmt.Fprintf(&w, `<text x="16" y="%d">%s</text>`, y+13, html.EscapeString(codec))
-			fmt.Fprintf(&w, `<rect x="%d" y="%d" width="%.1f" height="16" fill="%s"/>`, left, y, length, color)
-			fmt.Fprintf(&w, `<text x="%.1f" y="%d">%s</text>`+"\n", left+length+6, y+13, html.EscapeString(x.cost(s)))
-		}
-		bar(y+20, kafkawire, "#0969da", x.ours)
-		bar(y+40, x.peer, "#afb8c1", x.theirs)
+		from, to := at(min(x.ratio.Center, 1)), at(max(x.ratio.Center, 1))
+		fmt.Fprintf(&w, `<text x="16" y="%d">%s</text>`, y+15, html.EscapeString(x.title()))
+		fmt.Fprintf(&w, `<rect x="%.1f" y="%d" width="%.1f" height="16" fill="#0969da"/>`, from, y+2, to-from)
+		fmt.Fprintf(&w, `<text x="%.1f" y="%d">%s</text>`+"\n", to+6, y+15, html.EscapeString(withSpread(x.ratio)))
 	}
 	w.WriteString("</svg>\n")
 	return w.Bytes()

@@ -5,6 +5,7 @@ import (
 	_ "embed"
 	"fmt"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -39,10 +40,10 @@ var differences = map[string]string{
 	"Job: find":    "kafkawire checks and indexes; kmsg fills structs",
 	"Job: segment": "kmsg copies the keys of headers",
 	"Job: serve":   "kmsg needs the batches of a partition joined first",
-	"Parse":        "an index against filled structs",
+	"Parse":        "kafkawire checks and indexes; kmsg fills structs",
 	"Rewrite":      "kmsg decodes and encodes all fields",
-	"io.ReadFull":  "it trusts the size and has one buffer",
-	"copy":         "a copy edits nothing",
+	"io.ReadFull":  "io.ReadFull trusts the size prefix, and reuses one buffer",
+	"copy":         "the copy edits nothing",
 	"kgo":          "kgo makes an object per record",
 	"kafka-go":     "kafka-go also verifies the checksum",
 }
@@ -58,31 +59,38 @@ func (r *results) of(work string) []row {
 	return slices.DeleteFunc(slices.Clone(r.rows), func(x row) bool { return x.work != work })
 }
 
+// recordWork matches the benchmarks of the section on records.
+var recordWork = regexp.MustCompile(`Record|Batch|CRC|Checksum`)
+
 // markdown returns BENCHMARKS.md. A row appears in at most one table.
 func (r *results) markdown() []byte {
-	var jobs, languages, varints, slower, others table
+	var varints, messages, rewrites, records, jobs, languages table
 	for _, x := range r.rows {
 		switch {
+		case x.unit == "ns/varint":
+			if !slices.ContainsFunc(r.rows, func(y row) bool { return y.subject == x.subject && y.ratio.Center < x.ratio.Center }) {
+				name := strings.TrimSuffix(x.work+" by "+x.loop, " by ")
+				varints.set(name, x.input+": time", strings.TrimSuffix(x.time(), "/varint"))
+				varints.set(name, x.input+": ratio", marked(x.ratio))
+			}
 		case x.work == "Job":
-			jobs.set(x.title(), "ratio", "**"+number(x.ratio.Center)+"**"+spread(x.ratio))
+			jobs.set(x.title(), "ratio", marked(x.ratio))
 			jobs.set(x.title(), allocationsColumn, x.allocations)
 			jobs.set(x.title(), differenceColumn, x.difference())
 		case x.work == "Languages":
-			languages.set(x.peer, x.input, marked(x, x.ratio))
+			languages.set(x.input, x.peer, marked(x.ratio))
 		case x.work == "Broker":
-		case x.unit == "ns/varint":
-			if !slices.ContainsFunc(r.rows, func(y row) bool { return y.subject == x.subject && y.ratio.Center < x.ratio.Center }) {
-				varints.set(strings.TrimSuffix(x.work+" by "+x.loop, " by "), x.input, marked(x, x.ratio))
-			}
-		case x.slower():
-			slower.add(x)
+		case x.work == "Rewrite":
+			rewrites.add(x)
+		case recordWork.MatchString(x.work):
+			records.add(x)
 		default:
-			others.add(x)
+			messages.add(x)
 		}
 	}
 	parts := map[string]string{
-		"jobs": jobs.text("job"), "languages": languages.text("ratio"), "proxy": r.brokerTables(),
-		"varints": varints.text("ratio"), "slower": slower.text("benchmark"), "others": others.text("benchmark"),
+		"varints": varints.text("function"), "messages": messages.text("benchmark"), "rewrites": rewrites.text("benchmark"),
+		"records": records.text("benchmark"), "jobs": jobs.text("job"), "languages": languages.text("ratio"), "proxy": r.brokerTables(),
 		"statistic": "A figure is the median over the rounds, and ± is its 95% confidence interval, which needs 6 rounds. Ratios are taken round by round. " + r.spreads(),
 	}
 	if r.least {
@@ -104,31 +112,19 @@ func (r *results) brokerTables() string {
 		}
 		t := tables[x.peer]
 		t.set(x.input, "CPU per request", x.time())
-		t.set(x.input, "CPU, ours over theirs", marked(x, x.shown()))
-		t.set(x.input, "resident MiB, ours / theirs", fmt.Sprintf("%.0f / %.0f", x.resident[0], x.resident[1]))
-		t.set(x.input, "p99 in ms, ours / theirs", fmt.Sprintf("%.1f / %.1f", x.p99[0], x.p99[1]))
-		t.set(x.input, "p99, ours over theirs", withSpread(x.p99Ratio))
+		t.set(x.input, "CPU ratio", marked(x.ratio))
+		t.set(x.input, "resident MiB, ours vs theirs", fmt.Sprintf("%.0f vs %.0f", x.resident[0], x.resident[1]))
+		t.set(x.input, "p99 in ms, ours vs theirs", fmt.Sprintf("%.1f vs %.1f", x.p99[0], x.p99[1]))
+		t.set(x.input, "p99 ratio", marked(x.p99Ratio))
 	}
 	for _, peer := range peers {
 		t := tables[peer]
 		if peer != "HAProxy" {
 			peer = "kafkawire at " + peer
 		}
-		texts = append(texts, t.text("beside "+peer))
+		texts = append(texts, t.text("compared with "+peer))
 	}
 	return cmp.Or(strings.Join(texts, "\n\n"), "None in this run.")
-}
-
-// shown returns the ratio as the report has it: for proxies, ours divided by theirs.
-func (x row) shown() benchmath.Summary {
-	s := x.ratio
-	if x.work == "Broker" && len(s.Warnings) == 0 {
-		s.Lo, s.Hi = 1/s.Hi, 1/s.Lo
-	}
-	if x.work == "Broker" {
-		s.Center = 1 / s.Center
-	}
-	return s
 }
 
 // time returns kafkawire's cost without its spread, which mostly shows how the machine varies.
@@ -144,7 +140,7 @@ func (r *results) spreads() string {
 		}
 	}
 	for _, x := range r.rows {
-		if check(x.work, x.shown()); x.work == "Broker" {
+		if check(x.work, x.ratio); x.work == "Broker" {
 			check("the proxy's p99", x.p99Ratio)
 		}
 	}
@@ -157,19 +153,16 @@ func (r *results) spreads() string {
 		100*maxSpread, wide, all, strings.Join(slices.Compact(works), ", "))
 }
 
-// slower reports whether kafkawire is slower by more than rounding.
-func (x row) slower() bool { return x.ratio.Center < 0.995 }
-
-// marked formats a figure of a row, in italics if kafkawire is slower.
-func marked(x row, figure benchmath.Summary) string {
-	if x.slower() {
-		return "*" + number(figure.Center) + "*" + spread(figure)
+// marked formats a ratio, in italics if kafkawire is slower by more than rounding.
+func marked(ratio benchmath.Summary) string {
+	if ratio.Center < 0.995 {
+		return "*" + number(ratio.Center) + "*" + spread(ratio)
 	}
-	return withSpread(figure)
+	return withSpread(ratio)
 }
 
 const (
-	allocationsColumn = "allocations, ours / theirs"
+	allocationsColumn = "allocations, ours vs theirs"
 	differenceColumn  = "different work"
 )
 
@@ -195,10 +188,10 @@ func (t *table) set(row, column, cell string) {
 func (t *table) add(x row) {
 	name := x.label()
 	if x.peer != "kmsg" {
-		name += ", against " + x.peer
+		name += ", compared with " + x.peer
 	}
 	t.set(name, kafkawire, x.time())
-	t.set(name, "ratio", withSpread(x.ratio))
+	t.set(name, "ratio", marked(x.ratio))
 	t.set(name, differenceColumn, x.difference())
 }
 

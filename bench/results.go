@@ -35,7 +35,7 @@ type row struct {
 	ratio         benchmath.Summary // theirs divided by ours, round by round
 	allocations   string            // of both per operation, if they were counted
 	resident, p99 [2]float64        // of a proxy, ours and theirs, in MiB and ms
-	p99Ratio      benchmath.Summary // ours divided by theirs, round by round
+	p99Ratio      benchmath.Summary // theirs divided by ours, round by round
 }
 
 // A note is a sentence among the raw results, in a line that benchstat ignores.
@@ -129,10 +129,10 @@ func (r *results) compare(ours, theirs *series) row {
 	x := row{subject: ours.subject, peer: theirs.codec, unit: ours.unit}
 	if len(ours.p99) > 0 {
 		x.resident, x.p99 = [2]float64{ours.resident, theirs.resident}, [2]float64{median(ours.p99).Center, median(theirs.p99).Center}
-		x.p99Ratio = medianRatio(ours.p99, theirs.p99)
+		x.p99Ratio = medianRatio(theirs.p99, ours.p99)
 	}
 	if len(ours.allocations) > 0 && len(theirs.allocations) > 0 {
-		x.allocations = fmt.Sprintf("%.0f / %.0f", median(ours.allocations).Center, median(theirs.allocations).Center)
+		x.allocations = fmt.Sprintf("%.0f vs %.0f", median(ours.allocations).Center, median(theirs.allocations).Center)
 	}
 	if r.least {
 		a, b := slices.Min(ours.costs), slices.Min(theirs.costs)
@@ -214,7 +214,11 @@ func spread(s benchmath.Summary) string {
 	return " ±" + s.PctRangeString()
 }
 
-// number formats a figure with three digits, or with all digits of its whole part.
+// number formats a figure with three digits, or with all digits of its whole part. A figure
+// below 0.1 gets a third decimal.
 func number(v float64) string {
+	if v < 0.1 {
+		return strconv.FormatFloat(v, 'f', 3, 64)
+	}
 	return strconv.FormatFloat(v, 'f', max(0, 2-int(math.Log10(max(v, 1)))), 64)
 }

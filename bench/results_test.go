@@ -57,26 +57,39 @@ func TestIncompleteResultsAreAnError(t *testing.T) {
 }
 
 func TestReportHasEachRowOnceInItsSection(t *testing.T) {
-	r := parsed(t, rounds("Job/input=segment", 4)+rounds("Write/input=a_loss", 0.5)+rounds("New/input=a_win", 3)+strings.ReplaceAll(rounds("Broker/input=held", 0.4), "allocs/op", "p99-ms 20 resident-MiB"), false)
+	r := parsed(t, rounds("Job/input=segment", 10)+rounds("Job/input=new", 0.1)+rounds("Write/input=a_loss", 0.5)+
+		rounds("New/input=a_win", 3)+rounds("Records/input=a", 2)+strings.ReplaceAll(rounds("UvarintAppend/input=1B", 1.5), "record", "varint")+
+		strings.NewReplacer("0 allocs/op", "14 p99-ms 20 resident-MiB", "7 allocs/op", "7 p99-ms 10 resident-MiB").Replace(rounds("Broker/input=held", 0.015)), false)
 	text := string(r.markdown())
-	for heading, want := range map[string]string{
-		"# Benchmarks":               "| Read a log segment | **4.00** ±0% | 0 / 7 |",
-		"## The proxy":               "| held | 10.0 ns/record | *2.50* ±0% | 20 / 20 | 0.0 / 7.0 | 0.00 ±0% |",
-		"## Where others are faster": "| Write: a loss | 10.0 ns/record | 0.50 ±0% |",
-		"## All other results":       "| New: a win | 10.0 ns/record | 3.00 ±0% |",
+	last := 0
+	for _, c := range [][2]string{
+		{"## Varints", "| UvarintAppend | 10.0 ns | 1.50 ±0% |"},
+		{"## Messages", "| Write: a loss | 10.0 ns/record | *0.50* ±0% |"},
+		{"## Messages", "| New: a win | 10.0 ns/record | 3.00 ±0% |"},
+		{"## Records", "| Records: a | 10.0 ns/record | 2.00 ±0% |"},
+		{"## Whole jobs", "| Read a log segment | 10.0 ±0% | 0 vs 7 |"},
+		{"## Whole jobs", "| Job: new | *0.10* ±0% | 0 vs 7 |"},
+		{"## The proxy", "| held | 10.0 ns/record | *0.015* ±0% | 20 vs 10 | 14.0 vs 7.0 | *0.50* ±0% |"},
 	} {
-		_, section, _ := strings.Cut(text, heading)
-		if section, _, _ = strings.Cut(section, "\n## "); !strings.Contains(section, want) || strings.Count(text, want) != 1 {
-			t.Errorf("want %q once, in %s%s", want, heading, section)
+		heading, want := c[0], c[1]
+		before, section, _ := strings.Cut(text, heading)
+		if section, _, _ = strings.Cut(section, "\n## "); !strings.Contains(section, want) || strings.Count(text, want) != 1 || len(before) < last {
+			t.Errorf("want %q once, after the rows above, in %s%s", want, heading, section)
 		}
+		last = len(before)
 	}
 	var chart struct {
+		Texts []string `xml:"text"`
 		Rects []struct {
+			X     string `xml:"x,attr"`
 			Width string `xml:"width,attr"`
 		} `xml:"rect"`
 	}
-	if err := xml.Unmarshal(r.chart(), &chart); err != nil || fmt.Sprint(chart.Rects) != "[{100%} {112.5} {450.0}]" {
-		t.Errorf("widths in the chart: %v, %v", chart.Rects, err)
+	if err := xml.Unmarshal(r.chart(), &chart); err != nil || fmt.Sprint(chart.Rects) != "[{ 100%} {560.0 180.0} {380.0 180.0}]" {
+		t.Errorf("bars in the chart: %v, %v", chart.Rects, err)
+	}
+	if got := strings.Join(chart.Texts, "|"); !strings.HasSuffix(got, "|1|10|Read a log segment|10.0 ±0%|Job: new|0.10 ±0%") {
+		t.Errorf("texts in the chart: %s", got)
 	}
 }
 
@@ -105,7 +118,7 @@ func TestProxyLatenciesAreComparedRoundByRound(t *testing.T) {
 		text += fmt.Sprintf("BenchmarkBroker/input=a/codec=HAProxy 9 5 cpu-ns/op 10 resident-MiB %d p99-ms\n", p99[1])
 	}
 	r := parsed(t, text, false)
-	if got := r.brokerTables(); !strings.HasSuffix(got, "| 20 / 10 | 4.0 / 7.0 | 0.50 ±1900% |") {
+	if got := r.brokerTables(); !strings.HasSuffix(got, "| 20 vs 10 | 4.0 vs 7.0 | 2.00 ±95% |") {
 		t.Error(got)
 	}
 	if got := r.spreads(); !strings.Contains(got, "1 of 2 ratios, in the proxy's p99:") {
