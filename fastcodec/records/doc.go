@@ -15,27 +15,29 @@
 // # Lifetimes
 //
 // A Batch, and the keys, values and headers of its records, are slices of the field. If the
-// batch is compressed, keys, values and headers are slices of the Reader's buffer instead:
-// copy what you need after the next Open or Release. A Record always shows the current
-// record of its Reader. The bytes of a Builder are valid until its next Begin or Release.
+// batch is compressed, keys, values and headers are slices of the Reader's buffer instead.
+// Copy what you want to keep before the Reader moves on to another batch, which any call of
+// Next may do, and before the next Open or Release. A Record always shows the current record
+// of its Reader. The bytes of a Builder are valid until its next Begin or Release.
 //
 // # Limits
 //
 // No input makes this package panic, read past its end, or use more memory than the limits of
-// the Reader or Mapper allow. Their Budget is for all that they read until Release. So use
-// one per frame, or call Release after each frame. Otherwise batches that decompress to more
-// than 32 times their size are refused after a while; others don't need the Budget.
+// the Reader or Mapper allow. Their Budget covers all batches that they read until Release, so
+// call Release after each frame. Otherwise the Budget runs out, and batches that decompress to
+// more than 32 times their size are refused.
 //
-// With the default limits, the worst input found so far takes a Reader 0.1 µs per byte, plus
-// 0.2 s per Budget. A Mapper that changes records takes 0.4 µs per byte, plus 0.8 s. See
-// TestWorstCosts.
+// With the default limits, the worst known input takes a Reader 0.1 µs per byte, plus 0.2 s to
+// use up the Budget. A Mapper that changes records takes 0.4 µs per byte, plus 0.8 s.
+// TestWorstCosts measures this.
 //
 // # Batches
 //
 // There are three versions of the format, which Kafka calls magic 0 to 2. Magic 2 is the
 // record batch: a header of 61 bytes, and records that are compressed together. Before Kafka
 // 0.11, a batch was a single message of magic 0 or 1; a compressed message holds other
-// messages. All of this package except Builder handles the three versions alike.
+// messages. Reader and Mapper handle all three versions. Builder writes magic 2, and
+// MessageSetBuilder the older ones.
 //
 // Batches iterates over the batches of a field, for their headers, control records or the
 // next offset to fetch. Reader.OpenBatch then reads the records of one:
@@ -55,16 +57,8 @@
 // # Validity
 //
 // Opening a batch doesn't verify its checksum: see Reader.OpenChecked and Batch.CheckCRC.
-// Otherwise this package accepts what Kafka accepts, with these exceptions. It refuses
-// varints that exceed their type, messages whose magic differs from that of the message
-// around them, and bytes after the value of a message, after the last message in a compressed
-// one, and after compressed data. Kafka ignores those. The records before an error are
-// returned.
+// If a batch is malformed, Next returns the records before the error.
 //
-// It also reads compressed data that Kafka refuses, unless [Reader.Strict] is set:
-//
-//   - snappy with the S2 extension
-//   - lz4 with linked blocks, with data after its first frame, with an empty block, or with a
-//     block that doesn't end in 5 literal bytes
-//   - zstd with a window above 128 MiB
+// This package refuses some malformed input that Kafka ignores. Unless [Reader.Strict] is set,
+// it also reads some compressed data that Kafka refuses. docs/records.md lists both.
 package records
