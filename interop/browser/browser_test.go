@@ -184,7 +184,7 @@ func TestPointing(t *testing.T) {
 // TestKeys: the arrow keys move among the fields and among the bytes.
 func TestKeys(t *testing.T) {
 	b := open(t, 1280, "dark")
-	b.visit("DescribeQuorum.html#bytes=smallest")
+	b.visit("DescribeQuorum.html#bytes=smallest&all=0")
 	b.do(chromedp.Focus(`.row[tabindex="0"]`))
 	for _, test := range []struct{ keys, row, bytes string }{
 		{kb.ArrowDown, "size", "00 00 00 15"},
@@ -332,7 +332,7 @@ func TestContrast(t *testing.T) {
 	for _, theme := range []string{"light", "dark"} {
 		b := open(t, 1280, theme)
 		for _, link := range []string{
-			"index.html#find=TopicId", "errors.html", "headers.html", "records.html#v=1&bytes=gzip", "Metadata.html#all=1",
+			"index.html#find=TopicId", "errors.html", "headers.html", "records.html#v=1&bytes=gzip", "Metadata.html#all=0",
 			"Fetch.html#v=13&with=11&field=FetchRequest.Topics[0].TopicId", "Produce.html#v=13&with=2&field=ProduceResponse",
 		} {
 			b.visit(link)
@@ -355,7 +355,7 @@ func TestDescribeQuorum(t *testing.T) {
 		t.Fatal(len(want))
 	}
 	b := open(t, 1280, "light")
-	b.visit("DescribeQuorum.html#v=2&bytes=smallest&all=1")
+	b.visit("DescribeQuorum.html#v=2&bytes=smallest")
 	got := eval[[][]string](b, `Array.from(document.querySelectorAll(".row"), row => {
 		row.click();
 		const detail = Array.from(document.querySelectorAll(".detail")).find(d => d.textContent);
@@ -382,6 +382,50 @@ func TestDescribeQuorum(t *testing.T) {
 		if !strings.EqualFold(g[0], name) && !strings.EqualFold(g[0], strings.ReplaceAll(name, "_", "")) ||
 			g[1] != value || g[2] != strings.TrimSuffix(meaning, ")") || !strings.Contains(g[3], strings.TrimPrefix(detail, ", ")) || !strings.Contains(g[3], at) {
 			t.Errorf("%q, want %q", g, row)
+		}
+	}
+}
+
+// TestEncodingIsShown: a page says whether its version is flexible, and shows lengths and tagged
+// fields unless its link says otherwise.
+func TestEncodingIsShown(t *testing.T) {
+	b := open(t, 1280, "light")
+	for link, want := range map[string][]string{
+		"Metadata.html#v=8":        {"Version 9 and later are flexible", "v8, not flexible,", "string, length 6"},
+		"Metadata.html#v=9":        {"v9, flexible,", "tagged_fields", "the number of elements plus 1"},
+		"DescribeQuorum.html":      {"All versions are flexible", "string, length 18+1"},
+		"SaslHandshake.html":       {"No version is flexible", "v1, not flexible,"},
+		"Metadata.html#v=9&all=1":  {"tagged_fields"},
+		"Metadata.html#v=13&all=0": {"v13, flexible,"},
+	} {
+		b.visit(link)
+		text := eval[string](b, `document.body.innerText`)
+		for _, w := range want {
+			if !strings.Contains(text, w) {
+				t.Errorf("%s lacks %q", link, w)
+			}
+		}
+	}
+	b.visit("DescribeQuorum.html")
+	b.do(chromedp.MouseClickXY(b.center(`document.querySelector("[name=all]").parentElement`)))
+	hash := eval[string](b, `location.hash`)
+	b.visit("DescribeQuorum.html" + hash)
+	if text := eval[string](b, `document.body.innerText`); hash != "#v=2&all=0" || strings.Contains(text, "tagged_fields") {
+		t.Errorf("%s shows %s", hash, text)
+	}
+}
+
+// TestNoDescriptionIsCutOff: each description lies whole within its row, left of the offset.
+func TestNoDescriptionIsCutOff(t *testing.T) {
+	for _, width := range []int64{920, 1300} {
+		b := open(t, width, "light")
+		for _, link := range []string{"DescribeQuorum.html", "Fetch.html", "Produce.html", "records.html"} {
+			b.visit(link)
+			cut := eval[[]string](b, `Array.from(document.querySelectorAll(".about:not(:empty)")).filter(e => e.scrollWidth > e.clientWidth + 1 ||
+				e.getBoundingClientRect().right > e.nextSibling.getBoundingClientRect().left).map(e => e.textContent)`)
+			if len(cut) > 0 {
+				t.Errorf("%s at %d pixels: %q", link, width, cut)
+			}
 		}
 	}
 }
@@ -436,7 +480,7 @@ func (b *tab) paste(text string) {
 
 // TestPaste: each page draws pasted bytes in any form, like those of a file.
 func TestPaste(t *testing.T) {
-	const want = "size=10 RequestHeader= RequestApiKey=18 RequestApiVersion=2 CorrelationId=7 ClientId=null ApiVersionsRequest="
+	const want = "ApiVersionsRequest= Frame= size=10 RequestHeader= RequestApiKey=18 RequestApiVersion=2 CorrelationId=7 ClientId=null ApiVersionsRequest="
 	for _, test := range []struct {
 		page, theme string
 		width       int64

@@ -144,7 +144,7 @@ func (v *view) write(w io.Writer, in site) error {
 		legend = "Read as" // the bytes are given
 	}
 	addChoice(&d, legend, "bytes", v.Kinds, v.Kinds[0])
-	d.add(`<label class="choice"><input type="checkbox" name="all" value="1"><span>lengths and tags</span></label>
+	d.add(`<label class="choice"><input type="checkbox" name="all" value="1" checked><span>lengths and tags</span></label>
 </form>
 <p id="news" role="status"></p>
 <p class="colours"><span class="size">size</span> <span class="header">header</span> <span class="length">length</span> <span class="number">number</span> <span class="text">text</span> <span class="tags">tagged fields</span> <span class="raw">other bytes</span></p>

@@ -86,7 +86,8 @@ func (p *Pages) Message(w io.Writer, m *schema.Message, version int16) error {
 		return fastcodec.VersionError(m.Name, version, m.Valid.Min, m.Valid.Max)
 	}
 	if key := fastcodec.APIKey(m.API.Key); key >= 0 {
-		return p.messages(w, m.API.Name, []string{capital(p.words.API(m.API)), fmt.Sprintf("API key %d, sent to %s", key, receivers(key))}, version, m.API.Messages)
+		facts := []string{capital(p.words.API(m.API)), fmt.Sprintf("API key %d, sent to %s", key, receivers(key)), flexibility(key)}
+		return p.messages(w, m.API.Name, facts, version, m.API.Messages)
 	}
 	both := slices.DeleteFunc(slices.Clone(m.API.Messages), func(other *schema.Message) bool { return other.Record != m.Record })
 	return p.messages(w, m.Name, []string{capital(p.words.Message(m))}, version, both)
@@ -187,6 +188,19 @@ func (p *Pages) addVersion(v *view, m *schema.Message, version int16) error {
 
 // capital returns a description with a capital letter.
 func capital(text string) string { return strings.ToUpper(text[:1]) + text[1:] }
+
+// flexibility says which versions of an API are flexible, and what that means.
+func flexibility(key fastcodec.APIKey) string {
+	from, ok := key.FlexibleFrom()
+	if !ok {
+		return "No version is flexible: lengths have a fixed size, and there are no tagged fields"
+	}
+	which := "All versions"
+	if from > 0 {
+		which = fmt.Sprintf("Version %d and later", from)
+	}
+	return which + " are flexible: a length n is written as the uvarint n+1, and each struct ends with tagged fields"
+}
 
 func receivers(key fastcodec.APIKey) string {
 	switch {

@@ -5,9 +5,9 @@ const controls = document.getElementById("controls");
 const narrow = matchMedia("(max-width: 900px)");
 
 // What the page shows follows from the state, which is in the URL, too: the version v, the
-// version to compare it with, the kind of bytes, all as "1" to show lengths and tags, and the
+// version to compare it with, the kind of bytes, all as "0" to hide lengths and tags, and the
 // path of the picked field.
-const readControls = () => ({ v: "", with: "", bytes: "", all: "", field: "", ...Object.fromEntries(new FormData(controls)) });
+const readControls = () => ({ v: "", with: "", bytes: "", all: "0", field: "", ...Object.fromEntries(new FormData(controls)) });
 const initial = readControls();
 let state = initial;
 let picked; // node
@@ -49,12 +49,16 @@ const recordFields = readFields("Record batches");
 const parts = {
   size: "the number of bytes that follow",
   length: "the number of elements",
-  tagged_fields: "the number of tagged fields that follow; a program skips those that it doesn't know",
+  tagged_fields: "the number of tagged fields that follow",
   marker: "whether the struct is there; 0 or -1 is null",
   tag: "the number of the tagged field",
 };
 
-const aboutOf = n => n.field?.about ?? parts[n.name] ?? "";
+const aboutOf = n => n.field?.about ?? (parts[n.name] ?? "") + (n.name === "length" && n.type === "uvarint" ? " plus 1; 0 is null" : "");
+
+// isDescribed reports whether another row has the description of a node: that of an earlier
+// element, of its array, or of the body of its frame.
+const isDescribed = n => n.repeats || n.index === 0 && n.field === n.above.home || n.nodes?.[0]?.name === "Frame";
 
 const nameOfFrame = frame => data.labels[frame.nodes[0][0]][1];
 
@@ -96,7 +100,9 @@ class Message {
     this.fields = readFields(name);
     this.pane.ariaLabel = `Bytes of ${name}`;
     this.tree.ariaLabel = `Fields of ${name}`;
-    this.title.replaceChildren(name, " ", element("small", "", [`v${frame.version}`, count(frame.size, "byte"), frame.origin].filter(Boolean).join(", ")));
+    const root = this.fields.find(f => f.name === name);
+    const flexible = root && (has(root.compact, frame.version) ? "flexible" : "not flexible");
+    this.title.replaceChildren(name, " ", element("small", "", [`v${frame.version}`, flexible, count(frame.size, "byte"), frame.origin].filter(Boolean).join(", ")));
     this.fault.textContent = frame.fault;
     this.fault.hidden = !frame.fault;
     this.build(frame.nodes);
@@ -190,7 +196,7 @@ class Message {
   addRows(n, level) {
     const inner = n.nodes ? inside(n) : [];
     const row = element("div", "row", element("i", "", n.change ?? ""), element("code", "", n.name), element("b", n.kind, valueOf(n)),
-      element("em", "", n.meaning ?? ""), element("span", "type", typeOf(n), n.note ? element("em", "", ` ${n.note}`) : ""), element("span", "about", n.repeats ? "" : aboutOf(n)));
+      element("em", "", n.meaning ?? ""), element("span", "type", typeOf(n), lengthOf(n), n.note ? element("em", "", ` ${n.note}`) : ""), element("span", "about", isDescribed(n) ? "" : aboutOf(n)));
     row.field = n.field;
     row.role = "treeitem";
     row.ariaLevel = level + 1;
@@ -199,7 +205,7 @@ class Message {
     if (n.change) row.classList.add({ "+": "new", "−": "gone", "~": "changed" }[n.change]);
     this.tree.append(row);
     if (!n.nodes) return; // the version lacks the field
-    row.append(element("span", "at", n.at < 0 ? "" : hex(n.at, 4)));
+    row.append(element("span", "place", element("span", "at", n.at < 0 ? "" : hex(n.at, 4)), `${n.size} B`.padStart(7)));
     row.node = n;
     n.row = row;
     this.rows.push(n);
@@ -214,7 +220,7 @@ class Message {
   // isFolded reports whether the rows in a node are hidden. At first, those of all elements
   // but the first are.
   isFolded(n) {
-    return this.folded.get(n.path) ?? (n.index > 0 && !state.all);
+    return this.folded.get(n.path) ?? n.index > 0;
   }
 
   fold(n, folded) {
@@ -241,8 +247,7 @@ class Message {
     this.pane.ariaValueText = n ? `${nameOf(n)} ${valueOf(n)}` : "no field";
     if (!n) return;
     const at = n.at < 0 ? `0x${hex(~n.at, 4)} of the unpacked bytes` : `0x${hex(n.at, 4)}`;
-    const compact = has(n.field?.compact, this.version) || n.type === "uvarint";
-    const length = n.head ? `; the length${compact ? " plus 1" : ""} comes first` : n.kind === "length" && compact ? "; it is the number plus 1, since 0 is null" : "";
+    const length = n.head ? `; the length${isCompact(n) ? " plus 1" : ""} comes first` : "";
     this.detail.append(element("b", "", [nameOf(n), valueOf(n)].filter(Boolean).join(" = "), n.meaning ? ` (${n.meaning})` : ""),
       element("p", "", sentence(aboutOf(n)), sentence(data.errors[n.meaning] ?? "")),
       element("p", "", `${n.type}, ${count(n.size, "byte")} at ${at}${length}.`));
@@ -282,17 +287,24 @@ const isArray = n => n.type.startsWith("[]") && n.index === undefined;
 
 const typeOf = n => isArray(n) && /^..[A-Z]/.test(n.type) ? `× ${n.type.slice(2)}` : n.type;
 
-// isHidden reports whether a node has no row: it is a part of the encoding that a reader of
-// the fields can do without, or the only element of an array.
-function isHidden(n) {
-  if (state.all) return false;
+const isCompact = n => has(n.field?.compact, n.message.version);
+
+// lengthOf returns the length that precedes a string or bytes, as it is written.
+const lengthOf = n => state.all === "1" && n.head && n.value !== "null" ? `, length ${n.size - n.head}${isCompact(n) ? "+1" : ""}` : "";
+
+// isEncoding reports whether a node is a part of the encoding that a reader of the fields can
+// do without, or the only element of an array.
+function isEncoding(n) {
   return n.kind === "length" || n.kind === "tags" || n.name === "Frame" || n.nodes[0]?.name === "Frame" ||
     n.index >= 0 && (n.kind !== "group" || n.above.elements === 1);
 }
 
+// isHidden reports whether a node has no row.
+const isHidden = n => state.all === "0" && isEncoding(n);
+
 // inside returns the nodes that have a row below that of n, and the fields without bytes that
 // only one of the two versions has: a tagged field isn't sent if it has its default value.
-function inside(n) {
+function inside(n, hidden = isHidden) {
   const isStruct = n.field && !n.records && !isArray(n) && n.nodes.length && n.nodes[0].kind !== "part";
   const fields = isStruct && state.with ? n.field.fields : [], version = n.message.version;
   const absent = fields.filter(f => has(f.versions, state.with) !== has(f.versions, version) && !holds(n, f)).map(field => ({
@@ -301,7 +313,7 @@ function inside(n) {
   const all = [];
   for (const m of n.nodes) {
     while (absent.length && fields.indexOf(absent[0].field) < fields.indexOf(m.field)) all.push(absent.shift());
-    all.push(...isHidden(m) ? inside(m) : [m]);
+    all.push(...hidden(m) ? inside(m, hidden) : [m]);
   }
   return all.concat(absent);
 }
@@ -318,7 +330,7 @@ function valueOf(n) {
 
 // summary returns what is in a folded node: all values, or of a record the texts.
 function summary(n) {
-  const shown = inside(n).filter(m => n.value ? m.kind === "text" : m.nodes);
+  const shown = inside(n, isEncoding).filter(m => n.value ? m.kind === "text" : m.nodes);
   return [n.value, ...shown.map(m => m.meaning ?? (valueOf(m) || summary(m)))].filter(Boolean).join(", ");
 }
 
@@ -378,6 +390,7 @@ function load() {
     const chosen = choice.find(c => c.value === given[input.name]);
     if (chosen) chosen.checked = chosen.selected = true;
   }
+  controls.elements.all.checked = given.all !== "0";
   state = { ...readControls(), field: given.field ?? "" };
   render();
 }
