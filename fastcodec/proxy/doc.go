@@ -85,7 +85,7 @@
 // Frames that nobody edits or handles pass byte for byte and aren't held in memory,
 // whatever their size. Without edits, a Handler or Observe, nothing is read at all.
 //
-// Otherwise a connection ends at the first frame that can't be read for certain: a
+// With edits or a Handler, a connection ends at the first frame that can't be read for certain: a
 // malformed header, a malformed body where something could be edited, an API or version
 // that this build doesn't know, or a SASL token that can't be told from a request.
 // Earlier requests are answered first. Responses to ApiVersions list only what the proxy
@@ -95,17 +95,14 @@
 //
 // Clients authenticate with the brokers; Session.Principal says who
 // they are. After a SaslHandshake of version 0, only PLAIN, SCRAM, OAUTHBEARER and GSSAPI
-// are supported.
-//
-// With Kerberos (GSSAPI) a client asks for a ticket for the host that it connects to. It must
-// therefore know the proxy by the host names of the brokers, or the brokers need a principal
-// for the name of the proxy.
+// are supported. The file docs/proxy.md says which host names Kerberos needs.
 //
 // # Memory
 //
 // All connections of a Proxy share Limits.Held bytes for frames that have to be held as a
 // whole, and reuse their buffers. A frame isn't read further while there is no room for it.
-// Frames wait in order, but small ones pass large ones, and those below 64 KiB never wait.
+// Frames wait in order, but small ones overtake large ones. Those of up to 64 KiB wait only if
+// edits have made other frames of their API large.
 // If others wait, a connection that makes no progress for Limits.Idle is closed. The file
 // docs/memory.md has the exact rules, and says what a function that blocks or panics costs.
 package proxy

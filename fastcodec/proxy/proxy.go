@@ -44,7 +44,11 @@ type Options struct {
 	Limits Limits
 	// Observe, if not nil, is called for each request when its response passes. A Server also
 	// calls it for each connection that fails. Many goroutines call it at once, and each
-	// connection waits for it. As with edits, only APIs and versions that this build knows pass then.
+	// connection waits for it.
+	//
+	// A Proxy with neither edits nor a Handler still forwards all bytes unchanged, also in unknown
+	// APIs and versions. Once it can't pair a connection's requests and responses, it stops
+	// observing that connection.
 	Observe func(Exchange)
 
 	// alone says that there is no broker.
@@ -124,7 +128,9 @@ type Proxy struct {
 
 	// passive is set if there are no edits, no Handler and no Observe.
 	passive bool
-	rules   [tableKeys][tableVersions]rule
+	// onlyObserves is set if Observe is all that there is.
+	onlyObserves bool
+	rules        [tableKeys][tableVersions]rule
 	// learns is set if the names of topic ids matter.
 	learns bool
 	// skipsProduced is set if responses to Produce are read only for the addresses in
@@ -169,6 +175,7 @@ const (
 	lookup       // the response to a question of the session's own
 	changedFrame // the request or the response was changed
 	noted        // a Handler has left a note for the response
+	unknown      // the API or version is unknown, so there may be no response
 )
 
 // The table of rules holds the keys and versions below these: all that Kafka has.
@@ -187,9 +194,11 @@ func New(o Options) (*Proxy, error) {
 	p.log.log = slog.Default()
 	p.handler = o.Handler.links()
 	p.memory.Init(p.limits.Held, p.limits.Idle)
-	if p.passive = reflect.ValueOf(o.Edits).IsZero() && len(p.handler) == 0 && o.EditsFor == nil && o.Observe == nil; p.passive {
+	unchanged := reflect.ValueOf(o.Edits).IsZero() && len(p.handler) == 0 && o.EditsFor == nil
+	if p.passive = unchanged && o.Observe == nil; p.passive {
 		return p, nil
 	}
+	p.onlyObserves = unchanged && !p.alone
 	if p.edits.Endpoints.Response != nil && !o.FetchEndpoints {
 		p.fetch = fetchStreams
 	}
@@ -239,6 +248,9 @@ func clientVersions(key fastcodec.APIKey) (lowest, highest int16, ok bool) {
 
 // rule computes an entry of the table.
 func (p *Proxy) rule(key fastcodec.APIKey, version int16) rule {
+	if key == fastcodec.APIVersions && p.onlyObserves {
+		return served
+	}
 	lowest, highest, ok := p.edits.Versions.Range(key)
 	if !ok || version < lowest || version > highest || !key.HasVersion(version) {
 		return refused

@@ -7,6 +7,7 @@ import (
 	"context"
 	"crypto/tls"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"math"
 	"net"
@@ -44,6 +45,7 @@ type Session struct {
 	begun               bool // the first frame of the client was decided on
 	greeting            bool // it has sent only ApiVersions, and at most one retry of it
 	retried             bool
+	unpaired            bool // responses are copied unread: see conn.copiesAfter
 	stopping            bool // draining was seen
 	unread              int  // input that had arrived by then, and isn't taken yet
 	ids                 sessionIDs
@@ -146,9 +148,11 @@ func (s *Session) fromClient(in []byte) (result step) {
 func (b *batch) contain(result *step) {
 	if cause := recover(); cause != nil {
 		*result = b.step(0)
-		result.err = fmt.Errorf("panic: %v\n%s", cause, debug.Stack())
+		result.err = fmt.Errorf("%w: %v\n%s", errPanic, cause, debug.Stack())
 	}
 }
+
+var errPanic = errors.New("panic")
 
 // passRequests passes consecutive requests that needn't be edited, handled or checked. It
 // leaves rare cases to request.
@@ -219,6 +223,12 @@ func (s *Session) request(b *batch) (status, int, error) {
 	if err != nil {
 		return fail, 0, s.requestError(nil, -1, err)
 	}
+	if s.unpaired {
+		return fail, 0, s.requestError(nil, size, ErrCorrelation)
+	}
+	if s.full() && s.inflight.front().rule.has(unknown) {
+		s.inflight.pop()
+	}
 	if s.full() || s.auth.Pending || s.requests.pause.cause() != running {
 		return wait, 0, nil
 	}
@@ -274,6 +284,9 @@ func (s *Session) known(b *batch, payload []byte, size int) (status, int, error)
 	rule := refused
 	if uint16(key) < tableKeys && uint16(version) < tableVersions {
 		rule = s.proxy.rules[key][version]
+	}
+	if rule == refused && s.proxy.onlyObserves && key != fastcodec.SaslHandshake && key != fastcodec.SaslAuthenticate {
+		rule = served | unknown
 	}
 	if key == fastcodec.APIVersions && rule == refused {
 		// The client then uses a version that the answer names.
@@ -551,6 +564,10 @@ func (s *Session) response(b *batch) (status, int, error) {
 			return more, responseFixed - len(payload), nil
 		}
 		if e.correlation() != int32(binary.BigEndian.Uint32(payload)) {
+			if e.rule.has(unknown) {
+				s.inflight.pop()
+				return done, 0, nil
+			}
 			return fail, 0, s.responseError(e, size, ErrCorrelation)
 		}
 	}
@@ -611,7 +628,7 @@ func (s *Session) response(b *batch) (status, int, error) {
 // idle reports whether no request is in flight, so that the session can end without
 // losing a response.
 func (s *Session) idle() bool {
-	return s.inflight.len() == 0 && s.responses.between()
+	return s.inflight.len() == 0 && s.responses.between() && !s.unpaired
 }
 
 // beginsWhole reports whether b begins with a whole frame.
