@@ -1,12 +1,11 @@
 package fastcodec
 
 import (
-	"bytes"
 	"encoding/binary"
 
 	"github.com/kafkawire/kafkawire/fastcodec/internal/fault"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/life"
-	"github.com/kafkawire/kafkawire/fastcodec/internal/own"
+	"github.com/kafkawire/kafkawire/fastcodec/internal/spare"
 )
 
 // UnknownHeader is the version of a header whose version can't be known.
@@ -137,45 +136,31 @@ func (h *RequestHeader) Reply() *ResponseHeaderData {
 func (h *RequestHeader) CopyTo(d *RequestHeaderData) {
 	d.Key, d.Version, d.CorrelationID = h.Key(), h.Version(), h.CorrelationID()
 	d.ClientInstanceID = h.ClientInstanceID()
-	mem := d.mem.Get()
-	mem.owner = d
-	d.ClientID = mem.copyID(h.ClientID(), d.ClientID)
-	d.UnknownTags = mem.copyTags(h.UnknownTags(), d.UnknownTags)
-}
-
-// headerMemory holds the buffers that RequestHeader.CopyTo reuses.
-type headerMemory struct {
-	owner  *RequestHeaderData // keeps its address from recurring
-	ids    own.Array[byte]
-	lastID []byte
-	tags   []Tag
-}
-
-func (m *headerMemory) copyID(id, field []byte) []byte {
-	switch {
-	case id == nil:
-		m.lastID = nil
-	case len(id) == 0 && field == nil:
-		m.lastID = []byte{}
-	case len(field) > 0 && !m.ids.Free(field) && !bytes.HasPrefix(field, id) && string(id) == string(m.lastID):
-		// The program sends its own id, and may have kept the client's. That one needs no
-		// new copy if it is never overwritten.
-		m.ids, m.lastID = own.Array[byte]{}, m.lastID[:len(id):len(id)]
-	default:
-		m.lastID = append(m.ids.Next(field, len(id)), id...)
+	if id := h.ClientID(); id == nil {
+		d.ClientID = nil
+	} else if d.ClientID = append(spare.Bytes(&d.ClientID, len(id)), id...); d.ClientID == nil {
+		d.ClientID = []byte{}
 	}
-	return m.lastID
+	if t := h.UnknownTags(); t.Len() > 0 || cap(d.UnknownTags) > 0 {
+		d.UnknownTags = t.CopyTo(d.tagRoom(t.Len()))
+	}
 }
 
-func (m *headerMemory) copyTags(t Tags, field []Tag) []Tag {
-	if !own.Same(field, m.tags) {
-		if m.tags = nil; t.Len() == 0 {
-			return field[:0:0]
+// tagRoom returns an array for n tags that belongs to h. The last element of such an array holds
+// its capacity, and bytes with the mark of h.
+func (h *RequestHeaderData) tagRoom(n int) []Tag {
+	old := h.UnknownTags
+	if last := cap(old) - 1; last >= max(n, len(old)) {
+		if mark := old[:cap(old)][last]; int(mark.Number) == cap(old) && spare.Owns(&h.ClientID, mark.Data) {
+			return old
 		}
-		field = newTags(max(t.Len(), len(field)))
 	}
-	m.tags = t.CopyTo(field)
-	return m.tags
+	if n == 0 {
+		return old[:0:0]
+	}
+	tags := make([]Tag, max(n, len(old))+1) // with room for what the caller appends
+	tags[len(tags)-1] = Tag{uint32(len(tags)), spare.New(&h.ClientID, 0)}
+	return tags
 }
 
 // head returns the fixed fields, or 0 for the zero value.
@@ -358,8 +343,6 @@ type RequestHeaderData struct {
 	ClientID         []byte // nil is null
 	ClientInstanceID UUID   // only in headers of version 3 (KIP-1313); zero is left out
 	UnknownTags      []Tag  // written in ascending order
-
-	mem own.Memory[headerMemory]
 }
 
 // ResponseHeaderData is the header of a response to write. Key and Version are those of

@@ -7,7 +7,7 @@ import (
 	"sync"
 
 	"github.com/kafkawire/kafkawire/fastcodec/internal/fault"
-	"github.com/kafkawire/kafkawire/fastcodec/internal/own"
+	"github.com/kafkawire/kafkawire/fastcodec/internal/spare"
 )
 
 // In flexible versions, every struct ends with a tag section: the number of tagged fields
@@ -96,49 +96,19 @@ func (t Tags) appendTo(dst []Tag) []Tag {
 	return dst
 }
 
-// copiedTags marks the results of Tags.CopyTo. Their capacity ends with two more elements:
-// one with this mark, which an append overwrites first, and one with the buffer of all data.
-var copiedTags [1]byte
-
-// newTags returns an empty result of Tags.CopyTo with room for n tags.
-func newTags(n int) []Tag {
-	tags := make([]Tag, n+2)
-	tags[n].Data = copiedTags[:]
-	return tags[:0]
-}
-
-// CopyTo returns copies of the unknown fields. If dst is the result of an earlier call, it
-// reuses that call's memory. It never writes to Data that the caller has set or replaced.
+// CopyTo replaces the elements of dst by copies of the unknown fields, and returns them. If dst
+// lacks the capacity, they are in a new array. CopyTo reuses the Data that an earlier call stored
+// in an element. It never writes to Data that the caller has set or replaced.
 func (t Tags) CopyTo(dst []Tag) []Tag {
-	n, size := 0, 0
-	for _, data := range t.All() {
-		n, size = n+1, size+len(data)
+	n := t.Len()
+	if n > cap(dst) {
+		dst = make([]Tag, n)
 	}
-	if n == 0 && len(dst) == 0 {
-		return dst
-	}
-	if mark := cap(dst) - 2; mark < n || !own.Same(dst[:cap(dst)][mark].Data, copiedTags[:]) {
-		dst = newTags(max(n, len(dst))) // with room for what the caller appends
-	}
-	dst, mark := dst[:cap(dst)], cap(dst)-2
-	buf := dst[mark+1].Data
-	missing := buf
-	for _, tag := range dst[:mark] {
-		if own.Same(tag.Data, missing) {
-			missing = missing[min(cap(tag.Data), len(missing)):]
-		}
-	}
-	if len(missing) > 0 {
-		buf = nil // the caller may have handed it on
-	}
-	buf = slices.Grow(buf[:0], size)
-	dst[mark+1].Data = buf[:size]
-	clear(dst[:mark])
-	dst = t.appendTo(dst[:0])
-	for i := range dst {
-		at := len(buf)
-		buf = append(buf, dst[i].Data...)
-		dst[i].Data = buf[at:len(buf):len(buf)]
+	dst = dst[:n]
+	i := 0
+	for number, data := range t.All() {
+		dst[i] = Tag{number, append(spare.Bytes(&dst[i].Data, len(data)), data...)}
+		i++
 	}
 	return dst
 }
