@@ -33,8 +33,11 @@ type Encoder struct {
 func (e *Encoder) Request(h *RequestHeaderData, body Appender) (err error) {
 	peak := &peaks[e.class()][h.Key&127].request
 	b := e.buf.Block
-	if b == nil || cap(b.B)-len(b.B) < peak.Size() {
-		b = e.borrow(peak.Size())
+	if size := peak.Size(); b == nil && size <= smallBlock {
+		b = pool.Get(size)
+		e.buf.Block = b
+	} else if b == nil || cap(b.B)-len(b.B) < size {
+		b = e.borrow(size)
 	}
 	start := len(b.B)
 	b.B, err = AppendRequest(b.B, h, body)
@@ -49,8 +52,11 @@ func (e *Encoder) Request(h *RequestHeaderData, body Appender) (err error) {
 func (e *Encoder) Response(h *ResponseHeaderData, body Appender) (err error) {
 	peak := &peaks[e.class()][h.Key&127].response
 	b := e.buf.Block
-	if b == nil || cap(b.B)-len(b.B) < peak.Size() {
-		b = e.borrow(peak.Size())
+	if size := peak.Size(); b == nil && size <= smallBlock {
+		b = pool.Get(size)
+		e.buf.Block = b
+	} else if b == nil || cap(b.B)-len(b.B) < size {
+		b = e.borrow(size)
 	}
 	start := len(b.B)
 	b.B, err = AppendResponse(b.B, h, body)
@@ -91,10 +97,6 @@ func (e *Encoder) class() Class { return min(e.Class, Bulk) }
 // borrow returns a block to append a frame to, with room for the peak: the size of a frame is known
 // only afterwards. Unless the block is the Encoder's own, it begins with a gap for the earlier frames.
 func (e *Encoder) borrow(peak int) *pool.Block {
-	if e.buf.Block == nil && peak <= smallBlock {
-		e.buf.Block = pool.Get(peak)
-		return e.buf.Block
-	}
 	if own := e.Bytes(); len(own)+peak > smallBlock && !life.Poisons { // those builds drop blocks
 		b := pool.Roomy(len(own) + peak)
 		if cap(b.B) > cap(own) {

@@ -3,8 +3,10 @@ package fastcodec
 import (
 	"encoding/binary"
 	"math"
+	"reflect"
 	"strconv"
 	"strings"
+	"sync/atomic"
 )
 
 // SizePrefix is the number of bytes of a frame's size.
@@ -113,68 +115,116 @@ func (r Raw) AppendTo(dst []byte, version int16) ([]byte, error) { return append
 // returns dst as it was. The errors are those of AppendRequestHeader and of the body,
 // ErrWrongBody if the body belongs to another API than h.Key or is a response, and
 // ErrFrameSize for a frame of more than 2^31-1 bytes.
-func AppendRequest(dst []byte, h *RequestHeaderData, body Appender) ([]byte, error) {
-	start, api := len(dst), h.Key.info()
-	if api.hasRegular(h.Version, exceptionalRequest) && len(h.ClientID) <= MaxString && len(h.UnknownTags) == 0 && h.ClientInstanceID.IsZero() {
-		dst = h.appendFixed(append(dst, 0, 0, 0, 0))
-		dst = AppendNullableString(dst, h.ClientID)
-		if api.isFlexible(h.Version) {
-			dst = append(dst, 0) // no tagged fields
+func AppendRequest(dst []byte, h *RequestHeaderData, body Appender) (_ []byte, err error) {
+	const idAt = SizePrefix + requestFixed + 2
+	checked := isAccepted(ofRequest, h.Key, body)
+	start, api, id := len(dst), h.Key.info(), h.ClientID
+	if w, end := dst[start:cap(dst)], idAt+len(id); len(id) <= MaxString && end < len(w) &&
+		api.hasRegular(h.Version, exceptionalRequest) && len(h.UnknownTags) == 0 && h.ClientInstanceID.IsZero() {
+		// The common case checks the capacity once, then stores the fields directly.
+		length := len(id)
+		if id == nil {
+			length = -1
 		}
-		return appendBody(dst, start, h.Key, h.Version, body, false)
-	}
-	dst, err := AppendRequestHeader(append(dst, 0, 0, 0, 0), h)
-	if err != nil {
+		binary.BigEndian.PutUint64(w[SizePrefix:], h.head())
+		binary.BigEndian.PutUint16(w[idAt-2:], uint16(length))
+		switch n, to := len(id), w[idAt:end]; { // two overlapping moves are faster than a call
+		case n >= 4 && n < 8:
+			*(*[4]byte)(to), *(*[4]byte)(to[n-4:]) = [4]byte(id), [4]byte(id[n-4:])
+		case n >= 8 && n <= 16:
+			*(*[8]byte)(to), *(*[8]byte)(to[n-8:]) = [8]byte(id), [8]byte(id[n-8:])
+		default:
+			copy(to, id)
+		}
+		if api.isFlexible(h.Version) {
+			w[end] = 0 // no tagged fields
+			end++
+		}
+		dst = dst[:start+end]
+	} else if dst, err = AppendRequestHeader(append(dst, 0, 0, 0, 0), h); err != nil {
 		return dst[:start], err
 	}
-	return appendBody(dst, start, h.Key, h.Version, body, false)
+	if !checked {
+		if err := checkBody(h.Key, h.Version, body, ofRequest, len(dst)-start); err != nil {
+			return dst[:start], err
+		}
+	}
+	dst, err = body.AppendTo(dst, h.Version)
+	return endFrame(dst, start, err)
 }
 
 // AppendResponse is like AppendRequest for a response. RequestHeader.Reply returns the
 // header of the response to a request:
 //
 //	dst, err = fastcodec.AppendResponse(dst, h.Reply(), &resp)
-func AppendResponse(dst []byte, h *ResponseHeaderData, body Appender) ([]byte, error) {
+func AppendResponse(dst []byte, h *ResponseHeaderData, body Appender) (_ []byte, err error) {
+	checked := isAccepted(ofResponse, h.Key, body)
 	start, api := len(dst), h.Key.info()
 	if api.hasRegular(h.Version, exceptionalResponse) && len(h.UnknownTags) == 0 {
-		dst = append(dst, 0, 0, 0, 0)
-		dst = binary.BigEndian.AppendUint32(dst, uint32(h.CorrelationID))
+		dst = binary.BigEndian.AppendUint64(dst, uint64(uint32(h.CorrelationID))) // after the size
 		if api.isFlexible(h.Version) {
 			dst = append(dst, 0) // no tagged fields
 		}
-		return appendBody(dst, start, h.Key, h.Version, body, true)
-	}
-	dst, err := AppendResponseHeader(append(dst, 0, 0, 0, 0), h)
-	if err != nil {
+	} else if dst, err = AppendResponseHeader(append(dst, 0, 0, 0, 0), h); err != nil {
 		return dst[:start], err
 	}
-	return appendBody(dst, start, h.Key, h.Version, body, true)
+	if !checked {
+		if err := checkBody(h.Key, h.Version, body, ofResponse, len(dst)-start); err != nil {
+			return dst[:start], err
+		}
+	}
+	dst, err = body.AppendTo(dst, h.Version)
+	return endFrame(dst, start, err)
 }
 
-// appendBody appends the body of a frame that starts at start, and sets the frame's size.
-func appendBody(dst []byte, start int, key APIKey, version int16, body Appender, response bool) ([]byte, error) {
-	if raw, ok := body.(*Raw); ok {
-		if size := int64(len(dst)-start-SizePrefix) + int64(len(*raw)); size > math.MaxInt32 {
-			return dst[:start], tooLarge(size) // before a copy of 2 GB
-		}
-	} else if of := body.APIKey(); of != key && of != NoAPI {
-		return dst[:start], wrongBody(key, version, of)
-	} else if named, ok := body.(interface{ MessageName() string }); ok && of != NoAPI {
-		// The last letter clears nearly every body without a comparison of strings.
-		if name := named.MessageName(); name != "" && (name[len(name)-1] == 't') == response && (strings.HasSuffix(name, "Request") || strings.HasSuffix(name, "Response")) {
-			return dst[:start], wrongDirection(key, version, name, response)
-		}
-	}
-	dst, err := body.AppendTo(dst, version)
+// endFrame sets the size of the frame that begins at start, or removes the frame after an error.
+func endFrame(dst []byte, start int, err error) ([]byte, error) {
+	size := len(dst) - start - SizePrefix
 	if err != nil {
 		return dst[:start], err
 	}
-	size := int64(len(dst) - start - SizePrefix)
 	if size > math.MaxInt32 {
-		return dst[:start], tooLarge(size)
+		return dst[:start], tooLarge(int64(size))
 	}
 	binary.BigEndian.PutUint32(dst[start:], uint32(size))
 	return dst, nil
+}
+
+// accepted has the generated type that checkBody has accepted for each direction and API. The
+// methods of such a type return constants, so later frames needn't call them.
+var accepted [2][len(apis)]atomic.Pointer[reflect.Type]
+
+func isAccepted(kind messageKind, key APIKey, body Appender) bool {
+	if uint(key) >= uint(len(apis)) {
+		return false
+	}
+	t := accepted[kind][key].Load()
+	return t != nil && *t == reflect.TypeOf(body)
+}
+
+// checkBody returns the error of a body that can't follow a valid header. written is the size
+// of the frame so far.
+func checkBody(key APIKey, version int16, body Appender, kind messageKind, written int) error {
+	if raw, ok := body.(*Raw); ok {
+		if size := int64(written-SizePrefix) + int64(len(*raw)); size > math.MaxInt32 {
+			return tooLarge(size) // before a copy of 2 GB
+		}
+	} else if of := body.APIKey(); of != key && of != NoAPI {
+		return wrongBody(key, version, of)
+	} else if named, ok := body.(interface{ MessageName() string }); ok && of != NoAPI {
+		name, response := named.MessageName(), kind == ofResponse
+		if response && strings.HasSuffix(name, "Request") || !response && strings.HasSuffix(name, "Response") {
+			return wrongDirection(key, version, name, response)
+		}
+		if known := &accepted[kind][key]; known.Load() == nil && isGenerated(reflect.TypeOf(body)) {
+			known.Store(new(reflect.TypeOf(body)))
+		}
+	}
+	return nil
+}
+
+func isGenerated(t reflect.Type) bool {
+	return t.Kind() == reflect.Pointer && strings.HasPrefix(t.Elem().PkgPath(), "github.com/kafkawire/kafkawire/fastcodec/api/")
 }
 
 // AppendFrame appends a frame with the given payload: a SASL token, or a message that is

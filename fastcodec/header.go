@@ -371,7 +371,7 @@ func AppendRequestHeader(dst []byte, h *RequestHeaderData) ([]byte, error) {
 
 // append appends a header that check accepted.
 func (h *RequestHeaderData) append(dst []byte, version int16) []byte {
-	dst = h.appendFixed(dst)
+	dst = binary.BigEndian.AppendUint64(dst, h.head())
 	if version >= 1 {
 		dst = AppendNullableString(dst, h.ClientID)
 	}
@@ -389,9 +389,9 @@ func (h *RequestHeaderData) append(dst []byte, version int16) []byte {
 	return m.AppendRest(dst)
 }
 
-// appendFixed appends the fields that headers of all versions start with.
-func (h *RequestHeaderData) appendFixed(dst []byte) []byte {
-	return binary.BigEndian.AppendUint64(dst, uint64(uint16(h.Key))<<48|uint64(uint16(h.Version))<<32|uint64(uint32(h.CorrelationID)))
+// head returns the fields that headers of all versions start with.
+func (h *RequestHeaderData) head() uint64 {
+	return uint64(uint16(h.Key))<<48 | uint64(uint16(h.Version))<<32 | uint64(uint32(h.CorrelationID))
 }
 
 // check returns the error of a field that a header version can't carry. Kafka drops an

@@ -31,7 +31,12 @@ var (
 	huge [maxClass + 1]sync.Pool
 )
 
-func class(size int) int { return max(bits.Len(uint(max(size, 1)-1)), minClass) }
+func class(size int) int {
+	if size <= 1<<minClass { // a branch, so that the choice of pool needn't wait for the size
+		return minClass
+	}
+	return bits.Len(uint(size - 1))
+}
 
 // Block is memory from a pool.
 type Block = bytebufferpool.ByteBuffer
@@ -50,7 +55,12 @@ func Spare(size int) *Block {
 
 // Get returns an empty block with room for size bytes.
 func Get(size int) *Block {
-	b := Spare(size)
+	var b *Block
+	if size <= 1<<minClass { // saves most frames a call
+		b = usual[minClass].Get()
+	} else {
+		b = Spare(size)
+	}
 	if cap(b.B) < max(size, 1) {
 		if c := class(size); c <= maxClass {
 			size = 1 << c
@@ -143,9 +153,10 @@ func (b *Buffer) putOutgrown() {
 
 // Release invalidates the content, and returns all blocks to their pools.
 func (b *Buffer) Release() {
-	if b.Block != nil {
-		b.Reset()
-		Put(b.Block)
-		b.Block = nil
+	if block := b.Block; block != nil {
+		if b.Block = nil; b.moves > 0 {
+			b.putOutgrown()
+		}
+		Put(block)
 	}
 }
