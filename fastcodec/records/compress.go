@@ -43,9 +43,10 @@ func (r *Reader) decompress(codec Codec, src []byte, position, count int) bool {
 	left := budget - r.spent + free
 	most := min(limit, left)
 
+	r.buffer.strict = r.Strict
 	err := r.buffer.decompress(codec, r.batch.Magic(), src, int(most))
 	if err == nil && r.Strict {
-		err = checkStrict(codec, src)
+		err = checkStrict(codec, src, r.buffer.badBlock)
 	}
 	size := len(r.buffer.bytes())
 	cost := max(int64(size), int64(r.buffer.allocated-freeAllocation), minRecordCost*int64(min(count, size/minRecordSize)))
@@ -70,6 +71,9 @@ func (r *Reader) decompress(codec Codec, src []byte, position, count int) bool {
 type buffer struct {
 	p         *pool.Block
 	allocated int // bytes that the last decompress allocated in advance
+
+	// If strict is set, decompress sets badBlock when it reads a block that Kafka can't.
+	strict, badBlock bool
 }
 
 // maxIdleBuffer is the largest buffer that is kept while much smaller ones would do.
@@ -122,7 +126,7 @@ func (b *buffer) release() {
 // more than limit bytes, else one of the codec. After an error the buffer holds as many
 // bytes as were decompressed.
 func (b *buffer) decompress(codec Codec, magic int8, src []byte, limit int) error {
-	b.allocated = 0
+	b.allocated, b.badBlock = 0, false
 	if b.p != nil {
 		b.p.B = b.p.B[:0]
 	}

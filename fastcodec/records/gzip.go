@@ -5,15 +5,15 @@ import (
 	"encoding/binary"
 	"errors"
 	"hash/crc32"
+	"io"
 	"sync"
 
+	"github.com/klauspost/compress/flate"
 	"github.com/klauspost/compress/gzip"
-
-	"github.com/kafkawire/kafkawire/fastcodec/records/internal/inflate"
 )
 
-// Gzip (RFC 1952) is a sequence of members. Package inflate decompresses them into one
-// buffer, which is faster than a stream; github.com/klauspost/compress writes them.
+// Gzip (RFC 1952) is a sequence of members. This file reads their headers and trailers, by Java's
+// rules and without allocation. github.com/klauspost/compress does the rest.
 
 // maxDeflateExpansion is the most bytes that one byte of deflate can decompress to.
 const maxDeflateExpansion = 1032
@@ -33,10 +33,28 @@ const (
 
 var (
 	errGzipHeader   = errors.New("gzip: malformed header")
+	errGzipDeflate  = errors.New("inflate: malformed deflate data")
 	errGzipChecksum = errors.New("gzip: wrong checksum or size")
 )
 
-var inflaters = sync.Pool{New: func() any { return new(inflate.Decoder) }}
+// inflater is a decoder with the slice that it reads and the slice that it appends to.
+type inflater struct {
+	decoder deflateDecoder
+	src     bytes.Reader
+	dst     []byte
+	limit   int // of len(dst)
+}
+
+type deflateDecoder interface {
+	flate.Resetter
+	io.WriterTo
+}
+
+var inflaters = sync.Pool{New: func() any {
+	f := new(inflater)
+	f.decoder = flate.NewReader(&f.src).(deflateDecoder)
+	return f
+}}
 
 func (b *buffer) gunzip(src []byte, limit int) (err error) {
 	if len(src) < gzipHeaderSize+gzipTrailerSize {
@@ -45,39 +63,56 @@ func (b *buffer) gunzip(src []byte, limit int) (err error) {
 	// The last 4 bytes are the size of the last member, which is usually the only one.
 	size := uint64(binary.LittleEndian.Uint32(src[len(src)-4:]))
 	size = min(size, maxDeflateExpansion*uint64(len(src)), uint64(limit))
-	dst := b.reserve(int(size)+inflate.Slack, limit+inflate.Slack)
-	d := inflaters.Get().(*inflate.Decoder)
+	f := inflaters.Get().(*inflater)
+	f.dst, f.limit = b.reserve(int(size), limit), limit
 	for err == nil && len(src) > 0 {
-		dst, src, err = gunzipMember(d, dst, src, limit)
+		src, err = f.member(src)
 	}
-	inflaters.Put(d)
-	b.set(dst)
-	if err == inflate.ErrLimit {
-		err = ErrLimit
-	}
+	b.set(f.dst)
+	f.dst = nil
+	f.src.Reset(nil)
+	inflaters.Put(f)
 	return err
 }
 
-// gunzipMember appends the first member of src to dst and returns the rest of src.
-func gunzipMember(d *inflate.Decoder, dst, src []byte, limit int) (_, rest []byte, err error) {
+// member appends the first member of src to f.dst and returns the rest of src.
+func (f *inflater) member(src []byte) (rest []byte, err error) {
 	n, err := gzipHeader(src)
 	if err != nil {
-		return dst, nil, err
+		return nil, err
 	}
-	start := len(dst)
-	dst, used, err := d.Append(dst, src[n:], limit)
-	if err != nil {
-		return dst, nil, err
+	start := len(f.dst)
+	f.src.Reset(src[n:])
+	if err = f.decoder.Reset(&f.src, nil); err == nil {
+		_, err = f.decoder.WriteTo(f)
 	}
-	src = src[n+used:]
+	if err == ErrLimit {
+		return nil, err
+	} else if err != nil {
+		return nil, errGzipDeflate
+	}
+	src = src[len(src)-f.src.Len():]
 	if len(src) < gzipTrailerSize {
-		return dst, nil, errIncomplete
+		return nil, errIncomplete
 	}
-	member := dst[start:]
+	member := f.dst[start:]
 	if crc32.ChecksumIEEE(member) != binary.LittleEndian.Uint32(src) || uint32(len(member)) != binary.LittleEndian.Uint32(src[4:]) {
-		return dst, nil, errGzipChecksum
+		return nil, errGzipChecksum
 	}
-	return dst, src[gzipTrailerSize:], nil
+	return src[gzipTrailerSize:], nil
+}
+
+// Write appends p to f.dst, whose capacity at least doubles when it grows. It stops at the limit.
+func (f *inflater) Write(p []byte) (n int, err error) {
+	if room := f.limit - len(f.dst); len(p) > room {
+		p, err = p[:room], ErrLimit
+	}
+	if size := len(f.dst) + len(p); size > cap(f.dst) {
+		size = max(size, cap(f.dst)+min(cap(f.dst), f.limit-cap(f.dst)))
+		f.dst = append(make([]byte, 0, size), f.dst...)
+	}
+	f.dst = append(f.dst, p...)
+	return len(p), err
 }
 
 // gzipHeader returns the size of the header of a member. Like Java it ignores unknown

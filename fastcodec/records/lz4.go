@@ -177,7 +177,11 @@ func (b *buffer) unlz4(src []byte, limit int, anyChecksum bool) error {
 		if first {
 			start = len(dst)
 		}
+		size := len(dst)
 		dst, err = f.decompress(dst, start, block, compressed, limit)
+		if b.strict && compressed && err == nil && mayEndInMatch(block, dst[size:]) && !endsInLiterals(block) {
+			b.badBlock = true
+		}
 		return err
 	})
 	b.set(dst)

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 
+	"github.com/golang/snappy"
 	"github.com/klauspost/compress/s2"
 
 	"github.com/kafkawire/kafkawire/fastcodec/internal/pool"
@@ -37,8 +38,7 @@ func (b *buffer) unsnappy(src []byte, limit int) error {
 		}
 		dst := b.reserve(size, limit)[:size]
 		b.set(dst)
-		_, err = s2.Decode(dst, src)
-		return err
+		return b.decodeSnappy(dst, src)
 	}
 	// The first pass finds the size, the second one decompresses.
 	size := 0
@@ -69,12 +69,25 @@ func (b *buffer) unsnappy(src []byte, limit int) error {
 			continue
 		}
 		n, _ := snappySize(block)
-		if _, err := s2.Decode(dst[:n], block); err != nil {
+		if err := b.decodeSnappy(dst[:n], block); err != nil {
 			return err
 		}
 		dst = dst[n:]
 	}
 	return nil
+}
+
+// decodeSnappy fills dst from a block. Package snappy reads what Kafka reads, and package s2 also
+// the S2 extension, so a block that only s2 reads uses that extension.
+func (b *buffer) decodeSnappy(dst, block []byte) error {
+	if b.strict && !b.badBlock {
+		if _, err := snappy.Decode(dst, block); err == nil {
+			return nil
+		}
+		b.badBlock = true
+	}
+	_, err := s2.Decode(dst, block)
+	return err
 }
 
 // isXerial only looks at the magic: some writers store the versions in the wrong byte

@@ -20,12 +20,15 @@ var (
 const maxKafkaZstdWindow = 128 << 20
 
 // checkStrict returns an error if Kafka can't read src, which has decompressed without one.
-func checkStrict(codec Codec, src []byte) error {
+// badBlock is that of the buffer; it saves reading the content of the blocks again.
+func checkStrict(codec Codec, src []byte, badBlock bool) error {
 	switch codec {
 	case Snappy:
-		return checkSnappy(src)
+		if badBlock {
+			return errS2
+		}
 	case LZ4:
-		return checkLZ4(src)
+		return checkLZ4(src, badBlock)
 	case Zstd:
 		if _, window, _ := maxZstdSize(src); window > maxKafkaZstdWindow {
 			return errZstdWindow
@@ -34,49 +37,7 @@ func checkStrict(codec Codec, src []byte) error {
 	return nil
 }
 
-func checkSnappy(src []byte) (err error) {
-	if !isXerial(src) {
-		return checkSnappyBlock(src)
-	}
-	for len(src) > 0 && err == nil {
-		var block []byte
-		if block, src, _ = cutXerial(src); block != nil {
-			err = checkSnappyBlock(block)
-		}
-	}
-	return err
-}
-
-// checkSnappyBlock looks for a copy with offset 0, which in S2 repeats the preceding offset.
-func checkSnappyBlock(b []byte) error {
-	for i := skipVarint(b, 0); i < len(b)-1; {
-		tag := int(b[i])
-		i++
-		switch tag & 3 {
-		case 0: // literal
-			length := tag >> 2
-			if size := length - 59; size > 0 { // the length follows, in that many bytes
-				var word [4]byte
-				i += copy(word[:size], b[i:])
-				length = int(binary.LittleEndian.Uint32(word[:]))
-			}
-			i += length + 1
-		case 1: // copy with an offset of 11 bits
-			if tag>>5 == 0 && b[i] == 0 {
-				return errS2
-			}
-			i++
-		default: // copy with an offset of 2 or 4 bytes
-			var word [4]byte
-			if i += copy(word[:tag&3*2-2], b[i:]); word == [4]byte{} {
-				return errS2
-			}
-		}
-	}
-	return nil
-}
-
-func checkLZ4(src []byte) error {
+func checkLZ4(src []byte, badBlock bool) error {
 	frame, src, err := cutLZ4Header(src, true)
 	switch {
 	case err != nil:
@@ -93,11 +54,37 @@ func checkLZ4(src []byte) error {
 			return eachLZ4Block(rest, true, func(lz4Frame, []byte, bool, bool) error { return errLZ4Frames })
 		case len(block) == 0:
 			return errLZ4Empty
-		case compressed && !endsInLiterals(block):
+		case badBlock && compressed && !endsInLiterals(block):
 			return errLZ4End
 		}
 		src = rest
 	}
+}
+
+// mayEndInMatch reports whether an LZ4 block that decompressed to out could have a match in its
+// last 5 bytes of output. If not, endsInLiterals is true and needn't read the whole block.
+//
+// Such a match is followed by nothing, or by a token and up to 4 literals. For each of these
+// tails, the match's offset has few possible positions. A match repeats at least 4 bytes, so the
+// output shows whether an offset can be the real one.
+func mayEndInMatch(block, out []byte) bool {
+	for tail := range 6 {
+		end, literals := len(block)-tail, max(tail-1, 0)
+		if end < 2 || tail > 0 && int(block[end]>>4) != literals {
+			continue
+		}
+		if block[end-2] == 255 { // the offset may precede a match length of many bytes
+			return true
+		}
+		last := len(out) - literals - 4                // where the last 4 bytes of the match are
+		for at := end - 2; at >= max(end-3, 0); at-- { // the offset, before 0 or 1 bytes of length
+			offset := int(binary.LittleEndian.Uint16(block[at:]))
+			if 0 < offset && offset <= last && [4]byte(out[last:]) == [4]byte(out[last-offset:]) {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // endsInLiterals reports whether an LZ4 block has no match, or 5 literal bytes after the last.

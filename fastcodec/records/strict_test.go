@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/klauspost/compress/s2"
+	"github.com/pierrec/lz4/v4"
 )
 
 type strictCase struct {
@@ -110,5 +111,62 @@ func TestStrictAcceptsWhatABuilderCompresses(t *testing.T) {
 				t.Fatalf("%v, level %d: %v", codec, i%3, err)
 			}
 		}
+	}
+}
+
+func TestStrictRefusesExactlyTheSnappyBlocksThatRepeatAnOffset(t *testing.T) {
+	random := rand.New(rand.NewPCG(9, 10))
+	b := buffer{strict: true}
+	for range 20_000 {
+		elements, size, repeats := []byte{7 << 2, 1, 2, 3, 4, 5, 6, 7, 8}, 8, false
+		for range random.IntN(6) {
+			length, offset := 4+random.IntN(4), byte(1+random.IntN(8))
+			switch random.IntN(9) {
+			case 0: // S2: the preceding offset
+				elements, repeats = append(elements, byte(length-4)<<2|1, 0), true
+			case 1, 2:
+				elements = append(elements, byte(length-4)<<2|1, offset)
+			case 3, 4:
+				elements = append(elements, byte(length-1)<<2|2, offset, 0)
+			case 5, 6:
+				elements = append(elements, byte(length-1)<<2|3, offset, 0, 0, 0)
+			default: // literals that look like S2
+				elements = append(append(elements, 60<<2, byte(length-1)), bytes.Repeat([]byte{1, 0}, 4)[:length]...)
+			}
+			size += length
+		}
+		block := append([]byte{byte(size)}, elements...)
+		want, wantErr := s2.Decode(nil, block)
+		err := b.decompress(Snappy, Magic2, block, 1000)
+		if err != wantErr || err == nil && (b.badBlock != repeats || !bytes.Equal(b.bytes(), want)) {
+			t.Fatalf("%x: %v and S2 %v, want %v and %v", block, err, b.badBlock, wantErr, repeats)
+		}
+	}
+}
+
+func TestMayEndInMatchMissesNoBlock(t *testing.T) {
+	random := rand.New(rand.NewPCG(7, 8))
+	out, bad := make([]byte, 1<<16), 0
+	for range 200_000 {
+		var block []byte
+		for range 1 + random.IntN(4) {
+			literals, match := random.IntN(8), []int{0, 0, 3, 15, 15}[random.IntN(5)]
+			block = append(block, byte(literals<<4|match))
+			for range literals {
+				block = append(block, byte(random.Uint32()))
+			}
+			if block = append(block, byte(random.IntN(6)), 0); match == 15 {
+				block = append(block, []byte{255, 255, byte(random.IntN(255))}[random.IntN(3):]...)
+			}
+		}
+		block = block[:len(block)-random.IntN(4)]
+		if n, err := lz4.UncompressBlock(block, out); err == nil && len(block) > 0 && !endsInLiterals(block) {
+			if bad++; !mayEndInMatch(block, out[:n]) {
+				t.Fatalf("%x", block)
+			}
+		}
+	}
+	if bad < 1000 {
+		t.Errorf("only %d blocks end in a match", bad)
 	}
 }
