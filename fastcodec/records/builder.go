@@ -8,6 +8,7 @@ import (
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/pool"
+	"github.com/kafkawire/kafkawire/internal/unsafeio/vector"
 )
 
 // BatchHeader holds the header fields of a batch that don't follow from its records.
@@ -47,7 +48,7 @@ type Builder struct {
 	data []byte
 	n    int
 
-	lastSize int // n at the last Finish; growing to it at once saves copies
+	peak int // the largest recent n at a Finish; growing to it at once saves copies
 
 	header     BatchHeader
 	start      int // of the current batch in out
@@ -55,7 +56,8 @@ type Builder struct {
 	nextDelta  int64 // offset delta of the next record
 	latest     int64 // largest timestamp delta
 	hasBase    bool  // header.BaseTimestamp is final
-	keepHeader bool  // see BeginExact
+	hasHorizon bool  // header.BaseTimestamp is a delete horizon
+	exact      bool  // see BeginExact
 	open       bool  // between Begin and Finish
 	err        error
 }
@@ -64,19 +66,24 @@ type Builder struct {
 // BaseTimestamp to the first timestamp, MaxTimestamp to the largest one unless
 // LogAppendTimeBit is set, and LastOffsetDelta. A batch without records keeps all fields.
 //
+// With DeleteHorizonBit, BaseTimestamp is the delete horizon, and stays as it is. If it is
+// negative, there is no horizon, and a batch with records loses that bit.
+//
 // An idempotent producer sets ProducerID, ProducerEpoch and BaseSequence, a transactional
 // one also TransactionalBit.
 func (b *Builder) Begin(h BatchHeader) { b.begin(h, false) }
 
-// BeginExact is like Begin, but the batch gets all header fields as they are. Use it to
-// write a batch again.
+// BeginExact is like Begin, but the batch gets all header fields as they are, and Finish
+// checks none of Kafka's rules. Use it to write a batch again.
 func (b *Builder) BeginExact(h BatchHeader) { b.begin(h, true) }
 
-func (b *Builder) begin(h BatchHeader, keepHeader bool) {
+func (b *Builder) begin(h BatchHeader, exact bool) {
 	if b.open {
 		b.drop()
 	}
-	b.header, b.keepHeader, b.hasBase, b.open = h, keepHeader, keepHeader, true
+	b.header, b.exact, b.open = h, exact, true
+	b.hasHorizon = h.Attributes.Has(DeleteHorizonBit) && h.BaseTimestamp >= 0
+	b.hasBase = exact || b.hasHorizon
 	b.count, b.nextDelta, b.latest, b.err = 0, 0, math.MinInt64, nil
 	b.out.Grow(firstRoom)
 	b.start = len(b.out.B)
@@ -109,9 +116,14 @@ func (b *Builder) Append(timestamp int64, key, value []byte, headers ...Header) 
 	b.append(&d)
 }
 
-// AppendAt is like Append with a given offset. Compacted batches have gaps.
+// AppendAt is like Append with a given offset, which must be above the last one. Compacted
+// batches have gaps.
 func (b *Builder) AppendAt(offset, timestamp int64, key, value []byte, headers ...Header) {
-	b.nextDelta = offset - b.header.BaseOffset
+	delta := offset - b.header.BaseOffset
+	if delta < b.nextDelta {
+		b.failOffset(delta)
+	}
+	b.nextDelta = delta
 	b.Append(timestamp, key, value, headers...)
 }
 
@@ -125,6 +137,8 @@ func (b *Builder) AppendRecord(d *RecordData) {
 const (
 	// firstRoom is the room that a batch begins with.
 	firstRoom = 1 << 10
+	// maxPeak is the most room that a batch gets because of earlier ones.
+	maxPeak = 1 << 20
 	// maxFrontSize is above the size of all fields before the key: 26 bytes. It is a power
 	// of two, so that masked indexes need no bounds checks.
 	maxFrontSize = 32
@@ -135,9 +149,19 @@ const (
 	maxContent = math.MaxInt32 - 1<<20
 )
 
-// append writes a record. It copies the value last, since all variables in use have to be
-// saved before each call.
+// append writes a record, with vector instructions if it can.
 func (b *Builder) append(d *RecordData) {
+	if int64(d.OffsetDelta) < b.nextDelta {
+		b.failOffset(int64(d.OffsetDelta))
+	}
+	if n := vector.PutRecord(b.data[b.n:], d.Attributes, d.OffsetDelta, d.TimestampDelta, d.Key, d.Value, d.Headers); n > 0 {
+		b.n += n
+		b.note(d)
+		return
+	}
+
+	// This is the twin of that assembly. It also grows the buffer, and writes records of any size.
+	// It copies the value last, since all variables in use have to be saved before each call.
 	size := uint64(len(d.Key)) + uint64(len(d.Value))
 	if len(d.Headers) > 0 {
 		size += maxHeadersSize(d.Headers)
@@ -145,9 +169,7 @@ func (b *Builder) append(d *RecordData) {
 	if uint64(len(b.data)-b.n) < size+maxOverhead && !b.grow(size) {
 		return
 	}
-	b.count++
-	b.nextDelta = int64(d.OffsetDelta) + 1
-	b.latest = max(b.latest, d.TimestampDelta)
+	b.note(d)
 	data := b.data[b.n:]
 	front := (*[maxFrontSize]byte)(data)
 
@@ -199,6 +221,13 @@ func (b *Builder) append(d *RecordData) {
 	b.n += int(putUvarint(data, 0, length<<1) + length)
 }
 
+// note counts a record of the current batch.
+func (b *Builder) note(d *RecordData) {
+	b.count++
+	b.nextDelta = int64(d.OffsetDelta) + 1
+	b.latest = max(b.latest, d.TimestampDelta)
+}
+
 // grow makes room for a record with content of the given size. It returns false if no
 // valid batch is open, or if the record doesn't fit one.
 func (b *Builder) grow(size uint64) bool {
@@ -214,7 +243,7 @@ func (b *Builder) grow(size uint64) bool {
 		buf = &b.raw
 	}
 	buf.B = b.data[:b.n]
-	buf.Grow(max(int(size)+maxOverhead, min(b.lastSize, 64<<10)-b.n))
+	buf.Grow(max(int(size)+maxOverhead, b.peak-b.n))
 	buf.B = slices.Grow(buf.B, int(size)+maxOverhead)
 	b.data = buf.B[:cap(buf.B)]
 	return true
@@ -293,10 +322,25 @@ func (b *Builder) RecordsSize() int {
 var errNotBegun = errors.New("records: Finish without Begin")
 
 // Finish completes the batch and returns it. It is valid until the next Begin or Release.
-// After an error, which is ErrTooLarge or ErrCodec, earlier batches are still there.
+// After an error, earlier batches are still there.
+//
+// The error is ErrTooLarge or ErrCodec. After Begin it can also name a rule and wrap the error of
+// [fastcodec.CodeInvalidRecord], for a batch that a broker would refuse or a consumer misread:
+//   - An offset repeats, goes back, or is below BaseOffset.
+//   - A transactional batch has no ProducerID.
+//   - A ProducerID comes with an epoch below -1, or outside a control batch without a BaseSequence.
+//   - A batch with LogAppendTimeBit has no MaxTimestamp.
+//   - A transaction marker isn't the only record of a transactional control batch.
+//   - A record in a control batch is too short for a control record.
+//
+// What only a broker may write is allowed: a BaseOffset above 0, gaps between offsets, control
+// batches and empty batches.
 func (b *Builder) Finish() ([]byte, error) {
 	if !b.open {
 		return nil, errNotBegun
+	}
+	if b.err == nil && !b.exact {
+		b.err = b.checkRules()
 	}
 	if b.err == nil {
 		b.err = b.finishRecords()
@@ -308,13 +352,17 @@ func (b *Builder) Finish() ([]byte, error) {
 		b.drop()
 		return nil, b.err
 	}
-	if !b.keepHeader && b.count > 0 {
+	if !b.exact && b.count > 0 {
 		b.header.LastOffsetDelta = int32(b.nextDelta - 1)
+		if !b.hasHorizon {
+			b.header.Attributes &^= DeleteHorizonBit
+		}
 		if !b.header.Attributes.Has(LogAppendTimeBit) {
 			b.header.MaxTimestamp = b.header.BaseTimestamp + b.latest
 		}
 	}
-	b.open, b.data, b.n, b.lastSize = false, nil, 0, b.n
+	b.peak = max(min(b.n, maxPeak), b.peak-b.peak/32)
+	b.open, b.data, b.n = false, nil, 0
 	batch := b.out.B[b.start:len(b.out.B):len(b.out.B)]
 	b.header.write(batch, b.count)
 	return batch, nil

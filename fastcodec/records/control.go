@@ -67,9 +67,16 @@ func ControlText(r Record) string {
 }
 
 // AppendEndTxn appends the record that ends a transaction. t is ControlAbort or
-// ControlCommit. It must be the only record in its batch, which needs TransactionalBit and
-// ControlBit.
+// ControlCommit. It must be the only record in its batch, which needs TransactionalBit,
+// ControlBit and a ProducerID. After Begin, Finish fails otherwise.
 func (b *Builder) AppendEndTxn(timestamp int64, t ControlType, coordinatorEpoch int32) {
+	switch {
+	case b.exact || b.err != nil:
+	case t != ControlAbort && t != ControlCommit:
+		b.fail(brokenRule(t.String() + " doesn't end a transaction"))
+	case !b.header.Attributes.Has(ControlBit):
+		b.fail(brokenRule("a transaction marker needs a batch with ControlBit"))
+	}
 	var key [4]byte
 	var value [6]byte
 	binary.BigEndian.PutUint16(key[2:], uint16(t))

@@ -4,12 +4,15 @@ import (
 	"encoding/binary"
 	"hash/crc32"
 	"sync"
+
+	"github.com/kafkawire/kafkawire/internal/unsafeio/vector"
 )
 
 // checksum describes the checksum of a batch format.
 type checksum struct {
 	polynomial uint32 // reversed: the lowest power is the highest bit
 	table      *crc32.Table
+	update     func(crc uint32, p []byte) uint32
 	// powers returns x^(8*2^i) modulo the polynomial for each i: appending 2^i zero bytes
 	// multiplies a checksum by that. It is computed on first use.
 	powers func() *[32]uint32
@@ -21,6 +24,7 @@ var (
 	batchCRC = checksum{
 		polynomial: crc32.Castagnoli,
 		table:      crc32.MakeTable(crc32.Castagnoli),
+		update:     vector.UpdateCRC,
 		powers:     sync.OnceValue(func() *[32]uint32 { return powersOf(crc32.Castagnoli) }),
 		from:       atAttributes,
 		at:         atCRC,
@@ -28,6 +32,7 @@ var (
 	messageCRC = checksum{
 		polynomial: crc32.IEEE,
 		table:      crc32.IEEETable,
+		update:     func(crc uint32, p []byte) uint32 { return crc32.Update(crc, crc32.IEEETable, p) },
 		powers:     sync.OnceValue(func() *[32]uint32 { return powersOf(crc32.IEEE) }),
 		from:       atMagic,
 		at:         atMessageCRC,
@@ -45,7 +50,7 @@ func (b Batch) checksum() *checksum {
 // message from its magic on. The error wraps ErrCRC.
 func (b Batch) CheckCRC() error {
 	c := b.checksum()
-	if computed := crc32.Checksum(b.data[c.from:], c.table); computed != b.CRC() {
+	if computed := c.update(0, b.data[c.from:]); computed != b.CRC() {
 		return headerError(b.data, c.at, ErrCRC, "stored #, computed #", int64(b.CRC()), int64(computed))
 	}
 	return nil
@@ -53,7 +58,7 @@ func (b Batch) CheckCRC() error {
 
 // write computes the checksum of a complete batch and stores it.
 func (c *checksum) write(batch []byte) {
-	binary.BigEndian.PutUint32(batch[c.at:], crc32.Checksum(batch[c.from:], c.table))
+	binary.BigEndian.PutUint32(batch[c.at:], c.update(0, batch[c.from:]))
 }
 
 // patch overwrites bytes of a batch and updates the checksum. A wrong checksum stays

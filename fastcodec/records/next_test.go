@@ -32,7 +32,7 @@ func edgeRecord(r *rand.Rand) RecordData {
 
 func batchOf(t *testing.T, all ...RecordData) Batch {
 	var b Builder
-	b.Begin(NewBatchHeader())
+	b.BeginExact(NewBatchHeader()) // the offsets may be in any order
 	for i := range all {
 		b.AppendRecord(&all[i])
 	}

@@ -20,6 +20,7 @@ func TestOpenReadsAllBatches(t *testing.T) {
 		h.BaseOffset, h.Attributes = offset, h.Attributes.WithCodec(codec)
 		if i == 3 {
 			h.Attributes |= records.ControlBit | records.TransactionalBit
+			h.ProducerID, h.ProducerEpoch = 7, 0
 			b.Begin(h)
 			b.AppendEndTxn(1, records.ControlCommit, 0)
 			offset++

@@ -61,7 +61,7 @@ func batchOf(t testing.TB, magic int8, codec records.Codec, marked bool) []byte 
 	}
 	b := records.Builder{Level: 1} // as ofOrders writes both directions
 	h := records.NewBatchHeader()
-	h.Attributes, h.ProducerID = records.Attributes(codec), 77
+	h.Attributes, h.ProducerID, h.BaseSequence = records.Attributes(codec), 77, 0
 	b.Begin(h)
 	for i, v := range values {
 		headers := []records.Header{{Key: []byte("a"), Value: []byte("b")}}[:i%2]

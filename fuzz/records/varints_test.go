@@ -1,5 +1,5 @@
-// Package records fuzzes the varints of a record. The batch around them is always valid, so
-// every mutation reaches them.
+// Package records fuzzes the varints of a record, in a batch that is always valid so that every
+// mutation reaches them, and the assembly for records.
 package records
 
 import (

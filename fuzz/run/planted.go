@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
+
+	"golang.org/x/sys/cpu"
 )
 
 // bug is a wrong version of a line of the codec, and the target that has to find it.
@@ -30,6 +32,8 @@ var bugs = []bug{
 		"PutUint32(dst[start:], uint32(size))", "PutUint16(dst[start+2:], uint16(size))", target{"./fuzz/wire", "FuzzEncoder"}},
 	{"a record varint of three bytes loses a bit", "fastcodec/records/next.go",
 		"uint64(b[i])<<14", "uint64(b[i]&0x3f)<<14", target{"./fuzz/records", "FuzzRecordVarints"}},
+	{"assembly writes the length 64 as 0", "internal/unsafeio/vector/record_amd64.s",
+		"CMPL    CX, $64", "CMPL    CX, $65", target{"./fuzz/records", "FuzzVectorRecords"}},
 }
 
 var finding = regexp.MustCompile(`failure while testing seed corpus entry|Failing input written`)
@@ -37,6 +41,10 @@ var finding = regexp.MustCompile(`failure while testing seed corpus entry|Failin
 // findPlanted fails unless fuzzing finds each of the bugs.
 func findPlanted(work string) error {
 	for i, b := range bugs {
+		if filepath.Ext(b.file) == ".s" && !cpu.X86.HasAVX2 {
+			fmt.Printf("%-22s SKIPPED: this processor has no AVX2\n", b.target.name)
+			continue
+		}
 		output, err := b.fuzz(filepath.Join(work, fmt.Sprint(i)))
 		if !finding.MatchString(output) {
 			return errors.Join(fmt.Errorf("%s did not find that %s\n%s", b.target.name, b.name, output), err)
@@ -59,7 +67,7 @@ func (b bug) fuzz(dir string) (output string, err error) {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return "", err
 	}
-	wrongFile, overlayFile := filepath.Join(dir, "wrong.go"), filepath.Join(dir, "overlay.json")
+	wrongFile, overlayFile := filepath.Join(dir, filepath.Base(b.file)), filepath.Join(dir, "overlay.json")
 	overlay, err := json.Marshal(map[string]map[string]string{"Replace": {b.file: wrongFile}})
 	err = errors.Join(err, os.MkdirAll(dir, 0o755), os.WriteFile(overlayFile, overlay, 0o644),
 		os.WriteFile(wrongFile, []byte(strings.Replace(string(source), b.right, b.wrong, 1)), 0o644))

@@ -6,10 +6,10 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"hash/crc32"
 	"math"
 
 	"github.com/kafkawire/kafkawire/fastcodec/records"
+	"github.com/kafkawire/kafkawire/internal/unsafeio/vector"
 )
 
 // Offsets in a batch. All but the first two are those of magic 2.
@@ -94,7 +94,7 @@ func (d *damage) search(b []byte, size int) int {
 			continue
 		}
 		if i >= records.BatchHeaderSize {
-			sum, summed = crc32.Update(sum, crc32.MakeTable(crc32.Castagnoli), b[summed:i]), i
+			sum, summed = vector.UpdateCRC(sum, b[summed:i]), i
 			if sum == binary.BigEndian.Uint32(b[atCRC:]) {
 				return i // only its length is wrong
 			}

@@ -1,0 +1,155 @@
+package records_test
+
+import (
+	"bytes"
+	"errors"
+	"math"
+	"strings"
+	"testing"
+
+	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/records"
+)
+
+const now, day = 1790000000000, 86400000
+
+func TestBeginKeepsADeleteHorizon(t *testing.T) {
+	appends := map[string]func(b *records.Builder){
+		"Append":   func(b *records.Builder) { b.Append(now, nil, nil); b.Append(now+5, nil, nil) },
+		"AppendAt": func(b *records.Builder) { b.AppendAt(2, now, nil, nil); b.AppendAt(7, now+5, nil, nil) },
+	}
+	for name, add := range appends {
+		for _, codec := range codecsOf(records.Magic2) {
+			for _, horizon := range []int64{now + day, now - day, 0, -1} {
+				h := records.NewBatchHeader()
+				h.Attributes, h.BaseTimestamp = records.DeleteHorizonBit.WithCodec(codec), horizon
+				batch := build(t, h, add)
+				if got, ok := batch.DeleteHorizon(); ok != (horizon >= 0) || ok && got != horizon {
+					t.Errorf("%s, %v: horizon %d, %v, want %d", name, codec, got, ok, horizon)
+				}
+				var r records.Reader
+				r.OpenBatch(batch)
+				if !r.Next() || r.Record().Timestamp() != now || !r.Next() || r.Record().Timestamp() != now+5 || batch.MaxTimestamp() != now+5 {
+					t.Errorf("%s, %v, horizon %d: wrong timestamps, %+v", name, codec, horizon, batch.Header())
+				}
+			}
+		}
+	}
+}
+
+func TestFinishRefusesWrongBatchesOnlyAfterBegin(t *testing.T) {
+	type header = records.BatchHeader
+	type builder = records.Builder
+	const txn, control = records.TransactionalBit, records.ControlBit
+	with := func(a records.Attributes, id int64, epoch int16, sequence int32) func(*header) {
+		return func(h *header) { h.Attributes, h.ProducerID, h.ProducerEpoch, h.BaseSequence = a, id, epoch, sequence }
+	}
+	plain := with(0, -1, -1, -1)
+	base := func(offset int64) func(*header) { return func(h *header) { h.BaseOffset = offset } }
+	at := func(offsets ...int64) func(*builder) {
+		return func(b *builder) {
+			for _, offset := range offsets {
+				b.AppendAt(offset, now, nil, nil)
+			}
+		}
+	}
+	deltas := func(all ...int32) func(*builder) {
+		return func(b *builder) {
+			for _, delta := range all {
+				b.AppendRecord(&records.RecordData{OffsetDelta: delta})
+			}
+		}
+	}
+	one := at(0)
+	commit := func(b *builder) { b.AppendEndTxn(now, records.ControlCommit, 3) }
+	raw := func(key, value string) func(*builder) {
+		return func(b *builder) { b.Append(now, []byte(key), []byte(value)) }
+	}
+	abort, voters := raw("\x00\x00\x00\x00", "\x00\x00\x00\x00\x00\x03"), raw("\x00\x00\x00\x06", "\x00\x00\x01\x00")
+	both := func(first, second func(*builder)) func(*builder) { return func(b *builder) { first(b); second(b) } }
+
+	for _, c := range []struct {
+		name   string
+		header func(*header)
+		add    func(*builder)
+		rule   string // empty if the batch is right
+	}{
+		{"offsets go back", plain, at(3, 1), "offset 1 repeats or goes back after 3"},
+		{"an offset repeats", base(10), at(10, 11, 11, 12), "offset 11 repeats or goes back after 11"},
+		{"an offset precedes the base", base(10), at(9), "offset 9 is below the base offset 10"},
+		{"a delta repeats", plain, deltas(0, 0), "offset 0 repeats"},
+		{"a delta is negative", base(10), deltas(-1), "below the base offset"},
+		{"a delta goes back after Append", plain, both(raw("", ""), deltas(0)), "offset 0 repeats"},
+		{"gaps", base(10), both(at(12, 20), deltas(11, 40)), ""},
+		{"a transaction without producer", with(txn, -1, -1, -1), one, "needs a ProducerID"},
+		{"a transaction of producer -2", with(txn, -2, 0, 0), one, "needs a ProducerID"},
+		{"a transaction of producer 0", with(txn, 0, 0, 0), one, ""},
+		{"a producer without sequence", with(0, 7, 0, -1), one, "needs a BaseSequence"},
+		{"epoch -2", with(0, 7, -2, 0), one, "ProducerEpoch"},
+		{"epoch -1", with(0, 7, -1, 0), one, ""},
+		{"a sequence without producer", with(0, -1, -1, 5), one, ""},
+		{"append time without a time", with(records.LogAppendTimeBit, -1, -1, -1), one, "MaxTimestamp"},
+		{"append time", func(h *header) { h.Attributes, h.MaxTimestamp = records.LogAppendTimeBit, now }, one, ""},
+		{"timestamps below -1", plain, func(b *builder) { b.Append(-5, nil, nil); b.Append(-9, nil, nil) }, ""},
+		{"no records", plain, at(), ""},
+		{"a marker", with(txn|control, 7, 0, -1), commit, ""},
+		{"a marker by Append", with(txn|control, 7, 0, -1), abort, ""},
+		{"a marker among data", with(txn, 7, 0, 0), commit, "ControlBit"},
+		{"data that looks like a marker", plain, abort, ""},
+		{"a marker without producer", with(txn|control, -1, -1, -1), commit, "ProducerID"},
+		{"a marker without transaction", with(control, 7, 0, -1), commit, "TransactionalBit"},
+		{"a marker by Append without producer", with(control, -1, -1, -1), abort, "ProducerID"},
+		{"two markers", with(txn|control, 7, 0, -1), both(commit, commit), "only record"},
+		{"a marker after another record", with(txn|control, 7, 0, -1), both(voters, abort), "only record"},
+		{"a marker of another type", with(txn|control, 7, 0, -1), func(b *builder) { b.AppendEndTxn(now, records.ControlLeaderChange, 3) }, "leader change doesn't end"},
+		{"a marker without epoch", with(txn|control, 7, 0, -1), raw("\x00\x00\x00\x01", "\x00\x00"), "value of 6 bytes"},
+		{"data in a control batch", with(control, -1, -1, -1), both(voters, raw("k", "v")), "key of 4 bytes"},
+		{"KRaft's control records", with(control, -1, -1, -1), both(voters, voters), ""},
+	} {
+		for _, codec := range []records.Codec{records.None, records.LZ4} {
+			h := records.NewBatchHeader()
+			c.header(&h)
+			h.Attributes = h.Attributes.WithCodec(codec)
+			var b records.Builder
+			b.BeginExact(h)
+			c.add(&b)
+			exact, err := b.Finish()
+			if err != nil || must(t, exact).Attributes() != h.Attributes {
+				t.Fatalf("%s, after BeginExact: %v", c.name, err)
+			}
+			exact = bytes.Clone(exact)
+
+			b.Begin(h)
+			c.add(&b)
+			_, err = b.Finish()
+			switch {
+			case c.rule == "":
+				if err != nil {
+					t.Errorf("%s, %v: %v", c.name, codec, err)
+				}
+			case !errors.Is(err, fastcodec.CodeInvalidRecord.Err()) || !strings.Contains(err.Error(), c.rule):
+				t.Errorf("%s, %v: got %v, want %q", c.name, codec, err, c.rule)
+			case !bytes.Equal(b.Bytes(), exact):
+				t.Errorf("%s, %v: the earlier batch has changed", c.name, codec)
+			}
+
+			b.Begin(records.NewBatchHeader())
+			one(&b)
+			if _, err := b.Finish(); err != nil {
+				t.Errorf("%s, %v: the following batch: %v", c.name, codec, err)
+			}
+		}
+	}
+}
+
+func TestFinishRefusesOffsetsThatOverflow(t *testing.T) {
+	var b records.Builder
+	h := records.NewBatchHeader()
+	h.BaseOffset = math.MaxInt64
+	b.Begin(h)
+	b.Append(now, nil, nil)
+	b.Append(now, nil, nil)
+	if _, err := b.Finish(); !errors.Is(err, records.ErrTooLarge) {
+		t.Errorf("got %v", err)
+	}
+}
