@@ -21,8 +21,9 @@ var askCommand = command{
 Error codes in the response are explained, and the exit code is then 1.
 
 JSON is the request's body, as "kafkawire json" prints it. A missing field has what an
-ordinary client sends, and never widens a change to "all". Produce has acks 0, though, and
-Metadata creates the topics it names unless allowAutoTopicCreation is false.
+ordinary client sends, and never widens a change to "all". Where that isn't Kafka's default,
+a remark on standard error says so. Produce has acks 0, though, and Metadata creates the
+topics it names unless allowAutoTopicCreation is false.
 Without JSON, only requests that change nothing are sent. The version is the highest one
 that the broker serves and that has the given fields. A response may have 100 MiB.
 
@@ -109,13 +110,14 @@ func (a *askFlags) send(e *env, req *ask.Request) error {
 	if err != nil {
 		return err
 	}
+	remarks := req.Remarks(frame.Version)
 	if frame.Data == nil {
-		e.say("sent; with acks 0 there is no response")
+		e.say(strings.Join(append([]string{"sent; with acks 0 there is no response"}, remarks...), "; "))
 		return nil
 	}
 	err = show(e, &capture.Frame{Frame: frame})
-	if path := req.Unselected(frame.Version); path != "" {
-		e.say(path + " is missing, so it selects nothing")
+	if remarks != nil {
+		e.say(strings.Join(remarks, "; "))
 	}
 	for _, failure := range req.Failures(frame) {
 		e.complain(failure)

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"fmt"
 	"io"
 	"net"
 	"os"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/api/metadata"
+	"github.com/kafkawire/kafkawire/fastcodec/layout"
 	"github.com/kafkawire/kafkawire/internal/testkit/brokertest"
 )
 
@@ -89,5 +91,37 @@ func TestAskPrintsTheResponseOrOneLine(t *testing.T) {
 		{"9999", 1, "", "unknown"},
 	} {
 		c.run(t, body, "ask", "-config", "right")
+	}
+}
+
+func TestAskRemarksOnValuesThatArentKafkasDefaults(t *testing.T) {
+	b := brokertest.Broker{Answer: func(r brokertest.Request) fastcodec.Appender {
+		m, err := layout.For(r.Key(), true, r.Version())
+		if err != nil || r.Key() == fastcodec.Produce {
+			return nil
+		}
+		return new(fastcodec.Raw(m.AppendSmallest(nil)))
+	}}
+	address := brokertest.Listen(t, b.Serve)
+	const (
+		offsets  = `ListOffsets -version 7 {"replicaId":-1,"topics":[{"name":"t","partitions":[%s]}]}`
+		settings = `IncrementalAlterConfigs {"resources":[{"resourceType":2,"resourceName":"t","configs":[{"name":"n"%s}]}]}`
+	)
+	for _, c := range []liveCase{
+		{fmt.Sprintf(offsets, `{"timestamp":5},{},{}`), 0, "", "filled in topics[0].partitions[1].timestamp = -1 (Kafka's default is 0)\n"},
+		{fmt.Sprintf(offsets, `{"timestamp":-1},{"timestamp":0}`), 0, "", ""},
+		{fmt.Sprintf(offsets, ``), 0, "", ""},
+		{fmt.Sprintf(settings, ``), 0, "", `resources[0].configs[0].value = null (Kafka's default is "")`},
+		{fmt.Sprintf(settings, `,"value":"hunter2"`), 0, "", ""},
+		{`CreateTopics {"topics":[{"name":"t"}],"timeoutMs":1}`, 0, "", "numPartitions = -1 (Kafka's default is 0), topics[0].replicationFactor = -1"},
+		{`DeleteTopics {} -timeout 7s`, 0, "", "timeoutMs = 7000 (Kafka's default is 0)"},
+		{`ElectLeaders {}`, 0, "", "selects nothing; filled in timeoutMs"},
+		{`ElectLeaders {"topicPartitions":[]} -timeout 1m`, 0, "", ""},
+		{`Produce {}`, 0, "", "no response; filled in timeoutMs"},
+		{`Metadata {}`, 0, "", "topics = null (Kafka's default is [])"},
+		{`Metadata {} -version 0`, 0, "", ""},
+		{`Metadata`, 0, "", ""},
+	} {
+		c.run(t, "", "ask", "-bootstrap", address)
 	}
 }

@@ -24,8 +24,15 @@ type filler struct {
 	template   bool          // arrays of structs get one element, unless they are optional
 	timeout    time.Duration // if positive, the value of missing timeouts
 	unselected string        // the path of the first missing field that selects nothing
+	filled     []filled      // the first use of each value that isn't Kafka's default
 	out        []byte
 	err        error // the first one
+}
+
+// filled is the value that a missing field got.
+type filled struct {
+	field       *schema.Field
+	path, value string
 }
 
 func (f *filler) fail(err error) { f.err = cmp.Or(f.err, err) }
@@ -45,7 +52,11 @@ func (f *filler) object(s *schema.Struct, v jsonline.Value, path string) {
 			if given[i] != nil {
 				f.field(field, given[i], path+name)
 			} else {
-				f.field(field, jsonline.Value(f.missing(field, s, path+name)), path+name)
+				value := f.missing(field, s, path+name)
+				if value != defaultOf(field) && !slices.ContainsFunc(f.filled, func(x filled) bool { return x.field == field }) {
+					f.filled = append(f.filled, filled{field, path + name, value})
+				}
+				f.field(field, jsonline.Value(value), path+name)
 			}
 		case !isDefault(field, given[i]) && !f.replaced(field, s, given):
 			f.fail(fmt.Errorf("%s%s: %w, only in %v", path, name, errNotInVersion, field.Versions))

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
@@ -23,6 +24,7 @@ type Request struct {
 
 	schema  *schema.Message
 	body    jsonline.Value
+	implied bool  // the user gave no body
 	version int16 // the user's choice, or NoVersion
 }
 
@@ -71,7 +73,11 @@ func WithoutJSON(key fastcodec.APIKey, version int16) (*Request, error) {
 	if key.Known() && !slices.Contains(readOnly, key) {
 		return nil, fmt.Errorf("%v can change a cluster, so it needs JSON; -template prints a body to fill in", key)
 	}
-	return FromJSON(key, version, []byte(`{}`))
+	r, err := FromJSON(key, version, []byte(`{}`))
+	if err == nil {
+		r.implied = true
+	}
+	return r, err
 }
 
 // FromJSON returns the request with the given body. It fails if no version can carry that.
@@ -121,8 +127,22 @@ func (r *Request) fill(version int16) *filler {
 	return f
 }
 
-// Unselected returns the path of the first missing field that selects nothing at a version, or "".
-func (r *Request) Unselected(version int16) string { return r.fill(version).unselected }
+// Remarks names the first missing field that selects nothing at a version, and the fields that
+// the user's JSON lacks and that don't get Kafka's default.
+func (r *Request) Remarks(version int16) (remarks []string) {
+	f := r.fill(version)
+	if f.unselected != "" {
+		remarks = append(remarks, f.unselected+" is missing, so it selects nothing")
+	}
+	var values []string
+	for _, x := range f.filled {
+		values = append(values, fmt.Sprintf("%s = %s (Kafka's default is %s)", x.path, x.value, defaultOf(x.field)))
+	}
+	if !r.implied && values != nil {
+		remarks = append(remarks, "filled in "+strings.Join(values, ", "))
+	}
+	return remarks
+}
 
 // candidates returns the versions to try, best first.
 func (r *Request) candidates(lowest, highest int16) (versions []int16) {
