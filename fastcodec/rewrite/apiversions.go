@@ -1,7 +1,9 @@
 package rewrite
 
 import (
+	"bytes"
 	"encoding/binary"
+	"math"
 	"slices"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
@@ -33,16 +35,11 @@ func (e *editor) versions(b []byte, off int) int {
 	v := &r.edits.Versions
 	key := fastcodec.APIKey(binary.BigEndian.Uint16(b[off:]))
 	lowest, highest := int16(binary.BigEndian.Uint16(b[off+2:])), int16(binary.BigEndian.Uint16(b[off+4:]))
-	low, high, known := key.Versions()
-	restrict := v.Clamp && known
-	if v.Range != nil {
-		low, high, known = v.Range(key)
-		restrict = true
-	}
+	low, high, known := v.allowed(key)
 	switch {
 	case slices.Contains(v.Hide, key) || !known && (r.isolates || v.Range != nil):
 		return hidden
-	case !restrict:
+	case !known || !v.clamps():
 		return off
 	}
 	low, high = max(low, lowest), min(high, highest)
@@ -56,4 +53,44 @@ func (e *editor) versions(b []byte, off int) int {
 		e.setNumber(off+4, 2, int64(high))
 	}
 	return off
+}
+
+func (v *Versions) clamps() bool { return v.Clamp || v.Range != nil }
+
+// allowed returns the versions of an API that this module knows and Range permits. For an
+// unknown API, Range alone decides.
+func (v *Versions) allowed(key fastcodec.APIKey) (lowest, highest int16, ok bool) {
+	low, high, known := key.Versions()
+	if v.Range == nil {
+		return low, high, known
+	}
+	if lowest, highest, ok = v.Range(key); known {
+		lowest, highest = max(lowest, low), min(highest, high)
+	}
+	return lowest, highest, ok
+}
+
+// askAgain is the plan for an unknown version of ApiVersions, whose response can't be clamped.
+var askAgain = &plan{touched: true}
+
+// appendUnsupportedRequest appends an ApiVersions request with a version that no broker supports.
+// A SASL listener that has answered one such request successfully refuses the client's second.
+func appendUnsupportedRequest(dst, frame []byte) []byte {
+	dst = append(dst, frame[:6]...) // size and API key
+	return append(binary.BigEndian.AppendUint16(dst, math.MaxInt16), frame[8:]...)
+}
+
+// appendVersionReply appends the reply that replaces frame, the broker's response to such a request.
+func (r *Rewriter) appendVersionReply(dst, frame []byte) []byte {
+	lowest, highest, ok := r.edits.Versions.allowed(fastcodec.APIVersions)
+	if !ok || lowest > highest {
+		lowest, highest, _ = fastcodec.APIVersions.Versions()
+	}
+	id := int32(binary.BigEndian.Uint32(frame[4:]))
+	out := fastcodec.AppendVersionReply(dst, id, lowest, highest)
+	// If the broker's reply differs only in its highest version, which comes last, take the lower one.
+	if reply := out[len(dst):]; len(frame) == len(reply) && bytes.HasPrefix(frame, reply[:len(reply)-2]) {
+		highest = min(highest, int16(binary.BigEndian.Uint16(frame[len(frame)-2:])))
+	}
+	return fastcodec.AppendVersionReply(out[:len(dst)], id, lowest, highest)
 }

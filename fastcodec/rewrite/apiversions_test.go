@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"math"
 	"strings"
 	"testing"
 
@@ -113,4 +114,75 @@ func TestCapturedVersions(t *testing.T) {
 			t.Fatalf("%s %d: changed %v, %v", c.file, c.Seq, changed, err)
 		}
 	})
+}
+
+// A client and a broker of a later release agree on versions that can be edited.
+func TestUnknownAPIVersionsExchangeMakesTheClientAskAgain(t *testing.T) {
+	_, known, _ := fastcodec.APIVersions.Versions()
+	upTo := func(highest int16) Versions {
+		return Versions{Range: func(fastcodec.APIKey) (int16, int16, bool) { return 0, highest, true }}
+	}
+	refusal := func(highest int16) []byte { return fastcodec.AppendVersionReply(nil, 7, 0, highest) }
+	success := frameOf([]byte{0, 0, 0, 0, 0, 0, 0, 7}, 8, []byte("\x00\x00 in a later form"))
+	for _, c := range []struct {
+		name     string
+		edits    Edits
+		response []byte
+		want     int16
+	}{
+		{"later broker", Edits{Versions: Versions{Clamp: true}}, refusal(known + 1), known},
+		{"older broker", Edits{Versions: Versions{Clamp: true}}, refusal(3), 3},
+		{"broker that accepts any version", Edits{Versions: Versions{Clamp: true}}, success, known},
+		{"names", Edits{Versions: Versions{Clamp: true}, Topics: renamed}, refusal(known + 1), known},
+		{"narrow Range", Edits{Versions: upTo(2)}, refusal(known + 1), 2},
+		{"wide Range", Edits{Versions: upTo(99)}, refusal(known + 1), known},
+		{"Range that hides all", Edits{Versions: Versions{Range: func(fastcodec.APIKey) (int16, int16, bool) { return 0, 0, false }}}, success, known},
+	} {
+		r := compiled(t, c.edits, false)
+		for _, response := range []bool{false, true} {
+			if touched, err := r.Touches(fastcodec.APIVersions, known+1, response); !touched || err != nil {
+				t.Errorf("%s: Touches returned %v, %v", c.name, touched, err)
+			}
+		}
+		request := func(version int16) []byte {
+			head := headOf(&vector{API: fastcodec.APIVersions, Kind: "request", Version: version}, 2)
+			return frameOf(head, len(head), []byte("later fields"))
+		}
+		var ctx Context
+		out, changed, err := r.Request([]byte("x"), request(known+1), &ctx)
+		if want := "x" + string(request(math.MaxInt16)); string(out) != want || !changed || err != nil {
+			t.Errorf("%s: request %x, %v, %v; want %x", c.name, out, changed, err, want)
+		}
+		out, changed, err = r.Response([]byte("x"), c.response, &ctx)
+		if want := "x" + string(refusal(c.want)); string(out) != want || !changed || err != nil {
+			t.Errorf("%s: response %x, %v, %v; want %x", c.name, out, changed, err, want)
+		}
+	}
+}
+
+func TestClampAndRangeRefuseUnknownVersionsAndDoNotOfferThem(t *testing.T) {
+	for _, v := range []Versions{{Clamp: true}, {Range: func(fastcodec.APIKey) (int16, int16, bool) { return -9, 99, true }}} {
+		r := compiled(t, Edits{Versions: v, Endpoints: readdressed.Endpoints}, false)
+		for key := range fastcodec.APIKeys() {
+			if key == fastcodec.APIVersions {
+				continue
+			}
+			lowest, highest, _ := key.Versions()
+			for _, version := range []int16{lowest - 1, highest + 1} {
+				var ctx Context
+				_, _, request := r.Request(nil, frameOf(headOf(&vector{API: key, Kind: "request", Version: version}, 1), 12, nil), &ctx)
+				_, _, response := r.Response(nil, []byte{0, 0, 0, 4, 0, 0, 0, 7}, &ctx)
+				if !errors.Is(request, fastcodec.ErrVersion) || !errors.Is(response, fastcodec.ErrVersion) {
+					t.Errorf("%v v%d: %v, %v", key, version, request, response)
+				}
+			}
+			got, err := exchange(t, r, fastcodec.APIVersions, 3, true, &Context{}, versionsOf([3]int{int(key), -1, 99}))
+			if err != nil {
+				t.Fatal(err)
+			}
+			if d := jsonEqual(t, []byte(got), []byte(versionsOf([3]int{int(key), int(lowest), int(highest)}))); d != nil {
+				t.Errorf("%v: %v", key, d)
+			}
+		}
+	}
 }

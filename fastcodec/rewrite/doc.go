@@ -9,7 +9,8 @@
 //		Endpoints: rewrite.Endpoints{Response: func(e rewrite.Endpoint) (host []byte, port int32) {
 //			return []byte("proxy.example"), 9000 + e.NodeID
 //		}},
-//		Topics: rewrite.Prefix("team-a."),
+//		Topics:   rewrite.Prefix("team-a."),
+//		Versions: rewrite.Versions{Clamp: true},
 //	})
 //
 // Each request is rewritten before it is forwarded, and each response before it is
@@ -106,9 +107,15 @@
 // referred to by position: SourceTopics and RepartitionSourceTopics, to which
 // CopartitionGroups of StreamsGroupHeartbeatRequest refers.
 //
-// If names, ids or records are edited, frames of APIs and versions that this module
-// doesn't know are errors, too (fastcodec.ErrUnknownAPI, fastcodec.ErrVersion), and unknown
-// APIs are hidden from ApiVersions responses. Otherwise they pass.
+// # Later Kafka releases
+//
+// Set [Versions.Clamp], so that clients use only versions that this module can edit. Without
+// it, a Rewriter that edits only addresses forwards unknown versions unchanged, and a
+// client can learn a broker's own address.
+//
+// If names, ids or records are edited, frames of unknown APIs and versions are errors
+// (fastcodec.ErrUnknownAPI, fastcodec.ErrVersion), and unknown APIs are hidden from
+// ApiVersions responses. Otherwise unknown APIs are forwarded unchanged.
 //
 // # Hiding names in requests
 //

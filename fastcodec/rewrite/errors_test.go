@@ -308,6 +308,9 @@ func TestUnknown(t *testing.T) {
 			}
 		}
 		for _, edits := range []Edits{{}, readdressed, {Versions: Versions{Clamp: true}}} {
+			if edits.Versions.Clamp && row.key.Known() {
+				continue
+			}
 			r := compiled(t, edits, false)
 			touched, err1 := r.Touches(row.key, row.version, false)
 			_, changed, err2 := r.Request(nil, frame(row.key, row.version), nil)

@@ -18,7 +18,7 @@ func Example() {
 		Response: func(e rewrite.Endpoint) (host []byte, port int32) {
 			return []byte("proxy.example"), 9000 + e.NodeID
 		},
-	}})
+	}, Versions: rewrite.Versions{Clamp: true}})
 	if err != nil {
 		panic(err)
 	}

@@ -79,7 +79,7 @@ func (r *Rewriter) With(edits Edits) *Rewriter {
 func (f *family) rewriter(edits Edits) *Rewriter {
 	r := &Rewriter{edits: edits, isolates: edits.isolates(), family: f}
 	v := &edits.Versions
-	r.versions = r.isolates || v.Clamp || v.Range != nil || len(v.Hide) > 0
+	r.versions = r.isolates || v.clamps() || len(v.Hide) > 0
 	for kind := range nameKinds {
 		n := edits.names(kind)
 		r.names[nameFunc(kind, false)], r.names[nameFunc(kind, true)] = n.Request, n.Response
@@ -147,7 +147,10 @@ func (r *Rewriter) find(key fastcodec.APIKey, version int16, response bool) (*pl
 // same plan, the first to finish wins.
 func (r *Rewriter) newPlan(at *atomic.Pointer[plan], key fastcodec.APIKey, version int16, response bool) (*plan, error) {
 	if at == nil {
-		if r.isolates {
+		switch clamps := r.edits.Versions.clamps(); {
+		case clamps && key == fastcodec.APIVersions:
+			return askAgain, nil
+		case clamps && key.Known(), r.isolates:
 			return nil, fastcodec.UnsupportedVersion(key, !response, version)
 		}
 		return nil, nil
@@ -185,9 +188,9 @@ func schemaOf(key fastcodec.APIKey, response bool) *schema.Message {
 }
 
 // Touches reports whether messages of an API and version need rewriting. If not, they
-// can be forwarded unread. An error says that they must not be forwarded: names or ids
-// are edited, and this module doesn't know the API or version (fastcodec.ErrUnknownAPI,
-// fastcodec.ErrVersion); or the API is hidden (ErrRefused).
+// can be forwarded unread. An error says that they must not be forwarded: the API is
+// hidden (ErrRefused), or this module doesn't know the API or version and the edits need
+// that (fastcodec.ErrUnknownAPI, fastcodec.ErrVersion; see the package comment).
 func (r *Rewriter) Touches(key fastcodec.APIKey, version int16, response bool) (bool, error) {
 	p, err := r.find(key, version, response)
 	return p != nil && p.touched, err
@@ -220,6 +223,9 @@ func (r *Rewriter) Request(dst, frame []byte, ctx *Context) (out []byte, changed
 	if !p.touched {
 		return dst, false, nil
 	}
+	if p == askAgain {
+		return appendUnsupportedRequest(dst, frame), true, nil
+	}
 	body := requestStart
 	if p.header > 0 {
 		if body = requestBody(frame, p.header); body < 0 {
@@ -239,6 +245,9 @@ func (r *Rewriter) Response(dst, frame []byte, ctx *Context) (out []byte, change
 	p, err := r.find(ctx.Key, ctx.Version, true)
 	if p == nil || !p.touched || err != nil {
 		return dst, false, err
+	}
+	if p == askAgain {
+		return r.appendVersionReply(dst, frame), true, nil
 	}
 	at := responseStart
 	if p.header > 0 {
