@@ -60,11 +60,12 @@ func (m *Message) actions(body []byte, topicName func(fastcodec.UUID) []byte, yi
 		p = m.compileActions()
 	}
 	applies, ok := p.always, true
+	var conditions message.Scanner
 	if p.replica == 0 || !endsLikeConsumer(body) {
-		applies, ok = p.applying(body)
+		applies, ok = p.applying(&conditions, body)
 	}
 	if !ok {
-		yield(Action{}, m.scanError(body))
+		yield(Action{}, m.scanError(&conditions, body))
 		return
 	}
 	if whole := applies & p.whole(); whole != 0 {
@@ -82,7 +83,7 @@ func (m *Message) actions(body []byte, topicName func(fastcodec.UUID) []byte, yi
 		return ok
 	})
 	if ok && p.replica != 0 && names.Values[p.replica].End != 0 {
-		applies, _ = p.applying(body)
+		applies, _ = p.applying(&conditions, body)
 		ok = p.yield(applies&p.whole(), nil, -1, yield)
 	}
 	if needs := applies & p.on[schema.OnCreated]; ok && needs != 0 {

@@ -68,7 +68,7 @@ func (m *Message) compileActions() *actionScan {
 		eachStruct(m.root, func(in scope) {
 			for f := range in[0].All() {
 				if f.Schema.Name == n.Field {
-					p.needs[i].slot, p.needs[i].holds = conditions.Keep(f), hasValue(Kind(f.Schema.Type), n.Value)
+					p.needs[i].slot, p.needs[i].holds = conditions.Keep(f), hasValue(f.Schema.Type, n.Value)
 					conditions.Report(i, in[0], f)
 					if key == fastcodec.Fetch && in[0] != m.root {
 						p.replica = names.Keep(f)
@@ -99,17 +99,17 @@ func (m *Message) compileActions() *actionScan {
 }
 
 // hasValue returns a function that compares a field with the Value of a schema.Need.
-func hasValue(k Kind, value string) func([]byte) bool {
+func hasValue(t schema.Type, value string) func([]byte) bool {
 	switch value {
 	case "null":
 		return func(b []byte) bool { return b == nil }
 	case "true":
-		return func(b []byte) bool { return integer(k, b) != 0 }
+		return func(b []byte) bool { return message.Integer(t, b) != 0 }
 	case "0+":
-		return func(b []byte) bool { return integer(k, b) >= 0 }
+		return func(b []byte) bool { return message.Integer(t, b) >= 0 }
 	}
 	number, _ := strconv.ParseInt(value, 10, 64) // package schema has checked it
-	return func(b []byte) bool { return integer(k, b) == number }
+	return func(b []byte) bool { return message.Integer(t, b) == number }
 }
 
 // whole returns the needs that replace those of the names.
@@ -124,11 +124,10 @@ func endsLikeConsumer(body []byte) bool {
 }
 
 // applying returns the needs whose conditions hold. ok is false if it finds body malformed.
-func (p *actionScan) applying(body []byte) (set needSet, ok bool) {
+func (p *actionScan) applying(s *message.Scanner, body []byte) (set needSet, ok bool) {
 	if set = p.always; p.conditions == nil {
 		return set, true
 	}
-	var s message.Scanner
 	open := needSet(1)<<len(p.needs) - 1 - set
 	end := s.Run(body, p.conditions, func(i int) bool {
 		if n := &p.needs[i]; n.holds(s.Values[n.slot].Bytes(body)) {

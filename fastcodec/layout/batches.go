@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/internal/message"
 	"github.com/kafkawire/kafkawire/fastcodec/records"
 	"github.com/kafkawire/kafkawire/internal/schema"
 )
@@ -109,7 +110,7 @@ func (w *batchWalker) broken(end int, err error) { w.rest(end-w.at, "broken", "%
 func (w *batchWalker) integer(name string, k Kind, note string) {
 	size := schema.Type(k).FixedSize()
 	b := w.in[w.at : w.at+size]
-	w.leaf(size, Node{Kind: k, Name: name, Type: k.String(), Index: -1, Value: integer(k, b), Content: b, note: note})
+	w.leaf(size, Node{Kind: k, Name: name, Type: k.String(), Index: -1, Value: message.Integer(schema.Type(k), b), Content: b, note: note})
 }
 
 // varint shows a varint or varlong of a kind, and returns it.
@@ -121,7 +122,7 @@ func (w *batchWalker) varint(name, typ string, k Kind) int {
 
 // length32 shows the int32 before an array or bytes.
 func (w *batchWalker) length32() {
-	w.leaf(4, Node{Kind: Length, Name: "length", Type: Int32.String(), Index: -1, Value: integer(Int32, w.in[w.at:])})
+	w.leaf(4, Node{Kind: Length, Name: "length", Type: Int32.String(), Index: -1, Value: message.Integer(schema.Int32, w.in[w.at:])})
 }
 
 // content shows a string or bytes. Its length, of a given encoded size, is -1 for null.

@@ -5,6 +5,7 @@ import (
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/message"
+	"github.com/kafkawire/kafkawire/internal/schema"
 )
 
 // Result is an error code in a response, with what it belongs to.
@@ -31,17 +32,17 @@ func (m *Message) errorCodes(body []byte, yield func(Result, error) bool) {
 	var s message.Scanner
 	end := s.Run(body, p.scan, func(i int) bool {
 		r, v := &p.rules[i], &s.Values
-		result := Result{Code: fastcodec.ErrorCode(integer(Int16, v[r.code].Bytes(body))), Partition: -1, Message: v[r.message].Bytes(body)}
+		result := Result{Code: fastcodec.ErrorCode(message.Integer(schema.Int16, v[r.code].Bytes(body))), Partition: -1, Message: v[r.message].Bytes(body)}
 		if r.name != nil {
 			result.Name, _ = r.name.read(body, v)
 		}
 		if r.partition != 0 {
-			result.Partition = int32(integer(Int32, v[r.partition].Bytes(body)))
+			result.Partition = int32(message.Integer(schema.Int32, v[r.partition].Bytes(body)))
 		}
 		return yield(result, nil)
 	})
 	if end == message.Malformed {
-		yield(Result{Partition: -1}, m.scanError(body))
+		yield(Result{Partition: -1}, m.scanError(&s, body))
 	}
 }
 

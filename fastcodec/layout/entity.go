@@ -99,7 +99,7 @@ func (m *Message) find(body []byte, e Entity, yield func([]byte, error) bool) {
 	var s message.Scanner
 	f := m.finder(e)
 	if s.Run(body, f.scan, func(i int) bool { return yield(s.Values[f.slots[i]].Bytes(body), nil) }) == message.Malformed {
-		yield(nil, m.scanError(body))
+		yield(nil, m.scanError(&s, body))
 	}
 }
 
@@ -160,17 +160,9 @@ func eachStruct(root *message.Struct, visit func(scope)) {
 
 // scanError returns the error for a body that a scan has refused: fastcodec.ErrShort itself if
 // more bytes could complete it, and otherwise that of Check.
-func (m *Message) scanError(body []byte) error {
-	if len(body) <= message.MaxInput {
-		w := walkers.Get().(*walker)
-		*w = walker{m: m, b: body, size: message.MaxInput, noCut: true, path: w.path[:0], open: w.open}
-		w.structure(m.root, 0)
-		cut := w.err == nil
-		*w = walker{path: w.path, open: w.open}
-		walkers.Put(w)
-		if cut {
-			return fastcodec.ErrShort
-		}
+func (m *Message) scanError(s *message.Scanner, body []byte) error {
+	if s.Short() {
+		return fastcodec.ErrShort
 	}
 	_, err := m.Check(body)
 	return err

@@ -107,13 +107,7 @@ func (m *Message) Check(body []byte) (end int, err error) {
 		return end, nil
 	}
 	// Only the walker knows why.
-	w := walkers.Get().(*walker)
-	defer walkers.Put(w)
-	*w = walker{m: m, b: body, size: len(body), path: w.path[:0]}
-	w.structure(m.root, 0)
-	err = w.err
-	*w = walker{path: w.path}
-	if err == nil {
+	if _, err = m.Walk(body, nil); err == nil {
 		return 0, m.errorOf(fastcodec.ErrShort, "a body on which Check and Walk agree") // a bug: tests and fuzzing look for it
 	}
 	return 0, err

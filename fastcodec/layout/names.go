@@ -114,7 +114,7 @@ func (m *Message) scanNames(s *message.Scanner, p *nameScan, body []byte, yield 
 		return
 	}
 	var last Name
-	err := m.scanError(body)
+	err := m.scanError(s, body)
 	for _, r := range p.rules {
 		if text := s.Values[r.text]; err == fastcodec.ErrShort && text.End > s.Reported {
 			last = r.begun(body, &s.Values)
@@ -204,20 +204,19 @@ func yieldApart(n Name, idAt int, yield func(Name, error) bool) bool {
 	return yield(n, nil) && yield(id, nil)
 }
 
-// splitShareKey returns the parts of GROUP:TOPICID:PARTITION. The group can contain colons.
+// splitShareKey returns the parts of GROUP:TOPICID:PARTITION.
 func splitShareKey(key []byte) (group []byte, topic fastcodec.UUID) {
-	end := max(bytes.LastIndexByte(key, ':'), 0)
-	start := bytes.LastIndexByte(key[:end], ':')
-	if start < 0 {
+	group, rest := schema.CutShareKey(key)
+	if group == nil {
 		return key, topic
 	}
 	var id [18]byte
-	if text := bytes.TrimRight(key[start+1:end], "="); len(text) <= base64.RawURLEncoding.EncodedLen(len(id)) {
+	if text := bytes.TrimRight(rest[1:bytes.LastIndexByte(rest, ':')], "="); len(text) <= base64.RawURLEncoding.EncodedLen(len(id)) {
 		if n, err := base64.RawURLEncoding.Decode(id[:], text); err == nil && n >= 16 {
 			topic = uuid(id[:])
 		}
 	}
-	return key[:start:start], topic
+	return group, topic
 }
 
 // begun returns what is known of a name if the body ends before the last of the rule's fields.

@@ -7,19 +7,15 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/fault"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/message"
+	"github.com/kafkawire/kafkawire/internal/schema"
 )
 
 // Walk calls v for every node of body and returns the offset after the last field. It
 // accepts what Check accepts. If it finds an error, v has been called for the nodes
 // before it. v can be nil.
 func (m *Message) Walk(body []byte, v Visitor) (end int, err error) {
-	w := walkers.Get().(*walker)
-	*w = walker{m: m, b: body, size: len(body), v: v, path: w.path[:0], open: w.open[:0]}
-	end, err = w.structure(m.root, 0), w.err
-	clear(w.open[:cap(w.open)]) // they alias the body
-	*w = walker{path: w.path, open: w.open}
-	walkers.Put(w)
-	return max(end, 0), err
+	end, _, err = m.WalkCut(body, len(body), v)
+	return end, err
 }
 
 // Cut says where a body ended too early.
@@ -33,14 +29,20 @@ type Cut struct {
 // WalkCut is like Walk, for a body of size bytes of which only the first are there, as
 // in a packet capture. The last node may be incomplete (see Node.Cut), and cut says
 // where the input ended; it is nil if no field is missing. Missing bytes aren't an error.
+// WalkCut allocates only cut and err.
 func (m *Message) WalkCut(body []byte, size int, v Visitor) (end int, cut *Cut, err error) {
-	w := walker{m: m, b: body, size: max(size, len(body)), v: v}
+	w := walkers.Get().(*walker)
+	*w = walker{m: m, b: body, size: max(size, len(body)), v: v, path: w.path[:0], open: w.open[:0]}
 	end = w.structure(m.root, 0)
+	cut, err = w.cut, w.err
+	clear(w.open[:cap(w.open)]) // they alias the body
+	*w = walker{path: w.path, open: w.open}
+	walkers.Put(w)
 	switch {
-	case w.err != nil:
-		return 0, nil, w.err
+	case err != nil:
+		return 0, nil, err
 	case end < 0:
-		return len(body), w.cut, nil
+		return len(body), cut, nil
 	}
 	return end, nil, nil
 }
@@ -59,7 +61,6 @@ type walker struct {
 	open     []Node // enclosing nodes
 	err      error
 	cut      *Cut
-	noCut    bool // leave cut nil, which saves its allocation
 }
 
 func (w *walker) push(name string) {
@@ -134,9 +135,6 @@ func pathOf(steps []fastcodec.PathStep) (p fastcodec.Path) {
 func (w *walker) short(off, at int, n int64, k fault.Kind, arg int) int {
 	if n > int64(w.size-at) {
 		return w.fail(off, k, arg)
-	}
-	if w.noCut {
-		return -1
 	}
 	w.cut = &Cut{Path: pathOf(w.path), Offset: off, Have: len(w.b) - off, Missing: int(n) - (len(w.b) - at)}
 	return -1
@@ -217,7 +215,7 @@ func (w *walker) value(n Node, k fault.Kind, size, off int) int {
 			return w.short(off, off, int64(size), fault.Fixed, size)
 		}
 		n.Content = w.b[off : off+size : off+size]
-		n.Value = integer(n.Kind, n.Content)
+		n.Value = message.Integer(schema.Type(n.Kind), n.Content)
 		return w.content(n, off+size)
 	}
 	n.Compact = k.Compact()
@@ -258,27 +256,6 @@ func (w *walker) content(n Node, end int) int {
 		return w.end(-1)
 	}
 	return w.end(end)
-}
-
-// integer returns the integer or bool in b, or 0 for other kinds.
-func integer(k Kind, b []byte) int64 {
-	switch k {
-	case Bool:
-		return int64(b[0])
-	case Int8:
-		return int64(int8(b[0]))
-	case Int16:
-		return int64(int16(binary.BigEndian.Uint16(b)))
-	case Uint16:
-		return int64(binary.BigEndian.Uint16(b))
-	case Int32:
-		return int64(int32(binary.BigEndian.Uint32(b)))
-	case Uint32:
-		return int64(binary.BigEndian.Uint32(b))
-	case Int64:
-		return int64(binary.BigEndian.Uint64(b))
-	}
-	return 0
 }
 
 // single reads a struct that isn't an array element.

@@ -148,7 +148,7 @@ func (e *editor) apply(b []byte, o *message.Op, r *rule, off, start, end int) in
 			return e.fail(off, refusal(fastcodec.CodeInvalidConfig), `a dead-letter topic that doesn't begin with "__"`)
 		}
 	case schema.ShareKey:
-		if old, rest = cutShareKey(old); old == nil {
+		if old, rest = schema.CutShareKey(old); old == nil {
 			return end
 		}
 	}
@@ -161,19 +161,6 @@ func (e *editor) apply(b []byte, o *message.Op, r *rule, off, start, end int) in
 		e.splice(o, off, start, end, append(append(scratch, name...), rest...))
 	}
 	return end
-}
-
-// cutShareKey splits the key of a share coordinator, GROUP:TOPICID:PARTITION, after the
-// group. Both results are nil if it has another form.
-func cutShareKey(key []byte) (group, rest []byte) {
-	i := bytes.LastIndexByte(key, ':')
-	if i > 0 {
-		i = bytes.LastIndexByte(key[:i], ':')
-	}
-	if i < 0 {
-		return nil, nil
-	}
-	return key[:i:i], key[i:]
 }
 
 // decimalID edits a node id that is written as decimal text. Other text names no node

@@ -1,7 +1,6 @@
 package rewrite
 
 import (
-	"encoding/binary"
 	"slices"
 	"strconv"
 
@@ -162,18 +161,7 @@ func (e *editor) holds(b []byte, t *test) answer {
 
 // number returns the number in a noted field.
 func (e *editor) number(b []byte, s *source) int64 {
-	b = b[e.offsets[s.slot]:]
-	switch s.typ {
-	case schema.Bool, schema.Int8:
-		return int64(int8(b[0]))
-	case schema.Int16:
-		return int64(int16(binary.BigEndian.Uint16(b)))
-	case schema.Uint16:
-		return int64(binary.BigEndian.Uint16(b))
-	case schema.Int64:
-		return int64(binary.BigEndian.Uint64(b))
-	}
-	return int64(int32(binary.BigEndian.Uint32(b)))
+	return message.Integer(s.typ, b[e.offsets[s.slot]:])
 }
 
 // text returns the string in a noted field, or nil for null.

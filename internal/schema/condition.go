@@ -37,6 +37,16 @@ func Trim(text []byte) []byte {
 	return text[:len(text):len(text)]
 }
 
+// CutShareKey splits a key of the form GROUP:TOPICID:PARTITION after the group, which can
+// contain colons. Both results are nil if the key has another form.
+func CutShareKey(key []byte) (group, rest []byte) {
+	i := bytes.LastIndexByte(key[:max(bytes.LastIndexByte(key, ':'), 0)], ':')
+	if i < 0 {
+		return nil, nil
+	}
+	return key[:i:i], key[i:]
+}
+
 // HasForm reports whether the field can contain an entity in the given form.
 func (f *Field) HasForm(form Form) bool {
 	return slices.ContainsFunc(f.Entities, func(e Entity) bool {

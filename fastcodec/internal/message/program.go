@@ -23,7 +23,7 @@ type Op struct {
 	Compact  bool  // the length or count is a uvarint
 	Size     uint8 // bytes of a number
 	fixed    int32 // bytes of fixed size before the field
-	Limit    int32 // the most bytes of a string, bytes or records
+	Limit    int32 // the most bytes of a string, bytes or records, or elements of an array
 	MinSize  int32 // arrays: bytes of the smallest element
 	skip     int32 // null markers: operations to skip if the struct is null
 	Elements *Program
@@ -128,6 +128,9 @@ func (b *Builder) Field(f *Field) {
 // NewOp returns the operation that steps over a string, bytes, records or an array.
 func NewOp(f *Field) Op {
 	o := Op{Nullable: f.Nullable, Compact: f.Compact, Size: uint8(f.Size), Limit: math.MaxInt32, MinSize: int32(f.MinSize)}
+	if f.Schema.Array {
+		o.Limit = int32(MaxInput / f.MinSize)
+	}
 	switch {
 	case f.Struct != nil:
 		o.Code = structs

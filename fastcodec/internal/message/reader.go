@@ -6,6 +6,7 @@ import (
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/fault"
+	"github.com/kafkawire/kafkawire/internal/schema"
 )
 
 // Malformed is returned in place of an offset if the input is malformed.
@@ -22,7 +23,8 @@ type Editor func(b []byte, o *Op, off int) int
 // Reader runs programs. The zero value is ready to use; call Close after the last
 // Read.
 type Reader struct {
-	memory *memory // nil until needed
+	memory  *memory // nil until needed
+	invalid bool    // the input is malformed, not just cut short; see cut.go
 }
 
 // Close gives the Reader's memory to others.
@@ -52,8 +54,10 @@ func (r *Reader) Read(b []byte, p *Program, off, n int, edit Editor) int {
 				}
 				if c := int(b[off]); uint(c)-1 < 127 {
 					off += c
-				} else if _, off = Span(b, off, o); off < 0 {
-					return Malformed
+				} else if _, end := Span(b, off, o); end >= 0 {
+					off = end
+				} else {
+					return r.failField(b, o, off, edit)
 				}
 
 			case shortSpan:
@@ -65,13 +69,15 @@ func (r *Reader) Read(b []byte, p *Program, off, n int, edit Editor) int {
 				if c >= 0 {
 					off += c
 				} else if !o.Nullable {
-					return Malformed
+					return r.reject()
 				}
 
 			case longSpan:
-				if _, off = Span(b, off, o); off < 0 {
-					return Malformed
+				_, end := Span(b, off, o)
+				if end < 0 {
+					return r.failField(b, o, off, edit)
 				}
+				off = end
 
 			case numbers:
 				if off >= len(b) {
@@ -82,7 +88,7 @@ func (r *Reader) Read(b []byte, p *Program, off, n int, edit Editor) int {
 				} else {
 					next, c := Count(b, off, o)
 					if next < 0 {
-						return Malformed
+						return r.failField(b, o, off, edit)
 					}
 					off = next + c*int(o.Size)
 				}
@@ -90,7 +96,7 @@ func (r *Reader) Read(b []byte, p *Program, off, n int, edit Editor) int {
 			case structs:
 				next, c := Count(b, off, o)
 				if next < 0 {
-					return Malformed
+					return r.failField(b, o, off, edit)
 				}
 				if off = next; c > 0 {
 					if off = r.elements(b, o.Elements, off, c, edit); off < 0 {
@@ -101,7 +107,7 @@ func (r *Reader) Read(b []byte, p *Program, off, n int, edit Editor) int {
 			case fixedStructs:
 				next, c := Count(b, off, o)
 				if next < 0 {
-					return Malformed
+					return r.failField(b, o, off, edit)
 				}
 				if off = next; c > 0 {
 					if off = r.fixedStructs(b, o, off, c); off < 0 {
@@ -121,7 +127,7 @@ func (r *Reader) Read(b []byte, p *Program, off, n int, edit Editor) int {
 			case tagNullMarker:
 				v, next := Uvarint(b, off)
 				if next < 0 {
-					return Malformed
+					return r.failUvarint(b, off)
 				}
 				if off = next; v == 0 {
 					i += int(o.skip)
@@ -169,18 +175,24 @@ func (r *Reader) fixedStructs(b []byte, o *Op, off, n int) int {
 
 // tags steps over a tagged field section. known has its known fields by number.
 func (r *Reader) tags(b []byte, known []*Op, off int, edit Editor) int {
-	n, off := Uvarint(b, off)
-	if off < 0 || uint64(n)*2 > uint64(len(b)-off) {
+	n, next := Uvarint(b, off)
+	if next < 0 {
+		return r.failUvarint(b, off)
+	}
+	if off = next; uint64(n)*2 > uint64(len(b)-off) && !r.enters(off, uint64(n)*2, edit) {
 		return Malformed
 	}
 	seen := uint32(0)
 	for ; n > 0; n-- {
 		number, sizeAt := Uvarint(b, off)
 		if sizeAt < 0 {
-			return Malformed
+			return r.failUvarint(b, off)
 		}
 		size, at := Uvarint(b, sizeAt)
-		if at < 0 || uint64(size) > uint64(len(b)-at) {
+		if at < 0 {
+			return r.failUvarint(b, sizeAt)
+		}
+		if uint64(size) > uint64(len(b)-at) && !r.enters(at, uint64(size), edit) {
 			return Malformed
 		}
 		off = at + int(size)
@@ -188,7 +200,7 @@ func (r *Reader) tags(b []byte, known []*Op, off int, edit Editor) int {
 			continue
 		}
 		if seen>>number&1 != 0 {
-			return Malformed
+			return r.reject()
 		}
 		seen |= 1 << number
 		end := 0
@@ -198,6 +210,7 @@ func (r *Reader) tags(b []byte, known []*Op, off int, edit Editor) int {
 			end = r.Read(b, t.Elements, at, 1, edit)
 		}
 		if end != off {
+			r.invalid = r.invalid || end >= 0
 			return min(end, Malformed)
 		}
 	}
@@ -281,4 +294,25 @@ func Count(b []byte, off int, o *Op) (next, n int) {
 		return Malformed, 0
 	}
 	return next, n
+}
+
+// Integer returns the integer or bool at the start of b, or 0 for other types.
+func Integer(t schema.Type, b []byte) int64 {
+	switch t {
+	case schema.Bool:
+		return int64(b[0])
+	case schema.Int8:
+		return int64(int8(b[0]))
+	case schema.Int16:
+		return int64(int16(binary.BigEndian.Uint16(b)))
+	case schema.Uint16:
+		return int64(binary.BigEndian.Uint16(b))
+	case schema.Int32:
+		return int64(int32(binary.BigEndian.Uint32(b)))
+	case schema.Uint32:
+		return int64(binary.BigEndian.Uint32(b))
+	case schema.Int64:
+		return int64(binary.BigEndian.Uint64(b))
+	}
+	return 0
 }

@@ -1,12 +1,5 @@
 package message
 
-import (
-	"encoding/binary"
-	"math"
-
-	"github.com/kafkawire/kafkawire/fastcodec"
-)
-
 // Query says which fields a Scan keeps, and when it reports them. The zero value is ready to use.
 type Query struct {
 	slots   map[*Field]Slot
@@ -195,12 +188,15 @@ type Scanner struct {
 // after the last field, Stopped, or Malformed, also for a body that is cut short.
 func (s *Scanner) Run(b []byte, scan *Scan, report func(number int) bool) int {
 	if len(b) > MaxInput {
-		return Malformed
+		return s.reader.reject()
 	}
 	end := s.run(b, scan, 0, 1, report)
 	s.reader.Close()
 	return end
 }
+
+// Short reports whether more bytes could complete the body for which Run returned Malformed.
+func (s *Scanner) Short() bool { return !s.reader.invalid }
 
 // run scans n instances, the first at off.
 func (s *Scanner) run(b []byte, scan *Scan, off, n int, report func(int) bool) int {
@@ -225,7 +221,7 @@ func (s *Scanner) run(b []byte, scan *Scan, off, n int, report func(int) bool) i
 			case scanSpan:
 				start, end := Span(b, off, &step.op)
 				if end < 0 {
-					if start, size := length(b, off, &step.op); start >= 0 && size > 0 {
+					if start, size := s.reader.length(b, off, &step.op); start >= 0 && size > 0 {
 						s.Values[step.slot] = Value{at, int32(start), int32(len(b))}
 					}
 					return Malformed
@@ -235,7 +231,7 @@ func (s *Scanner) run(b []byte, scan *Scan, off, n int, report func(int) bool) i
 				}
 				s.Values[step.slot] = Value{at, int32(start), int32(end)}
 			case scanArray:
-				next, count := length(b, off, &step.op)
+				next, count := s.reader.length(b, off, &step.op)
 				if next < 0 {
 					return Malformed
 				}
@@ -323,8 +319,11 @@ func (s *Scanner) structure(b []byte, step *scanStep, off int, report func(int) 
 	switch {
 	case !step.op.Nullable:
 	case step.op.Compact:
-		var marker uint32
-		if marker, off = Uvarint(b, off); marker == 0 {
+		marker, next := Uvarint(b, off)
+		if next < 0 {
+			return s.reader.failUvarint(b, off)
+		}
+		if off = next; marker == 0 {
 			return off
 		}
 	case off == len(b):
@@ -354,27 +353,4 @@ func (s *Scanner) tagged(b []byte, step *scanStep, off int, report func(int) boo
 		off = at + int(size)
 	}
 	return off
-}
-
-// length reads a length or count without comparing it with the remaining bytes. n is negative
-// for null.
-func length(b []byte, off int, o *Op) (next, n int) {
-	switch {
-	case o.Compact:
-		var v uint32
-		if v, next = Uvarint(b, off); v > math.MaxInt32 {
-			return Malformed, 0
-		}
-		n = int(v) - 1
-	case o.Limit == fastcodec.MaxString && off <= len(b)-2:
-		next, n = off+2, int(int16(binary.BigEndian.Uint16(b[off:])))
-	case off <= len(b)-4:
-		next, n = off+4, int(int32(binary.BigEndian.Uint32(b[off:])))
-	default:
-		return Malformed, 0
-	}
-	if n < 0 && !o.Nullable {
-		return Malformed, 0
-	}
-	return next, n
 }
