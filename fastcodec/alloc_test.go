@@ -93,7 +93,7 @@ func TestErrorsAllocateOneValue(t *testing.T) {
 
 // TestFastPathsInline: a call would cost more than these functions do.
 func TestFastPathsInline(t *testing.T) {
-	if testenv.Race || testing.Short() {
+	if testenv.Race || debugBuild {
 		t.Skip("asks the compiler; once is enough")
 	}
 	if _, err := exec.LookPath("go"); err != nil {

@@ -14,7 +14,7 @@ import (
 // TestVarintsMakeNoCalls reads the assembly of a package outside the module. That the compiler
 // can inline a function doesn't say that it also inlines the function literal in it.
 func TestVarintsMakeNoCalls(t *testing.T) {
-	if testenv.Race || testing.Short() {
+	if testenv.Race || debugBuild {
 		t.Skip("asks the compiler; once is enough")
 	}
 	source := `package user; import "github.com/kafkawire/kafkawire/fastcodec"` + "\n"

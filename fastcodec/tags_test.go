@@ -156,6 +156,7 @@ func manyTags(ascending bool) []byte {
 }
 
 func TestManyTagsAreLinear(t *testing.T) {
+	testenv.Load(t)
 	for _, ascending := range []bool{true, false} {
 		b := manyTags(ascending)
 		start := time.Now()

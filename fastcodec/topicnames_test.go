@@ -6,6 +6,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
 )
 
 func TestTopicNames(t *testing.T) {
@@ -65,7 +67,7 @@ func TestTopicNamesAllocateForNewNamesOnly(t *testing.T) {
 func TestTopicNamesAreBounded(t *testing.T) {
 	names := TopicNames{Max: 1000}
 	start := time.Now()
-	for i := range uint64(300_000) {
+	for i := range uint64(testenv.Scale(20_000, 300_000)) {
 		name := fmt.Appendf(nil, "topic-%d", i)
 		names.Learn(name, UUID{i + 1, 0})
 		if got, _ := names.Lookup(UUID{i + 1, 0}); got != string(name) {

@@ -23,6 +23,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/records"
 	"github.com/kafkawire/kafkawire/internal/inspect/verify"
 	"github.com/kafkawire/kafkawire/internal/testkit/conform"
+	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
 )
 
 // unpackLimit is the maximum size of a decompressed batch in these tests.
@@ -43,10 +44,7 @@ func FuzzRecords(f *testing.F) {
 
 // TestRecordsDamaged runs the checks of FuzzRecords on damaged reference data.
 func TestRecordsDamaged(t *testing.T) {
-	n := 20000
-	if testing.Short() {
-		n = 1000
-	}
+	n := testenv.Scale(1000, 20000)
 	var c recordChecker
 	fields := recordFields(t)
 	r := rand.New(rand.NewPCG(7, 11))

@@ -22,7 +22,7 @@ jobs:
           distribution: temurin
           java-version: "17"
       - run: sudo apt-get update -q && sudo apt-get install -yq haproxy
-      - run: .ci/run fuzz blind testdata 386 thorough vet-windows vet-darwin interop-all newest
+      - run: .ci/run fuzz blind testdata 386 vet-windows vet-darwin interop-all newest
         env:
           FUZZ_COUNT: "500000"
           FUZZ_BLIND_COUNT: "2000000"

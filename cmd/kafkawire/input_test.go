@@ -283,7 +283,7 @@ func (c *byteCounter) Write(p []byte) (int, error) {
 func TestLargeMetadataIsReadInProportionalMemory(t *testing.T) {
 	for _, partitions := range []int{70_000, 2_000_000} {
 		t.Run(strconv.Itoa(partitions), func(t *testing.T) {
-			if long(t); partitions > 100_000 {
+			if partitions > 100_000 {
 				testenv.Load(t)
 			}
 			frame := largeMetadata(partitions)
@@ -308,7 +308,6 @@ func TestLargeMetadataIsReadInProportionalMemory(t *testing.T) {
 
 func TestLongFilesAreReadToTheirEnd(t *testing.T) {
 	testenv.Load(t)
-	long(t)
 	frame := frameOf("\x00\x12\x00\x02\x00\x00\x00\x07\xff\xff" + strings.Repeat("x", 1<<20))
 	for _, one := range []string{string(frame), fmt.Sprintf(`{"dir":"c2s","key":18,"version":2,"frame":"%x"}`+"\n", frame)} {
 		members := strings.Repeat(string(packed(t, []byte(one))), 150)

@@ -143,7 +143,6 @@ func TestManyRecordsAreCut(t *testing.T) {
 // TestLargeMessagesAreCut: the text of a message can take far more memory than its bytes.
 func TestLargeMessagesAreCut(t *testing.T) {
 	testenv.Load(t)
-	long(t)
 	batch := func(records, topics int) []byte {
 		value := make([]byte, 2+8+2+4+1, 2+8+2+4+1+4+6*topics+16) // TransactionLogValue v0 with empty topics
 		value = append(binary.BigEndian.AppendUint32(value, uint32(topics)), make([]byte, 6*topics+16)...)

@@ -363,14 +363,6 @@ func TestNodesOfThePage(t *testing.T) {
 	}
 }
 
-// long skips a test that takes long where it isn't worth it.
-func long(t *testing.T) {
-	t.Helper()
-	if testenv.Race {
-		t.Skip("takes long under the race detector, and has no goroutines to race: run without -race")
-	}
-}
-
 // eachLine calls do for every line of a gzip'd file.
 func eachLine(t *testing.T, name string, do func(n int, text []byte)) {
 	t.Helper()
@@ -396,7 +388,6 @@ func eachLine(t *testing.T, name string, do func(n int, text []byte)) {
 
 // TestSamplesAreTheSmallestVectors: for every message at every version.
 func TestSamplesAreTheSmallestVectors(t *testing.T) {
-	long(t)
 	pairs := 0
 	eachLine(t, vectorsDir+"vectors.jsonl.gz", func(n int, text []byte) {
 		if !bytes.Contains(text, []byte(`"flavor":"smallest"`)) {
@@ -422,8 +413,7 @@ func TestSamplesAreTheSmallestVectors(t *testing.T) {
 
 // TestJSONAndBack: what json prints, encode makes frames of again.
 func TestJSONAndBack(t *testing.T) {
-	long(t)
-	for _, file := range append(glob(t, "../../testdata/captures/*.jsonl.gz"), vectorsDir+"vectors.jsonl.gz") {
+	for _, file := range testenv.Sample(append(glob(t, "../../testdata/captures/*.jsonl.gz"), vectorsDir+"vectors.jsonl.gz")) {
 		var want strings.Builder
 		eachLine(t, file, func(n int, text []byte) {
 			l, err := jsonline.Parse(text)

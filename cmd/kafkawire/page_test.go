@@ -5,12 +5,14 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
 )
 
 // TestPage: a page is written for a name, for frames, and for a frame that ends early.
 func TestPage(t *testing.T) {
 	capture := "../../testdata/captures/librdkafka.jsonl.gz"
-	for _, test := range []struct {
+	for i, test := range []struct {
 		args []string
 		want string // in the page
 	}{
@@ -30,6 +32,9 @@ func TestPage(t *testing.T) {
 		code, out, err := kafkawire("", append([]string{"page"}, test.args...)...)
 		if code != 0 || !strings.Contains(out, test.want) {
 			t.Errorf("%s: exit %d, %s, no %s", test.args, code, err, test.want)
+		}
+		if i > 0 && !testenv.Long() {
+			continue
 		}
 		if code, _, err := kafkawire("", append([]string{"page", "-o", file}, test.args...)...); code != 0 {
 			t.Errorf("%s: exit %d, %s", test.args, code, err)
@@ -57,6 +62,7 @@ func TestPageOfTwo(t *testing.T) {
 }
 
 func TestPageAll(t *testing.T) {
+	testenv.Load(t)
 	dir := filepath.Join(t.TempDir(), "atlas")
 	code, out, _ := kafkawire("", "page", "-all", dir)
 	index := filepath.Join(dir, "index.html")

@@ -47,7 +47,7 @@ func resident(t *testing.T, pid int) (size int) {
 // below 350 MB, serves others, and returns the memory.
 func TestProxyMemory(t *testing.T) {
 	testenv.Load(t)
-	if testing.Short() || testenv.Race {
+	if testenv.Race {
 		t.Skip("measures memory for half a minute; the race detector would add its own")
 	}
 	var view, host = fetch.NewResponseData(), []byte("internal.test")

@@ -2,51 +2,33 @@ package main
 
 import (
 	"bytes"
-	"crypto/ecdsa"
-	"crypto/elliptic"
-	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
-	"crypto/x509/pkix"
-	"encoding/pem"
 	"flag"
 	"io"
 	"log/slog"
-	"math/big"
 	"net"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
+	"github.com/kafkawire/kafkawire/cmd/kafkawire/internal/proxytest"
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/api/listgroups"
 	"github.com/kafkawire/kafkawire/fastcodec/api/metadata"
 	"github.com/kafkawire/kafkawire/fastcodec/proxy"
+	"github.com/kafkawire/kafkawire/internal/testkit/brokertest"
 )
 
 // certificateFiles returns two files with a new certificate for a name, and its key. The
 // certificate is its own authority.
 func certificateFiles(t *testing.T, name string) (cert, key string) {
 	t.Helper()
-	secret, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		t.Fatal(err)
-	}
-	template := &x509.Certificate{SerialNumber: big.NewInt(1), Subject: pkix.Name{CommonName: name}, DNSNames: []string{name}, IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)},
-		NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(time.Hour), IsCA: true, BasicConstraintsValid: true}
-	der, err := x509.CreateCertificate(rand.Reader, template, template, secret.Public(), secret)
-	if err != nil {
-		t.Fatal(err)
-	}
-	secretDER, err := x509.MarshalPKCS8PrivateKey(secret)
-	if err != nil {
-		t.Fatal(err)
-	}
+	certPEM, keyPEM := brokertest.Certificate(t, name, name)
 	cert, key = filepath.Join(t.TempDir(), "cert.pem"), filepath.Join(t.TempDir(), "key.pem")
-	writeFile(t, cert, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}))
-	writeFile(t, key, pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: secretDER}))
+	writeFile(t, cert, certPEM)
+	writeFile(t, key, keyPEM)
 	return cert, key
 }
 
@@ -67,20 +49,6 @@ func replaceFile(t *testing.T, name, by string) {
 	writeFile(t, name, text)
 }
 
-// startServer starts a proxy.Server, which ends with the test.
-func startServer(t *testing.T, o proxy.ServerOptions) *proxy.Server {
-	t.Helper()
-	s, err := proxy.NewServer(o)
-	if err == nil {
-		err = s.Start()
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { s.Close() })
-	return s
-}
-
 // startBroker starts a broker that answers Metadata and ListGroups.
 func startBroker(t *testing.T, secure *tls.Config) (address string) {
 	t.Helper()
@@ -95,7 +63,7 @@ func startBroker(t *testing.T, secure *tls.Config) (address string) {
 		resp := listgroups.NewResponseData()
 		r.Answer(&resp)
 	})
-	s = startServer(t, proxy.ServerOptions{Options: proxy.Options{Handler: &h}, Listen: "127.0.0.1:0", TLS: secure, Logger: slog.New(slog.DiscardHandler)})
+	s = proxytest.Start(t, proxy.ServerOptions{Options: proxy.Options{Handler: &h}, Listen: "127.0.0.1:0", TLS: secure, Logger: slog.New(slog.DiscardHandler)})
 	return s.Addr().String()
 }
 
@@ -108,23 +76,6 @@ func parseProxyFlags(log io.Writer, args ...string) (*proxyFlags, proxy.ServerOp
 	}
 	o, err := p.options(log)
 	return p, o, err
-}
-
-// askGroups sends a ListGroups request and waits for the response.
-func askGroups(conn net.Conn) error {
-	req := listgroups.NewRequestData()
-	frame, err := fastcodec.AppendRequest(nil, &fastcodec.RequestHeaderData{Key: fastcodec.ListGroups, Version: 4}, &req)
-	if err != nil {
-		return err
-	}
-	if _, err := conn.Write(frame); err != nil {
-		return err
-	}
-	f, err := fastcodec.NewReader(conn, fastcodec.Limits{}).Next()
-	if err == nil {
-		f.Release()
-	}
-	return err
 }
 
 // TestProxyTLSFlags: flags for TLS that don't fit together are refused, and the error says
@@ -177,7 +128,7 @@ func TestProxyCertificateReplaced(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	address := startServer(t, o).Addr().String()
+	address := proxytest.Start(t, o).Addr().String()
 	var open []net.Conn
 	for _, step := range []struct {
 		change    func()
@@ -212,7 +163,7 @@ func TestProxyCertificateReplaced(t *testing.T) {
 		}
 		open = append(open, conn)
 		for i, conn := range open {
-			if err := askGroups(conn); err != nil {
+			if err := proxytest.AskGroups(conn); err != nil {
 				t.Errorf("%s: connection %d: %v", step.name, i, err)
 			}
 		}
@@ -232,7 +183,7 @@ func TestProxyAuthorityRemoved(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	address := startServer(t, o).Addr().String()
+	address := proxytest.Start(t, o).Addr().String()
 	client := &tls.Config{InsecureSkipVerify: true, Certificates: []tls.Certificate{pair}, ClientSessionCache: tls.NewLRUClientSessionCache(1)}
 	ask := func() (resumed bool, err error) {
 		conn, err := tls.Dial("tcp", address, client)
@@ -240,7 +191,7 @@ func TestProxyAuthorityRemoved(t *testing.T) {
 			return false, err
 		}
 		defer conn.Close()
-		return conn.ConnectionState().DidResume, askGroups(conn)
+		return conn.ConnectionState().DidResume, proxytest.AskGroups(conn)
 	}
 	for i := range 2 {
 		if resumed, err := ask(); err != nil || resumed != (i == 1) {
@@ -298,9 +249,9 @@ func TestProxyTLS(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		conn, err := tls.Dial("tcp", startServer(t, o).Addr().String(), config(test.client, test.clientSecret, proxyCert))
+		conn, err := tls.Dial("tcp", proxytest.Start(t, o).Addr().String(), config(test.client, test.clientSecret, proxyCert))
 		if err == nil {
-			err = askGroups(conn)
+			err = proxytest.AskGroups(conn)
 			conn.Close()
 		}
 		if (err == nil) != test.works {

@@ -18,6 +18,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/records"
 	"github.com/kafkawire/kafkawire/internal/inspect/verify"
 	"github.com/kafkawire/kafkawire/internal/testkit/conform"
+	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
 )
 
 const (
@@ -236,7 +237,7 @@ func TestDamagedMessages(t *testing.T) {
 			t.Fatal(err)
 		}
 		topic, _, _ := strings.Cut(filepath.Base(filepath.Dir(file)), "-")
-		for range 100 {
+		for range testenv.Scale(6, 100) {
 			spoiled := bytes.Clone(data)
 			for range 1 + random.IntN(20) {
 				spoiled[random.IntN(len(spoiled))] = byte(random.IntN(256))

@@ -61,7 +61,6 @@ func TestWithoutSize(t *testing.T) {
 // TestDamagedFrames: what can be read is shown, then what is wrong.
 func TestDamagedFrames(t *testing.T) {
 	testenv.Load(t)
-	long(t)
 	random := rand.New(rand.NewPCG(1, 2))
 	all := recorded(t)
 	failed := 0

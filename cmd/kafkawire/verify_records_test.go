@@ -64,7 +64,6 @@ func damagedBuffer(t *testing.T, what, text string) (stderr string) {
 // and of the bytes of a batch.
 func TestDamagedRecordsFail(t *testing.T) {
 	testenv.Load(t)
-	long(t)
 	kinds := map[string]bool{} // of buffers: one of each
 	n := 0
 	eachLine(t, recordsFile, func(_ int, line []byte) {

@@ -24,7 +24,6 @@ const vectorsDir = "../../testdata/vectors/"
 const dataResult = "verify: %[1]d frames, header 0, json %[1]d, from-json %[1]d, from-struct %[1]d, verdict 0, opaque 0, trailing 0, failed 0\n"
 
 func TestVerifyReferenceData(t *testing.T) {
-	long(t)
 	for files, result := range map[string]string{
 		vectorsDir + "data.jsonl.gz":         dataResult,
 		vectorsDir + "topics.jsonl.gz":       strings.Replace(dataResult, "from-struct %[1]d", "from-struct 0", 1),
@@ -44,7 +43,7 @@ func TestVerifyReferenceData(t *testing.T) {
 
 // Each body that Kafka accepts has its values compared, unless one of the rules D1 to D3 refuses it.
 func TestVerifyCountsEveryVerdict(t *testing.T) {
-	long(t)
+	testenv.Load(t)
 	verdicts := sampled(t, vectorsDir+"verdicts.jsonl.gz", 1)
 	text := lines(verdicts...)
 	accepted, written := strings.Count(text, `"accepted":true`), strings.Count(text, `"again":`)
@@ -179,9 +178,8 @@ func changedLeaves(text []byte, do func(what string, changed json.RawMessage)) {
 // TestDamagedVectorsFail: verify notices a change of any member of a vector, any value in its JSON
 // and any byte of its frame.
 func TestDamagedVectorsFail(t *testing.T) {
-	long(t)
 	random := rand.New(rand.NewPCG(1, 2))
-	for _, text := range sampled(t, vectorsDir+"vectors.jsonl.gz", 331) {
+	for _, text := range testenv.Sample(sampled(t, vectorsDir+"vectors.jsonl.gz", 331)) {
 		m := members(t, text)
 		for name := range m {
 			mustFail(t, "without "+name, with(t, text, name, nil))
@@ -233,7 +231,6 @@ func TestDamagedVectorsFail(t *testing.T) {
 // number of trailing bytes, and of what Kafka wrote.
 func TestDamagedVerdictsFail(t *testing.T) {
 	testenv.Load(t)
-	long(t)
 	for _, text := range sampled(t, vectorsDir+"verdicts.jsonl.gz", 211) {
 		m := members(t, text)
 		for name := range m {
@@ -382,8 +379,7 @@ func TestProgressBar(t *testing.T) {
 
 // TestDamagedDataFail does the same for messages without a frame.
 func TestDamagedDataFail(t *testing.T) {
-	long(t)
-	for _, text := range sampled(t, vectorsDir+"data.jsonl.gz", 5) {
+	for _, text := range testenv.Sample(sampled(t, vectorsDir+"data.jsonl.gz", 5)) {
 		m := members(t, text)
 		for name := range m {
 			mustFail(t, "without "+name, with(t, text, name, nil))
@@ -409,7 +405,6 @@ func TestDamagedDataFail(t *testing.T) {
 
 // TestDamagedCapturesFail does the same for recorded traffic.
 func TestDamagedCapturesFail(t *testing.T) {
-	long(t)
 	all := sampled(t, "../../testdata/captures/librdkafka.jsonl.gz", 1)
 	conn := make([]string, len(all))
 	for i, text := range all {
@@ -429,7 +424,7 @@ func TestDamagedCapturesFail(t *testing.T) {
 			t.Errorf("line %d, %s: exit %d, %s%s", i+1, what, code, out, stderr)
 		}
 	}
-	for i := 0; i < len(all); i += 17 {
+	for i := 0; i < len(all); i += testenv.Scale(8*17+1, 17) {
 		m := members(t, all[i])
 		for name := range m {
 			damage("without "+name, i, with(t, all[i], name, nil))
@@ -450,7 +445,6 @@ func TestDamagedCapturesFail(t *testing.T) {
 
 // TestDamagedFilesFail: all commands report files that are damaged as a whole.
 func TestDamagedFilesFail(t *testing.T) {
-	long(t)
 	good, err := os.ReadFile(vectorsDir + "data.jsonl.gz")
 	if err != nil {
 		t.Fatal(err)
@@ -487,7 +481,6 @@ func TestDamagedFilesFail(t *testing.T) {
 // TestNoInputPanics runs every command on randomly damaged lines.
 func TestNoInputPanics(t *testing.T) {
 	testenv.Load(t)
-	long(t)
 	random := rand.New(rand.NewPCG(3, 4))
 	var all []string
 	for _, name := range []string{"vectors", "verdicts", "data", "records"} {

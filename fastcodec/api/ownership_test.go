@@ -16,6 +16,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/api/fetch"
 	"github.com/kafkawire/kafkawire/fastcodec/api/produce"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/life"
+	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
 )
 
 var noID fastcodec.UUID
@@ -139,6 +140,7 @@ func TestMergeNamesEachTopicOnceDespiteEdits(t *testing.T) {
 }
 
 func TestStructKeepsASmallMultipleOfOneMessage(t *testing.T) {
+	testenv.Load(t)
 	heap := func() int64 {
 		var m runtime.MemStats
 		runtime.GC()

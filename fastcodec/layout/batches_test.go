@@ -18,6 +18,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/records"
 	"github.com/kafkawire/kafkawire/internal/inspect/verify"
 	"github.com/kafkawire/kafkawire/internal/testkit/conform"
+	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
 )
 
 // buffer is a records field of the reference data.
@@ -56,7 +57,8 @@ func TestRecordsTile(t *testing.T) {
 	}
 	r := rand.New(rand.NewPCG(1, 9))
 	broken := 0
-	for range 5000 {
+	n := testenv.Scale(500, 5000)
+	for range n {
 		field := bytes.Clone(all[r.IntN(len(all))].Bytes)
 		field = field[:min(len(field), 3000)]
 		for range 1 + r.IntN(3) {
@@ -74,7 +76,7 @@ func TestRecordsTile(t *testing.T) {
 			broken++
 		}
 	}
-	if broken < 500 {
+	if broken < n/10 {
 		t.Errorf("%d broken batches only", broken)
 	}
 }
@@ -213,6 +215,7 @@ func TestMessagesInRecords(t *testing.T) {
 // TestManyFieldsInRecords: the fields of messages in records count as nodes, too. What
 // doesn't fit is shown as bytes.
 func TestManyFieldsInRecords(t *testing.T) {
+	testenv.Load(t)
 	const topics = 70_000 // each has 4 nodes and 6 bytes
 	value := append(make([]byte, 2+8+2+4+1), binary.BigEndian.AppendUint32(nil, topics)...)
 	value = append(value, make([]byte, 6*topics+8+8)...)

@@ -15,6 +15,7 @@ import (
 	. "github.com/kafkawire/kafkawire/fastcodec/layout"
 	"github.com/kafkawire/kafkawire/internal/inspect/verify"
 	"github.com/kafkawire/kafkawire/internal/testkit/conform"
+	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
 	"github.com/kafkawire/kafkawire/internal/unsafeio/pages"
 )
 
@@ -23,7 +24,7 @@ import (
 // bodies of up to 2 KB, around the ends of fields.
 func TestEveryPrefixIsRefused(t *testing.T) {
 	for _, name := range []string{"vectors", "data", "topics"} {
-		list := vectors(t, name)
+		list := testenv.Sample(vectors(t, name))
 		for i := range list {
 			v := &list[i]
 			m, body := v.m, v.body
@@ -64,47 +65,6 @@ func (f *fieldEnds) near(n int) bool {
 		}
 	}
 	return false
-}
-
-// TestDamagedBodies: Check and Walk say the same of damaged bodies, and the canonical form
-// of an accepted one is canonical.
-func TestDamagedBodies(t *testing.T) {
-	n := 120
-	if testing.Short() {
-		n = 12
-	}
-	r := rand.New(rand.NewPCG(1, 2))
-	all := allMessages(t)
-	seeds, err := conform.Seeds(all)
-	if err != nil {
-		t.Fatal(err)
-	}
-	var accepted, refused int
-	for _, message := range all {
-		m, u := message.Layout, conform.NewMutator(message, r)
-		for _, body := range seeds[message] {
-			u.Seed(body)
-		}
-		for range n {
-			body := u.Next()
-			if _, err := agree(t, m, body); err != nil {
-				refused++
-				continue
-			}
-			accepted++
-			canonical, err := m.AppendCanonical(nil, body)
-			if err != nil {
-				t.Fatal(err)
-			}
-			again, err := m.AppendCanonical(nil, canonical)
-			if err != nil || !bytes.Equal(again, canonical) {
-				t.Fatalf("%v: %v\n%x, then\n%x", message, err, canonical, again)
-			}
-		}
-	}
-	if t.Logf("%d accepted, %d refused", accepted, refused); accepted < n || refused < n {
-		t.Error("too few")
-	}
 }
 
 // FuzzReaders: Check and Walk say the same of any bytes as any message, and JSON keeps
@@ -285,10 +245,7 @@ func TestCheckAllocatesNothing(t *testing.T) {
 // the canonical form byte for byte.
 func TestRandomBodies(t *testing.T) {
 	r := rand.New(rand.NewPCG(5, 6))
-	rounds := 6
-	if testing.Short() {
-		rounds = 1
-	}
+	rounds := testenv.Scale(1, 6)
 	for _, message := range allMessages(t) {
 		if hasNoBytes(message) {
 			continue

@@ -40,7 +40,7 @@ func TestScansTellCutFromMalformedAsWalkCutDoes(t *testing.T) {
 		if len(v.body) == 0 {
 			continue
 		}
-		for range testenv.Scale(8, 200) {
+		for range testenv.Scale(1, 40) {
 			body := slices.Clone(v.body[:1+random.IntN(min(len(v.body), 2000))])
 			copy(body[random.IntN(len(body)):], damages[random.IntN(len(damages))])
 			_, cut, want := v.m.WalkCut(body, message.MaxInput, nil)

@@ -11,6 +11,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec"
 	. "github.com/kafkawire/kafkawire/fastcodec/layout"
 	"github.com/kafkawire/kafkawire/internal/testkit/conform"
+	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
 )
 
 // row is a body and what has to become of it.
@@ -144,8 +145,8 @@ func manyTags(t *testing.T, name string, fields []byte) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	const n = 1 << 19
-	body := fastcodec.AppendUvarint(fields, n)
+	n := testenv.Scale(1<<15, 1<<19)
+	body := fastcodec.AppendUvarint(fields, uint32(n))
 	for i := range n {
 		body = append(body, byte(127-i%128), 0)
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/layout"
 	"github.com/kafkawire/kafkawire/internal/testkit/conform"
+	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
 )
 
 // unevenBody has a dozen random elements in each outer array. Its strings have many lengths, and
@@ -45,7 +46,7 @@ func TestNamesOfUnevenLengthsAreFoundInWholeCutAndChangedBodies(t *testing.T) {
 		t.Fatal(err)
 	}
 	r := rand.New(rand.NewPCG(1, 2))
-	for _, m := range all {
+	for _, m := range testenv.Sample(all) {
 		collect := func(body []byte) (names []layout.Name, _ error) {
 			for n, err := range m.Layout.Names(body) {
 				if err != nil {

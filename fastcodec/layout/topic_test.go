@@ -12,6 +12,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/layout"
 	"github.com/kafkawire/kafkawire/internal/testkit/conform"
+	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
 )
 
 // A record of __consumer_offsets has a message as its key and one as its value.
@@ -129,6 +130,7 @@ func TestRecordJSON(t *testing.T) {
 
 // TestRecordJSONOfManyFields: what consumers tell each other counts as fields of the message.
 func TestRecordJSONOfManyFields(t *testing.T) {
+	testenv.Load(t)
 	m, err := layout.Named("GroupMetadataValue", 0)
 	if err != nil {
 		t.Fatal(err)

@@ -11,6 +11,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec"
 	. "github.com/kafkawire/kafkawire/fastcodec/layout"
 	"github.com/kafkawire/kafkawire/internal/testkit/conform"
+	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
 )
 
 // treeLine matches a line of a tree: branches, name, type, value, offset, size.
@@ -211,6 +212,7 @@ func TestTreeOfWrongFrame(t *testing.T) {
 
 // TestErrFields: a frame of less than 1 MiB can have too many fields, too.
 func TestErrFields(t *testing.T) {
+	testenv.Load(t)
 	for _, c := range []struct {
 		tags int // each has 4 nodes and 2 bytes
 		err  error

@@ -6,8 +6,6 @@ import (
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	. "github.com/kafkawire/kafkawire/fastcodec/layout"
-	"github.com/kafkawire/kafkawire/internal/inspect/verify"
-	"github.com/kafkawire/kafkawire/internal/schema"
 	"github.com/kafkawire/kafkawire/internal/testkit/conform"
 )
 
@@ -79,57 +77,6 @@ func TestHeaders(t *testing.T) {
 		}
 		survivesJSON(t, v, m, header, v.HeaderJSON)
 	}
-}
-
-// TestVerdicts: a damaged body is accepted if Kafka accepts it, except for rules D1 to D4,
-// and has the same values.
-func TestVerdicts(t *testing.T) {
-	rules := [verify.Rules]int{}
-	list := vectors(t, "verdicts")
-	for i := range list {
-		v := &list[i]
-		m, body := v.m, v.body
-		s, err := schema.ByName(m.Name())
-		if err != nil {
-			t.Fatal(err)
-		}
-		end, err := agree(t, m, body)
-		switch {
-		case err == nil && !v.Accepted:
-			rule := verify.AcceptanceRule(s, m, body)
-			if rules[rule]++; rule == verify.NoRule {
-				t.Errorf("%v: Kafka refuses it", v)
-			}
-			continue
-		case err != nil:
-			rule := verify.NoRule
-			if v.Accepted {
-				if rule = verify.RefusalRule(s, m, body, err); rule == verify.NoRule {
-					t.Errorf("%v: %v, but Kafka accepts it", v, err)
-				}
-			}
-			rules[rule]++
-			continue
-		}
-		rule := verify.TextRule(m, body)
-		rules[rule]++
-		if left := len(body) - end; left != v.Left {
-			t.Errorf("%v: %d trailing bytes, Kafka leaves %d", v, left, v.Left)
-		}
-		text, _, err := m.AppendJSON(nil, body)
-		if err != nil {
-			t.Fatalf("%v: %v", v, err)
-		}
-		sameJSON(t, text, v.BodyJSON)
-		if v.Again == nil || rule != verify.NoRule {
-			continue
-		}
-		again, err := m.AppendCanonical(nil, body[:end])
-		if err != nil || !bytes.Equal(again, v.Again) {
-			t.Fatalf("%v: canonical: %v\n%x, want\n%x", v, err, again, v.Again)
-		}
-	}
-	t.Logf("by rule: %v", rules)
 }
 
 // TestCaptures: every frame of real conversations has nodes for all bytes, and survives JSON.

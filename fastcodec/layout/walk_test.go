@@ -6,6 +6,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec"
 	. "github.com/kafkawire/kafkawire/fastcodec/layout"
 	"github.com/kafkawire/kafkawire/internal/testkit/conform"
+	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
 )
 
 // collector keeps the leaves and their paths.
@@ -25,10 +26,10 @@ func (c *collector) Leaf(n *Node) {
 // TestCutBodies: wherever a body is cut, the fields before are shown as in the whole
 // body, and Cut names the field with the cut.
 func TestCutBodies(t *testing.T) {
-	list := vectors(t, "vectors")
+	list, step := vectors(t, "vectors"), testenv.Scale(128, 16)
 	for i := range list {
 		v := &list[i]
-		if i%16 != 0 && v.Name != "DescribeQuorum" {
+		if i%step != 0 && v.Name != "DescribeQuorum" {
 			continue
 		}
 		m, body := v.m, v.body

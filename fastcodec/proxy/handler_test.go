@@ -15,6 +15,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/api/fetch"
 	"github.com/kafkawire/kafkawire/fastcodec/api/heartbeat"
 	"github.com/kafkawire/kafkawire/fastcodec/api/produce"
+	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
 )
 
 // handle returns a Handler with a function for the requests of one API.
@@ -247,7 +248,7 @@ func TestRefuseUnknownTopics(t *testing.T) {
 // TestRefuseMany: the time to refuse partitions is proportional to their number, in one topic or in
 // many, and also if the broker or the Handler answers.
 func TestRefuseMany(t *testing.T) {
-	const n = 50_000
+	n := testenv.Scale(3000, 50_000)
 	for _, perTopic := range []int{1, n} {
 		for _, answer := range []bool{false, true} {
 			h := handle(fastcodec.Produce, func(r *Request) {
@@ -356,6 +357,7 @@ func TestReplaceAcks(t *testing.T) {
 
 // TestPanic: a Handler that panics ends its own connection.
 func TestPanic(t *testing.T) {
+	t.Parallel() // it mostly waits for a connection to close
 	b := startBroker(t, answers(func(fastcodec.APIKey, int16, []byte) []byte { return beaten }))
 	h := handle(fastcodec.DeleteTopics, func(*Request) { panic("oops") })
 	s, log := startServer(t, ServerOptions{Options: Options{Handler: h}, Bootstrap: []string{b.Addr().String()}})

@@ -14,6 +14,7 @@ import (
 // TestObserve: the observer learns of each request with its response, whether that is the
 // broker's, the Handler's or none, and of each connection that fails.
 func TestObserve(t *testing.T) {
+	t.Parallel() // it mostly waits for a connection to close
 	b := startBroker(t, answers(func(key fastcodec.APIKey, version int16, _ []byte) []byte {
 		switch key {
 		case fastcodec.Produce:

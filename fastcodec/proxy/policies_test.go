@@ -20,6 +20,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/layout"
 	"github.com/kafkawire/kafkawire/fastcodec/records"
 	"github.com/kafkawire/kafkawire/fastcodec/rewrite"
+	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
 )
 
 func TestRefusedWildcardReachesTheBrokerAtNoVersion(t *testing.T) {
@@ -192,7 +193,7 @@ func TestRefusalWithoutAcksForwardsTheRestAndEndsTheConnection(t *testing.T) {
 // Requests are pipelined, name a topic more than once, and are held between the refusals.
 func TestRandomChainsGiveEachPartitionTheCodeOfItsFirstRefusal(t *testing.T) {
 	idOf := func(topic int) fastcodec.UUID { return fastcodec.UUID{Hi: 1, Lo: uint64(topic)} }
-	for seed := range uint64(40) {
+	for seed := range uint64(testenv.Scale(6, 40)) {
 		random := rand.New(rand.NewPCG(seed, 0))
 		key := fastcodec.APIKey(seed % 2) // Produce or Fetch
 		var resumes []func()

@@ -427,6 +427,7 @@ func TestShutdownAnswers(t *testing.T) {
 // TestS9: when one side ends in the middle of a frame or with requests in flight, both are
 // closed, and nothing is invented.
 func TestS9(t *testing.T) {
+	t.Parallel() // it mostly waits for a connection to close
 	question := request(fastcodec.SaslAuthenticate, 0, 1, "me", 0, 0, 0, 0)
 	half := response(1, make([]byte, 1000)...)[:500]
 	b := startBroker(t, func(c net.Conn) {
@@ -451,6 +452,7 @@ func TestS9(t *testing.T) {
 
 // TestS10: a client that doesn't read isn't read for.
 func TestS10(t *testing.T) {
+	t.Parallel() // it mostly waits for a connection to close
 	var sent atomic.Int64
 	b := startBroker(t, func(c net.Conn) {
 		part := make([]byte, 64<<10)

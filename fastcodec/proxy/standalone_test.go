@@ -123,6 +123,7 @@ func TestStandaloneAnswers(t *testing.T) {
 // TestStandaloneSASL: the session knows who the Handler has let in. Until then, other
 // requests are refused.
 func TestStandaloneSASL(t *testing.T) {
+	t.Parallel() // it mostly waits for a connection to close
 	who := make(chan Principal, 1)
 	var h Handler
 	h.HandleRequest(fastcodec.SaslHandshake, func(r *Request) {
@@ -198,6 +199,7 @@ func TestRefuseAndAnswer(t *testing.T) {
 // TestStandaloneSteps: a mechanism of which nobody knows how many steps it takes isn't accepted.
 // Otherwise a client would be let in after the first one.
 func TestStandaloneSteps(t *testing.T) {
+	t.Parallel() // it mostly waits for a connection to close
 	h := handle(fastcodec.SaslHandshake, func(r *Request) {
 		resp := saslhandshake.NewResponseData()
 		r.Answer(&resp)
@@ -213,6 +215,7 @@ func TestStandaloneSteps(t *testing.T) {
 // TestStandaloneTokens: a SASL token that isn't a request ends the connection. Nobody could
 // answer it.
 func TestStandaloneTokens(t *testing.T) {
+	t.Parallel() // it mostly waits for a connection to close
 	c, log := startStandalone(t, Options{Handler: handle(fastcodec.Metadata, func(*Request) {})})
 	c.Write(bare("\x60token"))
 	if b, err := io.ReadAll(c); len(b) > 0 || err != nil {
@@ -243,6 +246,7 @@ func TestStandaloneRefusedAcks0(t *testing.T) {
 // TestStandaloneUnanswered: a request without an answer ends its connection, and the log
 // says why. A Server with neither brokers nor answers can't be made.
 func TestStandaloneUnanswered(t *testing.T) {
+	t.Parallel() // it mostly waits for a connection to close
 	c, log := startStandalone(t, Options{Handler: handle(fastcodec.Metadata, func(*Request) {})})
 	c.Write(request(fastcodec.Metadata, 1, 1, "me", askAll...))
 	if b, _ := io.ReadAll(c); len(b) > 0 {

@@ -154,7 +154,7 @@ func TestNothingAllocates(t *testing.T) {
 // TestPoolsKeepBuffers: pools still reuse buffers after they have learned the usual sizes,
 // which takes them 42,000 calls.
 func TestPoolsKeepBuffers(t *testing.T) {
-	if testenv.Race || life.Debug || testing.Short() {
+	if testenv.Race || life.Debug {
 		t.Skip("the race detector empties pools at random, and kafkawiredebug allocates")
 	}
 	var b records.Builder
@@ -203,7 +203,7 @@ func TestErrorsAllocateOneValue(t *testing.T) {
 
 // TestInlines: the compiler inlines what is called for every batch or record.
 func TestInlines(t *testing.T) {
-	if testing.Short() || testenv.Race {
+	if testenv.Race || life.Debug {
 		t.Skip("runs the compiler")
 	}
 	out, err := exec.Command("go", "build", "-gcflags=-m", ".").CombinedOutput()

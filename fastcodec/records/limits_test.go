@@ -170,7 +170,7 @@ func worstFields(t *testing.T, size int) map[string][]byte {
 // byte of its input, and per byte of the Budget.
 func TestWorstCosts(t *testing.T) {
 	testenv.Load(t)
-	if testing.Short() || testenv.Race || life.Debug {
+	if testenv.Race || life.Debug {
 		t.Skip("measures")
 	}
 	rounds := 1

@@ -6,6 +6,8 @@ import (
 	"reflect"
 	"slices"
 	"testing"
+
+	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
 )
 
 // edgeRecord returns a record whose numbers are near those at which varints change their size.
@@ -60,7 +62,7 @@ func TestNextAgreesWithParserOnValidAndDamagedRecords(t *testing.T) {
 			t.Fatalf("%.40x: got %.40v, %v\nwant %.40v, %v", data[BatchHeaderSize:], got, fast.Err(), want, slow.Err())
 		}
 	}
-	for range 1000 {
+	for range testenv.Scale(100, 1000) {
 		data := batchOf(t, edgeRecord(random)).data
 		compare(data)
 		for i := range min(12, len(data)-BatchHeaderSize) {

@@ -184,10 +184,7 @@ func TestStaysInside(t *testing.T) {
 		}
 		dst, _, _ = m.Map(dst[:0], g, keep)
 	}
-	step := 37
-	if testing.Short() || testenv.Race {
-		step = 101
-	}
+	step := testenv.Scale(101, 37)
 	for i, x := range references(t) {
 		field := []byte(x.Bytes)
 		for batches := records.Batches(field); batches.Next(); {

@@ -21,6 +21,7 @@ import (
 	"github.com/kafkawire/kafkawire/internal/inspect/verify"
 	"github.com/kafkawire/kafkawire/internal/schema"
 	"github.com/kafkawire/kafkawire/internal/testkit/conform"
+	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
 )
 
 // kinds has the kinds of entities in the table of all fields that contain one, each with
@@ -343,7 +344,7 @@ func TestEntities(t *testing.T) {
 	clusters := 0
 	for kind, k := range kinds {
 		r := compiled(t, k.edits, false)
-		for _, v := range vectors(t) {
+		for _, v := range testenv.Sample(vectors(t)) {
 			if v.API == fastcodec.APIVersions && v.Response() {
 				continue // unknown keys are hidden from it: see TestVersions
 			}
@@ -371,7 +372,7 @@ func TestEntities(t *testing.T) {
 			}
 		}
 	}
-	if *vectorsFile != "" {
+	if *vectorsFile != "" || !testenv.Long() {
 		return
 	}
 	for _, row := range all {

@@ -40,7 +40,7 @@ func lines(t testing.TB, name string, each func(line []byte)) {
 
 // vectorsFile is a file to use in place of the reference vectors, gzipped or not:
 //
-//	go test ./fastcodec/rewrite -run 'Identity|Entities|Endpoints' -vectors FILE
+//	KAFKAWIRE_LOAD=1 go test ./fastcodec/rewrite -run 'Identity|Entities|Endpoints' -vectors FILE
 //
 // The tests then don't check that every field and every version was seen.
 var vectorsFile = flag.String("vectors", "", "the `FILE` of vectors to rewrite, by its full name; the project's own if not given")

@@ -14,6 +14,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/internal/inspect/verify"
 	"github.com/kafkawire/kafkawire/internal/testkit/conform"
+	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
 )
 
 // TestBatches: the producer ids of record batches are edited. Correct checksums stay
@@ -96,7 +97,7 @@ func TestGuesses(t *testing.T) {
 		m := messageAt(t, fastcodec.Metadata, true, version)
 		v := &vector{API: fastcodec.Metadata, Name: "Metadata", Kind: "response", Version: version}
 		head := headOf(v, m.HeaderVersion())
-		for range 60 {
+		for range testenv.Scale(8, 60) {
 			in := metadata(random, version)
 			text, err := json.Marshal(in)
 			if err != nil {

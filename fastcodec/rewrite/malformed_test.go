@@ -13,6 +13,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/layout"
 	"github.com/kafkawire/kafkawire/internal/schema"
 	"github.com/kafkawire/kafkawire/internal/testkit/conform"
+	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
 )
 
 // everything returns edits that change every entity and every address.
@@ -265,9 +266,9 @@ func (l leaf) String() string { return fmt.Sprintf("%v %s %x", l.kind, l.name, l
 func TestSizesAtInt32Boundaries(t *testing.T) {
 	edit, forced := compiled(t, everything(), false), compiled(t, same(), true)
 	values := []uint32{1 << 30, 1<<31 - 1<<17, 1<<31 - 1, 1 << 31, 1<<32 - 1}
-	refused := 0
+	refused, step := 0, testenv.Scale(8*23, 23)
 	for i, v := range vectors(t) {
-		if i%23 != 0 || v.API == fastcodec.APIVersions && v.Response() {
+		if i%step != 0 || v.API == fastcodec.APIVersions && v.Response() {
 			continue
 		}
 		frame := v.Frame
@@ -303,7 +304,7 @@ func TestSizesAtInt32Boundaries(t *testing.T) {
 			}
 		}
 	}
-	if refused < 1000 {
+	if refused < testenv.Scale(100, 1000) {
 		t.Errorf("%d refused", refused)
 	}
 }

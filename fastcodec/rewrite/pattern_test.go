@@ -117,7 +117,7 @@ func TestRandomPatternsKeepTheirMeaningAndMatchNothingOutsideThePrefix(t *testin
 	random, valid := rand.New(rand.NewPCG(1, 2)), 0
 	for _, prefix := range []string{"a.", "b_", "(|"} {
 		r := compiled(t, Edits{Topics: Prefix(prefix)}, false)
-		for range 20_000 {
+		for range testenv.Scale(2000, 20_000) {
 			pattern := ""
 			for range 1 + random.IntN(8) {
 				pattern += patternPieces[random.IntN(len(patternPieces))]
@@ -149,7 +149,7 @@ func TestRandomPatternsKeepTheirMeaningAndMatchNothingOutsideThePrefix(t *testin
 			}
 		}
 	}
-	if valid < 10_000 {
+	if valid < testenv.Scale(1000, 10_000) {
 		t.Errorf("only %d valid expressions were forwarded", valid)
 	}
 }

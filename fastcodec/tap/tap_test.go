@@ -511,7 +511,7 @@ func TestTapHostileBytes(t *testing.T) {
 	if testenv.Race {
 		t.Skip("takes long, and has one goroutine")
 	}
-	const size = 1 << 18
+	size := testenv.Scale(1<<14, 1<<18)
 	for name, next := range hostile {
 		for _, segment := range []int{0, 1448} {
 			for _, broker := range []bool{false, true} {

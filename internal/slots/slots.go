@@ -1,5 +1,5 @@
 // Package slots decides which word of a message's offset index holds what. The generator
-// of the views and the reader that tests compare them with both ask it.
+// of the views asks it.
 //
 // # The index
 //

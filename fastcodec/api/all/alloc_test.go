@@ -3,13 +3,19 @@ package all_test
 import (
 	"testing"
 
+	"github.com/kafkawire/kafkawire/fastcodec/internal/life"
 	"github.com/kafkawire/kafkawire/internal/testkit/conform"
+	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
+	"github.com/kafkawire/kafkawire/internal/unsafeio"
 )
+
+// buildAllocates reports whether the race detector or a build tag makes the code allocate.
+const buildAllocates = testenv.Race || life.Debug || unsafeio.Safe
 
 // TestNoAllocations: parsing a message, copying it to its struct and writing that allocates nothing
 // once the buffers have grown, for every version of every message.
 func TestNoAllocations(t *testing.T) {
-	if reduced {
+	if buildAllocates {
 		t.Skip("the race detector and the build tags allocate themselves: run the plain build")
 	}
 	seen := map[*conform.Message]bool{}

@@ -8,6 +8,7 @@ import (
 	byKey "github.com/kafkawire/kafkawire/fastcodec/api/all"
 	"github.com/kafkawire/kafkawire/internal/inspect/verify"
 	"github.com/kafkawire/kafkawire/internal/testkit/conform"
+	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
 )
 
 const guardSize = 1 << 17
@@ -124,20 +125,20 @@ func TestCaptures(t *testing.T) {
 func TestPrefixes(t *testing.T) {
 	g := newGuard(guardSize)
 	defer g.free()
-	c, all := checkers{}, append(inputs(t, "vectors"), inputs(t, "data")...)
-	prefixes, checked := 0, 0
+	c, all := checkers{}, testenv.Sample(append(inputs(t, "vectors"), inputs(t, "data")...))
+	prefixes, checked, long := 0, 0, testenv.Long()
 	for i := range all {
 		in := &all[i]
 		ends := in.Ends(in.body)
 		m := c.of(in.Message)
 		for n := range in.body {
 			near := ends[n-2] || ends[n-1] || ends[n] || ends[n+1] || ends[n+2]
-			if n > 256 && !near && (n+i)%16 != 0 && !thorough {
+			if n > 256 && !near && (n+i)%16 != 0 && !long {
 				continue // inside a long value, like the prefixes next to it
 			}
 			prefixes++
 			prefix := g.end(in.body[:n])
-			if n > 256 && (!near || i%8 != 0) || !near && !thorough {
+			if n > 256 && (!near || i%8 != 0) || !near && !long {
 				if m.View.Parse(prefix, in.Message.Version) == nil {
 					t.Fatalf("%v: a prefix of %d of %d bytes is accepted", in, n, len(in.body))
 				}

@@ -1,12 +1,14 @@
 package all_test
 
 import (
+	"cmp"
 	"flag"
 	"runtime"
 	"strings"
 	"testing"
 
 	"github.com/kafkawire/kafkawire/internal/testkit/conform"
+	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
 )
 
 var executions = flag.Int("executions", 0, "number of inputs of TestDamagedBodies; 0 for the default")
@@ -14,14 +16,11 @@ var executions = flag.Int("executions", 0, "number of inputs of TestDamagedBodie
 // TestDamagedBodies compares all readers on random inputs. Command fuzz/differential does the same
 // with many more.
 func TestDamagedBodies(t *testing.T) {
-	n := 200_000
-	switch {
-	case *executions > 0:
-		n = *executions
-	case reduced || testing.Short():
-		n = 20_000
-	}
+	n := cmp.Or(*executions, testenv.Scale(20_000, 200_000))
 	all := messages(t)
+	if *executions == 0 {
+		all = sampledLayouts(t)
+	}
 	seeds, err := conform.Seeds(all)
 	if err != nil {
 		t.Fatal(err)

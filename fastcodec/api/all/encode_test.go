@@ -170,7 +170,7 @@ func TestMemory(t *testing.T) {
 				t.Fatal("null is not kept")
 			}
 		}
-	}); n != 0 && !reduced {
+	}); n != 0 && !buildAllocates {
 		t.Errorf("%v allocations", n)
 	}
 }

@@ -12,10 +12,9 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/internal/schema"
 	"github.com/kafkawire/kafkawire/internal/testkit/conform"
+	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
 	"github.com/kafkawire/kafkawire/internal/unsafeio/pages"
 )
-
-func itoa(n int) string { return strconv.Itoa(n) }
 
 func pastTheEnd(t *testing.T) {
 	sites(t, isLength, func(p *site) {
@@ -52,7 +51,7 @@ func hugeCount(t *testing.T) {
 		if d := time.Since(start); d > time.Minute {
 			t.Errorf("%v: took %v", p.Message, d)
 		}
-		if last != p.Message && !reduced {
+		if last != p.Message && !buildAllocates {
 			// The error is all that is allocated.
 			last = p.Message
 			if n := allocs(func() { p.View.Parse(body, p.Version) }); n > 1 {
@@ -83,7 +82,7 @@ func manyElements(t *testing.T) {
 	const n = 140_000
 	arrays := 0
 	last := ""
-	for _, m := range everyLayout(t) {
+	for _, m := range sampledLayouts(t) {
 		if name := m.Schema.Name + strconv.FormatBool(m.Flexible()); name == last {
 			continue
 		} else {
@@ -232,7 +231,7 @@ func elementsWithoutBytes(t *testing.T) {
 func boundaryLengths(t *testing.T) {
 	content := bytes.Repeat([]byte{'x'}, 16383)
 	n := 0
-	for _, m := range everyLayout(t) {
+	for _, m := range sampledLayouts(t) {
 		c, v := m.Checker(), m.Naive.Full()
 		m.Naive.Each(&v, func(f *conform.Field, s *conform.Struct, leaf *conform.Value) {
 			if s != nil || t.Failed() {
@@ -253,7 +252,7 @@ func boundaryLengths(t *testing.T) {
 }
 
 func trailingBytes(t *testing.T) {
-	for _, m := range everyLayout(t) {
+	for _, m := range sampledLayouts(t) {
 		c, v := m.Checker(), m.Naive.Full()
 		for _, body := range [][]byte{m.Naive.Write(&v, nil), m.Layout.AppendSmallest(nil)} {
 			for n := range 4 {
@@ -269,7 +268,7 @@ func trailingBytes(t *testing.T) {
 
 func longestString(t *testing.T) {
 	content := bytes.Repeat([]byte{'x'}, fastcodec.MaxString+1)
-	for _, m := range everyLayout(t) {
+	for _, m := range sampledLayouts(t) {
 		c, v := m.Checker(), m.Naive.Full()
 		m.Naive.Each(&v, func(f *conform.Field, s *conform.Struct, leaf *conform.Value) {
 			if s != nil || f.Type != "string" || t.Failed() {
@@ -324,7 +323,7 @@ func above31Bits(t *testing.T) {
 
 func notUTF8(t *testing.T) {
 	n := 0
-	for _, m := range everyLayout(t) {
+	for _, m := range sampledLayouts(t) {
 		c, v := m.Checker(), m.Naive.Full()
 		m.Naive.Each(&v, func(f *conform.Field, s *conform.Struct, leaf *conform.Value) {
 			if s == nil && f.Type == "string" {
@@ -342,7 +341,7 @@ func notUTF8(t *testing.T) {
 // hugeFields gives fields of 2^31 bytes to the encoder. It must refuse them before it reads any,
 // since reading them faults.
 func hugeFields(t *testing.T) {
-	if strconv.IntSize == 32 || reduced || !pages.Guards {
+	if strconv.IntSize == 32 || testenv.Race || !pages.Guards {
 		t.Skip("needs a slice of 2^31 bytes that takes no memory")
 	}
 	size, n := math.MaxInt32, 0

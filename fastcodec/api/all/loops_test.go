@@ -240,7 +240,7 @@ func nested(v reflect.Value, of reflect.Type, topic, group reflect.Value) (out [
 
 // TestLoopsDoNotAllocate: not even with long bodies, which the compiler doesn't inline.
 func TestLoopsDoNotAllocate(t *testing.T) {
-	if reduced {
+	if buildAllocates {
 		t.Skip("the race detector and the build tags allocate themselves: run the plain build")
 	}
 	m := byName(t)("FetchResponse", 16)

@@ -11,6 +11,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/api/metadata"
 	"github.com/kafkawire/kafkawire/internal/schema"
 	"github.com/kafkawire/kafkawire/internal/testkit/conform"
+	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
 )
 
 // nullAndEmpty relies on Check, which compares IsNull and nil with the naive reader.
@@ -101,7 +102,7 @@ func markers(t *testing.T) {
 	sites(t, kindIs(conform.Marker), func(p *site) {
 		null, there := p.with([]byte{0xff}, true), p.with([]byte{1}, false)
 		for b := range 256 {
-			if last == p.Schema && (b+2)&0x7f > 3 && !thorough {
+			if last == p.Schema && (b+2)&0x7f > 3 && !testenv.Long() {
 				continue // the values next to 0 and 0x80 are enough
 			}
 			want, odd := there, conform.OddMarker

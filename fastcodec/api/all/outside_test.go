@@ -10,7 +10,9 @@ import (
 	"testing"
 
 	"github.com/kafkawire/kafkawire/fastcodec/api/fetch"
+	"github.com/kafkawire/kafkawire/fastcodec/internal/life"
 	"github.com/kafkawire/kafkawire/internal/testkit/conform"
+	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
 )
 
 func newFetch(t *testing.T, body []byte, version int16) *fetch.Response {
@@ -40,7 +42,7 @@ func main() {
 
 // TestAccessorsInlineOutside: the compiler inlines accessors in programs outside this module.
 func TestAccessorsInlineOutside(t *testing.T) {
-	if reduced || testing.Short() {
+	if testenv.Race || life.Debug {
 		t.Skip("asks the compiler; once is enough")
 	}
 	root, err := conform.Root()

@@ -298,7 +298,7 @@ func TestResetOfAnyMessageAllocatesNothing(t *testing.T) {
 		if err := c.View.Parse(m.Naive.Write(&v, nil), m.Version); err != nil {
 			t.Fatal(err)
 		}
-		if n := testing.AllocsPerRun(2, func() { c.Copy(); c.Data.(interface{ Reset() }).Reset() }); n > 0 && !reduced {
+		if n := testing.AllocsPerRun(2, func() { c.Copy(); c.Data.(interface{ Reset() }).Reset() }); n > 0 && !buildAllocates {
 			t.Errorf("%v: %v allocations", m, n)
 		}
 	}

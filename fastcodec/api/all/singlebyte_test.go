@@ -8,30 +8,22 @@ import (
 	"testing"
 
 	"github.com/kafkawire/kafkawire/internal/testkit/conform"
+	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
 )
 
 // TestSingleByteChanges: if one byte of a small body changes, the body is refused or written with the
 // changed byte. The only exceptions are the known oddities.
 func TestSingleByteChanges(t *testing.T) {
 	counts := map[string]int{}
-	layouts := everyLayout(t)
-	all := slices.DeleteFunc(inputs(t, "vectors"), func(in input) bool {
-		return in.Flavor != "smallest" || !slices.Contains(layouts, in.Message)
-	})
-	for i := range all {
-		if reduced && i%16 != 0 {
-			continue
-		}
-		singleBytes(t, all[i].Message, all[i].body, counts)
+	all := slices.DeleteFunc(inputs(t, "vectors"), func(in input) bool { return in.Flavor != "smallest" })
+	for _, in := range testenv.Sample(all) {
+		singleBytes(t, in.Message, in.body, counts)
 	}
 	ours, err := shapes()
 	if err != nil {
 		t.Fatal(err)
 	}
-	for i, m := range ours {
-		if reduced && i%8 != 0 {
-			continue
-		}
+	for _, m := range testenv.Sample(ours) {
 		// What Kafka's vectors are for its messages; and at the highest version one with
 		// all there is.
 		singleBytes(t, m, m.Layout.AppendSmallest(nil), counts)
@@ -40,7 +32,7 @@ func TestSingleByteChanges(t *testing.T) {
 		}
 	}
 	for _, name := range slices.Concat(conform.AllOddities.Names(), []string{"refused", "written as changed"}) {
-		if counts[name] == 0 && !reduced {
+		if counts[name] == 0 && testenv.Long() {
 			t.Errorf("no change: %s", name)
 		}
 	}
@@ -49,18 +41,18 @@ func TestSingleByteChanges(t *testing.T) {
 	}
 }
 
-// singleBytes changes every byte to every other value, but each byte of a bool, number or UUID
-// only in each bit. All readers see one change in 64, and those that are written in another
-// way. The others are read by the view and written by the struct.
+// singleBytes changes every byte to every other value, but in quick runs each byte of a bool,
+// number or UUID only in each bit. All readers see one change in 64, and those that are written
+// in another way. The others are read by the view and written by the struct.
 func singleBytes(t *testing.T, m *conform.Message, body []byte, counts map[string]int) {
 	t.Helper()
 	c := m.Checker()
 	changed := bytes.Clone(body)
 	var written []byte
-	numbers := m.Numbers(body)
+	numbers, long := m.Numbers(body), testenv.Long()
 	for at := range body {
 		for d := 1; d < 256; d++ {
-			if numbers[at] && d&(d-1) != 0 && !thorough {
+			if numbers[at] && d&(d-1) != 0 && !long {
 				continue
 			}
 			changed[at] = body[at] ^ byte(d)

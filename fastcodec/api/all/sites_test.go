@@ -9,31 +9,31 @@ import (
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/internal/testkit/conform"
+	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
 )
 
-// everyLayout returns the messages for which the cases of a row are generated: one version
-// of each series of versions that have the same fields in the same encoding. In the reduced
-// builds it is the first and the last of each encoding. Messages with array elements that
+// everyLayout returns the messages for which cases are generated. In quick runs it has one version
+// of each series with the same fields in the same encoding. Messages with array elements that
 // have no bytes are left out: how many are legal depends on the trailing bytes (row L9).
 func everyLayout(t *testing.T) []*conform.Message {
 	t.Helper()
 	all := slices.DeleteFunc(messages(t), func(m *conform.Message) bool { return m.Schema.Name == "ShapeEmpty" && m.Version < 2 })
-	same := func(i, j int) bool {
-		if thorough || j < 0 || j == len(all) || all[i].Schema != all[j].Schema {
-			return false
-		}
-		if reduced {
-			return all[i].Flexible() == all[j].Flexible()
-		}
-		return all[i].Schema.Layout(all[i].Version, true) == all[j].Schema.Layout(all[j].Version, true)
+	if testenv.Long() {
+		return all
 	}
-	var some []*conform.Message
-	for i, m := range all {
-		if !same(i, i-1) || reduced && !same(i, i+1) {
-			some = append(some, m)
-		}
-	}
-	return some
+	return slices.CompactFunc(all, func(a, b *conform.Message) bool {
+		return a.Schema == b.Schema && a.Schema.Layout(a.Version, true) == b.Schema.Layout(b.Version, true)
+	})
+}
+
+// sampledLayouts returns a testenv.Sample of everyLayout, and all fixtures: they have the rare forms.
+func sampledLayouts(t *testing.T) []*conform.Message {
+	t.Helper()
+	all := everyLayout(t)
+	sample := testenv.Sample(slices.Clone(all))
+	return slices.DeleteFunc(all, func(m *conform.Message) bool {
+		return !strings.HasPrefix(m.Schema.Name, "Shape") && !slices.Contains(sample, m)
+	})
 }
 
 // site is a part of an encoded message in which every field is set. The tests of the fault rows
@@ -52,7 +52,7 @@ type site struct {
 func sites(t *testing.T, pick func(*conform.Site) bool, each func(p *site)) {
 	t.Helper()
 	n := 0
-	for _, m := range everyLayout(t) {
+	for _, m := range sampledLayouts(t) {
 		c, v := m.Checker(), m.Naive.Full()
 		body, sites := m.Naive.Sites(&v, nil)
 		for i, s := range sites {

@@ -15,6 +15,7 @@ import (
 	"github.com/kafkawire/kafkawire/internal/inspect/verify"
 	"github.com/kafkawire/kafkawire/internal/schema"
 	"github.com/kafkawire/kafkawire/internal/testkit/conform"
+	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
 )
 
 // sections calls each for every struct with a tagged field section, in a value of each message in
@@ -22,7 +23,7 @@ import (
 func sections(t *testing.T, each func(c *conform.Checker, root *conform.Value, s *conform.Struct, v *conform.Value)) {
 	t.Helper()
 	n := 0
-	for _, m := range everyLayout(t) {
+	for _, m := range sampledLayouts(t) {
 		c, root := m.Checker(), m.Naive.Full()
 		m.Naive.Each(&root, func(_ *conform.Field, s *conform.Struct, v *conform.Value) {
 			if s == nil || !s.Flexible || t.Failed() {
@@ -336,11 +337,8 @@ func plainTagSize(t *testing.T) {
 
 // manyTags checks 1 MB of unknown tagged fields in some messages, and 32 KB in all.
 func manyTags(t *testing.T) {
-	mega := 1 << 19
-	if reduced {
-		mega = 1 << 15
-	}
-	messages := everyLayout(t)
+	mega := testenv.Scale(1<<15, 1<<19)
+	messages := sampledLayouts(t)
 	for i, m := range messages {
 		if !m.Flexible() || i+1 < len(messages) && messages[i+1].Schema == m.Schema {
 			continue // the highest version only
@@ -375,7 +373,7 @@ func manyTags(t *testing.T) {
 			if d := time.Since(start); d > time.Minute {
 				t.Errorf("%v: took %v", m, d)
 			}
-			if reduced {
+			if buildAllocates {
 				continue
 			}
 			if a := allocs(func() { view.Parse(body, m.Version) }); a != 0 {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/kafkawire/kafkawire/internal/inspect/talk"
 	"github.com/kafkawire/kafkawire/internal/inspect/talk/talktest"
+	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
 )
 
 // files returns small files of packets: a pcap and a pcapng.
@@ -54,10 +55,10 @@ func readAny(b []byte) {
 func TestDamagedFiles(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 2))
 	for _, file := range files(t) {
-		for n := 0; n < len(file); n += 7 {
+		for n, step := 0, testenv.Scale(113, 7); n < len(file); n += step {
 			readAny(file[:n])
 		}
-		for range 500 {
+		for range testenv.Scale(30, 500) {
 			b := bytes.Clone(file)
 			for range 1 + r.IntN(8) {
 				from, to := r.IntN(len(b)), r.IntN(len(b))

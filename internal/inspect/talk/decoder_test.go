@@ -14,6 +14,7 @@ import (
 
 	"github.com/kafkawire/kafkawire/internal/inspect/talk"
 	"github.com/kafkawire/kafkawire/internal/inspect/talk/talktest"
+	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
 )
 
 func le32(values ...uint32) (b []byte) {
@@ -178,6 +179,7 @@ func TestJoinedFilesOfAnyFormatsGiveAllPackets(t *testing.T) {
 }
 
 func TestIncompleteDatagramsTakeBoundedMemory(t *testing.T) {
+	testenv.Load(t)
 	var packets [][]byte
 	for i := range 150_000 {
 		packets = append(packets, []byte(fragment4(i, 0x2000, i>>16, zeros(8))))

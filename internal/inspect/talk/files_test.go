@@ -176,7 +176,7 @@ func TestIncompleteCapturesOfHealthyRunsBlameNobody(t *testing.T) {
 			}
 			return nil
 		}
-		for n := 0; n < len(packets); n += 5 {
+		for n := 0; n < len(packets); n += testenv.Scale(41, 5) {
 			check("without packet", n, func(i int, p []byte) []byte { return only(i != n, p) })
 			check("from packet", n, func(i int, p []byte) []byte { return only(i >= n, p) })
 			check("up to packet", n, func(i int, p []byte) []byte { return only(i <= n, p) })

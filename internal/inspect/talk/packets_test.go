@@ -21,6 +21,7 @@ import (
 
 	"github.com/kafkawire/kafkawire/internal/inspect/talk"
 	"github.com/kafkawire/kafkawire/internal/inspect/talk/talktest"
+	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
 	"github.com/kafkawire/kafkawire/testdata"
 )
 
@@ -136,7 +137,7 @@ func TestPacketsLikeFrames(t *testing.T) {
 			t.Errorf("%s: %d exchanges of %d frames", name, len(want.said), len(frames))
 		}
 		r := rand.New(rand.NewPCG(1, 2))
-		for _, most := range []int{1 << 20, 1448, 100, 10} {
+		for _, most := range []int{100, 1 << 20, 1448, 10}[:testenv.Scale(1, 4)] {
 			c := packets(frames, func() int { return 1 + r.IntN(most) })
 			got := newListener()
 			got.read(t, c)
@@ -326,6 +327,7 @@ func TestConnections(t *testing.T) {
 
 // TestLimits: a Talk follows and holds only so much at a time, and counts the rest.
 func TestLimits(t *testing.T) {
+	testenv.Load(t)
 	var c talktest.Capture
 	at := time.Unix(1e9, 0)
 	for i := range talk.MaxConns + 10 {

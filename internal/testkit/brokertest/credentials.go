@@ -7,6 +7,7 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"crypto/x509/pkix"
+	"encoding/pem"
 	"errors"
 	"net"
 	"testing"
@@ -23,26 +24,39 @@ func Accept(want string) func(string) (string, error) {
 	}
 }
 
-// TLS returns a configuration for both sides, with a new self-signed certificate for
-// 127.0.0.1 that it trusts.
-func TLS(t testing.TB) *tls.Config {
+// Certificate returns a new self-signed certificate and its key, in PEM form. It is valid for an
+// hour, for 127.0.0.1 and the given DNS names.
+func Certificate(t testing.TB, commonName string, dnsNames ...string) (cert, key []byte) {
 	t.Helper()
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	private, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
 		t.Fatal(err)
 	}
 	template := &x509.Certificate{
-		Subject: pkix.Name{CommonName: "test"}, IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)}, NotAfter: time.Now().Add(time.Hour),
+		Subject: pkix.Name{CommonName: commonName}, DNSNames: dnsNames, IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)},
+		NotAfter: time.Now().Add(time.Hour), IsCA: true, BasicConstraintsValid: true,
 	}
-	der, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
-	if err != nil {
+	cert, certErr := x509.CreateCertificate(rand.Reader, template, template, private.Public(), private)
+	key, keyErr := x509.MarshalPKCS8PrivateKey(private)
+	if err := errors.Join(certErr, keyErr); err != nil {
 		t.Fatal(err)
 	}
-	leaf, err := x509.ParseCertificate(der)
+	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: cert}), pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: key})
+}
+
+// TLS returns a configuration for both sides, with a new Certificate that it trusts. The first
+// DNS name, if any, is also its common name.
+func TLS(t testing.TB, dnsNames ...string) *tls.Config {
+	t.Helper()
+	commonName := "test"
+	if len(dnsNames) > 0 {
+		commonName = dnsNames[0]
+	}
+	pair, err := tls.X509KeyPair(Certificate(t, commonName, dnsNames...))
 	if err != nil {
 		t.Fatal(err)
 	}
 	pool := x509.NewCertPool()
-	pool.AddCert(leaf)
-	return &tls.Config{Certificates: []tls.Certificate{{Certificate: [][]byte{der}, PrivateKey: key, Leaf: leaf}}, RootCAs: pool, ClientCAs: pool}
+	pool.AddCert(pair.Leaf)
+	return &tls.Config{Certificates: []tls.Certificate{pair}, RootCAs: pool, ClientCAs: pool}
 }

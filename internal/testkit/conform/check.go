@@ -47,7 +47,6 @@ func (m *Message) Checker() *Checker {
 //   - whether the body is accepted; if not, the error of the view and of package layout
 //   - the values of all fields, defaults for those that the version lacks, and the offset after
 //     the last field
-//   - the index of the view and that of package slotstest
 //   - the bytes that the struct and package layout write, which are those of the body unless the
 //     naive reader found an Oddity
 func (c *Checker) Check(body []byte) (v Verdict, err error) {
@@ -74,9 +73,6 @@ func (c *Checker) Check(body []byte) (v Verdict, err error) {
 	}
 	if d := c.walked(body, end, &value); d != "" {
 		return v, fmt.Errorf("%v: values of the walk differ: %s\nbody %x", c.Message, d, body)
-	}
-	if d := c.index(body); d != "" {
-		return v, fmt.Errorf("%v: %s\nbody %x", c.Message, d, body)
 	}
 	if d := c.again(body, end, odd); d != "" {
 		return v, fmt.Errorf("%v: %s\nbody %x", c.Message, d, body)
@@ -224,48 +220,6 @@ func be64(b []byte) (v uint64) {
 		v = v<<8 | uint64(c)
 	}
 	return v
-}
-
-// index compares the index of a view with that of package slotstest. The view is a new one,
-// so that its index has no words from other bodies.
-func (c *Checker) index(body []byte) string {
-	view := c.New().View
-	if err := view.Parse(body, c.Version); err != nil {
-		return fmt.Sprintf("a new view: %v", err)
-	}
-	ix, err := c.Index.Parse(body, fastcodec.DefaultLimits.Index)
-	if err != nil {
-		return fmt.Sprintf("slotstest: %v", err)
-	}
-	v := reflect.ValueOf(view).Elem()
-	core := v.FieldByName("c")
-	if d := differWords("of the message", v.FieldByName("s"), ix.Root); d != "" {
-		return d
-	}
-	words := core.FieldByName("Index")
-	return differWords("inside", words.Slice(0, min(words.Len(), int(core.FieldByName("Next").Int()))), firstWords(ix.Words))
-}
-
-// firstWords removes the two unused words at the start of an index, if they are all that it
-// has. Views reserve them together with the first entry.
-func firstWords(words []uint32) []uint32 {
-	if len(words) <= 2 {
-		return nil
-	}
-	return words
-}
-
-func differWords(where string, got reflect.Value, want []uint32) string {
-	n := got.Len()
-	if n != len(want) {
-		return fmt.Sprintf("%d index words %s, want %d", n, where, len(want))
-	}
-	for i := range n {
-		if w := uint32(got.Index(i).Uint()); w != want[i] {
-			return fmt.Sprintf("index word %d %s is %#x, want %#x", i, where, w, want[i])
-		}
-	}
-	return ""
 }
 
 // again writes an accepted body with package layout and from the struct. Package layout

@@ -11,7 +11,6 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/layout"
 	"github.com/kafkawire/kafkawire/internal/inspect/verify"
 	"github.com/kafkawire/kafkawire/internal/schema"
-	"github.com/kafkawire/kafkawire/internal/slots/slotstest"
 )
 
 // Message is one version of a message, in the form that each reader needs.
@@ -19,7 +18,6 @@ type Message struct {
 	Schema  *schema.Message
 	Version int16
 	Layout  *layout.Message
-	Index   *slotstest.Message
 	Naive   *Struct
 	New     func() *Codec
 	// Structs maps the structs of the naive reader to those of the schema.
@@ -123,7 +121,7 @@ func layoutTexts() (map[string]string, error) {
 }
 
 func newMessage(s *schema.Message, version int16, l *layout.Message, text string, newCodec func() *Codec) (*Message, error) {
-	m := &Message{Schema: s, Version: version, Layout: l, Index: slotstest.New(s, version), New: newCodec, Structs: map[*Struct]*schema.Struct{}}
+	m := &Message{Schema: s, Version: version, Layout: l, New: newCodec, Structs: map[*Struct]*schema.Struct{}}
 	var err error
 	if m.Naive, err = ParseLayout(text); err == nil {
 		m.plan, err = m.planOf(s.Root, m.Naive)

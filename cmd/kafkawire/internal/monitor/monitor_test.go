@@ -1,7 +1,6 @@
 package monitor
 
 import (
-	"context"
 	"crypto/tls"
 	"io"
 	"log/slog"
@@ -11,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/kafkawire/kafkawire/cmd/kafkawire/internal/proxytest"
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/api/findcoordinator"
 	"github.com/kafkawire/kafkawire/fastcodec/api/listgroups"
@@ -21,15 +21,7 @@ import (
 func startServer(t *testing.T, o proxy.ServerOptions) *proxy.Server {
 	t.Helper()
 	o.Listen, o.Logger = "127.0.0.1:0", slog.New(slog.DiscardHandler)
-	s, err := proxy.NewServer(o)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { s.Close() })
-	if err := s.Start(); err != nil {
-		t.Fatal(err)
-	}
-	return s
+	return proxytest.Start(t, o)
 }
 
 // startBroker starts a broker that answers ListGroups, and refuses FindCoordinator.
@@ -38,14 +30,6 @@ func startBroker(t *testing.T, secure *tls.Config) (address string) {
 	h.HandleRequest(fastcodec.ListGroups, func(r *proxy.Request) { r.Answer(new(listgroups.NewResponseData())) })
 	h.HandleRequest(fastcodec.FindCoordinator, func(r *proxy.Request) { r.Refuse(fastcodec.CodeGroupAuthorizationFailed, "") })
 	return startServer(t, proxy.ServerOptions{Options: proxy.Options{Handler: &h}, TLS: secure}).Addr().String()
-}
-
-func askGroups(conn net.Conn) error {
-	c, err := client.New(context.Background(), conn, client.Options{ClientID: "me", NoAPIVersions: true})
-	if err != nil {
-		return err
-	}
-	return c.DoVersion(context.Background(), 4, new(listgroups.NewRequestData()), nil)
 }
 
 // get returns what the monitor answers.
@@ -81,7 +65,7 @@ func TestMonitorMetrics(t *testing.T) {
 	m, address := startMonitored(t, startBroker(t, nil))
 	client := dial(t, address)
 	for range 3 {
-		if err := askGroups(client); err != nil {
+		if err := proxytest.AskGroups(client); err != nil {
 			t.Fatal(err)
 		}
 	}

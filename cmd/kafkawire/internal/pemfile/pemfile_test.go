@@ -1,14 +1,12 @@
 package pemfile
 
 import (
-	"crypto/ed25519"
-	"crypto/rand"
-	"crypto/x509"
-	"crypto/x509/pkix"
 	"encoding/binary"
 	"encoding/pem"
 	"strings"
 	"testing"
+
+	"github.com/kafkawire/kafkawire/internal/testkit/brokertest"
 )
 
 func armored(label, der string) string {
@@ -18,17 +16,8 @@ func armored(label, der string) string {
 // issue returns a self-signed certificate and its key in PEM form.
 func issue(t *testing.T, name string) (cert, key string) {
 	t.Helper()
-	public, private, _ := ed25519.GenerateKey(nil)
-	template := &x509.Certificate{Subject: pkix.Name{CommonName: name}}
-	certDER, err := x509.CreateCertificate(rand.Reader, template, template, public, private)
-	if err != nil {
-		t.Fatal(err)
-	}
-	keyDER, err := x509.MarshalPKCS8PrivateKey(private)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return armored("CERTIFICATE", string(certDER)), armored("PRIVATE KEY", string(keyDER))
+	c, k := brokertest.Certificate(t, name)
+	return string(c), string(k)
 }
 
 func inUTF16(order binary.AppendByteOrder) func(string) string {

@@ -1,12 +1,7 @@
 package tlsfiles
 
 import (
-	"crypto/ed25519"
-	"crypto/rand"
 	"crypto/tls"
-	"crypto/x509"
-	"crypto/x509/pkix"
-	"encoding/pem"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -17,19 +12,17 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/kafkawire/kafkawire/internal/testkit/brokertest"
 )
 
 // selfSigned returns a file with a certificate that is valid for an hour, and its key. The file
 // begins with a byte order mark.
 func selfSigned(t *testing.T, commonName string, dnsNames ...string) (f *Files, log *strings.Builder) {
 	t.Helper()
-	public, private, _ := ed25519.GenerateKey(nil)
-	template := &x509.Certificate{Subject: pkix.Name{CommonName: commonName}, DNSNames: dnsNames, NotAfter: time.Now().Add(time.Hour)}
-	cert, certErr := x509.CreateCertificate(rand.Reader, template, template, public, private)
-	key, keyErr := x509.MarshalPKCS8PrivateKey(private)
-	text := fmt.Appendf(nil, "\ufeff%s%s", pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: cert}), pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: key}))
+	cert, key := brokertest.Certificate(t, commonName, dnsNames...)
 	name := filepath.Join(t.TempDir(), "both.pem")
-	if err := errors.Join(certErr, keyErr, os.WriteFile(name, text, 0o600)); err != nil {
+	if err := os.WriteFile(name, fmt.Appendf(nil, "\ufeff%s%s", cert, key), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	log = new(strings.Builder)

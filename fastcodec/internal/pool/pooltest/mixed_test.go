@@ -13,6 +13,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/life"
 	"github.com/kafkawire/kafkawire/fastcodec/records"
+	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
 )
 
 // These tests use the pools through the types that are built on them.
@@ -163,7 +164,7 @@ func TestRareLargeFramesAndBatchesAllocateNothing(t *testing.T) {
 				c.use(100)
 			}
 			run(5000)
-			n := allocated(func() { run(200_000) })
+			n := allocated(func() { run(testenv.Scale(20_000, 200_000)) })
 			if t.Logf("%d bytes allocated", n); n > slack {
 				t.Fail()
 			}

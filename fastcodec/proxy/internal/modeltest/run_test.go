@@ -16,6 +16,7 @@ package modeltest
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -32,11 +33,12 @@ import (
 
 	"github.com/kafkawire/kafkawire/fastcodec/proxy"
 	"github.com/kafkawire/kafkawire/internal/testkit/brokertest"
+	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
 )
 
 var (
 	firstSeed = flag.Uint64("seed", 1, "the first seed")
-	seeds     = flag.Uint64("seeds", 40, "the number of seeds")
+	seeds     = flag.Uint64("seeds", 0, "the number of seeds; 0 for the default")
 )
 
 // patience only turns a hang into a failure. No passing run waits for it.
@@ -46,7 +48,8 @@ func TestRandomChainsAgreeWithModel(t *testing.T) {
 	must(net.Listen("tcp", "127.0.0.1:0")).Close() // opens the runtime's own descriptors
 	goroutines, open := runtime.NumGoroutine(), descriptors()
 	failures := 0
-	for seed := *firstSeed; seed < *firstSeed+*seeds; seed++ {
+	end := *firstSeed + cmp.Or(*seeds, uint64(testenv.Scale(8, 40)))
+	for seed := *firstSeed; seed < end; seed++ {
 		if !t.Run(fmt.Sprint(seed), func(t *testing.T) { newWorld(t, seed).run() }) {
 			if failures++; failures == 5 {
 				return

@@ -1,5 +1,0 @@
-//go:build !kafkawirethorough
-
-package all_test
-
-const thorough = false

@@ -1,5 +1,0 @@
-//go:build race || 386 || kafkawiresafe || kafkawiredebug
-
-package all_test
-
-const reduced = true
