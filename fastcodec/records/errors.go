@@ -4,6 +4,8 @@ import (
 	"encoding/binary"
 	"errors"
 	"strconv"
+
+	"github.com/kafkawire/kafkawire/fastcodec"
 )
 
 // Errors of this package. Input that ends too early, malformed varints, illegal nulls and
@@ -46,6 +48,7 @@ type Error struct {
 
 	field, detail string // what Err is about; each # in detail is the next of the numbers
 	numbers       [2]int64
+	code          fastcodec.ErrorCode // a broker's answer, if the error is from OpenProduced
 }
 
 // newError returns an Error. It copies the numbers, so that an Error is one allocation.
@@ -105,13 +108,22 @@ func (e *Error) Error() string {
 		b = append(b, ": "...)
 		b = append(b, e.Cause.Error()...)
 	}
+	if e.code != fastcodec.CodeNone {
+		b = append(b, ": "...)
+		b = append(b, e.code.String()...)
+	}
 	return string(b)
 }
 
-// Unwrap returns Err, and Cause if there is one.
+// Unwrap returns Err, and Cause if there is one. An error of [Reader.OpenProduced] also wraps
+// a [fastcodec.CodeError].
 func (e *Error) Unwrap() []error {
-	if e.Cause == nil {
-		return []error{e.Err}
+	errs := []error{e.Err}
+	if e.Cause != nil {
+		errs = append(errs, e.Cause)
 	}
-	return []error{e.Err, e.Cause}
+	if e.code != fastcodec.CodeNone {
+		errs = append(errs, e.code.Err())
+	}
+	return errs
 }

@@ -1,0 +1,118 @@
+package records_test
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"strconv"
+	"testing"
+	"time"
+
+	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/api/createtopics"
+	"github.com/kafkawire/kafkawire/fastcodec/api/produce"
+	"github.com/kafkawire/kafkawire/fastcodec/records"
+)
+
+// lenientTopic creates a topic that takes any timestamp, and waits until it takes records.
+func (b *broker) lenientTopic(compression string) []byte {
+	topic := fmt.Appendf(nil, "kafkawire-produced-%d", time.Now().UnixNano())
+	request := createtopics.NewRequestData()
+	request.Topics = []createtopics.RequestTopicData{{Topic: topic, NumPartitions: 1, ReplicationFactor: 1, Configs: []createtopics.RequestConfigData{
+		{Name: []byte("compression.type"), Value: []byte(compression)},
+		{Name: []byte("message.timestamp.after.max.ms"), Value: []byte("9223372036854775807")},
+	}}}
+	b.call(fastcodec.CreateTopics, 7, &request, new(createtopics.Response))
+	b.produce(topic, nil, producedBatch(b.t, records.None, nil))
+	return topic
+}
+
+// answer returns the broker's answer to a records field.
+func (b *broker) answer(topic, field []byte, version int16) fastcodec.ErrorCode {
+	request := produce.NewRequestData()
+	request.Acks, request.TimeoutMs = 1, 10000
+	if len(field) > 22 && field[16] == 2 && records.Attributes(field[22]).Has(records.TransactionalBit) {
+		request.TransactionalID = []byte("kafkawire")
+	}
+	request.Topics = []produce.RequestTopicData{{Topic: topic, Partitions: []produce.RequestPartitionData{{Records: field}}}}
+	var response produce.Response
+	b.call(fastcodec.Produce, version, &request, &response)
+	return response.Topics().At(0).Partitions().At(0).ErrorCode()
+}
+
+// judge returns a function that sends a records field to a topic with the default compression, and
+// after a refusal to one that compresses it again. It returns the first answer, or none if either
+// topic takes the field.
+func (b *broker) judge() func(field []byte, version int16) fastcodec.ErrorCode {
+	usual, snappy, lz4 := b.lenientTopic("producer"), b.lenientTopic("snappy"), b.lenientTopic("lz4")
+	return func(field []byte, version int16) fastcodec.ErrorCode {
+		code := b.answer(usual, field, version)
+		if code == fastcodec.CodeUnknownServerError && (b.answer(snappy, field, version) == fastcodec.CodeNone || b.answer(lz4, field, version) == fastcodec.CodeNone) {
+			return fastcodec.CodeNone
+		}
+		return code
+	}
+}
+
+// TestBrokerAnswersProduced confirms the table of TestOpenProduced. Kafka 4 lacks versions 0 to 2:
+// set KAFKAWIRE_OLD_VERSIONS for a broker that has them.
+func TestBrokerAnswersProduced(t *testing.T) {
+	judge := dial(t).judge()
+	for _, c := range producedCases(t) {
+		if c.version < 3 && os.Getenv("KAFKAWIRE_OLD_VERSIONS") == "" {
+			continue
+		}
+		if got := judge(c.field, c.version); got != c.code {
+			t.Errorf("%s: %s, want %s", c.name, got, c.code)
+		}
+	}
+}
+
+// TestBrokerAgreesOnMutatedBatches allows only the differences that docs/records.md lists.
+func TestBrokerAgreesOnMutatedBatches(t *testing.T) {
+	judge, random := dial(t).judge(), rand.New(rand.NewPCG(1, 2))
+	count, _ := strconv.Atoi(cmp.Or(os.Getenv("KAFKAWIRE_MUTATIONS"), "3000"))
+	var r records.Reader
+	verdicts := map[string]int{}
+	for range count {
+		field, faults := mutatedField(t, random)
+		version := int16(3 + random.IntN(9))
+		if b, err := records.ParseBatch(field); err == nil && b.Transactional() && b.ProducerID() >= 0 {
+			continue // the broker asks the coordinator first
+		}
+		err := r.OpenProduced(field, version)
+		r.Release()
+		e, _ := errors.AsType[*records.Error](err)
+		switch ours, theirs := producedCode(t, err), judge(field, version); {
+		case ours == theirs:
+			verdicts[ours.String()]++
+		case errors.Is(err, records.ErrCompressed) && theirs == fastcodec.CodeInvalidRecord:
+			verdicts["Kafka finds a bad record before the bad compressed data"]++
+		case errors.Is(err, records.ErrCompressed) && theirs == fastcodec.CodeNone && readsAfterCutting(field):
+			verdicts["Kafka ignores bytes after compressed data"]++
+		case e != nil && e.Decompressed && (theirs == fastcodec.CodeNone || theirs == fastcodec.CodeUnknownServerError):
+			verdicts["Kafka ignores the length of a compressed record"]++
+		case errors.Is(err, fastcodec.ErrVarint) && theirs == fastcodec.CodeNone:
+			verdicts["Kafka ignores the overflow of a varint"]++
+		default:
+			t.Errorf("version %d, %s: %v, but the broker answers %s to %x", version, faults, err, theirs, field)
+		}
+	}
+	t.Log(verdicts)
+}
+
+// readsAfterCutting reports whether a batch decompresses without some of its last bytes.
+func readsAfterCutting(field []byte) bool {
+	var r records.Reader
+	defer r.Release()
+	for end := records.BatchHeaderSize; end < len(field); end++ {
+		batch, _ := records.ParseBatch(seal(bytes.Clone(field[:end])))
+		if !errors.Is(r.OpenChecked(batch), records.ErrCompressed) {
+			return true
+		}
+	}
+	return false
+}
