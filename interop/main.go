@@ -120,19 +120,13 @@ func (x *interop) tlsRound() error {
 	return x.round(round{name: "tls", certs: x.certs, hidden: []string{brokerHost}})
 }
 
-// records runs the tests of fastcodec/records that need a broker, and Kafka's console
-// consumer.
-func (x *interop) records() error {
-	begun := time.Now()
-	consumer := java(x.ctx, x.here, x.classpath, "org.apache.kafka.tools.consumer.ConsoleConsumer").Args
-	test := exec.CommandContext(x.ctx, "go", "test", "-count=1", "-v", "-run", "Broker", "./fastcodec/records")
-	test.Dir = filepath.Dir(x.here)
-	test.Env = append(os.Environ(), "KAFKAWIRE_BROKER="+x.cluster.addresses(brokerPort)[0], "KAFKAWIRE_CONSUMER="+strings.Join(consumer, " "))
-	out, err := test.CombinedOutput()
-	if err != nil || strings.Contains(string(out), "--- SKIP") {
-		return fmt.Errorf("go test: %v\n%s", err, out)
+// build builds a package of the module in dir as a program in x.dir.
+func (x *interop) build(dir, name string, args ...string) error {
+	cmd := exec.CommandContext(x.ctx, "go", append([]string{"build", "-o", filepath.Join(x.dir, name)}, args...)...)
+	cmd.Dir = dir
+	if out, err := cmd.CombinedOutput(); err != nil {
+		return fmt.Errorf("go build %s: %w\n%s", args, err, out)
 	}
-	fmt.Printf("records: a broker took what the builder wrote, its consumer read it back, %.0f s\n", time.Since(begun).Seconds())
 	return nil
 }
 
@@ -149,16 +143,8 @@ func (x *interop) prepare() (err error) {
 	if x.classpath, err = classpath(x.here, cache); err != nil {
 		return err
 	}
-	build := func(dir, name, pkg string) error {
-		cmd := exec.CommandContext(x.ctx, "go", "build", "-o", filepath.Join(x.dir, name), pkg)
-		cmd.Dir = dir
-		if out, err := cmd.CombinedOutput(); err != nil {
-			return fmt.Errorf("go build %s: %w\n%s", pkg, err, out)
-		}
-		return nil
-	}
 	for _, pkg := range []string{"./cmd/kafkawire", "./examples/mockbroker", "./examples/gateway"} {
-		if err := build(filepath.Dir(x.here), filepath.Base(pkg), pkg); err != nil {
+		if err := x.build(filepath.Dir(x.here), filepath.Base(pkg), pkg); err != nil {
 			return err
 		}
 	}
@@ -176,7 +162,7 @@ func (x *interop) prepare() (err error) {
 		switch c {
 		case "tools":
 		case "franz", "sarama":
-			if err := build(x.here, c, "./"+c); err != nil {
+			if err := x.build(x.here, c, "./"+c); err != nil {
 				return err
 			}
 			x.commands[c] = []string{filepath.Join(x.dir, c)}

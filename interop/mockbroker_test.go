@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"errors"
 	"os"
 	"slices"
@@ -11,6 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/kafkawire/kafkawire/fastcodec/records"
 )
 
 // With KAFKAWIRE_BROKER set to a cluster of one node, the test asks that in place of the mock.
@@ -65,6 +68,34 @@ func TestMockBrokerAnswersAsKafka(t *testing.T) {
 		must(err)
 		if p := resp.Topics[0].Partitions[0]; !errors.Is(kerr.ErrorForCode(p.ErrorCode), test.want) || p.RecordBatches == nil {
 			t.Errorf("Fetch %+v: %+v", test, p)
+		}
+	}
+
+	for _, test := range []struct {
+		name  string
+		codec records.Codec
+		edit  func(h *records.BatchHeader, second *records.RecordData)
+		times int
+		want  error
+	}{
+		{"base offset", records.None, func(h *records.BatchHeader, _ *records.RecordData) { h.BaseOffset = 7 }, 1, kerr.InvalidRecord},
+		{"no sequence", records.None, func(h *records.BatchHeader, _ *records.RecordData) { h.ProducerID, h.ProducerEpoch = 5, 0 }, 1, kerr.InvalidRecord},
+		{"control", records.None, func(h *records.BatchHeader, _ *records.RecordData) { h.Attributes |= records.ControlBit }, 1, kerr.InvalidRecord},
+		{"two batches", records.None, func(*records.BatchHeader, *records.RecordData) {}, 2, kerr.InvalidRecord},
+		{"repeated offset", records.Gzip, func(_ *records.BatchHeader, d *records.RecordData) { d.OffsetDelta = 0 }, 1, kerr.UnknownServerError},
+		{"valid", records.Gzip, func(*records.BatchHeader, *records.RecordData) {}, 1, nil},
+	} {
+		h, second := records.NewBatchHeader(), records.RecordData{OffsetDelta: 1}
+		h.Attributes, h.LastOffsetDelta = h.Attributes.WithCodec(test.codec), 1
+		test.edit(&h, &second)
+		var b records.Builder
+		b.BeginExact(h)
+		b.AppendRecord(&records.RecordData{})
+		b.AppendRecord(&second)
+		batch, err := b.Finish()
+		must(err)
+		if err := produceField(ctx, broker, topic, id, bytes.Repeat(batch, test.times)); !errors.Is(err, test.want) {
+			t.Errorf("Produce, %s: %v, want %v", test.name, err, test.want)
 		}
 	}
 

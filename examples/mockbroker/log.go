@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"errors"
 	"slices"
 	"sort"
 	"time"
@@ -51,7 +52,7 @@ func (b *broker) produce(r *proxy.Request) {
 			answer.ErrorCode = fastcodec.CodeInvalidRequiredAcks
 		default:
 			answer.LogStartOffset = 0
-			answer.BaseOffset, answer.ErrorCode = t.append(bytes.Clone(p.Records())) // the request's bytes are used again
+			answer.BaseOffset, answer.ErrorCode = t.append(bytes.Clone(p.Records()), r.Version()) // the request's bytes are used again
 		}
 	}
 	b.appended.Broadcast()
@@ -59,28 +60,30 @@ func (b *broker) produce(r *proxy.Request) {
 }
 
 // append stores all batches of a records field or none, and returns their first offset.
-func (t *topic) append(field []byte) (int64, fastcodec.ErrorCode) {
-	reader := records.Reader{Strict: true}
+func (t *topic) append(field []byte, version int16) (int64, fastcodec.ErrorCode) {
+	var reader records.Reader
 	defer reader.Release()
-	next, batches := *t, records.Batches(field)
-	for batches.Next() {
-		batch := batches.Batch()
-		if batch.CheckCRC() != nil {
-			return -1, fastcodec.CodeCorruptMessage
+	if refused, ok := errors.AsType[fastcodec.CodeError](reader.OpenProduced(field, version)); ok {
+		return -1, refused.Code
+	}
+	base, next := t.end(), *t
+	for reader.Next() {
+		record, batch := reader.Record(), reader.Batch()
+		if record.Index() == 0 {
+			next.batches, next.stored = append(next.batches, batch), append(next.stored, batch.Bytes())
 		}
-		err := batch.SetBaseOffset(next.end())
-		for reader.OpenBatch(batch); reader.Next(); {
-			next.timestamps = append(next.timestamps, reader.Record().Timestamp())
+		offset := next.end() // a compressed message of magic 1 has the offset of its last record
+		if batch.Magic() == records.Magic2 {
+			offset = base
+			if batch.Codec() != records.None && int(record.OffsetDelta()) != record.Index() {
+				return -1, fastcodec.CodeUnknownServerError // as Kafka does, unless it changes the codec
+			}
 		}
-		if err != nil || reader.Err() != nil || batch.NextOffset() != next.end() {
+		if batch.SetBaseOffset(offset) != nil {
 			return -1, fastcodec.CodeInvalidRecord
 		}
-		next.batches, next.stored = append(next.batches, batch), append(next.stored, batch.Bytes())
+		next.timestamps = append(next.timestamps, record.Timestamp())
 	}
-	if batches.Err() != nil || batches.Remaining() > 0 {
-		return -1, fastcodec.CodeCorruptMessage
-	}
-	base := t.end()
 	if next.end() == base {
 		return -1, fastcodec.CodeInvalidRecord
 	}

@@ -64,18 +64,36 @@ func (l *Lister) frame(o origin, where string, f *capture.Frame) error {
 		}
 		return nil
 	}
-	_, err = p.BodyLayout.Walk(p.Body, &recordsFinder{names: &l.names, found: func(topic string, partition int, n *layout.Node) {
+	produced := l.Reader.Strict && p.Key == fastcodec.Produce
+	_, err = p.BodyLayout.Walk(p.Body, &recordsFinder{names: &l.names, empty: produced, found: func(topic string, partition int, n *layout.Node) {
 		o.api, o.topic, o.partition, o.internal = fmt.Sprintf("%s %s", p.Key, f.Kind()), topic, partition, layout.InternalTopic(topic)
-		l.field(o, fmt.Sprintf("%s: %s, topic %s, partition %d", where, f.Title(), topic, partition), n.Content,
-			len(f.Data)-len(p.Body)+n.Offset+n.LengthSize, layout.BeginsInBatch(n.Name, n.Content))
+		where, at := fmt.Sprintf("%s: %s, topic %s, partition %d", where, f.Title(), topic, partition), len(f.Data)-len(p.Body)+n.Offset+n.LengthSize
+		row := l.row(o)
+		broken := row.broken
+		l.field(o, where, n.Content, at, layout.BeginsInBatch(n.Name, n.Content))
+		if produced && row.broken == broken { // or the reason has been reported
+			l.checkProduced(&o, where, n.Content, at, p.BodyLayout.Version())
+		}
 	}})
 	return err
+}
+
+// checkProduced reports the records field of a Produce request as broken if a broker would refuse it.
+func (l *Lister) checkProduced(o *origin, where string, field []byte, at int, version int16) {
+	defer l.Reader.Release()
+	if err := l.Reader.OpenProduced(field, version); err != nil {
+		if l.row(*o).broken++; l.JSON {
+			l.print(o, &jsonBatch{At: at, Error: err.Error()})
+		}
+		l.Problem(fmt.Errorf("%s: at %d: %w", where, at, err))
+	}
 }
 
 // recordsFinder is a visitor that finds the records fields of a body, and the topic and
 // partition of each.
 type recordsFinder struct {
 	names *fastcodec.TopicNames // learns those that the body has with ids
+	empty bool                  // find empty and null fields, too
 	found func(topic string, partition int, n *layout.Node)
 
 	topic     []byte // the name; newer versions have only the id
@@ -103,7 +121,7 @@ func (f *recordsFinder) Leaf(n *layout.Node) {
 	case layout.EntityPartition:
 		f.partition = int(n.Value)
 	}
-	if n.Kind == layout.Records && len(n.Content) > 0 {
+	if n.Kind == layout.Records && (f.empty || len(n.Content) > 0) {
 		f.found(show.Printable(f.names.Name(f.topic, f.id)), f.partition, n)
 	}
 }

@@ -63,10 +63,8 @@ func (l *Lister) heading(format string, args ...any) {
 	}
 }
 
-// field lists the batches in a records field, which is at some offset in its frame.
-// inBatch says that the field begins inside a batch.
-func (l *Lister) field(o origin, where string, field []byte, at int, inBatch bool) {
-	l.heading("%s: %s", where, show.Count(len(field), "byte"))
+// row returns the totals that records from o are added to.
+func (l *Lister) row(o origin) *listed {
 	if l.rows == nil {
 		l.rows = map[origin]*listed{}
 	}
@@ -80,6 +78,14 @@ func (l *Lister) field(o origin, where string, field []byte, at int, inBatch boo
 		row = new(listed)
 		l.rows[key] = row
 	}
+	return row
+}
+
+// field lists the batches in a records field, which is at some offset in its frame.
+// inBatch says that the field begins inside a batch.
+func (l *Lister) field(o origin, where string, field []byte, at int, inBatch bool) {
+	l.heading("%s: %s", where, show.Count(len(field), "byte"))
+	row := l.row(o)
 	row.bytes += len(field)
 	if inBatch {
 		l.left(&o, row, len(field), at, "a piece of a snapshot that begins inside a batch")
