@@ -15,9 +15,27 @@ import (
 	"github.com/kafkawire/kafkawire/internal/schema"
 )
 
+// Fit returns the versions that can carry req, which points to the RequestData of a package below
+// fastcodec/api. It is for sending req through another client; [Conn.Do] chooses by itself.
+//
+// At each version from lowest to highest, every topic keeps its name or its id, and an empty or
+// null list of topics keeps its meaning, none or all. Fields that Kafka marks as ignorable can
+// still be dropped. ok is false if no version fits, or if req is of another type.
+func Fit(req fastcodec.Appender) (lowest, highest int16, ok bool) {
+	t, _ := typeOf(req, nil)
+	if t == nil {
+		return 0, -1, false
+	}
+	lowest, highest, _ = req.APIKey().Versions()
+	f := t.fit(req)
+	s := between(lowest, highest) & f.writable & f.identified
+	gaps := between(0, s.highest()) &^ s
+	return gaps.highest() + 1, s.highest(), s != 0
+}
+
 // fit holds the versions that suit the values of a struct.
 type fit struct {
-	writable   versionSet // they have all fields that are set and not ignorable
+	writable   versionSet // they have all fields that are set and not ignorable, and empty lists keep their meaning
 	identified versionSet // each topic keeps its name or its id
 }
 
@@ -34,6 +52,8 @@ type field struct {
 	required   bool // it isn't ignorable, and some versions lack it
 	identifies bool // it is a topic's name or id
 	isSet      func(reflect.Value) bool
+	notNull    versionSet // where null would change its meaning
+	notEmpty   versionSet // likewise for an empty value
 	nested     []field
 }
 
@@ -91,14 +111,32 @@ func fieldsOf(s *schema.Struct, t reflect.Type, occurs schema.Versions) (fields 
 			index: i, versions: between(there.Min, there.Max), isSet: isSet(f, member.Type),
 			required: !f.Ignorable && there != occurs, identifies: topicVaries && f.IdentifiesTopic(),
 		}
+		x.notNull, x.notEmpty = otherMeaning(f, there, true), otherMeaning(f, there, false)
 		if f.Struct != nil {
 			x.nested = fieldsOf(f.Struct, structOf(member.Type), there)
 		}
-		if x.required || x.identifies || x.nested != nil {
+		if x.required || x.identifies || x.nested != nil || x.notNull|x.notEmpty != 0 {
 			fields = append(fields, x)
 		}
 	}
 	return fields
+}
+
+// otherMeaning returns the versions at which a null or empty f stands for all names although it
+// doesn't at the latest version, or the reverse. Where null isn't allowed, it is written as empty.
+func otherMeaning(f *schema.Field, there schema.Versions, null bool) (s versionSet) {
+	all := func(v int16) bool {
+		if null && f.Nullable.Has(v) {
+			return f.NullMeansAll(v)
+		}
+		return f.EmptyMeansAll(v)
+	}
+	for v := there.Min; v < there.Max; v++ {
+		if all(v) != all(there.Max) {
+			s |= between(v, v)
+		}
+	}
+	return s
 }
 
 // structOf returns t if it is a struct, or the struct that a slice or pointer type holds.
@@ -162,6 +200,13 @@ func fitOf(fields []field, v reflect.Value) fit {
 		for i := range fields {
 			f := &fields[i]
 			value := v.Field(f.index)
+			switch {
+			case value.Kind() != reflect.Slice:
+			case value.IsNil():
+				all.writable &^= f.notNull
+			case value.Len() == 0:
+				all.writable &^= f.notEmpty
+			}
 			if !f.isSet(value) {
 				continue
 			}

@@ -10,6 +10,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/api/fetch"
 	"github.com/kafkawire/kafkawire/fastcodec/api/findcoordinator"
 	"github.com/kafkawire/kafkawire/fastcodec/api/metadata"
+	"github.com/kafkawire/kafkawire/fastcodec/api/offsetfetch"
 	"github.com/kafkawire/kafkawire/fastcodec/api/produce"
 	"github.com/kafkawire/kafkawire/fastcodec/client"
 	"github.com/kafkawire/kafkawire/internal/testkit/brokertest"
@@ -73,6 +74,40 @@ func TestChosenVersionCarriesTheRequest(t *testing.T) {
 				t.Errorf("sent v%d, want v%d", sent, tt.want)
 			}
 		})
+	}
+}
+
+func TestFit(t *testing.T) {
+	name, id := []byte("orders"), fastcodec.UUID{Lo: 7}
+	produces := func(topics ...produce.RequestTopicData) fastcodec.Appender {
+		return &produce.RequestData{Topics: topics}
+	}
+	asks := func(topics []metadata.RequestTopicData) fastcodec.Appender {
+		d := metadata.NewRequestData()
+		d.Topics = topics
+		return &d
+	}
+	for _, tt := range []struct {
+		name            string
+		req             fastcodec.Appender
+		lowest, highest int16
+	}{
+		{"name", produces(produce.RequestTopicData{Topic: name}), 0, 12},
+		{"id", produces(produce.RequestTopicData{TopicID: id}), 13, 13},
+		{"name and id", produces(produce.RequestTopicData{Topic: name, TopicID: id}), 0, 13},
+		{"a name and an id", produces(produce.RequestTopicData{Topic: name}, produce.RequestTopicData{TopicID: id}), 0, -1},
+		{"list of names", &deletetopics.RequestData{TopicNames: [][]byte{name}}, 0, 5},
+		{"no topics", asks([]metadata.RequestTopicData{}), 1, 13},
+		{"all topics", asks(nil), 0, 13},
+		{"all offsets", &offsetfetch.RequestData{GroupID: name}, 2, 7},
+		{"added field", &findcoordinator.RequestData{Key: name, KeyType: 1}, 1, 3},
+		{"own type", wrapped{produces()}, 0, -1},
+		{"a response", &produce.ResponseData{}, 0, -1},
+		{"nil", nil, 0, -1},
+	} {
+		if lowest, highest, ok := client.Fit(tt.req); lowest != tt.lowest || highest != tt.highest || ok != (tt.highest >= 0) {
+			t.Errorf("%s: Fit = %d, %d, %v; want %d, %d", tt.name, lowest, highest, ok, tt.lowest, tt.highest)
+		}
 	}
 }
 

@@ -1,6 +1,7 @@
 package all_test
 
 import (
+	"maps"
 	"slices"
 	"testing"
 
@@ -59,5 +60,46 @@ func TestClientKeepsTheTopicsOfEveryRequest(t *testing.T) {
 	}
 	if checked == 0 {
 		t.Error("no request has topics")
+	}
+}
+
+// Every request of the vectors can be written at each version that Fit returns, and then still
+// names topics, or all topics, if and only if it did before.
+func TestFitKeepsTheTopicsOfEveryRequest(t *testing.T) {
+	topics := func(m *layout.Message, body []byte) map[layout.Match]bool {
+		matches := map[layout.Match]bool{}
+		for name := range m.Names(body) {
+			if name.Entity == layout.EntityTopic && (name.Match == layout.MatchAll || len(name.Text) > 0 || !name.ID.IsZero()) {
+				matches[name.Match] = true
+			}
+		}
+		return matches
+	}
+	for _, in := range inputs(t, "vectors") {
+		m := in.Message
+		key, _ := m.Layout.Key()
+		if m.Layout.Name() != key.String()+"Request" || in.Flavor == "unknown-tags" {
+			continue
+		}
+		if key == fastcodec.ListConfigResources {
+			continue // v0 lists only client metrics, whatever it contains
+		}
+		c := all.Request(key)
+		if err := c.View.Parse(in.body, m.Version); err != nil {
+			t.Fatal(err)
+		}
+		c.Copy()
+		lowest, highest, ok := client.Fit(c.Data)
+		if !ok || m.Version < lowest || m.Version > highest {
+			t.Errorf("%v: Fit returns v%d to v%d", &in, lowest, highest)
+		}
+		want := topics(m.Layout, in.body)
+		for version := lowest; version <= highest; version++ {
+			body, err := c.Data.AppendTo(nil, version)
+			other, _ := layout.For(key, false, version)
+			if got := topics(other, body); err != nil || !maps.Equal(got, want) {
+				t.Errorf("%v at v%d: topics %v, want %v; error %v", &in, version, got, want, err)
+			}
+		}
 	}
 }
