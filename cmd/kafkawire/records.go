@@ -41,7 +41,9 @@ isn't an error. The last line has the totals:
 
   records: N batches, N records, N bytes, left over N, broken N
 
-The exit code is 1 if any batch or frame is malformed, or if a file shrinks while it is read.
+The exit code is 1 if any batch or frame is malformed, if a file shrinks while it is read, or if
+a snapshot ends within a batch or lacks its header or footer. A .checkpoint.part may be
+incomplete, and so may a bootstrap.checkpoint in which a whole batch sets metadata.version.
 
 The keys and values in Kafka's internal topics are messages. They are shown with their name,
 version and all fields:
@@ -51,12 +53,13 @@ version and all fields:
 The topics are __consumer_offsets, __transaction_state, __share_group_state,
 __remote_log_metadata and __cluster_metadata. The folder of a segment, such as
 __consumer_offsets-12, says which topic it belongs to. If the file was copied elsewhere, use
--topic. A malformed message is shown as bytes, with an error.
+-topic. The values of KRaft's control records, such as VotersRecord, are shown as messages in
+any file. A malformed message is shown as bytes, with an error.
 
 With -json each batch is a line, in the form of testdata/vectors/records.jsonl.gz with
 file, line or frame, API, topic and partition. A malformed batch has an "error" as well. Left over
 bytes are a line with "leftOver". Records of internal topics also have a "keyMessage" and a
-"valueMessage", with name, version and body, or an error.
+"valueMessage", with name, version and body, or an error. KRaft's control records have the latter.
 
 Examples:
 

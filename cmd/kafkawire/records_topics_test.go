@@ -65,7 +65,7 @@ func TestRecordsAsDumped(t *testing.T) {
 			}
 			for _, r := range batch.Records {
 				if batch.Control {
-					if r.KeyMessage != nil || r.ValueMessage != nil {
+					if r.KeyMessage != nil || (r.ValueMessage != nil) != strings.HasPrefix(file, "__cluster_metadata") {
 						t.Errorf("%s: control record %d: %s %s", file, r.Offset, r.KeyMessage, r.ValueMessage)
 					}
 					continue

@@ -225,7 +225,11 @@ func (w *batchWalker) record(r records.Record, control bool) {
 	w.integer("Attributes", Int8, "")
 	w.varint("TimestampDelta", "varlong", Varint)
 	w.varint("OffsetDelta", "varint", Varint)
-	if topic := InternalTopic(w.topic.name); topic != nil && !control {
+	if control {
+		_, t, _ := records.ParseControlKey(r.Key())
+		w.varbytes("Key", Bytes)
+		w.part("Value", r.Value(), func(value []byte) (*Message, []byte, error) { return schema.Control(int16(t), value, Named) })
+	} else if topic := InternalTopic(w.topic.name); topic != nil {
 		key, value := r.Key(), r.Value() // valid until the next record
 		w.part("Key", key, topic.Key)
 		w.part("Value", value, func(value []byte) (*Message, []byte, error) { return topic.Value(key, value) })
@@ -245,8 +249,9 @@ func (w *batchWalker) record(r records.Record, control bool) {
 	}
 }
 
-// part shows the key or value of a record of an internal topic. find returns the message in
-// it. What is malformed or unknown is shown as bytes, and so is a message with too many fields.
+// part shows the key or value of a record of an internal topic, or the value of a control record.
+// find returns the message in it. What is malformed or unknown is shown as bytes, and so is a
+// message with too many fields.
 func (w *batchWalker) part(name string, b []byte, find func([]byte) (*Message, []byte, error)) {
 	m, body, err := find(b)
 	if err == nil && m != nil {
@@ -266,6 +271,7 @@ func (w *batchWalker) part(name string, b []byte, find func([]byte) (*Message, [
 	defer w.open(Node{Kind: Bytes, Name: name, Type: Bytes.String(), Index: -1, Value: int64(len(b)), Content: b, LengthSize: size, varint: true})()
 	w.at += size
 	switch {
+	case len(b) == len(body): // a control record
 	case len(b)-len(body) > 2: // the metadata log
 		for _, name := range []string{"FrameVersion", "Type", "Version"} {
 			v, n := fastcodec.ConsumeUvarint(w.in[w.at:])

@@ -46,7 +46,7 @@ type jsonRecord struct {
 	ValueMessage recordMessage `json:"valueMessage,omitzero"`
 }
 
-// jsonRecords returns the records of a batch, with their messages if the topic is internal.
+// jsonRecords returns the records of a batch, with their messages.
 func jsonRecords(b *verify.Batch, topic *layout.Topic) (all []jsonRecord, err error) {
 	all = make([]jsonRecord, len(b.Records))
 	size := 0
@@ -56,7 +56,7 @@ func jsonRecords(b *verify.Batch, topic *layout.Topic) (all []jsonRecord, err er
 			err = errors.New("more messages than -json can print")
 			continue
 		}
-		all[i].KeyMessage, all[i].ValueMessage = recordMessages(topic, r.Key, r.Value)
+		all[i].KeyMessage, all[i].ValueMessage = recordMessages(topic, b.Control, r.Key, r.Value)
 		size += len(all[i].KeyMessage.Body) + len(all[i].ValueMessage.Body)
 	}
 	return all, err

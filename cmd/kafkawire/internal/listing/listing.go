@@ -91,18 +91,19 @@ func (l *Lister) field(o origin, where string, field []byte, at int, inBatch boo
 		l.left(&o, row, len(field), at, "a piece of a snapshot that begins inside a batch")
 		return
 	}
-	d := damage{data: field, ordered: kindOf(o.file) == segmentKind}
-	for pos := 0; pos < len(field); {
+	d, s := damage{data: field, ordered: kindOf(o.file) == segmentKind}, newSnapshot(&o)
+	pos, zeros := 0, false
+	for pos < len(field) {
 		rest := field[pos:]
 		it := records.Batches(rest)
 		whole := it.Next()
 		size, err := len(rest)-it.Remaining(), it.Err()
 		if whole {
 			err = it.Batch().CheckCRC()
-		} else if err != nil && len(bytes.TrimLeft(rest, "\x00")) == 0 {
+		} else if zeros = err != nil && len(bytes.TrimLeft(rest, "\x00")) == 0; zeros {
 			// The broker has allocated the segment in its full size.
 			l.left(&o, row, len(rest), at+pos, "zeros")
-			return
+			break
 		}
 		switch {
 		case !o.segment:
@@ -120,6 +121,7 @@ func (l *Lister) field(o origin, where string, field []byte, at int, inBatch boo
 		if whole {
 			var n int
 			n, errs = l.batch(&o, it.Batch(), at+pos, errs)
+			s.add(&l.Reader, it.Batch())
 			row.batches++
 			row.records += n
 		} else if err != nil && l.JSON {
@@ -131,11 +133,17 @@ func (l *Lister) field(o origin, where string, field []byte, at int, inBatch boo
 		}
 		if size == 0 {
 			l.left(&o, row, len(rest), at+pos, "an incomplete batch")
-			return
+			break
 		}
 		if pos += size; l.progress != nil {
 			l.progress(size)
 		}
+	}
+	if err := s.end(len(field)-pos, zeros); err != nil {
+		if row.broken++; l.JSON {
+			l.print(&o, &jsonBatch{At: pos, Error: err.Error()})
+		}
+		l.Problem(fmt.Errorf("%s: at %d: %w", where, pos, err))
 	}
 }
 
@@ -160,10 +168,6 @@ func (l *Lister) batch(o *origin, b records.Batch, at int, errs []error) (n int,
 		l.print(o, &jsonBatch{At: at, Error: err.Error()})
 		return 0, append(errs, err)
 	}
-	topic := o.internal
-	if b.Control() {
-		topic = nil
-	}
 	if l.JSON {
 		read, err := verify.ReadBatch(&l.Reader, b, at)
 		if err != nil {
@@ -171,7 +175,7 @@ func (l *Lister) batch(o *origin, b records.Batch, at int, errs []error) (n int,
 		}
 		out := jsonBatch{At: at, Batch: &read}
 		if !l.Batches {
-			all, err := jsonRecords(&read, topic)
+			all, err := jsonRecords(&read, o.internal)
 			if err != nil {
 				errs = append(errs, err)
 			}
@@ -189,7 +193,7 @@ func (l *Lister) batch(o *origin, b records.Batch, at int, errs []error) (n int,
 	}
 	for l.Reader.OpenBatch(b); l.Reader.Next(); n++ {
 		if !l.Count && !l.Batches {
-			l.line = append(appendRecord(l.line[:0], l.Reader.Record(), b.Control(), topic, l.MaxBytes), '\n')
+			l.line = append(appendRecord(l.line[:0], l.Reader.Record(), b.Control(), o.internal, l.MaxBytes), '\n')
 			l.Out.Write(l.line)
 		}
 	}

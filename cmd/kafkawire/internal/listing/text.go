@@ -9,6 +9,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/layout"
 	"github.com/kafkawire/kafkawire/fastcodec/records"
+	"github.com/kafkawire/kafkawire/internal/schema"
 )
 
 // appendBatch appends the line of a batch, which is at the given offset.
@@ -82,7 +83,7 @@ func appendRecord(dst []byte, r records.Record, control bool, topic *layout.Topi
 			dst = fmt.Appendf(dst, " error=%q", m.Error)
 		}
 	}
-	key, value := recordMessages(topic, r.Key(), r.Value())
+	key, value := recordMessages(topic, control, r.Key(), r.Value())
 	dst = append(dst, " key="...)
 	part(r.Key(), key)
 	dst = append(dst, " value="...)
@@ -116,8 +117,13 @@ type recordMessage struct {
 }
 
 // recordMessages returns the messages in a record. They are empty for a null, for a type
-// that only later releases of Kafka have, and if topic is nil.
-func recordMessages(topic *layout.Topic, key, value []byte) (k, v recordMessage) {
+// that only later releases of Kafka have, and if topic is nil. KRaft's control records have one
+// in their value, whatever the topic.
+func recordMessages(topic *layout.Topic, control bool, key, value []byte) (k, v recordMessage) {
+	if control {
+		_, t, _ := records.ParseControlKey(key)
+		return k, newRecordMessage(schema.Control(int16(t), value, layout.Named))
+	}
 	if topic == nil {
 		return k, v
 	}
