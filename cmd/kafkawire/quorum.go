@@ -17,12 +17,13 @@ var quorumCommand = command{
 	name:     "quorum",
 	synopsis: "-bootstrap HOST:PORT [FLAGS]",
 	short:    "show and check the metadata quorum of a live cluster",
-	help: `Prints the leader, epoch and high watermark of a KRaft cluster, and a row per voter and
-observer. Any broker or controller will do. Times are by the leader's clock.
+	help: `Prints the leader, epoch, high watermark and id of a KRaft cluster, and a row per voter and
+observer. Any broker or controller will do. Times are by the leader's clock. All addresses that
+answer must agree on the cluster id, the leader and the voters.
 
 With -check, -json or -watch, a node counts only after it was seen to catch up again, so one
-that has just stopped never does. -check exits with 0 only if a majority of the voters
-counts before -timeout ends. Before a restart of node 2, ask:
+that has just stopped never does. -check exits with 0 only if the addresses agree and a
+majority of the voters counts before -timeout ends. Before a restart of node 2, ask:
 
   kafkawire quorum -bootstrap localhost:9092 -check -without 2
 
@@ -31,7 +32,7 @@ counts before -timeout ends. Before a restart of node 2, ask:
 		var q quorumFlags
 		q.define(fs)
 		fs.BoolVar(&q.json, "json", false, "print a line of JSON")
-		fs.BoolVar(&q.check, "check", false, "exit with 1 unless a majority of the voters is caught up")
+		fs.BoolVar(&q.check, "check", false, "exit with 1 unless the addresses are one quorum, and a majority of the voters is caught up")
 		fs.Func("without", "-check as if node `ID` were stopped; may be repeated", q.addWithout)
 		fs.DurationVar(&q.maxAge, "max-age", quorum.FetchTimeout, "a voter counts if it was caught up less than `DURATION` ago")
 		fs.BoolVar(&q.watch, "watch", false, "repeat until interrupted, also after errors")
@@ -128,8 +129,18 @@ func printQuorum(e *env, s *quorum.State) {
 		}
 		return fmt.Sprint(*n, unit)
 	}
-	fmt.Fprintf(e.out, "leader %d, epoch %d, high watermark %s\n\n", s.LeaderID, s.LeaderEpoch, known(&s.HighWatermark, ""))
-	t := newTable("node>", "role", "log end>", "lag>", "last fetch>", "last caught up>", "caught up")
+	fmt.Fprintf(e.out, "leader %d, epoch %d, high watermark %s\n", s.LeaderID, s.LeaderEpoch, known(&s.HighWatermark, ""))
+	if s.ClusterID != "" {
+		fmt.Fprintf(e.out, "cluster %s\n", printable(s.ClusterID))
+	}
+	if s.Disagreement != nil {
+		fmt.Fprintf(e.out, "as %s reports it; the addresses are not one quorum\n", printable(s.Source))
+	}
+	if len(s.Unanswered) > 0 {
+		fmt.Fprintf(e.out, "no answer from %s\n", printable(strings.Join(s.Unanswered, ", ")))
+	}
+	fmt.Fprintln(e.out)
+	t := newTable("node>", "role", "log end>", "lag>", "last fetch>", "last caught up>", "caught up", "endpoints")
 	replicas, rows := slices.Concat(s.Voters, s.Observers), map[int32]int{}
 	for _, r := range replicas {
 		rows[r.ID]++
@@ -146,7 +157,7 @@ func printQuorum(e *env, s *quorum.State) {
 			caughtUp = "unknown"
 		}
 		t.add(node, r.Role, known(&r.LogEndOffset, ""), known(r.Lag, ""), known(r.LastFetchAgeMs, " ms ago"),
-			known(r.LastCaughtUpAgeMs, " ms ago"), caughtUp)
+			known(r.LastCaughtUpAgeMs, " ms ago"), caughtUp, printable(strings.Join(r.Endpoints, ",")))
 	}
 	t.write(e.out)
 }

@@ -4,6 +4,7 @@ import (
 	"crypto/tls"
 	"encoding/pem"
 	"io"
+	"net"
 	"net/netip"
 	"strings"
 	"sync/atomic"
@@ -15,10 +16,12 @@ import (
 	"github.com/kafkawire/kafkawire/internal/testkit/brokertest"
 )
 
+var onlyQuorum = map[fastcodec.APIKey]int16{fastcodec.DescribeCluster: -1}
+
 // quorumLeader leads voters 1 to 3, of which 3 has never fetched. It refuses the first requests.
 func quorumLeader(t *testing.T, refused int64) (address string) {
 	var requests atomic.Int64
-	b := brokertest.Broker{Answer: func(brokertest.Request) fastcodec.Appender {
+	b := brokertest.Broker{Highest: onlyQuorum, Answer: func(brokertest.Request) fastcodec.Appender {
 		resp, n := describequorum.NewResponseData(), requests.Add(1)
 		if n <= refused {
 			resp.ErrorCode = fastcodec.CodeClusterAuthorizationFailed
@@ -104,7 +107,7 @@ func TestQuorumConfirmsNoNodeThatHasJustStopped(t *testing.T) {
 		{"", 0, "\nunconfirmed: ", ""},
 	} {
 		var requests atomic.Int64
-		b := brokertest.Broker{Answer: func(brokertest.Request) fastcodec.Appender {
+		b := brokertest.Broker{Highest: onlyQuorum, Answer: func(brokertest.Request) fastcodec.Appender {
 			resp, now := describequorum.NewResponseData(), 2500*requests.Add(1)
 			resp.AddPartition([]byte("__cluster_metadata"), 0).CurrentVoters = []describequorum.ResponseReplicaStateData{
 				{ReplicaID: 0, LastFetchTimestamp: now, LastCaughtUpTimestamp: now},
@@ -146,9 +149,8 @@ ssl.truststore.certificates=` + strings.ReplaceAll(string(ca), "\n", `\n`)
 		follower.Answer = func(r brokertest.Request) fastcodec.Appender {
 			switch {
 			case r.Key() == fastcodec.DescribeCluster:
-				named.Store(true)
-				return &describecluster.ResponseData{Brokers: []describecluster.ResponseBrokerData{{Host: []byte(tt.host), Port: int32(port)}}}
-			case named.Load(): // ends the search before the timeout
+				return &describecluster.ResponseData{EndpointType: fastcodec.EndpointController, ControllerID: 7, Brokers: []describecluster.ResponseBrokerData{{BrokerID: 7, Host: []byte(tt.host), Port: int32(port)}}}
+			case named.Swap(true): // ends the search before the timeout
 				return &describequorum.ResponseData{ErrorCode: fastcodec.CodeClusterAuthorizationFailed}
 			}
 			return &describequorum.ResponseData{ErrorCode: fastcodec.CodeNotLeaderOrFollower}
@@ -157,5 +159,43 @@ ssl.truststore.certificates=` + strings.ReplaceAll(string(ca), "\n", `\n`)
 		if want := tt.want.stderr == ""; loggedIn.Load() != want {
 			t.Errorf("%+v: the leader got the password: %v", tt.want, loggedIn.Load())
 		}
+	}
+}
+
+// standalone is a controller that is its own quorum.
+func standalone(t *testing.T, id int32) (address string) {
+	b := brokertest.Broker{Answer: func(r brokertest.Request) fastcodec.Appender {
+		if r.Key() == fastcodec.DescribeCluster {
+			return &describecluster.ResponseData{EndpointType: fastcodec.EndpointController, ClusterID: []byte("AAEC"), ControllerID: id}
+		}
+		resp := describequorum.NewResponseData()
+		p := resp.AddPartition([]byte("__cluster_metadata"), 0)
+		p.LeaderID, p.CurrentVoters = id, []describequorum.ResponseReplicaStateData{{ReplicaID: id, LastFetchTimestamp: 1, LastCaughtUpTimestamp: 1}}
+		resp.Nodes = []describequorum.ResponseNodeData{{NodeID: id, Listeners: []describequorum.ResponseListenerData{
+			{Name: []byte("A"), Host: []byte("c.example"), Port: 9093}, {Name: []byte("B"), Host: []byte("::1"), Port: 65535}}}}
+		return &resp
+	}}
+	return brokertest.Listen(t, b.Serve)
+}
+
+func TestQuorumShowsClusterIDEndpointsAndSilentAddresses(t *testing.T) {
+	dead := brokertest.Listen(t, func(net.Conn) {})
+	for _, c := range []liveCase{
+		{"", 0, "\ncluster AAEC\nno answer from " + dead + "\n", ""},
+		{"", 0, "yes        A://c.example:9093,B://[::1]:65535\n", ""},
+		{"-json", 0, `"endpoints":["A://c.example:9093","B://[::1]:65535"]}],"observers":[],"clusterId":"AAEC","unanswered":["` + dead + `"],"healthy":true`, ""},
+	} {
+		c.run(t, "", "quorum", "-bootstrap", standalone(t, 1)+","+dead)
+	}
+}
+
+func TestQuorumNamesAddressesThatDisagree(t *testing.T) {
+	a, b := standalone(t, 1), standalone(t, 3)
+	for _, c := range []liveCase{
+		{"-check -timeout 1s", 1, "as " + a + " reports it; the addresses are not one quorum", b + ": leader 3"},
+		{"-json -timeout 1s", 0, `"healthy":false,"summary":"the addresses are not one quorum: ` + a + ": leader 1", ""},
+		{"", 0, b + ": leader 3", ""},
+	} {
+		c.run(t, "", "quorum", "-bootstrap", a+","+b)
 	}
 }

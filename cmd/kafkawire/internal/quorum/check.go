@@ -14,8 +14,9 @@ const FetchTimeout = 2 * time.Second
 // recheck is the pause before Check asks the leader again.
 const recheck = 100 * time.Millisecond
 
-// Check returns a nil error only if a majority of the voters is caught up without the given
-// nodes. It also returns the last state, if a leader answered. It ends within the timeout.
+// Check returns a nil error only if the addresses are one quorum, and a majority of its voters is
+// caught up without the given nodes. It also returns the last state, if a leader answered. It ends
+// within the timeout.
 //
 // A replica that has just stopped still looks caught up. So Check asks again, and counts only
 // those that it has seen catch up anew under one leader. For replicas that don't change the
@@ -30,13 +31,16 @@ func (c *Cluster) Check(ctx context.Context, without []int32) (last *State, _ er
 	}()
 	unconfirmed := fmt.Errorf("no majority confirmed: too few voters caught up again within the timeout of %v", c.Timeout)
 	for begun := time.Now(); ctx.Err() == nil; sleep(ctx, recheck) {
-		s, err := c.Describe(ctx)
+		s, err := c.survey(ctx, true, last)
 		if err != nil && last != nil && expired(ctx) {
 			return last, fmt.Errorf("%w; at the last request, %w", unconfirmed, err)
 		} else if err != nil {
 			return nil, err
 		}
-		if last != nil && s.LeaderEpoch == last.LeaderEpoch && s.now >= last.now {
+		if s.Disagreement != nil {
+			return s, s.Disagreement
+		}
+		if last != nil && s.sameQuorum(last) && s.now >= last.now {
 			s.confirm(last)
 		}
 		_, err = s.Judge(without)

@@ -28,8 +28,8 @@ func clock() int64 { return time.Now().Add(-1000 * time.Hour).UnixMilli() }
 func node(voters int32, edit func(*partition)) *brokertest.Broker {
 	return &brokertest.Broker{Answer: func(r brokertest.Request) fastcodec.Appender {
 		if r.Key() == fastcodec.DescribeCluster {
-			return &describecluster.ResponseData{EndpointType: fastcodec.EndpointController, Brokers: []describecluster.ResponseBrokerData{
-				{Host: []byte("dead"), Port: 1}, {Host: []byte("silent"), Port: 1}, {Host: []byte("::1"), Port: 1},
+			return &describecluster.ResponseData{EndpointType: fastcodec.EndpointController, ControllerID: 1, Brokers: []describecluster.ResponseBrokerData{
+				{Host: []byte("dead"), Port: 1}, {Host: []byte("silent"), Port: 1}, {BrokerID: 1, Host: []byte("::1"), Port: 1},
 			}}
 		}
 		replica := func(id int32) describequorum.ResponseReplicaStateData {
@@ -117,7 +117,8 @@ func TestCheckSaysYesOnlyWithAMajority(t *testing.T) {
 			{"leader has no row", node(3, func(p *partition) { p.LeaderID = 7 }), nil, "unknown"},
 			{"no high watermark", node(3, func(p *partition) { p.HighWatermark = -1 }), nil, "unknown"},
 			{"no voters", node(0, nil), nil, "unknown"},
-			{"version 0", old, nil, "no timestamps"},
+			{"version 0", old, nil, "no timestamps, which need DescribeQuorum v1"},
+			{"version 2 without times", node(1, func(p *partition) { p.CurrentVoters[0].LastCaughtUpTimestamp = -1 }), nil, "its response (v2) has fields"},
 			{"leaders keep changing", node(3, func(p *partition) { p.LeaderEpoch = int32(clock() - start) }), nil, "no majority confirmed"},
 		} {
 			start = clock()
@@ -185,14 +186,14 @@ func TestDescribeFindsTheLeaderOrSaysWhyNot(t *testing.T) {
 		follower, oldFollower := leadsAfter(time.Hour), leadsAfter(time.Hour)
 		oldFollower.Highest = map[fastcodec.APIKey]int16{fastcodec.DescribeCluster: -1}
 		denies := node(3, func(p *partition) { p.ErrorCode = fastcodec.CodeClusterAuthorizationFailed })
-		zooKeeper := &brokertest.Broker{Highest: map[fastcodec.APIKey]int16{fastcodec.DescribeQuorum: -1}}
+		zooKeeper := &brokertest.Broker{Highest: map[fastcodec.APIKey]int16{fastcodec.DescribeQuorum: -1, fastcodec.DescribeCluster: -1}}
 		for _, tt := range []struct {
 			name    string
 			cluster *Cluster
 			took    time.Duration
 			want    string
 		}{
-			{"dead addresses first", cluster(nodes{"a:1": leadsAfter(0)}, "silent:1", "dead:1", "a:1"), 0, ""},
+			{"dead addresses first", cluster(nodes{"a:1": leadsAfter(0)}, "silent:1", "dead:1", "a:1"), 1250 * time.Millisecond, ""},
 			{"at a follower", cluster(nodes{"a:1": follower, "[::1]:1": leadsAfter(0)}, "a:1"), 0, ""},
 			{"election", cluster(nodes{"a:1": follower, "[::1]:1": leadsAfter(time.Second)}, "a:1"), time.Second, ""},
 			{"controller without a leader", cluster(nodes{"a:1": follower}, "a:1"), 5 * time.Second, "no majority or its leader can't be reached: a:1: not the leader"},

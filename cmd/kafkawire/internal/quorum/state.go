@@ -1,5 +1,5 @@
-// Package quorum finds the leader of a cluster's metadata quorum, and judges whether a
-// majority of its voters is caught up.
+// Package quorum finds the leader of a cluster's metadata quorum, and judges whether the given
+// addresses are one quorum, and whether a majority of its voters is caught up.
 package quorum
 
 import (
@@ -19,35 +19,51 @@ type State struct {
 	HighWatermark int64     `json:"highWatermark"`
 	Voters        []Replica `json:"voters"`
 	Observers     []Replica `json:"observers"`
+	ClusterID     string    `json:"clusterId,omitempty"`
+	Unanswered    []string  `json:"unanswered,omitempty"` // given addresses that couldn't be compared
 
-	all []Replica // Voters and Observers are its parts
-	now int64     // the leader's clock
+	Source       string `json:"-"` // the address that reported the state
+	Disagreement error  `json:"-"` // if the addresses aren't one quorum
+
+	all     []Replica // Voters and Observers are its parts
+	now     int64     // the leader's clock
+	version int16     // of the response
 }
 
 // Replica is a voter or observer. Lag and ages are nil if unknown.
 type Replica struct {
-	ID                    int32  `json:"id"`
-	DirectoryID           string `json:"directoryId,omitempty"`
-	Role                  string `json:"role"` // leader, follower or observer
-	LogEndOffset          int64  `json:"logEndOffset"`
-	Lag                   *int64 `json:"lag"`
-	LastFetchTimestamp    int64  `json:"lastFetchTimestamp"`
-	LastCaughtUpTimestamp int64  `json:"lastCaughtUpTimestamp"`
-	LastFetchAgeMs        *int64 `json:"lastFetchAgeMs"`
-	LastCaughtUpAgeMs     *int64 `json:"lastCaughtUpAgeMs"`
-	CaughtUp              bool   `json:"caughtUp"`
-	Unconfirmed           bool   `json:"-"` // the check ended too early to tell
+	ID                    int32    `json:"id"`
+	DirectoryID           string   `json:"directoryId,omitempty"`
+	Role                  string   `json:"role"` // leader, follower or observer
+	LogEndOffset          int64    `json:"logEndOffset"`
+	Lag                   *int64   `json:"lag"`
+	LastFetchTimestamp    int64    `json:"lastFetchTimestamp"`
+	LastCaughtUpTimestamp int64    `json:"lastCaughtUpTimestamp"`
+	LastFetchAgeMs        *int64   `json:"lastFetchAgeMs"`
+	LastCaughtUpAgeMs     *int64   `json:"lastCaughtUpAgeMs"`
+	CaughtUp              bool     `json:"caughtUp"`
+	Endpoints             []string `json:"endpoints,omitempty"` // of a voter, as LISTENER://HOST:PORT
+	Unconfirmed           bool     `json:"-"`                   // the check ended too early to tell
 
 	confirmed bool // it has run since the check began
 }
 
 // newState counts a replica as caught up if it had the leader's whole log less than maxAge
 // ago. The leader's own row has its current time (KIP-836).
-func newState(p describequorum.ResponsePartition, maxAge time.Duration) *State {
-	s := &State{LeaderID: p.LeaderID(), LeaderEpoch: p.LeaderEpoch(), HighWatermark: p.HighWatermark(), now: -1}
+func newState(resp *describequorum.Response, p describequorum.ResponsePartition, maxAge time.Duration) *State {
+	s := &State{LeaderID: p.LeaderID(), LeaderEpoch: p.LeaderEpoch(), HighWatermark: p.HighWatermark(), now: -1, version: resp.Version()}
 	all := append(replicas(p.CurrentVoters(), "follower"), replicas(p.Observers(), "observer")...)
 	voters := p.CurrentVoters().Len()
 	s.all, s.Voters, s.Observers = all, all[:voters:voters], all[voters:]
+	endpoints := map[int32][]string{}
+	for node := range resp.Nodes().All() {
+		for l := range node.Listeners().All() {
+			endpoints[node.NodeID()] = append(endpoints[node.NodeID()], string(l.Name())+"://"+hostPort(l.Host(), int(l.Port())))
+		}
+	}
+	for i, r := range s.Voters {
+		s.Voters[i].Endpoints = endpoints[r.ID]
+	}
 	end := int64(-1)
 	// A leader that is being removed from the voters is among the observers. Its former disk
 	// can have a row as well, with an older time.
@@ -110,6 +126,9 @@ func (s *State) caughtUp(without []int32, running func(Replica) bool) int {
 // Judge returns a summary if a majority of the voters is caught up without the given nodes,
 // and otherwise an error.
 func (s *State) Judge(without []int32) (summary string, err error) {
+	if s.Disagreement != nil {
+		return "", s.Disagreement
+	}
 	count := s.caughtUp(without, func(Replica) bool { return true })
 	summary = fmt.Sprintf("%d of %d voters caught up", count, len(s.Voters))
 	joint := "without node"
@@ -121,6 +140,8 @@ func (s *State) Judge(without []int32) (summary string, err error) {
 	}
 	summary += fmt.Sprintf(", a majority is %d", s.majority())
 	switch {
+	case s.now <= 0 && s.version > 0:
+		return "", fmt.Errorf("majority unknown: the leader sent no timestamps of its own, although its response (v%d) has fields for them", s.version)
 	case s.now <= 0:
 		return "", errors.New("majority unknown: the leader sent no timestamps, which need DescribeQuorum v1 (Kafka 3.3)")
 	case count < s.majority():

@@ -1,0 +1,132 @@
+package quorum
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+	"strconv"
+
+	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/api/describecluster"
+	"github.com/kafkawire/kafkawire/fastcodec/api/describequorum"
+	"github.com/kafkawire/kafkawire/fastcodec/client"
+)
+
+// answer is the result of asking one address. It has either a state or an error.
+type answer struct {
+	address    string
+	state      *State
+	err        error
+	reached    bool // the node has said something about its cluster or quorum, if only an error
+	partial    bool // a response is outstanding
+	leaderless bool // it is there, but has no answer from a leader
+	follower   bool // it says that it isn't the leader
+
+	// From DescribeCluster, which controllers serve since Kafka 3.7, to users with ALTER on the cluster:
+	clusterID     string
+	leader        *int32   // as a controller knows it; -1 if there is none
+	leaderAddress string   // if it is among the controllers
+	controllers   []string // that a follower knows
+}
+
+// ask asks an address about its cluster, and then about the quorum. Before each question it sends
+// a partial answer, since a node can freeze, and a broker keeps the second until there is a leader.
+func (c *Cluster) ask(ctx context.Context, address string, partial chan<- answer) answer {
+	conn, err := client.Dial(ctx, address, c.Options)
+	if err != nil {
+		return answer{address: address, err: err}
+	}
+	defer conn.Close()
+	a := answer{address: address}
+	partial <- a.awaiting(fastcodec.DescribeCluster)
+	peers, unnamed := a.describeCluster(ctx, conn)
+	if !expired(ctx) {
+		partial <- a.awaiting(fastcodec.DescribeQuorum)
+	}
+	if err = c.describeQuorum(ctx, conn, &a); errors.Is(err, net.ErrClosed) && !a.reached {
+		// A gateway can refuse DescribeCluster by closing the connection.
+		if conn, err = client.Dial(ctx, address, c.Options); err == nil {
+			defer conn.Close()
+			err = c.describeQuorum(ctx, conn, &a)
+		}
+	}
+	if a.follower {
+		a.controllers = peers
+		if unnamed != nil {
+			err = fmt.Errorf("%w, and names no other controller, so list all in -bootstrap (%w)", err, unnamed)
+		}
+	}
+	if err != nil {
+		a.err = fmt.Errorf("%s: %w", address, err)
+	}
+	return a
+}
+
+func (a answer) awaiting(key fastcodec.APIKey) answer {
+	a.partial, a.leaderless, a.err = true, true, fmt.Errorf("%s: no response to %v", a.address, key)
+	return a
+}
+
+// describeCluster notes what the node says of its cluster. If it is a controller, describeCluster
+// returns the addresses of all (KIP-919).
+func (a *answer) describeCluster(ctx context.Context, conn *client.Conn) (controllers []string, err error) {
+	req, resp := describecluster.RequestData{EndpointType: fastcodec.EndpointController}, describecluster.Response{}
+	if _, _, broker := conn.Versions(fastcodec.Metadata); broker {
+		req.EndpointType = fastcodec.EndpointBroker
+	}
+	if err := conn.Do(ctx, &req, &resp); err != nil {
+		return nil, err
+	}
+	if a.reached = true; resp.ErrorCode() != 0 {
+		return nil, resp.ErrorCode().Err()
+	}
+	if a.clusterID = string(resp.ClusterID()); resp.EndpointType() != fastcodec.EndpointController {
+		return nil, nil // a broker names any broker as the controller
+	}
+	a.leader = new(resp.ControllerID())
+	for node := range resp.Brokers().All() {
+		address := hostPort(node.Host(), int(node.Port()))
+		if controllers = append(controllers, address); node.BrokerID() == *a.leader {
+			a.leaderAddress = address
+		}
+	}
+	return controllers, nil
+}
+
+func (c *Cluster) describeQuorum(ctx context.Context, conn *client.Conn, a *answer) error {
+	if _, _, ok := conn.Versions(fastcodec.DescribeQuorum); !ok {
+		a.reached = true
+		return errors.New("the peer doesn't serve DescribeQuorum: the cluster may not use KRaft")
+	}
+	req, resp := describequorum.NewRequestData(), describequorum.Response{}
+	req.AddPartition([]byte("__cluster_metadata"), 0)
+	if err := conn.Do(ctx, &req, &resp); err != nil {
+		a.leaderless = errors.Is(err, context.DeadlineExceeded)
+		return err
+	}
+	a.reached = true
+	code := resp.ErrorCode()
+	if code == 0 {
+		partitions := slices.Collect(resp.Partitions())
+		if len(partitions) != 1 {
+			return fmt.Errorf("DescribeQuorum response has %d partitions, want 1", len(partitions))
+		}
+		if code = partitions[0].ErrorCode(); code == 0 && partitions[0].LeaderID() >= 0 {
+			a.state = newState(&resp, partitions[0], c.MaxAge)
+			a.state.ClusterID, a.state.Source = a.clusterID, a.address
+			return nil
+		}
+	}
+	if code != 0 && code != fastcodec.CodeNotLeaderOrFollower {
+		a.leaderless = code.Retriable()
+		return code.Err()
+	}
+	a.leaderless, a.follower = true, true
+	return errors.New("not the leader")
+}
+
+func hostPort(host []byte, port int) string {
+	return net.JoinHostPort(string(host), strconv.Itoa(port))
+}

@@ -1,0 +1,99 @@
+package quorum
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/kafkawire/kafkawire/cmd/kafkawire/internal/show"
+)
+
+// compare returns the first state among the answers, or nil, and notes in it whether the others fit.
+// pending reports that an address that matters has yet to answer.
+//
+// The given addresses matter, and the leaders that they name. Other controllers, which may have left
+// the quorum long ago, matter only if none of those has a state.
+func (c *Cluster) compare(last map[string]answer) (_ *State, pending bool) {
+	addresses := slices.Clone(c.Addresses)
+	for _, address := range c.Addresses {
+		if leader := last[address].leaderAddress; slices.Contains(c.learned, leader) && last[address].follower && !slices.Contains(addresses, leader) {
+			addresses = append(addresses, leader)
+		}
+	}
+	leads := func(address string) bool { return last[address].state != nil }
+	if !slices.ContainsFunc(addresses, leads) {
+		addresses = c.all()
+	}
+	first := slices.IndexFunc(addresses, leads)
+	if first < 0 {
+		return nil, false
+	}
+	s := *last[addresses[first]].state
+	var reached []answer
+	agree := true
+	for i, address := range addresses {
+		a, answered := last[address]
+		if pending = pending || !answered || a.partial; a.reached {
+			s.ClusterID = cmp.Or(s.ClusterID, a.clusterID)
+			reached, agree = append(reached, a), agree && a.fits(&s)
+		} else if i < len(c.Addresses) {
+			s.Unanswered = append(s.Unanswered, address)
+		}
+	}
+	if !agree {
+		var views []string
+		for _, a := range reached {
+			views = append(views, a.view())
+		}
+		s.Disagreement = fmt.Errorf("the addresses are not one quorum: %s", show.Printable(strings.Join(views, "; ")))
+	}
+	return &s, pending
+}
+
+// fits reports whether a node's answer is that of a member of the quorum.
+func (a *answer) fits(s *State) bool {
+	switch {
+	case conflict(a.clusterID, s.ClusterID):
+		return false
+	case a.state != nil:
+		return a.state.sameQuorum(s)
+	case a.leader != nil && (a.follower || a.partial):
+		return *a.leader == s.LeaderID
+	}
+	// A follower that can't name its leader needs at least a place among the voters.
+	return a.follower && len(s.Voters) > 1
+}
+
+// sameQuorum reports whether two states are of one leader and one set of voters.
+func (s *State) sameQuorum(o *State) bool {
+	return !conflict(s.ClusterID, o.ClusterID) && s.LeaderID == o.LeaderID && s.LeaderEpoch == o.LeaderEpoch &&
+		slices.EqualFunc(s.Voters, o.Voters, func(a, b Replica) bool {
+			return a.ID == b.ID && !conflict(a.DirectoryID, b.DirectoryID) && !conflict(strings.Join(a.Endpoints, ","), strings.Join(b.Endpoints, ","))
+		})
+}
+
+// conflict reports whether two values are known and differ.
+func conflict(a, b string) bool { return a != b && a != "" && b != "" }
+
+// view says what a node knows of its quorum.
+func (a *answer) view() (text string) {
+	switch {
+	case a.state != nil:
+		var voters []string
+		for _, r := range a.state.Voters {
+			voters = append(voters, strings.Join(strings.Fields(fmt.Sprint(r.ID, " ", r.DirectoryID, " ", strings.Join(r.Endpoints, " "))), " "))
+		}
+		text = fmt.Sprintf("%s: leader %d, epoch %d, voters [%s]", a.address, a.state.LeaderID, a.state.LeaderEpoch, strings.Join(voters, ", "))
+	case a.leader == nil || !a.follower && !a.partial:
+		text = a.err.Error()
+	case *a.leader < 0:
+		text = a.address + ": no leader"
+	default:
+		text = fmt.Sprintf("%s: leader %d", a.address, *a.leader)
+	}
+	if a.clusterID != "" {
+		text += ", cluster " + a.clusterID
+	}
+	return text
+}
