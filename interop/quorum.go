@@ -15,6 +15,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"syscall"
 	"time"
 )
 
@@ -49,10 +50,24 @@ func (x *interop) quorum() error {
 	if err != nil {
 		return err
 	}
-	if err := errors.Join(x.quorumSpeed(), x.quorumExample(leader)); err != nil {
+	if err := errors.Join(x.quorumSpeed(), x.quorumExample(leader), x.controlRecordsAgree(box, leader)); err != nil {
 		return err
 	}
 	follower := (leader + 1) % nodes
+	frozen := x.cluster.procs[follower].cmd.Process
+	if err := frozen.Signal(syscall.SIGSTOP); err != nil {
+		return err
+	}
+	if _, err := x.runCommand("quorum", "-bootstrap", controllers, "-check"); err != nil {
+		return err
+	}
+	if err := frozen.Signal(syscall.SIGCONT); err != nil {
+		return err
+	}
+	if leader, err = x.quorumAgrees(box, "a follower was frozen"); err != nil {
+		return err
+	}
+	follower = (leader + 1) % nodes
 	kill(follower) // its last fetch is still recent
 	if err := x.commandFails("no majority", "quorum", "-bootstrap", controllers, "-check", "-without", fmt.Sprint(leader+1), "-max-age", "1m", "-timeout", "3s"); err != nil {
 		return err
@@ -114,7 +129,8 @@ func (x *interop) quorumAgrees(box *toolbox, situation string) (leader int, err 
 		return 0, err
 	}
 	spare := max(slices.Index(x.cluster.procs, nil), 0) // a stopped node, or any if all run
-	out, err := x.runCommand("quorum", "-bootstrap", addresses[0], "-check", "-without", fmt.Sprint(spare+1))
+	all := slices.Concat(x.cluster.addresses(quorumPort), x.cluster.addresses(brokerPort))
+	out, err := x.runCommand("quorum", "-bootstrap", strings.Join(all, ","), "-check", "-without", fmt.Sprint(spare+1))
 	fmt.Printf("\nquorum agrees with Kafka's tool: %s\n%s", situation, out)
 	return leader, err
 }
@@ -160,6 +176,30 @@ func (x *interop) compareQuorum(box *toolbox, before quorumState, controller str
 	}
 	if !same || len(tool.Voters) != nodes {
 		return fmt.Errorf("ours before: %+v\nKafka's tool: %+v\nours after: %+v", before, tool, after)
+	}
+	return nil
+}
+
+var (
+	dumpedControl = regexp.MustCompile(`(?m)^\| offset: (\d+) .* (?:LeaderChange:|KRaft\w+|Snapshot\w+) (\{.*)$`)
+	listedControl = regexp.MustCompile(`(?m)^  record offset=(\d+) .* control=.* value=\w+ v0 (\{.*)$`)
+)
+
+// controlRecordsAgree compares the control records in a node's metadata log and snapshots with
+// those that kafka-dump-log prints.
+func (x *interop) controlRecordsAgree(box *toolbox, node int) error {
+	dir := filepath.Join(x.cluster.home(node), "data", "__cluster_metadata-0")
+	for _, name := range []string{"00000000000000000000.log", "00000000000000000000-0000000000.checkpoint"} {
+		file := filepath.Join(dir, name)
+		theirs, _, err1 := box.run("", "org.apache.kafka.tools.DumpLogSegments", "--cluster-metadata-decoder", "--files", file)
+		ours, err2 := x.runCommand("records", file)
+		if err := errors.Join(err1, err2); err != nil {
+			return err
+		}
+		want, got := dumpedControl.FindAllStringSubmatch(string(theirs), -1), listedControl.FindAllStringSubmatch(string(ours), -1)
+		if len(want) < 3 || !slices.EqualFunc(got, want, func(a, b []string) bool { return slices.Equal(a[1:], b[1:]) }) {
+			return fmt.Errorf("%s: control records %q, want %q", name, got, want)
+		}
 	}
 	return nil
 }

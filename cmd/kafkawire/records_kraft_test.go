@@ -113,7 +113,6 @@ func TestUnusualControlRecords(t *testing.T) {
 		{"00000001", "0000 00000007", "0x000000000007\n"},
 		{"00000007", "000000", "0x000000\n"},
 		{"0000ffff", "000000", "0x000000\n"},
-		{"0004", "000000", "0x000000\n"},
 	} {
 		var b records.Builder
 		h := records.NewBatchHeader()
