@@ -132,7 +132,8 @@ func (h *RequestHeader) Reply() *ResponseHeaderData {
 
 // CopyTo copies all fields into d. It reuses the memory of the last copy into d, and leaves
 // slices alone that were assigned to d. To keep ClientID or UnknownTags beyond the next copy,
-// set the field to nil or to a new slice.
+// set the field to nil or to a new slice. If you assign the kept slice to d again, the next copy
+// reuses it: assign a clone.
 func (h *RequestHeader) CopyTo(d *RequestHeaderData) {
 	d.Key, d.Version, d.CorrelationID = h.Key(), h.Version(), h.CorrelationID()
 	d.ClientInstanceID = h.ClientInstanceID()

@@ -19,6 +19,7 @@ type RecordData struct {
 // the key, the value and the headers: d is valid as long as they are. The next Fill reuses
 // the array of d.Headers, unless that field is set to nil or to a new slice. Fill writes to a
 // slice of the caller's only in a new struct such as RecordData{Headers: scratch[:0]}.
+// An array that Fill made for d is reused whenever d.Headers holds it, even if it was replaced in between.
 func (r Record) Fill(d *RecordData) {
 	headers, room := r.Headers(), d.Headers
 	isNew := len(room) == 0 && d.Key == nil && d.Value == nil && d.OffsetDelta == 0

@@ -1,11 +1,10 @@
 // Package spare lets a method refill an exported slice in place only if an earlier call made it.
 // A mark at the end of the slice's capacity says so. The enclosing struct then needs no unexported
-// field, and equals its literal. An append overwrites the mark before it outgrows the array.
+// field, and equals its literal. An append that reaches the mark destroys it.
 package spare
 
 import (
 	"encoding/binary"
-	"math/bits"
 	"reflect"
 	"sync"
 )
@@ -13,14 +12,13 @@ import (
 // Mark returns the mark of an array that was made for a field. It fits neither a copy of the
 // field nor a slice that begins later in the array. The field doesn't escape to the heap.
 func Mark[T any](field *[]T, array []T) uint64 {
-	return address(field) ^ bits.RotateLeft64(address(&array[:1][0]), 32)
+	return uint64(uintptr(reflect.ValueOf(field).UnsafePointer())) ^ uint64(cap(array))*scatter
 }
-
-func address[T any](p *T) uint64 { return uint64(uintptr(reflect.ValueOf(p).UnsafePointer())) }
 
 const (
 	markSize  = 8
-	lentBytes = 0x9e3779b97f4a7c15 // the mark of bytes from byteBlock
+	scatter   = 0x9e3779b97f4a7c15 // makes a mark unlike an address or text
+	lentBytes = 0xc2b2ae3d27d4eb4f // the mark of bytes from byteBlock
 )
 
 var byteBlock Block[byte]
