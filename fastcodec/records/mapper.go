@@ -166,13 +166,14 @@ func (m *Mapper) grow(n int) {
 	}
 }
 
-// applyAdded is a faster apply for a record that only gets more headers and follows a changed
-// one. It copies the record in one piece, then overwrites the header count. For an unusual
-// record, or if m.out is full, it does nothing and returns false.
+// applyAdded is a faster apply for a record that only gets more headers, and is the first or
+// follows a changed one. It copies the record in one piece, then overwrites the header count. For
+// an unusual record, a wrong checksum, or if m.out is full, it leaves the record to apply and
+// returns false.
 func (m *Mapper) applyAdded() bool {
 	r, e := &m.reader, &m.edit
 	f := &r.record
-	if !m.changed || m.copied != f.start || r.state != inRecords || f.value.null() {
+	if m.copied != f.start || r.state != inRecords || f.value.null() || !m.changed && m.begin() != nil {
 		return false
 	}
 	from := skipVarint(r.data, f.start)

@@ -192,6 +192,9 @@ func (r *Reader) more() bool {
 func (r *Reader) nextBatch() bool {
 	for r.batches.Next() {
 		if batch := r.batches.Batch(); !batch.Control() {
+			if len(r.batches.field) >= minColdField {
+				prefetch(batch)
+			}
 			r.OpenBatch(batch)
 			r.wholeField = true
 			return true

@@ -157,3 +157,25 @@ func TestStrictReaderAcceptsAllThatKafkaWrote(t *testing.T) {
 		r.Release()
 	}
 }
+
+// A field of 16 MiB or more is prefetched, whatever its batches claim.
+func TestLargeFieldsAreReadLikeSmallOnes(t *testing.T) {
+	piece := slices.Concat(
+		rawBatch(0, 3, bytes.Repeat(largeRecord(make([]byte, 500)), 3)),
+		rawBatch(0, 2000, bytes.Repeat(largeRecord(make([]byte, 500)), 2000)),
+		rawBatch(0, 0, nil), rawBatch(0, -1, make([]byte, 500)), rawMessage(1, 0, 7, make([]byte, 500)))
+	var r records.Reader
+	read, failed := 0, 0
+	for r.Open(bytes.Repeat(piece, 17)); ; {
+		if r.Next() {
+			read += len(r.Record().Value())
+		} else if r.Err() != nil {
+			failed++
+		} else {
+			break
+		}
+	}
+	if read != 17*2004*500 || failed != 17 {
+		t.Errorf("read %d bytes of values, with %d errors", read, failed)
+	}
+}
