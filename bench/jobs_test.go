@@ -1,8 +1,8 @@
 package main
 
 import (
-	"bytes"
 	"encoding/binary"
+	"slices"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -25,10 +25,9 @@ func BenchmarkJob(b *testing.B) {
 	compare(b, input{name: "hide", bytes: len(hide.Frame)}, rewriteSides(&hide))
 	compare(b, input{name: "find", bytes: len(cluster.Body)}, findSides(&cluster))
 
-	all := sampleRecords()
-	compare(b, input{name: "produce", bytes: len(sampleBatch(all[:100], records.None))}, produceSides(all[:100]))
-	segment := bytes.Repeat(sampleBatch(all, records.None), 20)
-	compare(b, input{name: "segment", bytes: len(segment), item: "record", items: 20 * recordCount}, segmentSides(segment))
+	segment := slices.Concat(encodedBatches(records.None)...)
+	compare(b, input{name: "produce", bytes: len(segment), item: "record", items: recordCount}, produceSides())
+	compare(b, input{name: "segment", bytes: len(segment), item: "record", items: recordCount}, segmentSides(segment))
 
 	benchmarkEmbedding(b)
 }
@@ -70,9 +69,9 @@ func findSides(cluster *sample.Frame) []side {
 	})
 }
 
-// produceSides builds a batch of records and writes the request that carries it.
-func produceSides(all []kmsg.Record) []side {
-	ours, theirs := builders(all)
+// produceSides builds each batch of the sample and writes the request that carries it.
+func produceSides() []side {
+	ours, theirs := builders()
 	const topic, client, version = "orders", "checkout", 9
 	req, header := produce.NewRequestData(), fastcodec.RequestHeaderData{Key: fastcodec.Produce, Version: version, ClientID: []byte(client)}
 	req.Acks, req.TimeoutMs = -1, 30000
@@ -82,30 +81,28 @@ func produceSides(all []kmsg.Record) []side {
 	k.Topics = []kmsg.ProduceRequestTopic{{Topic: topic, Partitions: []kmsg.ProduceRequestTopicPartition{{Partition: 3}}}}
 	formatter := kmsg.NewRequestFormatter(kmsg.FormatterClientID(client))
 	a, b := make([]byte, 0, 1<<16), make([]byte, 0, 1<<16)
-	return withKmsg(func() {
-		partition.Records = ours()
+	return withKmsg(sumOf(ours, func(build func() []byte) uint64 {
+		partition.Records = build()
 		var err error
 		a, err = fastcodec.AppendRequest(a[:0], &header, &req)
 		must(err)
 		written = a
-	}, func() {
-		k.Topics[0].Partitions[0].Records = theirs()
+		return crcOf(partition.Records)
+	}), sumOf(theirs, func(build func() []byte) uint64 {
+		batch := build()
+		k.Topics[0].Partitions[0].Records = batch
 		b = formatter.AppendRequest(b[:0], k, 0)
 		written = b
-	})
+		return crcOf(batch)
+	}))
 }
 
 // segmentSides reads the records of a log segment.
 func segmentSides(segment []byte) []side {
 	var r records.Reader
 	return withKmsg(func() {
-		sum := uint64(0)
-		for r.Open(segment); r.Next(); {
-			x := r.Record()
-			sum += uint64(x.Offset()) + uint64(x.Timestamp()) + uint64(len(x.Key())) + uint64(len(x.Value())) + uint64(x.Headers().Len())
-		}
-		must(r.Err())
-		sink = sum
+		r.Open(segment)
+		sink = iterate(&r)
 	}, func() {
 		sum := uint64(0)
 		for rest := segment; len(rest) > 0; {

@@ -21,7 +21,7 @@ var jobTitles = map[string]string{
 	"Job: audit":   "Audit recorded traffic",
 	"Job: hide":    "Hide the addresses in Metadata, 1,000 partitions",
 	"Job: find":    "Find a leader in Metadata, 120 partitions",
-	"Job: produce": "Produce a batch of 100 records",
+	"Job: produce": "Build batches and their Produce requests",
 	"Job: segment": "Read a log segment",
 
 	"Job: model":        "Answer Metadata from a model",

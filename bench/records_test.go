@@ -6,7 +6,8 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io"
-	"math/rand/v2"
+	"slices"
+	"sync"
 	"testing"
 
 	"github.com/segmentio/kafka-go/protocol"
@@ -14,112 +15,113 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/kafkawire/kafkawire/bench/varied"
 	"github.com/kafkawire/kafkawire/fastcodec/records"
+	"github.com/kafkawire/kafkawire/internal/unsafeio/vector"
 )
 
-// The batch that is measured.
-const (
-	recordCount = 500
-	valueSize   = 100
-)
+// recordCount records are too many for the branch predictor to learn, and fit the last cache.
+const recordCount = 10_000
 
-// sampleRecords returns records with keys of 14 bytes and JSON as values. Every fifth has
-// two headers.
-func sampleRecords() []kmsg.Record {
-	r := rand.New(rand.NewPCG(3, 5))
-	words := []string{"pending", "shipped", "returned", "express", "standard", "gift", "priority", "international", "warehouse", "customer"}
-	all := make([]kmsg.Record, recordCount)
-	var delta int64
-	for i := range all {
-		k := &all[i]
-		k.TimestampDelta64, k.TimestampDelta, k.OffsetDelta = delta, int32(delta), int32(i)
-		delta += int64(r.IntN(20))
-		k.Key = fmt.Appendf(nil, "customer-%05d", r.IntN(100000))
-		value := fmt.Appendf(nil, `{"order":%d,"amount":%d.%02d,"currency":"EUR","state":"%s","note":"`, 1000000+r.IntN(9000000), r.IntN(1000), r.IntN(100), words[r.IntN(len(words))])
-		for len(value) < valueSize-2 {
-			value = append(value, words[r.IntN(len(words))]...)
-			value = append(value, ' ')
-		}
-		k.Value = append(value[:valueSize-2], `"}`...)
-		if i%5 == 0 {
-			k.Headers = []kmsg.Header{
-				{Key: "traceparent", Value: fmt.Appendf(nil, "00-%016x%016x-%016x-01", r.Uint64(), r.Uint64(), r.Uint64())},
-				{Key: "content-type", Value: []byte("application/json")},
-			}
-		}
-		k.Length = kmsgLength(k)
+var sampleBatches = sync.OnceValue(func() []varied.Batch { return varied.Batches(recordCount) })
+
+// encodedBatches returns each of the sample's batches with a codec.
+func encodedBatches(codec records.Codec) (all [][]byte) {
+	for _, batch := range sampleBatches() {
+		data, err := batch.Encode(codec)
+		must(err)
+		all = append(all, data)
 	}
 	return all
 }
 
-// kmsgLength returns the length of a record, which users of kmsg have to set.
-func kmsgLength(r *kmsg.Record) int32 {
-	n := 1 + kbin.VarlongLen(r.TimestampDelta64) + kbin.VarintLen(r.OffsetDelta) +
-		kbin.VarintLen(int32(len(r.Key))) + len(r.Key) + kbin.VarintLen(int32(len(r.Value))) + len(r.Value) +
-		kbin.VarintLen(int32(len(r.Headers)))
-	for _, h := range r.Headers {
-		n += kbin.VarintLen(int32(len(h.Key))) + len(h.Key) + kbin.VarintLen(int32(len(h.Value))) + len(h.Value)
-	}
-	return int32(n)
-}
-
-const firstTimestamp = 1700000000000
-
-// sampleBatch returns a batch of the records.
-func sampleBatch(all []kmsg.Record, codec records.Codec) []byte {
-	var b records.Builder
-	h := records.NewBatchHeader()
-	h.BaseTimestamp, h.Attributes = firstTimestamp, h.Attributes.WithCodec(codec)
-	b.Begin(h)
-	var d records.RecordData
-	for i := range all {
-		recordData(&d, &all[i])
-		b.AppendRecord(&d)
-	}
-	batch, err := b.Finish()
-	must(err)
-	return batch
-}
-
-func recordData(d *records.RecordData, k *kmsg.Record) {
-	d.TimestampDelta, d.OffsetDelta, d.Key, d.Value, d.Headers = k.TimestampDelta64, k.OffsetDelta, k.Key, k.Value, d.Headers[:0]
-	for _, h := range k.Headers {
-		d.Headers = append(d.Headers, records.Header{Key: []byte(h.Key), Value: h.Value})
+// sumOf returns an operation that adds up the results of f for all elements.
+func sumOf[T any](all []T, f func(T) uint64) func() {
+	return func() {
+		sink = 0
+		for _, x := range all {
+			sink += f(x)
+		}
 	}
 }
 
-// BenchmarkRecords works on one batch. Its peers are also franz-go's kgo and segmentio's kafka-go.
+// withScalar returns the sides of kafkawire, kmsg, and kafkawire without vector instructions.
+func withScalar(ours, theirs func()) []side {
+	return append(withKmsg(ours, theirs), side{"scalar", func() { vector.Without(ours) }})
+}
+
+// BenchmarkCRC computes checksums of 1 MB in pieces, at alignments that vary.
+func BenchmarkCRC(b *testing.B) {
+	fmt.Println("instructions:", vector.Instructions())
+	data := slices.Concat(encodedBatches(records.None)...)
+	for _, size := range []int{1 << 10, 16 << 10, 1 << 20} {
+		var pieces [][]byte
+		for i := range 1 << 20 / size {
+			pieces = append(pieces, data[21+i*(size+1):][:size-i%64])
+		}
+		compare(b, input{name: fmt.Sprint(size>>10, " KB"), bytes: 1 << 20, item: "checksum", items: len(pieces)}, []side{
+			{kafkawire, sumOf(pieces, func(p []byte) uint64 { return uint64(vector.UpdateCRC(0, p)) })},
+			{"crc32", sumOf(pieces, func(p []byte) uint64 { return uint64(crc32.Checksum(p, castagnoli)) })},
+		})
+	}
+}
+
+// BenchmarkRecords works on batches that vary. Its peers are also franz-go's kgo and segmentio's
+// kafka-go.
 func BenchmarkRecords(b *testing.B) {
-	all := sampleRecords()
-	plain := sampleBatch(all, records.None)
+	plain := encodedBatches(records.None)
+	segment := slices.Concat(plain...)
 	in := func(name string) input {
-		return input{name: name, bytes: len(plain), item: "record", items: recordCount}
+		return input{name: name, bytes: len(segment), item: "record", items: recordCount}
+	}
+	read := func(r *records.Reader) func([]byte) uint64 {
+		return func(batch []byte) uint64 {
+			r.OpenBatch(parseBatch(batch))
+			return iterate(r)
+		}
 	}
 	var reader records.Reader
-	for codec := records.None; codec <= records.Zstd; codec++ {
-		data := sampleBatch(all, codec)
-		name := "read " + codec.String()
-		sides := []side{{kafkawire, func() { sink = iterate(&reader, parseBatch(data)) }}, {"kgo", func() { sink = kgoIterate(data) }}}
-		if codec == records.None {
-			name, sides = "read", append(sides, side{"kafka-go", func() { sink = segmentioIterate(data) }})
-		}
-		compare(b, in(name), sides)
-	}
-	compare(b, in("verify and read"), withKmsg(func() {
-		batch := parseBatch(plain)
+	compare(b, in("read"), []side{
+		{kafkawire, sumOf(plain, read(&reader))}, {"kgo", sumOf(plain, kgoIterate)}, {"kafka-go", sumOf(plain, segmentioIterate)},
+	})
+	compare(b, in("verify and read"), withScalar(sumOf(plain, func(data []byte) uint64 {
+		batch := parseBatch(data)
 		must(batch.CheckCRC())
-		sink = iterate(&reader, batch)
-	}, func() {
-		checkCRC(plain)
-		sink = kmsgIterate(plain)
-	}))
-	ours, theirs := builders(all)
-	compare(b, in("build"), withKmsg(func() { written = ours() }, func() { written = theirs() }))
+		reader.OpenBatch(batch)
+		return iterate(&reader)
+	}), sumOf(plain, func(data []byte) uint64 {
+		checkCRC(data)
+		return kmsgIterate(data)
+	})))
+	ours, theirs := builders()
+	compare(b, in("build"), withScalar(sumOf(ours, storedCRC), sumOf(theirs, storedCRC)))
 	compare(b, in("add a header"), addHeaderSides(plain))
 
-	empty := bytes.Repeat(sampleBatch(nil, records.None), recordCount)
-	compare(b, input{name: "batch headers", bytes: len(empty), item: "batch", items: recordCount},
-		withKmsg(func() { sink = readHeaders(empty) }, func() { sink = kmsgHeaders(empty) }))
+	for codec := records.Gzip; codec <= records.Zstd; codec++ {
+		data := encodedBatches(codec)
+		compare(b, in("read "+codec.String()), []side{{kafkawire, sumOf(data, read(&reader))}, {"kgo", sumOf(data, kgoIterate)}})
+		if codec == records.Snappy || codec == records.LZ4 {
+			strict := records.Reader{Strict: true}
+			compare(b, in("Strict "+codec.String()), []side{{kafkawire, sumOf(data, read(&strict))}, {"plain reading", sumOf(data, read(&reader))}})
+		}
+	}
+
+	// Only Open knows that a field is too large for the cache, and prefetches.
+	copies := 256<<20/len(segment) + 1
+	large := bytes.Repeat(segment, copies)
+	compare(b, input{name: "read 256 MB", bytes: len(large), item: "record", items: copies * recordCount}, []side{
+		{kafkawire, func() { reader.Open(large); sink = iterate(&reader) }},
+		{"OpenBatch", func() {
+			sink = 0
+			for batches := records.Batches(large); batches.Next(); {
+				reader.OpenBatch(batches.Batch())
+				sink += iterate(&reader)
+			}
+		}},
+	})
+
+	compare(b, input{name: "batch headers", bytes: len(plain) * records.BatchHeaderSize, item: "batch", items: len(plain)},
+		withKmsg(func() { sink = readHeaders(segment) }, func() { sink = kmsgHeaders(segment) }))
 }
 
 func parseBatch(b []byte) records.Batch {
@@ -136,21 +138,26 @@ func checkCRC(batch []byte) {
 	}
 }
 
-// addHeaderSides verify a batch and write it again with one more header in each record.
-func addHeaderSides(batch []byte) []side {
+// crcOf returns the checksum that a batch has, which stands for its bytes in a result.
+func crcOf(batch []byte) uint64 { return uint64(binary.BigEndian.Uint32(batch[17:])) }
+
+func storedCRC(build func() []byte) uint64 { return crcOf(build()) }
+
+// addHeaderSides verify each batch and write it again with one more header in each record.
+func addHeaderSides(batches [][]byte) []side {
 	const name = "gateway"
 	key, value := []byte(name), []byte("eu")
 	var m records.Mapper
 	var x kmsg.Record
-	out, encoded := make([]byte, 0, 2*len(batch)), make([]byte, 0, 2*len(batch))
-	return withKmsg(func() {
-		var err error
-		written, _, err = m.Map(out, batch, func(_ records.Record, e *records.Edit) bool {
+	out, encoded := make([]byte, 0, 1<<20), make([]byte, 0, 1<<20)
+	return withScalar(sumOf(batches, func(batch []byte) uint64 {
+		batch, _, err := m.Map(out, batch, func(_ records.Record, e *records.Edit) bool {
 			e.AddHeader(key, value)
 			return true
 		})
 		must(err)
-	}, func() {
+		return crcOf(batch)
+	}), sumOf(batches, func(batch []byte) uint64 {
 		checkCRC(batch)
 		var k kmsg.RecordBatch
 		must(k.ReadFrom(batch))
@@ -163,15 +170,32 @@ func addHeaderSides(batch []byte) []side {
 			x.Length = kmsgLength(&x)
 			k.Records = x.AppendTo(k.Records)
 		}
-		k.Length = int32(49 + len(k.Records))
-		written = k.AppendTo(out)
-		binary.BigEndian.PutUint32(written[17:], crc32.Checksum(written[21:], castagnoli))
-	})
+		return crcOf(kmsgBatch(out, &k))
+	}))
 }
 
-// iterate reads every record.
-func iterate(r *records.Reader, b records.Batch) (sum uint64) {
-	for r.OpenBatch(b); r.Next(); {
+// kmsgBatch appends a batch with its length and checksum, which users of kmsg have to set.
+func kmsgBatch(dst []byte, k *kmsg.RecordBatch) []byte {
+	k.Length = int32(49 + len(k.Records))
+	batch := k.AppendTo(dst)
+	binary.BigEndian.PutUint32(batch[17:], crc32.Checksum(batch[21:], castagnoli))
+	return batch
+}
+
+// kmsgLength returns the length of a record, which users of kmsg have to set.
+func kmsgLength(r *kmsg.Record) int32 {
+	n := 1 + kbin.VarlongLen(r.TimestampDelta64) + kbin.VarintLen(r.OffsetDelta) +
+		kbin.VarintLen(int32(len(r.Key))) + len(r.Key) + kbin.VarintLen(int32(len(r.Value))) + len(r.Value) +
+		kbin.VarintLen(int32(len(r.Headers)))
+	for _, h := range r.Headers {
+		n += kbin.VarintLen(int32(len(h.Key))) + len(h.Key) + kbin.VarintLen(int32(len(h.Value))) + len(h.Value)
+	}
+	return int32(n)
+}
+
+// iterate reads every record of what r has opened.
+func iterate(r *records.Reader) (sum uint64) {
+	for r.Next() {
 		x := r.Record()
 		sum += uint64(x.Offset()) + uint64(x.Timestamp()) + uint64(len(x.Key())) + uint64(len(x.Value())) + uint64(x.Headers().Len())
 	}
@@ -220,7 +244,10 @@ func segmentioIterate(b []byte) (sum uint64) {
 			return sum
 		}
 		must(err)
-		sum += uint64(x.Offset) + uint64(x.Time.UnixMilli()) + uint64(x.Key.Len()) + uint64(x.Value.Len()) + uint64(len(x.Headers))
+		sum += uint64(x.Offset) + uint64(x.Time.UnixMilli()) + uint64(x.Value.Len()) + uint64(len(x.Headers))
+		if x.Key != nil {
+			sum += uint64(x.Key.Len())
+		}
 	}
 }
 
@@ -248,18 +275,16 @@ func kmsgHeaders(field []byte) (sum uint64) {
 	return sum
 }
 
-// builders return the batch that they write, until they are called again. With kmsg, users
-// also set the length of each record, and pass the records to the batch as bytes.
-func builders(all []kmsg.Record) (ours, theirs func() []byte) {
+// builders returns a function for each of the sample's batches, which writes it. The result is
+// valid until the next call. With kmsg, users also set the length of each record, and pass the
+// records to the batch as bytes.
+func builders() (ours, theirs []func() []byte) {
 	var b records.Builder
-	data := make([]records.RecordData, len(all))
-	for i := range all {
-		recordData(&data[i], &all[i])
-	}
-	batch, encoded := make([]byte, 0, 1<<20), make([]byte, 0, 1<<20)
-	return func() []byte {
+	out, encoded := make([]byte, 0, 1<<20), make([]byte, 0, 1<<20)
+	for _, data := range sampleBatches() {
+		ours = append(ours, func() []byte {
 			h := records.NewBatchHeader()
-			h.BaseTimestamp = firstTimestamp
+			h.BaseTimestamp = varied.FirstTimestamp
 			b.Release()
 			b.Begin(h)
 			for i := range data {
@@ -268,19 +293,26 @@ func builders(all []kmsg.Record) (ours, theirs func() []byte) {
 			batch, err := b.Finish()
 			must(err)
 			return batch
-		}, func() []byte {
-			encoded = encoded[:0]
-			for i := range all {
-				all[i].Length = kmsgLength(&all[i])
-				encoded = all[i].AppendTo(encoded)
+		})
+		all := make([]kmsg.Record, len(data))
+		for i, d := range data {
+			all[i] = kmsg.Record{TimestampDelta64: d.TimestampDelta, OffsetDelta: d.OffsetDelta, Key: d.Key, Value: d.Value}
+			for _, h := range d.Headers {
+				all[i].Headers = append(all[i].Headers, kmsg.Header{Key: string(h.Key), Value: h.Value})
 			}
+		}
+		theirs = append(theirs, func() []byte {
 			k := kmsg.RecordBatch{
-				Length: int32(49 + len(encoded)), PartitionLeaderEpoch: -1, Magic: 2, LastOffsetDelta: int32(len(all) - 1),
-				FirstTimestamp: firstTimestamp, MaxTimestamp: firstTimestamp + all[len(all)-1].TimestampDelta64,
+				PartitionLeaderEpoch: -1, Magic: 2, LastOffsetDelta: int32(len(all) - 1),
+				FirstTimestamp: varied.FirstTimestamp, MaxTimestamp: varied.FirstTimestamp + all[len(all)-1].TimestampDelta64,
 				ProducerID: -1, ProducerEpoch: -1, FirstSequence: -1, NumRecords: int32(len(all)), Records: encoded,
 			}
-			batch = k.AppendTo(batch[:0])
-			binary.BigEndian.PutUint32(batch[17:], crc32.Checksum(batch[21:], castagnoli))
-			return batch
-		}
+			for i := range all {
+				all[i].Length = kmsgLength(&all[i])
+				k.Records = all[i].AppendTo(k.Records)
+			}
+			return kmsgBatch(out, &k)
+		})
+	}
+	return ours, theirs
 }
