@@ -20,6 +20,7 @@ import (
 	"github.com/kafkawire/kafkawire/internal/inspect/capture"
 	"github.com/kafkawire/kafkawire/internal/jsonline"
 	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
+	"github.com/kafkawire/kafkawire/internal/unsafeio/vector"
 )
 
 var update = flag.Bool("update", false, "write the golden files")
@@ -298,7 +299,8 @@ func glob(t *testing.T, pattern string) []string {
 // TestReplayOfEmbeddedCaptures: the command without arguments.
 func TestReplayOfEmbeddedCaptures(t *testing.T) {
 	code, out, err := kafkawire("")
-	summary := regexp.MustCompile(`^\nDecoded 2404 recorded frames of \d+ Kafka APIs.*: 0 differ.*\nPer frame: 0 allocations, [1-9]\d* ns to decode.*\nTry next: .*\n$`)
+	summary := regexp.MustCompile(`^\nDecoded 2404 recorded frames of \d+ Kafka APIs.*: 0 differ.*\nPer frame: 0 allocations, [1-9]\d* ns to decode.*\n` +
+		`Verified 419 of 419 record batches and built the 303 uncompressed ones again, using ` + vector.Instructions() + `: 303 are equal.\nTry next: .*\n$`)
 	if code != 0 || !summary.MatchString(err) {
 		t.Fatalf("exit %d, stderr %q", code, err)
 	}

@@ -75,7 +75,7 @@ Which group has committed which offsets:
 		fs.BoolVar(&l.Batches, "batches", false, "print batches without their records")
 		fs.BoolVar(&l.JSON, "json", false, "print JSON lines")
 		fs.IntVar(&l.MaxBytes, "bytes", 100, "show at most `N` bytes of each key and value; 0: all")
-		fs.BoolVar(&l.Reader.Strict, "strict", false, "refuse compressed data that Kafka can't read, and produced records that a broker refuses")
+		fs.BoolVar(&l.Reader.Strict, "strict", false, "also refuse the compressed data and the produced records that Kafka refuses")
 		topic := fs.String("topic", "", "the internal topic `NAME` that the segments belong to, whatever their folder")
 		fs.IntVar(&l.Reader.MaxDecompressed, "limit", records.DefaultMaxDecompressed, "refuse batches that decompress to more than `N` bytes")
 		return func(e *env, args []string) error { return listRecords(e, l, *topic, args) }

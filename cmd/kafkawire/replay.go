@@ -13,7 +13,8 @@ var replayCommand = command{
 	synopsis: "[FLAGS] [FILE...]",
 	short:    "decode and encode recorded frames, and measure it",
 	help: `Parses every frame, copies it into structs, writes them again, and compares the bytes.
-Without a FILE, it reads the captures that are part of the program.
+Without a FILE, it reads the captures that are part of the program. Then it also verifies
+their record batches, and builds the uncompressed ones again.
 
 ` + inputHelp + `
 
@@ -42,7 +43,7 @@ frames of each row. The exit code is 1 if any frame mismatches.`,
 }
 
 func replay(e *env, files []string, repeat int) error {
-	r := check.Replayer{Repeat: repeat}
+	r := check.Replayer{Repeat: repeat, Batches: len(files) == 0}
 	if len(files) == 0 {
 		size := 0
 		for _, file := range capture.Recordings {

@@ -15,6 +15,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/api/all"
 	"github.com/kafkawire/kafkawire/internal/inspect/capture"
+	"github.com/kafkawire/kafkawire/internal/unsafeio/vector"
 )
 
 const (
@@ -51,11 +52,13 @@ func (r *row) add(o *row) {
 
 // Replayer parses frames, copies them into structs, writes them again, and measures each step.
 type Replayer struct {
-	Repeat int // how often each frame is measured
+	Repeat  int  // how often each frame is measured
+	Batches bool // also verify record batches, and build the uncompressed ones again
 
 	rewriter
-	rows  map[rowKey]*row
-	shown int // failures
+	rows    map[rowKey]*row
+	shown   int // failures
+	batches batchReplayer
 }
 
 // Read replays the frames of an input.
@@ -121,6 +124,9 @@ func (r *Replayer) frame(f *capture.Frame) error {
 	if r.Repeat > 0 && w.timed < timedFrames {
 		r.time(w, &p, c)
 	}
+	if r.Batches {
+		return r.batches.replay(&p)
+	}
 	return nil
 }
 
@@ -181,6 +187,10 @@ func (r *Replayer) Summary() []string {
 	if n := float64(sum.timed); n > 0 {
 		lines = append(lines, fmt.Sprintf("Per frame: %.3g allocations, %.0f ns to decode, %.0f ns to copy into structs, %.0f ns to encode.",
 			sum.allocs/n, sum.decode/n, sum.copy/n, sum.encode/n))
+	}
+	if b := &r.batches; r.Batches {
+		lines = append(lines, fmt.Sprintf("Verified %d of %d record batches and built the %d uncompressed ones again, using %s: %d are equal.",
+			b.verified, b.batches, b.uncompressed, vector.Instructions(), b.equal))
 	}
 	return lines
 }
