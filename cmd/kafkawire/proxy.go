@@ -9,12 +9,10 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
-	"maps"
 	"net"
 	"net/http"
 	"os"
 	"os/signal"
-	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -171,9 +169,14 @@ func (p *proxyFlags) options(log io.Writer) (o proxy.ServerOptions, err error) {
 	if o.Bootstrap, err = hostport.List(p.bootstrap); err != nil {
 		return o, fmt.Errorf("-bootstrap: %w", err)
 	}
-	for _, address := range slices.AppendSeq(slices.Collect(maps.Values(o.Brokers)), maps.Values(o.ControllerAddresses)) {
-		if _, err := hostport.Parse(address); err != nil {
-			return o, err
+	if o.DialFunc == nil && hostport.NamesTLS(fmt.Sprintln(p.bootstrap, o.Brokers, o.ControllerAddresses)) {
+		o.Logger.Warn("an address names a TLS listener, but brokers are reached in plaintext, passwords included: add -broker-tls")
+	}
+	for _, nodes := range []map[int32]string{o.Brokers, o.ControllerAddresses} {
+		for node, address := range nodes {
+			if nodes[node], err = hostport.Parse(address); err != nil {
+				return o, err
+			}
 		}
 	}
 	if o.ControllerAddresses != nil && o.Controllers == (proxy.PortRange{}) {

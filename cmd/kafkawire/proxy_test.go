@@ -67,6 +67,36 @@ func TestProxyFlagsTakeListsAndSizesAsPeopleWriteThem(t *testing.T) {
 	}
 }
 
+func TestTLSListenerWithoutTLSGetsAWarning(t *testing.T) {
+	for flags, warns := range map[string]bool{
+		"-bootstrap a:1,SASL_SSL://b:1":                           true,
+		"-bootstrap a:1 -broker 1=ssl://b:1":                      true,
+		"-bootstrap a:1 -controllers 5-6 -controller 1=SSL://b:1": true,
+		"-bootstrap SSL://a:1 -broker-tls":                        false,
+		"-bootstrap ssl:1,SASL_PLAINTEXT://ssl.example:1":         false,
+	} {
+		var log bytes.Buffer
+		_, _, err := parseProxyFlags(&log, strings.Fields("-listen :0 "+flags)...)
+		if err != nil || strings.Contains(log.String(), "-broker-tls") != warns {
+			t.Errorf("%s: %v, log %q", flags, err, &log)
+		}
+	}
+	silent, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer silent.Close()
+	for protocol, warns := range map[string]bool{"PLAINTEXT": true, "SSL": false} {
+		for _, command := range [][]string{{"quorum"}, {"ask", "Metadata"}} {
+			var out, log bytes.Buffer
+			args := append([]string{command[0], "-timeout", "1ms", "-config", "-", "-bootstrap", "SSL://" + silent.Addr().String()}, command[1:]...)
+			if run(args, strings.NewReader("security.protocol="+protocol), &out, &log); strings.Contains(log.String(), "names a TLS listener") != warns {
+				t.Errorf("%v with %s: %q", command, protocol, &log)
+			}
+		}
+	}
+}
+
 // lockedBuffer is written by several goroutines.
 type lockedBuffer struct {
 	mu sync.Mutex

@@ -9,6 +9,7 @@ import (
 	"crypto/x509"
 	"fmt"
 	"io"
+	"log/slog"
 	"net"
 	"os"
 	"strings"
@@ -262,5 +263,14 @@ func TestSNIGuests(t *testing.T) {
 	ask(t, dial(), versionsRequest(t, 2))
 	if n := expected.Load(); n != 2 {
 		t.Errorf("the broker is told %d", n)
+	}
+}
+
+func TestServerWarnsOfATLSListenerWithoutADialFunc(t *testing.T) {
+	for address, want := range map[string]int{"SASL_SSL://a:1": 1, "PLAINTEXT://a:1": 0} {
+		log := new(lines)
+		if _, err := NewServer(ServerOptions{Listen: ":0", Bootstrap: []string{address}, Logger: slog.New(slog.NewTextHandler(log, nil))}); err != nil || log.count("plaintext") != want {
+			t.Errorf("%s: %v, log %q", address, err, log.b.String())
+		}
 	}
 }

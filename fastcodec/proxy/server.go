@@ -20,6 +20,7 @@ import (
 	"time"
 
 	"github.com/kafkawire/kafkawire/fastcodec/proxy/internal/cluster"
+	"github.com/kafkawire/kafkawire/internal/hostport"
 )
 
 // ServerOptions say what a Server does. Listen is needed, and Bootstrap if there are brokers.
@@ -133,6 +134,9 @@ func NewServer(o ServerOptions) (*Server, error) {
 	})
 	if err != nil {
 		return nil, fmt.Errorf("proxy: %w", err)
+	}
+	if !ownNames && hostport.NamesTLS(fmt.Sprint(o.Bootstrap, o.Brokers, o.ControllerAddresses)) {
+		o.Logger.Warn("an address names a TLS listener, but brokers are reached in plaintext, passwords included: set a DialFunc with TLS")
 	}
 	if len(o.Bootstrap) == 0 {
 		s.proxy, err = newStandalone(o.Options)

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -56,6 +57,12 @@ func Parse(text string) (string, error) {
 	}
 	return net.JoinHostPort(host, strconv.Itoa(port)), nil
 }
+
+// NamesTLS reports whether one of the addresses in text has the name of a TLS listener, such as
+// SASL_SSL://. Such a name turns on no TLS.
+func NamesTLS(text string) bool { return tlsListener.MatchString(text) }
+
+var tlsListener = regexp.MustCompile(`(?i)(ssl|tls)[\w.-]*://`)
 
 // CheckHost returns an error if host can be neither a host name nor an IP address.
 func CheckHost(host string) error {

@@ -19,6 +19,7 @@ import (
 type Config struct {
 	Bootstrap []string
 	Options   client.Options
+	Warning   string // about settings that work, but may not be meant
 }
 
 // Parse reads the text of a properties file, which may be empty. bootstrap, if set, replaces
@@ -54,6 +55,8 @@ func Parse(text []byte, bootstrap string) (c Config, err error) {
 		if c.Options.TLS, err = s.tls(""); err != nil {
 			return c, err
 		}
+	} else if hostport.NamesTLS(bootstrap) {
+		c.Warning = "an address names a TLS listener, but security.protocol is " + protocol + ": all is sent in plaintext, passwords included; for TLS, set SSL or SASL_SSL"
 	}
 	if strings.HasPrefix(protocol, "SASL") {
 		c.Options.SASL, err = s.sasl()
