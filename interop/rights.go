@@ -96,7 +96,9 @@ func (x *interop) rights() (err error) {
 		return err
 	}
 	// The clients come first, since they make the broker start its coordinators.
-	if err := x.leastRights(c.admin); err != nil {
+	granted := make(chan error, 1)
+	go func() { granted <- x.grants() }()
+	if err := errors.Join(x.leastRights(c.admin), <-granted); err != nil {
 		return err
 	}
 	users := []string{"full", "none"} // the first one creates the groups

@@ -17,7 +17,7 @@ import (
 var (
 	refusedWhole = []fastcodec.APIKey{fastcodec.AddPartitionsToTxn, fastcodec.ConsumerGroupHeartbeat,
 		fastcodec.ShareGroupHeartbeat, fastcodec.StreamsGroupHeartbeat, fastcodec.StreamsGroupTopologyDescriptionUpdate}
-	leftOut = []string{"Fetch ForgottenTopicsData", "ShareFetch ForgottenTopicsData", "DescribeTopicPartitions Cursor"}
+	leftOut = []string{"ConsumerGroupHeartbeat TopicPartitions", "Fetch ForgottenTopicsData", "ShareFetch ForgottenTopicsData", "DescribeTopicPartitions Cursor"}
 )
 
 // eachVersion calls f for every version of every API, with a gateway that knows the topics' ids.
@@ -126,6 +126,19 @@ func TestClientWithoutValidLoginReachesNothing(t *testing.T) {
 	r.prepare(make([]byte, 6))
 	for _, token := range []string{aliceToken, "", "\x00alice\x00bob-secret", "\x00nobody\x00", "alice\x00bob\x00bob-secret", "alice"} {
 		if got := exchange(t, r.connect(t, token), fastcodec.ListGroups, 0, nil); (got != nil) != (token == aliceToken) {
+			t.Errorf("%q: response %q", token, got)
+		}
+	}
+}
+
+func TestSecondLoginMustBeOfTheSameUser(t *testing.T) {
+	r := newRig(t, 1, nil)
+	r.prepare(make([]byte, 6))
+	for token, accepted := range map[string]bool{aliceToken: true, "\x00bob\x00bob-secret": false} {
+		c := r.connect(t, aliceToken)
+		exchange(t, c, fastcodec.SaslHandshake, 1, []byte("\x00\x05PLAIN"))
+		got := exchange(t, c, fastcodec.SaslAuthenticate, 0, append([]byte{0, 0, 0, byte(len(token))}, token...))
+		if (got[1] == 0) != accepted || (exchange(t, c, fastcodec.ListGroups, 0, nil) != nil) != accepted {
 			t.Errorf("%q: response %q", token, got)
 		}
 	}

@@ -20,11 +20,7 @@ func (g *stoppedGroups) check(r *proxy.Request) {
 		return
 	}
 	r.Value = string(req.GroupID())
-	switch _, stopped := g.names.Load(r.Value); {
-	case !stopped || req.ShareSessionEpoch() < 0: // it only closes the session
-	case req.ShareSessionEpoch() > 0: // the next request names all topics, which can then carry the code
-		r.Refuse(fastcodec.CodeShareSessionNotFound, "a record can't be decrypted")
-	default:
+	if _, stopped := g.names.Load(r.Value); stopped && req.ShareSessionEpoch() >= 0 { // else it only closes the session
 		r.RefuseNames(func(n layout.Name) fastcodec.ErrorCode {
 			if n.Entity == layout.EntityTopic {
 				return undecryptable

@@ -155,7 +155,10 @@ func (s *Session) handleRequest(e *entry, header fastcodec.RequestHeader, frame 
 		r.entry, r.silent = *e, silent
 	}
 	r.session, r.header, r.received = s, header, frame
-	if r.answer == nil {
+	if s.shares.current != nil && !s.requests.resumes() {
+		r.expandShareFetch()
+	}
+	if r.answer == nil && r.verdict != closes {
 		r.run()
 	}
 	if r.verdict == answered && !silent && r.link > 0 && r.answer == nil {
@@ -211,6 +214,11 @@ func (r *Request) run() {
 			r.note().value = r.Value
 		}
 		r.Value = nil
+	}
+	if r.Key() == fastcodec.ShareFetch && r.session.shares.current != nil {
+		if r.reduceShareFetch(); r.verdict == closes {
+			return
+		}
 	}
 	if r.forwarded != nil {
 		r.verdict, r.frame = replaced, r.forwarded

@@ -179,6 +179,7 @@ func (c *conn) serve(ctx context.Context, dial Dial) error {
 	if c.end(nil); c.endedByItself() {
 		c.dropped.Store(false)
 	}
+	c.session.checkSilent()
 	c.session.requests.Trim()
 	c.session.responses.Trim()
 	c.session.handledRequest, c.session.handledResponse = nil, nil
@@ -346,6 +347,7 @@ func (c *conn) requests() {
 			continue
 		case step.err != nil, step.drained:
 			// Earlier requests are answered before the connection ends.
+			c.confirmSilent()
 			c.lastRequest(step.err)
 			return
 		case step.answers:
@@ -368,6 +370,7 @@ func (c *conn) requests() {
 		case c.session.draining.Load() && errors.Is(err, os.ErrDeadlineExceeded):
 			c.setReadDeadline(time.Time{}) // the rest of a request that has begun
 		case err == io.EOF:
+			c.confirmSilent()
 			if half, ok := c.broker.(halfCloser); ok {
 				half.CloseWrite()
 			}
@@ -501,7 +504,7 @@ func (c *conn) brokerEnded(err error) error {
 	if c.last {
 		return c.cause
 	}
-	if c.session.checkSilent(); err == io.EOF {
+	if err == io.EOF {
 		if c.session.idle() {
 			return nil
 		}

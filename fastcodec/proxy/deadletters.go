@@ -56,6 +56,9 @@ func (r *Request) checkDeadLetters() {
 		case p.unknown && bytes.HasPrefix(n.Text, []byte(deadLetterDefault)) && !bytes.HasPrefix(name, []byte(deadLetterDefault)):
 			r.Refuse(fastcodec.CodeInvalidConfig, fmt.Sprintf("dead letters could be lost: the proxy renames their topic, and can't read the broker's %s; "+
 				"if that is empty, choose a topic that doesn't begin with %q", deadLetterSetting, deadLetterDefault))
+		case p.unknown:
+			r.session.warnOfTopic(string(name), "dead-letter topic couldn't be checked", fmt.Errorf("topic %q: brokers drop its dead letters unless it begins with their %s: "+
+				"set that to the empty string, or let the client have DESCRIBE_CONFIGS on the cluster, so that the proxy can read it", name, deadLetterSetting))
 		}
 		if !r.forwards() {
 			return

@@ -106,8 +106,8 @@ func (r *Request) edit() {
 		r.checkFetchSession()
 	case key == fastcodec.Produce && len(s.ids.retries) > 0:
 		r.keepOrder()
-	case key == fastcodec.ShareFetch:
-		r.checkShareSession()
+	case inShareSession(key):
+		r.checkShareRequest()
 	case (key == fastcodec.AlterConfigs || key == fastcodec.IncrementalAlterConfigs) && !s.proxy.alone:
 		r.checkDeadLetters()
 	case key == fastcodec.APIVersions && r.Version() >= 5 && s.proxy.cluster != nil:
@@ -171,6 +171,7 @@ func (r *Request) withoutHidden() (found bool) {
 	if found = r.refused.HasNames(); whole != 0 && r.forwards() {
 		r.Refuse(whole, "a name is refused")
 	}
+	r.dropOwned()
 	if r.dropCursor(); r.refused.HasNames() && r.forwards() {
 		r.without(r.refused.Names(r.message(), r.body))
 		r.refused.ClearNames()

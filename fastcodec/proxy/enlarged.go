@@ -6,12 +6,15 @@ package proxy
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/api/produce"
 	"github.com/kafkawire/kafkawire/fastcodec/layout"
+	"github.com/kafkawire/kafkawire/fastcodec/proxy/internal/cluster"
 )
 
 // batchSize is the size of a partition's records, before or after an edit.
@@ -87,7 +90,7 @@ func (s *Session) checkSizes(sizes []batchSize, frame, body []byte, version int1
 		topic := s.proxy.topics.Name(result.Name.Text, result.Name.ID)
 		if g, grown := growthOf(sizes, string(s.shown(topic)), result.Partition); grown {
 			g.topic = topic
-			s.warn("broker refused a batch that an edit enlarged", g.advice(setting))
+			s.warnOfTopic(topic, "broker refused a batch that an edit enlarged", g.advice(setting))
 			return
 		}
 		if searches--; searches == 0 {
@@ -96,18 +99,67 @@ func (s *Session) checkSizes(sizes []batchSize, frame, body []byte, version int1
 	}
 }
 
-// noteSilent keeps the largest enlarged batch with acks 0, which a broker refuses by closing the connection.
+const (
+	defaultBatchLimit = 1_048_588 // message.max.bytes
+	silentMost        = 1000      // topics per connection
+)
+
+// noteSilent keeps the largest enlarged batch with acks 0 of each topic. It sorts sizes.
 func (s *Session) noteSilent(sizes []batchSize) {
-	b := slices.MaxFunc(sizes, func(a, b batchSize) int { return cmp.Compare(a.bytes, b.bytes) })
-	if g, grown := growthOf(sizes, b.topic, b.partition); grown && g.bytes > s.handlerRecords.silent.bytes {
-		g.topic = string(s.brokersTopic([]byte(g.topic)))
-		s.handlerRecords.silent = g
+	h := &s.handlerRecords
+	slices.SortStableFunc(sizes, func(a, b batchSize) int {
+		return cmp.Or(cmp.Compare(a.partition, b.partition), cmp.Compare(a.topic, b.topic))
+	})
+	for len(sizes) > 0 {
+		g := growth{sizes[0], sizes[0].bytes}
+		for ; len(sizes) > 0 && sizes[0].partition == g.partition && sizes[0].topic == g.topic; sizes = sizes[1:] {
+			g.bytes = sizes[0].bytes
+		}
+		topic := g.topic
+		largest, known := h.silent[topic]
+		if g.bytes <= max(g.received, largest.bytes) {
+			continue
+		}
+		if g.topic = largest.topic; !known {
+			g.topic = string(s.brokersTopic([]byte(topic)))
+		}
+		if g.bytes > defaultBatchLimit && max(g.received, largest.bytes) <= defaultBatchLimit {
+			s.warnOfTopic(g.topic, "an edit enlarged a batch with acks 0 beyond the brokers' default limit", g.advice(batchSettings))
+		}
+		if h.silent == nil {
+			h.silent = make(map[string]growth)
+		}
+		if known || len(h.silent) < silentMost {
+			h.silent[topic] = g
+		}
 	}
 }
 
-// checkSilent logs that batch once the broker has closed the connection.
+// confirmSilent sends one last request if such batches were forwarded. A broker refuses them by
+// closing the connection, so its response shows that it has accepted them.
+func (c *conn) confirmSilent() {
+	_, isSocket := c.broker.(halfCloser)
+	c.mu.Lock()
+	s := &c.session
+	asks, idle := isSocket && len(s.handlerRecords.silent) > 0 && s.requests.between(), s.idle()
+	if asks {
+		s.inflight.push(headOf(cluster.Question), served|wholeResponse|lookup|confirms)
+	}
+	c.mu.Unlock()
+	if asks {
+		if idle {
+			c.broker.SetDeadline(time.Now().Add(owedMost))
+		}
+		c.broker.Write(cluster.Question) // if this fails, so does reading the response
+	}
+}
+
+// checkSilent logs the batches that weren't confirmed when the connection ended, largest first.
 func (s *Session) checkSilent() {
-	if g := s.handlerRecords.silent; g.bytes > 0 {
-		s.warn("broker closed, perhaps for a batch with acks 0 that an edit enlarged", g.advice(batchSettings))
+	if len(s.handlerRecords.silent) == 0 {
+		return
+	}
+	for _, g := range slices.SortedFunc(maps.Values(s.handlerRecords.silent), func(a, b growth) int { return cmp.Compare(b.bytes, a.bytes) }) {
+		s.warnOfTopic(g.topic, "broker may have refused a batch with acks 0 that an edit enlarged", g.advice(batchSettings))
 	}
 }

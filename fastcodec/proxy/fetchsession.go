@@ -1,5 +1,4 @@
-// Sessions of Fetch and ShareFetch, in which the broker remembers the topics of earlier requests
-// (KIP-227, KIP-932).
+// Fetch sessions, in which the broker remembers the topics of earlier requests (KIP-227).
 
 package proxy
 
@@ -9,8 +8,6 @@ import (
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/api/fetch"
-	"github.com/kafkawire/kafkawire/fastcodec/api/sharefetch"
-	"github.com/kafkawire/kafkawire/fastcodec/proxy/internal/topicid"
 )
 
 // fetchSession returns the session of a Fetch request, and the offset of the epoch in its body.
@@ -65,43 +62,6 @@ func (s *Session) noteFetchSession(body []byte) {
 	if len(body) >= at+4 {
 		if id := int32(binary.BigEndian.Uint32(body[at:])); id != 0 {
 			s.ids.fetchSession = id
-		}
-	}
-}
-
-// checkShareSession follows the substitutes in a share session, which clients can't do without.
-// Once the topic of one is known, the client has to begin a new session. So it has if a topic in the
-// session has become hidden: the broker would go on acquiring records that nobody gets.
-func (r *Request) checkShareSession() {
-	s, ids := r.session, &r.session.ids
-	if len(ids.hide)+len(ids.shared) == 0 && !ids.sharesHidden {
-		return
-	}
-	var req sharefetch.Request
-	if r.Parse(&req) != nil {
-		return
-	}
-	if req.ShareSessionEpoch() <= 0 {
-		ids.shared, ids.sharesHidden = nil, false
-	}
-	stale := ids.sharesHidden
-	for id := range ids.shared {
-		name, _ := s.topicText(id)
-		stale = stale || name != nil
-	}
-	if stale {
-		r.refuseAll(fastcodec.CodeShareSessionNotFound, "")
-		return
-	}
-	if ids.shared == nil {
-		ids.shared = make(topicid.Set) // keeps the substitutes, see checkTopics
-	}
-	for t := range req.ForgottenTopicsData().All() {
-		delete(ids.shared, t.TopicID())
-	}
-	for t := range req.Topics().All() {
-		if ids.hide[t.TopicID()] {
-			ids.shared[t.TopicID()] = true
 		}
 	}
 }

@@ -12,20 +12,12 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/rewrite"
 )
 
-// hideTopics replaces the ids that checkTopics has noted by substitutes.
-func (s *Session) hideTopics(frame []byte) error {
-	if len(s.ids.substitutes) > unknownMost {
-		return errManyTopics
-	}
-	return s.ids.substitutes.Hide(frame, s.ids.hide, s.proxy.secret)
-}
-
 // showsTopics reports whether the response to e may have substitutes.
 func (s *Session) showsTopics(e *entry) bool {
 	return len(s.ids.substitutes) > 0 && has(e.key(), true, e.version(), layout.EntityTopicID)
 }
 
-// showTopics returns a response with the ids that hideTopics replaced, or nil if there are none.
+// showTopics returns a response with the ids that serve has replaced, or nil if there are none.
 func (s *Session) showTopics(e *entry, frame []byte) ([]byte, error) {
 	if !s.showsTopics(e) {
 		return nil, nil
@@ -52,15 +44,15 @@ func (s *Session) filterTopics(e *entry, frame []byte) ([]byte, error) {
 		}
 		name, known := s.topicText(n.ID)
 		if name == nil && known && e.key() == fastcodec.ShareFetch {
-			s.ids.sharesHidden = true
+			s.noteHiddenShare(n.ID)
 		}
 		return name == nil && (known || s.hidesUnknown(e.key(), n.ID, n.ID))
 	})
 }
 
 // hidesUnknown reports whether an id without a known name is left out of a response. It is if
-// offsets or records come with it, unless they are only the error for the substitute sent. An
-// assignment keeps it: the topic may be new, and the id alone reaches nothing.
+// offsets or records come with it, unless they are only the error for the substitute sent. A
+// group's description keeps it: the topic may be new, and the id alone reaches nothing.
 func (s *Session) hidesUnknown(key fastcodec.APIKey, id, sent fastcodec.UUID) bool {
 	if _, ok := s.ids.substitutes[sent]; ok || !partial.OnlyLists(key) && !fetches(key) {
 		return false
@@ -91,7 +83,9 @@ func (r *Response) hide(hides func(*Response, layout.Name) bool) {
 			}
 		}
 		if n.Match != layout.MatchPattern && hides(r, n) {
-			s.ids.sharesHidden = s.ids.sharesHidden || r.key == fastcodec.ShareFetch
+			if r.key == fastcodec.ShareFetch {
+				s.noteHiddenShare(n.ID)
+			}
 			return true
 		}
 		return paged && partial.IsSealed(n.Text)

@@ -13,7 +13,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec"
 )
 
-// limitedLog writes at most one line per message, client host and second, and at most
+// limitedLog writes at most one line per message, topic, client host and second, and at most
 // sourcesMost lines per second.
 type limitedLog struct {
 	log *slog.Logger
@@ -44,6 +44,11 @@ func (l *limitedLog) allow(source string) (ok bool, left int) {
 
 // error logs an error of a client, which may be nil.
 func (l *limitedLog) error(level slog.Level, client net.Conn, text string, err error) {
+	l.errorOfTopic(level, client, "", text, err)
+}
+
+// errorOfTopic is like error, but a line about one topic doesn't suppress those about others.
+func (l *limitedLog) errorOfTopic(level slog.Level, client net.Conn, topic, text string, err error) {
 	if !l.log.Enabled(context.Background(), level) {
 		return
 	}
@@ -53,7 +58,7 @@ func (l *limitedLog) error(level slog.Level, client net.Conn, text string, err e
 		source, _, _ = net.SplitHostPort(client.RemoteAddr().String())
 		attrs = append(attrs, slog.String("client", client.RemoteAddr().String()), slog.String("listener", client.LocalAddr().String()))
 	}
-	ok, left := l.allow(source + " " + text)
+	ok, left := l.allow(source + " " + text + " " + topic)
 	if !ok {
 		return
 	}

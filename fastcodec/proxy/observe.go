@@ -128,3 +128,8 @@ func (s *Session) noteResponse(e *entry, payload int) {
 func (s *Session) warn(text string, err error) {
 	s.proxy.log.error(slog.LevelWarn, s.client, text, err)
 }
+
+// warnOfTopic logs that records of a topic can be lost.
+func (s *Session) warnOfTopic(topic, text string, err error) {
+	s.proxy.log.errorOfTopic(slog.LevelWarn, s.client, topic, text, err)
+}

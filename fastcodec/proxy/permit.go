@@ -34,7 +34,7 @@ func Permit(allow func(*Session, layout.Action) bool) *Handler {
 		} else if !api.Free {
 			h.HandleRequest(key, p.request)
 		}
-		if api.Adapts {
+		if api.Adapts && !assigns(key) {
 			h.HandleResponse(key, p.response)
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/api/fetch"
 	"github.com/kafkawire/kafkawire/fastcodec/api/metadata"
 	"github.com/kafkawire/kafkawire/fastcodec/api/produce"
+	"github.com/kafkawire/kafkawire/fastcodec/api/sharefetch"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/life"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/partial"
 	"github.com/kafkawire/kafkawire/fastcodec/layout"
@@ -340,10 +341,8 @@ func TestRevokedReadEndsFetchesThatNameNoTopic(t *testing.T) {
 		t.Errorf("with the right: %v", got.names())
 	}
 	reads = false
-	if got := c.askJSON(fastcodec.ShareFetch, 1, `{"groupId":"g","shareSessionEpoch":1}`); len(got.names()) != 0 {
-		t.Errorf("without the right: %v", got.names())
-	}
-	c.askJSON(fastcodec.ShareFetch, 1, `{"groupId":"g","shareSessionEpoch":2}`).wantResults("=122")
+	c.askJSON(fastcodec.ShareFetch, 1, `{"groupId":"g","shareSessionEpoch":1}`).wantResults("#a1=29")
+	c.askJSON(fastcodec.ShareFetch, 1, `{"groupId":"g","shareSessionEpoch":2}`).wantResults("#a1=29")
 	for version := int16(7); fastcodec.Fetch.HasVersion(version); version++ {
 		c.askJSON(fastcodec.Fetch, version, `{"sessionId":5,"sessionEpoch":1}`).wantResults("=70")
 	}
@@ -463,6 +462,9 @@ var (
 // allowedExchange returns a function that passes a request and its response through a policy.
 func allowedExchange(t testing.TB, policy *Handler, key fastcodec.APIKey, version int16, topics, partitions int) func() {
 	p := newProxy(t, Options{Handler: policy})
+	if key == fastcodec.ShareFetch {
+		return allowedShareFetch(t, p, topics, partitions)
+	}
 	produces, fetches, lists := produce.RequestData{Acks: 1}, fetch.NewRequestData(), metadata.NewRequestData()
 	fetches.SessionEpoch = 0
 	for i := range topics {
@@ -487,22 +489,53 @@ func allowedExchange(t testing.TB, policy *Handler, key fastcodec.APIKey, versio
 	}
 }
 
+// allowedShareFetch is like allowedExchange. Each request acknowledges one partition of a session.
+func allowedShareFetch(t testing.TB, p *Proxy, topics, partitions int) func() {
+	open, next := sharefetch.RequestData{GroupID: []byte("a.g")}, sharefetch.RequestData{GroupID: []byte("a.g"), ShareSessionEpoch: 1}
+	var fetched sharefetch.ResponseData
+	for i := range topics {
+		id := fastcodec.UUID{Hi: 1, Lo: uint64(i)}
+		p.topics.Learn(fmt.Appendf(nil, "a.topic-%d", i), id)
+		for partition := range int32(partitions) {
+			open.AddPartition(id, partition)
+		}
+	}
+	next.AddPartition(fastcodec.UUID{Hi: 1}, 0).AcknowledgementBatches = []sharefetch.RequestAcknowledgementBatchData{{AcknowledgeTypes: []int8{1}}}
+	fetched.AddPartition(fastcodec.UUID{Hi: 1}, 0).Records = make([]byte, 100)
+	frame := func(m fastcodec.Appender, response bool) []byte {
+		body, _ := m.AppendTo(nil, 1)
+		return parcel{nil, fastcodec.ShareFetch, 1, response, body}.frame(1)
+	}
+	s, in, out := newWire(p, nil).s, frame(&next, false), frame(&fetched, true)
+	s.fromClient(frame(&open, false))
+	s.fromBroker(out)
+	return func() {
+		if a, b := s.fromClient(in), s.fromBroker(out); a.taken != len(in) || b.taken != len(out) || a.own != (p.edits.Groups.Request != nil) {
+			t.Fatal(a.own, a.err, b.err)
+		}
+	}
+}
+
 func TestPermittedFramesAllocateNothing(t *testing.T) {
 	if testenv.Race || life.Debug {
 		t.Skip("these builds allocate on purpose")
 	}
-	for key, versions := range map[fastcodec.APIKey][]int16{fastcodec.Produce: {3, 13}, fastcodec.Fetch: {4, 12, 18}, fastcodec.Metadata: {4, 13}} {
+	for key, versions := range map[fastcodec.APIKey][]int16{fastcodec.Produce: {3, 13}, fastcodec.Fetch: {4, 12, 18}, fastcodec.Metadata: {4, 13}, fastcodec.ShareFetch: {1}} {
 		for _, version := range versions {
 			if n := testing.AllocsPerRun(20, allowedExchange(t, Permit(permitsPrefix), key, version, 20, 3)); n > 0 {
 				t.Errorf("%v v%d: %v allocations", key, version, n)
 			}
 		}
 	}
+	renames := newProxy(t, Options{Handler: Permit(permitsPrefix), Edits: rewrite.Edits{Groups: rewrite.Prefix("x")}})
+	if n := testing.AllocsPerRun(20, allowedShareFetch(t, renames, 20, 3)); n > 0 {
+		t.Errorf("ShareFetch with edits: %v allocations", n)
+	}
 }
 
 // BenchmarkAccess measures a request and its response in a Session, without sockets.
 func BenchmarkAccess(b *testing.B) {
-	for _, m := range []parcel{{key: fastcodec.Produce, version: 9}, {key: fastcodec.Produce, version: 13}, {key: fastcodec.Fetch, version: 12}, {key: fastcodec.Fetch, version: 15}} {
+	for _, m := range []parcel{{key: fastcodec.Produce, version: 9}, {key: fastcodec.Produce, version: 13}, {key: fastcodec.Fetch, version: 12}, {key: fastcodec.Fetch, version: 15}, {key: fastcodec.ShareFetch, version: 1}} {
 		for _, size := range [][2]int{{1, 1}, {1, 100}, {10, 10}, {100, 1}} {
 			run := func(name string, policy *Handler) {
 				b.Run(fmt.Sprintf("%v-v%d/%dx%d/%s", m.key, m.version, size[0], size[1], name), func(b *testing.B) {

@@ -122,7 +122,7 @@ func TestSecondPrincipalCannotContinueTheFetchSessionOfTheFirst(t *testing.T) {
 	c.ask(fastcodec.Fetch, 15, fetchIn(9, 2)).wantResults("=70")
 }
 
-func TestShareSessionWithATopicThatIsNoLongerAllowedEnds(t *testing.T) {
+func TestShareSessionWithAHiddenTopicFromAnotherConnectionEnds(t *testing.T) {
 	onlyA := Authorize(func(s *Session, _ fastcodec.APIKey, n layout.Name) fastcodec.ErrorCode {
 		if n.Entity == layout.EntityTopic && s.Principal().Name != "a" {
 			return fastcodec.CodeTopicAuthorizationFailed
@@ -135,7 +135,8 @@ func TestShareSessionWithATopicThatIsNoLongerAllowedEnds(t *testing.T) {
 		open.AddPartition(ownID, 0)
 		next.ShareSessionEpoch = 1
 		c.s.auth.Principal.Name = "a"
-		fetched := c.ask(fastcodec.ShareFetch, 1, &open)
+		fetched := newTrial(t, newProxy(t, Options{Handler: denying()})).ask(fastcodec.ShareFetch, 1, &open)
+		c.s.proxy.topics.Learn([]byte(ownTopic), ownID)
 		c.broker = func(parcel) []byte { return fetched.body }
 		c.ask(fastcodec.ShareFetch, 1, &next).wantResults("#a1=7")
 		c.s.auth.Principal.Name = "b"
@@ -144,7 +145,6 @@ func TestShareSessionWithATopicThatIsNoLongerAllowedEnds(t *testing.T) {
 		fetched.body = encoded(t, &sharefetch.ResponseData{}, 1)
 		c.ask(fastcodec.ShareFetch, 1, &open)
 		c.wantUnseen(ownID)
-		c.ask(fastcodec.ShareFetch, 1, &next).wantResults("")
 	}
 }
 

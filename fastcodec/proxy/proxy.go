@@ -26,9 +26,9 @@ type Options struct {
 	// names and addresses as the client does.
 	Handler *Handler
 	// Edits are made in requests and responses. If they hide a topic, its id is hidden as
-	// well. Edits.Records gets the name of each topic, also where a message has only the
-	// id. It is called for as many frames at a time as there are processors, to limit the
-	// memory for decompressed records.
+	// well, except from a group member that the topic is assigned to. Edits.Records gets the
+	// name of each topic, also where a message has only the id. It is called for as many frames
+	// at a time as there are processors, to limit the memory for decompressed records.
 	Edits rewrite.Edits
 	// EditsFor, if not nil, chooses the Topics, Groups, Transactions and Records of a client;
 	// those that are set replace those of Edits. It is called before the first request other
@@ -139,6 +139,9 @@ type Proxy struct {
 	secret        []byte // makes ids that no topic has
 	// editsFetched is set once a Handler has edited fetched records, for which it needs names.
 	editsFetched atomic.Bool
+	// guardsShares is set once a policy has decided on a share session. From then on, none can be
+	// continued on another connection, which wouldn't know its partitions.
+	guardsShares atomic.Bool
 	// fetch is the highest version of Fetch that clients may use.
 	fetch int16
 
@@ -175,6 +178,7 @@ const (
 	lookup       // the response to a question of the session's own
 	changedFrame // the request or the response was changed
 	noted        // a Handler has left a note for the response
+	confirms     // the response shows that the broker has accepted the earlier batches with acks 0
 	unknown      // the API or version is unknown, so there may be no response
 )
 

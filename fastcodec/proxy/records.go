@@ -76,8 +76,8 @@ type handlerRecords struct {
 
 	// These are also for the record functions of the edits.
 	watcher working.Watcher
-	topic   string // whose records are being edited
-	silent  growth // the largest batch with acks 0 that was enlarged
+	topic   string            // whose records are being edited
+	silent  map[string]growth // see noteSilent
 }
 
 // recordsRewriter returns a Rewriter that edits only records, by choose, until the next call.

@@ -48,7 +48,8 @@ func (r *Request) refuseAll(code fastcodec.ErrorCode, message string) {
 
 // RefuseNames calls f with each name of the request, and answers those for which it returns an
 // error code with that code. The rest is forwarded, and the client gets one response for all. Where
-// the response has no result for a refused name, the whole request is refused.
+// the response has no result for a refused name, the whole request is refused. But a topic that a
+// consumer's heartbeat only reports as assigned is left out, so that the member keeps its other topics.
 //
 // A topic has its name in Text, also if the request has only its id. f isn't called for an id
 // without a known name, which reaches no topic. The Name is valid until f returns.
@@ -139,7 +140,7 @@ func (r *Request) settle() {
 	}
 	if names && r.verdict == answered {
 		r.refuseAll(r.refused.Last.Code, r.refused.Last.Message)
-	} else if names && r.forwards() {
+	} else if r.dropOwned(); names && r.forwards() {
 		r.current()
 		r.without(r.refused.Names(r.message(), r.body))
 	}

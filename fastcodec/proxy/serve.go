@@ -82,11 +82,11 @@ func (s *Session) serve(b *batch, e entry, rule rule, payload []byte, silent boo
 	if rule&authenticates != 0 {
 		s.auth.ask(&e, body, false)
 	}
-	if len(s.ids.hide) > 0 {
+	if len(s.ids.hide) > 0 && !inShareSession(e.key()) {
 		if r.verdict == passes {
 			out = f.Keep(append(f.Room(len(out)), out...))
 		}
-		if err := s.hideTopics(out); err != nil {
+		if err := s.ids.substitutes.Hide(out, s.ids.hide, s.proxy.secret); err != nil {
 			return refuse(err)
 		}
 	}
@@ -131,8 +131,16 @@ func (s *Session) prepare(e *entry, body []byte) (ask []fastcodec.UUID, err erro
 	if fetches(e.key()) && !s.proxy.alone && s.proxy.editsFetched.Load() && has(e.key(), false, e.version(), layout.EntityTopicID) {
 		e.rule |= topicIDs
 	}
+	if s.requests.stage != lookedUp {
+		s.shares.current, s.shares.foreign, s.shares.expanded = nil, false, nil
+	}
 	if s.ids.hide, s.ids.refused = nil, false; e.rule&topicIDs == 0 {
 		return nil, nil
+	}
+	if e.key() == fastcodec.ShareFetch && s.requests.stage != lookedUp {
+		if err := s.followShareSession(body, e.version()); err != nil {
+			return nil, err
+		}
 	}
 	return s.checkTopics(e, body)
 }
@@ -142,6 +150,10 @@ func (s *Session) prepare(e *entry, body []byte) (ask []fastcodec.UUID, err erro
 func (s *Session) serveResponse(e *entry, frame []byte) (out []byte, err error) {
 	if e.rule&token != 0 {
 		s.auth.TokenAnswer(frame[fastcodec.SizePrefix:])
+		return nil, nil
+	}
+	if e.rule.has(confirms) {
+		s.handlerRecords.silent = nil
 		return nil, nil
 	}
 	key, version := e.key(), e.version()

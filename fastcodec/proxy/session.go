@@ -49,6 +49,7 @@ type Session struct {
 	stopping            bool // draining was seen
 	unread              int  // input that had arrived by then, and isn't taken yet
 	ids                 sessionIDs
+	shares              shareSessions
 	clientEdits         *clientEdits // nil until needed
 	handlerRecords      handlerRecords
 
@@ -613,6 +614,7 @@ func (s *Session) response(b *batch) (status, int, error) {
 	case e.rule&lookup != 0:
 		b.skip(len(frame))
 	case edited != nil:
+		edited = s.checkWithheld(e, frame, edited)
 		e.rule |= changedFrame
 		s.noteCode(e, edited)
 		b.insert(edited)

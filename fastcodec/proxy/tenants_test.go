@@ -144,12 +144,12 @@ func TestUnknownIDLeavesNoSubstituteInASession(t *testing.T) {
 	open, next := sharefetch.NewRequestData(), sharefetch.NewRequestData()
 	open.AddPartition(missingID, 0)
 	next.ShareSessionEpoch = 1
-	c.ask(fastcodec.ShareFetch, 1, &open).wantResults("#c1=7")
-	c.ask(fastcodec.ShareFetch, 1, &next).wantResults("")
+	c.ask(fastcodec.ShareFetch, 1, &open).wantResults("#c1=100")
+	c.ask(fastcodec.ShareFetch, 1, &next).wantResults("#c1=100")
 	c.topics[missingID] = "a.new"
-	c.ask(fastcodec.ShareFetch, 1, &next).wantResults("=122")
-	if c.ask(fastcodec.ShareFetch, 1, &open); c.seen[0].names()[0].ID != missingID {
-		t.Error("the new session has a substitute")
+	c.ask(fastcodec.ShareFetch, 1, &next).wantResults("#c1=7")
+	if c.seen[0].names()[0].ID != missingID {
+		t.Error("the session has a substitute")
 	}
 	c.ask(fastcodec.ShareFetch, 1, &next).wantResults("")
 }

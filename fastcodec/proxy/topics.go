@@ -16,7 +16,6 @@ import (
 type sessionIDs struct {
 	hide        topicid.Set // in the current request: hidden or unknown ones
 	substitutes topicid.Substitutes
-	shared      topicid.Set               // those whose substitutes are in a share session
 	missed      topicid.Set               // unknown ones in responses, to ask for next
 	pinned      map[fastcodec.UUID]string // names for requests in flight, which the Proxy may forget
 	buffer      []byte                    // for topicText
@@ -27,7 +26,6 @@ type sessionIDs struct {
 
 	fetchSession int32 // that began on this connection
 	refused      bool  // the edits refuse or hide the name of an id in the current request
-	sharesHidden bool  // the share session has a topic that the client may no longer see
 
 	filter topicFilter
 }
@@ -91,11 +89,9 @@ func (s *Session) topicName(name []byte, id fastcodec.UUID) string {
 func (s *Session) checkTopics(e *entry, body []byte) (ask []fastcodec.UUID, err error) {
 	ids, asked := &s.ids, s.requests.stage == lookedUp
 	if !asked && s.inflight.len() == 0 {
-		if ids.pinned = nil; ids.shared == nil {
-			ids.substitutes = nil
-		}
+		ids.pinned, ids.substitutes = nil, nil
 	}
-	err = topicid.Each(body, e.key(), false, e.version(), func(id fastcodec.UUID, _ []byte) {
+	check := func(id fastcodec.UUID, _ []byte) {
 		if id.IsZero() || ids.hide[id] || len(ids.hide) > unknownMost {
 			return
 		}
@@ -106,17 +102,22 @@ func (s *Session) checkTopics(e *entry, body []byte) (ask []fastcodec.UUID, err 
 		} else if s.action(s.edits().topics.Request, name) > rewrite.Replace {
 			ids.refused = true
 		}
-	})
-	if err == nil && len(ids.hide) > unknownMost {
+	}
+	err = topicid.Each(body, e.key(), false, e.version(), check)
+	if session := s.shares.current; session != nil {
+		for i, p := range session.partitions {
+			if i == 0 || p.topic != session.partitions[i-1].topic {
+				check(p.topic, nil)
+			}
+		}
+	}
+	if err == nil && len(ids.hide) > 0 && max(len(ids.hide), len(ids.substitutes)) > unknownMost {
 		err = errManyTopics
 	}
 	if asked || err != nil || s.atController { // a controller closes the connection at Metadata
 		return nil, err
 	}
-	if len(ids.shared)+len(ids.missed) > 0 {
-		for id := range ids.shared {
-			ids.miss(id)
-		}
+	if len(ids.missed) > 0 {
 		for id := range ids.missed {
 			if _, known := s.topicText(id); !known && !ids.hide[id] {
 				ask = append(ask, id)

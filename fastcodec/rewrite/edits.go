@@ -81,6 +81,9 @@ const (
 // without the prefix are hidden from responses. So several tenants can share a cluster
 // without seeing each other's names.
 //
+// No prefix may begin with another one: "team1" would see and reach the names of "team10". End
+// each with a separator that no tenant's name contains, as in "team1.".
+//
 // Regular expressions get the prefix too, unless Response is replaced.
 func Prefix(prefix string) Names {
 	p := namePrefix(prefix)

@@ -107,7 +107,7 @@ func encodeRequest(key fastcodec.APIKey, m message) fastcodec.Appender {
 		return &req
 	case fastcodec.ShareFetch:
 		req := sharefetch.NewRequestData()
-		req.MaxWaitMs, req.GroupID, req.MemberID, req.ShareSessionEpoch = m.serial, []byte("group"), []byte("member"), 1
+		req.MaxWaitMs, req.GroupID, req.MemberID, req.ShareSessionEpoch = m.serial, []byte("group"), []byte("member"), 0
 		for _, e := range m.elements {
 			if p := req.AddPartition(e.id, e.index); e.offset != 0 {
 				p.AcknowledgementBatches = []sharefetch.RequestAcknowledgementBatchData{{LastOffset: e.offset, AcknowledgeTypes: []int8{1}}}

@@ -9,6 +9,9 @@
 //   - Requests arrive once and in order, and records have exactly the chain's edits.
 //   - No buffer, goroutine or descriptor is left.
 //
+// A second model revokes and grants rights at random. Meanwhile a client keeps getting its error, or
+// isn't shown the topic. Afterwards it gets every record.
+//
 // A seed fixes the input but not the timing, so repeat one that has failed:
 //
 //	go test ./fastcodec/proxy/internal/modeltest -seed 17 -seeds 1 -count 50

@@ -50,20 +50,25 @@ func Substitute(secret []byte, id fastcodec.UUID) fastcodec.UUID {
 // Substitutes has ids as they were, by those sent in their place. The zero value is empty.
 type Substitutes map[fastcodec.UUID]fastcodec.UUID
 
+// Add notes and returns the substitute for an id.
+func (s *Substitutes) Add(secret []byte, id fastcodec.UUID) fastcodec.UUID {
+	if *s == nil {
+		*s = make(Substitutes)
+	}
+	instead := Substitute(secret, id)
+	(*s)[instead] = id
+	return instead
+}
+
 // Hide replaces some ids in the frame of a request. The broker then answers that the topics don't exist.
 func (s *Substitutes) Hide(frame []byte, hidden Set, secret []byte) error {
 	h, body, err := fastcodec.ParseRequest(frame[fastcodec.SizePrefix:])
 	if err != nil {
 		return err
 	}
-	if *s == nil {
-		*s = make(Substitutes)
-	}
 	return Each(body, h.Key(), false, h.Version(), func(id fastcodec.UUID, b []byte) {
 		if hidden[id] {
-			instead := Substitute(secret, id)
-			(*s)[instead] = id
-			fastcodec.AppendUUID(b[:0], instead)
+			fastcodec.AppendUUID(b[:0], s.Add(secret, id))
 		}
 	})
 }

@@ -1,0 +1,293 @@
+// Share sessions (KIP-932). A ShareFetch names only the partitions that have changed, and unlike
+// with Fetch, clients can't do without a session. Ending it would lose their acknowledgements.
+//
+// So a Session keeps track of both the client's and the broker's share session. The Handlers and the
+// edits decide on all of the client's partitions in each request. The broker is then sent the
+// difference between its session and the partitions that they have let through.
+
+package proxy
+
+import (
+	"cmp"
+	"fmt"
+	"hash/maphash"
+	"slices"
+	"sync"
+
+	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/api/sharefetch"
+	"github.com/kafkawire/kafkawire/fastcodec/internal/partial"
+	"github.com/kafkawire/kafkawire/fastcodec/proxy/internal/budget"
+)
+
+// shareSessions holds those of one connection. A broker ends them when the connection closes.
+type shareSessions struct {
+	byMember map[[2]uint64]*shareSession // by the hashes of group and member
+	size     int                         // counts sessions and their partitions
+
+	// These describe the current request.
+	current  *shareSession
+	foreign  bool   // it continues a session that isn't known here
+	inStep   bool   // until now, client and broker had the same partitions
+	expanded []byte // the frame with all partitions; nil if the client has named all
+}
+
+type shareSession struct {
+	partitions []sharePartition // sorted
+	inStep     bool
+}
+
+type sharePartition struct {
+	topic              fastcodec.UUID
+	index              int32
+	atClient, atBroker bool // whose session has it
+
+	named     bool // by the client, in the current request
+	passed    bool // the Handlers and edits have left it in the request
+	forgotten bool // or among the partitions to forget
+}
+
+func (p sharePartition) compare(q sharePartition) int {
+	return cmp.Or(cmp.Compare(p.topic.Hi, q.topic.Hi), cmp.Compare(p.topic.Lo, q.topic.Lo), cmp.Compare(p.index, q.index))
+}
+
+// find returns a partition of the session, or nil.
+func (s *shareSession) find(topic fastcodec.UUID, index int32) *sharePartition {
+	if i, ok := slices.BinarySearchFunc(s.partitions, sharePartition{topic: topic, index: index}, sharePartition.compare); ok {
+		return &s.partitions[i]
+	}
+	return nil
+}
+
+// shareBuffer is the memory for changing a ShareFetch.
+type shareBuffer struct {
+	view     sharefetch.Request
+	borrowed sharefetch.RequestData
+	changed  sharefetch.RequestData // a copy of borrowed with the arrays below
+	topics   []sharefetch.RequestTopicData
+	parts    []sharefetch.RequestPartitionData
+}
+
+var shareBuffers = sync.Pool{New: func() any { return new(shareBuffer) }}
+
+var errManyShared = fmt.Errorf("more than %d partitions in share sessions", partial.MaxNames)
+
+// followShareSession applies a ShareFetch to the client's session.
+func (s *Session) followShareSession(body []byte, version int16) error {
+	b, all := shareBuffers.Get().(*shareBuffer), &s.shares
+	defer shareBuffers.Put(b)
+	if err := b.view.Parse(body, version); err != nil {
+		return err
+	}
+	member := [2]uint64{maphash.Bytes(topicSeed, b.view.GroupID()), maphash.Bytes(topicSeed, b.view.MemberID())}
+	session, epoch := all.byMember[member], b.view.ShareSessionEpoch()
+	all.foreign = session == nil && epoch > 0 && s.proxy.guardsShares.Load()
+	if session != nil && epoch < 0 {
+		all.size -= 1 + len(session.partitions)
+		delete(all.byMember, member)
+	}
+	if epoch < 0 || all.foreign {
+		return nil
+	}
+	if session == nil {
+		if all.byMember == nil {
+			all.byMember = make(map[[2]uint64]*shareSession)
+		}
+		session = &shareSession{inStep: true}
+		all.byMember[member] = session
+		all.size++
+		if s.edits().editsTopics() || s.proxy.handler.handlesRequest(fastcodec.ShareFetch) {
+			s.proxy.guardsShares.Store(true)
+		}
+	}
+	for i, p := range session.partitions {
+		session.partitions[i] = sharePartition{topic: p.topic, index: p.index, atClient: p.atClient && epoch > 0, atBroker: p.atBroker}
+	}
+	var added []sharePartition
+	for named := range b.view.Partitions() {
+		if p := session.find(named.TopicID(), named.Partition()); p != nil {
+			p.atClient, p.named = true, true
+		} else if added = append(added, sharePartition{topic: named.TopicID(), index: named.Partition(), atClient: true, named: true}); all.size+len(added) > partial.MaxNames {
+			break
+		}
+	}
+	if all.size+len(added) > partial.MaxNames {
+		return errManyShared
+	}
+	if added != nil {
+		all.size -= len(session.partitions)
+		session.partitions = append(session.partitions, added...)
+		slices.SortFunc(session.partitions, sharePartition.compare)
+		session.partitions = slices.Compact(session.partitions)
+		all.size += len(session.partitions)
+	}
+	for t := range b.view.ForgottenTopicsData().All() {
+		for index := range t.Partitions().All() {
+			if p := session.find(t.TopicID(), index); p != nil {
+				p.atClient = false
+			}
+		}
+	}
+	all.current, all.inStep, session.inStep = session, session.inStep || epoch == 0, false
+	return nil
+}
+
+// mayCutShareFetch reports whether the broker may have to get other partitions than the client has named.
+func (s *Session) mayCutShareFetch() bool {
+	return !s.shares.inStep || len(s.ids.hide) > 0 || s.ids.refused || s.proxy.handler.handlesRequest(fastcodec.ShareFetch)
+}
+
+// expandShareFetch adds the partitions of the client's session that the request doesn't name.
+func (r *Request) expandShareFetch() {
+	all, unnamed := &r.session.shares, func(p sharePartition) bool { return p.atClient && !p.named }
+	partitions := all.current.partitions
+	if !slices.ContainsFunc(partitions, unnamed) || !r.session.mayCutShareFetch() {
+		return
+	}
+	r.changeShareFetch(func(b *shareBuffer) {
+		// The first element of a topic gets its partitions. The client's elements keep their order.
+		byID := func(a, b sharefetch.RequestTopicData) int {
+			return sharePartition{topic: a.TopicID}.compare(sharePartition{topic: b.TopicID})
+		}
+		for rest := partitions; len(rest) > 0; {
+			topic, start := rest[0].topic, len(b.parts)
+			for ; len(rest) > 0 && rest[0].topic == topic; rest = rest[1:] {
+				if unnamed(rest[0]) {
+					b.parts = append(b.parts, sharefetch.RequestPartitionData{Partition: rest[0].index})
+				}
+			}
+			if len(b.parts) > start {
+				b.topics = append(b.topics, sharefetch.RequestTopicData{TopicID: topic, Partitions: b.parts[start:]})
+			}
+		}
+		added := len(b.topics)
+		for _, t := range b.borrowed.Topics {
+			if i, ok := slices.BinarySearchFunc(b.topics[:added], t, byID); ok && b.topics[i].Partitions != nil {
+				start := len(b.parts)
+				b.parts = append(append(b.parts, t.Partitions...), b.topics[i].Partitions...)
+				t.Partitions, b.topics[i].Partitions = b.parts[start:], nil
+			}
+			b.topics = append(b.topics, t)
+		}
+		b.topics = slices.DeleteFunc(b.topics, func(t sharefetch.RequestTopicData) bool { return len(t.Partitions) == 0 })
+	})
+	all.expanded = r.forwarded
+}
+
+// changeShareFetch replaces the request by one with the topics that change appends to b.topics.
+func (r *Request) changeShareFetch(change func(b *shareBuffer)) {
+	b := shareBuffers.Get().(*shareBuffer)
+	defer shareBuffers.Put(b)
+	if r.current(); r.Parse(&b.view) != nil {
+		return
+	}
+	b.view.BorrowTo(&b.borrowed)
+	b.changed, b.topics, b.parts = b.borrowed, b.topics[:0], b.parts[:0]
+	change(b)
+	b.changed.Topics = b.topics
+	if r.Replace(&b.changed); r.verdict == replaced {
+		r.forwarded = r.frame
+	}
+}
+
+// reduceShareFetch turns a request that has passed all Handlers and edits into the changes to the
+// broker's session.
+func (r *Request) reduceShareFetch() {
+	all, session := &r.session.shares, r.session.shares.current
+	untouched := r.forwarded == nil || all.expanded != nil && budget.SameStart(r.forwarded, all.expanded)
+	if session.inStep = true; all.inStep && (untouched || !r.session.mayCutShareFetch()) {
+		if untouched {
+			r.forwarded = nil
+		}
+		for i := range session.partitions {
+			session.partitions[i].atBroker = session.partitions[i].atClient
+		}
+	} else {
+		r.changeShareFetch(session.reduce)
+	}
+	all.size -= len(session.partitions)
+	session.partitions = slices.DeleteFunc(session.partitions, func(p sharePartition) bool { return !p.atClient })
+	all.size += len(session.partitions)
+}
+
+// reduce leaves out the added partitions that the broker has, and makes it forget those that were cut.
+func (s *shareSession) reduce(b *shareBuffer) {
+	continues := b.borrowed.ShareSessionEpoch > 0
+	for _, t := range b.borrowed.Topics {
+		start := len(b.parts)
+		for _, part := range t.Partitions {
+			p := s.find(t.TopicID, part.Partition)
+			if p != nil {
+				p.passed = true
+			}
+			if p == nil || p.named || !p.atBroker || !continues || len(part.AcknowledgementBatches) > 0 {
+				if p != nil && !p.named && b.view.Version() == 0 {
+					part.PartitionMaxBytes = b.borrowed.MaxBytes
+				}
+				b.parts = append(b.parts, part)
+			}
+		}
+		if t.Partitions = b.parts[start:]; len(t.Partitions) > 0 {
+			b.topics = append(b.topics, t)
+		}
+	}
+	for _, t := range b.borrowed.ForgottenTopicsData {
+		for _, index := range t.Partitions {
+			if p := s.find(t.TopicID, index); p != nil {
+				p.forgotten = true
+			}
+		}
+	}
+	var forget []sharefetch.RequestForgottenTopicData
+	for i := range s.partitions {
+		p := &s.partitions[i]
+		stays := p.atClient && p.passed && !p.forgotten
+		if !stays && !p.forgotten && (p.passed || p.atBroker && continues) {
+			if len(forget) == 0 || forget[len(forget)-1].TopicID != p.topic {
+				forget = append(forget, sharefetch.RequestForgottenTopicData{TopicID: p.topic})
+			}
+			last := &forget[len(forget)-1]
+			last.Partitions = append(last.Partitions, p.index)
+		}
+		p.atBroker, s.inStep = stays, s.inStep && stays == p.atClient
+	}
+	b.changed.ForgottenTopicsData = append(slices.Clip(b.borrowed.ForgottenTopicsData), forget...)
+}
+
+// noteHiddenShare notes that a topic was left out of a ShareFetch response. Usually the next request
+// makes the broker forget it. If another connection has put it into the session, the client has to
+// begin a new one: the broker would go on acquiring records that nobody gets.
+func (s *Session) noteHiddenShare(topic fastcodec.UUID) {
+	for _, session := range s.shares.byMember {
+		i, _ := slices.BinarySearchFunc(session.partitions, sharePartition{topic: topic}, sharePartition.compare)
+		if i < len(session.partitions) && session.partitions[i].topic == topic {
+			return
+		}
+	}
+	s.shares.byMember, s.shares.size = nil, 0
+}
+
+func inShareSession(key fastcodec.APIKey) bool {
+	return key == fastcodec.ShareFetch || key == fastcodec.ShareAcknowledge
+}
+
+// checkShareRequest answers the hidden and unknown ids of a ShareFetch or ShareAcknowledge. For a
+// substitute, a broker would fail the whole request.
+func (r *Request) checkShareRequest() {
+	s := r.session
+	if s.shares.foreign {
+		r.refuseAll(fastcodec.CodeShareSessionNotFound, "")
+		return
+	}
+	if len(s.ids.hide) == 0 {
+		return
+	}
+	for n := range r.message().Names(r.body) {
+		if onlyID(n) && s.ids.hide[n.ID] {
+			r.refused.AddName(n, partial.Cause{Code: fastcodec.CodeUnknownTopicID})
+			s.ids.substitutes.Add(s.proxy.secret, n.ID) // see hidesUnknown
+		}
+	}
+	r.without(r.refused.Names(r.message(), r.body))
+	r.refused.ClearNames()
+}

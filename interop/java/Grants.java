@@ -1,0 +1,131 @@
+// Consumers whose right to a topic is revoked and granted again. grants.go describes the arguments.
+import java.time.Duration;
+import java.util.*;
+import java.util.concurrent.*;
+import java.util.function.*;
+import org.apache.kafka.clients.admin.*;
+import org.apache.kafka.clients.consumer.*;
+import org.apache.kafka.clients.producer.*;
+import org.apache.kafka.common.TopicPartition;
+import org.apache.kafka.common.acl.*;
+import org.apache.kafka.common.config.ConfigResource;
+import org.apache.kafka.common.errors.TopicAuthorizationException;
+import org.apache.kafka.common.resource.*;
+import org.apache.kafka.common.serialization.StringDeserializer;
+
+public class Grants {
+    static Admin admin;
+    static Producer<String, String> producer;
+
+    final Map<String, Object> config;
+    final boolean permit;
+    final String name, open, guarded;
+    final Set<String> values = new HashSet<>();
+    Function<Duration, ConsumerRecords<String, String>> poll;
+    int errors;
+
+    Grants(String name, String bootstrap, boolean permit) throws Exception {
+        this.name = name;
+        this.permit = permit;
+        open = name + ".open";
+        guarded = name + ".guarded";
+        config = Client.config("bootstrap.servers", bootstrap, "group.id", name, "key.deserializer", StringDeserializer.class, "value.deserializer", StringDeserializer.class);
+        if (!permit) {
+            config.putAll(Map.of("security.protocol", "SASL_PLAINTEXT", "sasl.mechanism", "OAUTHBEARER",
+                "sasl.jaas.config", "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required unsecuredLoginStringClaim_sub=\"grants\";"));
+        }
+        admin.createTopics(List.of(new NewTopic(open, 1, (short) 1), new NewTopic(guarded, 1, (short) 1))).all().get();
+    }
+
+    static AclBinding acl(ResourceType type, String prefix, AclOperation operation, AclPermissionType permission) {
+        return new AclBinding(new ResourcePattern(type, prefix, PatternType.PREFIXED), new AccessControlEntry("User:grants", "*", operation, permission));
+    }
+
+    void deny(AclOperation operation, boolean denied) throws Exception {
+        var acl = acl(ResourceType.TOPIC, guarded, operation, AclPermissionType.DENY);
+        if (permit) System.out.println("deny " + guarded + " " + (denied ? operation.code() : 0));
+        else if (denied) admin.createAcls(List.of(acl)).all().get();
+        else admin.deleteAcls(List.of(acl.toFilter())).all().get();
+    }
+
+    void produce(int round) throws Exception {
+        for (String topic : List.of(open, guarded)) producer.send(new ProducerRecord<>(topic, 0, null, topic + round)).get();
+    }
+
+    void until(String what, BooleanSupplier done) {
+        errors = 0;
+        for (long end = System.currentTimeMillis() + 90000; !done.getAsBoolean(); ) {
+            Client.want(System.currentTimeMillis() < end, name + " waits in vain for " + what + ", and has " + values);
+            try {
+                poll.apply(Duration.ofMillis(200)).forEach(r -> Client.want(values.add(r.value()), r.value() + " came twice"));
+            } catch (TopicAuthorizationException e) {
+                errors++;
+            }
+        }
+    }
+
+    // The first round begins without the right. The second loses it within the share session.
+    Void share() throws Exception {
+        var earliest = new AlterConfigOp(new ConfigEntry("share.auto.offset.reset", "earliest"), AlterConfigOp.OpType.SET);
+        admin.incrementalAlterConfigs(Map.of(new ConfigResource(ConfigResource.Type.GROUP, name), List.of(earliest))).all().get();
+        var lost = new CopyOnWriteArrayList<Exception>();
+        try (var c = new KafkaShareConsumer<String, String>(config)) {
+            c.setAcknowledgementCommitCallback((offsets, e) -> {
+                if (e != null && offsets.keySet().stream().anyMatch(p -> p.topic().equals(open))) lost.add(e);
+            });
+            c.subscribe(List.of(open, guarded));
+            poll = c::poll;
+            for (int round : List.of(0, 1)) {
+                deny(AclOperation.READ, true);
+                until("repeated errors", () -> errors >= 3);
+                produce(round);
+                until("the allowed topic", () -> values.contains(open + round));
+                Client.want(!values.contains(guarded + round), name + " read without the right");
+                deny(AclOperation.READ, false);
+                until("the granted topic", () -> values.contains(guarded + round));
+            }
+        }
+        Client.want(lost.isEmpty(), name + " lost acknowledgements: " + lost);
+        return null;
+    }
+
+    // The member's assignment changes while it may not even describe one of its topics.
+    Void consumer() throws Exception {
+        config.putAll(Map.of("group.protocol", "consumer", "auto.offset.reset", "earliest"));
+        try (var c = new KafkaConsumer<String, String>(config)) {
+            c.subscribe(List.of(open, guarded));
+            poll = c::poll;
+            produce(0);
+            until("both topics", () -> values.size() == 2);
+            deny(AclOperation.ALL, true);
+            until("repeated errors", () -> errors >= 3);
+            admin.createPartitions(Map.of(open, NewPartitions.increaseTo(2))).all().get();
+            until("the new partition", () -> c.assignment().contains(new TopicPartition(open, 1)));
+            deny(AclOperation.ALL, false);
+            produce(1);
+            until("the granted topic", () -> values.size() == 4);
+        }
+        return null;
+    }
+
+    public static void main(String[] args) throws Exception {
+        Client.bootstrap = args[0];
+        admin = Admin.create(Client.config());
+        producer = Client.producer();
+        admin.createAcls(List.of(acl(ResourceType.TOPIC, "grants.", AclOperation.ALL, AclPermissionType.ALLOW),
+            acl(ResourceType.GROUP, "grants.", AclOperation.ALL, AclPermissionType.ALLOW))).all().get();
+        List<Callable<Void>> all = List.of(
+            new Grants("grants.acls.share", args[1], false)::share, new Grants("grants.acls.consumer", args[1], false)::consumer,
+            new Grants("grants.permit.share", args[2], true)::share, new Grants("grants.permit.consumer", args[2], true)::consumer);
+        int failures = 0;
+        for (var result : Executors.newCachedThreadPool().invokeAll(all)) {
+            try {
+                result.get();
+            } catch (ExecutionException e) {
+                e.getCause().printStackTrace();
+                failures++;
+            }
+        }
+        System.exit(failures);
+    }
+}
