@@ -29,6 +29,7 @@ type answer struct {
 	leader        *int32   // as a controller knows it; -1 if there is none
 	leaderAddress string   // if it is among the controllers
 	controllers   []string // that a follower knows
+	unsupported   bool     // its metadata.version is too old, or it has had no leader since it started
 }
 
 // ask asks an address about its cluster, and then about the quorum. Before each question it sends
@@ -80,6 +81,7 @@ func (a *answer) describeCluster(ctx context.Context, conn *client.Conn) (contro
 		return nil, err
 	}
 	if a.reached = true; resp.ErrorCode() != 0 {
+		a.unsupported = resp.ErrorCode() == fastcodec.CodeUnsupportedVersion
 		return nil, resp.ErrorCode().Err()
 	}
 	if a.clusterID = string(resp.ClusterID()); resp.EndpointType() != fastcodec.EndpointController {

@@ -31,12 +31,12 @@ func (c *Cluster) compare(last map[string]answer) (_ *State, pending bool) {
 	}
 	s := *last[addresses[first]].state
 	var reached []answer
-	agree := true
+	agree, supported := true, slices.ContainsFunc(addresses, func(address string) bool { return last[address].leader != nil })
 	for i, address := range addresses {
 		a, answered := last[address]
 		if pending = pending || !answered || a.partial; a.reached {
 			s.ClusterID = cmp.Or(s.ClusterID, a.clusterID)
-			reached, agree = append(reached, a), agree && a.fits(&s)
+			reached, agree = append(reached, a), agree && a.fits(&s) && !(a.unsupported && supported) // a quorum has one metadata.version
 		} else if i < len(c.Addresses) {
 			s.Unanswered = append(s.Unanswered, address)
 		}
@@ -58,11 +58,16 @@ func (a *answer) fits(s *State) bool {
 		return false
 	case a.state != nil:
 		return a.state.sameQuorum(s)
-	case a.leader != nil && (a.follower || a.partial):
+	case a.follows():
 		return *a.leader == s.LeaderID
 	}
 	// A follower that can't name its leader needs at least a place among the voters.
 	return a.follower && len(s.Voters) > 1
+}
+
+// follows reports whether a controller has said who leads, and has no state of its own to wait for.
+func (a *answer) follows() bool {
+	return a.leader != nil && (a.follower || a.partial && a.leaderAddress != a.address)
 }
 
 // sameQuorum reports whether two states are of one leader and one set of voters.
@@ -85,7 +90,9 @@ func (a *answer) view() (text string) {
 			voters = append(voters, strings.Join(strings.Fields(fmt.Sprint(r.ID, " ", r.DirectoryID, " ", strings.Join(r.Endpoints, " "))), " "))
 		}
 		text = fmt.Sprintf("%s: leader %d, epoch %d, voters [%s]", a.address, a.state.LeaderID, a.state.LeaderEpoch, strings.Join(voters, ", "))
-	case a.leader == nil || !a.follower && !a.partial:
+	case a.follower && a.leader == nil:
+		text = a.address + ": not the leader, and names none"
+	case !a.follows():
 		text = a.err.Error()
 	case *a.leader < 0:
 		text = a.address + ": no leader"

@@ -25,6 +25,7 @@ type member struct {
 	elected    time.Duration // there is no leader before
 	slow, lag  time.Duration // delays DescribeQuorum; both requests
 	mute, deny bool          // refuses DescribeCluster; DescribeQuorum
+	unloaded   bool          // knows no metadata.version that has DescribeCluster
 }
 
 func (m member) start() *brokertest.Broker {
@@ -74,6 +75,8 @@ func (m member) describeCluster(r brokertest.Request, leader int32) fastcodec.Ap
 	switch err := req.Parse(r.Body, r.Version()); {
 	case err != nil || (req.EndpointType() == fastcodec.EndpointBroker) != (m.id == 0):
 		return &describecluster.ResponseData{ErrorCode: fastcodec.CodeMismatchedEndpointType}
+	case m.unloaded:
+		return &describecluster.ResponseData{ErrorCode: fastcodec.CodeUnsupportedVersion}
 	case m.mute:
 		return &describecluster.ResponseData{ErrorCode: fastcodec.CodeClusterAuthorizationFailed}
 	case m.id == 0:
@@ -105,6 +108,7 @@ func TestCheckPassesOnlyIfTheAddressesAreOneQuorum(t *testing.T) {
 		{"a slow broker", "c1 b", members{"c1": c1, "b": {leader: 1, slow: 6 * time.Second}}, 7 * time.Second, ""},
 		{"the leader has another address", "forwarded c2", members{"forwarded": c1, "c2": c2}, quick, ""},
 		{"followers that name no leader", "c1 c2", members{"c1": {id: 1, leader: 1, mute: true}, "c2": {id: 2, leader: 1, mute: true}}, quick, ""},
+		{"an old metadata.version", "c1 c2", members{"c1": {id: 1, leader: 1, unloaded: true}, "c2": {id: 2, leader: 1, unloaded: true}}, quick, ""},
 		{"a follower joins late", "c1 c2", members{"c1": c1, "c2": {id: 2, leader: 1, elected: 3 * time.Second}}, 3500 * time.Millisecond, ""},
 		{"a stranger that wasn't given", "c2", members{"c1": {id: 1, leader: 1, slow: quick}, "c2": c2, "c3": alone(3)}, time.Second, ""},
 
@@ -113,10 +117,12 @@ func TestCheckPassesOnlyIfTheAddressesAreOneQuorum(t *testing.T) {
 		{"formatted again, and a broker", "b c3", members{"b": {leader: -1}, "c3": alone(3)}, timeout, "b:1: no response to DescribeQuorum"},
 		{"formatted again, and a mute one", "c1 c3", members{"c1": {id: 1, leader: -1, mute: true}, "c3": alone(3)}, timeout, "c1:1: not the leader"},
 		{"formatted again, and a refusal", "c1 c3", members{"c1": {id: 1, leader: 1, deny: true}, "c3": alone(3)}, timeout, "CLUSTER_AUTHORIZATION_FAILED"},
+		{"restarted without a leader", "c1 x", members{"c1": c1, "x": {id: 2, leader: -1, unloaded: true}}, timeout, "x:1: not the leader, and names none"},
 		{"a follower of another leader", "c2 c3", members{"c2": c2, "c3": alone(3)}, timeout, "c2:1: leader 1"},
 		{"a follower of a namesake", "c2 x", members{"c1": c1, "c2": c2, "x": alone(1)}, timeout, "c1:1: leader 1"},
 		{"two leaders", "c1 c3", members{"c1": alone(1), "c3": alone(3)}, timeout, "c1:1: leader 1"},
-		{"two leaders, one slow", "c1 c3", members{"c1": {id: 1, leader: 1, slow: time.Minute}, "c3": alone(3)}, timeout, "c1:1: leader 1"},
+		{"two leaders, one slow", "c1 c3", members{"c1": {id: 1, leader: 1, slow: time.Minute}, "c3": alone(3)}, timeout, "c1:1: no response"},
+		{"two leaders with one id, one slow", "c1 x", members{"c1": {id: 1, leader: 1, disk: 1, slow: 4 * time.Second}, "x": c1}, timeout, "c1:1: leader 1"},
 		{"two leaders, one far away", "x c1", members{"x": {id: 1, leader: 1, disk: 1, lag: 1500 * time.Millisecond}, "c1": c1}, timeout, "x:1: leader 1"},
 		{"two cluster ids", "c1 b", members{"c1": c1, "b": {leader: 1, cluster: "2"}}, timeout, "cluster id2"},
 		{"a follower of another cluster", "c1 c2", members{"c1": c1, "c2": {id: 2, leader: 1, cluster: "2\n"}}, timeout, `cluster id2\u000a`},
