@@ -281,6 +281,9 @@ func (c *byteCounter) Write(p []byte) (int, error) {
 }
 
 func TestLargeMetadataIsReadInProportionalMemory(t *testing.T) {
+	if testenv.Race {
+		t.Skip("the race detector empties pools")
+	}
 	for _, partitions := range []int{70_000, 2_000_000} {
 		t.Run(strconv.Itoa(partitions), func(t *testing.T) {
 			if partitions > 100_000 {

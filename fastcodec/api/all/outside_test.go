@@ -6,13 +6,12 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"testing"
 
 	"github.com/kafkawire/kafkawire/fastcodec/api/fetch"
-	"github.com/kafkawire/kafkawire/fastcodec/internal/life"
 	"github.com/kafkawire/kafkawire/internal/testkit/conform"
-	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
 )
 
 func newFetch(t *testing.T, body []byte, version int16) *fetch.Response {
@@ -42,7 +41,7 @@ func main() {
 
 // TestAccessorsInlineOutside: the compiler inlines accessors in programs outside this module.
 func TestAccessorsInlineOutside(t *testing.T) {
-	if testenv.Race || life.Debug {
+	if buildAllocates || runtime.GOARCH == "386" {
 		t.Skip("asks the compiler; once is enough")
 	}
 	root, err := conform.Root()
