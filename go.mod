@@ -2,32 +2,42 @@ module github.com/kafkawire/kafkawire
 
 go 1.26.0
 
+// The codec: fastcodec, the packages of single APIs, and client link only these.
 require (
-	github.com/VictoriaMetrics/metrics v1.45.0
 	github.com/dgryski/go-metro v0.0.0-20250106013310-edb8663e5e33
-	github.com/golang/snappy v1.0.0
-	github.com/gopacket/gopacket v1.8.0
-	github.com/klauspost/compress v1.21.0
-	github.com/magiconair/properties v1.19.0
-	github.com/pavlo-v-chernykh/keystore-go/v4 v4.6.0
-	github.com/pierrec/lz4/v4 v4.1.33
-	github.com/schollz/progressbar/v3 v3.19.1
 	github.com/valyala/bytebufferpool v1.0.0
-	github.com/xdg-go/scram v1.4.1
-	github.com/youmark/pkcs8 v0.0.0-20240726163527-a2c0da244d78
-	golang.org/x/crypto v0.51.0
-	golang.org/x/oauth2 v0.38.0
-	golang.org/x/sys v0.50.0
-	golang.org/x/term v0.48.0
-	golang.org/x/text v0.37.0
-	software.sslmate.com/src/go-pkcs12 v0.8.0
 )
 
+// Records: linked by records, and by layout, rewrite, tap, proxy and api/all, which import it.
 require (
+	github.com/golang/snappy v1.0.0
+	github.com/klauspost/compress v1.21.0
+	github.com/pierrec/lz4/v4 v4.1.33
+	golang.org/x/sys v0.50.0
+)
+
+// SCRAM: linked by client/scram.
+require (
+	github.com/xdg-go/scram v1.4.1
+	github.com/xdg-go/stringprep v1.0.5 // indirect
+	golang.org/x/text v0.37.0
+)
+
+// The command: no package below fastcodec links these.
+require (
+	github.com/VictoriaMetrics/metrics v1.45.0
+	github.com/gopacket/gopacket v1.8.0
+	github.com/magiconair/properties v1.19.0
 	github.com/mitchellh/colorstring v0.0.0-20190213212951-d06e56a500db // indirect
+	github.com/pavlo-v-chernykh/keystore-go/v4 v4.6.0
 	github.com/rivo/uniseg v0.4.7 // indirect
+	github.com/schollz/progressbar/v3 v3.19.1
 	github.com/valyala/fastrand v1.1.0 // indirect
 	github.com/valyala/histogram v1.2.0 // indirect
-	github.com/xdg-go/stringprep v1.0.5 // indirect
+	github.com/youmark/pkcs8 v0.0.0-20240726163527-a2c0da244d78
+	golang.org/x/crypto v0.51.0
 	golang.org/x/net v0.55.0 // indirect
+	golang.org/x/oauth2 v0.38.0
+	golang.org/x/term v0.48.0
+	software.sslmate.com/src/go-pkcs12 v0.8.0
 )
