@@ -4,6 +4,7 @@ package embedding
 
 import (
 	"cmp"
+	"slices"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/api/fetch"
@@ -63,6 +64,17 @@ func MergeProduce(d *produce.ResponseData, resp *produce.Response) {
 	}
 }
 
+// FailProduce answers the partitions of the brokers that have failed. Call it once, with the
+// client's request, after the last MergeProduce.
+func FailProduce(d *produce.ResponseData, req *produce.Request, leader Leader, failed []bool) {
+	for p := range req.Partitions() {
+		if failed[leader(p.Topic(), p.TopicID(), p.Partition())] {
+			answer := d.AddPartition(p.Topic(), p.TopicID(), p.Partition())
+			answer.ErrorCode, answer.BaseOffset = fastcodec.CodeNotLeaderOrFollower, -1
+		}
+	}
+}
+
 // SplitFetch fills one consumer's request per broker, without a fetch session.
 func SplitFetch(parts []fetch.RequestData, req *fetch.Request, leader Leader) {
 	for i := range parts {
@@ -104,6 +116,27 @@ func DescribeTopic(d *metadata.ResponseData, name []byte, id fastcodec.UUID, mod
 	for i := range model {
 		p, m := d.AddPartition(name, id, int32(i)), &model[i]
 		p.LeaderID, p.LeaderEpoch, p.ReplicaNodes, p.IsrNodes = m.Leader, m.Epoch, m.Replicas, m.ISR
+	}
+}
+
+// Model holds a broker's topics by name, ready to be written.
+type Model map[string]metadata.ResponseTopicData
+
+// Set describes a topic again. Call it when the topic has changed.
+func (m Model) Set(name string, id fastcodec.UUID, partitions []Partition) {
+	var fresh metadata.ResponseData // never refilled, so its arrays are ours to keep
+	DescribeTopic(&fresh, []byte(name), id, partitions)
+	t := fresh.Topics[0]
+	t.Partitions = slices.Clip(t.Partitions) // or AddPartition on a response could append in place
+	m[name] = t
+}
+
+// Describe adds a topic to d, without copying its partitions.
+func (m Model) Describe(d *metadata.ResponseData, name []byte) {
+	if t, ok := m[string(name)]; ok {
+		d.Topics = append(d.Topics, t)
+	} else {
+		DescribeTopic(d, name, fastcodec.UUID{}, nil)
 	}
 }
 

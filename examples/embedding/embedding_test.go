@@ -47,7 +47,7 @@ type messages struct {
 	described metadata.Response
 }
 
-func randomMessages(r *rand.Rand) *messages {
+func randomMessages(r *rand.Rand, version int16) *messages {
 	a, b, c, d, e := produce.NewRequestData(), produce.NewResponseData(), fetch.NewRequestData(), fetch.NewResponseData(), metadata.NewResponseData()
 	for _, topic := range r.Perm(80)[:1+r.IntN(80)] {
 		name, id := fmt.Append(nil, "topic-", topic), fastcodec.UUID{Hi: 1, Lo: uint64(topic)}
@@ -59,7 +59,7 @@ func randomMessages(r *rand.Rand) *messages {
 			e.AddPartition(name, id, p).IsrNodes = make([]int32, r.IntN(4))
 		}
 	}
-	m, version := new(messages), int16(12+r.IntN(2))
+	m := new(messages)
 	for view, data := range map[fastcodec.Message]fastcodec.Appender{&m.produce: &a, &m.produced: &b, &m.fetch: &c, &m.fetched: &d, &m.described: &e} {
 		check(view.Parse(must(data.AppendTo(nil, version)), version))
 	}
@@ -77,11 +77,16 @@ func TestSnippetsAllocateNothingOnVariedMessages(t *testing.T) {
 		described metadata.ResponseData
 	)
 	for r := rand.New(rand.NewPCG(1, 2)); len(all) < 20; {
-		all = append(all, randomMessages(r))
+		all = append(all, randomMessages(r, int16(12+len(all)%2)))
 	}
-	write := func(d fastcodec.Appender) { out = must(d.AppendTo(out[:0], 12)) }
+	var version int16
+	write := func(d fastcodec.Appender) { out = must(d.AppendTo(out[:0], version)) }
 	leader := func(_ []byte, _ fastcodec.UUID, p int32) int { return int(p % 3) }
 	model, stored := make([]Partition, 20), [][]byte{{1}, {2}}
+	kept := Model{}
+	for i := range 70 {
+		kept.Set(fmt.Sprint("topic-", i), fastcodec.UUID{Hi: 1, Lo: uint64(i)}, model)
+	}
 	log := func(fetch.RequestPartition) ([][]byte, int64, fastcodec.ErrorCode) { return stored, 2, 0 }
 	for name, job := range map[string]func(*messages){
 		"RequireAllAcks": func(m *messages) { RequireAllAcks(&writes[0], &m.produce); write(&writes[0]) },
@@ -91,11 +96,22 @@ func TestSnippetsAllocateNothingOnVariedMessages(t *testing.T) {
 		"ServeFetch":     func(m *messages) { ServeFetch(&fetched, &m.fetch, log); write(&fetched) },
 		"setController":  func(m *messages) { out = must(setController(out[:0], &m.described, &described, 1)) },
 		"MergeProduce, as version 9": func(m *messages) {
+			if version > 12 {
+				return // its topics have no names
+			}
 			produced.Reset()
 			MergeProduce(&produced, &m.produced)
 			MergeProduce(&produced, &all[0].produced)
+			FailProduce(&produced, &m.produce, leader, []bool{false, true, false})
 			DropLeaderHints(&produced)
 			out = must(produced.AppendTo(out[:0], 9))
+		},
+		"Model": func(m *messages) {
+			described.Reset()
+			for t := range m.described.Topics().All() {
+				kept.Describe(&described, t.Topic())
+			}
+			write(&described)
 		},
 		"DescribeTopic": func(m *messages) {
 			described.Reset()
@@ -108,6 +124,7 @@ func TestSnippetsAllocateNothingOnVariedMessages(t *testing.T) {
 	} {
 		pass := func() {
 			for _, m := range all {
+				version = m.produce.Version()
 				job(m)
 			}
 		}
@@ -152,5 +169,64 @@ func TestLoopsHandleEveryFrameAndAllocateNothingPerFrame(t *testing.T) {
 		if count["group"] != frames || n > perConnection && plainBuild() {
 			t.Errorf("%s: %d of %d frames, %v allocations", name, count["group"], frames, n)
 		}
+	}
+}
+
+func TestMergeListsEachTopicOnceWhicheverBrokersFail(t *testing.T) {
+	leader := func(topic []byte, id fastcodec.UUID, p int32) int { return (len(topic) + int(id.Lo) + int(p)) % 3 }
+	for failures := range 16 {
+		version, failed := int16(12+failures/8), []bool{failures&1 != 0, failures&2 != 0, failures&4 != 0}
+		req := &randomMessages(rand.New(rand.NewPCG(uint64(failures), 2)), version).produce
+		var parts [3]produce.RequestData
+		var merged produce.ResponseData
+		SplitProduce(parts[:], req, leader)
+		merged.Reset()
+		for b, part := range parts {
+			var answer produce.ResponseData
+			for _, topic := range part.Topics {
+				for _, p := range topic.Partitions {
+					answer.AddPartition(topic.Topic, topic.TopicID, p.Partition)
+				}
+			}
+			var resp produce.Response
+			if check(resp.Parse(must(answer.AppendTo(nil, version)), version)); !failed[b] {
+				MergeProduce(&merged, &resp)
+			}
+		}
+		FailProduce(&merged, req, leader, failed)
+		left := map[string]int{}
+		for topic := range req.Topics().All() {
+			left[fmt.Sprint(string(topic.Topic()), topic.TopicID())] = topic.Partitions().Len()
+		}
+		for _, topic := range merged.Topics {
+			key := fmt.Sprint(string(topic.Topic), topic.TopicID)
+			if left[key] != len(topic.Partitions) {
+				t.Fatalf("failed %v: %s has %d partitions, want %d", failed, key, len(topic.Partitions), left[key])
+			}
+			delete(left, key)
+			for _, p := range topic.Partitions {
+				if (p.ErrorCode != 0) != failed[leader(topic.Topic, topic.TopicID, p.Partition)] {
+					t.Fatalf("failed %v: partition %d of %s has %v", failed, p.Partition, key, p.ErrorCode)
+				}
+			}
+		}
+		if len(left) > 0 {
+			t.Errorf("failed %v: no answer for %v", failed, left)
+		}
+	}
+}
+
+func TestResponsesLeaveTheModelAlone(t *testing.T) {
+	model, name := Model{}, []byte("t")
+	model.Set("t", fastcodec.UUID{}, make([]Partition, 3))
+	var a, b metadata.ResponseData
+	for i, d := range []*metadata.ResponseData{&a, &b} {
+		d.Reset()
+		model.Describe(d, name)
+		d.AddPartition(name, fastcodec.UUID{}, int32(10+i))
+		model.Describe(d, []byte("missing"))
+	}
+	if got := a.Topics[0].Partitions[3].Partition; got != 10 || len(model["t"].Partitions) != 3 || a.Topics[1].ErrorCode != fastcodec.CodeUnknownTopicOrPartition {
+		t.Errorf("got %+v from %+v", a, model)
 	}
 }

@@ -295,36 +295,3 @@ func TestResetAfterFilterKeepsNoFrameAlive(t *testing.T) {
 		runtime.KeepAlive(&d)
 	}
 }
-
-func TestEditOfBorrowedRecordsTakesEffectOrFails(t *testing.T) {
-	type partitions = []fetch.ResponsePartitionData
-	const fails = "Partitions[0].Records: placeholder of BorrowRecords"
-	for name, c := range map[string]struct {
-		edit func(partitions)
-		want string
-	}{
-		"truncate":             {func(p partitions) { p[0].Records = p[0].Records[:0] }, `records ""`},
-		"refill":               {func(p partitions) { p[0].Records = append(p[0].Records[:0], 'x') }, `records "x"`},
-		"swap partitions":      {func(p partitions) { p[0], p[1] = p[1], p[0] }, `records "cd"`},
-		"assign one batch":     {func(p partitions) { p[0].Records = p[2].Records }, `records "e"`},
-		"assign batches":       {func(p partitions) { p[0].Records = p[1].Records }, fails},
-		"assign to a new one":  {func(p partitions) { p[0] = fetch.ResponsePartitionData{Records: p[1].Records} }, fails},
-		"append to the result": {func(p partitions) { p[0].Records = append(p[0].Records, 'x') }, fails},
-	} {
-		var d fetch.ResponseData
-		for _, batches := range []string{"a b", "c d", "e"} {
-			d.AddPartition([]byte("t"), noID, 0).BorrowRecords(bytes.Fields([]byte(batches)))
-		}
-		c.edit(d.Topics[0].Partitions)
-		_, err := d.AppendTo(nil, 12)
-		got := fmt.Sprint(err)
-		if err == nil {
-			var m fetch.Response
-			reparse(t, &m, &d, 12)
-			got = fmt.Sprintf("records %q", m.Topics().At(0).Partitions().At(0).Records())
-		}
-		if !strings.Contains(got, c.want) {
-			t.Errorf("%s: got %s, want %s", name, got, c.want)
-		}
-	}
-}

@@ -16,7 +16,7 @@ type ControlRecordTypeSchemaData struct {
 	// 4 snapshot end, 5 KRaft version, 6 voters.
 	Type int16
 
-	mem []memoryControlRecordTypeSchema // one, beyond the length, where reflect.DeepEqual and fmt don't look
+	mem []memoryControlRecordTypeSchema // see encode.Hidden
 }
 
 // NewControlRecordTypeSchemaData returns a ControlRecordTypeSchemaData with Kafka's
@@ -32,13 +32,16 @@ func (x *ControlRecordTypeSchemaData) APIKey() fastcodec.APIKey { return fastcod
 func (x *ControlRecordTypeSchemaData) MessageName() string { return "ControlRecordTypeSchema" }
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
-// written, it returns dst as it was, and an *fastcodec.Error that names the field.
+// written, it returns dst as it was, and an *fastcodec.Error that names the field. It
+// also fails if it would overwrite a body that x borrows from.
 func (x *ControlRecordTypeSchemaData) AppendTo(dst []byte, version int16) ([]byte, error) {
-	if cap(x.mem) > 0 {
-		x.mem[:1][0].common.CheckBorrowed()
-	}
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: false}
-	if version >= 0 && version <= 0 {
+	if mem := encode.Hidden(x.mem); mem != nil && mem.common.Near(dst) {
+		e.Check(&mem.common, x, dst)
+	} else if encode.Debug {
+		e.Check(nil, x, dst)
+	}
+	if version >= 0 && version <= 0 && !e.Failed {
 		dst := dst
 		dst = binary.BigEndian.AppendUint16(dst, uint16(x.Type))
 		if !e.Failed {
@@ -46,20 +49,21 @@ func (x *ControlRecordTypeSchemaData) AppendTo(dst []byte, version int16) ([]byt
 		}
 	}
 	y := *x // a copy, so that x can stay on the caller's stack
-	return dst, encode.Explain(&y, "ControlRecordTypeSchema", version, 0, 0, 32767)
+	return e.Finish(&y, dst, "ControlRecordTypeSchema", 0, 0, 32767)
 }
 
 type memoryControlRecordTypeSchema struct {
-	common encode.Memory
 	owner  *ControlRecordTypeSchemaData // a copy of the struct gets its own memory
+	common encode.Memory
 }
 
 //go:noinline
 func (x *ControlRecordTypeSchemaData) resetMemory() *memoryControlRecordTypeSchema {
-	if cap(x.mem) == 0 || x.mem[:1][0].owner != x {
+	mem := encode.Hidden(x.mem)
+	if mem == nil || mem.owner != x || mem.common.Shared {
 		x.mem = []memoryControlRecordTypeSchema{{owner: x}}[:0]
+		mem = encode.Hidden(x.mem)
 	}
-	mem := &x.mem[:1][0]
 	mem.common.Reset()
 	return mem
 }
@@ -75,23 +79,28 @@ func (x *ControlRecordTypeSchemaData) Reset() {
 
 // CopyTo copies the whole message into d, with its strings and bytes. It reuses the
 // memory that d made, so what d had before is no longer valid; slices that were assigned
-// to d are left alone.
+// to d are left alone. To keep an array, set its field to nil or another slice: CopyTo
+// then allocates new memory.
 func (m *ControlRecordTypeSchema) CopyTo(d *ControlRecordTypeSchemaData) {
-	mem := d.resetMemory()
-	mem.common.Body, mem.common.Copied = append(mem.common.Body[:0], m.Body()...), true
-	v := *m
-	v.c.Rebase(mem.common.Body)
-	v.copyTo(d, mem)
+	if mem := encode.Hidden(d.mem); mem != nil && mem.owner == d {
+		if !mem.common.HasTags() {
+			d.mem = nil // the program may have taken an array out
+		}
+	}
+	mem, v := d.resetMemory(), *m
+	v.c.Rebase(mem.common.Copy(m.Body()))
+	d.fill(&v, mem)
 }
 
 // BorrowTo is like CopyTo, but strings, bytes and records alias the body: leave it
-// unchanged until d is written. m may parse another body before that.
+// unchanged until d is written. m may parse another body before that. BorrowTo reuses
+// all arrays that d made, even those taken out of their fields.
 func (m *ControlRecordTypeSchema) BorrowTo(d *ControlRecordTypeSchemaData) {
 	mem := d.resetMemory()
 	mem.common.Borrow(m.Body())
-	m.copyTo(d, mem)
+	d.fill(m, mem)
 }
 
-func (v *ControlRecordTypeSchema) copyTo(d *ControlRecordTypeSchemaData, mem *memoryControlRecordTypeSchema) {
+func (d *ControlRecordTypeSchemaData) fill(v *ControlRecordTypeSchema, mem *memoryControlRecordTypeSchema) {
 	d.Type = v.Type()
 }

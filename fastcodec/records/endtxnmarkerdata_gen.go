@@ -14,7 +14,7 @@ type EndTxnMarkerData struct {
 	// CoordinatorEpoch is the epoch of the transaction coordinator that wrote the marker.
 	CoordinatorEpoch int32
 
-	mem []memoryEndTxnMarker // one, beyond the length, where reflect.DeepEqual and fmt don't look
+	mem []memoryEndTxnMarker // see encode.Hidden
 }
 
 // NewEndTxnMarkerData returns an EndTxnMarkerData with Kafka's defaults.
@@ -27,13 +27,16 @@ func (x *EndTxnMarkerData) APIKey() fastcodec.APIKey { return fastcodec.NoAPI }
 func (x *EndTxnMarkerData) MessageName() string { return "EndTxnMarker" }
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
-// written, it returns dst as it was, and an *fastcodec.Error that names the field.
+// written, it returns dst as it was, and an *fastcodec.Error that names the field. It
+// also fails if it would overwrite a body that x borrows from.
 func (x *EndTxnMarkerData) AppendTo(dst []byte, version int16) ([]byte, error) {
-	if cap(x.mem) > 0 {
-		x.mem[:1][0].common.CheckBorrowed()
-	}
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: false}
-	if version >= 0 && version <= 0 {
+	if mem := encode.Hidden(x.mem); mem != nil && mem.common.Near(dst) {
+		e.Check(&mem.common, x, dst)
+	} else if encode.Debug {
+		e.Check(nil, x, dst)
+	}
+	if version >= 0 && version <= 0 && !e.Failed {
 		dst := dst
 		dst = binary.BigEndian.AppendUint32(dst, uint32(x.CoordinatorEpoch))
 		if !e.Failed {
@@ -41,20 +44,21 @@ func (x *EndTxnMarkerData) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 	}
 	y := *x // a copy, so that x can stay on the caller's stack
-	return dst, encode.Explain(&y, "EndTxnMarker", version, 0, 0, 32767)
+	return e.Finish(&y, dst, "EndTxnMarker", 0, 0, 32767)
 }
 
 type memoryEndTxnMarker struct {
-	common encode.Memory
 	owner  *EndTxnMarkerData // a copy of the struct gets its own memory
+	common encode.Memory
 }
 
 //go:noinline
 func (x *EndTxnMarkerData) resetMemory() *memoryEndTxnMarker {
-	if cap(x.mem) == 0 || x.mem[:1][0].owner != x {
+	mem := encode.Hidden(x.mem)
+	if mem == nil || mem.owner != x || mem.common.Shared {
 		x.mem = []memoryEndTxnMarker{{owner: x}}[:0]
+		mem = encode.Hidden(x.mem)
 	}
-	mem := &x.mem[:1][0]
 	mem.common.Reset()
 	return mem
 }
@@ -70,23 +74,28 @@ func (x *EndTxnMarkerData) Reset() {
 
 // CopyTo copies the whole message into d, with its strings and bytes. It reuses the
 // memory that d made, so what d had before is no longer valid; slices that were assigned
-// to d are left alone.
+// to d are left alone. To keep an array, set its field to nil or another slice: CopyTo
+// then allocates new memory.
 func (m *EndTxnMarker) CopyTo(d *EndTxnMarkerData) {
-	mem := d.resetMemory()
-	mem.common.Body, mem.common.Copied = append(mem.common.Body[:0], m.Body()...), true
-	v := *m
-	v.c.Rebase(mem.common.Body)
-	v.copyTo(d, mem)
+	if mem := encode.Hidden(d.mem); mem != nil && mem.owner == d {
+		if !mem.common.HasTags() {
+			d.mem = nil // the program may have taken an array out
+		}
+	}
+	mem, v := d.resetMemory(), *m
+	v.c.Rebase(mem.common.Copy(m.Body()))
+	d.fill(&v, mem)
 }
 
 // BorrowTo is like CopyTo, but strings, bytes and records alias the body: leave it
-// unchanged until d is written. m may parse another body before that.
+// unchanged until d is written. m may parse another body before that. BorrowTo reuses
+// all arrays that d made, even those taken out of their fields.
 func (m *EndTxnMarker) BorrowTo(d *EndTxnMarkerData) {
 	mem := d.resetMemory()
 	mem.common.Borrow(m.Body())
-	m.copyTo(d, mem)
+	d.fill(m, mem)
 }
 
-func (v *EndTxnMarker) copyTo(d *EndTxnMarkerData, mem *memoryEndTxnMarker) {
+func (d *EndTxnMarkerData) fill(v *EndTxnMarker, mem *memoryEndTxnMarker) {
 	d.CoordinatorEpoch = v.CoordinatorEpoch()
 }

@@ -20,7 +20,7 @@ type KRaftVersionRecordData struct {
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
 
-	mem []memoryKRaftVersionRecord // one, beyond the length, where reflect.DeepEqual and fmt don't look
+	mem []memoryKRaftVersionRecord // see encode.Hidden
 }
 
 // NewKRaftVersionRecordData returns a KRaftVersionRecordData with Kafka's defaults.
@@ -33,13 +33,16 @@ func (x *KRaftVersionRecordData) APIKey() fastcodec.APIKey { return fastcodec.No
 func (x *KRaftVersionRecordData) MessageName() string { return "KRaftVersionRecord" }
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
-// written, it returns dst as it was, and an *fastcodec.Error that names the field.
+// written, it returns dst as it was, and an *fastcodec.Error that names the field. It
+// also fails if it would overwrite a body that x borrows from.
 func (x *KRaftVersionRecordData) AppendTo(dst []byte, version int16) ([]byte, error) {
-	if cap(x.mem) > 0 {
-		x.mem[:1][0].common.CheckBorrowed()
-	}
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: true}
-	if version >= 0 && version <= 0 {
+	if mem := encode.Hidden(x.mem); mem != nil && mem.common.Near(dst) {
+		e.Check(&mem.common, x, dst)
+	} else if encode.Debug {
+		e.Check(nil, x, dst)
+	}
+	if version >= 0 && version <= 0 && !e.Failed {
 		dst := dst
 		dst = binary.BigEndian.AppendUint16(dst, uint16(x.VersionField))
 		dst = binary.BigEndian.AppendUint16(dst, uint16(x.KRaftVersion))
@@ -49,20 +52,21 @@ func (x *KRaftVersionRecordData) AppendTo(dst []byte, version int16) ([]byte, er
 		}
 	}
 	y := *x // a copy, so that x can stay on the caller's stack
-	return dst, encode.Explain(&y, "KRaftVersionRecord", version, 0, 0, 0)
+	return e.Finish(&y, dst, "KRaftVersionRecord", 0, 0, 0)
 }
 
 type memoryKRaftVersionRecord struct {
-	common encode.Memory
 	owner  *KRaftVersionRecordData // a copy of the struct gets its own memory
+	common encode.Memory
 }
 
 //go:noinline
 func (x *KRaftVersionRecordData) resetMemory() *memoryKRaftVersionRecord {
-	if cap(x.mem) == 0 || x.mem[:1][0].owner != x {
+	mem := encode.Hidden(x.mem)
+	if mem == nil || mem.owner != x || mem.common.Shared {
 		x.mem = []memoryKRaftVersionRecord{{owner: x}}[:0]
+		mem = encode.Hidden(x.mem)
 	}
-	mem := &x.mem[:1][0]
 	mem.common.Reset()
 	return mem
 }
@@ -78,28 +82,33 @@ func (x *KRaftVersionRecordData) Reset() {
 
 // CopyTo copies the whole message into d, with its strings and bytes. It reuses the
 // memory that d made, so what d had before is no longer valid; slices that were assigned
-// to d are left alone.
+// to d are left alone. To keep an array, set its field to nil or another slice: CopyTo
+// then allocates new memory.
 func (m *KRaftVersionRecord) CopyTo(d *KRaftVersionRecordData) {
-	mem := d.resetMemory()
-	mem.common.Body, mem.common.Copied = append(mem.common.Body[:0], m.Body()...), true
-	v := *m
-	v.c.Rebase(mem.common.Body)
-	v.copyTo(d, mem)
+	if mem := encode.Hidden(d.mem); mem != nil && mem.owner == d {
+		if !mem.common.HasTags() {
+			d.mem = nil // the program may have taken an array out
+		}
+	}
+	mem, v := d.resetMemory(), *m
+	v.c.Rebase(mem.common.Copy(m.Body()))
+	d.fill(&v, mem)
 }
 
 // BorrowTo is like CopyTo, but strings, bytes and records alias the body: leave it
-// unchanged until d is written. m may parse another body before that.
+// unchanged until d is written. m may parse another body before that. BorrowTo reuses
+// all arrays that d made, even those taken out of their fields.
 func (m *KRaftVersionRecord) BorrowTo(d *KRaftVersionRecordData) {
 	mem := d.resetMemory()
 	mem.common.Borrow(m.Body())
-	m.copyTo(d, mem)
+	d.fill(m, mem)
 }
 
-func (v *KRaftVersionRecord) copyTo(d *KRaftVersionRecordData, mem *memoryKRaftVersionRecord) {
+func (d *KRaftVersionRecordData) fill(v *KRaftVersionRecord, mem *memoryKRaftVersionRecord) {
 	d.VersionField = v.VersionField()
 	d.KRaftVersion = v.KRaftVersion()
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }

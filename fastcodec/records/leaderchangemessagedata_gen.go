@@ -23,7 +23,7 @@ type LeaderChangeMessageData struct {
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
 
-	mem []memoryLeaderChangeMessage // one, beyond the length, where reflect.DeepEqual and fmt don't look
+	mem []memoryLeaderChangeMessage // see encode.Hidden
 }
 
 // NewLeaderChangeMessageData returns a LeaderChangeMessageData with Kafka's defaults.
@@ -54,13 +54,16 @@ func (x *LeaderChangeMessageData) APIKey() fastcodec.APIKey { return fastcodec.N
 func (x *LeaderChangeMessageData) MessageName() string { return "LeaderChangeMessage" }
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
-// written, it returns dst as it was, and an *fastcodec.Error that names the field.
+// written, it returns dst as it was, and an *fastcodec.Error that names the field. It
+// also fails if it would overwrite a body that x borrows from.
 func (x *LeaderChangeMessageData) AppendTo(dst []byte, version int16) ([]byte, error) {
-	if cap(x.mem) > 0 {
-		x.mem[:1][0].common.CheckBorrowed()
-	}
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: true}
-	if version >= 0 && version <= 1 {
+	if mem := encode.Hidden(x.mem); mem != nil && mem.common.Near(dst) {
+		e.Check(&mem.common, x, dst)
+	} else if encode.Debug {
+		e.Check(nil, x, dst)
+	}
+	if version >= 0 && version <= 1 && !e.Failed {
 		dst := dst
 		dst = binary.BigEndian.AppendUint16(dst, uint16(x.VersionField))
 		dst = binary.BigEndian.AppendUint32(dst, uint32(x.LeaderID))
@@ -74,7 +77,7 @@ func (x *LeaderChangeMessageData) AppendTo(dst []byte, version int16) ([]byte, e
 		}
 	}
 	y := *x // a copy, so that x can stay on the caller's stack
-	return dst, encode.Explain(&y, "LeaderChangeMessage", version, 0, 1, 0)
+	return e.Finish(&y, dst, "LeaderChangeMessage", 0, 1, 0)
 }
 
 func appendLeaderChangeMessageVoters(dst []byte, all []LeaderChangeMessageVoterData, e *encode.Encoder) []byte {
@@ -107,21 +110,22 @@ func (x *LeaderChangeMessageVoterData) append(dst []byte, e *encode.Encoder) []b
 }
 
 type memoryLeaderChangeMessage struct {
-	common                       encode.Memory
 	owner                        *LeaderChangeMessageData // a copy of the struct gets its own memory
-	slabLeaderChangeMessageVoter []LeaderChangeMessageVoterData
-	spareVoters                  []LeaderChangeMessageVoterData
-	spareGrantingVoters          []LeaderChangeMessageVoterData
+	common                       encode.Memory
+	slabLeaderChangeMessageVoter encode.Slab[LeaderChangeMessageVoterData]
+	spareVoters                  encode.Slab[LeaderChangeMessageVoterData]
+	spareGrantingVoters          encode.Slab[LeaderChangeMessageVoterData]
 }
 
 //go:noinline
 func (x *LeaderChangeMessageData) resetMemory() *memoryLeaderChangeMessage {
-	if cap(x.mem) == 0 || x.mem[:1][0].owner != x {
+	mem := encode.Hidden(x.mem)
+	if mem == nil || mem.owner != x || mem.common.Shared {
 		x.mem = []memoryLeaderChangeMessage{{owner: x}}[:0]
+		mem = encode.Hidden(x.mem)
 	}
-	mem := &x.mem[:1][0]
 	mem.common.Reset()
-	mem.slabLeaderChangeMessageVoter = mem.slabLeaderChangeMessageVoter[:0]
+	mem.slabLeaderChangeMessageVoter.Used, mem.slabLeaderChangeMessageVoter.Old, mem.slabLeaderChangeMessageVoter.Gaps = mem.slabLeaderChangeMessageVoter.Used[:0], nil, 0
 	return mem
 }
 
@@ -134,63 +138,61 @@ func (x *LeaderChangeMessageData) Reset() {
 	kept := x.mem
 	*x = LeaderChangeMessageData{}
 	x.mem = kept
-	if room := encode.Room(&mem.spareVoters, oldVoters); room != nil {
-		x.Voters = room
-	}
-	if room := encode.Room(&mem.spareGrantingVoters, oldGrantingVoters); room != nil {
-		x.GrantingVoters = room
-	}
+	x.Voters = encode.Room(&mem.slabLeaderChangeMessageVoter, &mem.spareVoters, oldVoters)
+	x.GrantingVoters = encode.Room(&mem.slabLeaderChangeMessageVoter, &mem.spareGrantingVoters, oldGrantingVoters)
 }
 
 // CopyTo copies the whole message into d, with its strings and bytes. It reuses the
 // memory that d made, so what d had before is no longer valid; slices that were assigned
-// to d are left alone.
+// to d are left alone. To keep an array, set its field to nil or another slice: CopyTo
+// then allocates new memory.
 func (m *LeaderChangeMessage) CopyTo(d *LeaderChangeMessageData) {
-	mem := d.resetMemory()
-	mem.common.Body, mem.common.Copied = append(mem.common.Body[:0], m.Body()...), true
-	v := *m
-	v.c.Rebase(mem.common.Body)
-	v.copyTo(d, mem)
+	if mem := encode.Hidden(d.mem); mem != nil && mem.owner == d {
+		kept, made := encode.Span(d.Voters)+encode.Span(d.GrantingVoters), uint64(0)
+		for s := &mem.slabLeaderChangeMessageVoter; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+		}
+		if kept != made || !mem.common.HasTags() {
+			d.mem = nil // the program may have taken an array out
+		}
+	}
+	mem, v := d.resetMemory(), *m
+	v.c.Rebase(mem.common.Copy(m.Body()))
+	d.fill(&v, mem)
 }
 
 // BorrowTo is like CopyTo, but strings, bytes and records alias the body: leave it
-// unchanged until d is written. m may parse another body before that.
+// unchanged until d is written. m may parse another body before that. BorrowTo reuses
+// all arrays that d made, even those taken out of their fields.
 func (m *LeaderChangeMessage) BorrowTo(d *LeaderChangeMessageData) {
 	mem := d.resetMemory()
 	mem.common.Borrow(m.Body())
-	m.copyTo(d, mem)
+	d.fill(m, mem)
 }
 
-func (v *LeaderChangeMessage) copyTo(d *LeaderChangeMessageData, mem *memoryLeaderChangeMessage) {
+func (d *LeaderChangeMessageData) fill(v *LeaderChangeMessage, mem *memoryLeaderChangeMessage) {
 	d.VersionField = v.VersionField()
 	d.LeaderID = v.LeaderID()
-	d.Voters = []LeaderChangeMessageVoterData{}
-	if v := v.Voters(); v.Len() > 0 {
-		all := encode.Take(&mem.slabLeaderChangeMessageVoter, v.Len())
-		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
-		}
-		d.Voters = all
+	d.Voters = encode.Take(&mem.slabLeaderChangeMessageVoter, v.Voters().Len())
+	for i := range d.Voters {
+		d.Voters[i].fill(v.Voters().At(i), mem)
 	}
-	d.GrantingVoters = []LeaderChangeMessageVoterData{}
-	if v := v.GrantingVoters(); v.Len() > 0 {
-		all := encode.Take(&mem.slabLeaderChangeMessageVoter, v.Len())
-		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
-		}
-		d.GrantingVoters = all
+	d.GrantingVoters = encode.Take(&mem.slabLeaderChangeMessageVoter, v.GrantingVoters().Len())
+	for i := range d.GrantingVoters {
+		d.GrantingVoters[i].fill(v.GrantingVoters().At(i), mem)
 	}
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v LeaderChangeMessageVoter) copyTo(d *LeaderChangeMessageVoterData, mem *memoryLeaderChangeMessage) {
+func (d *LeaderChangeMessageVoterData) fill(v LeaderChangeMessageVoter, mem *memoryLeaderChangeMessage) {
 	d.VoterID = v.VoterID()
 	d.VoterDirectoryID = v.VoterDirectoryID()
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }

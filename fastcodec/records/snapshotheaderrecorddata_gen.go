@@ -20,7 +20,7 @@ type SnapshotHeaderRecordData struct {
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
 
-	mem []memorySnapshotHeaderRecord // one, beyond the length, where reflect.DeepEqual and fmt don't look
+	mem []memorySnapshotHeaderRecord // see encode.Hidden
 }
 
 // NewSnapshotHeaderRecordData returns a SnapshotHeaderRecordData with Kafka's defaults.
@@ -33,13 +33,16 @@ func (x *SnapshotHeaderRecordData) APIKey() fastcodec.APIKey { return fastcodec.
 func (x *SnapshotHeaderRecordData) MessageName() string { return "SnapshotHeaderRecord" }
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
-// written, it returns dst as it was, and an *fastcodec.Error that names the field.
+// written, it returns dst as it was, and an *fastcodec.Error that names the field. It
+// also fails if it would overwrite a body that x borrows from.
 func (x *SnapshotHeaderRecordData) AppendTo(dst []byte, version int16) ([]byte, error) {
-	if cap(x.mem) > 0 {
-		x.mem[:1][0].common.CheckBorrowed()
-	}
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: true}
-	if version >= 0 && version <= 0 {
+	if mem := encode.Hidden(x.mem); mem != nil && mem.common.Near(dst) {
+		e.Check(&mem.common, x, dst)
+	} else if encode.Debug {
+		e.Check(nil, x, dst)
+	}
+	if version >= 0 && version <= 0 && !e.Failed {
 		dst := dst
 		dst = binary.BigEndian.AppendUint16(dst, uint16(x.VersionField))
 		dst = binary.BigEndian.AppendUint64(dst, uint64(x.LastContainedLogTimestamp))
@@ -49,20 +52,21 @@ func (x *SnapshotHeaderRecordData) AppendTo(dst []byte, version int16) ([]byte, 
 		}
 	}
 	y := *x // a copy, so that x can stay on the caller's stack
-	return dst, encode.Explain(&y, "SnapshotHeaderRecord", version, 0, 0, 0)
+	return e.Finish(&y, dst, "SnapshotHeaderRecord", 0, 0, 0)
 }
 
 type memorySnapshotHeaderRecord struct {
-	common encode.Memory
 	owner  *SnapshotHeaderRecordData // a copy of the struct gets its own memory
+	common encode.Memory
 }
 
 //go:noinline
 func (x *SnapshotHeaderRecordData) resetMemory() *memorySnapshotHeaderRecord {
-	if cap(x.mem) == 0 || x.mem[:1][0].owner != x {
+	mem := encode.Hidden(x.mem)
+	if mem == nil || mem.owner != x || mem.common.Shared {
 		x.mem = []memorySnapshotHeaderRecord{{owner: x}}[:0]
+		mem = encode.Hidden(x.mem)
 	}
-	mem := &x.mem[:1][0]
 	mem.common.Reset()
 	return mem
 }
@@ -78,28 +82,33 @@ func (x *SnapshotHeaderRecordData) Reset() {
 
 // CopyTo copies the whole message into d, with its strings and bytes. It reuses the
 // memory that d made, so what d had before is no longer valid; slices that were assigned
-// to d are left alone.
+// to d are left alone. To keep an array, set its field to nil or another slice: CopyTo
+// then allocates new memory.
 func (m *SnapshotHeaderRecord) CopyTo(d *SnapshotHeaderRecordData) {
-	mem := d.resetMemory()
-	mem.common.Body, mem.common.Copied = append(mem.common.Body[:0], m.Body()...), true
-	v := *m
-	v.c.Rebase(mem.common.Body)
-	v.copyTo(d, mem)
+	if mem := encode.Hidden(d.mem); mem != nil && mem.owner == d {
+		if !mem.common.HasTags() {
+			d.mem = nil // the program may have taken an array out
+		}
+	}
+	mem, v := d.resetMemory(), *m
+	v.c.Rebase(mem.common.Copy(m.Body()))
+	d.fill(&v, mem)
 }
 
 // BorrowTo is like CopyTo, but strings, bytes and records alias the body: leave it
-// unchanged until d is written. m may parse another body before that.
+// unchanged until d is written. m may parse another body before that. BorrowTo reuses
+// all arrays that d made, even those taken out of their fields.
 func (m *SnapshotHeaderRecord) BorrowTo(d *SnapshotHeaderRecordData) {
 	mem := d.resetMemory()
 	mem.common.Borrow(m.Body())
-	m.copyTo(d, mem)
+	d.fill(m, mem)
 }
 
-func (v *SnapshotHeaderRecord) copyTo(d *SnapshotHeaderRecordData, mem *memorySnapshotHeaderRecord) {
+func (d *SnapshotHeaderRecordData) fill(v *SnapshotHeaderRecord, mem *memorySnapshotHeaderRecord) {
 	d.VersionField = v.VersionField()
 	d.LastContainedLogTimestamp = v.LastContainedLogTimestamp()
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }

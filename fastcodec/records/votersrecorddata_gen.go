@@ -18,7 +18,7 @@ type VotersRecordData struct {
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
 
-	mem []memoryVotersRecord // one, beyond the length, where reflect.DeepEqual and fmt don't look
+	mem []memoryVotersRecord // see encode.Hidden
 }
 
 // NewVotersRecordData returns a VotersRecordData with Kafka's defaults.
@@ -83,13 +83,16 @@ func (x *VotersRecordData) APIKey() fastcodec.APIKey { return fastcodec.NoAPI }
 func (x *VotersRecordData) MessageName() string { return "VotersRecord" }
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
-// written, it returns dst as it was, and an *fastcodec.Error that names the field.
+// written, it returns dst as it was, and an *fastcodec.Error that names the field. It
+// also fails if it would overwrite a body that x borrows from.
 func (x *VotersRecordData) AppendTo(dst []byte, version int16) ([]byte, error) {
-	if cap(x.mem) > 0 {
-		x.mem[:1][0].common.CheckBorrowed()
-	}
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: true}
-	if version >= 0 && version <= 0 {
+	if mem := encode.Hidden(x.mem); mem != nil && mem.common.Near(dst) {
+		e.Check(&mem.common, x, dst)
+	} else if encode.Debug {
+		e.Check(nil, x, dst)
+	}
+	if version >= 0 && version <= 0 && !e.Failed {
 		dst := dst
 		dst = binary.BigEndian.AppendUint16(dst, uint16(x.VersionField))
 		dst = e.Count(dst, len(x.Voters))
@@ -126,7 +129,7 @@ func (x *VotersRecordData) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 	}
 	y := *x // a copy, so that x can stay on the caller's stack
-	return dst, encode.Explain(&y, "VotersRecord", version, 0, 0, 0)
+	return e.Finish(&y, dst, "VotersRecord", 0, 0, 0)
 }
 
 func (x *VotersRecordEndpointData) append(dst []byte, e *encode.Encoder) []byte {
@@ -145,23 +148,24 @@ func (x *VotersRecordKRaftVersionFeatureData) append(dst []byte, e *encode.Encod
 }
 
 type memoryVotersRecord struct {
-	common                   encode.Memory
 	owner                    *VotersRecordData // a copy of the struct gets its own memory
-	slabVotersRecordVoter    []VotersRecordVoterData
-	spareVoters              []VotersRecordVoterData
-	slabVotersRecordEndpoint []VotersRecordEndpointData
+	common                   encode.Memory
+	slabVotersRecordVoter    encode.Slab[VotersRecordVoterData]
+	slabVotersRecordEndpoint encode.Slab[VotersRecordEndpointData]
+	spareVoters              encode.Slab[VotersRecordVoterData]
 }
 
 //go:noinline
 func (x *VotersRecordData) resetMemory() *memoryVotersRecord {
-	if cap(x.mem) == 0 || x.mem[:1][0].owner != x {
+	mem := encode.Hidden(x.mem)
+	if mem == nil || mem.owner != x || mem.common.Shared {
 		x.mem = []memoryVotersRecord{{owner: x}}[:0]
+		mem = encode.Hidden(x.mem)
 	}
-	mem := &x.mem[:1][0]
 	mem.common.Reset()
-	mem.slabVotersRecordVoter = mem.slabVotersRecordVoter[:0]
-	clear(mem.slabVotersRecordEndpoint)
-	mem.slabVotersRecordEndpoint = mem.slabVotersRecordEndpoint[:0]
+	mem.slabVotersRecordVoter.Used, mem.slabVotersRecordVoter.Old, mem.slabVotersRecordVoter.Gaps = mem.slabVotersRecordVoter.Used[:0], nil, 0
+	clear(mem.slabVotersRecordEndpoint.Used)
+	mem.slabVotersRecordEndpoint.Used, mem.slabVotersRecordEndpoint.Old, mem.slabVotersRecordEndpoint.Gaps = mem.slabVotersRecordEndpoint.Used[:0], nil, 0
 	return mem
 }
 
@@ -173,79 +177,87 @@ func (x *VotersRecordData) Reset() {
 	kept := x.mem
 	*x = VotersRecordData{}
 	x.mem = kept
-	if room := encode.Room(&mem.spareVoters, oldVoters); room != nil {
-		x.Voters = room
-	}
+	x.Voters = encode.Room(&mem.slabVotersRecordVoter, &mem.spareVoters, oldVoters)
 }
 
 // CopyTo copies the whole message into d, with its strings and bytes. It reuses the
 // memory that d made, so what d had before is no longer valid; slices that were assigned
-// to d are left alone.
+// to d are left alone. To keep an array, set its field to nil or another slice: CopyTo
+// then allocates new memory.
 func (m *VotersRecord) CopyTo(d *VotersRecordData) {
-	mem := d.resetMemory()
-	mem.common.Body, mem.common.Copied = append(mem.common.Body[:0], m.Body()...), true
-	v := *m
-	v.c.Rebase(mem.common.Body)
-	v.copyTo(d, mem)
+	if mem := encode.Hidden(d.mem); mem != nil && mem.owner == d {
+		kept, made := encode.Span(d.Voters), uint64(0)
+		for s := &mem.slabVotersRecordVoter; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+			for i := range all {
+				x := &all[i]
+				kept += encode.Span(x.Endpoints)
+			}
+		}
+		for s := &mem.slabVotersRecordEndpoint; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+		}
+		if kept != made || !mem.common.HasTags() {
+			d.mem = nil // the program may have taken an array out
+		}
+	}
+	mem, v := d.resetMemory(), *m
+	v.c.Rebase(mem.common.Copy(m.Body()))
+	d.fill(&v, mem)
 }
 
 // BorrowTo is like CopyTo, but strings, bytes and records alias the body: leave it
-// unchanged until d is written. m may parse another body before that.
+// unchanged until d is written. m may parse another body before that. BorrowTo reuses
+// all arrays that d made, even those taken out of their fields.
 func (m *VotersRecord) BorrowTo(d *VotersRecordData) {
 	mem := d.resetMemory()
 	mem.common.Borrow(m.Body())
-	m.copyTo(d, mem)
+	d.fill(m, mem)
 }
 
-func (v *VotersRecord) copyTo(d *VotersRecordData, mem *memoryVotersRecord) {
+func (d *VotersRecordData) fill(v *VotersRecord, mem *memoryVotersRecord) {
 	d.VersionField = v.VersionField()
-	d.Voters = []VotersRecordVoterData{}
-	if v := v.Voters(); v.Len() > 0 {
-		all := encode.Take(&mem.slabVotersRecordVoter, v.Len())
-		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
-		}
-		d.Voters = all
+	d.Voters = encode.Take(&mem.slabVotersRecordVoter, v.Voters().Len())
+	for i := range d.Voters {
+		d.Voters[i].fill(v.Voters().At(i), mem)
 	}
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v VotersRecordVoter) copyTo(d *VotersRecordVoterData, mem *memoryVotersRecord) {
+func (d *VotersRecordVoterData) fill(v VotersRecordVoter, mem *memoryVotersRecord) {
 	d.VoterID = v.VoterID()
 	d.VoterDirectoryID = v.VoterDirectoryID()
-	d.Endpoints = []VotersRecordEndpointData{}
-	if v := v.Endpoints(); v.Len() > 0 {
-		all := encode.Take(&mem.slabVotersRecordEndpoint, v.Len())
-		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
-		}
-		d.Endpoints = all
+	d.Endpoints = encode.Take(&mem.slabVotersRecordEndpoint, v.Endpoints().Len())
+	for i := range d.Endpoints {
+		d.Endpoints[i].fill(v.Endpoints().At(i), mem)
 	}
-	v.KRaftVersionFeature().copyTo(&d.KRaftVersionFeature, mem)
+	d.KRaftVersionFeature.fill(v.KRaftVersionFeature(), mem)
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v VotersRecordEndpoint) copyTo(d *VotersRecordEndpointData, mem *memoryVotersRecord) {
+func (d *VotersRecordEndpointData) fill(v VotersRecordEndpoint, mem *memoryVotersRecord) {
 	d.Name = v.Name()
 	d.Host = v.Host()
 	d.Port = v.Port()
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v VotersRecordKRaftVersionFeature) copyTo(d *VotersRecordKRaftVersionFeatureData, mem *memoryVotersRecord) {
+func (d *VotersRecordKRaftVersionFeatureData) fill(v VotersRecordKRaftVersionFeature, mem *memoryVotersRecord) {
 	d.MinSupportedVersion = v.MinSupportedVersion()
 	d.MaxSupportedVersion = v.MaxSupportedVersion()
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }

@@ -36,6 +36,9 @@ func (g *writer) wholeWindow(s *slots.Struct) string {
 				w.needs = append(w.needs, fmt.Sprintf("(%s || %s)", within("e.Version", f.Versions, w.versions), not(isSet(f))))
 			}
 		}
+		for _, cond := range g.losesTopic(s, w.versions) {
+			w.needs = append(w.needs, "!("+cond+")")
+		}
 		statements = append(statements, w.statement("\ncontinue"))
 	}
 	return strings.Join(statements, "\n")
@@ -79,6 +82,15 @@ func isShort(f *slots.Field) bool {
 		f.Layout == slots.Span && f.Schema.Type == schema.String && !f.Schema.LegacyText
 }
 
+// isRare reports whether a field of s is usually empty: an error message, an array of structs
+// in a partition that older versions drop, or a tagged one in a message with partitions.
+func (g *writer) isRare(s *slots.Struct, f *slots.Field) bool {
+	if sf := f.Schema; isStructs(f) {
+		return g.topicOf(s) != nil && sf.Ignorable && sf.Versions.Min > 0 || g.loops[s] != nil && sf.IsTagged()
+	}
+	return f.Schema.Role == schema.RoleErrorMessage
+}
+
 // isStructs reports whether a field is an array of structs.
 func isStructs(f *slots.Field) bool { return f.Schema.Array && f.Struct != nil }
 
@@ -107,6 +119,10 @@ func (g *writer) window(s *slots.Struct, fields []*slots.Field, versions schema.
 	for i, f := range fields {
 		switch {
 		case f.Schema.Versions.And(versions).Empty():
+		case (tags || isShort(f)) && g.isRare(s, f):
+			x := "x." + f.Schema.GoName
+			w.needs = append(w.needs, fmt.Sprintf("len(%s) == 0", x))
+			w.length(f.Schema, x)
 		case isShort(f) && f.Layout == slots.Fixed:
 			w.fixed(f.Schema)
 		case isShort(f):
@@ -270,10 +286,10 @@ func newestLayout(fields []*slots.Field, r schema.Versions, exact bool) int16 {
 	return first
 }
 
-// inArray reports whether there are arrays of the struct.
+// inArray reports whether there are arrays of the struct that aren't rare.
 func (g *writer) inArray(s *slots.Struct) bool {
 	return slices.ContainsFunc(g.all(), func(parent *slots.Struct) bool {
-		return slices.ContainsFunc(parent.Fields, func(f *slots.Field) bool { return f.Struct == s && f.Schema.Array })
+		return slices.ContainsFunc(parent.Fields, func(f *slots.Field) bool { return f.Struct == s && f.Schema.Array && !g.isRare(parent, f) })
 	})
 }
 

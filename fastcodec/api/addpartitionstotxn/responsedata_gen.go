@@ -25,7 +25,7 @@ type ResponseData struct {
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
 
-	mem []memoryResponse // one, beyond the length, where reflect.DeepEqual and fmt don't look
+	mem []memoryResponse // see encode.Hidden
 }
 
 // NewResponseData returns a ResponseData with Kafka's defaults.
@@ -49,7 +49,7 @@ func NewResponseTransactionData() ResponseTransactionData { return ResponseTrans
 // ResponseTopicResultData before it unless the last one is of the same topic. The result
 // is valid until the next call.
 func (x *ResponseTransactionData) AddPartition(topic []byte, partition int32) *ResponsePartitionData {
-	if t := x.Topics; len(t) == 0 || string(t[len(t)-1].Topic) != string(topic) {
+	if t := x.Topics; len(t) == 0 || !encode.Equal(t[len(t)-1].Topic, topic) {
 		x.Topics = append(t, NewResponseTopicResultData())
 		next := &x.Topics[len(t)]
 		next.Topic = topic
@@ -98,13 +98,16 @@ func (x *ResponseData) APIKey() fastcodec.APIKey { return fastcodec.AddPartition
 func (x *ResponseData) MessageName() string { return "AddPartitionsToTxnResponse" }
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
-// written, it returns dst as it was, and an *fastcodec.Error that names the field.
+// written, it returns dst as it was, and an *fastcodec.Error that names the field. It
+// also fails if it would overwrite a body that x borrows from.
 func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
-	if cap(x.mem) > 0 {
-		x.mem[:1][0].common.CheckBorrowed()
-	}
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: version >= 3}
-	if version >= 0 && version <= 5 {
+	if mem := encode.Hidden(x.mem); mem != nil && mem.common.Near(dst) {
+		e.Check(&mem.common, x, dst)
+	} else if encode.Debug {
+		e.Check(nil, x, dst)
+	}
+	if version >= 0 && version <= 5 && !e.Failed {
 		dst := dst
 		if e.Version < 4 && len(x.ResultsByTransaction) > 0 ||
 			e.Version > 3 && len(x.ResultsByTopicV3AndBelow) > 0 {
@@ -146,7 +149,7 @@ func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 	}
 	y := *x // a copy, so that x can stay on the caller's stack
-	return dst, encode.Explain(&y, "AddPartitionsToTxnResponse", version, 0, 5, 3)
+	return e.Finish(&y, dst, "AddPartitionsToTxnResponse", 0, 5, 3)
 }
 
 func (x *ResponseTopicResultData) append(dst []byte, e *encode.Encoder) []byte {
@@ -201,27 +204,28 @@ func (x *ResponsePartitionData) append(dst []byte, e *encode.Encoder) []byte {
 }
 
 type memoryResponse struct {
-	common                        encode.Memory
 	owner                         *ResponseData // a copy of the struct gets its own memory
-	slabResponseTransaction       []ResponseTransactionData
-	spareResultsByTransaction     []ResponseTransactionData
-	slabResponseTopicResult       []ResponseTopicResultData
-	spareResultsByTopicV3AndBelow []ResponseTopicResultData
-	slabResponsePartition         []ResponsePartitionData
+	common                        encode.Memory
+	slabResponseTransaction       encode.Slab[ResponseTransactionData]
+	slabResponseTopicResult       encode.Slab[ResponseTopicResultData]
+	slabResponsePartition         encode.Slab[ResponsePartitionData]
+	spareResultsByTransaction     encode.Slab[ResponseTransactionData]
+	spareResultsByTopicV3AndBelow encode.Slab[ResponseTopicResultData]
 }
 
 //go:noinline
 func (x *ResponseData) resetMemory() *memoryResponse {
-	if cap(x.mem) == 0 || x.mem[:1][0].owner != x {
+	mem := encode.Hidden(x.mem)
+	if mem == nil || mem.owner != x || mem.common.Shared {
 		x.mem = []memoryResponse{{owner: x}}[:0]
+		mem = encode.Hidden(x.mem)
 	}
-	mem := &x.mem[:1][0]
 	mem.common.Reset()
-	clear(mem.slabResponseTransaction)
-	mem.slabResponseTransaction = mem.slabResponseTransaction[:0]
-	clear(mem.slabResponseTopicResult)
-	mem.slabResponseTopicResult = mem.slabResponseTopicResult[:0]
-	mem.slabResponsePartition = mem.slabResponsePartition[:0]
+	clear(mem.slabResponseTransaction.Used)
+	mem.slabResponseTransaction.Used, mem.slabResponseTransaction.Old, mem.slabResponseTransaction.Gaps = mem.slabResponseTransaction.Used[:0], nil, 0
+	clear(mem.slabResponseTopicResult.Used)
+	mem.slabResponseTopicResult.Used, mem.slabResponseTopicResult.Old, mem.slabResponseTopicResult.Gaps = mem.slabResponseTopicResult.Used[:0], nil, 0
+	mem.slabResponsePartition.Used, mem.slabResponsePartition.Old, mem.slabResponsePartition.Gaps = mem.slabResponsePartition.Used[:0], nil, 0
 	return mem
 }
 
@@ -234,95 +238,101 @@ func (x *ResponseData) Reset() {
 	kept := x.mem
 	*x = ResponseData{}
 	x.mem = kept
-	if room := encode.Room(&mem.spareResultsByTransaction, oldResultsByTransaction); room != nil {
-		x.ResultsByTransaction = room
-	}
-	if room := encode.Room(&mem.spareResultsByTopicV3AndBelow, oldResultsByTopicV3AndBelow); room != nil {
-		x.ResultsByTopicV3AndBelow = room
-	}
+	x.ResultsByTransaction = encode.Room(&mem.slabResponseTransaction, &mem.spareResultsByTransaction, oldResultsByTransaction)
+	x.ResultsByTopicV3AndBelow = encode.Room(&mem.slabResponseTopicResult, &mem.spareResultsByTopicV3AndBelow, oldResultsByTopicV3AndBelow)
 }
 
 // CopyTo copies the whole message into d, with its strings and bytes. It reuses the
 // memory that d made, so what d had before is no longer valid; slices that were assigned
-// to d are left alone.
+// to d are left alone. To keep an array, set its field to nil or another slice: CopyTo
+// then allocates new memory.
 func (m *Response) CopyTo(d *ResponseData) {
-	mem := d.resetMemory()
-	mem.common.Body, mem.common.Copied = append(mem.common.Body[:0], m.Body()...), true
-	v := *m
-	v.c.Rebase(mem.common.Body)
-	v.copyTo(d, mem)
+	if mem := encode.Hidden(d.mem); mem != nil && mem.owner == d {
+		kept, made := encode.Span(d.ResultsByTransaction)+encode.Span(d.ResultsByTopicV3AndBelow), uint64(0)
+		for s := &mem.slabResponseTransaction; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+			for i := range all {
+				x := &all[i]
+				kept += encode.Span(x.Topics)
+			}
+		}
+		for s := &mem.slabResponseTopicResult; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+			for i := range all {
+				x := &all[i]
+				kept += encode.Span(x.Partitions)
+			}
+		}
+		for s := &mem.slabResponsePartition; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+		}
+		if kept != made || !mem.common.HasTags() {
+			d.mem = nil // the program may have taken an array out
+		}
+	}
+	mem, v := d.resetMemory(), *m
+	v.c.Rebase(mem.common.Copy(m.Body()))
+	d.fill(&v, mem)
 }
 
 // BorrowTo is like CopyTo, but strings, bytes and records alias the body: leave it
-// unchanged until d is written. m may parse another body before that.
+// unchanged until d is written. m may parse another body before that. BorrowTo reuses
+// all arrays that d made, even those taken out of their fields.
 func (m *Response) BorrowTo(d *ResponseData) {
 	mem := d.resetMemory()
 	mem.common.Borrow(m.Body())
-	m.copyTo(d, mem)
+	d.fill(m, mem)
 }
 
-func (v *Response) copyTo(d *ResponseData, mem *memoryResponse) {
+func (d *ResponseData) fill(v *Response, mem *memoryResponse) {
 	d.ThrottleTimeMs = v.ThrottleTimeMs()
 	d.ErrorCode = v.ErrorCode()
-	d.ResultsByTransaction = []ResponseTransactionData{}
-	if v := v.ResultsByTransaction(); v.Len() > 0 {
-		all := encode.Take(&mem.slabResponseTransaction, v.Len())
-		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
-		}
-		d.ResultsByTransaction = all
+	d.ResultsByTransaction = encode.Take(&mem.slabResponseTransaction, v.ResultsByTransaction().Len())
+	for i := range d.ResultsByTransaction {
+		d.ResultsByTransaction[i].fill(v.ResultsByTransaction().At(i), mem)
 	}
-	d.ResultsByTopicV3AndBelow = []ResponseTopicResultData{}
-	if v := v.ResultsByTopicV3AndBelow(); v.Len() > 0 {
-		all := encode.Take(&mem.slabResponseTopicResult, v.Len())
-		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
-		}
-		d.ResultsByTopicV3AndBelow = all
+	d.ResultsByTopicV3AndBelow = encode.Take(&mem.slabResponseTopicResult, v.ResultsByTopicV3AndBelow().Len())
+	for i := range d.ResultsByTopicV3AndBelow {
+		d.ResultsByTopicV3AndBelow[i].fill(v.ResultsByTopicV3AndBelow().At(i), mem)
 	}
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v ResponseTransaction) copyTo(d *ResponseTransactionData, mem *memoryResponse) {
+func (d *ResponseTransactionData) fill(v ResponseTransaction, mem *memoryResponse) {
 	d.TransactionalID = v.TransactionalID()
-	d.Topics = []ResponseTopicResultData{}
-	if v := v.Topics(); v.Len() > 0 {
-		all := encode.Take(&mem.slabResponseTopicResult, v.Len())
-		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
-		}
-		d.Topics = all
+	d.Topics = encode.Take(&mem.slabResponseTopicResult, v.Topics().Len())
+	for i := range d.Topics {
+		d.Topics[i].fill(v.Topics().At(i), mem)
 	}
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v ResponseTopicResult) copyTo(d *ResponseTopicResultData, mem *memoryResponse) {
+func (d *ResponseTopicResultData) fill(v ResponseTopicResult, mem *memoryResponse) {
 	d.Topic = v.Topic()
-	d.Partitions = []ResponsePartitionData{}
-	if v := v.Partitions(); v.Len() > 0 {
-		all := encode.Take(&mem.slabResponsePartition, v.Len())
-		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
-		}
-		d.Partitions = all
+	d.Partitions = encode.Take(&mem.slabResponsePartition, v.Partitions().Len())
+	for i := range d.Partitions {
+		d.Partitions[i].fill(v.Partitions().At(i), mem)
 	}
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v ResponsePartition) copyTo(d *ResponsePartitionData, mem *memoryResponse) {
+func (d *ResponsePartitionData) fill(v ResponsePartition, mem *memoryResponse) {
 	d.Partition = v.Partition()
 	d.PartitionErrorCode = v.PartitionErrorCode()
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }

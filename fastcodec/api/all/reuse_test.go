@@ -2,13 +2,17 @@ package all_test
 
 import (
 	"bytes"
+	"cmp"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"reflect"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/internal/schema"
 	"github.com/kafkawire/kafkawire/internal/testkit/conform"
 )
 
@@ -20,14 +24,14 @@ func TestReusedStructEqualsFreshOneAfterAnySteps(t *testing.T) {
 	}
 }
 
-// FuzzReuse applies steps to one struct, and compares it with fresh ones after each.
+// FuzzReuse applies steps to one struct, and compares it with a plain model after each.
 func FuzzReuse(f *testing.F) {
 	messages, err := kafkas()
 	if err != nil {
 		f.Fatal(err)
 	}
 	for i := 0; i < len(messages); i += 29 {
-		f.Add(uint16(i), uint64(i), []byte{0, 3, 0, 2, 5, 6, 3, 6, 7, 1, 4, 0})
+		f.Add(uint16(i), uint64(i), []byte{0, 3, 0, 2, 5, 6, 3, 6, 5, 8, 10, 7, 1, 4, 9, 0})
 	}
 	f.Fuzz(func(t *testing.T, which uint16, seed uint64, steps []byte) {
 		reuse(t, messages[int(which)%len(messages)], seed, steps[:min(len(steps), 200)])
@@ -44,6 +48,8 @@ type reuser struct {
 	data     reflect.Value      // a pointer to the struct
 	assigned []reflect.Value    // the program's slices and pointers since the last refill
 	kept     [][2]reflect.Value // what the program keeps, and what that must equal
+	parsed   bool               // the struct has parts of a parsed message
+	merging  bool               // AddPartitionOf was called since the last refill
 }
 
 func reuse(t *testing.T, m *conform.Message, seed uint64, steps []byte) {
@@ -53,11 +59,11 @@ func reuse(t *testing.T, m *conform.Message, seed uint64, steps []byte) {
 		v := m.Naive.Random(u.r, false)
 		u.bodies = append(u.bodies, m.Naive.Write(&v, nil))
 	}
-	// Each step returns a fresh struct with the right result.
-	kinds := []func() reflect.Value{u.copy, u.borrow, u.reset, u.edit, u.edit, u.add, u.addParsed, u.assignStruct}
+	// Each step returns the model: a new struct whose fields are ordinary slices with the right values.
+	kinds := []func() reflect.Value{u.copy, u.borrow, u.reset, u.edit, u.edit, u.add, u.addParsed, u.assignStruct, u.borrowRecords, u.takeOut, u.otherVersion}
 	for i, step := range steps {
-		want := kinds[int(step)%len(kinds)]()
-		if !sameFields(u.data, want) || u.write(u.data) != u.write(want) {
+		want := deepCopy(kinds[int(step)%len(kinds)](), nil)
+		if !sameFields(u.data, want) || !u.writesLike(want, u.Version) {
 			t.Fatalf("%v, seed %d, steps %v:\ngot  %+v\nwant %+v", m, seed, steps[:i+1], u.data, want)
 		}
 	}
@@ -74,12 +80,71 @@ func invoke(v reflect.Value, method string, args ...reflect.Value) []reflect.Val
 
 func (u *reuser) fresh() reflect.Value { return reflect.ValueOf(u.New().Data) }
 
-func (u *reuser) write(data reflect.Value) string {
-	b, err := data.Interface().(fastcodec.Appender).AppendTo(nil, u.Version)
-	if err != nil {
-		return err.Error()
+// writesLike reports whether the struct is written as the model is. If it has parsed topics, and
+// one doesn't come back from the model's bytes, it must fail instead.
+func (u *reuser) writesLike(model reflect.Value, version int16) bool {
+	got, err := u.data.Interface().(fastcodec.Appender).AppendTo(make([]byte, 0, 512*u.r.IntN(2)), version)
+	want, wantErr := model.Interface().(fastcodec.Appender).AppendTo(nil, version)
+	if wantErr != nil {
+		return err != nil && (u.parsed || err.Error() == wantErr.Error())
 	}
-	return string(b)
+	if back := u.New(); u.parsed && back.View.Parse(want, version) == nil {
+		if back.Copy(); losesTopic(model, reflect.ValueOf(back.Data)) {
+			return errors.Is(err, fastcodec.ErrNotInVersion)
+		}
+	}
+	return err == nil && bytes.Equal(got, want)
+}
+
+// losesTopic reports whether a topic has a name or an id before it is written, and neither after.
+func losesTopic(before, after reflect.Value) (lost bool) {
+	switch before, after = reflect.Indirect(before), reflect.Indirect(after); {
+	case before.Kind() == reflect.Slice && after.Kind() == reflect.Slice:
+		for i := range min(before.Len(), after.Len()) {
+			lost = lost || losesTopic(before.Index(i), after.Index(i))
+		}
+	case before.Kind() == reflect.Struct && after.Kind() == reflect.Struct:
+		if names := before.FieldByName("TopicNames"); names.IsValid() && before.FieldByName("Topics").IsValid() {
+			lost = after.FieldByName("TopicNames").Len()+after.FieldByName("Topics").Len() < names.Len()
+		} else if before.FieldByName("Topic").IsValid() && before.FieldByName("TopicID").IsValid() {
+			lost = keyOf(before) != topicKey{} && keyOf(after) == topicKey{}
+		}
+		for f, v := range before.Fields() {
+			lost = lost || f.IsExported() && losesTopic(v, after.FieldByIndex(f.Index))
+		}
+	}
+	return lost
+}
+
+type topicKey struct {
+	name string
+	id   fastcodec.UUID
+}
+
+func keyOf(topic reflect.Value) (k topicKey) {
+	if name := topic.FieldByName("Topic"); name.IsValid() {
+		k.name = string(name.Bytes())
+	}
+	if id := topic.FieldByName("TopicID"); id.IsValid() {
+		k.id = id.Interface().(fastcodec.UUID)
+	}
+	return k
+}
+
+// sameTopics returns the arrays of partitions of the topics that a merge takes for the given one.
+// If the version has only one of name and id, and the topic has that, the other doesn't count.
+func (u *reuser) sameTopics(model, topic reflect.Value, outer, inner int) (found []reflect.Value) {
+	has := map[schema.Type]bool{}
+	for _, f := range u.Schema.Root.Fields[outer].Struct.Fields {
+		has[f.Type] = has[f.Type] || f.IdentifiesTopic() && f.Versions.Has(u.Version)
+	}
+	for _, other := range model.Elem().Field(outer).Seq2() {
+		a, b := keyOf(topic), keyOf(other)
+		if a == b || !has[schema.UUID] && a.name != "" && a.name == b.name || !has[schema.String] && !a.id.IsZero() && a.id == b.id {
+			found = append(found, other.Field(inner))
+		}
+	}
+	return found
 }
 
 // parse parses a body, and returns it as a fresh struct.
@@ -92,12 +157,12 @@ func (u *reuser) parse() reflect.Value {
 	return want
 }
 
-// takeBack notes that the assigned slices must not change from now on.
+// takeBack notes a refill. The assigned slices must not change from now on.
 func (u *reuser) takeBack() {
 	for _, v := range u.assigned {
 		u.kept = append(u.kept, [2]reflect.Value{v, shallowCopy(v)})
 	}
-	u.assigned = nil
+	u.assigned, u.parsed, u.merging = nil, true, false
 }
 
 func (u *reuser) copy() reflect.Value {
@@ -119,6 +184,7 @@ func (u *reuser) borrow() reflect.Value {
 func (u *reuser) reset() reflect.Value {
 	u.takeBack()
 	invoke(u.data, "Reset")
+	u.parsed = false
 	return u.fresh()
 }
 
@@ -166,21 +232,132 @@ func (u *reuser) editValue(v reflect.Value) {
 	}
 }
 
+// add adds partitions to new topics and to earlier ones.
 func (u *reuser) add() reflect.Value {
 	want, add := deepCopy(u.data, nil), u.data.MethodByName("AddPartition")
-	for n := u.r.Int32N(12); n > 0 && add.IsValid(); n-- {
+	if !add.IsValid() {
+		return want
+	}
+	outer, inner := partitionFields(want.Type().Elem(), add.Type().Out(0).Elem())
+	topics := want.Elem().Field(outer)
+	for n := u.r.Int32N(12); n > 0; n-- {
+		k := topicKey{fmt.Sprint(n / 7), fastcodec.UUID{Lo: uint64(n / 7)}}
+		if topics.Len() > 0 && u.r.IntN(3) == 0 { // with the name or the id that the version lacks
+			old := keyOf(topics.Index(u.r.IntN(topics.Len())))
+			k = topicKey{cmp.Or(old.name, k.name), cmp.Or(old.id, k.id)}
+		}
 		var args []reflect.Value
 		for in := range add.Type().Ins() {
 			args = append(args, map[reflect.Kind]reflect.Value{
-				reflect.Slice:  reflect.ValueOf(fmt.Append(nil, n/7)),
-				reflect.Struct: reflect.ValueOf(fastcodec.UUID{Lo: uint64(n / 7)}),
+				reflect.Slice:  reflect.ValueOf([]byte(k.name)),
+				reflect.Struct: reflect.ValueOf(k.id),
 				reflect.Int32:  reflect.ValueOf(n),
 			}[in.Kind()])
 		}
+		one := u.fresh()
+		invoke(one, "AddPartition", args...)
+		topic := one.Elem().Field(outer).Index(0)
+		var found []reflect.Value
+		if last := topics.Len() - 1; u.merging {
+			found = u.sameTopics(want, topic, outer, inner)
+		} else if last >= 0 && keyOf(topics.Index(last)) == keyOf(topic) {
+			found = append(found, topics.Index(last).Field(inner))
+		}
+		switch len(found) {
+		case 0:
+			topics.Set(reflect.Append(topics, topic))
+		case 1:
+			found[0].Set(reflect.AppendSlice(found[0], topic.Field(inner)))
+		default:
+			continue // the program has named a topic twice; either would be right
+		}
 		add.Call(args)
-		invoke(want, "AddPartition", args...)
 	}
 	return want
+}
+
+// borrowRecords gives partitions batches that are adjacent or apart, and edits their records.
+func (u *reuser) borrowRecords() reflect.Value {
+	want := deepCopy(u.data, nil)
+	type borrower interface{ BorrowRecords([][]byte) }
+	isBorrower := func(v reflect.Value) bool { return v.Addr().Type().Implements(reflect.TypeFor[borrower]()) }
+	models := parts(want.Elem(), isBorrower)
+	for i, p := range parts(u.data.Elem(), isBorrower) {
+		log := fmt.Appendf(nil, "%0*d", u.r.IntN(200), u.r.Int64())
+		var batches [][]byte
+		for rest := log; len(rest) > 0 && u.r.IntN(6) > 0; {
+			b := rest[:u.r.IntN(len(rest)+1)]
+			if rest = rest[len(b):]; u.r.IntN(3) == 0 {
+				b = bytes.Clone(b)
+			}
+			batches = append(batches, b)
+		}
+		joined := append([]byte{}, slices.Concat(batches...)...)
+		p.Addr().Interface().(borrower).BorrowRecords(batches)
+		n, front := u.r.IntN(len(joined)+1), fmt.Append(nil, i)
+		edit := []func([]byte) []byte{
+			func(b []byte) []byte { return b },
+			func(b []byte) []byte { return b[:n] },
+			func(b []byte) []byte { return b[n:] },
+			func(b []byte) []byte { return slices.Concat(front, b) },
+			func(b []byte) []byte { return append(b[:n], front...) },
+			func(b []byte) []byte { copy(b, front); return b },
+		}[u.r.IntN(6)]
+		isRecords := func(name string) bool { return strings.HasSuffix(name, "Records") && name != "AcquiredRecords" }
+		p.FieldByNameFunc(isRecords).SetBytes(edit(p.FieldByNameFunc(isRecords).Bytes()))
+		models[i].FieldByNameFunc(isRecords).SetBytes(edit(joined))
+	}
+	return want
+}
+
+// takeOut takes an array or a nullable struct out of a copy, among other edits, and copies again.
+func (u *reuser) takeOut() reflect.Value {
+	u.copy()
+	others := []func() reflect.Value{u.edit, u.add, u.fresh, u.fresh}
+	others[1+u.r.IntN(len(others)-1)]() // a filter could leave the array in a second field
+	arrays := parts(u.data.Elem(), func(v reflect.Value) bool {
+		return v.Kind() == reflect.Pointer && !v.IsNil() || v.Kind() == reflect.Slice && v.Len() > 0 && v.Type() != reflect.TypeFor[[]byte]()
+	})
+	if len(arrays) > 0 {
+		field := arrays[u.r.IntN(len(arrays))]
+		u.kept = append(u.kept, [2]reflect.Value{reflect.ValueOf(field.Interface()), deepCopy(field, nil)})
+		field.SetZero()
+	}
+	others[u.r.IntN(len(others))]()
+	return u.copy()
+}
+
+func (u *reuser) otherVersion() reflect.Value {
+	want, valid := deepCopy(u.data, nil), u.Schema.Valid
+	for version := valid.Min; version <= valid.Max; version++ {
+		if !u.writesLike(want, version) {
+			u.t.Errorf("%v, written at version %d: differs from %+v", u.Message, version, want)
+		}
+	}
+	return want
+}
+
+// parts returns the exported parts of v, at any depth, that pass a test.
+func parts(v reflect.Value, is func(reflect.Value) bool) (all []reflect.Value) {
+	if !v.CanSet() {
+		return nil
+	}
+	if is(v) {
+		all = append(all, v)
+	}
+	switch {
+	case v.Kind() == reflect.Pointer:
+		return append(all, parts(v.Elem(), is)...)
+	case v.Kind() == reflect.Struct:
+		for _, field := range v.Fields() {
+			all = append(all, parts(field, is)...)
+		}
+	case v.Kind() == reflect.Slice && v.Type().Elem().Kind() == reflect.Struct:
+		for _, element := range v.Seq2() {
+			all = append(all, parts(element, is)...)
+		}
+	}
+	return all
 }
 
 // addParsed adds all partitions of a message. The right result is made by appends.
@@ -192,13 +369,7 @@ func (u *reuser) addParsed() reflect.Value {
 	outer, inner := partitionFields(want.Type().Elem(), add.Type().Out(0).Elem())
 	topics := want.Elem().Field(outer)
 	for _, from := range u.parse().Elem().Field(outer).Seq2() {
-		var found []reflect.Value
-		for _, to := range topics.Seq2() {
-			if !slices.ContainsFunc([]string{"Topic", "TopicID"}, func(f string) bool { return !sameFields(from.FieldByName(f), to.FieldByName(f)) }) {
-				found = append(found, to.Field(inner))
-			}
-		}
-		switch {
+		switch found := u.sameTopics(want, from, outer, inner); {
 		case len(found) > 1:
 			return deepCopy(u.data, nil) // the program has named a topic twice; either would be right
 		case len(found) == 1:
@@ -209,6 +380,7 @@ func (u *reuser) addParsed() reflect.Value {
 	}
 	for p := range invoke(reflect.ValueOf(u.view), "Partitions")[0].Seq() {
 		add.Call([]reflect.Value{p})
+		u.parsed, u.merging = true, true
 	}
 	return want
 }

@@ -19,7 +19,7 @@ type RequestData struct {
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
 
-	mem []memoryRequest // one, beyond the length, where reflect.DeepEqual and fmt don't look
+	mem []memoryRequest // see encode.Hidden
 }
 
 // NewRequestData returns a RequestData with Kafka's defaults.
@@ -77,13 +77,16 @@ func (x *RequestData) APIKey() fastcodec.APIKey { return fastcodec.AlterClientQu
 func (x *RequestData) MessageName() string { return "AlterClientQuotasRequest" }
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
-// written, it returns dst as it was, and an *fastcodec.Error that names the field.
+// written, it returns dst as it was, and an *fastcodec.Error that names the field. It
+// also fails if it would overwrite a body that x borrows from.
 func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
-	if cap(x.mem) > 0 {
-		x.mem[:1][0].common.CheckBorrowed()
-	}
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: version >= 1}
-	if version >= 0 && version <= 1 {
+	if mem := encode.Hidden(x.mem); mem != nil && mem.common.Near(dst) {
+		e.Check(&mem.common, x, dst)
+	} else if encode.Debug {
+		e.Check(nil, x, dst)
+	}
+	if version >= 0 && version <= 1 && !e.Failed {
 		dst := dst
 		dst = e.Count(dst, len(x.Entries))
 		for i := range x.Entries {
@@ -157,7 +160,7 @@ func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 	}
 	y := *x // a copy, so that x can stay on the caller's stack
-	return dst, encode.Explain(&y, "AlterClientQuotasRequest", version, 0, 1, 1)
+	return e.Finish(&y, dst, "AlterClientQuotasRequest", 0, 1, 1)
 }
 
 func (x *RequestEntityData) append(dst []byte, e *encode.Encoder) []byte {
@@ -176,26 +179,27 @@ func (x *RequestOpData) append(dst []byte, e *encode.Encoder) []byte {
 }
 
 type memoryRequest struct {
-	common            encode.Memory
 	owner             *RequestData // a copy of the struct gets its own memory
-	slabRequestEntry  []RequestEntryData
-	spareEntries      []RequestEntryData
-	slabRequestEntity []RequestEntityData
-	slabRequestOp     []RequestOpData
+	common            encode.Memory
+	slabRequestEntry  encode.Slab[RequestEntryData]
+	slabRequestEntity encode.Slab[RequestEntityData]
+	slabRequestOp     encode.Slab[RequestOpData]
+	spareEntries      encode.Slab[RequestEntryData]
 }
 
 //go:noinline
 func (x *RequestData) resetMemory() *memoryRequest {
-	if cap(x.mem) == 0 || x.mem[:1][0].owner != x {
+	mem := encode.Hidden(x.mem)
+	if mem == nil || mem.owner != x || mem.common.Shared {
 		x.mem = []memoryRequest{{owner: x}}[:0]
+		mem = encode.Hidden(x.mem)
 	}
-	mem := &x.mem[:1][0]
 	mem.common.Reset()
-	mem.slabRequestEntry = mem.slabRequestEntry[:0]
-	clear(mem.slabRequestEntity)
-	mem.slabRequestEntity = mem.slabRequestEntity[:0]
-	clear(mem.slabRequestOp)
-	mem.slabRequestOp = mem.slabRequestOp[:0]
+	mem.slabRequestEntry.Used, mem.slabRequestEntry.Old, mem.slabRequestEntry.Gaps = mem.slabRequestEntry.Used[:0], nil, 0
+	clear(mem.slabRequestEntity.Used)
+	mem.slabRequestEntity.Used, mem.slabRequestEntity.Old, mem.slabRequestEntity.Gaps = mem.slabRequestEntity.Used[:0], nil, 0
+	clear(mem.slabRequestOp.Used)
+	mem.slabRequestOp.Used, mem.slabRequestOp.Old, mem.slabRequestOp.Gaps = mem.slabRequestOp.Used[:0], nil, 0
 	return mem
 }
 
@@ -207,84 +211,92 @@ func (x *RequestData) Reset() {
 	kept := x.mem
 	*x = RequestData{}
 	x.mem = kept
-	if room := encode.Room(&mem.spareEntries, oldEntries); room != nil {
-		x.Entries = room
-	}
+	x.Entries = encode.Room(&mem.slabRequestEntry, &mem.spareEntries, oldEntries)
 }
 
 // CopyTo copies the whole message into d, with its strings and bytes. It reuses the
 // memory that d made, so what d had before is no longer valid; slices that were assigned
-// to d are left alone.
+// to d are left alone. To keep an array, set its field to nil or another slice: CopyTo
+// then allocates new memory.
 func (m *Request) CopyTo(d *RequestData) {
-	mem := d.resetMemory()
-	mem.common.Body, mem.common.Copied = append(mem.common.Body[:0], m.Body()...), true
-	v := *m
-	v.c.Rebase(mem.common.Body)
-	v.copyTo(d, mem)
+	if mem := encode.Hidden(d.mem); mem != nil && mem.owner == d {
+		kept, made := encode.Span(d.Entries), uint64(0)
+		for s := &mem.slabRequestEntry; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+			for i := range all {
+				x := &all[i]
+				kept += encode.Span(x.Entity) + encode.Span(x.Ops)
+			}
+		}
+		for s := &mem.slabRequestEntity; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+		}
+		for s := &mem.slabRequestOp; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+		}
+		if kept != made || !mem.common.HasTags() {
+			d.mem = nil // the program may have taken an array out
+		}
+	}
+	mem, v := d.resetMemory(), *m
+	v.c.Rebase(mem.common.Copy(m.Body()))
+	d.fill(&v, mem)
 }
 
 // BorrowTo is like CopyTo, but strings, bytes and records alias the body: leave it
-// unchanged until d is written. m may parse another body before that.
+// unchanged until d is written. m may parse another body before that. BorrowTo reuses
+// all arrays that d made, even those taken out of their fields.
 func (m *Request) BorrowTo(d *RequestData) {
 	mem := d.resetMemory()
 	mem.common.Borrow(m.Body())
-	m.copyTo(d, mem)
+	d.fill(m, mem)
 }
 
-func (v *Request) copyTo(d *RequestData, mem *memoryRequest) {
-	d.Entries = []RequestEntryData{}
-	if v := v.Entries(); v.Len() > 0 {
-		all := encode.Take(&mem.slabRequestEntry, v.Len())
-		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
-		}
-		d.Entries = all
+func (d *RequestData) fill(v *Request, mem *memoryRequest) {
+	d.Entries = encode.Take(&mem.slabRequestEntry, v.Entries().Len())
+	for i := range d.Entries {
+		d.Entries[i].fill(v.Entries().At(i), mem)
 	}
 	d.ValidateOnly = v.ValidateOnly()
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v RequestEntry) copyTo(d *RequestEntryData, mem *memoryRequest) {
-	d.Entity = []RequestEntityData{}
-	if v := v.Entity(); v.Len() > 0 {
-		all := encode.Take(&mem.slabRequestEntity, v.Len())
-		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
-		}
-		d.Entity = all
+func (d *RequestEntryData) fill(v RequestEntry, mem *memoryRequest) {
+	d.Entity = encode.Take(&mem.slabRequestEntity, v.Entity().Len())
+	for i := range d.Entity {
+		d.Entity[i].fill(v.Entity().At(i), mem)
 	}
-	d.Ops = []RequestOpData{}
-	if v := v.Ops(); v.Len() > 0 {
-		all := encode.Take(&mem.slabRequestOp, v.Len())
-		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
-		}
-		d.Ops = all
+	d.Ops = encode.Take(&mem.slabRequestOp, v.Ops().Len())
+	for i := range d.Ops {
+		d.Ops[i].fill(v.Ops().At(i), mem)
 	}
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v RequestEntity) copyTo(d *RequestEntityData, mem *memoryRequest) {
+func (d *RequestEntityData) fill(v RequestEntity, mem *memoryRequest) {
 	d.EntityType = v.EntityType()
 	d.EntityName = v.EntityName()
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v RequestOp) copyTo(d *RequestOpData, mem *memoryRequest) {
+func (d *RequestOpData) fill(v RequestOp, mem *memoryRequest) {
 	d.Key = v.Key()
 	d.Value = v.Value()
 	d.Remove = v.Remove()
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }

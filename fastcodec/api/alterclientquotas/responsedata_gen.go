@@ -19,7 +19,7 @@ type ResponseData struct {
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
 
-	mem []memoryResponse // one, beyond the length, where reflect.DeepEqual and fmt don't look
+	mem []memoryResponse // see encode.Hidden
 }
 
 // NewResponseData returns a ResponseData with Kafka's defaults.
@@ -64,36 +64,33 @@ func (x *ResponseData) APIKey() fastcodec.APIKey { return fastcodec.AlterClientQ
 func (x *ResponseData) MessageName() string { return "AlterClientQuotasResponse" }
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
-// written, it returns dst as it was, and an *fastcodec.Error that names the field.
+// written, it returns dst as it was, and an *fastcodec.Error that names the field. It
+// also fails if it would overwrite a body that x borrows from.
 func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
-	if cap(x.mem) > 0 {
-		x.mem[:1][0].common.CheckBorrowed()
-	}
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: version >= 1}
-	if version >= 0 && version <= 1 {
+	if mem := encode.Hidden(x.mem); mem != nil && mem.common.Near(dst) {
+		e.Check(&mem.common, x, dst)
+	} else if encode.Debug {
+		e.Check(nil, x, dst)
+	}
+	if version >= 0 && version <= 1 && !e.Failed {
 		dst := dst
 		dst = binary.BigEndian.AppendUint32(dst, uint32(x.ThrottleTimeMs))
 		dst = e.Count(dst, len(x.Entries))
 		for i := range x.Entries {
 			x := &x.Entries[i]
-			if f0, n := x.ErrorMessage, len(dst)+68; uint(n) <= uint(cap(dst)) && e.Version >= 1 && len(f0) <= 64 && len(x.Entity) < 127 {
+			if n := len(dst) + 4; uint(n) <= uint(cap(dst)) && e.Version >= 1 && len(x.ErrorMessage) == 0 && len(x.Entity) < 127 {
 				w := dst[len(dst):n:n]
 				binary.BigEndian.PutUint16(w[0:2], uint16(x.ErrorCode))
-				w[2] = byte(encode.Len(f0, true) + 1)
-				encode.PutLong((*[64]byte)(w[3:67]), f0)
-				encode.PutShort((*[64]byte)(w[3:67]), f0)
-				o := 3 + len(f0)
-				w[o] = byte(len(x.Entity) + 1)
-				dst = dst[:len(dst)+o+1]
-			} else if f0, n := x.ErrorMessage, len(dst)+72; uint(n) <= uint(cap(dst)) && e.Version <= 0 && len(f0) <= 64 && len(x.Entity) < 127 {
+				w[2] = byte(encode.Len(x.ErrorMessage, true) + 1)
+				w[3] = byte(len(x.Entity) + 1)
+				dst = dst[:len(dst)+4]
+			} else if n := len(dst) + 8; uint(n) <= uint(cap(dst)) && e.Version <= 0 && len(x.ErrorMessage) == 0 && len(x.Entity) < 127 {
 				w := dst[len(dst):n:n]
 				binary.BigEndian.PutUint16(w[0:2], uint16(x.ErrorCode))
-				binary.BigEndian.PutUint16(w[2:4], uint16(encode.Len(f0, true)))
-				encode.PutLong((*[64]byte)(w[4:68]), f0)
-				encode.PutShort((*[64]byte)(w[4:68]), f0)
-				o := 4 + len(f0)
-				binary.BigEndian.PutUint32(w[o:o+4], uint32(len(x.Entity)))
-				dst = dst[:len(dst)+o+4]
+				binary.BigEndian.PutUint16(w[2:4], uint16(encode.Len(x.ErrorMessage, true)))
+				binary.BigEndian.PutUint32(w[4:8], uint32(len(x.Entity)))
+				dst = dst[:len(dst)+8]
 			} else {
 				dst = binary.BigEndian.AppendUint16(dst, uint16(x.ErrorCode))
 				dst = e.String(dst, x.ErrorMessage, true)
@@ -138,7 +135,7 @@ func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 	}
 	y := *x // a copy, so that x can stay on the caller's stack
-	return dst, encode.Explain(&y, "AlterClientQuotasResponse", version, 0, 1, 1)
+	return e.Finish(&y, dst, "AlterClientQuotasResponse", 0, 1, 1)
 }
 
 func (x *ResponseEntityData) append(dst []byte, e *encode.Encoder) []byte {
@@ -149,24 +146,25 @@ func (x *ResponseEntityData) append(dst []byte, e *encode.Encoder) []byte {
 }
 
 type memoryResponse struct {
-	common             encode.Memory
 	owner              *ResponseData // a copy of the struct gets its own memory
-	slabResponseEntry  []ResponseEntryData
-	spareEntries       []ResponseEntryData
-	slabResponseEntity []ResponseEntityData
+	common             encode.Memory
+	slabResponseEntry  encode.Slab[ResponseEntryData]
+	slabResponseEntity encode.Slab[ResponseEntityData]
+	spareEntries       encode.Slab[ResponseEntryData]
 }
 
 //go:noinline
 func (x *ResponseData) resetMemory() *memoryResponse {
-	if cap(x.mem) == 0 || x.mem[:1][0].owner != x {
+	mem := encode.Hidden(x.mem)
+	if mem == nil || mem.owner != x || mem.common.Shared {
 		x.mem = []memoryResponse{{owner: x}}[:0]
+		mem = encode.Hidden(x.mem)
 	}
-	mem := &x.mem[:1][0]
 	mem.common.Reset()
-	clear(mem.slabResponseEntry)
-	mem.slabResponseEntry = mem.slabResponseEntry[:0]
-	clear(mem.slabResponseEntity)
-	mem.slabResponseEntity = mem.slabResponseEntity[:0]
+	clear(mem.slabResponseEntry.Used)
+	mem.slabResponseEntry.Used, mem.slabResponseEntry.Old, mem.slabResponseEntry.Gaps = mem.slabResponseEntry.Used[:0], nil, 0
+	clear(mem.slabResponseEntity.Used)
+	mem.slabResponseEntity.Used, mem.slabResponseEntity.Old, mem.slabResponseEntity.Gaps = mem.slabResponseEntity.Used[:0], nil, 0
 	return mem
 }
 
@@ -178,68 +176,76 @@ func (x *ResponseData) Reset() {
 	kept := x.mem
 	*x = ResponseData{}
 	x.mem = kept
-	if room := encode.Room(&mem.spareEntries, oldEntries); room != nil {
-		x.Entries = room
-	}
+	x.Entries = encode.Room(&mem.slabResponseEntry, &mem.spareEntries, oldEntries)
 }
 
 // CopyTo copies the whole message into d, with its strings and bytes. It reuses the
 // memory that d made, so what d had before is no longer valid; slices that were assigned
-// to d are left alone.
+// to d are left alone. To keep an array, set its field to nil or another slice: CopyTo
+// then allocates new memory.
 func (m *Response) CopyTo(d *ResponseData) {
-	mem := d.resetMemory()
-	mem.common.Body, mem.common.Copied = append(mem.common.Body[:0], m.Body()...), true
-	v := *m
-	v.c.Rebase(mem.common.Body)
-	v.copyTo(d, mem)
+	if mem := encode.Hidden(d.mem); mem != nil && mem.owner == d {
+		kept, made := encode.Span(d.Entries), uint64(0)
+		for s := &mem.slabResponseEntry; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+			for i := range all {
+				x := &all[i]
+				kept += encode.Span(x.Entity)
+			}
+		}
+		for s := &mem.slabResponseEntity; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+		}
+		if kept != made || !mem.common.HasTags() {
+			d.mem = nil // the program may have taken an array out
+		}
+	}
+	mem, v := d.resetMemory(), *m
+	v.c.Rebase(mem.common.Copy(m.Body()))
+	d.fill(&v, mem)
 }
 
 // BorrowTo is like CopyTo, but strings, bytes and records alias the body: leave it
-// unchanged until d is written. m may parse another body before that.
+// unchanged until d is written. m may parse another body before that. BorrowTo reuses
+// all arrays that d made, even those taken out of their fields.
 func (m *Response) BorrowTo(d *ResponseData) {
 	mem := d.resetMemory()
 	mem.common.Borrow(m.Body())
-	m.copyTo(d, mem)
+	d.fill(m, mem)
 }
 
-func (v *Response) copyTo(d *ResponseData, mem *memoryResponse) {
+func (d *ResponseData) fill(v *Response, mem *memoryResponse) {
 	d.ThrottleTimeMs = v.ThrottleTimeMs()
-	d.Entries = []ResponseEntryData{}
-	if v := v.Entries(); v.Len() > 0 {
-		all := encode.Take(&mem.slabResponseEntry, v.Len())
-		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
-		}
-		d.Entries = all
+	d.Entries = encode.Take(&mem.slabResponseEntry, v.Entries().Len())
+	for i := range d.Entries {
+		d.Entries[i].fill(v.Entries().At(i), mem)
 	}
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v ResponseEntry) copyTo(d *ResponseEntryData, mem *memoryResponse) {
+func (d *ResponseEntryData) fill(v ResponseEntry, mem *memoryResponse) {
 	d.ErrorCode = v.ErrorCode()
 	d.ErrorMessage = v.ErrorMessage()
-	d.Entity = []ResponseEntityData{}
-	if v := v.Entity(); v.Len() > 0 {
-		all := encode.Take(&mem.slabResponseEntity, v.Len())
-		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
-		}
-		d.Entity = all
+	d.Entity = encode.Take(&mem.slabResponseEntity, v.Entity().Len())
+	for i := range d.Entity {
+		d.Entity[i].fill(v.Entity().At(i), mem)
 	}
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v ResponseEntity) copyTo(d *ResponseEntityData, mem *memoryResponse) {
+func (d *ResponseEntityData) fill(v ResponseEntity, mem *memoryResponse) {
 	d.EntityType = v.EntityType()
 	d.EntityName = v.EntityName()
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }

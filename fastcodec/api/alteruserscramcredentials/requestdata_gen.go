@@ -18,7 +18,7 @@ type RequestData struct {
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
 
-	mem []memoryRequest // one, beyond the length, where reflect.DeepEqual and fmt don't look
+	mem []memoryRequest // see encode.Hidden
 }
 
 // NewRequestData returns a RequestData with Kafka's defaults.
@@ -66,13 +66,16 @@ func (x *RequestData) APIKey() fastcodec.APIKey { return fastcodec.AlterUserScra
 func (x *RequestData) MessageName() string { return "AlterUserScramCredentialsRequest" }
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
-// written, it returns dst as it was, and an *fastcodec.Error that names the field.
+// written, it returns dst as it was, and an *fastcodec.Error that names the field. It
+// also fails if it would overwrite a body that x borrows from.
 func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
-	if cap(x.mem) > 0 {
-		x.mem[:1][0].common.CheckBorrowed()
-	}
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: true}
-	if version >= 0 && version <= 0 {
+	if mem := encode.Hidden(x.mem); mem != nil && mem.common.Near(dst) {
+		e.Check(&mem.common, x, dst)
+	} else if encode.Debug {
+		e.Check(nil, x, dst)
+	}
+	if version >= 0 && version <= 0 && !e.Failed {
 		dst := dst
 		dst = e.Count(dst, len(x.Deletions))
 		dst = appendRequestDeletions(dst, x.Deletions, e)
@@ -92,7 +95,7 @@ func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 	}
 	y := *x // a copy, so that x can stay on the caller's stack
-	return dst, encode.Explain(&y, "AlterUserScramCredentialsRequest", version, 0, 0, 0)
+	return e.Finish(&y, dst, "AlterUserScramCredentialsRequest", 0, 0, 0)
 }
 
 func appendRequestDeletions(dst []byte, all []RequestDeletionData, e *encode.Encoder) []byte {
@@ -122,25 +125,26 @@ func (x *RequestDeletionData) append(dst []byte, e *encode.Encoder) []byte {
 }
 
 type memoryRequest struct {
-	common               encode.Memory
 	owner                *RequestData // a copy of the struct gets its own memory
-	slabRequestDeletion  []RequestDeletionData
-	spareDeletions       []RequestDeletionData
-	slabRequestUpsertion []RequestUpsertionData
-	spareUpsertions      []RequestUpsertionData
+	common               encode.Memory
+	slabRequestDeletion  encode.Slab[RequestDeletionData]
+	slabRequestUpsertion encode.Slab[RequestUpsertionData]
+	spareDeletions       encode.Slab[RequestDeletionData]
+	spareUpsertions      encode.Slab[RequestUpsertionData]
 }
 
 //go:noinline
 func (x *RequestData) resetMemory() *memoryRequest {
-	if cap(x.mem) == 0 || x.mem[:1][0].owner != x {
+	mem := encode.Hidden(x.mem)
+	if mem == nil || mem.owner != x || mem.common.Shared {
 		x.mem = []memoryRequest{{owner: x}}[:0]
+		mem = encode.Hidden(x.mem)
 	}
-	mem := &x.mem[:1][0]
 	mem.common.Reset()
-	clear(mem.slabRequestDeletion)
-	mem.slabRequestDeletion = mem.slabRequestDeletion[:0]
-	clear(mem.slabRequestUpsertion)
-	mem.slabRequestUpsertion = mem.slabRequestUpsertion[:0]
+	clear(mem.slabRequestDeletion.Used)
+	mem.slabRequestDeletion.Used, mem.slabRequestDeletion.Old, mem.slabRequestDeletion.Gaps = mem.slabRequestDeletion.Used[:0], nil, 0
+	clear(mem.slabRequestUpsertion.Used)
+	mem.slabRequestUpsertion.Used, mem.slabRequestUpsertion.Old, mem.slabRequestUpsertion.Gaps = mem.slabRequestUpsertion.Used[:0], nil, 0
 	return mem
 }
 
@@ -153,66 +157,68 @@ func (x *RequestData) Reset() {
 	kept := x.mem
 	*x = RequestData{}
 	x.mem = kept
-	if room := encode.Room(&mem.spareDeletions, oldDeletions); room != nil {
-		x.Deletions = room
-	}
-	if room := encode.Room(&mem.spareUpsertions, oldUpsertions); room != nil {
-		x.Upsertions = room
-	}
+	x.Deletions = encode.Room(&mem.slabRequestDeletion, &mem.spareDeletions, oldDeletions)
+	x.Upsertions = encode.Room(&mem.slabRequestUpsertion, &mem.spareUpsertions, oldUpsertions)
 }
 
 // CopyTo copies the whole message into d, with its strings and bytes. It reuses the
 // memory that d made, so what d had before is no longer valid; slices that were assigned
-// to d are left alone.
+// to d are left alone. To keep an array, set its field to nil or another slice: CopyTo
+// then allocates new memory.
 func (m *Request) CopyTo(d *RequestData) {
-	mem := d.resetMemory()
-	mem.common.Body, mem.common.Copied = append(mem.common.Body[:0], m.Body()...), true
-	v := *m
-	v.c.Rebase(mem.common.Body)
-	v.copyTo(d, mem)
+	if mem := encode.Hidden(d.mem); mem != nil && mem.owner == d {
+		kept, made := encode.Span(d.Deletions)+encode.Span(d.Upsertions), uint64(0)
+		for s := &mem.slabRequestDeletion; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+		}
+		for s := &mem.slabRequestUpsertion; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+		}
+		if kept != made || !mem.common.HasTags() {
+			d.mem = nil // the program may have taken an array out
+		}
+	}
+	mem, v := d.resetMemory(), *m
+	v.c.Rebase(mem.common.Copy(m.Body()))
+	d.fill(&v, mem)
 }
 
 // BorrowTo is like CopyTo, but strings, bytes and records alias the body: leave it
-// unchanged until d is written. m may parse another body before that.
+// unchanged until d is written. m may parse another body before that. BorrowTo reuses
+// all arrays that d made, even those taken out of their fields.
 func (m *Request) BorrowTo(d *RequestData) {
 	mem := d.resetMemory()
 	mem.common.Borrow(m.Body())
-	m.copyTo(d, mem)
+	d.fill(m, mem)
 }
 
-func (v *Request) copyTo(d *RequestData, mem *memoryRequest) {
-	d.Deletions = []RequestDeletionData{}
-	if v := v.Deletions(); v.Len() > 0 {
-		all := encode.Take(&mem.slabRequestDeletion, v.Len())
-		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
-		}
-		d.Deletions = all
+func (d *RequestData) fill(v *Request, mem *memoryRequest) {
+	d.Deletions = encode.Take(&mem.slabRequestDeletion, v.Deletions().Len())
+	for i := range d.Deletions {
+		d.Deletions[i].fill(v.Deletions().At(i), mem)
 	}
-	d.Upsertions = []RequestUpsertionData{}
-	if v := v.Upsertions(); v.Len() > 0 {
-		all := encode.Take(&mem.slabRequestUpsertion, v.Len())
-		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
-		}
-		d.Upsertions = all
+	d.Upsertions = encode.Take(&mem.slabRequestUpsertion, v.Upsertions().Len())
+	for i := range d.Upsertions {
+		d.Upsertions[i].fill(v.Upsertions().At(i), mem)
 	}
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v RequestDeletion) copyTo(d *RequestDeletionData, mem *memoryRequest) {
+func (d *RequestDeletionData) fill(v RequestDeletion, mem *memoryRequest) {
 	d.Name = v.Name()
 	d.Mechanism = v.Mechanism()
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v RequestUpsertion) copyTo(d *RequestUpsertionData, mem *memoryRequest) {
+func (d *RequestUpsertionData) fill(v RequestUpsertion, mem *memoryRequest) {
 	d.Name = v.Name()
 	d.Mechanism = v.Mechanism()
 	d.Iterations = v.Iterations()
@@ -220,6 +226,6 @@ func (v RequestUpsertion) copyTo(d *RequestUpsertionData, mem *memoryRequest) {
 	d.SaltedPassword = v.SaltedPassword()
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }

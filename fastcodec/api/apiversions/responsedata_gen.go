@@ -34,7 +34,7 @@ type ResponseData struct {
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
 
-	mem []memoryResponse // one, beyond the length, where reflect.DeepEqual and fmt don't look
+	mem []memoryResponse // see encode.Hidden
 }
 
 // NewResponseData returns a ResponseData with Kafka's defaults.
@@ -101,13 +101,16 @@ func (x *ResponseData) APIKey() fastcodec.APIKey { return fastcodec.APIVersions 
 func (x *ResponseData) MessageName() string { return "ApiVersionsResponse" }
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
-// written, it returns dst as it was, and an *fastcodec.Error that names the field.
+// written, it returns dst as it was, and an *fastcodec.Error that names the field. It
+// also fails if it would overwrite a body that x borrows from.
 func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
-	if cap(x.mem) > 0 {
-		x.mem[:1][0].common.CheckBorrowed()
-	}
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: version >= 3}
-	if version >= 0 && version <= 5 {
+	if mem := encode.Hidden(x.mem); mem != nil && mem.common.Near(dst) {
+		e.Check(&mem.common, x, dst)
+	} else if encode.Debug {
+		e.Check(nil, x, dst)
+	}
+	if version >= 0 && version <= 5 && !e.Failed {
 		dst := dst
 		dst = binary.BigEndian.AppendUint16(dst, uint16(x.ErrorCode))
 		dst = e.Count(dst, len(x.APIKeys))
@@ -129,7 +132,7 @@ func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 	}
 	y := *x // a copy, so that x can stay on the caller's stack
-	return dst, encode.Explain(&y, "ApiVersionsResponse", version, 0, 5, 3)
+	return e.Finish(&y, dst, "ApiVersionsResponse", 0, 5, 3)
 }
 
 func (x *ResponseData) appendTags(dst []byte, e *encode.Encoder) []byte {
@@ -266,28 +269,29 @@ func (x *ResponseFinalizedFeatureData) append(dst []byte, e *encode.Encoder) []b
 }
 
 type memoryResponse struct {
-	common                       encode.Memory
 	owner                        *ResponseData // a copy of the struct gets its own memory
-	slabResponseAPIKey           []ResponseAPIKeyData
-	spareAPIKeys                 []ResponseAPIKeyData
-	slabResponseSupportedFeature []ResponseSupportedFeatureData
-	spareSupportedFeatures       []ResponseSupportedFeatureData
-	slabResponseFinalizedFeature []ResponseFinalizedFeatureData
-	spareFinalizedFeatures       []ResponseFinalizedFeatureData
+	common                       encode.Memory
+	slabResponseAPIKey           encode.Slab[ResponseAPIKeyData]
+	slabResponseSupportedFeature encode.Slab[ResponseSupportedFeatureData]
+	slabResponseFinalizedFeature encode.Slab[ResponseFinalizedFeatureData]
+	spareAPIKeys                 encode.Slab[ResponseAPIKeyData]
+	spareSupportedFeatures       encode.Slab[ResponseSupportedFeatureData]
+	spareFinalizedFeatures       encode.Slab[ResponseFinalizedFeatureData]
 }
 
 //go:noinline
 func (x *ResponseData) resetMemory() *memoryResponse {
-	if cap(x.mem) == 0 || x.mem[:1][0].owner != x {
+	mem := encode.Hidden(x.mem)
+	if mem == nil || mem.owner != x || mem.common.Shared {
 		x.mem = []memoryResponse{{owner: x}}[:0]
+		mem = encode.Hidden(x.mem)
 	}
-	mem := &x.mem[:1][0]
 	mem.common.Reset()
-	mem.slabResponseAPIKey = mem.slabResponseAPIKey[:0]
-	clear(mem.slabResponseSupportedFeature)
-	mem.slabResponseSupportedFeature = mem.slabResponseSupportedFeature[:0]
-	clear(mem.slabResponseFinalizedFeature)
-	mem.slabResponseFinalizedFeature = mem.slabResponseFinalizedFeature[:0]
+	mem.slabResponseAPIKey.Used, mem.slabResponseAPIKey.Old, mem.slabResponseAPIKey.Gaps = mem.slabResponseAPIKey.Used[:0], nil, 0
+	clear(mem.slabResponseSupportedFeature.Used)
+	mem.slabResponseSupportedFeature.Used, mem.slabResponseSupportedFeature.Old, mem.slabResponseSupportedFeature.Gaps = mem.slabResponseSupportedFeature.Used[:0], nil, 0
+	clear(mem.slabResponseFinalizedFeature.Used)
+	mem.slabResponseFinalizedFeature.Used, mem.slabResponseFinalizedFeature.Old, mem.slabResponseFinalizedFeature.Gaps = mem.slabResponseFinalizedFeature.Used[:0], nil, 0
 	return mem
 }
 
@@ -302,97 +306,97 @@ func (x *ResponseData) Reset() {
 	*x = ResponseData{}
 	x.FinalizedFeaturesEpoch = -1
 	x.mem = kept
-	if room := encode.Room(&mem.spareAPIKeys, oldAPIKeys); room != nil {
-		x.APIKeys = room
-	}
-	if room := encode.Room(&mem.spareSupportedFeatures, oldSupportedFeatures); room != nil {
-		x.SupportedFeatures = room
-	}
-	if room := encode.Room(&mem.spareFinalizedFeatures, oldFinalizedFeatures); room != nil {
-		x.FinalizedFeatures = room
-	}
+	x.APIKeys = encode.Room(&mem.slabResponseAPIKey, &mem.spareAPIKeys, oldAPIKeys)
+	x.SupportedFeatures = encode.Room(&mem.slabResponseSupportedFeature, &mem.spareSupportedFeatures, oldSupportedFeatures)
+	x.FinalizedFeatures = encode.Room(&mem.slabResponseFinalizedFeature, &mem.spareFinalizedFeatures, oldFinalizedFeatures)
 }
 
 // CopyTo copies the whole message into d, with its strings and bytes. It reuses the
 // memory that d made, so what d had before is no longer valid; slices that were assigned
-// to d are left alone.
+// to d are left alone. To keep an array, set its field to nil or another slice: CopyTo
+// then allocates new memory.
 func (m *Response) CopyTo(d *ResponseData) {
-	mem := d.resetMemory()
-	mem.common.Body, mem.common.Copied = append(mem.common.Body[:0], m.Body()...), true
-	v := *m
-	v.c.Rebase(mem.common.Body)
-	v.copyTo(d, mem)
+	if mem := encode.Hidden(d.mem); mem != nil && mem.owner == d {
+		kept, made := encode.Span(d.APIKeys)+encode.Span(d.SupportedFeatures)+encode.Span(d.FinalizedFeatures), uint64(0)
+		for s := &mem.slabResponseAPIKey; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+		}
+		for s := &mem.slabResponseSupportedFeature; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+		}
+		for s := &mem.slabResponseFinalizedFeature; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+		}
+		if kept != made || !mem.common.HasTags() {
+			d.mem = nil // the program may have taken an array out
+		}
+	}
+	mem, v := d.resetMemory(), *m
+	v.c.Rebase(mem.common.Copy(m.Body()))
+	d.fill(&v, mem)
 }
 
 // BorrowTo is like CopyTo, but strings, bytes and records alias the body: leave it
-// unchanged until d is written. m may parse another body before that.
+// unchanged until d is written. m may parse another body before that. BorrowTo reuses
+// all arrays that d made, even those taken out of their fields.
 func (m *Response) BorrowTo(d *ResponseData) {
 	mem := d.resetMemory()
 	mem.common.Borrow(m.Body())
-	m.copyTo(d, mem)
+	d.fill(m, mem)
 }
 
-func (v *Response) copyTo(d *ResponseData, mem *memoryResponse) {
+func (d *ResponseData) fill(v *Response, mem *memoryResponse) {
 	d.ErrorCode = v.ErrorCode()
-	d.APIKeys = []ResponseAPIKeyData{}
-	if v := v.APIKeys(); v.Len() > 0 {
-		all := encode.Take(&mem.slabResponseAPIKey, v.Len())
-		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
-		}
-		d.APIKeys = all
+	d.APIKeys = encode.Take(&mem.slabResponseAPIKey, v.APIKeys().Len())
+	for i := range d.APIKeys {
+		d.APIKeys[i].fill(v.APIKeys().At(i), mem)
 	}
 	d.ThrottleTimeMs = v.ThrottleTimeMs()
-	d.SupportedFeatures = []ResponseSupportedFeatureData{}
-	if v := v.SupportedFeatures(); v.Len() > 0 {
-		all := encode.Take(&mem.slabResponseSupportedFeature, v.Len())
-		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
-		}
-		d.SupportedFeatures = all
+	d.SupportedFeatures = encode.Take(&mem.slabResponseSupportedFeature, v.SupportedFeatures().Len())
+	for i := range d.SupportedFeatures {
+		d.SupportedFeatures[i].fill(v.SupportedFeatures().At(i), mem)
 	}
 	d.FinalizedFeaturesEpoch = v.FinalizedFeaturesEpoch()
-	d.FinalizedFeatures = []ResponseFinalizedFeatureData{}
-	if v := v.FinalizedFeatures(); v.Len() > 0 {
-		all := encode.Take(&mem.slabResponseFinalizedFeature, v.Len())
-		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
-		}
-		d.FinalizedFeatures = all
+	d.FinalizedFeatures = encode.Take(&mem.slabResponseFinalizedFeature, v.FinalizedFeatures().Len())
+	for i := range d.FinalizedFeatures {
+		d.FinalizedFeatures[i].fill(v.FinalizedFeatures().At(i), mem)
 	}
 	d.ZkMigrationReady = v.ZkMigrationReady()
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v ResponseAPIKey) copyTo(d *ResponseAPIKeyData, mem *memoryResponse) {
+func (d *ResponseAPIKeyData) fill(v ResponseAPIKey, mem *memoryResponse) {
 	d.APIKey = v.APIKey()
 	d.MinVersion = v.MinVersion()
 	d.MaxVersion = v.MaxVersion()
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v ResponseSupportedFeature) copyTo(d *ResponseSupportedFeatureData, mem *memoryResponse) {
+func (d *ResponseSupportedFeatureData) fill(v ResponseSupportedFeature, mem *memoryResponse) {
 	d.Name = v.Name()
 	d.MinVersion = v.MinVersion()
 	d.MaxVersion = v.MaxVersion()
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v ResponseFinalizedFeature) copyTo(d *ResponseFinalizedFeatureData, mem *memoryResponse) {
+func (d *ResponseFinalizedFeatureData) fill(v ResponseFinalizedFeature, mem *memoryResponse) {
 	d.Name = v.Name()
 	d.MaxVersionLevel = v.MaxVersionLevel()
 	d.MinVersionLevel = v.MinVersionLevel()
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }

@@ -22,7 +22,7 @@ type RequestData struct {
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
 
-	mem []memoryRequest // one, beyond the length, where reflect.DeepEqual and fmt don't look
+	mem []memoryRequest // see encode.Hidden
 }
 
 // NewRequestData returns a RequestData with Kafka's defaults.
@@ -92,13 +92,16 @@ func (x *RequestData) APIKey() fastcodec.APIKey { return fastcodec.AssignReplica
 func (x *RequestData) MessageName() string { return "AssignReplicasToDirsRequest" }
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
-// written, it returns dst as it was, and an *fastcodec.Error that names the field.
+// written, it returns dst as it was, and an *fastcodec.Error that names the field. It
+// also fails if it would overwrite a body that x borrows from.
 func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
-	if cap(x.mem) > 0 {
-		x.mem[:1][0].common.CheckBorrowed()
-	}
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: true}
-	if version >= 0 && version <= 0 {
+	if mem := encode.Hidden(x.mem); mem != nil && mem.common.Near(dst) {
+		e.Check(&mem.common, x, dst)
+	} else if encode.Debug {
+		e.Check(nil, x, dst)
+	}
+	if version >= 0 && version <= 0 && !e.Failed {
 		dst := dst
 		dst = binary.BigEndian.AppendUint32(dst, uint32(x.BrokerID))
 		dst = binary.BigEndian.AppendUint64(dst, uint64(x.BrokerEpoch))
@@ -132,7 +135,7 @@ func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 	}
 	y := *x // a copy, so that x can stay on the caller's stack
-	return dst, encode.Explain(&y, "AssignReplicasToDirsRequest", version, 0, 0, 0)
+	return e.Finish(&y, dst, "AssignReplicasToDirsRequest", 0, 0, 0)
 }
 
 func (x *RequestPartitionData) append(dst []byte, e *encode.Encoder) []byte {
@@ -142,24 +145,25 @@ func (x *RequestPartitionData) append(dst []byte, e *encode.Encoder) []byte {
 }
 
 type memoryRequest struct {
-	common               encode.Memory
 	owner                *RequestData // a copy of the struct gets its own memory
-	slabRequestDirectory []RequestDirectoryData
-	spareDirectories     []RequestDirectoryData
-	slabRequestTopic     []RequestTopicData
-	slabRequestPartition []RequestPartitionData
+	common               encode.Memory
+	slabRequestDirectory encode.Slab[RequestDirectoryData]
+	slabRequestTopic     encode.Slab[RequestTopicData]
+	slabRequestPartition encode.Slab[RequestPartitionData]
+	spareDirectories     encode.Slab[RequestDirectoryData]
 }
 
 //go:noinline
 func (x *RequestData) resetMemory() *memoryRequest {
-	if cap(x.mem) == 0 || x.mem[:1][0].owner != x {
+	mem := encode.Hidden(x.mem)
+	if mem == nil || mem.owner != x || mem.common.Shared {
 		x.mem = []memoryRequest{{owner: x}}[:0]
+		mem = encode.Hidden(x.mem)
 	}
-	mem := &x.mem[:1][0]
 	mem.common.Reset()
-	mem.slabRequestDirectory = mem.slabRequestDirectory[:0]
-	mem.slabRequestTopic = mem.slabRequestTopic[:0]
-	mem.slabRequestPartition = mem.slabRequestPartition[:0]
+	mem.slabRequestDirectory.Used, mem.slabRequestDirectory.Old, mem.slabRequestDirectory.Gaps = mem.slabRequestDirectory.Used[:0], nil, 0
+	mem.slabRequestTopic.Used, mem.slabRequestTopic.Old, mem.slabRequestTopic.Gaps = mem.slabRequestTopic.Used[:0], nil, 0
+	mem.slabRequestPartition.Used, mem.slabRequestPartition.Old, mem.slabRequestPartition.Gaps = mem.slabRequestPartition.Used[:0], nil, 0
 	return mem
 }
 
@@ -172,83 +176,95 @@ func (x *RequestData) Reset() {
 	*x = RequestData{}
 	x.BrokerEpoch = -1
 	x.mem = kept
-	if room := encode.Room(&mem.spareDirectories, oldDirectories); room != nil {
-		x.Directories = room
-	}
+	x.Directories = encode.Room(&mem.slabRequestDirectory, &mem.spareDirectories, oldDirectories)
 }
 
 // CopyTo copies the whole message into d, with its strings and bytes. It reuses the
 // memory that d made, so what d had before is no longer valid; slices that were assigned
-// to d are left alone.
+// to d are left alone. To keep an array, set its field to nil or another slice: CopyTo
+// then allocates new memory.
 func (m *Request) CopyTo(d *RequestData) {
-	mem := d.resetMemory()
-	mem.common.Body, mem.common.Copied = append(mem.common.Body[:0], m.Body()...), true
-	v := *m
-	v.c.Rebase(mem.common.Body)
-	v.copyTo(d, mem)
+	if mem := encode.Hidden(d.mem); mem != nil && mem.owner == d {
+		kept, made := encode.Span(d.Directories), uint64(0)
+		for s := &mem.slabRequestDirectory; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+			for i := range all {
+				x := &all[i]
+				kept += encode.Span(x.Topics)
+			}
+		}
+		for s := &mem.slabRequestTopic; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+			for i := range all {
+				x := &all[i]
+				kept += encode.Span(x.Partitions)
+			}
+		}
+		for s := &mem.slabRequestPartition; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+		}
+		if kept != made || !mem.common.HasTags() {
+			d.mem = nil // the program may have taken an array out
+		}
+	}
+	mem, v := d.resetMemory(), *m
+	v.c.Rebase(mem.common.Copy(m.Body()))
+	d.fill(&v, mem)
 }
 
 // BorrowTo is like CopyTo, but strings, bytes and records alias the body: leave it
-// unchanged until d is written. m may parse another body before that.
+// unchanged until d is written. m may parse another body before that. BorrowTo reuses
+// all arrays that d made, even those taken out of their fields.
 func (m *Request) BorrowTo(d *RequestData) {
 	mem := d.resetMemory()
 	mem.common.Borrow(m.Body())
-	m.copyTo(d, mem)
+	d.fill(m, mem)
 }
 
-func (v *Request) copyTo(d *RequestData, mem *memoryRequest) {
+func (d *RequestData) fill(v *Request, mem *memoryRequest) {
 	d.BrokerID = v.BrokerID()
 	d.BrokerEpoch = v.BrokerEpoch()
-	d.Directories = []RequestDirectoryData{}
-	if v := v.Directories(); v.Len() > 0 {
-		all := encode.Take(&mem.slabRequestDirectory, v.Len())
-		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
-		}
-		d.Directories = all
+	d.Directories = encode.Take(&mem.slabRequestDirectory, v.Directories().Len())
+	for i := range d.Directories {
+		d.Directories[i].fill(v.Directories().At(i), mem)
 	}
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v RequestDirectory) copyTo(d *RequestDirectoryData, mem *memoryRequest) {
+func (d *RequestDirectoryData) fill(v RequestDirectory, mem *memoryRequest) {
 	d.ID = v.ID()
-	d.Topics = []RequestTopicData{}
-	if v := v.Topics(); v.Len() > 0 {
-		all := encode.Take(&mem.slabRequestTopic, v.Len())
-		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
-		}
-		d.Topics = all
+	d.Topics = encode.Take(&mem.slabRequestTopic, v.Topics().Len())
+	for i := range d.Topics {
+		d.Topics[i].fill(v.Topics().At(i), mem)
 	}
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v RequestTopic) copyTo(d *RequestTopicData, mem *memoryRequest) {
+func (d *RequestTopicData) fill(v RequestTopic, mem *memoryRequest) {
 	d.TopicID = v.TopicID()
-	d.Partitions = []RequestPartitionData{}
-	if v := v.Partitions(); v.Len() > 0 {
-		all := encode.Take(&mem.slabRequestPartition, v.Len())
-		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
-		}
-		d.Partitions = all
+	d.Partitions = encode.Take(&mem.slabRequestPartition, v.Partitions().Len())
+	for i := range d.Partitions {
+		d.Partitions[i].fill(v.Partitions().At(i), mem)
 	}
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v RequestPartition) copyTo(d *RequestPartitionData, mem *memoryRequest) {
+func (d *RequestPartitionData) fill(v RequestPartition, mem *memoryRequest) {
 	d.Partition = v.Partition()
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }

@@ -21,7 +21,7 @@ type ResponseData struct {
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
 
-	mem []memoryResponse // one, beyond the length, where reflect.DeepEqual and fmt don't look
+	mem []memoryResponse // see encode.Hidden
 }
 
 // NewResponseData returns a ResponseData with Kafka's defaults.
@@ -93,13 +93,16 @@ func (x *ResponseData) APIKey() fastcodec.APIKey { return fastcodec.AssignReplic
 func (x *ResponseData) MessageName() string { return "AssignReplicasToDirsResponse" }
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
-// written, it returns dst as it was, and an *fastcodec.Error that names the field.
+// written, it returns dst as it was, and an *fastcodec.Error that names the field. It
+// also fails if it would overwrite a body that x borrows from.
 func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
-	if cap(x.mem) > 0 {
-		x.mem[:1][0].common.CheckBorrowed()
-	}
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: true}
-	if version >= 0 && version <= 0 {
+	if mem := encode.Hidden(x.mem); mem != nil && mem.common.Near(dst) {
+		e.Check(&mem.common, x, dst)
+	} else if encode.Debug {
+		e.Check(nil, x, dst)
+	}
+	if version >= 0 && version <= 0 && !e.Failed {
 		dst := dst
 		dst = binary.BigEndian.AppendUint32(dst, uint32(x.ThrottleTimeMs))
 		dst = binary.BigEndian.AppendUint16(dst, uint16(x.ErrorCode))
@@ -134,7 +137,7 @@ func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 	}
 	y := *x // a copy, so that x can stay on the caller's stack
-	return dst, encode.Explain(&y, "AssignReplicasToDirsResponse", version, 0, 0, 0)
+	return e.Finish(&y, dst, "AssignReplicasToDirsResponse", 0, 0, 0)
 }
 
 func (x *ResponsePartitionData) append(dst []byte, e *encode.Encoder) []byte {
@@ -145,24 +148,25 @@ func (x *ResponsePartitionData) append(dst []byte, e *encode.Encoder) []byte {
 }
 
 type memoryResponse struct {
-	common                encode.Memory
 	owner                 *ResponseData // a copy of the struct gets its own memory
-	slabResponseDirectory []ResponseDirectoryData
-	spareDirectories      []ResponseDirectoryData
-	slabResponseTopic     []ResponseTopicData
-	slabResponsePartition []ResponsePartitionData
+	common                encode.Memory
+	slabResponseDirectory encode.Slab[ResponseDirectoryData]
+	slabResponseTopic     encode.Slab[ResponseTopicData]
+	slabResponsePartition encode.Slab[ResponsePartitionData]
+	spareDirectories      encode.Slab[ResponseDirectoryData]
 }
 
 //go:noinline
 func (x *ResponseData) resetMemory() *memoryResponse {
-	if cap(x.mem) == 0 || x.mem[:1][0].owner != x {
+	mem := encode.Hidden(x.mem)
+	if mem == nil || mem.owner != x || mem.common.Shared {
 		x.mem = []memoryResponse{{owner: x}}[:0]
+		mem = encode.Hidden(x.mem)
 	}
-	mem := &x.mem[:1][0]
 	mem.common.Reset()
-	mem.slabResponseDirectory = mem.slabResponseDirectory[:0]
-	mem.slabResponseTopic = mem.slabResponseTopic[:0]
-	mem.slabResponsePartition = mem.slabResponsePartition[:0]
+	mem.slabResponseDirectory.Used, mem.slabResponseDirectory.Old, mem.slabResponseDirectory.Gaps = mem.slabResponseDirectory.Used[:0], nil, 0
+	mem.slabResponseTopic.Used, mem.slabResponseTopic.Old, mem.slabResponseTopic.Gaps = mem.slabResponseTopic.Used[:0], nil, 0
+	mem.slabResponsePartition.Used, mem.slabResponsePartition.Old, mem.slabResponsePartition.Gaps = mem.slabResponsePartition.Used[:0], nil, 0
 	return mem
 }
 
@@ -174,84 +178,96 @@ func (x *ResponseData) Reset() {
 	kept := x.mem
 	*x = ResponseData{}
 	x.mem = kept
-	if room := encode.Room(&mem.spareDirectories, oldDirectories); room != nil {
-		x.Directories = room
-	}
+	x.Directories = encode.Room(&mem.slabResponseDirectory, &mem.spareDirectories, oldDirectories)
 }
 
 // CopyTo copies the whole message into d, with its strings and bytes. It reuses the
 // memory that d made, so what d had before is no longer valid; slices that were assigned
-// to d are left alone.
+// to d are left alone. To keep an array, set its field to nil or another slice: CopyTo
+// then allocates new memory.
 func (m *Response) CopyTo(d *ResponseData) {
-	mem := d.resetMemory()
-	mem.common.Body, mem.common.Copied = append(mem.common.Body[:0], m.Body()...), true
-	v := *m
-	v.c.Rebase(mem.common.Body)
-	v.copyTo(d, mem)
+	if mem := encode.Hidden(d.mem); mem != nil && mem.owner == d {
+		kept, made := encode.Span(d.Directories), uint64(0)
+		for s := &mem.slabResponseDirectory; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+			for i := range all {
+				x := &all[i]
+				kept += encode.Span(x.Topics)
+			}
+		}
+		for s := &mem.slabResponseTopic; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+			for i := range all {
+				x := &all[i]
+				kept += encode.Span(x.Partitions)
+			}
+		}
+		for s := &mem.slabResponsePartition; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+		}
+		if kept != made || !mem.common.HasTags() {
+			d.mem = nil // the program may have taken an array out
+		}
+	}
+	mem, v := d.resetMemory(), *m
+	v.c.Rebase(mem.common.Copy(m.Body()))
+	d.fill(&v, mem)
 }
 
 // BorrowTo is like CopyTo, but strings, bytes and records alias the body: leave it
-// unchanged until d is written. m may parse another body before that.
+// unchanged until d is written. m may parse another body before that. BorrowTo reuses
+// all arrays that d made, even those taken out of their fields.
 func (m *Response) BorrowTo(d *ResponseData) {
 	mem := d.resetMemory()
 	mem.common.Borrow(m.Body())
-	m.copyTo(d, mem)
+	d.fill(m, mem)
 }
 
-func (v *Response) copyTo(d *ResponseData, mem *memoryResponse) {
+func (d *ResponseData) fill(v *Response, mem *memoryResponse) {
 	d.ThrottleTimeMs = v.ThrottleTimeMs()
 	d.ErrorCode = v.ErrorCode()
-	d.Directories = []ResponseDirectoryData{}
-	if v := v.Directories(); v.Len() > 0 {
-		all := encode.Take(&mem.slabResponseDirectory, v.Len())
-		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
-		}
-		d.Directories = all
+	d.Directories = encode.Take(&mem.slabResponseDirectory, v.Directories().Len())
+	for i := range d.Directories {
+		d.Directories[i].fill(v.Directories().At(i), mem)
 	}
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v ResponseDirectory) copyTo(d *ResponseDirectoryData, mem *memoryResponse) {
+func (d *ResponseDirectoryData) fill(v ResponseDirectory, mem *memoryResponse) {
 	d.ID = v.ID()
-	d.Topics = []ResponseTopicData{}
-	if v := v.Topics(); v.Len() > 0 {
-		all := encode.Take(&mem.slabResponseTopic, v.Len())
-		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
-		}
-		d.Topics = all
+	d.Topics = encode.Take(&mem.slabResponseTopic, v.Topics().Len())
+	for i := range d.Topics {
+		d.Topics[i].fill(v.Topics().At(i), mem)
 	}
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v ResponseTopic) copyTo(d *ResponseTopicData, mem *memoryResponse) {
+func (d *ResponseTopicData) fill(v ResponseTopic, mem *memoryResponse) {
 	d.TopicID = v.TopicID()
-	d.Partitions = []ResponsePartitionData{}
-	if v := v.Partitions(); v.Len() > 0 {
-		all := encode.Take(&mem.slabResponsePartition, v.Len())
-		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
-		}
-		d.Partitions = all
+	d.Partitions = encode.Take(&mem.slabResponsePartition, v.Partitions().Len())
+	for i := range d.Partitions {
+		d.Partitions[i].fill(v.Partitions().At(i), mem)
 	}
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v ResponsePartition) copyTo(d *ResponsePartitionData, mem *memoryResponse) {
+func (d *ResponsePartitionData) fill(v ResponsePartition, mem *memoryResponse) {
 	d.Partition = v.Partition()
 	d.ErrorCode = v.ErrorCode()
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }

@@ -42,7 +42,7 @@ type RequestData struct {
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
 
-	mem []memoryRequest // one, beyond the length, where reflect.DeepEqual and fmt don't look
+	mem []memoryRequest // see encode.Hidden
 }
 
 // NewRequestData returns a RequestData with Kafka's defaults.
@@ -69,13 +69,16 @@ func (x *RequestData) APIKey() fastcodec.APIKey { return fastcodec.ConsumerGroup
 func (x *RequestData) MessageName() string { return "ConsumerGroupHeartbeatRequest" }
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
-// written, it returns dst as it was, and an *fastcodec.Error that names the field.
+// written, it returns dst as it was, and an *fastcodec.Error that names the field. It
+// also fails if it would overwrite a body that x borrows from.
 func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
-	if cap(x.mem) > 0 {
-		x.mem[:1][0].common.CheckBorrowed()
-	}
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: true}
-	if version >= 0 && version <= 1 {
+	if mem := encode.Hidden(x.mem); mem != nil && mem.common.Near(dst) {
+		e.Check(&mem.common, x, dst)
+	} else if encode.Debug {
+		e.Check(nil, x, dst)
+	}
+	if version >= 0 && version <= 1 && !e.Failed {
 		dst := dst
 		if e.Version < 1 && x.SubscribedTopicRegex != nil {
 			e.Failed = true
@@ -136,7 +139,7 @@ func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 	}
 	y := *x // a copy, so that x can stay on the caller's stack
-	return dst, encode.Explain(&y, "ConsumerGroupHeartbeatRequest", version, 0, 1, 0)
+	return e.Finish(&y, dst, "ConsumerGroupHeartbeatRequest", 0, 1, 0)
 }
 
 func appendRequestTopics(dst []byte, all []RequestTopicData, e *encode.Encoder) []byte {
@@ -166,22 +169,25 @@ func (x *RequestTopicData) append(dst []byte, e *encode.Encoder) []byte {
 }
 
 type memoryRequest struct {
-	common           encode.Memory
 	owner            *RequestData // a copy of the struct gets its own memory
-	slabString       [][]byte
-	slabRequestTopic []RequestTopicData
+	common           encode.Memory
+	slabString       encode.Slab[[]byte]
+	slabRequestTopic encode.Slab[RequestTopicData]
+	slabInt32        encode.Slab[int32]
 }
 
 //go:noinline
 func (x *RequestData) resetMemory() *memoryRequest {
-	if cap(x.mem) == 0 || x.mem[:1][0].owner != x {
+	mem := encode.Hidden(x.mem)
+	if mem == nil || mem.owner != x || mem.common.Shared {
 		x.mem = []memoryRequest{{owner: x}}[:0]
+		mem = encode.Hidden(x.mem)
 	}
-	mem := &x.mem[:1][0]
 	mem.common.Reset()
-	clear(mem.slabString)
-	mem.slabString = mem.slabString[:0]
-	mem.slabRequestTopic = mem.slabRequestTopic[:0]
+	clear(mem.slabString.Used)
+	mem.slabString.Used, mem.slabString.Old, mem.slabString.Gaps = mem.slabString.Used[:0], nil, 0
+	mem.slabRequestTopic.Used, mem.slabRequestTopic.Old, mem.slabRequestTopic.Gaps = mem.slabRequestTopic.Used[:0], nil, 0
+	mem.slabInt32.Used, mem.slabInt32.Old, mem.slabInt32.Gaps = mem.slabInt32.Used[:0], nil, 0
 	return mem
 }
 
@@ -197,24 +203,46 @@ func (x *RequestData) Reset() {
 
 // CopyTo copies the whole message into d, with its strings and bytes. It reuses the
 // memory that d made, so what d had before is no longer valid; slices that were assigned
-// to d are left alone.
+// to d are left alone. To keep an array, set its field to nil or another slice: CopyTo
+// then allocates new memory.
 func (m *Request) CopyTo(d *RequestData) {
-	mem := d.resetMemory()
-	mem.common.Body, mem.common.Copied = append(mem.common.Body[:0], m.Body()...), true
-	v := *m
-	v.c.Rebase(mem.common.Body)
-	v.copyTo(d, mem)
+	if mem := encode.Hidden(d.mem); mem != nil && mem.owner == d {
+		kept, made := encode.Span(d.SubscribedTopicNames)+encode.Span(d.Topics), uint64(0)
+		for s := &mem.slabString; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+		}
+		for s := &mem.slabRequestTopic; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+			for i := range all {
+				x := &all[i]
+				kept += encode.Span(x.Partitions)
+			}
+		}
+		for s := &mem.slabInt32; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+		}
+		if kept != made || !mem.common.HasTags() {
+			d.mem = nil // the program may have taken an array out
+		}
+	}
+	mem, v := d.resetMemory(), *m
+	v.c.Rebase(mem.common.Copy(m.Body()))
+	d.fill(&v, mem)
 }
 
 // BorrowTo is like CopyTo, but strings, bytes and records alias the body: leave it
-// unchanged until d is written. m may parse another body before that.
+// unchanged until d is written. m may parse another body before that. BorrowTo reuses
+// all arrays that d made, even those taken out of their fields.
 func (m *Request) BorrowTo(d *RequestData) {
 	mem := d.resetMemory()
 	mem.common.Borrow(m.Body())
-	m.copyTo(d, mem)
+	d.fill(m, mem)
 }
 
-func (v *Request) copyTo(d *RequestData, mem *memoryRequest) {
+func (d *RequestData) fill(v *Request, mem *memoryRequest) {
 	d.GroupID = v.GroupID()
 	d.MemberID = v.MemberID()
 	d.MemberEpoch = v.MemberEpoch()
@@ -235,24 +263,24 @@ func (v *Request) copyTo(d *RequestData, mem *memoryRequest) {
 	if v := v.Topics(); !v.IsNull() {
 		all := encode.Take(&mem.slabRequestTopic, v.Len())
 		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
+			all[i].fill(v.At(i), mem)
 		}
 		d.Topics = all
 	}
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v RequestTopic) copyTo(d *RequestTopicData, mem *memoryRequest) {
+func (d *RequestTopicData) fill(v RequestTopic, mem *memoryRequest) {
 	d.TopicID = v.TopicID()
 	d.Partitions = nil
 	if v := v.Partitions(); v.Len() > 0 {
-		d.Partitions = mem.common.Int32s(v)
+		d.Partitions = encode.Int32s(&mem.slabInt32, v)
 	}
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }

@@ -17,7 +17,7 @@ type AssignmentData struct {
 	// UserData is the data of a custom assignor; null if there is none.
 	UserData []byte `kafka:"UserData bytes null = null"`
 
-	mem []memoryAssignment // one, beyond the length, where reflect.DeepEqual and fmt don't look
+	mem []memoryAssignment // see encode.Hidden
 }
 
 // NewAssignmentData returns an AssignmentData with Kafka's defaults.
@@ -42,13 +42,16 @@ func (x *AssignmentData) APIKey() fastcodec.APIKey { return fastcodec.NoAPI }
 func (x *AssignmentData) MessageName() string { return "ConsumerProtocolAssignment" }
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
-// written, it returns dst as it was, and an *fastcodec.Error that names the field.
+// written, it returns dst as it was, and an *fastcodec.Error that names the field. It
+// also fails if it would overwrite a body that x borrows from.
 func (x *AssignmentData) AppendTo(dst []byte, version int16) ([]byte, error) {
-	if cap(x.mem) > 0 {
-		x.mem[:1][0].common.CheckBorrowed()
-	}
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: false}
-	if version >= 0 && version <= 3 {
+	if mem := encode.Hidden(x.mem); mem != nil && mem.common.Near(dst) {
+		e.Check(&mem.common, x, dst)
+	} else if encode.Debug {
+		e.Check(nil, x, dst)
+	}
+	if version >= 0 && version <= 3 && !e.Failed {
 		dst := dst
 		dst = e.Count(dst, len(x.Topics))
 		dst = appendAssignmentTopics(dst, x.Topics, e)
@@ -58,7 +61,7 @@ func (x *AssignmentData) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 	}
 	y := *x // a copy, so that x can stay on the caller's stack
-	return dst, encode.Explain(&y, "ConsumerProtocolAssignment", version, 0, 3, 32767)
+	return e.Finish(&y, dst, "ConsumerProtocolAssignment", 0, 3, 32767)
 }
 
 func appendAssignmentTopics(dst []byte, all []AssignmentTopicData, e *encode.Encoder) []byte {
@@ -88,21 +91,24 @@ func (x *AssignmentTopicData) append(dst []byte, e *encode.Encoder) []byte {
 }
 
 type memoryAssignment struct {
-	common              encode.Memory
 	owner               *AssignmentData // a copy of the struct gets its own memory
-	slabAssignmentTopic []AssignmentTopicData
-	spareTopics         []AssignmentTopicData
+	common              encode.Memory
+	slabAssignmentTopic encode.Slab[AssignmentTopicData]
+	slabInt32           encode.Slab[int32]
+	spareTopics         encode.Slab[AssignmentTopicData]
 }
 
 //go:noinline
 func (x *AssignmentData) resetMemory() *memoryAssignment {
-	if cap(x.mem) == 0 || x.mem[:1][0].owner != x {
+	mem := encode.Hidden(x.mem)
+	if mem == nil || mem.owner != x || mem.common.Shared {
 		x.mem = []memoryAssignment{{owner: x}}[:0]
+		mem = encode.Hidden(x.mem)
 	}
-	mem := &x.mem[:1][0]
 	mem.common.Reset()
-	clear(mem.slabAssignmentTopic)
-	mem.slabAssignmentTopic = mem.slabAssignmentTopic[:0]
+	clear(mem.slabAssignmentTopic.Used)
+	mem.slabAssignmentTopic.Used, mem.slabAssignmentTopic.Old, mem.slabAssignmentTopic.Gaps = mem.slabAssignmentTopic.Used[:0], nil, 0
+	mem.slabInt32.Used, mem.slabInt32.Old, mem.slabInt32.Gaps = mem.slabInt32.Used[:0], nil, 0
 	return mem
 }
 
@@ -114,46 +120,58 @@ func (x *AssignmentData) Reset() {
 	kept := x.mem
 	*x = AssignmentData{}
 	x.mem = kept
-	if room := encode.Room(&mem.spareTopics, oldTopics); room != nil {
-		x.Topics = room
-	}
+	x.Topics = encode.Room(&mem.slabAssignmentTopic, &mem.spareTopics, oldTopics)
 }
 
 // CopyTo copies the whole message into d, with its strings and bytes. It reuses the
 // memory that d made, so what d had before is no longer valid; slices that were assigned
-// to d are left alone.
+// to d are left alone. To keep an array, set its field to nil or another slice: CopyTo
+// then allocates new memory.
 func (m *Assignment) CopyTo(d *AssignmentData) {
-	mem := d.resetMemory()
-	mem.common.Body, mem.common.Copied = append(mem.common.Body[:0], m.Body()...), true
-	v := *m
-	v.c.Rebase(mem.common.Body)
-	v.copyTo(d, mem)
+	if mem := encode.Hidden(d.mem); mem != nil && mem.owner == d {
+		kept, made := encode.Span(d.Topics), uint64(0)
+		for s := &mem.slabAssignmentTopic; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+			for i := range all {
+				x := &all[i]
+				kept += encode.Span(x.Partitions)
+			}
+		}
+		for s := &mem.slabInt32; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+		}
+		if kept != made || !mem.common.HasTags() {
+			d.mem = nil // the program may have taken an array out
+		}
+	}
+	mem, v := d.resetMemory(), *m
+	v.c.Rebase(mem.common.Copy(m.Body()))
+	d.fill(&v, mem)
 }
 
 // BorrowTo is like CopyTo, but strings, bytes and records alias the body: leave it
-// unchanged until d is written. m may parse another body before that.
+// unchanged until d is written. m may parse another body before that. BorrowTo reuses
+// all arrays that d made, even those taken out of their fields.
 func (m *Assignment) BorrowTo(d *AssignmentData) {
 	mem := d.resetMemory()
 	mem.common.Borrow(m.Body())
-	m.copyTo(d, mem)
+	d.fill(m, mem)
 }
 
-func (v *Assignment) copyTo(d *AssignmentData, mem *memoryAssignment) {
-	d.Topics = []AssignmentTopicData{}
-	if v := v.Topics(); v.Len() > 0 {
-		all := encode.Take(&mem.slabAssignmentTopic, v.Len())
-		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
-		}
-		d.Topics = all
+func (d *AssignmentData) fill(v *Assignment, mem *memoryAssignment) {
+	d.Topics = encode.Take(&mem.slabAssignmentTopic, v.Topics().Len())
+	for i := range d.Topics {
+		d.Topics[i].fill(v.Topics().At(i), mem)
 	}
 	d.UserData = v.UserData()
 }
 
-func (v AssignmentTopic) copyTo(d *AssignmentTopicData, mem *memoryAssignment) {
+func (d *AssignmentTopicData) fill(v AssignmentTopic, mem *memoryAssignment) {
 	d.Topic = v.Topic()
 	d.Partitions = nil
 	if v := v.Partitions(); v.Len() > 0 {
-		d.Partitions = mem.common.Int32s(v)
+		d.Partitions = encode.Int32s(&mem.slabInt32, v)
 	}
 }

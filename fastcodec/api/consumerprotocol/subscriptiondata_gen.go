@@ -26,7 +26,7 @@ type SubscriptionData struct {
 	// only.
 	RackID []byte `kafka:"RackId string 3+ null = null ignorable"`
 
-	mem []memorySubscription // one, beyond the length, where reflect.DeepEqual and fmt don't look
+	mem []memorySubscription // see encode.Hidden
 }
 
 // NewSubscriptionData returns a SubscriptionData with Kafka's defaults.
@@ -54,13 +54,16 @@ func (x *SubscriptionData) APIKey() fastcodec.APIKey { return fastcodec.NoAPI }
 func (x *SubscriptionData) MessageName() string { return "ConsumerProtocolSubscription" }
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
-// written, it returns dst as it was, and an *fastcodec.Error that names the field.
+// written, it returns dst as it was, and an *fastcodec.Error that names the field. It
+// also fails if it would overwrite a body that x borrows from.
 func (x *SubscriptionData) AppendTo(dst []byte, version int16) ([]byte, error) {
-	if cap(x.mem) > 0 {
-		x.mem[:1][0].common.CheckBorrowed()
-	}
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: false}
-	if version >= 0 && version <= 3 {
+	if mem := encode.Hidden(x.mem); mem != nil && mem.common.Near(dst) {
+		e.Check(&mem.common, x, dst)
+	} else if encode.Debug {
+		e.Check(nil, x, dst)
+	}
+	if version >= 0 && version <= 3 && !e.Failed {
 		dst := dst
 		dst = e.Strings(dst, x.Topics, false)
 		dst = e.Bytes(dst, x.UserData, true)
@@ -79,7 +82,7 @@ func (x *SubscriptionData) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 	}
 	y := *x // a copy, so that x can stay on the caller's stack
-	return dst, encode.Explain(&y, "ConsumerProtocolSubscription", version, 0, 3, 32767)
+	return e.Finish(&y, dst, "ConsumerProtocolSubscription", 0, 3, 32767)
 }
 
 func appendSubscriptionOwnedPartitions(dst []byte, all []SubscriptionOwnedPartitionData, e *encode.Encoder) []byte {
@@ -109,25 +112,28 @@ func (x *SubscriptionOwnedPartitionData) append(dst []byte, e *encode.Encoder) [
 }
 
 type memorySubscription struct {
-	common                         encode.Memory
 	owner                          *SubscriptionData // a copy of the struct gets its own memory
-	slabString                     [][]byte
-	spareTopics                    [][]byte
-	slabSubscriptionOwnedPartition []SubscriptionOwnedPartitionData
-	spareOwnedPartitions           []SubscriptionOwnedPartitionData
+	common                         encode.Memory
+	slabString                     encode.Slab[[]byte]
+	slabSubscriptionOwnedPartition encode.Slab[SubscriptionOwnedPartitionData]
+	slabInt32                      encode.Slab[int32]
+	spareTopics                    encode.Slab[[]byte]
+	spareOwnedPartitions           encode.Slab[SubscriptionOwnedPartitionData]
 }
 
 //go:noinline
 func (x *SubscriptionData) resetMemory() *memorySubscription {
-	if cap(x.mem) == 0 || x.mem[:1][0].owner != x {
+	mem := encode.Hidden(x.mem)
+	if mem == nil || mem.owner != x || mem.common.Shared {
 		x.mem = []memorySubscription{{owner: x}}[:0]
+		mem = encode.Hidden(x.mem)
 	}
-	mem := &x.mem[:1][0]
 	mem.common.Reset()
-	clear(mem.slabString)
-	mem.slabString = mem.slabString[:0]
-	clear(mem.slabSubscriptionOwnedPartition)
-	mem.slabSubscriptionOwnedPartition = mem.slabSubscriptionOwnedPartition[:0]
+	clear(mem.slabString.Used)
+	mem.slabString.Used, mem.slabString.Old, mem.slabString.Gaps = mem.slabString.Used[:0], nil, 0
+	clear(mem.slabSubscriptionOwnedPartition.Used)
+	mem.slabSubscriptionOwnedPartition.Used, mem.slabSubscriptionOwnedPartition.Old, mem.slabSubscriptionOwnedPartition.Gaps = mem.slabSubscriptionOwnedPartition.Used[:0], nil, 0
+	mem.slabInt32.Used, mem.slabInt32.Old, mem.slabInt32.Gaps = mem.slabInt32.Used[:0], nil, 0
 	return mem
 }
 
@@ -141,34 +147,52 @@ func (x *SubscriptionData) Reset() {
 	*x = SubscriptionData{}
 	x.GenerationID = -1
 	x.mem = kept
-	if room := encode.Room(&mem.spareTopics, oldTopics); room != nil {
-		x.Topics = room
-	}
-	if room := encode.Room(&mem.spareOwnedPartitions, oldOwnedPartitions); room != nil {
-		x.OwnedPartitions = room
-	}
+	x.Topics = encode.Room(&mem.slabString, &mem.spareTopics, oldTopics)
+	x.OwnedPartitions = encode.Room(&mem.slabSubscriptionOwnedPartition, &mem.spareOwnedPartitions, oldOwnedPartitions)
 }
 
 // CopyTo copies the whole message into d, with its strings and bytes. It reuses the
 // memory that d made, so what d had before is no longer valid; slices that were assigned
-// to d are left alone.
+// to d are left alone. To keep an array, set its field to nil or another slice: CopyTo
+// then allocates new memory.
 func (m *Subscription) CopyTo(d *SubscriptionData) {
-	mem := d.resetMemory()
-	mem.common.Body, mem.common.Copied = append(mem.common.Body[:0], m.Body()...), true
-	v := *m
-	v.c.Rebase(mem.common.Body)
-	v.copyTo(d, mem)
+	if mem := encode.Hidden(d.mem); mem != nil && mem.owner == d {
+		kept, made := encode.Span(d.Topics)+encode.Span(d.OwnedPartitions), uint64(0)
+		for s := &mem.slabString; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+		}
+		for s := &mem.slabSubscriptionOwnedPartition; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+			for i := range all {
+				x := &all[i]
+				kept += encode.Span(x.Partitions)
+			}
+		}
+		for s := &mem.slabInt32; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+		}
+		if kept != made || !mem.common.HasTags() {
+			d.mem = nil // the program may have taken an array out
+		}
+	}
+	mem, v := d.resetMemory(), *m
+	v.c.Rebase(mem.common.Copy(m.Body()))
+	d.fill(&v, mem)
 }
 
 // BorrowTo is like CopyTo, but strings, bytes and records alias the body: leave it
-// unchanged until d is written. m may parse another body before that.
+// unchanged until d is written. m may parse another body before that. BorrowTo reuses
+// all arrays that d made, even those taken out of their fields.
 func (m *Subscription) BorrowTo(d *SubscriptionData) {
 	mem := d.resetMemory()
 	mem.common.Borrow(m.Body())
-	m.copyTo(d, mem)
+	d.fill(m, mem)
 }
 
-func (v *Subscription) copyTo(d *SubscriptionData, mem *memorySubscription) {
+func (d *SubscriptionData) fill(v *Subscription, mem *memorySubscription) {
 	d.Topics = [][]byte{}
 	if v := v.Topics(); v.Len() > 0 {
 		all := encode.Take(&mem.slabString, v.Len())
@@ -178,22 +202,18 @@ func (v *Subscription) copyTo(d *SubscriptionData, mem *memorySubscription) {
 		d.Topics = all
 	}
 	d.UserData = v.UserData()
-	d.OwnedPartitions = []SubscriptionOwnedPartitionData{}
-	if v := v.OwnedPartitions(); v.Len() > 0 {
-		all := encode.Take(&mem.slabSubscriptionOwnedPartition, v.Len())
-		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
-		}
-		d.OwnedPartitions = all
+	d.OwnedPartitions = encode.Take(&mem.slabSubscriptionOwnedPartition, v.OwnedPartitions().Len())
+	for i := range d.OwnedPartitions {
+		d.OwnedPartitions[i].fill(v.OwnedPartitions().At(i), mem)
 	}
 	d.GenerationID = v.GenerationID()
 	d.RackID = v.RackID()
 }
 
-func (v SubscriptionOwnedPartition) copyTo(d *SubscriptionOwnedPartitionData, mem *memorySubscription) {
+func (d *SubscriptionOwnedPartitionData) fill(v SubscriptionOwnedPartition, mem *memorySubscription) {
 	d.Topic = v.Topic()
 	d.Partitions = nil
 	if v := v.Partitions(); v.Len() > 0 {
-		d.Partitions = mem.common.Int32s(v)
+		d.Partitions = encode.Int32s(&mem.slabInt32, v)
 	}
 }

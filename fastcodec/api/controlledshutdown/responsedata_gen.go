@@ -19,7 +19,7 @@ type ResponseData struct {
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
 
-	mem []memoryResponse // one, beyond the length, where reflect.DeepEqual and fmt don't look
+	mem []memoryResponse // see encode.Hidden
 }
 
 // NewResponseData returns a ResponseData with Kafka's defaults.
@@ -50,13 +50,16 @@ func (x *ResponseData) APIKey() fastcodec.APIKey { return fastcodec.ControlledSh
 func (x *ResponseData) MessageName() string { return "ControlledShutdownResponse" }
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
-// written, it returns dst as it was, and an *fastcodec.Error that names the field.
+// written, it returns dst as it was, and an *fastcodec.Error that names the field. It
+// also fails if it would overwrite a body that x borrows from.
 func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
-	if cap(x.mem) > 0 {
-		x.mem[:1][0].common.CheckBorrowed()
-	}
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: version >= 3}
-	if version >= 0 && version <= 3 {
+	if mem := encode.Hidden(x.mem); mem != nil && mem.common.Near(dst) {
+		e.Check(&mem.common, x, dst)
+	} else if encode.Debug {
+		e.Check(nil, x, dst)
+	}
+	if version >= 0 && version <= 3 && !e.Failed {
 		dst := dst
 		dst = binary.BigEndian.AppendUint16(dst, uint16(x.ErrorCode))
 		dst = e.Count(dst, len(x.RemainingPartitions))
@@ -67,7 +70,7 @@ func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 	}
 	y := *x // a copy, so that x can stay on the caller's stack
-	return dst, encode.Explain(&y, "ControlledShutdownResponse", version, 0, 3, 3)
+	return e.Finish(&y, dst, "ControlledShutdownResponse", 0, 3, 3)
 }
 
 func appendResponseRemainingPartitions(dst []byte, all []ResponseRemainingPartitionData, e *encode.Encoder) []byte {
@@ -107,21 +110,22 @@ func (x *ResponseRemainingPartitionData) append(dst []byte, e *encode.Encoder) [
 }
 
 type memoryResponse struct {
-	common                         encode.Memory
 	owner                          *ResponseData // a copy of the struct gets its own memory
-	slabResponseRemainingPartition []ResponseRemainingPartitionData
-	spareRemainingPartitions       []ResponseRemainingPartitionData
+	common                         encode.Memory
+	slabResponseRemainingPartition encode.Slab[ResponseRemainingPartitionData]
+	spareRemainingPartitions       encode.Slab[ResponseRemainingPartitionData]
 }
 
 //go:noinline
 func (x *ResponseData) resetMemory() *memoryResponse {
-	if cap(x.mem) == 0 || x.mem[:1][0].owner != x {
+	mem := encode.Hidden(x.mem)
+	if mem == nil || mem.owner != x || mem.common.Shared {
 		x.mem = []memoryResponse{{owner: x}}[:0]
+		mem = encode.Hidden(x.mem)
 	}
-	mem := &x.mem[:1][0]
 	mem.common.Reset()
-	clear(mem.slabResponseRemainingPartition)
-	mem.slabResponseRemainingPartition = mem.slabResponseRemainingPartition[:0]
+	clear(mem.slabResponseRemainingPartition.Used)
+	mem.slabResponseRemainingPartition.Used, mem.slabResponseRemainingPartition.Old, mem.slabResponseRemainingPartition.Gaps = mem.slabResponseRemainingPartition.Used[:0], nil, 0
 	return mem
 }
 
@@ -133,51 +137,55 @@ func (x *ResponseData) Reset() {
 	kept := x.mem
 	*x = ResponseData{}
 	x.mem = kept
-	if room := encode.Room(&mem.spareRemainingPartitions, oldRemainingPartitions); room != nil {
-		x.RemainingPartitions = room
-	}
+	x.RemainingPartitions = encode.Room(&mem.slabResponseRemainingPartition, &mem.spareRemainingPartitions, oldRemainingPartitions)
 }
 
 // CopyTo copies the whole message into d, with its strings and bytes. It reuses the
 // memory that d made, so what d had before is no longer valid; slices that were assigned
-// to d are left alone.
+// to d are left alone. To keep an array, set its field to nil or another slice: CopyTo
+// then allocates new memory.
 func (m *Response) CopyTo(d *ResponseData) {
-	mem := d.resetMemory()
-	mem.common.Body, mem.common.Copied = append(mem.common.Body[:0], m.Body()...), true
-	v := *m
-	v.c.Rebase(mem.common.Body)
-	v.copyTo(d, mem)
+	if mem := encode.Hidden(d.mem); mem != nil && mem.owner == d {
+		kept, made := encode.Span(d.RemainingPartitions), uint64(0)
+		for s := &mem.slabResponseRemainingPartition; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+		}
+		if kept != made || !mem.common.HasTags() {
+			d.mem = nil // the program may have taken an array out
+		}
+	}
+	mem, v := d.resetMemory(), *m
+	v.c.Rebase(mem.common.Copy(m.Body()))
+	d.fill(&v, mem)
 }
 
 // BorrowTo is like CopyTo, but strings, bytes and records alias the body: leave it
-// unchanged until d is written. m may parse another body before that.
+// unchanged until d is written. m may parse another body before that. BorrowTo reuses
+// all arrays that d made, even those taken out of their fields.
 func (m *Response) BorrowTo(d *ResponseData) {
 	mem := d.resetMemory()
 	mem.common.Borrow(m.Body())
-	m.copyTo(d, mem)
+	d.fill(m, mem)
 }
 
-func (v *Response) copyTo(d *ResponseData, mem *memoryResponse) {
+func (d *ResponseData) fill(v *Response, mem *memoryResponse) {
 	d.ErrorCode = v.ErrorCode()
-	d.RemainingPartitions = []ResponseRemainingPartitionData{}
-	if v := v.RemainingPartitions(); v.Len() > 0 {
-		all := encode.Take(&mem.slabResponseRemainingPartition, v.Len())
-		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
-		}
-		d.RemainingPartitions = all
+	d.RemainingPartitions = encode.Take(&mem.slabResponseRemainingPartition, v.RemainingPartitions().Len())
+	for i := range d.RemainingPartitions {
+		d.RemainingPartitions[i].fill(v.RemainingPartitions().At(i), mem)
 	}
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v ResponseRemainingPartition) copyTo(d *ResponseRemainingPartitionData, mem *memoryResponse) {
+func (d *ResponseRemainingPartitionData) fill(v ResponseRemainingPartition, mem *memoryResponse) {
 	d.Topic = v.Topic()
 	d.Partition = v.Partition()
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }

@@ -25,7 +25,7 @@ type RequestData struct {
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
 
-	mem []memoryRequest // one, beyond the length, where reflect.DeepEqual and fmt don't look
+	mem []memoryRequest // see encode.Hidden
 }
 
 // NewRequestData returns a RequestData with Kafka's defaults.
@@ -72,13 +72,16 @@ func (x *RequestData) APIKey() fastcodec.APIKey { return fastcodec.ControllerReg
 func (x *RequestData) MessageName() string { return "ControllerRegistrationRequest" }
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
-// written, it returns dst as it was, and an *fastcodec.Error that names the field.
+// written, it returns dst as it was, and an *fastcodec.Error that names the field. It
+// also fails if it would overwrite a body that x borrows from.
 func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
-	if cap(x.mem) > 0 {
-		x.mem[:1][0].common.CheckBorrowed()
-	}
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: true}
-	if version >= 0 && version <= 0 {
+	if mem := encode.Hidden(x.mem); mem != nil && mem.common.Near(dst) {
+		e.Check(&mem.common, x, dst)
+	} else if encode.Debug {
+		e.Check(nil, x, dst)
+	}
+	if version >= 0 && version <= 0 && !e.Failed {
 		dst := dst
 		if n := len(dst) + 22; uint(n) <= uint(cap(dst)) && len(x.Listeners) < 127 {
 			w := dst[len(dst):n:n]
@@ -103,7 +106,7 @@ func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 	}
 	y := *x // a copy, so that x can stay on the caller's stack
-	return dst, encode.Explain(&y, "ControllerRegistrationRequest", version, 0, 0, 0)
+	return e.Finish(&y, dst, "ControllerRegistrationRequest", 0, 0, 0)
 }
 
 func appendRequestListeners(dst []byte, all []RequestListenerData, e *encode.Encoder) []byte {
@@ -168,25 +171,26 @@ func (x *RequestFeatureData) append(dst []byte, e *encode.Encoder) []byte {
 }
 
 type memoryRequest struct {
-	common              encode.Memory
 	owner               *RequestData // a copy of the struct gets its own memory
-	slabRequestListener []RequestListenerData
-	spareListeners      []RequestListenerData
-	slabRequestFeature  []RequestFeatureData
-	spareFeatures       []RequestFeatureData
+	common              encode.Memory
+	slabRequestListener encode.Slab[RequestListenerData]
+	slabRequestFeature  encode.Slab[RequestFeatureData]
+	spareListeners      encode.Slab[RequestListenerData]
+	spareFeatures       encode.Slab[RequestFeatureData]
 }
 
 //go:noinline
 func (x *RequestData) resetMemory() *memoryRequest {
-	if cap(x.mem) == 0 || x.mem[:1][0].owner != x {
+	mem := encode.Hidden(x.mem)
+	if mem == nil || mem.owner != x || mem.common.Shared {
 		x.mem = []memoryRequest{{owner: x}}[:0]
+		mem = encode.Hidden(x.mem)
 	}
-	mem := &x.mem[:1][0]
 	mem.common.Reset()
-	clear(mem.slabRequestListener)
-	mem.slabRequestListener = mem.slabRequestListener[:0]
-	clear(mem.slabRequestFeature)
-	mem.slabRequestFeature = mem.slabRequestFeature[:0]
+	clear(mem.slabRequestListener.Used)
+	mem.slabRequestListener.Used, mem.slabRequestListener.Old, mem.slabRequestListener.Gaps = mem.slabRequestListener.Used[:0], nil, 0
+	clear(mem.slabRequestFeature.Used)
+	mem.slabRequestFeature.Used, mem.slabRequestFeature.Old, mem.slabRequestFeature.Gaps = mem.slabRequestFeature.Used[:0], nil, 0
 	return mem
 }
 
@@ -199,76 +203,78 @@ func (x *RequestData) Reset() {
 	kept := x.mem
 	*x = RequestData{}
 	x.mem = kept
-	if room := encode.Room(&mem.spareListeners, oldListeners); room != nil {
-		x.Listeners = room
-	}
-	if room := encode.Room(&mem.spareFeatures, oldFeatures); room != nil {
-		x.Features = room
-	}
+	x.Listeners = encode.Room(&mem.slabRequestListener, &mem.spareListeners, oldListeners)
+	x.Features = encode.Room(&mem.slabRequestFeature, &mem.spareFeatures, oldFeatures)
 }
 
 // CopyTo copies the whole message into d, with its strings and bytes. It reuses the
 // memory that d made, so what d had before is no longer valid; slices that were assigned
-// to d are left alone.
+// to d are left alone. To keep an array, set its field to nil or another slice: CopyTo
+// then allocates new memory.
 func (m *Request) CopyTo(d *RequestData) {
-	mem := d.resetMemory()
-	mem.common.Body, mem.common.Copied = append(mem.common.Body[:0], m.Body()...), true
-	v := *m
-	v.c.Rebase(mem.common.Body)
-	v.copyTo(d, mem)
+	if mem := encode.Hidden(d.mem); mem != nil && mem.owner == d {
+		kept, made := encode.Span(d.Listeners)+encode.Span(d.Features), uint64(0)
+		for s := &mem.slabRequestListener; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+		}
+		for s := &mem.slabRequestFeature; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+		}
+		if kept != made || !mem.common.HasTags() {
+			d.mem = nil // the program may have taken an array out
+		}
+	}
+	mem, v := d.resetMemory(), *m
+	v.c.Rebase(mem.common.Copy(m.Body()))
+	d.fill(&v, mem)
 }
 
 // BorrowTo is like CopyTo, but strings, bytes and records alias the body: leave it
-// unchanged until d is written. m may parse another body before that.
+// unchanged until d is written. m may parse another body before that. BorrowTo reuses
+// all arrays that d made, even those taken out of their fields.
 func (m *Request) BorrowTo(d *RequestData) {
 	mem := d.resetMemory()
 	mem.common.Borrow(m.Body())
-	m.copyTo(d, mem)
+	d.fill(m, mem)
 }
 
-func (v *Request) copyTo(d *RequestData, mem *memoryRequest) {
+func (d *RequestData) fill(v *Request, mem *memoryRequest) {
 	d.ControllerID = v.ControllerID()
 	d.IncarnationID = v.IncarnationID()
 	d.ZkMigrationReady = v.ZkMigrationReady()
-	d.Listeners = []RequestListenerData{}
-	if v := v.Listeners(); v.Len() > 0 {
-		all := encode.Take(&mem.slabRequestListener, v.Len())
-		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
-		}
-		d.Listeners = all
+	d.Listeners = encode.Take(&mem.slabRequestListener, v.Listeners().Len())
+	for i := range d.Listeners {
+		d.Listeners[i].fill(v.Listeners().At(i), mem)
 	}
-	d.Features = []RequestFeatureData{}
-	if v := v.Features(); v.Len() > 0 {
-		all := encode.Take(&mem.slabRequestFeature, v.Len())
-		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
-		}
-		d.Features = all
+	d.Features = encode.Take(&mem.slabRequestFeature, v.Features().Len())
+	for i := range d.Features {
+		d.Features[i].fill(v.Features().At(i), mem)
 	}
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v RequestListener) copyTo(d *RequestListenerData, mem *memoryRequest) {
+func (d *RequestListenerData) fill(v RequestListener, mem *memoryRequest) {
 	d.Name = v.Name()
 	d.Host = v.Host()
 	d.Port = v.Port()
 	d.SecurityProtocol = v.SecurityProtocol()
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v RequestFeature) copyTo(d *RequestFeatureData, mem *memoryRequest) {
+func (d *RequestFeatureData) fill(v RequestFeature, mem *memoryRequest) {
 	d.Name = v.Name()
 	d.MinSupportedVersion = v.MinSupportedVersion()
 	d.MaxSupportedVersion = v.MaxSupportedVersion()
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }

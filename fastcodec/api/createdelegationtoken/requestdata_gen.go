@@ -26,7 +26,7 @@ type RequestData struct {
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
 
-	mem []memoryRequest // one, beyond the length, where reflect.DeepEqual and fmt don't look
+	mem []memoryRequest // see encode.Hidden
 }
 
 // NewRequestData returns a RequestData with Kafka's defaults.
@@ -57,13 +57,16 @@ func (x *RequestData) APIKey() fastcodec.APIKey { return fastcodec.CreateDelegat
 func (x *RequestData) MessageName() string { return "CreateDelegationTokenRequest" }
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
-// written, it returns dst as it was, and an *fastcodec.Error that names the field.
+// written, it returns dst as it was, and an *fastcodec.Error that names the field. It
+// also fails if it would overwrite a body that x borrows from.
 func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
-	if cap(x.mem) > 0 {
-		x.mem[:1][0].common.CheckBorrowed()
-	}
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: version >= 2}
-	if version >= 0 && version <= 3 {
+	if mem := encode.Hidden(x.mem); mem != nil && mem.common.Near(dst) {
+		e.Check(&mem.common, x, dst)
+	} else if encode.Debug {
+		e.Check(nil, x, dst)
+	}
+	if version >= 0 && version <= 3 && !e.Failed {
 		dst := dst
 		if e.Version < 3 && (x.OwnerPrincipalType == nil || len(x.OwnerPrincipalType) > 0) ||
 			e.Version < 3 && (x.OwnerPrincipalName == nil || len(x.OwnerPrincipalName) > 0) {
@@ -96,7 +99,7 @@ func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 	}
 	y := *x // a copy, so that x can stay on the caller's stack
-	return dst, encode.Explain(&y, "CreateDelegationTokenRequest", version, 0, 3, 2)
+	return e.Finish(&y, dst, "CreateDelegationTokenRequest", 0, 3, 2)
 }
 
 func appendRequestRenewers(dst []byte, all []RequestRenewerData, e *encode.Encoder) []byte {
@@ -142,21 +145,22 @@ func (x *RequestRenewerData) append(dst []byte, e *encode.Encoder) []byte {
 }
 
 type memoryRequest struct {
-	common             encode.Memory
 	owner              *RequestData // a copy of the struct gets its own memory
-	slabRequestRenewer []RequestRenewerData
-	spareRenewers      []RequestRenewerData
+	common             encode.Memory
+	slabRequestRenewer encode.Slab[RequestRenewerData]
+	spareRenewers      encode.Slab[RequestRenewerData]
 }
 
 //go:noinline
 func (x *RequestData) resetMemory() *memoryRequest {
-	if cap(x.mem) == 0 || x.mem[:1][0].owner != x {
+	mem := encode.Hidden(x.mem)
+	if mem == nil || mem.owner != x || mem.common.Shared {
 		x.mem = []memoryRequest{{owner: x}}[:0]
+		mem = encode.Hidden(x.mem)
 	}
-	mem := &x.mem[:1][0]
 	mem.common.Reset()
-	clear(mem.slabRequestRenewer)
-	mem.slabRequestRenewer = mem.slabRequestRenewer[:0]
+	clear(mem.slabRequestRenewer.Used)
+	mem.slabRequestRenewer.Used, mem.slabRequestRenewer.Old, mem.slabRequestRenewer.Gaps = mem.slabRequestRenewer.Used[:0], nil, 0
 	return mem
 }
 
@@ -170,53 +174,57 @@ func (x *RequestData) Reset() {
 	x.OwnerPrincipalType = []byte{}
 	x.OwnerPrincipalName = []byte{}
 	x.mem = kept
-	if room := encode.Room(&mem.spareRenewers, oldRenewers); room != nil {
-		x.Renewers = room
-	}
+	x.Renewers = encode.Room(&mem.slabRequestRenewer, &mem.spareRenewers, oldRenewers)
 }
 
 // CopyTo copies the whole message into d, with its strings and bytes. It reuses the
 // memory that d made, so what d had before is no longer valid; slices that were assigned
-// to d are left alone.
+// to d are left alone. To keep an array, set its field to nil or another slice: CopyTo
+// then allocates new memory.
 func (m *Request) CopyTo(d *RequestData) {
-	mem := d.resetMemory()
-	mem.common.Body, mem.common.Copied = append(mem.common.Body[:0], m.Body()...), true
-	v := *m
-	v.c.Rebase(mem.common.Body)
-	v.copyTo(d, mem)
+	if mem := encode.Hidden(d.mem); mem != nil && mem.owner == d {
+		kept, made := encode.Span(d.Renewers), uint64(0)
+		for s := &mem.slabRequestRenewer; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+		}
+		if kept != made || !mem.common.HasTags() {
+			d.mem = nil // the program may have taken an array out
+		}
+	}
+	mem, v := d.resetMemory(), *m
+	v.c.Rebase(mem.common.Copy(m.Body()))
+	d.fill(&v, mem)
 }
 
 // BorrowTo is like CopyTo, but strings, bytes and records alias the body: leave it
-// unchanged until d is written. m may parse another body before that.
+// unchanged until d is written. m may parse another body before that. BorrowTo reuses
+// all arrays that d made, even those taken out of their fields.
 func (m *Request) BorrowTo(d *RequestData) {
 	mem := d.resetMemory()
 	mem.common.Borrow(m.Body())
-	m.copyTo(d, mem)
+	d.fill(m, mem)
 }
 
-func (v *Request) copyTo(d *RequestData, mem *memoryRequest) {
+func (d *RequestData) fill(v *Request, mem *memoryRequest) {
 	d.OwnerPrincipalType = v.OwnerPrincipalType()
 	d.OwnerPrincipalName = v.OwnerPrincipalName()
-	d.Renewers = []RequestRenewerData{}
-	if v := v.Renewers(); v.Len() > 0 {
-		all := encode.Take(&mem.slabRequestRenewer, v.Len())
-		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
-		}
-		d.Renewers = all
+	d.Renewers = encode.Take(&mem.slabRequestRenewer, v.Renewers().Len())
+	for i := range d.Renewers {
+		d.Renewers[i].fill(v.Renewers().At(i), mem)
 	}
 	d.MaxLifetimeMs = v.MaxLifetimeMs()
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v RequestRenewer) copyTo(d *RequestRenewerData, mem *memoryRequest) {
+func (d *RequestRenewerData) fill(v RequestRenewer, mem *memoryRequest) {
 	d.PrincipalType = v.PrincipalType()
 	d.PrincipalName = v.PrincipalName()
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }

@@ -19,7 +19,7 @@ type ResponseData struct {
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
 
-	mem []memoryResponse // one, beyond the length, where reflect.DeepEqual and fmt don't look
+	mem []memoryResponse // see encode.Hidden
 }
 
 // NewResponseData returns a ResponseData with Kafka's defaults.
@@ -47,13 +47,16 @@ func (x *ResponseData) APIKey() fastcodec.APIKey { return fastcodec.CreatePartit
 func (x *ResponseData) MessageName() string { return "CreatePartitionsResponse" }
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
-// written, it returns dst as it was, and an *fastcodec.Error that names the field.
+// written, it returns dst as it was, and an *fastcodec.Error that names the field. It
+// also fails if it would overwrite a body that x borrows from.
 func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
-	if cap(x.mem) > 0 {
-		x.mem[:1][0].common.CheckBorrowed()
-	}
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: version >= 2}
-	if version >= 0 && version <= 3 {
+	if mem := encode.Hidden(x.mem); mem != nil && mem.common.Near(dst) {
+		e.Check(&mem.common, x, dst)
+	} else if encode.Debug {
+		e.Check(nil, x, dst)
+	}
+	if version >= 0 && version <= 3 && !e.Failed {
 		dst := dst
 		dst = binary.BigEndian.AppendUint32(dst, uint32(x.ThrottleTimeMs))
 		dst = e.Count(dst, len(x.Topics))
@@ -64,39 +67,33 @@ func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 	}
 	y := *x // a copy, so that x can stay on the caller's stack
-	return dst, encode.Explain(&y, "CreatePartitionsResponse", version, 0, 3, 2)
+	return e.Finish(&y, dst, "CreatePartitionsResponse", 0, 3, 2)
 }
 
 func appendResponseTopics(dst []byte, all []ResponseTopicData, e *encode.Encoder) []byte {
 	for i := range all {
 		x := &all[i]
-		if f0, f1, n := x.Topic, x.ErrorMessage, len(dst)+133; uint(n) <= uint(cap(dst)) && e.Version >= 2 && len(f0) <= 64 && len(f1) <= 64 && len(x.UnknownTags) == 0 {
+		if f0, n := x.Topic, len(dst)+69; uint(n) <= uint(cap(dst)) && e.Version >= 2 && len(f0) <= 64 && len(x.ErrorMessage) == 0 && len(x.UnknownTags) == 0 {
 			w := dst[len(dst):n:n]
 			w[0] = byte(len(f0) + 1)
 			encode.PutLong((*[64]byte)(w[1:65]), f0)
 			encode.PutShort((*[64]byte)(w[1:65]), f0)
 			o := 1 + len(f0)
 			binary.BigEndian.PutUint16(w[o:o+2], uint16(x.ErrorCode))
-			w[o+2] = byte(encode.Len(f1, true) + 1)
-			encode.PutLong((*[64]byte)(w[o+3:o+67]), f1)
-			encode.PutShort((*[64]byte)(w[o+3:o+67]), f1)
-			o += 3 + len(f1)
-			w[o] = 0 // no tagged fields
-			dst = dst[:len(dst)+o+1]
+			w[o+2] = byte(encode.Len(x.ErrorMessage, true) + 1)
+			w[o+3] = 0 // no tagged fields
+			dst = dst[:len(dst)+o+4]
 			continue
 		}
-		if f0, f1, n := x.Topic, x.ErrorMessage, len(dst)+134; uint(n) <= uint(cap(dst)) && e.Version <= 1 && len(f0) <= 64 && len(f1) <= 64 && len(x.UnknownTags) == 0 {
+		if f0, n := x.Topic, len(dst)+70; uint(n) <= uint(cap(dst)) && e.Version <= 1 && len(f0) <= 64 && len(x.ErrorMessage) == 0 && len(x.UnknownTags) == 0 {
 			w := dst[len(dst):n:n]
 			binary.BigEndian.PutUint16(w[0:2], uint16(len(f0)))
 			encode.PutLong((*[64]byte)(w[2:66]), f0)
 			encode.PutShort((*[64]byte)(w[2:66]), f0)
 			o := 2 + len(f0)
 			binary.BigEndian.PutUint16(w[o:o+2], uint16(x.ErrorCode))
-			binary.BigEndian.PutUint16(w[o+2:o+4], uint16(encode.Len(f1, true)))
-			encode.PutLong((*[64]byte)(w[o+4:o+68]), f1)
-			encode.PutShort((*[64]byte)(w[o+4:o+68]), f1)
-			o += 4 + len(f1)
-			dst = dst[:len(dst)+o]
+			binary.BigEndian.PutUint16(w[o+2:o+4], uint16(encode.Len(x.ErrorMessage, true)))
+			dst = dst[:len(dst)+o+4]
 			continue
 		}
 		dst = x.append(dst, e)
@@ -113,21 +110,22 @@ func (x *ResponseTopicData) append(dst []byte, e *encode.Encoder) []byte {
 }
 
 type memoryResponse struct {
-	common            encode.Memory
 	owner             *ResponseData // a copy of the struct gets its own memory
-	slabResponseTopic []ResponseTopicData
-	spareTopics       []ResponseTopicData
+	common            encode.Memory
+	slabResponseTopic encode.Slab[ResponseTopicData]
+	spareTopics       encode.Slab[ResponseTopicData]
 }
 
 //go:noinline
 func (x *ResponseData) resetMemory() *memoryResponse {
-	if cap(x.mem) == 0 || x.mem[:1][0].owner != x {
+	mem := encode.Hidden(x.mem)
+	if mem == nil || mem.owner != x || mem.common.Shared {
 		x.mem = []memoryResponse{{owner: x}}[:0]
+		mem = encode.Hidden(x.mem)
 	}
-	mem := &x.mem[:1][0]
 	mem.common.Reset()
-	clear(mem.slabResponseTopic)
-	mem.slabResponseTopic = mem.slabResponseTopic[:0]
+	clear(mem.slabResponseTopic.Used)
+	mem.slabResponseTopic.Used, mem.slabResponseTopic.Old, mem.slabResponseTopic.Gaps = mem.slabResponseTopic.Used[:0], nil, 0
 	return mem
 }
 
@@ -139,52 +137,56 @@ func (x *ResponseData) Reset() {
 	kept := x.mem
 	*x = ResponseData{}
 	x.mem = kept
-	if room := encode.Room(&mem.spareTopics, oldTopics); room != nil {
-		x.Topics = room
-	}
+	x.Topics = encode.Room(&mem.slabResponseTopic, &mem.spareTopics, oldTopics)
 }
 
 // CopyTo copies the whole message into d, with its strings and bytes. It reuses the
 // memory that d made, so what d had before is no longer valid; slices that were assigned
-// to d are left alone.
+// to d are left alone. To keep an array, set its field to nil or another slice: CopyTo
+// then allocates new memory.
 func (m *Response) CopyTo(d *ResponseData) {
-	mem := d.resetMemory()
-	mem.common.Body, mem.common.Copied = append(mem.common.Body[:0], m.Body()...), true
-	v := *m
-	v.c.Rebase(mem.common.Body)
-	v.copyTo(d, mem)
+	if mem := encode.Hidden(d.mem); mem != nil && mem.owner == d {
+		kept, made := encode.Span(d.Topics), uint64(0)
+		for s := &mem.slabResponseTopic; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+		}
+		if kept != made || !mem.common.HasTags() {
+			d.mem = nil // the program may have taken an array out
+		}
+	}
+	mem, v := d.resetMemory(), *m
+	v.c.Rebase(mem.common.Copy(m.Body()))
+	d.fill(&v, mem)
 }
 
 // BorrowTo is like CopyTo, but strings, bytes and records alias the body: leave it
-// unchanged until d is written. m may parse another body before that.
+// unchanged until d is written. m may parse another body before that. BorrowTo reuses
+// all arrays that d made, even those taken out of their fields.
 func (m *Response) BorrowTo(d *ResponseData) {
 	mem := d.resetMemory()
 	mem.common.Borrow(m.Body())
-	m.copyTo(d, mem)
+	d.fill(m, mem)
 }
 
-func (v *Response) copyTo(d *ResponseData, mem *memoryResponse) {
+func (d *ResponseData) fill(v *Response, mem *memoryResponse) {
 	d.ThrottleTimeMs = v.ThrottleTimeMs()
-	d.Topics = []ResponseTopicData{}
-	if v := v.Topics(); v.Len() > 0 {
-		all := encode.Take(&mem.slabResponseTopic, v.Len())
-		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
-		}
-		d.Topics = all
+	d.Topics = encode.Take(&mem.slabResponseTopic, v.Topics().Len())
+	for i := range d.Topics {
+		d.Topics[i].fill(v.Topics().At(i), mem)
 	}
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v ResponseTopic) copyTo(d *ResponseTopicData, mem *memoryResponse) {
+func (d *ResponseTopicData) fill(v ResponseTopic, mem *memoryResponse) {
 	d.Topic = v.Topic()
 	d.ErrorCode = v.ErrorCode()
 	d.ErrorMessage = v.ErrorMessage()
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }

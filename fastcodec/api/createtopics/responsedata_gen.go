@@ -19,7 +19,7 @@ type ResponseData struct {
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
 
-	mem []memoryResponse // one, beyond the length, where reflect.DeepEqual and fmt don't look
+	mem []memoryResponse // see encode.Hidden
 }
 
 // NewResponseData returns a ResponseData with Kafka's defaults.
@@ -32,7 +32,7 @@ type ResponseTopicData struct {
 	// Topic is the name of the topic. Kafka's Name.
 	Topic []byte `kafka:"Name string"`
 	// TopicID is the UUID of the new topic; zero after an error. Version 7 only.
-	TopicID fastcodec.UUID `kafka:"TopicId 7+ ignorable"`
+	TopicID fastcodec.UUID `kafka:"TopicId 7+ ignorable or Topic"`
 	// ErrorCode is the error; 0 if there is none.
 	ErrorCode fastcodec.ErrorCode
 	// ErrorMessage is the server's explanation of the error; null or empty if it gives none.
@@ -98,13 +98,17 @@ func (x *ResponseData) APIKey() fastcodec.APIKey { return fastcodec.CreateTopics
 func (x *ResponseData) MessageName() string { return "CreateTopicsResponse" }
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
-// written, it returns dst as it was, and an *fastcodec.Error that names the field.
+// written, it returns dst as it was, and an *fastcodec.Error that names the field. It
+// also fails if it would overwrite a body that x borrows from. If x was filled from a
+// parsed message, it fails rather than write a topic without its name or id.
 func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
-	if cap(x.mem) > 0 {
-		x.mem[:1][0].common.CheckBorrowed()
-	}
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: version >= 5}
-	if version >= 0 && version <= 7 {
+	if mem := encode.Hidden(x.mem); mem != nil && mem.common.Near(dst) {
+		e.Check(&mem.common, x, dst)
+	} else if encode.Debug {
+		e.Check(nil, x, dst)
+	}
+	if version >= 0 && version <= 7 && !e.Failed {
 		dst := dst
 		if e.Version >= 2 {
 			dst = binary.BigEndian.AppendUint32(dst, uint32(x.ThrottleTimeMs))
@@ -112,29 +116,29 @@ func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 		dst = e.Count(dst, len(x.Topics))
 		dst = appendResponseTopics(dst, x.Topics, e)
 		dst = e.Tags(dst, x.UnknownTags)
+		if mem := encode.Hidden(x.mem); e.LostTopic && mem != nil && mem.common.Parsed {
+			e.Failed, e.Parsed = true, true
+		}
 		if !e.Failed {
 			return dst, nil
 		}
 	}
 	y := *x // a copy, so that x can stay on the caller's stack
-	return dst, encode.Explain(&y, "CreateTopicsResponse", version, 0, 7, 5)
+	return e.Finish(&y, dst, "CreateTopicsResponse", 0, 7, 5)
 }
 
 func appendResponseTopics(dst []byte, all []ResponseTopicData, e *encode.Encoder) []byte {
 	for i := range all {
 		x := &all[i]
-		if f0, f1, n := x.Topic, x.ErrorMessage, len(dst)+134; uint(n) <= uint(cap(dst)) && e.Version >= 1 && e.Version <= 4 && len(f0) <= 64 && len(f1) <= 64 && len(x.UnknownTags) == 0 {
+		if f0, n := x.Topic, len(dst)+70; uint(n) <= uint(cap(dst)) && e.Version >= 1 && e.Version <= 4 && len(f0) <= 64 && len(x.ErrorMessage) == 0 && len(x.UnknownTags) == 0 && !(len(x.Topic) == 0 && x.TopicID != (fastcodec.UUID{})) {
 			w := dst[len(dst):n:n]
 			binary.BigEndian.PutUint16(w[0:2], uint16(len(f0)))
 			encode.PutLong((*[64]byte)(w[2:66]), f0)
 			encode.PutShort((*[64]byte)(w[2:66]), f0)
 			o := 2 + len(f0)
 			binary.BigEndian.PutUint16(w[o:o+2], uint16(x.ErrorCode))
-			binary.BigEndian.PutUint16(w[o+2:o+4], uint16(encode.Len(f1, true)))
-			encode.PutLong((*[64]byte)(w[o+4:o+68]), f1)
-			encode.PutShort((*[64]byte)(w[o+4:o+68]), f1)
-			o += 4 + len(f1)
-			dst = dst[:len(dst)+o]
+			binary.BigEndian.PutUint16(w[o+2:o+4], uint16(encode.Len(x.ErrorMessage, true)))
+			dst = dst[:len(dst)+o+4]
 			continue
 		}
 		dst = x.append(dst, e)
@@ -143,6 +147,9 @@ func appendResponseTopics(dst []byte, all []ResponseTopicData, e *encode.Encoder
 }
 
 func (x *ResponseTopicData) append(dst []byte, e *encode.Encoder) []byte {
+	if e.Version < 7 && len(x.Topic) == 0 && x.TopicID != (fastcodec.UUID{}) {
+		e.LostTopic = true
+	}
 	dst = e.String(dst, x.Topic, false)
 	if e.Version >= 7 {
 		dst = fastcodec.AppendUUID(dst, x.TopicID)
@@ -212,24 +219,25 @@ func (x *ResponseConfigData) append(dst []byte, e *encode.Encoder) []byte {
 }
 
 type memoryResponse struct {
-	common             encode.Memory
 	owner              *ResponseData // a copy of the struct gets its own memory
-	slabResponseTopic  []ResponseTopicData
-	spareTopics        []ResponseTopicData
-	slabResponseConfig []ResponseConfigData
+	common             encode.Memory
+	slabResponseTopic  encode.Slab[ResponseTopicData]
+	slabResponseConfig encode.Slab[ResponseConfigData]
+	spareTopics        encode.Slab[ResponseTopicData]
 }
 
 //go:noinline
 func (x *ResponseData) resetMemory() *memoryResponse {
-	if cap(x.mem) == 0 || x.mem[:1][0].owner != x {
+	mem := encode.Hidden(x.mem)
+	if mem == nil || mem.owner != x || mem.common.Shared {
 		x.mem = []memoryResponse{{owner: x}}[:0]
+		mem = encode.Hidden(x.mem)
 	}
-	mem := &x.mem[:1][0]
 	mem.common.Reset()
-	clear(mem.slabResponseTopic)
-	mem.slabResponseTopic = mem.slabResponseTopic[:0]
-	clear(mem.slabResponseConfig)
-	mem.slabResponseConfig = mem.slabResponseConfig[:0]
+	clear(mem.slabResponseTopic.Used)
+	mem.slabResponseTopic.Used, mem.slabResponseTopic.Old, mem.slabResponseTopic.Gaps = mem.slabResponseTopic.Used[:0], nil, 0
+	clear(mem.slabResponseConfig.Used)
+	mem.slabResponseConfig.Used, mem.slabResponseConfig.Old, mem.slabResponseConfig.Gaps = mem.slabResponseConfig.Used[:0], nil, 0
 	return mem
 }
 
@@ -241,47 +249,59 @@ func (x *ResponseData) Reset() {
 	kept := x.mem
 	*x = ResponseData{}
 	x.mem = kept
-	if room := encode.Room(&mem.spareTopics, oldTopics); room != nil {
-		x.Topics = room
-	}
+	x.Topics = encode.Room(&mem.slabResponseTopic, &mem.spareTopics, oldTopics)
 }
 
 // CopyTo copies the whole message into d, with its strings and bytes. It reuses the
 // memory that d made, so what d had before is no longer valid; slices that were assigned
-// to d are left alone.
+// to d are left alone. To keep an array, set its field to nil or another slice: CopyTo
+// then allocates new memory.
 func (m *Response) CopyTo(d *ResponseData) {
-	mem := d.resetMemory()
-	mem.common.Body, mem.common.Copied = append(mem.common.Body[:0], m.Body()...), true
-	v := *m
-	v.c.Rebase(mem.common.Body)
-	v.copyTo(d, mem)
+	if mem := encode.Hidden(d.mem); mem != nil && mem.owner == d {
+		kept, made := encode.Span(d.Topics), uint64(0)
+		for s := &mem.slabResponseTopic; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+			for i := range all {
+				x := &all[i]
+				kept += encode.Span(x.Configs)
+			}
+		}
+		for s := &mem.slabResponseConfig; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+		}
+		if kept != made || !mem.common.HasTags() {
+			d.mem = nil // the program may have taken an array out
+		}
+	}
+	mem, v := d.resetMemory(), *m
+	v.c.Rebase(mem.common.Copy(m.Body()))
+	d.fill(&v, mem)
 }
 
 // BorrowTo is like CopyTo, but strings, bytes and records alias the body: leave it
-// unchanged until d is written. m may parse another body before that.
+// unchanged until d is written. m may parse another body before that. BorrowTo reuses
+// all arrays that d made, even those taken out of their fields.
 func (m *Response) BorrowTo(d *ResponseData) {
 	mem := d.resetMemory()
 	mem.common.Borrow(m.Body())
-	m.copyTo(d, mem)
+	d.fill(m, mem)
 }
 
-func (v *Response) copyTo(d *ResponseData, mem *memoryResponse) {
+func (d *ResponseData) fill(v *Response, mem *memoryResponse) {
 	d.ThrottleTimeMs = v.ThrottleTimeMs()
-	d.Topics = []ResponseTopicData{}
-	if v := v.Topics(); v.Len() > 0 {
-		all := encode.Take(&mem.slabResponseTopic, v.Len())
-		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
-		}
-		d.Topics = all
+	d.Topics = encode.Take(&mem.slabResponseTopic, v.Topics().Len())
+	for i := range d.Topics {
+		d.Topics[i].fill(v.Topics().At(i), mem)
 	}
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v ResponseTopic) copyTo(d *ResponseTopicData, mem *memoryResponse) {
+func (d *ResponseTopicData) fill(v ResponseTopic, mem *memoryResponse) {
 	d.Topic = v.Topic()
 	d.TopicID = v.TopicID()
 	d.ErrorCode = v.ErrorCode()
@@ -293,17 +313,17 @@ func (v ResponseTopic) copyTo(d *ResponseTopicData, mem *memoryResponse) {
 	if v := v.Configs(); !v.IsNull() {
 		all := encode.Take(&mem.slabResponseConfig, v.Len())
 		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
+			all[i].fill(v.At(i), mem)
 		}
 		d.Configs = all
 	}
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v ResponseConfig) copyTo(d *ResponseConfigData, mem *memoryResponse) {
+func (d *ResponseConfigData) fill(v ResponseConfig, mem *memoryResponse) {
 	d.Name = v.Name()
 	d.Value = v.Value()
 	d.ReadOnly = v.ReadOnly()
@@ -311,6 +331,6 @@ func (v ResponseConfig) copyTo(d *ResponseConfigData, mem *memoryResponse) {
 	d.IsSensitive = v.IsSensitive()
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }

@@ -19,7 +19,7 @@ type ResponseData struct {
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
 
-	mem []memoryResponse // one, beyond the length, where reflect.DeepEqual and fmt don't look
+	mem []memoryResponse // see encode.Hidden
 }
 
 // NewResponseData returns a ResponseData with Kafka's defaults.
@@ -90,36 +90,33 @@ func (x *ResponseData) APIKey() fastcodec.APIKey { return fastcodec.DeleteACLs }
 func (x *ResponseData) MessageName() string { return "DeleteAclsResponse" }
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
-// written, it returns dst as it was, and an *fastcodec.Error that names the field.
+// written, it returns dst as it was, and an *fastcodec.Error that names the field. It
+// also fails if it would overwrite a body that x borrows from.
 func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
-	if cap(x.mem) > 0 {
-		x.mem[:1][0].common.CheckBorrowed()
-	}
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: version >= 2}
-	if version >= 0 && version <= 3 {
+	if mem := encode.Hidden(x.mem); mem != nil && mem.common.Near(dst) {
+		e.Check(&mem.common, x, dst)
+	} else if encode.Debug {
+		e.Check(nil, x, dst)
+	}
+	if version >= 0 && version <= 3 && !e.Failed {
 		dst := dst
 		dst = binary.BigEndian.AppendUint32(dst, uint32(x.ThrottleTimeMs))
 		dst = e.Count(dst, len(x.FilterResults))
 		for i := range x.FilterResults {
 			x := &x.FilterResults[i]
-			if f0, n := x.ErrorMessage, len(dst)+68; uint(n) <= uint(cap(dst)) && e.Version >= 2 && len(f0) <= 64 && len(x.MatchingACLs) < 127 {
+			if n := len(dst) + 4; uint(n) <= uint(cap(dst)) && e.Version >= 2 && len(x.ErrorMessage) == 0 && len(x.MatchingACLs) < 127 {
 				w := dst[len(dst):n:n]
 				binary.BigEndian.PutUint16(w[0:2], uint16(x.ErrorCode))
-				w[2] = byte(encode.Len(f0, true) + 1)
-				encode.PutLong((*[64]byte)(w[3:67]), f0)
-				encode.PutShort((*[64]byte)(w[3:67]), f0)
-				o := 3 + len(f0)
-				w[o] = byte(len(x.MatchingACLs) + 1)
-				dst = dst[:len(dst)+o+1]
-			} else if f0, n := x.ErrorMessage, len(dst)+72; uint(n) <= uint(cap(dst)) && e.Version <= 1 && len(f0) <= 64 && len(x.MatchingACLs) < 127 {
+				w[2] = byte(encode.Len(x.ErrorMessage, true) + 1)
+				w[3] = byte(len(x.MatchingACLs) + 1)
+				dst = dst[:len(dst)+4]
+			} else if n := len(dst) + 8; uint(n) <= uint(cap(dst)) && e.Version <= 1 && len(x.ErrorMessage) == 0 && len(x.MatchingACLs) < 127 {
 				w := dst[len(dst):n:n]
 				binary.BigEndian.PutUint16(w[0:2], uint16(x.ErrorCode))
-				binary.BigEndian.PutUint16(w[2:4], uint16(encode.Len(f0, true)))
-				encode.PutLong((*[64]byte)(w[4:68]), f0)
-				encode.PutShort((*[64]byte)(w[4:68]), f0)
-				o := 4 + len(f0)
-				binary.BigEndian.PutUint32(w[o:o+4], uint32(len(x.MatchingACLs)))
-				dst = dst[:len(dst)+o+4]
+				binary.BigEndian.PutUint16(w[2:4], uint16(encode.Len(x.ErrorMessage, true)))
+				binary.BigEndian.PutUint32(w[4:8], uint32(len(x.MatchingACLs)))
+				dst = dst[:len(dst)+8]
 			} else {
 				dst = binary.BigEndian.AppendUint16(dst, uint16(x.ErrorCode))
 				dst = e.String(dst, x.ErrorMessage, true)
@@ -127,57 +124,51 @@ func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 			}
 			for i := range x.MatchingACLs {
 				x := &x.MatchingACLs[i]
-				if f0, f1, f2, f3, n := x.ErrorMessage, x.ResourceName, x.Principal, x.Host, len(dst)+267; uint(n) <= uint(cap(dst)) && e.Version >= 2 && len(f0) <= 64 && len(f1) <= 64 && len(f2) <= 64 && len(f3) <= 64 && len(x.UnknownTags) == 0 {
+				if f0, f1, f2, n := x.ResourceName, x.Principal, x.Host, len(dst)+203; uint(n) <= uint(cap(dst)) && e.Version >= 2 && len(x.ErrorMessage) == 0 && len(f0) <= 64 && len(f1) <= 64 && len(f2) <= 64 && len(x.UnknownTags) == 0 {
 					w := dst[len(dst):n:n]
 					binary.BigEndian.PutUint16(w[0:2], uint16(x.ErrorCode))
-					w[2] = byte(encode.Len(f0, true) + 1)
-					encode.PutLong((*[64]byte)(w[3:67]), f0)
-					encode.PutShort((*[64]byte)(w[3:67]), f0)
-					o := 3 + len(f0)
-					w[o] = byte(x.ResourceType)
+					w[2] = byte(encode.Len(x.ErrorMessage, true) + 1)
+					w[3] = byte(x.ResourceType)
+					w[4] = byte(len(f0) + 1)
+					encode.PutLong((*[64]byte)(w[5:69]), f0)
+					encode.PutShort((*[64]byte)(w[5:69]), f0)
+					o := 5 + len(f0)
+					w[o] = byte(x.PatternType)
 					w[o+1] = byte(len(f1) + 1)
 					encode.PutLong((*[64]byte)(w[o+2:o+66]), f1)
 					encode.PutShort((*[64]byte)(w[o+2:o+66]), f1)
 					o += 2 + len(f1)
-					w[o] = byte(x.PatternType)
-					w[o+1] = byte(len(f2) + 1)
-					encode.PutLong((*[64]byte)(w[o+2:o+66]), f2)
-					encode.PutShort((*[64]byte)(w[o+2:o+66]), f2)
-					o += 2 + len(f2)
-					w[o] = byte(len(f3) + 1)
-					encode.PutLong((*[64]byte)(w[o+1:o+65]), f3)
-					encode.PutShort((*[64]byte)(w[o+1:o+65]), f3)
-					o += 1 + len(f3)
+					w[o] = byte(len(f2) + 1)
+					encode.PutLong((*[64]byte)(w[o+1:o+65]), f2)
+					encode.PutShort((*[64]byte)(w[o+1:o+65]), f2)
+					o += 1 + len(f2)
 					w[o] = byte(x.Operation)
 					w[o+1] = byte(x.PermissionType)
 					w[o+2] = 0 // no tagged fields
 					dst = dst[:len(dst)+o+3]
 					continue
 				}
-				if f0, f1, f2, f3, n := x.ErrorMessage, x.ResourceName, x.Principal, x.Host, len(dst)+270; uint(n) <= uint(cap(dst)) && e.Version <= 1 && len(f0) <= 64 && len(f1) <= 64 && len(f2) <= 64 && len(f3) <= 64 && len(x.UnknownTags) == 0 && (e.Version >= 1 || x.PatternType == 3) {
+				if f0, f1, f2, n := x.ResourceName, x.Principal, x.Host, len(dst)+206; uint(n) <= uint(cap(dst)) && e.Version <= 1 && len(x.ErrorMessage) == 0 && len(f0) <= 64 && len(f1) <= 64 && len(f2) <= 64 && len(x.UnknownTags) == 0 && (e.Version >= 1 || x.PatternType == 3) {
 					w := dst[len(dst):n:n]
 					binary.BigEndian.PutUint16(w[0:2], uint16(x.ErrorCode))
-					binary.BigEndian.PutUint16(w[2:4], uint16(encode.Len(f0, true)))
-					encode.PutLong((*[64]byte)(w[4:68]), f0)
-					encode.PutShort((*[64]byte)(w[4:68]), f0)
-					o := 4 + len(f0)
-					w[o] = byte(x.ResourceType)
-					binary.BigEndian.PutUint16(w[o+1:o+3], uint16(len(f1)))
-					encode.PutLong((*[64]byte)(w[o+3:o+67]), f1)
-					encode.PutShort((*[64]byte)(w[o+3:o+67]), f1)
-					o += 3 + len(f1)
+					binary.BigEndian.PutUint16(w[2:4], uint16(encode.Len(x.ErrorMessage, true)))
+					w[4] = byte(x.ResourceType)
+					binary.BigEndian.PutUint16(w[5:7], uint16(len(f0)))
+					encode.PutLong((*[64]byte)(w[7:71]), f0)
+					encode.PutShort((*[64]byte)(w[7:71]), f0)
+					o := 7 + len(f0)
 					if e.Version >= 1 {
 						w[o] = byte(x.PatternType)
 						o += 1
 					}
+					binary.BigEndian.PutUint16(w[o:o+2], uint16(len(f1)))
+					encode.PutLong((*[64]byte)(w[o+2:o+66]), f1)
+					encode.PutShort((*[64]byte)(w[o+2:o+66]), f1)
+					o += 2 + len(f1)
 					binary.BigEndian.PutUint16(w[o:o+2], uint16(len(f2)))
 					encode.PutLong((*[64]byte)(w[o+2:o+66]), f2)
 					encode.PutShort((*[64]byte)(w[o+2:o+66]), f2)
 					o += 2 + len(f2)
-					binary.BigEndian.PutUint16(w[o:o+2], uint16(len(f3)))
-					encode.PutLong((*[64]byte)(w[o+2:o+66]), f3)
-					encode.PutShort((*[64]byte)(w[o+2:o+66]), f3)
-					o += 2 + len(f3)
 					w[o] = byte(x.Operation)
 					w[o+1] = byte(x.PermissionType)
 					dst = dst[:len(dst)+o+2]
@@ -193,7 +184,7 @@ func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 	}
 	y := *x // a copy, so that x can stay on the caller's stack
-	return dst, encode.Explain(&y, "DeleteAclsResponse", version, 0, 3, 2)
+	return e.Finish(&y, dst, "DeleteAclsResponse", 0, 3, 2)
 }
 
 func (x *ResponseMatchingACLData) append(dst []byte, e *encode.Encoder) []byte {
@@ -216,24 +207,25 @@ func (x *ResponseMatchingACLData) append(dst []byte, e *encode.Encoder) []byte {
 }
 
 type memoryResponse struct {
-	common                   encode.Memory
 	owner                    *ResponseData // a copy of the struct gets its own memory
-	slabResponseFilterResult []ResponseFilterResultData
-	spareFilterResults       []ResponseFilterResultData
-	slabResponseMatchingACL  []ResponseMatchingACLData
+	common                   encode.Memory
+	slabResponseFilterResult encode.Slab[ResponseFilterResultData]
+	slabResponseMatchingACL  encode.Slab[ResponseMatchingACLData]
+	spareFilterResults       encode.Slab[ResponseFilterResultData]
 }
 
 //go:noinline
 func (x *ResponseData) resetMemory() *memoryResponse {
-	if cap(x.mem) == 0 || x.mem[:1][0].owner != x {
+	mem := encode.Hidden(x.mem)
+	if mem == nil || mem.owner != x || mem.common.Shared {
 		x.mem = []memoryResponse{{owner: x}}[:0]
+		mem = encode.Hidden(x.mem)
 	}
-	mem := &x.mem[:1][0]
 	mem.common.Reset()
-	clear(mem.slabResponseFilterResult)
-	mem.slabResponseFilterResult = mem.slabResponseFilterResult[:0]
-	clear(mem.slabResponseMatchingACL)
-	mem.slabResponseMatchingACL = mem.slabResponseMatchingACL[:0]
+	clear(mem.slabResponseFilterResult.Used)
+	mem.slabResponseFilterResult.Used, mem.slabResponseFilterResult.Old, mem.slabResponseFilterResult.Gaps = mem.slabResponseFilterResult.Used[:0], nil, 0
+	clear(mem.slabResponseMatchingACL.Used)
+	mem.slabResponseMatchingACL.Used, mem.slabResponseMatchingACL.Old, mem.slabResponseMatchingACL.Gaps = mem.slabResponseMatchingACL.Used[:0], nil, 0
 	return mem
 }
 
@@ -245,64 +237,72 @@ func (x *ResponseData) Reset() {
 	kept := x.mem
 	*x = ResponseData{}
 	x.mem = kept
-	if room := encode.Room(&mem.spareFilterResults, oldFilterResults); room != nil {
-		x.FilterResults = room
-	}
+	x.FilterResults = encode.Room(&mem.slabResponseFilterResult, &mem.spareFilterResults, oldFilterResults)
 }
 
 // CopyTo copies the whole message into d, with its strings and bytes. It reuses the
 // memory that d made, so what d had before is no longer valid; slices that were assigned
-// to d are left alone.
+// to d are left alone. To keep an array, set its field to nil or another slice: CopyTo
+// then allocates new memory.
 func (m *Response) CopyTo(d *ResponseData) {
-	mem := d.resetMemory()
-	mem.common.Body, mem.common.Copied = append(mem.common.Body[:0], m.Body()...), true
-	v := *m
-	v.c.Rebase(mem.common.Body)
-	v.copyTo(d, mem)
+	if mem := encode.Hidden(d.mem); mem != nil && mem.owner == d {
+		kept, made := encode.Span(d.FilterResults), uint64(0)
+		for s := &mem.slabResponseFilterResult; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+			for i := range all {
+				x := &all[i]
+				kept += encode.Span(x.MatchingACLs)
+			}
+		}
+		for s := &mem.slabResponseMatchingACL; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+		}
+		if kept != made || !mem.common.HasTags() {
+			d.mem = nil // the program may have taken an array out
+		}
+	}
+	mem, v := d.resetMemory(), *m
+	v.c.Rebase(mem.common.Copy(m.Body()))
+	d.fill(&v, mem)
 }
 
 // BorrowTo is like CopyTo, but strings, bytes and records alias the body: leave it
-// unchanged until d is written. m may parse another body before that.
+// unchanged until d is written. m may parse another body before that. BorrowTo reuses
+// all arrays that d made, even those taken out of their fields.
 func (m *Response) BorrowTo(d *ResponseData) {
 	mem := d.resetMemory()
 	mem.common.Borrow(m.Body())
-	m.copyTo(d, mem)
+	d.fill(m, mem)
 }
 
-func (v *Response) copyTo(d *ResponseData, mem *memoryResponse) {
+func (d *ResponseData) fill(v *Response, mem *memoryResponse) {
 	d.ThrottleTimeMs = v.ThrottleTimeMs()
-	d.FilterResults = []ResponseFilterResultData{}
-	if v := v.FilterResults(); v.Len() > 0 {
-		all := encode.Take(&mem.slabResponseFilterResult, v.Len())
-		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
-		}
-		d.FilterResults = all
+	d.FilterResults = encode.Take(&mem.slabResponseFilterResult, v.FilterResults().Len())
+	for i := range d.FilterResults {
+		d.FilterResults[i].fill(v.FilterResults().At(i), mem)
 	}
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v ResponseFilterResult) copyTo(d *ResponseFilterResultData, mem *memoryResponse) {
+func (d *ResponseFilterResultData) fill(v ResponseFilterResult, mem *memoryResponse) {
 	d.ErrorCode = v.ErrorCode()
 	d.ErrorMessage = v.ErrorMessage()
-	d.MatchingACLs = []ResponseMatchingACLData{}
-	if v := v.MatchingACLs(); v.Len() > 0 {
-		all := encode.Take(&mem.slabResponseMatchingACL, v.Len())
-		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
-		}
-		d.MatchingACLs = all
+	d.MatchingACLs = encode.Take(&mem.slabResponseMatchingACL, v.MatchingACLs().Len())
+	for i := range d.MatchingACLs {
+		d.MatchingACLs[i].fill(v.MatchingACLs().At(i), mem)
 	}
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v ResponseMatchingACL) copyTo(d *ResponseMatchingACLData, mem *memoryResponse) {
+func (d *ResponseMatchingACLData) fill(v ResponseMatchingACL, mem *memoryResponse) {
 	d.ErrorCode = v.ErrorCode()
 	d.ErrorMessage = v.ErrorMessage()
 	d.ResourceType = v.ResourceType()
@@ -314,6 +314,6 @@ func (v ResponseMatchingACL) copyTo(d *ResponseMatchingACLData, mem *memoryRespo
 	d.PermissionType = v.PermissionType()
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }

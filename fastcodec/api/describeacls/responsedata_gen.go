@@ -24,7 +24,7 @@ type ResponseData struct {
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
 
-	mem []memoryResponse // one, beyond the length, where reflect.DeepEqual and fmt don't look
+	mem []memoryResponse // see encode.Hidden
 }
 
 // NewResponseData returns a ResponseData with Kafka's defaults.
@@ -78,34 +78,31 @@ func (x *ResponseData) APIKey() fastcodec.APIKey { return fastcodec.DescribeACLs
 func (x *ResponseData) MessageName() string { return "DescribeAclsResponse" }
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
-// written, it returns dst as it was, and an *fastcodec.Error that names the field.
+// written, it returns dst as it was, and an *fastcodec.Error that names the field. It
+// also fails if it would overwrite a body that x borrows from.
 func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
-	if cap(x.mem) > 0 {
-		x.mem[:1][0].common.CheckBorrowed()
-	}
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: version >= 2}
-	if version >= 0 && version <= 3 {
+	if mem := encode.Hidden(x.mem); mem != nil && mem.common.Near(dst) {
+		e.Check(&mem.common, x, dst)
+	} else if encode.Debug {
+		e.Check(nil, x, dst)
+	}
+	if version >= 0 && version <= 3 && !e.Failed {
 		dst := dst
-		if f0, n := x.ErrorMessage, len(dst)+72; uint(n) <= uint(cap(dst)) && e.Version >= 2 && len(f0) <= 64 && len(x.Resources) < 127 {
+		if n := len(dst) + 8; uint(n) <= uint(cap(dst)) && e.Version >= 2 && len(x.ErrorMessage) == 0 && len(x.Resources) < 127 {
 			w := dst[len(dst):n:n]
 			binary.BigEndian.PutUint32(w[0:4], uint32(x.ThrottleTimeMs))
 			binary.BigEndian.PutUint16(w[4:6], uint16(x.ErrorCode))
-			w[6] = byte(encode.Len(f0, true) + 1)
-			encode.PutLong((*[64]byte)(w[7:71]), f0)
-			encode.PutShort((*[64]byte)(w[7:71]), f0)
-			o := 7 + len(f0)
-			w[o] = byte(len(x.Resources) + 1)
-			dst = dst[:len(dst)+o+1]
-		} else if f0, n := x.ErrorMessage, len(dst)+76; uint(n) <= uint(cap(dst)) && e.Version <= 1 && len(f0) <= 64 && len(x.Resources) < 127 {
+			w[6] = byte(encode.Len(x.ErrorMessage, true) + 1)
+			w[7] = byte(len(x.Resources) + 1)
+			dst = dst[:len(dst)+8]
+		} else if n := len(dst) + 12; uint(n) <= uint(cap(dst)) && e.Version <= 1 && len(x.ErrorMessage) == 0 && len(x.Resources) < 127 {
 			w := dst[len(dst):n:n]
 			binary.BigEndian.PutUint32(w[0:4], uint32(x.ThrottleTimeMs))
 			binary.BigEndian.PutUint16(w[4:6], uint16(x.ErrorCode))
-			binary.BigEndian.PutUint16(w[6:8], uint16(encode.Len(f0, true)))
-			encode.PutLong((*[64]byte)(w[8:72]), f0)
-			encode.PutShort((*[64]byte)(w[8:72]), f0)
-			o := 8 + len(f0)
-			binary.BigEndian.PutUint32(w[o:o+4], uint32(len(x.Resources)))
-			dst = dst[:len(dst)+o+4]
+			binary.BigEndian.PutUint16(w[6:8], uint16(encode.Len(x.ErrorMessage, true)))
+			binary.BigEndian.PutUint32(w[8:12], uint32(len(x.Resources)))
+			dst = dst[:len(dst)+12]
 		} else {
 			dst = binary.BigEndian.AppendUint32(dst, uint32(x.ThrottleTimeMs))
 			dst = binary.BigEndian.AppendUint16(dst, uint16(x.ErrorCode))
@@ -191,7 +188,7 @@ func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 	}
 	y := *x // a copy, so that x can stay on the caller's stack
-	return dst, encode.Explain(&y, "DescribeAclsResponse", version, 0, 3, 2)
+	return e.Finish(&y, dst, "DescribeAclsResponse", 0, 3, 2)
 }
 
 func (x *ResponseACLData) append(dst []byte, e *encode.Encoder) []byte {
@@ -204,24 +201,25 @@ func (x *ResponseACLData) append(dst []byte, e *encode.Encoder) []byte {
 }
 
 type memoryResponse struct {
-	common               encode.Memory
 	owner                *ResponseData // a copy of the struct gets its own memory
-	slabResponseResource []ResponseResourceData
-	spareResources       []ResponseResourceData
-	slabResponseACL      []ResponseACLData
+	common               encode.Memory
+	slabResponseResource encode.Slab[ResponseResourceData]
+	slabResponseACL      encode.Slab[ResponseACLData]
+	spareResources       encode.Slab[ResponseResourceData]
 }
 
 //go:noinline
 func (x *ResponseData) resetMemory() *memoryResponse {
-	if cap(x.mem) == 0 || x.mem[:1][0].owner != x {
+	mem := encode.Hidden(x.mem)
+	if mem == nil || mem.owner != x || mem.common.Shared {
 		x.mem = []memoryResponse{{owner: x}}[:0]
+		mem = encode.Hidden(x.mem)
 	}
-	mem := &x.mem[:1][0]
 	mem.common.Reset()
-	clear(mem.slabResponseResource)
-	mem.slabResponseResource = mem.slabResponseResource[:0]
-	clear(mem.slabResponseACL)
-	mem.slabResponseACL = mem.slabResponseACL[:0]
+	clear(mem.slabResponseResource.Used)
+	mem.slabResponseResource.Used, mem.slabResponseResource.Old, mem.slabResponseResource.Gaps = mem.slabResponseResource.Used[:0], nil, 0
+	clear(mem.slabResponseACL.Used)
+	mem.slabResponseACL.Used, mem.slabResponseACL.Old, mem.slabResponseACL.Gaps = mem.slabResponseACL.Used[:0], nil, 0
 	return mem
 }
 
@@ -234,73 +232,81 @@ func (x *ResponseData) Reset() {
 	*x = ResponseData{}
 	x.ErrorMessage = []byte{}
 	x.mem = kept
-	if room := encode.Room(&mem.spareResources, oldResources); room != nil {
-		x.Resources = room
-	}
+	x.Resources = encode.Room(&mem.slabResponseResource, &mem.spareResources, oldResources)
 }
 
 // CopyTo copies the whole message into d, with its strings and bytes. It reuses the
 // memory that d made, so what d had before is no longer valid; slices that were assigned
-// to d are left alone.
+// to d are left alone. To keep an array, set its field to nil or another slice: CopyTo
+// then allocates new memory.
 func (m *Response) CopyTo(d *ResponseData) {
-	mem := d.resetMemory()
-	mem.common.Body, mem.common.Copied = append(mem.common.Body[:0], m.Body()...), true
-	v := *m
-	v.c.Rebase(mem.common.Body)
-	v.copyTo(d, mem)
+	if mem := encode.Hidden(d.mem); mem != nil && mem.owner == d {
+		kept, made := encode.Span(d.Resources), uint64(0)
+		for s := &mem.slabResponseResource; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+			for i := range all {
+				x := &all[i]
+				kept += encode.Span(x.ACLs)
+			}
+		}
+		for s := &mem.slabResponseACL; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+		}
+		if kept != made || !mem.common.HasTags() {
+			d.mem = nil // the program may have taken an array out
+		}
+	}
+	mem, v := d.resetMemory(), *m
+	v.c.Rebase(mem.common.Copy(m.Body()))
+	d.fill(&v, mem)
 }
 
 // BorrowTo is like CopyTo, but strings, bytes and records alias the body: leave it
-// unchanged until d is written. m may parse another body before that.
+// unchanged until d is written. m may parse another body before that. BorrowTo reuses
+// all arrays that d made, even those taken out of their fields.
 func (m *Response) BorrowTo(d *ResponseData) {
 	mem := d.resetMemory()
 	mem.common.Borrow(m.Body())
-	m.copyTo(d, mem)
+	d.fill(m, mem)
 }
 
-func (v *Response) copyTo(d *ResponseData, mem *memoryResponse) {
+func (d *ResponseData) fill(v *Response, mem *memoryResponse) {
 	d.ThrottleTimeMs = v.ThrottleTimeMs()
 	d.ErrorCode = v.ErrorCode()
 	d.ErrorMessage = v.ErrorMessage()
-	d.Resources = []ResponseResourceData{}
-	if v := v.Resources(); v.Len() > 0 {
-		all := encode.Take(&mem.slabResponseResource, v.Len())
-		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
-		}
-		d.Resources = all
+	d.Resources = encode.Take(&mem.slabResponseResource, v.Resources().Len())
+	for i := range d.Resources {
+		d.Resources[i].fill(v.Resources().At(i), mem)
 	}
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v ResponseResource) copyTo(d *ResponseResourceData, mem *memoryResponse) {
+func (d *ResponseResourceData) fill(v ResponseResource, mem *memoryResponse) {
 	d.ResourceType = v.ResourceType()
 	d.ResourceName = v.ResourceName()
 	d.PatternType = v.PatternType()
-	d.ACLs = []ResponseACLData{}
-	if v := v.ACLs(); v.Len() > 0 {
-		all := encode.Take(&mem.slabResponseACL, v.Len())
-		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
-		}
-		d.ACLs = all
+	d.ACLs = encode.Take(&mem.slabResponseACL, v.ACLs().Len())
+	for i := range d.ACLs {
+		d.ACLs[i].fill(v.ACLs().At(i), mem)
 	}
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v ResponseACL) copyTo(d *ResponseACLData, mem *memoryResponse) {
+func (d *ResponseACLData) fill(v ResponseACL, mem *memoryResponse) {
 	d.Principal = v.Principal()
 	d.Host = v.Host()
 	d.Operation = v.Operation()
 	d.PermissionType = v.PermissionType()
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }

@@ -20,7 +20,7 @@ type RequestData struct {
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
 
-	mem []memoryRequest // one, beyond the length, where reflect.DeepEqual and fmt don't look
+	mem []memoryRequest // see encode.Hidden
 }
 
 // NewRequestData returns a RequestData with Kafka's defaults.
@@ -49,13 +49,16 @@ func (x *RequestData) APIKey() fastcodec.APIKey { return fastcodec.DescribeClien
 func (x *RequestData) MessageName() string { return "DescribeClientQuotasRequest" }
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
-// written, it returns dst as it was, and an *fastcodec.Error that names the field.
+// written, it returns dst as it was, and an *fastcodec.Error that names the field. It
+// also fails if it would overwrite a body that x borrows from.
 func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
-	if cap(x.mem) > 0 {
-		x.mem[:1][0].common.CheckBorrowed()
-	}
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: version >= 1}
-	if version >= 0 && version <= 1 {
+	if mem := encode.Hidden(x.mem); mem != nil && mem.common.Near(dst) {
+		e.Check(&mem.common, x, dst)
+	} else if encode.Debug {
+		e.Check(nil, x, dst)
+	}
+	if version >= 0 && version <= 1 && !e.Failed {
 		dst := dst
 		dst = e.Count(dst, len(x.Components))
 		dst = appendRequestComponents(dst, x.Components, e)
@@ -66,7 +69,7 @@ func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 	}
 	y := *x // a copy, so that x can stay on the caller's stack
-	return dst, encode.Explain(&y, "DescribeClientQuotasRequest", version, 0, 1, 1)
+	return e.Finish(&y, dst, "DescribeClientQuotasRequest", 0, 1, 1)
 }
 
 func appendRequestComponents(dst []byte, all []RequestComponentData, e *encode.Encoder) []byte {
@@ -115,21 +118,22 @@ func (x *RequestComponentData) append(dst []byte, e *encode.Encoder) []byte {
 }
 
 type memoryRequest struct {
-	common               encode.Memory
 	owner                *RequestData // a copy of the struct gets its own memory
-	slabRequestComponent []RequestComponentData
-	spareComponents      []RequestComponentData
+	common               encode.Memory
+	slabRequestComponent encode.Slab[RequestComponentData]
+	spareComponents      encode.Slab[RequestComponentData]
 }
 
 //go:noinline
 func (x *RequestData) resetMemory() *memoryRequest {
-	if cap(x.mem) == 0 || x.mem[:1][0].owner != x {
+	mem := encode.Hidden(x.mem)
+	if mem == nil || mem.owner != x || mem.common.Shared {
 		x.mem = []memoryRequest{{owner: x}}[:0]
+		mem = encode.Hidden(x.mem)
 	}
-	mem := &x.mem[:1][0]
 	mem.common.Reset()
-	clear(mem.slabRequestComponent)
-	mem.slabRequestComponent = mem.slabRequestComponent[:0]
+	clear(mem.slabRequestComponent.Used)
+	mem.slabRequestComponent.Used, mem.slabRequestComponent.Old, mem.slabRequestComponent.Gaps = mem.slabRequestComponent.Used[:0], nil, 0
 	return mem
 }
 
@@ -141,52 +145,56 @@ func (x *RequestData) Reset() {
 	kept := x.mem
 	*x = RequestData{}
 	x.mem = kept
-	if room := encode.Room(&mem.spareComponents, oldComponents); room != nil {
-		x.Components = room
-	}
+	x.Components = encode.Room(&mem.slabRequestComponent, &mem.spareComponents, oldComponents)
 }
 
 // CopyTo copies the whole message into d, with its strings and bytes. It reuses the
 // memory that d made, so what d had before is no longer valid; slices that were assigned
-// to d are left alone.
+// to d are left alone. To keep an array, set its field to nil or another slice: CopyTo
+// then allocates new memory.
 func (m *Request) CopyTo(d *RequestData) {
-	mem := d.resetMemory()
-	mem.common.Body, mem.common.Copied = append(mem.common.Body[:0], m.Body()...), true
-	v := *m
-	v.c.Rebase(mem.common.Body)
-	v.copyTo(d, mem)
+	if mem := encode.Hidden(d.mem); mem != nil && mem.owner == d {
+		kept, made := encode.Span(d.Components), uint64(0)
+		for s := &mem.slabRequestComponent; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+		}
+		if kept != made || !mem.common.HasTags() {
+			d.mem = nil // the program may have taken an array out
+		}
+	}
+	mem, v := d.resetMemory(), *m
+	v.c.Rebase(mem.common.Copy(m.Body()))
+	d.fill(&v, mem)
 }
 
 // BorrowTo is like CopyTo, but strings, bytes and records alias the body: leave it
-// unchanged until d is written. m may parse another body before that.
+// unchanged until d is written. m may parse another body before that. BorrowTo reuses
+// all arrays that d made, even those taken out of their fields.
 func (m *Request) BorrowTo(d *RequestData) {
 	mem := d.resetMemory()
 	mem.common.Borrow(m.Body())
-	m.copyTo(d, mem)
+	d.fill(m, mem)
 }
 
-func (v *Request) copyTo(d *RequestData, mem *memoryRequest) {
-	d.Components = []RequestComponentData{}
-	if v := v.Components(); v.Len() > 0 {
-		all := encode.Take(&mem.slabRequestComponent, v.Len())
-		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
-		}
-		d.Components = all
+func (d *RequestData) fill(v *Request, mem *memoryRequest) {
+	d.Components = encode.Take(&mem.slabRequestComponent, v.Components().Len())
+	for i := range d.Components {
+		d.Components[i].fill(v.Components().At(i), mem)
 	}
 	d.Strict = v.Strict()
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v RequestComponent) copyTo(d *RequestComponentData, mem *memoryRequest) {
+func (d *RequestComponentData) fill(v RequestComponent, mem *memoryRequest) {
 	d.EntityType = v.EntityType()
 	d.MatchType = v.MatchType()
 	d.Match = v.Match()
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }

@@ -25,7 +25,7 @@ type ResponseData struct {
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
 
-	mem []memoryResponse // one, beyond the length, where reflect.DeepEqual and fmt don't look
+	mem []memoryResponse // see encode.Hidden
 }
 
 // NewResponseData returns a ResponseData with Kafka's defaults.
@@ -85,34 +85,31 @@ func (x *ResponseData) APIKey() fastcodec.APIKey { return fastcodec.DescribeClie
 func (x *ResponseData) MessageName() string { return "DescribeClientQuotasResponse" }
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
-// written, it returns dst as it was, and an *fastcodec.Error that names the field.
+// written, it returns dst as it was, and an *fastcodec.Error that names the field. It
+// also fails if it would overwrite a body that x borrows from.
 func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
-	if cap(x.mem) > 0 {
-		x.mem[:1][0].common.CheckBorrowed()
-	}
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: version >= 1}
-	if version >= 0 && version <= 1 {
+	if mem := encode.Hidden(x.mem); mem != nil && mem.common.Near(dst) {
+		e.Check(&mem.common, x, dst)
+	} else if encode.Debug {
+		e.Check(nil, x, dst)
+	}
+	if version >= 0 && version <= 1 && !e.Failed {
 		dst := dst
-		if f0, n := x.ErrorMessage, len(dst)+72; uint(n) <= uint(cap(dst)) && e.Version >= 1 && len(f0) <= 64 && len(x.Entries) < 127 {
+		if n := len(dst) + 8; uint(n) <= uint(cap(dst)) && e.Version >= 1 && len(x.ErrorMessage) == 0 && len(x.Entries) < 127 {
 			w := dst[len(dst):n:n]
 			binary.BigEndian.PutUint32(w[0:4], uint32(x.ThrottleTimeMs))
 			binary.BigEndian.PutUint16(w[4:6], uint16(x.ErrorCode))
-			w[6] = byte(encode.Len(f0, true) + 1)
-			encode.PutLong((*[64]byte)(w[7:71]), f0)
-			encode.PutShort((*[64]byte)(w[7:71]), f0)
-			o := 7 + len(f0)
-			w[o] = byte(encode.Len(x.Entries, true) + 1)
-			dst = dst[:len(dst)+o+1]
-		} else if f0, n := x.ErrorMessage, len(dst)+76; uint(n) <= uint(cap(dst)) && e.Version <= 0 && len(f0) <= 64 && len(x.Entries) < 127 {
+			w[6] = byte(encode.Len(x.ErrorMessage, true) + 1)
+			w[7] = byte(encode.Len(x.Entries, true) + 1)
+			dst = dst[:len(dst)+8]
+		} else if n := len(dst) + 12; uint(n) <= uint(cap(dst)) && e.Version <= 0 && len(x.ErrorMessage) == 0 && len(x.Entries) < 127 {
 			w := dst[len(dst):n:n]
 			binary.BigEndian.PutUint32(w[0:4], uint32(x.ThrottleTimeMs))
 			binary.BigEndian.PutUint16(w[4:6], uint16(x.ErrorCode))
-			binary.BigEndian.PutUint16(w[6:8], uint16(encode.Len(f0, true)))
-			encode.PutLong((*[64]byte)(w[8:72]), f0)
-			encode.PutShort((*[64]byte)(w[8:72]), f0)
-			o := 8 + len(f0)
-			binary.BigEndian.PutUint32(w[o:o+4], uint32(encode.Len(x.Entries, true)))
-			dst = dst[:len(dst)+o+4]
+			binary.BigEndian.PutUint16(w[6:8], uint16(encode.Len(x.ErrorMessage, true)))
+			binary.BigEndian.PutUint32(w[8:12], uint32(encode.Len(x.Entries, true)))
+			dst = dst[:len(dst)+12]
 		} else {
 			dst = binary.BigEndian.AppendUint32(dst, uint32(x.ThrottleTimeMs))
 			dst = binary.BigEndian.AppendUint16(dst, uint16(x.ErrorCode))
@@ -187,7 +184,7 @@ func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 	}
 	y := *x // a copy, so that x can stay on the caller's stack
-	return dst, encode.Explain(&y, "DescribeClientQuotasResponse", version, 0, 1, 1)
+	return e.Finish(&y, dst, "DescribeClientQuotasResponse", 0, 1, 1)
 }
 
 func (x *ResponseEntityData) append(dst []byte, e *encode.Encoder) []byte {
@@ -205,26 +202,27 @@ func (x *ResponseValueData) append(dst []byte, e *encode.Encoder) []byte {
 }
 
 type memoryResponse struct {
-	common             encode.Memory
 	owner              *ResponseData // a copy of the struct gets its own memory
-	slabResponseEntry  []ResponseEntryData
-	spareEntries       []ResponseEntryData
-	slabResponseEntity []ResponseEntityData
-	slabResponseValue  []ResponseValueData
+	common             encode.Memory
+	slabResponseEntry  encode.Slab[ResponseEntryData]
+	slabResponseEntity encode.Slab[ResponseEntityData]
+	slabResponseValue  encode.Slab[ResponseValueData]
+	spareEntries       encode.Slab[ResponseEntryData]
 }
 
 //go:noinline
 func (x *ResponseData) resetMemory() *memoryResponse {
-	if cap(x.mem) == 0 || x.mem[:1][0].owner != x {
+	mem := encode.Hidden(x.mem)
+	if mem == nil || mem.owner != x || mem.common.Shared {
 		x.mem = []memoryResponse{{owner: x}}[:0]
+		mem = encode.Hidden(x.mem)
 	}
-	mem := &x.mem[:1][0]
 	mem.common.Reset()
-	mem.slabResponseEntry = mem.slabResponseEntry[:0]
-	clear(mem.slabResponseEntity)
-	mem.slabResponseEntity = mem.slabResponseEntity[:0]
-	clear(mem.slabResponseValue)
-	mem.slabResponseValue = mem.slabResponseValue[:0]
+	mem.slabResponseEntry.Used, mem.slabResponseEntry.Old, mem.slabResponseEntry.Gaps = mem.slabResponseEntry.Used[:0], nil, 0
+	clear(mem.slabResponseEntity.Used)
+	mem.slabResponseEntity.Used, mem.slabResponseEntity.Old, mem.slabResponseEntity.Gaps = mem.slabResponseEntity.Used[:0], nil, 0
+	clear(mem.slabResponseValue.Used)
+	mem.slabResponseValue.Used, mem.slabResponseValue.Old, mem.slabResponseValue.Gaps = mem.slabResponseValue.Used[:0], nil, 0
 	return mem
 }
 
@@ -238,31 +236,53 @@ func (x *ResponseData) Reset() {
 	x.ErrorMessage = []byte{}
 	x.Entries = []ResponseEntryData{}
 	x.mem = kept
-	if room := encode.Room(&mem.spareEntries, oldEntries); room != nil {
+	if room := encode.Room(&mem.slabResponseEntry, &mem.spareEntries, oldEntries); room != nil {
 		x.Entries = room
 	}
 }
 
 // CopyTo copies the whole message into d, with its strings and bytes. It reuses the
 // memory that d made, so what d had before is no longer valid; slices that were assigned
-// to d are left alone.
+// to d are left alone. To keep an array, set its field to nil or another slice: CopyTo
+// then allocates new memory.
 func (m *Response) CopyTo(d *ResponseData) {
-	mem := d.resetMemory()
-	mem.common.Body, mem.common.Copied = append(mem.common.Body[:0], m.Body()...), true
-	v := *m
-	v.c.Rebase(mem.common.Body)
-	v.copyTo(d, mem)
+	if mem := encode.Hidden(d.mem); mem != nil && mem.owner == d {
+		kept, made := encode.Span(d.Entries), uint64(0)
+		for s := &mem.slabResponseEntry; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+			for i := range all {
+				x := &all[i]
+				kept += encode.Span(x.Entity) + encode.Span(x.Values)
+			}
+		}
+		for s := &mem.slabResponseEntity; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+		}
+		for s := &mem.slabResponseValue; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+		}
+		if kept != made || !mem.common.HasTags() {
+			d.mem = nil // the program may have taken an array out
+		}
+	}
+	mem, v := d.resetMemory(), *m
+	v.c.Rebase(mem.common.Copy(m.Body()))
+	d.fill(&v, mem)
 }
 
 // BorrowTo is like CopyTo, but strings, bytes and records alias the body: leave it
-// unchanged until d is written. m may parse another body before that.
+// unchanged until d is written. m may parse another body before that. BorrowTo reuses
+// all arrays that d made, even those taken out of their fields.
 func (m *Response) BorrowTo(d *ResponseData) {
 	mem := d.resetMemory()
 	mem.common.Borrow(m.Body())
-	m.copyTo(d, mem)
+	d.fill(m, mem)
 }
 
-func (v *Response) copyTo(d *ResponseData, mem *memoryResponse) {
+func (d *ResponseData) fill(v *Response, mem *memoryResponse) {
 	d.ThrottleTimeMs = v.ThrottleTimeMs()
 	d.ErrorCode = v.ErrorCode()
 	d.ErrorMessage = v.ErrorMessage()
@@ -270,53 +290,45 @@ func (v *Response) copyTo(d *ResponseData, mem *memoryResponse) {
 	if v := v.Entries(); !v.IsNull() {
 		all := encode.Take(&mem.slabResponseEntry, v.Len())
 		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
+			all[i].fill(v.At(i), mem)
 		}
 		d.Entries = all
 	}
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v ResponseEntry) copyTo(d *ResponseEntryData, mem *memoryResponse) {
-	d.Entity = []ResponseEntityData{}
-	if v := v.Entity(); v.Len() > 0 {
-		all := encode.Take(&mem.slabResponseEntity, v.Len())
-		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
-		}
-		d.Entity = all
+func (d *ResponseEntryData) fill(v ResponseEntry, mem *memoryResponse) {
+	d.Entity = encode.Take(&mem.slabResponseEntity, v.Entity().Len())
+	for i := range d.Entity {
+		d.Entity[i].fill(v.Entity().At(i), mem)
 	}
-	d.Values = []ResponseValueData{}
-	if v := v.Values(); v.Len() > 0 {
-		all := encode.Take(&mem.slabResponseValue, v.Len())
-		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
-		}
-		d.Values = all
+	d.Values = encode.Take(&mem.slabResponseValue, v.Values().Len())
+	for i := range d.Values {
+		d.Values[i].fill(v.Values().At(i), mem)
 	}
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v ResponseEntity) copyTo(d *ResponseEntityData, mem *memoryResponse) {
+func (d *ResponseEntityData) fill(v ResponseEntity, mem *memoryResponse) {
 	d.EntityType = v.EntityType()
 	d.EntityName = v.EntityName()
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v ResponseValue) copyTo(d *ResponseValueData, mem *memoryResponse) {
+func (d *ResponseValueData) fill(v ResponseValue, mem *memoryResponse) {
 	d.Key = v.Key()
 	d.Value = v.Value()
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }

@@ -37,7 +37,7 @@ type ResponseData struct {
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
 
-	mem []memoryResponse // one, beyond the length, where reflect.DeepEqual and fmt don't look
+	mem []memoryResponse // see encode.Hidden
 }
 
 // NewResponseData returns a ResponseData with Kafka's defaults.
@@ -76,33 +76,34 @@ func (x *ResponseData) APIKey() fastcodec.APIKey { return fastcodec.DescribeClus
 func (x *ResponseData) MessageName() string { return "DescribeClusterResponse" }
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
-// written, it returns dst as it was, and an *fastcodec.Error that names the field.
+// written, it returns dst as it was, and an *fastcodec.Error that names the field. It
+// also fails if it would overwrite a body that x borrows from.
 func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
-	if cap(x.mem) > 0 {
-		x.mem[:1][0].common.CheckBorrowed()
-	}
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: true}
-	if version >= 0 && version <= 2 {
+	if mem := encode.Hidden(x.mem); mem != nil && mem.common.Near(dst) {
+		e.Check(&mem.common, x, dst)
+	} else if encode.Debug {
+		e.Check(nil, x, dst)
+	}
+	if version >= 0 && version <= 2 && !e.Failed {
 		dst := dst
 		if e.Version < 1 && x.EndpointType != 1 {
 			e.Failed = true
 		}
-		if f0, f1, n := x.ErrorMessage, x.ClusterID, len(dst)+142; uint(n) <= uint(cap(dst)) && len(f0) <= 64 && len(f1) <= 64 && len(x.Brokers) < 127 {
+		if f0, n := x.ClusterID, len(dst)+78; uint(n) <= uint(cap(dst)) && len(x.ErrorMessage) == 0 && len(f0) <= 64 && len(x.Brokers) < 127 {
 			w := dst[len(dst):n:n]
 			binary.BigEndian.PutUint32(w[0:4], uint32(x.ThrottleTimeMs))
 			binary.BigEndian.PutUint16(w[4:6], uint16(x.ErrorCode))
-			w[6] = byte(encode.Len(f0, true) + 1)
-			encode.PutLong((*[64]byte)(w[7:71]), f0)
-			encode.PutShort((*[64]byte)(w[7:71]), f0)
-			o := 7 + len(f0)
+			w[6] = byte(encode.Len(x.ErrorMessage, true) + 1)
+			o := 7
 			if e.Version >= 1 {
 				w[o] = byte(x.EndpointType)
 				o += 1
 			}
-			w[o] = byte(len(f1) + 1)
-			encode.PutLong((*[64]byte)(w[o+1:o+65]), f1)
-			encode.PutShort((*[64]byte)(w[o+1:o+65]), f1)
-			o += 1 + len(f1)
+			w[o] = byte(len(f0) + 1)
+			encode.PutLong((*[64]byte)(w[o+1:o+65]), f0)
+			encode.PutShort((*[64]byte)(w[o+1:o+65]), f0)
+			o += 1 + len(f0)
 			binary.BigEndian.PutUint32(w[o:o+4], uint32(x.ControllerID))
 			w[o+4] = byte(len(x.Brokers) + 1)
 			dst = dst[:len(dst)+o+5]
@@ -125,7 +126,7 @@ func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 	}
 	y := *x // a copy, so that x can stay on the caller's stack
-	return dst, encode.Explain(&y, "DescribeClusterResponse", version, 0, 2, 0)
+	return e.Finish(&y, dst, "DescribeClusterResponse", 0, 2, 0)
 }
 
 func appendResponseBrokers(dst []byte, all []ResponseBrokerData, e *encode.Encoder) []byte {
@@ -169,21 +170,22 @@ func (x *ResponseBrokerData) append(dst []byte, e *encode.Encoder) []byte {
 }
 
 type memoryResponse struct {
-	common             encode.Memory
 	owner              *ResponseData // a copy of the struct gets its own memory
-	slabResponseBroker []ResponseBrokerData
-	spareBrokers       []ResponseBrokerData
+	common             encode.Memory
+	slabResponseBroker encode.Slab[ResponseBrokerData]
+	spareBrokers       encode.Slab[ResponseBrokerData]
 }
 
 //go:noinline
 func (x *ResponseData) resetMemory() *memoryResponse {
-	if cap(x.mem) == 0 || x.mem[:1][0].owner != x {
+	mem := encode.Hidden(x.mem)
+	if mem == nil || mem.owner != x || mem.common.Shared {
 		x.mem = []memoryResponse{{owner: x}}[:0]
+		mem = encode.Hidden(x.mem)
 	}
-	mem := &x.mem[:1][0]
 	mem.common.Reset()
-	clear(mem.slabResponseBroker)
-	mem.slabResponseBroker = mem.slabResponseBroker[:0]
+	clear(mem.slabResponseBroker.Used)
+	mem.slabResponseBroker.Used, mem.slabResponseBroker.Old, mem.slabResponseBroker.Gaps = mem.slabResponseBroker.Used[:0], nil, 0
 	return mem
 }
 
@@ -198,53 +200,57 @@ func (x *ResponseData) Reset() {
 	x.ControllerID = -1
 	x.ClusterAuthorizedOperations = -2147483648
 	x.mem = kept
-	if room := encode.Room(&mem.spareBrokers, oldBrokers); room != nil {
-		x.Brokers = room
-	}
+	x.Brokers = encode.Room(&mem.slabResponseBroker, &mem.spareBrokers, oldBrokers)
 }
 
 // CopyTo copies the whole message into d, with its strings and bytes. It reuses the
 // memory that d made, so what d had before is no longer valid; slices that were assigned
-// to d are left alone.
+// to d are left alone. To keep an array, set its field to nil or another slice: CopyTo
+// then allocates new memory.
 func (m *Response) CopyTo(d *ResponseData) {
-	mem := d.resetMemory()
-	mem.common.Body, mem.common.Copied = append(mem.common.Body[:0], m.Body()...), true
-	v := *m
-	v.c.Rebase(mem.common.Body)
-	v.copyTo(d, mem)
+	if mem := encode.Hidden(d.mem); mem != nil && mem.owner == d {
+		kept, made := encode.Span(d.Brokers), uint64(0)
+		for s := &mem.slabResponseBroker; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+		}
+		if kept != made || !mem.common.HasTags() {
+			d.mem = nil // the program may have taken an array out
+		}
+	}
+	mem, v := d.resetMemory(), *m
+	v.c.Rebase(mem.common.Copy(m.Body()))
+	d.fill(&v, mem)
 }
 
 // BorrowTo is like CopyTo, but strings, bytes and records alias the body: leave it
-// unchanged until d is written. m may parse another body before that.
+// unchanged until d is written. m may parse another body before that. BorrowTo reuses
+// all arrays that d made, even those taken out of their fields.
 func (m *Response) BorrowTo(d *ResponseData) {
 	mem := d.resetMemory()
 	mem.common.Borrow(m.Body())
-	m.copyTo(d, mem)
+	d.fill(m, mem)
 }
 
-func (v *Response) copyTo(d *ResponseData, mem *memoryResponse) {
+func (d *ResponseData) fill(v *Response, mem *memoryResponse) {
 	d.ThrottleTimeMs = v.ThrottleTimeMs()
 	d.ErrorCode = v.ErrorCode()
 	d.ErrorMessage = v.ErrorMessage()
 	d.EndpointType = v.EndpointType()
 	d.ClusterID = v.ClusterID()
 	d.ControllerID = v.ControllerID()
-	d.Brokers = []ResponseBrokerData{}
-	if v := v.Brokers(); v.Len() > 0 {
-		all := encode.Take(&mem.slabResponseBroker, v.Len())
-		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
-		}
-		d.Brokers = all
+	d.Brokers = encode.Take(&mem.slabResponseBroker, v.Brokers().Len())
+	for i := range d.Brokers {
+		d.Brokers[i].fill(v.Brokers().At(i), mem)
 	}
 	d.ClusterAuthorizedOperations = v.ClusterAuthorizedOperations()
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v ResponseBroker) copyTo(d *ResponseBrokerData, mem *memoryResponse) {
+func (d *ResponseBrokerData) fill(v ResponseBroker, mem *memoryResponse) {
 	d.BrokerID = v.BrokerID()
 	d.Host = v.Host()
 	d.Port = v.Port()
@@ -252,6 +258,6 @@ func (v ResponseBroker) copyTo(d *ResponseBrokerData, mem *memoryResponse) {
 	d.IsFenced = v.IsFenced()
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }

@@ -19,7 +19,7 @@ type RequestData struct {
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
 
-	mem []memoryRequest // one, beyond the length, where reflect.DeepEqual and fmt don't look
+	mem []memoryRequest // see encode.Hidden
 }
 
 // NewRequestData returns a RequestData with Kafka's defaults.
@@ -52,13 +52,16 @@ func (x *RequestData) APIKey() fastcodec.APIKey { return fastcodec.DescribeConfi
 func (x *RequestData) MessageName() string { return "DescribeConfigsRequest" }
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
-// written, it returns dst as it was, and an *fastcodec.Error that names the field.
+// written, it returns dst as it was, and an *fastcodec.Error that names the field. It
+// also fails if it would overwrite a body that x borrows from.
 func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
-	if cap(x.mem) > 0 {
-		x.mem[:1][0].common.CheckBorrowed()
-	}
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: version >= 4}
-	if version >= 0 && version <= 4 {
+	if mem := encode.Hidden(x.mem); mem != nil && mem.common.Near(dst) {
+		e.Check(&mem.common, x, dst)
+	} else if encode.Debug {
+		e.Check(nil, x, dst)
+	}
+	if version >= 0 && version <= 4 && !e.Failed {
 		dst := dst
 		if e.Version < 1 && x.IncludeSynonyms ||
 			e.Version < 3 && x.IncludeDocumentation {
@@ -84,28 +87,29 @@ func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 	}
 	y := *x // a copy, so that x can stay on the caller's stack
-	return dst, encode.Explain(&y, "DescribeConfigsRequest", version, 0, 4, 4)
+	return e.Finish(&y, dst, "DescribeConfigsRequest", 0, 4, 4)
 }
 
 type memoryRequest struct {
-	common              encode.Memory
 	owner               *RequestData // a copy of the struct gets its own memory
-	slabRequestResource []RequestResourceData
-	spareResources      []RequestResourceData
-	slabString          [][]byte
+	common              encode.Memory
+	slabRequestResource encode.Slab[RequestResourceData]
+	slabString          encode.Slab[[]byte]
+	spareResources      encode.Slab[RequestResourceData]
 }
 
 //go:noinline
 func (x *RequestData) resetMemory() *memoryRequest {
-	if cap(x.mem) == 0 || x.mem[:1][0].owner != x {
+	mem := encode.Hidden(x.mem)
+	if mem == nil || mem.owner != x || mem.common.Shared {
 		x.mem = []memoryRequest{{owner: x}}[:0]
+		mem = encode.Hidden(x.mem)
 	}
-	mem := &x.mem[:1][0]
 	mem.common.Reset()
-	clear(mem.slabRequestResource)
-	mem.slabRequestResource = mem.slabRequestResource[:0]
-	clear(mem.slabString)
-	mem.slabString = mem.slabString[:0]
+	clear(mem.slabRequestResource.Used)
+	mem.slabRequestResource.Used, mem.slabRequestResource.Old, mem.slabRequestResource.Gaps = mem.slabRequestResource.Used[:0], nil, 0
+	clear(mem.slabString.Used)
+	mem.slabString.Used, mem.slabString.Old, mem.slabString.Gaps = mem.slabString.Used[:0], nil, 0
 	return mem
 }
 
@@ -117,48 +121,60 @@ func (x *RequestData) Reset() {
 	kept := x.mem
 	*x = RequestData{}
 	x.mem = kept
-	if room := encode.Room(&mem.spareResources, oldResources); room != nil {
-		x.Resources = room
-	}
+	x.Resources = encode.Room(&mem.slabRequestResource, &mem.spareResources, oldResources)
 }
 
 // CopyTo copies the whole message into d, with its strings and bytes. It reuses the
 // memory that d made, so what d had before is no longer valid; slices that were assigned
-// to d are left alone.
+// to d are left alone. To keep an array, set its field to nil or another slice: CopyTo
+// then allocates new memory.
 func (m *Request) CopyTo(d *RequestData) {
-	mem := d.resetMemory()
-	mem.common.Body, mem.common.Copied = append(mem.common.Body[:0], m.Body()...), true
-	v := *m
-	v.c.Rebase(mem.common.Body)
-	v.copyTo(d, mem)
+	if mem := encode.Hidden(d.mem); mem != nil && mem.owner == d {
+		kept, made := encode.Span(d.Resources), uint64(0)
+		for s := &mem.slabRequestResource; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+			for i := range all {
+				x := &all[i]
+				kept += encode.Span(x.ConfigurationKeys)
+			}
+		}
+		for s := &mem.slabString; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+		}
+		if kept != made || !mem.common.HasTags() {
+			d.mem = nil // the program may have taken an array out
+		}
+	}
+	mem, v := d.resetMemory(), *m
+	v.c.Rebase(mem.common.Copy(m.Body()))
+	d.fill(&v, mem)
 }
 
 // BorrowTo is like CopyTo, but strings, bytes and records alias the body: leave it
-// unchanged until d is written. m may parse another body before that.
+// unchanged until d is written. m may parse another body before that. BorrowTo reuses
+// all arrays that d made, even those taken out of their fields.
 func (m *Request) BorrowTo(d *RequestData) {
 	mem := d.resetMemory()
 	mem.common.Borrow(m.Body())
-	m.copyTo(d, mem)
+	d.fill(m, mem)
 }
 
-func (v *Request) copyTo(d *RequestData, mem *memoryRequest) {
-	d.Resources = []RequestResourceData{}
-	if v := v.Resources(); v.Len() > 0 {
-		all := encode.Take(&mem.slabRequestResource, v.Len())
-		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
-		}
-		d.Resources = all
+func (d *RequestData) fill(v *Request, mem *memoryRequest) {
+	d.Resources = encode.Take(&mem.slabRequestResource, v.Resources().Len())
+	for i := range d.Resources {
+		d.Resources[i].fill(v.Resources().At(i), mem)
 	}
 	d.IncludeSynonyms = v.IncludeSynonyms()
 	d.IncludeDocumentation = v.IncludeDocumentation()
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v RequestResource) copyTo(d *RequestResourceData, mem *memoryRequest) {
+func (d *RequestResourceData) fill(v RequestResource, mem *memoryRequest) {
 	d.ResourceType = v.ResourceType()
 	d.ResourceName = v.ResourceName()
 	d.ConfigurationKeys = nil
@@ -171,6 +187,6 @@ func (v RequestResource) copyTo(d *RequestResourceData, mem *memoryRequest) {
 	}
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }

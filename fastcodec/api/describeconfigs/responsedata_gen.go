@@ -19,7 +19,7 @@ type ResponseData struct {
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
 
-	mem []memoryResponse // one, beyond the length, where reflect.DeepEqual and fmt don't look
+	mem []memoryResponse // see encode.Hidden
 }
 
 // NewResponseData returns a ResponseData with Kafka's defaults.
@@ -112,44 +112,41 @@ func (x *ResponseData) APIKey() fastcodec.APIKey { return fastcodec.DescribeConf
 func (x *ResponseData) MessageName() string { return "DescribeConfigsResponse" }
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
-// written, it returns dst as it was, and an *fastcodec.Error that names the field.
+// written, it returns dst as it was, and an *fastcodec.Error that names the field. It
+// also fails if it would overwrite a body that x borrows from.
 func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
-	if cap(x.mem) > 0 {
-		x.mem[:1][0].common.CheckBorrowed()
-	}
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: version >= 4}
-	if version >= 0 && version <= 4 {
+	if mem := encode.Hidden(x.mem); mem != nil && mem.common.Near(dst) {
+		e.Check(&mem.common, x, dst)
+	} else if encode.Debug {
+		e.Check(nil, x, dst)
+	}
+	if version >= 0 && version <= 4 && !e.Failed {
 		dst := dst
 		dst = binary.BigEndian.AppendUint32(dst, uint32(x.ThrottleTimeMs))
 		dst = e.Count(dst, len(x.Results))
 		for i := range x.Results {
 			x := &x.Results[i]
-			if f0, f1, n := x.ErrorMessage, x.ResourceName, len(dst)+134; uint(n) <= uint(cap(dst)) && e.Version >= 4 && len(f0) <= 64 && len(f1) <= 64 && len(x.Configs) < 127 {
+			if f0, n := x.ResourceName, len(dst)+70; uint(n) <= uint(cap(dst)) && e.Version >= 4 && len(x.ErrorMessage) == 0 && len(f0) <= 64 && len(x.Configs) < 127 {
 				w := dst[len(dst):n:n]
 				binary.BigEndian.PutUint16(w[0:2], uint16(x.ErrorCode))
-				w[2] = byte(encode.Len(f0, true) + 1)
-				encode.PutLong((*[64]byte)(w[3:67]), f0)
-				encode.PutShort((*[64]byte)(w[3:67]), f0)
-				o := 3 + len(f0)
-				w[o] = byte(x.ResourceType)
-				w[o+1] = byte(len(f1) + 1)
-				encode.PutLong((*[64]byte)(w[o+2:o+66]), f1)
-				encode.PutShort((*[64]byte)(w[o+2:o+66]), f1)
-				o += 2 + len(f1)
+				w[2] = byte(encode.Len(x.ErrorMessage, true) + 1)
+				w[3] = byte(x.ResourceType)
+				w[4] = byte(len(f0) + 1)
+				encode.PutLong((*[64]byte)(w[5:69]), f0)
+				encode.PutShort((*[64]byte)(w[5:69]), f0)
+				o := 5 + len(f0)
 				w[o] = byte(len(x.Configs) + 1)
 				dst = dst[:len(dst)+o+1]
-			} else if f0, f1, n := x.ErrorMessage, x.ResourceName, len(dst)+139; uint(n) <= uint(cap(dst)) && e.Version <= 3 && len(f0) <= 64 && len(f1) <= 64 && len(x.Configs) < 127 {
+			} else if f0, n := x.ResourceName, len(dst)+75; uint(n) <= uint(cap(dst)) && e.Version <= 3 && len(x.ErrorMessage) == 0 && len(f0) <= 64 && len(x.Configs) < 127 {
 				w := dst[len(dst):n:n]
 				binary.BigEndian.PutUint16(w[0:2], uint16(x.ErrorCode))
-				binary.BigEndian.PutUint16(w[2:4], uint16(encode.Len(f0, true)))
-				encode.PutLong((*[64]byte)(w[4:68]), f0)
-				encode.PutShort((*[64]byte)(w[4:68]), f0)
-				o := 4 + len(f0)
-				w[o] = byte(x.ResourceType)
-				binary.BigEndian.PutUint16(w[o+1:o+3], uint16(len(f1)))
-				encode.PutLong((*[64]byte)(w[o+3:o+67]), f1)
-				encode.PutShort((*[64]byte)(w[o+3:o+67]), f1)
-				o += 3 + len(f1)
+				binary.BigEndian.PutUint16(w[2:4], uint16(encode.Len(x.ErrorMessage, true)))
+				w[4] = byte(x.ResourceType)
+				binary.BigEndian.PutUint16(w[5:7], uint16(len(f0)))
+				encode.PutLong((*[64]byte)(w[7:71]), f0)
+				encode.PutShort((*[64]byte)(w[7:71]), f0)
+				o := 7 + len(f0)
 				binary.BigEndian.PutUint32(w[o:o+4], uint32(len(x.Configs)))
 				dst = dst[:len(dst)+o+4]
 			} else {
@@ -269,7 +266,7 @@ func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 	}
 	y := *x // a copy, so that x can stay on the caller's stack
-	return dst, encode.Explain(&y, "DescribeConfigsResponse", version, 0, 4, 4)
+	return e.Finish(&y, dst, "DescribeConfigsResponse", 0, 4, 4)
 }
 
 func (x *ResponseSynonymData) append(dst []byte, e *encode.Encoder) []byte {
@@ -281,27 +278,28 @@ func (x *ResponseSynonymData) append(dst []byte, e *encode.Encoder) []byte {
 }
 
 type memoryResponse struct {
-	common              encode.Memory
 	owner               *ResponseData // a copy of the struct gets its own memory
-	slabResponseResult  []ResponseResultData
-	spareResults        []ResponseResultData
-	slabResponseConfig  []ResponseConfigData
-	slabResponseSynonym []ResponseSynonymData
+	common              encode.Memory
+	slabResponseResult  encode.Slab[ResponseResultData]
+	slabResponseConfig  encode.Slab[ResponseConfigData]
+	slabResponseSynonym encode.Slab[ResponseSynonymData]
+	spareResults        encode.Slab[ResponseResultData]
 }
 
 //go:noinline
 func (x *ResponseData) resetMemory() *memoryResponse {
-	if cap(x.mem) == 0 || x.mem[:1][0].owner != x {
+	mem := encode.Hidden(x.mem)
+	if mem == nil || mem.owner != x || mem.common.Shared {
 		x.mem = []memoryResponse{{owner: x}}[:0]
+		mem = encode.Hidden(x.mem)
 	}
-	mem := &x.mem[:1][0]
 	mem.common.Reset()
-	clear(mem.slabResponseResult)
-	mem.slabResponseResult = mem.slabResponseResult[:0]
-	clear(mem.slabResponseConfig)
-	mem.slabResponseConfig = mem.slabResponseConfig[:0]
-	clear(mem.slabResponseSynonym)
-	mem.slabResponseSynonym = mem.slabResponseSynonym[:0]
+	clear(mem.slabResponseResult.Used)
+	mem.slabResponseResult.Used, mem.slabResponseResult.Old, mem.slabResponseResult.Gaps = mem.slabResponseResult.Used[:0], nil, 0
+	clear(mem.slabResponseConfig.Used)
+	mem.slabResponseConfig.Used, mem.slabResponseConfig.Old, mem.slabResponseConfig.Gaps = mem.slabResponseConfig.Used[:0], nil, 0
+	clear(mem.slabResponseSynonym.Used)
+	mem.slabResponseSynonym.Used, mem.slabResponseSynonym.Old, mem.slabResponseSynonym.Gaps = mem.slabResponseSynonym.Used[:0], nil, 0
 	return mem
 }
 
@@ -313,94 +311,106 @@ func (x *ResponseData) Reset() {
 	kept := x.mem
 	*x = ResponseData{}
 	x.mem = kept
-	if room := encode.Room(&mem.spareResults, oldResults); room != nil {
-		x.Results = room
-	}
+	x.Results = encode.Room(&mem.slabResponseResult, &mem.spareResults, oldResults)
 }
 
 // CopyTo copies the whole message into d, with its strings and bytes. It reuses the
 // memory that d made, so what d had before is no longer valid; slices that were assigned
-// to d are left alone.
+// to d are left alone. To keep an array, set its field to nil or another slice: CopyTo
+// then allocates new memory.
 func (m *Response) CopyTo(d *ResponseData) {
-	mem := d.resetMemory()
-	mem.common.Body, mem.common.Copied = append(mem.common.Body[:0], m.Body()...), true
-	v := *m
-	v.c.Rebase(mem.common.Body)
-	v.copyTo(d, mem)
+	if mem := encode.Hidden(d.mem); mem != nil && mem.owner == d {
+		kept, made := encode.Span(d.Results), uint64(0)
+		for s := &mem.slabResponseResult; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+			for i := range all {
+				x := &all[i]
+				kept += encode.Span(x.Configs)
+			}
+		}
+		for s := &mem.slabResponseConfig; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+			for i := range all {
+				x := &all[i]
+				kept += encode.Span(x.Synonyms)
+			}
+		}
+		for s := &mem.slabResponseSynonym; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+		}
+		if kept != made || !mem.common.HasTags() {
+			d.mem = nil // the program may have taken an array out
+		}
+	}
+	mem, v := d.resetMemory(), *m
+	v.c.Rebase(mem.common.Copy(m.Body()))
+	d.fill(&v, mem)
 }
 
 // BorrowTo is like CopyTo, but strings, bytes and records alias the body: leave it
-// unchanged until d is written. m may parse another body before that.
+// unchanged until d is written. m may parse another body before that. BorrowTo reuses
+// all arrays that d made, even those taken out of their fields.
 func (m *Response) BorrowTo(d *ResponseData) {
 	mem := d.resetMemory()
 	mem.common.Borrow(m.Body())
-	m.copyTo(d, mem)
+	d.fill(m, mem)
 }
 
-func (v *Response) copyTo(d *ResponseData, mem *memoryResponse) {
+func (d *ResponseData) fill(v *Response, mem *memoryResponse) {
 	d.ThrottleTimeMs = v.ThrottleTimeMs()
-	d.Results = []ResponseResultData{}
-	if v := v.Results(); v.Len() > 0 {
-		all := encode.Take(&mem.slabResponseResult, v.Len())
-		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
-		}
-		d.Results = all
+	d.Results = encode.Take(&mem.slabResponseResult, v.Results().Len())
+	for i := range d.Results {
+		d.Results[i].fill(v.Results().At(i), mem)
 	}
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v ResponseResult) copyTo(d *ResponseResultData, mem *memoryResponse) {
+func (d *ResponseResultData) fill(v ResponseResult, mem *memoryResponse) {
 	d.ErrorCode = v.ErrorCode()
 	d.ErrorMessage = v.ErrorMessage()
 	d.ResourceType = v.ResourceType()
 	d.ResourceName = v.ResourceName()
-	d.Configs = []ResponseConfigData{}
-	if v := v.Configs(); v.Len() > 0 {
-		all := encode.Take(&mem.slabResponseConfig, v.Len())
-		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
-		}
-		d.Configs = all
+	d.Configs = encode.Take(&mem.slabResponseConfig, v.Configs().Len())
+	for i := range d.Configs {
+		d.Configs[i].fill(v.Configs().At(i), mem)
 	}
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v ResponseConfig) copyTo(d *ResponseConfigData, mem *memoryResponse) {
+func (d *ResponseConfigData) fill(v ResponseConfig, mem *memoryResponse) {
 	d.Name = v.Name()
 	d.Value = v.Value()
 	d.ReadOnly = v.ReadOnly()
 	d.IsDefault = v.IsDefault()
 	d.ConfigSource = v.ConfigSource()
 	d.IsSensitive = v.IsSensitive()
-	d.Synonyms = []ResponseSynonymData{}
-	if v := v.Synonyms(); v.Len() > 0 {
-		all := encode.Take(&mem.slabResponseSynonym, v.Len())
-		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
-		}
-		d.Synonyms = all
+	d.Synonyms = encode.Take(&mem.slabResponseSynonym, v.Synonyms().Len())
+	for i := range d.Synonyms {
+		d.Synonyms[i].fill(v.Synonyms().At(i), mem)
 	}
 	d.ConfigType = v.ConfigType()
 	d.Documentation = v.Documentation()
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v ResponseSynonym) copyTo(d *ResponseSynonymData, mem *memoryResponse) {
+func (d *ResponseSynonymData) fill(v ResponseSynonym, mem *memoryResponse) {
 	d.Name = v.Name()
 	d.Value = v.Value()
 	d.Source = v.Source()
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }

@@ -21,7 +21,7 @@ type ResponseData struct {
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
 
-	mem []memoryResponse // one, beyond the length, where reflect.DeepEqual and fmt don't look
+	mem []memoryResponse // see encode.Hidden
 }
 
 // NewResponseData returns a ResponseData with Kafka's defaults.
@@ -80,13 +80,16 @@ func (x *ResponseData) APIKey() fastcodec.APIKey { return fastcodec.DescribeDele
 func (x *ResponseData) MessageName() string { return "DescribeDelegationTokenResponse" }
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
-// written, it returns dst as it was, and an *fastcodec.Error that names the field.
+// written, it returns dst as it was, and an *fastcodec.Error that names the field. It
+// also fails if it would overwrite a body that x borrows from.
 func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
-	if cap(x.mem) > 0 {
-		x.mem[:1][0].common.CheckBorrowed()
-	}
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: version >= 2}
-	if version >= 0 && version <= 3 {
+	if mem := encode.Hidden(x.mem); mem != nil && mem.common.Near(dst) {
+		e.Check(&mem.common, x, dst)
+	} else if encode.Debug {
+		e.Check(nil, x, dst)
+	}
+	if version >= 0 && version <= 3 && !e.Failed {
 		dst := dst
 		dst = binary.BigEndian.AppendUint16(dst, uint16(x.ErrorCode))
 		dst = e.Count(dst, len(x.Tokens))
@@ -194,7 +197,7 @@ func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 	}
 	y := *x // a copy, so that x can stay on the caller's stack
-	return dst, encode.Explain(&y, "DescribeDelegationTokenResponse", version, 0, 3, 2)
+	return e.Finish(&y, dst, "DescribeDelegationTokenResponse", 0, 3, 2)
 }
 
 func (x *ResponseRenewerData) append(dst []byte, e *encode.Encoder) []byte {
@@ -205,24 +208,25 @@ func (x *ResponseRenewerData) append(dst []byte, e *encode.Encoder) []byte {
 }
 
 type memoryResponse struct {
-	common              encode.Memory
 	owner               *ResponseData // a copy of the struct gets its own memory
-	slabResponseToken   []ResponseTokenData
-	spareTokens         []ResponseTokenData
-	slabResponseRenewer []ResponseRenewerData
+	common              encode.Memory
+	slabResponseToken   encode.Slab[ResponseTokenData]
+	slabResponseRenewer encode.Slab[ResponseRenewerData]
+	spareTokens         encode.Slab[ResponseTokenData]
 }
 
 //go:noinline
 func (x *ResponseData) resetMemory() *memoryResponse {
-	if cap(x.mem) == 0 || x.mem[:1][0].owner != x {
+	mem := encode.Hidden(x.mem)
+	if mem == nil || mem.owner != x || mem.common.Shared {
 		x.mem = []memoryResponse{{owner: x}}[:0]
+		mem = encode.Hidden(x.mem)
 	}
-	mem := &x.mem[:1][0]
 	mem.common.Reset()
-	clear(mem.slabResponseToken)
-	mem.slabResponseToken = mem.slabResponseToken[:0]
-	clear(mem.slabResponseRenewer)
-	mem.slabResponseRenewer = mem.slabResponseRenewer[:0]
+	clear(mem.slabResponseToken.Used)
+	mem.slabResponseToken.Used, mem.slabResponseToken.Old, mem.slabResponseToken.Gaps = mem.slabResponseToken.Used[:0], nil, 0
+	clear(mem.slabResponseRenewer.Used)
+	mem.slabResponseRenewer.Used, mem.slabResponseRenewer.Old, mem.slabResponseRenewer.Gaps = mem.slabResponseRenewer.Used[:0], nil, 0
 	return mem
 }
 
@@ -234,48 +238,60 @@ func (x *ResponseData) Reset() {
 	kept := x.mem
 	*x = ResponseData{}
 	x.mem = kept
-	if room := encode.Room(&mem.spareTokens, oldTokens); room != nil {
-		x.Tokens = room
-	}
+	x.Tokens = encode.Room(&mem.slabResponseToken, &mem.spareTokens, oldTokens)
 }
 
 // CopyTo copies the whole message into d, with its strings and bytes. It reuses the
 // memory that d made, so what d had before is no longer valid; slices that were assigned
-// to d are left alone.
+// to d are left alone. To keep an array, set its field to nil or another slice: CopyTo
+// then allocates new memory.
 func (m *Response) CopyTo(d *ResponseData) {
-	mem := d.resetMemory()
-	mem.common.Body, mem.common.Copied = append(mem.common.Body[:0], m.Body()...), true
-	v := *m
-	v.c.Rebase(mem.common.Body)
-	v.copyTo(d, mem)
+	if mem := encode.Hidden(d.mem); mem != nil && mem.owner == d {
+		kept, made := encode.Span(d.Tokens), uint64(0)
+		for s := &mem.slabResponseToken; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+			for i := range all {
+				x := &all[i]
+				kept += encode.Span(x.Renewers)
+			}
+		}
+		for s := &mem.slabResponseRenewer; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+		}
+		if kept != made || !mem.common.HasTags() {
+			d.mem = nil // the program may have taken an array out
+		}
+	}
+	mem, v := d.resetMemory(), *m
+	v.c.Rebase(mem.common.Copy(m.Body()))
+	d.fill(&v, mem)
 }
 
 // BorrowTo is like CopyTo, but strings, bytes and records alias the body: leave it
-// unchanged until d is written. m may parse another body before that.
+// unchanged until d is written. m may parse another body before that. BorrowTo reuses
+// all arrays that d made, even those taken out of their fields.
 func (m *Response) BorrowTo(d *ResponseData) {
 	mem := d.resetMemory()
 	mem.common.Borrow(m.Body())
-	m.copyTo(d, mem)
+	d.fill(m, mem)
 }
 
-func (v *Response) copyTo(d *ResponseData, mem *memoryResponse) {
+func (d *ResponseData) fill(v *Response, mem *memoryResponse) {
 	d.ErrorCode = v.ErrorCode()
-	d.Tokens = []ResponseTokenData{}
-	if v := v.Tokens(); v.Len() > 0 {
-		all := encode.Take(&mem.slabResponseToken, v.Len())
-		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
-		}
-		d.Tokens = all
+	d.Tokens = encode.Take(&mem.slabResponseToken, v.Tokens().Len())
+	for i := range d.Tokens {
+		d.Tokens[i].fill(v.Tokens().At(i), mem)
 	}
 	d.ThrottleTimeMs = v.ThrottleTimeMs()
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v ResponseToken) copyTo(d *ResponseTokenData, mem *memoryResponse) {
+func (d *ResponseTokenData) fill(v ResponseToken, mem *memoryResponse) {
 	d.PrincipalType = v.PrincipalType()
 	d.PrincipalName = v.PrincipalName()
 	d.TokenRequesterPrincipalType = v.TokenRequesterPrincipalType()
@@ -285,25 +301,21 @@ func (v ResponseToken) copyTo(d *ResponseTokenData, mem *memoryResponse) {
 	d.MaxTimestamp = v.MaxTimestamp()
 	d.TokenID = v.TokenID()
 	d.Hmac = v.Hmac()
-	d.Renewers = []ResponseRenewerData{}
-	if v := v.Renewers(); v.Len() > 0 {
-		all := encode.Take(&mem.slabResponseRenewer, v.Len())
-		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
-		}
-		d.Renewers = all
+	d.Renewers = encode.Take(&mem.slabResponseRenewer, v.Renewers().Len())
+	for i := range d.Renewers {
+		d.Renewers[i].fill(v.Renewers().At(i), mem)
 	}
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v ResponseRenewer) copyTo(d *ResponseRenewerData, mem *memoryResponse) {
+func (d *ResponseRenewerData) fill(v ResponseRenewer, mem *memoryResponse) {
 	d.PrincipalType = v.PrincipalType()
 	d.PrincipalName = v.PrincipalName()
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }

@@ -24,7 +24,7 @@ type ResponseData struct {
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
 
-	mem []memoryResponse // one, beyond the length, where reflect.DeepEqual and fmt don't look
+	mem []memoryResponse // see encode.Hidden
 }
 
 // NewResponseData returns a ResponseData with Kafka's defaults.
@@ -32,14 +32,16 @@ func NewResponseData() ResponseData { return ResponseData{ErrorMessage: []byte{}
 
 // AddPartition appends a ResponsePartitionData with Kafka's defaults, and a
 // ResponseTopicData before it unless the last one is of the same topic. The result is
-// valid until the next call. After Reset or BorrowTo, it reuses the memory of x.
+// valid until the next call. After Reset or BorrowTo, it reuses the memory of x. After
+// AddPartitionOf and until the next Reset, CopyTo or BorrowTo, it finds its topic
+// anywhere in x.
 func (x *ResponseData) AddPartition(topic []byte, partition int32) *ResponsePartitionData {
 	var t *ResponseTopicData
-	if n := len(x.Topics); n > 0 && (cap(x.mem) == 0 || x.mem[:1][0].owner == x && !x.mem[:1][0].common.Copied) {
+	if mem, n := encode.Hidden(x.mem), len(x.Topics); n > 0 && (mem == nil || mem.owner == x && !mem.common.Copied) {
 		t = &x.Topics[n-1]
 	}
 	if t == nil || !(encode.Identical(t.Topic, topic)) || len(t.Partitions) == cap(t.Partitions) {
-		t = x.lastTopic(topic)
+		t = x.topicFor(topic)
 	}
 	n := len(t.Partitions)
 	t.Partitions = t.Partitions[:n+1]
@@ -50,18 +52,25 @@ func (x *ResponseData) AddPartition(topic []byte, partition int32) *ResponsePart
 	return p
 }
 
-func (x *ResponseData) lastTopic(topic []byte) *ResponseTopicData {
-	if cap(x.mem) > 0 && x.mem[:1][0].owner != x {
-		x.detach()
+func (x *ResponseData) topicFor(topic []byte) *ResponseTopicData {
+	mem := encode.Hidden(x.mem)
+	if mem != nil && mem.owner != x {
+		mem = x.detach()
+	} else if mem != nil && mem.common.Copied {
+		mem.common.Shared = true
 	}
-	if cap(x.mem) > 0 && x.mem[:1][0].common.Copied {
-		x.mem[:1][0].slabResponsePartition = nil // the array may lie there, and is now the caller's to keep
+	i := len(x.Topics) - 1
+	if i < 0 || !encode.Equal(x.Topics[i].Topic, topic) {
+		if i++; mem != nil && mem.topics.Keys != 0 {
+			mem.topics.From(nil)
+			i = x.findTopic(mem, topic)
+		}
+		if i == len(x.Topics) {
+			next := x.addTopic()
+			next.Topic = topic
+		}
 	}
-	if t := x.Topics; len(t) == 0 || string(t[len(t)-1].Topic) != string(topic) {
-		next := x.addTopic()
-		next.Topic = topic
-	}
-	t := &x.Topics[len(x.Topics)-1]
+	t := &x.Topics[i]
 	if len(t.Partitions) == cap(t.Partitions) {
 		x.grow(t)
 	}
@@ -73,68 +82,93 @@ func (x *ResponseData) lastTopic(topic []byte) *ResponseTopicData {
 // alias the body of v: leave it unchanged until x is written. Rename or replace topics
 // only after the last call. The result is valid until the next call.
 func (x *ResponseData) AddPartitionOf(v ResponsePartition) *ResponsePartitionData {
-	if cap(x.mem) == 0 || x.mem[:1][0].owner != x {
-		x.detach()
-		x.resetMemory()
+	var t *ResponseTopicData
+	mem := encode.Hidden(x.mem)
+	if mem != nil && mem.owner == x && mem.topics.Last < len(x.Topics) && mem.topics.Reads(v.m.Checked()) {
+		t = &x.Topics[mem.topics.Last]
 	}
-	mem := &x.mem[:1][0]
-	mem.common.Copied = false
-	mem.common.Borrow(v.m.Checked())
-	i, topic := mem.topics.Last, v.Topic()
-	if i >= len(x.Topics) || string(x.Topics[i].Topic) != string(topic) {
-		if len(x.Topics) <= encode.FewTopics {
-			for i = 0; i < len(x.Topics) && string(x.Topics[i].Topic) != string(topic); {
-				i++
-			}
-			mem.topics.Forget()
-		} else {
-			mem.topics.From(v.m.Body)
-			i = mem.topics.Find(topic, fastcodec.UUID{}, len(x.Topics), func(i int) ([]byte, fastcodec.UUID) {
-				return x.Topics[i].Topic, fastcodec.UUID{}
-			})
-		}
-		if mem.topics.Last = i; i == len(x.Topics) {
-			v, d := ResponseTopic{m: v.m, s: v.topic}, x.addTopic()
-			d.Topic = v.Topic()
-			d.UnknownTags = nil
-			if t := v.UnknownTags(); t.Len() > 0 {
-				d.UnknownTags = mem.common.Tags(t)
-			}
-			d.Partitions = encode.Take(&mem.slabResponsePartition, min(4*v.Partitions().Len(), 16))[:0]
-		}
+	if t == nil || !encode.Equal(t.Topic, v.Topic()) {
+		t, mem = x.topicOf(ResponseTopic{m: v.m, s: v.topic})
 	}
-	t := &x.Topics[i]
 	if len(t.Partitions) == cap(t.Partitions) {
 		x.grow(t)
 	}
 	n := len(t.Partitions)
 	t.Partitions = t.Partitions[:n+1]
 	p := &t.Partitions[n]
-	v.copyTo(p, mem)
+	p.fill(v, mem)
 	if mem.topics.Due() {
 		x.dropWaste(mem)
 	}
 	return p
 }
 
-func (x *ResponseData) grow(t *ResponseTopicData) {
-	if cap(x.mem) == 0 || x.mem[:1][0].common.Copied {
-		t.Partitions = append(t.Partitions, ResponsePartitionData{})[:len(t.Partitions)]
-		return
+func (x *ResponseData) topicOf(v ResponseTopic) (*ResponseTopicData, *memoryResponse) {
+	mem := encode.Hidden(x.mem)
+	if mem == nil || mem.owner != x {
+		if mem = x.detach(); mem == nil {
+			mem = x.resetMemory()
+		}
 	}
-	mem := &x.mem[:1][0]
-	if t.Partitions = encode.Grow(&mem.slabResponsePartition, t.Partitions); mem.topics.Due() {
+	if body := v.m.Checked(); !mem.topics.Reads(body) {
+		mem.common.BorrowMore(body)
+		mem.topics.Merge(body, 1)
+	}
+	i, topic := 0, v.Topic()
+	if len(x.Topics) > encode.FewTopics {
+		i = x.findTopic(mem, topic)
+	} else {
+		for mem.topics.Forget(); i < len(x.Topics) && !encode.Equal(x.Topics[i].Topic, topic); {
+			i++
+		}
+	}
+	if mem.topics.Last = i; i < len(x.Topics) {
+		return &x.Topics[i], mem
+	}
+	d := x.addTopic()
+	d.Topic = topic
+	d.UnknownTags = nil
+	if t := v.UnknownTags(); t.Len() > 0 {
+		mem.common.Tags(&d.UnknownTags, t)
+	}
+	d.Partitions = encode.Take(&mem.slabResponsePartition, min(4*v.Partitions().Len(), 16))[:0]
+	return d, mem
+}
+
+//go:noinline
+func (x *ResponseData) findTopic(mem *memoryResponse, topic []byte) int {
+	return mem.topics.Find(topic, fastcodec.UUID{}, len(x.Topics), func(i int) ([]byte, fastcodec.UUID) {
+		return x.Topics[i].Topic, fastcodec.UUID{}
+	})
+}
+
+func (x *ResponseData) grow(t *ResponseTopicData) {
+	if mem := encode.Hidden(x.mem); mem == nil || mem.common.Copied {
+		t.Partitions = encode.Grow(nil, t.Partitions)
+	} else if t.Partitions = encode.Grow(&mem.slabResponsePartition, t.Partitions); mem.topics.Due() {
 		x.dropWaste(mem)
 	}
 }
 
 //go:noinline
-func (x *ResponseData) detach() {
-	x.mem, x.Topics = nil, append(x.Topics[:0:0], x.Topics...)
+func (x *ResponseData) detach() *memoryResponse {
+	x.Topics = append(x.Topics[:0:0], x.Topics...)
 	for i := range x.Topics {
 		p := x.Topics[i].Partitions
 		x.Topics[i].Partitions = p[:len(p):len(p)]
 	}
+	return x.dropMemory()
+}
+
+//go:noinline
+func (x *ResponseData) dropMemory() (mem *memoryResponse) {
+	old := encode.Hidden(x.mem)
+	if x.mem = nil; old != nil && old.common.Parsed {
+		mem = x.resetMemory()
+		mem.common.Inherit(&old.common)
+		mem.topics.Keys = old.topics.Keys
+	}
+	return mem
 }
 
 //go:noinline
@@ -144,21 +178,18 @@ func (x *ResponseData) dropWaste(mem *memoryResponse) {
 		n += len(x.Topics[i].Partitions)
 	}
 	if mem.topics.Wasted(n) {
-		x.mem = nil
+		x.dropMemory()
 	}
 }
 
 func (x *ResponseData) addTopic() *ResponseTopicData {
 	n := len(x.Topics)
-	if cap(x.mem) > 0 {
-		if mem := &x.mem[:1][0]; mem.common.Copied {
-			mem.slabResponseTopic = nil // the array may lie there, and is now the caller's to keep
-		} else if n == cap(x.Topics) {
-			x.Topics = encode.Grow(&mem.slabResponseTopic, x.Topics)
-		}
-	}
 	if n == cap(x.Topics) {
-		x.Topics = append(x.Topics, ResponseTopicData{})
+		var slab *encode.Slab[ResponseTopicData]
+		if mem := encode.Hidden(x.mem); mem != nil && !mem.common.Copied {
+			slab = &mem.slabResponseTopic
+		}
+		x.Topics = encode.Grow(slab, x.Topics)
 	}
 	x.Topics = x.Topics[:n+1]
 	t := &x.Topics[n]
@@ -276,26 +307,26 @@ func (x *ResponseData) APIKey() fastcodec.APIKey { return fastcodec.DescribeQuor
 func (x *ResponseData) MessageName() string { return "DescribeQuorumResponse" }
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
-// written, it returns dst as it was, and an *fastcodec.Error that names the field.
+// written, it returns dst as it was, and an *fastcodec.Error that names the field. It
+// also fails if it would overwrite a body that x borrows from.
 func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
-	if cap(x.mem) > 0 {
-		x.mem[:1][0].common.CheckBorrowed()
-	}
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: true}
-	if version >= 0 && version <= 2 {
+	if mem := encode.Hidden(x.mem); mem != nil && mem.common.Near(dst) {
+		e.Check(&mem.common, x, dst)
+	} else if encode.Debug {
+		e.Check(nil, x, dst)
+	}
+	if version >= 0 && version <= 2 && !e.Failed {
 		dst := dst
 		if e.Version < 2 && len(x.Nodes) > 0 {
 			e.Failed = true
 		}
-		if f0, n := x.ErrorMessage, len(dst)+68; uint(n) <= uint(cap(dst)) && e.Version >= 2 && len(f0) <= 64 && len(x.Topics) < 127 {
+		if n := len(dst) + 4; uint(n) <= uint(cap(dst)) && e.Version >= 2 && len(x.ErrorMessage) == 0 && len(x.Topics) < 127 {
 			w := dst[len(dst):n:n]
 			binary.BigEndian.PutUint16(w[0:2], uint16(x.ErrorCode))
-			w[2] = byte(encode.Len(f0, true) + 1)
-			encode.PutLong((*[64]byte)(w[3:67]), f0)
-			encode.PutShort((*[64]byte)(w[3:67]), f0)
-			o := 3 + len(f0)
-			w[o] = byte(len(x.Topics) + 1)
-			dst = dst[:len(dst)+o+1]
+			w[2] = byte(encode.Len(x.ErrorMessage, true) + 1)
+			w[3] = byte(len(x.Topics) + 1)
+			dst = dst[:len(dst)+4]
 		} else {
 			dst = binary.BigEndian.AppendUint16(dst, uint16(x.ErrorCode))
 			if e.Version >= 2 {
@@ -319,19 +350,16 @@ func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 			}
 			for i := range x.Partitions {
 				x := &x.Partitions[i]
-				if f0, n := x.ErrorMessage, len(dst)+88; uint(n) <= uint(cap(dst)) && e.Version >= 2 && len(f0) <= 64 && len(x.CurrentVoters) < 127 {
+				if n := len(dst) + 24; uint(n) <= uint(cap(dst)) && e.Version >= 2 && len(x.ErrorMessage) == 0 && len(x.CurrentVoters) < 127 {
 					w := dst[len(dst):n:n]
 					binary.BigEndian.PutUint32(w[0:4], uint32(x.Partition))
 					binary.BigEndian.PutUint16(w[4:6], uint16(x.ErrorCode))
-					w[6] = byte(encode.Len(f0, true) + 1)
-					encode.PutLong((*[64]byte)(w[7:71]), f0)
-					encode.PutShort((*[64]byte)(w[7:71]), f0)
-					o := 7 + len(f0)
-					binary.BigEndian.PutUint32(w[o:o+4], uint32(x.LeaderID))
-					binary.BigEndian.PutUint32(w[o+4:o+8], uint32(x.LeaderEpoch))
-					binary.BigEndian.PutUint64(w[o+8:o+16], uint64(x.HighWatermark))
-					w[o+16] = byte(len(x.CurrentVoters) + 1)
-					dst = dst[:len(dst)+o+17]
+					w[6] = byte(encode.Len(x.ErrorMessage, true) + 1)
+					binary.BigEndian.PutUint32(w[7:11], uint32(x.LeaderID))
+					binary.BigEndian.PutUint32(w[11:15], uint32(x.LeaderEpoch))
+					binary.BigEndian.PutUint64(w[15:23], uint64(x.HighWatermark))
+					w[23] = byte(len(x.CurrentVoters) + 1)
+					dst = dst[:len(dst)+24]
 				} else {
 					dst = binary.BigEndian.AppendUint32(dst, uint32(x.Partition))
 					dst = binary.BigEndian.AppendUint16(dst, uint16(x.ErrorCode))
@@ -384,7 +412,7 @@ func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 	}
 	y := *x // a copy, so that x can stay on the caller's stack
-	return dst, encode.Explain(&y, "DescribeQuorumResponse", version, 0, 2, 0)
+	return e.Finish(&y, dst, "DescribeQuorumResponse", 0, 2, 0)
 }
 
 func appendResponseReplicaStates(dst []byte, all []ResponseReplicaStateData, e *encode.Encoder) []byte {
@@ -433,34 +461,35 @@ func (x *ResponseListenerData) append(dst []byte, e *encode.Encoder) []byte {
 }
 
 type memoryResponse struct {
-	common                   encode.Memory
 	owner                    *ResponseData // a copy of the struct gets its own memory
+	common                   encode.Memory
 	topics                   encode.Topics
-	slabResponseTopic        []ResponseTopicData
-	spareTopics              []ResponseTopicData
-	slabResponseNode         []ResponseNodeData
-	spareNodes               []ResponseNodeData
-	slabResponsePartition    []ResponsePartitionData
-	slabResponseReplicaState []ResponseReplicaStateData
-	slabResponseListener     []ResponseListenerData
+	slabResponseTopic        encode.Slab[ResponseTopicData]
+	slabResponseNode         encode.Slab[ResponseNodeData]
+	slabResponsePartition    encode.Slab[ResponsePartitionData]
+	slabResponseReplicaState encode.Slab[ResponseReplicaStateData]
+	slabResponseListener     encode.Slab[ResponseListenerData]
+	spareTopics              encode.Slab[ResponseTopicData]
+	spareNodes               encode.Slab[ResponseNodeData]
 }
 
 //go:noinline
 func (x *ResponseData) resetMemory() *memoryResponse {
-	if cap(x.mem) == 0 || x.mem[:1][0].owner != x {
+	mem := encode.Hidden(x.mem)
+	if mem == nil || mem.owner != x || mem.common.Shared {
 		x.mem = []memoryResponse{{owner: x}}[:0]
+		mem = encode.Hidden(x.mem)
 	}
-	mem := &x.mem[:1][0]
 	mem.common.Reset()
 	mem.topics.Reset()
-	clear(mem.slabResponseTopic)
-	mem.slabResponseTopic = mem.slabResponseTopic[:0]
-	mem.slabResponseNode = mem.slabResponseNode[:0]
-	clear(mem.slabResponsePartition)
-	mem.slabResponsePartition = mem.slabResponsePartition[:0]
-	mem.slabResponseReplicaState = mem.slabResponseReplicaState[:0]
-	clear(mem.slabResponseListener)
-	mem.slabResponseListener = mem.slabResponseListener[:0]
+	clear(mem.slabResponseTopic.Used)
+	mem.slabResponseTopic.Used, mem.slabResponseTopic.Old, mem.slabResponseTopic.Gaps = mem.slabResponseTopic.Used[:0], nil, 0
+	mem.slabResponseNode.Used, mem.slabResponseNode.Old, mem.slabResponseNode.Gaps = mem.slabResponseNode.Used[:0], nil, 0
+	clear(mem.slabResponsePartition.Used)
+	mem.slabResponsePartition.Used, mem.slabResponsePartition.Old, mem.slabResponsePartition.Gaps = mem.slabResponsePartition.Used[:0], nil, 0
+	mem.slabResponseReplicaState.Used, mem.slabResponseReplicaState.Old, mem.slabResponseReplicaState.Gaps = mem.slabResponseReplicaState.Used[:0], nil, 0
+	clear(mem.slabResponseListener.Used)
+	mem.slabResponseListener.Used, mem.slabResponseListener.Old, mem.slabResponseListener.Gaps = mem.slabResponseListener.Used[:0], nil, 0
 	return mem
 }
 
@@ -474,104 +503,118 @@ func (x *ResponseData) Reset() {
 	*x = ResponseData{}
 	x.ErrorMessage = []byte{}
 	x.mem = kept
-	if room := encode.Room(&mem.spareTopics, oldTopics); room != nil {
-		x.Topics = room
-	}
-	if room := encode.Room(&mem.spareNodes, oldNodes); room != nil {
-		x.Nodes = room
-	}
+	x.Topics = encode.Room(&mem.slabResponseTopic, &mem.spareTopics, oldTopics)
+	x.Nodes = encode.Room(&mem.slabResponseNode, &mem.spareNodes, oldNodes)
 }
 
 // CopyTo copies the whole message into d, with its strings and bytes. It reuses the
 // memory that d made, so what d had before is no longer valid; slices that were assigned
-// to d are left alone.
+// to d are left alone. To keep an array, set its field to nil or another slice: CopyTo
+// then allocates new memory.
 func (m *Response) CopyTo(d *ResponseData) {
-	mem := d.resetMemory()
-	mem.common.Body, mem.common.Copied = append(mem.common.Body[:0], m.Body()...), true
-	v := *m
-	v.c.Rebase(mem.common.Body)
-	v.copyTo(d, mem)
+	if mem := encode.Hidden(d.mem); mem != nil && mem.owner == d {
+		kept, made := encode.Span(d.Topics)+encode.Span(d.Nodes), uint64(0)
+		for s := &mem.slabResponseTopic; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+			for i := range all {
+				x := &all[i]
+				kept += encode.Span(x.Partitions)
+			}
+		}
+		for s := &mem.slabResponseNode; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+			for i := range all {
+				x := &all[i]
+				kept += encode.Span(x.Listeners)
+			}
+		}
+		for s := &mem.slabResponsePartition; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+			for i := range all {
+				x := &all[i]
+				kept += encode.Span(x.CurrentVoters) + encode.Span(x.Observers)
+			}
+		}
+		for s := &mem.slabResponseReplicaState; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+		}
+		for s := &mem.slabResponseListener; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+		}
+		if kept != made || !mem.common.HasTags() {
+			d.mem = nil // the program may have taken an array out
+		}
+	}
+	mem, v := d.resetMemory(), *m
+	v.c.Rebase(mem.common.Copy(m.Body()))
+	d.fill(&v, mem)
 }
 
 // BorrowTo is like CopyTo, but strings, bytes and records alias the body: leave it
-// unchanged until d is written. m may parse another body before that.
+// unchanged until d is written. m may parse another body before that. BorrowTo reuses
+// all arrays that d made, even those taken out of their fields.
 func (m *Response) BorrowTo(d *ResponseData) {
 	mem := d.resetMemory()
 	mem.common.Borrow(m.Body())
-	m.copyTo(d, mem)
+	d.fill(m, mem)
 }
 
-func (v *Response) copyTo(d *ResponseData, mem *memoryResponse) {
+func (d *ResponseData) fill(v *Response, mem *memoryResponse) {
 	d.ErrorCode = v.ErrorCode()
 	d.ErrorMessage = v.ErrorMessage()
-	d.Topics = []ResponseTopicData{}
-	if v := v.Topics(); v.Len() > 0 {
-		all := encode.Take(&mem.slabResponseTopic, v.Len())
-		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
-		}
-		d.Topics = all
+	d.Topics = encode.Take(&mem.slabResponseTopic, v.Topics().Len())
+	for i := range d.Topics {
+		d.Topics[i].fill(v.Topics().At(i), mem)
 	}
-	d.Nodes = []ResponseNodeData{}
-	if v := v.Nodes(); v.Len() > 0 {
-		all := encode.Take(&mem.slabResponseNode, v.Len())
-		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
-		}
-		d.Nodes = all
+	d.Nodes = encode.Take(&mem.slabResponseNode, v.Nodes().Len())
+	for i := range d.Nodes {
+		d.Nodes[i].fill(v.Nodes().At(i), mem)
 	}
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v ResponseTopic) copyTo(d *ResponseTopicData, mem *memoryResponse) {
+func (d *ResponseTopicData) fill(v ResponseTopic, mem *memoryResponse) {
 	d.Topic = v.Topic()
-	d.Partitions = []ResponsePartitionData{}
-	if v := v.Partitions(); v.Len() > 0 {
-		all := encode.Take(&mem.slabResponsePartition, v.Len())
-		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
-		}
-		d.Partitions = all
+	d.Partitions = encode.Take(&mem.slabResponsePartition, v.Partitions().Len())
+	for i := range d.Partitions {
+		d.Partitions[i].fill(v.Partitions().At(i), mem)
 	}
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v ResponsePartition) copyTo(d *ResponsePartitionData, mem *memoryResponse) {
+func (d *ResponsePartitionData) fill(v ResponsePartition, mem *memoryResponse) {
 	d.Partition = v.Partition()
 	d.ErrorCode = v.ErrorCode()
 	d.ErrorMessage = v.ErrorMessage()
 	d.LeaderID = v.LeaderID()
 	d.LeaderEpoch = v.LeaderEpoch()
 	d.HighWatermark = v.HighWatermark()
-	d.CurrentVoters = []ResponseReplicaStateData{}
-	if v := v.CurrentVoters(); v.Len() > 0 {
-		all := encode.Take(&mem.slabResponseReplicaState, v.Len())
-		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
-		}
-		d.CurrentVoters = all
+	d.CurrentVoters = encode.Take(&mem.slabResponseReplicaState, v.CurrentVoters().Len())
+	for i := range d.CurrentVoters {
+		d.CurrentVoters[i].fill(v.CurrentVoters().At(i), mem)
 	}
-	d.Observers = []ResponseReplicaStateData{}
-	if v := v.Observers(); v.Len() > 0 {
-		all := encode.Take(&mem.slabResponseReplicaState, v.Len())
-		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
-		}
-		d.Observers = all
+	d.Observers = encode.Take(&mem.slabResponseReplicaState, v.Observers().Len())
+	for i := range d.Observers {
+		d.Observers[i].fill(v.Observers().At(i), mem)
 	}
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v ResponseReplicaState) copyTo(d *ResponseReplicaStateData, mem *memoryResponse) {
+func (d *ResponseReplicaStateData) fill(v ResponseReplicaState, mem *memoryResponse) {
 	d.ReplicaID = v.ReplicaID()
 	d.ReplicaDirectoryID = v.ReplicaDirectoryID()
 	d.LogEndOffset = v.LogEndOffset()
@@ -579,32 +622,28 @@ func (v ResponseReplicaState) copyTo(d *ResponseReplicaStateData, mem *memoryRes
 	d.LastCaughtUpTimestamp = v.LastCaughtUpTimestamp()
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v ResponseNode) copyTo(d *ResponseNodeData, mem *memoryResponse) {
+func (d *ResponseNodeData) fill(v ResponseNode, mem *memoryResponse) {
 	d.NodeID = v.NodeID()
-	d.Listeners = []ResponseListenerData{}
-	if v := v.Listeners(); v.Len() > 0 {
-		all := encode.Take(&mem.slabResponseListener, v.Len())
-		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
-		}
-		d.Listeners = all
+	d.Listeners = encode.Take(&mem.slabResponseListener, v.Listeners().Len())
+	for i := range d.Listeners {
+		d.Listeners[i].fill(v.Listeners().At(i), mem)
 	}
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v ResponseListener) copyTo(d *ResponseListenerData, mem *memoryResponse) {
+func (d *ResponseListenerData) fill(v ResponseListener, mem *memoryResponse) {
 	d.Name = v.Name()
 	d.Host = v.Host()
 	d.Port = v.Port()
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }

@@ -14,7 +14,7 @@ type RequestData struct {
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
 
-	mem []memoryRequest // one, beyond the length, where reflect.DeepEqual and fmt don't look
+	mem []memoryRequest // see encode.Hidden
 }
 
 // NewRequestData returns a RequestData with Kafka's defaults.
@@ -54,13 +54,16 @@ func (x *RequestData) APIKey() fastcodec.APIKey { return fastcodec.DescribeShare
 func (x *RequestData) MessageName() string { return "DescribeShareGroupOffsetsRequest" }
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
-// written, it returns dst as it was, and an *fastcodec.Error that names the field.
+// written, it returns dst as it was, and an *fastcodec.Error that names the field. It
+// also fails if it would overwrite a body that x borrows from.
 func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
-	if cap(x.mem) > 0 {
-		x.mem[:1][0].common.CheckBorrowed()
-	}
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: true}
-	if version >= 0 && version <= 1 {
+	if mem := encode.Hidden(x.mem); mem != nil && mem.common.Near(dst) {
+		e.Check(&mem.common, x, dst)
+	} else if encode.Debug {
+		e.Check(nil, x, dst)
+	}
+	if version >= 0 && version <= 1 && !e.Failed {
 		dst := dst
 		dst = e.Count(dst, len(x.Groups))
 		for i := range x.Groups {
@@ -102,7 +105,7 @@ func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 	}
 	y := *x // a copy, so that x can stay on the caller's stack
-	return dst, encode.Explain(&y, "DescribeShareGroupOffsetsRequest", version, 0, 1, 0)
+	return e.Finish(&y, dst, "DescribeShareGroupOffsetsRequest", 0, 1, 0)
 }
 
 func (x *RequestTopicData) append(dst []byte, e *encode.Encoder) []byte {
@@ -113,24 +116,27 @@ func (x *RequestTopicData) append(dst []byte, e *encode.Encoder) []byte {
 }
 
 type memoryRequest struct {
-	common           encode.Memory
 	owner            *RequestData // a copy of the struct gets its own memory
-	slabRequestGroup []RequestGroupData
-	spareGroups      []RequestGroupData
-	slabRequestTopic []RequestTopicData
+	common           encode.Memory
+	slabRequestGroup encode.Slab[RequestGroupData]
+	slabRequestTopic encode.Slab[RequestTopicData]
+	slabInt32        encode.Slab[int32]
+	spareGroups      encode.Slab[RequestGroupData]
 }
 
 //go:noinline
 func (x *RequestData) resetMemory() *memoryRequest {
-	if cap(x.mem) == 0 || x.mem[:1][0].owner != x {
+	mem := encode.Hidden(x.mem)
+	if mem == nil || mem.owner != x || mem.common.Shared {
 		x.mem = []memoryRequest{{owner: x}}[:0]
+		mem = encode.Hidden(x.mem)
 	}
-	mem := &x.mem[:1][0]
 	mem.common.Reset()
-	clear(mem.slabRequestGroup)
-	mem.slabRequestGroup = mem.slabRequestGroup[:0]
-	clear(mem.slabRequestTopic)
-	mem.slabRequestTopic = mem.slabRequestTopic[:0]
+	clear(mem.slabRequestGroup.Used)
+	mem.slabRequestGroup.Used, mem.slabRequestGroup.Old, mem.slabRequestGroup.Gaps = mem.slabRequestGroup.Used[:0], nil, 0
+	clear(mem.slabRequestTopic.Used)
+	mem.slabRequestTopic.Used, mem.slabRequestTopic.Old, mem.slabRequestTopic.Gaps = mem.slabRequestTopic.Used[:0], nil, 0
+	mem.slabInt32.Used, mem.slabInt32.Old, mem.slabInt32.Gaps = mem.slabInt32.Used[:0], nil, 0
 	return mem
 }
 
@@ -142,69 +148,89 @@ func (x *RequestData) Reset() {
 	kept := x.mem
 	*x = RequestData{}
 	x.mem = kept
-	if room := encode.Room(&mem.spareGroups, oldGroups); room != nil {
-		x.Groups = room
-	}
+	x.Groups = encode.Room(&mem.slabRequestGroup, &mem.spareGroups, oldGroups)
 }
 
 // CopyTo copies the whole message into d, with its strings and bytes. It reuses the
 // memory that d made, so what d had before is no longer valid; slices that were assigned
-// to d are left alone.
+// to d are left alone. To keep an array, set its field to nil or another slice: CopyTo
+// then allocates new memory.
 func (m *Request) CopyTo(d *RequestData) {
-	mem := d.resetMemory()
-	mem.common.Body, mem.common.Copied = append(mem.common.Body[:0], m.Body()...), true
-	v := *m
-	v.c.Rebase(mem.common.Body)
-	v.copyTo(d, mem)
+	if mem := encode.Hidden(d.mem); mem != nil && mem.owner == d {
+		kept, made := encode.Span(d.Groups), uint64(0)
+		for s := &mem.slabRequestGroup; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+			for i := range all {
+				x := &all[i]
+				kept += encode.Span(x.Topics)
+			}
+		}
+		for s := &mem.slabRequestTopic; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+			for i := range all {
+				x := &all[i]
+				kept += encode.Span(x.Partitions)
+			}
+		}
+		for s := &mem.slabInt32; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+		}
+		if kept != made || !mem.common.HasTags() {
+			d.mem = nil // the program may have taken an array out
+		}
+	}
+	mem, v := d.resetMemory(), *m
+	v.c.Rebase(mem.common.Copy(m.Body()))
+	d.fill(&v, mem)
 }
 
 // BorrowTo is like CopyTo, but strings, bytes and records alias the body: leave it
-// unchanged until d is written. m may parse another body before that.
+// unchanged until d is written. m may parse another body before that. BorrowTo reuses
+// all arrays that d made, even those taken out of their fields.
 func (m *Request) BorrowTo(d *RequestData) {
 	mem := d.resetMemory()
 	mem.common.Borrow(m.Body())
-	m.copyTo(d, mem)
+	d.fill(m, mem)
 }
 
-func (v *Request) copyTo(d *RequestData, mem *memoryRequest) {
-	d.Groups = []RequestGroupData{}
-	if v := v.Groups(); v.Len() > 0 {
-		all := encode.Take(&mem.slabRequestGroup, v.Len())
-		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
-		}
-		d.Groups = all
+func (d *RequestData) fill(v *Request, mem *memoryRequest) {
+	d.Groups = encode.Take(&mem.slabRequestGroup, v.Groups().Len())
+	for i := range d.Groups {
+		d.Groups[i].fill(v.Groups().At(i), mem)
 	}
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v RequestGroup) copyTo(d *RequestGroupData, mem *memoryRequest) {
+func (d *RequestGroupData) fill(v RequestGroup, mem *memoryRequest) {
 	d.GroupID = v.GroupID()
 	d.Topics = nil
 	if v := v.Topics(); !v.IsNull() {
 		all := encode.Take(&mem.slabRequestTopic, v.Len())
 		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
+			all[i].fill(v.At(i), mem)
 		}
 		d.Topics = all
 	}
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v RequestTopic) copyTo(d *RequestTopicData, mem *memoryRequest) {
+func (d *RequestTopicData) fill(v RequestTopic, mem *memoryRequest) {
 	d.Topic = v.Topic()
 	d.Partitions = nil
 	if v := v.Partitions(); v.Len() > 0 {
-		d.Partitions = mem.common.Int32s(v)
+		d.Partitions = encode.Int32s(&mem.slabInt32, v)
 	}
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/encode"
+	"github.com/kafkawire/kafkawire/fastcodec/internal/view"
 )
 
 // ResponseData is a Response to write. Its zero value has Kafka's defaults.
@@ -19,7 +20,7 @@ type ResponseData struct {
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
 
-	mem []memoryResponse // one, beyond the length, where reflect.DeepEqual and fmt don't look
+	mem []memoryResponse // see encode.Hidden
 }
 
 // NewResponseData returns a ResponseData with Kafka's defaults.
@@ -46,7 +47,7 @@ func NewResponseGroupData() ResponseGroupData { return ResponseGroupData{} }
 // ResponseTopicData before it unless the last one is of the same topic. The result is
 // valid until the next call.
 func (x *ResponseGroupData) AddPartition(topic []byte, id fastcodec.UUID, partition int32) *ResponsePartitionData {
-	if t := x.Topics; len(t) == 0 || string(t[len(t)-1].Topic) != string(topic) || t[len(t)-1].TopicID != id {
+	if t := x.Topics; len(t) == 0 || !encode.Equal(t[len(t)-1].Topic, topic) || t[len(t)-1].TopicID != id {
 		x.Topics = append(t, NewResponseTopicData())
 		next := &x.Topics[len(t)]
 		next.Topic, next.TopicID = topic, id
@@ -106,13 +107,16 @@ func (x *ResponseData) APIKey() fastcodec.APIKey { return fastcodec.DescribeShar
 func (x *ResponseData) MessageName() string { return "DescribeShareGroupOffsetsResponse" }
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
-// written, it returns dst as it was, and an *fastcodec.Error that names the field.
+// written, it returns dst as it was, and an *fastcodec.Error that names the field. It
+// also fails if it would overwrite a body that x borrows from.
 func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
-	if cap(x.mem) > 0 {
-		x.mem[:1][0].common.CheckBorrowed()
-	}
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: true}
-	if version >= 0 && version <= 1 {
+	if mem := encode.Hidden(x.mem); mem != nil && mem.common.Near(dst) {
+		e.Check(&mem.common, x, dst)
+	} else if encode.Debug {
+		e.Check(nil, x, dst)
+	}
+	if version >= 0 && version <= 1 && !e.Failed {
 		dst := dst
 		dst = binary.BigEndian.AppendUint32(dst, uint32(x.ThrottleTimeMs))
 		dst = e.Count(dst, len(x.Groups))
@@ -149,34 +153,28 @@ func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 				}
 				for i := range x.Partitions {
 					x := &x.Partitions[i]
-					if f0, n := x.ErrorMessage, len(dst)+92; uint(n) <= uint(cap(dst)) && e.Version >= 1 && len(f0) <= 64 && len(x.UnknownTags) == 0 {
+					if n := len(dst) + 28; uint(n) <= uint(cap(dst)) && e.Version >= 1 && len(x.ErrorMessage) == 0 && len(x.UnknownTags) == 0 {
 						w := dst[len(dst):n:n]
 						binary.BigEndian.PutUint32(w[0:4], uint32(x.Partition))
 						binary.BigEndian.PutUint64(w[4:12], uint64(x.StartOffset))
 						binary.BigEndian.PutUint32(w[12:16], uint32(x.LeaderEpoch))
 						binary.BigEndian.PutUint64(w[16:24], uint64(x.Lag))
 						binary.BigEndian.PutUint16(w[24:26], uint16(x.ErrorCode))
-						w[26] = byte(encode.Len(f0, true) + 1)
-						encode.PutLong((*[64]byte)(w[27:91]), f0)
-						encode.PutShort((*[64]byte)(w[27:91]), f0)
-						o := 27 + len(f0)
-						w[o] = 0 // no tagged fields
-						dst = dst[:len(dst)+o+1]
+						w[26] = byte(encode.Len(x.ErrorMessage, true) + 1)
+						w[27] = 0 // no tagged fields
+						dst = dst[:len(dst)+28]
 						continue
 					}
 					dst = x.append(dst, e)
 				}
 				dst = e.Tags(dst, x.UnknownTags)
 			}
-			if f0, n := x.ErrorMessage, len(dst)+68; uint(n) <= uint(cap(dst)) && len(f0) <= 64 && len(x.UnknownTags) == 0 {
+			if n := len(dst) + 4; uint(n) <= uint(cap(dst)) && len(x.ErrorMessage) == 0 && len(x.UnknownTags) == 0 {
 				w := dst[len(dst):n:n]
 				binary.BigEndian.PutUint16(w[0:2], uint16(x.ErrorCode))
-				w[2] = byte(encode.Len(f0, true) + 1)
-				encode.PutLong((*[64]byte)(w[3:67]), f0)
-				encode.PutShort((*[64]byte)(w[3:67]), f0)
-				o := 3 + len(f0)
-				w[o] = 0 // no tagged fields
-				dst = dst[:len(dst)+o+1]
+				w[2] = byte(encode.Len(x.ErrorMessage, true) + 1)
+				w[3] = 0 // no tagged fields
+				dst = dst[:len(dst)+4]
 			} else {
 				dst = binary.BigEndian.AppendUint16(dst, uint16(x.ErrorCode))
 				dst = e.String(dst, x.ErrorMessage, true)
@@ -189,7 +187,7 @@ func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 	}
 	y := *x // a copy, so that x can stay on the caller's stack
-	return dst, encode.Explain(&y, "DescribeShareGroupOffsetsResponse", version, 0, 1, 0)
+	return e.Finish(&y, dst, "DescribeShareGroupOffsetsResponse", 0, 1, 0)
 }
 
 func (x *ResponsePartitionData) append(dst []byte, e *encode.Encoder) []byte {
@@ -206,26 +204,27 @@ func (x *ResponsePartitionData) append(dst []byte, e *encode.Encoder) []byte {
 }
 
 type memoryResponse struct {
-	common                encode.Memory
 	owner                 *ResponseData // a copy of the struct gets its own memory
-	slabResponseGroup     []ResponseGroupData
-	spareGroups           []ResponseGroupData
-	slabResponseTopic     []ResponseTopicData
-	slabResponsePartition []ResponsePartitionData
+	common                encode.Memory
+	slabResponseGroup     encode.Slab[ResponseGroupData]
+	slabResponseTopic     encode.Slab[ResponseTopicData]
+	slabResponsePartition encode.Slab[ResponsePartitionData]
+	spareGroups           encode.Slab[ResponseGroupData]
 }
 
 //go:noinline
 func (x *ResponseData) resetMemory() *memoryResponse {
-	if cap(x.mem) == 0 || x.mem[:1][0].owner != x {
+	mem := encode.Hidden(x.mem)
+	if mem == nil || mem.owner != x || mem.common.Shared {
 		x.mem = []memoryResponse{{owner: x}}[:0]
+		mem = encode.Hidden(x.mem)
 	}
-	mem := &x.mem[:1][0]
 	mem.common.Reset()
-	clear(mem.slabResponseGroup)
-	mem.slabResponseGroup = mem.slabResponseGroup[:0]
-	clear(mem.slabResponseTopic)
-	mem.slabResponseTopic = mem.slabResponseTopic[:0]
-	mem.slabResponsePartition = mem.slabResponsePartition[:0]
+	clear(mem.slabResponseGroup.Used)
+	mem.slabResponseGroup.Used, mem.slabResponseGroup.Old, mem.slabResponseGroup.Gaps = mem.slabResponseGroup.Used[:0], nil, 0
+	clear(mem.slabResponseTopic.Used)
+	mem.slabResponseTopic.Used, mem.slabResponseTopic.Old, mem.slabResponseTopic.Gaps = mem.slabResponseTopic.Used[:0], nil, 0
+	mem.slabResponsePartition.Used, mem.slabResponsePartition.Old, mem.slabResponsePartition.Gaps = mem.slabResponsePartition.Used[:0], nil, 0
 	return mem
 }
 
@@ -237,82 +236,105 @@ func (x *ResponseData) Reset() {
 	kept := x.mem
 	*x = ResponseData{}
 	x.mem = kept
-	if room := encode.Room(&mem.spareGroups, oldGroups); room != nil {
-		x.Groups = room
-	}
+	x.Groups = encode.Room(&mem.slabResponseGroup, &mem.spareGroups, oldGroups)
 }
 
 // CopyTo copies the whole message into d, with its strings and bytes. It reuses the
 // memory that d made, so what d had before is no longer valid; slices that were assigned
-// to d are left alone.
+// to d are left alone. To keep an array, set its field to nil or another slice: CopyTo
+// then allocates new memory.
 func (m *Response) CopyTo(d *ResponseData) {
-	mem := d.resetMemory()
-	mem.common.Body, mem.common.Copied = append(mem.common.Body[:0], m.Body()...), true
-	v := *m
-	v.c.Rebase(mem.common.Body)
-	v.copyTo(d, mem)
+	if mem := encode.Hidden(d.mem); mem != nil && mem.owner == d {
+		kept, made := encode.Span(d.Groups), uint64(0)
+		for s := &mem.slabResponseGroup; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+			for i := range all {
+				x := &all[i]
+				kept += encode.Span(x.Topics)
+			}
+		}
+		for s := &mem.slabResponseTopic; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+			for i := range all {
+				x := &all[i]
+				kept += encode.Span(x.Partitions)
+			}
+		}
+		for s := &mem.slabResponsePartition; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+		}
+		if kept != made || !mem.common.HasTags() {
+			d.mem = nil // the program may have taken an array out
+		}
+	}
+	mem, v := d.resetMemory(), *m
+	v.c.Rebase(mem.common.Copy(m.Body()))
+	d.fill(&v, mem)
 }
 
 // BorrowTo is like CopyTo, but strings, bytes and records alias the body: leave it
-// unchanged until d is written. m may parse another body before that.
+// unchanged until d is written. m may parse another body before that. BorrowTo reuses
+// all arrays that d made, even those taken out of their fields.
 func (m *Response) BorrowTo(d *ResponseData) {
 	mem := d.resetMemory()
 	mem.common.Borrow(m.Body())
-	m.copyTo(d, mem)
+	d.fill(m, mem)
 }
 
-func (v *Response) copyTo(d *ResponseData, mem *memoryResponse) {
+func (d *ResponseData) fill(v *Response, mem *memoryResponse) {
 	d.ThrottleTimeMs = v.ThrottleTimeMs()
-	d.Groups = []ResponseGroupData{}
-	if v := v.Groups(); v.Len() > 0 {
-		all := encode.Take(&mem.slabResponseGroup, v.Len())
-		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
-		}
-		d.Groups = all
+	d.Groups = encode.Take(&mem.slabResponseGroup, v.Groups().Len())
+	for i := range d.Groups {
+		d.Groups[i].fill(v.Groups().At(i), mem)
 	}
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v ResponseGroup) copyTo(d *ResponseGroupData, mem *memoryResponse) {
+func (d *ResponseGroupData) fill(v ResponseGroup, mem *memoryResponse) {
 	d.GroupID = v.GroupID()
-	d.Topics = []ResponseTopicData{}
-	if v := v.Topics(); v.Len() > 0 {
-		all := encode.Take(&mem.slabResponseTopic, v.Len())
-		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
-		}
-		d.Topics = all
+	d.Topics = encode.Take(&mem.slabResponseTopic, v.Topics().Len())
+	for i := range d.Topics {
+		d.Topics[i].fill(v.Topics().At(i), mem)
 	}
 	d.ErrorCode = v.ErrorCode()
 	d.ErrorMessage = v.ErrorMessage()
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v ResponseTopic) copyTo(d *ResponseTopicData, mem *memoryResponse) {
+func (d *ResponseTopicData) fill(v ResponseTopic, mem *memoryResponse) {
 	d.Topic = v.Topic()
 	d.TopicID = v.TopicID()
-	d.Partitions = []ResponsePartitionData{}
-	if v := v.Partitions(); v.Len() > 0 {
-		all := encode.Take(&mem.slabResponsePartition, v.Len())
-		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
-		}
-		d.Partitions = all
+	d.Partitions = encode.Take(&mem.slabResponsePartition, v.Partitions().Len())
+	for i := range d.Partitions {
+		d.Partitions[i].fill(v.Partitions().At(i), mem)
 	}
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v ResponsePartition) copyTo(d *ResponsePartitionData, mem *memoryResponse) {
+func (d *ResponsePartitionData) fill(v ResponsePartition, mem *memoryResponse) {
+	if b := v.m.Checked(); v.m.Version >= 1 && v.s[1] == view.NullBase && b[v.s[2]] == 0 {
+		w := (*[26]byte)(b[v.s[0]:])
+		d.Partition = int32(binary.BigEndian.Uint32(w[0:]))
+		d.StartOffset = int64(binary.BigEndian.Uint64(w[4:]))
+		d.LeaderEpoch = int32(binary.BigEndian.Uint32(w[12:]))
+		d.Lag = int64(binary.BigEndian.Uint64(w[16:]))
+		d.ErrorCode = fastcodec.ErrorCode(binary.BigEndian.Uint16(w[24:]))
+		d.ErrorMessage = nil
+		d.UnknownTags = nil
+		return
+	}
 	d.Partition = v.Partition()
 	d.StartOffset = v.StartOffset()
 	d.LeaderEpoch = v.LeaderEpoch()
@@ -321,6 +343,6 @@ func (v ResponsePartition) copyTo(d *ResponsePartitionData, mem *memoryResponse)
 	d.ErrorMessage = v.ErrorMessage()
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }

@@ -22,7 +22,7 @@ type ResponseData struct {
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
 
-	mem []memoryResponse // one, beyond the length, where reflect.DeepEqual and fmt don't look
+	mem []memoryResponse // see encode.Hidden
 }
 
 // NewResponseData returns a ResponseData with Kafka's defaults.
@@ -30,14 +30,16 @@ func NewResponseData() ResponseData { return ResponseData{} }
 
 // AddPartition appends a ResponsePartitionData with Kafka's defaults, and a
 // ResponseTopicData before it unless the last one is of the same topic. The result is
-// valid until the next call. After Reset or BorrowTo, it reuses the memory of x.
+// valid until the next call. After Reset or BorrowTo, it reuses the memory of x. After
+// AddPartitionOf and until the next Reset, CopyTo or BorrowTo, it finds its topic
+// anywhere in x.
 func (x *ResponseData) AddPartition(topic []byte, id fastcodec.UUID, partition int32) *ResponsePartitionData {
 	var t *ResponseTopicData
-	if n := len(x.Topics); n > 0 && (cap(x.mem) == 0 || x.mem[:1][0].owner == x && !x.mem[:1][0].common.Copied) {
+	if mem, n := encode.Hidden(x.mem), len(x.Topics); n > 0 && (mem == nil || mem.owner == x && !mem.common.Copied) {
 		t = &x.Topics[n-1]
 	}
 	if t == nil || !(encode.Identical(t.Topic, topic) && t.TopicID == id) || len(t.Partitions) == cap(t.Partitions) {
-		t = x.lastTopic(topic, id)
+		t = x.topicFor(topic, id)
 	}
 	n := len(t.Partitions)
 	t.Partitions = t.Partitions[:n+1]
@@ -50,18 +52,25 @@ func (x *ResponseData) AddPartition(topic []byte, id fastcodec.UUID, partition i
 	return p
 }
 
-func (x *ResponseData) lastTopic(topic []byte, id fastcodec.UUID) *ResponseTopicData {
-	if cap(x.mem) > 0 && x.mem[:1][0].owner != x {
-		x.detach()
+func (x *ResponseData) topicFor(topic []byte, id fastcodec.UUID) *ResponseTopicData {
+	mem := encode.Hidden(x.mem)
+	if mem != nil && mem.owner != x {
+		mem = x.detach()
+	} else if mem != nil && mem.common.Copied {
+		mem.common.Shared = true
 	}
-	if cap(x.mem) > 0 && x.mem[:1][0].common.Copied {
-		x.mem[:1][0].slabResponsePartition = nil // the array may lie there, and is now the caller's to keep
+	i := len(x.Topics) - 1
+	if i < 0 || !encode.Equal(x.Topics[i].Topic, topic) || x.Topics[i].TopicID != id {
+		if i++; mem != nil && mem.topics.Keys != 0 {
+			mem.topics.From(nil)
+			i = x.findTopic(mem, topic, id)
+		}
+		if i == len(x.Topics) {
+			next := x.addTopic()
+			next.Topic, next.TopicID = topic, id
+		}
 	}
-	if t := x.Topics; len(t) == 0 || string(t[len(t)-1].Topic) != string(topic) || t[len(t)-1].TopicID != id {
-		next := x.addTopic()
-		next.Topic, next.TopicID = topic, id
-	}
-	t := &x.Topics[len(x.Topics)-1]
+	t := &x.Topics[i]
 	if len(t.Partitions) == cap(t.Partitions) {
 		x.grow(t)
 	}
@@ -73,72 +82,96 @@ func (x *ResponseData) lastTopic(topic []byte, id fastcodec.UUID) *ResponseTopic
 // alias the body of v: leave it unchanged until x is written. Rename or replace topics
 // only after the last call. The result is valid until the next call.
 func (x *ResponseData) AddPartitionOf(v ResponsePartition) *ResponsePartitionData {
-	if cap(x.mem) == 0 || x.mem[:1][0].owner != x {
-		x.detach()
-		x.resetMemory()
+	var t *ResponseTopicData
+	mem := encode.Hidden(x.mem)
+	if mem != nil && mem.owner == x && mem.topics.Last < len(x.Topics) && mem.topics.Reads(v.m.Checked()) {
+		t = &x.Topics[mem.topics.Last]
 	}
-	mem := &x.mem[:1][0]
-	mem.common.Copied = false
-	mem.common.Borrow(v.m.Checked())
-	i, topic, id := mem.topics.Last, v.Topic(), v.TopicID()
-	if i >= len(x.Topics) || string(x.Topics[i].Topic) != string(topic) || x.Topics[i].TopicID != id {
-		if len(x.Topics) <= encode.FewTopics {
-			for i = 0; i < len(x.Topics) && (string(x.Topics[i].Topic) != string(topic) || x.Topics[i].TopicID != id); {
-				i++
-			}
-			mem.topics.Forget()
-		} else {
-			mem.topics.From(v.m.Body)
-			i = mem.topics.Find(topic, id, len(x.Topics), func(i int) ([]byte, fastcodec.UUID) {
-				return x.Topics[i].Topic, x.Topics[i].TopicID
-			})
-		}
-		if mem.topics.Last = i; i == len(x.Topics) {
-			v, d := ResponseTopic{m: v.m, s: v.topic}, x.addTopic()
-			d.ErrorCode = v.ErrorCode()
-			d.Topic = v.Topic()
-			d.TopicID = v.TopicID()
-			d.IsInternal = v.IsInternal()
-			d.TopicAuthorizedOperations = v.TopicAuthorizedOperations()
-			d.UnknownTags = nil
-			if t := v.UnknownTags(); t.Len() > 0 {
-				d.UnknownTags = mem.common.Tags(t)
-			}
-			d.Partitions = encode.Take(&mem.slabResponsePartition, min(4*v.Partitions().Len(), 16))[:0]
-		}
+	if t == nil || !encode.Equal(t.Topic, v.Topic()) || t.TopicID != v.TopicID() {
+		t, mem = x.topicOf(ResponseTopic{m: v.m, s: v.topic})
 	}
-	t := &x.Topics[i]
 	if len(t.Partitions) == cap(t.Partitions) {
 		x.grow(t)
 	}
 	n := len(t.Partitions)
 	t.Partitions = t.Partitions[:n+1]
 	p := &t.Partitions[n]
-	v.copyTo(p, mem)
+	p.fill(v, mem)
 	if mem.topics.Due() {
 		x.dropWaste(mem)
 	}
 	return p
 }
 
-func (x *ResponseData) grow(t *ResponseTopicData) {
-	if cap(x.mem) == 0 || x.mem[:1][0].common.Copied {
-		t.Partitions = append(t.Partitions, ResponsePartitionData{})[:len(t.Partitions)]
-		return
+func (x *ResponseData) topicOf(v ResponseTopic) (*ResponseTopicData, *memoryResponse) {
+	mem := encode.Hidden(x.mem)
+	if mem == nil || mem.owner != x {
+		if mem = x.detach(); mem == nil {
+			mem = x.resetMemory()
+		}
 	}
-	mem := &x.mem[:1][0]
-	if t.Partitions = encode.Grow(&mem.slabResponsePartition, t.Partitions); mem.topics.Due() {
+	if body := v.m.Checked(); !mem.topics.Reads(body) {
+		mem.common.BorrowMore(body)
+		mem.topics.Merge(body, 3)
+	}
+	i, topic, id := 0, v.Topic(), v.TopicID()
+	if len(x.Topics) > encode.FewTopics {
+		i = x.findTopic(mem, topic, id)
+	} else {
+		for mem.topics.Forget(); i < len(x.Topics) && !mem.topics.Keys.Same(topic, id, x.Topics[i].Topic, x.Topics[i].TopicID); {
+			i++
+		}
+	}
+	if mem.topics.Last = i; i < len(x.Topics) {
+		return &x.Topics[i], mem
+	}
+	d := x.addTopic()
+	d.Topic, d.TopicID = topic, id
+	d.ErrorCode = v.ErrorCode()
+	d.IsInternal = v.IsInternal()
+	d.TopicAuthorizedOperations = v.TopicAuthorizedOperations()
+	d.UnknownTags = nil
+	if t := v.UnknownTags(); t.Len() > 0 {
+		mem.common.Tags(&d.UnknownTags, t)
+	}
+	d.Partitions = encode.Take(&mem.slabResponsePartition, min(4*v.Partitions().Len(), 16))[:0]
+	return d, mem
+}
+
+//go:noinline
+func (x *ResponseData) findTopic(mem *memoryResponse, topic []byte, id fastcodec.UUID) int {
+	return mem.topics.Find(topic, id, len(x.Topics), func(i int) ([]byte, fastcodec.UUID) {
+		return x.Topics[i].Topic, x.Topics[i].TopicID
+	})
+}
+
+func (x *ResponseData) grow(t *ResponseTopicData) {
+	if mem := encode.Hidden(x.mem); mem == nil || mem.common.Copied {
+		t.Partitions = encode.Grow(nil, t.Partitions)
+	} else if t.Partitions = encode.Grow(&mem.slabResponsePartition, t.Partitions); mem.topics.Due() {
 		x.dropWaste(mem)
 	}
 }
 
 //go:noinline
-func (x *ResponseData) detach() {
-	x.mem, x.Topics = nil, append(x.Topics[:0:0], x.Topics...)
+func (x *ResponseData) detach() *memoryResponse {
+	x.Topics = append(x.Topics[:0:0], x.Topics...)
 	for i := range x.Topics {
 		p := x.Topics[i].Partitions
 		x.Topics[i].Partitions = p[:len(p):len(p)]
 	}
+	return x.dropMemory()
+}
+
+//go:noinline
+func (x *ResponseData) dropMemory() (mem *memoryResponse) {
+	old := encode.Hidden(x.mem)
+	if x.mem = nil; old != nil && old.common.Parsed {
+		mem = x.resetMemory()
+		mem.common.Inherit(&old.common)
+		mem.topics.Keys = old.topics.Keys
+	}
+	return mem
 }
 
 //go:noinline
@@ -148,21 +181,18 @@ func (x *ResponseData) dropWaste(mem *memoryResponse) {
 		n += len(x.Topics[i].Partitions)
 	}
 	if mem.topics.Wasted(n) {
-		x.mem = nil
+		x.dropMemory()
 	}
 }
 
 func (x *ResponseData) addTopic() *ResponseTopicData {
 	n := len(x.Topics)
-	if cap(x.mem) > 0 {
-		if mem := &x.mem[:1][0]; mem.common.Copied {
-			mem.slabResponseTopic = nil // the array may lie there, and is now the caller's to keep
-		} else if n == cap(x.Topics) {
-			x.Topics = encode.Grow(&mem.slabResponseTopic, x.Topics)
-		}
-	}
 	if n == cap(x.Topics) {
-		x.Topics = append(x.Topics, ResponseTopicData{})
+		var slab *encode.Slab[ResponseTopicData]
+		if mem := encode.Hidden(x.mem); mem != nil && !mem.common.Copied {
+			slab = &mem.slabResponseTopic
+		}
+		x.Topics = encode.Grow(slab, x.Topics)
 	}
 	x.Topics = x.Topics[:n+1]
 	t := &x.Topics[n]
@@ -261,13 +291,16 @@ func (x *ResponseData) APIKey() fastcodec.APIKey { return fastcodec.DescribeTopi
 func (x *ResponseData) MessageName() string { return "DescribeTopicPartitionsResponse" }
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
-// written, it returns dst as it was, and an *fastcodec.Error that names the field.
+// written, it returns dst as it was, and an *fastcodec.Error that names the field. It
+// also fails if it would overwrite a body that x borrows from.
 func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
-	if cap(x.mem) > 0 {
-		x.mem[:1][0].common.CheckBorrowed()
-	}
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: true}
-	if version >= 0 && version <= 0 {
+	if mem := encode.Hidden(x.mem); mem != nil && mem.common.Near(dst) {
+		e.Check(&mem.common, x, dst)
+	} else if encode.Debug {
+		e.Check(nil, x, dst)
+	}
+	if version >= 0 && version <= 0 && !e.Failed {
 		dst := dst
 		dst = binary.BigEndian.AppendUint32(dst, uint32(x.ThrottleTimeMs))
 		dst = e.Count(dst, len(x.Topics))
@@ -335,7 +368,7 @@ func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 	}
 	y := *x // a copy, so that x can stay on the caller's stack
-	return dst, encode.Explain(&y, "DescribeTopicPartitionsResponse", version, 0, 0, 0)
+	return e.Finish(&y, dst, "DescribeTopicPartitionsResponse", 0, 0, 0)
 }
 
 func (x *ResponsePartitionData) append(dst []byte, e *encode.Encoder) []byte {
@@ -360,28 +393,31 @@ func (x *ResponseNextCursorData) append(dst []byte, e *encode.Encoder) []byte {
 }
 
 type memoryResponse struct {
-	common                 encode.Memory
 	owner                  *ResponseData // a copy of the struct gets its own memory
+	common                 encode.Memory
 	topics                 encode.Topics
-	slabResponseTopic      []ResponseTopicData
-	spareTopics            []ResponseTopicData
-	slabResponseNextCursor []ResponseNextCursorData
-	slabResponsePartition  []ResponsePartitionData
+	slabResponseTopic      encode.Slab[ResponseTopicData]
+	slabResponseNextCursor encode.Slab[ResponseNextCursorData]
+	slabResponsePartition  encode.Slab[ResponsePartitionData]
+	slabInt32              encode.Slab[int32]
+	spareTopics            encode.Slab[ResponseTopicData]
 }
 
 //go:noinline
 func (x *ResponseData) resetMemory() *memoryResponse {
-	if cap(x.mem) == 0 || x.mem[:1][0].owner != x {
+	mem := encode.Hidden(x.mem)
+	if mem == nil || mem.owner != x || mem.common.Shared {
 		x.mem = []memoryResponse{{owner: x}}[:0]
+		mem = encode.Hidden(x.mem)
 	}
-	mem := &x.mem[:1][0]
 	mem.common.Reset()
 	mem.topics.Reset()
-	clear(mem.slabResponseTopic)
-	mem.slabResponseTopic = mem.slabResponseTopic[:0]
-	clear(mem.slabResponseNextCursor)
-	mem.slabResponseNextCursor = mem.slabResponseNextCursor[:0]
-	mem.slabResponsePartition = mem.slabResponsePartition[:0]
+	clear(mem.slabResponseTopic.Used)
+	mem.slabResponseTopic.Used, mem.slabResponseTopic.Old, mem.slabResponseTopic.Gaps = mem.slabResponseTopic.Used[:0], nil, 0
+	clear(mem.slabResponseNextCursor.Used)
+	mem.slabResponseNextCursor.Used, mem.slabResponseNextCursor.Old, mem.slabResponseNextCursor.Gaps = mem.slabResponseNextCursor.Used[:0], nil, 0
+	mem.slabResponsePartition.Used, mem.slabResponsePartition.Old, mem.slabResponsePartition.Gaps = mem.slabResponsePartition.Used[:0], nil, 0
+	mem.slabInt32.Used, mem.slabInt32.Old, mem.slabInt32.Gaps = mem.slabInt32.Used[:0], nil, 0
 	return mem
 }
 
@@ -393,107 +429,127 @@ func (x *ResponseData) Reset() {
 	kept := x.mem
 	*x = ResponseData{}
 	x.mem = kept
-	if room := encode.Room(&mem.spareTopics, oldTopics); room != nil {
-		x.Topics = room
-	}
+	x.Topics = encode.Room(&mem.slabResponseTopic, &mem.spareTopics, oldTopics)
 }
 
 // CopyTo copies the whole message into d, with its strings and bytes. It reuses the
 // memory that d made, so what d had before is no longer valid; slices that were assigned
-// to d are left alone.
+// to d are left alone. To keep an array, set its field to nil or another slice: CopyTo
+// then allocates new memory.
 func (m *Response) CopyTo(d *ResponseData) {
-	mem := d.resetMemory()
-	mem.common.Body, mem.common.Copied = append(mem.common.Body[:0], m.Body()...), true
-	v := *m
-	v.c.Rebase(mem.common.Body)
-	v.copyTo(d, mem)
+	if mem := encode.Hidden(d.mem); mem != nil && mem.owner == d {
+		kept, made := encode.Span(d.Topics)+encode.SpanOf(d.NextCursor), uint64(0)
+		for s := &mem.slabResponseTopic; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+			for i := range all {
+				x := &all[i]
+				kept += encode.Span(x.Partitions)
+			}
+		}
+		for s := &mem.slabResponseNextCursor; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+		}
+		for s := &mem.slabResponsePartition; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+			for i := range all {
+				x := &all[i]
+				kept += encode.Span(x.ReplicaNodes) + encode.Span(x.IsrNodes) + encode.Span(x.EligibleLeaderReplicas) + encode.Span(x.LastKnownElr) + encode.Span(x.OfflineReplicas)
+			}
+		}
+		for s := &mem.slabInt32; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+		}
+		if kept != made || !mem.common.HasTags() {
+			d.mem = nil // the program may have taken an array out
+		}
+	}
+	mem, v := d.resetMemory(), *m
+	v.c.Rebase(mem.common.Copy(m.Body()))
+	d.fill(&v, mem)
 }
 
 // BorrowTo is like CopyTo, but strings, bytes and records alias the body: leave it
-// unchanged until d is written. m may parse another body before that.
+// unchanged until d is written. m may parse another body before that. BorrowTo reuses
+// all arrays that d made, even those taken out of their fields.
 func (m *Response) BorrowTo(d *ResponseData) {
 	mem := d.resetMemory()
 	mem.common.Borrow(m.Body())
-	m.copyTo(d, mem)
+	d.fill(m, mem)
 }
 
-func (v *Response) copyTo(d *ResponseData, mem *memoryResponse) {
+func (d *ResponseData) fill(v *Response, mem *memoryResponse) {
 	d.ThrottleTimeMs = v.ThrottleTimeMs()
-	d.Topics = []ResponseTopicData{}
-	if v := v.Topics(); v.Len() > 0 {
-		all := encode.Take(&mem.slabResponseTopic, v.Len())
-		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
-		}
-		d.Topics = all
+	d.Topics = encode.Take(&mem.slabResponseTopic, v.Topics().Len())
+	for i := range d.Topics {
+		d.Topics[i].fill(v.Topics().At(i), mem)
 	}
 	d.NextCursor = nil
 	if v := v.NextCursor(); !v.IsNull() {
 		d.NextCursor = &encode.Take(&mem.slabResponseNextCursor, 1)[0]
-		v.copyTo(d.NextCursor, mem)
+		d.NextCursor.fill(v, mem)
 	}
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v ResponseTopic) copyTo(d *ResponseTopicData, mem *memoryResponse) {
+func (d *ResponseTopicData) fill(v ResponseTopic, mem *memoryResponse) {
 	d.ErrorCode = v.ErrorCode()
 	d.Topic = v.Topic()
 	d.TopicID = v.TopicID()
 	d.IsInternal = v.IsInternal()
-	d.Partitions = []ResponsePartitionData{}
-	if v := v.Partitions(); v.Len() > 0 {
-		all := encode.Take(&mem.slabResponsePartition, v.Len())
-		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
-		}
-		d.Partitions = all
+	d.Partitions = encode.Take(&mem.slabResponsePartition, v.Partitions().Len())
+	for i := range d.Partitions {
+		d.Partitions[i].fill(v.Partitions().At(i), mem)
 	}
 	d.TopicAuthorizedOperations = v.TopicAuthorizedOperations()
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v ResponsePartition) copyTo(d *ResponsePartitionData, mem *memoryResponse) {
+func (d *ResponsePartitionData) fill(v ResponsePartition, mem *memoryResponse) {
 	d.ErrorCode = v.ErrorCode()
 	d.Partition = v.Partition()
 	d.LeaderID = v.LeaderID()
 	d.LeaderEpoch = v.LeaderEpoch()
 	d.ReplicaNodes = nil
 	if v := v.ReplicaNodes(); v.Len() > 0 {
-		d.ReplicaNodes = mem.common.Int32s(v)
+		d.ReplicaNodes = encode.Int32s(&mem.slabInt32, v)
 	}
 	d.IsrNodes = nil
 	if v := v.IsrNodes(); v.Len() > 0 {
-		d.IsrNodes = mem.common.Int32s(v)
+		d.IsrNodes = encode.Int32s(&mem.slabInt32, v)
 	}
 	d.EligibleLeaderReplicas = nil
 	if v := v.EligibleLeaderReplicas(); !v.IsNull() {
-		d.EligibleLeaderReplicas = mem.common.Int32s(v)
+		d.EligibleLeaderReplicas = encode.Int32s(&mem.slabInt32, v)
 	}
 	d.LastKnownElr = nil
 	if v := v.LastKnownElr(); !v.IsNull() {
-		d.LastKnownElr = mem.common.Int32s(v)
+		d.LastKnownElr = encode.Int32s(&mem.slabInt32, v)
 	}
 	d.OfflineReplicas = nil
 	if v := v.OfflineReplicas(); v.Len() > 0 {
-		d.OfflineReplicas = mem.common.Int32s(v)
+		d.OfflineReplicas = encode.Int32s(&mem.slabInt32, v)
 	}
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v ResponseNextCursor) copyTo(d *ResponseNextCursorData, mem *memoryResponse) {
+func (d *ResponseNextCursorData) fill(v ResponseNextCursor, mem *memoryResponse) {
 	d.Topic = v.Topic()
 	d.Partition = v.Partition()
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }

@@ -24,7 +24,7 @@ type ResponseData struct {
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
 
-	mem []memoryResponse // one, beyond the length, where reflect.DeepEqual and fmt don't look
+	mem []memoryResponse // see encode.Hidden
 }
 
 // NewResponseData returns a ResponseData with Kafka's defaults.
@@ -71,24 +71,24 @@ func (x *ResponseData) APIKey() fastcodec.APIKey { return fastcodec.DescribeUser
 func (x *ResponseData) MessageName() string { return "DescribeUserScramCredentialsResponse" }
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
-// written, it returns dst as it was, and an *fastcodec.Error that names the field.
+// written, it returns dst as it was, and an *fastcodec.Error that names the field. It
+// also fails if it would overwrite a body that x borrows from.
 func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
-	if cap(x.mem) > 0 {
-		x.mem[:1][0].common.CheckBorrowed()
-	}
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: true}
-	if version >= 0 && version <= 0 {
+	if mem := encode.Hidden(x.mem); mem != nil && mem.common.Near(dst) {
+		e.Check(&mem.common, x, dst)
+	} else if encode.Debug {
+		e.Check(nil, x, dst)
+	}
+	if version >= 0 && version <= 0 && !e.Failed {
 		dst := dst
-		if f0, n := x.ErrorMessage, len(dst)+72; uint(n) <= uint(cap(dst)) && len(f0) <= 64 && len(x.Results) < 127 {
+		if n := len(dst) + 8; uint(n) <= uint(cap(dst)) && len(x.ErrorMessage) == 0 && len(x.Results) < 127 {
 			w := dst[len(dst):n:n]
 			binary.BigEndian.PutUint32(w[0:4], uint32(x.ThrottleTimeMs))
 			binary.BigEndian.PutUint16(w[4:6], uint16(x.ErrorCode))
-			w[6] = byte(encode.Len(f0, true) + 1)
-			encode.PutLong((*[64]byte)(w[7:71]), f0)
-			encode.PutShort((*[64]byte)(w[7:71]), f0)
-			o := 7 + len(f0)
-			w[o] = byte(len(x.Results) + 1)
-			dst = dst[:len(dst)+o+1]
+			w[6] = byte(encode.Len(x.ErrorMessage, true) + 1)
+			w[7] = byte(len(x.Results) + 1)
+			dst = dst[:len(dst)+8]
 		} else {
 			dst = binary.BigEndian.AppendUint32(dst, uint32(x.ThrottleTimeMs))
 			dst = binary.BigEndian.AppendUint16(dst, uint16(x.ErrorCode))
@@ -97,19 +97,16 @@ func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 		for i := range x.Results {
 			x := &x.Results[i]
-			if f0, f1, n := x.User, x.ErrorMessage, len(dst)+133; uint(n) <= uint(cap(dst)) && len(f0) <= 64 && len(f1) <= 64 && len(x.CredentialInfos) < 127 {
+			if f0, n := x.User, len(dst)+69; uint(n) <= uint(cap(dst)) && len(f0) <= 64 && len(x.ErrorMessage) == 0 && len(x.CredentialInfos) < 127 {
 				w := dst[len(dst):n:n]
 				w[0] = byte(len(f0) + 1)
 				encode.PutLong((*[64]byte)(w[1:65]), f0)
 				encode.PutShort((*[64]byte)(w[1:65]), f0)
 				o := 1 + len(f0)
 				binary.BigEndian.PutUint16(w[o:o+2], uint16(x.ErrorCode))
-				w[o+2] = byte(encode.Len(f1, true) + 1)
-				encode.PutLong((*[64]byte)(w[o+3:o+67]), f1)
-				encode.PutShort((*[64]byte)(w[o+3:o+67]), f1)
-				o += 3 + len(f1)
-				w[o] = byte(len(x.CredentialInfos) + 1)
-				dst = dst[:len(dst)+o+1]
+				w[o+2] = byte(encode.Len(x.ErrorMessage, true) + 1)
+				w[o+3] = byte(len(x.CredentialInfos) + 1)
+				dst = dst[:len(dst)+o+4]
 			} else {
 				dst = e.String(dst, x.User, false)
 				dst = binary.BigEndian.AppendUint16(dst, uint16(x.ErrorCode))
@@ -136,7 +133,7 @@ func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 	}
 	y := *x // a copy, so that x can stay on the caller's stack
-	return dst, encode.Explain(&y, "DescribeUserScramCredentialsResponse", version, 0, 0, 0)
+	return e.Finish(&y, dst, "DescribeUserScramCredentialsResponse", 0, 0, 0)
 }
 
 func (x *ResponseCredentialInfoData) append(dst []byte, e *encode.Encoder) []byte {
@@ -147,23 +144,24 @@ func (x *ResponseCredentialInfoData) append(dst []byte, e *encode.Encoder) []byt
 }
 
 type memoryResponse struct {
-	common                     encode.Memory
 	owner                      *ResponseData // a copy of the struct gets its own memory
-	slabResponseResult         []ResponseResultData
-	spareResults               []ResponseResultData
-	slabResponseCredentialInfo []ResponseCredentialInfoData
+	common                     encode.Memory
+	slabResponseResult         encode.Slab[ResponseResultData]
+	slabResponseCredentialInfo encode.Slab[ResponseCredentialInfoData]
+	spareResults               encode.Slab[ResponseResultData]
 }
 
 //go:noinline
 func (x *ResponseData) resetMemory() *memoryResponse {
-	if cap(x.mem) == 0 || x.mem[:1][0].owner != x {
+	mem := encode.Hidden(x.mem)
+	if mem == nil || mem.owner != x || mem.common.Shared {
 		x.mem = []memoryResponse{{owner: x}}[:0]
+		mem = encode.Hidden(x.mem)
 	}
-	mem := &x.mem[:1][0]
 	mem.common.Reset()
-	clear(mem.slabResponseResult)
-	mem.slabResponseResult = mem.slabResponseResult[:0]
-	mem.slabResponseCredentialInfo = mem.slabResponseCredentialInfo[:0]
+	clear(mem.slabResponseResult.Used)
+	mem.slabResponseResult.Used, mem.slabResponseResult.Old, mem.slabResponseResult.Gaps = mem.slabResponseResult.Used[:0], nil, 0
+	mem.slabResponseCredentialInfo.Used, mem.slabResponseCredentialInfo.Old, mem.slabResponseCredentialInfo.Gaps = mem.slabResponseCredentialInfo.Used[:0], nil, 0
 	return mem
 }
 
@@ -176,71 +174,79 @@ func (x *ResponseData) Reset() {
 	*x = ResponseData{}
 	x.ErrorMessage = []byte{}
 	x.mem = kept
-	if room := encode.Room(&mem.spareResults, oldResults); room != nil {
-		x.Results = room
-	}
+	x.Results = encode.Room(&mem.slabResponseResult, &mem.spareResults, oldResults)
 }
 
 // CopyTo copies the whole message into d, with its strings and bytes. It reuses the
 // memory that d made, so what d had before is no longer valid; slices that were assigned
-// to d are left alone.
+// to d are left alone. To keep an array, set its field to nil or another slice: CopyTo
+// then allocates new memory.
 func (m *Response) CopyTo(d *ResponseData) {
-	mem := d.resetMemory()
-	mem.common.Body, mem.common.Copied = append(mem.common.Body[:0], m.Body()...), true
-	v := *m
-	v.c.Rebase(mem.common.Body)
-	v.copyTo(d, mem)
+	if mem := encode.Hidden(d.mem); mem != nil && mem.owner == d {
+		kept, made := encode.Span(d.Results), uint64(0)
+		for s := &mem.slabResponseResult; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+			for i := range all {
+				x := &all[i]
+				kept += encode.Span(x.CredentialInfos)
+			}
+		}
+		for s := &mem.slabResponseCredentialInfo; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+		}
+		if kept != made || !mem.common.HasTags() {
+			d.mem = nil // the program may have taken an array out
+		}
+	}
+	mem, v := d.resetMemory(), *m
+	v.c.Rebase(mem.common.Copy(m.Body()))
+	d.fill(&v, mem)
 }
 
 // BorrowTo is like CopyTo, but strings, bytes and records alias the body: leave it
-// unchanged until d is written. m may parse another body before that.
+// unchanged until d is written. m may parse another body before that. BorrowTo reuses
+// all arrays that d made, even those taken out of their fields.
 func (m *Response) BorrowTo(d *ResponseData) {
 	mem := d.resetMemory()
 	mem.common.Borrow(m.Body())
-	m.copyTo(d, mem)
+	d.fill(m, mem)
 }
 
-func (v *Response) copyTo(d *ResponseData, mem *memoryResponse) {
+func (d *ResponseData) fill(v *Response, mem *memoryResponse) {
 	d.ThrottleTimeMs = v.ThrottleTimeMs()
 	d.ErrorCode = v.ErrorCode()
 	d.ErrorMessage = v.ErrorMessage()
-	d.Results = []ResponseResultData{}
-	if v := v.Results(); v.Len() > 0 {
-		all := encode.Take(&mem.slabResponseResult, v.Len())
-		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
-		}
-		d.Results = all
+	d.Results = encode.Take(&mem.slabResponseResult, v.Results().Len())
+	for i := range d.Results {
+		d.Results[i].fill(v.Results().At(i), mem)
 	}
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v ResponseResult) copyTo(d *ResponseResultData, mem *memoryResponse) {
+func (d *ResponseResultData) fill(v ResponseResult, mem *memoryResponse) {
 	d.User = v.User()
 	d.ErrorCode = v.ErrorCode()
 	d.ErrorMessage = v.ErrorMessage()
-	d.CredentialInfos = []ResponseCredentialInfoData{}
-	if v := v.CredentialInfos(); v.Len() > 0 {
-		all := encode.Take(&mem.slabResponseCredentialInfo, v.Len())
-		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
-		}
-		d.CredentialInfos = all
+	d.CredentialInfos = encode.Take(&mem.slabResponseCredentialInfo, v.CredentialInfos().Len())
+	for i := range d.CredentialInfos {
+		d.CredentialInfos[i].fill(v.CredentialInfos().At(i), mem)
 	}
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v ResponseCredentialInfo) copyTo(d *ResponseCredentialInfoData, mem *memoryResponse) {
+func (d *ResponseCredentialInfoData) fill(v ResponseCredentialInfo, mem *memoryResponse) {
 	d.Mechanism = v.Mechanism()
 	d.Iterations = v.Iterations()
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }

@@ -29,7 +29,7 @@ type ResponseData struct {
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
 
-	mem []memoryResponse // one, beyond the length, where reflect.DeepEqual and fmt don't look
+	mem []memoryResponse // see encode.Hidden
 }
 
 // NewResponseData returns a ResponseData with Kafka's defaults.
@@ -37,14 +37,16 @@ func NewResponseData() ResponseData { return ResponseData{} }
 
 // AddPartition appends a ResponsePartitionData with Kafka's defaults, and a
 // ResponseTopicData before it unless the last one is of the same topic. The result is
-// valid until the next call. After Reset or BorrowTo, it reuses the memory of x.
+// valid until the next call. After Reset or BorrowTo, it reuses the memory of x. After
+// AddPartitionOf and until the next Reset, CopyTo or BorrowTo, it finds its topic
+// anywhere in x.
 func (x *ResponseData) AddPartition(topic []byte, id fastcodec.UUID, partition int32) *ResponsePartitionData {
 	var t *ResponseTopicData
-	if n := len(x.Topics); n > 0 && (cap(x.mem) == 0 || x.mem[:1][0].owner == x && !x.mem[:1][0].common.Copied) {
+	if mem, n := encode.Hidden(x.mem), len(x.Topics); n > 0 && (mem == nil || mem.owner == x && !mem.common.Copied) {
 		t = &x.Topics[n-1]
 	}
 	if t == nil || !(encode.Identical(t.Topic, topic) && t.TopicID == id) || len(t.Partitions) == cap(t.Partitions) {
-		t = x.lastTopic(topic, id)
+		t = x.topicFor(topic, id)
 	}
 	n := len(t.Partitions)
 	t.Partitions = t.Partitions[:n+1]
@@ -62,18 +64,25 @@ func (x *ResponseData) AddPartition(topic []byte, id fastcodec.UUID, partition i
 	return p
 }
 
-func (x *ResponseData) lastTopic(topic []byte, id fastcodec.UUID) *ResponseTopicData {
-	if cap(x.mem) > 0 && x.mem[:1][0].owner != x {
-		x.detach()
+func (x *ResponseData) topicFor(topic []byte, id fastcodec.UUID) *ResponseTopicData {
+	mem := encode.Hidden(x.mem)
+	if mem != nil && mem.owner != x {
+		mem = x.detach()
+	} else if mem != nil && mem.common.Copied {
+		mem.common.Shared = true
 	}
-	if cap(x.mem) > 0 && x.mem[:1][0].common.Copied {
-		x.mem[:1][0].slabResponsePartition = nil // the array may lie there, and is now the caller's to keep
+	i := len(x.Topics) - 1
+	if i < 0 || !encode.Equal(x.Topics[i].Topic, topic) || x.Topics[i].TopicID != id {
+		if i++; mem != nil && mem.topics.Keys != 0 {
+			mem.topics.From(nil)
+			i = x.findTopic(mem, topic, id)
+		}
+		if i == len(x.Topics) {
+			next := x.addTopic()
+			next.Topic, next.TopicID = topic, id
+		}
 	}
-	if t := x.Topics; len(t) == 0 || string(t[len(t)-1].Topic) != string(topic) || t[len(t)-1].TopicID != id {
-		next := x.addTopic()
-		next.Topic, next.TopicID = topic, id
-	}
-	t := &x.Topics[len(x.Topics)-1]
+	t := &x.Topics[i]
 	if len(t.Partitions) == cap(t.Partitions) {
 		x.grow(t)
 	}
@@ -85,69 +94,97 @@ func (x *ResponseData) lastTopic(topic []byte, id fastcodec.UUID) *ResponseTopic
 // alias the body of v: leave it unchanged until x is written. Rename or replace topics
 // only after the last call. The result is valid until the next call.
 func (x *ResponseData) AddPartitionOf(v ResponsePartition) *ResponsePartitionData {
-	if cap(x.mem) == 0 || x.mem[:1][0].owner != x {
-		x.detach()
-		x.resetMemory()
+	var t *ResponseTopicData
+	mem := encode.Hidden(x.mem)
+	if mem != nil && mem.owner == x && mem.topics.Last < len(x.Topics) && mem.topics.Reads(v.m.Checked()) {
+		t = &x.Topics[mem.topics.Last]
 	}
-	mem := &x.mem[:1][0]
-	mem.common.Copied = false
-	mem.common.Borrow(v.m.Checked())
-	i, topic, id := mem.topics.Last, v.Topic(), v.TopicID()
-	if i >= len(x.Topics) || string(x.Topics[i].Topic) != string(topic) || x.Topics[i].TopicID != id {
-		if len(x.Topics) <= encode.FewTopics {
-			for i = 0; i < len(x.Topics) && (string(x.Topics[i].Topic) != string(topic) || x.Topics[i].TopicID != id); {
-				i++
-			}
-			mem.topics.Forget()
-		} else {
-			mem.topics.From(v.m.Body)
-			i = mem.topics.Find(topic, id, len(x.Topics), func(i int) ([]byte, fastcodec.UUID) {
-				return x.Topics[i].Topic, x.Topics[i].TopicID
-			})
-		}
-		if mem.topics.Last = i; i == len(x.Topics) {
-			v, d := ResponseTopic{m: v.m, s: v.topic}, x.addTopic()
-			d.Topic = v.Topic()
-			d.TopicID = v.TopicID()
-			d.UnknownTags = nil
-			if t := v.UnknownTags(); t.Len() > 0 {
-				d.UnknownTags = mem.common.Tags(t)
-			}
-			d.Partitions = encode.Take(&mem.slabResponsePartition, min(4*v.Partitions().Len(), 16))[:0]
-		}
+	if t == nil || !encode.Equal(t.Topic, v.Topic()) || t.TopicID != v.TopicID() {
+		t, mem = x.topicOf(ResponseTopic{m: v.m, s: v.topic})
 	}
-	t := &x.Topics[i]
 	if len(t.Partitions) == cap(t.Partitions) {
 		x.grow(t)
 	}
 	n := len(t.Partitions)
 	t.Partitions = t.Partitions[:n+1]
 	p := &t.Partitions[n]
-	v.copyTo(p, mem)
+	p.fill(v, mem)
 	if mem.topics.Due() {
 		x.dropWaste(mem)
 	}
 	return p
 }
 
-func (x *ResponseData) grow(t *ResponseTopicData) {
-	if cap(x.mem) == 0 || x.mem[:1][0].common.Copied {
-		t.Partitions = append(t.Partitions, ResponsePartitionData{})[:len(t.Partitions)]
-		return
+func (x *ResponseData) topicOf(v ResponseTopic) (*ResponseTopicData, *memoryResponse) {
+	mem := encode.Hidden(x.mem)
+	if mem == nil || mem.owner != x {
+		if mem = x.detach(); mem == nil {
+			mem = x.resetMemory()
+		}
 	}
-	mem := &x.mem[:1][0]
-	if t.Partitions = encode.Grow(&mem.slabResponsePartition, t.Partitions); mem.topics.Due() {
+	if body := v.m.Checked(); !mem.topics.Reads(body) {
+		mem.common.BorrowMore(body)
+		keys := encode.Keys(1)
+		if v.m.Version >= 13 {
+			keys = 2
+		}
+		mem.topics.Merge(body, keys)
+	}
+	i, topic, id := 0, v.Topic(), v.TopicID()
+	if len(x.Topics) > encode.FewTopics {
+		i = x.findTopic(mem, topic, id)
+	} else {
+		for mem.topics.Forget(); i < len(x.Topics) && !mem.topics.Keys.Same(topic, id, x.Topics[i].Topic, x.Topics[i].TopicID); {
+			i++
+		}
+	}
+	if mem.topics.Last = i; i < len(x.Topics) {
+		return &x.Topics[i], mem
+	}
+	d := x.addTopic()
+	d.Topic, d.TopicID = topic, id
+	d.UnknownTags = nil
+	if t := v.UnknownTags(); t.Len() > 0 {
+		mem.common.Tags(&d.UnknownTags, t)
+	}
+	d.Partitions = encode.Take(&mem.slabResponsePartition, min(4*v.Partitions().Len(), 16))[:0]
+	return d, mem
+}
+
+//go:noinline
+func (x *ResponseData) findTopic(mem *memoryResponse, topic []byte, id fastcodec.UUID) int {
+	return mem.topics.Find(topic, id, len(x.Topics), func(i int) ([]byte, fastcodec.UUID) {
+		return x.Topics[i].Topic, x.Topics[i].TopicID
+	})
+}
+
+func (x *ResponseData) grow(t *ResponseTopicData) {
+	if mem := encode.Hidden(x.mem); mem == nil || mem.common.Copied {
+		t.Partitions = encode.Grow(nil, t.Partitions)
+	} else if t.Partitions = encode.Grow(&mem.slabResponsePartition, t.Partitions); mem.topics.Due() {
 		x.dropWaste(mem)
 	}
 }
 
 //go:noinline
-func (x *ResponseData) detach() {
-	x.mem, x.Topics = nil, append(x.Topics[:0:0], x.Topics...)
+func (x *ResponseData) detach() *memoryResponse {
+	x.Topics = append(x.Topics[:0:0], x.Topics...)
 	for i := range x.Topics {
 		p := x.Topics[i].Partitions
 		x.Topics[i].Partitions = p[:len(p):len(p)]
 	}
+	return x.dropMemory()
+}
+
+//go:noinline
+func (x *ResponseData) dropMemory() (mem *memoryResponse) {
+	old := encode.Hidden(x.mem)
+	if x.mem = nil; old != nil && old.common.Parsed {
+		mem = x.resetMemory()
+		mem.common.Inherit(&old.common)
+		mem.topics.Keys = old.topics.Keys
+	}
+	return mem
 }
 
 //go:noinline
@@ -157,21 +194,18 @@ func (x *ResponseData) dropWaste(mem *memoryResponse) {
 		n += len(x.Topics[i].Partitions)
 	}
 	if mem.topics.Wasted(n) {
-		x.mem = nil
+		x.dropMemory()
 	}
 }
 
 func (x *ResponseData) addTopic() *ResponseTopicData {
 	n := len(x.Topics)
-	if cap(x.mem) > 0 {
-		if mem := &x.mem[:1][0]; mem.common.Copied {
-			mem.slabResponseTopic = nil // the array may lie there, and is now the caller's to keep
-		} else if n == cap(x.Topics) {
-			x.Topics = encode.Grow(&mem.slabResponseTopic, x.Topics)
-		}
-	}
 	if n == cap(x.Topics) {
-		x.Topics = append(x.Topics, ResponseTopicData{})
+		var slab *encode.Slab[ResponseTopicData]
+		if mem := encode.Hidden(x.mem); mem != nil && !mem.common.Copied {
+			slab = &mem.slabResponseTopic
+		}
+		x.Topics = encode.Grow(slab, x.Topics)
 	}
 	x.Topics = x.Topics[:n+1]
 	t := &x.Topics[n]
@@ -182,10 +216,10 @@ func (x *ResponseData) addTopic() *ResponseTopicData {
 // ResponseTopicData is a ResponseTopic to write. Its zero value has Kafka's defaults.
 type ResponseTopicData struct {
 	// Topic is the name of the topic. Up to version 12.
-	Topic []byte `kafka:"Topic string 0-12 ignorable"`
+	Topic []byte `kafka:"Topic string 0-12 ignorable or TopicID"`
 	// TopicID is the UUID of the topic; a topic that is deleted and created again receives a
 	// new one. From version 13.
-	TopicID fastcodec.UUID `kafka:"TopicId 13+ ignorable"`
+	TopicID fastcodec.UUID `kafka:"TopicId 13+ ignorable or Topic"`
 	// Partitions are the partitions of this topic.
 	Partitions []ResponsePartitionData
 	// UnknownTags are tagged fields that the schema lacks.
@@ -235,7 +269,7 @@ type ResponsePartitionData struct {
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
 
-	batches encode.Batches // of BorrowRecords
+	joined encode.Joined // see BorrowRecords
 }
 
 // NewResponsePartitionData returns a ResponsePartitionData with Kafka's defaults.
@@ -252,12 +286,12 @@ func NewResponsePartitionData() ResponsePartitionData {
 	}
 }
 
-// BorrowRecords makes AppendTo write the batches, one after another, as Records. Leave
-// the slice and its batches unchanged until then. For several batches, Records holds a
-// placeholder. Assign or truncate the field to replace them; if you extend the
-// placeholder or assign it to another partition, AppendTo fails.
+// BorrowRecords sets Records to the batches, one after another. Leave them unchanged
+// until x is written. If they are adjacent within the capacity of the first, the field
+// aliases them. Otherwise it holds a copy, which is valid until the next Reset, CopyTo
+// or BorrowTo of the message that x is in.
 func (x *ResponsePartitionData) BorrowRecords(batches [][]byte) {
-	x.Records = x.batches.Borrow(batches)
+	x.Records = x.joined.Join(batches)
 }
 
 // ResponseDivergingEpochData is a ResponseDivergingEpoch to write. Its zero value has
@@ -370,13 +404,17 @@ func (x *ResponseData) APIKey() fastcodec.APIKey { return fastcodec.Fetch }
 func (x *ResponseData) MessageName() string { return "FetchResponse" }
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
-// written, it returns dst as it was, and an *fastcodec.Error that names the field.
+// written, it returns dst as it was, and an *fastcodec.Error that names the field. It
+// also fails if it would overwrite a body that x borrows from. If x was filled from a
+// parsed message, it fails rather than write a topic without its name or id.
 func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
-	if cap(x.mem) > 0 {
-		x.mem[:1][0].common.CheckBorrowed()
-	}
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: version >= 12}
-	if version >= 0 && version <= 18 {
+	if mem := encode.Hidden(x.mem); mem != nil && mem.common.Near(dst) {
+		e.Check(&mem.common, x, dst)
+	} else if encode.Debug {
+		e.Check(nil, x, dst)
+	}
+	if version >= 0 && version <= 18 && !e.Failed {
 		dst := dst
 		if e.Version < 7 && x.SessionID != 0 ||
 			e.Version < 16 && len(x.NodeEndpoints) > 0 {
@@ -418,6 +456,12 @@ func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 		for i := range x.Topics {
 			x := &x.Topics[i]
+			if e.Version > 12 && x.TopicID == (fastcodec.UUID{}) && len(x.Topic) > 0 {
+				e.LostTopic = true
+			}
+			if e.Version < 13 && len(x.Topic) == 0 && x.TopicID != (fastcodec.UUID{}) {
+				e.LostTopic = true
+			}
 			if f0, n := x.Topic, len(dst)+70; uint(n) <= uint(cap(dst)) && e.Version <= 11 && len(f0) <= 64 && len(x.Partitions) < 127 {
 				w := dst[len(dst):n:n]
 				binary.BigEndian.PutUint16(w[0:2], uint16(len(f0)))
@@ -482,28 +526,16 @@ func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 				if e.Version >= 4 {
 					for i := range x.AbortedTransactions {
 						x := &x.AbortedTransactions[i]
-						if n := len(dst) + 17; uint(n) <= uint(cap(dst)) && e.Version >= 12 && len(x.UnknownTags) == 0 {
-							w := dst[len(dst):n:n]
-							binary.BigEndian.PutUint64(w[0:8], uint64(x.ProducerID))
-							binary.BigEndian.PutUint64(w[8:16], uint64(x.FirstOffset))
-							w[16] = 0 // no tagged fields
-							dst = dst[:len(dst)+17]
-							continue
-						}
-						if n := len(dst) + 16; uint(n) <= uint(cap(dst)) && e.Version <= 11 && len(x.UnknownTags) == 0 {
-							w := dst[len(dst):n:n]
-							binary.BigEndian.PutUint64(w[0:8], uint64(x.ProducerID))
-							binary.BigEndian.PutUint64(w[8:16], uint64(x.FirstOffset))
-							dst = dst[:len(dst)+16]
-							continue
-						}
-						dst = x.append(dst, e)
+						dst = binary.BigEndian.AppendUint64(dst, uint64(x.ProducerID))
+						dst = binary.BigEndian.AppendUint64(dst, uint64(x.FirstOffset))
+						dst = e.Tags(dst, x.UnknownTags)
 					}
 				}
 				if e.Version >= 11 {
 					dst = binary.BigEndian.AppendUint32(dst, uint32(x.PreferredReadReplica))
 				}
-				dst = e.Batches(dst, x.Records, &x.batches, true)
+				e.Joined(x.Records, &x.joined)
+				dst = e.Records(dst, x.Records, true)
 				if len(x.UnknownTags) > 0 ||
 					e.Version >= 12 && !x.DivergingEpoch.isDefault() ||
 					e.Version >= 12 && !x.CurrentLeader.isDefault() ||
@@ -521,12 +553,15 @@ func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 		} else {
 			dst = e.Tags(dst, nil)
 		}
+		if mem := encode.Hidden(x.mem); e.LostTopic && mem != nil && mem.common.Parsed {
+			e.Failed, e.Parsed = true, true
+		}
 		if !e.Failed {
 			return dst, nil
 		}
 	}
 	y := *x // a copy, so that x can stay on the caller's stack
-	return dst, encode.Explain(&y, "FetchResponse", version, 0, 18, 12)
+	return e.Finish(&y, dst, "FetchResponse", 0, 18, 12)
 }
 
 func (x *ResponseData) appendTags(dst []byte, e *encode.Encoder) []byte {
@@ -543,7 +578,9 @@ func (x *ResponseData) appendTags(dst []byte, e *encode.Encoder) []byte {
 		dst = append(m.Below(dst, 0), 0, 0)
 		at := len(dst)
 		dst = e.Count(dst, len(x.NodeEndpoints))
-		dst = appendResponseNodeEndpoints(dst, x.NodeEndpoints, e)
+		for i := range x.NodeEndpoints {
+			dst = x.NodeEndpoints[i].append(dst, e)
+		}
 		dst = encode.SetTagSize(dst, at)
 	}
 	return m.Rest(dst)
@@ -603,37 +640,6 @@ func (x *ResponseSnapshotIDData) append(dst []byte, e *encode.Encoder) []byte {
 	return dst
 }
 
-func (x *ResponseAbortedTransactionData) append(dst []byte, e *encode.Encoder) []byte {
-	dst = binary.BigEndian.AppendUint64(dst, uint64(x.ProducerID))
-	dst = binary.BigEndian.AppendUint64(dst, uint64(x.FirstOffset))
-	dst = e.Tags(dst, x.UnknownTags)
-	return dst
-}
-
-func appendResponseNodeEndpoints(dst []byte, all []ResponseNodeEndpointData, e *encode.Encoder) []byte {
-	for i := range all {
-		x := &all[i]
-		if f0, f1, n := x.Host, x.Rack, len(dst)+139; uint(n) <= uint(cap(dst)) && len(f0) <= 64 && len(f1) <= 64 && len(x.UnknownTags) == 0 {
-			w := dst[len(dst):n:n]
-			binary.BigEndian.PutUint32(w[0:4], uint32(x.NodeID))
-			w[4] = byte(len(f0) + 1)
-			encode.PutLong((*[64]byte)(w[5:69]), f0)
-			encode.PutShort((*[64]byte)(w[5:69]), f0)
-			o := 5 + len(f0)
-			binary.BigEndian.PutUint32(w[o:o+4], uint32(x.Port))
-			w[o+4] = byte(encode.Len(f1, true) + 1)
-			encode.PutLong((*[64]byte)(w[o+5:o+69]), f1)
-			encode.PutShort((*[64]byte)(w[o+5:o+69]), f1)
-			o += 5 + len(f1)
-			w[o] = 0 // no tagged fields
-			dst = dst[:len(dst)+o+1]
-			continue
-		}
-		dst = x.append(dst, e)
-	}
-	return dst
-}
-
 func (x *ResponseNodeEndpointData) append(dst []byte, e *encode.Encoder) []byte {
 	dst = binary.BigEndian.AppendUint32(dst, uint32(x.NodeID))
 	dst = e.String(dst, x.Host, false)
@@ -662,32 +668,38 @@ func (x *ResponseSnapshotIDData) isDefault() bool {
 }
 
 type memoryResponse struct {
-	common                         encode.Memory
 	owner                          *ResponseData // a copy of the struct gets its own memory
+	common                         encode.Memory
 	topics                         encode.Topics
-	slabResponseTopic              []ResponseTopicData
-	spareTopics                    []ResponseTopicData
-	slabResponseNodeEndpoint       []ResponseNodeEndpointData
-	spareNodeEndpoints             []ResponseNodeEndpointData
-	slabResponsePartition          []ResponsePartitionData
-	slabResponseAbortedTransaction []ResponseAbortedTransactionData
+	slabResponseTopic              encode.Slab[ResponseTopicData]
+	slabResponseNodeEndpoint       encode.Slab[ResponseNodeEndpointData]
+	slabResponsePartition          encode.Slab[ResponsePartitionData]
+	slabResponseAbortedTransaction encode.Slab[ResponseAbortedTransactionData]
+	spareTopics                    encode.Slab[ResponseTopicData]
+	spareNodeEndpoints             encode.Slab[ResponseNodeEndpointData]
 }
 
 //go:noinline
 func (x *ResponseData) resetMemory() *memoryResponse {
-	if cap(x.mem) == 0 || x.mem[:1][0].owner != x {
+	mem := encode.Hidden(x.mem)
+	if mem == nil || mem.owner != x || mem.common.Shared {
 		x.mem = []memoryResponse{{owner: x}}[:0]
+		mem = encode.Hidden(x.mem)
 	}
-	mem := &x.mem[:1][0]
 	mem.common.Reset()
 	mem.topics.Reset()
-	clear(mem.slabResponseTopic)
-	mem.slabResponseTopic = mem.slabResponseTopic[:0]
-	clear(mem.slabResponseNodeEndpoint)
-	mem.slabResponseNodeEndpoint = mem.slabResponseNodeEndpoint[:0]
-	clear(mem.slabResponsePartition)
-	mem.slabResponsePartition = mem.slabResponsePartition[:0]
-	mem.slabResponseAbortedTransaction = mem.slabResponseAbortedTransaction[:0]
+	clear(mem.slabResponseTopic.Used)
+	mem.slabResponseTopic.Used, mem.slabResponseTopic.Old, mem.slabResponseTopic.Gaps = mem.slabResponseTopic.Used[:0], nil, 0
+	clear(mem.slabResponseNodeEndpoint.Used)
+	mem.slabResponseNodeEndpoint.Used, mem.slabResponseNodeEndpoint.Old, mem.slabResponseNodeEndpoint.Gaps = mem.slabResponseNodeEndpoint.Used[:0], nil, 0
+	for s := &mem.slabResponsePartition; s != nil; s = s.Old {
+		for i := range s.Used {
+			encode.Release(&s.Used[i].joined, s.Used)
+		}
+	}
+	clear(mem.slabResponsePartition.Used)
+	mem.slabResponsePartition.Used, mem.slabResponsePartition.Old, mem.slabResponsePartition.Gaps = mem.slabResponsePartition.Used[:0], nil, 0
+	mem.slabResponseAbortedTransaction.Used, mem.slabResponseAbortedTransaction.Old, mem.slabResponseAbortedTransaction.Gaps = mem.slabResponseAbortedTransaction.Used[:0], nil, 0
 	return mem
 }
 
@@ -700,144 +712,175 @@ func (x *ResponseData) Reset() {
 	kept := x.mem
 	*x = ResponseData{}
 	x.mem = kept
-	if room := encode.Room(&mem.spareTopics, oldTopics); room != nil {
-		x.Topics = room
-	}
-	if room := encode.Room(&mem.spareNodeEndpoints, oldNodeEndpoints); room != nil {
-		x.NodeEndpoints = room
-	}
+	x.Topics = encode.Room(&mem.slabResponseTopic, &mem.spareTopics, oldTopics)
+	x.NodeEndpoints = encode.Room(&mem.slabResponseNodeEndpoint, &mem.spareNodeEndpoints, oldNodeEndpoints)
 }
 
 // CopyTo copies the whole message into d, with its strings and bytes. It reuses the
 // memory that d made, so what d had before is no longer valid; slices that were assigned
-// to d are left alone.
+// to d are left alone. To keep an array, set its field to nil or another slice: CopyTo
+// then allocates new memory.
 func (m *Response) CopyTo(d *ResponseData) {
-	mem := d.resetMemory()
-	mem.common.Body, mem.common.Copied = append(mem.common.Body[:0], m.Body()...), true
-	v := *m
-	v.c.Rebase(mem.common.Body)
-	v.copyTo(d, mem)
+	if mem := encode.Hidden(d.mem); mem != nil && mem.owner == d {
+		kept, made := encode.Span(d.Topics)+encode.Span(d.NodeEndpoints), uint64(0)
+		for s := &mem.slabResponseTopic; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+			for i := range all {
+				x := &all[i]
+				kept += encode.Span(x.Partitions)
+			}
+		}
+		for s := &mem.slabResponseNodeEndpoint; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+		}
+		for s := &mem.slabResponsePartition; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+			for i := range all {
+				x := &all[i]
+				kept += encode.Span(x.AbortedTransactions)
+			}
+		}
+		for s := &mem.slabResponseAbortedTransaction; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+		}
+		if kept != made || !mem.common.HasTags() {
+			d.mem = nil // the program may have taken an array out
+		}
+	}
+	mem, v := d.resetMemory(), *m
+	v.c.Rebase(mem.common.Copy(m.Body()))
+	d.fill(&v, mem)
 }
 
 // BorrowTo is like CopyTo, but strings, bytes and records alias the body: leave it
-// unchanged until d is written. m may parse another body before that.
+// unchanged until d is written. m may parse another body before that. BorrowTo reuses
+// all arrays that d made, even those taken out of their fields.
 func (m *Response) BorrowTo(d *ResponseData) {
 	mem := d.resetMemory()
 	mem.common.Borrow(m.Body())
-	m.copyTo(d, mem)
+	d.fill(m, mem)
 }
 
-func (v *Response) copyTo(d *ResponseData, mem *memoryResponse) {
+func (d *ResponseData) fill(v *Response, mem *memoryResponse) {
 	d.ThrottleTimeMs = v.ThrottleTimeMs()
 	d.ErrorCode = v.ErrorCode()
 	d.SessionID = v.SessionID()
-	d.Topics = []ResponseTopicData{}
-	if v := v.Topics(); v.Len() > 0 {
-		all := encode.Take(&mem.slabResponseTopic, v.Len())
-		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
-		}
-		d.Topics = all
+	d.Topics = encode.Take(&mem.slabResponseTopic, v.Topics().Len())
+	for i := range d.Topics {
+		d.Topics[i].fill(v.Topics().At(i), mem)
 	}
 	d.NodeEndpoints = []ResponseNodeEndpointData{}
 	if v := v.NodeEndpoints(); v.Len() > 0 {
 		all := encode.Take(&mem.slabResponseNodeEndpoint, v.Len())
 		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
+			all[i].fill(v.At(i), mem)
 		}
 		d.NodeEndpoints = all
 	}
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v ResponseTopic) copyTo(d *ResponseTopicData, mem *memoryResponse) {
+func (d *ResponseTopicData) fill(v ResponseTopic, mem *memoryResponse) {
 	d.Topic = v.Topic()
 	d.TopicID = v.TopicID()
-	d.Partitions = []ResponsePartitionData{}
-	if v := v.Partitions(); v.Len() > 0 {
-		all := encode.Take(&mem.slabResponsePartition, v.Len())
-		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
-		}
-		d.Partitions = all
+	d.Partitions = encode.Take(&mem.slabResponsePartition, v.Partitions().Len())
+	for i := range d.Partitions {
+		d.Partitions[i].fill(v.Partitions().At(i), mem)
 	}
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v ResponsePartition) copyTo(d *ResponsePartitionData, mem *memoryResponse) {
-	d.Partition = v.Partition()
-	d.ErrorCode = v.ErrorCode()
-	d.HighWatermark = v.HighWatermark()
-	d.LastStableOffset = v.LastStableOffset()
-	d.LogStartOffset = v.LogStartOffset()
-	v.DivergingEpoch().copyTo(&d.DivergingEpoch, mem)
-	v.CurrentLeader().copyTo(&d.CurrentLeader, mem)
-	v.SnapshotID().copyTo(&d.SnapshotID, mem)
+func (d *ResponsePartitionData) fill(v ResponsePartition, mem *memoryResponse) {
 	d.AbortedTransactions = nil
 	if v := v.AbortedTransactions(); !v.IsNull() {
 		all := encode.Take(&mem.slabResponseAbortedTransaction, v.Len())
 		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
+			all[i].fill(v.At(i), mem)
 		}
 		d.AbortedTransactions = all
 	}
 	d.PreferredReadReplica = v.PreferredReadReplica()
 	d.Records = v.Records()
+	if b := v.m.Checked(); v.m.Version >= 12 && b[v.s[5]] == 0 {
+		w := (*[30]byte)(b[v.s[0]:])
+		d.Partition = int32(binary.BigEndian.Uint32(w[0:]))
+		d.ErrorCode = fastcodec.ErrorCode(binary.BigEndian.Uint16(w[4:]))
+		d.HighWatermark = int64(binary.BigEndian.Uint64(w[6:]))
+		d.LastStableOffset = int64(binary.BigEndian.Uint64(w[14:]))
+		d.LogStartOffset = int64(binary.BigEndian.Uint64(w[22:]))
+		d.DivergingEpoch = NewResponseDivergingEpochData()
+		d.CurrentLeader = NewResponseCurrentLeaderData()
+		d.SnapshotID = NewResponseSnapshotIDData()
+		d.UnknownTags = nil
+		return
+	}
+	d.Partition = v.Partition()
+	d.ErrorCode = v.ErrorCode()
+	d.HighWatermark = v.HighWatermark()
+	d.LastStableOffset = v.LastStableOffset()
+	d.LogStartOffset = v.LogStartOffset()
+	d.DivergingEpoch.fill(v.DivergingEpoch(), mem)
+	d.CurrentLeader.fill(v.CurrentLeader(), mem)
+	d.SnapshotID.fill(v.SnapshotID(), mem)
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v ResponseDivergingEpoch) copyTo(d *ResponseDivergingEpochData, mem *memoryResponse) {
+func (d *ResponseDivergingEpochData) fill(v ResponseDivergingEpoch, mem *memoryResponse) {
 	d.Epoch = v.Epoch()
 	d.EndOffset = v.EndOffset()
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v ResponseCurrentLeader) copyTo(d *ResponseCurrentLeaderData, mem *memoryResponse) {
+func (d *ResponseCurrentLeaderData) fill(v ResponseCurrentLeader, mem *memoryResponse) {
 	d.LeaderID = v.LeaderID()
 	d.LeaderEpoch = v.LeaderEpoch()
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v ResponseSnapshotID) copyTo(d *ResponseSnapshotIDData, mem *memoryResponse) {
+func (d *ResponseSnapshotIDData) fill(v ResponseSnapshotID, mem *memoryResponse) {
 	d.EndOffset = v.EndOffset()
 	d.Epoch = v.Epoch()
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v ResponseAbortedTransaction) copyTo(d *ResponseAbortedTransactionData, mem *memoryResponse) {
+func (d *ResponseAbortedTransactionData) fill(v ResponseAbortedTransaction, mem *memoryResponse) {
 	d.ProducerID = v.ProducerID()
 	d.FirstOffset = v.FirstOffset()
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v ResponseNodeEndpoint) copyTo(d *ResponseNodeEndpointData, mem *memoryResponse) {
+func (d *ResponseNodeEndpointData) fill(v ResponseNodeEndpoint, mem *memoryResponse) {
 	d.NodeID = v.NodeID()
 	d.Host = v.Host()
 	d.Port = v.Port()
 	d.Rack = v.Rack()
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }

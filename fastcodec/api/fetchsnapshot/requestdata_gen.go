@@ -23,7 +23,7 @@ type RequestData struct {
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
 
-	mem []memoryRequest // one, beyond the length, where reflect.DeepEqual and fmt don't look
+	mem []memoryRequest // see encode.Hidden
 }
 
 // NewRequestData returns a RequestData with Kafka's defaults.
@@ -36,14 +36,16 @@ func NewRequestData() RequestData {
 
 // AddPartition appends a RequestPartitionData with Kafka's defaults, and a
 // RequestTopicData before it unless the last one is of the same topic. The result is
-// valid until the next call. After Reset or BorrowTo, it reuses the memory of x.
+// valid until the next call. After Reset or BorrowTo, it reuses the memory of x. After
+// AddPartitionOf and until the next Reset, CopyTo or BorrowTo, it finds its topic
+// anywhere in x.
 func (x *RequestData) AddPartition(topic []byte, partition int32) *RequestPartitionData {
 	var t *RequestTopicData
-	if n := len(x.Topics); n > 0 && (cap(x.mem) == 0 || x.mem[:1][0].owner == x && !x.mem[:1][0].common.Copied) {
+	if mem, n := encode.Hidden(x.mem), len(x.Topics); n > 0 && (mem == nil || mem.owner == x && !mem.common.Copied) {
 		t = &x.Topics[n-1]
 	}
 	if t == nil || !(encode.Identical(t.Topic, topic)) || len(t.Partitions) == cap(t.Partitions) {
-		t = x.lastTopic(topic)
+		t = x.topicFor(topic)
 	}
 	n := len(t.Partitions)
 	t.Partitions = t.Partitions[:n+1]
@@ -53,18 +55,25 @@ func (x *RequestData) AddPartition(topic []byte, partition int32) *RequestPartit
 	return p
 }
 
-func (x *RequestData) lastTopic(topic []byte) *RequestTopicData {
-	if cap(x.mem) > 0 && x.mem[:1][0].owner != x {
-		x.detach()
+func (x *RequestData) topicFor(topic []byte) *RequestTopicData {
+	mem := encode.Hidden(x.mem)
+	if mem != nil && mem.owner != x {
+		mem = x.detach()
+	} else if mem != nil && mem.common.Copied {
+		mem.common.Shared = true
 	}
-	if cap(x.mem) > 0 && x.mem[:1][0].common.Copied {
-		x.mem[:1][0].slabRequestPartition = nil // the array may lie there, and is now the caller's to keep
+	i := len(x.Topics) - 1
+	if i < 0 || !encode.Equal(x.Topics[i].Topic, topic) {
+		if i++; mem != nil && mem.topics.Keys != 0 {
+			mem.topics.From(nil)
+			i = x.findTopic(mem, topic)
+		}
+		if i == len(x.Topics) {
+			next := x.addTopic()
+			next.Topic = topic
+		}
 	}
-	if t := x.Topics; len(t) == 0 || string(t[len(t)-1].Topic) != string(topic) {
-		next := x.addTopic()
-		next.Topic = topic
-	}
-	t := &x.Topics[len(x.Topics)-1]
+	t := &x.Topics[i]
 	if len(t.Partitions) == cap(t.Partitions) {
 		x.grow(t)
 	}
@@ -76,68 +85,93 @@ func (x *RequestData) lastTopic(topic []byte) *RequestTopicData {
 // alias the body of v: leave it unchanged until x is written. Rename or replace topics
 // only after the last call. The result is valid until the next call.
 func (x *RequestData) AddPartitionOf(v RequestPartition) *RequestPartitionData {
-	if cap(x.mem) == 0 || x.mem[:1][0].owner != x {
-		x.detach()
-		x.resetMemory()
+	var t *RequestTopicData
+	mem := encode.Hidden(x.mem)
+	if mem != nil && mem.owner == x && mem.topics.Last < len(x.Topics) && mem.topics.Reads(v.m.Checked()) {
+		t = &x.Topics[mem.topics.Last]
 	}
-	mem := &x.mem[:1][0]
-	mem.common.Copied = false
-	mem.common.Borrow(v.m.Checked())
-	i, topic := mem.topics.Last, v.Topic()
-	if i >= len(x.Topics) || string(x.Topics[i].Topic) != string(topic) {
-		if len(x.Topics) <= encode.FewTopics {
-			for i = 0; i < len(x.Topics) && string(x.Topics[i].Topic) != string(topic); {
-				i++
-			}
-			mem.topics.Forget()
-		} else {
-			mem.topics.From(v.m.Body)
-			i = mem.topics.Find(topic, fastcodec.UUID{}, len(x.Topics), func(i int) ([]byte, fastcodec.UUID) {
-				return x.Topics[i].Topic, fastcodec.UUID{}
-			})
-		}
-		if mem.topics.Last = i; i == len(x.Topics) {
-			v, d := RequestTopic{m: v.m, s: v.topic}, x.addTopic()
-			d.Topic = v.Topic()
-			d.UnknownTags = nil
-			if t := v.UnknownTags(); t.Len() > 0 {
-				d.UnknownTags = mem.common.Tags(t)
-			}
-			d.Partitions = encode.Take(&mem.slabRequestPartition, min(v.Partitions().Len(), 6))[:0]
-		}
+	if t == nil || !encode.Equal(t.Topic, v.Topic()) {
+		t, mem = x.topicOf(RequestTopic{m: v.m, s: v.topic})
 	}
-	t := &x.Topics[i]
 	if len(t.Partitions) == cap(t.Partitions) {
 		x.grow(t)
 	}
 	n := len(t.Partitions)
 	t.Partitions = t.Partitions[:n+1]
 	p := &t.Partitions[n]
-	v.copyTo(p, mem)
+	p.fill(v, mem)
 	if mem.topics.Due() {
 		x.dropWaste(mem)
 	}
 	return p
 }
 
-func (x *RequestData) grow(t *RequestTopicData) {
-	if cap(x.mem) == 0 || x.mem[:1][0].common.Copied {
-		t.Partitions = append(t.Partitions, RequestPartitionData{})[:len(t.Partitions)]
-		return
+func (x *RequestData) topicOf(v RequestTopic) (*RequestTopicData, *memoryRequest) {
+	mem := encode.Hidden(x.mem)
+	if mem == nil || mem.owner != x {
+		if mem = x.detach(); mem == nil {
+			mem = x.resetMemory()
+		}
 	}
-	mem := &x.mem[:1][0]
-	if t.Partitions = encode.Grow(&mem.slabRequestPartition, t.Partitions); mem.topics.Due() {
+	if body := v.m.Checked(); !mem.topics.Reads(body) {
+		mem.common.BorrowMore(body)
+		mem.topics.Merge(body, 1)
+	}
+	i, topic := 0, v.Topic()
+	if len(x.Topics) > encode.FewTopics {
+		i = x.findTopic(mem, topic)
+	} else {
+		for mem.topics.Forget(); i < len(x.Topics) && !encode.Equal(x.Topics[i].Topic, topic); {
+			i++
+		}
+	}
+	if mem.topics.Last = i; i < len(x.Topics) {
+		return &x.Topics[i], mem
+	}
+	d := x.addTopic()
+	d.Topic = topic
+	d.UnknownTags = nil
+	if t := v.UnknownTags(); t.Len() > 0 {
+		mem.common.Tags(&d.UnknownTags, t)
+	}
+	d.Partitions = encode.Take(&mem.slabRequestPartition, min(v.Partitions().Len(), 6))[:0]
+	return d, mem
+}
+
+//go:noinline
+func (x *RequestData) findTopic(mem *memoryRequest, topic []byte) int {
+	return mem.topics.Find(topic, fastcodec.UUID{}, len(x.Topics), func(i int) ([]byte, fastcodec.UUID) {
+		return x.Topics[i].Topic, fastcodec.UUID{}
+	})
+}
+
+func (x *RequestData) grow(t *RequestTopicData) {
+	if mem := encode.Hidden(x.mem); mem == nil || mem.common.Copied {
+		t.Partitions = encode.Grow(nil, t.Partitions)
+	} else if t.Partitions = encode.Grow(&mem.slabRequestPartition, t.Partitions); mem.topics.Due() {
 		x.dropWaste(mem)
 	}
 }
 
 //go:noinline
-func (x *RequestData) detach() {
-	x.mem, x.Topics = nil, append(x.Topics[:0:0], x.Topics...)
+func (x *RequestData) detach() *memoryRequest {
+	x.Topics = append(x.Topics[:0:0], x.Topics...)
 	for i := range x.Topics {
 		p := x.Topics[i].Partitions
 		x.Topics[i].Partitions = p[:len(p):len(p)]
 	}
+	return x.dropMemory()
+}
+
+//go:noinline
+func (x *RequestData) dropMemory() (mem *memoryRequest) {
+	old := encode.Hidden(x.mem)
+	if x.mem = nil; old != nil && old.common.Parsed {
+		mem = x.resetMemory()
+		mem.common.Inherit(&old.common)
+		mem.topics.Keys = old.topics.Keys
+	}
+	return mem
 }
 
 //go:noinline
@@ -147,21 +181,18 @@ func (x *RequestData) dropWaste(mem *memoryRequest) {
 		n += len(x.Topics[i].Partitions)
 	}
 	if mem.topics.Wasted(n) {
-		x.mem = nil
+		x.dropMemory()
 	}
 }
 
 func (x *RequestData) addTopic() *RequestTopicData {
 	n := len(x.Topics)
-	if cap(x.mem) > 0 {
-		if mem := &x.mem[:1][0]; mem.common.Copied {
-			mem.slabRequestTopic = nil // the array may lie there, and is now the caller's to keep
-		} else if n == cap(x.Topics) {
-			x.Topics = encode.Grow(&mem.slabRequestTopic, x.Topics)
-		}
-	}
 	if n == cap(x.Topics) {
-		x.Topics = append(x.Topics, RequestTopicData{})
+		var slab *encode.Slab[RequestTopicData]
+		if mem := encode.Hidden(x.mem); mem != nil && !mem.common.Copied {
+			slab = &mem.slabRequestTopic
+		}
+		x.Topics = encode.Grow(slab, x.Topics)
 	}
 	x.Topics = x.Topics[:n+1]
 	t := &x.Topics[n]
@@ -225,13 +256,16 @@ func (x *RequestData) APIKey() fastcodec.APIKey { return fastcodec.FetchSnapshot
 func (x *RequestData) MessageName() string { return "FetchSnapshotRequest" }
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
-// written, it returns dst as it was, and an *fastcodec.Error that names the field.
+// written, it returns dst as it was, and an *fastcodec.Error that names the field. It
+// also fails if it would overwrite a body that x borrows from.
 func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
-	if cap(x.mem) > 0 {
-		x.mem[:1][0].common.CheckBorrowed()
-	}
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: true}
-	if version >= 0 && version <= 1 {
+	if mem := encode.Hidden(x.mem); mem != nil && mem.common.Near(dst) {
+		e.Check(&mem.common, x, dst)
+	} else if encode.Debug {
+		e.Check(nil, x, dst)
+	}
+	if version >= 0 && version <= 1 && !e.Failed {
 		dst := dst
 		dst = binary.BigEndian.AppendUint32(dst, uint32(x.ReplicaID))
 		dst = binary.BigEndian.AppendUint32(dst, uint32(x.MaxBytes))
@@ -276,7 +310,7 @@ func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 	}
 	y := *x // a copy, so that x can stay on the caller's stack
-	return dst, encode.Explain(&y, "FetchSnapshotRequest", version, 0, 1, 0)
+	return e.Finish(&y, dst, "FetchSnapshotRequest", 0, 1, 0)
 }
 
 func (x *RequestData) appendTags(dst []byte, e *encode.Encoder) []byte {
@@ -321,25 +355,26 @@ func (x *RequestSnapshotIDData) append(dst []byte, e *encode.Encoder) []byte {
 }
 
 type memoryRequest struct {
-	common               encode.Memory
 	owner                *RequestData // a copy of the struct gets its own memory
+	common               encode.Memory
 	topics               encode.Topics
-	slabRequestTopic     []RequestTopicData
-	spareTopics          []RequestTopicData
-	slabRequestPartition []RequestPartitionData
+	slabRequestTopic     encode.Slab[RequestTopicData]
+	slabRequestPartition encode.Slab[RequestPartitionData]
+	spareTopics          encode.Slab[RequestTopicData]
 }
 
 //go:noinline
 func (x *RequestData) resetMemory() *memoryRequest {
-	if cap(x.mem) == 0 || x.mem[:1][0].owner != x {
+	mem := encode.Hidden(x.mem)
+	if mem == nil || mem.owner != x || mem.common.Shared {
 		x.mem = []memoryRequest{{owner: x}}[:0]
+		mem = encode.Hidden(x.mem)
 	}
-	mem := &x.mem[:1][0]
 	mem.common.Reset()
 	mem.topics.Reset()
-	clear(mem.slabRequestTopic)
-	mem.slabRequestTopic = mem.slabRequestTopic[:0]
-	mem.slabRequestPartition = mem.slabRequestPartition[:0]
+	clear(mem.slabRequestTopic.Used)
+	mem.slabRequestTopic.Used, mem.slabRequestTopic.Old, mem.slabRequestTopic.Gaps = mem.slabRequestTopic.Used[:0], nil, 0
+	mem.slabRequestPartition.Used, mem.slabRequestPartition.Old, mem.slabRequestPartition.Gaps = mem.slabRequestPartition.Used[:0], nil, 0
 	return mem
 }
 
@@ -353,81 +388,89 @@ func (x *RequestData) Reset() {
 	x.ReplicaID = -1
 	x.MaxBytes = 2147483647
 	x.mem = kept
-	if room := encode.Room(&mem.spareTopics, oldTopics); room != nil {
-		x.Topics = room
-	}
+	x.Topics = encode.Room(&mem.slabRequestTopic, &mem.spareTopics, oldTopics)
 }
 
 // CopyTo copies the whole message into d, with its strings and bytes. It reuses the
 // memory that d made, so what d had before is no longer valid; slices that were assigned
-// to d are left alone.
+// to d are left alone. To keep an array, set its field to nil or another slice: CopyTo
+// then allocates new memory.
 func (m *Request) CopyTo(d *RequestData) {
-	mem := d.resetMemory()
-	mem.common.Body, mem.common.Copied = append(mem.common.Body[:0], m.Body()...), true
-	v := *m
-	v.c.Rebase(mem.common.Body)
-	v.copyTo(d, mem)
+	if mem := encode.Hidden(d.mem); mem != nil && mem.owner == d {
+		kept, made := encode.Span(d.Topics), uint64(0)
+		for s := &mem.slabRequestTopic; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+			for i := range all {
+				x := &all[i]
+				kept += encode.Span(x.Partitions)
+			}
+		}
+		for s := &mem.slabRequestPartition; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+		}
+		if kept != made || !mem.common.HasTags() {
+			d.mem = nil // the program may have taken an array out
+		}
+	}
+	mem, v := d.resetMemory(), *m
+	v.c.Rebase(mem.common.Copy(m.Body()))
+	d.fill(&v, mem)
 }
 
 // BorrowTo is like CopyTo, but strings, bytes and records alias the body: leave it
-// unchanged until d is written. m may parse another body before that.
+// unchanged until d is written. m may parse another body before that. BorrowTo reuses
+// all arrays that d made, even those taken out of their fields.
 func (m *Request) BorrowTo(d *RequestData) {
 	mem := d.resetMemory()
 	mem.common.Borrow(m.Body())
-	m.copyTo(d, mem)
+	d.fill(m, mem)
 }
 
-func (v *Request) copyTo(d *RequestData, mem *memoryRequest) {
+func (d *RequestData) fill(v *Request, mem *memoryRequest) {
 	d.ClusterID = v.ClusterID()
 	d.ReplicaID = v.ReplicaID()
 	d.MaxBytes = v.MaxBytes()
-	d.Topics = []RequestTopicData{}
-	if v := v.Topics(); v.Len() > 0 {
-		all := encode.Take(&mem.slabRequestTopic, v.Len())
-		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
-		}
-		d.Topics = all
+	d.Topics = encode.Take(&mem.slabRequestTopic, v.Topics().Len())
+	for i := range d.Topics {
+		d.Topics[i].fill(v.Topics().At(i), mem)
 	}
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v RequestTopic) copyTo(d *RequestTopicData, mem *memoryRequest) {
+func (d *RequestTopicData) fill(v RequestTopic, mem *memoryRequest) {
 	d.Topic = v.Topic()
-	d.Partitions = []RequestPartitionData{}
-	if v := v.Partitions(); v.Len() > 0 {
-		all := encode.Take(&mem.slabRequestPartition, v.Len())
-		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
-		}
-		d.Partitions = all
+	d.Partitions = encode.Take(&mem.slabRequestPartition, v.Partitions().Len())
+	for i := range d.Partitions {
+		d.Partitions[i].fill(v.Partitions().At(i), mem)
 	}
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v RequestPartition) copyTo(d *RequestPartitionData, mem *memoryRequest) {
+func (d *RequestPartitionData) fill(v RequestPartition, mem *memoryRequest) {
 	d.Partition = v.Partition()
 	d.CurrentLeaderEpoch = v.CurrentLeaderEpoch()
-	v.SnapshotID().copyTo(&d.SnapshotID, mem)
+	d.SnapshotID.fill(v.SnapshotID(), mem)
 	d.Position = v.Position()
 	d.ReplicaDirectoryID = v.ReplicaDirectoryID()
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v RequestSnapshotID) copyTo(d *RequestSnapshotIDData, mem *memoryRequest) {
+func (d *RequestSnapshotIDData) fill(v RequestSnapshotID, mem *memoryRequest) {
 	d.EndOffset = v.EndOffset()
 	d.Epoch = v.Epoch()
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }

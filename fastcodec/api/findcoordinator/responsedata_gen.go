@@ -31,7 +31,7 @@ type ResponseData struct {
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
 
-	mem []memoryResponse // one, beyond the length, where reflect.DeepEqual and fmt don't look
+	mem []memoryResponse // see encode.Hidden
 }
 
 // NewResponseData returns a ResponseData with Kafka's defaults.
@@ -68,13 +68,16 @@ func (x *ResponseData) APIKey() fastcodec.APIKey { return fastcodec.FindCoordina
 func (x *ResponseData) MessageName() string { return "FindCoordinatorResponse" }
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
-// written, it returns dst as it was, and an *fastcodec.Error that names the field.
+// written, it returns dst as it was, and an *fastcodec.Error that names the field. It
+// also fails if it would overwrite a body that x borrows from.
 func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
-	if cap(x.mem) > 0 {
-		x.mem[:1][0].common.CheckBorrowed()
-	}
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: version >= 3}
-	if version >= 0 && version <= 6 {
+	if mem := encode.Hidden(x.mem); mem != nil && mem.common.Near(dst) {
+		e.Check(&mem.common, x, dst)
+	} else if encode.Debug {
+		e.Check(nil, x, dst)
+	}
+	if version >= 0 && version <= 6 && !e.Failed {
 		dst := dst
 		if e.Version > 3 && x.ErrorCode != 0 ||
 			e.Version > 3 && x.NodeID != 0 ||
@@ -83,19 +86,16 @@ func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 			e.Version < 4 && len(x.Coordinators) > 0 {
 			e.Failed = true
 		}
-		if f0, f1, n := x.ErrorMessage, x.Host, len(dst)+146; uint(n) <= uint(cap(dst)) && e.Version >= 1 && e.Version <= 2 && len(f0) <= 64 && len(f1) <= 64 {
+		if f0, n := x.Host, len(dst)+82; uint(n) <= uint(cap(dst)) && e.Version >= 1 && e.Version <= 2 && len(x.ErrorMessage) == 0 && len(f0) <= 64 {
 			w := dst[len(dst):n:n]
 			binary.BigEndian.PutUint32(w[0:4], uint32(x.ThrottleTimeMs))
 			binary.BigEndian.PutUint16(w[4:6], uint16(x.ErrorCode))
-			binary.BigEndian.PutUint16(w[6:8], uint16(encode.Len(f0, true)))
-			encode.PutLong((*[64]byte)(w[8:72]), f0)
-			encode.PutShort((*[64]byte)(w[8:72]), f0)
-			o := 8 + len(f0)
-			binary.BigEndian.PutUint32(w[o:o+4], uint32(x.NodeID))
-			binary.BigEndian.PutUint16(w[o+4:o+6], uint16(len(f1)))
-			encode.PutLong((*[64]byte)(w[o+6:o+70]), f1)
-			encode.PutShort((*[64]byte)(w[o+6:o+70]), f1)
-			o += 6 + len(f1)
+			binary.BigEndian.PutUint16(w[6:8], uint16(encode.Len(x.ErrorMessage, true)))
+			binary.BigEndian.PutUint32(w[8:12], uint32(x.NodeID))
+			binary.BigEndian.PutUint16(w[12:14], uint16(len(f0)))
+			encode.PutLong((*[64]byte)(w[14:78]), f0)
+			encode.PutShort((*[64]byte)(w[14:78]), f0)
+			o := 14 + len(f0)
 			binary.BigEndian.PutUint32(w[o:o+4], uint32(x.Port))
 			dst = dst[:len(dst)+o+4]
 		} else {
@@ -126,13 +126,13 @@ func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 	}
 	y := *x // a copy, so that x can stay on the caller's stack
-	return dst, encode.Explain(&y, "FindCoordinatorResponse", version, 0, 6, 3)
+	return e.Finish(&y, dst, "FindCoordinatorResponse", 0, 6, 3)
 }
 
 func appendResponseCoordinators(dst []byte, all []ResponseCoordinatorData, e *encode.Encoder) []byte {
 	for i := range all {
 		x := &all[i]
-		if f0, f1, f2, n := x.Key, x.Host, x.ErrorMessage, len(dst)+206; uint(n) <= uint(cap(dst)) && len(f0) <= 64 && len(f1) <= 64 && len(f2) <= 64 && len(x.UnknownTags) == 0 {
+		if f0, f1, n := x.Key, x.Host, len(dst)+142; uint(n) <= uint(cap(dst)) && len(f0) <= 64 && len(f1) <= 64 && len(x.ErrorMessage) == 0 && len(x.UnknownTags) == 0 {
 			w := dst[len(dst):n:n]
 			w[0] = byte(len(f0) + 1)
 			encode.PutLong((*[64]byte)(w[1:65]), f0)
@@ -145,12 +145,9 @@ func appendResponseCoordinators(dst []byte, all []ResponseCoordinatorData, e *en
 			o += 5 + len(f1)
 			binary.BigEndian.PutUint32(w[o:o+4], uint32(x.Port))
 			binary.BigEndian.PutUint16(w[o+4:o+6], uint16(x.ErrorCode))
-			w[o+6] = byte(encode.Len(f2, true) + 1)
-			encode.PutLong((*[64]byte)(w[o+7:o+71]), f2)
-			encode.PutShort((*[64]byte)(w[o+7:o+71]), f2)
-			o += 7 + len(f2)
-			w[o] = 0 // no tagged fields
-			dst = dst[:len(dst)+o+1]
+			w[o+6] = byte(encode.Len(x.ErrorMessage, true) + 1)
+			w[o+7] = 0 // no tagged fields
+			dst = dst[:len(dst)+o+8]
 			continue
 		}
 		dst = x.append(dst, e)
@@ -170,21 +167,22 @@ func (x *ResponseCoordinatorData) append(dst []byte, e *encode.Encoder) []byte {
 }
 
 type memoryResponse struct {
-	common                  encode.Memory
 	owner                   *ResponseData // a copy of the struct gets its own memory
-	slabResponseCoordinator []ResponseCoordinatorData
-	spareCoordinators       []ResponseCoordinatorData
+	common                  encode.Memory
+	slabResponseCoordinator encode.Slab[ResponseCoordinatorData]
+	spareCoordinators       encode.Slab[ResponseCoordinatorData]
 }
 
 //go:noinline
 func (x *ResponseData) resetMemory() *memoryResponse {
-	if cap(x.mem) == 0 || x.mem[:1][0].owner != x {
+	mem := encode.Hidden(x.mem)
+	if mem == nil || mem.owner != x || mem.common.Shared {
 		x.mem = []memoryResponse{{owner: x}}[:0]
+		mem = encode.Hidden(x.mem)
 	}
-	mem := &x.mem[:1][0]
 	mem.common.Reset()
-	clear(mem.slabResponseCoordinator)
-	mem.slabResponseCoordinator = mem.slabResponseCoordinator[:0]
+	clear(mem.slabResponseCoordinator.Used)
+	mem.slabResponseCoordinator.Used, mem.slabResponseCoordinator.Old, mem.slabResponseCoordinator.Gaps = mem.slabResponseCoordinator.Used[:0], nil, 0
 	return mem
 }
 
@@ -197,52 +195,56 @@ func (x *ResponseData) Reset() {
 	*x = ResponseData{}
 	x.ErrorMessage = []byte{}
 	x.mem = kept
-	if room := encode.Room(&mem.spareCoordinators, oldCoordinators); room != nil {
-		x.Coordinators = room
-	}
+	x.Coordinators = encode.Room(&mem.slabResponseCoordinator, &mem.spareCoordinators, oldCoordinators)
 }
 
 // CopyTo copies the whole message into d, with its strings and bytes. It reuses the
 // memory that d made, so what d had before is no longer valid; slices that were assigned
-// to d are left alone.
+// to d are left alone. To keep an array, set its field to nil or another slice: CopyTo
+// then allocates new memory.
 func (m *Response) CopyTo(d *ResponseData) {
-	mem := d.resetMemory()
-	mem.common.Body, mem.common.Copied = append(mem.common.Body[:0], m.Body()...), true
-	v := *m
-	v.c.Rebase(mem.common.Body)
-	v.copyTo(d, mem)
+	if mem := encode.Hidden(d.mem); mem != nil && mem.owner == d {
+		kept, made := encode.Span(d.Coordinators), uint64(0)
+		for s := &mem.slabResponseCoordinator; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+		}
+		if kept != made || !mem.common.HasTags() {
+			d.mem = nil // the program may have taken an array out
+		}
+	}
+	mem, v := d.resetMemory(), *m
+	v.c.Rebase(mem.common.Copy(m.Body()))
+	d.fill(&v, mem)
 }
 
 // BorrowTo is like CopyTo, but strings, bytes and records alias the body: leave it
-// unchanged until d is written. m may parse another body before that.
+// unchanged until d is written. m may parse another body before that. BorrowTo reuses
+// all arrays that d made, even those taken out of their fields.
 func (m *Response) BorrowTo(d *ResponseData) {
 	mem := d.resetMemory()
 	mem.common.Borrow(m.Body())
-	m.copyTo(d, mem)
+	d.fill(m, mem)
 }
 
-func (v *Response) copyTo(d *ResponseData, mem *memoryResponse) {
+func (d *ResponseData) fill(v *Response, mem *memoryResponse) {
 	d.ThrottleTimeMs = v.ThrottleTimeMs()
 	d.ErrorCode = v.ErrorCode()
 	d.ErrorMessage = v.ErrorMessage()
 	d.NodeID = v.NodeID()
 	d.Host = v.Host()
 	d.Port = v.Port()
-	d.Coordinators = []ResponseCoordinatorData{}
-	if v := v.Coordinators(); v.Len() > 0 {
-		all := encode.Take(&mem.slabResponseCoordinator, v.Len())
-		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
-		}
-		d.Coordinators = all
+	d.Coordinators = encode.Take(&mem.slabResponseCoordinator, v.Coordinators().Len())
+	for i := range d.Coordinators {
+		d.Coordinators[i].fill(v.Coordinators().At(i), mem)
 	}
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v ResponseCoordinator) copyTo(d *ResponseCoordinatorData, mem *memoryResponse) {
+func (d *ResponseCoordinatorData) fill(v ResponseCoordinator, mem *memoryResponse) {
 	d.Key = v.Key()
 	d.NodeID = v.NodeID()
 	d.Host = v.Host()
@@ -251,6 +253,6 @@ func (v ResponseCoordinator) copyTo(d *ResponseCoordinatorData, mem *memoryRespo
 	d.ErrorMessage = v.ErrorMessage()
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }

@@ -18,7 +18,7 @@ type RequestData struct {
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
 
-	mem []memoryRequest // one, beyond the length, where reflect.DeepEqual and fmt don't look
+	mem []memoryRequest // see encode.Hidden
 }
 
 // NewRequestData returns a RequestData with Kafka's defaults.
@@ -67,13 +67,16 @@ func (x *RequestData) APIKey() fastcodec.APIKey { return fastcodec.IncrementalAl
 func (x *RequestData) MessageName() string { return "IncrementalAlterConfigsRequest" }
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
-// written, it returns dst as it was, and an *fastcodec.Error that names the field.
+// written, it returns dst as it was, and an *fastcodec.Error that names the field. It
+// also fails if it would overwrite a body that x borrows from.
 func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
-	if cap(x.mem) > 0 {
-		x.mem[:1][0].common.CheckBorrowed()
-	}
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: version >= 1}
-	if version >= 0 && version <= 1 {
+	if mem := encode.Hidden(x.mem); mem != nil && mem.common.Near(dst) {
+		e.Check(&mem.common, x, dst)
+	} else if encode.Debug {
+		e.Check(nil, x, dst)
+	}
+	if version >= 0 && version <= 1 && !e.Failed {
 		dst := dst
 		dst = e.Count(dst, len(x.Resources))
 		for i := range x.Resources {
@@ -143,7 +146,7 @@ func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 	}
 	y := *x // a copy, so that x can stay on the caller's stack
-	return dst, encode.Explain(&y, "IncrementalAlterConfigsRequest", version, 0, 1, 1)
+	return e.Finish(&y, dst, "IncrementalAlterConfigsRequest", 0, 1, 1)
 }
 
 func (x *RequestConfigData) append(dst []byte, e *encode.Encoder) []byte {
@@ -155,24 +158,25 @@ func (x *RequestConfigData) append(dst []byte, e *encode.Encoder) []byte {
 }
 
 type memoryRequest struct {
-	common              encode.Memory
 	owner               *RequestData // a copy of the struct gets its own memory
-	slabRequestResource []RequestResourceData
-	spareResources      []RequestResourceData
-	slabRequestConfig   []RequestConfigData
+	common              encode.Memory
+	slabRequestResource encode.Slab[RequestResourceData]
+	slabRequestConfig   encode.Slab[RequestConfigData]
+	spareResources      encode.Slab[RequestResourceData]
 }
 
 //go:noinline
 func (x *RequestData) resetMemory() *memoryRequest {
-	if cap(x.mem) == 0 || x.mem[:1][0].owner != x {
+	mem := encode.Hidden(x.mem)
+	if mem == nil || mem.owner != x || mem.common.Shared {
 		x.mem = []memoryRequest{{owner: x}}[:0]
+		mem = encode.Hidden(x.mem)
 	}
-	mem := &x.mem[:1][0]
 	mem.common.Reset()
-	clear(mem.slabRequestResource)
-	mem.slabRequestResource = mem.slabRequestResource[:0]
-	clear(mem.slabRequestConfig)
-	mem.slabRequestConfig = mem.slabRequestConfig[:0]
+	clear(mem.slabRequestResource.Used)
+	mem.slabRequestResource.Used, mem.slabRequestResource.Old, mem.slabRequestResource.Gaps = mem.slabRequestResource.Used[:0], nil, 0
+	clear(mem.slabRequestConfig.Used)
+	mem.slabRequestConfig.Used, mem.slabRequestConfig.Old, mem.slabRequestConfig.Gaps = mem.slabRequestConfig.Used[:0], nil, 0
 	return mem
 }
 
@@ -184,69 +188,77 @@ func (x *RequestData) Reset() {
 	kept := x.mem
 	*x = RequestData{}
 	x.mem = kept
-	if room := encode.Room(&mem.spareResources, oldResources); room != nil {
-		x.Resources = room
-	}
+	x.Resources = encode.Room(&mem.slabRequestResource, &mem.spareResources, oldResources)
 }
 
 // CopyTo copies the whole message into d, with its strings and bytes. It reuses the
 // memory that d made, so what d had before is no longer valid; slices that were assigned
-// to d are left alone.
+// to d are left alone. To keep an array, set its field to nil or another slice: CopyTo
+// then allocates new memory.
 func (m *Request) CopyTo(d *RequestData) {
-	mem := d.resetMemory()
-	mem.common.Body, mem.common.Copied = append(mem.common.Body[:0], m.Body()...), true
-	v := *m
-	v.c.Rebase(mem.common.Body)
-	v.copyTo(d, mem)
+	if mem := encode.Hidden(d.mem); mem != nil && mem.owner == d {
+		kept, made := encode.Span(d.Resources), uint64(0)
+		for s := &mem.slabRequestResource; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+			for i := range all {
+				x := &all[i]
+				kept += encode.Span(x.Configs)
+			}
+		}
+		for s := &mem.slabRequestConfig; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+		}
+		if kept != made || !mem.common.HasTags() {
+			d.mem = nil // the program may have taken an array out
+		}
+	}
+	mem, v := d.resetMemory(), *m
+	v.c.Rebase(mem.common.Copy(m.Body()))
+	d.fill(&v, mem)
 }
 
 // BorrowTo is like CopyTo, but strings, bytes and records alias the body: leave it
-// unchanged until d is written. m may parse another body before that.
+// unchanged until d is written. m may parse another body before that. BorrowTo reuses
+// all arrays that d made, even those taken out of their fields.
 func (m *Request) BorrowTo(d *RequestData) {
 	mem := d.resetMemory()
 	mem.common.Borrow(m.Body())
-	m.copyTo(d, mem)
+	d.fill(m, mem)
 }
 
-func (v *Request) copyTo(d *RequestData, mem *memoryRequest) {
-	d.Resources = []RequestResourceData{}
-	if v := v.Resources(); v.Len() > 0 {
-		all := encode.Take(&mem.slabRequestResource, v.Len())
-		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
-		}
-		d.Resources = all
+func (d *RequestData) fill(v *Request, mem *memoryRequest) {
+	d.Resources = encode.Take(&mem.slabRequestResource, v.Resources().Len())
+	for i := range d.Resources {
+		d.Resources[i].fill(v.Resources().At(i), mem)
 	}
 	d.ValidateOnly = v.ValidateOnly()
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v RequestResource) copyTo(d *RequestResourceData, mem *memoryRequest) {
+func (d *RequestResourceData) fill(v RequestResource, mem *memoryRequest) {
 	d.ResourceType = v.ResourceType()
 	d.ResourceName = v.ResourceName()
-	d.Configs = []RequestConfigData{}
-	if v := v.Configs(); v.Len() > 0 {
-		all := encode.Take(&mem.slabRequestConfig, v.Len())
-		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
-		}
-		d.Configs = all
+	d.Configs = encode.Take(&mem.slabRequestConfig, v.Configs().Len())
+	for i := range d.Configs {
+		d.Configs[i].fill(v.Configs().At(i), mem)
 	}
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v RequestConfig) copyTo(d *RequestConfigData, mem *memoryRequest) {
+func (d *RequestConfigData) fill(v RequestConfig, mem *memoryRequest) {
 	d.Name = v.Name()
 	d.ConfigOperation = v.ConfigOperation()
 	d.Value = v.Value()
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }

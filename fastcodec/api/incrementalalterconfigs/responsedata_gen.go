@@ -19,7 +19,7 @@ type ResponseData struct {
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
 
-	mem []memoryResponse // one, beyond the length, where reflect.DeepEqual and fmt don't look
+	mem []memoryResponse // see encode.Hidden
 }
 
 // NewResponseData returns a ResponseData with Kafka's defaults.
@@ -54,13 +54,16 @@ func (x *ResponseData) APIKey() fastcodec.APIKey { return fastcodec.IncrementalA
 func (x *ResponseData) MessageName() string { return "IncrementalAlterConfigsResponse" }
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
-// written, it returns dst as it was, and an *fastcodec.Error that names the field.
+// written, it returns dst as it was, and an *fastcodec.Error that names the field. It
+// also fails if it would overwrite a body that x borrows from.
 func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
-	if cap(x.mem) > 0 {
-		x.mem[:1][0].common.CheckBorrowed()
-	}
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: version >= 1}
-	if version >= 0 && version <= 1 {
+	if mem := encode.Hidden(x.mem); mem != nil && mem.common.Near(dst) {
+		e.Check(&mem.common, x, dst)
+	} else if encode.Debug {
+		e.Check(nil, x, dst)
+	}
+	if version >= 0 && version <= 1 && !e.Failed {
 		dst := dst
 		dst = binary.BigEndian.AppendUint32(dst, uint32(x.ThrottleTimeMs))
 		dst = e.Count(dst, len(x.Responses))
@@ -71,40 +74,34 @@ func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 	}
 	y := *x // a copy, so that x can stay on the caller's stack
-	return dst, encode.Explain(&y, "IncrementalAlterConfigsResponse", version, 0, 1, 1)
+	return e.Finish(&y, dst, "IncrementalAlterConfigsResponse", 0, 1, 1)
 }
 
 func appendResponseResponses(dst []byte, all []ResponseResponseData, e *encode.Encoder) []byte {
 	for i := range all {
 		x := &all[i]
-		if f0, f1, n := x.ErrorMessage, x.ResourceName, len(dst)+134; uint(n) <= uint(cap(dst)) && e.Version >= 1 && len(f0) <= 64 && len(f1) <= 64 && len(x.UnknownTags) == 0 {
+		if f0, n := x.ResourceName, len(dst)+70; uint(n) <= uint(cap(dst)) && e.Version >= 1 && len(x.ErrorMessage) == 0 && len(f0) <= 64 && len(x.UnknownTags) == 0 {
 			w := dst[len(dst):n:n]
 			binary.BigEndian.PutUint16(w[0:2], uint16(x.ErrorCode))
-			w[2] = byte(encode.Len(f0, true) + 1)
-			encode.PutLong((*[64]byte)(w[3:67]), f0)
-			encode.PutShort((*[64]byte)(w[3:67]), f0)
-			o := 3 + len(f0)
-			w[o] = byte(x.ResourceType)
-			w[o+1] = byte(len(f1) + 1)
-			encode.PutLong((*[64]byte)(w[o+2:o+66]), f1)
-			encode.PutShort((*[64]byte)(w[o+2:o+66]), f1)
-			o += 2 + len(f1)
+			w[2] = byte(encode.Len(x.ErrorMessage, true) + 1)
+			w[3] = byte(x.ResourceType)
+			w[4] = byte(len(f0) + 1)
+			encode.PutLong((*[64]byte)(w[5:69]), f0)
+			encode.PutShort((*[64]byte)(w[5:69]), f0)
+			o := 5 + len(f0)
 			w[o] = 0 // no tagged fields
 			dst = dst[:len(dst)+o+1]
 			continue
 		}
-		if f0, f1, n := x.ErrorMessage, x.ResourceName, len(dst)+135; uint(n) <= uint(cap(dst)) && e.Version <= 0 && len(f0) <= 64 && len(f1) <= 64 && len(x.UnknownTags) == 0 {
+		if f0, n := x.ResourceName, len(dst)+71; uint(n) <= uint(cap(dst)) && e.Version <= 0 && len(x.ErrorMessage) == 0 && len(f0) <= 64 && len(x.UnknownTags) == 0 {
 			w := dst[len(dst):n:n]
 			binary.BigEndian.PutUint16(w[0:2], uint16(x.ErrorCode))
-			binary.BigEndian.PutUint16(w[2:4], uint16(encode.Len(f0, true)))
-			encode.PutLong((*[64]byte)(w[4:68]), f0)
-			encode.PutShort((*[64]byte)(w[4:68]), f0)
-			o := 4 + len(f0)
-			w[o] = byte(x.ResourceType)
-			binary.BigEndian.PutUint16(w[o+1:o+3], uint16(len(f1)))
-			encode.PutLong((*[64]byte)(w[o+3:o+67]), f1)
-			encode.PutShort((*[64]byte)(w[o+3:o+67]), f1)
-			o += 3 + len(f1)
+			binary.BigEndian.PutUint16(w[2:4], uint16(encode.Len(x.ErrorMessage, true)))
+			w[4] = byte(x.ResourceType)
+			binary.BigEndian.PutUint16(w[5:7], uint16(len(f0)))
+			encode.PutLong((*[64]byte)(w[7:71]), f0)
+			encode.PutShort((*[64]byte)(w[7:71]), f0)
+			o := 7 + len(f0)
 			dst = dst[:len(dst)+o]
 			continue
 		}
@@ -123,21 +120,22 @@ func (x *ResponseResponseData) append(dst []byte, e *encode.Encoder) []byte {
 }
 
 type memoryResponse struct {
-	common               encode.Memory
 	owner                *ResponseData // a copy of the struct gets its own memory
-	slabResponseResponse []ResponseResponseData
-	spareResponses       []ResponseResponseData
+	common               encode.Memory
+	slabResponseResponse encode.Slab[ResponseResponseData]
+	spareResponses       encode.Slab[ResponseResponseData]
 }
 
 //go:noinline
 func (x *ResponseData) resetMemory() *memoryResponse {
-	if cap(x.mem) == 0 || x.mem[:1][0].owner != x {
+	mem := encode.Hidden(x.mem)
+	if mem == nil || mem.owner != x || mem.common.Shared {
 		x.mem = []memoryResponse{{owner: x}}[:0]
+		mem = encode.Hidden(x.mem)
 	}
-	mem := &x.mem[:1][0]
 	mem.common.Reset()
-	clear(mem.slabResponseResponse)
-	mem.slabResponseResponse = mem.slabResponseResponse[:0]
+	clear(mem.slabResponseResponse.Used)
+	mem.slabResponseResponse.Used, mem.slabResponseResponse.Old, mem.slabResponseResponse.Gaps = mem.slabResponseResponse.Used[:0], nil, 0
 	return mem
 }
 
@@ -149,53 +147,57 @@ func (x *ResponseData) Reset() {
 	kept := x.mem
 	*x = ResponseData{}
 	x.mem = kept
-	if room := encode.Room(&mem.spareResponses, oldResponses); room != nil {
-		x.Responses = room
-	}
+	x.Responses = encode.Room(&mem.slabResponseResponse, &mem.spareResponses, oldResponses)
 }
 
 // CopyTo copies the whole message into d, with its strings and bytes. It reuses the
 // memory that d made, so what d had before is no longer valid; slices that were assigned
-// to d are left alone.
+// to d are left alone. To keep an array, set its field to nil or another slice: CopyTo
+// then allocates new memory.
 func (m *Response) CopyTo(d *ResponseData) {
-	mem := d.resetMemory()
-	mem.common.Body, mem.common.Copied = append(mem.common.Body[:0], m.Body()...), true
-	v := *m
-	v.c.Rebase(mem.common.Body)
-	v.copyTo(d, mem)
+	if mem := encode.Hidden(d.mem); mem != nil && mem.owner == d {
+		kept, made := encode.Span(d.Responses), uint64(0)
+		for s := &mem.slabResponseResponse; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+		}
+		if kept != made || !mem.common.HasTags() {
+			d.mem = nil // the program may have taken an array out
+		}
+	}
+	mem, v := d.resetMemory(), *m
+	v.c.Rebase(mem.common.Copy(m.Body()))
+	d.fill(&v, mem)
 }
 
 // BorrowTo is like CopyTo, but strings, bytes and records alias the body: leave it
-// unchanged until d is written. m may parse another body before that.
+// unchanged until d is written. m may parse another body before that. BorrowTo reuses
+// all arrays that d made, even those taken out of their fields.
 func (m *Response) BorrowTo(d *ResponseData) {
 	mem := d.resetMemory()
 	mem.common.Borrow(m.Body())
-	m.copyTo(d, mem)
+	d.fill(m, mem)
 }
 
-func (v *Response) copyTo(d *ResponseData, mem *memoryResponse) {
+func (d *ResponseData) fill(v *Response, mem *memoryResponse) {
 	d.ThrottleTimeMs = v.ThrottleTimeMs()
-	d.Responses = []ResponseResponseData{}
-	if v := v.Responses(); v.Len() > 0 {
-		all := encode.Take(&mem.slabResponseResponse, v.Len())
-		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
-		}
-		d.Responses = all
+	d.Responses = encode.Take(&mem.slabResponseResponse, v.Responses().Len())
+	for i := range d.Responses {
+		d.Responses[i].fill(v.Responses().At(i), mem)
 	}
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v ResponseResponse) copyTo(d *ResponseResponseData, mem *memoryResponse) {
+func (d *ResponseResponseData) fill(v ResponseResponse, mem *memoryResponse) {
 	d.ErrorCode = v.ErrorCode()
 	d.ErrorMessage = v.ErrorMessage()
 	d.ResourceType = v.ResourceType()
 	d.ResourceName = v.ResourceName()
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }

@@ -37,7 +37,7 @@ type RequestData struct {
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
 
-	mem []memoryRequest // one, beyond the length, where reflect.DeepEqual and fmt don't look
+	mem []memoryRequest // see encode.Hidden
 }
 
 // NewRequestData returns a RequestData with Kafka's defaults.
@@ -65,13 +65,16 @@ func (x *RequestData) APIKey() fastcodec.APIKey { return fastcodec.JoinGroup }
 func (x *RequestData) MessageName() string { return "JoinGroupRequest" }
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
-// written, it returns dst as it was, and an *fastcodec.Error that names the field.
+// written, it returns dst as it was, and an *fastcodec.Error that names the field. It
+// also fails if it would overwrite a body that x borrows from.
 func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
-	if cap(x.mem) > 0 {
-		x.mem[:1][0].common.CheckBorrowed()
-	}
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: version >= 6}
-	if version >= 0 && version <= 9 {
+	if mem := encode.Hidden(x.mem); mem != nil && mem.common.Near(dst) {
+		e.Check(&mem.common, x, dst)
+	} else if encode.Debug {
+		e.Check(nil, x, dst)
+	}
+	if version >= 0 && version <= 9 && !e.Failed {
 		dst := dst
 		if e.Version < 5 && x.GroupInstanceID != nil {
 			e.Failed = true
@@ -158,25 +161,26 @@ func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 	}
 	y := *x // a copy, so that x can stay on the caller's stack
-	return dst, encode.Explain(&y, "JoinGroupRequest", version, 0, 9, 6)
+	return e.Finish(&y, dst, "JoinGroupRequest", 0, 9, 6)
 }
 
 type memoryRequest struct {
-	common              encode.Memory
 	owner               *RequestData // a copy of the struct gets its own memory
-	slabRequestProtocol []RequestProtocolData
-	spareProtocols      []RequestProtocolData
+	common              encode.Memory
+	slabRequestProtocol encode.Slab[RequestProtocolData]
+	spareProtocols      encode.Slab[RequestProtocolData]
 }
 
 //go:noinline
 func (x *RequestData) resetMemory() *memoryRequest {
-	if cap(x.mem) == 0 || x.mem[:1][0].owner != x {
+	mem := encode.Hidden(x.mem)
+	if mem == nil || mem.owner != x || mem.common.Shared {
 		x.mem = []memoryRequest{{owner: x}}[:0]
+		mem = encode.Hidden(x.mem)
 	}
-	mem := &x.mem[:1][0]
 	mem.common.Reset()
-	clear(mem.slabRequestProtocol)
-	mem.slabRequestProtocol = mem.slabRequestProtocol[:0]
+	clear(mem.slabRequestProtocol.Used)
+	mem.slabRequestProtocol.Used, mem.slabRequestProtocol.Old, mem.slabRequestProtocol.Gaps = mem.slabRequestProtocol.Used[:0], nil, 0
 	return mem
 }
 
@@ -189,57 +193,61 @@ func (x *RequestData) Reset() {
 	*x = RequestData{}
 	x.RebalanceTimeoutMs = -1
 	x.mem = kept
-	if room := encode.Room(&mem.spareProtocols, oldProtocols); room != nil {
-		x.Protocols = room
-	}
+	x.Protocols = encode.Room(&mem.slabRequestProtocol, &mem.spareProtocols, oldProtocols)
 }
 
 // CopyTo copies the whole message into d, with its strings and bytes. It reuses the
 // memory that d made, so what d had before is no longer valid; slices that were assigned
-// to d are left alone.
+// to d are left alone. To keep an array, set its field to nil or another slice: CopyTo
+// then allocates new memory.
 func (m *Request) CopyTo(d *RequestData) {
-	mem := d.resetMemory()
-	mem.common.Body, mem.common.Copied = append(mem.common.Body[:0], m.Body()...), true
-	v := *m
-	v.c.Rebase(mem.common.Body)
-	v.copyTo(d, mem)
+	if mem := encode.Hidden(d.mem); mem != nil && mem.owner == d {
+		kept, made := encode.Span(d.Protocols), uint64(0)
+		for s := &mem.slabRequestProtocol; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+		}
+		if kept != made || !mem.common.HasTags() {
+			d.mem = nil // the program may have taken an array out
+		}
+	}
+	mem, v := d.resetMemory(), *m
+	v.c.Rebase(mem.common.Copy(m.Body()))
+	d.fill(&v, mem)
 }
 
 // BorrowTo is like CopyTo, but strings, bytes and records alias the body: leave it
-// unchanged until d is written. m may parse another body before that.
+// unchanged until d is written. m may parse another body before that. BorrowTo reuses
+// all arrays that d made, even those taken out of their fields.
 func (m *Request) BorrowTo(d *RequestData) {
 	mem := d.resetMemory()
 	mem.common.Borrow(m.Body())
-	m.copyTo(d, mem)
+	d.fill(m, mem)
 }
 
-func (v *Request) copyTo(d *RequestData, mem *memoryRequest) {
+func (d *RequestData) fill(v *Request, mem *memoryRequest) {
 	d.GroupID = v.GroupID()
 	d.SessionTimeoutMs = v.SessionTimeoutMs()
 	d.RebalanceTimeoutMs = v.RebalanceTimeoutMs()
 	d.MemberID = v.MemberID()
 	d.GroupInstanceID = v.GroupInstanceID()
 	d.ProtocolType = v.ProtocolType()
-	d.Protocols = []RequestProtocolData{}
-	if v := v.Protocols(); v.Len() > 0 {
-		all := encode.Take(&mem.slabRequestProtocol, v.Len())
-		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
-		}
-		d.Protocols = all
+	d.Protocols = encode.Take(&mem.slabRequestProtocol, v.Protocols().Len())
+	for i := range d.Protocols {
+		d.Protocols[i].fill(v.Protocols().At(i), mem)
 	}
 	d.Reason = v.Reason()
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v RequestProtocol) copyTo(d *RequestProtocolData, mem *memoryRequest) {
+func (d *RequestProtocolData) fill(v RequestProtocol, mem *memoryRequest) {
 	d.Name = v.Name()
 	d.Metadata = v.Metadata()
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }

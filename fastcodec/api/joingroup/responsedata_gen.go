@@ -37,7 +37,7 @@ type ResponseData struct {
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
 
-	mem []memoryResponse // one, beyond the length, where reflect.DeepEqual and fmt don't look
+	mem []memoryResponse // see encode.Hidden
 }
 
 // NewResponseData returns a ResponseData with Kafka's defaults.
@@ -71,13 +71,16 @@ func (x *ResponseData) APIKey() fastcodec.APIKey { return fastcodec.JoinGroup }
 func (x *ResponseData) MessageName() string { return "JoinGroupResponse" }
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
-// written, it returns dst as it was, and an *fastcodec.Error that names the field.
+// written, it returns dst as it was, and an *fastcodec.Error that names the field. It
+// also fails if it would overwrite a body that x borrows from.
 func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
-	if cap(x.mem) > 0 {
-		x.mem[:1][0].common.CheckBorrowed()
-	}
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: version >= 6}
-	if version >= 0 && version <= 9 {
+	if mem := encode.Hidden(x.mem); mem != nil && mem.common.Near(dst) {
+		e.Check(&mem.common, x, dst)
+	} else if encode.Debug {
+		e.Check(nil, x, dst)
+	}
+	if version >= 0 && version <= 9 && !e.Failed {
 		dst := dst
 		if e.Version < 9 && x.SkipAssignment {
 			e.Failed = true
@@ -188,25 +191,26 @@ func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 	}
 	y := *x // a copy, so that x can stay on the caller's stack
-	return dst, encode.Explain(&y, "JoinGroupResponse", version, 0, 9, 6)
+	return e.Finish(&y, dst, "JoinGroupResponse", 0, 9, 6)
 }
 
 type memoryResponse struct {
-	common             encode.Memory
 	owner              *ResponseData // a copy of the struct gets its own memory
-	slabResponseMember []ResponseMemberData
-	spareMembers       []ResponseMemberData
+	common             encode.Memory
+	slabResponseMember encode.Slab[ResponseMemberData]
+	spareMembers       encode.Slab[ResponseMemberData]
 }
 
 //go:noinline
 func (x *ResponseData) resetMemory() *memoryResponse {
-	if cap(x.mem) == 0 || x.mem[:1][0].owner != x {
+	mem := encode.Hidden(x.mem)
+	if mem == nil || mem.owner != x || mem.common.Shared {
 		x.mem = []memoryResponse{{owner: x}}[:0]
+		mem = encode.Hidden(x.mem)
 	}
-	mem := &x.mem[:1][0]
 	mem.common.Reset()
-	clear(mem.slabResponseMember)
-	mem.slabResponseMember = mem.slabResponseMember[:0]
+	clear(mem.slabResponseMember.Used)
+	mem.slabResponseMember.Used, mem.slabResponseMember.Old, mem.slabResponseMember.Gaps = mem.slabResponseMember.Used[:0], nil, 0
 	return mem
 }
 
@@ -220,31 +224,39 @@ func (x *ResponseData) Reset() {
 	x.GenerationID = -1
 	x.ProtocolName = []byte{}
 	x.mem = kept
-	if room := encode.Room(&mem.spareMembers, oldMembers); room != nil {
-		x.Members = room
-	}
+	x.Members = encode.Room(&mem.slabResponseMember, &mem.spareMembers, oldMembers)
 }
 
 // CopyTo copies the whole message into d, with its strings and bytes. It reuses the
 // memory that d made, so what d had before is no longer valid; slices that were assigned
-// to d are left alone.
+// to d are left alone. To keep an array, set its field to nil or another slice: CopyTo
+// then allocates new memory.
 func (m *Response) CopyTo(d *ResponseData) {
-	mem := d.resetMemory()
-	mem.common.Body, mem.common.Copied = append(mem.common.Body[:0], m.Body()...), true
-	v := *m
-	v.c.Rebase(mem.common.Body)
-	v.copyTo(d, mem)
+	if mem := encode.Hidden(d.mem); mem != nil && mem.owner == d {
+		kept, made := encode.Span(d.Members), uint64(0)
+		for s := &mem.slabResponseMember; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+		}
+		if kept != made || !mem.common.HasTags() {
+			d.mem = nil // the program may have taken an array out
+		}
+	}
+	mem, v := d.resetMemory(), *m
+	v.c.Rebase(mem.common.Copy(m.Body()))
+	d.fill(&v, mem)
 }
 
 // BorrowTo is like CopyTo, but strings, bytes and records alias the body: leave it
-// unchanged until d is written. m may parse another body before that.
+// unchanged until d is written. m may parse another body before that. BorrowTo reuses
+// all arrays that d made, even those taken out of their fields.
 func (m *Response) BorrowTo(d *ResponseData) {
 	mem := d.resetMemory()
 	mem.common.Borrow(m.Body())
-	m.copyTo(d, mem)
+	d.fill(m, mem)
 }
 
-func (v *Response) copyTo(d *ResponseData, mem *memoryResponse) {
+func (d *ResponseData) fill(v *Response, mem *memoryResponse) {
 	d.ThrottleTimeMs = v.ThrottleTimeMs()
 	d.ErrorCode = v.ErrorCode()
 	d.GenerationID = v.GenerationID()
@@ -253,26 +265,22 @@ func (v *Response) copyTo(d *ResponseData, mem *memoryResponse) {
 	d.Leader = v.Leader()
 	d.SkipAssignment = v.SkipAssignment()
 	d.MemberID = v.MemberID()
-	d.Members = []ResponseMemberData{}
-	if v := v.Members(); v.Len() > 0 {
-		all := encode.Take(&mem.slabResponseMember, v.Len())
-		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
-		}
-		d.Members = all
+	d.Members = encode.Take(&mem.slabResponseMember, v.Members().Len())
+	for i := range d.Members {
+		d.Members[i].fill(v.Members().At(i), mem)
 	}
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v ResponseMember) copyTo(d *ResponseMemberData, mem *memoryResponse) {
+func (d *ResponseMemberData) fill(v ResponseMember, mem *memoryResponse) {
 	d.MemberID = v.MemberID()
 	d.GroupInstanceID = v.GroupInstanceID()
 	d.Metadata = v.Metadata()
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }

@@ -20,7 +20,7 @@ type RequestData struct {
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
 
-	mem []memoryRequest // one, beyond the length, where reflect.DeepEqual and fmt don't look
+	mem []memoryRequest // see encode.Hidden
 }
 
 // NewRequestData returns a RequestData with Kafka's defaults.
@@ -51,13 +51,16 @@ func (x *RequestData) APIKey() fastcodec.APIKey { return fastcodec.LeaveGroup }
 func (x *RequestData) MessageName() string { return "LeaveGroupRequest" }
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
-// written, it returns dst as it was, and an *fastcodec.Error that names the field.
+// written, it returns dst as it was, and an *fastcodec.Error that names the field. It
+// also fails if it would overwrite a body that x borrows from.
 func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
-	if cap(x.mem) > 0 {
-		x.mem[:1][0].common.CheckBorrowed()
-	}
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: version >= 4}
-	if version >= 0 && version <= 5 {
+	if mem := encode.Hidden(x.mem); mem != nil && mem.common.Near(dst) {
+		e.Check(&mem.common, x, dst)
+	} else if encode.Debug {
+		e.Check(nil, x, dst)
+	}
+	if version >= 0 && version <= 5 && !e.Failed {
 		dst := dst
 		if e.Version > 2 && len(x.MemberID) > 0 ||
 			e.Version < 3 && len(x.Members) > 0 {
@@ -97,7 +100,7 @@ func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 	}
 	y := *x // a copy, so that x can stay on the caller's stack
-	return dst, encode.Explain(&y, "LeaveGroupRequest", version, 0, 5, 4)
+	return e.Finish(&y, dst, "LeaveGroupRequest", 0, 5, 4)
 }
 
 func appendRequestMembers(dst []byte, all []RequestMemberData, e *encode.Encoder) []byte {
@@ -150,21 +153,22 @@ func (x *RequestMemberData) append(dst []byte, e *encode.Encoder) []byte {
 }
 
 type memoryRequest struct {
-	common            encode.Memory
 	owner             *RequestData // a copy of the struct gets its own memory
-	slabRequestMember []RequestMemberData
-	spareMembers      []RequestMemberData
+	common            encode.Memory
+	slabRequestMember encode.Slab[RequestMemberData]
+	spareMembers      encode.Slab[RequestMemberData]
 }
 
 //go:noinline
 func (x *RequestData) resetMemory() *memoryRequest {
-	if cap(x.mem) == 0 || x.mem[:1][0].owner != x {
+	mem := encode.Hidden(x.mem)
+	if mem == nil || mem.owner != x || mem.common.Shared {
 		x.mem = []memoryRequest{{owner: x}}[:0]
+		mem = encode.Hidden(x.mem)
 	}
-	mem := &x.mem[:1][0]
 	mem.common.Reset()
-	clear(mem.slabRequestMember)
-	mem.slabRequestMember = mem.slabRequestMember[:0]
+	clear(mem.slabRequestMember.Used)
+	mem.slabRequestMember.Used, mem.slabRequestMember.Old, mem.slabRequestMember.Gaps = mem.slabRequestMember.Used[:0], nil, 0
 	return mem
 }
 
@@ -176,53 +180,57 @@ func (x *RequestData) Reset() {
 	kept := x.mem
 	*x = RequestData{}
 	x.mem = kept
-	if room := encode.Room(&mem.spareMembers, oldMembers); room != nil {
-		x.Members = room
-	}
+	x.Members = encode.Room(&mem.slabRequestMember, &mem.spareMembers, oldMembers)
 }
 
 // CopyTo copies the whole message into d, with its strings and bytes. It reuses the
 // memory that d made, so what d had before is no longer valid; slices that were assigned
-// to d are left alone.
+// to d are left alone. To keep an array, set its field to nil or another slice: CopyTo
+// then allocates new memory.
 func (m *Request) CopyTo(d *RequestData) {
-	mem := d.resetMemory()
-	mem.common.Body, mem.common.Copied = append(mem.common.Body[:0], m.Body()...), true
-	v := *m
-	v.c.Rebase(mem.common.Body)
-	v.copyTo(d, mem)
+	if mem := encode.Hidden(d.mem); mem != nil && mem.owner == d {
+		kept, made := encode.Span(d.Members), uint64(0)
+		for s := &mem.slabRequestMember; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+		}
+		if kept != made || !mem.common.HasTags() {
+			d.mem = nil // the program may have taken an array out
+		}
+	}
+	mem, v := d.resetMemory(), *m
+	v.c.Rebase(mem.common.Copy(m.Body()))
+	d.fill(&v, mem)
 }
 
 // BorrowTo is like CopyTo, but strings, bytes and records alias the body: leave it
-// unchanged until d is written. m may parse another body before that.
+// unchanged until d is written. m may parse another body before that. BorrowTo reuses
+// all arrays that d made, even those taken out of their fields.
 func (m *Request) BorrowTo(d *RequestData) {
 	mem := d.resetMemory()
 	mem.common.Borrow(m.Body())
-	m.copyTo(d, mem)
+	d.fill(m, mem)
 }
 
-func (v *Request) copyTo(d *RequestData, mem *memoryRequest) {
+func (d *RequestData) fill(v *Request, mem *memoryRequest) {
 	d.GroupID = v.GroupID()
 	d.MemberID = v.MemberID()
-	d.Members = []RequestMemberData{}
-	if v := v.Members(); v.Len() > 0 {
-		all := encode.Take(&mem.slabRequestMember, v.Len())
-		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
-		}
-		d.Members = all
+	d.Members = encode.Take(&mem.slabRequestMember, v.Members().Len())
+	for i := range d.Members {
+		d.Members[i].fill(v.Members().At(i), mem)
 	}
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v RequestMember) copyTo(d *RequestMemberData, mem *memoryRequest) {
+func (d *RequestMemberData) fill(v RequestMember, mem *memoryRequest) {
 	d.MemberID = v.MemberID()
 	d.GroupInstanceID = v.GroupInstanceID()
 	d.Reason = v.Reason()
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }

@@ -21,7 +21,7 @@ type ResponseData struct {
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
 
-	mem []memoryResponse // one, beyond the length, where reflect.DeepEqual and fmt don't look
+	mem []memoryResponse // see encode.Hidden
 }
 
 // NewResponseData returns a ResponseData with Kafka's defaults.
@@ -54,13 +54,16 @@ func (x *ResponseData) APIKey() fastcodec.APIKey { return fastcodec.ListConfigRe
 func (x *ResponseData) MessageName() string { return "ListConfigResourcesResponse" }
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
-// written, it returns dst as it was, and an *fastcodec.Error that names the field.
+// written, it returns dst as it was, and an *fastcodec.Error that names the field. It
+// also fails if it would overwrite a body that x borrows from.
 func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
-	if cap(x.mem) > 0 {
-		x.mem[:1][0].common.CheckBorrowed()
-	}
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: true}
-	if version >= 0 && version <= 1 {
+	if mem := encode.Hidden(x.mem); mem != nil && mem.common.Near(dst) {
+		e.Check(&mem.common, x, dst)
+	} else if encode.Debug {
+		e.Check(nil, x, dst)
+	}
+	if version >= 0 && version <= 1 && !e.Failed {
 		dst := dst
 		dst = binary.BigEndian.AppendUint32(dst, uint32(x.ThrottleTimeMs))
 		dst = binary.BigEndian.AppendUint16(dst, uint16(x.ErrorCode))
@@ -72,7 +75,7 @@ func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 	}
 	y := *x // a copy, so that x can stay on the caller's stack
-	return dst, encode.Explain(&y, "ListConfigResourcesResponse", version, 0, 1, 0)
+	return e.Finish(&y, dst, "ListConfigResourcesResponse", 0, 1, 0)
 }
 
 func appendResponseConfigResources(dst []byte, all []ResponseConfigResourceData, e *encode.Encoder) []byte {
@@ -104,21 +107,22 @@ func (x *ResponseConfigResourceData) append(dst []byte, e *encode.Encoder) []byt
 }
 
 type memoryResponse struct {
-	common                     encode.Memory
 	owner                      *ResponseData // a copy of the struct gets its own memory
-	slabResponseConfigResource []ResponseConfigResourceData
-	spareConfigResources       []ResponseConfigResourceData
+	common                     encode.Memory
+	slabResponseConfigResource encode.Slab[ResponseConfigResourceData]
+	spareConfigResources       encode.Slab[ResponseConfigResourceData]
 }
 
 //go:noinline
 func (x *ResponseData) resetMemory() *memoryResponse {
-	if cap(x.mem) == 0 || x.mem[:1][0].owner != x {
+	mem := encode.Hidden(x.mem)
+	if mem == nil || mem.owner != x || mem.common.Shared {
 		x.mem = []memoryResponse{{owner: x}}[:0]
+		mem = encode.Hidden(x.mem)
 	}
-	mem := &x.mem[:1][0]
 	mem.common.Reset()
-	clear(mem.slabResponseConfigResource)
-	mem.slabResponseConfigResource = mem.slabResponseConfigResource[:0]
+	clear(mem.slabResponseConfigResource.Used)
+	mem.slabResponseConfigResource.Used, mem.slabResponseConfigResource.Old, mem.slabResponseConfigResource.Gaps = mem.slabResponseConfigResource.Used[:0], nil, 0
 	return mem
 }
 
@@ -130,52 +134,56 @@ func (x *ResponseData) Reset() {
 	kept := x.mem
 	*x = ResponseData{}
 	x.mem = kept
-	if room := encode.Room(&mem.spareConfigResources, oldConfigResources); room != nil {
-		x.ConfigResources = room
-	}
+	x.ConfigResources = encode.Room(&mem.slabResponseConfigResource, &mem.spareConfigResources, oldConfigResources)
 }
 
 // CopyTo copies the whole message into d, with its strings and bytes. It reuses the
 // memory that d made, so what d had before is no longer valid; slices that were assigned
-// to d are left alone.
+// to d are left alone. To keep an array, set its field to nil or another slice: CopyTo
+// then allocates new memory.
 func (m *Response) CopyTo(d *ResponseData) {
-	mem := d.resetMemory()
-	mem.common.Body, mem.common.Copied = append(mem.common.Body[:0], m.Body()...), true
-	v := *m
-	v.c.Rebase(mem.common.Body)
-	v.copyTo(d, mem)
+	if mem := encode.Hidden(d.mem); mem != nil && mem.owner == d {
+		kept, made := encode.Span(d.ConfigResources), uint64(0)
+		for s := &mem.slabResponseConfigResource; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+		}
+		if kept != made || !mem.common.HasTags() {
+			d.mem = nil // the program may have taken an array out
+		}
+	}
+	mem, v := d.resetMemory(), *m
+	v.c.Rebase(mem.common.Copy(m.Body()))
+	d.fill(&v, mem)
 }
 
 // BorrowTo is like CopyTo, but strings, bytes and records alias the body: leave it
-// unchanged until d is written. m may parse another body before that.
+// unchanged until d is written. m may parse another body before that. BorrowTo reuses
+// all arrays that d made, even those taken out of their fields.
 func (m *Response) BorrowTo(d *ResponseData) {
 	mem := d.resetMemory()
 	mem.common.Borrow(m.Body())
-	m.copyTo(d, mem)
+	d.fill(m, mem)
 }
 
-func (v *Response) copyTo(d *ResponseData, mem *memoryResponse) {
+func (d *ResponseData) fill(v *Response, mem *memoryResponse) {
 	d.ThrottleTimeMs = v.ThrottleTimeMs()
 	d.ErrorCode = v.ErrorCode()
-	d.ConfigResources = []ResponseConfigResourceData{}
-	if v := v.ConfigResources(); v.Len() > 0 {
-		all := encode.Take(&mem.slabResponseConfigResource, v.Len())
-		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
-		}
-		d.ConfigResources = all
+	d.ConfigResources = encode.Take(&mem.slabResponseConfigResource, v.ConfigResources().Len())
+	for i := range d.ConfigResources {
+		d.ConfigResources[i].fill(v.ConfigResources().At(i), mem)
 	}
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v ResponseConfigResource) copyTo(d *ResponseConfigResourceData, mem *memoryResponse) {
+func (d *ResponseConfigResourceData) fill(v ResponseConfigResource, mem *memoryResponse) {
 	d.ResourceName = v.ResourceName()
 	d.ResourceType = v.ResourceType()
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }

@@ -21,7 +21,7 @@ type ResponseData struct {
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
 
-	mem []memoryResponse // one, beyond the length, where reflect.DeepEqual and fmt don't look
+	mem []memoryResponse // see encode.Hidden
 }
 
 // NewResponseData returns a ResponseData with Kafka's defaults.
@@ -54,13 +54,16 @@ func (x *ResponseData) APIKey() fastcodec.APIKey { return fastcodec.ListGroups }
 func (x *ResponseData) MessageName() string { return "ListGroupsResponse" }
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
-// written, it returns dst as it was, and an *fastcodec.Error that names the field.
+// written, it returns dst as it was, and an *fastcodec.Error that names the field. It
+// also fails if it would overwrite a body that x borrows from.
 func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
-	if cap(x.mem) > 0 {
-		x.mem[:1][0].common.CheckBorrowed()
-	}
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: version >= 3}
-	if version >= 0 && version <= 5 {
+	if mem := encode.Hidden(x.mem); mem != nil && mem.common.Near(dst) {
+		e.Check(&mem.common, x, dst)
+	} else if encode.Debug {
+		e.Check(nil, x, dst)
+	}
+	if version >= 0 && version <= 5 && !e.Failed {
 		dst := dst
 		if e.Version >= 1 {
 			dst = binary.BigEndian.AppendUint32(dst, uint32(x.ThrottleTimeMs))
@@ -74,7 +77,7 @@ func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 	}
 	y := *x // a copy, so that x can stay on the caller's stack
-	return dst, encode.Explain(&y, "ListGroupsResponse", version, 0, 5, 3)
+	return e.Finish(&y, dst, "ListGroupsResponse", 0, 5, 3)
 }
 
 func appendResponseGroups(dst []byte, all []ResponseGroupData, e *encode.Encoder) []byte {
@@ -134,21 +137,22 @@ func (x *ResponseGroupData) append(dst []byte, e *encode.Encoder) []byte {
 }
 
 type memoryResponse struct {
-	common            encode.Memory
 	owner             *ResponseData // a copy of the struct gets its own memory
-	slabResponseGroup []ResponseGroupData
-	spareGroups       []ResponseGroupData
+	common            encode.Memory
+	slabResponseGroup encode.Slab[ResponseGroupData]
+	spareGroups       encode.Slab[ResponseGroupData]
 }
 
 //go:noinline
 func (x *ResponseData) resetMemory() *memoryResponse {
-	if cap(x.mem) == 0 || x.mem[:1][0].owner != x {
+	mem := encode.Hidden(x.mem)
+	if mem == nil || mem.owner != x || mem.common.Shared {
 		x.mem = []memoryResponse{{owner: x}}[:0]
+		mem = encode.Hidden(x.mem)
 	}
-	mem := &x.mem[:1][0]
 	mem.common.Reset()
-	clear(mem.slabResponseGroup)
-	mem.slabResponseGroup = mem.slabResponseGroup[:0]
+	clear(mem.slabResponseGroup.Used)
+	mem.slabResponseGroup.Used, mem.slabResponseGroup.Old, mem.slabResponseGroup.Gaps = mem.slabResponseGroup.Used[:0], nil, 0
 	return mem
 }
 
@@ -160,54 +164,58 @@ func (x *ResponseData) Reset() {
 	kept := x.mem
 	*x = ResponseData{}
 	x.mem = kept
-	if room := encode.Room(&mem.spareGroups, oldGroups); room != nil {
-		x.Groups = room
-	}
+	x.Groups = encode.Room(&mem.slabResponseGroup, &mem.spareGroups, oldGroups)
 }
 
 // CopyTo copies the whole message into d, with its strings and bytes. It reuses the
 // memory that d made, so what d had before is no longer valid; slices that were assigned
-// to d are left alone.
+// to d are left alone. To keep an array, set its field to nil or another slice: CopyTo
+// then allocates new memory.
 func (m *Response) CopyTo(d *ResponseData) {
-	mem := d.resetMemory()
-	mem.common.Body, mem.common.Copied = append(mem.common.Body[:0], m.Body()...), true
-	v := *m
-	v.c.Rebase(mem.common.Body)
-	v.copyTo(d, mem)
+	if mem := encode.Hidden(d.mem); mem != nil && mem.owner == d {
+		kept, made := encode.Span(d.Groups), uint64(0)
+		for s := &mem.slabResponseGroup; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+		}
+		if kept != made || !mem.common.HasTags() {
+			d.mem = nil // the program may have taken an array out
+		}
+	}
+	mem, v := d.resetMemory(), *m
+	v.c.Rebase(mem.common.Copy(m.Body()))
+	d.fill(&v, mem)
 }
 
 // BorrowTo is like CopyTo, but strings, bytes and records alias the body: leave it
-// unchanged until d is written. m may parse another body before that.
+// unchanged until d is written. m may parse another body before that. BorrowTo reuses
+// all arrays that d made, even those taken out of their fields.
 func (m *Response) BorrowTo(d *ResponseData) {
 	mem := d.resetMemory()
 	mem.common.Borrow(m.Body())
-	m.copyTo(d, mem)
+	d.fill(m, mem)
 }
 
-func (v *Response) copyTo(d *ResponseData, mem *memoryResponse) {
+func (d *ResponseData) fill(v *Response, mem *memoryResponse) {
 	d.ThrottleTimeMs = v.ThrottleTimeMs()
 	d.ErrorCode = v.ErrorCode()
-	d.Groups = []ResponseGroupData{}
-	if v := v.Groups(); v.Len() > 0 {
-		all := encode.Take(&mem.slabResponseGroup, v.Len())
-		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
-		}
-		d.Groups = all
+	d.Groups = encode.Take(&mem.slabResponseGroup, v.Groups().Len())
+	for i := range d.Groups {
+		d.Groups[i].fill(v.Groups().At(i), mem)
 	}
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v ResponseGroup) copyTo(d *ResponseGroupData, mem *memoryResponse) {
+func (d *ResponseGroupData) fill(v ResponseGroup, mem *memoryResponse) {
 	d.GroupID = v.GroupID()
 	d.ProtocolType = v.ProtocolType()
 	d.GroupState = v.GroupState()
 	d.GroupType = v.GroupType()
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }

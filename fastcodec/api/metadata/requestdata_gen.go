@@ -27,7 +27,7 @@ type RequestData struct {
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
 
-	mem []memoryRequest // one, beyond the length, where reflect.DeepEqual and fmt don't look
+	mem []memoryRequest // see encode.Hidden
 }
 
 // NewRequestData returns a RequestData with Kafka's defaults.
@@ -42,7 +42,7 @@ func NewRequestData() RequestData {
 // except for Topic, which NewRequestTopicData sets.
 type RequestTopicData struct {
 	// TopicID is the UUID of the topic; zero to identify it by name. From version 10.
-	TopicID fastcodec.UUID `kafka:"TopicId 10+ ignorable"`
+	TopicID fastcodec.UUID `kafka:"TopicId 10+ ignorable or Topic"`
 	// Topic is the name of the topic; null to identify it by UUID. Kafka's Name, can be null
 	// from version 10.
 	Topic []byte `kafka:"Name string null 10+"`
@@ -60,13 +60,17 @@ func (x *RequestData) APIKey() fastcodec.APIKey { return fastcodec.Metadata }
 func (x *RequestData) MessageName() string { return "MetadataRequest" }
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
-// written, it returns dst as it was, and an *fastcodec.Error that names the field.
+// written, it returns dst as it was, and an *fastcodec.Error that names the field. It
+// also fails if it would overwrite a body that x borrows from. If x was filled from a
+// parsed message, it fails rather than write a topic without its name or id.
 func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
-	if cap(x.mem) > 0 {
-		x.mem[:1][0].common.CheckBorrowed()
-	}
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: version >= 9}
-	if version >= 0 && version <= 13 {
+	if mem := encode.Hidden(x.mem); mem != nil && mem.common.Near(dst) {
+		e.Check(&mem.common, x, dst)
+	} else if encode.Debug {
+		e.Check(nil, x, dst)
+	}
+	if version >= 0 && version <= 13 && !e.Failed {
 		dst := dst
 		if e.Version < 4 && !x.AllowAutoTopicCreation ||
 			(e.Version < 8 || e.Version > 10) && x.IncludeClusterAuthorizedOperations ||
@@ -98,12 +102,15 @@ func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 			}
 			dst = e.Tags(dst, x.UnknownTags)
 		}
+		if mem := encode.Hidden(x.mem); e.LostTopic && mem != nil && mem.common.Parsed {
+			e.Failed, e.Parsed = true, true
+		}
 		if !e.Failed {
 			return dst, nil
 		}
 	}
 	y := *x // a copy, so that x can stay on the caller's stack
-	return dst, encode.Explain(&y, "MetadataRequest", version, 0, 13, 9)
+	return e.Finish(&y, dst, "MetadataRequest", 0, 13, 9)
 }
 
 func appendRequestTopics(dst []byte, all []RequestTopicData, e *encode.Encoder) []byte {
@@ -121,7 +128,7 @@ func appendRequestTopics(dst []byte, all []RequestTopicData, e *encode.Encoder) 
 			dst = dst[:len(dst)+o+1]
 			continue
 		}
-		if f0, n := x.Topic, len(dst)+66; uint(n) <= uint(cap(dst)) && e.Version <= 8 && len(f0) <= 64 && len(x.UnknownTags) == 0 {
+		if f0, n := x.Topic, len(dst)+66; uint(n) <= uint(cap(dst)) && e.Version <= 8 && len(f0) <= 64 && len(x.UnknownTags) == 0 && !(len(x.Topic) == 0 && x.TopicID != (fastcodec.UUID{})) {
 			w := dst[len(dst):n:n]
 			binary.BigEndian.PutUint16(w[0:2], uint16(len(f0)))
 			encode.PutLong((*[64]byte)(w[2:66]), f0)
@@ -136,6 +143,9 @@ func appendRequestTopics(dst []byte, all []RequestTopicData, e *encode.Encoder) 
 }
 
 func (x *RequestTopicData) append(dst []byte, e *encode.Encoder) []byte {
+	if e.Version < 10 && len(x.Topic) == 0 && x.TopicID != (fastcodec.UUID{}) {
+		e.LostTopic = true
+	}
 	if e.Version >= 10 {
 		dst = fastcodec.AppendUUID(dst, x.TopicID)
 	}
@@ -145,21 +155,22 @@ func (x *RequestTopicData) append(dst []byte, e *encode.Encoder) []byte {
 }
 
 type memoryRequest struct {
-	common           encode.Memory
 	owner            *RequestData // a copy of the struct gets its own memory
-	slabRequestTopic []RequestTopicData
-	spareTopics      []RequestTopicData
+	common           encode.Memory
+	slabRequestTopic encode.Slab[RequestTopicData]
+	spareTopics      encode.Slab[RequestTopicData]
 }
 
 //go:noinline
 func (x *RequestData) resetMemory() *memoryRequest {
-	if cap(x.mem) == 0 || x.mem[:1][0].owner != x {
+	mem := encode.Hidden(x.mem)
+	if mem == nil || mem.owner != x || mem.common.Shared {
 		x.mem = []memoryRequest{{owner: x}}[:0]
+		mem = encode.Hidden(x.mem)
 	}
-	mem := &x.mem[:1][0]
 	mem.common.Reset()
-	clear(mem.slabRequestTopic)
-	mem.slabRequestTopic = mem.slabRequestTopic[:0]
+	clear(mem.slabRequestTopic.Used)
+	mem.slabRequestTopic.Used, mem.slabRequestTopic.Old, mem.slabRequestTopic.Gaps = mem.slabRequestTopic.Used[:0], nil, 0
 	return mem
 }
 
@@ -173,36 +184,46 @@ func (x *RequestData) Reset() {
 	x.Topics = []RequestTopicData{}
 	x.AllowAutoTopicCreation = true
 	x.mem = kept
-	if room := encode.Room(&mem.spareTopics, oldTopics); room != nil {
+	if room := encode.Room(&mem.slabRequestTopic, &mem.spareTopics, oldTopics); room != nil {
 		x.Topics = room
 	}
 }
 
 // CopyTo copies the whole message into d, with its strings and bytes. It reuses the
 // memory that d made, so what d had before is no longer valid; slices that were assigned
-// to d are left alone.
+// to d are left alone. To keep an array, set its field to nil or another slice: CopyTo
+// then allocates new memory.
 func (m *Request) CopyTo(d *RequestData) {
-	mem := d.resetMemory()
-	mem.common.Body, mem.common.Copied = append(mem.common.Body[:0], m.Body()...), true
-	v := *m
-	v.c.Rebase(mem.common.Body)
-	v.copyTo(d, mem)
+	if mem := encode.Hidden(d.mem); mem != nil && mem.owner == d {
+		kept, made := encode.Span(d.Topics), uint64(0)
+		for s := &mem.slabRequestTopic; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+		}
+		if kept != made || !mem.common.HasTags() {
+			d.mem = nil // the program may have taken an array out
+		}
+	}
+	mem, v := d.resetMemory(), *m
+	v.c.Rebase(mem.common.Copy(m.Body()))
+	d.fill(&v, mem)
 }
 
 // BorrowTo is like CopyTo, but strings, bytes and records alias the body: leave it
-// unchanged until d is written. m may parse another body before that.
+// unchanged until d is written. m may parse another body before that. BorrowTo reuses
+// all arrays that d made, even those taken out of their fields.
 func (m *Request) BorrowTo(d *RequestData) {
 	mem := d.resetMemory()
 	mem.common.Borrow(m.Body())
-	m.copyTo(d, mem)
+	d.fill(m, mem)
 }
 
-func (v *Request) copyTo(d *RequestData, mem *memoryRequest) {
+func (d *RequestData) fill(v *Request, mem *memoryRequest) {
 	d.Topics = nil
 	if v := v.Topics(); !v.IsNull() {
 		all := encode.Take(&mem.slabRequestTopic, v.Len())
 		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
+			all[i].fill(v.At(i), mem)
 		}
 		d.Topics = all
 	}
@@ -211,15 +232,15 @@ func (v *Request) copyTo(d *RequestData, mem *memoryRequest) {
 	d.IncludeTopicAuthorizedOperations = v.IncludeTopicAuthorizedOperations()
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v RequestTopic) copyTo(d *RequestTopicData, mem *memoryRequest) {
+func (d *RequestTopicData) fill(v RequestTopic, mem *memoryRequest) {
 	d.TopicID = v.TopicID()
 	d.Topic = v.Topic()
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }

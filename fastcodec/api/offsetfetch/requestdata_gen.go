@@ -25,7 +25,7 @@ type RequestData struct {
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
 
-	mem []memoryRequest // one, beyond the length, where reflect.DeepEqual and fmt don't look
+	mem []memoryRequest // see encode.Hidden
 }
 
 // NewRequestData returns a RequestData with Kafka's defaults.
@@ -34,10 +34,10 @@ func NewRequestData() RequestData { return RequestData{Topics: []RequestTopicDat
 // RequestTopicData is a RequestTopic to write. Its zero value has Kafka's defaults.
 type RequestTopicData struct {
 	// Topic is the name of the topic. Kafka's Name, up to version 9.
-	Topic []byte `kafka:"Name string 0-9 ignorable"`
+	Topic []byte `kafka:"Name string 0-9 ignorable or TopicID"`
 	// TopicID is the UUID of the topic; a topic that is deleted and created again receives a
 	// new one. Version 10 only.
-	TopicID fastcodec.UUID `kafka:"TopicId 10+ ignorable"`
+	TopicID fastcodec.UUID `kafka:"TopicId 10+ ignorable or Topic"`
 	// Partitions are the numbers of the partitions. Kafka's PartitionIndexes.
 	Partitions []int32 `kafka:"PartitionIndexes"`
 	// UnknownTags are tagged fields that the schema lacks.
@@ -80,13 +80,17 @@ func (x *RequestData) APIKey() fastcodec.APIKey { return fastcodec.OffsetFetch }
 func (x *RequestData) MessageName() string { return "OffsetFetchRequest" }
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
-// written, it returns dst as it was, and an *fastcodec.Error that names the field.
+// written, it returns dst as it was, and an *fastcodec.Error that names the field. It
+// also fails if it would overwrite a body that x borrows from. If x was filled from a
+// parsed message, it fails rather than write a topic without its name or id.
 func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
-	if cap(x.mem) > 0 {
-		x.mem[:1][0].common.CheckBorrowed()
-	}
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: version >= 6}
-	if version >= 0 && version <= 10 {
+	if mem := encode.Hidden(x.mem); mem != nil && mem.common.Near(dst) {
+		e.Check(&mem.common, x, dst)
+	} else if encode.Debug {
+		e.Check(nil, x, dst)
+	}
+	if version >= 0 && version <= 10 && !e.Failed {
 		dst := dst
 		if e.Version > 7 && len(x.GroupID) > 0 ||
 			e.Version > 7 && (x.Topics == nil || len(x.Topics) > 0) ||
@@ -144,18 +148,21 @@ func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 			dst = append(dst, encode.Bit(x.RequireStable))
 		}
 		dst = e.Tags(dst, x.UnknownTags)
+		if mem := encode.Hidden(x.mem); e.LostTopic && mem != nil && mem.common.Parsed {
+			e.Failed, e.Parsed = true, true
+		}
 		if !e.Failed {
 			return dst, nil
 		}
 	}
 	y := *x // a copy, so that x can stay on the caller's stack
-	return dst, encode.Explain(&y, "OffsetFetchRequest", version, 0, 10, 6)
+	return e.Finish(&y, dst, "OffsetFetchRequest", 0, 10, 6)
 }
 
 func appendRequestTopics(dst []byte, all []RequestTopicData, e *encode.Encoder) []byte {
 	for i := range all {
 		x := &all[i]
-		if f0, n := x.Partitions, len(dst)+50; uint(n) <= uint(cap(dst)) && e.Version >= 10 && len(f0) <= 8 && len(x.UnknownTags) == 0 {
+		if f0, n := x.Partitions, len(dst)+50; uint(n) <= uint(cap(dst)) && e.Version >= 10 && len(f0) <= 8 && len(x.UnknownTags) == 0 && !(x.TopicID == (fastcodec.UUID{}) && len(x.Topic) > 0) {
 			w := dst[len(dst):n:n]
 			binary.BigEndian.PutUint64(w[0:8], x.TopicID.Hi)
 			binary.BigEndian.PutUint64(w[8:16], x.TopicID.Lo)
@@ -166,7 +173,7 @@ func appendRequestTopics(dst []byte, all []RequestTopicData, e *encode.Encoder) 
 			dst = dst[:len(dst)+o+1]
 			continue
 		}
-		if f0, f1, n := x.Topic, x.Partitions, len(dst)+102; uint(n) <= uint(cap(dst)) && e.Version <= 5 && len(f0) <= 64 && len(f1) <= 8 && len(x.UnknownTags) == 0 {
+		if f0, f1, n := x.Topic, x.Partitions, len(dst)+102; uint(n) <= uint(cap(dst)) && e.Version <= 5 && len(f0) <= 64 && len(f1) <= 8 && len(x.UnknownTags) == 0 && !(len(x.Topic) == 0 && x.TopicID != (fastcodec.UUID{})) {
 			w := dst[len(dst):n:n]
 			binary.BigEndian.PutUint16(w[0:2], uint16(len(f0)))
 			encode.PutLong((*[64]byte)(w[2:66]), f0)
@@ -184,6 +191,12 @@ func appendRequestTopics(dst []byte, all []RequestTopicData, e *encode.Encoder) 
 }
 
 func (x *RequestTopicData) append(dst []byte, e *encode.Encoder) []byte {
+	if e.Version > 9 && x.TopicID == (fastcodec.UUID{}) && len(x.Topic) > 0 {
+		e.LostTopic = true
+	}
+	if e.Version < 10 && len(x.Topic) == 0 && x.TopicID != (fastcodec.UUID{}) {
+		e.LostTopic = true
+	}
 	if e.Version <= 9 {
 		dst = e.String(dst, x.Topic, false)
 	}
@@ -196,25 +209,28 @@ func (x *RequestTopicData) append(dst []byte, e *encode.Encoder) []byte {
 }
 
 type memoryRequest struct {
-	common           encode.Memory
 	owner            *RequestData // a copy of the struct gets its own memory
-	slabRequestTopic []RequestTopicData
-	spareTopics      []RequestTopicData
-	slabRequestGroup []RequestGroupData
-	spareGroups      []RequestGroupData
+	common           encode.Memory
+	slabRequestTopic encode.Slab[RequestTopicData]
+	slabRequestGroup encode.Slab[RequestGroupData]
+	slabInt32        encode.Slab[int32]
+	spareTopics      encode.Slab[RequestTopicData]
+	spareGroups      encode.Slab[RequestGroupData]
 }
 
 //go:noinline
 func (x *RequestData) resetMemory() *memoryRequest {
-	if cap(x.mem) == 0 || x.mem[:1][0].owner != x {
+	mem := encode.Hidden(x.mem)
+	if mem == nil || mem.owner != x || mem.common.Shared {
 		x.mem = []memoryRequest{{owner: x}}[:0]
+		mem = encode.Hidden(x.mem)
 	}
-	mem := &x.mem[:1][0]
 	mem.common.Reset()
-	clear(mem.slabRequestTopic)
-	mem.slabRequestTopic = mem.slabRequestTopic[:0]
-	clear(mem.slabRequestGroup)
-	mem.slabRequestGroup = mem.slabRequestGroup[:0]
+	clear(mem.slabRequestTopic.Used)
+	mem.slabRequestTopic.Used, mem.slabRequestTopic.Old, mem.slabRequestTopic.Gaps = mem.slabRequestTopic.Used[:0], nil, 0
+	clear(mem.slabRequestGroup.Used)
+	mem.slabRequestGroup.Used, mem.slabRequestGroup.Old, mem.slabRequestGroup.Gaps = mem.slabRequestGroup.Used[:0], nil, 0
+	mem.slabInt32.Used, mem.slabInt32.Old, mem.slabInt32.Gaps = mem.slabInt32.Used[:0], nil, 0
 	return mem
 }
 
@@ -228,72 +244,92 @@ func (x *RequestData) Reset() {
 	*x = RequestData{}
 	x.Topics = []RequestTopicData{}
 	x.mem = kept
-	if room := encode.Room(&mem.spareTopics, oldTopics); room != nil {
+	if room := encode.Room(&mem.slabRequestTopic, &mem.spareTopics, oldTopics); room != nil {
 		x.Topics = room
 	}
-	if room := encode.Room(&mem.spareGroups, oldGroups); room != nil {
-		x.Groups = room
-	}
+	x.Groups = encode.Room(&mem.slabRequestGroup, &mem.spareGroups, oldGroups)
 }
 
 // CopyTo copies the whole message into d, with its strings and bytes. It reuses the
 // memory that d made, so what d had before is no longer valid; slices that were assigned
-// to d are left alone.
+// to d are left alone. To keep an array, set its field to nil or another slice: CopyTo
+// then allocates new memory.
 func (m *Request) CopyTo(d *RequestData) {
-	mem := d.resetMemory()
-	mem.common.Body, mem.common.Copied = append(mem.common.Body[:0], m.Body()...), true
-	v := *m
-	v.c.Rebase(mem.common.Body)
-	v.copyTo(d, mem)
+	if mem := encode.Hidden(d.mem); mem != nil && mem.owner == d {
+		kept, made := encode.Span(d.Topics)+encode.Span(d.Groups), uint64(0)
+		for s := &mem.slabRequestTopic; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+			for i := range all {
+				x := &all[i]
+				kept += encode.Span(x.Partitions)
+			}
+		}
+		for s := &mem.slabRequestGroup; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+			for i := range all {
+				x := &all[i]
+				kept += encode.Span(x.Topics)
+			}
+		}
+		for s := &mem.slabInt32; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+		}
+		if kept != made || !mem.common.HasTags() {
+			d.mem = nil // the program may have taken an array out
+		}
+	}
+	mem, v := d.resetMemory(), *m
+	v.c.Rebase(mem.common.Copy(m.Body()))
+	d.fill(&v, mem)
 }
 
 // BorrowTo is like CopyTo, but strings, bytes and records alias the body: leave it
-// unchanged until d is written. m may parse another body before that.
+// unchanged until d is written. m may parse another body before that. BorrowTo reuses
+// all arrays that d made, even those taken out of their fields.
 func (m *Request) BorrowTo(d *RequestData) {
 	mem := d.resetMemory()
 	mem.common.Borrow(m.Body())
-	m.copyTo(d, mem)
+	d.fill(m, mem)
 }
 
-func (v *Request) copyTo(d *RequestData, mem *memoryRequest) {
+func (d *RequestData) fill(v *Request, mem *memoryRequest) {
 	d.GroupID = v.GroupID()
 	d.Topics = nil
 	if v := v.Topics(); !v.IsNull() {
 		all := encode.Take(&mem.slabRequestTopic, v.Len())
 		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
+			all[i].fill(v.At(i), mem)
 		}
 		d.Topics = all
 	}
-	d.Groups = []RequestGroupData{}
-	if v := v.Groups(); v.Len() > 0 {
-		all := encode.Take(&mem.slabRequestGroup, v.Len())
-		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
-		}
-		d.Groups = all
+	d.Groups = encode.Take(&mem.slabRequestGroup, v.Groups().Len())
+	for i := range d.Groups {
+		d.Groups[i].fill(v.Groups().At(i), mem)
 	}
 	d.RequireStable = v.RequireStable()
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v RequestTopic) copyTo(d *RequestTopicData, mem *memoryRequest) {
+func (d *RequestTopicData) fill(v RequestTopic, mem *memoryRequest) {
 	d.Topic = v.Topic()
 	d.TopicID = v.TopicID()
 	d.Partitions = nil
 	if v := v.Partitions(); v.Len() > 0 {
-		d.Partitions = mem.common.Int32s(v)
+		d.Partitions = encode.Int32s(&mem.slabInt32, v)
 	}
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v RequestGroup) copyTo(d *RequestGroupData, mem *memoryRequest) {
+func (d *RequestGroupData) fill(v RequestGroup, mem *memoryRequest) {
 	d.GroupID = v.GroupID()
 	d.MemberID = v.MemberID()
 	d.MemberEpoch = v.MemberEpoch()
@@ -301,12 +337,12 @@ func (v RequestGroup) copyTo(d *RequestGroupData, mem *memoryRequest) {
 	if v := v.Topics(); !v.IsNull() {
 		all := encode.Take(&mem.slabRequestTopic, v.Len())
 		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
+			all[i].fill(v.At(i), mem)
 		}
 		d.Topics = all
 	}
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }

@@ -24,7 +24,7 @@ type ResponseData struct {
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
 
-	mem []memoryResponse // one, beyond the length, where reflect.DeepEqual and fmt don't look
+	mem []memoryResponse // see encode.Hidden
 }
 
 // NewResponseData returns a ResponseData with Kafka's defaults.
@@ -33,10 +33,10 @@ func NewResponseData() ResponseData { return ResponseData{} }
 // ResponseTopicData is a ResponseTopic to write. Its zero value has Kafka's defaults.
 type ResponseTopicData struct {
 	// Topic is the name of the topic. Kafka's Name, up to version 9.
-	Topic []byte `kafka:"Name string 0-9 ignorable"`
+	Topic []byte `kafka:"Name string 0-9 ignorable or TopicID"`
 	// TopicID is the UUID of the topic; a topic that is deleted and created again receives a
 	// new one. Version 10 only.
-	TopicID fastcodec.UUID `kafka:"TopicId 10+ ignorable"`
+	TopicID fastcodec.UUID `kafka:"TopicId 10+ ignorable or Topic"`
 	// Partitions are the partitions of this topic.
 	Partitions []ResponsePartitionData
 	// UnknownTags are tagged fields that the schema lacks.
@@ -94,7 +94,7 @@ func NewResponseGroupData() ResponseGroupData { return ResponseGroupData{} }
 // ResponseTopicData before it unless the last one is of the same topic. The result is
 // valid until the next call.
 func (x *ResponseGroupData) AddPartition(topic []byte, id fastcodec.UUID, partition int32) *ResponsePartitionData {
-	if t := x.Topics; len(t) == 0 || string(t[len(t)-1].Topic) != string(topic) || t[len(t)-1].TopicID != id {
+	if t := x.Topics; len(t) == 0 || !encode.Equal(t[len(t)-1].Topic, topic) || t[len(t)-1].TopicID != id {
 		x.Topics = append(t, NewResponseTopicData())
 		next := &x.Topics[len(t)]
 		next.Topic, next.TopicID = topic, id
@@ -113,13 +113,17 @@ func (x *ResponseData) APIKey() fastcodec.APIKey { return fastcodec.OffsetFetch 
 func (x *ResponseData) MessageName() string { return "OffsetFetchResponse" }
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
-// written, it returns dst as it was, and an *fastcodec.Error that names the field.
+// written, it returns dst as it was, and an *fastcodec.Error that names the field. It
+// also fails if it would overwrite a body that x borrows from. If x was filled from a
+// parsed message, it fails rather than write a topic without its name or id.
 func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
-	if cap(x.mem) > 0 {
-		x.mem[:1][0].common.CheckBorrowed()
-	}
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: version >= 6}
-	if version >= 0 && version <= 10 {
+	if mem := encode.Hidden(x.mem); mem != nil && mem.common.Near(dst) {
+		e.Check(&mem.common, x, dst)
+	} else if encode.Debug {
+		e.Check(nil, x, dst)
+	}
+	if version >= 0 && version <= 10 && !e.Failed {
 		dst := dst
 		if e.Version > 7 && len(x.Topics) > 0 ||
 			e.Version < 8 && len(x.Groups) > 0 {
@@ -161,15 +165,24 @@ func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 			}
 		}
 		dst = e.Tags(dst, x.UnknownTags)
+		if mem := encode.Hidden(x.mem); e.LostTopic && mem != nil && mem.common.Parsed {
+			e.Failed, e.Parsed = true, true
+		}
 		if !e.Failed {
 			return dst, nil
 		}
 	}
 	y := *x // a copy, so that x can stay on the caller's stack
-	return dst, encode.Explain(&y, "OffsetFetchResponse", version, 0, 10, 6)
+	return e.Finish(&y, dst, "OffsetFetchResponse", 0, 10, 6)
 }
 
 func (x *ResponseTopicData) append(dst []byte, e *encode.Encoder) []byte {
+	if e.Version > 9 && x.TopicID == (fastcodec.UUID{}) && len(x.Topic) > 0 {
+		e.LostTopic = true
+	}
+	if e.Version < 10 && len(x.Topic) == 0 && x.TopicID != (fastcodec.UUID{}) {
+		e.LostTopic = true
+	}
 	if f0, n := x.Topic, len(dst)+70; uint(n) <= uint(cap(dst)) && e.Version <= 5 && len(f0) <= 64 && len(x.Partitions) < 127 {
 		w := dst[len(dst):n:n]
 		binary.BigEndian.PutUint16(w[0:2], uint16(len(f0)))
@@ -239,28 +252,29 @@ func (x *ResponsePartitionData) append(dst []byte, e *encode.Encoder) []byte {
 }
 
 type memoryResponse struct {
-	common                encode.Memory
 	owner                 *ResponseData // a copy of the struct gets its own memory
-	slabResponseTopic     []ResponseTopicData
-	spareTopics           []ResponseTopicData
-	slabResponseGroup     []ResponseGroupData
-	spareGroups           []ResponseGroupData
-	slabResponsePartition []ResponsePartitionData
+	common                encode.Memory
+	slabResponseTopic     encode.Slab[ResponseTopicData]
+	slabResponseGroup     encode.Slab[ResponseGroupData]
+	slabResponsePartition encode.Slab[ResponsePartitionData]
+	spareTopics           encode.Slab[ResponseTopicData]
+	spareGroups           encode.Slab[ResponseGroupData]
 }
 
 //go:noinline
 func (x *ResponseData) resetMemory() *memoryResponse {
-	if cap(x.mem) == 0 || x.mem[:1][0].owner != x {
+	mem := encode.Hidden(x.mem)
+	if mem == nil || mem.owner != x || mem.common.Shared {
 		x.mem = []memoryResponse{{owner: x}}[:0]
+		mem = encode.Hidden(x.mem)
 	}
-	mem := &x.mem[:1][0]
 	mem.common.Reset()
-	clear(mem.slabResponseTopic)
-	mem.slabResponseTopic = mem.slabResponseTopic[:0]
-	clear(mem.slabResponseGroup)
-	mem.slabResponseGroup = mem.slabResponseGroup[:0]
-	clear(mem.slabResponsePartition)
-	mem.slabResponsePartition = mem.slabResponsePartition[:0]
+	clear(mem.slabResponseTopic.Used)
+	mem.slabResponseTopic.Used, mem.slabResponseTopic.Old, mem.slabResponseTopic.Gaps = mem.slabResponseTopic.Used[:0], nil, 0
+	clear(mem.slabResponseGroup.Used)
+	mem.slabResponseGroup.Used, mem.slabResponseGroup.Old, mem.slabResponseGroup.Gaps = mem.slabResponseGroup.Used[:0], nil, 0
+	clear(mem.slabResponsePartition.Used)
+	mem.slabResponsePartition.Used, mem.slabResponsePartition.Old, mem.slabResponsePartition.Gaps = mem.slabResponsePartition.Used[:0], nil, 0
 	return mem
 }
 
@@ -273,76 +287,86 @@ func (x *ResponseData) Reset() {
 	kept := x.mem
 	*x = ResponseData{}
 	x.mem = kept
-	if room := encode.Room(&mem.spareTopics, oldTopics); room != nil {
-		x.Topics = room
-	}
-	if room := encode.Room(&mem.spareGroups, oldGroups); room != nil {
-		x.Groups = room
-	}
+	x.Topics = encode.Room(&mem.slabResponseTopic, &mem.spareTopics, oldTopics)
+	x.Groups = encode.Room(&mem.slabResponseGroup, &mem.spareGroups, oldGroups)
 }
 
 // CopyTo copies the whole message into d, with its strings and bytes. It reuses the
 // memory that d made, so what d had before is no longer valid; slices that were assigned
-// to d are left alone.
+// to d are left alone. To keep an array, set its field to nil or another slice: CopyTo
+// then allocates new memory.
 func (m *Response) CopyTo(d *ResponseData) {
-	mem := d.resetMemory()
-	mem.common.Body, mem.common.Copied = append(mem.common.Body[:0], m.Body()...), true
-	v := *m
-	v.c.Rebase(mem.common.Body)
-	v.copyTo(d, mem)
+	if mem := encode.Hidden(d.mem); mem != nil && mem.owner == d {
+		kept, made := encode.Span(d.Topics)+encode.Span(d.Groups), uint64(0)
+		for s := &mem.slabResponseTopic; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+			for i := range all {
+				x := &all[i]
+				kept += encode.Span(x.Partitions)
+			}
+		}
+		for s := &mem.slabResponseGroup; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+			for i := range all {
+				x := &all[i]
+				kept += encode.Span(x.Topics)
+			}
+		}
+		for s := &mem.slabResponsePartition; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+		}
+		if kept != made || !mem.common.HasTags() {
+			d.mem = nil // the program may have taken an array out
+		}
+	}
+	mem, v := d.resetMemory(), *m
+	v.c.Rebase(mem.common.Copy(m.Body()))
+	d.fill(&v, mem)
 }
 
 // BorrowTo is like CopyTo, but strings, bytes and records alias the body: leave it
-// unchanged until d is written. m may parse another body before that.
+// unchanged until d is written. m may parse another body before that. BorrowTo reuses
+// all arrays that d made, even those taken out of their fields.
 func (m *Response) BorrowTo(d *ResponseData) {
 	mem := d.resetMemory()
 	mem.common.Borrow(m.Body())
-	m.copyTo(d, mem)
+	d.fill(m, mem)
 }
 
-func (v *Response) copyTo(d *ResponseData, mem *memoryResponse) {
+func (d *ResponseData) fill(v *Response, mem *memoryResponse) {
 	d.ThrottleTimeMs = v.ThrottleTimeMs()
-	d.Topics = []ResponseTopicData{}
-	if v := v.Topics(); v.Len() > 0 {
-		all := encode.Take(&mem.slabResponseTopic, v.Len())
-		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
-		}
-		d.Topics = all
+	d.Topics = encode.Take(&mem.slabResponseTopic, v.Topics().Len())
+	for i := range d.Topics {
+		d.Topics[i].fill(v.Topics().At(i), mem)
 	}
 	d.ErrorCode = v.ErrorCode()
-	d.Groups = []ResponseGroupData{}
-	if v := v.Groups(); v.Len() > 0 {
-		all := encode.Take(&mem.slabResponseGroup, v.Len())
-		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
-		}
-		d.Groups = all
+	d.Groups = encode.Take(&mem.slabResponseGroup, v.Groups().Len())
+	for i := range d.Groups {
+		d.Groups[i].fill(v.Groups().At(i), mem)
 	}
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v ResponseTopic) copyTo(d *ResponseTopicData, mem *memoryResponse) {
+func (d *ResponseTopicData) fill(v ResponseTopic, mem *memoryResponse) {
 	d.Topic = v.Topic()
 	d.TopicID = v.TopicID()
-	d.Partitions = []ResponsePartitionData{}
-	if v := v.Partitions(); v.Len() > 0 {
-		all := encode.Take(&mem.slabResponsePartition, v.Len())
-		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
-		}
-		d.Partitions = all
+	d.Partitions = encode.Take(&mem.slabResponsePartition, v.Partitions().Len())
+	for i := range d.Partitions {
+		d.Partitions[i].fill(v.Partitions().At(i), mem)
 	}
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v ResponsePartition) copyTo(d *ResponsePartitionData, mem *memoryResponse) {
+func (d *ResponsePartitionData) fill(v ResponsePartition, mem *memoryResponse) {
 	d.Partition = v.Partition()
 	d.CommittedOffset = v.CommittedOffset()
 	d.CommittedLeaderEpoch = v.CommittedLeaderEpoch()
@@ -350,23 +374,19 @@ func (v ResponsePartition) copyTo(d *ResponsePartitionData, mem *memoryResponse)
 	d.ErrorCode = v.ErrorCode()
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v ResponseGroup) copyTo(d *ResponseGroupData, mem *memoryResponse) {
+func (d *ResponseGroupData) fill(v ResponseGroup, mem *memoryResponse) {
 	d.GroupID = v.GroupID()
-	d.Topics = []ResponseTopicData{}
-	if v := v.Topics(); v.Len() > 0 {
-		all := encode.Take(&mem.slabResponseTopic, v.Len())
-		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
-		}
-		d.Topics = all
+	d.Topics = encode.Take(&mem.slabResponseTopic, v.Topics().Len())
+	for i := range d.Topics {
+		d.Topics[i].fill(v.Topics().At(i), mem)
 	}
 	d.ErrorCode = v.ErrorCode()
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }

@@ -27,7 +27,7 @@ type ResponseData struct {
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
 
-	mem []memoryResponse // one, beyond the length, where reflect.DeepEqual and fmt don't look
+	mem []memoryResponse // see encode.Hidden
 }
 
 // NewResponseData returns a ResponseData with Kafka's defaults.
@@ -35,14 +35,16 @@ func NewResponseData() ResponseData { return ResponseData{} }
 
 // AddPartition appends a ResponsePartitionData with Kafka's defaults, and a
 // ResponseTopicData before it unless the last one is of the same topic. The result is
-// valid until the next call. After Reset or BorrowTo, it reuses the memory of x.
+// valid until the next call. After Reset or BorrowTo, it reuses the memory of x. After
+// AddPartitionOf and until the next Reset, CopyTo or BorrowTo, it finds its topic
+// anywhere in x.
 func (x *ResponseData) AddPartition(id fastcodec.UUID, partition int32) *ResponsePartitionData {
 	var t *ResponseTopicData
-	if n := len(x.Topics); n > 0 && (cap(x.mem) == 0 || x.mem[:1][0].owner == x && !x.mem[:1][0].common.Copied) {
+	if mem, n := encode.Hidden(x.mem), len(x.Topics); n > 0 && (mem == nil || mem.owner == x && !mem.common.Copied) {
 		t = &x.Topics[n-1]
 	}
 	if t == nil || !(t.TopicID == id) || len(t.Partitions) == cap(t.Partitions) {
-		t = x.lastTopic(id)
+		t = x.topicFor(id)
 	}
 	n := len(t.Partitions)
 	t.Partitions = t.Partitions[:n+1]
@@ -53,18 +55,25 @@ func (x *ResponseData) AddPartition(id fastcodec.UUID, partition int32) *Respons
 	return p
 }
 
-func (x *ResponseData) lastTopic(id fastcodec.UUID) *ResponseTopicData {
-	if cap(x.mem) > 0 && x.mem[:1][0].owner != x {
-		x.detach()
+func (x *ResponseData) topicFor(id fastcodec.UUID) *ResponseTopicData {
+	mem := encode.Hidden(x.mem)
+	if mem != nil && mem.owner != x {
+		mem = x.detach()
+	} else if mem != nil && mem.common.Copied {
+		mem.common.Shared = true
 	}
-	if cap(x.mem) > 0 && x.mem[:1][0].common.Copied {
-		x.mem[:1][0].slabResponsePartition = nil // the array may lie there, and is now the caller's to keep
+	i := len(x.Topics) - 1
+	if i < 0 || x.Topics[i].TopicID != id {
+		if i++; mem != nil && mem.topics.Keys != 0 {
+			mem.topics.From(nil)
+			i = x.findTopic(mem, id)
+		}
+		if i == len(x.Topics) {
+			next := x.addTopic()
+			next.TopicID = id
+		}
 	}
-	if t := x.Topics; len(t) == 0 || t[len(t)-1].TopicID != id {
-		next := x.addTopic()
-		next.TopicID = id
-	}
-	t := &x.Topics[len(x.Topics)-1]
+	t := &x.Topics[i]
 	if len(t.Partitions) == cap(t.Partitions) {
 		x.grow(t)
 	}
@@ -76,68 +85,93 @@ func (x *ResponseData) lastTopic(id fastcodec.UUID) *ResponseTopicData {
 // alias the body of v: leave it unchanged until x is written. Rename or replace topics
 // only after the last call. The result is valid until the next call.
 func (x *ResponseData) AddPartitionOf(v ResponsePartition) *ResponsePartitionData {
-	if cap(x.mem) == 0 || x.mem[:1][0].owner != x {
-		x.detach()
-		x.resetMemory()
+	var t *ResponseTopicData
+	mem := encode.Hidden(x.mem)
+	if mem != nil && mem.owner == x && mem.topics.Last < len(x.Topics) && mem.topics.Reads(v.m.Checked()) {
+		t = &x.Topics[mem.topics.Last]
 	}
-	mem := &x.mem[:1][0]
-	mem.common.Copied = false
-	mem.common.Borrow(v.m.Checked())
-	i, id := mem.topics.Last, v.TopicID()
-	if i >= len(x.Topics) || x.Topics[i].TopicID != id {
-		if len(x.Topics) <= encode.FewTopics {
-			for i = 0; i < len(x.Topics) && x.Topics[i].TopicID != id; {
-				i++
-			}
-			mem.topics.Forget()
-		} else {
-			mem.topics.From(v.m.Body)
-			i = mem.topics.Find(nil, id, len(x.Topics), func(i int) ([]byte, fastcodec.UUID) {
-				return nil, x.Topics[i].TopicID
-			})
-		}
-		if mem.topics.Last = i; i == len(x.Topics) {
-			v, d := ResponseTopic{m: v.m, s: v.topic}, x.addTopic()
-			d.TopicID = v.TopicID()
-			d.UnknownTags = nil
-			if t := v.UnknownTags(); t.Len() > 0 {
-				d.UnknownTags = mem.common.Tags(t)
-			}
-			d.Partitions = encode.Take(&mem.slabResponsePartition, min(4*v.Partitions().Len(), 16))[:0]
-		}
+	if t == nil || t.TopicID != v.TopicID() {
+		t, mem = x.topicOf(ResponseTopic{m: v.m, s: v.topic})
 	}
-	t := &x.Topics[i]
 	if len(t.Partitions) == cap(t.Partitions) {
 		x.grow(t)
 	}
 	n := len(t.Partitions)
 	t.Partitions = t.Partitions[:n+1]
 	p := &t.Partitions[n]
-	v.copyTo(p, mem)
+	p.fill(v, mem)
 	if mem.topics.Due() {
 		x.dropWaste(mem)
 	}
 	return p
 }
 
-func (x *ResponseData) grow(t *ResponseTopicData) {
-	if cap(x.mem) == 0 || x.mem[:1][0].common.Copied {
-		t.Partitions = append(t.Partitions, ResponsePartitionData{})[:len(t.Partitions)]
-		return
+func (x *ResponseData) topicOf(v ResponseTopic) (*ResponseTopicData, *memoryResponse) {
+	mem := encode.Hidden(x.mem)
+	if mem == nil || mem.owner != x {
+		if mem = x.detach(); mem == nil {
+			mem = x.resetMemory()
+		}
 	}
-	mem := &x.mem[:1][0]
-	if t.Partitions = encode.Grow(&mem.slabResponsePartition, t.Partitions); mem.topics.Due() {
+	if body := v.m.Checked(); !mem.topics.Reads(body) {
+		mem.common.BorrowMore(body)
+		mem.topics.Merge(body, 2)
+	}
+	i, id := 0, v.TopicID()
+	if len(x.Topics) > encode.FewTopics {
+		i = x.findTopic(mem, id)
+	} else {
+		for mem.topics.Forget(); i < len(x.Topics) && x.Topics[i].TopicID != id; {
+			i++
+		}
+	}
+	if mem.topics.Last = i; i < len(x.Topics) {
+		return &x.Topics[i], mem
+	}
+	d := x.addTopic()
+	d.TopicID = id
+	d.UnknownTags = nil
+	if t := v.UnknownTags(); t.Len() > 0 {
+		mem.common.Tags(&d.UnknownTags, t)
+	}
+	d.Partitions = encode.Take(&mem.slabResponsePartition, min(4*v.Partitions().Len(), 16))[:0]
+	return d, mem
+}
+
+//go:noinline
+func (x *ResponseData) findTopic(mem *memoryResponse, id fastcodec.UUID) int {
+	return mem.topics.Find(nil, id, len(x.Topics), func(i int) ([]byte, fastcodec.UUID) {
+		return nil, x.Topics[i].TopicID
+	})
+}
+
+func (x *ResponseData) grow(t *ResponseTopicData) {
+	if mem := encode.Hidden(x.mem); mem == nil || mem.common.Copied {
+		t.Partitions = encode.Grow(nil, t.Partitions)
+	} else if t.Partitions = encode.Grow(&mem.slabResponsePartition, t.Partitions); mem.topics.Due() {
 		x.dropWaste(mem)
 	}
 }
 
 //go:noinline
-func (x *ResponseData) detach() {
-	x.mem, x.Topics = nil, append(x.Topics[:0:0], x.Topics...)
+func (x *ResponseData) detach() *memoryResponse {
+	x.Topics = append(x.Topics[:0:0], x.Topics...)
 	for i := range x.Topics {
 		p := x.Topics[i].Partitions
 		x.Topics[i].Partitions = p[:len(p):len(p)]
 	}
+	return x.dropMemory()
+}
+
+//go:noinline
+func (x *ResponseData) dropMemory() (mem *memoryResponse) {
+	old := encode.Hidden(x.mem)
+	if x.mem = nil; old != nil && old.common.Parsed {
+		mem = x.resetMemory()
+		mem.common.Inherit(&old.common)
+		mem.topics.Keys = old.topics.Keys
+	}
+	return mem
 }
 
 //go:noinline
@@ -147,21 +181,18 @@ func (x *ResponseData) dropWaste(mem *memoryResponse) {
 		n += len(x.Topics[i].Partitions)
 	}
 	if mem.topics.Wasted(n) {
-		x.mem = nil
+		x.dropMemory()
 	}
 }
 
 func (x *ResponseData) addTopic() *ResponseTopicData {
 	n := len(x.Topics)
-	if cap(x.mem) > 0 {
-		if mem := &x.mem[:1][0]; mem.common.Copied {
-			mem.slabResponseTopic = nil // the array may lie there, and is now the caller's to keep
-		} else if n == cap(x.Topics) {
-			x.Topics = encode.Grow(&mem.slabResponseTopic, x.Topics)
-		}
-	}
 	if n == cap(x.Topics) {
-		x.Topics = append(x.Topics, ResponseTopicData{})
+		var slab *encode.Slab[ResponseTopicData]
+		if mem := encode.Hidden(x.mem); mem != nil && !mem.common.Copied {
+			slab = &mem.slabResponseTopic
+		}
+		x.Topics = encode.Grow(slab, x.Topics)
 	}
 	x.Topics = x.Topics[:n+1]
 	t := &x.Topics[n]
@@ -209,7 +240,7 @@ type ResponsePartitionData struct {
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
 
-	batches encode.Batches // of BorrowRecords
+	joined encode.Joined // see BorrowRecords
 }
 
 // NewResponsePartitionData returns a ResponsePartitionData with Kafka's defaults.
@@ -217,12 +248,12 @@ func NewResponsePartitionData() ResponsePartitionData {
 	return ResponsePartitionData{Records: []byte{}}
 }
 
-// BorrowRecords makes AppendTo write the batches, one after another, as Records. Leave
-// the slice and its batches unchanged until then. For several batches, Records holds a
-// placeholder. Assign or truncate the field to replace them; if you extend the
-// placeholder or assign it to another partition, AppendTo fails.
+// BorrowRecords sets Records to the batches, one after another. Leave them unchanged
+// until x is written. If they are adjacent within the capacity of the first, the field
+// aliases them. Otherwise it holds a copy, which is valid until the next Reset, CopyTo
+// or BorrowTo of the message that x is in.
 func (x *ResponsePartitionData) BorrowRecords(batches [][]byte) {
-	x.Records = x.batches.Borrow(batches)
+	x.Records = x.joined.Join(batches)
 }
 
 // ResponseCurrentLeaderData is a ResponseCurrentLeader to write. Its zero value has
@@ -284,25 +315,26 @@ func (x *ResponseData) APIKey() fastcodec.APIKey { return fastcodec.ShareFetch }
 func (x *ResponseData) MessageName() string { return "ShareFetchResponse" }
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
-// written, it returns dst as it was, and an *fastcodec.Error that names the field.
+// written, it returns dst as it was, and an *fastcodec.Error that names the field. It
+// also fails if it would overwrite a body that x borrows from.
 func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
-	if cap(x.mem) > 0 {
-		x.mem[:1][0].common.CheckBorrowed()
-	}
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: true}
-	if version >= 0 && version <= 2 {
+	if mem := encode.Hidden(x.mem); mem != nil && mem.common.Near(dst) {
+		e.Check(&mem.common, x, dst)
+	} else if encode.Debug {
+		e.Check(nil, x, dst)
+	}
+	if version >= 0 && version <= 2 && !e.Failed {
 		dst := dst
 		if e.Version < 1 && x.AcquisitionLockTimeoutMs != 0 {
 			e.Failed = true
 		}
-		if f0, n := x.ErrorMessage, len(dst)+76; uint(n) <= uint(cap(dst)) && len(f0) <= 64 && len(x.Topics) < 127 {
+		if n := len(dst) + 12; uint(n) <= uint(cap(dst)) && len(x.ErrorMessage) == 0 && len(x.Topics) < 127 {
 			w := dst[len(dst):n:n]
 			binary.BigEndian.PutUint32(w[0:4], uint32(x.ThrottleTimeMs))
 			binary.BigEndian.PutUint16(w[4:6], uint16(x.ErrorCode))
-			w[6] = byte(encode.Len(f0, true) + 1)
-			encode.PutLong((*[64]byte)(w[7:71]), f0)
-			encode.PutShort((*[64]byte)(w[7:71]), f0)
-			o := 7 + len(f0)
+			w[6] = byte(encode.Len(x.ErrorMessage, true) + 1)
+			o := 7
 			if e.Version >= 1 {
 				binary.BigEndian.PutUint32(w[o:o+4], uint32(x.AcquisitionLockTimeoutMs))
 				o += 4
@@ -324,20 +356,14 @@ func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 			dst = e.Count(dst, len(x.Partitions))
 			for i := range x.Partitions {
 				x := &x.Partitions[i]
-				if f0, f1, n := x.ErrorMessage, x.AcknowledgeErrorMessage, len(dst)+138; uint(n) <= uint(cap(dst)) && len(f0) <= 64 && len(f1) <= 64 {
+				if n := len(dst) + 10; uint(n) <= uint(cap(dst)) && len(x.ErrorMessage) == 0 && len(x.AcknowledgeErrorMessage) == 0 {
 					w := dst[len(dst):n:n]
 					binary.BigEndian.PutUint32(w[0:4], uint32(x.Partition))
 					binary.BigEndian.PutUint16(w[4:6], uint16(x.ErrorCode))
-					w[6] = byte(encode.Len(f0, true) + 1)
-					encode.PutLong((*[64]byte)(w[7:71]), f0)
-					encode.PutShort((*[64]byte)(w[7:71]), f0)
-					o := 7 + len(f0)
-					binary.BigEndian.PutUint16(w[o:o+2], uint16(x.AcknowledgeErrorCode))
-					w[o+2] = byte(encode.Len(f1, true) + 1)
-					encode.PutLong((*[64]byte)(w[o+3:o+67]), f1)
-					encode.PutShort((*[64]byte)(w[o+3:o+67]), f1)
-					o += 3 + len(f1)
-					dst = dst[:len(dst)+o]
+					w[6] = byte(encode.Len(x.ErrorMessage, true) + 1)
+					binary.BigEndian.PutUint16(w[7:9], uint16(x.AcknowledgeErrorCode))
+					w[9] = byte(encode.Len(x.AcknowledgeErrorMessage, true) + 1)
+					dst = dst[:len(dst)+10]
 				} else {
 					dst = binary.BigEndian.AppendUint32(dst, uint32(x.Partition))
 					dst = binary.BigEndian.AppendUint16(dst, uint16(x.ErrorCode))
@@ -346,7 +372,8 @@ func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 					dst = e.String(dst, x.AcknowledgeErrorMessage, true)
 				}
 				dst = x.CurrentLeader.append(dst, e)
-				dst = e.Batches(dst, x.Records, &x.batches, e.Version <= 0)
+				e.Joined(x.Records, &x.joined)
+				dst = e.Records(dst, x.Records, e.Version <= 0)
 				dst = e.Count(dst, len(x.AcquiredRecords))
 				for i := range x.AcquiredRecords {
 					x := &x.AcquiredRecords[i]
@@ -373,7 +400,7 @@ func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 	}
 	y := *x // a copy, so that x can stay on the caller's stack
-	return dst, encode.Explain(&y, "ShareFetchResponse", version, 0, 2, 0)
+	return e.Finish(&y, dst, "ShareFetchResponse", 0, 2, 0)
 }
 
 func (x *ResponseCurrentLeaderData) append(dst []byte, e *encode.Encoder) []byte {
@@ -425,31 +452,37 @@ func (x *ResponseNodeEndpointData) append(dst []byte, e *encode.Encoder) []byte 
 }
 
 type memoryResponse struct {
-	common                     encode.Memory
 	owner                      *ResponseData // a copy of the struct gets its own memory
+	common                     encode.Memory
 	topics                     encode.Topics
-	slabResponseTopic          []ResponseTopicData
-	spareTopics                []ResponseTopicData
-	slabResponseNodeEndpoint   []ResponseNodeEndpointData
-	spareNodeEndpoints         []ResponseNodeEndpointData
-	slabResponsePartition      []ResponsePartitionData
-	slabResponseAcquiredRecord []ResponseAcquiredRecordData
+	slabResponseTopic          encode.Slab[ResponseTopicData]
+	slabResponseNodeEndpoint   encode.Slab[ResponseNodeEndpointData]
+	slabResponsePartition      encode.Slab[ResponsePartitionData]
+	slabResponseAcquiredRecord encode.Slab[ResponseAcquiredRecordData]
+	spareTopics                encode.Slab[ResponseTopicData]
+	spareNodeEndpoints         encode.Slab[ResponseNodeEndpointData]
 }
 
 //go:noinline
 func (x *ResponseData) resetMemory() *memoryResponse {
-	if cap(x.mem) == 0 || x.mem[:1][0].owner != x {
+	mem := encode.Hidden(x.mem)
+	if mem == nil || mem.owner != x || mem.common.Shared {
 		x.mem = []memoryResponse{{owner: x}}[:0]
+		mem = encode.Hidden(x.mem)
 	}
-	mem := &x.mem[:1][0]
 	mem.common.Reset()
 	mem.topics.Reset()
-	mem.slabResponseTopic = mem.slabResponseTopic[:0]
-	clear(mem.slabResponseNodeEndpoint)
-	mem.slabResponseNodeEndpoint = mem.slabResponseNodeEndpoint[:0]
-	clear(mem.slabResponsePartition)
-	mem.slabResponsePartition = mem.slabResponsePartition[:0]
-	mem.slabResponseAcquiredRecord = mem.slabResponseAcquiredRecord[:0]
+	mem.slabResponseTopic.Used, mem.slabResponseTopic.Old, mem.slabResponseTopic.Gaps = mem.slabResponseTopic.Used[:0], nil, 0
+	clear(mem.slabResponseNodeEndpoint.Used)
+	mem.slabResponseNodeEndpoint.Used, mem.slabResponseNodeEndpoint.Old, mem.slabResponseNodeEndpoint.Gaps = mem.slabResponseNodeEndpoint.Used[:0], nil, 0
+	for s := &mem.slabResponsePartition; s != nil; s = s.Old {
+		for i := range s.Used {
+			encode.Release(&s.Used[i].joined, s.Used)
+		}
+	}
+	clear(mem.slabResponsePartition.Used)
+	mem.slabResponsePartition.Used, mem.slabResponsePartition.Old, mem.slabResponsePartition.Gaps = mem.slabResponsePartition.Used[:0], nil, 0
+	mem.slabResponseAcquiredRecord.Used, mem.slabResponseAcquiredRecord.Old, mem.slabResponseAcquiredRecord.Gaps = mem.slabResponseAcquiredRecord.Used[:0], nil, 0
 	return mem
 }
 
@@ -462,124 +495,134 @@ func (x *ResponseData) Reset() {
 	kept := x.mem
 	*x = ResponseData{}
 	x.mem = kept
-	if room := encode.Room(&mem.spareTopics, oldTopics); room != nil {
-		x.Topics = room
-	}
-	if room := encode.Room(&mem.spareNodeEndpoints, oldNodeEndpoints); room != nil {
-		x.NodeEndpoints = room
-	}
+	x.Topics = encode.Room(&mem.slabResponseTopic, &mem.spareTopics, oldTopics)
+	x.NodeEndpoints = encode.Room(&mem.slabResponseNodeEndpoint, &mem.spareNodeEndpoints, oldNodeEndpoints)
 }
 
 // CopyTo copies the whole message into d, with its strings and bytes. It reuses the
 // memory that d made, so what d had before is no longer valid; slices that were assigned
-// to d are left alone.
+// to d are left alone. To keep an array, set its field to nil or another slice: CopyTo
+// then allocates new memory.
 func (m *Response) CopyTo(d *ResponseData) {
-	mem := d.resetMemory()
-	mem.common.Body, mem.common.Copied = append(mem.common.Body[:0], m.Body()...), true
-	v := *m
-	v.c.Rebase(mem.common.Body)
-	v.copyTo(d, mem)
+	if mem := encode.Hidden(d.mem); mem != nil && mem.owner == d {
+		kept, made := encode.Span(d.Topics)+encode.Span(d.NodeEndpoints), uint64(0)
+		for s := &mem.slabResponseTopic; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+			for i := range all {
+				x := &all[i]
+				kept += encode.Span(x.Partitions)
+			}
+		}
+		for s := &mem.slabResponseNodeEndpoint; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+		}
+		for s := &mem.slabResponsePartition; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+			for i := range all {
+				x := &all[i]
+				kept += encode.Span(x.AcquiredRecords)
+			}
+		}
+		for s := &mem.slabResponseAcquiredRecord; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+		}
+		if kept != made || !mem.common.HasTags() {
+			d.mem = nil // the program may have taken an array out
+		}
+	}
+	mem, v := d.resetMemory(), *m
+	v.c.Rebase(mem.common.Copy(m.Body()))
+	d.fill(&v, mem)
 }
 
 // BorrowTo is like CopyTo, but strings, bytes and records alias the body: leave it
-// unchanged until d is written. m may parse another body before that.
+// unchanged until d is written. m may parse another body before that. BorrowTo reuses
+// all arrays that d made, even those taken out of their fields.
 func (m *Response) BorrowTo(d *ResponseData) {
 	mem := d.resetMemory()
 	mem.common.Borrow(m.Body())
-	m.copyTo(d, mem)
+	d.fill(m, mem)
 }
 
-func (v *Response) copyTo(d *ResponseData, mem *memoryResponse) {
+func (d *ResponseData) fill(v *Response, mem *memoryResponse) {
 	d.ThrottleTimeMs = v.ThrottleTimeMs()
 	d.ErrorCode = v.ErrorCode()
 	d.ErrorMessage = v.ErrorMessage()
 	d.AcquisitionLockTimeoutMs = v.AcquisitionLockTimeoutMs()
-	d.Topics = []ResponseTopicData{}
-	if v := v.Topics(); v.Len() > 0 {
-		all := encode.Take(&mem.slabResponseTopic, v.Len())
-		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
-		}
-		d.Topics = all
+	d.Topics = encode.Take(&mem.slabResponseTopic, v.Topics().Len())
+	for i := range d.Topics {
+		d.Topics[i].fill(v.Topics().At(i), mem)
 	}
-	d.NodeEndpoints = []ResponseNodeEndpointData{}
-	if v := v.NodeEndpoints(); v.Len() > 0 {
-		all := encode.Take(&mem.slabResponseNodeEndpoint, v.Len())
-		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
-		}
-		d.NodeEndpoints = all
+	d.NodeEndpoints = encode.Take(&mem.slabResponseNodeEndpoint, v.NodeEndpoints().Len())
+	for i := range d.NodeEndpoints {
+		d.NodeEndpoints[i].fill(v.NodeEndpoints().At(i), mem)
 	}
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v ResponseTopic) copyTo(d *ResponseTopicData, mem *memoryResponse) {
+func (d *ResponseTopicData) fill(v ResponseTopic, mem *memoryResponse) {
 	d.TopicID = v.TopicID()
-	d.Partitions = []ResponsePartitionData{}
-	if v := v.Partitions(); v.Len() > 0 {
-		all := encode.Take(&mem.slabResponsePartition, v.Len())
-		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
-		}
-		d.Partitions = all
+	d.Partitions = encode.Take(&mem.slabResponsePartition, v.Partitions().Len())
+	for i := range d.Partitions {
+		d.Partitions[i].fill(v.Partitions().At(i), mem)
 	}
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v ResponsePartition) copyTo(d *ResponsePartitionData, mem *memoryResponse) {
+func (d *ResponsePartitionData) fill(v ResponsePartition, mem *memoryResponse) {
 	d.Partition = v.Partition()
 	d.ErrorCode = v.ErrorCode()
 	d.ErrorMessage = v.ErrorMessage()
 	d.AcknowledgeErrorCode = v.AcknowledgeErrorCode()
 	d.AcknowledgeErrorMessage = v.AcknowledgeErrorMessage()
-	v.CurrentLeader().copyTo(&d.CurrentLeader, mem)
+	d.CurrentLeader.fill(v.CurrentLeader(), mem)
 	d.Records = v.Records()
-	d.AcquiredRecords = []ResponseAcquiredRecordData{}
-	if v := v.AcquiredRecords(); v.Len() > 0 {
-		all := encode.Take(&mem.slabResponseAcquiredRecord, v.Len())
-		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
-		}
-		d.AcquiredRecords = all
+	d.AcquiredRecords = encode.Take(&mem.slabResponseAcquiredRecord, v.AcquiredRecords().Len())
+	for i := range d.AcquiredRecords {
+		d.AcquiredRecords[i].fill(v.AcquiredRecords().At(i), mem)
 	}
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v ResponseCurrentLeader) copyTo(d *ResponseCurrentLeaderData, mem *memoryResponse) {
+func (d *ResponseCurrentLeaderData) fill(v ResponseCurrentLeader, mem *memoryResponse) {
 	d.LeaderID = v.LeaderID()
 	d.LeaderEpoch = v.LeaderEpoch()
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v ResponseAcquiredRecord) copyTo(d *ResponseAcquiredRecordData, mem *memoryResponse) {
+func (d *ResponseAcquiredRecordData) fill(v ResponseAcquiredRecord, mem *memoryResponse) {
 	d.FirstOffset = v.FirstOffset()
 	d.LastOffset = v.LastOffset()
 	d.DeliveryCount = v.DeliveryCount()
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v ResponseNodeEndpoint) copyTo(d *ResponseNodeEndpointData, mem *memoryResponse) {
+func (d *ResponseNodeEndpointData) fill(v ResponseNodeEndpoint, mem *memoryResponse) {
 	d.NodeID = v.NodeID()
 	d.Host = v.Host()
 	d.Port = v.Port()
 	d.Rack = v.Rack()
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }

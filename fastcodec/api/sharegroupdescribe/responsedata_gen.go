@@ -19,7 +19,7 @@ type ResponseData struct {
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
 
-	mem []memoryResponse // one, beyond the length, where reflect.DeepEqual and fmt don't look
+	mem []memoryResponse // see encode.Hidden
 }
 
 // NewResponseData returns a ResponseData with Kafka's defaults.
@@ -118,39 +118,39 @@ func (x *ResponseData) APIKey() fastcodec.APIKey { return fastcodec.ShareGroupDe
 func (x *ResponseData) MessageName() string { return "ShareGroupDescribeResponse" }
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
-// written, it returns dst as it was, and an *fastcodec.Error that names the field.
+// written, it returns dst as it was, and an *fastcodec.Error that names the field. It
+// also fails if it would overwrite a body that x borrows from.
 func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
-	if cap(x.mem) > 0 {
-		x.mem[:1][0].common.CheckBorrowed()
-	}
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: true}
-	if version >= 0 && version <= 1 {
+	if mem := encode.Hidden(x.mem); mem != nil && mem.common.Near(dst) {
+		e.Check(&mem.common, x, dst)
+	} else if encode.Debug {
+		e.Check(nil, x, dst)
+	}
+	if version >= 0 && version <= 1 && !e.Failed {
 		dst := dst
 		dst = binary.BigEndian.AppendUint32(dst, uint32(x.ThrottleTimeMs))
 		dst = e.Count(dst, len(x.Groups))
 		for i := range x.Groups {
 			x := &x.Groups[i]
-			if f0, f1, f2, f3, n := x.ErrorMessage, x.GroupID, x.GroupState, x.AssignorName, len(dst)+271; uint(n) <= uint(cap(dst)) && len(f0) <= 64 && len(f1) <= 64 && len(f2) <= 64 && len(f3) <= 64 && len(x.Members) < 127 {
+			if f0, f1, f2, n := x.GroupID, x.GroupState, x.AssignorName, len(dst)+207; uint(n) <= uint(cap(dst)) && len(x.ErrorMessage) == 0 && len(f0) <= 64 && len(f1) <= 64 && len(f2) <= 64 && len(x.Members) < 127 {
 				w := dst[len(dst):n:n]
 				binary.BigEndian.PutUint16(w[0:2], uint16(x.ErrorCode))
-				w[2] = byte(encode.Len(f0, true) + 1)
-				encode.PutLong((*[64]byte)(w[3:67]), f0)
-				encode.PutShort((*[64]byte)(w[3:67]), f0)
-				o := 3 + len(f0)
+				w[2] = byte(encode.Len(x.ErrorMessage, true) + 1)
+				w[3] = byte(len(f0) + 1)
+				encode.PutLong((*[64]byte)(w[4:68]), f0)
+				encode.PutShort((*[64]byte)(w[4:68]), f0)
+				o := 4 + len(f0)
 				w[o] = byte(len(f1) + 1)
 				encode.PutLong((*[64]byte)(w[o+1:o+65]), f1)
 				encode.PutShort((*[64]byte)(w[o+1:o+65]), f1)
 				o += 1 + len(f1)
-				w[o] = byte(len(f2) + 1)
-				encode.PutLong((*[64]byte)(w[o+1:o+65]), f2)
-				encode.PutShort((*[64]byte)(w[o+1:o+65]), f2)
-				o += 1 + len(f2)
 				binary.BigEndian.PutUint32(w[o:o+4], uint32(x.GroupEpoch))
 				binary.BigEndian.PutUint32(w[o+4:o+8], uint32(x.AssignmentEpoch))
-				w[o+8] = byte(len(f3) + 1)
-				encode.PutLong((*[64]byte)(w[o+9:o+73]), f3)
-				encode.PutShort((*[64]byte)(w[o+9:o+73]), f3)
-				o += 9 + len(f3)
+				w[o+8] = byte(len(f2) + 1)
+				encode.PutLong((*[64]byte)(w[o+9:o+73]), f2)
+				encode.PutShort((*[64]byte)(w[o+9:o+73]), f2)
+				o += 9 + len(f2)
 				w[o] = byte(len(x.Members) + 1)
 				dst = dst[:len(dst)+o+1]
 			} else {
@@ -205,7 +205,7 @@ func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 	}
 	y := *x // a copy, so that x can stay on the caller's stack
-	return dst, encode.Explain(&y, "ShareGroupDescribeResponse", version, 0, 1, 0)
+	return e.Finish(&y, dst, "ShareGroupDescribeResponse", 0, 1, 0)
 }
 
 func (x *ResponseAssignmentData) append(dst []byte, e *encode.Encoder) []byte {
@@ -247,30 +247,33 @@ func (x *ResponseTopicData) append(dst []byte, e *encode.Encoder) []byte {
 }
 
 type memoryResponse struct {
-	common             encode.Memory
 	owner              *ResponseData // a copy of the struct gets its own memory
-	slabResponseGroup  []ResponseGroupData
-	spareGroups        []ResponseGroupData
-	slabResponseMember []ResponseMemberData
-	slabString         [][]byte
-	slabResponseTopic  []ResponseTopicData
+	common             encode.Memory
+	slabResponseGroup  encode.Slab[ResponseGroupData]
+	slabResponseMember encode.Slab[ResponseMemberData]
+	slabString         encode.Slab[[]byte]
+	slabResponseTopic  encode.Slab[ResponseTopicData]
+	slabInt32          encode.Slab[int32]
+	spareGroups        encode.Slab[ResponseGroupData]
 }
 
 //go:noinline
 func (x *ResponseData) resetMemory() *memoryResponse {
-	if cap(x.mem) == 0 || x.mem[:1][0].owner != x {
+	mem := encode.Hidden(x.mem)
+	if mem == nil || mem.owner != x || mem.common.Shared {
 		x.mem = []memoryResponse{{owner: x}}[:0]
+		mem = encode.Hidden(x.mem)
 	}
-	mem := &x.mem[:1][0]
 	mem.common.Reset()
-	clear(mem.slabResponseGroup)
-	mem.slabResponseGroup = mem.slabResponseGroup[:0]
-	clear(mem.slabResponseMember)
-	mem.slabResponseMember = mem.slabResponseMember[:0]
-	clear(mem.slabString)
-	mem.slabString = mem.slabString[:0]
-	clear(mem.slabResponseTopic)
-	mem.slabResponseTopic = mem.slabResponseTopic[:0]
+	clear(mem.slabResponseGroup.Used)
+	mem.slabResponseGroup.Used, mem.slabResponseGroup.Old, mem.slabResponseGroup.Gaps = mem.slabResponseGroup.Used[:0], nil, 0
+	clear(mem.slabResponseMember.Used)
+	mem.slabResponseMember.Used, mem.slabResponseMember.Old, mem.slabResponseMember.Gaps = mem.slabResponseMember.Used[:0], nil, 0
+	clear(mem.slabString.Used)
+	mem.slabString.Used, mem.slabString.Old, mem.slabString.Gaps = mem.slabString.Used[:0], nil, 0
+	clear(mem.slabResponseTopic.Used)
+	mem.slabResponseTopic.Used, mem.slabResponseTopic.Old, mem.slabResponseTopic.Gaps = mem.slabResponseTopic.Used[:0], nil, 0
+	mem.slabInt32.Used, mem.slabInt32.Old, mem.slabInt32.Gaps = mem.slabInt32.Used[:0], nil, 0
 	return mem
 }
 
@@ -282,47 +285,79 @@ func (x *ResponseData) Reset() {
 	kept := x.mem
 	*x = ResponseData{}
 	x.mem = kept
-	if room := encode.Room(&mem.spareGroups, oldGroups); room != nil {
-		x.Groups = room
-	}
+	x.Groups = encode.Room(&mem.slabResponseGroup, &mem.spareGroups, oldGroups)
 }
 
 // CopyTo copies the whole message into d, with its strings and bytes. It reuses the
 // memory that d made, so what d had before is no longer valid; slices that were assigned
-// to d are left alone.
+// to d are left alone. To keep an array, set its field to nil or another slice: CopyTo
+// then allocates new memory.
 func (m *Response) CopyTo(d *ResponseData) {
-	mem := d.resetMemory()
-	mem.common.Body, mem.common.Copied = append(mem.common.Body[:0], m.Body()...), true
-	v := *m
-	v.c.Rebase(mem.common.Body)
-	v.copyTo(d, mem)
+	if mem := encode.Hidden(d.mem); mem != nil && mem.owner == d {
+		kept, made := encode.Span(d.Groups), uint64(0)
+		for s := &mem.slabResponseGroup; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+			for i := range all {
+				x := &all[i]
+				kept += encode.Span(x.Members)
+			}
+		}
+		for s := &mem.slabResponseMember; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+			for i := range all {
+				x := &all[i]
+				kept += encode.Span(x.SubscribedTopicNames) + encode.Span(x.Assignment.Topics)
+			}
+		}
+		for s := &mem.slabString; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+		}
+		for s := &mem.slabResponseTopic; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+			for i := range all {
+				x := &all[i]
+				kept += encode.Span(x.Partitions)
+			}
+		}
+		for s := &mem.slabInt32; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+		}
+		if kept != made || !mem.common.HasTags() {
+			d.mem = nil // the program may have taken an array out
+		}
+	}
+	mem, v := d.resetMemory(), *m
+	v.c.Rebase(mem.common.Copy(m.Body()))
+	d.fill(&v, mem)
 }
 
 // BorrowTo is like CopyTo, but strings, bytes and records alias the body: leave it
-// unchanged until d is written. m may parse another body before that.
+// unchanged until d is written. m may parse another body before that. BorrowTo reuses
+// all arrays that d made, even those taken out of their fields.
 func (m *Response) BorrowTo(d *ResponseData) {
 	mem := d.resetMemory()
 	mem.common.Borrow(m.Body())
-	m.copyTo(d, mem)
+	d.fill(m, mem)
 }
 
-func (v *Response) copyTo(d *ResponseData, mem *memoryResponse) {
+func (d *ResponseData) fill(v *Response, mem *memoryResponse) {
 	d.ThrottleTimeMs = v.ThrottleTimeMs()
-	d.Groups = []ResponseGroupData{}
-	if v := v.Groups(); v.Len() > 0 {
-		all := encode.Take(&mem.slabResponseGroup, v.Len())
-		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
-		}
-		d.Groups = all
+	d.Groups = encode.Take(&mem.slabResponseGroup, v.Groups().Len())
+	for i := range d.Groups {
+		d.Groups[i].fill(v.Groups().At(i), mem)
 	}
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v ResponseGroup) copyTo(d *ResponseGroupData, mem *memoryResponse) {
+func (d *ResponseGroupData) fill(v ResponseGroup, mem *memoryResponse) {
 	d.ErrorCode = v.ErrorCode()
 	d.ErrorMessage = v.ErrorMessage()
 	d.GroupID = v.GroupID()
@@ -330,22 +365,18 @@ func (v ResponseGroup) copyTo(d *ResponseGroupData, mem *memoryResponse) {
 	d.GroupEpoch = v.GroupEpoch()
 	d.AssignmentEpoch = v.AssignmentEpoch()
 	d.AssignorName = v.AssignorName()
-	d.Members = []ResponseMemberData{}
-	if v := v.Members(); v.Len() > 0 {
-		all := encode.Take(&mem.slabResponseMember, v.Len())
-		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
-		}
-		d.Members = all
+	d.Members = encode.Take(&mem.slabResponseMember, v.Members().Len())
+	for i := range d.Members {
+		d.Members[i].fill(v.Members().At(i), mem)
 	}
 	d.AuthorizedOperations = v.AuthorizedOperations()
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v ResponseMember) copyTo(d *ResponseMemberData, mem *memoryResponse) {
+func (d *ResponseMemberData) fill(v ResponseMember, mem *memoryResponse) {
 	d.MemberID = v.MemberID()
 	d.RackID = v.RackID()
 	d.MemberEpoch = v.MemberEpoch()
@@ -359,37 +390,33 @@ func (v ResponseMember) copyTo(d *ResponseMemberData, mem *memoryResponse) {
 		}
 		d.SubscribedTopicNames = all
 	}
-	v.Assignment().copyTo(&d.Assignment, mem)
+	d.Assignment.fill(v.Assignment(), mem)
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v ResponseAssignment) copyTo(d *ResponseAssignmentData, mem *memoryResponse) {
-	d.Topics = []ResponseTopicData{}
-	if v := v.Topics(); v.Len() > 0 {
-		all := encode.Take(&mem.slabResponseTopic, v.Len())
-		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
-		}
-		d.Topics = all
+func (d *ResponseAssignmentData) fill(v ResponseAssignment, mem *memoryResponse) {
+	d.Topics = encode.Take(&mem.slabResponseTopic, v.Topics().Len())
+	for i := range d.Topics {
+		d.Topics[i].fill(v.Topics().At(i), mem)
 	}
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v ResponseTopic) copyTo(d *ResponseTopicData, mem *memoryResponse) {
+func (d *ResponseTopicData) fill(v ResponseTopic, mem *memoryResponse) {
 	d.TopicID = v.TopicID()
 	d.Topic = v.Topic()
 	d.Partitions = nil
 	if v := v.Partitions(); v.Len() > 0 {
-		d.Partitions = mem.common.Int32s(v)
+		d.Partitions = encode.Int32s(&mem.slabInt32, v)
 	}
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }

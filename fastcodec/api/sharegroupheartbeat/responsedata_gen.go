@@ -29,7 +29,7 @@ type ResponseData struct {
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
 
-	mem []memoryResponse // one, beyond the length, where reflect.DeepEqual and fmt don't look
+	mem []memoryResponse // see encode.Hidden
 }
 
 // NewResponseData returns a ResponseData with Kafka's defaults.
@@ -68,26 +68,26 @@ func (x *ResponseData) APIKey() fastcodec.APIKey { return fastcodec.ShareGroupHe
 func (x *ResponseData) MessageName() string { return "ShareGroupHeartbeatResponse" }
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
-// written, it returns dst as it was, and an *fastcodec.Error that names the field.
+// written, it returns dst as it was, and an *fastcodec.Error that names the field. It
+// also fails if it would overwrite a body that x borrows from.
 func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
-	if cap(x.mem) > 0 {
-		x.mem[:1][0].common.CheckBorrowed()
-	}
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: true}
-	if version >= 0 && version <= 1 {
+	if mem := encode.Hidden(x.mem); mem != nil && mem.common.Near(dst) {
+		e.Check(&mem.common, x, dst)
+	} else if encode.Debug {
+		e.Check(nil, x, dst)
+	}
+	if version >= 0 && version <= 1 && !e.Failed {
 		dst := dst
-		if f0, f1, n := x.ErrorMessage, x.MemberID, len(dst)+144; uint(n) <= uint(cap(dst)) && len(f0) <= 64 && len(f1) <= 64 {
+		if f0, n := x.MemberID, len(dst)+80; uint(n) <= uint(cap(dst)) && len(x.ErrorMessage) == 0 && len(f0) <= 64 {
 			w := dst[len(dst):n:n]
 			binary.BigEndian.PutUint32(w[0:4], uint32(x.ThrottleTimeMs))
 			binary.BigEndian.PutUint16(w[4:6], uint16(x.ErrorCode))
-			w[6] = byte(encode.Len(f0, true) + 1)
-			encode.PutLong((*[64]byte)(w[7:71]), f0)
-			encode.PutShort((*[64]byte)(w[7:71]), f0)
-			o := 7 + len(f0)
-			w[o] = byte(encode.Len(f1, true) + 1)
-			encode.PutLong((*[64]byte)(w[o+1:o+65]), f1)
-			encode.PutShort((*[64]byte)(w[o+1:o+65]), f1)
-			o += 1 + len(f1)
+			w[6] = byte(encode.Len(x.ErrorMessage, true) + 1)
+			w[7] = byte(encode.Len(f0, true) + 1)
+			encode.PutLong((*[64]byte)(w[8:72]), f0)
+			encode.PutShort((*[64]byte)(w[8:72]), f0)
+			o := 8 + len(f0)
 			binary.BigEndian.PutUint32(w[o:o+4], uint32(x.MemberEpoch))
 			binary.BigEndian.PutUint32(w[o+4:o+8], uint32(x.HeartbeatIntervalMs))
 			dst = dst[:len(dst)+o+8]
@@ -110,7 +110,7 @@ func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 	}
 	y := *x // a copy, so that x can stay on the caller's stack
-	return dst, encode.Explain(&y, "ShareGroupHeartbeatResponse", version, 0, 1, 0)
+	return e.Finish(&y, dst, "ShareGroupHeartbeatResponse", 0, 1, 0)
 }
 
 func (x *ResponseAssignmentData) append(dst []byte, e *encode.Encoder) []byte {
@@ -147,21 +147,24 @@ func (x *ResponseTopicData) append(dst []byte, e *encode.Encoder) []byte {
 }
 
 type memoryResponse struct {
-	common                 encode.Memory
 	owner                  *ResponseData // a copy of the struct gets its own memory
-	slabResponseAssignment []ResponseAssignmentData
-	slabResponseTopic      []ResponseTopicData
+	common                 encode.Memory
+	slabResponseAssignment encode.Slab[ResponseAssignmentData]
+	slabResponseTopic      encode.Slab[ResponseTopicData]
+	slabInt32              encode.Slab[int32]
 }
 
 //go:noinline
 func (x *ResponseData) resetMemory() *memoryResponse {
-	if cap(x.mem) == 0 || x.mem[:1][0].owner != x {
+	mem := encode.Hidden(x.mem)
+	if mem == nil || mem.owner != x || mem.common.Shared {
 		x.mem = []memoryResponse{{owner: x}}[:0]
+		mem = encode.Hidden(x.mem)
 	}
-	mem := &x.mem[:1][0]
 	mem.common.Reset()
-	mem.slabResponseAssignment = mem.slabResponseAssignment[:0]
-	mem.slabResponseTopic = mem.slabResponseTopic[:0]
+	mem.slabResponseAssignment.Used, mem.slabResponseAssignment.Old, mem.slabResponseAssignment.Gaps = mem.slabResponseAssignment.Used[:0], nil, 0
+	mem.slabResponseTopic.Used, mem.slabResponseTopic.Old, mem.slabResponseTopic.Gaps = mem.slabResponseTopic.Used[:0], nil, 0
+	mem.slabInt32.Used, mem.slabInt32.Old, mem.slabInt32.Gaps = mem.slabInt32.Used[:0], nil, 0
 	return mem
 }
 
@@ -176,24 +179,50 @@ func (x *ResponseData) Reset() {
 
 // CopyTo copies the whole message into d, with its strings and bytes. It reuses the
 // memory that d made, so what d had before is no longer valid; slices that were assigned
-// to d are left alone.
+// to d are left alone. To keep an array, set its field to nil or another slice: CopyTo
+// then allocates new memory.
 func (m *Response) CopyTo(d *ResponseData) {
-	mem := d.resetMemory()
-	mem.common.Body, mem.common.Copied = append(mem.common.Body[:0], m.Body()...), true
-	v := *m
-	v.c.Rebase(mem.common.Body)
-	v.copyTo(d, mem)
+	if mem := encode.Hidden(d.mem); mem != nil && mem.owner == d {
+		kept, made := encode.SpanOf(d.Assignment), uint64(0)
+		for s := &mem.slabResponseAssignment; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+			for i := range all {
+				x := &all[i]
+				kept += encode.Span(x.Topics)
+			}
+		}
+		for s := &mem.slabResponseTopic; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+			for i := range all {
+				x := &all[i]
+				kept += encode.Span(x.Partitions)
+			}
+		}
+		for s := &mem.slabInt32; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+		}
+		if kept != made || !mem.common.HasTags() {
+			d.mem = nil // the program may have taken an array out
+		}
+	}
+	mem, v := d.resetMemory(), *m
+	v.c.Rebase(mem.common.Copy(m.Body()))
+	d.fill(&v, mem)
 }
 
 // BorrowTo is like CopyTo, but strings, bytes and records alias the body: leave it
-// unchanged until d is written. m may parse another body before that.
+// unchanged until d is written. m may parse another body before that. BorrowTo reuses
+// all arrays that d made, even those taken out of their fields.
 func (m *Response) BorrowTo(d *ResponseData) {
 	mem := d.resetMemory()
 	mem.common.Borrow(m.Body())
-	m.copyTo(d, mem)
+	d.fill(m, mem)
 }
 
-func (v *Response) copyTo(d *ResponseData, mem *memoryResponse) {
+func (d *ResponseData) fill(v *Response, mem *memoryResponse) {
 	d.ThrottleTimeMs = v.ThrottleTimeMs()
 	d.ErrorCode = v.ErrorCode()
 	d.ErrorMessage = v.ErrorMessage()
@@ -203,37 +232,33 @@ func (v *Response) copyTo(d *ResponseData, mem *memoryResponse) {
 	d.Assignment = nil
 	if v := v.Assignment(); !v.IsNull() {
 		d.Assignment = &encode.Take(&mem.slabResponseAssignment, 1)[0]
-		v.copyTo(d.Assignment, mem)
+		d.Assignment.fill(v, mem)
 	}
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v ResponseAssignment) copyTo(d *ResponseAssignmentData, mem *memoryResponse) {
-	d.Topics = []ResponseTopicData{}
-	if v := v.Topics(); v.Len() > 0 {
-		all := encode.Take(&mem.slabResponseTopic, v.Len())
-		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
-		}
-		d.Topics = all
+func (d *ResponseAssignmentData) fill(v ResponseAssignment, mem *memoryResponse) {
+	d.Topics = encode.Take(&mem.slabResponseTopic, v.Topics().Len())
+	for i := range d.Topics {
+		d.Topics[i].fill(v.Topics().At(i), mem)
 	}
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v ResponseTopic) copyTo(d *ResponseTopicData, mem *memoryResponse) {
+func (d *ResponseTopicData) fill(v ResponseTopic, mem *memoryResponse) {
 	d.TopicID = v.TopicID()
 	d.Partitions = nil
 	if v := v.Partitions(); v.Len() > 0 {
-		d.Partitions = mem.common.Int32s(v)
+		d.Partitions = encode.Int32s(&mem.slabInt32, v)
 	}
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }

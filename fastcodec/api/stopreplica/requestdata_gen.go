@@ -36,7 +36,7 @@ type RequestData struct {
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
 
-	mem []memoryRequest // one, beyond the length, where reflect.DeepEqual and fmt don't look
+	mem []memoryRequest // see encode.Hidden
 }
 
 // NewRequestData returns a RequestData with Kafka's defaults.
@@ -112,13 +112,16 @@ func (x *RequestData) APIKey() fastcodec.APIKey { return fastcodec.StopReplica }
 func (x *RequestData) MessageName() string { return "StopReplicaRequest" }
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
-// written, it returns dst as it was, and an *fastcodec.Error that names the field.
+// written, it returns dst as it was, and an *fastcodec.Error that names the field. It
+// also fails if it would overwrite a body that x borrows from.
 func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
-	if cap(x.mem) > 0 {
-		x.mem[:1][0].common.CheckBorrowed()
-	}
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: version >= 2}
-	if version >= 0 && version <= 4 {
+	if mem := encode.Hidden(x.mem); mem != nil && mem.common.Near(dst) {
+		e.Check(&mem.common, x, dst)
+	} else if encode.Debug {
+		e.Check(nil, x, dst)
+	}
+	if version >= 0 && version <= 4 && !e.Failed {
 		dst := dst
 		if e.Version < 4 && x.IsKRaftController ||
 			e.Version > 2 && x.DeletePartitions ||
@@ -184,7 +187,7 @@ func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 	}
 	y := *x // a copy, so that x can stay on the caller's stack
-	return dst, encode.Explain(&y, "StopReplicaRequest", version, 0, 4, 2)
+	return e.Finish(&y, dst, "StopReplicaRequest", 0, 4, 2)
 }
 
 func appendRequestUngroupedPartitions(dst []byte, all []RequestUngroupedPartitionData, e *encode.Encoder) []byte {
@@ -261,31 +264,34 @@ func (x *RequestPartitionData) append(dst []byte, e *encode.Encoder) []byte {
 }
 
 type memoryRequest struct {
-	common                        encode.Memory
 	owner                         *RequestData // a copy of the struct gets its own memory
-	slabRequestUngroupedPartition []RequestUngroupedPartitionData
-	spareUngroupedPartitions      []RequestUngroupedPartitionData
-	slabRequestTopic              []RequestTopicData
-	spareTopics                   []RequestTopicData
-	slabRequestTopicState         []RequestTopicStateData
-	spareTopicStates              []RequestTopicStateData
-	slabRequestPartition          []RequestPartitionData
+	common                        encode.Memory
+	slabRequestUngroupedPartition encode.Slab[RequestUngroupedPartitionData]
+	slabRequestTopic              encode.Slab[RequestTopicData]
+	slabRequestTopicState         encode.Slab[RequestTopicStateData]
+	slabInt32                     encode.Slab[int32]
+	slabRequestPartition          encode.Slab[RequestPartitionData]
+	spareUngroupedPartitions      encode.Slab[RequestUngroupedPartitionData]
+	spareTopics                   encode.Slab[RequestTopicData]
+	spareTopicStates              encode.Slab[RequestTopicStateData]
 }
 
 //go:noinline
 func (x *RequestData) resetMemory() *memoryRequest {
-	if cap(x.mem) == 0 || x.mem[:1][0].owner != x {
+	mem := encode.Hidden(x.mem)
+	if mem == nil || mem.owner != x || mem.common.Shared {
 		x.mem = []memoryRequest{{owner: x}}[:0]
+		mem = encode.Hidden(x.mem)
 	}
-	mem := &x.mem[:1][0]
 	mem.common.Reset()
-	clear(mem.slabRequestUngroupedPartition)
-	mem.slabRequestUngroupedPartition = mem.slabRequestUngroupedPartition[:0]
-	clear(mem.slabRequestTopic)
-	mem.slabRequestTopic = mem.slabRequestTopic[:0]
-	clear(mem.slabRequestTopicState)
-	mem.slabRequestTopicState = mem.slabRequestTopicState[:0]
-	mem.slabRequestPartition = mem.slabRequestPartition[:0]
+	clear(mem.slabRequestUngroupedPartition.Used)
+	mem.slabRequestUngroupedPartition.Used, mem.slabRequestUngroupedPartition.Old, mem.slabRequestUngroupedPartition.Gaps = mem.slabRequestUngroupedPartition.Used[:0], nil, 0
+	clear(mem.slabRequestTopic.Used)
+	mem.slabRequestTopic.Used, mem.slabRequestTopic.Old, mem.slabRequestTopic.Gaps = mem.slabRequestTopic.Used[:0], nil, 0
+	clear(mem.slabRequestTopicState.Used)
+	mem.slabRequestTopicState.Used, mem.slabRequestTopicState.Old, mem.slabRequestTopicState.Gaps = mem.slabRequestTopicState.Used[:0], nil, 0
+	mem.slabInt32.Used, mem.slabInt32.Old, mem.slabInt32.Gaps = mem.slabInt32.Used[:0], nil, 0
+	mem.slabRequestPartition.Used, mem.slabRequestPartition.Old, mem.slabRequestPartition.Gaps = mem.slabRequestPartition.Used[:0], nil, 0
 	return mem
 }
 
@@ -300,115 +306,127 @@ func (x *RequestData) Reset() {
 	*x = RequestData{}
 	x.BrokerEpoch = -1
 	x.mem = kept
-	if room := encode.Room(&mem.spareUngroupedPartitions, oldUngroupedPartitions); room != nil {
-		x.UngroupedPartitions = room
-	}
-	if room := encode.Room(&mem.spareTopics, oldTopics); room != nil {
-		x.Topics = room
-	}
-	if room := encode.Room(&mem.spareTopicStates, oldTopicStates); room != nil {
-		x.TopicStates = room
-	}
+	x.UngroupedPartitions = encode.Room(&mem.slabRequestUngroupedPartition, &mem.spareUngroupedPartitions, oldUngroupedPartitions)
+	x.Topics = encode.Room(&mem.slabRequestTopic, &mem.spareTopics, oldTopics)
+	x.TopicStates = encode.Room(&mem.slabRequestTopicState, &mem.spareTopicStates, oldTopicStates)
 }
 
 // CopyTo copies the whole message into d, with its strings and bytes. It reuses the
 // memory that d made, so what d had before is no longer valid; slices that were assigned
-// to d are left alone.
+// to d are left alone. To keep an array, set its field to nil or another slice: CopyTo
+// then allocates new memory.
 func (m *Request) CopyTo(d *RequestData) {
-	mem := d.resetMemory()
-	mem.common.Body, mem.common.Copied = append(mem.common.Body[:0], m.Body()...), true
-	v := *m
-	v.c.Rebase(mem.common.Body)
-	v.copyTo(d, mem)
+	if mem := encode.Hidden(d.mem); mem != nil && mem.owner == d {
+		kept, made := encode.Span(d.UngroupedPartitions)+encode.Span(d.Topics)+encode.Span(d.TopicStates), uint64(0)
+		for s := &mem.slabRequestUngroupedPartition; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+		}
+		for s := &mem.slabRequestTopic; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+			for i := range all {
+				x := &all[i]
+				kept += encode.Span(x.Partitions)
+			}
+		}
+		for s := &mem.slabRequestTopicState; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+			for i := range all {
+				x := &all[i]
+				kept += encode.Span(x.Partitions)
+			}
+		}
+		for s := &mem.slabInt32; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+		}
+		for s := &mem.slabRequestPartition; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+		}
+		if kept != made || !mem.common.HasTags() {
+			d.mem = nil // the program may have taken an array out
+		}
+	}
+	mem, v := d.resetMemory(), *m
+	v.c.Rebase(mem.common.Copy(m.Body()))
+	d.fill(&v, mem)
 }
 
 // BorrowTo is like CopyTo, but strings, bytes and records alias the body: leave it
-// unchanged until d is written. m may parse another body before that.
+// unchanged until d is written. m may parse another body before that. BorrowTo reuses
+// all arrays that d made, even those taken out of their fields.
 func (m *Request) BorrowTo(d *RequestData) {
 	mem := d.resetMemory()
 	mem.common.Borrow(m.Body())
-	m.copyTo(d, mem)
+	d.fill(m, mem)
 }
 
-func (v *Request) copyTo(d *RequestData, mem *memoryRequest) {
+func (d *RequestData) fill(v *Request, mem *memoryRequest) {
 	d.ControllerID = v.ControllerID()
 	d.IsKRaftController = v.IsKRaftController()
 	d.ControllerEpoch = v.ControllerEpoch()
 	d.BrokerEpoch = v.BrokerEpoch()
 	d.DeletePartitions = v.DeletePartitions()
-	d.UngroupedPartitions = []RequestUngroupedPartitionData{}
-	if v := v.UngroupedPartitions(); v.Len() > 0 {
-		all := encode.Take(&mem.slabRequestUngroupedPartition, v.Len())
-		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
-		}
-		d.UngroupedPartitions = all
+	d.UngroupedPartitions = encode.Take(&mem.slabRequestUngroupedPartition, v.UngroupedPartitions().Len())
+	for i := range d.UngroupedPartitions {
+		d.UngroupedPartitions[i].fill(v.UngroupedPartitions().At(i), mem)
 	}
-	d.Topics = []RequestTopicData{}
-	if v := v.Topics(); v.Len() > 0 {
-		all := encode.Take(&mem.slabRequestTopic, v.Len())
-		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
-		}
-		d.Topics = all
+	d.Topics = encode.Take(&mem.slabRequestTopic, v.Topics().Len())
+	for i := range d.Topics {
+		d.Topics[i].fill(v.Topics().At(i), mem)
 	}
-	d.TopicStates = []RequestTopicStateData{}
-	if v := v.TopicStates(); v.Len() > 0 {
-		all := encode.Take(&mem.slabRequestTopicState, v.Len())
-		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
-		}
-		d.TopicStates = all
+	d.TopicStates = encode.Take(&mem.slabRequestTopicState, v.TopicStates().Len())
+	for i := range d.TopicStates {
+		d.TopicStates[i].fill(v.TopicStates().At(i), mem)
 	}
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v RequestUngroupedPartition) copyTo(d *RequestUngroupedPartitionData, mem *memoryRequest) {
+func (d *RequestUngroupedPartitionData) fill(v RequestUngroupedPartition, mem *memoryRequest) {
 	d.Topic = v.Topic()
 	d.Partition = v.Partition()
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v RequestTopic) copyTo(d *RequestTopicData, mem *memoryRequest) {
+func (d *RequestTopicData) fill(v RequestTopic, mem *memoryRequest) {
 	d.Topic = v.Topic()
 	d.Partitions = nil
 	if v := v.Partitions(); v.Len() > 0 {
-		d.Partitions = mem.common.Int32s(v)
+		d.Partitions = encode.Int32s(&mem.slabInt32, v)
 	}
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v RequestTopicState) copyTo(d *RequestTopicStateData, mem *memoryRequest) {
+func (d *RequestTopicStateData) fill(v RequestTopicState, mem *memoryRequest) {
 	d.Topic = v.Topic()
-	d.Partitions = []RequestPartitionData{}
-	if v := v.Partitions(); v.Len() > 0 {
-		all := encode.Take(&mem.slabRequestPartition, v.Len())
-		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
-		}
-		d.Partitions = all
+	d.Partitions = encode.Take(&mem.slabRequestPartition, v.Partitions().Len())
+	for i := range d.Partitions {
+		d.Partitions[i].fill(v.Partitions().At(i), mem)
 	}
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v RequestPartition) copyTo(d *RequestPartitionData, mem *memoryRequest) {
+func (d *RequestPartitionData) fill(v RequestPartition, mem *memoryRequest) {
 	d.Partition = v.Partition()
 	d.LeaderEpoch = v.LeaderEpoch()
 	d.DeletePartition = v.DeletePartition()
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }

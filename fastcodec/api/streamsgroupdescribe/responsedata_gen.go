@@ -19,7 +19,7 @@ type ResponseData struct {
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
 
-	mem []memoryResponse // one, beyond the length, where reflect.DeepEqual and fmt don't look
+	mem []memoryResponse // see encode.Hidden
 }
 
 // NewResponseData returns a ResponseData with Kafka's defaults.
@@ -322,13 +322,16 @@ func (x *ResponseData) APIKey() fastcodec.APIKey { return fastcodec.StreamsGroup
 func (x *ResponseData) MessageName() string { return "StreamsGroupDescribeResponse" }
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
-// written, it returns dst as it was, and an *fastcodec.Error that names the field.
+// written, it returns dst as it was, and an *fastcodec.Error that names the field. It
+// also fails if it would overwrite a body that x borrows from.
 func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
-	if cap(x.mem) > 0 {
-		x.mem[:1][0].common.CheckBorrowed()
-	}
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: true}
-	if version >= 0 && version <= 1 {
+	if mem := encode.Hidden(x.mem); mem != nil && mem.common.Near(dst) {
+		e.Check(&mem.common, x, dst)
+	} else if encode.Debug {
+		e.Check(nil, x, dst)
+	}
+	if version >= 0 && version <= 1 && !e.Failed {
 		dst := dst
 		dst = binary.BigEndian.AppendUint32(dst, uint32(x.ThrottleTimeMs))
 		dst = e.Count(dst, len(x.Groups))
@@ -338,21 +341,18 @@ func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 				e.Version < 1 && x.TopologyDescriptionStatus != 0 {
 				e.Failed = true
 			}
-			if f0, f1, f2, n := x.ErrorMessage, x.GroupID, x.GroupState, len(dst)+205; uint(n) <= uint(cap(dst)) && len(f0) <= 64 && len(f1) <= 64 && len(f2) <= 64 {
+			if f0, f1, n := x.GroupID, x.GroupState, len(dst)+141; uint(n) <= uint(cap(dst)) && len(x.ErrorMessage) == 0 && len(f0) <= 64 && len(f1) <= 64 {
 				w := dst[len(dst):n:n]
 				binary.BigEndian.PutUint16(w[0:2], uint16(x.ErrorCode))
-				w[2] = byte(encode.Len(f0, true) + 1)
-				encode.PutLong((*[64]byte)(w[3:67]), f0)
-				encode.PutShort((*[64]byte)(w[3:67]), f0)
-				o := 3 + len(f0)
+				w[2] = byte(encode.Len(x.ErrorMessage, true) + 1)
+				w[3] = byte(len(f0) + 1)
+				encode.PutLong((*[64]byte)(w[4:68]), f0)
+				encode.PutShort((*[64]byte)(w[4:68]), f0)
+				o := 4 + len(f0)
 				w[o] = byte(len(f1) + 1)
 				encode.PutLong((*[64]byte)(w[o+1:o+65]), f1)
 				encode.PutShort((*[64]byte)(w[o+1:o+65]), f1)
 				o += 1 + len(f1)
-				w[o] = byte(len(f2) + 1)
-				encode.PutLong((*[64]byte)(w[o+1:o+65]), f2)
-				encode.PutShort((*[64]byte)(w[o+1:o+65]), f2)
-				o += 1 + len(f2)
 				binary.BigEndian.PutUint32(w[o:o+4], uint32(x.GroupEpoch))
 				binary.BigEndian.PutUint32(w[o+4:o+8], uint32(x.AssignmentEpoch))
 				dst = dst[:len(dst)+o+8]
@@ -458,7 +458,7 @@ func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 	}
 	y := *x // a copy, so that x can stay on the caller's stack
-	return dst, encode.Explain(&y, "StreamsGroupDescribeResponse", version, 0, 1, 0)
+	return e.Finish(&y, dst, "StreamsGroupDescribeResponse", 0, 1, 0)
 }
 
 func (x *ResponseTopologyData) append(dst []byte, e *encode.Encoder) []byte {
@@ -652,58 +652,61 @@ func (x *ResponseTopologyDescriptionNodeData) append(dst []byte, e *encode.Encod
 }
 
 type memoryResponse struct {
-	common                                     encode.Memory
 	owner                                      *ResponseData // a copy of the struct gets its own memory
-	slabResponseGroup                          []ResponseGroupData
-	spareGroups                                []ResponseGroupData
-	slabResponseTopology                       []ResponseTopologyData
-	slabResponseMember                         []ResponseMemberData
-	slabResponseTopologyDescription            []ResponseTopologyDescriptionData
-	slabResponseTopologySubtopology            []ResponseTopologySubtopologyData
-	slabString                                 [][]byte
-	slabResponseTopicInfo                      []ResponseTopicInfoData
-	slabResponseKeyValue                       []ResponseKeyValueData
-	slabResponseUserEndpoint                   []ResponseUserEndpointData
-	slabResponseTaskOffset                     []ResponseTaskOffsetData
-	slabResponseTaskID                         []ResponseTaskIDData
-	slabResponseTopologyDescriptionSubtopology []ResponseTopologyDescriptionSubtopologyData
-	slabResponseGlobalStore                    []ResponseGlobalStoreData
-	slabResponseTopologyDescriptionNode        []ResponseTopologyDescriptionNodeData
+	common                                     encode.Memory
+	slabResponseGroup                          encode.Slab[ResponseGroupData]
+	slabResponseTopology                       encode.Slab[ResponseTopologyData]
+	slabResponseMember                         encode.Slab[ResponseMemberData]
+	slabResponseTopologyDescription            encode.Slab[ResponseTopologyDescriptionData]
+	slabResponseTopologySubtopology            encode.Slab[ResponseTopologySubtopologyData]
+	slabString                                 encode.Slab[[]byte]
+	slabResponseTopicInfo                      encode.Slab[ResponseTopicInfoData]
+	slabResponseKeyValue                       encode.Slab[ResponseKeyValueData]
+	slabResponseUserEndpoint                   encode.Slab[ResponseUserEndpointData]
+	slabResponseTaskOffset                     encode.Slab[ResponseTaskOffsetData]
+	slabResponseTaskID                         encode.Slab[ResponseTaskIDData]
+	slabInt32                                  encode.Slab[int32]
+	slabResponseTopologyDescriptionSubtopology encode.Slab[ResponseTopologyDescriptionSubtopologyData]
+	slabResponseGlobalStore                    encode.Slab[ResponseGlobalStoreData]
+	slabResponseTopologyDescriptionNode        encode.Slab[ResponseTopologyDescriptionNodeData]
+	spareGroups                                encode.Slab[ResponseGroupData]
 }
 
 //go:noinline
 func (x *ResponseData) resetMemory() *memoryResponse {
-	if cap(x.mem) == 0 || x.mem[:1][0].owner != x {
+	mem := encode.Hidden(x.mem)
+	if mem == nil || mem.owner != x || mem.common.Shared {
 		x.mem = []memoryResponse{{owner: x}}[:0]
+		mem = encode.Hidden(x.mem)
 	}
-	mem := &x.mem[:1][0]
 	mem.common.Reset()
-	clear(mem.slabResponseGroup)
-	mem.slabResponseGroup = mem.slabResponseGroup[:0]
-	mem.slabResponseTopology = mem.slabResponseTopology[:0]
-	clear(mem.slabResponseMember)
-	mem.slabResponseMember = mem.slabResponseMember[:0]
-	mem.slabResponseTopologyDescription = mem.slabResponseTopologyDescription[:0]
-	clear(mem.slabResponseTopologySubtopology)
-	mem.slabResponseTopologySubtopology = mem.slabResponseTopologySubtopology[:0]
-	clear(mem.slabString)
-	mem.slabString = mem.slabString[:0]
-	clear(mem.slabResponseTopicInfo)
-	mem.slabResponseTopicInfo = mem.slabResponseTopicInfo[:0]
-	clear(mem.slabResponseKeyValue)
-	mem.slabResponseKeyValue = mem.slabResponseKeyValue[:0]
-	clear(mem.slabResponseUserEndpoint)
-	mem.slabResponseUserEndpoint = mem.slabResponseUserEndpoint[:0]
-	clear(mem.slabResponseTaskOffset)
-	mem.slabResponseTaskOffset = mem.slabResponseTaskOffset[:0]
-	clear(mem.slabResponseTaskID)
-	mem.slabResponseTaskID = mem.slabResponseTaskID[:0]
-	clear(mem.slabResponseTopologyDescriptionSubtopology)
-	mem.slabResponseTopologyDescriptionSubtopology = mem.slabResponseTopologyDescriptionSubtopology[:0]
-	clear(mem.slabResponseGlobalStore)
-	mem.slabResponseGlobalStore = mem.slabResponseGlobalStore[:0]
-	clear(mem.slabResponseTopologyDescriptionNode)
-	mem.slabResponseTopologyDescriptionNode = mem.slabResponseTopologyDescriptionNode[:0]
+	clear(mem.slabResponseGroup.Used)
+	mem.slabResponseGroup.Used, mem.slabResponseGroup.Old, mem.slabResponseGroup.Gaps = mem.slabResponseGroup.Used[:0], nil, 0
+	mem.slabResponseTopology.Used, mem.slabResponseTopology.Old, mem.slabResponseTopology.Gaps = mem.slabResponseTopology.Used[:0], nil, 0
+	clear(mem.slabResponseMember.Used)
+	mem.slabResponseMember.Used, mem.slabResponseMember.Old, mem.slabResponseMember.Gaps = mem.slabResponseMember.Used[:0], nil, 0
+	mem.slabResponseTopologyDescription.Used, mem.slabResponseTopologyDescription.Old, mem.slabResponseTopologyDescription.Gaps = mem.slabResponseTopologyDescription.Used[:0], nil, 0
+	clear(mem.slabResponseTopologySubtopology.Used)
+	mem.slabResponseTopologySubtopology.Used, mem.slabResponseTopologySubtopology.Old, mem.slabResponseTopologySubtopology.Gaps = mem.slabResponseTopologySubtopology.Used[:0], nil, 0
+	clear(mem.slabString.Used)
+	mem.slabString.Used, mem.slabString.Old, mem.slabString.Gaps = mem.slabString.Used[:0], nil, 0
+	clear(mem.slabResponseTopicInfo.Used)
+	mem.slabResponseTopicInfo.Used, mem.slabResponseTopicInfo.Old, mem.slabResponseTopicInfo.Gaps = mem.slabResponseTopicInfo.Used[:0], nil, 0
+	clear(mem.slabResponseKeyValue.Used)
+	mem.slabResponseKeyValue.Used, mem.slabResponseKeyValue.Old, mem.slabResponseKeyValue.Gaps = mem.slabResponseKeyValue.Used[:0], nil, 0
+	clear(mem.slabResponseUserEndpoint.Used)
+	mem.slabResponseUserEndpoint.Used, mem.slabResponseUserEndpoint.Old, mem.slabResponseUserEndpoint.Gaps = mem.slabResponseUserEndpoint.Used[:0], nil, 0
+	clear(mem.slabResponseTaskOffset.Used)
+	mem.slabResponseTaskOffset.Used, mem.slabResponseTaskOffset.Old, mem.slabResponseTaskOffset.Gaps = mem.slabResponseTaskOffset.Used[:0], nil, 0
+	clear(mem.slabResponseTaskID.Used)
+	mem.slabResponseTaskID.Used, mem.slabResponseTaskID.Old, mem.slabResponseTaskID.Gaps = mem.slabResponseTaskID.Used[:0], nil, 0
+	mem.slabInt32.Used, mem.slabInt32.Old, mem.slabInt32.Gaps = mem.slabInt32.Used[:0], nil, 0
+	clear(mem.slabResponseTopologyDescriptionSubtopology.Used)
+	mem.slabResponseTopologyDescriptionSubtopology.Used, mem.slabResponseTopologyDescriptionSubtopology.Old, mem.slabResponseTopologyDescriptionSubtopology.Gaps = mem.slabResponseTopologyDescriptionSubtopology.Used[:0], nil, 0
+	clear(mem.slabResponseGlobalStore.Used)
+	mem.slabResponseGlobalStore.Used, mem.slabResponseGlobalStore.Old, mem.slabResponseGlobalStore.Gaps = mem.slabResponseGlobalStore.Used[:0], nil, 0
+	clear(mem.slabResponseTopologyDescriptionNode.Used)
+	mem.slabResponseTopologyDescriptionNode.Used, mem.slabResponseTopologyDescriptionNode.Old, mem.slabResponseTopologyDescriptionNode.Gaps = mem.slabResponseTopologyDescriptionNode.Used[:0], nil, 0
 	return mem
 }
 
@@ -715,47 +718,147 @@ func (x *ResponseData) Reset() {
 	kept := x.mem
 	*x = ResponseData{}
 	x.mem = kept
-	if room := encode.Room(&mem.spareGroups, oldGroups); room != nil {
-		x.Groups = room
-	}
+	x.Groups = encode.Room(&mem.slabResponseGroup, &mem.spareGroups, oldGroups)
 }
 
 // CopyTo copies the whole message into d, with its strings and bytes. It reuses the
 // memory that d made, so what d had before is no longer valid; slices that were assigned
-// to d are left alone.
+// to d are left alone. To keep an array, set its field to nil or another slice: CopyTo
+// then allocates new memory.
 func (m *Response) CopyTo(d *ResponseData) {
-	mem := d.resetMemory()
-	mem.common.Body, mem.common.Copied = append(mem.common.Body[:0], m.Body()...), true
-	v := *m
-	v.c.Rebase(mem.common.Body)
-	v.copyTo(d, mem)
+	if mem := encode.Hidden(d.mem); mem != nil && mem.owner == d {
+		kept, made := encode.Span(d.Groups), uint64(0)
+		for s := &mem.slabResponseGroup; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+			for i := range all {
+				x := &all[i]
+				kept += encode.SpanOf(x.Topology) + encode.Span(x.Members) + encode.SpanOf(x.TopologyDescription)
+			}
+		}
+		for s := &mem.slabResponseTopology; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+			for i := range all {
+				x := &all[i]
+				kept += encode.Span(x.Subtopologies)
+			}
+		}
+		for s := &mem.slabResponseMember; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+			for i := range all {
+				x := &all[i]
+				kept += encode.SpanOf(x.UserEndpoint) + encode.Span(x.ClientTags) + encode.Span(x.TaskOffsets) + encode.Span(x.TaskEndOffsets) + encode.Span(x.Assignment.ActiveTasks) + encode.Span(x.Assignment.StandbyTasks) + encode.Span(x.Assignment.WarmupTasks) + encode.Span(x.TargetAssignment.ActiveTasks) + encode.Span(x.TargetAssignment.StandbyTasks) + encode.Span(x.TargetAssignment.WarmupTasks)
+			}
+		}
+		for s := &mem.slabResponseTopologyDescription; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+			for i := range all {
+				x := &all[i]
+				kept += encode.Span(x.Subtopologies) + encode.Span(x.GlobalStores)
+			}
+		}
+		for s := &mem.slabResponseTopologySubtopology; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+			for i := range all {
+				x := &all[i]
+				kept += encode.Span(x.SourceTopics) + encode.Span(x.RepartitionSinkTopics) + encode.Span(x.StateChangelogTopics) + encode.Span(x.RepartitionSourceTopics)
+			}
+		}
+		for s := &mem.slabString; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+		}
+		for s := &mem.slabResponseTopicInfo; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+			for i := range all {
+				x := &all[i]
+				kept += encode.Span(x.TopicConfigs)
+			}
+		}
+		for s := &mem.slabResponseKeyValue; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+		}
+		for s := &mem.slabResponseUserEndpoint; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+		}
+		for s := &mem.slabResponseTaskOffset; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+		}
+		for s := &mem.slabResponseTaskID; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+			for i := range all {
+				x := &all[i]
+				kept += encode.Span(x.Partitions)
+			}
+		}
+		for s := &mem.slabInt32; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+		}
+		for s := &mem.slabResponseTopologyDescriptionSubtopology; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+			for i := range all {
+				x := &all[i]
+				kept += encode.Span(x.Nodes)
+			}
+		}
+		for s := &mem.slabResponseGlobalStore; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+			for i := range all {
+				x := &all[i]
+				kept += encode.Span(x.Source.SourceTopics) + encode.Span(x.Source.Stores) + encode.Span(x.Source.Successors) + encode.Span(x.Processor.SourceTopics) + encode.Span(x.Processor.Stores) + encode.Span(x.Processor.Successors)
+			}
+		}
+		for s := &mem.slabResponseTopologyDescriptionNode; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+			for i := range all {
+				x := &all[i]
+				kept += encode.Span(x.SourceTopics) + encode.Span(x.Stores) + encode.Span(x.Successors)
+			}
+		}
+		if kept != made || !mem.common.HasTags() {
+			d.mem = nil // the program may have taken an array out
+		}
+	}
+	mem, v := d.resetMemory(), *m
+	v.c.Rebase(mem.common.Copy(m.Body()))
+	d.fill(&v, mem)
 }
 
 // BorrowTo is like CopyTo, but strings, bytes and records alias the body: leave it
-// unchanged until d is written. m may parse another body before that.
+// unchanged until d is written. m may parse another body before that. BorrowTo reuses
+// all arrays that d made, even those taken out of their fields.
 func (m *Response) BorrowTo(d *ResponseData) {
 	mem := d.resetMemory()
 	mem.common.Borrow(m.Body())
-	m.copyTo(d, mem)
+	d.fill(m, mem)
 }
 
-func (v *Response) copyTo(d *ResponseData, mem *memoryResponse) {
+func (d *ResponseData) fill(v *Response, mem *memoryResponse) {
 	d.ThrottleTimeMs = v.ThrottleTimeMs()
-	d.Groups = []ResponseGroupData{}
-	if v := v.Groups(); v.Len() > 0 {
-		all := encode.Take(&mem.slabResponseGroup, v.Len())
-		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
-		}
-		d.Groups = all
+	d.Groups = encode.Take(&mem.slabResponseGroup, v.Groups().Len())
+	for i := range d.Groups {
+		d.Groups[i].fill(v.Groups().At(i), mem)
 	}
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v ResponseGroup) copyTo(d *ResponseGroupData, mem *memoryResponse) {
+func (d *ResponseGroupData) fill(v ResponseGroup, mem *memoryResponse) {
 	d.ErrorCode = v.ErrorCode()
 	d.ErrorMessage = v.ErrorMessage()
 	d.GroupID = v.GroupID()
@@ -765,47 +868,43 @@ func (v ResponseGroup) copyTo(d *ResponseGroupData, mem *memoryResponse) {
 	d.Topology = nil
 	if v := v.Topology(); !v.IsNull() {
 		d.Topology = &encode.Take(&mem.slabResponseTopology, 1)[0]
-		v.copyTo(d.Topology, mem)
+		d.Topology.fill(v, mem)
 	}
-	d.Members = []ResponseMemberData{}
-	if v := v.Members(); v.Len() > 0 {
-		all := encode.Take(&mem.slabResponseMember, v.Len())
-		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
-		}
-		d.Members = all
+	d.Members = encode.Take(&mem.slabResponseMember, v.Members().Len())
+	for i := range d.Members {
+		d.Members[i].fill(v.Members().At(i), mem)
 	}
 	d.AuthorizedOperations = v.AuthorizedOperations()
 	d.TopologyDescription = nil
 	if v := v.TopologyDescription(); !v.IsNull() {
 		d.TopologyDescription = &encode.Take(&mem.slabResponseTopologyDescription, 1)[0]
-		v.copyTo(d.TopologyDescription, mem)
+		d.TopologyDescription.fill(v, mem)
 	}
 	d.TopologyDescriptionStatus = v.TopologyDescriptionStatus()
 	d.AssignorName = v.AssignorName()
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v ResponseTopology) copyTo(d *ResponseTopologyData, mem *memoryResponse) {
+func (d *ResponseTopologyData) fill(v ResponseTopology, mem *memoryResponse) {
 	d.Epoch = v.Epoch()
 	d.Subtopologies = nil
 	if v := v.Subtopologies(); !v.IsNull() {
 		all := encode.Take(&mem.slabResponseTopologySubtopology, v.Len())
 		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
+			all[i].fill(v.At(i), mem)
 		}
 		d.Subtopologies = all
 	}
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v ResponseTopologySubtopology) copyTo(d *ResponseTopologySubtopologyData, mem *memoryResponse) {
+func (d *ResponseTopologySubtopologyData) fill(v ResponseTopologySubtopology, mem *memoryResponse) {
 	d.SubtopologyID = v.SubtopologyID()
 	d.SourceTopics = [][]byte{}
 	if v := v.SourceTopics(); v.Len() > 0 {
@@ -823,56 +922,44 @@ func (v ResponseTopologySubtopology) copyTo(d *ResponseTopologySubtopologyData, 
 		}
 		d.RepartitionSinkTopics = all
 	}
-	d.StateChangelogTopics = []ResponseTopicInfoData{}
-	if v := v.StateChangelogTopics(); v.Len() > 0 {
-		all := encode.Take(&mem.slabResponseTopicInfo, v.Len())
-		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
-		}
-		d.StateChangelogTopics = all
+	d.StateChangelogTopics = encode.Take(&mem.slabResponseTopicInfo, v.StateChangelogTopics().Len())
+	for i := range d.StateChangelogTopics {
+		d.StateChangelogTopics[i].fill(v.StateChangelogTopics().At(i), mem)
 	}
-	d.RepartitionSourceTopics = []ResponseTopicInfoData{}
-	if v := v.RepartitionSourceTopics(); v.Len() > 0 {
-		all := encode.Take(&mem.slabResponseTopicInfo, v.Len())
-		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
-		}
-		d.RepartitionSourceTopics = all
+	d.RepartitionSourceTopics = encode.Take(&mem.slabResponseTopicInfo, v.RepartitionSourceTopics().Len())
+	for i := range d.RepartitionSourceTopics {
+		d.RepartitionSourceTopics[i].fill(v.RepartitionSourceTopics().At(i), mem)
 	}
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v ResponseTopicInfo) copyTo(d *ResponseTopicInfoData, mem *memoryResponse) {
+func (d *ResponseTopicInfoData) fill(v ResponseTopicInfo, mem *memoryResponse) {
 	d.Topic = v.Topic()
 	d.Partitions = v.Partitions()
 	d.ReplicationFactor = v.ReplicationFactor()
-	d.TopicConfigs = []ResponseKeyValueData{}
-	if v := v.TopicConfigs(); v.Len() > 0 {
-		all := encode.Take(&mem.slabResponseKeyValue, v.Len())
-		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
-		}
-		d.TopicConfigs = all
+	d.TopicConfigs = encode.Take(&mem.slabResponseKeyValue, v.TopicConfigs().Len())
+	for i := range d.TopicConfigs {
+		d.TopicConfigs[i].fill(v.TopicConfigs().At(i), mem)
 	}
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v ResponseKeyValue) copyTo(d *ResponseKeyValueData, mem *memoryResponse) {
+func (d *ResponseKeyValueData) fill(v ResponseKeyValue, mem *memoryResponse) {
 	d.Key = v.Key()
 	d.Value = v.Value()
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v ResponseMember) copyTo(d *ResponseMemberData, mem *memoryResponse) {
+func (d *ResponseMemberData) fill(v ResponseMember, mem *memoryResponse) {
 	d.MemberID = v.MemberID()
 	d.MemberEpoch = v.MemberEpoch()
 	d.InstanceID = v.InstanceID()
@@ -884,143 +971,107 @@ func (v ResponseMember) copyTo(d *ResponseMemberData, mem *memoryResponse) {
 	d.UserEndpoint = nil
 	if v := v.UserEndpoint(); !v.IsNull() {
 		d.UserEndpoint = &encode.Take(&mem.slabResponseUserEndpoint, 1)[0]
-		v.copyTo(d.UserEndpoint, mem)
+		d.UserEndpoint.fill(v, mem)
 	}
-	d.ClientTags = []ResponseKeyValueData{}
-	if v := v.ClientTags(); v.Len() > 0 {
-		all := encode.Take(&mem.slabResponseKeyValue, v.Len())
-		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
-		}
-		d.ClientTags = all
+	d.ClientTags = encode.Take(&mem.slabResponseKeyValue, v.ClientTags().Len())
+	for i := range d.ClientTags {
+		d.ClientTags[i].fill(v.ClientTags().At(i), mem)
 	}
-	d.TaskOffsets = []ResponseTaskOffsetData{}
-	if v := v.TaskOffsets(); v.Len() > 0 {
-		all := encode.Take(&mem.slabResponseTaskOffset, v.Len())
-		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
-		}
-		d.TaskOffsets = all
+	d.TaskOffsets = encode.Take(&mem.slabResponseTaskOffset, v.TaskOffsets().Len())
+	for i := range d.TaskOffsets {
+		d.TaskOffsets[i].fill(v.TaskOffsets().At(i), mem)
 	}
-	d.TaskEndOffsets = []ResponseTaskOffsetData{}
-	if v := v.TaskEndOffsets(); v.Len() > 0 {
-		all := encode.Take(&mem.slabResponseTaskOffset, v.Len())
-		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
-		}
-		d.TaskEndOffsets = all
+	d.TaskEndOffsets = encode.Take(&mem.slabResponseTaskOffset, v.TaskEndOffsets().Len())
+	for i := range d.TaskEndOffsets {
+		d.TaskEndOffsets[i].fill(v.TaskEndOffsets().At(i), mem)
 	}
-	v.Assignment().copyTo(&d.Assignment, mem)
-	v.TargetAssignment().copyTo(&d.TargetAssignment, mem)
+	d.Assignment.fill(v.Assignment(), mem)
+	d.TargetAssignment.fill(v.TargetAssignment(), mem)
 	d.IsClassic = v.IsClassic()
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v ResponseUserEndpoint) copyTo(d *ResponseUserEndpointData, mem *memoryResponse) {
+func (d *ResponseUserEndpointData) fill(v ResponseUserEndpoint, mem *memoryResponse) {
 	d.Host = v.Host()
 	d.Port = v.Port()
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v ResponseTaskOffset) copyTo(d *ResponseTaskOffsetData, mem *memoryResponse) {
+func (d *ResponseTaskOffsetData) fill(v ResponseTaskOffset, mem *memoryResponse) {
 	d.SubtopologyID = v.SubtopologyID()
 	d.Partition = v.Partition()
 	d.Offset = v.Offset()
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v ResponseAssignment) copyTo(d *ResponseAssignmentData, mem *memoryResponse) {
-	d.ActiveTasks = []ResponseTaskIDData{}
-	if v := v.ActiveTasks(); v.Len() > 0 {
-		all := encode.Take(&mem.slabResponseTaskID, v.Len())
-		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
-		}
-		d.ActiveTasks = all
+func (d *ResponseAssignmentData) fill(v ResponseAssignment, mem *memoryResponse) {
+	d.ActiveTasks = encode.Take(&mem.slabResponseTaskID, v.ActiveTasks().Len())
+	for i := range d.ActiveTasks {
+		d.ActiveTasks[i].fill(v.ActiveTasks().At(i), mem)
 	}
-	d.StandbyTasks = []ResponseTaskIDData{}
-	if v := v.StandbyTasks(); v.Len() > 0 {
-		all := encode.Take(&mem.slabResponseTaskID, v.Len())
-		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
-		}
-		d.StandbyTasks = all
+	d.StandbyTasks = encode.Take(&mem.slabResponseTaskID, v.StandbyTasks().Len())
+	for i := range d.StandbyTasks {
+		d.StandbyTasks[i].fill(v.StandbyTasks().At(i), mem)
 	}
-	d.WarmupTasks = []ResponseTaskIDData{}
-	if v := v.WarmupTasks(); v.Len() > 0 {
-		all := encode.Take(&mem.slabResponseTaskID, v.Len())
-		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
-		}
-		d.WarmupTasks = all
+	d.WarmupTasks = encode.Take(&mem.slabResponseTaskID, v.WarmupTasks().Len())
+	for i := range d.WarmupTasks {
+		d.WarmupTasks[i].fill(v.WarmupTasks().At(i), mem)
 	}
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v ResponseTaskID) copyTo(d *ResponseTaskIDData, mem *memoryResponse) {
+func (d *ResponseTaskIDData) fill(v ResponseTaskID, mem *memoryResponse) {
 	d.SubtopologyID = v.SubtopologyID()
 	d.Partitions = nil
 	if v := v.Partitions(); v.Len() > 0 {
-		d.Partitions = mem.common.Int32s(v)
+		d.Partitions = encode.Int32s(&mem.slabInt32, v)
 	}
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v ResponseTopologyDescription) copyTo(d *ResponseTopologyDescriptionData, mem *memoryResponse) {
-	d.Subtopologies = []ResponseTopologyDescriptionSubtopologyData{}
-	if v := v.Subtopologies(); v.Len() > 0 {
-		all := encode.Take(&mem.slabResponseTopologyDescriptionSubtopology, v.Len())
-		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
-		}
-		d.Subtopologies = all
+func (d *ResponseTopologyDescriptionData) fill(v ResponseTopologyDescription, mem *memoryResponse) {
+	d.Subtopologies = encode.Take(&mem.slabResponseTopologyDescriptionSubtopology, v.Subtopologies().Len())
+	for i := range d.Subtopologies {
+		d.Subtopologies[i].fill(v.Subtopologies().At(i), mem)
 	}
-	d.GlobalStores = []ResponseGlobalStoreData{}
-	if v := v.GlobalStores(); v.Len() > 0 {
-		all := encode.Take(&mem.slabResponseGlobalStore, v.Len())
-		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
-		}
-		d.GlobalStores = all
+	d.GlobalStores = encode.Take(&mem.slabResponseGlobalStore, v.GlobalStores().Len())
+	for i := range d.GlobalStores {
+		d.GlobalStores[i].fill(v.GlobalStores().At(i), mem)
 	}
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v ResponseTopologyDescriptionSubtopology) copyTo(d *ResponseTopologyDescriptionSubtopologyData, mem *memoryResponse) {
+func (d *ResponseTopologyDescriptionSubtopologyData) fill(v ResponseTopologyDescriptionSubtopology, mem *memoryResponse) {
 	d.SubtopologyID = v.SubtopologyID()
-	d.Nodes = []ResponseTopologyDescriptionNodeData{}
-	if v := v.Nodes(); v.Len() > 0 {
-		all := encode.Take(&mem.slabResponseTopologyDescriptionNode, v.Len())
-		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
-		}
-		d.Nodes = all
+	d.Nodes = encode.Take(&mem.slabResponseTopologyDescriptionNode, v.Nodes().Len())
+	for i := range d.Nodes {
+		d.Nodes[i].fill(v.Nodes().At(i), mem)
 	}
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v ResponseTopologyDescriptionNode) copyTo(d *ResponseTopologyDescriptionNodeData, mem *memoryResponse) {
+func (d *ResponseTopologyDescriptionNodeData) fill(v ResponseTopologyDescriptionNode, mem *memoryResponse) {
 	d.Name = v.Name()
 	d.NodeType = v.NodeType()
 	d.SourceTopics = [][]byte{}
@@ -1050,15 +1101,15 @@ func (v ResponseTopologyDescriptionNode) copyTo(d *ResponseTopologyDescriptionNo
 	}
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v ResponseGlobalStore) copyTo(d *ResponseGlobalStoreData, mem *memoryResponse) {
-	v.Source().copyTo(&d.Source, mem)
-	v.Processor().copyTo(&d.Processor, mem)
+func (d *ResponseGlobalStoreData) fill(v ResponseGlobalStore, mem *memoryResponse) {
+	d.Source.fill(v.Source(), mem)
+	d.Processor.fill(v.Processor(), mem)
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }

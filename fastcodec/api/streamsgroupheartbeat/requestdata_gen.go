@@ -57,7 +57,7 @@ type RequestData struct {
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
 
-	mem []memoryRequest // one, beyond the length, where reflect.DeepEqual and fmt don't look
+	mem []memoryRequest // see encode.Hidden
 }
 
 // NewRequestData returns a RequestData with Kafka's defaults.
@@ -209,13 +209,16 @@ func (x *RequestData) APIKey() fastcodec.APIKey { return fastcodec.StreamsGroupH
 func (x *RequestData) MessageName() string { return "StreamsGroupHeartbeatRequest" }
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
-// written, it returns dst as it was, and an *fastcodec.Error that names the field.
+// written, it returns dst as it was, and an *fastcodec.Error that names the field. It
+// also fails if it would overwrite a body that x borrows from.
 func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
-	if cap(x.mem) > 0 {
-		x.mem[:1][0].common.CheckBorrowed()
-	}
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: true}
-	if version >= 0 && version <= 1 {
+	if mem := encode.Hidden(x.mem); mem != nil && mem.common.Near(dst) {
+		e.Check(&mem.common, x, dst)
+	} else if encode.Debug {
+		e.Check(nil, x, dst)
+	}
+	if version >= 0 && version <= 1 && !e.Failed {
 		dst := dst
 		if f0, f1, f2, f3, n := x.GroupID, x.MemberID, x.InstanceID, x.RackID, len(dst)+272; uint(n) <= uint(cap(dst)) && len(f0) <= 64 && len(f1) <= 64 && len(f2) <= 64 && len(f3) <= 64 {
 			w := dst[len(dst):n:n]
@@ -278,7 +281,7 @@ func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 	}
 	y := *x // a copy, so that x can stay on the caller's stack
-	return dst, encode.Explain(&y, "StreamsGroupHeartbeatRequest", version, 0, 1, 0)
+	return e.Finish(&y, dst, "StreamsGroupHeartbeatRequest", 0, 1, 0)
 }
 
 func (x *RequestTopologyData) append(dst []byte, e *encode.Encoder) []byte {
@@ -427,44 +430,47 @@ func (x *RequestTaskOffsetData) append(dst []byte, e *encode.Encoder) []byte {
 }
 
 type memoryRequest struct {
-	common                      encode.Memory
 	owner                       *RequestData // a copy of the struct gets its own memory
-	slabRequestTopology         []RequestTopologyData
-	slabRequestTaskID           []RequestTaskIDData
-	slabRequestUserEndpoint     []RequestUserEndpointData
-	slabRequestKeyValue         []RequestKeyValueData
-	slabRequestTaskOffset       []RequestTaskOffsetData
-	slabRequestSubtopology      []RequestSubtopologyData
-	slabString                  [][]byte
-	slabRequestTopicInfo        []RequestTopicInfoData
-	slabRequestCopartitionGroup []RequestCopartitionGroupData
-	slabInt16                   []int16
+	common                      encode.Memory
+	slabRequestTopology         encode.Slab[RequestTopologyData]
+	slabRequestTaskID           encode.Slab[RequestTaskIDData]
+	slabRequestUserEndpoint     encode.Slab[RequestUserEndpointData]
+	slabRequestKeyValue         encode.Slab[RequestKeyValueData]
+	slabRequestTaskOffset       encode.Slab[RequestTaskOffsetData]
+	slabRequestSubtopology      encode.Slab[RequestSubtopologyData]
+	slabString                  encode.Slab[[]byte]
+	slabRequestTopicInfo        encode.Slab[RequestTopicInfoData]
+	slabRequestCopartitionGroup encode.Slab[RequestCopartitionGroupData]
+	slabInt16                   encode.Slab[int16]
+	slabInt32                   encode.Slab[int32]
 }
 
 //go:noinline
 func (x *RequestData) resetMemory() *memoryRequest {
-	if cap(x.mem) == 0 || x.mem[:1][0].owner != x {
+	mem := encode.Hidden(x.mem)
+	if mem == nil || mem.owner != x || mem.common.Shared {
 		x.mem = []memoryRequest{{owner: x}}[:0]
+		mem = encode.Hidden(x.mem)
 	}
-	mem := &x.mem[:1][0]
 	mem.common.Reset()
-	mem.slabRequestTopology = mem.slabRequestTopology[:0]
-	clear(mem.slabRequestTaskID)
-	mem.slabRequestTaskID = mem.slabRequestTaskID[:0]
-	clear(mem.slabRequestUserEndpoint)
-	mem.slabRequestUserEndpoint = mem.slabRequestUserEndpoint[:0]
-	clear(mem.slabRequestKeyValue)
-	mem.slabRequestKeyValue = mem.slabRequestKeyValue[:0]
-	clear(mem.slabRequestTaskOffset)
-	mem.slabRequestTaskOffset = mem.slabRequestTaskOffset[:0]
-	clear(mem.slabRequestSubtopology)
-	mem.slabRequestSubtopology = mem.slabRequestSubtopology[:0]
-	clear(mem.slabString)
-	mem.slabString = mem.slabString[:0]
-	clear(mem.slabRequestTopicInfo)
-	mem.slabRequestTopicInfo = mem.slabRequestTopicInfo[:0]
-	mem.slabRequestCopartitionGroup = mem.slabRequestCopartitionGroup[:0]
-	mem.slabInt16 = mem.slabInt16[:0]
+	mem.slabRequestTopology.Used, mem.slabRequestTopology.Old, mem.slabRequestTopology.Gaps = mem.slabRequestTopology.Used[:0], nil, 0
+	clear(mem.slabRequestTaskID.Used)
+	mem.slabRequestTaskID.Used, mem.slabRequestTaskID.Old, mem.slabRequestTaskID.Gaps = mem.slabRequestTaskID.Used[:0], nil, 0
+	clear(mem.slabRequestUserEndpoint.Used)
+	mem.slabRequestUserEndpoint.Used, mem.slabRequestUserEndpoint.Old, mem.slabRequestUserEndpoint.Gaps = mem.slabRequestUserEndpoint.Used[:0], nil, 0
+	clear(mem.slabRequestKeyValue.Used)
+	mem.slabRequestKeyValue.Used, mem.slabRequestKeyValue.Old, mem.slabRequestKeyValue.Gaps = mem.slabRequestKeyValue.Used[:0], nil, 0
+	clear(mem.slabRequestTaskOffset.Used)
+	mem.slabRequestTaskOffset.Used, mem.slabRequestTaskOffset.Old, mem.slabRequestTaskOffset.Gaps = mem.slabRequestTaskOffset.Used[:0], nil, 0
+	clear(mem.slabRequestSubtopology.Used)
+	mem.slabRequestSubtopology.Used, mem.slabRequestSubtopology.Old, mem.slabRequestSubtopology.Gaps = mem.slabRequestSubtopology.Used[:0], nil, 0
+	clear(mem.slabString.Used)
+	mem.slabString.Used, mem.slabString.Old, mem.slabString.Gaps = mem.slabString.Used[:0], nil, 0
+	clear(mem.slabRequestTopicInfo.Used)
+	mem.slabRequestTopicInfo.Used, mem.slabRequestTopicInfo.Old, mem.slabRequestTopicInfo.Gaps = mem.slabRequestTopicInfo.Used[:0], nil, 0
+	mem.slabRequestCopartitionGroup.Used, mem.slabRequestCopartitionGroup.Old, mem.slabRequestCopartitionGroup.Gaps = mem.slabRequestCopartitionGroup.Used[:0], nil, 0
+	mem.slabInt16.Used, mem.slabInt16.Old, mem.slabInt16.Gaps = mem.slabInt16.Used[:0], nil, 0
+	mem.slabInt32.Used, mem.slabInt32.Old, mem.slabInt32.Gaps = mem.slabInt32.Used[:0], nil, 0
 	return mem
 }
 
@@ -480,24 +486,94 @@ func (x *RequestData) Reset() {
 
 // CopyTo copies the whole message into d, with its strings and bytes. It reuses the
 // memory that d made, so what d had before is no longer valid; slices that were assigned
-// to d are left alone.
+// to d are left alone. To keep an array, set its field to nil or another slice: CopyTo
+// then allocates new memory.
 func (m *Request) CopyTo(d *RequestData) {
-	mem := d.resetMemory()
-	mem.common.Body, mem.common.Copied = append(mem.common.Body[:0], m.Body()...), true
-	v := *m
-	v.c.Rebase(mem.common.Body)
-	v.copyTo(d, mem)
+	if mem := encode.Hidden(d.mem); mem != nil && mem.owner == d {
+		kept, made := encode.SpanOf(d.Topology)+encode.Span(d.ActiveTasks)+encode.Span(d.StandbyTasks)+encode.Span(d.WarmupTasks)+encode.SpanOf(d.UserEndpoint)+encode.Span(d.ClientTags)+encode.Span(d.TaskOffsets)+encode.Span(d.TaskEndOffsets), uint64(0)
+		for s := &mem.slabRequestTopology; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+			for i := range all {
+				x := &all[i]
+				kept += encode.Span(x.Subtopologies)
+			}
+		}
+		for s := &mem.slabRequestTaskID; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+			for i := range all {
+				x := &all[i]
+				kept += encode.Span(x.Partitions)
+			}
+		}
+		for s := &mem.slabRequestUserEndpoint; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+		}
+		for s := &mem.slabRequestKeyValue; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+		}
+		for s := &mem.slabRequestTaskOffset; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+		}
+		for s := &mem.slabRequestSubtopology; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+			for i := range all {
+				x := &all[i]
+				kept += encode.Span(x.SourceTopics) + encode.Span(x.SourceTopicRegex) + encode.Span(x.StateChangelogTopics) + encode.Span(x.RepartitionSinkTopics) + encode.Span(x.RepartitionSourceTopics) + encode.Span(x.CopartitionGroups)
+			}
+		}
+		for s := &mem.slabString; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+		}
+		for s := &mem.slabRequestTopicInfo; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+			for i := range all {
+				x := &all[i]
+				kept += encode.Span(x.TopicConfigs)
+			}
+		}
+		for s := &mem.slabRequestCopartitionGroup; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+			for i := range all {
+				x := &all[i]
+				kept += encode.Span(x.SourceTopics) + encode.Span(x.SourceTopicRegex) + encode.Span(x.RepartitionSourceTopics)
+			}
+		}
+		for s := &mem.slabInt16; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+		}
+		for s := &mem.slabInt32; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+		}
+		if kept != made || !mem.common.HasTags() {
+			d.mem = nil // the program may have taken an array out
+		}
+	}
+	mem, v := d.resetMemory(), *m
+	v.c.Rebase(mem.common.Copy(m.Body()))
+	d.fill(&v, mem)
 }
 
 // BorrowTo is like CopyTo, but strings, bytes and records alias the body: leave it
-// unchanged until d is written. m may parse another body before that.
+// unchanged until d is written. m may parse another body before that. BorrowTo reuses
+// all arrays that d made, even those taken out of their fields.
 func (m *Request) BorrowTo(d *RequestData) {
 	mem := d.resetMemory()
 	mem.common.Borrow(m.Body())
-	m.copyTo(d, mem)
+	d.fill(m, mem)
 }
 
-func (v *Request) copyTo(d *RequestData, mem *memoryRequest) {
+func (d *RequestData) fill(v *Request, mem *memoryRequest) {
 	d.GroupID = v.GroupID()
 	d.MemberID = v.MemberID()
 	d.MemberEpoch = v.MemberEpoch()
@@ -508,13 +584,13 @@ func (v *Request) copyTo(d *RequestData, mem *memoryRequest) {
 	d.Topology = nil
 	if v := v.Topology(); !v.IsNull() {
 		d.Topology = &encode.Take(&mem.slabRequestTopology, 1)[0]
-		v.copyTo(d.Topology, mem)
+		d.Topology.fill(v, mem)
 	}
 	d.ActiveTasks = nil
 	if v := v.ActiveTasks(); !v.IsNull() {
 		all := encode.Take(&mem.slabRequestTaskID, v.Len())
 		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
+			all[i].fill(v.At(i), mem)
 		}
 		d.ActiveTasks = all
 	}
@@ -522,7 +598,7 @@ func (v *Request) copyTo(d *RequestData, mem *memoryRequest) {
 	if v := v.StandbyTasks(); !v.IsNull() {
 		all := encode.Take(&mem.slabRequestTaskID, v.Len())
 		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
+			all[i].fill(v.At(i), mem)
 		}
 		d.StandbyTasks = all
 	}
@@ -530,7 +606,7 @@ func (v *Request) copyTo(d *RequestData, mem *memoryRequest) {
 	if v := v.WarmupTasks(); !v.IsNull() {
 		all := encode.Take(&mem.slabRequestTaskID, v.Len())
 		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
+			all[i].fill(v.At(i), mem)
 		}
 		d.WarmupTasks = all
 	}
@@ -538,13 +614,13 @@ func (v *Request) copyTo(d *RequestData, mem *memoryRequest) {
 	d.UserEndpoint = nil
 	if v := v.UserEndpoint(); !v.IsNull() {
 		d.UserEndpoint = &encode.Take(&mem.slabRequestUserEndpoint, 1)[0]
-		v.copyTo(d.UserEndpoint, mem)
+		d.UserEndpoint.fill(v, mem)
 	}
 	d.ClientTags = nil
 	if v := v.ClientTags(); !v.IsNull() {
 		all := encode.Take(&mem.slabRequestKeyValue, v.Len())
 		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
+			all[i].fill(v.At(i), mem)
 		}
 		d.ClientTags = all
 	}
@@ -552,7 +628,7 @@ func (v *Request) copyTo(d *RequestData, mem *memoryRequest) {
 	if v := v.TaskOffsets(); !v.IsNull() {
 		all := encode.Take(&mem.slabRequestTaskOffset, v.Len())
 		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
+			all[i].fill(v.At(i), mem)
 		}
 		d.TaskOffsets = all
 	}
@@ -560,34 +636,30 @@ func (v *Request) copyTo(d *RequestData, mem *memoryRequest) {
 	if v := v.TaskEndOffsets(); !v.IsNull() {
 		all := encode.Take(&mem.slabRequestTaskOffset, v.Len())
 		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
+			all[i].fill(v.At(i), mem)
 		}
 		d.TaskEndOffsets = all
 	}
 	d.ShutdownApplication = v.ShutdownApplication()
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v RequestTopology) copyTo(d *RequestTopologyData, mem *memoryRequest) {
+func (d *RequestTopologyData) fill(v RequestTopology, mem *memoryRequest) {
 	d.Epoch = v.Epoch()
-	d.Subtopologies = []RequestSubtopologyData{}
-	if v := v.Subtopologies(); v.Len() > 0 {
-		all := encode.Take(&mem.slabRequestSubtopology, v.Len())
-		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
-		}
-		d.Subtopologies = all
+	d.Subtopologies = encode.Take(&mem.slabRequestSubtopology, v.Subtopologies().Len())
+	for i := range d.Subtopologies {
+		d.Subtopologies[i].fill(v.Subtopologies().At(i), mem)
 	}
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v RequestSubtopology) copyTo(d *RequestSubtopologyData, mem *memoryRequest) {
+func (d *RequestSubtopologyData) fill(v RequestSubtopology, mem *memoryRequest) {
 	d.SubtopologyID = v.SubtopologyID()
 	d.SourceTopics = [][]byte{}
 	if v := v.SourceTopics(); v.Len() > 0 {
@@ -605,13 +677,9 @@ func (v RequestSubtopology) copyTo(d *RequestSubtopologyData, mem *memoryRequest
 		}
 		d.SourceTopicRegex = all
 	}
-	d.StateChangelogTopics = []RequestTopicInfoData{}
-	if v := v.StateChangelogTopics(); v.Len() > 0 {
-		all := encode.Take(&mem.slabRequestTopicInfo, v.Len())
-		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
-		}
-		d.StateChangelogTopics = all
+	d.StateChangelogTopics = encode.Take(&mem.slabRequestTopicInfo, v.StateChangelogTopics().Len())
+	for i := range d.StateChangelogTopics {
+		d.StateChangelogTopics[i].fill(v.StateChangelogTopics().At(i), mem)
 	}
 	d.RepartitionSinkTopics = [][]byte{}
 	if v := v.RepartitionSinkTopics(); v.Len() > 0 {
@@ -621,56 +689,44 @@ func (v RequestSubtopology) copyTo(d *RequestSubtopologyData, mem *memoryRequest
 		}
 		d.RepartitionSinkTopics = all
 	}
-	d.RepartitionSourceTopics = []RequestTopicInfoData{}
-	if v := v.RepartitionSourceTopics(); v.Len() > 0 {
-		all := encode.Take(&mem.slabRequestTopicInfo, v.Len())
-		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
-		}
-		d.RepartitionSourceTopics = all
+	d.RepartitionSourceTopics = encode.Take(&mem.slabRequestTopicInfo, v.RepartitionSourceTopics().Len())
+	for i := range d.RepartitionSourceTopics {
+		d.RepartitionSourceTopics[i].fill(v.RepartitionSourceTopics().At(i), mem)
 	}
-	d.CopartitionGroups = []RequestCopartitionGroupData{}
-	if v := v.CopartitionGroups(); v.Len() > 0 {
-		all := encode.Take(&mem.slabRequestCopartitionGroup, v.Len())
-		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
-		}
-		d.CopartitionGroups = all
+	d.CopartitionGroups = encode.Take(&mem.slabRequestCopartitionGroup, v.CopartitionGroups().Len())
+	for i := range d.CopartitionGroups {
+		d.CopartitionGroups[i].fill(v.CopartitionGroups().At(i), mem)
 	}
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v RequestTopicInfo) copyTo(d *RequestTopicInfoData, mem *memoryRequest) {
+func (d *RequestTopicInfoData) fill(v RequestTopicInfo, mem *memoryRequest) {
 	d.Topic = v.Topic()
 	d.Partitions = v.Partitions()
 	d.ReplicationFactor = v.ReplicationFactor()
-	d.TopicConfigs = []RequestKeyValueData{}
-	if v := v.TopicConfigs(); v.Len() > 0 {
-		all := encode.Take(&mem.slabRequestKeyValue, v.Len())
-		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
-		}
-		d.TopicConfigs = all
+	d.TopicConfigs = encode.Take(&mem.slabRequestKeyValue, v.TopicConfigs().Len())
+	for i := range d.TopicConfigs {
+		d.TopicConfigs[i].fill(v.TopicConfigs().At(i), mem)
 	}
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v RequestKeyValue) copyTo(d *RequestKeyValueData, mem *memoryRequest) {
+func (d *RequestKeyValueData) fill(v RequestKeyValue, mem *memoryRequest) {
 	d.Key = v.Key()
 	d.Value = v.Value()
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v RequestCopartitionGroup) copyTo(d *RequestCopartitionGroupData, mem *memoryRequest) {
+func (d *RequestCopartitionGroupData) fill(v RequestCopartitionGroup, mem *memoryRequest) {
 	d.SourceTopics = nil
 	if v := v.SourceTopics(); v.Len() > 0 {
 		all := encode.Take(&mem.slabInt16, v.Len())
@@ -697,37 +753,37 @@ func (v RequestCopartitionGroup) copyTo(d *RequestCopartitionGroupData, mem *mem
 	}
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v RequestTaskID) copyTo(d *RequestTaskIDData, mem *memoryRequest) {
+func (d *RequestTaskIDData) fill(v RequestTaskID, mem *memoryRequest) {
 	d.SubtopologyID = v.SubtopologyID()
 	d.Partitions = nil
 	if v := v.Partitions(); v.Len() > 0 {
-		d.Partitions = mem.common.Int32s(v)
+		d.Partitions = encode.Int32s(&mem.slabInt32, v)
 	}
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v RequestUserEndpoint) copyTo(d *RequestUserEndpointData, mem *memoryRequest) {
+func (d *RequestUserEndpointData) fill(v RequestUserEndpoint, mem *memoryRequest) {
 	d.Host = v.Host()
 	d.Port = v.Port()
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v RequestTaskOffset) copyTo(d *RequestTaskOffsetData, mem *memoryRequest) {
+func (d *RequestTaskOffsetData) fill(v RequestTaskOffset, mem *memoryRequest) {
 	d.SubtopologyID = v.SubtopologyID()
 	d.Partition = v.Partition()
 	d.Offset = v.Offset()
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }

@@ -57,7 +57,7 @@ type ResponseData struct {
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
 
-	mem []memoryResponse // one, beyond the length, where reflect.DeepEqual and fmt don't look
+	mem []memoryResponse // see encode.Hidden
 }
 
 // NewResponseData returns a ResponseData with Kafka's defaults.
@@ -152,30 +152,30 @@ func (x *ResponseData) APIKey() fastcodec.APIKey { return fastcodec.StreamsGroup
 func (x *ResponseData) MessageName() string { return "StreamsGroupHeartbeatResponse" }
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
-// written, it returns dst as it was, and an *fastcodec.Error that names the field.
+// written, it returns dst as it was, and an *fastcodec.Error that names the field. It
+// also fails if it would overwrite a body that x borrows from.
 func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
-	if cap(x.mem) > 0 {
-		x.mem[:1][0].common.CheckBorrowed()
-	}
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: true}
-	if version >= 0 && version <= 1 {
+	if mem := encode.Hidden(x.mem); mem != nil && mem.common.Near(dst) {
+		e.Check(&mem.common, x, dst)
+	} else if encode.Debug {
+		e.Check(nil, x, dst)
+	}
+	if version >= 0 && version <= 1 && !e.Failed {
 		dst := dst
 		if e.Version > 0 && x.AcceptableRecoveryLagLegacy != 0 ||
 			e.Version < 1 && x.TopologyDescriptionRequired {
 			e.Failed = true
 		}
-		if f0, f1, n := x.ErrorMessage, x.MemberID, len(dst)+161; uint(n) <= uint(cap(dst)) && len(f0) <= 64 && len(f1) <= 64 && len(x.Status) < 127 {
+		if f0, n := x.MemberID, len(dst)+97; uint(n) <= uint(cap(dst)) && len(x.ErrorMessage) == 0 && len(f0) <= 64 && len(x.Status) < 127 {
 			w := dst[len(dst):n:n]
 			binary.BigEndian.PutUint32(w[0:4], uint32(x.ThrottleTimeMs))
 			binary.BigEndian.PutUint16(w[4:6], uint16(x.ErrorCode))
-			w[6] = byte(encode.Len(f0, true) + 1)
-			encode.PutLong((*[64]byte)(w[7:71]), f0)
-			encode.PutShort((*[64]byte)(w[7:71]), f0)
-			o := 7 + len(f0)
-			w[o] = byte(len(f1) + 1)
-			encode.PutLong((*[64]byte)(w[o+1:o+65]), f1)
-			encode.PutShort((*[64]byte)(w[o+1:o+65]), f1)
-			o += 1 + len(f1)
+			w[6] = byte(encode.Len(x.ErrorMessage, true) + 1)
+			w[7] = byte(len(f0) + 1)
+			encode.PutLong((*[64]byte)(w[8:72]), f0)
+			encode.PutShort((*[64]byte)(w[8:72]), f0)
+			o := 8 + len(f0)
 			binary.BigEndian.PutUint32(w[o:o+4], uint32(x.MemberEpoch))
 			binary.BigEndian.PutUint32(w[o+4:o+8], uint32(x.HeartbeatIntervalMs))
 			o += 8
@@ -234,7 +234,7 @@ func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 	}
 	y := *x // a copy, so that x can stay on the caller's stack
-	return dst, encode.Explain(&y, "StreamsGroupHeartbeatResponse", version, 0, 1, 0)
+	return e.Finish(&y, dst, "StreamsGroupHeartbeatResponse", 0, 1, 0)
 }
 
 func appendResponseStatuss(dst []byte, all []ResponseStatusData, e *encode.Encoder) []byte {
@@ -327,30 +327,33 @@ func (x *ResponseTopicPartitionData) append(dst []byte, e *encode.Encoder) []byt
 }
 
 type memoryResponse struct {
-	common                               encode.Memory
 	owner                                *ResponseData // a copy of the struct gets its own memory
-	slabResponseStatus                   []ResponseStatusData
-	spareStatus                          []ResponseStatusData
-	slabResponseTaskID                   []ResponseTaskIDData
-	slabResponsePartitionsByUserEndpoint []ResponsePartitionsByUserEndpointData
-	slabResponseTopicPartition           []ResponseTopicPartitionData
+	common                               encode.Memory
+	slabResponseStatus                   encode.Slab[ResponseStatusData]
+	slabResponseTaskID                   encode.Slab[ResponseTaskIDData]
+	slabResponsePartitionsByUserEndpoint encode.Slab[ResponsePartitionsByUserEndpointData]
+	slabInt32                            encode.Slab[int32]
+	slabResponseTopicPartition           encode.Slab[ResponseTopicPartitionData]
+	spareStatus                          encode.Slab[ResponseStatusData]
 }
 
 //go:noinline
 func (x *ResponseData) resetMemory() *memoryResponse {
-	if cap(x.mem) == 0 || x.mem[:1][0].owner != x {
+	mem := encode.Hidden(x.mem)
+	if mem == nil || mem.owner != x || mem.common.Shared {
 		x.mem = []memoryResponse{{owner: x}}[:0]
+		mem = encode.Hidden(x.mem)
 	}
-	mem := &x.mem[:1][0]
 	mem.common.Reset()
-	clear(mem.slabResponseStatus)
-	mem.slabResponseStatus = mem.slabResponseStatus[:0]
-	clear(mem.slabResponseTaskID)
-	mem.slabResponseTaskID = mem.slabResponseTaskID[:0]
-	clear(mem.slabResponsePartitionsByUserEndpoint)
-	mem.slabResponsePartitionsByUserEndpoint = mem.slabResponsePartitionsByUserEndpoint[:0]
-	clear(mem.slabResponseTopicPartition)
-	mem.slabResponseTopicPartition = mem.slabResponseTopicPartition[:0]
+	clear(mem.slabResponseStatus.Used)
+	mem.slabResponseStatus.Used, mem.slabResponseStatus.Old, mem.slabResponseStatus.Gaps = mem.slabResponseStatus.Used[:0], nil, 0
+	clear(mem.slabResponseTaskID.Used)
+	mem.slabResponseTaskID.Used, mem.slabResponseTaskID.Old, mem.slabResponseTaskID.Gaps = mem.slabResponseTaskID.Used[:0], nil, 0
+	clear(mem.slabResponsePartitionsByUserEndpoint.Used)
+	mem.slabResponsePartitionsByUserEndpoint.Used, mem.slabResponsePartitionsByUserEndpoint.Old, mem.slabResponsePartitionsByUserEndpoint.Gaps = mem.slabResponsePartitionsByUserEndpoint.Used[:0], nil, 0
+	mem.slabInt32.Used, mem.slabInt32.Old, mem.slabInt32.Gaps = mem.slabInt32.Used[:0], nil, 0
+	clear(mem.slabResponseTopicPartition.Used)
+	mem.slabResponseTopicPartition.Used, mem.slabResponseTopicPartition.Old, mem.slabResponseTopicPartition.Gaps = mem.slabResponseTopicPartition.Used[:0], nil, 0
 	return mem
 }
 
@@ -364,31 +367,69 @@ func (x *ResponseData) Reset() {
 	x.AcceptableRecoveryLag = -1
 	x.Status = []ResponseStatusData{}
 	x.mem = kept
-	if room := encode.Room(&mem.spareStatus, oldStatus); room != nil {
+	if room := encode.Room(&mem.slabResponseStatus, &mem.spareStatus, oldStatus); room != nil {
 		x.Status = room
 	}
 }
 
 // CopyTo copies the whole message into d, with its strings and bytes. It reuses the
 // memory that d made, so what d had before is no longer valid; slices that were assigned
-// to d are left alone.
+// to d are left alone. To keep an array, set its field to nil or another slice: CopyTo
+// then allocates new memory.
 func (m *Response) CopyTo(d *ResponseData) {
-	mem := d.resetMemory()
-	mem.common.Body, mem.common.Copied = append(mem.common.Body[:0], m.Body()...), true
-	v := *m
-	v.c.Rebase(mem.common.Body)
-	v.copyTo(d, mem)
+	if mem := encode.Hidden(d.mem); mem != nil && mem.owner == d {
+		kept, made := encode.Span(d.Status)+encode.Span(d.ActiveTasks)+encode.Span(d.StandbyTasks)+encode.Span(d.WarmupTasks)+encode.Span(d.PartitionsByUserEndpoint), uint64(0)
+		for s := &mem.slabResponseStatus; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+		}
+		for s := &mem.slabResponseTaskID; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+			for i := range all {
+				x := &all[i]
+				kept += encode.Span(x.Partitions)
+			}
+		}
+		for s := &mem.slabResponsePartitionsByUserEndpoint; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+			for i := range all {
+				x := &all[i]
+				kept += encode.Span(x.ActivePartitions) + encode.Span(x.StandbyPartitions)
+			}
+		}
+		for s := &mem.slabInt32; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+		}
+		for s := &mem.slabResponseTopicPartition; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+			for i := range all {
+				x := &all[i]
+				kept += encode.Span(x.Partitions)
+			}
+		}
+		if kept != made || !mem.common.HasTags() {
+			d.mem = nil // the program may have taken an array out
+		}
+	}
+	mem, v := d.resetMemory(), *m
+	v.c.Rebase(mem.common.Copy(m.Body()))
+	d.fill(&v, mem)
 }
 
 // BorrowTo is like CopyTo, but strings, bytes and records alias the body: leave it
-// unchanged until d is written. m may parse another body before that.
+// unchanged until d is written. m may parse another body before that. BorrowTo reuses
+// all arrays that d made, even those taken out of their fields.
 func (m *Response) BorrowTo(d *ResponseData) {
 	mem := d.resetMemory()
 	mem.common.Borrow(m.Body())
-	m.copyTo(d, mem)
+	d.fill(m, mem)
 }
 
-func (v *Response) copyTo(d *ResponseData, mem *memoryResponse) {
+func (d *ResponseData) fill(v *Response, mem *memoryResponse) {
 	d.ThrottleTimeMs = v.ThrottleTimeMs()
 	d.ErrorCode = v.ErrorCode()
 	d.ErrorMessage = v.ErrorMessage()
@@ -402,7 +443,7 @@ func (v *Response) copyTo(d *ResponseData, mem *memoryResponse) {
 	if v := v.Status(); !v.IsNull() {
 		all := encode.Take(&mem.slabResponseStatus, v.Len())
 		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
+			all[i].fill(v.At(i), mem)
 		}
 		d.Status = all
 	}
@@ -410,7 +451,7 @@ func (v *Response) copyTo(d *ResponseData, mem *memoryResponse) {
 	if v := v.ActiveTasks(); !v.IsNull() {
 		all := encode.Take(&mem.slabResponseTaskID, v.Len())
 		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
+			all[i].fill(v.At(i), mem)
 		}
 		d.ActiveTasks = all
 	}
@@ -418,7 +459,7 @@ func (v *Response) copyTo(d *ResponseData, mem *memoryResponse) {
 	if v := v.StandbyTasks(); !v.IsNull() {
 		all := encode.Take(&mem.slabResponseTaskID, v.Len())
 		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
+			all[i].fill(v.At(i), mem)
 		}
 		d.StandbyTasks = all
 	}
@@ -426,7 +467,7 @@ func (v *Response) copyTo(d *ResponseData, mem *memoryResponse) {
 	if v := v.WarmupTasks(); !v.IsNull() {
 		all := encode.Take(&mem.slabResponseTaskID, v.Len())
 		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
+			all[i].fill(v.At(i), mem)
 		}
 		d.WarmupTasks = all
 	}
@@ -436,78 +477,70 @@ func (v *Response) copyTo(d *ResponseData, mem *memoryResponse) {
 	if v := v.PartitionsByUserEndpoint(); !v.IsNull() {
 		all := encode.Take(&mem.slabResponsePartitionsByUserEndpoint, v.Len())
 		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
+			all[i].fill(v.At(i), mem)
 		}
 		d.PartitionsByUserEndpoint = all
 	}
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v ResponseStatus) copyTo(d *ResponseStatusData, mem *memoryResponse) {
+func (d *ResponseStatusData) fill(v ResponseStatus, mem *memoryResponse) {
 	d.StatusCode = v.StatusCode()
 	d.StatusDetail = v.StatusDetail()
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v ResponseTaskID) copyTo(d *ResponseTaskIDData, mem *memoryResponse) {
+func (d *ResponseTaskIDData) fill(v ResponseTaskID, mem *memoryResponse) {
 	d.SubtopologyID = v.SubtopologyID()
 	d.Partitions = nil
 	if v := v.Partitions(); v.Len() > 0 {
-		d.Partitions = mem.common.Int32s(v)
+		d.Partitions = encode.Int32s(&mem.slabInt32, v)
 	}
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v ResponsePartitionsByUserEndpoint) copyTo(d *ResponsePartitionsByUserEndpointData, mem *memoryResponse) {
-	v.UserEndpoint().copyTo(&d.UserEndpoint, mem)
-	d.ActivePartitions = []ResponseTopicPartitionData{}
-	if v := v.ActivePartitions(); v.Len() > 0 {
-		all := encode.Take(&mem.slabResponseTopicPartition, v.Len())
-		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
-		}
-		d.ActivePartitions = all
+func (d *ResponsePartitionsByUserEndpointData) fill(v ResponsePartitionsByUserEndpoint, mem *memoryResponse) {
+	d.UserEndpoint.fill(v.UserEndpoint(), mem)
+	d.ActivePartitions = encode.Take(&mem.slabResponseTopicPartition, v.ActivePartitions().Len())
+	for i := range d.ActivePartitions {
+		d.ActivePartitions[i].fill(v.ActivePartitions().At(i), mem)
 	}
-	d.StandbyPartitions = []ResponseTopicPartitionData{}
-	if v := v.StandbyPartitions(); v.Len() > 0 {
-		all := encode.Take(&mem.slabResponseTopicPartition, v.Len())
-		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
-		}
-		d.StandbyPartitions = all
+	d.StandbyPartitions = encode.Take(&mem.slabResponseTopicPartition, v.StandbyPartitions().Len())
+	for i := range d.StandbyPartitions {
+		d.StandbyPartitions[i].fill(v.StandbyPartitions().At(i), mem)
 	}
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v ResponseUserEndpoint) copyTo(d *ResponseUserEndpointData, mem *memoryResponse) {
+func (d *ResponseUserEndpointData) fill(v ResponseUserEndpoint, mem *memoryResponse) {
 	d.Host = v.Host()
 	d.Port = v.Port()
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v ResponseTopicPartition) copyTo(d *ResponseTopicPartitionData, mem *memoryResponse) {
+func (d *ResponseTopicPartitionData) fill(v ResponseTopicPartition, mem *memoryResponse) {
 	d.Topic = v.Topic()
 	d.Partitions = nil
 	if v := v.Partitions(); v.Len() > 0 {
-		d.Partitions = mem.common.Int32s(v)
+		d.Partitions = encode.Int32s(&mem.slabInt32, v)
 	}
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }

@@ -22,7 +22,7 @@ type RequestData struct {
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
 
-	mem []memoryRequest // one, beyond the length, where reflect.DeepEqual and fmt don't look
+	mem []memoryRequest // see encode.Hidden
 }
 
 // NewRequestData returns a RequestData with Kafka's defaults.
@@ -109,13 +109,16 @@ func (x *RequestData) APIKey() fastcodec.APIKey {
 func (x *RequestData) MessageName() string { return "StreamsGroupTopologyDescriptionUpdateRequest" }
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
-// written, it returns dst as it was, and an *fastcodec.Error that names the field.
+// written, it returns dst as it was, and an *fastcodec.Error that names the field. It
+// also fails if it would overwrite a body that x borrows from.
 func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
-	if cap(x.mem) > 0 {
-		x.mem[:1][0].common.CheckBorrowed()
-	}
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: true}
-	if version >= 0 && version <= 0 {
+	if mem := encode.Hidden(x.mem); mem != nil && mem.common.Near(dst) {
+		e.Check(&mem.common, x, dst)
+	} else if encode.Debug {
+		e.Check(nil, x, dst)
+	}
+	if version >= 0 && version <= 0 && !e.Failed {
 		dst := dst
 		if f0, f1, n := x.GroupID, x.MemberID, len(dst)+134; uint(n) <= uint(cap(dst)) && len(f0) <= 64 && len(f1) <= 64 {
 			w := dst[len(dst):n:n]
@@ -141,7 +144,7 @@ func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 	}
 	y := *x // a copy, so that x can stay on the caller's stack
-	return dst, encode.Explain(&y, "StreamsGroupTopologyDescriptionUpdateRequest", version, 0, 0, 0)
+	return e.Finish(&y, dst, "StreamsGroupTopologyDescriptionUpdateRequest", 0, 0, 0)
 }
 
 func (x *RequestTopologyDescriptionData) append(dst []byte, e *encode.Encoder) []byte {
@@ -188,29 +191,30 @@ func (x *RequestTopologyDescriptionNodeData) append(dst []byte, e *encode.Encode
 }
 
 type memoryRequest struct {
-	common                             encode.Memory
 	owner                              *RequestData // a copy of the struct gets its own memory
-	slabRequestSubtopology             []RequestSubtopologyData
-	slabRequestGlobalStore             []RequestGlobalStoreData
-	slabRequestTopologyDescriptionNode []RequestTopologyDescriptionNodeData
-	slabString                         [][]byte
+	common                             encode.Memory
+	slabRequestSubtopology             encode.Slab[RequestSubtopologyData]
+	slabRequestGlobalStore             encode.Slab[RequestGlobalStoreData]
+	slabRequestTopologyDescriptionNode encode.Slab[RequestTopologyDescriptionNodeData]
+	slabString                         encode.Slab[[]byte]
 }
 
 //go:noinline
 func (x *RequestData) resetMemory() *memoryRequest {
-	if cap(x.mem) == 0 || x.mem[:1][0].owner != x {
+	mem := encode.Hidden(x.mem)
+	if mem == nil || mem.owner != x || mem.common.Shared {
 		x.mem = []memoryRequest{{owner: x}}[:0]
+		mem = encode.Hidden(x.mem)
 	}
-	mem := &x.mem[:1][0]
 	mem.common.Reset()
-	clear(mem.slabRequestSubtopology)
-	mem.slabRequestSubtopology = mem.slabRequestSubtopology[:0]
-	clear(mem.slabRequestGlobalStore)
-	mem.slabRequestGlobalStore = mem.slabRequestGlobalStore[:0]
-	clear(mem.slabRequestTopologyDescriptionNode)
-	mem.slabRequestTopologyDescriptionNode = mem.slabRequestTopologyDescriptionNode[:0]
-	clear(mem.slabString)
-	mem.slabString = mem.slabString[:0]
+	clear(mem.slabRequestSubtopology.Used)
+	mem.slabRequestSubtopology.Used, mem.slabRequestSubtopology.Old, mem.slabRequestSubtopology.Gaps = mem.slabRequestSubtopology.Used[:0], nil, 0
+	clear(mem.slabRequestGlobalStore.Used)
+	mem.slabRequestGlobalStore.Used, mem.slabRequestGlobalStore.Old, mem.slabRequestGlobalStore.Gaps = mem.slabRequestGlobalStore.Used[:0], nil, 0
+	clear(mem.slabRequestTopologyDescriptionNode.Used)
+	mem.slabRequestTopologyDescriptionNode.Used, mem.slabRequestTopologyDescriptionNode.Old, mem.slabRequestTopologyDescriptionNode.Gaps = mem.slabRequestTopologyDescriptionNode.Used[:0], nil, 0
+	clear(mem.slabString.Used)
+	mem.slabString.Used, mem.slabString.Old, mem.slabString.Gaps = mem.slabString.Used[:0], nil, 0
 	return mem
 }
 
@@ -225,74 +229,96 @@ func (x *RequestData) Reset() {
 
 // CopyTo copies the whole message into d, with its strings and bytes. It reuses the
 // memory that d made, so what d had before is no longer valid; slices that were assigned
-// to d are left alone.
+// to d are left alone. To keep an array, set its field to nil or another slice: CopyTo
+// then allocates new memory.
 func (m *Request) CopyTo(d *RequestData) {
-	mem := d.resetMemory()
-	mem.common.Body, mem.common.Copied = append(mem.common.Body[:0], m.Body()...), true
-	v := *m
-	v.c.Rebase(mem.common.Body)
-	v.copyTo(d, mem)
+	if mem := encode.Hidden(d.mem); mem != nil && mem.owner == d {
+		kept, made := encode.Span(d.TopologyDescription.Subtopologies)+encode.Span(d.TopologyDescription.GlobalStores), uint64(0)
+		for s := &mem.slabRequestSubtopology; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+			for i := range all {
+				x := &all[i]
+				kept += encode.Span(x.Nodes)
+			}
+		}
+		for s := &mem.slabRequestGlobalStore; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+			for i := range all {
+				x := &all[i]
+				kept += encode.Span(x.Source.SourceTopics) + encode.Span(x.Source.Stores) + encode.Span(x.Source.Successors) + encode.Span(x.Processor.SourceTopics) + encode.Span(x.Processor.Stores) + encode.Span(x.Processor.Successors)
+			}
+		}
+		for s := &mem.slabRequestTopologyDescriptionNode; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+			for i := range all {
+				x := &all[i]
+				kept += encode.Span(x.SourceTopics) + encode.Span(x.Stores) + encode.Span(x.Successors)
+			}
+		}
+		for s := &mem.slabString; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+		}
+		if kept != made || !mem.common.HasTags() {
+			d.mem = nil // the program may have taken an array out
+		}
+	}
+	mem, v := d.resetMemory(), *m
+	v.c.Rebase(mem.common.Copy(m.Body()))
+	d.fill(&v, mem)
 }
 
 // BorrowTo is like CopyTo, but strings, bytes and records alias the body: leave it
-// unchanged until d is written. m may parse another body before that.
+// unchanged until d is written. m may parse another body before that. BorrowTo reuses
+// all arrays that d made, even those taken out of their fields.
 func (m *Request) BorrowTo(d *RequestData) {
 	mem := d.resetMemory()
 	mem.common.Borrow(m.Body())
-	m.copyTo(d, mem)
+	d.fill(m, mem)
 }
 
-func (v *Request) copyTo(d *RequestData, mem *memoryRequest) {
+func (d *RequestData) fill(v *Request, mem *memoryRequest) {
 	d.GroupID = v.GroupID()
 	d.MemberID = v.MemberID()
 	d.TopologyEpoch = v.TopologyEpoch()
-	v.TopologyDescription().copyTo(&d.TopologyDescription, mem)
+	d.TopologyDescription.fill(v.TopologyDescription(), mem)
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v RequestTopologyDescription) copyTo(d *RequestTopologyDescriptionData, mem *memoryRequest) {
-	d.Subtopologies = []RequestSubtopologyData{}
-	if v := v.Subtopologies(); v.Len() > 0 {
-		all := encode.Take(&mem.slabRequestSubtopology, v.Len())
-		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
-		}
-		d.Subtopologies = all
+func (d *RequestTopologyDescriptionData) fill(v RequestTopologyDescription, mem *memoryRequest) {
+	d.Subtopologies = encode.Take(&mem.slabRequestSubtopology, v.Subtopologies().Len())
+	for i := range d.Subtopologies {
+		d.Subtopologies[i].fill(v.Subtopologies().At(i), mem)
 	}
-	d.GlobalStores = []RequestGlobalStoreData{}
-	if v := v.GlobalStores(); v.Len() > 0 {
-		all := encode.Take(&mem.slabRequestGlobalStore, v.Len())
-		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
-		}
-		d.GlobalStores = all
+	d.GlobalStores = encode.Take(&mem.slabRequestGlobalStore, v.GlobalStores().Len())
+	for i := range d.GlobalStores {
+		d.GlobalStores[i].fill(v.GlobalStores().At(i), mem)
 	}
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v RequestSubtopology) copyTo(d *RequestSubtopologyData, mem *memoryRequest) {
+func (d *RequestSubtopologyData) fill(v RequestSubtopology, mem *memoryRequest) {
 	d.SubtopologyID = v.SubtopologyID()
-	d.Nodes = []RequestTopologyDescriptionNodeData{}
-	if v := v.Nodes(); v.Len() > 0 {
-		all := encode.Take(&mem.slabRequestTopologyDescriptionNode, v.Len())
-		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
-		}
-		d.Nodes = all
+	d.Nodes = encode.Take(&mem.slabRequestTopologyDescriptionNode, v.Nodes().Len())
+	for i := range d.Nodes {
+		d.Nodes[i].fill(v.Nodes().At(i), mem)
 	}
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v RequestTopologyDescriptionNode) copyTo(d *RequestTopologyDescriptionNodeData, mem *memoryRequest) {
+func (d *RequestTopologyDescriptionNodeData) fill(v RequestTopologyDescriptionNode, mem *memoryRequest) {
 	d.Name = v.Name()
 	d.NodeType = v.NodeType()
 	d.SourceTopics = [][]byte{}
@@ -322,15 +348,15 @@ func (v RequestTopologyDescriptionNode) copyTo(d *RequestTopologyDescriptionNode
 	}
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v RequestGlobalStore) copyTo(d *RequestGlobalStoreData, mem *memoryRequest) {
-	v.Source().copyTo(&d.Source, mem)
-	v.Processor().copyTo(&d.Processor, mem)
+func (d *RequestGlobalStoreData) fill(v RequestGlobalStore, mem *memoryRequest) {
+	d.Source.fill(v.Source(), mem)
+	d.Processor.fill(v.Processor(), mem)
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }

@@ -34,7 +34,7 @@ type RequestData struct {
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
 
-	mem []memoryRequest // one, beyond the length, where reflect.DeepEqual and fmt don't look
+	mem []memoryRequest // see encode.Hidden
 }
 
 // NewRequestData returns a RequestData with Kafka's defaults.
@@ -42,14 +42,16 @@ func NewRequestData() RequestData { return RequestData{GenerationID: -1} }
 
 // AddPartition appends a RequestPartitionData with Kafka's defaults, and a
 // RequestTopicData before it unless the last one is of the same topic. The result is
-// valid until the next call. After Reset or BorrowTo, it reuses the memory of x.
+// valid until the next call. After Reset or BorrowTo, it reuses the memory of x. After
+// AddPartitionOf and until the next Reset, CopyTo or BorrowTo, it finds its topic
+// anywhere in x.
 func (x *RequestData) AddPartition(topic []byte, id fastcodec.UUID, partition int32) *RequestPartitionData {
 	var t *RequestTopicData
-	if n := len(x.Topics); n > 0 && (cap(x.mem) == 0 || x.mem[:1][0].owner == x && !x.mem[:1][0].common.Copied) {
+	if mem, n := encode.Hidden(x.mem), len(x.Topics); n > 0 && (mem == nil || mem.owner == x && !mem.common.Copied) {
 		t = &x.Topics[n-1]
 	}
 	if t == nil || !(encode.Identical(t.Topic, topic) && t.TopicID == id) || len(t.Partitions) == cap(t.Partitions) {
-		t = x.lastTopic(topic, id)
+		t = x.topicFor(topic, id)
 	}
 	n := len(t.Partitions)
 	t.Partitions = t.Partitions[:n+1]
@@ -61,18 +63,25 @@ func (x *RequestData) AddPartition(topic []byte, id fastcodec.UUID, partition in
 	return p
 }
 
-func (x *RequestData) lastTopic(topic []byte, id fastcodec.UUID) *RequestTopicData {
-	if cap(x.mem) > 0 && x.mem[:1][0].owner != x {
-		x.detach()
+func (x *RequestData) topicFor(topic []byte, id fastcodec.UUID) *RequestTopicData {
+	mem := encode.Hidden(x.mem)
+	if mem != nil && mem.owner != x {
+		mem = x.detach()
+	} else if mem != nil && mem.common.Copied {
+		mem.common.Shared = true
 	}
-	if cap(x.mem) > 0 && x.mem[:1][0].common.Copied {
-		x.mem[:1][0].slabRequestPartition = nil // the array may lie there, and is now the caller's to keep
+	i := len(x.Topics) - 1
+	if i < 0 || !encode.Equal(x.Topics[i].Topic, topic) || x.Topics[i].TopicID != id {
+		if i++; mem != nil && mem.topics.Keys != 0 {
+			mem.topics.From(nil)
+			i = x.findTopic(mem, topic, id)
+		}
+		if i == len(x.Topics) {
+			next := x.addTopic()
+			next.Topic, next.TopicID = topic, id
+		}
 	}
-	if t := x.Topics; len(t) == 0 || string(t[len(t)-1].Topic) != string(topic) || t[len(t)-1].TopicID != id {
-		next := x.addTopic()
-		next.Topic, next.TopicID = topic, id
-	}
-	t := &x.Topics[len(x.Topics)-1]
+	t := &x.Topics[i]
 	if len(t.Partitions) == cap(t.Partitions) {
 		x.grow(t)
 	}
@@ -84,69 +93,97 @@ func (x *RequestData) lastTopic(topic []byte, id fastcodec.UUID) *RequestTopicDa
 // alias the body of v: leave it unchanged until x is written. Rename or replace topics
 // only after the last call. The result is valid until the next call.
 func (x *RequestData) AddPartitionOf(v RequestPartition) *RequestPartitionData {
-	if cap(x.mem) == 0 || x.mem[:1][0].owner != x {
-		x.detach()
-		x.resetMemory()
+	var t *RequestTopicData
+	mem := encode.Hidden(x.mem)
+	if mem != nil && mem.owner == x && mem.topics.Last < len(x.Topics) && mem.topics.Reads(v.m.Checked()) {
+		t = &x.Topics[mem.topics.Last]
 	}
-	mem := &x.mem[:1][0]
-	mem.common.Copied = false
-	mem.common.Borrow(v.m.Checked())
-	i, topic, id := mem.topics.Last, v.Topic(), v.TopicID()
-	if i >= len(x.Topics) || string(x.Topics[i].Topic) != string(topic) || x.Topics[i].TopicID != id {
-		if len(x.Topics) <= encode.FewTopics {
-			for i = 0; i < len(x.Topics) && (string(x.Topics[i].Topic) != string(topic) || x.Topics[i].TopicID != id); {
-				i++
-			}
-			mem.topics.Forget()
-		} else {
-			mem.topics.From(v.m.Body)
-			i = mem.topics.Find(topic, id, len(x.Topics), func(i int) ([]byte, fastcodec.UUID) {
-				return x.Topics[i].Topic, x.Topics[i].TopicID
-			})
-		}
-		if mem.topics.Last = i; i == len(x.Topics) {
-			v, d := RequestTopic{m: v.m, s: v.topic}, x.addTopic()
-			d.Topic = v.Topic()
-			d.TopicID = v.TopicID()
-			d.UnknownTags = nil
-			if t := v.UnknownTags(); t.Len() > 0 {
-				d.UnknownTags = mem.common.Tags(t)
-			}
-			d.Partitions = encode.Take(&mem.slabRequestPartition, min(v.Partitions().Len(), 6))[:0]
-		}
+	if t == nil || !encode.Equal(t.Topic, v.Topic()) || t.TopicID != v.TopicID() {
+		t, mem = x.topicOf(RequestTopic{m: v.m, s: v.topic})
 	}
-	t := &x.Topics[i]
 	if len(t.Partitions) == cap(t.Partitions) {
 		x.grow(t)
 	}
 	n := len(t.Partitions)
 	t.Partitions = t.Partitions[:n+1]
 	p := &t.Partitions[n]
-	v.copyTo(p, mem)
+	p.fill(v, mem)
 	if mem.topics.Due() {
 		x.dropWaste(mem)
 	}
 	return p
 }
 
-func (x *RequestData) grow(t *RequestTopicData) {
-	if cap(x.mem) == 0 || x.mem[:1][0].common.Copied {
-		t.Partitions = append(t.Partitions, RequestPartitionData{})[:len(t.Partitions)]
-		return
+func (x *RequestData) topicOf(v RequestTopic) (*RequestTopicData, *memoryRequest) {
+	mem := encode.Hidden(x.mem)
+	if mem == nil || mem.owner != x {
+		if mem = x.detach(); mem == nil {
+			mem = x.resetMemory()
+		}
 	}
-	mem := &x.mem[:1][0]
-	if t.Partitions = encode.Grow(&mem.slabRequestPartition, t.Partitions); mem.topics.Due() {
+	if body := v.m.Checked(); !mem.topics.Reads(body) {
+		mem.common.BorrowMore(body)
+		keys := encode.Keys(1)
+		if v.m.Version >= 6 {
+			keys = 2
+		}
+		mem.topics.Merge(body, keys)
+	}
+	i, topic, id := 0, v.Topic(), v.TopicID()
+	if len(x.Topics) > encode.FewTopics {
+		i = x.findTopic(mem, topic, id)
+	} else {
+		for mem.topics.Forget(); i < len(x.Topics) && !mem.topics.Keys.Same(topic, id, x.Topics[i].Topic, x.Topics[i].TopicID); {
+			i++
+		}
+	}
+	if mem.topics.Last = i; i < len(x.Topics) {
+		return &x.Topics[i], mem
+	}
+	d := x.addTopic()
+	d.Topic, d.TopicID = topic, id
+	d.UnknownTags = nil
+	if t := v.UnknownTags(); t.Len() > 0 {
+		mem.common.Tags(&d.UnknownTags, t)
+	}
+	d.Partitions = encode.Take(&mem.slabRequestPartition, min(v.Partitions().Len(), 6))[:0]
+	return d, mem
+}
+
+//go:noinline
+func (x *RequestData) findTopic(mem *memoryRequest, topic []byte, id fastcodec.UUID) int {
+	return mem.topics.Find(topic, id, len(x.Topics), func(i int) ([]byte, fastcodec.UUID) {
+		return x.Topics[i].Topic, x.Topics[i].TopicID
+	})
+}
+
+func (x *RequestData) grow(t *RequestTopicData) {
+	if mem := encode.Hidden(x.mem); mem == nil || mem.common.Copied {
+		t.Partitions = encode.Grow(nil, t.Partitions)
+	} else if t.Partitions = encode.Grow(&mem.slabRequestPartition, t.Partitions); mem.topics.Due() {
 		x.dropWaste(mem)
 	}
 }
 
 //go:noinline
-func (x *RequestData) detach() {
-	x.mem, x.Topics = nil, append(x.Topics[:0:0], x.Topics...)
+func (x *RequestData) detach() *memoryRequest {
+	x.Topics = append(x.Topics[:0:0], x.Topics...)
 	for i := range x.Topics {
 		p := x.Topics[i].Partitions
 		x.Topics[i].Partitions = p[:len(p):len(p)]
 	}
+	return x.dropMemory()
+}
+
+//go:noinline
+func (x *RequestData) dropMemory() (mem *memoryRequest) {
+	old := encode.Hidden(x.mem)
+	if x.mem = nil; old != nil && old.common.Parsed {
+		mem = x.resetMemory()
+		mem.common.Inherit(&old.common)
+		mem.topics.Keys = old.topics.Keys
+	}
+	return mem
 }
 
 //go:noinline
@@ -156,21 +193,18 @@ func (x *RequestData) dropWaste(mem *memoryRequest) {
 		n += len(x.Topics[i].Partitions)
 	}
 	if mem.topics.Wasted(n) {
-		x.mem = nil
+		x.dropMemory()
 	}
 }
 
 func (x *RequestData) addTopic() *RequestTopicData {
 	n := len(x.Topics)
-	if cap(x.mem) > 0 {
-		if mem := &x.mem[:1][0]; mem.common.Copied {
-			mem.slabRequestTopic = nil // the array may lie there, and is now the caller's to keep
-		} else if n == cap(x.Topics) {
-			x.Topics = encode.Grow(&mem.slabRequestTopic, x.Topics)
-		}
-	}
 	if n == cap(x.Topics) {
-		x.Topics = append(x.Topics, RequestTopicData{})
+		var slab *encode.Slab[RequestTopicData]
+		if mem := encode.Hidden(x.mem); mem != nil && !mem.common.Copied {
+			slab = &mem.slabRequestTopic
+		}
+		x.Topics = encode.Grow(slab, x.Topics)
 	}
 	x.Topics = x.Topics[:n+1]
 	t := &x.Topics[n]
@@ -181,10 +215,10 @@ func (x *RequestData) addTopic() *RequestTopicData {
 // RequestTopicData is a RequestTopic to write. Its zero value has Kafka's defaults.
 type RequestTopicData struct {
 	// Topic is the name of the topic. Kafka's Name, up to version 5.
-	Topic []byte `kafka:"Name string 0-5 ignorable"`
+	Topic []byte `kafka:"Name string 0-5 ignorable or TopicID"`
 	// TopicID is the UUID of the topic; a topic that is deleted and created again receives a
 	// new one. Version 6 only.
-	TopicID fastcodec.UUID `kafka:"TopicId 6+ ignorable"`
+	TopicID fastcodec.UUID `kafka:"TopicId 6+ ignorable or Topic"`
 	// Partitions are the partitions of this topic.
 	Partitions []RequestPartitionData
 	// UnknownTags are tagged fields that the schema lacks.
@@ -228,13 +262,17 @@ func (x *RequestData) APIKey() fastcodec.APIKey { return fastcodec.TxnOffsetComm
 func (x *RequestData) MessageName() string { return "TxnOffsetCommitRequest" }
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
-// written, it returns dst as it was, and an *fastcodec.Error that names the field.
+// written, it returns dst as it was, and an *fastcodec.Error that names the field. It
+// also fails if it would overwrite a body that x borrows from. If x was filled from a
+// parsed message, it fails rather than write a topic without its name or id.
 func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
-	if cap(x.mem) > 0 {
-		x.mem[:1][0].common.CheckBorrowed()
-	}
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: version >= 3}
-	if version >= 0 && version <= 6 {
+	if mem := encode.Hidden(x.mem); mem != nil && mem.common.Near(dst) {
+		e.Check(&mem.common, x, dst)
+	} else if encode.Debug {
+		e.Check(nil, x, dst)
+	}
+	if version >= 0 && version <= 6 && !e.Failed {
 		dst := dst
 		if e.Version < 3 && x.GenerationID != -1 ||
 			e.Version < 3 && len(x.MemberID) > 0 ||
@@ -292,6 +330,12 @@ func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 		for i := range x.Topics {
 			x := &x.Topics[i]
+			if e.Version > 5 && x.TopicID == (fastcodec.UUID{}) && len(x.Topic) > 0 {
+				e.LostTopic = true
+			}
+			if e.Version < 6 && len(x.Topic) == 0 && x.TopicID != (fastcodec.UUID{}) {
+				e.LostTopic = true
+			}
 			if f0, n := x.Topic, len(dst)+70; uint(n) <= uint(cap(dst)) && e.Version <= 2 && len(f0) <= 64 && len(x.Partitions) < 127 {
 				w := dst[len(dst):n:n]
 				binary.BigEndian.PutUint16(w[0:2], uint16(len(f0)))
@@ -345,12 +389,15 @@ func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 			dst = e.Tags(dst, x.UnknownTags)
 		}
 		dst = e.Tags(dst, x.UnknownTags)
+		if mem := encode.Hidden(x.mem); e.LostTopic && mem != nil && mem.common.Parsed {
+			e.Failed, e.Parsed = true, true
+		}
 		if !e.Failed {
 			return dst, nil
 		}
 	}
 	y := *x // a copy, so that x can stay on the caller's stack
-	return dst, encode.Explain(&y, "TxnOffsetCommitRequest", version, 0, 6, 3)
+	return e.Finish(&y, dst, "TxnOffsetCommitRequest", 0, 6, 3)
 }
 
 func (x *RequestPartitionData) append(dst []byte, e *encode.Encoder) []byte {
@@ -365,26 +412,27 @@ func (x *RequestPartitionData) append(dst []byte, e *encode.Encoder) []byte {
 }
 
 type memoryRequest struct {
-	common               encode.Memory
 	owner                *RequestData // a copy of the struct gets its own memory
+	common               encode.Memory
 	topics               encode.Topics
-	slabRequestTopic     []RequestTopicData
-	spareTopics          []RequestTopicData
-	slabRequestPartition []RequestPartitionData
+	slabRequestTopic     encode.Slab[RequestTopicData]
+	slabRequestPartition encode.Slab[RequestPartitionData]
+	spareTopics          encode.Slab[RequestTopicData]
 }
 
 //go:noinline
 func (x *RequestData) resetMemory() *memoryRequest {
-	if cap(x.mem) == 0 || x.mem[:1][0].owner != x {
+	mem := encode.Hidden(x.mem)
+	if mem == nil || mem.owner != x || mem.common.Shared {
 		x.mem = []memoryRequest{{owner: x}}[:0]
+		mem = encode.Hidden(x.mem)
 	}
-	mem := &x.mem[:1][0]
 	mem.common.Reset()
 	mem.topics.Reset()
-	clear(mem.slabRequestTopic)
-	mem.slabRequestTopic = mem.slabRequestTopic[:0]
-	clear(mem.slabRequestPartition)
-	mem.slabRequestPartition = mem.slabRequestPartition[:0]
+	clear(mem.slabRequestTopic.Used)
+	mem.slabRequestTopic.Used, mem.slabRequestTopic.Old, mem.slabRequestTopic.Gaps = mem.slabRequestTopic.Used[:0], nil, 0
+	clear(mem.slabRequestPartition.Used)
+	mem.slabRequestPartition.Used, mem.slabRequestPartition.Old, mem.slabRequestPartition.Gaps = mem.slabRequestPartition.Used[:0], nil, 0
 	return mem
 }
 
@@ -397,31 +445,47 @@ func (x *RequestData) Reset() {
 	*x = RequestData{}
 	x.GenerationID = -1
 	x.mem = kept
-	if room := encode.Room(&mem.spareTopics, oldTopics); room != nil {
-		x.Topics = room
-	}
+	x.Topics = encode.Room(&mem.slabRequestTopic, &mem.spareTopics, oldTopics)
 }
 
 // CopyTo copies the whole message into d, with its strings and bytes. It reuses the
 // memory that d made, so what d had before is no longer valid; slices that were assigned
-// to d are left alone.
+// to d are left alone. To keep an array, set its field to nil or another slice: CopyTo
+// then allocates new memory.
 func (m *Request) CopyTo(d *RequestData) {
-	mem := d.resetMemory()
-	mem.common.Body, mem.common.Copied = append(mem.common.Body[:0], m.Body()...), true
-	v := *m
-	v.c.Rebase(mem.common.Body)
-	v.copyTo(d, mem)
+	if mem := encode.Hidden(d.mem); mem != nil && mem.owner == d {
+		kept, made := encode.Span(d.Topics), uint64(0)
+		for s := &mem.slabRequestTopic; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+			for i := range all {
+				x := &all[i]
+				kept += encode.Span(x.Partitions)
+			}
+		}
+		for s := &mem.slabRequestPartition; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+		}
+		if kept != made || !mem.common.HasTags() {
+			d.mem = nil // the program may have taken an array out
+		}
+	}
+	mem, v := d.resetMemory(), *m
+	v.c.Rebase(mem.common.Copy(m.Body()))
+	d.fill(&v, mem)
 }
 
 // BorrowTo is like CopyTo, but strings, bytes and records alias the body: leave it
-// unchanged until d is written. m may parse another body before that.
+// unchanged until d is written. m may parse another body before that. BorrowTo reuses
+// all arrays that d made, even those taken out of their fields.
 func (m *Request) BorrowTo(d *RequestData) {
 	mem := d.resetMemory()
 	mem.common.Borrow(m.Body())
-	m.copyTo(d, mem)
+	d.fill(m, mem)
 }
 
-func (v *Request) copyTo(d *RequestData, mem *memoryRequest) {
+func (d *RequestData) fill(v *Request, mem *memoryRequest) {
 	d.TransactionalID = v.TransactionalID()
 	d.GroupID = v.GroupID()
 	d.ProducerID = v.ProducerID()
@@ -429,44 +493,36 @@ func (v *Request) copyTo(d *RequestData, mem *memoryRequest) {
 	d.GenerationID = v.GenerationID()
 	d.MemberID = v.MemberID()
 	d.GroupInstanceID = v.GroupInstanceID()
-	d.Topics = []RequestTopicData{}
-	if v := v.Topics(); v.Len() > 0 {
-		all := encode.Take(&mem.slabRequestTopic, v.Len())
-		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
-		}
-		d.Topics = all
+	d.Topics = encode.Take(&mem.slabRequestTopic, v.Topics().Len())
+	for i := range d.Topics {
+		d.Topics[i].fill(v.Topics().At(i), mem)
 	}
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v RequestTopic) copyTo(d *RequestTopicData, mem *memoryRequest) {
+func (d *RequestTopicData) fill(v RequestTopic, mem *memoryRequest) {
 	d.Topic = v.Topic()
 	d.TopicID = v.TopicID()
-	d.Partitions = []RequestPartitionData{}
-	if v := v.Partitions(); v.Len() > 0 {
-		all := encode.Take(&mem.slabRequestPartition, v.Len())
-		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
-		}
-		d.Partitions = all
+	d.Partitions = encode.Take(&mem.slabRequestPartition, v.Partitions().Len())
+	for i := range d.Partitions {
+		d.Partitions[i].fill(v.Partitions().At(i), mem)
 	}
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v RequestPartition) copyTo(d *RequestPartitionData, mem *memoryRequest) {
+func (d *RequestPartitionData) fill(v RequestPartition, mem *memoryRequest) {
 	d.Partition = v.Partition()
 	d.CommittedOffset = v.CommittedOffset()
 	d.CommittedLeaderEpoch = v.CommittedLeaderEpoch()
 	d.CommittedMetadata = v.CommittedMetadata()
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }

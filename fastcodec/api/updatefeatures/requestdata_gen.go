@@ -23,7 +23,7 @@ type RequestData struct {
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
 
-	mem []memoryRequest // one, beyond the length, where reflect.DeepEqual and fmt don't look
+	mem []memoryRequest // see encode.Hidden
 }
 
 // NewRequestData returns a RequestData with Kafka's defaults.
@@ -58,13 +58,16 @@ func (x *RequestData) APIKey() fastcodec.APIKey { return fastcodec.UpdateFeature
 func (x *RequestData) MessageName() string { return "UpdateFeaturesRequest" }
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
-// written, it returns dst as it was, and an *fastcodec.Error that names the field.
+// written, it returns dst as it was, and an *fastcodec.Error that names the field. It
+// also fails if it would overwrite a body that x borrows from.
 func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
-	if cap(x.mem) > 0 {
-		x.mem[:1][0].common.CheckBorrowed()
-	}
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: true}
-	if version >= 0 && version <= 2 {
+	if mem := encode.Hidden(x.mem); mem != nil && mem.common.Near(dst) {
+		e.Check(&mem.common, x, dst)
+	} else if encode.Debug {
+		e.Check(nil, x, dst)
+	}
+	if version >= 0 && version <= 2 && !e.Failed {
 		dst := dst
 		if e.Version < 1 && x.ValidateOnly {
 			e.Failed = true
@@ -81,7 +84,7 @@ func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 	}
 	y := *x // a copy, so that x can stay on the caller's stack
-	return dst, encode.Explain(&y, "UpdateFeaturesRequest", version, 0, 2, 0)
+	return e.Finish(&y, dst, "UpdateFeaturesRequest", 0, 2, 0)
 }
 
 func appendRequestFeatureUpdates(dst []byte, all []RequestFeatureUpdateData, e *encode.Encoder) []byte {
@@ -122,21 +125,22 @@ func (x *RequestFeatureUpdateData) append(dst []byte, e *encode.Encoder) []byte 
 }
 
 type memoryRequest struct {
-	common                   encode.Memory
 	owner                    *RequestData // a copy of the struct gets its own memory
-	slabRequestFeatureUpdate []RequestFeatureUpdateData
-	spareFeatureUpdates      []RequestFeatureUpdateData
+	common                   encode.Memory
+	slabRequestFeatureUpdate encode.Slab[RequestFeatureUpdateData]
+	spareFeatureUpdates      encode.Slab[RequestFeatureUpdateData]
 }
 
 //go:noinline
 func (x *RequestData) resetMemory() *memoryRequest {
-	if cap(x.mem) == 0 || x.mem[:1][0].owner != x {
+	mem := encode.Hidden(x.mem)
+	if mem == nil || mem.owner != x || mem.common.Shared {
 		x.mem = []memoryRequest{{owner: x}}[:0]
+		mem = encode.Hidden(x.mem)
 	}
-	mem := &x.mem[:1][0]
 	mem.common.Reset()
-	clear(mem.slabRequestFeatureUpdate)
-	mem.slabRequestFeatureUpdate = mem.slabRequestFeatureUpdate[:0]
+	clear(mem.slabRequestFeatureUpdate.Used)
+	mem.slabRequestFeatureUpdate.Used, mem.slabRequestFeatureUpdate.Old, mem.slabRequestFeatureUpdate.Gaps = mem.slabRequestFeatureUpdate.Used[:0], nil, 0
 	return mem
 }
 
@@ -149,54 +153,58 @@ func (x *RequestData) Reset() {
 	*x = RequestData{}
 	x.TimeoutMs = 60000
 	x.mem = kept
-	if room := encode.Room(&mem.spareFeatureUpdates, oldFeatureUpdates); room != nil {
-		x.FeatureUpdates = room
-	}
+	x.FeatureUpdates = encode.Room(&mem.slabRequestFeatureUpdate, &mem.spareFeatureUpdates, oldFeatureUpdates)
 }
 
 // CopyTo copies the whole message into d, with its strings and bytes. It reuses the
 // memory that d made, so what d had before is no longer valid; slices that were assigned
-// to d are left alone.
+// to d are left alone. To keep an array, set its field to nil or another slice: CopyTo
+// then allocates new memory.
 func (m *Request) CopyTo(d *RequestData) {
-	mem := d.resetMemory()
-	mem.common.Body, mem.common.Copied = append(mem.common.Body[:0], m.Body()...), true
-	v := *m
-	v.c.Rebase(mem.common.Body)
-	v.copyTo(d, mem)
+	if mem := encode.Hidden(d.mem); mem != nil && mem.owner == d {
+		kept, made := encode.Span(d.FeatureUpdates), uint64(0)
+		for s := &mem.slabRequestFeatureUpdate; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+		}
+		if kept != made || !mem.common.HasTags() {
+			d.mem = nil // the program may have taken an array out
+		}
+	}
+	mem, v := d.resetMemory(), *m
+	v.c.Rebase(mem.common.Copy(m.Body()))
+	d.fill(&v, mem)
 }
 
 // BorrowTo is like CopyTo, but strings, bytes and records alias the body: leave it
-// unchanged until d is written. m may parse another body before that.
+// unchanged until d is written. m may parse another body before that. BorrowTo reuses
+// all arrays that d made, even those taken out of their fields.
 func (m *Request) BorrowTo(d *RequestData) {
 	mem := d.resetMemory()
 	mem.common.Borrow(m.Body())
-	m.copyTo(d, mem)
+	d.fill(m, mem)
 }
 
-func (v *Request) copyTo(d *RequestData, mem *memoryRequest) {
+func (d *RequestData) fill(v *Request, mem *memoryRequest) {
 	d.TimeoutMs = v.TimeoutMs()
-	d.FeatureUpdates = []RequestFeatureUpdateData{}
-	if v := v.FeatureUpdates(); v.Len() > 0 {
-		all := encode.Take(&mem.slabRequestFeatureUpdate, v.Len())
-		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
-		}
-		d.FeatureUpdates = all
+	d.FeatureUpdates = encode.Take(&mem.slabRequestFeatureUpdate, v.FeatureUpdates().Len())
+	for i := range d.FeatureUpdates {
+		d.FeatureUpdates[i].fill(v.FeatureUpdates().At(i), mem)
 	}
 	d.ValidateOnly = v.ValidateOnly()
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v RequestFeatureUpdate) copyTo(d *RequestFeatureUpdateData, mem *memoryRequest) {
+func (d *RequestFeatureUpdateData) fill(v RequestFeatureUpdate, mem *memoryRequest) {
 	d.Feature = v.Feature()
 	d.MaxVersionLevel = v.MaxVersionLevel()
 	d.AllowDowngrade = v.AllowDowngrade()
 	d.UpgradeType = v.UpgradeType()
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }

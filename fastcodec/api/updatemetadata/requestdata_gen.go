@@ -36,7 +36,7 @@ type RequestData struct {
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
 
-	mem []memoryRequest // one, beyond the length, where reflect.DeepEqual and fmt don't look
+	mem []memoryRequest // see encode.Hidden
 }
 
 // NewRequestData returns a RequestData with Kafka's defaults.
@@ -83,7 +83,7 @@ type RequestTopicStateData struct {
 	Topic []byte `kafka:"TopicName string"`
 	// TopicID is the UUID of the topic; a topic that is deleted and created again receives a
 	// new one. From version 7.
-	TopicID fastcodec.UUID `kafka:"TopicId 7+ ignorable"`
+	TopicID fastcodec.UUID `kafka:"TopicId 7+ ignorable or Topic"`
 	// Partitions are the partitions, with their state. Kafka's PartitionStates.
 	Partitions []RequestPartitionStateData `kafka:"PartitionStates"`
 	// UnknownTags are tagged fields that the schema lacks.
@@ -139,13 +139,17 @@ func (x *RequestData) APIKey() fastcodec.APIKey { return fastcodec.UpdateMetadat
 func (x *RequestData) MessageName() string { return "UpdateMetadataRequest" }
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
-// written, it returns dst as it was, and an *fastcodec.Error that names the field.
+// written, it returns dst as it was, and an *fastcodec.Error that names the field. It
+// also fails if it would overwrite a body that x borrows from. If x was filled from a
+// parsed message, it fails rather than write a topic without its name or id.
 func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
-	if cap(x.mem) > 0 {
-		x.mem[:1][0].common.CheckBorrowed()
-	}
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: version >= 6}
-	if version >= 0 && version <= 8 {
+	if mem := encode.Hidden(x.mem); mem != nil && mem.common.Near(dst) {
+		e.Check(&mem.common, x, dst)
+	} else if encode.Debug {
+		e.Check(nil, x, dst)
+	}
+	if version >= 0 && version <= 8 && !e.Failed {
 		dst := dst
 		if e.Version < 8 && x.IsKRaftController ||
 			e.Version < 8 && x.Type != 0 ||
@@ -169,6 +173,9 @@ func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 			dst = e.Count(dst, len(x.TopicStates))
 			for i := range x.TopicStates {
 				x := &x.TopicStates[i]
+				if e.Version < 7 && len(x.Topic) == 0 && x.TopicID != (fastcodec.UUID{}) {
+					e.LostTopic = true
+				}
 				if f0, n := x.Topic, len(dst)+82; uint(n) <= uint(cap(dst)) && e.Version >= 6 && len(f0) <= 64 && len(x.Partitions) < 127 {
 					w := dst[len(dst):n:n]
 					w[0] = byte(len(f0) + 1)
@@ -268,12 +275,15 @@ func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 		} else {
 			dst = e.Tags(dst, nil)
 		}
+		if mem := encode.Hidden(x.mem); e.LostTopic && mem != nil && mem.common.Parsed {
+			e.Failed, e.Parsed = true, true
+		}
 		if !e.Failed {
 			return dst, nil
 		}
 	}
 	y := *x // a copy, so that x can stay on the caller's stack
-	return dst, encode.Explain(&y, "UpdateMetadataRequest", version, 0, 8, 6)
+	return e.Finish(&y, dst, "UpdateMetadataRequest", 0, 8, 6)
 }
 
 func (x *RequestData) appendTags(dst []byte, e *encode.Encoder) []byte {
@@ -372,32 +382,35 @@ func (x *RequestEndpointData) append(dst []byte, e *encode.Encoder) []byte {
 }
 
 type memoryRequest struct {
-	common                        encode.Memory
 	owner                         *RequestData // a copy of the struct gets its own memory
-	slabRequestPartitionState     []RequestPartitionStateData
-	spareUngroupedPartitionStates []RequestPartitionStateData
-	slabRequestTopicState         []RequestTopicStateData
-	spareTopicStates              []RequestTopicStateData
-	slabRequestLiveBroker         []RequestLiveBrokerData
-	spareLiveBrokers              []RequestLiveBrokerData
-	slabRequestEndpoint           []RequestEndpointData
+	common                        encode.Memory
+	slabRequestPartitionState     encode.Slab[RequestPartitionStateData]
+	slabRequestTopicState         encode.Slab[RequestTopicStateData]
+	slabRequestLiveBroker         encode.Slab[RequestLiveBrokerData]
+	slabInt32                     encode.Slab[int32]
+	slabRequestEndpoint           encode.Slab[RequestEndpointData]
+	spareUngroupedPartitionStates encode.Slab[RequestPartitionStateData]
+	spareTopicStates              encode.Slab[RequestTopicStateData]
+	spareLiveBrokers              encode.Slab[RequestLiveBrokerData]
 }
 
 //go:noinline
 func (x *RequestData) resetMemory() *memoryRequest {
-	if cap(x.mem) == 0 || x.mem[:1][0].owner != x {
+	mem := encode.Hidden(x.mem)
+	if mem == nil || mem.owner != x || mem.common.Shared {
 		x.mem = []memoryRequest{{owner: x}}[:0]
+		mem = encode.Hidden(x.mem)
 	}
-	mem := &x.mem[:1][0]
 	mem.common.Reset()
-	clear(mem.slabRequestPartitionState)
-	mem.slabRequestPartitionState = mem.slabRequestPartitionState[:0]
-	clear(mem.slabRequestTopicState)
-	mem.slabRequestTopicState = mem.slabRequestTopicState[:0]
-	clear(mem.slabRequestLiveBroker)
-	mem.slabRequestLiveBroker = mem.slabRequestLiveBroker[:0]
-	clear(mem.slabRequestEndpoint)
-	mem.slabRequestEndpoint = mem.slabRequestEndpoint[:0]
+	clear(mem.slabRequestPartitionState.Used)
+	mem.slabRequestPartitionState.Used, mem.slabRequestPartitionState.Old, mem.slabRequestPartitionState.Gaps = mem.slabRequestPartitionState.Used[:0], nil, 0
+	clear(mem.slabRequestTopicState.Used)
+	mem.slabRequestTopicState.Used, mem.slabRequestTopicState.Old, mem.slabRequestTopicState.Gaps = mem.slabRequestTopicState.Used[:0], nil, 0
+	clear(mem.slabRequestLiveBroker.Used)
+	mem.slabRequestLiveBroker.Used, mem.slabRequestLiveBroker.Old, mem.slabRequestLiveBroker.Gaps = mem.slabRequestLiveBroker.Used[:0], nil, 0
+	mem.slabInt32.Used, mem.slabInt32.Old, mem.slabInt32.Gaps = mem.slabInt32.Used[:0], nil, 0
+	clear(mem.slabRequestEndpoint.Used)
+	mem.slabRequestEndpoint.Used, mem.slabRequestEndpoint.Old, mem.slabRequestEndpoint.Gaps = mem.slabRequestEndpoint.Used[:0], nil, 0
 	return mem
 }
 
@@ -412,73 +425,93 @@ func (x *RequestData) Reset() {
 	*x = RequestData{}
 	x.BrokerEpoch = -1
 	x.mem = kept
-	if room := encode.Room(&mem.spareUngroupedPartitionStates, oldUngroupedPartitionStates); room != nil {
-		x.UngroupedPartitionStates = room
-	}
-	if room := encode.Room(&mem.spareTopicStates, oldTopicStates); room != nil {
-		x.TopicStates = room
-	}
-	if room := encode.Room(&mem.spareLiveBrokers, oldLiveBrokers); room != nil {
-		x.LiveBrokers = room
-	}
+	x.UngroupedPartitionStates = encode.Room(&mem.slabRequestPartitionState, &mem.spareUngroupedPartitionStates, oldUngroupedPartitionStates)
+	x.TopicStates = encode.Room(&mem.slabRequestTopicState, &mem.spareTopicStates, oldTopicStates)
+	x.LiveBrokers = encode.Room(&mem.slabRequestLiveBroker, &mem.spareLiveBrokers, oldLiveBrokers)
 }
 
 // CopyTo copies the whole message into d, with its strings and bytes. It reuses the
 // memory that d made, so what d had before is no longer valid; slices that were assigned
-// to d are left alone.
+// to d are left alone. To keep an array, set its field to nil or another slice: CopyTo
+// then allocates new memory.
 func (m *Request) CopyTo(d *RequestData) {
-	mem := d.resetMemory()
-	mem.common.Body, mem.common.Copied = append(mem.common.Body[:0], m.Body()...), true
-	v := *m
-	v.c.Rebase(mem.common.Body)
-	v.copyTo(d, mem)
+	if mem := encode.Hidden(d.mem); mem != nil && mem.owner == d {
+		kept, made := encode.Span(d.UngroupedPartitionStates)+encode.Span(d.TopicStates)+encode.Span(d.LiveBrokers), uint64(0)
+		for s := &mem.slabRequestPartitionState; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+			for i := range all {
+				x := &all[i]
+				kept += encode.Span(x.Isr) + encode.Span(x.Replicas) + encode.Span(x.OfflineReplicas)
+			}
+		}
+		for s := &mem.slabRequestTopicState; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+			for i := range all {
+				x := &all[i]
+				kept += encode.Span(x.Partitions)
+			}
+		}
+		for s := &mem.slabRequestLiveBroker; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+			for i := range all {
+				x := &all[i]
+				kept += encode.Span(x.Endpoints)
+			}
+		}
+		for s := &mem.slabInt32; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+		}
+		for s := &mem.slabRequestEndpoint; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+		}
+		if kept != made || !mem.common.HasTags() {
+			d.mem = nil // the program may have taken an array out
+		}
+	}
+	mem, v := d.resetMemory(), *m
+	v.c.Rebase(mem.common.Copy(m.Body()))
+	d.fill(&v, mem)
 }
 
 // BorrowTo is like CopyTo, but strings, bytes and records alias the body: leave it
-// unchanged until d is written. m may parse another body before that.
+// unchanged until d is written. m may parse another body before that. BorrowTo reuses
+// all arrays that d made, even those taken out of their fields.
 func (m *Request) BorrowTo(d *RequestData) {
 	mem := d.resetMemory()
 	mem.common.Borrow(m.Body())
-	m.copyTo(d, mem)
+	d.fill(m, mem)
 }
 
-func (v *Request) copyTo(d *RequestData, mem *memoryRequest) {
+func (d *RequestData) fill(v *Request, mem *memoryRequest) {
 	d.ControllerID = v.ControllerID()
 	d.IsKRaftController = v.IsKRaftController()
 	d.Type = v.Type()
 	d.ControllerEpoch = v.ControllerEpoch()
 	d.BrokerEpoch = v.BrokerEpoch()
-	d.UngroupedPartitionStates = []RequestPartitionStateData{}
-	if v := v.UngroupedPartitionStates(); v.Len() > 0 {
-		all := encode.Take(&mem.slabRequestPartitionState, v.Len())
-		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
-		}
-		d.UngroupedPartitionStates = all
+	d.UngroupedPartitionStates = encode.Take(&mem.slabRequestPartitionState, v.UngroupedPartitionStates().Len())
+	for i := range d.UngroupedPartitionStates {
+		d.UngroupedPartitionStates[i].fill(v.UngroupedPartitionStates().At(i), mem)
 	}
-	d.TopicStates = []RequestTopicStateData{}
-	if v := v.TopicStates(); v.Len() > 0 {
-		all := encode.Take(&mem.slabRequestTopicState, v.Len())
-		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
-		}
-		d.TopicStates = all
+	d.TopicStates = encode.Take(&mem.slabRequestTopicState, v.TopicStates().Len())
+	for i := range d.TopicStates {
+		d.TopicStates[i].fill(v.TopicStates().At(i), mem)
 	}
-	d.LiveBrokers = []RequestLiveBrokerData{}
-	if v := v.LiveBrokers(); v.Len() > 0 {
-		all := encode.Take(&mem.slabRequestLiveBroker, v.Len())
-		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
-		}
-		d.LiveBrokers = all
+	d.LiveBrokers = encode.Take(&mem.slabRequestLiveBroker, v.LiveBrokers().Len())
+	for i := range d.LiveBrokers {
+		d.LiveBrokers[i].fill(v.LiveBrokers().At(i), mem)
 	}
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v RequestPartitionState) copyTo(d *RequestPartitionStateData, mem *memoryRequest) {
+func (d *RequestPartitionStateData) fill(v RequestPartitionState, mem *memoryRequest) {
 	if d.Topic = nil; v.topic == nil {
 		d.Topic = v.Topic()
 	}
@@ -488,66 +521,58 @@ func (v RequestPartitionState) copyTo(d *RequestPartitionStateData, mem *memoryR
 	d.LeaderEpoch = v.LeaderEpoch()
 	d.Isr = nil
 	if v := v.Isr(); v.Len() > 0 {
-		d.Isr = mem.common.Int32s(v)
+		d.Isr = encode.Int32s(&mem.slabInt32, v)
 	}
 	d.ZkVersion = v.ZkVersion()
 	d.Replicas = nil
 	if v := v.Replicas(); v.Len() > 0 {
-		d.Replicas = mem.common.Int32s(v)
+		d.Replicas = encode.Int32s(&mem.slabInt32, v)
 	}
 	d.OfflineReplicas = nil
 	if v := v.OfflineReplicas(); v.Len() > 0 {
-		d.OfflineReplicas = mem.common.Int32s(v)
+		d.OfflineReplicas = encode.Int32s(&mem.slabInt32, v)
 	}
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v RequestTopicState) copyTo(d *RequestTopicStateData, mem *memoryRequest) {
+func (d *RequestTopicStateData) fill(v RequestTopicState, mem *memoryRequest) {
 	d.Topic = v.Topic()
 	d.TopicID = v.TopicID()
-	d.Partitions = []RequestPartitionStateData{}
-	if v := v.Partitions(); v.Len() > 0 {
-		all := encode.Take(&mem.slabRequestPartitionState, v.Len())
-		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
-		}
-		d.Partitions = all
+	d.Partitions = encode.Take(&mem.slabRequestPartitionState, v.Partitions().Len())
+	for i := range d.Partitions {
+		d.Partitions[i].fill(v.Partitions().At(i), mem)
 	}
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v RequestLiveBroker) copyTo(d *RequestLiveBrokerData, mem *memoryRequest) {
+func (d *RequestLiveBrokerData) fill(v RequestLiveBroker, mem *memoryRequest) {
 	d.ID = v.ID()
 	d.V0Host = v.V0Host()
 	d.V0Port = v.V0Port()
-	d.Endpoints = []RequestEndpointData{}
-	if v := v.Endpoints(); v.Len() > 0 {
-		all := encode.Take(&mem.slabRequestEndpoint, v.Len())
-		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
-		}
-		d.Endpoints = all
+	d.Endpoints = encode.Take(&mem.slabRequestEndpoint, v.Endpoints().Len())
+	for i := range d.Endpoints {
+		d.Endpoints[i].fill(v.Endpoints().At(i), mem)
 	}
 	d.Rack = v.Rack()
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v RequestEndpoint) copyTo(d *RequestEndpointData, mem *memoryRequest) {
+func (d *RequestEndpointData) fill(v RequestEndpoint, mem *memoryRequest) {
 	d.Port = v.Port()
 	d.Host = v.Host()
 	d.Listener = v.Listener()
 	d.SecurityProtocol = v.SecurityProtocol()
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }

@@ -28,7 +28,7 @@ type RequestData struct {
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
 
-	mem []memoryRequest // one, beyond the length, where reflect.DeepEqual and fmt don't look
+	mem []memoryRequest // see encode.Hidden
 }
 
 // NewRequestData returns a RequestData with Kafka's defaults.
@@ -74,13 +74,16 @@ func (x *RequestData) APIKey() fastcodec.APIKey { return fastcodec.UpdateRaftVot
 func (x *RequestData) MessageName() string { return "UpdateRaftVoterRequest" }
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
-// written, it returns dst as it was, and an *fastcodec.Error that names the field.
+// written, it returns dst as it was, and an *fastcodec.Error that names the field. It
+// also fails if it would overwrite a body that x borrows from.
 func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
-	if cap(x.mem) > 0 {
-		x.mem[:1][0].common.CheckBorrowed()
-	}
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: true}
-	if version >= 0 && version <= 0 {
+	if mem := encode.Hidden(x.mem); mem != nil && mem.common.Near(dst) {
+		e.Check(&mem.common, x, dst)
+	} else if encode.Debug {
+		e.Check(nil, x, dst)
+	}
+	if version >= 0 && version <= 0 && !e.Failed {
 		dst := dst
 		if f0, n := x.ClusterID, len(dst)+90; uint(n) <= uint(cap(dst)) && len(f0) <= 64 && len(x.Listeners) < 127 {
 			w := dst[len(dst):n:n]
@@ -109,7 +112,7 @@ func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 	}
 	y := *x // a copy, so that x can stay on the caller's stack
-	return dst, encode.Explain(&y, "UpdateRaftVoterRequest", version, 0, 0, 0)
+	return e.Finish(&y, dst, "UpdateRaftVoterRequest", 0, 0, 0)
 }
 
 func appendRequestListeners(dst []byte, all []RequestListenerData, e *encode.Encoder) []byte {
@@ -151,21 +154,22 @@ func (x *RequestKRaftVersionFeatureData) append(dst []byte, e *encode.Encoder) [
 }
 
 type memoryRequest struct {
-	common              encode.Memory
 	owner               *RequestData // a copy of the struct gets its own memory
-	slabRequestListener []RequestListenerData
-	spareListeners      []RequestListenerData
+	common              encode.Memory
+	slabRequestListener encode.Slab[RequestListenerData]
+	spareListeners      encode.Slab[RequestListenerData]
 }
 
 //go:noinline
 func (x *RequestData) resetMemory() *memoryRequest {
-	if cap(x.mem) == 0 || x.mem[:1][0].owner != x {
+	mem := encode.Hidden(x.mem)
+	if mem == nil || mem.owner != x || mem.common.Shared {
 		x.mem = []memoryRequest{{owner: x}}[:0]
+		mem = encode.Hidden(x.mem)
 	}
-	mem := &x.mem[:1][0]
 	mem.common.Reset()
-	clear(mem.slabRequestListener)
-	mem.slabRequestListener = mem.slabRequestListener[:0]
+	clear(mem.slabRequestListener.Used)
+	mem.slabRequestListener.Used, mem.slabRequestListener.Old, mem.slabRequestListener.Gaps = mem.slabRequestListener.Used[:0], nil, 0
 	return mem
 }
 
@@ -178,65 +182,69 @@ func (x *RequestData) Reset() {
 	*x = RequestData{}
 	x.ClusterID = []byte{}
 	x.mem = kept
-	if room := encode.Room(&mem.spareListeners, oldListeners); room != nil {
-		x.Listeners = room
-	}
+	x.Listeners = encode.Room(&mem.slabRequestListener, &mem.spareListeners, oldListeners)
 }
 
 // CopyTo copies the whole message into d, with its strings and bytes. It reuses the
 // memory that d made, so what d had before is no longer valid; slices that were assigned
-// to d are left alone.
+// to d are left alone. To keep an array, set its field to nil or another slice: CopyTo
+// then allocates new memory.
 func (m *Request) CopyTo(d *RequestData) {
-	mem := d.resetMemory()
-	mem.common.Body, mem.common.Copied = append(mem.common.Body[:0], m.Body()...), true
-	v := *m
-	v.c.Rebase(mem.common.Body)
-	v.copyTo(d, mem)
+	if mem := encode.Hidden(d.mem); mem != nil && mem.owner == d {
+		kept, made := encode.Span(d.Listeners), uint64(0)
+		for s := &mem.slabRequestListener; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+		}
+		if kept != made || !mem.common.HasTags() {
+			d.mem = nil // the program may have taken an array out
+		}
+	}
+	mem, v := d.resetMemory(), *m
+	v.c.Rebase(mem.common.Copy(m.Body()))
+	d.fill(&v, mem)
 }
 
 // BorrowTo is like CopyTo, but strings, bytes and records alias the body: leave it
-// unchanged until d is written. m may parse another body before that.
+// unchanged until d is written. m may parse another body before that. BorrowTo reuses
+// all arrays that d made, even those taken out of their fields.
 func (m *Request) BorrowTo(d *RequestData) {
 	mem := d.resetMemory()
 	mem.common.Borrow(m.Body())
-	m.copyTo(d, mem)
+	d.fill(m, mem)
 }
 
-func (v *Request) copyTo(d *RequestData, mem *memoryRequest) {
+func (d *RequestData) fill(v *Request, mem *memoryRequest) {
 	d.ClusterID = v.ClusterID()
 	d.CurrentLeaderEpoch = v.CurrentLeaderEpoch()
 	d.VoterID = v.VoterID()
 	d.VoterDirectoryID = v.VoterDirectoryID()
-	d.Listeners = []RequestListenerData{}
-	if v := v.Listeners(); v.Len() > 0 {
-		all := encode.Take(&mem.slabRequestListener, v.Len())
-		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
-		}
-		d.Listeners = all
+	d.Listeners = encode.Take(&mem.slabRequestListener, v.Listeners().Len())
+	for i := range d.Listeners {
+		d.Listeners[i].fill(v.Listeners().At(i), mem)
 	}
-	v.KRaftVersionFeature().copyTo(&d.KRaftVersionFeature, mem)
+	d.KRaftVersionFeature.fill(v.KRaftVersionFeature(), mem)
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v RequestListener) copyTo(d *RequestListenerData, mem *memoryRequest) {
+func (d *RequestListenerData) fill(v RequestListener, mem *memoryRequest) {
 	d.Name = v.Name()
 	d.Host = v.Host()
 	d.Port = v.Port()
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v RequestKRaftVersionFeature) copyTo(d *RequestKRaftVersionFeatureData, mem *memoryRequest) {
+func (d *RequestKRaftVersionFeatureData) fill(v RequestKRaftVersionFeature, mem *memoryRequest) {
 	d.MinSupportedVersion = v.MinSupportedVersion()
 	d.MaxSupportedVersion = v.MaxSupportedVersion()
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }

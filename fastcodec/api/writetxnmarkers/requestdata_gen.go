@@ -16,7 +16,7 @@ type RequestData struct {
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
 
-	mem []memoryRequest // one, beyond the length, where reflect.DeepEqual and fmt don't look
+	mem []memoryRequest // see encode.Hidden
 }
 
 // NewRequestData returns a RequestData with Kafka's defaults.
@@ -65,13 +65,16 @@ func (x *RequestData) APIKey() fastcodec.APIKey { return fastcodec.WriteTxnMarke
 func (x *RequestData) MessageName() string { return "WriteTxnMarkersRequest" }
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
-// written, it returns dst as it was, and an *fastcodec.Error that names the field.
+// written, it returns dst as it was, and an *fastcodec.Error that names the field. It
+// also fails if it would overwrite a body that x borrows from.
 func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
-	if cap(x.mem) > 0 {
-		x.mem[:1][0].common.CheckBorrowed()
-	}
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: version >= 1}
-	if version >= 0 && version <= 2 {
+	if mem := encode.Hidden(x.mem); mem != nil && mem.common.Near(dst) {
+		e.Check(&mem.common, x, dst)
+	} else if encode.Debug {
+		e.Check(nil, x, dst)
+	}
+	if version >= 0 && version <= 2 && !e.Failed {
 		dst := dst
 		dst = e.Count(dst, len(x.Markers))
 		for i := range x.Markers {
@@ -137,7 +140,7 @@ func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 	}
 	y := *x // a copy, so that x can stay on the caller's stack
-	return dst, encode.Explain(&y, "WriteTxnMarkersRequest", version, 0, 2, 1)
+	return e.Finish(&y, dst, "WriteTxnMarkersRequest", 0, 2, 1)
 }
 
 func (x *RequestTopicData) append(dst []byte, e *encode.Encoder) []byte {
@@ -148,23 +151,26 @@ func (x *RequestTopicData) append(dst []byte, e *encode.Encoder) []byte {
 }
 
 type memoryRequest struct {
-	common            encode.Memory
 	owner             *RequestData // a copy of the struct gets its own memory
-	slabRequestMarker []RequestMarkerData
-	spareMarkers      []RequestMarkerData
-	slabRequestTopic  []RequestTopicData
+	common            encode.Memory
+	slabRequestMarker encode.Slab[RequestMarkerData]
+	slabRequestTopic  encode.Slab[RequestTopicData]
+	slabInt32         encode.Slab[int32]
+	spareMarkers      encode.Slab[RequestMarkerData]
 }
 
 //go:noinline
 func (x *RequestData) resetMemory() *memoryRequest {
-	if cap(x.mem) == 0 || x.mem[:1][0].owner != x {
+	mem := encode.Hidden(x.mem)
+	if mem == nil || mem.owner != x || mem.common.Shared {
 		x.mem = []memoryRequest{{owner: x}}[:0]
+		mem = encode.Hidden(x.mem)
 	}
-	mem := &x.mem[:1][0]
 	mem.common.Reset()
-	mem.slabRequestMarker = mem.slabRequestMarker[:0]
-	clear(mem.slabRequestTopic)
-	mem.slabRequestTopic = mem.slabRequestTopic[:0]
+	mem.slabRequestMarker.Used, mem.slabRequestMarker.Old, mem.slabRequestMarker.Gaps = mem.slabRequestMarker.Used[:0], nil, 0
+	clear(mem.slabRequestTopic.Used)
+	mem.slabRequestTopic.Used, mem.slabRequestTopic.Old, mem.slabRequestTopic.Gaps = mem.slabRequestTopic.Used[:0], nil, 0
+	mem.slabInt32.Used, mem.slabInt32.Old, mem.slabInt32.Gaps = mem.slabInt32.Used[:0], nil, 0
 	return mem
 }
 
@@ -176,73 +182,89 @@ func (x *RequestData) Reset() {
 	kept := x.mem
 	*x = RequestData{}
 	x.mem = kept
-	if room := encode.Room(&mem.spareMarkers, oldMarkers); room != nil {
-		x.Markers = room
-	}
+	x.Markers = encode.Room(&mem.slabRequestMarker, &mem.spareMarkers, oldMarkers)
 }
 
 // CopyTo copies the whole message into d, with its strings and bytes. It reuses the
 // memory that d made, so what d had before is no longer valid; slices that were assigned
-// to d are left alone.
+// to d are left alone. To keep an array, set its field to nil or another slice: CopyTo
+// then allocates new memory.
 func (m *Request) CopyTo(d *RequestData) {
-	mem := d.resetMemory()
-	mem.common.Body, mem.common.Copied = append(mem.common.Body[:0], m.Body()...), true
-	v := *m
-	v.c.Rebase(mem.common.Body)
-	v.copyTo(d, mem)
+	if mem := encode.Hidden(d.mem); mem != nil && mem.owner == d {
+		kept, made := encode.Span(d.Markers), uint64(0)
+		for s := &mem.slabRequestMarker; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+			for i := range all {
+				x := &all[i]
+				kept += encode.Span(x.Topics)
+			}
+		}
+		for s := &mem.slabRequestTopic; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+			for i := range all {
+				x := &all[i]
+				kept += encode.Span(x.Partitions)
+			}
+		}
+		for s := &mem.slabInt32; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+		}
+		if kept != made || !mem.common.HasTags() {
+			d.mem = nil // the program may have taken an array out
+		}
+	}
+	mem, v := d.resetMemory(), *m
+	v.c.Rebase(mem.common.Copy(m.Body()))
+	d.fill(&v, mem)
 }
 
 // BorrowTo is like CopyTo, but strings, bytes and records alias the body: leave it
-// unchanged until d is written. m may parse another body before that.
+// unchanged until d is written. m may parse another body before that. BorrowTo reuses
+// all arrays that d made, even those taken out of their fields.
 func (m *Request) BorrowTo(d *RequestData) {
 	mem := d.resetMemory()
 	mem.common.Borrow(m.Body())
-	m.copyTo(d, mem)
+	d.fill(m, mem)
 }
 
-func (v *Request) copyTo(d *RequestData, mem *memoryRequest) {
-	d.Markers = []RequestMarkerData{}
-	if v := v.Markers(); v.Len() > 0 {
-		all := encode.Take(&mem.slabRequestMarker, v.Len())
-		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
-		}
-		d.Markers = all
+func (d *RequestData) fill(v *Request, mem *memoryRequest) {
+	d.Markers = encode.Take(&mem.slabRequestMarker, v.Markers().Len())
+	for i := range d.Markers {
+		d.Markers[i].fill(v.Markers().At(i), mem)
 	}
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v RequestMarker) copyTo(d *RequestMarkerData, mem *memoryRequest) {
+func (d *RequestMarkerData) fill(v RequestMarker, mem *memoryRequest) {
 	d.ProducerID = v.ProducerID()
 	d.ProducerEpoch = v.ProducerEpoch()
 	d.TransactionResult = v.TransactionResult()
-	d.Topics = []RequestTopicData{}
-	if v := v.Topics(); v.Len() > 0 {
-		all := encode.Take(&mem.slabRequestTopic, v.Len())
-		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
-		}
-		d.Topics = all
+	d.Topics = encode.Take(&mem.slabRequestTopic, v.Topics().Len())
+	for i := range d.Topics {
+		d.Topics[i].fill(v.Topics().At(i), mem)
 	}
 	d.CoordinatorEpoch = v.CoordinatorEpoch()
 	d.TransactionVersion = v.TransactionVersion()
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v RequestTopic) copyTo(d *RequestTopicData, mem *memoryRequest) {
+func (d *RequestTopicData) fill(v RequestTopic, mem *memoryRequest) {
 	d.Topic = v.Topic()
 	d.Partitions = nil
 	if v := v.Partitions(); v.Len() > 0 {
-		d.Partitions = mem.common.Int32s(v)
+		d.Partitions = encode.Int32s(&mem.slabInt32, v)
 	}
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }

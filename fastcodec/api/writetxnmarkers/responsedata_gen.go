@@ -16,7 +16,7 @@ type ResponseData struct {
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
 
-	mem []memoryResponse // one, beyond the length, where reflect.DeepEqual and fmt don't look
+	mem []memoryResponse // see encode.Hidden
 }
 
 // NewResponseData returns a ResponseData with Kafka's defaults.
@@ -39,7 +39,7 @@ func NewResponseMarkerData() ResponseMarkerData { return ResponseMarkerData{} }
 // ResponseTopicData before it unless the last one is of the same topic. The result is
 // valid until the next call.
 func (x *ResponseMarkerData) AddPartition(topic []byte, partition int32) *ResponsePartitionData {
-	if t := x.Topics; len(t) == 0 || string(t[len(t)-1].Topic) != string(topic) {
+	if t := x.Topics; len(t) == 0 || !encode.Equal(t[len(t)-1].Topic, topic) {
 		x.Topics = append(t, NewResponseTopicData())
 		next := &x.Topics[len(t)]
 		next.Topic = topic
@@ -86,13 +86,16 @@ func (x *ResponseData) APIKey() fastcodec.APIKey { return fastcodec.WriteTxnMark
 func (x *ResponseData) MessageName() string { return "WriteTxnMarkersResponse" }
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
-// written, it returns dst as it was, and an *fastcodec.Error that names the field.
+// written, it returns dst as it was, and an *fastcodec.Error that names the field. It
+// also fails if it would overwrite a body that x borrows from.
 func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
-	if cap(x.mem) > 0 {
-		x.mem[:1][0].common.CheckBorrowed()
-	}
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: version >= 1}
-	if version >= 0 && version <= 2 {
+	if mem := encode.Hidden(x.mem); mem != nil && mem.common.Near(dst) {
+		e.Check(&mem.common, x, dst)
+	} else if encode.Debug {
+		e.Check(nil, x, dst)
+	}
+	if version >= 0 && version <= 2 && !e.Failed {
 		dst := dst
 		dst = e.Count(dst, len(x.Markers))
 		for i := range x.Markers {
@@ -150,7 +153,7 @@ func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 	}
 	y := *x // a copy, so that x can stay on the caller's stack
-	return dst, encode.Explain(&y, "WriteTxnMarkersResponse", version, 0, 2, 1)
+	return e.Finish(&y, dst, "WriteTxnMarkersResponse", 0, 2, 1)
 }
 
 func (x *ResponsePartitionData) append(dst []byte, e *encode.Encoder) []byte {
@@ -161,25 +164,26 @@ func (x *ResponsePartitionData) append(dst []byte, e *encode.Encoder) []byte {
 }
 
 type memoryResponse struct {
-	common                encode.Memory
 	owner                 *ResponseData // a copy of the struct gets its own memory
-	slabResponseMarker    []ResponseMarkerData
-	spareMarkers          []ResponseMarkerData
-	slabResponseTopic     []ResponseTopicData
-	slabResponsePartition []ResponsePartitionData
+	common                encode.Memory
+	slabResponseMarker    encode.Slab[ResponseMarkerData]
+	slabResponseTopic     encode.Slab[ResponseTopicData]
+	slabResponsePartition encode.Slab[ResponsePartitionData]
+	spareMarkers          encode.Slab[ResponseMarkerData]
 }
 
 //go:noinline
 func (x *ResponseData) resetMemory() *memoryResponse {
-	if cap(x.mem) == 0 || x.mem[:1][0].owner != x {
+	mem := encode.Hidden(x.mem)
+	if mem == nil || mem.owner != x || mem.common.Shared {
 		x.mem = []memoryResponse{{owner: x}}[:0]
+		mem = encode.Hidden(x.mem)
 	}
-	mem := &x.mem[:1][0]
 	mem.common.Reset()
-	mem.slabResponseMarker = mem.slabResponseMarker[:0]
-	clear(mem.slabResponseTopic)
-	mem.slabResponseTopic = mem.slabResponseTopic[:0]
-	mem.slabResponsePartition = mem.slabResponsePartition[:0]
+	mem.slabResponseMarker.Used, mem.slabResponseMarker.Old, mem.slabResponseMarker.Gaps = mem.slabResponseMarker.Used[:0], nil, 0
+	clear(mem.slabResponseTopic.Used)
+	mem.slabResponseTopic.Used, mem.slabResponseTopic.Old, mem.slabResponseTopic.Gaps = mem.slabResponseTopic.Used[:0], nil, 0
+	mem.slabResponsePartition.Used, mem.slabResponsePartition.Old, mem.slabResponsePartition.Gaps = mem.slabResponsePartition.Used[:0], nil, 0
 	return mem
 }
 
@@ -191,82 +195,94 @@ func (x *ResponseData) Reset() {
 	kept := x.mem
 	*x = ResponseData{}
 	x.mem = kept
-	if room := encode.Room(&mem.spareMarkers, oldMarkers); room != nil {
-		x.Markers = room
-	}
+	x.Markers = encode.Room(&mem.slabResponseMarker, &mem.spareMarkers, oldMarkers)
 }
 
 // CopyTo copies the whole message into d, with its strings and bytes. It reuses the
 // memory that d made, so what d had before is no longer valid; slices that were assigned
-// to d are left alone.
+// to d are left alone. To keep an array, set its field to nil or another slice: CopyTo
+// then allocates new memory.
 func (m *Response) CopyTo(d *ResponseData) {
-	mem := d.resetMemory()
-	mem.common.Body, mem.common.Copied = append(mem.common.Body[:0], m.Body()...), true
-	v := *m
-	v.c.Rebase(mem.common.Body)
-	v.copyTo(d, mem)
+	if mem := encode.Hidden(d.mem); mem != nil && mem.owner == d {
+		kept, made := encode.Span(d.Markers), uint64(0)
+		for s := &mem.slabResponseMarker; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+			for i := range all {
+				x := &all[i]
+				kept += encode.Span(x.Topics)
+			}
+		}
+		for s := &mem.slabResponseTopic; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+			for i := range all {
+				x := &all[i]
+				kept += encode.Span(x.Partitions)
+			}
+		}
+		for s := &mem.slabResponsePartition; s != nil; s = s.Old {
+			all := s.Used[:len(s.Used):len(s.Used)]
+			made += encode.Span(all) - s.Gaps
+		}
+		if kept != made || !mem.common.HasTags() {
+			d.mem = nil // the program may have taken an array out
+		}
+	}
+	mem, v := d.resetMemory(), *m
+	v.c.Rebase(mem.common.Copy(m.Body()))
+	d.fill(&v, mem)
 }
 
 // BorrowTo is like CopyTo, but strings, bytes and records alias the body: leave it
-// unchanged until d is written. m may parse another body before that.
+// unchanged until d is written. m may parse another body before that. BorrowTo reuses
+// all arrays that d made, even those taken out of their fields.
 func (m *Response) BorrowTo(d *ResponseData) {
 	mem := d.resetMemory()
 	mem.common.Borrow(m.Body())
-	m.copyTo(d, mem)
+	d.fill(m, mem)
 }
 
-func (v *Response) copyTo(d *ResponseData, mem *memoryResponse) {
-	d.Markers = []ResponseMarkerData{}
-	if v := v.Markers(); v.Len() > 0 {
-		all := encode.Take(&mem.slabResponseMarker, v.Len())
-		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
-		}
-		d.Markers = all
+func (d *ResponseData) fill(v *Response, mem *memoryResponse) {
+	d.Markers = encode.Take(&mem.slabResponseMarker, v.Markers().Len())
+	for i := range d.Markers {
+		d.Markers[i].fill(v.Markers().At(i), mem)
 	}
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v ResponseMarker) copyTo(d *ResponseMarkerData, mem *memoryResponse) {
+func (d *ResponseMarkerData) fill(v ResponseMarker, mem *memoryResponse) {
 	d.ProducerID = v.ProducerID()
-	d.Topics = []ResponseTopicData{}
-	if v := v.Topics(); v.Len() > 0 {
-		all := encode.Take(&mem.slabResponseTopic, v.Len())
-		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
-		}
-		d.Topics = all
+	d.Topics = encode.Take(&mem.slabResponseTopic, v.Topics().Len())
+	for i := range d.Topics {
+		d.Topics[i].fill(v.Topics().At(i), mem)
 	}
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v ResponseTopic) copyTo(d *ResponseTopicData, mem *memoryResponse) {
+func (d *ResponseTopicData) fill(v ResponseTopic, mem *memoryResponse) {
 	d.Topic = v.Topic()
-	d.Partitions = []ResponsePartitionData{}
-	if v := v.Partitions(); v.Len() > 0 {
-		all := encode.Take(&mem.slabResponsePartition, v.Len())
-		for i := range all {
-			v.At(i).copyTo(&all[i], mem)
-		}
-		d.Partitions = all
+	d.Partitions = encode.Take(&mem.slabResponsePartition, v.Partitions().Len())
+	for i := range d.Partitions {
+		d.Partitions[i].fill(v.Partitions().At(i), mem)
 	}
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }
 
-func (v ResponsePartition) copyTo(d *ResponsePartitionData, mem *memoryResponse) {
+func (d *ResponsePartitionData) fill(v ResponsePartition, mem *memoryResponse) {
 	d.Partition = v.Partition()
 	d.ErrorCode = v.ErrorCode()
 	d.UnknownTags = nil
 	if t := v.UnknownTags(); t.Len() > 0 {
-		d.UnknownTags = mem.common.Tags(t)
+		mem.common.Tags(&d.UnknownTags, t)
 	}
 }

@@ -3,7 +3,7 @@
 //
 // A struct has one method that appends all of its fields, at every version and in both
 // encodings. If a value can't be written, the method leaves it out, sets Encoder.Failed
-// and continues. Explain then finds the value and the reason.
+// and continues. Finish then finds the value and the reason.
 package encode
 
 import (
@@ -19,6 +19,14 @@ type Encoder struct {
 	Version  int16 // of the message
 	Flexible bool  // the version has compact lengths and tagged fields
 	Failed   bool  // a value can't be written
+
+	LostTopic bool // a topic was written without its name or id
+	Parsed    bool // that is an error, because the struct was filled from a parsed message
+
+	reaches     bool // dst reaches into a body that the struct borrows from
+	overwritten bool // dst[:Start] has been written over that body
+	inTheWay    bool // the struct has bytes in dst
+	refilled    bool // it has records in a buffer that was returned
 }
 
 // fits reports whether a body may grow by n bytes; if not, the encoder has failed.

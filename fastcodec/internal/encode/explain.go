@@ -1,13 +1,14 @@
 package encode
 
-// An Encoder only notes that some value can't be written. Explain then walks the struct
+// An Encoder only notes that some value can't be written. Finish then walks the struct
 // by reflection to find out which one, and why. It knows the schema from the struct
 // tags:
 //
-//	kafka:"Name [string|bytes|records] [VERSIONS] [null [VERSIONS]] [= DEFAULT] [tag N] [ignorable]"
+//	kafka:"Name [string|bytes|records] [VERSIONS] [null [VERSIONS]] [= DEFAULT] [tag N] [ignorable] [or FIELD]"
 //
 // Name is Kafka's. VERSIONS are those that have the field, or allow null; without them,
-// all do. A field without a struct tag has Kafka's name and none of these properties.
+// all do. FIELD is the Go field that identifies the topic at the other versions. A field
+// without a struct tag has Kafka's name and none of these properties.
 
 import (
 	"math"
@@ -21,20 +22,25 @@ import (
 // tagSection is what the tag section of a struct is called in a path.
 const tagSection = "tagged_fields"
 
-// Explain returns the error of the first value, in the order of the fields, that can't
-// be written. x points to the struct of the message; flexible is its first flexible
-// version.
+// Finish ends an AppendTo that has failed. It returns the error of the first value, in the
+// order of the fields, that can't be written. x points to the struct of the message; flexible
+// is its first flexible version.
 //
 //go:noinline
-func Explain(x any, message string, version, lowest, highest, flexible int16) error {
-	if version < lowest || version > highest {
-		return fastcodec.VersionError(message, version, lowest, highest)
+func (e *Encoder) Finish(x fastcodec.Appender, dst []byte, message string, lowest, highest, flexible int16) ([]byte, error) {
+	if e.Version < lowest || e.Version > highest {
+		return dst, fastcodec.VersionError(message, e.Version, lowest, highest)
 	}
-	c := &search{&fastcodec.Error{Message: message, Version: version, Offset: -1}, version, flexible}
-	if !c.inStruct(reflect.ValueOf(x).Elem()) {
+	if e.inTheWay {
+		return e.appendApart(x, dst, message)
+	}
+	c := &search{&fastcodec.Error{Message: message, Version: e.Version, Offset: -1}, e.Version, flexible, e.Parsed}
+	if e.refilled {
+		c.fail(errRefilled, "")
+	} else if !c.inStruct(reflect.ValueOf(x).Elem()) {
 		c.fail(fastcodec.ErrFrameSize, "at most 2147483647 bytes in all")
 	}
-	return c.err
+	return dst, c.err
 }
 
 // search looks for a value that can't be written. Its methods report whether they
@@ -42,6 +48,7 @@ func Explain(x any, message string, version, lowest, highest, flexible int16) er
 type search struct {
 	err               *fastcodec.Error
 	version, flexible int16
+	parsed            bool
 }
 
 func (c *search) fail(err error, want string) bool {
@@ -75,12 +82,23 @@ func (c *search) inStruct(v reflect.Value) bool {
 			if c.inField(v.Field(i), r) {
 				return true
 			}
-			if r.kind == "records" && isStray(v.Field(i), v) {
-				return c.at(c.fail(errPlaceholder, ""), r.name, -1)
+			if c.parsed && r.or != "" && !r.versions.has(c.version) && topicsIn(v.Field(i)) > topicsIn(v.FieldByName(r.or)) {
+				return c.at(c.fail(fastcodec.ErrNotInVersion, r.or+" to be set for each topic"), r.name, -1)
 			}
 		}
 	}
 	return false
+}
+
+// topicsIn returns the number of topics that a name, an id or an array identifies.
+func topicsIn(v reflect.Value) int {
+	switch {
+	case v.Kind() != reflect.Slice:
+		return int(Bit(!v.IsZero()))
+	case v.Type().Elem().Kind() == reflect.Uint8:
+		return min(v.Len(), 1)
+	}
+	return v.Len()
 }
 
 func (c *search) unknownTags(tags []fastcodec.Tag, known uint32) error {
@@ -149,7 +167,7 @@ var allVersions, noVersions = versions{0, math.MaxInt16}, versions{0, -1}
 
 // rules holds what the struct tag of a field says.
 type rules struct {
-	name, kind     string
+	name, kind, or string
 	versions, null versions
 	preset         string // the default as text; "" is zero, or empty
 	tag            int    // or -1
@@ -174,6 +192,9 @@ func rulesOf(field reflect.StructField) rules {
 		case word == "tag":
 			i++
 			r.tag, _ = strconv.Atoi(words[i])
+		case word == "or":
+			i++
+			r.or = words[i]
 		case word == "ignorable":
 			r.ignorable = true
 		default:

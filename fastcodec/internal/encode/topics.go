@@ -13,12 +13,39 @@ import (
 // against the array before it is returned.
 type Topics struct {
 	Last    int    // the result of the last search, which callers try first
+	Keys    Keys   // what the parsed topics had
 	adds    int    // calls of Due
 	slots   []slot // a hash table with linear probing, at most half full
 	indexed int    // the number of topics in slots
 	newest  uint64 // the hash of the last of them
 	source  []byte // the body of the last search
 	reread  int    // the number of topics that From has taken out of slots
+}
+
+// Keys says what identifies the topics of a merge. It is 0 before the first AddPartitionOf.
+// A program may know both name and id of a topic that was parsed with one; it is the same topic.
+type Keys uint8
+
+// The keys that a version can have.
+const (
+	Names Keys = 1 << iota
+	IDs
+)
+
+// Same reports whether two pairs of name and id mean the same topic.
+func (k Keys) Same(name []byte, id fastcodec.UUID, otherName []byte, otherID fastcodec.UUID) bool {
+	return (id == otherID || k == Names && len(name) > 0) &&
+		(k == IDs && id != fastcodec.UUID{} || Equal(name, otherName))
+}
+
+// hash returns a hash, never 0, of what Same compares.
+func (k Keys) hash(name []byte, id fastcodec.UUID) uint64 {
+	if k == Names && len(name) > 0 {
+		id = fastcodec.UUID{}
+	} else if k == IDs && !id.IsZero() {
+		name = nil
+	}
+	return maphash.Bytes(seed, name) ^ maphash.Comparable(seed, id) | 1<<63
 }
 
 // slot is an entry of the hash table. A hash of 0 marks a free one.
@@ -30,25 +57,39 @@ type slot struct {
 // topicAt returns the name and the id of element i of an array.
 type topicAt func(i int) ([]byte, fastcodec.UUID)
 
-// FewTopics is the length up to which callers search an array themselves, and call Forget.
+// FewTopics is the length up to which an array is searched without the table. A caller that
+// does so itself calls Forget.
 const FewTopics = 32
 
 // Identical reports whether two names are the same bytes in memory.
 func Identical(a, b []byte) bool { return len(a) == len(b) && (len(a) == 0 || &a[0] == &b[0]) }
 
-var seed = maphash.MakeSeed()
-
-func hashTopic(name []byte, id fastcodec.UUID) uint64 {
-	return maphash.Bytes(seed, name) ^ maphash.Comparable(seed, id) | 1<<63
+// Equal reports whether two names are equal. Topics often differ only at the end, which saves a call.
+func Equal(a, b []byte) bool {
+	return len(a) == len(b) && (len(a) == 0 || a[len(a)-1] == b[len(a)-1] && (&a[0] == &b[0] || string(a) == string(b)))
 }
+
+var seed = maphash.MakeSeed()
 
 // Forget empties the hash table.
 func (t *Topics) Forget() { t.indexed = 0 }
 
 // Reset prepares t for the next message.
-func (t *Topics) Reset() { t.Last, t.adds, t.indexed, t.source, t.reread = 0, 0, 0, nil, 0 }
+func (t *Topics) Reset() { t.Last, t.Keys, t.adds, t.indexed, t.source, t.reread = 0, 0, 0, 0, nil, 0 }
 
-// From notes the body that the next search is for. The program may have renamed topics between two
+// Reads reports whether the last search was for a topic of this body.
+func (t *Topics) Reads(body []byte) bool { return Identical(body, t.source) }
+
+// Merge notes that the next searches are for the topics of a body, whose version has the given keys.
+func (t *Topics) Merge(body []byte, keys Keys) {
+	if t.Keys|keys != t.Keys {
+		t.Keys |= keys
+		t.Forget()
+	}
+	t.From(body)
+}
+
+// From notes the body that the next search is for, or nil. The program may have renamed topics between two
 // messages, which only a new table shows. To stay linear, it rereads at most 64 topics per partition.
 func (t *Topics) From(body []byte) {
 	if !Identical(body, t.source) && t.reread/64 < t.adds {
@@ -62,11 +103,11 @@ func (t *Topics) From(body []byte) {
 func (t *Topics) Find(name []byte, id fastcodec.UUID, n int, topic topicAt) int {
 	is := func(i int) bool {
 		otherName, otherID := topic(i)
-		return otherID == id && string(otherName) == string(name)
+		return t.Keys.Same(name, id, otherName, otherID)
 	}
-	if t.update(n, topic) {
-		if s := t.slot(hashTopic(name, id)); s.hash == 0 {
-			t.newest, t.indexed = hashTopic(name, id), n+1
+	if n > FewTopics && t.update(n, topic) {
+		if s := t.slot(t.Keys.hash(name, id)); s.hash == 0 {
+			t.newest, t.indexed = t.Keys.hash(name, id), n+1
 			*s = slot{t.newest, n}
 			return n
 		} else if is(s.at) {
@@ -84,16 +125,16 @@ func (t *Topics) Find(name []byte, id fastcodec.UUID, n int, topic topicAt) int 
 
 // update adds the new topics to the table. It returns false if it finds that one has moved.
 func (t *Topics) update(n int, topic topicAt) bool {
-	if t.indexed == 0 || t.indexed > n || 2*n > len(t.slots) || hashTopic(topic(t.indexed-1)) != t.newest {
+	if t.indexed == 0 || t.indexed > n || 2*n > len(t.slots) || t.Keys.hash(topic(t.indexed-1)) != t.newest {
 		size := 2 << bits.Len(uint(n))
 		t.slots, t.indexed = slices.Grow(t.slots[:0], size)[:size], 0
 		clear(t.slots)
 	}
 	for ; t.indexed < n; t.indexed++ {
-		t.newest = hashTopic(topic(t.indexed))
+		t.newest = t.Keys.hash(topic(t.indexed))
 		if s := t.slot(t.newest); s.hash == 0 {
 			*s = slot{t.newest, t.indexed}
-		} else if hashTopic(topic(s.at)) != s.hash {
+		} else if t.Keys.hash(topic(s.at)) != s.hash {
 			return false
 		}
 	}

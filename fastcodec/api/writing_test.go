@@ -1,0 +1,354 @@
+package api_test
+
+// Edits of structs that must give the right bytes or an error.
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"reflect"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/api/deletetopics"
+	"github.com/kafkawire/kafkawire/fastcodec/api/fetch"
+	"github.com/kafkawire/kafkawire/fastcodec/api/metadata"
+	"github.com/kafkawire/kafkawire/fastcodec/api/offsetcommit"
+	"github.com/kafkawire/kafkawire/fastcodec/api/produce"
+	"github.com/kafkawire/kafkawire/fastcodec/internal/life"
+)
+
+func written(t *testing.T, d fastcodec.Appender, version int16) []byte {
+	t.Helper()
+	body, err := d.AppendTo(nil, version)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return body
+}
+
+// batches returns n batches that aren't adjacent in memory.
+func batches(n int, first byte) (all [][]byte) {
+	for i := range n {
+		all = append(all, bytes.Repeat([]byte{first + byte(i)}, 1000))
+	}
+	return all
+}
+
+func TestBorrowedRecordsAreEditedLikeASlice(t *testing.T) {
+	type partitions = []fetch.ResponsePartitionData
+	for name, edit := range map[string]func(partitions){
+		"cut":             func(p partitions) { p[0].Records = p[0].Records[:min(len(p[0].Records), 1500)] },
+		"prepend":         func(p partitions) { p[0].Records = slices.Concat([]byte("front"), p[0].Records) },
+		"append":          func(p partitions) { p[0].Records = append(p[0].Records, 'x') },
+		"set base offset": func(p partitions) { binary.BigEndian.PutUint64(p[0].Records, 42) },
+		"refill both": func(p partitions) {
+			p[0].Records, p[1].Records = append(p[0].Records[:0], "one"...), append(p[1].Records[:0], "two"...)
+		},
+		"swap":             func(p partitions) { p[0], p[1] = p[1], p[0] },
+		"assign":           func(p partitions) { p[0].Records = p[1].Records },
+		"assign to a new":  func(p partitions) { p[0] = fetch.ResponsePartitionData{Records: p[1].Records} },
+		"borrow once more": func(p partitions) { p[1] = p[0]; p[0].BorrowRecords([][]byte{{1}, p[0].Records}) },
+	} {
+		var borrowed fetch.ResponseData
+		for _, n := range []int{1, 3, 2, 3} {
+			var plain fetch.ResponseData
+			borrowed.Reset()
+			for i := range int32(2) {
+				plain.AddPartition([]byte("t"), noID, i).Records = slices.Concat(batches(n, byte(10*i))...)
+				borrowed.AddPartition([]byte("t"), noID, i).BorrowRecords(batches(n, byte(10*i)))
+			}
+			edit(plain.Topics[0].Partitions)
+			edit(borrowed.Topics[0].Partitions)
+			if !bytes.Equal(written(t, &borrowed, 12), written(t, &plain, 12)) {
+				t.Errorf("%s, %d batches: other bytes than with a plain slice", name, n)
+			}
+		}
+	}
+}
+
+func TestAdjacentBatchesAreNotCopied(t *testing.T) {
+	log := []byte("onetwothree")
+	var p fetch.ResponsePartitionData
+	if p.BorrowRecords([][]byte{nil, log[:3], {}, log[3:6]}); string(p.Records) != "onetwo" || &p.Records[0] != &log[0] || cap(p.Records) != 6 {
+		t.Errorf("got %q with capacity %d", p.Records, cap(p.Records))
+	}
+	if p.BorrowRecords([][]byte{log[:3], log[6:], log[3:6]}); string(p.Records) != "onethreetwo" || string(log) != "onetwothree" {
+		t.Errorf("got %q from %q", p.Records, log)
+	}
+}
+
+func TestBorrowRecordsLeavesNoTraceForDeepEqual(t *testing.T) {
+	var a, b fetch.ResponseData
+	for range 3 {
+		a.Reset()
+		a.AddPartition(nil, noID, 0).BorrowRecords(batches(2, 0))
+	}
+	b.Reset()
+	b.AddPartition(nil, noID, 0).BorrowRecords(batches(2, 0))
+	if !reflect.DeepEqual(a.Topics, b.Topics) {
+		t.Error("partitions with the same batches differ")
+	}
+	if a.Reset(); !reflect.DeepEqual(*a.AddPartition(nil, noID, 0), fetch.NewResponsePartitionData()) {
+		t.Error("a partition without batches differs from a new one")
+	}
+}
+
+func TestJoinedRecordsBelongToTheStructThatJoinedThem(t *testing.T) {
+	var kept, d fetch.ResponseData
+	kept.Reset()
+	p := kept.AddPartition([]byte("t"), noID, 0)
+	p.BorrowRecords(batches(2, 1))
+	want, cached := written(t, &kept, 12), *p
+	for range 3 {
+		d.Reset()
+		d.AddPartition(nil, noID, 0).BorrowRecords(batches(2, 7))
+		d.Reset()
+		if *d.AddPartition([]byte("t"), noID, 0) = cached; !bytes.Equal(written(t, &d, 12), want) {
+			t.Fatal("the refill of another struct has changed the records")
+		}
+	}
+	kept.Reset()
+	if _, err := d.AppendTo(nil, 12); err == nil || !strings.Contains(err.Error(), "refilled") {
+		t.Errorf("after the owner's Reset: error %v", err)
+	}
+	d.Topics[0].Partitions[0].Records = []byte("mine")
+	written(t, &d, 12)
+}
+
+func TestPartitionsBorrowRecordsConcurrently(t *testing.T) {
+	var d fetch.ResponseData
+	for range 20 {
+		d.Reset()
+		for i := range int32(8) {
+			d.AddPartition(nil, noID, i)
+		}
+		var wg sync.WaitGroup
+		all := d.Topics[0].Partitions
+		for i := range all {
+			wg.Go(func() { all[i].BorrowRecords(batches(2, byte(i))) })
+		}
+		wg.Wait()
+		for i, p := range all {
+			if !bytes.Equal(p.Records, slices.Concat(batches(2, byte(i))...)) {
+				t.Fatalf("partition %d has other records", i)
+			}
+		}
+	}
+}
+
+func TestAddPartitionFindsItsTopicDuringAMerge(t *testing.T) {
+	for _, n := range []int{2, 40, 20000} {
+		for _, version := range []int16{9, 13} {
+			var answer, d produce.ResponseData
+			var view produce.Response
+			addToAll := func(d *produce.ResponseData, partition int32) {
+				for i := range n {
+					d.AddPartition(fmt.Append(nil, i), fastcodec.UUID{Hi: 1, Lo: uint64(i)}, partition)
+				}
+			}
+			addToAll(&answer, 0)
+			reparse(t, &view, &answer, version)
+			for p := range view.Partitions() {
+				d.AddPartitionOf(p)
+			}
+			moved := d
+			for _, d := range []*produce.ResponseData{&moved, &d} {
+				if addToAll(d, 1); len(d.Topics) != n || len(d.Topics[0].Partitions) != 2 {
+					t.Errorf("v%d: %d topics, want %d", version, len(d.Topics), n)
+				}
+			}
+			d.Reset()
+			addToAll(&d, 0)
+			if addToAll(&d, 1); len(d.Topics) != 2*n {
+				t.Errorf("v%d: %d topics after Reset, want %d in the order of the calls", version, len(d.Topics), 2*n)
+			}
+		}
+	}
+}
+
+func wantError(t *testing.T, d fastcodec.Appender, version int16, want string) {
+	t.Helper()
+	out, err := d.AppendTo([]byte("x"), version)
+	if !errors.Is(err, fastcodec.ErrNotInVersion) || !strings.HasSuffix(err.Error(), want) || string(out) != "x" {
+		t.Errorf("%T v%d: got %q and error %v, want %s", d, version, out, err, want)
+	}
+}
+
+func TestParsedTopicIsNotLostAtAnotherVersion(t *testing.T) {
+	id := fastcodec.UUID{Hi: 1, Lo: 2}
+	var own, d offsetcommit.RequestData
+	var view offsetcommit.Request
+	own.Reset()
+	own.AddPartition([]byte("orders"), noID, 0)
+	written(t, &own, 10) // a program's own struct is written as it is
+	own.Topics[0].TopicID = id
+	for _, fill := range []func(*offsetcommit.RequestData){view.CopyTo, view.BorrowTo, func(d *offsetcommit.RequestData) {
+		d.Reset()
+		d.AddPartitionOf(view.Topics().At(0).Partitions().At(0))
+	}} {
+		reparse(t, &view, &own, 9)
+		fill(&d)
+		const lacksID = "Topics[0].Name: field not in this version: want TopicID to be set for each topic"
+		wantError(t, &d, 10, lacksID)
+		moved := d
+		moved.AddPartition([]byte("other"), id, 0)
+		wantError(t, &moved, 10, lacksID)
+		d.Topics[0].TopicID = id
+		written(t, &d, 10)
+
+		reparse(t, &view, &own, 10)
+		fill(&d)
+		wantError(t, &d, 9, "Topics[0].TopicId: field not in this version: want Topic to be set for each topic")
+		d.AddPartition([]byte("by name"), noID, 0)
+		wantError(t, &d, 10, "want TopicID to be set for each topic")
+	}
+
+	var deletion deletetopics.Request
+	var del deletetopics.RequestData
+	reparse(t, &deletion, &deletetopics.RequestData{TopicNames: bytes.Fields([]byte("a b"))}, 5)
+	deletion.CopyTo(&del)
+	for _, name := range del.TopicNames {
+		wantError(t, &del, 6, "TopicNames: field not in this version: want Topics to be set for each topic")
+		del.Topics = append(del.Topics, deletetopics.RequestTopicData{Topic: name})
+	}
+	written(t, &del, 6)
+}
+
+func TestWritingOverABorrowedFrameFails(t *testing.T) {
+	own := metadata.NewRequestData()
+	own.Topics = []metadata.RequestTopicData{{Topic: []byte("orders")}}
+	body := written(t, &own, 4)
+	header := &fastcodec.RequestHeaderData{Key: fastcodec.Metadata, Version: 12, ClientID: []byte("an id that is longer than the body")}
+	const at = 200
+	for name, c := range map[string]struct {
+		write func(d *metadata.RequestData, buf []byte) ([]byte, error)
+		fails bool
+	}{
+		"over it": {func(d *metadata.RequestData, buf []byte) ([]byte, error) { return d.AppendTo(buf[at:at], 12) }, true},
+		"into it": {func(d *metadata.RequestData, buf []byte) ([]byte, error) { return d.AppendTo(buf[:at-10], 12) }, true},
+		"its header": {func(d *metadata.RequestData, buf []byte) ([]byte, error) {
+			return fastcodec.AppendRequest(buf[at-4:at-4], header, d)
+		}, true},
+		"before it": {func(d *metadata.RequestData, buf []byte) ([]byte, error) { return d.AppendTo(buf[:0], 12) }, false},
+		"after it":  {func(d *metadata.RequestData, buf []byte) ([]byte, error) { return d.AppendTo(buf, 12) }, false},
+		"with other names": {func(d *metadata.RequestData, buf []byte) ([]byte, error) {
+			d.Topics[0].Topic = []byte("orders")
+			return d.AppendTo(buf[at:at], 12)
+		}, false},
+	} {
+		buf := append(make([]byte, at, 1000), body...)
+		var view metadata.Request
+		var d metadata.RequestData
+		if err := view.Parse(buf[at:], 4); err != nil {
+			t.Fatal(err)
+		}
+		view.BorrowTo(&d)
+		out, err := c.write(&d, buf)
+		if c.fails && !strings.Contains(fmt.Sprint(err), "overlaps") || !c.fails && (err != nil || !bytes.HasSuffix(out, written(t, &own, 12))) {
+			t.Errorf("%s: got %q, error %v", name, out, err)
+		}
+	}
+
+	views := []*produce.Request{produceTo(t, "first"), produceTo(t, "second"), produceTo(t, "third")}
+	var merged produce.RequestData
+	for _, view := range views {
+		addAll(&merged, view)
+	}
+	for i, view := range views {
+		before := bytes.Clone(view.Body())
+		if _, err := merged.AppendTo(view.Body()[:0], 9); err == nil || !bytes.Equal(view.Body(), before) {
+			t.Errorf("over body %d of a merge: error %v, and it has become %q", i, err, view.Body())
+		}
+	}
+}
+
+func TestWritingOverAssignedBytesPanicsInDebugBuilds(t *testing.T) {
+	if !life.Debug {
+		t.Skip("found with the build tag kafkawiredebug only")
+	}
+	frame := []byte("..orders..........")
+	var d fetch.ResponseData
+	d.AddPartition(frame[2:8], noID, 0)
+	defer func() {
+		if p := recover(); !strings.Contains(fmt.Sprint(p), "overlaps") {
+			t.Errorf("panic %v", p)
+		}
+	}()
+	d.AppendTo(frame[:0], 12)
+}
+
+func TestArraysTakenOutOfACopyStay(t *testing.T) {
+	for name, takeOut := range map[string]func(d *metadata.ResponseData){
+		"topics":     func(d *metadata.ResponseData) { d.Topics = nil },
+		"partitions": func(d *metadata.ResponseData) { d.Topics[0].Partitions = nil },
+		"replicas":   func(d *metadata.ResponseData) { d.Topics[0].Partitions[0].ReplicaNodes = nil },
+		"replaced":   func(d *metadata.ResponseData) { d.Topics = append([]metadata.ResponseTopicData(nil), d.Topics[1]) },
+		"truncated":  func(d *metadata.ResponseData) { d.Topics[0].Partitions = nil; d.Topics = d.Topics[:0] },
+		"filtered": func(d *metadata.ResponseData) {
+			d.Topics[0].Partitions = nil
+			d.Topics = append(d.Topics[:0], d.Topics[1])
+		},
+	} {
+		var view metadata.Response
+		var d metadata.ResponseData
+		var names [][]byte
+		var replicas [][]int32
+		for i := range int32(4) {
+			m := metadata.NewResponseData()
+			m.AddPartition(fmt.Append(nil, i), noID, 0).ReplicaNodes = []int32{i, i + 10}
+			m.AddPartition([]byte("other"), noID, 0).ReplicaNodes = []int32{7}
+			reparse(t, &view, &m, 9)
+			if view.CopyTo(&d); i > 0 { // the first copy makes the memory grow
+				names, replicas = append(names, d.Topics[0].Topic), append(replicas, d.Topics[0].Partitions[0].ReplicaNodes)
+				takeOut(&d)
+			}
+		}
+		if got := fmt.Sprintf("%s %v", names, replicas); got != "[1 2 3] [[1 11] [2 12] [3 13]]" {
+			t.Errorf("%s: kept %s", name, got)
+		}
+	}
+}
+
+func TestTagsTakenOutOfACopyStay(t *testing.T) {
+	var view produce.Request
+	var d produce.RequestData
+	var kept []fastcodec.Tag
+	for i := range 3 {
+		var m produce.RequestData
+		m.AddPartition([]byte("t"), noID, 0).UnknownTags = []fastcodec.Tag{{Number: 7, Data: fmt.Append(nil, i)}}
+		reparse(t, &view, &m, 9)
+		if view.CopyTo(&d); i == 1 {
+			p := &d.Topics[0].Partitions[0]
+			kept, p.UnknownTags = p.UnknownTags, nil
+		}
+	}
+	if string(kept[0].Data) != "1" {
+		t.Errorf("kept %q", kept[0].Data)
+	}
+}
+
+func TestCopyToReusesMemoryWhileAllArraysAreThere(t *testing.T) {
+	view := produceTo(t, numbered(50)...)
+	for name, edit := range map[string]func(*produce.RequestData){
+		"truncate": func(d *produce.RequestData) {
+			d.Topics[3].Partitions = d.Topics[3].Partitions[:0]
+			d.Topics = d.Topics[:1]
+		},
+		"sort":             func(d *produce.RequestData) { slices.Reverse(d.Topics) },
+		"BorrowTo":         view.BorrowTo,
+		"Reset, and merge": func(d *produce.RequestData) { d.Reset(); addAll(d, view); addAll(d, view) },
+	} {
+		var d produce.RequestData
+		step := func() { view.CopyTo(&d); edit(&d) }
+		step()
+		step()
+		if n := testing.AllocsPerRun(5, step); n > 0 && !life.Poisons {
+			t.Errorf("%s: %v allocations", name, n)
+		}
+	}
+}

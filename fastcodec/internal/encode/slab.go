@@ -1,0 +1,126 @@
+package encode
+
+// A message's struct takes its arrays from slabs, one per element type. It never refills an
+// exported field, which may by then hold the caller's slice, or share its array with another field.
+
+import (
+	"encoding/binary"
+	"reflect"
+
+	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/internal/unsafeio"
+)
+
+// Slab is memory for arrays of one type.
+type Slab[T any] struct {
+	Used []T      // its capacity is that of the slab
+	Old  *Slab[T] // the other slabs that arrays have come from since the last refill
+	// Gaps is the Span of the elements of Used that belong to no array.
+	Gaps uint64
+}
+
+// Take returns the next n elements of a slab, never nil. The caller sets all their fields.
+// It doesn't inline, which keeps the generated packages quick to compile.
+//
+//go:noinline
+func Take[T any](slab *Slab[T], n int) []T {
+	at := len(slab.Used)
+	if n == 0 {
+		return []T{}
+	}
+	if n > cap(slab.Used)-at {
+		// Earlier arrays stay in the old slab. The new one has room for them next time.
+		if at > 0 {
+			slab.Old = new(*slab)
+		}
+		slab.Used = make([]T, at, at+n+cap(slab.Used)/2)
+		slab.Gaps = Span(slab.Used[:at:at])
+	}
+	slab.Used = slab.Used[:at+n]
+	return slab.Used[at : at+n : at+n]
+}
+
+// Grow returns s, which is full, with room for more elements from a slab, or from the heap if that is nil.
+//
+//go:noinline
+func Grow[T any](slab *Slab[T], s []T) []T {
+	least := 4
+	if slab == nil {
+		slab, least = new(Slab[T]), 1
+	}
+	n, at := len(s), len(slab.Used)
+	if end := at + max(n, 4); n > 0 && n <= at && end <= cap(slab.Used) && &s[0] == &slab.Used[at-n] {
+		slab.Used = slab.Used[:end] // s is the last array, and can stay where it is
+		return slab.Used[at-n : at : end]
+	}
+	grown := Take(slab, max(2*n, least))
+	slab.Gaps += Span(s)
+	return grown[:copy(grown, s)]
+}
+
+// Room returns an empty array in spare, for a field that had n elements before a Reset.
+// It adds spare to the old slabs of its type.
+func Room[T any](slab, spare *Slab[T], n int) []T {
+	if n > len(spare.Used) {
+		spare.Used = make([]T, n+n/2)
+	}
+	slab.Old, spare.Old = spare, slab.Old
+	all := spare.Used
+	// A filter leaves elements beyond n, which would keep their frames alive. After a much larger
+	// message, to find their end is cheaper than to clear everything.
+	if len(all) <= 2*n+8 {
+		n = len(all)
+	}
+	for n < len(all) && !isZero(&all[n]) {
+		n++
+	}
+	clear(all[:n])
+	return all[:0]
+}
+
+//go:noinline
+func isZero(pointer any) bool { return reflect.ValueOf(pointer).Elem().IsZero() }
+
+// Span returns a checksum of the memory that s covers, up to its capacity. The spans of adjacent
+// arrays add up to the span of the whole. So if the spans of a struct's fields add up to those of
+// its slabs, it still has each of its arrays once. CopyTo tests that, and no refill has to keep a list.
+func Span[T any](s []T) uint64 {
+	if cap(s) == 0 {
+		return 0
+	}
+	return span(unsafeio.Bounds(s))
+}
+
+// SpanOf is like Span for a nullable struct.
+func SpanOf[T any](p *T) uint64 {
+	if p == nil {
+		return 0
+	}
+	start := uintptr(reflect.ValueOf(p).UnsafePointer())
+	return span(start, start+reflect.TypeFor[T]().Size())
+}
+
+func span(start, end uintptr) uint64 {
+	const odd = 0x9e3779b97f4a7c15
+	a, b := uint64(start)*odd, uint64(end)*odd
+	return (b ^ b>>32) - (a ^ a>>32)
+}
+
+// Int32s returns a copy of an array. Metadata has several short ones per partition, so the
+// common case makes no further call.
+func Int32s(slab *Slab[int32], s fastcodec.Int32s) []int32 {
+	at, end := len(slab.Used), len(slab.Used)+s.Len()
+	if end == at || end > cap(slab.Used) {
+		return s.AppendTo(Take(slab, s.Len())[:0])
+	}
+	slab.Used = slab.Used[:end]
+	all := slab.Used[at:end:end]
+	if len(s.Wire) == 12 && len(all) == 3 { // the usual number of replicas
+		all[0], all[1], all[2] = int32(binary.BigEndian.Uint32(s.Wire)), int32(binary.BigEndian.Uint32(s.Wire[4:])), int32(binary.BigEndian.Uint32(s.Wire[8:]))
+		return all
+	}
+	for i := range all {
+		all[i] = int32(binary.BigEndian.Uint32(s.Wire[4*i : 4*i+4]))
+	}
+	return all
+}

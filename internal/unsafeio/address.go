@@ -1,0 +1,12 @@
+//go:build !kafkawiresafe
+
+package unsafeio
+
+import "unsafe"
+
+// Bounds returns the address of the first element of s, and the address at which its capacity ends.
+func Bounds[T any](s []T) (start, end uintptr) {
+	p := unsafe.SliceData(s)
+	start = uintptr(unsafe.Pointer(p))
+	return start, start + uintptr(cap(s))*unsafe.Sizeof(*p)
+}

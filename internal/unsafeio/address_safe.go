@@ -1,0 +1,11 @@
+//go:build kafkawiresafe
+
+package unsafeio
+
+import "reflect"
+
+// Bounds returns the address of the first element of s, and the address at which its capacity ends.
+func Bounds[T any](s []T) (start, end uintptr) {
+	start = uintptr(reflect.ValueOf(s).UnsafePointer())
+	return start, start + uintptr(cap(s))*reflect.TypeFor[T]().Size()
+}
