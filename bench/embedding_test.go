@@ -14,6 +14,7 @@ import (
 
 	"github.com/kafkawire/kafkawire/examples/embedding"
 	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/api/describequorum"
 	"github.com/kafkawire/kafkawire/fastcodec/api/fetch"
 	"github.com/kafkawire/kafkawire/fastcodec/api/metadata"
 	"github.com/kafkawire/kafkawire/fastcodec/api/produce"
@@ -28,6 +29,7 @@ var embeddingJobs = []struct {
 	handlers func(*output) (ours, theirs handler)
 }{
 	{"model", false, answerFromModel},
+	{"quorum", false, answerQuorum},
 	{"split", false, splitProduce},
 	{"merge", false, mergeProduce},
 	{"change", false, changeFetch},
@@ -140,31 +142,76 @@ func lengthen[T any](s *[]T) *T {
 	return &(*s)[len(*s)-1]
 }
 
+// answerFromModel keeps the topics in the structs of each codec. The untimed first pass fills them.
 func answerFromModel(out *output) (ours, theirs handler) {
 	var req metadata.Request
 	var resp metadata.ResponseData
+	model := embedding.Model{}
 	ours = func(x *exchange) {
+		if len(model) == 0 {
+			for name, partitions := range x.model {
+				model.Set(name, fastcodec.UUID{}, partitions)
+			}
+		}
 		must(req.Parse(x.metadata, exchangeVersion))
 		resp.Reset()
 		for t := range req.Topics().All() {
-			embedding.DescribeTopic(&resp, t.Topic(), t.TopicID(), x.model[string(t.Topic())])
+			model.Describe(&resp, t.Topic())
 		}
 		out.answer(&resp)
 	}
 	in, k := kmsg.MetadataRequest{Version: exchangeVersion}, kmsg.NewMetadataResponse()
+	kept := map[string]kmsg.MetadataResponseTopic{}
 	return ours, func(x *exchange) {
+		if len(kept) == 0 {
+			for name, partitions := range x.model {
+				kept[name] = kmsgTopic(name, partitions)
+			}
+		}
 		must(in.UnsafeReadFrom(x.metadata))
 		k.Version, k.Topics = exchangeVersion, k.Topics[:0]
 		for _, t := range in.Topics {
-			to, model := lengthen(&k.Topics), x.model[*t.Topic]
-			to.Default()
-			to.Topic, to.TopicID, to.Partitions = t.Topic, t.TopicID, to.Partitions[:0]
-			for i := range model {
-				p, m := lengthen(&to.Partitions), &model[i]
-				p.Partition, p.Leader, p.LeaderEpoch, p.Replicas, p.ISR = int32(i), m.Leader, m.Epoch, m.Replicas, m.ISR
-			}
+			k.Topics = append(k.Topics, kept[*t.Topic])
 		}
 		out.answerKmsg(&k)
+	}
+}
+
+func kmsgTopic(name string, partitions []embedding.Partition) kmsg.MetadataResponseTopic {
+	t := kmsg.NewMetadataResponseTopic()
+	t.Topic = &name
+	for i, m := range partitions {
+		t.Partitions = append(t.Partitions, kmsg.MetadataResponseTopicPartition{Partition: int32(i), Leader: m.Leader, LeaderEpoch: m.Epoch, Replicas: m.Replicas, ISR: m.ISR})
+	}
+	return t
+}
+
+// answerQuorum keeps a whole response per quorum, and sets its high watermark for each request.
+func answerQuorum(out *output) (ours, theirs handler) {
+	var req describequorum.Request
+	var kept []*describequorum.ResponseData
+	ours = func(x *exchange) {
+		if x.quorum.number == len(kept) {
+			kept = append(kept, x.quorum.response())
+		}
+		must(req.Parse(x.quorum.request, quorumVersion))
+		d := kept[x.quorum.number]
+		d.Topics[0].Partitions[0].HighWatermark++
+		out.send(fastcodec.AppendResponse(out.buf, &fastcodec.ResponseHeaderData{Key: fastcodec.DescribeQuorum, Version: quorumVersion}, d))
+	}
+	in := kmsg.DescribeQuorumRequest{Version: quorumVersion}
+	var keptKmsg []*kmsg.DescribeQuorumResponse
+	return ours, func(x *exchange) {
+		if x.quorum.number == len(keptKmsg) {
+			body, err := x.quorum.response().AppendTo(nil, quorumVersion)
+			must(err)
+			keptKmsg = append(keptKmsg, &kmsg.DescribeQuorumResponse{Version: quorumVersion})
+			must(keptKmsg[x.quorum.number].ReadFrom(body))
+		}
+		must(in.UnsafeReadFrom(x.quorum.request))
+		k := keptKmsg[x.quorum.number]
+		k.Topics[0].Partitions[0].HighWatermark++
+		out.answerKmsg(k)
 	}
 }
 

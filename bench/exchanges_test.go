@@ -7,6 +7,7 @@ import (
 
 	"github.com/kafkawire/kafkawire/examples/embedding"
 	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/api/describequorum"
 	"github.com/kafkawire/kafkawire/fastcodec/api/fetch"
 	"github.com/kafkawire/kafkawire/fastcodec/api/metadata"
 	"github.com/kafkawire/kafkawire/fastcodec/api/produce"
@@ -20,6 +21,41 @@ type exchange struct {
 	produced, fetched        [brokerCount][]byte // responses
 	stored                   [][][]byte          // batches, by fetch offset
 	model                    map[string][]embedding.Partition
+	quorum                   quorum
+}
+
+const quorumVersion, quorumTopic = 2, "__cluster_metadata"
+
+// A quorum has 3 or 5 voters and up to 20 observers.
+type quorum struct {
+	number            int // of its exchange
+	request           []byte
+	voters, observers []describequorum.ResponseReplicaStateData
+}
+
+func newQuorum(number int) quorum {
+	r := rand.New(rand.NewPCG(3, uint64(number)))
+	replicas := func(n int) (all []describequorum.ResponseReplicaStateData) {
+		for range n {
+			all = append(all, describequorum.ResponseReplicaStateData{
+				ReplicaID: r.Int32(), ReplicaDirectoryID: fastcodec.UUID{Hi: r.Uint64(), Lo: r.Uint64()},
+				LogEndOffset: r.Int64(), LastFetchTimestamp: r.Int64(), LastCaughtUpTimestamp: r.Int64(),
+			})
+		}
+		return all
+	}
+	var ask describequorum.RequestData
+	ask.AddPartition([]byte(quorumTopic), 0)
+	request, err := ask.AppendTo(nil, quorumVersion)
+	must(err)
+	return quorum{number, request, replicas(3 + 2*r.IntN(2)), replicas(r.IntN(21))}
+}
+
+func (q *quorum) response() *describequorum.ResponseData {
+	d := describequorum.NewResponseData()
+	p := d.AddPartition([]byte(quorumTopic), 0)
+	p.LeaderID, p.LeaderEpoch, p.CurrentVoters, p.Observers = q.voters[0].ReplicaID, 2, slices.Clone(q.voters), slices.Clone(q.observers)
+	return &d
 }
 
 func leaderOf(partition int32) int { return int(partition % brokerCount) }
@@ -45,7 +81,7 @@ func newExchanges(n, size int) []exchange {
 	for i := range all {
 		r.Shuffle(len(names), func(i, j int) { names[i], names[j] = names[j], names[i] })
 		all[i] = newExchange(r, names[:1+r.IntN(4)], size)
-		all[i].model = model
+		all[i].model, all[i].quorum = model, newQuorum(i)
 	}
 	return all
 }

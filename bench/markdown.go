@@ -25,6 +25,7 @@ var jobTitles = map[string]string{
 	"Job: segment": "Read a log segment",
 
 	"Job: model":        "Answer Metadata from a model",
+	"Job: quorum":       "Answer DescribeQuorum from a model",
 	"Job: split":        "Split a Produce request by leader",
 	"Job: merge":        "Merge three Produce responses",
 	"Job: change":       "Change fields of a Fetch request",
@@ -39,7 +40,6 @@ var differences = map[string]string{
 	"Job: hide":    "kafkawire copies the topics unchecked; kmsg decodes and encodes them",
 	"Job: find":    "kafkawire checks and indexes; kmsg fills structs",
 	"Job: segment": "kmsg copies the keys of headers",
-	"Job: serve":   "kmsg needs the batches of a partition joined first",
 	"Parse":        "kafkawire checks and indexes; kmsg fills structs",
 	"Rewrite":      "kmsg decodes and encodes all fields",
 	"io.ReadFull":  "io.ReadFull trusts the size prefix, and reuses one buffer",
