@@ -1,6 +1,7 @@
 package layout_test
 
 import (
+	"errors"
 	"iter"
 	"math/rand/v2"
 	"slices"
@@ -9,6 +10,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/message"
 	"github.com/kafkawire/kafkawire/fastcodec/layout"
+	"github.com/kafkawire/kafkawire/internal/schema"
 	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
 )
 
@@ -72,6 +74,23 @@ func TestWalkCutAllocatesOnlyItsCut(t *testing.T) {
 			if got := testing.AllocsPerRun(5, func() { v.m.WalkCut(v.body[:size], len(v.body), visitor) }); got > want {
 				t.Fatalf("%v: %v allocations for %d of %d bytes", &v, got, size, len(v.body))
 			}
+		}
+	}
+}
+
+// Reading one such body element by element takes seconds, so a regression exceeds go test's timeout.
+func TestHugeCountOfElementsWithoutBytesIsNotIterated(t *testing.T) {
+	a, err := schema.ParseAPI("test", []byte("data D 0-1\n  Items  []Item\n    Later  int8 1+\n"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	m, err := layout.Compile(a.Messages[0], 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for range 10_000 {
+		if _, err := m.Check([]byte{0x40, 0, 0, 0}); !errors.Is(err, fastcodec.ErrCount) {
+			t.Fatal(err)
 		}
 	}
 }

@@ -38,7 +38,7 @@ func (r *Reader) failField(b []byte, o *Op, off int, edit Editor) int {
 		}
 	}
 	if off >= 0 {
-		r.elements(b, o.Elements, off, n, nil)
+		r.elements(b, o.Elements, off, min(n, len(b)-off+1), nil) // elements can have no bytes
 	}
 	return Malformed
 }
