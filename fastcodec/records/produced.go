@@ -23,7 +23,7 @@ var errProduced = errors.New("not allowed in Produce")
 //
 // It doesn't check what depends on the topic or on other requests: sizes, missing keys, the range
 // of timestamps, the offsets of single records, and the state of producers. It refuses everything
-// that a Reader can't read, although Kafka overlooks some of it. See the package comment.
+// that a Reader can't read, although Kafka overlooks some of it: see docs/records.md.
 //
 // Like a broker, it ignores an incomplete batch at the end, so store Batch().Bytes() and not the
 // field. Before version 3, the field may instead hold any number of messages of magic 0 or 1.
