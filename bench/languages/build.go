@@ -101,25 +101,31 @@ func (b *builder) buildGo() (string, error) {
 }
 
 func (b *builder) buildJava() ([]string, error) {
-	jar := filepath.Join(b.dir, "kafka-clients-"+kafkaClients+".jar")
-	if _, err := os.Stat(jar); err != nil {
-		if _, err := b.run("mvn", "-q", "-B", "org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy",
-			"-Dartifact=org.apache.kafka:kafka-clients:"+kafkaClients, "-DoutputDirectory="+b.dir); err != nil {
-			return nil, err
+	var jars []string
+	// The classes for records need a logger.
+	for _, artifact := range []string{"org.apache.kafka:kafka-clients:" + kafkaClients, "org.slf4j:slf4j-api:1.7.36", "org.slf4j:slf4j-nop:1.7.36"} {
+		jar := filepath.Join(b.dir, strings.Join(strings.Split(artifact, ":")[1:], "-")+".jar")
+		if _, err := os.Stat(jar); err != nil {
+			if _, err := b.run("mvn", "-q", "-B", "org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy",
+				"-Dartifact="+artifact, "-DoutputDirectory="+b.dir); err != nil {
+				return nil, err
+			}
 		}
+		jars = append(jars, jar)
 	}
+	path := strings.Join(jars, string(os.PathListSeparator))
 	reads, classes := filepath.Join(b.dir, "Reads.java"), filepath.Join(b.dir, "classes")
 	if err := generateJava(reads, b.messages); err != nil {
 		return nil, err
 	}
-	if _, err := b.run("javac", "-cp", jar, "-d", classes, filepath.Join(b.source, "java", "Worker.java"), reads); err != nil {
+	if _, err := b.run("javac", "-cp", path, "-d", classes, filepath.Join(b.source, "java", "Worker.java"), reads); err != nil {
 		return nil, err
 	}
 	// The serial collector takes the least CPU time. The thresholds are a tenth of the defaults:
 	// a tenth of the warm-up is enough.
 	return []string{"java", "-XX:+UseSerialGC", "-Xmn256m", "-Xmx512m",
 		"-XX:Tier4InvocationThreshold=500", "-XX:Tier4MinInvocationThreshold=60", "-XX:Tier4CompileThreshold=1500", "-XX:Tier4BackEdgeThreshold=4000",
-		"-cp", classes + string(os.PathListSeparator) + jar, "Worker", b.frames}, nil
+		"-cp", classes + string(os.PathListSeparator) + path, "Worker", b.frames}, nil
 }
 
 // run runs a command in the folder of the workers' source and returns what it prints.

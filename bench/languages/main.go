@@ -6,6 +6,7 @@
 // Each codec runs in a process of its own, the worker, which reads or writes frames as often as
 // it is told. The measurements alternate between the workers. A time is the CPU time of the whole
 // process, with its garbage collection. To read a frame is to decode it and to read all fields.
+// To read a record batch is to verify its checksum and to read all records; to write it is to build it.
 //
 // The first run builds the workers, which takes minutes. It needs cargo for Rust, and a JDK 17 and
 // Maven for Java; without them, the other codecs are compared.
@@ -30,7 +31,7 @@ func main() {
 	flag.IntVar(&o.rounds, "rounds", 15, "interleaved rounds of each measurement")
 	flag.BoolVar(&o.least, "least", false, "compare the least times instead of the medians, to try code on a busy machine")
 	flag.BoolVar(&o.each, "each", false, "measure each recorded frame alone, and list those first at which kafkawire is slowest")
-	flag.BoolVar(&o.recorded, "recorded", false, "measure only recorded frames")
+	flag.BoolVar(&o.recorded, "recorded", false, "measure only recorded frames and record batches")
 	flag.StringVar(&o.against, "against", "", "compare only with codecs with `TEXT` in their names; commas separate several")
 	flag.StringVar(&o.json, "json", "", "append JSON lines to `FILE`")
 	flag.Parse()
@@ -115,6 +116,9 @@ func check(frames []frame, workers []*worker) error {
 		lacking, wrong := 0, map[string][]string{}
 		for i, f := range frames {
 			switch {
+			case f.batch && !w.has(i) && (w == workers[0] || w.refused[i] != unknown):
+				return fmt.Errorf("%s %s: %s", w.name, w.refused[i], f.Name)
+			case f.batch && !w.has(i): // the Go benchmarks compare with other codecs in Go
 			case !workers[0].has(i) && w != workers[0]:
 			case w.refused[i] == unknown:
 				lacking++
@@ -136,11 +140,13 @@ func check(frames []frame, workers []*worker) error {
 }
 
 // rows returns what to measure: each frame alone, or the recorded ones together and the built
-// ones alone.
+// ones alone. Record batches are always measured together.
 func (o *options) rows(frames []frame, workers []*worker) (rows []row) {
-	var recorded, everywhere, alone []int
+	var recorded, everywhere, alone, batches []int
 	for i, f := range frames {
 		switch {
+		case f.batch:
+			batches = append(batches, i)
 		case !workers[0].has(i), o.recorded && !f.recorded:
 		case o.each || !f.recorded:
 			alone = append(alone, i)
@@ -157,6 +163,7 @@ func (o *options) rows(frames []frame, workers []*worker) (rows []row) {
 			if len(everywhere) < len(recorded) {
 				rows = append(rows, row{job: job, name: fmt.Sprintf("%d of them that all codecs have", len(everywhere)), frames: everywhere})
 			}
+			rows = append(rows, row{job: job, name: fmt.Sprintf("%d record batches", len(batches)), frames: batches})
 		}
 		for _, i := range alone {
 			rows = append(rows, row{job: job, name: frames[i].Name, frames: []int{i}})

@@ -13,9 +13,9 @@ import (
 )
 
 // worker is a process that reads and writes frames with one codec. At its start it gets the file
-// with the frames: a line each, with the message, its version and the body in hex. For each frame
-// it prints a line: the sum of all values, or "!" and the reason why it can't read it or doesn't
-// write the same bytes. Then it gets lines
+// with the frames: a line each, with the message, its version and the body in hex, or with
+// "RecordBatch" and a batch. For each frame it prints a line: the sum of all values, or "!" and
+// the reason why it can't read it or doesn't write the same bytes. Then it gets lines
 //
 //	read 1000 3 7
 //

@@ -9,10 +9,15 @@ import java.util.Arrays;
 import java.util.HexFormat;
 import java.util.List;
 import org.apache.kafka.common.Uuid;
+import org.apache.kafka.common.compress.Compression;
+import org.apache.kafka.common.header.Header;
 import org.apache.kafka.common.protocol.ByteBufferAccessor;
 import org.apache.kafka.common.protocol.Message;
 import org.apache.kafka.common.protocol.ObjectSerializationCache;
+import org.apache.kafka.common.record.TimestampType;
 import org.apache.kafka.common.record.internal.BaseRecords;
+import org.apache.kafka.common.record.internal.MemoryRecords;
+import org.apache.kafka.common.record.internal.SimpleRecord;
 
 /** The worker for Kafka's own classes: ../worker.go says what it does. The class Reads is generated. */
 class Worker {
@@ -21,7 +26,8 @@ class Worker {
         for (String line : Files.readAllLines(Path.of(args[0]))) {
             String[] parts = line.split(": ");
             try {
-                Job job = Reads.job(parts[0], HexFormat.of().parseHex(parts[1]));
+                byte[] body = HexFormat.of().parseHex(parts[1]);
+                Job job = parts[0].equals("RecordBatch") ? new BatchJob(body) : Reads.job(parts[0], body);
                 long sum = job.read.sum();
                 job.write();
                 if (!Arrays.equals(job.want, Arrays.copyOf(Job.out.array(), Job.out.position()))) throw new RuntimeException("writes other bytes");
@@ -37,8 +43,9 @@ class Worker {
         for (long end = cpu.getCurrentThreadCpuTime() + 30_000_000_000L; cpu.getCurrentThreadCpuTime() < end; ) {
             for (Job job : frames) {
                 if (job == null) continue;
-                run("read", 10, new Job[] {job});
-                run("write", 10, new Job[] {job});
+                int n = job instanceof BatchJob ? 1 : 10;
+                run("read", n, new Job[] {job});
+                run("write", n, new Job[] {job});
             }
         }
         BufferedReader in = new BufferedReader(new InputStreamReader(System.in));
@@ -94,6 +101,35 @@ class Job {
         int size = message.size(cache, version);
         out.clear().limit(size);
         message.write(new ByteBufferAccessor(out), cache, version);
+    }
+}
+
+/** Verifies and reads a record batch, or builds it. */
+class BatchJob extends Job {
+    final List<SimpleRecord> records = new ArrayList<>();
+
+    BatchJob(byte[] body) {
+        super(() -> sum(body), null, (short) 0, body);
+        for (var r : MemoryRecords.readableRecords(ByteBuffer.wrap(body)).records()) records.add(new SimpleRecord(r));
+    }
+
+    static long sum(byte[] body) {
+        long s = 0;
+        for (var batch : MemoryRecords.readableRecords(ByteBuffer.wrap(body)).batches()) {
+            batch.ensureValid();
+            for (var r : batch) {
+                s += r.offset() + r.timestamp() + Math.max(r.keySize(), 0) + Math.max(r.valueSize(), 0);
+                for (Header h : r.headers()) s += h.key().length() + Values.size(h.value());
+            }
+        }
+        return s;
+    }
+
+    @Override
+    void write() {
+        var builder = MemoryRecords.builder(out.clear(), Compression.NONE, TimestampType.CREATE_TIME, 0);
+        for (SimpleRecord r : records) builder.append(r);
+        builder.close();
     }
 }
 

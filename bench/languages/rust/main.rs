@@ -27,7 +27,7 @@ fn main() {
         let (message, digits) = line.split_once(": ").unwrap();
         let body: Vec<u8> = (0..digits.len()).step_by(2).map(|i| u8::from_str_radix(&digits[i..i + 2], 16).unwrap()).collect();
         let tried = catch_unwind(|| {
-            let j = find(message, body);
+            let j = if message == "RecordBatch" { batch_job(body) } else { find(message, body) };
             (j.read)();
             j
         });
