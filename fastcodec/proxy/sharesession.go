@@ -145,7 +145,6 @@ func (r *Request) expandShareFetch() {
 		return
 	}
 	r.changeShareFetch(func(b *shareBuffer) {
-		// The first element of a topic gets its partitions. The client's elements keep their order.
 		byID := func(a, b sharefetch.RequestTopicData) int {
 			return sharePartition{topic: a.TopicID}.compare(sharePartition{topic: b.TopicID})
 		}
@@ -160,6 +159,7 @@ func (r *Request) expandShareFetch() {
 				b.topics = append(b.topics, sharefetch.RequestTopicData{TopicID: topic, Partitions: b.parts[start:]})
 			}
 		}
+		// If the client has named a topic, its element gets the added partitions.
 		added := len(b.topics)
 		for _, t := range b.borrowed.Topics {
 			if i, ok := slices.BinarySearchFunc(b.topics[:added], t, byID); ok && b.topics[i].Partitions != nil {
@@ -169,7 +169,8 @@ func (r *Request) expandShareFetch() {
 			}
 			b.topics = append(b.topics, t)
 		}
-		b.topics = slices.DeleteFunc(b.topics, func(t sharefetch.RequestTopicData) bool { return len(t.Partitions) == 0 })
+		moved := func(t sharefetch.RequestTopicData) bool { return t.Partitions == nil }
+		b.topics = append(slices.DeleteFunc(b.topics[:added], moved), b.topics[added:]...)
 	})
 	all.expanded = r.forwarded
 }

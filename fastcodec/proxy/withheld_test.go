@@ -87,6 +87,8 @@ func TestMembersOnOneConnectionHaveTheirOwnShareSessions(t *testing.T) {
 	fetch("b", 0, ownID).wantResults("#a1=7")
 	fetch("a", 1).wantResults("#b1=29")
 	fetch("b", 1).wantResults("")
+	c.ask(fastcodec.ShareFetch, 1, &sharefetch.RequestData{MemberID: []byte("b"), ShareSessionEpoch: 2, Topics: []sharefetch.RequestTopicData{{TopicID: othersID}}})
+	c.wantUnseen(othersID)
 	fetch("a", -1).wantResults("")
 	fetch("b", -1).wantResults("")
 	if c.s.shares.size != 0 || len(c.s.shares.byMember) != 0 {
