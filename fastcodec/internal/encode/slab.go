@@ -54,7 +54,9 @@ func Grow[T any](slab *Slab[T], s []T) []T {
 		return slab.Used[at-n : at : end]
 	}
 	grown := Take(slab, max(2*n, least))
-	slab.Gaps += Span(s)
+	if slab.Gaps += Span(s); at > 4096 {
+		slab.Old = nil // they may hold only arrays that have moved; a CopyTo after this allocates
+	}
 	return grown[:copy(grown, s)]
 }
 
