@@ -3,6 +3,7 @@
 package modeltest
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math/rand/v2"
@@ -20,6 +21,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/layout"
 	"github.com/kafkawire/kafkawire/fastcodec/proxy"
 	"github.com/kafkawire/kafkawire/fastcodec/rewrite"
+	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
 )
 
 var allPartitions = []partition{{"t0", 0}, {"t0", 1}, {"t1", 0}, {"t1", 1}, {"t1", 2}, {"t2", 0}, {"t3", 0}}
@@ -52,7 +54,8 @@ type member struct {
 }
 
 func TestRefusalsEndWhenRightsAreGranted(t *testing.T) {
-	for seed := *firstSeed; seed < *firstSeed+*seeds; seed++ {
+	end := *firstSeed + cmp.Or(*seeds, uint64(testenv.Scale(12, 60)))
+	for seed := *firstSeed; seed < end; seed++ {
 		m := &member{dice: dice{rand.New(rand.NewPCG(seed, 0))}, policy: policies[seed%uint64(len(policies))]}
 		t.Run(fmt.Sprint(seed, " ", m.policy), m.run)
 	}
