@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/internal/life"
 	"github.com/kafkawire/kafkawire/internal/schema"
 	"github.com/kafkawire/kafkawire/internal/testkit/conform"
 	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
@@ -341,8 +342,8 @@ func notUTF8(t *testing.T) {
 // hugeFields gives fields of 2^31 bytes to the encoder. It must refuse them before it reads any,
 // since reading them faults.
 func hugeFields(t *testing.T) {
-	if strconv.IntSize == 32 || testenv.Race || !pages.Guards {
-		t.Skip("needs a slice of 2^31 bytes that takes no memory")
+	if strconv.IntSize == 32 || testenv.Race || life.Debug || !pages.Guards {
+		t.Skip("needs a slice of 2^31 bytes that takes no memory, and a build whose checks don't read it")
 	}
 	size, n := math.MaxInt32, 0
 	text, free := pages.Reserved(size + 1)
