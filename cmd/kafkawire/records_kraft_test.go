@@ -75,6 +75,8 @@ func TestIncompleteSnapshotNamesTheCause(t *testing.T) {
 		{snapshotName + ".gz", packed(t, whole), ""},
 		{"-", whole[:recordsEnd], "footer"},
 		{"-", whole, ""},
+		{"-", slices.Concat(whole, whole[headerEnd:recordsEnd]), ""}, // cat of a snapshot and a segment
+		{"-", slices.Concat(whole, whole[:recordsEnd]), "footer"},
 		{"00000000000000000003.log", whole[headerEnd:450], ""},
 		{"bootstrap.checkpoint", whole[headerEnd:recordsEnd], ""},
 		{"bootstrap.checkpoint", zeros(17), ""},

@@ -39,6 +39,9 @@ func (s *snapshot) add(reader *records.Reader, b records.Batch) {
 	if s == nil {
 		return
 	}
+	if !s.named && s.footer { // a pipe can have several files
+		*s = snapshot{}
+	}
 	s.batches++
 	if s.footer = false; !s.bootstrap && !b.Control() || s.batches > 1 && !s.named && !s.header {
 		return
