@@ -23,12 +23,14 @@ type answer struct {
 	partial    bool // a response is outstanding
 	leaderless bool // it is there, but has no answer from a leader
 	follower   bool // it says that it isn't the leader
+	unserved   bool // it lacks DescribeQuorum, as a gateway can
 
 	// From DescribeCluster, which controllers serve since Kafka 3.7, to users with ALTER on the cluster:
 	clusterID     string
 	leader        *int32   // as a controller knows it; -1 if there is none
 	leaderAddress string   // if it is among the controllers
-	controllers   []string // that a follower knows
+	controllers   []string // the addresses of all that have ever registered
+	ids           []int32  // and their ids
 	unsupported   bool     // its metadata.version is too old, or it has had no leader since it started
 }
 
@@ -42,7 +44,8 @@ func (c *Cluster) ask(ctx context.Context, address string, partial chan<- answer
 	defer conn.Close()
 	a := answer{address: address}
 	partial <- a.awaiting(fastcodec.DescribeCluster)
-	peers, unnamed := a.describeCluster(ctx, conn)
+	_, _, broker := conn.Versions(fastcodec.Metadata)
+	unnamed := a.describeCluster(ctx, conn, broker)
 	if !expired(ctx) {
 		partial <- a.awaiting(fastcodec.DescribeQuorum)
 	}
@@ -53,11 +56,11 @@ func (c *Cluster) ask(ctx context.Context, address string, partial chan<- answer
 			err = c.describeQuorum(ctx, conn, &a)
 		}
 	}
-	if a.follower {
-		a.controllers = peers
-		if unnamed != nil {
-			err = fmt.Errorf("%w, and names no other controller, so list all in -bootstrap (%w)", err, unnamed)
-		}
+	if a.follower && broker && a.leader == nil { // a controller after all, or a broker during an election
+		unnamed = a.describeCluster(ctx, conn, false)
+	}
+	if a.follower && unnamed != nil {
+		err = fmt.Errorf("%w, and names no other controller, so list all in -bootstrap (%w)", err, unnamed)
 	}
 	if err != nil {
 		a.err = fmt.Errorf("%s: %w", address, err)
@@ -70,36 +73,36 @@ func (a answer) awaiting(key fastcodec.APIKey) answer {
 	return a
 }
 
-// describeCluster notes what the node says of its cluster. If it is a controller, describeCluster
-// returns the addresses of all (KIP-919).
-func (a *answer) describeCluster(ctx context.Context, conn *client.Conn) (controllers []string, err error) {
+// describeCluster notes what the node says of its cluster. A controller names all others (KIP-919).
+func (a *answer) describeCluster(ctx context.Context, conn *client.Conn, broker bool) error {
 	req, resp := describecluster.RequestData{EndpointType: fastcodec.EndpointController}, describecluster.Response{}
-	if _, _, broker := conn.Versions(fastcodec.Metadata); broker {
+	if broker {
 		req.EndpointType = fastcodec.EndpointBroker
 	}
 	if err := conn.Do(ctx, &req, &resp); err != nil {
-		return nil, err
+		return err
 	}
 	if a.reached = true; resp.ErrorCode() != 0 {
 		a.unsupported = resp.ErrorCode() == fastcodec.CodeUnsupportedVersion
-		return nil, resp.ErrorCode().Err()
+		return resp.ErrorCode().Err()
 	}
 	if a.clusterID = string(resp.ClusterID()); resp.EndpointType() != fastcodec.EndpointController {
-		return nil, nil // a broker names any broker as the controller
+		return nil // a broker names any broker as the controller
 	}
 	a.leader = new(resp.ControllerID())
 	for node := range resp.Brokers().All() {
 		address := hostPort(node.Host(), int(node.Port()))
-		if controllers = append(controllers, address); node.BrokerID() == *a.leader {
+		a.controllers, a.ids = append(a.controllers, address), append(a.ids, node.BrokerID())
+		if node.BrokerID() == *a.leader {
 			a.leaderAddress = address
 		}
 	}
-	return controllers, nil
+	return nil
 }
 
 func (c *Cluster) describeQuorum(ctx context.Context, conn *client.Conn, a *answer) error {
 	if _, _, ok := conn.Versions(fastcodec.DescribeQuorum); !ok {
-		a.reached = true
+		a.unserved = true
 		return errors.New("the peer doesn't serve DescribeQuorum: the cluster may not use KRaft")
 	}
 	req, resp := describequorum.NewRequestData(), describequorum.Response{}

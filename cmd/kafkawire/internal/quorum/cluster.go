@@ -72,7 +72,9 @@ func (c *Cluster) survey(ctx context.Context, patient bool, agreed *State) (*Sta
 					grace = time.After(silence) // for the next response, or that of the leader it names
 				}
 			}
-			c.learn(a.controllers)
+			if a.follower {
+				c.learn(a.controllers)
+			}
 		}
 		s, pending := c.compare(last)
 		if s != nil && agreed != nil && s.sameQuorum(agreed) {
@@ -108,7 +110,9 @@ func (c *Cluster) failure(last map[string]answer) error {
 	var causes []string
 	verdict := ""
 	for _, address := range c.all() {
-		causes = append(causes, last[address].err.Error())
+		if a, asked := last[address]; asked {
+			causes = append(causes, a.err.Error())
+		}
 		if last[address].leaderless {
 			verdict = fmt.Sprintf("no leader answered within %v, so the quorum has no majority or its leader can't be reached: ", c.Timeout)
 		}

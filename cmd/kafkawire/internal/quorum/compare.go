@@ -31,13 +31,17 @@ func (c *Cluster) compare(last map[string]answer) (_ *State, pending bool) {
 	}
 	s := *last[addresses[first]].state
 	var reached []answer
-	agree, supported := true, slices.ContainsFunc(addresses, func(address string) bool { return last[address].leader != nil })
+	// A quorum has one metadata.version. Directory ids came later than DescribeCluster at controllers.
+	supported := slices.ContainsFunc(addresses, func(address string) bool { return last[address].leader != nil }) ||
+		slices.ContainsFunc(s.Voters, func(r Replica) bool { return r.DirectoryID != "" })
+	agree := true
 	for i, address := range addresses {
 		a, answered := last[address]
 		if pending = pending || !answered || a.partial; a.reached {
 			s.ClusterID = cmp.Or(s.ClusterID, a.clusterID)
-			reached, agree = append(reached, a), agree && a.fits(&s) && !(a.unsupported && supported) // a quorum has one metadata.version
-		} else if i < len(c.Addresses) {
+			reached, agree = append(reached, a), agree && a.fits(&s) && !(a.unsupported && supported)
+		}
+		if i < len(c.Addresses) && (!a.reached || a.partial || a.unserved) {
 			s.Unanswered = append(s.Unanswered, address)
 		}
 	}
@@ -58,11 +62,15 @@ func (a *answer) fits(s *State) bool {
 		return false
 	case a.state != nil:
 		return a.state.sameQuorum(s)
-	case a.follows():
-		return *a.leader == s.LeaderID
+	case a.unserved:
+		return true
+	case a.leader != nil && (!a.follows() || *a.leader != s.LeaderID):
+		return false
 	}
-	// A follower that can't name its leader needs at least a place among the voters.
-	return a.follower && len(s.Voters) > 1
+	// A follower, or a broker that waits for a frozen leader, doesn't say who the voters are. But a
+	// controller that was formatted again is the only voter, and its former followers still name it.
+	observes := func(r Replica) bool { return r.ID != s.LeaderID && slices.Contains(a.ids, r.ID) }
+	return (a.follower || a.partial) && (len(s.Voters) > 1 || slices.ContainsFunc(s.Observers, observes))
 }
 
 // follows reports whether a controller has said who leads, and has no state of its own to wait for.
@@ -70,11 +78,13 @@ func (a *answer) follows() bool {
 	return a.leader != nil && (a.follower || a.partial && a.leaderAddress != a.address)
 }
 
-// sameQuorum reports whether two states are of one leader and one set of voters.
+// sameQuorum reports whether two states are of one leader and one set of voters. Proxies rewrite
+// endpoints, so other endpoints mean other voters only if the logs differ too.
 func (s *State) sameQuorum(o *State) bool {
 	return !conflict(s.ClusterID, o.ClusterID) && s.LeaderID == o.LeaderID && s.LeaderEpoch == o.LeaderEpoch &&
 		slices.EqualFunc(s.Voters, o.Voters, func(a, b Replica) bool {
-			return a.ID == b.ID && !conflict(a.DirectoryID, b.DirectoryID) && !conflict(strings.Join(a.Endpoints, ","), strings.Join(b.Endpoints, ","))
+			return a.ID == b.ID && !conflict(a.DirectoryID, b.DirectoryID) &&
+				(s.HighWatermark == o.HighWatermark || !conflict(strings.Join(a.Endpoints, ","), strings.Join(b.Endpoints, ",")))
 		})
 }
 
@@ -97,7 +107,7 @@ func (a *answer) view() (text string) {
 	case *a.leader < 0:
 		text = a.address + ": no leader"
 	default:
-		text = fmt.Sprintf("%s: leader %d", a.address, *a.leader)
+		text = fmt.Sprintf("%s: leader %d of controllers %d", a.address, *a.leader, slices.Sorted(slices.Values(a.ids)))
 	}
 	if a.clusterID != "" {
 		text += ", cluster " + a.clusterID

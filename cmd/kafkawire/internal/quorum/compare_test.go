@@ -1,6 +1,7 @@
 package quorum
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -21,11 +22,16 @@ type member struct {
 	cluster    string  // appended to the cluster id
 	disk       uint64  // of all voters
 	host       string  // in the endpoints of all voters
+	observer   int32   // none if 0
+	committed  int64   // the high watermark
+	static     bool    // the voters have no directory ids
 
 	elected    time.Duration // there is no leader before
 	slow, lag  time.Duration // delays DescribeQuorum; both requests
 	mute, deny bool          // refuses DescribeCluster; DescribeQuorum
 	unloaded   bool          // knows no metadata.version that has DescribeCluster
+	gateway    bool          // doesn't serve DescribeQuorum
+	combined   bool          // a controller that also serves Metadata
 }
 
 func (m member) start() *brokertest.Broker {
@@ -50,21 +56,30 @@ func (m member) start() *brokertest.Broker {
 		case m.id != 0 && m.id != leader:
 			p.ErrorCode = fastcodec.CodeNotLeaderOrFollower
 		default:
-			p.LeaderID = leader
+			p.LeaderID, p.HighWatermark = leader, m.committed
+			if m.observer != 0 {
+				p.Observers = append(p.Observers, describequorum.ResponseReplicaStateData{ReplicaID: m.observer})
+			}
 			voters := m.voters
 			if voters == nil {
 				voters = []int32{1, 2, 3}
 			}
 			for _, id := range voters {
+				directory := fastcodec.UUID{Hi: m.disk, Lo: uint64(id)}
+				if m.static {
+					directory = fastcodec.UUID{}
+				}
 				p.CurrentVoters = append(p.CurrentVoters, describequorum.ResponseReplicaStateData{
-					ReplicaID: id, ReplicaDirectoryID: fastcodec.UUID{Hi: m.disk, Lo: uint64(id)}, LastFetchTimestamp: clock(), LastCaughtUpTimestamp: clock()})
+					ReplicaID: id, ReplicaDirectoryID: directory, LastFetchTimestamp: clock(), LastCaughtUpTimestamp: clock()})
 				resp.Nodes = append(resp.Nodes, describequorum.ResponseNodeData{NodeID: id, Listeners: []describequorum.ResponseListenerData{
 					{Name: []byte("C"), Host: fmt.Append(nil, "c", id, m.host), Port: 1}}})
 			}
 		}
 		return &resp
 	}}
-	if m.id != 0 {
+	if m.gateway {
+		b.Highest = map[fastcodec.APIKey]int16{fastcodec.DescribeQuorum: -1}
+	} else if m.id != 0 && !m.combined {
 		b.Highest = map[fastcodec.APIKey]int16{fastcodec.Metadata: -1}
 	}
 	return b
@@ -105,10 +120,16 @@ func TestCheckPassesOnlyIfTheAddressesAreOneQuorum(t *testing.T) {
 		{"a dead one", "c1 c2 c3", members{"c1": c1, "c2": c2}, quick, ""},
 		{"a frozen one", "c1 c2 silent", members{"c1": c1, "c2": c2}, frozen, ""},
 		{"a follower freezes", "c1 c2", members{"c1": c1, "c2": {id: 2, leader: 1, slow: time.Minute}}, frozen, ""},
-		{"a slow broker", "c1 b", members{"c1": c1, "b": {leader: 1, slow: 6 * time.Second}}, 7 * time.Second, ""},
+		{"a slow broker", "c1 b", members{"c1": c1, "b": {leader: 1, slow: 6 * time.Second}}, frozen, ""},
+		{"a broker still forwards to the frozen leader", "silent c2 b", members{"c2": {id: 2, leader: 2}, "b": {leader: -1}}, frozen, ""},
+		{"two proxies", "b x", members{"b": {leader: 1, host: ".one"}, "x": {leader: 1, host: ".two"}}, quick, ""},
+		{"a gateway without DescribeQuorum", "c1 b", members{"c1": c1, "b": {gateway: true}}, quick, ""},
+		{"a follower with one listener for all", "c2", members{"c1": c1, "c2": {id: 2, leader: 1, combined: true}}, quick, ""},
+		{"one voter that refuses DescribeCluster", "c1 b", members{"c1": {id: 1, leader: 1, voters: []int32{1}, mute: true}, "b": {leader: 1, voters: []int32{1}}}, quick, ""},
+		{"one voter and an observer", "c1 c2", members{"c1": {id: 1, leader: 1, voters: []int32{1}, observer: 2}, "c2": c2}, quick, ""},
 		{"the leader has another address", "forwarded c2", members{"forwarded": c1, "c2": c2}, quick, ""},
 		{"followers that name no leader", "c1 c2", members{"c1": {id: 1, leader: 1, mute: true}, "c2": {id: 2, leader: 1, mute: true}}, quick, ""},
-		{"an old metadata.version", "c1 c2", members{"c1": {id: 1, leader: 1, unloaded: true}, "c2": {id: 2, leader: 1, unloaded: true}}, quick, ""},
+		{"an old metadata.version", "c1 c2", members{"c1": {id: 1, leader: 1, unloaded: true, static: true}, "c2": {id: 2, leader: 1, unloaded: true}}, quick, ""},
 		{"a follower joins late", "c1 c2", members{"c1": c1, "c2": {id: 2, leader: 1, elected: 3 * time.Second}}, 3500 * time.Millisecond, ""},
 		{"a stranger that wasn't given", "c2", members{"c1": {id: 1, leader: 1, slow: quick}, "c2": c2, "c3": alone(3)}, time.Second, ""},
 
@@ -118,6 +139,11 @@ func TestCheckPassesOnlyIfTheAddressesAreOneQuorum(t *testing.T) {
 		{"formatted again, and a mute one", "c1 c3", members{"c1": {id: 1, leader: -1, mute: true}, "c3": alone(3)}, timeout, "c1:1: not the leader"},
 		{"formatted again, and a refusal", "c1 c3", members{"c1": {id: 1, leader: 1, deny: true}, "c3": alone(3)}, timeout, "CLUSTER_AUTHORIZATION_FAILED"},
 		{"restarted without a leader", "c1 x", members{"c1": c1, "x": {id: 2, leader: -1, unloaded: true}}, timeout, "x:1: not the leader, and names none"},
+		{"restarted without a leader, and a broker", "b x", members{"b": {leader: 1}, "x": {id: 2, leader: -1, unloaded: true}}, timeout, "x:1: not the leader, and names none"},
+		{"the leader was formatted again", "c1 c2", members{"c1": alone(1), "c2": c2}, timeout, "c2:1: leader 1 of controllers [1 2 3]"},
+		{"the leader was formatted again, and only named", "c2", members{"c1": alone(1), "c2": c2}, timeout, "c2:1: leader 1"},
+		{"the leader was formatted again, and is elsewhere", "x c2", members{"x": alone(1), "c2": c2}, timeout, "c2:1: leader 1"},
+		{"a gateway to another cluster", "c1 b", members{"c1": c1, "b": {gateway: true, cluster: "2"}}, timeout, "cluster id2"},
 		{"a follower of another leader", "c2 c3", members{"c2": c2, "c3": alone(3)}, timeout, "c2:1: leader 1"},
 		{"a follower of a namesake", "c2 x", members{"c1": c1, "c2": c2, "x": alone(1)}, timeout, "c1:1: leader 1"},
 		{"two leaders", "c1 c3", members{"c1": alone(1), "c3": alone(3)}, timeout, "c1:1: leader 1"},
@@ -128,12 +154,12 @@ func TestCheckPassesOnlyIfTheAddressesAreOneQuorum(t *testing.T) {
 		{"a follower of another cluster", "c1 c2", members{"c1": c1, "c2": {id: 2, leader: 1, cluster: "2\n"}}, timeout, `cluster id2\u000a`},
 		{"other voters", "c1 b", members{"c1": c1, "b": {leader: 1, voters: []int32{1, 2, 4}}}, timeout, "C://c4:1"},
 		{"other disks", "c1 x", members{"c1": c1, "x": {id: 1, leader: 1, disk: 1}}, timeout, "AAAAAAAAAAEAAAAAAAAAAQ"},
-		{"a copy of the disks", "c1 x", members{"c1": c1, "x": {id: 1, leader: 1, host: ".copy"}}, timeout, "C://c1.copy:1"},
+		{"a copy of the disks", "c1 x", members{"c1": c1, "x": {id: 1, leader: 1, host: ".copy", committed: 5}}, timeout, "C://c1.copy:1"},
 	} {
 		given := strings.Fields(strings.ReplaceAll(tt.given+" ", " ", ":1 "))
 		for range 2 {
 			slices.Reverse(given)
-			synctest.Test(t, func(t *testing.T) {
+			run := func(t *testing.T) {
 				all := nodes{}
 				for name, m := range tt.members {
 					all[name+":1"] = m.start()
@@ -142,7 +168,7 @@ func TestCheckPassesOnlyIfTheAddressesAreOneQuorum(t *testing.T) {
 				c.Timeout = timeout
 				s, err := c.Check(t.Context(), nil)
 				checkError(t, tt.name, err, tt.want)
-				if took := time.Since(begun); took > tt.within || s == nil || err == nil && len(s.Voters) != 3 {
+				if took := time.Since(begun); took > tt.within || s == nil || err == nil && len(s.Voters) != 3 && !strings.HasPrefix(tt.name, "one voter") {
 					t.Errorf("%s: %+v after %v, want at most %v", tt.name, s, took, tt.within)
 				}
 				if err != nil {
@@ -152,7 +178,14 @@ func TestCheckPassesOnlyIfTheAddressesAreOneQuorum(t *testing.T) {
 					}
 				}
 				time.Sleep(time.Hour) // until the slow ones have ended
-			})
+			}
+			t.Run(tt.name, func(t *testing.T) { synctest.Test(t, run) })
 		}
 	}
+}
+
+// A follower can name its peers when there is no time left to ask them.
+func TestFailureLeavesOutAddressesThatWereNotAsked(t *testing.T) {
+	c := Cluster{Addresses: []string{"c2:1"}, learned: []string{"c1:1"}}
+	checkError(t, "failure", c.failure(map[string]answer{"c2:1": {err: errors.New("not the leader")}}), "not the leader")
 }
