@@ -98,7 +98,9 @@ func (j *Joined) returned(records []byte) bool {
 
 // Records is like Bytes for a records field.
 func (e *Encoder) Records(dst, s []byte, null bool) []byte {
-	life.CheckRecords(s)
+	if Debug && e.fits(dst, int64(len(s))) {
+		life.CheckRecords(s)
+	}
 	at, n := len(dst), len(s)+1
 	if end := at + 1 + n; e.Flexible && n >= 1<<7 && n < 1<<14 && uint(end) <= uint(cap(dst)) && end-e.Start <= math.MaxInt32 {
 		dst = dst[:end]
