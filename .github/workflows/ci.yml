@@ -23,7 +23,7 @@ jobs:
         with:
           distribution: temurin
           java-version: "17"
-      - run: sudo apt-get update -q && sudo apt-get install -yq haproxy
+      - run: sudo apt-get update -q && sudo apt-get install -yq haproxy bochs bochs-term bochsbios vgabios isolinux syslinux-common xorriso cpio
       - run: .ci/run
       - name: Keep failing inputs
         if: failure()

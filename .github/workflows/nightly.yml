@@ -21,8 +21,8 @@ jobs:
         with:
           distribution: temurin
           java-version: "17"
-      - run: sudo apt-get update -q && sudo apt-get install -yq haproxy
-      - run: .ci/run fuzz blind testdata 386 vet-windows vet-darwin interop-all newest
+      - run: sudo apt-get update -q && sudo apt-get install -yq haproxy bochs bochs-term bochsbios vgabios isolinux syslinux-common xorriso cpio
+      - run: .ci/run fuzz blind testdata 386 vet-windows vet-darwin avx512-all interop-all newest
         env:
           FUZZ_COUNT: "500000"
           FUZZ_BLIND_COUNT: "2000000"

@@ -17,7 +17,7 @@ func TestCINamesWhatItDidNotRun(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Setenv("PATH", bin+":"+os.Getenv("PATH"))
-	const others = "test format drift exports load bench examples interop safe debug race fuzz planted"
+	const others = "test format drift exports load bench examples interop avx512 safe debug race fuzz planted"
 	for _, test := range []struct {
 		stages, skip, goExit string
 		code                 int

@@ -14,6 +14,8 @@ import (
 	"testing"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
 )
 
 const maxLength = 20_000
@@ -51,7 +53,11 @@ func TestCRCOfEveryLengthAndAlignmentBetweenFences(t *testing.T) {
 	}
 	for at := range blockSize {
 		crc := uint32(at) * 0x9e3779b9
-		for n, want := 0, crc; n <= maxLength; n++ {
+		longest := maxLength
+		if at%32 != 21 { // a batch's checksum begins at byte 21
+			longest = testenv.Scale(1000, maxLength)
+		}
+		for n, want := 0, crc; n <= longest; n++ {
 			check(at, n, crc, want)
 			want = crc32.Update(want, castagnoli, data[at+n:][:1])
 		}
