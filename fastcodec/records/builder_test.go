@@ -307,3 +307,22 @@ func TestMessageSetBuilder(t *testing.T) {
 		t.Errorf("%x, %v", m, err)
 	}
 }
+
+func TestEveryLevelOfEveryCodecIsRead(t *testing.T) {
+	for _, codec := range codecsOf(records.Magic2) {
+		for level := -1; level <= 23; level++ {
+			b := records.Builder{Level: level}
+			h := records.NewBatchHeader()
+			h.Attributes = h.Attributes.WithCodec(codec)
+			b.Begin(h)
+			b.Append(0, nil, bytes.Repeat([]byte("value"), 20))
+			batch, err := b.Finish()
+			if r := (records.Reader{Strict: true}); err == nil {
+				err = r.OpenChecked(must(t, batch))
+			}
+			if err != nil {
+				t.Errorf("%v, level %d: %v", codec, level, err)
+			}
+		}
+	}
+}

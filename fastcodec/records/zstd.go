@@ -152,7 +152,8 @@ var zstdEncoders [zstd.SpeedBestCompression + 1]sync.Pool // by the library's le
 func appendZstd(dst, src []byte, level int) ([]byte, error) {
 	speed := zstd.SpeedDefault
 	if level != 0 {
-		speed = zstd.EncoderLevelFromZstd(level)
+		// The library's levels above this one take far more time and memory.
+		speed = min(zstd.EncoderLevelFromZstd(level), zstd.SpeedBestCompression)
 	}
 	e, ok := zstdEncoders[speed].Get().(*zstd.Encoder)
 	if !ok {
