@@ -326,12 +326,12 @@ var errNotBegun = errors.New("records: Finish without Begin")
 //
 // The error is ErrTooLarge or ErrCodec. After Begin it can also name a rule and wrap the error of
 // [fastcodec.CodeInvalidRecord], for a batch that a broker would refuse or a consumer misread:
-//   - An offset repeats, goes back, or is below BaseOffset.
+//   - An offset repeats, goes back, is negative, or is below BaseOffset.
 //   - A transactional batch has no ProducerID.
 //   - A ProducerID comes with an epoch below -1, or outside a control batch without a BaseSequence.
 //   - A batch with LogAppendTimeBit has no MaxTimestamp.
 //   - A transaction marker isn't the only record of a transactional control batch.
-//   - A record in a control batch is too short for a control record.
+//   - A record in a control batch is too short for a control record, or has a negative version.
 //
 // What only a broker may write is allowed: a BaseOffset above 0, gaps between offsets, control
 // batches and empty batches.

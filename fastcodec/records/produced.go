@@ -25,8 +25,8 @@ var errProduced = errors.New("not allowed in Produce")
 // of timestamps, the offsets of single records, and the state of producers. It refuses everything
 // that a Reader can't read, although Kafka overlooks some of it: see docs/records.md.
 //
-// Like a broker, it ignores an incomplete batch at the end, so store Batch().Bytes() and not the
-// field. Before version 3, the field may instead hold any number of messages of magic 0 or 1.
+// Like a broker, it ignores an incomplete batch at the end, so store the batches that [Batches]
+// finds and not the field. Before version 3, these may be any number of messages of magic 0 or 1.
 func (r *Reader) OpenProduced(field []byte, version int16) error {
 	strict := r.Strict
 	r.Strict = true

@@ -39,6 +39,10 @@ func (b *Builder) checkRules() error {
 		return brokenRule("ProducerEpoch is below -1")
 	case h.ProducerID >= 0 && h.BaseSequence < 0 && !control:
 		return brokenRule("a batch with a ProducerID needs a BaseSequence")
+	case h.BaseOffset < 0:
+		return brokenRule("BaseOffset is negative")
+	case b.count == 0 && h.LastOffsetDelta < 0:
+		return brokenRule("LastOffsetDelta is negative")
 	case b.count == 0:
 		return nil
 	case h.BaseOffset+(b.nextDelta-1) < h.BaseOffset:
@@ -58,14 +62,18 @@ func (b *Builder) checkControlRecords() error {
 		if p.err != nil { // the Builder wrote it, so only a size can be beyond the parser
 			return ErrTooLarge
 		}
-		_, t, hasType := ParseControlKey(f.key.of(p.data))
-		_, _, hasEpoch := ParseEndTxn(f.value.of(p.data))
+		keyVersion, t, hasType := ParseControlKey(f.key.of(p.data))
+		valueVersion, _, hasEpoch := ParseEndTxn(f.value.of(p.data))
 		switch {
 		case !hasType:
 			return brokenRule("a record in a control batch needs a key of 4 bytes")
+		case keyVersion < 0:
+			return brokenRule("the key of a control record has a negative version")
 		case t != ControlAbort && t != ControlCommit: // the other rules are for markers
 		case !hasEpoch:
 			return brokenRule("a transaction marker needs a value of 6 bytes")
+		case valueVersion < 0:
+			return brokenRule("the value of a transaction marker has a negative version")
 		case !b.header.Attributes.Has(TransactionalBit):
 			return brokenRule("a transaction marker needs TransactionalBit and a ProducerID")
 		case b.count > 1:

@@ -80,6 +80,9 @@ func TestFinishRefusesWrongBatchesOnlyAfterBegin(t *testing.T) {
 		{"a delta repeats", plain, deltas(0, 0), "offset 0 repeats"},
 		{"a delta is negative", base(10), deltas(-1), "below the base offset"},
 		{"a delta goes back after Append", plain, both(raw("", ""), deltas(0)), "offset 0 repeats"},
+		{"a negative base offset", base(-1), at(-1, 0), "BaseOffset is negative"},
+		{"an empty batch that ends before its base", func(h *header) { h.BaseOffset, h.LastOffsetDelta = 10, -3 }, at(), "LastOffsetDelta is negative"},
+		{"a last offset that records replace", func(h *header) { h.LastOffsetDelta = -1 }, one, ""},
 		{"gaps", base(10), both(at(12, 20), deltas(11, 40)), ""},
 		{"a transaction without producer", with(txn, -1, -1, -1), one, "needs a ProducerID"},
 		{"a transaction of producer -2", with(txn, -2, 0, 0), one, "needs a ProducerID"},
@@ -103,6 +106,8 @@ func TestFinishRefusesWrongBatchesOnlyAfterBegin(t *testing.T) {
 		{"a marker after another record", with(txn|control, 7, 0, -1), both(voters, abort), "only record"},
 		{"a marker of another type", with(txn|control, 7, 0, -1), func(b *builder) { b.AppendEndTxn(now, records.ControlLeaderChange, 3) }, "leader change doesn't end"},
 		{"a marker without epoch", with(txn|control, 7, 0, -1), raw("\x00\x00\x00\x01", "\x00\x00"), "value of 6 bytes"},
+		{"a control key of a negative version", with(control, -1, -1, -1), raw("\xff\xff\x00\x06", "v"), "negative version"},
+		{"a marker of a negative version", with(txn|control, 7, 0, -1), raw("\x00\x00\x00\x01", "\x80\x00\x00\x00\x00\x03"), "negative version"},
 		{"data in a control batch", with(control, -1, -1, -1), both(voters, raw("k", "v")), "key of 4 bytes"},
 		{"KRaft's control records", with(control, -1, -1, -1), both(voters, voters), ""},
 	} {

@@ -82,7 +82,8 @@ check:             \
 
 // COPY writes the CX bytes at SI. Its rounds read up to 63 bytes after them, which can't fault as
 // long as these lie in the same page. If they don't, it jumps to COPY_EXACTLY, out of line.
-// The parameters are labels.
+// SI+CX+62 is the last address that may be read. It is in the next page if its offset in a page is
+// below 63. The parameters are labels.
 #define COPY(round, exactly, done) \
 	TESTQ   CX, CX           \
 	CMOVQEQ R12, SI          \
