@@ -75,9 +75,6 @@ func (t *topic) append(field []byte, version int16) (int64, fastcodec.ErrorCode)
 		offset := next.end() // a compressed message of magic 1 has the offset of its last record
 		if batch.Magic() == records.Magic2 {
 			offset = base
-			if batch.Codec() != records.None && int(record.OffsetDelta()) != record.Index() {
-				return -1, fastcodec.CodeUnknownServerError // as Kafka does, unless it changes the codec
-			}
 		}
 		if batch.SetBaseOffset(offset) != nil {
 			return -1, fastcodec.CodeInvalidRecord

@@ -22,7 +22,7 @@ var errProduced = errors.New("not allowed in Produce")
 // data as if Strict were set. Exceeding a limit of r is MESSAGE_TOO_LARGE.
 //
 // It doesn't check what depends on the topic or on other requests: sizes, missing keys, the range
-// of timestamps, the offsets of single records, and the state of producers. It refuses everything
+// of timestamps, and the state of producers. It refuses everything
 // that a Reader can't read, although Kafka overlooks some of it: see docs/records.md.
 //
 // Like a broker, it ignores an incomplete batch at the end, so store the batches that [Batches]
@@ -52,11 +52,13 @@ func (r *Reader) openProduced(field []byte, version int16) *Error {
 		if err := checkProducedHeader(b); err != nil {
 			return err
 		}
-		switch {
-		case r.OpenChecked(b) != nil:
+		switch consecutive, err := r.openChecked(b); {
+		case err != nil:
 			return r.err.withCode(readingCode(r.err))
 		case b.TimestampType() == LogAppendTime && b.MaxTimestamp() == -1: // other timestamps depend on the topic
 			return refuse(b.data, 0, "log append time without a timestamp").withCode(fastcodec.CodeInvalidTimestamp)
+		case !consecutive && !b.isMessage() && b.Codec() != None: // Kafka doesn't look at those of other batches
+			return refuse(b.data, BatchHeaderSize, "offsets of compressed records don't count up from 0").withCode(fastcodec.CodeUnknownServerError)
 		case b.ProducerID() >= 0 && b.ProducerEpoch() < -1: // older than that of an unknown producer
 			return refuse(b.data, atProducerEpoch, "producer epoch #", int64(b.ProducerEpoch())).withCode(fastcodec.CodeInvalidProducerEpoch)
 		}

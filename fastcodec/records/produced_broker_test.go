@@ -18,11 +18,10 @@ import (
 )
 
 // lenientTopic creates a topic that takes any timestamp, and waits until it takes records.
-func (b *broker) lenientTopic(compression string) []byte {
+func (b *broker) lenientTopic() []byte {
 	topic := fmt.Appendf(nil, "kafkawire-produced-%d", time.Now().UnixNano())
 	request := createtopics.NewRequestData()
 	request.Topics = []createtopics.RequestTopicData{{Topic: topic, NumPartitions: 1, ReplicationFactor: 1, Configs: []createtopics.RequestConfigData{
-		{Name: []byte("compression.type"), Value: []byte(compression)},
 		{Name: []byte("message.timestamp.after.max.ms"), Value: []byte("9223372036854775807")},
 	}}}
 	b.call(fastcodec.CreateTopics, 7, &request, new(createtopics.Response))
@@ -43,18 +42,10 @@ func (b *broker) answer(topic, field []byte, version int16) fastcodec.ErrorCode 
 	return response.Topics().At(0).Partitions().At(0).ErrorCode()
 }
 
-// judge returns a function that sends a records field to a topic with the default compression, and
-// after a refusal to one that compresses it again. It returns the first answer, or none if either
-// topic takes the field.
+// judge returns a function that sends a records field to a topic with the default compression.
 func (b *broker) judge() func(field []byte, version int16) fastcodec.ErrorCode {
-	usual, snappy, lz4 := b.lenientTopic("producer"), b.lenientTopic("snappy"), b.lenientTopic("lz4")
-	return func(field []byte, version int16) fastcodec.ErrorCode {
-		code := b.answer(usual, field, version)
-		if code == fastcodec.CodeUnknownServerError && (b.answer(snappy, field, version) == fastcodec.CodeNone || b.answer(lz4, field, version) == fastcodec.CodeNone) {
-			return fastcodec.CodeNone
-		}
-		return code
-	}
+	topic := b.lenientTopic()
+	return func(field []byte, version int16) fastcodec.ErrorCode { return b.answer(topic, field, version) }
 }
 
 // TestBrokerAnswersProduced confirms the table of TestOpenProduced. Kafka 4 lacks versions 0 to 2:

@@ -99,8 +99,12 @@ func producedCases(t testing.TB) (cases []producedCase) {
 		edited("epoch -1", ok, "", func(h *header, _ data) { h.ProducerID, h.BaseSequence = id, 0 })
 		edited("producer id -2", ok, "", func(h *header, _ data) { h.ProducerID = -2 })
 		edited("sequence without producer id", ok, "", func(h *header, _ data) { h.BaseSequence = 3 })
-		edited("gap that the header hides", ok, "", func(_ *header, d data) { d[1].OffsetDelta = 5 })
-		edited("repeated offset", ok, "", func(_ *header, d data) { d[1].OffsetDelta = 0 })
+		misnumbered, rule := ok, ""
+		if codec != records.None {
+			misnumbered, rule = fastcodec.CodeUnknownServerError, "don't count up from 0"
+		}
+		edited("gap that the header hides", misnumbered, rule, func(_ *header, d data) { d[1].OffsetDelta = 5 })
+		edited("repeated offset", misnumbered, rule, func(_ *header, d data) { d[1].OffsetDelta = 0 })
 
 		edited("epoch -2", fastcodec.CodeInvalidProducerEpoch, "epoch -2", func(h *header, _ data) { h.ProducerID, h.ProducerEpoch, h.BaseSequence = id, -2, 0 })
 		edited("sequence -1", invalid, "negative sequence -1", func(h *header, _ data) { h.ProducerID, h.ProducerEpoch = id, 0 })

@@ -108,26 +108,34 @@ func (r *Reader) OpenBatch(batch Batch) {
 // it returns. If that succeeds, Next returns the first record and can't fail. The messages
 // in a compressed message have checksums, too, which are also verified.
 func (r *Reader) OpenChecked(batch Batch) error {
+	_, err := r.openChecked(batch)
+	return err
+}
+
+// openChecked also reports whether the offset deltas of the records count up from 0.
+func (r *Reader) openChecked(batch Batch) (consecutive bool, err error) {
 	r.OpenBatch(batch)
 	if err := batch.CheckCRC(); err != nil {
 		r.err = err.(*Error)
 		r.close()
-		return err
+		return false, err
 	}
 	if !r.begin() {
-		return r.err
+		return false, r.err
 	}
 	pos, left, count, record, state := r.pos, r.left, r.count, r.record, r.state
-	for r.Next() {
+	var differences int32
+	for index := int32(0); r.Next(); index++ {
+		differences |= r.record.offsetDelta ^ index
 		if r.decompressed && state == inMessages && !r.checkMessage() {
 			break
 		}
 	}
 	if r.err != nil {
-		return r.err
+		return false, r.err
 	}
 	r.pos, r.left, r.count, r.record, r.state = pos, left, count, record, state
-	return nil
+	return differences == 0, nil
 }
 
 // parse is Next for all records of magic 2. It is slower, and says what is wrong with
