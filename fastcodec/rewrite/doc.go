@@ -5,9 +5,10 @@
 // This Rewriter does both. Clients connect to the proxy's port for each broker, and all
 // topics of a client have the prefix "team-a." on the brokers:
 //
+//	proxyHost := []byte("proxy.example")
 //	r, err := rewrite.Compile(rewrite.Edits{
 //		Endpoints: rewrite.Endpoints{Response: func(e rewrite.Endpoint) (host []byte, port int32) {
-//			return []byte("proxy.example"), 9000 + e.NodeID
+//			return proxyHost, 9000 + e.NodeID
 //		}},
 //		Topics:   rewrite.Prefix("team-a."),
 //		Versions: rewrite.Versions{Clamp: true},
