@@ -72,6 +72,11 @@ func (c chain) handlesResponse(key fastcodec.APIKey) bool {
 	return slices.ContainsFunc(c, func(l link) bool { return function(l.responses, key) != nil })
 }
 
+// hides reports whether the chain has Permit or Authorize.
+func (c chain) hides() bool {
+	return slices.ContainsFunc(c, func(l link) bool { return l.hides })
+}
+
 // seesTopicIDs reports whether a response function can get topic ids.
 func (c chain) seesTopicIDs() bool {
 	for key := range fastcodec.APIKeys() {
@@ -155,8 +160,9 @@ func (s *Session) handleRequest(e *entry, header fastcodec.RequestHeader, frame 
 		r.entry, r.silent = *e, silent
 	}
 	r.session, r.header, r.received = s, header, frame
-	if s.shares.current != nil && !s.requests.resumes() {
+	if s.shares.current != nil && !s.requests.resumes() && s.mayCutShareFetch() {
 		r.expandShareFetch()
+		s.shares.expanded = r.forwarded
 	}
 	if r.answer == nil && r.verdict != closes {
 		r.run()

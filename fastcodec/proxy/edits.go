@@ -297,7 +297,7 @@ const offsetFetchNames = 9
 // include lists of ids: it is too late to ask for a name when the response is there.
 func (p *Proxy) offered(key fastcodec.APIKey) (lowest, highest int16, ok bool) {
 	lowest, highest, ok = p.edits.Versions.Range(key)
-	if key == fastcodec.OffsetFetch && (p.edits.Topics.Response != nil || p.editsFor != nil || slices.ContainsFunc(p.handler, func(l link) bool { return l.hides })) {
+	if key == fastcodec.OffsetFetch && (p.edits.Topics.Response != nil || p.editsFor != nil || p.handler.hides()) {
 		highest = min(highest, max(lowest, offsetFetchNames))
 	}
 	return lowest, highest, ok

@@ -32,8 +32,9 @@ type Handler struct {
 // sessions.
 const AnyAPI fastcodec.APIKey = math.MinInt16
 
-// HandleRequest sets the function for the requests of an API. A ShareFetch comes with all partitions
-// of its session, also those that the client hasn't repeated.
+// HandleRequest sets the function for the requests of an API. With [Permit] or [Authorize], and while
+// a part of its session is refused or hidden, a ShareFetch comes with all partitions of the session,
+// also those that the client hasn't repeated.
 func (h *Handler) HandleRequest(key fastcodec.APIKey, f func(*Request)) {
 	if h.requests == nil {
 		h.requests = make(map[fastcodec.APIKey]func(*Request))

@@ -139,7 +139,8 @@ type Proxy struct {
 	secret        []byte // makes ids that no topic has
 	// editsFetched is set once a Handler has edited fetched records, for which it needs names.
 	editsFetched atomic.Bool
-	// guardsShares is set once a policy has decided on a share session. From then on, none can be
+	// guardsShares is set once a share session has met Permit, Authorize, edits of topics or a refusal.
+	// From then on, none can be
 	// continued on another connection, which wouldn't know its partitions.
 	guardsShares atomic.Bool
 	// fetch is the highest version of Fetch that clients may use.
@@ -180,6 +181,7 @@ const (
 	noted        // a Handler has left a note for the response
 	confirms     // the response shows that the broker has accepted the earlier batches with acks 0
 	unknown      // the API or version is unknown, so there may be no response
+	reducedShare // the proxy has chosen the partitions that a ShareFetch names and forgets
 )
 
 // The table of rules holds the keys and versions below these: all that Kafka has.

@@ -42,6 +42,9 @@ func (r *Request) refuseAll(code fastcodec.ErrorCode, message string) {
 		r.Close(fmt.Errorf("%w with %v %q: %w", ErrRefused, code, message, err))
 		return
 	}
+	if r.lacksShared() {
+		r.session.cutsShareFetch()
+	}
 	r.expectRetries(body)
 	r.Answer((*fastcodec.Raw)(&body))
 }
@@ -52,7 +55,8 @@ func (r *Request) refuseAll(code fastcodec.ErrorCode, message string) {
 // consumer's heartbeat only reports as assigned is left out, so that the member keeps its other topics.
 //
 // A topic has its name in Text, also if the request has only its id. f isn't called for an id
-// without a known name, which reaches no topic. The Name is valid until f returns.
+// without a known name, which reaches no topic. The Name is valid until f returns. In a ShareFetch,
+// f also gets the session's topics that the request doesn't repeat; their Offset can be -1.
 //
 // Names stay refused after Replace. Together with Answer, they refuse the whole request: answer
 // the rest in a later Handler of a [Chain]. To hide the names from lists as well, use [Authorize].
@@ -64,22 +68,29 @@ func (r *Request) RefuseNames(f func(layout.Name) fastcodec.ErrorCode) {
 			r.Close(err)
 			return
 		}
-		code, named := fastcodec.CodeUnknownTopicID, n
 		if r.emptied && n.Match == layout.MatchAll {
 			continue // no topics, in Metadata v0: the client gets none of the list
 		}
-		if onlyID(n) {
-			if r.session.ids.hide[n.ID] {
-				continue // the broker answers that there is no such topic
-			}
-			named.Text, _ = r.session.topicText(n.ID)
+		r.refuseName(n, f)
+	}
+	if r.lacksShared() {
+		r.refuseUnnamed(f)
+	}
+}
+
+func (r *Request) refuseName(n layout.Name, f func(layout.Name) fastcodec.ErrorCode) {
+	code, named := fastcodec.CodeUnknownTopicID, n
+	if onlyID(n) {
+		if r.session.ids.hide[n.ID] {
+			return // the broker answers that there is no such topic
 		}
-		if !onlyID(named) {
-			code = f(named)
-		}
-		if code != 0 {
-			r.refused.AddName(n, partial.Cause{Code: code, Message: r.reason})
-		}
+		named.Text, _ = r.session.topicText(n.ID)
+	}
+	if !onlyID(named) {
+		code = f(named)
+	}
+	if code != 0 {
+		r.refused.AddName(n, partial.Cause{Code: code, Message: r.reason})
 	}
 }
 
@@ -137,6 +148,9 @@ func (r *Request) settle() {
 		if r.withoutSession(); !r.forwards() {
 			return
 		}
+	}
+	if names && r.forwards() && r.lacksShared() {
+		r.expandShareFetch()
 	}
 	if names && r.verdict == answered {
 		r.refuseAll(r.refused.Last.Code, r.refused.Last.Message)

@@ -132,7 +132,7 @@ func (s *Session) prepare(e *entry, body []byte) (ask []fastcodec.UUID, err erro
 		e.rule |= topicIDs
 	}
 	if s.requests.stage != lookedUp {
-		s.shares.current, s.shares.foreign, s.shares.expanded = nil, false, nil
+		s.shares.current, s.shares.foreign, s.shares.whole, s.shares.expanded = nil, false, false, nil
 	}
 	if s.ids.hide, s.ids.refused = nil, false; e.rule&topicIDs == 0 {
 		return nil, nil
@@ -180,6 +180,9 @@ func (s *Session) serveResponse(e *entry, frame []byte) (out []byte, err error) 
 	}
 	if key == fastcodec.Fetch && e.rule&topicIDs != 0 {
 		s.noteFetchSession(body)
+	}
+	if key == fastcodec.ShareFetch && e.rule.has(reducedShare) {
+		s.noteShareError(body, version)
 	}
 	if e.notes != nil && len(e.notes.sizes) > 0 {
 		s.checkSizes(e.notes.sizes, frame, body, version)

@@ -1,9 +1,9 @@
 // Share sessions (KIP-932). A ShareFetch names only the partitions that have changed, and unlike
 // with Fetch, clients can't do without a session. Ending it would lose their acknowledgements.
 //
-// So a Session keeps track of both the client's and the broker's share session. The Handlers and the
-// edits decide on all of the client's partitions in each request. The broker is then sent the
-// difference between its session and the partitions that they have let through.
+// So a Session keeps track of both the client's and the broker's share session. Where something can
+// be refused, the Handlers and the edits decide on all of the client's partitions. The broker is then
+// sent the difference between its session and the partitions that they have let through.
 
 package proxy
 
@@ -17,6 +17,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/api/sharefetch"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/partial"
+	"github.com/kafkawire/kafkawire/fastcodec/layout"
 	"github.com/kafkawire/kafkawire/fastcodec/proxy/internal/budget"
 )
 
@@ -29,18 +30,21 @@ type shareSessions struct {
 	current  *shareSession
 	foreign  bool   // it continues a session that isn't known here
 	inStep   bool   // until now, client and broker had the same partitions
-	expanded []byte // the frame with all partitions; nil if the client has named all
+	whole    bool   // it has all partitions of the client's session
+	expanded []byte // the frame with all partitions, if that is the only change to the client's
 }
 
 type shareSession struct {
 	partitions []sharePartition // sorted
 	inStep     bool
+	rejected   bool // the broker may have ignored the last changes
 }
 
 type sharePartition struct {
 	topic              fastcodec.UUID
 	index              int32
 	atClient, atBroker bool // whose session has it
+	sent               bool // the broker's session has had it
 
 	named     bool // by the client, in the current request
 	passed    bool // the Handlers and edits have left it in the request
@@ -96,13 +100,16 @@ func (s *Session) followShareSession(body []byte, version int16) error {
 		session = &shareSession{inStep: true}
 		all.byMember[member] = session
 		all.size++
-		if s.edits().editsTopics() || s.proxy.handler.handlesRequest(fastcodec.ShareFetch) {
+		if s.edits().editsTopics() {
 			s.proxy.guardsShares.Store(true)
 		}
 	}
 	for i, p := range session.partitions {
-		session.partitions[i] = sharePartition{topic: p.topic, index: p.index, atClient: p.atClient && epoch > 0, atBroker: p.atBroker}
+		session.partitions[i] = sharePartition{topic: p.topic, index: p.index, atClient: p.atClient && epoch > 0, atBroker: p.atBroker, sent: p.sent && epoch > 0}
 	}
+	all.size -= len(session.partitions)
+	session.partitions = slices.DeleteFunc(session.partitions, func(p sharePartition) bool { return !p.atClient && !p.atBroker })
+	all.size += len(session.partitions)
 	var added []sharePartition
 	for named := range b.view.Partitions() {
 		if p := session.find(named.TopicID(), named.Partition()); p != nil {
@@ -128,20 +135,50 @@ func (s *Session) followShareSession(body []byte, version int16) error {
 			}
 		}
 	}
-	all.current, all.inStep, session.inStep = session, session.inStep || epoch == 0, false
+	if epoch == 0 {
+		session.inStep, session.rejected = true, false
+	}
+	all.current, all.inStep = session, session.inStep
 	return nil
 }
 
-// mayCutShareFetch reports whether the broker may have to get other partitions than the client has named.
+// mayCutShareFetch reports whether the Handlers and edits have to see all partitions from the start.
+// Otherwise they get the client's request, until one refuses a name.
 func (s *Session) mayCutShareFetch() bool {
-	return !s.shares.inStep || len(s.ids.hide) > 0 || s.ids.refused || s.proxy.handler.handlesRequest(fastcodec.ShareFetch)
+	return !s.shares.inStep || len(s.ids.hide) > 0 || s.ids.refused || s.proxy.handler.hides()
+}
+
+// cutsShareFetch notes that the broker may not get the partitions that the client has asked for.
+func (s *Session) cutsShareFetch() {
+	if s.shares.current.inStep = false; !s.proxy.guardsShares.Load() {
+		s.proxy.guardsShares.Store(true)
+	}
+}
+
+// lacksShared reports whether the request is a ShareFetch that wasn't expanded.
+func (r *Request) lacksShared() bool {
+	return r.Key() == fastcodec.ShareFetch && r.session.shares.current != nil && !r.session.shares.whole
+}
+
+// refuseUnnamed is RefuseNames for the topics that are only in the share session.
+func (r *Request) refuseUnnamed(f func(layout.Name) fastcodec.ErrorCode) {
+	for rest := r.session.shares.current.partitions; len(rest) > 0; {
+		n, atClient, named := layout.Name{Entity: layout.EntityTopic, ID: rest[0].topic, Offset: -1}, false, false
+		for ; len(rest) > 0 && rest[0].topic == n.ID; rest = rest[1:] {
+			atClient, named = atClient || rest[0].atClient, named || rest[0].named
+		}
+		if atClient && !named {
+			r.refuseName(n, f)
+		}
+	}
 }
 
 // expandShareFetch adds the partitions of the client's session that the request doesn't name.
 func (r *Request) expandShareFetch() {
 	all, unnamed := &r.session.shares, func(p sharePartition) bool { return p.atClient && !p.named }
 	partitions := all.current.partitions
-	if !slices.ContainsFunc(partitions, unnamed) || !r.session.mayCutShareFetch() {
+	r.session.cutsShareFetch()
+	if all.whole = true; !slices.ContainsFunc(partitions, unnamed) {
 		return
 	}
 	r.changeShareFetch(func(b *shareBuffer) {
@@ -172,7 +209,6 @@ func (r *Request) expandShareFetch() {
 		moved := func(t sharefetch.RequestTopicData) bool { return t.Partitions == nil }
 		b.topics = append(slices.DeleteFunc(b.topics[:added], moved), b.topics[added:]...)
 	})
-	all.expanded = r.forwarded
 }
 
 // changeShareFetch replaces the request by one with the topics that change appends to b.topics.
@@ -196,14 +232,16 @@ func (r *Request) changeShareFetch(change func(b *shareBuffer)) {
 func (r *Request) reduceShareFetch() {
 	all, session := &r.session.shares, r.session.shares.current
 	untouched := r.forwarded == nil || all.expanded != nil && budget.SameStart(r.forwarded, all.expanded)
-	if session.inStep = true; all.inStep && (untouched || !r.session.mayCutShareFetch()) {
+	if session.inStep = true; !all.whole || all.inStep && untouched {
 		if untouched {
 			r.forwarded = nil
 		}
-		for i := range session.partitions {
-			session.partitions[i].atBroker = session.partitions[i].atClient
+		for i, p := range session.partitions {
+			session.partitions[i].atBroker, session.partitions[i].sent = p.atClient, p.atClient
 		}
+		session.inStep = !session.rejected
 	} else {
+		r.entry.rule |= wholeResponse | reducedShare
 		r.changeShareFetch(session.reduce)
 	}
 	all.size -= len(session.partitions)
@@ -221,7 +259,7 @@ func (s *shareSession) reduce(b *shareBuffer) {
 			if p != nil {
 				p.passed = true
 			}
-			if p == nil || p.named || !p.atBroker || !continues || len(part.AcknowledgementBatches) > 0 {
+			if p == nil || p.named || !p.atBroker || s.rejected || !continues || len(part.AcknowledgementBatches) > 0 {
 				if p != nil && !p.named && b.view.Version() == 0 {
 					part.PartitionMaxBytes = b.borrowed.MaxBytes
 				}
@@ -243,16 +281,30 @@ func (s *shareSession) reduce(b *shareBuffer) {
 	for i := range s.partitions {
 		p := &s.partitions[i]
 		stays := p.atClient && p.passed && !p.forgotten
-		if !stays && !p.forgotten && (p.passed || p.atBroker && continues) {
+		if !stays && !p.forgotten && (p.passed || continues && (p.atBroker || p.sent && s.rejected)) {
 			if len(forget) == 0 || forget[len(forget)-1].TopicID != p.topic {
 				forget = append(forget, sharefetch.RequestForgottenTopicData{TopicID: p.topic})
 			}
 			last := &forget[len(forget)-1]
 			last.Partitions = append(last.Partitions, p.index)
 		}
-		p.atBroker, s.inStep = stays, s.inStep && stays == p.atClient
+		p.atBroker, p.sent, s.inStep = stays, p.sent || stays, s.inStep && stays == p.atClient
 	}
+	s.rejected = false
 	b.changed.ForgottenTopicsData = append(slices.Clip(b.borrowed.ForgottenTopicsData), forget...)
+}
+
+// noteShareError checks whether the broker has rejected a changed ShareFetch as a whole. The client
+// doesn't know of the changes, so the next request repeats them. A response doesn't name its member.
+func (s *Session) noteShareError(body []byte, version int16) {
+	views := shareResponses.Get().(*[2]sharefetch.Response)
+	defer shareResponses.Put(views)
+	if views[0].Parse(body, version) != nil || views[0].ErrorCode() == 0 {
+		return
+	}
+	for _, session := range s.shares.byMember {
+		session.inStep, session.rejected = false, true
+	}
 }
 
 // noteHiddenShare notes that a topic was left out of a ShareFetch response. Usually the next request
@@ -266,6 +318,7 @@ func (s *Session) noteHiddenShare(topic fastcodec.UUID) {
 		}
 	}
 	s.shares.byMember, s.shares.size = nil, 0
+	s.proxy.guardsShares.Store(true)
 }
 
 func inShareSession(key fastcodec.APIKey) bool {

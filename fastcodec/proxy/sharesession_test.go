@@ -1,0 +1,117 @@
+package proxy
+
+import (
+	"bytes"
+	"fmt"
+	"testing"
+
+	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/api/sharefetch"
+	"github.com/kafkawire/kafkawire/fastcodec/internal/partial"
+	"github.com/kafkawire/kafkawire/fastcodec/layout"
+)
+
+func shareFetchOf(epoch int32, ids ...fastcodec.UUID) *sharefetch.RequestData {
+	req := &sharefetch.RequestData{GroupID: []byte("g"), MemberID: []byte("m"), ShareSessionEpoch: epoch}
+	for _, id := range ids {
+		req.AddPartition(id, 0)
+	}
+	return req
+}
+
+// refusingWhile returns Handlers that refuse othersTopic while *denied is set.
+func refusingWhile(denied *bool) map[string]*Handler {
+	code := func(n layout.Name) fastcodec.ErrorCode {
+		if *denied && string(n.Text) == othersTopic {
+			return fastcodec.CodeTopicAuthorizationFailed
+		}
+		return 0
+	}
+	return map[string]*Handler{
+		"Authorize":   Authorize(func(_ *Session, _ fastcodec.APIKey, n layout.Name) fastcodec.ErrorCode { return code(n) }),
+		"Permit":      Permit(func(_ *Session, a layout.Action) bool { return !*denied || string(a.Name) != othersTopic }),
+		"RefuseNames": handle(AnyAPI, func(r *Request) { r.RefuseNames(code) }),
+	}
+}
+
+func TestAnsweredShareSessionsAreNeitherKeptNorExpanded(t *testing.T) {
+	var size int
+	c := newTrial(t, newProxy(t, Options{Handler: handle(fastcodec.ShareFetch, func(r *Request) {
+		size = len(r.Body())
+		r.Answer(&sharefetch.ResponseData{})
+	})}))
+	const each = partial.MaxNames * 2 / 3
+	for round := range int32(3) {
+		req := shareFetchOf(0, ownID)
+		for i := range int32(each) {
+			req.Topics[0].Partitions = append(req.Topics[0].Partitions, sharefetch.RequestPartitionData{Partition: round*each + i})
+		}
+		c.ask(fastcodec.ShareFetch, 1, req)
+	}
+	if c.ask(fastcodec.ShareFetch, 1, shareFetchOf(1)); size != len(encoded(t, shareFetchOf(1), 1)) {
+		t.Errorf("the Handler sees %d bytes", size)
+	}
+}
+
+func TestShareChangesAreRepeatedAfterTheBrokerRejectsThem(t *testing.T) {
+	var denied bool
+	for name, h := range refusingWhile(&denied) {
+		for _, grants := range []bool{true, false} {
+			c := newTrial(t, newProxy(t, Options{Handler: h}))
+			denied = grants
+			c.ask(fastcodec.ShareFetch, 1, shareFetchOf(0, ownID, othersID))
+			denied = !grants
+			usual := c.broker
+			c.answersJSON(`{"errorCode":30}`)
+			c.ask(fastcodec.ShareFetch, 1, shareFetchOf(1))
+			c.ask(fastcodec.ShareFetch, 1, shareFetchOf(2))
+			c.broker = usual
+			again := "2 named, 0 forgotten"
+			if denied {
+				again = "1 named, 1 forgotten"
+			}
+			for i, want := range []string{again, "0 named, 0 forgotten"} {
+				c.ask(fastcodec.ShareFetch, 1, shareFetchOf(int32(3+i)))
+				var view sharefetch.Request
+				c.seen[0].check(view.Parse(c.seen[0].body, 1))
+				if got := fmt.Sprintf("%d named, %d forgotten", view.Topics().Len(), view.ForgottenTopicsData().Len()); got != want {
+					t.Errorf("%s, grant %v, epoch %d: %s, want %s", name, grants, 3+i, got, want)
+				}
+			}
+		}
+	}
+}
+
+func TestHandlersThatRefuseNothingLeaveShareSessionsAlone(t *testing.T) {
+	for _, key := range []fastcodec.APIKey{AnyAPI, fastcodec.ShareFetch} {
+		var body []byte
+		logs := handle(key, func(r *Request) { body = bytes.Clone(r.Body()) })
+		for _, h := range []*Handler{logs, Chain(refusingWhile(new(bool))["RefuseNames"], logs)} {
+			p := newProxy(t, Options{Handler: h})
+			first := newTrial(t, p)
+			first.ask(fastcodec.ShareFetch, 1, shareFetchOf(0, ownID, othersID))
+			for i, c := range []*trial{first, newTrial(t, p)} {
+				req := shareFetchOf(int32(1 + i))
+				c.ask(fastcodec.ShareFetch, 1, req).wantResults("")
+				if sent := encoded(t, req, 1); !bytes.Equal(body, sent) || len(c.seen) != 1 || !bytes.Equal(c.seen[0].body, sent) {
+					t.Errorf("%v, connection %d: sent %x, the Handler sees %x, the broker %v", key, i, sent, body, c.seen)
+				}
+			}
+		}
+	}
+}
+
+func TestRefusalReachesATopicThatShareFetchDoesNotRepeat(t *testing.T) {
+	var denied bool
+	for _, h := range refusingWhile(&denied) {
+		p := newProxy(t, Options{Handler: h})
+		c := newTrial(t, p)
+		denied = false
+		c.ask(fastcodec.ShareFetch, 1, shareFetchOf(0, ownID, othersID))
+		denied = true
+		c.ask(fastcodec.ShareFetch, 1, shareFetchOf(1)).wantResults("#b1=29")
+		newTrial(t, p).ask(fastcodec.ShareFetch, 1, shareFetchOf(2)).wantResults("=122")
+		denied = false
+		c.ask(fastcodec.ShareFetch, 1, shareFetchOf(2)).wantResults("#b1=7")
+	}
+}
