@@ -314,6 +314,30 @@ func TestArraysTakenOutOfACopyStay(t *testing.T) {
 	}
 }
 
+func TestArraysTakenOutOfACopyStayAfterAMerge(t *testing.T) {
+	var view, other fetch.Response
+	var more, d fetch.ResponseData
+	more.AddPartition([]byte("t"), noID, 1)
+	reparse(t, &other, &more, 12)
+	var kept [][]fetch.ResponseAbortedTransactionData
+	for i := range int64(6) {
+		var m fetch.ResponseData
+		m.AddPartition([]byte("t"), noID, 0).AbortedTransactions = []fetch.ResponseAbortedTransactionData{{ProducerID: i}}
+		reparse(t, &view, &m, 12)
+		view.CopyTo(&d)
+		for p := range other.Partitions() {
+			d.AddPartitionOf(p) // moves the first partition
+		}
+		p := &d.Topics[0].Partitions[0]
+		kept, p.AbortedTransactions = append(kept, p.AbortedTransactions), nil
+	}
+	for i, aborted := range kept {
+		if got := aborted[0].ProducerID; got != int64(i) {
+			t.Errorf("the array of copy %d has producer %d", i, got)
+		}
+	}
+}
+
 func TestTagsTakenOutOfACopyStay(t *testing.T) {
 	var view produce.Request
 	var d produce.RequestData
