@@ -10,6 +10,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/api/fetch"
 	"github.com/kafkawire/kafkawire/fastcodec/api/metadata"
 	"github.com/kafkawire/kafkawire/fastcodec/api/produce"
+	"github.com/kafkawire/kafkawire/fastcodec/rewrite"
 )
 
 // OnData handles the whole frames in buf. It returns buf with the remaining bytes.
@@ -28,6 +29,17 @@ func OnData(buf []byte, handle func(fastcodec.RequestHeader, []byte) error) ([]b
 		}
 		rest = next
 	}
+}
+
+// NewRewriter returns a Rewriter that gives broker n the address host:base+n.
+func NewRewriter(host string, base int32) (*rewrite.Rewriter, error) {
+	name := []byte(host) // converting it in the function would allocate for each address
+	return rewrite.Compile(rewrite.Edits{
+		Endpoints: rewrite.Endpoints{Response: func(e rewrite.Endpoint) ([]byte, int32) {
+			return name, base + e.NodeID
+		}},
+		Versions: rewrite.Versions{Clamp: true}, // offer clients only versions that it can edit
+	})
 }
 
 // RequireAllAcks fills d with a request that waits for all replicas, if it waits at all.
