@@ -13,7 +13,7 @@ import (
 // Authorize returns a Handler that decides on topics, groups, transactional ids and other resources
 // in all APIs. check returns 0 to allow a name, or the code to refuse it with, as for
 // [Request.RefuseNames]. It is also asked about the names in responses, and those that it refuses
-// are left out. As in Kafka, a group member's assignment keeps all its topic ids.
+// are left out. A group member's assignment keeps its topic ids, unless it subscribes by regular expression.
 // Requests without names pass, such as UnregisterBroker: for access control, use [Permit].
 //
 // A request that only lists, such as Metadata for all topics, is forwarded without asking. Other
@@ -48,10 +48,10 @@ func hasNames(key fastcodec.APIKey, response bool) bool {
 }
 
 // repeatsNames reports whether responses need no filter, since they have only names that were
-// checked in requests. The first two are worth not holding; the third doesn't tell their kind. An
-// assignment follows from a subscription that was checked.
+// checked in requests. The first two are worth not holding; the third doesn't tell their kind. A share
+// group's assignment follows from a subscription that was checked.
 func repeatsNames(key fastcodec.APIKey) bool {
-	return key == fastcodec.Produce || key == fastcodec.Fetch || key == fastcodec.FindCoordinator || assigns(key)
+	return key == fastcodec.Produce || key == fastcodec.Fetch || key == fastcodec.FindCoordinator || key == fastcodec.ShareGroupHeartbeat
 }
 
 type authorizer struct {

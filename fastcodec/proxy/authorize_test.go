@@ -64,6 +64,9 @@ func TestRefusedNamesOfAllVectorsReachNeitherBrokerNorLists(t *testing.T) {
 		}
 		c := newTrial(t, p)
 		if v.Response() {
+			if v.API == fastcodec.ConsumerGroupHeartbeat { // other members keep their assignments
+				c.askJSON(v.API, 1, `{"subscribedTopicRegex":".*"}`)
+			}
 			if !repeatsNames(v.API) {
 				c.broker = func(parcel) []byte { return sent.body }
 				smallest := parcel{t: t, key: v.API, version: v.Version}.layout().AppendSmallest(nil)

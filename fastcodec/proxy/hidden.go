@@ -4,6 +4,8 @@
 package proxy
 
 import (
+	"cmp"
+
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/api/describetopicpartitions"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/partial"
@@ -29,7 +31,7 @@ func (s *Session) showTopics(e *entry, frame []byte) ([]byte, error) {
 // filtersTopics reports whether the response to e may have hidden topics by id only, which the
 // Rewriter can't tell.
 func (s *Session) filtersTopics(e *entry) bool {
-	return s.edits().topics.Response != nil && !repeatsNames(e.key()) &&
+	return s.edits().topics.Response != nil && !repeatsNames(e.key()) && !s.keepsAssignment(e.key()) &&
 		has(e.key(), true, e.version(), layout.EntityTopicID) && !has(e.key(), true, e.version(), layout.EntityTopic)
 }
 
@@ -38,7 +40,7 @@ func (s *Session) filterTopics(e *entry, frame []byte) ([]byte, error) {
 	if !s.filtersTopics(e) {
 		return nil, nil
 	}
-	return s.responses.withoutNames(frame, e.key(), e.version(), func(n layout.Name) bool {
+	return s.withoutNames(&s.responses, frame, e.key(), e.version(), func(n layout.Name) bool {
 		if !onlyID(n) {
 			return false
 		}
@@ -62,20 +64,21 @@ func (s *Session) hidesUnknown(key fastcodec.APIKey, id, sent fastcodec.UUID) bo
 }
 
 // withoutNames returns a response without its hidden names, or nil if it has none.
-func (f *flow) withoutNames(frame []byte, key fastcodec.APIKey, version int16, hides func(layout.Name) bool) (out []byte, err error) {
+func (s *Session) withoutNames(f *flow, frame []byte, key fastcodec.APIKey, version int16, hides func(layout.Name) bool) (out []byte, err error) {
 	if out, err = partial.Hide(f.Room, frame, key, version, hides); out != nil {
 		f.Keep(out)
+		err = cmp.Or(err, s.noteCut(key))
 	}
 	return out, err
 }
 
 // hide leaves names out of the response. hides gets topics by name, and no patterns.
 func (r *Response) hide(hides func(*Response, layout.Name) bool) {
-	if r.err != nil {
+	if r.err != nil || r.session.keepsAssignment(r.key) {
 		return
 	}
 	s, paged := r.session, r.key == fastcodec.DescribeTopicPartitions
-	out, err := r.flow.withoutNames(r.current(), r.key, r.version, func(n layout.Name) bool {
+	out, err := s.withoutNames(r.flow, r.current(), r.key, r.version, func(n layout.Name) bool {
 		if onlyID(n) {
 			var known bool
 			if n.Text, known = s.topicText(n.ID); n.Text == nil {

@@ -34,7 +34,7 @@ func Permit(allow func(*Session, layout.Action) bool) *Handler {
 		} else if !api.Free {
 			h.HandleRequest(key, p.request)
 		}
-		if api.Adapts && !assigns(key) {
+		if api.Adapts && key != fastcodec.ShareGroupHeartbeat {
 			h.HandleResponse(key, p.response)
 		}
 	}

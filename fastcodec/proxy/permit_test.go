@@ -174,6 +174,9 @@ func TestResponsesOfAllVectorsLoseTheirDeniedNames(t *testing.T) {
 			p.topics.Learn([]byte(n.ID.String()), n.ID)
 		}
 		c := newTrial(t, p)
+		if v.API == fastcodec.ConsumerGroupHeartbeat { // other members keep their assignments
+			c.askJSON(v.API, 1, `{"subscribedTopicRegex":".*"}`)
+		}
 		c.broker = func(parcel) []byte { return sent.body }
 		got := c.askJSON(v.API, v.Version, `{}`)
 		for a, err := range got.layout().Actions(got.body, c.s.reachableTopic) {

@@ -26,7 +26,7 @@ type Options struct {
 	// names and addresses as the client does.
 	Handler *Handler
 	// Edits are made in requests and responses. If they hide a topic, its id is hidden as
-	// well, except from a group member that the topic is assigned to. Edits.Records gets the
+	// well, except from a group member that has subscribed to it by name. Edits.Records gets the
 	// name of each topic, also where a message has only the id. It is called for as many frames
 	// at a time as there are processors, to limit the memory for decompressed records.
 	Edits rewrite.Edits

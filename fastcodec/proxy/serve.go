@@ -90,6 +90,11 @@ func (s *Session) serve(b *batch, e entry, rule rule, payload []byte, silent boo
 			return refuse(err)
 		}
 	}
+	if e.key() == fastcodec.ConsumerGroupHeartbeat {
+		if err := s.noteSubscription(body, e.version()); err != nil {
+			return refuse(err)
+		}
+	}
 	if s.showsTopics(&e) || s.filtersTopics(&e) {
 		e.rule |= wholeResponse
 	}
@@ -189,7 +194,7 @@ func (s *Session) serveResponse(e *entry, frame []byte) (out []byte, err error) 
 	}
 	// Each step returns nil if it changes nothing.
 	for _, step := range [...]func(*Session, *entry, []byte) ([]byte, error){
-		(*Session).mendVersionReply, (*Session).filterTopics, (*Session).editResponse, (*Session).showTopics, (*Session).addRefused,
+		(*Session).mendVersionReply, (*Session).repeatAssignment, (*Session).filterTopics, (*Session).editResponse, (*Session).showTopics, (*Session).addRefused,
 	} {
 		switch next, err := step(s, e, frame); {
 		case err != nil:

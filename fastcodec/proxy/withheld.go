@@ -1,4 +1,4 @@
-// What a broker sends only once: assignments, the endpoints of a streams group, and acquired records.
+// What a broker sends only once: the endpoints of a streams group, and acquired records.
 
 package proxy
 
@@ -14,13 +14,6 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/api/streamsgroupheartbeat"
 	"github.com/kafkawire/kafkawire/fastcodec/layout"
 )
-
-// assigns reports whether responses carry the assignment of a group's member, which stays whole, as
-// in Kafka. The broker sends it only when it changes, so the member would never get back a topic
-// that was left out. It has only topic ids, which give access to nothing.
-func assigns(key fastcodec.APIKey) bool {
-	return key == fastcodec.ConsumerGroupHeartbeat || key == fastcodec.ShareGroupHeartbeat
-}
 
 // dropOwned removes the refused topics from the assignment that a consumer reports. Refusing its
 // heartbeats would cost the member its other topics.

@@ -1,0 +1,56 @@
+package proxy
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/kafkawire/kafkawire/fastcodec"
+)
+
+func TestRegularExpressionGetsAHiddenTopicOnlyAfterAGrant(t *testing.T) {
+	var denied bool
+	handlers := refusingWhile(&denied)
+	assigned := func(ids ...fastcodec.UUID) (text string) {
+		for _, id := range ids {
+			text += fmt.Sprintf(`,{"topicId":"%v","partitions":[0]}`, id)
+		}
+		return `{"memberId":"m","memberEpoch":1,"assignment":{"topicPartitions":[` + text[1:] + `]}}`
+	}
+	const unchanged = `{"memberId":"m","memberEpoch":1}`
+	for _, name := range []string{"Authorize", "Permit"} {
+		c := newTrial(t, newProxy(t, Options{Handler: handlers[name]}))
+		for id, topic := range c.topics {
+			c.s.proxy.topics.Learn([]byte(topic), id)
+		}
+		request := `{"groupId":"g","subscribedTopicRegex":".*"}`
+		for i, step := range []struct {
+			denied       bool
+			broker, want string
+		}{
+			{true, assigned(ownID, othersID), "#a1"},
+			{true, unchanged, "#a1"},
+			{false, `{"memberId":"other","memberEpoch":1}`, ""},
+			{false, `{"memberId":"m","errorCode":14}`, ""},
+			{false, unchanged, "#a1#b1"},
+			{false, unchanged, ""},
+			{true, assigned(othersID), ""},
+			{false, unchanged, "#b1"},
+			{true, assigned(ownID, othersID), "#a1"},
+			{true, assigned(ownID), "#a1"},
+			{false, unchanged, ""},
+			{true, assigned(ownID, othersID), "#a1"},
+			{false, `{"memberId":"m","memberEpoch":-1}`, ""},
+			{false, unchanged, ""},
+		} {
+			denied = step.denied
+			c.answersJSON(step.broker)
+			var got string
+			for _, n := range c.askJSON(fastcodec.ConsumerGroupHeartbeat, 1, request).names() {
+				got += fmt.Sprintf("#%x", n.ID.Lo)
+			}
+			if request = `{"groupId":"g"}`; got != step.want {
+				t.Errorf("%s, step %d: assigned %q, want %q", name, i, got, step.want)
+			}
+		}
+	}
+}
