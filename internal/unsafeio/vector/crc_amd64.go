@@ -8,6 +8,8 @@ import (
 	"golang.org/x/sys/cpu"
 )
 
+//lint:file-ignore U1000 Only the assembly reads the multipliers.
+
 var fastChecksum = cpu.X86.HasAVX512BW && cpu.X86.HasAVX512VL && cpu.X86.HasAVX512VBMI2 &&
 	cpu.X86.HasAVX512VPCLMULQDQ && cpu.X86.HasBMI2
 
