@@ -154,17 +154,12 @@ func (x *RequestData) grow(t *RequestTopicData) {
 }
 
 //go:noinline
-func (x *RequestData) detach() *memoryRequest {
+func (x *RequestData) detach() (mem *memoryRequest) {
 	x.Topics = append(x.Topics[:0:0], x.Topics...)
 	for i := range x.Topics {
 		p := x.Topics[i].Partitions
 		x.Topics[i].Partitions = p[:len(p):len(p)]
 	}
-	return x.dropMemory()
-}
-
-//go:noinline
-func (x *RequestData) dropMemory() (mem *memoryRequest) {
 	old := encode.Hidden(x.mem)
 	if x.mem = nil; old != nil && old.common.Parsed {
 		mem = x.resetMemory()
@@ -181,7 +176,7 @@ func (x *RequestData) dropWaste(mem *memoryRequest) {
 		n += len(x.Topics[i].Partitions)
 	}
 	if mem.topics.Wasted(n) {
-		x.dropMemory()
+		mem.owner = nil // the next call detaches x, which also frees the elements beyond its length
 	}
 }
 

@@ -142,17 +142,12 @@ func (x *ResponseData) grow(t *ResponseTopicData) {
 }
 
 //go:noinline
-func (x *ResponseData) detach() *memoryResponse {
+func (x *ResponseData) detach() (mem *memoryResponse) {
 	x.Topics = append(x.Topics[:0:0], x.Topics...)
 	for i := range x.Topics {
 		p := x.Topics[i].Partitions
 		x.Topics[i].Partitions = p[:len(p):len(p)]
 	}
-	return x.dropMemory()
-}
-
-//go:noinline
-func (x *ResponseData) dropMemory() (mem *memoryResponse) {
 	old := encode.Hidden(x.mem)
 	if x.mem = nil; old != nil && old.common.Parsed {
 		mem = x.resetMemory()
@@ -169,7 +164,7 @@ func (x *ResponseData) dropWaste(mem *memoryResponse) {
 		n += len(x.Topics[i].Partitions)
 	}
 	if mem.topics.Wasted(n) {
-		x.dropMemory()
+		mem.owner = nil // the next call detaches x, which also frees the elements beyond its length
 	}
 }
 
