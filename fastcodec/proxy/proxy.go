@@ -139,7 +139,7 @@ type Proxy struct {
 	secret        []byte // makes ids that no topic has
 	// editsFetched is set once a Handler has edited fetched records, for which it needs names.
 	editsFetched atomic.Bool
-	// guardsShares is set once a share session has met Permit, Authorize, edits of topics or a refusal.
+	// guardsShares is set once a share session has met Permit, Authorize, RefuseNames, edits of topics or a refusal.
 	// From then on, none can be
 	// continued on another connection, which wouldn't know its partitions.
 	guardsShares atomic.Bool

@@ -101,7 +101,7 @@ func (s *Session) followShareSession(body []byte, version int16) error {
 		all.byMember[member] = session
 		all.size++
 		if s.edits().editsTopics() {
-			s.proxy.guardsShares.Store(true)
+			s.guardShares()
 		}
 	}
 	for i, p := range session.partitions {
@@ -150,7 +150,13 @@ func (s *Session) mayCutShareFetch() bool {
 
 // cutsShareFetch notes that the broker may not get the partitions that the client has asked for.
 func (s *Session) cutsShareFetch() {
-	if s.shares.current.inStep = false; !s.proxy.guardsShares.Load() {
+	s.shares.current.inStep = false
+	s.guardShares()
+}
+
+// guardShares keeps clients from continuing a share session on a connection that doesn't know its partitions.
+func (s *Session) guardShares() {
+	if !s.proxy.guardsShares.Load() {
 		s.proxy.guardsShares.Store(true)
 	}
 }
@@ -162,6 +168,7 @@ func (r *Request) lacksShared() bool {
 
 // refuseUnnamed is RefuseNames for the topics that are only in the share session.
 func (r *Request) refuseUnnamed(f func(layout.Name) fastcodec.ErrorCode) {
+	r.session.guardShares()
 	for rest := r.session.shares.current.partitions; len(rest) > 0; {
 		n, atClient, named := layout.Name{Entity: layout.EntityTopic, ID: rest[0].topic, Offset: -1}, false, false
 		for ; len(rest) > 0 && rest[0].topic == n.ID; rest = rest[1:] {
@@ -318,7 +325,7 @@ func (s *Session) noteHiddenShare(topic fastcodec.UUID) {
 		}
 	}
 	s.shares.byMember, s.shares.size = nil, 0
-	s.proxy.guardsShares.Store(true)
+	s.guardShares()
 }
 
 func inShareSession(key fastcodec.APIKey) bool {

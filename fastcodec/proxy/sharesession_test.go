@@ -92,6 +92,10 @@ func TestHandlersThatRefuseNothingLeaveShareSessionsAlone(t *testing.T) {
 			first.ask(fastcodec.ShareFetch, 1, shareFetchOf(0, ownID, othersID))
 			for i, c := range []*trial{first, newTrial(t, p)} {
 				req := shareFetchOf(int32(1 + i))
+				if c != first && h != logs { // RefuseNames couldn't be asked about the session's topics
+					c.ask(fastcodec.ShareFetch, 1, req).wantResults("=122")
+					continue
+				}
 				c.ask(fastcodec.ShareFetch, 1, req).wantResults("")
 				if sent := encoded(t, req, 1); !bytes.Equal(body, sent) || len(c.seen) != 1 || !bytes.Equal(c.seen[0].body, sent) {
 					t.Errorf("%v, connection %d: sent %x, the Handler sees %x, the broker %v", key, i, sent, body, c.seen)
