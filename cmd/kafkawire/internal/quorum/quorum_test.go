@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -175,10 +176,10 @@ func TestCheckDecidesWithinItsTimeout(t *testing.T) {
 
 func TestDescribeFindsTheLeaderOrSaysWhyNot(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var start time.Time
+		var start atomic.Pointer[time.Time] // the mocks of an earlier row may still be answering
 		leadsAfter := func(d time.Duration) *brokertest.Broker {
 			return node(3, func(p *partition) {
-				if time.Since(start) < d {
+				if time.Since(*start.Load()) < d {
 					*p = partition{ErrorCode: fastcodec.CodeNotLeaderOrFollower}
 				}
 			})
@@ -203,10 +204,10 @@ func TestDescribeFindsTheLeaderOrSaysWhyNot(t *testing.T) {
 			{"not authorized", cluster(nodes{"a:1": denies}, "a:1"), 0, "CLUSTER_AUTHORIZATION_FAILED"},
 			{"ZooKeeper", cluster(nodes{"a:1": zooKeeper}, "a:1"), 0, "may not use KRaft"},
 		} {
-			start = time.Now()
+			start.Store(new(time.Now()))
 			s, err := tt.cluster.Describe(t.Context())
 			checkError(t, tt.name, err, tt.want)
-			if took := time.Since(start); took != tt.took || err == nil && s.LeaderID != 1 {
+			if took := time.Since(*start.Load()); took != tt.took || err == nil && s.LeaderID != 1 {
 				t.Errorf("%s: %+v after %v, want %v", tt.name, s, took, tt.took)
 			}
 		}
