@@ -24,8 +24,8 @@ var jobTitles = map[string]string{
 	"Job: produce": "Build batches and their Produce requests",
 	"Job: segment": "Read a log segment",
 
-	"Job: model":        "Answer Metadata from a model",
-	"Job: quorum":       "Answer DescribeQuorum from a model",
+	"Job: model":        "Answer Metadata from in-memory state",
+	"Job: quorum":       "Answer DescribeQuorum from in-memory state",
 	"Job: split":        "Split a Produce request by leader",
 	"Job: merge":        "Merge three Produce responses",
 	"Job: change":       "Change fields of a Fetch request",
@@ -91,7 +91,7 @@ func (r *results) markdown() []byte {
 	parts := map[string]string{
 		"varints": varints.text("function"), "messages": messages.text("benchmark"), "rewrites": rewrites.text("benchmark"),
 		"records": records.text("benchmark"), "jobs": jobs.text("job"), "languages": languages.text("ratio"), "proxy": r.brokerTables(),
-		"statistic": "A figure is the median over the rounds, and ± is its 95% confidence interval, which needs 6 rounds. Ratios are taken round by round. " + r.spreads(),
+		"statistic": "A figure is the median over the rounds, and ± is its 95% confidence interval. Ratios are taken round by round. " + r.spreads(),
 	}
 	if r.least {
 		parts["statistic"] = "Figures come from the least time of all rounds."
@@ -163,7 +163,7 @@ func marked(ratio benchmath.Summary) string {
 
 const (
 	allocationsColumn = "allocations, ours vs theirs"
-	differenceColumn  = "different work"
+	differenceColumn  = "how the work differs"
 )
 
 // A table has its rows and columns in the order in which they were first set.

@@ -12,7 +12,7 @@ func Instructions() string {
 		names = append(names, "AVX-512 for checksums")
 	}
 	if fastRecords {
-		names = append(names, "AVX2 for building")
+		names = append(names, "AVX2 for building batches")
 	}
 	if names == nil {
 		return "no vector instructions"
