@@ -19,16 +19,18 @@ import (
 // fastcodec/api. It is for sending req through another client; [Conn.Do] chooses by itself.
 //
 // At each version from lowest to highest, every topic keeps its name or its id, and an empty or
-// null list of topics keeps its meaning, none or all. Fields that Kafka marks as ignorable can
-// still be dropped. ok is false if no version fits, or if req is of another type.
+// null list keeps its meaning, none or all. Other fields can be dropped only if Kafka marks them
+// as ignorable. ok is false if no version fits, or if req is of another type.
+//
+// AppendTo can still fail, as for a string that is too long, or for UnknownTags at a version
+// without tagged fields.
 func Fit(req fastcodec.Appender) (lowest, highest int16, ok bool) {
 	t, _ := typeOf(req, nil)
 	if t == nil {
 		return 0, -1, false
 	}
-	lowest, highest, _ = req.APIKey().Versions()
 	f := t.fit(req)
-	s := between(lowest, highest) & f.writable & f.identified
+	s := t.versions & f.writable & f.identified
 	gaps := between(0, s.highest()) &^ s
 	return gaps.highest() + 1, s.highest(), s != 0
 }
@@ -41,8 +43,9 @@ type fit struct {
 
 // requestType describes a generated RequestData.
 type requestType struct {
-	path   string // of its package
-	fields []field
+	path     string     // of its package
+	versions versionSet // without those that list less than later ones
+	fields   []field
 }
 
 // field is a field whose value can rule out versions.
@@ -86,7 +89,12 @@ func typeOf(req fastcodec.Appender, resp fastcodec.Message) (*requestType, error
 		if err != nil {
 			return nil, err
 		}
-		cached = &requestType{data.PkgPath(), fieldsOf(m.Root, data, m.Valid)}
+		m.MergeStructs() // as the generator does, so that both have the same fields
+		lowest := m.Valid.Min
+		for _, listed := range m.Lists {
+			lowest = max(lowest, listed.Versions.Min) // ListConfigResources v0 lists no topics or groups
+		}
+		cached = &requestType{data.PkgPath(), between(lowest, m.Valid.Max), fieldsOf(m.Root, data, m.Valid)}
 		requestTypes.Store(data, cached)
 	}
 	t := cached.(*requestType)
@@ -101,15 +109,15 @@ func fieldsOf(s *schema.Struct, t reflect.Type, occurs schema.Versions) (fields 
 	topicVaries := slices.ContainsFunc(s.Fields, func(f *schema.Field) bool {
 		return f.IdentifiesTopic() && !f.Versions.Covers(occurs)
 	})
+	hasTopic := slices.ContainsFunc(s.Fields, func(f *schema.Field) bool {
+		return f.IdentifiesTopic() && !f.Versions.And(occurs).Empty() // or else the enclosing struct has it
+	})
 	for i, f := range s.Fields {
-		there := f.Versions.And(occurs)
-		if there.Empty() {
-			continue
-		}
+		there := f.Versions.And(occurs) // empty if only another use of s has f, as with OffsetFetch's topic ids
 		member := t.Field(i) // the generator keeps the order
 		x := field{
 			index: i, versions: between(there.Min, there.Max), isSet: isSet(f, member.Type),
-			required: !f.Ignorable && there != occurs, identifies: topicVaries && f.IdentifiesTopic(),
+			required: !f.Ignorable && there != occurs, identifies: hasTopic && topicVaries && f.IdentifiesTopic(),
 		}
 		x.notNull, x.notEmpty = otherMeaning(f, there, true), otherMeaning(f, there, false)
 		if f.Struct != nil {
@@ -196,7 +204,7 @@ func fitOf(fields []field, v reflect.Value) fit {
 			all.narrow(fitOf(fields, v.Index(i)), allVersions)
 		}
 	case reflect.Struct:
-		var identified versionSet
+		identified, hasTopic := versionSet(0), false
 		for i := range fields {
 			f := &fields[i]
 			value := v.Field(f.index)
@@ -214,13 +222,13 @@ func fitOf(fields []field, v reflect.Value) fit {
 				all.writable &= f.versions
 			}
 			if f.identifies {
-				identified |= f.versions
+				identified, hasTopic = identified|f.versions, true
 			}
 			if f.nested != nil {
 				all.narrow(fitOf(f.nested, value), f.versions)
 			}
 		}
-		if identified != 0 {
+		if hasTopic {
 			all.identified &= identified
 		}
 	}

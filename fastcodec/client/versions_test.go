@@ -9,6 +9,9 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/api/deletetopics"
 	"github.com/kafkawire/kafkawire/fastcodec/api/fetch"
 	"github.com/kafkawire/kafkawire/fastcodec/api/findcoordinator"
+	"github.com/kafkawire/kafkawire/fastcodec/api/leaderandisr"
+	"github.com/kafkawire/kafkawire/fastcodec/api/listconfigresources"
+	"github.com/kafkawire/kafkawire/fastcodec/api/listtransactions"
 	"github.com/kafkawire/kafkawire/fastcodec/api/metadata"
 	"github.com/kafkawire/kafkawire/fastcodec/api/offsetfetch"
 	"github.com/kafkawire/kafkawire/fastcodec/api/produce"
@@ -100,6 +103,14 @@ func TestFit(t *testing.T) {
 		{"no topics", asks([]metadata.RequestTopicData{}), 1, 13},
 		{"all topics", asks(nil), 0, 13},
 		{"all offsets", &offsetfetch.RequestData{GroupID: name}, 2, 7},
+		{"offsets by id, without Groups", &offsetfetch.RequestData{Topics: []offsetfetch.RequestTopicData{{TopicID: id}}}, 0, -1},
+		{"offsets by name and id, without Groups", &offsetfetch.RequestData{Topics: []offsetfetch.RequestTopicData{{Topic: name, TopicID: id}}}, 0, 7},
+		{"partition that repeats its topic", &leaderandisr.RequestData{TopicStates: []leaderandisr.RequestTopicStateData{
+			{Topic: name, Partitions: []leaderandisr.RequestPartitionStateData{{Topic: name}}},
+		}}, 2, 7},
+		{"field of later partitions", &leaderandisr.RequestData{UngroupedPartitionStates: []leaderandisr.RequestPartitionStateData{{LeaderRecoveryState: 1}}}, 0, -1},
+		{"all resources", &listconfigresources.RequestData{}, 1, 1},
+		{"all transactions", &listtransactions.RequestData{DurationFilter: -1}, 0, 2},
 		{"added field", &findcoordinator.RequestData{Key: name, KeyType: 1}, 1, 3},
 		{"own type", wrapped{produces()}, 0, -1},
 		{"a response", &produce.ResponseData{}, 0, -1},

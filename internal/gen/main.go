@@ -97,7 +97,7 @@ func messageFiles(files map[string]string, m *schema.Message, about schema.Descr
 		return err
 	}
 	folder, name := place(m)
-	merge(m)
+	m.MergeStructs()
 	if err := setNames(m, name); err != nil {
 		return err
 	}

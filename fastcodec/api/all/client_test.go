@@ -1,14 +1,18 @@
 package all_test
 
 import (
+	"cmp"
 	"maps"
+	"reflect"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/api/all"
 	"github.com/kafkawire/kafkawire/fastcodec/client"
 	"github.com/kafkawire/kafkawire/fastcodec/layout"
+	"github.com/kafkawire/kafkawire/internal/schema"
 	"github.com/kafkawire/kafkawire/internal/testkit/brokertest"
 )
 
@@ -81,8 +85,8 @@ func TestFitKeepsTheTopicsOfEveryRequest(t *testing.T) {
 		if m.Layout.Name() != key.String()+"Request" || in.Flavor == "unknown-tags" {
 			continue
 		}
-		if key == fastcodec.ListConfigResources {
-			continue // v0 lists only client metrics, whatever it contains
+		if key == fastcodec.ListConfigResources && m.Version == 0 {
+			continue // it lists client metrics, but its struct is that of a request for everything
 		}
 		c := all.Request(key)
 		if err := c.View.Parse(in.body, m.Version); err != nil {
@@ -101,5 +105,32 @@ func TestFitKeepsTheTopicsOfEveryRequest(t *testing.T) {
 				t.Errorf("%v at v%d: topics %v, want %v; error %v", &in, version, got, want, err)
 			}
 		}
+	}
+}
+
+// Package client finds a struct's fields by their positions in the schema.
+func TestStructsOfRequestsHaveTheFieldsOfTheirSchemasInOrder(t *testing.T) {
+	var compare func(*schema.Struct, reflect.Type)
+	compare = func(s *schema.Struct, data reflect.Type) {
+		if data.Kind() != reflect.Struct {
+			data = data.Elem()
+		}
+		for i, f := range s.Fields {
+			member := data.Field(i)
+			if name, _, _ := strings.Cut(member.Tag.Get("kafka"), " "); cmp.Or(name, member.Name) != f.Name {
+				t.Fatalf("%v has %s in place of %s", data, member.Name, f.Name)
+			}
+			if f.Struct != nil {
+				compare(f.Struct, member.Type)
+			}
+		}
+	}
+	for key := range fastcodec.APIKeys() {
+		m, err := schema.ByName(key.String() + "Request")
+		if err != nil {
+			t.Fatal(err)
+		}
+		m.MergeStructs()
+		compare(m.Root, reflect.TypeOf(all.Request(key).Data))
 	}
 }
