@@ -25,18 +25,18 @@ func Do(ctx context.Context, to kmsg.Requestor, req fastcodec.Appender, resp fas
 	}
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	if _, err := to.Request(ctx, &call{req: req, resp: resp, lowest: lowest, highest: highest, cancel: cancel}); err != nil {
+	c := &call{req: req, lowest: lowest, highest: highest, cancel: cancel}
+	if _, err := to.Request(ctx, c); err != nil {
 		return cmp.Or(context.Cause(ctx), err)
 	}
-	return nil
+	return resp.Parse(c.reply, c.version) // not in ReadFrom, which kgo calls even after a timeout
 }
 
 // call is both a kmsg.Request and its kmsg.Response.
 type call struct {
 	req                      fastcodec.Appender
-	resp                     fastcodec.Message
 	lowest, highest, version int16
-	body                     []byte
+	body, reply              []byte
 	cancel                   context.CancelCauseFunc
 }
 
@@ -59,6 +59,6 @@ func (c *call) Key() int16                  { return int16(c.req.APIKey()) }
 func (c *call) MaxVersion() int16           { return c.highest }
 func (c *call) GetVersion() int16           { return c.version }
 func (c *call) AppendTo(dst []byte) []byte  { return append(dst, c.body...) }
-func (c *call) ReadFrom(body []byte) error  { return c.resp.Parse(body, c.version) }
+func (c *call) ReadFrom(body []byte) error  { c.reply = body; return nil }
 func (c *call) ResponseKind() kmsg.Response { return c }
 func (c *call) RequestKind() kmsg.Request   { return c }

@@ -1,6 +1,7 @@
 package kgoadapter
 
 import (
+	"context"
 	"errors"
 	"os"
 	"slices"
@@ -12,6 +13,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/api/all"
 	"github.com/kafkawire/kafkawire/fastcodec/api/deletetopics"
+	"github.com/kafkawire/kafkawire/fastcodec/api/heartbeat"
 	"github.com/kafkawire/kafkawire/fastcodec/api/offsetcommit"
 	"github.com/kafkawire/kafkawire/fastcodec/api/produce"
 	"github.com/kafkawire/kafkawire/fastcodec/layout"
@@ -47,12 +49,16 @@ func connect(t *testing.T, highest map[fastcodec.APIKey]int16) (*kgo.Broker, cha
 		requests <- got
 		return all.Response(r.Key()).Data
 	}}
+	return dial(t, &b), requests
+}
+
+func dial(t *testing.T, b *brokertest.Broker) *kgo.Broker {
 	cl, err := kgo.NewClient(kgo.SeedBrokers(brokertest.Listen(t, b.Serve)), kgo.DisableClientMetrics())
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(cl.Close)
-	return cl.SeedBrokers()[0], requests
+	return cl.SeedBrokers()[0]
 }
 
 func TestNoRequestLosesItsTopic(t *testing.T) {
@@ -106,6 +112,32 @@ func TestNoRequestLosesItsTopic(t *testing.T) {
 				t.Errorf("%d requests arrived, want only the next one; error %v", len(requests), err)
 			}
 		})
+	}
+}
+
+// kgo keeps the connection after a cancellation, and reads the response when it comes.
+func TestLateResponseLeavesTheViewAlone(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	returned := make(chan struct{})
+	b := brokertest.Broker{Answer: func(r brokertest.Request) fastcodec.Appender {
+		if ctx.Err() == nil {
+			cancel()
+			<-returned
+			return &heartbeat.ResponseData{ErrorCode: fastcodec.CodeRebalanceInProgress}
+		}
+		return &heartbeat.ResponseData{}
+	}}
+	broker := dial(t, &b)
+	var resp heartbeat.Response
+	err := Do(ctx, broker, &heartbeat.RequestData{}, &resp)
+	if err := resp.Parse([]byte{0, 0}, 0); err != nil {
+		t.Error(err)
+	}
+	if close(returned); !errors.Is(err, context.Canceled) {
+		t.Fatal(err)
+	}
+	if err := Do(t.Context(), broker, &heartbeat.RequestData{}, new(heartbeat.Response)); err != nil || resp.ErrorCode() != 0 {
+		t.Errorf("the view has the late response's %v; error %v", resp.ErrorCode(), err)
 	}
 }
 
