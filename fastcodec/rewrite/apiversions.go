@@ -37,7 +37,7 @@ func (e *editor) versions(b []byte, off int) int {
 	lowest, highest := int16(binary.BigEndian.Uint16(b[off+2:])), int16(binary.BigEndian.Uint16(b[off+4:]))
 	low, high, known := v.allowed(key)
 	switch {
-	case slices.Contains(v.Hide, key) || !known && (r.isolates || v.Range != nil):
+	case slices.Contains(v.Hide, key), !known && v.Range != nil, !key.Known() && r.isolates:
 		return hidden
 	case !known || !v.clamps():
 		return off
@@ -68,6 +68,11 @@ func (v *Versions) allowed(key fastcodec.APIKey) (lowest, highest int16, ok bool
 		lowest, highest = max(lowest, low), min(highest, high)
 	}
 	return lowest, highest, ok
+}
+
+// hiddenAPI returns the error of a request for an API in Versions.Hide.
+func hiddenAPI(key fastcodec.APIKey, version int16) error {
+	return &fastcodec.Error{Message: key.String() + "Request", Version: version, Offset: -1, Err: ErrRefused, Want: "an API that isn't hidden"}
 }
 
 // askAgain is the plan for an unknown version of ApiVersions, whose response can't be clamped.

@@ -186,3 +186,40 @@ func TestClampAndRangeRefuseUnknownVersionsAndDoNotOfferThem(t *testing.T) {
 		}
 	}
 }
+
+func TestHiddenAPIIsRefusedAtUnknownVersionsAndKeys(t *testing.T) {
+	const unknown = 200
+	for _, c := range []struct {
+		key     fastcodec.APIKey
+		version int16
+		clamp   bool
+	}{{fastcodec.DeleteTopics, 99, false}, {unknown, 0, false}, {unknown, 0, true}} {
+		r := compiled(t, Edits{Versions: Versions{Clamp: c.clamp, Hide: []fastcodec.APIKey{fastcodec.DeleteTopics, unknown}}}, false)
+		_, _, err := r.Request(nil, frameOf(headOf(&vector{API: c.key, Kind: "request", Version: c.version}, 1), 12, nil), nil)
+		if !errors.Is(err, ErrRefused) {
+			t.Errorf("%+v: %v", c, err)
+		}
+	}
+}
+
+func TestUnknownAPIIsOfferedOnlyIfItIsForwardedAndInRange(t *testing.T) {
+	wide := Versions{Range: func(fastcodec.APIKey) (int16, int16, bool) { return 0, 99, true }}
+	known, unknown := [3]int{int(fastcodec.Metadata), 0, 1}, [3]int{200, 0, 1}
+	for name, c := range map[string]struct {
+		edits Edits
+		want  string
+	}{
+		"Clamp":           {Edits{Versions: Versions{Clamp: true}}, versionsOf(known, unknown)},
+		"Range":           {Edits{Versions: wide}, versionsOf(known, unknown)},
+		"Range and names": {Edits{Versions: wide, Topics: renamed}, versionsOf(known)},
+		"known APIs":      {Edits{Versions: Versions{Range: fastcodec.APIKey.Versions}}, versionsOf(known)},
+	} {
+		got, err := exchange(t, compiled(t, c.edits, false), fastcodec.APIVersions, 3, true, &Context{}, versionsOf(known, unknown))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if d := jsonEqual(t, []byte(got), []byte(c.want)); d != nil {
+			t.Errorf("%s: %v", name, d)
+		}
+	}
+}

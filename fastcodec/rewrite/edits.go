@@ -163,15 +163,16 @@ type Topic struct {
 // Versions edits the responses to ApiVersions, from which clients learn what they can
 // send. Versions of features aren't edited.
 type Versions struct {
-	// Clamp restricts the versions of each API to those that this module can read. Set it
-	// along with any other edit, so that later Kafka releases can't bypass that edit.
+	// Clamp restricts the versions of each known API to those that this module can read. Set
+	// it along with any other edit, so that later versions can't bypass that edit.
 	//
 	// If a client asks with an unknown version of ApiVersions, it gets UNSUPPORTED_VERSION
 	// and asks again with a known one. Unknown versions of other known APIs are errors
 	// (fastcodec.ErrVersion).
 	Clamp bool
 	// Range, if not nil, implies Clamp. It further restricts an API to the versions that
-	// it returns, or hides the API if ok is false.
+	// it returns, or hides the API if ok is false. It is also called for unknown APIs:
+	// set it to fastcodec.APIKey.Versions to hide them all.
 	Range func(key fastcodec.APIKey) (lowest, highest int16, ok bool)
 	// Hide lists APIs to hide. Requests for them are refused (ErrRefused).
 	Hide []fastcodec.APIKey

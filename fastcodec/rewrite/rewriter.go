@@ -146,12 +146,15 @@ func (r *Rewriter) find(key fastcodec.APIKey, version int16, response bool) (*pl
 // newPlan compiles the plan that is to be kept at a place. If two goroutines compile the
 // same plan, the first to finish wins.
 func (r *Rewriter) newPlan(at *atomic.Pointer[plan], key fastcodec.APIKey, version int16, response bool) (*plan, error) {
+	refused := !response && slices.Contains(r.edits.Versions.Hide, key)
 	if at == nil {
 		switch clamps := r.edits.Versions.clamps(); {
 		case clamps && key == fastcodec.APIVersions:
 			return askAgain, nil
 		case clamps && key.Known(), r.isolates:
 			return nil, fastcodec.UnsupportedVersion(key, !response, version)
+		case refused:
+			return nil, hiddenAPI(key, version)
 		}
 		return nil, nil
 	}
@@ -159,8 +162,8 @@ func (r *Rewriter) newPlan(at *atomic.Pointer[plan], key fastcodec.APIKey, versi
 	if m := schemaOf(key, response); m != nil {
 		p = r.compile(m, version, response)
 	}
-	if !response && slices.Contains(r.edits.Versions.Hide, key) {
-		p.err = &fastcodec.Error{Message: key.String() + "Request", Version: version, Offset: -1, Err: ErrRefused, Want: "an API that isn't hidden"}
+	if refused {
+		p.err = hiddenAPI(key, version)
 	}
 	if !at.CompareAndSwap(nil, p) {
 		p = at.Load()
