@@ -20,6 +20,9 @@ type Limits struct {
 	// Index is the maximum size of the index of one message, in words of 4 bytes. The
 	// default is 2^25 (128 MiB). The densest message takes 7 bytes of index per byte of
 	// its body; large messages usually take less than one.
+	//
+	// Only DefaultLimits.Index has an effect, since a Reader and Split build no index. To
+	// give one view another limit, call its SetIndexLimit.
 	Index int
 }
 
