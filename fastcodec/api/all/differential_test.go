@@ -18,7 +18,7 @@ var executions = flag.Int("executions", 0, "number of inputs of TestDamagedBodie
 func TestDamagedBodies(t *testing.T) {
 	n := cmp.Or(*executions, testenv.Scale(20_000, 200_000))
 	all := messages(t)
-	if *executions == 0 {
+	if *executions == 0 && !testenv.Long() {
 		all = sampledLayouts(t)
 	}
 	seeds, err := conform.Seeds(all)

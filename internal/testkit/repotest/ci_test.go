@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 )
@@ -37,6 +38,17 @@ func TestCINamesWhatItDidNotRun(t *testing.T) {
 		out, err := cmd.CombinedOutput()
 		if cmd.ProcessState.ExitCode() != test.code || !strings.Contains(string(out), test.want) {
 			t.Errorf("%+v: %v\n%s", test, err, out)
+		}
+	}
+}
+
+// The stage load finds its packages by such calls in the test files of the main module.
+func TestStageLoadFindsEveryLongTest(t *testing.T) {
+	call := regexp.MustCompile(`testenv\.(Load|Long|Sample|Scale)\(`)
+	for _, name := range files(t, ".", ".go") {
+		searched := strings.HasSuffix(name, "_test.go") && !strings.HasPrefix(name, "bench/") && !strings.HasPrefix(name, "interop/")
+		if !searched && call.MatchString(read(t, name)) {
+			t.Errorf("%s has long tests that the stage load doesn't run", name)
 		}
 	}
 }
