@@ -2,6 +2,7 @@
 package brokertest
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"net"
@@ -35,6 +36,8 @@ type Broker struct {
 	Token func(token string) (challenge string, err error)
 	// LifetimeMs is the lifetime of a SASL session.
 	LifetimeMs int64
+	// FeaturesEpoch, unless it is 0, is the epoch of the finalized features in ApiVersions.
+	FeaturesEpoch int64
 }
 
 // Listen calls serve for each connection to the returned address, until the test ends.
@@ -143,6 +146,7 @@ func (b *Broker) highest(key fastcodec.APIKey) int16 {
 
 func (b *Broker) versions() fastcodec.Appender {
 	resp := apiversions.NewResponseData()
+	resp.FinalizedFeaturesEpoch = cmp.Or(b.FeaturesEpoch, -1)
 	for key := range fastcodec.APIKeys() {
 		if highest := b.highest(key); highest >= 0 {
 			resp.APIKeys = append(resp.APIKeys, apiversions.ResponseAPIKeyData{APIKey: key, MaxVersion: highest})

@@ -9,6 +9,7 @@ import (
 	"strconv"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/api/apiversions"
 	"github.com/kafkawire/kafkawire/fastcodec/api/describecluster"
 	"github.com/kafkawire/kafkawire/fastcodec/api/describequorum"
 	"github.com/kafkawire/kafkawire/fastcodec/client"
@@ -32,26 +33,34 @@ type answer struct {
 	controllers   []string // the addresses of all that have ever registered
 	ids           []int32  // and their ids
 	unsupported   bool     // its metadata.version is too old, or it has had no leader since it started
+	unloaded      bool     // the latter, since ApiVersions has no finalized features
 }
 
-// ask asks an address about its cluster, and then about the quorum. Before each question it sends
-// a partial answer, since a node can freeze, and a broker keeps the second until there is a leader.
+// ask asks an address about its cluster, and then about the quorum. It sends a partial answer at each
+// sign of life, since a node can freeze, and a broker keeps the second question until there is a leader.
 func (c *Cluster) ask(ctx context.Context, address string, partial chan<- answer) answer {
-	conn, err := client.Dial(ctx, address, c.Options)
+	a, awaited := answer{address: address}, "the handshake or login"
+	alive := func() {
+		select {
+		case partial <- a.awaiting(awaited):
+		case <-ctx.Done():
+		}
+	}
+	conn, err := c.dial(ctx, address, alive)
 	if err != nil {
 		return answer{address: address, err: err}
 	}
 	defer conn.Close()
-	a := answer{address: address}
-	partial <- a.awaiting(fastcodec.DescribeCluster)
+	awaited = "DescribeCluster"
+	alive()
 	_, _, broker := conn.Versions(fastcodec.Metadata)
 	unnamed := a.describeCluster(ctx, conn, broker)
-	if !expired(ctx) {
-		partial <- a.awaiting(fastcodec.DescribeQuorum)
+	if awaited = "DescribeQuorum"; !expired(ctx) {
+		alive()
 	}
 	if err = c.describeQuorum(ctx, conn, &a); errors.Is(err, net.ErrClosed) && !a.reached {
 		// A gateway can refuse DescribeCluster by closing the connection.
-		if conn, err = client.Dial(ctx, address, c.Options); err == nil {
+		if conn, err = c.dial(ctx, address, alive); err == nil {
 			defer conn.Close()
 			err = c.describeQuorum(ctx, conn, &a)
 		}
@@ -68,9 +77,34 @@ func (c *Cluster) ask(ctx context.Context, address string, partial chan<- answer
 	return a
 }
 
-func (a answer) awaiting(key fastcodec.APIKey) answer {
-	a.partial, a.leaderless, a.err = true, true, fmt.Errorf("%s: no response to %v", a.address, key)
+func (a answer) awaiting(what string) answer {
+	a.partial, a.leaderless, a.err = true, true, fmt.Errorf("%s: no response to %s", a.address, what)
 	return a
+}
+
+// dial returns a connection that calls alive whenever it receives something.
+func (c *Cluster) dial(ctx context.Context, address string, alive func()) (*client.Conn, error) {
+	o, dial := c.Options, c.Options.DialFunc
+	if dial == nil {
+		dial = new(net.Dialer).DialContext
+	}
+	o.DialFunc = func(ctx context.Context, network, address string) (net.Conn, error) {
+		conn, err := dial(ctx, network, address)
+		return watchedConn{conn, alive}, err
+	}
+	return client.Dial(ctx, address, o)
+}
+
+type watchedConn struct {
+	net.Conn
+	alive func()
+}
+
+func (c watchedConn) Read(p []byte) (n int, err error) {
+	if n, err = c.Conn.Read(p); n > 0 {
+		c.alive()
+	}
+	return n, err
 }
 
 // describeCluster notes what the node says of its cluster. A controller names all others (KIP-919).
@@ -83,7 +117,10 @@ func (a *answer) describeCluster(ctx context.Context, conn *client.Conn, broker 
 		return err
 	}
 	if a.reached = true; resp.ErrorCode() != 0 {
-		a.unsupported = resp.ErrorCode() == fastcodec.CodeUnsupportedVersion
+		if a.unsupported = resp.ErrorCode() == fastcodec.CodeUnsupportedVersion; a.unsupported {
+			req, resp := apiversions.RequestData{ClientSoftwareName: []byte("kafkawire"), ClientSoftwareVersion: []byte("1")}, apiversions.Response{}
+			a.unloaded = conn.DoVersion(ctx, 3, &req, &resp) == nil && resp.FinalizedFeaturesEpoch() < 0
+		}
 		return resp.ErrorCode().Err()
 	}
 	if a.clusterID = string(resp.ClusterID()); resp.EndpointType() != fastcodec.EndpointController {

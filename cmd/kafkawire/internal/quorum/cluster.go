@@ -36,7 +36,7 @@ func (c *Cluster) Describe(ctx context.Context) (*State, error) { return c.surve
 func (c *Cluster) survey(ctx context.Context, patient bool, agreed *State) (*State, error) {
 	ctx, cancel := context.WithTimeout(ctx, c.Timeout)
 	defer cancel()
-	answers := make(chan answer, 3*max(len(c.Addresses), maxAddresses)) // two partial ones and the last
+	partial, answers := make(chan answer), make(chan answer, max(len(c.Addresses), maxAddresses))
 	asking, last := map[string]bool{}, map[string]answer{}
 	askAll := func() {
 		for _, address := range c.all() {
@@ -49,40 +49,39 @@ func (c *Cluster) survey(ctx context.Context, patient bool, agreed *State) (*Sta
 				if again {
 					sleep(ctx, pause)
 				}
-				answers <- c.ask(ctx, address, answers)
+				answers <- c.ask(ctx, address, partial)
 			}()
 		}
 	}
 	askAll()
-	// An address that is silent for this long is taken for frozen.
+	// An address that is silent for one or two such periods is taken for frozen.
 	silence := min(FetchTimeout, c.Timeout/4)
-	grace := time.After(silence)
+	period, silent := time.After(silence), 0
 	for {
 		var a answer
 		select {
-		case <-grace:
-			grace = nil
+		case <-period:
+			period, silent = time.After(silence), silent+1
+		case a = <-partial:
 		case a = <-answers:
-			if !a.partial {
-				delete(asking, a.address)
-			}
-			// The timeout and a partial answer say less than an earlier answer.
-			if old, again := last[a.address]; !again || !expired(ctx) && (old.partial || !a.partial) {
-				if last[a.address] = a; a.partial || a.follower && old.partial {
-					grace = time.After(silence) // for the next response, or that of the leader it names
-				}
-			}
-			if a.follower {
-				c.learn(a.controllers)
+			delete(asking, a.address)
+		}
+		// The timeout and a partial answer say less than an earlier answer.
+		if old, again := last[a.address]; a.address != "" && (!again || !expired(ctx) && (old.partial || !a.partial)) {
+			if last[a.address] = a; a.partial || a.follower && old.partial {
+				period, silent = time.After(silence), 0 // for the next response, or that of the leader it names
 			}
 		}
-		s, pending := c.compare(last)
+		if a.follower {
+			c.learn(a.controllers)
+		}
+		s, wait := c.compare(last)
 		if s != nil && agreed != nil && s.sameQuorum(agreed) {
 			s.ClusterID, s.Unanswered, s.Disagreement = agreed.ClusterID, agreed.Unanswered, nil
 			return s, nil
 		}
 		disagree := s != nil && s.Disagreement != nil
-		if s != nil && (!pending || grace == nil) && !(disagree && patient) {
+		if s != nil && silent >= wait && !(disagree && patient) {
 			return s, nil
 		}
 		if (a.leaderless && !a.partial || disagree) && !expired(ctx) {

@@ -10,11 +10,11 @@ import (
 )
 
 // compare returns the first state among the answers, or nil, and notes in it whether the others fit.
-// pending reports that an address that matters has yet to answer.
+// wait is the number of silent periods to wait for the addresses that matter and have yet to answer.
 //
 // The given addresses matter, and the leaders that they name. Other controllers, which may have left
 // the quorum long ago, matter only if none of those has a state.
-func (c *Cluster) compare(last map[string]answer) (_ *State, pending bool) {
+func (c *Cluster) compare(last map[string]answer) (_ *State, wait int) {
 	addresses := slices.Clone(c.Addresses)
 	for _, address := range c.Addresses {
 		if leader := last[address].leaderAddress; slices.Contains(c.learned, leader) && last[address].follower && !slices.Contains(addresses, leader) {
@@ -27,19 +27,26 @@ func (c *Cluster) compare(last map[string]answer) (_ *State, pending bool) {
 	}
 	first := slices.IndexFunc(addresses, leads)
 	if first < 0 {
-		return nil, false
+		return nil, 0
 	}
 	s := *last[addresses[first]].state
 	var reached []answer
 	// A quorum has one metadata.version. Directory ids came later than DescribeCluster at controllers.
 	supported := slices.ContainsFunc(addresses, func(address string) bool { return last[address].leader != nil }) ||
 		slices.ContainsFunc(s.Voters, func(r Replica) bool { return r.DirectoryID != "" })
+	// Kafka's leaders have finalized features, but those of other implementations may not.
+	loaded := !slices.ContainsFunc(addresses, func(address string) bool { return leads(address) && last[address].unloaded })
 	agree := true
 	for i, address := range addresses {
 		a, answered := last[address]
-		if pending = pending || !answered || a.partial; a.reached {
+		if a.partial {
+			wait = 2 // it has responded, so it is more likely slow than frozen
+		} else if !answered {
+			wait = max(wait, 1)
+		}
+		if a.reached {
 			s.ClusterID = cmp.Or(s.ClusterID, a.clusterID)
-			reached, agree = append(reached, a), agree && a.fits(&s) && !(a.unsupported && supported)
+			reached, agree = append(reached, a), agree && a.fits(&s) && !(a.unsupported && supported || a.unloaded && loaded)
 		}
 		if i < len(c.Addresses) && (!a.reached || a.partial || a.unserved) {
 			s.Unanswered = append(s.Unanswered, address)
@@ -52,7 +59,7 @@ func (c *Cluster) compare(last map[string]answer) (_ *State, pending bool) {
 		}
 		s.Disagreement = fmt.Errorf("the addresses are not one quorum: %s", show.Printable(strings.Join(views, "; ")))
 	}
-	return &s, pending
+	return &s, wait
 }
 
 // fits reports whether a node's answer is that of a member of the quorum.
@@ -100,6 +107,8 @@ func (a *answer) view() (text string) {
 			voters = append(voters, strings.Join(strings.Fields(fmt.Sprint(r.ID, " ", r.DirectoryID, " ", strings.Join(r.Endpoints, " "))), " "))
 		}
 		text = fmt.Sprintf("%s: leader %d, epoch %d, voters [%s]", a.address, a.state.LeaderID, a.state.LeaderEpoch, strings.Join(voters, ", "))
+	case a.follower && a.unloaded:
+		text = a.address + ": no leader since it started"
 	case a.follower && a.leader == nil:
 		text = a.address + ": not the leader, and names none"
 	case !a.follows():

@@ -54,6 +54,10 @@ func cluster(all nodes, bootstrap ...string) *Cluster {
 	all["silent:1"] = &brokertest.Broker{Answer: func(brokertest.Request) fastcodec.Appender { return nil }}
 	return &Cluster{Addresses: bootstrap, Timeout: 5 * time.Second, MaxAge: FetchTimeout, Options: client.Options{
 		DialFunc: func(ctx context.Context, network, address string) (net.Conn, error) {
+			if address == "frozen:1" { // the kernel still accepts connections
+				conn, _ := net.Pipe()
+				return conn, nil
+			}
 			if all[address] == nil {
 				return nil, errors.New("connection refused")
 			}
@@ -194,7 +198,7 @@ func TestDescribeFindsTheLeaderOrSaysWhyNot(t *testing.T) {
 			took    time.Duration
 			want    string
 		}{
-			{"dead addresses first", cluster(nodes{"a:1": leadsAfter(0)}, "silent:1", "dead:1", "a:1"), 1250 * time.Millisecond, ""},
+			{"dead addresses first", cluster(nodes{"a:1": leadsAfter(0)}, "frozen:1", "dead:1", "a:1"), 1250 * time.Millisecond, ""},
 			{"at a follower", cluster(nodes{"a:1": follower, "[::1]:1": leadsAfter(0)}, "a:1"), 0, ""},
 			{"election", cluster(nodes{"a:1": follower, "[::1]:1": leadsAfter(time.Second)}, "a:1"), time.Second, ""},
 			{"controller without a leader", cluster(nodes{"a:1": follower}, "a:1"), 5 * time.Second, "no majority or its leader can't be reached: a:1: not the leader"},
