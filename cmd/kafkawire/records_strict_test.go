@@ -16,6 +16,12 @@ func TestRecordsStrictAppliesTheRulesOfProduce(t *testing.T) {
 	if code != 1 || !strings.HasSuffix(out, "broken 5\n") || strings.Count(errs, "INVALID_RECORD") != len(rules) {
 		t.Errorf("exit code %d\n%s%s", code, out, errs)
 	}
+	// The records begin at 47, and a batch has 77 bytes.
+	for line := range strings.Lines(errs) {
+		if second := strings.Contains(line, "more than one batch"); strings.Contains(line, ": at 124: ") != second || strings.Contains(line, ": at 47: ") == second {
+			t.Errorf("wrong position: %s", line)
+		}
+	}
 	for _, rule := range rules {
 		if !strings.Contains(errs, rule) || !strings.Contains(lines, rule) {
 			t.Errorf("no %q in\n%s\nor in\n%s", rule, errs, lines)

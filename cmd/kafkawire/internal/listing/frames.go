@@ -4,11 +4,13 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/kafkawire/kafkawire/cmd/kafkawire/internal/input"
 	"github.com/kafkawire/kafkawire/cmd/kafkawire/internal/show"
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/layout"
+	"github.com/kafkawire/kafkawire/fastcodec/records"
 	"github.com/kafkawire/kafkawire/internal/inspect/capture"
 	"github.com/kafkawire/kafkawire/internal/inspect/identify"
 )
@@ -82,6 +84,9 @@ func (l *Lister) frame(o origin, where string, f *capture.Frame) error {
 func (l *Lister) checkProduced(o *origin, where string, field []byte, at int, version int16) {
 	defer l.Reader.Release()
 	if err := l.Reader.OpenProduced(field, version); err != nil {
+		if first, _ := records.ParseBatch(field); strings.Contains(err.Error(), "more than one batch") {
+			at += first.Size()
+		}
 		if l.row(*o).broken++; l.JSON {
 			l.print(o, &jsonBatch{At: at, Error: err.Error()})
 		}
