@@ -57,6 +57,30 @@ func TestSnapshotCutAtAnyByteIsJudgedAsByKafka(t *testing.T) {
 	}
 }
 
+// Without its name, a snapshot is known by the key of its first record.
+func TestSnapshotWithoutItsNameIsCutOnceItsHeaderShows(t *testing.T) {
+	const keyEnd = 70
+	whole, dir := readSnapshot(t), t.TempDir()
+	edited := func(at int, b byte) []byte { return slices.Concat(whole[:at], []byte{b}, whole[at+1:]) }
+	for n := range headerEnd {
+		for _, name := range []string{"-", "copy"} {
+			if code, _, stderr := recordsIn(t, dir, name, whole[:n]); (code == 1) != (n >= keyEnd) || strings.Contains(stderr, "snapshot is cut") != (n >= keyEnd) {
+				t.Fatalf("%s of %d bytes: exit %d, %s", name, n, code, stderr)
+			}
+		}
+		for what, data := range map[string]string{
+			"a leader change":  string(edited(keyEnd-1, byte(records.ControlLeaderChange))[:n]),
+			"a user's record":  string(edited(22, 0)[:n]),
+			"a later offset":   string(edited(7, 1)[:n]),
+			"a frame's record": produced(t, "any", whole[:n]),
+		} {
+			if code, _, stderr := kafkawire(data, "records", "-"); code != 0 {
+				t.Fatalf("%s of %d bytes: exit %d, %s", what, n, code, stderr)
+			}
+		}
+	}
+}
+
 func TestIncompleteSnapshotNamesTheCause(t *testing.T) {
 	whole, dir := readSnapshot(t), t.TempDir()
 	zeros := func(n int) []byte { return append(bytes.Clone(whole), make([]byte, n)...) }
@@ -66,6 +90,8 @@ func TestIncompleteSnapshotNamesTheCause(t *testing.T) {
 		want string
 	}{
 		{snapshotName, whole[:377], "at 272: the snapshot is cut: it ends within a batch, after 105 bytes of it"},
+		{snapshotName, nil, "doesn't end with a footer"},
+		{"copy.checkpoint", nil, "doesn't end with a footer"},
 		{snapshotName, whole[:recordsEnd], "doesn't end with a footer"},
 		{snapshotName, whole[headerEnd:], "doesn't begin with a header"},
 		{snapshotName, zeros(100), "100 bytes of zeros"},

@@ -139,7 +139,7 @@ func (l *Lister) field(o origin, where string, field []byte, at int, inBatch boo
 			l.progress(size)
 		}
 	}
-	if err := s.end(len(field)-pos, zeros); err != nil {
+	if err := s.end(field[pos:], zeros); err != nil {
 		if row.broken++; l.JSON {
 			l.print(&o, &jsonBatch{At: pos, Error: err.Error()})
 		}

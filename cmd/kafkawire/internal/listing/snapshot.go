@@ -1,6 +1,7 @@
 package listing
 
 import (
+	"encoding/binary"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -19,7 +20,7 @@ type snapshot struct {
 	named     bool // the file's name says that it is a snapshot; otherwise only a header does
 	bootstrap bool // Kafka reads the whole batches of this file, and needs no header or footer
 
-	batches        int
+	begun          bool
 	header, footer bool // the first batch begins with one; the last batch so far ends with one
 	version        bool // metadata.version is set
 }
@@ -42,8 +43,8 @@ func (s *snapshot) add(reader *records.Reader, b records.Batch) {
 	if !s.named && s.footer { // a pipe can have several files
 		*s = snapshot{}
 	}
-	s.batches++
-	if s.footer = false; !s.bootstrap && !b.Control() || s.batches > 1 && !s.named && !s.header {
+	s.begin(b.Bytes())
+	if s.footer = false; !s.bootstrap && !b.Control() || !s.named && !s.header {
 		return
 	}
 	defer reader.Release()
@@ -54,9 +55,24 @@ func (s *snapshot) add(reader *records.Reader, b records.Batch) {
 			continue
 		}
 		_, t, _ := records.ParseControlKey(r.Key())
-		s.header = s.header || s.batches == 1 && r.Index() == 0 && t == records.ControlSnapshotHeader
 		s.footer = t == records.ControlSnapshotFooter
 	}
+}
+
+// begin notes whether the first batch, which can be cut, begins with a snapshot header.
+func (s *snapshot) begin(b []byte) {
+	first := !s.begun
+	if s.begun = true; !first || len(b) < records.BatchHeaderSize || binary.BigEndian.Uint64(b) != 0 ||
+		b[atMagic] != byte(records.Magic2) || records.Attributes(b[atAttributes+1])&records.ControlBit == 0 {
+		return
+	}
+	key := b[records.BatchHeaderSize:]
+	for range 5 { // the record's length, attributes, timestamp, offset and key length
+		_, n := binary.Uvarint(key)
+		key = key[max(n, 0):]
+	}
+	_, t, _ := records.ParseControlKey(key)
+	s.header = t == records.ControlSnapshotHeader
 }
 
 func setsMetadataVersion(value []byte) bool {
@@ -65,11 +81,15 @@ func setsMetadataVersion(value []byte) bool {
 	return m.Name == "FeatureLevelRecord" && json.Unmarshal(m.Body, &feature) == nil && feature.Name == "metadata.version"
 }
 
-// end returns an error if the snapshot is incomplete. left is the number of bytes after the last
-// batch, and zeros says that all of them are 0.
-func (s *snapshot) end(left int, zeros bool) error {
-	switch {
-	case s == nil || !s.named && !s.header:
+// end returns an error if the snapshot is incomplete. rest is the bytes after the last batch, and
+// zeros says that all of them are 0.
+func (s *snapshot) end(rest []byte, zeros bool) error {
+	if s == nil {
+		return nil
+	}
+	s.begin(rest)
+	switch left := len(rest); {
+	case !s.named && !s.header:
 	case zeros && (!s.bootstrap || left > atMagic+1): // Kafka ignores less than the start of a batch
 		return fmt.Errorf("the snapshot ends with %s of zeros", show.Count(left, "byte"))
 	case s.bootstrap && !s.version:
