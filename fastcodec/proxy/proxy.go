@@ -292,6 +292,8 @@ func (p *Proxy) rule(key fastcodec.APIKey, version int16) rule {
 	switch key {
 	case fastcodec.Produce:
 		r |= produces
+	case fastcodec.ShareAcknowledge:
+		r |= p.rule(fastcodec.ShareFetch, version) & wholeRequest // it can close a share session
 	case fastcodec.SaslHandshake, fastcodec.SaslAuthenticate:
 		r |= authenticates | wholeRequest | wholeResponse
 	}

@@ -139,6 +139,9 @@ func (s *Session) prepare(e *entry, body []byte) (ask []fastcodec.UUID, err erro
 	if s.requests.stage != lookedUp {
 		s.shares.current, s.shares.foreign, s.shares.whole, s.shares.expanded = nil, false, false, nil
 	}
+	if e.key() == fastcodec.ShareAcknowledge {
+		s.shares.followAcknowledge(body, e.version())
+	}
 	if s.ids.hide, s.ids.refused = nil, false; e.rule&topicIDs == 0 {
 		return nil, nil
 	}

@@ -15,6 +15,7 @@ import (
 	"sync"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/api/shareacknowledge"
 	"github.com/kafkawire/kafkawire/fastcodec/api/sharefetch"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/partial"
 	"github.com/kafkawire/kafkawire/fastcodec/layout"
@@ -66,6 +67,7 @@ func (s *shareSession) find(topic fastcodec.UUID, index int32) *sharePartition {
 // shareBuffer is the memory for changing a ShareFetch.
 type shareBuffer struct {
 	view     sharefetch.Request
+	acks     shareacknowledge.Request
 	borrowed sharefetch.RequestData
 	changed  sharefetch.RequestData // a copy of borrowed with the arrays below
 	topics   []sharefetch.RequestTopicData
@@ -76,6 +78,17 @@ var shareBuffers = sync.Pool{New: func() any { return new(shareBuffer) }}
 
 var errManyShared = fmt.Errorf("more than %d partitions in share sessions", partial.MaxNames)
 
+func shareMember(group, member []byte) [2]uint64 {
+	return [2]uint64{maphash.Bytes(topicSeed, group), maphash.Bytes(topicSeed, member)}
+}
+
+func (all *shareSessions) close(member [2]uint64) {
+	if session := all.byMember[member]; session != nil {
+		all.size -= 1 + len(session.partitions)
+		delete(all.byMember, member)
+	}
+}
+
 // followShareSession applies a ShareFetch to the client's session.
 func (s *Session) followShareSession(body []byte, version int16) error {
 	b, all := shareBuffers.Get().(*shareBuffer), &s.shares
@@ -83,12 +96,11 @@ func (s *Session) followShareSession(body []byte, version int16) error {
 	if err := b.view.Parse(body, version); err != nil {
 		return err
 	}
-	member := [2]uint64{maphash.Bytes(topicSeed, b.view.GroupID()), maphash.Bytes(topicSeed, b.view.MemberID())}
+	member := shareMember(b.view.GroupID(), b.view.MemberID())
 	session, epoch := all.byMember[member], b.view.ShareSessionEpoch()
 	all.foreign = session == nil && epoch > 0 && s.proxy.guardsShares.Load()
-	if session != nil && epoch < 0 {
-		all.size -= 1 + len(session.partitions)
-		delete(all.byMember, member)
+	if epoch < 0 {
+		all.close(member)
 	}
 	if epoch < 0 || all.foreign {
 		return nil
@@ -140,6 +152,15 @@ func (s *Session) followShareSession(body []byte, version int16) error {
 	}
 	all.current, all.inStep = session, session.inStep
 	return nil
+}
+
+// followAcknowledge forgets the session that a ShareAcknowledge closes.
+func (all *shareSessions) followAcknowledge(body []byte, version int16) {
+	b := shareBuffers.Get().(*shareBuffer)
+	defer shareBuffers.Put(b)
+	if b.acks.Parse(body, version) == nil && b.acks.ShareSessionEpoch() < 0 {
+		all.close(shareMember(b.acks.GroupID(), b.acks.MemberID()))
+	}
 }
 
 // mayCutShareFetch reports whether the Handlers and edits have to see all partitions from the start.

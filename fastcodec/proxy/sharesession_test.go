@@ -6,9 +6,11 @@ import (
 	"testing"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/api/shareacknowledge"
 	"github.com/kafkawire/kafkawire/fastcodec/api/sharefetch"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/partial"
 	"github.com/kafkawire/kafkawire/fastcodec/layout"
+	"github.com/kafkawire/kafkawire/fastcodec/rewrite"
 )
 
 func shareFetchOf(epoch int32, ids ...fastcodec.UUID) *sharefetch.RequestData {
@@ -117,5 +119,24 @@ func TestRefusalReachesATopicThatShareFetchDoesNotRepeat(t *testing.T) {
 		newTrial(t, p).ask(fastcodec.ShareFetch, 1, shareFetchOf(2)).wantResults("=122")
 		denied = false
 		c.ask(fastcodec.ShareFetch, 1, shareFetchOf(2)).wantResults("#b1=7")
+	}
+}
+
+func TestSessionsThatShareAcknowledgeHasClosedCountNoLonger(t *testing.T) {
+	for _, o := range []Options{{Handler: handle(fastcodec.ShareFetch, func(*Request) {})}, {Edits: rewrite.Edits{Records: setValue(ownTopic, "")}}} {
+		c, open := newTrial(t, newProxy(t, o)), shareFetchOf(0, ownID)
+		for i := range int32(partial.MaxNames * 2 / 3) {
+			open.Topics[0].Partitions = append(open.Topics[0].Partitions, sharefetch.RequestPartitionData{Partition: i})
+		}
+		c.answersJSON(`{}`)
+		for _, open.MemberID = range [][]byte{[]byte("first"), []byte("second")} {
+			c.ask(fastcodec.ShareFetch, 1, open)
+			for _, epoch := range []int32{1, -1} {
+				if len(c.s.shares.byMember) != 1 {
+					t.Errorf("%d sessions before epoch %d", len(c.s.shares.byMember), epoch)
+				}
+				c.ask(fastcodec.ShareAcknowledge, 1, &shareacknowledge.RequestData{GroupID: open.GroupID, MemberID: open.MemberID, ShareSessionEpoch: epoch})
+			}
+		}
 	}
 }
