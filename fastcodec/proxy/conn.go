@@ -7,6 +7,7 @@ import (
 	"cmp"
 	"container/list"
 	"context"
+	"crypto/tls"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -370,8 +371,9 @@ func (c *conn) requests() {
 		case c.session.draining.Load() && errors.Is(err, os.ErrDeadlineExceeded):
 			c.setReadDeadline(time.Time{}) // the rest of a request that has begun
 		case err == io.EOF:
-			c.confirmSilent()
-			if half, ok := c.broker.(halfCloser); ok {
+			_, isTLS := c.broker.(*tls.Conn)
+			owed := c.confirmSilent() && isTLS // TLS 1.2 can't close only one direction
+			if half, ok := c.broker.(halfCloser); ok && !owed {
 				half.CloseWrite()
 			}
 			c.out.flow.Left.Store(true)

@@ -136,8 +136,9 @@ func (s *Session) noteSilent(sizes []batchSize) {
 }
 
 // confirmSilent sends one last request if such batches were forwarded. A broker refuses them by
-// closing the connection, so its response shows that it has accepted them.
-func (c *conn) confirmSilent() {
+// closing the connection, so its response shows that it has accepted them. It reports
+// whether it has sent the request.
+func (c *conn) confirmSilent() bool {
 	_, isSocket := c.broker.(halfCloser)
 	c.mu.Lock()
 	s := &c.session
@@ -152,6 +153,7 @@ func (c *conn) confirmSilent() {
 		}
 		c.broker.Write(cluster.Question) // if this fails, so does reading the response
 	}
+	return asks
 }
 
 // checkSilent logs the batches that weren't confirmed when the connection ended, largest first.

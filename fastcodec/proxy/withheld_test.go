@@ -2,11 +2,13 @@ package proxy
 
 import (
 	"context"
+	"crypto/tls"
 	"fmt"
 	"io"
 	"net"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/api/metadata"
@@ -180,5 +182,32 @@ func TestEnlargedBatchWithoutAcksIsLoggedAfterTheClientHasLeft(t *testing.T) {
 		if named != (x.line != "") || named && log.count(x.line) != 1 || (log.count("may have") > 0) != (x.grownTo > x.limit) {
 			t.Errorf("%+v: log %q", x, log.b.String())
 		}
+	}
+}
+
+func TestAcceptedBatchWithoutAcksIsNotLoggedOverTLS12(t *testing.T) {
+	c, log := loggedTrial(t, Options{Edits: rewrite.Edits{Records: setValue(ownTopic, "enlarged")}})
+	cert, roots := certificate(t, "broker")
+	broker := brokertest.Listen(t, func(c net.Conn) {
+		c = tls.Server(c, &tls.Config{Certificates: []tls.Certificate{cert}, MaxVersion: tls.VersionTLS12})
+		defer c.Close()
+		c.Read(make([]byte, 1))
+		c.SetReadDeadline(time.Now().Add(100 * time.Millisecond))
+		if _, err := io.ReadAll(c); err != nil { // after close_notify, Kafka sends nothing
+			c.Write(parcel{t, fastcodec.Metadata, 2, true, encoded(t, new(metadata.NewResponseData()), 2)}.frame(0))
+		}
+	})
+	var req produce.RequestData
+	req.AddPartition([]byte(ownTopic), ownID, 4).Records = batchOf(t, "plain")
+	client, front := net.Pipe()
+	go func() {
+		client.Write(parcel{t, fastcodec.Produce, 12, false, encoded(t, &req, 12)}.frame(1))
+		client.Close()
+	}()
+	err := c.s.proxy.ServeConn(t.Context(), front, func(context.Context) (net.Conn, error) {
+		return tls.Dial("tcp", broker, &tls.Config{RootCAs: roots, ServerName: "broker"})
+	})
+	if err != nil || log.count("acks 0") > 0 {
+		t.Errorf("%v, log %q", err, log.b.String())
 	}
 }
