@@ -23,7 +23,7 @@ func login(passwords map[string]string) *proxy.Handler {
 	})
 	h.HandleRequest(fastcodec.SaslAuthenticate, func(r *proxy.Request) {
 		var req saslauthenticate.Request
-		if r.Parse(&req) != nil || !validToken(passwords, string(req.AuthBytes()), r.Session().Principal().Name) {
+		if r.Parse(&req) != nil || !validToken(passwords, string(req.AuthBytes()), r.Session().Principal()) {
 			r.Refuse(fastcodec.CodeSaslAuthenticationFailed, "wrong user or password")
 			return
 		}
@@ -34,10 +34,10 @@ func login(passwords map[string]string) *proxy.Handler {
 
 // validToken checks a token of PLAIN: an optional role, the user and the password (RFC 4616).
 // As in Kafka, a connection that has logged in can do so again only as its current user.
-func validToken(passwords map[string]string, token, current string) bool {
+func validToken(passwords map[string]string, token string, current proxy.Principal) bool {
 	role, rest, _ := strings.Cut(token, "\x00")
 	user, password, _ := strings.Cut(rest, "\x00")
 	want, known := passwords[user]
-	return known && (role == "" || role == user) && (current == "" || current == user) &&
+	return known && (role == "" || role == user) && (current.Mechanism != "PLAIN" || current.Name == user) &&
 		subtle.ConstantTimeCompare([]byte(password), []byte(want)) == 1
 }
