@@ -9,6 +9,7 @@ package proxy
 
 import (
 	"fmt"
+	"hash/maphash"
 	"sync"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
@@ -17,7 +18,8 @@ import (
 
 // assignments is the state of a connection on which a consumer has subscribed by regular expression.
 type assignments struct {
-	cut map[string]*consumergroupheartbeat.ResponseAssignmentData // by member id, as the broker sent them
+	cut    map[string]*consumergroupheartbeat.ResponseAssignmentData // by member id, as the broker sent them
+	logged bool
 
 	// These describe the broker's latest response.
 	member string
@@ -28,6 +30,26 @@ const cutMembersMost = 10_000 // per connection
 
 var errManyMembers = fmt.Errorf("more than %d group members with hidden topics in their assignments", cutMembersMost)
 
+// cutMembers holds the hashed ids of the members with a cut assignment, of all connections.
+type cutMembers struct {
+	mu  sync.Mutex
+	ids map[uint64]bool
+}
+
+// swap adds or removes a member, and reports whether it was there.
+func (c *cutMembers) swap(id uint64, cut bool) (was bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	was = c.ids[id]
+	if delete(c.ids, id); cut {
+		if c.ids == nil || len(c.ids) >= 10*cutMembersMost {
+			c.ids = make(map[uint64]bool) // live members return with their next heartbeat
+		}
+		c.ids[id] = true
+	}
+	return was
+}
+
 var heartbeats = sync.Pool{New: func() any { return new(consumergroupheartbeat.Request) }}
 
 // keepsAssignment reports whether responses carry an assignment that stays whole.
@@ -35,18 +57,25 @@ func (s *Session) keepsAssignment(key fastcodec.APIKey) bool {
 	return key == fastcodec.ShareGroupHeartbeat || key == fastcodec.ConsumerGroupHeartbeat && s.assignments == nil
 }
 
-// noteSubscription looks for a regular expression in a consumer's heartbeat that is forwarded.
-func (s *Session) noteSubscription(body []byte, version int16) error {
-	if s.assignments != nil || s.edits().topics.Response == nil && !s.proxy.handler.hides() {
-		return nil
+// checkSubscription looks for a regular expression in a consumer's heartbeat. If the member's
+// assignment was cut on another connection, this one can't repeat it. After the error, the client
+// sends all fields again, and so does the broker.
+func (r *Request) checkSubscription() {
+	s := r.session
+	if s.edits().topics.Response == nil && !s.proxy.handler.hides() {
+		return
 	}
 	view := heartbeats.Get().(*consumergroupheartbeat.Request)
 	defer heartbeats.Put(view)
-	err := view.Parse(body, version)
-	if err == nil && len(view.SubscribedTopicRegex()) > 0 {
+	if r.Parse(view) != nil || s.assignments != nil && s.assignments.cut[string(view.MemberID())] != nil {
+		return
+	}
+	if s.assignments == nil && len(view.SubscribedTopicRegex()) > 0 {
 		s.assignments = &assignments{cut: make(map[string]*consumergroupheartbeat.ResponseAssignmentData)}
 	}
-	return err
+	if s.proxy.cutMembers.swap(maphash.Bytes(topicSeed, view.MemberID()), false) && view.MemberEpoch() > 0 && view.RebalanceTimeoutMs() < 0 {
+		r.Refuse(fastcodec.CodeNotCoordinator, "the proxy needs a full heartbeat on this connection")
+	}
 }
 
 // repeatAssignment returns a response with the member's assignment if the broker has sent none and
@@ -72,6 +101,7 @@ func (s *Session) repeatAssignment(e *entry, frame []byte) ([]byte, error) {
 		return nil, nil
 	}
 	delete(all.cut, all.member) // until noteCut finds that a topic is still hidden
+	s.proxy.cutMembers.swap(maphash.String(topicSeed, all.member), false)
 	if data.Assignment != nil || data.MemberEpoch < 0 {
 		return nil, nil
 	}
@@ -82,6 +112,12 @@ func (s *Session) repeatAssignment(e *entry, frame []byte) ([]byte, error) {
 // noteCut notes that names were left out of a response.
 func (s *Session) noteCut(key fastcodec.APIKey) error {
 	if all := s.assignments; key == fastcodec.ConsumerGroupHeartbeat && all != nil && all.whole != nil {
+		s.proxy.cutMembers.swap(maphash.String(topicSeed, all.member), true)
+		if !all.logged {
+			all.logged = true
+			s.warn("hidden topic left out of an assignment", fmt.Errorf("member %q subscribes by regular expression: "+
+				"if you grant the topic with or after a restart of the proxy, restart the consumer too", all.member))
+		}
 		if all.cut[all.member] = all.whole; len(all.cut) > cutMembersMost {
 			return errManyMembers
 		}

@@ -54,3 +54,41 @@ func TestRegularExpressionGetsAHiddenTopicOnlyAfterAGrant(t *testing.T) {
 		}
 	}
 }
+
+func TestMemberWithACutAssignmentRepeatsItsSubscriptionOnANewConnection(t *testing.T) {
+	const (
+		full      = `{"groupId":"g","memberId":"m","memberEpoch":1,"rebalanceTimeoutMs":1,"subscribedTopicRegex":".*","topicPartitions":[]}`
+		unchanged = `{"groupId":"g","memberId":"m","memberEpoch":1,"rebalanceTimeoutMs":-1}`
+	)
+	var denied bool
+	c, log := loggedTrial(t, Options{Handler: refusingWhile(&denied)["Authorize"]})
+	p := c.s.proxy
+	p.topics.Learn([]byte(othersTopic), othersID)
+	for i, step := range []struct {
+		connects, denied bool
+		request, want    string
+	}{
+		{true, true, full, "0 []"},
+		{false, true, unchanged, "0 []"},
+		{true, true, full, "0 []"},
+		{true, true, unchanged, "0 [=16]"},
+		{false, true, full, "0 []"},
+		{false, false, unchanged, "1 []"},
+		{false, false, unchanged, "0 []"},
+		{true, false, unchanged, "0 []"},
+	} {
+		if denied = step.denied; step.connects {
+			c = newTrial(t, p)
+		}
+		if c.answersJSON(`{"memberId":"m","memberEpoch":1}`); step.request == full {
+			c.answersJSON(`{"memberId":"m","memberEpoch":1,"assignment":{"topicPartitions":[{"topicId":"` + othersID.String() + `","partitions":[0]}]}}`)
+		}
+		resp := c.askJSON(fastcodec.ConsumerGroupHeartbeat, 1, step.request)
+		if got := fmt.Sprint(len(resp.names()), resp.results()); got != step.want {
+			t.Errorf("step %d: topics and errors are %s, want %s", i, got, step.want)
+		}
+	}
+	if log.count("restart the consumer") == 0 {
+		t.Errorf("log %q", log.b.String())
+	}
+}

@@ -108,6 +108,8 @@ func (r *Request) edit() {
 		r.keepOrder()
 	case inShareSession(key):
 		r.checkShareRequest()
+	case key == fastcodec.ConsumerGroupHeartbeat:
+		r.checkSubscription()
 	case (key == fastcodec.AlterConfigs || key == fastcodec.IncrementalAlterConfigs) && !s.proxy.alone:
 		r.checkDeadLetters()
 	case key == fastcodec.APIVersions && r.Version() >= 5 && s.proxy.cluster != nil:

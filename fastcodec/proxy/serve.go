@@ -90,11 +90,6 @@ func (s *Session) serve(b *batch, e entry, rule rule, payload []byte, silent boo
 			return refuse(err)
 		}
 	}
-	if e.key() == fastcodec.ConsumerGroupHeartbeat {
-		if err := s.noteSubscription(body, e.version()); err != nil {
-			return refuse(err)
-		}
-	}
 	if s.showsTopics(&e) || s.filtersTopics(&e) {
 		e.rule |= wholeResponse
 	}
