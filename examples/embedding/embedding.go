@@ -38,7 +38,10 @@ func NewRewriter(host string, base int32) (*rewrite.Rewriter, error) {
 		Endpoints: rewrite.Endpoints{Response: func(e rewrite.Endpoint) ([]byte, int32) {
 			return name, base + e.NodeID
 		}},
-		Versions: rewrite.Versions{Clamp: true}, // offer clients only versions that it can edit
+		Versions: rewrite.Versions{
+			Clamp: true,                      // offer clients only versions that it can edit
+			Range: fastcodec.APIKey.Versions, // and no API of a later Kafka release
+		},
 	})
 }
 
