@@ -113,6 +113,9 @@ func (g *Guess) same(b []byte, off, n int) (hits int) {
 // learn guesses the layout of the element b[start:end], which has been read. It reports
 // whether the layout can be checked.
 func (g *Guess) learn(b []byte, p *Program, start, end int) bool {
+	if end > len(b)-4 {
+		return false // the body is cut: keep the guess for the next one
+	}
 	g.elements, g.checks, g.Numbers, g.Size = p, g.checkBuf[:0], g.numberBuf[:0], end-start
 	if g.read(b, p, start, start) != end {
 		g.elements = nil
