@@ -114,7 +114,7 @@ func fieldsOf(s *schema.Struct, t reflect.Type, occurs schema.Versions) (fields 
 	})
 	for i, f := range s.Fields {
 		there := f.Versions.And(occurs) // empty if only another use of s has f, as with OffsetFetch's topic ids
-		member := t.Field(i) // the generator keeps the order
+		member := t.Field(i)            // the generator keeps the order
 		x := field{
 			index: i, versions: between(there.Min, there.Max), isSet: isSet(f, member.Type),
 			required: !f.Ignorable && there != occurs, identifies: hasTopic && topicVaries && f.IdentifiesTopic(),
