@@ -30,6 +30,7 @@ func (c *Cluster) Check(ctx context.Context, without []int32) (last *State, _ er
 		}
 	}()
 	unconfirmed := fmt.Errorf("no majority confirmed: too few voters caught up again within the timeout of %v", c.Timeout)
+	var met time.Time // when the current leader first answered
 	for begun := time.Now(); ctx.Err() == nil; sleep(ctx, recheck) {
 		s, err := c.survey(ctx, true, last)
 		if err != nil && last != nil && expired(ctx) {
@@ -42,15 +43,23 @@ func (c *Cluster) Check(ctx context.Context, without []int32) (last *State, _ er
 		}
 		if last != nil && s.sameQuorum(last) && s.now >= last.now {
 			s.confirm(last)
+		} else {
+			met = time.Now()
 		}
 		_, err = s.Judge(without)
-		decided := err != nil || s.caughtUp(without, running) >= s.majority()
+		early := s.mayBeNew() && time.Since(met) < c.silence()
+		decided := err != nil && !early || err == nil && s.caughtUp(without, running) >= s.majority()
 		if decided && (!slices.ContainsFunc(s.all, awaited) || time.Since(begun)+recheck > c.Timeout/2) {
 			return s, err
 		}
 		last = s
 	}
 	return last, unconfirmed
+}
+
+// mayBeNew reports whether the leader looks as it does until all voters have fetched from it.
+func (s *State) mayBeNew() bool {
+	return s.now > 0 && (s.HighWatermark < 0 || slices.ContainsFunc(s.Voters, func(r Replica) bool { return r.LastCaughtUpTimestamp < 0 }))
 }
 
 // recent reports whether a replica is caught up, and hasn't fallen silent.

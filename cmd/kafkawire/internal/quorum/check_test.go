@@ -5,6 +5,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/kafkawire/kafkawire/fastcodec"
 )
 
 // The leader appends a record per period, and each follower fetches it after its own delay.
@@ -102,4 +104,39 @@ func TestRunningReplicasCountWithinMaxAgeAndAStoppedObserverDoesNot(t *testing.T
 			t.Errorf("%+v, error %v", s, err)
 		}
 	})
+}
+
+// A leader knows nothing of its followers until they fetch from it.
+func TestCheckGivesTheFollowersOfANewLeaderTimeToFetch(t *testing.T) {
+	for _, tt := range []struct {
+		name             string
+		elected, fetched time.Duration
+		without          []int32
+		within           time.Duration
+		want             string
+	}{
+		{"just elected", 0, time.Second, nil, 1300 * time.Millisecond, ""},
+		{"elected during the check", 6 * time.Second, 7 * time.Second, nil, 7300 * time.Millisecond, ""},
+		{"the follower that counts is late", 0, time.Second, []int32{2}, 1300 * time.Millisecond, ""},
+		{"it never fetches", 0, time.Hour, []int32{2}, 2100 * time.Millisecond, "no majority: 1 of 3"},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			begun := time.Now()
+			c := cluster(nodes{"a:1": node(3, func(p *partition) {
+				if time.Since(begun) < tt.elected {
+					*p = partition{ErrorCode: fastcodec.CodeNotLeaderOrFollower}
+				} else if time.Since(begun) < tt.fetched {
+					for i := 1 + len(tt.without); i < 3; i++ {
+						r := &p.CurrentVoters[i]
+						r.LogEndOffset, r.LastFetchTimestamp, r.LastCaughtUpTimestamp = -1, -1, -1
+					}
+				}
+			})}, "a:1")
+			c.Timeout = 10 * time.Second
+			_, err := c.Check(t.Context(), tt.without)
+			if checkError(t, tt.name, err, tt.want); time.Since(begun) > tt.within {
+				t.Errorf("%s: took %v, want at most %v", tt.name, time.Since(begun), tt.within)
+			}
+		})
+	}
 }

@@ -54,14 +54,13 @@ func (c *Cluster) survey(ctx context.Context, patient bool, agreed *State) (*Sta
 		}
 	}
 	askAll()
-	// An address that is silent for one or two such periods is taken for frozen.
-	silence := min(FetchTimeout, c.Timeout/4)
-	period, silent := time.After(silence), 0
+	// An address that is silent for one or two periods is taken for frozen.
+	period, silent := time.After(c.silence()), 0
 	for {
 		var a answer
 		select {
 		case <-period:
-			period, silent = time.After(silence), silent+1
+			period, silent = time.After(c.silence()), silent+1
 		case a = <-partial:
 		case a = <-answers:
 			delete(asking, a.address)
@@ -69,7 +68,7 @@ func (c *Cluster) survey(ctx context.Context, patient bool, agreed *State) (*Sta
 		// The timeout and a partial answer say less than an earlier answer.
 		if old, again := last[a.address]; a.address != "" && (!again || !expired(ctx) && (old.partial || !a.partial)) {
 			if last[a.address] = a; a.partial || a.follower && old.partial {
-				period, silent = time.After(silence), 0 // for the next response, or that of the leader it names
+				period, silent = time.After(c.silence()), 0 // for the next response, or that of the leader it names
 			}
 		}
 		if a.follower {
@@ -94,6 +93,9 @@ func (c *Cluster) survey(ctx context.Context, patient bool, agreed *State) (*Sta
 		}
 	}
 }
+
+// silence is how long to wait for a node that hasn't been heard from.
+func (c *Cluster) silence() time.Duration { return min(FetchTimeout, c.Timeout/4) }
 
 func (c *Cluster) all() []string { return slices.Concat(c.Addresses, c.learned) }
 
