@@ -69,9 +69,11 @@ public class Grants {
         var earliest = new AlterConfigOp(new ConfigEntry("share.auto.offset.reset", "earliest"), AlterConfigOp.OpType.SET);
         admin.incrementalAlterConfigs(Map.of(new ConfigResource(ConfigResource.Type.GROUP, name), List.of(earliest))).all().get();
         var lost = new CopyOnWriteArrayList<Exception>();
+        var acknowledged = new CopyOnWriteArraySet<Long>();
         try (var c = new KafkaShareConsumer<String, String>(config)) {
             c.setAcknowledgementCommitCallback((offsets, e) -> {
                 if (e != null && offsets.keySet().stream().anyMatch(p -> p.topic().equals(open))) lost.add(e);
+                offsets.forEach((p, some) -> { if (p.topic().equals(open)) acknowledged.addAll(some); });
             });
             c.subscribe(List.of(open, guarded));
             poll = c::poll;
@@ -80,6 +82,8 @@ public class Grants {
                 until("repeated errors", () -> errors >= 3);
                 produce(round);
                 until("the allowed topic", () -> values.contains(open + round));
+                // Java drops it if an error follows the record, and a broker's order is arbitrary.
+                if (permit) until("its acknowledgement", () -> acknowledged.contains((long) round));
                 Client.want(!values.contains(guarded + round), name + " read without the right");
                 deny(AclOperation.READ, false);
                 until("the granted topic", () -> values.contains(guarded + round));
