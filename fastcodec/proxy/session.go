@@ -293,7 +293,8 @@ func (s *Session) known(b *batch, payload []byte, size int) (status, int, error)
 	if key == fastcodec.APIVersions && rule == refused {
 		// The client then uses a version that the answer names.
 		lowest, highest, _ := s.proxy.edits.Versions.Range(key)
-		s.answer(e, fastcodec.AppendVersionReply(nil, e.correlation(), lowest, highest))
+		_, latest, _ := key.Versions()
+		s.answer(e, fastcodec.AppendVersionReply(nil, e.correlation(), lowest, min(highest, latest)))
 		s.drop(size)
 		return done, 0, nil
 	}

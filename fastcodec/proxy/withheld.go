@@ -41,7 +41,9 @@ func (s *Session) checkWithheld(e *entry, frame, edited []byte) []byte {
 	_, before, _ := fastcodec.ParseResponse(frame[fastcodec.SizePrefix:], e.key(), e.version())
 	header, after, _ := fastcodec.ParseResponse(edited[fastcodec.SizePrefix:], e.key(), e.version())
 	if e.key() == fastcodec.ShareFetch {
-		s.checkAcquired(before, after, e.version())
+		if s.checkAcquired(before, after, e.version()) {
+			return s.errorsFirst(edited, header.Bytes(), after, e.version())
+		}
 		return edited
 	}
 	if m, _ := layout.For(e.key(), true, e.version()); countNames(m, after) >= countNames(m, before) {
@@ -69,21 +71,22 @@ func countNames(m *layout.Message, body []byte) (n int) {
 
 var shareResponses = sync.Pool{New: func() any { return new([2]sharefetch.Response) }}
 
-// checkAcquired logs the partitions of a ShareFetch response that have lost acquired records.
-func (s *Session) checkAcquired(before, after []byte, version int16) {
+// checkAcquired logs the partitions of a ShareFetch response that have lost acquired records, and
+// reports whether there are any.
+func (s *Session) checkAcquired(before, after []byte, version int16) bool {
 	views := shareResponses.Get().(*[2]sharefetch.Response)
 	defer shareResponses.Put(views)
 	var totals [2]int64
 	for i, body := range [...][]byte{before, after} {
 		if views[i].Parse(body, version) != nil {
-			return
+			return false
 		}
 		for p := range views[i].Partitions() {
 			totals[i] += acquired(p)
 		}
 	}
 	if totals[1] >= totals[0] {
-		return
+		return false
 	}
 	kept := make(map[partitionHash]int64)
 	for p := range views[1].Partitions() {
@@ -106,6 +109,35 @@ func (s *Session) checkAcquired(before, after []byte, version int16) {
 		s.warnOfTopic(topic, "records withheld from a share group", fmt.Errorf("topic %s, partition %d: %d records from offset %d count as delivered, "+
 			"and the broker gives them up at its delivery limit: remove the cause, or refuse the topic in ShareFetch requests until then", topic, p.Partition(), lost, offset))
 	}
+	return true
+}
+
+// errorsFirst returns the frame of a ShareFetch response with the failed partitions, and their topics,
+// moved to the front. Java's share consumer drops the acknowledgements for records that an error follows.
+func (s *Session) errorsFirst(frame, header, body []byte, version int16) []byte {
+	var view sharefetch.Response
+	var data sharefetch.ResponseData
+	if view.Parse(body, version) != nil {
+		return frame
+	}
+	view.BorrowTo(&data)
+	failed := func(p sharefetch.ResponsePartitionData) bool { return p.ErrorCode != 0 }
+	for _, t := range data.Topics {
+		moveToFront(t.Partitions, failed)
+	}
+	moveToFront(data.Topics, func(t sharefetch.ResponseTopicData) bool { return len(t.Partitions) > 0 && failed(t.Partitions[0]) })
+	out, err := writeFrame(s.responses.Room(len(frame)), header, &data, version)
+	if out = s.responses.Keep(out); err != nil {
+		return frame
+	}
+	return out
+}
+
+// moveToFront reorders s so that the chosen elements come first. Both groups keep their order.
+func moveToFront[T any](s []T, chosen func(T) bool) {
+	rest := slices.DeleteFunc(slices.Clone(s), chosen)
+	front := slices.DeleteFunc(s, func(x T) bool { return !chosen(x) })
+	copy(s[len(front):], rest)
 }
 
 // acquired returns the number of offsets that a partition hands to the client.

@@ -1,11 +1,13 @@
 package proxy
 
 import (
+	"bytes"
 	"context"
 	"crypto/tls"
 	"fmt"
 	"io"
 	"net"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -137,6 +139,47 @@ func TestRecordsWithheldFromAShareGroupAreLogged(t *testing.T) {
 		for _, topic := range c.topics {
 			if log.count("topic "+topic+", partition 3: 1 records from offset 5") != x.lines {
 				t.Errorf("%s: log %q", name, log.b.String())
+			}
+		}
+	}
+}
+
+// Java's share consumer drops the acknowledgements for records that an error follows.
+func TestPartitionWithARefusedRecordComesFirstInAShareFetch(t *testing.T) {
+	refuses := inAllTopics(func(r records.Record, e *records.Edit) {
+		if string(r.Value()) == "bad" {
+			e.Refuse(fastcodec.CodeResourceNotFound)
+		}
+	})
+	var inHandler Handler
+	inHandler.HandleResponse(fastcodec.ShareFetch, func(r *Response) { r.EditRecords(refuses) })
+	for name, options := range map[string]Options{"Edits": {Edits: rewrite.Edits{Records: rewrite.Records{Response: refuses}}}, "Handler": {Handler: &inHandler}} {
+		for _, good := range []string{"good", strings.Repeat("large", 200_000)} {
+			c, _ := loggedTrial(t, options)
+			c.s.proxy.topics.Learn([]byte(ownTopic), ownID)
+			c.s.proxy.topics.Learn([]byte(othersTopic), othersID)
+			var resp sharefetch.ResponseData
+			for i, value := range []string{good, good, good, "bad", good} {
+				id := othersID
+				if i < 2 {
+					id = ownID
+				}
+				p := resp.AddPartition(id, int32(i))
+				p.Records, p.AcquiredRecords = batchOf(t, value), []sharefetch.ResponseAcquiredRecordData{{}}
+			}
+			c.broker = func(parcel) []byte { return encoded(t, &resp, 1) }
+			var view sharefetch.Response
+			if err := view.Parse(c.ask(fastcodec.ShareFetch, 1, &sharefetch.RequestData{}).body, 1); err != nil {
+				t.Fatal(err)
+			}
+			var got []string
+			for p := range view.Partitions() {
+				whole := bytes.Equal(p.Records(), batchOf(t, good)) && acquired(p) == 1
+				got = append(got, fmt.Sprint(p.Partition(), p.TopicID() == ownID, p.ErrorCode() != 0, whole))
+			}
+			want := []string{"3 false true false", "2 false false true", "4 false false true", "0 true false true", "1 true false true"}
+			if !slices.Equal(got, want) || view.Topics().Len() != 2 {
+				t.Errorf("%s, values of %d bytes: got %q in %d topics, want %q", name, len(good), got, view.Topics().Len(), want)
 			}
 		}
 	}
