@@ -41,6 +41,9 @@ func TestAllVectorsKeepEachResultWhereSeveralLinksRefuse(t *testing.T) {
 			if v.Response() || p.rules[v.API][v.Version] == refused || !slices.ContainsFunc(sent.names(), func(n layout.Name) bool { return denyThird(n) != 0 }) {
 				continue
 			}
+			if v.API == fastcodec.Metadata && v.Version < 12 && slices.ContainsFunc(sent.names(), onlyID) {
+				continue // brokers refuse the whole request, since its response can't have a topic without a name
+			}
 			for _, n := range sent.names() {
 				p.topics.Learn([]byte("tenant."+n.ID.String()), n.ID)
 			}

@@ -88,6 +88,9 @@ func TestFitKeepsTheTopicsOfEveryRequest(t *testing.T) {
 		if key == fastcodec.ListConfigResources && m.Version == 0 {
 			continue // it lists client metrics, but its struct is that of a request for everything
 		}
+		if key == fastcodec.Metadata && m.Version == 0 && topics(m.Layout, in.body)[layout.MatchAll] {
+			continue // it asks for all topics, but its struct is that of a request for none
+		}
 		c := all.Request(key)
 		if err := c.View.Parse(in.body, m.Version); err != nil {
 			t.Fatal(err)
