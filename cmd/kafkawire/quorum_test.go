@@ -41,6 +41,7 @@ func quorumLeader(t *testing.T, refused int64) (address string) {
 }
 
 func TestQuorumPrintsTheStateAndChecksIt(t *testing.T) {
+	t.Parallel() // it mostly waits
 	const table = `leader 2, epoch 7, high watermark 98
 
 node  role      log end      lag  last fetch  last caught up  caught up
@@ -190,6 +191,7 @@ func TestQuorumShowsClusterIDEndpointsAndSilentAddresses(t *testing.T) {
 }
 
 func TestQuorumNamesAddressesThatDisagree(t *testing.T) {
+	t.Parallel() // it mostly waits
 	a, b := standalone(t, 1), standalone(t, 3)
 	for _, c := range []liveCase{
 		{"-check -timeout 1s", 1, "as " + a + " reports it; the addresses are not one quorum", b + ": leader 3"},

@@ -100,6 +100,7 @@ func frameOf(payload string) []byte {
 
 // TestTalkIsPrompt: an exchange is printed before more input is read.
 func TestTalkIsPrompt(t *testing.T) {
+	t.Parallel() // it mostly waits
 	file := conversations(t)
 	in, feed := io.Pipe()
 	out, printed := io.Pipe()

@@ -294,6 +294,7 @@ func TestServerNamesThatJavaDoesNotSendGetAWarning(t *testing.T) {
 }
 
 func TestFunctionThatPanicsOrBlocksCostsOneConnection(t *testing.T) {
+	t.Parallel() // it mostly waits
 	cert, roots := certificate(t, "proxy.test")
 	for _, function := range []string{"DialFunc", "ListenFunc", "GetCertificate", "Observe", "edit"} {
 		for _, blocks := range []bool{false, true} {

@@ -369,6 +369,7 @@ func TestShutdown(t *testing.T) {
 // TestShutdownBusy: a client that has always begun its next request doesn't keep the Server from
 // ending. What was begun isn't sent to the broker, so the client can send it again.
 func TestShutdownBusy(t *testing.T) {
+	t.Parallel() // it mostly waits
 	b := startBroker(t, answers(func(fastcodec.APIKey, int16, []byte) []byte { return make([]byte, 6) }))
 	s, _ := startServer(t, ServerOptions{Options: Options{SASL: true}, Bootstrap: []string{b.Addr().String()}})
 	c := connect(t, s.Addr())

@@ -10,6 +10,7 @@ import (
 )
 
 func TestConnectionThatEndsForItsOwnReasonFailsNoShutdown(t *testing.T) {
+	t.Parallel() // it mostly waits
 	for _, reason := range []string{"earlier panic", "refusal", "client left"} {
 		called, release := make(chan *Session, 1), make(chan struct{})
 		h := handle(fastcodec.Heartbeat, func(r *Request) {

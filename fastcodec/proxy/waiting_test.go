@@ -184,6 +184,7 @@ func TestFailedConnectionStopsAWriteToTheBroker(t *testing.T) {
 }
 
 func TestShutdownForwardsWhatItHasReadOrFails(t *testing.T) {
+	t.Parallel() // it mostly waits
 	one := request(fastcodec.Produce, 7, 1, "me", produceBody(7, 0, "null")...)
 	sent := bytes.Repeat(one, 20)
 	for _, during := range []string{"Hold", "dial", "last frame", "failing dial", "further requests", "endless requests"} {

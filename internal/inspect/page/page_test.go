@@ -19,6 +19,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/records"
 	"github.com/kafkawire/kafkawire/internal/inspect/identify"
 	"github.com/kafkawire/kafkawire/internal/schema"
+	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
 )
 
 var newPages = sync.OnceValues(New)
@@ -296,6 +297,7 @@ func TestHostileNames(t *testing.T) {
 
 // TestTooManyFields: a way to read a frame is left out if it has too many fields to draw.
 func TestTooManyFields(t *testing.T) {
+	testenv.Load(t)
 	const size = 3 << 20
 	data := append([]byte("\x00\x30\x00\x00\x7f\x00\x00\x07\x00\x00\x00\x00\x00"), fastcodec.AppendUvarint(nil, size/4-5)...) // a count
 	data = append(data, make([]byte, 4+size-len(data))...)

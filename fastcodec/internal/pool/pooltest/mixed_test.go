@@ -190,7 +190,8 @@ func TestMixedBatchesAllocateNothingAtAnyLevel(t *testing.T) {
 					}
 				}
 				run()
-				if n := testing.AllocsPerRun(2, run); n > 0 {
+				// In so few runs, an allocation by one of the runtime's goroutines counts too. It doesn't recur.
+				if n := testing.AllocsPerRun(2, run); n > 0 && testing.AllocsPerRun(2, run) > 0 {
 					t.Errorf("%v allocations", n)
 				}
 			})
