@@ -371,9 +371,10 @@ func (c *conn) requests() {
 		case c.session.draining.Load() && errors.Is(err, os.ErrDeadlineExceeded):
 			c.setReadDeadline(time.Time{}) // the rest of a request that has begun
 		case err == io.EOF:
-			_, isTLS := c.broker.(*tls.Conn)
-			owed := c.confirmSilent() && isTLS // TLS 1.2 can't close only one direction
-			if half, ok := c.broker.(halfCloser); ok && !owed {
+			secure, _ := c.broker.(*tls.Conn)
+			if c.confirmSilent() && secure != nil && secure.ConnectionState().Version < tls.VersionTLS13 {
+				c.broker.SetReadDeadline(time.Now().Add(owedMost)) // TLS 1.2 can't close only one direction
+			} else if half, ok := c.broker.(halfCloser); ok {
 				half.CloseWrite()
 			}
 			c.out.flow.Left.Store(true)

@@ -22,6 +22,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/records"
 	"github.com/kafkawire/kafkawire/fastcodec/rewrite"
 	"github.com/kafkawire/kafkawire/internal/testkit/brokertest"
+	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
 )
 
 // hidingSecrets returns the options that hide othersTopic from responses.
@@ -195,6 +196,19 @@ func TestUncheckedDeadLetterTopicIsLogged(t *testing.T) {
 	}
 }
 
+// producesAndLeaves returns the connection of a client that sends a batch with acks 0, then more, and leaves.
+func producesAndLeaves(t *testing.T, more ...byte) net.Conn {
+	var req produce.RequestData
+	req.AddPartition([]byte(ownTopic), ownID, 4).Records = batchOf(t, "plain")
+	sent := join(parcel{t, fastcodec.Produce, 12, false, encoded(t, &req, 12)}.frame(1), more)
+	client, front := net.Pipe()
+	go func() {
+		client.Write(sent)
+		client.Close()
+	}()
+	return front
+}
+
 func TestEnlargedBatchWithoutAcksIsLoggedAfterTheClientHasLeft(t *testing.T) {
 	for _, x := range []struct {
 		grownTo, limit int
@@ -213,13 +227,7 @@ func TestEnlargedBatchWithoutAcksIsLoggedAfterTheClientHasLeft(t *testing.T) {
 				c.Write(parcel{t, fastcodec.Metadata, 4, true, encoded(t, new(metadata.NewResponseData()), 4)}.frame(0))
 			}
 		})
-		var req produce.RequestData
-		req.AddPartition([]byte(ownTopic), ownID, 4).Records = batchOf(t, "plain")
-		client, front := net.Pipe()
-		go func() {
-			client.Write(parcel{t, fastcodec.Produce, 12, false, encoded(t, &req, 12)}.frame(1))
-			client.Close()
-		}()
+		front := producesAndLeaves(t)
 		c.s.proxy.ServeConn(t.Context(), front, func(context.Context) (net.Conn, error) { return net.Dial("tcp", broker) })
 		named := log.count("topic a.own, partition 4") > 0 && log.count("max.message.bytes") > 0
 		if named != (x.line != "") || named && log.count(x.line) != 1 || (log.count("may have") > 0) != (x.grownTo > x.limit) {
@@ -240,17 +248,35 @@ func TestAcceptedBatchWithoutAcksIsNotLoggedOverTLS12(t *testing.T) {
 			c.Write(parcel{t, fastcodec.Metadata, 2, true, encoded(t, new(metadata.NewResponseData()), 2)}.frame(0))
 		}
 	})
-	var req produce.RequestData
-	req.AddPartition([]byte(ownTopic), ownID, 4).Records = batchOf(t, "plain")
-	client, front := net.Pipe()
-	go func() {
-		client.Write(parcel{t, fastcodec.Produce, 12, false, encoded(t, &req, 12)}.frame(1))
-		client.Close()
-	}()
+	front := producesAndLeaves(t)
 	err := c.s.proxy.ServeConn(t.Context(), front, func(context.Context) (net.Conn, error) {
 		return tls.Dial("tcp", broker, &tls.Config{RootCAs: roots, ServerName: "broker"})
 	})
 	if err != nil || log.count("acks 0") > 0 {
 		t.Errorf("%v, log %q", err, log.b.String())
+	}
+}
+
+func TestLastRequestToASilentBrokerKeepsNoTLSConnectionOpen(t *testing.T) {
+	limits := map[uint16]time.Duration{tls.VersionTLS13: owedMost / 2}
+	if testenv.Long() {
+		limits[tls.VersionTLS12] = 2 * owedMost
+	}
+	for version, limit := range limits {
+		c, _ := loggedTrial(t, Options{Edits: rewrite.Edits{Records: setValue(ownTopic, "enlarged")}})
+		cert, roots := certificate(t, "broker")
+		broker := brokertest.Listen(t, func(c net.Conn) {
+			c = tls.Server(c, &tls.Config{Certificates: []tls.Certificate{cert}, MaxVersion: version})
+			defer c.Close()
+			io.ReadAll(c)
+		})
+		ctx, cancel := context.WithTimeout(t.Context(), limit)
+		defer cancel()
+		c.s.proxy.ServeConn(ctx, producesAndLeaves(t, request(fastcodec.Metadata, 0, 2, "me", askAll...)...), func(context.Context) (net.Conn, error) {
+			return tls.Dial("tcp", broker, &tls.Config{RootCAs: roots, ServerName: "broker"})
+		})
+		if ctx.Err() != nil {
+			t.Errorf("%s: still open after %v", tls.VersionName(version), limit)
+		}
 	}
 }
