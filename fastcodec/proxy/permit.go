@@ -141,7 +141,7 @@ func (p *permit) response(r *Response) {
 			r.Replace(data)
 		}
 	case fastcodec.ConsumerGroupDescribe, fastcodec.ShareGroupDescribe, fastcodec.StreamsGroupDescribe:
-		r.frame, r.err = p.api.RefuseGroups(r.received, r.body, r.version, allow)
+		r.frame, r.err = p.api.RefuseGroups(r.received, r.body, r.version, r.session.reachableTopic, allow)
 	default:
 		if p.api.Filters {
 			r.hide(p.hides)

@@ -553,3 +553,15 @@ func BenchmarkAccess(b *testing.B) {
 		}
 	}
 }
+
+func TestGroupWithADeniedTopicThatHasOnlyAnIDIsRefused(t *testing.T) {
+	for _, denied := range []bool{false, true} {
+		c := newTrial(t, newProxy(t, Options{Handler: Permit(func(_ *Session, a layout.Action) bool { return !denied || string(a.Name) != othersTopic })}))
+		c.s.proxy.topics.Learn([]byte(othersTopic), othersID)
+		c.answersJSON(`{"groups":[{"groupId":"g","members":[{"assignment":{"topicPartitions":[{"topicId":"` + othersID.String() + `","topicName":""}]}}]}]}`)
+		got := c.askJSON(fastcodec.ConsumerGroupDescribe, 1, `{"groupIds":["g"]}`)
+		if shown := slices.ContainsFunc(got.names(), onlyID); shown == denied || (len(got.results()) > 0) != denied {
+			t.Errorf("denied %v: the client sees %v, with the errors %v", denied, got.names(), got.results())
+		}
+	}
+}

@@ -30,13 +30,17 @@ func (api *API) Hides(n layout.Name, allow Allow) bool {
 }
 
 // RefuseGroups returns the frame of a response that describes groups, with an error in place of
-// each group that has a hidden topic. It returns nil if there is none.
-func (api *API) RefuseGroups(frame, body []byte, version int16, allow Allow) ([]byte, error) {
+// each group that has a hidden topic. It returns nil if there is none. topicName supplies the names
+// that the broker has left empty.
+func (api *API) RefuseGroups(frame, body []byte, version int16, topicName func(fastcodec.UUID) []byte, allow Allow) ([]byte, error) {
 	response, _ := layout.For(api.key, true, version)
 	var group layout.Name
 	var refused map[int]bool // by offset
 	var names []byte
 	for n, err := range response.Names(body) {
+		if n.Text == nil && !n.ID.IsZero() {
+			n.Text = topicName(n.ID)
+		}
 		switch {
 		case err != nil:
 			return nil, err
