@@ -4,10 +4,13 @@ import (
 	"encoding/json"
 	"fmt"
 	"hash/crc32"
+	"slices"
 	"strings"
 	"testing"
 
+	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/internal/inspect/verify"
+	"github.com/kafkawire/kafkawire/internal/testkit/conform"
 )
 
 // endpointRow is a row of the table of all fields that contain an address. Its walk over
@@ -139,6 +142,31 @@ func (r *endpointRow) walk(t testing.TB, v any, path []string, around []map[stri
 	return changed
 }
 
+// fullVectors returns a vector with every field set for each message and version. The random
+// vectors of some seeds have no address in a struct that only one or two versions have.
+func fullVectors(t *testing.T) (full []vector) {
+	messages, err := conform.Messages()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, v := range vectors(t) {
+		if v.Flavor != "smallest" {
+			continue
+		}
+		m := messages[slices.IndexFunc(messages, func(m *conform.Message) bool { return m.Version == v.Version && m.Layout.Name() == v.MessageName() })]
+		body := m.Naive.Write(new(m.Naive.Full()), nil)
+		v.Flavor = "full"
+		if v.BodyJSON, _, err = m.Layout.AppendJSON(nil, body); err == nil {
+			v.Frame, err = fastcodec.AppendFrame(nil, slices.Concat(v.Frame[fastcodec.SizePrefix:v.BodyAt], body))
+		}
+		if err != nil {
+			t.Fatalf("%v: %v", &v, err)
+		}
+		full = append(full, v)
+	}
+	return full
+}
+
 // TestEndpoints: every address of a broker or controller is edited, given all that the
 // message says about it, and no other field is.
 func TestEndpoints(t *testing.T) {
@@ -149,7 +177,7 @@ func TestEndpoints(t *testing.T) {
 	}
 	r := compiled(t, readdressed, false)
 	seen := map[*endpointRow]int{}
-	for _, v := range vectors(t) {
+	for _, v := range slices.Concat(vectors(t), fullVectors(t)) {
 		var mine []*endpointRow
 		for _, row := range list {
 			if row.message == v.MessageName() && row.from <= v.Version && v.Version <= row.to {
