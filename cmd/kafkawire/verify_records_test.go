@@ -120,7 +120,11 @@ func unquoted(text json.RawMessage) (s string) {
 func TestDamagedRecordsAreNamed(t *testing.T) {
 	var line string
 	for _, text := range sampled(t, recordsFile, 1) {
-		if strings.HasPrefix(text, `{"magic":2,"codec":"lz4","flavor":"several"`) {
+		var b struct {
+			Magic   int
+			Batches []struct{ Records []struct{} }
+		}
+		if json.Unmarshal([]byte(text), &b) == nil && b.Magic == 2 && len(b.Batches) > 1 && len(b.Batches[1].Records) > 1 {
 			line = text
 			break
 		}
@@ -142,7 +146,8 @@ func TestDamagedRecordsAreNamed(t *testing.T) {
 		object[name] = was
 		return damagedBuffer(t, name, string(text))
 	}
-	place := fmt.Sprintf("kafkawire: stdin:1: magic 2, lz4: batch 1 at byte %v, base offset %v", batch["at"], batch["baseOffset"])
+	head := fmt.Sprintf("kafkawire: stdin:1: magic 2, %s: ", buffer["codec"])
+	place := head + fmt.Sprintf("batch 1 at byte %v, base offset %v", batch["at"], batch["baseOffset"])
 	record := batch["records"].([]any)[1].(map[string]any)
 	for _, c := range []struct {
 		object      map[string]any
@@ -151,7 +156,7 @@ func TestDamagedRecordsAreNamed(t *testing.T) {
 		{batch, "crc", place + ": crc: "},
 		{record, "timestamp", place + ", record 1: timestamp: "},
 		{record, "headers", place + ", record 1: headers: "},
-		{buffer, "tail", "kafkawire: stdin:1: magic 2, lz4: tail: "},
+		{buffer, "tail", head + "tail: "},
 	} {
 		stderr := damage(c.object, c.name, 7.0)
 		if got := "kafkawire: " + stderr; !strings.HasPrefix(got, c.where) {
