@@ -10,6 +10,8 @@ require (
 
 // Records: linked by records, and by layout, rewrite, tap, proxy and api/all, which import it.
 require (
+	// Archived, but kept: Strict needs a decoder that refuses the S2 extension, as Kafka does.
+	// The alternative, DecodeStrict in klauspost/compress/snappy, is half as fast.
 	github.com/golang/snappy v1.0.0
 	github.com/klauspost/compress v1.21.0
 	github.com/pierrec/lz4/v4 v4.1.33
@@ -26,7 +28,8 @@ require (
 // The command: no package below fastcodec links these.
 require (
 	github.com/VictoriaMetrics/metrics v1.45.0
-	github.com/gopacket/gopacket v1.8.0
+	// v1.8.0 only adds industrial protocols, which almost triple the time to compile package layers.
+	github.com/gopacket/gopacket v1.7.7
 	github.com/magiconair/properties v1.19.0
 	github.com/mitchellh/colorstring v0.0.0-20190213212951-d06e56a500db // indirect
 	github.com/pavlo-v-chernykh/keystore-go/v4 v4.6.0

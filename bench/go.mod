@@ -3,7 +3,7 @@ module github.com/kafkawire/kafkawire/bench
 go 1.26.0
 
 require (
-	github.com/gopacket/gopacket v1.8.0
+	github.com/gopacket/gopacket v1.7.7
 	github.com/kafkawire/kafkawire v0.0.0
 	github.com/segmentio/kafka-go v0.4.51
 	github.com/twmb/franz-go v1.22.3

@@ -8,7 +8,7 @@ require (
 	github.com/IBM/sarama v1.61.1
 	github.com/chromedp/cdproto v0.160.12
 	github.com/chromedp/chromedp v0.24.2
-	github.com/gopacket/gopacket v1.8.0
+	github.com/gopacket/gopacket v1.7.7
 	github.com/kafkawire/kafkawire v0.0.0-00010101000000-000000000000
 	github.com/twmb/franz-go v1.22.3
 	github.com/twmb/franz-go/pkg/kadm v1.20.0
