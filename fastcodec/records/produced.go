@@ -155,6 +155,9 @@ func checkProducedHeader(b Batch) (err *Error) {
 
 // readingCode returns a broker's answer to a batch that a Reader can't read.
 func readingCode(err *Error) fastcodec.ErrorCode {
+	if err.Cause == errLZ4NoOutput { // to Kafka, the records end there
+		return fastcodec.CodeInvalidRecord
+	}
 	switch err.Err {
 	case ErrCRC:
 		return fastcodec.CodeCorruptMessage
