@@ -151,7 +151,8 @@ func (g *merger) array(dst []byte, f *field, b []byte, at path, added chain) []b
 	dst = append(dst, b[:size]...)
 	addNext := func() {
 		r := &g.results[added.first]
-		if added.first, added.len = r.next, added.len-1; g.states[r.path] != merged {
+		added.first, added.len = r.next, added.len-1
+		if g.states[r.path] != merged {
 			dst, count = append(dst, r.body...), count+1
 		}
 	}

@@ -60,7 +60,8 @@ func (m *Message) Refuse(body []byte, fields []Refused) (Split, error) {
 		starts[i], s.Part.positions[i] = Refused{Offset: e.start, Cause: fields[e.field].Cause}, int32(e.index)
 	}
 	if s.Part.Body, err = refusal.AppendSome(nil, m.key, m.Version(), body, starts); err == refusal.ErrNoRefusal {
-		if err = nil; needsResult(m.key) {
+		err = nil
+		if needsResult(m.key) {
 			s.Whole = fields[0].Cause
 		}
 	}

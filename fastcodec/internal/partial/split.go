@@ -18,7 +18,8 @@ func (m *Message) locate(body []byte, offsets []int) (elements []element, outsid
 		return nil, -1, err
 	}
 	l := locator{body: body, offsets: offsets, answered: m.response != nil && needsResult(m.key)}
-	if l.node(m.root, 0, len(body)); l.next < len(offsets) { // also in an empty body
+	l.node(m.root, 0, len(body))
+	if l.next < len(offsets) { // also in an empty body
 		return l.found, l.next, nil
 	}
 	return l.found, -1, nil
@@ -47,7 +48,8 @@ func (l *locator) node(n *node, off, end int) int {
 		case f.node != nil && !l.hasBefore(f.first(off)):
 			l.node(f.node, f.first(off), next)
 		}
-		if off = next; l.hasBefore(next) {
+		off = next
+		if l.hasBefore(next) {
 			break
 		}
 	}

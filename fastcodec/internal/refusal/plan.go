@@ -76,7 +76,8 @@ func (p planner) parts(s *message.Struct, scope []*message.Struct) (parts []part
 	var next part
 	for i := range s.Fields {
 		f := &s.Fields[i]
-		switch next.field = f; {
+		next.field = f
+		switch {
 		case f == code && f.Schema.IsFallback(p.version):
 			next.kind = fallbackCode
 		case f == code:
@@ -95,7 +96,8 @@ func (p planner) parts(s *message.Struct, scope []*message.Struct) (parts []part
 				next.kind, next.from = repeated, from
 			}
 		case f.Schema.Answers != nil && (code == nil || !code.Schema.Alone || own == ifOuter):
-			if next.kind = array; code != nil && code.Schema.Alone {
+			next.kind = array
+			if code != nil && code.Schema.Alone {
 				next.only = unlessOuter
 			}
 			for _, path := range f.Schema.Answers {

@@ -42,7 +42,8 @@ func (w *writer) appendStruct(dst []byte, parts []part) []byte {
 		}
 		switch p.kind {
 		case errorCode:
-			if dst = binary.BigEndian.AppendUint16(dst, uint16(why.Code)); why.Code != 0 {
+			dst = binary.BigEndian.AppendUint16(dst, uint16(why.Code))
+			if why.Code != 0 {
 				w.codes++
 			}
 		case fallbackCode:
@@ -91,7 +92,8 @@ func appendRecordErrors(dst []byte, f *message.Field, why Cause) []byte {
 		return appendLength(dst, f, 0, false)
 	}
 	dst = binary.BigEndian.AppendUint32(appendLength(dst, f, 1, false), uint32(why.Record-1))
-	if dst = appendText(dst, &f.Struct.Fields[1], why.Message); f.Struct.Flexible {
+	dst = appendText(dst, &f.Struct.Fields[1], why.Message)
+	if f.Struct.Flexible {
 		dst = append(dst, 0)
 	}
 	return dst
@@ -138,7 +140,8 @@ func (w *writer) appendElements(dst []byte, n int, path []locator, parts []part)
 	l, enclosing := &path[0], w.cause
 	for off, count := message.Count(w.request, w.find(l), &l.op); count > 0 && !w.full(dst); count-- {
 		start := off
-		if w.elements[l.depth+1] = start; count > 1 || enclosing.Code == 0 {
+		w.elements[l.depth+1] = start
+		if count > 1 || enclosing.Code == 0 {
 			off = w.reader.Read(w.request, l.op.Elements, off, 1, nil)
 		}
 		if enclosing.Code != 0 || w.enter(start, off) {
