@@ -108,7 +108,6 @@ func TestCopyingAndEditingHeadersAllocatesNothing(t *testing.T) {
 	var tags []Tag
 	for name, f := range map[string]func(){
 		"two clients":       func() { a.CopyTo(&d); b.CopyTo(&d) },
-		"assign id":         func() { b.CopyTo(&d); d.ClientID = mine },
 		"append to id":      func() { b.CopyTo(&d); d.ClientID = append(d.ClientID, mine...) },
 		"assign tags":       func() { plain.CopyTo(&d); d.UnknownTags = myTags },
 		"append to header":  func() { a.CopyTo(&d); d.UnknownTags = append(d.UnknownTags, myTags...) },
@@ -117,7 +116,7 @@ func TestCopyingAndEditingHeadersAllocatesNothing(t *testing.T) {
 	} {
 		d, tags = RequestHeaderData{}, nil
 		f()
-		if n := testing.AllocsPerRun(10, f); n > 0 && !testenv.Race {
+		if n := testenv.Allocations(1000, f); n > 0 && !testenv.Race {
 			t.Errorf("%s: %v allocations", name, n)
 		}
 	}

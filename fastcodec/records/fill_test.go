@@ -55,10 +55,10 @@ func TestFillingAndEditingHeadersAllocatesNothing(t *testing.T) {
 	for name, f := range map[string]func(Record){
 		"new struct with scratch": func(r Record) { r.Fill(&RecordData{Headers: mine[:0]}) },
 		"append":                  func(r Record) { r.Fill(&d); d.Headers = append(d.Headers, mine...) },
-		"assign":                  func(r Record) { r.Fill(&d); d.Headers = mine },
+		"plain":                   func(r Record) { r.Fill(&d) },
 	} {
 		d = RecordData{}
-		if n := testing.AllocsPerRun(10, func() { f(all[0]); f(all[1]); f(all[2]) }); n > 0 && !testenv.Race {
+		if n := testenv.Allocations(1000, func() { f(all[0]); f(all[1]); f(all[2]) }); n > 0 && !testenv.Race {
 			t.Errorf("%s: %v allocations", name, n)
 		}
 	}

@@ -1,0 +1,100 @@
+package spare_test
+
+import (
+	"bytes"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/records"
+	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
+)
+
+// header returns a header with id as its client id and as the data of a tag.
+func header(t *testing.T, id string) *fastcodec.RequestHeader {
+	t.Helper()
+	d := fastcodec.RequestHeaderData{Key: fastcodec.Metadata, Version: 12, ClientID: []byte(id)}
+	d.UnknownTags = []fastcodec.Tag{{Number: 9, Data: []byte(id)}}
+	payload, err := fastcodec.AppendRequestHeader(nil, &d)
+	if err != nil {
+		t.Fatal(err)
+	}
+	h, _, err := fastcodec.ParseRequest(payload)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return &h
+}
+
+// refillOver copies h into a header and into tags, both of which hold the program's slice.
+func refillOver(t *testing.T, h *fastcodec.RequestHeader, mine []byte) {
+	t.Helper()
+	d := fastcodec.RequestHeaderData{ClientID: mine}
+	h.CopyTo(&d)
+	tags := h.UnknownTags().CopyTo([]fastcodec.Tag{{Data: mine}})
+	if !bytes.Equal(d.ClientID, h.ClientID()) || !bytes.Equal(tags[0].Data, h.ClientID()) {
+		t.Fatalf("client id %q and tag %q, want %q", d.ClientID, tags[0].Data, h.ClientID())
+	}
+}
+
+// The race detector reports a refill that reads what the other goroutine writes.
+func TestRefillsDoNotReadTheEndOfAnAssignedSlice(t *testing.T) {
+	var b records.Builder
+	defer b.Release()
+	b.Begin(records.NewBatchHeader())
+	b.Append(1, nil, []byte("v"), records.Header{Key: []byte("k")})
+	batch, err := b.Finish()
+	var r records.Reader
+	r.Open(batch)
+	if err != nil || !r.Next() {
+		t.Fatal(err, r.Err())
+	}
+	h := header(t, "app")
+	for _, size := range []int{16, 23, 47, 95, 100, 4096} {
+		buffer, headers, tags := make([]byte, size), make([]records.Header, size+1), make([]fastcodec.Tag, size+1)
+		var wg sync.WaitGroup
+		wg.Go(func() {
+			copy(buffer[size-8:], "received")
+			headers[size].Key = buffer
+			tags[size].Number = 1
+		})
+		refillOver(t, h, buffer[:7])
+		h.CopyTo(&fastcodec.RequestHeaderData{UnknownTags: tags[:1]})
+		r.Record().Fill(&records.RecordData{Headers: headers[:2]})
+		wg.Wait()
+		if buffer[0] != 0 || headers[0].Key != nil || tags[0].Data != nil {
+			t.Errorf("size %d: a refill wrote to an assigned slice", size)
+		}
+	}
+}
+
+func TestReceivedBytesAreNotTakenForAMark(t *testing.T) {
+	for _, n := range []int{3, 50, 300, 3000} {
+		h := header(t, strings.Repeat("x", n))
+		var d fastcodec.RequestHeaderData
+		h.CopyTo(&d)
+		// The worst that a peer could send: the whole array of this very field.
+		marked := d.ClientID[:cap(d.ClientID)]
+		buffer := make([]byte, len(marked))
+		copy(buffer, marked)
+		copy(buffer, "gateway")
+		d.ClientID = buffer[:7]
+		h.CopyTo(&d)
+		if string(buffer[:7]) != "gateway" {
+			t.Errorf("id of %d bytes: the program's slice is %q", n, buffer[:7])
+		}
+	}
+}
+
+func TestMarkedBytesOfEverySizeAreReused(t *testing.T) {
+	for _, n := range []int{1, 15, 16, 87, 88, 375, 376, 3063, 3064, 12279, 12280, 49143, 49144, 200_000} {
+		data := bytes.Repeat([]byte("x"), n)
+		tags, _ := fastcodec.ConsumeTags(fastcodec.AppendTags(nil, []fastcodec.Tag{{Number: 9, Data: data}}))
+		var dst []fastcodec.Tag
+		count := testenv.Allocations(10, func() { dst = tags.CopyTo(dst) })
+		if count > 0 && !testenv.Race || !bytes.Equal(dst[0].Data, data) {
+			t.Errorf("%d bytes: %d allocations, or other bytes", n, count)
+		}
+	}
+}
