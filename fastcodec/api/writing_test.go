@@ -98,28 +98,6 @@ func TestBorrowRecordsLeavesNoTraceForDeepEqual(t *testing.T) {
 	}
 }
 
-func TestJoinedRecordsBelongToTheStructThatJoinedThem(t *testing.T) {
-	var kept, d fetch.ResponseData
-	kept.Reset()
-	p := kept.AddPartition([]byte("t"), noID, 0)
-	p.BorrowRecords(batches(2, 1))
-	want, cached := written(t, &kept, 12), *p
-	for range 3 {
-		d.Reset()
-		d.AddPartition(nil, noID, 0).BorrowRecords(batches(2, 7))
-		d.Reset()
-		if *d.AddPartition([]byte("t"), noID, 0) = cached; !bytes.Equal(written(t, &d, 12), want) {
-			t.Fatal("the refill of another struct has changed the records")
-		}
-	}
-	kept.Reset()
-	if _, err := d.AppendTo(nil, 12); err == nil || !strings.Contains(err.Error(), "refilled") {
-		t.Errorf("after the owner's Reset: error %v", err)
-	}
-	d.Topics[0].Partitions[0].Records = []byte("mine")
-	written(t, &d, 12)
-}
-
 func TestPartitionsBorrowRecordsConcurrently(t *testing.T) {
 	var d fetch.ResponseData
 	for range 20 {

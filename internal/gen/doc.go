@@ -36,6 +36,16 @@ func (g *writer) comment(text string) {
 	g.p("%s", line)
 }
 
+// paragraphs writes a comment of several paragraphs.
+func (g *writer) paragraphs(texts ...string) {
+	for i, text := range texts {
+		if i > 0 {
+			g.p("//")
+		}
+		g.comment(text)
+	}
+}
+
 // structDoc writes the comment of the type called name, which holds struct s: what it
 // is, and its schema as a table.
 func (g *writer) structDoc(name string, s *slots.Struct, fieldName func(*schema.Field) string) {

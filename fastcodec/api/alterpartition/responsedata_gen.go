@@ -29,9 +29,12 @@ func NewResponseData() ResponseData { return ResponseData{} }
 
 // AddPartition appends a ResponsePartitionData with Kafka's defaults, and a
 // ResponseTopicData before it unless the last one is of the same topic. The result is
-// valid until the next call. After Reset or BorrowTo, it reuses the memory of x. After
-// AddPartitionOf and until the next Reset, CopyTo or BorrowTo, it finds its topic
-// anywhere in x.
+// valid until the next call. Like append, it uses the spare capacity of an array that
+// you assigned. After AddPartitionOf and until the next Reset, CopyTo or BorrowTo, it
+// finds its topic anywhere in x.
+//
+// After Reset, BorrowTo or AddPartitionOf, it reuses the memory of x. In a new struct or
+// after CopyTo, it allocates arrays that you may keep.
 func (x *ResponseData) AddPartition(topic []byte, id fastcodec.UUID, partition int32) *ResponsePartitionData {
 	var t *ResponseTopicData
 	if mem, n := encode.Hidden(x.mem), len(x.Topics); n > 0 && (mem == nil || mem.owner == x && !mem.common.Copied) {
@@ -76,7 +79,11 @@ func (x *ResponseData) topicFor(topic []byte, id fastcodec.UUID) *ResponseTopicD
 // AddPartitionOf appends a parsed partition to its topic, with all fields and unknown
 // tags. If x lacks the topic, it is added in the same way. Strings, bytes and records
 // alias the body of v: leave it unchanged until x is written. Rename or replace topics
-// only after the last call. The result is valid until the next call.
+// only after the last call. The result is valid until the next call. Like append, it
+// uses the spare capacity of an array that you assigned.
+//
+// Begin with Reset or BorrowTo. If you add partitions after CopyTo, the next Reset,
+// CopyTo or BorrowTo allocates.
 func (x *ResponseData) AddPartitionOf(v ResponsePartition) *ResponsePartitionData {
 	var t *ResponseTopicData
 	mem := encode.Hidden(x.mem)
@@ -244,8 +251,10 @@ func (x *ResponseData) MessageName() string { return "AlterPartitionResponse" }
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It
-// also fails if it would overwrite a body that x borrows from. If x was filled from a
-// parsed message, it fails rather than write a topic without its name or id.
+// also fails if it would overwrite a body that x borrows from. Slices that you assigned
+// must not lie in the spare capacity of dst; only the build tag kafkawiredebug checks
+// that. If x was filled from a parsed message, it fails rather than write a topic
+// without its name or id.
 func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: true}
 	if mem := encode.Hidden(x.mem); mem != nil && mem.common.Near(dst) {
@@ -348,6 +357,9 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 
 // Reset gives x Kafka's defaults and keeps its memory for the next message. The arrays
 // that x made are no longer valid; slices that were assigned to it are left alone.
+//
+// A copy of a struct shares the original's arrays. Refilling the copy allocates, and
+// leaves the original alone. To free the memory, assign a new struct.
 func (x *ResponseData) Reset() {
 	mem := x.resetMemory()
 	oldTopics := len(x.Topics)
@@ -359,8 +371,15 @@ func (x *ResponseData) Reset() {
 
 // CopyTo copies the whole message into d, with its strings and bytes. It reuses the
 // memory that d made, so what d had before is no longer valid; slices that were assigned
-// to d are left alone. To keep an array, set its field to nil or another slice: CopyTo
-// then allocates new memory.
+// to d are left alone.
+//
+// To edit a message, use BorrowTo. If you replace or grow an array after CopyTo, or
+// remove an element that has one, the next CopyTo allocates all its memory again,
+// including the copy of the body.
+//
+// That lets you keep an array: set its field to nil or another slice, and don't assign
+// it back. If you filter the enclosing array first, use slices.DeleteFunc, which leaves
+// no second reference beyond the length.
 func (m *Response) CopyTo(d *ResponseData) {
 	if mem := encode.Hidden(d.mem); mem != nil && mem.owner == d {
 		kept, made := encode.Span(d.Topics), uint64(0)
@@ -394,8 +413,11 @@ func (m *Response) CopyTo(d *ResponseData) {
 }
 
 // BorrowTo is like CopyTo, but strings, bytes and records alias the body: leave it
-// unchanged until d is written. m may parse another body before that. BorrowTo reuses
-// all arrays that d made, even those taken out of their fields.
+// unchanged until d is written. m may parse another body before that, but passing m to a
+// client's Do releases the body.
+//
+// Begin edits with BorrowTo. It reuses all arrays that d made, even those that were
+// filtered, replaced or taken out of their fields.
 func (m *Response) BorrowTo(d *ResponseData) {
 	mem := d.resetMemory()
 	mem.common.Borrow(m.Body())

@@ -40,7 +40,9 @@ func (x *RequestData) MessageName() string { return "DescribeUserScramCredential
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It
-// also fails if it would overwrite a body that x borrows from.
+// also fails if it would overwrite a body that x borrows from. Slices that you assigned
+// must not lie in the spare capacity of dst; only the build tag kafkawiredebug checks
+// that.
 func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: true}
 	if mem := encode.Hidden(x.mem); mem != nil && mem.common.Near(dst) {
@@ -107,6 +109,9 @@ func (x *RequestData) resetMemory() *memoryRequest {
 
 // Reset gives x Kafka's defaults and keeps its memory for the next message. The arrays
 // that x made are no longer valid; slices that were assigned to it are left alone.
+//
+// A copy of a struct shares the original's arrays. Refilling the copy allocates, and
+// leaves the original alone. To free the memory, assign a new struct.
 func (x *RequestData) Reset() {
 	mem := x.resetMemory()
 	oldUsers := len(x.Users)
@@ -121,8 +126,15 @@ func (x *RequestData) Reset() {
 
 // CopyTo copies the whole message into d, with its strings and bytes. It reuses the
 // memory that d made, so what d had before is no longer valid; slices that were assigned
-// to d are left alone. To keep an array, set its field to nil or another slice: CopyTo
-// then allocates new memory.
+// to d are left alone.
+//
+// To edit a message, use BorrowTo. If you replace or grow an array after CopyTo, or
+// remove an element that has one, the next CopyTo allocates all its memory again,
+// including the copy of the body.
+//
+// That lets you keep an array: set its field to nil or another slice, and don't assign
+// it back. If you filter the enclosing array first, use slices.DeleteFunc, which leaves
+// no second reference beyond the length.
 func (m *Request) CopyTo(d *RequestData) {
 	if mem := encode.Hidden(d.mem); mem != nil && mem.owner == d {
 		kept, made := encode.Span(d.Users), uint64(0)
@@ -140,8 +152,11 @@ func (m *Request) CopyTo(d *RequestData) {
 }
 
 // BorrowTo is like CopyTo, but strings, bytes and records alias the body: leave it
-// unchanged until d is written. m may parse another body before that. BorrowTo reuses
-// all arrays that d made, even those taken out of their fields.
+// unchanged until d is written. m may parse another body before that, but passing m to a
+// client's Do releases the body.
+//
+// Begin edits with BorrowTo. It reuses all arrays that d made, even those that were
+// filtered, replaced or taken out of their fields.
 func (m *Request) BorrowTo(d *RequestData) {
 	mem := d.resetMemory()
 	mem.common.Borrow(m.Body())

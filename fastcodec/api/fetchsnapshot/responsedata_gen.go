@@ -32,9 +32,12 @@ func NewResponseData() ResponseData { return ResponseData{} }
 
 // AddPartition appends a ResponsePartitionData with Kafka's defaults, and a
 // ResponseTopicData before it unless the last one is of the same topic. The result is
-// valid until the next call. After Reset or BorrowTo, it reuses the memory of x. After
-// AddPartitionOf and until the next Reset, CopyTo or BorrowTo, it finds its topic
-// anywhere in x.
+// valid until the next call. Like append, it uses the spare capacity of an array that
+// you assigned. After AddPartitionOf and until the next Reset, CopyTo or BorrowTo, it
+// finds its topic anywhere in x.
+//
+// After Reset, BorrowTo or AddPartitionOf, it reuses the memory of x. In a new struct or
+// after CopyTo, it allocates arrays that you may keep.
 func (x *ResponseData) AddPartition(topic []byte, partition int32) *ResponsePartitionData {
 	var t *ResponseTopicData
 	if mem, n := encode.Hidden(x.mem), len(x.Topics); n > 0 && (mem == nil || mem.owner == x && !mem.common.Copied) {
@@ -79,7 +82,11 @@ func (x *ResponseData) topicFor(topic []byte) *ResponseTopicData {
 // AddPartitionOf appends a parsed partition to its topic, with all fields and unknown
 // tags. If x lacks the topic, it is added in the same way. Strings, bytes and records
 // alias the body of v: leave it unchanged until x is written. Rename or replace topics
-// only after the last call. The result is valid until the next call.
+// only after the last call. The result is valid until the next call. Like append, it
+// uses the spare capacity of an array that you assigned.
+//
+// Begin with Reset or BorrowTo. If you add partitions after CopyTo, the next Reset,
+// CopyTo or BorrowTo allocates.
 func (x *ResponseData) AddPartitionOf(v ResponsePartition) *ResponsePartitionData {
 	var t *ResponseTopicData
 	mem := encode.Hidden(x.mem)
@@ -226,19 +233,22 @@ type ResponsePartitionData struct {
 	UnalignedRecords []byte `kafka:"UnalignedRecords records"`
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
-
-	joined encode.Joined // see BorrowRecords
 }
 
 // NewResponsePartitionData returns a ResponsePartitionData with Kafka's defaults.
 func NewResponsePartitionData() ResponsePartitionData { return ResponsePartitionData{} }
 
 // BorrowRecords sets UnalignedRecords to the batches, one after another. Leave them
-// unchanged until x is written. If they are adjacent within the capacity of the first,
-// the field aliases them. Otherwise it holds a copy, which is valid until the next
-// Reset, CopyTo or BorrowTo of the message that x is in.
+// unchanged until x is written.
+//
+// If there is one batch, or each follows the previous one within the capacity of the
+// first, the field aliases them. Otherwise BorrowRecords allocates a copy. It always
+// does for several batches from records.Batches, which have no spare capacity.
+//
+// To serve batches without allocation, assign UnalignedRecords yourself: a slice of your
+// log, or of a buffer in which you have joined them.
 func (x *ResponsePartitionData) BorrowRecords(batches [][]byte) {
-	x.UnalignedRecords = x.joined.Join(batches)
+	x.UnalignedRecords = encode.Join(batches)
 }
 
 // ResponseSnapshotIDData is a ResponseSnapshotID to write. Its zero value has Kafka's
@@ -295,7 +305,9 @@ func (x *ResponseData) MessageName() string { return "FetchSnapshotResponse" }
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It
-// also fails if it would overwrite a body that x borrows from.
+// also fails if it would overwrite a body that x borrows from. Slices that you assigned
+// must not lie in the spare capacity of dst; only the build tag kafkawiredebug checks
+// that.
 func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: true}
 	if mem := encode.Hidden(x.mem); mem != nil && mem.common.Near(dst) {
@@ -332,7 +344,6 @@ func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 				dst = x.SnapshotID.append(dst, e)
 				dst = binary.BigEndian.AppendUint64(dst, uint64(x.Size))
 				dst = binary.BigEndian.AppendUint64(dst, uint64(x.Position))
-				e.Joined(x.UnalignedRecords, &x.joined)
 				dst = e.Records(dst, x.UnalignedRecords, false)
 				if len(x.UnknownTags) > 0 ||
 					!x.CurrentLeader.isDefault() {
@@ -446,11 +457,6 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 	mem.slabResponseTopic.Used, mem.slabResponseTopic.Old, mem.slabResponseTopic.Gaps = mem.slabResponseTopic.Used[:0], nil, 0
 	clear(mem.slabResponseNodeEndpoint.Used)
 	mem.slabResponseNodeEndpoint.Used, mem.slabResponseNodeEndpoint.Old, mem.slabResponseNodeEndpoint.Gaps = mem.slabResponseNodeEndpoint.Used[:0], nil, 0
-	for s := &mem.slabResponsePartition; s != nil; s = s.Old {
-		for i := range s.Used {
-			encode.Release(&s.Used[i].joined, s.Used)
-		}
-	}
 	clear(mem.slabResponsePartition.Used)
 	mem.slabResponsePartition.Used, mem.slabResponsePartition.Old, mem.slabResponsePartition.Gaps = mem.slabResponsePartition.Used[:0], nil, 0
 	return mem
@@ -458,6 +464,9 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 
 // Reset gives x Kafka's defaults and keeps its memory for the next message. The arrays
 // that x made are no longer valid; slices that were assigned to it are left alone.
+//
+// A copy of a struct shares the original's arrays. Refilling the copy allocates, and
+// leaves the original alone. To free the memory, assign a new struct.
 func (x *ResponseData) Reset() {
 	mem := x.resetMemory()
 	oldTopics := len(x.Topics)
@@ -471,8 +480,15 @@ func (x *ResponseData) Reset() {
 
 // CopyTo copies the whole message into d, with its strings and bytes. It reuses the
 // memory that d made, so what d had before is no longer valid; slices that were assigned
-// to d are left alone. To keep an array, set its field to nil or another slice: CopyTo
-// then allocates new memory.
+// to d are left alone.
+//
+// To edit a message, use BorrowTo. If you replace or grow an array after CopyTo, or
+// remove an element that has one, the next CopyTo allocates all its memory again,
+// including the copy of the body.
+//
+// That lets you keep an array: set its field to nil or another slice, and don't assign
+// it back. If you filter the enclosing array first, use slices.DeleteFunc, which leaves
+// no second reference beyond the length.
 func (m *Response) CopyTo(d *ResponseData) {
 	if mem := encode.Hidden(d.mem); mem != nil && mem.owner == d {
 		kept, made := encode.Span(d.Topics)+encode.Span(d.NodeEndpoints), uint64(0)
@@ -502,8 +518,11 @@ func (m *Response) CopyTo(d *ResponseData) {
 }
 
 // BorrowTo is like CopyTo, but strings, bytes and records alias the body: leave it
-// unchanged until d is written. m may parse another body before that. BorrowTo reuses
-// all arrays that d made, even those taken out of their fields.
+// unchanged until d is written. m may parse another body before that, but passing m to a
+// client's Do releases the body.
+//
+// Begin edits with BorrowTo. It reuses all arrays that d made, even those that were
+// filtered, replaced or taken out of their fields.
 func (m *Response) BorrowTo(d *ResponseData) {
 	mem := d.resetMemory()
 	mem.common.Borrow(m.Body())

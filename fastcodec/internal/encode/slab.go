@@ -2,6 +2,11 @@ package encode
 
 // A message's struct takes its arrays from slabs, one per element type. It never refills an
 // exported field, which may by then hold the caller's slice, or share its array with another field.
+// The struct's memory records its owner, so after b = a, a refill of b allocates and leaves a alone.
+//
+// Reset and BorrowTo reuse the slabs whatever has become of their arrays. CopyTo reuses them only if
+// the struct still refers to every array that was cut from them, which it checks by Span. Otherwise
+// the program may have kept an array, and CopyTo allocates new slabs.
 
 import (
 	"encoding/binary"
