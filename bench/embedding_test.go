@@ -353,15 +353,16 @@ func serveFetch(out *output) (ours, theirs handler) {
 	const end = 1000
 	var req fetch.Request
 	var resp fetch.ResponseData
+	var buf []byte
 	ours = func(x *exchange) {
 		must(req.Parse(x.fetch, exchangeVersion))
-		embedding.ServeFetch(&resp, &req, func(p fetch.RequestPartition) ([][]byte, int64, fastcodec.ErrorCode) {
+		buf = embedding.ServeFetch(&resp, &req, func(p fetch.RequestPartition) ([][]byte, int64, fastcodec.ErrorCode) {
 			return x.stored[p.FetchOffset()], end, fastcodec.CodeNone
-		})
+		}, buf)
 		out.answer(&resp)
 	}
 	in, k := kmsg.FetchRequest{Version: exchangeVersion}, kmsg.FetchResponse{Version: exchangeVersion}
-	var joined []byte // kmsg takes the batches of a partition as one slice
+	var joined []byte
 	return ours, func(x *exchange) {
 		must(in.UnsafeReadFrom(x.fetch))
 		k.Topics, joined = k.Topics[:0], joined[:0]

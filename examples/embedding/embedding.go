@@ -158,18 +158,32 @@ func (m Model) Describe(d *metadata.ResponseData, name []byte) {
 // Log returns the stored batches to send for a partition, and the offset of its next record.
 type Log func(fetch.RequestPartition) (batches [][]byte, end int64, code fastcodec.ErrorCode)
 
-// ServeFetch fills d from a log without transactions.
-func ServeFetch(d *fetch.ResponseData, req *fetch.Request, read Log) {
+// ServeFetch fills d from a log without transactions. It joins batches in buf, and returns buf for
+// the next call. Write d before that call.
+func ServeFetch(d *fetch.ResponseData, req *fetch.Request, read Log, buf []byte) []byte {
 	d.Reset()
+	buf = buf[:0]
 	for asked := range req.Partitions() {
 		batches, end, code := read(asked)
 		p := d.AddPartition(asked.Topic(), asked.TopicID(), asked.Partition())
 		p.ErrorCode, p.HighWatermark, p.LastStableOffset = code, end, end
-		p.BorrowRecords(batches)
+		switch len(batches) {
+		case 0: // Records stays empty; nil would be null, which some clients can't read
+		case 1:
+			p.Records = batches[0]
+		default:
+			start := len(buf)
+			for _, batch := range batches {
+				buf = append(buf, batch...)
+			}
+			p.Records = slices.Clip(buf[start:])
+		}
 	}
+	return buf
 }
 
 // DropLeaderHints clears the fields that a Produce response lacks before version 10.
+// Fill d by BorrowTo or by a merge.
 func DropLeaderHints(d *produce.ResponseData) {
 	d.NodeEndpoints = nil
 	for _, t := range d.Topics {

@@ -16,6 +16,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/api/heartbeat"
 	"github.com/kafkawire/kafkawire/fastcodec/api/metadata"
 	"github.com/kafkawire/kafkawire/fastcodec/api/produce"
+	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
 )
 
 func check(err error) {
@@ -70,6 +71,7 @@ func TestSnippetsAllocateNothingOnVariedMessages(t *testing.T) {
 	var (
 		all       []*messages
 		out       []byte
+		joined    []byte
 		writes    [3]produce.RequestData
 		reads     [3]fetch.RequestData
 		produced  produce.ResponseData
@@ -93,8 +95,18 @@ func TestSnippetsAllocateNothingOnVariedMessages(t *testing.T) {
 		"SplitProduce":   func(m *messages) { SplitProduce(writes[:], &m.produce, leader); write(&writes[1]) },
 		"SplitFetch":     func(m *messages) { SplitFetch(reads[:], &m.fetch, leader); write(&reads[1]) },
 		"MergeFetch":     func(m *messages) { fetched.Reset(); MergeFetch(&fetched, &m.fetched); write(&fetched) },
-		"ServeFetch":     func(m *messages) { ServeFetch(&fetched, &m.fetch, log); write(&fetched) },
-		"setController":  func(m *messages) { out = must(setController(out[:0], &m.described, &described, 1)) },
+		"ServeFetch":     func(m *messages) { joined = ServeFetch(&fetched, &m.fetch, log, joined); write(&fetched) },
+		"drop a topic": func(m *messages) {
+			RequireAllAcks(&writes[0], &m.produce)
+			writes[0].Topics = slices.Delete(writes[0].Topics, 0, 1)
+			write(&writes[0])
+		},
+		"DropLeaderHints": func(m *messages) {
+			m.produced.BorrowTo(&produced)
+			DropLeaderHints(&produced)
+			write(&produced)
+		},
+		"setController": func(m *messages) { out = must(setController(out[:0], &m.described, &described, 1)) },
 		"MergeProduce, as version 9": func(m *messages) {
 			if version > 12 {
 				return // its topics have no names
@@ -129,8 +141,34 @@ func TestSnippetsAllocateNothingOnVariedMessages(t *testing.T) {
 			}
 		}
 		pass()
-		if n := testing.AllocsPerRun(3, pass); n > 0 && plainBuild() {
+		if n := testenv.Allocations(3, pass); n > 0 && plainBuild() {
 			t.Errorf("%s: %v allocations for %d messages", name, n, len(all))
+		}
+	}
+}
+
+func TestServeFetchGivesEachPartitionItsBatches(t *testing.T) {
+	stored := func(p fetch.RequestPartition) (batches [][]byte) {
+		for i := range p.Partition() % 4 {
+			batches = append(batches, fmt.Appendf(nil, "%s-%d-%d", p.Topic(), p.Partition(), i))
+		}
+		return batches
+	}
+	log := func(p fetch.RequestPartition) ([][]byte, int64, fastcodec.ErrorCode) { return stored(p), 9, 0 }
+	var d fetch.ResponseData
+	var buf []byte
+	r := rand.New(rand.NewPCG(1, 2))
+	for range 5 {
+		req := &randomMessages(r, 12).fetch
+		buf = ServeFetch(&d, req, log, buf)
+		var resp fetch.Response
+		check(resp.Parse(must(d.AppendTo(nil, 12)), 12))
+		served := slices.Collect(resp.Partitions())
+		for i, asked := range slices.Collect(req.Partitions()) {
+			got, want := served[i].Records(), slices.Concat(stored(asked)...)
+			if got == nil || !bytes.Equal(got, want) {
+				t.Fatalf("records %q, null %t, want %q", got, got == nil, want)
+			}
 		}
 	}
 }
@@ -164,9 +202,8 @@ func TestLoopsHandleEveryFrameAndAllocateNothingPerFrame(t *testing.T) {
 			}
 		},
 	} {
-		const perConnection = 10
-		n := testing.AllocsPerRun(3, func() { clear(count); loop() })
-		if count["group"] != frames || n > perConnection && plainBuild() {
+		n := testenv.Allocations(3, func() { clear(count); loop() })
+		if count["group"] != frames || n > 0 && plainBuild() {
 			t.Errorf("%s: %d of %d frames, %v allocations", name, count["group"], frames, n)
 		}
 	}

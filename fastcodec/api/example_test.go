@@ -83,14 +83,14 @@ func metadataRequest(version int16) []byte {
 	return frame[fastcodec.SizePrefix:]
 }
 
-// Change a request: copy it to a struct, which depends on nothing, and write that.
+// Change a request: fill a struct that borrows its bytes, and write that to another buffer.
 func Example_change() {
 	var req produce.Request
 	if err := req.Parse(produceBody(), 9); err != nil {
 		log.Fatal(err)
 	}
 	var data produce.RequestData // reused, too: it keeps its memory
-	req.CopyTo(&data)
+	req.BorrowTo(&data)
 	data.TimeoutMs = 5000
 	body, err := data.AppendTo(nil, 9)
 	fmt.Println(len(body) == len(req.Body()), err)
