@@ -104,7 +104,8 @@ func (b *broker) listOffsets(r *proxy.Request) {
 	for p := range req.Partitions() {
 		answer := resp.AddPartition(p.Topic(), p.Partition())
 		t, code := b.partition(p.Topic(), fastcodec.UUID{}, p.Partition())
-		if answer.ErrorCode = code; t != nil {
+		answer.ErrorCode = code
+		if t != nil {
 			answer.Offset, answer.Timestamp = t.lookup(p.Timestamp())
 		}
 	}

@@ -35,7 +35,8 @@ func rowIn(line []byte, digits int, fits func(row) bool) (row, bool) {
 			continue
 		}
 		r := row{prefix: line[:i], offset: word[:n], rest: bytes.TrimLeft(word[n:], " \t:|-")}
-		if r.marked = bytes.ContainsAny(word[n:len(word)-len(r.rest)], ":|"); fits(r) {
+		r.marked = bytes.ContainsAny(word[n:len(word)-len(r.rest)], ":|")
+		if fits(r) {
 			return r, true
 		}
 	}

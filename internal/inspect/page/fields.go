@@ -80,7 +80,8 @@ func (t *fieldTable) structure(m *schema.Message, s *schema.Struct, within schem
 // add adds a row, whose versions are those of the message.
 func (t *fieldTable) add(row field) {
 	for _, r := range []*schema.Versions{&row.Versions, &row.Null, &row.Compact} {
-		if *r = t.of(*r); r.Max == t.api.Max {
+		*r = t.of(*r)
+		if r.Max == t.api.Max {
 			r.Max = schema.Forever
 		}
 	}

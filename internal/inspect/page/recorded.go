@@ -45,7 +45,8 @@ func recorded() (examples, error) {
 		h, body, err := fastcodec.ParseResponse(payload, f.Key, f.Version)
 		e := requests[call{conn, h.CorrelationID()}]
 		e.frames[1], e.bodies[1] = f.Data, body
-		if e.count(f.Key); e.shows > best[f.Key].shows {
+		e.count(f.Key)
+		if e.shows > best[f.Key].shows {
 			best[f.Key] = e
 		}
 		return err

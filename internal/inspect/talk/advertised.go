@@ -83,7 +83,8 @@ func (t *Talk) routeOf(client, broker netip.AddrPort) *route {
 	id := routeID{canonical(client.Addr()), netip.AddrPortFrom(canonical(broker.Addr()), broker.Port())}
 	r := t.routes[id]
 	if r == nil {
-		if r = (&route{routeID: id}); len(t.routes) < maxRoutes {
+		r = &route{routeID: id}
+		if len(t.routes) < maxRoutes {
 			t.routes[id] = r
 		}
 	}

@@ -252,7 +252,8 @@ func (b *body) fail(code fastcodec.ErrorCode, depth int) {
 	if e.Count++; e.Count <= maxPlaces && len(b.elements) > 1 {
 		b.places = append(b.places, place{error: at})
 	}
-	if b.last, b.beside = at, 0; e.Text == "" {
+	b.last, b.beside = at, 0
+	if e.Text == "" {
 		b.beside = depth + 1
 	}
 }

@@ -133,14 +133,16 @@ func (d *decoder) strip(p *packet, header gopacket.LayerType, b []byte) (gopacke
 	// IP's length tells what is cut, also by a mirroring switch. With segmentation offload it can be 0.
 	switch l := l.(type) {
 	case *layers.IPv4:
-		if d.flow = l.NetworkFlow(); binary.BigEndian.Uint16(b[2:]) > 0 {
+		d.flow = l.NetworkFlow()
+		if binary.BigEndian.Uint16(b[2:]) > 0 {
 			d.cut = int(l.Length) - len(b)
 		}
 		if next == gopacket.LayerTypeFragment {
 			return d.defragment(datagramID{d.flow, uint32(l.Id), l.Protocol}, l.FragOffset, l.Flags&layers.IPv4MoreFragments != 0, rest, p.at)
 		}
 	case *layers.IPv6:
-		if d.flow = l.NetworkFlow(); l.Length > 0 {
+		d.flow = l.NetworkFlow()
+		if l.Length > 0 {
 			d.cut = ipv6Header + int(l.Length) - len(b)
 		}
 	case *layers.IPv6Fragment:

@@ -298,7 +298,8 @@ func (c *conn) closedByBroker() string {
 	case first && c.t.logins[c.Broker]:
 		return text + ": clients have to log in at this port; use security.protocol=SASL_PLAINTEXT"
 	case prompt && (x.unfinished || c.reset) && x.Request > max(minLimit, c.route.largest):
-		if text = "it didn't read the whole request; " + tooLarge(x, "probably "); login || first && x.Request > maxBeforeSasl {
+		text = "it didn't read the whole request; " + tooLarge(x, "probably ")
+		if login || first && x.Request > maxBeforeSasl {
 			text += ", and sasl.server.max.receive.size for requests before the login"
 		}
 		return text

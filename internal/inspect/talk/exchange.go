@@ -231,7 +231,8 @@ func (c *conn) noResponse(m *tap.Message) {
 	case !c.ending || unread && !c.atBoundary(fromBroker):
 		x.Answer = NotSeen
 	default:
-		if x.Answer, x.Latency = None, c.Last.Sub(x.At); !c.closed {
+		x.Answer, x.Latency = None, c.Last.Sub(x.At)
+		if !c.closed {
 			x.Answer = Waiting
 		}
 		c.unanswered = cmp.Or(c.unanswered, new(x))
@@ -251,7 +252,8 @@ func (c *conn) unmatched(m *tap.Message) {
 }
 
 func (c *conn) report(x *Exchange) {
-	if c.number(); x.Answer == NotSeen && !c.sides[fromBroker].filtered() {
+	c.number()
+	if x.Answer == NotSeen && !c.sides[fromBroker].filtered() {
 		c.t.Stats.Unseen++
 	}
 	c.principal = c.tap.Principal()

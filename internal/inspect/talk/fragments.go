@@ -61,7 +61,8 @@ func (d *decoder) defragment(id datagramID, offset uint16, more bool, payload []
 	d.held += len(payload) + fragmentCost
 
 	ip := &layers.IPv4{IHL: 5, Length: uint16(20 + len(payload)), FragOffset: offset}
-	if ip.Payload = bytes.Clone(payload); more {
+	ip.Payload = bytes.Clone(payload)
+	if more {
 		ip.Flags = layers.IPv4MoreFragments
 	}
 	switch whole, err := g.DefragIPv4WithTimestamp(ip, at); {

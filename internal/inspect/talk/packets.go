@@ -71,7 +71,8 @@ func (t *Talk) ReadPackets(r *bufio.Reader) error {
 	var p packet
 	for err == nil {
 		if err = next(&p); err == nil {
-			if t.date(&p); d.decode(&p) {
+			t.date(&p)
+			if d.decode(&p) {
 				a.add(d.flow, &d.tcp, d.cut, p.at)
 			}
 		} else if err == io.EOF && r.Buffered() > 0 { // files joined by cat
@@ -157,7 +158,8 @@ func (r *pcapReader) readHeader() error {
 		return err
 	}
 	for _, r.order = range []binary.ByteOrder{binary.LittleEndian, binary.BigEndian} {
-		if r.pcapFormat = pcapFormats[r.order.Uint32(b)]; r.header > 0 {
+		r.pcapFormat = pcapFormats[r.order.Uint32(b)]
+		if r.header > 0 {
 			r.link = layers.LinkType(r.order.Uint32(b[20:]) & 0xffff)
 			return nil
 		}

@@ -40,7 +40,8 @@ func (b *ngBlocks) begin() error {
 	case beginsPcap(head):
 		return io.EOF
 	case sectionOrder(head) != nil:
-		if b.order = sectionOrder(head); err != nil {
+		b.order = sectionOrder(head)
+		if err != nil {
 			return fileError(err)
 		}
 		if major, minor := b.order.Uint16(head[12:]), b.order.Uint16(head[14:]); major != 1 || minor != 0 && minor != 2 {

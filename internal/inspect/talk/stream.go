@@ -86,7 +86,8 @@ func (s *stream) bypass(flow gopacket.Flow, tcp *layers.TCP, at time.Time) bool 
 	if n > 0 && (!h.flowing || h.finished || tcp.Seq != h.given) {
 		return false
 	}
-	if s.note(tcp, dir); n > 0 {
+	s.note(tcp, dir)
+	if n > 0 {
 		h.next, h.given, h.bypassed = h.next+n, h.given+n, h.bypassed+n
 		s.c.saw(side, false, at)
 		s.c.take(side, tcp.Payload, arrival{at: at, received: s.offsetOf(tcp.Ack, !dir)})
@@ -102,11 +103,13 @@ func (s *stream) offsetOf(seq uint32, dir reassembly.TCPFlowDirection) int64 {
 // note notes what the header of any segment proves.
 func (s *stream) note(tcp *layers.TCP, dir reassembly.TCPFlowDirection) {
 	c := s.c
-	if c.sides[s.side(dir)].seen = true; tcp.RST {
+	c.sides[s.side(dir)].seen = true
+	if tcp.RST {
 		return
 	}
 	if other := s.half(!dir); tcp.ACK {
-		if other.begin(tcp.Ack); int32(tcp.Ack-other.acked) > 0 {
+		other.begin(tcp.Ack)
+		if int32(tcp.Ack-other.acked) > 0 {
 			other.acked = tcp.Ack
 		}
 	}
@@ -121,8 +124,11 @@ func (s *stream) Accept(tcp *layers.TCP, _ gopacket.CaptureInfo, dir reassembly.
 	*start = true // also within a connection
 	if next >= 0 {
 		h.next = uint32(next) + h.bypassed
-	} else if h.next = tcp.Seq; tcp.SYN {
-		h.next++
+	} else {
+		h.next = tcp.Seq
+		if tcp.SYN {
+			h.next++
+		}
 	}
 	switch a.probe {
 	case skipGap:
@@ -137,10 +143,12 @@ func (s *stream) Accept(tcp *layers.TCP, _ gopacket.CaptureInfo, dir reassembly.
 		return false
 	}
 	side := s.side(dir)
-	if s.note(tcp, dir); len(tcp.Payload) == 0 && !tcp.SYN && !tcp.FIN && !tcp.RST {
+	s.note(tcp, dir)
+	if len(tcp.Payload) == 0 && !tcp.SYN && !tcp.FIN && !tcp.RST {
 		return false
 	}
-	if c.saw(side, tcp.RST || tcp.FIN, a.captured.at); tcp.RST {
+	c.saw(side, tcp.RST || tcp.FIN, a.captured.at)
+	if tcp.RST {
 		c.reset = side == fromBroker
 		return false
 	}
@@ -149,7 +157,8 @@ func (s *stream) Accept(tcp *layers.TCP, _ gopacket.CaptureInfo, dir reassembly.
 	if ahead := tcp.Seq - h.next; 1<<31-1<<20 < ahead && ahead < 1<<31+1<<20 {
 		return false
 	}
-	if h.begin(h.next); tcp.FIN {
+	h.begin(h.next)
+	if tcp.FIN {
 		h.fin, h.finished = a.captured.end, true
 	}
 	if len(tcp.Payload) > 0 && int32(tcp.Seq-h.next) > 0 {
@@ -198,7 +207,8 @@ func (s *stream) ReassembledSG(sg reassembly.ScatterGather, _ reassembly.Assembl
 		if cut < n {
 			c.take(side, b[:n-cut], arrived)
 		}
-		if b = b[n:]; cut > 0 {
+		b = b[n:]
+		if cut > 0 {
 			c.lose(side, cut)
 		}
 	}

@@ -92,7 +92,8 @@ const (
 func (t *Talk) Frame(id int, response bool, at time.Time, frame []byte) {
 	c := t.frames[id]
 	if c == nil {
-		if t.begin(); t.frames == nil {
+		t.begin()
+		if t.frames == nil {
 			t.frames = map[int]*conn{}
 		}
 		if len(t.frames) >= maxConns {

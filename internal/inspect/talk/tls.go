@@ -126,7 +126,8 @@ func (h *handshake) alert(side int, level, code byte) {
 	if !ok {
 		text = fmt.Sprint(code)
 	}
-	if text = fmt.Sprintf("the %s sent the alert %s", sideNames[side], text); level == warning {
+	text = fmt.Sprintf("the %s sent the alert %s", sideNames[side], text)
+	if level == warning {
 		h.warning = text
 	} else {
 		h.failure, h.over = text, true

@@ -81,7 +81,8 @@ func (v *Verifier) read(p *parts) bool {
 	if v.check(v.agree(v.parse(p, c), err)) {
 		return false
 	}
-	if v.copy(p, c); len(v.body.trailing) > 0 {
+	v.copy(p, c)
+	if len(v.body.trailing) > 0 {
 		v.trailing++
 	}
 	return true
@@ -180,7 +181,8 @@ func (v *Verifier) fromOurJSON(p *parts) (err error) {
 // fromText checks that v.text is the JSON of the frame.
 func (v *Verifier) fromText(p *parts) error {
 	f, err := layout.FrameFromJSON(v.text)
-	if v.out = f.Data; err != nil {
+	v.out = f.Data
+	if err != nil {
 		return err
 	}
 	return v.sameFrame(p)
@@ -236,7 +238,8 @@ func (v *Verifier) captured(f *capture.Frame) error {
 	recorded := f.Is(capture.Recorded)
 	if recorded {
 		f.Line.Int("seq")
-		if jsonline.Get[float64](f.Line.Object, "t"); f.Line.Err != nil {
+		jsonline.Get[float64](f.Line.Object, "t")
+		if f.Line.Err != nil {
 			return f.Line.Err
 		}
 	}
@@ -270,7 +273,8 @@ func (v *Verifier) captured(f *capture.Frame) error {
 func (v *Verifier) alone(f *capture.Frame) error {
 	l, m, version, body := f.Line, f.Message, f.Version, f.Data
 	want := l.Nested("body")
-	if l.Text("flavor"); l.Err != nil {
+	l.Text("flavor")
+	if l.Err != nil {
 		return l.Err
 	}
 	if m == nil {

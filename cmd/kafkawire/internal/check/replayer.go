@@ -109,7 +109,8 @@ func (r *Replayer) frame(f *capture.Frame) error {
 	}
 	c := r.codec(p.BodyLayout, f.Response)
 	if err = r.parse(&p, c); err == nil {
-		if r.copy(&p, c); len(r.body.trailing) > 0 {
+		r.copy(&p, c)
+		if len(r.body.trailing) > 0 {
 			w.trailing++
 		}
 		err = r.write(&p)

@@ -42,7 +42,8 @@ func verdictIn(l *capture.Line) (w verdict) {
 func (v *Verifier) judged(f *capture.Frame) error {
 	l, m, version, body, want := f.Line, f.Message, f.Version, f.Data, verdictIn(f.Line)
 	l.Text("name")
-	if l.Text("change"); l.Err != nil {
+	l.Text("change")
+	if l.Err != nil {
 		return l.Err
 	}
 	if m == nil {

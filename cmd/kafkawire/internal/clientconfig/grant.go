@@ -97,7 +97,8 @@ func (g *grant) request(ctx context.Context) (*oauth2.Token, error) {
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	})
 	for _, g.style = range g.styles {
-		if g.config.AuthStyle = oauth2.AuthStyleInHeader; g.style == inBody {
+		g.config.AuthStyle = oauth2.AuthStyleInHeader
+		if g.style == inBody {
 			g.config.AuthStyle = oauth2.AuthStyleInParams
 		}
 		token, err := g.config.Token(ctx)

@@ -79,7 +79,8 @@ type Printer struct {
 
 // Print prints the values in a frame up to its fault, and returns that.
 func (p *Printer) Print(out *bufio.Writer, f *capture.Frame) error {
-	if p.out = out; f.Message != nil {
+	p.out = out
+	if f.Message != nil {
 		p.see(f.Message.Name())
 	}
 	return f.Walk(visitor{p})

@@ -62,7 +62,8 @@ func (f *failures) endRow() {
 
 // end returns err, or ErrFailed if that is nil and anything has failed.
 func (f *failures) end(err error) error {
-	if f.endRow(); err == nil && f.any {
+	f.endRow()
+	if err == nil && f.any {
 		return ErrFailed
 	}
 	return err

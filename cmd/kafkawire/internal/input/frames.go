@@ -83,11 +83,13 @@ func (in *Input) lines(do Handler) error {
 	lack := errNoFrame
 	err := in.Objects(func(text []byte) error {
 		f, err := capture.Parse(text)
-		if f.Topics = &in.Topics; err != nil || in.chooses(f) {
+		f.Topics = &in.Topics
+		if err != nil || in.chooses(f) {
 			lack = nil
 			return do(f, err)
 		}
-		if learn(f); lack != nil {
+		learn(f)
+		if lack != nil {
 			lack = errNoneChosen
 		}
 		return nil
@@ -125,7 +127,8 @@ func (in *Input) binary(do Handler) error {
 	n, guesses := 0, 0
 	for ; len(data) > 0; n++ {
 		f, rest := reader.Next(data)
-		if data = rest; readErr == nil {
+		data = rest
+		if readErr == nil {
 			data, readErr = in.fill(rest)
 		}
 		if n > 0 || len(data) > 0 {
@@ -134,7 +137,8 @@ func (in *Input) binary(do Handler) error {
 		if guesses += min(len(f.Guesses), 1); guesses > maxGuesses {
 			return fmt.Errorf("stopped after guessing %d messages; choose with -key and -version", maxGuesses)
 		}
-		if f.Topics = &in.Topics; n+1 < in.Only {
+		f.Topics = &in.Topics
+		if n+1 < in.Only {
 			learn(f)
 		} else if err := in.report(do(f, nil)); err != nil || in.Only > 0 {
 			return err

@@ -86,7 +86,8 @@ func (s *Store) addKey(key crypto.PrivateKey, certs []*x509.Certificate, encrypt
 			return bytes.Equal(cert.RawIssuer, c.RawSubject) && c.CheckSignature(cert.SignatureAlgorithm, cert.RawTBSCertificate, cert.Signature) == nil
 		})
 	}
-	if s.keys = append(s.keys, pair); encrypted {
+	s.keys = append(s.keys, pair)
+	if encrypted {
 		s.Trusted = append(s.Trusted, pair.Leaf)
 	}
 }

@@ -205,7 +205,8 @@ func (s *Store) addBags(bags []item, certs []*x509.Certificate, password, keyPas
 		default:
 			continue
 		}
-		if s.keyErr = cmp.Or(s.keyErr, err); err == nil {
+		s.keyErr = cmp.Or(s.keyErr, err)
+		if err == nil {
 			s.addKey(key, certs, bag.isEncryptedKey())
 		}
 	}

@@ -37,7 +37,8 @@ type damage struct {
 // its neighbours.
 func (d *damage) checkOffset(b records.Batch, pos int) error {
 	base, want, adjacent := b.BaseOffset(), d.next, pos > 0 && pos == d.end
-	if d.next, d.end = b.NextOffset(), pos+b.Size(); pos == 0 {
+	d.next, d.end = b.NextOffset(), pos+b.Size()
+	if pos == 0 {
 		d.first = base
 	}
 	if base == want || b.Magic() != records.Magic2 {

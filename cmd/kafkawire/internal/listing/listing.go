@@ -135,7 +135,8 @@ func (l *Lister) field(o origin, where string, field []byte, at int, inBatch boo
 			l.left(&o, row, len(rest), at+pos, "an incomplete batch")
 			break
 		}
-		if pos += size; l.progress != nil {
+		pos += size
+		if l.progress != nil {
 			l.progress(size)
 		}
 	}
@@ -210,7 +211,8 @@ func (l *Lister) Totals() (rows [][]string, sums string) {
 		return cmp.Or(cmp.Compare(a.file, b.file), cmp.Compare(a.api, b.api), cmp.Compare(a.topic, b.topic), cmp.Compare(a.partition, b.partition))
 	}) {
 		w, partition := l.rows[o], ""
-		if t.add(w); o.api != "" {
+		t.add(w)
+		if o.api != "" {
 			partition = fmt.Sprint(o.partition)
 		}
 		rows = append(rows, []string{o.file, o.api, o.topic, partition, fmt.Sprint(w.batches), fmt.Sprint(w.records), fmt.Sprint(w.bytes), fmt.Sprint(w.left), fmt.Sprint(w.broken)})

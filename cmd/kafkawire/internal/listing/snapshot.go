@@ -44,7 +44,8 @@ func (s *snapshot) add(reader *records.Reader, b records.Batch) {
 		*s = snapshot{}
 	}
 	s.begin(b.Bytes())
-	if s.footer = false; !s.bootstrap && !b.Control() || !s.named && !s.header {
+	s.footer = false
+	if !s.bootstrap && !b.Control() || !s.named && !s.header {
 		return
 	}
 	defer reader.Release()
@@ -62,7 +63,8 @@ func (s *snapshot) add(reader *records.Reader, b records.Batch) {
 // begin notes whether the first batch, which can be cut, begins with a snapshot header.
 func (s *snapshot) begin(b []byte) {
 	first := !s.begun
-	if s.begun = true; !first || len(b) < records.BatchHeaderSize || binary.BigEndian.Uint64(b) != 0 ||
+	s.begun = true
+	if !first || len(b) < records.BatchHeaderSize || binary.BigEndian.Uint64(b) != 0 ||
 		b[atMagic] != byte(records.Magic2) || records.Attributes(b[atAttributes+1])&records.ControlBit == 0 {
 		return
 	}

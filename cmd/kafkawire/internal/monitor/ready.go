@@ -32,7 +32,8 @@ func (m *Monitor) check(address string) check {
 	if time.Since(c.begun) >= checkEvery {
 		c = check{time.Now(), sync.OnceValue(func() error {
 			conn, err := client.Dial(context.Background(), address, client.Options{DialFunc: m.dial, Timeout: checkTimeout, MaxResponse: 1 << 20})
-			if m.setUp(address, err == nil); err == nil {
+			m.setUp(address, err == nil)
+			if err == nil {
 				conn.Close()
 			}
 			return err
