@@ -121,7 +121,7 @@ func (b *Builder) Append(timestamp int64, key, value []byte, headers ...Header) 
 func (b *Builder) AppendAt(offset, timestamp int64, key, value []byte, headers ...Header) {
 	delta := offset - b.header.BaseOffset
 	if delta < b.nextDelta {
-		b.failOffset(delta)
+		b.checkOffset(delta)
 	}
 	b.nextDelta = delta
 	b.Append(timestamp, key, value, headers...)
@@ -152,7 +152,7 @@ const (
 // append writes a record, with vector instructions if it can.
 func (b *Builder) append(d *RecordData) {
 	if int64(d.OffsetDelta) < b.nextDelta {
-		b.failOffset(int64(d.OffsetDelta))
+		b.checkOffset(int64(d.OffsetDelta))
 	}
 	if n := vector.PutRecord(b.data[b.n:], d.Attributes, d.OffsetDelta, d.TimestampDelta, d.Key, d.Value, d.Headers); n > 0 {
 		b.n += n
@@ -325,16 +325,14 @@ var errNotBegun = errors.New("records: Finish without Begin")
 // After an error, earlier batches are still there.
 //
 // The error is ErrTooLarge or ErrCodec. After Begin it can also name a rule and wrap the error of
-// [fastcodec.CodeInvalidRecord], for a batch that a broker would refuse or a consumer misread:
-//   - An offset repeats, goes back, is negative, or is below BaseOffset.
-//   - A transactional batch has no ProducerID.
-//   - A ProducerID comes with an epoch below -1, or outside a control batch without a BaseSequence.
-//   - A batch with LogAppendTimeBit has no MaxTimestamp.
-//   - A transaction marker isn't the only record of a transactional control batch.
-//   - A record in a control batch is too short for a control record, or has a negative version.
+// [fastcodec.CodeInvalidRecord], for a batch that a consumer would misread:
+//   - An offset repeats or goes back, or an empty batch has a LastOffsetDelta below -1.
+//   - A transaction marker isn't the first record of a control batch.
+//   - An abort marker has a ProducerID, but no TransactionalBit.
+//   - A record in a control batch is too short for its type, or its key has a negative version.
 //
-// What only a broker may write is allowed: a BaseOffset above 0, gaps between offsets, control
-// batches and empty batches.
+// Finish doesn't check whether a broker would accept the batch from a producer.
+// [Reader.OpenProduced] does.
 func (b *Builder) Finish() ([]byte, error) {
 	if !b.open {
 		return nil, errNotBegun

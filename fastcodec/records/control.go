@@ -67,14 +67,10 @@ func ControlText(r Record) string {
 }
 
 // AppendEndTxn appends the record that ends a transaction. t is ControlAbort or
-// ControlCommit. It must be the only record in its batch, which needs TransactionalBit,
-// ControlBit and a ProducerID. After Begin, Finish fails otherwise.
+// ControlCommit. Brokers write it as the only record of a batch with TransactionalBit,
+// ControlBit and a ProducerID. [Builder.Finish] lists the deviations that it refuses.
 func (b *Builder) AppendEndTxn(timestamp int64, t ControlType, coordinatorEpoch int32) {
-	switch {
-	case b.exact || b.err != nil:
-	case t != ControlAbort && t != ControlCommit:
-		b.fail(brokenRule(t.String() + " doesn't end a transaction"))
-	case !b.header.Attributes.Has(ControlBit):
+	if !b.exact && b.err == nil && !b.header.Attributes.Has(ControlBit) { // consumers would take it for data
 		b.fail(brokenRule("a transaction marker needs a batch with ControlBit"))
 	}
 	var key [4]byte

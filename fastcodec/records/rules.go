@@ -6,8 +6,9 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec"
 )
 
-// These are the rules for a batch that Builder.Begin starts. They allow what brokers store, which
-// is more than they accept from producers: offsets with gaps, control batches and empty ones.
+// These are the rules for a batch that Builder.Begin starts. Each prevents a batch that a consumer
+// would misread. Fixtures and mock brokers build batches that no broker would accept from a
+// producer, so the rules for Produce are in Reader.OpenProduced.
 
 // brokenRule is the error of Finish for a batch that breaks one of them.
 type brokenRule string
@@ -15,69 +16,57 @@ type brokenRule string
 func (r brokenRule) Error() string { return "records: " + string(r) }
 func (brokenRule) Unwrap() error   { return fastcodec.CodeInvalidRecord.Err() }
 
-// failOffset fails the batch for a record whose offset doesn't follow the last one.
-func (b *Builder) failOffset(delta int64) {
-	if b.exact || b.err != nil {
-		return
-	}
+// checkOffset is called for a record whose offset delta is below the next one. That is right only
+// for the first record: the header of a compressed message has the offset of its last record.
+func (b *Builder) checkOffset(delta int64) {
 	base := b.header.BaseOffset
-	if b.count == 0 {
-		b.fail(brokenRule(fmt.Sprintf("offset %d is below the base offset %d", base+delta, base)))
-	} else {
+	switch {
+	case b.exact || b.err != nil:
+	case b.count > 0:
 		b.fail(brokenRule(fmt.Sprintf("offset %d repeats or goes back after %d", base+delta, base+b.nextDelta-1)))
+	case base+delta > base: // overflow
+		b.fail(ErrTooLarge)
 	}
 }
 
-// checkRules checks the header of the current batch, and its records if they are control records.
+// checkRules checks the last offset of the current batch, and its records if they are control records.
 func (b *Builder) checkRules() error {
 	h := &b.header
-	control := h.Attributes.Has(ControlBit)
+	lastDelta := b.nextDelta - 1
 	switch {
-	case h.ProducerID < 0 && h.Attributes.Has(TransactionalBit):
-		return brokenRule("a transactional batch needs a ProducerID")
-	case h.ProducerID >= 0 && h.ProducerEpoch < -1:
-		return brokenRule("ProducerEpoch is below -1")
-	case h.ProducerID >= 0 && h.BaseSequence < 0 && !control:
-		return brokenRule("a batch with a ProducerID needs a BaseSequence")
-	case h.BaseOffset < 0:
-		return brokenRule("BaseOffset is negative")
-	case b.count == 0 && h.LastOffsetDelta < 0:
-		return brokenRule("LastOffsetDelta is negative")
-	case b.count == 0:
-		return nil
-	case h.BaseOffset+(b.nextDelta-1) < h.BaseOffset:
+	case b.count == 0 && h.LastOffsetDelta < -1: // a consumer would go back, and read records again
+		return brokenRule("an empty batch has a LastOffsetDelta below -1")
+	case lastDelta > 0 && h.BaseOffset+lastDelta < h.BaseOffset:
 		return ErrTooLarge
-	case h.Attributes.Has(LogAppendTimeBit) && h.MaxTimestamp == -1:
-		return brokenRule("a batch with LogAppendTimeBit needs that time as MaxTimestamp")
-	case control:
+	case h.Attributes.Has(ControlBit):
 		return b.checkControlRecords()
 	}
 	return nil
 }
 
 func (b *Builder) checkControlRecords() error {
-	for pos := b.n - b.RecordsSize(); pos < b.n; {
+	h := &b.header
+	first := b.n - b.RecordsSize()
+	for pos := first; pos < b.n; {
 		p := parser{data: b.data[:b.n], pos: pos, short: fastcodec.ErrShort}
 		f := p.record()
 		if p.err != nil { // the Builder wrote it, so only a size can be beyond the parser
 			return ErrTooLarge
 		}
 		keyVersion, t, hasType := ParseControlKey(f.key.of(p.data))
-		valueVersion, _, hasEpoch := ParseEndTxn(f.value.of(p.data))
+		_, _, hasEpoch := ParseEndTxn(f.value.of(p.data))
 		switch {
-		case !hasType:
+		case !hasType: // Java and librdkafka fail
 			return brokenRule("a record in a control batch needs a key of 4 bytes")
-		case keyVersion < 0:
+		case keyVersion < 0: // Java fails
 			return brokenRule("the key of a control record has a negative version")
 		case t != ControlAbort && t != ControlCommit: // the other rules are for markers
-		case !hasEpoch:
+		case !hasEpoch: // sarama fails
 			return brokenRule("a transaction marker needs a value of 6 bytes")
-		case valueVersion < 0:
-			return brokenRule("the value of a transaction marker has a negative version")
-		case !b.header.Attributes.Has(TransactionalBit):
-			return brokenRule("a transaction marker needs TransactionalBit and a ProducerID")
-		case b.count > 1:
-			return brokenRule("a transaction marker must be the only record of its batch")
+		case pos != first: // Java doesn't see it
+			return brokenRule("a transaction marker must be the first record of its batch")
+		case t == ControlAbort && h.ProducerID >= 0 && !h.Attributes.Has(TransactionalBit): // franz-go drops later transactions
+			return brokenRule("an abort marker with a ProducerID needs TransactionalBit")
 		}
 		pos = f.end
 	}

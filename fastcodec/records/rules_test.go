@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"math"
+	"slices"
 	"strings"
 	"testing"
 
@@ -76,39 +77,44 @@ func TestFinishRefusesWrongBatchesOnlyAfterBegin(t *testing.T) {
 	}{
 		{"offsets go back", plain, at(3, 1), "offset 1 repeats or goes back after 3"},
 		{"an offset repeats", base(10), at(10, 11, 11, 12), "offset 11 repeats or goes back after 11"},
-		{"an offset precedes the base", base(10), at(9), "offset 9 is below the base offset 10"},
+		{"offsets go back below the base", base(10), at(9, 8), "offset 8 repeats or goes back after 9"},
 		{"a delta repeats", plain, deltas(0, 0), "offset 0 repeats"},
-		{"a delta is negative", base(10), deltas(-1), "below the base offset"},
+		{"a negative delta repeats", base(10), deltas(-1, -1), "offset 9 repeats"},
 		{"a delta goes back after Append", plain, both(raw("", ""), deltas(0)), "offset 0 repeats"},
-		{"a negative base offset", base(-1), at(-1, 0), "BaseOffset is negative"},
-		{"an empty batch that ends before its base", func(h *header) { h.BaseOffset, h.LastOffsetDelta = 10, -3 }, at(), "LastOffsetDelta is negative"},
-		{"a last offset that records replace", func(h *header) { h.LastOffsetDelta = -1 }, one, ""},
+		{"an empty batch that goes back", func(h *header) { h.BaseOffset, h.LastOffsetDelta = 10, -2 }, at(), "LastOffsetDelta"},
+		{"a marker among data", with(txn, 7, 0, 0), commit, "ControlBit"},
+		{"an abort marker without transaction", with(control, 7, 0, -1), abort, "TransactionalBit"},
+		{"two markers", with(txn|control, 7, 0, -1), both(commit, abort), "first record"},
+		{"a marker after another record", with(txn|control, 7, 0, -1), both(voters, abort), "first record"},
+		{"a marker without epoch", with(txn|control, 7, 0, -1), raw("\x00\x00\x00\x01", "\x00\x00"), "value of 6 bytes"},
+		{"a control key of a negative version", with(control, -1, -1, -1), raw("\xff\xff\x00\x06", "v"), "negative version"},
+		{"data in a control batch", with(control, -1, -1, -1), both(voters, raw("k", "v")), "key of 4 bytes"},
+
+		{"an offset precedes the base", base(10), at(9), ""},
+		{"a delta is negative", base(10), deltas(-1, 0), ""},
+		{"a negative base offset", base(-1), at(-1, 0), ""},
+		{"an empty batch that covers no offset", func(h *header) { h.BaseOffset, h.LastOffsetDelta = 10, -1 }, at(), ""},
+		{"a last offset that records replace", func(h *header) { h.LastOffsetDelta = -2 }, one, ""},
 		{"gaps", base(10), both(at(12, 20), deltas(11, 40)), ""},
-		{"a transaction without producer", with(txn, -1, -1, -1), one, "needs a ProducerID"},
-		{"a transaction of producer -2", with(txn, -2, 0, 0), one, "needs a ProducerID"},
+		{"a transaction without producer", with(txn, -1, -1, -1), one, ""},
+		{"a transaction of producer -2", with(txn, -2, 0, 0), one, ""},
 		{"a transaction of producer 0", with(txn, 0, 0, 0), one, ""},
-		{"a producer without sequence", with(0, 7, 0, -1), one, "needs a BaseSequence"},
-		{"epoch -2", with(0, 7, -2, 0), one, "ProducerEpoch"},
-		{"epoch -1", with(0, 7, -1, 0), one, ""},
+		{"a producer without sequence", with(0, 7, 0, -1), one, ""},
+		{"epoch -2", with(0, 7, -2, 0), one, ""},
 		{"a sequence without producer", with(0, -1, -1, 5), one, ""},
-		{"append time without a time", with(records.LogAppendTimeBit, -1, -1, -1), one, "MaxTimestamp"},
+		{"append time without a time", with(records.LogAppendTimeBit, -1, -1, -1), one, ""},
 		{"append time", func(h *header) { h.Attributes, h.MaxTimestamp = records.LogAppendTimeBit, now }, one, ""},
 		{"timestamps below -1", plain, func(b *builder) { b.Append(-5, nil, nil); b.Append(-9, nil, nil) }, ""},
 		{"no records", plain, at(), ""},
 		{"a marker", with(txn|control, 7, 0, -1), commit, ""},
 		{"a marker by Append", with(txn|control, 7, 0, -1), abort, ""},
-		{"a marker among data", with(txn, 7, 0, 0), commit, "ControlBit"},
 		{"data that looks like a marker", plain, abort, ""},
-		{"a marker without producer", with(txn|control, -1, -1, -1), commit, "ProducerID"},
-		{"a marker without transaction", with(control, 7, 0, -1), commit, "TransactionalBit"},
-		{"a marker by Append without producer", with(control, -1, -1, -1), abort, "ProducerID"},
-		{"two markers", with(txn|control, 7, 0, -1), both(commit, commit), "only record"},
-		{"a marker after another record", with(txn|control, 7, 0, -1), both(voters, abort), "only record"},
-		{"a marker of another type", with(txn|control, 7, 0, -1), func(b *builder) { b.AppendEndTxn(now, records.ControlLeaderChange, 3) }, "leader change doesn't end"},
-		{"a marker without epoch", with(txn|control, 7, 0, -1), raw("\x00\x00\x00\x01", "\x00\x00"), "value of 6 bytes"},
-		{"a control key of a negative version", with(control, -1, -1, -1), raw("\xff\xff\x00\x06", "v"), "negative version"},
-		{"a marker of a negative version", with(txn|control, 7, 0, -1), raw("\x00\x00\x00\x01", "\x80\x00\x00\x00\x00\x03"), "negative version"},
-		{"data in a control batch", with(control, -1, -1, -1), both(voters, raw("k", "v")), "key of 4 bytes"},
+		{"a marker without producer", with(txn|control, -1, -1, -1), commit, ""},
+		{"a marker without producer and transaction", with(control, -1, -1, -1), abort, ""},
+		{"a commit marker without transaction", with(control, 7, 0, -1), commit, ""},
+		{"a marker before another record", with(txn|control, 7, 0, -1), both(abort, voters), ""},
+		{"a marker of an unknown type", with(txn|control, 7, 0, -1), func(b *builder) { b.AppendEndTxn(now, 99, 3) }, ""},
+		{"a marker's value of a negative version", with(txn|control, 7, 0, -1), raw("\x00\x00\x00\x01", "\x80\x00\x00\x00\x00\x03"), ""},
 		{"KRaft's control records", with(control, -1, -1, -1), both(voters, voters), ""},
 	} {
 		for _, codec := range []records.Codec{records.None, records.LZ4} {
@@ -126,11 +132,14 @@ func TestFinishRefusesWrongBatchesOnlyAfterBegin(t *testing.T) {
 
 			b.Begin(h)
 			c.add(&b)
-			_, err = b.Finish()
+			count := b.Count()
+			batch, err := b.Finish()
 			switch {
+			case c.rule == "" && err != nil:
+				t.Errorf("%s, %v: %v", c.name, codec, err)
 			case c.rule == "":
-				if err != nil {
-					t.Errorf("%s, %v: %v", c.name, codec, err)
+				if got := positions(t, batch); len(got) != count {
+					t.Errorf("%s, %v: read %d of %d records", c.name, codec, len(got), count)
 				}
 			case !errors.Is(err, fastcodec.CodeInvalidRecord.Err()) || !strings.Contains(err.Error(), c.rule):
 				t.Errorf("%s, %v: got %v, want %q", c.name, codec, err, c.rule)
@@ -148,13 +157,85 @@ func TestFinishRefusesWrongBatchesOnlyAfterBegin(t *testing.T) {
 }
 
 func TestFinishRefusesOffsetsThatOverflow(t *testing.T) {
-	var b records.Builder
-	h := records.NewBatchHeader()
-	h.BaseOffset = math.MaxInt64
-	b.Begin(h)
-	b.Append(now, nil, nil)
-	b.Append(now, nil, nil)
-	if _, err := b.Finish(); !errors.Is(err, records.ErrTooLarge) {
-		t.Errorf("got %v", err)
+	for base, delta := range map[int64]int32{math.MaxInt64: 0, math.MinInt64: -1} {
+		var b records.Builder
+		h := records.NewBatchHeader()
+		h.BaseOffset = base
+		b.Begin(h)
+		b.AppendRecord(&records.RecordData{OffsetDelta: delta})
+		b.Append(now, nil, nil)
+		if _, err := b.Finish(); !errors.Is(err, records.ErrTooLarge) {
+			t.Errorf("base offset %d: got %v", base, err)
+		}
+	}
+}
+
+// position is the offset and the timestamp of a record.
+type position struct{ offset, timestamp int64 }
+
+func positions(t *testing.T, field []byte) (all []position) {
+	t.Helper()
+	var r records.Reader
+	defer r.Release()
+	for batches := records.Batches(field); batches.Next(); { // Open would skip control batches
+		for r.OpenBatch(batches.Batch()); r.Next(); {
+			all = append(all, position{r.Record().Offset(), r.Record().Timestamp()})
+		}
+		if r.Err() != nil {
+			t.Error(r.Err())
+		}
+	}
+	return all
+}
+
+// storedField returns records with the offsets 40, 41 and 45.
+func storedField(t *testing.T, magic int8, attributes records.Attributes) []byte {
+	offsets := []int64{40, 41, 45}
+	if magic == records.Magic2 {
+		h := records.NewBatchHeader()
+		h.BaseOffset, h.Attributes, h.MaxTimestamp = 40, attributes, now
+		return build(t, h, func(b *records.Builder) {
+			for _, offset := range offsets {
+				b.AppendAt(offset, now+offset, nil, []byte("v"))
+			}
+		}).Bytes()
+	}
+	var b records.MessageSetBuilder
+	b.Begin(magic, attributes)
+	for _, offset := range offsets {
+		b.Append(offset, now+offset, nil, []byte("v"))
+	}
+	field, err := b.Finish()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return field
+}
+
+// The header of a compressed message has the offset of its last record.
+func TestBeginWithTheHeaderOfAnyMagicKeepsOffsetsAndTimestamps(t *testing.T) {
+	for _, magic := range []int8{records.Magic0, records.Magic1, records.Magic2} {
+		for _, codec := range codecsOf(magic) {
+			for _, attributes := range []records.Attributes{0, records.LogAppendTimeBit} {
+				field := storedField(t, magic, attributes.WithCodec(codec))
+				var b records.Builder
+				var r records.Reader
+				for batches := records.Batches(field); batches.Next(); {
+					b.Begin(batches.Batch().Header())
+					for r.OpenBatch(batches.Batch()); r.Next(); {
+						x := r.Record()
+						b.AppendAt(x.Offset(), x.Timestamp(), x.Key(), x.Value())
+					}
+					batch, err := b.Finish()
+					if err != nil || must(t, batch).NextOffset() != batches.Batch().NextOffset() {
+						t.Fatalf("magic %d, %v, attributes %v: another next offset, or %v", magic, codec, attributes, err)
+					}
+				}
+				got, want := positions(t, b.Bytes()), positions(t, field)
+				if len(want) != 3 || !slices.Equal(got, want) {
+					t.Errorf("magic %d, %v, attributes %v: got %v, want %v", magic, codec, attributes, got, want)
+				}
+			}
+		}
 	}
 }
