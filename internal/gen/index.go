@@ -79,6 +79,10 @@ func apiIndex(apis []*schema.API, about schema.Descriptions) string {
 // isn't always zero, but often -1 for "unknown". The comment of each struct names the
 // fields that a struct literal has to set for that reason.
 //
+// Kafka's defaults aren't always what a client sends. With them, ListOffsets comes from
+// broker 0, Metadata asks for no topics, and Produce for no response. The comment of each
+// constructor names such fields.
+//
 // AppendTo writes a body as Kafka does, byte for byte. Strings, bytes and records are
 // []byte; nil is null if the version allows null, else empty. A field that the version
 // lacks is dropped if Kafka calls it ignorable, else it must have its default. Like append,

@@ -32,6 +32,8 @@ type Meaning struct {
 	Selects bool
 	// Required says that the field's default widens or cancels a change, or rewinds a group.
 	Required bool
+	// Silent says that the field's default asks for no response.
+	Silent bool
 
 	// The marks with versions are nil if the field lacks them.
 	allIfNull, allIfEmpty, fallback *Versions
@@ -127,6 +129,8 @@ func (f *Field) markMeaning(word string, args []string) bool {
 		return flag(&f.Selects, f.Array || f.Type == String)
 	case word == "required":
 		return flag(&f.Required, true)
+	case word == "silent":
+		return flag(&f.Silent, f.isInteger())
 	case word == "usual" && len(args) == 1 && f.Usual == "":
 		f.Usual = args[0]
 		return f.Usual != "null" || !f.Nullable.Empty()
@@ -173,6 +177,7 @@ func (f *Field) meaningMarks() (marks []string) {
 	add(f.Timeout, "timeout")
 	add(f.Selects, "selects")
 	add(f.Required, "required")
+	add(f.Silent, "silent")
 	add(f.Usual != "", "usual "+f.Usual)
 	return marks
 }

@@ -11,7 +11,7 @@ func TestMarksThatDoNotSuitTheirFieldAreErrors(t *testing.T) {
 		"string topic-id", "int32 error-code", "int16 error-code, api-key", "int16 alone", "int16 error-code, fallback 9-",
 		"int8 enum Nothing", "string enum Pattern", "[]string all-if-null", "int8 all-if-empty", "records initially-empty",
 		"[]string sorted", "[]string answers", "int8 refused 300", "string refused null",
-		"string usual null", "int32 usual", "string timeout", "int32 selects",
+		"string usual null", "int32 usual", "string timeout", "int32 selects", "string silent",
 	} {
 		if _, err := ParseAPI("test", []byte("data D 0\n  A "+field+"\n")); err == nil || !strings.Contains(err.Error(), "mark") {
 			t.Errorf("%s: %v", field, err)

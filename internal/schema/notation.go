@@ -107,12 +107,14 @@
 //	fallback [VERSIONS]    this error code is set only if no element has one
 //	refused VALUE          the field has this number, text or null in place of its default
 //
-// These marks of a request are for tools that fill in missing fields. The codec ignores them.
+// These marks of a request are for tools that fill in missing fields, and for the comments of
+// constructors. The codec ignores them.
 //
 //	usual JSON             a client sends this value unless its user chooses; null only where it is allowed
 //	timeout                a client sends how many milliseconds it waits for the response
 //	selects                the default selects nothing, which is no error to a broker
 //	required               the default widens a change to all brokers or settings, cancels one, or rewinds a group
+//	silent                 the default asks for no response
 //
 // A NEED is a right that Kafka asks its authorizer for, see [Need]:
 //

@@ -39,7 +39,9 @@ type RequestResourceData struct {
 	UnknownTags []fastcodec.Tag
 }
 
-// NewRequestResourceData returns a RequestResourceData with Kafka's defaults.
+// NewRequestResourceData returns a RequestResourceData with Kafka's defaults. Always set
+// ResourceName: it is empty, and a broker acts on that. Always set Configs: it is empty,
+// and a broker acts on that.
 func NewRequestResourceData() RequestResourceData { return RequestResourceData{} }
 
 // RequestConfigData is a RequestConfig to write. Its zero value has Kafka's defaults
@@ -53,7 +55,8 @@ type RequestConfigData struct {
 	UnknownTags []fastcodec.Tag
 }
 
-// NewRequestConfigData returns a RequestConfigData with Kafka's defaults.
+// NewRequestConfigData returns a RequestConfigData with Kafka's defaults. Where you have
+// no value of your own, set Value to nil.
 func NewRequestConfigData() RequestConfigData { return RequestConfigData{Value: []byte{}} }
 
 // APIKey returns fastcodec.AlterConfigs.

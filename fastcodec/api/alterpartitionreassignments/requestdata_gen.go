@@ -237,7 +237,8 @@ type RequestPartitionData struct {
 	UnknownTags []fastcodec.Tag
 }
 
-// NewRequestPartitionData returns a RequestPartitionData with Kafka's defaults.
+// NewRequestPartitionData returns a RequestPartitionData with Kafka's defaults. Always
+// set Replicas: it is nil, and a broker acts on that.
 func NewRequestPartitionData() RequestPartitionData { return RequestPartitionData{} }
 
 // APIKey returns fastcodec.AlterPartitionReassignments.

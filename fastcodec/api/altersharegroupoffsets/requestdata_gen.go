@@ -223,7 +223,8 @@ type RequestPartitionData struct {
 	UnknownTags []fastcodec.Tag
 }
 
-// NewRequestPartitionData returns a RequestPartitionData with Kafka's defaults.
+// NewRequestPartitionData returns a RequestPartitionData with Kafka's defaults. Always
+// set StartOffset: it is 0, and a broker acts on that.
 func NewRequestPartitionData() RequestPartitionData { return RequestPartitionData{} }
 
 // APIKey returns fastcodec.AlterShareGroupOffsets.

@@ -231,7 +231,8 @@ type RequestTopicData struct {
 	UnknownTags []fastcodec.Tag
 }
 
-// NewRequestTopicData returns a RequestTopicData with Kafka's defaults.
+// NewRequestTopicData returns a RequestTopicData with Kafka's defaults. Where you have
+// no value of your own, set NumPartitions to -1 and ReplicationFactor to -1.
 func NewRequestTopicData() RequestTopicData { return RequestTopicData{} }
 
 // RequestPartitionData is a RequestPartition to write. Its zero value has Kafka's
@@ -260,7 +261,8 @@ type RequestConfigData struct {
 	UnknownTags []fastcodec.Tag
 }
 
-// NewRequestConfigData returns a RequestConfigData with Kafka's defaults.
+// NewRequestConfigData returns a RequestConfigData with Kafka's defaults. Where you have
+// no value of your own, set Value to nil.
 func NewRequestConfigData() RequestConfigData { return RequestConfigData{Value: []byte{}} }
 
 // APIKey returns fastcodec.CreateTopics.

@@ -53,6 +53,9 @@ type RequestFilterData struct {
 }
 
 // NewRequestFilterData returns a RequestFilterData with Kafka's defaults.
+// ResourceNameFilter is empty, which selects none; nil selects all. PrincipalFilter is
+// empty rather than nil, which selects none. HostFilter is empty rather than nil, which
+// selects none.
 func NewRequestFilterData() RequestFilterData {
 	return RequestFilterData{
 		ResourceNameFilter: []byte{},

@@ -41,7 +41,10 @@ type RequestData struct {
 	mem []memoryRequest // see encode.Hidden
 }
 
-// NewRequestData returns a RequestData with Kafka's defaults.
+// NewRequestData returns a RequestData with Kafka's defaults. ResourceNameFilter is
+// empty, which selects none; nil selects all. Where you have no value of your own, set
+// ResourceTypeFilter to 1, PatternTypeFilter to 1, PrincipalFilter to nil, HostFilter to
+// nil, Operation to 1 and PermissionType to 1.
 func NewRequestData() RequestData {
 	return RequestData{
 		ResourceNameFilter: []byte{},
@@ -154,6 +157,7 @@ func (x *RequestData) resetMemory() *memoryRequest {
 
 // Reset gives x Kafka's defaults and keeps its memory for the next message. The arrays
 // that x made are no longer valid; slices that were assigned to it are left alone.
+// [NewRequestData] names the defaults that need care.
 //
 // A copy of a struct shares the original's arrays. Refilling the copy allocates, and
 // leaves the original alone. To free the memory, assign a new struct.

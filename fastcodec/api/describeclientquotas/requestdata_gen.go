@@ -39,7 +39,8 @@ type RequestComponentData struct {
 	UnknownTags []fastcodec.Tag
 }
 
-// NewRequestComponentData returns a RequestComponentData with Kafka's defaults.
+// NewRequestComponentData returns a RequestComponentData with Kafka's defaults. Where
+// you have no value of your own, set Match to nil.
 func NewRequestComponentData() RequestComponentData { return RequestComponentData{Match: []byte{}} }
 
 // APIKey returns fastcodec.DescribeClientQuotas.

@@ -40,7 +40,8 @@ type RequestResourceData struct {
 	UnknownTags []fastcodec.Tag
 }
 
-// NewRequestResourceData returns a RequestResourceData with Kafka's defaults.
+// NewRequestResourceData returns a RequestResourceData with Kafka's defaults. Where you
+// have no value of your own, set ConfigurationKeys to nil.
 func NewRequestResourceData() RequestResourceData {
 	return RequestResourceData{ConfigurationKeys: [][]byte{}}
 }

@@ -205,7 +205,8 @@ type RequestTopicData struct {
 	UnknownTags []fastcodec.Tag
 }
 
-// NewRequestTopicData returns a RequestTopicData with Kafka's defaults.
+// NewRequestTopicData returns a RequestTopicData with Kafka's defaults. Where you have
+// no value of your own, set Topic to a value such as "__cluster_metadata".
 func NewRequestTopicData() RequestTopicData { return RequestTopicData{} }
 
 // RequestPartitionData is a RequestPartition to write. Its zero value has Kafka's

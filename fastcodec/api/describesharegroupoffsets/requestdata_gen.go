@@ -31,7 +31,8 @@ type RequestGroupData struct {
 	UnknownTags []fastcodec.Tag
 }
 
-// NewRequestGroupData returns a RequestGroupData with Kafka's defaults.
+// NewRequestGroupData returns a RequestGroupData with Kafka's defaults. Topics is empty,
+// which selects none; nil selects all.
 func NewRequestGroupData() RequestGroupData { return RequestGroupData{Topics: []RequestTopicData{}} }
 
 // RequestTopicData is a RequestTopic to write. Its zero value has Kafka's defaults.

@@ -27,7 +27,9 @@ type RequestData struct {
 	mem []memoryRequest // see encode.Hidden
 }
 
-// NewRequestData returns a RequestData with Kafka's defaults.
+// NewRequestData returns a RequestData with Kafka's defaults. ReplicaID is 0, which is
+// the ID of a broker or controller: set it to -1 unless you mean one. Where you have no
+// value of your own, set TimeoutMs to 30000.
 func NewRequestData() RequestData { return RequestData{} }
 
 // AddPartition appends a RequestPartitionData with Kafka's defaults, and a
@@ -233,7 +235,8 @@ type RequestPartitionData struct {
 	UnknownTags []fastcodec.Tag
 }
 
-// NewRequestPartitionData returns a RequestPartitionData with Kafka's defaults.
+// NewRequestPartitionData returns a RequestPartitionData with Kafka's defaults. Where
+// you have no value of your own, set Timestamp to -1.
 func NewRequestPartitionData() RequestPartitionData {
 	return RequestPartitionData{
 		CurrentLeaderEpoch: -1,
@@ -377,6 +380,7 @@ func (x *RequestData) resetMemory() *memoryRequest {
 
 // Reset gives x Kafka's defaults and keeps its memory for the next message. The arrays
 // that x made are no longer valid; slices that were assigned to it are left alone.
+// [NewRequestData] names the defaults that need care.
 //
 // A copy of a struct shares the original's arrays. Refilling the copy allocates, and
 // leaves the original alone. To free the memory, assign a new struct.

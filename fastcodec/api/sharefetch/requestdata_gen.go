@@ -51,7 +51,9 @@ type RequestData struct {
 	mem []memoryRequest // see encode.Hidden
 }
 
-// NewRequestData returns a RequestData with Kafka's defaults.
+// NewRequestData returns a RequestData with Kafka's defaults. Where you have no value of
+// your own, set MaxWaitMs to 500, MinBytes to 1, MaxBytes to 52428800, MaxRecords to 500
+// and BatchSize to 500.
 func NewRequestData() RequestData {
 	return RequestData{
 		MemberID: []byte{},
@@ -256,7 +258,8 @@ type RequestPartitionData struct {
 	UnknownTags []fastcodec.Tag
 }
 
-// NewRequestPartitionData returns a RequestPartitionData with Kafka's defaults.
+// NewRequestPartitionData returns a RequestPartitionData with Kafka's defaults. Where
+// you have no value of your own, set PartitionMaxBytes to 1048576.
 func NewRequestPartitionData() RequestPartitionData { return RequestPartitionData{} }
 
 // RequestAcknowledgementBatchData is a RequestAcknowledgementBatch to write. Its zero
@@ -467,6 +470,7 @@ func (x *RequestData) resetMemory() *memoryRequest {
 
 // Reset gives x Kafka's defaults and keeps its memory for the next message. The arrays
 // that x made are no longer valid; slices that were assigned to it are left alone.
+// [NewRequestData] names the defaults that need care.
 //
 // A copy of a struct shares the original's arrays. Refilling the copy allocates, and
 // leaves the original alone. To free the memory, assign a new struct.

@@ -249,7 +249,8 @@ type RequestPartitionData struct {
 	UnknownTags []fastcodec.Tag
 }
 
-// NewRequestPartitionData returns a RequestPartitionData with Kafka's defaults.
+// NewRequestPartitionData returns a RequestPartitionData with Kafka's defaults. Always
+// set CommittedOffset: it is 0, and a broker acts on that.
 func NewRequestPartitionData() RequestPartitionData {
 	return RequestPartitionData{
 		CommittedLeaderEpoch: -1,

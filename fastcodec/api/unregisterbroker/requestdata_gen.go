@@ -19,7 +19,8 @@ type RequestData struct {
 	mem []memoryRequest // see encode.Hidden
 }
 
-// NewRequestData returns a RequestData with Kafka's defaults.
+// NewRequestData returns a RequestData with Kafka's defaults. BrokerID is 0, which is
+// the ID of a broker or controller: set it to -1 unless you mean one.
 func NewRequestData() RequestData { return RequestData{} }
 
 // APIKey returns fastcodec.UnregisterBroker.
@@ -70,6 +71,7 @@ func (x *RequestData) resetMemory() *memoryRequest {
 
 // Reset gives x Kafka's defaults and keeps its memory for the next message. The arrays
 // that x made are no longer valid; slices that were assigned to it are left alone.
+// [NewRequestData] names the defaults that need care.
 //
 // A copy of a struct shares the original's arrays. Refilling the copy allocates, and
 // leaves the original alone. To free the memory, assign a new struct.

@@ -110,7 +110,8 @@ type RequestLiveBrokerData struct {
 	UnknownTags []fastcodec.Tag
 }
 
-// NewRequestLiveBrokerData returns a RequestLiveBrokerData with Kafka's defaults.
+// NewRequestLiveBrokerData returns a RequestLiveBrokerData with Kafka's defaults. Where
+// you have no value of your own, set Rack to nil.
 func NewRequestLiveBrokerData() RequestLiveBrokerData { return RequestLiveBrokerData{Rack: []byte{}} }
 
 // RequestEndpointData is a RequestEndpoint to write. Its zero value has Kafka's

@@ -31,7 +31,8 @@ type RequestData struct {
 	mem []memoryRequest // see encode.Hidden
 }
 
-// NewRequestData returns a RequestData with Kafka's defaults.
+// NewRequestData returns a RequestData with Kafka's defaults. Where you have no value of
+// your own, set ClusterID to nil.
 func NewRequestData() RequestData { return RequestData{ClusterID: []byte{}} }
 
 // RequestListenerData is a RequestListener to write. Its zero value has Kafka's
@@ -177,6 +178,7 @@ func (x *RequestData) resetMemory() *memoryRequest {
 
 // Reset gives x Kafka's defaults and keeps its memory for the next message. The arrays
 // that x made are no longer valid; slices that were assigned to it are left alone.
+// [NewRequestData] names the defaults that need care.
 //
 // A copy of a struct shares the original's arrays. Refilling the copy allocates, and
 // leaves the original alone. To free the memory, assign a new struct.

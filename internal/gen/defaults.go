@@ -1,0 +1,102 @@
+package main
+
+// The comments that warn of Kafka's defaults. They follow from the marks of the schema.
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/kafkawire/kafkawire/internal/schema"
+)
+
+// traps returns a sentence for each default of s that is seldom what a program means.
+func (g *writer) traps(s *schema.Struct) (sentences []string) {
+	var usual []string
+	for _, f := range s.Fields {
+		if text := trap(f, f.Versions.And(g.m.Schema.Valid)); text != "" {
+			sentences = append(sentences, text)
+		} else if value := usualValue(f); value != "" {
+			usual = append(usual, f.GoName+" to "+value)
+		}
+	}
+	if usual != nil {
+		sentences = append(sentences, "Where you have no value of your own, set "+enumerate(usual)+".")
+	}
+	return sentences
+}
+
+// trap returns what the default of a field means if that can surprise, else "". The field is in
+// the given versions.
+func trap(f *schema.Field, versions schema.Versions) string {
+	nullIsAll, emptyIsAll := where(versions, f.NullMeansAll), where(versions, f.EmptyMeansAll)
+	isBroker := slices.ContainsFunc(f.Entities, func(e schema.Entity) bool { return e.Kind == "broker" })
+	switch {
+	case f.Silent:
+		return fmt.Sprintf("%s is %s, which asks for no response, so errors go unnoticed.", f.GoName, defaultText(f))
+	case f.Required:
+		return fmt.Sprintf("Always set %s: it is %s, and a broker acts on that.", f.GoName, defaultText(f))
+	case isBroker && f.Usual == "-1" && f.Default == "":
+		return fmt.Sprintf("%s is 0, which is the ID of a broker or controller: set it to -1 unless you mean one.", f.GoName)
+	case f.Default == "null":
+		return ""
+	case emptyIsAll == versions:
+		return fmt.Sprintf("%s is empty, which selects all.", f.GoName)
+	case !nullIsAll.Empty():
+		text := fmt.Sprintf("%s is empty, which selects none; nil selects all.", f.GoName)
+		if !emptyIsAll.Empty() {
+			text += fmt.Sprintf(" In %s, empty selects all, too.", versionWord(emptyIsAll))
+		} else if nullable := f.Nullable.And(versions); nullable != versions {
+			text += fmt.Sprintf(" It can be null only in %s.", versionWord(nullable))
+		}
+		return text
+	case f.Selects && !f.Nullable.Empty():
+		return fmt.Sprintf("%s is empty rather than nil, which selects none.", f.GoName)
+	}
+	return ""
+}
+
+// where returns the part of r in which a mark holds.
+func where(r schema.Versions, holds func(int16) bool) schema.Versions {
+	for !r.Empty() && !holds(r.Min) {
+		r.Min++
+	}
+	for !r.Empty() && !holds(r.Max) {
+		r.Max--
+	}
+	return r
+}
+
+// defaultText returns the default of a field as a comment names it.
+func defaultText(f *schema.Field) string {
+	switch {
+	case f.Default == "null":
+		return "nil"
+	case f.Array || f.Type.FixedSize() == 0:
+		return "empty"
+	}
+	return cmp.Or(f.Default, "0")
+}
+
+// usualValue returns what clients usually send in a field, or "" if the constructor sets that.
+func usualValue(f *schema.Field) string {
+	switch {
+	case f.Usual == "null" && initial(f) != "":
+		return "nil"
+	case f.Usual == "null" || f.Usual == f.Default || f.Usual == "" || f.Array:
+		return ""
+	case f.Type == schema.String:
+		return "a value such as " + f.Usual
+	}
+	return f.Usual
+}
+
+// enumerate returns a list such as "A, B and C".
+func enumerate(items []string) string {
+	last := len(items) - 1
+	if last == 0 {
+		return items[0]
+	}
+	return strings.Join(items[:last], ", ") + " and " + items[last]
+}
