@@ -168,4 +168,7 @@
 //	92  deletesharegroupoffsets                version 0
 //	93  streamsgrouptopologydescriptionupdate  version 0
 //	94  unregistercontroller                   version 0
+//
+// Packages consumeroffsets and transactionstate read and write the records of Kafka's
+// internal topics __consumer_offsets and __transaction_state.
 package api

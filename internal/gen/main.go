@@ -57,6 +57,11 @@ func run(root string) error {
 			return err
 		}
 	}
+	for _, t := range storedTopics {
+		if err := storedFiles(files, t, about); err != nil {
+			return err
+		}
+	}
 	files["fastcodec/api/all/all_gen.go"] = allMessages(apis)
 	files["fastcodec/api/doc_gen.go"] = apiIndex(apis, about)
 	files["fastcodec/internal/fixtures/all_gen.go"] = allFixtures(fixtures)
@@ -80,6 +85,8 @@ func place(m *schema.Message) (folder, name string) {
 		return "fastcodec/api/" + strings.ToLower(m.API.Name), "Request"
 	case m.Kind == schema.Response:
 		return "fastcodec/api/" + strings.ToLower(m.API.Name), "Response"
+	case isStored(m):
+		return "fastcodec/api/" + storedPackage(m.API.Name), schema.GoName(m.Name)
 	case strings.HasPrefix(m.Name, "Shape"):
 		return "fastcodec/internal/fixtures", m.Name
 	case strings.HasPrefix(m.Name, "ConsumerProtocol"):
@@ -120,6 +127,7 @@ var imports = []struct{ use, path string }{
 	{"binary.", "encoding/binary"},
 	{"iter.Seq", "iter"},
 	{"math.", "math"},
+	{"slices.", "slices"},
 	{"fastcodec.", "github.com/kafkawire/kafkawire/fastcodec"},
 	{"encode.", "github.com/kafkawire/kafkawire/fastcodec/internal/encode"},
 	{"fault.", "github.com/kafkawire/kafkawire/fastcodec/internal/fault"},

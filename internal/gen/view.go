@@ -32,6 +32,9 @@ func (g *writer) message() {
 	g.structDoc(name, s, func(f *schema.Field) string { return f.GoName })
 	g.p("type %s struct {\nc view.Core\n%s\n}\n", name, rootWords(s))
 	g.p("// Parse checks the whole body. The accessors then read it in place: leave it unchanged.")
+	if isStored(g.m.Schema) {
+		g.p("// The body isn't a whole %s: use [Record.Parse] for a record.", recordPart(g.m.Schema))
+	}
 	g.p("func (m *%s) Parse(body []byte, version int16) error {", name)
 	g.p("if %s || !m.c.Start(body, version) {", notIn("version", valid))
 	g.p("if err := m.c.Restart(%q, body, version, %d, %d); err != nil {\nreturn err\n}\n}", g.m.Schema.Name, valid.Min, valid.Max)
