@@ -2,25 +2,83 @@ package records
 
 import (
 	"bytes"
+	"encoding/binary"
 	"hash/crc32"
 	"math/rand/v2"
 	"testing"
+
+	"github.com/pierrec/lz4/v4"
 
 	"github.com/kafkawire/kafkawire/fastcodec/records"
 	"github.com/kafkawire/kafkawire/internal/unsafeio/vector"
 )
 
-// FuzzVectorCRC compares the checksum in assembly with that of hash/crc32. The input is repeated,
+// need returns those of the kernels that are enabled. Without any, a target would compare a
+// function with itself, so it is skipped.
+func need(f *testing.F, kernels ...vector.Kernels) (enabled []vector.Kernels) {
+	for _, kernel := range kernels {
+		if kernel.Enabled() {
+			f.Log("running", kernel)
+			enabled = append(enabled, kernel)
+		}
+	}
+	if enabled == nil {
+		f.Skipf("this processor or build doesn't use %v", kernels[len(kernels)-1])
+	}
+	return enabled
+}
+
+// FuzzVectorCRC compares each checksum in assembly with that of hash/crc32. The input is repeated,
 // so that it also gets long.
 func FuzzVectorCRC(f *testing.F) {
+	kernels := need(f, vector.ChecksumAVX512, vector.ChecksumAVX2)
 	f.Add(uint32(0), []byte("123456789"), uint8(0), uint8(0))
 	f.Add(uint32(0xdeadbeef), []byte("0123456789abcdefghijklmnopqrstuvwxyz"), uint8(20), uint8(3))
 	table := crc32.MakeTable(crc32.Castagnoli)
 	f.Fuzz(func(t *testing.T, crc uint32, piece []byte, repeats, skip uint8) {
 		p := bytes.Repeat(piece, 1+int(repeats))
 		p = p[min(int(skip), len(p)):]
-		if got, want := vector.UpdateCRC(crc, p), crc32.Update(crc, table, p); got != want {
-			t.Fatalf("%d bytes after %#x: got %#x, want %#x", len(p), crc, got, want)
+		want := crc32.Update(crc, table, p)
+		for _, kernel := range kernels {
+			var got uint32
+			vector.Only(kernel, func() { got = vector.UpdateCRC(crc, p) })
+			if got != want {
+				t.Fatalf("%v, %d bytes after %#x: got %#x, want %#x", kernel, len(p), crc, got, want)
+			}
+		}
+	})
+}
+
+// FuzzVectorLZ4 compares the blocks that the assembly compresses with those of the library. The
+// fuzzer can't see the branches of assembly, so the input is a recipe for long and far matches: after
+// the text, each four bytes of steps add some noise, and then a repeat of earlier bytes.
+func FuzzVectorLZ4(f *testing.F) {
+	need(f, vector.LZ4AVX2)
+	f.Add([]byte(`{"id":1,"state":"new"},{"id":2,"state":"new"}`), []byte{})
+	f.Add([]byte("x"), []byte{14, 9, 0, 18, 200, 77, 1, 255, 0, 1, 0, 40, 255, 0, 200, 4, 12, 0, 0, 0})
+	noise := make([]byte, 1<<17)
+	rand.NewChaCha8([32]byte{}).Read(noise)
+	length := func(b byte) int { return int(b) + max(int(b)-200, 0)*97 }
+	const maxBlock = 64 << 10
+	var table vector.LZ4Table
+	var library lz4.CompressorCCompat
+	got, want := make([]byte, vector.LZ4Room(maxBlock)), make([]byte, lz4.CompressBlockBound(maxBlock))
+	f.Fuzz(func(t *testing.T, text, steps []byte) {
+		block := bytes.Clone(text)
+		for ; len(steps) >= 4 && len(block) < maxBlock; steps = steps[4:] {
+			block = append(block, noise[len(block):][:length(steps[0])]...)
+			offset := min(1+int(binary.LittleEndian.Uint16(steps[1:])), len(block))
+			for i := 0; offset > 0 && i < length(steps[3]); i++ {
+				block = append(block, block[len(block)-offset])
+			}
+		}
+		block = block[:min(len(block), maxBlock)]
+		size, err := library.CompressBlock(block, want)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if n := vector.CompressLZ4(got, block, &table); !bytes.Equal(got[:n], want[:size]) {
+			t.Fatalf("%d bytes:\ngot  %x\nwant %x", len(block), got[:n], want[:size])
 		}
 	})
 }
@@ -28,6 +86,7 @@ func FuzzVectorCRC(f *testing.F) {
 // FuzzVectorRecords compares the records that a Builder writes in assembly with those that it
 // writes in Go. Each byte of sizes stands for a key or value: the record's, then its headers'.
 func FuzzVectorRecords(f *testing.F) {
+	need(f, vector.RecordsAVX2)
 	f.Add(int8(0), int32(0), int64(0), []byte{0, 100}, uint16(0))
 	f.Add(int8(-1), int32(-70), int64(1<<40), []byte{15, 230, 8, 0, 1, 40}, uint16(4000))
 	noise := make([]byte, 1<<17)

@@ -1,19 +1,36 @@
-//go:build !kafkawiresafe
+//go:build gc && !kafkawiresafe && !noasm && !purego && !race && !asan && !msan
 
 package vector
 
-import (
-	"hash/crc32"
-
-	"golang.org/x/sys/cpu"
-)
+import "hash/crc32"
 
 //lint:file-ignore U1000 Only the assembly reads the multipliers.
 
-var fastChecksum = cpu.X86.HasAVX512BW && cpu.X86.HasAVX512VL && cpu.X86.HasAVX512VBMI2 &&
-	cpu.X86.HasAVX512VPCLMULQDQ && cpu.X86.HasBMI2
+const wordSize = 8
 
-// The multipliers that fold reads. Each moves a lane of 16 bytes forward by a distance.
+// UpdateCRC is like crc32.Update with the Castagnoli polynomial.
+func UpdateCRC(crc uint32, p []byte) uint32 {
+	switch {
+	case len(p) > chunkSize && enabled&(ChecksumAVX512|ChecksumAVX2) != 0:
+		return updateChunks(crc, p)
+	case len(p) > blockSize && ChecksumAVX512.Enabled():
+		return ^foldAVX512(^crc, p)
+	case len(p) >= wordSize && ChecksumAVX2.Enabled():
+		return ^foldAVX2(^crc, p)
+	}
+	return crc32.Update(crc, castagnoli, p)
+}
+
+// updateChunks is UpdateCRC for a long input. Each call to UpdateCRC begins with the stack check
+// of a Go function, at which the scheduler can preempt.
+func updateChunks(crc uint32, p []byte) uint32 {
+	for ; len(p) > chunkSize; p = p[chunkSize:] {
+		crc = UpdateCRC(crc, p[:chunkSize])
+	}
+	return UpdateCRC(crc, p)
+}
+
+// The multipliers that the kernels read. Each moves a lane of 16 bytes forward by a distance.
 var (
 	by256 = multipliers(256)
 	by128 = multipliers(128)
@@ -38,7 +55,12 @@ func power(n int) uint64 {
 	return k
 }
 
-// fold returns the state of the checksum after p, which must be longer than a block.
+// foldAVX512 returns the state of the checksum after p, which must be longer than a block.
 //
 //go:noescape
-func fold(state uint32, p []byte) uint32
+func foldAVX512(state uint32, p []byte) uint32
+
+// foldAVX2 returns the state of the checksum after p, which must have at least a word.
+//
+//go:noescape
+func foldAVX2(state uint32, p []byte) uint32

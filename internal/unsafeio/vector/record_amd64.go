@@ -1,15 +1,8 @@
-//go:build !kafkawiresafe && !race
+//go:build gc && !kafkawiresafe && !noasm && !purego && !race && !asan && !msan
 
 package vector
 
-import (
-	"unsafe"
-
-	"golang.org/x/sys/cpu"
-)
-
-// Package cpu doesn't report LZCNT, which every processor with BMI2 has.
-var fastRecords = cpu.X86.HasAVX2 && cpu.X86.HasBMI2
+import "unsafe"
 
 type header struct{ Key, Value []byte }
 
@@ -17,9 +10,9 @@ type header struct{ Key, Value []byte }
 // 64 bytes of dst after the record.
 //
 // It returns 0 and leaves the record to the caller if dst lacks room for these, if the record has
-// 8 KiB or 64 headers or more, or if the processor lacks AVX2.
+// 8 KiB or 64 headers or more, or if RecordsAVX2 isn't enabled.
 func PutRecord[H ~struct{ Key, Value []byte }](dst []byte, attributes int8, offsetDelta int32, timestampDelta int64, key, value []byte, headers []H) int {
-	if !fastRecords {
+	if !RecordsAVX2.Enabled() {
 		return 0
 	}
 	return putRecord(dst, attributes, offsetDelta, timestampDelta, key, value, *(*[]header)(unsafe.Pointer(&headers)))

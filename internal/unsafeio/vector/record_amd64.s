@@ -1,4 +1,4 @@
-//go:build !kafkawiresafe && !race
+//go:build gc && !kafkawiresafe && !noasm && !purego && !race && !asan && !msan
 
 #include "go_asm.h"
 #include "textflag.h"

@@ -1,4 +1,4 @@
-//go:build !kafkawiresafe
+//go:build gc && !kafkawiresafe && !noasm && !purego && !race && !asan && !msan
 
 #include "textflag.h"
 
@@ -19,8 +19,8 @@
 	VPCLMULQDQ $0x11, k, sum, sum \
 	VPTERNLOGQ $0x96, next, Z6, sum
 
-// func fold(state uint32, p []byte) uint32
-TEXT ·fold(SB), NOSPLIT, $0-36
+// func foldAVX512(state uint32, p []byte) uint32
+TEXT ·foldAVX512(SB), NOSPLIT, $0-36
 	MOVL state+0(FP), AX
 	MOVQ p_base+8(FP), SI
 	MOVQ p_len+16(FP), DX
