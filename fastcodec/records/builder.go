@@ -71,33 +71,55 @@ type Builder struct {
 //
 // An idempotent producer sets ProducerID, ProducerEpoch and BaseSequence, a transactional
 // one also TransactionalBit.
-func (b *Builder) Begin(h BatchHeader) { b.begin(h, false) }
+func (b *Builder) Begin(h BatchHeader) {
+	b.header = h // here, since passing it on would copy it twice more
+	b.begin(false)
+}
 
 // BeginExact is like Begin, but the batch gets all header fields as they are, and Finish
 // checks none of Kafka's rules. Use it to write a batch again.
-func (b *Builder) BeginExact(h BatchHeader) { b.begin(h, true) }
+func (b *Builder) BeginExact(h BatchHeader) {
+	b.header = h
+	b.begin(true)
+}
 
-func (b *Builder) begin(h BatchHeader, exact bool) {
+// begin starts a batch with b.header.
+func (b *Builder) begin(exact bool) {
 	if b.open {
 		b.drop()
 	}
-	b.header, b.exact, b.open = h, exact, true
+	h := &b.header
+	b.exact, b.open = exact, true
 	b.hasHorizon = h.Attributes.Has(DeleteHorizonBit) && h.BaseTimestamp >= 0
 	b.hasBase = exact || b.hasHorizon
 	b.count, b.nextDelta, b.latest, b.err = 0, 0, math.MinInt64, nil
-	b.out.Grow(firstRoom)
+	codec := h.Attributes.Codec()
+	if codec == None {
+		b.out.Grow(b.roomAfter(len(b.out.Bytes())))
+	} else {
+		b.out.Grow(firstRoom)
+	}
 	b.start = len(b.out.B)
 	b.out.B = slices.Grow(b.out.B, BatchHeaderSize)[:b.start+BatchHeaderSize]
 	data := b.out.B
-	codec := h.Attributes.Codec()
 	if codec != None {
-		b.raw.Grow(firstRoom)
+		b.raw.Grow(b.roomAfter(0))
 		data = b.raw.B
 	}
 	b.data, b.n = data[:cap(data)], len(data)
 	if !codec.Known() {
 		b.fail(ErrCodec)
 	}
+}
+
+// roomAfter returns the room that a batch begins with, in a buffer that has n bytes. Small batches
+// get enough for the recent ones, since a record that makes the buffer grow costs a copy, and is
+// written without vector instructions.
+func (b *Builder) roomAfter(n int) int {
+	if b.peak > maxFirstRoom {
+		return firstRoom
+	}
+	return max(firstRoom, b.peak+vector.RecordExcess-n)
 }
 
 // Append copies a record into the batch, with the offset after the last one. A nil key,
@@ -135,8 +157,9 @@ func (b *Builder) AppendRecord(d *RecordData) {
 }
 
 const (
-	// firstRoom is the room that a batch begins with.
-	firstRoom = 1 << 10
+	// firstRoom is the least room that a batch begins with, and maxFirstRoom about the most.
+	firstRoom    = 1 << 10
+	maxFirstRoom = 32 << 10
 	// maxPeak is the most room that a batch gets because of earlier ones.
 	maxPeak = 1 << 20
 	// maxFrontSize is above the size of all fields before the key: 26 bytes. It is a power
