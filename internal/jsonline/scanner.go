@@ -32,7 +32,8 @@ func (s *Scanner) Next() ([]byte, error) {
 	}
 	s.objects++
 	err := s.object()
-	if s.Number = s.Line; s.loose {
+	s.Number = s.Line
+	if s.loose {
 		s.Number = s.objects
 	}
 	if err != nil && err != io.EOF {

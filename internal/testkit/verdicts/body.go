@@ -33,7 +33,8 @@ func (t *fitter) structure(s *schema.Struct, objects []json.RawMessage) string {
 		var values []json.RawMessage
 		for _, text := range objects {
 			var object map[string]json.RawMessage
-			if t.err = cmp.Or(t.err, json.Unmarshal(text, &object)); object[name] != nil {
+			t.err = cmp.Or(t.err, json.Unmarshal(text, &object))
+			if object[name] != nil {
 				values = append(values, object[name])
 			}
 		}

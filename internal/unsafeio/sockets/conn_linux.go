@@ -87,7 +87,8 @@ func (c *conn) Write(p []byte) (int, error) {
 }
 
 func (c *conn) result(op string, t *transfer, err error) (int, error) {
-	if t.p = nil; err == nil && t.err != nil {
+	t.p = nil
+	if err == nil && t.err != nil {
 		err = &net.OpError{Op: op, Net: "tcp", Source: c.LocalAddr(), Addr: c.RemoteAddr(), Err: os.NewSyscallError(op, t.err)}
 	}
 	return t.n, err
