@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"flag"
 	"fmt"
 	"slices"
@@ -19,7 +20,8 @@ var quorumCommand = command{
 	short:    "show and check the metadata quorum of a live cluster",
 	help: `Prints the leader, epoch, high watermark and id of a KRaft cluster, and a row per voter and
 observer. Any broker or controller will do. Times are by the leader's clock. All addresses that
-answer must agree on the cluster id, the leader and the voters.
+answer must agree on the cluster id, the leader and the voters. If half of them or more don't
+answer, the quorum must have a node for each address.
 
 With -check, -json or -watch, a node counts only after it was seen to catch up again, so one
 that has just stopped never does. -check exits with 0 only if the addresses agree and a
@@ -133,7 +135,9 @@ func printQuorum(e *env, s *quorum.State) {
 	if s.ClusterID != "" {
 		fmt.Fprintf(e.out, "cluster %s\n", printable(s.ClusterID))
 	}
-	if s.Disagreement != nil {
+	if errors.Is(s.Disagreement, quorum.ErrTooSmall) {
+		fmt.Fprintf(e.out, "as %s reports it; %v\n", printable(s.Source), quorum.ErrTooSmall)
+	} else if s.Disagreement != nil {
 		fmt.Fprintf(e.out, "as %s reports it; the addresses are not one quorum\n", printable(s.Source))
 	}
 	if len(s.Unanswered) > 0 {

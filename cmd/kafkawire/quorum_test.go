@@ -186,7 +186,21 @@ func TestQuorumShowsClusterIDEndpointsAndSilentAddresses(t *testing.T) {
 		{"", 0, "yes        A://c.example:9093,B://[::1]:65535\n", ""},
 		{"-json", 0, `"endpoints":["A://c.example:9093","B://[::1]:65535"]}],"observers":[],"clusterId":"AAEC","unanswered":["` + dead + `"],"healthy":true`, ""},
 	} {
-		c.run(t, "", "quorum", "-bootstrap", standalone(t, 1)+","+dead)
+		c.run(t, "", "quorum", "-bootstrap", standalone(t, 1)+","+standalone(t, 1)+","+dead)
+	}
+}
+
+func TestQuorumDoesNotPassOneControllerAmongSilentAddresses(t *testing.T) {
+	t.Parallel() // it mostly waits
+	alone := standalone(t, 3)
+	dead := brokertest.Listen(t, func(net.Conn) {}) + "," + brokertest.Listen(t, func(net.Conn) {})
+	reason := "the addresses may not be one quorum: " + alone + " reports 1 node, but 2 of the 3 listed addresses gave no answer"
+	for _, c := range []liveCase{
+		{"-check -timeout 2s", 1, "as " + alone + " reports it; the addresses may not be one quorum\n", reason},
+		{"-json -timeout 2s", 0, `"healthy":false,"summary":"` + reason, ""},
+		{"", 0, reason, ""},
+	} {
+		c.run(t, "", "quorum", "-bootstrap", dead+","+alone)
 	}
 }
 

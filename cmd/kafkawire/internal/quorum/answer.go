@@ -9,7 +9,6 @@ import (
 	"strconv"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
-	"github.com/kafkawire/kafkawire/fastcodec/api/apiversions"
 	"github.com/kafkawire/kafkawire/fastcodec/api/describecluster"
 	"github.com/kafkawire/kafkawire/fastcodec/api/describequorum"
 	"github.com/kafkawire/kafkawire/fastcodec/client"
@@ -54,8 +53,9 @@ func (c *Cluster) ask(ctx context.Context, address string, partial chan<- answer
 	awaited = "DescribeCluster"
 	alive()
 	_, _, broker := conn.Versions(fastcodec.Metadata)
-	unnamed := a.describeCluster(ctx, conn, broker)
-	if awaited = "DescribeQuorum"; !expired(ctx) {
+	unnamed := c.describeCluster(ctx, conn, &a, broker)
+	awaited = "DescribeQuorum"
+	if !expired(ctx) {
 		alive()
 	}
 	if err = c.describeQuorum(ctx, conn, &a); errors.Is(err, net.ErrClosed) && !a.reached {
@@ -66,7 +66,7 @@ func (c *Cluster) ask(ctx context.Context, address string, partial chan<- answer
 		}
 	}
 	if a.follower && broker && a.leader == nil { // a controller after all, or a broker during an election
-		unnamed = a.describeCluster(ctx, conn, false)
+		unnamed = c.describeCluster(ctx, conn, &a, false)
 	}
 	if a.follower && unnamed != nil {
 		err = fmt.Errorf("%w, and names no other controller, so list all in -bootstrap (%w)", err, unnamed)
@@ -108,7 +108,11 @@ func (c watchedConn) Read(p []byte) (n int, err error) {
 }
 
 // describeCluster notes what the node says of its cluster. A controller names all others (KIP-919).
-func (a *answer) describeCluster(ctx context.Context, conn *client.Conn, broker bool) error {
+func (c *Cluster) describeCluster(ctx context.Context, conn *client.Conn, a *answer, broker bool) error {
+	if c.refusals.stands(ctx, conn, a.address) {
+		a.reached = true
+		return fastcodec.CodeClusterAuthorizationFailed.Err()
+	}
 	req, resp := describecluster.RequestData{EndpointType: fastcodec.EndpointController}, describecluster.Response{}
 	if broker {
 		req.EndpointType = fastcodec.EndpointBroker
@@ -116,14 +120,18 @@ func (a *answer) describeCluster(ctx context.Context, conn *client.Conn, broker 
 	if err := conn.Do(ctx, &req, &resp); err != nil {
 		return err
 	}
-	if a.reached = true; resp.ErrorCode() != 0 {
-		if a.unsupported = resp.ErrorCode() == fastcodec.CodeUnsupportedVersion; a.unsupported {
-			req, resp := apiversions.RequestData{ClientSoftwareName: []byte("kafkawire"), ClientSoftwareVersion: []byte("1")}, apiversions.Response{}
-			a.unloaded = conn.DoVersion(ctx, 3, &req, &resp) == nil && resp.FinalizedFeaturesEpoch() < 0
-		}
-		return resp.ErrorCode().Err()
+	a.reached = true
+	code := resp.ErrorCode()
+	if code == fastcodec.CodeClusterAuthorizationFailed {
+		c.refusals.add(ctx, conn, a.address)
 	}
-	if a.clusterID = string(resp.ClusterID()); resp.EndpointType() != fastcodec.EndpointController {
+	if code != 0 {
+		a.unsupported = code == fastcodec.CodeUnsupportedVersion
+		a.unloaded = a.unsupported && lacksFeatures(ctx, conn)
+		return code.Err()
+	}
+	a.clusterID = string(resp.ClusterID())
+	if resp.EndpointType() != fastcodec.EndpointController {
 		return nil // a broker names any broker as the controller
 	}
 	a.leader = new(resp.ControllerID())

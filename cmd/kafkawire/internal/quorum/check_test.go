@@ -24,7 +24,8 @@ func TestRandomQuorumsPassOnlyWithALiveMajority(t *testing.T) {
 			delays, stopped := make([]int64, voters), make([]int64, voters)
 			var without []int32
 			for i := range voters {
-				if delays[i] = random.Int64N(commit); i > 0 && random.IntN(3) == 0 {
+				delays[i] = random.Int64N(commit)
+				if i > 0 && random.IntN(3) == 0 {
 					stopped[i] = clock() - pick(0, 1, 50, 400, 1900, 8000).Milliseconds()
 				}
 				if random.IntN(5) == 0 {
@@ -43,10 +44,12 @@ func TestRandomQuorumsPassOnlyWithALiveMajority(t *testing.T) {
 					}
 					r.LogEndOffset = (ran - delays[i]) / period
 					appended := r.LogEndOffset * period
-					if r.LastCaughtUpTimestamp = appended + delays[i]; now >= appended+commit {
+					r.LastCaughtUpTimestamp = appended + delays[i]
+					if now >= appended+commit {
 						r.LastCaughtUpTimestamp = appended + commit
 					}
-					if r.LastFetchTimestamp = r.LastCaughtUpTimestamp; now >= appended+period && ran >= appended+commit {
+					r.LastFetchTimestamp = r.LastCaughtUpTimestamp
+					if now >= appended+period && ran >= appended+commit {
 						r.LastFetchTimestamp = appended + period
 					}
 				}
@@ -134,7 +137,8 @@ func TestCheckGivesTheFollowersOfANewLeaderTimeToFetch(t *testing.T) {
 			})}, "a:1")
 			c.Timeout = 10 * time.Second
 			_, err := c.Check(t.Context(), tt.without)
-			if checkError(t, tt.name, err, tt.want); time.Since(begun) > tt.within {
+			checkError(t, tt.name, err, tt.want)
+			if time.Since(begun) > tt.within {
 				t.Errorf("%s: took %v, want at most %v", tt.name, time.Since(begun), tt.within)
 			}
 		})

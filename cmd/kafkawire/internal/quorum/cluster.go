@@ -23,7 +23,8 @@ type Cluster struct {
 	Timeout   time.Duration // for each Describe or Check
 	MaxAge    time.Duration // since a replica was caught up, for it to count
 
-	learned []string // other addresses, which controllers have named
+	learned  []string // other addresses, which controllers have named
+	refusals refusals
 }
 
 // Describe returns the leader's view, and notes in it if the addresses disagree. It asks all of
@@ -67,7 +68,8 @@ func (c *Cluster) survey(ctx context.Context, patient bool, agreed *State) (*Sta
 		}
 		// The timeout and a partial answer say less than an earlier answer.
 		if old, again := last[a.address]; a.address != "" && (!again || !expired(ctx) && (old.partial || !a.partial)) {
-			if last[a.address] = a; a.partial || a.follower && old.partial {
+			last[a.address] = a
+			if a.partial || a.follower && old.partial {
 				period, silent = time.After(c.silence()), 0 // for the next response, or that of the leader it names
 			}
 		}

@@ -52,13 +52,15 @@ func (c *Cluster) compare(last map[string]answer) (_ *State, wait int) {
 			s.Unanswered = append(s.Unanswered, address)
 		}
 	}
-	if !agree {
-		var views []string
-		for _, a := range reached {
-			views = append(views, a.view())
-		}
-		s.Disagreement = fmt.Errorf("the addresses are not one quorum: %s", show.Printable(strings.Join(views, "; ")))
+	if agree {
+		s.Disagreement = c.checkSilent(&s, last)
+		return &s, wait
 	}
+	var views []string
+	for _, a := range reached {
+		views = append(views, a.view())
+	}
+	s.Disagreement = fmt.Errorf("the addresses are not one quorum: %s", show.Printable(strings.Join(views, "; ")))
 	return &s, wait
 }
 

@@ -169,7 +169,7 @@ func TestCheckPassesOnlyIfTheAddressesAreOneQuorum(t *testing.T) {
 		{"other disks", "c1 x", members{"c1": c1, "x": {id: 1, leader: 1, disk: 1}}, timeout, "AAAAAAAAAAEAAAAAAAAAAQ"},
 		{"a copy of the disks", "c1 x", members{"c1": c1, "x": {id: 1, leader: 1, host: ".copy", committed: 5}}, timeout, "C://c1.copy:1"},
 	} {
-		given := strings.Fields(strings.ReplaceAll(tt.given+" ", " ", ":1 "))
+		given := addresses(tt.given)
 		for range 2 {
 			slices.Reverse(given)
 			run := func(t *testing.T) {

@@ -23,7 +23,7 @@ type State struct {
 	Unanswered    []string  `json:"unanswered,omitempty"` // given addresses that couldn't be compared
 
 	Source       string `json:"-"` // the address that reported the state
-	Disagreement error  `json:"-"` // if the addresses aren't one quorum
+	Disagreement error  `json:"-"` // if the addresses aren't one quorum, or may not be
 
 	all     []Replica // Voters and Observers are its parts
 	now     int64     // the leader's clock
