@@ -1,6 +1,7 @@
 package records
 
 import (
+	"encoding/binary"
 	"math"
 
 	"github.com/kafkawire/kafkawire/fastcodec/internal/pool"
@@ -245,11 +246,17 @@ func (m *Mapper) appendBatch(dst []byte) (_ []byte, err error) {
 	if err != nil {
 		return dst[:start], err
 	}
+	if !m.dropped { // the copied header needs only the new size and checksum
+		changed := dst[start:]
+		binary.BigEndian.PutUint32(changed[atBatchSize:], uint32(len(changed)-sizeOverhead))
+		batchCRC.write(changed)
+		return dst, nil
+	}
 	h := batch.Header()
 	if m.kept == 0 {
 		h.Attributes = h.Attributes.WithCodec(None) &^ DeleteHorizonBit
 		h.BaseTimestamp = -1
-	} else if m.dropped && batch.TimestampType() == CreateTime {
+	} else if batch.TimestampType() == CreateTime {
 		h.MaxTimestamp = m.maxTimestamp
 	}
 	h.write(dst[start:], m.kept)
