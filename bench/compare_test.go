@@ -78,13 +78,11 @@ func verify(sides []side) error {
 			return fmt.Errorf("the result of %s differs: sum %d and %d bytes, want %d and %d", s.codec, sum, len(b), wantSum, len(wantBytes))
 		}
 	}
-	if n := allocations(sides[0].op); n > 0 && !testenv.Race {
-		return fmt.Errorf("%s allocates %v times", sides[0].codec, n)
+	if n := testenv.Allocations(10, sides[0].op); n > 0 && !testenv.Race {
+		return fmt.Errorf("%s allocates %d times in 10 operations", sides[0].codec, n)
 	}
 	return nil
 }
-
-func allocations(op func()) float64 { return testing.AllocsPerRun(10, op) }
 
 func TestUnequalResultsAndAllocationsFailBeforeTiming(t *testing.T) {
 	text := []byte("ab")

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kafkawire/kafkawire/internal/testkit/sample"
+	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
 )
 
 // TestFactsAboutKmsg checks what docs/kmsg.md says about kmsg.
@@ -90,8 +91,8 @@ func TestFactsAboutKmsg(t *testing.T) {
 		{"an object read into again allocates its nested arrays and strings anew", func(t *testing.T) {
 			f := &frame{Frame: sample.Quorum3x5x5()}
 			k := newKmsg(f)
-			again := allocations(func() { must(k.UnsafeReadFrom(f.Body)) })
-			if fresh := allocations(func() { must(newKmsg(f).UnsafeReadFrom(f.Body)) }); again < 10 || again >= fresh {
+			again := testenv.Allocations(1, func() { must(k.UnsafeReadFrom(f.Body)) })
+			if fresh := testenv.Allocations(1, func() { must(newKmsg(f).UnsafeReadFrom(f.Body)) }); again < 10 || again >= fresh {
 				t.Errorf("%v allocations, %v in a new object", again, fresh)
 			}
 		}},

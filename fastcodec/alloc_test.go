@@ -70,7 +70,7 @@ func TestNothingAllocates(t *testing.T) {
 		},
 		"Shard and Fingerprint": func() { sinkInt = Shard(request, 7) + int(Fingerprint(request)) },
 	} {
-		if n := testing.AllocsPerRun(100, f); n != 0 {
+		if n := testenv.Allocations(100, f); n != 0 {
 			t.Errorf("%s: %v allocations", name, n)
 		}
 	}
@@ -82,12 +82,12 @@ func TestNothingAllocates(t *testing.T) {
 // TestErrorsAllocateOneValue: a refused header allocates its error, and nothing else.
 func TestErrorsAllocateOneValue(t *testing.T) {
 	bad := requestPayload(Metadata, 12, 5, []byte("client"), []byte("\x01\x05\x7f"))
-	if n := testing.AllocsPerRun(100, func() {
+	if n := testenv.Allocations(100, func() {
 		if _, _, err := ParseRequest(bad); err == nil {
 			panic("accepted")
 		}
-	}); n != 1 && !debugBuild {
-		t.Errorf("%v allocations", n)
+	}); n != 100 && !debugBuild {
+		t.Errorf("%v allocations for 100 errors", n)
 	}
 }
 

@@ -63,7 +63,7 @@ func TestEncoderReset(t *testing.T) {
 		}
 	}
 	write()
-	if n := testing.AllocsPerRun(1000, write); n != 0 {
+	if n := testenv.Allocations(1000, write); n != 0 {
 		t.Errorf("%v allocations for 2 frames", n)
 	}
 	e.Release()
@@ -119,7 +119,7 @@ func TestEncoderKeepsBuffersThatGrew(t *testing.T) {
 	for range 20_000 { // the pool learns every 42,000 buffers
 		write()
 	}
-	if n := testing.AllocsPerRun(1000, write); n != 0 {
+	if n := testenv.Allocations(1000, write); n != 0 {
 		t.Errorf("%v allocations for 5 frames", n)
 	}
 }

@@ -3,6 +3,8 @@ package fastcodec
 import (
 	"errors"
 	"testing"
+
+	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
 )
 
 func TestErrorText(t *testing.T) {
@@ -64,7 +66,7 @@ func TestPath(t *testing.T) {
 	if s := p.At(0); s.Name != "m" || s.Index != 12 {
 		t.Errorf("At(0) is %v", s)
 	}
-	if n := testing.AllocsPerRun(100, func() {
+	if n := testenv.Allocations(100, func() {
 		var p Path
 		p.Prepend("LeaderId", -1)
 		p.Prepend("Topics", 7)

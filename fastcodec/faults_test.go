@@ -180,7 +180,7 @@ var faultRows = []struct {
 			if d := time.Since(start); d > time.Minute {
 				t.Errorf("ascending %v: took %v", ascending, d)
 			}
-			if n := testing.AllocsPerRun(10, func() { ParseRequest(payload) }); n != 0 && !debugBuild {
+			if n := testenv.Allocations(10, func() { ParseRequest(payload) }); n != 0 && !debugBuild {
 				t.Errorf("ascending %v: %v allocations", ascending, n)
 			}
 		}

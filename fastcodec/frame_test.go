@@ -293,7 +293,7 @@ func TestFrameBuffersAreReused(t *testing.T) {
 	b, payloads := stream(10, 100, 5000, 70_000)
 	src := bytes.NewReader(nil)
 	r := NewReader(src, Limits{})
-	if n := testing.AllocsPerRun(50, func() {
+	if n := testenv.Allocations(50, func() {
 		src.Reset(b)
 		for range payloads {
 			f, err := r.Next()

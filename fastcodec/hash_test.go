@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
 )
 
 // TestHashesAreStable: users keep the values in files and share them between processes.
@@ -81,7 +83,7 @@ func TestInterner(t *testing.T) {
 	}
 	name := []byte("topic")
 	names.String(name)
-	if n := testing.AllocsPerRun(100, func() { sinkInt = len(names.String(name)) }); n != 0 {
+	if n := testenv.Allocations(100, func() { sinkInt = len(names.String(name)) }); n != 0 {
 		t.Errorf("%v allocations for a name seen before", n)
 	}
 	name[0] = 'T'

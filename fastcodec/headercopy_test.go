@@ -49,7 +49,7 @@ func TestCopyIntoAnAssignedHeaderLeavesTheOriginal(t *testing.T) {
 
 func TestCopyIntoALocalResponseHeaderAllocatesNothing(t *testing.T) {
 	h, _, _ := ParseResponse(make([]byte, 5), Metadata, 12)
-	if n := testing.AllocsPerRun(10, func() { h.CopyTo(new(ResponseHeaderData)) }); n > 0 && !testenv.Race {
+	if n := testenv.Allocations(10, func() { h.CopyTo(new(ResponseHeaderData)) }); n > 0 && !testenv.Race {
 		t.Errorf("%v allocations", n)
 	}
 }

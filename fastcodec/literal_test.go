@@ -52,7 +52,7 @@ func TestTagsCopyToFillsADstThatHasRoom(t *testing.T) {
 		if !reflect.DeepEqual(got, tags.AppendTo(nil)) || &got[0] != &dst[:1][0] || string(mine) != "the caller's" {
 			t.Errorf("%s: result %v, dst %v, the caller's data %q", name, got, dst[:2], mine)
 		}
-		if n := testing.AllocsPerRun(1, func() { tags.CopyTo(dst) }); n > 0 && !testenv.Race {
+		if n := testenv.Allocations(1, func() { tags.CopyTo(dst) }); n > 0 && !testenv.Race {
 			t.Errorf("%s: %v allocations", name, n)
 		}
 	}

@@ -65,7 +65,7 @@ func TestTagsInPlace(t *testing.T) {
 func TestTagsCopyToReuses(t *testing.T) {
 	tags := NewTags(section(tag(1, "one"), tag(2, "two")), 0)
 	dst := tags.CopyTo(nil)
-	if n := testing.AllocsPerRun(100, func() { dst = tags.CopyTo(dst) }); n != 0 {
+	if n := testenv.Allocations(100, func() { dst = tags.CopyTo(dst) }); n != 0 {
 		t.Errorf("%v allocations", n)
 	}
 }
@@ -175,7 +175,7 @@ func TestManyTagsAreLinear(t *testing.T) {
 		if testenv.Race {
 			continue
 		}
-		if n := testing.AllocsPerRun(5, func() {
+		if n := testenv.Allocations(5, func() {
 			tags, _ := ConsumeTags(b)
 			sinkInt = tags.Len()
 			for number := range tags.All() {

@@ -55,7 +55,7 @@ func TestTopicNamesAllocateForNewNamesOnly(t *testing.T) {
 	name, id, unknown := []byte("orders"), UUID{1, 1}, UUID{2, 2}
 	names.Learn(name, id)
 	names.Name(nil, unknown)
-	if n := testing.AllocsPerRun(100, func() {
+	if n := testenv.Allocations(100, func() {
 		names.Learn(name, id)
 		sinkInt = len(names.Name(name, UUID{})) + len(names.Name(nil, id)) + len(names.Name(nil, unknown))
 	}); n != 0 {

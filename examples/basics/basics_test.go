@@ -21,6 +21,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/api/metadata"
 	"github.com/kafkawire/kafkawire/fastcodec/api/produce"
 	"github.com/kafkawire/kafkawire/fastcodec/client"
+	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
 )
 
 func check(err error) {
@@ -47,7 +48,7 @@ func noAllocations(t *testing.T, job func()) {
 	b := e.Bytes()
 	e.Reset()
 	plain := b[0] == 0 // the race detector and kafkawiredebug overwrite it, and allocate
-	if n := testing.AllocsPerRun(20, job); n > 0 && plain {
+	if n := testenv.Allocations(20, job); n > 0 && plain {
 		t.Errorf("%v allocations", n)
 	}
 }

@@ -20,6 +20,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/api/offsetcommit"
 	"github.com/kafkawire/kafkawire/fastcodec/api/produce"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/life"
+	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
 )
 
 func written(t *testing.T, d fastcodec.Appender, version int16) []byte {
@@ -349,7 +350,7 @@ func TestCopyToReusesMemoryWhileAllArraysAreThere(t *testing.T) {
 		step := func() { view.CopyTo(&d); edit(&d) }
 		step()
 		step()
-		if n := testing.AllocsPerRun(5, step); n > 0 && !life.Poisons {
+		if n := testenv.Allocations(5, step); n > 0 && !life.Poisons {
 			t.Errorf("%s: %v allocations", name, n)
 		}
 	}

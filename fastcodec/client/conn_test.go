@@ -159,7 +159,7 @@ func TestDoAllocatesNothing(t *testing.T) {
 	records, key := &produce.RequestData{Acks: 1}, find("group")
 	records.AddPartition([]byte("orders"), fastcodec.UUID{}, 0).Records = make([]byte, 1<<20)
 	produced, found := new(produce.Response), new(findcoordinator.Response)
-	if n := testing.AllocsPerRun(100, func() {
+	if n := testenv.Allocations(100, func() {
 		must(t, c.Do(context.Background(), records, produced))
 		must(t, c.Do(context.Background(), key, found))
 	}); n != 0 {

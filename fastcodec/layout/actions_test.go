@@ -135,7 +135,7 @@ func TestActionsOfAllVectorsAllocateNothingAndReportCuts(t *testing.T) {
 			return err
 		}
 		body := v.Frame[v.BodyAt:]
-		if n := testing.AllocsPerRun(3, func() { err = last(body) }); err != nil || n > 0 && !testenv.Race {
+		if n := testenv.Allocations(3, func() { err = last(body) }); err != nil || n > 0 && !testenv.Race {
 			t.Errorf("%v: %v, %v allocations", &v, err, n)
 		}
 		if len(body) > 0 && last(body[:len(body)-1]) == nil {

@@ -210,7 +210,7 @@ func TestCheckAllocatesNothing(t *testing.T) {
 	for i := range list {
 		v := &list[i]
 		m, body := v.m, v.body
-		if n := testing.AllocsPerRun(1, func() {
+		if n := testenv.Allocations(1, func() {
 			if _, err := m.Check(body); err != nil {
 				t.Fatal(err)
 			}
@@ -221,7 +221,7 @@ func TestCheckAllocatesNothing(t *testing.T) {
 			continue
 		}
 		short := body[:len(body)-1]
-		if n := testing.AllocsPerRun(1, func() {
+		if n := testenv.Allocations(1, func() {
 			if _, err := m.Check(short); err == nil {
 				t.Fatal("accepted")
 			}
@@ -229,7 +229,7 @@ func TestCheckAllocatesNothing(t *testing.T) {
 			t.Errorf("%v: %v allocations for an error", v, n)
 		}
 	}
-	if n := testing.AllocsPerRun(10, func() {
+	if n := testenv.Allocations(10, func() {
 		if _, err := For(fastcodec.Fetch, true, 12); err != nil {
 			t.Fatal(err)
 		}

@@ -70,9 +70,9 @@ func TestWalkCutAllocatesOnlyItsCut(t *testing.T) {
 	}
 	visitor := leafFunc(func(*layout.Node) {})
 	for _, v := range testenv.Sample(vectors(t, "vectors")) {
-		for size, want := range map[int]float64{len(v.body) / 2: 1, len(v.body): 0} {
-			if got := testing.AllocsPerRun(5, func() { v.m.WalkCut(v.body[:size], len(v.body), visitor) }); got > want {
-				t.Fatalf("%v: %v allocations for %d of %d bytes", &v, got, size, len(v.body))
+		for size, want := range map[int]int{len(v.body) / 2: 1, len(v.body): 0} {
+			if got := testenv.Allocations(5, func() { v.m.WalkCut(v.body[:size], len(v.body), visitor) }); got > 5*want {
+				t.Fatalf("%v: %v allocations in 5 walks of %d of %d bytes", &v, got, size, len(v.body))
 			}
 		}
 	}

@@ -150,7 +150,7 @@ func manyTags(t *testing.T, name string, fields []byte) {
 	for i := range n {
 		body = append(body, byte(127-i%128), 0)
 	}
-	if allocs := testing.AllocsPerRun(2, func() { _, err = m.Check(body) }); err != nil || allocs != 0 && !raceEnabled {
+	if allocs := testenv.Allocations(2, func() { _, err = m.Check(body) }); err != nil || allocs != 0 && !raceEnabled {
 		t.Errorf("%v, %v allocations", err, allocs)
 	}
 	start := time.Now()

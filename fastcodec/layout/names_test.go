@@ -289,7 +289,7 @@ func TestNamesCodesAndRefusalsAllocateNothing(t *testing.T) {
 	dst := make([]byte, 0, 4<<20)
 	for _, v := range vectors(t, "vectors") {
 		found := 0
-		if n := testing.AllocsPerRun(5, func() {
+		if n := testenv.Allocations(5, func() {
 			for range v.m.Names(v.body) {
 				found++
 			}

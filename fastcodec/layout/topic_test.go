@@ -43,7 +43,7 @@ func TestInternalTopic(t *testing.T) {
 		}
 	}
 	long := strings.Repeat("\xff", 30_000) // hostile frames have such a name for each of many partitions
-	if n := testing.AllocsPerRun(10, func() { layout.InternalTopic(long) }); n > 0 {
+	if n := testenv.Allocations(10, func() { layout.InternalTopic(long) }); n > 0 {
 		t.Errorf("%v allocations for a long name", n)
 	}
 	offsets, metadata := layout.InternalTopic("__consumer_offsets"), layout.InternalTopic("__cluster_metadata")

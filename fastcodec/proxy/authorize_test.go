@@ -265,7 +265,7 @@ func TestAllowedFramesOfATenantAllocateNothing(t *testing.T) {
 		c := newTrial(t, newProxy(t, Options{Handler: Chain(denying(), reads), Edits: edits}))
 		c.ask(key, 13, req)
 		in, out := parcel{t, key, 13, false, encoded(t, req, 13)}.frame(1), c.seen[0].served().frame(1)
-		n := testing.AllocsPerRun(20, func() {
+		n := testenv.Allocations(20, func() {
 			if a, b := c.s.fromClient(in), c.s.fromBroker(out); a.taken != len(in) || b.taken != len(out) {
 				t.Fatal(a.err, b.err)
 			}

@@ -435,7 +435,7 @@ func TestAllocations(t *testing.T) {
 	for range 4 {
 		round()
 	}
-	if n := testing.AllocsPerRun(20, round); n > 0 && !life.Debug {
+	if n := testenv.Allocations(20, round); n > 0 && !life.Debug {
 		t.Errorf("%v allocations", n)
 	}
 }

@@ -239,9 +239,9 @@ func TestLargeFramesAllocateNothingAndForceNoCollection(t *testing.T) {
 				}
 				var before, after runtime.MemStats
 				runtime.ReadMemStats(&before)
-				n := min(testing.AllocsPerRun(15, round), testing.AllocsPerRun(25, round))
+				n := testenv.Allocations(25, round)
 				if runtime.ReadMemStats(&after); n > 0 || after.NumForcedGC > before.NumForcedGC {
-					t.Errorf("%s: %v allocations per frame, %d forced collections", name, n, after.NumForcedGC-before.NumForcedGC)
+					t.Errorf("%s: %v allocations in 25 rounds, %d forced collections", name, n, after.NumForcedGC-before.NumForcedGC)
 				}
 				e.client.Close()
 			}

@@ -525,13 +525,13 @@ func TestPermittedFramesAllocateNothing(t *testing.T) {
 	}
 	for key, versions := range map[fastcodec.APIKey][]int16{fastcodec.Produce: {3, 13}, fastcodec.Fetch: {4, 12, 18}, fastcodec.Metadata: {4, 13}, fastcodec.ShareFetch: {1}} {
 		for _, version := range versions {
-			if n := testing.AllocsPerRun(20, allowedExchange(t, Permit(permitsPrefix), key, version, 20, 3)); n > 0 {
+			if n := testenv.Allocations(20, allowedExchange(t, Permit(permitsPrefix), key, version, 20, 3)); n > 0 {
 				t.Errorf("%v v%d: %v allocations", key, version, n)
 			}
 		}
 	}
 	renames := newProxy(t, Options{Handler: Permit(permitsPrefix), Edits: rewrite.Edits{Groups: rewrite.Prefix("x")}})
-	if n := testing.AllocsPerRun(20, allowedShareFetch(t, renames, 20, 3)); n > 0 {
+	if n := testenv.Allocations(20, allowedShareFetch(t, renames, 20, 3)); n > 0 {
 		t.Errorf("ShareFetch with edits: %v allocations", n)
 	}
 }

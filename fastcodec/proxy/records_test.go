@@ -205,7 +205,7 @@ func TestRecordsAllocations(t *testing.T) {
 		for range 4 {
 			round()
 		}
-		if n := testing.AllocsPerRun(20, round); n > 0 {
+		if n := testenv.Allocations(20, round); n > 0 {
 			t.Errorf("%s: %v allocations", name, n)
 		}
 	}

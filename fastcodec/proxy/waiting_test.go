@@ -141,8 +141,8 @@ func TestSmallFramesThatGrowAllocateNothing(t *testing.T) {
 			e.broker.Write(answers)
 			io.ReadFull(e.client, got)
 		}
-		if n := min(testing.AllocsPerRun(10, round), testing.AllocsPerRun(20, round)); n > 0 || !bytes.Equal(got, want) {
-			t.Errorf("%d bytes: %v allocations per frame, or other bytes", size, n)
+		if n := testenv.Allocations(20, round); n > 0 || !bytes.Equal(got, want) {
+			t.Errorf("%d bytes: %v allocations in 20 rounds, or other bytes", size, n)
 		}
 	}
 }

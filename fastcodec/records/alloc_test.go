@@ -145,7 +145,7 @@ func TestNothingAllocates(t *testing.T) {
 		for range 3 {
 			f()
 		}
-		if n := testing.AllocsPerRun(50, f); n != 0 {
+		if n := testenv.Allocations(50, f); n != 0 {
 			t.Errorf("%s: %v allocations", name, n)
 		}
 	}
@@ -181,7 +181,7 @@ func TestPoolsKeepBuffers(t *testing.T) {
 	for range 45000 {
 		use()
 	}
-	if n := testing.AllocsPerRun(1000, use); n != 0 {
+	if n := testenv.Allocations(1000, use); n != 0 {
 		t.Errorf("%v allocations", n)
 	}
 }
@@ -190,14 +190,14 @@ func TestPoolsKeepBuffers(t *testing.T) {
 func TestErrorsAllocateOneValue(t *testing.T) {
 	invalid := must(t, rawBatch(0, 2, append(record("\x01\x02a\x00"), "\x10\x00\x00\x00\x01\x01\x02\x01\x01"...)))
 	var r records.Reader
-	if n := testing.AllocsPerRun(100, func() {
+	if n := testenv.Allocations(100, func() {
 		for r.OpenBatch(invalid); r.Next(); {
 		}
 		if r.Err() == nil {
 			panic("accepted")
 		}
-	}); n != 1 && !life.Debug {
-		t.Errorf("%v allocations", n)
+	}); n != 100 && !life.Debug {
+		t.Errorf("%v allocations for 100 errors", n)
 	}
 }
 

@@ -240,7 +240,7 @@ func TestOpenProducedDoesNotAllocate(t *testing.T) {
 	}
 	for _, codec := range codecsOf(records.Magic2) {
 		field := producedBatch(t, codec, nil)
-		allocs := testing.AllocsPerRun(100, func() {
+		allocs := testenv.Allocations(100, func() {
 			var r records.Reader
 			if err := r.OpenProduced(field, 9); err != nil {
 				t.Fatal(err)

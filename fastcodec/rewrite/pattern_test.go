@@ -161,7 +161,7 @@ func TestPatternAllocatesNothing(t *testing.T) {
 	r, frame := compiled(t, tenantA, false), heartbeatWith(t, `(^a.*)|(^[[:alpha:]]+)`)
 	var out []byte
 	var err error
-	if n := testing.AllocsPerRun(10, func() { out, _, err = r.Request(out[:0], frame, &Context{}) }); n != 0 || err != nil {
+	if n := testenv.Allocations(10, func() { out, _, err = r.Request(out[:0], frame, &Context{}) }); n != 0 || err != nil {
 		t.Errorf("%v allocations, error %v", n, err)
 	}
 }

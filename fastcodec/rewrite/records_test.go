@@ -13,6 +13,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/api/sharefetch"
 	"github.com/kafkawire/kafkawire/fastcodec/records"
 	"github.com/kafkawire/kafkawire/internal/schema"
+	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
 )
 
 var (
@@ -414,7 +415,7 @@ func TestNoAllocationsRecords(t *testing.T) {
 				for range 3 {
 					run()
 				}
-				if n := testing.AllocsPerRun(50, run); n != 0 {
+				if n := testenv.Allocations(50, run); n != 0 {
 					t.Errorf("%v v%d, %v: %v allocations", key, version, codec, n)
 				}
 			}

@@ -13,6 +13,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/life"
 	"github.com/kafkawire/kafkawire/internal/schema"
+	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
 	"github.com/kafkawire/kafkawire/internal/unsafeio/pages"
 )
 
@@ -133,7 +134,7 @@ func TestNoAllocations(t *testing.T) {
 				continue // errors may allocate
 			}
 			frames++
-			if n := testing.AllocsPerRun(5, func() { run() }); n != 0 {
+			if n := testenv.Allocations(5, func() { run() }); n != 0 {
 				t.Errorf("%s, %v: %v allocations", name, &v, n)
 			}
 		}
@@ -156,7 +157,7 @@ func TestNoAllocationsBatches(t *testing.T) {
 		}
 		edited++
 		ctx := Context{Key: c.Key, Version: c.Version}
-		if n := testing.AllocsPerRun(5, func() {
+		if n := testenv.Allocations(5, func() {
 			if response {
 				r.Response(dst, frame, &ctx)
 			} else {

@@ -229,7 +229,7 @@ func TestHiddenCursorAllocatesNothing(t *testing.T) {
 	r, ctx := compiled(t, tenantA, false), &Context{Key: fastcodec.DescribeTopicPartitions}
 	var out []byte
 	var changed bool
-	allocs := testing.AllocsPerRun(10, func() { out, changed, err = r.Response(out[:0], frame, ctx) })
+	allocs := testenv.Allocations(10, func() { out, changed, err = r.Response(out[:0], frame, ctx) })
 	if allocs != 0 || !changed || err != nil {
 		t.Errorf("%v allocations, changed %t, error %v", allocs, changed, err)
 	}

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
 )
 
 func TestWithReplacesOnlyTheEditsThatAreSet(t *testing.T) {
@@ -27,7 +28,7 @@ func TestRequestWithNilOrLocalContextAllocatesNothing(t *testing.T) {
 	promised(t)
 	r := compiled(t, Edits{Topics: Prefix("a.")}, false)
 	frame, dst := withRecords(t, fastcodec.Produce, 9, nil, nil), make([]byte, 0, 1<<10)
-	n := testing.AllocsPerRun(20, func() {
+	n := testenv.Allocations(20, func() {
 		var local Context
 		for _, ctx := range []*Context{nil, &local} {
 			if _, changed, err := r.Request(dst, frame, ctx); !changed || err != nil {

@@ -598,9 +598,8 @@ func TestTapAllocations(t *testing.T) {
 				}
 			}
 		}
-		// Garbage collections empty the pools.
-		if n := testing.AllocsPerRun(10, talk); n > 5 {
-			t.Errorf("segments of %d: %v allocations for %d messages", segment, n, shown/11)
+		if n := testenv.Allocations(10, talk); n > 0 {
+			t.Errorf("segments of %d: %v allocations for %d messages", segment, n, shown)
 		}
 		for i := range taps {
 			x := &taps[i]

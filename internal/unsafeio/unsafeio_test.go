@@ -1,6 +1,10 @@
 package unsafeio
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
+)
 
 func TestString(t *testing.T) {
 	for _, b := range [][]byte{nil, {}, []byte("name")} {
@@ -14,7 +18,7 @@ func TestString(t *testing.T) {
 	if (s == "name") != Safe {
 		t.Errorf("after a write the string is %q", s)
 	}
-	if n := testing.AllocsPerRun(100, func() { sink = len(String(b)) }); n != 0 && !Safe {
+	if n := testenv.Allocations(100, func() { sink = len(String(b)) }); n != 0 && !Safe {
 		t.Errorf("%v allocations", n)
 	}
 }

@@ -24,7 +24,7 @@ func TestNoAllocations(t *testing.T) {
 		c := m.New()
 		wantNone := func(what string, f func()) {
 			t.Helper()
-			if n := testing.AllocsPerRun(1, f); n != 0 {
+			if n := testenv.Allocations(1, f); n != 0 {
 				t.Errorf("%v, %d bytes: %s: %v allocations", m, len(body), what, n)
 			}
 		}

@@ -16,6 +16,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/api/metadata"
 	"github.com/kafkawire/kafkawire/fastcodec/api/produce"
 	"github.com/kafkawire/kafkawire/fastcodec/api/syncgroup"
+	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
 )
 
 // TestRefusals: the error names the field, and dst is returned unchanged.
@@ -138,7 +139,7 @@ func TestRoom(t *testing.T) {
 				}
 			}
 			exact := make([]byte, 0, len(want))
-			if n := testing.AllocsPerRun(5, func() { exact, _ = x.AppendTo(exact[:0], version) }); n != 0 {
+			if n := testenv.Allocations(5, func() { exact, _ = x.AppendTo(exact[:0], version) }); n != 0 {
 				t.Errorf("v%d: %v allocations into a buffer that is just large enough", version, n)
 			}
 		}
@@ -159,7 +160,7 @@ func TestMemory(t *testing.T) {
 	var d describetopicpartitions.Request
 	var dTo describetopicpartitions.RequestData
 	bodies := [][]byte{body(t, &full, 12), body(t, &null, 12), body(t, &cursor, 0), body(t, &without, 0)}
-	if n := testing.AllocsPerRun(100, func() {
+	if n := testenv.Allocations(100, func() {
 		for i := range 2 {
 			if m.Parse(bodies[i], 12) != nil || d.Parse(bodies[2+i], 0) != nil {
 				t.Fatal("not parsed")

@@ -55,10 +55,10 @@ func hugeCount(t *testing.T) {
 		if last != p.Message && !buildAllocates {
 			// The error is all that is allocated.
 			last = p.Message
-			if n := allocs(func() { p.View.Parse(body, p.Version) }); n > 1 {
+			if n := testenv.Allocations(1, func() { p.View.Parse(body, p.Version) }); n > 1 {
 				t.Errorf("%v: %v allocations", p.Message, n)
 			}
-			if n := allocs(func() { p.Layout.Check(body) }); n > 1 {
+			if n := testenv.Allocations(1, func() { p.Layout.Check(body) }); n > 1 {
 				t.Errorf("%v: layout: %v allocations", p.Message, n)
 			}
 		}

@@ -9,6 +9,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/api/produce"
 	"github.com/kafkawire/kafkawire/internal/testkit/conform"
+	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
 )
 
 // eachFull calls each for every message with a value in every field. The view is parsed and copied
@@ -248,7 +249,7 @@ func TestLoopsDoNotAllocate(t *testing.T) {
 	body := m.Naive.Write(&v, nil)
 	resp := newFetch(t, body, 16)
 	sum := 0
-	if n := testing.AllocsPerRun(10, func() {
+	if n := testenv.Allocations(10, func() {
 		for p := range resp.Partitions() {
 			sum += len(p.Topic()) + int(p.Partition()) + int(p.HighWatermark()) + len(p.Records()) + int(p.LastStableOffset()) + int(p.LogStartOffset())
 			sum += int(p.ErrorCode()) + int(p.PreferredReadReplica()) + int(p.CurrentLeader().LeaderID()) + int(p.CurrentLeader().LeaderEpoch())

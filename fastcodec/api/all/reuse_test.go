@@ -14,6 +14,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/internal/schema"
 	"github.com/kafkawire/kafkawire/internal/testkit/conform"
+	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
 )
 
 func TestReusedStructEqualsFreshOneAfterAnySteps(t *testing.T) {
@@ -470,7 +471,7 @@ func TestResetOfAnyMessageAllocatesNothing(t *testing.T) {
 		if err := c.View.Parse(m.Naive.Write(&v, nil), m.Version); err != nil {
 			t.Fatal(err)
 		}
-		if n := testing.AllocsPerRun(2, func() { c.Copy(); c.Data.(interface{ Reset() }).Reset() }); n > 0 && !buildAllocates {
+		if n := testenv.Allocations(2, func() { c.Copy(); c.Data.(interface{ Reset() }).Reset() }); n > 0 && !buildAllocates {
 			t.Errorf("%v: %v allocations", m, n)
 		}
 	}

@@ -105,10 +105,3 @@ func (g *guard) end(body []byte) []byte {
 	copy(b, body)
 	return b
 }
-
-// allocs returns the number of allocations of f. No garbage is collected meanwhile, since that
-// would empty the pools.
-func allocs(f func()) float64 {
-	defer debug.SetGCPercent(debug.SetGCPercent(-1))
-	return testing.AllocsPerRun(1, f)
-}

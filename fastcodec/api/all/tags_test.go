@@ -376,10 +376,10 @@ func manyTags(t *testing.T) {
 			if buildAllocates {
 				continue
 			}
-			if a := allocs(func() { view.Parse(body, m.Version) }); a != 0 {
+			if a := testenv.Allocations(1, func() { view.Parse(body, m.Version) }); a != 0 {
 				t.Errorf("%v: %v allocations", m, a)
 			}
-			if a := allocs(func() { m.Layout.Check(body) }); a != 0 {
+			if a := testenv.Allocations(1, func() { m.Layout.Check(body) }); a != 0 {
 				t.Errorf("%v: layout: %v allocations", m, a)
 			}
 		}

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"testing"
 
+	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
 	"github.com/kafkawire/kafkawire/internal/unsafeio/pages"
 )
 
@@ -60,7 +61,7 @@ func TestDiagnose(t *testing.T) {
 		if err != c.err || refused != c.refused || remaining != c.remaining {
 			t.Errorf("kind %d of %x: %v, %d, %d; want %v, %d, %d", c.kind, c.in, err, refused, remaining, c.err, c.refused, c.remaining)
 		}
-		if n := testing.AllocsPerRun(10, func() { Diagnose(b, len("before"), c.kind, c.size) }); n != 0 {
+		if n := testenv.Allocations(10, func() { Diagnose(b, len("before"), c.kind, c.size) }); n != 0 {
 			t.Errorf("kind %d: %v allocations", c.kind, n)
 		}
 		free()

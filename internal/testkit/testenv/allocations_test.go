@@ -10,7 +10,7 @@ func TestAllocationsAreNotRoundedDown(t *testing.T) {
 		want      int
 	}{
 		"never":            {func(int) bool { return false }, 0},
-		"while warming up": {func(call int) bool { return call < 5 }, 0},
+		"while warming up": {func(call int) bool { return call < 5 || call == 150 || call == 250 }, 0},
 		"once in 100":      {func(call int) bool { return call%100 == 0 }, 1},
 		"always":           {func(int) bool { return true }, 100},
 	} {

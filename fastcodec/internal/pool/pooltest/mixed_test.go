@@ -190,8 +190,7 @@ func TestMixedBatchesAllocateNothingAtAnyLevel(t *testing.T) {
 					}
 				}
 				run()
-				// In so few runs, an allocation by one of the runtime's goroutines counts too. It doesn't recur.
-				if n := testing.AllocsPerRun(2, run); n > 0 && testing.AllocsPerRun(2, run) > 0 {
+				if n := testenv.Allocations(2, run); n > 0 {
 					t.Errorf("%v allocations", n)
 				}
 			})
