@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"testing"
+	"time"
 
 	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
 )
@@ -32,6 +33,8 @@ type input struct {
 	item  string
 	items int
 	cpu   bool // that time is the CPU time of the process
+	// If only a part of an operation counts, the operation adds the time of that part here.
+	spent *time.Duration
 }
 
 // compare verifies the sides, of which kafkawire is the first, and runs a benchmark for each.
@@ -48,6 +51,9 @@ func timeSides(b *testing.B, in input, sides []side) {
 			b.SetBytes(int64(in.bytes))
 			b.ReportAllocs()
 			s.op() // refills the pools
+			if in.spent != nil {
+				*in.spent = 0
+			}
 			start := cpuTime()
 			for b.Loop() {
 				s.op()
@@ -55,6 +61,8 @@ func timeSides(b *testing.B, in input, sides []side) {
 			items := float64(b.N) * float64(in.items)
 			if in.cpu {
 				b.ReportMetric(float64(cpuTime()-start)/items, "cpu-ns/"+in.item)
+			} else if in.spent != nil {
+				b.ReportMetric(float64(*in.spent)/items, "ns/"+in.item)
 			} else if items > 0 {
 				b.ReportMetric(float64(b.Elapsed())/items, "ns/"+in.item)
 			}

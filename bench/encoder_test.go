@@ -168,7 +168,8 @@ func BenchmarkEncoder(b *testing.B) {
 		pooled := in.name == "pooled buffer"
 		compare(b, in, withKmsg(func() {
 			for i, n := range order {
-				if sink += uint64(len(ours(n, int32(i)))); pooled {
+				sink += uint64(len(ours(n, int32(i))))
+				if pooled {
 					enc.Release()
 				} else {
 					enc.Reset()

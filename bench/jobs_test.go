@@ -38,7 +38,8 @@ func findSides(cluster *sample.Frame) []side {
 	must(m.Parse(cluster.Body, cluster.Version))
 	name, n := "", 0
 	for t := range m.Topics().All() {
-		if n++; n == m.Topics().Len()/2 {
+		n++
+		if n == m.Topics().Len()/2 {
 			name = string(t.Topic())
 		}
 	}

@@ -5,11 +5,14 @@
 //
 // This command runs them in rounds, so that the codecs alternate, and prints the ratios:
 //
-//	go run -C bench . [-only WORK] [-rounds 15] [-time 25ms] [-capture FILE] [-check] [-write]
+//	go run -C bench . [-only WORK,...] [-beside DIR] [-rounds 15] [-time 25ms] [-capture FILE] [-check] [-write]
 //
-// -capture FILE measures your own traffic. Languages, Broker, Pauses, Build and Tests take minutes,
-// and run only if -only names them. Broker measures the proxy at a real broker, and needs Linux, a
-// JDK, Maven, HAProxy and 20 GB of disk.
+// -capture FILE measures your own traffic. Batches, Languages, Broker, Pauses, Build and Tests take
+// minutes, and run only if -only names them. Batches compares every codec of record batches with
+// Java and franz-go. Broker measures the proxy at a real broker, and needs Linux, a JDK, Maven,
+// HAProxy and 20 GB of disk.
+//
+// -beside DIR adds kafkawire from another checkout as one more side, named after its commit.
 //
 // -write writes BENCHMARKS.md with its chart and raw results, and keeps the results of what it
 // doesn't measure. Without -only, it measures all but Broker and Tests. Run it on a machine that
@@ -55,12 +58,12 @@ func main() {
 	flag.DurationVar(&o.time, "time", 25*time.Millisecond, "time per benchmark and round")
 	flag.DurationVar(&o.settle, "settle", 90*time.Second, "with -write, the most time for further rounds of ratios with a wide spread")
 	flag.DurationVar(&o.brokerTime, "broker-time", 12*time.Minute, "the most time for all rounds of Broker")
-	flag.StringVar(&o.rows, "rows", "", "measure only the rows of Broker that match `REGEXP`")
-	flag.StringVar(&o.beside, "beside", "", "in Broker, also measure the proxy of the checkout in `DIR`")
+	flag.StringVar(&o.rows, "rows", "", "measure only the rows of Batches or Broker that match `REGEXP`")
+	flag.StringVar(&o.beside, "beside", "", "also measure the checkout in `DIR`, in the benchmarks that it has, in Batches and in Broker")
 	flag.BoolVar(&o.check, "check", false, "exit with 1 if a ratio has lost more than a fifth since BENCHMARKS.md was written")
 	flag.BoolVar(&o.write, "write", false, "write the results to BENCHMARKS.md")
 	flag.BoolVar(&o.stored, "stored", false, "measure nothing, and use "+resultsFile)
-	flag.StringVar(&o.only, "only", "", "measure only `WORK` that starts with this: a benchmark such as Job, Parse or Records, or Languages, Broker, Pauses, Build, Tests")
+	flag.StringVar(&o.only, "only", "", "measure only `WORK` that starts with this: a benchmark such as Job, Parse or Records, or Batches, Languages, Broker, Pauses, Build, Tests; commas separate several")
 	flag.IntVar(&o.slowest, "slowest", 5, "number of inputs to name among those with the lowest ratios")
 	flag.StringVar(&o.capture, "capture", "", "measure the frames of `FILE`, a packet capture or lines in the form of testdata/captures")
 	flag.StringVar(&o.auditor, "auditor", "", "only audit, with this `CODEC`, and print the raw results")
@@ -106,6 +109,11 @@ func (o options) run() error {
 	}
 	now.print(os.Stdout, o.slowest)
 	if o.write {
+		if o.beside != "" {
+			if raw, err = withoutCheckout(raw, o.beside); err != nil {
+				return err
+			}
+		}
 		raw := merge(stored, raw)
 		now, err := parseResults(raw, o.least)
 		if err != nil {
@@ -140,6 +148,9 @@ func (r *results) print(w io.Writer, slowest int) {
 	rows := slices.DeleteFunc(slices.Clone(r.rows), func(x row) bool { return x.work == "Broker" })
 	if len(rows) < len(r.rows) {
 		fmt.Fprintf(t, "%s\n\n", r.brokerTables())
+	}
+	if len(r.sizes) > 0 {
+		fmt.Fprintf(t, "%s\n\n", r.sizeTable())
 	}
 	if len(rows) > 0 {
 		table("benchmark", rows)

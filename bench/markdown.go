@@ -42,7 +42,7 @@ var differences = map[string]string{
 	"Job: segment": "kmsg copies the keys of headers",
 	"Parse":        "kafkawire checks and indexes; kmsg fills structs",
 	"Rewrite":      "kmsg decodes and encodes all fields",
-	"io.ReadFull":  "io.ReadFull trusts the size prefix, and reuses one buffer",
+	"bufio":        "bufio's side trusts the size prefix, and reuses one buffer",
 	"copy":         "the copy edits nothing",
 	"kgo":          "kgo makes an object per record",
 	"kafka-go":     "kafka-go also verifies the checksum",
@@ -60,7 +60,7 @@ func (r *results) of(work string) []row {
 }
 
 // recordWork matches the benchmarks of the section on records.
-var recordWork = regexp.MustCompile(`Record|Batch|CRC|Checksum`)
+var recordWork = regexp.MustCompile(`Record|Batch|CRC|Checksum|Stored`)
 
 // markdown returns BENCHMARKS.md. A row appears in at most one table.
 func (r *results) markdown() []byte {
@@ -79,7 +79,7 @@ func (r *results) markdown() []byte {
 			jobs.set(x.title(), differenceColumn, x.difference())
 		case x.work == "Languages":
 			languages.set(x.input, x.peer, marked(x.ratio))
-		case x.work == "Broker":
+		case x.work == "Broker", x.work == "Batches":
 		case x.work == "Rewrite":
 			rewrites.add(x)
 		case recordWork.MatchString(x.work):
@@ -93,6 +93,8 @@ func (r *results) markdown() []byte {
 		"records": records.text("benchmark"), "jobs": jobs.text("job"), "languages": languages.text("ratio"), "proxy": r.brokerTables(),
 		"statistic": "A figure is the median over the rounds, and ± is its 95% confidence interval. Ratios are taken round by round. " + r.spreads(),
 	}
+	parts["batches"], parts["smallBatches"] = r.batchTables()
+	parts["sizes"] = r.sizeTable()
 	if r.least {
 		parts["statistic"] = "Figures come from the least time of all rounds."
 	}
@@ -135,12 +137,14 @@ func (r *results) spreads() string {
 	var works []string
 	all := 0
 	check := func(work string, ratio benchmath.Summary) {
-		if all++; exceeds(ratio, maxSpread) {
+		all++
+		if exceeds(ratio, maxSpread) {
 			works = append(works, work)
 		}
 	}
 	for _, x := range r.rows {
-		if check(x.work, x.ratio); x.work == "Broker" {
+		check(x.work, x.ratio)
+		if x.work == "Broker" {
 			check("the proxy's p99", x.p99Ratio)
 		}
 	}

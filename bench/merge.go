@@ -26,11 +26,11 @@ func merge(stored, fresh []byte) (all []byte) {
 
 var figures = regexp.MustCompile(`[\d.]+`)
 
-// about returns what a line has in common with those that replace it: a row of Broker, another
-// benchmark as a whole, the words of a note, or the key of a setting.
+// about returns what a line has in common with those that replace it: a row of Broker, Batches
+// or Sizes, another benchmark as a whole, the words of a note, or the key of a setting.
 func about(line string) (key string) {
 	switch {
-	case strings.HasPrefix(line, "BenchmarkBroker/"):
+	case strings.HasPrefix(line, "BenchmarkBroker/"), strings.HasPrefix(line, "BenchmarkBatches/"), strings.HasPrefix(line, "BenchmarkSizes/"):
 		key, _, _ = strings.Cut(line, "/codec=")
 	case strings.HasPrefix(line, "Benchmark"):
 		key, _, _ = strings.Cut(line, "/")

@@ -45,14 +45,16 @@ func readSides(f *frame, allFields bool) []side {
 		m := new(metadata.Response)
 		return withKmsg(func() {
 			must(m.Parse(f.Body, f.Version))
-			if sink = uint64(m.Topics().Len()); allFields {
+			sink = uint64(m.Topics().Len())
+			if allFields {
 				sink = sample.ReadMetadata(m)
 			}
 		}, func() {
 			k := kmsg.NewPtrMetadataResponse()
 			k.Version = f.Version
 			must(k.ReadFrom(f.Body))
-			if sink = uint64(len(k.Topics)); allFields {
+			sink = uint64(len(k.Topics))
+			if allFields {
 				sink = kmsgMetadata(k)
 			}
 		})
@@ -60,14 +62,16 @@ func readSides(f *frame, allFields bool) []side {
 	m := new(describequorum.Response)
 	return withKmsg(func() {
 		must(m.Parse(f.Body, f.Version))
-		if sink = uint64(m.Topics().Len()); allFields {
+		sink = uint64(m.Topics().Len())
+		if allFields {
 			sink = sample.ReadQuorum(m)
 		}
 	}, func() {
 		k := kmsg.NewPtrDescribeQuorumResponse()
 		k.Version = f.Version
 		must(k.ReadFrom(f.Body))
-		if sink = uint64(len(k.Topics)); allFields {
+		sink = uint64(len(k.Topics))
+		if allFields {
 			sink = kmsgQuorum(k)
 		}
 	})

@@ -19,6 +19,7 @@ const kafkawire = "kafkawire"
 // results are the comparisons in the output of Go benchmarks.
 type results struct {
 	rows   []row
+	sizes  []row // of compressed batches; they are counted once, not timed
 	notes  []note
 	config map[string]string // such as cpu and goos
 	least  bool              // the figures are least times, not medians
@@ -82,7 +83,11 @@ func parseResults(raw []byte, least bool) (*results, error) {
 		if i < 0 || len(all[i].costs) != len(theirs.costs) || len(all[i].p99) != len(theirs.p99) {
 			return nil, fmt.Errorf("%s: kafkawire and %q have different numbers of results", theirs.label(), theirs.codec)
 		}
-		r.rows = append(r.rows, r.compare(all[i], theirs))
+		if theirs.work == "Sizes" {
+			r.sizes = append(r.sizes, r.compare(all[i], theirs))
+		} else {
+			r.rows = append(r.rows, r.compare(all[i], theirs))
+		}
 	}
 	for line := range strings.Lines(string(raw)) {
 		if rest, ok := strings.CutPrefix(line, "# "); ok {
@@ -178,7 +183,8 @@ func (r *results) check(before *results) error {
 			if was.subject != x.subject || was.peer != x.peer {
 				continue
 			}
-			if compared = true; x.ratio.Center < 0.8*was.ratio.Center {
+			compared = true
+			if x.ratio.Center < 0.8*was.ratio.Center {
 				lost = append(lost, fmt.Errorf("%w: %s against %s: ratio %s, was %s", errSlower, x.label(), x.peer, number(x.ratio.Center), number(was.ratio.Center)))
 			}
 		}

@@ -139,3 +139,45 @@ func TestCommittedReportIsMadeFromCommittedResults(t *testing.T) {
 		t.Error("out of date: run go run -C bench . -write -stored")
 	}
 }
+
+func TestBatchesHaveTablesOfRatiosAndOfSizes(t *testing.T) {
+	text := ""
+	for _, c := range []struct {
+		input, peer string
+		ratio       float64
+	}{
+		{"lz4,_JSON,_1_KB,_build", "Java", 2}, {"lz4,_JSON,_16_KB,_build", "Java", 0.5},
+		{"lz4,_JSON,_1_MB,_build", "franz-go", 3}, {"none,_Avro,_1-3_records,_build", "Java", 4},
+	} {
+		text += strings.NewReplacer("kmsg", c.peer, "ns/record", "ns/batch").Replace(rounds("Batches/input="+c.input, c.ratio))
+	}
+	for i, size := range []string{"1_KB", "16_KB"} {
+		text += fmt.Sprintf("BenchmarkSizes/input=zstd,_base64,_%s,_build/codec=kafkawire 1 %d B/batch\n", size, 103+i)
+		text += fmt.Sprintf("BenchmarkSizes/input=zstd,_base64,_%s,_build/codec=Java 1 100 B/batch\n", size)
+	}
+	page := string(parsed(t, text, false).markdown())
+	for _, want := range []string{
+		"| batches | Java, 1 KB | Java, 16 KB | franz-go, 1 MB | time, 16 KB |",
+		"| lz4 JSON: build | 2.00 ±0% | *0.50* ±0% | 3.00 ±0% | 10.0 ns |",
+		"| uncompressed Avro: build | 10.0 ns | 4.00 ±0% |",
+		"| base64 | 1.03 / *1.04* |",
+		"All ratios are within",
+	} {
+		if !strings.Contains(page, want) {
+			t.Errorf("the page lacks %q", want)
+		}
+	}
+}
+
+func TestAnotherCheckoutJoinsTheRowsThatBothHave(t *testing.T) {
+	ours := rounds("Job/input=both", 2) + rounds("Job/input=new", 2)
+	theirs := strings.ReplaceAll(rounds("Job/input=both", 7)+rounds("Job/input=old", 7), " 10 ns/record 0", " 30 ns/record 0")
+	c := checkout{name: "abc1234"}
+	var got []string
+	for _, x := range parsed(t, ours+c.pair(ours, theirs), false).rows {
+		got = append(got, fmt.Sprint(x.input, " ", x.peer, " ", x.ratio.Center))
+	}
+	if want := "[both kmsg 2 new kmsg 2 both abc1234 3]"; fmt.Sprint(got) != want {
+		t.Errorf("got %v, want %s", got, want)
+	}
+}

@@ -34,7 +34,8 @@ func rewriteSides(w *sample.Rewriting) []side {
 		} else {
 			ours, changed, err = rewriter.Request(ours[:0], frame, &ctx)
 		}
-		if must(err); !changed {
+		must(err)
+		if !changed {
 			panic("nothing changed")
 		}
 		written = ours

@@ -30,14 +30,26 @@ func (r *runner) measure() (raw []byte, err error) {
 		return nil, err
 	}
 	defer os.RemoveAll(r.temp)
-	named := func(work string) bool { return r.only != "" && strings.HasPrefix(work, r.only) }
+	if r.beside != "" {
+		if r.beside, err = filepath.Abs(r.beside); err != nil {
+			return nil, err
+		}
+	}
+	only := strings.Split(r.only, ",")
+	named := func(work string) bool {
+		return slices.ContainsFunc(only, func(start string) bool { return start != "" && strings.HasPrefix(work, start) })
+	}
+	inThisPackage := func(start string) bool {
+		return !slices.Contains([]string{"Batches", "Languages", "Broker", "Pauses", "Build", "Tests"}, start)
+	}
 	all := r.write && r.only == ""
 	for _, step := range []struct {
 		name   string
 		wanted bool
 		run    func() error
 	}{
-		{"benchmarks", !slices.Contains([]string{"Languages", "Broker", "Pauses", "Build", "Tests"}, r.only), r.benchmarks},
+		{"benchmarks", slices.ContainsFunc(only, inThisPackage), r.benchmarks},
+		{"batches", all || named("Batches"), r.batches},
 		{"other languages", all || named("Languages"), r.languages},
 		{"broker", named("Broker") || named("Proxy"), r.broker},
 		{"pauses", all || named("Pauses"), r.pauses},
@@ -80,7 +92,11 @@ func (r *runner) benchmarks() error {
 	if _, err := r.output("go", "test", "-c", "-o", binary); err != nil {
 		return err
 	}
-	names, err := r.output(binary, "-test.list", "^Benchmark"+regexp.QuoteMeta(r.only))
+	names, err := r.output(binary, "-test.list", "^Benchmark("+strings.ReplaceAll(regexp.QuoteMeta(r.only), ",", "|")+")")
+	if err != nil {
+		return err
+	}
+	beside, err := r.buildBeside()
 	if err != nil {
 		return err
 	}
@@ -103,16 +119,21 @@ func (r *runner) benchmarks() error {
 		patterns = []string{"BenchmarkJob/input=audit/codec=" + regexp.QuoteMeta(r.auditor)}
 	}
 	seen := map[string]bool{"PASS\n": true}
+	args := []string{"-test.run=^$", "-test.benchtime=" + r.time.String(), "-capture=" + r.capture}
 	round := func(patterns []string) error {
 		for _, pattern := range patterns {
-			out, err := r.output(binary, "-test.run=^$", "-test.bench=^"+pattern+"$", "-test.benchtime="+r.time.String(), "-capture="+r.capture)
+			out, err := r.output(binary, append(args, "-test.bench=^"+pattern+"$")...)
 			if err != nil {
 				return err
 			}
 			if !strings.Contains(out, " ns/op") {
 				return fmt.Errorf("%s has no result:\n%s", pattern, out)
 			}
-			for line := range strings.Lines(out) {
+			theirs, err := beside.run(pattern+"$", args)
+			if err != nil {
+				return err
+			}
+			for line := range strings.Lines(out + beside.pair(out, theirs)) {
 				if strings.HasPrefix(line, "Benchmark") || !seen[line] {
 					fmt.Fprintln(&r.raw, strings.Join(strings.Fields(line), " "))
 				}
@@ -161,13 +182,13 @@ func (r *runner) languages() error {
 	return r.program("./languages", "-recorded", "-rounds", strconv.Itoa(7*r.rounds))
 }
 
+// batches compares every codec of record batches with Java and franz-go.
+func (r *runner) batches() error {
+	return r.program("./languages", "-batches", "-rows", r.rows, "-beside", r.beside, "-rounds", strconv.Itoa(r.rounds))
+}
+
 // broker runs the part of interop that measures the proxy.
-func (r *runner) broker() (err error) {
-	if r.beside != "" {
-		if r.beside, err = filepath.Abs(r.beside); err != nil {
-			return err
-		}
-	}
+func (r *runner) broker() error {
 	file := filepath.Join(r.temp, "broker")
 	// interop starts Java without its optimizing compiler, which AES needs.
 	if _, err := run(filepath.Join(r.root, "interop"), "_JAVA_OPTIONS=-XX:TieredStopAtLevel=4 -Xms1g -Xmx1g",
@@ -222,8 +243,12 @@ func (r *runner) program(args ...string) error {
 
 // output runs a command in the folder of this module and returns what it prints.
 func (r *runner) output(name string, args ...string) (string, error) {
+	return outputIn(filepath.Join(r.root, "bench"), name, args...)
+}
+
+func outputIn(dir, name string, args ...string) (string, error) {
 	c := exec.Command(name, args...)
-	c.Dir, c.Stderr = filepath.Join(r.root, "bench"), os.Stderr
+	c.Dir, c.Stderr = dir, os.Stderr
 	out, err := c.Output()
 	if err != nil {
 		return "", fmt.Errorf("%s: %w\n%s", c, err, out)

@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/kafkawire/kafkawire/bench/result"
 	"github.com/kafkawire/kafkawire/internal/testkit/conform"
 )
 
@@ -24,9 +25,7 @@ type builder struct {
 	messages    []message
 }
 
-// build returns a worker for kafkawire, followed by those for codecs whose names contain one of
-// the texts in against, which commas separate. It says what is missing for one.
-func build(frames []frame, against string) ([]*worker, error) {
+func newBuilder() (*builder, error) {
 	root, err := conform.Root()
 	if err != nil {
 		return nil, err
@@ -35,11 +34,23 @@ func build(frames []frame, against string) ([]*worker, error) {
 	if err != nil {
 		return nil, err
 	}
-	b := builder{source: filepath.Join(root, "bench", "languages"), dir: filepath.Join(cache, "kafkawire-languages"), messages: messages(frames)}
-	b.frames = filepath.Join(b.dir, "frames.txt")
-	if err := os.MkdirAll(b.dir, 0o755); err != nil {
+	b := &builder{source: filepath.Join(root, "bench", "languages"), dir: filepath.Join(cache, "kafkawire-languages")}
+	return b, os.MkdirAll(b.dir, 0o755)
+}
+
+// chosen reports whether name contains one of the texts in against, which commas separate.
+func chosen(name, against string) bool {
+	return slices.ContainsFunc(strings.Split(against, ","), func(text string) bool { return strings.Contains(name, text) })
+}
+
+// build returns a worker for kafkawire, followed by those for codecs whose names contain one of
+// the texts in against, which commas separate. It says what is missing for one.
+func build(frames []frame, against string) ([]*worker, error) {
+	b, err := newBuilder()
+	if err != nil {
 		return nil, err
 	}
+	b.frames, b.messages = filepath.Join(b.dir, "frames.txt"), messages(frames)
 	if err := replace(b.frames, text(frames)); err != nil {
 		return nil, err
 	}
@@ -59,7 +70,7 @@ func build(frames []frame, against string) ([]*worker, error) {
 		{"kafka-protocol (Rust)", false, func() ([]string, error) { return b.buildRust(kafkaProtocol) }},
 		{"kafka-clients (Java)", false, b.buildJava},
 	} {
-		if !slices.ContainsFunc(strings.Split(against, ","), func(text string) bool { return strings.Contains(other.name, text) }) {
+		if !chosen(other.name, against) {
 			continue
 		}
 		command, err := other.build()
@@ -101,9 +112,27 @@ func (b *builder) buildGo() (string, error) {
 }
 
 func (b *builder) buildJava() ([]string, error) {
+	reads := filepath.Join(b.dir, "Reads.java")
+	if err := generateJava(reads, b.messages); err != nil {
+		return nil, err
+	}
+	command, err := b.compileJava(filepath.Join(b.dir, "classes"), filepath.Join(b.source, "java", "Worker.java"), reads)
+	return append(command, "Worker", b.frames), err
+}
+
+// artifacts are kafka-clients, the compressors that it depends on, and a logger for its classes
+// for records.
+var artifacts = []string{
+	"org.apache.kafka:kafka-clients:" + kafkaClients,
+	"at.yawk.lz4:lz4-java:1.11.2", "com.github.luben:zstd-jni:1.5.7-17", "org.xerial.snappy:snappy-java:1.1.10.7",
+	"org.slf4j:slf4j-api:1.7.36", "org.slf4j:slf4j-nop:1.7.36",
+}
+
+// compileJava compiles sources into the folder classes, and returns a command that lacks only
+// the main class and its arguments.
+func (b *builder) compileJava(classes string, sources ...string) ([]string, error) {
 	var jars []string
-	// The classes for records need a logger.
-	for _, artifact := range []string{"org.apache.kafka:kafka-clients:" + kafkaClients, "org.slf4j:slf4j-api:1.7.36", "org.slf4j:slf4j-nop:1.7.36"} {
+	for _, artifact := range artifacts {
 		jar := filepath.Join(b.dir, strings.Join(strings.Split(artifact, ":")[1:], "-")+".jar")
 		if _, err := os.Stat(jar); err != nil {
 			if _, err := b.run("mvn", "-q", "-B", "org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy",
@@ -114,18 +143,65 @@ func (b *builder) buildJava() ([]string, error) {
 		jars = append(jars, jar)
 	}
 	path := strings.Join(jars, string(os.PathListSeparator))
-	reads, classes := filepath.Join(b.dir, "Reads.java"), filepath.Join(b.dir, "classes")
-	if err := generateJava(reads, b.messages); err != nil {
-		return nil, err
-	}
-	if _, err := b.run("javac", "-cp", path, "-d", classes, filepath.Join(b.source, "java", "Worker.java"), reads); err != nil {
+	if _, err := b.run("javac", append([]string{"-cp", path, "-d", classes}, sources...)...); err != nil {
 		return nil, err
 	}
 	// The serial collector takes the least CPU time. The thresholds are a tenth of the defaults:
 	// a tenth of the warm-up is enough.
 	return []string{"java", "-XX:+UseSerialGC", "-Xmn256m", "-Xmx512m",
 		"-XX:Tier4InvocationThreshold=500", "-XX:Tier4MinInvocationThreshold=60", "-XX:Tier4CompileThreshold=1500", "-XX:Tier4BackEdgeThreshold=4000",
-		"-cp", classes + string(os.PathListSeparator) + path, "Worker", b.frames}, nil
+		"-cp", classes + string(os.PathListSeparator) + path}, nil
+}
+
+// buildBatchWorkers builds the workers of -batches in dir: kafkawire, that of the checkout beside
+// unless it is "", and those of franz-go and Java that against chooses.
+func buildBatchWorkers(dir, against, beside string) ([]worker, error) {
+	b, err := newBuilder()
+	if err != nil {
+		return nil, err
+	}
+	sources, err := filepath.Glob(filepath.Join(b.source, "batchworker", "*.go"))
+	if err != nil {
+		return nil, err
+	}
+	buildIn := func(module, name string) (string, error) {
+		binary := filepath.Join(dir, name+".exe")
+		_, err := b.run("go", append([]string{"build", "-C", module, "-o", binary}, sources...)...)
+		return binary, err
+	}
+	ours, err := buildIn(b.source, "ours")
+	if err != nil {
+		return nil, err
+	}
+	workers := []worker{{name: "kafkawire", command: []string{ours, "kafkawire", dir}}}
+	if beside != "" {
+		if beside, err = filepath.Abs(beside); err != nil {
+			return nil, err
+		}
+		name, err := result.Checkout(beside)
+		if err != nil {
+			return nil, err
+		}
+		binary, err := buildIn(filepath.Join(beside, "bench"), "beside")
+		if err != nil {
+			return nil, err
+		}
+		workers = append(workers, worker{name: name, command: []string{binary, "kafkawire", dir}})
+	}
+	if chosen("franz-go", against) {
+		workers = append(workers, worker{name: "franz-go", command: []string{ours, "franz-go", dir}})
+	}
+	if chosen(java, against) {
+		command, err := b.compileJava(filepath.Join(dir, "classes"), filepath.Join(b.source, "java", "BatchWorker.java"))
+		if errors.Is(err, exec.ErrNotFound) {
+			fmt.Fprintf(os.Stderr, "%s is left out: %v\n", java, err)
+		} else if err != nil {
+			return nil, fmt.Errorf("%s: %w", java, err)
+		} else {
+			workers = append(workers, worker{name: java, command: append(command, "BatchWorker", dir)})
+		}
+	}
+	return workers, nil
 }
 
 // run runs a command in the folder of the workers' source and returns what it prints.

@@ -2,11 +2,15 @@
 // read the same values and write the same bytes.
 //
 //	go run -C bench ./languages [-rounds 15] [-least] [-each] [-recorded] [-against TEXT] [-json FILE]
+//	go run -C bench ./languages -batches [-rows REGEXP] [-beside DIR] [-rounds 15] [-least] [-against TEXT] [-json FILE]
 //
 // Each codec runs in a process of its own, the worker, which reads or writes frames as often as
 // it is told. The measurements alternate between the workers. A time is the CPU time of the whole
 // process, with its garbage collection. To read a frame is to decode it and to read all fields.
 // To read a record batch is to verify its checksum and to read all records; to write it is to build it.
+//
+// -batches instead reads, builds and edits record batches of every codec, compared with franz-go
+// and Java. Its rows have names such as "lz4, JSON, 16 KB, build".
 //
 // The first run builds the workers, which takes minutes. It needs cargo for Rust, and a JDK 17 and
 // Maven for Java; without them, the other codecs are compared.
@@ -34,6 +38,9 @@ func main() {
 	flag.BoolVar(&o.recorded, "recorded", false, "measure only recorded frames and record batches")
 	flag.StringVar(&o.against, "against", "", "compare only with codecs with `TEXT` in their names; commas separate several")
 	flag.StringVar(&o.json, "json", "", "append JSON lines to `FILE`")
+	flag.BoolVar(&o.batches, "batches", false, "measure record batches of every codec instead of frames")
+	flag.StringVar(&o.pattern, "rows", "", "with -batches, measure the rows that match `REGEXP` instead of those in BENCHMARKS.md")
+	flag.StringVar(&o.beside, "beside", "", "with -batches, also measure the library of the checkout in `DIR`")
 	flag.Parse()
 	if err := o.run(); err != nil {
 		fmt.Fprintln(os.Stderr, "languages:", err)
@@ -46,11 +53,13 @@ type options struct {
 	least, each, recorded bool
 	against               string
 	json                  string
+	batches               bool
+	pattern, beside       string
 }
 
 // A row is a line of the table: some frames, which are read or written in turn.
 type row struct {
-	job    string // "read" or "write"
+	job    string // such as "read" or "write"
 	name   string
 	frames []int
 	times  []float64   // ns of CPU per frame for each worker, or 0
@@ -70,6 +79,9 @@ func (r row) ratio() float64 {
 }
 
 func (o *options) run() error {
+	if o.batches {
+		return o.compareBatches()
+	}
 	frames, err := selectFrames()
 	if err != nil {
 		return err

@@ -67,23 +67,29 @@ const unknown = "unknown"
 var errEnded = errors.New("the worker has ended")
 
 // has reports whether the codec reads and writes a frame.
-func (w *worker) has(frame int) bool { return w.refused[frame] == "" }
+// The workers of -batches refuse nothing.
+func (w *worker) has(frame int) bool { return w.refused == nil || w.refused[frame] == "" }
 
 // do reads or writes frames n times and returns the CPU time that it took.
 func (w *worker) do(job string, n int, frames []int) (time.Duration, error) {
-	line := append([]byte(job), ' ')
-	line = strconv.AppendInt(line, int64(n), 10)
+	before := cpuTime(w.cmd.Process.Pid)
+	_, err := w.ask(job, strconv.Itoa(n), frames...)
+	return cpuTime(w.cmd.Process.Pid) - before, err
+}
+
+// ask sends a line and returns the answer.
+func (w *worker) ask(command, argument string, frames ...int) (string, error) {
+	line := []byte(command + " " + argument)
 	for _, i := range frames {
 		line = strconv.AppendInt(append(line, ' '), int64(i), 10)
 	}
-	before := cpuTime(w.cmd.Process.Pid)
 	if _, err := w.in.Write(append(line, '\n')); err != nil {
-		return 0, fmt.Errorf("%s: %w", w.name, err)
+		return "", fmt.Errorf("%s: %w", w.name, err)
 	}
 	if !w.out.Scan() {
-		return 0, fmt.Errorf("%s: %w", w.name, errEnded)
+		return "", fmt.Errorf("%s: %w", w.name, errEnded)
 	}
-	return cpuTime(w.cmd.Process.Pid) - before, nil
+	return w.out.Text(), nil
 }
 
 // end ends the process.

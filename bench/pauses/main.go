@@ -134,7 +134,8 @@ func report(what string, ours, theirs []time.Duration) {
 func main() {
 	beside := flag.String("beside", "", "compare with the proxy of the checkout in `DIR`")
 	broker := flag.String("host", "", "only run the proxy of one round, to the broker at `ADDRESS`")
-	if flag.Parse(); *broker != "" {
+	flag.Parse()
+	if *broker != "" {
 		host(*broker)
 		return
 	}
@@ -142,7 +143,8 @@ func main() {
 	defer os.RemoveAll(temp)
 	ours, theirs := side{program: must(os.Executable())}, side{program: filepath.Join(temp, "host.exe")}
 	build := exec.Command("go", "build", "-o", theirs.program)
-	if build.Dir, build.Stderr = *beside, os.Stderr; *beside == "" {
+	build.Dir, build.Stderr = *beside, os.Stderr
+	if *beside == "" {
 		build.Args = append(build.Args, "-tags", "kafkawiresafe")
 	}
 	build.Args = append(build.Args, must(filepath.Abs("pauses/main.go")))

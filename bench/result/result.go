@@ -3,7 +3,10 @@ package result
 
 import (
 	"encoding/json"
+	"fmt"
 	"os"
+	"os/exec"
+	"strings"
 )
 
 // Line is one comparison of kafkawire with another codec.
@@ -20,6 +23,16 @@ type Line struct {
 	// BENCHMARKS.md is made from these.
 	OursRounds, TheirsRounds []float64 `json:",omitempty"`
 	Unit                     string    `json:",omitempty"`
+}
+
+// Checkout returns the name of kafkawire from the checkout in dir, as the other side of a
+// comparison: its commit.
+func Checkout(dir string) (string, error) {
+	out, err := exec.Command("git", "-C", dir, "rev-parse", "--short", "HEAD").Output()
+	if err != nil {
+		return "", fmt.Errorf("finding the commit of %s: %w", dir, err)
+	}
+	return strings.TrimSpace(string(out)), nil
 }
 
 // Write appends lines to a file, unless its name is "".

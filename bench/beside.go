@@ -1,0 +1,76 @@
+package main
+
+import (
+	"bytes"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/kafkawire/kafkawire/bench/result"
+)
+
+// A checkout has the benchmarks of the folder that -beside names. They are its own, since these
+// may need what its library lacks. Its kafkawire becomes one more codec in the rows that both have.
+type checkout struct {
+	name, dir, binary string
+	benchmarks        []string
+}
+
+// buildBeside builds the benchmarks of -beside. It returns nil without that flag.
+func (r *runner) buildBeside() (c *checkout, err error) {
+	if r.beside == "" {
+		return nil, nil
+	}
+	c = &checkout{dir: filepath.Join(r.beside, "bench"), binary: filepath.Join(r.temp, "beside.exe")}
+	if c.name, err = result.Checkout(r.beside); err != nil {
+		return nil, err
+	}
+	if _, err := outputIn(c.dir, "go", "test", "-c", "-o", c.binary); err != nil {
+		return nil, err
+	}
+	names, err := outputIn(c.dir, c.binary, "-test.list", "^Benchmark")
+	c.benchmarks = strings.Fields(names)
+	return c, err
+}
+
+// run runs the checkout's kafkawire in the benchmarks of a pattern, and returns what it prints.
+func (c *checkout) run(pattern string, args []string) (string, error) {
+	if c == nil {
+		return "", nil
+	}
+	levels := strings.Split(pattern, "/")
+	name := strings.TrimSuffix(levels[0], "$")
+	if !slices.Contains(c.benchmarks, name) {
+		return "", nil
+	}
+	input := "."
+	if len(levels) > 1 {
+		input = levels[1]
+	}
+	const onlyOurs = "^(codec=" + kafkawire + "$|loop=)"
+	return outputIn(c.dir, c.binary, append(args, "-test.bench=^"+name+"$/"+input+"/"+onlyOurs+"/"+onlyOurs)...)
+}
+
+// pair returns the results in theirs for which ours has one of kafkawire, as those of the checkout.
+func (c *checkout) pair(ours, theirs string) (lines string) {
+	const codec = "/codec=" + kafkawire
+	for line := range strings.Lines(theirs) {
+		subject, rest, ok := strings.Cut(line, codec)
+		if ok && strings.Contains(ours, subject+codec) {
+			lines += fmt.Sprintf("%s/codec=%s%s", subject, c.name, rest)
+		}
+	}
+	return lines
+}
+
+// withoutCheckout removes the results of the checkout in dir, which only the proxy's table shows.
+func withoutCheckout(raw []byte, dir string) (rest []byte, err error) {
+	name, err := result.Checkout(dir)
+	for line := range bytes.Lines(raw) {
+		if bytes.HasPrefix(line, []byte("BenchmarkBroker/")) || !bytes.Contains(line, []byte("/codec="+name)) {
+			rest = append(rest, line...)
+		}
+	}
+	return rest, err
+}
