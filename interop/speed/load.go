@@ -9,6 +9,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -20,6 +21,9 @@ import (
 )
 
 const partitions = 4
+
+// tenantPrefix is what the policy tenant adds to the names of topics.
+const tenantPrefix = "tenant."
 
 var errShape = errors.New("the response doesn't have exactly one partition")
 
@@ -42,10 +46,14 @@ func newLoad(ctx context.Context, w row, broker string) (l *load, err error) {
 		return nil, err
 	}
 	config := map[string]*string{"file.delete.delay.ms": new("0")}
-	l.topic, err = kadm.NewClient(l.direct).CreateTopic(ctx, partitions, 1, config, fmt.Sprint("speed-", time.Now().UnixMilli()))
+	name := fmt.Sprint("speed-", time.Now().UnixMilli())
+	if w.policy == "tenant" {
+		name = tenantPrefix + name
+	}
+	l.topic, err = kadm.NewClient(l.direct).CreateTopic(ctx, partitions, 1, config, name)
 	for p := int32(0); p < partitions && err == nil; p++ {
 		err = retry(ctx, func() error {
-			_, err := l.produce(ctx, l.direct.SeedBrokers()[0], p, l.batches[0])
+			_, err := l.produce(ctx, l.direct.SeedBrokers()[0], name, p, l.batches[0])
 			return err
 		})
 	}
@@ -76,8 +84,12 @@ func (l *load) finish(ctx context.Context) error {
 // turn produces batches through a proxy, fetches them, and then compares their records.
 func (l *load) turn(ctx context.Context, s *side, atOnce int) error {
 	offsets := make([]int64, l.conns*l.each)
+	topic := l.topic.Topic
+	if s.dir != "" { // HAProxy adds no prefix
+		topic = strings.TrimPrefix(topic, tenantPrefix)
+	}
 	err := l.timed(s, &s.produce, atOnce, func(via *kgo.Broker, partition int32, i int) (err error) {
-		offsets[i], err = l.produce(ctx, via, partition, l.batches[i%len(l.batches)])
+		offsets[i], err = l.produce(ctx, via, topic, partition, l.batches[i%len(l.batches)])
 		return err
 	})
 	if err != nil || l.onlyProduce {
@@ -122,10 +134,10 @@ func (l *load) timed(s *side, c *costs, atOnce int, request func(via *kgo.Broker
 }
 
 // produce stores a batch and returns its offset.
-func (l *load) produce(ctx context.Context, via *kgo.Broker, partition int32, b batch) (int64, error) {
+func (l *load) produce(ctx context.Context, via *kgo.Broker, topic string, partition int32, b batch) (int64, error) {
 	req := kmsg.NewPtrProduceRequest()
 	req.Acks, req.TimeoutMillis = -1, 30_000
-	req.Topics = []kmsg.ProduceRequestTopic{{Topic: l.topic.Topic, TopicID: l.topic.ID,
+	req.Topics = []kmsg.ProduceRequestTopic{{Topic: topic, TopicID: l.topic.ID,
 		Partitions: []kmsg.ProduceRequestTopicPartition{{Partition: partition, Records: b.wire}}}}
 	resp, err := req.RequestWith(ctx, via)
 	if err != nil || len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {

@@ -18,6 +18,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/kversion"
 	"golang.org/x/sys/unix"
 
 	"github.com/kafkawire/kafkawire/interop/certs"
@@ -92,6 +94,8 @@ func (b *Benchmark) command(p program, w row, listen string) ([]string, error) {
 			config += "  option splice-request\n  option splice-response\n"
 		}
 		return []string{haproxy(), "-db", "-f", file}, os.WriteFile(file, []byte(config), 0o644)
+	case w.policy != "" && w.tls:
+		return []string{filepath.Join(p.dir, "policies"), "-tls", b.ServerName, w.policy, listen, b.TLSBroker}, nil
 	case w.policy != "":
 		return []string{filepath.Join(p.dir, "policies"), w.policy, listen, b.Broker}, nil
 	case w.tls:
@@ -141,6 +145,11 @@ func (b *Benchmark) newClient(w row, address string) (*kgo.Client, error) {
 	options := []kgo.Opt{
 		kgo.SeedBrokers(slices.Repeat([]string{address}, w.conns)...), kgo.DisableClientMetrics(),
 		kgo.RequestTimeoutOverhead(time.Minute), kgo.ConnIdleTimeout(10 * time.Minute),
+	}
+	if w.byName {
+		versions := kversion.Stable()
+		versions.SetMaxKeyVersion(kmsg.Produce.Int16(), 12)
+		options = append(options, kgo.MaxVersions(versions))
 	}
 	if w.tls {
 		config, err := certs.Config(b.Certs, "client")

@@ -48,6 +48,7 @@ type row struct {
 	policy      string // see ./policies; without one, the proxy is the command
 	tls         bool
 	onlyProduce bool
+	byName      bool // Produce has version 12, the last with the names of topics
 	noSplice    bool // HAProxy copies, which is cheaper for small frames
 }
 
@@ -58,9 +59,15 @@ var rows = []row{
 	{name: "1 MB pass with TLS", size: 1e6, conns: 4, each: 4, tls: true},
 	{name: "one record on 1,000 connections", size: 1, conns: 1000, each: 2, onlyProduce: true},
 	{name: "one record on 1,000 connections, HAProxy without splice", size: 1, conns: 1000, each: 2, onlyProduce: true, noSplice: true},
-	{name: "1 MB with an access policy", size: 1e6, conns: 4, each: 4, policy: "access"},
 	{name: "1 MB of lz4 edited", size: 1e6, conns: 4, each: 4, codec: records.LZ4, policy: "header"},
 	{name: "1 MB of zstd edited", size: 1e6, conns: 4, each: 4, codec: records.Zstd, policy: "header"},
+	{name: "1 MB with an access policy", size: 1e6, conns: 4, each: 4, policy: "access"},
+	{name: "16 KB with Permit", size: 16e3, conns: 4, each: 100, policy: "permit", onlyProduce: true, byName: true},
+	{name: "1 MB with Permit", size: 1e6, conns: 4, each: 4, policy: "permit", onlyProduce: true, byName: true},
+	{name: "16 KB with Permit and a prefix", size: 16e3, conns: 4, each: 100, policy: "tenant", onlyProduce: true, byName: true},
+	{name: "1 MB with Permit and a prefix", size: 1e6, conns: 4, each: 4, policy: "tenant", onlyProduce: true, byName: true},
+	{name: "16 KB with Permit, a prefix and TLS", size: 16e3, conns: 4, each: 100, policy: "tenant", tls: true, onlyProduce: true, byName: true},
+	{name: "1 MB with Permit, a prefix and TLS", size: 1e6, conns: 4, each: 4, policy: "tenant", tls: true, onlyProduce: true, byName: true},
 }
 
 const (
