@@ -6,7 +6,6 @@ import (
 	"bytes"
 	"context"
 	"fmt"
-	"math/rand/v2"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -39,11 +38,11 @@ func (x *interop) records() error {
 	}
 	fmt.Printf("records: a broker answers as OpenProduced does, and the manual reads committed records as franz-go does, %.0f s\n", time.Since(begun).Seconds())
 
-	want, err := produceBuilt(x.ctx, address)
+	want, produced, err := produceBuilt(x.ctx, address)
 	if err != nil {
 		return err
 	}
-	count := fmt.Sprint(bytes.Count(want, []byte("\n")))
+	count := fmt.Sprint(produced)
 	fmt.Printf("records: a broker accepted %s records in built batches of every codec\n", count)
 	readers := map[string][]string{"Java": append(consumer, "--bootstrap-server", address, "--topic", builtTopic, "--partition", "0",
 		"--offset", "earliest", "--max-messages", count, "--timeout-ms", "60000", "--formatter-property", "print.offset=true",
@@ -97,56 +96,52 @@ func (x *interop) output(args ...string) ([]byte, error) {
 }
 
 // produceBuilt produces varied batches of every codec. It returns their records as Kafka's console
-// consumer prints them.
-func produceBuilt(ctx context.Context, address string) (lines []byte, err error) {
+// consumer prints them, and their number.
+func produceBuilt(ctx context.Context, address string) (lines []byte, count int, err error) {
 	c, err := kgo.NewClient(kgo.SeedBrokers(address))
 	if err != nil {
-		return nil, err
+		return nil, 0, err
 	}
 	defer c.Close()
 	topic, err := kadm.NewClient(c).CreateTopic(ctx, 1, 1, map[string]*string{"max.message.bytes": new("4000000")}, builtTopic)
 	if err != nil {
-		return nil, err
-	}
-	random := rand.New(rand.NewPCG(1, 2))
-	text := func(least, most int) []byte {
-		b := make([]byte, least+random.IntN(most-least+1))
-		for i := range b {
-			b[i] = 'a' + byte(random.IntN(26))
-		}
-		return b
+		return nil, 0, err
 	}
 	var b records.Builder
 	defer b.Release()
-	offset := 0
-	for i := range 5 * 11 {
-		h := records.NewBatchHeader()
-		h.Attributes = h.Attributes.WithCodec(records.Codec(i % 5))
-		b.Begin(h)
-		for range min(1<<(i/5), 1000) {
-			key, value, headers := text(1, 40), text(20, 32<<random.IntN(7)), make([]records.Header, random.IntN(5))
-			shownKey, shownHeaders := string(key), []string{"NO_HEADERS"}
-			if random.IntN(2) == 0 {
-				key, shownKey = nil, "null"
+	for _, batch := range builtBatches() {
+		for codec := records.None; codec <= records.Zstd; codec++ {
+			h := records.NewBatchHeader()
+			h.Attributes = h.Attributes.WithCodec(codec)
+			b.Begin(h)
+			for _, d := range batch.records {
+				b.Append(time.Now().UnixMilli(), d.Key, d.Value, d.Headers...)
+				lines = appendConsoleLine(lines, count, d)
+				count++
 			}
-			for j := range headers {
-				headers[j] = records.Header{Key: text(1, 20), Value: text(1, 70)}
-				shownHeaders = append(shownHeaders[:j], fmt.Sprintf("%s:%s", headers[j].Key, headers[j].Value))
+			field, err := b.Finish()
+			if err == nil {
+				err = produceField(ctx, c.SeedBrokers()[0], builtTopic, topic.ID, field)
 			}
-			b.Append(time.Now().UnixMilli(), key, value, headers...)
-			lines = fmt.Appendf(lines, "Offset:%d\t%s\t%s\t%s\n", offset, strings.Join(shownHeaders, ","), shownKey, value)
-			offset++
+			if err != nil {
+				return nil, 0, fmt.Errorf("%d records of %s, %s: %w", len(batch.records), batch.payload, codec, err)
+			}
+			b.Release()
 		}
-		batch, err := b.Finish()
-		if err != nil {
-			return nil, err
-		}
-		if err := produceField(ctx, c.SeedBrokers()[0], builtTopic, topic.ID, batch); err != nil {
-			return nil, fmt.Errorf("batch %d, %s: %w", i, h.Attributes, err)
-		}
-		b.Release()
 	}
-	return lines, nil
+	return lines, count, nil
+}
+
+// appendConsoleLine appends a record as Kafka's console consumer prints it.
+func appendConsoleLine(lines []byte, offset int, d records.RecordData) []byte {
+	key, headers := string(d.Key), []string{"NO_HEADERS"}
+	if d.Key == nil {
+		key = "null"
+	}
+	for i, h := range d.Headers {
+		headers = append(headers[:i], fmt.Sprintf("%s:%s", h.Key, h.Value))
+	}
+	return fmt.Appendf(lines, "Offset:%d\t%s\t%s\t%s\n", offset, strings.Join(headers, ","), key, d.Value)
 }
 
 // produceField sends a records field to partition 0, and again while a new topic has no leader.
