@@ -54,7 +54,7 @@ func (c *Checker) Check(key, value []byte) (Result, error) {
 	r.Type = fmt.Sprint(record.MethodByName("Type").Call(nil)[0])
 	want, refusal := c.messages(key, value)
 	if !reflect.DeepEqual(r.Refusal, refusal) {
-		return r, fmt.Errorf("Parse returns %v, layout %v", r.Refusal, refusal)
+		return r, fmt.Errorf("the error is %v, but that of layout %v", r.Refusal, refusal)
 	}
 	wantType := Unknown
 	if want != nil {

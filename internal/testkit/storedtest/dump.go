@@ -40,7 +40,7 @@ func (c *Checker) checkDumped(key, value []byte, dumped Dumped) (kind string, er
 		return "", fmt.Errorf("written again as %x, %x", r.Key, r.Value)
 	}
 	if (value == nil) != (dumped.Value == nil) {
-		return "", fmt.Errorf("Kafka prints the value %s", dumped.Value)
+		return "", fmt.Errorf("the dump has the value %s", dumped.Value)
 	}
 	// Check has shown that the structs have the values that layout reads.
 	messages, err := c.messages(key, value)
