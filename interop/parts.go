@@ -33,6 +33,7 @@ var parts = []part{
 	{"ask", nodes, (*interop).ask},
 	{"quorum", nodes, (*interop).quorum},
 	{"records", 1, (*interop).records},
+	{"stored", 1, (*interop).stored},
 	{"rights", 1, (*interop).rights},
 	{"volume", 1, (*interop).volume},
 	{"speed", 1, (*interop).speed},
