@@ -9,6 +9,7 @@
 package main
 
 import (
+	"errors"
 	"flag"
 	"fmt"
 	"io"
@@ -27,7 +28,7 @@ var (
 	blind   = flag.Bool("blind", false, "run without coverage, which is many times as fast; starts from the inputs that earlier runs with coverage have found")
 	fresh   = flag.Bool("fresh", false, "ignore the inputs that earlier runs on this machine have found")
 	keep    = flag.Int("keep", 0, "fill each target's committed corpus with found inputs, up to `N` files")
-	planted = flag.Bool("planted", false, "plant bugs in the codec, one at a time, and fail unless fuzzing finds each")
+	planted = flag.Bool("planted", false, "plant bugs in the codec, one at a time, and fail unless each passes the seed inputs and fuzzing finds it")
 )
 
 func main() {
@@ -80,18 +81,18 @@ func run() error {
 		return err
 	}
 	defer os.RemoveAll(work)
+	pattern, err := regexp.Compile(*only)
+	if err != nil {
+		return err
+	}
 	if *planted {
-		return findPlanted(work)
+		return findPlanted(work, pattern)
 	}
 	cache := work
 	if !*fresh {
 		if cache, err = goFuzzCache(); err != nil {
 			return err
 		}
-	}
-	pattern, err := regexp.Compile(*only)
-	if err != nil {
-		return err
 	}
 	all, err := targets(pattern)
 	if err != nil {
@@ -109,16 +110,22 @@ func run() error {
 		defer f.Close()
 		to = io.MultiWriter(os.Stdout, f)
 	}
-	failed := 0
+	failed, skipped := 0, 0
 	for _, t := range all {
 		start := time.Now()
 		result := "passed"
-		last, err := t.run(work, filepath.Join(cache, t.dir))
-		if err != nil {
+		detail, err := t.run(work, filepath.Join(cache, t.dir))
+		if errors.Is(err, errSkipped) {
+			result = "SKIPPED"
+			skipped++
+		} else if err != nil {
 			result = "FAILED: " + err.Error()
 			failed++
 		}
-		fmt.Fprintf(to, "%-40s %-22s %s, %.0f s: %s\n", t.dir, t.name, result, time.Since(start).Seconds(), last)
+		fmt.Fprintf(to, "%-40s %-22s %s, %.0f s: %s\n", t.dir, t.name, result, time.Since(start).Seconds(), detail)
+	}
+	if skipped > 0 {
+		fmt.Fprintf(to, "%d of %d targets were SKIPPED\n", skipped, len(all))
 	}
 	if failed > 0 {
 		return fmt.Errorf("%d of %d targets failed", failed, len(all))

@@ -9,53 +9,76 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
-
-	"golang.org/x/sys/cpu"
 )
 
-// bug is a wrong version of a line of the codec, and the target that has to find it.
+// bug is a wrong version of a line of the codec, and the target that has to find it. No seed
+// input may reach it: neither those of f.Add, nor the committed corpus.
 type bug struct {
 	name, file, right, wrong string
 	target                   target
 }
 
 var bugs = []bug{
-	{"a uvarint of 33 bits is accepted", "fastcodec/varint.go",
-		"b[4] < 0x10", "b[4] < 0x20", target{"./fuzz/wire", "FuzzUvarint"}},
-	{"the uvarint 2^21 is written in three bytes", "fastcodec/varint.go",
-		"v < 1<<21", "v <= 1<<21", target{"./fuzz/wire", "FuzzAppend"}},
+	{"a uvarint whose fifth byte is 16 is accepted", "fastcodec/varint.go",
+		"b[4] < 0x10", "b[4] <= 0x10", target{"./fuzz/wire", "FuzzUvarint"}},
+	{"the second of four bytes of a uvarint is shifted too far", "fastcodec/varint.go",
+		"byte(v>>7)|0x80, byte(v>>14)|0x80, byte(v>>21))", "byte(v>>8)|0x80, byte(v>>14)|0x80, byte(v>>21))",
+		target{"./fuzz/wire", "FuzzAppend"}},
 	{"a compact length of four bytes is one too large", "fastcodec/wire.go",
 		"v - 0x204081", "v - 0x204080", target{"./fuzz/wire", "FuzzConsume"}},
 	{"a tagged field may end after its section", "fastcodec/tags.go",
 		"len(b)-at-n-m", "len(b)-at-n", target{"./fuzz/wire", "FuzzTagsAgainstModel"}},
-	{"the size patch loses its upper half", "fastcodec/frame.go",
-		"PutUint32(dst[start:], uint32(size))", "PutUint16(dst[start+2:], uint16(size))", target{"./fuzz/wire", "FuzzEncoder"}},
+	{"the length of a client id is cut to one byte", "fastcodec/frame.go",
+		"uint16(length))", "uint16(int8(length)))", target{"./fuzz/wire", "FuzzEncoder"}},
 	{"a record varint of three bytes loses a bit", "fastcodec/records/next.go",
 		"uint64(b[i])<<14", "uint64(b[i]&0x3f)<<14", target{"./fuzz/records", "FuzzRecordVarints"}},
 	{"assembly writes the length 64 as 0", "internal/unsafeio/vector/record_amd64.s",
 		"CMPL    CX, $64", "CMPL    CX, $65", target{"./fuzz/records", "FuzzVectorRecords"}},
 }
 
-var finding = regexp.MustCompile(`failure while testing seed corpus entry|Failing input written`)
-
-// findPlanted fails unless fuzzing finds each of the bugs.
-func findPlanted(work string) error {
+// findPlanted fails unless fuzzing, and only fuzzing, finds each bug whose target matches.
+func findPlanted(work string, only *regexp.Regexp) error {
+	var failures []error
 	for i, b := range bugs {
-		if filepath.Ext(b.file) == ".s" && !cpu.X86.HasAVX2 {
-			fmt.Printf("%-22s SKIPPED: this processor has no AVX2\n", b.target.name)
+		if !only.MatchString(b.target.name) {
 			continue
 		}
-		output, err := b.fuzz(filepath.Join(work, fmt.Sprint(i)))
-		if !finding.MatchString(output) {
-			return errors.Join(fmt.Errorf("%s did not find that %s\n%s", b.target.name, b.name, output), err)
+		err := b.find(filepath.Join(work, fmt.Sprint(i)))
+		switch {
+		case errors.Is(err, errSkipped):
+			fmt.Printf("%-22s SKIPPED: %v\n", b.target.name, err)
+		case err != nil:
+			failures = append(failures, fmt.Errorf("%s, with the bug that %s: %w", b.target.name, b.name, err))
+		default:
+			fmt.Printf("%-22s found that %s\n", b.target.name, b.name)
 		}
-		fmt.Printf("%-22s found that %s\n", b.target.name, b.name)
+	}
+	return errors.Join(failures...)
+}
+
+// find returns nil if the bug passes the target's seed inputs, and fuzzing then finds it. It writes
+// only below dir.
+func (b bug) find(dir string) error {
+	program, err := b.plant(dir)
+	if err != nil {
+		return err
+	}
+	output, err := runTests(program, dir, "-test.run=^"+b.target.name+"$")
+	if err != nil {
+		return fmt.Errorf("a seed input already fails, so the bug shows nothing about fuzzing: plant another\n%s", output)
+	}
+	if reason, ok := skipped(output); ok {
+		return fmt.Errorf("%w: %s", errSkipped, reason)
+	}
+	output, _ = b.target.fuzz(program, dir, filepath.Join(dir, "cache")) // it is meant to fail
+	if !failingInput.MatchString(output) {
+		return fmt.Errorf("fuzzing did not find it in %d executions\n%s", b.target.executions(), output)
 	}
 	return nil
 }
 
-// fuzz runs the bug's target on a codec that has the bug. It writes only below dir.
-func (b bug) fuzz(dir string) (output string, err error) {
+// plant builds the target's test binary with the bug, and copies the committed corpus to dir.
+func (b bug) plant(dir string) (program string, err error) {
 	source, err := os.ReadFile(b.file)
 	if err != nil {
 		return "", err
@@ -74,9 +97,5 @@ func (b bug) fuzz(dir string) (output string, err error) {
 	if err != nil {
 		return "", err
 	}
-	program, err := b.target.build(dir, "-overlay", overlayFile)
-	if err != nil {
-		return "", err
-	}
-	return b.target.fuzz(program, dir, filepath.Join(dir, "cache"))
+	return b.target.build(dir, "-overlay", overlayFile)
 }

@@ -12,10 +12,19 @@ import (
 	"strings"
 )
 
-// maxKept is the maximum size of a file in the committed corpus.
-const maxKept = 2048
+const (
+	maxKept    = 2048     // the maximum size of a file in the committed corpus
+	maxPrinted = 16 << 10 // the maximum size of a failing input that is printed
+)
 
-var progress = regexp.MustCompile(`execs: .*`)
+var errSkipped = errors.New("the target skipped itself")
+
+// These match the output of a test binary with -test.v.
+var (
+	progress     = regexp.MustCompile(`execs: .*`)
+	skipReason   = regexp.MustCompile(`(?m)^(?: +(.*)\n)?--- SKIP: Fuzz\w+ `)
+	failingInput = regexp.MustCompile(`Failing input written to testdata.fuzz.Fuzz\w+.(\w+)`)
+)
 
 // goFuzzCache returns the directory where "go test -fuzz" keeps the inputs of this module.
 func goFuzzCache() (string, error) {
@@ -23,22 +32,50 @@ func goFuzzCache() (string, error) {
 	return filepath.Join(strings.TrimSpace(string(root)), "fuzz", "github.com/kafkawire/kafkawire"), err
 }
 
-// run fuzzes a target and returns the last counts that Go printed. Found inputs go below cache.
-func (t target) run(work, cache string) (string, error) {
+// run fuzzes a target. Found inputs go below cache. It returns the last counts that Go printed, or
+// the reason for errSkipped, or the command that repeats a failure.
+func (t target) run(work, cache string) (detail string, err error) {
 	program, err := t.build(work)
 	if err != nil {
 		return "", err
 	}
 	output, err := t.fuzz(program, t.dir, cache)
+	if reason, ok := skipped(output); ok && err == nil {
+		return reason, errSkipped
+	}
 	counts := progress.FindAllString(output, -1)
 	if err == nil && len(counts) == 0 {
 		err = errors.New("no input was executed")
 	}
 	if err != nil {
 		fmt.Fprint(os.Stderr, output)
-		return "", err
+		return t.repetition(output), err
 	}
 	return counts[len(counts)-1], t.fillCorpus(filepath.Join(cache, t.name))
+}
+
+// skipped reports whether a target has called Skip on its testing.F, and returns the reason.
+func skipped(output string) (reason string, ok bool) {
+	m := skipReason.FindStringSubmatch(output)
+	if m == nil {
+		return "", false
+	}
+	return m[1], true
+}
+
+// repetition says how to repeat the failure in output. It includes a small input, since the
+// machine that has the file may be gone when someone reads the log.
+func (t target) repetition(output string) string {
+	m := failingInput.FindStringSubmatch(output)
+	if m == nil {
+		return fmt.Sprintf("repeat with: go test %s -run '^%s$'", t.dir, t.name)
+	}
+	file := filepath.Join(t.dir, "testdata", "fuzz", t.name, m[1])
+	text := fmt.Sprintf("repeat with: go test %s -run %s/%s\nwhich reads %s", t.dir, t.name, m[1], file)
+	if input, err := os.ReadFile(file); err == nil && len(input) <= maxPrinted {
+		text += ":\n" + string(input)
+	}
+	return text
 }
 
 // build builds the test binary of a target's package in work.
@@ -65,8 +102,13 @@ func (t target) executions() int {
 
 // fuzz runs program in dir, below which it reads the committed corpus and writes failing inputs.
 func (t target) fuzz(program, dir, cache string) (string, error) {
-	cmd := exec.Command(program, "-test.run=^$", "-test.fuzz=^"+t.name+"$", "-test.fuzzcachedir="+cache,
+	return runTests(program, dir, "-test.run=^$", "-test.fuzz=^"+t.name+"$", "-test.fuzzcachedir="+cache,
 		fmt.Sprintf("-test.fuzztime=%dx", t.executions()), "-test.fuzzminimizetime=50x")
+}
+
+// runTests runs a test binary in dir, and returns its verbose output.
+func runTests(program, dir string, flags ...string) (string, error) {
+	cmd := exec.Command(program, append(flags, "-test.v")...)
 	cmd.Dir = dir
 	output, err := cmd.CombinedOutput()
 	return string(output), err
