@@ -48,8 +48,13 @@ func (c *checkout) run(pattern string, args []string) (string, error) {
 	if len(levels) > 1 {
 		input = levels[1]
 	}
-	const onlyOurs = "^(codec=" + kafkawire + "$|loop=)"
-	return outputIn(c.dir, c.binary, append(args, "-test.bench=^"+name+"$/"+input+"/"+onlyOurs+"/"+onlyOurs)...)
+	// The varints have one more level before the codec.
+	row, codec := "^"+name+"$/"+input, "/^codec="+kafkawire+"$"
+	out, err := outputIn(c.dir, c.binary, append(args, "-test.bench="+row+codec+"|"+row+"/^loop="+codec)...)
+	if err == nil && len(levels) == 1 && !strings.Contains(out, " ns/op") {
+		err = fmt.Errorf("%s of %s has no result:\n%s", name, c.name, out)
+	}
+	return out, err
 }
 
 // pair returns the results in theirs for which ours has one of kafkawire, as those of the checkout.

@@ -41,6 +41,7 @@ var differences = map[string]string{
 	"Job: find":    "kafkawire checks and indexes; kmsg fills structs",
 	"Job: segment": "kmsg copies the keys of headers",
 	"Parse":        "kafkawire checks and indexes; kmsg fills structs",
+	"Stored":       "kafkawire checks and indexes; kmsg fills structs",
 	"Rewrite":      "kmsg decodes and encodes all fields",
 	"bufio":        "bufio's side trusts the size prefix, and reuses one buffer",
 	"copy":         "the copy edits nothing",
