@@ -3,6 +3,7 @@ package main
 import (
 	"flag"
 	"fmt"
+	"math"
 
 	"github.com/kafkawire/kafkawire/cmd/kafkawire/internal/input"
 	"github.com/kafkawire/kafkawire/cmd/kafkawire/internal/listing"
@@ -35,15 +36,19 @@ frames, each records field has such a first line, with its API, topic and partit
             only if they are set
 
 Text is in quotes, other bytes are in hex. For a malformed batch, an error names its base
-offset, the record and the byte; the list continues with the next whole batch. If the broker
-was writing the segment, it can end with an incomplete batch. Those bytes are "left over", which
-isn't an error. The last line has the totals:
+offset, the record and the byte; the list continues with the next whole batch. The newest
+segment of a log can end with an incomplete batch or with zeros, since the broker is writing it.
+Those bytes are "left over", which isn't an error. The last line has the totals:
 
   records: N batches, N records, N bytes, left over N, broken N
 
 The exit code is 1 if any batch or frame is malformed, if a file shrinks while it is read, or if
 a snapshot ends within a batch or lacks its header or footer. A .checkpoint.part may be
 incomplete, and so may a bootstrap.checkpoint in which a whole batch sets metadata.version.
+
+It is also 1 if a log has lost data: a segment is cut although its folder has a later one, or the
+metadata log has a gap, or begins after offset 0 without a snapshot that reaches there. A batch
+above -limit is an error too, but isn't counted as broken.
 
 The keys and values in Kafka's internal topics are messages. They are shown with their name,
 version and all fields:
@@ -93,17 +98,21 @@ func listRecords(e *env, l *listing.Lister, topic string, args []string) error {
 	case l.Topic == nil && topic != "":
 		return misused("-topic %q: want an internal topic, such as __consumer_offsets", topic)
 	}
-	l.Out, l.Problem, l.Reader.Budget = e.out, e.complain, l.Reader.MaxDecompressed
+	l.Out, l.Problem, l.Remark = e.out, e.complain, e.say
+	l.Reader.Budget = math.MaxInt // only -limit applies
 	files := l.Files(args)
 	if l.Count || !e.outTerminal {
-		e.newProgress("records", totalSize(files))
-	}
-	for _, name := range files {
-		done, err := l.Mapped(name, e.bar.add)
-		if !done {
-			err = e.read(name, func(in *input.Input) error { return l.Read(name, in) })
+		names := make([]string, len(files))
+		for i, f := range files {
+			names[i] = f.Name
 		}
-		e.complain(err)
+		e.newProgress("records", totalSize(names))
+	}
+	read := func(name string) error {
+		return e.read(name, func(in *input.Input) error { return l.Read(name, in) })
+	}
+	for _, f := range files {
+		e.complain(l.List(f, e.bar.add, read))
 	}
 	e.bar.clear()
 	rows, sums := l.Totals()

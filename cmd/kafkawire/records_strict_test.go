@@ -3,6 +3,10 @@ package main
 import (
 	"strings"
 	"testing"
+
+	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/api/produce"
+	"github.com/kafkawire/kafkawire/fastcodec/records"
 )
 
 func TestRecordsStrictAppliesTheRulesOfProduce(t *testing.T) {
@@ -32,5 +36,31 @@ func TestRecordsStrictAppliesTheRulesOfProduce(t *testing.T) {
 func TestRecordsStrictAcceptsRecordedTraffic(t *testing.T) {
 	if code, out, errs := kafkawire("", append([]string{"records", "-strict", "-count"}, glob(t, "../../testdata/captures/*.gz")...)...); code != 0 || !strings.Contains(out, "Produce request") {
 		t.Errorf("exit code %d\n%s%s", code, out, errs)
+	}
+}
+
+func TestRecordsStrictWantsATransactionalID(t *testing.T) {
+	var b records.Builder
+	defer b.Release()
+	h := records.NewBatchHeader()
+	h.Attributes |= records.TransactionalBit
+	h.ProducerID, h.ProducerEpoch, h.BaseSequence = 7, 0, 0
+	b.Begin(h)
+	b.Append(0, nil, nil)
+	batch, err := b.Finish()
+	succeeds(t, err)
+	for _, version := range []int16{3, 9, 13} {
+		for _, id := range [][]byte{nil, []byte("billing")} {
+			req := produce.NewRequestData()
+			req.TransactionalID = id
+			req.AddPartition([]byte("orders"), fastcodec.UUID{Hi: 1}, 0).Records = batch
+			frame, err := fastcodec.AppendRequest(nil, &fastcodec.RequestHeaderData{Key: fastcodec.Produce, Version: version}, &req)
+			succeeds(t, err)
+			succeed(t, string(frame), "records", "-")
+			code, _, errs := kafkawire(string(frame), "records", "-strict", "-")
+			if refused := id == nil; (code == 1) != refused || strings.Contains(errs, "TRANSACTIONAL_ID_AUTHORIZATION_FAILED") != refused {
+				t.Errorf("v%d, id %q: exit code %d, %s", version, id, code, errs)
+			}
+		}
 	}
 }

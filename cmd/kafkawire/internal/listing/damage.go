@@ -25,6 +25,7 @@ var errLength = errors.New("the batch's length is damaged, or a part of it is mi
 type damage struct {
 	data    []byte
 	ordered bool  // it is a broker's file; a producer's batches can have any offsets
+	gapless bool  // it is never compacted, and next begins as the offset in its name
 	first   int64 // the base offset of the first batch
 	next    int64 // the offset after the last intact batch, or 0
 	end     int   // of that batch in data
@@ -58,6 +59,8 @@ func (d *damage) checkOffset(b records.Batch, pos int) error {
 	case adjacent && base != d.first && (base < want || base-want > math.MaxInt32):
 		d.next, d.end = min(want, d.next), 0
 		return fmt.Errorf("offset %d follows %d: a base offset is damaged, or batches are out of order", base, want-1)
+	case d.gapless && base > want && (adjacent || pos == 0):
+		return missingMetadata(want, base)
 	}
 	return nil
 }

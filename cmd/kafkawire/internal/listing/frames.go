@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"strings"
 
 	"github.com/kafkawire/kafkawire/cmd/kafkawire/internal/input"
 	"github.com/kafkawire/kafkawire/cmd/kafkawire/internal/show"
@@ -26,7 +25,7 @@ func (l *Lister) Read(name string, in *input.Input) error {
 			switch o.line, o.frame = in.Line(), in.Frame(); {
 			case f.Is(capture.Batches):
 				if field := f.Line.Hex("bytes"); f.Line.Err == nil {
-					l.field(o, in.Where(), field, 0, false)
+					l.field(o, in.Where(), content{data: field})
 				}
 				return f.Line.Err
 			case err != nil:
@@ -42,7 +41,7 @@ func (l *Lister) Read(name string, in *input.Input) error {
 		return fmt.Errorf("%s: %w; only a segment in a file that isn't compressed can be larger", in.Name, err)
 	}
 	o.segment = true
-	l.field(o, in.Name, data, 0, false)
+	l.field(o, in.Name, content{data: data})
 	return input.At(in.Name, err)
 }
 
@@ -67,31 +66,37 @@ func (l *Lister) frame(o origin, where string, f *capture.Frame) error {
 		return nil
 	}
 	produced := l.Reader.Strict && p.Key == fastcodec.Produce
-	_, err = p.BodyLayout.Walk(p.Body, &recordsFinder{names: &l.names, empty: produced, found: func(topic string, partition int, n *layout.Node) {
+	finder := &recordsFinder{names: &l.names, empty: produced}
+	finder.found = func(topic string, partition int, n *layout.Node) {
 		o.api, o.topic, o.partition, o.internal = fmt.Sprintf("%s %s", p.Key, f.Kind()), topic, partition, layout.InternalTopic(topic)
 		where, at := fmt.Sprintf("%s: %s, topic %s, partition %d", where, f.Title(), topic, partition), len(f.Data)-len(p.Body)+n.Offset+n.LengthSize
-		row := l.row(o)
-		broken := row.broken
-		l.field(o, where, n.Content, at, layout.BeginsInBatch(n.Name, n.Content))
-		if produced && row.broken == broken { // or the reason has been reported
-			l.checkProduced(&o, where, n.Content, at, p.BodyLayout.Version())
+		reported := l.reported
+		l.field(o, where, content{data: n.Content, at: at, inBatch: layout.BeginsInBatch(n.Name, n.Content)})
+		if produced && l.reported == reported { // or the reason has been reported
+			position, err := l.checkProduced(n.Content, p.BodyLayout.Version(), finder.transactional)
+			l.fault(&o, where, at+position, err)
 		}
-	}})
+	}
+	_, err = p.BodyLayout.Walk(p.Body, finder)
 	return err
 }
 
-// checkProduced reports the records field of a Produce request as broken if a broker would refuse it.
-func (l *Lister) checkProduced(o *origin, where string, field []byte, at int, version int16) {
-	defer l.Reader.Release()
-	if err := l.Reader.OpenProduced(field, version); err != nil {
-		if first, _ := records.ParseBatch(field); strings.Contains(err.Error(), "more than one batch") {
-			at += first.Size()
-		}
-		if l.row(*o).broken++; l.JSON {
-			l.print(o, &jsonBatch{At: at, Error: err.Error()})
-		}
-		l.Problem(fmt.Errorf("%s: at %d: %w", where, at, err))
+var errNoTransaction = fmt.Errorf("transactional batch in a request without a transactional id: %v", fastcodec.CodeTransactionalIDAuthorizationFailed)
+
+// checkProduced returns an error if a broker would refuse the records field of a Produce request,
+// and the position of the batch at fault. transactional says that the request has a transactional id.
+func (l *Lister) checkProduced(field []byte, version int16, transactional bool) (position int, err error) {
+	batches := records.Batches(field)
+	if batches.Next() && batches.Batch().Transactional() && !transactional {
+		return 0, errNoTransaction
 	}
+	defer l.Reader.Release()
+	err = l.Reader.OpenProduced(field, version)
+	// If there are several batches, only a surplus one is refused at its first byte.
+	if refused, ok := errors.AsType[*records.Error](err); ok && refused.Position == 0 && !refused.Decompressed && batches.Next() {
+		position = batches.Position()
+	}
+	return position, err
 }
 
 // recordsFinder is a visitor that finds the records fields of a body, and the topic and
@@ -105,6 +110,8 @@ type recordsFinder struct {
 	id        fastcodec.UUID
 	depth     int // of these fields
 	partition int
+
+	transactional bool // the body has a transactional id, which precedes the records
 }
 
 func (f *recordsFinder) Open(n *layout.Node) {
@@ -123,6 +130,8 @@ func (f *recordsFinder) Leaf(n *layout.Node) {
 		f.id, _ = fastcodec.ConsumeUUID(n.Content)
 		f.depth = n.Depth
 		f.names.Learn(f.topic, f.id)
+	case layout.EntityTransaction:
+		f.transactional = !n.Null
 	case layout.EntityPartition:
 		f.partition = int(n.Value)
 	}

@@ -1,27 +1,32 @@
 package listing
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
+	"fmt"
 
 	"github.com/kafkawire/kafkawire/fastcodec/layout"
 	"github.com/kafkawire/kafkawire/fastcodec/records"
 	"github.com/kafkawire/kafkawire/internal/inspect/verify"
 )
 
-// maxJSON is the most that a batch may hold to be printed with -json: bytes in its keys and
-// values, with 64 more for each record and header.
+// maxJSON is the most memory that -json spends on each of these: the records and headers of a batch
+// at 64 bytes each, the messages in them, and the content of one record.
 const maxJSON = 64 << 20
 
-// fitsJSON reports whether a batch can be held in memory as JSON.
+// fitsJSON reports whether a batch can be printed as JSON.
 func (l *Lister) fitsJSON(b records.Batch) bool {
-	size := 0
-	for l.Reader.OpenBatch(b); l.Reader.Next() && size <= maxJSON; {
+	defer l.Reader.Release()
+	parts := 0
+	for l.Reader.OpenBatch(b); l.Reader.Next(); {
 		r := l.Reader.Record()
-		size += 64 + len(r.Bytes()) + 64*r.Headers().Len()
+		parts += 1 + r.Headers().Len()
+		if parts > maxJSON/64 || len(r.Bytes()) > maxJSON {
+			return false
+		}
 	}
-	l.Reader.Release()
-	return size <= maxJSON
+	return true
 }
 
 // jsonBatch is a line of -json.
@@ -67,10 +72,31 @@ func (l *Lister) print(o *origin, b *jsonBatch) {
 	if o.api != "" {
 		b.Partition = &o.partition
 	}
-	text, err := json.Marshal(b)
+	// The records are encoded one by one, since their text is much larger than the batch.
+	head := *b
+	head.Records, head.Error = nil, ""
+	l.Out.Write(bytes.TrimSuffix(encode(l, &head), []byte("}")))
+	if b.Records != nil {
+		l.Out.WriteString(`,"records":[`)
+		for i := range *b.Records {
+			if i > 0 {
+				l.Out.WriteByte(',')
+			}
+			l.Out.Write(encode(l, &(*b.Records)[i]))
+		}
+		l.Out.WriteByte(']')
+	}
+	if b.Error != "" {
+		fmt.Fprintf(l.Out, `,"error":%s`, encode(l, b.Error))
+	}
+	l.Out.WriteString("}\n")
+}
+
+// encode returns a part of a line as JSON.
+func encode[T *jsonBatch | *jsonRecord | string](l *Lister, v T) []byte {
+	text, err := json.Marshal(v)
 	if err != nil {
 		l.Problem(err)
-		return
 	}
-	l.Out.Write(append(text, '\n'))
+	return text
 }

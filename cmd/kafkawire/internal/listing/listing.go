@@ -3,7 +3,6 @@ package listing
 
 import (
 	"bufio"
-	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
@@ -20,7 +19,8 @@ import (
 // Lister lists the records of any number of files, and adds up their totals.
 type Lister struct {
 	Out      *bufio.Writer
-	Problem  func(error) // reports an error that doesn't end the list
+	Problem  func(error)  // reports an error that doesn't end the list
+	Remark   func(string) // reports what isn't an error
 	Reader   records.Reader
 	Count    bool          // print nothing
 	Batches  bool          // print no records
@@ -29,6 +29,8 @@ type Lister struct {
 	Topic    *layout.Topic // of all segments, whatever their folder; can be nil
 
 	progress func(bytes int) // of a file that is mapped, not read
+	segment  *logSegment     // the current file, or nil if it isn't part of a log
+	reported int             // errors in batches
 	names    fastcodec.TopicNames
 	line     []byte
 	rows     map[origin]*listed
@@ -81,28 +83,37 @@ func (l *Lister) row(o origin) *listed {
 	return row
 }
 
-// field lists the batches in a records field, which is at some offset in its frame.
-// inBatch says that the field begins inside a batch.
-func (l *Lister) field(o origin, where string, field []byte, at int, inBatch bool) {
-	l.heading("%s: %s", where, show.Count(len(field), "byte"))
+// content is a records field or a segment.
+type content struct {
+	data    []byte
+	at      int  // its offset in a frame
+	inBatch bool // it begins inside a batch
+	unused  int  // bytes of preallocated space that follow data
+}
+
+// field lists the batches in a records field or a segment.
+func (l *Lister) field(o origin, where string, c content) {
+	l.heading("%s: %s", where, show.Count(len(c.data)+c.unused, "byte"))
 	row := l.row(o)
-	row.bytes += len(field)
-	if inBatch {
-		l.left(&o, row, len(field), at, "a piece of a snapshot that begins inside a batch")
+	row.bytes += len(c.data) + c.unused
+	if c.inBatch {
+		l.left(&o, row, len(c.data), c.at, "a piece of a snapshot that begins inside a batch")
 		return
 	}
-	d, s := damage{data: field, ordered: kindOf(o.file) == segmentKind}, newSnapshot(&o)
-	pos, zeros := 0, false
-	for pos < len(field) {
-		rest := field[pos:]
+	d, s := damage{data: c.data, ordered: kindOf(o.file) == segmentKind}, newSnapshot(&o)
+	if o.segment && l.segment != nil && l.segment.metadata {
+		d.gapless, d.next = true, l.segment.base
+	}
+	pos, end := 0, ending{zeros: c.unused > 0}
+	for pos < len(c.data) {
+		rest := c.data[pos:]
 		it := records.Batches(rest)
 		whole := it.Next()
 		size, err := len(rest)-it.Remaining(), it.Err()
 		if whole {
 			err = it.Batch().CheckCRC()
-		} else if zeros = err != nil && len(bytes.TrimLeft(rest, "\x00")) == 0; zeros {
-			// The broker has allocated the segment in its full size.
-			l.left(&o, row, len(rest), at+pos, "zeros")
+		} else if err != nil && isZero(rest) { // the broker has allocated the segment in its full size
+			end.zeros = true
 			break
 		}
 		switch {
@@ -120,31 +131,63 @@ func (l *Lister) field(o origin, where string, field []byte, at int, inBatch boo
 		}
 		if whole {
 			var n int
-			n, errs = l.batch(&o, it.Batch(), at+pos, errs)
+			n, errs = l.batch(&o, it.Batch(), c.at+pos, errs)
 			s.add(&l.Reader, it.Batch())
 			row.batches++
 			row.records += n
+			end.next = it.Batch().NextOffset()
 		} else if err != nil && l.JSON {
-			l.print(&o, &jsonBatch{At: at + pos, Error: err.Error()})
+			l.print(&o, &jsonBatch{At: c.at + pos, Error: err.Error()})
 		}
-		row.broken += min(len(errs), 1)
-		for _, err := range errs {
-			l.Problem(fmt.Errorf("%s: at %d: %w", where, at+pos, err))
-		}
+		l.report(row, where, c.at+pos, errs...)
 		if size == 0 {
-			l.left(&o, row, len(rest), at+pos, "an incomplete batch")
+			end.zeros = false
 			break
 		}
+		end.damaged = err != nil
 		pos += size
 		if l.progress != nil {
 			l.progress(size)
 		}
 	}
-	if err := s.end(field[pos:], zeros); err != nil {
-		if row.broken++; l.JSON {
-			l.print(&o, &jsonBatch{At: pos, Error: err.Error()})
+	end.left = len(c.data) - pos + c.unused
+	if end.zeros {
+		l.left(&o, row, end.left, c.at+pos, "zeros")
+	} else if end.left > 0 {
+		l.left(&o, row, end.left, c.at+pos, "an incomplete batch")
+	}
+	if o.segment {
+		l.fault(&o, where, 0, l.segment.checkStart())
+		l.fault(&o, where, pos, cmp.Or(s.end(c.data[pos:], end.zeros), l.segment.checkEnd(end)))
+	}
+}
+
+// fault prints and reports an error that isn't that of a listed batch. err can be nil.
+func (l *Lister) fault(o *origin, where string, at int, err error) {
+	if err == nil {
+		return
+	}
+	if l.JSON {
+		l.print(o, &jsonBatch{At: at, Error: err.Error()})
+	}
+	l.report(l.row(*o), where, at, err)
+}
+
+// report reports the errors at one position. They count as one broken batch, unless they only say
+// that it exceeds a limit.
+func (l *Lister) report(row *listed, where string, at int, errs ...error) {
+	broken := false
+	for _, err := range errs {
+		if errors.Is(err, records.ErrLimit) {
+			err = fmt.Errorf("%w; a higher -limit reads it", err)
+		} else {
+			broken = true
 		}
-		l.Problem(fmt.Errorf("%s: at %d: %w", where, pos, err))
+		l.reported++
+		l.Problem(fmt.Errorf("%s: at %d: %w", where, at, err))
+	}
+	if broken {
+		row.broken++
 	}
 }
 
@@ -163,7 +206,7 @@ func (l *Lister) left(o *origin, row *listed, n, at int, what string) {
 // batch prints a batch. It returns the number of records in it, up to the first that is
 // malformed, and errs with its errors appended.
 func (l *Lister) batch(o *origin, b records.Batch, at int, errs []error) (n int, _ []error) {
-	defer l.Reader.Release() // its limits hold per batch
+	defer l.Reader.Release()
 	if l.JSON && !l.fitsJSON(b) {
 		err := errors.New("more records than -json can print")
 		l.print(o, &jsonBatch{At: at, Error: err.Error()})

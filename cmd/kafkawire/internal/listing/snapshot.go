@@ -78,7 +78,7 @@ func (s *snapshot) begin(b []byte) {
 }
 
 func setsMetadataVersion(value []byte) bool {
-	m := newRecordMessage(layout.InternalTopic("__cluster_metadata").Value(nil, value))
+	m := newRecordMessage(layout.InternalTopic(metadataTopic).Value(nil, value))
 	var feature struct{ Name string }
 	return m.Name == "FeatureLevelRecord" && json.Unmarshal(m.Body, &feature) == nil && feature.Name == "metadata.version"
 }
