@@ -6,8 +6,13 @@ import (
 
 	"github.com/kafkawire/kafkawire/cmd/kafkawire/internal/fieldpath"
 	"github.com/kafkawire/kafkawire/fastcodec/layout"
+	"github.com/kafkawire/kafkawire/internal/batchlimit"
 	"github.com/kafkawire/kafkawire/internal/inspect/capture"
 )
+
+// Sound batches can compress far better than the library's budget allows, and the command has no
+// other clients to protect.
+func init() { batchlimit.NoBudget = true }
 
 var explainCommand = command{
 	name:     "explain",

@@ -12,6 +12,7 @@ import (
 	"io"
 	"log"
 	"maps"
+	"math"
 	"os"
 	"os/signal"
 	"slices"
@@ -208,7 +209,7 @@ func recordsIn(batch records.Batch) (n int) {
 	if batch.Count() >= 0 {
 		return int(batch.Count())
 	}
-	var r records.Reader
+	r := records.Reader{Budget: math.MaxInt} // for one batch, however well it compresses
 	defer r.Release()
 	for r.OpenBatch(batch); r.Next(); {
 		n++

@@ -29,6 +29,8 @@ func main() {
 	o.Handler.HandleRequest(fastcodec.Metadata, logClient)
 	o.Edits.Records.Request = requireSchema
 	o.Edits.Records.Strict = true // refuses compression that Kafka can't read
+	// The budget is per frame. The default refuses a batch of more than 64 MiB that compresses well.
+	o.Edits.Records.Budget = records.DefaultMaxDecompressed
 	s, err := proxy.NewServer(o)
 	if err == nil {
 		err = s.Start()

@@ -2,11 +2,14 @@ package layout
 
 import (
 	"encoding/binary"
+	"errors"
 	"fmt"
+	"math"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/message"
 	"github.com/kafkawire/kafkawire/fastcodec/records"
+	"github.com/kafkawire/kafkawire/internal/batchlimit"
 	"github.com/kafkawire/kafkawire/internal/schema"
 )
 
@@ -16,6 +19,7 @@ type batchWalker struct {
 	*walker
 	reader records.Reader
 	shown  int // nodes in the records of the frame
+	whole  int // bytes of the decompressed strings and messages among them
 	topic  topicFinder
 
 	// The position of the next node:
@@ -27,6 +31,10 @@ type batchWalker struct {
 
 // maxInRecords is the most nodes in the records of a frame.
 const maxInRecords = 500_000
+
+// maxWhole is the most bytes of strings and messages in the compressed records of a frame. Unlike
+// other keys and values, Nodes copies them whole.
+const maxWhole = 64 << 20
 
 // BeginsInBatch reports whether a records field begins inside a batch. Only the one that
 // holds a piece of a snapshot can.
@@ -53,6 +61,10 @@ func (w *batchWalker) field(walker *walker, name string, content []byte, offset 
 		case w.full(len(content)):
 			return
 		case more:
+			if batchlimit.NoBudget {
+				w.reader.Release() // in 32 bits, even the largest Budget can run out
+				w.reader.Budget = math.MaxInt
+			}
 			w.batch(it.Batch(), i)
 		case it.Err() == nil:
 			if n := it.Remaining(); n > 0 {
@@ -71,7 +83,7 @@ func (w *batchWalker) field(walker *walker, name string, content []byte, offset 
 // full reports whether there is no room for more nodes. If so, it shows the bytes up to end
 // as one node.
 func (w *batchWalker) full(end int) bool {
-	if w.shown < maxInRecords {
+	if w.shown < maxInRecords && w.whole <= maxWhole {
 		return false
 	}
 	w.rest(end-w.at, "more", "%s that aren't shown", byteCount(end-w.at))
@@ -103,8 +115,14 @@ func (w *batchWalker) rest(size int, name, format string, args ...any) {
 	w.leaf(size, Node{Kind: Rest, Name: name, Type: Rest.String(), Index: -1, Content: w.in[w.at : w.at+size], note: fmt.Sprintf(format, args...)})
 }
 
-// broken shows malformed bytes up to end.
-func (w *batchWalker) broken(end int, err error) { w.rest(end-w.at, "broken", "%v", err) }
+// broken shows the bytes up to end, which are malformed or exceed a limit.
+func (w *batchWalker) broken(end int, err error) {
+	if errors.Is(err, records.ErrLimit) {
+		w.rest(end-w.at, "more", "%s that aren't shown: %v", byteCount(end-w.at), err)
+		return
+	}
+	w.rest(end-w.at, "broken", "%v", err)
+}
 
 // integer shows an integer of a kind. note is its meaning, or "".
 func (w *batchWalker) integer(name string, k Kind, note string) {
@@ -239,6 +257,10 @@ func (w *batchWalker) record(r records.Record, control bool) {
 	}
 	defer w.array("Headers", "Header", r.Headers().Len())()
 	for i := range w.varint("length", "varint", Length) {
+		if w.unpacked {
+			keySize, _ := fastcodec.ConsumeVarint(w.in[w.at:])
+			w.whole += int(keySize)
+		}
 		if w.full(end) {
 			return
 		}
@@ -251,9 +273,12 @@ func (w *batchWalker) record(r records.Record, control bool) {
 
 // part shows the key or value of a record of an internal topic, or the value of a control record.
 // find returns the message in it. What is malformed or unknown is shown as bytes, and so is a
-// message with too many fields.
+// message with too many fields or bytes.
 func (w *batchWalker) part(name string, b []byte, find func([]byte) (*Message, []byte, error)) {
 	m, body, err := find(b)
+	if w.unpacked && w.whole+len(b) > maxWhole {
+		m = nil
+	}
 	if err == nil && m != nil {
 		var end int
 		var fields fieldCounter
@@ -266,6 +291,9 @@ func (w *batchWalker) part(name string, b []byte, find func([]byte) (*Message, [
 	if err != nil || m == nil {
 		w.varbytes(name, Bytes)
 		return
+	}
+	if w.unpacked {
+		w.whole += len(b)
 	}
 	_, size := fastcodec.ConsumeVarint(w.in[w.at:])
 	defer w.open(Node{Kind: Bytes, Name: name, Type: Bytes.String(), Index: -1, Value: int64(len(b)), Content: b, LengthSize: size, varint: true})()

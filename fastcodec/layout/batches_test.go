@@ -280,3 +280,29 @@ func TestLongStringsInRecords(t *testing.T) {
 		}
 	}
 }
+
+// TestBatchesAboveTheBudgetAreNotBroken: the budget of a frame ends the work, and a node says so.
+func TestBatchesAboveTheBudgetAreNotBroken(t *testing.T) {
+	var b records.Builder
+	defer b.Release()
+	h := records.NewBatchHeader()
+	h.Attributes = h.Attributes.WithCodec(records.Zstd)
+	b.Begin(h)
+	b.Append(0, nil, make([]byte, 1<<20))
+	batch, err := b.Finish()
+	if err != nil {
+		t.Fatal(err)
+	}
+	field := bytes.Repeat(batch, 70)
+	nodes := RecordsNodes("", field)
+	if err := conform.Tile(nodes, field); err != nil {
+		t.Error(err)
+	}
+	named := map[string]int{}
+	for _, n := range nodes {
+		named[n.Name]++
+	}
+	if named["broken"] > 0 || named["more"] == 0 || named["more"]+named["Record"] != 70 {
+		t.Errorf("%d records, %d not shown, %d broken", named["Record"], named["more"], named["broken"])
+	}
+}

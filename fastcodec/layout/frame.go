@@ -30,6 +30,9 @@ type Frame struct {
 // is. If the frame is malformed, the nodes end at the fault. The error then wraps the
 // *fastcodec.Error of the header or body, and adds the fault's offset in the frame. A
 // malformed batch isn't an error: a node says what is wrong with it.
+//
+// The batches of a frame share the default limits of one records.Reader. A node named "more"
+// stands for records that exceed them.
 func (f Frame) Walk(v Visitor) (cut *Cut, err error) {
 	if v == nil {
 		v = new(fieldCounter) // Topics learns the names all the same

@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"math"
 	"reflect"
 	"strings"
 
@@ -176,6 +177,7 @@ func (w *Rebuilder) Rebuild(b records.Batch) ([]byte, error) {
 	w.messages.Release()
 	w.reader.Release()
 	w.rebuilt.Release()
+	w.reader.Budget, w.rebuilt.Budget = math.MaxInt, math.MaxInt // they read one batch
 	w.reader.OpenBatch(b)
 	if b.Magic() == records.Magic2 {
 		w.builder.BeginExact(b.Header())

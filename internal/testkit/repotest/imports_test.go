@@ -9,7 +9,7 @@ import (
 
 // layers has patterns for the packages of each layer of docs/design.md, the lowest first.
 var layers = []string{
-	`internal/(schema|slots|unsafeio|unsafeio/.*|hostport|hostcheck|testkit/testenv)`,
+	`internal/(schema|slots|batchlimit|unsafeio|unsafeio/.*|hostport|hostcheck|testkit/testenv)`,
 	`fastcodec|internal/jsonline|fastcodec/internal/(fault|life|pool|spare|view|own|encode)`,
 	`fastcodec/(api|records|internal/fixtures|internal/pool/pooltest)(/.*)?`,
 	`fastcodec/(layout|internal/(message|refusal))`,

@@ -69,6 +69,8 @@ func (v *Verifier) records(l *capture.Line) error {
 func (v *Verifier) batch(place string, b records.Batch, at int, text json.RawMessage) error {
 	problems := v.problems
 	defer v.batches.reader.Release()
+	// The records of a batch are smaller than their JSON, so no batch that matches exceeds this.
+	v.batches.reader.Budget = max(records.DefaultBudget, len(text))
 	read, readErr := verify.ReadBatch(&v.batches.reader, b, at)
 	ours, err := asValues(&read)
 	if err != nil {

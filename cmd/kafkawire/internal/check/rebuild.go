@@ -3,6 +3,7 @@ package check
 import (
 	"errors"
 	"fmt"
+	"math"
 
 	"github.com/kafkawire/kafkawire/fastcodec/layout"
 	"github.com/kafkawire/kafkawire/fastcodec/records"
@@ -46,6 +47,7 @@ func (b *batchReplayer) Leaf(n *layout.Node) {
 
 func (b *batchReplayer) batch(batch records.Batch) error {
 	defer b.reader.Release()
+	b.reader.Budget = math.MaxInt
 	b.batches++
 	if err := b.reader.OpenChecked(batch); err != nil {
 		return err
