@@ -125,3 +125,20 @@ func TestAskRemarksOnValuesThatArentKafkasDefaults(t *testing.T) {
 		c.run(t, "", "ask", "-bootstrap", address)
 	}
 }
+
+func TestAskExplainsWhyKafka4DropsOldProduceRequests(t *testing.T) {
+	const dropped = "Kafka 4 advertises Produce v0 to v2"
+	for _, c := range []struct {
+		highest int16
+		liveCase
+	}{
+		{13, liveCase{`Produce {"acks":1} -version 2`, 1, "", "the peer closed the connection: " + dropped}},
+		{13, liveCase{`Produce {"acks":0} -version 0`, 0, "", "no response; " + dropped}},
+		{13, liveCase{`Produce {"acks":1} -version 3`, 1, "", "may expect SASL"}},
+		{11, liveCase{`Produce {"acks":1} -version 2`, 1, "", "may expect SASL"}},
+	} {
+		// A broker that expects SASL closes the connection for any Produce request.
+		b := brokertest.Broker{Mechanism: "PLAIN", Highest: map[fastcodec.APIKey]int16{fastcodec.Produce: c.highest}}
+		c.run(t, "", "ask", "-bootstrap", brokertest.Listen(t, b.Serve))
+	}
+}

@@ -26,6 +26,8 @@ type Request struct {
 	body    jsonline.Value
 	implied bool  // the user gave no body
 	version int16 // the user's choice, or NoVersion
+
+	unserved bool // it was sent without awaiting a response, at a version that the peer probably drops
 }
 
 // readOnly has the APIs that may be sent without JSON. FindCoordinator is absent because it can
@@ -128,11 +130,15 @@ func (r *Request) fill(version int16) *filler {
 }
 
 // Remarks names the first missing field that selects nothing at a version, and the fields that
-// the user's JSON lacks and that don't get Kafka's default.
+// the user's JSON lacks and that don't get Kafka's default. After Send, it also warns of a
+// request that was probably dropped.
 func (r *Request) Remarks(version int16) (remarks []string) {
 	f := r.fill(version)
 	if f.unselected != "" {
 		remarks = append(remarks, f.unselected+" is missing, so it selects nothing")
+	}
+	if r.unserved {
+		remarks = append(remarks, removedProduce)
 	}
 	var values []string
 	for _, x := range f.filled {

@@ -4,9 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
+	"os"
 	"strings"
 	"time"
 
+	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/client"
 	"github.com/kafkawire/kafkawire/fastcodec/layout"
 )
@@ -29,9 +32,27 @@ func (r *Request) Send(ctx context.Context, addresses []string, o client.Options
 		return f, fmt.Errorf("%s serves v%d to v%d: %w", c.address, lowest, highest, err)
 	}
 	if f.Data, err = c.conn.DoFrame(ctx, f.Version, r); err != nil {
+		if isRemovedProduce(f, highest) && isClosed(err) {
+			return f, fmt.Errorf("%s: the peer closed the connection: %s", c.address, removedProduce)
+		}
 		return f, fmt.Errorf("%s: %w", c.address, err)
 	}
+	r.unserved = f.Data == nil && isRemovedProduce(f, highest)
 	return f, nil
+}
+
+const removedProduce = "Kafka 4 advertises Produce v0 to v2, but drops such requests; use -version 3 or later"
+
+// isRemovedProduce reports whether f is Produce at a version that Kafka 4 has removed, and the
+// highest version of the peer is that of Kafka 4 or later.
+func isRemovedProduce(f layout.Frame, highest int16) bool {
+	return f.Key == fastcodec.Produce && f.Version < 3 && highest >= 12
+}
+
+// isClosed reports whether err says that the peer has closed the connection without a response.
+func isClosed(err error) bool {
+	reset, ok := errors.AsType[*os.SyscallError](err)
+	return ok && !reset.Timeout() || errors.Is(err, io.EOF)
 }
 
 // headStart is how long an address has before the next one is tried as well.
