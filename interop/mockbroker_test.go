@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/kversion"
 
 	"github.com/kafkawire/kafkawire/fastcodec/records"
 )
@@ -43,6 +44,17 @@ func TestMockBrokerAnswersAsKafka(t *testing.T) {
 		t.Fatalf("Metadata: %+v", m)
 	}
 
+	// librdkafka compresses only for brokers that advertise these versions.
+	asked := kmsg.NewApiVersionsRequest()
+	asked.ClientSoftwareName, asked.ClientSoftwareVersion = "test", "1"
+	versions, err := asked.RequestWith(ctx, broker)
+	must(err)
+	for _, key := range []kmsg.Key{kmsg.Produce, kmsg.FindCoordinator} {
+		if !slices.ContainsFunc(versions.ApiKeys, func(k kmsg.ApiVersionsResponseApiKey) bool { return k.ApiKey == key.Int16() && k.MinVersion == 0 }) {
+			t.Errorf("%s v0 isn't advertised", key.Name())
+		}
+	}
+
 	for timestamp, want := range map[int64][2]int64{now + 10: {0, now + 10}, now + 15: {1, now + 30}, now + 31: {-1, -1},
 		-1: {3, -1}, -2: {0, -1}, -3: {1, now + 30}, -4: {0, -1}, -5: {-1, -1}} {
 		req := kmsg.NewListOffsetsRequest()
@@ -51,6 +63,17 @@ func TestMockBrokerAnswersAsKafka(t *testing.T) {
 		must(err)
 		if p := resp.Topics[0].Partitions[0]; [2]int64{p.Offset, p.Timestamp} != want {
 			t.Errorf("ListOffsets %d: %+v, want %v", timestamp, p, want)
+		}
+	}
+
+	// Old versions lack the leader epoch.
+	old, err := kgo.NewClient(kgo.SeedBrokers(address), kgo.MaxVersions(kversion.V1_1_0()))
+	must(err)
+	defer old.Close()
+	for client, epoch := range map[*kgo.Client]int32{c: 0, old: -1} {
+		ends, err := kadm.NewClient(client).ListEndOffsets(ctx, topic)
+		if end, _ := ends.Lookup(topic, 0); err != nil || end.Offset != 3 || end.LeaderEpoch != epoch {
+			t.Errorf("ListOffsets: %+v, %v, want leader epoch %d", end, err, epoch)
 		}
 	}
 
@@ -81,6 +104,9 @@ func TestMockBrokerAnswersAsKafka(t *testing.T) {
 		{"base offset", records.None, func(h *records.BatchHeader, _ *records.RecordData) { h.BaseOffset = 7 }, 1, kerr.InvalidRecord},
 		{"no sequence", records.None, func(h *records.BatchHeader, _ *records.RecordData) { h.ProducerID, h.ProducerEpoch = 5, 0 }, 1, kerr.InvalidRecord},
 		{"control", records.None, func(h *records.BatchHeader, _ *records.RecordData) { h.Attributes |= records.ControlBit }, 1, kerr.InvalidRecord},
+		{"no transactional id", records.None, func(h *records.BatchHeader, _ *records.RecordData) {
+			h.Attributes, h.ProducerID, h.ProducerEpoch, h.BaseSequence = records.TransactionalBit, 5, 0, 0
+		}, 1, kerr.TransactionalIDAuthorizationFailed},
 		{"two batches", records.None, func(*records.BatchHeader, *records.RecordData) {}, 2, kerr.InvalidRecord},
 		{"repeated offset", records.Gzip, func(_ *records.BatchHeader, d *records.RecordData) { d.OffsetDelta = 0 }, 1, kerr.UnknownServerError},
 		{"valid", records.Gzip, func(*records.BatchHeader, *records.RecordData) {}, 1, nil},

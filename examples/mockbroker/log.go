@@ -3,6 +3,7 @@ package main
 import (
 	"bytes"
 	"errors"
+	"math"
 	"slices"
 	"sort"
 	"time"
@@ -42,10 +43,13 @@ func (b *broker) produce(r *proxy.Request) {
 	}
 	resp := &b.produced
 	resp.Reset()
+	unauthorized := lacksTransactionalID(&req)
 	for p := range req.Partitions() {
 		answer := resp.AddPartition(p.Topic(), p.TopicID(), p.Partition())
 		answer.BaseOffset = -1
 		switch t, code := b.partition(p.Topic(), p.TopicID(), p.Partition()); {
+		case unauthorized:
+			answer.ErrorCode = fastcodec.CodeTransactionalIDAuthorizationFailed
 		case t == nil:
 			answer.ErrorCode = code
 		case req.Acks() < -1 || req.Acks() > 1:
@@ -59,27 +63,39 @@ func (b *broker) produce(r *proxy.Request) {
 	r.Answer(resp)
 }
 
+// lacksTransactionalID reports whether a request has a transactional batch, but no transactional id.
+func lacksTransactionalID(req *produce.Request) bool {
+	if req.TransactionalID() != nil {
+		return false
+	}
+	for p := range req.Partitions() {
+		if batch, err := records.ParseBatch(p.Records()); err == nil && batch.Transactional() {
+			return true
+		}
+	}
+	return false
+}
+
 // append stores all batches of a records field or none, and returns their first offset.
 func (t *topic) append(field []byte, version int16) (int64, fastcodec.ErrorCode) {
-	var reader records.Reader
+	reader := records.Reader{Budget: math.MaxInt} // like Kafka, accept batches that compress well
 	defer reader.Release()
 	if refused, ok := errors.AsType[fastcodec.CodeError](reader.OpenProduced(field, version)); ok {
 		return -1, refused.Code
 	}
 	base, next := t.end(), *t
-	for reader.Next() {
-		record, batch := reader.Record(), reader.Batch()
-		if record.Index() == 0 {
-			next.batches, next.stored = append(next.batches, batch), append(next.stored, batch.Bytes())
+	for batches := records.Batches(field); batches.Next(); {
+		batch := batches.Batch()
+		first, largest := next.end(), int64(-1)
+		for reader.OpenBatch(batch); reader.Next(); {
+			record := reader.Record()
+			largest = max(largest, record.Timestamp())
+			next.timestamps = append(next.timestamps, createTime(batch, record))
 		}
-		offset := next.end() // a compressed message of magic 1 has the offset of its last record
-		if batch.Magic() == records.Magic2 {
-			offset = base
-		}
-		if batch.SetBaseOffset(offset) != nil {
+		if reader.Err() != nil || setHeader(batch, first, next.end()-1, largest) != nil {
 			return -1, fastcodec.CodeInvalidRecord
 		}
-		next.timestamps = append(next.timestamps, record.Timestamp())
+		next.batches, next.stored = append(next.batches, batch), append(next.stored, batch.Bytes())
 	}
 	if next.end() == base {
 		return -1, fastcodec.CodeInvalidRecord
@@ -95,6 +111,29 @@ func (t *topic) append(field []byte, version int16) (int64, fastcodec.ErrorCode)
 	return base, fastcodec.CodeNone
 }
 
+// createTime returns the timestamp that consumers will see, even if the batch claims LogAppendTime.
+func createTime(batch records.Batch, record records.Record) int64 {
+	if batch.Magic() != records.Magic2 {
+		return record.Timestamp()
+	}
+	return batch.BaseTimestamp() + record.TimestampDelta()
+}
+
+// leaderEpoch is that of all partitions, since their leader never changes.
+const leaderEpoch = 0
+
+// setHeader sets the fields that belong to the broker, whatever the producer has sent in them. first
+// and last are the offsets of the batch's records, and largest is their largest timestamp.
+func setHeader(batch records.Batch, first, last, largest int64) error {
+	switch batch.Magic() {
+	case records.Magic0:
+		return batch.SetBaseOffset(last)
+	case records.Magic1: // a compressed message has the offset of its last record
+		return errors.Join(batch.SetBaseOffset(last), batch.SetMaxTimestamp(records.CreateTime, largest))
+	}
+	return errors.Join(batch.SetBaseOffset(first), batch.SetMaxTimestamp(records.CreateTime, largest), batch.SetLeaderEpoch(leaderEpoch))
+}
+
 func (b *broker) listOffsets(r *proxy.Request) {
 	var req listoffsets.Request
 	if r.Parse(&req) != nil {
@@ -107,6 +146,9 @@ func (b *broker) listOffsets(r *proxy.Request) {
 		answer.ErrorCode = code
 		if t != nil {
 			answer.Offset, answer.Timestamp = t.lookup(p.Timestamp())
+			if answer.Offset >= 0 && r.Version() >= 4 { // earlier versions lack the field
+				answer.LeaderEpoch = leaderEpoch
+			}
 		}
 	}
 	r.Answer(&resp)

@@ -45,7 +45,7 @@ func versions(key fastcodec.APIKey) (lowest, highest int16, ok bool) {
 	switch key {
 	case fastcodec.ListOffsets:
 		return 1, math.MaxInt16, true
-	case fastcodec.FindCoordinator:
+	case fastcodec.FindCoordinator: // without v0, librdkafka sends lz4 uncompressed
 		return 0, 3, true
 	case fastcodec.OffsetFetch:
 		return 0, 7, true
@@ -135,6 +135,7 @@ func (b *broker) metadata(r *proxy.Request) {
 	}
 	for _, t := range topics {
 		p := resp.AddPartition([]byte(t.name), t.id, 0)
+		p.LeaderEpoch = leaderEpoch
 		p.ReplicaNodes, p.IsrNodes = []int32{0}, []int32{0}
 	}
 	r.Answer(resp)
