@@ -3,7 +3,7 @@
 // works in place and allocates nothing for each batch or record.
 //
 //	func printRecords(field []byte) error {
-//		var r records.Reader
+//		r := records.Reader{Budget: math.MaxInt} // see Limits
 //		defer r.Release()
 //		for r.Open(field); r.Next(); {
 //			x := r.Record()
@@ -23,9 +23,12 @@
 // # Limits
 //
 // No input makes this package panic, read past its end, or use more memory than the limits of
-// the Reader or Mapper allow. Their Budget covers all batches that they read until Release, so
-// call Release after each frame. Otherwise the Budget runs out, and batches that decompress to
-// more than 32 times their size are refused.
+// the Reader or Mapper allow. Their Budget covers all batches that they read until Release. When it
+// runs out, batches that decompress to more than 32 times their size are refused.
+//
+// The default Budget protects a proxy, which calls Release after each frame. But sound batches can
+// exceed it, and a consumer would then stop for good. So a consumer sets Budget to math.MaxInt, and
+// calls Release after each batch or field. It then reads every batch within MaxDecompressed.
 //
 // With the default limits, the worst known input takes a Reader 0.1 µs per byte, plus 0.2 s to
 // use up the Budget. A Mapper that changes records takes 0.4 µs per byte, plus 0.8 s.

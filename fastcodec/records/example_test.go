@@ -3,6 +3,7 @@ package records_test
 import (
 	"bytes"
 	"fmt"
+	"math"
 
 	"github.com/kafkawire/kafkawire/fastcodec/records"
 )
@@ -27,7 +28,8 @@ func exampleField() []byte {
 func Example() {
 	field := exampleField()
 
-	var r records.Reader // one per frame
+	// A consumer must read batches however well they compress. A proxy keeps the default Budget.
+	r := records.Reader{Budget: math.MaxInt}
 	defer r.Release()
 	for r.Open(field); r.Next(); {
 		x := r.Record()
