@@ -151,3 +151,47 @@ func TestRefusedPartitionsPrecedeTheRecordsOfAShareFetch(t *testing.T) {
 	c.answersJSON(`{"responses":[{"topicId":"` + othersID.String() + `","partitions":[{"partitionIndex":1,"errorCode":7}]}]}`)
 	c.ask(fastcodec.ShareFetch, 1, shareFetchOf(0, othersID)).wantResults("#b1=29 #b1=7")
 }
+
+// partitionsSeen returns the partitions of the ShareFetch that the broker got last.
+func (c *trial) partitionsSeen() (all []sharefetch.RequestPartitionData) {
+	var view sharefetch.Request
+	var data sharefetch.RequestData
+	c.seen[0].check(view.Parse(c.seen[0].body, c.seen[0].version))
+	view.CopyTo(&data)
+	for _, t := range data.Topics {
+		all = append(all, t.Partitions...)
+	}
+	return all
+}
+
+func TestGrantedPartitionMayFillAShareFetchOfVersion0(t *testing.T) {
+	denied := true
+	c := newTrial(t, newProxy(t, Options{Handler: refusingWhile(&denied)["Permit"]}))
+	c.ask(fastcodec.ShareFetch, 0, shareFetchOf(0, ownID, othersID))
+	denied = false
+	req := shareFetchOf(1, ownID)
+	req.MaxBytes, req.Topics[0].Partitions[0].PartitionMaxBytes = 5000, 100
+	c.ask(fastcodec.ShareFetch, 0, req)
+	if got := c.partitionsSeen(); len(got) != 2 || got[0].PartitionMaxBytes != 5000 || got[1].PartitionMaxBytes != 100 {
+		t.Errorf("the broker sees %+v, want the limits 5000 and 100", got)
+	}
+}
+
+func TestAcknowledgementsThatAHandlerAddsToAnUnnamedPartitionReachTheBroker(t *testing.T) {
+	acknowledges := handle(fastcodec.ShareFetch, func(r *Request) {
+		var view sharefetch.Request
+		var data sharefetch.RequestData
+		if r.Parse(&view) != nil || view.ShareSessionEpoch() == 0 {
+			return
+		}
+		view.CopyTo(&data)
+		data.Topics[0].Partitions[0].AcknowledgementBatches = []sharefetch.RequestAcknowledgementBatchData{{LastOffset: 9, AcknowledgeTypes: []int8{1}}}
+		r.Replace(&data)
+	})
+	c := newTrial(t, newProxy(t, Options{Handler: Chain(refusingWhile(new(bool))["Permit"], acknowledges)}))
+	c.ask(fastcodec.ShareFetch, 1, shareFetchOf(0, ownID, othersID))
+	c.ask(fastcodec.ShareFetch, 1, shareFetchOf(1))
+	if got := c.partitionsSeen(); len(got) != 1 || len(got[0].AcknowledgementBatches) != 1 {
+		t.Errorf("the broker sees %+v, want one partition with acknowledgements", got)
+	}
+}
