@@ -48,10 +48,16 @@ func hasNames(key fastcodec.APIKey, response bool) bool {
 }
 
 // repeatsNames reports whether responses need no filter, since they have only names that were
-// checked in requests. The first two are worth not holding; the third doesn't tell their kind. A share
-// group's assignment follows from a subscription that was checked.
+// checked in requests.
 func repeatsNames(key fastcodec.APIKey) bool {
-	return key == fastcodec.Produce || key == fastcodec.Fetch || key == fastcodec.FindCoordinator || key == fastcodec.ShareGroupHeartbeat
+	switch key {
+	case fastcodec.Produce, fastcodec.Fetch, // worth not holding
+		fastcodec.FindCoordinator,     // it doesn't tell the kind of a name
+		fastcodec.ShareGroupHeartbeat, // the assignment follows from a subscription that was checked
+		fastcodec.ShareAcknowledge:    // clients take a missing result for a failure
+		return true
+	}
+	return false
 }
 
 type authorizer struct {
@@ -76,4 +82,6 @@ func (a *authorizer) request(r *Request) {
 	r.openCursor()
 }
 
-func (a *authorizer) hides(r *Response, n layout.Name) bool { return a.code(r.session, r.key, n) != 0 }
+func (a *authorizer) hides(r *Response, n layout.Name) fastcodec.ErrorCode {
+	return a.code(r.session, r.key, n)
+}

@@ -141,17 +141,6 @@ func TestSessionsThatShareAcknowledgeHasClosedCountNoLonger(t *testing.T) {
 	}
 }
 
-func TestRefusedPartitionsPrecedeTheRecordsOfAShareFetch(t *testing.T) {
-	denied := true
-	for _, h := range refusingWhile(&denied) {
-		c := newTrial(t, newProxy(t, Options{Handler: h}))
-		c.ask(fastcodec.ShareFetch, 1, shareFetchOf(0, ownID, othersID)).wantResults("#b1=29 #a1=7")
-	}
-	c := newTrial(t, newProxy(t, Options{Handler: refusingWhile(&denied)["RefuseNames"]}))
-	c.answersJSON(`{"responses":[{"topicId":"` + othersID.String() + `","partitions":[{"partitionIndex":1,"errorCode":7}]}]}`)
-	c.ask(fastcodec.ShareFetch, 1, shareFetchOf(0, othersID)).wantResults("#b1=29 #b1=7")
-}
-
 // partitionsSeen returns the partitions of the ShareFetch that the broker got last.
 func (c *trial) partitionsSeen() (all []sharefetch.RequestPartitionData) {
 	var view sharefetch.Request

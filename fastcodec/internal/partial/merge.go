@@ -156,17 +156,6 @@ func (g *merger) array(dst []byte, f *field, b []byte, at path, added chain) []b
 			dst, count = append(dst, r.body...), count+1
 		}
 	}
-	// Java's share consumer drops the acknowledgements for records that an error follows.
-	if g.part.response.key == fastcodec.ShareFetch {
-		for from, to := range f.elements(b, 0) {
-			if key, _ := f.node.identify(b[from:to], at); g.states[key] == encloses {
-				g.states[key] = merged // below
-			}
-		}
-		for added.len > 0 {
-			addNext()
-		}
-	}
 	for from, to := range f.elements(b, 0) {
 		key, _ := f.node.identify(b[from:to], at)
 		for ; key == 0 && added.len > 0 && len(positions) > 0 && int(positions[0]) <= count; positions = positions[1:] {

@@ -1,0 +1,196 @@
+package proxy
+
+import (
+	"bytes"
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/api/shareacknowledge"
+	"github.com/kafkawire/kafkawire/fastcodec/api/sharefetch"
+	"github.com/kafkawire/kafkawire/fastcodec/internal/life"
+	"github.com/kafkawire/kafkawire/fastcodec/rewrite"
+	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
+)
+
+// sharedRecords returns a ShareFetch response with a record in one partition of each topic.
+func sharedRecords(t *testing.T, partition int32, ids ...fastcodec.UUID) *sharefetch.ResponseData {
+	resp := new(sharefetch.ResponseData)
+	for _, id := range ids {
+		p := resp.AddPartition(id, partition)
+		p.Records, p.AcquiredRecords = batchOf(t, "value"), []sharefetch.ResponseAcquiredRecordData{{}}
+	}
+	return resp
+}
+
+// shared describes the partitions of a ShareFetch response.
+func (p parcel) shared() string {
+	var view sharefetch.Response
+	p.check(view.Parse(p.body, p.version))
+	var all []string
+	for part := range view.Partitions() {
+		text := fmt.Sprintf("#%x-%d", part.TopicID().Lo, part.Partition())
+		if part.ErrorCode() != 0 {
+			text += fmt.Sprintf(" error %d", part.ErrorCode())
+		}
+		if part.AcknowledgeErrorCode() != 0 {
+			text += fmt.Sprintf(" unacknowledged %d", part.AcknowledgeErrorCode())
+		}
+		if len(part.Records()) > 0 || acquired(part) > 0 {
+			text += " records"
+		}
+		if part.Records() == nil {
+			text += " null" // librdkafka can't read it
+		}
+		all = append(all, text)
+	}
+	return strings.Join(all, ", ")
+}
+
+// hidingWhile returns the options that hide othersTopic from responses while *denied is set.
+func hidingWhile(denied *bool) map[string]Options {
+	handlers := refusingWhile(denied)
+	edit := func(old, _ []byte) ([]byte, rewrite.Action) {
+		if *denied && string(old) == othersTopic {
+			return nil, rewrite.Hide
+		}
+		return nil, rewrite.Keep
+	}
+	return map[string]Options{
+		"Authorize": {Handler: handlers["Authorize"]},
+		"Permit":    {Handler: handlers["Permit"]},
+		"Edits":     {Edits: rewrite.Edits{Topics: rewrite.Names{Request: edit, Response: edit}}},
+	}
+}
+
+func TestTopicThatIsRevokedDuringAShareFetchKeepsTheResultOfItsAcknowledgements(t *testing.T) {
+	var denied bool
+	for name, options := range hidingWhile(&denied) {
+		for _, x := range []struct {
+			what    string
+			epoch   int32
+			forgets bool
+			result  fastcodec.ErrorCode
+		}{
+			{"accepted", 1, false, 0},
+			{"failed", 1, false, fastcodec.CodeInvalidRecordState},
+			{"forgotten", 1, true, 0},
+			{"closing", -1, false, 0},
+		} {
+			denied = false
+			c, log := loggedTrial(t, options)
+			c.ask(fastcodec.ShareFetch, 1, shareFetchOf(0, ownID, othersID))
+			req := shareFetchOf(x.epoch, othersID)
+			req.Topics[0].Partitions[0].AcknowledgementBatches = []sharefetch.RequestAcknowledgementBatchData{{AcknowledgeTypes: []int8{1}}}
+			if x.forgets {
+				req.ForgottenTopicsData = []sharefetch.RequestForgottenTopicData{{TopicID: othersID, Partitions: []int32{0}}}
+			}
+			c.broker = func(parcel) []byte {
+				denied = true
+				resp := sharedRecords(t, 0, ownID, othersID)
+				p := &resp.Topics[1].Partitions[0]
+				p.AcknowledgeErrorCode, p.AcknowledgeErrorMessage = x.result, []byte(othersTopic)
+				return encoded(t, resp, 1)
+			}
+			want := "#b1-0 error 29"
+			if name == "Edits" {
+				want = "#b1-0 error 100"
+			}
+			if x.result != 0 {
+				want += " unacknowledged 121"
+			}
+			want += ", #a1-0 records"
+			got := c.ask(fastcodec.ShareFetch, 1, req)
+			if got.shared() != want || bytes.Contains(got.body, []byte(othersTopic)) {
+				t.Errorf("%s, %s: got %s, want %s, and no name in %q", name, x.what, got.shared(), want, got.body)
+			}
+			if log.count("records withheld") != 1 {
+				t.Errorf("%s, %s: log %q", name, x.what, log.b.String())
+			}
+			if x.epoch > 0 && len(c.s.shares.byMember) != 1 {
+				t.Errorf("%s, %s: the session has ended", name, x.what)
+			}
+		}
+	}
+}
+
+func TestTopicThatIsRevokedDuringAShareAcknowledgeKeepsItsResult(t *testing.T) {
+	var denied bool
+	for _, options := range hidingWhile(&denied) {
+		denied = false
+		c := newTrial(t, newProxy(t, options))
+		c.broker = func(q parcel) []byte {
+			denied = true
+			return q.served().body
+		}
+		req := shareacknowledge.RequestData{GroupID: []byte("g"), ShareSessionEpoch: 1}
+		req.AddPartition(othersID, 0)
+		c.ask(fastcodec.ShareAcknowledge, 1, &req).wantResults("#b1=7")
+	}
+}
+
+func TestHiddenTopicThatTheClientHasNotAskedForIsLeftOutOfAShareFetch(t *testing.T) {
+	denied := true
+	for name, options := range hidingWhile(&denied) {
+		c, _ := loggedTrial(t, options)
+		c.s.proxy.topics.Learn([]byte(othersTopic), othersID)
+		c.broker = func(parcel) []byte { return encoded(t, sharedRecords(t, 0, othersID, ownID), 1) }
+		if got := c.ask(fastcodec.ShareFetch, 1, shareFetchOf(0, ownID)).shared(); got != "#a1-0 records" {
+			t.Errorf("%s: got %s", name, got)
+		}
+		c.ask(fastcodec.ShareFetch, 1, shareFetchOf(1)).wantResults("=122")
+	}
+}
+
+// Java's share consumer drops the acknowledgements for records that an error follows.
+func TestRefusedPartitionsPrecedeTheRecordsOfAShareFetch(t *testing.T) {
+	denied := true
+	answers := handle(fastcodec.ShareFetch, func(r *Request) { r.Answer(sharedRecords(t, 0, ownID)) })
+	for name, h := range refusingWhile(&denied) {
+		for _, h := range []*Handler{h, Chain(h, answers)} {
+			c := newTrial(t, newProxy(t, Options{Handler: h}))
+			c.broker = func(parcel) []byte { return encoded(t, sharedRecords(t, 0, ownID), 1) }
+			if got := c.ask(fastcodec.ShareFetch, 1, shareFetchOf(0, ownID, othersID)).shared(); got != "#b1-0 error 29, #a1-0 records" {
+				t.Errorf("%s: got %s", name, got)
+			}
+		}
+	}
+	c := newTrial(t, newProxy(t, Options{Handler: refusingWhile(&denied)["RefuseNames"]}))
+	c.broker = func(parcel) []byte { return encoded(t, sharedRecords(t, 1, othersID), 1) }
+	if got := c.ask(fastcodec.ShareFetch, 1, shareFetchOf(0, othersID)).shared(); got != "#b1-0 error 29, #b1-1 records" {
+		t.Errorf("within a topic: got %s", got)
+	}
+}
+
+func TestTopicWithOnlyErrorsPrecedesOneWithErrorsAndRecords(t *testing.T) {
+	denied := true
+	c := newTrial(t, newProxy(t, Options{Handler: refusingWhile(&denied)["Permit"]}))
+	resp := sharedRecords(t, 0, ownID)
+	failed := resp.AddPartition(ownID, 1)
+	failed.ErrorCode, failed.Records = 6, []byte{}
+	c.broker = func(parcel) []byte { return encoded(t, resp, 1) }
+	if got := c.ask(fastcodec.ShareFetch, 1, shareFetchOf(0, ownID, othersID)).shared(); got != "#b1-0 error 29, #a1-1 error 6, #a1-0 records" {
+		t.Errorf("got %s", got)
+	}
+}
+
+func TestMergedShareFetchResponsesAllocateNothing(t *testing.T) {
+	if testenv.Race || life.Debug {
+		t.Skip("these builds allocate on purpose")
+	}
+	const runs = 20
+	c, req := newTrial(t, newProxy(t, Options{Handler: denying()})), shareFetchOf(0, ownID, othersID)
+	out := parcel{t, fastcodec.ShareFetch, 1, true, encoded(t, sharedRecords(t, 0, ownID), 1)}
+	c.broker = func(parcel) []byte { return out.body }
+	c.ask(fastcodec.ShareFetch, 1, req)
+	c.fromClient(bytes.Repeat(parcel{t, fastcodec.ShareFetch, 1, false, encoded(t, req, 1)}.frame(1), runs+1))
+	frame := out.frame(1)
+	if n := testing.AllocsPerRun(runs, func() {
+		if step := c.s.fromBroker(frame); !bytes.Equal(step.send, c.toClient) {
+			t.Fatalf("got %x, %v", step.send, step.err)
+		}
+	}); n > 0 {
+		t.Errorf("%v allocations", n)
+	}
+}
