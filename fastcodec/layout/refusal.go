@@ -11,7 +11,8 @@ var ErrNoRefusal = refusal.ErrNoRefusal
 // AppendRefusal appends the body of the error response to the body of a request. As in Kafka's own
 // error responses, it repeats the request's topics, partitions, groups or other elements, and has
 // the code and the message wherever clients look for them. An empty message is written as null,
-// and a long one is cut to 32,767 bytes. AppendRefusal allocates nothing if dst has room.
+// and a long one is cut to 32,767 bytes. A topic with an id and an empty name gets a null name, in
+// the versions that have one. AppendRefusal allocates nothing if dst has room.
 //
 // Unlike Kafka's, a refusal of Metadata, or of Fetch from version 13, has an outer code only if the
 // request has no topics or partitions to carry it. A refusal of Metadata has no brokers, and Java's

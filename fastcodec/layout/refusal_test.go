@@ -201,3 +201,29 @@ func TestLongMessageOfARefusalIsCutBetweenCharacters(t *testing.T) {
 		t.Errorf("%d bytes, %v", len(body), err)
 	}
 }
+
+func TestRefusalHasNoEmptyNameForATopicID(t *testing.T) {
+	for _, c := range []struct {
+		key         fastcodec.APIKey
+		version     int16
+		topic, want string
+	}{
+		{fastcodec.Metadata, 12, `{"name":"","topicId":` + idJSON + `}`, `null`},
+		{fastcodec.Metadata, 12, `{"name":null,"topicId":` + idJSON + `}`, `null`},
+		{fastcodec.Metadata, 12, `{"name":"a","topicId":` + idJSON + `}`, `"a"`},
+		{fastcodec.Metadata, 12, `{"name":""}`, `""`},
+		{fastcodec.Metadata, 11, `{"name":"","topicId":` + idJSON + `}`, `""`},
+		{fastcodec.DeleteTopics, 6, `{"name":"","topicId":` + idJSON + `}`, `null`},
+		{fastcodec.DeleteTopics, 6, `{"name":""}`, `""`},
+	} {
+		_, request := bodyOf(t, c.key.String()+"Request", c.version, `{"topics":[`+c.topic+`]}`)
+		body, err := layout.AppendRefusal(nil, c.key, c.version, request, 29, "")
+		if err != nil {
+			t.Fatal(err)
+		}
+		m, _ := layout.For(c.key, true, c.version)
+		if got, _, err := m.AppendJSON(nil, body); !bytes.Contains(got, []byte(`"name":`+c.want)) {
+			t.Errorf("%v v%d %s: got %s, %v, want the name %s", c.key, c.version, c.topic, got, err, c.want)
+		}
+	}
+}

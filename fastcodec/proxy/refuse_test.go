@@ -321,3 +321,26 @@ func TestMergedResponsesOfStalledReadersStayWithinTheBudget(t *testing.T) {
 		}
 	})
 }
+
+// Java's client would cache an empty name for the id. Kafka 4.4 answers all three forms with null.
+func TestRefusedTopicIDGetsANullName(t *testing.T) {
+	denied := true
+	all := hidingWhile(&denied)
+	all["RefuseNames"] = Options{Handler: refusingWhile(&denied)["RefuseNames"]}
+	all["Refuse"] = Options{Handler: handle(fastcodec.Metadata, func(r *Request) { r.Refuse(29, "") })}
+	all["Edits"] = Options{Edits: rewrite.Edits{Topics: onSecrets(rewrite.Hide)}}
+	for name, options := range all {
+		for _, sent := range [][]byte{{}, nil, []byte(othersTopic)} { // as from Java, from librdkafka, and both
+			for version := int16(12); version <= 13; version++ {
+				c := newTrial(t, newProxy(t, options))
+				got := c.ask(fastcodec.Metadata, version, &metadata.RequestData{Topics: []metadata.RequestTopicData{{TopicID: othersID, Topic: sent}}})
+				got.wantResults("#b1=29")
+				var view metadata.Response
+				got.check(view.Parse(got.body, version))
+				if topic := view.Topics().At(0).Topic(); topic != nil {
+					t.Errorf("%s, v%d: the name %q comes back as %q, want null", name, version, sent, topic)
+				}
+			}
+		}
+	}
+}

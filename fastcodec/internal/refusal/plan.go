@@ -16,6 +16,8 @@ type part struct {
 	field    *message.Field
 	only     condition
 	from     locator  // of a repeated field, or of the array that ifAsked looks at
+	id       locator  // of the topic id next to a topicName
+	idWins   bool     // Kafka ignores any name next to that id
 	sources  []source // of an array
 }
 
@@ -27,6 +29,7 @@ const (
 	fallbackCode
 	errorMessage
 	repeated
+	topicName // repeated, unless the request gives the topic by its id
 	array
 	recordErrors
 )
@@ -95,6 +98,10 @@ func (p planner) parts(s *message.Struct, scope []*message.Struct) (parts []part
 			if from, ok := origin(f, scope); ok {
 				next.kind, next.from = repeated, from
 			}
+			if id, ok := idBeside(f, scope); ok && next.kind == repeated {
+				next.kind, next.id = topicName, id
+				next.idWins = p.key == fastcodec.Metadata && p.elementsOnly
+			}
 		case f.Schema.Answers != nil && (code == nil || !code.Schema.Alone || own == ifOuter):
 			next.kind = array
 			if code != nil && code.Schema.Alone {
@@ -157,6 +164,16 @@ func origin(f *message.Field, scope []*message.Struct) (l locator, ok bool) {
 		}
 	}
 	return l, false
+}
+
+// idBeside finds the topic id in the element that f answers, if f is a topic's name that can be null.
+func idBeside(f *message.Field, scope []*message.Struct) (l locator, ok bool) {
+	depth := len(scope) - 1
+	i := slices.IndexFunc(scope[depth].Fields, func(g message.Field) bool { return g.Schema.Role == schema.RoleTopicID })
+	if i < 0 || !f.Nullable || !f.Schema.IdentifiesTopic() {
+		return l, false
+	}
+	return locate(scope, depth, i), true
 }
 
 // sameIdentity reports whether two fields are both partitions, topic ids, or names of one kind.

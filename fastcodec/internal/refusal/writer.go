@@ -58,6 +58,9 @@ func (w *writer) appendStruct(dst []byte, parts []part) []byte {
 				dst = appendLength(dst, p.field, len(value), value == nil)
 			}
 			dst = append(dst, value...)
+		case topicName:
+			name := w.topicName(p)
+			dst = append(appendLength(dst, p.field, len(name), name == nil), name...)
 		case array:
 			if applies {
 				dst = w.appendArray(dst, p)
@@ -79,6 +82,17 @@ func (w *writer) applies(p *part) bool {
 		return count > 0
 	}
 	return p.only == always || (p.only == ifOuter) == w.cause.Outer
+}
+
+// topicName returns the name for a topic of the request. As from Kafka, one that is given by its id
+// has none: Java's client sends the empty name with an id, and would take it for the topic's real one.
+func (w *writer) topicName(p *part) []byte {
+	name := w.value(&p.from)
+	id, _ := fastcodec.ConsumeUUID(w.value(&p.id))
+	if !id.IsZero() && (len(name) == 0 || p.idWins) {
+		return nil
+	}
+	return name
 }
 
 func appendText(dst []byte, f *message.Field, text string) []byte {
