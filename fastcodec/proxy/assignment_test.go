@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/api/consumergroupheartbeat"
 )
 
 func TestRegularExpressionGetsAHiddenTopicOnlyAfterAGrant(t *testing.T) {
@@ -55,40 +56,36 @@ func TestRegularExpressionGetsAHiddenTopicOnlyAfterAGrant(t *testing.T) {
 	}
 }
 
-func TestMemberWithACutAssignmentRepeatsItsSubscriptionOnANewConnection(t *testing.T) {
-	const (
-		full      = `{"groupId":"g","memberId":"m","memberEpoch":1,"rebalanceTimeoutMs":1,"subscribedTopicRegex":".*","topicPartitions":[]}`
-		unchanged = `{"groupId":"g","memberId":"m","memberEpoch":1,"rebalanceTimeoutMs":-1}`
-	)
-	var denied bool
-	c, log := loggedTrial(t, Options{Handler: refusingWhile(&denied)["Authorize"]})
-	p := c.s.proxy
-	p.topics.Learn([]byte(othersTopic), othersID)
-	for i, step := range []struct {
-		connects, denied bool
-		request, want    string
-	}{
-		{true, true, full, "0 []"},
-		{false, true, unchanged, "0 []"},
-		{true, true, full, "0 []"},
-		{true, true, unchanged, "0 [=16]"},
-		{false, true, full, "0 []"},
-		{false, false, unchanged, "1 []"},
-		{false, false, unchanged, "0 []"},
-		{true, false, unchanged, "0 []"},
-	} {
-		if denied = step.denied; step.connects {
-			c = newTrial(t, p)
-		}
-		if c.answersJSON(`{"memberId":"m","memberEpoch":1}`); step.request == full {
-			c.answersJSON(`{"memberId":"m","memberEpoch":1,"assignment":{"topicPartitions":[{"topicId":"` + othersID.String() + `","partitions":[0]}]}}`)
-		}
-		resp := c.askJSON(fastcodec.ConsumerGroupHeartbeat, 1, step.request)
-		if got := fmt.Sprint(len(resp.names()), resp.results()); got != step.want {
-			t.Errorf("step %d: topics and errors are %s, want %s", i, got, step.want)
+func TestAssignmentByRegularExpressionWaitsForTheNamesOfItsTopics(t *testing.T) {
+	denied := true
+	for name, options := range hidingWhile(&denied) {
+		for _, first := range []string{beatOfPattern, beatUnchanged} {
+			if name == "Edits" && first == beatOfPattern { // they refuse it
+				continue
+			}
+			for _, options.Limits.Topics = range []int{0, 1} {
+				b := &coordinator{pattern: ".*", reassigns: first == beatOfPattern}
+				c := newTrial(t, newProxy(t, options))
+				c.broker = b.serve
+				got := c.wantBeat(name, first, "")
+				var view consumergroupheartbeat.Response
+				got.check(view.Parse(got.body, 1))
+				if !view.Assignment().IsNull() || view.HeartbeatIntervalMs() != postponeMs {
+					t.Errorf("%s: got %s, want no assignment and an early heartbeat", name, got.layout().Show(got.body))
+				}
+				c.wantBeat(name+", with the names", beatUnchanged, "#a1")
+			}
 		}
 	}
-	if log.count("restart the consumer") == 0 {
-		t.Errorf("log %q", log.b.String())
-	}
+}
+
+func TestAssignmentWithADeletedTopicIsPostponedOnlyOnce(t *testing.T) {
+	b := &coordinator{reassigns: true}
+	c := newTrial(t, newProxy(t, hidingWhile(new(bool))["Permit"]))
+	c.broker = b.serve
+	delete(c.topics, othersID)
+	c.wantBeat("first", beatOfPattern, "")
+	b.reassigns = true
+	c.wantBeat("second", beatOfPattern, "#a1#b1")
+	c.wantBeat("third", beatUnchanged, "")
 }

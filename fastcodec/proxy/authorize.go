@@ -24,7 +24,7 @@ import (
 func Authorize(check func(s *Session, key fastcodec.APIKey, name layout.Name) fastcodec.ErrorCode) *Handler {
 	a := &authorizer{check: check}
 	hides := a.hides
-	h := &Handler{link: link{hides: true}}
+	h := &Handler{link: link{hides: true, allowsPatterns: a.allowsPatterns}}
 	for key := range fastcodec.APIKeys() {
 		if hasNames(key, false) {
 			h.HandleRequest(key, a.request)
@@ -84,4 +84,8 @@ func (a *authorizer) request(r *Request) {
 
 func (a *authorizer) hides(r *Response, n layout.Name) fastcodec.ErrorCode {
 	return a.code(r.session, r.key, n)
+}
+
+func (a *authorizer) allowsPatterns(s *Session) bool {
+	return a.check(s, fastcodec.ConsumerGroupHeartbeat, layout.Name{Entity: layout.EntityTopic, Match: layout.MatchPattern, Offset: -1}) == 0
 }
