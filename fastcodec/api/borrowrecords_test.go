@@ -59,7 +59,7 @@ func TestAnotherGoroutineWritesJoinedRecords(t *testing.T) {
 	})
 	var d fetch.ResponseData
 	for i := range 2000 {
-		stored := batches(2, byte(i))
+		stored := batches(2, 'a'+byte(i%20))
 		jobs <- job{*serve(&d, stored), stored}
 	}
 	close(jobs)
