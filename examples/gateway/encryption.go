@@ -103,7 +103,7 @@ func hideLeaders(keys *keyring, r *proxy.Response) {
 			continue
 		}
 		if data.Topics == nil {
-			resp.CopyTo(&data)
+			resp.BorrowTo(&data)
 		}
 		for j := range data.Topics[i].Partitions {
 			p := &data.Topics[i].Partitions[j]

@@ -87,7 +87,7 @@ func limitFetch(r *proxy.Request, maxBytes int32) {
 	var req fetch.Request
 	if r.Parse(&req) == nil && req.MaxBytes() > maxBytes {
 		var data fetch.RequestData
-		req.CopyTo(&data)
+		req.BorrowTo(&data)
 		data.MinBytes, data.MaxBytes = min(data.MinBytes, maxBytes), maxBytes
 		r.Replace(&data)
 	}
@@ -97,7 +97,7 @@ func limitShareFetch(r *proxy.Request, maxBytes int32) {
 	var req sharefetch.Request
 	if r.Parse(&req) == nil && req.MaxBytes() > maxBytes {
 		var data sharefetch.RequestData
-		req.CopyTo(&data)
+		req.BorrowTo(&data)
 		data.MinBytes, data.MaxBytes = min(data.MinBytes, maxBytes), maxBytes
 		r.Replace(&data)
 	}
