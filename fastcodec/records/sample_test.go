@@ -306,6 +306,19 @@ func TestBase64ShrinksAroundEveryLimit(t *testing.T) {
 	}
 }
 
+func TestLongStretchesGetBlocksOfTheirOwn(t *testing.T) {
+	r := rand.New(rand.NewPCG(14, 15))
+	for _, n := range []int{16 << 10, 32 << 10, 64 << 10} {
+		first, second := fillFloat32(r, n), fillJSON(r, n)
+		for _, codec := range []Codec{Gzip, Zstd} {
+			apart := wantRoundTrip(t, first, codec, 0) + wantRoundTrip(t, second, codec, 0)
+			if size := wantRoundTrip(t, slices.Concat(first, second), codec, 0); size > apart*102/100 {
+				t.Errorf("%v: two stretches of %d bytes take %d together, and %d apart", codec, n, size, apart)
+			}
+		}
+	}
+}
+
 func TestRepeatedBase64IsFoundAgain(t *testing.T) {
 	r := rand.New(rand.NewPCG(6, 7))
 	for _, n := range []int{600, 20_000} {
