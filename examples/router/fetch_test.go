@@ -1,0 +1,162 @@
+package main
+
+import (
+	"maps"
+	"slices"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/api/fetch"
+	"github.com/kafkawire/kafkawire/fastcodec/client"
+)
+
+// fetchRecords returns the records of the partitions that have some.
+func fetchRecords(c *client.Conn, req *fetch.RequestData) map[int32]string {
+	var resp fetch.Response
+	check(c.Do(background, req, &resp))
+	found := map[int32]string{}
+	for p := range resp.Partitions() {
+		if p.Records() == nil || p.PreferredReadReplica() != -1 {
+			panic("null records, which librdkafka refuses, or a follower")
+		}
+		if len(p.Records()) > 0 {
+			found[p.Partition()] = string(p.Records())
+		}
+	}
+	return found
+}
+
+func (m *mock) store(partition int, records string) {
+	m.locked(func() { m.topics[0].logs[partition] = append(m.topics[0].logs[partition], records...) })
+}
+
+func TestIdleBrokersHoldBackNoRecords(t *testing.T) {
+	m := newMock(t, patient)
+	var rounds atomic.Int32
+	m.setHook(func(broker int, h fastcodec.RequestHeader, body []byte) bool {
+		var req fetch.Request
+		check(req.Parse(body, h.Version()))
+		if wait := time.Duration(req.MaxWaitMs()) * time.Millisecond; wait > 50*time.Millisecond {
+			t.Errorf("broker %d may wait for %v", broker, wait)
+			return false
+		}
+		if broker == 0 {
+			switch rounds.Add(1) {
+			case 3:
+				m.store(1, "one")
+			case 6:
+				m.store(2, "two")
+			}
+		}
+		return true
+	})
+	c, req := m.dial(), fetchAll(m.topics[0])
+	req.MaxWaitMs, req.MinBytes = 60_000, 6 // which only two brokers together have
+	want := map[int32]string{1: "one", 2: "two"}
+	if got := fetchRecords(c, req); !maps.Equal(got, want) || rounds.Load() > 7 {
+		t.Errorf("got %v after %d rounds, want %v after 6 or 7", got, rounds.Load(), want)
+	}
+	before := rounds.Load()
+	if got := fetchRecords(c, req); !maps.Equal(got, want) || rounds.Load() != before+1 {
+		t.Errorf("a backlog gave %v after %d rounds, want %v after 1", got, rounds.Load()-before, want)
+	}
+}
+
+func TestFetchWithoutRecordsWaitsForTheClientsTime(t *testing.T) {
+	m := newMock(t, patient)
+	c := m.dial()
+	for _, partitions := range []int{0, 1, partitionCount} {
+		req := fetchAll(m.topics[0])
+		req.MaxWaitMs, req.Topics[0].Partitions = 70, req.Topics[0].Partitions[:partitions]
+		begun := time.Now()
+		if got := fetchRecords(c, req); len(got) > 0 || time.Since(begun) < 70*time.Millisecond {
+			t.Errorf("%d partitions: got %v after %v", partitions, got, time.Since(begun))
+		}
+	}
+}
+
+func TestSlowBrokerDeliversItsRecordsLater(t *testing.T) {
+	t.Parallel()
+	m := newMock(t, hasty)
+	m.store(0, "slow")
+	m.store(1, "fast")
+	// Broker 0 answers each Fetch only after the client has had a response without it.
+	proceed := make(chan struct{})
+	m.setHook(func(broker int, h fastcodec.RequestHeader, _ []byte) bool {
+		if broker == 0 && h.Key() == fastcodec.Fetch {
+			select {
+			case <-proceed:
+			case <-t.Context().Done():
+			}
+		}
+		return true
+	})
+	c, req := m.dial(), fetchAll(m.topics[0])
+	await := func(want string) {
+		m.eventually("partition 0 has "+want, func() bool {
+			slices.Reverse(req.Topics[0].Partitions)
+			got := fetchRecords(c, req)[0]
+			if got != "" && got != want {
+				t.Fatalf("got %q, want %q", got, want)
+			}
+			select {
+			case proceed <- struct{}{}:
+			default:
+			}
+			return got == want
+		})
+	}
+	await("slow")
+	fetchRecords(c, req) // leaves a response for offset 0 under way
+	for i := range req.Topics[0].Partitions {
+		if p := &req.Topics[0].Partitions[i]; p.Partition == 0 {
+			p.FetchOffset = 2
+		}
+	}
+	await("ow")
+}
+
+func TestOnlyOneBatchExceedsMaxBytesAndEachGetsItsTurn(t *testing.T) {
+	m := newMock(t, patient)
+	for n := range 3 {
+		m.store(n, "a large batch")
+	}
+	c, req := m.dial(), fetchAll(m.topics[0])
+	req.MaxBytes = 2
+	seen := map[int32]string{}
+	for range 6 {
+		got := fetchRecords(c, req)
+		if len(got) != 1 {
+			t.Errorf("got %v, want one batch", got)
+		}
+		maps.Copy(seen, got)
+	}
+	if len(seen) != 3 {
+		t.Errorf("only %v were delivered", seen)
+	}
+}
+
+func TestConsumerInARackGetsRecords(t *testing.T) {
+	m := newMock(t, patient)
+	m.store(0, "records")
+	req := fetchAll(m.topics[0])
+	req.RackID, req.MaxWaitMs = []byte("rack"), 60_000
+	if got := fetchRecords(m.dial(), req); got[0] != "records" {
+		t.Errorf("got %v", got)
+	}
+}
+
+func TestFetchSessionsAreDeclined(t *testing.T) {
+	m := newMock(t, patient)
+	c, req := m.dial(), fetchAll(m.topics[0])
+	for epoch, want := range map[int32]fastcodec.ErrorCode{-1: none, 0: none, 1: fastcodec.CodeFetchSessionIDNotFound} {
+		req.SessionID, req.SessionEpoch = 5, epoch
+		var resp fetch.Response
+		check(c.Do(background, req, &resp))
+		if resp.ErrorCode() != want || resp.SessionID() != 0 {
+			t.Errorf("epoch %d: got %v and session %d, want %v and 0", epoch, resp.ErrorCode(), resp.SessionID(), want)
+		}
+	}
+}

@@ -1,0 +1,80 @@
+package main
+
+import (
+	"time"
+
+	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/api/produce"
+)
+
+type produceState struct {
+	req    produce.Request
+	parts  []produce.RequestData
+	resp   produce.Response
+	merged produce.ResponseData
+}
+
+func (s *session) produce(h fastcodec.RequestHeader, body []byte) error {
+	p := &s.produced
+	if err := p.req.Parse(body, h.Version()); err != nil {
+		return err
+	}
+	p.parts = resize(p.parts, s.topology)
+	splitProduce(p.parts, &p.req, s.leader)
+
+	// A producer may give up after TimeoutMs, so the response must be there before.
+	allowed := time.Duration(p.req.TimeoutMs()) * time.Millisecond * 3 / 4
+	timeout := min(s.cluster.timeouts.response, max(allowed, time.Second))
+	for n := range p.parts {
+		if len(p.parts[n].Topics) > 0 {
+			s.links.send(n, &s.header, &p.parts[n], timeout)
+		}
+	}
+	s.links.wait()
+
+	if p.req.Acks() == 0 {
+		// Nobody learns of a failure. A broker would close the connection, but the requests that
+		// follow on it may be for other brokers.
+		for n := range p.parts {
+			if len(p.parts[n].Topics) > 0 && !s.links.link(n).answered() {
+				s.cluster.refreshSoon()
+			}
+		}
+		return nil
+	}
+	p.merged.Reset()
+	for n := range p.parts {
+		if len(p.parts[n].Topics) == 0 {
+			continue
+		}
+		if err := s.receive(s.links, n, &p.parts[n], &p.resp); err != nil {
+			return err
+		}
+		mergeProduce(&p.merged, &p.resp)
+	}
+	return s.out.Response(h.Reply(), &p.merged)
+}
+
+// splitProduce fills one request per broker.
+func splitProduce(parts []produce.RequestData, req *produce.Request, leader leaderFunc) {
+	for i := range parts {
+		d := &parts[i]
+		req.BorrowTo(d)
+		d.Topics = d.Topics[:0]
+	}
+	for t := range req.Topics().All() {
+		topic, id := t.Topic(), t.TopicID()
+		for p := range t.Partitions().All() {
+			parts[leader(topic, id, p.Partition())].AddPartitionOf(p)
+		}
+	}
+}
+
+// mergeProduce adds a broker's response to d. Call d.Reset before the first one.
+func mergeProduce(d *produce.ResponseData, resp *produce.Response) {
+	d.ThrottleTimeMs = max(d.ThrottleTimeMs, resp.ThrottleTimeMs())
+	for p := range resp.Partitions() {
+		hint := &d.AddPartitionOf(p).CurrentLeader
+		hint.LeaderID, hint.LeaderEpoch = -1, -1 // the client doesn't know that broker
+	}
+}
