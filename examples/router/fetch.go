@@ -36,44 +36,32 @@ func (s *session) fetch(h fastcodec.RequestHeader, body []byte) error {
 		f.merged.ErrorCode = fastcodec.CodeFetchSessionIDNotFound
 		return s.out.Response(h.Reply(), &f.merged)
 	}
-	f.parts = resize(f.parts, s.topology)
-	splitFetch(f.parts, &f.req, s.leader)
-	f.turn++
 	if err := s.awaitRecords(); err != nil {
 		return err
 	}
 	return s.out.Response(h.Reply(), &f.merged)
 }
 
-// awaitRecords fills s.fetched.merged as soon as all brokers together have MinBytes.
-//
-// The merge needs every broker's response, and a Fetch can't be cancelled. So if the brokers got
-// the client's MaxWaitMs, an idle one would hold back the records of the others. Instead, they are
-// asked in rounds: first without a wait, then with roundWait until the client's time is up.
+// awaitRecords fills s.fetched.merged as soon as all brokers together have MinBytes. It asks them in
+// rounds: first without a wait, then with roundWait until the client's time is up.
 func (s *session) awaitRecords() error {
 	f := &s.fetched
-	asked := int32(0)
-	for n := range f.parts {
-		if len(f.parts[n].Topics) > 0 {
-			asked++
-		}
-	}
+	f.parts = resize(f.parts, s.topology)
+	f.turn++
 	begun := time.Now()
 	deadline := begun
 	if f.req.MinBytes() > 0 {
 		deadline = begun.Add(min(time.Duration(f.req.MaxWaitMs())*time.Millisecond, maxFetchWait))
 	}
-	for wait := time.Duration(0); ; wait = roundWait {
-		roundEnd := time.Now().Add(wait)
-		if asked == 1 { // this broker holds back no other
-			wait = max(time.Until(deadline), 0)
-		}
-		s.askRound(wait, f.req.MaxBytes()/max(asked, 1))
+	for wait := time.Duration(0); ; {
+		roundEnd := time.Now().Add(min(wait, roundWait))
+		asked := splitFetch(f.parts, &f.req, s.leader, wait)
+		s.askRound(wait)
 		r, err := s.mergeRound(begun)
 		switch {
 		case err != nil:
 			return err
-		case r.bytes > 0 && r.bytes >= int(f.req.MinBytes()):
+		case r.size > 0 && r.size >= int(f.req.MinBytes()):
 			return nil
 		case r.urgent:
 			time.Sleep(roundWait - time.Since(begun)) // or a consumer that retries at once would spin
@@ -83,27 +71,55 @@ func (s *session) awaitRecords() error {
 		}
 		s.fetchLinks.release()
 		time.Sleep(time.Until(roundEnd)) // the round may have waited for no broker
+		wait = roundWait
+		if asked == 1 { // this broker holds back no other
+			wait = max(wait, time.Until(deadline)+time.Millisecond)
+		}
 	}
 }
 
-// splitFetch fills one request per broker, without a fetch session.
-func splitFetch(parts []fetch.RequestData, req *fetch.Request, leader leaderFunc) {
+// splitFetch fills one request per broker, and returns the number of those that have partitions.
+// Keep wait short: the merge needs every response, so an idle broker holds back the others for that long.
+func splitFetch(parts []fetch.RequestData, req *fetch.Request, leader leaderFunc, wait time.Duration) (asked int32) {
 	for i := range parts {
 		d := &parts[i]
 		req.BorrowTo(d)
 		d.Topics = d.Topics[:0]
-		d.SessionID, d.SessionEpoch, d.ForgottenTopicsData = 0, -1, d.ForgottenTopicsData[:0]
+		d.MaxWaitMs = int32(wait.Milliseconds())
+		d.SessionID, d.SessionEpoch, d.ForgottenTopicsData = 0, -1, d.ForgottenTopicsData[:0] // no fetch session
 	}
 	for p := range req.Partitions() {
-		parts[leader(p.Topic(), p.TopicID(), p.Partition())].AddPartitionOf(p)
+		d := &parts[leader(p.Topic(), p.TopicID(), p.Partition())]
+		if len(d.Topics) == 0 {
+			asked++
+		}
+		d.AddPartitionOf(p)
 	}
+	for i := range parts {
+		parts[i].MaxBytes = req.MaxBytes() / max(asked, 1)
+	}
+	return asked
+}
+
+// mergeFetch adds a broker's response to d, which has size bytes of records, and returns the new size.
+func mergeFetch(d *fetch.ResponseData, resp *fetch.Response, size, maxBytes int) int {
+	d.ThrottleTimeMs = max(d.ThrottleTimeMs, resp.ThrottleTimeMs())
+	for p := range resp.Partitions() {
+		added := d.AddPartitionOf(p)
+		added.CurrentLeader.LeaderID, added.CurrentLeader.LeaderEpoch = -1, -1 // the client doesn't know that broker
+		if size > 0 && size+len(added.Records) > maxBytes {
+			added.Records = added.Records[:0] // only the first batch of a response may exceed MaxBytes
+		}
+		size += len(added.Records)
+	}
+	return size
 }
 
 // askRound sends the parts, and waits for the brokers that usually answer in time.
 //
 // A slow broker's response may arrive during a later request. The consumer then still asks for the
 // same offsets, so that request uses it. Otherwise the broker's records would never get through.
-func (s *session) askRound(wait time.Duration, maxBytes int32) {
+func (s *session) askRound(wait time.Duration) {
 	f := &s.fetched
 	s.fetchLinks.collect()
 	for n := range f.parts {
@@ -116,8 +132,6 @@ func (s *session) askRound(wait time.Duration, maxBytes int32) {
 			l.current = l.fingerprint == sum
 			continue
 		}
-		part.MaxWaitMs = int32((wait + time.Millisecond - 1).Milliseconds())
-		part.MaxBytes = max(maxBytes, 1)
 		if f.redirected {
 			part.RackID = nil
 		}
@@ -130,12 +144,17 @@ func (s *session) askRound(wait time.Duration, maxBytes int32) {
 
 // A round is what mergeRound has found.
 type round struct {
-	bytes    int  // of records
+	size     int  // of the records
 	answered bool // some part has a response or has failed
 	urgent   bool // there is an error, or a response that would take long to get again
 }
 
-// mergeRound fills s.fetched.merged for the request that began at the given time.
+// notYet marks the partitions of a broker that hasn't answered, but hasn't failed either. Brokers
+// don't use this code in Fetch responses, and the client doesn't see it.
+const notYet = fastcodec.CodeRequestTimedOut
+
+// mergeRound fills s.fetched.merged for the request that began at the given time. The response
+// must list every partition, or Java's consumer ignores it.
 func (s *session) mergeRound(begun time.Time) (r round, err error) {
 	f := &s.fetched
 	f.merged.Reset()
@@ -145,49 +164,53 @@ func (s *session) mergeRound(begun time.Time) (r round, err error) {
 		if len(part.Topics) == 0 {
 			continue
 		}
-		waiting := n >= firstBroker && (l.busy || !l.current) && time.Since(l.due) < s.cluster.timeouts.response
-		if !waiting {
-			if err := s.receive(s.fetchLinks, n, part, &f.resp); err != nil {
-				return r, err
-			}
-			f.merged.ThrottleTimeMs = max(f.merged.ThrottleTimeMs, f.resp.ThrottleTimeMs())
+		if n >= firstBroker && (l.busy || !l.current) && time.Since(l.due) < s.cluster.timeouts.response {
+			err = refuse(&f.resp, part, s.header.Version, notYet)
+		} else {
+			err = s.receiveFetch(n)
 			r.answered = true
-			r.urgent = r.urgent || f.resp.ThrottleTimeMs() > 0 || l.answered() && l.late() && l.ended.After(begun)
+			r.urgent = r.urgent || l.answered() && l.late() && l.ended.After(begun)
 		}
-		// A broker that throttles, or refuses the whole request, lists no partitions. The merged
-		// response needs them all, or Java's consumer ignores it.
-		silent := waiting || f.resp.Topics().Len() == 0 && f.resp.ErrorCode() == fastcodec.CodeNone
-		if silent || f.resp.Topics().Len() == 0 {
-			if err := refuse(&f.resp, part, s.header.Version, fastcodec.CodeNotLeaderOrFollower); err != nil {
-				return r, err
-			}
+		if err != nil {
+			return r, err
 		}
-		for p := range f.resp.Partitions() {
-			added := f.merged.AddPartitionOf(p)
-			if silent {
-				added.ErrorCode = fastcodec.CodeNone // no records yet, and an unknown high watermark
-			}
-			f.adapt(added, &r)
-		}
+		r.size = mergeFetch(&f.merged, &f.resp, r.size, int(f.req.MaxBytes()))
 	}
+	r.urgent = f.review() || r.urgent
 	return r, nil
 }
 
-// adapt makes a partition of a broker's response one of the virtual broker's, and counts it in r.
-func (f *fetchState) adapt(p *fetch.ResponsePartitionData, r *round) {
-	p.CurrentLeader = fetch.NewResponseCurrentLeaderData() // the client doesn't know that broker
-	if p.PreferredReadReplica >= 0 {
-		// The leader sends no records to a consumer that has a follower in its rack. The consumer
-		// can't go there, so later parts name no rack.
-		p.PreferredReadReplica, f.redirected = -1, true
+// receiveFetch is like receive, and also lists the partitions if the broker's response has none.
+func (s *session) receiveFetch(n int) error {
+	f := &s.fetched
+	if err := s.receive(s.fetchLinks, n, &f.parts[n], &f.resp); err != nil || f.resp.Topics().Len() > 0 {
+		return err
 	}
-	// Each broker may exceed its share of MaxBytes with its first batch, but a response may do so
-	// only once.
-	if r.bytes > 0 && r.bytes+len(p.Records) > int(f.req.MaxBytes()) {
-		p.Records = p.Records[:0]
+	if f.resp.ErrorCode() != fastcodec.CodeNone {
+		return refuse(&f.resp, &f.parts[n], s.header.Version, fastcodec.CodeNotLeaderOrFollower)
 	}
-	r.bytes += len(p.Records)
-	r.urgent = r.urgent || p.ErrorCode != fastcodec.CodeNone || p.DivergingEpoch.Epoch >= 0
+	f.merged.ThrottleTimeMs = max(f.merged.ThrottleTimeMs, f.resp.ThrottleTimeMs()) // a quota is exhausted
+	return refuse(&f.resp, &f.parts[n], s.header.Version, notYet)
+}
+
+// review removes from the merged response what the client must not see. It reports whether the
+// client has to act on the rest.
+func (f *fetchState) review() (urgent bool) {
+	for _, t := range f.merged.Topics {
+		for i := range t.Partitions {
+			p := &t.Partitions[i]
+			if p.ErrorCode == notYet {
+				p.ErrorCode = fastcodec.CodeNone // no records, and an unknown high watermark
+			}
+			if p.PreferredReadReplica >= 0 {
+				// The leader sends no records to a consumer that has a follower in its rack. The
+				// consumer can't go there, so later parts name no rack.
+				p.PreferredReadReplica, f.redirected = -1, true
+			}
+			urgent = urgent || p.ErrorCode != fastcodec.CodeNone || p.DivergingEpoch.Epoch >= 0
+		}
+	}
+	return urgent || f.merged.ThrottleTimeMs > 0
 }
 
 var seed = maphash.MakeSeed()

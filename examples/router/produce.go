@@ -57,10 +57,11 @@ func (s *session) produce(h fastcodec.RequestHeader, body []byte) error {
 
 // splitProduce fills one request per broker.
 func splitProduce(parts []produce.RequestData, req *produce.Request, leader leaderFunc) {
+	tags := req.UnknownTags().AppendTo(nil)
 	for i := range parts {
 		d := &parts[i]
-		req.BorrowTo(d)
-		d.Topics = d.Topics[:0]
+		d.Reset() // faster than BorrowTo, and these are all the top-level fields
+		d.TransactionalID, d.Acks, d.TimeoutMs, d.UnknownTags = req.TransactionalID(), req.Acks(), req.TimeoutMs(), tags
 	}
 	for t := range req.Topics().All() {
 		topic, id := t.Topic(), t.TopicID()
