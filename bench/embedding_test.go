@@ -30,10 +30,10 @@ var embeddingJobs = []struct {
 }{
 	{"model", false, answerFromModel},
 	{"quorum", false, answerQuorum},
-	{"split", false, splitProduce},
-	{"merge", false, mergeProduce},
+	{"split", false, splitProduceJob},
+	{"merge", false, mergeProduceJob},
 	{"change", false, changeFetch},
-	{"large merge", true, mergeFetch},
+	{"large merge", true, mergeFetchJob},
 	{"large change", true, changeProduce},
 	{"serve", true, serveFetch},
 }
@@ -215,12 +215,12 @@ func answerQuorum(out *output) (ours, theirs handler) {
 	}
 }
 
-func splitProduce(out *output) (ours, theirs handler) {
+func splitProduceJob(out *output) (ours, theirs handler) {
 	var req produce.Request
 	var parts [brokerCount]produce.RequestData
 	ours = func(x *exchange) {
 		must(req.Parse(x.produce, exchangeVersion))
-		embedding.SplitProduce(parts[:], &req, func(_ []byte, _ fastcodec.UUID, p int32) int { return leaderOf(p) })
+		splitProduce(parts[:], &req, func(_ []byte, _ fastcodec.UUID, p int32) int { return leaderOf(p) })
 		for b := range parts {
 			out.ask(&parts[b])
 		}
@@ -248,14 +248,14 @@ func splitProduce(out *output) (ours, theirs handler) {
 	}
 }
 
-func mergeProduce(out *output) (ours, theirs handler) {
+func mergeProduceJob(out *output) (ours, theirs handler) {
 	var resp produce.Response
 	var merged produce.ResponseData
 	ours = func(x *exchange) {
 		merged.Reset()
 		for _, body := range x.produced {
 			must(resp.Parse(body, exchangeVersion))
-			embedding.MergeProduce(&merged, &resp)
+			mergeProduce(&merged, &resp)
 		}
 		out.answer(&merged)
 	}
@@ -270,6 +270,10 @@ func mergeProduce(out *output) (ours, theirs handler) {
 					to := lengthen(&k.Topics)
 					i, to.Topic, to.Partitions = len(k.Topics)-1, t.Topic, to.Partitions[:0]
 				}
+				for j := range t.Partitions {
+					hint := &t.Partitions[j].CurrentLeader
+					hint.LeaderID, hint.LeaderEpoch = -1, -1
+				}
 				k.Topics[i].Partitions = append(k.Topics[i].Partitions, t.Partitions...)
 			}
 		}
@@ -277,14 +281,15 @@ func mergeProduce(out *output) (ours, theirs handler) {
 	}
 }
 
-func mergeFetch(out *output) (ours, theirs handler) {
+func mergeFetchJob(out *output) (ours, theirs handler) {
 	var resp fetch.Response
 	var merged fetch.ResponseData
 	ours = func(x *exchange) {
 		merged.Reset()
+		size := 0
 		for _, body := range x.fetched {
 			must(resp.Parse(body, exchangeVersion))
-			embedding.MergeFetch(&merged, &resp)
+			size = mergeFetch(&merged, &resp, size, 50<<20)
 		}
 		out.answer(&merged)
 	}

@@ -25,7 +25,7 @@ var parts = []part{
 	{"policy", nodes, (*interop).policy},
 	{"tenants", nodes, (*interop).tenants},
 	{"gateway", nodes, (*interop).gateway},
-	{"split", nodes, (*interop).splitAndMerge},
+	{"router", nodes, (*interop).router},
 	{"plain", nodes, (*interop).plainRound},
 	{"shifted", nodes, (*interop).shiftedRound},
 	{"tls", nodes, (*interop).tlsRound},

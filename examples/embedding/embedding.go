@@ -1,9 +1,8 @@
 // Package embedding has the code of docs/embedding.md: what a proxy or a broker with its own
-// sockets does with messages. The benchmarks time it, and interop runs it against Kafka.
+// sockets does with messages. The benchmarks time it. Splitting and merging are in examples/router.
 package embedding
 
 import (
-	"cmp"
 	"slices"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
@@ -53,68 +52,6 @@ func RequireAllAcks(d *produce.RequestData, req *produce.Request) {
 	}
 }
 
-// Leader returns the index of a partition's broker. A request has either topic or id.
-type Leader func(topic []byte, id fastcodec.UUID, partition int32) int
-
-// SplitProduce fills one request per broker.
-func SplitProduce(parts []produce.RequestData, req *produce.Request, leader Leader) {
-	for i := range parts {
-		d := &parts[i]
-		d.Reset()
-		d.TransactionalID, d.Acks, d.TimeoutMs = req.TransactionalID(), req.Acks(), req.TimeoutMs()
-	}
-	for t := range req.Topics().All() {
-		topic, id := t.Topic(), t.TopicID()
-		for p := range t.Partitions().All() {
-			parts[leader(topic, id, p.Partition())].AddPartitionOf(p)
-		}
-	}
-}
-
-// MergeProduce adds a broker's response to d. Call d.Reset before the first one.
-func MergeProduce(d *produce.ResponseData, resp *produce.Response) {
-	d.ThrottleTimeMs = max(d.ThrottleTimeMs, resp.ThrottleTimeMs())
-	for p := range resp.Partitions() {
-		d.AddPartitionOf(p)
-	}
-}
-
-// FailProduce answers the partitions of the brokers that have failed. Call it once, with the
-// client's request, after the last MergeProduce.
-func FailProduce(d *produce.ResponseData, req *produce.Request, leader Leader, failed []bool) {
-	for p := range req.Partitions() {
-		if failed[leader(p.Topic(), p.TopicID(), p.Partition())] {
-			answer := d.AddPartition(p.Topic(), p.TopicID(), p.Partition())
-			answer.ErrorCode, answer.BaseOffset = fastcodec.CodeNotLeaderOrFollower, -1
-		}
-	}
-}
-
-// SplitFetch fills one consumer's request per broker, without a fetch session.
-func SplitFetch(parts []fetch.RequestData, req *fetch.Request, leader Leader) {
-	for i := range parts {
-		d := &parts[i]
-		d.Reset()
-		d.MaxWaitMs, d.MinBytes, d.IsolationLevel = req.MaxWaitMs(), req.MinBytes(), req.IsolationLevel()
-		d.MaxBytes = req.MaxBytes() / int32(len(parts))
-	}
-	for t := range req.Topics().All() {
-		topic, id := t.Topic(), t.TopicID()
-		for p := range t.Partitions().All() {
-			parts[leader(topic, id, p.Partition())].AddPartitionOf(p)
-		}
-	}
-}
-
-// MergeFetch adds a broker's response to d. Call d.Reset before the first one.
-func MergeFetch(d *fetch.ResponseData, resp *fetch.Response) {
-	d.ThrottleTimeMs = max(d.ThrottleTimeMs, resp.ThrottleTimeMs())
-	d.ErrorCode = cmp.Or(d.ErrorCode, resp.ErrorCode())
-	for p := range resp.Partitions() {
-		d.AddPartitionOf(p)
-	}
-}
-
 // Partition is a partition in a broker's own model.
 type Partition struct {
 	Leader, Epoch int32
@@ -142,7 +79,7 @@ func (m Model) Set(name string, id fastcodec.UUID, partitions []Partition) {
 	var fresh metadata.ResponseData // never refilled, so its arrays are ours to keep
 	DescribeTopic(&fresh, []byte(name), id, partitions)
 	t := fresh.Topics[0]
-	t.Partitions = slices.Clip(t.Partitions) // or AddPartition on a response could append in place
+	t.Partitions = slices.Clip(t.Partitions) // so that no response can append to the model's array
 	m[name] = t
 }
 

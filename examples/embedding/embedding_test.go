@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"net"
 	"os"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -30,10 +31,13 @@ func must[T any](v T, err error) T { check(err); return v }
 func TestManualShowsTheTestedCode(t *testing.T) {
 	read := func(name string) string { return strings.ReplaceAll(string(must(os.ReadFile(name))), "\r", "") }
 	source := read("embedding.go") + read("basics_test.go")
+	for _, name := range must(filepath.Glob("../router/*.go")) {
+		source += read(name)
+	}
 	for _, page := range []string{"embedding", "kmsg"} {
 		for _, block := range regexp.MustCompile("(?s)```go\n(.*?)```").FindAllStringSubmatch(read("../../docs/"+page+".md"), -1) {
 			if !strings.Contains(source, block[1]) && !strings.Contains(block[1], "// copies") && !strings.Contains(block[1], "kmsg.") {
-				t.Errorf("%s.md has code that this package lacks:\n%s", page, block[1])
+				t.Errorf("%s.md has code that the examples lack:\n%s", page, block[1])
 			}
 		}
 	}
@@ -44,24 +48,22 @@ type messages struct {
 	produce   produce.Request
 	produced  produce.Response
 	fetch     fetch.Request
-	fetched   fetch.Response
 	described metadata.Response
 }
 
 func randomMessages(r *rand.Rand, version int16) *messages {
-	a, b, c, d, e := produce.NewRequestData(), produce.NewResponseData(), fetch.NewRequestData(), fetch.NewResponseData(), metadata.NewResponseData()
+	a, b, c, e := produce.NewRequestData(), produce.NewResponseData(), fetch.NewRequestData(), metadata.NewResponseData()
 	for _, topic := range r.Perm(80)[:1+r.IntN(80)] {
 		name, id := fmt.Append(nil, "topic-", topic), fastcodec.UUID{Hi: 1, Lo: uint64(topic)}
 		for p := range 1 + r.Int32N(20) {
 			a.AddPartition(name, id, p).Records = name
 			b.AddPartition(name, id, p).CurrentLeader.LeaderID = p
 			c.AddPartition(name, id, p).UnknownTags = []fastcodec.Tag{{Number: 9, Data: name}}
-			d.AddPartition(name, id, p).AbortedTransactions = make([]fetch.ResponseAbortedTransactionData, r.IntN(3))
 			e.AddPartition(name, id, p).IsrNodes = make([]int32, r.IntN(4))
 		}
 	}
 	m := new(messages)
-	for view, data := range map[fastcodec.Message]fastcodec.Appender{&m.produce: &a, &m.produced: &b, &m.fetch: &c, &m.fetched: &d, &m.described: &e} {
+	for view, data := range map[fastcodec.Message]fastcodec.Appender{&m.produce: &a, &m.produced: &b, &m.fetch: &c, &m.described: &e} {
 		check(view.Parse(must(data.AppendTo(nil, version)), version))
 	}
 	return m
@@ -72,8 +74,7 @@ func TestSnippetsAllocateNothingOnVariedMessages(t *testing.T) {
 		all       []*messages
 		out       []byte
 		joined    []byte
-		writes    [3]produce.RequestData
-		reads     [3]fetch.RequestData
+		edited    produce.RequestData
 		produced  produce.ResponseData
 		fetched   fetch.ResponseData
 		described metadata.ResponseData
@@ -83,7 +84,6 @@ func TestSnippetsAllocateNothingOnVariedMessages(t *testing.T) {
 	}
 	var version int16
 	write := func(d fastcodec.Appender) { out = must(d.AppendTo(out[:0], version)) }
-	leader := func(_ []byte, _ fastcodec.UUID, p int32) int { return int(p % 3) }
 	model, stored := make([]Partition, 20), [][]byte{{1}, {2}}
 	kept := Model{}
 	for i := range 70 {
@@ -91,33 +91,22 @@ func TestSnippetsAllocateNothingOnVariedMessages(t *testing.T) {
 	}
 	log := func(fetch.RequestPartition) ([][]byte, int64, fastcodec.ErrorCode) { return stored, 2, 0 }
 	for name, job := range map[string]func(*messages){
-		"RequireAllAcks": func(m *messages) { RequireAllAcks(&writes[0], &m.produce); write(&writes[0]) },
-		"SplitProduce":   func(m *messages) { SplitProduce(writes[:], &m.produce, leader); write(&writes[1]) },
-		"SplitFetch":     func(m *messages) { SplitFetch(reads[:], &m.fetch, leader); write(&reads[1]) },
-		"MergeFetch":     func(m *messages) { fetched.Reset(); MergeFetch(&fetched, &m.fetched); write(&fetched) },
+		"RequireAllAcks": func(m *messages) { RequireAllAcks(&edited, &m.produce); write(&edited) },
 		"ServeFetch":     func(m *messages) { joined = ServeFetch(&fetched, &m.fetch, log, joined); write(&fetched) },
 		"drop a topic": func(m *messages) {
-			RequireAllAcks(&writes[0], &m.produce)
-			writes[0].Topics = slices.Delete(writes[0].Topics, 0, 1)
-			write(&writes[0])
+			RequireAllAcks(&edited, &m.produce)
+			edited.Topics = slices.Delete(edited.Topics, 0, 1)
+			write(&edited)
 		},
 		"DropLeaderHints": func(m *messages) {
 			m.produced.BorrowTo(&produced)
 			DropLeaderHints(&produced)
+			if version == 12 { // its topics have names
+				version = 9
+			}
 			write(&produced)
 		},
 		"setController": func(m *messages) { out = must(setController(out[:0], &m.described, &described, 1)) },
-		"MergeProduce, as version 9": func(m *messages) {
-			if version > 12 {
-				return // its topics have no names
-			}
-			produced.Reset()
-			MergeProduce(&produced, &m.produced)
-			MergeProduce(&produced, &all[0].produced)
-			FailProduce(&produced, &m.produce, leader, []bool{false, true, false})
-			DropLeaderHints(&produced)
-			out = must(produced.AppendTo(out[:0], 9))
-		},
 		"Model": func(m *messages) {
 			described.Reset()
 			for t := range m.described.Topics().All() {
@@ -205,50 +194,6 @@ func TestLoopsHandleEveryFrameAndAllocateNothingPerFrame(t *testing.T) {
 		n := testenv.Allocations(3, func() { clear(count); loop() })
 		if count["group"] != frames || n > 0 && plainBuild() {
 			t.Errorf("%s: %d of %d frames, %v allocations", name, count["group"], frames, n)
-		}
-	}
-}
-
-func TestMergeListsEachTopicOnceWhicheverBrokersFail(t *testing.T) {
-	leader := func(topic []byte, id fastcodec.UUID, p int32) int { return (len(topic) + int(id.Lo) + int(p)) % 3 }
-	for failures := range 16 {
-		version, failed := int16(12+failures/8), []bool{failures&1 != 0, failures&2 != 0, failures&4 != 0}
-		req := &randomMessages(rand.New(rand.NewPCG(uint64(failures), 2)), version).produce
-		var parts [3]produce.RequestData
-		var merged produce.ResponseData
-		SplitProduce(parts[:], req, leader)
-		merged.Reset()
-		for b, part := range parts {
-			var answer produce.ResponseData
-			for _, topic := range part.Topics {
-				for _, p := range topic.Partitions {
-					answer.AddPartition(topic.Topic, topic.TopicID, p.Partition)
-				}
-			}
-			var resp produce.Response
-			if check(resp.Parse(must(answer.AppendTo(nil, version)), version)); !failed[b] {
-				MergeProduce(&merged, &resp)
-			}
-		}
-		FailProduce(&merged, req, leader, failed)
-		left := map[string]int{}
-		for topic := range req.Topics().All() {
-			left[fmt.Sprint(string(topic.Topic()), topic.TopicID())] = topic.Partitions().Len()
-		}
-		for _, topic := range merged.Topics {
-			key := fmt.Sprint(string(topic.Topic), topic.TopicID)
-			if left[key] != len(topic.Partitions) {
-				t.Fatalf("failed %v: %s has %d partitions, want %d", failed, key, len(topic.Partitions), left[key])
-			}
-			delete(left, key)
-			for _, p := range topic.Partitions {
-				if (p.ErrorCode != 0) != failed[leader(topic.Topic, topic.TopicID, p.Partition)] {
-					t.Fatalf("failed %v: partition %d of %s has %v", failed, p.Partition, key, p.ErrorCode)
-				}
-			}
-		}
-		if len(left) > 0 {
-			t.Errorf("failed %v: no answer for %v", failed, left)
 		}
 	}
 }
