@@ -170,9 +170,13 @@ type Versions struct {
 	// and asks again with a known one. Unknown versions of other known APIs are errors
 	// (fastcodec.ErrVersion).
 	Clamp bool
-	// Range, if not nil, implies Clamp. It further restricts an API to the versions that
-	// it returns, or hides the API if ok is false. It is also called for unknown APIs:
-	// set it to fastcodec.APIKey.Versions to hide them all.
+	// Range, if not nil, implies Clamp. Clients are offered only the versions of an API that
+	// it returns, or none if ok is false. It is also called for unknown APIs: set it to
+	// fastcodec.APIKey.Versions to offer none of them.
+	//
+	// In a Rewriter, Range changes the offer alone: a request of a known version outside the
+	// range is forwarded. That includes ApiVersions, which clients send before they see the
+	// offer. Package proxy refuses such requests.
 	Range func(key fastcodec.APIKey) (lowest, highest int16, ok bool)
 	// Hide lists APIs to hide. Requests for them are refused (ErrRefused).
 	Hide []fastcodec.APIKey

@@ -1,4 +1,4 @@
-// Package kgoadapter sends kafkawire's requests through franz-go's client. docs/kmsg.md shows it.
+// Package kgoadapter sends kafkawire's requests through franz-go's client. docs/kmsg.md has its limits.
 package kgoadapter
 
 import (

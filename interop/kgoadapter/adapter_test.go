@@ -3,9 +3,7 @@ package kgoadapter
 import (
 	"context"
 	"errors"
-	"os"
 	"slices"
-	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -19,15 +17,6 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/layout"
 	"github.com/kafkawire/kafkawire/internal/testkit/brokertest"
 )
-
-func TestManualShowsTheAdapter(t *testing.T) {
-	source, err1 := os.ReadFile("adapter.go")
-	page, err2 := os.ReadFile("../../docs/kmsg.md")
-	_, code, found := strings.Cut(string(source), "\n)\n\n")
-	if err := errors.Join(err1, err2); err != nil || !found || !strings.Contains(string(page), "```go\n"+code+"```") {
-		t.Errorf("docs/kmsg.md lacks the code of adapter.go: %v", err)
-	}
-}
 
 // received is a request as the broker sees it.
 type received struct {
