@@ -138,6 +138,26 @@ func TestOnlyOneBatchExceedsMaxBytesAndEachGetsItsTurn(t *testing.T) {
 	}
 }
 
+func TestResponseWithoutPartitionsHidesNoOthers(t *testing.T) {
+	m := newMock(t, patient)
+	m.store(1, "records")
+	c, req := m.dial(), fetchAll(m.topics[0])
+	for refusal, want := range map[*fetch.ResponseData]codes{
+		{ThrottleTimeMs: 100}:                         {},
+		{ErrorCode: fastcodec.CodeUnknownServerError}: {0: notLeader, 3: notLeader},
+	} {
+		m.locked(func() { m.refusal = refusal })
+		if got := (splitRequest{req, 12, m.topics[:1]}).codes(t, c); got != want {
+			t.Errorf("got %v, want %v", got, want)
+		}
+		var resp fetch.Response
+		check(c.Do(background, req, &resp))
+		if got := fetchRecords(c, req); got[1] != "records" || resp.ThrottleTimeMs() != refusal.ThrottleTimeMs {
+			t.Errorf("got %v, and a throttle time of %d, want %d", got, resp.ThrottleTimeMs(), refusal.ThrottleTimeMs)
+		}
+	}
+}
+
 func TestConsumerInARackGetsRecords(t *testing.T) {
 	m := newMock(t, patient)
 	m.store(0, "records")

@@ -59,6 +59,7 @@ type mock struct {
 	topics      []*mockTopic
 	coordinator int
 	hook        hook
+	refusal     *fetch.ResponseData // if set, broker 0 answers each Fetch with it
 }
 
 // newMock starts a cluster with the topics "a" and "b", and a router before it.
@@ -73,7 +74,11 @@ func newMock(t *testing.T, timeouts timeouts) *mock {
 		m.locked(func() { m.ports[n] = int32(port) })
 		bootstrap = append(bootstrap, address)
 	}
-	c := must(newCluster(t.Context(), bootstrap, timeouts))
+	var c *cluster
+	m.eventually("the router reaches a broker", func() bool {
+		c, _ = newCluster(t.Context(), bootstrap, timeouts)
+		return c != nil
+	})
 	m.router = brokertest.Listen(t, func(conn net.Conn) { serve(t.Context(), conn, c) })
 	return m
 }
@@ -293,6 +298,9 @@ func (c *mockConn) answerProduce(h fastcodec.RequestHeader, body []byte) fastcod
 }
 
 func (c *mockConn) answerFetch() fastcodec.Appender {
+	if c.broker == 0 && c.refusal != nil {
+		return c.refusal
+	}
 	c.fetched.Reset()
 	if c.fetch.SessionID() != 0 || c.fetch.SessionEpoch() != -1 {
 		c.t.Errorf("a broker got session %d, epoch %d", c.fetch.SessionID(), c.fetch.SessionEpoch())

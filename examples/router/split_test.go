@@ -148,6 +148,22 @@ func TestFailedBrokersFailOnlyTheirPartitions(t *testing.T) {
 	}
 }
 
+func TestBrokerThatIsDownFailsOnlyItsPartitionsAtEveryVersion(t *testing.T) {
+	m := newMock(t, patient)
+	m.locked(func() { m.ports[1] = 0 }) // at which nothing can listen
+	m.setHook(func(broker int, _ fastcodec.RequestHeader, _ []byte) bool { return broker != 1 })
+	c, requests, want := m.dial(), splitRequests(m.topics...), codes{1: notLeader, 4: notLeader}
+	m.eventually("Produce isn't sent", func() bool { return requests[0].codes(t, c) == want })
+	for _, r := range requests {
+		_, highest, _ := r.APIKey().Versions()
+		for r.version = 1; r.version <= highest; r.version++ {
+			if got := r.codes(t, c); got != want {
+				t.Errorf("%v: got %v, want %v", r, got, want)
+			}
+		}
+	}
+}
+
 func TestFrozenBrokerFailsOnlyItsPartitions(t *testing.T) {
 	t.Parallel()
 	m := newMock(t, hasty)
@@ -157,7 +173,7 @@ func TestFrozenBrokerFailsOnlyItsPartitions(t *testing.T) {
 		m.eventually(r.String()+" fails at broker 0 alone", func() bool { return r.codes(t, c) == codes{0: notLeader, 3: notLeader} })
 	}
 	req := metadata.NewRequestData()
-	check(m.dial().Do(background, &req, nil))
+	m.eventually("another broker answers Metadata", func() bool { return m.dial().Do(background, &req, nil) == nil })
 	thaw()
 	for _, r := range splitRequests(m.topics[0]) {
 		m.eventually(r.String()+" succeeds", func() bool { return r.codes(t, c) == codes{} })
