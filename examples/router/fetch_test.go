@@ -36,6 +36,9 @@ func TestIdleBrokersHoldBackNoRecords(t *testing.T) {
 	m := newMock(t, patient)
 	var rounds atomic.Int32
 	m.setHook(func(broker int, h fastcodec.RequestHeader, body []byte) bool {
+		if h.Key() != fastcodec.Fetch {
+			return true
+		}
 		var req fetch.Request
 		check(req.Parse(body, h.Version()))
 		if wait := time.Duration(req.MaxWaitMs()) * time.Millisecond; wait > 50*time.Millisecond {
