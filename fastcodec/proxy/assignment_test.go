@@ -89,3 +89,13 @@ func TestAssignmentWithADeletedTopicIsPostponedOnlyOnce(t *testing.T) {
 	c.wantBeat("second", beatOfPattern, "#a1#b1")
 	c.wantBeat("third", beatUnchanged, "")
 }
+
+func TestPostponedAssignmentThatGainsATopicWaitsAgain(t *testing.T) {
+	denied := true
+	c := newTrial(t, newProxy(t, hidingWhile(&denied)["Permit"]))
+	c.answersJSON(`{"memberId":"m","memberEpoch":1,"assignment":{"topicPartitions":[{"topicId":"` + ownID.String() + `","partitions":[0]}]}}`)
+	c.wantBeat("first", beatOfPattern, "")
+	c.broker = (&coordinator{reassigns: true}).serve
+	c.wantBeat("second", beatUnchanged, "")
+	c.wantBeat("third", beatUnchanged, "#a1")
+}

@@ -212,7 +212,7 @@ func TestAllowedHeartbeatsAllocateNothing(t *testing.T) {
 			in := request.frame(1)
 			b.reassigns = true
 			out := parcel{t, request.key, 1, true, b.serve(request)}.frame(1)
-			if n := testing.AllocsPerRun(20, func() {
+			if n := testenv.Allocations(20, func() {
 				if sent, got := c.s.fromClient(in), c.s.fromBroker(out); sent.taken != len(in) || got.taken != len(out) {
 					t.Fatal(sent.err, got.err)
 				}
