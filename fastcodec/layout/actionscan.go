@@ -62,7 +62,8 @@ func (m *Message) compileActions() *actionScan {
 		}
 		a := Action{Key: key, Resource: r.typ, Operation: n.Operation, OrCluster: n.Or, Code: r.code, Optional: p.response || n.Subject == schema.OnCreated}
 		p.needs = append(p.needs, need{action: a})
-		if p.on[n.Subject] |= 1 << i; n.Field == "" {
+		p.on[n.Subject] |= 1 << i
+		if n.Field == "" {
 			p.always |= 1 << i
 		}
 		eachStruct(m.root, func(in scope) {
@@ -125,7 +126,8 @@ func endsLikeConsumer(body []byte) bool {
 
 // applying returns the needs whose conditions hold. ok is false if it finds body malformed.
 func (p *actionScan) applying(s *message.Scanner, body []byte) (set needSet, ok bool) {
-	if set = p.always; p.conditions == nil {
+	set = p.always
+	if p.conditions == nil {
 		return set, true
 	}
 	open := needSet(1)<<len(p.needs) - 1 - set
@@ -143,7 +145,8 @@ func (p *actionScan) applying(s *message.Scanner, body []byte) (set needSet, ok 
 func (p *actionScan) yield(set needSet, name []byte, offset int, yield func(Action, error) bool) bool {
 	for ; set != 0; set &= set - 1 {
 		a := p.needs[bits.TrailingZeros64(uint64(set))].action
-		if a.Name, a.Offset = name, offset; !yield(a, nil) {
+		a.Name, a.Offset = name, offset
+		if !yield(a, nil) {
 			return false
 		}
 	}

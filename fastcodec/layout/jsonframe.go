@@ -124,7 +124,8 @@ func (f *Frame) appendBodyFromJSON(dst []byte, o *jsonline.Object) ([]byte, erro
 	if err = cmp.Or(o.Err, err); err != nil {
 		return nil, err
 	}
-	if dst, err = m.AppendFromJSON(dst, text); o.Has("trailing") {
+	dst, err = m.AppendFromJSON(dst, text)
+	if o.Has("trailing") {
 		dst = append(dst, jsonline.Get[[]byte](o, "trailing")...)
 	}
 	return dst, cmp.Or(err, o.Err)

@@ -101,7 +101,8 @@ func (m *Message) nameRule(q *message.Query, s *message.Struct, f *message.Field
 		r.entity, r.id, r.plain = EntityTopic, r.keep(q, f), true
 		return r
 	case r.entity == EntityTopic, r.entity == EntityGroup, r.entity == EntityTransaction:
-		if r.plain = !r.allIfNull && !r.allIfEmpty; f == topic {
+		r.plain = !r.allIfNull && !r.allIfEmpty
+		if f == topic {
 			r.id = r.keep(q, id)
 		}
 	case r.entity == EntityResource:

@@ -198,7 +198,8 @@ func (r *nameRule) yield(body []byte, v *message.Values, yield func(Name, error)
 // yieldApart yields the text and the topic id of n as two Names, in wire order.
 func yieldApart(n Name, idAt int, yield func(Name, error) bool) bool {
 	id := Name{Entity: EntityTopic, Type: n.Type, ID: n.ID, Offset: idAt}
-	if n.ID = (fastcodec.UUID{}); idAt < n.Offset {
+	n.ID = fastcodec.UUID{}
+	if idAt < n.Offset {
 		n, id = id, n
 	}
 	return yield(n, nil) && yield(id, nil)

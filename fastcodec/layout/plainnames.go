@@ -80,7 +80,8 @@ func (r *nameRule) yieldResources(body []byte, s *message.Scanner, yield func(Na
 		if t := int8(body[n.Offset-1]); t != n.Type || n.Entity == NoEntity {
 			n.Type, n.Entity = t, r.typeOf(t).entity
 		}
-		if n.Text = body[start:end:end]; !yield(n, nil) {
+		n.Text = body[start:end:end]
+		if !yield(n, nil) {
 			return false
 		}
 		if d := s.Stride; s.Repeats > 0 {

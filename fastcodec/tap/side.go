@@ -46,7 +46,8 @@ func (s *side) lose(n int) {
 	if !s.synced {
 		s.need = 0 // the search has to end
 	}
-	if n = max(n, 0); !s.gap {
+	n = max(n, 0)
+	if !s.gap {
 		s.gap, s.missing = true, n
 	} else if s.missing > 0 && n > 0 {
 		s.missing += n

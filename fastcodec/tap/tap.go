@@ -457,12 +457,16 @@ func (t *Tap) takeResponse(end, request int, err error) {
 	if request < 0 || !t.inflight.at(request).token {
 		t.lastID = idAt(s.b)
 	}
-	if s.inStep = false; request >= 0 {
+	s.inStep = false
+	if request >= 0 {
 		t.lost, t.unknown, t.found = request, t.early.n, true
 		t.offset, t.size, t.fault = s.offset(), end, err
 		t.payload = s.takePayload(end)
 		s.inStep = !s.unsure
-	} else if t.early.push(s); t.early.n > pairMost || t.early.n > 1 && len(t.early.b) > earlyMost {
+		return
+	}
+	t.early.push(s)
+	if t.early.n > pairMost || t.early.n > 1 && len(t.early.b) > earlyMost {
 		t.unknown = 1
 	}
 }
