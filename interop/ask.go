@@ -158,7 +158,9 @@ func (x *interop) askAll(address, config string, bodies map[fastcodec.APIKey]str
 			if failed != nil && !reads && strings.Contains(failed.Error(), "can change a cluster") {
 				break
 			}
-			if err, responses = errors.Join(err, failed), responses+1; version == api.MinVersion {
+			err = errors.Join(err, failed)
+			responses++
+			if version == api.MinVersion {
 				apis++
 			}
 		}

@@ -36,7 +36,8 @@ func (e *editor) mapRecords(o *message.Op, f func(records.Record, *records.Edit)
 		m, options := mappers.Get().(*records.Mapper), &e.rewriter.edits.Records
 		m.Budget, m.MaxDecompressed = options.Budget, max(options.Budget, records.DefaultMaxDecompressed)
 		m.Strict = options.Strict && !r.response
-		if m.Level = options.RequestLevel; r.response {
+		m.Level = options.RequestLevel
+		if r.response {
 			m.Level = max(options.ResponseLevel, 1)
 		}
 		e.mapper = m
@@ -232,7 +233,8 @@ func (e *editor) failRecords(off int, err error) int {
 func causeOf(err error, code fastcodec.ErrorCode) partial.Cause {
 	why, coded := partial.Cause{Code: code}, code.Err()
 	if at := (*records.Error)(nil); errors.As(err, &at) && errors.Is(at.Err, coded) {
-		if err = at.Err; code != fastcodec.CodeUnknownTopicID { // that is no record's fault
+		err = at.Err
+		if code != fastcodec.CodeUnknownTopicID { // that is no record's fault
 			why.Record = int32(at.Record) + 1
 		}
 	}

@@ -102,7 +102,8 @@ func appendConfined(dst, head, text []byte) (_ []byte, ok bool) {
 		default:
 			atStart, anchored = false, false
 		}
-		if dst = append(dst, token...); hasPrefix(token, `\Q`) && !bytes.HasSuffix(token, []byte(`\E`)) {
+		dst = append(dst, token...)
+		if hasPrefix(token, `\Q`) && !bytes.HasSuffix(token, []byte(`\E`)) {
 			dst = append(dst, `\E`...)
 		}
 	}

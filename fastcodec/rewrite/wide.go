@@ -74,7 +74,8 @@ func (e *editor) cursor(b []byte, o *message.Op, off int) int {
 		e.splice(o, off, start, end, e.rewriter.cursors.Open(e.scratch(off, 3*len(name)), name))
 		return end
 	}
-	if r.element = r.response; !r.response || e.comesBack(name, off) {
+	r.element = r.response
+	if !r.response || e.comesBack(name, off) {
 		if !r.named {
 			return end
 		}

@@ -43,7 +43,8 @@ func readValues(c *kgo.Client, want ...string) error {
 		}
 		fetches.EachRecord(func(r *kgo.Record) { got = append(got, string(r.Value)) })
 	}
-	if slices.Sort(got); !slices.Equal(got, want) {
+	slices.Sort(got)
+	if !slices.Equal(got, want) {
 		return fmt.Errorf("read %q, want %q", got, want)
 	}
 	return nil
@@ -62,7 +63,8 @@ func gateway(bootstrap string) {
 		sent := make(chan error, 1)
 		c.Produce(ctx, &kgo.Record{Topic: secret, Value: []byte("secret")}, func(_ *kgo.Record, err error) { sent <- err })
 		time.Sleep(200 * time.Millisecond) // lets the first record go ahead
-		if expect(nil, sendOne(c, own, "plain")); len(sent) > 0 {
+		expect(nil, sendOne(c, own, "plain"))
+		if len(sent) > 0 {
 			log.Panic("the other topic has waited for the key")
 		}
 		expect(nil, <-sent)

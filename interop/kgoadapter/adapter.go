@@ -43,7 +43,8 @@ type call struct {
 // SetVersion encodes the request. After cancel, kgo sends nothing.
 func (c *call) SetVersion(v int16) {
 	var err error
-	if c.version = v; v < c.lowest {
+	c.version = v
+	if v < c.lowest {
 		c.cancel(fmt.Errorf("%v request needs v%d, not v%d: %w", c.req.APIKey(), c.lowest, v, fastcodec.ErrNotInVersion))
 	} else if c.body, err = c.req.AppendTo(nil, v); err != nil {
 		c.cancel(err)

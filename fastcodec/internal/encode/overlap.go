@@ -57,7 +57,8 @@ func (m *Memory) BorrowMore(body []byte) {
 	b := borrowed{extentOf(body), headOf(body)}
 	m.marks.Add(body)
 	m.Shared = m.Shared || m.Copied
-	if m.Parsed, m.Copied = true, false; m.hull.end == 0 {
+	m.Parsed, m.Copied = true, false
+	if m.hull.end == 0 {
 		m.hull, m.head = b.extent, b.head
 		return
 	}

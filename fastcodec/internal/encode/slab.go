@@ -59,7 +59,8 @@ func Grow[T any](slab *Slab[T], s []T) []T {
 		return slab.Used[at-n : at : end]
 	}
 	grown := Take(slab, max(2*n, least))
-	if slab.Gaps += Span(s); at > 4096 {
+	slab.Gaps += Span(s)
+	if at > 4096 {
 		slab.Old = nil // they may hold only arrays that have moved; a CopyTo after this allocates
 	}
 	return grown[:copy(grown, s)]

@@ -158,7 +158,8 @@ func (q *Query) step(f *Field) scanStep {
 func (scan *Scan) flat() bool {
 	reports := 0
 	for _, step := range scan.steps {
-		if reports += len(step.reports); step.kind > scanSpan {
+		reports += len(step.reports)
+		if step.kind > scanSpan {
 			return false
 		}
 	}
@@ -203,7 +204,8 @@ func (s *Scanner) run(b []byte, scan *Scan, off, n int, report func(int) bool) i
 	for ; n > 0; n-- {
 		for i := range scan.steps {
 			step := &scan.steps[i]
-			if off += step.fixed; step.skip != nil {
+			off += step.fixed
+			if step.skip != nil {
 				off = s.reader.Read(b, step.skip, off, 1, nil)
 			}
 			if uint(off) > uint(len(b)) {
@@ -226,7 +228,8 @@ func (s *Scanner) run(b []byte, scan *Scan, off, n int, report func(int) bool) i
 					}
 					return Malformed
 				}
-				if off = end; start == 0 {
+				off = end
+				if start == 0 {
 					end = 0
 				}
 				s.Values[step.slot] = Value{at, int32(start), int32(end)}
@@ -246,7 +249,8 @@ func (s *Scanner) run(b []byte, scan *Scan, off, n int, report func(int) bool) i
 					}
 					continue
 				}
-				if off = next; count < 0 {
+				off = next
+				if count < 0 {
 					next = 0
 				}
 				s.Values[step.slot] = Value{at, int32(next), int32(next)}
@@ -259,7 +263,8 @@ func (s *Scanner) run(b []byte, scan *Scan, off, n int, report func(int) bool) i
 				return off
 			}
 			for _, number := range step.reports {
-				if s.Reported = int32(off); !report(number) {
+				s.Reported = int32(off)
+				if !report(number) {
 					return Stopped
 				}
 				off = int(s.Reported) // NextString moves it
@@ -323,7 +328,8 @@ func (s *Scanner) structure(b []byte, step *scanStep, off int, report func(int) 
 		if next < 0 {
 			return s.reader.failUvarint(b, off)
 		}
-		if off = next; marker == 0 {
+		off = next
+		if marker == 0 {
 			return off
 		}
 	case off == len(b):

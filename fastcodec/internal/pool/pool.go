@@ -154,7 +154,8 @@ func (b *Buffer) putOutgrown() {
 // Release invalidates the content, and returns all blocks to their pools.
 func (b *Buffer) Release() {
 	if block := b.Block; block != nil {
-		if b.Block = nil; b.moves > 0 {
+		b.Block = nil
+		if b.moves > 0 {
 			b.putOutgrown()
 		}
 		Put(block)

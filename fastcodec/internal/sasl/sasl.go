@@ -196,11 +196,13 @@ func (a *State) Response(key fastcodec.APIKey, version int16, body []byte) error
 	case "SCRAM-SHA-256", "SCRAM-SHA-512":
 		a.Left = 2
 	case gssapi:
-		if a.Left = 0; a.version == 0 {
+		a.Left = 0
+		if a.version == 0 {
 			a.Phase = gssapiTokens
 		}
 	default:
-		if a.Left = 0; a.version == 0 {
+		a.Left = 0
+		if a.version == 0 {
 			return ErrMechanism
 		}
 	}
