@@ -34,7 +34,7 @@ var moreRequests = []verdicts.Request{
 	{API: "DescribeCluster", Case: "operations", Body: []byte(`{"includeClusterAuthorizedOperations":true}`)},
 	{API: "DescribeGroups", Case: "operations", Body: []byte(`{"groups":["p.group","q.group"],"includeAuthorizedOperations":true}`)},
 	{API: "ConsumerGroupDescribe", Case: "operations", Body: []byte(`{"groupIds":["p.groupC","q.group"],"includeAuthorizedOperations":true}`)},
-	{API: "OffsetFetch", Case: "by id", Version: 10, Body: []byte(`{"groups":[{"groupId":"p.group","topics":[{"topicId":"` + verdicts.TopicID.String() + `","partitionIndexes":[0]}]}]}`)},
+	{API: "OffsetFetch", Case: "by id", Version: 10, Body: []byte(`{"groups":[{"groupId":"p.group","topics":[{"topicId":"` + inJSON(verdicts.TopicID) + `","partitionIndexes":[0]}]}]}`)},
 	{API: "OffsetFetch", Case: "all by id", Version: 10, Body: []byte(`{"groups":[{"groupId":"p.group","topics":null}]}`)},
 	{API: "AddPartitionsToTxn", Case: "to v3", Body: []byte(`{"v3AndBelowTransactionalId":"p.txn","v3AndBelowTopics":[{"name":"q.topic","partitions":[0]},{"name":"p.topic","partitions":[0]}]}`)},
 	{API: "ListOffsets", Case: "mixed", Body: []byte(`{"replicaId":-1,"topics":[{"name":"q.topic","partitions":[{}]},{"name":"p.topic","partitions":[{}]}]}`)},
@@ -65,6 +65,7 @@ type comparison struct {
 
 	created         []string // what was asked, by the number in the new topic's name
 	equal, stricter int
+	refusalsByID    map[fastcodec.APIKey]bool // the APIs whose refusals were compared in all fields
 	differences     []error
 }
 
@@ -74,8 +75,8 @@ func (x *interop) rights() (err error) {
 	if err != nil {
 		return err
 	}
-	c := &comparison{interop: x, acls: append(acls, moreACLs()...)}
-	for _, r := range append(recorded, moreRequests...) {
+	c := &comparison{interop: x, acls: append(acls, moreACLs()...), refusalsByID: map[fastcodec.APIKey]bool{}}
+	for _, r := range slices.Concat(recorded, moreRequests, requestsByID) {
 		if last := len(c.requests) - 1; last >= 0 && c.requests[last][0].API == r.API && c.requests[last][0].Case == r.Case {
 			c.requests[last] = append(c.requests[last], r)
 		} else {
@@ -115,6 +116,7 @@ func (x *interop) rights() (err error) {
 	if err := errors.Join(append(c.differences, until(x.ctx, "the same topics are created", c.sameTopics))...); err != nil {
 		return err
 	}
+	fmt.Printf("rights: the refusals of %d APIs that take topic ids equal the broker's in all fields\n", len(c.refusalsByID))
 	fmt.Printf("rights: %d users, %d verdicts of Permit equal the broker's, %d are stricter, %.0f s\n", len(users), c.equal, c.stricter, time.Since(begun).Seconds())
 	return nil
 }
@@ -184,6 +186,9 @@ func (c *comparison) compareAs(user string) error {
 	defer permit.Close()
 	for _, forms := range c.requests {
 		r := forms[0]
+		if r.Case == deletesByID && user != "none" {
+			continue
+		}
 		m, err := layout.Named(r.API+"Request", r.Version)
 		if err != nil {
 			return err
@@ -223,6 +228,9 @@ func (c *comparison) compareAs(user string) error {
 			}
 		}
 	}
+	if user == "none" {
+		return c.checkRefusalsByID(permit)
+	}
 	return nil
 }
 
@@ -242,8 +250,13 @@ var groupSuffixes = map[fastcodec.APIKey]string{fastcodec.ConsumerGroupHeartbeat
 var preceding = map[fastcodec.APIKey]fastcodec.APIKey{fastcodec.ShareAcknowledge: fastcodec.ShareFetch, fastcodec.DeleteACLs: fastcodec.CreateACLs}
 
 // verdict sends a request, and returns the codes of failed authorization and what the response shows.
+// For a refused request with topic ids, that is all its fields.
 func (c *comparison) verdict(conn *client.Conn, side string, forms []verdicts.Request, key fastcodec.APIKey, version int16) (string, error) {
-	if first, ok := preceding[key]; ok {
+	first, ok := preceding[key]
+	if forms[0].Case == acknowledges {
+		first, ok = key, true
+	}
+	if ok {
 		i := slices.IndexFunc(c.requests, func(r []verdicts.Request) bool { return r[0].API == first.String() })
 		if _, err := c.verdict(conn, side, c.requests[i], first, version); err != nil {
 			return "", err
@@ -258,7 +271,7 @@ func (c *comparison) verdict(conn *client.Conn, side string, forms []verdicts.Re
 	if key == fastcodec.DeleteGroups || forms[0].Case == "missing internal topic" || forms[0].Case == "regular expression" {
 		group = fresh
 	}
-	names := strings.NewReplacer(verdicts.TopicID.String(), c.topicID.String(), "p.new", fresh, `"p.group"`, `"`+group+`"`,
+	names := strings.NewReplacer(inJSON(verdicts.TopicID), inJSON(c.topicID), "p.new", fresh, `"p.group"`, `"`+group+`"`,
 		"group.version", "none")
 	var objects []json.RawMessage
 	for _, r := range forms {
@@ -279,7 +292,15 @@ func (c *comparison) verdict(conn *client.Conn, side string, forms []verdicts.Re
 	response, _ := layout.For(key, true, version)
 	codes, err := verdicts.Denials(response, body)
 	text, _, jsonErr := response.AppendJSON(nil, body)
-	all := shown.FindAll(bytes.ReplaceAll(text, []byte(c.topicID.String()), []byte("p.topic")), -1)
+	if len(codes) > 0 && comparesFields(forms[0], key, version) {
+		c.refusalsByID[key] = true
+		text = bytes.ReplaceAll(text, []byte(fresh), []byte("p.new"))
+		return fmt.Sprintf("%v %s", codes, incidental.ReplaceAll(text, nil)), errors.Join(err, jsonErr)
+	}
+	if key == fastcodec.ShareFetch { // it lists an allowed partition only if that is ready in time
+		text = nil
+	}
+	all := shown.FindAll(bytes.ReplaceAll(text, []byte(inJSON(c.topicID)), []byte("p.topic")), -1)
 	slices.SortFunc(all, bytes.Compare)
 	return fmt.Sprintf("%v %s", codes, slices.CompactFunc(all, bytes.Equal)), errors.Join(err, jsonErr)
 }

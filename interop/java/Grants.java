@@ -1,4 +1,5 @@
 // Consumers whose right to a topic is revoked and granted again. grants.go describes the arguments.
+import java.io.*;
 import java.time.Duration;
 import java.util.*;
 import java.util.concurrent.*;
@@ -9,6 +10,7 @@ import org.apache.kafka.clients.producer.*;
 import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.acl.*;
 import org.apache.kafka.common.config.ConfigResource;
+import org.apache.kafka.common.errors.InvalidRecordStateException;
 import org.apache.kafka.common.errors.TopicAuthorizationException;
 import org.apache.kafka.common.resource.*;
 import org.apache.kafka.common.serialization.StringDeserializer;
@@ -16,17 +18,22 @@ import org.apache.kafka.common.serialization.StringDeserializer;
 public class Grants {
     static Admin admin;
     static Producer<String, String> producer;
+    static final Set<String> replies = ConcurrentHashMap.newKeySet();
+    static final int ACLS = -1;
 
     final Map<String, Object> config;
+    final int proxy; // its number, or ACLS for none
     final boolean permit;
     final String name, open, guarded;
     final Set<String> values = new HashSet<>();
     Function<Duration, ConsumerRecords<String, String>> poll;
     int errors;
 
-    Grants(String name, String bootstrap, boolean permit) throws Exception {
+    Grants(String name, String[] args, int proxy) throws Exception {
         this.name = name;
-        this.permit = permit;
+        this.proxy = proxy;
+        permit = proxy != ACLS;
+        String bootstrap = permit ? args[2 + proxy] : args[1];
         open = name + ".open";
         guarded = name + ".guarded";
         config = Client.config("bootstrap.servers", bootstrap, "group.id", name, "key.deserializer", StringDeserializer.class, "value.deserializer", StringDeserializer.class);
@@ -43,9 +50,14 @@ public class Grants {
 
     void deny(AclOperation operation, boolean denied) throws Exception {
         var acl = acl(ResourceType.TOPIC, guarded, operation, AclPermissionType.DENY);
-        if (permit) System.out.println("deny " + guarded + " " + (denied ? operation.code() : 0));
+        if (permit) System.out.println("deny " + proxy + " " + guarded + " " + (denied ? operation.code() : 0));
         else if (denied) admin.createAcls(List.of(acl)).all().get();
         else admin.deleteAcls(List.of(acl.toFilter())).all().get();
+    }
+
+    void restartProxy(boolean denied) {
+        System.out.println("restart " + proxy + " " + guarded + " " + (denied ? AclOperation.ALL.code() : 0));
+        until("the new proxy", () -> replies.contains("restarted " + proxy));
     }
 
     void produce(int round) throws Exception {
@@ -73,6 +85,7 @@ public class Grants {
         try (var c = new KafkaShareConsumer<String, String>(config)) {
             c.setAcknowledgementCommitCallback((offsets, e) -> {
                 if (e != null && offsets.keySet().stream().anyMatch(p -> p.topic().equals(open))) lost.add(e);
+                if (permit && e instanceof InvalidRecordStateException) lost.add(e); // the response had no result
                 offsets.forEach((p, some) -> { if (p.topic().equals(open)) acknowledged.addAll(some); });
             });
             c.subscribe(List.of(open, guarded));
@@ -87,13 +100,17 @@ public class Grants {
                 Client.want(!values.contains(guarded + round), name + " read without the right");
                 deny(AclOperation.READ, false);
                 until("the granted topic", () -> values.contains(guarded + round));
+                // The next revocation comes while the request with its acknowledgement waits at the broker.
+                long sent = System.currentTimeMillis() + 100;
+                until("a moment", () -> System.currentTimeMillis() > sent);
             }
         }
         Client.want(lost.isEmpty(), name + " lost acknowledgements: " + lost);
         return null;
     }
 
-    // The member's assignment changes while it may not even describe one of its topics.
+    // The member's assignment changes while it may not even describe one of its topics. Before that, the
+    // proxy is restarted.
     Void consumer() throws Exception {
         config.putAll(Map.of("group.protocol", "consumer", "auto.offset.reset", "earliest"));
         try (var c = new KafkaConsumer<String, String>(config)) {
@@ -103,11 +120,68 @@ public class Grants {
             until("both topics", () -> values.size() == 2);
             deny(AclOperation.ALL, true);
             until("repeated errors", () -> errors >= 3);
+            if (permit) restartProxy(true);
             admin.createPartitions(Map.of(open, NewPartitions.increaseTo(2))).all().get();
             until("the new partition", () -> c.assignment().contains(new TopicPartition(open, 1)));
             deny(AclOperation.ALL, false);
             produce(1);
             until("the granted topic", () -> values.size() == 4);
+        }
+        return null;
+    }
+
+    KafkaConsumer<String, String> byPattern() {
+        config.putAll(Map.of("group.protocol", "consumer", "auto.offset.reset", "earliest"));
+        var c = new KafkaConsumer<String, String>(config);
+        c.subscribe(new SubscriptionPattern(name.replace(".", "\\.") + "\\..*"));
+        return c;
+    }
+
+    Set<String> assignedTopics(KafkaConsumer<String, String> c) {
+        var topics = new HashSet<String>();
+        c.assignment().forEach(p -> topics.add(p.topic()));
+        return topics;
+    }
+
+    // While a topic is denied, the member asks for its id, and a second member comes and goes.
+    Void patternAndRebalance() throws Exception {
+        config.put("metadata.max.age.ms", 1000); // in place of five minutes
+        try (var c = byPattern()) {
+            poll = c::poll;
+            produce(0);
+            until("both topics", () -> values.size() == 2);
+            c.commitSync();
+            deny(AclOperation.ALL, true);
+            long refreshed = System.currentTimeMillis() + 3000;
+            until("new metadata", () -> errors >= 3 && System.currentTimeMillis() > refreshed);
+            try (var second = byPattern()) {
+                poll = time -> {
+                    second.poll(Duration.ZERO);
+                    return c.poll(time);
+                };
+                until("a rebalance", () -> c.assignment().size() < 2);
+            }
+            poll = c::poll;
+            produce(1);
+            until("the allowed topic alone", () -> values.contains(open + 1) && assignedTopics(c).equals(Set.of(open)));
+            deny(AclOperation.ALL, false);
+            produce(2);
+            until("both topics after the grant", () -> values.size() == 6);
+        }
+        return null;
+    }
+
+    // The topic is left out of the member's assignment, and only the next proxy allows it.
+    Void patternAndRestart() throws Exception {
+        deny(AclOperation.ALL, true);
+        try (var c = byPattern()) {
+            poll = c::poll;
+            produce(0);
+            until("the allowed topic", () -> values.contains(open + 0));
+            Client.want(assignedTopics(c).equals(Set.of(open)), name + " is assigned " + c.assignment());
+            restartProxy(false);
+            produce(1);
+            until("both topics after the restart", () -> values.size() == 4);
         }
         return null;
     }
@@ -119,8 +193,10 @@ public class Grants {
         admin.createAcls(List.of(acl(ResourceType.TOPIC, "grants.", AclOperation.ALL, AclPermissionType.ALLOW),
             acl(ResourceType.GROUP, "grants.", AclOperation.ALL, AclPermissionType.ALLOW))).all().get();
         List<Callable<Void>> all = List.of(
-            new Grants("grants.acls.share", args[1], false)::share, new Grants("grants.acls.consumer", args[1], false)::consumer,
-            new Grants("grants.permit.share", args[2], true)::share, new Grants("grants.permit.consumer", args[2], true)::consumer);
+            new Grants("grants.acls.share", args, ACLS)::share, new Grants("grants.acls.consumer", args, ACLS)::consumer,
+            new Grants("grants.permit.share", args, 0)::share, new Grants("grants.permit.consumer", args, 1)::consumer,
+            new Grants("grants.permit.rebalance", args, 2)::patternAndRebalance, new Grants("grants.permit.restart", args, 3)::patternAndRestart);
+        new Thread(() -> new BufferedReader(new InputStreamReader(System.in)).lines().forEach(replies::add)).start();
         int failures = 0;
         for (var result : Executors.newCachedThreadPool().invokeAll(all)) {
             try {
