@@ -29,7 +29,7 @@ import (
 // Rows have names such as "lz4, JSON, 16 KB, build". Without -rows, these are timed, and these
 // only compared in size.
 var (
-	usualRows = regexp.MustCompile(`, (JSON|Avro), \d+ [KM]B,|^none, (JSON|Avro|orders), 1-3 records, build`)
+	usualRows = regexp.MustCompile(`, (JSON|Avro), \d+ [KM]B,|^none, (JSON|Avro|orders), 1-3 records, build|^zstd, (JSON with )?base64, \d+ [KM]B, build`)
 	sizeRows  = regexp.MustCompile(`^(gzip|snappy|lz4|zstd), (JSON|Avro|base64|base32|hex|floats|JSON with base64), \d+ [KM]B, build`)
 )
 

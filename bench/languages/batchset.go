@@ -12,7 +12,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/records"
 )
 
-// A batchSize says how a set is divided into batches. A set has at least 1 MB, which is too much
+// A batchSize says how a set is divided into batches. A set has thousands of records, too many
 // for the branch predictor to learn.
 type batchSize struct {
 	name    string
