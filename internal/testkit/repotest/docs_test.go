@@ -56,9 +56,6 @@ func snippets(t *testing.T, name string, imports map[string]string) string {
 	text := read(t, name)
 	head, body := "package page\n", ""
 	for _, at := range regexp.MustCompile("(?s)```go\r?\n(.*?)```").FindAllStringSubmatchIndex(text, -1) {
-		if name == "docs/kmsg.md" && strings.Contains(text[at[2]:at[3]], "kmsg.") {
-			continue // it needs franz-go: interop/kgoadapter compiles and runs it
-		}
 		body += fmt.Sprintf("\n//line %s:%d\n%s", name, 1+strings.Count(text[:at[2]], "\n"), text[at[2]:at[3]])
 	}
 	if body == "" {
