@@ -38,8 +38,8 @@ func refillOver(t *testing.T, h *fastcodec.RequestHeader, mine []byte) {
 	}
 }
 
-// The race detector reports a refill that reads what the other goroutine writes.
-func TestRefillsDoNotReadTheEndOfAnAssignedSlice(t *testing.T) {
+// The race detector reports a refill that depends on what the other goroutine writes.
+func TestAnotherGoroutineWritesTheSpareCapacityOfAnAssignedSlice(t *testing.T) {
 	var b records.Builder
 	defer b.Release()
 	b.Begin(records.NewBatchHeader())
@@ -51,20 +51,25 @@ func TestRefillsDoNotReadTheEndOfAnAssignedSlice(t *testing.T) {
 		t.Fatal(err, r.Err())
 	}
 	h := header(t, "app")
-	for _, size := range []int{16, 23, 47, 95, 100, 4096} {
-		buffer, headers, tags := make([]byte, size), make([]records.Header, size+1), make([]fastcodec.Tag, size+1)
-		var wg sync.WaitGroup
-		wg.Go(func() {
-			copy(buffer[size-8:], "received")
-			headers[size].Key = buffer
-			tags[size].Number = 1
-		})
-		refillOver(t, h, buffer[:7])
-		h.CopyTo(&fastcodec.RequestHeaderData{UnknownTags: tags[:1]})
-		r.Record().Fill(&records.RecordData{Headers: headers[:2]})
-		wg.Wait()
-		if buffer[0] != 0 || headers[0].Key != nil || tags[0].Data != nil {
-			t.Errorf("size %d: a refill wrote to an assigned slice", size)
+	for capacity := 3; capacity <= 200; capacity++ {
+		for start := range 4 {
+			buffer := make([]byte, start+capacity)[start:]
+			headers, tags := make([]records.Header, capacity), make([]fastcodec.Tag, capacity)
+			var wg sync.WaitGroup
+			wg.Go(func() {
+				for i := 2; i < capacity; i++ {
+					buffer[i] = 'x'
+					headers[i] = records.Header{Key: make([]byte, 8), Value: make([]byte, 1)}
+					tags[i] = fastcodec.Tag{Number: uint32(capacity), Data: buffer[:2]}
+				}
+			})
+			refillOver(t, h, buffer[:2])
+			h.CopyTo(&fastcodec.RequestHeaderData{UnknownTags: tags[:2]})
+			r.Record().Fill(&records.RecordData{Headers: headers[:2]})
+			wg.Wait()
+			if buffer[0] != 0 || headers[0].Key != nil || tags[0].Data != nil {
+				t.Errorf("capacity %d: a refill wrote to an assigned slice", capacity)
+			}
 		}
 	}
 }
