@@ -217,8 +217,10 @@ func TestLargeFramesAllocateNothingAndForceNoCollection(t *testing.T) {
 	}
 	for _, size := range []int{40 << 10, 240 << 10, 1000 << 10, 16 << 20} {
 		t.Run(fmt.Sprint(size), func(t *testing.T) {
+			rounds := 25
 			if size > 1<<20 {
 				testenv.Load(t)
+				rounds = 5 // so that several counts fit between two sweeps of the pipes, which allocate a timer
 			}
 			for name, j := range bulkJobs() {
 				client, broker := j.trips(t, size)
@@ -239,9 +241,9 @@ func TestLargeFramesAllocateNothingAndForceNoCollection(t *testing.T) {
 				}
 				var before, after runtime.MemStats
 				runtime.ReadMemStats(&before)
-				n := testenv.Allocations(25, round)
+				n := testenv.Allocations(rounds, round)
 				if runtime.ReadMemStats(&after); n > 0 || after.NumForcedGC > before.NumForcedGC {
-					t.Errorf("%s: %v allocations in 25 rounds, %d forced collections", name, n, after.NumForcedGC-before.NumForcedGC)
+					t.Errorf("%s: %v allocations in %d rounds, %d forced collections", name, n, rounds, after.NumForcedGC-before.NumForcedGC)
 				}
 				e.client.Close()
 			}

@@ -227,7 +227,7 @@ func TestMergedResponsesAllocateNothing(t *testing.T) {
 	req.AddPartition(nil, ownID, 1)
 	c := newTrial(t, newProxy(t, Options{Handler: Chain(denying(), handle(fastcodec.Fetch, func(r *Request) { r.RefusePartition(ownTopic, 1, 44) }))}))
 	c.ask(fastcodec.Fetch, 15, req).wantResults("#a1=7 #a1=44 #b1=29")
-	c.fromClient(bytes.Repeat(parcel{t, fastcodec.Fetch, 15, false, encoded(t, req, 15)}.frame(1), 10*runs+1))
+	c.fromClient(bytes.Repeat(parcel{t, fastcodec.Fetch, 15, false, encoded(t, req, 15)}.frame(1), testenv.MaxCounts*runs+1))
 	out := c.seen[0].served().frame(1)
 	if n := testenv.Allocations(runs, func() {
 		if step := c.s.fromBroker(out); !bytes.Equal(step.send, c.toClient) {

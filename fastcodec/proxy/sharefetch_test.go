@@ -184,7 +184,7 @@ func TestMergedShareFetchResponsesAllocateNothing(t *testing.T) {
 	out := parcel{t, fastcodec.ShareFetch, 1, true, encoded(t, sharedRecords(t, 0, ownID), 1)}
 	c.broker = func(parcel) []byte { return out.body }
 	c.ask(fastcodec.ShareFetch, 1, req)
-	c.fromClient(bytes.Repeat(parcel{t, fastcodec.ShareFetch, 1, false, encoded(t, req, 1)}.frame(1), 10*runs+1))
+	c.fromClient(bytes.Repeat(parcel{t, fastcodec.ShareFetch, 1, false, encoded(t, req, 1)}.frame(1), testenv.MaxCounts*runs+1))
 	frame := out.frame(1)
 	if n := testenv.Allocations(runs, func() {
 		if step := c.s.fromBroker(frame); !bytes.Equal(step.send, c.toClient) {

@@ -12,6 +12,7 @@ func TestAllocationsAreNotRoundedDown(t *testing.T) {
 		"never":            {func(int) bool { return false }, 0},
 		"while warming up": {func(call int) bool { return call < 5 || call == 150 || call == 250 }, 0},
 		"once in 100":      {func(call int) bool { return call%100 == 0 }, 1},
+		"in some counts":   {func(call int) bool { return call%150 == 1 }, 1},
 		"always":           {func(int) bool { return true }, 100},
 	} {
 		call := 0
