@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"math"
 	"runtime"
 	"slices"
 	"strings"
@@ -134,21 +135,39 @@ func (r *Replayer) frame(f *capture.Frame) error {
 // time measures a frame that has passed, so that all objects have their memory.
 func (r *Replayer) time(w *row, p *parts, c *all.Codec) {
 	repeat := min(r.Repeat, 1+timedBytes/len(p.frame.Data))
-	var before, after runtime.MemStats
-	w.timed++
-	runtime.ReadMemStats(&before)
-	w.decode += fastest(repeat, func() {
-		p.parseHeader()
-		_ = r.parse(p, c)
+	var decoding, copying, encoding float64
+	w.allocs += allocationsPerCall(rounds*repeat, func() {
+		decoding = fastest(repeat, func() {
+			p.parseHeader()
+			_ = r.parse(p, c)
+		})
+		copying = fastest(repeat, func() { r.copy(p, c) })
+		encoding = fastest(repeat, func() { _ = r.write(p) })
 	})
-	w.copy += fastest(repeat, func() { r.copy(p, c) })
-	w.encode += fastest(repeat, func() { _ = r.write(p) })
-	runtime.ReadMemStats(&after)
-	// The integer division drops what the runtime itself allocates now and then.
-	w.allocs += float64((after.Mallocs - before.Mallocs) / uint64(rounds*repeat))
+	w.timed++
+	w.decode += decoding
+	w.copy += copying
+	w.encode += encoding
 }
 
-const rounds = 3
+const (
+	rounds    = 3
+	maxCounts = 5
+)
+
+// allocationsPerCall returns the allocations of measure, divided by the calls that it makes. The
+// runtime itself allocates now and then, so a count above 0 is repeated, and the lowest one is used.
+func allocationsPerCall(calls int, measure func()) float64 {
+	lowest := uint64(math.MaxUint64)
+	var before, after runtime.MemStats
+	for i := 0; i < maxCounts && lowest > 0; i++ {
+		runtime.ReadMemStats(&before)
+		measure()
+		runtime.ReadMemStats(&after)
+		lowest = min(lowest, after.Mallocs-before.Mallocs)
+	}
+	return float64(lowest) / float64(calls)
+}
 
 // fastest returns the time of one call of do in ns, in the fastest of some rounds.
 func fastest(repeat int, do func()) float64 {
@@ -205,6 +224,9 @@ func (r *row) cells(name, version string) []string {
 		return fmt.Sprintf(format, sum/float64(r.timed))
 	}
 	allocs := mean(r.allocs, "%.2f")
+	if allocs == "0.00" && r.allocs > 0 {
+		allocs = "0.01" // only no allocation at all is shown as 0
+	}
 	allocs = strings.TrimSuffix(allocs, ".00")
 	return []string{name, version, fmt.Sprint(r.frames), fmt.Sprint(r.bytes),
 		mean(r.decode, "%.0f"), mean(r.copy, "%.0f"), mean(r.encode, "%.0f"), allocs,
