@@ -30,7 +30,7 @@ import (
 
 const (
 	grantsPort    = 29720 // of the first proxy; each has ten ports
-	grantsProxies = 4
+	grantsProxies = 5
 )
 
 // denial is an operation that a client may not do with a topic.

@@ -171,12 +171,18 @@ public class Grants {
         return null;
     }
 
-    // The topic is left out of the member's assignment, and only the next proxy allows it.
-    Void patternAndRestart() throws Exception {
+    // The topic is left out of the member's assignment, and only the next proxy allows it. Unless a
+    // client has listed the topics, the first proxy doesn't know their names when it gets the assignment.
+    Void patternAndRestart(boolean listed) throws Exception {
         deny(AclOperation.ALL, true);
+        produce(0);
+        if (listed) {
+            try (var other = Admin.create(config)) {
+                other.listTopics().names().get();
+            }
+        }
         try (var c = byPattern()) {
             poll = c::poll;
-            produce(0);
             until("the allowed topic", () -> values.contains(open + 0));
             Client.want(assignedTopics(c).equals(Set.of(open)), name + " is assigned " + c.assignment());
             restartProxy(false);
@@ -195,7 +201,9 @@ public class Grants {
         List<Callable<Void>> all = List.of(
             new Grants("grants.acls.share", args, ACLS)::share, new Grants("grants.acls.consumer", args, ACLS)::consumer,
             new Grants("grants.permit.share", args, 0)::share, new Grants("grants.permit.consumer", args, 1)::consumer,
-            new Grants("grants.permit.rebalance", args, 2)::patternAndRebalance, new Grants("grants.permit.restart", args, 3)::patternAndRestart);
+            new Grants("grants.permit.rebalance", args, 2)::patternAndRebalance,
+            () -> new Grants("grants.permit.restart", args, 3).patternAndRestart(true),
+            () -> new Grants("grants.permit.unlisted", args, 4).patternAndRestart(false));
         new Thread(() -> new BufferedReader(new InputStreamReader(System.in)).lines().forEach(replies::add)).start();
         int failures = 0;
         for (var result : Executors.newCachedThreadPool().invokeAll(all)) {
