@@ -318,7 +318,8 @@ func (c *comparison) sameTopics(ctx context.Context) (bool, error) {
 	some := false
 	for i, what := range c.created {
 		kafka, permit := topics.Has(fmt.Sprint("p.new-kafka-", i)), topics.Has(fmt.Sprint("p.new-permit-", i))
-		if some = some || kafka; kafka != permit {
+		some = some || kafka
+		if kafka != permit {
 			err = errors.Join(err, fmt.Errorf("%s: created by Kafka: %t, through Permit: %t", what, kafka, permit))
 		}
 	}

@@ -220,7 +220,7 @@ func TestLargeFramesAllocateNothingAndForceNoCollection(t *testing.T) {
 			rounds := 25
 			if size > 1<<20 {
 				testenv.Load(t)
-				rounds = 5 // so that several counts fit between two sweeps of the pipes, which allocate a timer
+				rounds = 5 // to save time
 			}
 			for name, j := range bulkJobs() {
 				client, broker := j.trips(t, size)

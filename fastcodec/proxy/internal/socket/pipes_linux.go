@@ -29,8 +29,9 @@ var maxPipes = sync.OnceValue(func() int {
 type pipePool struct {
 	mu       sync.Mutex
 	open     int
-	spares   []*pipe // oldest first
-	stale    int     // spares that were already there at the last sweep
+	spares   []*pipe     // oldest first
+	stale    int         // spares that were already there at the last sweep
+	timer    *time.Timer // of the sweeps
 	sweeping bool
 	refused  bool // by the system, since the last sweep
 }
@@ -51,7 +52,7 @@ func (p *pipePool) get() *pipe {
 	}
 	if !p.sweeping {
 		p.sweeping = true
-		time.AfterFunc(budget.SweepEvery, p.sweep)
+		p.sweepLater()
 	}
 	x := new(pipe)
 	if p.refused = unix.Pipe2(x[:], unix.O_CLOEXEC|unix.O_NONBLOCK) != nil; p.refused {
@@ -85,6 +86,14 @@ func (p *pipePool) close(x *pipe) {
 	p.open--
 }
 
+func (p *pipePool) sweepLater() {
+	if p.timer == nil {
+		p.timer = time.AfterFunc(budget.SweepEvery, p.sweep)
+	} else {
+		p.timer.Reset(budget.SweepEvery)
+	}
+}
+
 // sweep closes the pipes that nobody has used since the last sweep.
 func (p *pipePool) sweep() {
 	p.mu.Lock()
@@ -95,7 +104,7 @@ func (p *pipePool) sweep() {
 	p.spares = slices.Delete(p.spares, 0, p.stale)
 	p.stale, p.refused = len(p.spares), false
 	if p.sweeping = p.open > 0; p.sweeping {
-		time.AfterFunc(budget.SweepEvery, p.sweep)
+		p.sweepLater()
 	}
 }
 
