@@ -96,11 +96,11 @@ func hasStretchWithoutRepeats(b []byte) bool {
 	var seen wordTable
 	size := min(max(len(b)/32, minSampled), 1<<10)
 	for at := 0; at+size < len(b); at += min(max(at/2, size), maxStep) {
-		if lacksRepeats(b[at:at+size], &seen) {
+		if lacksRepeats(b[at:at+size], &seen, fewRepeats) {
 			return true
 		}
 	}
-	return lacksRepeats(b[len(b)-size:], &seen)
+	return lacksRepeats(b[len(b)-size:], &seen, fewRepeats)
 }
 
 // firstPart returns the length of b up to the first border between a long stretch with repeats and
@@ -111,7 +111,7 @@ func firstPart(b []byte) int {
 	partLacks := false // whether the first part lacks repeats
 	end := 0           // of the last step that was like the first part
 	for at := 0; at+minSampled <= len(b); at += step {
-		lacks := lacksRepeats(b[at:at+minSampled], &seen)
+		lacks := lacksRepeats(b[at:at+minSampled], &seen, framingRepeats)
 		switch {
 		case lacks == partLacks || end < long:
 			partLacks, end = lacks, at+step
@@ -126,12 +126,18 @@ func firstPart(b []byte) int {
 type wordTable [1 << 9]uint32
 
 // isDelimiter is 1 for bytes that are frequent in structured data, whether text or binary.
-var isDelimiter = [256]uint8{0: 1, ' ': 1, '"': 1, ',': 1, ':': 1}
+var isDelimiter = [256]uint8{0: 1, '\t': 1, ' ': 1, '"': 1, ',': 1, ':': 1}
+
+// The values for the slack of lacksRepeats.
+const (
+	fewRepeats     = 4  // ends the search within a few bytes of ordinary data
+	framingRepeats = 20 // passes over the framing and the key of a record
+)
 
 // lacksRepeats reports whether few positions of b repeat 4 bytes that seen has, and adds those that
-// it reads. It also counts delimiters. They reveal structure before the first repeat, so it reads
-// only a few bytes of ordinary data.
-func lacksRepeats(b []byte, seen *wordTable) bool {
+// it reads. It also counts delimiters, which reveal structure before the first repeat. It stops once
+// it has counted more than slack and a 16th of the bytes so far.
+func lacksRepeats(b []byte, seen *wordTable, slack int) bool {
 	found := 0
 	for i := range len(b) - 3 {
 		word := binary.LittleEndian.Uint32(b[i:])
@@ -141,7 +147,10 @@ func lacksRepeats(b []byte, seen *wordTable) bool {
 		}
 		*slot = word
 		found += int(isDelimiter[b[i]])
-		if found > 4+i/16 {
+		if word&0xc0c0f0 == 0x8080e0 { // UTF-8 of three bytes, as in scripts without spaces
+			found++
+		}
+		if found > slack+i/16 {
 			return false
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
+	"unicode/utf8"
 
 	"github.com/klauspost/compress/zstd"
 
@@ -75,6 +76,22 @@ func fillRows(r *rand.Rand, n int) (b []byte) {
 		b = binary.LittleEndian.AppendUint64(b, math.Float64bits(float64(100*r.IntN(20))))
 		b = append(b, []string{"\x0cFILLED", "\x06NEW", "\x12CANCELLED"}[r.IntN(3)]...)
 		b = binary.LittleEndian.AppendUint64(append(b, 0), r.Uint64())
+	}
+	return b
+}
+
+// fillTable returns numbers that are separated by tabs.
+func fillTable(r *rand.Rand, n int) (b []byte) {
+	for len(b) < n {
+		b = fmt.Appendf(b, "%.4f\t", 1000*r.Float64())
+	}
+	return b
+}
+
+// fillChinese returns text without spaces.
+func fillChinese(r *rand.Rand, n int) (b []byte) {
+	for len(b) < n {
+		b = utf8.AppendRune(b, 0x4e00+r.Int32N(3000))
 	}
 	return b
 }
@@ -255,8 +272,25 @@ func TestSamplesRecognizeRandomAndOrdinaryData(t *testing.T) {
 			if looksRandom(plain(fillFloat64)) && size > 1<<10 {
 				t.Errorf("%d bytes of floats in values of %d look random", size, valueSize)
 			}
-			if hasStretchWithoutRepeats(plain(fillJSON)) || hasStretchWithoutRepeats(plain(fillRows)) {
-				t.Errorf("%d bytes of JSON or rows in values of %d have a stretch without repeats", size, valueSize)
+			for name, fill := range map[string]filler{"JSON": fillJSON, "rows": fillRows, "a table": fillTable, "Chinese": fillChinese} {
+				if hasStretchWithoutRepeats(plain(fill)) {
+					t.Errorf("%d bytes of %s in values of %d have a stretch without repeats", size, name, valueSize)
+				}
+			}
+		}
+	}
+}
+
+// Where the period of the records divides the step of the samples, many in a row hit their framing.
+func TestFramingIsNoBorder(t *testing.T) {
+	var b Builder
+	defer b.Release()
+	for name, fill := range fillers {
+		for size := 20_000; size <= 100_000; size += 10_000 {
+			plain := buildValues(t, &b, None, mixedValues(fill, mixtures["before JSON"], size)).data[BatchHeaderSize:]
+			want := bytes.Index(plain, []byte(`{"id":`))
+			if got := firstPart(plain); got < want-1<<10 || got > want+1<<10 {
+				t.Errorf("%s, %d bytes: a border at %d, want %d", name, size, got, want)
 			}
 		}
 	}
@@ -295,7 +329,7 @@ func TestAnyMixtureIsRead(t *testing.T) {
 // The sizes are those at which a sample or the header of zstd's literals changes.
 func TestBase64ShrinksAroundEveryLimit(t *testing.T) {
 	text := fillBase64(rand.New(rand.NewPCG(4, 5)), 200<<10)
-	for _, limit := range []int{minSampled + 1, minStored, 1 << 10, 1 << 14, 1 << 16, zstdBlockSize, zstdBlockSize + 64} {
+	for _, limit := range []int{minSampled + 1, minStored, 1 << 10, 1 << 14, 1 << 15, 1 << 16, zstdBlockSize, zstdBlockSize + 64} {
 		for n := limit - 1; n <= limit+1; n++ {
 			for _, codec := range []Codec{Gzip, Zstd} {
 				if size := wantRoundTrip(t, text[:n], codec, 0); size > n*76/100+80 {
@@ -403,8 +437,10 @@ func TestDataWithoutRepeatsIsCompressedWithoutAllocation(t *testing.T) {
 	for _, codec := range []Codec{Gzip, Zstd} {
 		allocations := testenv.Allocations(5, func() {
 			for _, plain := range inputs {
-				if _, err := appendCompressed(dst, plain, codec, Magic2, 0); err != nil {
-					t.Fatal(err)
+				for level := range 2 {
+					if _, err := appendCompressed(dst, plain, codec, Magic2, level); err != nil {
+						t.Fatal(err)
+					}
 				}
 			}
 		})
