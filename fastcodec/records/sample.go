@@ -103,6 +103,25 @@ func hasStretchWithoutRepeats(b []byte) bool {
 	return lacksRepeats(b[len(b)-size:], &seen, fewRepeats)
 }
 
+// hasLateRepeats reports whether b, which has at least minSampled bytes, begins without repeats and
+// has some later. A compressor is skipping ahead by then, and knows none of their strings.
+func hasLateRepeats(b []byte) bool {
+	lacksAt := func(at int) bool {
+		var seen wordTable // a new one, since what all records share isn't late
+		return lacksRepeats(b[at:at+minSampled], &seen, framingRepeats)
+	}
+	if !lacksAt(0) {
+		return false
+	}
+	step := max(len(b)/16, minSampled)
+	for at := len(b) - minSampled; at >= minSampled; at -= step {
+		if !lacksAt(at) {
+			return true
+		}
+	}
+	return false
+}
+
 // firstPart returns the length of b up to the first border between a long stretch with repeats and
 // one without, or len(b). The result is within 1 KiB of the border.
 func firstPart(b []byte) int {

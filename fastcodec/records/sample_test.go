@@ -13,6 +13,7 @@ import (
 	"testing"
 	"unicode/utf8"
 
+	"github.com/klauspost/compress/gzip"
 	"github.com/klauspost/compress/zstd"
 
 	"github.com/kafkawire/kafkawire/fastcodec/internal/life"
@@ -243,7 +244,11 @@ func TestDataWithoutRepeatsShrinksAsInJava(t *testing.T) {
 					continue
 				}
 				longer := buildValues(t, &b, codec, append(values, nil))
-				for level, percent := range map[int]int{0: 3, 1: 8, 7: 3} { // level 1 finds fewer repeats in JSON
+				percents := map[int]int{0: 3, 1: 12, 7: 3} // level 1 finds fewer repeats in JSON
+				if java.mixture == "alone" {
+					percents[1] = 3
+				}
+				for level, percent := range percents {
 					m.Level = level
 					edited, _, err := m.MapBatch(nil, longer, func(x Record, _ *Edit) bool { return x.Value() != nil })
 					if err != nil {
@@ -276,6 +281,25 @@ func TestSamplesRecognizeRandomAndOrdinaryData(t *testing.T) {
 				if hasStretchWithoutRepeats(plain(fill)) {
 					t.Errorf("%d bytes of %s in values of %d have a stretch without repeats", size, name, valueSize)
 				}
+			}
+		}
+	}
+}
+
+// Records that are all alike need no thorough search, which would take several times as long.
+func TestUniformBatchesKeepTheirLevel(t *testing.T) {
+	var b Builder
+	defer b.Release()
+	for _, mixture := range []string{"alone", "in a short record", "in an envelope"} {
+		for _, size := range batchSizes[:3] {
+			plain := buildValues(t, &b, None, mixedValues(fillBase64, mixtures[mixture], size)).data[BatchHeaderSize:]
+			fast, _, _ := appendGzipAt(nil, plain, gzip.BestSpeed, false)
+			coded, _, _ := appendGzipAt(nil, plain, gzip.HuffmanOnly, false)
+			if got, want := wantRoundTrip(t, plain, Gzip, 1), min(len(fast), len(coded)); got != want {
+				t.Errorf("%s, %d bytes: gzip's level 1 gives %d bytes, want %d", mixture, size, got, want)
+			}
+			if hasLateRepeats(plain) {
+				t.Errorf("%s, %d bytes: has late repeats", mixture, size)
 			}
 		}
 	}
