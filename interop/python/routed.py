@@ -21,15 +21,13 @@ def text(message: Message) -> str:
     return (message.value() or b"").decode()
 
 
-def start(job: Callable[[], None]) -> threading.Thread:
-    def run() -> None:
-        try:
-            job()
-        except Exception:
-            traceback.print_exc()
-            os._exit(1)
+def fail(args: threading.ExceptHookArgs) -> None:
+    traceback.print_exception(args.exc_value)
+    os._exit(1)
 
-    thread = threading.Thread(target=run)
+
+def start(job: Callable[[], None]) -> threading.Thread:
+    thread = threading.Thread(target=job)
     thread.start()
     return thread
 
@@ -88,6 +86,7 @@ def consume(topic: str, name: str, protocol: str) -> None:
     c.close()
 
 
+threading.excepthook = fail
 producers = [start(lambda: produce(plain_topic)), start(lambda: transact(transactional_topic))]
 start(lambda: consume(plain_topic, "classic", "classic"))
 start(lambda: consume(plain_topic, "consumer", "consumer"))
