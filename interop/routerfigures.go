@@ -192,13 +192,13 @@ func measureAllocations(ctx context.Context, router *process, logFile string) er
 		n, err := mallocs(ctx, router, logFile)
 		return requests.Load(), n, err
 	}
-	// The first windows also count buffers and pools that grow, so they needn't pass.
+	// Pools fill up again after each collection, which may fail a window. A steady state has none.
 	framesBefore, before, err := work(100)
 	if err != nil {
 		return err
 	}
-	for range 4 {
-		framesAfter, after, err := work(400)
+	for range 5 {
+		framesAfter, after, err := work(800)
 		if err != nil {
 			return err
 		}
