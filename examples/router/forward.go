@@ -92,7 +92,6 @@ func (s *session) coordinator(keyType int8, key []byte) (int, fastcodec.ErrorCod
 	req := findcoordinator.NewRequestData()
 	req.Key, req.KeyType = key, keyType
 	var resp findcoordinator.Response
-	defer s.links.release()
 	l, err := s.askAny(&h, &req)
 	if err != nil || resp.Parse(l.body, version) != nil {
 		return 0, fastcodec.CodeCoordinatorNotAvailable
@@ -124,9 +123,9 @@ func (s *session) toAnyBroker(h fastcodec.RequestHeader, body []byte) error {
 	if err != nil {
 		return err
 	}
-	s.links.release()
-	s.links.send(l.index, &s.header, request, longTimeout)
-	s.links.wait()
+	s.anyLinks.release()
+	s.anyLinks.send(l.index, &s.header, request, longTimeout)
+	s.anyLinks.wait()
 	if !l.answered() {
 		return fmt.Errorf("%v request: broker %s didn't answer", h.Key(), l.address)
 	}
@@ -139,13 +138,13 @@ func (s *session) askAny(h *fastcodec.RequestHeaderData, request fastcodec.Appen
 	timeouts := s.cluster.timeouts
 	var l *link
 	for n := range s.topology.listed(int(s.cluster.responsive.Load())) {
-		s.links.send(n, h, request, timeouts.response)
-		if l = s.links.first(timeouts.next); l != nil {
+		s.anyLinks.send(n, h, request, timeouts.response)
+		if l = s.anyLinks.first(timeouts.next); l != nil {
 			break
 		}
 	}
 	if l == nil {
-		l = s.links.first(timeouts.response)
+		l = s.anyLinks.first(timeouts.response)
 	}
 	if l == nil {
 		s.cluster.refreshSoon()

@@ -23,8 +23,10 @@ type session struct {
 	refreshed bool                        // the current request has waited for a new topology
 	out       fastcodec.Encoder           // the response
 
-	links      *links
-	fetchLinks *links // apart from the others, since a Fetch may outlast the client's request
+	// A request that is overdue blocks its link, so these kinds have separate ones.
+	links      *links // to leaders and coordinators
+	fetchLinks *links
+	anyLinks   *links // for what any broker can answer, such as Metadata
 
 	described describeState
 	produced  produceState
@@ -46,6 +48,7 @@ func serve(ctx context.Context, conn net.Conn, c *cluster) {
 		port:       int32(local.Port),
 		links:      newLinks(ctx, c),
 		fetchLinks: newLinks(ctx, c),
+		anyLinks:   newLinks(ctx, c),
 	}
 	defer s.out.Release()
 	if err := s.run(conn); !errors.Is(err, io.EOF) {
@@ -66,6 +69,7 @@ func (s *session) run(conn net.Conn) error {
 		frame.Release()
 		s.links.release()
 		s.fetchLinks.release()
+		s.anyLinks.release()
 		if err != nil {
 			return err
 		}

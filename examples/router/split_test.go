@@ -180,6 +180,26 @@ func TestFrozenBrokerFailsOnlyItsPartitions(t *testing.T) {
 	}
 }
 
+// When a follower dies, all leaders hold their Produce responses for a while.
+func TestMetadataPassesOverdueRequests(t *testing.T) {
+	t.Parallel()
+	m := newMock(t, patient)
+	m.setHook(func(_ int, h fastcodec.RequestHeader, _ []byte) bool {
+		if h.Key() == fastcodec.Produce {
+			<-t.Context().Done()
+		}
+		return true
+	})
+	c, req := m.dial(), produceAll("x", m.topics...)
+	req.TimeoutMs = 1
+	if got := (splitRequest{req, 9, m.topics}).codes(t, c); got != (codes{timedOut, timedOut, timedOut, timedOut, timedOut, timedOut}) {
+		t.Errorf("got %v", got)
+	}
+	if err := c.Do(background, new(metadata.RequestData), nil); err != nil {
+		t.Error(err)
+	}
+}
+
 func TestLeadersMoveWhileABrokerFails(t *testing.T) {
 	m := newMock(t, patient)
 	other, a := m.dial(), m.topics[0]
