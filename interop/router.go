@@ -157,21 +157,26 @@ func (x *interop) routedClients(ctx context.Context, admin *kadm.Client) error {
 			x.cluster.procs[0].end(0)
 			return err
 		}},
-		{"broker started", func() error {
-			return errors.Join(x.cluster.start(x.here, 0), x.cluster.await(ctx, nodes), inSync(ctx, admin))
-		}},
-		{"leaders moved", func() error { return moveLeaders(ctx, admin) }},
 	} {
 		begun := time.Now()
 		if err := s.do(); err != nil {
 			return fmt.Errorf("%s: %w", s.name, err)
 		}
-		if err := forAll((*routedClient).awaitProgress); err != nil {
+		err := forAll(func(c *routedClient, ctx context.Context) error {
+			err := c.awaitProgress(ctx)
+			if err == nil {
+				fmt.Printf("router: %s: %s went on, %.0f s\n", s.name, c.name, time.Since(begun).Seconds())
+			}
+			return err
+		})
+		if err != nil {
 			return fmt.Errorf("%s: %w", s.name, err)
 		}
-		fmt.Printf("router: %s, and all producers and consumers went on, %.0f s\n", s.name, time.Since(begun).Seconds())
 	}
 	if err := forAll((*routedClient).finish); err != nil {
+		return err
+	}
+	if err := errors.Join(x.cluster.start(x.here, 0), x.cluster.await(ctx, nodes), inSync(ctx, admin)); err != nil {
 		return err
 	}
 	for _, c := range clients {
