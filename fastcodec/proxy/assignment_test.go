@@ -67,6 +67,7 @@ func TestAssignmentByRegularExpressionWaitsForTheNamesOfItsTopics(t *testing.T) 
 				b := &coordinator{pattern: ".*", reassigns: first == beatOfPattern}
 				c := newTrial(t, newProxy(t, options))
 				c.broker = b.serve
+				c.askJSON(fastcodec.APIVersions, 0, `{}`)
 				got := c.wantBeat(name, first, "")
 				var view consumergroupheartbeat.Response
 				got.check(view.Parse(got.body, 1))

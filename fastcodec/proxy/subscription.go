@@ -12,6 +12,7 @@ import (
 	"hash/maphash"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/api/apiversions"
@@ -21,8 +22,7 @@ import (
 
 // subscriptions holds those of one connection.
 type subscriptions struct {
-	byMember    map[uint64]subscription // by the hash of the member id
-	undescribed bool                    // the broker doesn't serve ConsumerGroupDescribe
+	byMember map[uint64]subscription // by the hash of the member id
 }
 
 type subscription struct {
@@ -55,20 +55,42 @@ func (all *subscriptions) set(member uint64, sub subscription) {
 	all.byMember[member] = sub
 }
 
+// describeOffer is what a Proxy knows of whether its brokers serve ConsumerGroupDescribe. It isn't
+// kept per connection, since some clients send ApiVersions only on their first one.
+type describeOffer struct {
+	served   atomic.Bool // by the latest offer that has consumer heartbeats
+	known    atomic.Bool // there was such an offer
+	patterns atomic.Bool // a member has subscribed by regular expression
+}
+
+// awaited reports whether to wait for an offer. A mock that nobody asks for its versions may know
+// only the requests of its clients. But a cut assignment has to follow its member in any case.
+func (o *describeOffer) awaited() bool { return !o.known.Load() && !o.patterns.Load() }
+
+// lacking reports whether the brokers have left the API out of their offer.
+func (o *describeOffer) lacking() bool { return o.known.Load() && !o.served.Load() }
+
 var versionViews = sync.Pool{New: func() any { return new(apiversions.Response) }}
 
-// noteVersions reads the body of the broker's ApiVersions response.
-func (all *subscriptions) noteVersions(body []byte, version int16) {
+// note reads the body of an ApiVersions response. If it is a Handler's, the brokers may serve more.
+func (o *describeOffer) note(body []byte, version int16, ofHandler bool) {
 	view := versionViews.Get().(*apiversions.Response)
 	defer versionViews.Put(view)
 	if view.Parse(body, version) != nil || view.ErrorCode() != 0 {
 		return
 	}
-	all.undescribed = true
+	var beats, describes bool
 	for api := range view.APIKeys().All() {
-		if api.APIKey() == fastcodec.ConsumerGroupDescribe && api.MinVersion() <= describeVersion {
-			all.undescribed = false
+		switch api.APIKey() {
+		case fastcodec.ConsumerGroupHeartbeat: // a controller has none
+			beats = true
+		case fastcodec.ConsumerGroupDescribe:
+			describes = api.MinVersion() <= describeVersion
 		}
+	}
+	if describes || beats && !ofHandler {
+		o.served.Store(describes)
+		o.known.Store(true)
 	}
 }
 
@@ -105,6 +127,7 @@ func (r *Request) checkSubscription() {
 	switch pattern := beat.SubscribedTopicRegex(); {
 	case len(pattern) > 0:
 		sub.kind = byPattern
+		s.proxy.describeOffer.patterns.Store(true)
 	case namesTopics(beat) && (sub.kind != byPattern || pattern != nil): // null leaves an expression in force
 		sub.kind = byName
 	}
@@ -142,11 +165,15 @@ func hasAllFields(beat *consumergroupheartbeat.Request) bool {
 // previous call, or nil.
 func (r *Request) recallSubscription(sub *subscription, q *question, beat *consumergroupheartbeat.Request) {
 	s := r.session
+	if s.proxy.alone || s.proxy.describeOffer.awaited() {
+		sub.askIn = 1
+		return
+	}
 	sub.askIn = 0
 	if q == nil && !s.proxy.handler.allowsPatterns(s) {
 		return // this spares the broker: a description has all members of the group
 	}
-	if s.subscriptions.undescribed {
+	if q == nil && s.proxy.describeOffer.lacking() {
 		// Clients then send all fields. That is the last resort, since a member is lost if it repeats
 		// the name of a denied topic. Edits alone refuse any expression that could match a hidden one.
 		if s.proxy.handler.hides() {
@@ -164,10 +191,11 @@ func (r *Request) recallSubscription(sub *subscription, q *question, beat *consu
 	}
 	whole, code, err := patternAssignment(body, beat.MemberID())
 	switch {
-	case err != nil:
-		r.Close(err)
 	case code.Retriable(), code == fastcodec.CodeGroupIDNotFound: // usually the heartbeat fails too
 		sub.askIn = 1
+	case err != nil:
+		sub.askIn = askAgainAfter
+		s.warn("consumer group couldn't be described", fmt.Errorf("group %q: %w", beat.GroupID(), err))
 	case code != 0:
 		sub.askIn = askAgainAfter
 		s.warn("consumer group couldn't be described", fmt.Errorf("group %q: %v: if member %q subscribes by regular expression, "+

@@ -92,7 +92,8 @@ func (w *wire) pump() {
 				w.toClient = append(w.toClient, w.s.takeAnswers()...)
 				continue
 			}
-			if w.waits = step.wait; step.need > 0 {
+			w.waits = step.wait
+			if step.need > 0 || step.drained {
 				break
 			}
 		}

@@ -10,7 +10,6 @@ import (
 	"sync"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
-	"github.com/kafkawire/kafkawire/fastcodec/api/consumergroupdescribe"
 	"github.com/kafkawire/kafkawire/fastcodec/api/consumergroupheartbeat"
 	"github.com/kafkawire/kafkawire/fastcodec/api/fetch"
 	"github.com/kafkawire/kafkawire/fastcodec/api/sharefetch"
@@ -58,9 +57,6 @@ func (b *statefulBroker) respond(key fastcodec.APIKey, version int16, body []byt
 		var req consumergroupheartbeat.Request
 		must(0, req.Parse(body, version))
 		return b.heartbeat(&req)
-	case fastcodec.ConsumerGroupDescribe: // the member has no regular expression
-		member := consumergroupdescribe.ResponseMemberData{MemberID: []byte("m")}
-		return &consumergroupdescribe.ResponseData{Groups: []consumergroupdescribe.ResponseGroupData{{Members: []consumergroupdescribe.ResponseMemberData{member}}}}
 	}
 	return must(describeTopics(body, version))
 }
