@@ -93,7 +93,7 @@ func TestFolderThatHasLostDataIsBroken(t *testing.T) {
 
 		{"metadata from 0", metadataFolder, nil, ""},
 		{"no snapshot", metadataFolder, folderFiles{logName(0): nil}, "the metadata log begins at offset 15, and its folder has no snapshot"},
-		{"no snapshot, no records", metadataFolder, folderFiles{logName(0): nil, logName(15): nil, logName(30): {}}, "begins at offset 30"},
+		{"no snapshot, no records", metadataFolder, folderFiles{logName(0): nil, logName(15): nil, logName(30): {}, "quorum-state": []byte("{}")}, "begins at offset 30"},
 		{"no snapshot in a renamed folder", "backup", folderFiles{logName(0): nil, "quorum-state": []byte("{}")}, "no snapshot"},
 		{"no finished snapshot", metadataFolder, folderFiles{logName(0): nil, logName(0) + ".deleted": batchesAt(t, 0),
 			snapshotAt(20) + ".part": snapshot, snapshotAt(25) + ".deleted": snapshot, "bootstrap.checkpoint": snapshot}, "no snapshot"},
@@ -128,6 +128,15 @@ func TestCopiedMetadataSegmentNeedsNoSnapshot(t *testing.T) {
 	dir := logFolder(t, "copies", folderFiles{logName(0): nil})
 	succeed(t, "", "records", "-topic", "__cluster_metadata", filepath.Join(dir, logName(15)))
 	if code, _, stderr := kafkawire("", "records", "-topic", "__cluster_metadata", dir); code != 1 || !strings.Contains(stderr, "no snapshot") {
+		t.Errorf("the whole folder: exit %d, %s", code, stderr)
+	}
+}
+
+// The name of its folder makes the command decode a copied segment.
+func TestSingleCopiedSegmentInAMetadataFolderNeedsNoSnapshot(t *testing.T) {
+	dir := logFolder(t, metadataFolder, folderFiles{logName(0): nil, logName(30): nil})
+	succeed(t, "", "records", filepath.Join(dir, logName(15)))
+	if code, _, stderr := kafkawire("", "records", dir); code != 1 || !strings.Contains(stderr, "no snapshot") {
 		t.Errorf("the whole folder: exit %d, %s", code, stderr)
 	}
 }

@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/kafkawire/kafkawire/cmd/kafkawire/internal/show"
-	"github.com/kafkawire/kafkawire/fastcodec/layout"
 )
 
 // File is a file to list.
@@ -115,7 +114,7 @@ func (l *Lister) List(f File, progress func(bytes int), read func(name string) e
 	// A broker renames a file that it deletes, and keeps it for a minute. After a compaction, a new
 	// segment can take the old name.
 	for _, name := range []string{f.Name, f.Name + ".deleted", f.Name} {
-		l.segment = newLogSegment(name, f.inFolder && l.Topic == layout.InternalTopic(metadataTopic))
+		l.segment = newLogSegment(name, f.inFolder, l.Topic)
 		done, err := l.mapped(name, progress)
 		if !done {
 			err = read(name)

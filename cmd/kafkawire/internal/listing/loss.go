@@ -14,15 +14,16 @@ import (
 // logSegment finds lost data that shows only if a segment is compared with the other files in its
 // folder. Kafka repairs none of it after a clean shutdown.
 type logSegment struct {
-	name     string
-	info     os.FileInfo // from before it was read
-	base     int64       // the offset in its name
-	metadata bool        // it belongs to the metadata log, which is never compacted
+	name      string
+	info      os.FileInfo // from before it was read
+	base      int64       // the offset in its name
+	metadata  bool        // it belongs to the metadata log, which is never compacted
+	maybeCopy bool        // it was named, and its folder has no state of a quorum
 }
 
 // newLogSegment returns nil for a file that isn't part of a log, such as a .cleaned or .deleted one.
-// metadata says that the log is the metadata log, whatever its folder shows.
-func newLogSegment(name string, metadata bool) *logSegment {
+// inFolder says that it was found in a folder; topic is then that of its log, or nil.
+func newLogSegment(name string, inFolder bool, topic *layout.Topic) *logSegment {
 	base, ok := offsetIn(name, segmentName)
 	if !ok {
 		return nil
@@ -31,9 +32,9 @@ func newLogSegment(name string, metadata bool) *logSegment {
 	if err != nil {
 		return nil
 	}
-	metadata = metadata || internalTopic(name) == layout.InternalTopic(metadataTopic) ||
-		exists(filepath.Join(filepath.Dir(name), "quorum-state"))
-	return &logSegment{name: name, info: info, base: base, metadata: metadata}
+	metadataLog, hasState := layout.InternalTopic(metadataTopic), exists(filepath.Join(filepath.Dir(name), "quorum-state"))
+	metadata := hasState || internalTopic(name) == metadataLog || inFolder && topic == metadataLog
+	return &logSegment{name: name, info: info, base: base, metadata: metadata, maybeCopy: !inFolder && !hasState}
 }
 
 // ending describes the end of a segment.
@@ -53,6 +54,8 @@ func (s *logSegment) checkStart() error {
 	log := readLog(filepath.Dir(s.name))
 	switch {
 	case len(log.segments) == 0 || log.segments[0] != s.base:
+		return nil
+	case s.maybeCopy && len(log.segments) == 1 && len(log.snapshots) == 0: // one segment, copied to be read
 		return nil
 	case len(log.snapshots) == 0:
 		return fmt.Errorf("the metadata log begins at offset %d, and its folder has no snapshot of the records before", s.base)
