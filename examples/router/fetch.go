@@ -57,11 +57,13 @@ func (s *session) awaitRecords() error {
 		roundEnd := time.Now().Add(min(wait, roundWait))
 		asked := splitFetch(f.parts, &f.req, s.leader, wait)
 		s.askRound(wait)
-		r, err := s.mergeRound(begun)
+		// A broker sends no more than its share of MaxBytes, and may be the only one with records.
+		enough := min(f.req.MinBytes(), f.req.MaxBytes()/max(asked, 1))
+		r, err := s.mergeRound()
 		switch {
 		case err != nil:
 			return err
-		case r.size > 0 && r.size >= int(f.req.MinBytes()):
+		case r.size > 0 && r.size >= int(enough):
 			return nil
 		case r.urgent:
 			time.Sleep(roundWait - time.Since(begun)) // or a consumer that retries at once would spin
@@ -153,9 +155,9 @@ type round struct {
 // don't use this code in Fetch responses, and the client doesn't see it.
 const notYet = fastcodec.CodeRequestTimedOut
 
-// mergeRound fills s.fetched.merged for the request that began at the given time. The response
-// must list every partition, or Java's consumer ignores it.
-func (s *session) mergeRound(begun time.Time) (r round, err error) {
+// mergeRound fills s.fetched.merged. The response must list every partition, or Java's consumer
+// ignores it.
+func (s *session) mergeRound() (r round, err error) {
 	f := &s.fetched
 	f.merged.Reset()
 	for i := range f.parts {
@@ -169,7 +171,7 @@ func (s *session) mergeRound(begun time.Time) (r round, err error) {
 		} else {
 			err = s.receiveFetch(n)
 			r.answered = true
-			r.urgent = r.urgent || l.answered() && l.late() && l.ended.After(begun)
+			r.urgent = r.urgent || l.answered() && l.late()
 		}
 		if err != nil {
 			return r, err

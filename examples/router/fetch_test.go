@@ -67,6 +67,23 @@ func TestIdleBrokersHoldBackNoRecords(t *testing.T) {
 	}
 }
 
+func TestBacklogThatFillsItsShareOfMaxBytesDoesNotWait(t *testing.T) {
+	m := newMock(t, patient)
+	m.store(0, "0123456789") // a third of MaxBytes, which is all that one of three brokers may send
+	var rounds atomic.Int32
+	m.setHook(func(broker int, h fastcodec.RequestHeader, _ []byte) bool {
+		if broker == 0 && h.Key() == fastcodec.Fetch {
+			rounds.Add(1)
+		}
+		return true
+	})
+	req := fetchAll(m.topics[0])
+	req.MaxWaitMs, req.MinBytes, req.MaxBytes = 2000, 20, 30
+	if got := fetchRecords(m.dial(), req); got[0] != "0123456789" || rounds.Load() != 1 {
+		t.Errorf("got %v after %d rounds, want the records after 1", got, rounds.Load())
+	}
+}
+
 func TestFetchWithoutRecordsWaitsForTheClientsTime(t *testing.T) {
 	m := newMock(t, patient)
 	c := m.dial()
@@ -119,6 +136,36 @@ func TestSlowBrokerDeliversItsRecordsLater(t *testing.T) {
 		}
 	}
 	await("ow")
+}
+
+func TestSlowBrokerDeliversFewerThanMinBytes(t *testing.T) {
+	t.Parallel()
+	m := newMock(t, hasty)
+	m.store(0, "slow")
+	// Broker 0 answers only between two requests of the client.
+	proceed := make(chan struct{})
+	m.setHook(func(broker int, h fastcodec.RequestHeader, _ []byte) bool {
+		if broker == 0 && h.Key() == fastcodec.Fetch {
+			select {
+			case <-proceed:
+			case <-t.Context().Done():
+			}
+		}
+		return true
+	})
+	c, req := m.dial(), fetchAll(m.topics[0])
+	req.MaxWaitMs, req.MinBytes = 200, 1000
+	m.eventually("the records arrive", func() bool {
+		if fetchRecords(c, req)[0] == "slow" {
+			return true
+		}
+		select {
+		case proceed <- struct{}{}:
+		default:
+		}
+		time.Sleep(300 * time.Millisecond) // the consumer works, and the response reaches the router
+		return false
+	})
 }
 
 func TestOnlyOneBatchExceedsMaxBytesAndEachGetsItsTurn(t *testing.T) {
