@@ -33,6 +33,8 @@
 //   - Splitting by coordinator. A request for several groups or transactions goes to the
 //     coordinator of the first, which answers NOT_COORDINATOR for those that it doesn't have.
 //   - Brokers of different releases. Clients are offered the versions of one broker.
+//   - Noticing old metadata. The router believes a broker as long as it answers, even one that has
+//     lost contact with the controller.
 //   - An advertised address. Clients are told the local address of their connection.
 package main
 
