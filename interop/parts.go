@@ -25,6 +25,7 @@ var parts = []part{
 	{"policy", nodes, (*interop).policy},
 	{"tenants", nodes, (*interop).tenants},
 	{"gateway", nodes, (*interop).gateway},
+	{"routerfigures", nodes, (*interop).routerFigures},
 	{"router", nodes, (*interop).router},
 	{"plain", nodes, (*interop).plainRound},
 	{"shifted", nodes, (*interop).shiftedRound},

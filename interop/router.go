@@ -15,18 +15,29 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-const routerAddress = clientHost + ":29702"
+const (
+	routerAddress = clientHost + ":29702"
+	openTopic     = "router-open"
+)
 
-func (x *interop) router() error {
+// A routerRun is the router of one part, and a client that administers the cluster directly.
+type routerRun struct {
+	process *process
+	logFile string
+	admin   *kadm.Client
+}
+
+// withRouter starts the router, and calls check as the part of the given name.
+func (x *interop) withRouter(name string, check func(context.Context, routerRun) error) error {
 	begun := time.Now()
 	ctx, cancel := context.WithTimeout(x.ctx, 10*time.Minute)
 	defer cancel()
 	if err := x.buildRouter(); err != nil {
 		return err
 	}
-	brokers, logFile := x.cluster.addresses(brokerPort), filepath.Join(x.dir, "router.log")
-	// The bootstrap broker is the one that is killed.
-	p, err := launch(exec.Command(filepath.Join(x.dir, "router"), "-listen", routerAddress, "-bootstrap", brokers[0]), logFile)
+	bootstrap := x.cluster.addresses(brokerPort)[0] // the broker that is killed
+	logFile := filepath.Join(x.dir, name+".log")
+	p, err := launch(exec.Command(filepath.Join(x.dir, "router"), "-listen", routerAddress, "-bootstrap", bootstrap), logFile)
 	if err != nil {
 		return err
 	}
@@ -39,22 +50,22 @@ func (x *interop) router() error {
 		return err
 	}
 	defer admin.Close()
-
-	if err := createRouted(ctx, admin, 1, backlogTopic, latencyTopic, openTopic); err != nil {
-		return err
-	}
-	figuresErr := errors.Join(
-		checkOpenTransaction(ctx),
-		measureBacklog(ctx, brokers),
-		measureLatency(ctx, brokers),
-		measureAllocations(ctx, p, logFile),
-	)
-	_, deleteErr := admin.DeleteTopics(ctx, backlogTopic, latencyTopic, openTopic)
-	if err := errors.Join(figuresErr, deleteErr, x.routedClients(ctx, admin)); err != nil {
+	if err := check(ctx, routerRun{p, logFile, admin}); err != nil {
 		return fmt.Errorf("%w\nend of the router's log:\n%s", err, tail(logFile, 2000))
 	}
-	fmt.Printf("router: passed, %.0f s\n", time.Since(begun).Seconds())
+	fmt.Printf("%s: passed, %.0f s\n", name, time.Since(begun).Seconds())
 	return nil
+}
+
+func (x *interop) router() error {
+	return x.withRouter("router", func(ctx context.Context, r routerRun) error {
+		if err := createRouted(ctx, r.admin, 1, openTopic); err != nil {
+			return err
+		}
+		openErr := checkOpenTransaction(ctx)
+		_, deleteErr := r.admin.DeleteTopics(ctx, openTopic)
+		return errors.Join(openErr, deleteErr, x.routedClients(ctx, r.admin))
+	})
 }
 
 // createRouted creates topics through the router, and waits until each has a leader at every broker.

@@ -1,4 +1,5 @@
-// The figures of the part "router". The topics have a partition at each broker.
+// The part "routerfigures": the speed and the allocations of examples/router. It needs a quiet
+// machine. The topics have a partition at each broker.
 
 package main
 
@@ -19,7 +20,23 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-const backlogTopic, latencyTopic, openTopic = "router-backlog", "router-latency", "router-open"
+const backlogTopic, latencyTopic = "router-backlog", "router-latency"
+
+func (x *interop) routerFigures() error {
+	brokers := x.cluster.addresses(brokerPort)
+	return x.withRouter("routerfigures", func(ctx context.Context, r routerRun) error {
+		if err := createRouted(ctx, r.admin, 1, backlogTopic, latencyTopic); err != nil {
+			return err
+		}
+		err := errors.Join(
+			measureBacklog(ctx, brokers),
+			measureLatency(ctx, brokers),
+			measureAllocations(ctx, r.process, r.logFile),
+		)
+		_, deleteErr := r.admin.DeleteTopics(ctx, backlogTopic, latencyTopic)
+		return errors.Join(err, deleteErr)
+	})
+}
 
 // measureBacklog compares how fast one partition is read while the other brokers are idle.
 func measureBacklog(ctx context.Context, brokers []string) error {
