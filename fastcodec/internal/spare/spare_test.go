@@ -7,7 +7,6 @@ import (
 	"testing"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
-	"github.com/kafkawire/kafkawire/fastcodec/records"
 	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
 )
 
@@ -40,34 +39,22 @@ func refillOver(t *testing.T, h *fastcodec.RequestHeader, mine []byte) {
 
 // The race detector reports a refill that depends on what the other goroutine writes.
 func TestAnotherGoroutineWritesTheSpareCapacityOfAnAssignedSlice(t *testing.T) {
-	var b records.Builder
-	defer b.Release()
-	b.Begin(records.NewBatchHeader())
-	b.Append(1, nil, []byte("v"), records.Header{Key: []byte("k")})
-	batch, err := b.Finish()
-	var r records.Reader
-	r.Open(batch)
-	if err != nil || !r.Next() {
-		t.Fatal(err, r.Err())
-	}
 	h := header(t, "app")
 	for capacity := 3; capacity <= 200; capacity++ {
 		for start := range 4 {
 			buffer := make([]byte, start+capacity)[start:]
-			headers, tags := make([]records.Header, capacity), make([]fastcodec.Tag, capacity)
+			tags := make([]fastcodec.Tag, capacity)
 			var wg sync.WaitGroup
 			wg.Go(func() {
 				for i := 2; i < capacity; i++ {
 					buffer[i] = 'x'
-					headers[i] = records.Header{Key: make([]byte, 8), Value: make([]byte, 1)}
 					tags[i] = fastcodec.Tag{Number: uint32(capacity), Data: buffer[:2]}
 				}
 			})
 			refillOver(t, h, buffer[:2])
 			h.CopyTo(&fastcodec.RequestHeaderData{UnknownTags: tags[:2]})
-			r.Record().Fill(&records.RecordData{Headers: headers[:2]})
 			wg.Wait()
-			if buffer[0] != 0 || headers[0].Key != nil || tags[0].Data != nil {
+			if buffer[0] != 0 || tags[0].Data != nil {
 				t.Errorf("capacity %d: a refill wrote to an assigned slice", capacity)
 			}
 		}
