@@ -12,6 +12,9 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"go/ast"
+	"go/parser"
+	"go/token"
 	"io"
 	"os"
 	"path/filepath"
@@ -42,8 +45,6 @@ func main() {
 // target is a fuzz function and the directory of its package.
 type target struct{ dir, name string }
 
-var declaration = regexp.MustCompile(`(?m)^func (Fuzz\w+)\(f \*testing\.F\)`)
-
 // targets returns the fuzz functions of the module, without those of nested modules.
 func targets(only *regexp.Regexp) ([]target, error) {
 	var all []target
@@ -60,12 +61,16 @@ func targets(only *regexp.Regexp) ([]target, error) {
 		if !strings.HasSuffix(path, "_test.go") {
 			return nil
 		}
-		text, err := os.ReadFile(path)
+		file, err := parser.ParseFile(token.NewFileSet(), path, nil, parser.SkipObjectResolution)
 		if err != nil {
 			return err
 		}
-		for _, m := range declaration.FindAllSubmatch(text, -1) {
-			if name := string(m[1]); only.MatchString(name) {
+		for _, declaration := range file.Decls {
+			f, ok := declaration.(*ast.FuncDecl)
+			if !ok || f.Recv != nil {
+				continue
+			}
+			if name := f.Name.Name; strings.HasPrefix(name, "Fuzz") && only.MatchString(name) {
 				all = append(all, target{"./" + filepath.ToSlash(filepath.Dir(path)), name})
 			}
 		}
