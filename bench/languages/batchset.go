@@ -32,7 +32,7 @@ type batchSet struct {
 	batches []varied.Batch
 }
 
-// addedHeader is what the job edit adds to each record.
+// addedHeader is the header that the job "edit" adds to each record.
 var addedHeader = records.Header{Key: []byte("x-origin"), Value: []byte("gateway-eu-1")}
 
 // uncompressed returns the batches, one after another.

@@ -158,7 +158,7 @@ func (w *interrupter) Write(p []byte) (int, error) {
 // The first segment has more text than the command buffers, so the changes come while it is read.
 func TestFolderPassesWhileABrokerChangesIt(t *testing.T) {
 	if runtime.GOOS != "linux" && runtime.GOOS != "darwin" {
-		t.Skip("files aren't mapped")
+		t.Skip("the command maps files only on Linux and macOS")
 	}
 	var bases []int
 	for base := 0; base < 2000; base += 5 {
@@ -248,7 +248,7 @@ func TestMissingFileIsAnErrorUnlessABrokerRemovedIt(t *testing.T) {
 		}
 	}
 	if err := os.Symlink("elsewhere", logName(45)); err != nil {
-		t.Skip(err)
+		t.Skip("this system refuses symbolic links: ", err)
 	}
 	if code, _, _ := kafkawire("", "records", "."); code != 1 {
 		t.Errorf("a link to nothing: exit %d", code)

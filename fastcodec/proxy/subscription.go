@@ -55,7 +55,7 @@ func (all *subscriptions) set(member uint64, sub subscription) {
 	all.byMember[member] = sub
 }
 
-// describeOffer is what a Proxy knows of whether its brokers serve ConsumerGroupDescribe. It isn't
+// describeOffer records whether the brokers of a Proxy serve ConsumerGroupDescribe. It isn't
 // kept per connection, since some clients send ApiVersions only on their first one.
 type describeOffer struct {
 	served   atomic.Bool // by the latest offer that has consumer heartbeats

@@ -22,7 +22,7 @@ import (
 
 const partitions = 4
 
-// tenantPrefix is what the policy tenant adds to the names of topics.
+// tenantPrefix is the prefix that the policy "tenant" adds to the names of topics.
 const tenantPrefix = "tenant."
 
 var errShape = errors.New("the response doesn't have exactly one partition")
