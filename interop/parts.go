@@ -70,9 +70,11 @@ func (x *interop) runParts(chosen []part) error {
 		if err := x.useCluster(p.nodes); err != nil {
 			return err
 		}
+		begun := time.Now()
 		if err := p.run(x); err != nil {
 			return fmt.Errorf("%s: %w", p.name, err)
 		}
+		fmt.Printf("part %s took %.0f s\n", p.name, time.Since(begun).Seconds())
 	}
 	return nil
 }

@@ -12,11 +12,11 @@ permissions:
 jobs:
   ci:
     runs-on: ubuntu-latest
-    timeout-minutes: 60
+    timeout-minutes: 40
     steps:
       - uses: actions/checkout@v5
         with:
-          fetch-depth: 0 # the stages lint and install need the history
+          fetch-depth: 0 # the stage lint needs the history
       - uses: actions/setup-go@v6
         with:
           go-version: "1.26"
@@ -25,8 +25,6 @@ jobs:
           distribution: temurin
           java-version: "17"
       - run: .ci/run
-        env:
-          CI_SKIP: avx512 # the next job
       - name: Keep failing inputs
         if: failure()
         uses: actions/upload-artifact@v4
@@ -34,12 +32,13 @@ jobs:
           name: fuzz-inputs
           path: "**/testdata/fuzz/"
 
-  avx512:
-    runs-on: ubuntu-latest
-    container: golang:1.26-bookworm # the emulator needs Debian; this image has Go and git
-    timeout-minutes: 20
+  arm64:
+    runs-on: ubuntu-24.04-arm
+    timeout-minutes: 30
     steps:
       - uses: actions/checkout@v5
-      - name: Trust the checkout, which belongs to the runner's user
-        run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - run: .ci/run avx512
+      - uses: actions/setup-go@v6
+        with:
+          go-version: "1.26"
+      - run: go run ./cmd/kafkawire
+      - run: go test ./...
