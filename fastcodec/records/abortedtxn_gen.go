@@ -33,6 +33,10 @@ func (m *AbortedTxn) Parse(body []byte, version int16) error {
 	return nil
 }
 
+// Reset forgets the body, so that m doesn't keep it in memory. The index and the
+// settings stay for the next Parse. Call no accessor until then.
+func (m *AbortedTxn) Reset() { m.c.Reset() }
+
 // ProducerID is the ID of the producer that wrote the transaction.
 func (m *AbortedTxn) ProducerID() int64 { return m.c.Int64(0) }
 

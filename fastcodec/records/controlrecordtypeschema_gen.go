@@ -30,6 +30,10 @@ func (m *ControlRecordTypeSchema) Parse(body []byte, version int16) error {
 	return nil
 }
 
+// Reset forgets the body, so that m doesn't keep it in memory. The index and the
+// settings stay for the next Parse. Call no accessor until then.
+func (m *ControlRecordTypeSchema) Reset() { m.c.Reset() }
+
 // Type is the type of the record: 0 abort, 1 commit, 2 leader change, 3 snapshot start,
 // 4 snapshot end, 5 KRaft version, 6 voters.
 func (m *ControlRecordTypeSchema) Type() int16 { return m.c.Int16(0) }

@@ -30,6 +30,10 @@ func (m *EndTxnMarker) Parse(body []byte, version int16) error {
 	return nil
 }
 
+// Reset forgets the body, so that m doesn't keep it in memory. The index and the
+// settings stay for the next Parse. Call no accessor until then.
+func (m *EndTxnMarker) Reset() { m.c.Reset() }
+
 // CoordinatorEpoch is the epoch of the transaction coordinator that wrote the marker.
 func (m *EndTxnMarker) CoordinatorEpoch() int32 { return m.c.Int32(0) }
 

@@ -36,6 +36,10 @@ func (m *LeaderChangeMessage) Parse(body []byte, version int16) error {
 	return nil
 }
 
+// Reset forgets the body, so that m doesn't keep it in memory. The index and the
+// settings stay for the next Parse. Call no accessor until then.
+func (m *LeaderChangeMessage) Reset() { m.c.Reset() }
+
 // VersionField is the version of this record. Kafka's Version.
 func (m *LeaderChangeMessage) VersionField() int16 { return m.c.Int16(0) }
 

@@ -31,6 +31,10 @@ func (m *SnapshotHeaderRecord) Parse(body []byte, version int16) error {
 	return nil
 }
 
+// Reset forgets the body, so that m doesn't keep it in memory. The index and the
+// settings stay for the next Parse. Call no accessor until then.
+func (m *SnapshotHeaderRecord) Reset() { m.c.Reset() }
+
 // VersionField is the version of this record. Kafka's Version.
 func (m *SnapshotHeaderRecord) VersionField() int16 { return m.c.Int16(0) }
 

@@ -165,14 +165,16 @@ func (x *VotersRecordData) resetMemory() *memoryVotersRecord {
 		mem = encode.Hidden(x.mem)
 	}
 	mem.common.Reset()
+	clear(mem.slabVotersRecordVoter.Used)
 	mem.slabVotersRecordVoter.Used, mem.slabVotersRecordVoter.Old, mem.slabVotersRecordVoter.Gaps = mem.slabVotersRecordVoter.Used[:0], nil, 0
 	clear(mem.slabVotersRecordEndpoint.Used)
 	mem.slabVotersRecordEndpoint.Used, mem.slabVotersRecordEndpoint.Old, mem.slabVotersRecordEndpoint.Gaps = mem.slabVotersRecordEndpoint.Used[:0], nil, 0
 	return mem
 }
 
-// Reset gives x Kafka's defaults and keeps its memory for the next message. The arrays
-// that x made are no longer valid; slices that were assigned to it are left alone.
+// Reset gives x Kafka's defaults and keeps its memory for the next message. It forgets
+// the bodies that x borrows from. The arrays that x made are no longer valid; slices
+// that were assigned to it are left alone.
 //
 // A copy of a struct shares the original's arrays. Refilling the copy allocates, and
 // leaves the original alone. To free the memory, assign a new struct.

@@ -104,10 +104,11 @@ func (g *writer) record(t storedTopic, types []recordType) {
 	}
 	g.p("}\n")
 	g.recordParse(t, types)
-	g.comment("Type returns the type of the record. It is TypeUnknown after a Parse that failed.")
+	g.recordReset(types)
+	g.comment("Type returns the type of the record. It is TypeUnknown after Reset, and after a Parse that failed.")
 	g.p("func (r *Record) Type() Type { return r.number - 1 }\n")
 	for _, r := range types {
-		g.comment(fmt.Sprintf("%s returns the key and the value of a record of Type%[1]s, and nil twice for any other. The value is nil for a tombstone. Both are valid until the next Parse.", r.name))
+		g.comment(fmt.Sprintf("%s returns the key and the value of a record of Type%[1]s, and nil twice for any other. The value is nil for a tombstone. Both are valid until the next Parse or Reset.", r.name))
 		g.p("func (r *Record) %s() (*%s, *%s) {", r.name, r.key.Root.GoName, r.value.Root.GoName)
 		g.p("if r.Type() != Type%s {\nreturn nil, nil\n}", r.name)
 		g.p("if r.tombstone {\nreturn &r.key%s, nil\n}\nreturn &r.key%[1]s, &r.value%[1]s\n}\n", r.name)
@@ -132,6 +133,16 @@ func (g *writer) recordParse(t storedTopic, types []recordType) {
 		g.p("if err := r.value%s.Parse(value[prefixSize:], version); err != nil {\nreturn err\n}", r.name)
 	}
 	g.p("default:\nreturn nil\n}\nr.number = t + 1\nreturn nil\n}\n")
+}
+
+// recordReset writes the method Reset of Record.
+func (g *writer) recordReset(types []recordType) {
+	g.comment("Reset forgets all keys and values that r has parsed, so that r doesn't keep them in memory. The indexes stay for the next Parse. Call no accessor until then.")
+	g.p("func (r *Record) Reset() {\nr.number, r.tombstone = 0, false")
+	for _, r := range types {
+		g.p("r.key%s.Reset()\nr.value%[1]s.Reset()", r.name)
+	}
+	g.p("}\n")
 }
 
 // prefixes writes the methods that write whole keys and values, and what they share with Parse.

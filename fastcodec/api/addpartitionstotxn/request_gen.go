@@ -47,6 +47,10 @@ func (m *Request) Parse(body []byte, version int16) error {
 	return nil
 }
 
+// Reset forgets the body, so that m doesn't keep it in memory. The index and the
+// settings stay for the next Parse. Call no accessor until then.
+func (m *Request) Reset() { m.c.Reset() }
+
 // Transactions are the transactions, with their partitions. From version 4.
 func (m *Request) Transactions() RequestTransactions {
 	if m.c.Version < 4 {

@@ -38,6 +38,10 @@ func (m *Response) Parse(body []byte, version int16) error {
 	return nil
 }
 
+// Reset forgets the body, so that m doesn't keep it in memory. The index and the
+// settings stay for the next Parse. Call no accessor until then.
+func (m *Response) Reset() { m.c.Reset() }
+
 // ThrottleTimeMs is the time that the client must wait before its next request, in ms; 0
 // unless it exceeded a quota.
 func (m *Response) ThrottleTimeMs() int32 { return m.c.Int32(0) }

@@ -43,6 +43,10 @@ func (m *Request) Parse(body []byte, version int16) error {
 	return nil
 }
 
+// Reset forgets the body, so that m doesn't keep it in memory. The index and the
+// settings stay for the next Parse. Call no accessor until then.
+func (m *Request) Reset() { m.c.Reset() }
+
 // Resources are the resources to change.
 func (m *Request) Resources() RequestResources {
 	return RequestResources{&m.c, view.List{N: m.s[0], Base: m.s[1]}}

@@ -42,6 +42,10 @@ func (m *Request) Parse(body []byte, version int16) error {
 	return nil
 }
 
+// Reset forgets the body, so that m doesn't keep it in memory. The index and the
+// settings stay for the next Parse. Call no accessor until then.
+func (m *Request) Reset() { m.c.Reset() }
+
 // Dirs are the log directories, with the replicas that they should hold.
 func (m *Request) Dirs() RequestDirs { return RequestDirs{&m.c, view.List{N: m.s[0], Base: m.s[1]}} }
 

@@ -43,6 +43,10 @@ func (m *Request) Parse(body []byte, version int16) error {
 	return nil
 }
 
+// Reset forgets the body, so that m doesn't keep it in memory. The index and the
+// settings stay for the next Parse. Call no accessor until then.
+func (m *Request) Reset() { m.c.Reset() }
+
 // ClientSoftwareName is the name of the client library, such as apache-kafka-java. From
 // version 3.
 func (m *Request) ClientSoftwareName() []byte {

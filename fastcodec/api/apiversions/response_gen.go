@@ -43,6 +43,10 @@ func (m *Response) Parse(body []byte, version int16) error {
 	return nil
 }
 
+// Reset forgets the body, so that m doesn't keep it in memory. The index and the
+// settings stay for the next Parse. Call no accessor until then.
+func (m *Response) Reset() { m.c.Reset() }
+
 // ErrorCode is the error; UNSUPPORTED_VERSION comes in a version 0 response that lists
 // the supported versions.
 func (m *Response) ErrorCode() fastcodec.ErrorCode { return m.c.ErrorCode(0) }

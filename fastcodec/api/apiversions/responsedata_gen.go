@@ -289,6 +289,7 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 		mem = encode.Hidden(x.mem)
 	}
 	mem.common.Reset()
+	clear(mem.slabResponseAPIKey.Used)
 	mem.slabResponseAPIKey.Used, mem.slabResponseAPIKey.Old, mem.slabResponseAPIKey.Gaps = mem.slabResponseAPIKey.Used[:0], nil, 0
 	clear(mem.slabResponseSupportedFeature.Used)
 	mem.slabResponseSupportedFeature.Used, mem.slabResponseSupportedFeature.Old, mem.slabResponseSupportedFeature.Gaps = mem.slabResponseSupportedFeature.Used[:0], nil, 0
@@ -297,8 +298,9 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 	return mem
 }
 
-// Reset gives x Kafka's defaults and keeps its memory for the next message. The arrays
-// that x made are no longer valid; slices that were assigned to it are left alone.
+// Reset gives x Kafka's defaults and keeps its memory for the next message. It forgets
+// the bodies that x borrows from. The arrays that x made are no longer valid; slices
+// that were assigned to it are left alone.
 //
 // A copy of a struct shares the original's arrays. Refilling the copy allocates, and
 // leaves the original alone. To free the memory, assign a new struct.

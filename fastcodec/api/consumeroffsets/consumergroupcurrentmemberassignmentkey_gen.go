@@ -34,6 +34,10 @@ func (m *ConsumerGroupCurrentMemberAssignmentKey) Parse(body []byte, version int
 	return nil
 }
 
+// Reset forgets the body, so that m doesn't keep it in memory. The index and the
+// settings stay for the next Parse. Call no accessor until then.
+func (m *ConsumerGroupCurrentMemberAssignmentKey) Reset() { m.c.Reset() }
+
 // GroupID is the ID of the group (group.id).
 func (m *ConsumerGroupCurrentMemberAssignmentKey) GroupID() []byte { return m.c.Bytes(m.s[0], m.s[1]) }
 

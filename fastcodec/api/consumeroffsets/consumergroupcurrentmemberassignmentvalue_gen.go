@@ -38,6 +38,10 @@ func (m *ConsumerGroupCurrentMemberAssignmentValue) Parse(body []byte, version i
 	return nil
 }
 
+// Reset forgets the body, so that m doesn't keep it in memory. The index and the
+// settings stay for the next Parse. Call no accessor until then.
+func (m *ConsumerGroupCurrentMemberAssignmentValue) Reset() { m.c.Reset() }
+
 // MemberEpoch is the epoch of the member's assignment; lower than the group epoch while
 // a rebalance is in progress.
 func (m *ConsumerGroupCurrentMemberAssignmentValue) MemberEpoch() int32 { return m.c.Int32(0) }

@@ -42,6 +42,10 @@ func (m *ConsumerGroupMemberMetadataValue) Parse(body []byte, version int16) err
 	return nil
 }
 
+// Reset forgets the body, so that m doesn't keep it in memory. The index and the
+// settings stay for the next Parse. Call no accessor until then.
+func (m *ConsumerGroupMemberMetadataValue) Reset() { m.c.Reset() }
+
 // InstanceID is the member's group.instance.id, which lets it keep its partitions over a
 // restart; null if it has none.
 func (m *ConsumerGroupMemberMetadataValue) InstanceID() []byte { return m.c.Bytes(m.s[0], m.s[1]) }

@@ -232,14 +232,16 @@ func (x *ConsumerGroupMemberMetadataValueData) resetMemory() *memoryConsumerGrou
 	mem.common.Reset()
 	clear(mem.slabString.Used)
 	mem.slabString.Used, mem.slabString.Old, mem.slabString.Gaps = mem.slabString.Used[:0], nil, 0
+	clear(mem.slabConsumerGroupMemberMetadataValueClassicMemberMetadata.Used)
 	mem.slabConsumerGroupMemberMetadataValueClassicMemberMetadata.Used, mem.slabConsumerGroupMemberMetadataValueClassicMemberMetadata.Old, mem.slabConsumerGroupMemberMetadataValueClassicMemberMetadata.Gaps = mem.slabConsumerGroupMemberMetadataValueClassicMemberMetadata.Used[:0], nil, 0
 	clear(mem.slabConsumerGroupMemberMetadataValueSupportedProtocol.Used)
 	mem.slabConsumerGroupMemberMetadataValueSupportedProtocol.Used, mem.slabConsumerGroupMemberMetadataValueSupportedProtocol.Old, mem.slabConsumerGroupMemberMetadataValueSupportedProtocol.Gaps = mem.slabConsumerGroupMemberMetadataValueSupportedProtocol.Used[:0], nil, 0
 	return mem
 }
 
-// Reset gives x Kafka's defaults and keeps its memory for the next message. The arrays
-// that x made are no longer valid; slices that were assigned to it are left alone.
+// Reset gives x Kafka's defaults and keeps its memory for the next message. It forgets
+// the bodies that x borrows from. The arrays that x made are no longer valid; slices
+// that were assigned to it are left alone.
 //
 // A copy of a struct shares the original's arrays. Refilling the copy allocates, and
 // leaves the original alone. To free the memory, assign a new struct.

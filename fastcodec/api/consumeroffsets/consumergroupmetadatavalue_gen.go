@@ -33,6 +33,10 @@ func (m *ConsumerGroupMetadataValue) Parse(body []byte, version int16) error {
 	return nil
 }
 
+// Reset forgets the body, so that m doesn't keep it in memory. The index and the
+// settings stay for the next Parse. Call no accessor until then.
+func (m *ConsumerGroupMetadataValue) Reset() { m.c.Reset() }
+
 // Epoch is the group epoch, which increases when members, subscriptions or topics
 // change.
 func (m *ConsumerGroupMetadataValue) Epoch() int32 { return m.c.Int32(0) }

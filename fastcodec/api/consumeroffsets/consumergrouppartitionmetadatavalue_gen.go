@@ -35,6 +35,10 @@ func (m *ConsumerGroupPartitionMetadataValue) Parse(body []byte, version int16) 
 	return nil
 }
 
+// Reset forgets the body, so that m doesn't keep it in memory. The index and the
+// settings stay for the next Parse. Call no accessor until then.
+func (m *ConsumerGroupPartitionMetadataValue) Reset() { m.c.Reset() }
+
 // Partitions iterates over all partitions of all topics.
 func (m *ConsumerGroupPartitionMetadataValue) Partitions() iter.Seq[ConsumerGroupPartitionMetadataValuePartition] {
 	return func(yield func(ConsumerGroupPartitionMetadataValuePartition) bool) {

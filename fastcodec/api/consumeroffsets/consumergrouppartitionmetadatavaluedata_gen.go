@@ -330,14 +330,16 @@ func (x *ConsumerGroupPartitionMetadataValueData) resetMemory() *memoryConsumerG
 	mem.topics.Reset()
 	clear(mem.slabConsumerGroupPartitionMetadataValueTopic.Used)
 	mem.slabConsumerGroupPartitionMetadataValueTopic.Used, mem.slabConsumerGroupPartitionMetadataValueTopic.Old, mem.slabConsumerGroupPartitionMetadataValueTopic.Gaps = mem.slabConsumerGroupPartitionMetadataValueTopic.Used[:0], nil, 0
+	clear(mem.slabConsumerGroupPartitionMetadataValuePartition.Used)
 	mem.slabConsumerGroupPartitionMetadataValuePartition.Used, mem.slabConsumerGroupPartitionMetadataValuePartition.Old, mem.slabConsumerGroupPartitionMetadataValuePartition.Gaps = mem.slabConsumerGroupPartitionMetadataValuePartition.Used[:0], nil, 0
 	clear(mem.slabString.Used)
 	mem.slabString.Used, mem.slabString.Old, mem.slabString.Gaps = mem.slabString.Used[:0], nil, 0
 	return mem
 }
 
-// Reset gives x Kafka's defaults and keeps its memory for the next message. The arrays
-// that x made are no longer valid; slices that were assigned to it are left alone.
+// Reset gives x Kafka's defaults and keeps its memory for the next message. It forgets
+// the bodies that x borrows from. The arrays that x made are no longer valid; slices
+// that were assigned to it are left alone.
 //
 // A copy of a struct shares the original's arrays. Refilling the copy allocates, and
 // leaves the original alone. To free the memory, assign a new struct.

@@ -34,6 +34,10 @@ func (m *ConsumerGroupRegularExpressionValue) Parse(body []byte, version int16) 
 	return nil
 }
 
+// Reset forgets the body, so that m doesn't keep it in memory. The index and the
+// settings stay for the next Parse. Call no accessor until then.
+func (m *ConsumerGroupRegularExpressionValue) Reset() { m.c.Reset() }
+
 // Topics are the names of the topics that match.
 func (m *ConsumerGroupRegularExpressionValue) Topics() fastcodec.Strings {
 	return m.c.Strings(m.s[0], m.s[1])

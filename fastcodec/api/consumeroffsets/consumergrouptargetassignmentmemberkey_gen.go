@@ -33,6 +33,10 @@ func (m *ConsumerGroupTargetAssignmentMemberKey) Parse(body []byte, version int1
 	return nil
 }
 
+// Reset forgets the body, so that m doesn't keep it in memory. The index and the
+// settings stay for the next Parse. Call no accessor until then.
+func (m *ConsumerGroupTargetAssignmentMemberKey) Reset() { m.c.Reset() }
+
 // GroupID is the ID of the group (group.id).
 func (m *ConsumerGroupTargetAssignmentMemberKey) GroupID() []byte { return m.c.Bytes(m.s[0], m.s[1]) }
 

@@ -35,6 +35,10 @@ func (m *ConsumerGroupTargetAssignmentMemberValue) Parse(body []byte, version in
 	return nil
 }
 
+// Reset forgets the body, so that m doesn't keep it in memory. The index and the
+// settings stay for the next Parse. Call no accessor until then.
+func (m *ConsumerGroupTargetAssignmentMemberValue) Reset() { m.c.Reset() }
+
 // Topics are the partitions, by topic. Kafka's TopicPartitions.
 func (m *ConsumerGroupTargetAssignmentMemberValue) Topics() ConsumerGroupTargetAssignmentMemberValueTopics {
 	return ConsumerGroupTargetAssignmentMemberValueTopics{&m.c, view.List{N: m.s[0], Base: m.s[1]}}

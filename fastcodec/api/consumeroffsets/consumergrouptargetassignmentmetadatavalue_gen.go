@@ -33,6 +33,10 @@ func (m *ConsumerGroupTargetAssignmentMetadataValue) Parse(body []byte, version 
 	return nil
 }
 
+// Reset forgets the body, so that m doesn't keep it in memory. The index and the
+// settings stay for the next Parse. Call no accessor until then.
+func (m *ConsumerGroupTargetAssignmentMetadataValue) Reset() { m.c.Reset() }
+
 // AssignmentEpoch is the group epoch that the target assignment was computed for.
 func (m *ConsumerGroupTargetAssignmentMetadataValue) AssignmentEpoch() int32 { return m.c.Int32(0) }
 

@@ -32,6 +32,10 @@ func (m *GroupMetadataKey) Parse(body []byte, version int16) error {
 	return nil
 }
 
+// Reset forgets the body, so that m doesn't keep it in memory. The index and the
+// settings stay for the next Parse. Call no accessor until then.
+func (m *GroupMetadataKey) Reset() { m.c.Reset() }
+
 // Group is the ID of the group (group.id).
 func (m *GroupMetadataKey) Group() []byte { return m.c.Bytes(m.s[0], m.s[1]) }
 

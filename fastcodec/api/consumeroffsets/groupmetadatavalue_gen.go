@@ -43,6 +43,10 @@ func (m *GroupMetadataValue) Parse(body []byte, version int16) error {
 	return nil
 }
 
+// Reset forgets the body, so that m doesn't keep it in memory. The index and the
+// settings stay for the next Parse. Call no accessor until then.
+func (m *GroupMetadataValue) Reset() { m.c.Reset() }
+
 // ProtocolType is the kind of group, such as consumer or connect; empty for a group that
 // only commits offsets.
 func (m *GroupMetadataValue) ProtocolType() []byte { return m.c.Bytes(m.s[0], m.s[1]) }

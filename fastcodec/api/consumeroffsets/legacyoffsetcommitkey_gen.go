@@ -34,6 +34,10 @@ func (m *LegacyOffsetCommitKey) Parse(body []byte, version int16) error {
 	return nil
 }
 
+// Reset forgets the body, so that m doesn't keep it in memory. The index and the
+// settings stay for the next Parse. Call no accessor until then.
+func (m *LegacyOffsetCommitKey) Reset() { m.c.Reset() }
+
 // Group is the ID of the group (group.id).
 func (m *LegacyOffsetCommitKey) Group() []byte { return m.c.Bytes(m.s[0], m.s[1]) }
 

@@ -34,6 +34,10 @@ func (m *LegacyOffsetCommitValue) Parse(body []byte, version int16) error {
 	return nil
 }
 
+// Reset forgets the body, so that m doesn't keep it in memory. The index and the
+// settings stay for the next Parse. Call no accessor until then.
+func (m *LegacyOffsetCommitValue) Reset() { m.c.Reset() }
+
 // Offset is the offset of the next record to read.
 func (m *LegacyOffsetCommitValue) Offset() int64 { return m.c.Int64(0) }
 

@@ -239,12 +239,39 @@ func (r *Record) parse(key, value []byte) error {
 	return nil
 }
 
-// Type returns the type of the record. It is TypeUnknown after a Parse that failed.
+// Reset forgets all keys and values that r has parsed, so that r doesn't keep them in
+// memory. The indexes stay for the next Parse. Call no accessor until then.
+func (r *Record) Reset() {
+	r.number, r.tombstone = 0, false
+	r.keyLegacyOffsetCommit.Reset()
+	r.valueLegacyOffsetCommit.Reset()
+	r.keyOffsetCommit.Reset()
+	r.valueOffsetCommit.Reset()
+	r.keyGroupMetadata.Reset()
+	r.valueGroupMetadata.Reset()
+	r.keyConsumerGroupMetadata.Reset()
+	r.valueConsumerGroupMetadata.Reset()
+	r.keyConsumerGroupPartitionMetadata.Reset()
+	r.valueConsumerGroupPartitionMetadata.Reset()
+	r.keyConsumerGroupMemberMetadata.Reset()
+	r.valueConsumerGroupMemberMetadata.Reset()
+	r.keyConsumerGroupTargetAssignmentMetadata.Reset()
+	r.valueConsumerGroupTargetAssignmentMetadata.Reset()
+	r.keyConsumerGroupTargetAssignmentMember.Reset()
+	r.valueConsumerGroupTargetAssignmentMember.Reset()
+	r.keyConsumerGroupCurrentMemberAssignment.Reset()
+	r.valueConsumerGroupCurrentMemberAssignment.Reset()
+	r.keyConsumerGroupRegularExpression.Reset()
+	r.valueConsumerGroupRegularExpression.Reset()
+}
+
+// Type returns the type of the record. It is TypeUnknown after Reset, and after a Parse
+// that failed.
 func (r *Record) Type() Type { return r.number - 1 }
 
 // LegacyOffsetCommit returns the key and the value of a record of
 // TypeLegacyOffsetCommit, and nil twice for any other. The value is nil for a tombstone.
-// Both are valid until the next Parse.
+// Both are valid until the next Parse or Reset.
 func (r *Record) LegacyOffsetCommit() (*LegacyOffsetCommitKey, *LegacyOffsetCommitValue) {
 	if r.Type() != TypeLegacyOffsetCommit {
 		return nil, nil
@@ -257,7 +284,7 @@ func (r *Record) LegacyOffsetCommit() (*LegacyOffsetCommitKey, *LegacyOffsetComm
 
 // OffsetCommit returns the key and the value of a record of TypeOffsetCommit, and nil
 // twice for any other. The value is nil for a tombstone. Both are valid until the next
-// Parse.
+// Parse or Reset.
 func (r *Record) OffsetCommit() (*OffsetCommitKey, *OffsetCommitValue) {
 	if r.Type() != TypeOffsetCommit {
 		return nil, nil
@@ -270,7 +297,7 @@ func (r *Record) OffsetCommit() (*OffsetCommitKey, *OffsetCommitValue) {
 
 // GroupMetadata returns the key and the value of a record of TypeGroupMetadata, and nil
 // twice for any other. The value is nil for a tombstone. Both are valid until the next
-// Parse.
+// Parse or Reset.
 func (r *Record) GroupMetadata() (*GroupMetadataKey, *GroupMetadataValue) {
 	if r.Type() != TypeGroupMetadata {
 		return nil, nil
@@ -283,7 +310,7 @@ func (r *Record) GroupMetadata() (*GroupMetadataKey, *GroupMetadataValue) {
 
 // ConsumerGroupMetadata returns the key and the value of a record of
 // TypeConsumerGroupMetadata, and nil twice for any other. The value is nil for a
-// tombstone. Both are valid until the next Parse.
+// tombstone. Both are valid until the next Parse or Reset.
 func (r *Record) ConsumerGroupMetadata() (*ConsumerGroupMetadataKey, *ConsumerGroupMetadataValue) {
 	if r.Type() != TypeConsumerGroupMetadata {
 		return nil, nil
@@ -296,7 +323,7 @@ func (r *Record) ConsumerGroupMetadata() (*ConsumerGroupMetadataKey, *ConsumerGr
 
 // ConsumerGroupPartitionMetadata returns the key and the value of a record of
 // TypeConsumerGroupPartitionMetadata, and nil twice for any other. The value is nil for
-// a tombstone. Both are valid until the next Parse.
+// a tombstone. Both are valid until the next Parse or Reset.
 func (r *Record) ConsumerGroupPartitionMetadata() (*ConsumerGroupPartitionMetadataKey, *ConsumerGroupPartitionMetadataValue) {
 	if r.Type() != TypeConsumerGroupPartitionMetadata {
 		return nil, nil
@@ -309,7 +336,7 @@ func (r *Record) ConsumerGroupPartitionMetadata() (*ConsumerGroupPartitionMetada
 
 // ConsumerGroupMemberMetadata returns the key and the value of a record of
 // TypeConsumerGroupMemberMetadata, and nil twice for any other. The value is nil for a
-// tombstone. Both are valid until the next Parse.
+// tombstone. Both are valid until the next Parse or Reset.
 func (r *Record) ConsumerGroupMemberMetadata() (*ConsumerGroupMemberMetadataKey, *ConsumerGroupMemberMetadataValue) {
 	if r.Type() != TypeConsumerGroupMemberMetadata {
 		return nil, nil
@@ -322,7 +349,7 @@ func (r *Record) ConsumerGroupMemberMetadata() (*ConsumerGroupMemberMetadataKey,
 
 // ConsumerGroupTargetAssignmentMetadata returns the key and the value of a record of
 // TypeConsumerGroupTargetAssignmentMetadata, and nil twice for any other. The value is
-// nil for a tombstone. Both are valid until the next Parse.
+// nil for a tombstone. Both are valid until the next Parse or Reset.
 func (r *Record) ConsumerGroupTargetAssignmentMetadata() (*ConsumerGroupTargetAssignmentMetadataKey, *ConsumerGroupTargetAssignmentMetadataValue) {
 	if r.Type() != TypeConsumerGroupTargetAssignmentMetadata {
 		return nil, nil
@@ -335,7 +362,7 @@ func (r *Record) ConsumerGroupTargetAssignmentMetadata() (*ConsumerGroupTargetAs
 
 // ConsumerGroupTargetAssignmentMember returns the key and the value of a record of
 // TypeConsumerGroupTargetAssignmentMember, and nil twice for any other. The value is nil
-// for a tombstone. Both are valid until the next Parse.
+// for a tombstone. Both are valid until the next Parse or Reset.
 func (r *Record) ConsumerGroupTargetAssignmentMember() (*ConsumerGroupTargetAssignmentMemberKey, *ConsumerGroupTargetAssignmentMemberValue) {
 	if r.Type() != TypeConsumerGroupTargetAssignmentMember {
 		return nil, nil
@@ -348,7 +375,7 @@ func (r *Record) ConsumerGroupTargetAssignmentMember() (*ConsumerGroupTargetAssi
 
 // ConsumerGroupCurrentMemberAssignment returns the key and the value of a record of
 // TypeConsumerGroupCurrentMemberAssignment, and nil twice for any other. The value is
-// nil for a tombstone. Both are valid until the next Parse.
+// nil for a tombstone. Both are valid until the next Parse or Reset.
 func (r *Record) ConsumerGroupCurrentMemberAssignment() (*ConsumerGroupCurrentMemberAssignmentKey, *ConsumerGroupCurrentMemberAssignmentValue) {
 	if r.Type() != TypeConsumerGroupCurrentMemberAssignment {
 		return nil, nil
@@ -361,7 +388,7 @@ func (r *Record) ConsumerGroupCurrentMemberAssignment() (*ConsumerGroupCurrentMe
 
 // ConsumerGroupRegularExpression returns the key and the value of a record of
 // TypeConsumerGroupRegularExpression, and nil twice for any other. The value is nil for
-// a tombstone. Both are valid until the next Parse.
+// a tombstone. Both are valid until the next Parse or Reset.
 func (r *Record) ConsumerGroupRegularExpression() (*ConsumerGroupRegularExpressionKey, *ConsumerGroupRegularExpressionValue) {
 	if r.Type() != TypeConsumerGroupRegularExpression {
 		return nil, nil

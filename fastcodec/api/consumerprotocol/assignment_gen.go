@@ -25,6 +25,8 @@ type Assignment struct {
 }
 
 // Parse checks the whole body. The accessors then read it in place: leave it unchanged.
+// Groups carry the body with an int16 version in front: use [Assignment.ParseVersioned]
+// for those bytes.
 func (m *Assignment) Parse(body []byte, version int16) error {
 	if version < 0 || version > 3 || !m.c.Start(body, version) {
 		if err := m.c.Restart("ConsumerProtocolAssignment", body, version, 0, 3); err != nil {
@@ -37,6 +39,10 @@ func (m *Assignment) Parse(body []byte, version int16) error {
 	}
 	return nil
 }
+
+// Reset forgets the body, so that m doesn't keep it in memory. The index and the
+// settings stay for the next Parse. Call no accessor until then.
+func (m *Assignment) Reset() { m.c.Reset() }
 
 // Topics are the partitions that the consumer should read, by topic. Kafka's
 // AssignedPartitions.

@@ -25,6 +25,8 @@ type Subscription struct {
 }
 
 // Parse checks the whole body. The accessors then read it in place: leave it unchanged.
+// Groups carry the body with an int16 version in front: use
+// [Subscription.ParseVersioned] for those bytes.
 func (m *Subscription) Parse(body []byte, version int16) error {
 	if version < 0 || version > 3 || !m.c.Start(body, version) {
 		if err := m.c.Restart("ConsumerProtocolSubscription", body, version, 0, 3); err != nil {
@@ -37,6 +39,10 @@ func (m *Subscription) Parse(body []byte, version int16) error {
 	}
 	return nil
 }
+
+// Reset forgets the body, so that m doesn't keep it in memory. The index and the
+// settings stay for the next Parse. Call no accessor until then.
+func (m *Subscription) Reset() { m.c.Reset() }
 
 // Topics are the names of the topics that the consumer wants to read.
 func (m *Subscription) Topics() fastcodec.Strings { return m.c.Strings(m.s[0], m.s[1]) }

@@ -57,7 +57,8 @@ func (x *SubscriptionData) MessageName() string { return "ConsumerProtocolSubscr
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It
 // also fails if it would overwrite a body that x borrows from. Slices that you assigned
 // must not lie in the spare capacity of dst; only the build tag kafkawiredebug checks
-// that.
+// that. Groups carry the body with an int16 version in front: use
+// [SubscriptionData.AppendVersioned] for those bytes.
 func (x *SubscriptionData) AppendTo(dst []byte, version int16) ([]byte, error) {
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: false}
 	if mem := encode.Hidden(x.mem); mem != nil && mem.common.Near(dst) {
@@ -139,8 +140,9 @@ func (x *SubscriptionData) resetMemory() *memorySubscription {
 	return mem
 }
 
-// Reset gives x Kafka's defaults and keeps its memory for the next message. The arrays
-// that x made are no longer valid; slices that were assigned to it are left alone.
+// Reset gives x Kafka's defaults and keeps its memory for the next message. It forgets
+// the bodies that x borrows from. The arrays that x made are no longer valid; slices
+// that were assigned to it are left alone.
 //
 // A copy of a struct shares the original's arrays. Refilling the copy allocates, and
 // leaves the original alone. To free the memory, assign a new struct.

@@ -41,6 +41,10 @@ func (m *Request) Parse(body []byte, version int16) error {
 	return nil
 }
 
+// Reset forgets the body, so that m doesn't keep it in memory. The index and the
+// settings stay for the next Parse. Call no accessor until then.
+func (m *Request) Reset() { m.c.Reset() }
+
 // ControllerID is the ID of the controller that starts (node.id).
 func (m *Request) ControllerID() int32 { return m.c.Int32(0) }
 

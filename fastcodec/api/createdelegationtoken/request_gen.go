@@ -46,6 +46,10 @@ func (m *Request) Parse(body []byte, version int16) error {
 	return nil
 }
 
+// Reset forgets the body, so that m doesn't keep it in memory. The index and the
+// settings stay for the next Parse. Call no accessor until then.
+func (m *Request) Reset() { m.c.Reset() }
+
 // OwnerPrincipalType is the type of the token's owner, usually User; null for the
 // sender. Version 3 only.
 func (m *Request) OwnerPrincipalType() []byte {

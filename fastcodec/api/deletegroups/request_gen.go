@@ -40,6 +40,10 @@ func (m *Request) Parse(body []byte, version int16) error {
 	return nil
 }
 
+// Reset forgets the body, so that m doesn't keep it in memory. The index and the
+// settings stay for the next Parse. Call no accessor until then.
+func (m *Request) Reset() { m.c.Reset() }
+
 // GroupsNames are the groups to delete, by ID.
 func (m *Request) GroupsNames() fastcodec.Strings { return m.c.Strings(m.s[0], m.s[1]) }
 

@@ -46,6 +46,10 @@ func (m *Request) Parse(body []byte, version int16) error {
 	return nil
 }
 
+// Reset forgets the body, so that m doesn't keep it in memory. The index and the
+// settings stay for the next Parse. Call no accessor until then.
+func (m *Request) Reset() { m.c.Reset() }
+
 // ResourceTypeFilter is the resource type to match: 1 any, 2 topic, 3 group, 4 cluster,
 // 5 transactional ID, 6 delegation token, 7 user. See the constants such as
 // [fastcodec.ACLResourceAny].

@@ -43,6 +43,10 @@ func (m *Request) Parse(body []byte, version int16) error {
 	return nil
 }
 
+// Reset forgets the body, so that m doesn't keep it in memory. The index and the
+// settings stay for the next Parse. Call no accessor until then.
+func (m *Request) Reset() { m.c.Reset() }
+
 // Components are the conditions that the owner of a quota must meet; empty for all
 // quotas.
 func (m *Request) Components() RequestComponents {

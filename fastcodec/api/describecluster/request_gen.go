@@ -37,6 +37,10 @@ func (m *Request) Parse(body []byte, version int16) error {
 	return nil
 }
 
+// Reset forgets the body, so that m doesn't keep it in memory. The index and the
+// settings stay for the next Parse. Call no accessor until then.
+func (m *Request) Reset() { m.c.Reset() }
+
 // IncludeClusterAuthorizedOperations reports whether the response should contain
 // ClusterAuthorizedOperations.
 func (m *Request) IncludeClusterAuthorizedOperations() bool { return m.c.Bool(0) }

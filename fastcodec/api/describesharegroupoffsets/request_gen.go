@@ -38,6 +38,10 @@ func (m *Request) Parse(body []byte, version int16) error {
 	return nil
 }
 
+// Reset forgets the body, so that m doesn't keep it in memory. The index and the
+// settings stay for the next Parse. Call no accessor until then.
+func (m *Request) Reset() { m.c.Reset() }
+
 // Groups are the share groups to describe.
 func (m *Request) Groups() RequestGroups {
 	return RequestGroups{&m.c, view.List{N: m.s[0], Base: m.s[1]}}

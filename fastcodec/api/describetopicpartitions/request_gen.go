@@ -40,6 +40,10 @@ func (m *Request) Parse(body []byte, version int16) error {
 	return nil
 }
 
+// Reset forgets the body, so that m doesn't keep it in memory. The index and the
+// settings stay for the next Parse. Call no accessor until then.
+func (m *Request) Reset() { m.c.Reset() }
+
 // Topics are the topics to describe; empty for all.
 func (m *Request) Topics() RequestTopics {
 	return RequestTopics{&m.c, view.List{N: m.s[0], Base: m.s[1]}}

@@ -44,6 +44,10 @@ func (m *Request) Parse(body []byte, version int16) error {
 	return nil
 }
 
+// Reset forgets the body, so that m doesn't keep it in memory. The index and the
+// settings stay for the next Parse. Call no accessor until then.
+func (m *Request) Reset() { m.c.Reset() }
+
 // ElectionType is the type of election: 0 elects the preferred leader; 1 elects any live
 // replica, which can lose records. From version 1. See the constants such as
 // [fastcodec.ElectionUnclean].

@@ -33,6 +33,10 @@ func (m *DefaultPrincipal) Parse(body []byte, version int16) error {
 	return nil
 }
 
+// Reset forgets the body, so that m doesn't keep it in memory. The index and the
+// settings stay for the next Parse. Call no accessor until then.
+func (m *DefaultPrincipal) Reset() { m.c.Reset() }
+
 // Type is the type of the principal, usually User.
 func (m *DefaultPrincipal) Type() []byte { return m.c.Bytes(m.s[0], m.s[1]) }
 

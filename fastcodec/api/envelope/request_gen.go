@@ -37,6 +37,10 @@ func (m *Request) Parse(body []byte, version int16) error {
 	return nil
 }
 
+// Reset forgets the body, so that m doesn't keep it in memory. The index and the
+// settings stay for the next Parse. Call no accessor until then.
+func (m *Request) Reset() { m.c.Reset() }
+
 // RequestData is the client's request, including its header.
 func (m *Request) RequestData() []byte { return m.c.Bytes(m.s[0], m.s[1]) }
 

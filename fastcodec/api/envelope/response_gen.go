@@ -32,6 +32,10 @@ func (m *Response) Parse(body []byte, version int16) error {
 	return nil
 }
 
+// Reset forgets the body, so that m doesn't keep it in memory. The index and the
+// settings stay for the next Parse. Call no accessor until then.
+func (m *Response) Reset() { m.c.Reset() }
+
 // ResponseData is the response for the client, including its header; null after an
 // error.
 func (m *Response) ResponseData() []byte { return m.c.Bytes(m.s[0], m.s[1]) }

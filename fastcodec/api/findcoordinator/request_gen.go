@@ -43,6 +43,10 @@ func (m *Request) Parse(body []byte, version int16) error {
 	return nil
 }
 
+// Reset forgets the body, so that m doesn't keep it in memory. The index and the
+// settings stay for the next Parse. Call no accessor until then.
+func (m *Request) Reset() { m.c.Reset() }
+
 // Key is the group ID or transactional ID to find the coordinator of. Up to version 3.
 func (m *Request) Key() []byte {
 	if m.c.Version > 3 {

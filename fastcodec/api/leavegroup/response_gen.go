@@ -39,6 +39,10 @@ func (m *Response) Parse(body []byte, version int16) error {
 	return nil
 }
 
+// Reset forgets the body, so that m doesn't keep it in memory. The index and the
+// settings stay for the next Parse. Call no accessor until then.
+func (m *Response) Reset() { m.c.Reset() }
+
 // ThrottleTimeMs is the time that the client must wait before its next request, in ms; 0
 // unless it exceeded a quota. From version 1.
 func (m *Response) ThrottleTimeMs() int32 {

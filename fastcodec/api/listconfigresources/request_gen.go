@@ -37,6 +37,10 @@ func (m *Request) Parse(body []byte, version int16) error {
 	return nil
 }
 
+// Reset forgets the body, so that m doesn't keep it in memory. The index and the
+// settings stay for the next Parse. Call no accessor until then.
+func (m *Request) Reset() { m.c.Reset() }
+
 // ResourceTypes are the types to list: 2 topic, 4 broker, 8 broker logger, 16 client
 // metrics, 32 group; empty for all. Version 1 only. See the constants such as
 // [fastcodec.ConfigResourceTopic].

@@ -41,6 +41,10 @@ func (m *Request) Parse(body []byte, version int16) error {
 	return nil
 }
 
+// Reset forgets the body, so that m doesn't keep it in memory. The index and the
+// settings stay for the next Parse. Call no accessor until then.
+func (m *Request) Reset() { m.c.Reset() }
+
 // StatesFilter holds the group states to list, such as Stable; empty for all. From
 // version 4.
 func (m *Request) StatesFilter() fastcodec.Strings {

@@ -39,6 +39,10 @@ func (m *Request) Parse(body []byte, version int16) error {
 	return nil
 }
 
+// Reset forgets the body, so that m doesn't keep it in memory. The index and the
+// settings stay for the next Parse. Call no accessor until then.
+func (m *Request) Reset() { m.c.Reset() }
+
 // TimeoutMs is the time that the server has to complete the request, in ms. Default
 // 60000.
 func (m *Request) TimeoutMs() int32 { return m.c.Int32(0) }

@@ -36,6 +36,10 @@ func (m *Response) Parse(body []byte, version int16) error {
 	return nil
 }
 
+// Reset forgets the body, so that m doesn't keep it in memory. The index and the
+// settings stay for the next Parse. Call no accessor until then.
+func (m *Response) Reset() { m.c.Reset() }
+
 // Partitions iterates over all partitions of all topics.
 func (m *Response) Partitions() iter.Seq[ResponsePartition] {
 	return func(yield func(ResponsePartition) bool) {

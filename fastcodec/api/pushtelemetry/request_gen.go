@@ -39,6 +39,10 @@ func (m *Request) Parse(body []byte, version int16) error {
 	return nil
 }
 
+// Reset forgets the body, so that m doesn't keep it in memory. The index and the
+// settings stay for the next Parse. Call no accessor until then.
+func (m *Request) Reset() { m.c.Reset() }
+
 // ClientInstanceID is the UUID of the client, from GetTelemetrySubscriptions.
 func (m *Request) ClientInstanceID() fastcodec.UUID { return m.c.UUID(0) }
 

@@ -40,6 +40,10 @@ func (m *Request) Parse(body []byte, version int16) error {
 	return nil
 }
 
+// Reset forgets the body, so that m doesn't keep it in memory. The index and the
+// settings stay for the next Parse. Call no accessor until then.
+func (m *Request) Reset() { m.c.Reset() }
+
 // AuthBytes is the SASL message; for PLAIN it contains the password.
 func (m *Request) AuthBytes() []byte { return m.c.Bytes(m.s[0], m.s[1]) }
 

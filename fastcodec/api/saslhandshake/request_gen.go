@@ -36,6 +36,10 @@ func (m *Request) Parse(body []byte, version int16) error {
 	return nil
 }
 
+// Reset forgets the body, so that m doesn't keep it in memory. The index and the
+// settings stay for the next Parse. Call no accessor until then.
+func (m *Request) Reset() { m.c.Reset() }
+
 // Mechanism is the SASL mechanism, such as SCRAM-SHA-512.
 func (m *Request) Mechanism() []byte { return m.c.Bytes(m.s[0], m.s[1]) }
 

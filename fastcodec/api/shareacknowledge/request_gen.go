@@ -42,6 +42,10 @@ func (m *Request) Parse(body []byte, version int16) error {
 	return nil
 }
 
+// Reset forgets the body, so that m doesn't keep it in memory. The index and the
+// settings stay for the next Parse. Call no accessor until then.
+func (m *Request) Reset() { m.c.Reset() }
+
 // Partitions iterates over all partitions of all topics.
 func (m *Request) Partitions() iter.Seq[RequestPartition] {
 	return func(yield func(RequestPartition) bool) {

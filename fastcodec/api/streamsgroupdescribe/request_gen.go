@@ -39,6 +39,10 @@ func (m *Request) Parse(body []byte, version int16) error {
 	return nil
 }
 
+// Reset forgets the body, so that m doesn't keep it in memory. The index and the
+// settings stay for the next Parse. Call no accessor until then.
+func (m *Request) Reset() { m.c.Reset() }
+
 // GroupIDs are the groups to describe, by ID.
 func (m *Request) GroupIDs() fastcodec.Strings { return m.c.Strings(m.s[0], m.s[1]) }
 

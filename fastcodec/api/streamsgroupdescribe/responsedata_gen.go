@@ -684,9 +684,11 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 	mem.common.Reset()
 	clear(mem.slabResponseGroup.Used)
 	mem.slabResponseGroup.Used, mem.slabResponseGroup.Old, mem.slabResponseGroup.Gaps = mem.slabResponseGroup.Used[:0], nil, 0
+	clear(mem.slabResponseTopology.Used)
 	mem.slabResponseTopology.Used, mem.slabResponseTopology.Old, mem.slabResponseTopology.Gaps = mem.slabResponseTopology.Used[:0], nil, 0
 	clear(mem.slabResponseMember.Used)
 	mem.slabResponseMember.Used, mem.slabResponseMember.Old, mem.slabResponseMember.Gaps = mem.slabResponseMember.Used[:0], nil, 0
+	clear(mem.slabResponseTopologyDescription.Used)
 	mem.slabResponseTopologyDescription.Used, mem.slabResponseTopologyDescription.Old, mem.slabResponseTopologyDescription.Gaps = mem.slabResponseTopologyDescription.Used[:0], nil, 0
 	clear(mem.slabResponseTopologySubtopology.Used)
 	mem.slabResponseTopologySubtopology.Used, mem.slabResponseTopologySubtopology.Old, mem.slabResponseTopologySubtopology.Gaps = mem.slabResponseTopologySubtopology.Used[:0], nil, 0
@@ -712,8 +714,9 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 	return mem
 }
 
-// Reset gives x Kafka's defaults and keeps its memory for the next message. The arrays
-// that x made are no longer valid; slices that were assigned to it are left alone.
+// Reset gives x Kafka's defaults and keeps its memory for the next message. It forgets
+// the bodies that x borrows from. The arrays that x made are no longer valid; slices
+// that were assigned to it are left alone.
 //
 // A copy of a struct shares the original's arrays. Refilling the copy allocates, and
 // leaves the original alone. To free the memory, assign a new struct.

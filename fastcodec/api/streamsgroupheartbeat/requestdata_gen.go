@@ -455,6 +455,7 @@ func (x *RequestData) resetMemory() *memoryRequest {
 		mem = encode.Hidden(x.mem)
 	}
 	mem.common.Reset()
+	clear(mem.slabRequestTopology.Used)
 	mem.slabRequestTopology.Used, mem.slabRequestTopology.Old, mem.slabRequestTopology.Gaps = mem.slabRequestTopology.Used[:0], nil, 0
 	clear(mem.slabRequestTaskID.Used)
 	mem.slabRequestTaskID.Used, mem.slabRequestTaskID.Old, mem.slabRequestTaskID.Gaps = mem.slabRequestTaskID.Used[:0], nil, 0
@@ -470,14 +471,16 @@ func (x *RequestData) resetMemory() *memoryRequest {
 	mem.slabString.Used, mem.slabString.Old, mem.slabString.Gaps = mem.slabString.Used[:0], nil, 0
 	clear(mem.slabRequestTopicInfo.Used)
 	mem.slabRequestTopicInfo.Used, mem.slabRequestTopicInfo.Old, mem.slabRequestTopicInfo.Gaps = mem.slabRequestTopicInfo.Used[:0], nil, 0
+	clear(mem.slabRequestCopartitionGroup.Used)
 	mem.slabRequestCopartitionGroup.Used, mem.slabRequestCopartitionGroup.Old, mem.slabRequestCopartitionGroup.Gaps = mem.slabRequestCopartitionGroup.Used[:0], nil, 0
 	mem.slabInt16.Used, mem.slabInt16.Old, mem.slabInt16.Gaps = mem.slabInt16.Used[:0], nil, 0
 	mem.slabInt32.Used, mem.slabInt32.Old, mem.slabInt32.Gaps = mem.slabInt32.Used[:0], nil, 0
 	return mem
 }
 
-// Reset gives x Kafka's defaults and keeps its memory for the next message. The arrays
-// that x made are no longer valid; slices that were assigned to it are left alone.
+// Reset gives x Kafka's defaults and keeps its memory for the next message. It forgets
+// the bodies that x borrows from. The arrays that x made are no longer valid; slices
+// that were assigned to it are left alone.
 //
 // A copy of a struct shares the original's arrays. Refilling the copy allocates, and
 // leaves the original alone. To free the memory, assign a new struct.

@@ -71,12 +71,21 @@ func (r *Record) parse(key, value []byte) error {
 	return nil
 }
 
-// Type returns the type of the record. It is TypeUnknown after a Parse that failed.
+// Reset forgets all keys and values that r has parsed, so that r doesn't keep them in
+// memory. The indexes stay for the next Parse. Call no accessor until then.
+func (r *Record) Reset() {
+	r.number, r.tombstone = 0, false
+	r.keyTransactionLog.Reset()
+	r.valueTransactionLog.Reset()
+}
+
+// Type returns the type of the record. It is TypeUnknown after Reset, and after a Parse
+// that failed.
 func (r *Record) Type() Type { return r.number - 1 }
 
 // TransactionLog returns the key and the value of a record of TypeTransactionLog, and
 // nil twice for any other. The value is nil for a tombstone. Both are valid until the
-// next Parse.
+// next Parse or Reset.
 func (r *Record) TransactionLog() (*TransactionLogKey, *TransactionLogValue) {
 	if r.Type() != TypeTransactionLog {
 		return nil, nil

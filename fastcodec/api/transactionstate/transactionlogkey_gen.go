@@ -32,6 +32,10 @@ func (m *TransactionLogKey) Parse(body []byte, version int16) error {
 	return nil
 }
 
+// Reset forgets the body, so that m doesn't keep it in memory. The index and the
+// settings stay for the next Parse. Call no accessor until then.
+func (m *TransactionLogKey) Reset() { m.c.Reset() }
+
 // TransactionalID is the transactional.id of the producer.
 func (m *TransactionLogKey) TransactionalID() []byte { return m.c.Bytes(m.s[0], m.s[1]) }
 

@@ -48,6 +48,10 @@ func (m *TransactionLogValue) Parse(body []byte, version int16) error {
 	return nil
 }
 
+// Reset forgets the body, so that m doesn't keep it in memory. The index and the
+// settings stay for the next Parse. Call no accessor until then.
+func (m *TransactionLogValue) Reset() { m.c.Reset() }
+
 // ProducerID is the ID of the producer in this transaction.
 func (m *TransactionLogValue) ProducerID() int64 { return m.c.Int64(0) }
 
