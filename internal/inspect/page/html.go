@@ -115,9 +115,10 @@ func (d *document) write(w io.Writer, title string, in site, script markup) erro
 	return err
 }
 
-// hashOf returns the source expression that allows a script.
+// hashOf returns the source expression that allows a script. Browsers turn CRLF into LF before
+// they compute the hash, and Git for Windows checks out a vendored copy with CRLF.
 func hashOf(script markup) markup {
-	hash := sha256.Sum256([]byte(script))
+	hash := sha256.Sum256([]byte(strings.ReplaceAll(string(script), "\r\n", "\n")))
 	return markup(" 'sha256-" + base64.StdEncoding.EncodeToString(hash[:]) + "'")
 }
 

@@ -31,7 +31,7 @@ func readMarks(table string) []mark {
 	var all []mark
 	lines := strings.Split(strings.TrimSpace(table), "\n")
 	for _, line := range lines[1:] {
-		c := strings.Split(line, "\t")
+		c := strings.Split(strings.TrimSuffix(line, "\r"), "\t")
 		all = append(all, mark{c[0], c[1], strings.Split(c[2], ", ")})
 	}
 	return all
