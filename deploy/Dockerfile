@@ -1,6 +1,6 @@
 # The proxy in an image without a shell or anything else. Build it in the repository's root:
 #
-#   docker build -t kafkawire -f deploy/Dockerfile .
+#   docker build --platform linux/amd64 -t kafkawire -f deploy/Dockerfile .
 
 FROM golang:1.26 AS build
 WORKDIR /src
