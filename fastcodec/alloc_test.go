@@ -96,9 +96,7 @@ func TestFastPathsInline(t *testing.T) {
 	if testenv.Race || debugBuild {
 		t.Skip("asks the compiler; once is enough")
 	}
-	if _, err := exec.LookPath("go"); err != nil {
-		t.Skip("asks the compiler, which isn't installed here")
-	}
+	testenv.NeedGo(t)
 	out, err := exec.Command("go", "build", "-gcflags=-m", ".").CombinedOutput()
 	if err != nil {
 		t.Fatalf("%v\n%s", err, out)

@@ -17,6 +17,7 @@ func TestVarintsMakeNoCalls(t *testing.T) {
 	if testenv.Race || debugBuild {
 		t.Skip("asks the compiler; once is enough")
 	}
+	testenv.NeedGo(t)
 	source := `package user; import "github.com/kafkawire/kafkawire/fastcodec"` + "\n"
 	for _, name := range []string{"Uvarint", "Varint", "CompactLength"} {
 		source += fmt.Sprintf(`func %[1]s(p []byte) (size int) {

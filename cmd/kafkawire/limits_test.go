@@ -169,11 +169,11 @@ func TestNothingUnprintable(t *testing.T) {
 		return hex.EncodeToString(append(binary.BigEndian.AppendUint32(nil, uint32(len(p))), p...))
 	}
 	name := filepath.Join(dir, spoof+"\nfake line")
+	if runtime.GOOS != "linux" { // Windows refuses ASCII's control characters in names, and macOS invalid UTF-8
+		name = filepath.Join(dir, "a\u009b\u202eb")
+	}
 	if err := os.WriteFile(name, []byte(captured(produce(spoof+"\nfake line"))+"{\"\x1b\":1}\n"), 0o644); err != nil {
-		if runtime.GOOS == "linux" {
-			t.Fatal(err)
-		}
-		t.Skip("this system refuses the hostile file name: ", err)
+		t.Fatal(err)
 	}
 	shown := func(args ...string) (stdout string) {
 		t.Helper()

@@ -7,11 +7,14 @@ import (
 	"bufio"
 	"bytes"
 	"compress/gzip"
+	"errors"
 	"flag"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -66,7 +69,7 @@ func TestOutput(t *testing.T) {
 		{"explain-sample-record", "", []string{"explain", "-sample", "OffsetCommitValue", "-version", "1"}},
 		{"explain-sample-header", "", []string{"explain", "-sample", "RequestHeader", "-version", "1"}},
 		{"explain-sample-unknown", "", []string{"explain", "-sample", "DescribeQorum"}},
-		{"explain-sample-version", "", []string{"explain", "-sample", "DescribeQuorum", "-version", "3"}},
+		{"explain-sample-version", "", []string{"explain", "-sample", "DescribeQuorum", "-version", "9999"}},
 		{"explain-line", "", []string{"explain", captures + "librdkafka.jsonl.gz", "-line", "13"}},
 		{"explain-line-unknown", "", []string{"explain", "-line", "9000", captures + "librdkafka.jsonl.gz"}},
 		{"explain-data-line", "", []string{"explain", "-line", "2", reference}},
@@ -80,7 +83,7 @@ func TestOutput(t *testing.T) {
 		{"explain-response-without-key", "", []string{"explain", "-response", "-bytes", apiVersions35}},
 		{"explain-key-of-request", "", []string{"explain", "-key", "18", "-bytes", apiVersions35}},
 		{"explain-unknown-key", "", []string{"explain", "-bytes", "0000000c271000010000000700026162"}},
-		{"explain-unknown-version", "", []string{"explain", "-bytes", "0000001000010013000000070004616263640102"}},
+		{"explain-unknown-version", "", []string{"explain", "-bytes", "000000100001270f000000070004616263640102"}},
 		{"explain-cut", "", []string{"explain", "-bytes", "00000015003700020000000000000002036162"}},
 		{"explain-broken", "", []string{"explain", "-bytes", "0000000e000300000000000700007fffffff"}},
 		{"explain-null", "", []string{"explain", "-bytes", "0000000e00030000000000070000ffffffff"}},
@@ -97,7 +100,7 @@ func TestOutput(t *testing.T) {
 		{"explain-no-file", "", []string{"explain", "no-such-file"}},
 		{"explain-no-flag", "", []string{"explain", "0000000a0012000200000007ffff"}},
 		{"explain-no-quotes", "", []string{"explain", "-bytes", "0000", "000a"}},
-		{"explain-later-version", "", []string{"explain", "-key", "Fetch", "-version", "99", "-bytes", "0000000a00000007000000000000"}},
+		{"explain-later-version", "", []string{"explain", "-key", "Fetch", "-version", "9999", "-bytes", "0000000a00000007000000000000"}},
 		{"explain-no-size", "0012 0002 0000 0007 ffff", []string{"explain", "-"}},
 		{"explain-one-fits", "", []string{"explain", "-bytes", "AAAAQwAAAAIAAAAAAAIAAAABCjEyNy4wLjAuMQAASpQHcmFjay0xABd2bVl3MlVib1lBdmJoN2RrVVc3Q29nAAAAAQEAAAA="}},
 		{"explain-several-fit", "", []string{"explain", "-bytes", "[0 0 0 10 0 0 0 7 0 0 0 0 0 0]"}},
@@ -108,7 +111,7 @@ func TestOutput(t *testing.T) {
 		{"explain-path-unknown", "", []string{"explain", "-path", "Topics.LeadrId", captures + "three-nodes.jsonl.gz"}},
 
 		{"page-unknown-name", "", []string{"page", "DescribeQorum"}},
-		{"page-unknown-version", "", []string{"page", "-version", "3", "DescribeQuorum"}},
+		{"page-unknown-version", "", []string{"page", "-version", "9999", "DescribeQuorum"}},
 		{"page-no-input", "", []string{"page"}},
 		{"page-all-with-name", "", []string{"page", "-all", "atlas", "Fetch"}},
 		{"page-tls", "", []string{"page", "-bytes", tlsHello}},
@@ -118,8 +121,8 @@ func TestOutput(t *testing.T) {
 		{"json-int64", "", []string{"json", "-line", "4", reference}},
 		{"json-unknown-key", "", []string{"json", "-bytes", "0000000c271000010000000700026162"}},
 		{"json-unknown-response", "", []string{"json", "-response", "-key", "10000", "-version", "1", "-bytes", "0000000600000007abcd"}},
-		{"json-api-versions-ahead", "", []string{"json", "-bytes", "0000000e00120009000000070001610002ff"}},
-		{"json-error-35", "", []string{"json", "-response", "-key", "18", "-version", "9", "-bytes", apiVersions35}},
+		{"json-api-versions-ahead", "", []string{"json", "-bytes", "0000000e0012270f000000070001610002ff"}},
+		{"json-error-35", "", []string{"json", "-response", "-key", "18", "-version", "9999", "-bytes", apiVersions35}},
 		{"json-not-utf8", "", []string{"json", "-bytes", "00000013000c00000000000700000001ff000000010000"}},
 		{"json-several", "0000000a0012000200000007ffff\n000000020003\n0000000a0012000100000008ffff\n", []string{"json", "-"}},
 		{"json-bad-line", `{"conn":0}` + "\n" + `{"conn":0,"dir":"c2s","key":18,"version":2,"frame":"0000000a0012000200000007ffff"}` + "\n" + `{"conn"`, []string{"json", "-"}},
@@ -144,7 +147,7 @@ func TestOutput(t *testing.T) {
 			heartbeat(`"groupId":"g","groupId":"g","generationId":1,"memberId":"m"`),
 			heartbeat(`"groupId":"g","generationId":1,"memberId":"m","unknownTags":[{"tag":1,"data":""}]`),
 			strings.Replace(heartbeat(`"groupId":"g","generationId":1,"memberId":"m"`), `"version":0`, `"version":3`, 1),
-			strings.Replace(heartbeat(`"groupId":"g","generationId":1,"memberId":"m"`), `"version":0`, `"version":77`, 1),
+			strings.Replace(heartbeat(`"groupId":"g","generationId":1,"memberId":"m"`), `"version":0`, `"version":9999`, 1),
 			strings.Replace(heartbeat(`"groupId":"g","generationId":1,"memberId":"m"`), `"kind"`, `"headerVersion":2,"kind"`, 1),
 			strings.Replace(heartbeat(`"groupId":"g","generationId":1,"memberId":"m"`), `"kind"`, `"name":"Fetch","kind"`, 1),
 			strings.Replace(heartbeat(`"groupId":"g","generationId":1,"memberId":"m"`), `"kind"`, `"tralling":"","kind"`, 1),
@@ -160,7 +163,7 @@ func TestOutput(t *testing.T) {
 		{"schema-header", "", []string{"schema", "RequestHeader"}},
 		{"schema-topic", "", []string{"schema", "__share_group_state"}},
 		{"schema-unknown", "", []string{"schema", "Nope"}},
-		{"schema-unknown-version", "", []string{"schema", "-version", "19", "FetchRequest"}},
+		{"schema-unknown-version", "", []string{"schema", "-version", "9999", "FetchRequest"}},
 
 		{"records-batches", "", []string{"records", "-batches", segmentFile}},
 		{"records-internal-topic", "", []string{"records", segmentsDir + "__share_group_state-0/00000000000000000000.log"}},
@@ -233,9 +236,20 @@ func TestOutput(t *testing.T) {
 		seen[test.name] = true
 		t.Run(test.name, func(t *testing.T) {
 			code, out, err := kafkawire(test.stdin, test.args...)
+			err = strings.ReplaceAll(err, noSuchFile(t), "no such file or directory")
 			golden(t, test.name, fmt.Sprintf("exit %d\n-- stdout\n%s-- stderr\n%s", code, out, err))
 		})
 	}
+}
+
+// noSuchFile returns this system's words for a missing file.
+func noSuchFile(t *testing.T) string {
+	t.Helper()
+	_, err := os.Open("no-such-file")
+	if !errors.Is(err, fs.ErrNotExist) {
+		t.Fatalf("got %v, want a missing file", err)
+	}
+	return errors.Unwrap(err).Error()
 }
 
 const unknownCapture = `{"conn":0,"seq":0,"dir":"c2s","t":0.1,"key":10000,"version":1,"frame":"0000000c271000010000000700026162"}`
@@ -313,6 +327,9 @@ func TestReplayOfEmbeddedCaptures(t *testing.T) {
 		t.Errorf("total is %q, want %s", last, want)
 	}
 	for _, line := range all {
+		if cells := strings.Fields(line); len(cells) == 11 && (slices.Contains(cells[4:7], "0") || slices.Contains(cells[4:7], "-")) {
+			t.Errorf("a time is missing: %s", line)
+		}
 		if len(line) > 120 {
 			t.Errorf("a line of %d characters: %s", len(line), line)
 		}

@@ -141,7 +141,7 @@ func TestProxyCertificateReplaced(t *testing.T) {
 			replaceFile(t, key, newKey)
 		}, "the-second.test", "names=[the-second.test]"},
 		{func() { writeFile(t, cert, []byte("half a certif")) }, "the-second.test", "the old ones stay"},
-		{func() { os.Remove(cert) }, "the-second.test", "no such file"},
+		{func() { os.Remove(cert) }, "the-second.test", noSuchFile(t)},
 		{func() {
 			newCert, newKey := certificateFiles(t, "third.test")
 			replaceFile(t, cert, newCert)

@@ -238,8 +238,8 @@ func TestRecordsOfCaptures(t *testing.T) {
 		t.Fatalf("exit %d, %s%s", code, stderr, out[max(0, len(out)-200):])
 	}
 	for _, want := range []string{
-		"\n../../testdata/captures/kafkajs.jsonl.gz:49: Produce request v7, topic js, partition 1: 277 bytes\nbatch offsets=0..5 at=335 size=277 ",
-		"\n../../testdata/captures/java-compressions.jsonl.gz:27: Produce request v13, topic c-gzip, partition 0: 466 bytes\nbatch offsets=0..29 at=52 size=466 ", // by its id
+		filepath.FromSlash("\n../../testdata/captures/kafkajs.jsonl.gz") + ":49: Produce request v7, topic js, partition 1: 277 bytes\nbatch offsets=0..5 at=335 size=277 ",
+		filepath.FromSlash("\n../../testdata/captures/java-compressions.jsonl.gz") + ":27: Produce request v13, topic c-gzip, partition 0: 466 bytes\nbatch offsets=0..29 at=52 size=466 ", // by its id
 		`control="commit, coordinator epoch 0"`,
 	} {
 		if !strings.Contains(out, want) {

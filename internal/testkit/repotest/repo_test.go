@@ -7,6 +7,8 @@ import (
 	"os/exec"
 	"strings"
 	"testing"
+
+	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
 )
 
 const (
@@ -44,6 +46,7 @@ func read(t *testing.T, name string) string {
 // goTool runs the go command in the root of the repository, and returns its output.
 func goTool(t *testing.T, args ...string) string {
 	t.Helper()
+	testenv.NeedGo(t)
 	var stderr strings.Builder
 	cmd := exec.Command("go", args...)
 	cmd.Dir, cmd.Stderr = root, &stderr

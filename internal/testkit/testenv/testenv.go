@@ -4,6 +4,7 @@ package testenv
 import (
 	"math/rand/v2"
 	"os"
+	"os/exec"
 	"slices"
 	"testing"
 )
@@ -17,6 +18,14 @@ func Load(t testing.TB) {
 	t.Helper()
 	if !Long() {
 		t.Skip("load test: set KAFKAWIRE_LOAD=1 to run it")
+	}
+}
+
+// NeedGo skips a test that runs the go command if there is none, as under an emulator.
+func NeedGo(t testing.TB) {
+	t.Helper()
+	if _, err := exec.LookPath("go"); err != nil {
+		t.Skip("runs the go command: ", err)
 	}
 }
 
