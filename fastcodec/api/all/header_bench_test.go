@@ -9,7 +9,7 @@ import (
 )
 
 // BenchmarkHeader reads the headers of requests: with a plain loop, with PeekRequest and with
-// ParseRequest.
+// ParseRequest. The requests are sorted by API and version, so the branches are predictable.
 func BenchmarkHeader(b *testing.B) {
 	var payloads [][]byte
 	size := 0
@@ -32,6 +32,7 @@ func BenchmarkHeader(b *testing.B) {
 					read(p)
 				}
 			}
+			b.ReportMetric(float64(b.Elapsed())/float64(b.N)/float64(len(payloads)), "ns/header")
 		})
 	}
 	run("plain loop", func(p []byte) {
