@@ -13,9 +13,16 @@ func splitBatchRow(input string) batchRow {
 	return batchRow{parts[0], parts[1], parts[2], parts[3]}
 }
 
-// batchTables returns the ratios of Batches. Batches of a few records have a table of their own.
-func (r *results) batchTables() (filled, small string) {
-	var bySize, byCount table
+// batchTables returns the ratios of Batches: of uncompressed ones, of those with a few records,
+// and of compressed ones.
+func (r *results) batchTables() (plain, small, compressed string) {
+	var uncompressed, byCount, byCodec table
+	bySize := func(b batchRow) *table {
+		if b.codec == "none" {
+			return &uncompressed
+		}
+		return &byCodec
+	}
 	for _, peer := range []string{"Java", "franz-go"} {
 		for _, x := range r.of("Batches") {
 			if x.peer != peer {
@@ -23,19 +30,19 @@ func (r *results) batchTables() (filled, small string) {
 			}
 			b := splitBatchRow(x.input)
 			if strings.HasSuffix(b.size, "records") {
-				byCount.set(b.name(), "time", strings.TrimSuffix(x.time(), "/batch"))
+				byCount.set(b.name(), "time per batch", strings.TrimSuffix(x.time(), "/batch"))
 				byCount.set(b.name(), peer, marked(x.ratio))
 			} else {
-				bySize.set(b.name(), peer+", "+b.size, marked(x.ratio))
+				bySize(b).set(b.name(), peer+", "+b.size, marked(x.ratio))
 			}
 		}
 	}
 	for _, x := range r.of("Batches") {
 		if b := splitBatchRow(x.input); b.size == "16 KB" {
-			bySize.set(b.name(), "time, 16 KB", strings.TrimSuffix(x.time(), "/batch"))
+			bySize(b).set(b.name(), "time, 16 KB", strings.TrimSuffix(x.time(), "/batch"))
 		}
 	}
-	return bySize.text("batches"), byCount.text("1 to 3 records")
+	return uncompressed.text("batches"), byCount.text("1 to 3 records"), byCodec.text("batches")
 }
 
 func (b batchRow) name() string {

@@ -73,7 +73,8 @@ func (c *checkout) pair(ours, theirs string) (lines string) {
 func withoutCheckout(raw []byte, dir string) (rest []byte, err error) {
 	name, err := result.Checkout(dir)
 	for line := range bytes.Lines(raw) {
-		if bytes.HasPrefix(line, []byte("BenchmarkBroker/")) || !bytes.Contains(line, []byte("/codec="+name)) {
+		theirs := bytes.Contains(line, []byte("/codec="+name)) || bytes.HasPrefix(line, []byte("# "+name+": "))
+		if !theirs || bytes.HasPrefix(line, []byte("BenchmarkBroker/")) {
 			rest = append(rest, line...)
 		}
 	}

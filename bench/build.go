@@ -6,22 +6,36 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strings"
 	"time"
+
+	"github.com/kafkawire/kafkawire/bench/result"
 )
 
 const module = "github.com/kafkawire/kafkawire"
 
-// builds measures what the library costs to build, and the size of programs with it.
+// builds measures the costs of building, also those of the checkout that -beside names.
 func (r *runner) builds() error {
+	if err := r.addCosts(r.root, "Build"); err != nil || r.beside == "" {
+		return err
+	}
+	name, err := result.Checkout(r.beside)
+	if err != nil {
+		return err
+	}
+	return r.addCosts(r.beside, name)
+}
+
+// addCosts adds notes on a topic with the time to compile the library in root, and the size of
+// programs with it.
+func (r *runner) addCosts(root, topic string) error {
 	for _, pkg := range []string{"fastcodec/api/describequorum", "fastcodec/proxy"} {
-		took, err := compile(r.root, "./"+pkg)
+		took, err := compile(root, "./"+pkg)
 		if err != nil {
 			return err
 		}
-		r.addCost("Compiling `%s` and its imports, the standard library aside, takes %.1f s of CPU.", pkg, took.Seconds())
+		r.addNote(topic, "Compiling `%s` and its imports, the standard library aside, takes %.1f s of CPU.", pkg, took.Seconds())
 	}
-	return r.sizes(r.root)
+	return r.sizes(root, topic)
 }
 
 // compile returns the user CPU time that a build of a package takes if only the standard library
@@ -51,7 +65,7 @@ func run(dir, env, name string, args ...string) (*os.ProcessState, error) {
 }
 
 // sizes compares the size of programs with that of one that doesn't import the library.
-func (r *runner) sizes(root string) error {
+func (r *runner) sizes(root, topic string) error {
 	empty, err := programSize(root, "", "")
 	if err != nil {
 		return err
@@ -78,7 +92,7 @@ func (r *runner) sizes(root string) error {
 		if err != nil {
 			return err
 		}
-		r.addCost("A program that %s grows by %d KB.", p.what, (size-empty)/1024)
+		r.addNote(topic, "A program that %s grows by %d KB.", p.what, (size-empty)/1024)
 	}
 	return nil
 }
@@ -114,44 +128,4 @@ func programSize(root, imports, statements string) (int64, error) {
 		return 0, err
 	}
 	return info.Size(), nil
-}
-
-// tests runs the tests of every package and prints the peak memory of each; the largest is
-// a cost.
-func (r *runner) tests() error {
-	root := r.root
-	list := exec.Command("go", "list", "-f", `{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}`, "./...")
-	list.Dir = root
-	packages, err := list.Output()
-	if err != nil {
-		return err
-	}
-	dir, err := os.MkdirTemp("", "kafkawire-tests")
-	if err != nil {
-		return err
-	}
-	defer os.RemoveAll(dir)
-	largest, most := "", 0.0
-	for _, pkg := range strings.Fields(string(packages)) {
-		binary := filepath.Join(dir, "test")
-		if _, err := run(root, "", "go", "test", "-c", "-o", binary, pkg); err != nil {
-			return err
-		}
-		name := strings.TrimPrefix(strings.TrimPrefix(pkg, module), "/")
-		state, err := run(filepath.Join(root, name), "", binary)
-		if err != nil {
-			return err
-		}
-		mb := peakMemory(state)
-		fmt.Printf("%-40s %6.0f MB\n", name, mb)
-		if mb > most {
-			largest, most = name, mb
-		}
-	}
-	r.addCost("The tests of %s take the most memory: %.0f MB.", largest, most)
-	return nil
-}
-
-func (r *runner) addCost(format string, args ...any) {
-	fmt.Fprint(&r.raw, note{"Build", fmt.Sprintf(format, args...)})
 }

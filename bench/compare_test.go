@@ -58,12 +58,16 @@ func timeSides(b *testing.B, in input, sides []side) {
 			for b.Loop() {
 				s.op()
 			}
+			if in.items == 0 {
+				return
+			}
+			b.ReportMetric(float64(in.items), "items/op")
 			items := float64(b.N) * float64(in.items)
 			if in.cpu {
 				b.ReportMetric(float64(cpuTime()-start)/items, "cpu-ns/"+in.item)
 			} else if in.spent != nil {
 				b.ReportMetric(float64(*in.spent)/items, "ns/"+in.item)
-			} else if items > 0 {
+			} else {
 				b.ReportMetric(float64(b.Elapsed())/items, "ns/"+in.item)
 			}
 		})

@@ -41,10 +41,12 @@ var embeddingJobs = []struct {
 func benchmarkEmbedding(b *testing.B) {
 	for _, job := range embeddingJobs {
 		b.Run("input="+job.name, func(b *testing.B) {
-			all, out, to := newExchanges(256, 200), new(output), io.Discard
+			// A branch predictor learns a few hundred exchanges. Large ones spend their time copying.
+			count, size, to := 4096, 200, io.Discard
 			if job.large {
-				all, to = newExchanges(24, 64<<10), drainedSocket(b)
+				count, size, to = 24, 64<<10, drainedSocket(b)
 			}
+			all, out := newExchanges(count, size), new(output)
 			ours, theirs := job.handlers(out)
 			in := input{item: "message", items: len(all), bytes: sameFrames(b, all, out, ours, theirs)}
 			out.to = to

@@ -73,8 +73,7 @@ func (f *frame) alike() bool {
 	return err == nil && bytes.Equal(again, f.Body) && k.ReadFrom(f.Body) == nil && bytes.Equal(k.AppendTo(nil), f.Body)
 }
 
-// shuffled returns reference frames of all messages and versions, in an order that no branch
-// predictor can learn.
+// shuffled returns reference frames of all messages and versions, in random order.
 func shuffled(b *testing.B) []frame {
 	all, err := sample.Vectors()
 	if err != nil {

@@ -5,9 +5,9 @@
 //
 // This command runs them in rounds, so that the codecs alternate, and prints the ratios:
 //
-//	go run -C bench . [-only WORK,...] [-beside DIR] [-rounds 15] [-time 25ms] [-capture FILE] [-check] [-write]
+//	go run -C bench . [-only WORK,...] [-beside DIR] [-rounds 15] [-time 25ms] [-capture FILE] [-write]
 //
-// -capture FILE measures your own traffic. Batches, Languages, Broker, Pauses, Build and Tests take
+// -capture FILE measures your own traffic. Batches, Languages, Broker, Pauses and Build take
 // minutes, and run only if -only names them. Batches compares every codec of record batches with
 // Java and franz-go. Broker measures the proxy at a real broker, and needs Linux, a JDK, Maven,
 // HAProxy and 20 GB of disk.
@@ -15,11 +15,10 @@
 // -beside DIR adds kafkawire from another checkout as one more side, named after its commit.
 //
 // -write writes BENCHMARKS.md with its chart and raw results, and keeps the results of what it
-// doesn't measure. Without -only, it measures all but Broker and Tests. Run it on a machine that
-// does nothing else.
+// doesn't measure. Without -only, it measures all but Broker. The page names the commit and the
+// machine of each part, so commit first, and run it on a machine that does nothing else.
 //
-// The exit status is 1 if -check finds that a ratio has lost more than a fifth since then. It is
-// 2 for any failure, such as a crash, unequal results or an allocation by kafkawire.
+// The exit status is 2 for any failure, such as a crash, unequal results or an allocation by kafkawire.
 package main
 
 import (
@@ -45,11 +44,11 @@ const (
 )
 
 type options struct {
-	rounds, slowest             int
-	time, settle, brokerTime    time.Duration
-	check, least, write, stored bool
-	only, capture, auditor      string
-	beside, rows                string
+	rounds, slowest          int
+	time, settle, brokerTime time.Duration
+	least, write, stored     bool
+	only, capture            string
+	beside, rows             string
 }
 
 func main() {
@@ -60,20 +59,15 @@ func main() {
 	flag.DurationVar(&o.brokerTime, "broker-time", 12*time.Minute, "the most time for all rounds of Broker")
 	flag.StringVar(&o.rows, "rows", "", "measure only the rows of Batches or Broker that match `REGEXP`")
 	flag.StringVar(&o.beside, "beside", "", "also measure the checkout in `DIR`, in the benchmarks that it has, in Batches and in Broker")
-	flag.BoolVar(&o.check, "check", false, "exit with 1 if a ratio has lost more than a fifth since BENCHMARKS.md was written")
 	flag.BoolVar(&o.write, "write", false, "write the results to BENCHMARKS.md")
 	flag.BoolVar(&o.stored, "stored", false, "measure nothing, and use "+resultsFile)
-	flag.StringVar(&o.only, "only", "", "measure only `WORK` that starts with this: a benchmark such as Job, Parse or Records, or Batches, Languages, Broker, Pauses, Build, Tests; commas separate several")
+	flag.StringVar(&o.only, "only", "", "measure only `WORK` that starts with this: a benchmark such as Job, Parse or Records, or Batches, Languages, Broker, Pauses, Build; commas separate several")
 	flag.IntVar(&o.slowest, "slowest", 5, "number of inputs to name among those with the lowest ratios")
 	flag.StringVar(&o.capture, "capture", "", "measure the frames of `FILE`, a packet capture or lines in the form of testdata/captures")
-	flag.StringVar(&o.auditor, "auditor", "", "only audit, with this `CODEC`, and print the raw results")
 	flag.BoolVar(&o.least, "least", false, "compare the least times instead of the medians, to try code on a busy machine")
 	flag.Parse()
 	if err := o.run(); err != nil {
 		fmt.Fprintln(os.Stderr, "bench:", err)
-		if errors.Is(err, errSlower) {
-			os.Exit(1)
-		}
 		os.Exit(2)
 	}
 }
@@ -82,15 +76,15 @@ func (o options) run() error {
 	switch {
 	case o.rounds < 1 || o.time <= 0:
 		return errors.New("-rounds and -time must be above 0")
-	case o.write && o.capture+o.auditor != "":
-		return errors.New("-write can't be combined with -capture or -auditor")
+	case o.write && (o.capture != "" || o.rows != "" || o.least):
+		return errors.New("-write can't be combined with -capture, -rows or -least")
 	}
 	root, err := conform.Root()
 	if err != nil {
 		return err
 	}
 	raw, err := os.ReadFile(filepath.Join(root, resultsFile))
-	if err != nil && (o.check || o.stored) {
+	if err != nil && o.stored {
 		return err
 	}
 	stored := raw
@@ -99,47 +93,41 @@ func (o options) run() error {
 			return err
 		}
 	}
-	if o.auditor != "" {
-		_, err = os.Stdout.Write(raw)
-		return err
-	}
 	now, err := parseResults(raw, o.least)
 	if err != nil {
 		return err
 	}
 	now.print(os.Stdout, o.slowest)
-	if o.write {
-		if o.beside != "" {
-			if raw, err = withoutCheckout(raw, o.beside); err != nil {
-				return err
-			}
-		}
-		raw := merge(stored, raw)
-		now, err := parseResults(raw, o.least)
-		if err != nil {
-			return err
-		}
-		for name, text := range map[string][]byte{resultsFile: raw, reportFile: now.markdown(), chartFile: now.chart()} {
-			if err := os.WriteFile(filepath.Join(root, name), text, 0o644); err != nil {
-				return err
-			}
-		}
-	}
-	if !o.check || o.capture != "" {
+	if !o.write {
 		return nil
 	}
-	before, err := parseResults(stored, o.least)
+	if o.beside != "" {
+		if raw, err = withoutCheckout(raw, o.beside); err != nil {
+			return err
+		}
+	}
+	return write(root, merge(stored, raw))
+}
+
+// write writes the raw results, and the page and the chart that are made from them.
+func write(root string, raw []byte) error {
+	r, err := parseResults(raw, false)
 	if err != nil {
 		return err
 	}
-	return now.check(before)
+	for name, text := range map[string][]byte{resultsFile: raw, reportFile: r.markdown(), chartFile: r.chart()} {
+		if err := os.WriteFile(filepath.Join(root, name), text, 0o644); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // print writes all comparisons as a table, then the given number with the lowest ratios.
 func (r *results) print(w io.Writer, slowest int) {
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	table := func(title string, rows []row) {
-		fmt.Fprintf(t, "%s\tkafkawire\tother\t\tratio\tallocations per op\n", title)
+		fmt.Fprintf(t, "%s\tkafkawire\tother\t\tratio\tallocations\n", title)
 		for _, x := range rows {
 			fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%s\t%s\n", x.label(), x.cost(x.ours), x.peer, x.cost(x.theirs), withSpread(x.ratio), x.allocations)
 		}
@@ -163,6 +151,6 @@ func (r *results) print(w io.Writer, slowest int) {
 		fmt.Fprintln(w, r.spreads())
 	}
 	for _, n := range r.notes {
-		fmt.Fprintln(w, n.text)
+		fmt.Fprintf(w, "%s: %s\n", n.topic, n.text)
 	}
 }

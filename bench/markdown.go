@@ -40,7 +40,6 @@ var differences = map[string]string{
 	"Job: hide":    "kafkawire copies the topics unchecked; kmsg decodes and encodes them",
 	"Job: find":    "kafkawire checks and indexes; kmsg fills structs",
 	"Job: segment": "kmsg copies the keys of headers",
-	"Parse":        "kafkawire checks and indexes; kmsg fills structs",
 	"Stored":       "kafkawire checks and indexes; kmsg fills structs",
 	"Rewrite":      "kmsg decodes and encodes all fields",
 	"bufio":        "bufio's side trusts the size prefix, and reuses one buffer",
@@ -63,9 +62,12 @@ func (r *results) of(work string) []row {
 // recordWork matches the benchmarks of the section on records.
 var recordWork = regexp.MustCompile(`Record|Batch|CRC|Checksum|Stored`)
 
+// compressedInput matches the inputs of Records that belong in the section on compression.
+var compressedInput = regexp.MustCompile(`gzip|snappy|lz4|zstd`)
+
 // markdown returns BENCHMARKS.md. A row appears in at most one table.
 func (r *results) markdown() []byte {
-	var varints, messages, rewrites, records, jobs, languages table
+	var varints, messages, rewrites, records, compressed, jobs, languages table
 	for _, x := range r.rows {
 		switch {
 		case x.unit == "ns/varint":
@@ -83,6 +85,8 @@ func (r *results) markdown() []byte {
 		case x.work == "Broker", x.work == "Batches":
 		case x.work == "Rewrite":
 			rewrites.add(x)
+		case x.work == "Records" && compressedInput.MatchString(x.input):
+			compressed.add(x)
 		case recordWork.MatchString(x.work):
 			records.add(x)
 		default:
@@ -92,13 +96,12 @@ func (r *results) markdown() []byte {
 	parts := map[string]string{
 		"varints": varints.text("function"), "messages": messages.text("benchmark"), "rewrites": rewrites.text("benchmark"),
 		"records": records.text("benchmark"), "jobs": jobs.text("job"), "languages": languages.text("ratio"), "proxy": r.brokerTables(),
-		"statistic": "A figure is the median over the rounds, and ± is its 95% confidence interval. Ratios are taken round by round. " + r.spreads(),
+		"statistic": "A figure is the median over the rounds. Ratios are taken round by round. " + r.spreads(),
 	}
-	parts["batches"], parts["smallBatches"] = r.batchTables()
+	parts["compressedRecords"] = compressed.text("benchmark")
+	parts["plainBatches"], parts["smallBatches"], parts["batches"] = r.batchTables()
 	parts["sizes"] = r.sizeTable()
-	if r.least {
-		parts["statistic"] = "Figures come from the least time of all rounds."
-	}
+	parts["origins"] = r.origins()
 	for _, n := range r.notes {
 		parts[n.topic] += "- " + n.text + "\n"
 	}
@@ -116,9 +119,9 @@ func (r *results) brokerTables() string {
 		t := tables[x.peer]
 		t.set(x.input, "CPU per request", x.time())
 		t.set(x.input, "CPU ratio", marked(x.ratio))
+		t.set(x.input, "our CPU over theirs", number(1/x.ratio.Center))
 		t.set(x.input, "resident MiB, ours vs theirs", fmt.Sprintf("%.0f vs %.0f", x.resident[0], x.resident[1]))
 		t.set(x.input, "p99 in ms, ours vs theirs", fmt.Sprintf("%.1f vs %.1f", x.p99[0], x.p99[1]))
-		t.set(x.input, "p99 ratio", marked(x.p99Ratio))
 	}
 	for _, peer := range peers {
 		t := tables[peer]
@@ -136,17 +139,9 @@ func (x row) time() string { return strings.TrimSuffix(x.cost(x.ours), spread(x.
 // spreads says which ratios have more than maxSpread.
 func (r *results) spreads() string {
 	var works []string
-	all := 0
-	check := func(work string, ratio benchmath.Summary) {
-		all++
-		if exceeds(ratio, maxSpread) {
-			works = append(works, work)
-		}
-	}
 	for _, x := range r.rows {
-		check(x.work, x.ratio)
-		if x.work == "Broker" {
-			check("the proxy's p99", x.p99Ratio)
+		if exceeds(x.ratio, maxSpread) {
+			works = append(works, x.work)
 		}
 	}
 	wide := len(works)
@@ -155,7 +150,7 @@ func (r *results) spreads() string {
 	}
 	slices.Sort(works)
 	return fmt.Sprintf("The spread is above ±%.0f%% for %d of %d ratios, in %s: take those as rough.",
-		100*maxSpread, wide, all, strings.Join(slices.Compact(works), ", "))
+		100*maxSpread, wide, len(r.rows), strings.Join(slices.Compact(works), ", "))
 }
 
 // marked formats a ratio, in italics if kafkawire is slower by more than rounding.

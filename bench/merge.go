@@ -1,9 +1,6 @@
 package main
 
-import (
-	"regexp"
-	"strings"
-)
+import "strings"
 
 // merge returns the stored results, with the fresh ones in place of those that they repeat.
 func merge(stored, fresh []byte) (all []byte) {
@@ -24,20 +21,13 @@ func merge(stored, fresh []byte) (all []byte) {
 	return all
 }
 
-var figures = regexp.MustCompile(`[\d.]+`)
-
-// about returns what a line has in common with those that replace it: a row of Broker, Batches
-// or Sizes, another benchmark as a whole, the words of a note, or the key of a setting.
-func about(line string) (key string) {
-	switch {
-	case strings.HasPrefix(line, "BenchmarkBroker/"), strings.HasPrefix(line, "BenchmarkBatches/"), strings.HasPrefix(line, "BenchmarkSizes/"):
-		key, _, _ = strings.Cut(line, "/codec=")
-	case strings.HasPrefix(line, "Benchmark"):
-		key, _, _ = strings.Cut(line, "/")
-	case strings.HasPrefix(line, "#"):
-		key = figures.ReplaceAllString(line, "")
-	default:
-		key, _, _ = strings.Cut(line, ":")
+// about returns what a line has in common with those that replace it: the name of a benchmark,
+// the topic of a note, or the key of a setting.
+func about(line string) string {
+	end := ":"
+	if strings.HasPrefix(line, "Benchmark") {
+		end = "/"
 	}
+	key, _, _ := strings.Cut(line, end)
 	return key
 }

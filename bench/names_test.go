@@ -12,7 +12,8 @@ import (
 	"github.com/kafkawire/kafkawire/internal/testkit/sample"
 )
 
-// BenchmarkNames finds all names in bodies, beside checking them.
+// BenchmarkNames finds all names in bodies, beside checking them. All rows but Recorded repeat
+// one frame.
 func BenchmarkNames(b *testing.B) {
 	names := func(m *layout.Message, body []byte) (err error) {
 		for _, err = range m.Names(body) {
@@ -44,7 +45,7 @@ func BenchmarkTopicIDs(b *testing.B) {
 	besideCheck(b, "Produce20", ids, produceOfTopics(b, 13, 20))
 }
 
-// besideCheck times read and Check on the same frames.
+// besideCheck times read and Check on the same frames, and reports the time per frame.
 func besideCheck(b *testing.B, input string, read func(*layout.Message, []byte) error, frames ...sample.Frame) {
 	var messages []*layout.Message
 	size := 0
@@ -69,6 +70,7 @@ func besideCheck(b *testing.B, input string, read func(*layout.Message, []byte) 
 					}
 				}
 			}
+			b.ReportMetric(float64(b.Elapsed())/float64(b.N)/float64(len(frames)), "ns/frame")
 		})
 	}
 	run("kafkawire", read)

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"encoding/binary"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -91,45 +90,4 @@ func compareShuffled(b *testing.B, ours func(*frame)) {
 	}
 	theirs := func(f *frame) { must(newKmsg(f).UnsafeReadFrom(f.Body)) }
 	compare(b, framesInput("shuffled", frames), withKmsg(each(ours), each(theirs)))
-}
-
-// BenchmarkHeaderPeek measures PeekRequest against a loop that reads only the same fields. The
-// headers are few, so that they are in the cache, as those that were just received are.
-func BenchmarkHeaderPeek(b *testing.B) {
-	var payloads [][]byte
-	in := input{name: "shuffled", item: "frame", items: 256}
-	for _, f := range shuffled(b) {
-		if size := len(f.Payload) - len(f.Body); !f.Response && size >= 10 && len(payloads) < in.items {
-			payloads = append(payloads, f.Payload)
-			in.bytes += size
-		}
-	}
-	ours := func() {
-		var sum uint64
-		for _, p := range payloads {
-			key, version, id, client, _ := fastcodec.PeekRequest(p)
-			sum += uint64(key) + uint64(version) + uint64(id) + uint64(len(client))
-		}
-		sink = sum
-	}
-	plain := func() {
-		var sum uint64
-		for _, p := range payloads {
-			key, version, id, client, _ := plainHeader(p)
-			sum += uint64(key) + uint64(version) + uint64(id) + uint64(len(client))
-		}
-		sink = sum
-	}
-	compare(b, in, []side{{kafkawire, ours}, {"binary", plain}})
-}
-
-// plainHeader reads the header of a request without tagged fields.
-func plainHeader(p []byte) (key, version int16, id int32, client []byte, ok bool) {
-	if len(p) < 10 {
-		return 0, 0, 0, nil, false
-	}
-	if n := int(int16(binary.BigEndian.Uint16(p[8:]))); n >= 0 && n <= len(p)-10 {
-		client = p[10 : 10+n]
-	}
-	return int16(binary.BigEndian.Uint16(p)), int16(binary.BigEndian.Uint16(p[2:])), int32(binary.BigEndian.Uint32(p[4:])), client, true
 }

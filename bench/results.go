@@ -2,7 +2,6 @@ package main
 
 import (
 	"bytes"
-	"errors"
 	"fmt"
 	"math"
 	"slices"
@@ -34,9 +33,8 @@ type row struct {
 	peer, unit    string
 	ours, theirs  benchmath.Summary
 	ratio         benchmath.Summary // theirs divided by ours, round by round
-	allocations   string            // of both per operation, if they were counted
+	allocations   string            // of both, per item or else per operation, if they were counted
 	resident, p99 [2]float64        // of a proxy, ours and theirs, in MiB and ms
-	p99Ratio      benchmath.Summary // theirs divided by ours, round by round
 }
 
 // A note is a sentence among the raw results, in a line that benchstat ignores.
@@ -80,7 +78,7 @@ func parseResults(raw []byte, least bool) (*results, error) {
 			continue
 		}
 		i := find(theirs.subject, kafkawire)
-		if i < 0 || len(all[i].costs) != len(theirs.costs) || len(all[i].p99) != len(theirs.p99) {
+		if i < 0 || len(all[i].costs) != len(theirs.costs) {
 			return nil, fmt.Errorf("%s: kafkawire and %q have different numbers of results", theirs.label(), theirs.codec)
 		}
 		if theirs.work == "Sizes" {
@@ -126,18 +124,21 @@ func (s *series) add(line *benchfmt.Result) {
 		s.resident, _ = line.Value("resident-MiB")
 	}
 	if n, ok := line.Value("allocs/op"); ok {
-		s.allocations = append(s.allocations, n)
+		items, _ := line.Value("items/op")
+		s.allocations = append(s.allocations, n/max(items, 1))
 	}
 }
 
 func (r *results) compare(ours, theirs *series) row {
 	x := row{subject: ours.subject, peer: theirs.codec, unit: ours.unit}
-	if len(ours.p99) > 0 {
+	if len(ours.p99) > 0 && len(theirs.p99) > 0 {
 		x.resident, x.p99 = [2]float64{ours.resident, theirs.resident}, [2]float64{median(ours.p99).Center, median(theirs.p99).Center}
-		x.p99Ratio = medianRatio(theirs.p99, ours.p99)
 	}
 	if len(ours.allocations) > 0 && len(theirs.allocations) > 0 {
-		x.allocations = fmt.Sprintf("%.0f vs %.0f", median(ours.allocations).Center, median(theirs.allocations).Center)
+		x.allocations = count(median(ours.allocations).Center) + " vs " + count(median(theirs.allocations).Center)
+		if _, item, _ := strings.Cut(x.unit, "/"); item != "op" {
+			x.allocations += " per " + item
+		}
 	}
 	if r.least {
 		a, b := slices.Min(ours.costs), slices.Min(theirs.costs)
@@ -172,29 +173,6 @@ func exceeds(s benchmath.Summary, share float64) bool {
 	return max(s.Hi-s.Center, s.Center-s.Lo) > share*s.Center
 }
 
-var errSlower = errors.New("slower than " + reportFile + " says")
-
-// check returns errSlower if a ratio has lost more than a fifth.
-func (r *results) check(before *results) error {
-	var lost []error
-	compared := false
-	for _, x := range r.rows {
-		for _, was := range before.rows {
-			if was.subject != x.subject || was.peer != x.peer {
-				continue
-			}
-			compared = true
-			if x.ratio.Center < 0.8*was.ratio.Center {
-				lost = append(lost, fmt.Errorf("%w: %s against %s: ratio %s, was %s", errSlower, x.label(), x.peer, number(x.ratio.Center), number(was.ratio.Center)))
-			}
-		}
-	}
-	if !compared {
-		return errors.New(resultsFile + " has none of these benchmarks")
-	}
-	return errors.Join(lost...)
-}
-
 func (s subject) label() string {
 	if s.loop != "" {
 		return s.work + ": " + s.input + " by " + s.loop
@@ -218,6 +196,14 @@ func spread(s benchmath.Summary) string {
 		return ""
 	}
 	return " ±" + s.PctRangeString()
+}
+
+// count formats a number of allocations.
+func count(v float64) string {
+	if v == math.Trunc(v) {
+		return strconv.FormatFloat(v, 'f', 0, 64)
+	}
+	return number(v)
 }
 
 // number formats a figure with three digits, or with all digits of its whole part. A figure

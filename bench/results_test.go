@@ -3,10 +3,10 @@ package main
 import (
 	"bytes"
 	"encoding/xml"
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -15,37 +15,18 @@ import (
 func rounds(name string, ratio float64) (text string) {
 	for _, ns := range []float64{10, 10, 10, 10, 10, 15} {
 		text += fmt.Sprintf("Benchmark%s/codec=kafkawire-2 5 999 ns/op %v ns/record 0 allocs/op\n", name, ns)
-		text += fmt.Sprintf("Benchmark%s/codec=kmsg-2 5 999 ns/op %v ns/record 7 allocs/op\n", name, ratio*ns)
+		text += fmt.Sprintf("Benchmark%s/codec=kmsg-2 5 999 ns/op %v ns/record 10 items/op 75 allocs/op\n", name, ratio*ns)
 	}
 	return text
 }
 
-func parsed(t *testing.T, text string, least bool) *results {
+func parsed(t *testing.T, text string) *results {
 	t.Helper()
-	r, err := parseResults([]byte(text), least)
+	r, err := parseResults([]byte(text), false)
 	if err != nil {
 		t.Fatal(err)
 	}
 	return r
-}
-
-func TestCheckTellsSlownessFromMissingResults(t *testing.T) {
-	for _, least := range []bool{false, true} {
-		before := parsed(t, rounds("Job/input=audit", 10), least)
-		for _, c := range []struct {
-			now            string
-			failed, slower bool
-		}{
-			{rounds("Job/input=audit", 8.1), false, false},
-			{rounds("Job/input=audit", 7.9), true, true},
-			{rounds("Job/input=other", 1), true, false},
-			{"", true, false},
-		} {
-			if err := parsed(t, c.now, least).check(before); (err != nil) != c.failed || errors.Is(err, errSlower) != c.slower {
-				t.Errorf("%.160s: %v", c.now, err)
-			}
-		}
-	}
 }
 
 func TestIncompleteResultsAreAnError(t *testing.T) {
@@ -58,18 +39,20 @@ func TestIncompleteResultsAreAnError(t *testing.T) {
 
 func TestReportHasEachRowOnceInItsSection(t *testing.T) {
 	r := parsed(t, rounds("Job/input=segment", 10)+rounds("Job/input=new", 0.1)+rounds("Write/input=a_loss", 0.5)+
-		rounds("New/input=a_win", 3)+rounds("Records/input=a", 2)+strings.ReplaceAll(rounds("UvarintAppend/input=1B", 1.5), "record", "varint")+
-		strings.NewReplacer("0 allocs/op", "14 p99-ms 20 resident-MiB", "7 allocs/op", "7 p99-ms 10 resident-MiB").Replace(rounds("Broker/input=held", 0.015)), false)
+		rounds("New/input=a_win", 3)+rounds("Records/input=a", 2)+rounds("Records/input=read_lz4", 4)+
+		strings.ReplaceAll(rounds("UvarintAppend/input=1B", 1.5), "record", "varint")+
+		strings.NewReplacer("0 allocs/op", "14 p99-ms 20 resident-MiB", "75 allocs/op", "7 p99-ms 10 resident-MiB").Replace(rounds("Broker/input=held", 0.015)))
 	text := string(r.markdown())
 	last := 0
 	for _, c := range [][2]string{
 		{"## Varints", "| UvarintAppend | 10.0 ns | 1.50 ±0% |"},
 		{"## Messages", "| Write: a loss | 10.0 ns/record | *0.50* ±0% |"},
 		{"## Messages", "| New: a win | 10.0 ns/record | 3.00 ±0% |"},
+		{"## Whole jobs", "| Read a log segment | 10.0 ±0% | 0 vs 7.50 per record |"},
+		{"## Whole jobs", "| Job: new | *0.10* ±0% | 0 vs 7.50 per record |"},
 		{"## Records", "| Records: a | 10.0 ns/record | 2.00 ±0% |"},
-		{"## Whole jobs", "| Read a log segment | 10.0 ±0% | 0 vs 7 |"},
-		{"## Whole jobs", "| Job: new | *0.10* ±0% | 0 vs 7 |"},
-		{"## The proxy", "| held | 10.0 ns/record | *0.015* ±0% | 20 vs 10 | 14.0 vs 7.0 | *0.50* ±0% |"},
+		{"## Compressed batches", "| Records: read lz4 | 10.0 ns/record | 4.00 ±0% |"},
+		{"## The proxy", "| held | 10.0 ns/record | *0.015* ±0% | 66.7 | 20 vs 10 | 14.0 vs 7.0 |\n"},
 	} {
 		heading, want := c[0], c[1]
 		before, section, _ := strings.Cut(text, heading)
@@ -93,36 +76,25 @@ func TestReportHasEachRowOnceInItsSection(t *testing.T) {
 	}
 }
 
-func TestMeasuringAPartKeepsTheOtherResults(t *testing.T) {
-	results := func(job string, ratio float64, kept string) []byte {
-		return fmt.Appendf(nil, "rounds: %v\n%s%s%s# Build: takes %[1]v s\n", ratio, rounds(job, ratio), rounds("Broker/input=a", ratio), kept)
+func TestMeasuringAPartKeepsTheOtherResultsAndTheirOrigin(t *testing.T) {
+	part := func(work, input, commit string) string {
+		return rounds(work+"/input="+input, 2) + note{originTopic + work, commit}.String()
 	}
-	kept := rounds("Broker/input=b", 5) + rounds("Write/input=a", 5) + "# Build: grows by 5 KB\n"
-	got := merge(results("Job/input=old", 2, kept), results("Job/input=new", 3, ""))
-	if want := results("Job/input=new", 3, kept); !bytes.Equal(got, want) {
+	kept := part("Broker", "a", "old") + part("Write", "a", "old") + "# Build: grows by 5 KB\n"
+	fresh := part("Job", "b", "new")
+	got := string(merge([]byte(part("Job", "a", "old")+kept), []byte(fresh)))
+	if want := fresh + kept; got != want {
 		t.Errorf("got\n%swant\n%s", got, want)
+	}
+	if table := parsed(t, got).origins(); !strings.HasSuffix(table, "|\n| Job | new |\n| Broker, Write | old |") {
+		t.Error(table)
 	}
 }
 
 func TestWideSpreadIsMeasuredAgainAndReported(t *testing.T) {
-	r := parsed(t, rounds("Job/input=a_b", 2)+rounds("Job/input=a_b", 4)+rounds("Write/input=c", 2), false)
+	r := parsed(t, rounds("Job/input=a_b", 2)+rounds("Job/input=a_b", 4)+rounds("Write/input=c", 2))
 	if got := fmt.Sprint(r.unsettled()); got != "[BenchmarkJob$/^input=(a_b)]" || !bytes.Contains(r.markdown(), []byte("1 of 2 ratios, in Job:")) {
 		t.Errorf("measures %s again, and reports: %s", got, r.spreads())
-	}
-}
-
-func TestProxyLatenciesAreComparedRoundByRound(t *testing.T) {
-	text := ""
-	for _, p99 := range [][2]int{{1, 2}, {2, 4}, {3, 6}, {4, 8}, {5, 10}, {6, 12}, {70, 7}} {
-		text += fmt.Sprintf("BenchmarkBroker/input=a/codec=kafkawire 9 5 cpu-ns/op 20 resident-MiB %d p99-ms\n", p99[0])
-		text += fmt.Sprintf("BenchmarkBroker/input=a/codec=HAProxy 9 5 cpu-ns/op 10 resident-MiB %d p99-ms\n", p99[1])
-	}
-	r := parsed(t, text, false)
-	if got := r.brokerTables(); !strings.HasSuffix(got, "| 20 vs 10 | 4.0 vs 7.0 | 2.00 ±95% |") {
-		t.Error(got)
-	}
-	if got := r.spreads(); !strings.Contains(got, "1 of 2 ratios, in the proxy's p99:") {
-		t.Error(got)
 	}
 }
 
@@ -134,9 +106,14 @@ func TestCommittedReportIsMadeFromCommittedResults(t *testing.T) {
 		}
 		return text
 	}
-	r := parsed(t, string(read(resultsFile)), bytes.Contains(read(reportFile), []byte("the least time")))
+	r := parsed(t, string(read(resultsFile)))
 	if !bytes.Equal(r.markdown(), read(reportFile)) || !bytes.Equal(r.chart(), read(chartFile)) {
 		t.Error("out of date: run go run -C bench . -write -stored")
+	}
+	for _, work := range worksIn(string(read(resultsFile))) {
+		if !slices.ContainsFunc(r.notes, func(n note) bool { return n.topic == originTopic+work }) {
+			t.Errorf("the page doesn't say where %s was measured", work)
+		}
 	}
 }
 
@@ -148,6 +125,7 @@ func TestBatchesHaveTablesOfRatiosAndOfSizes(t *testing.T) {
 	}{
 		{"lz4,_JSON,_1_KB,_build", "Java", 2}, {"lz4,_JSON,_16_KB,_build", "Java", 0.5},
 		{"lz4,_JSON,_1_MB,_build", "franz-go", 3}, {"none,_Avro,_1-3_records,_build", "Java", 4},
+		{"none,_JSON,_1_MB,_read", "Java", 5},
 	} {
 		text += strings.NewReplacer("kmsg", c.peer, "ns/record", "ns/batch").Replace(rounds("Batches/input="+c.input, c.ratio))
 	}
@@ -155,11 +133,12 @@ func TestBatchesHaveTablesOfRatiosAndOfSizes(t *testing.T) {
 		text += fmt.Sprintf("BenchmarkSizes/input=zstd,_base64,_%s,_build/codec=kafkawire 1 %d B/batch\n", size, 103+i)
 		text += fmt.Sprintf("BenchmarkSizes/input=zstd,_base64,_%s,_build/codec=Java 1 100 B/batch\n", size)
 	}
-	page := string(parsed(t, text, false).markdown())
+	page := string(parsed(t, text).markdown())
 	for _, want := range []string{
 		"| batches | Java, 1 KB | Java, 16 KB | franz-go, 1 MB | time, 16 KB |",
 		"| lz4 JSON: build | 2.00 ±0% | *0.50* ±0% | 3.00 ±0% | 10.0 ns |",
 		"| uncompressed Avro: build | 10.0 ns | 4.00 ±0% |",
+		"| batches | Java, 1 MB |\n|---|--:|\n| uncompressed JSON: read | 5.00 ±0% |\n\n",
 		"| base64 | 1.03 / *1.04* |",
 		"All ratios are within",
 	} {
@@ -174,7 +153,7 @@ func TestAnotherCheckoutJoinsTheRowsThatBothHave(t *testing.T) {
 	theirs := strings.ReplaceAll(rounds("Job/input=both", 7)+rounds("Job/input=old", 7), " 10 ns/record 0", " 30 ns/record 0")
 	c := checkout{name: "abc1234"}
 	var got []string
-	for _, x := range parsed(t, ours+c.pair(ours, theirs), false).rows {
+	for _, x := range parsed(t, ours+c.pair(ours, theirs)).rows {
 		got = append(got, fmt.Sprint(x.input, " ", x.peer, " ", x.ratio.Center))
 	}
 	if want := "[both kmsg 2 new kmsg 2 both abc1234 3]"; fmt.Sprint(got) != want {

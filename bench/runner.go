@@ -8,7 +8,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
-	"runtime"
 	"slices"
 	"strconv"
 	"strings"
@@ -40,7 +39,7 @@ func (r *runner) measure() (raw []byte, err error) {
 		return slices.ContainsFunc(only, func(start string) bool { return start != "" && strings.HasPrefix(work, start) })
 	}
 	inThisPackage := func(start string) bool {
-		return !slices.Contains([]string{"Batches", "Languages", "Broker", "Pauses", "Build", "Tests"}, start)
+		return !slices.Contains([]string{"Batches", "Languages", "Broker", "Pauses", "Build"}, start)
 	}
 	all := r.write && r.only == ""
 	for _, step := range []struct {
@@ -54,14 +53,18 @@ func (r *runner) measure() (raw []byte, err error) {
 		{"broker", named("Broker") || named("Proxy"), r.broker},
 		{"pauses", all || named("Pauses"), r.pauses},
 		{"build", all || named("Build"), r.builds},
-		{"tests", named("Tests"), r.tests},
 	} {
 		if !step.wanted {
 			continue
 		}
-		start := time.Now()
+		start, before := time.Now(), r.raw.Len()
 		if err := step.run(); err != nil {
 			return nil, fmt.Errorf("%s: %w", step.name, err)
+		}
+		if r.write {
+			if err := r.addOrigins(r.raw.String()[before:]); err != nil {
+				return nil, err
+			}
 		}
 		fmt.Fprintf(os.Stderr, "%s: %v\n", step.name, time.Since(start).Round(time.Second))
 	}
@@ -72,14 +75,14 @@ func (r *runner) measure() (raw []byte, err error) {
 		return r.raw.Bytes(), nil
 	}
 	peers, err := r.output("go", "list", "-m", "-f", "{{.Path}}@{{.Version}}", "github.com/twmb/franz-go/...", "github.com/segmentio/kafka-go", "google.golang.org/protobuf")
-	header := fmt.Appendf(nil, "go: %s\ncpus: %d\nrounds: %d\nbenchtime: %v\npeers: %s\n", runtime.Version(), runtime.NumCPU(), r.rounds, r.time, strings.Join(strings.Fields(peers), ", "))
+	header := fmt.Appendf(nil, "peers: %s\n", strings.Join(strings.Fields(peers), ", "))
 	return append(header, r.raw.Bytes()...), err
 }
 
 // Some benchmarks help to tune the library, but not to choose one. They run only if -only names
 // them. The others run with all inputs, unless reportedInputs has a pattern.
 var (
-	unreported     = []string{"Do", "Growth", "HeaderPeek", "LayoutCheck", "Names", "TopicIDs", "VarintConsume"}
+	unreported     = []string{"LayoutCheck", "Names", "Parse", "TopicIDs"}
 	reportedInputs = map[string]string{"UvarintConsume": usualVarints, "UvarintAppend": usualVarints, "CompactLengthConsume": usualVarints}
 )
 
@@ -114,9 +117,6 @@ func (r *runner) benchmarks() error {
 		if r.capture, err = filepath.Abs(r.capture); err != nil {
 			return err
 		}
-	}
-	if r.auditor != "" {
-		patterns = []string{"BenchmarkJob/input=audit/codec=" + regexp.QuoteMeta(r.auditor)}
 	}
 	seen := map[string]bool{"PASS\n": true}
 	args := []string{"-test.run=^$", "-test.benchtime=" + r.time.String(), "-capture=" + r.capture}
@@ -205,7 +205,7 @@ func (r *runner) broker() error {
 func (r *runner) pauses() error {
 	out, err := r.output("go", "run", "./pauses")
 	for line := range strings.Lines(out) {
-		r.raw.WriteString(note{"Pauses", strings.TrimSpace(line)}.String())
+		r.addNote("Pauses", "%s", strings.TrimSpace(line))
 	}
 	return err
 }
@@ -239,6 +239,10 @@ func (r *runner) program(args ...string) error {
 		add(name(l.Against), l.TheirsRounds)
 	}
 	return nil
+}
+
+func (r *runner) addNote(topic, format string, args ...any) {
+	fmt.Fprint(&r.raw, note{topic, fmt.Sprintf(format, args...)})
 }
 
 // output runs a command in the folder of this module and returns what it prints.

@@ -30,7 +30,7 @@ import (
 // only compared in size.
 var (
 	usualRows = regexp.MustCompile(`, (JSON|Avro), \d+ [KM]B,|^none, (JSON|Avro|orders), 1-3 records, build|^zstd, (JSON with )?base64, \d+ [KM]B, build`)
-	sizeRows  = regexp.MustCompile(`^(gzip|snappy|lz4|zstd), (JSON|Avro|base64|base32|hex|floats|JSON with base64), \d+ [KM]B, build`)
+	sizeRows  = regexp.MustCompile(`^(gzip|snappy|lz4|zstd), (JSON|Avro|base64|base32|hex|floats|JSON with base64|base64 mixed with JSON|floats with text), \d+ [KM]B, build`)
 )
 
 const (

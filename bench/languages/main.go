@@ -21,6 +21,7 @@ import (
 	"flag"
 	"fmt"
 	"math"
+	"math/rand/v2"
 	"os"
 	"slices"
 	"strings"
@@ -171,9 +172,9 @@ func (o *options) rows(frames []frame, workers []*worker) (rows []row) {
 	}
 	for _, job := range []string{"read", "write"} {
 		if !o.each {
-			rows = append(rows, row{job: job, name: fmt.Sprintf("%d recorded frames", len(recorded)), frames: recorded})
+			rows = append(rows, row{job: job, name: fmt.Sprintf("%d recorded frames", len(recorded)), frames: inRandomOrders(recorded)})
 			if len(everywhere) < len(recorded) {
-				rows = append(rows, row{job: job, name: fmt.Sprintf("%d of them that all codecs have", len(everywhere)), frames: everywhere})
+				rows = append(rows, row{job: job, name: fmt.Sprintf("%d of them that all codecs have", len(everywhere)), frames: inRandomOrders(everywhere)})
 			}
 			rows = append(rows, row{job: job, name: fmt.Sprintf("%d record batches", len(batches)), frames: batches})
 		}
@@ -182,6 +183,18 @@ func (o *options) rows(frames []frame, workers []*worker) (rows []row) {
 		}
 	}
 	return rows
+}
+
+// inRandomOrders returns the frames many times over, each time in another order. A branch predictor
+// learns one order of a few hundred frames.
+func inRandomOrders(frames []int) (all []int) {
+	r := rand.New(rand.NewPCG(1, 2))
+	for len(frames) > 0 && len(all) < 8192 {
+		for _, i := range r.Perm(len(frames)) {
+			all = append(all, frames[i])
+		}
+	}
+	return all
 }
 
 // measure fills in the times of rows. Each sample takes about the same time.

@@ -22,15 +22,15 @@ type Payload struct {
 var Payloads = []Payload{
 	{"JSON", (*source).event},
 	{"Avro", (*source).trade},
-	{"base64", func(s *source) records.RecordData {
-		return value(base64.StdEncoding.AppendEncode(nil, s.bytes(400, 800)))
-	}},
+	{"base64", (*source).encrypted},
 	{"base32", func(s *source) records.RecordData {
 		return value(base32.StdEncoding.AppendEncode(nil, s.bytes(200, 600)))
 	}},
 	{"hex", func(s *source) records.RecordData { return value(hex(s.Rand, 400+s.IntN(400))) }},
 	{"floats", (*source).embedding},
 	{"JSON with base64", (*source).attachment},
+	{"base64 mixed with JSON", (*source).eventOrBase64},
+	{"floats with text", (*source).embeddingWithText},
 	{"random", func(s *source) records.RecordData { return value(s.bytes(200, 400)) }},
 	{"orders", func(s *source) records.RecordData { return record(s.Rand) }},
 }
@@ -144,6 +144,19 @@ func (s *source) attachment() records.RecordData {
 	return d
 }
 
+// encrypted returns random bytes in base64.
+func (s *source) encrypted() records.RecordData {
+	return value(base64.StdEncoding.AppendEncode(nil, s.bytes(400, 800)))
+}
+
+// eventOrBase64 returns a record of a topic in which half of the values are encrypted.
+func (s *source) eventOrBase64() records.RecordData {
+	if s.IntN(2) == 0 {
+		return s.encrypted()
+	}
+	return s.event()
+}
+
 // trade returns an order at a stock exchange, in about 90 bytes of Avro.
 func (s *source) trade() records.RecordData {
 	v := []byte{0, 0, 0, 1, 42} // the id of the schema in a registry
@@ -185,10 +198,19 @@ func (s *source) trade() records.RecordData {
 }
 
 // embedding returns a vector of 64 to 192 values of type float32.
-func (s *source) embedding() records.RecordData {
-	var v []byte
-	for range 64 + s.IntN(129) {
+func (s *source) embedding() records.RecordData { return value(s.floats(64 + s.IntN(129))) }
+
+func (s *source) floats(count int) (v []byte) {
+	for range count {
 		v = binary.LittleEndian.AppendUint32(v, math.Float32bits(float32(s.NormFloat64()/10)))
 	}
-	return value(v)
+	return v
+}
+
+// embeddingWithText returns a vector of 384 values of type float32, followed by the event that
+// it describes.
+func (s *source) embeddingWithText() records.RecordData {
+	d := s.event()
+	d.Value = append(s.floats(384), d.Value...)
+	return d
 }

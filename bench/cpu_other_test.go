@@ -2,13 +2,7 @@
 
 package main
 
-import (
-	"os"
-	"time"
-)
-
-// peakMemory returns 0: this system doesn't tell the peak memory of a process.
-func peakMemory(*os.ProcessState) float64 { return 0 }
+import "time"
 
 var started = time.Now()
 
