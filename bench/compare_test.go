@@ -35,6 +35,8 @@ type input struct {
 	cpu   bool // that time is the CPU time of the process
 	// If only a part of an operation counts, the operation adds the time of that part here.
 	spent *time.Duration
+	// allowed is the most allocations that kafkawire may make in one operation.
+	allowed int
 }
 
 // compare verifies the sides, of which kafkawire is the first, and runs a benchmark for each.
@@ -43,7 +45,7 @@ func compare(b *testing.B, in input, sides []side) {
 }
 
 func timeSides(b *testing.B, in input, sides []side) {
-	if err := verify(sides); err != nil {
+	if err := verify(sides, in.allowed); err != nil {
 		b.Fatal(err)
 	}
 	for _, s := range sides {
@@ -74,8 +76,9 @@ func timeSides(b *testing.B, in input, sides []side) {
 	}
 }
 
-// verify returns an error unless all sides leave the same result, and the first allocates nothing.
-func verify(sides []side) error {
+// verify returns an error unless all sides leave the same result, and the first allocates at
+// most allowed times per operation.
+func verify(sides []side, allowed int) error {
 	do := func(s side) (uint64, []byte) {
 		sink, written = 0, nil
 		s.op()
@@ -90,7 +93,7 @@ func verify(sides []side) error {
 			return fmt.Errorf("the result of %s differs: sum %d and %d bytes, want %d and %d", s.codec, sum, len(b), wantSum, len(wantBytes))
 		}
 	}
-	if n := testenv.Allocations(10, sides[0].op); n > 0 && !testenv.Race {
+	if n := testenv.Allocations(10, sides[0].op); n > 10*allowed && !testenv.Race {
 		return fmt.Errorf("%s allocates %d times in 10 operations", sides[0].codec, n)
 	}
 	return nil
@@ -99,7 +102,7 @@ func verify(sides []side) error {
 func TestUnequalResultsAndAllocationsFailBeforeTiming(t *testing.T) {
 	text := []byte("ab")
 	a, b := func() { written = text[:1] }, func() { written = text[1:] }
-	if err := verify(withKmsg(a, a)); err != nil {
+	if err := verify(withKmsg(a, a), 0); err != nil {
 		t.Error(err)
 	}
 	wrong := map[string][]side{
@@ -111,7 +114,7 @@ func TestUnequalResultsAndAllocationsFailBeforeTiming(t *testing.T) {
 		wrong["allocation"] = withKmsg(func() { written = bytes.Clone(text[:1]) }, a)
 	}
 	for name, sides := range wrong {
-		if verify(sides) == nil {
+		if verify(sides, 0) == nil {
 			t.Errorf("%s: no error", name)
 		}
 	}

@@ -15,7 +15,7 @@ import (
 // BenchmarkParse checks and indexes a body. kmsg reads it into a struct.
 func BenchmarkParse(b *testing.B) {
 	for _, f := range responses() {
-		must(verify(readSides(&f, true)))
+		must(verify(readSides(&f, true), 0))
 		compare(b, f.input(), readSides(&f, false))
 	}
 	compareShuffled(b, (*frame).parse)
