@@ -314,7 +314,7 @@ func glob(t *testing.T, pattern string) []string {
 func TestReplayOfEmbeddedCaptures(t *testing.T) {
 	code, out, err := kafkawire("")
 	summary := regexp.MustCompile(`^\nDecoded 2404 recorded frames of \d+ Kafka APIs.*: 0 differ.*\nPer frame: 0 allocations, [1-9]\d* ns to decode.*\n` +
-		`Verified 419 of 419 record batches and built the 303 uncompressed ones again, using ` + (vector.InUse() &^ vector.LZ4AVX2).String() + `: 303 are equal.\nTry next: .*\n$`)
+		`Verified 419 of 419 record batches and built the 303 uncompressed ones again, using ` + vector.InUse().String() + `: 303 are equal.\nTry next: .*\n$`)
 	if code != 0 || !summary.MatchString(err) {
 		t.Fatalf("exit %d, stderr %q", code, err)
 	}

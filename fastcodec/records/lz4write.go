@@ -7,24 +7,19 @@ import (
 	"github.com/pierrec/lz4/v4"
 
 	"github.com/kafkawire/kafkawire/fastcodec/internal/pool"
-	"github.com/kafkawire/kafkawire/internal/unsafeio/vector"
 )
 
 // lz4Compressor has the tables of the block compressors.
 type lz4Compressor struct {
-	table vector.LZ4Table
-	twin  lz4.CompressorCCompat // writes the same bytes as package vector, and as Kafka
-	slow  *lz4.CompressorHC     // once it is needed
+	fast lz4.Compressor
+	slow *lz4.CompressorHC // once it is needed
 }
 
 var lz4Compressors = sync.Pool{New: func() any { return new(lz4Compressor) }}
 
 func (c *lz4Compressor) compress(block, out []byte, level int) (int, error) {
 	if level <= 1 {
-		if n := vector.CompressLZ4(out, block, &c.table); n > 0 {
-			return n, nil
-		}
-		return c.twin.CompressBlock(block, out)
+		return c.fast.CompressBlock(block, out)
 	}
 	if c.slow == nil {
 		c.slow = new(lz4.CompressorHC)
@@ -46,7 +41,7 @@ func appendLZ4(dst, src []byte, level int, wrongChecksum bool) ([]byte, error) {
 
 	c := lz4Compressors.Get().(*lz4Compressor)
 	defer lz4Compressors.Put(c)
-	out := pool.Get(vector.LZ4Room(min(len(src), lz4BlockSize))) // dst may lack room for the worst case
+	out := pool.Get(lz4.CompressBlockBound(min(len(src), lz4BlockSize))) // dst may lack room for the worst case
 	defer pool.Put(out)
 	for len(src) > 0 {
 		block := src[:min(len(src), lz4BlockSize)]

@@ -2,12 +2,9 @@ package records
 
 import (
 	"bytes"
-	"encoding/binary"
 	"hash/crc32"
 	"math/rand/v2"
 	"testing"
-
-	"github.com/pierrec/lz4/v4"
 
 	"github.com/kafkawire/kafkawire/fastcodec/records"
 	"github.com/kafkawire/kafkawire/internal/unsafeio/vector"
@@ -45,40 +42,6 @@ func FuzzVectorCRC(f *testing.F) {
 			if got != want {
 				t.Fatalf("%v, %d bytes after %#x: got %#x, want %#x", kernel, len(p), crc, got, want)
 			}
-		}
-	})
-}
-
-// FuzzVectorLZ4 compares the blocks that the assembly compresses with those of the library. The
-// fuzzer can't see the branches of assembly, so the input is a recipe for long and far matches: after
-// the text, each four bytes of steps add some noise, and then a repeat of earlier bytes.
-func FuzzVectorLZ4(f *testing.F) {
-	need(f, vector.LZ4AVX2)
-	f.Add([]byte(`{"id":1,"state":"new"},{"id":2,"state":"new"}`), []byte{})
-	f.Add([]byte("x"), []byte{14, 9, 0, 18, 200, 77, 1, 255, 0, 1, 0, 40, 255, 0, 200, 4, 12, 0, 0, 0})
-	noise := make([]byte, 1<<17)
-	rand.NewChaCha8([32]byte{}).Read(noise)
-	length := func(b byte) int { return int(b) + max(int(b)-200, 0)*97 }
-	const maxBlock = 64 << 10
-	var table vector.LZ4Table
-	var library lz4.CompressorCCompat
-	got, want := make([]byte, vector.LZ4Room(maxBlock)), make([]byte, lz4.CompressBlockBound(maxBlock))
-	f.Fuzz(func(t *testing.T, text, steps []byte) {
-		block := bytes.Clone(text)
-		for ; len(steps) >= 4 && len(block) < maxBlock; steps = steps[4:] {
-			block = append(block, noise[len(block):][:length(steps[0])]...)
-			offset := min(1+int(binary.LittleEndian.Uint16(steps[1:])), len(block))
-			for i := 0; offset > 0 && i < length(steps[3]); i++ {
-				block = append(block, block[len(block)-offset])
-			}
-		}
-		block = block[:min(len(block), maxBlock)]
-		size, err := library.CompressBlock(block, want)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if n := vector.CompressLZ4(got, block, &table); !bytes.Equal(got[:n], want[:size]) {
-			t.Fatalf("%d bytes:\ngot  %x\nwant %x", len(block), got[:n], want[:size])
 		}
 	})
 }
@@ -121,7 +84,7 @@ func FuzzVectorRecords(f *testing.F) {
 		defer fast.Release()
 		defer twin.Release()
 		var want []byte
-		vector.Without(func() { want = build(&twin) })
+		vector.Only(0, func() { want = build(&twin) })
 		if got := build(&fast); !bytes.Equal(got, want) {
 			t.Fatalf("got  %x\nwant %x", got, want)
 		}

@@ -13,6 +13,3 @@ func UpdateCRC(crc uint32, p []byte) uint32 { return crc32.Update(crc, castagnol
 func PutRecord[H ~struct{ Key, Value []byte }](dst []byte, attributes int8, offsetDelta int32, timestampDelta int64, key, value []byte, headers []H) int {
 	return 0
 }
-
-// CompressLZ4 writes nothing in this build, and returns 0.
-func CompressLZ4(dst, src []byte, table *LZ4Table) int { return 0 }

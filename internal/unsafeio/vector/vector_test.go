@@ -4,10 +4,9 @@ import "testing"
 
 func TestKernelsAreNamed(t *testing.T) {
 	for kernels, want := range map[Kernels]string{
-		0:                                    "no vector instructions",
-		ChecksumAVX2:                         "AVX2 for checksums",
-		ChecksumAVX2 | RecordsAVX2:           "AVX2 for checksums and building batches",
-		ChecksumAVX2 | RecordsAVX2 | LZ4AVX2: "AVX2 for checksums, building batches and compressing with lz4",
+		0:                          "no vector instructions",
+		ChecksumAVX2:               "AVX2 for checksums",
+		ChecksumAVX2 | RecordsAVX2: "AVX2 for checksums and building batches",
 		ChecksumAVX512 | ChecksumAVX2 | RecordsAVX2: "AVX-512 for checksums and AVX2 for building batches",
 	} {
 		if got := kernels.String(); got != want {

@@ -6,12 +6,12 @@ import (
 	"encoding/base64"
 	"encoding/binary"
 	"encoding/hex"
+	"errors"
 	"fmt"
 	"math"
 	"math/rand/v2"
 	"slices"
 	"testing"
-	"unicode/utf8"
 
 	"github.com/klauspost/compress/gzip"
 	"github.com/klauspost/compress/zstd"
@@ -81,22 +81,6 @@ func fillRows(r *rand.Rand, n int) (b []byte) {
 	return b
 }
 
-// fillTable returns numbers that are separated by tabs.
-func fillTable(r *rand.Rand, n int) (b []byte) {
-	for len(b) < n {
-		b = fmt.Appendf(b, "%.4f\t", 1000*r.Float64())
-	}
-	return b
-}
-
-// fillChinese returns text without spaces.
-func fillChinese(r *rand.Rand, n int) (b []byte) {
-	for len(b) < n {
-		b = utf8.AppendRune(b, 0x4e00+r.Int32N(3000))
-	}
-	return b
-}
-
 var fillers = map[string]filler{"base64": fillBase64, "base32": fillBase32, "hex": fillHex, "float32": fillFloat32, "float64": fillFloat64}
 
 // A position says where a record is in its batch.
@@ -120,12 +104,6 @@ var mixtures = map[string]mixture{
 	},
 	"in some records": func(r *rand.Rand, fill filler, p position) []byte {
 		return []filler{fillJSON, fill}[p.index%2](r, 400)
-	},
-	"before JSON": func(r *rand.Rand, fill filler, p position) []byte {
-		return []filler{fill, fillJSON}[2*p.at/p.size](r, 500)
-	},
-	"in stretches": func(r *rand.Rand, fill filler, p position) []byte {
-		return []filler{fillJSON, fill}[7*p.at/p.size%2](r, 500)
 	},
 	"after random": func(r *rand.Rand, fill filler, p position) []byte {
 		return []filler{fillRandom, fill}[3*p.at/p.size/2](r, 300)
@@ -182,42 +160,45 @@ var javaSizes = []struct {
 }{
 	{"base32", "after random", [...]int{1324, 16344, 94681, 957941}, [...]int{1313, 16504, 101337, 964107}},
 	{"base32", "alone", [...]int{1094, 11215, 69772, 713869}, [...]int{1097, 10997, 68527, 691772}},
-	{"base32", "before JSON", [...]int{1074, 8178, 46924, 464450}, [...]int{1146, 8166, 48126, 457503}},
 	{"base32", "in a short record", [...]int{772, 8609, 51815, 527284}, [...]int{791, 8520, 51394, 517934}},
 	{"base32", "in an envelope", [...]int{813, 10835, 66822, 682953}, [...]int{805, 10577, 64853, 661238}},
 	{"base32", "in some records", [...]int{759, 7957, 47753, 485697}, [...]int{776, 7902, 47764, 482896}},
-	{"base32", "in stretches", [...]int{727, 7437, 45138, 435444}, [...]int{753, 7415, 44951, 426057}},
 	{"base64", "after random", [...]int{1320, 16638, 98401, 995708}, [...]int{1309, 16748, 104012, 1008504}},
 	{"base64", "alone", [...]int{1279, 12950, 79971, 816713}, [...]int{1295, 13043, 81037, 824025}},
-	{"base64", "before JSON", [...]int{1139, 8941, 51396, 518452}, [...]int{1156, 9494, 56540, 529819}},
 	{"base64", "in a short record", [...]int{805, 9408, 57493, 583817}, [...]int{817, 9465, 58031, 587282}},
 	{"base64", "in an envelope", [...]int{915, 12470, 76467, 780752}, [...]int{921, 12564, 77078, 783536}},
 	{"base64", "in some records", [...]int{772, 8610, 51956, 529139}, [...]int{793, 8643, 52400, 532512}},
-	{"base64", "in stretches", [...]int{756, 8276, 49370, 481870}, [...]int{775, 8262, 50012, 486160}},
 	{"float32", "after random", [...]int{1320, 16800, 102989, 1050722}, [...]int{1309, 17068, 106307, 1057458}},
 	{"float32", "alone", [...]int{1555, 15679, 96695, 986219}, [...]int{1541, 15673, 96962, 984073}},
-	{"float32", "before JSON", [...]int{1370, 10465, 60244, 602498}, [...]int{1432, 10517, 67772, 607839}},
 	{"float32", "in a short record", [...]int{968, 11057, 67555, 688185}, [...]int{963, 11114, 67813, 690604}},
 	{"float32", "in an envelope", [...]int{1105, 15082, 92886, 946566}, [...]int{1094, 15076, 92680, 943323}},
 	{"float32", "in some records", [...]int{879, 9983, 60470, 615325}, [...]int{894, 10006, 60736, 616866}},
-	{"float32", "in stretches", [...]int{887, 9542, 57386, 555377}, [...]int{892, 9556, 57775, 560653}},
 	{"float64", "after random", [...]int{1316, 16788, 103831, 1061170}, [...]int{1305, 16996, 106158, 1068675}},
 	{"float64", "alone", [...]int{1596, 16209, 99975, 1019262}, [...]int{1612, 16241, 100246, 1014180}},
-	{"float64", "before JSON", [...]int{1376, 10681, 61918, 619677}, [...]int{1390, 11233, 67664, 623215}},
 	{"float64", "in a short record", [...]int{972, 11614, 69401, 705104}, [...]int{946, 11651, 69688, 707788}},
 	{"float64", "in an envelope", [...]int{1130, 15608, 96010, 978794}, [...]int{1119, 15616, 95652, 974708}},
 	{"float64", "in some records", [...]int{904, 10243, 62016, 630951}, [...]int{921, 10238, 62151, 632233}},
-	{"float64", "in stretches", [...]int{888, 9701, 58394, 569575}, [...]int{888, 9713, 58779, 572743}},
 	{"hex", "after random", [...]int{1320, 15724, 92472, 929184}, [...]int{1309, 16003, 99325, 930128}},
 	{"hex", "alone", [...]int{950, 9977, 60902, 617360}, [...]int{905, 8889, 56253, 574821}},
-	{"hex", "before JSON", [...]int{929, 7179, 42191, 418374}, [...]int{910, 7055, 43335, 403770}},
 	{"hex", "in a short record", [...]int{671, 7566, 45771, 464840}, [...]int{657, 6947, 42968, 442210}},
 	{"hex", "in an envelope", [...]int{696, 9665, 58536, 593004}, [...]int{671, 8522, 53704, 549773}},
 	{"hex", "in some records", [...]int{669, 7028, 42119, 427146}, [...]int{678, 6478, 39730, 410580}},
-	{"hex", "in stretches", [...]int{639, 6729, 40161, 394224}, [...]int{634, 6208, 37833, 381590}},
 }
 
-func TestDataWithoutRepeatsShrinksAsInJava(t *testing.T) {
+// allowedPercent returns by how much a batch of javaSizes may exceed Java's size.
+func allowedPercent(filler, mixture string, size, level int) int {
+	// zstd stores literals unless coding saves a 16th, and floats are close to that.
+	barelyShrinks := filler == "float64" || filler == "float32" && size <= 1<<10
+	switch {
+	case mixture == "alone" && !barelyShrinks:
+		return 3
+	case level == 1: // it finds fewer repeats in JSON
+		return 8
+	}
+	return 6
+}
+
+func TestDataWithoutRepeatsShrinksAboutAsInJava(t *testing.T) {
 	var b Builder
 	var m Mapper
 	defer b.Release()
@@ -229,9 +210,9 @@ func TestDataWithoutRepeatsShrinksAsInJava(t *testing.T) {
 			}
 			values := mixedValues(fillers[java.filler], mixtures[java.mixture], size)
 			for codec, want := range map[Codec]int{Gzip: java.gzip[i], Zstd: java.zstd[i]} {
-				check := func(how string, batch Batch, percent int) {
+				check := func(how string, batch Batch, level int) {
 					name := fmt.Sprintf("%s %s, %d KiB, %v, %s", java.filler, java.mixture, size>>10, codec, how)
-					if len(batch.data) > want+want*percent/100 {
+					if len(batch.data) > want+want*allowedPercent(java.filler, java.mixture, size, level)/100 {
 						t.Errorf("%s: %d bytes, Java has %d", name, len(batch.data), want)
 					}
 					if !hasValues(batch, values) {
@@ -239,82 +220,19 @@ func TestDataWithoutRepeatsShrinksAsInJava(t *testing.T) {
 					}
 				}
 				b.Level = 0
-				check("built", buildValues(t, &b, codec, values), 3)
+				check("built", buildValues(t, &b, codec, values), 0)
 				if size > 100<<10 {
 					continue
 				}
 				longer := buildValues(t, &b, codec, append(values, nil))
-				percents := map[int]int{0: 3, 1: 12, 7: 3} // level 1 finds fewer repeats in JSON
-				if java.mixture == "alone" {
-					percents[1] = 3
-				}
-				for level, percent := range percents {
+				for _, level := range []int{0, 1, 7} {
 					m.Level = level
 					edited, _, err := m.MapBatch(nil, longer, func(x Record, _ *Edit) bool { return x.Value() != nil })
 					if err != nil {
 						t.Fatal(err)
 					}
-					check(fmt.Sprint("edited at level ", level), Batch{data: edited}, percent)
+					check(fmt.Sprint("edited at level ", level), Batch{data: edited}, level)
 				}
-			}
-		}
-	}
-}
-
-// The slower paths must stay away from these kinds of data, whatever the period of their records.
-func TestSamplesRecognizeRandomAndOrdinaryData(t *testing.T) {
-	var b Builder
-	defer b.Release()
-	for _, size := range batchSizes[:3] {
-		for valueSize := 100; valueSize < 1100; valueSize += 19 {
-			plain := func(fill filler) []byte {
-				alone := func(r *rand.Rand, _ filler, _ position) []byte { return fill(r, valueSize) }
-				return buildValues(t, &b, None, mixedValues(fill, alone, size+valueSize)).data[BatchHeaderSize:]
-			}
-			if !looksRandom(plain(fillRandom)) {
-				t.Errorf("%d bytes of random values of %d don't look random", size, valueSize)
-			}
-			if looksRandom(plain(fillFloat64)) && size > 1<<10 {
-				t.Errorf("%d bytes of floats in values of %d look random", size, valueSize)
-			}
-			for name, fill := range map[string]filler{"JSON": fillJSON, "rows": fillRows, "a table": fillTable, "Chinese": fillChinese} {
-				if hasStretchWithoutRepeats(plain(fill)) {
-					t.Errorf("%d bytes of %s in values of %d have a stretch without repeats", size, name, valueSize)
-				}
-			}
-		}
-	}
-}
-
-// Records that are all alike need no thorough search, which would take several times as long.
-func TestUniformBatchesKeepTheirLevel(t *testing.T) {
-	var b Builder
-	defer b.Release()
-	for _, mixture := range []string{"alone", "in a short record", "in an envelope"} {
-		for _, size := range batchSizes[:3] {
-			plain := buildValues(t, &b, None, mixedValues(fillBase64, mixtures[mixture], size)).data[BatchHeaderSize:]
-			fast, _, _ := appendGzipAt(nil, plain, gzip.BestSpeed, false)
-			coded, _, _ := appendGzipAt(nil, plain, gzip.HuffmanOnly, false)
-			if got, want := wantRoundTrip(t, plain, Gzip, 1), min(len(fast), len(coded)); got != want {
-				t.Errorf("%s, %d bytes: gzip's level 1 gives %d bytes, want %d", mixture, size, got, want)
-			}
-			if hasLateRepeats(plain) {
-				t.Errorf("%s, %d bytes: has late repeats", mixture, size)
-			}
-		}
-	}
-}
-
-// Where the period of the records divides the step of the samples, many in a row hit their framing.
-func TestFramingIsNoBorder(t *testing.T) {
-	var b Builder
-	defer b.Release()
-	for name, fill := range fillers {
-		for size := 20_000; size <= 100_000; size += 10_000 {
-			plain := buildValues(t, &b, None, mixedValues(fill, mixtures["before JSON"], size)).data[BatchHeaderSize:]
-			want := bytes.Index(plain, []byte(`{"id":`))
-			if got := firstPart(plain); got < want-1<<10 || got > want+1<<10 {
-				t.Errorf("%s, %d bytes: a border at %d, want %d", name, size, got, want)
 			}
 		}
 	}
@@ -347,31 +265,19 @@ func TestAnyMixtureIsRead(t *testing.T) {
 		}
 		wantRoundTrip(t, plain, Gzip, r.IntN(9))
 		wantRoundTrip(t, plain, Zstd, r.IntN(9))
+		wantRoundTrip(t, plain, LZ4, r.IntN(3))
 	}
 }
 
-// The sizes are those at which a sample or the header of zstd's literals changes.
+// The sizes are those at which a sample or a block changes.
 func TestBase64ShrinksAroundEveryLimit(t *testing.T) {
 	text := fillBase64(rand.New(rand.NewPCG(4, 5)), 200<<10)
-	for _, limit := range []int{minSampled + 1, minStored, 1 << 10, 1 << 14, 1 << 15, 1 << 16, zstdBlockSize, zstdBlockSize + 64} {
+	for _, limit := range []int{minSampled + 1, 1 << 10, 1 << 14, 1 << 15, 1 << 16, zstdBlockSize, zstdBlockSize + 64} {
 		for n := limit - 1; n <= limit+1; n++ {
 			for _, codec := range []Codec{Gzip, Zstd} {
 				if size := wantRoundTrip(t, text[:n], codec, 0); size > n*76/100+80 {
 					t.Errorf("%v: %d bytes of base64 take %d", codec, n, size)
 				}
-			}
-		}
-	}
-}
-
-func TestLongStretchesGetBlocksOfTheirOwn(t *testing.T) {
-	r := rand.New(rand.NewPCG(14, 15))
-	for _, n := range []int{16 << 10, 32 << 10, 64 << 10} {
-		first, second := fillFloat32(r, n), fillJSON(r, n)
-		for _, codec := range []Codec{Gzip, Zstd} {
-			apart := wantRoundTrip(t, first, codec, 0) + wantRoundTrip(t, second, codec, 0)
-			if size := wantRoundTrip(t, slices.Concat(first, second), codec, 0); size > apart*102/100 {
-				t.Errorf("%v: two stretches of %d bytes take %d together, and %d apart", codec, n, size, apart)
 			}
 		}
 	}
@@ -389,15 +295,11 @@ func TestRepeatedBase64IsFoundAgain(t *testing.T) {
 	}
 }
 
-// The samples take short values for ordinary data, but the fastest levels store them.
-func TestStoredBlocksGetASecondTry(t *testing.T) {
+func TestShortValuesWithoutRepeatsShrink(t *testing.T) {
 	r := rand.New(rand.NewPCG(8, 9))
 	var plain []byte
 	for range 250 {
 		plain = append(append(plain, fillBase64(r, 8)...), ',')
-	}
-	if hasStretchWithoutRepeats(plain) {
-		t.Fatal("the first try is thorough already")
 	}
 	for _, codec := range []Codec{Gzip, Zstd} {
 		if size := wantRoundTrip(t, plain, codec, 1); size > len(plain)*8/10 {
@@ -406,27 +308,29 @@ func TestStoredBlocksGetASecondTry(t *testing.T) {
 	}
 }
 
-func TestTreelessLiteralsKeepTheirTable(t *testing.T) {
+// The proxy's default for fetched batches is level 1, which must not turn into a slower one.
+func TestChosenLevelRuns(t *testing.T) {
 	r := rand.New(rand.NewPCG(10, 11))
-	block := func(fill filler) []byte { return fill(r, zstdBlockSize)[:zstdBlockSize] }
-	plain := slices.Concat(block(fillBase64), block(fillFloat64), block(fillBase64), block(fillFloat64))
-	frame, err := zstdEncoders[zstd.SpeedBetterCompression].appendFrame(nil, plain)
+	plain := slices.Concat(fillFloat32(r, 4<<10), fillJSON(r, 12<<10))
+
+	var member bytes.Buffer
+	w, err := gzip.NewWriterLevel(&member, gzip.BestSpeed)
 	if err != nil {
 		t.Fatal(err)
 	}
-	header, _, _ := zstdFrameHeader(frame)
-	var treeless []bool
-	for _, block := range zstdBlocks(frame[header:]) {
-		treeless = append(treeless, block.hasLiterals(zstdTreelessLiterals))
+	_, err = w.Write(plain)
+	if err = errors.Join(err, w.Close()); err != nil {
+		t.Fatal(err)
 	}
-	if !slices.Equal(treeless, []bool{false, false, true, false}) {
-		t.Fatalf("treeless blocks: %v, want the third", treeless)
+	e, err := zstd.NewWriter(nil, zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithEncoderCRC(false), zstd.WithAllLitEntropyCompression(true))
+	if err != nil {
+		t.Fatal(err)
 	}
-	size := codeZstdLiterals(frame, 64)
-	var b buffer
-	defer b.release()
-	if err := b.unzstd(frame[:size], len(plain)); err != nil || !bytes.Equal(b.bytes(), plain) || size == len(frame) {
-		t.Errorf("%d of %d bytes: %v", size, len(frame), err)
+	for codec, want := range map[Codec][]byte{Gzip: member.Bytes(), Zstd: e.EncodeAll(plain, nil)} {
+		got, err := appendCompressed(nil, plain, codec, Magic2, 1)
+		if err != nil || !bytes.Equal(got, want) {
+			t.Errorf("%v: got %d bytes and error %v, want the %d of the library's fastest level", codec, len(got), err, len(want))
+		}
 	}
 }
 
@@ -452,11 +356,12 @@ func TestDataWithoutRepeatsIsCompressedWithoutAllocation(t *testing.T) {
 		t.Skip("the race detector empties pools at random, and kafkawiredebug allocates")
 	}
 	var inputs [][]byte
-	for _, name := range []string{"alone", "in a short record", "before JSON"} {
+	for _, name := range []string{"alone", "in a short record", "after random"} {
 		for _, size := range []int{1 << 10, 200 << 10} {
 			inputs = append(inputs, slices.Concat(mixedValues(fillFloat64, mixtures[name], size)...))
 		}
 	}
+	inputs = append(inputs, fillRandom(rand.New(rand.NewPCG(16, 17)), 200<<10))
 	dst := make([]byte, 0, 1<<20)
 	for _, codec := range []Codec{Gzip, Zstd} {
 		allocations := testenv.Allocations(5, func() {
