@@ -37,6 +37,10 @@ func (m markup) when(condition bool) markup {
 	return ""
 }
 
+// withLF returns an asset with LF line ends. Git for Windows checks out a vendored copy with CRLF.
+// Browsers drop the CR before they hash a script, and the command escapes it on standard output.
+func (m markup) withLF() markup { return markup(strings.ReplaceAll(string(m), "\r\n", "\n")) }
+
 // document is the body of a page.
 type document struct{ bytes.Buffer }
 
@@ -92,13 +96,13 @@ func (d *document) write(w io.Writer, title string, in site, script markup) erro
 <style>%s</style>
 </head>
 <body>
-`, allowed, title, style)
+`, allowed, title, style.withLF())
 	if in.atlas {
 		page.add(`<nav><a href="index.html">All APIs</a> <a href="errors.html">Error codes</a> <a href="headers.html">Headers</a> <a href="records.html">Records</a>%s</nav>`+"\n",
 			markup(` <button id="paste" hidden>Paste your bytes</button>`).when(in.codec))
 	}
 	page.Write(d.Bytes())
-	page.add("<script>%s</script>\n", script)
+	page.add("<script>%s</script>\n", script.withLF())
 	if in.codec {
 		page.add(`<dialog id="pasted">
 <form method="dialog">
@@ -108,17 +112,16 @@ func (d *document) write(w io.Writer, title string, in site, script markup) erro
 <p role="status">They stay in this browser.</p>
 </dialog>
 <script>%s</script>
-`, pasteScript)
+`, pasteScript.withLF())
 	}
 	page.add("</body>\n</html>\n")
 	_, err := page.WriteTo(w)
 	return err
 }
 
-// hashOf returns the source expression that allows a script. Browsers turn CRLF into LF before
-// they compute the hash, and Git for Windows checks out a vendored copy with CRLF.
+// hashOf returns the source expression that allows a script.
 func hashOf(script markup) markup {
-	hash := sha256.Sum256([]byte(strings.ReplaceAll(string(script), "\r\n", "\n")))
+	hash := sha256.Sum256([]byte(script.withLF()))
 	return markup(" 'sha256-" + base64.StdEncoding.EncodeToString(hash[:]) + "'")
 }
 
