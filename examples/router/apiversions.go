@@ -20,6 +20,7 @@ var handlers = map[fastcodec.APIKey]handler{
 	fastcodec.Fetch:                (*session).fetch,
 	fastcodec.ListOffsets:          (*session).listOffsets,
 	fastcodec.OffsetForLeaderEpoch: (*session).offsetForLeaderEpoch,
+	fastcodec.DeleteRecords:        (*session).deleteRecords,
 
 	fastcodec.JoinGroup:              (*session).toGroupCoordinator,
 	fastcodec.SyncGroup:              (*session).toGroupCoordinator,

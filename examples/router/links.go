@@ -65,6 +65,16 @@ func (ls *links) wait() {
 	ls.collect()
 }
 
+// finish waits for the exchange with broker n to end, even if it is overdue. It returns false if
+// the session ends first.
+func (ls *links) finish(n int) bool {
+	l := ls.link(n)
+	for l.busy && ls.ctx.Err() == nil {
+		ls.next(time.Now().Add(giveUp))
+	}
+	return !l.busy
+}
+
 // first returns a link that has answered the current request. It returns nil if all have failed,
 // or after the timeout.
 func (ls *links) first(timeout time.Duration) *link {

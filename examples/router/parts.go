@@ -3,6 +3,7 @@ package main
 import (
 	"log"
 	"slices"
+	"time"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/layout"
@@ -28,6 +29,12 @@ func (s *session) leader(topic []byte, id fastcodec.UUID, partition int32) int {
 // resize returns parts with one element for each of the topology's brokers, which only get more.
 func resize[T any](parts []T, t *topology) []T {
 	return slices.Grow(parts, len(t.brokers)-len(parts))[:len(t.brokers)]
+}
+
+// allowedTime returns the time that a broker gets for a request with a TimeoutMs. The client may
+// give up after TimeoutMs, so the answers of the other brokers must reach it before.
+func allowedTime(timeoutMs int32) time.Duration {
+	return max(time.Duration(timeoutMs)*time.Millisecond*3/4, time.Second)
 }
 
 // staleLeader has the error codes with which a broker says that the topology may be out of date.

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/api/deleterecords"
 	"github.com/kafkawire/kafkawire/fastcodec/api/fetch"
 	"github.com/kafkawire/kafkawire/fastcodec/api/listoffsets"
 	"github.com/kafkawire/kafkawire/fastcodec/api/metadata"
@@ -72,6 +73,18 @@ func epochsAll(topics ...*mockTopic) *offsetforleaderepoch.RequestData {
 	return &d
 }
 
+// deleteAll deletes the first n+1 bytes of partition n.
+func deleteAll(topics ...*mockTopic) *deleterecords.RequestData {
+	d := deleterecords.NewRequestData()
+	d.TimeoutMs = 120_000
+	for _, t := range topics {
+		for n := range int32(partitionCount) {
+			d.AddPartition(t.name, n).Offset = int64(n + 1)
+		}
+	}
+	return &d
+}
+
 // A splitRequest asks for all partitions of some topics.
 type splitRequest struct {
 	fastcodec.Appender
@@ -90,6 +103,7 @@ func splitRequests(topics ...*mockTopic) []splitRequest {
 		{fetchAll(topics...), 17, topics},
 		{listAll(topics...), 7, topics},
 		{epochsAll(topics...), 4, topics},
+		{deleteAll(topics...), 2, topics},
 	}
 }
 
@@ -170,6 +184,9 @@ func TestFrozenBrokerFailsOnlyItsPartitions(t *testing.T) {
 	c := m.dial()
 	thaw := m.freeze(0) // the bootstrap broker
 	for _, r := range splitRequests(m.topics[0]) {
+		if req, ok := r.Appender.(*produce.RequestData); ok {
+			req.TimeoutMs = 1000
+		}
 		m.eventually(r.String()+" fails at broker 0 alone", func() bool { return r.codes(t, c) == codes{0: notLeader, 3: notLeader} })
 	}
 	req := metadata.NewRequestData()
@@ -274,6 +291,8 @@ func TestPartsKeepTheTopLevelFields(t *testing.T) {
 	f.IsolationLevel, f.RackID, f.UnknownTags = fastcodec.IsolationReadCommitted, []byte("rack"), tags
 	l.IsolationLevel, l.TimeoutMs, l.UnknownTags = fastcodec.IsolationReadCommitted, 123, tags
 	e.ReplicaID, e.UnknownTags = -1, tags
+	d := deleteAll(m.topics...)
+	d.UnknownTags = tags
 
 	var mu sync.Mutex
 	var got []string
@@ -284,7 +303,7 @@ func TestPartsKeepTheTopLevelFields(t *testing.T) {
 		return true
 	})
 	c := m.dial()
-	for _, r := range []splitRequest{{p, 12, nil}, {f, 12, nil}, {l, 10, nil}, {e, 4, nil}} {
+	for _, r := range []splitRequest{{p, 12, nil}, {f, 12, nil}, {l, 10, nil}, {e, 4, nil}, {d, 2, nil}} {
 		check(c.DoVersion(background, r.version, r.Appender, nil))
 		want := topLevel(r.APIKey(), r.version, must(r.AppendTo(nil, r.version)))
 		mu.Lock()
@@ -302,6 +321,21 @@ func TestPartsKeepTheTopLevelFields(t *testing.T) {
 			t.Errorf("read_committed ends at %d, want %d", p.Offset(), stableOffset)
 		}
 	}
+}
+
+func TestDeleteRecordsReachesEachLeader(t *testing.T) {
+	m := newMock(t, patient)
+	var resp deleterecords.Response
+	check(m.dial().Do(background, deleteAll(m.topics[0]), &resp))
+	var answered [partitionCount]int64
+	for p := range resp.Partitions() {
+		answered[p.Partition()] = p.LowWatermark()
+	}
+	m.locked(func() {
+		if want := [...]int64{1, 2, 3, 4, 5, 6}; answered != want || m.topics[0].starts != want {
+			t.Errorf("the response has %v, and the logs start at %v; want %v", answered, m.topics[0].starts, want)
+		}
+	})
 }
 
 // topLevel returns the top-level fields of a request as text, but for those that parts don't keep.
