@@ -13,10 +13,13 @@ import (
 	"testing"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/api/apiversions"
 	"github.com/kafkawire/kafkawire/fastcodec/api/fetch"
+	"github.com/kafkawire/kafkawire/fastcodec/api/findcoordinator"
 	"github.com/kafkawire/kafkawire/fastcodec/api/heartbeat"
 	"github.com/kafkawire/kafkawire/fastcodec/api/metadata"
 	"github.com/kafkawire/kafkawire/fastcodec/api/produce"
+	"github.com/kafkawire/kafkawire/fastcodec/rewrite"
 	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
 )
 
@@ -210,5 +213,54 @@ func TestResponsesLeaveTheModelAlone(t *testing.T) {
 	}
 	if got := a.Topics[0].Partitions[3].Partition; got != 10 || len(model["t"].Partitions) != 3 || a.Topics[1].ErrorCode != fastcodec.CodeUnknownTopicOrPartition {
 		t.Errorf("got %+v from %+v", a, model)
+	}
+}
+
+// relay passes a request and its response through r, in the steps of "Relay frames". It parses
+// what the client receives into got.
+func relay(r *rewrite.Rewriter, version int16, req, resp fastcodec.Appender, got fastcodec.Message) {
+	var ctx rewrite.Context
+	h := fastcodec.RequestHeaderData{Key: req.APIKey(), Version: version}
+	_, _, err := r.Request(nil, must(fastcodec.AppendRequest(nil, &h, req)), &ctx)
+	check(err)
+	frame := must(fastcodec.AppendResponse(nil, &fastcodec.ResponseHeaderData{Key: h.Key, Version: version}, resp))
+	out, changed, err := r.Response(nil, frame, &ctx)
+	check(err)
+	if changed {
+		frame = out
+	}
+	_, body, err := fastcodec.ParseResponse(frame[fastcodec.SizePrefix:], h.Key, version)
+	check(err)
+	check(got.Parse(body, version))
+}
+
+func TestRewriterGivesEachBrokerItsAddress(t *testing.T) {
+	r, host := must(NewRewriter("relay", 9000)), []byte("broker")
+	var got []string
+	var described metadata.Response
+	brokers := []metadata.ResponseBrokerData{{NodeID: 1, Host: host, Port: 9092}, {NodeID: 7, Host: host, Port: 9092}}
+	relay(r, 9, new(metadata.RequestData), &metadata.ResponseData{Brokers: brokers}, &described)
+	for b := range described.Brokers().All() {
+		got = append(got, fmt.Sprintf("%s:%d", b.Host(), b.Port()))
+	}
+	var found findcoordinator.Response
+	relay(r, 3, new(findcoordinator.RequestData), &findcoordinator.ResponseData{NodeID: 2, Host: host, Port: 9092}, &found)
+	got = append(got, fmt.Sprintf("%s:%d", found.Host(), found.Port()))
+	if want := []string{"relay:9001", "relay:9007", "relay:9002"}; !slices.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
+	}
+}
+
+func TestRewriterOffersOnlyWhatItCanEdit(t *testing.T) {
+	req, resp := apiversions.NewRequestData(), apiversions.NewResponseData()
+	resp.APIKeys = []apiversions.ResponseAPIKeyData{{APIKey: fastcodec.Metadata, MaxVersion: 999}, {APIKey: 30_000}}
+	var offered apiversions.Response
+	relay(must(NewRewriter("relay", 9000)), 2, &req, &resp, &offered)
+	got := map[fastcodec.APIKey]int16{}
+	for api := range offered.APIKeys().All() {
+		got[api.APIKey()] = api.MaxVersion()
+	}
+	if _, highest, _ := fastcodec.Metadata.Versions(); len(got) != 1 || got[fastcodec.Metadata] != highest {
+		t.Errorf("got the versions %v, want only Metadata up to %d", got, highest)
 	}
 }
