@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -263,4 +264,42 @@ func TestRewriterOffersOnlyWhatItCanEdit(t *testing.T) {
 	if _, highest, _ := fastcodec.Metadata.Versions(); len(got) != 1 || got[fastcodec.Metadata] != highest {
 		t.Errorf("got the versions %v, want only Metadata up to %d", got, highest)
 	}
+}
+
+// liveHeap returns the size of the heap after two collections, which empty the pools.
+func liveHeap() int64 {
+	runtime.GC()
+	runtime.GC()
+	var stats runtime.MemStats
+	runtime.ReadMemStats(&stats)
+	return int64(stats.HeapAlloc)
+}
+
+func TestIdleConnectionsHoldNoFrames(t *testing.T) {
+	sent := produce.NewRequestData()
+	sent.AddPartition([]byte("t"), fastcodec.UUID{}, 0).Records = make([]byte, 5<<20)
+	frame := must(fastcodec.AppendRequest(nil, &fastcodec.RequestHeaderData{Key: fastcodec.Produce, Version: 9}, &sent))
+	connections := make([]struct {
+		buf    []byte
+		req    produce.Request
+		edited produce.RequestData
+		out    fastcodec.Encoder
+	}, 50)
+	before := liveHeap()
+	for n := range connections {
+		c := &connections[n]
+		c.buf = must(OnData(append(c.buf, frame...), func(h fastcodec.RequestHeader, body []byte) error {
+			defer c.req.Reset()
+			defer c.edited.Reset()
+			defer c.out.Reset()
+			check(c.req.Parse(body, h.Version()))
+			RequireAllAcks(&c.edited, &c.req)
+			return c.out.Request(&fastcodec.RequestHeaderData{Key: h.Key(), Version: h.Version()}, &c.edited)
+		}))
+		if held := liveHeap() - before; held > 10e6 {
+			t.Fatalf("%d idle connections hold %d MB", n+1, held/1e6)
+		}
+	}
+	runtime.KeepAlive(frame)
+	runtime.KeepAlive(connections)
 }

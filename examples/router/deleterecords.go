@@ -19,6 +19,7 @@ func (s *session) deleteRecords(h fastcodec.RequestHeader, body []byte) error {
 		return err
 	}
 	d.parts = resize(d.parts, s.topology)
+	defer reset(d.parts, &d.req, &d.resp, &d.merged)
 	for n := range d.parts {
 		d.req.BorrowTo(&d.parts[n])
 		d.parts[n].Topics = d.parts[n].Topics[:0]

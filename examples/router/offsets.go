@@ -19,6 +19,7 @@ func (s *session) listOffsets(h fastcodec.RequestHeader, body []byte) error {
 		return err
 	}
 	o.parts = resize(o.parts, s.topology)
+	defer reset(o.parts, &o.req, &o.resp, &o.merged)
 	splitListOffsets(o.parts, &o.req, s.leader)
 	for n := range o.parts {
 		if len(o.parts[n].Topics) > 0 {
@@ -70,6 +71,7 @@ func (s *session) offsetForLeaderEpoch(h fastcodec.RequestHeader, body []byte) e
 		return err
 	}
 	e.parts = resize(e.parts, s.topology)
+	defer reset(e.parts, &e.req, &e.resp, &e.merged)
 	for n := range e.parts {
 		e.req.BorrowTo(&e.parts[n])
 		e.parts[n].Topics = e.parts[n].Topics[:0]

@@ -31,6 +31,22 @@ func resize[T any](parts []T, t *topology) []T {
 	return slices.Grow(parts, len(t.brokers)-len(parts))[:len(t.brokers)]
 }
 
+// A resetter is a view or a message's struct. It keeps its last frame in memory until its Reset.
+type resetter interface{ Reset() }
+
+// reset resets the parts and the other messages of a request, so that an idle session holds no frame.
+func reset[T any, P interface {
+	*T
+	resetter
+}](parts []T, others ...resetter) {
+	for i := range parts {
+		P(&parts[i]).Reset()
+	}
+	for _, m := range others {
+		m.Reset()
+	}
+}
+
 // allowedTime returns the time that a broker gets for a request with a TimeoutMs. The client may
 // give up after TimeoutMs, so the answers of the other brokers must reach it before.
 func allowedTime(timeoutMs int32) time.Duration {

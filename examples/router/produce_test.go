@@ -17,7 +17,7 @@ const pause = 1500 * time.Millisecond
 
 func produceOne(t *mockTopic, partition int32, acks int16, records string) *produce.RequestData {
 	d := produce.NewRequestData()
-	d.Acks = acks
+	d.Acks, d.TimeoutMs = acks, 120_000
 	d.AddPartition(t.name, t.id, partition).Records = []byte(records)
 	return &d
 }
@@ -49,12 +49,11 @@ func TestSlowBrokerSlowsAcks0(t *testing.T) {
 			time.AfterFunc(pause, thaw)
 			const requests, size = 24, 1 << 20 // more than the sockets' buffers hold
 			req := produceOne(a, 0, 0, strings.Repeat("x", size))
+			req.TimeoutMs = 0
 			for range requests {
 				check(c.Do(background, req, nil))
 			}
-			last := produceOne(a, 0, 1, "")
-			last.TimeoutMs = 120_000
-			check(c.Do(background, last, nil))
+			check(c.Do(background, produceOne(a, 0, 1, ""), nil)) // the broker answers it after the others
 			m.locked(func() {
 				if got := len(a.logs[0]) / size; got != requests {
 					t.Errorf("%d of %d requests are stored", got, requests)
