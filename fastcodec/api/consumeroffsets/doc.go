@@ -21,7 +21,16 @@
 //
 // # Transactions
 //
-// An offset that was committed in a transaction counts only if the transaction commits. Consume
-// the topic with read_committed, or follow its markers as the example does. The markers are
-// control records, which Record doesn't read.
+// An offset that was committed in a transaction counts only if the transaction commits. Follow the
+// markers as the example does, separately for each partition. The markers are control records,
+// which Record doesn't read.
+//
+// A consumer with read_committed leaves aborted offsets out, too, but an open transaction then holds
+// back the later commits of all groups in its partition. In a Fetch request of your own,
+// IsolationLevel 1 isn't enough: the broker sends aborted records, and only lists their transactions.
+//
+// # Unreadable values
+//
+// An error concerns one record. A program that wants only offsets finds the type with
+// Parse(key, nil) first, as the example does, so that a group's value can't stop it.
 package consumeroffsets
