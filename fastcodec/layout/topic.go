@@ -171,8 +171,9 @@ func (j *groupWriter) Leaf(n *Node) {
 }
 
 // embedded appends the message in a bytes field, which follows its version. It returns
-// false if there is none. As in Kafka, a version that is too new is read as the newest
-// one. Some clients claim a version without having its fields.
+// false if there is none. It finds the version that ParseVersioned of package consumerprotocol
+// does. Where that refuses a damaged field of a later version, the fields of the versions before
+// it are still shown: Kafka's coordinator reads only those of version 0.
 func (j *groupWriter) embedded(n *Node, name string) bool {
 	if len(n.Content) < 2 {
 		return false
