@@ -17,7 +17,8 @@
 //
 // A response is read in place. It is valid until the same response value is passed to
 // [Conn.Do] or [Conn.DoVersion] again, and so is everything that its accessors returned.
-// Other requests and [Conn.Close] don't affect it.
+// Other requests and [Conn.Close] don't affect it. A response value that you keep holds its
+// frame in memory: call its Reset when you are done with it.
 //
 // # Timeouts
 //

@@ -3,6 +3,8 @@ package client
 import (
 	"reflect"
 	"slices"
+	"sync"
+	"weak"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 )
@@ -13,6 +15,26 @@ const (
 	maxLoans     = 64
 	maxLoanBytes = 16 << 20
 )
+
+// lender holds the loans of a Conn while that is in use. An idle Conn forgets them after two
+// garbage collections, so that a frame lives only as long as a response reads it.
+type lender struct {
+	loans weak.Pointer[loans]
+	// recent keeps the loans alive. It can't also find them: Get may miss what another thread put.
+	recent sync.Pool
+}
+
+// use returns the loans, and keeps them through the next collection.
+func (l *lender) use() *loans {
+	current := l.loans.Value()
+	if current == nil {
+		current = new(loans)
+		l.loans = weak.Make(current)
+	}
+	l.recent.Get() // so that the pool doesn't grow with each call
+	l.recent.Put(current)
+	return current
+}
 
 // loans records which frame each response reads, oldest first. A frame returns to its pool
 // only when its own response is used again, so no call overwrites another caller's response.
