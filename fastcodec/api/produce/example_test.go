@@ -3,42 +3,10 @@ package produce_test
 import (
 	"fmt"
 	"log"
-	"time"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/api/produce"
-	"github.com/kafkawire/kafkawire/fastcodec/records"
 )
-
-// Send a batch of two records to the leader of a partition.
-func Example() {
-	var b records.Builder
-	defer b.Release()
-	b.Begin(records.NewBatchHeader())
-	b.Append(time.Now().UnixMilli(), []byte("order-1"), []byte("paid"))
-	b.Append(time.Now().UnixMilli(), []byte("order-2"), []byte("shipped"))
-	batch, err := b.Finish()
-	if err != nil {
-		log.Fatal(err)
-	}
-
-	const version = 12 // later versions have a topic's id instead of its name
-	req := produce.NewRequestData()
-	req.Acks, req.TimeoutMs = -1, 30000 // with the default, acks 0, there is no response
-	req.AddPartition([]byte("orders"), fastcodec.UUID{}, 0).Records = batch
-
-	var resp produce.Response
-	if err := resp.Parse(send(&req, version), version); err != nil {
-		log.Fatal(err)
-	}
-	for p := range resp.Partitions() {
-		if err := p.ErrorCode().Err(); err != nil {
-			log.Fatal(err)
-		}
-		fmt.Printf("%s-%d: stored from offset %d\n", p.Topic(), p.Partition(), p.BaseOffset())
-	}
-	// Output: orders-0: stored from offset 100
-}
 
 // Split a request by the leaders of its partitions. The records aren't copied until a part is
 // written, so keep the body of the request until then.
@@ -82,17 +50,6 @@ func requestBody() []byte {
 	}
 	req.AddPartition([]byte("payments"), fastcodec.UUID{}, 1)
 	body, err := req.AppendTo(nil, 12)
-	if err != nil {
-		log.Fatal(err)
-	}
-	return body
-}
-
-// send stands for a connection, such as one of package client. It returns the body of the response.
-func send(req *produce.RequestData, version int16) []byte {
-	resp := produce.NewResponseData()
-	resp.AddPartition(req.Topics[0].Topic, fastcodec.UUID{}, 0).BaseOffset = 100
-	body, err := resp.AppendTo(nil, version)
 	if err != nil {
 		log.Fatal(err)
 	}

@@ -1,4 +1,4 @@
-package fetch_test
+package records_test
 
 import (
 	"fmt"
@@ -12,7 +12,7 @@ import (
 
 // Fetch a partition from its leader, and print the records. They include those of aborted
 // transactions; docs/records.md shows how to read only committed ones.
-func Example() {
+func Example_fetch() {
 	const version = 12 // later versions have a topic's id instead of its name
 	offset := int64(101)
 	req := fetch.NewRequestData()
@@ -21,7 +21,7 @@ func Example() {
 	asked.FetchOffset, asked.PartitionMaxBytes = offset, 1<<20
 
 	var resp fetch.Response
-	if err := resp.Parse(send(&req, version), version); err != nil {
+	if err := resp.Parse(sendFetch(&req, version), version); err != nil {
 		log.Fatal(err)
 	}
 	if err := resp.ErrorCode().Err(); err != nil {
@@ -68,8 +68,8 @@ func printBatch(batch records.Batch, from int64) error {
 	return r.Err()
 }
 
-// send stands for a connection, such as one of package client. It returns the body of the response.
-func send(req *fetch.RequestData, version int16) []byte {
+// sendFetch stands for a connection, such as one of package client. It returns the body of the response.
+func sendFetch(req *fetch.RequestData, version int16) []byte {
 	var b records.Builder
 	defer b.Release()
 	h := records.NewBatchHeader()
