@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/api/saslauthenticate"
 	"github.com/kafkawire/kafkawire/fastcodec/client"
 	"github.com/kafkawire/kafkawire/internal/testkit/brokertest"
 )
@@ -97,6 +98,44 @@ func TestShortSessionIsRenewedOncePerSecond(t *testing.T) {
 			t.Errorf("three renewals took %v", took)
 		}
 	})
+}
+
+// nullAuthBytes returns a SaslAuthenticate response whose AuthBytes are null.
+func nullAuthBytes(version int16, code fastcodec.ErrorCode, message []byte) fastcodec.Raw {
+	body := []byte{0, byte(code)}
+	if version >= 2 {
+		body = fastcodec.AppendNullableCompactString(body, message)
+		return slices.Concat(fastcodec.AppendNullableCompactBytes(body, nil), make([]byte, 8+1))
+	}
+	body = fastcodec.AppendNullableString(body, message)
+	return slices.Concat(fastcodec.AppendNullableBytes(body, nil), make([]byte, 8*version))
+}
+
+func TestNullAuthBytesAreReadOnlyInARefusal(t *testing.T) {
+	const refused = fastcodec.CodeSaslAuthenticationFailed
+	for version := range int16(3) {
+		for _, tt := range []struct {
+			body fastcodec.Raw
+			is   error
+			text string
+		}{
+			{nullAuthBytes(version, refused, []byte("no such key")), refused.Err(), `the peer says "no such key"`},
+			{nullAuthBytes(version, refused, nil), refused.Err(), "SASL_AUTHENTICATION_FAILED"},
+			{nullAuthBytes(version, refused, []byte("hunter2 is wrong")), refused.Err(), "the peer says <hidden>"},
+			{nullAuthBytes(version, 0, nil), fastcodec.ErrNull, "AuthBytes"},
+		} {
+			b := plainBroker()
+			b.Highest = highest{fastcodec.SaslAuthenticate: version}
+			b.AuthResponse = tt.body
+			_, err := client.Dial(t.Context(), "broker:9092", client.Options{SASL: client.Plain("alice", "hunter2"), DialFunc: b.Pipe})
+			if !errors.Is(err, tt.is) || !strings.Contains(err.Error(), tt.text) || strings.Contains(err.Error(), "hunter2") {
+				t.Errorf("v%d, %x: error %v, want %s", version, tt.body, err, tt.text)
+			}
+			if err := new(saslauthenticate.Response).Parse(tt.body, version); !errors.Is(err, fastcodec.ErrNull) {
+				t.Errorf("v%d, %x: Parse returns %v, want ErrNull", version, tt.body, err)
+			}
+		}
+	}
 }
 
 func TestSecretThatThePeerRepeatsIsNotInTheError(t *testing.T) {

@@ -34,6 +34,8 @@ type Broker struct {
 	Mechanism string
 	// Token handles a message of the mechanism. An error refuses the client.
 	Token func(token string) (challenge string, err error)
+	// AuthResponse, unless it is nil, is the body of every SaslAuthenticate response.
+	AuthResponse fastcodec.Raw
 	// LifetimeMs is the lifetime of a SASL session.
 	LifetimeMs int64
 	// FeaturesEpoch, unless it is 0, is the epoch of the finalized features in ApiVersions.
@@ -124,6 +126,8 @@ func (s *session) respond(dst, payload []byte) ([]byte, error) {
 		answer = s.versions()
 	case h.Key() == fastcodec.SaslHandshake:
 		answer = s.handshake(body, h.Version())
+	case h.Key() == fastcodec.SaslAuthenticate && s.AuthResponse != nil:
+		answer = s.AuthResponse
 	case h.Key() == fastcodec.SaslAuthenticate:
 		answer = s.authenticate(body, h.Version())
 	case !s.admitted:
