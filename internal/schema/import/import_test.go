@@ -3,7 +3,10 @@ package main
 import (
 	"archive/zip"
 	"bytes"
+	"compress/gzip"
 	"fmt"
+	"io"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -263,8 +266,9 @@ decided rename: D S[].C was B in 2.0
 	}
 }
 
-// TestMarksAreInTheNotation compares marks.tsv with the files in internal/schema/apis.
-func TestMarksAreInTheNotation(t *testing.T) {
+// described returns the content of all files that the importer has written.
+func described(t *testing.T) []*schema.API {
+	t.Helper()
 	apis, err := schema.Load()
 	if err != nil {
 		t.Fatal(err)
@@ -276,6 +280,12 @@ func TestMarksAreInTheNotation(t *testing.T) {
 		}
 		apis = append(apis, a)
 	}
+	return apis
+}
+
+// TestMarksAreInTheNotation compares marks.tsv with the files in internal/schema/apis.
+func TestMarksAreInTheNotation(t *testing.T) {
+	apis := described(t)
 	rows := readMarks(marksTable)
 	if len(rows) < 100 {
 		t.Errorf("%d rows", len(rows))
@@ -302,6 +312,80 @@ func TestMarksAreInTheNotation(t *testing.T) {
 	if err := askForMarks(apis); err != nil {
 		t.Error(err)
 	}
+}
+
+// The next import would delete a mark that comes neither from Kafka's schema nor from marks.tsv.
+func TestEveryMarkHasASource(t *testing.T) {
+	rows, added := readMarks(marksTable), addedEntities(t)
+	for _, a := range described(t) {
+		for _, m := range a.Messages {
+			whole, listed := 0, map[*schema.Field][]string{}
+			for _, row := range rows {
+				if row.message == m.Name && row.path == wholeMessage {
+					whole += len(row.marks)
+				}
+				for _, f := range row.fields(m) {
+					listed[f] = append(listed[f], row.marks...)
+				}
+			}
+			if n := len(m.Lists) + len(m.Needs); n != whole {
+				t.Errorf("%s has %d marks, but marks.tsv has %d for it", m.Name, n, whole)
+			}
+			eachField(m.Root, "", func(f *schema.Field, path string) {
+				sourced := slices.Concat(listed[f], kafkasMarks(f, !added[m.Name+" "+path]))
+				for _, text := range f.Marks() {
+					if !slices.Contains(sourced, text) {
+						t.Errorf("marks.tsv lacks the row: %s\t%s\t%s", m.Name, path, text)
+					}
+				}
+			})
+		}
+	}
+}
+
+// kafkasMarks returns the marks of f that the importer can have from Kafka's schema and decided.go.
+// Only the jars can confirm them.
+func kafkasMarks(f *schema.Field, mayHaveEntityType bool) []string {
+	bare := *f
+	bare.Entities, bare.Endpoint, bare.Meaning = nil, schema.NotEndpoint, schema.Meaning{}
+	marks := bare.Marks()
+	if f.Name == "ClusterId" {
+		marks = append(marks, "cluster")
+	}
+	if mayHaveEntityType {
+		marks = slices.AppendSeq(marks, maps.Values(entityKinds))
+	}
+	return marks
+}
+
+// addedEntities returns the fields that the reference data lists as names or ids, although they have
+// no entityType in Kafka's schema. A key is the message and the path.
+func addedEntities(t *testing.T) map[string]bool {
+	t.Helper()
+	file, err := os.Open("../../../testdata/entities.tsv.gz")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer file.Close()
+	unzipped, err := gzip.NewReader(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	table, err := io.ReadAll(unzipped)
+	if err != nil {
+		t.Fatal(err)
+	}
+	const message, path, mark = 1, 3, 11 // columns
+	added := map[string]bool{}
+	for line := range strings.Lines(string(table)) {
+		if cells := strings.Split(line, "\t"); cells[mark] == "unmarked" {
+			added[cells[message]+" "+cells[path]] = true
+		}
+	}
+	if len(added) == 0 {
+		t.Fatal("entities.tsv.gz has no unmarked fields")
+	}
+	return added
 }
 
 func TestNewFieldsThatMayNeedAMarkAreAskedFor(t *testing.T) {
