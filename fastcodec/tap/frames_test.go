@@ -3,17 +3,12 @@
 package tap
 
 import (
-	"bufio"
-	"compress/gzip"
 	"encoding/binary"
-	"encoding/hex"
-	"encoding/json"
-	"os"
-	"path/filepath"
 	"slices"
 	"testing"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/internal/testkit/conform"
 )
 
 // Bodies of Metadata v0.
@@ -56,44 +51,22 @@ type said struct {
 
 // conversations returns those of the captures, one per connection.
 func conversations(t testing.TB) (talks [][]said) {
-	files, err := filepath.Glob("../../testdata/captures/*.jsonl.gz")
-	if err != nil || len(files) == 0 {
+	captured, err := conform.Captures()
+	if err != nil || len(captured) == 0 {
 		t.Fatal("no captures", err)
 	}
-	for _, name := range files {
-		f, err := os.Open(name)
-		if err != nil {
-			t.Fatal(err)
+	type connection struct {
+		file      string
+		tap, conn int
+	}
+	at := map[connection]int{}
+	for _, c := range captured {
+		id := connection{c.File, c.Tap, c.Conn}
+		if _, ok := at[id]; !ok {
+			at[id] = len(talks)
+			talks = append(talks, nil)
 		}
-		z, err := gzip.NewReader(f)
-		if err != nil {
-			t.Fatal(err)
-		}
-		lines := bufio.NewScanner(z)
-		lines.Buffer(nil, 1<<24)
-		at := map[[2]int]int{}
-		for lines.Scan() {
-			var c struct {
-				Conn, Tap  int
-				Dir, Frame string
-				Key        fastcodec.APIKey
-				Version    int16
-			}
-			if err := json.Unmarshal(lines.Bytes(), &c); err != nil {
-				t.Fatal(err)
-			}
-			b, err := hex.DecodeString(c.Frame)
-			if err != nil {
-				t.Fatal(err)
-			}
-			id := [2]int{c.Tap, c.Conn}
-			if _, ok := at[id]; !ok {
-				at[id] = len(talks)
-				talks = append(talks, nil)
-			}
-			talks[at[id]] = append(talks[at[id]], said{c.Dir == "s2c", c.Key, c.Version, b})
-		}
-		f.Close()
+		talks[at[id]] = append(talks[at[id]], said{c.Response(), c.Key, c.Version, c.Frame})
 	}
 	return talks
 }

@@ -13,8 +13,7 @@ import (
 
 var executions = flag.Int("executions", 0, "number of inputs of TestDamagedBodies; 0 for the default")
 
-// TestDamagedBodies compares all readers on random inputs. Command fuzz/differential does the same
-// with many more.
+// TestDamagedBodies compares all readers on random inputs. The flag -executions sets their number.
 func TestDamagedBodies(t *testing.T) {
 	n := cmp.Or(*executions, testenv.Scale(20_000, 200_000))
 	all := messages(t)
@@ -25,7 +24,7 @@ func TestDamagedBodies(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	counts := conform.Fuzz(all, seeds, n, 1, runtime.GOMAXPROCS(0), nil)
+	counts := conform.Fuzz(all, seeds, n, 1, runtime.GOMAXPROCS(0))
 	var text strings.Builder
 	counts.WriteTo(&text)
 	if counts.Differences > 0 || counts.Executions != n || counts.Accepted < n/10 || counts.Accepted > n*9/10 {

@@ -77,9 +77,9 @@ func (c *Counts) WriteTo(w io.Writer) (int64, error) {
 
 // Fuzz checks n random inputs, the same number for each message, in several goroutines. The
 // same seed gives the same inputs. Each input ends at a page that can't be read. seeds are
-// bodies to start from. Fuzz calls progress, if it isn't nil, after each message.
-func Fuzz(messages []*Message, seeds map[*Message][][]byte, n int, seed uint64, workers int, progress func(done int)) *Counts {
-	total, next, done := newCounts(), 0, 0
+// bodies to start from.
+func Fuzz(messages []*Message, seeds map[*Message][][]byte, n int, seed uint64, workers int) *Counts {
+	total, next := newCounts(), 0
 	var mu sync.Mutex
 	var wg sync.WaitGroup
 	for range workers {
@@ -99,9 +99,6 @@ func Fuzz(messages []*Message, seeds map[*Message][][]byte, n int, seed uint64, 
 				counts := m.fuzz(seeds[m], share, rand.New(rand.NewPCG(seed, uint64(i))), room)
 				mu.Lock()
 				total.join(counts)
-				if done += share; progress != nil {
-					progress(done)
-				}
 				mu.Unlock()
 			}
 		})
