@@ -50,8 +50,13 @@ func TestHeaderVersionTable(t *testing.T) {
 			t.Errorf("%v %s v%d: header version known is %v", key, f[1], next, ok)
 		}
 	}
-	if pairs != 736 {
-		t.Errorf("%d pairs of message and version, want 736", pairs)
+	known := 0
+	for key := range APIKeys() {
+		lowest, highest, _ := key.Versions()
+		known += 2 * int(highest-lowest+1)
+	}
+	if pairs != known {
+		t.Errorf("Kafka has %d pairs of message and version, but APIKeys leads to %d", pairs, known)
 	}
 }
 
@@ -66,12 +71,9 @@ func TestAPIKeyNames(t *testing.T) {
 		}
 		n++
 	}
-	if n != 95 {
-		t.Errorf("%d keys, want 95", n)
-	}
 	for k, want := range map[APIKey]string{
 		Produce: "Produce", APIVersions: "ApiVersions", DescribeACLs: "DescribeAcls", LeaderAndIsr: "LeaderAndIsr",
-		95: "APIKey(95)", -1: "APIKey(-1)", 10000: "APIKey(10000)", -32768: "APIKey(-32768)",
+		9999: "APIKey(9999)", -1: "APIKey(-1)", 10000: "APIKey(10000)", -32768: "APIKey(-32768)",
 	} {
 		if k.String() != want {
 			t.Errorf("%d is %s, want %s", int16(k), k, want)

@@ -215,7 +215,7 @@ var faultRows = []struct {
 			whole   bool
 			want    int16
 		}{
-			{APIVersions, 3, new, false, 0}, {APIVersions, 4, old, false, 0}, {APIVersions, 9, new, false, 0},
+			{APIVersions, 3, new, false, 0}, {APIVersions, 4, old, false, 0}, {APIVersions, 9999, new, false, 0},
 			{APIVersions, 3, new, true, 3}, {APIVersions, 0, new, true, 0}, {APIVersions, 3, "\x00\x00\x01", false, 3},
 			{APIVersions, 3, "\x00", false, 3}, {APIVersions, 3, "", false, 3}, {Metadata, 3, new, false, 3},
 		} {
@@ -225,7 +225,7 @@ var faultRows = []struct {
 		}
 	}},
 	{"H3", "ApiVersions request above the table", func(t *testing.T) {
-		h, body, err := ParseRequest(requestPayload(APIVersions, 9, 1, []byte("me"), []byte("\x01\x07\x00anything")))
+		h, body, err := ParseRequest(requestPayload(APIVersions, 9999, 1, []byte("me"), []byte("\x01\x07\x00anything")))
 		if err != nil || h.HeaderVersion() != 2 || h.Known() || h.UnknownTags().Len() != 1 || string(body) != "anything" {
 			t.Errorf("header v%d, known %v, body %q, %v", h.HeaderVersion(), h.Known(), body, err)
 		}
@@ -261,7 +261,7 @@ var faultRows = []struct {
 		for _, c := range []struct {
 			key     APIKey
 			version int16
-		}{{10000, 0}, {32767, 32767}, {-1, 0}, {-32768, -32768}, {95, 0}, {Fetch, 19}, {Fetch, -1}, {APIVersions, -1}} {
+		}{{10000, 0}, {32767, 32767}, {-1, 0}, {-32768, -32768}, {9999, 0}, {Fetch, 9999}, {Fetch, -1}, {APIVersions, -1}} {
 			for _, rest := range []string{"", "\x00", "\xff\xff\xff\xff\xff"} {
 				h, body, err := ParseRequest(requestPayload(c.key, c.version, -7, []byte("me"), []byte(rest)))
 				if err != nil || h.HeaderVersion() != UnknownHeader || h.Known() || h.Key() != c.key || h.Version() != c.version ||
@@ -276,8 +276,8 @@ var faultRows = []struct {
 		}
 	}},
 	{"H9", "error of a version outside the range", func(t *testing.T) {
-		err := UnsupportedVersion(Fetch, true, 19)
-		if !errors.Is(err, ErrVersion) || err.Error() != "Fetch request v19: unsupported version: want 0 to 18" {
+		err := UnsupportedVersion(LeaderAndIsr, true, 9999)
+		if !errors.Is(err, ErrVersion) || err.Error() != "LeaderAndIsr request v9999: unsupported version: want 0 to 7" {
 			t.Error(err)
 		}
 	}},
@@ -333,7 +333,7 @@ var faultRows = []struct {
 			{"v13, cut in the tags", requestPayload(Produce, 13, 1, nil, []byte("\x01\x05")), 0, false},
 			{"v13, no tags", requestPayload(Produce, 13, 1, nil, nil), 0, false},
 			{"v1, client id cut", []byte("\x00\x00\x00\x01\x00\x00\x00\x01\x00\x09me"), 0, false},
-			{"version above the table", requestPayload(Produce, 99, 1, nil, []byte("\x00\x00\x00\x00")), 0, false},
+			{"version above the table", requestPayload(Produce, 9999, 1, nil, []byte("\x00\x00\x00\x00")), 0, false},
 			{"another API", requestPayload(Fetch, 1, 1, nil, []byte("\x00\x00\x00\x00")), 0, false},
 			{"too short", []byte("\x00\x00\x00\x01"), 0, false},
 		} {

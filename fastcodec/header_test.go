@@ -40,10 +40,10 @@ func TestParseRequest(t *testing.T) {
 		{"unknown key", requestPayload(10000, 3, 5, []byte("me"), []byte("body")), UnknownHeader, []byte("me"), 0, "body", false},
 		{"unknown key, 8 bytes", []byte("\x27\x10\x00\x03\x00\x00\x00\x05"), UnknownHeader, nil, 0, "", false},
 		{"unknown key, client id past the end", []byte("\x27\x10\x00\x03\x00\x00\x00\x05\x00\x09body"), UnknownHeader, nil, 0, "\x00\x09body", false},
-		{"version above the table", requestPayload(Metadata, 99, 5, []byte("me"), []byte("\x00body")), UnknownHeader, []byte("me"), 0, "\x00body", false},
+		{"version above the table", requestPayload(Metadata, 9999, 5, []byte("me"), []byte("\x00body")), UnknownHeader, []byte("me"), 0, "\x00body", false},
 		{"negative version", requestPayload(Metadata, -1, 5, nil, nil), UnknownHeader, nil, 0, "", false},
 		{"negative key", requestPayload(-5, 0, 5, nil, nil), UnknownHeader, nil, 0, "", false},
-		{"ApiVersions above the table", requestPayload(APIVersions, 9, 5, []byte("me"), append(bytes.Clone(tagged), "body"...)), 2, []byte("me"), 2, "body", false},
+		{"ApiVersions above the table", requestPayload(APIVersions, 9999, 5, []byte("me"), append(bytes.Clone(tagged), "body"...)), 2, []byte("me"), 2, "body", false},
 	} {
 		guarded(c.payload, func(payload []byte) {
 			h, body, err := ParseRequest(payload)
@@ -122,7 +122,7 @@ func TestParseResponse(t *testing.T) {
 		{"v0, no body", SaslHandshake, 0, "\x00\x00\x00\x05", 0, 0, ""},
 		{"ApiVersions", APIVersions, 3, "\x00\x00\x00\x05\x00body", 0, 0, "\x00body"},
 		{"unknown key", 10000, 0, "\x00\x00\x00\x05body", UnknownHeader, 0, "body"},
-		{"version above the table", Metadata, 99, "\x00\x00\x00\x05\x00body", UnknownHeader, 0, "\x00body"},
+		{"version above the table", Metadata, 9999, "\x00\x00\x00\x05\x00body", UnknownHeader, 0, "\x00body"},
 	} {
 		guarded([]byte(c.payload), func(payload []byte) {
 			h, body, err := ParseResponse(payload, c.key, c.version)
@@ -211,8 +211,8 @@ func TestAppendHeaderRejects(t *testing.T) {
 		is   error
 	}{
 		{"unknown key", RequestHeaderData{Key: 10000}, "APIKey(10000) v0: unknown API key", ErrUnknownAPI},
-		{"version", RequestHeaderData{Key: Fetch, Version: 19}, "Fetch request v19: unsupported version: want 0 to 18", ErrVersion},
-		{"ApiVersions version", RequestHeaderData{Key: APIVersions, Version: 9}, "ApiVersions request v9: unsupported version: want 0 to 5", ErrVersion},
+		{"version", RequestHeaderData{Key: LeaderAndIsr, Version: 9999}, "LeaderAndIsr request v9999: unsupported version: want 0 to 7", ErrVersion},
+		{"ApiVersions version", RequestHeaderData{Key: APIVersions, Version: 9999}, UnsupportedVersion(APIVersions, true, 9999).Error(), ErrVersion},
 		{"client id", RequestHeaderData{Key: Fetch, ClientID: long}, "RequestHeader v1: ClientId: string too long", ErrTooLong},
 		{"client id in v0", RequestHeaderData{Key: ControlledShutdown, ClientID: []byte("me")}, "RequestHeader v0: ClientId: field not in this version", ErrNotInVersion},
 		{"tags in v1", RequestHeaderData{Key: Fetch, UnknownTags: tags}, "RequestHeader v1: tagged fields not supported in this version", ErrTagsNotSupported},
@@ -233,7 +233,7 @@ func TestAppendHeaderRejects(t *testing.T) {
 		is error
 	}{
 		{ResponseHeaderData{Key: 10000}, ErrUnknownAPI},
-		{ResponseHeaderData{Key: Fetch, Version: 19}, ErrVersion},
+		{ResponseHeaderData{Key: Fetch, Version: 9999}, ErrVersion},
 		{ResponseHeaderData{Key: Fetch, UnknownTags: tags}, ErrTagsNotSupported},
 		{ResponseHeaderData{Key: APIVersions, Version: 4, UnknownTags: tags}, ErrTagsNotSupported},
 	} {

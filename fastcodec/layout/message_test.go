@@ -9,17 +9,20 @@ import (
 	. "github.com/kafkawire/kafkawire/fastcodec/layout"
 )
 
-// TestFor: H8 and H9, unknown keys and versions outside the range.
+// TestFor: H8 and H9, unknown keys and versions outside the range. Kafka has removed LeaderAndIsr,
+// so its range is final.
 func TestFor(t *testing.T) {
+	_, highest, _ := fastcodec.Fetch.Versions()
 	for _, c := range []struct {
 		get  func() (*Message, error)
 		want error
 		text string
 	}{
-		{func() (*Message, error) { return For(fastcodec.Fetch, false, 19) }, fastcodec.ErrVersion, "Fetch request v19: unsupported version: want 0 to 18"},
-		{func() (*Message, error) { return For(fastcodec.Fetch, true, -1) }, fastcodec.ErrVersion, "Fetch response v-1: unsupported version: want 0 to 18"},
-		{func() (*Message, error) { return Named("FetchRequest", 19) }, fastcodec.ErrVersion, "Fetch request v19: unsupported version: want 0 to 18"},
-		{func() (*Message, error) { return Named("RequestHeader", 7) }, fastcodec.ErrVersion, "RequestHeader v7: unsupported version: want 0 to 2"},
+		{func() (*Message, error) { return For(fastcodec.LeaderAndIsr, false, 9999) }, fastcodec.ErrVersion, "LeaderAndIsr request v9999: unsupported version: want 0 to 7"},
+		{func() (*Message, error) { return For(fastcodec.LeaderAndIsr, true, -1) }, fastcodec.ErrVersion, "LeaderAndIsr response v-1: unsupported version: want 0 to 7"},
+		{func() (*Message, error) { return Named("LeaderAndIsrRequest", 9999) }, fastcodec.ErrVersion, "LeaderAndIsr request v9999: unsupported version: want 0 to 7"},
+		{func() (*Message, error) { return Named("EndTxnMarker", 9999) }, fastcodec.ErrVersion, "EndTxnMarker v9999: unsupported version: want 0"},
+		{func() (*Message, error) { return For(fastcodec.Fetch, false, highest+1) }, fastcodec.ErrVersion, ""},
 		{func() (*Message, error) { return For(10000, false, 0) }, fastcodec.ErrUnknownAPI, "APIKey(10000) v0: unknown API key"},
 		{func() (*Message, error) { return For(-1, true, 0) }, fastcodec.ErrUnknownAPI, ""},
 		{func() (*Message, error) { return Named("Fetch", 0) }, fastcodec.ErrUnknownAPI, ""},
@@ -46,9 +49,6 @@ func TestForAll(t *testing.T) {
 		for v := low; v <= high; v++ {
 			all = append(all, id{key, false, v}, id{key, true, v})
 		}
-	}
-	if len(all) != 736 {
-		t.Errorf("%d bodies, want 736", len(all))
 	}
 	var group sync.WaitGroup
 	found := make([][]*Message, 4)

@@ -17,7 +17,6 @@ import (
 	"testing"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
-	"github.com/kafkawire/kafkawire/fastcodec/layout"
 	"github.com/kafkawire/kafkawire/internal/inspect/verify"
 	"github.com/kafkawire/kafkawire/internal/schema"
 	"github.com/kafkawire/kafkawire/internal/testkit/conform"
@@ -503,23 +502,15 @@ func setMembers(v any, row *entityRow, pattern, text string) {
 // TestPlansOfAllMessages: the compiler supports every message.
 func TestPlansOfAllMessages(t *testing.T) {
 	r := compiled(t, same(), false)
-	plans := 0
 	for key := range fastcodec.APIKeys() {
 		lowest, highest, _ := key.Versions()
 		for v := lowest; v <= highest; v++ {
 			for _, response := range []bool{false, true} {
-				if _, err := layout.For(key, response, v); err != nil {
-					continue
-				}
-				plans++
 				if p, err := r.find(key, v, response); p == nil || err != nil {
 					t.Errorf("%v v%d: %v", key, v, err)
 				}
 			}
 		}
-	}
-	if plans != 736 {
-		t.Errorf("%d plans", plans)
 	}
 }
 

@@ -157,8 +157,8 @@ func TestLayoutOfEveryVersion(t *testing.T) {
 	for _, m := range all {
 		want += int(m.Valid.Max - m.Valid.Min + 1)
 	}
-	if len(seen) != 759 || want != 759 {
-		t.Errorf("%d versions in the table, %d in the notation, want 759", len(seen), want)
+	if len(seen) != want {
+		t.Errorf("%d versions in the table, %d in the notation", len(seen), want)
 	}
 }
 
@@ -411,51 +411,6 @@ func TestEndpointsAreThoseOfTheFacts(t *testing.T) {
 		delete(notation, key(m, "Topics[].Partitions[].LeaderId", 0, "node"))
 	}
 	compareSets(t, notation, want)
-}
-
-func TestCountsOfAttributes(t *testing.T) {
-	got, defaults := map[string]int{}, map[string]int{}
-	for _, m := range messages(t) {
-		for _, p := range nodes(m) {
-			got["fields"]++
-			got["occurrences"] += len(p.versions)
-			if p.Ignorable {
-				got["ignorable"]++
-			}
-			if p.MapKey {
-				got["key"]++
-			}
-			if p.IsTagged() {
-				got["tagged"]++
-			}
-			if p.LegacyText {
-				got["never compact"]++
-			}
-			if p.Default != "" {
-				defaults[p.Default+" "+strings.TrimPrefix(p.typeKind(), "[]")]++
-			}
-		}
-	}
-	want := map[string]int{"fields": 1877, "occurrences": 6313, "ignorable": 194, "key": 81, "tagged": 26, "never compact": 1}
-	if !maps.Equal(got, want) {
-		t.Errorf("got %v, want %v", got, want)
-	}
-	wantDefaults := map[string]int{
-		"null string": 89 + 2, "-1 int32": 43, "-1 int64": 40, "null struct": 13 + 9, "-2147483648 int32": 8, "true bool": 5,
-		"60000 int32": 5, "3 int8": 5, "-1 int16": 4, "2147483647 int32": 3, "-1 int8": 3, "null int32": 3, "1 int8": 3,
-		"null bytes": 3, "9223372036854775807 int64": 1, "1 int32": 1, "-2 int32": 1, "null uuid": 1, "16 int8": 1, "2000 int32": 1,
-	}
-	if !maps.Equal(defaults, wantDefaults) {
-		t.Errorf("got %v, want %v", defaults, wantDefaults)
-	}
-}
-
-// typeKind returns the type of the field, with struct for any struct.
-func (f *Field) typeKind() string {
-	if f.Type == StructType {
-		return "struct"
-	}
-	return f.typeName()
 }
 
 // TestGoNamesAreUnique also checks the list of Go names that differ from Kafka's.

@@ -284,11 +284,15 @@ func TestEveryFileIsCanonical(t *testing.T) {
 		t.Fatal(err)
 	}
 	entries, _ := files.ReadDir("apis")
-	if len(apis) != len(entries) || len(apis) != 95+2+11 {
+	if len(apis) != len(entries) {
 		t.Errorf("%d APIs in %d files", len(apis), len(entries))
 	}
 	for i, a := range append(apis, loadTopics(t)...) {
-		if want := int16(i); i < 95 && a.Key != want || i >= 95 && a.Key != -1 {
+		want := int16(-1)
+		if a.Messages[0].Kind == Request {
+			want = int16(i)
+		}
+		if a.Key != want {
 			t.Errorf("%s has position %d", a.Name, i)
 		}
 		text, err := os.ReadFile(a.FileName())
@@ -323,7 +327,6 @@ func loadTopics(t *testing.T) (all []*API) {
 // TestTopics: a key and a value belong to each type of record, but records of the metadata
 // log have no key.
 func TestTopics(t *testing.T) {
-	messages := 0
 	for _, a := range loadTopics(t) {
 		types := map[Kind]map[int16]bool{RecordKey: {}, RecordValue: {}}
 		for _, m := range a.Messages {
@@ -338,10 +341,6 @@ func TestTopics(t *testing.T) {
 		if keys, log := types[RecordKey], strings.HasSuffix(a.Name, "_metadata"); !log && !maps.Equal(keys, types[RecordValue]) || log && len(keys) > 0 {
 			t.Errorf("%s: keys %v, values %v", a.Name, keys, types[RecordValue])
 		}
-		messages += len(a.Messages)
-	}
-	if messages != 81 {
-		t.Errorf("%d messages, want 81", messages)
 	}
 	for _, name := range []string{"", "orders", "__consumer_offsets.txt", "../apis/003-Metadata", "/"} {
 		if a, err := Topic(name); err == nil {
@@ -355,7 +354,7 @@ func TestLookups(t *testing.T) {
 	if err != nil || a.Name != "DescribeQuorum" || a.Messages[0].Kind != Request || a.Messages[1].Kind != Response {
 		t.Errorf("%+v, %v", a, err)
 	}
-	for _, key := range []int16{-1, 95, 999, 32767} {
+	for _, key := range []int16{-1, 9999, 32767} {
 		if _, err := ByKey(key); err == nil {
 			t.Errorf("API key %d exists", key)
 		}

@@ -49,7 +49,7 @@ func TestAtlasIsSmallAndWhole(t *testing.T) {
 		t.Fatal(err)
 	}
 	files, err := filepath.Glob(filepath.Join(dir, "*.html"))
-	if err != nil || len(files) != 95+4 {
+	if err != nil || len(files) != len(slices.Collect(fastcodec.APIKeys()))+4 {
 		t.Fatalf("%d files, %v", len(files), err)
 	}
 	texts := map[string]string{}

@@ -107,9 +107,9 @@ func TestEndings(t *testing.T) {
 		{"a version that is too new", func(p *player) {
 			p.client(askVersions)
 			p.broker(versions())
-			p.client(request(fastcodec.Metadata, 14, "me"))
+			p.client(request(fastcodec.Metadata, 9999, "me"))
 		},
-			"closed by the broker: it doesn't serve Metadata v14, only v0 to v13", true},
+			"closed by the broker: it doesn't serve Metadata v9999, only v0 to v13", true},
 		{"no answer", func(p *player) { p.client(askAll); p.broker(noTopics); p.client(askAll) }, "closed by the broker: no response to Metadata v0; the capture doesn't tell why, its log may", true},
 		{"acks 0", func(p *player) { p.client(request(fastcodec.Produce, 1, "me", []byte{0, 0}, produces[2:])) },
 			"closed by the broker: perhaps because of an error in the last Produce: with acks=0, brokers report errors only by closing the connection", true},
