@@ -123,7 +123,7 @@ func TestCheckSaysYesOnlyWithAMajority(t *testing.T) {
 			{"no high watermark", node(3, func(p *partition) { p.HighWatermark = -1 }), nil, "unknown"},
 			{"no voters", node(0, nil), nil, "unknown"},
 			{"version 0", old, nil, "no timestamps, which need DescribeQuorum v1"},
-			{"version 2 without times", node(1, func(p *partition) { p.CurrentVoters[0].LastCaughtUpTimestamp = -1 }), nil, "its response (v2) has fields"},
+			{"newest version without times", node(1, func(p *partition) { p.CurrentVoters[0].LastCaughtUpTimestamp = -1 }), nil, "has fields for them"},
 			{"leaders keep changing", node(3, func(p *partition) { p.LeaderEpoch = int32(clock() - start) }), nil, "no majority confirmed"},
 		} {
 			start = clock()
