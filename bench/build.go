@@ -41,7 +41,7 @@ func (r *runner) addCosts(root, topic string) error {
 // compile returns the user CPU time that a build of a package takes if only the standard library
 // has been built.
 func compile(root, pkg string) (time.Duration, error) {
-	if _, err := run(root, "", "go", "build", pkg); err != nil {
+	if _, err := run(root, "", "go", "build", "-gcflags=std=", pkg); err != nil {
 		return 0, err
 	}
 	// A flag without effect that the build cache hasn't seen.

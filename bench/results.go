@@ -47,7 +47,7 @@ type series struct {
 	subject
 	codec, unit             string
 	costs, allocations, p99 []float64
-	resident                float64
+	resident, items         float64
 }
 
 func parseResults(raw []byte, least bool) (*results, error) {
@@ -124,8 +124,8 @@ func (s *series) add(line *benchfmt.Result) {
 		s.resident, _ = line.Value("resident-MiB")
 	}
 	if n, ok := line.Value("allocs/op"); ok {
-		items, _ := line.Value("items/op")
-		s.allocations = append(s.allocations, n/max(items, 1))
+		s.allocations = append(s.allocations, n)
+		s.items, _ = line.Value("items/op")
 	}
 }
 
@@ -135,7 +135,8 @@ func (r *results) compare(ours, theirs *series) row {
 		x.resident, x.p99 = [2]float64{ours.resident, theirs.resident}, [2]float64{median(ours.p99).Center, median(theirs.p99).Center}
 	}
 	if len(ours.allocations) > 0 && len(theirs.allocations) > 0 {
-		x.allocations = count(median(ours.allocations).Center) + " vs " + count(median(theirs.allocations).Center)
+		items := max(ours.items, 1) // another checkout may not report them
+		x.allocations = count(median(ours.allocations).Center/items) + " vs " + count(median(theirs.allocations).Center/items)
 		if _, item, _ := strings.Cut(x.unit, "/"); item != "op" {
 			x.allocations += " per " + item
 		}

@@ -14,8 +14,8 @@ import (
 // rounds returns six rounds in which the machine gets slower, and kmsg takes ratio times as long.
 func rounds(name string, ratio float64) (text string) {
 	for _, ns := range []float64{10, 10, 10, 10, 10, 15} {
-		text += fmt.Sprintf("Benchmark%s/codec=kafkawire-2 5 999 ns/op %v ns/record 0 allocs/op\n", name, ns)
-		text += fmt.Sprintf("Benchmark%s/codec=kmsg-2 5 999 ns/op %v ns/record 10 items/op 75 allocs/op\n", name, ratio*ns)
+		text += fmt.Sprintf("Benchmark%s/codec=kafkawire-2 5 999 ns/op %v ns/record 0 allocs/op 10 items/op\n", name, ns)
+		text += fmt.Sprintf("Benchmark%s/codec=kmsg-2 5 999 ns/op %v ns/record 75 allocs/op\n", name, ratio*ns)
 	}
 	return text
 }
