@@ -1,6 +1,7 @@
 package tap
 
 import (
+	"bytes"
 	"errors"
 	"runtime"
 	"slices"
@@ -57,4 +58,30 @@ func TestIdleTapsHoldNoFrames(t *testing.T) {
 	}
 	runtime.KeepAlive(taps)
 	runtime.KeepAlive([][]byte{produceRequest, fetchResponse})
+}
+
+func TestLastMessageOutlivesItsLoop(t *testing.T) {
+	for _, size := range []int{10, 5 << 20} {
+		for _, leave := range []bool{false, true} {
+			produced := produce.NewRequestData()
+			produced.AddPartition([]byte("orders"), fastcodec.UUID{}, 0).Records = make([]byte, size)
+			body, err := produced.AppendTo(nil, 7)
+			if err != nil {
+				t.Fatal(err)
+			}
+			segment := request(fastcodec.Produce, 7, 1, "c", body...)
+			var conn Tap
+			conn.Begin()
+			var last *Message
+			for last = range conn.FromClient(segment) {
+				if leave {
+					break
+				}
+			}
+			runtime.GC()
+			if !bytes.Equal(last.Body, body) || !bytes.Equal(last.Payload, segment[fastcodec.SizePrefix:]) {
+				t.Errorf("records of %d bytes, break %t: the body has %d bytes, want %d", size, leave, len(last.Body), len(body))
+			}
+		}
+	}
 }
