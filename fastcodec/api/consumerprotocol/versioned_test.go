@@ -218,6 +218,27 @@ func TestEmptyAndLaterAssignments(t *testing.T) {
 	}
 }
 
+// After CopyTo, a program may write the edited message over the body.
+func TestEmptyAssignmentsShareNoBytes(t *testing.T) {
+	var m, other Assignment
+	if err := m.ParseVersioned(nil); err != nil {
+		t.Fatal(err)
+	}
+	var x AssignmentData
+	m.BorrowTo(&x)
+	m.CopyTo(&x)
+	x.UserData = []byte{}
+	if _, err := x.AppendTo(m.Body()[:0], 0); err != nil {
+		t.Fatal(err)
+	}
+	if err := other.ParseVersioned(nil); err != nil {
+		t.Fatal(err)
+	}
+	if got, want := showAssignment(&other), "v0 [] data null"; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}
+
 func TestErrorsNameTheField(t *testing.T) {
 	type view interface {
 		fastcodec.Message
