@@ -15,7 +15,7 @@
 //
 // # How long a response is valid
 //
-// A response is read in place. It is valid until the same response value is passed to
+// A response is read in place. It is valid until the same response value is reset, or passed to
 // [Conn.Do] or [Conn.DoVersion] again, and so is everything that its accessors returned.
 // Other requests and [Conn.Close] don't affect it. A response value that you keep holds its
 // frame in memory: call its Reset when you are done with it.
