@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/internal/life"
 	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
 )
 
@@ -317,6 +318,9 @@ func TestAppendLeavesBorrowedBytesAlone(t *testing.T) {
 }
 
 func TestReadingAndWritingAllocateNothing(t *testing.T) {
+	if life.Debug {
+		t.Skip("the checks of AppendTo allocate in this build")
+	}
 	var subscriptions, assignments [][]byte
 	for _, m := range members {
 		subscriptions = append(subscriptions, unhex(t, m.subscription))
