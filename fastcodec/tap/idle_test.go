@@ -10,6 +10,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/api/fetch"
 	"github.com/kafkawire/kafkawire/fastcodec/api/produce"
+	"github.com/kafkawire/kafkawire/fastcodec/internal/life"
 	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
 )
 
@@ -83,5 +84,30 @@ func TestLastMessageOutlivesItsLoop(t *testing.T) {
 				t.Errorf("records of %d bytes, break %t: the body has %d bytes, want %d", size, leave, len(last.Body), len(body))
 			}
 		}
+	}
+}
+
+func TestLargeSegmentsAllocateNothing(t *testing.T) {
+	if life.Debug {
+		t.Skip("this build allocates to track frames")
+	}
+	produced := produce.NewRequestData()
+	produced.Acks = 0 // so that no request waits
+	produced.AddPartition([]byte("orders"), fastcodec.UUID{}, 0).Records = make([]byte, 2*smallMost)
+	body, err := produced.AppendTo(nil, 7)
+	if err != nil {
+		t.Fatal(err)
+	}
+	segment := request(fastcodec.Produce, 7, 1, "c", body...)
+	var conn Tap
+	conn.Begin()
+	shown := 0
+	n := testing.AllocsPerRun(100, func() {
+		for range conn.FromClient(segment) {
+			shown++
+		}
+	})
+	if n > 0 || shown < 100 {
+		t.Errorf("%v allocations per segment, and %d messages", n, shown)
 	}
 }
