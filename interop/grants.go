@@ -31,6 +31,7 @@ import (
 const (
 	grantsPort    = 29720 // of the first proxy; each has ten ports
 	grantsProxies = 5
+	firstPatterns = 2 // the first proxy that allows regular expressions
 )
 
 // denial is an operation that a client may not do with a topic.
@@ -41,11 +42,12 @@ type denial struct {
 
 // grantsProxy is a proxy with Permit that can be restarted.
 type grantsProxy struct {
-	port    int
-	brokers []string
-	server  *proxy.Server
-	denied  atomic.Pointer[denial]
-	beats   chan struct{} // gets a value after a consumer's heartbeat, if it is waited for
+	port     int
+	brokers  []string
+	patterns bool // it allows regular expressions
+	server   *proxy.Server
+	denied   atomic.Pointer[denial]
+	beats    chan struct{} // gets a value after a consumer's heartbeat, if it is waited for
 
 	restarted   atomic.Bool
 	failedBeats atomic.Int32 // since the restart
@@ -55,7 +57,7 @@ func (g *grantsProxy) address() string { return fmt.Sprintf("%s:%d", clientHost,
 
 func (g *grantsProxy) allow(_ *proxy.Session, a layout.Action) bool {
 	if a.Resource == fastcodec.ACLResourceCluster {
-		return a.Key == fastcodec.ConsumerGroupHeartbeat // regular expressions
+		return g.patterns && a.Key == fastcodec.ConsumerGroupHeartbeat
 	}
 	d := g.denied.Load()
 	return string(a.Name) != d.topic || d.operation != a.Operation && d.operation != fastcodec.ACLOperationAll
@@ -90,7 +92,7 @@ func (g *grantsProxy) start(d denial) (err error) {
 }
 
 // restart replaces the proxy between two heartbeats. After a failed one, the client would send all
-// fields, and the new proxy would have nothing to find out.
+// fields by itself.
 func (g *grantsProxy) restart(d denial) error {
 	for quiet := false; !quiet; {
 		select {
@@ -119,6 +121,7 @@ func (x *interop) grants() error {
 	for i := range proxies {
 		g := &proxies[i]
 		g.port, g.brokers, g.beats = grantsPort+10*i, x.cluster.addresses(brokerPort), make(chan struct{})
+		g.patterns = i >= firstPatterns
 		if err := g.start(denial{}); err != nil {
 			return err
 		}
@@ -144,8 +147,12 @@ func (x *interop) grants() error {
 		return fmt.Errorf("java: %w\n%s", err, stderr.Bytes()[max(0, stderr.Len()-8000):])
 	}
 	for i := range proxies {
-		if n := proxies[i].failedBeats.Load(); n > 0 {
-			return fmt.Errorf("%d heartbeats failed after the restart of proxy %d", n, i)
+		g, want := &proxies[i], int32(0)
+		if g.patterns && g.restarted.Load() {
+			want = 1 // NOT_COORDINATOR
+		}
+		if n := g.failedBeats.Load(); n != want {
+			return fmt.Errorf("%d heartbeats failed after the restart of proxy %d, want %d", n, i, want)
 		}
 	}
 	fmt.Printf("rights: Java's share consumer and consumer recovered after a grant, with ACLs and through Permit; "+

@@ -9,7 +9,7 @@ import (
 )
 
 func TestReplyToALaterAPIVersionsNamesAVersionThatTheProxyReads(t *testing.T) {
-	wide := func(fastcodec.APIKey) (lowest, highest int16, ok bool) { return 0, 99, true }
+	wide := func(fastcodec.APIKey) (lowest, highest int16, ok bool) { return 0, 9999, true }
 	_, latest, _ := fastcodec.APIVersions.Versions()
 	w := newWire(newProxy(t, Options{Edits: rewrite.Edits{Versions: rewrite.Versions{Range: wide}}}), nil)
 	w.fromClient(request(fastcodec.APIVersions, latest+1, 5, "me", 0, 1, 1, 0))

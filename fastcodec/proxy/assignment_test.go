@@ -58,35 +58,26 @@ func TestRegularExpressionGetsAHiddenTopicOnlyAfterAGrant(t *testing.T) {
 
 func TestAssignmentByRegularExpressionWaitsForTheNamesOfItsTopics(t *testing.T) {
 	denied := true
-	for name, options := range hidingWhile(&denied) {
-		for _, first := range []string{beatOfPattern, beatUnchanged} {
-			if name == "Edits" && first == beatOfPattern { // they refuse it
-				continue
+	for name, options := range cuttingWhile(&denied) {
+		for _, options.Limits.Topics = range []int{0, 1} {
+			c := newTrial(t, newProxy(t, options))
+			c.broker = new(coordinator).serve
+			got := c.wantBeat(name, beatOfPattern, "")
+			var view consumergroupheartbeat.Response
+			got.check(view.Parse(got.body, 1))
+			if !view.Assignment().IsNull() || view.HeartbeatIntervalMs() != postponeMs {
+				t.Errorf("%s: got %s, want no assignment and an early heartbeat", name, got.layout().Show(got.body))
 			}
-			for _, options.Limits.Topics = range []int{0, 1} {
-				b := &coordinator{pattern: ".*", reassigns: first == beatOfPattern}
-				c := newTrial(t, newProxy(t, options))
-				c.broker = b.serve
-				c.askJSON(fastcodec.APIVersions, 0, `{}`)
-				got := c.wantBeat(name, first, "")
-				var view consumergroupheartbeat.Response
-				got.check(view.Parse(got.body, 1))
-				if !view.Assignment().IsNull() || view.HeartbeatIntervalMs() != postponeMs {
-					t.Errorf("%s: got %s, want no assignment and an early heartbeat", name, got.layout().Show(got.body))
-				}
-				c.wantBeat(name+", with the names", beatUnchanged, "#a1")
-			}
+			c.wantBeat(name+", with the names", beatUnchanged, "#a1")
 		}
 	}
 }
 
 func TestAssignmentWithADeletedTopicIsPostponedOnlyOnce(t *testing.T) {
-	b := &coordinator{reassigns: true}
 	c := newTrial(t, newProxy(t, hidingWhile(new(bool))["Permit"]))
-	c.broker = b.serve
+	c.broker = new(coordinator).serve
 	delete(c.topics, othersID)
 	c.wantBeat("first", beatOfPattern, "")
-	b.reassigns = true
 	c.wantBeat("second", beatOfPattern, "#a1#b1")
 	c.wantBeat("third", beatUnchanged, "")
 }

@@ -41,7 +41,7 @@ func TestObserve(t *testing.T) {
 	silent := request(fastcodec.Produce, 3, 3, "me", produceBody(3, 0, "null")...)
 	c.Write(silent)
 	ask(t, c, request(fastcodec.Metadata, 1, 4, "me", askAll...))
-	c.Write(request(10000, 0, 5, "me"))
+	c.Write(request(9999, 0, 5, "me"))
 	eventually(t, "the connection has failed", func() bool {
 		mu.Lock()
 		defer mu.Unlock()
@@ -61,7 +61,7 @@ func TestObserve(t *testing.T) {
 		{Key: fastcodec.LeaveGroup, Broker: -1, Request: len(leave), Response: 8, Answered: true},
 		{Key: fastcodec.Produce, Version: 3, Broker: -1, Request: len(silent)},
 		{Key: fastcodec.Metadata, Version: 1, Broker: -1, Edited: true},
-		{Key: 10000, Broker: -1},
+		{Key: 9999, Broker: -1},
 	} {
 		x := all[i]
 		if x.Latency, x.Err = 0, nil; want.Edited {

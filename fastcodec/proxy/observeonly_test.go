@@ -79,13 +79,13 @@ func sized(payload string) []byte {
 }
 
 func requestFrame(key fastcodec.APIKey, version int16, correlation byte, rest string) []byte {
-	return sized(string([]byte{byte(key >> 8), byte(key), 0, byte(version), 0, 0, 0, correlation, 0, 0}) + rest)
+	return sized(string([]byte{byte(key >> 8), byte(key), byte(version >> 8), byte(version), 0, 0, 0, correlation, 0, 0}) + rest)
 }
 
 func TestOnlyObserveForwardsAndObservesEveryAPIAndVersion(t *testing.T) {
 	c := newObserved(t, proxy.Options{})
 	var want []fastcodec.APIKey
-	for _, key := range append(slices.Collect(fastcodec.APIKeys()), 120, 10000) {
+	for _, key := range append(slices.Collect(fastcodec.APIKeys()), 120, 9999) {
 		for version := range int16(40) {
 			if key != fastcodec.SaslHandshake && key != fastcodec.SaslAuthenticate && (key != fastcodec.Produce || !key.HasVersion(version)) {
 				c.exchange(key, version, "\xffbody", "\x00\x23body")
@@ -97,7 +97,7 @@ func TestOnlyObserveForwardsAndObservesEveryAPIAndVersion(t *testing.T) {
 }
 
 func TestOnlyObserveLeavesAPIVersionsAlone(t *testing.T) {
-	body, err := (&apiversions.ResponseData{APIKeys: []apiversions.ResponseAPIKeyData{{APIKey: fastcodec.Metadata, MaxVersion: 99}, {APIKey: fastcodec.Vote}, {APIKey: 999}}}).AppendTo(nil, 0)
+	body, err := (&apiversions.ResponseData{APIKeys: []apiversions.ResponseAPIKeyData{{APIKey: fastcodec.Metadata, MaxVersion: 9999}, {APIKey: fastcodec.Vote}, {APIKey: 9999}}}).AppendTo(nil, 0)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -106,11 +106,12 @@ func TestOnlyObserveLeavesAPIVersionsAlone(t *testing.T) {
 
 func TestOnlyObserveDoesNotWaitForResponsesToUnknownVersions(t *testing.T) {
 	c := newObserved(t, proxy.Options{Limits: proxy.Limits{InFlight: 3}})
+	c.exchange(fastcodec.APIVersions, 0, "", "") // such a version in a first frame isn't taken for Kafka
 	for range 10 {
-		c.up(requestFrame(fastcodec.Produce, 30, 7, "acks 0"))
+		c.up(requestFrame(fastcodec.Produce, 9999, 7, "acks 0"))
 	}
 	c.exchange(fastcodec.Heartbeat, 0, "", "")
-	c.wantObserved(fastcodec.Heartbeat)
+	c.wantObserved(fastcodec.APIVersions, fastcodec.Heartbeat)
 }
 
 func TestOnlyObserveForwardsWhatItCannotFollow(t *testing.T) {
@@ -120,7 +121,7 @@ func TestOnlyObserveForwardsWhatItCannotFollow(t *testing.T) {
 		"malformed Produce": func(c *observed) { c.exchange(fastcodec.Produce, 9, "", "") },
 		"extra response":    func(c *observed) { c.down(sized("extra")) },
 		"other correlation": func(c *observed) { c.up(requestFrame(fastcodec.Heartbeat, 0, 2, "")); c.down(sized("other")) },
-		"later SASL":        func(c *observed) { c.exchange(fastcodec.SaslHandshake, 9, "new", "new") },
+		"later SASL":        func(c *observed) { c.exchange(fastcodec.SaslHandshake, 9999, "new", "new") },
 		"unknown mechanism": func(c *observed) {
 			c.exchange(fastcodec.SaslHandshake, 0, "\x00\x03OWN", "\x00\x00\x00\x00\x00\x00")
 			c.up(sized("token"))

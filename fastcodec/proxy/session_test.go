@@ -225,7 +225,7 @@ func TestP2(t *testing.T) {
 	legal := join([]byte{0x80, 0x80, 0x80, 0x80, 0}, produceBody(9, 0, "null")[1:])
 	for _, x := range []script{
 		{name: "overlong", turns: []turn{client(request(fastcodec.Produce, 9, 2, "me", overlong...), question)}, toBroker: []byte{}, err: fastcodec.ErrVarint},
-		{name: "legal, but long", turns: []turn{client(request(fastcodec.Produce, 9, 2, "me", legal...), question), broker(response(2, noMetadata...))}, check: quiet},
+		{name: "legal, but long", turns: []turn{client(request(fastcodec.Produce, 9, 1, "me", legal...), question), broker(response(2, noMetadata...))}, check: quiet},
 	} {
 		x.run(t)
 	}
@@ -244,7 +244,7 @@ func TestP3(t *testing.T) {
 		p := newProxy(t, Options{Edits: hideAddresses, SASL: required})
 		for size := uint32(0x7ffffff0); size < 0x80000010; size++ {
 			prefix := []byte{byte(size >> 24), byte(size >> 16), byte(size >> 8), byte(size)}
-			for _, key := range []fastcodec.APIKey{fastcodec.Heartbeat, fastcodec.Metadata, fastcodec.Produce, fastcodec.SaslHandshake, fastcodec.SaslAuthenticate, 10000} {
+			for _, key := range []fastcodec.APIKey{fastcodec.Heartbeat, fastcodec.Metadata, fastcodec.Produce, fastcodec.SaslHandshake, fastcodec.SaslAuthenticate, 9999} {
 				for _, piece := range []func(int) int{whole, bytewise} {
 					w := newWire(p, piece)
 					w.fromClient(join(prefix, request(key, 0, 1, "me", produceBody(0, 1, "")...)[4:]))

@@ -2,13 +2,12 @@ package proxy
 
 import (
 	"bytes"
-	"cmp"
 	"fmt"
-	"slices"
 	"strings"
 	"testing"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/api/consumergroupheartbeat"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/life"
 	"github.com/kafkawire/kafkawire/fastcodec/layout"
 	"github.com/kafkawire/kafkawire/fastcodec/rewrite"
@@ -22,61 +21,40 @@ const (
 	beatOfNames   = `{"groupId":"g","memberId":"m","memberEpoch":1,"rebalanceTimeoutMs":1,"subscribedTopicNames":["a.own","b.secret"],"subscribedTopicRegex":"","topicPartitions":[]}`
 )
 
-// Responses to ApiVersions.
-const (
-	offersDescribe   = `{"apiKeys":[{"apiKey":68,"maxVersion":1},{"apiKey":69}]}`
-	offersHeartbeats = `{"apiKeys":[{"apiKey":68,"maxVersion":1}]}`
-	offersNoGroups   = `{"apiKeys":[{"apiKey":55}]}`
-)
-
-// coordinator is a broker whose member "m" is assigned ownTopic and othersTopic.
+// coordinator is a broker whose member "m" is assigned ownTopic and othersTopic. It serves only heartbeats.
 type coordinator struct {
-	pattern   string
-	offer     string              // offersDescribe by default
-	refusal   fastcodec.ErrorCode // of ConsumerGroupDescribe
-	reassigns bool                // the next heartbeat gets the assignment
-	described []string            // the groups
+	reassigns bool // the next heartbeat gets the assignment, as one with all fields does
 }
 
 func (b *coordinator) serve(q parcel) []byte {
-	assignment := fmt.Sprintf(`{"topicPartitions":[{"topicId":"%v","partitions":[0]},{"topicId":"%v","partitions":[0,2]}]}`, ownID, othersID)
-	text := `{"memberId":"m","memberEpoch":1,"heartbeatIntervalMs":5000}`
-	switch {
-	case q.key == fastcodec.APIVersions:
-		text = cmp.Or(b.offer, offersDescribe)
-	case q.key == fastcodec.ConsumerGroupDescribe:
-		b.described = append(b.described, string(q.names()[0].Text))
-		text = fmt.Sprintf(`{"groups":[{"errorCode":%d,"members":[{"memberId":"other","subscribedTopicRegex":"x"},`+
-			`{"memberId":"m","subscribedTopicRegex":%q,"assignment":%s}]}]}`, b.refusal, b.pattern, assignment)
-	case b.reassigns:
-		b.reassigns = false
-		text = `{"memberId":"m","memberEpoch":1,"heartbeatIntervalMs":5000,"assignment":` + assignment + `}`
+	var beat consumergroupheartbeat.Request
+	if q.key != fastcodec.ConsumerGroupHeartbeat {
+		q.t.Fatalf("the broker gets a %v request", q.key)
 	}
-	q.response = true
-	return q.withJSON(text).body
+	q.check(beat.Parse(q.body, q.version))
+	text := `{"memberId":"m","memberEpoch":1,"heartbeatIntervalMs":5000`
+	if b.reassigns || beat.RebalanceTimeoutMs() != -1 {
+		text += fmt.Sprintf(`,"assignment":{"topicPartitions":[{"topicId":"%v","partitions":[0]},{"topicId":"%v","partitions":[0,2]}]}`, ownID, othersID)
+	}
+	b.reassigns, q.response = false, true
+	return q.withJSON(text + "}").body
 }
 
-// connect returns a connection of a new proxy, after ApiVersions.
-func (b *coordinator) connect(t *testing.T, o Options) (*trial, *lines) {
-	c, log := b.connectSilently(t, o)
-	c.askJSON(fastcodec.APIVersions, 0, `{}`)
-	return c, log
-}
-
-func (b *coordinator) connectSilently(t *testing.T, o Options) (*trial, *lines) {
-	c, log := loggedTrial(t, o)
+// connect returns a connection of a new proxy that knows the names of the topics.
+func (b *coordinator) connect(t *testing.T, o Options) *trial {
+	c := newTrial(t, newProxy(t, o))
 	c.broker = b.serve
 	for id, topic := range c.topics {
 		c.s.proxy.topics.Learn([]byte(topic), id)
 	}
-	return c, log
+	return c
 }
 
-// reconnect returns another connection of the same proxy, on which nothing was sent.
-func (b *coordinator) reconnect(c *trial) *trial {
-	c = newTrial(c.t, c.s.proxy)
-	c.broker = b.serve
-	return c
+// cuttingWhile returns policies that allow regular expressions, and hide othersTopic while it is denied.
+func cuttingWhile(denied *bool) map[string]Options {
+	all := hidingWhile(denied)
+	delete(all, "Edits")
+	return all
 }
 
 // wantBeat sends a heartbeat. want has the assigned ids, and any error.
@@ -93,50 +71,65 @@ func (c *trial) wantBeat(what, request, want string) parcel {
 	return resp
 }
 
+const notCoordinator = "=16"
+
 func TestGrantThatComesWithARestartReachesARegularExpression(t *testing.T) {
 	var denied bool
-	for name, options := range hidingWhile(&denied) {
-		b := &coordinator{pattern: ".*"}
+	for name, options := range cuttingWhile(&denied) {
+		b := new(coordinator)
 		denied = true
-		c, _ := b.connect(t, options)
-		c.wantBeat(name+", still denied", beatUnchanged, "#a1")
+		c := b.connect(t, options)
+		c.wantBeat(name, beatUnchanged, notCoordinator)
+		c.wantBeat(name+", still denied", beatOfPattern, "#a1")
 		b.reassigns = true
 		c.wantBeat(name+", reassigned", beatUnchanged, "#a1")
 
 		denied = false
-		c, _ = b.connect(t, options)
-		resp := c.wantBeat(name+", granted", beatUnchanged, "#a1#b1")
+		c = b.connect(t, options)
+		c.wantBeat(name, beatUnchanged, notCoordinator)
+		resp := c.wantBeat(name+", granted", beatOfPattern, "#a1#b1")
 		if text, _, err := resp.layout().AppendJSON(nil, resp.body); !bytes.Contains(text, []byte(`"partitions":[0,2]`)) {
 			t.Errorf("%s: got %s, %v", name, text, err)
 		}
 		c.wantBeat(name+", afterwards", beatUnchanged, "")
-		if len(b.described) != 2 {
-			t.Errorf("%s: two connections have described %q", name, b.described)
+	}
+}
+
+func TestMemberThatContinuesGetsOneError(t *testing.T) {
+	var denied bool
+	for name, options := range cuttingWhile(&denied) {
+		for next, want := range map[string]string{beatOfNames: "#a1#b1", beatUnchanged: ""} {
+			b := new(coordinator)
+			denied = false
+			c := b.connect(t, options)
+			c.wantBeat(name, beatUnchanged, notCoordinator)
+			if len(c.seen) > 0 {
+				t.Errorf("%s: the broker gets the refused heartbeat", name)
+			}
+			c.wantBeat(name+", next", next, want)
+			denied, b.reassigns = true, true
+			c.wantBeat(name+", reassigned", beatUnchanged, "#a1#b1")
+			c.wantBeat(name+", another member", strings.Replace(beatUnchanged, `"m"`, `"other"`, 1), notCoordinator)
 		}
 	}
 }
 
-func TestMemberThatSubscribesByNameNoticesNoRestart(t *testing.T) {
-	denied := true
-	for name, options := range hidingWhile(&denied) {
-		b := new(coordinator)
-		c, log := b.connect(t, options)
-		c.wantBeat(name, beatUnchanged, "")
-		b.reassigns = true
-		c.wantBeat(name+", reassigned", beatUnchanged, "#a1#b1")
-		if len(b.described) != 1 || log.count("WARN") > 0 {
-			t.Errorf("%s: described %q, log %q", name, b.described, log.b.String())
-		}
+func TestMemberGetsNoSecondErrorAfterTheSessionHasForgottenIt(t *testing.T) {
+	c := new(coordinator).connect(t, cuttingWhile(new(bool))["Permit"])
+	c.wantBeat("first", beatUnchanged, notCoordinator)
+	for other := range uint64(cutMembersMost + 1) {
+		c.s.subscriptions.set(other, byName)
 	}
+	c.wantBeat("second", beatUnchanged, "")
 }
 
 // Otherwise a restart wouldn't bring back what was cut, since the broker then knows no expression.
 func TestMemberThatChangesToNamesKeepsItsWholeAssignment(t *testing.T) {
 	var denied bool
-	for _, name := range []string{"Authorize", "Permit"} {
+	for name, options := range cuttingWhile(&denied) {
 		b := &coordinator{reassigns: true}
 		denied = true
-		c, _ := b.connect(t, hidingWhile(&denied)[name])
+		c := b.connect(t, options)
 		c.wantBeat(name, beatOfPattern, "#a1")
 		denied = false
 		c.wantBeat(name+", by name", beatOfNames, "#a1#b1")
@@ -147,192 +140,47 @@ func TestMemberThatChangesToNamesKeepsItsWholeAssignment(t *testing.T) {
 	}
 }
 
-func TestGroupIsDescribedOnlyIfThatCanMatter(t *testing.T) {
+func TestMemberGetsTheErrorOnlyIfATopicCanBeCutFromItsAssignment(t *testing.T) {
 	permit := refusingWhile(new(bool))["Permit"]
 	noPatterns := Permit(func(_ *Session, a layout.Action) bool { return a.Resource != fastcodec.ACLResourceCluster })
+	prefix := rewrite.Edits{Topics: rewrite.Prefix(""), Groups: rewrite.Prefix("shop.")}
+	hides := hidingWhile(new(bool))["Edits"].Edits
 	for name, x := range map[string]struct {
-		handler *Handler
-		first   string
+		options     Options
+		first, want string
 	}{
-		"all fields":                    {permit, beatOfPattern},
-		"joining":                       {permit, `{"groupId":"g","memberId":"m","memberEpoch":0}`},
-		"nothing is hidden":             {handle(AnyAPI, func(*Request) {}), beatUnchanged},
-		"Permit refuses expressions":    {Chain(permit, noPatterns), beatUnchanged},
-		"Authorize refuses expressions": {denying(), beatUnchanged},
+		"all fields":                    {Options{Handler: permit}, beatOfPattern, "#a1#b1"},
+		"joining":                       {Options{Handler: permit}, strings.Replace(beatUnchanged, `Epoch":1`, `Epoch":0`, 1), ""},
+		"nothing is hidden":             {Options{Handler: handle(AnyAPI, func(*Request) {})}, beatUnchanged, ""},
+		"Permit refuses expressions":    {Options{Handler: Chain(permit, noPatterns)}, beatUnchanged, ""},
+		"Authorize refuses expressions": {Options{Handler: denying()}, beatUnchanged, ""},
+		"edits refuse expressions":      {Options{Handler: permit, Edits: hides}, beatUnchanged, ""},
+		"edits hide topics":             {Options{Edits: rewrite.Edits{Topics: rewrite.Names{Response: hides.Topics.Response}}}, beatUnchanged, ""},
+		"prefix":                        {Options{Edits: prefix}, beatUnchanged, ""},
+		"tenant":                        {Options{EditsFor: func(*Session) (rewrite.Edits, error) { return prefix, nil }}, beatUnchanged, ""},
+		"prefix and Permit":             {Options{Handler: permit, Edits: prefix}, beatUnchanged, notCoordinator},
 	} {
-		b := new(coordinator)
-		c, _ := b.connect(t, Options{Handler: x.handler})
-		c.wantBeat(name, x.first, "")
-		c.wantBeat(name, beatUnchanged, "")
-		if b.described != nil {
-			t.Errorf("%s: described %q", name, b.described)
-		}
+		c := new(coordinator).connect(t, x.options)
+		c.wantBeat(name, x.first, x.want)
+		c.wantBeat(name+", next", beatUnchanged, "")
 	}
 }
 
-func TestGroupIsDescribedByItsEditedName(t *testing.T) {
-	denied := true
-	permit := refusingWhile(&denied)["Permit"]
-	b := &coordinator{pattern: ".*"}
-	c, _ := b.connect(t, Options{Handler: permit, EditsFor: func(*Session) (rewrite.Edits, error) {
-		return rewrite.Edits{Groups: rewrite.Prefix("shop.")}, nil
-	}})
-	c.wantBeat("prefix", beatUnchanged, "#a1")
-	if got := c.seen[1].names()[0].Text; string(got) != "shop.g" || !slices.Equal(b.described, []string{"shop.g"}) {
-		t.Errorf("described %q for a heartbeat of %q", b.described, got)
-	}
-
-	c, _ = b.connect(t, Options{Handler: permit, Edits: rewrite.Edits{Groups: onSecrets(rewrite.Hide)}})
-	c.wantBeat("hidden group", strings.Replace(beatUnchanged, `"g"`, `"secret"`, 1), "=30")
-	if len(c.seen) > 0 {
-		t.Errorf("the broker is asked about a hidden group: %q", b.described)
-	}
-}
-
-func TestGroupIsDescribedAgainAfterAnError(t *testing.T) {
-	for code, want := range map[fastcodec.ErrorCode]struct{ beats, warnings int }{
-		fastcodec.CodeCoordinatorLoadInProgress: {1, 0},
-		fastcodec.CodeTopicAuthorizationFailed:  {askAgainAfter, 1},
-	} {
-		b := &coordinator{pattern: ".*", refusal: code}
-		c, log := b.connect(t, hidingWhile(new(bool))["Permit"])
-		for range want.beats {
-			c.wantBeat(code.String(), beatUnchanged, "")
-			b.refusal = 0
-		}
-		c.wantBeat(code.String(), beatUnchanged, "#a1#b1")
-		if log.count("couldn't be described") != want.warnings {
-			t.Errorf("%v: log %q", code, log.b.String())
-		}
-	}
-}
-
-func TestMemberRepeatsItsSubscriptionIfTheBrokerDescribesNoGroups(t *testing.T) {
-	denied := true
-	for name, want := range map[string]string{"Permit": "=16", "Edits": ""} {
-		b := &coordinator{pattern: ".*", offer: offersHeartbeats}
-		c, _ := b.connect(t, hidingWhile(&denied)[name])
-		c.wantBeat(name, beatUnchanged, want)
-		c.wantBeat(name+", only once", beatUnchanged, "")
-		b.reconnect(c).wantBeat(name+", without ApiVersions", beatUnchanged, want)
-		if b.described != nil {
-			t.Errorf("%s: described %q", name, b.described)
-		}
-	}
-}
-
-// A mock that is never asked for its versions needn't know ConsumerGroupDescribe.
-func TestGroupIsDescribedOnlyAfterABrokerHasOfferedThat(t *testing.T) {
-	denied := true
-	for name, options := range hidingWhile(&denied) {
-		b := &coordinator{pattern: ".*", offer: offersNoGroups}
-		c, _ := b.connectSilently(t, options)
-		c.wantBeat(name+", no offer", beatUnchanged, "")
-		b.reconnect(c).askJSON(fastcodec.APIVersions, 0, `{}`)
-		c.wantBeat(name+", a controller's offer", beatUnchanged, "")
-		if b.described != nil {
-			t.Errorf("%s: described %q", name, b.described)
-		}
-		b.offer = offersDescribe
-		b.reconnect(c).askJSON(fastcodec.APIVersions, 0, `{}`)
-		c.wantBeat(name+", an offer to another client", beatUnchanged, "#a1")
-	}
-}
-
-func TestGroupIsDescribedIfAHandlerOffersThat(t *testing.T) {
-	denied := true
-	for offer, want := range map[string]string{offersDescribe: "#a1", offersHeartbeats: ""} {
-		body := parcel{t: t, key: fastcodec.APIVersions, response: true}.withJSON(offer).body
-		offers := handle(fastcodec.APIVersions, func(r *Request) { r.Answer((*fastcodec.Raw)(&body)) })
-		b := &coordinator{pattern: ".*"}
-		c, _ := b.connect(t, Options{Handler: Chain(offers, refusingWhile(&denied)["Permit"])})
-		c.wantBeat(offer, beatUnchanged, want)
-	}
-}
-
-func TestCutAssignmentFollowsAMemberThatNeverAsksForVersions(t *testing.T) {
-	denied := true
-	b := &coordinator{pattern: ".*", reassigns: true}
-	c, _ := b.connectSilently(t, hidingWhile(&denied)["Permit"])
-	c.wantBeat("denied", beatOfPattern, "#a1")
-	denied = false
-	b.reconnect(c).wantBeat("granted", beatUnchanged, "#a1#b1")
-}
-
-func TestHeartbeatIsForwardedAfterAMalformedDescription(t *testing.T) {
-	b := new(coordinator)
-	c, log := b.connect(t, hidingWhile(new(bool))["Permit"])
-	c.broker = func(q parcel) []byte {
-		if q.key == fastcodec.ConsumerGroupDescribe {
-			return nil
-		}
-		return b.serve(q)
-	}
-	c.wantBeat("empty body", beatUnchanged, "")
-	if log.count("couldn't be described") != 1 {
-		t.Errorf("log %q", log.b.String())
-	}
-}
-
-func TestDescriptionPassesNoHandlerAndKeepsPipelinedRequestsInOrder(t *testing.T) {
-	denied := true
-	for _, inFlight := range []int{0, 1} {
-		var handled, observed []fastcodec.APIKey
-		var resume func()
-		holdsOnce := handle(AnyAPI, func(r *Request) {
-			if resume == nil && r.Key() == fastcodec.ConsumerGroupHeartbeat {
-				resume = r.Hold()
-				return
-			}
-			handled = append(handled, r.Key())
-		})
-		b := &coordinator{pattern: ".*"}
-		c, _ := b.connect(t, Options{
-			Handler: Chain(holdsOnce, refusingWhile(&denied)["Permit"]),
-			Edits:   rewrite.Edits{Groups: rewrite.Prefix("shop.")},
-			Limits:  Limits{InFlight: inFlight},
-			Observe: func(x Exchange) { observed = append(observed, x.Key) },
-		})
-		handled, observed, c.seen, c.toClient = nil, nil, nil, nil
-		versions := parcel{t: t, key: fastcodec.APIVersions}
-		beat := parcel{t: t, key: fastcodec.ConsumerGroupHeartbeat, version: 1}.withJSON(beatUnchanged)
-		c.fromClient(join(versions.frame(1), beat.frame(2), beat.frame(3), versions.frame(4)))
-		c.answerNext()
-		resume()
-		c.pump()
-		c.s.draining.Store(true) // as at Shutdown
-		for len(c.toBroker) > 0 {
-			c.answerNext()
-		}
-		want := []fastcodec.APIKey{versions.key, beat.key, beat.key, versions.key}
-		if c.err != nil || !slices.Equal(handled, want) || !slices.Equal(observed, want) || len(b.described) != 1 {
-			t.Fatalf("%d in flight: %v, handled %v, observed %v, described %q", inFlight, c.err, handled, observed, b.described)
-		}
-		for _, q := range c.seen {
-			if names := q.names(); len(names) > 0 && string(names[0].Text) != "shop.g" {
-				t.Errorf("%v for the group %q", q.key, names[0].Text)
-			}
-		}
-		if bytes.Contains(c.toClient, fastcodec.AppendUUID(nil, othersID)) || bytes.Count(c.toClient, fastcodec.AppendUUID(nil, ownID)) != 2 {
-			t.Errorf("the client gets %x", c.toClient)
-		}
-		for i := range want {
-			if got := takeFrame(&c.toClient); !bytes.HasPrefix(got, []byte{0, 0, 0, byte(i + 1)}) {
-				t.Errorf("response %d is %x", i+1, got)
-			}
-		}
-	}
+func TestAssignmentBehindAPrefixIsNotPostponed(t *testing.T) {
+	c := newTrial(t, newProxy(t, Options{Edits: rewrite.Edits{Topics: rewrite.Prefix("a.")}}))
+	c.broker = new(coordinator).serve
+	c.wantBeat("unknown ids", beatOfPattern, "#a1#b1")
 }
 
 func TestAllowedHeartbeatsAllocateNothing(t *testing.T) {
 	if testenv.Race || life.Debug {
 		t.Skip("these builds allocate on purpose")
 	}
-	for name, options := range hidingWhile(new(bool)) {
-		for _, pattern := range []string{"", ".*"} {
-			b := &coordinator{pattern: pattern}
-			c, _ := b.connect(t, options)
-			c.askJSON(fastcodec.ConsumerGroupHeartbeat, 1, beatUnchanged)
+	for name, options := range cuttingWhile(new(bool)) {
+		for _, first := range []string{beatOfNames, beatOfPattern} {
+			b := new(coordinator)
+			c := b.connect(t, options)
+			c.wantBeat(name, first, "#a1#b1")
 			request := parcel{t: t, key: fastcodec.ConsumerGroupHeartbeat, version: 1}.withJSON(beatUnchanged)
 			in := request.frame(1)
 			b.reassigns = true
@@ -342,7 +190,7 @@ func TestAllowedHeartbeatsAllocateNothing(t *testing.T) {
 					t.Fatal(sent.err, got.err)
 				}
 			}); n > 0 {
-				t.Errorf("%s, expression %q: %v allocations", name, pattern, n)
+				t.Errorf("%s, after %s: %v allocations", name, first, n)
 			}
 		}
 	}

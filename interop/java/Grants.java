@@ -110,7 +110,7 @@ public class Grants {
     }
 
     // The member's assignment changes while it may not even describe one of its topics. Before that, the
-    // proxy is restarted.
+    // proxy is restarted. It allows no regular expressions, so the member needn't repeat the denied name.
     Void consumer() throws Exception {
         config.putAll(Map.of("group.protocol", "consumer", "auto.offset.reset", "earliest"));
         try (var c = new KafkaConsumer<String, String>(config)) {

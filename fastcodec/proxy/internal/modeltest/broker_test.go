@@ -73,7 +73,7 @@ func (b *broker) respond(h *fastcodec.RequestHeader, body []byte) (fastcodec.App
 		m.session, m.elements = b.session.id, b.session.elements
 	}
 	b.check(q, m.elements)
-	if q.noAcks {
+	if q.noAcks && !b.answersAcks0 {
 		return nil, nil
 	}
 	response := b.answer(atBroker, q, m.elements)

@@ -90,7 +90,7 @@ func (w *world) frame(q *request, s fetchSession) []byte {
 		}
 		body = encodeRequest(q.key, m)
 	}
-	h := fastcodec.RequestHeaderData{Key: q.key, Version: q.version, CorrelationID: q.serial, ClientID: []byte("model")}
+	h := fastcodec.RequestHeaderData{Key: q.key, Version: q.version, CorrelationID: w.correlation(q), ClientID: []byte("model")}
 	return must(fastcodec.AppendRequest(nil, &h, body))
 }
 
@@ -154,8 +154,8 @@ func (c *client) receive(conn net.Conn, socket *net.TCPConn) (unacknowledged []*
 
 func (c *client) check(q *request, frame []byte, want map[partition]outcome) {
 	m, err := decodeResponse(q.key, q.version, frame)
-	if err != nil || m.serial != q.serial {
-		c.t.Errorf("%v got the response to request %d, error %v", q, m.serial, err)
+	if err != nil || m.serial != c.correlation(q) {
+		c.t.Errorf("%v got a response with correlation id %d, error %v", q, m.serial, err)
 	}
 	session := c.session.of(q)
 	if q.inSession {

@@ -51,6 +51,7 @@ type member struct {
 	memberEpoch int32
 	owned       []consumergroupheartbeat.RequestTopicData
 	reported    bool
+	continues   bool // on a new connection
 }
 
 func TestRefusalsEndWhenRightsAreGranted(t *testing.T) {
@@ -171,7 +172,7 @@ func (m *member) connect() {
 	client.SetDeadline(time.Now().Add(patience))
 	go m.broker.serve(broker)
 	go m.proxy.ServeConn(m.t.Context(), front, func(context.Context) (net.Conn, error) { return back, nil })
-	m.conn, m.reconnected = client, true
+	m.conn, m.reconnected, m.continues = client, true, m.memberEpoch > 0
 }
 
 func (m *member) ask(req fastcodec.Appender, version int16, resp fastcodec.Message) {
@@ -274,6 +275,13 @@ func (m *member) heartbeat() {
 	var resp consumergroupheartbeat.Response
 	var data consumergroupheartbeat.ResponseData
 	m.ask(&req, 1, &resp)
+	if m.continues && m.policy == "Authorize" { // the only one that hides topics and allows regular expressions
+		if resp.ErrorCode() != fastcodec.CodeNotCoordinator {
+			m.t.Fatalf("first heartbeat of a connection: %v", resp.ErrorCode())
+		}
+		m.ask(&req, 1, &resp)
+	}
+	m.continues = false
 	if resp.CopyTo(&data); data.Assignment != nil {
 		m.owned, m.reported = nil, false
 		for _, t := range data.Assignment.Topics {

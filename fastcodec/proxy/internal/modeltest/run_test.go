@@ -1,8 +1,9 @@
 // Package modeltest compares the proxy with a model, through its exported API.
 //
 // A seed chooses a chain of Handlers, edits, limits and transports, and clients that pipeline
-// requests, log in again and get cut off. Each decision of a Handler is a hash of its input, so the
-// model can compute what the broker and the clients must see:
+// requests, repeat correlation ids, log in again and get cut off. Some brokers answer acks 0. Each
+// decision of a Handler is a hash of its input, so the model can compute what the broker and the
+// clients must see:
 //
 //   - Each success comes from the broker or from a Handler's own answer.
 //   - Each partition of a request gets one result, and a refused one never reaches the broker.
