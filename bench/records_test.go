@@ -47,12 +47,12 @@ func sumOf[T any](all []T, f func(T) uint64) func() {
 
 // withScalar returns the sides of kafkawire, kmsg, and kafkawire without vector instructions.
 func withScalar(ours, theirs func()) []side {
-	return append(withKmsg(ours, theirs), side{"scalar", func() { vector.Without(ours) }})
+	return append(withKmsg(ours, theirs), side{"scalar", func() { vector.Only(0, ours) }})
 }
 
 // BenchmarkCRC computes checksums of 1 MB in pieces, at alignments that vary.
 func BenchmarkCRC(b *testing.B) {
-	fmt.Println("instructions:", vector.Instructions())
+	fmt.Println("instructions:", vector.InUse())
 	data := slices.Concat(encodedBatches(records.None)...)
 	for _, size := range []int{1 << 10, 4 << 10, 16 << 10, 128 << 10, 1 << 20} {
 		var pieces [][]byte
