@@ -19,6 +19,7 @@ import (
 	"testing"
 
 	"github.com/kafkawire/kafkawire/cmd/kafkawire/internal/input"
+	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/layout"
 	"github.com/kafkawire/kafkawire/internal/inspect/capture"
 	"github.com/kafkawire/kafkawire/internal/jsonline"
@@ -425,8 +426,13 @@ func TestSamplesAreTheSmallestVectors(t *testing.T) {
 		}
 		pairs++
 	})
-	if pairs != 736 {
-		t.Errorf("%d messages, want 736", pairs)
+	known := 0
+	for key := range fastcodec.APIKeys() {
+		lowest, highest, _ := key.Versions()
+		known += 2 * int(highest-lowest+1)
+	}
+	if pairs != known {
+		t.Errorf("%d messages, want %d", pairs, known)
 	}
 }
 
