@@ -78,3 +78,19 @@ func TestNewConnectionWaitsForCurrentWatermarks(t *testing.T) {
 	})
 	m.expectOffsets("later", m.dial(), 17, a, offsets{8, 4, 0})
 }
+
+// A consumer that resumes at the old high watermark would take it for the end of the partition.
+func TestNewConnectionGetsNoOldWatermarksFromAFrozenBroker(t *testing.T) {
+	t.Parallel()
+	m := newMock(t, hasty)
+	m.store(0, "read")
+	m.expectOffsets("at first", m.dial(), 17, m.topics[0], offsets{4, 2, 0})
+	m.store(0, "more")
+	m.freeze(0)
+	c, r := m.dial(), splitRequest{fetchAll(m.topics[0]), 17, m.topics[:1]}
+	for n := range 2 {
+		if got := r.codes(t, c)[0]; got != notLeader {
+			t.Errorf("request %d: got %v, want %v", n, got, notLeader)
+		}
+	}
+}
