@@ -66,7 +66,7 @@ func TestCoarseClockShowsDashesAndSaysWhy(t *testing.T) {
 			t.Errorf("%s: times %q", cells[0], times)
 		}
 	}
-	if got := r.Summary()[1]; !strings.Contains(got, "steps of 500µs") || strings.Contains(got, " ns") {
+	if got := r.Summary()[1]; !strings.HasSuffix(got, "steps of 500µs.") || strings.Contains(got, " ns") {
 		t.Errorf("summary %q", got)
 	}
 }
