@@ -8,11 +8,11 @@ import (
 // minSampled is the size below which a sample says too little.
 const minSampled = 256
 
-// looksRandom reports whether a sample of b suggests that Huffman coding saves less than about 3 %,
-// as for encrypted or compressed values. Trying it would take most of the time of their compression.
+// looksRandom reports whether a sample of b suggests that Huffman coding saves little, as for encrypted
+// or compressed values. Trying it would take most of the time of their compression.
 //
 // It says nothing about repeats, so callers must still search for those. A wrong guess costs size or
-// time, never content.
+// time, never content. An even mix of 150 byte values still looks random, and would shrink by 8 %.
 func looksRandom(b []byte) bool { return len(b) >= minSampled && !hasText(b) && hasEvenBytes(b) }
 
 // hasText reports whether about a 20th of b, or more, is in long runs of ASCII. That can be too
