@@ -266,15 +266,6 @@ func TestRewriterOffersOnlyWhatItCanEdit(t *testing.T) {
 	}
 }
 
-// liveHeap returns the size of the heap after two collections, which empty the pools.
-func liveHeap() int64 {
-	runtime.GC()
-	runtime.GC()
-	var stats runtime.MemStats
-	runtime.ReadMemStats(&stats)
-	return int64(stats.HeapAlloc)
-}
-
 func TestIdleConnectionsHoldNoFrames(t *testing.T) {
 	sent := produce.NewRequestData()
 	sent.AddPartition([]byte("t"), fastcodec.UUID{}, 0).Records = make([]byte, 5<<20)
@@ -285,7 +276,7 @@ func TestIdleConnectionsHoldNoFrames(t *testing.T) {
 		edited produce.RequestData
 		out    fastcodec.Encoder
 	}, 50)
-	before := liveHeap()
+	before := testenv.LiveHeap()
 	for n := range connections {
 		c := &connections[n]
 		c.buf = must(OnData(append(c.buf, frame...), func(h fastcodec.RequestHeader, body []byte) error {
@@ -296,7 +287,7 @@ func TestIdleConnectionsHoldNoFrames(t *testing.T) {
 			RequireAllAcks(&c.edited, &c.req)
 			return c.out.Request(&fastcodec.RequestHeaderData{Key: h.Key(), Version: h.Version()}, &c.edited)
 		}))
-		if held := liveHeap() - before; held > 10e6 {
+		if held := testenv.LiveHeap() - before; held > 10e6 {
 			t.Fatalf("%d idle connections hold %d MB", n+1, held/1e6)
 		}
 	}
