@@ -12,7 +12,7 @@ import (
 )
 
 func TestIdleConnectionsHoldNoFrames(t *testing.T) {
-	var tagged, named, partitioned describequorum.RequestData
+	var tagged, named, partitioned, growing describequorum.RequestData
 	tagged.AddPartition(topic, 0)
 	tagged.UnknownTags = []fastcodec.Tag{{Number: 9, Data: make([]byte, 5<<20)}}
 	for i := range 160 {
@@ -20,6 +20,9 @@ func TestIdleConnectionsHoldNoFrames(t *testing.T) {
 	}
 	for i := range int32(100_000) {
 		partitioned.AddPartition(topic, i)
+	}
+	for i := range int32(12_000) {
+		growing.AddPartition(topic, i)
 	}
 	for _, c := range []struct {
 		name        string
@@ -29,6 +32,7 @@ func TestIdleConnectionsHoldNoFrames(t *testing.T) {
 		{"a large tag", &tagged, 50},
 		{"long names", &named, 50},
 		{"many partitions", &partitioned, 1}, // the arrays of one response exceed the limit
+		{"a small request with a large response", &growing, 5},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			request := must(fastcodec.AppendRequest(nil, &fastcodec.RequestHeaderData{Key: fastcodec.DescribeQuorum}, c.req))
