@@ -225,7 +225,7 @@ func TestP2(t *testing.T) {
 	legal := join([]byte{0x80, 0x80, 0x80, 0x80, 0}, produceBody(9, 0, "null")[1:])
 	for _, x := range []script{
 		{name: "overlong", turns: []turn{client(request(fastcodec.Produce, 9, 2, "me", overlong...), question)}, toBroker: []byte{}, err: fastcodec.ErrVarint},
-		{name: "legal, but long", turns: []turn{client(request(fastcodec.Produce, 9, 1, "me", legal...), question), broker(response(2, noMetadata...))}, check: quiet},
+		{name: "legal, but long", turns: []turn{client(request(fastcodec.Produce, 9, 2, "me", legal...), question), broker(response(2, noMetadata...))}, check: quiet},
 	} {
 		x.run(t)
 	}

@@ -145,6 +145,8 @@ func TestMemberGetsTheErrorOnlyIfATopicCanBeCutFromItsAssignment(t *testing.T) {
 	noPatterns := Permit(func(_ *Session, a layout.Action) bool { return a.Resource != fastcodec.ACLResourceCluster })
 	prefix := rewrite.Edits{Topics: rewrite.Prefix(""), Groups: rewrite.Prefix("shop.")}
 	hides := hidingWhile(new(bool))["Edits"].Edits
+	hidingPrefix := rewrite.Prefix("")
+	hidingPrefix.Response = hides.Topics.Response
 	for name, x := range map[string]struct {
 		options     Options
 		first, want string
@@ -158,6 +160,7 @@ func TestMemberGetsTheErrorOnlyIfATopicCanBeCutFromItsAssignment(t *testing.T) {
 		"edits hide topics":             {Options{Edits: rewrite.Edits{Topics: rewrite.Names{Response: hides.Topics.Response}}}, beatUnchanged, ""},
 		"prefix":                        {Options{Edits: prefix}, beatUnchanged, ""},
 		"tenant":                        {Options{EditsFor: func(*Session) (rewrite.Edits, error) { return prefix, nil }}, beatUnchanged, ""},
+		"prefix that hides, and Permit": {Options{Handler: permit, Edits: rewrite.Edits{Topics: hidingPrefix}}, beatUnchanged, ""},
 		"prefix and Permit":             {Options{Handler: permit, Edits: prefix}, beatUnchanged, notCoordinator},
 	} {
 		c := new(coordinator).connect(t, x.options)
