@@ -299,8 +299,12 @@ func (c *recordChecker) same(t *testing.T, how string, b records.Batch, want []n
 	if err != nil || !slices.EqualFunc(got, want, naiveRecord.equal) {
 		t.Fatalf("%s:\n%v, %v, want\n%v", how, got, err, want)
 	}
-	if b.Magic() == records.Magic2 && (again.Header() != b.Header() || again.Count() != b.Count()) {
-		t.Fatalf("%s: header %+v, want %+v", how, again.Header(), b.Header())
+	header := b.Header()
+	if len(want) == 0 {
+		header.Attributes = header.Attributes.WithCodec(records.None)
+	}
+	if b.Magic() == records.Magic2 && (again.Header() != header || again.Count() != b.Count()) {
+		t.Fatalf("%s: header %+v, want %+v", how, again.Header(), header)
 	}
 }
 

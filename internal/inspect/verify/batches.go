@@ -110,7 +110,8 @@ type Rebuilder struct {
 
 // Check rebuilds b and compares the result. An uncompressed batch must have the same bytes,
 // except for a wrong checksum. Compressed bytes depend on the library, so a compressed
-// batch must have the same header and the same decompressed records.
+// batch must have the same header and the same decompressed records. If it has no records,
+// the rebuilt one must name no codec.
 func (w *Rebuilder) Check(b records.Batch) error {
 	again, err := w.Rebuild(b)
 	if err != nil {
@@ -123,8 +124,12 @@ func (w *Rebuilder) Check(b records.Batch) error {
 	if err != nil {
 		return err
 	}
-	if a.Size() != len(again) || a.Magic() != b.Magic() || a.Header() != b.Header() || a.Count() != b.Count() {
-		return fmt.Errorf("rebuilt header is %+v, want %+v", a.Header(), b.Header())
+	header := b.Header()
+	if b.Magic() == records.Magic2 && b.Count() == 0 {
+		header.Attributes = header.Attributes.WithCodec(records.None)
+	}
+	if a.Size() != len(again) || a.Magic() != b.Magic() || a.Header() != header || a.Count() != b.Count() {
+		return fmt.Errorf("rebuilt header is %+v, want %+v", a.Header(), header)
 	}
 	if err := w.rebuilt.OpenChecked(a); err != nil {
 		return err
@@ -137,7 +142,7 @@ func (w *Rebuilder) Check(b records.Batch) error {
 	if err != nil {
 		return err
 	}
-	got.Size, got.CRC, got.Valid = want.Size, want.CRC, want.Valid
+	got.Size, got.CRC, got.Valid, got.Codec = want.Size, want.CRC, want.Valid, want.Codec
 	if !reflect.DeepEqual(got, want) {
 		return errors.New("rebuilt records differ")
 	}
