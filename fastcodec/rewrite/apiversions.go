@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/internal/byname"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/message"
 	"github.com/kafkawire/kafkawire/internal/schema"
 )
@@ -37,7 +38,7 @@ func (e *editor) versions(b []byte, off int) int {
 	lowest, highest := int16(binary.BigEndian.Uint16(b[off+2:])), int16(binary.BigEndian.Uint16(b[off+4:]))
 	low, high, known := v.allowed(key)
 	switch {
-	case slices.Contains(v.Hide, key), !known && v.Range != nil, !key.Known() && r.isolates:
+	case slices.Contains(v.Hide, key), !known && (v.Range != nil || v.NamesOnly), !key.Known() && r.isolates:
 		return hidden
 	case !known || !v.clamps():
 		return off
@@ -55,13 +56,16 @@ func (e *editor) versions(b []byte, off int) int {
 	return off
 }
 
-func (v *Versions) clamps() bool { return v.Clamp || v.Range != nil }
+func (v *Versions) clamps() bool { return v.Clamp || v.NamesOnly || v.Range != nil }
 
-// allowed returns the versions of an API that this module knows and Range permits. For an
-// unknown API, Range alone decides.
+// allowed returns the versions of an API that this module knows and that NamesOnly and Range
+// permit. For an unknown API, those two alone decide.
 func (v *Versions) allowed(key fastcodec.APIKey) (lowest, highest int16, ok bool) {
 	low, high, known := key.Versions()
-	if v.Range == nil {
+	if v.NamesOnly {
+		low, high, known = byname.Narrow(key, low, high)
+	}
+	if v.Range == nil || v.NamesOnly && !known {
 		return low, high, known
 	}
 	if lowest, highest, ok = v.Range(key); known {
@@ -73,6 +77,21 @@ func (v *Versions) allowed(key fastcodec.APIKey) (lowest, highest int16, ok bool
 // hiddenAPI returns the error of a request for an API in Versions.Hide.
 func hiddenAPI(key fastcodec.APIKey, version int16) error {
 	return &fastcodec.Error{Message: key.String() + "Request", Version: version, Offset: -1, Err: ErrRefused, Want: "an API that isn't hidden"}
+}
+
+// checkNames returns the error of a message whose version NamesOnly rules out, or nil.
+func (v *Versions) checkNames(key fastcodec.APIKey, version int16, response bool) error {
+	if !v.NamesOnly {
+		return nil
+	}
+	if _, _, ok := byname.Narrow(key, version, version); ok {
+		return nil
+	}
+	name := key.String() + "Request"
+	if response {
+		name = key.String() + "Response"
+	}
+	return &fastcodec.Error{Message: name, Version: version, Offset: -1, Err: ErrRefused, Want: "a version that gives topics by name (Versions.NamesOnly)"}
 }
 
 // askAgain is the plan for an unknown version of ApiVersions, whose response can't be clamped.

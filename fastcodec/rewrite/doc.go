@@ -2,7 +2,13 @@
 // between clients and brokers. It is for proxies: one that gives clients its own address in
 // place of the brokers', or that lets several tenants share a cluster.
 //
-// This Rewriter does both. Clients connect to the proxy's port for each broker, and all
+// Without [Versions.NamesOnly], edits that go by a topic's name miss current clients, and report no
+// error. Those clients give topics by id, and a Rewriter doesn't know the names of ids. Their
+// records then stay unedited, a refused topic gets through, and a tenant can reach the topics of
+// others. With NamesOnly, clients give names, but share consumers fail. Package proxy looks
+// ids up, so it serves them too.
+//
+// With this Rewriter, clients connect to the proxy's port for each broker, and all
 // topics of a client have the prefix "team-a." on the brokers:
 //
 //	proxyHost := []byte("proxy.example")
@@ -11,7 +17,7 @@
 //			return proxyHost, 9000 + e.NodeID
 //		}},
 //		Topics:   rewrite.Prefix("team-a."),
-//		Versions: rewrite.Versions{Clamp: true},
+//		Versions: rewrite.Versions{NamesOnly: true},
 //	})
 //
 // Each request is rewritten before it is forwarded, and each response before it is
@@ -33,8 +39,8 @@
 //
 // A frame is read once, only up to the last field that can be edited. All other bytes
 // stay as they are, even where Kafka would encode them in another way. Rewriting
-// allocates nothing, except for errors and to enlarge the buffer that it appends to.
-// [Rewriter.Touches] tells which messages needn't be read at all.
+// allocates only for errors, for the first message of each API and version, and to enlarge
+// the buffer that it appends to. [Rewriter.Touches] tells which messages needn't be read at all.
 //
 // # What is edited
 //
@@ -114,8 +120,8 @@
 // it, a Rewriter that edits only addresses forwards unknown versions unchanged, and a
 // client can learn a broker's own address.
 //
-// If names, ids or records are edited, frames of unknown APIs and versions are errors
-// (fastcodec.ErrUnknownAPI, fastcodec.ErrVersion), and unknown APIs are hidden from
+// With NamesOnly, or if names, ids or records are edited, frames of unknown APIs and versions
+// are errors (fastcodec.ErrUnknownAPI, fastcodec.ErrVersion), and unknown APIs are hidden from
 // ApiVersions responses. Otherwise unknown APIs are forwarded unchanged.
 //
 // # Hiding names in requests

@@ -9,6 +9,8 @@ import (
 
 // Edits says what to change. Every field is optional. The functions are called by all
 // goroutines that use the Rewriter.
+//
+// In a Rewriter, Topics and a RecordsFunc that looks at names need Versions.NamesOnly.
 type Edits struct {
 	Endpoints    Endpoints // addresses of brokers and controllers
 	Topics       Names
@@ -153,8 +155,8 @@ type Records struct {
 type RecordsFunc func(t Topic) func(r records.Record, e *records.Edit)
 
 // Topic is the topic of some records. A message has either its name or its id: Produce and
-// Fetch have ids from version 13 on, ShareFetch always. To find the name of an id, use a
-// fastcodec.TopicNames. Package proxy does that by itself: there, the name is always set.
+// Fetch have ids from version 13 on, ShareFetch always. The name is always set with
+// Versions.NamesOnly, and in package proxy, which looks ids up.
 type Topic struct {
 	Name string // as clients know it
 	ID   fastcodec.UUID
@@ -163,13 +165,24 @@ type Topic struct {
 // Versions edits the responses to ApiVersions, from which clients learn what they can
 // send. Versions of features aren't edited.
 type Versions struct {
-	// Clamp restricts the versions of each known API to those that this module can read. Set
-	// it along with any other edit, so that later versions can't bypass that edit.
+	// Clamp alone lets current clients bypass edits that go by a topic's name: those need
+	// NamesOnly. Clamp restricts the versions of each known API to those that this module can
+	// read. Set it along with any other edit, so that later versions can't bypass that edit.
 	//
 	// If a client asks with an unknown version of ApiVersions, it gets UNSUPPORTED_VERSION
 	// and asks again with a known one. Unknown versions of other known APIs are errors
 	// (fastcodec.ErrVersion).
 	Clamp bool
+	// NamesOnly implies Clamp, and makes clients give topics by name. Without it, current clients
+	// give them by id: Edits.Topics then doesn't apply, and a RecordsFunc gets an empty name.
+	//
+	// Clients are offered only versions whose requests have no topic ids, such as Produce and
+	// Fetch up to 12. Requests and responses of other versions are errors (ErrRefused). So are
+	// unknown APIs (fastcodec.ErrUnknownAPI). Metadata and ConsumerGroupHeartbeat keep all their
+	// versions. ShareFetch has none left, so share consumers fail.
+	//
+	// Package proxy looks ids up, and doesn't need NamesOnly. There it works as a Range does.
+	NamesOnly bool
 	// Range, if not nil, implies Clamp. Clients are offered only the versions of an API that
 	// it returns, or none if ok is false. It is also called for unknown APIs: set it to
 	// fastcodec.APIKey.Versions to offer none of them.
@@ -208,6 +221,7 @@ func (e *Edits) names(kind nameKind) *Names {
 type outline struct {
 	names             [nameKinds]struct{ request, response, prefixes bool }
 	produced, fetched bool
+	namesOnly         bool
 }
 
 func (e *Edits) outline() (v outline) {
@@ -216,6 +230,7 @@ func (e *Edits) outline() (v outline) {
 		has.request, has.response, has.prefixes = n.Request != nil, n.Response != nil, n.Prefixes
 	}
 	v.produced, v.fetched = e.Records.Request != nil, e.Records.Response != nil
+	v.namesOnly = e.Versions.NamesOnly
 	return v
 }
 

@@ -47,14 +47,15 @@ func ExampleRecords() {
 	addOrigin := func(r records.Record, e *records.Edit) {
 		e.AddHeader([]byte("origin"), []byte("shop-7"))
 	}
-	rw, err := rewrite.Compile(rewrite.Edits{Records: rewrite.Records{
-		Request: func(t rewrite.Topic) func(records.Record, *records.Edit) {
+	rw, err := rewrite.Compile(rewrite.Edits{
+		Records: rewrite.Records{Request: func(t rewrite.Topic) func(records.Record, *records.Edit) {
 			if t.Name == "orders" {
 				return addOrigin
 			}
 			return nil // the records of other topics stay
-		},
-	}})
+		}},
+		Versions: rewrite.Versions{NamesOnly: true}, // or current clients send an id, and t.Name is empty
+	})
 	if err != nil {
 		panic(err)
 	}
@@ -149,10 +150,13 @@ func ExampleNames() {
 			return append(scratch, to...), rewrite.Replace
 		}
 	}
-	r, err := rewrite.Compile(rewrite.Edits{Topics: rewrite.Names{
-		Request:  rename("orders", "orders-v2"),
-		Response: rename("orders-v2", "orders"),
-	}})
+	r, err := rewrite.Compile(rewrite.Edits{
+		Topics: rewrite.Names{
+			Request:  rename("orders", "orders-v2"),
+			Response: rename("orders-v2", "orders"),
+		},
+		Versions: rewrite.Versions{NamesOnly: true}, // or requests with a topic's id bypass the functions
+	})
 	if err != nil {
 		panic(err)
 	}

@@ -57,8 +57,10 @@ func Compile(edits Edits) (*Rewriter, error) {
 }
 
 // With returns a Rewriter for one client or tenant. It is like r, but has the Topics, Groups,
-// Transactions and Records of edits, where those are set. Other fields of edits are
-// ignored. The result shares its compiled messages with r, so it takes only a few hundred bytes.
+// Transactions, Records and Versions.NamesOnly of edits, where those are set. Other fields of edits
+// are ignored. The result shares its compiled messages with r, so it takes only a few hundred bytes.
+//
+// Clients ask for versions before they authenticate. If r edits that response, set NamesOnly in r.
 func (r *Rewriter) With(edits Edits) *Rewriter {
 	all := r.edits
 	for kind := range clusterName {
@@ -73,6 +75,7 @@ func (r *Rewriter) With(edits Edits) *Rewriter {
 	all.Records.RequestLevel = cmp.Or(edits.Records.RequestLevel, all.Records.RequestLevel)
 	all.Records.ResponseLevel = cmp.Or(edits.Records.ResponseLevel, all.Records.ResponseLevel)
 	all.Records.Strict = all.Records.Strict || edits.Records.Strict
+	all.Versions.NamesOnly = all.Versions.NamesOnly || edits.Versions.NamesOnly
 	return r.family.rewriter(all)
 }
 
@@ -151,7 +154,7 @@ func (r *Rewriter) newPlan(at *atomic.Pointer[plan], key fastcodec.APIKey, versi
 		switch clamps := r.edits.Versions.clamps(); {
 		case clamps && key == fastcodec.APIVersions:
 			return askAgain, nil
-		case clamps && key.Known(), r.isolates:
+		case clamps && key.Known(), r.isolates, r.edits.Versions.NamesOnly:
 			return nil, fastcodec.UnsupportedVersion(key, !response, version)
 		case refused:
 			return nil, hiddenAPI(key, version)
@@ -161,6 +164,9 @@ func (r *Rewriter) newPlan(at *atomic.Pointer[plan], key fastcodec.APIKey, versi
 	p := &plan{err: fastcodec.UnsupportedVersion(key, !response, version)}
 	if m := schemaOf(key, response); m != nil {
 		p = r.compile(m, version, response)
+	}
+	if err := r.edits.Versions.checkNames(key, version, response); err != nil {
+		p.err = err
 	}
 	if refused {
 		p.err = hiddenAPI(key, version)
@@ -192,8 +198,8 @@ func schemaOf(key fastcodec.APIKey, response bool) *schema.Message {
 
 // Touches reports whether messages of an API and version need rewriting. If not, they
 // can be forwarded unread. An error says that they must not be forwarded: the API is
-// hidden (ErrRefused), or this module doesn't know the API or version and the edits need
-// that (fastcodec.ErrUnknownAPI, fastcodec.ErrVersion; see the package comment).
+// hidden or Versions.NamesOnly rules out the version (ErrRefused), or this module doesn't know the API
+// or version and the edits need that (fastcodec.ErrUnknownAPI, fastcodec.ErrVersion; see the package comment).
 func (r *Rewriter) Touches(key fastcodec.APIKey, version int16, response bool) (bool, error) {
 	p, err := r.find(key, version, response)
 	return p != nil && p.touched, err

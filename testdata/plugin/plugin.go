@@ -15,7 +15,7 @@ import (
 
 // Check compiles an edit, and writes and reads a batch of each codec.
 func Check() error {
-	if _, err := rewrite.Compile(rewrite.Edits{Topics: rewrite.Prefix("team-a.")}); err != nil {
+	if _, err := rewrite.Compile(rewrite.Edits{Topics: rewrite.Prefix("team-a."), Versions: rewrite.Versions{NamesOnly: true}}); err != nil {
 		return err
 	}
 	for codec := records.None; codec <= records.Zstd; codec++ {

@@ -13,7 +13,7 @@ var layers = []string{
 	`fastcodec|internal/jsonline|fastcodec/internal/(fault|life|pool|spare|view|own|encode)`,
 	`fastcodec/(api|records|internal/fixtures|internal/pool/pooltest)(/.*)?`,
 	`fastcodec/(layout|internal/(message|refusal))`,
-	`fastcodec/(rewrite|internal/working|internal/partial)`,
+	`fastcodec/(rewrite|internal/byname|internal/working|internal/partial)`,
 	`fastcodec/(client|client/scram|tap|internal/sasl)|fastcodec/internal/fallback`,
 	`fastcodec/proxy(/.*)?`,
 	`internal/.*`,
