@@ -74,7 +74,7 @@ func TestDiagnosesFollowFromEvidence(t *testing.T) {
 			s.exchange(askAll, noTopics[:10])
 			s.Reset(s.at, false)
 		}},
-		{"capture ends within a response", "the capture has only the first 10", func(s *scene) { s.exchange(askAll, noTopics[:10]) }},
+		{"capture ends within a response", "the capture has only the first 10|the end of 1 response", func(s *scene) { s.exchange(askAll, noTopics[:10]) }},
 		{"trailing bytes", "!2 trailing bytes", func(s *scene) { s.exchange(askAll, response(make([]byte, 10))) }},
 		{"response with size 0", "no response|!this port sends no Kafka response|8 bytes", func(s *scene) {
 			s.exchange(askAll, []byte{0, 0, 0, 0, 0, 0, 0, 7})
@@ -85,11 +85,11 @@ func TestDiagnosesFollowFromEvidence(t *testing.T) {
 			s.client([]byte("some text, no frame"))
 			s.brokerCloses()
 		}},
-		{"negative version first", "unknown API or version|!no response to Metadata v-1", func(s *scene) {
+		{"negative version first", "unknown API or version|!no response to Metadata v-1|the body of 1 request", func(s *scene) {
 			s.client(withByte(withByte(askAll, 6, 0xff), 7, 0xff))
 			s.brokerCloses()
 		}},
-		{"unknown version first", "unknown API or version|!no response to Metadata v99; the capture doesn't tell", func(s *scene) {
+		{"unknown version first", "unknown API or version|!no response to Metadata v99; the capture doesn't tell|the body of 1 request", func(s *scene) {
 			s.client(request(fastcodec.Metadata, 99, "me"))
 			s.brokerCloses()
 		}},
@@ -235,12 +235,12 @@ func TestDiagnosesFollowFromEvidence(t *testing.T) {
 			s.brokerCloses()
 		}},
 
-		{"agreeing on a version", "UNSUPPORTED_VERSION|ApiVersions v0", func(s *scene) {
+		{"agreeing on a version", "UNSUPPORTED_VERSION|ApiVersions v0|the body of 1 request", func(s *scene) {
 			s.exchange(request(fastcodec.APIVersions, 99, "me", []byte{0}), fastcodec.AppendVersionReply(nil, 7, 0, 2))
 			s.exchange(askVersions, versions())
 			s.clientCloses()
 		}},
-		{"not agreeing on a version", "UNSUPPORTED_VERSION|!without trying an older version", func(s *scene) {
+		{"not agreeing on a version", "UNSUPPORTED_VERSION|!without trying an older version|the body of 1 request", func(s *scene) {
 			s.exchange(request(fastcodec.APIVersions, 99, "me", []byte{0}), fastcodec.AppendVersionReply(nil, 7, 0, 2))
 			s.clientCloses()
 		}},

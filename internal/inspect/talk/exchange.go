@@ -71,6 +71,9 @@ func (c *conn) message(m *tap.Message) {
 	if c.t.Message != nil && !m.Lost {
 		c.t.Message(m)
 	}
+	if !m.Lost && m.Key != fastcodec.NoAPI && !m.Key.HasVersion(m.Version) {
+		c.t.Stats.countUnknown(m)
+	}
 	switch {
 	case m.Request:
 		c.request(m)
@@ -80,6 +83,18 @@ func (c *conn) message(m *tap.Message) {
 		c.unmatched(m)
 	default:
 		c.response(m)
+	}
+}
+
+// countUnknown counts a message of an unknown API or version.
+func (s *Stats) countUnknown(m *tap.Message) {
+	if m.Request {
+		s.UnknownRequests++
+	} else {
+		s.UnknownResponses++
+	}
+	if s.FirstUnknown == "" {
+		s.FirstUnknown = fmt.Sprintf("%v v%d", m.Key, m.Version)
 	}
 }
 
@@ -199,6 +214,7 @@ func (c *conn) response(m *tap.Message) {
 	case m.Err == io.ErrUnexpectedEOF:
 		if before := x.Fault; !c.cut(&x, m, fromBroker) {
 			x.Answer = NotSeen
+			c.t.Stats.Unparsed++
 		} else if x.Fault != before {
 			c.badResponse = fmt.Sprintf("in the middle of the response to %v v%d", x.Key, x.Version)
 		}
@@ -247,6 +263,7 @@ func (c *conn) unmatched(m *tap.Message) {
 		x.Fault = fmt.Sprintf("a response with correlation id %d, which no request waits for", m.CorrelationID)
 	} else {
 		x.Remark = fmt.Sprintf("a response with correlation id %d, whose request isn't in the capture", m.CorrelationID)
+		c.t.Stats.Unparsed++
 	}
 	c.report(&x)
 }

@@ -103,7 +103,7 @@ func TestMadeCapturesGiveTheirResults(t *testing.T) {
 		"tls-unanswered.pcap":            "the capture ends during the TLS handshake",
 		"tls-unknown-ca.pcap":            "!the client sent the alert unknown_ca",
 		"only-client.pcap":               "response not captured|response not captured|only one direction",
-		"cut.pcap":                       two + " response not captured|only the beginning of 1 packet",
+		"cut.pcap":                       two + " response not captured|the end of 1 response|only the beginning of 1 packet",
 		"advertised-localhost.pcap":      "Metadata" + strings.Repeat("|!10.0.0.2:9092 says that it is at localhost:9092: see its advertised.listeners", 4),
 		"member-id-required.pcap":        "MEMBER_ID_REQUIRED|JoinGroup",
 		"joined-rdkafka.pcap":            "ApiVersions v0 at 0s 25>38 in 27ms",

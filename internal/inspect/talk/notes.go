@@ -24,6 +24,10 @@ func (t *Talk) Notes() []string {
 			notes = append(notes, before+count(n, noun)+after)
 		}
 	}
+	if s.FirstUnknown != "" {
+		notes = append(notes, s.unknownBodies())
+	}
+	note(s.Unparsed, "response", "the capture lacks the request or the end of ", ", so errors may be missing above")
 	var kinds []string
 	ignored := 0
 	for _, kind := range slices.Sorted(maps.Keys(s.Ignored)) {
@@ -41,6 +45,15 @@ func (t *Talk) Notes() []string {
 	note(s.Skipped, "byte", "", " were skipped: too many requests and responses were incomplete at the same time")
 	note(s.Crowded, "connection", "", " not followed, since there were too many at the same time")
 	return notes
+}
+
+// unknownBodies returns the note on unknown APIs and versions.
+func (s *Stats) unknownBodies() string {
+	bodies, effect := count(s.UnknownRequests, "request"), ""
+	if s.UnknownResponses > 0 {
+		bodies, effect = bodies+" and "+count(s.UnknownResponses, "response"), ", so errors may be missing above"
+	}
+	return fmt.Sprintf("didn't read the body of %s with an unknown API or version, such as %s%s", bodies, s.FirstUnknown, effect)
 }
 
 // otherPorts returns a note for each port in Others. Failed TLS handshakes come first: they may be

@@ -60,9 +60,14 @@ type Stats struct {
 	Unread     int // bytes of clients and brokers that are missing, or in nothing that could be read
 	Missing    int // of those, the missing ones
 	Unseen     int // requests whose response isn't in the capture
+	Unparsed   int // responses whose request or end isn't in the capture
 	OneSided   int // connections of which the capture has one direction
 	Untimed    int // packets without a time
 	Crowded    int // connections that exceeded maxConns, or frames in them
+	// UnknownRequests and UnknownResponses count the bodies of an unknown API or version.
+	// FirstUnknown is the API and version of the first one.
+	UnknownRequests, UnknownResponses int
+	FirstUnknown                      string
 	// Ignored counts the packets without a TCP segment, by what they have.
 	Ignored map[string]int
 	// Others are the connections to ports that get no Kafka requests.

@@ -1,0 +1,65 @@
+package main
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/kafkawire/kafkawire/internal/inspect/talk/talktest"
+)
+
+func TestTalkCountsUnreadBodies(t *testing.T) {
+	// The header of these requests has the client id "app".
+	const (
+		known      = "\x00\x0c\x00\x04\x00\x00\x00\x01\x00\x03app\x00\x02g\x00\x00\x00\x01\x02m\x00\x00"
+		newVersion = "\x00\x0c\x00\x63\x00\x00\x00\x01\x00\x03app\x00\x02g\x00\x00\x00\x01\x02m\x00\x00"
+		newAPI     = "\x03\xe7\x00\x00\x00\x00\x00\x01\x00\x03app\x00\x01"
+		versions   = "\x00\x12\x00\x63\x00\x00\x00\x01\x00\x03app\x00\x02a\x021\x00"
+		refused    = "\x00\x00\x00\x01\x00\x00\x00\x00\x00\x00\x1e\x00" // GROUP_AUTHORIZATION_FAILED
+		unknown    = "with an unknown API or version"
+		incomplete = "the capture lacks the request or the end of 1 response, so errors may be missing above"
+	)
+	at := time.Unix(1.8e9, 0)
+	// talks alternates between the client and the broker.
+	talks := func(frames ...[]byte) string {
+		var c talktest.Capture
+		x := c.Dial(at, "10.0.0.1:40000", "10.0.0.9:9092")
+		for i, frame := range frames {
+			x.Say(at, i%2 == 1, frame)
+		}
+		return pcap(t, &c)
+	}
+	line := func(direction, payload string) string {
+		return fmt.Sprintf(`{"conn":0,"dir":%q,"t":0,"key":12,"version":99,"frame":"%x"}`, direction, frameOf(payload))
+	}
+	f := frameOf
+	for _, c := range []struct{ name, input, want string }{
+		{"known", talks(f(known), f(refused)), ""},
+		{"version", talks(f(newVersion), f(refused)), "didn't read the body of 1 request and 1 response " + unknown + ", such as Heartbeat v99, so errors may be missing above"},
+		{"JSON lines", lines(line("c2s", newVersion), line("s2c", refused)), "didn't read the body of 1 request and 1 response " + unknown},
+		{"several", talks(f(known), f(refused), f(newAPI), f(refused), f(newVersion), f(refused), f(newVersion)), "didn't read the body of 3 requests and 2 responses " + unknown},
+		{"no response", talks(f(newAPI)), "didn't read the body of 1 request " + unknown},
+		{"ApiVersions refused", talks(f(versions), f("\x00\x00\x00\x01\x00\x23\x00\x00\x00\x00")), "didn't read the body of 1 request " + unknown},
+		{"ApiVersions answered", talks(f(versions), f("\x00\x00\x00\x01\x00\x00\x01\x00\x00\x00\x00\x00")), "didn't read the body of 1 request and 1 response " + unknown},
+		{"cut response", talks(f(known), f(refused)[:12]), incomplete},
+		{"no request", lines(line("s2c", refused)), incomplete},
+	} {
+		for _, flags := range [][]string{{}, {"-errors"}, {"-slow", "1s"}, {"-api", "Heartbeat"}, {"-api", "Fetch"}, {"-client", "app"}, {"-port", "9092"}} {
+			args := slices.Concat([]string{"talk"}, flags, []string{"-"})
+			_, text, _ := kafkawire(c.input, args...)
+			_, objects, _ := kafkawire(c.input, append(args, "-json")...)
+			var last struct{ Notes []string }
+			if err := json.Unmarshal([]byte(objects[strings.LastIndex(objects, `{"totals"`):]), &last); err != nil {
+				t.Fatal(err)
+			}
+			for _, got := range []string{text, strings.Join(last.Notes, "\n")} {
+				if !strings.Contains(got, c.want) || c.want == "" && (strings.Contains(got, unknown) || strings.Contains(got, incomplete)) {
+					t.Errorf("%s, %v: got\n%s\nwant %q", c.name, flags, got, c.want)
+				}
+			}
+		}
+	}
+}
