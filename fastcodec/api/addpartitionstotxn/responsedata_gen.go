@@ -223,12 +223,14 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 		x.mem = []memoryResponse{{owner: x}}[:0]
 		mem = encode.Hidden(x.mem)
 	}
+	if mem.common.Parsed {
+		clear(mem.slabResponsePartition.Used)
+	}
 	mem.common.Reset()
 	clear(mem.slabResponseTransaction.Used)
 	mem.slabResponseTransaction.Used, mem.slabResponseTransaction.Old, mem.slabResponseTransaction.Gaps = mem.slabResponseTransaction.Used[:0], nil, 0
 	clear(mem.slabResponseTopicResult.Used)
 	mem.slabResponseTopicResult.Used, mem.slabResponseTopicResult.Old, mem.slabResponseTopicResult.Gaps = mem.slabResponseTopicResult.Used[:0], nil, 0
-	clear(mem.slabResponsePartition.Used)
 	mem.slabResponsePartition.Used, mem.slabResponsePartition.Old, mem.slabResponsePartition.Gaps = mem.slabResponsePartition.Used[:0], nil, 0
 	return mem
 }

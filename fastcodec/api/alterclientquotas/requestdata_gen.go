@@ -196,8 +196,10 @@ func (x *RequestData) resetMemory() *memoryRequest {
 		x.mem = []memoryRequest{{owner: x}}[:0]
 		mem = encode.Hidden(x.mem)
 	}
+	if mem.common.Parsed {
+		clear(mem.slabRequestEntry.Used)
+	}
 	mem.common.Reset()
-	clear(mem.slabRequestEntry.Used)
 	mem.slabRequestEntry.Used, mem.slabRequestEntry.Old, mem.slabRequestEntry.Gaps = mem.slabRequestEntry.Used[:0], nil, 0
 	clear(mem.slabRequestEntity.Used)
 	mem.slabRequestEntity.Used, mem.slabRequestEntity.Old, mem.slabRequestEntity.Gaps = mem.slabRequestEntity.Used[:0], nil, 0

@@ -288,8 +288,10 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 		x.mem = []memoryResponse{{owner: x}}[:0]
 		mem = encode.Hidden(x.mem)
 	}
+	if mem.common.Parsed {
+		clear(mem.slabResponseAPIKey.Used)
+	}
 	mem.common.Reset()
-	clear(mem.slabResponseAPIKey.Used)
 	mem.slabResponseAPIKey.Used, mem.slabResponseAPIKey.Old, mem.slabResponseAPIKey.Gaps = mem.slabResponseAPIKey.Used[:0], nil, 0
 	clear(mem.slabResponseSupportedFeature.Used)
 	mem.slabResponseSupportedFeature.Used, mem.slabResponseSupportedFeature.Old, mem.slabResponseSupportedFeature.Gaps = mem.slabResponseSupportedFeature.Used[:0], nil, 0

@@ -185,10 +185,12 @@ func (x *RequestData) resetMemory() *memoryRequest {
 		x.mem = []memoryRequest{{owner: x}}[:0]
 		mem = encode.Hidden(x.mem)
 	}
+	if mem.common.Parsed {
+		clear(mem.slabRequestTopic.Used)
+	}
 	mem.common.Reset()
 	clear(mem.slabString.Used)
 	mem.slabString.Used, mem.slabString.Old, mem.slabString.Gaps = mem.slabString.Used[:0], nil, 0
-	clear(mem.slabRequestTopic.Used)
 	mem.slabRequestTopic.Used, mem.slabRequestTopic.Old, mem.slabRequestTopic.Gaps = mem.slabRequestTopic.Used[:0], nil, 0
 	mem.slabInt32.Used, mem.slabInt32.Old, mem.slabInt32.Gaps = mem.slabInt32.Used[:0], nil, 0
 	return mem

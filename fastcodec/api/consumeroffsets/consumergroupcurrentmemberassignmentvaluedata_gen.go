@@ -173,8 +173,10 @@ func (x *ConsumerGroupCurrentMemberAssignmentValueData) resetMemory() *memoryCon
 		x.mem = []memoryConsumerGroupCurrentMemberAssignmentValue{{owner: x}}[:0]
 		mem = encode.Hidden(x.mem)
 	}
+	if mem.common.Parsed {
+		clear(mem.slabConsumerGroupCurrentMemberAssignmentValueTopicPartition.Used)
+	}
 	mem.common.Reset()
-	clear(mem.slabConsumerGroupCurrentMemberAssignmentValueTopicPartition.Used)
 	mem.slabConsumerGroupCurrentMemberAssignmentValueTopicPartition.Used, mem.slabConsumerGroupCurrentMemberAssignmentValueTopicPartition.Old, mem.slabConsumerGroupCurrentMemberAssignmentValueTopicPartition.Gaps = mem.slabConsumerGroupCurrentMemberAssignmentValueTopicPartition.Used[:0], nil, 0
 	mem.slabInt32.Used, mem.slabInt32.Old, mem.slabInt32.Gaps = mem.slabInt32.Used[:0], nil, 0
 	return mem

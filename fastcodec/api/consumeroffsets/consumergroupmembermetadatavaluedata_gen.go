@@ -229,10 +229,12 @@ func (x *ConsumerGroupMemberMetadataValueData) resetMemory() *memoryConsumerGrou
 		x.mem = []memoryConsumerGroupMemberMetadataValue{{owner: x}}[:0]
 		mem = encode.Hidden(x.mem)
 	}
+	if mem.common.Parsed {
+		clear(mem.slabConsumerGroupMemberMetadataValueClassicMemberMetadata.Used)
+	}
 	mem.common.Reset()
 	clear(mem.slabString.Used)
 	mem.slabString.Used, mem.slabString.Old, mem.slabString.Gaps = mem.slabString.Used[:0], nil, 0
-	clear(mem.slabConsumerGroupMemberMetadataValueClassicMemberMetadata.Used)
 	mem.slabConsumerGroupMemberMetadataValueClassicMemberMetadata.Used, mem.slabConsumerGroupMemberMetadataValueClassicMemberMetadata.Old, mem.slabConsumerGroupMemberMetadataValueClassicMemberMetadata.Gaps = mem.slabConsumerGroupMemberMetadataValueClassicMemberMetadata.Used[:0], nil, 0
 	clear(mem.slabConsumerGroupMemberMetadataValueSupportedProtocol.Used)
 	mem.slabConsumerGroupMemberMetadataValueSupportedProtocol.Used, mem.slabConsumerGroupMemberMetadataValueSupportedProtocol.Old, mem.slabConsumerGroupMemberMetadataValueSupportedProtocol.Gaps = mem.slabConsumerGroupMemberMetadataValueSupportedProtocol.Used[:0], nil, 0

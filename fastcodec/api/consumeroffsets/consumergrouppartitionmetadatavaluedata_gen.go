@@ -326,11 +326,13 @@ func (x *ConsumerGroupPartitionMetadataValueData) resetMemory() *memoryConsumerG
 		x.mem = []memoryConsumerGroupPartitionMetadataValue{{owner: x}}[:0]
 		mem = encode.Hidden(x.mem)
 	}
+	if mem.common.Parsed {
+		clear(mem.slabConsumerGroupPartitionMetadataValuePartition.Used)
+	}
 	mem.common.Reset()
 	mem.topics.Reset()
 	clear(mem.slabConsumerGroupPartitionMetadataValueTopic.Used)
 	mem.slabConsumerGroupPartitionMetadataValueTopic.Used, mem.slabConsumerGroupPartitionMetadataValueTopic.Old, mem.slabConsumerGroupPartitionMetadataValueTopic.Gaps = mem.slabConsumerGroupPartitionMetadataValueTopic.Used[:0], nil, 0
-	clear(mem.slabConsumerGroupPartitionMetadataValuePartition.Used)
 	mem.slabConsumerGroupPartitionMetadataValuePartition.Used, mem.slabConsumerGroupPartitionMetadataValuePartition.Old, mem.slabConsumerGroupPartitionMetadataValuePartition.Gaps = mem.slabConsumerGroupPartitionMetadataValuePartition.Used[:0], nil, 0
 	clear(mem.slabString.Used)
 	mem.slabString.Used, mem.slabString.Old, mem.slabString.Gaps = mem.slabString.Used[:0], nil, 0

@@ -122,8 +122,10 @@ func (x *ConsumerGroupTargetAssignmentMemberValueData) resetMemory() *memoryCons
 		x.mem = []memoryConsumerGroupTargetAssignmentMemberValue{{owner: x}}[:0]
 		mem = encode.Hidden(x.mem)
 	}
+	if mem.common.Parsed {
+		clear(mem.slabConsumerGroupTargetAssignmentMemberValueTopic.Used)
+	}
 	mem.common.Reset()
-	clear(mem.slabConsumerGroupTargetAssignmentMemberValueTopic.Used)
 	mem.slabConsumerGroupTargetAssignmentMemberValueTopic.Used, mem.slabConsumerGroupTargetAssignmentMemberValueTopic.Old, mem.slabConsumerGroupTargetAssignmentMemberValueTopic.Gaps = mem.slabConsumerGroupTargetAssignmentMemberValueTopic.Used[:0], nil, 0
 	mem.slabInt32.Used, mem.slabInt32.Old, mem.slabInt32.Gaps = mem.slabInt32.Used[:0], nil, 0
 	return mem

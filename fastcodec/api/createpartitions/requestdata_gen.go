@@ -160,10 +160,12 @@ func (x *RequestData) resetMemory() *memoryRequest {
 		x.mem = []memoryRequest{{owner: x}}[:0]
 		mem = encode.Hidden(x.mem)
 	}
+	if mem.common.Parsed {
+		clear(mem.slabRequestAssignment.Used)
+	}
 	mem.common.Reset()
 	clear(mem.slabRequestTopic.Used)
 	mem.slabRequestTopic.Used, mem.slabRequestTopic.Old, mem.slabRequestTopic.Gaps = mem.slabRequestTopic.Used[:0], nil, 0
-	clear(mem.slabRequestAssignment.Used)
 	mem.slabRequestAssignment.Used, mem.slabRequestAssignment.Old, mem.slabRequestAssignment.Gaps = mem.slabRequestAssignment.Used[:0], nil, 0
 	mem.slabInt32.Used, mem.slabInt32.Old, mem.slabInt32.Gaps = mem.slabInt32.Used[:0], nil, 0
 	return mem

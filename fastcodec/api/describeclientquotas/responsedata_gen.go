@@ -219,8 +219,10 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 		x.mem = []memoryResponse{{owner: x}}[:0]
 		mem = encode.Hidden(x.mem)
 	}
+	if mem.common.Parsed {
+		clear(mem.slabResponseEntry.Used)
+	}
 	mem.common.Reset()
-	clear(mem.slabResponseEntry.Used)
 	mem.slabResponseEntry.Used, mem.slabResponseEntry.Old, mem.slabResponseEntry.Gaps = mem.slabResponseEntry.Used[:0], nil, 0
 	clear(mem.slabResponseEntity.Used)
 	mem.slabResponseEntity.Used, mem.slabResponseEntity.Old, mem.slabResponseEntity.Gaps = mem.slabResponseEntity.Used[:0], nil, 0

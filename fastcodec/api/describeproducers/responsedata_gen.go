@@ -368,13 +368,15 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 		x.mem = []memoryResponse{{owner: x}}[:0]
 		mem = encode.Hidden(x.mem)
 	}
+	if mem.common.Parsed {
+		clear(mem.slabResponsePartition.Used)
+		clear(mem.slabResponseActiveProducer.Used)
+	}
 	mem.common.Reset()
 	mem.topics.Reset()
 	clear(mem.slabResponseTopic.Used)
 	mem.slabResponseTopic.Used, mem.slabResponseTopic.Old, mem.slabResponseTopic.Gaps = mem.slabResponseTopic.Used[:0], nil, 0
-	clear(mem.slabResponsePartition.Used)
 	mem.slabResponsePartition.Used, mem.slabResponsePartition.Old, mem.slabResponsePartition.Gaps = mem.slabResponsePartition.Used[:0], nil, 0
-	clear(mem.slabResponseActiveProducer.Used)
 	mem.slabResponseActiveProducer.Used, mem.slabResponseActiveProducer.Old, mem.slabResponseActiveProducer.Gaps = mem.slabResponseActiveProducer.Used[:0], nil, 0
 	return mem
 }

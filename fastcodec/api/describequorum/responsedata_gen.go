@@ -484,15 +484,17 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 		x.mem = []memoryResponse{{owner: x}}[:0]
 		mem = encode.Hidden(x.mem)
 	}
+	if mem.common.Parsed {
+		clear(mem.slabResponseNode.Used)
+		clear(mem.slabResponseReplicaState.Used)
+	}
 	mem.common.Reset()
 	mem.topics.Reset()
 	clear(mem.slabResponseTopic.Used)
 	mem.slabResponseTopic.Used, mem.slabResponseTopic.Old, mem.slabResponseTopic.Gaps = mem.slabResponseTopic.Used[:0], nil, 0
-	clear(mem.slabResponseNode.Used)
 	mem.slabResponseNode.Used, mem.slabResponseNode.Old, mem.slabResponseNode.Gaps = mem.slabResponseNode.Used[:0], nil, 0
 	clear(mem.slabResponsePartition.Used)
 	mem.slabResponsePartition.Used, mem.slabResponsePartition.Old, mem.slabResponsePartition.Gaps = mem.slabResponsePartition.Used[:0], nil, 0
-	clear(mem.slabResponseReplicaState.Used)
 	mem.slabResponseReplicaState.Used, mem.slabResponseReplicaState.Old, mem.slabResponseReplicaState.Gaps = mem.slabResponseReplicaState.Used[:0], nil, 0
 	clear(mem.slabResponseListener.Used)
 	mem.slabResponseListener.Used, mem.slabResponseListener.Old, mem.slabResponseListener.Gaps = mem.slabResponseListener.Used[:0], nil, 0

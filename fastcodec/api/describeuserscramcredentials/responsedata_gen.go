@@ -160,10 +160,12 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 		x.mem = []memoryResponse{{owner: x}}[:0]
 		mem = encode.Hidden(x.mem)
 	}
+	if mem.common.Parsed {
+		clear(mem.slabResponseCredentialInfo.Used)
+	}
 	mem.common.Reset()
 	clear(mem.slabResponseResult.Used)
 	mem.slabResponseResult.Used, mem.slabResponseResult.Old, mem.slabResponseResult.Gaps = mem.slabResponseResult.Used[:0], nil, 0
-	clear(mem.slabResponseCredentialInfo.Used)
 	mem.slabResponseCredentialInfo.Used, mem.slabResponseCredentialInfo.Old, mem.slabResponseCredentialInfo.Gaps = mem.slabResponseCredentialInfo.Used[:0], nil, 0
 	return mem
 }

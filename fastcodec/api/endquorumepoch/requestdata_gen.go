@@ -439,16 +439,18 @@ func (x *RequestData) resetMemory() *memoryRequest {
 		x.mem = []memoryRequest{{owner: x}}[:0]
 		mem = encode.Hidden(x.mem)
 	}
+	if mem.common.Parsed {
+		clear(mem.slabRequestPartition.Used)
+		clear(mem.slabRequestPreferredCandidate.Used)
+	}
 	mem.common.Reset()
 	mem.topics.Reset()
 	clear(mem.slabRequestTopic.Used)
 	mem.slabRequestTopic.Used, mem.slabRequestTopic.Old, mem.slabRequestTopic.Gaps = mem.slabRequestTopic.Used[:0], nil, 0
 	clear(mem.slabRequestLeaderEndpoint.Used)
 	mem.slabRequestLeaderEndpoint.Used, mem.slabRequestLeaderEndpoint.Old, mem.slabRequestLeaderEndpoint.Gaps = mem.slabRequestLeaderEndpoint.Used[:0], nil, 0
-	clear(mem.slabRequestPartition.Used)
 	mem.slabRequestPartition.Used, mem.slabRequestPartition.Old, mem.slabRequestPartition.Gaps = mem.slabRequestPartition.Used[:0], nil, 0
 	mem.slabInt32.Used, mem.slabInt32.Old, mem.slabInt32.Gaps = mem.slabInt32.Used[:0], nil, 0
-	clear(mem.slabRequestPreferredCandidate.Used)
 	mem.slabRequestPreferredCandidate.Used, mem.slabRequestPreferredCandidate.Old, mem.slabRequestPreferredCandidate.Gaps = mem.slabRequestPreferredCandidate.Used[:0], nil, 0
 	return mem
 }

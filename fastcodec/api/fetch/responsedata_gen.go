@@ -692,6 +692,9 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 		x.mem = []memoryResponse{{owner: x}}[:0]
 		mem = encode.Hidden(x.mem)
 	}
+	if mem.common.Parsed {
+		clear(mem.slabResponseAbortedTransaction.Used)
+	}
 	mem.common.Reset()
 	mem.topics.Reset()
 	clear(mem.slabResponseTopic.Used)
@@ -700,7 +703,6 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 	mem.slabResponseNodeEndpoint.Used, mem.slabResponseNodeEndpoint.Old, mem.slabResponseNodeEndpoint.Gaps = mem.slabResponseNodeEndpoint.Used[:0], nil, 0
 	clear(mem.slabResponsePartition.Used)
 	mem.slabResponsePartition.Used, mem.slabResponsePartition.Old, mem.slabResponsePartition.Gaps = mem.slabResponsePartition.Used[:0], nil, 0
-	clear(mem.slabResponseAbortedTransaction.Used)
 	mem.slabResponseAbortedTransaction.Used, mem.slabResponseAbortedTransaction.Old, mem.slabResponseAbortedTransaction.Gaps = mem.slabResponseAbortedTransaction.Used[:0], nil, 0
 	return mem
 }

@@ -160,10 +160,12 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 		x.mem = []memoryResponse{{owner: x}}[:0]
 		mem = encode.Hidden(x.mem)
 	}
+	if mem.common.Parsed {
+		clear(mem.slabResponseTopic.Used)
+	}
 	mem.common.Reset()
 	clear(mem.slabResponsePartitionError.Used)
 	mem.slabResponsePartitionError.Used, mem.slabResponsePartitionError.Old, mem.slabResponsePartitionError.Gaps = mem.slabResponsePartitionError.Used[:0], nil, 0
-	clear(mem.slabResponseTopic.Used)
 	mem.slabResponseTopic.Used, mem.slabResponseTopic.Old, mem.slabResponseTopic.Gaps = mem.slabResponseTopic.Used[:0], nil, 0
 	return mem
 }

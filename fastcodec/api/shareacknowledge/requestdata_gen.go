@@ -355,13 +355,15 @@ func (x *RequestData) resetMemory() *memoryRequest {
 		x.mem = []memoryRequest{{owner: x}}[:0]
 		mem = encode.Hidden(x.mem)
 	}
+	if mem.common.Parsed {
+		clear(mem.slabRequestTopic.Used)
+		clear(mem.slabRequestPartition.Used)
+		clear(mem.slabRequestAcknowledgementBatch.Used)
+	}
 	mem.common.Reset()
 	mem.topics.Reset()
-	clear(mem.slabRequestTopic.Used)
 	mem.slabRequestTopic.Used, mem.slabRequestTopic.Old, mem.slabRequestTopic.Gaps = mem.slabRequestTopic.Used[:0], nil, 0
-	clear(mem.slabRequestPartition.Used)
 	mem.slabRequestPartition.Used, mem.slabRequestPartition.Old, mem.slabRequestPartition.Gaps = mem.slabRequestPartition.Used[:0], nil, 0
-	clear(mem.slabRequestAcknowledgementBatch.Used)
 	mem.slabRequestAcknowledgementBatch.Used, mem.slabRequestAcknowledgementBatch.Old, mem.slabRequestAcknowledgementBatch.Gaps = mem.slabRequestAcknowledgementBatch.Used[:0], nil, 0
 	mem.slabInt8.Used, mem.slabInt8.Old, mem.slabInt8.Gaps = mem.slabInt8.Used[:0], nil, 0
 	return mem

@@ -163,10 +163,12 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 		x.mem = []memoryResponse{{owner: x}}[:0]
 		mem = encode.Hidden(x.mem)
 	}
+	if mem.common.Parsed {
+		clear(mem.slabResponseAssignment.Used)
+		clear(mem.slabResponseTopic.Used)
+	}
 	mem.common.Reset()
-	clear(mem.slabResponseAssignment.Used)
 	mem.slabResponseAssignment.Used, mem.slabResponseAssignment.Old, mem.slabResponseAssignment.Gaps = mem.slabResponseAssignment.Used[:0], nil, 0
-	clear(mem.slabResponseTopic.Used)
 	mem.slabResponseTopic.Used, mem.slabResponseTopic.Old, mem.slabResponseTopic.Gaps = mem.slabResponseTopic.Used[:0], nil, 0
 	mem.slabInt32.Used, mem.slabInt32.Old, mem.slabInt32.Gaps = mem.slabInt32.Used[:0], nil, 0
 	return mem

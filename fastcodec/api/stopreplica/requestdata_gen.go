@@ -285,6 +285,9 @@ func (x *RequestData) resetMemory() *memoryRequest {
 		x.mem = []memoryRequest{{owner: x}}[:0]
 		mem = encode.Hidden(x.mem)
 	}
+	if mem.common.Parsed {
+		clear(mem.slabRequestPartition.Used)
+	}
 	mem.common.Reset()
 	clear(mem.slabRequestUngroupedPartition.Used)
 	mem.slabRequestUngroupedPartition.Used, mem.slabRequestUngroupedPartition.Old, mem.slabRequestUngroupedPartition.Gaps = mem.slabRequestUngroupedPartition.Used[:0], nil, 0
@@ -293,7 +296,6 @@ func (x *RequestData) resetMemory() *memoryRequest {
 	clear(mem.slabRequestTopicState.Used)
 	mem.slabRequestTopicState.Used, mem.slabRequestTopicState.Old, mem.slabRequestTopicState.Gaps = mem.slabRequestTopicState.Used[:0], nil, 0
 	mem.slabInt32.Used, mem.slabInt32.Old, mem.slabInt32.Gaps = mem.slabInt32.Used[:0], nil, 0
-	clear(mem.slabRequestPartition.Used)
 	mem.slabRequestPartition.Used, mem.slabRequestPartition.Old, mem.slabRequestPartition.Gaps = mem.slabRequestPartition.Used[:0], nil, 0
 	return mem
 }

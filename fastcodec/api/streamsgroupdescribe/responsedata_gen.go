@@ -681,14 +681,16 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 		x.mem = []memoryResponse{{owner: x}}[:0]
 		mem = encode.Hidden(x.mem)
 	}
+	if mem.common.Parsed {
+		clear(mem.slabResponseTopology.Used)
+		clear(mem.slabResponseTopologyDescription.Used)
+	}
 	mem.common.Reset()
 	clear(mem.slabResponseGroup.Used)
 	mem.slabResponseGroup.Used, mem.slabResponseGroup.Old, mem.slabResponseGroup.Gaps = mem.slabResponseGroup.Used[:0], nil, 0
-	clear(mem.slabResponseTopology.Used)
 	mem.slabResponseTopology.Used, mem.slabResponseTopology.Old, mem.slabResponseTopology.Gaps = mem.slabResponseTopology.Used[:0], nil, 0
 	clear(mem.slabResponseMember.Used)
 	mem.slabResponseMember.Used, mem.slabResponseMember.Old, mem.slabResponseMember.Gaps = mem.slabResponseMember.Used[:0], nil, 0
-	clear(mem.slabResponseTopologyDescription.Used)
 	mem.slabResponseTopologyDescription.Used, mem.slabResponseTopologyDescription.Old, mem.slabResponseTopologyDescription.Gaps = mem.slabResponseTopologyDescription.Used[:0], nil, 0
 	clear(mem.slabResponseTopologySubtopology.Used)
 	mem.slabResponseTopologySubtopology.Used, mem.slabResponseTopologySubtopology.Old, mem.slabResponseTopologySubtopology.Gaps = mem.slabResponseTopologySubtopology.Used[:0], nil, 0

@@ -454,8 +454,11 @@ func (x *RequestData) resetMemory() *memoryRequest {
 		x.mem = []memoryRequest{{owner: x}}[:0]
 		mem = encode.Hidden(x.mem)
 	}
+	if mem.common.Parsed {
+		clear(mem.slabRequestTopology.Used)
+		clear(mem.slabRequestCopartitionGroup.Used)
+	}
 	mem.common.Reset()
-	clear(mem.slabRequestTopology.Used)
 	mem.slabRequestTopology.Used, mem.slabRequestTopology.Old, mem.slabRequestTopology.Gaps = mem.slabRequestTopology.Used[:0], nil, 0
 	clear(mem.slabRequestTaskID.Used)
 	mem.slabRequestTaskID.Used, mem.slabRequestTaskID.Old, mem.slabRequestTaskID.Gaps = mem.slabRequestTaskID.Used[:0], nil, 0
@@ -471,7 +474,6 @@ func (x *RequestData) resetMemory() *memoryRequest {
 	mem.slabString.Used, mem.slabString.Old, mem.slabString.Gaps = mem.slabString.Used[:0], nil, 0
 	clear(mem.slabRequestTopicInfo.Used)
 	mem.slabRequestTopicInfo.Used, mem.slabRequestTopicInfo.Old, mem.slabRequestTopicInfo.Gaps = mem.slabRequestTopicInfo.Used[:0], nil, 0
-	clear(mem.slabRequestCopartitionGroup.Used)
 	mem.slabRequestCopartitionGroup.Used, mem.slabRequestCopartitionGroup.Old, mem.slabRequestCopartitionGroup.Gaps = mem.slabRequestCopartitionGroup.Used[:0], nil, 0
 	mem.slabInt16.Used, mem.slabInt16.Old, mem.slabInt16.Gaps = mem.slabInt16.Used[:0], nil, 0
 	mem.slabInt32.Used, mem.slabInt32.Old, mem.slabInt32.Gaps = mem.slabInt32.Used[:0], nil, 0

@@ -168,8 +168,10 @@ func (x *RequestData) resetMemory() *memoryRequest {
 		x.mem = []memoryRequest{{owner: x}}[:0]
 		mem = encode.Hidden(x.mem)
 	}
+	if mem.common.Parsed {
+		clear(mem.slabRequestMarker.Used)
+	}
 	mem.common.Reset()
-	clear(mem.slabRequestMarker.Used)
 	mem.slabRequestMarker.Used, mem.slabRequestMarker.Old, mem.slabRequestMarker.Gaps = mem.slabRequestMarker.Used[:0], nil, 0
 	clear(mem.slabRequestTopic.Used)
 	mem.slabRequestTopic.Used, mem.slabRequestTopic.Old, mem.slabRequestTopic.Gaps = mem.slabRequestTopic.Used[:0], nil, 0
