@@ -2,11 +2,14 @@ package fastcodec_test
 
 import (
 	"bytes"
+	"encoding/binary"
 	"errors"
+	"strings"
 	"testing"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/api/metadata"
+	"github.com/kafkawire/kafkawire/fastcodec/api/saslauthenticate"
 )
 
 // changingBody embeds a generated type, but its API and direction vary.
@@ -41,29 +44,104 @@ func TestWrongBodiesAreRefusedAfterRightOnes(t *testing.T) {
 			if !errors.Is(asRequest, c.asRequest) || !errors.Is(asResponse, c.asResponse) {
 				t.Errorf("case %d: as a request %v, as a response %v", i, asRequest, asResponse)
 			}
+			var e fastcodec.Encoder
+			asRequest = e.Request(&fastcodec.RequestHeaderData{Key: c.key, Version: 4}, c.body)
+			asResponse = e.Response(&fastcodec.ResponseHeaderData{Key: c.key, Version: 4}, c.body)
+			if !errors.Is(asRequest, c.asRequest) || !errors.Is(asResponse, c.asResponse) {
+				t.Errorf("case %d, Encoder: as a request %v, as a response %v", i, asRequest, asResponse)
+			}
+			e.Release()
 		}
 	}
 }
 
+// frameOf returns a size prefix and the parts.
+func frameOf(parts ...string) string {
+	payload := strings.Join(parts, "")
+	return string(binary.BigEndian.AppendUint32(nil, uint32(len(payload)))) + payload
+}
+
+// dirty returns "before" with room for more bytes, none of which is zero.
+func dirty(room int) []byte {
+	return append(bytes.Repeat([]byte{0xee}, 6+room)[:0:6+room], "before"...)
+}
+
 func TestRequestFramesDontDependOnTheCapacity(t *testing.T) {
-	ids := [][]byte{nil, bytes.Repeat([]byte{1}, fastcodec.MaxString), bytes.Repeat([]byte{1}, fastcodec.MaxString+1)}
-	for n := range 20 {
-		ids = append(ids, []byte("abcdefghijklmnopqrst")[:n])
+	text := make([]byte, fastcodec.MaxString+1)
+	for i := range text {
+		text[i] = byte(i%251 + 1)
 	}
-	for _, version := range []int16{8, 9} { // 9 is flexible
+	ids := [][]byte{nil, text[:256], text[:fastcodec.MaxString], text}
+	for n := range 130 {
+		ids = append(ids, text[:n])
+	}
+	body := &saslauthenticate.RequestData{AuthBytes: []byte("body")}
+	var e fastcodec.Encoder
+	defer e.Release()
+	for version, rest := range map[byte]string{1: "\x00\x00\x00\x04body", 2: "\x00" + "\x05body\x00"} { // 2 is flexible
 		for _, id := range ids {
-			h := fastcodec.RequestHeaderData{Key: fastcodec.Metadata, Version: version, CorrelationID: -2, ClientID: id}
-			want := []byte("before")
-			header, wantErr := fastcodec.AppendRequestHeader(nil, &h)
-			if wantErr == nil {
-				want, _ = fastcodec.AppendFrame(want, append(header, "body"...))
+			h := fastcodec.RequestHeaderData{Key: fastcodec.SaslAuthenticate, Version: int16(version), CorrelationID: -2, ClientID: id}
+			length := string([]byte{byte(len(id) >> 8), byte(len(id))})
+			if id == nil {
+				length = "\xff\xff"
 			}
-			for room := len(id); room < len(id)+25; room++ {
-				dst := append(bytes.Repeat([]byte{0xee}, 6+room)[:0:6+room], "before"...)
-				if got, err := fastcodec.AppendRequest(dst, &h, &fastcodec.Raw{'b', 'o', 'd', 'y'}); !bytes.Equal(got, want) || (err == nil) != (wantErr == nil) {
+			want := frameOf("\x00\x24\x00", string(rune(version)), "\xff\xff\xff\xfe", length, string(id), rest)
+			var wantErr error
+			if len(id) > fastcodec.MaxString {
+				want, wantErr = "", fastcodec.ErrTooLong
+			}
+			for _, room := range []int{0, len(id) + 14, len(id) + 15, 127, 128, 129, len(id) + 500} {
+				if got, err := fastcodec.AppendRequest(dirty(room), &h, body); string(got) != "before"+want || !errors.Is(err, wantErr) {
 					t.Fatalf("v%d, id of %d bytes, room for %d: %.50x, %v; want %.50x", version, len(id), room, got, err, want)
 				}
 			}
+			e.Reset()
+			err := errors.Join(e.Request(&h, body), e.Request(&h, body))
+			if string(e.Bytes()) != want+want || !errors.Is(err, wantErr) {
+				t.Fatalf("v%d, id of %d bytes, Encoder: %.50x, %v; want %.50x", version, len(id), e.Bytes(), err, want)
+			}
+		}
+	}
+}
+
+func TestResponseFramesDontDependOnTheCapacity(t *testing.T) {
+	for version, want := range map[int16]string{8: frameOf("\xff\xff\xff\xfe", "body"), 9: frameOf("\xff\xff\xff\xfe\x00", "body")} {
+		h := fastcodec.ResponseHeaderData{Key: fastcodec.Metadata, Version: version, CorrelationID: -2}
+		for room := range 16 {
+			if got, err := fastcodec.AppendResponse(dirty(room), &h, new(fastcodec.Raw("body"))); string(got) != "before"+want || err != nil {
+				t.Errorf("v%d, room for %d: %x, %v; want %x", version, room, got, err, want)
+			}
+		}
+	}
+}
+
+// Each size is written more than once, since the Encoder learns from the first frame of a size.
+func TestEncoderWritesGeneratedBodiesThatGrowOrFail(t *testing.T) {
+	e, want := fastcodec.Encoder{Class: fastcodec.Medium}, ""
+	defer e.Release()
+	request := fastcodec.RequestHeaderData{Key: fastcodec.SaslAuthenticate, CorrelationID: 7}
+	response := fastcodec.ResponseHeaderData{Key: fastcodec.SaslAuthenticate, CorrelationID: 7}
+	tags := []fastcodec.Tag{{Number: 1}} // version 0 can't carry them
+	for _, size := range []int{0, 0, 10, 5, 300, 300, 2000, 10, 70_000, 10, 10} {
+		token := bytes.Repeat([]byte{byte(size)}, size)
+		err := errors.Join(
+			e.Request(&request, &saslauthenticate.RequestData{AuthBytes: token}),
+			e.Response(&response, &saslauthenticate.ResponseData{AuthBytes: token}))
+		if err != nil {
+			t.Fatal(err)
+		}
+		want += frameOf("\x00\x24\x00\x00\x00\x00\x00\x07\xff\xff", frameOf(string(token)))
+		want += frameOf("\x00\x00\x00\x07", "\x00\x00\xff\xff", frameOf(string(token)))
+		for _, err := range []error{
+			e.Request(&request, &saslauthenticate.RequestData{AuthBytes: token, UnknownTags: tags}),
+			e.Response(&response, &saslauthenticate.ResponseData{AuthBytes: token, UnknownTags: tags}),
+		} {
+			if !errors.Is(err, fastcodec.ErrTagsNotSupported) {
+				t.Errorf("%d bytes with tags: %v", size, err)
+			}
+		}
+		if string(e.Bytes()) != want {
+			t.Fatalf("after tokens of %d bytes: %d bytes that differ from the %d expected", size, len(e.Bytes()), len(want))
 		}
 	}
 }

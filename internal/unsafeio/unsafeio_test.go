@@ -24,3 +24,18 @@ func TestString(t *testing.T) {
 }
 
 var sink int
+
+func TestTypeOf(t *testing.T) {
+	values := []any{nil, 1, int32(1), new(int), new(int32), "a"}
+	others := []any{nil, 2, int32(2), (*int)(nil), new(int32), "b"}
+	for i, x := range values {
+		for j, y := range others {
+			if same := TypeOf(x) == TypeOf(y); same != (i == j) {
+				t.Errorf("%T and %T have the same number: %v", x, y, same)
+			}
+		}
+	}
+	if TypeOf(nil) != 0 {
+		t.Error("nil has a type")
+	}
+}
