@@ -10,21 +10,32 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/life"
 )
 
-// readAhead is the size of a Reader's own buffer, which is all that an idle connection
-// holds. A frame gets a buffer of its own when it has arrived here whole or has filled
-// this one.
-const readAhead = 4096
+const (
+	// readAhead is the size of a Reader's own buffer, which is all that an idle connection holds.
+	readAhead = 4096
+	// maxReadAhead is the size of the largest buffer that a Reader borrows to read ahead.
+	maxReadAhead = 64 << 10
+	// maxQueued is the size of the largest frame that is read ahead whole. Larger ones are read
+	// directly into their buffer, since a copy would cost more than the system call that it saves.
+	maxQueued = maxReadAhead / 2
+)
 
 // Reader reads frames from a stream. It is for one goroutine; the frames may be passed to
 // others.
+//
+// A Reader reads ahead into a buffer of 4 KiB, which is all that it holds while it waits between
+// frames. While frames queue up, it borrows a larger buffer from a pool: at most 64 KiB, and at
+// most twice the bytes that it has had buffered at once.
 type Reader struct {
 	r      io.Reader
 	limits Limits
 	err    error // the stream can't be read any further
 
-	// Bytes that were read and belong to no frame yet.
-	ahead      [readAhead]byte
+	// The bytes that were read and belong to no frame yet are ahead()[start:end].
+	own        [readAhead]byte
+	borrowed   *buffer // replaces own unless it is nil
 	start, end int
+	most       int // the largest number of such bytes so far
 
 	// The frame that is being read: the size of its payload, or -1 between frames, and the
 	// buffer, once it has one.
@@ -48,7 +59,8 @@ func (x *Reader) Reset(r io.Reader) {
 		x.buf.free()
 	}
 	x.r, x.err = r, nil
-	x.start, x.end, x.largest = 0, 0, 0
+	x.start, x.end, x.most, x.largest = 0, 0, 0, 0
+	x.moveTo(nil)
 	x.size, x.buf = -1, nil
 }
 
@@ -59,18 +71,18 @@ func (x *Reader) Reset(r io.Reader) {
 // then keeps returning them. Other errors are those of the stream. If one is temporary, as
 // a deadline is, call Next again: it continues where it stopped.
 //
-// Next never allocates by the size that a prefix claims: a new buffer has at most twice the
-// bytes received of its frame, or 64. To save copying, a frame may start in a spare buffer from
+// Next never allocates by the size that a prefix claims: a frame's new buffer has at most twice
+// the bytes received of it, or 64. To save copying, a frame may start in a spare buffer from
 // the pool, of at most twice the largest frame that the stream has delivered whole.
 func (x *Reader) Next() (Frame, error) {
 	if x.err != nil {
 		return Frame{}, x.err
 	}
 	if x.size < 0 {
-		if err := x.fill(SizePrefix, false); err != nil {
+		if err := x.fill(SizePrefix); err != nil {
 			return Frame{}, err
 		}
-		size, err := x.limits.frameSize(binary.BigEndian.Uint32(x.ahead[x.start:]))
+		size, err := x.limits.frameSize(binary.BigEndian.Uint32(x.buffered()))
 		if err != nil {
 			x.err = err
 			return Frame{}, err
@@ -79,7 +91,11 @@ func (x *Reader) Next() (Frame, error) {
 		x.size = size
 	}
 	if x.buf == nil {
-		if err := x.fill(min(x.size, readAhead-SizePrefix), true); err != nil {
+		first := x.size
+		if first > maxQueued {
+			first = readAhead - SizePrefix
+		}
+		if err := x.fill(first); err != nil {
 			return Frame{}, err
 		}
 		have := min(x.size, x.end-x.start)
@@ -89,8 +105,11 @@ func (x *Reader) Next() (Frame, error) {
 		if x.buf == nil {
 			x.buf = newBuffer(have)
 		}
-		x.buf.b = append(x.buf.b, x.ahead[x.start:x.start+have]...)
+		x.buf.b = append(x.buf.b, x.buffered()[:have]...)
 		x.start += have
+		if x.borrowed != nil && x.start == x.end {
+			x.moveTo(nil)
+		}
 	}
 	for len(x.buf.b) < x.size {
 		if len(x.buf.b) == cap(x.buf.b) {
@@ -110,27 +129,68 @@ func (x *Reader) Next() (Frame, error) {
 	return f, nil
 }
 
-// fill reads until n bytes are ahead, at most readAhead. inside tells that a frame has
-// begun.
-func (x *Reader) fill(n int, inside bool) error {
-	if x.end-x.start >= n {
-		return nil
+// Ready reports whether Next would return a frame without reading from the stream. It never reads.
+//
+// A server that holds its responses back while Ready is true answers queued requests with one
+// write. Ready is false if Next would return an error.
+func (x *Reader) Ready() bool {
+	b := x.buffered()
+	if x.size >= 0 || len(b) < SizePrefix {
+		return false
 	}
-	if x.start > 0 {
-		x.end = copy(x.ahead[:], x.ahead[x.start:x.end])
-		x.start = 0
+	size, err := x.limits.frameSize(binary.BigEndian.Uint32(b))
+	return err == nil && size <= len(b)-SizePrefix
+}
+
+// ahead returns the buffer that the Reader reads ahead into.
+func (x *Reader) ahead() []byte {
+	if x.borrowed != nil {
+		return x.borrowed.b[:cap(x.borrowed.b)]
 	}
-	for x.end < n {
-		m, err := x.read(x.ahead[x.end:])
+	return x.own[:]
+}
+
+// buffered returns the bytes that were read ahead.
+func (x *Reader) buffered() []byte { return x.ahead()[x.start:x.end] }
+
+// fill reads until n bytes are buffered. n is at most maxQueued.
+func (x *Reader) fill(n int) error {
+	for x.end-x.start < n {
+		x.makeRoom()
+		m, err := x.read(x.ahead()[x.end:])
 		x.end += m
+		x.most = max(x.most, x.end)
 		if err != nil && x.end < n {
-			if inside || x.end > 0 {
+			if x.size >= 0 || x.end > 0 {
 				err = endInside(err)
 			}
 			return err
 		}
 	}
 	return nil
+}
+
+// makeRoom chooses the buffer for the next read, and moves the buffered bytes to its start.
+func (x *Reader) makeRoom() {
+	switch {
+	case x.size < 0: // between frames, the read may wait for a long time
+		x.moveTo(nil)
+	case x.end == len(x.ahead()): // the last read filled the buffer, so more bytes are probably waiting
+		x.moveTo(newBuffer(min(x.most+1, maxReadAhead))) // the next power of two
+	case x.start > 0:
+		x.start, x.end = 0, copy(x.ahead(), x.buffered())
+	}
+}
+
+// moveTo moves the buffered bytes to the start of b, or of the Reader's own buffer if b is nil.
+// It frees the buffer that was borrowed before.
+func (x *Reader) moveTo(b *buffer) {
+	old, rest := x.borrowed, x.buffered()
+	x.borrowed = b
+	x.start, x.end = 0, copy(x.ahead(), rest)
+	if old != nil {
+		old.free()
+	}
 }
 
 // read reads at least one byte, or returns an error.

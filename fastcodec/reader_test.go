@@ -2,9 +2,12 @@ package fastcodec
 
 import (
 	"bytes"
+	"errors"
 	"io"
+	"slices"
 	"sync"
 	"testing"
+	"testing/iotest"
 )
 
 func TestFrameStartsInASpareBufferOnlyOfASizeThatTheStreamDelivered(t *testing.T) {
@@ -38,6 +41,107 @@ func TestFrameStartsInASpareBufferOnlyOfASizeThatTheStreamDelivered(t *testing.T
 		}
 		if _, err := r.Next(); err != io.ErrUnexpectedEOF || cap(r.buf.b) != c.want {
 			t.Errorf("%s: %v with a buffer of %d bytes, want %d", c.name, err, cap(r.buf.b), c.want)
+		}
+	}
+}
+
+// spy notes the size of the buffer in each Read.
+type spy struct {
+	r     io.Reader
+	sizes []int
+}
+
+func (s *spy) Read(p []byte) (int, error) {
+	s.sizes = append(s.sizes, len(p))
+	return s.r.Read(p)
+}
+
+// expectFrames reads and releases a frame for each payload.
+func expectFrames(t *testing.T, r *Reader, payloads [][]byte) {
+	t.Helper()
+	for i, want := range payloads {
+		f, err := r.Next()
+		if err != nil || !bytes.Equal(f.Payload(), want) {
+			t.Fatalf("frame %d of %d bytes differs; error %v", i, len(want), err)
+		}
+		f.Release()
+	}
+}
+
+func TestQueuedFramesTakeFewReads(t *testing.T) {
+	for _, c := range []struct{ size, frames, reads int }{{300, 2000, 30}, {7000, 200, 60}, {32 << 10, 20, 30}} {
+		b, payloads := stream(slices.Repeat([]int{c.size}, c.frames)...)
+		s := &spy{r: bytes.NewReader(b)}
+		r := NewReader(s, Limits{})
+		expectFrames(t, r, payloads)
+		if len(s.sizes) > c.reads || slices.Max(s.sizes) > 64<<10 {
+			t.Errorf("%d frames of %d bytes: reads of %d", c.frames, c.size, s.sizes)
+		}
+		if r.borrowed != nil {
+			t.Errorf("%d frames of %d bytes: the Reader keeps a buffer after the last one", c.frames, c.size)
+		}
+	}
+}
+
+func TestReaderWaitsBetweenFramesInItsOwnBuffer(t *testing.T) {
+	b, payloads := stream(slices.Repeat([]int{7000}, 30)...)
+	for begun := range SizePrefix {
+		r := NewReader(io.MultiReader(bytes.NewReader(append(b, make([]byte, begun)...)), iotest.ErrReader(iotest.ErrTimeout)), Limits{})
+		expectFrames(t, r, payloads)
+		if _, err := r.Next(); err != iotest.ErrTimeout || r.borrowed != nil {
+			t.Errorf("%d bytes of the next size: error %v, keeps a buffer: %v", begun, err, r.borrowed != nil)
+		}
+	}
+}
+
+func TestReaderBorrowsOnlyByWhatHasArrived(t *testing.T) {
+	queue, payloads := stream(slices.Repeat([]int{7000}, 30)...)
+	claim, _ := stream(32 << 10)
+	r := NewReader(nil, Limits{})
+	for _, c := range []struct{ arrived, borrowed int }{{4, 0}, {4095, 0}, {4096, 8192}, {8195, 8192}, {8196, 16384}, {32771, 32768}} {
+		r.Reset(bytes.NewReader(queue)) // what an earlier stream has delivered doesn't count
+		expectFrames(t, r, payloads[:20])
+		r.Reset(bytes.NewReader(claim[:c.arrived]))
+		if r.borrowed != nil || r.Ready() {
+			t.Fatal("Reset keeps what was read ahead")
+		}
+		if _, err := r.Next(); err != io.ErrUnexpectedEOF {
+			t.Fatal(err)
+		}
+		if got := len(r.ahead()); got != max(c.borrowed, 4096) {
+			t.Errorf("a buffer of %d bytes after %d bytes, want %d", got, c.arrived, c.borrowed)
+		}
+	}
+}
+
+func TestReady(t *testing.T) {
+	for _, c := range []struct {
+		name, queued string
+		want         bool
+		next         error
+	}{
+		{"nothing", "", false, io.EOF},
+		{"a part of a size", "\x00\x00\x00", false, io.ErrUnexpectedEOF},
+		{"an empty frame", "\x00\x00\x00\x00", true, nil},
+		{"a part of a frame", "\x00\x00\x00\x02a", false, io.ErrUnexpectedEOF},
+		{"a frame", "\x00\x00\x00\x02ab", true, nil},
+		{"a frame and more", "\x00\x00\x00\x02abc", true, nil},
+		{"a part that looks like a frame", "\x00\x00\x00\x05\x00\x00\x00\x00", false, io.ErrUnexpectedEOF},
+		{"a frame at the limit", "\x00\x00\x00\x05abcde", true, nil},
+		{"a frame above the limit", "\x00\x00\x00\x06abcdef", false, ErrFrameSize},
+		{"a negative size", "\xff\xff\xff\xffabc", false, ErrFrameSize},
+	} {
+		s := &spy{r: bytes.NewReader([]byte("\x00\x00\x00\x01x" + c.queued))}
+		r := NewReader(s, Limits{Frame: 5})
+		if r.Ready() {
+			t.Errorf("%s: ready before the first read", c.name)
+		}
+		expectFrames(t, r, [][]byte{[]byte("x")})
+		if got := r.Ready(); got != c.want || len(s.sizes) != 1 {
+			t.Errorf("%s: Ready is %v after %d reads", c.name, got, len(s.sizes))
+		}
+		if _, err := r.Next(); !errors.Is(err, c.next) || c.want && len(s.sizes) != 1 || r.Ready() {
+			t.Errorf("%s: Next returns %v after %d reads, and Ready is then %v", c.name, err, len(s.sizes), r.Ready())
 		}
 	}
 }
