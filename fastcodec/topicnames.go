@@ -60,8 +60,8 @@ func (t *TopicNames) Lookup(id UUID) (name string, ok bool) {
 
 // Name returns the name of a topic as a string. name and id are what a message has of the
 // topic: older versions have only the name, newer ones only the id. If the id is unknown,
-// Name returns its text, as UUID.Base64 does, so that unknown topics can be told apart; use
-// Lookup if you must not mistake it for a name. Name allocates only for new names and ids.
+// Name returns its text, as UUID.Base64 does, so that unknown topics can be told apart. A rule
+// about names must use Lookup, or it misses such topics. Name allocates only for new names and ids.
 func (t *TopicNames) Name(name []byte, id UUID) string {
 	if len(name) == 0 {
 		if id.IsZero() {

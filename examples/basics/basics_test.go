@@ -3,6 +3,7 @@ package basics
 import (
 	"bytes"
 	"context"
+	"encoding/binary"
 	"encoding/hex"
 	"errors"
 	"fmt"
@@ -101,7 +102,7 @@ func TestPageShowsTheRequestAndAnError(t *testing.T) {
 	if !bytes.Equal(shown, sent.Bytes()) {
 		t.Fatalf("the page shows\n% x, but Ask sends\n% x", shown, sent.Bytes())
 	}
-	err := newServer().handle(shown[fastcodec.SizePrefix:29])
+	err := newServer().handle(new(fastcodec.Encoder), shown[fastcodec.SizePrefix:29])
 	if !errors.Is(err, fastcodec.ErrShort) || !strings.Contains(read(page), "\n"+err.Error()+"\n") {
 		t.Errorf("the page lacks %q", err)
 	}
@@ -163,6 +164,112 @@ func TestServerAnswersTheClient(t *testing.T) {
 	if len(p) != 2 || p[0].LeaderID() != 3 || p[1].ErrorCode() != fastcodec.CodeUnknownTopicOrPartition {
 		t.Errorf("% x", resp.Body())
 	}
+}
+
+// recorded is a client that has sent all its requests. It notes the server's reads and writes.
+type recorded struct {
+	requests []io.Reader // one per read
+	writes   [][]byte
+	waited   []int // the number of writes before each read
+	failure  error // of Write
+}
+
+func (c *recorded) Read(p []byte) (int, error) {
+	c.waited = append(c.waited, len(c.writes))
+	return io.MultiReader(c.requests...).Read(p)
+}
+
+func (c *recorded) Write(p []byte) (int, error) {
+	c.writes = append(c.writes, bytes.Clone(p))
+	return len(p), c.failure
+}
+
+// asked returns requests with the correlation ids 0 to n-1.
+func asked(n int32) []byte {
+	var b bytes.Buffer
+	for id := range n {
+		check(Ask(&b, new(describequorum.RequestData), 2, id))
+	}
+	return b.Bytes()
+}
+
+// answered returns the number of responses in each write, and checks their order.
+func answered(t *testing.T, writes [][]byte) (counts []int) {
+	t.Helper()
+	next := uint32(0)
+	for _, b := range writes {
+		n := 0
+		for ; len(b) > 0; n++ {
+			if id := binary.BigEndian.Uint32(b[4:]); id != next {
+				t.Fatalf("response %d has the correlation id %d", next, id)
+			}
+			b = b[4+binary.BigEndian.Uint32(b):]
+			next++
+		}
+		counts = append(counts, n)
+	}
+	return counts
+}
+
+func TestServerSendsWhatItHasBeforeItWaitsOrEnds(t *testing.T) {
+	three := asked(3)
+	for _, c := range []struct {
+		name           string
+		reads          []string
+		counts, waited []int
+		err            error
+	}{
+		{"three at once", []string{string(three)}, []int{3}, []int{0, 1}, io.EOF},
+		{"the third in two parts", []string{string(three[:100]), string(three[100:])}, []int{2, 1}, []int{0, 1, 2}, io.EOF},
+		{"then a bad request", []string{string(three) + "\x00\x00\x00\x01x" + string(three)}, []int{3}, []int{0}, fastcodec.ErrShort},
+		{"then a bad size", []string{string(three) + "\xff\xff\xff\xff"}, []int{3}, []int{0}, fastcodec.ErrFrameSize},
+		{"only a bad request", []string{"\x00\x00\x00\x01x"}, nil, []int{0}, fastcodec.ErrShort},
+	} {
+		var conn recorded
+		for _, piece := range c.reads {
+			conn.requests = append(conn.requests, strings.NewReader(piece))
+		}
+		err := newServer().Serve(&conn)
+		if counts := answered(t, conn.writes); !errors.Is(err, c.err) || !slices.Equal(counts, c.counts) || !slices.Equal(conn.waited, c.waited) {
+			t.Errorf("%s: responses per write %v, writes before each read %v, error %v", c.name, counts, conn.waited, err)
+		}
+	}
+	conn := recorded{requests: []io.Reader{bytes.NewReader(three)}, failure: io.ErrClosedPipe}
+	if err := newServer().Serve(&conn); !errors.Is(err, io.ErrClosedPipe) {
+		t.Errorf("after a failed write: %v", err)
+	}
+}
+
+func TestServerHoldsBackOnlySomeKilobytes(t *testing.T) {
+	conn := recorded{requests: []io.Reader{bytes.NewReader(asked(5000))}}
+	if err := newServer().Serve(&conn); err != io.EOF {
+		t.Fatal(err)
+	}
+	total := 0
+	for i, n := range answered(t, conn.writes) {
+		total += n
+		if size := len(conn.writes[i]); size > 17<<10 {
+			t.Errorf("a write of %d bytes", size)
+		}
+	}
+	if total != 5000 || len(conn.writes) > 100 {
+		t.Errorf("%d responses in %d writes", total, len(conn.writes))
+	}
+}
+
+func TestLargeRequestsAllocateNothing(t *testing.T) {
+	var req describequorum.RequestData
+	req.AddPartition(topic, 0)
+	req.UnknownTags = []fastcodec.Tag{{Number: 9, Data: make([]byte, 200_000)}}
+	request := must(fastcodec.AppendRequest(nil, &fastcodec.RequestHeaderData{Key: fastcodec.DescribeQuorum}, &req))
+	conn, serverConn := net.Pipe()
+	defer conn.Close()
+	go newServer().Serve(serverConn)
+	frames := fastcodec.NewReader(conn, fastcodec.Limits{})
+	noAllocations(t, func() {
+		must(conn.Write(request))
+		must(frames.Next()).Release()
+	})
 }
 
 func TestAppendPatchedEqualsAppendResponse(t *testing.T) {

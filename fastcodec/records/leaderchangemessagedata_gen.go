@@ -126,8 +126,10 @@ func (x *LeaderChangeMessageData) resetMemory() *memoryLeaderChangeMessage {
 		x.mem = []memoryLeaderChangeMessage{{owner: x}}[:0]
 		mem = encode.Hidden(x.mem)
 	}
+	if mem.common.Parsed {
+		clear(mem.slabLeaderChangeMessageVoter.Used)
+	}
 	mem.common.Reset()
-	clear(mem.slabLeaderChangeMessageVoter.Used)
 	mem.slabLeaderChangeMessageVoter.Used, mem.slabLeaderChangeMessageVoter.Old, mem.slabLeaderChangeMessageVoter.Gaps = mem.slabLeaderChangeMessageVoter.Used[:0], nil, 0
 	return mem
 }

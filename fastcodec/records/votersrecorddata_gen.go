@@ -164,8 +164,10 @@ func (x *VotersRecordData) resetMemory() *memoryVotersRecord {
 		x.mem = []memoryVotersRecord{{owner: x}}[:0]
 		mem = encode.Hidden(x.mem)
 	}
+	if mem.common.Parsed {
+		clear(mem.slabVotersRecordVoter.Used)
+	}
 	mem.common.Reset()
-	clear(mem.slabVotersRecordVoter.Used)
 	mem.slabVotersRecordVoter.Used, mem.slabVotersRecordVoter.Old, mem.slabVotersRecordVoter.Gaps = mem.slabVotersRecordVoter.Used[:0], nil, 0
 	clear(mem.slabVotersRecordEndpoint.Used)
 	mem.slabVotersRecordEndpoint.Used, mem.slabVotersRecordEndpoint.Old, mem.slabVotersRecordEndpoint.Gaps = mem.slabVotersRecordEndpoint.Used[:0], nil, 0
