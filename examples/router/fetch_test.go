@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/api/apiversions"
 	"github.com/kafkawire/kafkawire/fastcodec/api/fetch"
 	"github.com/kafkawire/kafkawire/fastcodec/client"
 )
@@ -229,4 +230,54 @@ func TestFetchSessionsAreDeclined(t *testing.T) {
 			t.Errorf("epoch %d: got %v and session %d, want %v and 0", epoch, resp.ErrorCode(), resp.SessionID(), want)
 		}
 	}
+}
+
+// expectEnd fetches the first topic, and checks that partition 0 has no error, and end as its high
+// watermark and last stable offset.
+func (m *mock) expectEnd(when string, c *client.Conn, end int64) {
+	m.t.Helper()
+	var resp fetch.Response
+	check(c.Do(background, fetchAll(m.topics[0]), &resp))
+	for p := range resp.Partitions() {
+		if p.Partition() != 0 {
+			continue
+		}
+		if p.ErrorCode() != none || p.HighWatermark() != end || p.LastStableOffset() != end {
+			m.t.Errorf("%s: got %v and the offsets %d and %d, want %d", when, p.ErrorCode(), p.HighWatermark(), p.LastStableOffset(), end)
+		}
+		return
+	}
+	m.t.Errorf("%s: partition 0 is missing", when)
+}
+
+// A consumer that resumes at an old high watermark would take it for the end of the partition.
+func TestThrottlingBrokerGetsNoOldWatermark(t *testing.T) {
+	m := newMock(t, patient)
+	c := m.dial()
+	m.store(0, "read")
+	m.expectEnd("at first", c, 4)
+	m.store(0, "more")
+	m.locked(func() { m.refusal = &fetch.ResponseData{ThrottleTimeMs: 100} })
+	m.expectEnd("on the same connection", c, -1)
+	m.expectEnd("on a new connection", m.dial(), -1)
+}
+
+func TestFirstFetchDoesNotWaitForAFrozenBroker(t *testing.T) {
+	t.Parallel()
+	m := newMock(t, timeouts{response: time.Minute, records: hasty.records, next: time.Minute})
+	m.freeze(0)
+	m.expectEnd("frozen", m.dial(), -1)
+}
+
+// Without these versions, librdkafka produces magic 0, or doesn't use zstd.
+func TestFetchIsOfferedFromVersion4To10(t *testing.T) {
+	c := newMock(t, patient).dial()
+	var resp apiversions.Response
+	check(c.DoVersion(background, 0, new(apiversions.RequestData), &resp))
+	for api := range resp.APIKeys().All() {
+		if api.APIKey() == fastcodec.Fetch && api.MinVersion() <= 4 && api.MaxVersion() >= 10 {
+			return
+		}
+	}
+	t.Error("the router doesn't offer Fetch v4 to v10")
 }
