@@ -27,7 +27,7 @@ jobs:
       - run: .ci/run
       - name: Keep failing inputs
         if: failure()
-        uses: actions/upload-artifact@v4
+        uses: actions/upload-artifact@v6
         with:
           name: fuzz-inputs
           path: "**/testdata/fuzz/"
