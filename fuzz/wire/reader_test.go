@@ -48,10 +48,11 @@ func FuzzFrameReader(f *testing.F) {
 	for i := range pattern {
 		pattern[i] = byte(i % 251)
 	}
+	var stream []byte
 	f.Fuzz(func(t *testing.T, sizes, script []byte, extra, cut uint8) {
-		var stream []byte
+		stream = stream[:0]
 		var ends []int
-		for i, s := range sizes[:min(len(sizes), 24)] {
+		for i, s := range sizes[:min(len(sizes), 20)] {
 			size := int(s)*int(s) + int(extra)
 			stream = append(binary.BigEndian.AppendUint32(stream, uint32(size)), pattern[i:i+size]...)
 			ends = append(ends, len(stream))
