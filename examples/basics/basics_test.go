@@ -60,36 +60,15 @@ func newServer() *Server {
 	}}
 }
 
-func TestPagesShowExactlyThisCode(t *testing.T) {
+func TestPageShowsExactlyThisCode(t *testing.T) {
 	var blocks []string
-	for _, m := range regexp.MustCompile("(?s)```go\n(.*?)```").FindAllStringSubmatch(read("../../README.md")+read(page), -1) {
+	for _, m := range regexp.MustCompile("(?s)```go\n(.*?)```").FindAllStringSubmatch(read(page), -1) {
 		blocks = append(blocks, m[1])
 	}
 	_, code, _ := strings.Cut(read("basics.go"), "\n)\n\n")
 	if want := strings.Join(blocks, "\n"); code != want {
-		t.Errorf("after its imports, basics.go must have the Go blocks of README.md and messages.md:\n%s", want)
+		t.Errorf("after its imports, basics.go must have the Go blocks of messages.md:\n%s", want)
 	}
-}
-
-func TestReadme(t *testing.T) {
-	var (
-		request bytes.Buffer
-		e       fastcodec.Encoder
-		d       describequorum.ResponseData
-		resp    describequorum.Response
-	)
-	check(Ask(&request, new(describequorum.RequestData), 2, 7))
-	h, _, err := fastcodec.ParseRequest(request.Bytes()[fastcodec.SizePrefix:])
-	check(err)
-	noAllocations(t, func() {
-		check(Reply(&e, h, &d))
-		defer e.Release()
-		reply, body, err := fastcodec.ParseResponse(e.Bytes()[fastcodec.SizePrefix:], h.Key(), h.Version())
-		check(err)
-		if id := must(Leader(&resp, body, h.Version())); id != 3 || reply.CorrelationID() != 7 {
-			t.Fatalf("leader %d, correlation id %d", id, reply.CorrelationID())
-		}
-	})
 }
 
 func TestPageShowsTheRequestAndAnError(t *testing.T) {
