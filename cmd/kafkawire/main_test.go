@@ -311,11 +311,14 @@ func glob(t *testing.T, pattern string) []string {
 	return files
 }
 
-// TestReplayOfEmbeddedCaptures: the command without arguments.
+// replaySummary matches the summary of the embedded captures.
+var replaySummary = `^\nDecoded 2404 recorded frames and encoded them again: 0 differ\.\nPer frame: 0 allocations, [1-9]\d* ns to decode.*\n` +
+	`The recordings use 67 of the \d+ APIs .*\n` +
+	`Verified 419 of 419 record batches and built the 303 uncompressed ones again,\nusing ` + vector.InUse().String() + `: 303 are equal\.\n`
+
 func TestReplayOfEmbeddedCaptures(t *testing.T) {
-	code, out, err := kafkawire("")
-	summary := regexp.MustCompile(`^\nDecoded 2404 recorded frames of \d+ Kafka APIs.*: 0 differ.*\nPer frame: 0 allocations, [1-9]\d* ns to decode.*\n` +
-		`Verified 419 of 419 record batches and built the 303 uncompressed ones again, using ` + vector.InUse().String() + `: 303 are equal.\nTry next: .*\n$`)
+	code, out, err := kafkawire("", "replay")
+	summary := regexp.MustCompile(replaySummary + `$`)
 	if code != 0 || !summary.MatchString(err) {
 		t.Fatalf("exit %d, stderr %q", code, err)
 	}

@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"unicode/utf8"
 )
@@ -30,6 +31,16 @@ func (t *table) add(cells ...string) { t.rows = append(t.rows, cells) }
 
 // rule adds a line above the next row.
 func (t *table) rule() { t.rules = append(t.rules, len(t.rows)) }
+
+// omit empties the columns with the given heads, so that write leaves them out.
+func (t *table) omit(heads ...string) {
+	for _, head := range heads {
+		c := slices.Index(t.rows[0], head)
+		for _, row := range t.rows {
+			row[c] = ""
+		}
+	}
+}
 
 // write prints the table without its empty columns.
 func (t *table) write(w io.Writer) {
