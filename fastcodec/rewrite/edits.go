@@ -179,7 +179,8 @@ type Versions struct {
 	// Clients are offered only versions whose requests have no topic ids, such as Produce and
 	// Fetch up to 12. Requests and responses of other versions are errors (ErrRefused). So are
 	// unknown APIs (fastcodec.ErrUnknownAPI). Metadata and ConsumerGroupHeartbeat keep all their
-	// versions. ShareFetch has none left, so share consumers fail.
+	// versions. ShareFetch has none left, and ShareGroupHeartbeat is hidden with it, so share
+	// consumers fail with their error for a missing API.
 	//
 	// Package proxy looks ids up, and doesn't need NamesOnly. There it works as a Range does.
 	NamesOnly bool

@@ -25,6 +25,7 @@ var idsFrom = map[fastcodec.APIKey]int16{
 	fastcodec.TxnOffsetCommit:            6,
 	fastcodec.AlterPartition:             2,
 	fastcodec.AssignReplicasToDirs:       0,
+	fastcodec.ShareGroupHeartbeat:        0, // without ShareFetch, Java would join its group and wait in silence
 	fastcodec.ShareFetch:                 0,
 	fastcodec.ShareAcknowledge:           0,
 	fastcodec.InitializeShareGroupState:  0,
@@ -53,7 +54,7 @@ func TestVersionsWithTopicIDsAreThoseOfKafka(t *testing.T) {
 		if _, err := fmt.Sscan(row["api_key"]+" "+row["version"], (*int16)(&key), &version); err != nil {
 			t.Fatal(err)
 		}
-		hasID := false
+		hasID := key == fastcodec.ShareGroupHeartbeat // in its assignments
 		for _, field := range uuids.FindAllStringSubmatch(row["layout"], -1) {
 			hasID = hasID || !noTopic.MatchString(field[1])
 		}

@@ -19,9 +19,12 @@ func Narrow(key fastcodec.APIKey, lowest, highest int16) (_, _ int16, ok bool) {
 	return lowest, highest, key.Known() && lowest <= highest
 }
 
-// firstWithIDs has, for each API, the first version whose requests can give a topic by its id.
+// firstWithIDs has, for each API, the first version whose requests can give a topic by its id, or
+// that is of no use without such requests.
 var firstWithIDs = sync.OnceValue(func() map[fastcodec.APIKey]int16 {
-	first := map[fastcodec.APIKey]int16{}
+	// ShareGroupHeartbeat has names, but only assigns topics for ShareFetch, which has ids. If it were
+	// offered alone, Java's share consumer would join its group and poll for ever, without an error.
+	first := map[fastcodec.APIKey]int16{fastcodec.ShareGroupHeartbeat: 0}
 	for key := range fastcodec.APIKeys() {
 		// The ids in these two reach no topic. A Metadata response has the name, to which edits
 		// apply. A heartbeat's ids only confirm an assignment, which comes from names.
