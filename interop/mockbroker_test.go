@@ -54,6 +54,12 @@ func TestMockBrokerAnswersAsKafka(t *testing.T) {
 			t.Errorf("%s v0 isn't advertised", key.Name())
 		}
 	}
+	// It sends magic 2 only if Fetch v4 is there, and zstd only with v10.
+	if !slices.ContainsFunc(versions.ApiKeys, func(k kmsg.ApiVersionsResponseApiKey) bool {
+		return k.ApiKey == kmsg.Fetch.Int16() && k.MinVersion <= 4 && k.MaxVersion >= 10
+	}) {
+		t.Error("Fetch v4 to v10 aren't advertised")
+	}
 
 	for timestamp, want := range map[int64][2]int64{now + 10: {0, now + 10}, now + 15: {1, now + 30}, now + 31: {-1, -1},
 		-1: {3, -1}, -2: {0, -1}, -3: {1, now + 30}, -4: {0, -1}, -5: {-1, -1}} {

@@ -29,14 +29,17 @@ func (x *interop) records() error {
 	begun, address := time.Now(), x.cluster.addresses(brokerPort)[0]
 	consumer := java(x.ctx, x.here, x.classpath, "org.apache.kafka.tools.consumer.ConsoleConsumer").Args
 	for dir, pkg := range map[string]string{filepath.Dir(x.here): "./fastcodec/records", x.here: "."} {
-		test := exec.CommandContext(x.ctx, "go", "test", "-count=1", "-v", "-run", "^TestBroker|^TestMockBrokerAnswersAsKafka", pkg)
+		test := exec.CommandContext(x.ctx, "go", "test", "-count=1", "-v", "-run", "^TestBroker|^TestMockBrokerAnswersAsKafka|^TestConsumersReadPastEmptiedBatches", pkg)
 		test.Dir = dir
 		test.Env = append(os.Environ(), "KAFKAWIRE_BROKER="+address, "KAFKAWIRE_CONSUMER="+strings.Join(consumer, " "))
+		if slices.Contains(x.clients, "librdkafka") {
+			test.Env = append(test.Env, "KAFKAWIRE_PYTHON="+x.python)
+		}
 		if out, err := test.CombinedOutput(); err != nil || bytes.Contains(out, []byte("--- SKIP")) {
 			return fmt.Errorf("go test %s: %v\n%s", pkg, err, out)
 		}
 	}
-	fmt.Printf("records: a broker answers as OpenProduced does, and the manual reads committed records as franz-go does, %.0f s\n", time.Since(begun).Seconds())
+	fmt.Printf("records: a broker answers as OpenProduced does, the manual reads committed records as franz-go does, and consumers read past emptied batches, %.0f s\n", time.Since(begun).Seconds())
 
 	want, produced, err := produceBuilt(x.ctx, address)
 	if err != nil {

@@ -7,7 +7,12 @@ from confluent_kafka import Consumer, TopicPartition
 
 def main(bootstrap: str, topic: str, count: int) -> None:
     consumer = Consumer(
-        {"bootstrap.servers": bootstrap, "group.id": topic, "check.crcs": True}
+        {
+            "bootstrap.servers": bootstrap,
+            "group.id": topic,
+            "check.crcs": True,
+            "enable.auto.commit": False,  # the broker may have no groups
+        }
     )
     consumer.assign([TopicPartition(topic, 0, 0)])
     for record in consumer.consume(count, 60):
