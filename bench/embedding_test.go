@@ -38,30 +38,6 @@ var embeddingJobs = []struct {
 	{"serve", true, serveFetch},
 }
 
-func benchmarkEmbedding(b *testing.B) {
-	for _, job := range embeddingJobs {
-		b.Run("input="+job.name, func(b *testing.B) {
-			// A branch predictor learns a few hundred exchanges. Large ones spend their time copying.
-			count, size, to := 4096, 200, io.Discard
-			if job.large {
-				count, size, to = 24, 64<<10, drainedSocket(b)
-			}
-			all, out := newExchanges(count, size), new(output)
-			ours, theirs := job.handlers(out)
-			in := input{item: "message", items: len(all), bytes: sameFrames(b, all, out, ours, theirs)}
-			out.to = to
-			pass := func(handle handler) func() {
-				return func() {
-					for i := range all {
-						handle(&all[i])
-					}
-				}
-			}
-			timeSides(b, in, withKmsg(pass(ours), pass(theirs)))
-		})
-	}
-}
-
 func TestEmbeddingJobsWriteTheBytesOfKmsg(t *testing.T) {
 	all := newExchanges(100, 200)
 	for _, job := range embeddingJobs {

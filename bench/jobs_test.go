@@ -2,8 +2,10 @@ package main
 
 import (
 	"encoding/binary"
+	"io"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -30,6 +32,59 @@ func BenchmarkJob(b *testing.B) {
 	compare(b, input{name: "segment", bytes: len(segment), item: "record", items: recordCount}, segmentSides(segment))
 
 	benchmarkEmbedding(b)
+}
+
+func benchmarkEmbedding(b *testing.B) {
+	for _, job := range embeddingJobs {
+		b.Run("input="+job.name, func(b *testing.B) {
+			// A branch predictor learns a few hundred exchanges. Large ones spend their time copying.
+			count, size, to := 4096, 200, io.Discard
+			if job.large {
+				count, size, to = 24, 64<<10, drainedSocket(b)
+			}
+			all, out := newExchanges(count, size), new(output)
+			ours, theirs := job.handlers(out)
+			var spent time.Duration
+			in := input{item: "message", items: len(all), bytes: sameFrames(b, all, out, ours, theirs), spent: &spent}
+			out.to = to
+			pass := func(handle handler) func() {
+				return func() {
+					for at := 0; at < len(all); at += 128 {
+						group := all[at:min(at+128, len(all))]
+						warmBodies(group, job.name)
+						start := time.Now()
+						for i := range group {
+							handle(&group[i])
+						}
+						spent += time.Since(start)
+					}
+				}
+			}
+			timeSides(b, in, withKmsg(pass(ours), pass(theirs)))
+		})
+	}
+}
+
+// warmBodies brings the input of split, merge or change into the cache, as reading it from a socket
+// would. The bodies of all exchanges don't fit there, so these jobs would otherwise time cache misses.
+func warmBodies(group []exchange, job string) {
+	read := func(bodies ...[]byte) {
+		for _, body := range bodies {
+			for i := 0; i < len(body); i += 32 {
+				sink += uint64(body[i])
+			}
+		}
+	}
+	for i := range group {
+		switch x := &group[i]; job {
+		case "split":
+			read(x.produce)
+		case "merge":
+			read(x.produced[:]...)
+		case "change":
+			read(x.fetch)
+		}
+	}
 }
 
 // findSides looks up the leader of the last partition of a topic in the middle.
