@@ -137,6 +137,9 @@ func (r *results) print(w io.Writer, slowest int) {
 	if len(rows) < len(r.rows) {
 		fmt.Fprintf(t, "%s\n\n", r.brokerTables())
 	}
+	if len(r.of("Server")) > 0 {
+		fmt.Fprintf(t, "%s\n\n", r.serverTable())
+	}
 	if len(r.sizes) > 0 {
 		fmt.Fprintf(t, "%s\n\n", r.sizeTable())
 	}

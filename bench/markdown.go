@@ -82,7 +82,7 @@ func (r *results) markdown() []byte {
 			jobs.set(x.title(), differenceColumn, x.difference())
 		case x.work == "Languages":
 			languages.set(x.input, x.peer, marked(x.ratio))
-		case x.work == "Broker", x.work == "Batches":
+		case x.work == "Broker", x.work == "Batches", x.work == "Server":
 		case x.work == "Rewrite":
 			rewrites.add(x)
 		case x.work == "Records" && compressedInput.MatchString(x.input):
@@ -101,11 +101,28 @@ func (r *results) markdown() []byte {
 	parts["compressedRecords"] = compressed.text("benchmark")
 	parts["plainBatches"], parts["smallBatches"], parts["batches"] = r.batchTables()
 	parts["sizes"] = r.sizeTable()
+	parts["servers"] = r.serverTable()
 	parts["origins"] = r.origins()
 	for _, n := range r.notes {
 		parts[n.topic] += "- " + n.text + "\n"
 	}
 	return []byte(os.Expand(reportText, func(name string) string { return strings.TrimSpace(cmp.Or(parts[name], r.config[name])) }))
+}
+
+// serverTable has a column per server. A cell has its CPU time or ratio, and its allocations.
+func (r *results) serverTable() string {
+	var t table
+	rows := r.of("Server")
+	for _, x := range rows {
+		t.set(x.input, kafkawire, fmt.Sprintf("%s (%.1f)", strings.TrimSuffix(x.time(), "/request"), x.allocated[0]))
+		t.set(x.input, x.peer, fmt.Sprintf("%s (%.1f)", marked(x.ratio), x.allocated[1]))
+	}
+	for _, x := range rows {
+		const name = "memory of an idle connection"
+		t.set(name, kafkawire, number(x.idle[0]/1000)+" KB")
+		t.set(name, x.peer, number(x.idle[1]/1000)+" KB")
+	}
+	return t.text("CPU per request (allocations)")
 }
 
 // brokerTables returns a table for each proxy that kafkawire's is compared with.

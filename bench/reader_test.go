@@ -27,7 +27,7 @@ func BenchmarkReader(b *testing.B) {
 			// A burst fits the buffers of the socket, so one goroutine can write it and then read it.
 			from, to := socketPair(b)
 			burst := randomFrames(c.count, c.size)
-			sides := readerSides(to, c.count, c.count > 1)
+			sides := []side{{kafkawire, readFrames(to, c.count)}, {"bufio", readFull(bufio.NewReader(to), c.count)}}
 			var reading time.Duration
 			for i, s := range sides {
 				sides[i].op = func() {
@@ -58,14 +58,6 @@ func BenchmarkReader(b *testing.B) {
 		sides := []side{{kafkawire, readFrames(stream(), 16)}, {"bufio", readFull(bufio.NewReader(stream()), 16)}}
 		timeSides(b, input{bytes: 16 * len(frame), item: "frame", items: 16}, sides)
 	})
-}
-
-func readerSides(r io.Reader, count int, pipelined bool) []side {
-	sides := []side{{kafkawire, readFrames(r, count)}, {"bufio", readFull(bufio.NewReader(r), count)}}
-	if pipelined {
-		sides = append(sides, side{"Reader on 64 KB", readFrames(bufio.NewReaderSize(r, 64<<10), count)})
-	}
-	return sides
 }
 
 // readFrames returns an operation that reads count frames with a Reader.

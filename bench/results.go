@@ -35,6 +35,8 @@ type row struct {
 	ratio         benchmath.Summary // theirs divided by ours, round by round
 	allocations   string            // of both, per item or else per operation, if they were counted
 	resident, p99 [2]float64        // of a proxy, ours and theirs, in MiB and ms
+	allocated     [2]float64        // the figures in allocations
+	idle          [2]float64        // the bytes of a server's idle connection, ours and theirs
 }
 
 // A note is a sentence among the raw results, in a line that benchstat ignores.
@@ -47,6 +49,7 @@ type series struct {
 	subject
 	codec, unit             string
 	costs, allocations, p99 []float64
+	idle                    []float64
 	resident, items         float64
 }
 
@@ -123,6 +126,9 @@ func (s *series) add(line *benchfmt.Result) {
 		s.p99 = append(s.p99, p99)
 		s.resident, _ = line.Value("resident-MiB")
 	}
+	if idle, ok := line.Value("idle-B"); ok {
+		s.idle = append(s.idle, idle)
+	}
 	if n, ok := line.Value("allocs/op"); ok {
 		s.allocations = append(s.allocations, n)
 		s.items, _ = line.Value("items/op")
@@ -134,9 +140,13 @@ func (r *results) compare(ours, theirs *series) row {
 	if len(ours.p99) > 0 && len(theirs.p99) > 0 {
 		x.resident, x.p99 = [2]float64{ours.resident, theirs.resident}, [2]float64{median(ours.p99).Center, median(theirs.p99).Center}
 	}
+	if len(ours.idle) > 0 && len(theirs.idle) > 0 {
+		x.idle = [2]float64{median(ours.idle).Center, median(theirs.idle).Center}
+	}
 	if len(ours.allocations) > 0 && len(theirs.allocations) > 0 {
 		items := max(ours.items, 1) // another checkout may not report them
-		x.allocations = count(median(ours.allocations).Center/items) + " vs " + count(median(theirs.allocations).Center/items)
+		x.allocated = [2]float64{median(ours.allocations).Center / items, median(theirs.allocations).Center / items}
+		x.allocations = count(x.allocated[0]) + " vs " + count(x.allocated[1])
 		if _, item, _ := strings.Cut(x.unit, "/"); item != "op" {
 			x.allocations += " per " + item
 		}

@@ -148,6 +148,20 @@ func TestBatchesHaveTablesOfRatiosAndOfSizes(t *testing.T) {
 	}
 }
 
+func TestServersHaveATableWithAColumnEach(t *testing.T) {
+	metrics := strings.NewReplacer("ns/record 0", "cpu-ns/request 9000 idle-B 0", "ns/record 75", "cpu-ns/request 70000 idle-B 75")
+	page := string(parsed(t, metrics.Replace(rounds("Server/input=a", 2)+rounds("Server/input=b", 0.5))).markdown())
+	const want = `| kafkawire | kmsg |
+|---|--:|--:|
+| a | 10.0 ns (0.0) | 2.00 ±0% (7.5) |
+| b | 10.0 ns (0.0) | *0.50* ±0% (7.5) |
+| memory of an idle connection | 9.00 KB | 70.0 KB |
+`
+	if !strings.Contains(page, want) || strings.Contains(page, "Server: a") {
+		t.Errorf("want only\n%sin\n%s", want, page)
+	}
+}
+
 func TestAnotherCheckoutJoinsTheRowsThatBothHave(t *testing.T) {
 	ours := rounds("Job/input=both", 2) + rounds("Job/input=new", 2)
 	theirs := strings.ReplaceAll(rounds("Job/input=both", 7)+rounds("Job/input=old", 7), " 10 ns/record 0", " 30 ns/record 0")
