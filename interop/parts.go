@@ -27,6 +27,7 @@ var parts = []part{
 	{"gateway", nodes, (*interop).gateway},
 	{"routerfigures", nodes, (*interop).routerFigures},
 	{"router", nodes, (*interop).router},
+	{"relay", nodes, (*interop).relayed},
 	{"plain", nodes, (*interop).plainRound},
 	{"shifted", nodes, (*interop).shiftedRound},
 	{"tls", nodes, (*interop).tlsRound},

@@ -1,0 +1,277 @@
+// A relay with its own sockets, in the steps of "Relay frames" in docs/embedding.md.
+
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"sync"
+
+	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/api/metadata"
+	"github.com/kafkawire/kafkawire/fastcodec/layout"
+	"github.com/kafkawire/kafkawire/fastcodec/rewrite"
+)
+
+const relayPort = 29800 // for clients to begin with; broker n has relayPort+n
+
+// A relay forwards frames through a Rewriter. It doesn't support SASL.
+type relay struct {
+	ctx      context.Context
+	cancel   context.CancelFunc
+	running  sync.WaitGroup
+	rewriter *rewrite.Rewriter
+	denied   func(topic string) bool // the relay's own rule, or nil
+	names    fastcodec.TopicNames
+
+	mu      sync.Mutex
+	brokers map[int32]string // the real address for each port
+	err     error            // of a port that couldn't be opened
+}
+
+// startRelay starts a relay that makes edits, and refuses requests for denied topics.
+func startRelay(ctx context.Context, bootstrap string, edits rewrite.Edits, denied func(string) bool) (*relay, error) {
+	r := &relay{denied: denied, brokers: map[int32]string{}}
+	edits.Endpoints.Response = func(e rewrite.Endpoint) ([]byte, int32) {
+		if e.Key != fastcodec.DescribeQuorum { // which has the addresses of controllers
+			r.listen(relayPort+e.NodeID, net.JoinHostPort(string(e.Host), fmt.Sprint(e.Port)))
+		}
+		return []byte(clientHost), relayPort + e.NodeID
+	}
+	var err error
+	if r.rewriter, err = rewrite.Compile(edits); err != nil {
+		return nil, err
+	}
+	r.ctx, r.cancel = context.WithCancel(ctx)
+	r.listen(relayPort, bootstrap)
+	if err := r.findBrokers(); err != nil {
+		return nil, errors.Join(err, r.stop())
+	}
+	return r, nil
+}
+
+// stop closes all ports and connections.
+func (r *relay) stop() error {
+	r.cancel()
+	r.running.Wait()
+	return r.err
+}
+
+// findBrokers sends a Metadata request through the relay, which then opens the brokers' ports.
+func (r *relay) findBrokers() error {
+	conn, err := net.Dial("tcp", net.JoinHostPort(clientHost, fmt.Sprint(relayPort)))
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	req := metadata.NewRequestData()
+	frame, err := fastcodec.AppendRequest(nil, &fastcodec.RequestHeaderData{Key: fastcodec.Metadata, Version: 12}, &req)
+	if err != nil {
+		return err
+	}
+	if _, err := conn.Write(frame); err != nil {
+		return err
+	}
+	_, err = nextFrame(nil, fastcodec.NewReader(conn, fastcodec.DefaultLimits))
+	return err
+}
+
+// listen notes a broker's real address, and opens its port if that is new.
+func (r *relay) listen(port int32, broker string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	_, open := r.brokers[port]
+	r.brokers[port] = broker
+	if open {
+		return
+	}
+	l, err := net.Listen("tcp", net.JoinHostPort(clientHost, fmt.Sprint(port)))
+	if err != nil {
+		r.err = err
+		return
+	}
+	r.running.Go(func() {
+		<-r.ctx.Done()
+		l.Close()
+	})
+	r.running.Go(func() {
+		for {
+			client, err := l.Accept()
+			if err != nil {
+				return
+			}
+			r.running.Go(func() { r.serve(client, port) })
+		}
+	})
+}
+
+// An exchange is a request that waits for its response.
+type exchange struct {
+	ctx     rewrite.Context
+	refusal []byte // the response, if the request wasn't forwarded
+}
+
+// serve relays one connection until either direction fails.
+func (r *relay) serve(client net.Conn, port int32) {
+	defer client.Close()
+	r.mu.Lock()
+	address := r.brokers[port]
+	r.mu.Unlock()
+	broker, err := net.Dial("tcp", address)
+	if err != nil {
+		return
+	}
+	defer broker.Close()
+	ctx, cancel := context.WithCancel(r.ctx)
+	queue := make(chan exchange, 100)
+	r.running.Go(func() {
+		defer cancel()
+		defer close(queue)
+		r.requests(ctx, client, broker, queue)
+	})
+	r.running.Go(func() {
+		defer cancel()
+		r.responses(client, broker, queue)
+	})
+	<-ctx.Done()
+}
+
+// nextFrame appends the next frame, with its size prefix, to dst.
+func nextFrame(dst []byte, in *fastcodec.Reader) ([]byte, error) {
+	f, err := in.Next()
+	if err != nil {
+		return nil, err
+	}
+	defer f.Release()
+	return fastcodec.AppendFrame(dst, f.Payload())
+}
+
+func (r *relay) requests(ctx context.Context, client, broker net.Conn, queue chan<- exchange) (err error) {
+	in := fastcodec.NewReader(client, fastcodec.DefaultLimits)
+	var frame, buf []byte
+	var e exchange // reused, so that the Protocol of its Context carries over
+	for {
+		if frame, err = nextFrame(frame[:0], in); err != nil {
+			return err
+		}
+		payload := frame[fastcodec.SizePrefix:]
+		out, changed, err := r.rewriter.Request(buf[:0], frame, &e.ctx)
+		if changed {
+			buf = out
+		} else {
+			out = frame
+		}
+		code := e.ctx.Refusal()
+		if err == nil {
+			code, err = r.check(payload)
+		}
+		e.refusal = nil
+		if code != 0 {
+			e.refusal, err = refusalOf(payload, code)
+		} else if err == nil {
+			_, err = broker.Write(out)
+		}
+		if err != nil {
+			return err
+		}
+		if acks, ok := fastcodec.PeekProduceAcks(payload); ok && acks == 0 {
+			continue
+		}
+		select {
+		case queue <- e:
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+}
+
+// check returns the code with which the relay's own rule refuses a Produce request, or 0.
+func (r *relay) check(payload []byte) (fastcodec.ErrorCode, error) {
+	h, body, err := fastcodec.ParseRequest(payload)
+	if err != nil || r.denied == nil || h.Key() != fastcodec.Produce {
+		return 0, err
+	}
+	m, err := layout.For(h.Key(), false, h.Version())
+	if err != nil {
+		return 0, err
+	}
+	for n, err := range m.Names(body) {
+		if err != nil {
+			return 0, err
+		}
+		name, known := string(n.Text), true
+		if !n.ID.IsZero() {
+			name, known = r.names.Lookup(n.ID)
+		}
+		if !known {
+			return fastcodec.CodeUnknownTopicID, nil
+		}
+		if r.denied(name) {
+			return fastcodec.CodeTopicAuthorizationFailed, nil
+		}
+	}
+	return 0, nil
+}
+
+// refusalOf returns the frame that refuses a request.
+func refusalOf(payload []byte, code fastcodec.ErrorCode) ([]byte, error) {
+	h, body, err := fastcodec.ParseRequest(payload)
+	if err != nil {
+		return nil, err
+	}
+	var raw fastcodec.Raw
+	if raw, err = layout.AppendRefusal(nil, h.Key(), h.Version(), body, code, ""); err != nil {
+		return nil, err
+	}
+	return fastcodec.AppendResponse(nil, h.Reply(), &raw)
+}
+
+func (r *relay) responses(client, broker net.Conn, queue <-chan exchange) (err error) {
+	in := fastcodec.NewReader(broker, fastcodec.DefaultLimits)
+	var frame, buf []byte
+	for e := range queue {
+		out := e.refusal
+		if out == nil {
+			if frame, err = nextFrame(frame[:0], in); err != nil {
+				return err
+			}
+			var changed bool
+			if out, changed, err = r.rewriter.Response(buf[:0], frame, &e.ctx); err != nil {
+				return err
+			}
+			if changed {
+				buf = out
+			} else {
+				out = frame
+			}
+			if err := r.learn(out, &e.ctx); err != nil {
+				return err
+			}
+		}
+		if _, err := client.Write(out); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// learn notes the topic ids in a Metadata response.
+func (r *relay) learn(frame []byte, ctx *rewrite.Context) error {
+	if ctx.Key != fastcodec.Metadata {
+		return nil
+	}
+	_, body, err := fastcodec.ParseResponse(frame[fastcodec.SizePrefix:], ctx.Key, ctx.Version)
+	if err != nil {
+		return err
+	}
+	var resp metadata.Response
+	if err := resp.Parse(body, ctx.Version); err != nil {
+		return err
+	}
+	for t := range resp.Topics().All() {
+		r.names.Learn(t.Topic(), t.TopicID())
+	}
+	return nil
+}
