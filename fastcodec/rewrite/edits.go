@@ -180,7 +180,7 @@ type Versions struct {
 	// Fetch up to 12. Requests and responses of other versions are errors (ErrRefused). So are
 	// unknown APIs (fastcodec.ErrUnknownAPI). Metadata and ConsumerGroupHeartbeat keep all their
 	// versions. ShareFetch has none left, and ShareGroupHeartbeat is hidden with it, so share
-	// consumers fail with their error for a missing API.
+	// consumers fail as at a broker without those APIs.
 	//
 	// Package proxy looks ids up, and doesn't need NamesOnly. There it works as a Range does.
 	NamesOnly bool
