@@ -98,14 +98,16 @@ func FuzzAppend(f *testing.F) {
 
 // FuzzTagsAgainstModel compares ConsumeTags and AppendTags with a plain reader.
 func FuzzTagsAgainstModel(f *testing.F) {
-	f.Add(unhex("0205016103026263ff"))
+	for _, seed := range []string{"00", "010000", "0205016103026263ff", "ffffffff0f", "01ffffffff0f0161"} {
+		f.Add(unhex(seed))
+	}
 	f.Fuzz(func(t *testing.T, b []byte) {
 		equal := func(a, b fastcodec.Tag) bool { return a.Number == b.Number && bytes.Equal(a.Data, b.Data) }
 		want, size := tagSection(b)
 		tags, n := fastcodec.ConsumeTags(b)
 		agree(t, "ConsumeTags", b, int64(tags.Len()), n, int64(len(want)), size)
 		got := tags.CopyTo(nil)
-		if !slices.EqualFunc(got, want, equal) {
+		if !slices.EqualFunc(got, want, equal) || !slices.EqualFunc(tags.AppendTo(nil), want, equal) {
 			t.Fatalf("%x: read %v, want %v", b, got, want)
 		}
 		slices.SortStableFunc(want, func(a, b fastcodec.Tag) int { return cmp.Compare(a.Number, b.Number) })

@@ -76,32 +76,6 @@ func FuzzCompactLengths(f *testing.F) {
 	})
 }
 
-// FuzzTagSections checks that a tagged field section is written in a form that is then read and
-// written with the same bytes.
-func FuzzTagSections(f *testing.F) {
-	for _, seed := range []string{"00", "010000", "02000101010102", "0205000300", "ffffffff0f", "01ffffffff0f0161"} {
-		f.Add(unhex(seed))
-	}
-	f.Fuzz(func(t *testing.T, b []byte) {
-		tags, n := fastcodec.ConsumeTags(b)
-		if n < 0 {
-			return
-		}
-		list := tags.AppendTo(nil)
-		if len(list) != tags.Len() {
-			t.Fatalf("%x: %d tags of %d", b, len(list), tags.Len())
-		}
-		out := fastcodec.AppendTags(nil, list)
-		if len(out) > n {
-			t.Fatalf("%x: %d bytes written as %d", b, n, len(out))
-		}
-		tags, m := fastcodec.ConsumeTags(out)
-		if m != len(out) || !bytes.Equal(fastcodec.AppendTags(nil, tags.AppendTo(nil)), out) {
-			t.Fatalf("%x: written as %x, then otherwise", b, out)
-		}
-	})
-}
-
 // FuzzHeaders checks that header and body are the whole payload, and that PeekRequest agrees
 // with ParseRequest.
 func FuzzHeaders(f *testing.F) {

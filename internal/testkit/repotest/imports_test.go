@@ -53,6 +53,25 @@ func TestImportsPointDown(t *testing.T) {
 	}
 }
 
+// "go list" sees only the files of the default build.
+func TestCodecLinksLittleUnderAnyBuildTag(t *testing.T) {
+	code, _ := sourceImports(t)
+	linked := map[string]string{}
+	for pkg, imports := range code {
+		if slices.Contains(imports, "unsafe") && !strings.HasPrefix(pkg, "internal/unsafeio") {
+			t.Errorf("%s imports unsafe", pkg)
+		}
+		if matches(`fastcodec(/api/\w+)?`, pkg) && pkg != "fastcodec/api/all" {
+			reach(linked, code, pkg, "")
+		}
+	}
+	for dep, chain := range linked {
+		if outside(codecModules, dep) || code[dep] != nil && !matches(`fastcodec(/(api|internal)/\w+)?|internal/(schema|slots|unsafeio)`, dep) {
+			t.Errorf("the codec links %s, through %s", dep, chain)
+		}
+	}
+}
+
 func TestPackagesLinkNothingHeavy(t *testing.T) {
 	const gopacket = `github.com/gopacket/.*`
 	deps := list(t, "Deps")
