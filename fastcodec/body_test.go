@@ -10,6 +10,8 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/api/metadata"
 	"github.com/kafkawire/kafkawire/fastcodec/api/saslauthenticate"
+	"github.com/kafkawire/kafkawire/fastcodec/internal/life"
+	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
 )
 
 // changingBody embeds a generated type, but its API and direction vary.
@@ -21,6 +23,12 @@ type changingBody struct {
 
 func (b *changingBody) APIKey() fastcodec.APIKey { return b.key }
 func (b *changingBody) MessageName() string      { return b.name }
+
+// valueBody is a program's own body that isn't a pointer.
+type valueBody struct{ fastcodec.Raw }
+
+func (valueBody) APIKey() fastcodec.APIKey { return fastcodec.EndTxn }
+func (valueBody) MessageName() string      { return "EndTxnRequest" }
 
 func TestWrongBodiesAreRefusedAfterRightOnes(t *testing.T) {
 	request, response := new(metadata.RequestData), new(metadata.NewResponseData())
@@ -34,10 +42,15 @@ func TestWrongBodiesAreRefusedAfterRightOnes(t *testing.T) {
 			{fastcodec.Metadata, response, fastcodec.ErrWrongBody, nil},
 			{fastcodec.Heartbeat, request, fastcodec.ErrWrongBody, fastcodec.ErrWrongBody},
 			{fastcodec.Metadata + 256, request, fastcodec.ErrUnknownAPI, fastcodec.ErrUnknownAPI},
+			{fastcodec.Metadata + 384, request, fastcodec.ErrUnknownAPI, fastcodec.ErrUnknownAPI},
 			{-5, request, fastcodec.ErrUnknownAPI, fastcodec.ErrUnknownAPI},
 			{fastcodec.EndTxn, &changingBody{key: fastcodec.EndTxn, name: "EndTxnRequest"}, nil, fastcodec.ErrWrongBody},
 			{fastcodec.EndTxn, &changingBody{key: fastcodec.EndTxn, name: "EndTxnResponse"}, fastcodec.ErrWrongBody, nil},
 			{fastcodec.EndTxn, &changingBody{key: fastcodec.Fetch, name: "FetchRequest"}, fastcodec.ErrWrongBody, fastcodec.ErrWrongBody},
+			{fastcodec.EndTxn, &changingBody{key: fastcodec.NoAPI, name: "FetchRequest"}, nil, nil},
+			{fastcodec.EndTxn, &changingBody{key: fastcodec.NoAPI, name: "FetchResponse"}, nil, nil},
+			{fastcodec.EndTxn, &changingBody{key: fastcodec.EndTxn, name: "Commit"}, nil, nil},
+			{fastcodec.EndTxn, valueBody{}, nil, fastcodec.ErrWrongBody},
 		} {
 			_, asRequest := fastcodec.AppendRequest(nil, &fastcodec.RequestHeaderData{Key: c.key, Version: 4}, c.body)
 			_, asResponse := fastcodec.AppendResponse(nil, &fastcodec.ResponseHeaderData{Key: c.key, Version: 4}, c.body)
@@ -52,6 +65,11 @@ func TestWrongBodiesAreRefusedAfterRightOnes(t *testing.T) {
 			}
 			e.Release()
 		}
+	}
+	got, err := fastcodec.AppendResponse([]byte("before"), &fastcodec.ResponseHeaderData{Key: fastcodec.Metadata, Version: 4}, request)
+	want := "Metadata v4: body belongs to another API: want a response, not MetadataRequest"
+	if e, ok := err.(*fastcodec.Error); string(got) != "before" || !ok || e.Error() != want || e.Offset != -1 {
+		t.Errorf("%q, %v\nwant %s", got, err, want)
 	}
 }
 
@@ -143,5 +161,27 @@ func TestEncoderWritesGeneratedBodiesThatGrowOrFail(t *testing.T) {
 		if string(e.Bytes()) != want {
 			t.Fatalf("after tokens of %d bytes: %d bytes that differ from the %d expected", size, len(e.Bytes()), len(want))
 		}
+	}
+}
+
+func TestEncoderLearnsTheSizeOfGeneratedBodies(t *testing.T) {
+	if life.Poisons {
+		t.Skip("the race detector and kafkawiredebug drop pooled buffers")
+	}
+	e := fastcodec.Encoder{Class: fastcodec.Bulk}
+	request, response := fastcodec.RequestHeaderData{Key: fastcodec.SaslAuthenticate}, fastcodec.ResponseHeaderData{Key: fastcodec.SaslAuthenticate}
+	token, q, r := make([]byte, 3000), new(saslauthenticate.RequestData), new(saslauthenticate.ResponseData)
+	if n := testenv.Allocations(10, func() {
+		for _, size := range []int{10, 3000} {
+			q.AuthBytes, r.AuthBytes = token[:size], token[:size]
+			err := e.Request(&request, q)
+			e.Release()
+			if err != nil || e.Response(&response, r) != nil {
+				t.Fatal("refused")
+			}
+			e.Release()
+		}
+	}); n != 0 {
+		t.Errorf("%v allocations", n)
 	}
 }

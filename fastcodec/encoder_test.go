@@ -7,7 +7,9 @@ import (
 	"strconv"
 	"testing"
 
+	"github.com/kafkawire/kafkawire/fastcodec/internal/pool"
 	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
+	"github.com/kafkawire/kafkawire/internal/unsafeio/pages"
 )
 
 func TestEncoderWritesFrames(t *testing.T) {
@@ -69,6 +71,65 @@ func TestEncoderReset(t *testing.T) {
 	e.Release()
 	if e.Bytes() != nil {
 		t.Error("the buffer is still there after Release")
+	}
+}
+
+func TestEncoderResetKeepsOnlyASmallOrWellUsedBuffer(t *testing.T) {
+	if testenv.Race || debugBuild {
+		t.Skip("buffers are kept without the race detector and kafkawiredebug only")
+	}
+	for _, c := range []struct {
+		length, capacity int
+		kept             bool
+	}{{0, 4096, true}, {0, 4097, false}, {2047, 8192, false}, {2048, 8192, true}, {64 << 10, 64 << 10, true}, {64 << 10, 64<<10 + 1, false}} {
+		var e Encoder
+		e.buf.Block = &pool.Block{B: make([]byte, c.length, c.capacity)}
+		if e.Reset(); len(e.Bytes()) != 0 || (e.Bytes() != nil) != c.kept {
+			t.Errorf("%d of %d bytes used: Reset leaves %d of %d", c.length, c.capacity, len(e.Bytes()), cap(e.Bytes()))
+		}
+	}
+}
+
+// Another goroutine may change the peak while a body is appended.
+func TestFrameIsFinishedAtAnyPeak(t *testing.T) {
+	const want = "before" + "\x00\x00\x00\x04body"
+	for _, room := range []int{7, 8} {
+		for _, size := range []int{0, 7, 8} {
+			b, peak := &pool.Block{B: append(make([]byte, 0, 6+room), "before"...)}, new(pool.Peak)
+			peak.Note(size)
+			if err := finish(b, peak, append(b.B, "sizebody"...), nil); err != nil || string(b.B) != want {
+				t.Errorf("room for %d, peak of %d: %q, %v", room, size, b.B, err)
+			}
+		}
+	}
+}
+
+// Plain headers take another path if dst has room.
+func TestFramesOfAllAPIsHaveTheHeadersThatAreWrittenAlone(t *testing.T) {
+	room, body := make([]byte, 0, 200), Raw("body")
+	check := func(h any, frame []byte, err error, header []byte, wantErr error) {
+		var want []byte
+		if wantErr == nil {
+			want = append(append([]byte{0, 0, 0, byte(len(header) + len(body))}, header...), body...)
+		}
+		if !bytes.Equal(frame, want) || errors.Unwrap(err) != errors.Unwrap(wantErr) {
+			t.Fatalf("%+v: %x, %v; want %x, %v", h, frame, err, want, wantErr)
+		}
+	}
+	for key := APIKey(-1); int(key) <= len(apis); key++ {
+		_, highest, _ := key.Versions()
+		for version := int16(-1); version <= highest+1; version++ {
+			for _, h := range []RequestHeaderData{{}, {ClientID: []byte("me")}, {UnknownTags: []Tag{tag(0, "x")}}, {ClientInstanceID: UUID{0, 1}}} {
+				h.Key, h.Version, h.CorrelationID = key, version, 0x01020304
+				header, wantErr := AppendRequestHeader(nil, &h)
+				frame, err := AppendRequest(room, &h, &body)
+				check(&h, frame, err, header, wantErr)
+				reply := ResponseHeaderData{key, version, h.CorrelationID, h.UnknownTags}
+				header, wantErr = AppendResponseHeader(nil, &reply)
+				frame, err = AppendResponse(room, &reply, &body)
+				check(&reply, frame, err, header, wantErr)
+			}
+		}
 	}
 }
 
@@ -155,23 +216,34 @@ func TestBodyOfAnotherAPI(t *testing.T) {
 	}
 }
 
-// TestTooLargeFramesAreRefusedFirst: before 2 GB are copied.
-func TestTooLargeFramesAreRefusedFirst(t *testing.T) {
-	testenv.Load(t)
-	if strconv.IntSize == 32 || testenv.Race {
-		t.Skip("a slice can't be that long on 32 bits; the race detector would touch all of it")
+// above2GiB returns 2^31 bytes that take no memory, and crash the test if they are copied.
+func above2GiB(t *testing.T) []byte {
+	if strconv.IntSize == 32 || !pages.Guards {
+		t.Skip("needs 2 GiB of address space")
 	}
 	most := math.MaxInt32
-	large := Raw(make([]byte, most)) // the header makes it too long
-	request, response := RequestHeaderData{Key: Metadata}, ResponseHeaderData{Key: Metadata}
+	b, free := pages.Reserved(most + 1 + SizePrefix)
+	t.Cleanup(free)
+	return b[:most+1]
+}
+
+// TestTooLargeFramesAreRefusedFirst: before 2 GB are copied.
+func TestTooLargeFramesAreRefusedFirst(t *testing.T) {
+	b := above2GiB(t)
 	var e Encoder
-	for name, write := range map[string]func() error{
-		"request":  func() error { return e.Request(&request, &large) },
-		"response": func() error { return e.Response(&response, &large) },
-		"frame":    func() error { return e.Frame(make([]byte, most+1)) },
+	_, written := endFrame(b[:len(b)+SizePrefix], 0, nil)
+	for name, err := range map[string]error{
+		"written":  written,
+		"request":  e.Request(&RequestHeaderData{Key: Metadata}, new(Raw(b[10:]))), // the header has 10 bytes
+		"response": e.Response(&ResponseHeaderData{Key: Metadata}, new(Raw(b[4:]))),
+		"frame":    e.Frame(b),
 	} {
-		if err := write(); !errors.Is(err, ErrFrameSize) || cap(e.buf.B) > 1<<20 {
-			t.Errorf("%s: %v, after %d bytes of buffer", name, err, cap(e.buf.B))
+		want := "frame: size 2147483648 is out of range: want at most 2147483647"
+		if !errors.Is(err, ErrFrameSize) || err.Error() != want || err.(*Error).Offset != -1 || len(e.Bytes()) > 0 || cap(e.Bytes()) > 1<<20 {
+			t.Errorf("%s: %v, with %d bytes of %d written", name, err, len(e.Bytes()), cap(e.Bytes()))
 		}
+	}
+	if err := checkBody(Metadata, 0, new(Raw(b[11:])), ofRequest, SizePrefix+10); err != nil {
+		t.Errorf("the largest frame: %v", err)
 	}
 }

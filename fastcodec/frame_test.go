@@ -2,6 +2,7 @@ package fastcodec
 
 import (
 	"bytes"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
@@ -14,6 +15,7 @@ import (
 	"testing/iotest"
 
 	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
+	"github.com/kafkawire/kafkawire/internal/unsafeio/pages"
 )
 
 // stream returns frames with payloads of the given sizes, and the payloads.
@@ -83,16 +85,20 @@ func (r *raggedReader) Read(p []byte) (int, error) {
 }
 
 func TestReaderReadsFrames(t *testing.T) {
-	b, payloads := stream(0, 1, 7, 63, 64, 65, 4091, 4092, 4095, 4096, 4097, 5000, 0, 8192, 100_000, 12, 1<<20, 3)
+	b, payloads := stream(0, 1, 7, 63, 64, 65, 4091, 4092, 4095, 4096, 4097, 5000, 0, 8192, 32<<10, 32<<10+1, 100_000, 12, 1<<20, 3)
 	for name, arrive := range readers {
 		r := NewReader(arrive(b), Limits{})
-		for i, want := range payloads {
+		var frames []Frame
+		for i := range payloads {
 			f, err := r.Next()
 			if err != nil {
 				t.Fatalf("%s: frame %d: %v", name, i, err)
 			}
-			if p := f.Payload(); !bytes.Equal(p, want) || cap(p) != len(p) {
-				t.Fatalf("%s: frame %d of %d bytes differs (%d bytes)", name, i, len(want), len(p))
+			frames = append(frames, f)
+		}
+		for i, f := range frames { // later frames have left the earlier ones alone
+			if p := f.Payload(); !bytes.Equal(p, payloads[i]) || cap(p) != len(p) {
+				t.Fatalf("%s: frame %d of %d bytes differs (%d bytes)", name, i, len(payloads[i]), len(p))
 			}
 			f.Release()
 		}
@@ -104,8 +110,19 @@ func TestReaderReadsFrames(t *testing.T) {
 	}
 }
 
+func TestReaderDeliversAFrameThatArrivesWithEOF(t *testing.T) {
+	for _, size := range []int{0, 1, 5000, 40_000} {
+		b, payloads := stream(size)
+		r := NewReader(iotest.DataErrReader(bytes.NewReader(b)), Limits{})
+		expectFrames(t, r, payloads)
+		if _, err := r.Next(); err != io.EOF {
+			t.Errorf("after %d bytes: %v", size, err)
+		}
+	}
+}
+
 func TestReaderEndsInsideAFrame(t *testing.T) {
-	for _, size := range []int{1, 300, 5000, 20_000} {
+	for _, size := range []int{1, 300, 5000, 20_000, 40_000} {
 		b, _ := stream(3, size)
 		for _, cut := range []int{7 + 1, 7 + 2, 7 + 3, 7 + 4, 7 + 5, len(b) - size/2, len(b) - 1} {
 			if cut >= len(b) {
@@ -127,9 +144,9 @@ func TestReaderEndsInsideAFrame(t *testing.T) {
 }
 
 func TestReaderGoesOnAfterAnErrorThatPasses(t *testing.T) {
-	b, payloads := stream(10, 6000, 10)
+	b, payloads := stream(10, 6000, 40_000, 10)
 	errPassing := errors.New("deadline")
-	for _, at := range []int{0, 2, 4, 9, 14, 16, 18, 100, 4200, 5999} {
+	for _, at := range []int{0, 2, 4, 9, 14, 16, 18, 100, 4200, 5999, 6022, 7000, 30_000, 46_021} {
 		r := NewReader(io.MultiReader(bytes.NewReader(b[:at]), iotest.ErrReader(errPassing)), Limits{})
 		var got [][]byte
 		var err error
@@ -174,18 +191,19 @@ type emptyReader struct{}
 func (emptyReader) Read([]byte) (int, error) { return 0, nil }
 
 func TestReaderReset(t *testing.T) {
-	b, payloads := stream(6000, 5)
-	r := NewReader(bytes.NewReader(b[:5500]), Limits{})
-	if _, err := r.Next(); err != io.ErrUnexpectedEOF {
-		t.Fatal(err)
-	}
-	r.Reset(bytes.NewReader(b))
-	for i := range payloads {
-		f, err := r.Next()
-		if err != nil || !bytes.Equal(f.Payload(), payloads[i]) {
-			t.Fatalf("frame %d after Reset: %v", i, err)
+	b, payloads := stream(40_000, 5)
+	tooLong, _ := stream(40_001)
+	r := NewReader(nil, Limits{Frame: 40_000})
+	for _, c := range []struct {
+		before []byte
+		err    error
+	}{{b[:2], io.ErrUnexpectedEOF}, {b[:100], io.ErrUnexpectedEOF}, {b[:5500], io.ErrUnexpectedEOF}, {tooLong, ErrFrameSize}} {
+		r.Reset(bytes.NewReader(c.before))
+		if _, err := r.Next(); !errors.Is(err, c.err) {
+			t.Fatalf("%d bytes: %v, want %v", len(c.before), err, c.err)
 		}
-		f.Release()
+		r.Reset(bytes.NewReader(b))
+		expectFrames(t, r, payloads)
 	}
 }
 
@@ -221,12 +239,23 @@ func TestReaderMemoryFollowsArrival(t *testing.T) {
 // TestBuffersGrowWithoutOverflow: a buffer of 1 GiB and more can't be doubled on 32 bits.
 func TestBuffersGrowWithoutOverflow(t *testing.T) {
 	for _, c := range []struct{ length, size, want int }{
-		{64, 1000, 128}, {64, 100, 128}, {64, 129, 128}, {4096, math.MaxInt32, 8192}, {4096, 8193, 8192},
+		{64, 65, 65}, {64, 127, 127}, {64, 128, 128}, {64, 129, 128}, {64, math.MaxInt, 128},
+		{math.MaxInt / 2, math.MaxInt, math.MaxInt - 1}, {math.MaxInt/2 + 1, math.MaxInt, math.MaxInt}, {math.MaxInt - 1, math.MaxInt, math.MaxInt},
 	} {
-		b := &buffer{b: make([]byte, c.length)}
-		if got := cap(b.grow(c.size).b); got != c.want {
+		if got := doubled(c.length, c.size); got != c.want {
 			t.Errorf("%d bytes of %d grow to %d, want %d", c.length, c.size, got, c.want)
 		}
+	}
+}
+
+func TestBuffersAboveTheLargestClassAreNotPooled(t *testing.T) {
+	for _, size := range []int{1<<27 + 1, 1 << 28} {
+		b, free := pages.Reserved(size)
+		(&buffer{b: b}).free()
+		if spareBuffer(size) != nil {
+			t.Errorf("a spare buffer of %d bytes", size)
+		}
+		free()
 	}
 }
 
@@ -294,7 +323,12 @@ func TestFrameBuffersAreReused(t *testing.T) {
 	src := bytes.NewReader(nil)
 	r := NewReader(src, Limits{})
 	if n := testenv.Allocations(50, func() {
+		src.Reset(b[5122 : len(b)-1]) // a stream that ends inside the last frame
+		if _, err := r.Next(); err != io.ErrUnexpectedEOF {
+			panic(err)
+		}
 		src.Reset(b)
+		r.Reset(src)
 		for range payloads {
 			f, err := r.Next()
 			if err != nil {
@@ -305,12 +339,16 @@ func TestFrameBuffersAreReused(t *testing.T) {
 	}); n != 0 {
 		t.Errorf("%v allocations for %d frames", n, len(payloads))
 	}
+	if n := testenv.Allocations(1, func() { newBuffer(100 << 20).free() }); n != 0 {
+		t.Errorf("%v allocations for a frame at the default limit", n)
+	}
 }
 
 func TestLimits(t *testing.T) {
-	l := Limits{Index: 7}.WithDefaults()
-	if l.Frame != 100<<20 || l.Index != 7 {
-		t.Error(l)
+	for l, want := range map[Limits]Limits{{}: {100 << 20, 1 << 25}, {Index: 1}: {100 << 20, 1}, {Frame: 1}: {1, 1 << 25}} {
+		if got := l.WithDefaults(); got != want {
+			t.Errorf("%v with defaults is %v, want %v", l, got, want)
+		}
 	}
 	for _, c := range []struct {
 		prefix uint32
@@ -320,10 +358,13 @@ func TestLimits(t *testing.T) {
 		{0, 0, nil}, {1, 1, nil}, {2, 1, ErrFrameSize}, {100 << 20, 0, nil}, {100<<20 + 1, 0, ErrFrameSize},
 		{1 << 31, 0, ErrFrameSize}, {1<<32 - 1, 1<<31 - 1, ErrFrameSize}, {1<<31 - 1, 1<<31 - 1, nil},
 		{0x16030102, 0, ErrTLS}, {0x15030300, 0, ErrTLS}, {0x16030102, 1<<31 - 1, nil}, {0x16020102, 0, ErrFrameSize},
+		{0x16030000, 0, ErrTLS}, {0x160304ff, 0, ErrTLS}, {0x16030500, 0, ErrFrameSize}, {0x16040100, 0, ErrFrameSize},
+		{0x07030000, 0, ErrFrameSize}, {0x14030300, 0, ErrFrameSize}, {0x17030300, 0, ErrFrameSize}, {1 << 31, math.MaxInt, ErrFrameSize},
 	} {
-		_, err := Limits{Frame: c.limit}.frameSize(c.prefix)
-		if !errors.Is(err, c.err) {
-			t.Errorf("%#x under %d: %v", c.prefix, c.limit, err)
+		b := binary.BigEndian.AppendUint32(nil, c.prefix)
+		payload, rest, need, err := Limits{Frame: c.limit}.Split(b)
+		if !errors.Is(err, c.err) || err != nil && (payload != nil || !bytes.Equal(rest, b) || need != 0) {
+			t.Errorf("%#x under %d: payload %x, rest %x, need %d, %v", c.prefix, c.limit, payload, rest, need, err)
 		}
 	}
 	_, _, _, err := Limits{Frame: 1000}.Split([]byte{0xff, 0xff, 0xff, 0xfe})

@@ -33,6 +33,9 @@ func TestParseRequest(t *testing.T) {
 		{"v1: null client id", requestPayload(Metadata, 8, 5, nil, []byte("body")), 1, nil, 0, "body", true},
 		{"v1: empty client id", requestPayload(Metadata, 8, 5, []byte{}, nil), 1, []byte{}, 0, "", true},
 		{"v1: client id length -2", []byte("\x00\x03\x00\x08\x00\x00\x00\x05\xff\xfebody"), 1, nil, 0, "body", true},
+		{"v1: client id length -32768", []byte("\x00\x03\x00\x08\x00\x00\x00\x05\x80\x00body"), 1, nil, 0, "body", true},
+		{"v1: longest client id", requestPayload(Metadata, 8, 5, make([]byte, MaxString), nil), 1, make([]byte, MaxString), 0, "", true},
+		{"v2: tag 0 is no instance id", requestPayload(Metadata, 12, 5, nil, section(tag(0, "sixteen bytes..."))), 2, nil, 1, "", true},
 		{"v2", requestPayload(Metadata, 12, 5, []byte("me"), []byte("\x00body")), 2, []byte("me"), 0, "body", true},
 		{"v2: tags", requestPayload(Metadata, 12, 5, []byte("me"), append(bytes.Clone(tagged), "body"...)), 2, []byte("me"), 2, "body", true},
 		{"v2: overlong tag count", requestPayload(Metadata, 12, 5, nil, []byte("\x80\x00body")), 2, nil, 0, "body", true},
@@ -52,7 +55,7 @@ func TestParseRequest(t *testing.T) {
 				return
 			}
 			if h.HeaderVersion() != c.version || !bytes.Equal(h.ClientID(), c.client) || (h.ClientID() == nil) != (c.client == nil) ||
-				h.UnknownTags().Len() != c.tags || string(body) != c.body || h.Known() != c.known {
+				h.UnknownTags().Len() != c.tags || string(body) != c.body || h.Known() != c.known || !h.ClientInstanceID().IsZero() {
 				t.Errorf("%s: header v%d, client %q, %d tags, body %q, known %v", c.name, h.HeaderVersion(), h.ClientID(), h.UnknownTags().Len(), body, h.Known())
 			}
 			if key := APIKey(binary.BigEndian.Uint16(payload)); h.Key() != key || h.CorrelationID() != 5 || h.Version() != int16(binary.BigEndian.Uint16(payload[2:])) {
@@ -94,6 +97,7 @@ func TestParseRequestRejects(t *testing.T) {
 		{"no tag section", "\x00\x03\x00\x0c\x00\x00\x00\x05\xff\xff", "RequestHeader v2: tagged_fields: needs 1 byte, has 0 (offset 10)", ErrShort},
 		{"tag count", "\x00\x03\x00\x0c\x00\x00\x00\x05\xff\xff\xff\xff\xff\xff\x0f", "RequestHeader v2: tagged_fields: count 4294967295 exceeds the 0 remaining bytes (offset 10)", ErrCount},
 		{"tag number", "\x00\x03\x00\x0c\x00\x00\x00\x05\xff\xff\x01\x80\x80\x80\x80\x80\x00", "RequestHeader v2: tagged_fields: malformed varint (offset 11)", ErrVarint},
+		{"tag number cut", "\x00\x03\x00\x0c\x00\x00\x00\x05\xff\xff\x01\x80\x80", "RequestHeader v2: tagged_fields: needs 3 bytes, has 2 (offset 11)", ErrShort},
 		{"tag size", "\x00\x03\x00\x0c\x00\x00\x00\x05\xff\xff\x01\x05\x02x", "RequestHeader v2: tagged_fields: tag size 2 exceeds the 1 remaining byte (offset 12)", ErrTagSize},
 	} {
 		guarded([]byte(c.payload), func(payload []byte) {
@@ -106,7 +110,7 @@ func TestParseRequestRejects(t *testing.T) {
 }
 
 func TestParseResponse(t *testing.T) {
-	tags := section(tag(1, "x"))
+	tags := section(tag(0, "x"), tag(1, "y"))
 	for _, c := range []struct {
 		name    string
 		key     APIKey
@@ -118,7 +122,7 @@ func TestParseResponse(t *testing.T) {
 	}{
 		{"v0", Metadata, 8, "\x00\x00\x00\x05body", 0, 0, "body"},
 		{"v1", Metadata, 12, "\x00\x00\x00\x05\x00body", 1, 0, "body"},
-		{"v1: tags", Metadata, 12, "\x00\x00\x00\x05" + string(tags) + "body", 1, 1, "body"},
+		{"v1: tags", Metadata, 12, "\x00\x00\x00\x05" + string(tags) + "body", 1, 2, "body"},
 		{"v0, no body", SaslHandshake, 0, "\x00\x00\x00\x05", 0, 0, ""},
 		{"ApiVersions", APIVersions, 3, "\x00\x00\x00\x05\x00body", 0, 0, "\x00body"},
 		{"unknown key", 10000, 0, "\x00\x00\x00\x05body", UnknownHeader, 0, "body"},
@@ -127,7 +131,7 @@ func TestParseResponse(t *testing.T) {
 		guarded([]byte(c.payload), func(payload []byte) {
 			h, body, err := ParseResponse(payload, c.key, c.version)
 			if err != nil || h.HeaderVersion() != c.header || h.CorrelationID() != 5 || h.UnknownTags().Len() != c.tags || string(body) != c.body ||
-				string(h.Bytes())+string(body) != c.payload {
+				string(h.Bytes())+string(body) != c.payload || cap(h.Bytes()) != len(h.Bytes()) {
 				t.Errorf("%s: header v%d, id %d, %d tags, body %q, %v", c.name, h.HeaderVersion(), h.CorrelationID(), h.UnknownTags().Len(), body, err)
 			}
 			if c.header == UnknownHeader {
@@ -168,6 +172,11 @@ func TestRequestHeaderV3(t *testing.T) {
 	h, err := view(section(tag(9, "x"), tag(0, idBytes)))
 	if err != nil || h.ClientInstanceID() != id || h.UnknownTags().Len() != 1 {
 		t.Errorf("%v, %d unknown tags, %v", h.ClientInstanceID(), h.UnknownTags().Len(), err)
+	}
+	var copied RequestHeaderData
+	h.CopyTo(&copied)
+	if _, err := copied.check(3); copied.ClientInstanceID != id || err != nil {
+		t.Errorf("copied: %v, %v", copied.ClientInstanceID, err)
 	}
 	if h, err := view([]byte{0}); err != nil || !h.ClientInstanceID().IsZero() {
 		t.Errorf("left out: %v, %v", h.ClientInstanceID(), err)
@@ -214,7 +223,7 @@ func TestAppendHeaderRejects(t *testing.T) {
 		{"version", RequestHeaderData{Key: LeaderAndIsr, Version: 9999}, "LeaderAndIsr request v9999: unsupported version: want 0 to 7", ErrVersion},
 		{"ApiVersions version", RequestHeaderData{Key: APIVersions, Version: 9999}, UnsupportedVersion(APIVersions, true, 9999).Error(), ErrVersion},
 		{"client id", RequestHeaderData{Key: Fetch, ClientID: long}, "RequestHeader v1: ClientId: string too long", ErrTooLong},
-		{"client id in v0", RequestHeaderData{Key: ControlledShutdown, ClientID: []byte("me")}, "RequestHeader v0: ClientId: field not in this version", ErrNotInVersion},
+		{"client id in v0", RequestHeaderData{Key: ControlledShutdown, ClientID: []byte("m")}, "RequestHeader v0: ClientId: field not in this version", ErrNotInVersion},
 		{"tags in v1", RequestHeaderData{Key: Fetch, UnknownTags: tags}, "RequestHeader v1: tagged fields not supported in this version", ErrTagsNotSupported},
 		{"instance id in v2", RequestHeaderData{Key: Fetch, Version: 18, ClientInstanceID: UUID{1, 1}}, "RequestHeader v2: ClientInstanceId: field not in this version", ErrNotInVersion},
 	} {
@@ -234,11 +243,20 @@ func TestAppendHeaderRejects(t *testing.T) {
 	}{
 		{ResponseHeaderData{Key: 10000}, ErrUnknownAPI},
 		{ResponseHeaderData{Key: Fetch, Version: 9999}, ErrVersion},
+		{ResponseHeaderData{Key: APIVersions, Version: 9999}, ErrVersion},
 		{ResponseHeaderData{Key: Fetch, UnknownTags: tags}, ErrTagsNotSupported},
 		{ResponseHeaderData{Key: APIVersions, Version: 4, UnknownTags: tags}, ErrTagsNotSupported},
 	} {
 		if dst, err := AppendResponse([]byte("before"), &c.h, Raw("body")); !errors.Is(err, c.is) || string(dst) != "before" {
 			t.Errorf("%v v%d: %v, dst %q", c.h.Key, c.h.Version, err, dst)
+		}
+	}
+	for want, h := range map[string]ResponseHeaderData{
+		"LeaderAndIsr response v8: unsupported version: want 0 to 7":     {Key: LeaderAndIsr, Version: 8},
+		"ResponseHeader v0: tagged fields not supported in this version": {Key: Fetch, UnknownTags: tags},
+	} {
+		if dst, err := AppendResponseHeader([]byte("before"), &h); fmt.Sprint(err) != want || string(dst) != "before" {
+			t.Errorf("%v, dst %q\nwant %s", err, dst, want)
 		}
 	}
 }
@@ -251,5 +269,25 @@ func TestHeaderReply(t *testing.T) {
 	b, err := AppendResponse(nil, h.Reply(), Raw("body"))
 	if want := "\x00\x00\x00\x09\xff\xff\xff\xfb\x00body"; string(b) != want || err != nil {
 		t.Errorf("%x, %v, want %x", b, err, want)
+	}
+}
+
+func TestAppendVersionReply(t *testing.T) {
+	// The size, the correlation id, UNSUPPORTED_VERSION, and one API with its key and versions.
+	want := "before" + "\x00\x00\x00\x10" + "\xff\xff\xff\xfb" + "\x00\x23" + "\x00\x00\x00\x01" + "\x00\x12\x00\x01\x00\x04"
+	if got := AppendVersionReply([]byte("before"), -5, 1, 4); string(got) != want {
+		t.Errorf("%x\nwant %x", got, want)
+	}
+}
+
+// A failed parse returns the zero value.
+func TestZeroHeadersAreEmpty(t *testing.T) {
+	var q RequestHeader
+	if q.Key() != 0 || q.Version() != 0 || q.CorrelationID() != 0 || q.ClientID() != nil || q.UnknownTags().Len() != 0 {
+		t.Error("the request header has a field")
+	}
+	var r ResponseHeader
+	if r.CorrelationID() != 0 || r.UnknownTags().Len() != 0 {
+		t.Error("the response header has a field")
 	}
 }

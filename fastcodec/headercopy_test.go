@@ -36,6 +36,43 @@ func TestTagsCopyAfterAnyEditEqualsTheTags(t *testing.T) {
 	}
 }
 
+func TestHeaderCopiesReplaceAllFieldsAndOutliveThePayload(t *testing.T) {
+	request, response := RequestHeaderData{ClientInstanceID: UUID{1, 1}}, ResponseHeaderData{Key: Fetch, Version: 13}
+	for i, n := range []int{1, 0, 3, 4, 5, 6, 12, 2, 0} {
+		var tags []Tag
+		for number := range n {
+			tags = append(tags, tag(uint32(number), fmt.Sprint("data ", i)))
+		}
+		id, client := int32(i), [][]byte{[]byte("app"), nil, {}}[i%3]
+		p, q := requestPayload(Metadata, 12, id, client, section(tags...)), append([]byte{0, 0, 0, byte(id)}, section(tags...)...)
+		a, _, _ := ParseRequest(p)
+		b, _, _ := ParseResponse(q, Metadata, 12)
+		a.CopyTo(&request)
+		b.CopyTo(&response)
+		clear(p)
+		clear(q)
+		want := fmt.Sprint(RequestHeaderData{Metadata, 12, id, client, UUID{}, tags}, ResponseHeaderData{Fetch, 13, id, tags})
+		if got := fmt.Sprint(request, response); got != want || (request.ClientID == nil) != (client == nil) {
+			t.Errorf("%s\nwant %s", got, want)
+		}
+		a, _, _ = ParseRequest(requestPayload(Metadata, 12, id, client, section(tags...)))
+		var d RequestHeaderData
+		if allocs := testenv.Allocations(1, func() { a.CopyTo(&d) }); allocs > 0 && !testenv.Race {
+			t.Errorf("%d tags: %v allocations", n, allocs)
+		}
+	}
+}
+
+func TestAppendToACopyWithoutTagsLeavesAssignedTagsAlone(t *testing.T) {
+	h, _, _ := ParseRequest(requestPayload(Metadata, 12, 7, nil, []byte{0}))
+	mine := []Tag{{Number: 20}}
+	d := RequestHeaderData{UnknownTags: mine}
+	h.CopyTo(&d)
+	if d.UnknownTags = append(d.UnknownTags, Tag{Number: 1}); len(d.UnknownTags) != 1 || mine[0].Number != 20 {
+		t.Errorf("the copy has %v, the caller %v", d.UnknownTags, mine)
+	}
+}
+
 func TestCopyIntoAnAssignedHeaderLeavesTheOriginal(t *testing.T) {
 	a, _, _ := ParseRequest(requestPayload(Metadata, 12, 7, []byte("one"), []byte{0}))
 	b, _, _ := ParseRequest(requestPayload(Metadata, 12, 7, []byte("two"), []byte{0}))

@@ -27,7 +27,7 @@ func TestPeekAgreesWithParse(t *testing.T) {
 				}
 				h, _, err := ParseRequest(b)
 				if err != nil {
-					if client != nil && len(client) > cut-10 {
+					if (client != nil) != bytes.HasSuffix(b, []byte("client")) {
 						t.Errorf("%x: client id %q", b, client)
 					}
 					return
@@ -40,5 +40,30 @@ func TestPeekAgreesWithParse(t *testing.T) {
 	}
 	if id, ok := PeekCorrelationID([]byte("\xff\xff\xff\xfe")); id != -2 || !ok {
 		t.Errorf("correlation id %d, %v", id, ok)
+	}
+	if id, ok := PeekCorrelationID([]byte("\xff\xff\xff")); id != 0 || ok {
+		t.Errorf("3 bytes: correlation id %d, %v", id, ok)
+	}
+}
+
+func TestPeekProduceAcksAtEveryVersionAndCut(t *testing.T) {
+	_, highest, _ := Produce.Versions()
+	for version := range highest + 2 {
+		before := ""
+		if version >= 9 {
+			before = "\x01\x05\x01x" + "\x03tx" // the header's tagged fields, and TransactionalId
+		} else if version >= 3 {
+			before = "\x00\x02tx"
+		}
+		payload := requestPayload(Produce, version, 1, []byte("me"), []byte(before+"\xff\xfe"))
+		for cut := range len(payload) + 1 {
+			want := int16(0)
+			if cut == len(payload) && version <= highest {
+				want = -2
+			}
+			if acks, ok := PeekProduceAcks(payload[:cut:cut]); acks != want || ok != (want != 0) {
+				t.Errorf("v%d, %d of %d bytes: %d, %v", version, cut, len(payload), acks, ok)
+			}
+		}
 	}
 }

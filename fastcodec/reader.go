@@ -281,14 +281,14 @@ func sizeClass(size int) int { return max(bits.Len(uint(max(size, 1)-1)), minCla
 
 // grow moves a full buffer into one of twice the size, or of size if that is less.
 func (f *buffer) grow(size int) *buffer {
-	if n := len(f.b); n < size-n { // not 2*n < size, which may overflow
-		size = 2 * n
-	}
-	g := newBuffer(size)
+	g := newBuffer(doubled(len(f.b), size))
 	g.b = append(g.b, f.b...)
 	f.free()
 	return g
 }
+
+// doubled returns min(2*n, most). On 32 bits, 2*n itself may overflow.
+func doubled(n, most int) int { return n + min(n, most-n) }
 
 // free returns the buffer to the pool of its size.
 func (f *buffer) free() {

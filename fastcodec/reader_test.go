@@ -112,6 +112,11 @@ func TestReaderBorrowsOnlyByWhatHasArrived(t *testing.T) {
 			t.Errorf("a buffer of %d bytes after %d bytes, want %d", got, c.arrived, c.borrowed)
 		}
 	}
+	r.Reset(bytes.NewReader(claim[:4096]))
+	r.most = 8191
+	if _, err := r.Next(); err != io.ErrUnexpectedEOF || len(r.ahead()) != 8192 {
+		t.Errorf("a buffer of %d bytes after at most 8191 at once; error %v", len(r.ahead()), err)
+	}
 }
 
 func TestReady(t *testing.T) {

@@ -2,6 +2,8 @@ package fastcodec
 
 import (
 	"bytes"
+	"encoding/binary"
+	"errors"
 	"fmt"
 	"testing"
 	"time"
@@ -11,9 +13,11 @@ import (
 
 // section returns a tag section with the fields in the order given.
 func section(tags ...Tag) []byte {
-	b := AppendUvarint(nil, uint32(len(tags)))
-	for i := range tags {
-		b = appendTag(b, &tags[i])
+	b := binary.AppendUvarint(nil, uint64(len(tags)))
+	for _, t := range tags {
+		b = binary.AppendUvarint(b, uint64(t.Number))
+		b = binary.AppendUvarint(b, uint64(len(t.Data)))
+		b = append(b, t.Data...)
 	}
 	return b
 }
@@ -31,8 +35,13 @@ func TestTagsInPlace(t *testing.T) {
 		{"none known", s, 0, "3=three 0=known 7= 3=again 40=large 4294967295=last"},
 		{"0 known", s, 1, "3=three 7= 3=again 40=large 4294967295=last"},
 		{"all below 32 known", s, 1<<32 - 1, "40=large 4294967295=last"},
-		{"trailing bytes", append(bytes.Clone(s), "rest"...), 1, "3=three 7= 3=again 40=large 4294967295=last"},
+		{"trailing bytes", append(bytes.Clone(s), "\x05\x01x"...), 1, "3=three 7= 3=again 40=large 4294967295=last"},
+		{"31 known", section(tag(31, "a"), tag(32, "b"), tag(63, "c")), 1 << 31, "32=b 63=c"},
 		{"empty", []byte{0}, 0, ""},
+		{"count cut", []byte("\x80"), 0, ""},
+		{"number cut", []byte("\x02\x01\x01a\x80"), 0, "1=a"},
+		{"size cut", []byte("\x02\x01\x01a\x02\x80"), 0, "1=a"},
+		{"data cut", []byte("\x02\x01\x01a\x02\x02b"), 0, "1=a"},
 		{"zero value", nil, 0, ""},
 	} {
 		tags := NewTags(c.section, c.known)
@@ -95,6 +104,7 @@ func TestConsumeTags(t *testing.T) {
 		{"bad number", "\x01\xff\xff\xff\xff\x1f\x00", ErrVarint},
 		{"size past the end", "\x01\x00\x01", ErrTagSize},
 		{"size of 2^32-1", "\x01\x00\xff\xff\xff\xff\x0f", ErrTagSize},
+		{"number cut", "\x01\x80\x80", ErrShort},
 		{"size cut", "\x01\x00\x80", ErrShort},
 		{"nothing", "", ErrShort},
 	} {
@@ -125,9 +135,13 @@ func TestTagMergeInterleaves(t *testing.T) {
 	dst = append(dst, 0, 1, 'K')
 	dst = m.AppendBelow(dst, 2)
 	dst = append(dst, 2, 1, 'K')
+	dst = m.AppendBelow(dst, 7)
+	dst = append(dst, 7, 1, 'K')
+	dst = m.AppendBelow(dst, 8)
+	dst = append(dst, 8, 1, 'K')
 	dst = m.AppendRest(dst)
-	want := section(tag(0, "K"), tag(1, "u1"), tag(2, "K"), tag(3, "u3"), tag(3, "v3"), tag(7, "u7"))[1:]
-	if !bytes.Equal(dst, want) {
+	want := section(tag(0, "K"), tag(1, "u1"), tag(2, "K"), tag(3, "u3"), tag(3, "v3"), tag(7, "K"), tag(7, "u7"), tag(8, "K"))[1:]
+	if !bytes.Equal(dst, want) || m.order != nil { // another merge may have the order now
 		t.Errorf("%x\nwant %x", dst, want)
 	}
 }
@@ -138,6 +152,16 @@ func TestCheckTags(t *testing.T) {
 		if err := CheckTags(tags, known); err != want {
 			t.Errorf("known %b: %v", known, err)
 		}
+	}
+}
+
+func TestTagsAbove2GiBAreRefused(t *testing.T) {
+	b := above2GiB(t)
+	tags := []Tag{{1, b[1:]}, {2, b}}
+	_, request := AppendRequestHeader(nil, &RequestHeaderData{Key: Metadata, Version: 12, UnknownTags: tags})
+	_, response := AppendResponseHeader(nil, &ResponseHeaderData{Key: Metadata, Version: 12, UnknownTags: tags})
+	if largest := CheckTags(tags[:1], 0); largest != nil || !errors.Is(request, ErrTooLong) || !errors.Is(response, ErrTooLong) {
+		t.Errorf("the largest: %v; one byte more: %v, %v", largest, request, response)
 	}
 }
 

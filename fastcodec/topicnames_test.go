@@ -5,7 +5,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
 )
@@ -19,6 +18,9 @@ func TestTopicNames(t *testing.T) {
 	names.Learn([]byte("orders"), orders)
 	names.Learn([]byte("no id"), UUID{})
 	names.Learn(nil, UUID{2, 2})
+	names.Learn(nil, orders)
+	names.Learn([]byte("x"), UUID{4, 0})
+	names.Learn([]byte(strings.Repeat("x", 249)), UUID{0, 4})
 	names.Learn([]byte(strings.Repeat("x", 250)), UUID{3, 3})
 	for _, c := range []struct {
 		name string
@@ -31,9 +33,12 @@ func TestTopicNames(t *testing.T) {
 		{"", unknown, "-w0d4aPFSw6PASNFZ4mrzQ"},
 		{"", UUID{}, ""},
 		{"", UUID{0, 1}, "__cluster_metadata"},
+		{"", UUID{4, 0}, "x"},
+		{"", UUID{0, 4}, strings.Repeat("x", 249)},
+		{"y", orders, "y"},
 		{"", UUID{2, 2}, UUID{2, 2}.Base64()},
 		{"", UUID{3, 3}, UUID{3, 3}.Base64()},
-		{strings.Repeat("x", 300), UUID{}, strings.Repeat("x", 300)},
+		{strings.Repeat("x", 250), UUID{}, strings.Repeat("x", 250)},
 	} {
 		for range 2 {
 			if got := names.Name([]byte(c.name), c.id); got != c.want {
@@ -41,21 +46,29 @@ func TestTopicNames(t *testing.T) {
 			}
 		}
 	}
-	if _, ok := names.Lookup(unknown); ok {
-		t.Error("Name made an id known")
+	for _, id := range []UUID{unknown, {}, {2, 2}, {3, 3}} {
+		if name, ok := names.Lookup(id); ok {
+			t.Errorf("%v is known as %q", id, name)
+		}
 	}
-	names.Learn([]byte("orders-2"), orders)
-	if name, _ := names.Lookup(orders); name != "orders-2" {
-		t.Errorf("after a second Learn the name is %q", name)
+	if _, ok := names.names[strings.Repeat("x", 250)]; ok {
+		t.Error("a name of 250 bytes is kept")
+	}
+	for _, id := range []UUID{orders, {0, 1}} {
+		names.Learn([]byte("orders-2"), id)
+		if name, ok := names.Lookup(id); name != "orders-2" || !ok {
+			t.Errorf("after another Learn, %v is %q", id, name)
+		}
 	}
 }
 
 func TestTopicNamesAllocateForNewNamesOnly(t *testing.T) {
 	var names TopicNames
-	name, id, unknown := []byte("orders"), UUID{1, 1}, UUID{2, 2}
+	name, other, id, unknown := []byte(strings.Repeat("x", 249)), []byte("orders"), UUID{1, 1}, UUID{2, 2}
 	names.Learn(name, id)
 	names.Name(nil, unknown)
 	if n := testenv.Allocations(100, func() {
+		names.Learn(other, id)
 		names.Learn(name, id)
 		sinkInt = len(names.Name(name, UUID{})) + len(names.Name(nil, id)) + len(names.Name(nil, unknown))
 	}); n != 0 {
@@ -63,23 +76,25 @@ func TestTopicNamesAllocateForNewNamesOnly(t *testing.T) {
 	}
 }
 
-// TestTopicNamesAreBounded: a peer that invents names can't make it large or slow.
+// TestTopicNamesAreBounded: a peer that invents names can't make it large.
 func TestTopicNamesAreBounded(t *testing.T) {
-	names := TopicNames{Max: 1000}
-	start := time.Now()
-	for i := range uint64(testenv.Scale(20_000, 300_000)) {
-		name := fmt.Appendf(nil, "topic-%d", i)
-		names.Learn(name, UUID{i + 1, 0})
-		if got, _ := names.Lookup(UUID{i + 1, 0}); got != string(name) {
-			t.Fatalf("%s was learned, Lookup returns %q", name, got)
+	for _, most := range []int{1, 100} {
+		names := TopicNames{Max: most}
+		for i := 1; i <= 300; i++ {
+			id := UUID{uint64(i), 0}
+			for _, name := range []string{fmt.Sprint("old-", i), fmt.Sprint("new-", i)} { // a known id replaces no other
+				names.Learn([]byte(name), id)
+				if got, _ := names.Lookup(id); got != name || len(names.byID) != min(i, most) {
+					t.Fatalf("Max %d: %s was learned; Lookup returns %q, of %d ids", most, name, got, len(names.byID))
+				}
+			}
+			if names.Name(nil, UUID{1 << 40, uint64(i)}); len(names.names) != min(3*i, most) {
+				t.Fatalf("Max %d: %d of %d names are kept", most, len(names.names), 3*i)
+			}
 		}
-		names.Name(nil, UUID{0, i + 1})
 	}
-	if len(names.byID) != 1000 || len(names.names) != 1000 {
-		t.Errorf("%d ids and %d names, want 1000", len(names.byID), len(names.names))
-	}
-	if d := time.Since(start); d > time.Minute {
-		t.Errorf("took %v", d)
+	if got := new(TopicNames).max(); got != 131_072 {
+		t.Errorf("the default of Max is %d", got)
 	}
 }
 

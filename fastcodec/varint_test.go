@@ -1,6 +1,8 @@
 package fastcodec
 
 import (
+	"bytes"
+	"encoding/binary"
 	"errors"
 	"math"
 	"math/rand/v2"
@@ -35,6 +37,21 @@ func TestUvarintBoundaries(t *testing.T) {
 				}
 			})
 		}
+	}
+}
+
+func TestVarintsAreWrittenAsByEncodingBinary(t *testing.T) {
+	r := rand.New(rand.NewPCG(1, 2))
+	for i := range 2000 {
+		v := int64(r.Uint64()) >> (i % 64)
+		check := func(name string, got []byte, size int, want []byte) {
+			if !bytes.Equal(got, want) || size != len(want) {
+				t.Fatalf("%s of %#x: %x with size %d, want %x", name, v, got, size, want)
+			}
+		}
+		check("uvarint", AppendUvarint(nil, uint32(v)), SizeUvarint(uint32(v)), binary.AppendUvarint(nil, uint64(uint32(v))))
+		check("varint", AppendVarint(nil, int32(v)), SizeVarint(int32(v)), binary.AppendVarint(nil, int64(int32(v))))
+		check("varlong", AppendVarlong(nil, v), SizeVarlong(v), binary.AppendVarint(nil, v))
 	}
 }
 

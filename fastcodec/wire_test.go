@@ -13,22 +13,29 @@ type form struct {
 	consume  func(b []byte) ([]byte, int)
 	nullable bool
 	null     string // its own encoding of null
+	ab       string // and of "ab"
 	str      bool   // at most MaxString bytes
 }
 
 var forms = []form{
-	{"String", AppendString, ConsumeString, false, "\xff\xff", true},
-	{"NullableString", AppendNullableString, ConsumeNullableString, true, "\xff\xff", true},
-	{"CompactString", AppendCompactString, ConsumeCompactString, false, "\x00", true},
-	{"NullableCompactString", AppendNullableCompactString, ConsumeNullableCompactString, true, "\x00", true},
-	{"Bytes", AppendBytes, ConsumeBytes, false, "\xff\xff\xff\xff", false},
-	{"NullableBytes", AppendNullableBytes, ConsumeNullableBytes, true, "\xff\xff\xff\xff", false},
-	{"CompactBytes", AppendCompactBytes, ConsumeCompactBytes, false, "\x00", false},
-	{"NullableCompactBytes", AppendNullableCompactBytes, ConsumeNullableCompactBytes, true, "\x00", false},
+	{"String", AppendString, ConsumeString, false, "\xff\xff", "\x00\x02ab", true},
+	{"NullableString", AppendNullableString, ConsumeNullableString, true, "\xff\xff", "\x00\x02ab", true},
+	{"CompactString", AppendCompactString, ConsumeCompactString, false, "\x00", "\x03ab", true},
+	{"NullableCompactString", AppendNullableCompactString, ConsumeNullableCompactString, true, "\x00", "\x03ab", true},
+	{"Bytes", AppendBytes, ConsumeBytes, false, "\xff\xff\xff\xff", "\x00\x00\x00\x02ab", false},
+	{"NullableBytes", AppendNullableBytes, ConsumeNullableBytes, true, "\xff\xff\xff\xff", "\x00\x00\x00\x02ab", false},
+	{"CompactBytes", AppendCompactBytes, ConsumeCompactBytes, false, "\x00", "\x03ab", false},
+	{"NullableCompactBytes", AppendNullableCompactBytes, ConsumeNullableCompactBytes, true, "\x00", "\x03ab", false},
 }
 
 func TestFormsRoundTrip(t *testing.T) {
 	for _, f := range forms {
+		if got := f.append([]byte("before"), []byte("ab")); string(got) != "before"+f.ab {
+			t.Errorf("%s: wrote %q", f.name, got)
+		}
+		if got, n := f.consume([]byte(f.ab + "rest")); string(got) != "ab" || cap(got) != 2 || n != len(f.ab) {
+			t.Errorf("%s: read %q with capacity %d from %d bytes", f.name, got, cap(got), n)
+		}
 		for _, n := range []int{0, 1, 126, 127, 128, 16382, 16383, 16384, MaxString} {
 			p := bytes.Repeat([]byte{'x'}, n)
 			b := f.append([]byte("before"), p)[len("before"):]
@@ -73,22 +80,24 @@ func TestFormsNull(t *testing.T) {
 
 func TestFormsTooLong(t *testing.T) {
 	for _, f := range forms {
-		if !f.str {
-			continue
+		if text := panics(func() { f.append(nil, make([]byte, MaxString+1)) }); (text != "") != f.str {
+			t.Errorf("%s: 32768 bytes: panic %q", f.name, text)
 		}
-		func() {
-			defer func() {
-				if recover() == nil {
-					t.Errorf("%s: 32768 bytes were written", f.name)
-				}
-			}()
-			f.append(nil, make([]byte, MaxString+1))
-		}()
 	}
 	long := AppendCompactBytes(nil, make([]byte, MaxString+1))
 	for _, b := range [][]byte{long, long[:10]} {
 		if _, n := ConsumeCompactString(b); ConsumeError(n) != ErrTooLong {
 			t.Errorf("32768 bytes, %d there: %v", len(b), ConsumeError(n))
+		}
+	}
+}
+
+func TestFormsAbove2GiBPanic(t *testing.T) {
+	b := above2GiB(t)
+	checkBytes(b[1:])
+	for _, f := range forms {
+		if panics(func() { f.append(nil, b) }) == "" {
+			t.Errorf("%s: no panic", f.name)
 		}
 	}
 }
@@ -137,7 +146,11 @@ func TestLengths(t *testing.T) {
 
 func TestFixed(t *testing.T) {
 	u := UUID{0x0102030405060708, 0x090a0b0c0d0e0f10}
-	if got, n := ConsumeUUID(AppendUUID(nil, u)); got != u || n != SizeUUID {
+	b := AppendFloat64(AppendUUID(nil, u), 1.5)
+	if want := "\x01\x02\x03\x04\x05\x06\x07\x08\x09\x0a\x0b\x0c\x0d\x0e\x0f\x10" + "\x3f\xf8\x00\x00\x00\x00\x00\x00"; string(b) != want {
+		t.Errorf("%x, want %x", b, want)
+	}
+	if got, n := ConsumeUUID(b[:16]); got != u || n != 16 {
 		t.Errorf("uuid: %v, %d", got, n)
 	}
 	if _, n := ConsumeUUID(make([]byte, 15)); ConsumeError(n) != ErrShort {
@@ -145,7 +158,7 @@ func TestFixed(t *testing.T) {
 	}
 	for _, v := range []float64{0, math.Copysign(0, -1), 1.5, math.Inf(-1), math.NaN()} {
 		got, n := ConsumeFloat64(AppendFloat64(nil, v))
-		if math.Float64bits(got) != math.Float64bits(v) || n != 8 {
+		if math.Float64bits(got) != math.Float64bits(v) || n != 8 || n != SizeFloat64 {
 			t.Errorf("float64 %v: %v, %d", v, got, n)
 		}
 	}
