@@ -62,6 +62,14 @@ func addAll(d *produce.RequestData, m *produce.Request) {
 	}
 }
 
+func TestCopyOutlivesTheFrame(t *testing.T) {
+	var d produce.RequestData
+	m := produceTo(t, "orders")
+	m.CopyTo(&d)
+	clear(m.Body())
+	wantTopics(t, d.Topics, "orders=orders")
+}
+
 func TestCopyAfterFilterKeepsRecordsInTheirTopics(t *testing.T) {
 	var d, fresh produce.RequestData
 	produceTo(t, "denied", "public", "other").CopyTo(&d)
@@ -293,5 +301,39 @@ func TestResetAfterFilterKeepsNoFrameAlive(t *testing.T) {
 			t.Errorf("the frame with %d topics is alive", n)
 		}
 		runtime.KeepAlive(&d)
+	}
+}
+
+// A partition of a Produce response usually has only numbers. Here its message and a tag refer to the frame.
+func TestResetKeepsNoFrameAliveHoweverItWasBorrowed(t *testing.T) {
+	var own, d produce.ResponseData
+	var served fetch.ResponseData
+	var m produce.Response
+	p := own.AddPartition([]byte("t"), noID, 0)
+	p.ErrorMessage, p.UnknownTags = make([]byte, 64), []fastcodec.Tag{{Number: 9, Data: []byte("x")}}
+	merge := func() { d.AddPartitionOf(m.Topics().At(0).Partitions().At(0)) }
+	for name, borrow := range map[string]func(){
+		"BorrowTo":             func() { m.BorrowTo(&d) },
+		"AddPartitionOf":       merge,
+		"after AddPartition":   func() { d.AddPartition([]byte("t"), noID, 1); merge() },
+		"after CopyTo":         func() { m.CopyTo(&d); merge() },
+		"a merge of two":       func() { merge(); reparse(t, &m, &own, 9); merge() },
+		"BorrowTo, then merge": func() { m.BorrowTo(&d); reparse(t, &m, &own, 9); merge() },
+		"BorrowRecords":        func() { served.AddPartition(nil, noID, 0).BorrowRecords([][]byte{m.Body()}) },
+	} {
+		d, served = produce.ResponseData{}, fetch.ResponseData{}
+		d.Reset()
+		served.Reset()
+		reparse(t, &m, &own, 9)
+		first := weak.Make(&m.Body()[0])
+		borrow()
+		last := weak.Make(&m.Body()[0])
+		m.Reset()
+		d.Reset()
+		served.Reset()
+		if runtime.GC(); first.Value() != nil || last.Value() != nil {
+			t.Errorf("%s: a frame is alive", name)
+		}
+		runtime.KeepAlive([]fastcodec.Appender{&d, &served})
 	}
 }

@@ -198,52 +198,104 @@ func TestParsedTopicIsNotLostAtAnotherVersion(t *testing.T) {
 	written(t, &del, 6)
 }
 
+// wantOverlap checks whether an error is that of writing over borrowed bytes.
+func wantOverlap(t *testing.T, err error, want bool, what ...any) {
+	t.Helper()
+	e, ok := errors.AsType[*fastcodec.Error](err)
+	if (err != nil) != want || want && (!ok || e.Offset != -1 || !strings.Contains(e.Error(), "overlaps")) {
+		t.Fatalf("%v: error %v, want an overlap: %v", what, err, want)
+	}
+}
+
 func TestWritingOverABorrowedFrameFails(t *testing.T) {
-	own := metadata.NewRequestData()
-	own.Topics = []metadata.RequestTopicData{{Topic: []byte("orders")}}
-	body := written(t, &own, 4)
-	header := &fastcodec.RequestHeaderData{Key: fastcodec.Metadata, Version: 12, ClientID: []byte("an id that is longer than the body")}
-	const at = 200
-	for name, c := range map[string]struct {
-		write func(d *metadata.RequestData, buf []byte) ([]byte, error)
-		fails bool
-	}{
-		"over it": {func(d *metadata.RequestData, buf []byte) ([]byte, error) { return d.AppendTo(buf[at:at], 12) }, true},
-		"into it": {func(d *metadata.RequestData, buf []byte) ([]byte, error) { return d.AppendTo(buf[:at-10], 12) }, true},
-		"its header": {func(d *metadata.RequestData, buf []byte) ([]byte, error) {
-			return fastcodec.AppendRequest(buf[at-4:at-4], header, d)
-		}, true},
-		"before it": {func(d *metadata.RequestData, buf []byte) ([]byte, error) { return d.AppendTo(buf[:0], 12) }, false},
-		"after it":  {func(d *metadata.RequestData, buf []byte) ([]byte, error) { return d.AppendTo(buf, 12) }, false},
-		"with other names": {func(d *metadata.RequestData, buf []byte) ([]byte, error) {
-			d.Topics[0].Topic = []byte("orders")
-			return d.AppendTo(buf[at:at], 12)
-		}, false},
-	} {
-		buf := append(make([]byte, at, 1000), body...)
-		var view metadata.Request
-		var d metadata.RequestData
-		if err := view.Parse(buf[at:], 4); err != nil {
+	const at, size = 20, 50
+	var view metadata.Request
+	var d metadata.RequestData
+	for _, name := range []string{"a", "ab", "orders"} { // bodies of 7, 8 and 12 bytes
+		body := append([]byte{0, 0, 0, 1, 0, byte(len(name))}, name...)
+		want := slices.Concat(body, []byte{1})
+		nameAt, nameEnd := at+6, at+len(body)
+		borrow := func() []byte {
+			buf := append(make([]byte, at, size), body...)
+			if err := view.Parse(buf[at:], 1); err != nil {
+				t.Fatal(err)
+			}
+			view.BorrowTo(&d)
+			return buf
+		}
+		for start := range size {
+			for _, dst := range [][2]int{{0, size}, {start, size}, {0, nameAt}, {0, nameAt + 1}, {min(start, at+1), size}} {
+				if first, limit := dst[0], dst[1]; start <= limit {
+					buf := borrow()
+					out, err := d.AppendTo(buf[first:start:limit], 4)
+					wantOverlap(t, err, max(start, nameAt) < min(start+len(want), limit, nameEnd), name, first, start, limit)
+					if string(buf[nameAt:]) != name || err == nil && !bytes.Equal(out[start-first:], want) || err != nil && len(out) != start-first {
+						t.Fatalf("%s, buf[%d:%d:%d]: got %q, and the name is %q", name, first, start, limit, out, buf[nameAt:])
+					}
+				}
+			}
+		}
+		header := &fastcodec.RequestHeaderData{Key: fastcodec.Metadata, Version: 4, ClientID: []byte("client")}
+		for _, dst := range [][2]int{{at - 4, size}, {at, size}, {at - 4, nameEnd + 9}} {
+			_, err := fastcodec.AppendRequest(borrow()[dst[0]:dst[0]:dst[1]], header, &d)
+			wantOverlap(t, err, true, name, "a header", dst)
+		}
+
+		buf := borrow()
+		d.Topics[0].Topic = []byte(name)
+		if out, err := d.AppendTo(buf[at:at], 4); err != nil || !bytes.Equal(out, want) {
+			t.Errorf("with another name: got %q, error %v", out, err)
+		}
+		buf = borrow()
+		d.Topics = append(d.Topics, metadata.RequestTopicData{Topic: make([]byte, 32768)})
+		if _, err := d.AppendTo(buf[:0], 4); !errors.Is(err, fastcodec.ErrTooLong) {
+			t.Errorf("with a name that is too long: error %v", err)
+		}
+	}
+}
+
+func TestWritingOverTheFramesOfAMergeFails(t *testing.T) {
+	var d produce.RequestData
+	var buf []byte
+	// add merges a request that lies in buf, and returns its end.
+	add := func(at int, topic string) int {
+		var view produce.Request
+		end := at + copy(buf[at:], produceTo(t, topic).Body())
+		buf[at+1] = topic[0] // Acks, so that the bodies begin differently
+		if err := view.Parse(buf[at:end], 9); err != nil {
 			t.Fatal(err)
 		}
-		view.BorrowTo(&d)
-		out, err := c.write(&d, buf)
-		if c.fails && !strings.Contains(fmt.Sprint(err), "overlaps") || !c.fails && (err != nil || !bytes.HasSuffix(out, written(t, &own, 12))) {
-			t.Errorf("%s: got %q, error %v", name, out, err)
+		addAll(&d, &view)
+		return end
+	}
+	for _, copied := range []bool{false, true} {
+		for i := range 3 {
+			buf = make([]byte, 900)
+			d.Reset()
+			ends := []int{add(300, "first"), add(0, "second"), add(600, "third")}
+			merged := &d
+			if copied {
+				merged = new(d)
+				merged.AddPartition([]byte("fourth"), noID, 0)
+			}
+			at, end := ends[i]/300*300, ends[i]
+			_, err := merged.AppendTo(buf[at:at:end], 9)
+			wantOverlap(t, err, true, copied, i, "over it")
+			_, err = merged.AppendTo(buf[at:end], 9)
+			wantOverlap(t, err, false, copied, i, "after it")
+			clear(buf[at:end])
+			for _, dst := range [][]byte{buf[at:end], buf[at:end:end]} {
+				_, err = merged.AppendTo(dst, 9)
+				wantOverlap(t, err, true, copied, i, "after a header that covers it")
+			}
 		}
 	}
 
-	views := []*produce.Request{produceTo(t, "first"), produceTo(t, "second"), produceTo(t, "third")}
-	var merged produce.RequestData
-	for _, view := range views {
-		addAll(&merged, view)
-	}
-	for i, view := range views {
-		before := bytes.Clone(view.Body())
-		if _, err := merged.AppendTo(view.Body()[:0], 9); err == nil || !bytes.Equal(view.Body(), before) {
-			t.Errorf("over body %d of a merge: error %v, and it has become %q", i, err, view.Body())
-		}
-	}
+	d.Reset()
+	add(0, "written before")
+	d.Topics = d.Topics[:0]
+	_, err := d.AppendTo(buf[:add(0, "next")], 9)
+	wantOverlap(t, err, false, "after a body that was read over an earlier one")
 }
 
 func TestWritingOverAssignedBytesPanicsInDebugBuilds(t *testing.T) {
@@ -294,18 +346,20 @@ func TestArraysTakenOutOfACopyStay(t *testing.T) {
 }
 
 func TestArraysTakenOutOfACopyStayAfterAMerge(t *testing.T) {
-	var view, other fetch.Response
+	var view, other, third fetch.Response
 	var more, d fetch.ResponseData
 	more.AddPartition([]byte("t"), noID, 1)
 	reparse(t, &other, &more, 12)
+	reparse(t, &third, &more, 12)
 	var kept [][]fetch.ResponseAbortedTransactionData
 	for i := range int64(6) {
 		var m fetch.ResponseData
 		m.AddPartition([]byte("t"), noID, 0).AbortedTransactions = []fetch.ResponseAbortedTransactionData{{ProducerID: i}}
 		reparse(t, &view, &m, 12)
 		view.CopyTo(&d)
-		for p := range other.Partitions() {
-			d.AddPartitionOf(p) // moves the first partition
+		d.AddPartitionOf(other.Topics().At(0).Partitions().At(0)) // moves the first partition
+		if i >= 3 {
+			d.AddPartitionOf(third.Topics().At(0).Partitions().At(0))
 		}
 		p := &d.Topics[0].Partitions[0]
 		kept, p.AbortedTransactions = append(kept, p.AbortedTransactions), nil

@@ -1,6 +1,10 @@
 package encode
 
 import (
+	"math/rand/v2"
+	"reflect"
+	"slices"
+	"strconv"
 	"testing"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
@@ -33,5 +37,74 @@ func TestMergingManyMessagesOfOneTopicTakesLinearTime(t *testing.T) {
 	}
 	if reads > 80*topics {
 		t.Errorf("%d reads for %d topics", reads, topics)
+	}
+}
+
+type key struct {
+	name string
+	id   uint64
+}
+
+// same is the rule of a merge: if the messages have only one of name and id, and a topic has that,
+// the other doesn't count.
+func (a key) same(b key, keys Keys) bool {
+	return a == b || keys == Names && a.name != "" && a.name == b.name || keys == IDs && a.id != 0 && a.id == b.id
+}
+
+func TestFindEqualsALinearSearchDespiteEdits(t *testing.T) {
+	r := rand.New(rand.NewPCG(1, 2))
+	random := func() key {
+		n := 1 + r.IntN(40)
+		return key{[]string{"", strconv.Itoa(n), strconv.Itoa(n + 1)}[r.IntN(3)], uint64(n * r.IntN(2))}
+	}
+	var index Topics
+	for round := range 40 {
+		var all []key
+		at := func(i int) ([]byte, fastcodec.UUID) { return []byte(all[i].name), fastcodec.UUID{Lo: all[i].id} }
+		keys := []Keys{Names, IDs}[round%2]
+		index.Reset()
+		index.Merge(make([]byte, 1), keys)
+		for step := range 200 {
+			k, n := random(), len(all)
+			isK := func(other key) bool { return k.same(other, keys) }
+			switch i, edit := r.IntN(max(n, 1)), r.IntN(16); {
+			case step == 150: // the same body at a version with the other key
+				index.Merge(index.source, keys^(Names|IDs))
+				keys = Names | IDs
+			case n == 0:
+			case edit == 0:
+				all = slices.Delete(all, i, i+1)
+			case edit == 1:
+				r.Shuffle(n, reflect.Swapper(all))
+			case slices.ContainsFunc(all, isK): // the other edits add k
+			case edit == 2:
+				all = append(slices.Delete(all, i, i+1), k)
+			case edit == 3 && i < n-1:
+				all = append(all, all[i])
+				all[i] = k
+			case edit == 4: // renamed between two messages
+				all[i] = k
+				index.Merge(make([]byte, 1), keys)
+			}
+			got := index.Find([]byte(k.name), fastcodec.UUID{Lo: k.id}, len(all), at)
+			if !slices.ContainsFunc(all, isK) {
+				all = append(all, k)
+			}
+			if want := slices.IndexFunc(all, isK); got != want {
+				t.Fatalf("round %d, step %d: %v is at %d, want %d", round, step, k, got, want)
+			}
+			index.Due()
+		}
+	}
+}
+
+func TestWasteIsLookedForNowAndThen(t *testing.T) {
+	var index Topics
+	looks := 0
+	for range 5000 {
+		looks += int(Bit(index.Due()))
+	}
+	if looks == 0 || looks > 13 || !index.Wasted(50) || index.Wasted(2500) {
+		t.Errorf("%d looks; 1%% left is waste: %v, half: %v", looks, index.Wasted(50), index.Wasted(2500))
 	}
 }
