@@ -283,7 +283,7 @@ func TestWritingOverTheFramesOfAMergeFails(t *testing.T) {
 			wantOverlap(t, err, true, copied, i, "over it")
 			_, err = merged.AppendTo(buf[at:end], 9)
 			wantOverlap(t, err, false, copied, i, "after it")
-			clear(buf[at:end])
+			clear(buf[at : at+12]) // into the name
 			for _, dst := range [][]byte{buf[at:end], buf[at:end:end]} {
 				_, err = merged.AppendTo(dst, 9)
 				wantOverlap(t, err, true, copied, i, "after a header that covers it")

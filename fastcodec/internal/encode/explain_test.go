@@ -62,7 +62,7 @@ func TestSearchBlamesOnlyWhatCannotBeWritten(t *testing.T) {
 			v := reflect.New(reflect.StructOf([]reflect.StructField{field})).Elem()
 			v.Field(0).Set(reflect.ValueOf(value))
 			s := search{err: new(fastcodec.Error), version: 3, flexible: 3}
-			if found := s.inStruct(v); found != (i == 1) || found && (s.err.Err != c.want || s.err.Path.String() != c.path) {
+			if found := s.inStruct(v); found != (i == 1) || found && (s.err.Err != c.want || s.err.Path.String() != c.path || s.err.Path.At(0).Index < -1) {
 				t.Errorf("%q, value %d: found %v at %q", c.rules, i, s.err.Err, s.err.Path.String())
 			}
 		}

@@ -76,13 +76,17 @@ func TestFindEqualsALinearSearchDespiteEdits(t *testing.T) {
 				all = slices.Delete(all, i, i+1)
 			case edit == 1:
 				r.Shuffle(n, reflect.Swapper(all))
+			case edit == 2 && step%4 == 0: // filtered and sorted between two messages
+				all = all[min(i, 2):]
+				slices.Reverse(all)
+				index.Merge(make([]byte, 1), keys)
 			case slices.ContainsFunc(all, isK): // the other edits add k
-			case edit == 2:
+			case edit == 3:
 				all = append(slices.Delete(all, i, i+1), k)
-			case edit == 3 && i < n-1:
+			case edit == 4 && i < n-1:
 				all = append(all, all[i])
 				all[i] = k
-			case edit == 4: // renamed between two messages
+			case edit == 5: // renamed between two messages
 				all[i] = k
 				index.Merge(make([]byte, 1), keys)
 			}

@@ -1,0 +1,26 @@
+package encode
+
+import (
+	"math/rand/v2"
+	"slices"
+	"testing"
+)
+
+func TestArraysOfASlabGrowApart(t *testing.T) {
+	r := rand.New(rand.NewPCG(1, 2))
+	var slab Slab[int]
+	var got, want [][]int
+	for value := range 1000 {
+		if len(got) == 0 || r.IntN(8) == 0 {
+			got, want = append(got, Take(&slab, r.IntN(4))[:0]), append(want, nil)
+		}
+		i := max(len(got)-1-r.IntN(2), 0)
+		if len(got[i]) == cap(got[i]) {
+			got[i] = Grow(&slab, got[i])
+		}
+		got[i], want[i] = append(got[i], value), append(want[i], value)
+	}
+	if !slices.EqualFunc(got, want, slices.Equal) {
+		t.Errorf("got %v, want %v", got, want)
+	}
+}
