@@ -22,6 +22,15 @@ func (withoutDeadlines) SetWriteDeadline(time.Time) error { return errors.ErrUns
 
 // The broker never closes, and nothing can interrupt a read from it.
 func TestBrokerWithoutDeadlinesIsLeftAfterAcks0(t *testing.T) {
+	endAfterAcks0(t, false, func() (broker, back net.Conn) {
+		broker, back = net.Pipe()
+		return broker, withoutDeadlines{staysOpen{back}}
+	})
+}
+
+// endAfterAcks0 checks that a connection with acks 0 ends, for each reason to end it. connect returns
+// the broker's end and the proxy's.
+func endAfterAcks0(t *testing.T, closesAtEOF bool, connect func() (broker, back net.Conn)) {
 	closes := handle(fastcodec.LeaveGroup, func(r *Request) { r.Close(nil) })
 	for name, x := range map[string]struct {
 		end  func(c *conn, client net.Conn)
@@ -35,12 +44,12 @@ func TestBrokerWithoutDeadlinesIsLeftAfterAcks0(t *testing.T) {
 			t.Run(fmt.Sprintf("%s, request in flight: %t", name, owes), func(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) {
 					client, front := halfClosingPipe()
-					broker, back := net.Pipe()
+					broker, back := connect()
 					c := newProxy(t, Options{Edits: hideAddresses, Handler: closes}).newConn(t.Context(), front)
 					defer c.end(nil)
 					result := make(chan error, 1)
 					go func() {
-						result <- c.serve(t.Context(), func(context.Context) (net.Conn, error) { return withoutDeadlines{staysOpen{back}}, nil })
+						result <- c.serve(t.Context(), func(context.Context) (net.Conn, error) { return back, nil })
 					}()
 					carry(t, client, broker, withAcks0(1), withAcks0(1))
 					if owes {
@@ -51,18 +60,39 @@ func TestBrokerWithoutDeadlinesIsLeftAfterAcks0(t *testing.T) {
 					if owes {
 						carry(t, broker, client, response(2, beaten...), response(2, beaten...))
 					}
+					if closesAtEOF {
+						go func() {
+							io.Copy(io.Discard, broker)
+							broker.Close()
+						}()
+					}
 					select {
 					case err := <-result:
 						if !errors.Is(err, x.want) {
 							t.Errorf("%v, want %v", err, x.want)
 						}
-					case <-time.After(time.Hour):
+					case <-time.After(owedMost):
 						t.Error("the connection doesn't end")
 					}
 				})
 			})
 		}
 	}
+}
+
+// ignoresDeadlines is like a wrapper whose methods for deadlines do nothing.
+type ignoresDeadlines struct{ closesWriter }
+
+func (ignoresDeadlines) SetDeadline(time.Time) error      { return nil }
+func (ignoresDeadlines) SetReadDeadline(time.Time) error  { return nil }
+func (ignoresDeadlines) SetWriteDeadline(time.Time) error { return nil }
+
+// The broker closes at the end of its input, once it has answered. Nothing else can interrupt a read from it.
+func TestBrokerWithIgnoredDeadlinesIsLeftAfterAcks0(t *testing.T) {
+	endAfterAcks0(t, true, func() (broker, back net.Conn) {
+		back, broker = halfClosingPipe()
+		return broker, ignoresDeadlines{back.(closesWriter)}
+	})
 }
 
 // halfClosingPipe is like net.Pipe, but the first end has CloseWrite.
