@@ -55,7 +55,8 @@
 //	next := batches.NextOffset()
 //
 // A Builder writes batches. A Mapper changes or drops records in them, and the Set methods
-// of Batch change header fields in place. Package rewrite changes records in a whole frame.
+// of Batch change header fields in place, and keep the checksum right. Package rewrite changes
+// records in a whole frame.
 //
 // # Validity
 //
