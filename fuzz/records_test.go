@@ -8,7 +8,6 @@ import (
 	"encoding/binary"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"io"
 	"math"
 	"math/rand/v2"
@@ -209,7 +208,7 @@ func (c *recordChecker) batch(t *testing.T, b records.Batch, w *naiveBatch) int 
 	if b.Size() != w.size || b.BaseOffset() != int64(binary.BigEndian.Uint64(b.Bytes())) {
 		t.Fatalf("size %d, want %d", b.Size(), w.size)
 	}
-	got, err := c.read(&c.r, b)
+	got, err := c.read(t, &c.r, b)
 	naive, naiveErr := naiveRecords(b.Bytes())
 	switch {
 	case naiveErr == errUndecided:
@@ -314,14 +313,14 @@ func (c *recordChecker) skip(b records.Batch) int {
 }
 
 // read reads all records of a batch and checks how much memory that takes.
-func (c *recordChecker) read(r *records.Reader, b records.Batch) (all []naiveRecord, err error) {
+func (c *recordChecker) read(t *testing.T, r *records.Reader, b records.Batch) (all []naiveRecord, err error) {
 	before := reserved()
 	r.OpenBatch(b)
 	first := r.Next()
 	// Buffers are at most doubled on their way to the limit; decoders are as large as
 	// they are.
 	if n := reserved() - before; n > 4*unpackLimit+8<<20 {
-		return nil, fmt.Errorf("%d bytes reserved", n)
+		t.Fatalf("%d bytes reserved for\n%x", n, b.Bytes())
 	}
 	if !first {
 		return nil, r.Err()

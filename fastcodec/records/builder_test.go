@@ -6,11 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/kafkawire/kafkawire/fastcodec/records"
 	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
+	"github.com/kafkawire/kafkawire/internal/unsafeio/vector"
 )
 
 // build returns a batch with the records that appends adds.
@@ -97,6 +99,75 @@ func TestBuilderSizes(t *testing.T) {
 				}
 			}
 		}
+	}
+}
+
+// plainlyEncoded returns a record in the format of Kafka's DefaultRecord.
+func plainlyEncoded(d records.RecordData) []byte {
+	nullable := func(b, p []byte) []byte {
+		if p == nil {
+			return binary.AppendVarint(b, -1)
+		}
+		return append(binary.AppendVarint(b, int64(len(p))), p...)
+	}
+	b := binary.AppendVarint([]byte{byte(d.Attributes)}, d.TimestampDelta)
+	b = binary.AppendVarint(b, int64(d.OffsetDelta))
+	b = nullable(nullable(b, d.Key), d.Value)
+	b = binary.AppendVarint(b, int64(len(d.Headers)))
+	for _, h := range d.Headers {
+		b = nullable(nullable(b, h.Key), h.Value)
+	}
+	return nullable(nil, b)
+}
+
+// The second record has the longest deltas. It also meets the end of the first buffer, which has 1 KiB.
+func TestBuilderWritesRecordsWithoutVectorInstructions(t *testing.T) {
+	text := sampleText(9000)
+	many := slices.Repeat([]records.Header{{Key: text[:0]}}, 900) // far smaller than the Builder's estimate
+	for _, around := range []int{40, 850, 930, 8170} {
+		for n := around - 40; n < around+40; n++ {
+			first := records.RecordData{Key: text[:n%19], Value: text[:n-n%19]}
+			second := records.RecordData{Attributes: -2, TimestampDelta: math.MinInt64, OffsetDelta: math.MaxInt32}
+			for i, headers := range [][]records.Header{nil, {{Key: text[:70]}}, {{Key: text[:n], Value: text[1:]}}, many} {
+				first.TimestampDelta, first.OffsetDelta, second.Headers = int64((i-1)*n), int32((i-1)*n), headers
+				var got []byte
+				vector.Only(0, func() {
+					got = build(t, records.NewBatchHeader(), func(b *records.Builder) {
+						b.AppendRecord(&first)
+						b.AppendRecord(&second)
+					}).Bytes()[records.BatchHeaderSize:]
+				})
+				if want := slices.Concat(plainlyEncoded(first), plainlyEncoded(second)); !bytes.Equal(got, want) {
+					t.Fatalf("%d bytes: got %.100x, want %.100x", n, got, want)
+				}
+			}
+		}
+	}
+}
+
+func TestFinishSetsTimestampsAndLastOffset(t *testing.T) {
+	type builder = records.Builder
+	delta := func(b *builder, ms int64) { b.AppendRecord(&records.RecordData{TimestampDelta: ms}) }
+	for name, c := range map[string]struct {
+		add        func(b *builder, h records.BatchHeader)
+		base, most int64
+		last       int32
+	}{
+		"no records":          {func(b *builder, _ records.BatchHeader) {}, 100, 200, 7},
+		"Append":              {func(b *builder, _ records.BatchHeader) { b.Append(50, nil, nil); b.Append(40, nil, nil) }, 50, 50, 1},
+		"AppendRecord first":  {func(b *builder, _ records.BatchHeader) { delta(b, 5); b.Append(150, nil, nil) }, 100, 150, 1},
+		"the smallest delta":  {func(b *builder, _ records.BatchHeader) { delta(b, math.MinInt64) }, 100, math.MinInt64 + 100, 0},
+		"Append in exact one": {func(b *builder, h records.BatchHeader) { b.BeginExact(h); b.Append(50, nil, nil) }, 100, 200, 7},
+	} {
+		h := records.BatchHeader{BaseTimestamp: 100, MaxTimestamp: 200, LastOffsetDelta: 7}
+		got := build(t, h, func(b *builder) { c.add(b, h) }).Header()
+		if want := (records.BatchHeader{BaseTimestamp: c.base, MaxTimestamp: c.most, LastOffsetDelta: c.last}); got != want {
+			t.Errorf("%s: %+v, want %+v", name, got, want)
+		}
+	}
+	want := records.BatchHeader{LeaderEpoch: -1, BaseTimestamp: -1, MaxTimestamp: -1, ProducerID: -1, ProducerEpoch: -1, BaseSequence: -1}
+	if got := build(t, records.NewBatchHeader(), func(*builder) {}).Header(); got != want {
+		t.Errorf("NewBatchHeader: %+v, want %+v", got, want)
 	}
 }
 
@@ -199,16 +270,21 @@ func TestBuilderExact(t *testing.T) {
 // TestBuilderErrors: an invalid batch is an error, and the batches before it stay.
 func TestBuilderErrors(t *testing.T) {
 	var b records.Builder
-	b.Append(0, nil, nil) // without Begin
-	if batch, err := b.Finish(); batch != nil || err == nil || b.Bytes() != nil {
-		t.Errorf("%x, %v", batch, err)
+	wantNoOpenBatch := func(finished []byte) {
+		t.Helper()
+		b.Append(0, nil, nil)
+		if batch, err := b.Finish(); batch != nil || err == nil || errors.Is(err, records.ErrTooLarge) || !bytes.Equal(b.Bytes(), finished) {
+			t.Errorf("without Begin: %x, %v, with the finished batches %x", batch, err, b.Bytes())
+		}
 	}
+	wantNoOpenBatch(nil)
 	b.Begin(records.NewBatchHeader())
 	b.Append(0, nil, []byte("good"))
-	if _, err := b.Finish(); err != nil {
-		t.Fatal(err)
+	if batch, err := b.Finish(); err != nil || cap(batch) != len(batch) {
+		t.Fatal(err, cap(batch))
 	}
 	good := bytes.Clone(b.Bytes())
+	wantNoOpenBatch(good)
 	for name, c := range map[string]struct {
 		begin func()
 		want  error
@@ -230,15 +306,15 @@ func TestBuilderErrors(t *testing.T) {
 		}, records.ErrCodec},
 	} {
 		c.begin()
-		if !bytes.Equal(b.Bytes(), good) {
-			t.Errorf("%s: the batch before it has changed", name)
+		count := b.Count()
+		b.Append(0, nil, nil)
+		if !bytes.Equal(b.Bytes(), good) || b.Count() != count {
+			t.Errorf("%s: the batch before it has changed, or a failed batch grows", name)
 		}
 		if batch, err := b.Finish(); batch != nil || !errors.Is(err, c.want) {
 			t.Errorf("%s: %x, %v", name, batch, err)
 		}
-		if !bytes.Equal(b.Bytes(), good) {
-			t.Errorf("%s: the batch before it has changed", name)
-		}
+		wantNoOpenBatch(good)
 	}
 	b.Begin(records.NewBatchHeader()) // never finished
 	b.Append(0, nil, []byte("lost"))
@@ -247,7 +323,10 @@ func TestBuilderErrors(t *testing.T) {
 	if batch, err := b.Finish(); err != nil || !bytes.Equal(batch, good) {
 		t.Errorf("%x, %v", batch, err)
 	}
+	wantNoOpenBatch(slices.Concat(good, good))
+	b.Begin(records.NewBatchHeader())
 	b.Release()
+	wantNoOpenBatch(nil)
 	b.Release()
 }
 

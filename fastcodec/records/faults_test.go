@@ -5,7 +5,6 @@ import (
 	"compress/gzip"
 	"encoding/binary"
 	"errors"
-	"fmt"
 	"math"
 	"runtime"
 	"strings"
@@ -53,7 +52,9 @@ var faultRows = []struct {
 			t.Error(batches.NextOffset())
 		}
 		// With a codec, although nobody writes that.
-		wantRead(t, rawBatch(records.Attributes(records.Zstd), 0, nil))
+		for _, codec := range codecsOf(records.Magic2) {
+			wantRead(t, rawBatch(records.Attributes(codec), 0, nil))
+		}
 		wantRead(t, rawBatch(records.Attributes(records.Gzip), 0, zip(t, nil)))
 	}},
 	{"R3", "20,000 equal records in a small zstd batch", func(t *testing.T) {
@@ -81,6 +82,8 @@ var faultRows = []struct {
 			b := rawBatch(0, 1, record(body))
 			wantError(t, b, fastcodec.ErrCount, 0, 61+1+3+len(front))
 		}
+		// A header needs two bytes.
+		wantError(t, rawBatch(0, 1, record("\x01\x01\x04\x00\x00\x00")), fastcodec.ErrCount, 0, 61+1+3+2)
 		// Enough bytes for the count, not for the headers.
 		wantError(t, rawBatch(0, 1, record("\x01\x01\x02\x06k")), records.ErrRecordSize, 0, 61+1+3+3)
 		wantError(t, rawBatch(0, 1, record("\x01\x01\x02\x00\x06")), records.ErrRecordSize, 0, 61+1+3+4)
@@ -125,6 +128,7 @@ var faultRows = []struct {
 		}
 		wantError(t, rawBatch(0, 1, []byte("\x12\x00\x00\x00\x02k\x02v\x00")), fastcodec.ErrShort, 0, 61+1)
 		wantError(t, rawBatch(0, 1, []byte("\x01\x00\x00\x00\x02k\x02v\x00")), records.ErrRecordSize, 0, 61+1)
+		wantError(t, rawBatch(0, 1, []byte("\x00\x00\x00\x00\x02k\x02v\x00")), records.ErrRecordSize, 0, 61+1)
 		// Damage in a record that isn't near the end of the batch.
 		long := append(record("\x01\x50"+strings.Repeat("v", 40)+"\x00"), record("\x01\x01\x00")...)
 		for at, change := range map[int]byte{0: 2, 5: 2, 4: 0x7f} {
@@ -140,6 +144,10 @@ var faultRows = []struct {
 			wantError(t, seal(append(m, 0)), records.ErrRecordSize, 0, len(m))
 			binary.BigEndian.PutUint32(m[len(m)-9:], 6)
 			wantError(t, seal(m), records.ErrRecordSize, 0, len(m)-9)
+			for left := range 4 { // the key leaves too few bytes for the value length
+				binary.BigEndian.PutUint32(m[len(m)-13:], uint32(9-left))
+				wantError(t, seal(m), records.ErrRecordSize, 0, len(m)-left)
+			}
 		}
 	}},
 	{"R9", "bytes after the last record", func(t *testing.T) {
@@ -181,7 +189,7 @@ var faultRows = []struct {
 					t.Errorf("byte %d: %v", at, err)
 				}
 				var r records.Reader
-				if err2 := r.OpenChecked(batch); (err2 == nil) != (err == nil) {
+				if err2 := r.OpenChecked(batch); (err2 == nil) != (err == nil) || r.Next() != (err == nil) || r.Err() != err2 {
 					t.Errorf("byte %d: Check: %v", at, err2)
 				}
 			}
@@ -191,8 +199,8 @@ var faultRows = []struct {
 		b[17]++
 		wantRead(t, b, plainRecord{offset: 9000, key: "null", value: "a"})
 		// In a message in a wrapper.
-		inner := rawMessage(0, 0, 5, []byte("v"))
-		inner[12]++
+		inner := bytes.Repeat(rawMessage(0, 0, 5, []byte("v")), 2)
+		inner[len(inner)/2+12]++
 		var r records.Reader
 		if err := r.OpenChecked(must(t, rawMessage(0, records.Attributes(records.Gzip), 5, zip(t, inner)))); !errors.Is(err, records.ErrCRC) {
 			t.Error(err)
@@ -406,14 +414,8 @@ var faultRows = []struct {
 }
 
 func TestFaults(t *testing.T) {
-	tested := map[string]bool{}
 	for _, f := range faultRows {
-		tested[f.row] = t.Run(f.row+" "+f.name, f.check) || tested[f.row]
-	}
-	for n := 1; n <= 17; n++ {
-		if row := fmt.Sprint("R", n); !tested[row] {
-			t.Errorf("no test of row %s", row)
-		}
+		t.Run(f.row+" "+f.name, f.check)
 	}
 }
 

@@ -1,9 +1,12 @@
 package records
 
 import (
+	"bytes"
 	"math/rand/v2"
 	"testing"
 
+	"github.com/kafkawire/kafkawire/fastcodec/internal/pool"
+	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
 	"github.com/kafkawire/kafkawire/internal/unsafeio/vector"
 )
 
@@ -30,6 +33,22 @@ func TestSmallBatchesBeginWithRoomForTheVectorWriter(t *testing.T) {
 				}
 				b.Release()
 			}
+		}
+	}
+}
+
+func TestBuilderGrowsBeyondTheLargestPooledBuffer(t *testing.T) {
+	if testenv.Race {
+		t.Skip("the race detector multiplies the memory")
+	}
+	full, want := make([]byte, 128<<20), batchOf(t, RecordData{}).data
+	for _, room := range []int{BatchHeaderSize, BatchHeaderSize - 1}[:testenv.Scale(1, 2)] { // the record or the header doesn't fit
+		var b Builder
+		b.out.Block = &pool.Block{B: full[:len(full)-room]}
+		b.BeginExact(NewBatchHeader())
+		b.AppendRecord(&RecordData{})
+		if got, err := b.Finish(); err != nil || !bytes.Equal(got, want) {
+			t.Errorf("room for %d bytes: %x, %v, want %x", room, got, err, want)
 		}
 	}
 }

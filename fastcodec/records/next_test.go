@@ -2,6 +2,7 @@ package records
 
 import (
 	"bytes"
+	"encoding/binary"
 	"math/rand/v2"
 	"reflect"
 	"slices"
@@ -72,6 +73,39 @@ func TestNextAgreesWithParserOnValidAndDamagedRecords(t *testing.T) {
 					data[at] ^= bit
 					compare(data)
 					data[at] ^= bit
+				}
+			}
+		}
+	}
+
+	// All short endings of a record. An overlong length brings it to the paths for lengths of two bytes.
+	header := batchOf(t, RecordData{}).data[:BatchHeaderSize]
+	var extend func(body string, more int)
+	extend = func(body string, more int) {
+		compare(slices.Concat(header, []byte{byte(len(body))<<1 | 0x80, 0}, []byte(body)))
+		if more > 0 {
+			for _, c := range []string{"\x00", "\x01", "\x02", "\x80"} {
+				extend(body+c, more-1)
+			}
+		}
+	}
+	for _, front := range []string{"", "\x00\x00\x80", "\x00\x80\x00\x80\x00", "\x00\x00\x00\x01\x01"} {
+		extend(front, 5)
+	}
+}
+
+func TestRecordIsReadOnlyWithItsOwnLength(t *testing.T) {
+	header := batchOf(t, RecordData{}).data[:BatchHeaderSize]
+	var r Reader
+	for _, deltas := range []string{"\x00\x00", "\x00\xc8\x01", "\xc8\x01\xc8\x01"} { // one for each path of Next
+		for _, size := range []int{20, 63, 64, 65, 66, 67, 68, 96, 127} {
+			// An empty key, and a value whose length has two bytes.
+			value := size - len(deltas) - 5
+			body := slices.Concat([]byte("\x00"+deltas), []byte{0, byte(value<<1) | 0x80, byte(value >> 6)}, make([]byte, value+1))
+			for length := -size - 1; length < 200; length++ {
+				r.OpenBatch(Batch{data: slices.Concat(header, binary.AppendVarint(nil, int64(length)), body)})
+				if r.Next() != (length == size) {
+					t.Errorf("deltas %x: a record of %d bytes with the length %d: %v", deltas, size, length, r.Err())
 				}
 			}
 		}

@@ -99,6 +99,7 @@ func producedCases(t testing.TB) (cases []producedCase) {
 		edited("epoch -1", ok, "", func(h *header, _ data) { h.ProducerID, h.BaseSequence = id, 0 })
 		edited("producer id -2", ok, "", func(h *header, _ data) { h.ProducerID = -2 })
 		edited("sequence without producer id", ok, "", func(h *header, _ data) { h.BaseSequence = 3 })
+		edited("epoch -2 without producer id", ok, "", func(h *header, _ data) { h.ProducerEpoch = -2 })
 		misnumbered, rule := ok, ""
 		if codec != records.None {
 			misnumbered, rule = fastcodec.CodeUnknownServerError, "don't count up from 0"
@@ -107,6 +108,7 @@ func producedCases(t testing.TB) (cases []producedCase) {
 		edited("repeated offset", misnumbered, rule, func(_ *header, d data) { d[1].OffsetDelta = 0 })
 
 		edited("epoch -2", fastcodec.CodeInvalidProducerEpoch, "epoch -2", func(h *header, _ data) { h.ProducerID, h.ProducerEpoch, h.BaseSequence = id, -2, 0 })
+		edited("epoch -2 of producer 0", fastcodec.CodeInvalidProducerEpoch, "epoch -2", func(h *header, _ data) { h.ProducerID, h.ProducerEpoch, h.BaseSequence = 0, -2, 0 })
 		edited("sequence -1", invalid, "negative sequence -1", func(h *header, _ data) { h.ProducerID, h.ProducerEpoch = id, 0 })
 		edited("producer id 0 without sequence", invalid, "producer id 0", func(h *header, _ data) { h.ProducerID, h.ProducerEpoch = 0, 0 })
 		edited("gap", invalid, "last offset delta 5 doesn't match record count 2", func(h *header, d data) { h.LastOffsetDelta, d[1].OffsetDelta = 5, 5 })
@@ -125,9 +127,13 @@ func producedCases(t testing.TB) (cases []producedCase) {
 	message := rawMessage(1, 0, 0, []byte("v"))
 	add("version 3", 3, good, ok, "")
 	add("zstd in version 7", 7, zstd, ok, "")
-	add("zstd in version 6", 6, zstd, fastcodec.CodeUnsupportedCompressionType, "zstd before version 7")
+	for version := int16(3); version <= 6; version++ {
+		add(fmt.Sprint("zstd in version ", version), version, zstd, fastcodec.CodeUnsupportedCompressionType, "zstd before version 7")
+	}
 	add("zstd twice in version 6", 6, slices.Concat(zstd, zstd), fastcodec.CodeUnsupportedCompressionType, "zstd")
 	add("empty", 9, []byte{}, invalid, "no complete batch")
+	add("empty in version 3", 3, []byte{}, invalid, "no complete batch")
+	add("incomplete and too small", 9, with(good, 11, 48)[:59], invalid, "no complete batch")
 	add("incomplete", 9, good[:len(good)-1], invalid, "no complete batch")
 	add("one byte more", 9, slices.Concat(good, good[:1]), ok, "")
 	add("incomplete second batch", 9, slices.Concat(good, good[:len(good)-1]), ok, "")
@@ -155,7 +161,16 @@ func producedCases(t testing.TB) (cases []producedCase) {
 	add("not lz4", 9, producedRaw(records.LZ4, 1, one), unknown, "compressed")
 	add("not zstd", 9, producedRaw(records.Zstd, 1, one), unknown, "compressed")
 	add("lz4 after a skippable frame", 9, producedRaw(records.LZ4, 1, slices.Concat([]byte("\x50\x2a\x4d\x18\x00\x00\x00\x00"), lz4Of(one))), unknown, "first frame")
+	add("lz4 without a frame", 9, producedRaw(records.LZ4, 1, nil), unknown, "compressed")
+	add("lz4 with only a skippable frame", 9, producedRaw(records.LZ4, 1, []byte("\x50\x2a\x4d\x18\x00\x00\x00\x00")), unknown, "first frame")
+	add("lz4 after a block without output", 9, producedRaw(records.LZ4, 1, slices.Concat([]byte("\x04\x22\x4d\x18\x60\x40\x82\x01\x00\x00\x00\x00"), lz4Stored(one))), invalid, "without output")
 
+	// A message has its codec where a batch has the first byte of its checksum.
+	likePlain := bytes.Clone(good)
+	for likePlain[17]&7 != 0 {
+		likePlain[42]++ // the max timestamp
+		seal(likePlain)
+	}
 	a0, a1, b0, b1 := rawMessage(0, 0, 0, []byte("a")), rawMessage(1, 0, 5, []byte("a")), rawMessage(0, 0, 0, []byte("b")), rawMessage(1, 0, 5, []byte("b"))
 	wrapper := rawMessage(1, records.Attributes(records.Gzip), 0, zip(t, slices.Concat(a1, b1)))
 	add("messages of magic 0", 0, slices.Concat(a0, b0), ok, "")
@@ -163,7 +178,10 @@ func producedCases(t testing.TB) (cases []producedCase) {
 	add("compressed message", 2, wrapper, ok, "")
 	add("magic 2 in version 2", 2, good, ok, "")
 	add("zstd in version 2", 2, zstd, ok, "")
-	add("two batches in version 2", 2, slices.Concat(good, good), invalid, "more than one batch")
+	add("two batches in version 2", 2, slices.Concat(likePlain, likePlain), invalid, "more than one batch")
+	add("messages with unknown attributes", 2, slices.Concat(seal(with(a1, 17, 0x10)), b1), ok, "")
+	add("message that is too small", 2, with(a1, 11, 21)[:33], corrupt, "batch size")
+	add("message after a compressed one", 2, slices.Concat(wrapper, a1), invalid, "more than one batch")
 	add("base offset in version 2", 2, with(good, 7, 1), invalid, "base offset")
 	add("two compressed messages", 2, slices.Concat(wrapper, wrapper), invalid, "more than one batch")
 	add("compressed message after another", 2, slices.Concat(a1, wrapper), invalid, "more than one batch")
@@ -195,10 +213,24 @@ func producedCode(t testing.TB, err error) fastcodec.ErrorCode {
 }
 
 func TestOpenProduced(t *testing.T) {
+	positions := map[string]int{ // by rule
+		"more than one batch": 0, "base offset": 0, "log append time": 0, "magic 1 after magic 0": 16, "magic 1 in version 9": 16,
+		"zstd": 22, "codec": 22, "control batch": 22, "last offset delta 0": 23, "epoch -2": 51, "negative sequence -1": 53,
+		"record count 0": 57, "don't count up from 0": 61,
+	}
+	earlier := producedBatch(t, records.None, nil)
 	var r records.Reader
 	defer r.Release()
-	for _, c := range producedCases(t) {
+	for i, c := range producedCases(t) {
+		strict := i%2 == 0
+		r.Strict = strict
+		r.Open(earlier)
 		err := r.OpenProduced(c.field, c.version)
+		if e, ok := errors.AsType[*records.Error](err); ok {
+			if want, ok := positions[c.rule]; ok && e.Position != want {
+				t.Errorf("%s: %v, want byte %d", c.name, err, want)
+			}
+		}
 		if producedCode(t, err) != c.code || err != nil && (!strings.Contains(err.Error(), c.rule) || !strings.HasSuffix(err.Error(), c.code.String())) {
 			t.Errorf("%s: %v, want %s and %q", c.name, err, c.code, c.rule)
 		}
@@ -209,7 +241,7 @@ func TestOpenProduced(t *testing.T) {
 		if err != nil {
 			want = ""
 		}
-		if values != want || r.Err() != err || r.Strict {
+		if values != want || r.Err() != err || r.Strict != strict {
 			t.Errorf("%s: read %q and %v, want %q and %v", c.name, values, r.Err(), want, err)
 		}
 	}

@@ -3,10 +3,12 @@ package records_test
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"math"
 	"slices"
 	"testing"
 
+	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/records"
 )
 
@@ -46,6 +48,9 @@ func TestOpenReadsAllBatches(t *testing.T) {
 		if r.Batch().Codec().String() != string(x.Value()) {
 			t.Fatalf("offset %d is not in batch %+v", x.Offset(), r.Batch().Header())
 		}
+		if x.Batch().BaseOffset()+int64(x.Index()) != x.Offset() || (r.Decompressed() == nil) != (r.Batch().Codec() == records.None) {
+			t.Fatalf("offset %d: index %d, %d decompressed bytes", x.Offset(), x.Index(), len(r.Decompressed()))
+		}
 		got = append(got, plainRecord{offset: x.Offset(), timestamp: x.Timestamp(), key: orNull(x.Key()), value: orNull(x.Value())})
 	}
 	if r.Err() != nil || r.Next() {
@@ -58,6 +63,129 @@ func TestOpenReadsAllBatches(t *testing.T) {
 	}
 	for r.Open(nil); r.Next(); {
 		t.Error("a record in nothing")
+	}
+}
+
+func TestSkipPassesAtMostNRecords(t *testing.T) {
+	// Neighbors have the same size, or lengths that share one or two bytes.
+	sizes := []int{0, 0, 1, 56, 57, 58, 100, 100, 164, 228, 292, 8183, 8184, 8185, 8200, 8200 + 8192, 8200, 3}
+	var batch, messages []byte
+	for _, size := range sizes {
+		batch = append(batch, largeRecord(make([]byte, size))...)
+		messages = append(messages, rawMessage(1, 0, 0, make([]byte, size))...)
+	}
+	field := slices.Concat(rawBatch(0, int32(len(sizes)), batch), messages, rawMessage(1, records.Attributes(records.LZ4), 0, lz4Of(messages)))
+	clear(field[:8]) // the base offset
+	total := 3 * len(sizes)
+	var r records.Reader
+	for n := -1; n <= total+1; n++ {
+		r.Open(field)
+		want := min(max(n, 0), total)
+		if got := r.Skip(n); got != want || r.Next() != (want < total) || r.Err() != nil {
+			t.Fatalf("Skip(%d) = %d, %v", n, got, r.Err())
+		}
+		if x := r.Record(); want < total && (len(x.Value()) != sizes[want%len(sizes)] || want/len(sizes) != 1 && x.Index() != want%len(sizes)) {
+			t.Errorf("after Skip(%d): record %d with %d bytes", n, x.Index(), len(x.Value()))
+		}
+	}
+}
+
+func TestSkipStopsAtAnError(t *testing.T) {
+	one, message := string(record("\x01\x02a\x00")), rawMessage(0, 0, 0, nil)
+	large, zstd := string(largeRecord(make([]byte, 9000))), records.Attributes(records.Zstd)
+	for i, c := range []struct {
+		batch   []byte
+		skipped int
+		want    error
+	}{
+		{rawBatch(0, 1, []byte(one+one)), 1, records.ErrTrailing},
+		{rawBatch(0, 2, []byte(one)), 1, fastcodec.ErrShort},
+		{rawBatch(0, 2, []byte(one+one[:len(one)-1])), 1, fastcodec.ErrShort},
+		{rawBatch(0, 2, []byte(one+"\x03\x00")), 1, records.ErrRecordSize},
+		{rawBatch(0, 2, []byte("\xff\xff\x00"+one)), 0, records.ErrRecordSize},
+		{rawBatch(0, 2, []byte(one+"\x80\x80\x80\x80\x80"+one)), 1, fastcodec.ErrVarint},
+		{rawBatch(0, 3, []byte(large+"\xff\xff"+large)), 1, records.ErrRecordSize},
+		{rawBatch(0, 3, []byte(one+"\x02\x00")), 2, fastcodec.ErrShort}, // only the lengths are read
+		{rawBatch(zstd, 1, zstdOf([]byte("\x03\x00"))), 0, records.ErrRecordSize},
+		{rawBatch(zstd, 1, zstdOf([]byte("\x80\x80\x80"))), 0, fastcodec.ErrShort},
+		{rawMessage(0, records.Attributes(records.LZ4), 0, lz4Of(slices.Concat(message, message[:20]))), 1, fastcodec.ErrShort},
+	} {
+		var r records.Reader
+		r.Open(slices.Concat(c.batch, message))
+		if n := r.Skip(5); n != c.skipped || !errors.Is(r.Err(), c.want) {
+			t.Errorf("row %d: skipped %d, %v, want %d, %v", i, n, r.Err(), c.skipped, c.want)
+		}
+		if n := r.Skip(5); n != 1 || r.Err() != nil {
+			t.Errorf("row %d: skipped %d in the following batch, %v", i, n, r.Err())
+		}
+	}
+}
+
+func TestHeadersKeepTheirOrderAndTheLastOneCounts(t *testing.T) {
+	var r records.Reader
+	r.Open(rawBatch(0, 1, record("\x02k\x02v\x08"+"\x02a\x021"+"\x02b\x01"+"\x02a\x022"+"\x02c\x00")))
+	r.Next()
+	x := r.Record()
+	for key, want := range map[string]string{"a": "2 true", "b": "null true", "c": " true", "": "null false", "A": "null false"} {
+		if value, ok := x.Headers().Last(key); fmt.Sprint(orNull(value), " ", ok) != want {
+			t.Errorf("Last(%q) = %q, %v, want %s", key, value, ok, want)
+		}
+	}
+	all := x.Headers().AppendTo([]records.Header{{Key: []byte("kept")}})
+	if got, want := fmt.Sprintf("%s", all), "[{kept } {a 1} {b } {a 2} {c }]"; got != want || x.Headers().Len() != 4 {
+		t.Fatalf("%s, want %s", got, want)
+	}
+	for key, value := range x.Headers().All() {
+		for _, b := range [][]byte{key, value, x.Key(), x.Value(), x.Bytes()} {
+			if cap(b) != len(b) {
+				t.Errorf("appending to %q would overwrite the batch", b)
+			}
+		}
+		break // All must stop, too
+	}
+}
+
+func TestReaderKeepsNothingOfAnEarlierRecord(t *testing.T) {
+	good := producedBatch(t, records.None, func(_ *records.BatchHeader, d []records.RecordData) {
+		d[0].Attributes, d[0].Key, d[0].Headers = 3, []byte("k"), make([]records.Header, 1)
+	})
+	var r records.Reader
+	for name, leave := range map[string]func(){
+		"the end":     func() { r.Skip(math.MaxInt) },
+		"an error":    func() { r.Open(rawBatch(0, 1, record("\x02k\x02v\x02"))); r.Next() },
+		"OpenChecked": func() { r.OpenChecked(must(t, good)) },
+		"Release":     r.Release,
+	} {
+		r.Open(good)
+		r.Next()
+		leave()
+		if x := r.Record(); x.Key() != nil || x.Value() != nil || x.Headers().Len() != 0 || len(x.Bytes()) != 0 || x.Attributes() != 0 || x.Index() != -1 {
+			t.Errorf("after %s: record %d is %x", name, x.Index(), x.Bytes())
+		}
+	}
+	r.Open(rawMessage(1, 0, 0x0101<<48, nil))
+	if !r.Next() || r.Record().Attributes() != 0 || r.Record().OffsetDelta() != 0 || r.Record().TimestampDelta() != 0 {
+		t.Errorf("a message has attributes or deltas, or %v", r.Err())
+	}
+	r.Open(slices.Concat(rawBatch(0, -1, nil), good))
+	r.Next()
+	if r.Release(); r.Err() != nil || r.Batch().Size() != 0 || r.Next() {
+		t.Errorf("after Release: %v, or a batch", r.Err())
+	}
+}
+
+func TestReleaseRestoresTheWholeBudget(t *testing.T) {
+	plain := largeRecord(make([]byte, 10000))
+	compressed := zstdOf(plain)
+	batch := must(t, rawBatch(records.Attributes(records.Zstd), 1, compressed))
+	for less, want := range []error{nil, records.ErrLimit} {
+		r := records.Reader{Budget: len(plain) - 32*len(compressed) - less}
+		for range 2 {
+			if err := r.OpenChecked(batch); !errors.Is(err, want) {
+				t.Errorf("Budget %d: %v, want %v", r.Budget, err, want)
+			}
+			r.Release()
+		}
 	}
 }
 
