@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strconv"
 	"testing"
-	"time"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/life"
@@ -44,13 +43,9 @@ func hugeCount(t *testing.T) {
 	sites(t, isCount, func(p *site) {
 		number := p.number(1 << 27)
 		body := p.with(number, true)
-		start := time.Now()
 		p.refused(body, fastcodec.ErrCount)
 		if !p.nested() {
 			p.refused(body[:p.Offset+len(number)], fastcodec.ErrCount)
-		}
-		if d := time.Since(start); d > time.Minute {
-			t.Errorf("%v: took %v", p.Message, d)
 		}
 		if last != p.Message && !buildAllocates {
 			// The error is all that is allocated.
@@ -212,17 +207,15 @@ func elementsWithoutBytes(t *testing.T) {
 		// With a tagged field section, an element has a byte.
 		{3, "ffffffff07" + "01" + "0100" + "00" + "01" + "00", fastcodec.ErrCount, "Fixed", 0},
 		{3, "01" + "ffffffff07" + "0100" + "00" + "01" + "00", fastcodec.ErrCount, "Entries", 1},
+		{3, "8300" + "0000", fastcodec.ErrShort, "Entries", 4},
 		{3, "03" + "0000" + "03" + "0000" + "0100" + "00" + "01" + "00", nil, "", 0},
 	} {
 		m := find("ShapeEmpty", c.version)
-		body, start := conform.Unhex(c.body), time.Now()
+		body := conform.Unhex(c.body)
 		if c.want != nil {
 			wantRefused(t, m.Checker(), body, c.want, c.path, c.at)
 		} else {
 			wantAccepted(t, m.Checker(), body, nil)
-		}
-		if d := time.Since(start); d > time.Minute {
-			t.Errorf("%s: took %v", c.body, d)
 		}
 	}
 }

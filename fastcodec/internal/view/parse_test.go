@@ -71,3 +71,10 @@ func TestLongArrayOfFixedStructsMayHaveTags(t *testing.T) {
 		}
 	}
 }
+
+func TestAppendingToAFieldLeavesTheBodyAlone(t *testing.T) {
+	m := started([]byte("\x02ab"))
+	if got := append(m.Bytes(1, 2), 'x'); string(got) != "ax" || string(m.Body) != "\x02ab" {
+		t.Errorf("got %q, and the body is %q", got, m.Body)
+	}
+}
