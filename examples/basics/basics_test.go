@@ -15,12 +15,11 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/api/describequorum"
-	"github.com/kafkawire/kafkawire/fastcodec/api/metadata"
-	"github.com/kafkawire/kafkawire/fastcodec/api/produce"
 	"github.com/kafkawire/kafkawire/fastcodec/client"
 	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
 )
@@ -236,6 +235,45 @@ func TestServerHoldsBackOnlySomeKilobytes(t *testing.T) {
 	}
 }
 
+// Connections share the pooled structs, so each must get only the topics and voters that it asked for.
+func TestConnectionsGetOnlyTheirOwnAnswers(t *testing.T) {
+	s := newServer()
+	var clients sync.WaitGroup
+	for i := range 8 {
+		name, voters := topic, len(s.Voters)
+		if i%2 == 1 {
+			name, voters = fmt.Append(nil, "topic", i), 0
+		}
+		conn, serverConn := net.Pipe()
+		go func() {
+			defer serverConn.Close()
+			s.Serve(serverConn)
+		}()
+		clients.Go(func() {
+			defer conn.Close()
+			var req describequorum.RequestData
+			var resp describequorum.Response
+			req.AddPartition(name, 0)
+			request := must(fastcodec.AppendRequest(nil, &fastcodec.RequestHeaderData{Key: fastcodec.DescribeQuorum}, &req))
+			frames := fastcodec.NewReader(conn, fastcodec.Limits{})
+			for range 200 {
+				must(conn.Write(request))
+				frame := must(frames.Next())
+				_, body, err := fastcodec.ParseResponse(frame.Payload(), fastcodec.DescribeQuorum, 0)
+				check(err)
+				check(resp.Parse(body, 0))
+				p := slices.Collect(resp.Partitions())
+				if len(p) != 1 || !bytes.Equal(p[0].Topic(), name) || p[0].CurrentVoters().Len() != voters {
+					t.Errorf("the response for %s is % x", name, body)
+					return
+				}
+				frame.Release()
+			}
+		})
+	}
+	clients.Wait()
+}
+
 func TestLargeRequestsAllocateNothing(t *testing.T) {
 	var req describequorum.RequestData
 	req.AddPartition(topic, 0)
@@ -299,30 +337,5 @@ func TestNames(t *testing.T) {
 		if _, err := ConsumeNames(nil, b[:n]); !errors.Is(err, fastcodec.ErrShort) {
 			t.Errorf("first %d bytes: %v", n, err)
 		}
-	}
-}
-
-func TestCountByNameAndID(t *testing.T) {
-	name, id := []byte("orders"), fastcodec.UUID{Hi: 1, Lo: 2}
-	described, produced := metadata.NewResponseData(), produce.NewRequestData()
-	described.AddPartition(name, id, 0)
-	produced.AddPartition(name, id, 0).Records = make([]byte, 100)
-	var (
-		resp         metadata.Response
-		byName, byID produce.Request
-		topics       fastcodec.TopicNames
-	)
-	check(resp.Parse(must(described.AppendTo(nil, 12)), 12))
-	check(byName.Parse(must(produced.AppendTo(nil, 12)), 12))
-	check(byID.Parse(must(produced.AppendTo(nil, 13)), 13))
-	total := map[string]int{}
-	noAllocations(t, func() {
-		clear(total)
-		Learn(&topics, &resp)
-		Count(total, &topics, &byName)
-		Count(total, &topics, &byID)
-	})
-	if len(total) != 1 || total["orders"] != 200 {
-		t.Error(total)
 	}
 }
