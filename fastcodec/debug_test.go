@@ -36,9 +36,11 @@ func TestUseAfterReleaseIsFound(t *testing.T) {
 	if err != nil || string(h.ClientID()) != "me" {
 		t.Fatal(err)
 	}
+	r, _, _ := ParseResponse(p, Metadata, 0)
 	f.Release()
 	for name, use := range map[string]func(){
 		"Key": func() { h.Key() }, "ClientID": func() { h.ClientID() }, "UnknownTags": func() { h.UnknownTags() }, "Bytes": func() { h.Bytes() },
+		"response CorrelationID": func() { r.CorrelationID() }, "response UnknownTags": func() { r.UnknownTags() }, "response Bytes": func() { r.Bytes() },
 	} {
 		if text := panics(use); !strings.Contains(text, "read after release") {
 			t.Errorf("%s after Release: %q", name, text)

@@ -3,6 +3,7 @@ package fastcodec
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"math"
 	"strconv"
 	"testing"
@@ -107,13 +108,15 @@ func TestFrameIsFinishedAtAnyPeak(t *testing.T) {
 // Plain headers take another path if dst has room.
 func TestFramesOfAllAPIsHaveTheHeadersThatAreWrittenAlone(t *testing.T) {
 	room, body := make([]byte, 0, 200), Raw("body")
-	check := func(h any, frame []byte, err error, header []byte, wantErr error) {
+	var e Encoder
+	defer e.Release()
+	check := func(name string, frame []byte, err error, header []byte, wantErr error) {
 		var want []byte
 		if wantErr == nil {
 			want = append(append([]byte{0, 0, 0, byte(len(header) + len(body))}, header...), body...)
 		}
 		if !bytes.Equal(frame, want) || errors.Unwrap(err) != errors.Unwrap(wantErr) {
-			t.Fatalf("%+v: %x, %v; want %x, %v", h, frame, err, want, wantErr)
+			t.Fatalf("%s: %x, %v; want %x, %v", name, frame, err, want, wantErr)
 		}
 	}
 	for key := APIKey(-1); int(key) <= len(apis); key++ {
@@ -123,11 +126,14 @@ func TestFramesOfAllAPIsHaveTheHeadersThatAreWrittenAlone(t *testing.T) {
 				h.Key, h.Version, h.CorrelationID = key, version, 0x01020304
 				header, wantErr := AppendRequestHeader(nil, &h)
 				frame, err := AppendRequest(room, &h, &body)
-				check(&h, frame, err, header, wantErr)
+				check(fmt.Sprint("request ", h), frame, err, header, wantErr)
 				reply := ResponseHeaderData{key, version, h.CorrelationID, h.UnknownTags}
 				header, wantErr = AppendResponseHeader(nil, &reply)
 				frame, err = AppendResponse(room, &reply, &body)
-				check(&reply, frame, err, header, wantErr)
+				check(fmt.Sprint("response ", reply), frame, err, header, wantErr)
+				err = e.Response(&reply, &body)
+				check(fmt.Sprint("Encoder ", reply), e.Bytes(), err, header, wantErr)
+				e.Reset()
 			}
 		}
 	}

@@ -27,6 +27,7 @@ var faultRows = []struct {
 		const in = "\xff\xff\xff\xff\x0f"
 		wantConsume(t, in, func(b []byte) int { _, n := ConsumeCompactLength(b); return n }, ErrCount)
 		wantConsume(t, in, consumes(ConsumeNullableCompactBytes), ErrShort)
+		wantConsume(t, "\x81\x80\x80\x80\x08", consumes(ConsumeNullableCompactBytes), ErrShort) // 2^31, negative on 32 bits
 		wantConsume(t, in, consumes(ConsumeNullableCompactString), ErrTooLong)
 		wantConsume(t, in, consumesTags, ErrCount)
 	}},
@@ -331,6 +332,7 @@ var faultRows = []struct {
 			{"v13, cut in acks", requestPayload(Produce, 13, 1, nil, []byte("\x00\x00\x00")), 0, false},
 			{"v13, cut in the id", requestPayload(Produce, 13, 1, nil, []byte("\x00\x09tx")), 0, false},
 			{"v13, cut in the tags", requestPayload(Produce, 13, 1, nil, []byte("\x01\x05")), 0, false},
+			{"v13, cut in the tag count", requestPayload(Produce, 13, 1, []byte{}, []byte("\x80\x80")), 0, false},
 			{"v13, no tags", requestPayload(Produce, 13, 1, nil, nil), 0, false},
 			{"v1, client id cut", []byte("\x00\x00\x00\x01\x00\x00\x00\x01\x00\x09me"), 0, false},
 			{"version above the table", requestPayload(Produce, 9999, 1, nil, []byte("\x00\x00\x00\x00")), 0, false},

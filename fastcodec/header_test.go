@@ -102,7 +102,7 @@ func TestParseRequestRejects(t *testing.T) {
 	} {
 		guarded([]byte(c.payload), func(payload []byte) {
 			h, body, err := ParseRequest(payload)
-			if fmt.Sprint(err) != c.want || !errors.Is(err, c.is) || body != nil || h.Bytes() != nil {
+			if fmt.Sprint(err) != c.want || !errors.Is(err, c.is) || body != nil || h.Bytes() != nil || err.(*Error).Path.At(0).Index != -1 {
 				t.Errorf("%s: %v\nwant %s", c.name, err, c.want)
 			}
 		})
@@ -231,6 +231,9 @@ func TestAppendHeaderRejects(t *testing.T) {
 		dst, err := AppendRequestHeader(dst, &c.h)
 		if fmt.Sprint(err) != c.want || !errors.Is(err, c.is) || string(dst) != "before" {
 			t.Errorf("%s: %v, dst %q\nwant %s", c.name, err, dst, c.want)
+		}
+		if e := err.(*Error); e.Offset != -1 || e.Path.Len() > 0 && e.Path.At(0).Index != -1 {
+			t.Errorf("%s: %#v", c.name, *e)
 		}
 		dst, err = AppendRequest(dst, &c.h, Raw("body"))
 		if fmt.Sprint(err) != c.want || string(dst) != "before" {

@@ -52,7 +52,7 @@ func TestTagsInPlace(t *testing.T) {
 				t.Errorf("%s: tag %d isn't clipped", c.name, number)
 			}
 		}
-		list := tags.AppendTo(nil)
+		list := tags.AppendTo([]Tag{tag(99, "before")})[1:]
 		copies := tags.CopyTo(nil)
 		var fromList, fromCopies string
 		for i := range list {
@@ -130,6 +130,8 @@ func TestAppendTagsAscending(t *testing.T) {
 
 func TestTagMergeInterleaves(t *testing.T) {
 	var m TagMerge
+	m.Start([]Tag{tag(2, "an earlier merge"), tag(1, "")})
+	m.AppendBelow(nil, 2)
 	m.Start([]Tag{tag(7, "u7"), tag(1, "u1"), tag(3, "u3"), tag(3, "v3")})
 	dst := m.AppendBelow(nil, 0)
 	dst = append(dst, 0, 1, 'K')

@@ -93,8 +93,10 @@ func TestTopicNamesAreBounded(t *testing.T) {
 			}
 		}
 	}
-	if got := new(TopicNames).max(); got != 131_072 {
-		t.Errorf("the default of Max is %d", got)
+	for _, most := range []int{0, -1} {
+		if got := (&TopicNames{Max: most}).max(); got != 131_072 {
+			t.Errorf("Max %d means %d", most, got)
+		}
 	}
 }
 

@@ -72,8 +72,8 @@ func TestFormsNull(t *testing.T) {
 		if !f.nullable {
 			want = string(f.append(nil, []byte{})) // nil is empty where null isn't legal
 		}
-		if b := f.append(nil, nil); string(b) != want {
-			t.Errorf("%s: nil writes %x, want %x", f.name, b, want)
+		if b := f.append([]byte("before"), nil); string(b) != "before"+want {
+			t.Errorf("%s: nil writes %q, want it to end with %q", f.name, b, want)
 		}
 	}
 }
