@@ -158,7 +158,7 @@ func TestFixed(t *testing.T) {
 	}
 	for _, v := range []float64{0, math.Copysign(0, -1), 1.5, math.Inf(-1), math.NaN()} {
 		got, n := ConsumeFloat64(AppendFloat64(nil, v))
-		if math.Float64bits(got) != math.Float64bits(v) || n != 8 || n != SizeFloat64 {
+		if math.Float64bits(got) != math.Float64bits(v) || n != SizeFloat64 {
 			t.Errorf("float64 %v: %v, %d", v, got, n)
 		}
 	}
