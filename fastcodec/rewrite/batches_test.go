@@ -2,8 +2,11 @@ package rewrite
 
 import (
 	"bytes"
+	"encoding/binary"
 	"errors"
 	"fmt"
+	"hash/crc32"
+	"slices"
 	"testing"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
@@ -73,6 +76,50 @@ func TestFetchAboveTheBudgetGivesEachPartitionTheBatchesThatFit(t *testing.T) {
 	}
 }
 
+func TestResponseHasOnlyOneReserveAboveItsBudget(t *testing.T) {
+	log := logOf(t, records.Zstd, 0, 1)
+	batch, err := records.ParseBatch(log)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for reserve, want := range map[bool]error{false: nil, true: errNextFetch} {
+		e := editor{src: log, reserve: reserve, mapper: &records.Mapper{Budget: 1, MaxDecompressed: 1 << 20}}
+		if err := e.fetchedBatch(0, batch, func(records.Record, *records.Edit) bool { return true }, true); err != want {
+			t.Errorf("reserve in use: %v: got %v, want %v", reserve, err, want)
+		}
+	}
+}
+
+func TestStrictRefusesOnlyProducedBatchesThatKafkaCannotRead(t *testing.T) {
+	// Kafka can't read lz4 data that begins with a skippable frame.
+	batch := slices.Insert(batchOf(t, 2, records.LZ4, false), records.BatchHeaderSize, 0x50, 0x2a, 0x4d, 0x18, 0, 0, 0, 0)
+	binary.BigEndian.PutUint32(batch[8:], uint32(len(batch)-12))
+	binary.BigEndian.PutUint32(batch[17:], crc32.Checksum(batch[21:], crc32.MakeTable(crc32.Castagnoli)))
+	for _, c := range []struct {
+		key    fastcodec.APIKey
+		strict bool
+		want   error
+	}{{fastcodec.Produce, true, fastcodec.CodeInvalidRecord.Err()}, {fastcodec.Produce, false, nil}, {fastcodec.Fetch, true, nil}} {
+		r := compiled(t, ofOrders(mark), false).With(Edits{Records: Records{Strict: c.strict}})
+		_, changed, err := r.run(withRecords(t, c.key, 9, [][]byte{batch}, nil), c.key == fastcodec.Fetch, &Context{Key: c.key, Version: 9})
+		if !errors.Is(err, c.want) || changed != (c.want == nil) {
+			t.Errorf("%+v: changed: %v, %v", c, changed, err)
+		}
+	}
+}
+
+func TestFetchedRecordsThatCannotBeEditedFailTheResponse(t *testing.T) {
+	good, damaged, unknown := batchOf(t, 2, records.None, false), batchOf(t, 2, records.None, false), batchOf(t, 2, records.None, false)
+	damaged[17]++
+	unknown[16]++
+	for want, batch := range map[error][]byte{records.ErrCRC: damaged, records.ErrMagic: unknown} {
+		frame := withRecords(t, fastcodec.Fetch, 9, [][]byte{join(good, batch)}, nil)
+		if _, _, err := compiled(t, ofOrders(mark), false).Response(nil, frame, &Context{Key: fastcodec.Fetch, Version: 9}); !errors.Is(err, want) {
+			t.Errorf("got %v, want %v", err, want)
+		}
+	}
+}
+
 func refuseOffset3(r records.Record, e *records.Edit) {
 	if mark(r, e); r.Offset() == 3 {
 		e.Refuse(fastcodec.CodeCorruptMessage)
@@ -106,17 +153,19 @@ func TestDroppedRecordsStillMoveTheConsumerOn(t *testing.T) {
 }
 
 func TestShareFetchAcquiresNoRecordsThatWereLeftOut(t *testing.T) {
+	edits := ofOrders(refuseOffset3)
+	edits.Records.Budget = 1 // acquired records don't wait for the next fetch
 	data := sharefetch.NewResponseData()
-	for i, from := range []int64{0, 2, 4} {
+	for i, c := range []struct{ from, last int64 }{{0, 3}, {0, 2}, {0, 0}, {2, 5}, {4, 7}} {
 		p := data.AddPartition(ordersID, int32(i))
-		p.Records = logOf(t, records.None, from, 3)
-		p.AcquiredRecords = []sharefetch.ResponseAcquiredRecordData{{FirstOffset: from, LastOffset: from + 3}, {FirstOffset: from + 4, LastOffset: from + 5}}
+		p.Records = logOf(t, records.Zstd, c.from, 3)
+		p.AcquiredRecords = []sharefetch.ResponseAcquiredRecordData{{FirstOffset: c.from, LastOffset: c.last}, {FirstOffset: c.last + 1, LastOffset: c.from + 5}}
 	}
 	frame, err := fastcodec.AppendResponse(nil, &fastcodec.ResponseHeaderData{Key: fastcodec.ShareFetch, Version: 1}, &data)
 	if err != nil {
 		t.Fatal(err)
 	}
-	out, _, err := compiled(t, ofOrders(refuseOffset3), false).Response(nil, frame, &Context{Key: fastcodec.ShareFetch, Version: 1})
+	out, _, err := compiled(t, edits, false).Response(nil, frame, &Context{Key: fastcodec.ShareFetch, Version: 1})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -131,7 +180,7 @@ func TestShareFetchAcquiresNoRecordsThatWereLeftOut(t *testing.T) {
 			got += fmt.Sprintf(" %d-%d", a.FirstOffset(), a.LastOffset())
 		}
 	}
-	if want := ";0 0-1;2;0 4-7 8-9"; got != want {
+	if want := ";0 0-1;0 0-1;0 0-0 1-1;2;0 4-7 8-9"; got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
 }
@@ -149,7 +198,11 @@ func TestRefusedPartitionsOfARequestLeaveTheOthersEdited(t *testing.T) {
 		t.Fatal(err)
 	}
 	if r := some.Refused; len(r) != 3 || r[1].Code != fastcodec.CodeMessageTooLarge || r[2].Code != fastcodec.CodeInvalidRecord {
-		t.Errorf("refused: %v", r)
+		t.Fatalf("refused: %v", r)
+	}
+	// The offset is that of the field's length, in the body.
+	if at := bytes.Index(frame[bodyOf(t, frame, fastcodec.Produce, 9, false):], fastcodec.AppendCompactBytes(nil, unreadable)); some.Refused[2].Offset != at {
+		t.Errorf("refused: %v, want the last one at %d", some.Refused, at)
 	}
 	if want := withRecords(t, fastcodec.Produce, 9, [][]byte{marked}, [][]byte{good}); !bytes.Equal(some.Rest, want) {
 		t.Errorf("got  %x\nwant %x", some.Rest, want)

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
+	"math"
 	"math/rand/v2"
 	"strings"
 	"testing"
@@ -223,25 +224,27 @@ func eachMember(v any, f func(name string, v any) any) {
 // keep.
 func TestManyIDs(t *testing.T) {
 	m := messageAt(t, fastcodec.Metadata, true, 12)
-	r := compiled(t, Edits{Brokers: IDs{Response: func(id int64) int64 { return id*7 + 1 }}}, false)
+	factor := int64(7)
+	edit := func(id int64) int64 { return id*factor + 1 }
+	r := compiled(t, Edits{Brokers: IDs{Response: edit}}, false)
 	var partitions []any
 	for i := range 400 {
-		partitions = append(partitions, map[string]any{"errorCode": 0, "partitionIndex": i, "leaderId": i % 90, "leaderEpoch": 1, "replicaNodes": []any{i % 90, (i + 32) % 90, i % 3}, "isrNodes": []any{i % 7}, "offlineReplicas": []any{}})
+		partitions = append(partitions, map[string]any{"errorCode": 0, "partitionIndex": i, "leaderId": i % 90, "leaderEpoch": 1, "replicaNodes": []any{i % 90, (i + 32) % 90, i % 3}, "isrNodes": []any{i % 7, math.MaxInt32}, "offlineReplicas": []any{}})
 	}
 	in := map[string]any{"throttleTimeMs": 0, "brokers": []any{}, "clusterId": nil, "controllerId": -1, "topics": []any{map[string]any{"errorCode": 0, "name": "t", "topicId": "AAAAAAAAAAAAAAAAAAAAAA", "isInternal": false, "partitions": partitions, "topicAuthorizedOperations": 0}}}
 	text, err := json.Marshal(in)
 	if err != nil {
 		t.Fatal(err)
 	}
-	want := decode(t, text)
-	eachMember(want, func(name string, v any) any {
-		switch name {
-		case "leaderId", "replicaNodes", "isrNodes":
-			return numberValue(v, func(id int64) int64 { return id*7 + 1 })
-		}
-		return v
-	})
-	for range 3 { // later frames begin with a guess
+	for ; factor < 10; factor++ { // later frames begin with a guess, but without the results of earlier ones
+		want := decode(t, text)
+		eachMember(want, func(name string, v any) any {
+			switch name {
+			case "leaderId", "replicaNodes", "isrNodes":
+				return numberValue(v, func(id int64) int64 { return edit(id) & math.MaxInt32 })
+			}
+			return v
+		})
 		got, err := exchange(t, r, fastcodec.Metadata, 12, true, &Context{}, string(text))
 		if err != nil {
 			t.Fatal(err)
@@ -249,5 +252,16 @@ func TestManyIDs(t *testing.T) {
 		if d := verify.CompareJSON(decode(t, []byte(got)), want); d != nil {
 			t.Fatalf("%v: %v", m.Name(), d)
 		}
+	}
+}
+
+// Guessed layouts are for node ids, which have only four bytes.
+func TestProducerIDsInManyEqualElementsAreEditedWhole(t *testing.T) {
+	const list = `"abortedTransactions":[`
+	in := smallestWith(fastcodec.Fetch, true, list, list+strings.Repeat(`{"producerId":7,"firstOffset":0},`, 8))
+	_, version, _ := fastcodec.Fetch.Versions()
+	got, err := exchange(t, compiled(t, Edits{Producers: IDs{Response: turned}}, false), fastcodec.Fetch, version, true, &Context{}, in)
+	if want := fmt.Sprintf(`"producerId":%d,`, turned(7)); err != nil || strings.Count(got, want) != 8 {
+		t.Errorf("got %s, %v; want %s eight times", got, err, want)
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"testing"
 
@@ -170,6 +171,25 @@ func headOf(v *vector, headerVersion int16) []byte {
 		head = append(head, "\x01\x63\x02\xaa\xbb"...) // an unknown tagged field
 	}
 	return head
+}
+
+func TestCutFrameIsRefusedOrHasAllEditsOfTheWholeOne(t *testing.T) {
+	oneGoroutine(t)
+	edits := everything()
+	edits.Versions.Clamp = true
+	r := compiled(t, edits, false)
+	for _, v := range fullVectors(t) {
+		if _, highest, _ := v.API.Versions(); v.Version != highest {
+			continue
+		}
+		whole, changed, refused := r.run(v.Frame, v.Response(), contextOf(&v, 0))
+		for n := 4; n < len(v.Frame); n++ {
+			out, _, err := r.run(slices.Clip(frameOf(v.Frame, n, nil)), v.Response(), contextOf(&v, 0))
+			if err == nil && (refused != nil || changed && !bytes.Equal(out, frameOf(whole, len(whole)-len(v.Frame)+n, nil))) {
+				t.Fatalf("%v, cut to %d bytes: got %x", &v, n, out)
+			}
+		}
+	}
 }
 
 // TestDamagedInput: damaged bodies that package layout accepts are edited and keep all other

@@ -3,6 +3,7 @@ package rewrite
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"strings"
 	"testing"
 
@@ -233,6 +234,53 @@ response 0, flexible 0+
 		`{"broker":107,"outer":[{"broker":101,"inner":[{"broker":102,"topic":"r.`+long+`"}],"group":"r.a","last":null,"tagged":[{"broker":101,"topic":"r.`+long+`"}]}],"end":"r.c"}`)
 	if _, err := run.run(t, `{"broker":7,"outer":[],"end":"b"}`); !errors.Is(err, ErrRefused) {
 		t.Errorf("a name in no array: %v", err)
+	}
+}
+
+func TestNamesInsideOtherTextAreEditedOrRefused(t *testing.T) {
+	const (
+		alter     = `{"resources":[{"resourceType":32,"resourceName":"g","configs":[{"name":"errors.deadletterqueue.topic.name","value":"@"}]}],"validateOnly":false}`
+		config    = `{"name":"errors.deadletterqueue.topic.name","value":"@","readOnly":false,"isDefault":false,"isSensitive":false}`
+		described = `{"throttleTimeMs":0,"results":[{"errorCode":0,"errorMessage":null,"resourceType":32,"resourceName":"g","configs":[` + config + `]}]}`
+		node      = `{"resources":[{"resourceType":4,"resourceName":"@","configurationKeys":null}]}`
+		shareKey  = `{"keyType":2,"coordinatorKeys":["@"]}`
+		gone      = "hidden"
+		refused   = "refused with "
+	)
+	topics, groups, brokers := Edits{Topics: Prefix("a.")}, Edits{Groups: Prefix("a.")}, Edits{Brokers: IDs{Request: shifted}}
+	long := strings.Repeat("g", fastcodec.MaxString-len("a.:id:0")) + ":id:0"
+	for _, c := range []struct {
+		edits    Edits
+		key      fastcodec.APIKey
+		version  int16
+		response bool
+		body     string
+		names    map[string]string
+	}{
+		{topics, fastcodec.AlterConfigs, 0, false, alter, map[string]string{"t": "a.t", " t ": "a.t", "_t": "a._t", "__t": refused + "40", "": "", " ": " ", " . ": " . "}},
+		{Edits{Topics: Names{Request: hideSome}}, fastcodec.AlterConfigs, 0, false, alter, map[string]string{"__a": "r.__a", " ": " ", ".": refused + "29", "b": refused + "29"}},
+		{topics, fastcodec.DescribeConfigs, 0, true, described, map[string]string{"a.t": "t", "b.t": gone, "__t": gone, "": ""}},
+		{groups, fastcodec.FindCoordinator, 6, false, shareKey, map[string]string{"g:id:0": "a.g:id:0", "g:h:id:0": "a.g:h:id:0", ":id:0": "a.:id:0", "g:0": "g:0",
+			long: "a." + long, "g" + long: fastcodec.ErrTooLong.Error()}},
+		{brokers, fastcodec.DescribeConfigs, 0, false, node, map[string]string{"0": "100", "90": "190", "2147483647": "99", "1/": "1/", "1:": "1:", "18446744073709551617": "18446744073709551617"}},
+	} {
+		for name, want := range c.names {
+			var ctx Context
+			got, err := exchange(t, compiled(t, c.edits, false), c.key, c.version, c.response, &ctx, strings.Replace(c.body, "@", name, 1))
+			switch {
+			case errors.Is(err, ErrRefused):
+				got = fmt.Sprint(refused, int(ctx.Refusal()))
+			case err != nil:
+				got = errors.Unwrap(err).Error()
+			case want == gone:
+				want = strings.Replace(c.body, config, "", 1)
+			default:
+				want = strings.Replace(c.body, "@", want, 1)
+			}
+			if got != want {
+				t.Errorf("%v, %.30q: got %.300s, want %.300s", c.key, name, got, want)
+			}
+		}
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/internal/byname"
 	"github.com/kafkawire/kafkawire/fastcodec/records"
 )
 
@@ -148,6 +149,9 @@ func TestNamesOnlyOffersWhatRangeAndHideAllowToo(t *testing.T) {
 }
 
 func TestNamesOnlyRefusesWhatItDoesNotKnow(t *testing.T) {
+	if _, _, ok := byname.Narrow(10000, 0, 1); ok {
+		t.Error("an unknown API has versions that give names")
+	}
 	for name, r := range withNamesOnly(t) {
 		if _, err := r.Touches(10000, 0, false); !errors.Is(err, fastcodec.ErrUnknownAPI) {
 			t.Errorf("%s: unknown API: %v", name, err)

@@ -65,7 +65,8 @@ func wholeMatcher(pattern string) func(string) bool {
 func TestUsualPatternsMatchAfterThePrefixAndAreDescribedUnchanged(t *testing.T) {
 	r := compiled(t, Edits{Topics: Prefix("a.")}, false)
 	for _, pattern := range []string{`.*`, `^orders-.*$`, `(^x.*)|(^orders.*)`, `(?i)^ORDERS-\d+`, `\Aorders-1\z`, `(^|.*\.)orders-1`, `^*orders.*`,
-		`\Qorders-1\E`, `[^_][-[:alnum:]]+`, `(?P<n>^orders)-\p{^L}`, `\borders\b.{2}`, `[])(|^o]rders-1`, strings.Repeat("^topic|", 2000) + "orders-1"} {
+		`\Qorders-1\E`, `[^_][-[:alnum:]]+`, `(?P<n>^orders)-\p{^L}`, `\borders\b.{2}`, `[])(|^o]rders-1`, `[\](o]rders-1`, `[no[:digit:](]rders-1`, `[-[:alpha:]]+1`, `[^-[:digit:]]+-1`,
+		`^?^orders-1`, `(?:^o)rders-1`, `[^{0})]rders-1`, `[(?:{0})o]rders-1`, `[(?:^o]rders-1`, `orders-\P{^N}?1`, strings.Repeat("^topic|", 2000) + "orders-1"} {
 		sent := subscribed(t, r, pattern)
 		if match := wholeMatcher(sent); !match("a.orders-1") || match("orders-1") || match("A.orders-1") || match("axorders-1") {
 			t.Errorf("%q became %q", pattern, sent)
@@ -73,25 +74,48 @@ func TestUsualPatternsMatchAfterThePrefixAndAreDescribedUnchanged(t *testing.T) 
 			t.Errorf("%q is described as %q", pattern, got)
 		}
 	}
-	if got := described(t, r, `b\.(?:.*)`); got != "" {
-		t.Errorf("another tenant's expression is described as %q", got)
+	for _, pattern := range []string{`b\.(?:.*)`, `a\.(?:x)|secret`} {
+		if got := described(t, r, pattern); got != "" {
+			t.Errorf("another tenant's expression is described as %q", got)
+		}
 	}
 }
 
 func TestPatternsThatCannotFollowAPrefixAreRefused(t *testing.T) {
-	r := compiled(t, Edits{Topics: Prefix("a_")}, false)
-	for _, pattern := range []string{`a)|(.*`, `[(])|(.*[)]`, `\Q(\E)|(.*`, `[+-[:alpha:])|(.*|]`, `(`, `[a`, `a\`, `a?^b`, `(^a)+`, `((^a)b)(?i)*`, `\ba`,
-		strings.Repeat("a", fastcodec.MaxString)} {
+	r, longest := compiled(t, Edits{Topics: Prefix("a_")}, false), strings.Repeat("a", fastcodec.MaxString-len("a_(?:)"))
+	for _, pattern := range []string{`a)|(.*`, `[(])|(.*[)]`, `\Q(\E)|(.*`, `[+-[:alpha:])|(.*|]`, `(`, `[a`, `a\`, `a?^b`, `(^a)+`, `((^a)b)(?i)*`, `\ba`, `\Ba`,
+		`(^a|(b))+`, `[\]`, `[[:a]x]`, longest + "a"} {
 		if sent := subscribed(t, r, pattern); sent != "" {
 			t.Errorf("%q became %q", pattern, sent)
+		}
+	}
+	if sent := subscribed(t, r, longest); len(sent) != fastcodec.MaxString {
+		t.Errorf("the longest expression has %d bytes", len(sent))
+	}
+}
+
+func TestPrefixIsQuotedAndRefusesWordBoundariesOnlyAfterAWord(t *testing.T) {
+	word := regexp.MustCompile(`\w$`)
+	for c := range rune(128) {
+		for _, prefix := range []string{string(c), "a" + string(c), ""} {
+			r, want := compiled(t, Edits{Topics: Prefix(prefix)}, false), regexp.QuoteMeta(prefix)+`(?:\bx)`
+			if word.MatchString(prefix) {
+				want = ""
+			}
+			if got, plain := subscribed(t, r, `\bx`), subscribed(t, r, "x"); got != want || plain != regexp.QuoteMeta(prefix)+"(?:x)" {
+				t.Errorf("prefix %q: got %q and %q, want %q", prefix, got, plain, want)
+			}
 		}
 	}
 }
 
 func TestPatternIsRefusedIfAFunctionOfPrefixIsReplaced(t *testing.T) {
-	r, request, response := compiled(t, tenantA, false), Prefix("a."), Prefix("a.")
-	request.Request, response.Response = rename, rename
-	for want, list := range map[string][]Names{"": {request, response}, `b\.(?:.*)`: {Prefix("b.")}} {
+	r, a := compiled(t, tenantA, false), Prefix("a.")
+	alike := func(old, scratch []byte) ([]byte, Action) { return a.Response(old, scratch) } // it could hide more
+	refuses := func([]byte, []byte) ([]byte, Action) { return []byte("a."), Refuse }
+	replaced := []Names{{rename, a.Response, true}, {a.Request, rename, true}, {a.Request, alike, true}, {a.Request, a.Response, false},
+		{nil, a.Response, true}, {refuses, a.Response, true}, {Prefix("a.b.").Request, a.Response, true}}
+	for want, list := range map[string][]Names{"": replaced, `b\.(?:.*)`: {Prefix("b.")}} {
 		for _, names := range list {
 			if got := subscribed(t, r.With(Edits{Topics: names}), ".*"); got != want {
 				t.Errorf("got %q, want %q", got, want)

@@ -2,10 +2,12 @@ package rewrite
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
 
+	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/layout"
 	"github.com/kafkawire/kafkawire/internal/schema"
 )
@@ -209,6 +211,12 @@ response 0-1, flexible 1+
 			}
 			host, port := readdress(9, "h", "L", want, 9092)
 			run.check(t, text("h", 9092), text(host, port))
+			for want, to := range map[error]Endpoint{fastcodec.ErrTooLong: {Host: make([]byte, 32768)}, ErrResult: {Port: 65536}} {
+				edits := Edits{Endpoints: Endpoints{Response: func(Endpoint) ([]byte, int32) { return to.Host, to.Port }}}
+				if _, err := newRunner(t, compiled(t, edits, false), api, version).run(t, text("h", 9092)); !errors.Is(err, want) {
+					t.Errorf("got %v, want %v", err, want)
+				}
+			}
 		}
 	}
 }

@@ -197,8 +197,8 @@ func TestRecordsIncomplete(t *testing.T) {
 				f    func(records.Record, *records.Edit)
 				want []byte
 			}{"edited": {mark, marked}, "kept": {func(records.Record, *records.Edit) {}, batch}} {
-				frame := withRecords(t, key, version, [][]byte{join(batch, cut), cut, batch}, [][]byte{cut})
-				want := withRecords(t, key, version, [][]byte{c.want, {}, c.want}, [][]byte{cut})
+				frame := withRecords(t, key, version, [][]byte{join(batch, cut), cut, batch, join(batch, cut[:1])}, [][]byte{cut})
+				want := withRecords(t, key, version, [][]byte{c.want, {}, c.want, c.want}, [][]byte{cut})
 				out, _, err := compiled(t, ofOrders(c.f), false).run(frame, key != fastcodec.Produce, &Context{Key: key, Version: version})
 				if key == fastcodec.Produce {
 					if !errors.Is(err, fastcodec.ErrShort) {
@@ -296,9 +296,9 @@ func TestRecordsTopic(t *testing.T) {
 			},
 		}
 		ctx := &Context{Key: key, Version: 8}
-		frame := withRecords(t, key, 8, [][]byte{batch, batch}, [][]byte{nil, {}, batch})
+		frame := withRecords(t, key, 8, [][]byte{batch, batch}, [][]byte{nil, {}, join(batch, batch)})
 		out, _, err := compiled(t, edits, false).run(frame, key != fastcodec.Produce, ctx)
-		want, names := withRecords(t, key, 8, [][]byte{turn(marked), turn(marked)}, [][]byte{nil, {}, turn(batch)}), "orders others"
+		want, names := withRecords(t, key, 8, [][]byte{turn(marked), turn(marked)}, [][]byte{nil, {}, join(turn(batch), turn(batch))}), "orders others"
 		only := edits
 		only.Records, only.Producers = Records{}, IDs{}
 		want, _, _ = compiled(t, only, false).run(want, key != fastcodec.Produce, ctx)

@@ -1,8 +1,10 @@
 package rewrite
 
 import (
+	"errors"
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -172,6 +174,62 @@ func TestRequestsForMoreThanTheirNamesAreRefusedWithACode(t *testing.T) {
 		if e, ok := err.(*fastcodec.Error); c.code != 0 && (!ok || e.Err != ErrRefused) || ctx.Refusal() != c.code ||
 			c.code == 0 && (err != nil || got != strings.Replace(c.body, `"t"`, `"a.t"`, 1)) {
 			t.Errorf("%v %s: got %s, %v; want %v", c.key, c.body, got, err, c.code)
+		}
+	}
+}
+
+func TestFilterForAnyResourceIsRefusedAtEveryFrameSize(t *testing.T) {
+	r := compiled(t, tenantA, false)
+	for n := range 300 {
+		in := deleteACLs(fastcodec.ACLResourceAny, `"`+strings.Repeat("t", n)+`"`, fastcodec.PatternLiteral, tooWide).body
+		if got, err := exchange(t, r, fastcodec.DeleteACLs, 1, false, &Context{}, in); !errors.Is(err, ErrRefused) {
+			t.Fatalf("got %s, %v", got, err)
+		}
+	}
+}
+
+func TestStreamsTopologyIsRefusedOnlyIfATopicInUseByPositionIsHidden(t *testing.T) {
+	r := compiled(t, Edits{Topics: hiding}, false)
+	body := smallestWith(fastcodec.StreamsGroupHeartbeat, false, `Regex":[""]`, `Regex":[]`)
+	for list, want := range map[string]fastcodec.ErrorCode{
+		`"sourceTopics":["`: fastcodec.CodeTopicAuthorizationFailed, `"repartitionSourceTopics":[{"name":"`: fastcodec.CodeTopicAuthorizationFailed,
+		`"repartitionSinkTopics":["`: 0, `"stateChangelogTopics":[{"name":"`: 0,
+	} {
+		var ctx Context
+		got, err := exchange(t, r, fastcodec.StreamsGroupHeartbeat, 1, false, &ctx, strings.Replace(body, list, list+"b", 1))
+		if ctx.Refusal() != want || (err == nil) != (want == 0) || err == nil && strings.Contains(got, list) {
+			t.Errorf("%s: got %s, %v; want %v", list, got, err, want)
+		}
+	}
+}
+
+func TestCursorIsShownOnlyIfTheClientMaySendIt(t *testing.T) {
+	keep := func([]byte, []byte) ([]byte, Action) { return nil, Keep }
+	refuse := func([]byte, []byte) ([]byte, Action) { return nil, Refuse }
+	refuseRenamed := func(old, scratch []byte) ([]byte, Action) {
+		if _ = append(scratch, "overwritten"...); string(old) == "r.secret" {
+			return nil, Refuse
+		}
+		return nil, Keep
+	}
+	for i, c := range []struct {
+		names    Names
+		response bool
+		shown    bool
+		err      error
+	}{
+		{Names{Request: keep, Response: keep}, true, true, nil},
+		{Names{Request: refuse, Response: keep}, true, false, nil},
+		{Names{Request: refuse}, true, false, nil},
+		{Names{Request: refuseRenamed, Response: rename}, true, false, nil},
+		{Names{Request: refuse, Response: refuse}, true, false, ErrRefused},
+		{Names{Request: refuse}, false, false, ErrRefused},
+	} {
+		in := smallestWith(fastcodec.DescribeTopicPartitions, c.response, `"topicName":"`, `"topicName":"secret`)
+		in = regexp.MustCompile(`"topics":\[.*\]`).ReplaceAllString(in, `"topics":[]`)
+		got, err := exchange(t, compiled(t, Edits{Topics: c.names}, false), fastcodec.DescribeTopicPartitions, 0, c.response, &Context{}, in)
+		if !errors.Is(err, c.err) || err == nil && strings.Contains(got, "secret") != c.shown {
+			t.Errorf("case %d: got %s, %v", i, got, err)
 		}
 	}
 }

@@ -1,10 +1,12 @@
 package rewrite
 
 import (
+	"reflect"
 	"strings"
 	"testing"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/records"
 	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
 )
 
@@ -21,6 +23,43 @@ func TestWithReplacesOnlyTheEditsThatAreSet(t *testing.T) {
 	}
 	if a.planSet != b.planSet {
 		t.Error("two tenants don't share their plans")
+	}
+}
+
+func TestWithTakesTheNamesOfATenantAndNoOtherEdits(t *testing.T) {
+	tenant := everything()
+	tenant.Versions.Hide = []fastcodec.APIKey{fastcodec.DescribeCluster}
+	r := compiled(t, Edits{}, false).With(tenant)
+	for key, want := range map[fastcodec.APIKey]bool{
+		fastcodec.DeleteRecords: true, fastcodec.Heartbeat: true, fastcodec.EndTxn: true, // a topic, a group, a transactional id
+		fastcodec.DescribeCluster: false, fastcodec.BrokerRegistration: false, fastcodec.AllocateProducerIDs: false,
+	} {
+		if touched, err := r.Touches(key, 0, false); touched != want || err != nil {
+			t.Errorf("%v: touched: %v, %v; want %v", key, touched, err, want)
+		}
+	}
+}
+
+func TestWithKeepsTheOptionsOfRecordsThatAreNotSet(t *testing.T) {
+	first, second := Records{Budget: 1, Strict: true, RequestLevel: 2, ResponseLevel: 3}, Records{Budget: 4, Strict: true, RequestLevel: 5, ResponseLevel: 6}
+	for _, c := range []struct{ base, with, want Records }{{}, {base: first, want: first}, {with: first, want: first}, {first, second, second}} {
+		if got := compiled(t, Edits{Records: c.base}, false).With(Edits{Records: c.with}).edits.Records; !reflect.DeepEqual(got, c.want) {
+			t.Errorf("%+v with %+v: got %+v", c.base, c.with, got)
+		}
+	}
+}
+
+// Tenants share plans, which must not carry over what one of them leaves unedited.
+func TestEachTenantEditsRecordsInItsOwnDirections(t *testing.T) {
+	base, marks := compiled(t, Edits{}, false), ofOrders(mark).Records.Request
+	for i, edits := range []Records{{}, {Request: marks}, {Response: marks}, {Request: marks, Response: marks}} {
+		for key, want := range map[fastcodec.APIKey]bool{fastcodec.Produce: edits.Request != nil, fastcodec.Fetch: edits.Response != nil} {
+			frame := withRecords(t, key, 9, [][]byte{batchOf(t, 2, records.None, false)}, nil)
+			_, changed, err := base.With(Edits{Records: edits}).run(frame, key == fastcodec.Fetch, &Context{Key: key, Version: 9})
+			if changed != want || err != nil {
+				t.Errorf("tenant %d, %v: changed: %v, %v", i, key, changed, err)
+			}
+		}
 	}
 }
 
