@@ -98,18 +98,7 @@ func (x *Reader) Next() (Frame, error) {
 		if err := x.fill(first); err != nil {
 			return Frame{}, err
 		}
-		have := min(x.size, x.end-x.start)
-		if expected := min(x.size, x.largest); expected > have {
-			x.buf = spareBuffer(expected)
-		}
-		if x.buf == nil {
-			x.buf = newBuffer(have)
-		}
-		x.buf.b = append(x.buf.b, x.buffered()[:have]...)
-		x.start += have
-		if x.borrowed != nil && x.start == x.end {
-			x.moveTo(nil)
-		}
+		x.beginFrame()
 	}
 	for len(x.buf.b) < x.size {
 		if len(x.buf.b) == cap(x.buf.b) {
@@ -140,6 +129,28 @@ func (x *Reader) Ready() bool {
 	}
 	size, err := x.limits.frameSize(binary.BigEndian.Uint32(b))
 	return err == nil && size <= len(b)-SizePrefix
+}
+
+// beginFrame gives the frame a buffer, with those of its bytes that were read ahead.
+func (x *Reader) beginFrame() {
+	if b := x.borrowed; b != nil && x.start == 0 && x.end == x.size && cap(b.b) <= 2*x.size {
+		// The borrowed buffer has only this frame, and fits it. That saves a copy.
+		b.b = b.b[:x.size]
+		x.buf, x.borrowed, x.end = b, nil, 0
+		return
+	}
+	have := min(x.size, x.end-x.start)
+	if expected := min(x.size, x.largest); expected > have {
+		x.buf = spareBuffer(expected)
+	}
+	if x.buf == nil {
+		x.buf = newBuffer(have)
+	}
+	x.buf.b = append(x.buf.b, x.buffered()[:have]...)
+	x.start += have
+	if x.borrowed != nil && x.start == x.end {
+		x.moveTo(nil)
+	}
 }
 
 // ahead returns the buffer that the Reader reads ahead into.

@@ -150,3 +150,32 @@ func TestReady(t *testing.T) {
 		}
 	}
 }
+
+// Each frame arrives alone or with the start of the next, and is kept while the later ones are read.
+func TestFramesThatWereReadAheadOwnBuffersOfTheirSize(t *testing.T) {
+	sizes := []int{16_000, 16_000, 8192, 8191, 30_000, 16_384, 16_383, 5000, 20_000, 10}
+	b, payloads := stream(sizes...)
+	for _, more := range []int{0, 1, 14} {
+		var pieces []io.Reader
+		start, end := 0, more
+		for _, size := range sizes {
+			end = min(end+SizePrefix+size, len(b))
+			pieces, start = append(pieces, bytes.NewReader(b[start:end])), end
+		}
+		r := NewReader(io.MultiReader(pieces...), Limits{})
+		var frames []Frame
+		for range sizes {
+			f, err := r.Next()
+			if err != nil {
+				t.Fatal(err)
+			}
+			frames = append(frames, f)
+		}
+		for i, f := range frames {
+			if !bytes.Equal(f.Payload(), payloads[i]) || cap(f.buf.b) > max(2*sizes[i], 64) {
+				t.Errorf("with %d more bytes: frame %d differs, or has a buffer of %d for %d bytes", more, i, cap(f.buf.b), sizes[i])
+			}
+			f.Release()
+		}
+	}
+}
