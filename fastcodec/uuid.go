@@ -56,7 +56,7 @@ func ParseUUID(text string) (UUID, error) {
 }
 
 // IsZero reports whether u is the zero UUID.
-func (u UUID) IsZero() bool { return u.Hi|u.Lo == 0 }
+func (u UUID) IsZero() bool { return u == UUID{} }
 
 // Bytes returns the 16 bytes in wire order.
 func (u UUID) Bytes() (b [16]byte) {
