@@ -142,6 +142,25 @@ func TestAllowedNameDoesNotCoverTheIDOfARefusedTopic(t *testing.T) {
 	c.wantUnseen(othersID, missingID)
 }
 
+func TestResponsesKeepWhatNamesNoRefusedTopic(t *testing.T) {
+	c := newTrial(t, newProxy(t, Options{Handler: Authorize(func(_ *Session, _ fastcodec.APIKey, n layout.Name) fastcodec.ErrorCode {
+		if n.Entity == layout.EntityGroup {
+			return 0
+		}
+		return fastcodec.CodeTopicAuthorizationFailed
+	})}))
+	for _, group := range []string{
+		`"groupId":"~sealed~"`, // only cursors are sealed
+		`"members":[{"subscribedTopicRegex":".*"}]`,
+		`"members":[{"assignment":{"topicPartitions":[{"topicId":"` + missingID.String() + `"}]}}]`,
+	} {
+		text := `{"groups":[{` + group + `}]}`
+		c.answersJSON(text)
+		got := c.askJSON(fastcodec.ConsumerGroupDescribe, 1, `{}`)
+		equal(t, group, got.body, got.withJSON(text).body)
+	}
+}
+
 func TestIDThatBecomesKnownDuringAHoldStaysHidden(t *testing.T) {
 	var resume func()
 	waits := handle(fastcodec.Produce, func(r *Request) {

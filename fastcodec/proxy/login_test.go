@@ -2,6 +2,7 @@ package proxy
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"math"
@@ -13,6 +14,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/api/saslauthenticate"
 	"github.com/kafkawire/kafkawire/fastcodec/api/saslhandshake"
+	"github.com/kafkawire/kafkawire/fastcodec/internal/sasl"
 	"github.com/kafkawire/kafkawire/fastcodec/rewrite"
 )
 
@@ -171,6 +173,9 @@ func TestExpiredLoginAllowsOnlyANewOne(t *testing.T) {
 					w := newWire(g.proxy, nil)
 					for _, login[1].lifetime = range []int64{1000, 0, 1000, math.MaxInt64, 1000} {
 						g.play(w, version, login...)
+						if party == "broker" { // a token outside an exchange renews nothing
+							g.play(w, version, loginStep{token: "stray", lifetime: 5000})
+						}
 						if time.Sleep(999 * time.Millisecond); !isServed(w) {
 							t.Fatal("not served within the lifetime:", w.err)
 						}
@@ -184,6 +189,68 @@ func TestExpiredLoginAllowsOnlyANewOne(t *testing.T) {
 				})
 			})
 		}
+	}
+}
+
+func TestLastLifetimeThatAHandlerGivesApplies(t *testing.T) {
+	for _, x := range []struct {
+		version           int16
+		first, last, want int64 // in ms; 0 is none
+	}{{0, 0, 1, 1}, {1, 0, 1, 1}, {0, 5, 1e7, 1e7}, {1, 1e7, 5, 5}, {1, 5, 0, 0}, {0, 5, 0, 5}} { // version 0 has no field to clear
+		synctest.Test(t, func(t *testing.T) {
+			var last Handler
+			last.HandleResponse(fastcodec.SaslAuthenticate, func(r *Response) {
+				r.Replace(new(fastcodec.Raw(r.Body()))) // at version 0, it gives no lifetime
+				r.Replace(loginStep{lifetime: x.last}.answer())
+			})
+			first := handle(fastcodec.SaslAuthenticate, func(r *Request) { r.Answer(loginStep{lifetime: x.first}.answer()) })
+			w := newWire(newProxy(t, Options{SASL: true, Handler: Chain(&last, first)}), nil)
+			new(loginRig).play(w, x.version, completeLogins["pat"]...)
+			time.Sleep(time.Duration(cmp.Or(x.want, 1e9)) * time.Millisecond)
+			within := isServed(w)
+			if time.Sleep(time.Nanosecond); !within || isServed(w) != (x.want == 0) {
+				t.Errorf("%+v: served until the end: %v; then %v", x, within, w.err)
+			}
+		})
+	}
+}
+
+// A step that only one party has seen proves nothing to the other.
+func TestHandlerAndBrokerShareNoExchange(t *testing.T) {
+	sam, refused := completeLogins["sam"], []loginStep{{mechanism: "PLAIN", code: fastcodec.CodeUnsupportedSaslMechanism}}
+	for _, x := range []struct {
+		required bool
+		steps    []loginStep
+		parties  string // who answers each step: the Handler or the broker
+		want     error
+	}{
+		{true, sam, "HHB", sasl.ErrSequence},
+		{true, sam, "BBH", sasl.ErrSequence},
+		{true, slices.Concat(sam, sam, sam), "HHHBBBHHH", nil},
+		{true, refused, "B", errLoginRefused},
+		{false, refused, "B", nil}, // as from a listener without SASL
+		{false, refused, "H", errLoginRefused},
+		{false, unknownLogin, "HH", nil},
+	} {
+		var i int
+		w := newWire(newProxy(t, Options{SASL: x.required, Handler: handle(AnyAPI, func(r *Request) {
+			if r.Key() != fastcodec.Heartbeat && x.parties[i] == 'H' {
+				r.Answer(x.steps[i].answer())
+			}
+		})}), nil)
+		for i = range x.steps {
+			new(loginRig).play(w, 1, x.steps[i])
+		}
+		if served := isServed(w); served != (x.want == nil) || !errors.Is(w.err, x.want) {
+			t.Errorf("%+v: served: %v, %v", x, served, w.err)
+		}
+	}
+}
+
+func TestHandlerCannotAcceptAHandshakeThatBareTokensFollow(t *testing.T) {
+	w := newWire(newProxy(t, Options{SASL: true, Handler: acceptsAll()}), nil)
+	if w.fromClient(handshake(0, 1, "PLAIN")); !errors.Is(w.err, errTokens) {
+		t.Errorf("got %v, want %v", w.err, errTokens)
 	}
 }
 

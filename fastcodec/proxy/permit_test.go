@@ -35,9 +35,11 @@ func (c *trial) askJSON(key fastcodec.APIKey, version int16, text string) parcel
 	return c.ask(key, version, (*fastcodec.Raw)(&body))
 }
 
-// permitting allows the actions whose text is in a list.
-func permitting(list string) *Handler {
-	return Permit(func(_ *Session, a layout.Action) bool { return slices.Contains(strings.Split(list, ", "), a.String()) })
+// permitting allows the actions whose text is in a list. If there are keys, it allows only those APIs.
+func permitting(list string, keys ...fastcodec.APIKey) *Handler {
+	return Permit(func(_ *Session, a layout.Action) bool {
+		return slices.Contains(strings.Split(list, ", "), a.String()) && (keys == nil || slices.Contains(keys, a.Key))
+	})
 }
 
 // creatingBroker has the topics whose names end in "topic". It notes those that it is allowed to
@@ -218,7 +220,7 @@ func (c *trial) afterHolds(p parcel) parcel {
 }
 
 func TestMetadataCreatesOnlyTopicsWithTheRight(t *testing.T) {
-	const rights = `DESCRIBE on TOPIC "topic", DESCRIBE on TOPIC "no", DESCRIBE on TOPIC "yes", CREATE on TOPIC "yes", CREATE on TOPIC "unseen"`
+	const rights = `DESCRIBE on TOPIC "topic", DESCRIBE on TOPIC "no", DESCRIBE on TOPIC "yes", CREATE on TOPIC "yes", CREATE on TOPIC "unseen", DESCRIBE on TOPIC "p.topic"`
 	broker := new(creatingBroker)
 	policy, wider, holds := permitting(rights), permitting(rights+`, CREATE on TOPIC "no", DESCRIBE on TOPIC "unseen"`), holdingOnce(fastcodec.Metadata)
 	alone, err := newStandalone(Options{Handler: Chain(wider, holds, policy, holds, handle(fastcodec.Metadata, func(r *Request) {
@@ -252,6 +254,19 @@ func TestMetadataCreatesOnlyTopicsWithTheRight(t *testing.T) {
 		if c.s.answered != 0 || !c.s.idle() {
 			t.Errorf("%d bytes and %d requests still wait", c.s.answered, c.s.inflight.len())
 		}
+	}
+}
+
+func TestSplitMetadataCombinesBothResponses(t *testing.T) {
+	c := newTrial(t, newProxy(t, Options{Handler: Permit(func(_ *Session, a layout.Action) bool {
+		return a.Resource == fastcodec.ACLResourceTopic && (a.Operation != fastcodec.ACLOperationCreate || a.Optional && string(a.Name) != "no")
+	})}))
+	const calm, troubled = `{"throttleTimeMs":1}`, `{"throttleTimeMs":9,"errorCode":129,"topics":[{"name":"no","topicAuthorizedOperations":40}]}`
+	for _, answers := range [][]string{{calm, troubled}, {troubled, calm}} {
+		c.broker = func(q parcel) []byte { return q.served().withJSON(answers[len(c.seen)]).body }
+		got := c.askJSON(fastcodec.Metadata, 13, `{"topics":[{"name":"y"},{"name":""},{"name":"z"},{"name":"no"}]}`)
+		equal(t, "the response", got.body, got.withJSON(strings.Replace(troubled, "40", "8", 1)).body) // READ without CREATE
+		equal(t, "the request that creates", c.seen[1].body, c.seen[1].withJSON(`{"topics":[{"name":"y"},{"name":"z"}]}`).body)
 	}
 }
 
@@ -310,6 +325,30 @@ func TestStreamsHeartbeatNeedsCreateOnTheTopicsOfTheGroupsTopology(t *testing.T)
 	}
 }
 
+func TestKnownTopologyHoldsOnlyForItsMemberUserAndPermit(t *testing.T) {
+	policy := Permit(func(_ *Session, a layout.Action) bool {
+		return a.Resource != fastcodec.ACLResourceCluster && string(a.Name) != "secret"
+	})
+	const open, secret = `{"groups":[{"topology":{"subtopologies":[{}]}}]}`, `{"groups":[{"topology":{"subtopologies":[{"stateChangelogTopics":[{"name":"secret"}]}]}}]}`
+	for _, x := range []struct{ first, second, user, want string }{
+		{`{"memberEpoch":1}`, `{"memberEpoch":1}`, "", ""},
+		{`{"memberEpoch":1}`, `{"memberEpoch":1}`, "other", "=29"},
+		{`{"memberEpoch":1}`, `{"memberEpoch":1,"memberId":"other"}`, "", "=29"},
+		{`{"memberEpoch":0}`, `{"memberEpoch":0}`, "", "=29"}, // each join can find another topology
+	} {
+		c := newTrial(t, newProxy(t, Options{Handler: policy}))
+		c.answersJSON(open)
+		c.askJSON(fastcodec.StreamsGroupHeartbeat, 0, x.first).wantResults("")
+		c.answersJSON(secret)
+		c.s.auth.Principal.Name = x.user
+		c.askJSON(fastcodec.StreamsGroupHeartbeat, 0, x.second).wantResults(x.want)
+	}
+	createsNothing := Permit(func(_ *Session, a layout.Action) bool { return a.Operation != fastcodec.ACLOperationCreate })
+	c := newTrial(t, newProxy(t, Options{Handler: Chain(policy, denying(), createsNothing)})) // the first doesn't see the topic
+	c.answersJSON(secret)
+	c.askJSON(fastcodec.StreamsGroupHeartbeat, 0, `{"memberEpoch":1}`).wantResults("=29")
+}
+
 func TestDeleteTopicsNeedsDeleteAndDescribe(t *testing.T) {
 	c := newTrial(t, newProxy(t, Options{Handler: permitting(`DELETE on TOPIC "a", DESCRIBE on TOPIC "a", DELETE on TOPIC "b", DESCRIBE on TOPIC "c"`)}))
 	for version := int16(0); fastcodec.DeleteTopics.HasVersion(version); version++ {
@@ -366,6 +405,18 @@ func TestLogLevelOfAControllerNeedsClusterAction(t *testing.T) {
 	}
 }
 
+func TestControllerDescribesLogLevelsWithoutClusterAction(t *testing.T) {
+	c := newTrial(t, newProxy(t, Options{Handler: permitting("DESCRIBE_CONFIGS on CLUSTER")}))
+	c.s.atController = true
+	c.askJSON(fastcodec.DescribeConfigs, 4, `{"resources":[{"resourceType":8,"resourceName":"1"}]}`).wantResults("1=7")
+}
+
+func TestReconnectedMemberIsAskedToRepeatOnlyWithClusterAction(t *testing.T) {
+	for more, want := range map[string]string{"": "", ", CLUSTER_ACTION on CLUSTER": notCoordinator} {
+		new(coordinator).connect(t, Options{Handler: permitting(`READ on GROUP "g"`+more, fastcodec.ConsumerGroupHeartbeat)}).wantBeat(more, beatUnchanged, want)
+	}
+}
+
 func TestRightsOnTheClusterAreAlternatives(t *testing.T) {
 	for key, operation := range map[fastcodec.APIKey]string{
 		fastcodec.CreateTopics: "CREATE", fastcodec.DeleteTopics: "DELETE", fastcodec.InitProducerID: "IDEMPOTENT_WRITE",
@@ -392,6 +443,14 @@ func TestResponsesShowOnlyWhatIsPermitted(t *testing.T) {
 		{fastcodec.DescribeCluster, 0, "DESCRIBE on CLUSTER", `{"clusterAuthorizedOperations":8096}`, `{"clusterAuthorizedOperations":288}`},
 		{fastcodec.DescribeCluster, 0, "", `{}`, `{}`},
 		{fastcodec.ListGroups, 5, "DESCRIBE on CLUSTER", `{"groups":[{"groupId":"h"}]}`, `{"groups":[{"groupId":"h"}]}`},
+		{fastcodec.ListGroups, 5, "", `{"groups":[{"groupId":"a"},{"groupId":"g"}]}`, `{"groups":[{"groupId":"g"}]}`},
+		{fastcodec.Metadata, 12, "DESCRIBE on any TOPIC", // a topic without a name isn't "any topic"
+			`{"topics":[{"name":null,"errorCode":100,"topicAuthorizedOperations":3576}]}`, `{"topics":[{"name":null,"errorCode":100,"topicAuthorizedOperations":0}]}`},
+		{fastcodec.ConsumerGroupDescribe, 1, "", `{"groups":[{"groupId":"g","members":[{"subscribedTopicRegex":"b.*"}]}]}`, `{"groups":[{"groupId":"g","members":[{"subscribedTopicRegex":"b.*"}]}]}`},
+		{fastcodec.ShareGroupDescribe, 1, "", `{"groups":[{"members":[{"assignment":{"topicPartitions":[{"topicId":"` + missingID.String() + `","topicName":"b"}]}}]}]}`,
+			`{"groups":[{"errorCode":29,"errorMessage":"authorization failed: needs DESCRIBE on the group's topics"}]}`},
+		{fastcodec.DescribeConfigs, 4, "", `{"results":[{"resourceType":32,"resourceName":"h"}]}`, `{"results":[{"resourceType":32,"resourceName":"h"}]}`},
+		{fastcodec.CreateTopics, 5, "", `{"topics":[{"name":"a","configs":[{"name":"x"}]}]}`, `{"topics":[{"name":"a","topicConfigErrorCode":29}]}`},
 		{fastcodec.CreateTopics, 7, "",
 			`{"topics":[{"name":"c","configs":[{"name":"x"}]},{"name":"a","numPartitions":1,"configs":[{"name":"x"}]}]}`,
 			`{"topics":[{"name":"c","configs":[{"name":"x"}]},{"name":"a","topicConfigErrorCode":29}]}`},
@@ -403,7 +462,7 @@ func TestResponsesShowOnlyWhatIsPermitted(t *testing.T) {
 			`{"results":[{"resourceType":2,"resourceName":"c"},{"resourceType":32,"resourceName":"g","configs":[{"name":"errors.deadletterqueue.topic.name","value":"b"}]}]}`,
 			`{"results":[{"resourceType":2,"resourceName":"c"},{"resourceType":32,"resourceName":"g"}]}`},
 	} {
-		c := newTrial(t, newProxy(t, Options{Handler: permitting(rights + ", " + x.more)}))
+		c := newTrial(t, newProxy(t, Options{Handler: permitting(rights+", "+x.more, x.key)}))
 		response := parcel{t: t, key: x.key, version: x.version, response: true}
 		c.broker = func(parcel) []byte { return response.withJSON(x.sent).body }
 		if got := c.askJSON(x.key, x.version, `{}`); !bytes.Equal(got.body, response.withJSON(x.want).body) {

@@ -63,6 +63,12 @@ func TestDescribedMembersHaveNoRefusedTopic(t *testing.T) {
 	for version := int16(0); fastcodec.DescribeGroups.HasVersion(version); version++ {
 		equal(t, fmt.Sprint("v", version), c.ask(fastcodec.DescribeGroups, version, &describegroups.RequestData{}).body, encoded(t, group("a", "b"), version))
 	}
+	malformed := group("secret")
+	malformed.Groups[0].Members[0].MemberMetadata[5] = 9 // the number of topics
+	c.broker = func(parcel) []byte { return encoded(t, malformed, 5) }
+	if got := c.try(fastcodec.DescribeGroups, 5, &describegroups.RequestData{}); bytes.Contains(got.body, []byte("secret")) {
+		t.Errorf("the client gets %q", got.body)
+	}
 }
 
 func TestAuthorizeOffersNoAPIThatAMockBrokerLacks(t *testing.T) {

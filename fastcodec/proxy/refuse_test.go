@@ -185,6 +185,129 @@ func TestRefusalOfAllPartsIsFinal(t *testing.T) {
 	}
 }
 
+func TestRefusalOfMetadataOverrulesEarlierCalls(t *testing.T) {
+	for _, earlier := range []func(*Request){
+		func(r *Request) { r.Answer(&metadata.ResponseData{}) },
+		func(r *Request) {
+			if r.Replace(&metadata.RequestData{}); !r.session.proxy.alone {
+				r.current() // as a proxy's edits do when they take out a name
+			}
+		},
+		func(r *Request) { r.RefuseNames(func(layout.Name) fastcodec.ErrorCode { return 29 }) },
+	} {
+		h := handle(fastcodec.Metadata, func(r *Request) {
+			earlier(r)
+			r.Refuse(44, "")
+		})
+		alone, err := newStandalone(Options{Handler: h})
+		if err != nil {
+			t.Fatal(err)
+		}
+		for p, forwarded := range map[*Proxy]int{alone: 0, newProxy(t, Options{Handler: h}): 1} {
+			c := newTrial(t, p)
+			if c.askJSON(fastcodec.Metadata, 12, `{"topics":[{"name":"a"},{"name":"b"}]}`).wantResults("a=44 b=44"); len(c.seen) != forwarded {
+				t.Errorf("%d requests at the broker, want %d", len(c.seen), forwarded)
+			}
+		}
+	}
+}
+
+func TestRefusalsApplyToTheReplacedRequest(t *testing.T) {
+	c := newTrial(t, newProxy(t, Options{Handler: handle(fastcodec.Produce, func(r *Request) {
+		r.Replace(produceTo(t, othersID, ownID))
+		r.RefusePartition(ownTopic, 0, 44)
+	})}))
+	c.ask(fastcodec.Produce, 13, produceTo(t, ownID)).wantResults("#b1=7 #a1=44")
+	c = newTrial(t, newProxy(t, Options{Handler: Chain(handle(fastcodec.Produce, func(r *Request) { r.Replace(produceTo(t, missingID)) }), denying())}))
+	c.ask(fastcodec.Produce, 13, produceTo(t, ownID)).wantResults("#c1=100")
+
+	req := &metadata.RequestData{Topics: []metadata.RequestTopicData{{Topic: []byte("secret")}}, AllowAutoTopicCreation: true}
+	c = newTrial(t, newProxy(t, Options{Handler: Chain(denying(), handle(AnyAPI, func(r *Request) { r.Replace(req) }), denying())}))
+	if c.ask(fastcodec.Metadata, 12, req); len(c.seen[0].names()) > 0 {
+		t.Errorf("the broker sees %v", c.seen[0].names())
+	}
+}
+
+func TestHoldDiscardsTheRefusalsOfItsCall(t *testing.T) {
+	c, req := newTrial(t, newProxy(t, Options{Handler: handle(fastcodec.Produce, func(r *Request) {
+		if r.Value == nil {
+			r.Value = "held"
+			if !r.silent {
+				r.EditRecords(refusingRecords(87))
+			}
+			r.RefusePartition(ownTopic, 0, 44)
+			r.Hold()()
+		}
+	})})), produceToBoth(t)
+	c.afterHolds(c.ask(fastcodec.Produce, 12, req)).wantResults("a.own=7 b.secret=7")
+	req.Acks = 0
+	c.ask(fastcodec.Produce, 12, req)
+	c.waits = false
+	if c.pump(); c.err != nil || !bytes.HasSuffix(c.toBroker, encoded(t, req, 12)) {
+		t.Errorf("acks 0: the broker gets %q, %v", c.toBroker, c.err)
+	}
+}
+
+func TestShareFetchThatIsRefusedAsAWholeReachesTheBrokerLater(t *testing.T) {
+	for _, refuse := range []func(*Request){
+		func(r *Request) { r.Refuse(29, "") },
+		func(r *Request) {
+			r.RefuseNames(func(n layout.Name) fastcodec.ErrorCode {
+				return map[fastcodec.UUID]fastcodec.ErrorCode{othersID: 29}[n.ID]
+			})
+			r.Answer(&sharefetch.ResponseData{})
+		},
+	} {
+		var f func(*Request)
+		c := newTrial(t, newProxy(t, Options{Handler: handle(fastcodec.ShareFetch, func(r *Request) { f(r) })}))
+		f = func(*Request) {}
+		c.ask(fastcodec.ShareFetch, 1, shareFetchOf(0, ownID))
+		f = refuse
+		if c.ask(fastcodec.ShareFetch, 1, shareFetchOf(1, othersID)); len(c.seen) > 0 {
+			t.Errorf("the broker sees %v", c.seen[0].names())
+		}
+		f = func(*Request) {}
+		c.ask(fastcodec.ShareFetch, 1, shareFetchOf(1)).wantResults("#b1=7")
+	}
+}
+
+// What a policy can't read to its end could have any name.
+func TestMalformedMessagesPassNoPolicy(t *testing.T) {
+	permit := Permit(func(_ *Session, a layout.Action) bool {
+		return a.Operation != fastcodec.ACLOperationCreate || a.Name != nil
+	})
+	partition := handle(fastcodec.Produce, func(r *Request) { r.RefusePartition("a", 0, 44) })
+	const produced = `{"acks":1,"topicData":[{"name":"a","partitionData":[{"index":0},{"index":1}]}]}`
+	for _, x := range []struct {
+		policy  *Handler
+		key     fastcodec.APIKey
+		version int16
+		request string
+	}{
+		{permit, fastcodec.CreateTopics, 5, `{}`},
+		{permit, fastcodec.DescribeGroups, 5, `{}`},
+		{permit, fastcodec.OffsetFetch, 9, `{}`},
+		{permit, fastcodec.ConsumerGroupDescribe, 1, `{}`},
+		{permit, fastcodec.StreamsGroupHeartbeat, 0, `{}`}, // the broker's response is to the question about the topology
+		{denying(), fastcodec.OffsetFetch, 9, `{}`},
+		{partition, fastcodec.Produce, 9, produced},
+	} {
+		p := newProxy(t, Options{Handler: x.policy})
+		c, body := newTrial(t, p), parcel{t: t, key: x.key, version: x.version}.withJSON(x.request).body
+		if c.try(x.key, x.version, new(fastcodec.Raw(body[:len(body)-1]))); c.err == nil || len(c.seen) > 0 {
+			t.Errorf("%v request: %v, %d requests at the broker", x.key, c.err, len(c.seen))
+		}
+		c = newTrial(t, p)
+		c.broker = func(q parcel) []byte {
+			whole := q.served().body
+			return whole[:len(whole)-1]
+		}
+		if got := c.try(x.key, x.version, new(fastcodec.Raw(body))); c.err == nil || got.body != nil || len(c.seen) != 1 {
+			t.Errorf("%v response: %v, %d requests at the broker, and the client gets %x", x.key, c.err, len(c.seen), got.body)
+		}
+	}
+}
+
 func TestRefusalReplacesEachResultOfItsPartitionInAnAnswer(t *testing.T) {
 	req := produceTo(t, ownID, othersID)
 	req.Topics = append(req.Topics, req.Topics[0])

@@ -115,6 +115,20 @@ func TestTopicThatIsRevokedDuringAShareFetchKeepsTheResultOfItsAcknowledgements(
 	}
 }
 
+func TestTopicThatIsHiddenFromAnotherResponseEndsNoShareSession(t *testing.T) {
+	denied := true
+	for name, options := range hidingWhile(&denied) {
+		c := newTrial(t, newProxy(t, options))
+		c.s.proxy.topics.Learn([]byte(othersTopic), othersID)
+		c.ask(fastcodec.ShareFetch, 1, shareFetchOf(0, ownID))
+		c.answersJSON(`{"groups":[{"topics":[{"topicId":"` + othersID.String() + `"}]}]}`)
+		if got := c.askJSON(fastcodec.OffsetFetch, 10, `{}`).names(); len(got) != 1 {
+			t.Errorf("%s: the client sees %v, want only the group", name, got)
+		}
+		c.ask(fastcodec.ShareFetch, 1, shareFetchOf(1)).wantResults("")
+	}
+}
+
 func TestTopicThatIsRevokedDuringAShareAcknowledgeKeepsItsResult(t *testing.T) {
 	var denied bool
 	for _, options := range hidingWhile(&denied) {
@@ -135,7 +149,7 @@ func TestHiddenTopicThatTheClientHasNotAskedForIsLeftOutOfAShareFetch(t *testing
 	for name, options := range hidingWhile(&denied) {
 		c, _ := loggedTrial(t, options)
 		c.s.proxy.topics.Learn([]byte(othersTopic), othersID)
-		c.broker = func(parcel) []byte { return encoded(t, sharedRecords(t, 0, othersID, ownID), 1) }
+		c.broker = func(parcel) []byte { return encoded(t, sharedRecords(t, 0, othersID, missingID, ownID), 1) }
 		if got := c.ask(fastcodec.ShareFetch, 1, shareFetchOf(0, ownID)).shared(); got != "#a1-0 records" {
 			t.Errorf("%s: got %s", name, got)
 		}

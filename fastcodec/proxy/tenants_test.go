@@ -91,6 +91,12 @@ func TestOffsetsOfAllTopicsShowNoHiddenID(t *testing.T) {
 		if _, highest, _ := c.s.proxy.offered(fastcodec.OffsetFetch); len(got) != 2 || got[1].ID != ownID || highest != 9 {
 			t.Errorf("the client sees %v, and is offered version %d", got, highest)
 		}
+		c.topics[missingID] = "a.new" // the proxy asks for it before the next request
+		if got := c.askJSON(fastcodec.OffsetFetch, 10, `{"groups":[{"topics":null}]}`).names(); len(got) != 3 || got[2].ID != missingID {
+			t.Errorf("then the client sees %v", got)
+		}
+		c.broker = func(q parcel) []byte { return q.served().body }
+		c.askJSON(fastcodec.OffsetFetch, 10, `{"groups":[{"topics":[{"topicId":"`+fastcodec.UUID{Lo: 0xd1}.String()+`","partitionIndexes":[0]}]}]}`).wantResults("#d1=7")
 	}
 }
 
@@ -120,6 +126,14 @@ func TestTenantCannotContinueTheFetchSessionOfAnotherConnection(t *testing.T) {
 	owner.ask(fastcodec.Fetch, 15, fetchIn(0, 0, ownID))
 	owner.ask(fastcodec.Fetch, 15, fetchIn(9, 1)).wantResults("")
 	newTrial(t, p).ask(fastcodec.Fetch, 15, fetchIn(9, 2)).wantResults("=70")
+}
+
+func TestOffsetsOfUnknownIDsPassIfNothingHidesTopics(t *testing.T) {
+	c := newTrial(t, newProxy(t, Options{Edits: rewrite.Edits{Groups: rewrite.Prefix("a.")}}))
+	c.answersJSON(`{"groups":[{"groupId":"a.g","topics":[{"topicId":"` + missingID.String() + `"}]}]}`)
+	if got := c.askJSON(fastcodec.OffsetFetch, 10, `{}`).names(); len(got) != 2 {
+		t.Errorf("the client sees %v, want the group and the id", got)
+	}
 }
 
 func TestUnknownIDFailsOnlyItsPartitionOfAProduce(t *testing.T) {
@@ -152,6 +166,47 @@ func TestUnknownIDLeavesNoSubstituteInASession(t *testing.T) {
 		t.Error("the session has a substitute")
 	}
 	c.ask(fastcodec.ShareFetch, 1, &next).wantResults("")
+}
+
+func TestIDReachesTheBrokerOnlyIfTheEditsShowAName(t *testing.T) {
+	for _, x := range []struct {
+		name   string
+		action rewrite.Action
+		passes bool
+	}{{"x", rewrite.Replace, true}, {"", rewrite.Replace, false}, {"x", rewrite.Hide, false}} {
+		edit := func(_, _ []byte) ([]byte, rewrite.Action) { return []byte(x.name), x.action }
+		c := newTrial(t, newProxy(t, Options{Edits: rewrite.Edits{Topics: rewrite.Names{Response: edit}}}))
+		if c.ask(fastcodec.Produce, 13, produceTo(t, ownID)); (c.seen[0].names()[0].ID == ownID) != x.passes {
+			t.Errorf("%+v: the broker sees %v", x, c.seen[0].names())
+		}
+	}
+}
+
+func TestUnknownIDsOfAnsweredRequestsCountNoLonger(t *testing.T) {
+	c := newTrial(t, newProxy(t, Options{Edits: tenantEdits}))
+	c.fromClient(produceOf(t, 13, ownID, "in flight"))
+	for i := range uint64(unknownMost + 1) { // as earlier requests leave them
+		c.s.ids.substitutes.Add(nil, fastcodec.UUID{Hi: 9, Lo: i})
+	}
+	c.ask(fastcodec.Produce, 13, produceTo(t, ownID))
+	c.ask(fastcodec.Produce, 13, produceTo(t, missingID)).wantResults("#c1=7")
+}
+
+func TestRecordsOfAForgottenTopicAreEditedOrWithheld(t *testing.T) {
+	c := newTrial(t, newProxy(t, Options{Edits: rewrite.Edits{Records: setValue(ownTopic, "edited")}, Limits: Limits{Topics: unknownMost + 1}}))
+	c.broker = func(q parcel) []byte {
+		c.s.proxy.topics = fastcodec.TopicNames{} // other connections have displaced the name
+		return withRecord(q)
+	}
+	if got := c.ask(fastcodec.Fetch, 15, fetchIn(0, -1, ownID)); !bytes.Contains(got.body, []byte("edited")) {
+		t.Errorf("got %q", got.body)
+	}
+	c, _ = loggedTrial(t, Options{Handler: denying()}) // too far from its limit to keep the name
+	c.broker = func(parcel) []byte {
+		c.s.proxy.topics = fastcodec.TopicNames{}
+		return encoded(t, sharedRecords(t, 0, ownID), 1)
+	}
+	c.ask(fastcodec.ShareFetch, 1, shareFetchOf(0, ownID)).wantResults("#a1=100")
 }
 
 func TestRequestWithMoreTopicsThanTheProxyKeepsIsServed(t *testing.T) {
