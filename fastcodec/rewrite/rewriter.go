@@ -200,6 +200,9 @@ func schemaOf(key fastcodec.APIKey, response bool) *schema.Message {
 // can be forwarded unread. An error says that they must not be forwarded: the API is
 // hidden or Versions.NamesOnly rules out the version (ErrRefused), or this module doesn't know the API
 // or version and the edits need that (fastcodec.ErrUnknownAPI, fastcodec.ErrVersion; see the package comment).
+//
+// If you forward a request unread, set Key and Version in its Context yourself. Otherwise Response
+// takes its response for one of another API, and can leave it unedited.
 func (r *Rewriter) Touches(key fastcodec.APIKey, version int16, response bool) (bool, error) {
 	p, err := r.find(key, version, response)
 	return p != nil && p.touched, err
