@@ -153,6 +153,8 @@ func TestEncoderWritesGeneratedBodiesThatGrowOrFail(t *testing.T) {
 		for _, err := range []error{
 			e.Request(&request, &saslauthenticate.RequestData{AuthBytes: token, UnknownTags: tags}),
 			e.Response(&response, &saslauthenticate.ResponseData{AuthBytes: token, UnknownTags: tags}),
+			e.Request(&fastcodec.RequestHeaderData{Key: request.Key, UnknownTags: tags}, new(saslauthenticate.RequestData)),
+			e.Response(&fastcodec.ResponseHeaderData{Key: response.Key, UnknownTags: tags}, new(saslauthenticate.ResponseData)),
 		} {
 			if !errors.Is(err, fastcodec.ErrTagsNotSupported) {
 				t.Errorf("%d bytes with tags: %v", size, err)

@@ -43,6 +43,9 @@ func TestEncoderWritesFrames(t *testing.T) {
 			e.Release()
 			e.Release()
 		}
+		if err := e.Frame([]byte("first")); err != nil || string(e.Bytes()) != "\x00\x00\x00\x05first" {
+			t.Errorf("a payload as the first frame: %q, %v", e.Bytes(), err)
+		}
 	}
 }
 
@@ -85,7 +88,8 @@ func TestEncoderResetKeepsOnlyASmallOrWellUsedBuffer(t *testing.T) {
 	}{{0, 4096, true}, {0, 4097, false}, {2047, 8192, false}, {2048, 8192, true}, {64 << 10, 64 << 10, true}, {64 << 10, 64<<10 + 1, false}} {
 		var e Encoder
 		e.buf.Block = &pool.Block{B: make([]byte, c.length, c.capacity)}
-		if e.Reset(); len(e.Bytes()) != 0 || (e.Bytes() != nil) != c.kept {
+		e.Reset()
+		if len(e.Bytes()) != 0 || (e.Bytes() != nil) != c.kept {
 			t.Errorf("%d of %d bytes used: Reset leaves %d of %d", c.length, c.capacity, len(e.Bytes()), cap(e.Bytes()))
 		}
 	}

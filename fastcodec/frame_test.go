@@ -15,7 +15,6 @@ import (
 	"testing/iotest"
 
 	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
-	"github.com/kafkawire/kafkawire/internal/unsafeio/pages"
 )
 
 // stream returns frames with payloads of the given sizes, and the payloads.
@@ -249,13 +248,12 @@ func TestBuffersGrowWithoutOverflow(t *testing.T) {
 }
 
 func TestBuffersAboveTheLargestClassAreNotPooled(t *testing.T) {
+	b := above2GiB(t)
 	for _, size := range []int{1<<27 + 1, 1 << 28} {
-		b, free := pages.Reserved(size)
-		(&buffer{b: b}).free()
-		if spareBuffer(size) != nil {
+		(&buffer{b: b[:size:size]}).free()
+		if spare := spareBuffer(1 << 27); spare != nil && cap(spare.b) == size || spareBuffer(size) != nil {
 			t.Errorf("a spare buffer of %d bytes", size)
 		}
-		free()
 	}
 }
 

@@ -98,6 +98,7 @@ func TestParseRequestRejects(t *testing.T) {
 		{"tag count", "\x00\x03\x00\x0c\x00\x00\x00\x05\xff\xff\xff\xff\xff\xff\x0f", "RequestHeader v2: tagged_fields: count 4294967295 exceeds the 0 remaining bytes (offset 10)", ErrCount},
 		{"tag number", "\x00\x03\x00\x0c\x00\x00\x00\x05\xff\xff\x01\x80\x80\x80\x80\x80\x00", "RequestHeader v2: tagged_fields: malformed varint (offset 11)", ErrVarint},
 		{"tag number cut", "\x00\x03\x00\x0c\x00\x00\x00\x05\xff\xff\x01\x80\x80", "RequestHeader v2: tagged_fields: needs 3 bytes, has 2 (offset 11)", ErrShort},
+		{"tag size cut", "\x00\x03\x00\x0c\x00\x00\x00\x05\xff\xff\x01\x05\x80", "RequestHeader v2: tagged_fields: needs 2 bytes, has 1 (offset 12)", ErrShort},
 		{"tag size", "\x00\x03\x00\x0c\x00\x00\x00\x05\xff\xff\x01\x05\x02x", "RequestHeader v2: tagged_fields: tag size 2 exceeds the 1 remaining byte (offset 12)", ErrTagSize},
 	} {
 		guarded([]byte(c.payload), func(payload []byte) {

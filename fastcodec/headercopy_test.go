@@ -68,7 +68,8 @@ func TestAppendToACopyWithoutTagsLeavesAssignedTagsAlone(t *testing.T) {
 	mine := []Tag{{Number: 20}}
 	d := RequestHeaderData{UnknownTags: mine}
 	h.CopyTo(&d)
-	if d.UnknownTags = append(d.UnknownTags, Tag{Number: 1}); len(d.UnknownTags) != 1 || mine[0].Number != 20 {
+	d.UnknownTags = append(d.UnknownTags, Tag{Number: 1})
+	if len(d.UnknownTags) != 1 || mine[0].Number != 20 {
 		t.Errorf("the copy has %v, the caller %v", d.UnknownTags, mine)
 	}
 }

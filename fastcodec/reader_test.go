@@ -119,6 +119,13 @@ func TestReaderBorrowsOnlyByWhatHasArrived(t *testing.T) {
 	}
 }
 
+// The large frame begins inside a borrowed buffer that holds as many bytes as the frame has.
+func TestLargeFrameAfterQueuedOnesIsReadWhole(t *testing.T) {
+	b, payloads := stream(32<<10, 32<<10, 40_000)
+	cut := 2*SizePrefix + 32<<10 + 40_000
+	expectFrames(t, NewReader(io.MultiReader(bytes.NewReader(b[:cut]), bytes.NewReader(b[cut:])), Limits{}), payloads)
+}
+
 func TestReady(t *testing.T) {
 	for _, c := range []struct {
 		name, queued string

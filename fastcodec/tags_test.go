@@ -117,8 +117,8 @@ func TestConsumeTags(t *testing.T) {
 }
 
 func TestAppendTagsAscending(t *testing.T) {
-	in := []Tag{tag(9, "a"), tag(2, "b"), tag(9, "c"), tag(1<<32-1, "d"), tag(2, "e"), tag(0, "f")}
-	want := section(tag(0, "f"), tag(2, "b"), tag(2, "e"), tag(9, "a"), tag(9, "c"), tag(1<<32-1, "d"))
+	in := []Tag{tag(9, "a"), tag(2, "b"), tag(9, "c"), tag(1<<32-1, "d"), tag(2, "e"), tag(0, "f"), tag(1<<31, "g")}
+	want := section(tag(0, "f"), tag(2, "b"), tag(2, "e"), tag(9, "a"), tag(9, "c"), tag(1<<31, "g"), tag(1<<32-1, "d"))
 	got := AppendTags(nil, in)
 	if !bytes.Equal(got, want) {
 		t.Errorf("%x\nwant %x", got, want)

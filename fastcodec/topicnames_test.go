@@ -88,10 +88,17 @@ func TestTopicNamesAreBounded(t *testing.T) {
 					t.Fatalf("Max %d: %s was learned; Lookup returns %q, of %d ids", most, name, got, len(names.byID))
 				}
 			}
-			if names.Name(nil, UUID{1 << 40, uint64(i)}); len(names.names) != min(3*i, most) {
+			names.Name(nil, UUID{1 << 40, uint64(i)})
+			if len(names.names) != min(3*i, most) {
 				t.Fatalf("Max %d: %d of %d names are kept", most, len(names.names), 3*i)
 			}
 		}
+	}
+	names := TopicNames{Max: 1}
+	names.Learn([]byte("orders"), UUID{1, 1})
+	names.Learn([]byte("__cluster_metadata"), UUID{0, 1})
+	if _, ok := names.Lookup(UUID{1, 1}); !ok {
+		t.Error("an id that was known from the start has replaced another")
 	}
 	for _, most := range []int{0, -1} {
 		if got := (&TopicNames{Max: most}).max(); got != 131_072 {

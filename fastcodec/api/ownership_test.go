@@ -331,7 +331,8 @@ func TestResetKeepsNoFrameAliveHoweverItWasBorrowed(t *testing.T) {
 		m.Reset()
 		d.Reset()
 		served.Reset()
-		if runtime.GC(); first.Value() != nil || last.Value() != nil {
+		runtime.GC()
+		if first.Value() != nil || last.Value() != nil {
 			t.Errorf("%s: a frame is alive", name)
 		}
 		runtime.KeepAlive([]fastcodec.Appender{&d, &served})

@@ -153,11 +153,11 @@ func TestFinishSetsTimestampsAndLastOffset(t *testing.T) {
 		base, most int64
 		last       int32
 	}{
-		"no records":          {func(b *builder, _ records.BatchHeader) {}, 100, 200, 7},
-		"Append":              {func(b *builder, _ records.BatchHeader) { b.Append(50, nil, nil); b.Append(40, nil, nil) }, 50, 50, 1},
-		"AppendRecord first":  {func(b *builder, _ records.BatchHeader) { delta(b, 5); b.Append(150, nil, nil) }, 100, 150, 1},
-		"the smallest delta":  {func(b *builder, _ records.BatchHeader) { delta(b, math.MinInt64) }, 100, math.MinInt64 + 100, 0},
-		"Append in exact one": {func(b *builder, h records.BatchHeader) { b.BeginExact(h); b.Append(50, nil, nil) }, 100, 200, 7},
+		"no records":         {func(b *builder, _ records.BatchHeader) {}, 100, 200, 7},
+		"Append":             {func(b *builder, _ records.BatchHeader) { b.Append(50, nil, nil); b.Append(40, nil, nil) }, 50, 50, 1},
+		"AppendRecord first": {func(b *builder, _ records.BatchHeader) { delta(b, 5); b.Append(150, nil, nil) }, 100, 150, 1},
+		"the smallest delta": {func(b *builder, _ records.BatchHeader) { delta(b, math.MinInt64) }, 100, math.MinInt64 + 100, 0},
+		"after BeginExact":   {func(b *builder, h records.BatchHeader) { b.BeginExact(h); b.Append(50, nil, nil) }, 100, 200, 7},
 	} {
 		h := records.BatchHeader{BaseTimestamp: 100, MaxTimestamp: 200, LastOffsetDelta: 7}
 		got := build(t, h, func(b *builder) { c.add(b, h) }).Header()
@@ -400,7 +400,11 @@ func TestEveryLevelOfEveryCodecIsRead(t *testing.T) {
 				err = r.OpenChecked(must(t, batch))
 			}
 			if err != nil {
-				t.Errorf("%v, level %d: %v", codec, level, err)
+				t.Fatalf("%v, level %d: %v", codec, level, err)
+			}
+			// RFC 1952 has flags for the fastest and the best compression.
+			if want, ok := map[int]byte{1: 4, 9: 2}[level]; ok && codec == records.Gzip && batch[records.BatchHeaderSize+8] != want {
+				t.Errorf("gzip, level %d: the member begins with %.10x", level, batch[records.BatchHeaderSize:])
 			}
 		}
 	}

@@ -148,12 +148,15 @@ var faultRows = []struct {
 				binary.BigEndian.PutUint32(m[len(m)-13:], uint32(9-left))
 				wantError(t, seal(m), records.ErrRecordSize, 0, len(m)-left)
 			}
+			binary.BigEndian.PutUint32(m[len(m)-13:], 10) // the key doesn't fit
+			wantError(t, seal(m), records.ErrRecordSize, 0, len(m)-13)
 		}
 	}},
 	{"R9", "bytes after the last record", func(t *testing.T) {
 		one := record("\x01\x02a\x00")
 		wantError(t, rawBatch(0, 1, append(bytes.Clone(one), 0)), records.ErrTrailing, 1, 61+len(one))
 		wantError(t, rawBatch(0, 0, []byte{0}), records.ErrTrailing, 0, 61)
+		wantError(t, rawBatch(0, 1, append(record("\x00\x00\x00"), 0)), records.ErrTrailing, 1, 61+7)
 		wantError(t, rawBatch(records.Attributes(records.Zstd), 1, zstdOf(append(one, one...))), records.ErrTrailing, 1, len(one))
 		// An incomplete message in a wrapper.
 		inner := rawMessage(0, 0, 0, []byte("v"))

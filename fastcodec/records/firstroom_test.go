@@ -42,7 +42,7 @@ func TestBuilderGrowsBeyondTheLargestPooledBuffer(t *testing.T) {
 		t.Skip("the race detector multiplies the memory")
 	}
 	full, want := make([]byte, 128<<20), batchOf(t, RecordData{}).data
-	for _, room := range []int{BatchHeaderSize, BatchHeaderSize - 1}[:testenv.Scale(1, 2)] { // the record or the header doesn't fit
+	for _, room := range []int{BatchHeaderSize, BatchHeaderSize - 1} { // the record or the header doesn't fit
 		var b Builder
 		b.out.Block = &pool.Block{B: full[:len(full)-room]}
 		b.BeginExact(NewBatchHeader())

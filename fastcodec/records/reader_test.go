@@ -106,6 +106,7 @@ func TestSkipStopsAtAnError(t *testing.T) {
 		{rawBatch(0, 2, []byte(one+"\x80\x80\x80\x80\x80"+one)), 1, fastcodec.ErrVarint},
 		{rawBatch(0, 3, []byte(large+"\xff\xff"+large)), 1, records.ErrRecordSize},
 		{rawBatch(0, 3, []byte(one+"\x02\x00")), 2, fastcodec.ErrShort}, // only the lengths are read
+		{rawBatch(0, 2, []byte("\x00\x80")), 1, fastcodec.ErrShort},
 		{rawBatch(zstd, 1, zstdOf([]byte("\x03\x00"))), 0, records.ErrRecordSize},
 		{rawBatch(zstd, 1, zstdOf([]byte("\x80\x80\x80"))), 0, fastcodec.ErrShort},
 		{rawMessage(0, records.Attributes(records.LZ4), 0, lz4Of(slices.Concat(message, message[:20]))), 1, fastcodec.ErrShort},
@@ -169,7 +170,8 @@ func TestReaderKeepsNothingOfAnEarlierRecord(t *testing.T) {
 	}
 	r.Open(slices.Concat(rawBatch(0, -1, nil), good))
 	r.Next()
-	if r.Release(); r.Err() != nil || r.Batch().Size() != 0 || r.Next() {
+	r.Release()
+	if r.Err() != nil || r.Batch().Size() != 0 || r.Next() {
 		t.Errorf("after Release: %v, or a batch", r.Err())
 	}
 }

@@ -58,7 +58,8 @@ func TestLengthsAreTheSameWithAndWithoutRoom(t *testing.T) {
 			}
 		}
 		failed := &Encoder{Flexible: c.flexible, Failed: true}
-		if c.write(failed, nil, text[:1], false); !failed.Failed {
+		c.write(failed, nil, text[:1], false)
+		if !failed.Failed {
 			t.Errorf("%s forgets an earlier failure", c.name)
 		}
 	}
@@ -71,6 +72,26 @@ func TestTagSizeGoesBeforeThePayload(t *testing.T) {
 		if got := SetTagSize(append([]byte(">?"), payload...), 2); !bytes.Equal(got, want) {
 			t.Errorf("%d bytes: got %.20x, want %.20x", n, got, want)
 		}
+	}
+}
+
+func TestHeadShowsEveryChangeOfAShortBody(t *testing.T) {
+	for bit := range 7 * 8 {
+		body := bytes.Repeat([]byte{0xff}, 7)
+		body[bit/8] ^= 1 << (bit % 8)
+		if headOf(body) == headOf(bytes.Repeat([]byte{0xff}, 7)) {
+			t.Errorf("%x has the head that it had before", body)
+		}
+	}
+}
+
+func TestMemorySharesNoTagsOrBodies(t *testing.T) {
+	old, heir := Memory{tags: make([]fastcodec.Tag, 0, 4), bodies: make([]borrowed, 2)}, Memory{}
+	var tags []fastcodec.Tag
+	old.Tags(&tags, fastcodec.NewTags([]byte{1, 9, 0}, 0))
+	heir.Inherit(&old)
+	if cap(tags) != 1 || &heir.bodies[0] == &old.bodies[0] {
+		t.Errorf("one tag has room for %d, or the list of bodies is shared", cap(tags))
 	}
 }
 
@@ -93,7 +114,8 @@ func TestBodyEndsAt2GiB(t *testing.T) {
 	} {
 		for _, left := range []int{size - 1, size + 7} { // lengths take up to 7 bytes
 			e := &Encoder{Start: 10 + left - math.MaxInt32, Flexible: true}
-			if write(e, make([]byte, 10, 2*size)); e.Failed != (left < size) {
+			write(e, make([]byte, 10, 2*size))
+			if e.Failed != (left < size) {
 				t.Errorf("%s of %d bytes where %d are left: failed %v", name, size, left, e.Failed)
 			}
 		}

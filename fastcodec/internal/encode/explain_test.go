@@ -28,6 +28,7 @@ func TestSearchBlamesOnlyWhatCannotBeWritten(t *testing.T) {
 	}{
 		{"string", long[1:], long, fastcodec.ErrTooLong, "F"},
 		{"string 1-3", [][]byte{long[1:]}, [][]byte{nil, long}, fastcodec.ErrTooLong, "F[1]"},
+		{"string 0-9", long[1:], long, fastcodec.ErrTooLong, "F"},
 		{"bytes", long, nil, nil, ""},
 		{"3", []fastcodec.UUID{{Hi: 1}}, nil, nil, ""},
 		{"3+", tagged, inner{}, lacked, "F.Epoch"},
@@ -62,7 +63,8 @@ func TestSearchBlamesOnlyWhatCannotBeWritten(t *testing.T) {
 			v := reflect.New(reflect.StructOf([]reflect.StructField{field})).Elem()
 			v.Field(0).Set(reflect.ValueOf(value))
 			s := search{err: new(fastcodec.Error), version: 3, flexible: 3}
-			if found := s.inStruct(v); found != (i == 1) || found && (s.err.Err != c.want || s.err.Path.String() != c.path || s.err.Path.At(0).Index < -1) {
+			found, bad := s.inStruct(v), i == 1
+			if found != bad || found && (s.err.Err != c.want || s.err.Path.String() != c.path || s.err.Path.At(0).Index < -1) {
 				t.Errorf("%q, value %d: found %v at %q", c.rules, i, s.err.Err, s.err.Path.String())
 			}
 		}
@@ -98,6 +100,8 @@ func TestFinishReturnsTheReason(t *testing.T) {
 		out, err := c.Finish(&c.topic, []byte(">"), "Topic", 1, 2, 1)
 		if e, ok := errors.AsType[*fastcodec.Error](err); !ok || e.Err != c.want || e.Offset != -1 || string(out) != ">" {
 			t.Errorf("case %d: got %q and %#v, want %v", i, out, err, c.want)
+		} else if e.Path.Len() > 0 && e.Path.At(0).Index != -1 {
+			t.Errorf("case %d: the path begins with %v", i, e.Path.At(0))
 		}
 	}
 }

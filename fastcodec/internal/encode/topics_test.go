@@ -40,6 +40,21 @@ func TestMergingManyMessagesOfOneTopicTakesLinearTime(t *testing.T) {
 	}
 }
 
+func TestResetForgetsWhereTopicsWere(t *testing.T) {
+	var index Topics
+	ids := rand.New(rand.NewPCG(1, 2)).Perm(100)
+	at := func(i int) ([]byte, fastcodec.UUID) { return nil, fastcodec.UUID{Lo: uint64(ids[i])} }
+	for range 2 {
+		name, id := at(0)
+		if got := index.Find(name, id, len(ids), at); got != 0 {
+			t.Errorf("the first of %d topics is at %d", len(ids), got)
+		}
+		index.Reset()
+		slices.Reverse(ids)
+		ids = ids[:40]
+	}
+}
+
 type key struct {
 	name string
 	id   uint64

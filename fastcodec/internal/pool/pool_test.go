@@ -13,6 +13,7 @@ func TestBlocksAreEmptyFitTheirSizeAndAreReused(t *testing.T) {
 	sizes := []int{0, 1, 512, 513, 1024, 1025, 4 << 20, 4<<20 + 1}
 	if !life.Poisons { // those builds write every byte
 		sizes = append(sizes, 128<<20)
+		Put(&Block{B: make([]byte, 0, 128<<20+1)}) // too large for any pool
 	}
 	for _, size := range sizes {
 		n := testenv.Allocations(1, func() {
@@ -55,7 +56,8 @@ func TestBufferKeepsOutgrownBlocksUntilItIsEmptied(t *testing.T) {
 			other.B = append(other.B, "another user"...)
 			Put(other)
 		}
-		if b.Grow(5000); cap(b.B)-len(b.B) < 5000 {
+		b.Grow(5000)
+		if cap(b.B)-len(b.B) < 5000 {
 			t.Errorf("%d of %d bytes after Grow", len(b.B), cap(b.B))
 		}
 		for i, got := range append(earlier, b.B) {
@@ -67,7 +69,8 @@ func TestBufferKeepsOutgrownBlocksUntilItIsEmptied(t *testing.T) {
 			if b.Rewind(1 << 20) {
 				t.Errorf("Rewind with %d outgrown blocks", b.moves)
 			}
-			if empty(&b); len(b.Bytes()) != 0 || b != (Buffer{Block: b.Block}) {
+			empty(&b)
+			if len(b.Bytes()) != 0 || b != (Buffer{Block: b.Block}) {
 				t.Errorf("%s leaves %d bytes and the blocks %v", name, len(b.Bytes()), b.outgrown)
 			}
 			b.Grow(1)
@@ -93,7 +96,8 @@ func TestPeakForgetsAfterTwoCollections(t *testing.T) {
 		a.age()
 		runtime.SetFinalizer(a, nil)
 	}
-	if p.Note(1 << 30); p.Size() != 128<<20 || p.Covers(1<<30) {
+	p.Note(1 << 30)
+	if p.Size() != 128<<20 || p.Covers(1<<30) {
 		t.Errorf("%d after a size above the largest class", p.Size())
 	}
 }

@@ -52,8 +52,10 @@ func TestLongArrayOfFixedStructsMayHaveTags(t *testing.T) {
 	for _, every := range []int{1, count, count + 1} { // all have a tag, the last, none
 		body := binary.AppendUvarint(nil, count+1)
 		for i := range count {
-			if body = append(body, byte(i), 0); (i+1)%every == 0 {
-				body = append(body[:len(body)-1], 1, 9, 1, 1)
+			if (i+1)%every == 0 {
+				body = append(body, byte(i), 1, 9, 1, 1)
+			} else {
+				body = append(body, byte(i), 0)
 			}
 		}
 		m := started(body)
@@ -66,15 +68,37 @@ func TestLongArrayOfFixedStructsMayHaveTags(t *testing.T) {
 		m = started(body)
 		m.Limit = count - 1 // only tags make an element take a word
 		m.End, _, _ = m.Strided(0, 1, fault.CompactCount, "A:1", "F", -1)
-		if tagged := every <= count; (m.End < 0) != tagged || tagged && (!errors.Is(m.Failed("M"), fastcodec.ErrIndexLimit) || len(m.Trailing()) > 0) {
-			t.Errorf("a tag every %d: the index limit has the wrong effect", every)
+		refused := m.End < 0 && errors.Is(m.Failed("M"), fastcodec.ErrIndexLimit)
+		if refused != (every <= count) || len(m.Trailing()) > 0 {
+			t.Errorf("a tag every %d: refused for the index limit: %v", every, refused)
 		}
 	}
 }
 
 func TestAppendingToAFieldLeavesTheBodyAlone(t *testing.T) {
-	m := started([]byte("\x02ab"))
-	if got := append(m.Bytes(1, 2), 'x'); string(got) != "ax" || string(m.Body) != "\x02ab" {
-		t.Errorf("got %q, and the body is %q", got, m.Body)
+	frames := []byte("\x02ab-")
+	m := started(frames[:3])
+	m.End = 2
+	field, rest := append(m.Bytes(1, 2), 'x'), append(m.Trailing(), 'y')
+	if string(field) != "ax" || string(rest) != "by" || string(frames) != "\x02ab-" {
+		t.Errorf("got %q and %q, and the frames are %q", field, rest, frames)
+	}
+}
+
+func TestErrorsNameTheirPlaceAndTheLimits(t *testing.T) {
+	m := started([]byte{3, 0, 0, 0, 1, 9, 5}) // the tag of the second element lacks its 5 bytes
+	m.Strided(0, 1, fault.CompactCount, "A:1", "F", -1)
+	m.End = m.InField("S", -1)
+	if e := m.Failed("M").(*fastcodec.Error); e.Offset != 6 || e.Path.String() != "S.F[1].tagged_fields" || e.Path.At(0).Index != -1 {
+		t.Errorf("%v, with the first step %v", e, e.Path.At(0))
+	}
+	if err := m.Restart("M", nil, 3, 1, 2); err.Error() != "M v3: unsupported version: want 1 to 2" {
+		t.Error(err)
+	}
+	if n, next := started([]byte("\x80\x80\x80\x80\x08")).TagCount(0, -1); next >= 0 {
+		t.Errorf("2^31 tags, a negative number on 32 bits, are read as %d", n)
+	}
+	if m.reserve(1<<25, 1) >= 0 {
+		t.Error("the index exceeds the default limit")
 	}
 }
