@@ -181,8 +181,8 @@ func TestSizesAtInt32Boundaries(t *testing.T) {
 
 // TestHugeInput: what an offset of 32 bits can't reach is refused.
 func TestHugeInput(t *testing.T) {
-	if raceEnabled || math.MaxInt == math.MaxInt32 {
-		t.Skip("takes an address space of 64 bits, and no race detector")
+	if raceEnabled || math.MaxInt == math.MaxInt32 || !pages.Guards {
+		t.Skip("needs a slice of 2^31 bytes that takes no memory, and no race detector")
 	}
 	n := math.MaxInt32
 	huge, free := pages.Reserved(n + 1)
