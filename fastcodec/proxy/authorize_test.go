@@ -118,11 +118,13 @@ func TestRefusedNamesOfAllVectorsReachNeitherBrokerNorLists(t *testing.T) {
 }
 
 func TestVeryManyRefusedNamesRefuseTheWholeRequest(t *testing.T) {
-	c := newTrial(t, newProxy(t, Options{Handler: denying()}))
-	for n, forwarded := range map[int]int{partial.MaxNames: 1, partial.MaxNames + 1: 0} {
-		req := deletetopics.RequestData{TopicNames: append(slices.Repeat([][]byte{[]byte("secret")}, n), []byte("a"))}
-		if got := c.ask(fastcodec.DeleteTopics, 5, &req).results(); len(got) != n+1 || len(c.seen) != forwarded {
-			t.Errorf("%d refused: %d results, %d requests at the broker", n, len(got), len(c.seen))
+	for name, policy := range map[string]*Handler{"Authorize": denying(), "Permit": permitting(`DELETE on TOPIC "a", DESCRIBE on TOPIC "a"`)} {
+		c := newTrial(t, newProxy(t, Options{Handler: policy}))
+		for n, forwarded := range map[int]int{partial.MaxNames: 1, partial.MaxNames + 1: 0} {
+			req := deletetopics.RequestData{TopicNames: append(slices.Repeat([][]byte{[]byte("secret")}, n), []byte("a"))}
+			if got := c.ask(fastcodec.DeleteTopics, 5, &req).results(); len(got) != n+1 || len(c.seen) != forwarded {
+				t.Errorf("%s, %d refused: %d results, %d requests at the broker", name, n, len(got), len(c.seen))
+			}
 		}
 	}
 }
