@@ -312,13 +312,13 @@ func glob(t *testing.T, pattern string) []string {
 }
 
 // replaySummary matches the summary of the embedded captures.
-var replaySummary = `^\nDecoded 2404 recorded frames and encoded them again: 0 differ\.\nPer frame: 0 allocations, [1-9]\d* ns to decode.*\n` +
+var replaySummary = `\nDecoded 2404 recorded frames and encoded them again: 0 differ\.\nPer frame: 0 allocations; decode [1-9]\d* ns, .*\n` +
 	`The recordings use 67 of the \d+ APIs .*\n` +
 	`Verified 419 of 419 record batches and built the 303 uncompressed ones again,\nusing ` + vector.InUse().String() + `: 303 are equal\.\n`
 
 func TestReplayOfEmbeddedCaptures(t *testing.T) {
 	code, out, err := kafkawire("", "replay")
-	summary := regexp.MustCompile(replaySummary + `$`)
+	summary := regexp.MustCompile(`^` + replaySummary + `$`)
 	if code != 0 || !summary.MatchString(err) {
 		t.Fatalf("exit %d, stderr %q", code, err)
 	}

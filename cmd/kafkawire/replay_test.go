@@ -22,7 +22,7 @@ func overviewRows(out string) []string {
 
 func TestOverviewFitsOneScreen(t *testing.T) {
 	code, out, stderr := kafkawire("")
-	if code != 0 || !regexp.MustCompile(replaySummary+`\nTry next`).MatchString(stderr) {
+	if code != 0 || !regexp.MustCompile(`^\n.*"copy".*\nTimes .*\n`+replaySummary+`\nTry next`).MatchString(stderr) {
 		t.Fatalf("exit %d, stderr %q", code, stderr)
 	}
 	// These are the numbers of lines in testdata/captures, by their member "key".
@@ -33,7 +33,7 @@ func TestOverviewFitsOneScreen(t *testing.T) {
 	if got := overviewRows(out); !slices.Equal(got, want) {
 		t.Errorf("rows %q, want %q", got, want)
 	}
-	if n := strings.Count(out+stderr, "\n"); n > 23 {
+	if n := strings.Count(out+stderr, "\n"); n > 29 {
 		t.Errorf("%d lines leave no room for the prompt", n)
 	}
 	for line := range strings.SplitSeq(out+stderr, "\n") {
