@@ -126,6 +126,13 @@ func TestAppendTagsAscending(t *testing.T) {
 	if string(in[0].Data) != "a" || string(in[5].Data) != "f" {
 		t.Error("the caller's tags moved")
 	}
+	many := make([]Tag, 1<<16+1) // the index of the last one needs more than 16 bits
+	many[0].Number = 1
+	got = AppendTags(nil, many)
+	many[0].Number, many[1<<16].Number = 0, 1
+	if !bytes.Equal(got, section(many...)) {
+		t.Errorf("%d tags aren't written in ascending order", len(many))
+	}
 }
 
 func TestTagMergeInterleaves(t *testing.T) {

@@ -183,6 +183,10 @@ func TestBuilderProducers(t *testing.T) {
 	if b.ProducerID() != 4711 || b.ProducerEpoch() != 3 || b.BaseSequence() != math.MaxInt32-1 || b.LastSequence() != 1 || !b.Transactional() || b.Control() {
 		t.Errorf("%+v, last sequence %d", b.Header(), b.LastSequence())
 	}
+	compacted := build(t, h, func(b *records.Builder) { b.AppendAt(6, 5, nil, nil) })
+	if compacted.LastSequence() != 4 || compacted.LastOffset() != 6 {
+		t.Errorf("compacted: last sequence %d, last offset %d", compacted.LastSequence(), compacted.LastOffset())
+	}
 
 	h.Attributes |= records.ControlBit
 	h.BaseSequence = -1

@@ -100,6 +100,8 @@ func producedCases(t testing.TB) (cases []producedCase) {
 		edited("producer id -2", ok, "", func(h *header, _ data) { h.ProducerID = -2 })
 		edited("sequence without producer id", ok, "", func(h *header, _ data) { h.BaseSequence = 3 })
 		edited("epoch -2 without producer id", ok, "", func(h *header, _ data) { h.ProducerEpoch = -2 })
+		edited("epoch 0 without producer id", ok, "", func(h *header, _ data) { h.ProducerEpoch = 0 })
+		edited("epoch -2 and sequence without producer id", ok, "", func(h *header, _ data) { h.ProducerEpoch, h.BaseSequence = -2, 0 })
 		misnumbered, rule := ok, ""
 		if codec != records.None {
 			misnumbered, rule = fastcodec.CodeUnknownServerError, "don't count up from 0"

@@ -124,7 +124,8 @@ func TestSkipStopsAtAnError(t *testing.T) {
 
 func TestHeadersKeepTheirOrderAndTheLastOneCounts(t *testing.T) {
 	var r records.Reader
-	r.Open(rawBatch(0, 1, record("\x02k\x02v\x08"+"\x02a\x021"+"\x02b\x01"+"\x02a\x022"+"\x02c\x00")))
+	first := record("\x02k\x02v\x08" + "\x02a\x021" + "\x02b\x01" + "\x02a\x022" + "\x02c\x00")
+	r.Open(rawBatch(0, 2, append(first, largeRecord(nil)...)))
 	r.Next()
 	x := r.Record()
 	for key, want := range map[string]string{"a": "2 true", "b": "null true", "c": " true", "": "null false", "A": "null false"} {

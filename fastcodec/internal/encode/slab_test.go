@@ -4,6 +4,8 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
+
+	"github.com/kafkawire/kafkawire/fastcodec"
 )
 
 func TestArraysOfASlabGrowApart(t *testing.T) {
@@ -22,5 +24,16 @@ func TestArraysOfASlabGrowApart(t *testing.T) {
 	}
 	if !slices.EqualFunc(got, want, slices.Equal) {
 		t.Errorf("got %v, want %v", got, want)
+	}
+}
+
+func TestCopiedNumbersHaveNoSpareCapacity(t *testing.T) {
+	for _, room := range []int{0, 64} {
+		slab := Slab[int32]{Used: make([]int32, 0, room)}
+		for n := range 6 {
+			if got := Int32s(&slab, fastcodec.Int32s{Wire: make([]byte, 4*n)}); len(got) != n || cap(got) != n {
+				t.Errorf("%d numbers in a slab of %d: length %d, capacity %d", n, room, len(got), cap(got))
+			}
+		}
 	}
 }

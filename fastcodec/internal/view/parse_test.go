@@ -102,3 +102,48 @@ func TestErrorsNameTheirPlaceAndTheLimits(t *testing.T) {
 		t.Error("the index exceeds the default limit")
 	}
 }
+
+func TestKnownTagIsRefusedAgainAfterOthers(t *testing.T) {
+	m := started([]byte{0})
+	var block, seen uint32
+	for i, tag := range []uint32{1, 0, 31, 1, 0, 31} {
+		if ok := m.KnownTag(&block, &seen, tag, 1, 0, 0, -1); ok != (i < 3) {
+			t.Errorf("field %d, with tag %d: accepted: %v", i, tag, ok)
+		}
+	}
+}
+
+func TestErrorsNameTheElementOfEachArray(t *testing.T) {
+	const i, array = 7, fault.CompactCount
+	strided := func(m *Core) { m.Strided(0, 1, array, "A:1", "F", i) }
+	texts := func(m *Core) { m.StringArray(0, array, fault.CompactString, "F", i) }
+	for row, c := range []struct {
+		body, path string
+		parse      func(m *Core)
+	}{
+		{"\x03", "F", strided},
+		{"\x03a\x00b\x01", "F[1].tagged_fields", strided},
+		{"\x04a\x00b\x00c\x01", "F", strided}, // above the limit
+		{"\x02", "F", texts},
+		{"\x02\x05", "F[0]", texts},
+		{"\x03\x01\x01", "F", texts}, // above the limit
+		{"", "F.A", func(m *Core) { m.Fixed(0, 1, true, "A:1", "F", i) }},
+		{"", "F", func(m *Core) { m.Numbers(new([2]uint32), 0, 4, array, "F", i) }},
+		{"", "F", func(m *Core) { m.One(0, 3, "F", i) }},
+		{"", "F", func(m *Core) { m.Marker(0, "F", i) }},
+		{"", "F", func(m *Core) { m.TaggedMarker(0, "F", i) }},
+		{"", "F", func(m *Core) { m.TagEnd(0, "F", i) }},
+		{"", "tagged_fields", func(m *Core) { m.KnownTag(new(uint32), new(uint32), 0, 3, 0, 0, i) }},
+		{"", "tagged_fields", func(m *Core) { m.KnownTag(new(uint32), new(uint32(1)), 0, 1, 0, 0, i) }},
+		{"\x01\x80\x80", "tagged_fields", func(m *Core) { m.SkipTags(0, i) }},
+		{"\x01\x00\x01", "tagged_fields", func(m *Core) { m.SkipTags(0, i) }},
+	} {
+		m := started([]byte(c.body))
+		m.Limit = firstEntry + 2
+		c.parse(m)
+		m.End = m.In("Outer", -1)
+		if got, want := m.Failed("M").(*fastcodec.Error).Path.String(), "Outer[7]."+c.path; got != want {
+			t.Errorf("row %d: got %s, want %s", row, got, want)
+		}
+	}
+}
