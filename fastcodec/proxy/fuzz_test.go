@@ -187,8 +187,32 @@ func (w *wire) resumeAll() {
 	}
 }
 
-// compete repeats a conversation on connections that have to share a small budget.
-func compete(t *testing.T, p *Proxy, broker model, sent, want []byte) {
+// serveWith lets a broker answer until it has nothing left to say. It takes and returns the number
+// of bytes that the broker has read.
+func (w *wire) serveWith(m *model, read int) int {
+	for {
+		w.resumeAll()
+		m.read(w.toBroker[read:])
+		read = len(w.toBroker)
+		if len(m.out) == 0 {
+			return read
+		}
+		out := m.out
+		m.out = nil
+		w.fromBroker(out)
+	}
+}
+
+// compete repeats a conversation on connections that have to share a small budget. Each must get
+// what a connection gets alone. That can differ from the first time, since p has learned topic ids.
+func compete(t *testing.T, p *Proxy, broker model, sent []byte) {
+	alone, m := newWire(p, whole), broker
+	alone.fromClient(sent)
+	alone.serveWith(&m, 0)
+	if alone.err != nil {
+		t.Fatalf("the repeated conversation fails: %v", alone.err)
+	}
+	want := alone.toClient
 	var clients sync.WaitGroup
 	for range 3 {
 		e, m := openEnds(t, p, inMemory), broker
@@ -249,19 +273,7 @@ func FuzzSession(f *testing.F) {
 		var sent []byte
 		exact, ordinary := true, true // what the client sends is what the broker gets; what clients send
 		got := 0
-		turn := func() {
-			for {
-				w.resumeAll()
-				m.read(w.toBroker[got:])
-				got = len(w.toBroker)
-				if len(m.out) == 0 {
-					return
-				}
-				out := m.out
-				m.out = nil
-				w.fromBroker(out)
-			}
-		}
+		turn := func() { got = w.serveWith(m, got) }
 		for n := 0; c.more() && n < 30 && w.err == nil && !m.closed; n++ {
 			frames, plain := c.frames(m.sasl, n == 0)
 			ordinary = ordinary && plain
@@ -300,7 +312,7 @@ func FuzzSession(f *testing.F) {
 				t.Fatalf("%d bytes of the client wait: %+v, %d in flight", len(w.client), w.s.auth, w.s.inflight.len())
 			}
 			if large && ordinary {
-				compete(t, p, fresh, sent, w.toClient)
+				compete(t, p, fresh, sent)
 			}
 			if ordinary && !tenants && w.s.inflight.len() > 0 {
 				t.Fatalf("%d requests have no answer", w.s.inflight.len())
