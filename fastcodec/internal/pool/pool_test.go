@@ -3,6 +3,7 @@ package pool
 import (
 	"runtime"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/kafkawire/kafkawire/fastcodec/internal/life"
@@ -32,8 +33,7 @@ func TestBlocksAreEmptyFitTheirSizeAndAreReused(t *testing.T) {
 
 func TestUncertainSizesAllocateLittle(t *testing.T) {
 	for c := range huge {
-		for huge[c].Get() != nil {
-		}
+		huge[c] = sync.Pool{} // Get can't empty it, since it doesn't reach every processor's blocks
 	}
 	for _, size := range []int{4<<20 + 1, 128<<20 + 1, 1 << 30} {
 		if spare, roomy := cap(Spare(size).B), cap(Roomy(size).B); spare != 0 || roomy != 4<<20 {
