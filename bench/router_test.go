@@ -12,13 +12,15 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/api/produce"
 )
 
+// readText returns the text of a file, without carriage returns.
+func readText(name string) string {
+	text, err := os.ReadFile(name)
+	must(err)
+	return strings.ReplaceAll(string(text), "\r", "")
+}
+
 func TestRecipesAreThoseOfTheManual(t *testing.T) {
-	read := func(name string) string {
-		text, err := os.ReadFile(name)
-		must(err)
-		return strings.ReplaceAll(string(text), "\r", "")
-	}
-	page, source := read("../docs/embedding.md"), read("router_test.go")
+	page, source := readText("../docs/embedding.md"), readText("router_test.go")
 	for _, recipe := range strings.Split(source[strings.Index(source, "\n// A leaderFunc")+1:], "\n\n") {
 		if !strings.Contains(page, recipe) {
 			t.Errorf("docs/embedding.md lacks:\n%s", recipe)

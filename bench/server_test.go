@@ -8,7 +8,6 @@ import (
 	"io"
 	"math/rand/v2"
 	"net"
-	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -24,7 +23,7 @@ import (
 type load struct {
 	name        string
 	size, depth int
-	queued      bool // the requests arrive in one write, as a server finds them when it is behind
+	queued      bool // the client sends its requests in one write, so they wait together
 }
 
 var loads = []load{
@@ -150,12 +149,7 @@ func countErrors(stream []byte) (n int) {
 }
 
 func TestServerHasTheLoopOfTheManual(t *testing.T) {
-	read := func(name string) string {
-		text, err := os.ReadFile(name)
-		must(err)
-		return strings.ReplaceAll(string(text), "\r", "")
-	}
-	manual, source := read("../examples/basics/basics.go"), read("broker_test.go")
+	manual, source := readText("../examples/basics/basics.go"), readText("broker_test.go")
 	for _, start := range []string{"func (s *Server) Serve(", "func send("} {
 		_, rest, found := strings.Cut(manual, start)
 		body, _, _ := strings.Cut(rest, "\n}\n")

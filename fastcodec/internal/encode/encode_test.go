@@ -98,7 +98,7 @@ func TestMemorySharesNoTagsOrBodies(t *testing.T) {
 // A negative Start stands for the bytes that have been written.
 func TestBodyEndsAt2GiB(t *testing.T) {
 	if strconv.IntSize == 32 {
-		t.Skip("no slice is that long")
+		t.Skip("lengths above 2^31-1 need a 64-bit int")
 	}
 	const size = 256
 	half := make([]byte, size/2)
