@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io"
+	"math/bits"
 	"slices"
 	"sync"
 
@@ -49,21 +50,26 @@ type Server struct{ log *batchLog }
 
 // Serve returns io.EOF when the client has left. Close conn after any error.
 func (s *Server) Serve(conn io.ReadWriter) error {
-	var out fastcodec.Encoder
+	return s.serve(conn, new(fastcodec.Encoder), false)
+}
+
+func (s *Server) serve(conn io.ReadWriter, out *fastcodec.Encoder, readSends bool) error {
 	frames := fastcodec.NewReader(conn, fastcodec.Limits{})
 	for {
 		frame, err := frames.Next()
-		if err != nil {
-			return err
+		if err == nil {
+			err = s.handle(out, frame.Payload())
+			frame.Release() // the response has been encoded, so nothing needs the request any more
 		}
-		err = s.handle(&out, frame.Payload())
-		frame.Release() // the response has been encoded, so nothing needs the request any more
-		if err == nil && frames.Ready() && len(out.Bytes()) < 16<<10 {
+		if err == nil && (readSends || frames.Ready()) && len(out.Bytes()) < 16<<10 {
 			continue // one write will answer the requests that arrived together
 		}
-		sendErr := send(conn, &out) // also after a bad request, for those before it
-		if err != nil || sendErr != nil {
+		sendErr := send(conn, out) // also after an error, for the earlier requests
+		if sendErr != nil {
 			return errors.Join(err, sendErr)
+		}
+		if err != nil {
+			return err
 		}
 	}
 }
@@ -84,7 +90,7 @@ type messages struct {
 	resp produce.ResponseData
 }
 
-var messagePool = sync.Pool{New: func() any { return new(messages) }}
+var pools [32]sync.Pool // by the size of the request
 
 func (s *Server) handle(out *fastcodec.Encoder, payload []byte) error {
 	h, body, err := fastcodec.ParseRequest(payload)
@@ -94,8 +100,12 @@ func (s *Server) handle(out *fastcodec.Encoder, payload []byte) error {
 	if h.Key() != fastcodec.Produce {
 		return fmt.Errorf("unexpected %v request", h.Key())
 	}
-	m := messagePool.Get().(*messages)
-	defer messagePool.Put(m)
+	pool := &pools[bits.Len(uint(len(payload)))]
+	m, ok := pool.Get().(*messages)
+	if !ok {
+		m = new(messages)
+	}
+	defer pool.Put(m)
 	if err := m.req.Parse(body, h.Version()); err != nil {
 		return err
 	}

@@ -150,7 +150,7 @@ func countErrors(stream []byte) (n int) {
 
 func TestServerHasTheLoopOfTheManual(t *testing.T) {
 	manual, source := readText("../examples/basics/basics.go"), readText("broker_test.go")
-	for _, start := range []string{"func (s *Server) Serve(", "func send("} {
+	for _, start := range []string{"func (s *Server) Serve(", "func (s *Server) serve(", "func send("} {
 		_, rest, found := strings.Cut(manual, start)
 		body, _, _ := strings.Cut(rest, "\n}\n")
 		if want := start + body + "\n}\n"; !found || !strings.Contains(source, want) {
