@@ -6,6 +6,8 @@ import (
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/api/consumergroupheartbeat"
+	"github.com/kafkawire/kafkawire/fastcodec/api/streamsgroupheartbeat"
+	"github.com/kafkawire/kafkawire/fastcodec/rewrite"
 )
 
 func TestRegularExpressionGetsAHiddenTopicOnlyAfterAGrant(t *testing.T) {
@@ -90,4 +92,39 @@ func TestPostponedAssignmentThatGainsATopicWaitsAgain(t *testing.T) {
 	c.broker = (&coordinator{reassigns: true}).serve
 	c.wantBeat("second", beatUnchanged, "")
 	c.wantBeat("third", beatUnchanged, "#a1")
+}
+
+// hidingSecrets returns the options that hide othersTopic from responses.
+func hidingSecrets() []Options {
+	return []Options{{Handler: denying()}, {Edits: rewrite.Edits{Topics: rewrite.Names{Response: onSecrets(rewrite.Hide).Request}}}}
+}
+
+func TestAssignmentKeepsAHiddenTopicButItsSubscriptionIsRefused(t *testing.T) {
+	for _, key := range []fastcodec.APIKey{fastcodec.ConsumerGroupHeartbeat, fastcodec.ShareGroupHeartbeat} {
+		for i, o := range hidingSecrets() {
+			c := newTrial(t, newProxy(t, o))
+			c.s.proxy.topics.Learn([]byte(othersTopic), othersID)
+			c.answersJSON(`{"assignment":{"topicPartitions":[{"topicId":"` + othersID.String() + `","partitions":[0]}]}}`)
+			if got := c.askJSON(key, 1, `{"groupId":"g"}`).names(); len(got) != 1 || got[0].ID != othersID || got[0].Text != nil {
+				t.Errorf("%v: assigned %v", key, got)
+			}
+			if i == 0 {
+				c.askJSON(key, 1, `{"groupId":"g","subscribedTopicNames":["a","secret"]}`).wantResults("=29")
+			}
+		}
+	}
+}
+
+func TestStreamsMemberAsksAgainForEndpointsWithAHiddenTopic(t *testing.T) {
+	for _, o := range hidingSecrets() {
+		for topic, want := range map[string][2]int{"open": {2, 5}, "secret": {1, 4}} {
+			c := newTrial(t, newProxy(t, o))
+			c.answersJSON(`{"endpointInformationEpoch":5,"partitionsByUserEndpoint":[{"activePartitions":[{"topic":"a"},{"topic":"` + topic + `"}]}]}`)
+			got := c.askJSON(fastcodec.StreamsGroupHeartbeat, 0, `{"groupId":"g"}`)
+			var resp streamsgroupheartbeat.Response
+			if got.check(resp.Parse(got.body, 0)); [2]int{len(got.names()), int(resp.EndpointInformationEpoch())} != want {
+				t.Errorf("%s: %v at epoch %d", topic, got.names(), resp.EndpointInformationEpoch())
+			}
+		}
+	}
 }

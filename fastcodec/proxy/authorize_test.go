@@ -12,12 +12,14 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/api/createacls"
 	"github.com/kafkawire/kafkawire/fastcodec/api/deletetopics"
+	"github.com/kafkawire/kafkawire/fastcodec/api/describegroups"
 	"github.com/kafkawire/kafkawire/fastcodec/api/describetopicpartitions"
 	"github.com/kafkawire/kafkawire/fastcodec/api/fetch"
 	"github.com/kafkawire/kafkawire/fastcodec/api/metadata"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/life"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/partial"
 	"github.com/kafkawire/kafkawire/fastcodec/layout"
+	"github.com/kafkawire/kafkawire/fastcodec/rewrite"
 	"github.com/kafkawire/kafkawire/internal/testkit/conform"
 	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
 )
@@ -294,5 +296,79 @@ func TestAllowedFramesOfATenantAllocateNothing(t *testing.T) {
 		if n > 0 {
 			t.Errorf("%v: %v allocations", key, n)
 		}
+	}
+}
+
+func TestResponseFunctionAloneGetsTheNamesOfIDs(t *testing.T) {
+	for want, edits := range map[string]rewrite.Edits{ownTopic: {}, "own": tenantEdits} {
+		var h Handler
+		var got string
+		h.HandleResponse(fastcodec.Produce, func(r *Response) { got = r.TopicName(nil, ownID) })
+		c := newTrial(t, newProxy(t, Options{Handler: &h, Edits: edits}))
+		serve := c.broker
+		c.broker = c.lookup
+		c.ask(fastcodec.Metadata, 12, &metadata.RequestData{Topics: []metadata.RequestTopicData{{TopicID: ownID}}})
+		c.broker = serve
+		if c.ask(fastcodec.Produce, 13, produceTo(t, ownID)); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
+
+func TestRefusedWildcardReachesTheBrokerAtNoVersion(t *testing.T) {
+	refused := false
+	p := newProxy(t, Options{Handler: handle(AnyAPI, func(r *Request) {
+		r.RefuseNames(func(n layout.Name) fastcodec.ErrorCode {
+			if n.Match != layout.MatchAll {
+				return 0
+			}
+			refused = true
+			return fastcodec.CodeClusterAuthorizationFailed
+		})
+	})})
+	for _, key := range []fastcodec.APIKey{fastcodec.ListGroups, fastcodec.ListTransactions} {
+		for version := int16(0); key.HasVersion(version); version++ {
+			c, body := newTrial(t, p), parcel{t: t, key: key, version: version}.layout().AppendSmallest(nil)
+			refused = false
+			if c.ask(key, version, (*fastcodec.Raw)(&body)); !refused || len(c.seen) > 0 {
+				t.Errorf("%v v%d: refused: %v, %d requests at the broker", key, version, refused, len(c.seen))
+			}
+		}
+	}
+}
+
+func TestDescribedMembersHaveNoRefusedTopic(t *testing.T) {
+	group := func(topics ...string) *describegroups.ResponseData {
+		subscribed := []byte{0, 0, 0, 0, 0, byte(len(topics))}
+		assigned, none := bytes.Clone(subscribed), make([]byte, 4)
+		for _, topic := range topics {
+			subscribed = fastcodec.AppendString(subscribed, []byte(topic))
+			assigned = join(fastcodec.AppendString(assigned, []byte(topic)), none)
+		}
+		g := describegroups.NewResponseGroupData()
+		g.ProtocolType = []byte("consumer")
+		g.Members = []describegroups.ResponseMemberData{{MemberMetadata: join(subscribed, none), MemberAssignment: join(assigned, none)}}
+		return &describegroups.ResponseData{Groups: []describegroups.ResponseGroupData{g}}
+	}
+	c := newTrial(t, newProxy(t, Options{Handler: denying()}))
+	c.broker = func(q parcel) []byte { return encoded(t, group("a", "secret", "b"), q.version) }
+	for version := int16(0); fastcodec.DescribeGroups.HasVersion(version); version++ {
+		equal(t, fmt.Sprint("v", version), c.ask(fastcodec.DescribeGroups, version, &describegroups.RequestData{}).body, encoded(t, group("a", "b"), version))
+	}
+	malformed := group("secret")
+	malformed.Groups[0].Members[0].MemberMetadata[5] = 9 // the number of topics
+	c.broker = func(parcel) []byte { return encoded(t, malformed, 5) }
+	if got := c.try(fastcodec.DescribeGroups, 5, &describegroups.RequestData{}); bytes.Contains(got.body, []byte("secret")) {
+		t.Errorf("the client gets %q", got.body)
+	}
+}
+
+func TestAuthorizeOffersNoAPIThatAMockBrokerLacks(t *testing.T) {
+	p, err := newStandalone(Options{Handler: Chain(denying(), handle(fastcodec.Metadata, func(*Request) {}))})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if n := len(p.apiVersions().APIKeys); n != 2 {
+		t.Errorf("%d APIs, want Metadata and ApiVersions", n)
 	}
 }

@@ -3,6 +3,7 @@
 package proxy
 
 import (
+	"bytes"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -14,7 +15,10 @@ import (
 	"time"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/internal/life"
 	"github.com/kafkawire/kafkawire/fastcodec/proxy/internal/budget"
+	"github.com/kafkawire/kafkawire/fastcodec/records"
+	"github.com/kafkawire/kafkawire/fastcodec/rewrite"
 	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
 )
 
@@ -245,5 +249,220 @@ func TestCopiesThatAHoldDropsAreReturned(t *testing.T) {
 		synctest.Wait()
 		answer := response(0, make([]byte, 1<<20)...)
 		carry(t, e.broker, e.client, answer, answer)
+	})
+}
+
+// padding returns a Proxy with a budget of 16 MiB and two turns, which adds the returned header to each record.
+func padding(t *testing.T) (*Proxy, records.Header) {
+	h := records.Header{Key: []byte("pad"), Value: make([]byte, 100_000)}
+	choose := func(rewrite.Topic) func(records.Record, *records.Edit) {
+		return func(_ records.Record, e *records.Edit) { e.AddHeader(h.Key, h.Value) }
+	}
+	p := newProxy(t, Options{Limits: Limits{Held: 16 << 20}, Edits: rewrite.Edits{Records: rewrite.Records{Request: choose, Response: choose}}})
+	p.memory.Turns.Limit = 2
+	return p, h
+}
+
+func TestRecordsThatGrowForStalledReadersStayWithinTheBudget(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p, h := padding(t)
+		x, grown := bulkTrip(t, fastcodec.Fetch, 12, ownTopic, 5000), bulkTrip(t, fastcodec.Fetch, 12, ownTopic, 5000, h)
+		stalled := make([]ends, 60)
+		for i := range stalled {
+			stalled[i] = openEnds(t, p, inMemory)
+		}
+		for _, round := range []string{"new connections", "known connections"} {
+			for _, e := range stalled {
+				carry(t, e.client, e.broker, x.request, x.request)
+			}
+			synctest.Wait()
+			for _, e := range stalled {
+				go e.broker.Write(x.response)
+			}
+			// The two first edits that reserve nothing may still be running when the budget fills.
+			if synctest.Wait(); p.Memory().Held > 19<<20 || p.Memory().Waiting < 40 {
+				t.Errorf("%s: %+v", round, p.Memory())
+			}
+			var readers sync.WaitGroup
+			for _, e := range stalled {
+				readers.Go(func() { expectBytes(t, e.client, grown.response) })
+			}
+			readers.Wait()
+		}
+	})
+}
+
+func TestRecordsWithoutAcksWaitForMemoryAfterTheProducerLeft(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p, h := padding(t)
+		sent, grown := bulkTrip(t, fastcodec.Produce, 12, ownTopic, 15_000).request, bulkTrip(t, fastcodec.Produce, 12, ownTopic, 15_000, h).request
+		for _, frame := range [][]byte{sent, grown} {
+			_, body, _ := fastcodec.ParseRequest(frame[fastcodec.SizePrefix:])
+			clear(body[1:3]) // acks
+		}
+		client, far := inMemory(t)
+		c, other := p.newConn(t.Context(), client), p.newConn(t.Context(), far).out.flow
+		c.abandon = func() {}
+		c.out.flow.Left.Store(true)
+		forward := func() {
+			go far.Write(sent)
+			c.in.Fill(len(sent))
+			st, _, _ := c.call(c.session.fromClient, &c.in)
+			if len(st.then) != len(grown) || c.hasEnded() {
+				t.Errorf("forwarded %d of %d bytes: %v", len(st.then), len(grown), st.err)
+			}
+			c.in.Free()
+		}
+		forward()
+		other.Input(6<<20, 6<<20)
+		var steady sync.WaitGroup
+		steady.Go(func() {
+			for range 4 {
+				time.Sleep(DefaultLimits.Idle / 2)
+				other.Progress(1 << 20)
+			}
+			other.Settle(nil, nil)
+		})
+		forward()
+		if steady.Wait(); p.Memory().Waited < DefaultLimits.Idle {
+			t.Errorf("no long wait: %+v", p.Memory())
+		}
+	})
+}
+
+// drip sends p in pieces that count as progress, with a pause after each.
+func (e ends) drip(t *testing.T, p []byte, pause time.Duration) {
+	for len(p) > 0 {
+		n, err := e.client.Write(p[:min(len(p), budget.MinProgress)])
+		if p = p[n:]; err != nil {
+			return
+		}
+		select {
+		case <-time.After(pause):
+		case <-t.Context().Done():
+		}
+	}
+}
+
+func TestUnfinishedRequestsDoNotStarveALargeResponse(t *testing.T) {
+	begun := request(fastcodec.Heartbeat, 0, 1, "me", make([]byte, 5<<20)...)
+	binary.BigEndian.PutUint32(begun, 6<<20)
+	for _, pause := range []time.Duration{time.Hour, 9 * time.Second, 900 * time.Millisecond} {
+		synctest.Test(t, func(t *testing.T) {
+			p := holding(t, Limits{Held: 16 << 20})
+			for range 20 {
+				e := openEnds(t, p, inMemory)
+				go func() {
+					e.client.Write(begun[:300_000])
+					e.drip(t, begun[300_000:], pause)
+				}()
+			}
+			synctest.Wait()
+			if wait := waitFor(t, p, filler(3<<20)); wait > DefaultLimits.Idle {
+				t.Errorf("beside senders that pause for %v: waited %v", pause, wait)
+			}
+		})
+	}
+}
+
+func TestSlowSendersOfLargeRequestsTakeTurns(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p, sent := holding(t, Limits{Held: 4 << 20}), request(fastcodec.Heartbeat, 0, 1, "me", make([]byte, 2<<20)...)
+		first, second := openEnds(t, p, inMemory), openEnds(t, p, inMemory)
+		go first.drip(t, sent, 2*time.Second)
+		time.Sleep(time.Second)
+		go second.drip(t, sent, 2*time.Second)
+		expectBytes(t, first.broker, sent)
+		expectBytes(t, second.broker, sent)
+	})
+}
+
+// At version 12 the request waits for the broker to read it, at 13 for the name of its topic.
+func TestResponseDoesNotWaitForTheMemoryOfALaterRequest(t *testing.T) {
+	for _, version := range []int16{12, 13} {
+		synctest.Test(t, func(t *testing.T) {
+			p, beat := holding(t, Limits{Held: 8 << 20}), request(fastcodec.Heartbeat, 0, 1, "me")
+			e := openEnds(t, p, inMemory)
+			carry(t, e.client, e.broker, beat, beat)
+			e.client.Write(bulkTrip(t, fastcodec.Produce, version, ownTopic, 900_000).request)
+			synctest.Wait()
+			if carry(t, e.broker, e.client, filler(4<<20), filler(4<<20)); p.Memory().Evicted > 0 {
+				t.Errorf("Produce v%d: %+v", version, p.Memory())
+			}
+		})
+	}
+}
+
+// enlarging returns a Handler that replaces each response, and the frame that results.
+func enlarging(size int) (*Handler, []byte) {
+	h, body := new(Handler), make(fastcodec.Raw, size)
+	h.HandleResponse(fastcodec.Heartbeat, func(r *Response) { r.Replace(&body) })
+	return h, response(1, body...)
+}
+
+func TestSmallFramesThatGrowStayWithinTheBudget(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h, grown := enlarging(1 << 20)
+		p, beat := newProxy(t, Options{Handler: h, Limits: Limits{Held: 8 << 20}}), request(fastcodec.Heartbeat, 0, 1, "me")
+		var stalled []ends
+		for range 30 {
+			e := openEnds(t, p, inMemory)
+			carry(t, e.client, e.broker, beat, beat)
+			synctest.Wait()
+			e.broker.Write(filler(1000))
+			synctest.Wait()
+			stalled = append(stalled, e)
+		}
+		if m := p.Memory(); m.Held+m.Spare > 8<<20 || m.Waiting < 22 {
+			t.Errorf("30 stalled readers: %+v", m)
+		}
+		for _, e := range stalled {
+			expectBytes(t, e.client, grown)
+		}
+		if synctest.Wait(); !unreserved(p) {
+			t.Errorf("afterwards: %+v", p.Memory())
+		}
+	})
+}
+
+func TestSmallFramesThatGrowAllocateNothing(t *testing.T) {
+	if testenv.Race || life.Debug {
+		t.Skip("the race detector drops from pools at random")
+	}
+	for _, size := range []int{300_000, 450_000, 600_000, 5 << 20} {
+		h, grown := enlarging(size)
+		e := openEnds(t, newProxy(t, Options{Handler: Chain(h, h)}), overTCP)
+		asked := join(request(fastcodec.ListGroups, 0, 1, "me"), request(fastcodec.Heartbeat, 0, 1, "me"))
+		answers, want := join(filler(20), filler(1000)), join(filler(20), grown)
+		got := make([]byte, len(want))
+		round := func() {
+			e.client.Write(asked)
+			io.ReadFull(e.broker, got[:len(asked)])
+			e.broker.Write(answers)
+			io.ReadFull(e.client, got)
+		}
+		if n := testenv.Allocations(20, round); n > 0 || !bytes.Equal(got, want) {
+			t.Errorf("%d bytes: %v allocations in 20 rounds, or other bytes", size, n)
+		}
+	}
+}
+
+func TestHeldFrameKeepsItsGrownCopy(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h, grown := enlarging(1 << 20)
+		var holds Handler
+		holds.HandleResponse(fastcodec.Heartbeat, func(r *Response) {
+			if r.Value == nil {
+				r.Value = time.AfterFunc(time.Second, r.Hold())
+			}
+		})
+		p := newProxy(t, Options{Handler: Chain(&holds, h)})
+		e, asked := openEnds(t, p, inMemory), join(request(fastcodec.ListGroups, 0, 1, "me"), request(fastcodec.Heartbeat, 0, 1, "me"))
+		carry(t, e.client, e.broker, asked, asked)
+		carry(t, e.broker, e.client, join(filler(20), filler(1000)), filler(20))
+		if synctest.Wait(); p.Memory().Held < 1<<20 {
+			t.Errorf("during the Hold: %+v", p.Memory())
+		}
+		expectBytes(t, e.client, grown)
 	})
 }

@@ -157,3 +157,13 @@ func TestForeignDeadLetterTopicIsNotDescribed(t *testing.T) {
 		check(Options{Handler: h}, "a.dlq")
 	}
 }
+
+func TestUncheckedDeadLetterTopicIsLogged(t *testing.T) {
+	for prefix, lines := range map[string]int{"denied": 1, "": 0} {
+		c, log := loggedTrial(t, Options{Edits: tenantEdits})
+		c.withDeadLetterPrefix(prefix).ask(fastcodec.IncrementalAlterConfigs, 1, settingDeadLetters("failed", "lost")[1])
+		if log.count("a.failed") != lines || log.count("a.lost") != lines || log.count("DESCRIBE_CONFIGS") != 2*lines {
+			t.Errorf("%q: log %q", prefix, log.b.String())
+		}
+	}
+}

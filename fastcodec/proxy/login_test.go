@@ -343,3 +343,50 @@ func TestLargeRequestMayFollowALoginOfUnknownLength(t *testing.T) {
 		}
 	}
 }
+
+// acceptsAll returns a Handler that accepts every login.
+func acceptsAll() *Handler {
+	h := handle(fastcodec.SaslHandshake, func(r *Request) { r.Answer(&saslhandshake.ResponseData{}) })
+	h.HandleRequest(fastcodec.SaslAuthenticate, func(r *Request) { r.Answer(&saslauthenticate.ResponseData{}) })
+	return h
+}
+
+func loginOf(user string) []byte {
+	return join(handshake(1, 2, "PLAIN"), authenticate(1, 3, "\x00"+user+"\x00password"))
+}
+
+func prefixOfUser(s *Session) (rewrite.Edits, error) {
+	return rewrite.Edits{Topics: rewrite.Prefix(s.Principal().Name + ".")}, nil
+}
+
+func TestResponseBeforeASecondLoginHasTheFirstPrincipal(t *testing.T) {
+	h := acceptsAll()
+	h.HandleResponse(fastcodec.Heartbeat, func(r *Response) { r.Replace(new(fastcodec.Raw(r.Session().Principal().Name))) })
+	e := openEnds(t, newProxy(t, Options{SASL: true, Handler: h}), overTCP)
+	loggedIn := join(response(2, 0, 0, 0, 0, 0, 0), authenticated(1, 3, 0, ""))
+	carry(t, e.client, e.broker, join(loginOf("a"), beatWith(""), loginOf("b"), beatWith("")), beatWith(""))
+	carry(t, e.broker, e.client, beatenWith(""), join(loggedIn, beatenWith("a"), loggedIn))
+	carry(t, e.client, e.broker, nil, beatWith(""))
+	carry(t, e.broker, e.client, beatenWith(""), beatenWith("b"))
+}
+
+func TestPrincipalIsTheOneThatTheAnsweringHandlerAccepted(t *testing.T) {
+	asGuest := handle(fastcodec.SaslAuthenticate, func(r *Request) {
+		r.Replace(&saslauthenticate.RequestData{AuthBytes: []byte("\x00guest\x00password")})
+	})
+	w := newWire(newProxy(t, Options{SASL: true, Handler: Chain(asGuest, acceptsAll())}), nil)
+	if w.fromClient(loginOf("admin")); w.s.Principal().Name != "guest" {
+		t.Errorf("%+v, %v", w.s.Principal(), w.err)
+	}
+}
+
+func TestSecondPrincipalCannotContinueTheFetchSessionOfTheFirst(t *testing.T) {
+	c := newTrial(t, newProxy(t, Options{SASL: true, Handler: acceptsAll(), EditsFor: prefixOfUser}))
+	c.broker = withRecord
+	c.fromClient(loginOf("a"))
+	c.ask(fastcodec.Fetch, 15, fetchIn(0, 0, ownID))
+	c.fromClient(loginOf("a"))
+	c.ask(fastcodec.Fetch, 15, fetchIn(9, 1)).wantResults("")
+	c.fromClient(loginOf("b"))
+	c.ask(fastcodec.Fetch, 15, fetchIn(9, 2)).wantResults("=70")
+}

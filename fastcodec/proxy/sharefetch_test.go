@@ -3,6 +3,7 @@ package proxy
 import (
 	"bytes"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -10,6 +11,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/api/shareacknowledge"
 	"github.com/kafkawire/kafkawire/fastcodec/api/sharefetch"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/life"
+	"github.com/kafkawire/kafkawire/fastcodec/records"
 	"github.com/kafkawire/kafkawire/fastcodec/rewrite"
 	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
 )
@@ -206,5 +208,95 @@ func TestMergedShareFetchResponsesAllocateNothing(t *testing.T) {
 		}
 	}); n > 0 {
 		t.Errorf("%v allocations", n)
+	}
+}
+
+func TestHiddenIDFailsOnlyItsOwnAcknowledgements(t *testing.T) {
+	var req shareacknowledge.RequestData
+	for _, id := range []fastcodec.UUID{ownID, othersID, missingID} {
+		req.AddPartition(id, 0)
+	}
+	c := newTrial(t, newProxy(t, Options{Edits: tenantEdits, Handler: denying()}))
+	c.ask(fastcodec.ShareAcknowledge, 1, &req).wantResults("#a1=7 #b1=100 #c1=100")
+	if got := c.seen[0].names(); got[len(got)-1].ID != ownID {
+		t.Errorf("the broker sees %v", got)
+	}
+}
+
+func TestRecordsWithheldFromAShareGroupAreLogged(t *testing.T) {
+	onBad := func(f func(*records.Edit)) rewrite.RecordsFunc {
+		return inAllTopics(func(r records.Record, e *records.Edit) {
+			if string(r.Value()) == "bad" {
+				f(e)
+			}
+		})
+	}
+	refuses := onBad(func(e *records.Edit) { e.Refuse(fastcodec.CodeResourceNotFound) })
+	var inHandler Handler
+	inHandler.HandleResponse(fastcodec.ShareFetch, func(r *Response) { r.EditRecords(refuses) })
+	for name, x := range map[string]struct {
+		options Options
+		lines   int
+	}{
+		"Edits":   {Options{Edits: rewrite.Edits{Records: rewrite.Records{Response: refuses}}}, 1},
+		"Handler": {Options{Handler: &inHandler}, 1},
+		"Drop":    {Options{Edits: rewrite.Edits{Records: rewrite.Records{Response: onBad((*records.Edit).Drop)}}}, 0},
+	} {
+		c, log := loggedTrial(t, x.options)
+		var resp sharefetch.ResponseData
+		for id, topic := range c.topics {
+			c.s.proxy.topics.Learn([]byte(topic), id)
+			p, bad := resp.AddPartition(id, 3), batchOf(t, "bad")
+			bad[7] = 5 // its base offset
+			p.Records, p.AcquiredRecords = join(batchOf(t, "good"), bad), []sharefetch.ResponseAcquiredRecordData{{}, {FirstOffset: 5, LastOffset: 5}}
+		}
+		c.broker = func(parcel) []byte { return encoded(t, &resp, 1) }
+		c.ask(fastcodec.ShareFetch, 1, &sharefetch.RequestData{})
+		for _, topic := range c.topics {
+			if log.count("topic "+topic+", partition 3: 1 records from offset 5") != x.lines {
+				t.Errorf("%s: log %q", name, log.b.String())
+			}
+		}
+	}
+}
+
+// Java's share consumer drops the acknowledgements for records that an error follows.
+func TestPartitionWithARefusedRecordComesFirstInAShareFetch(t *testing.T) {
+	refuses := inAllTopics(func(r records.Record, e *records.Edit) {
+		if string(r.Value()) == "bad" {
+			e.Refuse(fastcodec.CodeResourceNotFound)
+		}
+	})
+	var inHandler Handler
+	inHandler.HandleResponse(fastcodec.ShareFetch, func(r *Response) { r.EditRecords(refuses) })
+	for name, options := range map[string]Options{"Edits": {Edits: rewrite.Edits{Records: rewrite.Records{Response: refuses}}}, "Handler": {Handler: &inHandler}} {
+		for _, good := range []string{"good", strings.Repeat("large", 200_000)} {
+			c, _ := loggedTrial(t, options)
+			c.s.proxy.topics.Learn([]byte(ownTopic), ownID)
+			c.s.proxy.topics.Learn([]byte(othersTopic), othersID)
+			var resp sharefetch.ResponseData
+			for i, value := range []string{good, good, good, "bad", good} {
+				id := othersID
+				if i < 2 {
+					id = ownID
+				}
+				p := resp.AddPartition(id, int32(i))
+				p.Records, p.AcquiredRecords = batchOf(t, value), []sharefetch.ResponseAcquiredRecordData{{}}
+			}
+			c.broker = func(parcel) []byte { return encoded(t, &resp, 1) }
+			var view sharefetch.Response
+			if err := view.Parse(c.ask(fastcodec.ShareFetch, 1, &sharefetch.RequestData{}).body, 1); err != nil {
+				t.Fatal(err)
+			}
+			var got []string
+			for p := range view.Partitions() {
+				whole := bytes.Equal(p.Records(), batchOf(t, good)) && acquired(p) == 1
+				got = append(got, fmt.Sprint(p.Partition(), p.TopicID() == ownID, p.ErrorCode() != 0, whole))
+			}
+			want := []string{"3 false true false", "2 false false true", "4 false false true", "0 true false true", "1 true false true"}
+			if !slices.Equal(got, want) || view.Topics().Len() != 2 {
+				t.Errorf("%s, values of %d bytes: got %q in %d topics, want %q", name, len(good), got, view.Topics().Len(), want)
+			}
+		}
 	}
 }

@@ -3,6 +3,7 @@ package proxy
 import (
 	"bytes"
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
@@ -182,5 +183,60 @@ func TestAcknowledgementsThatAHandlerAddsToAnUnnamedPartitionReachTheBroker(t *t
 	c.ask(fastcodec.ShareFetch, 1, shareFetchOf(1))
 	if got := c.partitionsSeen(); len(got) != 1 || len(got[0].AcknowledgementBatches) != 1 {
 		t.Errorf("the broker sees %+v, want one partition with acknowledgements", got)
+	}
+}
+
+func TestMembersOnOneConnectionHaveTheirOwnShareSessions(t *testing.T) {
+	c := newTrial(t, newProxy(t, Options{Handler: denying()}))
+	fetch := func(member string, epoch int32, ids ...fastcodec.UUID) parcel {
+		req := sharefetch.RequestData{MemberID: []byte(member), ShareSessionEpoch: epoch}
+		for _, id := range ids {
+			req.AddPartition(id, 0)
+		}
+		return c.ask(fastcodec.ShareFetch, 1, &req)
+	}
+	fetch("a", 0, othersID).wantResults("#b1=29")
+	fetch("b", 0, ownID).wantResults("#a1=7")
+	fetch("a", 1).wantResults("#b1=29")
+	fetch("b", 1).wantResults("")
+	c.ask(fastcodec.ShareFetch, 1, &sharefetch.RequestData{MemberID: []byte("b"), ShareSessionEpoch: 2, Topics: []sharefetch.RequestTopicData{{TopicID: othersID}}})
+	c.wantUnseen(othersID)
+	fetch("a", -1).wantResults("")
+	fetch("b", -1).wantResults("")
+	if c.s.shares.size != 0 || len(c.s.shares.byMember) != 0 {
+		t.Errorf("left after closing: %+v", c.s.shares)
+	}
+	var many sharefetch.RequestData
+	for i := range int32(partial.MaxNames) {
+		many.AddPartition(ownID, i)
+	}
+	if c.try(fastcodec.ShareFetch, 1, &many); !strings.Contains(fmt.Sprint(c.err), "partitions in share sessions") {
+		t.Errorf("too many partitions: %v", c.err)
+	}
+}
+
+func TestShareSessionWithAHiddenTopicFromAnotherConnectionEnds(t *testing.T) {
+	onlyA := Authorize(func(s *Session, _ fastcodec.APIKey, n layout.Name) fastcodec.ErrorCode {
+		if n.Entity == layout.EntityTopic && s.Principal().Name != "a" {
+			return fastcodec.CodeTopicAuthorizationFailed
+		}
+		return 0
+	})
+	for _, o := range []Options{{Handler: onlyA}, {EditsFor: prefixOfUser}} {
+		c := newTrial(t, newProxy(t, o))
+		open, next := sharefetch.NewRequestData(), sharefetch.NewRequestData()
+		open.AddPartition(ownID, 0)
+		next.ShareSessionEpoch = 1
+		c.s.auth.Principal.Name = "a"
+		fetched := newTrial(t, newProxy(t, Options{Handler: denying()})).ask(fastcodec.ShareFetch, 1, &open)
+		c.s.proxy.topics.Learn([]byte(ownTopic), ownID)
+		c.broker = func(parcel) []byte { return fetched.body }
+		c.ask(fastcodec.ShareFetch, 1, &next).wantResults("#a1=7")
+		c.s.auth.Principal.Name = "b"
+		c.ask(fastcodec.ShareFetch, 1, &next).wantResults("")
+		c.ask(fastcodec.ShareFetch, 1, &next).wantResults("=122")
+		fetched.body = encoded(t, &sharefetch.ResponseData{}, 1)
+		c.ask(fastcodec.ShareFetch, 1, &open)
+		c.wantUnseen(ownID)
 	}
 }

@@ -180,3 +180,10 @@ func (c *trial) wantUnseen(ids ...fastcodec.UUID) {
 		}
 	}
 }
+
+func (c *trial) answersJSON(text string) {
+	c.broker = func(q parcel) []byte {
+		q.response = true
+		return q.withJSON(text).body
+	}
+}

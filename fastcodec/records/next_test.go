@@ -3,11 +3,14 @@ package records
 import (
 	"bytes"
 	"encoding/binary"
+	"errors"
 	"math/rand/v2"
 	"reflect"
 	"slices"
+	"strings"
 	"testing"
 
+	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
 )
 
@@ -136,6 +139,31 @@ func TestAddedHeadersGiveTheBytesOfABuilder(t *testing.T) {
 		})
 		if err != nil || !bytes.Equal(got, want) {
 			t.Fatalf("got %d bytes, %v; they differ from the %d of a Builder", len(got), err, len(want))
+		}
+	}
+}
+
+func TestVarintWithOneBitTooManyIsRefusedInEachFieldOfARecord(t *testing.T) {
+	header := string(batchOf(t, RecordData{}).data[:BatchHeaderSize])
+	names := []string{"timestamp delta", "offset delta", "key length", "value length", "header count", "header key length", "header value length"}
+	for i, name := range names {
+		for _, overflows := range []bool{false, true} {
+			fields := []string{"\x00", "\x00", "\x00", "\x00", "\x02", "\x00", "\x00"}
+			long := []byte{0x80 | fields[i][0], 0x80, 0x80, 0x80, 0x10}
+			if i == 0 {
+				long = []byte(strings.Repeat("\x80", 9) + "\x02")
+			}
+			want := fastcodec.ErrVarint
+			if !overflows {
+				long[len(long)-1], want = 0, nil
+			}
+			fields[i] = string(long)
+			record := "\x00" + strings.Join(fields, "")
+			var r Reader
+			r.OpenBatch(Batch{data: append(fastcodec.AppendVarint([]byte(header), int32(len(record))), record...)})
+			if r.Next() == overflows || !errors.Is(r.Err(), want) {
+				t.Errorf("%s %x: %v, want %v", name, long, r.Err(), want)
+			}
 		}
 	}
 }

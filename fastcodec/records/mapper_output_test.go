@@ -8,6 +8,15 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/records"
 )
 
+func TestMapperCopiesAnEmptyBatchWithACodec(t *testing.T) {
+	stored := rawBatch(records.Attributes(records.Gzip), 0, nil)
+	var m records.Mapper
+	got, changed, err := m.Map(nil, stored, func(records.Record, *records.Edit) bool { return false })
+	if err != nil || changed || !bytes.Equal(got, stored) {
+		t.Errorf("%x, changed %v, %v", got, changed, err)
+	}
+}
+
 // The proxy sizes dst by earlier results, and would allocate for each frame otherwise.
 func TestMappedBatchThatFitsStaysInDst(t *testing.T) {
 	for codec := records.Gzip; codec <= records.Zstd; codec++ {

@@ -1,6 +1,8 @@
 package main
 
-import "testing"
+import (
+	"testing"
+)
 
 // TestExplainShowsMembers explains a recorded DescribeGroups response.
 func TestExplainShowsMembers(t *testing.T) {

@@ -2,6 +2,7 @@ package records_test
 
 import (
 	"reflect"
+	"sync"
 	"testing"
 
 	"github.com/kafkawire/kafkawire/fastcodec/records"
@@ -59,6 +60,34 @@ func TestFillReusesOnlyTheStructsOwnHeaders(t *testing.T) {
 	for i, d := range all {
 		if with("two").Fill(d); string(first[0].Key) != "one" || string(first[1].Key) != "one" || string(d.Headers[1].Key) != "two" {
 			t.Errorf("struct %d has the headers %s, and the first are %s", i, d.Headers, first)
+		}
+	}
+}
+
+// The race detector reports a Fill that depends on what the other goroutine writes.
+func TestAnotherGoroutineWritesTheSpareCapacityOfAssignedHeaders(t *testing.T) {
+	var b records.Builder
+	defer b.Release()
+	b.Begin(records.NewBatchHeader())
+	b.Append(1, nil, []byte("v"), records.Header{Key: []byte("k")})
+	batch, err := b.Finish()
+	var r records.Reader
+	r.Open(batch)
+	if err != nil || !r.Next() {
+		t.Fatal(err, r.Err())
+	}
+	for capacity := 3; capacity <= 200; capacity++ {
+		headers := make([]records.Header, capacity)
+		var wg sync.WaitGroup
+		wg.Go(func() {
+			for i := 2; i < capacity; i++ {
+				headers[i] = records.Header{Key: make([]byte, 8), Value: make([]byte, 1)}
+			}
+		})
+		r.Record().Fill(&records.RecordData{Headers: headers[:2]})
+		wg.Wait()
+		if headers[0].Key != nil {
+			t.Errorf("capacity %d: Fill wrote to the assigned headers", capacity)
 		}
 	}
 }

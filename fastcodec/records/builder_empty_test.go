@@ -37,12 +37,3 @@ func TestEmptyBatchNamesNoCodec(t *testing.T) {
 		}
 	}
 }
-
-func TestMapperCopiesAnEmptyBatchWithACodec(t *testing.T) {
-	stored := rawBatch(records.Attributes(records.Gzip), 0, nil)
-	var m records.Mapper
-	got, changed, err := m.Map(nil, stored, func(records.Record, *records.Edit) bool { return false })
-	if err != nil || changed || !bytes.Equal(got, stored) {
-		t.Errorf("%x, changed %v, %v", got, changed, err)
-	}
-}
