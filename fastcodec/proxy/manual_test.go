@@ -1,0 +1,230 @@
+// The Handlers of docs/policies.md and of the package comment.
+
+package proxy_test
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"math/bits"
+	"net"
+	"os"
+	"regexp"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/api/produce"
+	"github.com/kafkawire/kafkawire/fastcodec/internal/life"
+	"github.com/kafkawire/kafkawire/fastcodec/proxy"
+	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
+)
+
+func durablePayments() *proxy.Handler {
+	var h proxy.Handler
+	h.HandleRequest(fastcodec.Produce, raiseAcks)
+	return &h
+}
+
+type messages struct {
+	view produce.Request
+	data produce.RequestData
+}
+
+var pools [32]sync.Pool // by the size of the request
+
+func raiseAcks(r *proxy.Request) {
+	pool := &pools[bits.Len(uint(len(r.Body())))]
+	m, ok := pool.Get().(*messages)
+	if !ok {
+		m = new(messages)
+	}
+	defer pool.Put(m)
+	if r.Parse(&m.view) != nil {
+		return // the connection ends, and the log says why
+	}
+	for p := range m.view.Partitions() {
+		if m.view.Acks() == 1 && r.TopicName(p.Topic(), p.TopicID()) == "payments" {
+			m.view.BorrowTo(&m.data)
+			m.data.Acks = -1
+			r.Replace(&m.data)
+			return
+		}
+	}
+}
+
+var views = sync.Pool{New: func() any { return new(produce.Request) }}
+
+func refuseFrozen(r *proxy.Request) {
+	req := views.Get().(*produce.Request)
+	defer views.Put(req)
+	if r.Parse(req) != nil {
+		return // the connection ends, and the log says why
+	}
+	for p := range req.Partitions() {
+		topic := r.TopicName(p.Topic(), p.TopicID())
+		if topic == "frozen" {
+			r.RefusePartition(topic, p.Partition(), fastcodec.CodePolicyViolation)
+		}
+	}
+}
+
+func frozenTopic() *proxy.Handler {
+	var h proxy.Handler
+	h.HandleRequest(fastcodec.Produce, refuseFrozen)
+	return &h
+}
+
+func TestManualShowsTheTestedHandlers(t *testing.T) {
+	read := func(name string) string {
+		text, err := os.ReadFile(name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return strings.ReplaceAll(string(text), "\r", "")
+	}
+	comment := regexp.MustCompile(`(?m)^//\t?`).ReplaceAllString(read("doc.go"), "")
+	for name, code := range map[string]string{
+		"docs/policies.md": regexp.MustCompile(`(?s)func durablePayments.*?func raiseAcks.*?\n}\n`).FindString(read("../../docs/policies.md")),
+		"doc.go":           regexp.MustCompile(`(?s)var views.*?\n}\n`).FindString(comment),
+	} {
+		if code == "" || !strings.Contains(read("manual_test.go"), code) {
+			t.Errorf("the Handler in %s isn't the tested one:\n%s", name, code)
+		}
+	}
+}
+
+func TestHandlersOfTheManual(t *testing.T) {
+	const refused = fastcodec.CodePolicyViolation
+	for _, c := range []struct {
+		name    string
+		handler *proxy.Handler
+		acks    int16
+		topics  []string
+		want    map[string]produced
+	}{
+		{"acks raised", durablePayments(), 1, []string{"logs", "payments"}, map[string]produced{"logs": {acks: -1}, "payments": {acks: -1}}},
+		{"other topic", durablePayments(), 1, []string{"logs"}, map[string]produced{"logs": {acks: 1}}},
+		{"frozen", frozenTopic(), 1, []string{"logs", "frozen"}, map[string]produced{"logs": {acks: 1}, "frozen": {code: refused}}},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			frame := exchangeThrough(t, c.handler)(produceFrame(t, c.acks, c.topics...))
+			defer frame.Release()
+			var resp produce.Response
+			_, body, err := fastcodec.ParseResponse(frame.Payload(), fastcodec.Produce, produceVersion)
+			if err == nil {
+				err = resp.Parse(body, produceVersion)
+			}
+			if err != nil {
+				t.Fatal(err)
+			}
+			got := map[string]produced{}
+			for p := range resp.Partitions() {
+				result := produced{code: p.ErrorCode()}
+				if result.code == 0 {
+					result.acks = int16(p.BaseOffset())
+				}
+				got[string(p.Topic())] = result
+			}
+			if !maps.Equal(got, c.want) {
+				t.Errorf("got %v, want %v", got, c.want)
+			}
+		})
+	}
+}
+
+func TestHandlersOfTheManualAllocateNothing(t *testing.T) {
+	var topics []string
+	for i := range 10 {
+		topics = append(topics, fmt.Sprint("topic", i))
+	}
+	request := produceFrame(t, 1, append(topics, "payments")...)
+	for name, h := range map[string]*proxy.Handler{"docs/policies.md": durablePayments(), "doc.go": frozenTopic()} {
+		exchange := exchangeThrough(t, h)
+		if n := testenv.Allocations(100, func() { exchange(request).Release() }); n > 0 && !life.Poisons {
+			t.Errorf("the Handler in %s: %d allocations in 100 requests", name, n)
+		}
+	}
+}
+
+const produceVersion = 9
+
+// produced is the result for a topic: an error code, or the acks that the broker has seen.
+type produced struct {
+	code fastcodec.ErrorCode
+	acks int16
+}
+
+func produceFrame(t *testing.T, acks int16, topics ...string) []byte {
+	req := produce.RequestData{Acks: acks}
+	for _, topic := range topics {
+		req.AddPartition([]byte(topic), fastcodec.UUID{}, 0).Records = []byte{}
+	}
+	frame, err := fastcodec.AppendRequest(nil, &fastcodec.RequestHeaderData{Key: fastcodec.Produce, Version: produceVersion}, &req)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return frame
+}
+
+// exchangeThrough returns a function that sends a request through h to echoAcks, and returns the response.
+func exchangeThrough(t *testing.T, h *proxy.Handler) func(request []byte) fastcodec.Frame {
+	p, err := proxy.New(proxy.Options{Handler: h})
+	if err != nil {
+		t.Fatal(err)
+	}
+	client, accepted := net.Pipe()
+	dialed, broker := net.Pipe()
+	var running sync.WaitGroup
+	running.Go(func() {
+		p.ServeConn(t.Context(), accepted, func(context.Context) (net.Conn, error) { return dialed, nil })
+	})
+	running.Go(func() { echoAcks(broker) })
+	t.Cleanup(func() {
+		client.Close()
+		broker.Close()
+		running.Wait()
+	})
+	responses := fastcodec.NewReader(client, fastcodec.Limits{})
+	return func(request []byte) fastcodec.Frame {
+		if _, err := client.Write(request); err != nil {
+			t.Fatal(err)
+		}
+		frame, err := responses.Next()
+		if err != nil {
+			t.Fatal(err)
+		}
+		return frame
+	}
+}
+
+// echoAcks is a broker that answers each Produce request with its acks as the base offset.
+// It closes conn at the first error.
+func echoAcks(conn net.Conn) {
+	defer conn.Close()
+	var req produce.Request
+	var resp produce.ResponseData
+	var out []byte
+	requests := fastcodec.NewReader(conn, fastcodec.Limits{})
+	for {
+		frame, err := requests.Next()
+		if err != nil {
+			return
+		}
+		h, body, err := fastcodec.ParseRequest(frame.Payload())
+		if err != nil || req.Parse(body, h.Version()) != nil {
+			return
+		}
+		resp.Reset()
+		for p := range req.Partitions() {
+			resp.AddPartition(p.Topic(), p.TopicID(), p.Partition()).BaseOffset = int64(req.Acks())
+		}
+		out, err = fastcodec.AppendResponse(out[:0], h.Reply(), &resp)
+		frame.Release()
+		if err != nil {
+			return
+		}
+		conn.Write(out)
+	}
+}
