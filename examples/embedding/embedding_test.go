@@ -14,13 +14,10 @@ import (
 	"testing"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
-	"github.com/kafkawire/kafkawire/fastcodec/api/apiversions"
 	"github.com/kafkawire/kafkawire/fastcodec/api/fetch"
-	"github.com/kafkawire/kafkawire/fastcodec/api/findcoordinator"
 	"github.com/kafkawire/kafkawire/fastcodec/api/heartbeat"
 	"github.com/kafkawire/kafkawire/fastcodec/api/metadata"
 	"github.com/kafkawire/kafkawire/fastcodec/api/produce"
-	"github.com/kafkawire/kafkawire/fastcodec/rewrite"
 	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
 )
 
@@ -34,7 +31,7 @@ func must[T any](v T, err error) T { check(err); return v }
 
 func TestManualShowsTheTestedCode(t *testing.T) {
 	read := func(name string) string { return strings.ReplaceAll(string(must(os.ReadFile(name))), "\r", "") }
-	source := read("embedding.go") + read("basics_test.go")
+	source := read("embedding.go") + read("link.go") + read("basics_test.go") + read("../relay/main.go")
 	for _, name := range must(filepath.Glob("../router/*.go")) {
 		source += read(name)
 	}
@@ -187,7 +184,12 @@ func TestLoopsHandleEveryFrameAndAllocateNothingPerFrame(t *testing.T) {
 	stream, conn, count := bytes.Repeat(frame, frames), new(discard), map[string]int{}
 	var buf []byte
 	var resp heartbeat.ResponseData
-	handle := func(h fastcodec.RequestHeader, _ []byte) error { count["group"]++; return answer(conn, h, &resp) }
+	handle := func(frame []byte) error {
+		h, _, err := fastcodec.ParseRequest(frame[fastcodec.SizePrefix:])
+		check(err)
+		count["group"]++
+		return answer(conn, h, &resp)
+	}
 	for name, loop := range map[string]func(){
 		"OnData and answer": func() {
 			for piece := range slices.Chunk(stream, 2*len(frame)+1) {
@@ -217,55 +219,6 @@ func TestResponsesLeaveTheModelAlone(t *testing.T) {
 	}
 }
 
-// relay passes a request and its response through r, in the steps of "Relay frames". It parses
-// what the client receives into got.
-func relay(r *rewrite.Rewriter, version int16, req, resp fastcodec.Appender, got fastcodec.Message) {
-	var ctx rewrite.Context
-	h := fastcodec.RequestHeaderData{Key: req.APIKey(), Version: version}
-	_, _, err := r.Request(nil, must(fastcodec.AppendRequest(nil, &h, req)), &ctx)
-	check(err)
-	frame := must(fastcodec.AppendResponse(nil, &fastcodec.ResponseHeaderData{Key: h.Key, Version: version}, resp))
-	out, changed, err := r.Response(nil, frame, &ctx)
-	check(err)
-	if changed {
-		frame = out
-	}
-	_, body, err := fastcodec.ParseResponse(frame[fastcodec.SizePrefix:], h.Key, version)
-	check(err)
-	check(got.Parse(body, version))
-}
-
-func TestRewriterGivesEachBrokerItsAddress(t *testing.T) {
-	r, host := must(NewRewriter("relay", 9000)), []byte("broker")
-	var got []string
-	var described metadata.Response
-	brokers := []metadata.ResponseBrokerData{{NodeID: 1, Host: host, Port: 9092}, {NodeID: 7, Host: host, Port: 9092}}
-	relay(r, 9, new(metadata.RequestData), &metadata.ResponseData{Brokers: brokers}, &described)
-	for b := range described.Brokers().All() {
-		got = append(got, fmt.Sprintf("%s:%d", b.Host(), b.Port()))
-	}
-	var found findcoordinator.Response
-	relay(r, 3, new(findcoordinator.RequestData), &findcoordinator.ResponseData{NodeID: 2, Host: host, Port: 9092}, &found)
-	got = append(got, fmt.Sprintf("%s:%d", found.Host(), found.Port()))
-	if want := []string{"relay:9001", "relay:9007", "relay:9002"}; !slices.Equal(got, want) {
-		t.Errorf("got %v, want %v", got, want)
-	}
-}
-
-func TestRewriterOffersOnlyWhatItCanEdit(t *testing.T) {
-	req, resp := apiversions.NewRequestData(), apiversions.NewResponseData()
-	resp.APIKeys = []apiversions.ResponseAPIKeyData{{APIKey: fastcodec.Metadata, MaxVersion: 999}, {APIKey: 30_000}}
-	var offered apiversions.Response
-	relay(must(NewRewriter("relay", 9000)), 2, &req, &resp, &offered)
-	got := map[fastcodec.APIKey]int16{}
-	for api := range offered.APIKeys().All() {
-		got[api.APIKey()] = api.MaxVersion()
-	}
-	if _, highest, _ := fastcodec.Metadata.Versions(); len(got) != 1 || got[fastcodec.Metadata] != highest {
-		t.Errorf("got the versions %v, want only Metadata up to %d", got, highest)
-	}
-}
-
 func TestIdleConnectionsHoldNoFrames(t *testing.T) {
 	sent := produce.NewRequestData()
 	sent.AddPartition([]byte("t"), fastcodec.UUID{}, 0).Records = make([]byte, 5<<20)
@@ -279,7 +232,9 @@ func TestIdleConnectionsHoldNoFrames(t *testing.T) {
 	before := testenv.LiveHeap()
 	for n := range connections {
 		c := &connections[n]
-		c.buf = must(OnData(append(c.buf, frame...), func(h fastcodec.RequestHeader, body []byte) error {
+		c.buf = must(OnData(append(c.buf, frame...), func(frame []byte) error {
+			h, body, err := fastcodec.ParseRequest(frame[fastcodec.SizePrefix:])
+			check(err)
 			defer c.req.Reset()
 			defer c.edited.Reset()
 			defer c.out.Reset()

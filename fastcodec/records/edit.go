@@ -86,9 +86,10 @@ func (e *Edit) Fail(err error) {
 	e.err = err
 }
 
-// Refuse is like Fail, with an error code for the client. In packages rewrite and proxy, only
-// the record's partition fails, not the connection. Code 0 stands for UNKNOWN_SERVER_ERROR.
-// A producer also gets the record's index; to add a message, use Fail.
+// Refuse is like Fail, with an error code for the client. In package proxy, only the record's
+// partition fails, not the connection. A rewrite.Rewriter used alone does the same in a response, but
+// fails a whole request with an error that wraps the code. Code 0 stands for UNKNOWN_SERVER_ERROR.
+// The proxy also gives a producer the record's index; to add a message, use Fail.
 //
 // After a retriable code, a producer's next batch may be written first. Package proxy prevents that
 // only for idempotent producers.

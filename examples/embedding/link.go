@@ -1,0 +1,82 @@
+package embedding
+
+import (
+	"errors"
+	"slices"
+
+	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/layout"
+	"github.com/kafkawire/kafkawire/fastcodec/rewrite"
+)
+
+// NewRewriter returns a Rewriter that all connections can share.
+func NewRewriter(prefix string, endpoint rewrite.EndpointFunc) (*rewrite.Rewriter, error) {
+	names := rewrite.Prefix(prefix)
+	edits := rewrite.Edits{Topics: names, Groups: names, Transactions: names}
+	edits.Endpoints.Response = endpoint
+	edits.Versions.NamesOnly = true // or topics given by id escape the prefix
+	return rewrite.Compile(edits)
+}
+
+// A Link edits the frames of one connection.
+type Link struct {
+	Rewriter           *rewrite.Rewriter
+	ToBroker, ToClient []byte
+	ctx                rewrite.Context // carries the group protocol to the next request
+	waiting            []exchange
+}
+
+type exchange struct {
+	ctx      rewrite.Context
+	refusals []byte // of later requests, to send after this response
+}
+
+func (l *Link) Request(frame []byte) error {
+	out, changed, err := l.Rewriter.Request(l.ToBroker, frame, &l.ctx)
+	if err != nil {
+		return l.refuse(frame, err)
+	}
+	if !changed {
+		out = append(l.ToBroker, frame...)
+	}
+	l.ToBroker = out
+	if acks, ok := fastcodec.PeekProduceAcks(frame[fastcodec.SizePrefix:]); !ok || acks != 0 {
+		l.waiting = append(l.waiting, exchange{ctx: l.ctx})
+	}
+	return nil
+}
+
+func (l *Link) Response(frame []byte) error {
+	if len(l.waiting) == 0 {
+		return rewrite.ErrContext
+	}
+	out, changed, err := l.Rewriter.Response(l.ToClient, frame, &l.waiting[0].ctx)
+	if err != nil {
+		return err
+	}
+	if !changed {
+		out = append(l.ToClient, frame...)
+	}
+	l.ToClient = append(out, l.waiting[0].refusals...)
+	l.waiting = slices.Delete(l.waiting, 0, 1)
+	return nil
+}
+
+// refuse answers a request if cause has an error code.
+func (l *Link) refuse(frame []byte, cause error) error {
+	refused := fastcodec.CodeError{Code: l.ctx.Refusal()}
+	h, body, err := fastcodec.ParseRequest(frame[fastcodec.SizePrefix:])
+	if err != nil || refused.Code == 0 && !errors.As(cause, &refused) {
+		return cause
+	}
+	var raw fastcodec.Raw
+	if raw, err = layout.AppendRefusal(nil, h.Key(), h.Version(), body, refused.Code, ""); err != nil {
+		return err
+	}
+	to := &l.ToClient
+	if n := len(l.waiting); n > 0 {
+		to = &l.waiting[n-1].refusals
+	}
+	*to, err = fastcodec.AppendResponse(*to, h.Reply(), &raw)
+	return err
+}

@@ -1,0 +1,194 @@
+package embedding
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"slices"
+	"testing"
+
+	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/api/apiversions"
+	"github.com/kafkawire/kafkawire/fastcodec/api/electleaders"
+	"github.com/kafkawire/kafkawire/fastcodec/api/findcoordinator"
+	"github.com/kafkawire/kafkawire/fastcodec/api/joingroup"
+	"github.com/kafkawire/kafkawire/fastcodec/api/metadata"
+	"github.com/kafkawire/kafkawire/fastcodec/api/produce"
+	"github.com/kafkawire/kafkawire/fastcodec/api/syncgroup"
+	"github.com/kafkawire/kafkawire/fastcodec/layout"
+	"github.com/kafkawire/kafkawire/fastcodec/records"
+	"github.com/kafkawire/kafkawire/fastcodec/rewrite"
+	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
+)
+
+// newLink returns a Link with the prefix "shop.", which gives broker n the address relay:9000+n.
+func newLink() *Link {
+	host := []byte("relay")
+	return &Link{Rewriter: must(NewRewriter("shop.", func(e rewrite.Endpoint) ([]byte, int32) { return host, 9000 + e.NodeID }))}
+}
+
+func requestFrame(id int32, version int16, body fastcodec.Appender) []byte {
+	return must(fastcodec.AppendRequest(nil, &fastcodec.RequestHeaderData{Key: body.APIKey(), Version: version, CorrelationID: id}, body))
+}
+
+func responseFrame(id int32, version int16, body fastcodec.Appender) []byte {
+	return must(fastcodec.AppendResponse(nil, &fastcodec.ResponseHeaderData{Key: body.APIKey(), Version: version, CorrelationID: id}, body))
+}
+
+// produceFrames returns a Produce request for one topic, and its response.
+func produceFrames(id int32, acks int16, topic string) (request, response []byte) {
+	var b records.Builder
+	b.Begin(records.NewBatchHeader())
+	b.Append(0, nil, []byte("value"))
+	req, resp := produce.RequestData{Acks: acks}, produce.NewResponseData()
+	req.AddPartition([]byte(topic), fastcodec.UUID{}, 0).Records = must(b.Finish())
+	resp.AddPartition([]byte(topic), fastcodec.UUID{}, 0)
+	return requestFrame(id, 9, &req), responseFrame(id, 9, &resp)
+}
+
+// relay passes a request and its response through l. It parses what the client receives into got.
+func relay(l *Link, version int16, req, resp fastcodec.Appender, got fastcodec.Message) {
+	l.ToClient = nil
+	check(l.Request(requestFrame(0, version, req)))
+	check(l.Response(responseFrame(0, version, resp)))
+	_, body, err := fastcodec.ParseResponse(l.ToClient[fastcodec.SizePrefix:], req.APIKey(), version)
+	check(err)
+	check(got.Parse(body, version))
+}
+
+func TestRewriterGivesEachBrokerItsAddress(t *testing.T) {
+	r, host := newLink(), []byte("broker")
+	var got []string
+	var described metadata.Response
+	brokers := []metadata.ResponseBrokerData{{NodeID: 1, Host: host, Port: 9092}, {NodeID: 7, Host: host, Port: 9092}}
+	relay(r, 9, new(metadata.RequestData), &metadata.ResponseData{Brokers: brokers}, &described)
+	for b := range described.Brokers().All() {
+		got = append(got, fmt.Sprintf("%s:%d", b.Host(), b.Port()))
+	}
+	var found findcoordinator.Response
+	relay(r, 3, new(findcoordinator.RequestData), &findcoordinator.ResponseData{NodeID: 2, Host: host, Port: 9092}, &found)
+	got = append(got, fmt.Sprintf("%s:%d", found.Host(), found.Port()))
+	if want := []string{"relay:9001", "relay:9007", "relay:9002"}; !slices.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
+	}
+}
+
+func TestRewriterOffersOnlyWhatItCanEdit(t *testing.T) {
+	req, resp := apiversions.NewRequestData(), apiversions.NewResponseData()
+	resp.APIKeys = []apiversions.ResponseAPIKeyData{{APIKey: fastcodec.Metadata, MaxVersion: 999}, {APIKey: 30_000}}
+	var offered apiversions.Response
+	relay(newLink(), 2, &req, &resp, &offered)
+	got := map[fastcodec.APIKey]int16{}
+	for api := range offered.APIKeys().All() {
+		got[api.APIKey()] = api.MaxVersion()
+	}
+	if _, highest, _ := fastcodec.Metadata.Versions(); len(got) != 1 || got[fastcodec.Metadata] != highest {
+		t.Errorf("got the versions %v, want only Metadata up to %d", got, highest)
+	}
+}
+
+func TestLinkAnswersInOrderHoweverTheBytesArrive(t *testing.T) {
+	var fromClient, toBroker, fromBroker, toClient []byte
+	for id, kind := range []string{"refused", "answered", "acks 0", "refused", "refused", "answered", "unchanged"} {
+		id := int32(id)
+		switch kind {
+		case "refused": // an election for all partitions would reach beyond the prefix
+			fromClient = append(fromClient, requestFrame(id, 2, &electleaders.RequestData{})...)
+			refusal := electleaders.ResponseData{ErrorCode: fastcodec.CodeClusterAuthorizationFailed}
+			toClient = append(toClient, responseFrame(id, 2, &refusal)...)
+		case "acks 0":
+			sent, _ := produceFrames(id, 0, "orders")
+			renamed, _ := produceFrames(id, 0, "shop.orders")
+			fromClient, toBroker = append(fromClient, sent...), append(toBroker, renamed...)
+		case "answered":
+			sent, received := produceFrames(id, 1, "orders")
+			renamed, answer := produceFrames(id, 1, "shop.orders")
+			fromClient, toBroker = append(fromClient, sent...), append(toBroker, renamed...)
+			fromBroker, toClient = append(fromBroker, answer...), append(toClient, received...)
+		case "unchanged":
+			sent, answer := requestFrame(id, 9, new(metadata.RequestData)), responseFrame(id, 9, new(metadata.ResponseData))
+			fromClient, toBroker = append(fromClient, sent...), append(toBroker, sent...)
+			fromBroker, toClient = append(fromBroker, answer...), append(toClient, answer...)
+		}
+	}
+	for size := 1; size <= len(fromClient); size++ {
+		feed := func(stream []byte, handle func([]byte) error) {
+			var rest []byte
+			for event := range slices.Chunk(stream, size) {
+				rest = must(OnData(append(rest, event...), handle))
+			}
+		}
+		l := newLink()
+		feed(fromClient, l.Request)
+		feed(fromBroker, l.Response)
+		if !bytes.Equal(l.ToBroker, toBroker) || !bytes.Equal(l.ToClient, toClient) {
+			t.Fatalf("events of %d bytes: the broker gets\n%x, want\n%x\nthe client gets\n%x, want\n%x", size, l.ToBroker, toBroker, l.ToClient, toClient)
+		}
+	}
+}
+
+func TestLinkRemembersTheGroupProtocol(t *testing.T) {
+	// A consumer's assignment of the topic "t", which SyncGroup v3 carries without a protocol type.
+	assignment := []byte("\x00\x00\x00\x00\x00\x01\x00\x01t\x00\x00\x00\x00\xff\xff\xff\xff")
+	for protocol, renamed := range map[string]bool{"consumer": true, "connect": false} {
+		l := newLink()
+		check(l.Request(requestFrame(1, 5, &joingroup.RequestData{GroupID: []byte("g"), ProtocolType: []byte(protocol)})))
+		sync := syncgroup.RequestData{GroupID: []byte("g"), Assignments: []syncgroup.RequestAssignmentData{{Assignment: assignment}}}
+		check(l.Request(requestFrame(2, 3, &sync)))
+		if got := bytes.Contains(l.ToBroker, []byte("shop.t")); got != renamed {
+			t.Errorf("protocol %s: assignment renamed: %v, want %v", protocol, got, renamed)
+		}
+	}
+}
+
+func TestLinkRefusesWithTheCodeOfARecordFunction(t *testing.T) {
+	var edits rewrite.Edits
+	edits.Records.Request = func(rewrite.Topic) func(records.Record, *records.Edit) {
+		return func(_ records.Record, e *records.Edit) { e.Refuse(fastcodec.CodeInvalidRecord) }
+	}
+	l := Link{Rewriter: must(rewrite.Compile(edits))}
+	request, _ := produceFrames(1, 1, "orders")
+	check(l.Request(request))
+	_, body, err := fastcodec.ParseResponse(l.ToClient[fastcodec.SizePrefix:], fastcodec.Produce, 9)
+	check(err)
+	var resp produce.Response
+	check(resp.Parse(body, 9))
+	if code := resp.Topics().At(0).Partitions().At(0).ErrorCode(); code != fastcodec.CodeInvalidRecord || len(l.ToBroker) > 0 {
+		t.Errorf("got %v, and %d bytes for the broker; want INVALID_RECORD and none", code, len(l.ToBroker))
+	}
+	request, _ = produceFrames(2, 0, "orders")
+	if err := l.Request(request); !errors.Is(err, layout.ErrNoRefusal) {
+		t.Errorf("acks 0: got %v, want ErrNoRefusal", err)
+	}
+}
+
+func TestLinkForwardsNothingThatItCannotEdit(t *testing.T) {
+	request, response := produceFrames(1, 1, "orders")
+	byID := produce.RequestData{Acks: 1}
+	byID.AddPartition(nil, fastcodec.UUID{Hi: 1, Lo: 2}, 0)
+	for name, step := range map[string]func(*Link) error{
+		"a response without a request": func(l *Link) error { return l.Response(response) },
+		"a truncated request":          func(l *Link) error { return l.Request(must(fastcodec.AppendFrame(nil, request[4:24]))) },
+		"a topic id":                   func(l *Link) error { return l.Request(requestFrame(1, 13, &byID)) },
+	} {
+		l := newLink()
+		if err := step(l); len(l.ToBroker) > 0 || (err == nil) == (len(l.ToClient) == 0) {
+			t.Errorf("%s: error %v, %x for the broker, %x for the client; want only an error or a refusal", name, err, l.ToBroker, l.ToClient)
+		}
+	}
+}
+
+func TestLinkAllocatesNothing(t *testing.T) {
+	request, _ := produceFrames(1, 1, "orders")
+	_, response := produceFrames(1, 1, "shop.orders")
+	requests, responses, l := bytes.Repeat(request, 5), bytes.Repeat(response, 5), newLink()
+	event := func() {
+		l.ToBroker, l.ToClient = l.ToBroker[:0], l.ToClient[:0]
+		must(OnData(requests, l.Request))
+		must(OnData(responses, l.Response))
+	}
+	event()
+	if n := testenv.Allocations(100, event); n != 0 {
+		t.Errorf("%d allocations", n)
+	}
+}
