@@ -28,6 +28,7 @@ var parts = []part{
 	{"routerfigures", nodes, (*interop).routerFigures},
 	{"router", nodes, (*interop).router},
 	{"relay", nodes, (*interop).relayed},
+	{"embedded", nodes, (*interop).embedded},
 	{"plain", nodes, (*interop).plainRound},
 	{"shifted", nodes, (*interop).shiftedRound},
 	{"tls", nodes, (*interop).tlsRound},

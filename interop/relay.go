@@ -1,4 +1,4 @@
-// A relay with its own sockets, in the steps of "Relay frames" in docs/embedding.md.
+// A relay that tests a bare Rewriter. It refuses only whole requests, so it is no model: see examples/relay.
 
 package main
 
@@ -23,6 +23,7 @@ type relay struct {
 	cancel   context.CancelFunc
 	running  sync.WaitGroup
 	rewriter *rewrite.Rewriter
+	forward  func(client, broker net.Conn)
 	denied   func(topic string) bool // the relay's own rule, or nil
 	names    fastcodec.TopicNames
 
@@ -34,22 +35,30 @@ type relay struct {
 // startRelay starts a relay that makes edits, and refuses requests for denied topics.
 func startRelay(ctx context.Context, bootstrap string, edits rewrite.Edits, denied func(string) bool) (*relay, error) {
 	r := &relay{denied: denied, brokers: map[int32]string{}}
-	edits.Endpoints.Response = func(e rewrite.Endpoint) ([]byte, int32) {
-		if e.Key != fastcodec.DescribeQuorum { // which has the addresses of controllers
-			r.listen(relayPort+e.NodeID, net.JoinHostPort(string(e.Host), fmt.Sprint(e.Port)))
-		}
-		return []byte(clientHost), relayPort + e.NodeID
-	}
+	r.forward, edits.Endpoints.Response = r.forwardFrames, r.endpoint
 	var err error
 	if r.rewriter, err = rewrite.Compile(edits); err != nil {
 		return nil, err
 	}
+	return r, r.start(ctx, bootstrap)
+}
+
+// start opens the first port, and then those of the brokers.
+func (r *relay) start(ctx context.Context, bootstrap string) error {
 	r.ctx, r.cancel = context.WithCancel(ctx)
 	r.listen(relayPort, bootstrap)
 	if err := r.findBrokers(); err != nil {
-		return nil, errors.Join(err, r.stop())
+		return errors.Join(err, r.stop())
 	}
-	return r, nil
+	return nil
+}
+
+// endpoint opens a broker's port, and returns its address.
+func (r *relay) endpoint(e rewrite.Endpoint) ([]byte, int32) {
+	if e.Key != fastcodec.DescribeQuorum { // which has the addresses of controllers
+		r.listen(relayPort+e.NodeID, net.JoinHostPort(string(e.Host), fmt.Sprint(e.Port)))
+	}
+	return []byte(clientHost), relayPort + e.NodeID
 }
 
 // stop closes all ports and connections.
@@ -124,6 +133,11 @@ func (r *relay) serve(client net.Conn, port int32) {
 		return
 	}
 	defer broker.Close()
+	r.forward(client, broker)
+}
+
+// forwardFrames forwards frame by frame, with a goroutine for each direction.
+func (r *relay) forwardFrames(client, broker net.Conn) {
 	ctx, cancel := context.WithCancel(r.ctx)
 	queue := make(chan exchange, 100)
 	r.running.Go(func() {
@@ -164,6 +178,9 @@ func (r *relay) requests(ctx context.Context, client, broker net.Conn, queue cha
 			out = frame
 		}
 		code := e.ctx.Refusal()
+		if refused, ok := errors.AsType[fastcodec.CodeError](err); ok && code == 0 {
+			code = refused.Code // of a record function
+		}
 		if err == nil {
 			code, err = r.check(payload)
 		}
