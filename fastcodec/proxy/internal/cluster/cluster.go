@@ -51,6 +51,9 @@ type Cluster struct {
 	latest    atomic.Pointer[discoveryRound] // has ended; nil before the first
 	probeID   string                         // begins the client id of this Server's probes
 	guests    sync.Map                       // the nodeListener that each *Client means and isn't connected to
+	clients   sync.Map                       // the destination of each other *Client of a node
+	arrivals  atomic.Int64                   // counts how often a node got an address
+	reviewed  atomic.Int64                   // arrivals at the last review of a list of all brokers
 }
 
 // New checks the options and returns a Cluster that ends with ctx. Nothing is opened yet.

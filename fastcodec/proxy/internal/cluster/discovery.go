@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"sync"
 	"time"
 
@@ -157,14 +158,16 @@ func (x *Cluster) Learn(body []byte, version int16) error {
 		return err
 	}
 	x.id.response(m.ClusterID(), nil)
-	missing := targets{}
+	named := targets{}
 	for b := range m.Brokers().All() {
 		at := nodeListener{node: b.NodeID()}
-		if at.node >= 0 && len(b.Host()) > 0 && x.find(at, b.Host(), b.Port()) == nil {
-			missing[at] = &address{string(b.Host()), b.Port()}
+		if at.node >= 0 && len(b.Host()) > 0 {
+			named[at] = &address{string(b.Host()), b.Port()}
+			x.find(at, b.Host(), b.Port())
 		}
 	}
-	return x.add(missing)
+	defer x.review(named, true)
+	return x.add(maps.Clone(named))
 }
 
 func (x *Cluster) askControllers(c *kafka.Conn) error {

@@ -40,17 +40,28 @@ func (x *Cluster) Respond(rewriter *rewrite.Rewriter, own *rewrite.Edits, dst, f
 			return out, err == nil, err
 		}
 	}
+	before := x.arrivals.Load()
 	out, changed, err := rewriter.Response(dst, frame, ctx)
 	if errors.Is(err, rewrite.ErrResult) {
 		if err = x.openFor(frame, *ctx); err == nil {
 			out, changed, err = rewriter.Response(dst, frame, ctx)
 		}
 	}
+	x.reviewResponse(frame, ctx, before)
 	return out, changed, err
 }
 
 // openFor opens the missing listeners for the brokers that a response names.
 func (x *Cluster) openFor(frame []byte, ctx rewrite.Context) error {
+	found, err := brokersIn(frame, ctx)
+	if err != nil {
+		return err
+	}
+	return x.add(found)
+}
+
+// brokersIn returns the brokers that a response names.
+func brokersIn(frame []byte, ctx rewrite.Context) (targets, error) {
 	found := targets{}
 	finder, err := rewrite.Compile(rewrite.Edits{Endpoints: rewrite.Endpoints{Response: func(e rewrite.Endpoint) ([]byte, int32) {
 		found[nodeListener{node: e.NodeID}] = &address{string(e.Host), e.Port}
@@ -59,10 +70,7 @@ func (x *Cluster) openFor(frame []byte, ctx rewrite.Context) error {
 	if err == nil {
 		_, _, err = finder.Response(nil, frame, &ctx)
 	}
-	if err != nil {
-		return err
-	}
-	return x.add(found)
+	return found, err
 }
 
 // anew has the APIs with responses that aren't edited in place: those that may name
@@ -106,6 +114,8 @@ func (x *Cluster) quorum(body []byte, version int16) (fastcodec.Appender, error)
 	}
 	data := describequorum.NewResponseData()
 	view.CopyTo(&data)
+	named := targets{}
+	defer x.review(named, true)
 	for i := range data.Nodes {
 		node := &data.Nodes[i]
 		if x.options.Controllers == (PortRange{}) {
@@ -113,6 +123,7 @@ func (x *Cluster) quorum(body []byte, version int16) (fastcodec.Appender, error)
 		}
 		for j := range node.Listeners {
 			l := &node.Listeners[j]
+			named[nodeListener{node.NodeID, string(l.Name)}] = &address{string(l.Host), int32(l.Port)}
 			host, port, err := x.controller(nodeListener{node.NodeID, string(l.Name)}, l.Host, int32(l.Port))
 			if err != nil {
 				return nil, err
@@ -135,8 +146,11 @@ func (x *Cluster) controllers(body []byte, version int16) (fastcodec.Appender, e
 	if x.options.Controllers == (PortRange{}) {
 		data.Brokers = data.Brokers[:0]
 	}
+	named := targets{}
+	defer x.review(named, true)
 	for i := range data.Brokers {
 		b := &data.Brokers[i]
+		named[nodeListener{b.BrokerID, unnamedController}] = &address{string(b.Host), b.Port}
 		var err error
 		if b.Host, b.Port, err = x.controller(nodeListener{b.BrokerID, unnamedController}, b.Host, b.Port); err != nil {
 			return nil, err

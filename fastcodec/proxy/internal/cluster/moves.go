@@ -1,0 +1,150 @@
+// Addresses that pass from one node to another, as those of pods do.
+//
+// A client can't notice such a move, since the address that it knows stays the same. If it connects
+// before the Server has learned of the move, it reaches the wrong node, and would stay there.
+//
+// A new address alone is no reason to end a connection: if Bootstrap names two listeners, each node's
+// address alternates. Nor is an address that several nodes have, as behind a load balancer.
+
+package cluster
+
+import (
+	"context"
+	"net"
+	"slices"
+
+	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/rewrite"
+)
+
+// An owner is a broker or a controller, whichever of its listeners is meant.
+type owner struct {
+	node       int32
+	controller bool
+}
+
+func (at nodeListener) owner() owner { return owner{at.node, at.controller != ""} }
+
+// owners has the nodes at each address, by the address's normal form.
+type owners map[address][]owner
+
+func (all owners) add(at nodeListener, a *address) {
+	all[a.normal()] = append(all[a.normal()], at.owner())
+}
+
+// owners returns the nodes at all known addresses.
+func (x *Cluster) owners() owners {
+	all := owners{}
+	for at, l := range x.listeners.get() {
+		if a := l.upstream.Load(); a != nil {
+			all.add(at, a)
+		}
+	}
+	return all
+}
+
+// A destination is the node that a client means, and where its connection leads.
+type destination struct {
+	meant  nodeListener
+	dialed *address
+	peer   *address // of the socket, which tells what a host name stood for; nil unless it is TCP
+}
+
+func newDestination(meant nodeListener, dialed *address, conn net.Conn) destination {
+	d := destination{meant: meant, dialed: dialed}
+	if peer, ok := conn.RemoteAddr().(*net.TCPAddr); ok {
+		d.peer = new(parseAddress(peer.String()))
+	}
+	return d
+}
+
+// isWrong reports whether the connection leads to an address that only other nodes have.
+func (d destination) isWrong(all owners) bool {
+	found := all[d.dialed.normal()]
+	if len(found) == 0 && d.peer != nil {
+		found = all[d.peer.normal()]
+	}
+	return len(found) > 0 && !slices.Contains(found, d.meant.owner())
+}
+
+// follow keeps the destination of a client for review, until ctx ends.
+func (x *Cluster) follow(ctx context.Context, c *Client, d destination) {
+	x.clients.Store(c, d)
+	context.AfterFunc(ctx, func() { x.clients.Delete(c) })
+	if x.upstream(d.meant) != d.dialed && d.isWrong(x.owners()) { // the news came during the dial
+		c.Dismiss()
+	}
+}
+
+// reviewResponse reviews the brokers of an edited response, if there is news. before is the number
+// of arrivals before the edit.
+func (x *Cluster) reviewResponse(frame []byte, ctx *rewrite.Context, before int64) {
+	complete := ctx.Key == fastcodec.Metadata || ctx.Key == fastcodec.DescribeCluster
+	now := x.arrivals.Load()
+	if complete {
+		before = x.reviewed.Load()
+	}
+	if now == before {
+		return
+	}
+	named, err := brokersIn(frame, *ctx)
+	if err != nil || len(named) == 0 {
+		return
+	}
+	x.review(named, complete)
+	if complete {
+		x.reviewed.Store(now)
+	}
+}
+
+// review dismisses the clients that are at a wrong node. Call it once all addresses of a response
+// are noted. complete says that the response lists all brokers, or all controllers.
+func (x *Cluster) review(named targets, complete bool) {
+	if len(named) == 0 {
+		return
+	}
+	x.displace(named, complete)
+	all := x.owners()
+	for c, d := range x.clients.Range {
+		if !d.(destination).isWrong(all) {
+			continue
+		}
+		if _, first := x.clients.LoadAndDelete(c); first {
+			c.(*Client).Dismiss()
+		}
+	}
+}
+
+// displace forgets the address of each node that has left it to another: a response names a later
+// arrival there, and not the node itself.
+//
+// An incomplete response proves that only for a node that has moved. One that appears there for the
+// first time, such as a coordinator, may share the address.
+func (x *Cluster) displace(named targets, complete bool) {
+	listeners := x.listeners.get()
+	present := owners{}
+	for at, a := range named {
+		present.add(at, a)
+	}
+	type use struct {
+		address
+		controller bool
+	}
+	latest := map[use]int64{} // arrival
+	for at, l := range listeners {
+		a := l.upstream.Load()
+		if a != nil && slices.Contains(present[a.normal()], at.owner()) && (complete || l.hasMoved.Load()) {
+			u := use{a.normal(), at.owner().controller}
+			latest[u] = max(latest[u], l.arrival.Load())
+		}
+	}
+	for at, l := range listeners {
+		a := l.upstream.Load()
+		if a == nil || slices.Contains(present[a.normal()], at.owner()) {
+			continue
+		}
+		if l.arrival.Load() < latest[use{a.normal(), at.owner().controller}] && l.upstream.CompareAndSwap(a, nil) {
+			x.options.Logger.Info("broker's address belongs to another node", "broker", at.node, "address", a.String())
+		}
+	}
+}

@@ -1,0 +1,192 @@
+package cluster
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+
+	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/api/describecluster"
+	"github.com/kafkawire/kafkawire/fastcodec/api/describequorum"
+	"github.com/kafkawire/kafkawire/fastcodec/api/findcoordinator"
+	"github.com/kafkawire/kafkawire/fastcodec/api/metadata"
+	"github.com/kafkawire/kafkawire/fastcodec/rewrite"
+)
+
+// A stage is a Cluster that learns only from the responses of a test. All addresses answer.
+type stage struct {
+	*Cluster
+	t         *testing.T
+	rewriter  *rewrite.Rewriter
+	dismissed []int32 // the nodes that those clients meant
+}
+
+// socket is a connection to a host. The name "localhost" stands for 127.0.0.1.
+type socket struct {
+	net.Conn
+	host string
+}
+
+func (s socket) LocalAddr() net.Addr { return nil }
+func (s socket) RemoteAddr() net.Addr {
+	return &net.TCPAddr{IP: net.ParseIP(strings.Replace(s.host, "localhost", "127.0.0.1", 1)), Port: 1}
+}
+
+func newStage(t *testing.T) *stage {
+	x, _ := start(t, Options{SASL: true, Controllers: PortRange{200, 209}})
+	x.options.DialFunc = func(_ context.Context, address string) (net.Conn, error) {
+		return socket{host: parseAddress(address).host}, nil
+	}
+	edits, err := x.Edits(rewrite.Edits{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	s := &stage{Cluster: x, t: t}
+	if s.rewriter, err = rewrite.Compile(edits); err != nil {
+		t.Fatal(err)
+	}
+	return s
+}
+
+// tell shows the Cluster a response. news is its kind, and then the hosts of the nodes 1, 2 and
+// so on, with "-" for a node that isn't named.
+func (s *stage) tell(news string) {
+	var (
+		all          = metadata.NewResponseData()
+		coordinators = findcoordinator.NewResponseData()
+		quorum       = describequorum.NewResponseData()
+		controllers  = describecluster.NewResponseData()
+	)
+	words := strings.Fields(news)
+	for i, word := range words[1:] {
+		if word == "-" {
+			continue
+		}
+		node, host := int32(i+1), []byte(word)
+		all.Brokers = append(all.Brokers, metadata.ResponseBrokerData{NodeID: node, Host: host, Port: 1})
+		coordinators.Coordinators = append(coordinators.Coordinators, findcoordinator.ResponseCoordinatorData{NodeID: node, Host: host, Port: 1})
+		listeners := []describequorum.ResponseListenerData{{Name: []byte("RAFT"), Host: host, Port: 1}}
+		quorum.Nodes = append(quorum.Nodes, describequorum.ResponseNodeData{NodeID: node, Listeners: listeners})
+		controllers.Brokers = append(controllers.Brokers, describecluster.ResponseBrokerData{BrokerID: node, Host: host, Port: 1})
+	}
+	controllers.EndpointType = 2
+	var err error
+	switch words[0] {
+	case "metadata":
+		err = s.respond(fastcodec.Metadata, 12, &all)
+	case "coordinators":
+		err = s.respond(fastcodec.FindCoordinator, 4, &coordinators)
+	case "quorum":
+		err = s.respond(fastcodec.DescribeQuorum, 2, &quorum)
+	case "controllers":
+		err = s.respond(fastcodec.DescribeCluster, 1, &controllers)
+	case "lookup":
+		body, _ := all.AppendTo(nil, 2)
+		err = s.Learn(body, 2)
+	}
+	if err != nil {
+		s.t.Fatal(news, err)
+	}
+}
+
+func (s *stage) respond(key fastcodec.APIKey, version int16, m fastcodec.Appender) error {
+	frame, err := fastcodec.AppendResponse(nil, &fastcodec.ResponseHeaderData{Key: key, Version: version}, m)
+	if err == nil {
+		_, _, err = s.Respond(s.rewriter, new(rewrite.Edits), nil, frame, &rewrite.Context{Key: key, Version: version})
+	}
+	return err
+}
+
+// connect connects a client to the port of a node, and returns the host that it reaches, or "".
+func (s *stage) connect(at nodeListener) string {
+	client := &Client{Listener: s.listeners.get()[at], Dismiss: func() { s.dismissed = append(s.dismissed, at.node) }}
+	conn, _, err := s.Connect(s.t.Context(), client, make([]byte, 8))
+	if err != nil {
+		return ""
+	}
+	return conn.(socket).host
+}
+
+func TestClientIsDismissedOnceItsAddressIsAnotherNodes(t *testing.T) {
+	// After the first response, each node gets a client.
+	for name, test := range map[string]struct{ news, dismissed string }{
+		"no change":                   {"metadata a b, metadata a b, lookup a b", "[]"},
+		"trade":                       {"metadata a b c, metadata b a c", "[1 2]"},
+		"trade in a lookup":           {"lookup a b c, lookup b a c", "[1 2]"},
+		"three rotate":                {"metadata a b c, metadata b c a", "[1 2 3]"},
+		"first away, then taken":      {"metadata a b, metadata c b, metadata c a", "[1]"},
+		"taken from one that left":    {"metadata a b, metadata - a", "[1]"},
+		"taken by a new node":         {"metadata a b, metadata a - b", "[2]"},
+		"taken by a new one, lookup":  {"metadata a b, lookup a - b", "[2]"},
+		"taken by a coordinator":      {"metadata a b, coordinators - a", "[1]"},
+		"new coordinator, then list":  {"metadata a b, coordinators - - b, metadata a - b", "[2]"},
+		"only absent":                 {"metadata a b, metadata a", "[]"},
+		"two listeners":               {"metadata a b, metadata c d, lookup a b, coordinators c, lookup c d", "[]"},
+		"two listeners, and a trade":  {"metadata a b, metadata d c, metadata b a", "[1 2]"},
+		"shared address":              {"metadata a a, metadata a a a, coordinators - a, lookup a a a a", "[]"},
+		"shared, with two listeners":  {"metadata a a, metadata b b, metadata a a, lookup b b", "[]"},
+		"coordinator with its own id": {"metadata a, coordinators - a, metadata a, coordinators - a, lookup a", "[]"},
+		"own address, other spelling": {"metadata a ::1, metadata A. 0:0:0:0:0:0:0:1", "[]"},
+		"trade, other spelling":       {"metadata a ::1, metadata 0:0:0:0:0:0:0:1 A.", "[1 2]"},
+		"name of another's IP":        {"metadata localhost b, metadata c 127.0.0.1", "[1]"},
+		"name of its own IP":          {"metadata localhost b, metadata 127.0.0.1 b", "[]"},
+		"controllers trade":           {"quorum a b c, quorum b a c", "[1 2]"},
+		"controllers, unnamed":        {"controllers a b, controllers b a", "[1 2]"},
+		"controllers, in both APIs":   {"quorum a b c, controllers b a c", "[1 2]"},
+		"controller takes a broker's": {"metadata a b, quorum a, metadata c b", "[1]"},
+		"both roles at one address":   {"quorum a b, metadata a b, quorum a b", "[]"},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			s, news := newStage(t), strings.Split(test.news, ", ")
+			s.tell(news[0])
+			for at := range s.listeners.get() {
+				s.connect(at)
+			}
+			for _, next := range news[1:] {
+				s.tell(next)
+			}
+			slices.Sort(s.dismissed)
+			if got := fmt.Sprint(s.dismissed); got != test.dismissed {
+				t.Errorf("%s: dismissed %s, want %s", name, got, test.dismissed)
+			}
+		})
+	}
+}
+
+func TestNewsDuringTheDialCounts(t *testing.T) {
+	for news, want := range map[string]int{"metadata b a": 1, "metadata - a": 1, "metadata c d": 0} {
+		synctest.Test(t, func(t *testing.T) {
+			s := newStage(t)
+			s.tell("metadata a b")
+			dial := s.options.DialFunc
+			s.options.DialFunc = func(ctx context.Context, address string) (net.Conn, error) {
+				s.tell(news)
+				return dial(ctx, address)
+			}
+			if host := s.connect(nodeListener{node: 1}); host != "a" || len(s.dismissed) != want {
+				t.Errorf("%s: reached %q, dismissed %d times", news, host, len(s.dismissed))
+			}
+		})
+	}
+}
+
+func TestPortOfANodeThatLeftDoesNotLeadToItsSuccessor(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newStage(t)
+		for _, step := range []struct{ brokers, controllers, want string }{
+			{"a b", "x y", "a x"},
+			{"- a", "- x", "seed "}, // a guest, and an error
+			{"a -", "x -", "a x"},
+		} {
+			s.tell("metadata " + step.brokers)
+			s.tell("quorum " + step.controllers)
+			if got := s.connect(nodeListener{node: 1}) + " " + s.connect(nodeListener{1, "RAFT"}); got != step.want {
+				t.Errorf("%+v: reached %q", step, got)
+			}
+		}
+	})
+}
