@@ -24,6 +24,54 @@ func (c *compiler) markVersions(root *node) {
 			n.touch()
 		}
 	}
+	for i := range root.tags {
+		if n := root.tags[i].node; n != nil && n.isFeature() {
+			n.fields[0].feature = true
+			n.touch()
+		}
+	}
+}
+
+// isFeature reports whether n begins with a name and two levels.
+func (n *node) isFeature() bool {
+	f := n.fields
+	return len(f) >= 3 && f[0].Schema.Type == schema.String && f[1].Schema.Type == schema.Int16 && f[2].Schema.Type == schema.Int16
+}
+
+// feature edits the supported or finalized feature at off of an ApiVersions response.
+//
+// Of the features of Kafka 4.4, only transaction.version changes what clients send.
+func (e *editor) feature(b []byte, off int) int {
+	start, end := message.Span(b, off, &compactText)
+	if start <= 0 || end+4 > len(b) {
+		return off // reading the fields reports the error
+	}
+	if string(b[start:end]) != "transaction.version" || !e.rewriter.edits.Versions.lowersTransactions() {
+		return off
+	}
+	for _, level := range [...]int{end, end + 2} {
+		if int16(binary.BigEndian.Uint16(b[level:])) > 1 {
+			e.setNumber(level, 2, 1)
+		}
+	}
+	return off
+}
+
+// lowersTransactions reports whether the offer lacks a version that level 2 of transaction.version
+// needs. At that level, producers leave it to these versions to add partitions and offsets to a
+// transaction (KIP-890). They don't check that the versions are offered.
+func (v *Versions) lowersTransactions() bool {
+	if !v.offersFrom(fastcodec.Produce, 12) || !v.offersFrom(fastcodec.EndTxn, 5) {
+		return true
+	}
+	// Without AddPartitionsToTxn, no transaction works at level 1. At level 2, those without offsets do.
+	return !v.offersFrom(fastcodec.TxnOffsetCommit, 5) && v.offersFrom(fastcodec.AddPartitionsToTxn, 0)
+}
+
+// offersFrom reports whether clients may be offered a version of a known API, or a later one.
+func (v *Versions) offersFrom(key fastcodec.APIKey, version int16) bool {
+	lowest, highest, ok := v.allowed(key)
+	return ok && max(lowest, version) <= highest && !slices.Contains(v.Hide, key)
 }
 
 // versions edits the element at off of an ApiVersions response: an API key, and the

@@ -150,6 +150,8 @@ func (e *editor) edit(b []byte, o *message.Op, off int) int {
 		e.ask(b, o.Edit.(*edit).endpoint)
 	case editVersions:
 		return e.versions(b, off)
+	case editFeature:
+		return e.feature(b, off)
 	}
 	return off
 }

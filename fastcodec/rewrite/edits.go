@@ -84,7 +84,9 @@ const (
 // without seeing each other's names.
 //
 // No prefix may begin with another one: "team1" would see and reach the names of "team10". End
-// each with a separator that no tenant's name contains, as in "team1.".
+// each with a separator that no tenant's name contains, as in "team1.". Treat "." and "_" as the
+// same character: Kafka refuses to create the topic "a_b.c" if "a.b.c" exists, so the tenant "a"
+// could block and detect the topics of the tenant "a_b".
 //
 // Regular expressions get the prefix too, unless Response is replaced.
 func Prefix(prefix string) Names {
@@ -149,6 +151,7 @@ type Records struct {
 //
 // In a response, [records.Edit.Drop] leaves a record out. After [records.Edit.Refuse], the
 // partition has the batches before that of the record, or the error code if there are none.
+// A batch with the right checksum whose records can't be read is refused with CORRUPT_MESSAGE.
 // In a request, Refuse makes an error that wraps the code; package proxy answers the partition
 // with it and forwards the others. There, Drop refuses with INVALID_RECORD, since producers count
 // their records.
@@ -163,7 +166,11 @@ type Topic struct {
 }
 
 // Versions edits the responses to ApiVersions, from which clients learn what they can
-// send. Versions of features aren't edited.
+// send.
+//
+// Level 2 of the feature transaction.version needs Produce v12, EndTxn v5 and TxnOffsetCommit v5, or
+// later versions. If Range or Hide rules out one of them, the feature is shown as at most 1, so that
+// producers use AddPartitionsToTxn instead. Other features aren't edited.
 type Versions struct {
 	// Clamp alone lets current clients bypass edits that go by a topic's name: those need
 	// NamesOnly. Clamp restricts the versions of each known API to those that this module can

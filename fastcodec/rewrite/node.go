@@ -38,6 +38,7 @@ type field struct {
 
 	endpoint *endpointEdit // to ask for before the field is read
 	versions bool          // the API key in an ApiVersions response
+	feature  bool          // the name of a feature in that response
 }
 
 // slot is an index in editor.offsets.

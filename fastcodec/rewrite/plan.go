@@ -27,11 +27,12 @@ type plan struct {
 }
 
 // The operations that an editor handles, in addition to those of package message. The
-// first four don't step over the field.
+// first five don't step over the field.
 const (
 	noteOffset   = message.EditCodes + iota // notes the offset of a field on which others depend
 	lookAhead                               // notes the offsets of later fields
 	editVersions                            // an API in an ApiVersions response
+	editFeature                             // a feature in that response
 	askEndpoint                             // gets the new address for editHost and editPort
 
 	editName
@@ -176,6 +177,9 @@ func (b *builder) before(n *node, i int) {
 	}
 	if f.versions {
 		b.resize(message.Op{Code: editVersions})
+	}
+	if f.feature {
+		b.resize(message.Op{Code: editFeature})
 	}
 }
 
