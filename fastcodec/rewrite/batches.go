@@ -119,7 +119,7 @@ func firstGap(batch records.Batch) (i int) {
 }
 
 // fetched edits the batches src[start:end] of a partition in a response. It leaves out all from the
-// first one on that is incomplete, is refused or exceeds the budget.
+// first one on that is incomplete, is refused, can't be read or exceeds the budget.
 func (e *editor) fetched(r *recordsEdit, start, end int, f mapFunc) error {
 	it := records.Batches(e.src[start:end:end])
 	for it.Next() {
@@ -132,6 +132,9 @@ func (e *editor) fetched(r *recordsEdit, start, end int, f mapFunc) error {
 		e.copyTo(off)
 		if err != errNextFetch {
 			code := e.partitionCode(err)
+			if code == 0 {
+				code = e.unreadableCode(it.Batch())
+			}
 			if code == 0 {
 				return err
 			}
@@ -207,6 +210,28 @@ func (e *editor) partitionCode(err error) fastcodec.ErrorCode {
 		w.NoCode = true
 	}
 	return refused.Code
+}
+
+// unreadableCode returns CORRUPT_MESSAGE if a fetched batch has the right checksum, and records that
+// can't be read. Otherwise it returns 0. A producer can store such a batch, since Kafka ignores some
+// faults, and it must not cost each consumer the other partitions of the response.
+//
+// It reads the batch again, since the error of an edit function can wrap the same errors.
+func (e *editor) unreadableCode(batch records.Batch) fastcodec.ErrorCode {
+	if batch.CheckCRC() != nil {
+		return 0
+	}
+	r := records.Reader{MaxDecompressed: e.mapper.MaxDecompressed, Budget: e.mapper.MaxDecompressed}
+	defer r.Release()
+	for r.OpenBatch(batch); r.Next(); {
+	}
+	if r.Err() == nil {
+		return 0
+	}
+	if w := working.WatcherOf(e.rewriter.workSignal); w != nil {
+		w.Unreadable(r.Err())
+	}
+	return fastcodec.CodeCorruptMessage
 }
 
 // refusedPartitions are those that were left out of a request.

@@ -9,6 +9,8 @@ type Watcher struct {
 	NoCode  bool         // set if it refuses them with UNKNOWN_SERVER_ERROR, which stands in for code 0
 	// Resized is called if their size in a request changes.
 	Resized func(partition int32, from, to int)
+	// Unreadable is called if a response leaves out a batch because its records can't be read.
+	Unreadable func(err error)
 }
 
 // Signal is embedded in a Rewriter.
