@@ -24,7 +24,7 @@ type Exchange struct {
 	// Request and Response are the sizes of the frames that were received, in bytes with
 	// their size prefix. Response is 0 for Produce requests with acks 0.
 	Request, Response int
-	// Latency is the time from the request to the response.
+	// Latency is the time from the request to the response. It means nothing if Response is 0.
 	Latency time.Duration
 	// Edited says that the request or the response was changed, and Answered that the
 	// response was made by the proxy or its Handler.

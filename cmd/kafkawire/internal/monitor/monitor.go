@@ -103,6 +103,9 @@ func (m *Monitor) observe(x proxy.Exchange) {
 		a.answered.Inc()
 		return // the latency would say nothing about a broker
 	}
+	if x.Response == 0 {
+		return // a request with acks 0 has no response, and so no latency
+	}
 	a.latency.Update(x.Latency.Seconds())
 	m.broker(x.Broker).Update(x.Latency.Seconds())
 }
