@@ -4,6 +4,7 @@ package proxy
 
 import (
 	"slices"
+	"strconv"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/partial"
@@ -19,6 +20,9 @@ import (
 // A request that only lists, such as Metadata for all topics, is forwarded without asking. Other
 // Names that aren't [layout.MatchExact] come without Text, so that a pattern can't be taken for a
 // name. Whoever allows one of those allows all names.
+//
+// Kafka reads "01" and "+1" as the node id 1. For a broker's name that isn't a plain number, check
+// is asked twice, and must allow both: [layout.MatchAll], and the number that Kafka would read.
 //
 // All connections call check at once. Frames in which it allows all names cost no allocation.
 func Authorize(check func(s *Session, key fastcodec.APIKey, name layout.Name) fastcodec.ErrorCode) *Handler {
@@ -67,7 +71,21 @@ type authorizer struct {
 func (a *authorizer) code(s *Session, key fastcodec.APIKey, n layout.Name) fastcodec.ErrorCode {
 	if n.Match != layout.MatchExact {
 		n.Text = nil
+	} else if n.Entity == layout.EntityBroker && !isPlainNumber(n.Text) {
+		return a.otherSpelling(s, key, n)
 	}
+	return a.check(s, key, n)
+}
+
+// otherSpelling decides on a broker's name that isn't a plain number. Edits of node ids leave such
+// a name as it is, so it can reach a broker that the client knows by any other id.
+func (a *authorizer) otherSpelling(s *Session, key fastcodec.APIKey, n layout.Name) fastcodec.ErrorCode {
+	id, isNumber := parseJavaInt(n.Text)
+	n.Match, n.Text = layout.MatchAll, nil
+	if code := a.check(s, key, n); code != 0 || !isNumber {
+		return code
+	}
+	n.Match, n.Text = layout.MatchExact, strconv.AppendInt(nil, id, 10)
 	return a.check(s, key, n)
 }
 
