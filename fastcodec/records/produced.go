@@ -23,10 +23,12 @@ var errProduced = errors.New("not allowed in Produce")
 //
 // It doesn't check what depends on the topic or on other requests: sizes, missing keys, the range
 // of timestamps, and the state of producers. It refuses everything
-// that a Reader can't read, although Kafka overlooks some of it: see docs/records.md.
+// that a Reader can't read, although Kafka overlooks some of it: see the [manual].
 //
 // Like a broker, it ignores an incomplete batch at the end, so store the batches that [Batches]
 // finds and not the field. Before version 3, these may be any number of messages of magic 0 or 1.
+//
+// [manual]: https://github.com/kafkawire/kafkawire/blob/main/docs/records.md#checking-produced-records
 func (r *Reader) OpenProduced(field []byte, version int16) error {
 	strict := r.Strict
 	r.Strict = true

@@ -19,7 +19,8 @@ type Reader struct {
 	Budget int
 	// Strict refuses compressed data that this package can read and Kafka can't, with
 	// [ErrCompressed]. docs/records.md lists those forms. Brokers and policies set it, so
-	// that they accept nothing that would stop a Java consumer.
+	// that they accept nothing that would stop a Java consumer. It speaks for Kafka and its
+	// Java client only: other clients can fail on a batch that it accepts.
 	Strict bool
 
 	data []byte // what records are read from: the batch, or its decompressed records
@@ -234,8 +235,15 @@ func (r *Reader) begin() bool {
 		return r.fail(-1, atCount, ErrRecordCount, "#", int64(count))
 	}
 	r.pos = BatchHeaderSize
-	// An empty batch may have a codec and no compressed data.
-	if codec != None && (count > 0 || len(r.data) > r.pos) && !r.decompress(codec, r.data[r.pos:], r.pos, int(count)) {
+	switch {
+	case codec == None:
+	case count > 0 || len(r.data) > r.pos:
+		if !r.decompress(codec, r.data[r.pos:], r.pos, int(count)) {
+			return false
+		}
+	case r.Strict && codec != Zstd: // Kafka's other decoders need a header, even for no records
+		r.fail(-1, r.pos, ErrCompressed, "")
+		r.err.Cause = errNoData
 		return false
 	}
 	r.record.baseOffset = batch.BaseOffset()

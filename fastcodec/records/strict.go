@@ -8,6 +8,7 @@ import (
 // The decoders of this package read more than Kafka's. These are the causes for which a Strict
 // Reader refuses such data.
 var (
+	errNoData        = errors.New("a batch without records names a codec and has no compressed data, which Kafka's consumer can't read")
 	errS2            = errors.New("snappy: block uses the S2 extension, which Kafka can't read")
 	errXerialVersion = errors.New("snappy: xerial header after the first has a version below 1, which Kafka refuses")
 	errLZ4Frames     = errors.New("lz4: data after the first frame, which Kafka doesn't read")
