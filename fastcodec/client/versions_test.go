@@ -9,6 +9,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/api/deletetopics"
 	"github.com/kafkawire/kafkawire/fastcodec/api/fetch"
 	"github.com/kafkawire/kafkawire/fastcodec/api/findcoordinator"
+	"github.com/kafkawire/kafkawire/fastcodec/api/initproducerid"
 	"github.com/kafkawire/kafkawire/fastcodec/api/leaderandisr"
 	"github.com/kafkawire/kafkawire/fastcodec/api/listconfigresources"
 	"github.com/kafkawire/kafkawire/fastcodec/api/listtransactions"
@@ -58,6 +59,8 @@ func TestChosenVersionCarriesTheRequest(t *testing.T) {
 		{"Metadata by id, old broker", &metadata.RequestData{Topics: []metadata.RequestTopicData{{TopicID: id}}}, 9, choose, 0, lost},
 		{"removed field", find("group"), 6, choose, 3, ""},
 		{"added field, old broker", &findcoordinator.RequestData{KeyType: 1}, 0, choose, 0, "KeyType"},
+		{"latest version is unstable", &initproducerid.RequestData{}, 6, choose, 5, ""},
+		{"field of the unstable version", &initproducerid.RequestData{Enable2Pc: true}, 6, choose, 6, ""},
 		{"own type", wrapped{produces(named)}, 13, choose, 0, "use DoVersion"},
 		{"own type, given", wrapped{produces(named)}, 13, 12, 12, ""},
 		{"a response", &produce.ResponseData{}, 13, choose, 0, "is not a request"},
