@@ -65,13 +65,13 @@ func (l *Lister) frame(o origin, where string, f *capture.Frame) error {
 		}
 		return nil
 	}
-	produced := l.Reader.Strict && p.Key == fastcodec.Produce
+	produced := l.Strict && p.Key == fastcodec.Produce
 	finder := &recordsFinder{names: &l.names, empty: produced}
 	finder.found = func(topic string, partition int, n *layout.Node) {
 		o.api, o.topic, o.partition, o.internal = fmt.Sprintf("%s %s", p.Key, f.Kind()), topic, partition, layout.InternalTopic(topic)
 		where, at := fmt.Sprintf("%s: %s, topic %s, partition %d", where, f.Title(), topic, partition), len(f.Data)-len(p.Body)+n.Offset+n.LengthSize
 		reported := l.reported
-		l.field(o, where, content{data: n.Content, at: at, inBatch: layout.BeginsInBatch(n.Name, n.Content)})
+		l.field(o, where, content{data: n.Content, at: at, inBatch: layout.BeginsInBatch(n.Name, n.Content), produced: produced})
 		if produced && l.reported == reported { // or the reason has been reported
 			position, err := l.checkProduced(n.Content, p.BodyLayout.Version(), finder.transactional)
 			l.fault(&o, where, at+position, err)
