@@ -52,10 +52,15 @@ func (e *env) read(name string, use func(*input.Input) error) error {
 		return err
 	}
 	defer f.Close()
+	return e.readFrom(shownName(name), f, use)
+}
+
+// shownName returns what messages call a file.
+func shownName(name string) string {
 	if name == "-" {
-		name = "stdin"
+		return "stdin"
 	}
-	return e.readFrom(name, f, use)
+	return name
 }
 
 func (e *env) readFrom(name string, r io.Reader, use func(*input.Input) error) error {

@@ -23,7 +23,7 @@ import (
 
 var talkCommand = command{
 	name:     "talk",
-	synopsis: "[FLAGS] FILE",
+	synopsis: "[FLAGS] FILE...",
 	short:    "show the requests in a packet capture, and why clients fail",
 	help: `FILE is a packet capture (pcap or pcapng), or JSON lines in the form of testdata/captures. It can
 be gzip'd; "-" is standard input. To find out why a client fails, capture packets on its host or
@@ -31,6 +31,11 @@ the broker's while it does:
 
   tcpdump -i any -w kafka.pcap tcp port 9092
   kafkawire talk -errors kafka.pcap
+
+Several files, such as those of tcpdump -C or -G, are read as one capture, in the order of their
+first packets:
+
+  kafkawire talk -errors kafka.pcap*
 
 Or read the packets as they come. Ctrl-C then stops the capture and prints the totals:
 
@@ -43,9 +48,10 @@ A line is printed for each request when its response arrives:
 It shows when the request was sent, in seconds since the start of the capture, the number of the
 connection, the client id, the API and its version, the sizes of request and response, and the
 time between them. The topics follow, or the errors with the partitions that they are about:
-"events-0" is partition 0 of topic "events". "!" marks requests with errors or broken frames, and
-connections that failed, with the reason if the capture tells it. Normal steps, such as joining a
-group, aren't marked. Nor is a topic or coordinator that is ready at a retry within 5 s.
+"events-0" is partition 0 of topic "events". "!" marks requests with errors, broken frames or
+an overdue response, and connections that failed, with the reason if the capture tells it. Normal
+steps, such as joining a group, aren't marked. Nor is a topic or coordinator that is ready at a
+retry within 5 s. "throttled for" says how long a quota makes the client pause.
 
 The totals come last: what each client sends, the latencies per API, what the errors mean, and why
 connections failed. A broker can hold a Fetch until there are new records, for as long as the
@@ -56,7 +62,7 @@ explain shows the fields of requests and responses:
   kafkawire explain -key Produce -response kafka.pcap
 
 With -json, each request is an object, and so is each connection when it ends. The last object has
-the totals. Sizes are in bytes, latencies in ms.
+the totals. Sizes are in bytes, latencies and throttle times in ms.
 
 Connections that are encrypted by TLS can't be read, but a failed handshake is named. Give -port
 for TLS at other ports than 9092 and 9093. Tunnels and IP fragments are unpacked; the last lines
@@ -116,10 +122,13 @@ func (t *talker) setPorts(text string) error {
 }
 
 func (t *talker) run(e *env, args []string) error {
-	if len(args) != 1 {
-		return misused("want one FILE, or - for standard input")
+	if len(args) == 0 {
+		return misused("want one FILE or more, or - for standard input")
 	}
-	if args[0] == "-" {
+	if i := slices.Index(args, "-"); i >= 0 {
+		if slices.Contains(args[i+1:], "-") {
+			return misused("want - only once")
+		}
 		e.in = flushingReader{e.in, e.out, &t.talk}
 		// Ctrl-C ends tcpdump, too. The first one doesn't end this command: it prints what
 		// tcpdump still had, and the totals.
@@ -132,7 +141,13 @@ func (t *talker) run(e *env, args []string) error {
 	}
 	t.e, t.shown = e, map[int]bool{}
 	t.talk.Exchanged, t.talk.Ended = t.exchanged, t.ended
-	err := e.read(args[0], t.read)
+	var err error
+	if len(args) == 1 {
+		err = e.read(args[0], t.read)
+	} else {
+		err = t.readFiles(args)
+	}
+	t.talk.Close()
 	e.bar.clear()
 	if err != nil && t.talk.Start.IsZero() {
 		return err
@@ -149,12 +164,12 @@ func (t *talker) run(e *env, args []string) error {
 func (t *talker) read(in *input.Input) error {
 	if packets := in.Packets(); packets != nil {
 		t.dated = true
-		return input.At(in.Name, t.talk.ReadPackets(packets))
+		return input.At(in.Name, t.talk.AddPackets(packets))
 	}
 	if in.Format != input.JSON {
-		return fmt.Errorf("%s: neither a pcap or pcapng nor JSON lines; \"kafkawire explain\" shows frames without connections", in.Name)
+		return errNoCapture(in)
 	}
-	defer t.talk.Close()
+	t.talk.NextFile()
 	return in.Each(func(f *capture.Frame, err error) error {
 		if f.Line != nil && !f.Is(capture.Recorded) {
 			return errors.New("want a line of a capture")
@@ -162,11 +177,20 @@ func (t *talker) read(in *input.Input) error {
 		if err != nil {
 			return err
 		}
-		if conn, seconds := f.Line.Int("conn"), jsonline.Get[float64](f.Line.Object, "t"); f.Line.Err == nil {
-			t.talk.Frame(conn, f.Response, time.UnixMicro(int64(seconds*1e6)), f.Data)
+		if conn, at := f.Line.Int("conn"), timeOf(f); f.Line.Err == nil {
+			t.talk.Frame(conn, f.Response, at, f.Data)
 		}
 		return f.Line.Err
 	})
+}
+
+func errNoCapture(in *input.Input) error {
+	return fmt.Errorf("%s: neither a pcap or pcapng nor JSON lines; \"kafkawire explain\" shows frames without connections", in.Name)
+}
+
+// timeOf returns the time of a capture line.
+func timeOf(f *capture.Frame) time.Time {
+	return time.UnixMicro(int64(jsonline.Get[float64](f.Line.Object, "t") * 1e6))
 }
 
 // flushingReader writes all output before it waits for more input.

@@ -27,7 +27,8 @@ type talkRequest struct {
 	Version     int16       `json:"version"`
 	Request     int         `json:"request"` // bytes
 	Response    int         `json:"response"`
-	Latency     float64     `json:"latency"` // in ms
+	Latency     float64     `json:"latency"`            // in ms
+	Throttle    float64     `json:"throttle,omitempty"` // in ms
 	Missing     string      `json:"missing,omitempty"`
 	Topics      []string    `json:"topics,omitempty"`
 	Group       string      `json:"group,omitempty"`
@@ -79,12 +80,16 @@ func (t *talker) lineOf(at time.Time, c *talk.Conn) talkLine {
 func (t *talker) requestOf(x *talk.Exchange) *talkRequest {
 	r := &talkRequest{talkLine: t.lineOf(x.At, x.Conn), API: apiOf(x), Version: x.Version, Request: x.Request, Response: x.Response,
 		Latency: float64(x.Latency.Microseconds()) / 1e3, Missing: x.Answer.String(), Topics: x.Topics.Names(), Group: x.Group, Transaction: x.Transaction,
-		Fault: x.Fault, Remark: x.Remark}
-	for _, e := range x.Errors {
-		r.Errors = append(r.Errors, talkError{e.Code.String(), e.Count, e.Places, e.Text})
-	}
+		Throttle: float64(x.Throttle.Milliseconds()), Errors: talkErrors(x.Errors), Steps: talkErrors(x.Retried), Fault: x.Fault, Remark: x.Remark}
 	if x.Normal {
 		r.Errors, r.Steps = nil, r.Errors
 	}
 	return r
+}
+
+func talkErrors(errors []talk.Error) (all []talkError) {
+	for _, e := range errors {
+		all = append(all, talkError{e.Code.String(), e.Count, e.Places, e.Text})
+	}
+	return all
 }

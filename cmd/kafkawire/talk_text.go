@@ -5,6 +5,7 @@ package main
 import (
 	"bytes"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -47,10 +48,16 @@ func (t *talker) printExchange(x *talk.Exchange) {
 			b = append(append(b, "  "...), text...)
 		}
 	}
+	if x.Throttle > 0 {
+		b = appendLatency(append(b, "  throttled for "...), x.Throttle)
+	}
 	placed := false
 	for i := range x.Errors {
 		b = appendError(append(b, "  "...), &x.Errors[i])
 		placed = placed || len(x.Errors[i].Places) > 0
+	}
+	for i := range x.Retried {
+		b = append(appendError(append(b, "  ("...), &x.Retried[i]), ", until a retry)"...)
 	}
 	if !placed && x.Topics.Count > 0 {
 		b = appendNames(append(b, "  "...), x.Topics.Names(), x.Topics.Count)
@@ -225,6 +232,12 @@ func (t *talker) printTotals(r *talk.Report, notes []string) {
 		apis.add(a.API, strconv.Itoa(a.Count), strconv.Itoa(a.Errors), latency(a.P50), latency(a.P99), latency(a.Max))
 	}
 	t.printTable(apis, len(r.APIs))
+	throttled := slices.DeleteFunc(slices.Clone(r.Clients), func(c talk.ClientTotal) bool { return c.Throttled == 0 })
+	throttles := newTable("client", "throttled responses>", "longest throttle time>")
+	for _, c := range throttled[:min(len(throttled), maxShown)] {
+		throttles.add(printable(c.Client), strconv.Itoa(c.Throttled), latency(c.LongestThrottle))
+	}
+	t.printTable(throttles, len(throttled))
 	codes := newTable("error", "API", "responses>", "meaning")
 	for _, e := range r.Errors[:min(len(r.Errors), maxShown)] {
 		codes.add(e.Code, e.API, strconv.Itoa(e.Count), e.Meaning)

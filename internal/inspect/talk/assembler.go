@@ -209,7 +209,13 @@ func (a *assembler) New(flow, _ gopacket.Flow, tcp *layers.TCP, _ reassembly.Ass
 	if fromBroker {
 		e.client, e.broker = e.broker, e.client
 	}
-	if len(a.t.Ports) > 0 && !a.t.isBroker(e.broker.Port()) || !tcp.SYN && slices.Contains(a.ended[:], e) {
+	if len(a.t.Ports) > 0 && !a.t.isBroker(e.broker.Port()) {
+		return nil
+	}
+	if !tcp.SYN && slices.Contains(a.ended[:], e) {
+		if a.t.Start.Sub(a.captured.at) > maxJitter {
+			a.t.Stats.WentBack = true
+		}
 		return nil
 	}
 	if a.conns >= maxConns {

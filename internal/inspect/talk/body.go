@@ -1,6 +1,7 @@
 package talk
 
 import (
+	"encoding/binary"
 	"slices"
 	"strconv"
 	"strings"
@@ -8,6 +9,7 @@ import (
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/api/fetch"
+	"github.com/kafkawire/kafkawire/fastcodec/api/findcoordinator"
 	"github.com/kafkawire/kafkawire/fastcodec/api/produce"
 	"github.com/kafkawire/kafkawire/fastcodec/layout"
 )
@@ -36,6 +38,13 @@ type body struct {
 	errors             []Error
 	trailing           int           // bytes after the last field
 	wait               time.Duration // of Fetch: how long the broker may wait for records
+	timeout            time.Duration // of a request that has one
+	throttle           time.Duration // of a response
+	keyType            int8          // of FindCoordinator
+
+	keyed        bool // outcomes are wanted
+	outcomes     []outcome
+	timeoutField string
 
 	produce  produce.Request
 	produced produce.Response
@@ -58,33 +67,93 @@ type place struct {
 // element is a struct in an array that is being read. The place of an error in it is named after
 // its topic, another string, its partition, or its first number.
 type element struct {
-	name, topic []byte
-	id          fastcodec.UUID
-	number      int64
-	numbered    bool
-	places      int // that were there before
+	name, topic      []byte
+	id               fastcodec.UUID
+	number           int64
+	numbered         bool
+	places, outcomes int    // that were there before
+	key, owner       uint64 // see outcome
 }
 
 // read reads a body, up to the first error. Its last bytes can be missing.
 func (b *body) read(key fastcodec.APIKey, response bool, version int16, data []byte, missing int) {
-	b.topics, b.group, b.transaction, b.trailing, b.wait = Topics{}, "", "", 0, 0
-	b.errors, b.places, b.elements, b.beside = b.errors[:0], b.places[:0], append(b.elements[:0], element{}), 0
+	b.reset()
+	b.throttle = 0
 	if missing == 0 && b.skim(key, response, version, data) {
 		return
 	}
 	m, err := layout.For(key, response, version)
-	if err != nil || response && isUneventful(m, data) {
+	if err != nil {
 		return
 	}
+	if response {
+		if b.throttle = throttleOf(m, data); isUneventful(m, data) {
+			return
+		}
+	} else {
+		b.timeoutField = marksOf(key).timeout
+		if key == fastcodec.FindCoordinator {
+			b.readLookup(version, data)
+		}
+	}
+	b.walk(m, data, missing)
+}
+
+// readOutcomes reads a whole response again, and also collects its outcomes.
+func (b *body) readOutcomes(key fastcodec.APIKey, version int16, data []byte) {
+	b.reset()
+	if m, err := layout.For(key, true, version); err == nil {
+		b.keyed = true
+		b.walk(m, data, 0)
+	}
+}
+
+func (b *body) reset() {
+	b.topics, b.group, b.transaction, b.trailing, b.keyType = Topics{}, "", "", 0, 0
+	b.wait, b.timeout, b.timeoutField = 0, 0, ""
+	b.keyed, b.outcomes = false, b.outcomes[:0]
+	b.errors, b.places, b.elements, b.beside = b.errors[:0], b.places[:0], append(b.elements[:0], element{}), 0
+}
+
+// walk reads a body field by field.
+func (b *body) walk(m *layout.Message, data []byte, missing int) {
 	if missing > 0 {
 		_, _, _ = m.WalkCut(data, len(data)+missing, b)
 	} else if end, err := m.Walk(data, b); err == nil {
 		b.trailing = len(data) - end
 	}
 	for _, p := range b.places {
-		e := &b.errors[p.error]
-		e.Places = append(e.Places, strings.TrimPrefix(p.text, "-"))
+		if e := &b.errors[p.error]; len(e.Places) < maxPlaces {
+			e.Places = append(e.Places, strings.TrimPrefix(p.text, "-"))
+		}
 	}
+}
+
+// readLookup reads the type of the keys in a FindCoordinator request, and the key itself in the
+// versions whose response doesn't repeat it. Other responses name their keys, or have only one.
+func (b *body) readLookup(version int16, data []byte) {
+	var m findcoordinator.Request
+	if m.Parse(data, version) != nil {
+		return
+	}
+	if b.keyType = int8(m.KeyType()); m.KeyType() == fastcodec.CoordinatorTransaction {
+		b.transaction = b.name(m.Key())
+	} else {
+		b.group = b.name(m.Key())
+	}
+}
+
+// throttleOf returns the throttle time in a response, whose last bytes can be missing.
+func throttleOf(m *layout.Message, data []byte) time.Duration {
+	if !m.Has(layout.EntityThrottleTime) {
+		return 0
+	}
+	for ms, err := range m.Find(data, layout.EntityThrottleTime) {
+		if err == nil {
+			return millis(int32(binary.BigEndian.Uint32(ms)))
+		}
+	}
+	return 0
 }
 
 // isUneventful reports whether a response has no error code, topic id or trailing byte. Its line
@@ -125,6 +194,7 @@ func (b *body) skim(key fastcodec.APIKey, response bool, version int16, data []b
 				return false
 			}
 		}
+		b.throttle = millis(m.ThrottleTimeMs())
 	case key == fastcodec.Fetch && !response:
 		m := &b.fetch
 		if m.Parse(data, version) != nil || len(m.Trailing()) > 0 {
@@ -151,6 +221,7 @@ func (b *body) skim(key fastcodec.APIKey, response bool, version int16, data []b
 				}
 			}
 		}
+		b.throttle = millis(m.ThrottleTimeMs())
 	default:
 		return false
 	}
@@ -162,7 +233,7 @@ func (b *body) name(name []byte) string { return clip(b.names.Name(name, fastcod
 
 func (b *body) Open(n *layout.Node) {
 	if n.Kind == layout.Struct && n.Index >= 0 {
-		b.elements = append(b.elements, element{places: len(b.places)})
+		b.elements = append(b.elements, element{places: len(b.places), outcomes: len(b.outcomes)})
 	}
 }
 
@@ -178,6 +249,12 @@ func (b *body) Close(n *layout.Node) {
 	if e.topic != nil || !e.id.IsZero() {
 		b.names.Learn(e.topic, e.id)
 		b.topics.add(b.names, e.topic, e.id)
+	}
+	for i := e.outcomes; i < len(b.outcomes); i++ {
+		o := &b.outcomes[i]
+		if o.key = mix(o.key, e.key); e.owner != 0 {
+			o.owner = mix(o.owner, e.owner)
+		}
 	}
 	if len(b.places) == e.places {
 		return
@@ -206,11 +283,13 @@ func (b *body) Leaf(n *layout.Node) {
 		return
 	}
 	alone := n.Index >= 0 || len(b.elements) == 1 // the value doesn't name an element
-	switch entity := n.Entity(); {
+	entity := n.Entity()
+	if b.keyed && !alone {
+		e.identify(n, entity)
+	}
+	switch {
 	case entity == layout.EntityErrorCode:
-		if n.Value != 0 {
-			b.fail(fastcodec.ErrorCode(n.Value), n.Depth)
-		}
+		b.code(fastcodec.ErrorCode(n.Value), n.Depth)
 	case entity == layout.EntityErrorMessage:
 		if b.beside == n.Depth+1 {
 			b.errors[b.last].Text, b.beside = clip(n.Content, maxText), 0
@@ -231,6 +310,8 @@ func (b *body) Leaf(n *layout.Node) {
 		b.transaction = b.name(n.Content)
 	case entity == layout.EntityMaxWait:
 		b.wait = time.Duration(n.Value) * time.Millisecond
+	case n.Depth == 0 && n.Kind == layout.Int32 && n.Name == b.timeoutField:
+		b.timeout = millis(n.Value)
 	case entity == layout.EntityPartition && n.Index < 0, (n.Kind == layout.Int32 || n.Kind == layout.Int64) && !e.numbered:
 		e.number, e.numbered = n.Value, true
 	case n.Kind == layout.String && e.name == nil && entity != layout.EntitySecret:
@@ -238,8 +319,24 @@ func (b *body) Leaf(n *layout.Node) {
 	}
 }
 
-// fail counts an error code at a depth.
-func (b *body) fail(code fastcodec.ErrorCode, depth int) {
+// code takes an error code at a depth.
+func (b *body) code(code fastcodec.ErrorCode, depth int) {
+	keep, places := b.keyed && len(b.outcomes) < maxOutcomes, len(b.places)
+	if code != 0 {
+		b.fail(code, depth, keep && places < maxAwaited)
+	}
+	if keep {
+		o := outcome{code: code, place: -1}
+		if len(b.places) > places {
+			o.place = int32(places)
+		}
+		b.outcomes = append(b.outcomes, o)
+	}
+}
+
+// fail counts an error code at a depth. If placed is set, it names the place even if the code has
+// enough of them.
+func (b *body) fail(code fastcodec.ErrorCode, depth int, placed bool) {
 	at := slices.IndexFunc(b.errors, func(e Error) bool { return e.Code == code })
 	if at < 0 {
 		if len(b.errors) == maxErrors {
@@ -249,7 +346,7 @@ func (b *body) fail(code fastcodec.ErrorCode, depth int) {
 		b.errors = append(b.errors, Error{Code: code})
 	}
 	e := &b.errors[at]
-	if e.Count++; e.Count <= maxPlaces && len(b.elements) > 1 {
+	if e.Count++; (placed || e.Count <= maxPlaces) && len(b.elements) > 1 {
 		b.places = append(b.places, place{error: at})
 	}
 	b.last, b.beside = at, 0

@@ -34,7 +34,10 @@ type conn struct {
 	held    int        // bytes, until requests and responses are complete and paired
 	pending []Exchange // requests that wait for their responses, from first on
 	first   int
+	part    int // index of the part with its last packet
+	entered int // and with the packet before that
 	clues
+	pace
 }
 
 // side is what the client or the broker has sent. Offsets count as [tap.Message.Offset] does.
@@ -85,7 +88,7 @@ var (
 
 const (
 	// pendingSize is about how many bytes a request takes until its response arrives.
-	pendingSize = 320
+	pendingSize = 440
 	// maxArrivals is how many segments of one side are remembered, in arrivalSize bytes each.
 	maxArrivals = 2 << 10
 	arrivalSize = 40
@@ -95,8 +98,11 @@ const (
 func (t *Talk) newConn(e endpoints, whole bool) *conn {
 	c := &conn{Conn: Conn{Client: e.client, Broker: e.broker}, t: t, route: t.routeOf(e.client, e.broker), clues: clues{whole: whole}}
 	c.tap.MaxFrame, c.tap.Broken = maxFrame, true
+	c.part = len(t.parts) - 1
 	if whole {
 		c.tap.Begin()
+	} else {
+		c.gapAt = t.resumed
 	}
 	return c
 }
@@ -107,6 +113,7 @@ func (c *conn) saw(side int, closes bool, at time.Time) {
 		c.First = at
 	}
 	c.Last = at
+	c.enterPart()
 	if closes && !c.closed {
 		c.closed, c.closer, c.closedAt = true, side, at
 		c.sides[1-side].atClose = c.sides[1-side].offset
@@ -179,6 +186,7 @@ func (c *conn) lose(side, n int) {
 		c.tap.LostFromBroker(n)
 	}
 	c.feed(side, nil) // shows the frame that the gap has cut
+	c.gapAt = c.Last
 }
 
 // lossless reports whether all that one side has sent was captured and read. Only packets can tell.

@@ -168,7 +168,7 @@ func (c *conn) why() (text string, failed bool) {
 	}
 	switch {
 	case !c.closed:
-		return "", false
+		return c.stillOpen()
 	case c.oneSided():
 		return "closed; the capture has only one direction, and doesn't tell by whom", false
 	case c.badResponse != "" && (c.closer == fromClient || c.sides[fromBroker].shownEnd > c.sides[fromBroker].offset):
@@ -185,9 +185,6 @@ func (c *conn) why() (text string, failed bool) {
 // patience is the shortest wait after which a client is said to have given up.
 const patience = time.Second
 
-// usualRebalance is how long a healthy broker can hold the requests of a group that is forming.
-const usualRebalance = 10 * time.Second
-
 // whyNotAccepted is why for a connection that was never opened.
 func (c *conn) whyNotAccepted() (text string, failed bool) {
 	misled := c.misled()
@@ -196,7 +193,7 @@ func (c *conn) whyNotAccepted() (text string, failed bool) {
 		return "refused" + misled, true
 	case c.closed && c.closer == fromBroker:
 		return "refused: no broker listens at this port", true
-	case c.closed || c.t.End.Sub(c.First) < patience:
+	case c.closed || c.t.observedUntil(c.part).Sub(c.First) < patience:
 		return "", false // the answer may still arrive
 	case misled != "":
 		return "no answer" + misled, true
@@ -249,11 +246,13 @@ func (c *conn) closedByClient() (text string, failed bool) {
 	case x == nil && c.disagreed && !c.admitted && c.lossless(fromBroker):
 		return "closed by the client after UNSUPPORTED_VERSION for ApiVersions, without trying an older version", true
 	case x == nil:
+	case c.throttledAtClose(x) && c.closedAt.Sub(x.At) > x.Wait+patience: // it can't even send its whole request
+		return c.gaveUp(x), true
 	case x.unfinished:
 		return fmt.Sprintf("closed by the client in the middle of a %v request", x.Key), true
-	case (x.Key == fastcodec.JoinGroup || x.Key == fastcodec.SyncGroup) && c.closedAt.Sub(x.At) < usualRebalance:
+	case isRebalance(x.Key) && c.closedAt.Sub(x.At) < usualRebalance:
 	case c.closedAt.Sub(x.At) > x.Wait+patience:
-		return fmt.Sprintf("the client gave up after %v without a response to %v", c.closedAt.Sub(x.At).Round(time.Second), x.Key), true
+		return c.gaveUp(x), true
 	}
 	return "closed by the client", false
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/api/apiversions"
+	"github.com/kafkawire/kafkawire/fastcodec/layout"
 	"github.com/kafkawire/kafkawire/fastcodec/tap"
 )
 
@@ -24,21 +25,30 @@ type Exchange struct {
 	Latency           time.Duration // without a response, how long the client has waited
 	// Wait is how long the client allows the broker to wait for records, in Fetch and ShareFetch.
 	// Brokers answer in order, so the requests after one of these can have a Wait, too.
-	Wait   time.Duration
-	Topics Topics
+	Wait time.Duration
+	// Throttle is the time for which the response tells the client to pause, because of a quota.
+	Throttle time.Duration
+	Topics   Topics
 	// Group and Transaction are the ids that the request has, or "".
 	Group, Transaction string
 	Errors             []Error
 	Answer             Answer
 	// Normal says that Errors are normal steps of the protocol.
 	Normal bool
-	// Fault says what is wrong with a frame. Remark says what else couldn't be read.
+	// Retried has the codes of the keys for which a retry has succeeded, if Errors has those of others.
+	Retried []Error
+	// Fault says what is wrong with a frame, or that the response is overdue. Remark says what else couldn't be read.
 	Fault, Remark string
 
-	correlation int32
-	received    int64 // bytes of the broker that the client had when it sent the request
-	malformed   bool  // the request is
-	unfinished  bool  // the connection was closed within the request
+	correlation     int32
+	received        int64 // bytes of the broker that the client had when it sent the request
+	malformed       bool  // the request is
+	unfinished      bool  // the connection was closed within the request
+	overdue         bool
+	keyed           bool // Talk.body has the outcomes of the response
+	keyType         int8 // of the request's keys, if it says whether they are groups or something else
+	hold            hold
+	gapAt, oneWayAt time.Time // those of the connection's pace, when the request was sent
 }
 
 // Failed reports whether the exchange has an error code or a fault.
@@ -109,7 +119,8 @@ func (c *conn) read(m *tap.Message) *body {
 func (c *conn) request(m *tap.Message) {
 	b, sent := c.read(m), c.sides[fromClient].show(m)
 	x := Exchange{Conn: &c.Conn, At: sent.at, Key: m.Key, Version: m.Version, Request: m.Size, Wait: b.wait,
-		Topics: b.topics, Group: b.group, Transaction: b.transaction, correlation: m.CorrelationID, received: sent.received}
+		Topics: b.topics, Group: b.group, Transaction: b.transaction, correlation: m.CorrelationID, received: sent.received,
+		keyType: b.keyType, hold: c.holdOf(m, b), gapAt: c.gapAt, oneWayAt: c.oneWayAt}
 	switch {
 	case m.Err == io.ErrUnexpectedEOF:
 		x.unfinished = c.cut(&x, m, fromClient)
@@ -126,7 +137,7 @@ func (c *conn) request(m *tap.Message) {
 	c.route.worked = c.route.worked || !isBootstrap(m.Key)
 	if acks, ok := fastcodec.PeekProduceAcks(m.Payload); ok && acks == 0 {
 		x.Answer = OneWay
-		c.lastOneWay, c.oneWay = x, &c.lastOneWay
+		c.lastOneWay, c.oneWay, c.oneWayAt = x, &c.lastOneWay, x.At
 		c.report(&x)
 		return
 	}
@@ -198,12 +209,17 @@ func (c *conn) asked(m *tap.Message) Exchange {
 // response reports a request whose response has arrived.
 func (c *conn) response(m *tap.Message) {
 	x := c.asked(m)
-	x.Response, x.Latency = m.Size, max(0, c.sides[fromBroker].show(m).at.Sub(x.At))
+	arrived := c.sides[fromBroker].show(m).at
+	x.Response, x.Latency = m.Size, max(0, arrived.Sub(x.At))
 	c.badResponse = ""
 	switch _, malformed := m.Err.(*fastcodec.Error); {
 	case m.Err == nil:
 		b := c.read(m)
-		x.Errors = b.errors
+		x.Errors, x.Throttle = b.errors, b.throttle
+		if c.t.needsKeys(&x) {
+			b.readOutcomes(m.Key, m.Version, m.Body)
+			x.Errors, x.keyed = b.errors, true
+		}
 		if (m.Key == fastcodec.Fetch || m.Key == fastcodec.ShareFetch) && b.topics.Count > 0 {
 			x.Topics = b.topics // the requests of a session don't repeat them
 		}
@@ -212,6 +228,9 @@ func (c *conn) response(m *tap.Message) {
 		}
 		c.learn(m, &x)
 	case m.Err == io.ErrUnexpectedEOF:
+		if of, err := layout.For(m.Key, true, m.Version); err == nil {
+			x.Throttle = throttleOf(of, m.Body)
+		}
 		if before := x.Fault; !c.cut(&x, m, fromBroker) {
 			x.Answer = NotSeen
 			c.t.Stats.Unparsed++
@@ -227,6 +246,12 @@ func (c *conn) response(m *tap.Message) {
 	}
 	if c.closed && c.closer == fromClient && m.Offset >= c.sides[fromBroker].atClose {
 		c.badResponse, c.unanswered = "", cmp.Or(c.unanswered, new(x)) // it came too late for the client
+	} else {
+		c.lastAsked, c.ready, c.throttle = x.At, arrived.Add(x.Throttle), x.Throttle
+	}
+	if s := &c.t.Stats; x.Throttle > 0 {
+		s.Throttled++
+		s.LongestThrottle = max(s.LongestThrottle, x.Throttle)
 	}
 	c.route.largest = max(c.route.largest, x.Request)
 	c.answered = true
@@ -247,9 +272,10 @@ func (c *conn) noResponse(m *tap.Message) {
 	case !c.ending || unread && !c.atBoundary(fromBroker):
 		x.Answer = NotSeen
 	default:
-		x.Answer, x.Latency = None, c.Last.Sub(x.At)
-		if !c.closed {
-			x.Answer = Waiting
+		if c.closed {
+			x.Answer, x.Latency = None, c.Last.Sub(x.At)
+		} else {
+			c.waiting(&x)
 		}
 		c.unanswered = cmp.Or(c.unanswered, new(x))
 	}
@@ -259,6 +285,7 @@ func (c *conn) noResponse(m *tap.Message) {
 // unmatched reports a response without a request.
 func (c *conn) unmatched(m *tap.Message) {
 	x := Exchange{Conn: &c.Conn, At: c.sides[fromBroker].show(m).at, Key: fastcodec.NoAPI, Response: m.Size}
+	c.ready = later(c.ready, x.At)
 	if c.lossless(fromClient) && c.sides[fromClient].seen {
 		x.Fault = fmt.Sprintf("a response with correlation id %d, which no request waits for", m.CorrelationID)
 	} else {

@@ -6,10 +6,13 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 )
 
 // Incomplete reports whether requests or responses are missing in what Message got.
-func (t *Talk) Incomplete() bool { return t.Stats.Unread+t.Stats.Crowded+t.Stats.Unseen > 0 }
+func (t *Talk) Incomplete() bool {
+	return t.Stats.Unread+t.Stats.Crowded+t.Stats.Unseen > 0 || t.Stats.WentBack
+}
 
 // maxNotes is the number of notes of one kind.
 const maxNotes = 10
@@ -27,6 +30,13 @@ func (t *Talk) Notes() []string {
 	if s.FirstUnknown != "" {
 		notes = append(notes, s.unknownBodies())
 	}
+	if s.WentBack {
+		notes = append(notes, "the time goes back within the capture, so requests and errors may be missing above; "+
+			"give rotated files to talk as separate arguments, and merge overlapping ones with mergecap")
+	}
+	note(s.Throttled, "response", "brokers throttled clients in ", fmt.Sprintf(", for up to %v; see the quotas of their users and client ids", s.LongestThrottle))
+	note(s.Undecided, "connection", "the capture doesn't tell whether the response is overdue on ",
+		fmt.Sprintf("; the longest wait is %v, for %v", s.LongestUndecided.Round(time.Second), s.UndecidedKey))
 	note(s.Unparsed, "response", "the capture lacks the request or the end of ", ", so errors may be missing above")
 	var kinds []string
 	ignored := 0

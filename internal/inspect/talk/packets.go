@@ -61,34 +61,63 @@ type packet struct {
 // ReadPackets reads a pcap or pcapng to its end, and ends the connections in it. If the file is
 // damaged, it reports all that precedes the damage before it returns the error.
 func (t *Talk) ReadPackets(r *bufio.Reader) error {
+	defer t.Close()
+	return t.AddPackets(r)
+}
+
+// AddPackets is like ReadPackets, but leaves the connections open for the next file. Call Close
+// after the last one.
+func (t *Talk) AddPackets(r *bufio.Reader) error {
 	r = bufio.NewReaderSize(r, 128<<10)
 	next, err := openPackets(r)
 	if err != nil {
 		return fileError(err)
 	}
-	t.begin()
-	a, d := newAssembler(t), newDecoder(t.Stats.Ignored)
+	if t.packets == nil {
+		t.begin()
+		t.packets, t.decoder = newAssembler(t), newDecoder(t.Stats.Ignored)
+	}
+	a, d := t.packets, t.decoder
+	t.newFile, d.knownLink = true, false
 	var p packet
+	empty := true
 	for err == nil {
 		if err = next(&p); err == nil {
+			empty = false
 			t.date(&p)
 			if d.decode(&p) {
 				a.add(d.flow, &d.tcp, d.cut, p.at)
 			}
 		} else if err == io.EOF && r.Buffered() > 0 { // files joined by cat
+			t.newFile = true
 			next, err = openPackets(r)
 		}
 	}
-	d.dropFragments()
-	a.end()
-	t.Flush()
 	switch {
 	case err != io.EOF:
 		return fileError(err)
-	case !d.knownLink && !t.Start.IsZero():
+	case !d.knownLink && !empty:
 		return fmt.Errorf("packets of link type %d (%v), want Ethernet, IP, loopback or Linux cooked", p.link, p.link)
 	}
 	return nil
+}
+
+// FirstTime returns the time of the first packet in a pcap or pcapng. It is zero if the file has
+// no packet that can be read, or the packet has no time.
+func FirstTime(r *bufio.Reader) time.Time {
+	for {
+		next, err := openPackets(r)
+		if err != nil {
+			return time.Time{}
+		}
+		var p packet
+		if err = next(&p); err == nil {
+			return p.at
+		}
+		if err != io.EOF || r.Buffered() == 0 {
+			return time.Time{}
+		}
+	}
 }
 
 // date notes the time of a packet. One without a time gets that of the preceding packet.

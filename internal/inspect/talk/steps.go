@@ -31,8 +31,17 @@ func isNotYet(key fastcodec.APIKey, code fastcodec.ErrorCode) bool {
 	switch code {
 	case fastcodec.CodeUnknownTopicOrPartition, fastcodec.CodeLeaderNotAvailable:
 		return key == fastcodec.Metadata
+	case fastcodec.CodeUnstableOffsetCommit:
+		return true
+	}
+	return isOfCoordinator(code)
+}
+
+// isOfCoordinator reports whether a code says that a coordinator isn't ready for a request.
+func isOfCoordinator(code fastcodec.ErrorCode) bool {
+	switch code {
 	case fastcodec.CodeCoordinatorNotAvailable, fastcodec.CodeCoordinatorLoadInProgress, fastcodec.CodeNotCoordinator,
-		fastcodec.CodeConcurrentTransactions, fastcodec.CodeUnstableOffsetCommit:
+		fastcodec.CodeConcurrentTransactions:
 		return true
 	}
 	return false
@@ -48,23 +57,13 @@ const (
 	maxDelayed   = 20_000
 )
 
-// attempt is what a request and its retries have in common.
-type attempt struct {
-	client                       netip.Addr
-	clientID, group, transaction string
-	key                          fastcodec.APIKey
-	topics                       Topics
-}
-
-func (x *Exchange) attempt() attempt {
-	return attempt{x.Conn.Client.Addr(), x.Conn.ClientID, x.Group, x.Transaction, x.Key, x.Topics}
-}
-
 // delayed is a report that waits for the outcome of a retry, or follows one that does.
 type delayed struct {
 	conn     Conn      // as it was
 	exchange Exchange  // without a Conn if the report is that conn has ended
-	deadline time.Time // for the retry; zero if none is awaited
+	deadline time.Time // for a retry
+	failures []failure // of exchange, that a retry can make normal
+	open     int       // of those, the ones for which none has yet
 	fallback *route    // if ::1 has refused conn; clients of "localhost" then try 127.0.0.1
 	blamed   *route    // if conn's failure is put down to an advertised address
 }
@@ -74,25 +73,19 @@ func (t *Talk) exchanged(x *Exchange) {
 	if t.Exchanged == nil {
 		return
 	}
-	succeeded := x.all(isStep)
-	x.Normal = succeeded && len(x.Errors) > 0
-	if len(t.retries) > 0 && succeeded && x.Answer == Answered && x.Fault == "" {
-		for _, d := range t.retries[x.attempt()] {
-			d.exchange.Normal, d.deadline = true, time.Time{}
-		}
-		delete(t.retries, x.attempt())
+	x.Normal = len(x.Errors) > 0 && x.all(isStep)
+	if x.keyed {
+		t.succeed(x, &t.body)
 	}
-	waits := !succeeded && x.all(isNotYet)
-	if !waits && len(t.delayed) == 0 {
+	if (!x.keyed || len(x.Errors) == 0) && len(t.delayed) == 0 {
 		t.reported = *x // so that x isn't allocated
 		t.Exchanged(&t.reported)
 		return
 	}
-	d := &delayed{conn: *x.Conn, exchange: *x}
+	d := &delayed{conn: *x.Conn, exchange: *x, deadline: t.End.Add(maxRetryTime)}
 	d.exchange.Conn, d.exchange.Errors = &d.conn, slices.Clone(x.Errors)
-	if waits {
-		d.deadline = t.End.Add(maxRetryTime)
-		t.retries[x.attempt()] = append(t.retries[x.attempt()], d)
+	if x.keyed {
+		t.await(d, &t.body)
 	}
 	t.delayed = append(t.delayed, d)
 	t.release(false)
@@ -125,7 +118,7 @@ func (t *Talk) release(all bool) {
 	for len(t.delayed) > 0 {
 		d := t.delayed[0]
 		switch {
-		case d.deadline.IsZero():
+		case d.open == 0 && d.fallback == nil && d.blamed == nil:
 		case d.fallback != nil && d.fallback.ipv4:
 			d.conn.Ending, d.conn.Failed = "refused: the broker listens at 127.0.0.1 only", false
 		case d.blamed != nil && d.blamed.reached:
@@ -133,11 +126,9 @@ func (t *Talk) release(all bool) {
 			d.conn.Ending = failure + ": the address accepts a later connection"
 		case !all && len(t.delayed) < maxDelayed && !t.End.After(d.deadline):
 			return
-		case d.exchange.Conn != nil:
-			a := d.exchange.attempt()
-			if t.retries[a] = t.retries[a][1:]; len(t.retries[a]) == 0 {
-				delete(t.retries, a)
-			}
+		}
+		if len(d.failures) > 0 {
+			t.settle(d)
 		}
 		t.delayed[0], t.delayed = nil, t.delayed[1:]
 		if d.exchange.Conn != nil {

@@ -26,8 +26,9 @@ type half struct {
 	next     uint32 // sequence number of the next byte
 	acked    uint32 // the receiver has all bytes before this one
 	given    uint32 // the Conn knows of all bytes before this one
+	start    uint32 // the first sequence number that is known
 	fin      uint32 // sequence number of the FIN
-	begun    bool   // acked and given are set
+	begun    bool   // acked, given and start are set
 	finished bool   // fin is set
 	waits    bool   // later segments wait for a missing one
 	waitEnd  uint32 // sequence number after the last of those
@@ -39,7 +40,7 @@ type half struct {
 // begin notes the first sequence number that is known.
 func (h *half) begin(seq uint32) {
 	if !h.begun {
-		h.begun, h.acked, h.given = true, seq, seq
+		h.begun, h.acked, h.given, h.start = true, seq, seq, seq
 	}
 }
 
@@ -104,6 +105,7 @@ func (s *stream) offsetOf(seq uint32, dir reassembly.TCPFlowDirection) int64 {
 func (s *stream) note(tcp *layers.TCP, dir reassembly.TCPFlowDirection) {
 	c := s.c
 	c.sides[s.side(dir)].seen = true
+	c.t.twoWay = c.t.twoWay || dir != s.fromClient
 	if tcp.RST {
 		return
 	}
@@ -146,6 +148,9 @@ func (s *stream) Accept(tcp *layers.TCP, _ gopacket.CaptureInfo, dir reassembly.
 	s.note(tcp, dir)
 	if len(tcp.Payload) == 0 && !tcp.SYN && !tcp.FIN && !tcp.RST {
 		return false
+	}
+	if len(tcp.Payload) > 0 && int32(tcp.Seq-h.next) < 0 && c.First.Sub(a.captured.at) > maxJitter && int32(tcp.Seq-h.start) < 0 {
+		c.t.Stats.WentBack = true // the Assembler takes these bytes for repeated ones
 	}
 	c.saw(side, tcp.RST || tcp.FIN, a.captured.at)
 	if tcp.RST {
@@ -222,6 +227,7 @@ func (s *stream) lose(side, n int) {
 	if c := s.c; c.sides[side].seen && (c.whole || c.sides[side].offset > 0) {
 		c.t.Stats.Gaps++
 		c.t.Stats.Lost += n
+		c.missPart()
 	}
 	s.c.lose(side, n)
 }

@@ -37,7 +37,14 @@ type Talk struct {
 
 	reported Exchange
 	delayed  []*delayed
-	retries  map[attempt][]*delayed // those with a deadline, oldest first
+	retries  map[attempt]map[uint64][]*failure // by their keys, oldest first
+	awaited  int                               // failures in delayed
+	parts    []part
+	newFile  bool       // the next packet or frame is the first of a file
+	resumed  time.Time  // when the capture began, or last went on after what may be a pause
+	twoWay   bool       // the capture has something that a broker has sent
+	packets  *assembler // of AddPackets
+	decoder  *decoder
 	routes   map[routeID]*route
 	adverts  map[routeID]*advert
 	logins   map[netip.AddrPort]bool // brokers that have accepted a SASL handshake
@@ -52,18 +59,27 @@ type Talk struct {
 
 // Stats counts what a capture lacks, and what wasn't read.
 type Stats struct {
-	Gaps, Lost int // gaps in connections, and the bytes that are missing there
-	Reordered  int // packets that came after later ones
-	Repeated   int // packets that came twice, at least in part
-	Cut        int // packets of which the capture has only the beginning
-	Skipped    int // bytes that exceeded maxHeld
-	Unread     int // bytes of clients and brokers that are missing, or in nothing that could be read
-	Missing    int // of those, the missing ones
-	Unseen     int // requests whose response isn't in the capture
-	Unparsed   int // responses whose request or end isn't in the capture
-	OneSided   int // connections of which the capture has one direction
-	Untimed    int // packets without a time
-	Crowded    int // connections that exceeded maxConns, or frames in them
+	Gaps, Lost int  // gaps in connections, and the bytes that are missing there
+	Reordered  int  // packets that came after later ones
+	Repeated   int  // packets that came twice, at least in part
+	Cut        int  // packets of which the capture has only the beginning
+	Skipped    int  // bytes that exceeded maxHeld
+	Unread     int  // bytes of clients and brokers that are missing, or in nothing that could be read
+	Missing    int  // of those, the missing ones
+	Unseen     int  // requests whose response isn't in the capture
+	Unparsed   int  // responses whose request or end isn't in the capture
+	OneSided   int  // connections of which the capture has one direction
+	Untimed    int  // packets without a time
+	Crowded    int  // connections that exceeded maxConns, or frames in them
+	WentBack   bool // the time goes back, as in files that were joined in the wrong order
+	// Throttled counts the responses with a throttle time.
+	Throttled       int
+	LongestThrottle time.Duration
+	// Undecided counts the connections that end with an unusually long wait, for which a healthy
+	// broker can have a reason. UndecidedKey is the API of the longest wait.
+	Undecided        int
+	LongestUndecided time.Duration
+	UndecidedKey     fastcodec.APIKey
 	// UnknownRequests and UnknownResponses count the bodies of an unknown API or version.
 	// FirstUnknown is the API and version of the first one.
 	UnknownRequests, UnknownResponses int
@@ -95,6 +111,11 @@ const (
 // Frame reads a request or response of the connection with the number id. Call Close after the
 // last one.
 func (t *Talk) Frame(id int, response bool, at time.Time, frame []byte) {
+	// Each recording counts its connections and its seconds from 0.
+	if t.goesBack(at) || t.newFile && len(t.parts) > 0 && at.Before(t.parts[len(t.parts)-1].end) {
+		t.Close()
+	}
+	t.see(at)
 	c := t.frames[id]
 	if c == nil {
 		t.begin()
@@ -111,9 +132,8 @@ func (t *Talk) Frame(id int, response bool, at time.Time, frame []byte) {
 	}
 	side := fromClient
 	if response {
-		side = fromBroker
+		side, t.twoWay = fromBroker, true
 	}
-	t.see(at)
 	c.saw(side, false, at)
 	c.take(side, frame, arrival{at: at, received: c.sides[1-side].offset})
 }
@@ -125,7 +145,7 @@ func (t *Talk) begin() {
 	}
 	t.body.names = &t.names
 	t.served, t.brokers, t.Stats.Others = map[netip.AddrPort]*served{}, map[uint16]bool{}, map[uint16]*Other{}
-	t.retries, t.routes, t.adverts = map[attempt][]*delayed{}, map[routeID]*route{}, map[routeID]*advert{}
+	t.retries, t.routes, t.adverts = map[attempt]map[uint64][]*failure{}, map[routeID]*route{}, map[routeID]*advert{}
 	t.logins, t.Stats.Ignored = map[netip.AddrPort]bool{}, map[string]int{}
 	if len(t.Ports) == 0 {
 		t.brokers[defaultPort] = true
@@ -144,22 +164,19 @@ const defaultPort = 9092
 // usualTLSPort is where they listen for TLS by convention.
 const usualTLSPort = 9093
 
-// Close ends the connections of Frame.
+// NextFile notes that the next call of Frame has the first frame of a file.
+func (t *Talk) NextFile() { t.newFile = true }
+
+// Close ends the connections of Frame and AddPackets.
 func (t *Talk) Close() {
+	if t.packets != nil {
+		t.decoder.dropFragments()
+		t.packets.end()
+		t.packets, t.decoder = nil, nil
+	}
 	for _, id := range slices.Sorted(maps.Keys(t.frames)) {
 		t.frames[id].end()
 	}
 	t.frames = nil
 	t.Flush()
-}
-
-// see notes the time of a packet or frame.
-func (t *Talk) see(at time.Time) {
-	if t.Start.IsZero() {
-		t.Start = at
-	}
-	if at.After(t.End) {
-		t.End = at
-		t.release(false)
-	}
 }

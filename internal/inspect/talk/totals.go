@@ -58,9 +58,12 @@ type ClientTotal struct {
 	Software    string         `json:"software,omitempty"` // of the last one
 	Connections int            `json:"connections"`
 	Failed      int            `json:"failed"` // connections that have ended because of an error
-	Errors      int            `json:"errors"` // requests with an error code or a broken frame
+	Errors      int            `json:"errors"` // requests with an error code, a broken frame or an overdue response
 	Count       int            `json:"count"`  // requests
 	Requests    []RequestTotal `json:"requests"`
+	// Throttled counts the responses with a throttle time. LongestThrottle is in ms.
+	Throttled       int     `json:"throttled,omitempty"`
+	LongestThrottle float64 `json:"longestThrottle,omitempty"`
 }
 
 // RequestTotal counts the requests of a client to an API at a version.
@@ -121,10 +124,14 @@ func (t *Totals) Add(x *Exchange) {
 		return
 	}
 	c.Count++
+	if x.Throttle > 0 {
+		c.Throttled++
+		c.LongestThrottle = max(c.LongestThrottle, ms(x.Throttle))
+	}
 	*row(t, c.sent, request{x.Key, x.Version}, request{key: fastcodec.NoAPI})++
 	a := row(t, t.apis, x.Key, fastcodec.NoAPI)
 	a.Count++
-	if x.Answer == Answered && x.Request > 0 {
+	if x.Answer == Answered && x.Request > 0 || x.overdue {
 		a.add(x.Latency)
 	}
 	if x.Failed() {

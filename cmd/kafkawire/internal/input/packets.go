@@ -55,6 +55,8 @@ func (in *Input) packets(do Handler) error {
 		return stopped
 	case err != nil:
 		return err
+	case t.Stats.WentBack:
+		return errors.New(`the time goes back within the capture, so requests and responses may be missing; join files in the order of their times, as mergecap does`)
 	case seen == 0:
 		return errors.New(`no requests or responses found; "kafkawire talk" says more`)
 	case in.frame == 0:

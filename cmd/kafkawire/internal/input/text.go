@@ -109,8 +109,13 @@ func pcapOf(pieces []identify.Piece) []byte {
 		}
 	}
 	put(magic, version, 0, 0, snapLength, rawIP)
-	for _, p := range pieces {
-		put(uint32(p.Time/time.Second), uint32(p.Time%time.Second/time.Microsecond), uint32(len(p.Data)), uint32(len(p.Data)))
+	const day = 24 * time.Hour
+	var days time.Duration // tcpdump prints the time of day by default
+	for i, p := range pieces {
+		if i > 0 && pieces[i-1].Time < day && pieces[i-1].Time-p.Time > day/2 {
+			days += day
+		}
+		put(uint32((days+p.Time)/time.Second), uint32(p.Time%time.Second/time.Microsecond), uint32(len(p.Data)), uint32(len(p.Data)))
 		file = append(file, p.Data...)
 	}
 	return file

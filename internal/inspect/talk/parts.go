@@ -1,0 +1,93 @@
+// The files of which a capture consists, and whether their times fit together.
+
+package talk
+
+import "time"
+
+// part is a stretch of a capture during which tcpdump was surely running: a file, up to a jump in
+// its times.
+type part struct {
+	first, end time.Time
+	// continued says that something shows that it follows the preceding part without a pause, and
+	// paused that something shows the opposite.
+	continued, paused bool
+}
+
+const (
+	// maxParts is how many parts are told apart. The last one takes the rest.
+	maxParts = 4 << 10
+	// maxQuiet is the longest time without any packet that isn't taken for a pause of the capture.
+	// Brokers close idle connections then.
+	maxQuiet = 10 * time.Minute
+	// maxJitter is how much the times of one connection's packets can be out of order, because a
+	// network card has several queues.
+	maxJitter = 10 * time.Millisecond
+)
+
+// see notes the time of a packet or frame.
+func (t *Talk) see(at time.Time) {
+	if len(t.parts) == 0 {
+		t.Start, t.resumed, t.newFile = at, at, false
+		t.parts = append(t.parts, part{first: at, end: at})
+	}
+	p := &t.parts[len(t.parts)-1]
+	if step := at.Sub(p.end); t.newFile || step < -maxWait || step > maxQuiet {
+		t.beginPart(at, step)
+	} else if step > 0 {
+		p.end = at
+	}
+	if at.After(t.End) {
+		t.End = at
+		t.release(false)
+	}
+}
+
+// goesBack reports whether the time of the next packet or frame is too early for a mere reordering.
+func (t *Talk) goesBack(at time.Time) bool {
+	if len(t.parts) == 0 {
+		return false
+	}
+	p := &t.parts[len(t.parts)-1]
+	return p.end.Sub(at) > maxWait || t.newFile && at.Before(p.first)
+}
+
+// beginPart begins a part with a packet that comes step after the end of the preceding part.
+func (t *Talk) beginPart(at time.Time, step time.Duration) {
+	p := part{first: at, end: at, paused: t.goesBack(at)}
+	if p.paused {
+		t.Stats.WentBack = true
+	}
+	if p.continued = !p.paused && step.Abs() <= patience; !p.continued {
+		t.resumed = at
+	}
+	if len(t.parts) == maxParts {
+		t.parts, p.paused = t.parts[:maxParts-1], true
+	}
+	t.parts, t.newFile = append(t.parts, p), false
+}
+
+// enterPart notes that a connection has a packet in the current part.
+func (c *conn) enterPart() {
+	c.entered = c.part
+	for c.part < len(c.t.parts)-1 {
+		c.part++
+		c.t.parts[c.part].continued = true
+	}
+}
+
+// missPart notes a gap in a connection. If the connection's last packet is its first in a part, the
+// capture has paused before that part.
+func (c *conn) missPart() {
+	for i := c.entered + 1; i <= c.part; i++ {
+		c.t.parts[i].paused = true
+	}
+}
+
+// observedUntil returns up to when the capture would have shown the packets of a connection whose
+// last one is in the part with the index i.
+func (t *Talk) observedUntil(i int) time.Time {
+	for i+1 < len(t.parts) && t.parts[i+1].continued && !t.parts[i+1].paused {
+		i++
+	}
+	return t.parts[i].end
+}
