@@ -166,8 +166,9 @@ func (x *Cluster) Learn(body []byte, version int16) error {
 			x.find(at, b.Host(), b.Port())
 		}
 	}
-	defer x.review(named, true)
-	return x.add(maps.Clone(named))
+	err := x.add(maps.Clone(named))
+	x.review(named.owners(), true)
+	return err
 }
 
 func (x *Cluster) askControllers(c *kafka.Conn) error {

@@ -28,8 +28,22 @@ func (at nodeListener) owner() owner { return owner{at.node, at.controller != ""
 // owners has the nodes at each address, by the address's normal form.
 type owners map[address][]owner
 
-func (all owners) add(at nodeListener, a *address) {
-	all[a.normal()] = append(all[a.normal()], at.owner())
+func (all owners) add(o owner, a *address) { all[a.normal()] = append(all[a.normal()], o) }
+
+func (all owners) has(o owner, a *address) bool { return slices.Contains(all[a.normal()], o) }
+
+// onlyOthers reports whether an address belongs to some nodes, but not to o.
+func (all owners) onlyOthers(o owner, a *address) bool {
+	return len(all[a.normal()]) > 0 && !all.has(o, a)
+}
+
+// owners returns the nodes by their addresses, none of which may be nil.
+func (named targets) owners() owners {
+	all := owners{}
+	for at, a := range named {
+		all.add(at.owner(), a)
+	}
+	return all
 }
 
 // owners returns the nodes at all known addresses.
@@ -37,7 +51,7 @@ func (x *Cluster) owners() owners {
 	all := owners{}
 	for at, l := range x.listeners.get() {
 		if a := l.upstream.Load(); a != nil {
-			all.add(at, a)
+			all.add(at.owner(), a)
 		}
 	}
 	return all
@@ -60,11 +74,8 @@ func newDestination(meant nodeListener, dialed *address, conn net.Conn) destinat
 
 // isWrong reports whether the connection leads to an address that only other nodes have.
 func (d destination) isWrong(all owners) bool {
-	found := all[d.dialed.normal()]
-	if len(found) == 0 && d.peer != nil {
-		found = all[d.peer.normal()]
-	}
-	return len(found) > 0 && !slices.Contains(found, d.meant.owner())
+	o := d.meant.owner()
+	return !all.has(o, d.dialed) && (all.onlyOthers(o, d.dialed) || d.peer != nil && all.onlyOthers(o, d.peer))
 }
 
 // follow keeps the destination of a client for review, until ctx ends.
@@ -82,7 +93,7 @@ func (x *Cluster) reviewResponse(frame []byte, ctx *rewrite.Context, before int6
 	complete := ctx.Key == fastcodec.Metadata || ctx.Key == fastcodec.DescribeCluster
 	now := x.arrivals.Load()
 	if complete {
-		before = x.reviewed.Load()
+		before = min(before, x.reviewed.Load())
 	}
 	if now == before {
 		return
@@ -91,7 +102,7 @@ func (x *Cluster) reviewResponse(frame []byte, ctx *rewrite.Context, before int6
 	if err != nil || len(named) == 0 {
 		return
 	}
-	x.review(named, complete)
+	x.review(named.owners(), complete)
 	if complete {
 		x.reviewed.Store(now)
 	}
@@ -99,7 +110,7 @@ func (x *Cluster) reviewResponse(frame []byte, ctx *rewrite.Context, before int6
 
 // review dismisses the clients that are at a wrong node. Call it once all addresses of a response
 // are noted. complete says that the response lists all brokers, or all controllers.
-func (x *Cluster) review(named targets, complete bool) {
+func (x *Cluster) review(named owners, complete bool) {
 	if len(named) == 0 {
 		return
 	}
@@ -120,12 +131,8 @@ func (x *Cluster) review(named targets, complete bool) {
 //
 // An incomplete response proves that only for a node that has moved. One that appears there for the
 // first time, such as a coordinator, may share the address.
-func (x *Cluster) displace(named targets, complete bool) {
+func (x *Cluster) displace(named owners, complete bool) {
 	listeners := x.listeners.get()
-	present := owners{}
-	for at, a := range named {
-		present.add(at, a)
-	}
 	type use struct {
 		address
 		controller bool
@@ -133,18 +140,34 @@ func (x *Cluster) displace(named targets, complete bool) {
 	latest := map[use]int64{} // arrival
 	for at, l := range listeners {
 		a := l.upstream.Load()
-		if a != nil && slices.Contains(present[a.normal()], at.owner()) && (complete || l.hasMoved.Load()) {
+		if a != nil && named.has(at.owner(), a) && (complete || l.hasMoved.Load()) {
 			u := use{a.normal(), at.owner().controller}
 			latest[u] = max(latest[u], l.arrival.Load())
 		}
 	}
 	for at, l := range listeners {
 		a := l.upstream.Load()
-		if a == nil || slices.Contains(present[a.normal()], at.owner()) {
+		if a == nil || named.has(at.owner(), a) {
 			continue
 		}
 		if l.arrival.Load() < latest[use{a.normal(), at.owner().controller}] && l.upstream.CompareAndSwap(a, nil) {
-			x.options.Logger.Info("broker's address belongs to another node", "broker", at.node, "address", a.String())
+			x.options.Logger.Info("address belongs to another node", "broker", at.node, "address", a.String())
 		}
 	}
+}
+
+// inherited returns the listener to use for a controller's listener whose name is new: one of the same
+// controller that has lost its address to another node, or else at. The options and DescribeCluster
+// don't name listeners, so after a move neither name nor address shows which port clients know.
+func (x *Cluster) inherited(at nodeListener, named owners) nodeListener {
+	listeners := x.listeners.get()
+	if listeners[at] != nil {
+		return at
+	}
+	for known, l := range listeners {
+		if a := l.upstream.Load(); known.owner() == at.owner() && (a == nil || named.onlyOthers(at.owner(), a)) {
+			return known
+		}
+	}
+	return at
 }

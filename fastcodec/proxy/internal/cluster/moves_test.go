@@ -36,8 +36,9 @@ func (s socket) RemoteAddr() net.Addr {
 	return &net.TCPAddr{IP: net.ParseIP(strings.Replace(s.host, "localhost", "127.0.0.1", 1)), Port: 1}
 }
 
-func newStage(t *testing.T) *stage {
-	x, _ := start(t, Options{SASL: true, Controllers: PortRange{200, 209}})
+// newStage returns a stage with ports for three controllers, of which some may be known.
+func newStage(t *testing.T, controllers map[int32]string) *stage {
+	x, _ := start(t, Options{SASL: true, Controllers: PortRange{200, 202}, ControllerAddresses: controllers})
 	x.options.DialFunc = func(_ context.Context, address string) (net.Conn, error) {
 		return socket{host: parseAddress(address).host}, nil
 	}
@@ -141,7 +142,7 @@ func TestClientIsDismissedOnceItsAddressIsAnotherNodes(t *testing.T) {
 		"both roles at one address":   {"quorum a b, metadata a b, quorum a b", "[]"},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			s, news := newStage(t), strings.Split(test.news, ", ")
+			s, news := newStage(t, nil), strings.Split(test.news, ", ")
 			s.tell(news[0])
 			for at := range s.listeners.get() {
 				s.connect(at)
@@ -160,7 +161,7 @@ func TestClientIsDismissedOnceItsAddressIsAnotherNodes(t *testing.T) {
 func TestNewsDuringTheDialCounts(t *testing.T) {
 	for news, want := range map[string]int{"metadata b a": 1, "metadata - a": 1, "metadata c d": 0} {
 		synctest.Test(t, func(t *testing.T) {
-			s := newStage(t)
+			s := newStage(t, nil)
 			s.tell("metadata a b")
 			dial := s.options.DialFunc
 			s.options.DialFunc = func(ctx context.Context, address string) (net.Conn, error) {
@@ -176,7 +177,7 @@ func TestNewsDuringTheDialCounts(t *testing.T) {
 
 func TestPortOfANodeThatLeftDoesNotLeadToItsSuccessor(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := newStage(t)
+		s := newStage(t, nil)
 		for _, step := range []struct{ brokers, controllers, want string }{
 			{"a b", "x y", "a x"},
 			{"- a", "- x", "seed "}, // a guest, and an error
@@ -185,6 +186,20 @@ func TestPortOfANodeThatLeftDoesNotLeadToItsSuccessor(t *testing.T) {
 			s.tell("metadata " + step.brokers)
 			s.tell("quorum " + step.controllers)
 			if got := s.connect(nodeListener{node: 1}) + " " + s.connect(nodeListener{1, "RAFT"}); got != step.want {
+				t.Errorf("%+v: reached %q", step, got)
+			}
+		}
+	})
+}
+
+func TestKnownControllersKeepTheirPorts(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newStage(t, map[int32]string{1: "a:1", 2: "b:1", 3: "c:1"})
+		for _, step := range []struct{ news, want string }{
+			{"quorum a b c", "a"}, {"quorum b c a", "b"}, {"quorum c a b", "c"},
+		} {
+			s.tell(step.news)
+			if got := s.connect(nodeListener{1, unnamedController}); got != step.want {
 				t.Errorf("%+v: reached %q", step, got)
 			}
 		}

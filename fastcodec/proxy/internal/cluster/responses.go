@@ -114,7 +114,12 @@ func (x *Cluster) quorum(body []byte, version int16) (fastcodec.Appender, error)
 	}
 	data := describequorum.NewResponseData()
 	view.CopyTo(&data)
-	named := targets{}
+	named := owners{}
+	for _, node := range data.Nodes {
+		for _, l := range node.Listeners {
+			named.add(owner{node.NodeID, true}, &address{string(l.Host), int32(l.Port)})
+		}
+	}
 	defer x.review(named, true)
 	for i := range data.Nodes {
 		node := &data.Nodes[i]
@@ -123,8 +128,7 @@ func (x *Cluster) quorum(body []byte, version int16) (fastcodec.Appender, error)
 		}
 		for j := range node.Listeners {
 			l := &node.Listeners[j]
-			named[nodeListener{node.NodeID, string(l.Name)}] = &address{string(l.Host), int32(l.Port)}
-			host, port, err := x.controller(nodeListener{node.NodeID, string(l.Name)}, l.Host, int32(l.Port))
+			host, port, err := x.controller(x.inherited(nodeListener{node.NodeID, string(l.Name)}, named), l.Host, int32(l.Port))
 			if err != nil {
 				return nil, err
 			}
@@ -146,13 +150,15 @@ func (x *Cluster) controllers(body []byte, version int16) (fastcodec.Appender, e
 	if x.options.Controllers == (PortRange{}) {
 		data.Brokers = data.Brokers[:0]
 	}
-	named := targets{}
+	named := owners{}
+	for _, b := range data.Brokers {
+		named.add(owner{b.BrokerID, true}, &address{string(b.Host), b.Port})
+	}
 	defer x.review(named, true)
 	for i := range data.Brokers {
 		b := &data.Brokers[i]
-		named[nodeListener{b.BrokerID, unnamedController}] = &address{string(b.Host), b.Port}
 		var err error
-		if b.Host, b.Port, err = x.controller(nodeListener{b.BrokerID, unnamedController}, b.Host, b.Port); err != nil {
+		if b.Host, b.Port, err = x.controller(x.inherited(nodeListener{b.BrokerID, unnamedController}, named), b.Host, b.Port); err != nil {
 			return nil, err
 		}
 	}
