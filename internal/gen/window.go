@@ -21,9 +21,22 @@ const shortText, shortNumbers = 64, 32
 // with the next one. It returns "" for structs that no array has, and for those with bytes,
 // structs or arrays of them.
 func (g *writer) wholeWindow(s *slots.Struct) string {
-	if !g.inArray(s) {
+	if !g.inArray(s) || slices.ContainsFunc(s.Schema.Fields, g.hasBatches) {
 		return ""
 	}
+	return g.elementWindow(s)
+}
+
+// idleWindow is like wholeWindow for a fetched partition without records, as most are. The code
+// for the other partitions follows it, and has its own windows.
+func (g *writer) idleWindow(s *slots.Struct) string {
+	if !slices.ContainsFunc(s.Schema.Fields, g.hasBatches) {
+		return ""
+	}
+	return g.elementWindow(s)
+}
+
+func (g *writer) elementWindow(s *slots.Struct) string {
 	fields := slices.DeleteFunc(slices.Clone(s.Fields), func(f *slots.Field) bool { return f.Schema.IsTagged() })
 	var statements []string
 	for _, w := range g.windows(s, fields, true) {
@@ -119,7 +132,7 @@ func (g *writer) window(s *slots.Struct, fields []*slots.Field, versions schema.
 	for i, f := range fields {
 		switch {
 		case f.Schema.Versions.And(versions).Empty():
-		case (tags || isShort(f)) && g.isRare(s, f):
+		case (tags || isShort(f)) && g.isRare(s, f), tags && g.hasBatches(f.Schema):
 			x := "x." + f.Schema.GoName
 			w.needs = append(w.needs, fmt.Sprintf("len(%s) == 0", x))
 			w.length(f.Schema, x)
@@ -222,7 +235,7 @@ func (w *window) fixed(f *schema.Field) {
 	}
 }
 
-// length writes the length of a string or array x, of less than 127.
+// length writes the length of a string, records or an array x, of less than 127.
 func (w *window) length(f *schema.Field, x string) {
 	w.saved += 3
 	length := fmt.Sprintf("len(%s)", x)
@@ -237,7 +250,7 @@ func (w *window) length(f *schema.Field, x string) {
 	case w.flexible:
 		w.p("w[%s] = byte(%s + 1)", at, length)
 		w.skip(1)
-	case f.Array:
+	case f.Array || f.Type == schema.Records:
 		w.p("binary.BigEndian.PutUint32(w[%s:%s], uint32(%s))", at, w.index(4), length)
 		w.skip(4)
 	default:

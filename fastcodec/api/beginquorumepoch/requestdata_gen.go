@@ -70,6 +70,12 @@ func (x *RequestData) topicFor(topic []byte) *RequestTopicData {
 		if i == len(x.Topics) {
 			next := x.addTopic()
 			next.Topic = topic
+			if i > 0 && mem != nil && !mem.common.Copied {
+				next.Partitions = encode.Take(&mem.slabRequestPartition, encode.Expected(len(x.Topics[i-1].Partitions)))[:0]
+				if mem.topics.Due() {
+					x.dropWaste(mem)
+				}
+			}
 		}
 	}
 	t := &x.Topics[i]

@@ -66,6 +66,12 @@ func (x *ConsumerGroupPartitionMetadataValueData) topicFor(id fastcodec.UUID, to
 		if i == len(x.Topics) {
 			next := x.addTopic()
 			next.TopicID, next.Topic = id, topic
+			if i > 0 && mem != nil && !mem.common.Copied {
+				next.Partitions = encode.Take(&mem.slabConsumerGroupPartitionMetadataValuePartition, encode.Expected(len(x.Topics[i-1].Partitions)))[:0]
+				if mem.topics.Due() {
+					x.dropWaste(mem)
+				}
+			}
 		}
 	}
 	t := &x.Topics[i]

@@ -108,6 +108,12 @@ func (x *RequestData) topicFor(topic []byte, id fastcodec.UUID) *RequestTopicDat
 		if i == len(x.Topics) {
 			next := x.addTopic()
 			next.Topic, next.TopicID = topic, id
+			if i > 0 && mem != nil && !mem.common.Copied {
+				next.Partitions = encode.Take(&mem.slabRequestPartition, encode.Expected(len(x.Topics[i-1].Partitions)))[:0]
+				if mem.topics.Due() {
+					x.dropWaste(mem)
+				}
+			}
 		}
 	}
 	t := &x.Topics[i]
@@ -697,7 +703,8 @@ func (x *RequestData) Reset() {
 	kept := x.mem
 	*x = RequestData{}
 	x.ReplicaID = -1
-	x.ReplicaState = NewRequestReplicaStateData()
+	x.ReplicaState.ReplicaID = -1
+	x.ReplicaState.ReplicaEpoch = -1
 	x.MaxBytes = 2147483647
 	x.SessionEpoch = -1
 	x.mem = kept

@@ -57,9 +57,12 @@ func (x *ResponseData) AddPartition(topic []byte, id fastcodec.UUID, partition i
 	*p = ResponsePartitionData{}
 	p.LastStableOffset = -1
 	p.LogStartOffset = -1
-	p.DivergingEpoch = NewResponseDivergingEpochData()
-	p.CurrentLeader = NewResponseCurrentLeaderData()
-	p.SnapshotID = NewResponseSnapshotIDData()
+	p.DivergingEpoch.Epoch = -1
+	p.DivergingEpoch.EndOffset = -1
+	p.CurrentLeader.LeaderID = -1
+	p.CurrentLeader.LeaderEpoch = -1
+	p.SnapshotID.EndOffset = -1
+	p.SnapshotID.Epoch = -1
 	p.AbortedTransactions = []ResponseAbortedTransactionData{}
 	p.PreferredReadReplica = -1
 	p.Records = []byte{}
@@ -83,6 +86,12 @@ func (x *ResponseData) topicFor(topic []byte, id fastcodec.UUID) *ResponseTopicD
 		if i == len(x.Topics) {
 			next := x.addTopic()
 			next.Topic, next.TopicID = topic, id
+			if i > 0 && mem != nil && !mem.common.Copied {
+				next.Partitions = encode.Take(&mem.slabResponsePartition, encode.Expected(len(x.Topics[i-1].Partitions)))[:0]
+				if mem.topics.Due() {
+					x.dropWaste(mem)
+				}
+			}
 		}
 	}
 	t := &x.Topics[i]
@@ -488,6 +497,41 @@ func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 			}
 			for i := range x.Partitions {
 				x := &x.Partitions[i]
+				if n := len(dst) + 37; uint(n) <= uint(cap(dst)) && e.Version >= 12 && len(x.AbortedTransactions) == 0 && len(x.Records) == 0 && len(x.UnknownTags) == 0 && x.DivergingEpoch.isDefault() && x.CurrentLeader.isDefault() && x.SnapshotID.isDefault() {
+					w := dst[len(dst):n:n]
+					binary.BigEndian.PutUint32(w[0:4], uint32(x.Partition))
+					binary.BigEndian.PutUint16(w[4:6], uint16(x.ErrorCode))
+					binary.BigEndian.PutUint64(w[6:14], uint64(x.HighWatermark))
+					binary.BigEndian.PutUint64(w[14:22], uint64(x.LastStableOffset))
+					binary.BigEndian.PutUint64(w[22:30], uint64(x.LogStartOffset))
+					w[30] = byte(encode.Len(x.AbortedTransactions, true) + 1)
+					binary.BigEndian.PutUint32(w[31:35], uint32(x.PreferredReadReplica))
+					w[35] = byte(encode.Len(x.Records, true) + 1)
+					w[36] = 0 // no tagged fields
+					dst = dst[:len(dst)+37]
+					continue
+				}
+				if n := len(dst) + 42; uint(n) <= uint(cap(dst)) && e.Version >= 4 && e.Version <= 11 && len(x.AbortedTransactions) == 0 && len(x.Records) == 0 && len(x.UnknownTags) == 0 && x.DivergingEpoch.isDefault() && x.CurrentLeader.isDefault() && x.SnapshotID.isDefault() && (e.Version >= 11 || x.PreferredReadReplica == -1) {
+					w := dst[len(dst):n:n]
+					binary.BigEndian.PutUint32(w[0:4], uint32(x.Partition))
+					binary.BigEndian.PutUint16(w[4:6], uint16(x.ErrorCode))
+					binary.BigEndian.PutUint64(w[6:14], uint64(x.HighWatermark))
+					binary.BigEndian.PutUint64(w[14:22], uint64(x.LastStableOffset))
+					o := 22
+					if e.Version >= 5 {
+						binary.BigEndian.PutUint64(w[o:o+8], uint64(x.LogStartOffset))
+						o += 8
+					}
+					binary.BigEndian.PutUint32(w[o:o+4], uint32(encode.Len(x.AbortedTransactions, true)))
+					o += 4
+					if e.Version >= 11 {
+						binary.BigEndian.PutUint32(w[o:o+4], uint32(x.PreferredReadReplica))
+						o += 4
+					}
+					binary.BigEndian.PutUint32(w[o:o+4], uint32(encode.Len(x.Records, true)))
+					dst = dst[:len(dst)+o+4]
+					continue
+				}
 				if e.Version < 12 && !x.DivergingEpoch.isDefault() ||
 					e.Version < 12 && !x.CurrentLeader.isDefault() ||
 					e.Version < 12 && !x.SnapshotID.isDefault() ||

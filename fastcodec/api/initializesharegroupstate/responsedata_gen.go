@@ -62,6 +62,12 @@ func (x *ResponseData) topicFor(id fastcodec.UUID) *ResponseTopicData {
 		if i == len(x.Topics) {
 			next := x.addTopic()
 			next.TopicID = id
+			if i > 0 && mem != nil && !mem.common.Copied {
+				next.Partitions = encode.Take(&mem.slabResponsePartition, encode.Expected(len(x.Topics[i-1].Partitions)))[:0]
+				if mem.topics.Due() {
+					x.dropWaste(mem)
+				}
+			}
 		}
 	}
 	t := &x.Topics[i]

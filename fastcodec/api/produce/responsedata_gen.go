@@ -52,7 +52,8 @@ func (x *ResponseData) AddPartition(topic []byte, id fastcodec.UUID, partition i
 	*p = ResponsePartitionData{}
 	p.LogAppendTimeMs = -1
 	p.LogStartOffset = -1
-	p.CurrentLeader = NewResponseCurrentLeaderData()
+	p.CurrentLeader.LeaderID = -1
+	p.CurrentLeader.LeaderEpoch = -1
 	p.Partition = partition
 	return p
 }
@@ -73,6 +74,12 @@ func (x *ResponseData) topicFor(topic []byte, id fastcodec.UUID) *ResponseTopicD
 		if i == len(x.Topics) {
 			next := x.addTopic()
 			next.Topic, next.TopicID = topic, id
+			if i > 0 && mem != nil && !mem.common.Copied {
+				next.Partitions = encode.Take(&mem.slabResponsePartition, encode.Expected(len(x.Topics[i-1].Partitions)))[:0]
+				if mem.topics.Due() {
+					x.dropWaste(mem)
+				}
+			}
 		}
 	}
 	t := &x.Topics[i]

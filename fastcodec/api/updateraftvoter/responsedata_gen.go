@@ -149,7 +149,8 @@ func (x *ResponseData) Reset() {
 	x.resetMemory()
 	kept := x.mem
 	*x = ResponseData{}
-	x.CurrentLeader = NewResponseCurrentLeaderData()
+	x.CurrentLeader.LeaderID = -1
+	x.CurrentLeader.LeaderEpoch = -1
 	x.mem = kept
 }
 

@@ -54,7 +54,7 @@ func Grow[T any](slab *Slab[T], s []T) []T {
 		slab, least = new(Slab[T]), 1
 	}
 	n, at := len(s), len(slab.Used)
-	if end := at + max(n, 4); n > 0 && n <= at && end <= cap(slab.Used) && &s[0] == &slab.Used[at-n] {
+	if end := at + n; n > 0 && n <= at && end <= cap(slab.Used) && &s[0] == &slab.Used[at-n] {
 		slab.Used = slab.Used[:end] // s is the last array, and can stay where it is
 		return slab.Used[at-n : at : end]
 	}
