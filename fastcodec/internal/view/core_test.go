@@ -33,6 +33,18 @@ func TestIndexOfMoreThan4MiBIsDropped(t *testing.T) {
 	}
 }
 
+func TestLargeIndexIsKeptForALargeBody(t *testing.T) {
+	const words = 2 << 20
+	body := make([]byte, words/4)
+	m := Core{Index: make([]uint32, words)}
+	if err := begin(&m, body, 1); err != nil || len(m.Index) != words {
+		t.Errorf("a large body leaves %d words, error %v", len(m.Index), err)
+	}
+	if err := begin(&m, body[1:], 1); err != nil || m.Index != nil {
+		t.Errorf("a smaller body leaves %d words, error %v", len(m.Index), err)
+	}
+}
+
 func TestBodyHasLessThan2GiB(t *testing.T) {
 	if strconv.IntSize == 32 || !pages.Guards {
 		t.Skip("needs a slice of 2^31 bytes that takes no memory")
