@@ -44,7 +44,7 @@ type body struct {
 
 	keyed        bool // outcomes are wanted
 	outcomes     []outcome
-	timeoutField string
+	timeoutField string // see marks.timeout
 
 	produce  produce.Request
 	produced produce.Response

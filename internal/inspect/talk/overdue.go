@@ -20,6 +20,9 @@ const (
 	usualRebalance = 10 * time.Second
 	// defaultRebalance is the default of max.poll.interval.ms, which is a consumer's rebalance timeout.
 	defaultRebalance = 5 * time.Minute
+	// leastThrottle is the shortest throttle time that a long wait is put down to. The times of
+	// pipelined requests add up.
+	leastThrottle = 100 * time.Millisecond
 	// unknownHold stands for a limit that the capture doesn't tell.
 	unknownHold = 1000 * time.Hour
 )
@@ -39,7 +42,7 @@ type pace struct {
 	gapAt     time.Time     // when the capture last lacked bytes, which can be a held request or a throttle time
 	oneWayAt  time.Time     // of the last Produce with acks 0
 	rebalance time.Duration // the timeout in the last JoinGroup
-	overdue   bool          // the first request without a response is
+	overdue   bool          // whether the first request without a response is overdue
 }
 
 // isRebalance reports whether brokers hold the requests to an API until a group's other members
@@ -134,7 +137,7 @@ func (c *conn) stillOpen() (text string, failed bool) {
 func (c *conn) gaveUp(x *Exchange) string {
 	text := fmt.Sprintf("the client gave up after %v without a response to %v", c.closedAt.Sub(x.At).Round(time.Second), x.Key)
 	if c.throttledAtClose(x) {
-		return fmt.Sprintf("%s, while the broker throttled it for %v: see the quotas of its user and client id", text, c.throttle.Round(100*time.Millisecond))
+		return fmt.Sprintf("%s, while the broker throttled it for %v: see the quotas of its user and client id", text, c.throttle.Round(leastThrottle))
 	}
 	return text + c.afterOneWay(x)
 }
@@ -142,7 +145,7 @@ func (c *conn) gaveUp(x *Exchange) string {
 // throttledAtClose reports whether a throttle time explains why a request had no response when the
 // connection was closed.
 func (c *conn) throttledAtClose(x *Exchange) bool {
-	return c.throttle >= patience && c.ready.After(x.At) && c.closedAt.Sub(c.ready) <= x.hold.usual+patience
+	return c.throttle >= leastThrottle && c.ready.After(x.At) && c.closedAt.Sub(c.ready) <= x.hold.usual+patience
 }
 
 // afterOneWay returns a hint if a request may wait because of a throttle time that isn't on the wire.

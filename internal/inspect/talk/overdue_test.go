@@ -127,6 +127,7 @@ func TestWaitEndsWhereTheCaptureHasPaused(t *testing.T) {
 		loses      bool // and lacks what was sent between them
 	}{
 		{"next file at once", overdue, 0, false, false},
+		{"next file at once, with a lost packet", overdue, 0, true, true},
 		{"a connection goes on", overdue, 15 * time.Second, true, false},
 		{"a connection goes on with a gap", "in 0s no response yet", 15 * time.Second, true, true},
 		{"unrelated", "in 0s no response yet", 15 * time.Second, false, false},

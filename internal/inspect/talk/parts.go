@@ -8,10 +8,12 @@ import "time"
 // its times.
 type part struct {
 	first, end time.Time
-	// continued says that something shows that it follows the preceding part without a pause, and
-	// paused that something shows the opposite.
-	continued, paused bool
+	// adjoins says that it begins when the preceding part ends. If not, continued says that a
+	// connection is in both, and paused that something shows a pause between them.
+	adjoins, continued, paused bool
 }
+
+func (p *part) followsWithoutPause() bool { return p.adjoins || p.continued && !p.paused }
 
 const (
 	// maxParts is how many parts are told apart. The last one takes the rest.
@@ -57,11 +59,11 @@ func (t *Talk) beginPart(at time.Time, step time.Duration) {
 	if p.paused {
 		t.Stats.WentBack = true
 	}
-	if p.continued = !p.paused && step.Abs() <= patience; !p.continued {
+	if p.adjoins = !p.paused && step.Abs() <= patience; !p.adjoins {
 		t.resumed = at
 	}
 	if len(t.parts) == maxParts {
-		t.parts, p.paused = t.parts[:maxParts-1], true
+		t.parts, p.adjoins, p.paused = t.parts[:maxParts-1], false, true
 	}
 	t.parts, t.newFile = append(t.parts, p), false
 }
@@ -86,7 +88,7 @@ func (c *conn) missPart() {
 // observedUntil returns up to when the capture would have shown the packets of a connection whose
 // last one is in the part with the index i.
 func (t *Talk) observedUntil(i int) time.Time {
-	for i+1 < len(t.parts) && t.parts[i+1].continued && !t.parts[i+1].paused {
+	for i+1 < len(t.parts) && t.parts[i+1].followsWithoutPause() {
 		i++
 	}
 	return t.parts[i].end

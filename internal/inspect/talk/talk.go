@@ -112,7 +112,7 @@ const (
 // last one.
 func (t *Talk) Frame(id int, response bool, at time.Time, frame []byte) {
 	// Each recording counts its connections and its seconds from 0.
-	if t.goesBack(at) || t.newFile && len(t.parts) > 0 && at.Before(t.parts[len(t.parts)-1].end) {
+	if t.newFile && len(t.parts) > 0 && at.Before(t.parts[len(t.parts)-1].end) {
 		t.Close()
 	}
 	t.see(at)
