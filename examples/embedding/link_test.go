@@ -188,7 +188,7 @@ func TestLinkAllocatesNothing(t *testing.T) {
 		must(OnData(responses, l.Response))
 	}
 	event()
-	if n := testenv.Allocations(100, event); n != 0 {
+	if n := testenv.Allocations(100, event); n != 0 && plainBuild() {
 		t.Errorf("%d allocations", n)
 	}
 }
