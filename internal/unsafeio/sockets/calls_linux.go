@@ -25,6 +25,9 @@ const (
 type Calls struct {
 	Raw    bool // skip the scheduler
 	streak int  // bytes since the last EAGAIN or ordinary call
+
+	deferring bool // see DeferYields
+	owesYield bool
 }
 
 func (c *Calls) raw() bool { return c.Raw && c.streak < maxStreak }
@@ -32,11 +35,25 @@ func (c *Calls) raw() bool { return c.Raw && c.streak < maxStreak }
 // count adds a call that took the time of copying n bytes to the streak.
 func (c *Calls) count(n int, err error) {
 	if err != nil || !c.raw() {
-		c.streak = 0
+		c.streak, c.owesYield = 0, false
 		return
 	}
 	before := c.streak
 	if c.streak += n; c.streak/yieldEvery > before/yieldEvery {
+		c.owesYield = true
+		c.yieldIfOwed()
+	}
+}
+
+// DeferYields turns the deferring of a streak's yields on or off. Turning it off yields if one is due.
+func (c *Calls) DeferYields(on bool) {
+	c.deferring = on
+	c.yieldIfOwed()
+}
+
+func (c *Calls) yieldIfOwed() {
+	if c.owesYield && !c.deferring {
+		c.owesYield = false
 		runtime.Gosched()
 	}
 }

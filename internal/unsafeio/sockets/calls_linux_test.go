@@ -120,6 +120,25 @@ func TestStreakLetsOtherGoroutinesRun(t *testing.T) {
 	}
 }
 
+func TestDeferredYieldComesWhenDeferringEnds(t *testing.T) {
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
+	c := Calls{Raw: true}
+	c.DeferYields(true)
+	if c.count(3*yieldEvery, nil); !c.owesYield {
+		t.Fatal("the streak has yielded already")
+	}
+	var ran atomic.Bool
+	go ran.Store(true)
+	for range 3 { // now and then, the scheduler resumes the goroutine that yields
+		c.DeferYields(true)
+		c.count(yieldEvery, nil)
+		c.DeferYields(false)
+	}
+	if !ran.Load() || c.owesYield {
+		t.Errorf("the other goroutine has run: %t; a yield is owed: %t", ran.Load(), c.owesYield)
+	}
+}
+
 func TestBlockingSocketIsRecognized(t *testing.T) {
 	blocking, _ := pair(t, 0)
 	other, _ := pair(t, unix.SOCK_NONBLOCK)

@@ -10,6 +10,9 @@ func BeneathTLS(c net.Conn) net.Conn { return c }
 // Calls has no effect here.
 type Calls struct{ Raw bool }
 
+// DeferYields does nothing.
+func (*Calls) DeferYields(bool) {}
+
 // Alarm has no effect here.
 type Alarm struct{}
 
