@@ -82,7 +82,7 @@ func (r *results) markdown() []byte {
 			jobs.set(x.title(), differenceColumn, x.difference())
 		case x.work == "Languages":
 			languages.set(x.input, x.peer, marked(x.ratio))
-		case x.work == "Broker", x.work == "Batches", x.work == "Server":
+		case x.work == "Broker", x.work == "Batches", x.work == "Server", x.work == "Heap", x.work == "Relay":
 		case x.work == "Rewrite":
 			rewrites.add(x)
 		case x.work == "Records" && compressedInput.MatchString(x.input):
@@ -101,7 +101,7 @@ func (r *results) markdown() []byte {
 	parts["compressedRecords"] = compressed.text("benchmark")
 	parts["plainBatches"], parts["smallBatches"], parts["batches"] = r.batchTables()
 	parts["sizes"] = r.sizeTable()
-	parts["servers"] = r.serverTable()
+	parts["servers"], parts["heaps"], parts["relays"] = r.serverTable(), r.heapTable(), r.relayTable()
 	parts["origins"] = r.origins()
 	for _, n := range r.notes {
 		parts[n.topic] += "- " + n.text + "\n"
@@ -109,20 +109,35 @@ func (r *results) markdown() []byte {
 	return []byte(os.Expand(reportText, func(name string) string { return strings.TrimSpace(cmp.Or(parts[name], r.config[name])) }))
 }
 
-// serverTable has a column per server. A cell has its CPU time or ratio, and its allocations.
-func (r *results) serverTable() string {
-	var t table
-	rows := r.of("Server")
+// processTable has a column per server or relay. A cell has its CPU time or ratio, and one more figure.
+func processTable(rows []row, figure func(row) [2]float64) *table {
+	t := new(table)
 	for _, x := range rows {
-		t.set(x.input, kafkawire, fmt.Sprintf("%s (%.1f)", strings.TrimSuffix(x.time(), "/request"), x.allocated[0]))
-		t.set(x.input, x.peer, fmt.Sprintf("%s (%.1f)", marked(x.ratio), x.allocated[1]))
+		t.set(x.input, kafkawire, fmt.Sprintf("%s (%.1f)", strings.TrimSuffix(x.time(), "/request"), figure(x)[0]))
+		t.set(x.input, x.peer, fmt.Sprintf("%s (%.1f)", marked(x.ratio), figure(x)[1]))
 	}
+	return t
+}
+
+func allocationsOf(x row) [2]float64 { return x.allocated }
+
+func (r *results) serverTable() string {
+	rows := r.of("Server")
+	t := processTable(rows, allocationsOf)
 	for _, x := range rows {
 		const name = "memory of an idle connection"
 		t.set(name, kafkawire, number(x.idle[0]/1000)+" KB")
 		t.set(name, x.peer, number(x.idle[1]/1000)+" KB")
 	}
 	return t.text("CPU per request (allocations)")
+}
+
+func (r *results) heapTable() string {
+	return processTable(r.of("Heap"), func(x row) [2]float64 { return x.p99 }).text("CPU per request (p99 in ms)")
+}
+
+func (r *results) relayTable() string {
+	return processTable(r.of("Relay"), allocationsOf).text("CPU per request (allocations)")
 }
 
 // brokerTables returns a table for each proxy that kafkawire's is compared with.
@@ -136,7 +151,6 @@ func (r *results) brokerTables() string {
 		t := tables[x.peer]
 		t.set(x.input, "CPU per request", x.time())
 		t.set(x.input, "CPU ratio", marked(x.ratio))
-		t.set(x.input, "our CPU over theirs", number(1/x.ratio.Center))
 		t.set(x.input, "resident MiB, ours vs theirs", fmt.Sprintf("%.0f vs %.0f", x.resident[0], x.resident[1]))
 		t.set(x.input, "p99 in ms, ours vs theirs", fmt.Sprintf("%.1f vs %.1f", x.p99[0], x.p99[1]))
 	}
@@ -147,7 +161,7 @@ func (r *results) brokerTables() string {
 		}
 		texts = append(texts, t.text("compared with "+peer))
 	}
-	return cmp.Or(strings.Join(texts, "\n\n"), "None in this run.")
+	return cmp.Or(strings.Join(texts, "\n\n"), noRows)
 }
 
 // time returns kafkawire's cost without its spread, which mostly shows how the machine varies.
@@ -181,6 +195,7 @@ func marked(ratio benchmath.Summary) string {
 const (
 	allocationsColumn = "allocations, ours vs theirs"
 	differenceColumn  = "how the work differs"
+	noRows            = "None in this run."
 )
 
 // A table has its rows and columns in the order in which they were first set.
@@ -215,7 +230,7 @@ func (t *table) add(x row) {
 // text returns the table in Markdown. corner is the heading of the first column.
 func (t *table) text(corner string) string {
 	if len(t.rows) == 0 {
-		return "None in this run."
+		return noRows
 	}
 	var w strings.Builder
 	fmt.Fprintf(&w, "| %s | %s |\n|---|", corner, strings.Join(t.columns, " | "))

@@ -34,7 +34,7 @@ type row struct {
 	ours, theirs  benchmath.Summary
 	ratio         benchmath.Summary // theirs divided by ours, round by round
 	allocations   string            // of both, per item or else per operation, if they were counted
-	resident, p99 [2]float64        // of a proxy, ours and theirs, in MiB and ms
+	resident, p99 [2]float64        // of a proxy or server, ours and theirs, in MiB and ms
 	allocated     [2]float64        // the figures in allocations
 	idle          [2]float64        // the bytes of a server's idle connection, ours and theirs
 }

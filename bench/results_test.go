@@ -52,7 +52,7 @@ func TestReportHasEachRowOnceInItsSection(t *testing.T) {
 		{"## Whole jobs", "| Job: new | *0.10* ±0% | 0 vs 7.50 per record |"},
 		{"## Records", "| Records: a | 10.0 ns/record | 2.00 ±0% |"},
 		{"## Compressed batches", "| Records: read lz4 | 10.0 ns/record | 4.00 ±0% |"},
-		{"## The proxy", "| held | 10.0 ns/record | *0.015* ±0% | 66.7 | 20 vs 10 | 14.0 vs 7.0 |\n"},
+		{"## The proxy", "| held | 10.0 ns/record | *0.015* ±0% | 20 vs 10 | 14.0 vs 7.0 |\n"},
 	} {
 		heading, want := c[0], c[1]
 		before, section, _ := strings.Cut(text, heading)
@@ -159,6 +159,18 @@ func TestServersHaveATableWithAColumnEach(t *testing.T) {
 `
 	if !strings.Contains(page, want) || strings.Contains(page, "Server: a") {
 		t.Errorf("want only\n%sin\n%s", want, page)
+	}
+}
+
+func TestHeapsAndRelaysHaveTablesOfTheirOwn(t *testing.T) {
+	latencies := strings.NewReplacer("ns/record 0", "cpu-ns/request 4 p99-ms 0", "ns/record 75", "cpu-ns/request 30 p99-ms 75")
+	page := string(parsed(t, latencies.Replace(rounds("Heap/input=a", 2)+rounds("Relay/input=b", 0.5))).markdown())
+	servers, relays, _ := strings.Cut(page, "## Whole relays")
+	if want := "| a | 10.0 ns (4.0) | 2.00 ±0% (30.0) |\n\n"; !strings.Contains(servers, want) || strings.Contains(page, "Heap: a") {
+		t.Errorf("want only %q in\n%s", want, servers)
+	}
+	if want := "| b | 10.0 ns (0.0) | *0.50* ±0% (7.5) |\n\n"; !strings.Contains(relays, want) || strings.Contains(page, "Relay: b") {
+		t.Errorf("want only %q in\n%s", want, relays)
 	}
 }
 

@@ -39,7 +39,7 @@ func (r *runner) measure() (raw []byte, err error) {
 		return slices.ContainsFunc(only, func(start string) bool { return start != "" && strings.HasPrefix(work, start) })
 	}
 	inThisPackage := func(start string) bool {
-		return !slices.Contains([]string{"Batches", "Languages", "Broker", "Pauses", "Build"}, start)
+		return !slices.Contains([]string{"Batches", "Languages", "Broker", "Heap", "Build"}, start)
 	}
 	all := r.write && r.only == ""
 	for _, step := range []struct {
@@ -48,10 +48,10 @@ func (r *runner) measure() (raw []byte, err error) {
 		run    func() error
 	}{
 		{"benchmarks", slices.ContainsFunc(only, inThisPackage), r.benchmarks},
+		{"heap", all || named("Heap"), r.heap},
 		{"batches", all || named("Batches"), r.batches},
 		{"other languages", all || named("Languages"), r.languages},
 		{"broker", named("Broker") || named("Proxy"), r.broker},
-		{"pauses", all || named("Pauses"), r.pauses},
 		{"build", all || named("Build"), r.builds},
 	} {
 		if !step.wanted {
@@ -91,8 +91,8 @@ const usualVarints = "$/^input=(1B|2B|mixed)"
 // benchmarks runs each benchmark of this package in a process of its own, so that none inherits
 // the heap of another.
 func (r *runner) benchmarks() error {
-	binary := filepath.Join(r.temp, "bench.exe")
-	if _, err := r.output("go", "test", "-c", "-o", binary); err != nil {
+	binary, err := r.testBinary()
+	if err != nil {
 		return err
 	}
 	names, err := r.output(binary, "-test.list", "^Benchmark("+strings.ReplaceAll(regexp.QuoteMeta(r.only), ",", "|")+")")
@@ -106,6 +106,9 @@ func (r *runner) benchmarks() error {
 	var patterns []string
 	for name := range strings.FieldsSeq(names) {
 		work := strings.TrimPrefix(name, "Benchmark")
+		if work == "Heap" {
+			continue // it has a step of its own
+		}
 		if r.only != "" && !r.write {
 			patterns = append(patterns, name)
 		} else if !slices.Contains(unreported, work) {
@@ -163,6 +166,34 @@ func (r *runner) benchmarks() error {
 	return nil
 }
 
+// testBinary builds the benchmarks of this package.
+func (r *runner) testBinary() (string, error) {
+	binary := filepath.Join(r.temp, "bench.exe")
+	_, err := r.output("go", "test", "-c", "-o", binary)
+	return binary, err
+}
+
+// heap runs BenchmarkHeap with the largest heap at which a server stays below 1 GB. A round takes
+// many seconds, so there are only as many as a confidence interval needs.
+func (r *runner) heap() error {
+	binary, err := r.testBinary()
+	if err != nil {
+		return err
+	}
+	for range min(r.rounds, 6) {
+		out, err := r.output(binary, "-test.run=^$", "-test.bench=^BenchmarkHeap$", "-test.benchtime=1x", "-heap=450")
+		if err != nil {
+			return err
+		}
+		for line := range strings.Lines(out) {
+			if strings.HasPrefix(line, "Benchmark") {
+				fmt.Fprintln(&r.raw, strings.Join(strings.Fields(line), " "))
+			}
+		}
+	}
+	return nil
+}
+
 // unsettled returns patterns for the benchmarks whose spread isn't well within maxSpread.
 func (r *results) unsettled() (patterns []string) {
 	inputs := map[string][]string{}
@@ -198,15 +229,6 @@ func (r *runner) broker() error {
 	}
 	results, err := os.ReadFile(file)
 	r.raw.Write(results)
-	return err
-}
-
-// pauses keeps the lines of ./pauses as notes.
-func (r *runner) pauses() error {
-	out, err := r.output("go", "run", "./pauses")
-	for line := range strings.Lines(out) {
-		r.addNote("Pauses", "%s", strings.TrimSpace(line))
-	}
 	return err
 }
 

@@ -1,39 +1,33 @@
 package main
 
 import (
-	"bufio"
 	"bytes"
 	"encoding/binary"
-	"fmt"
 	"io"
-	"math/rand/v2"
-	"net"
-	"slices"
 	"strings"
 	"testing"
-	"time"
 
-	"github.com/kafkawire/kafkawire/bench/varied"
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/api/produce"
-	"github.com/kafkawire/kafkawire/fastcodec/records"
 )
 
-// A load is a kind of traffic: on each connection, depth Produce requests of about size bytes.
-type load struct {
-	name        string
-	size, depth int
-	queued      bool // the client sends its requests in one write, so they wait together
+var serverLoads = []load{
+	{name: "300 B, one in flight", size: 300, depth: 1},
+	{name: "300 B, five in flight", size: 300, depth: 5},
+	{name: "5 KB, sixteen queued", size: 5e3, depth: 16, queued: true},
+	{name: "16 KB, one in flight", size: 16e3, depth: 1},
+	{name: "16 KB, five queued", size: 16e3, depth: 5, queued: true},
+	{name: "200 KB, one in flight", size: 200e3, depth: 1},
+	{name: "TLS: 300 B, five in flight", size: 300, depth: 5, tls: true},
+	{name: "TLS: 300 B, sixteen queued", size: 300, depth: 16, queued: true, tls: true},
+	{name: "TLS: 16 KB, one in flight", size: 16e3, depth: 1, tls: true},
+	wideFetch,
+	{name: "Fetch of 1,000 topics", key: fastcodec.Fetch, size: 20e3, depth: 1, partitions: 1000, perTopic: 1},
 }
 
-var loads = []load{
-	{"300 B, one in flight", 300, 1, false},
-	{"300 B, five in flight", 300, 5, false},
-	{"5 KB, sixteen queued", 5e3, 16, true},
-	{"16 KB, one in flight", 16e3, 1, false},
-	{"16 KB, five queued", 16e3, 5, true},
-	{"200 KB, one in flight", 200e3, 1, false},
-}
+var wideFetch = load{name: "Fetch of 1,000 partitions", key: fastcodec.Fetch, size: 20e3, depth: 1, partitions: 1000, perTopic: 19}
+
+var brokerCodecs = []string{kafkawire, "tuned kmsg", "kmsg"}
 
 const busyConnections, idleConnections = 32, 256
 
@@ -41,17 +35,17 @@ const busyConnections, idleConnections = 32, 256
 // ns/op is the elapsed time of one burst on each connection, and includes the client.
 func BenchmarkServer(b *testing.B) {
 	all := startBrokers(b)
-	all = append(all, startServer(b, "floor"))
+	all = append(all, startProcess(b, setup{Codec: "floor"}))
 	idle := map[*process]float64{}
 	for _, p := range all {
 		idle[p] = idleMemory(p)
 	}
-	for _, l := range loads {
+	for _, l := range serverLoads {
 		b.Run("input="+l.name, func(b *testing.B) {
 			bursts := l.bursts()
 			for _, p := range all {
-				b.Run("codec="+p.codec, func(b *testing.B) {
-					timeServer(b, p, bursts)
+				b.Run("codec="+p.Codec, func(b *testing.B) {
+					timeProcess(b, newClient(p, busyConnections, l.tls, bursts), 3)
 					b.ReportMetric(idle[p], "idle-B")
 				})
 			}
@@ -59,21 +53,23 @@ func BenchmarkServer(b *testing.B) {
 	}
 }
 
-func timeServer(b *testing.B, p *process, bursts []burst) {
-	c := newClient(p, busyConnections, bursts)
-	for range 3 { // grows buffers, pools and TCP windows
+// timeProcess measures the process that c sends to. The first bursts grow buffers, pools and TCP windows.
+func timeProcess(b *testing.B, c *client, warmUp int) {
+	for range warmUp {
 		c.send()
 	}
-	c.wait()
-	before := p.ask(reportNow)
+	before := c.settle()
 	for b.Loop() {
 		c.send()
 	}
-	c.wait()
-	after := p.ask(reportNow)
-	n, requests := float64(b.N), float64(busyConnections*len(bursts[0].ids))
-	b.ReportMetric(float64(after.CPU-before.CPU)/n/requests, "cpu-ns/request")
-	b.ReportMetric(requests, "items/op")
+	reportCosts(b, before, c.settle())
+}
+
+// reportCosts reports what a process has used between two tallies.
+func reportCosts(b *testing.B, before, after tally) {
+	n, requests := float64(b.N), float64(after.requests-before.requests)
+	b.ReportMetric(float64(after.CPU-before.CPU)/requests, "cpu-ns/request")
+	b.ReportMetric(requests/n, "items/op")
 	b.ReportAllocs()
 	b.ReportMetric(float64(after.Allocations-before.Allocations)/n, "allocs/op")
 	b.ReportMetric(float64(after.Allocated-before.Allocated)/n, "B/op")
@@ -85,12 +81,12 @@ func idleMemory(p *process) float64 {
 	bursts := load{size: 16e3, depth: 5, queued: true}.bursts()
 	before := p.ask(reportAfterCollecting)
 	for range idleConnections {
-		c := newClient(p, 1, bursts)
+		c := newClient(p, 1, false, bursts)
 		c.send()
 		c.wait()
 	}
 	after := p.ask(reportAfterCollecting)
-	c := newClient(p, 1, bursts)
+	c := newClient(p, 1, false, bursts)
 	for range 5 * logSize / 4 / len(bursts[0].writes[0]) {
 		c.send()
 	}
@@ -101,34 +97,41 @@ func idleMemory(p *process) float64 {
 // startBrokers starts all servers but the floor. It checks that they send the same responses to
 // every load, and that they refuse a corrupt batch and no other.
 func startBrokers(t testing.TB) []*process {
-	var bursts []burst
-	for _, l := range loads {
-		bursts = append(bursts, l.bursts()[:8]...)
-	}
-	corrupt := bursts[0].writes[0]
-	corrupt[len(corrupt)-5] ^= 1 // in the last record, before three empty sections of tagged fields
 	var all []*process
-	var first []byte
-	for _, codec := range []string{kafkawire, "tuned kmsg", "kmsg"} {
-		p := startServer(t, codec)
-		var responses bytes.Buffer
-		c := newClient(p, 1, bursts)
-		c.links[0].in.Reset(io.TeeReader(c.links[0].conn, &responses))
-		for range bursts {
-			c.send()
+	for _, codec := range brokerCodecs {
+		all = append(all, startProcess(t, setup{Codec: codec}))
+	}
+	for i, l := range serverLoads {
+		bursts := l.bursts()[:8]
+		corrupted := 0
+		if i == 0 {
+			request := bursts[0].writes[0]
+			request[len(request)-5] ^= 1 // in the last record, before three empty sections of tagged fields
+			corrupted = 1
 		}
-		c.wait()
-		if n := countErrors(responses.Bytes()); n != 1 {
-			t.Fatalf("the server of %s refuses %d batches, want 1", codec, n)
+		want := responsesOf(all[0], l.tls, bursts)
+		if l.key == fastcodec.Produce && countErrors(want) != corrupted {
+			t.Fatalf("%s: the server refuses %d batches, want %d", l.name, countErrors(want), corrupted)
 		}
-		if first == nil {
-			first = responses.Bytes()
-		} else if !bytes.Equal(responses.Bytes(), first) {
-			t.Fatalf("the responses of %s differ", codec)
+		for _, p := range all[1:] {
+			if !bytes.Equal(responsesOf(p, l.tls, bursts), want) {
+				t.Fatalf("%s: the responses of %s differ", l.name, p.Codec)
+			}
 		}
-		all = append(all, p)
 	}
 	return all
+}
+
+// responsesOf returns all that a server answers to the bursts.
+func responsesOf(p *process, secure bool, bursts []burst) []byte {
+	var responses bytes.Buffer
+	c := newClient(p, 1, secure, bursts)
+	c.links[0].in.Reset(io.TeeReader(c.links[0].conn, &responses))
+	for range bursts {
+		c.send()
+	}
+	c.wait()
+	return responses.Bytes()
 }
 
 // countErrors returns the number of partitions with an error in a stream of Produce responses.
@@ -150,115 +153,11 @@ func countErrors(stream []byte) (n int) {
 
 func TestServerHasTheLoopOfTheManual(t *testing.T) {
 	manual, source := readText("../examples/basics/basics.go"), readText("broker_test.go")
-	for _, start := range []string{"func (s *Server) Serve(", "func (s *Server) serve(", "func send("} {
+	for _, start := range []string{"func (s *Server) Serve(", "func (s *Server) serve(", "func send(", "func (s *Server) ServeTLS(", "func (s *socket) Read("} {
 		_, rest, found := strings.Cut(manual, start)
 		body, _, _ := strings.Cut(rest, "\n}\n")
 		if want := start + body + "\n}\n"; !found || !strings.Contains(source, want) {
 			t.Errorf("broker_test.go lacks this function of examples/basics:\n%s", want)
 		}
 	}
-}
-
-// A burst has the requests that a connection sends before it waits for their responses.
-type burst struct {
-	writes [][]byte
-	ids    []int32
-}
-
-// bursts returns about 2 MB of different requests, in 8 to 1,024 bursts.
-func (l load) bursts() []burst {
-	r := rand.New(rand.NewPCG(1, 2))
-	all := make([]burst, min(max(2e6/(l.size*l.depth), 8), 1024))
-	for i := range all {
-		b := &all[i]
-		for range l.depth {
-			id := r.Int32()
-			b.writes = append(b.writes, produceRequest(r, id, l.size*3/4+r.IntN(l.size/2)))
-			b.ids = append(b.ids, id)
-		}
-		if l.queued {
-			b.writes = [][]byte{slices.Concat(b.writes...)}
-		}
-	}
-	return all
-}
-
-// produceRequest returns a frame of about size bytes, with batches for one or two partitions.
-func produceRequest(r *rand.Rand, id int32, size int) []byte {
-	const requestOverhead, batchOverhead, recordOverhead = 50, 70, 10
-	d := produce.RequestData{Acks: -1, TimeoutMs: 30000}
-	topic := fmt.Append(nil, "orders.region-", r.IntN(1000))
-	value := bytes.Repeat([]byte{byte(r.Uint32())}, 500)
-	partitions := r.Perm(logPartitions)[:1+r.IntN(2)]
-	for _, p := range partitions {
-		var batch varied.Batch
-		for left := (size-requestOverhead)/len(partitions) - batchOverhead; left > recordOverhead; left -= len(value) + recordOverhead {
-			batch = append(batch, records.RecordData{OffsetDelta: int32(len(batch)), Value: value[:min(left-recordOverhead, len(value))]})
-		}
-		data, err := batch.Encode(records.None)
-		must(err)
-		d.AddPartition(topic, fastcodec.UUID{}, int32(p)).Records = data
-	}
-	h := fastcodec.RequestHeaderData{Key: fastcodec.Produce, Version: exchangeVersion, CorrelationID: id, ClientID: []byte("checkout")}
-	frame, err := fastcodec.AppendRequest(nil, &h, &d)
-	must(err)
-	return frame
-}
-
-// A client sends bursts on its connections in turn, from one goroutine.
-type client struct {
-	links  []link
-	bursts []burst
-	sent   int
-}
-
-type link struct {
-	conn    net.Conn
-	in      *bufio.Reader
-	pending []int32 // correlation ids
-}
-
-func newClient(p *process, connections int, bursts []burst) *client {
-	c := &client{bursts: bursts}
-	for range connections {
-		conn := p.dial()
-		c.links = append(c.links, link{conn: conn, in: bufio.NewReader(conn)})
-	}
-	return c
-}
-
-// send sends one burst on each connection, once its previous burst has been answered.
-func (c *client) send() {
-	deadline := time.Now().Add(time.Minute) // for a server that holds a response back
-	for i := range c.links {
-		l, b := &c.links[i], c.bursts[c.sent%len(c.bursts)]
-		l.wait()
-		must(l.conn.SetDeadline(deadline))
-		for _, data := range b.writes {
-			_, err := l.conn.Write(data)
-			must(err)
-		}
-		l.pending = b.ids
-		c.sent++
-	}
-}
-
-// wait reads the responses that are pending on all connections.
-func (c *client) wait() {
-	for i := range c.links {
-		c.links[i].wait()
-	}
-}
-
-func (l *link) wait() {
-	for _, want := range l.pending {
-		head, err := l.in.Peek(8)
-		must(err)
-		if id := int32(binary.BigEndian.Uint32(head[4:])); id != want {
-			panic(fmt.Sprintf("response with correlation id %d, want %d", id, want))
-		}
-		_, err = l.in.Discard(fastcodec.SizePrefix + int(binary.BigEndian.Uint32(head)))
-		must(err)
-	}
-	l.pending = nil
 }

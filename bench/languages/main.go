@@ -174,7 +174,7 @@ func (o *options) rows(frames []frame, workers []*worker) (rows []row) {
 		if !o.each {
 			rows = append(rows, row{job: job, name: fmt.Sprintf("%d recorded frames", len(recorded)), frames: inRandomOrders(recorded)})
 			if len(everywhere) < len(recorded) {
-				rows = append(rows, row{job: job, name: fmt.Sprintf("%d of them that all codecs have", len(everywhere)), frames: inRandomOrders(everywhere)})
+				rows = append(rows, row{job: job, name: fmt.Sprintf("%d frames that all codecs have", len(everywhere)), frames: inRandomOrders(everywhere)})
 			}
 			rows = append(rows, row{job: job, name: fmt.Sprintf("%d record batches", len(batches)), frames: batches})
 		}

@@ -1,0 +1,218 @@
+package main
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"net"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/api/metadata"
+)
+
+// A relayRow is a load, and what the relays do with it.
+type relayRow struct {
+	load
+	prefix   string
+	noSplice bool
+}
+
+var relayRows = []relayRow{
+	{load: load{name: "300 B, one in flight", size: 300, depth: 1}},
+	{load: load{name: "300 B, five in flight", size: 300, depth: 5}},
+	{load: load{name: "5 KB, sixteen queued", size: 5e3, depth: 16, queued: true}},
+	{load: load{name: "16 KB, five in flight", size: 16e3, depth: 5}},
+	{load: largeFetch("Fetch of 1 MB")},
+	{load: largeFetch("Fetch of 1 MB, kmsg without splice"), noSplice: true},
+	{load: load{name: "Metadata of 10,000 partitions", key: fastcodec.Metadata, depth: 1, partitions: 10000, perTopic: 39}},
+	{load: load{name: "TLS: 300 B, five in flight", size: 300, depth: 5, tls: true}},
+	{load: load{name: "TLS: 16 KB, five in flight", size: 16e3, depth: 5, tls: true}},
+	{load: load{name: "prefix: 16 KB, five in flight", size: 16e3, depth: 5}, prefix: tenantPrefix},
+	{load: largeFetch("prefix: Fetch of 1 MB"), prefix: tenantPrefix},
+	{load: wideFetch.named("prefix: " + wideFetch.name), prefix: tenantPrefix},
+}
+
+const tenantPrefix = "team-a."
+
+func largeFetch(name string) load {
+	return load{name: name, key: fastcodec.Fetch, size: 1e6, depth: 1, partitions: 10, perTopic: 5}
+}
+
+func (l load) named(name string) load {
+	l.name = name
+	return l
+}
+
+// BenchmarkRelay measures the CPU time and the allocations of whole relays on loopback. This
+// process is their client and their broker.
+func BenchmarkRelay(b *testing.B) {
+	for _, row := range relayRows {
+		b.Run("input="+row.name, func(b *testing.B) {
+			atClient, atBroker := row.conversations()
+			for _, codec := range []string{kafkawire, "tuned kmsg", "io.Copy"} {
+				b.Run("codec="+codec, func(b *testing.B) {
+					atBroker := atBroker
+					if codec == "io.Copy" {
+						atBroker = atClient
+					}
+					p := startRelay(b, codec, row, atClient, atBroker)
+					timeProcess(b, newClient(p, busyConnections, row.tls, atClient.bursts), 8)
+				})
+			}
+		})
+	}
+}
+
+// A conversation has the requests of a load and their responses, as on one side of a relay.
+type conversation struct {
+	bursts    []burst
+	responses map[int32][]byte // by correlation id
+}
+
+// conversations builds both sides of a relay, each with its own names and addresses.
+func (row relayRow) conversations() (atClient, atBroker conversation) {
+	prefixed := row.load
+	prefixed.topicPrefix = row.prefix
+	return row.conversation(relayHost, relayPort), prefixed.conversation("kafka.internal.example", 9092)
+}
+
+// conversation returns the load with its responses. Broker n has the address host:port+n.
+func (l load) conversation(host string, port int32) conversation {
+	c := conversation{l.bursts(), map[int32][]byte{}}
+	log := newLog()
+	for _, b := range c.bursts {
+		requests := slices.Concat(b.writes...)
+		for _, id := range b.ids {
+			end := fastcodec.SizePrefix + binary.BigEndian.Uint32(requests)
+			var err error
+			if l.key == fastcodec.Metadata {
+				c.responses[id], err = l.metadataResponse(id, host, port)
+			} else {
+				c.responses[id], err = answerWithNewStructs(nil, requests[fastcodec.SizePrefix:end], log)
+			}
+			must(err)
+			requests = requests[end:]
+		}
+	}
+	return c
+}
+
+func (l load) metadataResponse(id int32, host string, port int32) ([]byte, error) {
+	nodes := []int32{0, 1, 2, 3, 4, 5}
+	d := metadata.NewResponseData()
+	for _, n := range nodes {
+		d.Brokers = append(d.Brokers, metadata.ResponseBrokerData{NodeID: n, Host: []byte(host), Port: port + n})
+	}
+	r := rand.New(rand.NewPCG(1, uint64(id)))
+	l.eachPartition(r, func(topic []byte, partition int32) {
+		p, replicas := d.AddPartition(topic, fastcodec.UUID{}, partition), nodes[r.IntN(4):][:3]
+		p.LeaderID, p.LeaderEpoch, p.ReplicaNodes, p.IsrNodes = replicas[0], r.Int32N(100), replicas, replicas
+	})
+	h := fastcodec.ResponseHeaderData{Key: fastcodec.Metadata, Version: exchangeVersion, CorrelationID: id}
+	return fastcodec.AppendResponse(nil, &h, &d)
+}
+
+// responsesTo returns the responses to a burst.
+func (c conversation) responsesTo(b burst) (frames []byte) {
+	for _, id := range b.ids {
+		frames = append(frames, c.responses[id]...)
+	}
+	return frames
+}
+
+// startRelay starts a relay before a broker that answers as in atBroker, once checkRelay has passed.
+func startRelay(t testing.TB, codec string, row relayRow, atClient, atBroker conversation) *process {
+	p, broker := startRelayAlone(t, codec, row)
+	if err := checkRelay(p, broker, row.tls, atClient, atBroker); err != nil {
+		t.Fatal(err)
+	}
+	go func() {
+		for {
+			conn, err := broker.Accept()
+			if err != nil {
+				return // the test has ended
+			}
+			go replay(conn, atBroker.responses)
+		}
+	}()
+	return p
+}
+
+// startRelayAlone starts a relay, and returns the listener that it dials.
+func startRelayAlone(t testing.TB, codec string, row relayRow) (*process, net.Listener) {
+	broker, err := net.Listen("tcp", "127.0.0.1:0")
+	must(err)
+	t.Cleanup(func() { broker.Close() })
+	return startProcess(t, setup{Codec: codec, Upstream: broker.Addr().String(), Prefix: row.prefix, NoSplice: row.noSplice}), broker
+}
+
+// replay answers each request with the response that has its correlation id, until the relay has ended.
+func replay(conn net.Conn, responses map[int32][]byte) {
+	defer conn.Close()
+	serveInPlace(conn, nil, func(out, frame []byte) ([]byte, error) {
+		return append(out, responses[int32(binary.BigEndian.Uint32(frame[8:]))]...), nil
+	})
+}
+
+// checkRelay returns an error unless the broker and the client get the bytes of their conversations.
+func checkRelay(p *process, broker net.Listener, secure bool, atClient, atBroker conversation) error {
+	const bursts = 8
+	l := &newClient(p, 1, secure, nil).links[0]
+	must(l.conn.SetDeadline(time.Now().Add(time.Minute)))
+	brokerErr := make(chan error, 1)
+	go func() {
+		conn, err := broker.Accept()
+		must(err)
+		p.conns = append(p.conns, conn)
+		must(conn.SetDeadline(time.Now().Add(time.Minute)))
+		var wrong error
+		for _, b := range atBroker.bursts[:bursts] {
+			wrong = errors.Join(wrong, expect(conn, b.ids, "the broker", slices.Concat(b.writes...)))
+			_, err := conn.Write(atBroker.responsesTo(b))
+			must(err)
+		}
+		brokerErr <- wrong
+	}()
+	var wrong error
+	for _, b := range atClient.bursts[:bursts] {
+		l.write(b)
+		wrong = errors.Join(wrong, expect(l.in, b.ids, "the client", atClient.responsesTo(b)))
+	}
+	return errors.Join(wrong, <-brokerErr)
+}
+
+// expect reads a frame for each id, and returns an error unless the frames are want.
+func expect(in io.Reader, ids []int32, who string, want []byte) error {
+	var got bytes.Buffer
+	for range ids {
+		var size uint32
+		must(binary.Read(io.TeeReader(in, &got), binary.BigEndian, &size))
+		_, err := io.CopyN(&got, in, int64(size))
+		must(err)
+	}
+	if !bytes.Equal(got.Bytes(), want) {
+		return fmt.Errorf("%s gets other bytes for the correlation ids %d", who, ids)
+	}
+	return nil
+}
+
+func TestRelayThatEditsNothingFailsTheCheck(t *testing.T) {
+	for _, row := range relayRows {
+		if row.prefix == "" && row.key != fastcodec.Metadata {
+			continue
+		}
+		t.Run(row.name, func(t *testing.T) {
+			atClient, atBroker := row.conversations()
+			p, broker := startRelayAlone(t, "io.Copy", row)
+			if checkRelay(p, broker, row.tls, atClient, atBroker) == nil {
+				t.Error("no error")
+			}
+		})
+	}
+}

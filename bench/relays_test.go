@@ -1,0 +1,207 @@
+package main
+
+// The relays of BenchmarkRelay. All but io.Copy replace the brokers' addresses, and put the
+// prefix of their setup before each topic.
+
+import (
+	"context"
+	"crypto/tls"
+	"encoding/binary"
+	"io"
+	"net"
+	"strings"
+	"sync"
+
+	"github.com/twmb/franz-go/pkg/kbin"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/kafkawire/kafkawire/fastcodec/proxy"
+	"github.com/kafkawire/kafkawire/fastcodec/rewrite"
+)
+
+// A relay gives broker n the address relayHost:relayPort+n. Nothing connects to these addresses.
+const relayHost, relayPort = "relay.example", 19092
+
+var relays = map[string]func(setup) serveFunc{
+	kafkawire:    serveConnRelay,
+	"tuned kmsg": kmsgRelay,
+	"io.Copy":    copyRelay,
+}
+
+func serveConnRelay(s setup) serveFunc {
+	var edits rewrite.Edits
+	host := []byte(relayHost)
+	edits.Endpoints.Response = func(e rewrite.Endpoint) ([]byte, int32) { return host, relayPort + e.NodeID }
+	if s.Prefix != "" {
+		edits.Topics = rewrite.Prefix(s.Prefix)
+	}
+	p, err := proxy.New(proxy.Options{Edits: edits})
+	must(err)
+	dial := func(context.Context) (net.Conn, error) { return net.Dial("tcp", s.Upstream) }
+	return func(client net.Conn, config *tls.Config) error {
+		return p.ServeConn(context.Background(), secured(client, config), dial)
+	}
+}
+
+// copyRelay splices between two TCP connections, and copies through 32 KiB under TLS.
+func copyRelay(s setup) serveFunc {
+	return func(client net.Conn, config *tls.Config) error {
+		broker, err := net.Dial("tcp", s.Upstream)
+		if err != nil {
+			return err
+		}
+		client = secured(client, config)
+		go func() {
+			_, err := io.Copy(client, broker)
+			must(err)
+		}()
+		_, err = io.Copy(broker, client)
+		return err
+	}
+}
+
+// kmsgRelay reads and writes like the tuned server, and decodes only what it has to change.
+func kmsgRelay(s setup) serveFunc {
+	names := &longNames{prefix: s.Prefix, byName: map[string]string{}}
+	return func(client net.Conn, config *tls.Config) error {
+		broker, err := net.Dial("tcp", s.Upstream)
+		if err != nil {
+			return err
+		}
+		splices := config == nil && !s.NoSplice
+		up := &stream{to: broker, sendFrom: 64 << 10, splices: splices}
+		down := &stream{to: client, sendFrom: 64 << 10, splices: splices}
+		if above := up.readFrom(client, config); config != nil {
+			down.to = above
+		}
+		down.readFrom(broker, nil)
+		c := &kmsgSession{prefix: s.Prefix, names: names, inFlight: make(chan kmsgHeader, 1024)}
+		go func() { must(c.responses(down)) }()
+		return c.requests(up)
+	}
+}
+
+// A kmsgSession is a connection of kmsgRelay.
+type kmsgSession struct {
+	prefix   string
+	names    *longNames
+	inFlight chan kmsgHeader // with room for more requests than one write has
+}
+
+func (c *kmsgSession) requests(s *stream) error {
+	for {
+		head, size, err := s.head()
+		if err != nil {
+			return err
+		}
+		h, body, err := readKmsgHeader(head[4:])
+		if err != nil {
+			return err
+		}
+		if h.key != kmsg.Produce || acksOf(body) != 0 {
+			c.inFlight <- h
+		}
+		if c.prefix == "" {
+			err = s.pass(size)
+		} else {
+			start := len(head) - len(body)
+			err = s.replace(size, func(out, frame []byte) ([]byte, error) { return c.editRequest(out, frame, start, h) })
+		}
+		if err != nil {
+			return err
+		}
+	}
+}
+
+func acksOf(produceBody []byte) int16 {
+	r := kbin.Reader{Src: produceBody}
+	r.Span(max(int(r.Uvarint())-1, 0)) // the transactional id
+	return r.Int16()
+}
+
+// editRequest appends a request with the prefix. Its body begins at frame[start].
+func (c *kmsgSession) editRequest(out, frame []byte, start int, h kmsgHeader) ([]byte, error) {
+	m, pool := pooledKmsg(len(frame))
+	defer pool.Put(m)
+	req, _ := m.of(h)
+	if err := req.(kmsg.UnsafeReadFrom).UnsafeReadFrom(frame[start:]); err != nil {
+		return nil, err
+	}
+	switch req := req.(type) {
+	case *kmsg.ProduceRequest:
+		for i := range req.Topics {
+			req.Topics[i].Topic = c.names.of(req.Topics[i].Topic)
+		}
+	case *kmsg.FetchRequest:
+		for i := range req.Topics {
+			req.Topics[i].Topic = c.names.of(req.Topics[i].Topic)
+		}
+	}
+	sizeAt := len(out)
+	out = req.AppendTo(append(out, frame[:start]...))
+	binary.BigEndian.PutUint32(out[sizeAt:], uint32(len(out)-sizeAt-4))
+	return out, nil
+}
+
+func (c *kmsgSession) responses(s *stream) error {
+	for {
+		_, size, err := s.head()
+		if err != nil {
+			return err
+		}
+		h := <-c.inFlight
+		if c.prefix == "" && h.key != kmsg.Metadata {
+			err = s.pass(size)
+		} else {
+			err = s.replace(size, func(out, frame []byte) ([]byte, error) { return c.editResponse(out, frame, h) })
+		}
+		if err != nil {
+			return err
+		}
+	}
+}
+
+// editResponse appends a response without the prefix, and with the relay's addresses.
+func (c *kmsgSession) editResponse(out, frame []byte, h kmsgHeader) ([]byte, error) {
+	const bodyStart = 9 // after the size, the correlation id and no tagged fields
+	m, pool := pooledKmsg(len(frame))
+	defer pool.Put(m)
+	_, resp := m.of(h)
+	if err := resp.(kmsg.UnsafeReadFrom).UnsafeReadFrom(frame[bodyStart:]); err != nil {
+		return nil, err
+	}
+	switch resp := resp.(type) {
+	case *kmsg.ProduceResponse:
+		for i := range resp.Topics {
+			resp.Topics[i].Topic = strings.TrimPrefix(resp.Topics[i].Topic, c.prefix)
+		}
+	case *kmsg.FetchResponse:
+		for i := range resp.Topics {
+			resp.Topics[i].Topic = strings.TrimPrefix(resp.Topics[i].Topic, c.prefix)
+		}
+	case *kmsg.MetadataResponse:
+		for i := range resp.Brokers {
+			b := &resp.Brokers[i]
+			b.Host, b.Port = relayHost, relayPort+b.NodeID
+		}
+	}
+	return appendKmsgResponse(out, h.id, resp), nil
+}
+
+// longNames has the names with the prefix, so that each is allocated once.
+type longNames struct {
+	prefix string
+	mu     sync.Mutex
+	byName map[string]string
+}
+
+func (n *longNames) of(name string) string {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	long, ok := n.byName[name]
+	if !ok {
+		long = n.prefix + name
+		n.byName[long[len(n.prefix):]] = long
+	}
+	return long
+}
