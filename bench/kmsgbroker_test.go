@@ -42,18 +42,28 @@ func serveKmsg(conn net.Conn, config *tls.Config, log *batchLog) error {
 	}
 }
 
-// answerWithNewStructs appends the response to a request.
+// answerWithNewStructs appends the response to a Produce or Fetch request.
 func answerWithNewStructs(out, payload []byte, log *batchLog) ([]byte, error) {
 	h, body, err := readKmsgHeader(payload)
 	if err != nil {
 		return nil, err
 	}
-	req := h.key.Request()
-	req.SetVersion(h.version)
+	if h.key == kmsg.Produce {
+		req, resp := kmsg.NewPtrProduceRequest(), kmsg.NewPtrProduceResponse()
+		req.Version = h.version
+		if err := req.ReadFrom(body); err != nil {
+			return nil, err
+		}
+		produceKmsg(resp, req, log)
+		return appendKmsgResponse(out, h.id, resp), nil
+	}
+	req, resp := kmsg.NewPtrFetchRequest(), kmsg.NewPtrFetchResponse()
+	req.Version = h.version
 	if err := req.ReadFrom(body); err != nil {
 		return nil, err
 	}
-	return answerKmsg(out, h.id, req, req.ResponseKind(), log), nil
+	fetchKmsg(resp, req, log)
+	return appendKmsgResponse(out, h.id, resp), nil
 }
 
 // serveTunedKmsg pools its structs, and copies neither frames nor strings.
@@ -69,7 +79,12 @@ func serveTunedKmsg(conn net.Conn, config *tls.Config, log *batchLog) error {
 		if err := req.(kmsg.UnsafeReadFrom).UnsafeReadFrom(body); err != nil {
 			return nil, err
 		}
-		return answerKmsg(out, h.id, req, resp, log), nil
+		if h.key == kmsg.Produce {
+			produceKmsg(&m.produced, &m.produce, log)
+		} else {
+			fetchKmsg(&m.fetched, &m.fetch, log)
+		}
+		return appendKmsgResponse(out, h.id, resp), nil
 	})
 }
 
@@ -163,16 +178,6 @@ func (m *kmsgStructs) of(h kmsgHeader) (req kmsg.Request, resp kmsg.Response) {
 	return req, resp
 }
 
-// answerKmsg fills resp for a Produce or Fetch request, and appends its frame to out.
-func answerKmsg(out []byte, id int32, req kmsg.Request, resp kmsg.Response, log *batchLog) []byte {
-	if produce, ok := req.(*kmsg.ProduceRequest); ok {
-		produceKmsg(resp.(*kmsg.ProduceResponse), produce, log)
-	} else {
-		fetchKmsg(resp.(*kmsg.FetchResponse), req.(*kmsg.FetchRequest), log)
-	}
-	return appendKmsgResponse(out, id, resp)
-}
-
 // produceKmsg stores the batches of req and fills resp, whose arrays it reuses.
 func produceKmsg(resp *kmsg.ProduceResponse, req *kmsg.ProduceRequest, log *batchLog) {
 	resp.Version, resp.Topics = req.Version, resp.Topics[:0]
@@ -195,7 +200,7 @@ func produceKmsg(resp *kmsg.ProduceResponse, req *kmsg.ProduceRequest, log *batc
 
 // fetchKmsg fills resp, whose arrays it reuses.
 func fetchKmsg(resp *kmsg.FetchResponse, req *kmsg.FetchRequest, log *batchLog) {
-	resp.Topics = resp.Topics[:0]
+	resp.Version, resp.Topics = req.Version, resp.Topics[:0]
 	for i := range req.Topics {
 		t, topic := &req.Topics[i], lengthen(&resp.Topics)
 		topic.Topic, topic.TopicID, topic.Partitions = t.Topic, t.TopicID, topic.Partitions[:0]

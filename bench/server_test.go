@@ -59,6 +59,7 @@ func timeProcess(b *testing.B, c *client, warmUp int) {
 		c.send()
 	}
 	before := c.settle()
+	c.send() // so that the first operation waits for responses, as the others do
 	for b.Loop() {
 		c.send()
 	}
