@@ -67,7 +67,8 @@ func (x *ConsumerGroupPartitionMetadataValueData) topicFor(id fastcodec.UUID, to
 			next := x.addTopic()
 			next.TopicID, next.Topic = id, topic
 			if i > 0 && mem != nil && !mem.common.Copied {
-				next.Partitions = encode.Take(&mem.slabConsumerGroupPartitionMetadataValuePartition, encode.Expected(len(x.Topics[i-1].Partitions)))[:0]
+				room := encode.Expected(len(x.Topics[i-1].Partitions), len(x.Topics[max(i-2, 0)].Partitions))
+				next.Partitions = encode.Take(&mem.slabConsumerGroupPartitionMetadataValuePartition, room)[:0]
 				if mem.topics.Due() {
 					x.dropWaste(mem)
 				}

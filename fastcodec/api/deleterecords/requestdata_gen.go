@@ -66,7 +66,8 @@ func (x *RequestData) topicFor(topic []byte) *RequestTopicData {
 			next := x.addTopic()
 			next.Topic = topic
 			if i > 0 && mem != nil && !mem.common.Copied {
-				next.Partitions = encode.Take(&mem.slabRequestPartition, encode.Expected(len(x.Topics[i-1].Partitions)))[:0]
+				room := encode.Expected(len(x.Topics[i-1].Partitions), len(x.Topics[max(i-2, 0)].Partitions))
+				next.Partitions = encode.Take(&mem.slabRequestPartition, room)[:0]
 				if mem.topics.Due() {
 					x.dropWaste(mem)
 				}

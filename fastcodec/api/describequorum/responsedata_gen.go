@@ -72,7 +72,8 @@ func (x *ResponseData) topicFor(topic []byte) *ResponseTopicData {
 			next := x.addTopic()
 			next.Topic = topic
 			if i > 0 && mem != nil && !mem.common.Copied {
-				next.Partitions = encode.Take(&mem.slabResponsePartition, encode.Expected(len(x.Topics[i-1].Partitions)))[:0]
+				room := encode.Expected(len(x.Topics[i-1].Partitions), len(x.Topics[max(i-2, 0)].Partitions))
+				next.Partitions = encode.Take(&mem.slabResponsePartition, room)[:0]
 				if mem.topics.Due() {
 					x.dropWaste(mem)
 				}

@@ -61,9 +61,9 @@ type topicAt func(i int) ([]byte, fastcodec.UUID)
 // does so itself calls Forget.
 const FewTopics = 32
 
-// Expected returns the number of partitions to reserve for a new topic, given that of the previous
-// topic. A fixed number would leave gaps in the slab, which each refill clears and the cache holds.
-func Expected(previous int) int { return min(max(previous, 1), 32) }
+// Expected returns the number of partitions to reserve for a new topic, given those of the two
+// previous topics. It guesses low, because each refill clears the unused elements too.
+func Expected(a, b int) int { return max(min(a, b, 32), 1) }
 
 // Identical reports whether two names are the same bytes in memory.
 func Identical(a, b []byte) bool { return len(a) == len(b) && (len(a) == 0 || &a[0] == &b[0]) }
