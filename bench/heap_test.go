@@ -13,7 +13,8 @@ import (
 var heapFlag = flag.Int("heap", 50, "the `MB` of live heap in BenchmarkHeap; a server then needs twice as much")
 
 // BenchmarkHeap measures what allocations cost a server that has a large heap. One operation
-// lasts from the end of one garbage collection to the end of a later one.
+// lasts from the end of one garbage collection to the end of a later one. The common kmsg server
+// is left out, since its process would exceed 1 GB.
 func BenchmarkHeap(b *testing.B) {
 	bursts := wideFetch.bursts()
 	tight := *heapFlag * 6 / 5
@@ -24,7 +25,7 @@ func BenchmarkHeap(b *testing.B) {
 		{"default GOGC", 0},
 		{fmt.Sprintf("GOMEMLIMIT of %d MB", tight), tight},
 	} {
-		for _, codec := range brokerCodecs {
+		for _, codec := range []string{kafkawire, "tuned kmsg"} {
 			b.Run(fmt.Sprintf("input=%d MB, %s/codec=%s", *heapFlag, row.name, codec), func(b *testing.B) {
 				p := startProcess(b, setup{Codec: codec, Heap: *heapFlag * 1e6, MemoryLimit: row.limit * 1e6})
 				timeCollections(b, newClient(p, busyConnections, false, bursts))

@@ -27,8 +27,6 @@ var serverLoads = []load{
 
 var wideFetch = load{name: "Fetch of 1,000 partitions", key: fastcodec.Fetch, size: 20e3, depth: 1, partitions: 1000, perTopic: 19}
 
-var brokerCodecs = []string{kafkawire, "tuned kmsg", "kmsg"}
-
 const busyConnections, idleConnections = 32, 256
 
 // BenchmarkServer measures the CPU time and the allocations of whole servers on loopback.
@@ -99,7 +97,7 @@ func idleMemory(p *process) float64 {
 // every load, and that they refuse a corrupt batch and no other.
 func startBrokers(t testing.TB) []*process {
 	var all []*process
-	for _, codec := range brokerCodecs {
+	for _, codec := range []string{kafkawire, "tuned kmsg", "kmsg"} {
 		all = append(all, startProcess(t, setup{Codec: codec}))
 	}
 	for i, l := range serverLoads {
