@@ -130,8 +130,8 @@ func (s *series) add(line *benchfmt.Result) {
 		s.idle = append(s.idle, idle)
 	}
 	if n, ok := line.Value("allocs/op"); ok {
-		s.allocations = append(s.allocations, n)
 		s.items, _ = line.Value("items/op")
+		s.allocations = append(s.allocations, n/max(s.items, 1))
 	}
 }
 
@@ -144,8 +144,10 @@ func (r *results) compare(ours, theirs *series) row {
 		x.idle = [2]float64{median(ours.idle).Center, median(theirs.idle).Center}
 	}
 	if len(ours.allocations) > 0 && len(theirs.allocations) > 0 {
-		items := max(ours.items, 1) // another checkout may not report them
-		x.allocated = [2]float64{median(ours.allocations).Center / items, median(theirs.allocations).Center / items}
+		x.allocated = [2]float64{median(ours.allocations).Center, median(theirs.allocations).Center}
+		if theirs.items == 0 { // another checkout may not report them
+			x.allocated[1] /= max(ours.items, 1)
+		}
 		x.allocations = count(x.allocated[0]) + " vs " + count(x.allocated[1])
 		if _, item, _ := strings.Cut(x.unit, "/"); item != "op" {
 			x.allocations += " per " + item

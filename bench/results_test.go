@@ -174,6 +174,17 @@ func TestHeapsAndRelaysHaveTablesOfTheirOwn(t *testing.T) {
 	}
 }
 
+func TestAllocationsAreDividedByTheItemsOfTheirOwnSideAndRound(t *testing.T) {
+	const text = `BenchmarkServer/input=a/codec=kafkawire 1 5 ns/request 10 allocs/op 10 items/op
+BenchmarkServer/input=a/codec=kmsg 1 5 ns/request 60 allocs/op 20 items/op
+BenchmarkServer/input=a/codec=kafkawire 1 5 ns/request 40 allocs/op 40 items/op
+BenchmarkServer/input=a/codec=kmsg 1 5 ns/request 15 allocs/op 5 items/op
+`
+	if got, want := parsed(t, text).rows[0].allocations, "1 vs 3 per request"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
 func TestAnotherCheckoutJoinsTheRowsThatBothHave(t *testing.T) {
 	ours := rounds("Job/input=both", 2) + rounds("Job/input=new", 2)
 	theirs := strings.ReplaceAll(rounds("Job/input=both", 7)+rounds("Job/input=old", 7), " 10 ns/record 0", " 30 ns/record 0")
