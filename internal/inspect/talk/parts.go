@@ -33,9 +33,10 @@ func (t *Talk) see(at time.Time) {
 		t.parts = append(t.parts, part{first: at, end: at})
 	}
 	p := &t.parts[len(t.parts)-1]
-	if step := at.Sub(p.end); t.newFile || step < -maxWait || step > maxQuiet {
-		t.beginPart(at, step)
-	} else if step > 0 {
+	// Nearly all packets are in the same second as the one before them, which is quick to see.
+	if t.newFile || at.Unix() != p.end.Unix() && (t.goesBack(at) || at.Sub(p.end) > maxQuiet) {
+		t.beginPart(at, at.Sub(p.end))
+	} else if at.After(p.end) {
 		p.end = at
 	}
 	if at.After(t.End) {

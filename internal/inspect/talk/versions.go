@@ -15,8 +15,23 @@ import (
 
 // served are the versions that a broker serves.
 type served struct {
-	body     []byte // of the response that said so
-	versions map[fastcodec.APIKey][2]int16
+	body    []byte // of the response that said so
+	version int16  // of that response
+}
+
+// versionsOf returns the first and last version of an API. Only failed connections need them, so
+// the response is kept as it came.
+func (s *served) versionsOf(key fastcodec.APIKey) (versions [2]int16, ok bool) {
+	var resp apiversions.Response
+	if resp.Parse(s.body, s.version) != nil {
+		return versions, false
+	}
+	for k := range resp.APIKeys().All() {
+		if k.APIKey() == key {
+			return [2]int16{k.MinVersion(), k.MaxVersion()}, true
+		}
+	}
+	return versions, false
 }
 
 // learnVersions notes which versions a broker serves.
@@ -28,14 +43,11 @@ func (t *Talk) learnVersions(broker netip.AddrPort, m *tap.Message) {
 	if resp.Parse(m.Body, m.Version) != nil || resp.APIKeys().Len() < 2 {
 		return // the broker has refused the version of the request
 	}
-	s := &served{body: bytes.Clone(m.Body), versions: map[fastcodec.APIKey][2]int16{}}
-	for k := range resp.APIKeys().All() {
-		s.versions[k.APIKey()] = [2]int16{k.MinVersion(), k.MaxVersion()}
-	}
+	s := &served{body: bytes.Clone(m.Body), version: m.Version}
 	if len(t.served) < maxServed {
 		t.served[broker] = s
 	}
-	if _, ok := s.versions[fastcodec.Metadata]; ok { // controllers don't serve it
+	if _, ok := s.versionsOf(fastcodec.Metadata); ok { // controllers don't serve it
 		t.served[netip.AddrPort{}] = s // for brokers of which nothing else is known
 	}
 }
@@ -68,11 +80,11 @@ func (c *conn) unserved(x *Exchange) string {
 	if s != c.t.served[c.Broker] {
 		who = "the capture doesn't tell its versions, but another broker"
 	}
-	versions, ok := s.versions[x.Key]
+	versions, ok := s.versionsOf(x.Key)
 	if !ok {
 		return fmt.Sprintf("%s doesn't serve %v", who, x.Key)
 	}
-	if x.Key == fastcodec.Produce && s.versions[fastcodec.Fetch][0] >= kafka4[fastcodec.Fetch] {
+	if fetch, _ := s.versionsOf(fastcodec.Fetch); x.Key == fastcodec.Produce && fetch[0] >= kafka4[fastcodec.Fetch] {
 		versions[0] = max(versions[0], first)
 	}
 	if versions[0] <= x.Version && x.Version <= versions[1] {
