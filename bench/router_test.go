@@ -19,11 +19,15 @@ func readText(name string) string {
 	return strings.ReplaceAll(string(text), "\r", "")
 }
 
-func TestRecipesAreThoseOfTheManual(t *testing.T) {
-	page, source := readText("../docs/embedding.md"), readText("router_test.go")
+func TestRecipesAreThoseOfTheRouter(t *testing.T) {
+	router := ""
+	for _, name := range []string{"parts.go", "produce.go", "fetch.go"} {
+		router += readText("../examples/router/" + name)
+	}
+	source := readText("router_test.go")
 	for _, recipe := range strings.Split(source[strings.Index(source, "\n// A leaderFunc")+1:], "\n\n") {
-		if !strings.Contains(page, recipe) {
-			t.Errorf("docs/embedding.md lacks:\n%s", recipe)
+		if !strings.Contains(router, recipe) {
+			t.Errorf("examples/router lacks:\n%s", recipe)
 		}
 	}
 }
