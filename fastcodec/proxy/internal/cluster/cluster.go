@@ -51,7 +51,7 @@ type Cluster struct {
 	latest    atomic.Pointer[discoveryRound] // has ended; nil before the first
 	probeID   string                         // begins the client id of this Server's probes
 	guests    sync.Map                       // the nodeListener that each *Client means and isn't connected to
-	clients   sync.Map                       // the destination of each other *Client of a node
+	clients   clients                        // the other clients of nodes
 	arrivals  atomic.Int64                   // counts how often a node got an address
 	reviewed  atomic.Int64                   // arrivals at the last review of a list of all brokers
 }
@@ -59,6 +59,7 @@ type Cluster struct {
 // New checks the options and returns a Cluster that ends with ctx. Nothing is opened yet.
 func New(ctx context.Context, o Options) (*Cluster, error) {
 	x := &Cluster{ctx: ctx, options: o, id: clusterID{shown: []byte(o.ClusterID)}, probeID: "kafkawire-probe-" + rand.Text() + "-"}
+	x.clients.all = make(map[destination]map[*Client]bool)
 	x.routes.all = make(map[string]*route)
 	x.listeners.all.Store(&map[nodeListener]*listener{})
 	x.next.Store(newRound())

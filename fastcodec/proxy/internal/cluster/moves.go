@@ -10,8 +10,10 @@ package cluster
 
 import (
 	"context"
+	"maps"
 	"net"
 	"slices"
+	"sync"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/rewrite"
@@ -31,11 +33,6 @@ type owners map[address][]owner
 func (all owners) add(o owner, a *address) { all[a.normal()] = append(all[a.normal()], o) }
 
 func (all owners) has(o owner, a *address) bool { return slices.Contains(all[a.normal()], o) }
-
-// onlyOthers reports whether an address belongs to some nodes, but not to o.
-func (all owners) onlyOthers(o owner, a *address) bool {
-	return len(all[a.normal()]) > 0 && !all.has(o, a)
-}
 
 // owners returns the nodes by their addresses, none of which may be nil.
 func (named targets) owners() owners {
@@ -57,32 +54,73 @@ func (x *Cluster) owners() owners {
 	return all
 }
 
-// A destination is the node that a client means, and where its connection leads.
+// A destination is the node that a client means, and where its connection leads. The addresses are
+// in their normal form.
 type destination struct {
-	meant  nodeListener
-	dialed *address
-	peer   *address // of the socket, which tells what a host name stood for; nil unless it is TCP
-}
-
-func newDestination(meant nodeListener, dialed *address, conn net.Conn) destination {
-	d := destination{meant: meant, dialed: dialed}
-	if peer, ok := conn.RemoteAddr().(*net.TCPAddr); ok {
-		d.peer = new(parseAddress(peer.String()))
-	}
-	return d
+	meant  owner
+	dialed address
+	peer   address // of the socket, which tells what a host name stood for; dialed unless it is TCP
 }
 
 // isWrong reports whether the connection leads to an address that only other nodes have.
 func (d destination) isWrong(all owners) bool {
-	o := d.meant.owner()
-	return !all.has(o, d.dialed) && (all.onlyOthers(o, d.dialed) || d.peer != nil && all.onlyOthers(o, d.peer))
+	nodes := slices.Concat(all[d.dialed], all[d.peer])
+	return len(nodes) > 0 && !slices.Contains(nodes, d.meant)
 }
 
-// follow keeps the destination of a client for review, until ctx ends.
-func (x *Cluster) follow(ctx context.Context, c *Client, d destination) {
-	x.clients.Store(c, d)
-	context.AfterFunc(ctx, func() { x.clients.Delete(c) })
-	if x.upstream(d.meant) != d.dialed && d.isWrong(x.owners()) { // the news came during the dial
+// clients are those that are connected to a node. They are grouped by destination, so that a review
+// takes no longer with many of them.
+type clients struct {
+	mu  sync.Mutex
+	all map[destination]map[*Client]bool
+}
+
+func (x *clients) add(d destination, c *Client) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	if x.all[d] == nil {
+		x.all[d] = map[*Client]bool{}
+	}
+	x.all[d][c] = true
+}
+
+func (x *clients) remove(d destination, c *Client) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	delete(x.all[d], c)
+	if len(x.all[d]) == 0 {
+		delete(x.all, d)
+	}
+}
+
+// takeWrong removes and returns the clients that are at a wrong node.
+func (x *clients) takeWrong(all owners) (wrong []*Client) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	for d, group := range x.all {
+		if d.isWrong(all) {
+			wrong = slices.AppendSeq(wrong, maps.Keys(group))
+			delete(x.all, d)
+		}
+	}
+	return wrong
+}
+
+// follow keeps a client for review, until ctx ends. conn is the result of dialing an address of a node.
+func (x *Cluster) follow(ctx context.Context, c *Client, at nodeListener, dialed *address, conn net.Conn) {
+	d := destination{at.owner(), dialed.normal(), dialed.normal()}
+	if peer, ok := conn.RemoteAddr().(*net.TCPAddr); ok {
+		d.peer = new(parseAddress(peer.String())).normal()
+	}
+	x.clients.add(d, c)
+	context.AfterFunc(ctx, func() { x.clients.remove(d, c) })
+	if x.upstream(at) != dialed { // news came during the dial
+		x.dismissWrong()
+	}
+}
+
+func (x *Cluster) dismissWrong() {
+	for _, c := range x.clients.takeWrong(x.owners()) {
 		c.Dismiss()
 	}
 }
@@ -115,15 +153,7 @@ func (x *Cluster) review(named owners, complete bool) {
 		return
 	}
 	x.displace(named, complete)
-	all := x.owners()
-	for c, d := range x.clients.Range {
-		if !d.(destination).isWrong(all) {
-			continue
-		}
-		if _, first := x.clients.LoadAndDelete(c); first {
-			c.(*Client).Dismiss()
-		}
-	}
+	x.dismissWrong()
 }
 
 // displace forgets the address of each node that has left it to another: a response names a later
@@ -152,22 +182,34 @@ func (x *Cluster) displace(named owners, complete bool) {
 		}
 		if l.arrival.Load() < latest[use{a.normal(), at.owner().controller}] && l.upstream.CompareAndSwap(a, nil) {
 			x.options.Logger.Info("address belongs to another node", "broker", at.node, "address", a.String())
+			x.Rediscover() // the node may have taken an address at which clients of another one wait
 		}
 	}
 }
 
 // inherited returns the listener to use for a controller's listener whose name is new: one of the same
-// controller that has lost its address to another node, or else at. The options and DescribeCluster
-// don't name listeners, so after a move neither name nor address shows which port clients know.
+// controller that has left its address, or else at. The options and DescribeCluster don't
+// name listeners, so after a move neither name nor address shows which port clients know.
 func (x *Cluster) inherited(at nodeListener, named owners) nodeListener {
 	listeners := x.listeners.get()
 	if listeners[at] != nil {
 		return at
 	}
 	for known, l := range listeners {
-		if a := l.upstream.Load(); known.owner() == at.owner() && (a == nil || named.onlyOthers(at.owner(), a)) {
+		mayBeSame := known.owner() == at.owner() && (known.controller == unnamedController || at.controller == unnamedController)
+		if mayBeSame && l.hasLeft(named) {
 			return known
 		}
 	}
 	return at
+}
+
+// hasLeft reports whether a list of all controllers shows that a listener is no longer at its address.
+// An address that only the options have named may be a tunnel, so its absence proves nothing.
+func (l *listener) hasLeft(named owners) bool {
+	a := l.upstream.Load()
+	if a == nil {
+		return true
+	}
+	return !named.has(l.owner(), a) && (l.confirmed.Load() || len(named[a.normal()]) > 0)
 }

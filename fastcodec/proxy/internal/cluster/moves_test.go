@@ -6,8 +6,10 @@ import (
 	"net"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/api/describecluster"
@@ -40,8 +42,13 @@ func (s socket) RemoteAddr() net.Addr {
 func newStage(t *testing.T, controllers map[int32]string) *stage {
 	x, _ := start(t, Options{SASL: true, Controllers: PortRange{200, 202}, ControllerAddresses: controllers})
 	x.options.DialFunc = func(_ context.Context, address string) (net.Conn, error) {
-		return socket{host: parseAddress(address).host}, nil
+		conn, peer := net.Pipe()
+		return socket{conn, parseAddress(address).host}, peer.Close()
 	}
+	return stageOf(t, x)
+}
+
+func stageOf(t *testing.T, x *Cluster) *stage {
 	edits, err := x.Edits(rewrite.Edits{})
 	if err != nil {
 		t.Fatal(err)
@@ -91,6 +98,18 @@ func (s *stage) tell(news string) {
 	}
 	if err != nil {
 		s.t.Fatal(news, err)
+	}
+}
+
+// quorum shows the Cluster the listeners of controller 1, each as NAME=HOST.
+func (s *stage) quorum(listeners string) {
+	node := describequorum.ResponseNodeData{NodeID: 1}
+	for text := range strings.FieldsSeq(listeners) {
+		name, host, _ := strings.Cut(text, "=")
+		node.Listeners = append(node.Listeners, describequorum.ResponseListenerData{Name: []byte(name), Host: []byte(host), Port: 1})
+	}
+	if err := s.respond(fastcodec.DescribeQuorum, 2, &describequorum.ResponseData{Nodes: []describequorum.ResponseNodeData{node}}); err != nil {
+		s.t.Fatal(listeners, err)
 	}
 }
 
@@ -197,11 +216,112 @@ func TestKnownControllersKeepTheirPorts(t *testing.T) {
 		s := newStage(t, map[int32]string{1: "a:1", 2: "b:1", 3: "c:1"})
 		for _, step := range []struct{ news, want string }{
 			{"quorum a b c", "a"}, {"quorum b c a", "b"}, {"quorum c a b", "c"},
+			{"quorum d a b", "d"}, {"controllers e a b", "e"}, {"quorum f g h", "f"},
 		} {
 			s.tell(step.news)
 			if got := s.connect(nodeListener{1, unnamedController}); got != step.want {
 				t.Errorf("%+v: reached %q", step, got)
 			}
+		}
+	})
+}
+
+func TestListenersOfAControllerKeepTheirOwnPorts(t *testing.T) {
+	for range 20 { // the order of a map must not matter
+		synctest.Test(t, func(t *testing.T) {
+			s := newStage(t, map[int32]string{1: "a:1"})
+			s.quorum("RAFT=a TLS=b")
+			s.quorum("RAFT=c TLS=d")
+			if got := s.connect(nodeListener{1, unnamedController}) + " " + s.connect(nodeListener{1, "TLS"}); got != "c d" {
+				t.Errorf("reached %q", got)
+			}
+		})
+	}
+}
+
+// FindCoordinator shows only one half of a trade, and its client may never ask for Metadata.
+func TestHalfOfATradeCausesALookup(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		x, n := start(t, Options{}, "a", "b")
+		s := stageOf(t, x)
+		client := &Client{Listener: x.listeners.get()[nodeListener{node: 1}], Dismiss: func() { s.dismissed = append(s.dismissed, 1) }}
+		conn, _, err := x.Connect(t.Context(), client, make([]byte, 8))
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer conn.Close()
+		n.hosts.Store(&[]string{"b", "a"})
+		s.tell("coordinators b")
+		time.Sleep(2 * rediscoverAfter)
+		if synctest.Wait(); len(s.dismissed) != 1 {
+			t.Errorf("dismissed %d times", len(s.dismissed))
+		}
+	})
+}
+
+// With two listeners in Bootstrap, every Metadata response can change all addresses.
+func TestCostOfAlternatingAddressesDoesNotGrowWithClients(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newStage(t, nil)
+		alternate := func() {
+			s.tell("metadata c d")
+			s.tell("metadata a b")
+		}
+		alternate()
+		s.connect(nodeListener{node: 1})
+		one := testing.AllocsPerRun(20, alternate)
+		for range 1000 {
+			s.connect(nodeListener{node: 1})
+		}
+		if many := testing.AllocsPerRun(20, alternate); many > 2*one || len(s.dismissed) > 0 {
+			t.Errorf("%v allocations with one client, %v with many; %d were dismissed", one, many, len(s.dismissed))
+		}
+	})
+}
+
+func TestEndedClientsAreForgotten(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newStage(t, nil)
+		s.tell("metadata a b")
+		ctx, end := context.WithCancel(t.Context())
+		client := &Client{Listener: s.listeners.get()[nodeListener{node: 1}], Dismiss: func() { t.Error("an ended client was dismissed") }}
+		if _, _, err := s.Connect(ctx, client, make([]byte, 8)); err != nil {
+			t.Fatal(err)
+		}
+		end()
+		synctest.Wait()
+		s.tell("metadata b a")
+	})
+}
+
+// A node's address can be taken from it at any moment, also while its move is being logged.
+func TestContradictingResponsesAtOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newStage(t, nil)
+		s.tell("metadata a b")
+		var all sync.WaitGroup
+		for _, news := range []string{"lookup a", "lookup - a", "lookup b a", "lookup a b"} {
+			all.Go(func() {
+				for range 5000 {
+					s.tell(news)
+				}
+			})
+		}
+		all.Wait()
+		s.tell("metadata c d")
+		if got := s.connect(nodeListener{node: 1}) + " " + s.connect(nodeListener{node: 2}); got != "c d" {
+			t.Errorf("reached %q", got)
+		}
+	})
+}
+
+// The options may name a tunnel, while the controller advertises an address that the proxy can't reach.
+func TestAddressThatOnlyTheOptionsNameStays(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newStage(t, map[int32]string{1: "tunnel:1"})
+		s.quorum("RAFT=a")
+		if got := s.connect(nodeListener{1, unnamedController}); got != "tunnel" {
+			t.Errorf("reached %q", got)
 		}
 	})
 }

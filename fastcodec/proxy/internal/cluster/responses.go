@@ -9,6 +9,7 @@ import (
 	"net"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/api/describecluster"
@@ -62,16 +63,29 @@ func (x *Cluster) openFor(frame []byte, ctx rewrite.Context) error {
 
 // brokersIn returns the brokers that a response names.
 func brokersIn(frame []byte, ctx rewrite.Context) (targets, error) {
-	found := targets{}
-	finder, err := rewrite.Compile(rewrite.Edits{Endpoints: rewrite.Endpoints{Response: func(e rewrite.Endpoint) ([]byte, int32) {
-		found[nodeListener{node: e.NodeID}] = &address{string(e.Host), e.Port}
-		return e.Host, e.Port
-	}}})
-	if err == nil {
-		_, _, err = finder.Response(nil, frame, &ctx)
-	}
-	return found, err
+	f := finders.Get().(*finder)
+	defer finders.Put(f)
+	f.found = targets{}
+	_, _, err := f.Response(nil, frame, &ctx)
+	return f.found, err
 }
+
+// A finder notes the brokers in a response, and changes nothing.
+type finder struct {
+	*rewrite.Rewriter
+	found targets
+}
+
+// finders are kept, since each compiles the messages anew.
+var finders = sync.Pool{New: func() any {
+	f := new(finder)
+	note := func(e rewrite.Endpoint) ([]byte, int32) {
+		f.found[nodeListener{node: e.NodeID}] = &address{string(e.Host), e.Port}
+		return e.Host, e.Port
+	}
+	f.Rewriter, _ = rewrite.Compile(rewrite.Edits{Endpoints: rewrite.Endpoints{Response: note}}) // only Versions can be invalid
+	return f
+}}
 
 // anew has the APIs with responses that aren't edited in place: those that may name
 // controllers, and configs with addresses in their values.
@@ -180,6 +194,7 @@ func (x *Cluster) controller(at nodeListener, host []byte, port int32) ([]byte, 
 	if l == nil {
 		return nil, 0, cmp.Or(err, net.ErrClosed)
 	}
+	l.confirmed.Store(true)
 	return l.host, l.port, nil
 }
 
