@@ -5,6 +5,7 @@ package proxy
 import (
 	"bytes"
 	"encoding/binary"
+	"errors"
 	"hash/crc32"
 	"testing"
 
@@ -103,6 +104,23 @@ func TestRefusedTopicOfAMemberStillEndsTheConnection(t *testing.T) {
 	}
 	if got := c.try(fastcodec.JoinGroup, 9, &joingroup.RequestData{}).body; got != nil || c.err == nil {
 		t.Errorf("%q, %v", got, c.err)
+	}
+}
+
+// The function fails at a record that can be read, and the batch lacks a later one.
+func TestErrorOfARecordFunctionIsNotTakenForCorruption(t *testing.T) {
+	short := batchOf(t, "plain")
+	binary.BigEndian.PutUint32(short[57:], 2) // the count of records
+	binary.BigEndian.PutUint32(short[17:], crc32.Checksum(short[21:], crc32.MakeTable(crc32.Castagnoli)))
+	resp := fetch.NewResponseData()
+	resp.AddPartition([]byte("t"), fastcodec.UUID{}, 0).Records = short
+	for _, cause := range []error{errors.New("no key"), fastcodec.ErrShort} {
+		fail := inAllTopics(func(_ records.Record, e *records.Edit) { e.Fail(cause) })
+		c := newTrial(t, newProxy(t, Options{Edits: rewrite.Edits{Records: rewrite.Records{Response: fail}}}))
+		c.broker = func(parcel) []byte { return encoded(t, &resp, 12) }
+		if got := c.try(fastcodec.Fetch, 12, new(fetch.NewRequestData())).body; got != nil || !errors.Is(c.err, cause) {
+			t.Errorf("%v: got %q, %v", cause, got, c.err)
+		}
 	}
 }
 

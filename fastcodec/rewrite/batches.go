@@ -133,7 +133,7 @@ func (e *editor) fetched(r *recordsEdit, start, end int, f mapFunc) error {
 		if err != errNextFetch {
 			code := e.partitionCode(err)
 			if code == 0 {
-				code = e.unreadableCode(it.Batch())
+				code = e.unreadableCode(it.Batch(), err)
 			}
 			if code == 0 {
 				return err
@@ -212,24 +212,26 @@ func (e *editor) partitionCode(err error) fastcodec.ErrorCode {
 	return refused.Code
 }
 
-// unreadableCode returns CORRUPT_MESSAGE if a fetched batch has the right checksum, and records that
-// can't be read. Otherwise it returns 0. A producer can store such a batch, since Kafka ignores some
-// faults, and it must not cost each consumer the other partitions of the response.
+// unreadableCode returns CORRUPT_MESSAGE if err says that the records of a fetched batch with the right
+// checksum can't be read. Otherwise it returns 0. A producer can store such a batch, since Kafka ignores
+// some faults, and it must not cost each consumer the other partitions of the response.
 //
 // It reads the batch again, since the error of an edit function can wrap the same errors.
-func (e *editor) unreadableCode(batch records.Batch) fastcodec.ErrorCode {
-	if batch.CheckCRC() != nil {
+func (e *editor) unreadableCode(batch records.Batch, err error) fastcodec.ErrorCode {
+	failed, ok := errors.AsType[*records.Error](err)
+	if !ok || batch.CheckCRC() != nil {
 		return 0
 	}
 	r := records.Reader{MaxDecompressed: e.mapper.MaxDecompressed, Budget: e.mapper.MaxDecompressed}
 	defer r.Release()
 	for r.OpenBatch(batch); r.Next(); {
 	}
-	if r.Err() == nil {
+	again, ok := errors.AsType[*records.Error](r.Err())
+	if !ok || again.Record != failed.Record || again.Position != failed.Position {
 		return 0
 	}
 	if w := working.WatcherOf(e.rewriter.workSignal); w != nil {
-		w.Unreadable(r.Err())
+		w.Unreadable(err)
 	}
 	return fastcodec.CodeCorruptMessage
 }
