@@ -3,6 +3,7 @@
 package proxy
 
 import (
+	"math"
 	"slices"
 	"strconv"
 
@@ -22,7 +23,7 @@ import (
 // name. Whoever allows one of those allows all names.
 //
 // Kafka reads "01" and "+1" as the node id 1. For a broker's name that isn't a plain number, check
-// is asked twice, and must allow both: [layout.MatchAll], and the number that Kafka would read.
+// is asked twice, and must allow both: [layout.MatchAll], and the id by which clients know that broker.
 //
 // All connections call check at once. Frames in which it allows all names cost no allocation.
 func Authorize(check func(s *Session, key fastcodec.APIKey, name layout.Name) fastcodec.ErrorCode) *Handler {
@@ -78,12 +79,15 @@ func (a *authorizer) code(s *Session, key fastcodec.APIKey, n layout.Name) fastc
 }
 
 // otherSpelling decides on a broker's name that isn't a plain number. Edits of node ids leave such
-// a name as it is, so it can reach a broker that the client knows by any other id.
+// a name as it is, so Kafka reads it as a real id, and not as one that clients see.
 func (a *authorizer) otherSpelling(s *Session, key fastcodec.APIKey, n layout.Name) fastcodec.ErrorCode {
 	id, isNumber := parseJavaInt(n.Text)
 	n.Match, n.Text = layout.MatchAll, nil
 	if code := a.check(s, key, n); code != 0 || !isNumber {
 		return code
+	}
+	if shown := s.proxy.edits.Brokers.Response; shown != nil && id >= 0 {
+		id = shown(id) & math.MaxInt32 // as a Rewriter does
 	}
 	n.Match, n.Text = layout.MatchExact, strconv.AppendInt(nil, id, 10)
 	return a.check(s, key, n)

@@ -8,6 +8,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/api/describeconfigs"
 	"github.com/kafkawire/kafkawire/fastcodec/api/incrementalalterconfigs"
 	"github.com/kafkawire/kafkawire/fastcodec/layout"
+	"github.com/kafkawire/kafkawire/fastcodec/rewrite"
 )
 
 // reachesBroker returns how many of six requests for the configs of a node are forwarded.
@@ -60,6 +61,24 @@ func TestOtherSpellingStandsForAllBrokers(t *testing.T) {
 	for node, want := range map[string]int{"01": 0, "+1": 0, "1002": 6} {
 		if n := reachesBroker(t, denies, node); n != want {
 			t.Errorf("%q: %d requests were forwarded, want %d", node, n, want)
+		}
+	}
+}
+
+func TestOtherSpellingIsCheckedAsTheIDThatClientsSee(t *testing.T) {
+	offset := rewrite.IDs{Request: func(id int64) int64 { return id - 1000 }, Response: func(id int64) int64 { return id + 1000 }}
+	deny := Authorize(func(_ *Session, _ fastcodec.APIKey, n layout.Name) fastcodec.ErrorCode {
+		if string(n.Text) == "1001" {
+			return fastcodec.CodeClusterAuthorizationFailed
+		}
+		return 0
+	})
+	c := newTrial(t, newProxy(t, Options{Handler: deny, Edits: rewrite.Edits{Brokers: offset}}))
+	for node, want := range map[string]int{"1001": 0, "01": 0, "+1": 0, "1002": 1, "02": 1} {
+		resource := describeconfigs.RequestResourceData{ResourceType: fastcodec.ConfigResourceBroker, ResourceName: []byte(node)}
+		c.ask(fastcodec.DescribeConfigs, 1, &describeconfigs.RequestData{Resources: []describeconfigs.RequestResourceData{resource}})
+		if len(c.seen) != want {
+			t.Errorf("%q: %d requests were forwarded, want %d", node, len(c.seen), want)
 		}
 	}
 }
