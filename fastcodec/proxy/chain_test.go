@@ -347,3 +347,15 @@ func TestLateResumeEndsNoOtherHold(t *testing.T) {
 	}
 	equal(t, "the last response", w.toClient, response(1, beaten...))
 }
+
+func TestCloseOfAnAnswerNamesTheResponse(t *testing.T) {
+	cause := errors.New("injected fault")
+	var closes Handler
+	closes.HandleResponse(fastcodec.ListGroups, func(r *Response) { r.Close(cause) })
+	refuses := handle(fastcodec.ListGroups, func(r *Request) { r.Refuse(fastcodec.CodePolicyViolation, "") })
+	c := newTrial(t, newProxy(t, Options{Handler: Chain(&closes, refuses)}))
+	c.try(fastcodec.ListGroups, 0, &fastcodec.Raw{})
+	if !errors.Is(c.err, cause) || !strings.HasSuffix(c.err.Error(), "in the proxy's own response: injected fault") {
+		t.Error(c.err)
+	}
+}

@@ -119,3 +119,15 @@ func TestObserveNeedsNeitherEditsNorAHandler(t *testing.T) {
 		t.Error("the request wasn't observed")
 	}
 }
+
+func TestAnsweredRequestWithAcks0IsObserved(t *testing.T) {
+	var seen []Exchange
+	h := handle(fastcodec.Produce, func(r *Request) { r.Answer(&produce.ResponseData{}) })
+	c := newTrial(t, newProxy(t, Options{Handler: h, Observe: func(x Exchange) { seen = append(seen, x) }}))
+	req := produceTo(t, ownID)
+	req.Acks = 0
+	c.ask(fastcodec.Produce, 13, req)
+	if len(seen) != 1 || seen[0].Request == 0 || seen[0].Response != 0 || !seen[0].Answered {
+		t.Errorf("observed %+v", seen)
+	}
+}
