@@ -58,10 +58,9 @@ func (x *interop) exampleRelay(direct *kadm.Client) error {
 	}
 	ctx, cancel := context.WithTimeout(x.ctx, 5*time.Minute)
 	defer cancel()
-	run, logFile := embeddedRun{prefix: "example.", direct: direct}, filepath.Join(x.dir, "relay.log")
+	run, logFile := embeddedRun{prefix: "shop.", direct: direct}, filepath.Join(x.dir, "relay.log")
 	for n := range 2 {
-		cmd := exec.Command(filepath.Join(x.dir, "relay"), "-port", fmt.Sprint(relayPort),
-			"-bootstrap", x.cluster.addresses(brokerPort)[0], "-prefix", run.prefix, "-deny", "ledger")
+		cmd := exec.Command(filepath.Join(x.dir, "relay"), "-port", fmt.Sprint(relayPort), "-bootstrap", x.cluster.addresses(brokerPort)[0])
 		p, err := launch(cmd, logFile)
 		if err != nil {
 			return err

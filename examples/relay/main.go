@@ -1,5 +1,5 @@
 // Command relay is a proxy with its own listeners and dialing, for brokers without TLS or a login.
-// It gives topics, groups and transactional ids a prefix, denies one topic, and checks no other rights.
+// It gives names the prefix "shop.", denies the topic "ledger", and checks no other rights.
 package main
 
 import (
@@ -8,7 +8,6 @@ import (
 	"flag"
 	"log"
 	"net"
-	"os"
 	"os/signal"
 	"strconv"
 	"sync"
@@ -27,13 +26,10 @@ const host = "127.0.0.1" // to listen at, and for clients to connect to
 func main() {
 	port := flag.Int("port", 19092, "`PORT` that clients connect to first; broker n gets PORT+1+n")
 	bootstrap := flag.String("bootstrap", "127.0.0.1:9092", "`ADDRESS` of a broker")
-	prefix := flag.String("prefix", "shop.", "`PREFIX` of names on the brokers")
-	denied := flag.String("deny", "ledger", "`TOPIC` to deny, without the prefix")
 	flag.Parse()
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM)
 	defer stop()
-	r := relay{first: *port, brokers: map[int]string{}}
-	if err := r.run(ctx, *bootstrap, policy(*prefix, *denied)); err != nil {
+	if err := run(ctx, *port, *bootstrap, policy("shop.", "ledger")); err != nil {
 		log.Fatal(err)
 	}
 }
@@ -55,9 +51,14 @@ func policy(prefix, denied string) rewrite.Edits {
 	return edits
 }
 
-// serve relays the clients of one listener until ctx ends.
-func serve(ctx context.Context, p *proxy.Proxy, l net.Listener, dial proxy.Dial) {
+// serve relays the clients of l to a broker. When l is closed or ctx ends, their connections end.
+func serve(ctx context.Context, p *proxy.Proxy, l net.Listener, broker string) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
 	context.AfterFunc(ctx, func() { l.Close() })
+	dial := func(ctx context.Context) (net.Conn, error) {
+		return (&net.Dialer{Timeout: 10 * time.Second}).DialContext(ctx, "tcp", broker)
+	}
 	for {
 		conn, err := l.Accept()
 		if errors.Is(err, net.ErrClosed) {
@@ -76,33 +77,46 @@ func serve(ctx context.Context, p *proxy.Proxy, l net.Listener, dial proxy.Dial)
 	}
 }
 
-type relay struct {
-	first   int // the port that leads to the bootstrap broker
-	proxy   *proxy.Proxy
-	mu      sync.Mutex
-	brokers map[int]string // the real address for each open port
-}
-
-// run relays until ctx ends, which also closes all ports and connections.
-func (r *relay) run(ctx context.Context, bootstrap string, edits rewrite.Edits) (err error) {
-	edits.Endpoints.Response = func(e rewrite.Endpoint) ([]byte, int32) {
-		port := r.first + 1 + int(e.NodeID)
-		if e.Key == fastcodec.DescribeQuorum { // it lists controllers, whose ids can equal those of brokers
-			return []byte(host), int32(port)
+// run relays until ctx ends. The port first leads to the bootstrap broker.
+func run(ctx context.Context, first int, bootstrap string, edits rewrite.Edits) (err error) {
+	var p *proxy.Proxy
+	var mu sync.Mutex
+	listeners, brokers := map[int]net.Listener{}, map[int]string{} // by port
+	open := func(port int, broker string) error {
+		mu.Lock()
+		defer mu.Unlock()
+		if known, ok := brokers[port]; ok && known == broker {
+			return nil
 		}
-		if err := r.open(ctx, port, net.JoinHostPort(string(e.Host), strconv.Itoa(int(e.Port)))); err != nil {
+		if old := listeners[port]; old != nil {
+			old.Close() // or its clients would stay with whichever broker has the old address now
+			delete(brokers, port)
+		}
+		l, err := net.Listen("tcp", net.JoinHostPort(host, strconv.Itoa(port)))
+		if err == nil {
+			listeners[port], brokers[port] = l, broker
+			go serve(ctx, p, l, broker)
+		}
+		return err
+	}
+	edits.Endpoints.Response = func(e rewrite.Endpoint) ([]byte, int32) {
+		if e.Key == fastcodec.DescribeQuorum || e.NodeID < 0 { // DescribeQuorum lists controllers
+			return []byte(host), 0
+		}
+		port := first + 1 + int(e.NodeID)
+		if err := open(port, net.JoinHostPort(string(e.Host), strconv.Itoa(int(e.Port)))); err != nil {
 			log.Printf("broker %d: %v", e.NodeID, err)
-			return nil, -1 // fails the response, since another program may have that port
+			return []byte(host), 0 // only this broker fails, and no client is sent to another program
 		}
 		return []byte(host), int32(port)
 	}
-	if r.proxy, err = proxy.New(proxy.Options{Edits: edits}); err != nil {
+	if p, err = proxy.New(proxy.Options{Edits: edits}); err != nil {
 		return err
 	}
-	if err := r.open(ctx, r.first, bootstrap); err != nil {
+	if err := open(first, bootstrap); err != nil {
 		return err
 	}
-	for err := r.findBrokers(ctx); err != nil && ctx.Err() == nil; err = r.findBrokers(ctx) {
+	for err := findBrokers(ctx, first); err != nil && ctx.Err() == nil; err = findBrokers(ctx, first) {
 		log.Printf("looking for brokers: %v", err)
 		time.Sleep(time.Second)
 	}
@@ -111,34 +125,12 @@ func (r *relay) run(ctx context.Context, bootstrap string, edits rewrite.Edits) 
 }
 
 // findBrokers sends Metadata through the relay. That opens the ports to which the clients of an earlier run reconnect.
-func (r *relay) findBrokers(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
-	defer cancel()
-	c, err := client.Dial(ctx, net.JoinHostPort(host, strconv.Itoa(r.first)), client.Options{})
+func findBrokers(ctx context.Context, port int) error {
+	c, err := client.Dial(ctx, net.JoinHostPort(host, strconv.Itoa(port)), client.Options{})
 	if err != nil {
 		return err
 	}
 	defer c.Close()
 	req := metadata.NewRequestData()
 	return c.Do(ctx, &req, new(metadata.Response))
-}
-
-// open stores a broker's address, and opens its port unless that is open.
-func (r *relay) open(ctx context.Context, port int, broker string) error {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if _, isOpen := r.brokers[port]; !isOpen {
-		l, err := net.Listen("tcp", net.JoinHostPort(host, strconv.Itoa(port)))
-		if err != nil {
-			return err
-		}
-		go serve(ctx, r.proxy, l, func(ctx context.Context) (net.Conn, error) {
-			r.mu.Lock()
-			address := r.brokers[port]
-			r.mu.Unlock()
-			return (&net.Dialer{Timeout: 10 * time.Second}).DialContext(ctx, "tcp", address)
-		})
-	}
-	r.brokers[port] = broker
-	return nil
 }

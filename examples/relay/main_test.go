@@ -3,16 +3,18 @@ package main
 import (
 	"context"
 	"errors"
-	"fmt"
 	"maps"
+	"math"
 	"net"
 	"os"
 	"slices"
 	"strconv"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/api/describequorum"
 	"github.com/kafkawire/kafkawire/fastcodec/api/metadata"
 	"github.com/kafkawire/kafkawire/fastcodec/client"
 	"github.com/kafkawire/kafkawire/internal/testkit/brokertest"
@@ -23,7 +25,16 @@ type rig struct {
 	*testing.T
 	first, own int // the relay's first port, and its port for the broker
 	broker     int
+	spare      int                                           // a free port above those
+	listed     atomic.Pointer[[]metadata.ResponseBrokerData] // in Metadata responses
 }
+
+// node returns the broker at a real port that the relay gives its own port.
+func (r *rig) node(own, real int) metadata.ResponseBrokerData {
+	return metadata.ResponseBrokerData{NodeID: int32(own - r.first - 1), Host: []byte(host), Port: int32(real)}
+}
+
+func (r *rig) list(brokers ...metadata.ResponseBrokerData) { r.listed.Store(&brokers) }
 
 func address(port int) string { return net.JoinHostPort(host, strconv.Itoa(port)) }
 
@@ -31,13 +42,14 @@ func address(port int) string { return net.JoinHostPort(host, strconv.Itoa(port)
 func newRig(t *testing.T) *rig {
 	r := &rig{T: t}
 	var ports []int
-	for range 3 {
+	for range 4 {
 		l := r.listen(0)
 		defer l.Close()
 		ports = append(ports, l.Addr().(*net.TCPAddr).Port)
 	}
 	slices.Sort(ports)
-	r.first, r.own, r.broker = ports[0], ports[1], ports[2]
+	r.first, r.own, r.broker, r.spare = ports[0], ports[1], ports[2], ports[3]
+	r.list(r.node(r.own, r.broker))
 	return r
 }
 
@@ -50,15 +62,19 @@ func (r *rig) listen(port int) net.Listener {
 	return l
 }
 
-// startBroker starts a broker that has three topics.
-func (r *rig) startBroker() {
+// startBroker starts a broker that has three topics. Its cluster id is its address.
+func (r *rig) startBroker(port int) {
 	b := brokertest.Broker{Answer: func(req brokertest.Request) fastcodec.Appender {
+		if req.Key() == fastcodec.DescribeQuorum {
+			listeners := []describequorum.ResponseListenerData{{Name: []byte("C"), Host: []byte("controller"), Port: 9093}}
+			return &describequorum.ResponseData{Nodes: []describequorum.ResponseNodeData{{NodeID: r.node(r.own, 0).NodeID, Listeners: listeners}}}
+		}
 		var asked metadata.Request
 		if err := asked.Parse(req.Body, req.Version()); err != nil {
 			return nil
 		}
 		d := metadata.NewResponseData()
-		d.Brokers = []metadata.ResponseBrokerData{{NodeID: int32(r.own - r.first - 1), Host: []byte(host), Port: int32(r.broker)}}
+		d.Brokers, d.ClusterID = *r.listed.Load(), []byte(address(port))
 		for i, topic := range []string{"shop.orders", "shop.ledger", "other.orders"} {
 			listed := asked.Topics().Len() == 0
 			for t := range asked.Topics().All() {
@@ -70,7 +86,7 @@ func (r *rig) startBroker() {
 		}
 		return &d
 	}}
-	l := r.listen(r.broker)
+	l := r.listen(port)
 	go func() {
 		for conn, err := l.Accept(); err == nil; conn, err = l.Accept() {
 			go b.Serve(conn)
@@ -79,8 +95,7 @@ func (r *rig) startBroker() {
 }
 
 func (r *rig) run(ctx context.Context) error {
-	relay := relay{first: r.first, brokers: map[int]string{}}
-	return relay.run(ctx, address(r.broker), policy("shop.", "ledger"))
+	return run(ctx, r.first, address(r.broker), policy("shop.", "ledger"))
 }
 
 // startRelay starts a relay. stop returns once its ports are closed.
@@ -120,8 +135,8 @@ func (r *rig) await(what string, happened func() bool) {
 	}
 }
 
-// ask sends Metadata to a port, and returns the error code of each topic.
-func (r *rig) ask(port int, topics ...string) (map[string]fastcodec.ErrorCode, error) {
+// describe sends Metadata to a port.
+func (r *rig) describe(port int, topics ...string) (*metadata.Response, error) {
 	c, err := client.Dial(r.Context(), address(port), client.Options{})
 	if err != nil {
 		return nil, err
@@ -132,18 +147,49 @@ func (r *rig) ask(port int, topics ...string) (map[string]fastcodec.ErrorCode, e
 	for _, topic := range topics {
 		req.Topics = append(req.Topics, metadata.RequestTopicData{Topic: []byte(topic)})
 	}
-	var resp metadata.Response
-	if err := c.Do(r.Context(), &req, &resp); err != nil {
+	resp := new(metadata.Response)
+	return resp, c.Do(r.Context(), &req, resp)
+}
+
+// ask sends Metadata to a port, and returns the error code of each topic.
+func (r *rig) ask(port int, topics ...string) (map[string]fastcodec.ErrorCode, error) {
+	resp, err := r.describe(port, topics...)
+	if err != nil {
 		return nil, err
-	}
-	if b := resp.Brokers().At(0); fmt.Sprintf("%s:%d", b.Host(), b.Port()) != address(r.own) {
-		r.Errorf("the broker is shown at %s:%d, want %s", b.Host(), b.Port(), address(r.own))
 	}
 	codes := map[string]fastcodec.ErrorCode{}
 	for t := range resp.Topics().All() {
 		codes[string(t.Topic())] = t.ErrorCode()
 	}
 	return codes, nil
+}
+
+// wantPorts checks the ports at which the first port shows the brokers.
+func (r *rig) wantPorts(want ...int) {
+	r.Helper()
+	resp, err := r.describe(r.first)
+	if err != nil {
+		r.Fatal(err)
+	}
+	var got []int
+	for b := range resp.Brokers().All() {
+		got = append(got, int(b.Port()))
+	}
+	if !slices.Equal(got, want) {
+		r.Errorf("the brokers are shown at the ports %v, want %v", got, want)
+	}
+}
+
+// wantBroker checks which broker answers at a port of the relay.
+func (r *rig) wantBroker(port, broker int) {
+	r.Helper()
+	resp, err := r.describe(port)
+	if err != nil {
+		r.Fatal(err)
+	}
+	if got := string(resp.ClusterID()); got != address(broker) {
+		r.Errorf("port %d leads to %s, want %s", port, got, address(broker))
+	}
 }
 
 // awaitOwnPort waits until the broker answers at its own port. It sends nothing to the first port.
@@ -157,7 +203,7 @@ func (r *rig) awaitOwnPort() {
 
 func TestOnlyTheDeniedTopicFails(t *testing.T) {
 	r := newRig(t)
-	r.startBroker()
+	r.startBroker(r.broker)
 	r.startRelay()
 	want := map[string]fastcodec.ErrorCode{"orders": fastcodec.CodeNone, "ledger": fastcodec.CodeTopicAuthorizationFailed}
 	if got, err := r.ask(r.first, "ledger", "orders"); !maps.Equal(got, want) {
@@ -171,7 +217,7 @@ func TestOnlyTheDeniedTopicFails(t *testing.T) {
 
 func TestStopClosesPortsAndConnections(t *testing.T) {
 	r := newRig(t)
-	r.startBroker()
+	r.startBroker(r.broker)
 	stop := r.startRelay()
 	r.awaitOwnPort()
 	conn, err := net.Dial("tcp", address(r.own))
@@ -191,7 +237,7 @@ func TestStopClosesPortsAndConnections(t *testing.T) {
 
 func TestClientsOfAnEarlierRunFindTheirPort(t *testing.T) {
 	r := newRig(t)
-	r.startBroker()
+	r.startBroker(r.broker)
 	for range 2 {
 		stop := r.startRelay()
 		r.awaitOwnPort()
@@ -205,20 +251,73 @@ func TestBrokerThatIsDownAtTheStartIsFoundLater(t *testing.T) {
 	if _, err := r.ask(r.first); err == nil {
 		t.Fatal("an answer without a broker")
 	}
-	r.startBroker()
+	r.startBroker(r.broker)
 	r.awaitOwnPort()
 }
 
-func TestPortOfAnotherProgramIsNotShownAndIsOpenedOnceFree(t *testing.T) {
+func TestPortOfAnotherProgramStopsOnlyItsBrokerUntilItIsFree(t *testing.T) {
 	r := newRig(t)
-	r.startBroker()
-	other := r.listen(r.own)
+	r.list(r.node(r.spare, r.broker), r.node(r.own, r.broker))
+	r.startBroker(r.broker)
+	other := r.listen(r.spare)
 	r.startRelay()
-	if _, err := r.ask(r.first); err == nil {
-		t.Error("a client was sent to the other program")
-	}
+	r.wantPorts(0, r.own)
+	r.wantBroker(r.own, r.broker)
 	other.Close()
+	r.wantPorts(r.spare, r.own)
+	r.wantBroker(r.spare, r.broker)
+}
+
+func TestNodeIDWithoutAPortStopsOnlyItsBroker(t *testing.T) {
+	for _, id := range []int32{-1, 100_000, math.MaxInt32} {
+		r := newRig(t)
+		r.list(metadata.ResponseBrokerData{NodeID: id, Host: []byte(host), Port: int32(r.spare)}, r.node(r.own, r.broker))
+		r.startBroker(r.broker)
+		r.startRelay()
+		r.wantPorts(0, r.own)
+		r.wantBroker(r.first, r.broker)
+	}
+}
+
+func TestControllersGetNoPort(t *testing.T) {
+	r := newRig(t)
+	r.startBroker(r.broker)
+	r.startRelay()
+	c, err := client.Dial(t.Context(), address(r.first), client.Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	var resp describequorum.Response
+	if err := c.Do(t.Context(), new(describequorum.RequestData), &resp); err != nil {
+		t.Fatal(err)
+	}
+	if l := resp.Nodes().At(0).Listeners().At(0); string(l.Host()) != host || l.Port() != 0 {
+		t.Errorf("the controller is shown at %s:%d, want %s", l.Host(), l.Port(), address(0))
+	}
+}
+
+func TestClientLeavesAnAddressThatItsBrokerHasLeft(t *testing.T) {
+	r := newRig(t)
+	r.startBroker(r.broker)
+	r.startBroker(r.spare)
+	r.startRelay()
 	r.awaitOwnPort()
+	c, err := client.Dial(t.Context(), address(r.own), client.Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	stays := func() bool { return c.Do(t.Context(), new(metadata.RequestData), new(metadata.Response)) == nil }
+	for range 2 {
+		if !stays() {
+			t.Fatal("the connection has ended, although no address has changed")
+		}
+	}
+	r.list(r.node(r.own, r.spare))
+	r.await("the connection to the old address ends", func() bool { return !stays() })
+	r.wantPorts(r.own)
+	r.wantBroker(r.own, r.spare)
 }
 
 func TestFirstPortThatIsTakenIsAnError(t *testing.T) {
