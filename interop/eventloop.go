@@ -31,8 +31,12 @@ func (r *relay) forwardEvents(client, broker net.Conn) {
 	for {
 		var data []byte
 		var err error
+		readable := fromClient
+		if link.Full() {
+			readable = nil
+		}
 		select {
-		case data = <-fromClient:
+		case data = <-readable:
 			requests, err = embedding.OnData(append(requests, data...), link.Request)
 		case data = <-fromBroker:
 			responses, err = embedding.OnData(append(responses, data...), link.Response)
@@ -41,7 +45,7 @@ func (r *relay) forwardEvents(client, broker net.Conn) {
 		if err != nil {
 			log.Printf("event loop: %v", err)
 		}
-		if err != nil || data == nil || !flush(broker, &link.ToBroker) || !flush(client, &link.ToClient) {
+		if !flush(broker, &link.ToBroker) || !flush(client, &link.ToClient) || err != nil || data == nil {
 			return
 		}
 	}

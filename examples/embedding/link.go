@@ -27,6 +27,7 @@ type Link struct {
 }
 
 type exchange struct {
+	id       int32
 	ctx      rewrite.Context
 	refusals []byte // of later requests, to send after this response
 }
@@ -40,14 +41,17 @@ func (l *Link) Request(frame []byte) error {
 		out = append(l.ToBroker, frame...)
 	}
 	l.ToBroker = out
-	if acks, ok := fastcodec.PeekProduceAcks(frame[fastcodec.SizePrefix:]); !ok || acks != 0 {
-		l.waiting = append(l.waiting, exchange{ctx: l.ctx})
+	payload := frame[fastcodec.SizePrefix:]
+	if acks, ok := fastcodec.PeekProduceAcks(payload); !ok || acks != 0 {
+		_, _, id, _, _ := fastcodec.PeekRequest(payload)
+		l.waiting = append(l.waiting, exchange{id: id, ctx: l.ctx})
 	}
 	return nil
 }
 
 func (l *Link) Response(frame []byte) error {
-	if len(l.waiting) == 0 {
+	id, _ := fastcodec.PeekCorrelationID(frame[fastcodec.SizePrefix:])
+	if len(l.waiting) == 0 || l.waiting[0].id != id {
 		return rewrite.ErrContext
 	}
 	out, changed, err := l.Rewriter.Response(l.ToClient, frame, &l.waiting[0].ctx)
@@ -60,6 +64,11 @@ func (l *Link) Response(frame []byte) error {
 	l.ToClient = append(out, l.waiting[0].refusals...)
 	l.waiting = slices.Delete(l.waiting, 0, 1)
 	return nil
+}
+
+// Full reports whether to stop reading from the client until responses arrive.
+func (l *Link) Full() bool {
+	return len(l.waiting) >= 1000 || slices.ContainsFunc(l.waiting, func(e exchange) bool { return e.refusals != nil })
 }
 
 // refuse answers a request if cause has an error code.

@@ -11,6 +11,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/api/apiversions"
 	"github.com/kafkawire/kafkawire/fastcodec/api/electleaders"
 	"github.com/kafkawire/kafkawire/fastcodec/api/findcoordinator"
+	"github.com/kafkawire/kafkawire/fastcodec/api/heartbeat"
 	"github.com/kafkawire/kafkawire/fastcodec/api/joingroup"
 	"github.com/kafkawire/kafkawire/fastcodec/api/metadata"
 	"github.com/kafkawire/kafkawire/fastcodec/api/produce"
@@ -174,6 +175,57 @@ func TestLinkForwardsNothingThatItCannotEdit(t *testing.T) {
 		l := newLink()
 		if err := step(l); len(l.ToBroker) > 0 || (err == nil) == (len(l.ToClient) == 0) {
 			t.Errorf("%s: error %v, %x for the broker, %x for the client; want only an error or a refusal", name, err, l.ToBroker, l.ToClient)
+		}
+	}
+}
+
+func TestLinkForwardsNoResponseToAnotherRequest(t *testing.T) {
+	l := newLink()
+	check(l.Request(requestFrame(1, 0, new(heartbeat.RequestData))))
+	check(l.Request(requestFrame(2, 9, new(metadata.RequestData))))
+	brokers := []metadata.ResponseBrokerData{{NodeID: 1, Host: []byte("broker"), Port: 9092}}
+	if err := l.Response(responseFrame(2, 9, &metadata.ResponseData{Brokers: brokers})); err == nil || len(l.ToClient) > 0 {
+		t.Errorf("a response out of order: error %v, and %q for the client", err, l.ToClient)
+	}
+
+	l = newLink()
+	request, _ := produceFrames(1, 0, "orders")
+	_, response := produceFrames(1, 0, "shop.orders")
+	check(l.Request(request))
+	check(l.Request(requestFrame(2, 0, new(heartbeat.RequestData))))
+	if err := l.Response(response); err == nil || len(l.ToClient) > 0 {
+		t.Errorf("a response to acks 0: error %v, and %q for the client", err, l.ToClient)
+	}
+}
+
+func TestLinkHasAClientAskAgainAfterAnUnknownVersionOfAPIVersions(t *testing.T) {
+	l, request := newLink(), requestFrame(7, 3, new(apiversions.RequestData))
+	request[7] = 99 // the version
+	check(l.Request(request))
+	check(l.Response(fastcodec.AppendVersionReply(nil, 7, 0, 100)))
+	lowest, highest, _ := fastcodec.APIVersions.Versions()
+	if want := fastcodec.AppendVersionReply(nil, 7, lowest, highest); !bytes.Equal(l.ToClient, want) {
+		t.Errorf("the client gets %x, want %x", l.ToClient, want)
+	}
+}
+
+func TestLinkIsFullWhileRefusalsOrManyRequestsWait(t *testing.T) {
+	beat, answer := requestFrame(1, 0, new(heartbeat.RequestData)), responseFrame(1, 0, new(heartbeat.ResponseData))
+	refused := requestFrame(2, 2, new(electleaders.RequestData))
+	for name, requests := range map[string][][]byte{"a refusal": {beat, refused}, "many requests": slices.Repeat([][]byte{beat}, 1000)} {
+		l := newLink()
+		for n, request := range requests {
+			if l.Full() {
+				t.Fatalf("%s: full after %d requests", name, n)
+			}
+			check(l.Request(request))
+		}
+		if !l.Full() {
+			t.Errorf("%s: not full", name)
+		}
+		check(l.Response(answer))
+		if l.Full() {
+			t.Errorf("%s: still full after a response", name)
 		}
 	}
 }
