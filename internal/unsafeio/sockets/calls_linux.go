@@ -34,8 +34,11 @@ func (c *Calls) raw() bool { return c.Raw && c.streak < maxStreak }
 
 // count adds a call that took the time of copying n bytes to the streak.
 func (c *Calls) count(n int, err error) {
+	if err != nil {
+		c.owesYield = false // the goroutine is about to wait
+	}
 	if err != nil || !c.raw() {
-		c.streak, c.owesYield = 0, false
+		c.streak = 0
 		return
 	}
 	before := c.streak

@@ -139,6 +139,18 @@ func TestDeferredYieldComesWhenDeferringEnds(t *testing.T) {
 	}
 }
 
+func TestOrdinaryCallDoesNotReplaceADeferredYield(t *testing.T) {
+	c := Calls{Raw: true}
+	c.DeferYields(true)
+	c.count(maxStreak, nil)
+	if c.count(1, nil); !c.owesYield {
+		t.Error("no yield is owed, although the goroutine hasn't waited")
+	}
+	if c.count(0, unix.EAGAIN); c.owesYield {
+		t.Error("a yield is owed, although the goroutine waits")
+	}
+}
+
 func TestBlockingSocketIsRecognized(t *testing.T) {
 	blocking, _ := pair(t, 0)
 	other, _ := pair(t, unix.SOCK_NONBLOCK)
