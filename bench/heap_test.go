@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"runtime"
 	"runtime/debug"
-	"slices"
 	"strings"
 	"testing"
 )
@@ -42,8 +41,7 @@ func timeCollections(b *testing.B, c *client) {
 		after = sendUntilCollected(c, *heapFlag*2) // a small heap has short cycles
 	}
 	reportCosts(b, before, after)
-	slices.Sort(c.latencies)
-	b.ReportMetric(1000*c.latencies[len(c.latencies)*99/100].Seconds(), "p99-ms")
+	reportLatency(b, c.latencies)
 }
 
 // sendUntilCollected sends at least the given number of requests. If the server makes garbage, it

@@ -57,7 +57,7 @@ func main() {
 	flag.DurationVar(&o.time, "time", 25*time.Millisecond, "time per benchmark and round")
 	flag.DurationVar(&o.settle, "settle", 90*time.Second, "with -write, the most time for further rounds of ratios with a wide spread")
 	flag.DurationVar(&o.brokerTime, "broker-time", 12*time.Minute, "the most time for all rounds of Broker")
-	flag.StringVar(&o.rows, "rows", "", "measure only the rows of Batches or Broker that match `REGEXP`")
+	flag.StringVar(&o.rows, "rows", "", "measure only the rows of Batches or Broker that match `REGEXP`, such as 'lz4, JSON, 16 KB, build'; it can also choose payloads for which BENCHMARKS.md shows only sizes")
 	flag.StringVar(&o.beside, "beside", "", "also measure the checkout in `DIR`, in the benchmarks that it has, in Batches and in Broker")
 	flag.BoolVar(&o.write, "write", false, "write the results to BENCHMARKS.md")
 	flag.BoolVar(&o.stored, "stored", false, "measure nothing, and use "+resultsFile)

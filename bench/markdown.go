@@ -129,6 +129,11 @@ func (r *results) serverTable() string {
 		t.set(name, kafkawire, number(x.idle[0]/1000)+" KB")
 		t.set(name, x.peer, number(x.idle[1]/1000)+" KB")
 	}
+	for _, x := range rows {
+		if x.peer == "tuned kmsg" && x.p99[0] > 0 {
+			t.set(x.input, "p99 in ms, ours vs tuned kmsg", fmt.Sprintf("%.1f vs %.1f", x.p99[0], x.p99[1]))
+		}
+	}
 	return t.text("CPU per request (allocations)")
 }
 

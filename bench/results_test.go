@@ -174,6 +174,16 @@ func TestHeapsAndRelaysHaveTablesOfTheirOwn(t *testing.T) {
 	}
 }
 
+func TestServersShowTheLatencyOfTunedKmsgInTheLastColumn(t *testing.T) {
+	const text = `BenchmarkServer/input=a/codec=kafkawire 1 5 ns/request 1.5 p99-ms
+BenchmarkServer/input=a/codec=tuned_kmsg 1 10 ns/request 2.5 p99-ms
+BenchmarkServer/input=a/codec=kmsg 1 20 ns/request 9.5 p99-ms
+`
+	if got, want := parsed(t, text).serverTable(), "| 4.00 (0.0) | 1.5 vs 2.5 |\n"; !strings.Contains(got, want) {
+		t.Errorf("want %q in\n%s", want, got)
+	}
+}
+
 func TestAllocationsAreDividedByTheItemsOfTheirOwnSideAndRound(t *testing.T) {
 	const text = `BenchmarkServer/input=a/codec=kafkawire 1 5 ns/request 10 allocs/op 10 items/op
 BenchmarkServer/input=a/codec=kmsg 1 5 ns/request 60 allocs/op 20 items/op

@@ -4,8 +4,10 @@ import (
 	"bytes"
 	"encoding/binary"
 	"io"
+	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/api/produce"
@@ -57,11 +59,24 @@ func timeProcess(b *testing.B, c *client, warmUp int) {
 		c.send()
 	}
 	before := c.settle()
+	c.latencies = nil
 	c.send() // so that the first operation waits for responses, as the others do
 	for b.Loop() {
 		c.send()
 	}
+	for len(c.latencies) < leastLatencies {
+		c.send()
+	}
 	reportCosts(b, before, c.settle())
+	reportLatency(b, c.latencies)
+}
+
+// leastLatencies is the fewest latencies from which a 99th percentile is taken.
+const leastLatencies = 128
+
+func reportLatency(b *testing.B, latencies []time.Duration) {
+	slices.Sort(latencies)
+	b.ReportMetric(1000*latencies[len(latencies)*99/100].Seconds(), "p99-ms")
 }
 
 // reportCosts reports what a process has used between two tallies.
