@@ -37,6 +37,10 @@ func (t *Talk) Notes() []string {
 	note(s.Throttled, "response", "brokers throttled clients in ", fmt.Sprintf(", for up to %v; see the quotas of their users and client ids", s.LongestThrottle))
 	note(s.Undecided, "connection", "the capture doesn't tell whether the response is overdue on ",
 		fmt.Sprintf("; the longest wait is %v, for %v", s.LongestUndecided.Round(time.Second), s.UndecidedKey))
+	if s.EndsWaiting && !s.Overdue && !t.Untimed {
+		notes = append(notes, fmt.Sprintf("the packets end at %.1f s, while %v waits for its response; "+
+			"that is normal, unless you captured for much longer", t.End.Sub(t.Start).Seconds(), s.WaitingKey))
+	}
 	note(s.Unparsed, "response", "the capture lacks the request or the end of ", ", so errors may be missing above")
 	var kinds []string
 	ignored := 0

@@ -97,19 +97,26 @@ func (c *conn) waiting(x *Exchange) {
 
 // judge decides whether the first request without a response is overdue at the end of the capture.
 func (c *conn) judge(x *Exchange, end time.Time) {
-	read := later(x.At, c.ready)
-	if end.Sub(read) <= x.hold.usual+leeway {
+	s, read := &c.t.Stats, later(x.At, c.ready)
+	last := later(end, c.t.parts[len(c.t.parts)-1].end) // after end, the capture may have paused
+	if last.Sub(read) <= x.hold.usual+leeway {
+		// Clients that wait send nothing, so the capture can have run long after its last packet.
+		if c.Broker.IsValid() && c.showsResponses() && last.Sub(c.Last) < patience {
+			s.EndsWaiting, s.WaitingKey = true, x.Key
+		}
 		return
 	}
 	if x.gapAt.After(c.lastAsked) {
 		read = later(read, x.gapAt.Add(usualRebalance))
 	}
 	c.overdue = end.Sub(read) > x.hold.longest+leeway && c.showsResponses()
-	if s := &c.t.Stats; !c.overdue {
-		s.Undecided++
-		if x.Latency > s.LongestUndecided {
-			s.LongestUndecided, s.UndecidedKey = x.Latency, x.Key
-		}
+	if c.overdue {
+		s.Overdue = true
+		return
+	}
+	s.Undecided++
+	if wait := last.Sub(x.At); wait > s.LongestUndecided {
+		s.LongestUndecided, s.UndecidedKey = wait, x.Key
 	}
 }
 

@@ -98,6 +98,20 @@ func TestResponsesAreOverdueAfterWhatBrokersHoldBack(t *testing.T) {
 	}
 }
 
+// A broker that hangs silences the clients that wait for it, and a file doesn't say when its capture
+// was stopped.
+func TestPacketsThatEndWithAWaitAreNoted(t *testing.T) {
+	for api, asked := range map[string][]byte{"Fetch": fetchFor(time.Second), "JoinGroup": joinFor(time.Minute), "ApiVersions": askVersions} {
+		s := newScene()
+		s.wait(5 * time.Second)
+		s.client(asked)
+		expect(t, api, transcript(written(t, &s.Capture)), "no response yet|the packets end at 5.0 s, while "+api+" waits")
+	}
+	s := newScene()
+	s.exchange(askAll, noTopics)
+	expect(t, "answered", transcript(written(t, &s.Capture)), "Metadata")
+}
+
 func TestResponsesThatNeedNotBeCapturedAreNotOverdue(t *testing.T) {
 	for _, test := range []struct {
 		name, want string
@@ -120,6 +134,7 @@ func TestResponsesThatNeedNotBeCapturedAreNotOverdue(t *testing.T) {
 
 func TestWaitEndsWhereTheCaptureHasPaused(t *testing.T) {
 	const overdue = "!in 20s no response yet overdue|!no response to Fetch for 20s"
+	const undecided = "in 0s no response yet|the longest wait is 20s"
 	for _, test := range []struct {
 		name, want string
 		pause      time.Duration
@@ -129,8 +144,8 @@ func TestWaitEndsWhereTheCaptureHasPaused(t *testing.T) {
 		{"next file at once", overdue, 0, false, false},
 		{"next file at once, with a lost packet", overdue, 0, true, true},
 		{"a connection goes on", overdue, 15 * time.Second, true, false},
-		{"a connection goes on with a gap", "in 0s no response yet", 15 * time.Second, true, true},
-		{"unrelated", "in 0s no response yet", 15 * time.Second, false, false},
+		{"a connection goes on with a gap", undecided, 15 * time.Second, true, true},
+		{"no connection goes on", undecided, 15 * time.Second, false, false},
 	} {
 		s := newScene()
 		other := s.Dial(s.at, "10.0.0.3:1", "10.0.0.2:9092")
@@ -151,7 +166,7 @@ func TestWaitEndsWhereTheCaptureHasPaused(t *testing.T) {
 	s := newScene()
 	s.client(fetchFor(time.Second))
 	s.goOn(time.Hour)
-	expect(t, "captures that were merged", transcript(written(t, &s.Capture)), "in 0s no response yet")
+	expect(t, "captures that were merged", transcript(written(t, &s.Capture)), "in 0s no response yet|the longest wait is 1h")
 }
 
 func TestGivingUpNamesTheThrottleTime(t *testing.T) {

@@ -160,3 +160,18 @@ func TestKeysThatTheResponseLacksComeFromTheRequest(t *testing.T) {
 		t.Error(got)
 	}
 }
+
+func TestEachTransactionOfAddPartitionsToTxnNeedsItsOwnRetry(t *testing.T) {
+	s := newScene()
+	add := func(partition string, keys ...string) {
+		s.exchange(request(fastcodec.AddPartitionsToTxn, 4, "me", []byte{0, 1, 0}),
+			response(make([]byte, 7), each(keys, true, func(name string, code []byte) string {
+				return "\x02" + name + "\x02\x02t\x02" + zeros(3) + partition + string(code) + zeros(3)
+			}), []byte{0}))
+	}
+	add("0", "a!", "b!")
+	add("1", "a", "c")
+	if got, errors := lasting(t, s); !slices.Equal(got, []int{1, 0}) || !strings.HasPrefix(errors[0][0].Places[0], "b") {
+		t.Error(got, errors)
+	}
+}

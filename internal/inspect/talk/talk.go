@@ -80,6 +80,10 @@ type Stats struct {
 	Undecided        int
 	LongestUndecided time.Duration
 	UndecidedKey     fastcodec.APIKey
+	// EndsWaiting says that the packets end soon after a request to WaitingKey, and before its response.
+	EndsWaiting bool
+	WaitingKey  fastcodec.APIKey
+	Overdue     bool // some response is overdue
 	// UnknownRequests and UnknownResponses count the bodies of an unknown API or version.
 	// FirstUnknown is the API and version of the first one.
 	UnknownRequests, UnknownResponses int
@@ -114,6 +118,7 @@ func (t *Talk) Frame(id int, response bool, at time.Time, frame []byte) {
 	// Each recording counts its connections and its seconds from 0.
 	if t.newFile && len(t.parts) > 0 && at.Before(t.parts[len(t.parts)-1].end) {
 		t.Close()
+		t.parts = append(t.parts[:0], part{first: at, end: at})
 	}
 	t.see(at)
 	c := t.frames[id]
