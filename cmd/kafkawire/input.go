@@ -55,6 +55,20 @@ func (e *env) read(name string, use func(*input.Input) error) error {
 	return e.readFrom(shownName(name), f, use)
 }
 
+// readApart is read for commands that take several files, and follow no connection from one to the
+// next. At the second packet capture, it says so.
+func (e *env) readApart(name string, use func(*input.Input) error) error {
+	return e.read(name, func(in *input.Input) error {
+		if in.Format == input.Packets {
+			e.captures++
+			if e.captures == 2 {
+				e.say("packet captures are read one by one; if these are rotated files, join them with mergecap, or frames at their ends can be missing")
+			}
+		}
+		return use(in)
+	})
+}
+
 // shownName returns what messages call a file.
 func shownName(name string) string {
 	if name == "-" {

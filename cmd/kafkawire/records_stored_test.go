@@ -206,3 +206,19 @@ func TestStrictReportsADamagedBatchOnce(t *testing.T) {
 		t.Errorf("exit code %d, %s", code, errs)
 	}
 }
+
+func TestStrictAcceptsWhatAMapperLeaves(t *testing.T) {
+	for _, codec := range everyCodec {
+		log := slices.Concat(
+			storedMessages(t, records.Magic0, min(codec, records.LZ4), 0, 1, 2),
+			storedMessages(t, records.Magic1, min(codec, records.LZ4), 3, 4, 5),
+			storedBatch(t, records.Attributes(codec), 6, 8, 6, 7, 8),
+			storedBatch(t, records.Attributes(codec), 9, 11, 9, 10, 11))
+		for kept := range 8 { // a bit for each record of a batch
+			var m records.Mapper
+			mapped, _, err := m.Map(nil, log, func(r records.Record, _ *records.Edit) bool { return kept>>(r.Offset()%3)&1 == 1 })
+			succeeds(t, err)
+			wantStored(t, fmt.Sprintf("%v, kept %03b", codec, kept), "", mapped)
+		}
+	}
+}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -84,19 +85,25 @@ func TestCommandsSayThatTheTimeGoesBack(t *testing.T) {
 	}
 }
 
-func TestDumpsGoOnAfterMidnight(t *testing.T) {
-	var dump strings.Builder
-	whole, _ := ringOf()
-	for i, p := range whole.Packets {
-		const headers = 24 + 16 + 14 // of the file, the packet and Ethernet
-		fmt.Fprintf(&dump, "%s IP\n", time.Unix(int64(86398+min(i/4, 3)), 0).UTC().Format("15:04:05.000000"))
-		ip := pcap(t, &talktest.Capture{Packets: []talktest.Packet{p}})[headers:]
-		for at := 0; at < len(ip); at += 16 {
-			fmt.Fprintf(&dump, "\t0x%04x:  % x\n", at, ip[at:min(at+16, len(ip))])
+func TestTimesInDumpsGoOn(t *testing.T) {
+	for name, secondsOf := range map[string]func(packet int) int{
+		"after midnight": func(i int) int { return 86398 + min(i/4, 3) },
+		"tcpdump -ttt":   func(i int) int { return map[int]int{8: 3}[i] }, // since the preceding packet
+	} {
+		var dump strings.Builder
+		whole, _ := ringOf()
+		for i, p := range whole.Packets {
+			const headers = 24 + 16 + 14 // of the file, the packet and Ethernet
+			fmt.Fprintf(&dump, "%s IP\n", time.Unix(int64(secondsOf(i)), 0).UTC().Format("15:04:05.000000"))
+			ip := pcap(t, &talktest.Capture{Packets: []talktest.Packet{p}})[headers:]
+			for at := 0; at < len(ip); at += 16 {
+				fmt.Fprintf(&dump, "\t0x%04x:  % x\n", at, ip[at:min(at+16, len(ip))])
+			}
 		}
-	}
-	if code, stdout, stderr := kafkawire(dump.String(), "talk", "-"); code != 0 || strings.Contains(stdout, "goes back") || !strings.Contains(stdout, "Produce v1: 9") {
-		t.Errorf("exit code %d, %s\n%s", code, stderr, stdout)
+		code, stdout, stderr := kafkawire(dump.String(), "talk", "-")
+		if code != 0 || strings.Contains(stdout, "goes back") || strings.Count(stdout, " 3.000  #1") < 5 || !strings.Contains(stdout, "Produce v1: 9") {
+			t.Errorf("%s: exit code %d, %s\n%s", name, code, stderr, stdout)
+		}
 	}
 }
 
@@ -109,9 +116,9 @@ func TestTalkReadsSeveralFilesOfCaptureLines(t *testing.T) {
 	if _, got, _ := kafkawire("", "talk", saved(t, answered), saved(t, asked)); !strings.Contains(got, "500.0 ms  NOT_LEADER") {
 		t.Errorf("one recording:\n%s", got)
 	}
-	recording := saved(t, asked+answered)
-	if _, got, _ := kafkawire("", "talk", recording, recording); !strings.Contains(got, "#2 me") {
-		t.Errorf("two recordings share a connection:\n%s", got)
+	recording := saved(t, asked+captureLine(0, "s2c", 9, notLeaderV1))
+	if _, got, _ := kafkawire("", "talk", recording, recording); !strings.Contains(got, "#2 me") || strings.Contains(got, "goes back") {
+		t.Errorf("two recordings:\n%s", got)
 	}
 }
 
@@ -133,6 +140,19 @@ func TestTalkShowsThrottleTimesAndOverdueResponses(t *testing.T) {
 		for _, want := range test.want {
 			if code != 0 || !strings.Contains(got, want) {
 				t.Errorf("%s: exit code %d, or no %q:\n%s", test.flag, code, want, got)
+			}
+		}
+	}
+}
+
+func TestOtherCommandsSayThatTheyReadCapturesOneByOne(t *testing.T) {
+	whole, _ := ringOf()
+	file := saved(t, pcap(t, whole))
+	for _, command := range []string{"records", "replay", "verify"} {
+		for files, want := range map[int]int{1: 0, 2: 1, 3: 1} {
+			args := append([]string{command}, slices.Repeat([]string{file}, files)...)
+			if code, _, stderr := kafkawire("", args...); code != 0 || strings.Count(stderr, "one by one") != want {
+				t.Errorf("%s, %d files: exit code %d, %s", command, files, code, stderr)
 			}
 		}
 	}

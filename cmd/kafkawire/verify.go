@@ -68,7 +68,7 @@ func verifyFiles(e *env, files []string, allowOpaque bool) error {
 	v := check.Verifier{Say: e.say}
 	e.newProgress("verify", totalSize(files))
 	for _, name := range files {
-		err := e.read(name, func(in *input.Input) error {
+		err := e.readApart(name, func(in *input.Input) error {
 			e.complain(v.Read(in))
 			return nil
 		})

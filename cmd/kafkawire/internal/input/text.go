@@ -110,13 +110,32 @@ func pcapOf(pieces []identify.Piece) []byte {
 	}
 	put(magic, version, 0, 0, snapLength, rawIP)
 	const day = 24 * time.Hour
-	var days time.Duration // tcpdump prints the time of day by default
+	var base time.Duration // from which the packet's time counts
+	intervals := hasIntervals(pieces)
 	for i, p := range pieces {
-		if i > 0 && pieces[i-1].Time < day && pieces[i-1].Time-p.Time > day/2 {
-			days += day
+		switch {
+		case i == 0:
+		case intervals:
+			base += pieces[i-1].Time
+		case pieces[i-1].Time < day && pieces[i-1].Time-p.Time > day/2: // tcpdump prints the time of day by default
+			base += day
 		}
-		put(uint32((days+p.Time)/time.Second), uint32(p.Time%time.Second/time.Microsecond), uint32(len(p.Data)), uint32(len(p.Data)))
+		at := base + p.Time
+		put(uint32(at/time.Second), uint32(at%time.Second/time.Microsecond), uint32(len(p.Data)), uint32(len(p.Data)))
 		file = append(file, p.Data...)
 	}
 	return file
+}
+
+// hasIntervals reports whether the times of packets count from the preceding packet, as those of
+// tcpdump -ttt do. They look like times of day just after midnight, but fall after each pause.
+func hasIntervals(pieces []identify.Piece) bool {
+	falls := false
+	for i, p := range pieces {
+		if p.Time >= time.Hour {
+			return false
+		}
+		falls = falls || i > 0 && pieces[i-1].Time-p.Time > time.Second
+	}
+	return falls
 }
