@@ -35,7 +35,8 @@ func hashOf(topic []byte, id fastcodec.UUID, partition int32) partitionHash {
 	return partitionHash(maphash.Bytes(topicSeed, topic) + maphash.Comparable(topicSeed, id) + uint64(partition))
 }
 
-// retriesMost limits the memory for the retries of a connection.
+// retriesMost limits the memory for the retries of a connection. A request adds at most that many,
+// and first forgets all earlier ones if there are more. Their batches may then be overtaken.
 const retriesMost = 10_000
 
 // expectRetries notes the batches of r.body that the body of a response refuses with a retriable code.
