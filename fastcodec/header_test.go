@@ -224,9 +224,9 @@ func TestAppendHeaderRejects(t *testing.T) {
 		{"version", RequestHeaderData{Key: LeaderAndIsr, Version: 9999}, "LeaderAndIsr request v9999: unsupported version: want 0 to 7", ErrVersion},
 		{"ApiVersions version", RequestHeaderData{Key: APIVersions, Version: 9999}, UnsupportedVersion(APIVersions, true, 9999).Error(), ErrVersion},
 		{"client id", RequestHeaderData{Key: Fetch, ClientID: long}, "RequestHeader v1: ClientId: string too long", ErrTooLong},
-		{"client id in v0", RequestHeaderData{Key: ControlledShutdown, ClientID: []byte("m")}, "RequestHeader v0: ClientId: field not in this version", ErrNotInVersion},
+		{"client id in v0", RequestHeaderData{Key: ControlledShutdown, ClientID: []byte("m")}, "RequestHeader v0: ClientId: field not in this version: want version 1 or later, or the default", ErrNotInVersion},
 		{"tags in v1", RequestHeaderData{Key: Fetch, UnknownTags: tags}, "RequestHeader v1: tagged fields not supported in this version", ErrTagsNotSupported},
-		{"instance id in v2", RequestHeaderData{Key: Fetch, Version: 18, ClientInstanceID: UUID{1, 1}}, "RequestHeader v2: ClientInstanceId: field not in this version", ErrNotInVersion},
+		{"instance id in v2", RequestHeaderData{Key: Fetch, Version: 18, ClientInstanceID: UUID{1, 1}}, "RequestHeader v2: ClientInstanceId: field not in this version: want version 3 or later, or the default", ErrNotInVersion},
 	} {
 		dst := []byte("before")
 		dst, err := AppendRequestHeader(dst, &c.h)
