@@ -1,9 +1,11 @@
 package api_test
 
 import (
+	"reflect"
 	"runtime"
 	"testing"
 
+	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/api/fetch"
 	"github.com/kafkawire/kafkawire/fastcodec/api/listpartitionreassignments"
 	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
@@ -14,10 +16,12 @@ var twoTopics = [][]byte{{}, []byte("a")}
 func TestTopicsOfEqualSizeReserveNoSparePartitions(t *testing.T) {
 	for _, partitions := range []int32{1, 3, 10, 20} {
 		var d fetch.ResponseData
-		d.Reset()
-		for topic := range 50 {
-			for p := range partitions {
-				d.AddPartition(twoTopics[topic%2], noID, p)
+		for range 2 { // the first message makes the slabs grow
+			d.Reset()
+			for topic := range 50 {
+				for p := range partitions {
+					d.AddPartition(twoTopics[topic%2], noID, p)
+				}
 			}
 		}
 		for i, topic := range d.Topics[1:] {
@@ -50,5 +54,29 @@ func TestResponseNeedsAtMost280TimesItsRequest(t *testing.T) {
 			}
 		}
 		runtime.KeepAlive(&d)
+	}
+}
+
+// A struct that is emptied without Reset lets go of its old arrays now and then, however many
+// partitions its topics have.
+func TestRefillWithoutResetKeepsFewMessages(t *testing.T) {
+	const partitions = 700
+	size := partitions * int64(reflect.TypeFor[fetch.ResponsePartitionData]().Size())
+	for _, perTopic := range []int{1, 10, 20, 30} {
+		before, d := testenv.LiveHeap(), new(fetch.ResponseData)
+		d.Reset()
+		for round := 1; round <= 200; round++ {
+			d.Topics = d.Topics[:0]
+			for i := range partitions {
+				d.AddPartition(nil, fastcodec.UUID{Lo: uint64(1 + i/perTopic)}, int32(i))
+			}
+			if round%20 != 0 {
+				continue
+			}
+			if messages := (testenv.LiveHeap() - before) / size; messages > 80 {
+				t.Fatalf("%d partitions per topic: round %d keeps the memory of %d messages", perTopic, round, messages)
+			}
+		}
+		runtime.KeepAlive(d)
 	}
 }

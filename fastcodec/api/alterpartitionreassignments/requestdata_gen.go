@@ -48,7 +48,17 @@ func (x *RequestData) AddPartition(topic []byte, partition int32) *RequestPartit
 		t = &x.Topics[n-1]
 	}
 	if t == nil || !(encode.Identical(t.Topic, topic)) || len(t.Partitions) == cap(t.Partitions) {
-		t = x.topicFor(topic)
+		if mem, n := encode.Hidden(x.mem), len(x.Topics); t != nil && mem != nil && mem.topics.Keys == 0 && n < cap(x.Topics) &&
+			encode.CanReserve(&mem.slabRequestPartition, len(t.Partitions)) && (!encode.Equal(t.Topic, topic)) {
+			room := encode.Reserve(&mem.slabRequestPartition, min(len(t.Partitions), len(x.Topics[max(n-2, 0)].Partitions)))
+			mem.topics.Count(cap(room))
+			x.Topics = x.Topics[:n+1]
+			t = &x.Topics[n]
+			*t = RequestTopicData{}
+			t.Topic, t.Partitions = topic, room
+		} else {
+			t = x.topicFor(topic)
+		}
 	}
 	n := len(t.Partitions)
 	t.Partitions = t.Partitions[:n+1]
@@ -74,13 +84,6 @@ func (x *RequestData) topicFor(topic []byte) *RequestTopicData {
 		if i == len(x.Topics) {
 			next := x.addTopic()
 			next.Topic = topic
-			if i > 0 && mem != nil && !mem.common.Copied {
-				room := encode.Expected(len(x.Topics[i-1].Partitions), len(x.Topics[max(i-2, 0)].Partitions))
-				next.Partitions = encode.Take(&mem.slabRequestPartition, room)[:0]
-				if mem.topics.Due() {
-					x.dropWaste(mem)
-				}
-			}
 		}
 	}
 	t := &x.Topics[i]

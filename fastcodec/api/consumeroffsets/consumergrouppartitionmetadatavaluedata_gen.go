@@ -40,7 +40,17 @@ func (x *ConsumerGroupPartitionMetadataValueData) AddPartition(id fastcodec.UUID
 		t = &x.Topics[n-1]
 	}
 	if t == nil || !(t.TopicID == id && encode.Identical(t.Topic, topic)) || len(t.Partitions) == cap(t.Partitions) {
-		t = x.topicFor(id, topic)
+		if mem, n := encode.Hidden(x.mem), len(x.Topics); t != nil && mem != nil && mem.topics.Keys == 0 && n < cap(x.Topics) &&
+			encode.CanReserve(&mem.slabConsumerGroupPartitionMetadataValuePartition, len(t.Partitions)) && (t.TopicID != id || !encode.Equal(t.Topic, topic)) {
+			room := encode.Reserve(&mem.slabConsumerGroupPartitionMetadataValuePartition, min(len(t.Partitions), len(x.Topics[max(n-2, 0)].Partitions)))
+			mem.topics.Count(cap(room))
+			x.Topics = x.Topics[:n+1]
+			t = &x.Topics[n]
+			*t = ConsumerGroupPartitionMetadataValueTopicData{}
+			t.TopicID, t.Topic, t.Partitions = id, topic, room
+		} else {
+			t = x.topicFor(id, topic)
+		}
 	}
 	n := len(t.Partitions)
 	t.Partitions = t.Partitions[:n+1]
@@ -66,13 +76,6 @@ func (x *ConsumerGroupPartitionMetadataValueData) topicFor(id fastcodec.UUID, to
 		if i == len(x.Topics) {
 			next := x.addTopic()
 			next.TopicID, next.Topic = id, topic
-			if i > 0 && mem != nil && !mem.common.Copied {
-				room := encode.Expected(len(x.Topics[i-1].Partitions), len(x.Topics[max(i-2, 0)].Partitions))
-				next.Partitions = encode.Take(&mem.slabConsumerGroupPartitionMetadataValuePartition, room)[:0]
-				if mem.topics.Due() {
-					x.dropWaste(mem)
-				}
-			}
 		}
 	}
 	t := &x.Topics[i]

@@ -49,7 +49,17 @@ func (x *ResponseData) AddPartition(topic []byte, id fastcodec.UUID, partition i
 		t = &x.Topics[n-1]
 	}
 	if t == nil || !(encode.Identical(t.Topic, topic) && t.TopicID == id) || len(t.Partitions) == cap(t.Partitions) {
-		t = x.topicFor(topic, id)
+		if mem, n := encode.Hidden(x.mem), len(x.Topics); t != nil && mem != nil && mem.topics.Keys == 0 && n < cap(x.Topics) &&
+			encode.CanReserve(&mem.slabResponsePartition, len(t.Partitions)) && (!encode.Equal(t.Topic, topic) || t.TopicID != id) {
+			room := encode.Reserve(&mem.slabResponsePartition, min(len(t.Partitions), len(x.Topics[max(n-2, 0)].Partitions)))
+			mem.topics.Count(cap(room))
+			x.Topics = x.Topics[:n+1]
+			t = &x.Topics[n]
+			*t = ResponseTopicData{}
+			t.Topic, t.TopicID, t.Partitions = topic, id, room
+		} else {
+			t = x.topicFor(topic, id)
+		}
 	}
 	n := len(t.Partitions)
 	t.Partitions = t.Partitions[:n+1]
@@ -86,13 +96,6 @@ func (x *ResponseData) topicFor(topic []byte, id fastcodec.UUID) *ResponseTopicD
 		if i == len(x.Topics) {
 			next := x.addTopic()
 			next.Topic, next.TopicID = topic, id
-			if i > 0 && mem != nil && !mem.common.Copied {
-				room := encode.Expected(len(x.Topics[i-1].Partitions), len(x.Topics[max(i-2, 0)].Partitions))
-				next.Partitions = encode.Take(&mem.slabResponsePartition, room)[:0]
-				if mem.topics.Due() {
-					x.dropWaste(mem)
-				}
-			}
 		}
 	}
 	t := &x.Topics[i]

@@ -38,7 +38,17 @@ func (x *RequestData) AddPartition(id fastcodec.UUID, partition int32) *RequestP
 		t = &x.Topics[n-1]
 	}
 	if t == nil || !(t.TopicID == id) || len(t.Partitions) == cap(t.Partitions) {
-		t = x.topicFor(id)
+		if mem, n := encode.Hidden(x.mem), len(x.Topics); t != nil && mem != nil && mem.topics.Keys == 0 && n < cap(x.Topics) &&
+			encode.CanReserve(&mem.slabRequestPartition, len(t.Partitions)) && (t.TopicID != id) {
+			room := encode.Reserve(&mem.slabRequestPartition, min(len(t.Partitions), len(x.Topics[max(n-2, 0)].Partitions)))
+			mem.topics.Count(cap(room))
+			x.Topics = x.Topics[:n+1]
+			t = &x.Topics[n]
+			*t = RequestTopicData{}
+			t.TopicID, t.Partitions = id, room
+		} else {
+			t = x.topicFor(id)
+		}
 	}
 	n := len(t.Partitions)
 	t.Partitions = t.Partitions[:n+1]
@@ -64,13 +74,6 @@ func (x *RequestData) topicFor(id fastcodec.UUID) *RequestTopicData {
 		if i == len(x.Topics) {
 			next := x.addTopic()
 			next.TopicID = id
-			if i > 0 && mem != nil && !mem.common.Copied {
-				room := encode.Expected(len(x.Topics[i-1].Partitions), len(x.Topics[max(i-2, 0)].Partitions))
-				next.Partitions = encode.Take(&mem.slabRequestPartition, room)[:0]
-				if mem.topics.Due() {
-					x.dropWaste(mem)
-				}
-			}
 		}
 	}
 	t := &x.Topics[i]

@@ -36,7 +36,17 @@ func (x *ResponseData) AddPartition(id fastcodec.UUID, partition int32) *Respons
 		t = &x.Topics[n-1]
 	}
 	if t == nil || !(t.TopicID == id) || len(t.Partitions) == cap(t.Partitions) {
-		t = x.topicFor(id)
+		if mem, n := encode.Hidden(x.mem), len(x.Topics); t != nil && mem != nil && mem.topics.Keys == 0 && n < cap(x.Topics) &&
+			encode.CanReserve(&mem.slabResponsePartition, len(t.Partitions)) && (t.TopicID != id) {
+			room := encode.Reserve(&mem.slabResponsePartition, min(len(t.Partitions), len(x.Topics[max(n-2, 0)].Partitions)))
+			mem.topics.Count(cap(room))
+			x.Topics = x.Topics[:n+1]
+			t = &x.Topics[n]
+			*t = ResponseTopicData{}
+			t.TopicID, t.Partitions = id, room
+		} else {
+			t = x.topicFor(id)
+		}
 	}
 	n := len(t.Partitions)
 	t.Partitions = t.Partitions[:n+1]
@@ -63,13 +73,6 @@ func (x *ResponseData) topicFor(id fastcodec.UUID) *ResponseTopicData {
 		if i == len(x.Topics) {
 			next := x.addTopic()
 			next.TopicID = id
-			if i > 0 && mem != nil && !mem.common.Copied {
-				room := encode.Expected(len(x.Topics[i-1].Partitions), len(x.Topics[max(i-2, 0)].Partitions))
-				next.Partitions = encode.Take(&mem.slabResponsePartition, room)[:0]
-				if mem.topics.Due() {
-					x.dropWaste(mem)
-				}
-			}
 		}
 	}
 	t := &x.Topics[i]

@@ -45,6 +45,22 @@ func Take[T any](slab *Slab[T], n int) []T {
 	return slab.Used[at : at+n : at+n]
 }
 
+// Reserve returns an empty array for a new topic, with room for about n partitions. Callers guess
+// low, because each refill clears the unused elements too. Call CanReserve first.
+func Reserve[T any](slab *Slab[T], n int) []T {
+	at := len(slab.Used)
+	end := at + reserved(n)
+	slab.Used = slab.Used[:end]
+	return slab.Used[at:at:end]
+}
+
+// CanReserve reports whether the slab has room for Reserve, with n or less.
+func CanReserve[T any](slab *Slab[T], n int) bool {
+	return reserved(n) <= cap(slab.Used)-len(slab.Used)
+}
+
+func reserved(n int) int { return min(max(n, 1), 32) }
+
 // Grow returns s, which is full, with room for more elements from a slab, or from the heap if that is nil.
 //
 //go:noinline

@@ -14,7 +14,8 @@ import (
 type Topics struct {
 	Last    int    // the result of the last search, which callers try first
 	Keys    Keys   // what the parsed topics had
-	adds    int    // calls of Due
+	adds    int    // what Count and Due have counted
+	checked int    // adds when Due last returned true
 	slots   []slot // a hash table with linear probing, at most half full
 	indexed int    // the number of topics in slots
 	newest  uint64 // the hash of the last of them
@@ -61,10 +62,6 @@ type topicAt func(i int) ([]byte, fastcodec.UUID)
 // does so itself calls Forget.
 const FewTopics = 32
 
-// Expected returns the number of partitions to reserve for a new topic, given those of the two
-// previous topics. It guesses low, because each refill clears the unused elements too.
-func Expected(a, b int) int { return max(min(a, b, 32), 1) }
-
 // Identical reports whether two names are the same bytes in memory.
 func Identical(a, b []byte) bool { return len(a) == len(b) && (len(a) == 0 || &a[0] == &b[0]) }
 
@@ -79,7 +76,7 @@ var seed = maphash.MakeSeed()
 func (t *Topics) Forget() { t.indexed = 0 }
 
 // Reset prepares t for the next message.
-func (t *Topics) Reset() { t.Last, t.Keys, t.adds, t.indexed, t.source, t.reread = 0, 0, 0, 0, nil, 0 }
+func (t *Topics) Reset() { *t = Topics{slots: t.slots} }
 
 // Reads reports whether the last search was for a topic of this body.
 func (t *Topics) Reads(body []byte) bool { return Identical(body, t.source) }
@@ -154,10 +151,17 @@ func (t *Topics) slot(hash uint64) *slot {
 	}
 }
 
+// Count counts n partitions that were reserved in a slab without making it grow.
+func (t *Topics) Count(n int) { t.adds += n }
+
 // Due counts a use of the slabs, and reports whether it is time to call Wasted.
 func (t *Topics) Due() bool {
 	t.adds++
-	return t.adds >= 256 && t.adds&(t.adds-1) == 0
+	if t.adds < max(256, 2*t.checked) {
+		return false
+	}
+	t.checked = t.adds
+	return true
 }
 
 // Wasted reports whether most of what was added is gone, given the partitions that are left.
