@@ -9,6 +9,7 @@ import (
 	"sync"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/api/describegroups"
 	"github.com/kafkawire/kafkawire/fastcodec/api/joingroup"
 	"github.com/kafkawire/kafkawire/fastcodec/api/syncgroup"
 	"github.com/kafkawire/kafkawire/fastcodec/rewrite"
@@ -22,7 +23,7 @@ const emptySubscription = "\x00\x00" + "\x00\x00\x00\x00" + "\xff\xff\xff\xff"
 func (s *Session) withoutUnreadableSubscriptions(e *entry, frame []byte, cause error) ([]byte, error) {
 	var view joingroup.Response
 	header, body, err := fastcodec.ParseResponse(frame[fastcodec.SizePrefix:], e.key(), e.version())
-	if err != nil || readsTopics(e, frame) || view.Parse(body, e.version()) != nil {
+	if err != nil || readsTopics(e.context, frame) || view.Parse(body, e.version()) != nil {
 		return nil, cause
 	}
 	var data joingroup.ResponseData
@@ -34,7 +35,7 @@ func (s *Session) withoutUnreadableSubscriptions(e *entry, frame []byte, cause e
 		if room, err = writeFrame(room[:0], header.Bytes(), &single, e.version()); err != nil {
 			return nil, err
 		}
-		if !readsTopics(e, room) {
+		if !readsTopics(e.context, room) {
 			data.Members[i].Metadata = []byte(emptySubscription)
 		}
 	}
@@ -47,7 +48,7 @@ func (s *Session) withoutUnreadableSubscriptions(e *entry, frame []byte, cause e
 func (s *Session) withoutUnreadableAssignment(e *entry, frame []byte, cause error) ([]byte, error) {
 	var view syncgroup.Response
 	header, body, err := fastcodec.ParseResponse(frame[fastcodec.SizePrefix:], e.key(), e.version())
-	if err != nil || readsTopics(e, frame) || view.Parse(body, e.version()) != nil {
+	if err != nil || readsTopics(e.context, frame) || view.Parse(body, e.version()) != nil {
 		return nil, cause
 	}
 	var data syncgroup.ResponseData
@@ -57,9 +58,44 @@ func (s *Session) withoutUnreadableAssignment(e *entry, frame []byte, cause erro
 	return writeFrame(nil, header.Bytes(), &data, e.version())
 }
 
-// readsTopics reports whether a Rewriter can read the topics in a response to e.
-func readsTopics(e *entry, frame []byte) bool {
-	_, _, err := topicReader().Response(nil, frame, &e.context)
+// withoutUnreadableMembers returns a DescribeGroups response with empty bytes, which brokers send during a rebalance,
+// for each subscription or assignment that can't be read. If there is none, it returns cause, the error of the edits.
+func (s *Session) withoutUnreadableMembers(version int16, frame []byte, cause error) ([]byte, error) {
+	ctx := rewrite.Context{Key: fastcodec.DescribeGroups, Version: version}
+	var view describegroups.Response
+	header, body, err := fastcodec.ParseResponse(frame[fastcodec.SizePrefix:], ctx.Key, version)
+	if err != nil || readsTopics(ctx, frame) || view.Parse(body, version) != nil {
+		return nil, cause
+	}
+	var room []byte
+	readable := func(protocolType []byte, m describegroups.ResponseMemberData) bool {
+		group := describegroups.NewResponseGroupData()
+		group.ProtocolType, group.Members = protocolType, []describegroups.ResponseMemberData{m}
+		single := describegroups.ResponseData{Groups: []describegroups.ResponseGroupData{group}}
+		var err error
+		room, err = writeFrame(room[:0], header.Bytes(), &single, version)
+		return err == nil && readsTopics(ctx, room)
+	}
+	var data describegroups.ResponseData
+	view.CopyTo(&data)
+	for _, g := range data.Groups {
+		for i := range g.Members {
+			m := &g.Members[i]
+			if !readable(g.ProtocolType, describegroups.ResponseMemberData{MemberMetadata: m.MemberMetadata}) {
+				m.MemberMetadata = []byte{}
+			}
+			if !readable(g.ProtocolType, describegroups.ResponseMemberData{MemberAssignment: m.MemberAssignment}) {
+				m.MemberAssignment = []byte{}
+			}
+		}
+	}
+	s.warn("a group member's subscription or assignment can't be read: it is described as empty", cause)
+	return writeFrame(nil, header.Bytes(), &data, version)
+}
+
+// readsTopics reports whether a Rewriter can read the topics in a response.
+func readsTopics(ctx rewrite.Context, frame []byte) bool {
+	_, _, err := topicReader().Response(nil, frame, &ctx)
 	return err == nil
 }
 

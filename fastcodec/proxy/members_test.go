@@ -7,6 +7,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"hash/crc32"
+	"slices"
 	"testing"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
@@ -42,23 +43,33 @@ func TestOddMemberDoesNotStopDescribeGroups(t *testing.T) {
 		}
 		return 0
 	})
-	describe := func(good, odd string) *describegroups.ResponseData {
+	describe := func(groups int, good, odd string) *describegroups.ResponseData {
 		g := describegroups.NewResponseGroupData()
 		g.GroupID, g.ProtocolType = []byte("g"), []byte("consumer")
 		g.Members = []describegroups.ResponseMemberData{
 			{MemberMetadata: []byte(odd), MemberAssignment: []byte(odd)},
 			{MemberMetadata: []byte(good), MemberAssignment: []byte(odd)},
 		}
-		return &describegroups.ResponseData{Groups: []describegroups.ResponseGroupData{g, g}}
+		return &describegroups.ResponseData{Groups: slices.Repeat([]describegroups.ResponseGroupData{g}, groups)}
 	}
-	for shown, o := range map[string]Options{onlyOwn: {Handler: hide}, onlyUnprefixed: {Edits: rewrite.Edits{Topics: rewrite.Prefix("a.")}}} {
-		c := newTrial(t, newProxy(t, o))
+	prefix := rewrite.Edits{Topics: rewrite.Prefix("a.")}
+	for _, tt := range []struct {
+		options Options
+		groups  int
+		shown   string
+	}{
+		{Options{Handler: hide}, 2, onlyOwn},
+		{Options{Handler: Chain(hide, hide)}, 1000, onlyOwn},
+		{Options{Edits: prefix}, 2, onlyUnprefixed},
+		{Options{Edits: prefix, Handler: hide}, 1000, onlyUnprefixed},
+	} {
+		c := newTrial(t, newProxy(t, tt.options))
 		for name, odd := range oddBytes {
 			for version := int16(0); fastcodec.DescribeGroups.HasVersion(version); version++ {
-				c.broker = func(parcel) []byte { return encoded(t, describe(twoTopics, odd), version) }
+				c.broker = func(parcel) []byte { return encoded(t, describe(tt.groups, twoTopics, odd), version) }
 				got := c.ask(fastcodec.DescribeGroups, version, &describegroups.RequestData{Groups: [][]byte{[]byte("g")}}).body
-				if want := encoded(t, describe(shown, ""), version); !bytes.Equal(got, want) {
-					t.Errorf("%s, v%d: got %q, want %q", name, version, got, want)
+				if want := encoded(t, describe(tt.groups, tt.shown, ""), version); !bytes.Equal(got, want) {
+					t.Errorf("%s, v%d: got %.300q, want %.300q", name, version, got, want)
 				}
 			}
 		}

@@ -215,11 +215,13 @@ func (e *editor) partitionCode(err error) fastcodec.ErrorCode {
 // unreadableCode returns CORRUPT_MESSAGE if err says that the records of a fetched batch with the right
 // checksum can't be read. Otherwise it returns 0. A producer can store such a batch, since Kafka ignores
 // some faults, and it must not cost each consumer the other partitions of the response.
+// Outside the proxy it always returns 0, since only the error would tell the program of the fault.
 //
 // It reads the batch again, since the error of an edit function can wrap the same errors.
 func (e *editor) unreadableCode(batch records.Batch, err error) fastcodec.ErrorCode {
+	w := working.WatcherOf(e.rewriter.workSignal)
 	failed, ok := errors.AsType[*records.Error](err)
-	if !ok || batch.CheckCRC() != nil {
+	if w == nil || !ok || batch.CheckCRC() != nil {
 		return 0
 	}
 	r := records.Reader{MaxDecompressed: e.mapper.MaxDecompressed, Budget: e.mapper.MaxDecompressed}
@@ -230,9 +232,7 @@ func (e *editor) unreadableCode(batch records.Batch, err error) fastcodec.ErrorC
 	if !ok || again.Record != failed.Record || again.Position != failed.Position {
 		return 0
 	}
-	if w := working.WatcherOf(e.rewriter.workSignal); w != nil {
-		w.Unreadable(err)
-	}
+	w.Unreadable(err)
 	return fastcodec.CodeCorruptMessage
 }
 

@@ -58,8 +58,7 @@
 //     "*" stands for all and stays in lists. Names that aren't literal are edited only if
 //     Names.Prefixes is set.
 //   - Metadata and assignments of group members contain topics if the group's protocol
-//     type is "consumer". See [Protocol]. If they can't be read, DescribeGroups shows them as
-//     empty. In JoinGroup and SyncGroup they are an error.
+//     type is "consumer". See [Protocol].
 //
 // With [Prefix], regular expressions match the names that the client sees, and no others:
 // SubscribedTopicRegex in ConsumerGroupHeartbeatRequest, and TransactionalIdPattern in

@@ -151,7 +151,7 @@ type Records struct {
 //
 // In a response, [records.Edit.Drop] leaves a record out. After [records.Edit.Refuse], the
 // partition has the batches before that of the record, or the error code if there are none.
-// A batch with the right checksum whose records can't be read is refused with CORRUPT_MESSAGE.
+// If a batch has the right checksum but its records can't be read, package proxy refuses it with CORRUPT_MESSAGE.
 // In a request, Refuse makes an error that wraps the code; package proxy answers the partition
 // with it and forwards the others. There, Drop refuses with INVALID_RECORD, since producers count
 // their records.

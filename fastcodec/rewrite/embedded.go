@@ -55,14 +55,6 @@ func (e *editor) embedded(b []byte, o *message.Op, off int) int {
 	switch {
 	case !ok && known == unknown: // another protocol's
 		return end
-	case !ok && e.plan.key == fastcodec.DescribeGroups:
-		// Brokers store any bytes that a member sends. They could contain a hidden name, and an error
-		// would cost the client all its groups. Brokers send empty bytes too, during a rebalance.
-		at := e.dstOffset(off)
-		e.copyTo(start)
-		e.copied = end
-		e.patchLength(o.Compact, at, start-off, 0)
-		return end
 	case !ok:
 		return e.failEmbedded(in, version, off, start, end)
 	}
