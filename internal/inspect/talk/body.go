@@ -87,7 +87,8 @@ func (b *body) read(key fastcodec.APIKey, response bool, version int16, data []b
 		return
 	}
 	if response {
-		if b.throttle = throttleOf(m, data); isUneventful(m, data) {
+		b.throttle = throttleOf(m, data)
+		if isUneventful(m, data) {
 			return
 		}
 	} else {
@@ -136,7 +137,8 @@ func (b *body) readLookup(version int16, data []byte) {
 	if m.Parse(data, version) != nil {
 		return
 	}
-	if b.keyType = int8(m.KeyType()); m.KeyType() == fastcodec.CoordinatorTransaction {
+	b.keyType = int8(m.KeyType())
+	if m.KeyType() == fastcodec.CoordinatorTransaction {
 		b.transaction = b.name(m.Key())
 	} else {
 		b.group = b.name(m.Key())
@@ -252,7 +254,8 @@ func (b *body) Close(n *layout.Node) {
 	}
 	for i := e.outcomes; i < len(b.outcomes); i++ {
 		o := &b.outcomes[i]
-		if o.key = mix(o.key, e.key); e.owner != 0 {
+		o.key = mix(o.key, e.key)
+		if e.owner != 0 {
 			o.owner = mix(o.owner, e.owner)
 		}
 	}

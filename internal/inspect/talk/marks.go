@@ -7,7 +7,7 @@ import (
 	"github.com/kafkawire/kafkawire/internal/schema"
 )
 
-// marks are what the schema of a request says, and package layout doesn't.
+// marks holds the annotations of a request's schema that package layout doesn't expose.
 type marks struct {
 	timeout string // the name of the field that says how long the client waits for the response
 	lists   bool   // the request asks for all groups, transactions or the like that a broker has

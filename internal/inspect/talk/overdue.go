@@ -33,8 +33,8 @@ type hold struct {
 	longest time.Duration
 }
 
-// pace is what a connection shows of when its broker reads the next request. Brokers read a request
-// only when they have answered the one before it, and its throttle time has passed (KIP-219).
+// pace holds the times that tell when a broker reads a connection's next request. A broker does so
+// only after it has answered the previous request, and the throttle time has passed (KIP-219).
 type pace struct {
 	ready     time.Time     // when the last response and its throttle time ended
 	throttle  time.Duration // of the last response

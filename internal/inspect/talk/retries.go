@@ -19,8 +19,8 @@ const (
 	maxOutcomes = 1 << 20
 )
 
-// attempt is what a request and its retries have in common. A retry can have other keys as well,
-// and can go to another broker.
+// An attempt holds the fields by which a retry is matched with the failed request. It leaves out
+// the keys, since a retry can ask for more of them. A retry can also go to another broker.
 type attempt struct {
 	client                       netip.Addr
 	broker                       netip.AddrPort // only if the request asks for all that this broker has
@@ -209,7 +209,8 @@ func (e Error) split(failures []failure) (lasting, retried Error) {
 		if lasting.Count+retried.Count == 0 {
 			half.Text = e.Text
 		}
-		if half.Count++; f.place != "" && len(half.Places) < maxPlaces {
+		half.Count++
+		if f.place != "" && len(half.Places) < maxPlaces {
 			half.Places = append(half.Places, f.place)
 		}
 	}

@@ -19,8 +19,8 @@ type served struct {
 	version int16  // of that response
 }
 
-// versionsOf returns the first and last version of an API. Only failed connections need them, so
-// the response is kept as it came.
+// versionsOf returns the first and last version of an API. It parses the stored response at each
+// call, which is cheaper than building a map that few connections need.
 func (s *served) versionsOf(key fastcodec.APIKey) (versions [2]int16, ok bool) {
 	var resp apiversions.Response
 	if resp.Parse(s.body, s.version) != nil {

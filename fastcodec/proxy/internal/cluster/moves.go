@@ -4,7 +4,8 @@
 // before the Server has learned of the move, it reaches the wrong node, and would stay there.
 //
 // A new address alone is no reason to end a connection: if Bootstrap names two listeners, each node's
-// address alternates. Nor is an address that several nodes have, as behind a load balancer.
+// address alternates. A connection also stays if its node shares the address with other nodes, as
+// behind a load balancer.
 
 package cluster
 
