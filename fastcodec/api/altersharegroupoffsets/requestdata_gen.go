@@ -60,6 +60,13 @@ func (x *RequestData) AddPartition(topic []byte, partition int32) *RequestPartit
 
 func (x *RequestData) topicFor(topic []byte) *RequestTopicData {
 	mem := encode.Hidden(x.mem)
+	if mem == nil && cap(x.Topics) == 0 {
+		x.Topics = make([]RequestTopicData, 1)
+		t := &x.Topics[0]
+		t.Topic = topic
+		t.Partitions = make([]RequestPartitionData, 0, 1)
+		return t
+	}
 	if mem != nil && mem.owner != x {
 		mem = x.detach()
 	} else if mem != nil && mem.common.Copied {
@@ -113,7 +120,7 @@ func (x *RequestData) AddPartitionOf(v RequestPartition) *RequestPartitionData {
 	if t := v.UnknownTags(); t.Len() > 0 {
 		mem.common.Tags(&d.UnknownTags, t)
 	}
-	if mem.topics.Due() {
+	if mem.topics.Due(1, len(x.Topics)) {
 		x.dropWaste(mem)
 	}
 	return p
@@ -159,10 +166,17 @@ func (x *RequestData) findTopic(mem *memoryRequest, topic []byte) int {
 }
 
 func (x *RequestData) grow(t *RequestTopicData) {
-	if mem := encode.Hidden(x.mem); mem == nil || mem.common.Copied {
+	mem, n := encode.Hidden(x.mem), len(x.Topics)
+	switch {
+	case mem != nil && !mem.common.Copied:
+		t.Partitions = encode.Grow(&mem.slabRequestPartition, t.Partitions)
+		if mem.topics.Due(cap(t.Partitions)-len(t.Partitions), n) {
+			x.dropWaste(mem)
+		}
+	case n > 2 && len(t.Partitions) == 0: // a new topic is probably like the two before it
+		t.Partitions = encode.Make[RequestPartitionData](min(len(x.Topics[n-2].Partitions), len(x.Topics[n-3].Partitions)))
+	default:
 		t.Partitions = encode.Grow(nil, t.Partitions)
-	} else if t.Partitions = encode.Grow(&mem.slabRequestPartition, t.Partitions); mem.topics.Due() {
-		x.dropWaste(mem)
 	}
 }
 

@@ -62,6 +62,13 @@ func (x *ConsumerGroupPartitionMetadataValueData) AddPartition(id fastcodec.UUID
 
 func (x *ConsumerGroupPartitionMetadataValueData) topicFor(id fastcodec.UUID, topic []byte) *ConsumerGroupPartitionMetadataValueTopicData {
 	mem := encode.Hidden(x.mem)
+	if mem == nil && cap(x.Topics) == 0 {
+		x.Topics = make([]ConsumerGroupPartitionMetadataValueTopicData, 1)
+		t := &x.Topics[0]
+		t.TopicID, t.Topic = id, topic
+		t.Partitions = make([]ConsumerGroupPartitionMetadataValuePartitionData, 0, 1)
+		return t
+	}
 	if mem != nil && mem.owner != x {
 		mem = x.detach()
 	} else if mem != nil && mem.common.Copied {
@@ -122,7 +129,7 @@ func (x *ConsumerGroupPartitionMetadataValueData) AddPartitionOf(v ConsumerGroup
 	if t := v.UnknownTags(); t.Len() > 0 {
 		mem.common.Tags(&d.UnknownTags, t)
 	}
-	if mem.topics.Due() {
+	if mem.topics.Due(1, len(x.Topics)) {
 		x.dropWaste(mem)
 	}
 	return p
@@ -169,10 +176,17 @@ func (x *ConsumerGroupPartitionMetadataValueData) findTopic(mem *memoryConsumerG
 }
 
 func (x *ConsumerGroupPartitionMetadataValueData) grow(t *ConsumerGroupPartitionMetadataValueTopicData) {
-	if mem := encode.Hidden(x.mem); mem == nil || mem.common.Copied {
+	mem, n := encode.Hidden(x.mem), len(x.Topics)
+	switch {
+	case mem != nil && !mem.common.Copied:
+		t.Partitions = encode.Grow(&mem.slabConsumerGroupPartitionMetadataValuePartition, t.Partitions)
+		if mem.topics.Due(cap(t.Partitions)-len(t.Partitions), n) {
+			x.dropWaste(mem)
+		}
+	case n > 2 && len(t.Partitions) == 0: // a new topic is probably like the two before it
+		t.Partitions = encode.Make[ConsumerGroupPartitionMetadataValuePartitionData](min(len(x.Topics[n-2].Partitions), len(x.Topics[n-3].Partitions)))
+	default:
 		t.Partitions = encode.Grow(nil, t.Partitions)
-	} else if t.Partitions = encode.Grow(&mem.slabConsumerGroupPartitionMetadataValuePartition, t.Partitions); mem.topics.Due() {
-		x.dropWaste(mem)
 	}
 }
 

@@ -59,6 +59,13 @@ func (x *ResponseData) AddPartition(id fastcodec.UUID, partition int32) *Respons
 
 func (x *ResponseData) topicFor(id fastcodec.UUID) *ResponseTopicData {
 	mem := encode.Hidden(x.mem)
+	if mem == nil && cap(x.Topics) == 0 {
+		x.Topics = make([]ResponseTopicData, 1)
+		t := &x.Topics[0]
+		t.TopicID = id
+		t.Partitions = make([]ResponsePartitionData, 0, 1)
+		return t
+	}
 	if mem != nil && mem.owner != x {
 		mem = x.detach()
 	} else if mem != nil && mem.common.Copied {
@@ -106,7 +113,7 @@ func (x *ResponseData) AddPartitionOf(v ResponsePartition) *ResponsePartitionDat
 	t.Partitions = t.Partitions[:n+1]
 	p := &t.Partitions[n]
 	p.fill(v, mem)
-	if mem.topics.Due() {
+	if mem.topics.Due(1, len(x.Topics)) {
 		x.dropWaste(mem)
 	}
 	return p
@@ -152,10 +159,17 @@ func (x *ResponseData) findTopic(mem *memoryResponse, id fastcodec.UUID) int {
 }
 
 func (x *ResponseData) grow(t *ResponseTopicData) {
-	if mem := encode.Hidden(x.mem); mem == nil || mem.common.Copied {
+	mem, n := encode.Hidden(x.mem), len(x.Topics)
+	switch {
+	case mem != nil && !mem.common.Copied:
+		t.Partitions = encode.Grow(&mem.slabResponsePartition, t.Partitions)
+		if mem.topics.Due(cap(t.Partitions)-len(t.Partitions), n) {
+			x.dropWaste(mem)
+		}
+	case n > 2 && len(t.Partitions) == 0: // a new topic is probably like the two before it
+		t.Partitions = encode.Make[ResponsePartitionData](min(len(x.Topics[n-2].Partitions), len(x.Topics[n-3].Partitions)))
+	default:
 		t.Partitions = encode.Grow(nil, t.Partitions)
-	} else if t.Partitions = encode.Grow(&mem.slabResponsePartition, t.Partitions); mem.topics.Due() {
-		x.dropWaste(mem)
 	}
 }
 

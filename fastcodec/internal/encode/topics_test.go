@@ -33,7 +33,7 @@ func TestMergingManyMessagesOfOneTopicTakesLinearTime(t *testing.T) {
 	for i := range topics {
 		index.From(bodies[i:])
 		index.Find(nil, fastcodec.UUID{Lo: uint64(i)}, i, at)
-		index.Due()
+		index.Count(1)
 	}
 	if reads > 80*topics {
 		t.Errorf("%d reads for %d topics", reads, topics)
@@ -112,18 +112,7 @@ func TestFindEqualsALinearSearchDespiteEdits(t *testing.T) {
 			if want := slices.IndexFunc(all, isK); got != want {
 				t.Fatalf("round %d, step %d: %v is at %d, want %d", round, step, k, got, want)
 			}
-			index.Due()
+			index.Count(1)
 		}
-	}
-}
-
-func TestWasteIsLookedForNowAndThen(t *testing.T) {
-	var index Topics
-	looks := 0
-	for range 5000 {
-		looks += int(Bit(index.Due()))
-	}
-	if looks == 0 || looks > 13 || !index.Wasted(50) || index.Wasted(2500) {
-		t.Errorf("%d looks; 1%% left is waste: %v, half: %v", looks, index.Wasted(50), index.Wasted(2500))
 	}
 }

@@ -1,0 +1,46 @@
+package encode
+
+// Waste notices a program that removes what it has added to a struct, and never refills it.
+// The slabs would grow for ever, and keep old frames alive.
+//
+// A struct gives up its memory if less than 1/32 of what it has taken since its last refill is in use.
+// Until the next refill, it then allocates like a new struct.
+type Waste struct {
+	room    int // the partitions that there was room for
+	takes   int // how often room was taken
+	checked int // room when Due last returned true
+}
+
+const wasteRatio = 32
+
+// Room and takes count only from these limits, so that a program can filter a message while it fills it.
+// Large messages reach the first. Many small ones, each of which may refer to a large frame, reach the second.
+const (
+	freeRoom  = 1 << 14
+	freeTakes = 256
+)
+
+// Count counts room for n partitions.
+func (w *Waste) Count(n int) {
+	w.room += n
+	w.takes++
+}
+
+// Due is like Count, and reports whether it is time to call Wasted. The caller must visit all
+// topics for that, so the more there are, the less often Due returns true.
+func (w *Waste) Due(n, topics int) bool {
+	w.Count(n)
+	if w.room < freeRoom && w.takes < freeTakes || (w.room-w.checked)/32 < topics {
+		return false
+	}
+	w.checked = w.room
+	return true
+}
+
+// Wasted reports whether a struct with that many partitions must give up its memory.
+func (w *Waste) Wasted(partitions int) bool {
+	if w.room < freeRoom {
+		return partitions < w.takes/wasteRatio
+	}
+	return partitions < w.room/wasteRatio
+}

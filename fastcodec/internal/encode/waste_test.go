@@ -1,0 +1,33 @@
+package encode
+
+import "testing"
+
+func TestLookingForWasteTakesLinearTime(t *testing.T) {
+	const topics = 100_000
+	var w Waste
+	visits := 0
+	for n := 1; n <= topics; n++ {
+		if w.Due(50, n) {
+			visits += n
+		}
+	}
+	if visits == 0 || visits > 2*topics {
+		t.Errorf("%d visits for %d topics", visits, topics)
+	}
+}
+
+func TestNothingIsWasteBelowTheLimits(t *testing.T) {
+	for _, c := range []struct{ room, first, least int }{{1, 256, 8}, {63, 256, 8}, {128, 128, 512}, {16_383, 2, 1023}, {16_384, 1, 512}} {
+		var w Waste
+		calls := 1
+		for !w.Due(c.room, 1) {
+			calls++
+		}
+		if calls != c.first {
+			t.Errorf("room for %d at a time: due at call %d, want %d", c.room, calls, c.first)
+		}
+		if w.Wasted(c.least) || !w.Wasted(c.least-1) {
+			t.Errorf("room for %d at a time: the waste doesn't begin below %d partitions", c.room, c.least)
+		}
+	}
+}
