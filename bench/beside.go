@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -41,7 +42,7 @@ func (c *checkout) run(pattern string, args []string) (string, error) {
 	}
 	levels := strings.Split(pattern, "/")
 	name := strings.TrimSuffix(levels[0], "$")
-	if !slices.Contains(c.benchmarks, name) {
+	if !slices.ContainsFunc(c.benchmarks, regexp.MustCompile("^"+name+"$").MatchString) {
 		return "", nil
 	}
 	input := "."

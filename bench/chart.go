@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"html"
 	"math"
+	"strings"
 )
 
 // chart draws the ratios of the jobs as an SVG image. The bars start at 1 on a logarithmic axis,
@@ -14,7 +15,7 @@ func (r *results) chart() []byte {
 	jobs := r.of("Job")
 	lowest, highest := 1.0, 10.0
 	for _, x := range jobs {
-		lowest, highest = min(lowest, x.ratio.Center), max(highest, x.ratio.Center)
+		lowest, highest = min(lowest, shown(x.ratio)), max(highest, shown(x.ratio))
 	}
 	at := func(ratio float64) float64 {
 		return left + (right-left)*math.Log(ratio/lowest)/math.Log(highest/lowest)
@@ -31,10 +32,10 @@ func (r *results) chart() []byte {
 	}
 	for i, x := range jobs {
 		y := top + i*jobHeight
-		from, to := at(min(x.ratio.Center, 1)), at(max(x.ratio.Center, 1))
+		from, to := at(min(shown(x.ratio), 1)), at(max(shown(x.ratio), 1))
 		fmt.Fprintf(&w, `<text x="16" y="%d">%s</text>`, y+15, html.EscapeString(x.title()))
 		fmt.Fprintf(&w, `<rect x="%.1f" y="%d" width="%.1f" height="16" fill="#0969da"/>`, from, y+2, to-from)
-		fmt.Fprintf(&w, `<text x="%.1f" y="%d">%s</text>`+"\n", to+6, y+15, html.EscapeString(withSpread(x.ratio)))
+		fmt.Fprintf(&w, `<text x="%.1f" y="%d">%s</text>`+"\n", to+6, y+15, strings.ReplaceAll(marked(x.ratio), "*", ""))
 	}
 	w.WriteString("</svg>\n")
 	return w.Bytes()

@@ -3,7 +3,9 @@ package main
 import (
 	"bytes"
 	"errors"
+	"flag"
 	"fmt"
+	"runtime"
 	"testing"
 	"time"
 
@@ -29,7 +31,7 @@ func withKmsg(ours, theirs func()) []side { return []side{{kafkawire, ours}, {"k
 type input struct {
 	name  string
 	bytes int
-	// If an operation handles many items, such as frames, the time per item is reported, too.
+	// If an operation handles many items, such as frames, all figures are per item, ns/op too.
 	item  string
 	items int
 	cpu   bool // that time is the CPU time of the process
@@ -49,31 +51,43 @@ func timeSides(b *testing.B, in input, sides []side) {
 		b.Fatal(err)
 	}
 	for _, s := range sides {
-		b.Run("codec="+s.codec, func(b *testing.B) {
-			b.SetBytes(int64(in.bytes))
-			b.ReportAllocs()
-			s.op() // refills the pools
-			if in.spent != nil {
-				*in.spent = 0
-			}
-			start := cpuTime()
-			for b.Loop() {
-				s.op()
-			}
-			if in.items == 0 {
-				return
-			}
-			b.ReportMetric(float64(in.items), "items/op")
-			items := float64(b.N) * float64(in.items)
-			if in.cpu {
-				b.ReportMetric(float64(cpuTime()-start)/items, "cpu-ns/"+in.item)
-			} else if in.spent != nil {
-				b.ReportMetric(float64(*in.spent)/items, "ns/"+in.item)
-			} else {
-				b.ReportMetric(float64(b.Elapsed())/items, "ns/"+in.item)
-			}
-		})
+		b.Run("codec="+s.codec, func(b *testing.B) { timeOperation(b, in, s.op) })
 	}
+}
+
+func timeOperation(b *testing.B, in input, op func()) {
+	b.SetBytes(int64(in.bytes))
+	b.ReportAllocs()
+	op() // refills the pools
+	if in.spent != nil {
+		*in.spent = 0
+	}
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	start := cpuTime()
+	for b.Loop() {
+		op()
+	}
+	if in.items == 0 {
+		return
+	}
+	cpu, elapsed := cpuTime()-start, b.Elapsed()
+	runtime.ReadMemStats(&after)
+	if in.spent != nil {
+		elapsed = *in.spent
+	}
+	items := float64(b.N) * float64(in.items)
+	b.ReportMetric(float64(elapsed)/items, "ns/op")
+	if in.cpu {
+		b.ReportMetric(float64(cpu)/items, "cpu-ns/"+in.item)
+	} else {
+		b.ReportMetric(float64(elapsed)/items, "ns/"+in.item)
+	}
+	// The integer division drops the runtime's own few allocations, as package testing does.
+	allocations := float64((after.Mallocs-before.Mallocs)/uint64(b.N)) / float64(in.items)
+	b.ReportMetric(allocations, "allocs/op")
+	b.ReportMetric(allocations, "allocs/item") // allocs/op is printed without its fraction
+	b.ReportMetric(float64(after.TotalAlloc-before.TotalAlloc)/items, "B/op")
 }
 
 // verify returns an error unless all sides leave the same result, and the first allocates at
@@ -117,5 +131,25 @@ func TestUnequalResultsAndAllocationsFailBeforeTiming(t *testing.T) {
 		if verify(sides, 0) == nil {
 			t.Errorf("%s: no error", name)
 		}
+	}
+}
+
+func TestFiguresOfABatchArePerItem(t *testing.T) {
+	const items, size = 1000, 64
+	benchtime := flag.Lookup("test.benchtime").Value
+	defer benchtime.Set(benchtime.String())
+	must(benchtime.Set("200x"))
+	got := testing.Benchmark(func(b *testing.B) {
+		timeOperation(b, input{item: "frame", items: items}, func() {
+			for range items * 5 / 2 {
+				written = make([]byte, size)
+			}
+		})
+	})
+	if want := float64(got.T) / float64(got.N*items); got.Extra["ns/op"] != want {
+		t.Errorf("%v ns/op, want %v", got.Extra["ns/op"], want)
+	}
+	if got.AllocsPerOp() != 2 || got.Extra["allocs/item"] != 2.5 || got.AllocedBytesPerOp() != size*5/2 {
+		t.Errorf("got %v, want 2.5 allocations of %d bytes per item", got.Extra, size)
 	}
 }

@@ -24,6 +24,7 @@ type load struct {
 	depth  int              // requests in flight on each connection
 	queued bool             // these requests reach the socket in one write, so they wait together
 	tls    bool
+	pieces int // if set, each request is written in this many parts, each a TLS record of its own
 
 	partitions  int // in Fetch and Metadata
 	perTopic    int // a topic has from one to this many of them
@@ -48,7 +49,10 @@ func (l load) bursts() []burst {
 			h := fastcodec.RequestHeaderData{Key: l.key, Version: exchangeVersion, CorrelationID: r.Int32(), ClientID: []byte("checkout")}
 			frame, err := fastcodec.AppendRequest(nil, &h, l.request(r))
 			must(err)
-			b.writes = append(b.writes, frame)
+			pieces := max(l.pieces, 1)
+			for n := range pieces {
+				b.writes = append(b.writes, frame[n*len(frame)/pieces:(n+1)*len(frame)/pieces])
+			}
 			b.ids = append(b.ids, h.CorrelationID)
 		}
 		b.corked = l.queued && l.tls

@@ -1,7 +1,7 @@
 // Bench compares kafkawire with other codecs, above all with kmsg of franz-go. The comparisons
 // are the benchmarks of this package:
 //
-//	go test -C bench -bench Parse -count 6 | benchstat -col /codec -
+//	go test -C bench -run '^$' -bench Write -count 6 | benchstat -col /codec -
 //
 // This command runs them in rounds, so that the codecs alternate, and prints the ratios:
 //
@@ -57,7 +57,7 @@ func main() {
 	flag.DurationVar(&o.time, "time", 25*time.Millisecond, "time per benchmark and round")
 	flag.DurationVar(&o.settle, "settle", 90*time.Second, "with -write, the most time for further rounds of ratios with a wide spread")
 	flag.DurationVar(&o.brokerTime, "broker-time", 12*time.Minute, "the most time for all rounds of Broker")
-	flag.StringVar(&o.rows, "rows", "", "measure only the rows of Batches or Broker that match `REGEXP`, such as 'lz4, JSON, 16 KB, build'; it can also choose payloads for which BENCHMARKS.md shows only sizes")
+	flag.StringVar(&o.rows, "rows", "", "measure only the rows of Batches or Broker that match `REGEXP`, such as 'lz4, JSON, 16 KB, build'; it can also choose payloads of which BENCHMARKS.md has only sizes")
 	flag.StringVar(&o.beside, "beside", "", "also measure the checkout in `DIR`, in the benchmarks that it has, in Batches and in Broker")
 	flag.BoolVar(&o.write, "write", false, "write the results to BENCHMARKS.md")
 	flag.BoolVar(&o.stored, "stored", false, "measure nothing, and use "+resultsFile)
@@ -143,7 +143,7 @@ func (r *results) print(w io.Writer, slowest int) {
 		}
 	}
 	if len(r.sizes) > 0 {
-		fmt.Fprintf(t, "%s\n\n", r.sizeTable())
+		table("size", r.sizes)
 	}
 	if len(rows) > 0 {
 		table("benchmark", rows)

@@ -34,25 +34,7 @@ var jobTitles = map[string]string{
 	"Job: serve":        "Serve 1 MB from stored batches, to a socket",
 }
 
-// differences says where the two sides do different work, by label, peer or benchmark.
-var differences = map[string]string{
-	"Job: audit":   "kafkawire checks and indexes; kmsg fills structs",
-	"Job: hide":    "kafkawire copies the topics unchecked; kmsg decodes and encodes them",
-	"Job: find":    "kafkawire checks and indexes; kmsg fills structs",
-	"Job: segment": "kmsg copies the keys of headers",
-	"Stored":       "kafkawire checks and indexes; kmsg fills structs",
-	"Rewrite":      "kmsg decodes and encodes all fields",
-	"bufio":        "bufio's side trusts the size prefix, and reuses one buffer",
-	"copy":         "the copy edits nothing",
-	"kgo":          "kgo makes an object per record",
-	"kafka-go":     "kafka-go also verifies the checksum",
-}
-
 func (x row) title() string { return cmp.Or(jobTitles[x.label()], x.label()) }
-
-func (x row) difference() string {
-	return cmp.Or(differences[x.label()], differences[x.peer], differences[x.work])
-}
 
 // of returns the rows of a benchmark.
 func (r *results) of(work string) []row {
@@ -62,45 +44,46 @@ func (r *results) of(work string) []row {
 // recordWork matches the benchmarks of the section on records.
 var recordWork = regexp.MustCompile(`Record|Batch|CRC|Checksum|Stored`)
 
-// compressedInput matches the inputs of Records that belong in the section on compression.
-var compressedInput = regexp.MustCompile(`gzip|snappy|lz4|zstd`)
-
 // markdown returns BENCHMARKS.md. A row appears in at most one table.
 func (r *results) markdown() []byte {
-	var varints, messages, rewrites, records, compressed, jobs, languages table
+	var varints, reads, messages, newValues, rewrites, readers, records, jobs, languages table
 	for _, x := range r.rows {
 		switch {
 		case x.unit == "ns/varint":
 			if !slices.ContainsFunc(r.rows, func(y row) bool { return y.subject == x.subject && y.ratio.Center < x.ratio.Center }) {
 				name := strings.TrimSuffix(x.work+" by "+x.loop, " by ")
-				varints.set(name, x.input+": time", strings.TrimSuffix(x.time(), "/varint"))
-				varints.set(name, x.input+": ratio", marked(x.ratio))
+				varints.set(name, x.input, marked(x.ratio)+" ("+strings.TrimSuffix(x.time(), "/varint")+")")
 			}
 		case x.work == "Job":
 			jobs.set(x.title(), "ratio", marked(x.ratio))
 			jobs.set(x.title(), allocationsColumn, x.allocations)
-			jobs.set(x.title(), differenceColumn, x.difference())
+		case x.work == "Read":
+			reads.set(x.input, kafkawire, x.time())
+			reads.set(x.input, x.peer, marked(x.ratio))
+		case x.work == "NewValues":
+			newValues.set(x.input, kafkawire, strings.TrimSuffix(x.time(), "/message"))
+			newValues.set(x.input, "ratio", marked(x.ratio))
+			newValues.set(x.input, allocationsColumn, strings.TrimSuffix(x.allocations, " per message"))
 		case x.work == "Languages":
 			languages.set(x.input, x.peer, marked(x.ratio))
-		case x.work == "Broker", x.work == "Batches", x.work == "Server", x.work == "Heap", x.work == "Relay":
+		case x.work == "Broker", x.work == "Batches", x.work == "Server", x.work == "Heap", x.work == "Relay", x.isCompressedRecords():
 		case x.work == "Rewrite":
-			rewrites.add(x)
-		case x.work == "Records" && compressedInput.MatchString(x.input):
-			compressed.add(x)
+			rewrites.add(x.input, x)
+		case x.work == "Reader":
+			readers.set(x.input, kafkawire, x.time())
+			readers.set(x.input, x.peer, marked(x.ratio))
 		case recordWork.MatchString(x.work):
-			records.add(x)
+			records.add(strings.TrimPrefix(x.label(), "Records: "), x)
 		default:
-			messages.add(x)
+			messages.add(x.label(), x)
 		}
 	}
 	parts := map[string]string{
-		"varints": varints.text("function"), "messages": messages.text("benchmark"), "rewrites": rewrites.text("benchmark"),
-		"records": records.text("benchmark"), "jobs": jobs.text("job"), "languages": languages.text("ratio"), "proxy": r.brokerTables(),
-		"statistic": "A figure is the median over the rounds. Ratios are taken round by round. " + r.spreads(),
+		"varints": varints.text("ratio (time)"), "messages": messages.text("benchmark"), "rewrites": rewrites.text("Rewrite"),
+		"records": records.text("Records"), "jobs": jobs.text("job"), "languages": languages.text("ratio"), "proxy": r.brokerTables(),
 	}
-	parts["compressedRecords"] = compressed.text("benchmark")
-	parts["plainBatches"], parts["smallBatches"], parts["batches"] = r.batchTables()
-	parts["sizes"] = r.sizeTable()
+	parts["reads"], parts["newValues"], parts["readers"] = reads.text("Read"), newValues.text("NewValues"), readers.text("Reader")
+	parts["batches"] = r.batchTable()
 	parts["servers"], parts["heaps"], parts["relays"] = r.serverTable(), r.heapTable(), r.relayTable()
 	parts["origins"] = r.origins()
 	for _, n := range r.notes {
@@ -189,17 +172,24 @@ func (r *results) spreads() string {
 		100*maxSpread, wide, len(r.rows), strings.Join(slices.Compact(works), ", "))
 }
 
-// marked formats a ratio, in italics if kafkawire is slower by more than rounding.
+// marked formats a ratio for the page. It is in italics if kafkawire is slower, and begins with ≈
+// if it has more than maxSpread.
 func marked(ratio benchmath.Summary) string {
-	if ratio.Center < 0.995 {
-		return "*" + number(ratio.Center) + "*" + spread(ratio)
+	if isLevel(ratio) {
+		return level
 	}
-	return withSpread(ratio)
+	text := twoDigits(ratio.Center)
+	if ratio.Center < 1 {
+		text = "*" + text + "*"
+	}
+	if exceeds(ratio, maxSpread) {
+		text = "≈" + text
+	}
+	return text
 }
 
 const (
 	allocationsColumn = "allocations, ours vs theirs"
-	differenceColumn  = "how the work differs"
 	noRows            = "None in this run."
 )
 
@@ -222,14 +212,17 @@ func (t *table) set(row, column, cell string) {
 	t.cells[[2]string{row, column}] = cell
 }
 
-func (t *table) add(x row) {
-	name := x.label()
+// add adds a ratio to a row. It names the other side unless that is kmsg.
+func (t *table) add(name string, x row) {
+	cell := marked(x.ratio)
 	if x.peer != "kmsg" {
-		name += ", compared with " + x.peer
+		cell = x.peer + ": " + cell
+	}
+	if before := t.cells[[2]string{name, "ratio"}]; before != "" {
+		cell = before + "; " + cell
 	}
 	t.set(name, kafkawire, x.time())
-	t.set(name, "ratio", marked(x.ratio))
-	t.set(name, differenceColumn, x.difference())
+	t.set(name, "ratio", cell)
 }
 
 // text returns the table in Markdown. corner is the heading of the first column.
@@ -238,14 +231,7 @@ func (t *table) text(corner string) string {
 		return noRows
 	}
 	var w strings.Builder
-	fmt.Fprintf(&w, "| %s | %s |\n|---|", corner, strings.Join(t.columns, " | "))
-	for _, column := range t.columns {
-		if column == differenceColumn {
-			w.WriteString("---|")
-		} else {
-			w.WriteString("--:|")
-		}
-	}
+	fmt.Fprintf(&w, "| %s | %s |\n|---|%s", corner, strings.Join(t.columns, " | "), strings.Repeat("--:|", len(t.columns)))
 	for _, row := range t.rows {
 		fmt.Fprintf(&w, "\n| %s |", row)
 		for _, column := range t.columns {

@@ -31,6 +31,7 @@ type setup struct {
 	Upstream string // the address of a broker, which makes the process a relay
 	Prefix   string // of topics
 	NoSplice bool   // the relay with kmsg reads each frame whole
+	BothTLS  bool   // the broker has TLS too, and kafkawire's relay is a proxy.Server
 }
 
 // A serveFunc serves a connection, with TLS unless config is nil.
@@ -94,14 +95,13 @@ const (
 
 // runProcess serves on loopback until its standard input ends.
 func runProcess(s setup) {
-	serve := s.serveFunc()
+	port, tlsPort := s.start()
 	if s.Heap > 0 {
 		defer runtime.KeepAlive(fillHeap(s.Heap))
 	}
 	if s.MemoryLimit > 0 {
 		debug.SetMemoryLimit(int64(s.MemoryLimit))
 	}
-	port, tlsPort := listen(serve, nil), listen(serve, selfSigned())
 	var m runtime.MemStats
 	for in := bufio.NewReader(os.Stdin); ; {
 		command, err := in.ReadByte()
@@ -116,6 +116,15 @@ func runProcess(s setup) {
 		now := status{port, tlsPort, cpuTime(), m.Mallocs, m.TotalAlloc, m.HeapAlloc + m.StackInuse, m.NumGC}
 		must(binary.Write(os.Stdout, binary.BigEndian, now))
 	}
+}
+
+// start starts serving, and returns the ports without and with TLS. A proxy.Server has only the second.
+func (s setup) start() (port, tlsPort int64) {
+	if s.BothTLS && s.Codec == kafkawire {
+		return 0, startServerRelay(s)
+	}
+	serve := s.serveFunc()
+	return listen(serve, nil), listen(serve, selfSigned())
 }
 
 // listen serves a new port, and returns its number.

@@ -12,8 +12,8 @@ import (
 	"github.com/kafkawire/kafkawire/internal/testkit/sample"
 )
 
-// BenchmarkParse checks and indexes a body. kmsg reads it into a struct.
-func BenchmarkParse(b *testing.B) {
+// BenchmarkParseCompared checks and indexes a body. kmsg reads it into a struct.
+func BenchmarkParseCompared(b *testing.B) {
 	for _, f := range responses() {
 		must(verify(readSides(&f, true), 0))
 		compare(b, f.input(), readSides(&f, false))
@@ -21,7 +21,7 @@ func BenchmarkParse(b *testing.B) {
 	compareShuffled(b, (*frame).parse)
 }
 
-// BenchmarkRead parses a body and reads every field.
+// BenchmarkRead parses a body into a view that is reused, and reads every field.
 func BenchmarkRead(b *testing.B) {
 	for _, f := range responses() {
 		compare(b, f.input(), readSides(&f, true))
@@ -39,41 +39,72 @@ func BenchmarkLayoutCheck(b *testing.B) {
 }
 
 // readSides parse a Metadata or DescribeQuorum response, and read all of its fields or none.
+// "kmsg" has a new struct for each. "reused kmsg" keeps one, and doesn't copy strings.
 func readSides(f *frame, allFields bool) []side {
 	if f.Key == fastcodec.Metadata {
-		m := new(metadata.Response)
-		return withKmsg(func() {
+		return readMetadataSides(f, allFields)
+	}
+	return readQuorumSides(f, allFields)
+}
+
+func readMetadataSides(f *frame, allFields bool) []side {
+	m, reused := new(metadata.Response), kmsg.NewPtrMetadataResponse()
+	reused.Version = f.Version
+	use := func(k *kmsg.MetadataResponse) {
+		sink = uint64(len(k.Topics))
+		if allFields {
+			sink = kmsgMetadata(k)
+		}
+	}
+	return []side{
+		{kafkawire, func() {
 			must(m.Parse(f.Body, f.Version))
 			sink = uint64(m.Topics().Len())
 			if allFields {
 				sink = sample.ReadMetadata(m)
 			}
-		}, func() {
+		}},
+		{"kmsg", func() {
 			k := kmsg.NewPtrMetadataResponse()
 			k.Version = f.Version
 			must(k.ReadFrom(f.Body))
-			sink = uint64(len(k.Topics))
-			if allFields {
-				sink = kmsgMetadata(k)
-			}
-		})
+			use(k)
+		}},
+		{"reused kmsg", func() {
+			must(reused.UnsafeReadFrom(f.Body))
+			use(reused)
+		}},
 	}
-	m := new(describequorum.Response)
-	return withKmsg(func() {
-		must(m.Parse(f.Body, f.Version))
-		sink = uint64(m.Topics().Len())
-		if allFields {
-			sink = sample.ReadQuorum(m)
-		}
-	}, func() {
-		k := kmsg.NewPtrDescribeQuorumResponse()
-		k.Version = f.Version
-		must(k.ReadFrom(f.Body))
+}
+
+func readQuorumSides(f *frame, allFields bool) []side {
+	m, reused := new(describequorum.Response), kmsg.NewPtrDescribeQuorumResponse()
+	reused.Version = f.Version
+	use := func(k *kmsg.DescribeQuorumResponse) {
 		sink = uint64(len(k.Topics))
 		if allFields {
 			sink = kmsgQuorum(k)
 		}
-	})
+	}
+	return []side{
+		{kafkawire, func() {
+			must(m.Parse(f.Body, f.Version))
+			sink = uint64(m.Topics().Len())
+			if allFields {
+				sink = sample.ReadQuorum(m)
+			}
+		}},
+		{"kmsg", func() {
+			k := kmsg.NewPtrDescribeQuorumResponse()
+			k.Version = f.Version
+			must(k.ReadFrom(f.Body))
+			use(k)
+		}},
+		{"reused kmsg", func() {
+			must(reused.UnsafeReadFrom(f.Body))
+			use(reused)
+		}},
+	}
 }
 
 // compareShuffled compares a function with kmsg's fastest way to read. That both codecs read the

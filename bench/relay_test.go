@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"math/rand/v2"
-	"net"
 	"slices"
 	"testing"
 	"time"
@@ -21,6 +20,7 @@ type relayRow struct {
 	load
 	prefix   string
 	noSplice bool
+	bothTLS  bool // the broker has TLS too, and kafkawire is a proxy.Server
 }
 
 var relayRows = []relayRow{
@@ -33,10 +33,16 @@ var relayRows = []relayRow{
 	{load: load{name: "Metadata of 10,000 partitions", key: fastcodec.Metadata, depth: 1, partitions: 10000, perTopic: 39}},
 	{load: load{name: "TLS: 300 B, five in flight", size: 300, depth: 5, tls: true}},
 	{load: load{name: "TLS: 16 KB, five in flight", size: 16e3, depth: 5, tls: true}},
+	{load: load{name: "Server, TLS: 300 B, five in flight", size: 300, depth: 5, tls: true}, bothTLS: true},
+	{load: load{name: "Server, TLS: 16 KB, five in flight", size: 16e3, depth: 5, tls: true}, bothTLS: true},
+	{load: smallRecords, bothTLS: true},
 	{load: load{name: "prefix: 16 KB, five in flight", size: 16e3, depth: 5}, prefix: tenantPrefix},
 	{load: largeFetch("prefix: Fetch of 1 MB"), prefix: tenantPrefix},
 	{load: wideFetch.named("prefix: " + wideFetch.name), prefix: tenantPrefix},
 }
+
+// smallRecords is like librdkafka, which sends a Produce request as many small TLS records.
+var smallRecords = load{name: "Server, TLS: 5 KB in 50 TLS records", size: 5e3, depth: 1, queued: true, tls: true, pieces: 50}
 
 const tenantPrefix = "team-a."
 
@@ -132,43 +138,25 @@ func startRelay(t testing.TB, codec string, row relayRow, atClient, atBroker con
 	if err := checkRelay(p, broker, row.tls, atClient, atBroker); err != nil {
 		t.Fatal(err)
 	}
-	go func() {
-		for {
-			conn, err := broker.Accept()
-			if err != nil {
-				return // the test has ended
-			}
-			go replay(conn, atBroker.responses)
-		}
-	}()
+	go broker.replay(atBroker.responses)
 	return p
 }
 
-// startRelayAlone starts a relay, and returns the listener that it dials.
-func startRelayAlone(t testing.TB, codec string, row relayRow) (*process, net.Listener) {
-	broker, err := net.Listen("tcp", "127.0.0.1:0")
-	must(err)
-	t.Cleanup(func() { broker.Close() })
-	return startProcess(t, setup{Codec: codec, Upstream: broker.Addr().String(), Prefix: row.prefix, NoSplice: row.noSplice}), broker
-}
-
-// replay answers each request with the response that has its correlation id, until the relay has ended.
-func replay(conn net.Conn, responses map[int32][]byte) {
-	defer conn.Close()
-	serveInPlace(conn, nil, func(out, frame []byte) ([]byte, error) {
-		return append(out, responses[int32(binary.BigEndian.Uint32(frame[8:]))]...), nil
-	})
+// startRelayAlone starts a relay, and returns the broker that it dials.
+func startRelayAlone(t testing.TB, codec string, row relayRow) (*process, *relayBroker) {
+	broker := startRelayBroker(t, row.bothTLS)
+	s := setup{Codec: codec, Upstream: broker.address.String(), Prefix: row.prefix, NoSplice: row.noSplice, BothTLS: row.bothTLS}
+	return startProcess(t, s), broker
 }
 
 // checkRelay returns an error unless the broker and the client get the bytes of their conversations.
-func checkRelay(p *process, broker net.Listener, secure bool, atClient, atBroker conversation) error {
+func checkRelay(p *process, broker *relayBroker, secure bool, atClient, atBroker conversation) error {
 	const bursts = 8
 	l := &newClient(p, 1, secure, nil).links[0]
 	must(l.conn.SetDeadline(time.Now().Add(time.Minute)))
 	brokerErr := make(chan error, 1)
 	go func() {
-		conn, err := broker.Accept()
-		must(err)
+		conn := <-broker.clients
 		p.conns = append(p.conns, conn)
 		must(conn.SetDeadline(time.Now().Add(time.Minute)))
 		var wrong error
@@ -214,5 +202,20 @@ func TestRelayThatEditsNothingFailsTheCheck(t *testing.T) {
 				t.Error("no error")
 			}
 		})
+	}
+}
+
+func TestClientSendsARequestAsManySmallRecords(t *testing.T) {
+	const recordHeader = 5 // a type, a version and a length
+	p := startProcess(t, setup{Codec: kafkawire})
+	c := newClient(p, 1, true, smallRecords.bursts())
+	c.send()
+	c.wait()
+	records := 0
+	for sent := c.links[0].below.kept; len(sent) > 0; records++ {
+		sent = sent[recordHeader+binary.BigEndian.Uint16(sent[3:]):]
+	}
+	if c.requests != 1 || records != 50 {
+		t.Errorf("%d requests in %d records, want 1 in 50", c.requests, records)
 	}
 }

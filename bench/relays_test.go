@@ -8,7 +8,9 @@ import (
 	"crypto/tls"
 	"encoding/binary"
 	"io"
+	"log/slog"
 	"net"
+	"os"
 	"strings"
 	"sync"
 
@@ -43,6 +45,33 @@ func serveConnRelay(s setup) serveFunc {
 	}
 }
 
+// brokerTLS is for a relay's connections to the broker, whose certificate is self-signed.
+var brokerTLS = &tls.Config{InsecureSkipVerify: true}
+
+// startServerRelay starts a proxy.Server with TLS on both sides, and returns its port.
+func startServerRelay(s setup) int64 {
+	server, err := proxy.NewServer(proxy.ServerOptions{
+		Listen:    "127.0.0.1:0",
+		Bootstrap: []string{s.Upstream},
+		TLS:       selfSigned(),
+		DialFunc:  (&tls.Dialer{Config: brokerTLS}).DialContext,
+		Logger:    slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelWarn})),
+	})
+	must(err)
+	must(server.Start())
+	return int64(server.Addr().(*net.TCPAddr).Port)
+}
+
+// toBroker returns the client's side of TLS on conn if the broker has TLS, and otherwise conn.
+func (s setup) toBroker(conn net.Conn) net.Conn {
+	if !s.BothTLS {
+		return conn
+	}
+	above := tls.Client(conn, brokerTLS)
+	must(above.Handshake())
+	return above
+}
+
 // copyRelay splices between two TCP connections, and copies through 32 KiB under TLS.
 func copyRelay(s setup) serveFunc {
 	return func(client net.Conn, config *tls.Config) error {
@@ -50,7 +79,7 @@ func copyRelay(s setup) serveFunc {
 		if err != nil {
 			return err
 		}
-		client = secured(client, config)
+		client, broker = secured(client, config), s.toBroker(broker)
 		go func() {
 			_, err := io.Copy(client, broker)
 			must(err)
@@ -74,7 +103,9 @@ func kmsgRelay(s setup) serveFunc {
 		if above := up.readFrom(client, config); config != nil {
 			down.to = above
 		}
-		down.readFrom(broker, nil)
+		if above := down.readThrough(broker, s.toBroker); s.BothTLS {
+			up.to = above
+		}
 		c := &kmsgSession{prefix: s.Prefix, names: names, inFlight: make(chan kmsgHeader, 1024)}
 		go func() { must(c.responses(down)) }()
 		return c.requests(up)

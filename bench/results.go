@@ -129,7 +129,9 @@ func (s *series) add(line *benchfmt.Result) {
 	if idle, ok := line.Value("idle-B"); ok {
 		s.idle = append(s.idle, idle)
 	}
-	if n, ok := line.Value("allocs/op"); ok {
+	if n, ok := line.Value("allocs/item"); ok {
+		s.allocations = append(s.allocations, n)
+	} else if n, ok := line.Value("allocs/op"); ok {
 		s.items, _ = line.Value("items/op")
 		s.allocations = append(s.allocations, n/max(s.items, 1))
 	}
@@ -202,7 +204,36 @@ func (x row) cost(s benchmath.Summary) string {
 	return number(v) + " " + unit + spread(s)
 }
 
-func withSpread(s benchmath.Summary) string { return number(s.Center) + spread(s) }
+// level stands for a ratio that doesn't show which side is faster.
+const level = "level"
+
+// isLevel reports whether a ratio has a confidence interval that includes 1. Too few rounds give
+// no interval, and so no such verdict.
+func isLevel(ratio benchmath.Summary) bool {
+	return len(ratio.Warnings) == 0 && ratio.Lo <= 1 && 1 <= ratio.Hi
+}
+
+// withSpread formats a ratio.
+func withSpread(ratio benchmath.Summary) string {
+	if isLevel(ratio) {
+		return level
+	}
+	return twoDigits(ratio.Center) + spread(ratio)
+}
+
+// twoDigits rounds a positive figure to two significant digits, such as 210, 6.4 or 0.049.
+func twoDigits(v float64) string {
+	rounded, _ := strconv.ParseFloat(strconv.FormatFloat(v, 'e', 1, 64), 64)
+	return strconv.FormatFloat(rounded, 'f', max(0, 1-int(math.Floor(math.Log10(rounded)))), 64)
+}
+
+// shown returns the figure at which a ratio is drawn or sorted: 1 if it is level.
+func shown(ratio benchmath.Summary) float64 {
+	if isLevel(ratio) {
+		return 1
+	}
+	return ratio.Center
+}
 
 func spread(s benchmath.Summary) string {
 	if len(s.Warnings) > 0 { // too few values

@@ -20,6 +20,16 @@ func rounds(name string, ratio float64) (text string) {
 	return text
 }
 
+// otherSide returns the lines of rounds without those of kafkawire.
+func otherSide(rounds string) (text string) {
+	for line := range strings.Lines(rounds) {
+		if !strings.Contains(line, kafkawire) {
+			text += line
+		}
+	}
+	return text
+}
+
 func parsed(t *testing.T, text string) *results {
 	t.Helper()
 	r, err := parseResults([]byte(text), false)
@@ -39,20 +49,25 @@ func TestIncompleteResultsAreAnError(t *testing.T) {
 
 func TestReportHasEachRowOnceInItsSection(t *testing.T) {
 	r := parsed(t, rounds("Job/input=segment", 10)+rounds("Job/input=new", 0.1)+rounds("Write/input=a_loss", 0.5)+
-		rounds("New/input=a_win", 3)+rounds("Records/input=a", 2)+rounds("Records/input=read_lz4", 4)+
+		rounds("Read/input=a_frame", 7)+strings.ReplaceAll(otherSide(rounds("Read/input=a_frame", 5)), "kmsg", "reused_kmsg")+
+		rounds("NewValues/input=an_answer", 1)+
+		rounds("New/input=a_win", 3)+rounds("Records/input=a", 2)+strings.ReplaceAll(otherSide(rounds("Records/input=a", 1.3)), "kmsg", "scalar")+
+		rounds("Records/input=read_lz4", 4)+
 		strings.ReplaceAll(rounds("UvarintAppend/input=1B", 1.5), "record", "varint")+
 		strings.NewReplacer("0 allocs/op", "14 p99-ms 20 resident-MiB", "75 allocs/op", "7 p99-ms 10 resident-MiB").Replace(rounds("Broker/input=held", 0.015)))
 	text := string(r.markdown())
 	last := 0
 	for _, c := range [][2]string{
-		{"## Varints", "| UvarintAppend | 10.0 ns | 1.50 ±0% |"},
-		{"## Messages", "| Write: a loss | 10.0 ns/record | *0.50* ±0% |"},
-		{"## Messages", "| New: a win | 10.0 ns/record | 3.00 ±0% |"},
-		{"## Whole jobs", "| Read a log segment | 10.0 ±0% | 0 vs 7.50 per record |"},
-		{"## Whole jobs", "| Job: new | *0.10* ±0% | 0 vs 7.50 per record |"},
-		{"## Records", "| Records: a | 10.0 ns/record | 2.00 ±0% |"},
-		{"## Compressed batches", "| Records: read lz4 | 10.0 ns/record | 4.00 ±0% |"},
-		{"## The proxy", "| held | 10.0 ns/record | *0.015* ±0% | 20 vs 10 | 14.0 vs 7.0 |\n"},
+		{"## Messages", "| a frame | 10.0 ns/record | 7.0 | 5.0 |"},
+		{"## Messages", "| an answer | 10.0 ns/record | level | 0 vs 7.50 per record |"},
+		{"## Messages", "| Write: a loss | 10.0 ns/record | *0.50* |"},
+		{"## Messages", "| New: a win | 10.0 ns/record | 3.0 |"},
+		{"## Varints", "| UvarintAppend | 1.5 (10.0 ns) |"},
+		{"## Whole jobs", "| Read a log segment | 10 | 0 vs 7.50 per record |"},
+		{"## Whole jobs", "| Job: new | *0.10* | 0 vs 7.50 per record |"},
+		{"## Records", "| a | 10.0 ns/record | 2.0; scalar: 1.3 |"},
+		{"## Compressed batches", "| Records: read, compared with kmsg |  |  |  | 4.0 |  |"},
+		{"## The proxy", "| held | 10.0 ns/record | *0.015* | 20 vs 10 | 14.0 vs 7.0 |\n"},
 	} {
 		heading, want := c[0], c[1]
 		before, section, _ := strings.Cut(text, heading)
@@ -71,7 +86,7 @@ func TestReportHasEachRowOnceInItsSection(t *testing.T) {
 	if err := xml.Unmarshal(r.chart(), &chart); err != nil || fmt.Sprint(chart.Rects) != "[{ 100%} {560.0 180.0} {380.0 180.0}]" {
 		t.Errorf("bars in the chart: %v, %v", chart.Rects, err)
 	}
-	if got := strings.Join(chart.Texts, "|"); !strings.HasSuffix(got, "|1|10|Read a log segment|10.0 ±0%|Job: new|0.10 ±0%") {
+	if got := strings.Join(chart.Texts, "|"); !strings.HasSuffix(got, "|1|10|Read a log segment|10|Job: new|0.10") {
 		t.Errorf("texts in the chart: %s", got)
 	}
 }
@@ -93,7 +108,7 @@ func TestMeasuringAPartKeepsTheOtherResultsAndTheirOrigin(t *testing.T) {
 
 func TestWideSpreadIsMeasuredAgainAndReported(t *testing.T) {
 	r := parsed(t, rounds("Job/input=a_b", 2)+rounds("Job/input=a_b", 4)+rounds("Write/input=c", 2))
-	if got := fmt.Sprint(r.unsettled()); got != "[BenchmarkJob$/^input=(a_b)]" || !bytes.Contains(r.markdown(), []byte("1 of 2 ratios, in Job:")) {
+	if got := fmt.Sprint(r.unsettled()); got != "[BenchmarkJob(Compared)?$/^input=(a_b)]" || !strings.Contains(r.spreads(), "1 of 2 ratios, in Job:") {
 		t.Errorf("measures %s again, and reports: %s", got, r.spreads())
 	}
 }
@@ -117,34 +132,66 @@ func TestCommittedReportIsMadeFromCommittedResults(t *testing.T) {
 	}
 }
 
-func TestBatchesHaveTablesOfRatiosAndOfSizes(t *testing.T) {
-	text := ""
+// varying returns a round for each ratio.
+func varying(name, peer string, ratios ...float64) (text string) {
+	for _, ratio := range ratios {
+		text += fmt.Sprintf("Benchmark%s/codec=kafkawire 1 1000 ns/op\n", name)
+		text += fmt.Sprintf("Benchmark%s/codec=%s 1 %v ns/op\n", name, peer, 1000*ratio)
+	}
+	return text
+}
+
+func TestRatioIsLevelOrHasTwoDigits(t *testing.T) {
+	// The interval of six rounds goes from the lowest to the highest.
+	for _, c := range []struct {
+		ratios         []float64
+		page, terminal string
+	}{
+		{[]float64{0.99, 1.5, 1.5, 1.5, 1.5, 1.5}, "level", "level"},
+		{[]float64{0.5, 0.5, 0.5, 0.5, 0.5, 1}, "level", "level"},
+		{[]float64{1.01, 1.5, 1.5, 1.5, 1.5, 1.5}, "≈1.5", "1.5 ±33%"},
+		{[]float64{0.9, 0.9, 0.9, 0.9, 0.9, 0.99}, "*0.90*", "0.90 ±10%"},
+		{slices.Repeat([]float64{9.96}, 6), "10", "10 ±0%"},
+		{slices.Repeat([]float64{207}, 6), "210", "210 ±0%"},
+		{slices.Repeat([]float64{0.0494}, 6), "*0.049*", "0.049 ±0%"},
+		{slices.Repeat([]float64{0.0996}, 6), "*0.10*", "0.10 ±0%"},
+		{[]float64{6.37}, "≈6.4", "6.4"}, // too few rounds for an interval
+	} {
+		ratio := parsed(t, varying("Write/input=a", "kmsg", c.ratios...)).rows[0].ratio
+		if marked(ratio) != c.page || withSpread(ratio) != c.terminal {
+			t.Errorf("%v: got %q and %q, want %q and %q", c.ratios, marked(ratio), withSpread(ratio), c.page, c.terminal)
+		}
+	}
+}
+
+func TestBatchesAreSummedUpByCodecWithEveryLoss(t *testing.T) {
+	text := varying("Batches/input=lz4,_Avro,_1_KB,_build", "Java", 0.2, 0.2, 0.2, 0.2, 0.2, 1.1) // level, so no loss
 	for _, c := range []struct {
 		input, peer string
 		ratio       float64
 	}{
-		{"lz4,_JSON,_1_KB,_build", "Java", 2}, {"lz4,_JSON,_16_KB,_build", "Java", 0.5},
-		{"lz4,_JSON,_1_MB,_build", "franz-go", 3}, {"none,_Avro,_1-3_records,_build", "Java", 4},
-		{"none,_JSON,_1_MB,_read", "Java", 5},
+		{"lz4,_JSON,_1_KB,_build", "Java", 2}, {"lz4,_JSON,_16_KB,_build", "Java", 0.5}, {"lz4,_JSON,_16_KB,_edit", "Java", 0.7},
+		{"lz4,_Avro,_1_MB,_build", "Java", 0.9}, {"lz4,_JSON,_1_MB,_build", "franz-go", 3},
+		{"none,_Avro,_1-3_records,_build", "Java", 4}, {"gzip,_JSON,_1_MB,_read", "Java", 1}, {"gzip,_Avro,_1_MB,_read", "Java", 5},
 	} {
-		text += strings.NewReplacer("kmsg", c.peer, "ns/record", "ns/batch").Replace(rounds("Batches/input="+c.input, c.ratio))
+		text += strings.ReplaceAll(rounds("Batches/input="+c.input, c.ratio), "kmsg", c.peer)
 	}
-	for i, size := range []string{"1_KB", "16_KB"} {
-		text += fmt.Sprintf("BenchmarkSizes/input=zstd,_base64,_%s,_build/codec=kafkawire 1 %d B/batch\n", size, 103+i)
-		text += fmt.Sprintf("BenchmarkSizes/input=zstd,_base64,_%s,_build/codec=Java 1 100 B/batch\n", size)
+	for input, size := range map[string]int{"base64,_1_KB": 108, "base64,_16_KB": 104, "hex,_1_KB": 103, "JSON,_1_KB": 97} {
+		text += fmt.Sprintf("BenchmarkSizes/input=zstd,_%s,_build/codec=kafkawire 1 %d B/batch\n", input, size)
+		text += fmt.Sprintf("BenchmarkSizes/input=zstd,_%s,_build/codec=Java 1 100 B/batch\n", input)
 	}
-	page := string(parsed(t, text).markdown())
-	for _, want := range []string{
-		"| batches | Java, 1 KB | Java, 16 KB | franz-go, 1 MB | time, 16 KB |",
-		"| lz4 JSON: build | 2.00 ±0% | *0.50* ±0% | 3.00 ±0% | 10.0 ns |",
-		"| uncompressed Avro: build | 10.0 ns | 4.00 ±0% |",
-		"| batches | Java, 1 MB |\n|---|--:|\n| uncompressed JSON: read | 5.00 ±0% |\n\n",
-		"| base64 | 1.03 / *1.04* |",
-		"All ratios are within",
-	} {
-		if !strings.Contains(page, want) {
-			t.Errorf("the page lacks %q", want)
-		}
+	const want = `| codec | none | gzip | snappy | lz4 | zstd |
+|---|--:|--:|--:|--:|--:|
+| Java: read |  | level to 5.0 |  |  |  |
+| Java: build | 4.0 |  |  | *0.50* to 2.0 |  |
+| Java: edit |  |  |  | *0.70* |  |
+| **slower than Java** |  |  |  | JSON, 16 KB: *0.50*<br>Avro, 1 MB: *0.90* |  |
+| franz-go: build |  |  |  | 3.0 |  |
+| **slower than franz-go** |  |  |  |  |  |
+| our size over Java's |  |  |  |  | 0.97 to 1.08 |
+| **over 3% larger** |  |  |  |  | base64: *1.08* |`
+	if got := parsed(t, text).batchTable(); got != want {
+		t.Errorf("got\n%s\nwant\n%s", got, want)
 	}
 }
 
@@ -153,8 +200,8 @@ func TestServersHaveATableWithAColumnEach(t *testing.T) {
 	page := string(parsed(t, metrics.Replace(rounds("Server/input=a", 2)+rounds("Server/input=b", 0.5))).markdown())
 	const want = `| kafkawire | kmsg |
 |---|--:|--:|
-| a | 10.0 ns (0.0) | 2.00 ±0% (7.5) |
-| b | 10.0 ns (0.0) | *0.50* ±0% (7.5) |
+| a | 10.0 ns (0.0) | 2.0 (7.5) |
+| b | 10.0 ns (0.0) | *0.50* (7.5) |
 | memory of an idle connection | 9.00 KB | 70.0 KB |
 `
 	if !strings.Contains(page, want) || strings.Contains(page, "Server: a") {
@@ -166,10 +213,10 @@ func TestHeapsAndRelaysHaveTablesOfTheirOwn(t *testing.T) {
 	latencies := strings.NewReplacer("ns/record 0", "cpu-ns/request 4 p99-ms 0", "ns/record 75", "cpu-ns/request 30 p99-ms 75")
 	page := string(parsed(t, latencies.Replace(rounds("Heap/input=a", 2)+rounds("Relay/input=b", 0.5))).markdown())
 	servers, relays, _ := strings.Cut(page, "## Whole relays")
-	if want := "| a | 10.0 ns (4.0) | 2.00 ±0% (30.0) |\n\n"; !strings.Contains(servers, want) || strings.Contains(page, "Heap: a") {
+	if want := "| a | 10.0 ns (4.0) | 2.0 (30.0) |\n\n"; !strings.Contains(servers, want) || strings.Contains(page, "Heap: a") {
 		t.Errorf("want only %q in\n%s", want, servers)
 	}
-	if want := "| b | 10.0 ns (0.0) | *0.50* ±0% (7.5) |\n\n"; !strings.Contains(relays, want) || strings.Contains(page, "Relay: b") {
+	if want := "| b | 10.0 ns (0.0) | *0.50* (7.5) |\n\n"; !strings.Contains(relays, want) || strings.Contains(page, "Relay: b") {
 		t.Errorf("want only %q in\n%s", want, relays)
 	}
 }
@@ -179,7 +226,7 @@ func TestServersShowTheLatencyOfTunedKmsgInTheLastColumn(t *testing.T) {
 BenchmarkServer/input=a/codec=tuned_kmsg 1 10 ns/request 2.5 p99-ms
 BenchmarkServer/input=a/codec=kmsg 1 20 ns/request 9.5 p99-ms
 `
-	if got, want := parsed(t, text).serverTable(), "| 4.00 (0.0) | 1.5 vs 2.5 |\n"; !strings.Contains(got, want) {
+	if got, want := parsed(t, text).serverTable(), "| ≈4.0 (0.0) | 1.5 vs 2.5 |\n"; !strings.Contains(got, want) {
 		t.Errorf("want %q in\n%s", want, got)
 	}
 }
@@ -191,6 +238,15 @@ BenchmarkServer/input=a/codec=kafkawire 1 5 ns/request 40 allocs/op 40 items/op
 BenchmarkServer/input=a/codec=kmsg 1 5 ns/request 15 allocs/op 5 items/op
 `
 	if got, want := parsed(t, text).rows[0].allocations, "1 vs 3 per request"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestAllocationsPerItemKeepTheirFraction(t *testing.T) {
+	const text = `BenchmarkJob/input=a/codec=kafkawire 1 5 ns/op 5 ns/frame 0 allocs/item 0 allocs/op
+BenchmarkJob/input=a/codec=kmsg 1 9 ns/op 9 ns/frame 4.76 allocs/item 4 allocs/op
+`
+	if got, want := parsed(t, text).rows[0].allocations, "0 vs 4.76 per frame"; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }

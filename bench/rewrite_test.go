@@ -12,8 +12,8 @@ import (
 	"github.com/kafkawire/kafkawire/internal/testkit/sample"
 )
 
-// BenchmarkRewrite edits frames. kmsg reads a frame, sets the fields and writes it.
-func BenchmarkRewrite(b *testing.B) {
+// BenchmarkRewriteCompared edits frames. kmsg reads a frame, sets the fields and writes it.
+func BenchmarkRewriteCompared(b *testing.B) {
 	for _, w := range sample.Rewritings()[1:] { // the first is one of the jobs
 		compare(b, input{name: w.Name, bytes: len(w.Frame)}, rewriteSides(&w))
 	}

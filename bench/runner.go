@@ -89,6 +89,16 @@ var (
 
 const usualVarints = "$/^input=(1B|2B|mixed)"
 
+// compared ends the name of a benchmark that would otherwise have a namesake in the library's
+// module. The results and -only name it without this suffix, as older checkouts do.
+const compared = "Compared"
+
+// patternOf returns a pattern for the name of a benchmark, with or without the suffix.
+func patternOf(work string) string { return "Benchmark" + work + "(" + compared + ")?" }
+
+// withoutSuffix removes the suffix from the names in the output of benchmarks.
+func withoutSuffix(out string) string { return strings.ReplaceAll(out, compared+"/input=", "/input=") }
+
 // benchmarks runs each benchmark of this package in a process of its own, so that none inherits
 // the heap of another.
 func (r *runner) benchmarks() error {
@@ -106,14 +116,14 @@ func (r *runner) benchmarks() error {
 	}
 	var patterns []string
 	for name := range strings.FieldsSeq(names) {
-		work := strings.TrimPrefix(name, "Benchmark")
+		work := strings.TrimSuffix(strings.TrimPrefix(name, "Benchmark"), compared)
 		if work == "Heap" {
 			continue // it has a step of its own
 		}
 		if r.only != "" && !r.write {
-			patterns = append(patterns, name)
+			patterns = append(patterns, patternOf(work))
 		} else if !slices.Contains(unreported, work) {
-			patterns = append(patterns, name+reportedInputs[work])
+			patterns = append(patterns, patternOf(work)+reportedInputs[work])
 		}
 	}
 	if r.capture != "" {
@@ -137,6 +147,7 @@ func (r *runner) benchmarks() error {
 			if err != nil {
 				return err
 			}
+			out, theirs = withoutSuffix(out), withoutSuffix(theirs)
 			for line := range strings.Lines(out + beside.pair(out, theirs)) {
 				if strings.HasPrefix(line, "Benchmark") || !seen[line] {
 					fmt.Fprintln(&r.raw, strings.Join(strings.Fields(line), " "))
@@ -204,7 +215,7 @@ func (r *results) unsettled() (patterns []string) {
 		}
 	}
 	for work, names := range inputs {
-		patterns = append(patterns, "Benchmark"+work+"$/^input=("+strings.Join(names, "|")+")")
+		patterns = append(patterns, patternOf(work)+"$/^input=("+strings.Join(names, "|")+")")
 	}
 	return patterns
 }

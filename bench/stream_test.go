@@ -34,8 +34,14 @@ var (
 
 // readFrom sets the stream's input. It returns the connection above TLS, if config isn't nil.
 func (s *stream) readFrom(socket net.Conn, config *tls.Config) net.Conn {
-	conn := secured(&flushingConn{socket, s}, config)
-	s.from, s.secure, s.in = socket, config != nil, bufio.NewReaderSize(conn, 64<<10)
+	return s.readThrough(socket, func(below net.Conn) net.Conn { return secured(below, config) })
+}
+
+// readThrough sets the stream's input to what layer makes of the socket, and returns that.
+func (s *stream) readThrough(socket net.Conn, layer func(below net.Conn) net.Conn) net.Conn {
+	conn := layer(&flushingConn{socket, s})
+	_, s.secure = conn.(*tls.Conn)
+	s.from, s.in = socket, bufio.NewReaderSize(conn, 64<<10)
 	return conn
 }
 
