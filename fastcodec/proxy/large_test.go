@@ -54,7 +54,7 @@ func overTCP(t *testing.T) (net.Conn, net.Conn) {
 	return outer, inner
 }
 
-var transports = map[string]transport{"TCP": overTCP, "no socket": inMemory}
+var transports = map[string]transport{"TCP": overTCP, "TLS": overTLS, "no socket": inMemory}
 
 func openEnds(t *testing.T, p *Proxy, pair transport) ends {
 	client, front := pair(t)

@@ -6,6 +6,8 @@ import (
 	"crypto/tls"
 	"errors"
 	"net"
+
+	"github.com/kafkawire/kafkawire/internal/unsafeio/sockets"
 )
 
 // An outage is an error after which the client's connection is reset. Clients take an orderly close
@@ -25,7 +27,7 @@ var errTurnedAway = outage{net.ErrClosed}
 func closeClient(client net.Conn, err error) {
 	if isOutage(err) {
 		if secure, ok := client.(*tls.Conn); ok {
-			client = secure.NetConn() // a close_notify alert would read as an orderly close
+			client = sockets.Unwrap(secure.NetConn()) // a close_notify alert would read as an orderly close
 		}
 		if tcp, ok := client.(interface{ SetLinger(int) error }); ok {
 			tcp.SetLinger(0)

@@ -4,8 +4,7 @@ package sockets
 
 import "net"
 
-// BeneathTLS returns c.
-func BeneathTLS(c net.Conn) net.Conn { return c }
+func transportOf(c net.Conn, _ bool) transport { return opaque{c} }
 
 // Calls has no effect here.
 type Calls struct{ Raw bool }

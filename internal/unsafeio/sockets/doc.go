@@ -1,4 +1,5 @@
-// Package sockets reads, writes and splices Linux sockets without telling Go's scheduler.
+// Package sockets reads, writes and splices Linux sockets without telling Go's scheduler. It also
+// has the connection that the proxy puts beneath TLS, on all systems.
 //
 // The first ordinary system call after an idle moment wakes the runtime's monitor thread. That is
 // a large part of the CPU time of a program that mostly waits. A call that can't block needn't do so.

@@ -48,7 +48,7 @@ func (f *Files) Dial(ctx context.Context, network, address string) (net.Conn, er
 	}
 	plain, err := new(net.Dialer).DialContext(ctx, network, address)
 	if err == nil {
-		conn := tls.Client(sockets.BeneathTLS(plain), config)
+		conn := tls.Client(sockets.BeneathTLS(plain, true), config)
 		if err = conn.HandshakeContext(ctx); err == nil {
 			return conn, nil
 		}
@@ -57,7 +57,7 @@ func (f *Files) Dial(ctx context.Context, network, address string) (net.Conn, er
 	return nil, fmt.Errorf("TLS with %s: %w", address, err) // else it may be no more than "EOF"
 }
 
-// Listen opens a listener for use beneath TLS.
+// Listen opens a listener for use beneath TLS, whose connections make raw system calls.
 func Listen(ctx context.Context, network, address string) (net.Listener, error) {
 	l, err := new(net.ListenConfig).Listen(ctx, network, address)
 	if err != nil {
@@ -70,5 +70,8 @@ type listener struct{ net.Listener }
 
 func (l listener) Accept() (net.Conn, error) {
 	conn, err := l.Listener.Accept()
-	return sockets.BeneathTLS(conn), err
+	if err != nil {
+		return nil, err
+	}
+	return sockets.BeneathTLS(conn, true), nil
 }

@@ -7,13 +7,15 @@ import (
 	"syscall"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/kafkawire/kafkawire/internal/unsafeio/sockets"
 )
 
 // HungUp reports whether the peer has closed its side, even if bytes are left to read.
 // known is false if conn isn't a socket.
 func HungUp(conn net.Conn) (closed, known bool) {
 	if wrapper, ok := conn.(interface{ NetConn() net.Conn }); ok {
-		conn = wrapper.NetConn()
+		conn = sockets.Unwrap(wrapper.NetConn())
 	}
 	socket, ok := conn.(syscall.Conn)
 	if !ok {

@@ -1,0 +1,95 @@
+package sockets
+
+import (
+	"io"
+	"net"
+	"os"
+	"sync"
+)
+
+// A Conn lies beneath TLS. A read of package tls returns one record, and doesn't tell whether the
+// next read would wait. With a Conn, its reader can take all the records that have arrived.
+//
+// A Conn allows one Read and one Write at a time, which is how package tls uses it.
+type Conn struct {
+	net.Conn
+	transport transport
+
+	use    sync.RWMutex // see BeginPolling and Share
+	polls  bool         // guarded by use
+	filled bool         // the last read filled its buffer, so more has probably arrived
+}
+
+// A transport moves the bytes of a Conn.
+type transport interface {
+	io.ReadWriter
+	// poll is like Read, but returns os.ErrDeadlineExceeded in place of waiting.
+	poll(p []byte) (int, error)
+	// setMore says whether more follows the next writes.
+	setMore(more bool)
+}
+
+// opaque is the transport of a connection that has only its own methods.
+type opaque struct{ net.Conn }
+
+func (opaque) poll([]byte) (int, error) { return 0, os.ErrDeadlineExceeded }
+func (opaque) setMore(bool)             {}
+
+// BeneathTLS wraps c, unless it is a Conn already. If raw is set and c is plain TCP, the result makes raw calls.
+func BeneathTLS(c net.Conn, raw bool) *Conn {
+	if wrapped, ok := c.(*Conn); ok {
+		return wrapped
+	}
+	return &Conn{Conn: c, transport: transportOf(c, raw)}
+}
+
+// Unwrap undoes [BeneathTLS]. It returns other connections as they are.
+func Unwrap(c net.Conn) net.Conn {
+	if wrapped, ok := c.(*Conn); ok {
+		return wrapped.Conn
+	}
+	return c
+}
+
+func (c *Conn) Read(p []byte) (n int, err error) {
+	switch {
+	case !c.polls:
+		n, err = c.transport.Read(p)
+	case c.filled:
+		n, err = c.transport.poll(p)
+	default:
+		err = os.ErrDeadlineExceeded
+	}
+	c.filled = n == len(p)
+	return n, err
+}
+
+func (c *Conn) Write(p []byte) (int, error) { return c.transport.Write(p) }
+
+// SetMore says whether more follows the next writes, so that their records can share segments.
+func (c *Conn) SetMore(more bool) { c.transport.setMore(more) }
+
+// BeginPolling makes reads return os.ErrDeadlineExceeded in place of waiting, until EndPolling.
+// Package tls survives that error, and no deadline changes. Only the goroutine that reads may
+// call it, after the handshake. It does nothing and returns false while c is shared.
+func (c *Conn) BeginPolling() bool {
+	if !c.use.TryLock() {
+		return false
+	}
+	c.polls = true
+	return true
+}
+
+// EndPolling lets reads wait again.
+func (c *Conn) EndPolling() {
+	c.polls = false
+	c.use.Unlock()
+}
+
+// Share prevents polling until Unshare. Other goroutines call it before they use the TLS connection.
+// A second reader would get the errors of polling. A blocked writer would make the poll wait,
+// because a read of package tls answers a key update.
+func (c *Conn) Share() { c.use.RLock() }
+
+// Unshare undoes a call of Share.
+func (c *Conn) Unshare() { c.use.RUnlock() }
