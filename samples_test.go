@@ -32,7 +32,7 @@ var messageKinds = []kind{
 	{"MetadataResponse", fastcodec.Metadata, false, []int16{8, 12, 13}, new(metadata.Response), metadataResponse},
 }
 
-// lengthKinds are requests of eight names, whose lengths all have one form.
+// lengthKinds are requests of up to 16 names, whose lengths all have one form.
 var lengthKinds = []kind{
 	{"length=1B", fastcodec.DeleteGroups, true, []int16{2}, new(deletegroups.Request), names(1, 126)},
 	{"length=2B", fastcodec.DeleteGroups, true, []int16{2}, new(deletegroups.Request), names(127, 500)},
@@ -98,7 +98,7 @@ func (r random) records() []byte {
 func names(least, most int) func(random, int16) fastcodec.Appender {
 	return func(r random, _ int16) fastcodec.Appender {
 		d := new(deletegroups.RequestData)
-		for range 8 {
+		for range r.between(0, 16) {
 			d.GroupsNames = append(d.GroupsNames, r.text(least, most))
 		}
 		return d
