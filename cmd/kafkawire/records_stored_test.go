@@ -69,13 +69,35 @@ func fetchedLine(t *testing.T, batches []byte) string {
 // wants one broken batch whose error has the text fault, or none if that is empty.
 func wantStored(t *testing.T, name, fault string, batches ...[]byte) {
 	t.Helper()
-	log, broken := slices.Concat(batches...), min(len(fault), 1)
-	for input, in := range map[string]struct{ stdin, file string }{
+	log := slices.Concat(batches...)
+	wantFault(t, name, fault, map[string]storedInput{
 		"file":           {"", written(t, log)},
 		"pipe":           {string(log), "-"},
 		"gzip":           {string(packed(t, log)), "-"},
 		"Fetch response": {fetchedLine(t, log), "-"},
-	} {
+	})
+}
+
+// wantFall is wantStored for offsets that fall between batches, which a pipe may have.
+func wantFall(t *testing.T, name, fault string, batches ...[]byte) {
+	t.Helper()
+	log := slices.Concat(batches...)
+	wantFault(t, name, fault, map[string]storedInput{
+		"file":           {"", written(t, log)},
+		"renamed file":   {"", saved(t, string(log))},
+		"Fetch response": {fetchedLine(t, log), "-"},
+	})
+	if code, _, errs := kafkawire(string(log), "records", "-strict", "-"); code != 0 {
+		t.Errorf("%s, pipe: exit code %d, %s", name, code, errs)
+	}
+}
+
+type storedInput struct{ stdin, file string }
+
+func wantFault(t *testing.T, name, fault string, inputs map[string]storedInput) {
+	t.Helper()
+	broken := min(len(fault), 1)
+	for input, in := range inputs {
 		succeed(t, in.stdin, "records", in.file)
 		for _, output := range []string{"-bytes=0", "-batches", "-count", "-json"} {
 			code, out, errs := kafkawire(in.stdin, "records", "-strict", output, in.file)
@@ -130,17 +152,21 @@ func TestStrictReportsWrongOffsetsInABatch(t *testing.T) {
 func TestStrictReportsWrongOffsetsBetweenBatches(t *testing.T) {
 	first, last := storedBatch(t, 0, 10, 12, 10, 11, 12), storedBatch(t, 0, 50, 50, 50)
 	const want13 = "want 13 or more"
-	wantStored(t, "repeated", want13, first, first, last)
-	wantStored(t, "overlapping", want13, first, storedBatch(t, 0, 12, 13, 12, 13), last)
-	wantStored(t, "falling", want13, first, storedBatch(t, 0, 3, 3, 3), storedBatch(t, 0, 4, 4, 4))
-	wantStored(t, "in a compacted end", want13, storedBatch(t, 0, 10, 12, 10), storedBatch(t, 0, 11, 11, 11))
+	wantFall(t, "repeated", want13, first, first, last)
+	wantFall(t, "overlapping", want13, first, storedBatch(t, 0, 12, 13, 12, 13), last)
+	wantFall(t, "falling", want13, first, storedBatch(t, 0, 3, 3, 3), storedBatch(t, 0, 4, 4, 4))
+	wantFall(t, "in a compacted end", want13, storedBatch(t, 0, 10, 12, 10), storedBatch(t, 0, 11, 11, 11))
 	wantStored(t, "empty and backwards", "its last offset is 15", first, storedBatch(t, 0, 20, 15), last)
-	wantStored(t, "converted message", want13, first, storedBatch(t, 0, 14, 14, 12, 13, 14), last)
+	wantFall(t, "converted message", want13, first, storedBatch(t, 0, 14, 14, 12, 13, 14), last)
 	for _, magic := range []int8{records.Magic0, records.Magic1} {
 		for _, codec := range everyCodec[:4] {
 			name := fmt.Sprintf("magic %d, %v", magic, codec)
-			wantStored(t, name, want13, first, storedMessages(t, magic, codec, 12, 13, 14), last)
-			wantStored(t, name, "want 15 or more", first, storedMessages(t, magic, codec, 13, 14, 14), last)
+			wantFall(t, name, want13, first, storedMessages(t, magic, codec, 12, 13, 14), last)
+			want := wantStored
+			if codec == records.None { // each message is a batch
+				want = wantFall
+			}
+			want(t, name, "want 15 or more", first, storedMessages(t, magic, codec, 13, 14, 14), last)
 		}
 	}
 }
@@ -178,7 +204,7 @@ func TestStrictComparesOnlySegmentsOfOneLog(t *testing.T) {
 
 func TestStrictLetsOffsetsBeginAgainOnlyOutsideASegment(t *testing.T) {
 	joined := batchesAt(t, 0, 5, 0, 5)
-	if code, _, errs := kafkawire(string(joined), "records", "-strict", "-"); code != 0 || !strings.Contains(errs, "offsets begin again at 0") {
+	if code, _, errs := kafkawire(string(joined), "records", "-strict", "-"); code != 0 || !strings.Contains(errs, "offsets begin again") {
 		t.Errorf("pipe: exit code %d, %s", code, errs)
 	}
 	for stdin, file := range map[string]string{"": written(t, joined), fetchedLine(t, joined): "-"} {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"os"
 
 	"github.com/kafkawire/kafkawire/cmd/kafkawire/internal/input"
 	"github.com/kafkawire/kafkawire/cmd/kafkawire/internal/show"
@@ -41,7 +42,8 @@ func (l *Lister) Read(name string, in *input.Input) error {
 		return fmt.Errorf("%s: %w; only a segment in a file that isn't compressed can be larger", in.Name, err)
 	}
 	o.segment = true
-	l.field(o, in.Name, content{data: data})
+	info, statErr := os.Stat(name)
+	l.field(o, in.Name, content{data: data, piped: name == "-" || statErr == nil && !info.Mode().IsRegular()})
 	return input.At(in.Name, err)
 }
 
