@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"os"
@@ -23,10 +24,16 @@ const inputHelp = `Frames can have any of these forms. FILE can be gzip'd or in 
 size prefix. A binary frame, a JSON object, or a text in another form can have up to 512 MiB,
 but only 130 MiB if gzip has shrunk it more than 200 times.`
 
+const capturesHelp = `
+
+Packet captures that continue each other, as those of tcpdump -C or -G do, are read as one, in the
+order of their times. Other files are read one by one. The exit code is 1 if a file can't be read or
+has no frame, or if a capture lacks data, or has a connection's packets after its later ones.`
+
 // open opens a file, or standard input if name is "-".
 func (e *env) open(name string) (io.ReadCloser, error) {
-	if name == "-" {
-		return io.NopCloser(e.in), nil
+	if name == "-" || e.pipe != nil {
+		return io.NopCloser(cmp.Or(e.pipe, e.in)), nil
 	}
 	return os.Open(name)
 }
@@ -55,20 +62,6 @@ func (e *env) read(name string, use func(*input.Input) error) error {
 	return e.readFrom(shownName(name), f, use)
 }
 
-// readApart is read for commands that take several files, and follow no connection from one to the
-// next. At the second packet capture, it says so.
-func (e *env) readApart(name string, use func(*input.Input) error) error {
-	return e.read(name, func(in *input.Input) error {
-		if in.Format == input.Packets {
-			e.captures++
-			if e.captures == 2 {
-				e.say("packet captures are read one by one; if these are rotated files, join them with mergecap, or frames at their ends can be missing")
-			}
-		}
-		return use(in)
-	})
-}
-
 // shownName returns what messages call a file.
 func shownName(name string) string {
 	if name == "-" {
@@ -82,6 +75,7 @@ func (e *env) readFrom(name string, r io.Reader, use func(*input.Input) error) e
 	if err != nil {
 		return err
 	}
+	in.Series = &e.series
 	return use(in)
 }
 

@@ -243,9 +243,9 @@ func (t *talker) printTotals(r *talk.Report, notes []string) {
 		codes.add(e.Code, e.API, strconv.Itoa(e.Count), e.Meaning)
 	}
 	t.printTable(codes, len(r.Errors))
-	endings := newTable("client", "failed>", "why the connections failed")
+	endings := newTable("client", "broker", "failed>", "why the connections failed")
 	for _, e := range r.Endings[:min(len(r.Endings), maxShown)] {
-		endings.add(printable(e.Client), strconv.Itoa(e.Count), printable(e.Ending))
+		endings.add(printable(e.Client), string(appendNames(nil, e.Brokers[:min(len(e.Brokers), 3)], len(e.Brokers))), strconv.Itoa(e.Count), printable(e.Ending))
 	}
 	t.printTable(endings, len(r.Endings))
 	if len(notes) > 0 {

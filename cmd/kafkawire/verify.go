@@ -15,7 +15,7 @@ var verifyCommand = command{
 	help: `Checks that all frames in the files are read and written again with the same bytes. Lines of
 vectors, verdicts, data and records are also compared with the results of Kafka in them.
 
-` + inputHelp + `
+` + inputHelp + capturesHelp + `
 
 The last line is the result for all files:
 
@@ -53,7 +53,7 @@ Records files have a line of their own. With files of both kinds, it is the last
       aren't compressed, with equal records otherwise
   F   lines that failed a check, such as the number of bytes after the last batch
 
-The first 20 failures are described. The exit code is 1 if there are any, or if there are
+The first 20 failures are described. The exit code is also 1 if there are any, or if there are
 opaque frames and -allow-opaque isn't given.`,
 	define: func(fs *flag.FlagSet) func(*env, []string) error {
 		allow := fs.Bool("allow-opaque", false, "accept frames with an unknown key or version")
@@ -67,15 +67,15 @@ func verifyFiles(e *env, files []string, allowOpaque bool) error {
 	}
 	v := check.Verifier{Say: e.say}
 	e.newProgress("verify", totalSize(files))
-	for _, name := range files {
-		err := e.readApart(name, func(in *input.Input) error {
+	e.eachFile(files, func(i int) {
+		err := e.read(files[i], func(in *input.Input) error {
 			e.complain(v.Read(in))
 			return nil
 		})
 		if e.complain(err); err != nil {
 			v.Fail()
 		}
-	}
+	})
 	e.bar.clear()
 	if opaque := v.Report(e.out); opaque > 0 && !allowOpaque && !e.failed {
 		return fmt.Errorf("%s of unknown key or version; -allow-opaque lets them pass", count(opaque, "frame"))

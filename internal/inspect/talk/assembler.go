@@ -35,10 +35,10 @@ type assembler struct {
 	*reassembly.Assembler
 	t       *Talk
 	conns   int
-	packets int            // since the last flush
-	flushed int64          // second of the last flush
-	closing []*stream      // by the current flush
-	ended   [256]endpoints // the last ones, in a ring
+	packets int             // since the last flush
+	flushed int64           // second of the last flush
+	closing []*stream       // by the current flush
+	ended   [256]closedConn // the last ones, in a ring
 	ends    int
 	recent  [1024]*stream // by a hash of their ports
 
@@ -57,6 +57,12 @@ type assembler struct {
 var zeros [1 << 16]byte
 
 type endpoints struct{ client, broker netip.AddrPort }
+
+type closedConn struct {
+	endpoints
+	last  time.Time // of its packets
+	whole bool      // the capture has its beginning, so another SYN begins another connection
+}
 
 // probe says why an assembler sends an empty segment that isn't in the capture.
 type probe uint8
@@ -212,11 +218,13 @@ func (a *assembler) New(flow, _ gopacket.Flow, tcp *layers.TCP, _ reassembly.Ass
 	if len(a.t.Ports) > 0 && !a.t.isBroker(e.broker.Port()) {
 		return nil
 	}
-	if !tcp.SYN && slices.Contains(a.ended[:], e) {
-		if a.t.Start.Sub(a.captured.at) > maxJitter {
-			a.t.Stats.WentBack = true
+	if i := slices.IndexFunc(a.ended[:], func(c closedConn) bool { return c.endpoints == e }); i >= 0 {
+		old, back := &a.ended[i], a.t.wentBack || a.t.Start.Sub(a.captured.at) > maxJitter
+		a.t.Stats.Misordered = a.t.Stats.Misordered || back && a.captured.at.Before(old.last) && !(tcp.SYN && old.whole)
+		if !tcp.SYN {
+			return nil
 		}
-		return nil
+		*old = closedConn{}
 	}
 	if a.conns >= maxConns {
 		if tcp.SYN && !tcp.ACK {

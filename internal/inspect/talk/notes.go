@@ -11,7 +11,7 @@ import (
 
 // Incomplete reports whether requests or responses are missing in what Message got.
 func (t *Talk) Incomplete() bool {
-	return t.Stats.Unread+t.Stats.Crowded+t.Stats.Unseen > 0 || t.Stats.WentBack
+	return t.Stats.Unread+t.Stats.Crowded+t.Stats.Unseen > 0 || t.Stats.Misordered
 }
 
 // maxNotes is the number of notes of one kind.
@@ -30,14 +30,15 @@ func (t *Talk) Notes() []string {
 	if s.FirstUnknown != "" {
 		notes = append(notes, s.unknownBodies())
 	}
-	if s.WentBack {
-		notes = append(notes, "the time goes back within the capture, so requests and errors may be missing above; "+
-			"give rotated files to talk as separate arguments, and merge overlapping ones with mergecap")
+	if s.Misordered {
+		notes = append(notes, "the time goes back within a connection, so requests and errors may be missing above; "+
+			"give rotated files as separate arguments, and only one capture of each connection")
 	}
 	note(s.Throttled, "response", "brokers throttled clients in ", fmt.Sprintf(", for up to %v; see the quotas of their users and client ids", s.LongestThrottle))
 	note(s.Undecided, "connection", "the capture doesn't tell whether the response is overdue on ",
 		fmt.Sprintf("; the longest wait is %v, for %v", s.LongestUndecided.Round(time.Second), s.UndecidedKey))
-	if s.EndsWaiting && !s.Overdue && !t.Untimed {
+	stillAnswers := t.answered.After(s.WaitingSince) && t.now().Sub(t.answered) < patience
+	if !s.WaitingSince.IsZero() && !stillAnswers && !s.Overdue && !t.Untimed {
 		notes = append(notes, fmt.Sprintf("the packets end at %.1f s, while %v waits for its response; "+
 			"that is normal, unless you captured for much longer", t.End.Sub(t.Start).Seconds(), s.WaitingKey))
 	}

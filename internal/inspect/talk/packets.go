@@ -68,56 +68,50 @@ func (t *Talk) ReadPackets(r *bufio.Reader) error {
 // AddPackets is like ReadPackets, but leaves the connections open for the next file. Call Close
 // after the last one.
 func (t *Talk) AddPackets(r *bufio.Reader) error {
-	r = bufio.NewReaderSize(r, 128<<10)
-	next, err := openPackets(r)
-	if err != nil {
-		return fileError(err)
-	}
 	if t.packets == nil {
 		t.begin()
 		t.packets, t.decoder = newAssembler(t), newDecoder(t.Stats.Ignored)
 	}
 	a, d := t.packets, t.decoder
-	t.newFile, d.knownLink = true, false
+	d.knownLink = false
+	var last *packet
+	err := eachPacket(r, func(p *packet, first bool) bool {
+		last, t.newFile = p, t.newFile || first
+		t.date(p)
+		if d.decode(p) {
+			a.add(d.flow, &d.tcp, d.cut, p.at)
+		}
+		return true
+	})
+	if err == nil && last != nil && !d.knownLink {
+		return fmt.Errorf("packets of link type %d (%v), want Ethernet, IP, loopback or Linux cooked", last.link, last.link)
+	}
+	return err
+}
+
+// eachPacket calls do until it returns false. first says that the packet begins a file; cat can have joined several.
+func eachPacket(r *bufio.Reader, do func(p *packet, first bool) bool) error {
+	r = bufio.NewReaderSize(r, 128<<10)
+	next, err := openPackets(r)
+	if err != nil {
+		return fileError(err)
+	}
 	var p packet
-	empty := true
-	for err == nil {
+	for first := true; err == nil; {
 		if err = next(&p); err == nil {
-			empty = false
-			t.date(&p)
-			if d.decode(&p) {
-				a.add(d.flow, &d.tcp, d.cut, p.at)
+			if !do(&p, first) {
+				return nil
 			}
-		} else if err == io.EOF && r.Buffered() > 0 { // files joined by cat
-			t.newFile = true
+			first = false
+		} else if err == io.EOF && r.Buffered() > 0 {
+			first = true
 			next, err = openPackets(r)
 		}
 	}
-	switch {
-	case err != io.EOF:
-		return fileError(err)
-	case !d.knownLink && !empty:
-		return fmt.Errorf("packets of link type %d (%v), want Ethernet, IP, loopback or Linux cooked", p.link, p.link)
+	if err == io.EOF {
+		return nil
 	}
-	return nil
-}
-
-// FirstTime returns the time of the first packet in a pcap or pcapng. It is zero if the file has
-// no packet that can be read, or the packet has no time.
-func FirstTime(r *bufio.Reader) time.Time {
-	for {
-		next, err := openPackets(r)
-		if err != nil {
-			return time.Time{}
-		}
-		var p packet
-		if err = next(&p); err == nil {
-			return p.at
-		}
-		if err != io.EOF || r.Buffered() == 0 {
-			return time.Time{}
-		}
-	}
+	return fileError(err)
 }
 
 // date notes the time of a packet. One without a time gets that of the preceding packet.

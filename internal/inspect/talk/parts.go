@@ -2,7 +2,13 @@
 
 package talk
 
-import "time"
+import (
+	"bufio"
+	"cmp"
+	"time"
+
+	"github.com/gopacket/gopacket"
+)
 
 // part is a stretch of a capture during which tcpdump was surely running: a file, up to a jump in
 // its times.
@@ -41,9 +47,12 @@ func (t *Talk) see(at time.Time) {
 	}
 	if at.After(t.End) {
 		t.End = at
-		t.release(false)
 	}
+	t.release(false)
 }
+
+// now returns the latest time in the current part. It is before End if files overlap.
+func (t *Talk) now() time.Time { return t.parts[len(t.parts)-1].end }
 
 // goesBack reports whether the time of the next packet or frame is too early for a mere reordering.
 func (t *Talk) goesBack(at time.Time) bool {
@@ -54,11 +63,17 @@ func (t *Talk) goesBack(at time.Time) bool {
 	return p.end.Sub(at) > maxWait || t.newFile && at.Before(p.first)
 }
 
+// precededBy reports whether a packet is older than those that a connection has, and not merely reordered.
+func (c *conn) precededBy(at time.Time) bool {
+	return c.First.Sub(at) > maxJitter || c.t.wentBack && at.Before(c.Last)
+}
+
 // beginPart begins a part with a packet that comes step after the end of the preceding part.
 func (t *Talk) beginPart(at time.Time, step time.Duration) {
 	p := part{first: at, end: at, paused: t.goesBack(at)}
 	if p.paused {
-		t.Stats.WentBack = true
+		t.wentBack = true
+		t.Flush() // what follows is no retry of what came before
 	}
 	if p.adjoins = !p.paused && step.Abs() <= patience; !p.adjoins {
 		t.resumed = at
@@ -93,4 +108,66 @@ func (t *Talk) observedUntil(i int) time.Time {
 		i++
 	}
 	return t.parts[i].end
+}
+
+// Outline says where a file of packets and its connections begin and end.
+type Outline struct {
+	First, last time.Time                 // zero if the packets have no times
+	Empty       bool                      // the file is intact, and has no packet
+	Partial     bool                      // the caller has given only its beginning
+	spans       map[[2]gopacket.Flow]span // for each direction of a connection, by hosts and ports
+}
+
+// span holds the sequence numbers of one direction of a connection.
+type span struct {
+	begin, end uint32
+	rooted     bool // it begins with a SYN, or continues a file that was joined
+}
+
+// ReadOutline reads a whole pcap or pcapng, or only its first packet. It stops at damage.
+func ReadOutline(r *bufio.Reader, whole bool) Outline {
+	o, d := Outline{Empty: true, spans: map[[2]gopacket.Flow]span{}}, newDecoder(map[string]int{})
+	err := eachPacket(r, func(p *packet, _ bool) bool {
+		o.First, o.last, o.Empty = cmp.Or(o.First, p.at), p.at, false
+		if tcp := &d.tcp; d.decode(p) {
+			key, end := [2]gopacket.Flow{d.flow, tcp.TransportFlow()}, tcp.Seq+uint32(len(tcp.Payload)+max(d.cut, 0))
+			if tcp.SYN || tcp.FIN {
+				end++
+			}
+			if s, known := o.spans[key]; known && (tcp.SYN || int32(end-s.end) > 0) {
+				o.spans[key] = span{s.begin, end, s.rooted}
+			} else if !known && len(o.spans) < 2*maxConns {
+				o.spans[key] = span{tcp.Seq, end, tcp.SYN}
+			}
+		}
+		return whole
+	})
+	o.Empty = o.Empty && err == nil
+	return o
+}
+
+// Join reports whether a file continues an earlier one, and if so extends o by that file's connections.
+// They must share a connection. Unless they adjoin, no connection may lack bytes between them or overlap.
+func (o *Outline) Join(earlier *Outline) bool {
+	step, shared := o.First.Sub(earlier.last), false
+	for key, s := range o.spans {
+		if before, known := earlier.spans[key]; known && !s.rooted {
+			gap := int32(s.begin - before.end) // negative if a segment is sent again; 1 after a keep-alive
+			if gap > 1 && step > maxJitter && !earlier.Partial || gap != 0 && step < -maxJitter {
+				return false
+			}
+			shared = true
+		}
+	}
+	if !shared || !o.First.After(earlier.First) {
+		return false
+	}
+	for key, before := range earlier.spans {
+		if s, known := o.spans[key]; known && (s.rooted || int32(s.end-before.end) > 0) {
+			o.spans[key] = span{end: s.end, rooted: true}
+		} else if known || len(o.spans) < 2*maxConns {
+			o.spans[key] = span{end: before.end, rooted: true}
+		}
+	}
+	return true
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/internal/inspect/talk"
@@ -174,4 +175,28 @@ func TestEachTransactionOfAddPartitionsToTxnNeedsItsOwnRetry(t *testing.T) {
 	if got, errors := lasting(t, s); !slices.Equal(got, []int{1, 0}) || !strings.HasPrefix(errors[0][0].Places[0], "b") {
 		t.Error(got, errors)
 	}
+}
+
+func TestOverlappingCapturesHideNoError(t *testing.T) {
+	first, second := newScene(), newScene()
+	first.goOn(time.Minute)
+	second.Packets = nil
+	second.dial("10.0.0.3:9092")
+	second.exchange(findCoordinators(0)([]string{"a!"}))
+	second.wait(30 * time.Second)
+	second.exchange(findCoordinators(0)([]string{"a!"}))
+	second.wait(time.Second)
+	second.exchange(findCoordinators(0)([]string{"a"}))
+	lines := transcript(append(written(t, &first.Capture), written(t, &second.Capture)...))
+	expect(t, "two brokers", lines, "!COORDINATOR_NOT_AVAILABLE|COORDINATOR_NOT_AVAILABLE|FindCoordinator|had no Kafka request")
+}
+
+func TestDescribingAClassicGroupIsNoError(t *testing.T) {
+	const notFound = "\x00\x45" // GROUP_ID_NOT_FOUND
+	s := newScene()
+	s.exchange(request(fastcodec.ConsumerGroupDescribe, 0, "me", []byte("\x00\x02\x02g\x00\x00")),
+		response([]byte(zeros(5)+"\x02"+notFound+"\x00\x02g\x01"+zeros(8)+"\x01\x01"+zeros(6))))
+	s.exchange(request(fastcodec.DescribeGroups, 6, "me", []byte("\x00\x02\x02g\x00\x00")),
+		response([]byte(zeros(5)+"\x02"+notFound+"\x00\x02g\x01\x01\x01\x01"+zeros(6))))
+	expect(t, "no such group", transcript(written(t, &s.Capture)), "GROUP_ID_NOT_FOUND|!GROUP_ID_NOT_FOUND")
 }

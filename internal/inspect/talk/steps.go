@@ -18,6 +18,8 @@ func isStep(key fastcodec.APIKey, code fastcodec.ErrorCode) bool {
 		return key == fastcodec.APIVersions
 	case fastcodec.CodeMemberIDRequired: // KIP-394
 		return key == fastcodec.JoinGroup
+	case fastcodec.CodeGroupIDNotFound: // clients then ask for a classic group with DescribeGroups
+		return key == fastcodec.ConsumerGroupDescribe
 	case fastcodec.CodeRebalanceInProgress:
 		return key == fastcodec.Heartbeat || key == fastcodec.JoinGroup || key == fastcodec.SyncGroup
 	}
@@ -82,7 +84,7 @@ func (t *Talk) exchanged(x *Exchange) {
 		t.Exchanged(&t.reported)
 		return
 	}
-	d := &delayed{conn: *x.Conn, exchange: *x, deadline: t.End.Add(maxRetryTime)}
+	d := &delayed{conn: *x.Conn, exchange: *x, deadline: t.now().Add(maxRetryTime)}
 	d.exchange.Conn, d.exchange.Errors = &d.conn, slices.Clone(x.Errors)
 	if x.keyed {
 		t.await(d, &t.body)
@@ -98,9 +100,9 @@ func (t *Talk) ended(c *conn) {
 	}
 	d := &delayed{conn: c.Conn}
 	if !c.accepted && c.closed && c.Broker.Addr() == netip.IPv6Loopback() {
-		d.fallback, d.deadline = c.route, t.End.Add(maxRetryTime)
+		d.fallback, d.deadline = c.route, t.now().Add(maxRetryTime)
 	} else if !c.accepted && c.Failed && c.misled() != "" {
-		d.blamed, d.deadline = c.route, t.End.Add(maxRetryTime)
+		d.blamed, d.deadline = c.route, t.now().Add(maxRetryTime)
 	}
 	t.delayed = append(t.delayed, d)
 	t.release(false)
@@ -124,7 +126,7 @@ func (t *Talk) release(all bool) {
 		case d.blamed != nil && d.blamed.reached:
 			failure, _, _ := strings.Cut(d.conn.Ending, ";")
 			d.conn.Ending = failure + ": the address accepts a later connection"
-		case !all && len(t.delayed) < maxDelayed && !t.End.After(d.deadline):
+		case !all && len(t.delayed) < maxDelayed && !t.now().After(d.deadline):
 			return
 		}
 		if len(d.failures) > 0 {

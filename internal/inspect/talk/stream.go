@@ -142,6 +142,7 @@ func (s *stream) Accept(tcp *layers.TCP, _ gopacket.CaptureInfo, dir reassembly.
 	}
 	a.stream, a.dir = s, dir
 	if a.over = tcp.RST || tcp.SYN && !tcp.ACK && !(c.whole && tcp.Seq == s.first); a.over && tcp.SYN {
+		c.t.Stats.Misordered = c.t.Stats.Misordered || !c.whole && c.precededBy(a.captured.at) // its own beginning
 		return false
 	}
 	side := s.side(dir)
@@ -149,8 +150,9 @@ func (s *stream) Accept(tcp *layers.TCP, _ gopacket.CaptureInfo, dir reassembly.
 	if len(tcp.Payload) == 0 && !tcp.SYN && !tcp.FIN && !tcp.RST {
 		return false
 	}
-	if len(tcp.Payload) > 0 && int32(tcp.Seq-h.next) < 0 && c.First.Sub(a.captured.at) > maxJitter && int32(tcp.Seq-h.start) < 0 {
-		c.t.Stats.WentBack = true // the Assembler takes these bytes for repeated ones
+	unread := int32(tcp.Seq-h.start) < 0 || c.t.wentBack && c.sides[side].lost > 0
+	if len(tcp.Payload) > 0 && int32(tcp.Seq-h.next) < 0 && unread && c.precededBy(a.captured.at) {
+		c.t.Stats.Misordered = true // the Assembler takes these bytes for repeated ones
 	}
 	c.saw(side, tcp.RST || tcp.FIN, a.captured.at)
 	if tcp.RST {
@@ -245,7 +247,7 @@ func (s *stream) ReassemblyComplete(reassembly.AssemblerContext) bool {
 	a.conns--
 	s.ended = true
 	if s.c.closed { // one that was only silent can go on
-		a.ended[a.ends%len(a.ended)] = endpoints{s.c.Client, s.c.Broker}
+		a.ended[a.ends%len(a.ended)] = closedConn{endpoints{s.c.Client, s.c.Broker}, s.c.Last, s.c.whole}
 		a.ends++
 	}
 	if a.closing != nil {

@@ -35,26 +35,29 @@ type Talk struct {
 	Untimed    bool      // its packets have no times
 	Stats      Stats
 
-	reported Exchange
-	delayed  []*delayed
-	retries  map[attempt]map[uint64][]*failure // by their keys, oldest first
-	awaited  int                               // failures in delayed
-	parts    []part
-	newFile  bool       // the next packet or frame is the first of a file
-	resumed  time.Time  // when the capture began, or last went on after what may be a pause
-	twoWay   bool       // the capture has something that a broker has sent
-	packets  *assembler // of AddPackets
-	decoder  *decoder
-	routes   map[routeID]*route
-	adverts  map[routeID]*advert
-	logins   map[netip.AddrPort]bool // brokers that have accepted a SASL handshake
-	names    fastcodec.TopicNames
-	body     body
-	served   map[netip.AddrPort]*served
-	brokers  map[uint16]bool // the brokers' ports
-	frames   map[int]*conn   // those of Frame
-	lastID   int
-	held     int // bytes that all connections hold
+	reported  Exchange
+	delayed   []*delayed
+	retries   map[attempt]map[uint64][]*failure // by their keys, oldest first
+	awaited   int                               // failures in delayed
+	parts     []part
+	newFile   bool       // the next packet or frame is the first of a file
+	resumed   time.Time  // when the capture began, or last went on after what may be a pause
+	wentBack  bool       // the time has gone back: a clock was set, or files overlap or are out of order
+	answered  time.Time  // when the last response arrived
+	twoWay    bool       // the capture has something that a broker has sent
+	packets   *assembler // of AddPackets
+	decoder   *decoder
+	routes    map[routeID]*route
+	adverts   map[routeID]*advert
+	logins    map[netip.AddrPort]bool // brokers that have accepted a SASL handshake
+	names     fastcodec.TopicNames
+	body      body
+	served    map[netip.AddrPort]*served
+	brokers   map[uint16]bool // the brokers' ports
+	frames    map[int]*conn   // those of Frame
+	lastID    int
+	rebalance time.Duration // the longest timeout in a JoinGroup
+	held      int           // bytes that all connections hold
 }
 
 // Stats counts what a capture lacks, and what wasn't read.
@@ -71,7 +74,7 @@ type Stats struct {
 	OneSided   int  // connections of which the capture has one direction
 	Untimed    int  // packets without a time
 	Crowded    int  // connections that exceeded maxConns, or frames in them
-	WentBack   bool // the time goes back, as in files that were joined in the wrong order
+	Misordered bool // a connection has packets after later ones, which couldn't be read in their place
 	// Throttled counts the responses with a throttle time.
 	Throttled       int
 	LongestThrottle time.Duration
@@ -80,10 +83,10 @@ type Stats struct {
 	Undecided        int
 	LongestUndecided time.Duration
 	UndecidedKey     fastcodec.APIKey
-	// EndsWaiting says that the packets end soon after a request to WaitingKey, and before its response.
-	EndsWaiting bool
-	WaitingKey  fastcodec.APIKey
-	Overdue     bool // some response is overdue
+	// WaitingSince and WaitingKey describe the oldest request that waits on a connection with one of the last packets.
+	WaitingSince time.Time
+	WaitingKey   fastcodec.APIKey
+	Overdue      bool // some response is overdue
 	// UnknownRequests and UnknownResponses count the bodies of an unknown API or version.
 	// FirstUnknown is the API and version of the first one.
 	UnknownRequests, UnknownResponses int
@@ -116,7 +119,7 @@ const (
 // last one.
 func (t *Talk) Frame(id int, response bool, at time.Time, frame []byte) {
 	// Each recording counts its connections and its seconds from 0.
-	if t.newFile && len(t.parts) > 0 && at.Before(t.parts[len(t.parts)-1].end) {
+	if t.newFile && len(t.parts) > 0 && at.Before(t.now()) {
 		t.Close()
 		t.parts = append(t.parts[:0], part{first: at, end: at})
 	}

@@ -17,7 +17,7 @@ type Totals struct {
 	clients map[string]*client
 	apis    map[fastcodec.APIKey]*api
 	errors  map[ErrorTotal]*int
-	endings map[EndingTotal]*int
+	endings map[[2]string]*EndingTotal // by client and ending
 	full    bool
 }
 
@@ -95,9 +95,10 @@ type ErrorTotal struct {
 
 // EndingTotal counts the connections of a client that have failed for the same reason.
 type EndingTotal struct {
-	Client string `json:"client"`
-	Ending string `json:"ending"`
-	Count  int    `json:"count"`
+	Client  string   `json:"client"`
+	Ending  string   `json:"ending"`
+	Count   int      `json:"count"`
+	Brokers []string `json:"brokers,omitempty"` // their addresses; capture lines have none
 }
 
 // row returns the row of m for key, or the one for others if m is full.
@@ -151,14 +152,18 @@ func (t *Totals) AddConn(c *Conn) {
 	total.Connections++
 	if c.Failed {
 		total.Failed++
-		*row(t, t.endings, EndingTotal{Client: c.Name(), Ending: c.Ending}, EndingTotal{Client: Others})++
+		e := row(t, t.endings, [2]string{c.Name(), c.Ending}, [2]string{Others})
+		e.Count++
+		if c.Broker.IsValid() && len(e.Brokers) < maxRows && !slices.Contains(e.Brokers, c.Broker.String()) {
+			e.Brokers = append(e.Brokers, c.Broker.String())
+		}
 	}
 }
 
 func (t *Totals) client(c *Conn) *client {
 	if t.clients == nil {
 		t.clients, t.apis = map[string]*client{}, map[fastcodec.APIKey]*api{}
-		t.errors, t.endings = map[ErrorTotal]*int{}, map[EndingTotal]*int{}
+		t.errors, t.endings = map[ErrorTotal]*int{}, map[[2]string]*EndingTotal{}
 	}
 	total := row(t, t.clients, c.Name(), Others)
 	if total.sent == nil {
@@ -190,9 +195,8 @@ func (t *Totals) Report() *Report {
 		}
 		r.Errors = append(r.Errors, e)
 	}
-	for e, n := range t.endings {
-		e.Count = *n
-		r.Endings = append(r.Endings, e)
+	for key, e := range t.endings {
+		r.Endings = append(r.Endings, EndingTotal{Client: key[0], Ending: key[1], Count: e.Count, Brokers: e.Brokers})
 	}
 	mostFirst(r.Clients, func(c *ClientTotal) (int, string) { return c.Count, c.Client })
 	mostFirst(r.APIs, func(a *APITotal) (int, string) { return a.Count, a.API })

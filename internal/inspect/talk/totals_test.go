@@ -2,6 +2,7 @@ package talk_test
 
 import (
 	"fmt"
+	"net/netip"
 	"reflect"
 	"testing"
 	"time"
@@ -42,6 +43,17 @@ func TestTotals(t *testing.T) {
 	near := func(got, want float64) bool { return want <= got && got <= want*1.07 }
 	if m := r.APIs[0]; !near(m.P50, 50) || !near(m.P99, 99) || m.Max != 100 || r.APIs[1].P50 != 0.005 {
 		t.Errorf("%+v", r.APIs)
+	}
+}
+
+func TestFailedConnectionsNameTheirBrokers(t *testing.T) {
+	var totals talk.Totals
+	for _, broker := range []string{"10.0.0.2:9092", "[::1]:9093", "10.0.0.2:9092"} {
+		totals.AddConn(&talk.Conn{ClientID: "a", Broker: netip.MustParseAddrPort(broker), Failed: true, Ending: "refused"})
+	}
+	want := []talk.EndingTotal{{Client: "a", Ending: "refused", Count: 3, Brokers: []string{"10.0.0.2:9092", "[::1]:9093"}}}
+	if got := totals.Report().Endings; !reflect.DeepEqual(got, want) {
+		t.Errorf("%+v, want %+v", got, want)
 	}
 }
 

@@ -43,6 +43,7 @@ type Input struct {
 	Only int
 	// Topics has the names of topics that the frames so far have given with their ids.
 	Topics fastcodec.TopicNames
+	Series *Series // of a packet capture; can be nil
 
 	failures
 	gzip    gzipReader

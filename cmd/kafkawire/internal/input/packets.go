@@ -2,6 +2,7 @@ package input
 
 import (
 	"bufio"
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -15,17 +16,25 @@ import (
 	"github.com/kafkawire/kafkawire/internal/inspect/talk"
 )
 
+// Series carries the connections of a packet capture from one of its files to the next.
+type Series struct {
+	GoesOn bool // the current file isn't the last
+	talk   talk.Talk
+	seen   int // frames
+}
+
 // packets yields the frames in a packet capture, broken ones included.
 func (in *Input) packets(do Handler) error {
 	source := &stickyReader{r: in.R}
 	guesser := identify.Reader{Known: identify.Known{Response: true, Key: fastcodec.NoAPI, Version: fastcodec.NoVersion}}
-	seen, guesses, ended := 0, 0, false
+	series := cmp.Or(in.Series, new(Series))
+	t, before, guesses, ended := &series.talk, series.seen, 0, false
 	var stopped error
-	t := talk.Talk{Message: func(m *tap.Message) {
+	t.Message = func(m *tap.Message) {
 		if ended {
 			return
 		}
-		seen++
+		series.seen++
 		f := &capture.Frame{Frame: layout.Frame{Response: m.Response, Key: m.Key, Version: m.Version, Topics: &in.Topics}, Fault: m.Err}
 		if m.Err == io.ErrUnexpectedEOF {
 			f.Fault = fmt.Errorf("the capture has only the first %d of the frame's %d bytes", fastcodec.SizePrefix+len(m.Payload), m.Size)
@@ -49,17 +58,23 @@ func (in *Input) packets(do Handler) error {
 		} else if stopped = in.report(do(f, nil)); stopped != nil || in.Only > 0 {
 			ended, source.err = true, io.EOF
 		}
-	}}
-	switch err := t.ReadPackets(bufio.NewReader(source)); {
+	}
+	err := t.AddPackets(bufio.NewReader(source))
+	if series.GoesOn && !ended {
+		return err
+	}
+	t.Close()
+	defer func() { *series = Series{} }()
+	switch {
 	case ended:
 		return stopped
 	case err != nil:
 		return err
-	case t.Stats.WentBack:
-		return errors.New(`the time goes back within the capture, so requests and responses may be missing; join files in the order of their times, as mergecap does`)
-	case seen == 0:
+	case t.Stats.Misordered:
+		return errors.New(`the time goes back within a connection, so requests and responses may be missing; keep the files of a capture in the order of their times`)
+	case series.seen == 0:
 		return errors.New(`no requests or responses found; "kafkawire talk" says more`)
-	case in.frame == 0:
+	case in.frame == 0 && before == 0:
 		return errNoneChosen
 	case in.Only > 0:
 		return fmt.Errorf("no frame %d; the last is %d", in.Only, in.frame)

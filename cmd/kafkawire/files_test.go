@@ -145,15 +145,113 @@ func TestTalkShowsThrottleTimesAndOverdueResponses(t *testing.T) {
 	}
 }
 
-func TestOtherCommandsSayThatTheyReadCapturesOneByOne(t *testing.T) {
-	whole, _ := ringOf()
-	file := saved(t, pcap(t, whole))
-	for _, command := range []string{"records", "replay", "verify"} {
-		for files, want := range map[int]int{1: 0, 2: 1, 3: 1} {
-			args := append([]string{command}, slices.Repeat([]string{file}, files)...)
-			if code, _, stderr := kafkawire("", args...); code != 0 || strings.Count(stderr, "one by one") != want {
-				t.Errorf("%s, %d files: exit code %d, %s", command, files, code, stderr)
+var frameCommands = [][]string{{"records"}, {"replay", "-repeat=0"}, {"verify"}}
+
+// conversationAt returns the packets of n exchanges, with a step between frames.
+func conversationAt(start time.Duration, broker string, n int, step time.Duration) []talktest.Packet {
+	c := talktest.Capture{Cut: func() int { return 20 }}
+	at := time.Unix(1.8e9, 0).Add(start)
+	x := c.Dial(at, "10.0.0.1:40000", broker)
+	for i := range 2 * n {
+		x.Say(at.Add(time.Duration(i+1)*step), i%2 == 1, frameOf([]string{produceV1, notLeaderV1}[i%2]))
+	}
+	return c.Packets
+}
+
+func pcapOf(t *testing.T, packets ...[]talktest.Packet) string {
+	t.Helper()
+	return pcap(t, &talktest.Capture{Packets: slices.Concat(packets...)})
+}
+
+// wantFrames checks how many frames verify finds in files.
+func wantFrames(t *testing.T, name string, code, frames int, stdin string, files ...string) {
+	t.Helper()
+	got, out, errs := kafkawire(stdin, append([]string{"verify"}, files...)...)
+	if got != code || !strings.Contains(out, fmt.Sprintf("verify: %d frames", frames)) || code == 0 && errs != "" {
+		t.Errorf("%s: exit code %d, want %d and %d frames\n%s%s", name, got, code, frames, out, errs)
+	}
+}
+
+func TestCommandsReadRotatedFilesAsOneCapture(t *testing.T) {
+	whole, thirds := ringOf()
+	a, b := saved(t, pcap(t, thirds[0])), saved(t, string(packed(t, []byte(pcap(t, thirds[1])))))
+	empty, header := saved(t, ""), saved(t, pcapOf(t))
+	for _, command := range frameCommands {
+		want := succeed(t, pcap(t, whole), append(command, "-")...)
+		if got := succeed(t, pcap(t, thirds[2]), append(command, "-", empty, a, header, b)...); got != want {
+			t.Errorf("%s:\n%swant\n%s", command, got, want)
+		}
+	}
+	for _, broker := range []string{"10.0.0.9:9092", "10.0.0.9:7000"} {
+		for _, step := range []time.Duration{time.Millisecond, time.Minute} {
+			packets := conversationAt(0, broker, 2, step)
+			for i := 4; i < len(packets); i++ {
+				wantFrames(t, fmt.Sprint(broker, step, i), 0, 4, pcapOf(t, packets[i:]), "-", saved(t, pcapOf(t, packets[:i])))
 			}
 		}
 	}
+}
+
+func TestEachBrokerHasItsOwnSeriesOfFiles(t *testing.T) {
+	one, two := conversationAt(0, "10.0.0.8:7000", 4, time.Second), conversationAt(time.Second, "10.0.0.9:7000", 4, time.Second)
+	files := []string{saved(t, pcapOf(t, one[:10])), saved(t, pcapOf(t, one[10:])), saved(t, pcapOf(t, two[:10])), saved(t, pcapOf(t, two[10:]))}
+	wantFrames(t, "two brokers", 0, 16, "", files...)
+	wantFrames(t, "each file twice", 0, 32, "", slices.Repeat(files, 2)...)
+}
+
+func TestCapturesThatDoNotContinueEachOtherStayApart(t *testing.T) {
+	all := conversationAt(0, "10.0.0.9:9092", 6, time.Second)
+	between := func(from, to int) string { // exchanges
+		return saved(t, pcapOf(t, slices.DeleteFunc(slices.Clone(all), func(p talktest.Packet) bool {
+			second := int(p.At.Unix() - 1.8e9)
+			return second <= 2*from || second > 2*to
+		})))
+	}
+	early, late := between(0, 2), between(3, 6)
+	wantFrames(t, "a pause", 0, 10, "", early, late)
+	wantFrames(t, "the same file twice", 0, 8, "", early, early)
+	wantFrames(t, "an overlap", 0, 10, "", early, between(1, 4))
+	wantFrames(t, "an empty file", 1, 10, "", early, saved(t, ""), late)
+	wantFrames(t, "a file without frames", 1, 4, "", early, saved(t, pcapOf(t, conversationAt(5*time.Second, "10.0.0.8:9092", 0, 0))))
+
+	// Errors show the order.
+	missing, request := filepath.Join(t.TempDir(), "missing"), frameOf(produceV1 + "\x00")[:20]
+	cut := func(at time.Duration) string {
+		var c talktest.Capture
+		c.Dial(time.Unix(1.8e9, 0).Add(at), "10.0.0.1:40000", "10.0.0.9:9092").Say(time.Unix(1.8e9, 0).Add(at), false, request)
+		return saved(t, pcap(t, &c))
+	}
+	second, first := cut(time.Second), cut(0)
+	for _, command := range frameCommands {
+		_, _, errs := kafkawire("", append(command, second, missing, first)...)
+		if at := []int{0, strings.Index(errs, second), strings.Index(errs, missing), strings.Index(errs, first)}; !slices.IsSorted(at) {
+			t.Errorf("%s:\n%s", command, errs)
+		}
+	}
+}
+
+func TestLossBetweenAdjoiningFilesIsAnError(t *testing.T) {
+	packets := conversationAt(0, "10.0.0.9:7000", 3, time.Millisecond)
+	kept := slices.DeleteFunc(packets, func(p talktest.Packet) bool { return p.Said == 2 })
+	i := slices.IndexFunc(kept, func(p talktest.Packet) bool { return p.Said == 3 })
+	wantFrames(t, "a request", 1, 5, "", saved(t, pcapOf(t, kept[:i])), saved(t, pcapOf(t, kept[i:])))
+}
+
+func TestCaptureThatIsReadWholeIsNoErrorIfItsTimeGoesBack(t *testing.T) {
+	one, two := conversationAt(0, "10.0.0.8:9092", 4, time.Second), conversationAt(0, "10.0.0.9:9092", 4, time.Second)
+	wantFrames(t, "two brokers", 0, 16, pcapOf(t, one, two), "-")
+	for i := len(one) / 2; i < len(one); i++ {
+		one[i].At = one[i].At.Add(-time.Hour)
+	}
+	wantFrames(t, "the clock is set back", 0, 8, pcapOf(t, one), "-")
+
+	// A response crosses the client's reset, and its port is used again.
+	var c talktest.Capture
+	for _, at := range []time.Time{time.Unix(1.7e9, 0), time.Unix(1.6e9, 0)} {
+		x := c.Dial(at, "10.0.0.1:40000", "10.0.0.7:9092")
+		x.Say(at, false, frameOf(produceV1))
+		x.Reset(at, false)
+		x.Say(at.Add(time.Millisecond), true, frameOf(notLeaderV1))
+	}
+	wantFrames(t, "closed connections", 0, 10, pcapOf(t, two, c.Packets), "-")
 }

@@ -1,0 +1,134 @@
+// How commands read several files.
+
+package main
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"github.com/kafkawire/kafkawire/cmd/kafkawire/internal/input"
+	"github.com/kafkawire/kafkawire/internal/inspect/capture"
+	"github.com/kafkawire/kafkawire/internal/inspect/talk"
+)
+
+// inputFile is what reading ahead tells of a file.
+type inputFile struct {
+	talk.Outline           // of capture lines, only First
+	index        int       // among the arguments
+	lines        bool      // it has capture lines, not packets
+	err          error     // why it is no capture; io.EOF if it has no byte
+	pipe         io.Reader // has the whole content, if the file can't be opened again
+}
+
+func byTime(a, b *inputFile) int { return a.First.Compare(b.First) }
+
+// maxLookahead is how much of a pipe is read ahead.
+const maxLookahead = 32 << 20
+
+// readFiles reads files as one capture, in the order of their first times. It goes on after an error
+// within a file, since the newest file of a running tcpdump ends within a packet.
+func (t *talker) readFiles(names []string) error {
+	files := slices.DeleteFunc(t.e.lookInto(names, false), func(f *inputFile) bool { return f.err == io.EOF })
+	if len(files) == 0 {
+		return errors.New("all files are empty")
+	}
+	for _, f := range files {
+		if f.err != nil {
+			return f.err
+		}
+		if f.lines != files[0].lines {
+			return fmt.Errorf("%s and %s: packets and capture lines have different clocks, and can't be read as one capture", names[files[0].index], names[f.index])
+		}
+	}
+	t.e.readSeries(files, func(i int) { t.e.complain(t.e.read(names[i], t.read)) })
+	return nil
+}
+
+// eachFile calls read with the index of each name. Packet captures that continue each other form a
+// series, which takes the place of its earliest file. All other files stay apart, and keep their order.
+// Beside a series, an empty file that is no segment is skipped: tcpdump has only just opened it.
+func (e *env) eachFile(names []string, read func(index int)) {
+	var all [][]*inputFile
+	for _, f := range e.lookInto(names, true) {
+		series := []*inputFile{f}
+		for i := len(all) - 1; i >= 0 && !all[i][0].First.IsZero(); i-- {
+			if f.Join(&all[i][len(all[i])-1].Outline) {
+				series = append(all[i], series...)
+				all = slices.Delete(all, i, i+1)
+			}
+		}
+		slices.SortStableFunc(series, byTime)
+		all = append(all, series)
+	}
+	slices.SortFunc(all, func(a, b []*inputFile) int { return a[0].index - b[0].index })
+	for _, series := range all {
+		if f := series[0]; len(all) == len(names) || !f.Empty || filepath.Ext(names[f.index]) == ".log" {
+			e.readSeries(series, read)
+		}
+	}
+}
+
+// readSeries calls read for each file of one capture.
+func (e *env) readSeries(files []*inputFile, read func(index int)) {
+	e.series = input.Series{}
+	for i, f := range files {
+		e.pipe, e.series.GoesOn = f.pipe, i+1 < len(files)
+		read(f.index)
+	}
+}
+
+// lookInto returns files in the order of their first times. If there are several, it reads ahead
+// to the first packet or line of each, or through whole packet captures.
+func (e *env) lookInto(names []string, whole bool) (files []*inputFile) {
+	for i, name := range names {
+		info, err := os.Stat(name)
+		f, piped := &inputFile{index: i}, name == "-" || err == nil && !info.Mode().IsRegular()
+		files = append(files, f)
+		if len(names) == 1 || piped && slices.Index(names, name) < i {
+			continue
+		}
+		switch r, err := e.open(name); {
+		case err != nil:
+			f.err = err
+		case piped:
+			front := new(bytes.Buffer)
+			f.err = f.readAhead(name, io.TeeReader(io.LimitReader(r, maxLookahead), front), whole)
+			f.Partial, f.pipe = front.Len() == maxLookahead, io.MultiReader(front, r)
+		default:
+			f.err = f.readAhead(name, r, whole)
+			r.Close()
+		}
+	}
+	slices.SortStableFunc(files, byTime)
+	return files
+}
+
+// readAhead finds the kind of the file and its outline. Damage is left for the second reading.
+func (f *inputFile) readAhead(name string, r io.Reader, whole bool) error {
+	in, err := input.New(shownName(name), r, func(string) {})
+	if err != nil {
+		return err
+	}
+	if packets := in.Packets(); packets != nil && (!whole || in.Format == input.Packets) {
+		f.Outline = talk.ReadOutline(packets, whole)
+		return nil
+	}
+	if _, err := in.R.Peek(1); err == io.EOF {
+		f.Empty = true
+		return err
+	}
+	if in.Format != input.JSON {
+		return errNoCapture(in)
+	}
+	f.lines, in.Only = true, 1
+	_ = in.Frames(func(line *capture.Frame) error {
+		f.First = timeOf(line)
+		return nil
+	})
+	return nil
+}
