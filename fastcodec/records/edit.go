@@ -95,9 +95,12 @@ func (e *Edit) Fail(err error) {
 // only for idempotent producers.
 func (e *Edit) Refuse(code fastcodec.ErrorCode) { e.Fail(code.Err()) }
 
-// Drop leaves the record out, as log compaction does: consumers get past its offset, even if
-// its batch has no record left. Magic 0 and 1 can't tell them that, so there it makes Map return
-// ErrMagic.
+// Drop leaves the record out. Its batch keeps its range of offsets, even if it has no record left,
+// and most consumers go on after that range. KafkaJS and kafka-go don't: they stop for good at a
+// response in which all of a partition's records were dropped. For them, clear the record with
+// SetKey, SetValue and SetHeaders instead; docs/edits.md has an example.
+//
+// In magic 0 and 1, which have no such range, Drop makes Map return ErrMagic.
 func (e *Edit) Drop() { e.changes |= dropped }
 
 // maxGrowth returns the most bytes that the changes add to a record.

@@ -5,6 +5,7 @@ import (
 	"math"
 
 	"github.com/kafkawire/kafkawire/fastcodec/internal/pool"
+	"github.com/kafkawire/kafkawire/fastcodec/internal/working"
 )
 
 // Mapper rewrites batches: a function sees each record and may change or drop it. The zero
@@ -36,7 +37,11 @@ type Mapper struct {
 	kept             int   // records
 	maxTimestamp     int64 // of the kept records
 	lastOffset       int64 // of the last kept record
+
+	mapped
 }
+
+type mapped = working.Mapped
 
 // Map appends a records field to dst, after f has seen the records of all its batches,
 // except control batches. f changes a record through e, and returns whether to keep it. An
@@ -45,7 +50,7 @@ type Mapper struct {
 // A batch without changes is copied with its compressed bytes. In a changed batch, records
 // keep their offsets and timestamps. The header stays, too, except that MaxTimestamp
 // follows dropped records, unless it is the time of the append. If f keeps no records,
-// Map leaves an empty batch, as log compaction does, so that consumers get past it. From
+// Map leaves an empty batch, so that consumers get past its offsets; see [Edit.Drop] for exceptions. From
 // magic 0 and 1 nothing is left in that case.
 //
 // After an error dst is returned as it was.
@@ -81,6 +86,7 @@ func (m *Mapper) AppendChanged(dst []byte, batch Batch, f func(r Record, e *Edit
 	r, e := &m.reader, &m.edit
 	r.MaxDecompressed, r.Budget, r.Strict = m.MaxDecompressed, m.Budget, m.Strict
 	r.OpenBatch(batch)
+	working.MappingOf(&m.mapped).Unreadable = false
 	m.out = dst
 	m.changed, m.dropped, m.kept, m.maxTimestamp, m.lastOffset = false, false, 0, math.MinInt64, -1
 	defer m.reset()
@@ -106,6 +112,7 @@ func (m *Mapper) AppendChanged(dst []byte, batch Batch, f func(r Record, e *Edit
 		}
 	}
 	if r.err != nil {
+		working.MappingOf(&m.mapped).Unreadable = true
 		return dst, false, r.err
 	}
 	if !m.changed {
@@ -139,6 +146,10 @@ func (m *Mapper) apply(keep bool) error {
 	m.out = append(m.out, r.data[m.copied:r.record.start]...)
 	m.copied = r.record.end
 	if !keep {
+		if err := working.MappingOf(&m.mapped).Drop; err != nil {
+			r.fail(r.index(), r.record.start, err, "")
+			return r.err
+		}
 		m.dropped = true
 		return nil
 	}

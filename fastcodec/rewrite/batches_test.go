@@ -225,3 +225,16 @@ func TestRecordsThatAreOnlyReadAreNotCopied(t *testing.T) {
 		}
 	}
 }
+
+func TestProducedBatchFailsAtItsFirstDroppedRecord(t *testing.T) {
+	seen := 0
+	r := compiled(t, ofOrders(func(r records.Record, e *records.Edit) {
+		if seen++; r.Offset() == 1 {
+			e.Drop()
+		}
+	}), false)
+	_, _, err := r.Request(nil, withRecords(t, fastcodec.Produce, 9, [][]byte{batchOf(t, 2, records.Zstd, false)}, nil), nil)
+	if at, ok := errors.AsType[*records.Error](err); !ok || at.Record != 1 || seen != 2 {
+		t.Errorf("%d records seen: %v", seen, err)
+	}
+}

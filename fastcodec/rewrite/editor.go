@@ -23,6 +23,7 @@ type editor struct {
 	message.Reader
 	src      []byte // the frame
 	dst      []byte
+	start    int  // of the frame in dst
 	copied   int  // src up to here is in dst, or left out of it
 	ahead    int  // bytes to copy beyond an edited number
 	changed  bool // dst differs from src
@@ -45,6 +46,7 @@ type editor struct {
 	reserve    bool                                // the budget is spent, see fetchedBatch
 	cut        bool                                // the partition's records from the offset cutAt on were left out
 	cutAt      int64
+	growth     int                // bytes that the edits have added to the records; negative if they removed more
 	refused    *refusedPartitions // nil for none
 }
 
@@ -58,7 +60,7 @@ func (r *Rewriter) rewrite(dst, frame []byte, body int, p *plan, ctx *Context) (
 	const aheadOfNames = 128
 	var e editor // not a literal: copying it would take as long as the rest of a small frame
 	e.src, e.dst, e.ahead, e.force, e.plan, e.ctx = frame, dst, aheadOfNames, r.force, p, *ctx
-	e.rewriter = r
+	e.rewriter, e.start = r, len(dst)
 	if p.sameSize {
 		e.ahead = len(frame)
 	}
@@ -81,6 +83,9 @@ func (r *Rewriter) rewrite(dst, frame []byte, body int, p *plan, ctx *Context) (
 		return e.dst[:len(dst)], false, nil // with the room that it has now
 	}
 	e.copyTo(len(frame))
+	if e.growth > 0 && e.exceedsMaxBytes(len(e.dst)-e.start) {
+		e.fit(body)
+	}
 	size := len(e.dst) - len(dst) - 4
 	if size > math.MaxInt32 {
 		return dst, false, &fastcodec.Error{Message: p.schema.Name, Version: p.version, Offset: -1, Err: fastcodec.ErrFrameSize, Want: "at most 2147483647 bytes"}

@@ -109,6 +109,7 @@ func (c *compiler) mark(root *node) {
 		}
 	})
 	c.markNoted(root)
+	c.markMaxBytes(root)
 	c.markVersions(root)
 }
 

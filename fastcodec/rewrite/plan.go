@@ -23,6 +23,10 @@ type plan struct {
 	fieldKnown bool
 	field      int32
 
+	// recordFields reads only the records of a response that has to fit its request's MaxBytes.
+	// It is nil for other messages.
+	recordFields *message.Program
+
 	err error
 }
 
@@ -90,6 +94,9 @@ func (r *Rewriter) compile(m *schema.Message, version int16, response bool) *pla
 		p.program = b.Program()
 	} else {
 		p.program = b.Front(b.last) // nothing after the last edit needs reading
+	}
+	if m.Kind == schema.Response && c.maxBytes() != nil {
+		p.recordFields = c.recordFields()
 	}
 	return p
 }

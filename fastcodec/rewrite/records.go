@@ -19,6 +19,7 @@ type recordsEdit struct {
 	id       *source // the same
 	response bool
 	code     *source // the partition's error code, in a response
+	index    *source // of the partition; only in plan.recordFields
 	acquired bool    // the offsets of the records follow them, see editor.acquired
 }
 

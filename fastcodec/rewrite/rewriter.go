@@ -34,6 +34,7 @@ type workSignal = working.Signal
 type family struct {
 	topics  fastcodec.TopicNames // to have names as strings without allocating them
 	cursors partial.Cursors
+	waiting waitingBatches
 	sets    sync.Map // Edits.outline -> *planSet
 }
 
@@ -249,7 +250,7 @@ func (r *Rewriter) Request(dst, frame []byte, ctx *Context) (out []byte, changed
 
 // Response is like Request, for the response to the request that filled ctx. A ctx with
 // only Key and Version is enough for most APIs; for the others the error wraps
-// ErrContext.
+// ErrContext. With such a ctx, edited records can exceed the MaxBytes of a Fetch request.
 func (r *Rewriter) Response(dst, frame []byte, ctx *Context) (out []byte, changed bool, err error) {
 	if len(frame) < responseStart || !whole(frame) {
 		return dst, false, frameError(frame, false)

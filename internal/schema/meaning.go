@@ -51,6 +51,7 @@ const (
 	RoleErrorMessage
 	RoleThrottleTime
 	RoleMaxWait
+	RoleMaxBytes
 	RoleAPIKey
 	RoleOperations
 	RoleCreated
@@ -69,6 +70,7 @@ var roles = []struct {
 	RoleErrorMessage: {"error-message", []Type{String}},
 	RoleThrottleTime: {"throttle-time", []Type{Int32}},
 	RoleMaxWait:      {"max-wait", []Type{Int32}},
+	RoleMaxBytes:     {"max-bytes", []Type{Int32}},
 	RoleAPIKey:       {"api-key", []Type{Int16}},
 	RoleOperations:   {"operations", []Type{Int32}},
 	RoleCreated:      {"created", []Type{String}},

@@ -1,4 +1,4 @@
-// Package working lets the proxy learn what a Rewriter does with batches, without an exported name.
+// Package working lets the proxy, a Rewriter and its Mapper tell each other about batches, without an exported name.
 package working
 
 import "sync/atomic"
@@ -11,6 +11,8 @@ type Watcher struct {
 	Resized func(partition int32, from, to int)
 	// Unreadable is called if a response leaves out a batch because its records can't be read.
 	Unreadable func(err error)
+	// Reader says for whom a Fetch response is edited.
+	Reader Reader
 }
 
 // Signal is embedded in a Rewriter.
@@ -23,3 +25,25 @@ func Watch(r interface{ signal() *Signal }, w *Watcher) { r.signal().watcher = w
 
 // WatcherOf returns what was passed to Watch, or nil.
 func WatcherOf(s Signal) *Watcher { return s.watcher }
+
+// A Reader is a consumer at one of the edits that its responses pass. The partitions of each Reader take turns
+// if a response has no room for all.
+type Reader struct {
+	ClientID string
+	Link     int // of the Handler in its chain
+	Call     int // of EditRecords in the Handler's function, from 1 on; 0 for the proxy's edits
+}
+
+// Mapping is what a Rewriter shares with its Mapper.
+type Mapping struct {
+	Drop       error // if set, a dropped record fails its batch with it
+	Unreadable bool  // the error of the last batch came from reading it, not from an edit
+}
+
+// Mapped is embedded in a Mapper.
+type Mapped struct{ state Mapping }
+
+func (m *Mapped) mapping() *Mapping { return &m.state }
+
+// MappingOf returns the Mapping of a Mapper.
+func MappingOf(m interface{ mapping() *Mapping }) *Mapping { return m.mapping() }

@@ -1,0 +1,288 @@
+package rewrite
+
+import (
+	"bytes"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"testing"
+
+	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/api/fetch"
+	"github.com/kafkawire/kafkawire/fastcodec/api/sharefetch"
+	"github.com/kafkawire/kafkawire/fastcodec/records"
+)
+
+// valuesFrom returns one batch per value, from an offset on.
+func valuesFrom(t *testing.T, offset int64, values ...[]byte) []byte {
+	t.Helper()
+	var b records.Builder
+	for i, v := range values {
+		h := records.NewBatchHeader()
+		h.BaseOffset = offset + int64(i)
+		b.Begin(h)
+		b.Append(1, nil, v)
+		if _, err := b.Finish(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return b.Bytes()
+}
+
+// zeros returns n values of a size.
+func zeros(n, size int) [][]byte { return slices.Repeat([][]byte{make([]byte, size)}, n) }
+
+func triple(r records.Record, e *records.Edit) { e.SetValue(bytes.Repeat(r.Value(), 3)) }
+
+// fetchWithin returns what r makes of the response to a Fetch request with a limit.
+func fetchWithin(t *testing.T, r *Rewriter, version int16, maxBytes int, frame []byte) []byte {
+	t.Helper()
+	req := fetch.NewRequestData()
+	req.MaxBytes = int32(maxBytes)
+	request, err := fastcodec.AppendRequest(nil, &fastcodec.RequestHeaderData{Key: fastcodec.Fetch, Version: version}, &req)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var ctx Context
+	if _, _, err := r.Request(nil, request, &ctx); err != nil {
+		t.Fatal(err)
+	}
+	out, changed, err := r.Response([]byte("before"), frame, &ctx)
+	if err != nil || !bytes.HasPrefix(out, []byte("before")) {
+		t.Fatalf("%v, or dst was changed", err)
+	}
+	if !changed {
+		return frame
+	}
+	return out[len("before"):]
+}
+
+// fieldsOf returns the records of each partition in a frame of withRecords.
+func fieldsOf(t *testing.T, frame []byte, version int16) (fields [][]byte) {
+	t.Helper()
+	var resp fetch.Response
+	if err := resp.Parse(frame[bodyOf(t, frame, fastcodec.Fetch, version, true):], version); err != nil {
+		t.Fatal(err)
+	}
+	for p := range resp.Partitions() {
+		fields = append(fields, p.Records())
+	}
+	return fields
+}
+
+func TestEnlargedFetchSharesMaxBytesAmongItsPartitions(t *testing.T) {
+	r := compiled(t, ofOrders(triple), false)
+	log, tripled, other := valuesFrom(t, 0, zeros(8, 1000)...), valuesFrom(t, 0, zeros(3, 3000)...), valuesFrom(t, 0, zeros(2, 1000)...)
+	for version := int16(3); fastcodec.Fetch.HasVersion(version); version++ {
+		want := withRecords(t, fastcodec.Fetch, version, [][]byte{tripled, {}, tripled, tripled}, [][]byte{other})
+		frame := withRecords(t, fastcodec.Fetch, version, [][]byte{log, {}, log, log}, [][]byte{other})
+		if got := fetchWithin(t, r, version, len(want)+100, frame); !bytes.Equal(got, want) {
+			t.Errorf("v%d: got %d bytes, want %d with three batches per edited partition", version, len(got), len(want))
+		}
+	}
+}
+
+func TestFirstBatchStaysWhateverItsSize(t *testing.T) {
+	log := valuesFrom(t, 0, zeros(2, 1000)...)
+	frame := withRecords(t, fastcodec.Fetch, 12, [][]byte{{}, log, log}, nil)
+	want := withRecords(t, fastcodec.Fetch, 12, [][]byte{{}, valuesFrom(t, 0, make([]byte, 3000)), {}}, nil)
+	for _, maxBytes := range []int{-1, 0, 1, 3000} {
+		if got := fetchWithin(t, compiled(t, ofOrders(triple), false), 12, maxBytes, frame); !bytes.Equal(got, want) {
+			t.Errorf("MaxBytes %d: got %d bytes, want %d", maxBytes, len(got), len(want))
+		}
+	}
+}
+
+func TestFetchThatIsNotEnlargedIsNotCut(t *testing.T) {
+	swap := func(r records.Record, e *records.Edit) { e.SetValue(make([]byte, 4000-len(r.Value()))) }
+	small, large := valuesFrom(t, 0, zeros(5, 1000)...), valuesFrom(t, 0, zeros(5, 3000)...)
+	frame := withRecords(t, fastcodec.Fetch, 12, [][]byte{small, large}, nil)
+	want := withRecords(t, fastcodec.Fetch, 12, [][]byte{large, small}, nil)
+	for _, maxBytes := range []int{1, len(small) + len(large)} {
+		if got := fetchWithin(t, compiled(t, ofOrders(swap), false), 12, maxBytes, frame); !bytes.Equal(got, want) {
+			t.Errorf("MaxBytes %d: got %d bytes, want %d", maxBytes, len(got), len(want))
+		}
+	}
+}
+
+func TestShareFetchIsNotCut(t *testing.T) {
+	r, req := compiled(t, ofOrders(triple), false), sharefetch.NewRequestData()
+	req.MaxBytes = 1
+	request, err := fastcodec.AppendRequest(nil, &fastcodec.RequestHeaderData{Key: fastcodec.ShareFetch, Version: 1}, &req)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var ctx Context
+	if _, _, err := r.Request(nil, request, &ctx); err != nil {
+		t.Fatal(err)
+	}
+	got, _, err := r.Response(nil, withRecords(t, fastcodec.ShareFetch, 1, [][]byte{valuesFrom(t, 0, zeros(5, 1000)...)}, nil), &ctx)
+	if want := withRecords(t, fastcodec.ShareFetch, 1, [][]byte{valuesFrom(t, 0, zeros(5, 3000)...)}, nil); err != nil || !bytes.Equal(got, want) {
+		t.Errorf("got %d bytes, want %d: %v", len(got), len(want), err)
+	}
+}
+
+func TestEditsStopSoonAfterMaxBytes(t *testing.T) {
+	seen, large := 0, make([]byte, 10_000)
+	r := compiled(t, ofOrders(func(_ records.Record, e *records.Edit) {
+		seen++
+		e.SetValue(large)
+	}), false)
+	log := valuesFrom(t, 0, zeros(500, 30)...)
+	fetchWithin(t, r, 12, 100_000, withRecords(t, fastcodec.Fetch, 12, [][]byte{log, log}, nil))
+	if seen > 20 {
+		t.Errorf("%d records were edited, and 9 fit", seen)
+	}
+}
+
+// Consumers that share a Rewriter always ask in the same order, and each response has room for one batch.
+func TestConsumersOfOneRewriterGetEachPartition(t *testing.T) {
+	const partitions, consumers = 4, 3
+	r := compiled(t, ofOrders(triple), false)
+	var next [consumers][partitions]int64
+	for range 10 * partitions {
+		for c := range next {
+			var logs [][]byte
+			for _, offset := range next[c] {
+				logs = append(logs, valuesFrom(t, offset, make([]byte, 1000)))
+			}
+			for p, field := range fieldsOf(t, fetchWithin(t, r, 13, 5000, withRecords(t, fastcodec.Fetch, 13, logs, nil)), 13) {
+				if len(field) > 0 {
+					next[c][p]++
+				}
+			}
+		}
+	}
+	for c, offsets := range next {
+		if slices.Min(offsets[:]) < 5 || slices.Max(offsets[:]) > 15 {
+			t.Errorf("consumer %d is at %v, want about 10 each", c, offsets)
+		}
+	}
+}
+
+func TestCutPartitionsBeginAsTheUncutOnes(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 2))
+	edits := ofOrders(func(r records.Record, e *records.Edit) {
+		switch triple(r, e); len(r.Value()) % 20 {
+		case 0, 1, 2, 3:
+			e.Drop()
+		case 4:
+			e.Refuse(fastcodec.CodeCorruptMessage)
+		}
+	})
+	r := compiled(t, edits, false)
+	for round := range 500 {
+		var logs [][]byte
+		for range 1 + random.IntN(8) {
+			var values [][]byte
+			for range random.IntN(10) {
+				values = append(values, make([]byte, random.IntN(600)))
+			}
+			log := valuesFrom(t, 0, values...)
+			logs = append(logs, append([]byte{}, log[:max(0, len(log)-random.IntN(2)*30)]...))
+		}
+		version, split := int16(3+random.IntN(15)), random.IntN(len(logs)+1)
+		frame, size := withRecords(t, fastcodec.Fetch, version, logs[:split], logs[split:]), len(join(logs...))
+		maxBytes := size + random.IntN(2)*random.IntN(size+1)
+		out, uncut := fetchWithin(t, r, version, maxBytes, frame), fieldsOf(t, fetchWithin(t, r, version, 1<<30, frame), version)
+		got := fieldsOf(t, out, version)
+		batches := 0
+		for p, field := range got {
+			it := records.Batches(field)
+			for it.Next() {
+				batches++
+			}
+			if !bytes.HasPrefix(uncut[p], field) || it.Remaining() > 0 && len(field) < len(uncut[p]) {
+				t.Fatalf("round %d, partition %d: no whole batches of the uncut response", round, p)
+			}
+		}
+		if n := len(join(got...)); n == 0 && len(join(uncut...)) > 0 || batches > 1 && (n > maxBytes || n > size && len(out) > maxBytes) {
+			t.Fatalf("round %d: %d batches of %d bytes in a frame of %d, for MaxBytes %d", round, batches, n, len(out), maxBytes)
+		}
+	}
+}
+
+func TestEmptiedBatchStaysOnlyAsTheLast(t *testing.T) {
+	// k is kept, c is changed, d is dropped, r is refused, e was stored empty, and m is a transaction's marker.
+	logOf := func(kinds string) []byte {
+		var b records.Builder
+		for i, kind := range []byte(kinds) {
+			h := records.NewBatchHeader()
+			h.BaseOffset = int64(i)
+			if kind == 'm' || kind == 'M' { // M was stored empty
+				h.Attributes |= records.ControlBit
+			}
+			b.Begin(h)
+			if kind != 'e' && kind != 'M' {
+				b.Append(1, []byte{0, 0, 0, 0}, []byte{0, 0, 0, 0, 0, kind})
+			}
+			if _, err := b.Finish(); err != nil {
+				t.Fatal(err)
+			}
+		}
+		return b.Bytes()
+	}
+	r := compiled(t, ofOrders(func(r records.Record, e *records.Edit) {
+		switch r.Value()[5] {
+		case 'c':
+			e.SetKey(nil)
+		case 'd':
+			e.Drop()
+		case 'r':
+			e.Refuse(fastcodec.CodeCorruptMessage)
+		}
+	}), false)
+	for kinds, want := range map[string]string{ // the offset and number of records of each batch
+		"kddk": "0:1 3:1 ", "ddc": "2:1 ", "ddd": "2:0 ", "kdd": "0:1 2:0 ", "dmdm": "1:1 3:1 ", "dMd": "1:0 2:0 ",
+		"kddr": "0:1 2:0 ", "eekee": "0:0 1:0 2:1 3:0 4:0 ", "eed": "2:0 ", "ede": "2:0 ", "dkec": "1:1 2:0 3:1 ",
+	} {
+		for _, key := range []fastcodec.APIKey{fastcodec.Fetch, fastcodec.ShareFetch} {
+			log := logOf(kinds)
+			frame := withRecords(t, key, 2, [][]byte{join(log, log[:30])}, nil)
+			out, _, err := r.Response(nil, frame, &Context{Key: key, Version: 2})
+			if err != nil {
+				t.Fatal(err)
+			}
+			var field []byte
+			if key == fastcodec.Fetch {
+				field = fieldsOf(t, out, 2)[0]
+			} else {
+				var resp sharefetch.Response
+				if err := resp.Parse(out[bodyOf(t, out, key, 2, true):], 2); err != nil {
+					t.Fatal(err)
+				}
+				field = resp.Topics().At(0).Partitions().At(0).Records()
+			}
+			got, it := "", records.Batches(field)
+			for it.Next() && it.Batch().CheckCRC() == nil {
+				got += fmt.Sprintf("%d:%d ", it.Batch().BaseOffset(), it.Batch().Count())
+			}
+			if got != want || it.Remaining() > 0 {
+				t.Errorf("%v, %s: got %s and %d bytes, want %s", key, kinds, got, it.Remaining(), want)
+			}
+		}
+	}
+}
+
+func TestOldFetchKeepsOnlyOffsetAndSizeOfALoneCutMessage(t *testing.T) {
+	r := compiled(t, ofOrders(mark), false)
+	for magic := range int8(3) {
+		message := batchOf(t, magic, records.Gzip, false)
+		for version := range int16(4) {
+			for size := range len(message) {
+				want := message[:min(size, 12)]
+				if version > 2 {
+					want = nil
+				}
+				frame := withRecords(t, fastcodec.Fetch, version, [][]byte{message[:size], join(message, message[:size])}, nil)
+				once := fetchWithin(t, r, version, 1<<20, frame)
+				if got := fieldsOf(t, once, version); !bytes.Equal(got[0], want) || !bytes.Equal(got[1], batchOf(t, magic, records.Gzip, true)) {
+					t.Fatalf("magic %d, v%d, %d bytes: got %x, want %x and an edited message", magic, version, size, got, want)
+				}
+				if got := fieldsOf(t, fetchWithin(t, r, version, 1<<20, once), version); !bytes.Equal(got[0], want) {
+					t.Fatalf("magic %d, v%d, %d bytes, edited twice: got %x, want %x", magic, version, size, got[0], want)
+				}
+			}
+		}
+	}
+}
