@@ -1,7 +1,6 @@
 package all_test
 
 import (
-	"fmt"
 	"reflect"
 	"strings"
 	"testing"
@@ -30,73 +29,10 @@ func eachFull(t *testing.T, each func(m *conform.Message, c *conform.Codec)) {
 // value that the struct has.
 func TestAccessors(t *testing.T) {
 	eachFull(t, func(m *conform.Message, c *conform.Codec) {
-		if err := accessors(c.View, c.Data); err != nil {
+		if err := conform.Accessors(c.View, c.Data); err != nil {
 			t.Errorf("%v: %v", m, err)
 		}
 	})
-}
-
-// accessors compares each accessor of a view with the field of the same name in data, the struct to
-// which the view was copied. It reads lists with At and with All.
-func accessors(view, data any) error {
-	v, d := reflect.ValueOf(view), reflect.ValueOf(data)
-	if d.Kind() == reflect.Pointer {
-		d = d.Elem()
-	}
-	for i := range d.NumField() {
-		f := d.Type().Field(i)
-		if !f.IsExported() || f.Name == "UnknownTags" {
-			continue
-		}
-		got, want := v.MethodByName(f.Name).Call(nil)[0], d.Field(i)
-		if want.Kind() == reflect.Slice && want.IsNil() && !strings.Contains(f.Tag.Get("kafka"), " null") {
-			if f.Name == "Topic" {
-				continue // the view has the name of the topic that the partition stands in
-			}
-			want = reflect.MakeSlice(want.Type(), 0, 0) // nil is empty
-		}
-		if err := sameValue(got, want); err != nil {
-			return fmt.Errorf("%s: %w", f.Name, err)
-		}
-	}
-	return nil
-}
-
-func sameValue(got, want reflect.Value) error {
-	list := got.MethodByName("At")
-	switch {
-	case !list.IsValid() && want.Kind() == reflect.Pointer:
-		if null := got.MethodByName("IsNull").Call(nil)[0].Bool(); null != want.IsNil() {
-			return fmt.Errorf("IsNull is %v", null)
-		} else if !null {
-			return accessors(got.Interface(), want.Interface())
-		}
-		return nil
-	case !list.IsValid() && want.Kind() == reflect.Struct && got.Type() != want.Type():
-		return accessors(got.Interface(), want.Interface())
-	case !list.IsValid():
-		if !reflect.DeepEqual(got.Interface(), want.Interface()) {
-			return fmt.Errorf("%v, not %v", got, want)
-		}
-		return nil
-	}
-	n, null := int(got.MethodByName("Len").Call(nil)[0].Int()), got.MethodByName("IsNull").Call(nil)[0].Bool()
-	if n != want.Len() || null != want.IsNil() {
-		return fmt.Errorf("%d elements, null %v: not %d, %v", n, null, want.Len(), want.IsNil())
-	}
-	i := 0
-	for e := range got.MethodByName("All").Call(nil)[0].Seq() {
-		for _, e := range []reflect.Value{e, list.Call([]reflect.Value{reflect.ValueOf(i)})[0]} {
-			if err := sameValue(e, want.Index(i)); err != nil {
-				return fmt.Errorf("%d: %w", i, err)
-			}
-		}
-		i++
-	}
-	if i != n {
-		return fmt.Errorf("All has %d elements of %d", i, n)
-	}
-	return nil
 }
 
 // TestFlatLoops: a loop over Partitions visits what nested loops visit, in their order,

@@ -44,11 +44,13 @@ func (m *Message) Checker() *Checker {
 
 // Check reads body with all readers, writes it again, and returns an error if any two results
 // differ. These have to agree:
-//   - whether the body is accepted; if not, the error of the view and of package layout
+//   - whether the body is accepted; if not, the reason, the path, the offset and the numbers of the error
 //   - the values of all fields, defaults for those that the version lacks, and the offset after
 //     the last field
 //   - the bytes that the struct and package layout write, which are those of the body unless the
 //     naive reader found an Oddity
+//
+// The view's values are those that CopyTo reads. [Accessors] checks the rest.
 func (c *Checker) Check(body []byte) (v Verdict, err error) {
 	defer func() {
 		if p := recover(); p != nil {
@@ -62,7 +64,7 @@ func (c *Checker) Check(body []byte) (v Verdict, err error) {
 		return v, fmt.Errorf("%v: verdicts differ: view %v, layout %v, naive %v\nbody %x", c.Message, viewErr, layoutErr, naiveErr, body)
 	}
 	if naiveErr != nil {
-		return c.refused(viewErr, layoutErr, body)
+		return c.refused(viewErr, layoutErr, naiveErr.(*Refusal), body)
 	}
 	v = Verdict{Accepted: true, End: end, Odd: odd, Value: value}
 	if layoutEnd != end || !bytes.Equal(c.View.Trailing(), body[end:]) || c.View.Version() != c.Version || !bytes.Equal(c.View.Body(), body) {
@@ -89,8 +91,8 @@ var sentinels = []error{
 // Sentinels returns all errors with which a body can be refused.
 func Sentinels() []error { return slices.Clone(sentinels) }
 
-// refused checks that the view and package layout refuse body with the same, valid error.
-func (c *Checker) refused(viewErr, layoutErr error, body []byte) (v Verdict, err error) {
+// refused checks that all readers refuse body with the same, valid error.
+func (c *Checker) refused(viewErr, layoutErr error, naive *Refusal, body []byte) (v Verdict, err error) {
 	var a, b *fastcodec.Error
 	if !errors.As(viewErr, &a) || !errors.As(layoutErr, &b) {
 		return v, fmt.Errorf("%v: view %T, layout %T\nbody %x", c.Message, viewErr, layoutErr, body)
@@ -101,6 +103,9 @@ func (c *Checker) refused(viewErr, layoutErr error, body []byte) (v Verdict, err
 	if !slices.Contains(sentinels, a.Err) || a.Offset < 0 || a.Offset > len(body) || a.Message != c.Schema.Name || a.Version != c.Version || a.Path.Len() == 0 ||
 		a.Remaining < 0 || a.Remaining > int64(len(body)-a.Offset) {
 		return v, fmt.Errorf("%v: error %#v\nbody %x", c.Message, a, body)
+	}
+	if !naive.matches(a) {
+		return v, fmt.Errorf("%v: reasons differ: view %q (%d with %d bytes left), naive %q\nbody %x", c.Message, a, a.Refused, a.Remaining, naive, body)
 	}
 	return Verdict{Err: a}, nil
 }
@@ -242,10 +247,21 @@ func (c *Checker) again(body []byte, end int, odd Oddity) string {
 	// AppendTo has a faster path for a dst with enough capacity.
 	spare := slices.Grow(c.written[:0], len(fields)+1024)
 	for _, dst := range [][]byte{spare, spare[:0:len(fields)], nil} {
+		soil(dst[:min(cap(dst), len(fields))])
 		if c.written, err = c.Data.AppendTo(dst, c.Version); err != nil || !bytes.Equal(c.written, fields) {
 			return fmt.Sprintf("the struct writes %x, %v\ncanonical %x", c.written, err, c.canonical)
 		}
 	}
 	c.written = spare
 	return ""
+}
+
+// soil overwrites b, so that a writer which skips a byte can't find the right one there.
+func soil(b []byte) {
+	if len(b) > 0 {
+		b[0] = 0xa5
+	}
+	for n := 1; n < len(b); n *= 2 {
+		copy(b[n:], b[:n])
+	}
 }

@@ -11,5 +11,6 @@
 //     naive reader is [Struct.Read]: it follows the protocol field by field, in the most
 //     obvious way, and shares no code with the others.
 //  3. Random inputs. A [Mutator] damages valid messages, and [Fuzz] gives as many of them to
-//     the Checker as wanted.
+//     the Checker as wanted. [Exercise] makes bodies from the schema, and also checks the
+//     accessors, reuse, and the writers at other versions.
 package conform

@@ -2,7 +2,10 @@ package conform
 
 import (
 	"encoding/binary"
-	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/kafkawire/kafkawire/fastcodec"
 )
 
 // Value is the value of a field, a struct or a message.
@@ -52,18 +55,48 @@ func (o Oddity) Names() (names []string) {
 	return names
 }
 
-// ErrRefused is the only error of the naive reader.
-var ErrRefused = errors.New("refused")
+// Refusal is the error of the naive reader. Its fields are like those of fastcodec.Error.
+type Refusal struct {
+	Err                error
+	Path               []fastcodec.PathStep
+	Offset             int
+	Refused, Remaining int64
+	// Earlier is another right reason, or nil: an array before Offset has more elements than the
+	// rest of the body can hold. A reader may notice that at the count, or inside the array.
+	Earlier *Refusal
+}
+
+// matches reports whether err has the reason e, or an earlier one.
+func (e *Refusal) matches(err *fastcodec.Error) bool {
+	if e == nil {
+		return false
+	}
+	var path fastcodec.Path
+	for _, step := range slices.Backward(e.Path) {
+		path.Prepend(step.Name, int(step.Index))
+	}
+	same := err.Err == e.Err && err.Path == path && err.Offset == e.Offset && err.Refused == e.Refused && err.Remaining == e.Remaining
+	return same || e.Earlier.matches(err)
+}
+
+func (e *Refusal) Error() string {
+	return fmt.Sprintf("%v: %v: %d with %d bytes left (offset %d)", e.Path, e.Err, e.Refused, e.Remaining, e.Offset)
+}
+
+// tagSection is the name of a tagged field section in a path.
+const tagSection = "tagged_fields"
 
 // Read reads a message. end is the offset after its last field; trailing bytes are legal.
+// The error is a *Refusal.
 func (s *Struct) Read(body []byte) (v Value, end int, odd Oddity, err error) {
-	r := &reader{b: body}
+	r := &reader{b: body, path: make([]fastcodec.PathStep, 0, 8)}
 	defer func() {
 		if p := recover(); p != nil {
-			if p != any(ErrRefused) {
+			refusal, ok := p.(*Refusal)
+			if !ok {
 				panic(p)
 			}
-			err = ErrRefused
+			err = refusal
 		}
 	}()
 	v = r.structure(s)
@@ -71,35 +104,65 @@ func (s *Struct) Read(body []byte) (v Value, end int, odd Oddity, err error) {
 }
 
 type reader struct {
-	b   []byte
-	at  int
-	odd Oddity
+	b     []byte
+	at    int
+	start int // of the field, length or count that is being read
+	path  []fastcodec.PathStep
+	odd   Oddity
+	early *Refusal // the last count that the body can't hold
 }
 
-func (r *reader) refuseIf(bad bool) {
+// refuseIf ends the read if bad is set. refused is the size, length or count at fault.
+func (r *reader) refuseIf(bad bool, err error, refused int64) {
 	if bad {
-		panic(ErrRefused)
+		panic(r.refusal(err, refused))
 	}
 }
+
+func (r *reader) refusal(err error, refused int64) *Refusal {
+	return &Refusal{err, slices.Clone(r.path), r.start, refused, int64(r.left()), r.early}
+}
+
+// refuseAtIf is like refuseIf for a fault at an earlier offset.
+func (r *reader) refuseAtIf(bad bool, err error, refused int64, offset int) {
+	if bad {
+		r.start, r.at = offset, offset
+		r.refuseIf(true, err, refused)
+	}
+}
+
+func (r *reader) enter(name string) {
+	r.path = append(r.path, fastcodec.PathStep{Name: name, Index: -1})
+}
+
+func (r *reader) leave() { r.path = r.path[:len(r.path)-1] }
 
 func (r *reader) left() int { return len(r.b) - r.at }
 
 // take returns the next n bytes.
-func (r *reader) take(n int) []byte {
-	r.refuseIf(n > r.left())
-	b := r.b[r.at : r.at+n]
-	r.at += n
+func (r *reader) take(n int64) []byte {
+	r.refuseIf(n > int64(r.left()), fastcodec.ErrShort, n)
+	b := r.b[r.at : r.at+int(n)]
+	r.at += int(n)
 	return b
+}
+
+// fixed returns the bytes of a value of fixed size.
+func (r *reader) fixed(size int) []byte {
+	r.start = r.at
+	return r.take(int64(size))
 }
 
 // uvarint reads an unsigned varint of at most 5 bytes. Rule D1: Kafka drops the high bits of a
 // fifth byte above 0f.
-func (r *reader) uvarint() uint64 {
-	var v uint64
+func (r *reader) uvarint() int64 {
+	r.start = r.at
+	var v int64
 	for shift := 0; ; shift += 7 {
+		r.refuseAtIf(r.left() == 0, fastcodec.ErrShort, int64(r.at-r.start+1), r.start)
 		c := r.take(1)[0]
-		r.refuseIf(shift == 28 && c > 0x0f)
-		v |= uint64(c&0x7f) << shift
+		r.refuseAtIf(shift == 28 && c > 0x0f, fastcodec.ErrVarint, 0, r.start)
+		v |= int64(c&0x7f) << shift
 		if c < 0x80 {
 			if c == 0 && shift > 0 {
 				r.odd |= OddVarint
@@ -111,32 +174,33 @@ func (r *reader) uvarint() uint64 {
 
 // length reads a length or count. Any negative one means null. Rule D1: Kafka takes compact
 // ones of 2^31 and more for negative.
-func (r *reader) length(compact, short, nullable bool) (n int, null bool) {
-	var v int64
+func (r *reader) length(compact, short, nullable bool) (n int64, null bool) {
 	switch {
 	case compact:
-		u := r.uvarint()
-		r.refuseIf(u >= 1<<31)
-		v = int64(u) - 1
+		n = r.uvarint() - 1
 	case short:
-		v = int64(int16(binary.BigEndian.Uint16(r.take(2))))
+		n = int64(int16(binary.BigEndian.Uint16(r.fixed(2))))
 	default:
-		v = int64(int32(binary.BigEndian.Uint32(r.take(4))))
+		n = int64(int32(binary.BigEndian.Uint32(r.fixed(4))))
 	}
-	r.refuseIf(v < 0 && !nullable)
-	if v < -1 {
+	r.refuseIf(n < 0 && !nullable, fastcodec.ErrNull, 0)
+	if n < -1 {
 		r.odd |= OddLength
 	}
-	return int(v), v < 0
+	return n, n < 0
 }
 
 func (r *reader) structure(s *Struct) (v Value) {
 	v.Fields = make([]Value, len(s.Fields))
 	for i, f := range s.Fields {
+		r.enter(f.Name)
 		v.Fields[i] = r.field(f, false)
+		r.leave()
 	}
 	if s.Flexible {
+		r.enter(tagSection)
 		r.tags(s, &v)
+		r.leave()
 	}
 	return v
 }
@@ -148,30 +212,66 @@ func (r *reader) tags(s *Struct, v *Value) {
 		v.Known = make([]*Value, len(s.Tags))
 	}
 	count := r.uvarint()
-	r.refuseIf(count > uint64(r.left()))
+	r.refuseIf(2*count > int64(r.left()), fastcodec.ErrCount, count)
 	for ; count > 0; count-- {
+		numberAt := r.at
 		number := uint32(r.uvarint())
 		size := r.uvarint()
-		r.refuseIf(size > uint64(r.left()))
-		data := r.b[r.at : r.at+int(size)]
+		r.refuseIf(size > int64(r.left()), fastcodec.ErrTagSize, size)
+		end := r.at + int(size)
 		f, i := s.tag(number)
 		if n := len(v.Tags); n > 0 && v.Tags[n-1].Number > number {
 			r.odd |= OddOrder
 		}
-		v.Tags = append(v.Tags, Tag{number, data, f != nil})
+		v.Tags = append(v.Tags, Tag{number, r.b[r.at:end], f != nil})
 		if f == nil {
-			r.at += int(size)
+			r.at = end
 			continue
 		}
-		r.refuseIf(v.Known[i] != nil) // rule D3: Kafka uses the last one
-		end := r.at + int(size)
+		r.refuseAtIf(v.Known[i] != nil, fastcodec.ErrTagRepeated, 0, numberAt) // rule D3: Kafka uses the last one
+		r.leave()
+		r.enter(f.Name)
 		known := r.field(f, true)
-		r.refuseIf(r.at != end) // rule D2: Kafka ignores the size
+		r.refuseAtIf(r.at != end, fastcodec.ErrTagSize, 0, end-int(size)) // rule D2: Kafka ignores the size
+		r.leave()
+		r.enter(tagSection)
 		v.Known[i] = &known
 		if f.isDefault(&known) {
 			r.odd |= OddDefault
 		}
 	}
+}
+
+// least returns the minimum size of a field.
+func (f *Field) least() int {
+	switch {
+	case f.CountCompact, f.Struct != nil && f.Nullable && !f.Array:
+		return 1
+	case f.Array:
+		return 4
+	}
+	return f.leastOne()
+}
+
+// leastOne returns the minimum size of a single value, or of an element of an array.
+func (f *Field) leastOne() (n int) {
+	switch {
+	case f.Struct != nil:
+		for _, g := range f.Struct.Fields {
+			n += g.least()
+		}
+		if f.Struct.Flexible {
+			n++
+		}
+		return n
+	case size(f.Type) > 0:
+		return size(f.Type)
+	case f.Compact:
+		return 1
+	case f.Type == "string":
+		return 2
+	}
+	return 4
 }
 
 func (r *reader) field(f *Field, tagged bool) (v Value) {
@@ -180,11 +280,16 @@ func (r *reader) field(f *Field, tagged bool) (v Value) {
 		if null {
 			return Value{Null: true}
 		}
-		r.refuseIf(n > r.left())
-		v.Items = make([]Value, n)
-		for i := range v.Items {
-			v.Items[i] = r.value(f, false)
+		r.refuseIf(n > int64(r.left()), fastcodec.ErrCount, n)
+		if n*int64(f.leastOne()) > int64(r.left()) {
+			r.early = r.refusal(fastcodec.ErrCount, n)
 		}
+		v.Items = make([]Value, 0, min(n, 256)) // a wrong count is often large
+		for i := range int32(n) {
+			r.path[len(r.path)-1].Index = i
+			v.Items = append(v.Items, r.value(f, false))
+		}
+		r.path[len(r.path)-1].Index = -1
 		return v
 	}
 	if f.Type == "struct" && f.Nullable {
@@ -195,7 +300,7 @@ func (r *reader) field(f *Field, tagged bool) (v Value) {
 			}
 			v.Null = u == 0
 		} else {
-			c := int8(r.take(1)[0])
+			c := int8(r.fixed(1)[0])
 			if c != -1 && c != 1 {
 				r.odd |= OddMarker
 			}
@@ -218,12 +323,12 @@ func (r *reader) value(f *Field, nullable bool) (v Value) {
 		if null {
 			return Value{Null: true}
 		}
-		r.refuseIf(f.Type == "string" && n > 32767)
+		r.refuseIf(f.Type == "string" && n > 32767, fastcodec.ErrTooLong, n)
 		v.Bytes = r.take(n) // rule D5: Kafka replaces what isn't UTF-8 in a string
 	case "uuid":
-		v.Bytes = r.take(16)
+		v.Bytes = r.fixed(16)
 	default:
-		b := r.take(size(f.Type))
+		b := r.fixed(size(f.Type))
 		switch f.Type {
 		case "bool":
 			v.Number = int64(b[0])

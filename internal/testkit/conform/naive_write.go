@@ -63,7 +63,7 @@ func (s *Struct) Write(v *Value, edit Edit) []byte {
 
 // Sites is like Write, and also returns the sites in the order of their indexes.
 func (s *Struct) Sites(v *Value, edit Edit) (body []byte, sites []Site) {
-	w := &writer{edit: edit, all: true}
+	w := &writer{edit: edit, all: true, paths: true}
 	w.structure(s, v)
 	return w.b, w.sites
 }
@@ -72,6 +72,7 @@ type writer struct {
 	b     []byte
 	edit  Edit
 	all   bool // collect the sites
+	paths bool // set their Path
 	sites []Site
 	n     int // index of the next site
 	path  []string
@@ -80,12 +81,13 @@ type writer struct {
 
 // site appends b, the encoding of s, or its replacement.
 func (w *writer) site(s Site, b []byte) (drop bool) {
-	if w.all {
-		s.Path, s.InTag = strings.Join(w.path, "."), w.inTag > 0
+	s.InTag = w.inTag > 0
+	if w.paths {
+		s.Path = strings.Join(w.path, ".")
 	}
 	if w.edit != nil {
 		var other []byte
-		if other, drop = w.edit(w.n, &s); other != nil {
+		if other, drop = w.edit(w.n, new(s)); other != nil {
 			b = other
 		}
 	}
@@ -124,8 +126,7 @@ func (w *writer) structure(s *Struct, v *Value) {
 	if !s.Flexible {
 		return
 	}
-	const section = "tagged_fields"
-	w.push(section)
+	w.push(tagSection)
 	w.site(Site{Kind: TagCount, Struct: s, N: len(v.Tags)}, Uvarint(uint64(len(v.Tags))))
 	for _, t := range v.Tags {
 		start, first := len(w.b), len(w.sites)
@@ -134,7 +135,7 @@ func (w *writer) structure(s *Struct, v *Value) {
 		if t.Known {
 			w.path[len(w.path)-1] = f.Name
 			w.field(f, v.Known[i], true)
-			w.path[len(w.path)-1] = section
+			w.path[len(w.path)-1] = tagSection
 		} else {
 			f = nil
 			w.b = append(w.b, t.Data...)
@@ -165,7 +166,7 @@ func (w *writer) field(f *Field, v *Value, tagged bool) {
 		}
 		name := w.path[len(w.path)-1]
 		for i := range v.Items {
-			if w.all {
+			if w.paths {
 				w.path[len(w.path)-1] = fmt.Sprintf("%s[%d]", name, i)
 			}
 			if size(f.Type) > 0 {

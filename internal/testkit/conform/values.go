@@ -11,7 +11,7 @@ import (
 )
 
 // Codec has the view of a message, its struct, and a function that copies the view to the
-// struct. The copy reads every field by its accessor, so comparing the struct checks those.
+// struct. The copy bypasses some accessors, so only [Accessors] checks them all.
 type Codec struct {
 	View fastcodec.Message
 	Data fastcodec.Appender

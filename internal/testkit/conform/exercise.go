@@ -1,0 +1,304 @@
+package conform
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"reflect"
+	"slices"
+
+	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
+)
+
+// Exercise checks bodies that it makes from the schema of one message, and damaged copies of them.
+// versions has all versions of the message. One view and one struct serve for all bodies, also after
+// errors. r decides every choice, so the same seed repeats a failure.
+func Exercise(versions []*Message, r *rand.Rand, bodies int) error {
+	x := &exercise{Checker: versions[0].Checker(), versions: versions, r: r}
+	if err := x.hasDefaults(); err != nil {
+		return fmt.Errorf("%v: a new struct: %w", x.Message, err)
+	}
+	for range bodies {
+		x.Message = x.version()
+		if err := x.round(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+type exercise struct {
+	*Checker
+	versions []*Message
+	r        *rand.Rand
+	dst      []byte
+}
+
+// version returns a version of the message. Fast paths are for the latest ones.
+func (x *exercise) version() *Message {
+	if x.r.IntN(4) == 0 {
+		return x.versions[len(x.versions)-1]
+	}
+	return testenv.Pick(x.r, x.versions...)
+}
+
+// round checks a new body and its damaged copies.
+func (x *exercise) round() error {
+	u, v := NewMutator(x.Message, x.r), x.Naive.Edge(x.r)
+	if x.r.IntN(8) == 0 {
+		u.disorder(&v)
+	}
+	w := writer{all: true}
+	w.structure(x.Naive, &v)
+	body, sites := w.b, w.sites
+	if err := x.check(body, true); err != nil {
+		return err
+	}
+	work := 1 + len(sites) + len(body)/100
+	for range min(2*work, 16, 400/work+x.r.IntN(2)) {
+		if err := x.check(u.damaged(&v, body, sites), x.r.IntN(32) == 0); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// check is Check, with further checks of an accepted body if thorough is set.
+func (x *exercise) check(body []byte, thorough bool) error {
+	if x.r.IntN(2) == 0 { // a read beyond the end panics, instead of finding other bytes
+		body = slices.Clip(body)
+	}
+	v, err := x.Check(body)
+	switch {
+	case err != nil:
+		return err
+	case !v.Accepted && x.View.Body() != nil:
+		err = errors.New("the view keeps a refused body")
+	case v.Accepted && thorough:
+		err = x.accepted(body, &v)
+	}
+	if err != nil {
+		return fmt.Errorf("%v: %w\nbody %x", x.Message, err, body)
+	}
+	return nil
+}
+
+// accepted runs the checks that Check leaves out.
+func (x *exercise) accepted(body []byte, v *Verdict) error {
+	if err := Accessors(x.View, x.Data); err != nil {
+		return err
+	}
+	if len(body) > 1000 && x.r.IntN(8) > 0 { // Check has written it, and the rest takes long
+		return nil
+	}
+	if err := x.writes(x.Data, x.Message); err != nil {
+		return err
+	}
+	if err := x.writesEdited(); err != nil {
+		return err
+	}
+	return testenv.Pick(x.r, x.copies, x.borrows, x.borrows, x.strict, x.limited, x.resets)(body, v)
+}
+
+// writes compares AppendTo at the version of m with the naive writer.
+func (x *exercise) writes(data fastcodec.Appender, m *Message) error {
+	c := converter{m: m}
+	v := c.structure(m.Naive, m.plan, m.structs, reflect.ValueOf(data).Elem())
+	prefix := noise()[:testenv.Pick(x.r, 0, 1, x.r.IntN(300))]
+	want := prefix
+	if len(c.faults) == 0 {
+		want = slices.Concat(prefix, m.Naive.Write(&v, nil))
+	}
+	// Each fast path needs its own amount of room.
+	for _, room := range []int{len(want) + 1024, len(want) + x.r.IntN(140), x.r.IntN(len(want) + 1)} {
+		room = max(room, len(prefix))
+		x.dst = slices.Grow(x.dst[:0], room)[:room]
+		soil(x.dst)
+		got, err := data.AppendTo(append(x.dst[:0:room], prefix...), m.Version)
+		expected := slices.ContainsFunc(c.faults, func(reason error) bool { return errors.Is(err, reason) })
+		if !expected && (err != nil || len(c.faults) > 0) || !bytes.Equal(got, want) {
+			return fmt.Errorf("AppendTo at v%d with a capacity of %d: error %v, want one of %v\ngot  %.1000x\nwant %.1000x",
+				m.Version, room, err, c.faults[:min(len(c.faults), 8)], got, want)
+		}
+	}
+	return nil
+}
+
+// writesEdited writes the struct's values at any version, after a change that may be invalid.
+func (x *exercise) writesEdited() error {
+	// Only a parsed struct insists on keeping its topics.
+	data := x.New().Data
+	to, from := reflect.ValueOf(data).Elem(), reflect.ValueOf(x.Data).Elem()
+	for i := range to.NumField() {
+		if to.Field(i).CanSet() {
+			to.Field(i).Set(from.Field(i))
+		}
+	}
+	if x.r.IntN(2) == 0 {
+		return x.writes(data, x.version())
+	}
+	fields := settable(nil, to)
+	if len(fields) == 0 {
+		return nil
+	}
+	field := testenv.Pick(x.r, fields...)
+	old := reflect.ValueOf(field.Interface())
+	defer field.Set(old) // the struct shares its arrays with x.Data
+	switch field.Interface().(type) {
+	case []byte:
+		field.SetBytes(testenv.Pick(x.r, nil, []byte{}, noise()[:1], noise()[:32767], noise()[:32768]))
+	case []fastcodec.Tag:
+		field.Set(reflect.ValueOf([]fastcodec.Tag{{Number: x.r.Uint32N(40)}, {Number: x.r.Uint32N(4), Data: noise()[:2]}}))
+	default:
+		x.setOther(field)
+	}
+	return x.writes(data, x.Message)
+}
+
+// setOther sets a field to zero or 1, or to one element. The version may lack the field.
+func (x *exercise) setOther(field reflect.Value) {
+	switch {
+	case !field.IsZero() && x.r.IntN(2) == 0:
+		field.SetZero()
+	case field.Kind() == reflect.Slice:
+		field.Set(reflect.MakeSlice(field.Type(), x.r.IntN(2), 1))
+	case field.Kind() == reflect.Pointer:
+		field.Set(reflect.New(field.Type().Elem()))
+	case field.Kind() == reflect.Bool:
+		field.SetBool(!field.Bool())
+	case field.CanInt(), field.CanUint(), field.CanFloat():
+		field.Set(reflect.ValueOf(1).Convert(field.Type()))
+	}
+}
+
+// settable appends the exported fields of a struct, and those in the first and last elements of its arrays.
+func settable(all []reflect.Value, v reflect.Value) []reflect.Value {
+	switch {
+	case v.Kind() == reflect.Pointer:
+		return settable(all, v.Elem())
+	case v.Kind() == reflect.Struct:
+		for i := range v.NumField() {
+			if field := v.Field(i); field.CanSet() {
+				all = settable(append(all, field), field)
+			}
+		}
+	case v.Kind() == reflect.Slice && v.Len() > 0 && v.Type() == reflect.TypeFor[[][]byte]():
+		return append(all, v.Index(v.Len()-1))
+	case v.Kind() == reflect.Slice && v.Len() > 0:
+		return settable(settable(all, v.Index(0)), v.Index(v.Len()-1))
+	}
+	return all
+}
+
+// has compares the struct with the values that dump adds.
+func (x *exercise) has(dump func(*Dump)) error {
+	data := func(d *Dump) { x.data(d, x.structs, reflect.ValueOf(x.Data).Elem()) }
+	x.want.Reset()
+	x.got.Reset()
+	dump(&x.want)
+	data(&x.got)
+	if d := x.differ(dump, data); d != "" {
+		return errors.New(d)
+	}
+	return nil
+}
+
+func (x *exercise) hasDefaults() error {
+	return x.has(func(d *Dump) {
+		for _, f := range x.Schema.Root.Fields {
+			x.absent(d, f)
+		}
+		if x.plan.tags {
+			d.UnknownTags(0)
+		}
+	})
+}
+
+// copies checks that CopyTo leaves no reference to the body.
+func (x *exercise) copies(body []byte, v *Verdict) error {
+	body = bytes.Clone(body)
+	if err := x.View.Parse(body, x.Version); err != nil {
+		return err
+	}
+	x.Copy()
+	soil(body)
+	if err := x.has(func(d *Dump) { x.dump(d, &v.Value) }); err != nil {
+		return fmt.Errorf("CopyTo, after the body has changed: %w", err)
+	}
+	return nil
+}
+
+// borrows checks BorrowTo, and that writing over the borrowed body fails or gives the right bytes.
+func (x *exercise) borrows(body []byte, v *Verdict) error {
+	want, err := x.Data.AppendTo(nil, x.Version)
+	body = bytes.Clone(body)
+	if err = errors.Join(err, x.View.Parse(body, x.Version)); err != nil {
+		return err
+	}
+	call(reflect.ValueOf(x.View), "BorrowTo", reflect.ValueOf(x.Data))
+	if err := errors.Join(x.has(func(d *Dump) { x.dump(d, &v.Value) }), x.writes(x.Data, x.Message)); err != nil {
+		return fmt.Errorf("BorrowTo: %w", err)
+	}
+	at := x.r.IntN(len(body) + 1)
+	if got, err := x.Data.AppendTo(body[:at], x.Version); err == nil && !bytes.Equal(got[at:], want) {
+		return fmt.Errorf("AppendTo at byte %d of the borrowed body: %.1000x", at, got[at:])
+	}
+	return nil
+}
+
+// strict checks that a strict view refuses trailing bytes, and nothing else.
+func (x *exercise) strict(body []byte, v *Verdict) error {
+	x.View.SetStrict(true)
+	defer x.View.SetStrict(false)
+	for _, body := range [][]byte{body, append(slices.Clip(body), 0)} {
+		err := x.View.Parse(body, x.Version)
+		e, _ := errors.AsType[*fastcodec.Error](err)
+		if len(body) == v.End && err != nil || len(body) > v.End && (e == nil || e.Err != fastcodec.ErrTrailing || e.Offset != v.End) {
+			return fmt.Errorf("strict, with %d trailing bytes: error %v", len(body)-v.End, err)
+		}
+	}
+	return nil
+}
+
+// limited checks that a small index changes no value, and causes no error but its own.
+func (x *exercise) limited(body []byte, _ *Verdict) error {
+	defer x.View.SetIndexLimit(0)
+	for limit := 1; ; limit += 1 + x.r.IntN(1+limit/2) {
+		x.View.SetIndexLimit(limit)
+		err := x.View.Parse(body, x.Version)
+		if err == nil {
+			return Accessors(x.View, x.Data)
+		}
+		if !errors.Is(err, fastcodec.ErrIndexLimit) || limit > 64+16*len(body) {
+			return fmt.Errorf("with an index of %d words: %w", limit, err)
+		}
+	}
+}
+
+// resets checks Reset, and the versions next to the valid ones.
+func (x *exercise) resets(body []byte, _ *Verdict) error {
+	call(reflect.ValueOf(x.View), "Reset")
+	if x.View.Body() != nil {
+		return errors.New("the view keeps its body after Reset")
+	}
+	version := testenv.Pick(x.r, x.Schema.Valid.Min-1, x.Schema.Valid.Max+1)
+	written, err := x.Data.AppendTo(nil, version)
+	if parseErr := x.View.Parse(body, version); len(written) > 0 || !errors.Is(err, fastcodec.ErrVersion) || !errors.Is(parseErr, fastcodec.ErrVersion) {
+		return fmt.Errorf("at v%d: AppendTo: %v; Parse: %v", version, err, parseErr)
+	}
+	for _, v := range []reflect.Value{reflect.ValueOf(x.View), reflect.ValueOf(x.Data)} {
+		if name := call(v, "MessageName").String(); name != x.Schema.Name {
+			return fmt.Errorf("MessageName is %s", name)
+		}
+	}
+	if key := x.Schema.API.Key; key >= 0 && x.Data.APIKey() != fastcodec.APIKey(key) {
+		return fmt.Errorf("APIKey is %d", x.Data.APIKey())
+	}
+	call(reflect.ValueOf(x.Data), "Reset")
+	if err := x.hasDefaults(); err != nil {
+		return fmt.Errorf("after Reset: %w", err)
+	}
+	return nil
+}
