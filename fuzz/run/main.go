@@ -25,7 +25,7 @@ import (
 )
 
 var (
-	count   = flag.Int("count", 300_000, "number of executions per target; ten times as many in fuzz/wire and fuzz/records")
+	count   = flag.Int("count", 300_000, "number of executions per target; ten times as many for the small ones in fuzz/wire and fuzz/records")
 	out     = flag.String("out", "", "also write the results to this `FILE`")
 	only    = flag.String("only", "", "run only the targets that match this `PATTERN`")
 	blind   = flag.Bool("blind", false, "run without coverage, which is many times as fast; starts from the inputs that earlier runs with coverage have found")
@@ -81,18 +81,18 @@ func targets(only *regexp.Regexp) ([]target, error) {
 }
 
 func run() error {
-	work, err := os.MkdirTemp("", "kafkawire-fuzz-")
-	if err != nil {
-		return err
-	}
-	defer os.RemoveAll(work)
 	pattern, err := regexp.Compile(*only)
 	if err != nil {
 		return err
 	}
 	if *planted {
-		return findPlanted(work, pattern)
+		return findPlanted(pattern)
 	}
+	work, err := os.MkdirTemp("", "kafkawire-fuzz-")
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(work)
 	cache := work
 	if !*fresh {
 		if cache, err = goFuzzCache(); err != nil {

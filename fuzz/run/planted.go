@@ -18,18 +18,34 @@ type bug struct {
 	target                   target
 }
 
+var (
+	encoders = target{"./fuzz/wire", "FuzzRandomEncoders"}
+	bodies   = target{"./fastcodec/api/all", "FuzzRandomBodies"}
+)
+
 var bugs = []bug{
 	{"a uvarint whose fifth byte is 16 is accepted", "fastcodec/varint.go",
 		"b[4] < 0x10", "b[4] <= 0x10", target{"./fuzz/wire", "FuzzUvarint"}},
-	{"the second of four bytes of a uvarint is shifted too far", "fastcodec/varint.go",
-		"byte(v>>7)|0x80, byte(v>>14)|0x80, byte(v>>21))", "byte(v>>8)|0x80, byte(v>>14)|0x80, byte(v>>21))",
-		target{"./fuzz/wire", "FuzzAppend"}},
+	{"the uvarint 2^28 is written in four bytes", "fastcodec/varint.go",
+		"case v < 1<<28:", "case v <= 1<<28:", target{"./fuzz/wire", "FuzzRandomLengths"}},
 	{"a compact length of four bytes is one too large", "fastcodec/wire.go",
 		"v - 0x204081", "v - 0x204080", target{"./fuzz/wire", "FuzzConsume"}},
 	{"a tagged field may end after its section", "fastcodec/tags.go",
 		"len(b)-at-n-m", "len(b)-at-n", target{"./fuzz/wire", "FuzzTagsAgainstModel"}},
-	{"a client id of 17 bytes loses its middle byte", "fastcodec/frame.go",
-		"case n > 16:", "case n > 17:", target{"./fuzz/wire", "FuzzEncoder"}},
+	{"a flexible header with a client id of 114 bytes overruns its room", "fastcodec/frame.go",
+		"n >= room-idAt", "n > room-idAt", encoders},
+	{"the Encoder copies the gap of a borrowed block with the frame", "fastcodec/encoder.go",
+		"b.B[start:]...", "b.B...", encoders},
+	{"a block above 4 MiB returns to its pool with its bytes", "fastcodec/internal/pool/pool.go",
+		"b.Reset()\n\t\thuge[c].Put(b)", "huge[c].Put(b)", target{"./fastcodec/internal/pool", "FuzzRandomBuffers"}},
+	{"Parse accepts a Metadata partition that ends inside its leader epoch", "fastcodec/api/metadata/response_gen.go",
+		"if off > len(b)-14 {", "if off > len(b)-12 {", bodies},
+	{"AppendTo writes the count of 127 Produce topics as one byte", "fastcodec/api/produce/requestdata_gen.go",
+		"e.Version >= 9 && len(f0) <= 64 && len(x.Topics) < 127", "e.Version >= 9 && len(f0) <= 64 && len(x.Topics) < 128", bodies},
+	{"a view refuses the longest string", "fastcodec/internal/view/parse.go",
+		"n > fastcodec.MaxString", "n >= fastcodec.MaxString", bodies},
+	{"the size of a known tagged field of 128 bytes is written as one byte", "fastcodec/internal/encode/encode.go",
+		"if size < 0x80 {", "if size <= 0x80 {", bodies},
 	{"a record varint of three bytes loses a bit", "fastcodec/records/next.go",
 		"uint64(b[i])<<14", "uint64(b[i]&0x3f)<<14", target{"./fuzz/records", "FuzzRecordVarints"}},
 	{"assembly writes the length 64 as 0", "internal/unsafeio/vector/record_amd64.s",
@@ -37,7 +53,17 @@ var bugs = []bug{
 }
 
 // findPlanted fails unless fuzzing, and only fuzzing, finds each bug whose target matches.
-func findPlanted(work string, only *regexp.Regexp) error {
+func findPlanted(only *regexp.Regexp) error {
+	// The targets look for the reference data in and above their working directory.
+	root, err := os.Getwd()
+	if err != nil {
+		return err
+	}
+	work, err := os.MkdirTemp(root, ".planted-")
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(work)
 	var failures []error
 	for i, b := range bugs {
 		if !only.MatchString(b.target.name) {

@@ -1,5 +1,5 @@
 // Package wire has fuzz targets for numbers, lengths, tagged fields, headers and frames. It
-// imports no messages, because every execution of a fuzz target costs time for all code in the
+// imports few messages, because every execution of a fuzz target costs time for all code in the
 // binary.
 package wire
 
@@ -7,7 +7,6 @@ import (
 	"bytes"
 	"encoding/binary"
 	"encoding/hex"
-	"errors"
 	"testing"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
@@ -54,63 +53,6 @@ func FuzzUvarint(f *testing.F) {
 	})
 }
 
-// FuzzCompactLengths checks that compact bytes are written as they were read, except for an
-// overlong length.
-func FuzzCompactLengths(f *testing.F) {
-	for _, seed := range []string{"00", "8000", "01", "8100", "0261", "820061", "ffffffff0f", "8080808008"} {
-		f.Add(unhex(seed))
-	}
-	f.Fuzz(func(t *testing.T, b []byte) {
-		s, n := fastcodec.ConsumeNullableCompactBytes(b)
-		if n < 0 {
-			return
-		}
-		if n > len(b) || len(s) > 0 && !bytes.Equal(s, b[n-len(s):n]) {
-			t.Fatalf("%x: %x in %d bytes", b, s, n)
-		}
-		out := fastcodec.AppendNullableCompactBytes(nil, s)
-		again, m := fastcodec.ConsumeNullableCompactBytes(out)
-		if m != len(out) || m > n || !bytes.Equal(again, s) || (again == nil) != (s == nil) {
-			t.Fatalf("%x: %x written as %x reads as %x", b, s, out, again)
-		}
-	})
-}
-
-// FuzzHeaders checks that header and body are the whole payload, and that PeekRequest agrees
-// with ParseRequest.
-func FuzzHeaders(f *testing.F) {
-	for _, seed := range []string{"0003000c00000001000161" + "00", "0012000300000007ffff00", "000700000000000100000001", "7fff00010000000100", "000300"} {
-		f.Add(unhex(seed), int16(3), int16(12))
-	}
-	f.Fuzz(func(t *testing.T, b []byte, key, version int16) {
-		if h, body, err := fastcodec.ParseRequest(b); err == nil {
-			k, v, id, _, ok := fastcodec.PeekRequest(b)
-			// PeekRequest also reads the client id, which a header of version 0 lacks.
-			if !ok && h.HeaderVersion() > 0 || ok && (k != h.Key() || v != h.Version() || id != h.CorrelationID()) {
-				t.Fatalf("%x: peeked %d %d %d", b, k, v, id)
-			}
-			if !bytes.Equal(append(bytes.Clone(h.Bytes()), body...), b) {
-				t.Fatalf("%x: header and body are not the whole", b)
-			}
-		} else if !isTyped(err) {
-			t.Fatalf("%x: %v", b, err)
-		}
-		h, body, err := fastcodec.ParseResponse(b, fastcodec.APIKey(key), version)
-		switch {
-		case err == nil && !bytes.Equal(append(bytes.Clone(h.Bytes()), body...), b):
-			t.Fatalf("%x: header and body are not the whole", b)
-		case err != nil && !isTyped(err):
-			t.Fatalf("%x: %v", b, err)
-		}
-	})
-}
-
-// isTyped reports whether an error is of the module's own type.
-func isTyped(err error) bool {
-	var e *fastcodec.Error
-	return errors.As(err, &e)
-}
-
 // FuzzFrames checks that Split returns the complete frames of a buffer, wherever the buffer is
 // cut. It cuts each frame on its own, since Split reads only the first.
 func FuzzFrames(f *testing.F) {
@@ -120,6 +62,9 @@ func FuzzFrames(f *testing.F) {
 	f.Fuzz(func(t *testing.T, b []byte) {
 		for rest := b; ; {
 			payload, after, need, err := fastcodec.Split(rest)
+			if refused := len(rest) >= 4 && binary.BigEndian.Uint32(rest) > 100<<20; refused != (err != nil) {
+				t.Fatalf("%x: error %v", rest, err)
+			}
 			if err != nil || need > 0 {
 				break
 			}
