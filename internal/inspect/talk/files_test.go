@@ -224,6 +224,7 @@ func FuzzPackets(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, file []byte) {
 		readAny(file)
+		talk.ReadOutline(bufio.NewReader(bytes.NewReader(file)), true)
 		x := talk.Talk{Message: func(m *tap.Message) {
 			if missing := m.Size - 4 - len(m.Payload); missing < 0 || missing > 0 && m.Err == nil {
 				t.Fatalf("frame of size %d with a payload of %d bytes, error %v", m.Size, len(m.Payload), m.Err)
