@@ -52,8 +52,8 @@ type Cluster struct {
 	probeID   string                         // begins the client id of this Server's probes
 	guests    sync.Map                       // the nodeListener that each *Client means and isn't connected to
 	clients   clients                        // the other clients of nodes
-	arrivals  atomic.Int64                   // counts how often a node got an address
-	reviewed  atomic.Int64                   // arrivals at the last review of a list of all brokers
+	arrivals  atomic.Int64                   // counts how often a node got an address, or a client an outdated one
+	reviewed  atomic.Int64                   // arrivals when a list of all brokers last confirmed all clients
 }
 
 // New checks the options and returns a Cluster that ends with ctx. Nothing is opened yet.
