@@ -1,5 +1,8 @@
-// Command relay is a proxy with its own listeners and dialing, for brokers without TLS or a login.
+// Command relay is a proxy that passes single connections to ServeConn, for brokers without TLS or a login.
 // It gives names the prefix "shop.", denies the topic "ledger", and checks no other rights.
+//
+// Most programs are shorter and safer with a proxy.Server, which also takes their own listeners
+// and dialing. The file docs/embedding.md compares the two.
 package main
 
 import (
@@ -10,6 +13,7 @@ import (
 	"net"
 	"os/signal"
 	"strconv"
+	"strings"
 	"sync"
 	"syscall"
 	"time"
@@ -25,7 +29,7 @@ const host = "127.0.0.1" // to listen at, and for clients to connect to
 
 func main() {
 	port := flag.Int("port", 19092, "`PORT` that clients connect to first; broker n gets PORT+1+n")
-	bootstrap := flag.String("bootstrap", "127.0.0.1:9092", "`ADDRESS` of a broker")
+	bootstrap := flag.String("bootstrap", "127.0.0.1:9092", "`ADDRESSES` of brokers, separated by commas")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM)
 	defer stop()
@@ -51,14 +55,27 @@ func policy(prefix, denied string) rewrite.Edits {
 	return edits
 }
 
+// dialAny returns a function that tries addresses in order. Together they get 10 s, as some clients wait no longer.
+func dialAny(addresses []string) proxy.Dial {
+	dialer := net.Dialer{Timeout: 10 * time.Second / time.Duration(len(addresses))}
+	return func(ctx context.Context) (net.Conn, error) {
+		var failed error
+		for _, address := range addresses {
+			conn, err := dialer.DialContext(ctx, "tcp", strings.TrimSpace(address))
+			if err == nil {
+				return conn, nil
+			}
+			failed = errors.Join(failed, err)
+		}
+		return nil, failed
+	}
+}
+
 // serve relays the clients of l to a broker. When l is closed or ctx ends, their connections end.
-func serve(ctx context.Context, p *proxy.Proxy, l net.Listener, broker string) {
+func serve(ctx context.Context, p *proxy.Proxy, l net.Listener, dial proxy.Dial) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	context.AfterFunc(ctx, func() { l.Close() })
-	dial := func(ctx context.Context) (net.Conn, error) {
-		return (&net.Dialer{Timeout: 10 * time.Second}).DialContext(ctx, "tcp", broker)
-	}
 	for {
 		conn, err := l.Accept()
 		if errors.Is(err, net.ErrClosed) {
@@ -77,7 +94,7 @@ func serve(ctx context.Context, p *proxy.Proxy, l net.Listener, broker string) {
 	}
 }
 
-// run relays until ctx ends. The port first leads to the bootstrap broker.
+// run relays until ctx ends. The port first leads to one of the addresses in bootstrap, which commas separate.
 func run(ctx context.Context, first int, bootstrap string, edits rewrite.Edits) (err error) {
 	var p *proxy.Proxy
 	var mu sync.Mutex
@@ -95,7 +112,7 @@ func run(ctx context.Context, first int, bootstrap string, edits rewrite.Edits) 
 		l, err := net.Listen("tcp", net.JoinHostPort(host, strconv.Itoa(port)))
 		if err == nil {
 			listeners[port], brokers[port] = l, broker
-			go serve(ctx, p, l, broker)
+			go serve(ctx, p, l, dialAny(strings.Split(broker, ",")))
 		}
 		return err
 	}

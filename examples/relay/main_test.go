@@ -25,6 +25,7 @@ type rig struct {
 	*testing.T
 	first, own int // the relay's first port, and its port for the broker
 	broker     int
+	before     string                                        // precedes the broker's address in the list of bootstrap addresses
 	spare      int                                           // a free port above those
 	listed     atomic.Pointer[[]metadata.ResponseBrokerData] // in Metadata responses
 }
@@ -95,7 +96,7 @@ func (r *rig) startBroker(port int) {
 }
 
 func (r *rig) run(ctx context.Context) error {
-	return run(ctx, r.first, address(r.broker), policy("shop.", "ledger"))
+	return run(ctx, r.first, r.before+address(r.broker), policy("shop.", "ledger"))
 }
 
 // startRelay starts a relay. stop returns once its ports are closed.
@@ -253,6 +254,17 @@ func TestBrokerThatIsDownAtTheStartIsFoundLater(t *testing.T) {
 	}
 	r.startBroker(r.broker)
 	r.awaitOwnPort()
+}
+
+func TestBootstrapBrokerThatIsDownIsSkipped(t *testing.T) {
+	r := newRig(t)
+	r.before = address(r.spare) + ", "
+	r.startBroker(r.broker)
+	r.startRelay()
+	r.awaitOwnPort()
+	r.wantBroker(r.first, r.broker)
+	r.startBroker(r.spare)
+	r.wantBroker(r.first, r.spare)
 }
 
 func TestPortOfAnotherProgramStopsOnlyItsBrokerUntilItIsFree(t *testing.T) {
