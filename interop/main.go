@@ -49,6 +49,7 @@ repetition while leaders moved and a broker was restarted; with TLS, all brokers
 type interop struct {
 	ctx       context.Context
 	here, dir string
+	cache     string // the folder that outlives a run
 	certs     string // the folder with certificates
 	hosts     string // a file like /etc/hosts, with the names in them
 	authority *certs.Authority
@@ -74,6 +75,7 @@ func main() {
 	defer stop()
 	x := &interop{ctx: ctx, megabytes: *megabytes, clients: strings.Split(*clients, ","), commands: map[string][]string{}}
 	err := x.run(*names, *skip)
+	err = errors.Join(err, x.keepPythonLog())
 	if !*keep && x.dir != "" && err == nil && !x.failed {
 		os.RemoveAll(x.dir)
 	} else if x.dir != "" {
@@ -137,6 +139,7 @@ func (x *interop) prepare() (err error) {
 		return err
 	}
 	cache = filepath.Join(cache, "kafkawire-interop")
+	x.cache = cache
 	if err := x.secrets(); err != nil {
 		return err
 	}
@@ -365,7 +368,7 @@ type step struct {
 // streams runs the clients that have a stream, and disturbs them.
 func (x *interop) streams(t *table, r round) error {
 	var all sync.WaitGroup
-	var inputs []io.Closer
+	inputs := map[string]io.WriteCloser{}
 	var topics []string
 	clients := slices.DeleteFunc(slices.Clone(x.clients), func(c string) bool { return c == "tools" })
 	if len(clients) == 0 {
@@ -373,7 +376,7 @@ func (x *interop) streams(t *table, r round) error {
 	}
 	for _, c := range clients {
 		in, out := io.Pipe()
-		inputs, topics = append(inputs, out), append(topics, r.name+"-"+c+"-stream")
+		inputs[c], topics = out, append(topics, r.name+"-"+c+"-stream")
 		all.Go(func() { x.client(t, c, "stream", r, in) })
 	}
 	end := sync.OnceFunc(func() {
@@ -403,8 +406,11 @@ func (x *interop) streams(t *table, r round) error {
 		steps = []step{
 			{"proxy restarted", func() error { x.stopProxy(); return x.startProxy(r, clientHost) }},
 			{"proxy killed", func() error { x.proxy.end(0); return x.startProxy(r, clientHost) }},
-			{"certificate replaced", x.replaceCertificate},
 		}
+		if in := inputs["python"]; in != nil {
+			steps = append(steps, step{"kafka-python started anew", func() error { return renewPython(in) }})
+		}
+		steps = append(steps, step{"certificate replaced", x.replaceCertificate})
 		for n := range nodes {
 			steps = append(steps, step{fmt.Sprintf("broker %d restarted", n+1), func() error {
 				x.cluster.stop(n)

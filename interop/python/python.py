@@ -1,5 +1,6 @@
 """The kafka-python part of the interop run. Arguments: MODE BOOTSTRAP PREFIX CLUSTER
 OFFSET CERTS, as for franz-go."""
+import logging
 import socket
 import sys
 import threading
@@ -8,6 +9,7 @@ import time
 from kafka import KafkaConsumer, KafkaProducer
 from kafka.admin import KafkaAdminClient, NewTopic
 
+logging.basicConfig(level=logging.INFO, format="%(asctime)s %(levelname)s %(threadName)s %(name)s: %(message)s")
 mode, bootstrap, prefix, cluster, offset, certs = sys.argv[1:7]
 offset = int(offset)
 host = bootstrap.split(":")[0]
@@ -119,8 +121,15 @@ def stream():
     a = KafkaAdminClient(**base)
     a.create_topics([NewTopic(name, 3, 3)])
     a.close()
-    stop = threading.Event()
-    threading.Thread(target=lambda: (sys.stdin.read(), stop.set()), daemon=True).start()
+    stop, renew = threading.Event(), threading.Event()
+
+    def listen():
+        """A line of input asks for new clients, and the end of input stops the stream."""
+        for _ in sys.stdin:
+            renew.set()
+        stop.set()
+
+    threading.Thread(target=listen, daemon=True).start()
     p, c = producer(enable_idempotence=True), consumer(name)
     c.subscribe([name])
     n, got, longest = 0, set(), 0
@@ -130,6 +139,14 @@ def stream():
             got.update(r.value for r in records)
 
     while not stop.is_set():
+        if renew.is_set():
+            renew.clear()
+            logging.info("starting anew after %d records", n)
+            p.close()
+            c.close(timeout_ms=5000)
+            # A new group doesn't wait for the old member, which may have failed to leave.
+            p, c = producer(enable_idempotence=True), consumer("%s-%d" % (name, n))
+            c.subscribe([name])
         begun = time.time()
         for f in [p.send(name, b"%d" % i) for i in range(n, n + 500)]:
             f.get(timeout=120)
