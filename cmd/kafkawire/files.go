@@ -67,7 +67,7 @@ func (e *env) eachFile(names []string, read func(index int)) {
 	}
 	slices.SortFunc(all, func(a, b []*inputFile) int { return a[0].index - b[0].index })
 	for _, series := range all {
-		if f := series[0]; len(all) == len(names) || !f.Empty || filepath.Ext(names[f.index]) == ".log" {
+		if f := series[0]; len(all) == len(names) || !f.Empty && f.err != io.EOF || filepath.Ext(names[f.index]) == ".log" {
 			e.readSeries(series, read)
 		}
 	}
@@ -75,7 +75,7 @@ func (e *env) eachFile(names []string, read func(index int)) {
 
 // readSeries calls read for each file of one capture.
 func (e *env) readSeries(files []*inputFile, read func(index int)) {
-	e.series = input.Series{}
+	e.series = new(input.Series)
 	for i, f := range files {
 		e.pipe, e.series.GoesOn = f.pipe, i+1 < len(files)
 		read(f.index)
@@ -119,7 +119,6 @@ func (f *inputFile) readAhead(name string, r io.Reader, whole bool) error {
 		return nil
 	}
 	if _, err := in.R.Peek(1); err == io.EOF {
-		f.Empty = true
 		return err
 	}
 	if in.Format != input.JSON {

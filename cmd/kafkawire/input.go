@@ -75,7 +75,7 @@ func (e *env) readFrom(name string, r io.Reader, use func(*input.Input) error) e
 	if err != nil {
 		return err
 	}
-	in.Series = &e.series
+	in.Series = e.series
 	return use(in)
 }
 

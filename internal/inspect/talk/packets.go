@@ -97,14 +97,13 @@ func eachPacket(r *bufio.Reader, do func(p *packet, first bool) bool) error {
 		return fileError(err)
 	}
 	var p packet
-	for first := true; err == nil; {
-		if err = next(&p); err == nil {
-			if !do(&p, first) {
+	for err == nil {
+		for first := true; err == nil; first = false {
+			if err = next(&p); err == nil && !do(&p, first) {
 				return nil
 			}
-			first = false
-		} else if err == io.EOF && r.Buffered() > 0 {
-			first = true
+		}
+		if err == io.EOF && r.Buffered() > 0 {
 			next, err = openPackets(r)
 		}
 	}

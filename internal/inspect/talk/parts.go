@@ -129,15 +129,15 @@ func ReadOutline(r *bufio.Reader, whole bool) Outline {
 	o, d := Outline{Empty: true, spans: map[[2]gopacket.Flow]span{}}, newDecoder(map[string]int{})
 	err := eachPacket(r, func(p *packet, _ bool) bool {
 		o.First, o.last, o.Empty = cmp.Or(o.First, p.at), p.at, false
-		if tcp := &d.tcp; d.decode(p) {
-			key, end := [2]gopacket.Flow{d.flow, tcp.TransportFlow()}, tcp.Seq+uint32(len(tcp.Payload)+max(d.cut, 0))
-			if tcp.SYN || tcp.FIN {
+		if d.decode(p) {
+			key, end := [2]gopacket.Flow{d.flow, d.tcp.TransportFlow()}, d.tcp.Seq+uint32(len(d.tcp.Payload)+max(d.cut, 0))
+			if d.tcp.SYN || d.tcp.FIN {
 				end++
 			}
-			if s, known := o.spans[key]; known && (tcp.SYN || int32(end-s.end) > 0) {
+			if s, known := o.spans[key]; known && (d.tcp.SYN || int32(end-s.end) > 0) {
 				o.spans[key] = span{s.begin, end, s.rooted}
 			} else if !known && len(o.spans) < 2*maxConns {
-				o.spans[key] = span{tcp.Seq, end, tcp.SYN}
+				o.spans[key] = span{d.tcp.Seq, end, d.tcp.SYN}
 			}
 		}
 		return whole

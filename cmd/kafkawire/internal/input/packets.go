@@ -64,7 +64,6 @@ func (in *Input) packets(do Handler) error {
 		return err
 	}
 	t.Close()
-	defer func() { *series = Series{} }()
 	switch {
 	case ended:
 		return stopped
