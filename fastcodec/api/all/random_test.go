@@ -21,7 +21,7 @@ func FuzzRandomBodies(f *testing.F) {
 		versions[m.Schema] = append(versions[m.Schema], m)
 	}
 	testenv.FuzzRandom(f, func(t *testing.T, r *rand.Rand) {
-		if err := conform.Exercise(versions[choose(r).Schema], r, 12); err != nil {
+		if err := conform.Exercise(versions[choose(r).Schema], r, 16); err != nil {
 			t.Fatalf("%.5000v", err)
 		}
 	})

@@ -17,9 +17,9 @@ func (u *Mutator) damaged(v *Value, body []byte, sites []Site) []byte {
 	at := u.r.IntN(len(sites))
 	switch s := &sites[at]; u.r.IntN(12) {
 	case 0, 1: // cut in or after a field
-		return u.buf[:s.Offset+u.r.IntN(s.Size+1)]
+		return u.cut(s.Offset+u.r.IntN(s.Size+1), sites)
 	case 2: // cut before one
-		return u.buf[:max(s.Offset-1-u.r.IntN(4), 0)]
+		return u.cut(max(s.Offset-1-u.r.IntN(4), 0), sites)
 	case 3: // cut near the end, where no count notices it
 		return u.buf[:max(len(body)-1-u.r.IntN(60), 0)]
 	case 4:
@@ -44,6 +44,17 @@ func (u *Mutator) damaged(v *Value, body []byte, sites []Site) []byte {
 		u.buf = append(u.buf, noise()[:1<<15+8]...)
 	}
 	return u.buf
+}
+
+// cut ends the body at an offset. It often corrects the size of a tagged field there, which would
+// be refused before its content.
+func (u *Mutator) cut(end int, sites []Site) []byte {
+	for _, s := range sites {
+		if start := s.Offset + s.Size; s.Kind == TagSize && start <= end && end < start+s.N && u.r.IntN(4) > 0 {
+			copy(u.buf[s.Offset:], Padded(uint64(end-start), s.Size))
+		}
+	}
+	return u.buf[:end]
 }
 
 // replacement returns other bytes for a site. left is the number of bytes after it.

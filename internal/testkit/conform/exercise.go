@@ -277,7 +277,7 @@ func (x *exercise) limited(body []byte, _ *Verdict) error {
 	}
 }
 
-// resets checks Reset, and the versions next to the valid ones.
+// resets checks Reset, the versions next to the valid ones, and the defaults of a new partition.
 func (x *exercise) resets(body []byte, _ *Verdict) error {
 	call(reflect.ValueOf(x.View), "Reset")
 	if x.View.Body() != nil {
@@ -299,6 +299,34 @@ func (x *exercise) resets(body []byte, _ *Verdict) error {
 	call(reflect.ValueOf(x.Data), "Reset")
 	if err := x.hasDefaults(); err != nil {
 		return fmt.Errorf("after Reset: %w", err)
+	}
+	data := reflect.ValueOf(x.Data)
+	if !has(data, "AddPartition") {
+		return nil
+	}
+	var args []reflect.Value
+	for in := range data.MethodByName("AddPartition").Type().Ins() {
+		args = append(args, reflect.Zero(in))
+	}
+	call(data, "AddPartition", args...)
+	return x.onlyDefaults(x.structs, data.Elem())
+}
+
+// onlyDefaults checks that AddPartition has left Kafka's defaults in a struct and in its elements.
+// Strings, bytes and arrays may be null or empty.
+func (x *exercise) onlyDefaults(p *structPlan, v reflect.Value) error {
+	c := converter{m: x.Message}
+	for i := range p.fields {
+		f := &p.fields[i]
+		switch field := v.Field(f.index); {
+		case field.Kind() == reflect.Slice && field.Len() == 0:
+		case field.Kind() == reflect.Slice && f.of != nil:
+			if err := x.onlyDefaults(f.of, field.Index(0)); err != nil {
+				return err
+			}
+		case !c.isDefault(f, field) && v.Type().Field(f.index).Name != "Partition":
+			return fmt.Errorf("after AddPartition, %s is %v", f.schema.Name, field)
+		}
 	}
 	return nil
 }
