@@ -30,7 +30,7 @@ func (w *Waste) Count(n int) {
 // topics for that, so the more there are, the less often Due returns true.
 func (w *Waste) Due(n, topics int) bool {
 	w.Count(n)
-	if w.room < freeRoom && w.takes < freeTakes || (w.room-w.checked)/32 < topics {
+	if w.room-w.checked < 32*topics || w.room < freeRoom && w.takes < freeTakes {
 		return false
 	}
 	w.checked = w.room
