@@ -10,7 +10,9 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/api/fetch"
 	"github.com/kafkawire/kafkawire/fastcodec/api/sharefetch"
+	"github.com/kafkawire/kafkawire/fastcodec/internal/life"
 	"github.com/kafkawire/kafkawire/fastcodec/records"
+	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
 )
 
 // valuesFrom returns one batch per value, from an offset on.
@@ -284,5 +286,24 @@ func TestOldFetchKeepsOnlyOffsetAndSizeOfALoneCutMessage(t *testing.T) {
 				}
 			}
 		}
+	}
+}
+
+func TestCuttingAllocatesNothing(t *testing.T) {
+	if testenv.Race || life.Debug {
+		t.Skip("the race detector drops from pools at random")
+	}
+	large, log := make([]byte, 3000), valuesFrom(t, 0, zeros(2, 1000)...)
+	r := compiled(t, ofOrders(func(_ records.Record, e *records.Edit) { e.SetValue(large) }), false)
+	frame := withRecords(t, fastcodec.Fetch, 12, [][]byte{log, log, log}, nil)
+	dst, ctx := make([]byte, 0, 4*len(frame)), Context{Key: fastcodec.Fetch, Version: 12, field: 7000, known: true}
+	cut := func() {
+		if out, _, err := r.Response(dst, frame, &ctx); err != nil || len(out) == 0 || len(out) > 7000 {
+			t.Fatalf("%d bytes, %v", len(out), err)
+		}
+	}
+	cut()
+	if n := testenv.Allocations(20, cut); n > 0 {
+		t.Errorf("%v allocations", n)
 	}
 }
