@@ -10,6 +10,7 @@ require (
 	github.com/chromedp/chromedp v0.24.2
 	github.com/gopacket/gopacket v1.7.7
 	github.com/kafkawire/kafkawire v0.0.0-00010101000000-000000000000
+	github.com/segmentio/kafka-go v0.4.51
 	github.com/twmb/franz-go v1.22.3
 	github.com/twmb/franz-go/pkg/kadm v1.20.0
 	github.com/twmb/franz-go/pkg/kmsg v1.15.1

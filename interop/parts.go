@@ -38,6 +38,7 @@ var parts = []part{
 	{"records", 1, (*interop).records},
 	{"stored", 1, (*interop).stored},
 	{"rights", 1, (*interop).rights},
+	{"backlog", 1, (*interop).backlog},
 	{"volume", 1, (*interop).volume},
 	{"speed", 1, (*interop).speed},
 }
