@@ -13,7 +13,7 @@ import (
 //
 // A restart of the proxy can reset a connection before its TLS handshake. In kafka-python 3.0.12, that
 // raises a ConnectionResetError, and the loop that refreshes metadata survives only a KafkaError.
-// Its last log line is then "Metadata refresh: failed [Errno 104]", and the client never finds a new leader.
+// The client logs "Metadata refresh: failed [Errno 104]", and stores nothing once a broker stops.
 func renewPython(stdin io.Writer) error {
 	_, err := io.WriteString(stdin, "\n")
 	return err
