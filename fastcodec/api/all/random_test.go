@@ -21,14 +21,15 @@ func FuzzRandomBodies(f *testing.F) {
 		versions[m.Schema] = append(versions[m.Schema], m)
 	}
 	testenv.FuzzRandom(f, func(t *testing.T, r *rand.Rand) {
-		if err := conform.Exercise(versions[choose(r).Schema], r, 16); err != nil {
+		if err := conform.Exercise(versions[choose(r).Schema], r, 2000); err != nil {
 			t.Fatalf("%.5000v", err)
 		}
 	})
 }
 
 // chooser returns a function that chooses one of the messages. A third of its results belong to
-// DescribeQuorum, Produce, Fetch and Metadata, in equal parts.
+// DescribeQuorum, Produce, Fetch and Metadata, in equal parts. For another third, all messages
+// are equally likely, and for the last, all their versions.
 func chooser(messages []*conform.Message) func(*rand.Rand) *conform.Message {
 	var favored [][]*conform.Message
 	for _, api := range []string{"DescribeQuorum", "Produce", "Fetch", "Metadata"} {
@@ -36,11 +37,8 @@ func chooser(messages []*conform.Message) func(*rand.Rand) *conform.Message {
 			return m.Schema.Name != api+"Request" && m.Schema.Name != api+"Response"
 		}))
 	}
+	latest := slices.DeleteFunc(slices.Clone(messages), func(m *conform.Message) bool { return m.Version < m.Schema.Valid.Max })
 	return func(r *rand.Rand) *conform.Message {
-		from := messages
-		if r.IntN(3) == 0 {
-			from = favored[r.IntN(len(favored))]
-		}
-		return from[r.IntN(len(from))]
+		return testenv.Pick(r, testenv.Pick(r, testenv.Pick(r, favored...), latest, messages)...)
 	}
 }

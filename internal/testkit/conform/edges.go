@@ -12,7 +12,7 @@ import (
 // These sizes are at the limits of fast paths, and of varints of one, two and three bytes.
 var (
 	edgeCounts  = []int{0, 1, 2, 3, 4, 5, 7, 8, 9, 126, 127, 127, 128}
-	edgeLengths = []int{0, 1, 63, 64, 65, 65, 126, 126, 127, 127, 128, 128, 254, 255, 256, 16382, 16383, 16384, 32766, 32767}
+	edgeLengths = []int{0, 1, 63, 64, 65, 65, 126, 126, 127, 127, 127, 127, 128, 128, 254, 255, 256, 16382, 16383, 16384, 32766, 32767}
 )
 
 // noise has the content of strings and bytes.

@@ -14,13 +14,14 @@ import (
 
 // Exercise checks bodies that it makes from the schema of one message, and damaged copies of them.
 // versions has all versions of the message. One view and one struct serve for all bodies, also after
-// errors. r decides every choice, so the same seed repeats a failure.
-func Exercise(versions []*Message, r *rand.Rand, bodies int) error {
+// errors. r decides every choice, so the same seed repeats a failure. It ends after about the given
+// number of fields, so a small message gets more bodies.
+func Exercise(versions []*Message, r *rand.Rand, fields int) error {
 	x := &exercise{Checker: versions[0].Checker(), versions: versions, r: r}
 	if err := x.hasDefaults(); err != nil {
 		return fmt.Errorf("%v: a new struct: %w", x.Message, err)
 	}
-	for range bodies {
+	for x.fields < fields {
 		x.Message = x.version()
 		if err := x.round(); err != nil {
 			return err
@@ -34,6 +35,7 @@ type exercise struct {
 	versions []*Message
 	r        *rand.Rand
 	dst      []byte
+	fields   int // checked so far; each body counts as some more
 }
 
 // version returns a version of the message. Fast paths are for the latest ones.
@@ -56,8 +58,9 @@ func (x *exercise) round() error {
 	if err := x.check(body, true); err != nil {
 		return err
 	}
-	work := 1 + len(sites) + len(body)/100
-	for range min(2*work, 16, 400/work+x.r.IntN(2)) {
+	work := 10 + len(sites) + len(body)/200
+	x.fields += work
+	for range min(1+len(sites)/2, 12, 400/work+x.r.IntN(2)) {
 		if err := x.check(u.damaged(&v, body, sites), x.r.IntN(32) == 0); err != nil {
 			return err
 		}
