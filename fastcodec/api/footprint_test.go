@@ -108,8 +108,11 @@ func TestRefillWithoutResetLetsGoOfOldRecords(t *testing.T) {
 
 // A program adds a topic, and takes it out again if there is nothing to report.
 func TestFilteringWhileFillingAllocatesNothing(t *testing.T) {
-	for _, sizes := range [][]int32{{1}, {3}, {6}, {40}, {3, 6, 12, 1, 6, 24, 3}, {1, 100, 2}} {
+	for _, sizes := range [][]int32{{1}, {3}, {6}, {40}, {3, 6, 12, 1, 6, 24, 3}, {1, 100, 2}, {1500}} {
 		for _, topics := range []int{20, 300, 3000} {
+			if topics*int(sizes[0]) > 200_000 {
+				continue
+			}
 			for _, firstKept := range []int{0, 9} {
 				var d fetch.ResponseData
 				fill := func() {

@@ -170,7 +170,7 @@ func (x *ResponseData) grow(t *ResponseTopicData) {
 	switch {
 	case mem != nil && !mem.common.Copied:
 		t.Partitions = encode.Grow(&mem.slabResponsePartition, t.Partitions)
-		if mem.topics.Due(cap(t.Partitions)-len(t.Partitions), n) {
+		if mem.topics.Due(cap(t.Partitions)/4, n) { // on average, half of the new half gets used
 			x.dropWaste(mem)
 		}
 	case n > 2 && len(t.Partitions) == 0: // a new topic is probably like the two before it

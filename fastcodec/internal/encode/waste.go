@@ -3,15 +3,13 @@ package encode
 // Waste notices a program that removes what it has added to a struct, and never refills it.
 // The slabs would grow for ever, and keep old frames alive.
 //
-// A struct gives up its memory if less than 1/32 of what it has taken since its last refill is in use.
-// Until the next refill, it then allocates like a new struct.
+// A struct gives up its memory if it has less than about 1/16 of the partitions that it was given
+// since its last refill. Until the next refill, it then allocates like a new struct.
 type Waste struct {
-	room    int // the partitions that there was room for
+	room    int // an estimate of the added partitions; counting each would slow AddPartition
 	takes   int // how often room was taken
 	checked int // room when Due last returned true
 }
-
-const wasteRatio = 32
 
 // Room and takes count only from these limits, so that a program can filter a message while it fills it.
 // Large messages reach the first. Many small ones, each of which may refer to a large frame, reach the second.
@@ -40,7 +38,7 @@ func (w *Waste) Due(n, topics int) bool {
 // Wasted reports whether a struct with that many partitions must give up its memory.
 func (w *Waste) Wasted(partitions int) bool {
 	if w.room < freeRoom {
-		return partitions < w.takes/wasteRatio
+		return partitions < w.takes/32 // leniently, since so few partitions vary much
 	}
-	return partitions < w.room/wasteRatio
+	return partitions < w.room/16
 }

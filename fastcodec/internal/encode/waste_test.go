@@ -17,7 +17,7 @@ func TestLookingForWasteTakesLinearTime(t *testing.T) {
 }
 
 func TestNothingIsWasteBelowTheLimits(t *testing.T) {
-	for _, c := range []struct{ room, first, least int }{{1, 256, 8}, {63, 256, 8}, {128, 128, 512}, {16_383, 2, 1023}, {16_384, 1, 512}} {
+	for _, c := range []struct{ room, first, least int }{{1, 256, 8}, {63, 256, 8}, {128, 128, 1024}, {16_383, 2, 2047}, {16_384, 1, 1024}} {
 		var w Waste
 		calls := 1
 		for !w.Due(c.room, 1) {
