@@ -97,6 +97,7 @@ func TestFullTableOfBrokersEmpties(t *testing.T) {
 				for ; lowest.Load() < 1000; lowest.Add(100) {
 					r.mustList(r.mustConnect(front, "a"))
 				}
+				time.Sleep(30 * time.Second) // so that no request coincides with the Server's own work, once per minute
 				for minute := range 35 {
 					_, err := r.mustConnect(front, "a").brokers()
 					if minute <= 30 && err == nil || minute > 32 && err != nil {
