@@ -1,6 +1,7 @@
 package fuzz
 
 import (
+	"bytes"
 	"encoding/binary"
 	"math"
 	"math/rand/v2"
@@ -116,6 +117,15 @@ func (m *batchModel) vary(r *rand.Rand) {
 		m.BaseOffset = testenv.Pick[int64](r, -1, 1, 1<<32)
 	case 9:
 		m.records, m.LastOffsetDelta = nil, testenv.Pick[int32](r, -1, 0)
+	}
+}
+
+// compress chooses a codec. Some batches get a value that repeats itself, and ends near the end of a block.
+func (m *batchModel) compress(r *rand.Rand) {
+	m.Attributes |= records.Attributes(1 + r.IntN(4))
+	if r.IntN(12) == 0 {
+		size, period := 1<<(15+r.IntN(3))-r.IntN(200), 1+r.IntN(1<<r.IntN(18))
+		m.records[0].Value = bytes.Repeat(noise()[:period], size/period+1)[:size]
 	}
 }
 

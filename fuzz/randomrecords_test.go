@@ -27,7 +27,7 @@ func FuzzRandomRecords(f *testing.F) {
 				m.vary(r)
 			}
 			if r.IntN(12) == 0 && len(m.records) > 0 {
-				m.Attributes |= records.Attributes(1 + r.IntN(4))
+				m.compress(r)
 			}
 			batch := x.build(m, exact)
 			x.read(m, batch)

@@ -46,9 +46,10 @@ var schemas = sync.OnceValue(func() map[fastcodec.APIKey][]*schema.Message {
 // headerVersion returns the version of a header according to the schema, or the reason for having none.
 func headerVersion(key fastcodec.APIKey, version int16, kind schema.Kind) (int16, error) {
 	for _, m := range schemas()[key] {
-		if m.Kind == kind && m.Valid.Has(version) {
+		switch {
+		case m.Kind == kind && m.Valid.Has(version):
 			return m.HeaderVersion(version), nil
-		} else if m.Kind == kind {
+		case m.Kind == kind:
 			return 0, fastcodec.ErrVersion
 		}
 	}
@@ -125,8 +126,8 @@ func randomFrame(t *testing.T, r *rand.Rand, content []byte) (f frame) {
 
 // fillRequest sets the client's fields of h, and f.want up to the tagged fields, which it returns.
 func (f *frame) fillRequest(r *rand.Rand, h *fastcodec.RequestHeaderData, header int16) []fastcodec.Tag {
-	if n := testenv.Pick(r, r.IntN(20), r.IntN(20), r.IntN(140), 110+r.IntN(8)); r.IntN(8) > 0 {
-		h.ClientID = text(r, n)
+	if r.IntN(8) > 0 {
+		h.ClientID = text(r, testenv.Pick(r, r.IntN(20), r.IntN(20), r.IntN(140), 110+r.IntN(8)))
 	} else if r.IntN(40) == 0 {
 		h.ClientID = text(r, 32767+r.IntN(2))
 	}

@@ -107,6 +107,8 @@ func checkRequest(t *testing.T, b []byte, h *fastcodec.RequestHeader, err error)
 		return
 	}
 	var d fastcodec.RequestHeaderData
+	earlier, _, _ := fastcodec.ParseRequest(unhex("0003000c00000001" + "0003616263" + "0205016106026263"))
+	earlier.CopyTo(&d) // leaves a client id and two tags to replace
 	h.CopyTo(&d)
 	reply := h.Reply()
 	if len(h.Bytes()) != end || h.HeaderVersion() != header || !sameBytes(d.ClientID, client) || d.ClientInstanceID != instance ||
