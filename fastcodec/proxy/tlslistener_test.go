@@ -9,6 +9,7 @@ import (
 	"net"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/kafkawire/kafkawire/internal/testkit/brokertest"
 )
@@ -146,4 +147,25 @@ func TestTLSFunctionsSeeTheListenersConnectionAndSessionsResume(t *testing.T) {
 			expect("the program's keys", true)
 		})
 	}
+}
+
+func TestPanicOfTheTLSClockCostsOneConnection(t *testing.T) {
+	base := brokertest.TLS(t, "proxy")
+	var mended atomic.Bool
+	o := startMovable(t, "one.test").options()
+	o.TLS = &tls.Config{
+		GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return &base.Certificates[0], nil },
+		Time: func() time.Time {
+			if !mended.Load() {
+				panic("no clock")
+			}
+			return time.Now()
+		},
+	}
+	s, _ := startServer(t, o)
+	if newTLSPeer(connect(t, s.Addr()), base).Handshake() == nil {
+		t.Error("the handshake has succeeded without a clock")
+	}
+	mended.Store(true)
+	ask(t, newTLSPeer(connect(t, s.Addr()), base), askVersionsV0)
 }

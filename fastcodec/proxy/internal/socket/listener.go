@@ -23,11 +23,17 @@ func (l *tlsListener) Accept() (net.Conn, error) {
 		return nil, err
 	}
 	if seesConn(l.config) {
-		// This creates or rotates the automatic ticket keys, which the clone shares. With keys of its
-		// own, a clone could resume no session.
-		l.config.DecryptTicket(nil, tls.ConnectionState{})
+		renewTicketKeys(l.config)
 	}
 	return tls.Server(sockets.BeneathTLS(conn, false), withConn(l.config, conn)), nil
+}
+
+// renewTicketKeys creates or rotates the automatic ticket keys, which later clones of config share.
+// With keys of its own, a clone could resume no session.
+func renewTicketKeys(config *tls.Config) {
+	// A panic of config.Time or config.Rand must not end the process. If it recurs in the handshake, it is logged there.
+	defer func() { recover() }()
+	config.DecryptTicket(nil, tls.ConnectionState{})
 }
 
 // seesConn reports whether config has a function that gets a ClientHelloInfo.
