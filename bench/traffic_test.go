@@ -52,7 +52,9 @@ func traffic(name string) (frames []sample.Frame, err error) {
 				frames = append(frames, tapped(m))
 			}
 		}}
-		return frames, t.ReadPackets(in)
+		err = t.AddPackets(in)
+		t.Close()
+		return frames, err
 	}
 	var captured []conform.Capture
 	err = conform.EachLine(name, func(line []byte) error {

@@ -4,6 +4,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -54,16 +55,18 @@ func (t *talker) readFiles(names []string) error {
 // Beside a series, an empty file that is no segment is skipped: tcpdump has only just opened it.
 func (e *env) eachFile(names []string, read func(index int)) {
 	var all [][]*inputFile
+	last := func(series []*inputFile) *talk.Outline { return &series[len(series)-1].Outline }
 	for _, f := range e.lookInto(names, true) {
 		series := []*inputFile{f}
-		for i := len(all) - 1; i >= 0 && !all[i][0].First.IsZero(); i-- {
-			if f.Join(&all[i][len(all[i])-1].Outline) {
-				series = append(all[i], series...)
-				all = slices.Delete(all, i, i+1)
+		for !f.First.IsZero() && len(all) > 0 { // the captures of two hosts can share a connection, so the best fit gets it
+			slices.SortFunc(all, func(a, b []*inputFile) int { return cmp.Compare(f.Fit(last(b)), f.Fit(last(a))) })
+			if f.Fit(last(all[0])) == 0 {
+				break
 			}
+			f.Join(last(all[0]))
+			series, all = append(all[0], series...), all[1:]
 		}
-		slices.SortStableFunc(series, byTime)
-		all = append(all, series)
+		all = append(all, slices.SortedStableFunc(slices.Values(series), byTime))
 	}
 	slices.SortFunc(all, func(a, b []*inputFile) int { return a[0].index - b[0].index })
 	for _, series := range all {
@@ -85,11 +88,12 @@ func (e *env) readSeries(files []*inputFile, read func(index int)) {
 // lookInto returns files in the order of their first times. If there are several, it reads ahead
 // to the first packet or line of each, or through whole packet captures.
 func (e *env) lookInto(names []string, whole bool) (files []*inputFile) {
+	held := false // a pipe without packets has been opened, and its writer may be that of the next one
 	for i, name := range names {
 		info, err := os.Stat(name)
 		f, piped := &inputFile{index: i}, name == "-" || err == nil && !info.Mode().IsRegular()
 		files = append(files, f)
-		if len(names) == 1 || piped && slices.Index(names, name) < i {
+		if len(names) == 1 || piped && (held || slices.Index(names, name) < i) {
 			continue
 		}
 		switch r, err := e.open(name); {
@@ -99,6 +103,7 @@ func (e *env) lookInto(names []string, whole bool) (files []*inputFile) {
 			front := new(bytes.Buffer)
 			f.err = f.readAhead(name, io.TeeReader(io.LimitReader(r, maxLookahead), front), whole)
 			f.Partial, f.pipe = front.Len() == maxLookahead, io.MultiReader(front, r)
+			held = whole && front.Len() > 0 && (f.lines || f.err != nil)
 		default:
 			f.err = f.readAhead(name, r, whole)
 			r.Close()

@@ -255,3 +255,34 @@ func TestCaptureThatIsReadWholeIsNoErrorIfItsTimeGoesBack(t *testing.T) {
 	}
 	wantFrames(t, "closed connections", 0, 10, pcapOf(t, two, c.Packets), "-")
 }
+
+func TestHostsThatShareAConnectionHaveTheirOwnSeriesOfFiles(t *testing.T) {
+	shared, own := conversationAt(0, "10.0.0.8:7000", 4, time.Second), conversationAt(-time.Second/2, "10.0.0.9:7000", 4, time.Second)
+	for _, late := range []time.Duration{-time.Microsecond, time.Microsecond} { // the second host's clock
+		one, two := slices.Clone(shared), slices.Concat(shared, own)
+		for i := range two {
+			two[i].At = two[i].At.Add(late)
+		}
+		slices.SortStableFunc(two, func(a, b talktest.Packet) int { return a.At.Compare(b.At) })
+		for _, rotation := range []time.Duration{2200 * time.Millisecond, 2700 * time.Millisecond} {
+			var files []string
+			for _, packets := range [][]talktest.Packet{one, two} {
+				i := slices.IndexFunc(packets, func(p talktest.Packet) bool { return p.At.Sub(shared[0].At) > rotation })
+				files = append(files, saved(t, pcapOf(t, packets[:i])), saved(t, pcapOf(t, packets[i:])))
+			}
+			wantFrames(t, fmt.Sprint(late, rotation), 0, 24, "", files...)
+		}
+	}
+}
+
+func TestFileCanBeginWithASegmentThatHasOvertakenAnother(t *testing.T) {
+	packets := conversationAt(0, "10.0.0.9:7000", 2, time.Second)
+	i := slices.IndexFunc(packets, func(p talktest.Packet) bool { return p.Said == 3 })
+	late := packets[i]
+	rest := slices.Concat(packets[i+1:i+2], []talktest.Packet{late}, packets[i+2:])
+	if len(rest[0].Payload) == 0 || rest[0].Said != 3 {
+		t.Fatal("the frame has only one segment")
+	}
+	wantFrames(t, "whole", 0, 4, pcapOf(t, packets[:i], rest), "-")
+	wantFrames(t, "rotated", 0, 4, "", saved(t, pcapOf(t, packets[:i])), saved(t, pcapOf(t, rest)))
+}

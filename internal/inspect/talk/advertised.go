@@ -62,11 +62,12 @@ func targetOf(host string, port uint16) netip.AddrPort {
 // route summarizes the connections from one host to one address.
 type route struct {
 	routeID
-	reached bool // one was accepted
-	ipv4    bool // the last such one was IPv4; only routes to localhost have both
-	worked  bool // one had a request that is no part of bootstrapping
-	tls     bool // the broker has answered one by TLS
-	largest int  // size of the largest request that got a response
+	reached  bool      // one was accepted
+	ipv4     bool      // the last such one was IPv4; only routes to localhost have both
+	worked   bool      // one had a request that is no part of bootstrapping
+	tls      bool      // the broker has answered one by TLS
+	largest  int       // size of the largest request that got a response
+	answered time.Time // when the last response arrived
 
 	// From the first Metadata response that only advertises other addresses or host names.
 	told  *advert

@@ -1,6 +1,16 @@
 package talk
 
-import "github.com/kafkawire/kafkawire/fastcodec"
+import (
+	"bufio"
+
+	"github.com/kafkawire/kafkawire/fastcodec"
+)
+
+// ReadPackets reads a capture that consists of one file.
+func (t *Talk) ReadPackets(r *bufio.Reader) error {
+	defer t.Close()
+	return t.AddPackets(r)
+}
 
 // MaxConns is how many connections are followed at a time.
 const MaxConns = maxConns

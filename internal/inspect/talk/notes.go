@@ -37,10 +37,13 @@ func (t *Talk) Notes() []string {
 	note(s.Throttled, "response", "brokers throttled clients in ", fmt.Sprintf(", for up to %v; see the quotas of their users and client ids", s.LongestThrottle))
 	note(s.Undecided, "connection", "the capture doesn't tell whether the response is overdue on ",
 		fmt.Sprintf("; the longest wait is %v, for %v", s.LongestUndecided.Round(time.Second), s.UndecidedKey))
-	stillAnswers := t.answered.After(s.WaitingSince) && t.now().Sub(t.answered) < patience
-	if !s.WaitingSince.IsZero() && !stillAnswers && !s.Overdue && !t.Untimed {
+	stillAnswers := func(r *route) bool { // a consumer that waits for one broker goes on fetching from the others
+		x := t.waiter.unanswered
+		return (r.broker == t.waiter.route.broker || x.Wait > 0) && r.answered.After(x.At) && t.now().Sub(r.answered) < patience
+	}
+	if t.waiter != nil && !s.Overdue && !t.Untimed && !slices.ContainsFunc(slices.Collect(maps.Values(t.routes)), stillAnswers) {
 		notes = append(notes, fmt.Sprintf("the packets end at %.1f s, while %v waits for its response; "+
-			"that is normal, unless you captured for much longer", t.End.Sub(t.Start).Seconds(), s.WaitingKey))
+			"that is normal, unless you captured for much longer", t.End.Sub(t.Start).Seconds(), t.waiter.unanswered.Key))
 	}
 	note(s.Unparsed, "response", "the capture lacks the request or the end of ", ", so errors may be missing above")
 	var kinds []string

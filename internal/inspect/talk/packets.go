@@ -58,15 +58,8 @@ type packet struct {
 	size int       // before the capture cut it; some tools write a wrong one
 }
 
-// ReadPackets reads a pcap or pcapng to its end, and ends the connections in it. If the file is
-// damaged, it reports all that precedes the damage before it returns the error.
-func (t *Talk) ReadPackets(r *bufio.Reader) error {
-	defer t.Close()
-	return t.AddPackets(r)
-}
-
-// AddPackets is like ReadPackets, but leaves the connections open for the next file. Call Close
-// after the last one.
+// AddPackets reads a pcap or pcapng to its end, or up to damage. It leaves the connections open for
+// the next file. Call Close after the last one.
 func (t *Talk) AddPackets(r *bufio.Reader) error {
 	if t.packets == nil {
 		t.begin()

@@ -56,9 +56,6 @@ func (t *Talk) now() time.Time { return t.parts[len(t.parts)-1].end }
 
 // goesBack reports whether the time of the next packet or frame is too early for a mere reordering.
 func (t *Talk) goesBack(at time.Time) bool {
-	if len(t.parts) == 0 {
-		return false
-	}
 	p := &t.parts[len(t.parts)-1]
 	return p.end.Sub(at) > maxWait || t.newFile && at.Before(p.first)
 }
@@ -136,6 +133,8 @@ func ReadOutline(r *bufio.Reader, whole bool) Outline {
 			}
 			if s, known := o.spans[key]; known && (d.tcp.SYN || int32(end-s.end) > 0) {
 				o.spans[key] = span{s.begin, end, s.rooted}
+			} else if known && s.begin-d.tcp.Seq < 1<<24 { // it was overtaken, within a TCP window
+				o.spans[key] = span{d.tcp.Seq, s.end, s.rooted}
 			} else if !known && len(o.spans) < 2*maxConns {
 				o.spans[key] = span{d.tcp.Seq, end, d.tcp.SYN}
 			}
@@ -146,22 +145,24 @@ func ReadOutline(r *bufio.Reader, whole bool) Outline {
 	return o
 }
 
-// Join reports whether a file continues an earlier one, and if so extends o by that file's connections.
-// They must share a connection. Unless they adjoin, no connection may lack bytes between them or overlap.
-func (o *Outline) Join(earlier *Outline) bool {
-	step, shared := o.First.Sub(earlier.last), false
+// Fit is 0 unless a file continues an earlier one: they share a connection, and either adjoin or have no gap or
+// overlap in any. It is higher if they share more connections or, at equal numbers, if the earlier file has fewer.
+func (o *Outline) Fit(earlier *Outline) int64 {
+	step, shared := o.First.Sub(earlier.last), 0
 	for key, s := range o.spans {
 		if before, known := earlier.spans[key]; known && !s.rooted {
 			gap := int32(s.begin - before.end) // negative if a segment is sent again; 1 after a keep-alive
-			if gap > 1 && step > maxJitter && !earlier.Partial || gap != 0 && step < -maxJitter {
-				return false
+			if gap > 1 && step > maxJitter && !earlier.Partial || gap != 0 && step < -maxJitter || !o.First.After(earlier.First) {
+				return 0
 			}
-			shared = true
+			shared++
 		}
 	}
-	if !shared || !o.First.After(earlier.First) {
-		return false
-	}
+	return max(0, int64(shared)<<32-int64(len(earlier.spans)))
+}
+
+// Join moves the connections of an earlier file to o, which continues it.
+func (o *Outline) Join(earlier *Outline) {
 	for key, before := range earlier.spans {
 		if s, known := o.spans[key]; known && (s.rooted || int32(s.end-before.end) > 0) {
 			o.spans[key] = span{end: s.end, rooted: true}
@@ -169,5 +170,5 @@ func (o *Outline) Join(earlier *Outline) bool {
 			o.spans[key] = span{end: before.end, rooted: true}
 		}
 	}
-	return true
+	earlier.spans = nil
 }

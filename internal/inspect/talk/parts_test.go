@@ -43,8 +43,10 @@ func TestFilesContinueEachOtherByTheirSequenceNumbers(t *testing.T) {
 		{"a segment is sent again", outlineOf(t, first, second), resent, true},
 		{"after that segment", resent, outlineOf(t, third), true},
 	} {
-		if got := test.later.Join(test.earlier); got != test.want {
+		if got := test.later.Fit(test.earlier) > 0; got != test.want {
 			t.Errorf("%s: %v, want %v", test.name, got, test.want)
+		} else if got {
+			test.later.Join(test.earlier)
 		}
 	}
 }

@@ -109,7 +109,7 @@ func (t *Talk) ended(c *conn) {
 }
 
 // Flush makes the reports that wait for a retry. Call it when a live capture has been silent for a
-// while; the reader that ReadPackets waits for may do so.
+// while; the reader that AddPackets waits for may do so.
 func (t *Talk) Flush() { t.release(true) }
 
 // Waiting reports whether Flush has something to do.

@@ -3,7 +3,8 @@
 // has ended.
 //
 //	t := talk.Talk{Exchanged: func(x *talk.Exchange) { fmt.Println(x.Conn.ClientID, x.Key, x.Latency) }}
-//	err := t.ReadPackets(bufio.NewReader(file))
+//	defer t.Close()
+//	err := t.AddPackets(bufio.NewReader(file))
 //
 // Its memory is bounded, whatever the capture contains.
 package talk
@@ -43,7 +44,7 @@ type Talk struct {
 	newFile   bool       // the next packet or frame is the first of a file
 	resumed   time.Time  // when the capture began, or last went on after what may be a pause
 	wentBack  bool       // the time has gone back: a clock was set, or files overlap or are out of order
-	answered  time.Time  // when the last response arrived
+	waiter    *conn      // of the connections with the last packets, the one whose request has waited longest
 	twoWay    bool       // the capture has something that a broker has sent
 	packets   *assembler // of AddPackets
 	decoder   *decoder
@@ -83,10 +84,7 @@ type Stats struct {
 	Undecided        int
 	LongestUndecided time.Duration
 	UndecidedKey     fastcodec.APIKey
-	// WaitingSince and WaitingKey describe the oldest request that waits on a connection with one of the last packets.
-	WaitingSince time.Time
-	WaitingKey   fastcodec.APIKey
-	Overdue      bool // some response is overdue
+	Overdue          bool // some response is overdue
 	// UnknownRequests and UnknownResponses count the bodies of an unknown API or version.
 	// FirstUnknown is the API and version of the first one.
 	UnknownRequests, UnknownResponses int
