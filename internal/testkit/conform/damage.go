@@ -19,7 +19,7 @@ func (u *Mutator) damaged(v *Value, body []byte, sites []Site) []byte {
 	case 0, 1: // cut in or after a field
 		return u.cut(s.Offset+u.r.IntN(s.Size+1), sites)
 	case 2: // cut before one
-		return u.cut(max(s.Offset-1-u.r.IntN(4), 0), sites)
+		return u.cut(max(s.Offset-1-u.r.IntN(8), 0), sites)
 	case 3: // cut near the end, where no count notices it
 		return u.buf[:max(len(body)-1-u.r.IntN(60), 0)]
 	case 4:

@@ -11,7 +11,7 @@ import (
 
 // These sizes are at the limits of fast paths, and of varints of one, two and three bytes.
 var (
-	edgeCounts  = []int{0, 1, 2, 3, 4, 5, 7, 8, 9, 126, 127, 127, 128}
+	edgeCounts  = []int{0, 1, 2, 3, 4, 5, 7, 8, 9, 126, 127, 127, 127, 128}
 	edgeLengths = []int{0, 1, 63, 64, 65, 65, 126, 126, 127, 127, 127, 127, 128, 128, 254, 255, 256, 16382, 16383, 16384, 32766, 32767}
 )
 
@@ -28,6 +28,7 @@ type shaper struct {
 	r                           *rand.Rand
 	null, empty, known, unknown float64 // probabilities
 	zeros                       bool    // numbers are 0, and so look like counts and empty tag sections
+	common                      int     // the length of half of all strings and bytes, or 0
 	items                       int     // further arrays have at most one element if this is used up
 }
 
@@ -35,12 +36,15 @@ type shaper struct {
 func (s *Struct) Edge(r *rand.Rand) Value {
 	p := &shaper{
 		r:       r,
-		null:    testenv.Pick(r, 0, 0, 0.1, 0.5),
+		null:    testenv.Pick(r, 0, 0, 0.1, 0.5, 1),
 		empty:   testenv.Pick(r, 0, 0, 0.1, 0.4),
 		known:   testenv.Pick(r, 0, 0.5, 1),
 		unknown: testenv.Pick(r, 0, 0, 0, 0.1, 0.4),
 		zeros:   r.IntN(8) == 0,
 		items:   testenv.Pick(r, 0, 5, 12),
+	}
+	if r.IntN(6) == 0 {
+		p.common = testenv.Pick(r, 64, 65, 126, 127, 127, 128)
 	}
 	v := p.structure(s)
 	for range testenv.Pick(r, 0, 1, 1, 1, 1, 2) {
@@ -121,6 +125,8 @@ func (p *shaper) one(f *Field) Value {
 		return Value{Number: p.number(f)}
 	case p.chance(p.empty):
 		return Value{}
+	case p.common > 0 && p.chance(0.5):
+		return Value{Bytes: p.bytes(p.common)}
 	}
 	return Value{Bytes: p.bytes(1 + p.r.IntN(testenv.Pick(p.r, 4, 18, 18, 68)))}
 }

@@ -65,6 +65,26 @@ func (x *exercise) round() error {
 			return err
 		}
 	}
+	if len(body) > 2000 || x.r.IntN(2) == 0 {
+		return nil
+	}
+	return x.cutEach(u, body, sites)
+}
+
+// cutEach ends the body one byte short of each field's end. The naive reader is too slow for so
+// many bodies, so it judges only those on which the view and package layout differ.
+func (x *exercise) cutEach(u *Mutator, body []byte, sites []Site) error {
+	tagSizes := slices.DeleteFunc(slices.Clone(sites), func(s Site) bool { return s.Kind != TagSize })
+	for i := 0; i < len(sites); i += 1 + x.r.IntN(1+len(sites)/64) {
+		u.buf = append(u.buf[:0], body...)
+		short := slices.Clip(u.cut(max(sites[i].Offset-1, 0), tagSizes))
+		_, err := x.Layout.Check(short)
+		a, _ := x.View.Parse(short, x.Version).(*fastcodec.Error)
+		b, _ := err.(*fastcodec.Error)
+		if a == nil || b == nil || *a != *b {
+			return x.check(short, false)
+		}
+	}
 	return nil
 }
 
