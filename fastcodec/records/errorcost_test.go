@@ -2,6 +2,7 @@ package records_test
 
 import (
 	"bytes"
+	"encoding/binary"
 	"errors"
 	"math/rand/v2"
 	"runtime"
@@ -67,5 +68,22 @@ func TestGzipGrowsThroughThePool(t *testing.T) {
 	read()
 	if n := testenv.Allocations(3, read); n > 0 && !testenv.Race && !life.Debug {
 		t.Errorf("%v allocations", n)
+	}
+}
+
+// The first batch expands to 3 MB, and claims 16 MB.
+func TestBudgetCountsWhatGzipAllocatesOnTheWay(t *testing.T) {
+	data := zip(t, make([]byte, 3<<20))
+	data = append(data, make([]byte, 20_000)...) // so that the claim is possible
+	batch := rawBatch(records.Attributes(records.Gzip), 1, binary.LittleEndian.AppendUint32(data, 16<<20-1))
+	runtime.GC()
+	runtime.GC() // empties the pools
+	r := records.Reader{Budget: 40 << 20}
+	defer r.Release()
+	r.Open(batch)
+	r.Next()
+	r.Open(rawBatch(records.Attributes(records.Gzip), 1, zip(t, make([]byte, 30<<20))))
+	if r.Next(); !errors.Is(r.Err(), records.ErrLimit) {
+		t.Errorf("30 MB after 16 MB, with a budget of 40 MB: %v", r.Err())
 	}
 }
