@@ -214,3 +214,49 @@ func TestUnreadableBatchesCostNoMoreThanOthers(t *testing.T) {
 		}
 	}
 }
+
+func TestFetchAboveTheRequestLimitPassesRecordEdits(t *testing.T) {
+	req := fetch.NewRequestData()
+	req.Topics = []fetch.RequestTopicData{{Topic: []byte(ownTopic), Partitions: slices.Repeat([]fetch.RequestPartitionData{fetch.NewRequestPartitionData()}, 100)}}
+	request, err := fastcodec.AppendRequest(nil, &fastcodec.RequestHeaderData{Key: fastcodec.Fetch, Version: 11}, &req)
+	if err != nil {
+		t.Fatal(err)
+	}
+	edits := rewrite.Edits{Records: rewrite.Records{Response: repeatValues(2)}}
+	w := newWire(newProxy(t, Options{Edits: edits, Limits: Limits{Request: 1000}}), nil)
+	if w.fromClient(request); w.err != nil || !bytes.Equal(w.toBroker, request) {
+		t.Fatalf("the broker got %d of %d bytes: %v", len(w.toBroker), len(request), w.err)
+	}
+	responseOf := func(size int) []byte {
+		b := backlog{order: []int32{0}, next: []int64{0}, size: func(int32) int { return size }}
+		frame, err := fastcodec.AppendResponse(nil, &fastcodec.ResponseHeaderData{Key: fastcodec.Fetch, Version: 11}, b.fetch(t))
+		if err != nil {
+			t.Fatal(err)
+		}
+		return frame
+	}
+	w.fromBroker(responseOf(1000))
+	equal(t, "response", w.toClient, responseOf(2000))
+}
+
+// Each consumer leaves while partitions wait, and the next one has the same client id and offsets.
+func TestConsumersWithOneClientIDHaveTheirOwnTurns(t *testing.T) {
+	p := newProxy(t, Options{Edits: rewrite.Edits{Records: rewrite.Records{Response: repeatValues(3)}}})
+	for consumer := range 10 {
+		b := &backlog{next: make([]int64, 40), size: func(int32) int { return 800 }}
+		for partition := range int32(len(b.next)) {
+			b.order = append(b.order, partition)
+		}
+		w := newWire(p, nil)
+		for range 3 { // each response has room for 16 batches
+			for p := range fetchVia(t, w, 12, backlogMaxBytes, func() *fetch.ResponseData { return b.fetch(t) }).Partitions() {
+				if len(p.Records()) > 0 {
+					b.next[p.Partition()]++
+				}
+			}
+		}
+		if slices.Contains(b.next, 0) {
+			t.Fatalf("consumer %d is at %v", consumer, b.next)
+		}
+	}
+}

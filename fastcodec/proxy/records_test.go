@@ -135,7 +135,7 @@ func TestRecordsHeld(t *testing.T) {
 			want bool
 		}{
 			{fastcodec.Produce, wholeRequest, r.Request != nil}, {fastcodec.Produce, wholeResponse, false},
-			{fastcodec.Fetch, wholeRequest, r.Response != nil}, {fastcodec.Fetch, wholeResponse, r.Response != nil},
+			{fastcodec.Fetch, wholeRequest, false}, {fastcodec.Fetch, wholeResponse, r.Response != nil},
 			{fastcodec.Metadata, wholeRequest | wholeResponse, false},
 		} {
 			if got := p.rules[c.key][12].has(c.rule); got != c.want {

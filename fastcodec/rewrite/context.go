@@ -19,7 +19,9 @@ type Context struct {
 	Protocol Protocol
 
 	field int32 // the field of the request that the response depends on
-	known bool
+	// At most one of these is set, so that a reused Context doesn't take one number for the other.
+	known   bool // field decides what the response's fields mean
+	limited bool // field is the request's MaxBytes
 
 	refusal fastcodec.ErrorCode
 }
@@ -85,7 +87,7 @@ func (e *editor) noteField(b []byte, o *message.Op, off int) int {
 	default:
 		e.ctx.field = int32(binary.BigEndian.Uint32(b[off:]))
 	}
-	e.ctx.known = true
+	e.ctx.known, e.ctx.limited = !e.plan.limits, e.plan.limits
 	return end
 }
 

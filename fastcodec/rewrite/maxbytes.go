@@ -7,6 +7,7 @@ import (
 	"cmp"
 	"encoding/binary"
 	"hash/maphash"
+	"math/rand/v2"
 	"slices"
 	"sync"
 
@@ -38,6 +39,7 @@ func (c *compiler) markMaxBytes(root *node) {
 	limit := c.maxBytes()
 	if i := slices.IndexFunc(root.fields, func(f field) bool { return f.Schema == limit }); i >= 0 {
 		c.markField(root, i, limit.Name)
+		c.plan.limits = true
 	}
 }
 
@@ -59,7 +61,7 @@ func (c compiler) recordFields() *message.Program {
 
 // exceedsMaxBytes reports whether the frame is a response with a known limit below size.
 func (e *editor) exceedsMaxBytes(size int) bool {
-	return e.plan.recordFields != nil && e.ctx.known && size > int(e.ctx.field)
+	return e.plan.recordFields != nil && e.ctx.limited && size > int(e.ctx.field)
 }
 
 // fit leaves batches out of the edited frame in dst, whose body begins at offset body.
@@ -70,9 +72,9 @@ func (e *editor) fit(body int) {
 	c := cutters.Get().(*cutter)
 	defer cutters.Put(c)
 	frame, limit := e.dst[e.start:], int(e.ctx.field)
-	var reader working.Reader
+	reader := fetchReader{rewriter: e.rewriter}
 	if w := working.WatcherOf(e.rewriter.workSignal); w != nil {
-		reader = w.Reader
+		reader.pass = w.Pass
 	}
 	size := c.find(frame, e.plan.recordFields, body, maphash.Comparable(batchSeed, reader))
 	room := max(limit-(len(frame)-size), min(limit, size-e.growth))
@@ -80,6 +82,12 @@ func (e *editor) fit(body int) {
 		c.share(frame, e.rewriter.waiting.admit(frame, c.partitions, room))
 		e.dst = e.dst[:e.start+c.cut(frame)]
 	}
+}
+
+// fetchReader says whose partitions take turns. In the proxy, each connection has its own Rewriters.
+type fetchReader struct {
+	rewriter *Rewriter
+	pass     int
 }
 
 // cutter has the memory for cutting one response.
@@ -181,12 +189,13 @@ func (c *cutter) cut(frame []byte) int {
 // waitingBatches remembers the first batches of partitions for which a response had no room. The broker
 // believes that it has served them, so it doesn't move them forward as it does with those that it leaves out itself.
 //
-// A batch is known by its topic, partition and offset, so consumers that share a Rewriter need no other identity.
-// One can take the turn of another only once per batch.
+// A batch is known by its fetchReader, topic, partition and offset. Consumers that share a Rewriter can take
+// each other's turns, and so can two passes over one response. Ties are broken at random, so none always loses.
 type waitingBatches struct {
-	mu    sync.Mutex
-	turn  uint64            // counts the responses that were cut
-	since map[uint64]uint64 // the turn in which a batch was first left out
+	mu     sync.Mutex
+	turn   uint64            // counts the responses that were cut
+	since  map[uint64]uint64 // the turn in which a batch was first left out
+	random rand.PCG
 }
 
 // maxWaiting bounds waitingBatches, which also has the batches of consumers that have gone.
@@ -198,7 +207,9 @@ func (w *waitingBatches) admit(frame []byte, partitions []fetchedPartition, room
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.since == nil {
-		w.since = make(map[uint64]uint64)
+		w.since = make(map[uint64]uint64) // nothing has waited yet, so the broker's order holds
+	} else {
+		rand.New(&w.random).Shuffle(len(partitions), func(i, j int) { partitions[i], partitions[j] = partitions[j], partitions[i] })
 	}
 	w.turn++
 	for i, p := range partitions {

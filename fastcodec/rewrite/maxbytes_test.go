@@ -2,6 +2,7 @@ package rewrite
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/api/fetch"
+	"github.com/kafkawire/kafkawire/fastcodec/api/findcoordinator"
 	"github.com/kafkawire/kafkawire/fastcodec/api/sharefetch"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/life"
 	"github.com/kafkawire/kafkawire/fastcodec/records"
@@ -296,7 +298,7 @@ func TestCuttingAllocatesNothing(t *testing.T) {
 	large, log := make([]byte, 3000), valuesFrom(t, 0, zeros(2, 1000)...)
 	r := compiled(t, ofOrders(func(_ records.Record, e *records.Edit) { e.SetValue(large) }), false)
 	frame := withRecords(t, fastcodec.Fetch, 12, [][]byte{log, log, log}, nil)
-	dst, ctx := make([]byte, 0, 4*len(frame)), Context{Key: fastcodec.Fetch, Version: 12, field: 7000, known: true}
+	dst, ctx := make([]byte, 0, 4*len(frame)), Context{Key: fastcodec.Fetch, Version: 12, field: 7000, limited: true}
 	cut := func() {
 		if out, _, err := r.Response(dst, frame, &ctx); err != nil || len(out) == 0 || len(out) > 7000 {
 			t.Fatalf("%d bytes, %v", len(out), err)
@@ -305,5 +307,78 @@ func TestCuttingAllocatesNothing(t *testing.T) {
 	cut()
 	if n := testenv.Allocations(20, cut); n > 0 {
 		t.Errorf("%v allocations", n)
+	}
+}
+
+func TestLongerNamesGetNoRecordsCut(t *testing.T) {
+	edits := ofOrders(func(r records.Record, e *records.Edit) { e.SetValue(make([]byte, 100-len(r.Value()))) })
+	edits.Records.Response = func(Topic) func(records.Record, *records.Edit) { return edits.Records.Request(Topic{Name: "orders"}) }
+	edits.Topics.Response = func(name, scratch []byte) ([]byte, Action) {
+		return append(append(scratch, bytes.Repeat([]byte("x"), 240)...), name...), Replace
+	}
+	small, large := valuesFrom(t, 0, zeros(3, 20)...), valuesFrom(t, 0, zeros(3, 80)...)
+	frame := withRecords(t, fastcodec.Fetch, 11, nil, [][]byte{small, large})
+	got := fieldsOf(t, fetchWithin(t, compiled(t, edits, false), 11, len(small)+len(large), frame), 11)
+	if !bytes.Equal(got[0], large) || !bytes.Equal(got[1], small) {
+		t.Errorf("got %d and %d bytes, want %d and %d", len(got[0]), len(got[1]), len(large), len(small))
+	}
+}
+
+// A program that forwards a request unread sets only Key and Version in its Context.
+func TestNumberOfAnotherAPIIsNotUsed(t *testing.T) {
+	edits := ofOrders(triple)
+	edits.Groups = Prefix("a.")
+	r := compiled(t, edits, false)
+	filled := func(key fastcodec.APIKey, body fastcodec.Appender) (ctx Context) {
+		request, err := fastcodec.AppendRequest(nil, &fastcodec.RequestHeaderData{Key: key, Version: 4}, body)
+		if err == nil {
+			_, _, err = r.Request(nil, request, &ctx)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		return ctx
+	}
+	ctx := filled(fastcodec.FindCoordinator, new(findcoordinator.NewRequestData()))
+	ctx.Key = fastcodec.Fetch
+	got, _, err := r.Response(nil, withRecords(t, fastcodec.Fetch, 4, [][]byte{valuesFrom(t, 0, zeros(2, 10)...)}, nil), &ctx)
+	if want := withRecords(t, fastcodec.Fetch, 4, [][]byte{valuesFrom(t, 0, zeros(2, 30)...)}, nil); err != nil || !bytes.Equal(got, want) {
+		t.Errorf("Fetch: got %d bytes, want %d: %v", len(got), len(want), err)
+	}
+
+	found := findcoordinator.NewResponseData()
+	found.Coordinators = []findcoordinator.ResponseCoordinatorData{{Key: []byte("a.group")}}
+	frame, err := fastcodec.AppendResponse(nil, &fastcodec.ResponseHeaderData{Key: fastcodec.FindCoordinator, Version: 4}, &found)
+	if err != nil {
+		t.Fatal(err)
+	}
+	ctx = filled(fastcodec.Fetch, new(fetch.NewRequestData()))
+	ctx.Key = fastcodec.FindCoordinator
+	if _, _, err := r.Response(nil, frame, &ctx); !errors.Is(err, ErrContext) {
+		t.Errorf("FindCoordinator: got %v, want ErrContext", err)
+	}
+}
+
+// The first edit leaves room for two batches, and the second for one.
+func TestRewritersInARowStarveNoPartition(t *testing.T) {
+	double := ofOrders(func(r records.Record, e *records.Edit) { e.SetValue(bytes.Repeat(r.Value(), 2)) })
+	first := compiled(t, double, false)
+	for name, second := range map[string]*Rewriter{"the same": first, "With": first.With(double), "Compile": compiled(t, double, false)} {
+		var next [4]int64
+		for range 40 {
+			var logs [][]byte
+			for _, offset := range next {
+				logs = append(logs, valuesFrom(t, offset, make([]byte, 1000)))
+			}
+			once := fetchWithin(t, first, 13, 5000, withRecords(t, fastcodec.Fetch, 13, logs, nil))
+			for p, field := range fieldsOf(t, fetchWithin(t, second, 13, 5000, once), 13) {
+				if len(field) > 0 {
+					next[p]++
+				}
+			}
+		}
+		if slices.Min(next[:]) < 5 {
+			t.Errorf("%s: the partitions are at %v, want about 10 each", name, next)
+		}
 	}
 }

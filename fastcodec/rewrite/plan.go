@@ -22,6 +22,7 @@ type plan struct {
 	// field counts with its default.
 	fieldKnown bool
 	field      int32
+	limits     bool // the field is MaxBytes
 
 	// recordFields reads only the records of a response that has to fit its request's MaxBytes.
 	// It is nil for other messages.

@@ -227,7 +227,7 @@ func (r *Rewriter) Request(dst, frame []byte, ctx *Context) (out []byte, changed
 		return dst, false, frameError(frame, true)
 	}
 	key, version := fastcodec.APIKey(binary.BigEndian.Uint16(frame[4:])), int16(binary.BigEndian.Uint16(frame[6:]))
-	ctx.Key, ctx.Version, ctx.known = key, version, false
+	ctx.Key, ctx.Version, ctx.known, ctx.limited = key, version, false, false
 	p, err := r.find(key, version, false)
 	if p == nil || err != nil {
 		return dst, false, err

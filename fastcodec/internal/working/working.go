@@ -11,8 +11,8 @@ type Watcher struct {
 	Resized func(partition int32, from, to int)
 	// Unreadable is called if a response leaves out a batch because its records can't be read.
 	Unreadable func(err error)
-	// Reader says for whom a Fetch response is edited.
-	Reader Reader
+	// Pass tells apart the edits that one Rewriter makes in the same Fetch response.
+	Pass int
 }
 
 // Signal is embedded in a Rewriter.
@@ -25,14 +25,6 @@ func Watch(r interface{ signal() *Signal }, w *Watcher) { r.signal().watcher = w
 
 // WatcherOf returns what was passed to Watch, or nil.
 func WatcherOf(s Signal) *Watcher { return s.watcher }
-
-// A Reader is a consumer at one of the edits that its responses pass. The partitions of each Reader take turns
-// if a response has no room for all.
-type Reader struct {
-	ClientID string
-	Link     int // of the Handler in its chain
-	Call     int // of EditRecords in the Handler's function, from 1 on; 0 for the proxy's edits
-}
 
 // Mapping is what a Rewriter shares with its Mapper.
 type Mapping struct {
