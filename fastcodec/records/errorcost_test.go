@@ -61,7 +61,8 @@ func TestGzipGrowsThroughThePool(t *testing.T) {
 	read := func() {
 		var r records.Reader
 		defer r.Release()
-		if r.Open(batch); !r.Next() || !bytes.Equal(r.Record().Value(), value) {
+		r.Open(batch)
+		if !r.Next() || !bytes.Equal(r.Record().Value(), value) {
 			t.Fatal("another value:", r.Err())
 		}
 	}
@@ -83,7 +84,8 @@ func TestBudgetCountsWhatGzipAllocatesOnTheWay(t *testing.T) {
 	r.Open(batch)
 	r.Next()
 	r.Open(rawBatch(records.Attributes(records.Gzip), 1, zip(t, make([]byte, 30<<20))))
-	if r.Next(); !errors.Is(r.Err(), records.ErrLimit) {
+	r.Next()
+	if !errors.Is(r.Err(), records.ErrLimit) {
 		t.Errorf("30 MB after 16 MB, with a budget of 40 MB: %v", r.Err())
 	}
 }

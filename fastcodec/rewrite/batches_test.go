@@ -229,7 +229,8 @@ func TestRecordsThatAreOnlyReadAreNotCopied(t *testing.T) {
 func TestProducedBatchFailsAtItsFirstDroppedRecord(t *testing.T) {
 	seen := 0
 	r := compiled(t, ofOrders(func(r records.Record, e *records.Edit) {
-		if seen++; r.Offset() == 1 {
+		seen++
+		if r.Offset() == 1 {
 			e.Drop()
 		}
 	}), false)

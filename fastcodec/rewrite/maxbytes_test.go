@@ -167,7 +167,8 @@ func TestConsumersOfOneRewriterGetEachPartition(t *testing.T) {
 func TestCutPartitionsBeginAsTheUncutOnes(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
 	edits := ofOrders(func(r records.Record, e *records.Edit) {
-		switch triple(r, e); len(r.Value()) % 20 {
+		triple(r, e)
+		switch len(r.Value()) % 20 {
 		case 0, 1, 2, 3:
 			e.Drop()
 		case 4:
