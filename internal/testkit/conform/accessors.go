@@ -173,11 +173,11 @@ func (w *accessorWalk) list(got, want reflect.Value) error {
 		if n > longList && i > 1 && i < n-2 && elements[i].Type() != want.Type().Elem() {
 			w.skipped = true
 		} else if err := w.value(elements[i], want.Index(i)); err != nil {
-			return fmt.Errorf("At(%d): %w", i, err)
+			return fmt.Errorf("element %d: %w", i, err)
 		}
 	}
 	if err := yields(call(got, "All"), elements); err != nil {
-		return fmt.Errorf("All: %w", err)
+		return fmt.Errorf("loop over All: %w", err)
 	}
 	if has(got, "AppendTo") {
 		dst := reflect.MakeSlice(want.Type(), 1, 1+n%2*n)
@@ -187,7 +187,7 @@ func (w *accessorWalk) list(got, want reflect.Value) error {
 		}
 	}
 	if n == 2 && (!panics(got, n) || !panics(got, -1)) { // only for some lists, since panics are slow
-		return errors.New("At accepts an index out of range")
+		return errors.New("an index out of range is accepted")
 	}
 	return nil
 }
