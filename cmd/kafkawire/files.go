@@ -88,7 +88,7 @@ func (e *env) readSeries(files []*inputFile, read func(index int)) {
 // lookInto returns files in the order of their first times. If there are several, it reads ahead
 // to the first packet or line of each, or through whole packet captures.
 func (e *env) lookInto(names []string, whole bool) (files []*inputFile) {
-	held := false // a pipe without packets has been opened, and its writer may be that of the next one
+	held := false // a pipe hasn't been read to its end, and its writer may be that of the next one
 	for i, name := range names {
 		info, err := os.Stat(name)
 		f, piped := &inputFile{index: i}, name == "-" || err == nil && !info.Mode().IsRegular()
@@ -103,7 +103,8 @@ func (e *env) lookInto(names []string, whole bool) (files []*inputFile) {
 			front := new(bytes.Buffer)
 			f.err = f.readAhead(name, io.TeeReader(io.LimitReader(r, maxLookahead), front), whole)
 			f.Partial, f.pipe = front.Len() == maxLookahead, io.MultiReader(front, r)
-			held = whole && front.Len() > 0 && (f.lines || f.err != nil)
+			named := name != "-" && filepath.Base(filepath.Dir(name)) != "fd" // each <(...) of a shell has its own writer
+			held = whole && front.Len() > 0 && (f.lines || f.err != nil || f.Partial && named)
 		default:
 			f.err = f.readAhead(name, r, whole)
 			r.Close()
