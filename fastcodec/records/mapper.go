@@ -50,8 +50,9 @@ type mapped = working.Mapped
 // A batch without changes is copied with its compressed bytes. In a changed batch, records
 // keep their offsets and timestamps. The header stays, too, except that MaxTimestamp
 // follows dropped records, unless it is the time of the append. If f keeps no records,
-// Map leaves an empty batch, so that consumers get past its offsets; see [Edit.Drop] for exceptions. From
-// magic 0 and 1 nothing is left in that case.
+// Map leaves an empty batch, so that consumers get past its offsets; see [Edit.Drop] for exceptions.
+// Like those that Kafka's log cleaner leaves, it keeps its MaxTimestamp, has a BaseTimestamp of -1,
+// and has neither a codec nor DeleteHorizonBit. From magic 0 and 1 nothing is left in that case.
 //
 // After an error dst is returned as it was.
 func (m *Mapper) Map(dst, field []byte, f func(r Record, e *Edit) (keep bool)) (_ []byte, changed bool, err error) {
