@@ -3,7 +3,6 @@ package fuzz
 import (
 	"bytes"
 	"encoding/binary"
-	"errors"
 	"math"
 	"math/rand/v2"
 	"slices"
@@ -70,7 +69,8 @@ func (x *batchExercise) compare(how string, m *batchModel, batch []byte, err err
 		}
 		want = batch[records.BatchHeaderSize:]
 	}
-	if want = m.encode(want); !bytes.Equal(batch, want) {
+	want = m.encode(want)
+	if !bytes.Equal(batch, want) {
 		x.t.Fatalf("%s:\n%.2000x, want\n%.2000x", how, batch, want)
 	}
 }
@@ -113,7 +113,8 @@ func (x *batchExercise) build(m *batchModel, exact bool) []byte {
 	}
 	batch, err := b.Finish()
 	x.compare("Builder", m, batch, err)
-	if x.built = append(x.built, batch...); !bytes.Equal(b.Bytes(), x.built) {
+	x.built = append(x.built, batch...)
+	if !bytes.Equal(b.Bytes(), x.built) {
 		x.t.Fatalf("the Builder holds %d bytes, want %d others", len(b.Bytes()), len(x.built))
 	}
 	return slices.Clip(bytes.Clone(batch))
@@ -197,10 +198,12 @@ func (x *batchExercise) edit(m *batchModel, batch []byte) {
 	}
 	want := batchModel{BatchHeader: m.BatchHeader}
 	prefix := bytes.Clone(randomBytes(x.r))
-	got, _, err := x.mapper.Map(slices.Grow(prefix, x.r.IntN(300)), batch, func(r records.Record, e *records.Edit) bool {
+	room := testenv.Pick(x.r, x.r.IntN(300), len(batch)+x.r.IntN(300), len(batch)+20000) // fast paths need room
+	kinds := testenv.Pick(x.r, []int{0, 1, 2, 3}, []int{x.r.IntN(4)}, []int{3})          // and a run of like edits
+	got, _, err := x.mapper.Map(slices.Grow(prefix, room), batch, func(r records.Record, e *records.Edit) bool {
 		d := m.records[r.Index()]
 		for range x.r.IntN(3) {
-			switch x.r.IntN(4) {
+			switch testenv.Pick(x.r, kinds...) {
 			case 0:
 				d.Key = randomBytes(x.r)
 				e.SetKey(d.Key)
@@ -211,7 +214,7 @@ func (x *batchExercise) edit(m *batchModel, batch []byte) {
 				d.Headers = randomHeaders(x.r)
 				e.SetHeaders(d.Headers)
 			case 3:
-				for _, h := range randomHeaders(x.r) {
+				for _, h := range x.moreHeaders(&d) {
 					d.Headers = append(slices.Clip(d.Headers), h)
 					e.AddHeader(h.Key, h.Value)
 				}
@@ -238,6 +241,19 @@ func (x *batchExercise) edit(m *batchModel, batch []byte) {
 		x.t.Fatal("Map has changed dst")
 	}
 	x.compare("Mapper", &want, got, err)
+}
+
+// moreHeaders returns headers to add to a record. Some bring its header count or its length to the limit of a varint.
+func (x *batchExercise) moreHeaders(d *records.RecordData) []records.Header {
+	switch x.r.IntN(12) {
+	case 0:
+		return slices.Repeat([]records.Header{{Key: noise()[:1], Value: noise()[1:2]}}, max(63+x.r.IntN(3)-len(d.Headers), 0))
+	case 1:
+		record, _ := encodeRecord(d, nil)
+		size := testenv.Pick(x.r, 64, 64, 8192) - len(record) - x.r.IntN(4)
+		return []records.Header{{Key: []byte{}, Value: noise()[:max(size, 0)]}}
+	}
+	return randomHeaders(x.r)
 }
 
 // set changes a field of the header in place.
@@ -328,33 +344,4 @@ func (x *batchExercise) otherVarint(v int64) []byte {
 		return binary.AppendUvarint(nil, zigzag^1) // the sign
 	}
 	return binary.AppendVarint(nil, testenv.Pick(x.r, v-1, v+1, -1, -2, 0, math.MaxInt32, math.MinInt32))
-}
-
-// messageSet builds and reads the records of m as messages of magic 0 or 1.
-func (x *batchExercise) messageSet(m *batchModel) {
-	var b records.MessageSetBuilder
-	defer b.Release()
-	magic, codec := int8(x.r.IntN(2)), testenv.Pick(x.r, records.None, records.None, records.Snappy)
-	b.Begin(magic, records.Attributes(codec))
-	var plain []byte
-	var want []naiveRecord
-	for _, d := range m.records {
-		r := naiveRecord{offset: m.BaseOffset + int64(d.OffsetDelta), timestamp: -1, key: d.Key, value: d.Value}
-		if magic == 1 {
-			r.timestamp = m.timestamp(&d)
-		}
-		b.Append(r.offset, r.timestamp, r.key, r.value)
-		plain, want = append(plain, encodeMessage(magic, r.offset, r.timestamp, r.key, r.value)...), append(want, r)
-	}
-	set, err := b.Finish()
-	x.reader.Open(set)
-	got, readErr := x.checker.rest(&x.reader)
-	if err = errors.Join(err, readErr); err != nil || codec == records.None && !bytes.Equal(set, plain) || !slices.EqualFunc(got, want, naiveRecord.equal) {
-		x.t.Fatalf("magic %d, %v: error %v\n%.2000x, want the messages\n%.2000x", magic, codec, err, set, plain)
-	}
-	if err := x.reader.OpenProduced(plain, 2); err != nil {
-		x.t.Fatalf("v2 refuses valid messages: %v\n%.2000x", err, plain)
-	}
-	x.check(set)
-	x.check(damage(x.r, set, [][]byte{set}))
 }
