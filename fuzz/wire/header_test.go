@@ -95,7 +95,8 @@ func checkRequest(t *testing.T, b []byte, h *fastcodec.RequestHeader, err error)
 	var instance fastcodec.UUID
 	isInstance := func(t fastcodec.Tag) bool { return t.Number == 0 }
 	if i := slices.IndexFunc(tags, isInstance); header >= 3 && i >= 0 {
-		if ok = len(tags[i].Data) == 16 && !slices.ContainsFunc(tags[i+1:], isInstance); ok {
+		ok = len(tags[i].Data) == 16 && !slices.ContainsFunc(tags[i+1:], isInstance)
+		if ok {
 			instance = fastcodec.UUIDFrom([16]byte(tags[i].Data))
 		}
 		tags = slices.Delete(tags, i, i+1)

@@ -104,7 +104,8 @@ func (u *users) stepBlock(h *heldBlock) {
 		*h = heldBlock{}
 		return
 	}
-	switch size := u.chooseSize(); u.r.IntN(4) {
+	size := u.chooseSize()
+	switch u.r.IntN(4) {
 	case 0:
 		h.Block = u.checked("Spare", Spare(size), 0)
 		h.B = append(h.B, make([]byte, min(size, 1<<16))...) // gives it a capacity between two classes

@@ -15,7 +15,8 @@ func (u *Mutator) damaged(v *Value, body []byte, sites []Site) []byte {
 		return u.buf
 	}
 	at := u.r.IntN(len(sites))
-	switch s := &sites[at]; u.r.IntN(12) {
+	s := &sites[at]
+	switch u.r.IntN(12) {
 	case 0, 1: // cut in or after a field
 		return u.cut(s.Offset+u.r.IntN(s.Size+1), sites)
 	case 2: // cut before one
@@ -29,7 +30,7 @@ func (u *Mutator) damaged(v *Value, body []byte, sites []Site) []byte {
 	for try := 0; sites[at].Kind == Fixed && try < 8; try++ { // any number is legal
 		at = u.r.IntN(len(sites))
 	}
-	s := &sites[at]
+	s = &sites[at]
 	other := u.replacement(s, len(body)-s.Offset-s.Size)
 	if drop := u.r.IntN(4) == 0; drop || s.InTag { // the writer corrects the sizes of tagged fields
 		return u.m.Naive.Write(v, func(i int, _ *Site) ([]byte, bool) {
