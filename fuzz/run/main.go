@@ -103,6 +103,9 @@ func run() error {
 	if err != nil {
 		return err
 	}
+	if *blind && *only == "" {
+		all = slices.DeleteFunc(all, target.generates) // they never have coverage, so -blind adds nothing
+	}
 	if len(all) == 0 {
 		return fmt.Errorf("no fuzz target here: run it in the module's root")
 	}
