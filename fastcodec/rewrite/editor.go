@@ -24,6 +24,7 @@ type editor struct {
 	src      []byte // the frame
 	dst      []byte
 	start    int  // of the frame in dst
+	body     int  // offset of the body in the frame
 	copied   int  // src up to here is in dst, or left out of it
 	ahead    int  // bytes to copy beyond an edited number
 	changed  bool // dst differs from src
@@ -48,6 +49,10 @@ type editor struct {
 	cutAt      int64
 	growth     int                // bytes that the edits have added to the records; negative if they removed more
 	refused    *refusedPartitions // nil for none
+
+	// These are set once a Fetch response needs the reserve, see mayOpenReserve.
+	unedited    *cutter // has the partitions of src
+	reserveFrom int     // offset in src
 }
 
 // hidden is returned in place of an offset if the innermost array element is to be
@@ -60,7 +65,7 @@ func (r *Rewriter) rewrite(dst, frame []byte, body int, p *plan, ctx *Context) (
 	const aheadOfNames = 128
 	var e editor // not a literal: copying it would take as long as the rest of a small frame
 	e.src, e.dst, e.ahead, e.force, e.plan, e.ctx = frame, dst, aheadOfNames, r.force, p, *ctx
-	e.rewriter, e.start = r, len(dst)
+	e.rewriter, e.start, e.body = r, len(dst), body
 	if p.sameSize {
 		e.ahead = len(frame)
 	}
@@ -76,6 +81,10 @@ func (r *Rewriter) rewrite(dst, frame []byte, body int, p *plan, ctx *Context) (
 		e.mapper.Release()
 		mappers.Put(e.mapper)
 	}
+	if e.unedited != nil {
+		r.waiting.note(e.unedited.partitions)
+		cutters.Put(e.unedited)
+	}
 	if end < 0 {
 		return dst, false, e.error(body)
 	}
@@ -84,7 +93,7 @@ func (r *Rewriter) rewrite(dst, frame []byte, body int, p *plan, ctx *Context) (
 	}
 	e.copyTo(len(frame))
 	if e.growth > 0 && e.exceedsMaxBytes(len(e.dst)-e.start) {
-		e.fit(body)
+		e.fit()
 	}
 	size := len(e.dst) - len(dst) - 4
 	if size > math.MaxInt32 {

@@ -7,13 +7,11 @@ import (
 	"cmp"
 	"encoding/binary"
 	"hash/maphash"
-	"math/rand/v2"
 	"slices"
 	"sync"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/message"
-	"github.com/kafkawire/kafkawire/fastcodec/internal/working"
 	"github.com/kafkawire/kafkawire/fastcodec/records"
 	"github.com/kafkawire/kafkawire/internal/schema"
 )
@@ -64,30 +62,20 @@ func (e *editor) exceedsMaxBytes(size int) bool {
 	return e.plan.recordFields != nil && e.ctx.limited && size > int(e.ctx.field)
 }
 
-// fit leaves batches out of the edited frame in dst, whose body begins at offset body.
+// fit leaves batches out of the edited frame in dst.
 //
 // A broker counts only records against MaxBytes, but clients limit the frame. So the whole frame has to fit,
 // unless that leaves the records less room than the broker gave them.
-func (e *editor) fit(body int) {
+func (e *editor) fit() {
 	c := cutters.Get().(*cutter)
 	defer cutters.Put(c)
 	frame, limit := e.dst[e.start:], int(e.ctx.field)
-	reader := fetchReader{rewriter: e.rewriter}
-	if w := working.WatcherOf(e.rewriter.workSignal); w != nil {
-		reader.pass = w.Pass
-	}
-	size := c.find(frame, e.plan.recordFields, body, maphash.Comparable(batchSeed, reader))
+	size := c.find(frame, e.plan.recordFields, e.body, e.queueFor(roomInMaxBytes))
 	room := max(limit-(len(frame)-size), min(limit, size-e.growth))
 	if size > room {
 		c.share(frame, e.rewriter.waiting.admit(frame, c.partitions, room))
 		e.dst = e.dst[:e.start+c.cut(frame)]
 	}
-}
-
-// fetchReader says whose partitions take turns. In the proxy, each connection has its own Rewriters.
-type fetchReader struct {
-	rewriter *Rewriter
-	pass     int
 }
 
 // cutter has the memory for cutting one response.
@@ -116,8 +104,8 @@ func (p *fetchedPartition) next(frame []byte) int {
 
 var batchSeed = maphash.MakeSeed()
 
-// find lists the partitions of a valid frame, and returns the size of their records.
-func (c *cutter) find(frame []byte, program *message.Program, body int, reader uint64) (size int) {
+// find lists the partitions of a frame, as far as it is valid, and returns the size of their records.
+func (c *cutter) find(frame []byte, program *message.Program, body int, queue uint64) (size int) {
 	var offsets [maxSlots]int
 	var r message.Reader
 	defer r.Close()
@@ -139,7 +127,7 @@ func (c *cutter) find(frame []byte, program *message.Program, body int, reader u
 			topic = textAt(b, offsets[of.name.slot], of.name.text)
 		}
 		partition, baseOffset := b[offsets[of.index.slot]:][:4], b[start:min(start+8, end)]
-		key := [...]uint64{reader, maphash.Bytes(batchSeed, topic), maphash.Bytes(batchSeed, partition), maphash.Bytes(batchSeed, baseOffset)}
+		key := [...]uint64{queue, maphash.Bytes(batchSeed, topic), maphash.Bytes(batchSeed, partition), maphash.Bytes(batchSeed, baseOffset)}
 		c.partitions = append(c.partitions, fetchedPartition{length: off, start: start, end: end, kept: start, key: maphash.Comparable(batchSeed, key)})
 		c.compact = o.Compact
 		size += end - start
@@ -184,52 +172,4 @@ func (c *cutter) cut(frame []byte) int {
 		out, copied = append(out, frame[p.start:p.kept]...), p.end
 	}
 	return len(append(out, frame[copied:]...))
-}
-
-// waitingBatches remembers the first batches of partitions for which a response had no room. The broker
-// believes that it has served them, so it doesn't move them forward as it does with those that it leaves out itself.
-//
-// A batch is known by its fetchReader, topic, partition and offset. Consumers that share a Rewriter can take
-// each other's turns, and so can two passes over one response. Ties are broken at random, so none always loses.
-type waitingBatches struct {
-	mu     sync.Mutex
-	turn   uint64            // counts the responses that were cut
-	since  map[uint64]uint64 // the turn in which a batch was first left out
-	random rand.PCG
-}
-
-// maxWaiting bounds waitingBatches, which also has the batches of consumers that have gone.
-const maxWaiting = 1 << 16
-
-// admit keeps the first batches that fit in room, and returns the room that is left. Those that have waited
-// longest go first, and the very first is kept whatever its size. So each gets its turn.
-func (w *waitingBatches) admit(frame []byte, partitions []fetchedPartition, room int) (left int) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if w.since == nil {
-		w.since = make(map[uint64]uint64) // nothing has waited yet, so the broker's order holds
-	} else {
-		rand.New(&w.random).Shuffle(len(partitions), func(i, j int) { partitions[i], partitions[j] = partitions[j], partitions[i] })
-	}
-	w.turn++
-	for i, p := range partitions {
-		partitions[i].turn = cmp.Or(w.since[p.key], w.turn)
-	}
-	slices.SortStableFunc(partitions, func(a, b fetchedPartition) int { return cmp.Compare(a.turn, b.turn) })
-	for i := range partitions {
-		p := &partitions[i]
-		if size := p.next(frame); size <= room || i == 0 {
-			p.kept, room = p.kept+size, max(room-size, 0)
-			delete(w.since, p.key)
-		} else {
-			w.since[p.key] = p.turn
-		}
-	}
-	for key := range w.since { // in random order, so that no batch is always forgotten
-		if len(w.since) <= maxWaiting {
-			break
-		}
-		delete(w.since, key)
-	}
-	return room
 }

@@ -24,8 +24,8 @@ type plan struct {
 	field      int32
 	limits     bool // the field is MaxBytes
 
-	// recordFields reads only the records of a response that has to fit its request's MaxBytes.
-	// It is nil for other messages.
+	// recordFields reads only the records of a Fetch response, whose partitions can take turns.
+	// It is nil for other messages, and if the records aren't edited.
 	recordFields *message.Program
 
 	err error
@@ -96,7 +96,7 @@ func (r *Rewriter) compile(m *schema.Message, version int16, response bool) *pla
 	} else {
 		p.program = b.Front(b.last) // nothing after the last edit needs reading
 	}
-	if m.Kind == schema.Response && c.maxBytes() != nil {
+	if m.Kind == schema.Response && p.key == fastcodec.Fetch && r.edits.Records.Response != nil {
 		p.recordFields = c.recordFields()
 	}
 	return p
