@@ -24,6 +24,8 @@ type inputFile struct {
 	lines        bool      // it has capture lines, not packets
 	err          error     // why it is no capture; io.EOF if it has no byte
 	pipe         io.Reader // has the whole content, if the file can't be opened again
+	partial      bool      // it is a pipe with more than maxLookahead bytes
+	apart        bool      // if it has packets, it may belong to a series that it isn't read with
 }
 
 func byTime(a, b *inputFile) int { return a.First.Compare(b.First) }
@@ -60,12 +62,13 @@ func (e *env) eachFile(names []string, read func(index int)) {
 		series := []*inputFile{f}
 		for !f.First.IsZero() && len(all) > 0 { // the captures of two hosts can share a connection, so the best fit gets it
 			slices.SortFunc(all, func(a, b []*inputFile) int { return cmp.Compare(f.Fit(last(b)), f.Fit(last(a))) })
-			if f.Fit(last(all[0])) == 0 {
+			if f.Fit(last(all[0])) <= 0 {
 				break
 			}
 			f.Join(last(all[0]))
 			series, all = append(all[0], series...), all[1:]
 		}
+		f.apart = f.apart || slices.ContainsFunc(all, func(s []*inputFile) bool { return s[len(s)-1].partial || f.Fit(last(s)) < 0 })
 		all = append(all, slices.SortedStableFunc(slices.Values(series), byTime))
 	}
 	slices.SortFunc(all, func(a, b []*inputFile) int { return a[0].index - b[0].index })
@@ -80,7 +83,7 @@ func (e *env) eachFile(names []string, read func(index int)) {
 func (e *env) readSeries(files []*inputFile, read func(index int)) {
 	e.series = new(input.Series)
 	for i, f := range files {
-		e.pipe, e.series.GoesOn = f.pipe, i+1 < len(files)
+		e.pipe, e.series.GoesOn, e.series.Apart = f.pipe, i+1 < len(files), f.apart
 		read(f.index)
 	}
 }
@@ -91,7 +94,8 @@ func (e *env) lookInto(names []string, whole bool) (files []*inputFile) {
 	held := false // a pipe hasn't been read to its end, and its writer may be that of the next one
 	for i, name := range names {
 		info, err := os.Stat(name)
-		f, piped := &inputFile{index: i}, name == "-" || err == nil && !info.Mode().IsRegular()
+		piped := name == "-" || err == nil && !info.Mode().IsRegular()
+		f := &inputFile{index: i, apart: piped && held}
 		files = append(files, f)
 		if len(names) == 1 || piped && (held || slices.Index(names, name) < i) {
 			continue
@@ -102,9 +106,8 @@ func (e *env) lookInto(names []string, whole bool) (files []*inputFile) {
 		case piped:
 			front := new(bytes.Buffer)
 			f.err = f.readAhead(name, io.TeeReader(io.LimitReader(r, maxLookahead), front), whole)
-			f.Partial, f.pipe = front.Len() == maxLookahead, io.MultiReader(front, r)
-			named := name != "-" && filepath.Base(filepath.Dir(name)) != "fd" // each <(...) of a shell has its own writer
-			held = whole && front.Len() > 0 && (f.lines || f.err != nil || f.Partial && named)
+			f.partial, f.pipe = front.Len() == maxLookahead, io.MultiReader(front, r)
+			held = whole && front.Len() > 0 && (f.lines || f.err != nil || f.partial)
 		default:
 			f.err = f.readAhead(name, r, whole)
 			r.Close()
@@ -116,7 +119,7 @@ func (e *env) lookInto(names []string, whole bool) (files []*inputFile) {
 
 // readAhead finds the kind of the file and its outline. Damage is left for the second reading.
 func (f *inputFile) readAhead(name string, r io.Reader, whole bool) error {
-	in, err := input.New(shownName(name), r, func(string) {})
+	in, err := input.New(name, r, func(string) {})
 	if err != nil {
 		return err
 	}

@@ -172,6 +172,24 @@ func wantFrames(t *testing.T, name string, code, frames int, stdin string, files
 	}
 }
 
+// wantApart checks that verify finds a number of frames in files, exits with 0, and warns of just one file.
+func wantApart(t *testing.T, apart string, frames int, stdin string, files ...string) {
+	t.Helper()
+	code, out, errs := kafkawire(stdin, append([]string{"verify"}, files...)...)
+	if code != 0 || !strings.Contains(out, fmt.Sprintf("verify: %d frames", frames)) || !strings.HasPrefix(errs, apart+": read apart") || strings.Count(errs, "\n") != 1 {
+		t.Errorf("exit code %d, want 0, %d frames and a warning of %s\n%s%s", code, frames, apart, out, errs)
+	}
+}
+
+// beyondLookahead returns a pcap that is longer than what is read ahead. Records without a TCP
+// segment precede its packets.
+func beyondLookahead(pcap string) string {
+	padding := make([]byte, 16+1024)
+	copy(padding, pcap[24:32]) // the time of the first packet
+	padding[9], padding[13] = 4, 4
+	return pcap[:24] + strings.Repeat(string(padding), maxLookahead/1024) + pcap[24:]
+}
+
 func TestCommandsReadRotatedFilesAsOneCapture(t *testing.T) {
 	whole, thirds := ringOf()
 	a, b := saved(t, pcap(t, thirds[0])), saved(t, string(packed(t, []byte(pcap(t, thirds[1])))))
@@ -208,7 +226,8 @@ func TestCapturesThatDoNotContinueEachOtherStayApart(t *testing.T) {
 		})))
 	}
 	early, late := between(0, 2), between(3, 6)
-	wantFrames(t, "a pause", 0, 10, "", early, late)
+	wantApart(t, late, 10, "", early, late)
+	wantApart(t, late, 10, "", late, between(0, 1), between(1, 2))
 	wantFrames(t, "the same file twice", 0, 8, "", early, early)
 	wantFrames(t, "an overlap", 0, 10, "", early, between(1, 4))
 	wantFrames(t, "an empty file", 1, 10, "", early, saved(t, ""), late)
@@ -228,6 +247,17 @@ func TestCapturesThatDoNotContinueEachOtherStayApart(t *testing.T) {
 			t.Errorf("%s:\n%s", command, errs)
 		}
 	}
+}
+
+func TestLargePipeIsReadApartFromLaterCaptures(t *testing.T) {
+	all := conversationAt(0, "10.0.0.9:9092", 3, time.Second)
+	second := slices.IndexFunc(all, func(p talktest.Packet) bool { return p.Said == 2 })
+	third := slices.IndexFunc(all, func(p talktest.Packet) bool { return p.Said == 4 })
+	first, late := pcapOf(t, all[:second]), saved(t, pcapOf(t, all[third:]))
+	large := beyondLookahead(first)
+	wantApart(t, late, 4, large, late, "-")
+	wantApart(t, late, 4, first+large[24:], "-", late) // what is read ahead has the connection, too
+	wantFrames(t, "it continues a file", 0, 6, pcapOf(t, all[second:third])+beyondLookahead(pcapOf(t, all[third:]))[24:], "-", saved(t, first))
 }
 
 func TestLossBetweenAdjoiningFilesIsAnError(t *testing.T) {

@@ -27,8 +27,9 @@ but only 130 MiB if gzip has shrunk it more than 200 times.`
 const capturesHelp = `
 
 Packet captures that continue each other, as those of tcpdump -C or -G do, are read as one, in the
-order of their times. Other files are read one by one. The exit code is 1 if a file can't be read or
-has no frame, or if a capture lacks data, or has a connection's packets after its later ones.`
+order of their times, and an empty file beside them is skipped. Other files are read one by one.
+The exit code is 1 if an argument is wrong, the output fails, or a file is unreadable or in no known
+form, and if a capture has no frame, lacks data, or has a connection's packets after its later ones.`
 
 // open opens a file, or standard input if name is "-".
 func (e *env) open(name string) (io.ReadCloser, error) {
@@ -59,19 +60,11 @@ func (e *env) read(name string, use func(*input.Input) error) error {
 		return err
 	}
 	defer f.Close()
-	return e.readFrom(shownName(name), f, use)
-}
-
-// shownName returns what messages call a file.
-func shownName(name string) string {
-	if name == "-" {
-		return "stdin"
-	}
-	return name
+	return e.readFrom(name, f, use)
 }
 
 func (e *env) readFrom(name string, r io.Reader, use func(*input.Input) error) error {
-	in, err := input.New(name, &countingReader{r, e.bar}, e.say)
+	in, err := input.New(name, io.TeeReader(r, e.bar), e.say)
 	if err != nil {
 		return err
 	}
@@ -88,17 +81,6 @@ func (e *env) readText(name string) ([]byte, error) {
 	defer f.Close()
 	text, err := input.Text(f)
 	return text, input.At(name, err)
-}
-
-type countingReader struct {
-	r   io.Reader
-	bar *progress
-}
-
-func (c *countingReader) Read(p []byte) (int, error) {
-	n, err := c.r.Read(p)
-	c.bar.add(n)
-	return n, err
 }
 
 // totalSize returns the size of the files together, or 0 if it isn't known.

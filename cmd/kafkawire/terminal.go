@@ -58,6 +58,12 @@ func (p *progress) add(n int) {
 	}
 }
 
+// Write adds the length of b.
+func (p *progress) Write(b []byte) (int, error) {
+	p.add(len(b))
+	return len(b), nil
+}
+
 // clear removes the bar from the screen; the next add draws it again.
 func (p *progress) clear() {
 	if p != nil && time.Since(p.start) >= barDelay {

@@ -111,7 +111,6 @@ func (t *Talk) observedUntil(i int) time.Time {
 type Outline struct {
 	First, last time.Time                 // zero if the packets have no times
 	Empty       bool                      // the file is intact, and has no packet
-	Partial     bool                      // the caller has given only its beginning
 	spans       map[[2]gopacket.Flow]span // for each direction of a connection, by hosts and ports
 }
 
@@ -145,14 +144,18 @@ func ReadOutline(r *bufio.Reader, whole bool) Outline {
 	return o
 }
 
-// Fit is 0 unless a file continues an earlier one: they share a connection, and either adjoin or have no gap or
+// Fit is positive if a file continues an earlier one: they share a connection, and either adjoin or have no gap or
 // overlap in any. It is higher if they share more connections or, at equal numbers, if the earlier file has fewer.
+// It is negative if a connection lacks bytes between files that don't adjoin.
 func (o *Outline) Fit(earlier *Outline) int64 {
 	step, shared := o.First.Sub(earlier.last), 0
 	for key, s := range o.spans {
 		if before, known := earlier.spans[key]; known && !s.rooted {
 			gap := int32(s.begin - before.end) // negative if a segment is sent again; 1 after a keep-alive
-			if gap > 1 && step > maxJitter && !earlier.Partial || gap != 0 && step < -maxJitter || !o.First.After(earlier.First) {
+			if gap > 1 && step > maxJitter {
+				return -1
+			}
+			if gap != 0 && step < -maxJitter || !o.First.After(earlier.First) {
 				return 0
 			}
 			shared++

@@ -28,8 +28,6 @@ func TestFilesContinueEachOtherByTheirSequenceNumbers(t *testing.T) {
 	keepAlive, again := second, first
 	keepAlive.At, keepAlive.Seq, keepAlive.Payload = first.At, second.Seq-1, nil
 	again.At = second.At.Add(time.Second)
-	partial := outlineOf(t, first)
-	partial.Partial = true
 	resent := outlineOf(t, again)
 	for _, test := range []struct {
 		name           string
@@ -38,7 +36,6 @@ func TestFilesContinueEachOtherByTheirSequenceNumbers(t *testing.T) {
 	}{
 		{"the next request", outlineOf(t, first), outlineOf(t, second), true},
 		{"a request is missing", outlineOf(t, first), outlineOf(t, third), false},
-		{"it can be in the unread rest of a pipe", partial, outlineOf(t, third), true},
 		{"after a keep-alive", outlineOf(t, keepAlive), outlineOf(t, second), true},
 		{"a segment is sent again", outlineOf(t, first, second), resent, true},
 		{"after that segment", resent, outlineOf(t, third), true},

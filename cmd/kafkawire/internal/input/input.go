@@ -54,6 +54,9 @@ type Input struct {
 
 // New finds out the format of r. say prints the errors of single frames and lines.
 func New(name string, r io.Reader, say func(string)) (*Input, error) {
+	if name == "-" {
+		name = "stdin"
+	}
 	in := &Input{Name: show.Printable(name), Known: identify.Known{Key: fastcodec.NoAPI, Version: fastcodec.NoVersion}, failures: failures{say: say}}
 	in.use(r)
 	return in, At(in.Name, in.recognize())

@@ -19,6 +19,7 @@ import (
 // Series carries the connections of a packet capture from one of its files to the next.
 type Series struct {
 	GoesOn bool // the current file isn't the last
+	Apart  bool // the current file may continue one that isn't in the series
 	talk   talk.Talk
 	seen   int // frames
 }
@@ -28,6 +29,9 @@ func (in *Input) packets(do Handler) error {
 	source := &stickyReader{r: in.R}
 	guesser := identify.Reader{Known: identify.Known{Response: true, Key: fastcodec.NoAPI, Version: fastcodec.NoVersion}}
 	series := cmp.Or(in.Series, new(Series))
+	if series.Apart {
+		in.say(in.Name + ": read apart from another capture; if they are rotated files, frames between them are missing")
+	}
 	t, before, guesses, ended := &series.talk, series.seen, 0, false
 	var stopped error
 	t.Message = func(m *tap.Message) {
