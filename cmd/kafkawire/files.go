@@ -68,7 +68,11 @@ func (e *env) eachFile(names []string, read func(index int)) {
 			f.Join(last(all[0]))
 			series, all = append(all[0], series...), all[1:]
 		}
-		f.apart = f.apart || slices.ContainsFunc(all, func(s []*inputFile) bool { return s[len(s)-1].partial || f.Fit(last(s)) < 0 })
+		for _, s := range all {
+			if s[len(s)-1].partial || f.Fit(last(s)) < 0 {
+				f.apart, *last(s) = true, talk.Outline{} // or an idle connection would join s to a later file
+			}
+		}
 		all = append(all, slices.SortedStableFunc(slices.Values(series), byTime))
 	}
 	slices.SortFunc(all, func(a, b []*inputFile) int { return a[0].index - b[0].index })

@@ -249,6 +249,19 @@ func TestCapturesThatDoNotContinueEachOtherStayApart(t *testing.T) {
 	}
 }
 
+func TestIdleConnectionDoesNotJoinCapturesAcrossAPause(t *testing.T) {
+	busy, idle := conversationAt(0, "10.0.0.9:9092", 4, time.Second), conversationAt(0, "10.0.0.8:9092", 2, time.Second)
+	of := func(packets []talktest.Packet, exchange int) []talktest.Packet {
+		return slices.DeleteFunc(slices.Clone(packets), func(p talktest.Packet) bool { return (int(p.At.Unix()-1.8e9)-1)/2 != exchange })
+	}
+	again := of(idle, 1)
+	for i := range again {
+		again[i].At = again[i].At.Add(time.Minute)
+	}
+	early, late := saved(t, pcapOf(t, of(busy, 0), of(idle, 0))), saved(t, pcapOf(t, of(busy, 2)))
+	wantApart(t, late, 10, "", early, late, saved(t, pcapOf(t, of(busy, 3), again)))
+}
+
 func TestLargePipeIsReadApartFromLaterCaptures(t *testing.T) {
 	all := conversationAt(0, "10.0.0.9:9092", 3, time.Second)
 	second := slices.IndexFunc(all, func(p talktest.Packet) bool { return p.Said == 2 })

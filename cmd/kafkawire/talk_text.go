@@ -11,6 +11,7 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"github.com/kafkawire/kafkawire/cmd/kafkawire/internal/show"
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/internal/inspect/talk"
 )
@@ -126,7 +127,7 @@ func (t *talker) begin(at time.Time, c *talk.Conn, wrong bool) []byte {
 	b = append(align(b, 2, 8, true), "  #"...)
 	from := len(b) - 1
 	b = append(strconv.AppendInt(b, int64(c.ID), 10), ' ')
-	b = appendPrintable(b, []byte(c.Name()), false)
+	b = show.AppendPrintable(b, []byte(c.Name()), false)
 	t.whoWidth = min(max(t.whoWidth, leastWho, utf8.RuneCount(b[from:])), mostWho)
 	return align(b, from, t.whoWidth, false)
 }
@@ -138,7 +139,7 @@ func (t *talker) print(line []byte) {
 	}
 	t.started = true
 	if line = bytes.TrimRight(line, " "); bytes.IndexByte(line, '\n') >= 0 {
-		line = appendPrintable(nil, line, false)
+		line = show.AppendPrintable(nil, line, false)
 	}
 	t.line = append(line, '\n')
 	t.e.out.Write(t.line)

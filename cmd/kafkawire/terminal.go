@@ -13,10 +13,6 @@ import (
 
 func printable(text string) string { return show.Printable(text) }
 
-func appendPrintable(dst, text []byte, newlines bool) []byte {
-	return show.AppendPrintable(dst, text, newlines)
-}
-
 func count(n int, noun string) string { return show.Count(n, noun) }
 
 func isTerminal(w io.Writer) bool {

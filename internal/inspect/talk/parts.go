@@ -144,9 +144,8 @@ func ReadOutline(r *bufio.Reader, whole bool) Outline {
 	return o
 }
 
-// Fit is positive if a file continues an earlier one: they share a connection, and either adjoin or have no gap or
-// overlap in any. It is higher if they share more connections or, at equal numbers, if the earlier file has fewer.
-// It is negative if a connection lacks bytes between files that don't adjoin.
+// Fit is positive if a file continues an earlier one, and negative if a connection lacks bytes in a pause between
+// them. It is higher if they share more connections or, at equal numbers, if the earlier file has fewer.
 func (o *Outline) Fit(earlier *Outline) int64 {
 	step, shared := o.First.Sub(earlier.last), 0
 	for key, s := range o.spans {
