@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/internal/slots"
 	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
 )
 
@@ -119,7 +120,7 @@ func (x *exercise) accepted(body []byte, v *Verdict) error {
 	if err := x.writes(x.Data, x.Message); err != nil {
 		return err
 	}
-	if err := x.writesEdited(); err != nil {
+	if err := x.writesEdited(len(body)); err != nil {
 		return err
 	}
 	return testenv.Pick(x.r, x.copies, x.borrows, x.borrows, x.strict, x.limited, x.resets)(body, v)
@@ -149,8 +150,10 @@ func (x *exercise) writes(data fastcodec.Appender, m *Message) error {
 	return nil
 }
 
-// writesEdited writes the struct's values at any version, after a change that may be invalid.
-func (x *exercise) writesEdited() error {
+// writesEdited writes the struct's values at any version, or after changes that may be invalid.
+// A small body gets more changes: it is quick to write, and is likelier to take the fast paths, each
+// of which has a condition per field.
+func (x *exercise) writesEdited(size int) error {
 	// Only a parsed struct insists on keeping its topics.
 	data := x.New().Data
 	to, from := reflect.ValueOf(data).Elem(), reflect.ValueOf(x.Data).Elem()
@@ -163,15 +166,22 @@ func (x *exercise) writesEdited() error {
 		return x.writes(data, x.version())
 	}
 	fields := settable(nil, to)
-	if len(fields) == 0 {
-		return nil
+	for _, i := range x.r.Perm(len(fields))[:min(1+2000/(100+size), len(fields))] {
+		if err := x.writesChanged(data, fields[i]); err != nil {
+			return err
+		}
 	}
-	field := testenv.Pick(x.r, fields...)
+	return nil
+}
+
+// writesChanged writes data with another value in one of its fields.
+func (x *exercise) writesChanged(data fastcodec.Appender, field reflect.Value) error {
 	old := reflect.ValueOf(field.Interface())
 	defer field.Set(old) // the struct shares its arrays with x.Data
 	switch field.Interface().(type) {
 	case []byte:
-		field.SetBytes(testenv.Pick(x.r, nil, []byte{}, noise()[:1], noise()[:32767], noise()[:32768]))
+		n := testenv.Pick(x.r, 64, 65, 65, 126, 127, 32767+x.r.IntN(2))
+		field.SetBytes(testenv.Pick(x.r, nil, []byte{}, noise()[:1], noise()[:n], noise()[:n], noise()[:n]))
 	case []fastcodec.Tag:
 		field.Set(reflect.ValueOf([]fastcodec.Tag{{Number: x.r.Uint32N(40)}, {Number: x.r.Uint32N(4), Data: noise()[:2]}}))
 	default:
@@ -285,17 +295,23 @@ func (x *exercise) strict(body []byte, v *Verdict) error {
 	return nil
 }
 
-// limited checks that a small index changes no value, and causes no error but its own.
+// limited checks that the index stays within its limit, and that Parse refuses a body only if it
+// needs more. A small index must change no value.
 func (x *exercise) limited(body []byte, _ *Verdict) error {
 	defer x.View.SetIndexLimit(0)
+	core := reflect.ValueOf(x.View).Elem().FieldByName("c") // no method tells the size of the index
+	needed := int(core.FieldByName("Next").Int())           // by the last Parse, which had no limit
 	for limit := 1; ; limit += 1 + x.r.IntN(1+limit/2) {
 		x.View.SetIndexLimit(limit)
 		err := x.View.Parse(body, x.Version)
-		if err == nil {
+		fits := needed <= max(limit, slots.First)
+		switch words := core.FieldByName("Index").Cap(); {
+		case words > limit:
+			return fmt.Errorf("the index has %d words, with a limit of %d", words, limit)
+		case fits && err == nil:
 			return Accessors(x.View, x.Data)
-		}
-		if !errors.Is(err, fastcodec.ErrIndexLimit) || limit > 64+16*len(body) {
-			return fmt.Errorf("with an index of %d words: %w", limit, err)
+		case fits || !errors.Is(err, fastcodec.ErrIndexLimit) || limit > 64+16*len(body):
+			return fmt.Errorf("the body needs %d words, with a limit of %d: error %v", needed, limit, err)
 		}
 	}
 }
