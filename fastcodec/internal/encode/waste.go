@@ -27,7 +27,7 @@ func (w *Waste) Count(n int) {
 // Due is like Count, and reports whether it is time to call Wasted. The caller must visit all
 // topics for that, so the more there are, the less often Due returns true.
 func (w *Waste) Due(n, topics int) bool {
-	w.Count(n)
+	w.Count(max(n, 1)) // an estimate can round down to 0
 	if w.room-w.checked < 32*topics || w.room < freeRoom && w.takes < freeTakes {
 		return false
 	}

@@ -31,3 +31,14 @@ func TestNothingIsWasteBelowTheLimits(t *testing.T) {
 		}
 	}
 }
+
+// The estimate for an array that grows from one partition to two rounds down to 0.
+func TestEachGrowthCountsAsRoom(t *testing.T) {
+	var w Waste
+	for range freeTakes {
+		if w.Due(0, 1) && w.Wasted(2) {
+			return
+		}
+	}
+	t.Error("a topic that keeps only its last partition is never found wasteful")
+}
