@@ -42,6 +42,7 @@ type waitingBatches struct {
 	mu     sync.Mutex
 	turn   uint64            // counts the calls of lookUp
 	since  map[uint64]uint64 // the turn in which a batch was first left out
+	cut    bool              // a response has been cut to MaxBytes
 	random rand.PCG
 }
 
@@ -64,15 +65,15 @@ func byTurn(a, b fetchedPartition) int { return cmp.Compare(a.turn, b.turn) }
 func (w *waitingBatches) note(partitions []fetchedPartition) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.since == nil {
-		w.since = make(map[uint64]uint64)
-	}
 	for _, p := range partitions {
-		if p.kept == p.start {
-			w.since[p.key] = p.turn
-		} else {
+		if p.kept > p.start {
 			delete(w.since, p.key)
+			continue
 		}
+		if w.since == nil {
+			w.since = make(map[uint64]uint64)
+		}
+		w.since[p.key] = p.turn
 	}
 	for key := range w.since { // in random order, so that no batch is always forgotten
 		if len(w.since) <= maxWaiting {
@@ -83,13 +84,14 @@ func (w *waitingBatches) note(partitions []fetchedPartition) {
 }
 
 // shuffle breaks ties at random. Otherwise the same partition could always lose if consumers take each other's turns.
-// Until something has been noted, the broker's order holds.
+// For the first response that is cut, the broker's order holds.
 func (w *waitingBatches) shuffle(partitions []fetchedPartition) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.since != nil {
+	if w.cut {
 		rand.New(&w.random).Shuffle(len(partitions), func(i, j int) { partitions[i], partitions[j] = partitions[j], partitions[i] })
 	}
+	w.cut = true
 }
 
 // admit keeps the first batches that fit in room, and returns the room that is left. Those that have waited

@@ -103,3 +103,16 @@ func TestPartitionThatIsHiddenWhileItWaitsLeavesTheReserveToOthers(t *testing.T)
 		t.Error("the first partition still waits")
 	}
 }
+
+func TestUsingTheReserveKeepsTheBrokersOrderForTheFirstCut(t *testing.T) {
+	noise := make([]byte, 1000)
+	rand.NewChaCha8([32]byte{}).Read(noise)
+	edits := ofOrders(func(_ records.Record, e *records.Edit) { e.SetValue(noise) })
+	edits.Records.Budget = 1
+	next := make([]int64, 8)
+	frame := withRecords(t, fastcodec.Fetch, 12, atOffsets(zerosBatch(t, 100_000), next), nil)
+	advance(next, fieldsOf(t, fetchWithin(t, compiled(t, edits, false), 12, 4000, frame), 12))
+	if want := []int64{1, 1, 1, 0, 0, 0, 0, 0}; !slices.Equal(next, want) {
+		t.Errorf("the partitions are at %v, want %v", next, want)
+	}
+}
