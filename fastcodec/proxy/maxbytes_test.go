@@ -243,6 +243,7 @@ func TestFetchAboveTheRequestLimitPassesRecordEdits(t *testing.T) {
 func TestConsumersWithOneClientIDHaveTheirOwnTurns(t *testing.T) {
 	p := newProxy(t, Options{Edits: rewrite.Edits{Records: rewrite.Records{Response: repeatValues(3)}}})
 	for consumer := range 10 {
+		runtime.GC() // so that this connection can get the memory of an earlier one
 		b := &backlog{next: make([]int64, 40), size: func(int32) int { return 800 }}
 		for partition := range int32(len(b.next)) {
 			b.order = append(b.order, partition)

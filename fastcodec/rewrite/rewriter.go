@@ -19,6 +19,7 @@ import (
 // Rewriter edits frames. Any number of goroutines may use one.
 type Rewriter struct {
 	edits    Edits
+	serial   uint64                  // unique in the family, unlike the address, which a later Rewriter can get
 	names    [2 * nameKinds]NameFunc // see nameFunc
 	isolates bool
 	versions bool // ApiVersions responses are edited
@@ -35,6 +36,7 @@ type family struct {
 	topics  fastcodec.TopicNames // to have names as strings without allocating them
 	cursors partial.Cursors
 	waiting waitingBatches
+	serials atomic.Uint64
 	sets    sync.Map // Edits.outline -> *planSet
 }
 
@@ -81,7 +83,7 @@ func (r *Rewriter) With(edits Edits) *Rewriter {
 }
 
 func (f *family) rewriter(edits Edits) *Rewriter {
-	r := &Rewriter{edits: edits, isolates: edits.isolates(), family: f}
+	r := &Rewriter{edits: edits, serial: f.serials.Add(1), isolates: edits.isolates(), family: f}
 	v := &edits.Versions
 	r.versions = r.isolates || v.clamps() || len(v.Hide) > 0
 	for kind := range nameKinds {

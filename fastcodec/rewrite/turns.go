@@ -23,10 +23,10 @@ const (
 // queueFor identifies the partitions that take turns with each other. In the proxy, each connection has its own Rewriters.
 func (e *editor) queueFor(s shortage) uint64 {
 	queue := struct {
-		rewriter *Rewriter
+		rewriter uint64
 		pass     int
 		shortage shortage
-	}{rewriter: e.rewriter, shortage: s}
+	}{rewriter: e.rewriter.serial, shortage: s}
 	if w := working.WatcherOf(e.rewriter.workSignal); w != nil {
 		queue.pass = w.Pass
 	}
