@@ -62,7 +62,7 @@ func (e *env) eachFile(names []string, read func(index int)) {
 		series := []*inputFile{f}
 		for !f.First.IsZero() && len(all) > 0 { // the captures of two hosts can share a connection, so the best fit gets it
 			slices.SortFunc(all, func(a, b []*inputFile) int { return cmp.Compare(f.Fit(last(b)), f.Fit(last(a))) })
-			if f.Fit(last(all[0])) <= 0 {
+			if f.Fit(last(all[0])) <= 0 || all[0][len(all[0])-1].partial {
 				break
 			}
 			f.Join(last(all[0]))

@@ -329,3 +329,23 @@ func TestFileCanBeginWithASegmentThatHasOvertakenAnother(t *testing.T) {
 	wantFrames(t, "whole", 0, 4, pcapOf(t, packets[:i], rest), "-")
 	wantFrames(t, "rotated", 0, 4, "", saved(t, pcapOf(t, packets[:i])), saved(t, pcapOf(t, rest)))
 }
+
+// What is read ahead of the pipe has only the idle connection. The busy one shows that there was a pause.
+func TestLargePipeIsNotJoinedToALaterCapture(t *testing.T) {
+	from := func(packets []talktest.Packet, said int) int {
+		return slices.IndexFunc(packets, func(p talktest.Packet) bool { return p.Said == said })
+	}
+	idle := conversationAt(0, "10.0.0.8:9092", 2, time.Second)
+	busy := conversationAt(10*time.Second, "10.0.0.9:9092", 3, time.Second)
+	again := slices.Clone(idle[from(idle, 2):])
+	for i := range again {
+		again[i].At = again[i].At.Add(time.Minute)
+	}
+	const fileHeader = 24
+	first := pcapOf(t, idle[:from(idle, 2)]) + beyondLookahead(pcapOf(t, busy[:from(busy, 2)]))[fileHeader:]
+	second := saved(t, pcapOf(t, busy[from(busy, 4):], again))
+	code, out, errs := kafkawire(first, "verify", "-", second)
+	if code != 0 || !strings.Contains(errs, "read apart") {
+		t.Errorf("exit code %d, want 0 and a warning:\n%s%s", code, out, errs)
+	}
+}
