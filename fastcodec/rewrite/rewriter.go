@@ -62,6 +62,7 @@ func Compile(edits Edits) (*Rewriter, error) {
 // With returns a Rewriter for one client or tenant. It is like r, but has the Topics, Groups,
 // Transactions, Records and Versions.NamesOnly of edits, where those are set. Other fields of edits
 // are ignored. The result shares its compiled messages with r, so it takes only a few hundred bytes.
+// Keep it for the client's connection: partitions take turns in Fetch responses only within one Rewriter.
 //
 // Clients ask for versions before they authenticate. If r edits that response, set NamesOnly in r.
 func (r *Rewriter) With(edits Edits) *Rewriter {
