@@ -363,8 +363,9 @@ func TestNumberOfAnotherAPIIsNotUsed(t *testing.T) {
 // The first edit leaves room for two batches, and the second for one.
 func TestRewritersInARowStarveNoPartition(t *testing.T) {
 	double := ofOrders(func(r records.Record, e *records.Edit) { e.SetValue(bytes.Repeat(r.Value(), 2)) })
-	first := compiled(t, double, false)
-	for name, second := range map[string]*Rewriter{"the same": first, "With": first.With(double), "Compile": compiled(t, double, false)} {
+	for _, name := range []string{"the same", "With", "Compile"} {
+		first := compiled(t, double, false)
+		second := map[string]*Rewriter{"the same": first, "With": first.With(double), "Compile": compiled(t, double, false)}[name]
 		var next [4]int64
 		for range 40 {
 			var logs [][]byte

@@ -74,8 +74,12 @@ func (p *pods) toggle(id int32) {
 
 // link connects a client to the port of a node, and keeps it if a broker runs where it has arrived.
 func (p *pods) link(id int32, port string) {
+	p.mu.Lock()
 	p.dialed = ""
+	p.mu.Unlock()
 	c, err := p.connect(port, "a")
+	p.mu.Lock()
+	defer p.mu.Unlock()
 	if err == nil && (p.dialed == "" || p.inUse(p.dialed)) {
 		p.links = append(p.links, link{c, id, p.dialed})
 	}
