@@ -57,20 +57,20 @@ func (t *talker) readFiles(names []string) error {
 // Beside a series, an empty file that is no segment is skipped: tcpdump has only just opened it.
 func (e *env) eachFile(names []string, read func(index int)) {
 	var all [][]*inputFile
-	last := func(series []*inputFile) *talk.Outline { return &series[len(series)-1].Outline }
+	last := func(series []*inputFile) *inputFile { return series[len(series)-1] }
 	for _, f := range e.lookInto(names, true) {
 		series := []*inputFile{f}
 		for !f.First.IsZero() && len(all) > 0 { // the captures of two hosts can share a connection, so the best fit gets it
-			slices.SortFunc(all, func(a, b []*inputFile) int { return cmp.Compare(f.Fit(last(b)), f.Fit(last(a))) })
-			if f.Fit(last(all[0])) <= 0 || all[0][len(all[0])-1].partial {
+			slices.SortFunc(all, func(a, b []*inputFile) int { return cmp.Compare(f.Fit(&last(b).Outline), f.Fit(&last(a).Outline)) })
+			if best := last(all[0]); best.partial || f.Fit(&best.Outline) <= 0 {
 				break
 			}
-			f.Join(last(all[0]))
+			f.Join(&last(all[0]).Outline)
 			series, all = append(all[0], series...), all[1:]
 		}
 		for _, s := range all {
-			if s[len(s)-1].partial || f.Fit(last(s)) < 0 {
-				f.apart, *last(s) = true, talk.Outline{} // or an idle connection would join s to a later file
+			if end := last(s); end.partial || f.Fit(&end.Outline) < 0 {
+				f.apart, end.Outline = true, talk.Outline{} // or an idle connection would join s to a later file
 			}
 		}
 		all = append(all, slices.SortedStableFunc(slices.Values(series), byTime))

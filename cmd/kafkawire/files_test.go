@@ -181,6 +181,11 @@ func wantApart(t *testing.T, apart string, frames int, stdin string, files ...st
 	}
 }
 
+// firstSaid returns the index of the first packet whose Said is n.
+func firstSaid(packets []talktest.Packet, n int) int {
+	return slices.IndexFunc(packets, func(p talktest.Packet) bool { return p.Said == n })
+}
+
 // beyondLookahead returns a pcap that is longer than what is read ahead. Records without a TCP
 // segment precede its packets.
 func beyondLookahead(pcap string) string {
@@ -264,8 +269,8 @@ func TestIdleConnectionDoesNotJoinCapturesAcrossAPause(t *testing.T) {
 
 func TestLargePipeIsReadApartFromLaterCaptures(t *testing.T) {
 	all := conversationAt(0, "10.0.0.9:9092", 3, time.Second)
-	second := slices.IndexFunc(all, func(p talktest.Packet) bool { return p.Said == 2 })
-	third := slices.IndexFunc(all, func(p talktest.Packet) bool { return p.Said == 4 })
+	second := firstSaid(all, 2)
+	third := firstSaid(all, 4)
 	first, late := pcapOf(t, all[:second]), saved(t, pcapOf(t, all[third:]))
 	large := beyondLookahead(first)
 	wantApart(t, late, 4, large, late, "-")
@@ -276,7 +281,7 @@ func TestLargePipeIsReadApartFromLaterCaptures(t *testing.T) {
 func TestLossBetweenAdjoiningFilesIsAnError(t *testing.T) {
 	packets := conversationAt(0, "10.0.0.9:7000", 3, time.Millisecond)
 	kept := slices.DeleteFunc(packets, func(p talktest.Packet) bool { return p.Said == 2 })
-	i := slices.IndexFunc(kept, func(p talktest.Packet) bool { return p.Said == 3 })
+	i := firstSaid(kept, 3)
 	wantFrames(t, "a request", 1, 5, "", saved(t, pcapOf(t, kept[:i])), saved(t, pcapOf(t, kept[i:])))
 }
 
@@ -320,7 +325,7 @@ func TestHostsThatShareAConnectionHaveTheirOwnSeriesOfFiles(t *testing.T) {
 
 func TestFileCanBeginWithASegmentThatHasOvertakenAnother(t *testing.T) {
 	packets := conversationAt(0, "10.0.0.9:7000", 2, time.Second)
-	i := slices.IndexFunc(packets, func(p talktest.Packet) bool { return p.Said == 3 })
+	i := firstSaid(packets, 3)
 	late := packets[i]
 	rest := slices.Concat(packets[i+1:i+2], []talktest.Packet{late}, packets[i+2:])
 	if len(rest[0].Payload) == 0 || rest[0].Said != 3 {
@@ -332,18 +337,15 @@ func TestFileCanBeginWithASegmentThatHasOvertakenAnother(t *testing.T) {
 
 // What is read ahead of the pipe has only the idle connection. The busy one shows that there was a pause.
 func TestLargePipeIsNotJoinedToALaterCapture(t *testing.T) {
-	from := func(packets []talktest.Packet, said int) int {
-		return slices.IndexFunc(packets, func(p talktest.Packet) bool { return p.Said == said })
-	}
 	idle := conversationAt(0, "10.0.0.8:9092", 2, time.Second)
 	busy := conversationAt(10*time.Second, "10.0.0.9:9092", 3, time.Second)
-	again := slices.Clone(idle[from(idle, 2):])
+	again := slices.Clone(idle[firstSaid(idle, 2):])
 	for i := range again {
 		again[i].At = again[i].At.Add(time.Minute)
 	}
 	const fileHeader = 24
-	first := pcapOf(t, idle[:from(idle, 2)]) + beyondLookahead(pcapOf(t, busy[:from(busy, 2)]))[fileHeader:]
-	second := saved(t, pcapOf(t, busy[from(busy, 4):], again))
+	first := pcapOf(t, idle[:firstSaid(idle, 2)]) + beyondLookahead(pcapOf(t, busy[:firstSaid(busy, 2)]))[fileHeader:]
+	second := saved(t, pcapOf(t, busy[firstSaid(busy, 4):], again))
 	code, out, errs := kafkawire(first, "verify", "-", second)
 	if code != 0 || !strings.Contains(errs, "read apart") {
 		t.Errorf("exit code %d, want 0 and a warning:\n%s%s", code, out, errs)
