@@ -1,0 +1,243 @@
+package arena
+
+import (
+	"bytes"
+	"math/rand/v2"
+	"runtime"
+	"slices"
+	"strings"
+	"testing"
+	"weak"
+
+	"github.com/kafkawire/kafkawire/fastcodec/api/describequorum"
+	"github.com/kafkawire/kafkawire/fastcodec/internal/life"
+	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
+)
+
+type element struct {
+	name []byte
+	id   int
+}
+
+// lists are some slices, each grown by Append and by the built-in.
+type lists[T any] struct{ got, want [4][]T }
+
+func (l *lists[T]) add(a *Arena, i int, v []T) {
+	l.got[i] = Append(a, l.got[i], v...)
+	l.want[i] = append(l.want[i], v...)
+}
+
+// cut shortens a list, which keeps its capacity. An empty list becomes nil or empty.
+func (l *lists[T]) cut(i, n int) {
+	switch {
+	case len(l.want[i]) > 0:
+		n %= len(l.want[i])
+		l.got[i], l.want[i] = l.got[i][:n], l.want[i][:n]
+	case n%2 == 0:
+		l.got[i], l.want[i] = nil, nil
+	default:
+		l.got[i], l.want[i] = []T{}, []T{}
+	}
+}
+
+func (l *lists[T]) check(t *testing.T, equal func(T, T) bool) {
+	t.Helper()
+	for i, want := range l.want {
+		if got := l.got[i]; (got == nil) != (want == nil) || !slices.EqualFunc(got, want, equal) {
+			t.Fatalf("list %d is %#v, want %#v", i, got, want)
+		}
+	}
+}
+
+func same[T comparable](a, b T) bool { return a == b }
+
+// compare runs a program of two bytes per step on an Arena and on the built-ins.
+func compare(t *testing.T, program []byte) {
+	var a Arena
+	var texts lists[byte]
+	var numbers lists[int32]
+	var elements lists[element]
+	var empties lists[struct{}]
+	for step := 0; step+1 < min(len(program), 600); step += 2 {
+		i, n := int(program[step]%4), int(program[step+1])
+		text := strings.Repeat(string(rune('a'+step%26)), n%50)
+		switch program[step] / 4 % 10 {
+		case 0:
+			texts.got[i], texts.want[i] = a.Bytes(text), []byte(text)
+		case 1:
+			texts.add(&a, i, []byte(text))
+		case 2: // the built-in must not reach the next slice
+			texts.got[i] = append(texts.got[i], text...)
+			texts.want[i] = append(texts.want[i], text...)
+		case 3:
+			numbers.add(&a, i, slices.Repeat([]int32{int32(step)}, n%9))
+		case 4:
+			other := n % 4
+			half := len(numbers.want[other]) % 100 / 2
+			numbers.got[i] = Append(&a, numbers.got[i], numbers.got[other][:half]...)
+			numbers.want[i] = append(numbers.want[i], numbers.want[other][:half]...)
+		case 5, 6:
+			elements.got[i] = Append(&a, elements.got[i], element{a.Bytes(text), step})
+			elements.want[i] = append(elements.want[i], element{[]byte(text), step})
+		case 7:
+			empties.add(&a, i, make([]struct{}, n%3))
+		case 8:
+			texts.cut(i, n)
+			numbers.cut(i, n)
+			elements.cut(i, n)
+		case 9:
+			if i == 0 {
+				a.Reset()
+				texts, numbers, elements, empties = lists[byte]{}, lists[int32]{}, lists[element]{}, lists[struct{}]{}
+			}
+		}
+		texts.check(t, same)
+		numbers.check(t, same)
+		empties.check(t, same)
+		elements.check(t, func(a, b element) bool { return a.id == b.id && bytes.Equal(a.name, b.name) })
+	}
+}
+
+func FuzzArena(f *testing.F) {
+	random := rand.NewChaCha8([32]byte{1})
+	for range 20 {
+		program := make([]byte, 400)
+		random.Read(program)
+		f.Add(program)
+	}
+	f.Fuzz(compare)
+}
+
+func TestNilAndEmpty(t *testing.T) {
+	var a Arena
+	if b := a.Bytes(""); b == nil || len(b) != 0 {
+		t.Errorf(`Bytes("") = %#v`, b)
+	}
+	if s := Append[int](&a, nil); s != nil {
+		t.Errorf("nil and nothing give %#v", s)
+	}
+	if s := Append(&a, []int{}); s == nil || len(s) != 0 {
+		t.Errorf("empty and nothing give %#v", s)
+	}
+}
+
+// fill makes a response with n nodes. It grows the arrays of all levels by Append, and in turns.
+func fill(resp *describequorum.ResponseData, a *Arena, n int, names []string) {
+	for i := range n {
+		name := names[i%len(names)]
+		resp.Topics = Append(a, resp.Topics, describequorum.ResponseTopicData{Topic: a.Bytes(name)})
+		p := resp.AddPartition(a.Bytes(name), int32(i))
+		node := describequorum.ResponseNodeData{NodeID: int32(i)}
+		for j := range i % 7 {
+			p.CurrentVoters = Append(a, p.CurrentVoters, describequorum.ResponseReplicaStateData{ReplicaID: int32(j)})
+			p.Observers = Append(a, p.Observers, describequorum.ResponseReplicaStateData{ReplicaID: int32(-j)})
+			node.Listeners = Append(a, node.Listeners, describequorum.ResponseListenerData{Name: a.Bytes(name), Host: a.Bytes(names[j%len(names)])})
+		}
+		resp.Nodes = Append(a, resp.Nodes, node)
+	}
+}
+
+func fillByBuiltins(n int, names []string) *describequorum.ResponseData {
+	resp := describequorum.NewResponseData()
+	for i := range n {
+		name := names[i%len(names)]
+		p := describequorum.NewResponsePartitionData()
+		p.Partition = int32(i)
+		node := describequorum.ResponseNodeData{NodeID: int32(i)}
+		for j := range i % 7 {
+			p.CurrentVoters = append(p.CurrentVoters, describequorum.ResponseReplicaStateData{ReplicaID: int32(j)})
+			p.Observers = append(p.Observers, describequorum.ResponseReplicaStateData{ReplicaID: int32(-j)})
+			node.Listeners = append(node.Listeners, describequorum.ResponseListenerData{Name: []byte(name), Host: []byte(names[j%len(names)])})
+		}
+		resp.Topics = append(resp.Topics, describequorum.ResponseTopicData{Topic: []byte(name), Partitions: []describequorum.ResponsePartitionData{p}})
+		resp.Nodes = append(resp.Nodes, node)
+	}
+	return &resp
+}
+
+// A struct keeps its top-level arrays across Reset, but must never keep one that lies in the arena.
+func TestReusedWithAStruct(t *testing.T) {
+	names := []string{"a", "", strings.Repeat("long", 20), "orders"}
+	sizes := []int{3, 0, 40, 1, 300, 17, 299, 5}
+	var want [][]byte
+	for _, n := range sizes {
+		body, err := fillByBuiltins(n, names).AppendTo(nil, 2)
+		if err != nil {
+			t.Fatal(err)
+		}
+		want = append(want, body)
+	}
+	var resp describequorum.ResponseData
+	var a Arena
+	var body []byte
+	var err error
+	allocations := testenv.Allocations(5, func() {
+		for i, n := range sizes {
+			resp.Reset()
+			a.Reset()
+			fill(&resp, &a, n, names)
+			body, err = resp.AppendTo(body[:0], 2)
+			if err != nil || !bytes.Equal(body, want[i]) {
+				t.Fatalf("%d nodes: error %v, or other bytes than with the built-ins", n, err)
+			}
+		}
+	})
+	if allocations > 0 && !life.Poisons {
+		t.Errorf("%d allocations", allocations)
+	}
+}
+
+func TestGrowingMessagesSeldomAllocate(t *testing.T) {
+	text := strings.Repeat("x", 2000)
+	n := testenv.Allocations(1, func() {
+		var a Arena
+		for size := range len(text) {
+			a.Reset()
+			a.Bytes(text[:size])
+		}
+	})
+	if n > 30 && !life.Debug {
+		t.Errorf("%d allocations for %d messages", n, len(text))
+	}
+}
+
+func TestResetKeepsNoFrameAlive(t *testing.T) {
+	var a Arena
+	frame := new([1 << 10]byte)
+	alive := weak.Make(frame)
+	var stale [][]element // as in the old elements of a struct
+	for range 100 {
+		stale = append(stale, Append(&a, nil, element{name: frame[:]}))
+	}
+	runtime.GC()
+	if alive.Value() == nil {
+		t.Fatal("the frame was freed before Reset")
+	}
+	a.Reset()
+	runtime.GC()
+	if alive.Value() != nil {
+		t.Error("the frame is alive after Reset")
+	}
+	runtime.KeepAlive(&a)
+	runtime.KeepAlive(stale)
+}
+
+func TestResetOverwritesBytes(t *testing.T) {
+	if !life.Poisons {
+		t.Skip("bytes are overwritten with kafkawiredebug or the race detector only")
+	}
+	var a Arena
+	var old [][]byte
+	for range 100 {
+		old = append(old, a.Bytes("text"), Append(&a, nil, []byte("data")...))
+	}
+	a.Reset()
+	if life.Debug {
+		a.Bytes(strings.Repeat("the next message", 30))
+	}
+	for i, b := range old {
+		if !bytes.Equal(b, bytes.Repeat([]byte{life.Poison}, 4)) {
+			t.Fatalf("slice %d is %q after Reset", i, b)
+		}
+	}
+}
