@@ -11,7 +11,6 @@ import (
 
 // The seeds keep the uses apart. They are part of what stays stable.
 const (
-	internSeed      = 0x6b77_0001
 	shardSeed       = 0x6b77_0002
 	fingerprintSeed = 0x6b77_0003
 )
@@ -36,19 +35,19 @@ func Fingerprint(frame []byte) uint64 { return metro.Hash64(frame, fingerprintSe
 const maxInterned = 255
 
 // Interner turns names into strings and remembers them, so that a name seen before costs
-// no allocation. It keeps a fixed number of names of up to 255 bytes; a new name may
-// replace another one. The zero value keeps about 1,000. An Interner is for one goroutine;
+// no allocation. It keeps a limited number of names of up to 255 bytes; once it is full, a new
+// name may replace others. The zero value keeps about 1,000. An Interner is for one goroutine;
 // for topics, TopicNames serves many.
 type Interner struct {
-	slots []string
-	shift uint8
+	names map[string]string // Go seeds its hash, so nobody can choose names that collide
+	most  int
 }
 
 // NewInterner returns an Interner that keeps about size names: a power of two from 16 to
 // 2^20.
 func NewInterner(size int) *Interner {
 	log := min(max(bits.Len(uint(max(size, 1)-1)), 4), 20)
-	return &Interner{make([]string, 1<<log), uint8(64 - log)}
+	return &Interner{make(map[string]string), 2 << log} // twice the size, so that strays seldom fill it
 }
 
 // String returns name as a string. It allocates if the name is new or too long to keep.
@@ -59,12 +58,16 @@ func (t *Interner) String(name []byte) string {
 	if len(name) > maxInterned {
 		return string(name)
 	}
-	if t.slots == nil {
+	if s, ok := t.names[string(name)]; ok {
+		return s
+	}
+	if t.names == nil {
 		*t = *NewInterner(1000)
 	}
-	slot := &t.slots[metro.Hash64(name, internSeed)>>t.shift]
-	if *slot != string(name) { // the comparison doesn't allocate
-		*slot = string(name)
+	if len(t.names) == t.most {
+		clear(t.names) // the names that are still in use come back, and then all fit
 	}
-	return *slot
+	s := string(name)
+	t.names[s] = s
+	return s
 }

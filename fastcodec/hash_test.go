@@ -2,6 +2,7 @@ package fastcodec
 
 import (
 	"fmt"
+	"runtime"
 	"strings"
 	"testing"
 
@@ -50,11 +51,8 @@ func TestShardIsEven(t *testing.T) {
 
 func TestInterner(t *testing.T) {
 	names := NewInterner(100)
-	if len(names.slots) != 128 || len(NewInterner(0).slots) != 16 || len(NewInterner(1<<30).slots) != 1<<20 {
-		t.Error("slots:", len(names.slots))
-	}
 	for range 2 {
-		for i := range 1000 { // far more names than slots: every hit and every eviction
+		for i := range 1000 { // far more names than it keeps: every hit and every eviction
 			name := fmt.Sprint("topic-", i)
 			if got := names.String([]byte(name)); got != name {
 				t.Fatalf("%q comes out as %q", name, got)
@@ -67,13 +65,6 @@ func TestInterner(t *testing.T) {
 				t.Errorf("%q comes out as %q", name, got)
 			}
 		}
-	}
-	held := 0
-	for _, s := range names.slots {
-		held += len(s)
-	}
-	if held > len(names.slots)*maxInterned {
-		t.Errorf("%d bytes held", held)
 	}
 	var zero Interner
 	for range 2 {
@@ -90,4 +81,40 @@ func TestInterner(t *testing.T) {
 	if got := names.String([]byte("topic")); got != "topic" {
 		t.Errorf("the string follows the caller's bytes: %q", got)
 	}
+}
+
+func TestInternerKeepsItsSize(t *testing.T) {
+	for _, size := range []int{1, 16, 20, 100, 1000, 1024, 5000} {
+		for _, strays := range []int{0, size / 2, size, 7 * size} { // earlier names that never come again
+			names := NewInterner(size)
+			for i := range strays {
+				names.String(fmt.Append(nil, "stray-", i))
+			}
+			var known [][]byte
+			for i := range size {
+				known = append(known, fmt.Append(nil, "group-", i))
+			}
+			n := testenv.Allocations(1, func() {
+				for _, name := range known {
+					sinkInt = len(names.String(name))
+				}
+			})
+			if n != 0 {
+				t.Errorf("size %d, after %d other names: %d known names allocate", size, strays, n)
+			}
+		}
+	}
+}
+
+func TestInternerMemoryIsBounded(t *testing.T) {
+	var names Interner
+	before := testenv.LiveHeap()
+	for i := range 100_000 {
+		names.String(fmt.Appendf(nil, "%0255d", i))
+		names.String(fmt.Appendf(nil, "%01000d", i))
+	}
+	if held := testenv.LiveHeap() - before; held > 1<<20 {
+		t.Errorf("%d bytes are held", held)
+	}
+	runtime.KeepAlive(&names)
 }
