@@ -34,7 +34,7 @@ var (
 	ErrVersion = fault.Version
 	// ErrUnknownAPI: this module doesn't have the API key.
 	ErrUnknownAPI = fault.UnknownAPI
-	// ErrWrongBody: the body to write belongs to another API than the header.
+	// ErrWrongBody: a body or view belongs to another API or direction than the message.
 	ErrWrongBody = fault.WrongBody
 	// ErrTrailing: bytes follow the last field, and the caller asked for none.
 	ErrTrailing = fault.Trailing
