@@ -69,3 +69,11 @@ func TestEncoderBytesDieAtResetAndRelease(t *testing.T) {
 		}
 	}
 }
+
+func TestZeroFrameNamesItsCause(t *testing.T) {
+	for name, use := range map[string]func(){"Release": Frame{}.Release, "Payload": func() { Frame{}.Payload() }} {
+		if text := panics(use); !strings.Contains(text, "zero Frame") {
+			t.Errorf("%s: %q", name, text)
+		}
+	}
+}

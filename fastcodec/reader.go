@@ -20,13 +20,14 @@ const (
 	maxQueued = maxReadAhead / 2
 )
 
-// Reader reads frames from a stream. It is for one goroutine; the frames may be passed to
-// others.
+// Reader reads frames from a stream. It is for one goroutine, and must not be copied; the frames
+// may be passed to others.
 //
 // A Reader reads ahead into a buffer of 4 KiB, which is all that it holds while it waits between
 // frames. While frames queue up, it borrows a larger buffer from a pool: at most 64 KiB, and at
 // most twice the bytes that it has had buffered at once.
 type Reader struct {
+	_      life.NoCopy
 	r      io.Reader
 	limits Limits
 	err    error // the stream can't be read any further
@@ -236,7 +237,7 @@ type Frame struct {
 // valid until Release. Payload panics after Release.
 func (f Frame) Payload() []byte {
 	if f.buf == nil || f.buf.releases.Load() != f.releases {
-		panic("fastcodec: Payload of a released frame")
+		panic(f.misuse("fastcodec: Payload of a released frame"))
 	}
 	return f.buf.b[:len(f.buf.b):len(f.buf.b)]
 }
@@ -245,12 +246,18 @@ func (f Frame) Payload() []byte {
 // that aliases it. A second Release of the frame or of a copy panics.
 func (f Frame) Release() {
 	if f.buf == nil || !f.buf.releases.CompareAndSwap(f.releases, f.releases+1) {
-		panic("fastcodec: frame released twice")
+		panic(f.misuse("fastcodec: frame released twice"))
 	}
 	life.End(f.buf.b)
-	if !life.Debug { // released bytes are never used again there
-		f.buf.free()
+	f.buf.free()
+}
+
+// misuse returns the text of a panic, which is that for a released frame unless f is zero.
+func (f Frame) misuse(released string) string {
+	if f.buf == nil {
+		return "fastcodec: a zero Frame can't be read or released; check the error of Next"
 	}
+	return released
 }
 
 // buffer holds a frame. It counts its releases, so that a Frame notices when the buffer
@@ -303,6 +310,10 @@ func doubled(n, most int) int { return n + min(n, most-n) }
 
 // free returns the buffer to the pool of its size.
 func (f *buffer) free() {
+	if life.Debug { // released bytes are never used again
+		life.Retire(f)
+		return
+	}
 	if c := cap(f.b); c >= 1<<minClass && c <= 1<<maxClass {
 		f.b = f.b[:0]
 		bufferPools[bits.Len(uint(c))-1-minClass].Put(f)

@@ -9,7 +9,7 @@ import (
 )
 
 // Mapper rewrites batches: a function sees each record and may change or drop it. The zero
-// value is ready for Map. A Mapper is for one goroutine.
+// value is ready for Map. A Mapper is for one goroutine, and must not be copied after first use.
 //
 // Its limits hold for all batches until Release, like those of a Reader. Call Release after
 // each frame.

@@ -167,7 +167,8 @@ func (p *parser) message() (m message) {
 
 // MessageSetBuilder writes messages of magic 0 and 1: one after another, or compressed in
 // a wrapper. Brokers no longer accept them since Kafka 4.0, but tests of old clients need
-// them. The zero value is ready for Begin. A MessageSetBuilder is for one goroutine.
+// them. The zero value is ready for Begin. A MessageSetBuilder is for one goroutine, and
+// must not be copied after first use.
 type MessageSetBuilder struct {
 	// Level is the compression level: 1 to 9 for gzip and lz4, 0 for the codec's default.
 	Level int

@@ -5,7 +5,8 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/life"
 )
 
-// Reader reads records. The zero value is ready for Open. A Reader is for one goroutine.
+// Reader reads records. The zero value is ready for Open. A Reader is for one goroutine,
+// and must not be copied after first use.
 //
 // Its limits hold for all batches together that it reads until Release. Use one Reader
 // per frame, or call Release after each frame.

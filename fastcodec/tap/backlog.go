@@ -5,11 +5,14 @@ package tap
 import (
 	"math/bits"
 	"sync"
+
+	"github.com/kafkawire/kafkawire/fastcodec/internal/life"
 )
 
 // backlog holds the bytes of a stream that were passed in and not taken. During a call they
 // may be in the caller's memory.
 type backlog struct {
+	_     life.NoCopy
 	b     []byte
 	block *block // the memory that b is in; nil if b is empty or the caller's
 }
@@ -59,7 +62,11 @@ func (l *backlog) move(n int) {
 }
 
 func (l *backlog) free() {
-	if l.block != nil {
+	switch {
+	case l.block == nil:
+	case life.Debug:
+		life.Retire(l.block)
+	default:
 		blocks[bits.Len(uint(len(l.block.b)))].Put(l.block)
 	}
 	*l = backlog{}

@@ -4,9 +4,11 @@ package life
 
 import (
 	"reflect"
+	"runtime"
 	"slices"
 	"sync"
 	"sync/atomic"
+	"weak"
 )
 
 // Debug reports whether uses after release are found.
@@ -69,6 +71,19 @@ func End(buf []byte) {
 		living = slices.Delete(living, i, i+1)
 	}
 	overwrite(buf)
+}
+
+// retired has a weak pointer to each argument of Retire, until that is freed.
+var retired sync.Map
+
+// Retire says that the holder of a buffer was released, and is never used again. It panics the
+// second time.
+func Retire[T any](holder *T) {
+	key := weak.Make(holder)
+	if _, twice := retired.LoadOrStore(key, true); twice {
+		panic("kafkawire: buffer released twice: an Encoder, Reader, Builder, Mapper or Tap was copied after its first use")
+	}
+	runtime.AddCleanup(holder, func(key weak.Pointer[T]) { retired.Delete(key) }, key)
 }
 
 // find returns the index of the owner that b lies in.

@@ -25,6 +25,9 @@ func End(buf []byte) {
 	}
 }
 
+// Retire says that the holder of a buffer was released, and is never used again.
+func Retire[T any](holder *T) {}
+
 // Marks ties a struct to the buffers that it borrows from.
 type Marks struct{}
 
