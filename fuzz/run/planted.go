@@ -29,7 +29,7 @@ var bugs = []bug{
 	{"the uvarint 2^28 is written in four bytes", "fastcodec/varint.go",
 		"case v < 1<<28:", "case v <= 1<<28:", target{"./fuzz/wire", "FuzzRandomLengths"}},
 	{"a compact length of four bytes is one too large", "fastcodec/wire.go",
-		"v - 0x204081", "v - 0x204080", target{"./fuzz/wire", "FuzzConsume"}},
+		"v - 0x204081", "v - 0x204080", target{"./fuzz/wire", "FuzzCompactLength"}},
 	{"a tagged field may end after its section", "fastcodec/tags.go",
 		"len(b)-at-n-m", "len(b)-at-n", target{"./fuzz/wire", "FuzzTagsAgainstModel"}},
 	{"a flexible header with a client id of 114 bytes overruns its room", "fastcodec/frame.go",

@@ -20,8 +20,11 @@ func FuzzRandomLengths(f *testing.F) {
 				b[i] = testenv.Pick(r, 0x80, 0x80, 0x81, 0xff, 0xff, byte(r.Uint32())|0x80)
 			}
 			b = append(b, testenv.Pick(r, 0, 1, 2, 7, 8, 0x0f, 0x10, 0x7f, byte(r.Uint32())))
-			checkConsume(t, slices.Clip(append(b, text(r, testenv.Pick(r, 0, 1, 12))...)))
-			checkConsume(t, slices.Clip(b[:len(b)-1]))
+			whole := slices.Clip(append(b, text(r, testenv.Pick(r, 0, 1, 12))...))
+			for _, input := range [][]byte{whole, slices.Clip(b[:len(b)-1])} {
+				checkConsume(t, input)
+				checkCompact(t, input)
+			}
 
 			v := testenv.Pick(r, 1<<r.IntN(64)+r.Int64N(5)-2, r.Int64()>>r.IntN(64))
 			checkAppend(t, testenv.Pick(r, v, -v), r.IntN(12))

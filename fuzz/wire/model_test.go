@@ -38,18 +38,47 @@ func sameTags(a, b []fastcodec.Tag) bool {
 	return slices.EqualFunc(a, b, func(a, b fastcodec.Tag) bool { return a.Number == b.Number && bytes.Equal(a.Data, b.Data) })
 }
 
-// FuzzConsume compares the readers of varints, lengths, strings and bytes with plain ones.
-func FuzzConsume(f *testing.F) {
+// FuzzCompactLength compares the readers of compact lengths, strings and bytes with plain ones. It
+// also writes each length that it has read.
+func FuzzCompactLength(f *testing.F) { fuzzPrefixes(f, checkCompact) }
+
+// FuzzConsume compares the readers of varints, and of lengths, strings and bytes that aren't
+// compact, with plain ones.
+func FuzzConsume(f *testing.F) { fuzzPrefixes(f, checkConsume) }
+
+// fuzzPrefixes checks each input and its short prefixes, since fast paths depend on how many bytes follow.
+func fuzzPrefixes(f *testing.F, check func(*testing.T, []byte)) {
 	for _, seed := range []string{"00", "0261", "8001", "808001", "ffffffff07", "8080808008", "8080808010", "ffffffffffffffffff01"} {
 		f.Add(unhex(seed))
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {
-		// Fast paths depend on how many bytes follow.
 		for end := range min(len(b), 12) {
-			checkConsume(t, b[:end:end])
+			check(t, b[:end:end])
 		}
-		checkConsume(t, b)
+		check(t, b)
 	})
+}
+
+func checkCompact(t *testing.T, b []byte) {
+	want, size, err := plainLength(b, 0)
+	if want > math.MaxInt32 {
+		err = fastcodec.ErrCount
+	}
+	length, n := fastcodec.ConsumeCompactLength(b)
+	agree(t, "ConsumeCompactLength", b, int64(length), n, want, size, err)
+	if err == nil {
+		shortest := binary.AppendUvarint(nil, uint64(want+1))
+		got, size := fastcodec.AppendCompactLength(nil, length), fastcodec.SizeCompactLength(length)
+		if !bytes.Equal(got, shortest) || size != len(shortest) {
+			t.Fatalf("AppendCompactLength(%d) = %x with size %d, want %x", length, got, size, shortest)
+		}
+	}
+
+	for i := range byteCodecs {
+		if c := &byteCodecs[i]; c.prefix == 0 {
+			c.checkConsume(t, b)
+		}
+	}
 }
 
 func checkConsume(t *testing.T, b []byte) {
@@ -64,21 +93,17 @@ func checkConsume(t *testing.T, b []byte) {
 	v, n := fastcodec.ConsumeVarint(b)
 	agree(t, "ConsumeVarint", b, int64(v), n, signed, size, err)
 
-	if want > 1<<31 {
-		err = fastcodec.ErrCount
-	}
-	length, n := fastcodec.ConsumeCompactLength(b)
-	agree(t, "ConsumeCompactLength", b, int64(length), n, int64(want)-1, size, err)
-
 	wantLength, size, err := plainLength(b, 2)
-	length, n = fastcodec.ConsumeInt16Length(b)
+	length, n := fastcodec.ConsumeInt16Length(b)
 	agree(t, "ConsumeInt16Length", b, int64(length), n, wantLength, size, err)
 	wantLength, size, err = plainLength(b, 4)
 	length, n = fastcodec.ConsumeInt32Length(b)
 	agree(t, "ConsumeInt32Length", b, int64(length), n, wantLength, size, err)
 
 	for i := range byteCodecs {
-		byteCodecs[i].checkConsume(t, b)
+		if c := &byteCodecs[i]; c.prefix > 0 {
+			c.checkConsume(t, b)
+		}
 	}
 }
 
