@@ -6,6 +6,14 @@
 //	go run ./fuzz/run -fresh                             # from the committed corpus alone, as CI does
 //	go run ./fuzz/run -keep 8                            # add found inputs to the committed corpus
 //	go run ./fuzz/run -planted                           # check that fuzzing finds planted bugs
+//
+// Runs are limited by the number of executions, not by time, so a slow machine checks as much as a
+// fast one. A target that can't check anything on this machine calls f.Skip, and is listed as SKIPPED.
+//
+// FuzzReuse and the targets named FuzzRandom... take their input as the seed of a generator. They check
+// many cases per execution, with sizes on both sides of each limit. Coverage can't guide a seed, so they
+// are built without it, and -blind runs them only if -only names them. The other targets get coverage
+// counters, and fail if their build has none.
 package main
 
 import (

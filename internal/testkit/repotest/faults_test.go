@@ -17,9 +17,9 @@ func TestEveryListedFaultHasACase(t *testing.T) {
 			}
 		}
 	}
-	rows := regexp.MustCompile(`(?m)^\| ([A-Z][0-9]+) \|`).FindAllStringSubmatch(read(t, "docs/faults.md"), -1)
+	rows := regexp.MustCompile(`(?m)^\| ([A-Z][0-9]+) \|`).FindAllStringSubmatch(read(t, "testdata/faults.md"), -1)
 	if len(rows) == 0 {
-		t.Fatal("docs/faults.md has no rows")
+		t.Fatal("testdata/faults.md has no rows")
 	}
 	for _, row := range rows {
 		if cited[row[1]] == "" {
@@ -28,6 +28,6 @@ func TestEveryListedFaultHasACase(t *testing.T) {
 		delete(cited, row[1])
 	}
 	for row, name := range cited {
-		t.Errorf("%s cites %s, which docs/faults.md lacks", name, row)
+		t.Errorf("%s cites %s, which testdata/faults.md lacks", name, row)
 	}
 }
