@@ -149,6 +149,10 @@ func (c *conn) oneSided() bool {
 }
 
 // why says why the connection has ended, and whether that was because of an error.
+//
+// A broker closes a connection without saying why, so some diagnoses are certain only with more evidence.
+// TLS at a plaintext port needs another client that the address answers in plaintext. A required login needs
+// others that log in there. A request that is too large must exceed the broker's default limit.
 func (c *conn) why() (text string, failed bool) {
 	client := c.sides[fromClient].begin
 	if !c.accepted {

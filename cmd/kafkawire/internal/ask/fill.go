@@ -121,7 +121,15 @@ func (f *filler) replaced(field *schema.Field, s *schema.Struct, given []jsonlin
 	return false
 }
 
-// missing returns the JSON of a field of s that isn't given.
+// missing returns the JSON of a field of s that isn't given. The marks in
+// internal/schema/import/marks.tsv give the usual values.
+//
+// A field is required if its default changes more than the user has named. Null replicas cancel a
+// reassignment, and an offset of 0 rewinds a group. For brokers, an empty resource name means the
+// default of the whole cluster, and AlterConfigs resets all configs that it doesn't list.
+//
+// A field that selects is empty, not null, which would mean all: the partitions of ElectLeaders, the
+// filters of DeleteAcls, and the owners of DescribeDelegationToken, whose response contains secrets.
 func (f *filler) missing(field *schema.Field, s *schema.Struct, path string) string {
 	usual := field.Usual
 	if usual == `null` && !field.Nullable.Has(f.version) {

@@ -92,6 +92,7 @@ func (l *Lister) ReportMissing() {
 //
 // A broker creates a segment before its indexes. To delete one, it appends .deleted to the name of
 // the segment, then to those of the indexes, and removes the files later. A crash can stop it anywhere.
+// A copy of a folder that is made meanwhile can have only the indexes, and they are then reported too.
 func loneIndexes(dir string) (lone []string) {
 	entries, _ := os.ReadDir(dir) // one may be allowed to read a file, but not its folder
 	has := map[string]bool{}

@@ -60,7 +60,8 @@ func (s *snapshot) add(reader *records.Reader, b records.Batch) {
 	}
 }
 
-// begin notes whether the first batch, which can be cut, begins with a snapshot header.
+// begin notes whether the first batch, which can be cut, begins with a snapshot header. That takes its
+// first 70 bytes. A shorter snapshot that is piped or renamed counts as an unfinished segment.
 func (s *snapshot) begin(b []byte) {
 	first := !s.begun
 	s.begun = true

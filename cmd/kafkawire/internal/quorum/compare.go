@@ -31,6 +31,8 @@ func (c *Cluster) compare(last map[string]answer) (_ *State, wait int) {
 	}
 	s := *last[addresses[first]].state
 	var reached []answer
+	// A controller answers DescribeCluster with UNSUPPORTED_VERSION if metadata.version is older than 3.7, or if it
+	// has had no leader since it started. In a newer cluster, or without finalized features, it must be the latter.
 	// A quorum has one metadata.version. Directory ids came later than DescribeCluster at controllers.
 	supported := slices.ContainsFunc(addresses, func(address string) bool { return last[address].leader != nil }) ||
 		slices.ContainsFunc(s.Voters, func(r Replica) bool { return r.DirectoryID != "" })
@@ -64,7 +66,15 @@ func (c *Cluster) compare(last map[string]answer) (_ *State, wait int) {
 	return &s, wait
 }
 
-// fits reports whether a node's answer is that of a member of the quorum.
+// fits reports whether a node's answer is that of a member of the quorum. No node may report another
+// cluster id. Beyond that:
+//
+//   - A leader, or a broker that has reached one, must report the same quorum.
+//   - A gateway that doesn't serve DescribeQuorum always fits.
+//   - Another controller must name the same leader, unless it refuses DescribeCluster.
+//   - Such a controller, or a broker that waits for the leader, fits a quorum of one voter only if that has
+//     an observer which the node lists as a controller.
+//   - A node without a leader, or one that answers DescribeQuorum with an error, never fits.
 func (a *answer) fits(s *State) bool {
 	switch {
 	case conflict(a.clusterID, s.ClusterID):
