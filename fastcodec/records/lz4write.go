@@ -9,7 +9,8 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/pool"
 )
 
-// lz4Compressor has the tables of the block compressors.
+// lz4Compressor has the tables of the block compressors. The library's other fast compressor,
+// CompressorCCompat, would give Java's bytes, but its batches take longer to read.
 type lz4Compressor struct {
 	fast lz4.Compressor
 	slow *lz4.CompressorHC // once it is needed

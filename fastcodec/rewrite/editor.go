@@ -15,6 +15,7 @@ import (
 // Bytes that don't change aren't copied one field at a time: src[copied:] waits until
 // an edit writes something after it. Numbers are edited in place, in a copy that runs
 // ahead of the reading and is cut back if a name follows that changes its size.
+// That is faster than copying field by field, or collecting the edits first.
 //
 // The byte src[i], if it is kept, ends up at dst[len(dst)+i-copied]. That stays true
 // whatever is copied later, so the place of a count or size can be noted before its

@@ -35,6 +35,7 @@ func (e *editor) queueFor(s shortage) uint64 {
 
 // waitingBatches remembers the first batches of partitions for which a response had no room. The broker
 // believes that it has served them, so it doesn't move them forward as it does with those that it leaves out itself.
+// A random choice in place of this table lets some partitions wait more than three times as long.
 //
 // A batch is known by its queue, topic, partition and offset. Consumers that share a Rewriter can take
 // each other's turns, and so can two passes over one response.
