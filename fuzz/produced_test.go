@@ -86,8 +86,9 @@ func (c *recordChecker) produced(t *testing.T, field []byte, version int16) {
 	}
 }
 
-// answers returns the codes that are right for a complete batch of magic 2, by the table in
-// docs/records.md. It has several if the batch breaks several rules, or if its compressed data may be bad.
+// answers returns the codes that are right for a complete batch of magic 2, by the rules in
+// fastcodec/records/produced.go. It has several if the batch breaks several rules, or if its compressed
+// data may be bad.
 func answers(b []byte, version int16) (codes []fastcodec.ErrorCode) {
 	rule := func(broken bool, code fastcodec.ErrorCode) {
 		if broken {

@@ -18,9 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/api/fetch"
-	"github.com/kafkawire/kafkawire/fastcodec/api/produce"
 	"github.com/kafkawire/kafkawire/fastcodec/records"
 )
 
@@ -35,15 +33,6 @@ func printRecords(field []byte) error {
 		}
 	}
 	return r.Err()
-}
-
-func checkProduced(p produce.RequestPartition, version int16) fastcodec.ErrorCode {
-	r := records.Reader{Budget: math.MaxInt}
-	defer r.Release()
-	if refused, ok := errors.AsType[fastcodec.CodeError](r.OpenProduced(p.Records(), version)); ok {
-		return refused.Code
-	}
-	return fastcodec.CodeNone
 }
 
 // appendProduced checks the records of a Produce request of version 3 or later, and appends them
@@ -82,15 +71,6 @@ func appendBatch(dst []byte, values [][]byte) ([]byte, error) {
 	}
 	batch, err := b.Finish()
 	return append(dst, batch...), err
-}
-
-func stamp(m *records.Mapper, dst, field []byte) ([]byte, error) {
-	defer m.Release()
-	dst, _, err := m.Map(dst, field, func(r records.Record, e *records.Edit) (keep bool) {
-		e.AddHeader([]byte("gateway"), []byte("eu"))
-		return true
-	})
-	return dst, err
 }
 
 func TestManualShowsTheTestedRecordsCode(t *testing.T) {
@@ -179,6 +159,7 @@ func TestBrokerStoresWhatTheManualAppends(t *testing.T) {
 			func(h *records.BatchHeader) { h.MaxTimestamp = now },
 			func(h *records.BatchHeader) { h.MaxTimestamp = 2 * now },
 			func(h *records.BatchHeader) { h.LeaderEpoch = 7 },
+			// Kafka clears this bit of a producer, and keeps MaxTimestamp.
 			func(h *records.BatchHeader) { h.Attributes |= records.LogAppendTimeBit },
 			func(h *records.BatchHeader) {
 				h.Attributes, h.MaxTimestamp = h.Attributes|records.LogAppendTimeBit, now+5
@@ -219,7 +200,12 @@ func TestBrokerBatchesThatCompressWell(t *testing.T) {
 	l, value := createLog(t), bytes.Repeat([]byte("health check passed "), 50_000)
 	small, err := appendBatch(nil, [][]byte{value})
 	noError(t, err)
-	small, err = stamp(new(records.Mapper), nil, small)
+	var m records.Mapper
+	defer m.Release()
+	small, _, err = m.Map(nil, small, func(_ records.Record, e *records.Edit) (keep bool) {
+		e.AddHeader([]byte("gateway"), []byte("eu"))
+		return true
+	})
 	noError(t, err)
 	large, err := appendBatch(nil, slices.Repeat([][]byte{value}, 75))
 	noError(t, err)
@@ -228,15 +214,6 @@ func TestBrokerBatchesThatCompressWell(t *testing.T) {
 		noError(t, l.produce(t, field))
 	}
 
-	data := produce.NewRequestData()
-	data.AddPartition([]byte(l.topic), fastcodec.UUID{}, 0).Records = large
-	body, err := data.AppendTo(nil, 9)
-	noError(t, err)
-	var req produce.Request
-	noError(t, req.Parse(body, 9))
-	for p := range req.Partitions() {
-		noError(t, checkProduced(p, 9).Err())
-	}
 	_, err = appendProduced(nil, large, 9, 0, 0)
 	noError(t, err)
 

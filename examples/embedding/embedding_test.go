@@ -31,11 +31,11 @@ func must[T any](v T, err error) T { check(err); return v }
 
 func TestManualShowsTheTestedCode(t *testing.T) {
 	read := func(name string) string { return strings.ReplaceAll(string(must(os.ReadFile(name))), "\r", "") }
-	source := read("embedding.go") + read("link.go") + read("basics_test.go") + read("../relay/main.go")
+	source := read("embedding.go") + read("basics_test.go") + read("deny_test.go")
 	for _, name := range must(filepath.Glob("../router/*.go")) {
 		source += read(name)
 	}
-	for _, page := range []string{"embedding", "kmsg"} {
+	for _, page := range []string{"embedding", "kmsg", "refusals"} {
 		for _, block := range regexp.MustCompile("(?s)```go\n(.*?)```").FindAllStringSubmatch(read("../../docs/"+page+".md"), -1) {
 			if !strings.Contains(source, block[1]) && !strings.Contains(block[1], "// copies") && !strings.Contains(block[1], "kmsg.") {
 				t.Errorf("%s.md has code that the examples lack:\n%s", page, block[1])

@@ -18,7 +18,14 @@ func NewRewriter(prefix string, endpoint rewrite.EndpointFunc) (*rewrite.Rewrite
 	return rewrite.Compile(edits)
 }
 
-// A Link edits the frames of one connection.
+// A Link edits the frames of one connection, in an event loop.
+//
+// Append what a socket delivers to its buffer, and call [OnData] with Request or Response. Then write
+// and empty ToBroker and ToClient, so that all frames of an event take one write. After an error,
+// write them too, and close both sockets. Open ports and find brokers as examples/relay does.
+//
+// A Link needs brokers that, like Kafka, don't answer acks 0. After SaslHandshake v0, the SASL tokens
+// are frames without a header: forward them yourself, because a Link fails on them.
 type Link struct {
 	Rewriter           *rewrite.Rewriter
 	ToBroker, ToClient []byte

@@ -3,6 +3,29 @@
 //
 // Most programs are shorter and safer with a proxy.Server, which also takes their own listeners
 // and dialing. The file docs/embedding.md compares the two.
+//
+// # Adding TLS and logins
+//
+//   - Pass the *tls.Conn itself to ServeConn, and put any wrapper, such as one for metrics, beneath TLS.
+//     With a wrapper around it, a client's certificate gives an empty principal, and no error.
+//   - Expect more writes than with ServerOptions.TLS, which joins the requests that arrive together.
+//     Here, only the TLS records of one frame share a write.
+//   - findBrokers dials a local address, but gets your public certificate. Set ServerName to a name
+//     in it, or that request never succeeds.
+//   - If the brokers require a login, set Options.SASL. findBrokers then needs a Kafka account of its
+//     own. Stop if that login is refused: the loop in run would repeat an outdated password every second.
+//
+// # What only a Server does
+//
+//   - It needs no Kafka account, since it learns the brokers from clients that have logged in.
+//   - It remembers a bootstrap address that is silent. The relay waits for that address at each new client.
+//   - It hides the brokers' addresses in configs. Otherwise kafka-configs --describe --all shows them.
+//   - It looks up a broker that has moved, and disconnects clients that are at the wrong broker. The
+//     relay waits until a client's response has the new address. It then disconnects all clients of
+//     that broker, even if the old address still works.
+//   - It detects a broker's address that leads back to the proxy.
+//   - Its Shutdown lets requests in flight finish. ServeConn ends at once with its context, so producers
+//     can store records twice, or lose them with acks 0.
 package main
 
 import (
@@ -38,7 +61,8 @@ func main() {
 	}
 }
 
-// policy adds a prefix to names, and denies one topic.
+// policy adds a prefix to names, and denies one topic. To validate records too, set Edits.Records, as
+// examples/policy does.
 func policy(prefix, denied string) rewrite.Edits {
 	hide := func(topic string, edit rewrite.NameFunc) rewrite.NameFunc {
 		return func(name, scratch []byte) ([]byte, rewrite.Action) {
@@ -95,6 +119,7 @@ func serve(ctx context.Context, p *proxy.Proxy, l net.Listener, dial proxy.Dial)
 }
 
 // run relays until ctx ends. The port first leads to one of the addresses in bootstrap, which commas separate.
+// Give several: with only one, no new client gets in while that broker is down, and after a restart no client does.
 func run(ctx context.Context, first int, bootstrap string, edits rewrite.Edits) (err error) {
 	var p *proxy.Proxy
 	var mu sync.Mutex
@@ -116,6 +141,8 @@ func run(ctx context.Context, first int, bootstrap string, edits rewrite.Edits) 
 		}
 		return err
 	}
+	// Clients connect to the addresses that they find in responses. This function gets a broker's real
+	// address, and returns that of a port which leads there.
 	edits.Endpoints.Response = func(e rewrite.Endpoint) ([]byte, int32) {
 		if e.Key == fastcodec.DescribeQuorum || e.NodeID < 0 { // DescribeQuorum lists controllers
 			return []byte(host), 0

@@ -50,6 +50,9 @@ var handlers = map[fastcodec.APIKey]handler{
 }
 
 // offer returns the response to ApiVersions: what the broker, the router and the codec all serve.
+//
+// If you offer less, keep Fetch, which librdkafka's producer needs. With less than Produce v12, EndTxn v5
+// or TxnOffsetCommit v5, show the feature transaction.version as at most 1, or transactions fail.
 func offer(broker *apiversions.Response) *apiversions.ResponseData {
 	d := new(apiversions.ResponseData)
 	broker.CopyTo(d) // with the features, from which producers learn the protocol of transactions
@@ -77,6 +80,7 @@ func (t *topology) offers(key fastcodec.APIKey, version int16) bool {
 
 // apiVersions answers without a broker. From version 5, the request names the node that the client
 // expects, and a real broker would answer the virtual one's id with REBOOTSTRAP_REQUIRED for ever.
+// To forward the request instead, set its ClusterID to nil and its NodeID to -1.
 func (s *session) apiVersions(h fastcodec.RequestHeader, body []byte) error {
 	offered := s.topology.versions
 	reply, d := h.Reply(), apiversions.NewResponseData()

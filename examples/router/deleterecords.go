@@ -13,6 +13,7 @@ type deleteRecordsState struct {
 }
 
 // deleteRecords serves the request with which Kafka Streams empties its repartition topics.
+// Without it they only grow, and Streams logs no warning.
 func (s *session) deleteRecords(h fastcodec.RequestHeader, body []byte) error {
 	d := &s.deleted
 	if err := d.req.Parse(body, h.Version()); err != nil {

@@ -49,6 +49,9 @@ func reset[T any, P interface {
 
 // allowedTime returns the time that a broker gets for a request with a TimeoutMs. The client may
 // give up after TimeoutMs, so the answers of the other brokers must reach it before.
+//
+// A shorter time would fail healthy brokers: one may enforce a quota, or wait until a frozen follower
+// leaves the ISR. A producer without idempotence would then store those records twice.
 func allowedTime(timeoutMs int32) time.Duration {
 	return max(time.Duration(timeoutMs)*time.Millisecond*3/4, time.Second)
 }
@@ -61,7 +64,10 @@ var staleLeader = []fastcodec.ErrorCode{
 }
 
 // receive parses the response to part n into resp. If there is none, resp gets an error for each
-// of the part's partitions.
+// of the part's partitions, by default NOT_LEADER_OR_FOLLOWER, after which clients try again.
+//
+// The request isn't split again. Leaders change when a broker fails, so a partition would be missing or
+// answered twice.
 func (s *session) receive(ls *links, n int, part fastcodec.Appender, resp fastcodec.Message) error {
 	l := ls.link(n)
 	if l.answered() {
@@ -87,7 +93,8 @@ func (s *session) receive(ls *links, n int, part fastcodec.Appender, resp fastco
 	return refuse(resp, part, s.header.Version, code)
 }
 
-// refuse parses into resp a response that has code for each partition of part.
+// refuse parses into resp a response that has code for each partition of part. It works for every
+// API, and allocates.
 func refuse(resp fastcodec.Message, part fastcodec.Appender, version int16, code fastcodec.ErrorCode) error {
 	request, err := part.AppendTo(nil, version)
 	if err != nil {

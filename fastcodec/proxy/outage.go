@@ -11,7 +11,7 @@ import (
 )
 
 // An outage is an error after which the client's connection is reset. Clients take an orderly close
-// of a new connection for a mistake in their TLS or SASL settings, and some don't try again.
+// of a new connection for a mistake in their TLS or SASL settings, and some, such as franz-go, don't try again.
 type outage struct{ error }
 
 func (o outage) Unwrap() error { return o.error }

@@ -34,7 +34,7 @@ func kept[T question | [2]question](r *Request) *T {
 }
 
 // splitMetadata answers a Metadata request from two others: one that creates nothing, and one for
-// the topics that the client may create.
+// the topics that the client may create. Versions before 4 can't forbid creation, so they are sent as 4.
 func (p *permit) splitMetadata(r *Request) {
 	r.without(r.refused.Names(r.message(), r.body))
 	r.refused.ClearNames()
@@ -94,6 +94,7 @@ type topology struct {
 
 // checkTopology refuses a streams heartbeat unless the client may create the group's internal topics.
 // The broker creates those of the topology that it has stored, whichever one the heartbeat has.
+// So Permit asks for them with StreamsGroupDescribe, once per epoch of the member.
 func (p *permit) checkTopology(r *Request) {
 	s, allow := r.session, p.of(r.session)
 	if allow.CreatesAll(r.Key()) {

@@ -42,6 +42,8 @@ func (f *flow) changeShareResponse(frame []byte, version int16, change func([]sh
 // withoutSharedRecords is withoutNames for ShareFetch. A topic can become hidden while the request
 // waits at the broker. Its partitions then keep the results of their acknowledgements, and get the
 // code in place of their records. Only a topic that the client hasn't asked for is left out.
+// The code is TOPIC_AUTHORIZATION_FAILED from Permit, the function's from Authorize, or UNKNOWN_TOPIC_ID
+// from edits.
 func (s *Session) withoutSharedRecords(f *flow, frame []byte, version int16, hides hideFunc) ([]byte, error) {
 	_, body, err := fastcodec.ParseResponse(frame[fastcodec.SizePrefix:], fastcodec.ShareFetch, version)
 	if err != nil {

@@ -1,3 +1,32 @@
+// A broker's rules for produced records, each with the code for a batch that breaks it:
+//
+//	The size, the magic and the checksum are valid.                  CORRUPT_MESSAGE
+//	The field has exactly one batch, of magic 2.                     INVALID_RECORD
+//	zstd needs version 7 or later.                                   UNSUPPORTED_COMPRESSION_TYPE
+//	The base offset is 0, and the batch isn't a control batch.       INVALID_RECORD
+//	The record count is above 0, and equals LastOffsetDelta + 1.     INVALID_RECORD
+//	With a producer id, the sequence is 0 or more.                   INVALID_RECORD
+//	With a producer id, the epoch is -1 or more.                     INVALID_PRODUCER_EPOCH
+//	With LogAppendTimeBit, MaxTimestamp isn't -1.                    INVALID_TIMESTAMP
+//	The codec is known, and the data decompresses as with Strict.    UNKNOWN_SERVER_ERROR
+//	The batch has as many well-formed records as it claims.          INVALID_RECORD
+//	In a compressed batch, the offset deltas count up from 0.        UNKNOWN_SERVER_ERROR
+//	The batch is within the Reader's limits.                         MESSAGE_TOO_LARGE
+//
+// Versions 0 to 2, which Kafka 4.0 removed, also allow zstd, one compressed message, or any number of
+// uncompressed messages with the same magic. Like Kafka, OpenProduced doesn't check the offsets of
+// single records in an uncompressed batch.
+//
+// It differs from Kafka 4.4 only for malformed batches:
+//
+//   - It refuses the malformed input that Kafka ignores and a Reader doesn't.
+//   - It refuses a compressed record whose length doesn't match its fields. A broker can store it, but
+//     Java consumers then fail.
+//   - It refuses a compressed batch with wrong offsets. Kafka accepts one if the topic recompresses it.
+//   - If an lz4 block decompresses to nothing and more data follows, it answers INVALID_RECORD. A broker
+//     can store that batch, but Java consumers then fail.
+//   - If a batch has both bad compressed data and a bad record, the code may be that of the other fault.
+
 package records
 
 import (

@@ -62,7 +62,7 @@ func TestBrokerAnswersProduced(t *testing.T) {
 	}
 }
 
-// TestBrokerAgreesOnMutatedBatches allows only the differences that docs/records.md lists.
+// TestBrokerAgreesOnMutatedBatches allows only the differences that produced.go lists.
 func TestBrokerAgreesOnMutatedBatches(t *testing.T) {
 	judge, random := dial(t).judge(), rand.New(rand.NewPCG(1, 2))
 	count, _ := strconv.Atoi(cmp.Or(os.Getenv("KAFKAWIRE_MUTATIONS"), "3000"))

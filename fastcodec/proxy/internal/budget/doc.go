@@ -29,4 +29,26 @@
 //
 // A wait for a [Turn] doesn't count against a Claim, unless the topic's function blocks.
 // Waiters sleep until they are served; each queue has one timer.
+// The connection of a client that closes its sending side ends if its response waits for memory.
+//
+// # Outside the budget
+//
+// A frame that fits the read buffer is read in place. Brokers are trusted, so a larger response gets its
+// whole buffer at once. These have limits of their own:
+//
+//   - Read buffers: up to 64 KiB per connection and direction while there are bytes to read. An idle TLS
+//     or wrapped connection keeps 16 KiB, or 1 KiB with ServerOptions.TLS.
+//   - Read buffers of 256 KiB, for busy connections: a quarter of the limit in total.
+//   - Edited copies of frames that fit a read buffer: 512 KiB each. Larger ones count.
+//   - Answers and refusals that wait to be sent: per connection, 256 KiB plus one response.
+//   - The queue of requests in flight, which never shrinks: about 64 bytes per request, for up to
+//     Limits.InFlight requests per connection.
+//   - Partitions that wait for a producer to retry its first batch: 20,000 per connection.
+//   - Share sessions, if Handlers or edits see them: 32 bytes per partition, for 100,000 partitions per
+//     connection. With more, the connection ends.
+//   - Members of consumer groups, with Permit or Authorize: a few bytes each, for 10,000 members per
+//     connection, and a member's assignment while a topic in it is hidden.
+//   - Partitions that wait for their turn in Fetch responses: about 5 MB for all connections. Beyond
+//     65,536 waiting batches, which include those of consumers that have left, some lose their place.
+//   - Pipes for splice: 64 of 1 MiB per process. If stalled clients occupy all, other connections copy.
 package budget

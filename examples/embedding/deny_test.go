@@ -1,0 +1,68 @@
+// The edits of docs/refusals.md that deny a topic.
+
+package embedding
+
+import (
+	"log/slog"
+	"maps"
+	"testing"
+
+	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/api/metadata"
+	"github.com/kafkawire/kafkawire/fastcodec/client"
+	"github.com/kafkawire/kafkawire/fastcodec/proxy"
+	"github.com/kafkawire/kafkawire/fastcodec/rewrite"
+	"github.com/kafkawire/kafkawire/internal/testkit/brokertest"
+)
+
+// deny returns the Options.Edits that deny one topic to all clients.
+func deny(topic string) rewrite.Edits {
+	hide := func(name, _ []byte) ([]byte, rewrite.Action) {
+		if string(name) == topic {
+			return nil, rewrite.Hide
+		}
+		return nil, rewrite.Keep
+	}
+	return rewrite.Edits{Topics: rewrite.Names{Request: hide, Response: hide}}
+}
+
+func TestDeniedTopicFailsAloneAndIsNotListed(t *testing.T) {
+	broker := brokertest.Listen(t, (&brokertest.Broker{Answer: func(brokertest.Request) fastcodec.Appender {
+		d := metadata.NewResponseData()
+		d.AddPartition([]byte("ledger"), fastcodec.UUID{Lo: 1}, 0)
+		d.AddPartition([]byte("orders"), fastcodec.UUID{Lo: 2}, 0)
+		return &d
+	}}).Serve)
+	s := must(proxy.NewServer(proxy.ServerOptions{
+		Options:   proxy.Options{Edits: deny("ledger")},
+		Listen:    "127.0.0.1:0",
+		Bootstrap: []string{broker},
+		Logger:    slog.New(slog.DiscardHandler),
+	}))
+	check(s.Start())
+	defer s.Close()
+	c := must(client.Dial(t.Context(), s.Addr().String(), client.Options{}))
+	defer c.Close()
+
+	type codes = map[string]fastcodec.ErrorCode
+	for _, tc := range []struct {
+		asked []metadata.RequestTopicData
+		want  codes
+	}{
+		{nil, codes{"orders": 0}},
+		{
+			[]metadata.RequestTopicData{{Topic: []byte("ledger")}, {Topic: []byte("orders")}},
+			codes{"ledger": fastcodec.CodeTopicAuthorizationFailed, "orders": 0},
+		},
+	} {
+		var resp metadata.Response
+		check(c.Do(t.Context(), &metadata.RequestData{Topics: tc.asked}, &resp))
+		got := codes{}
+		for topic := range resp.Topics().All() {
+			got[string(topic.Topic())] = topic.ErrorCode()
+		}
+		if !maps.Equal(got, tc.want) {
+			t.Errorf("request for %d topics: got %v, want %v", len(tc.asked), got, tc.want)
+		}
+	}
+}
