@@ -9,6 +9,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/api/describequorum"
 	"github.com/kafkawire/kafkawire/fastcodec/api/fetch"
 	"github.com/kafkawire/kafkawire/fastcodec/api/listpartitionreassignments"
+	"github.com/kafkawire/kafkawire/fastcodec/api/metadata"
 	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
 )
 
@@ -157,5 +158,26 @@ func TestNewStructGuessesFromEarlierTopics(t *testing.T) {
 		if cap(topic.Partitions) != 10 {
 			t.Errorf("topic %d has room for %d partitions, want 10", i+2, cap(topic.Partitions))
 		}
+	}
+}
+
+func TestAddPartitionFillsAnAppendedTopicWithoutAllocating(t *testing.T) {
+	var d metadata.ResponseData
+	fill := func() {
+		d.Reset()
+		for _, name := range twoTopics {
+			d.Topics = append(d.Topics, metadata.ResponseTopicData{Topic: name, IsInternal: true})
+			for p := range int32(9) {
+				d.AddPartition(name, noID, p)
+			}
+		}
+	}
+	fill()
+	fill()
+	if n := testenv.Allocations(3, fill); n > 0 {
+		t.Errorf("%d allocations", n)
+	}
+	if len(d.Topics) != 2 || !d.Topics[1].IsInternal || len(d.Topics[1].Partitions) != 9 {
+		t.Errorf("got %+v, want 2 internal topics of 9 partitions", d.Topics)
 	}
 }

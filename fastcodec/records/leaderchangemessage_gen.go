@@ -166,6 +166,8 @@ func parseLeaderChangeMessageFlexible(m *view.Core, s *[5]uint32) int {
 				return -1
 			}
 		}
+	} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Strided(off, size1, fault.CompactCount, "VoterId:4 VoterDirectoryId:16@1+", "Voters", -1); off < 0 {
 		return -1
 	}
@@ -181,6 +183,8 @@ func parseLeaderChangeMessageFlexible(m *view.Core, s *[5]uint32) int {
 				return -1
 			}
 		}
+	} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Strided(off, size1, fault.CompactCount, "VoterId:4 VoterDirectoryId:16@1+", "GrantingVoters", -1); off < 0 {
 		return -1
 	}

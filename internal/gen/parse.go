@@ -258,15 +258,21 @@ func (p *parser) field(f *slots.Field, all schema.Versions) {
 			p.numbers(w0, w1, size, nullable)
 			p.f("if off = m.Numbers(%s, off, %d, %s, %q, %s)%s", pair, size, p.kind("Count", nullable), name, p.index, failed)
 		case slots.Strings:
-			p.f("if off, count, base = m.StringArray(off, %s, %s, %q, %s)%s", p.kind("Count", nullable), p.kind("String", false), name, p.index, failed)
+			least := 2 // the length of an empty string
+			if p.flexible {
+				least = 1
+			}
+			p.array(f, wordsPerString, least, nullable, failed)
+			p.f("if count > 0 {\nif off = m.StringElements(off, count, base, %s, %q, %s)%s", p.kind("String", false), name, p.index, failed)
 			p.moved()
+			p.f("}")
 			p.counted(f, w0, w1)
 		case slots.FixedStructs:
 			p.strided(f, all, nullable, failed)
 			p.moved()
 			p.counted(f, w0, w1)
 		case slots.Structs:
-			p.array(f, all, nullable, failed)
+			p.array(f, f.Struct.Words, p.m.MinSize(f.Struct, all.Min), nullable, failed)
 			p.f("if count > 0 {\nif off = parse%s%s(m, off, count, base); off < 0 {\n%s\n}", f.Struct.Schema.GoName, encodingName(p.flexible), p.ret(fmt.Sprintf("m.In(%q, %s)", name, p.index)))
 			p.moved()
 			p.f("}")
@@ -286,36 +292,50 @@ func (p *parser) counted(f *slots.Field, w0, w1 string) {
 	p.f("%s, %s, %s[%d] = uint32(count), base, uint32(off)", w0, w1, p.words, f.End)
 }
 
-// array writes the parsing of an array's count. A small array that fits the index is
-// handled in place.
-func (p *parser) array(f *slots.Field, all schema.Versions, nullable bool, failed string) {
-	words, least := f.Struct.Words, p.m.MinSize(f.Struct, all.Min)
+// wordsPerString is what an element of an array of strings takes in the index: its start and end.
+const wordsPerString = 2
+
+// array writes the parsing of the count of an array whose elements have the given number of
+// index words, and at least least bytes. A small array that fits the index is handled in place.
+func (p *parser) array(f *slots.Field, words, least int, nullable bool, failed string) {
 	if p.flexible {
 		p.f("if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*%d < len(b)-off && m.Next+(int(b[off])-1)*%d <= len(m.Index) {", least, words)
 		p.f("count, base = int(b[off])-1, uint32(m.Next)\nm.Next += count * %d\noff++\n} else ", words)
-		p.f("if off < len(b) && b[off] == 1 {\noff, count, base = off+1, 0, view.EmptyBase\n} else ")
 	} else {
 		p.f("if off <= len(b)-4 && uint(view.Int32(b, off))-1 < 1<<16 && view.Int32(b, off)*%d <= len(b)-4-off && m.Next+view.Int32(b, off)*%d <= len(m.Index) {", least, words)
 		p.f("count, base = view.Int32(b, off), uint32(m.Next)\nm.Next += count * %d\noff += 4\n} else ", words)
 	}
+	p.noElements(nullable)
 	p.f("if off, count, base = m.Array(off, %d, %d, %s, %q, %s)%s", words, least, p.kind("Count", nullable), f.Schema.Name, p.index, failed)
 }
 
-// strided writes the parsing of an array of structs of fixed size. One whose elements have
-// no tags is handled in place.
+// noElements writes the fast path of a null or empty array of structs or strings, up to the last
+// else. One comparison finds both, since view.NullBase and view.EmptyBase are their counts plus 1.
+func (p *parser) noElements(nullable bool) {
+	present, base, size := "off < len(b)", "uint32(b[off])", 1
+	if !p.flexible {
+		present, base, size = "off <= len(b)-4", "uint32(view.Int32(b, off)+1)", 4
+	}
+	if nullable {
+		p.f("if %s && %s <= view.EmptyBase {\noff, count, base = off+%d, 0, %[2]s\n} else ", present, base, size)
+	} else {
+		p.f("if %s && %s == view.EmptyBase {\noff, count, base = off+%d, 0, view.EmptyBase\n} else ", present, base, size)
+	}
+}
+
+// strided writes the parsing of an array of structs of fixed size. One without elements is handled
+// in place, and in flexible versions also a small one whose elements have no tags.
 func (p *parser) strided(f *slots.Field, all schema.Versions, nullable bool, failed string) {
 	size := p.size(f.Struct.Fields, all)
-	slow := fmt.Sprintf("if off, count, base = m.Strided(off, %s, %s, %q, %q, %s)%s", size, p.kind("Count", nullable), fixedText(f.Struct.Fields, all), f.Schema.Name, p.index, failed)
-	if !p.flexible {
-		p.f("%s", slow)
-		return
+	if p.flexible {
+		p.f("if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*(%s+1) < len(b)-off {", size)
+		p.f("count, base = int(b[off])-1, uint32(off+1)")
+		p.f("tags, last := byte(0), b[:off+1+count*(%s+1)]", size)
+		p.f("for off += 1+%s; off < len(last); off += %s+1 {\ntags |= last[off]\n}", size, size)
+		p.f("if off = len(last); tags != 0 {\nif off, base = m.StridedTagged(int(base), count, %s, %q, %q, %s)%s\n}\n} else ", size, fixedText(f.Struct.Fields, all), f.Schema.Name, p.index, failed)
 	}
-	p.f("if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*(%s+1) < len(b)-off {", size)
-	p.f("count, base = int(b[off])-1, uint32(off+1)")
-	p.f("tags, last := byte(0), b[:off+1+count*(%s+1)]", size)
-	p.f("for off += 1+%s; off < len(last); off += %s+1 {\ntags |= last[off]\n}", size, size)
-	p.f("if off = len(last); tags != 0 {\nif off, base = m.StridedTagged(int(base), count, %s, %q, %q, %s)%s\n}\n} else ", size, fixedText(f.Struct.Fields, all), f.Schema.Name, p.index, failed)
-	p.f("%s", slow)
+	p.noElements(nullable)
+	p.f("if off, count, base = m.Strided(off, %s, %s, %q, %q, %s)%s", size, p.kind("Count", nullable), fixedText(f.Struct.Fields, all), f.Schema.Name, p.index, failed)
 }
 
 // kindOf is like kind, for strings and bytes.
@@ -344,14 +364,14 @@ func (p *parser) span(f *slots.Field, w0, w1, what string, nullable bool) {
 			size, load = 4, "view.Int32"
 		}
 		if nullable {
-			p.f("if off <= len(b)-%d && b[off] >= 0x80 {\noff += %d\n%s, %s = 0, uint32(off)\n} else ", size, size, w0, w1)
+			p.legacyNull(w0, w1, size)
 		}
 		p.f("if off <= len(b)-%d && uint(%s(b, off)) <= uint(len(b)-%d-off) {", size, load, size)
 		p.f("%s, off = uint32(off+%d), off+%d+%s(b, off)\n%s = uint32(off)\n} else ", w0, size, size, load, w1)
 		return
 	}
 	if nullable {
-		p.f("if off < len(b) && b[off] == 0 {\noff++\n%s, %s = 0, uint32(off)\n} else ", w0, w1)
+		p.compactNull(w0, w1)
 	}
 	p.f("if off < len(b) && uint(b[off])-1 < 127 && int(b[off]) <= len(b)-off {")
 	p.f("%s, off = uint32(off+1), off+int(b[off])\n%s = uint32(off)\n} else ", w0, w1)
@@ -361,12 +381,29 @@ func (p *parser) span(f *slots.Field, w0, w1, what string, nullable bool) {
 	}
 }
 
-// numbers writes the fast path of an array of numbers, up to the last else.
+// legacyNull writes the fast path of a null string, bytes field or array of numbers whose length
+// has size bytes, up to the last else.
+func (p *parser) legacyNull(w0, w1 string, size int) {
+	p.f("if off <= len(b)-%d && b[off] >= 0x80 {\noff += %d\n%s, %s = 0, uint32(off)\n} else ", size, size, w0, w1)
+}
+
+// compactNull is like legacyNull for a compact length.
+func (p *parser) compactNull(w0, w1 string) {
+	p.f("if off < len(b) && b[off] == 0 {\noff++\n%s, %s = 0, uint32(off)\n} else ", w0, w1)
+}
+
+// numbers writes the fast paths of an array of numbers, up to the last else.
 func (p *parser) numbers(w0, w1 string, size int, nullable bool) {
 	if !p.flexible {
+		if nullable {
+			p.legacyNull(w0, w1, 4)
+		}
 		p.f("if off <= len(b)-4 && uint(view.Int32(b, off)) <= uint(len(b)-4-off)/%d {", size)
 		p.f("%s, off = uint32(off+4), off+4+view.Int32(b, off)*%d\n%s = uint32(off)\n} else ", w0, size, w1)
 		return
+	}
+	if nullable {
+		p.compactNull(w0, w1)
 	}
 	p.f("if off < len(b) && uint(b[off])-1 < 127 && (int(b[off])-1)*%d < len(b)-off {", size)
 	p.f("%s, off = uint32(off+1), off+1+(int(b[off])-1)*%d\n%s = uint32(off)\n} else ", w0, size, w1)

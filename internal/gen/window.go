@@ -2,8 +2,9 @@ package main
 
 // Most messages have short strings and few numbers. For fields of this usual form, the code
 // checks once that dst has room for the longest, and then stores them at their places, in a
-// window of dst. There is a window for each encoding: for the versions with compact lengths
-// and for the older ones. Everything else is appended field by field.
+// window of dst. There is a window for the newest layout of each encoding: for the versions
+// with compact lengths and for the older ones. Partitions have one for their older layouts too.
+// Everything else is appended field by field.
 
 import (
 	"fmt"
@@ -111,17 +112,25 @@ func isStructs(f *slots.Field) bool { return f.Schema.Array && f.Struct != nil }
 // tags is set. Without one, the last field may be an array of structs, of which the window
 // has the length. There is none for an encoding if the fields don't fit.
 func (g *writer) windows(s *slots.Struct, fields []*slots.Field, tags bool) (all []*window) {
+	// A message has many partitions, so their older layouts are worth the code.
+	everyLayout := tags && g.topicOf(s) != nil
 	for _, flexible := range []bool{true, false} {
-		if versions := g.encoding(g.versions(s), flexible); !versions.Empty() {
-			if w := g.window(s, fields, versions, tags, flexible); w != nil {
-				all = append(all, w)
+		for versions := g.encoding(g.versions(s), flexible); !versions.Empty(); {
+			w := g.window(s, fields, versions, tags, flexible)
+			if w == nil {
+				break
 			}
+			all = append(all, w)
+			if !everyLayout {
+				break
+			}
+			versions.Max = w.versions.Min - 1
 		}
 	}
 	return all
 }
 
-// window returns the window for versions of one encoding, or nil.
+// window returns the window for the newest layout among versions of one encoding, or nil.
 func (g *writer) window(s *slots.Struct, fields []*slots.Field, versions schema.Versions, tags, flexible bool) *window {
 	// Elements at the newest versions are written most, so that their window has no conditions.
 	versions.Min = newestLayout(fields, versions, tags && flexible && g.inArray(s))

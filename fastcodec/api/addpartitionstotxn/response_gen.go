@@ -338,7 +338,7 @@ func parseResponseFlexible(m *view.Core, s *[5]uint32) int {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 5
 			off++
-		} else if off < len(b) && b[off] == 1 {
+		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 5, 3, fault.CompactCount, "ResultsByTransaction", -1); off < 0 {
 			return -1
@@ -355,7 +355,7 @@ func parseResponseFlexible(m *view.Core, s *[5]uint32) int {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 5
 			off++
-		} else if off < len(b) && b[off] == 1 {
+		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 5, 3, fault.CompactCount, "ResultsByTopicV3AndBelow", -1); off < 0 {
 			return -1
@@ -383,6 +383,8 @@ func parseResponseLegacy(m *view.Core, s *[5]uint32) int {
 		count, base = view.Int32(b, off), uint32(m.Next)
 		m.Next += count * 5
 		off += 4
+	} else if off <= len(b)-4 && uint32(view.Int32(b, off)+1) == view.EmptyBase {
+		off, count, base = off+4, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 5, 6, fault.Count32, "ResultsByTopicV3AndBelow", -1); off < 0 {
 		return -1
 	}
@@ -409,7 +411,7 @@ func parseResponseTransactionFlexible(m *view.Core, off, n int, at uint32) int {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 5
 			off++
-		} else if off < len(b) && b[off] == 1 {
+		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 5, 3, fault.CompactCount, "TopicResults", i); off < 0 {
 			return -1
@@ -452,6 +454,8 @@ func parseResponseTopicResultFlexible(m *view.Core, off, n int, at uint32) int {
 					return -1
 				}
 			}
+		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Strided(off, 6, fault.CompactCount, "PartitionIndex:4 PartitionErrorCode:2", "ResultsByPartition", i); off < 0 {
 			return -1
 		}
@@ -477,7 +481,9 @@ func parseResponseTopicResultLegacy(m *view.Core, off, n int, at uint32) int {
 		} else if off = m.Span((*[2]uint32)(s[0:2]), off, fault.String16, "Name", i); off < 0 {
 			return -1
 		}
-		if off, count, base = m.Strided(off, 6, fault.Count32, "PartitionIndex:4 PartitionErrorCode:2", "ResultsByPartition", i); off < 0 {
+		if off <= len(b)-4 && uint32(view.Int32(b, off)+1) == view.EmptyBase {
+			off, count, base = off+4, 0, view.EmptyBase
+		} else if off, count, base = m.Strided(off, 6, fault.Count32, "PartitionIndex:4 PartitionErrorCode:2", "ResultsByPartition", i); off < 0 {
 			return -1
 		}
 		s = (*[5]uint32)(m.Index[at:])

@@ -185,7 +185,7 @@ func parseResponseFlexible(m *view.Core, s *[3]uint32) int {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 6
 		off++
-	} else if off < len(b) && b[off] == 1 {
+	} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
 		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 6, 5, fault.CompactCount, "Entries", -1); off < 0 {
 		return -1
@@ -210,6 +210,8 @@ func parseResponseLegacy(m *view.Core, s *[3]uint32) int {
 		count, base = view.Int32(b, off), uint32(m.Next)
 		m.Next += count * 6
 		off += 4
+	} else if off <= len(b)-4 && uint32(view.Int32(b, off)+1) == view.EmptyBase {
+		off, count, base = off+4, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 6, 8, fault.Count32, "Entries", -1); off < 0 {
 		return -1
 	}
@@ -244,7 +246,7 @@ func parseResponseEntryFlexible(m *view.Core, off, n int, at uint32) int {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 4
 			off++
-		} else if off < len(b) && b[off] == 1 {
+		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 4, 3, fault.CompactCount, "Entity", i); off < 0 {
 			return -1
@@ -288,6 +290,8 @@ func parseResponseEntryLegacy(m *view.Core, off, n int, at uint32) int {
 			count, base = view.Int32(b, off), uint32(m.Next)
 			m.Next += count * 4
 			off += 4
+		} else if off <= len(b)-4 && uint32(view.Int32(b, off)+1) == view.EmptyBase {
+			off, count, base = off+4, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 4, 4, fault.Count32, "Entity", i); off < 0 {
 			return -1
 		}

@@ -185,7 +185,7 @@ func parseRequestFlexible(m *view.Core, s *[3]uint32) int {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 6
 		off++
-	} else if off < len(b) && b[off] == 1 {
+	} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
 		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 6, 4, fault.CompactCount, "Resources", -1); off < 0 {
 		return -1
@@ -210,6 +210,8 @@ func parseRequestLegacy(m *view.Core, s *[3]uint32) int {
 		count, base = view.Int32(b, off), uint32(m.Next)
 		m.Next += count * 6
 		off += 4
+	} else if off <= len(b)-4 && uint32(view.Int32(b, off)+1) == view.EmptyBase {
+		off, count, base = off+4, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 6, 7, fault.Count32, "Resources", -1); off < 0 {
 		return -1
 	}
@@ -245,7 +247,7 @@ func parseRequestResourceFlexible(m *view.Core, off, n int, at uint32) int {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 4
 			off++
-		} else if off < len(b) && b[off] == 1 {
+		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 4, 3, fault.CompactCount, "Configs", i); off < 0 {
 			return -1
@@ -286,6 +288,8 @@ func parseRequestResourceLegacy(m *view.Core, off, n int, at uint32) int {
 			count, base = view.Int32(b, off), uint32(m.Next)
 			m.Next += count * 4
 			off += 4
+		} else if off <= len(b)-4 && uint32(view.Int32(b, off)+1) == view.EmptyBase {
+			off, count, base = off+4, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 4, 4, fault.Count32, "Configs", i); off < 0 {
 			return -1
 		}

@@ -319,7 +319,7 @@ func parseRequestFlexible(m *view.Core, s *[3]uint32) int {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 5
 		off++
-	} else if off < len(b) && b[off] == 1 {
+	} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
 		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 5, 3, fault.CompactCount, "Topics", -1); off < 0 {
 		return -1
@@ -359,7 +359,7 @@ func parseRequestTopicFlexible(m *view.Core, off, n int, at uint32) int {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 6
 			off++
-		} else if off < len(b) && b[off] == 1 {
+		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 6, 14, fault.CompactCount, "Partitions", i); off < 0 {
 			return -1
@@ -414,6 +414,8 @@ func parseRequestPartitionFlexible(m *view.Core, off, n int, at uint32) int {
 						return -1
 					}
 				}
+			} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+				off, count, base = off+1, 0, view.EmptyBase
 			} else if off, count, base = m.Strided(off, 12, fault.CompactCount, "BrokerId:4 BrokerEpoch:8", "NewIsrWithEpochs", i); off < 0 {
 				return -1
 			}

@@ -33,6 +33,9 @@ func NewResponseData() ResponseData { return ResponseData{} }
 // you assigned. After AddPartitionOf and until the next Reset, CopyTo or BorrowTo, it
 // finds its topic anywhere in x.
 //
+// To set other fields of a topic, append it to Topics just before its partitions:
+// AddPartition fills it if given the same topic and id.
+//
 // After Reset, BorrowTo or AddPartitionOf, it reuses the memory of x. In a new struct or
 // after CopyTo, it allocates arrays that you may keep.
 func (x *ResponseData) AddPartition(topic []byte, id fastcodec.UUID, partition int32) *ResponsePartitionData {
@@ -323,6 +326,20 @@ func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 					dst = dst[:len(dst)+o+6]
 					continue
 				}
+				if f0, n := x.Isr, len(dst)+52; uint(n) <= uint(cap(dst)) && e.Version <= 0 && len(f0) <= 8 && len(x.UnknownTags) == 0 {
+					w := dst[len(dst):n:n]
+					binary.BigEndian.PutUint32(w[0:4], uint32(x.Partition))
+					binary.BigEndian.PutUint16(w[4:6], uint16(x.ErrorCode))
+					binary.BigEndian.PutUint32(w[6:10], uint32(x.LeaderID))
+					binary.BigEndian.PutUint32(w[10:14], uint32(x.LeaderEpoch))
+					w[14] = byte(len(f0) + 1)
+					encode.PutInt32s((*[32]byte)(w[15:47]), f0)
+					o := 15 + 4*len(f0)
+					binary.BigEndian.PutUint32(w[o:o+4], uint32(x.PartitionEpoch))
+					w[o+4] = 0 // no tagged fields
+					dst = dst[:len(dst)+o+5]
+					continue
+				}
 				dst = x.append(dst, e)
 			}
 			dst = e.Tags(dst, x.UnknownTags)
@@ -382,9 +399,11 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 	return mem
 }
 
-// Reset gives x Kafka's defaults and keeps its memory for the next message. It forgets
-// the bodies that x borrows from. The arrays that x made are no longer valid; slices
-// that were assigned to it are left alone.
+// Reset gives x Kafka's defaults, and forgets the bodies that x borrows from. The arrays
+// that x made are no longer valid; slices that were assigned to it are left alone.
+//
+// It keeps the memory of CopyTo, BorrowTo and AddPartition, and leaves room to append to
+// Topics. Appending to any other array allocates, unless you use arena.Append.
 //
 // A copy of a struct shares the original's arrays. Refilling the copy allocates, and
 // leaves the original alone. To free the memory, assign a new struct.

@@ -219,7 +219,7 @@ func parseRequestFlexible(m *view.Core, s *[3]uint32) int {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 5
 		off++
-	} else if off < len(b) && b[off] == 1 {
+	} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
 		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 5, 3, fault.CompactCount, "Topics", -1); off < 0 {
 		return -1
@@ -247,7 +247,7 @@ func parseRequestTopicFlexible(m *view.Core, off, n int, at uint32) int {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 3
 			off++
-		} else if off < len(b) && b[off] == 1 {
+		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 3, 6, fault.CompactCount, "Partitions", i); off < 0 {
 			return -1
@@ -278,7 +278,10 @@ func parseRequestPartitionFlexible(m *view.Core, off, n int, at uint32) int {
 			return m.FailFixed(off, "PartitionIndex:4", i)
 		}
 		off += 4
-		if off < len(b) && uint(b[off])-1 < 127 && (int(b[off])-1)*4 < len(b)-off {
+		if off < len(b) && b[off] == 0 {
+			off++
+			s[1], s[2] = 0, uint32(off)
+		} else if off < len(b) && uint(b[off])-1 < 127 && (int(b[off])-1)*4 < len(b)-off {
 			s[1], off = uint32(off+1), off+1+(int(b[off])-1)*4
 			s[2] = uint32(off)
 		} else if off = m.Numbers((*[2]uint32)(s[1:3]), off, 4, fault.CompactCountNullable, "Replicas", i); off < 0 {

@@ -312,6 +312,8 @@ func parseResponseFlexible(m *view.Core, s *[4]uint32) int {
 				return -1
 			}
 		}
+	} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Strided(off, 6, fault.CompactCount, "ApiKey:2 MinVersion:2 MaxVersion:2", "ApiKeys", -1); off < 0 {
 		return -1
 	}
@@ -352,7 +354,7 @@ func tagsResponse(m *view.Core, off, i int) (int, uint32) {
 				count, base = int(b[off])-1, uint32(m.Next)
 				m.Next += count * 2
 				off++
-			} else if off < len(b) && b[off] == 1 {
+			} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
 				off, count, base = off+1, 0, view.EmptyBase
 			} else if off, count, base = m.Array(off, 2, 6, fault.CompactCount, "SupportedFeatures", i); off < 0 {
 				return -1, 0
@@ -391,7 +393,7 @@ func tagsResponse(m *view.Core, off, i int) (int, uint32) {
 				count, base = int(b[off])-1, uint32(m.Next)
 				m.Next += count * 2
 				off++
-			} else if off < len(b) && b[off] == 1 {
+			} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
 				off, count, base = off+1, 0, view.EmptyBase
 			} else if off, count, base = m.Array(off, 2, 6, fault.CompactCount, "FinalizedFeatures", i); off < 0 {
 				return -1, 0
@@ -437,7 +439,9 @@ func parseResponseLegacy(m *view.Core, s *[4]uint32) int {
 		return m.FailFixed(off, "ErrorCode:2", -1)
 	}
 	off += 2
-	if off, count, base = m.Strided(off, 6, fault.Count32, "ApiKey:2 MinVersion:2 MaxVersion:2", "ApiKeys", -1); off < 0 {
+	if off <= len(b)-4 && uint32(view.Int32(b, off)+1) == view.EmptyBase {
+		off, count, base = off+4, 0, view.EmptyBase
+	} else if off, count, base = m.Strided(off, 6, fault.Count32, "ApiKey:2 MinVersion:2 MaxVersion:2", "ApiKeys", -1); off < 0 {
 		return -1
 	}
 	s[0], s[1], s[2] = uint32(count), base, uint32(off)

@@ -281,7 +281,7 @@ func parseResponseFlexible(m *view.Core, s *[3]uint32) int {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 4
 		off++
-	} else if off < len(b) && b[off] == 1 {
+	} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
 		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 4, 18, fault.CompactCount, "Directories", -1); off < 0 {
 		return -1
@@ -308,7 +308,7 @@ func parseResponseDirectoryFlexible(m *view.Core, off, n int, at uint32) int {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 4
 			off++
-		} else if off < len(b) && b[off] == 1 {
+		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 4, 18, fault.CompactCount, "Topics", i); off < 0 {
 			return -1
@@ -350,6 +350,8 @@ func parseResponseTopicFlexible(m *view.Core, off, n int, at uint32) int {
 					return -1
 				}
 			}
+		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Strided(off, 6, fault.CompactCount, "PartitionIndex:4 ErrorCode:2", "Partitions", i); off < 0 {
 			return -1
 		}

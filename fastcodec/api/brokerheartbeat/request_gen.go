@@ -169,7 +169,10 @@ func tagsRequest(m *view.Core, off, i int) (int, uint32) {
 			}
 			t := (*[4]uint32)(m.Index[block:])
 			off = at
-			if off < len(b) && uint(b[off])-1 < 127 && (int(b[off])-1)*16 < len(b)-off {
+			if off < len(b) && b[off] == 0 {
+				off++
+				t[2], t[3] = 0, uint32(off)
+			} else if off < len(b) && uint(b[off])-1 < 127 && (int(b[off])-1)*16 < len(b)-off {
 				t[2], off = uint32(off+1), off+1+(int(b[off])-1)*16
 				t[3] = uint32(off)
 			} else if off = m.Numbers((*[2]uint32)(t[2:4]), off, 16, fault.CompactCountNullable, "CordonedLogDirs", i); off < 0 {

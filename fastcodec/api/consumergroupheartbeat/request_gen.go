@@ -208,8 +208,19 @@ func parseRequestFlexible(m *view.Core, s *[17]uint32) int {
 		return m.FailFixed(off, "RebalanceTimeoutMs:4", -1)
 	}
 	off += 4
-	if off, count, base = m.StringArray(off, fault.CompactCountNullable, fault.CompactString, "SubscribedTopicNames", -1); off < 0 {
+	if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*1 < len(b)-off && m.Next+(int(b[off])-1)*2 <= len(m.Index) {
+		count, base = int(b[off])-1, uint32(m.Next)
+		m.Next += count * 2
+		off++
+	} else if off < len(b) && uint32(b[off]) <= view.EmptyBase {
+		off, count, base = off+1, 0, uint32(b[off])
+	} else if off, count, base = m.Array(off, 2, 1, fault.CompactCountNullable, "SubscribedTopicNames", -1); off < 0 {
 		return -1
+	}
+	if count > 0 {
+		if off = m.StringElements(off, count, base, fault.CompactString, "SubscribedTopicNames", -1); off < 0 {
+			return -1
+		}
 	}
 	s[8], s[9] = uint32(count), base
 	if v >= 1 {
@@ -236,8 +247,8 @@ func parseRequestFlexible(m *view.Core, s *[17]uint32) int {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 3
 		off++
-	} else if off < len(b) && b[off] == 1 {
-		off, count, base = off+1, 0, view.EmptyBase
+	} else if off < len(b) && uint32(b[off]) <= view.EmptyBase {
+		off, count, base = off+1, 0, uint32(b[off])
 	} else if off, count, base = m.Array(off, 3, 18, fault.CompactCountNullable, "TopicPartitions", -1); off < 0 {
 		return -1
 	}

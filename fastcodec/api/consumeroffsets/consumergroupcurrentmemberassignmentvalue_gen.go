@@ -172,7 +172,7 @@ func parseConsumerGroupCurrentMemberAssignmentValueFlexible(m *view.Core, s *[5]
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 4
 		off++
-	} else if off < len(b) && b[off] == 1 {
+	} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
 		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 4, 18, fault.CompactCount, "AssignedPartitions", -1); off < 0 {
 		return -1
@@ -187,7 +187,7 @@ func parseConsumerGroupCurrentMemberAssignmentValueFlexible(m *view.Core, s *[5]
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 4
 		off++
-	} else if off < len(b) && b[off] == 1 {
+	} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
 		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 4, 18, fault.CompactCount, "PartitionsPendingRevocation", -1); off < 0 {
 		return -1
@@ -247,7 +247,10 @@ func tagsConsumerGroupCurrentMemberAssignmentValueTopicPartition(m *view.Core, o
 			}
 			t := (*[2]uint32)(m.Index[block:])
 			off = at
-			if off < len(b) && uint(b[off])-1 < 127 && (int(b[off])-1)*4 < len(b)-off {
+			if off < len(b) && b[off] == 0 {
+				off++
+				t[0], t[1] = 0, uint32(off)
+			} else if off < len(b) && uint(b[off])-1 < 127 && (int(b[off])-1)*4 < len(b)-off {
 				t[0], off = uint32(off+1), off+1+(int(b[off])-1)*4
 				t[1] = uint32(off)
 			} else if off = m.Numbers((*[2]uint32)(t[0:2]), off, 4, fault.CompactCountNullable, "AssignmentEpochs", i); off < 0 {

@@ -94,7 +94,7 @@ func (m *ConsumerGroupMemberMetadataValue) ClassicMemberMetadata() ConsumerGroup
 	if t[0] == 0 {
 		return ConsumerGroupMemberMetadataValueClassicMemberMetadata{m: &m.c}
 	}
-	return ConsumerGroupMemberMetadataValueClassicMemberMetadata{&m.c, (*[4]uint32)(m.c.Index[t[0]:])}
+	return ConsumerGroupMemberMetadataValueClassicMemberMetadata{&m.c, (*[4]uint32)(m.c.Words(t[0]))}
 }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
@@ -249,8 +249,19 @@ func parseConsumerGroupMemberMetadataValueFlexible(m *view.Core, s *[15]uint32) 
 	} else if off = m.Span((*[2]uint32)(s[6:8]), off, fault.CompactString, "ClientHost", -1); off < 0 {
 		return -1
 	}
-	if off, count, base = m.StringArray(off, fault.CompactCount, fault.CompactString, "SubscribedTopicNames", -1); off < 0 {
+	if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*1 < len(b)-off && m.Next+(int(b[off])-1)*2 <= len(m.Index) {
+		count, base = int(b[off])-1, uint32(m.Next)
+		m.Next += count * 2
+		off++
+	} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+		off, count, base = off+1, 0, view.EmptyBase
+	} else if off, count, base = m.Array(off, 2, 1, fault.CompactCount, "SubscribedTopicNames", -1); off < 0 {
 		return -1
+	}
+	if count > 0 {
+		if off = m.StringElements(off, count, base, fault.CompactString, "SubscribedTopicNames", -1); off < 0 {
+			return -1
+		}
 	}
 	s[8], s[9] = uint32(count), base
 	if off < len(b) && b[off] == 0 {
@@ -340,7 +351,7 @@ func parseConsumerGroupMemberMetadataValueClassicMemberMetadataFlexible(m *view.
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 4
 			off++
-		} else if off < len(b) && b[off] == 1 {
+		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 4, 3, fault.CompactCount, "SupportedProtocols", i); off < 0 {
 			return -1

@@ -219,7 +219,7 @@ func parseConsumerGroupPartitionMetadataValueFlexible(m *view.Core, s *[3]uint32
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 6
 		off++
-	} else if off < len(b) && b[off] == 1 {
+	} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
 		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 6, 23, fault.CompactCount, "Topics", -1); off < 0 {
 		return -1
@@ -256,7 +256,7 @@ func parseConsumerGroupPartitionMetadataValueTopicFlexible(m *view.Core, off, n 
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 4
 			off++
-		} else if off < len(b) && b[off] == 1 {
+		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 4, 6, fault.CompactCount, "PartitionMetadata", i); off < 0 {
 			return -1
@@ -287,10 +287,21 @@ func parseConsumerGroupPartitionMetadataValuePartitionFlexible(m *view.Core, off
 			return m.FailFixed(off, "Partition:4", i)
 		}
 		off += 4
-		if off, count, base = m.StringArray(off, fault.CompactCount, fault.CompactString, "Racks", i); off < 0 {
+		if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*1 < len(b)-off && m.Next+(int(b[off])-1)*2 <= len(m.Index) {
+			count, base = int(b[off])-1, uint32(m.Next)
+			m.Next += count * 2
+			off++
+		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+			off, count, base = off+1, 0, view.EmptyBase
+		} else if off, count, base = m.Array(off, 2, 1, fault.CompactCount, "Racks", i); off < 0 {
 			return -1
 		}
-		s = (*[4]uint32)(m.Index[at:])
+		if count > 0 {
+			if off = m.StringElements(off, count, base, fault.CompactString, "Racks", i); off < 0 {
+				return -1
+			}
+			s = (*[4]uint32)(m.Index[at:])
+		}
 		s[1], s[2], s[3] = uint32(count), base, uint32(off)
 		if off < len(b) && b[off] == 0 {
 			off++

@@ -133,7 +133,7 @@ func parseConsumerGroupTargetAssignmentMemberValueFlexible(m *view.Core, s *[3]u
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 3
 		off++
-	} else if off < len(b) && b[off] == 1 {
+	} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
 		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 3, 18, fault.CompactCount, "TopicPartitions", -1); off < 0 {
 		return -1

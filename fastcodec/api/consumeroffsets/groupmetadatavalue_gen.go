@@ -230,7 +230,7 @@ func parseGroupMetadataValueFlexible(m *view.Core, s *[9]uint32) int {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 12
 		off++
-	} else if off < len(b) && b[off] == 1 {
+	} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
 		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 12, 15, fault.CompactCount, "members", -1); off < 0 {
 		return -1
@@ -287,6 +287,8 @@ func parseGroupMetadataValueLegacy(m *view.Core, s *[9]uint32) int {
 		count, base = view.Int32(b, off), uint32(m.Next)
 		m.Next += count * 12
 		off += 4
+	} else if off <= len(b)-4 && uint32(view.Int32(b, off)+1) == view.EmptyBase {
+		off, count, base = off+4, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 12, 18, fault.Count32, "members", -1); off < 0 {
 		return -1
 	}

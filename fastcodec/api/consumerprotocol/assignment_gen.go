@@ -130,6 +130,8 @@ func parseAssignmentLegacy(m *view.Core, s *[4]uint32) int {
 		count, base = view.Int32(b, off), uint32(m.Next)
 		m.Next += count * 4
 		off += 4
+	} else if off <= len(b)-4 && uint32(view.Int32(b, off)+1) == view.EmptyBase {
+		off, count, base = off+4, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 4, 6, fault.Count32, "AssignedPartitions", -1); off < 0 {
 		return -1
 	}

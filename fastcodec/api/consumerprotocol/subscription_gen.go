@@ -155,8 +155,19 @@ func parseSubscriptionLegacy(m *view.Core, s *[9]uint32) int {
 		size1 = 4
 	}
 	off := 0
-	if off, count, base = m.StringArray(off, fault.Count32, fault.String16, "Topics", -1); off < 0 {
+	if off <= len(b)-4 && uint(view.Int32(b, off))-1 < 1<<16 && view.Int32(b, off)*2 <= len(b)-4-off && m.Next+view.Int32(b, off)*2 <= len(m.Index) {
+		count, base = view.Int32(b, off), uint32(m.Next)
+		m.Next += count * 2
+		off += 4
+	} else if off <= len(b)-4 && uint32(view.Int32(b, off)+1) == view.EmptyBase {
+		off, count, base = off+4, 0, view.EmptyBase
+	} else if off, count, base = m.Array(off, 2, 2, fault.Count32, "Topics", -1); off < 0 {
 		return -1
+	}
+	if count > 0 {
+		if off = m.StringElements(off, count, base, fault.String16, "Topics", -1); off < 0 {
+			return -1
+		}
 	}
 	s[0], s[1] = uint32(count), base
 	if off <= len(b)-4 && b[off] >= 0x80 {
@@ -173,6 +184,8 @@ func parseSubscriptionLegacy(m *view.Core, s *[9]uint32) int {
 			count, base = view.Int32(b, off), uint32(m.Next)
 			m.Next += count * 4
 			off += 4
+		} else if off <= len(b)-4 && uint32(view.Int32(b, off)+1) == view.EmptyBase {
+			off, count, base = off+4, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 4, 6, fault.Count32, "OwnedPartitions", -1); off < 0 {
 			return -1
 		}

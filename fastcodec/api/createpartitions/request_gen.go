@@ -186,7 +186,7 @@ func parseRequestFlexible(m *view.Core, s *[3]uint32) int {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 5
 		off++
-	} else if off < len(b) && b[off] == 1 {
+	} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
 		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 5, 7, fault.CompactCount, "Topics", -1); off < 0 {
 		return -1
@@ -211,6 +211,8 @@ func parseRequestLegacy(m *view.Core, s *[3]uint32) int {
 		count, base = view.Int32(b, off), uint32(m.Next)
 		m.Next += count * 5
 		off += 4
+	} else if off <= len(b)-4 && uint32(view.Int32(b, off)+1) == view.EmptyBase {
+		off, count, base = off+4, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 5, 10, fault.Count32, "Topics", -1); off < 0 {
 		return -1
 	}
@@ -245,8 +247,8 @@ func parseRequestTopicFlexible(m *view.Core, off, n int, at uint32) int {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 2
 			off++
-		} else if off < len(b) && b[off] == 1 {
-			off, count, base = off+1, 0, view.EmptyBase
+		} else if off < len(b) && uint32(b[off]) <= view.EmptyBase {
+			off, count, base = off+1, 0, uint32(b[off])
 		} else if off, count, base = m.Array(off, 2, 2, fault.CompactCountNullable, "Assignments", i); off < 0 {
 			return -1
 		}
@@ -285,6 +287,8 @@ func parseRequestTopicLegacy(m *view.Core, off, n int, at uint32) int {
 			count, base = view.Int32(b, off), uint32(m.Next)
 			m.Next += count * 2
 			off += 4
+		} else if off <= len(b)-4 && uint32(view.Int32(b, off)+1) <= view.EmptyBase {
+			off, count, base = off+4, 0, uint32(view.Int32(b, off)+1)
 		} else if off, count, base = m.Array(off, 2, 4, fault.Count32Nullable, "Assignments", i); off < 0 {
 			return -1
 		}

@@ -171,10 +171,12 @@ func (x *RequestData) resetMemory() *memoryRequest {
 	return mem
 }
 
-// Reset gives x Kafka's defaults and keeps its memory for the next message. It forgets
-// the bodies that x borrows from. The arrays that x made are no longer valid; slices
-// that were assigned to it are left alone. [NewRequestData] names the defaults that need
-// care.
+// Reset gives x Kafka's defaults, and forgets the bodies that x borrows from. The arrays
+// that x made are no longer valid; slices that were assigned to it are left alone.
+// [NewRequestData] names the defaults that need care.
+//
+// It keeps the memory of CopyTo and BorrowTo, and leaves room to append to Topics.
+// Appending to any other array allocates, unless you use arena.Append.
 //
 // A copy of a struct shares the original's arrays. Refilling the copy allocates, and
 // leaves the original alone. To free the memory, assign a new struct.

@@ -276,7 +276,7 @@ func parseRequestFlexible(m *view.Core, s *[3]uint32) int {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 7
 		off++
-	} else if off < len(b) && b[off] == 1 {
+	} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
 		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 7, 10, fault.CompactCount, "Topics", -1); off < 0 {
 		return -1
@@ -305,6 +305,8 @@ func parseRequestLegacy(m *view.Core, s *[3]uint32) int {
 		count, base = view.Int32(b, off), uint32(m.Next)
 		m.Next += count * 7
 		off += 4
+	} else if off <= len(b)-4 && uint32(view.Int32(b, off)+1) == view.EmptyBase {
+		off, count, base = off+4, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 7, 16, fault.Count32, "Topics", -1); off < 0 {
 		return -1
 	}
@@ -339,7 +341,7 @@ func parseRequestTopicFlexible(m *view.Core, off, n int, at uint32) int {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 3
 			off++
-		} else if off < len(b) && b[off] == 1 {
+		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 3, 6, fault.CompactCount, "Assignments", i); off < 0 {
 			return -1
@@ -355,7 +357,7 @@ func parseRequestTopicFlexible(m *view.Core, off, n int, at uint32) int {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 4
 			off++
-		} else if off < len(b) && b[off] == 1 {
+		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 4, 3, fault.CompactCount, "Configs", i); off < 0 {
 			return -1
@@ -395,6 +397,8 @@ func parseRequestTopicLegacy(m *view.Core, off, n int, at uint32) int {
 			count, base = view.Int32(b, off), uint32(m.Next)
 			m.Next += count * 3
 			off += 4
+		} else if off <= len(b)-4 && uint32(view.Int32(b, off)+1) == view.EmptyBase {
+			off, count, base = off+4, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 3, 8, fault.Count32, "Assignments", i); off < 0 {
 			return -1
 		}
@@ -409,6 +413,8 @@ func parseRequestTopicLegacy(m *view.Core, off, n int, at uint32) int {
 			count, base = view.Int32(b, off), uint32(m.Next)
 			m.Next += count * 4
 			off += 4
+		} else if off <= len(b)-4 && uint32(view.Int32(b, off)+1) == view.EmptyBase {
+			off, count, base = off+4, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 4, 4, fault.Count32, "Configs", i); off < 0 {
 			return -1
 		}

@@ -265,7 +265,7 @@ func parseResponseFlexible(m *view.Core, s *[3]uint32) int {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 8
 		off++
-	} else if off < len(b) && b[off] == 1 {
+	} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
 		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 8, 12, fault.CompactCount, "Topics", -1); off < 0 {
 		return -1
@@ -294,6 +294,8 @@ func parseResponseLegacy(m *view.Core, s *[3]uint32) int {
 		count, base = view.Int32(b, off), uint32(m.Next)
 		m.Next += count * 8
 		off += 4
+	} else if off <= len(b)-4 && uint32(view.Int32(b, off)+1) == view.EmptyBase {
+		off, count, base = off+4, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 8, 4, fault.Count32, "Topics", -1); off < 0 {
 		return -1
 	}
@@ -341,8 +343,8 @@ func parseResponseTopicFlexible(m *view.Core, off, n int, at uint32) int {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 4
 			off++
-		} else if off < len(b) && b[off] == 1 {
-			off, count, base = off+1, 0, view.EmptyBase
+		} else if off < len(b) && uint32(b[off]) <= view.EmptyBase {
+			off, count, base = off+1, 0, uint32(b[off])
 		} else if off, count, base = m.Array(off, 4, 6, fault.CompactCountNullable, "Configs", i); off < 0 {
 			return -1
 		}

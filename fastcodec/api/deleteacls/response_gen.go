@@ -222,7 +222,7 @@ func parseResponseFlexible(m *view.Core, s *[3]uint32) int {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 6
 		off++
-	} else if off < len(b) && b[off] == 1 {
+	} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
 		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 6, 5, fault.CompactCount, "FilterResults", -1); off < 0 {
 		return -1
@@ -247,6 +247,8 @@ func parseResponseLegacy(m *view.Core, s *[3]uint32) int {
 		count, base = view.Int32(b, off), uint32(m.Next)
 		m.Next += count * 6
 		off += 4
+	} else if off <= len(b)-4 && uint32(view.Int32(b, off)+1) == view.EmptyBase {
+		off, count, base = off+4, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 6, 8, fault.Count32, "FilterResults", -1); off < 0 {
 		return -1
 	}
@@ -281,7 +283,7 @@ func parseResponseFilterResultFlexible(m *view.Core, off, n int, at uint32) int 
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 9
 			off++
-		} else if off < len(b) && b[off] == 1 {
+		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 9, 11, fault.CompactCount, "MatchingAcls", i); off < 0 {
 			return -1
@@ -325,6 +327,8 @@ func parseResponseFilterResultLegacy(m *view.Core, off, n int, at uint32) int {
 			count, base = view.Int32(b, off), uint32(m.Next)
 			m.Next += count * 9
 			off += 4
+		} else if off <= len(b)-4 && uint32(view.Int32(b, off)+1) == view.EmptyBase {
+			off, count, base = off+4, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 9, 13, fault.Count32, "MatchingAcls", i); off < 0 {
 			return -1
 		}

@@ -221,7 +221,7 @@ func parseResponseFlexible(m *view.Core, s *[5]uint32) int {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 6
 		off++
-	} else if off < len(b) && b[off] == 1 {
+	} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
 		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 6, 5, fault.CompactCount, "Resources", -1); off < 0 {
 		return -1
@@ -255,6 +255,8 @@ func parseResponseLegacy(m *view.Core, s *[5]uint32) int {
 		count, base = view.Int32(b, off), uint32(m.Next)
 		m.Next += count * 6
 		off += 4
+	} else if off <= len(b)-4 && uint32(view.Int32(b, off)+1) == view.EmptyBase {
+		off, count, base = off+4, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 6, 7, fault.Count32, "Resources", -1); off < 0 {
 		return -1
 	}
@@ -290,7 +292,7 @@ func parseResponseResourceFlexible(m *view.Core, off, n int, at uint32) int {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 4
 			off++
-		} else if off < len(b) && b[off] == 1 {
+		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 4, 5, fault.CompactCount, "Acls", i); off < 0 {
 			return -1
@@ -339,6 +341,8 @@ func parseResponseResourceLegacy(m *view.Core, off, n int, at uint32) int {
 			count, base = view.Int32(b, off), uint32(m.Next)
 			m.Next += count * 4
 			off += 4
+		} else if off <= len(b)-4 && uint32(view.Int32(b, off)+1) == view.EmptyBase {
+			off, count, base = off+4, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 4, 6, fault.Count32, "Acls", i); off < 0 {
 			return -1
 		}

@@ -246,8 +246,8 @@ func parseResponseFlexible(m *view.Core, s *[5]uint32) int {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 5
 		off++
-	} else if off < len(b) && b[off] == 1 {
-		off, count, base = off+1, 0, view.EmptyBase
+	} else if off < len(b) && uint32(b[off]) <= view.EmptyBase {
+		off, count, base = off+1, 0, uint32(b[off])
 	} else if off, count, base = m.Array(off, 5, 3, fault.CompactCountNullable, "Entries", -1); off < 0 {
 		return -1
 	}
@@ -280,6 +280,8 @@ func parseResponseLegacy(m *view.Core, s *[5]uint32) int {
 		count, base = view.Int32(b, off), uint32(m.Next)
 		m.Next += count * 5
 		off += 4
+	} else if off <= len(b)-4 && uint32(view.Int32(b, off)+1) <= view.EmptyBase {
+		off, count, base = off+4, 0, uint32(view.Int32(b, off)+1)
 	} else if off, count, base = m.Array(off, 5, 8, fault.Count32Nullable, "Entries", -1); off < 0 {
 		return -1
 	}
@@ -300,7 +302,7 @@ func parseResponseEntryFlexible(m *view.Core, off, n int, at uint32) int {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 4
 			off++
-		} else if off < len(b) && b[off] == 1 {
+		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 4, 3, fault.CompactCount, "Entity", i); off < 0 {
 			return -1
@@ -316,7 +318,7 @@ func parseResponseEntryFlexible(m *view.Core, off, n int, at uint32) int {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 2
 			off++
-		} else if off < len(b) && b[off] == 1 {
+		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 2, 10, fault.CompactCount, "Values", i); off < 0 {
 			return -1
@@ -346,6 +348,8 @@ func parseResponseEntryLegacy(m *view.Core, off, n int, at uint32) int {
 			count, base = view.Int32(b, off), uint32(m.Next)
 			m.Next += count * 4
 			off += 4
+		} else if off <= len(b)-4 && uint32(view.Int32(b, off)+1) == view.EmptyBase {
+			off, count, base = off+4, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 4, 4, fault.Count32, "Entity", i); off < 0 {
 			return -1
 		}
@@ -360,6 +364,8 @@ func parseResponseEntryLegacy(m *view.Core, off, n int, at uint32) int {
 			count, base = view.Int32(b, off), uint32(m.Next)
 			m.Next += count * 2
 			off += 4
+		} else if off <= len(b)-4 && uint32(view.Int32(b, off)+1) == view.EmptyBase {
+			off, count, base = off+4, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 2, 10, fault.Count32, "Values", i); off < 0 {
 			return -1
 		}

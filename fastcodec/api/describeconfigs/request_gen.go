@@ -152,7 +152,7 @@ func parseRequestFlexible(m *view.Core, s *[3]uint32) int {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 6
 		off++
-	} else if off < len(b) && b[off] == 1 {
+	} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
 		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 6, 4, fault.CompactCount, "Resources", -1); off < 0 {
 		return -1
@@ -184,6 +184,8 @@ func parseRequestLegacy(m *view.Core, s *[3]uint32) int {
 		count, base = view.Int32(b, off), uint32(m.Next)
 		m.Next += count * 6
 		off += 4
+	} else if off <= len(b)-4 && uint32(view.Int32(b, off)+1) == view.EmptyBase {
+		off, count, base = off+4, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 6, 7, fault.Count32, "Resources", -1); off < 0 {
 		return -1
 	}
@@ -215,10 +217,21 @@ func parseRequestResourceFlexible(m *view.Core, off, n int, at uint32) int {
 		} else if off = m.Span((*[2]uint32)(s[1:3]), off, fault.CompactString, "ResourceName", i); off < 0 {
 			return -1
 		}
-		if off, count, base = m.StringArray(off, fault.CompactCountNullable, fault.CompactString, "ConfigurationKeys", i); off < 0 {
+		if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*1 < len(b)-off && m.Next+(int(b[off])-1)*2 <= len(m.Index) {
+			count, base = int(b[off])-1, uint32(m.Next)
+			m.Next += count * 2
+			off++
+		} else if off < len(b) && uint32(b[off]) <= view.EmptyBase {
+			off, count, base = off+1, 0, uint32(b[off])
+		} else if off, count, base = m.Array(off, 2, 1, fault.CompactCountNullable, "ConfigurationKeys", i); off < 0 {
 			return -1
 		}
-		s = (*[6]uint32)(m.Index[at:])
+		if count > 0 {
+			if off = m.StringElements(off, count, base, fault.CompactString, "ConfigurationKeys", i); off < 0 {
+				return -1
+			}
+			s = (*[6]uint32)(m.Index[at:])
+		}
 		s[3], s[4], s[5] = uint32(count), base, uint32(off)
 		if off < len(b) && b[off] == 0 {
 			off++
@@ -245,10 +258,21 @@ func parseRequestResourceLegacy(m *view.Core, off, n int, at uint32) int {
 		} else if off = m.Span((*[2]uint32)(s[1:3]), off, fault.String16, "ResourceName", i); off < 0 {
 			return -1
 		}
-		if off, count, base = m.StringArray(off, fault.Count32Nullable, fault.String16, "ConfigurationKeys", i); off < 0 {
+		if off <= len(b)-4 && uint(view.Int32(b, off))-1 < 1<<16 && view.Int32(b, off)*2 <= len(b)-4-off && m.Next+view.Int32(b, off)*2 <= len(m.Index) {
+			count, base = view.Int32(b, off), uint32(m.Next)
+			m.Next += count * 2
+			off += 4
+		} else if off <= len(b)-4 && uint32(view.Int32(b, off)+1) <= view.EmptyBase {
+			off, count, base = off+4, 0, uint32(view.Int32(b, off)+1)
+		} else if off, count, base = m.Array(off, 2, 2, fault.Count32Nullable, "ConfigurationKeys", i); off < 0 {
 			return -1
 		}
-		s = (*[6]uint32)(m.Index[at:])
+		if count > 0 {
+			if off = m.StringElements(off, count, base, fault.String16, "ConfigurationKeys", i); off < 0 {
+				return -1
+			}
+			s = (*[6]uint32)(m.Index[at:])
+		}
 		s[3], s[4] = uint32(count), base
 		at += 6
 	}

@@ -305,7 +305,7 @@ func parseResponseFlexible(m *view.Core, s *[3]uint32) int {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 8
 		off++
-	} else if off < len(b) && b[off] == 1 {
+	} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
 		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 8, 7, fault.CompactCount, "Results", -1); off < 0 {
 		return -1
@@ -330,6 +330,8 @@ func parseResponseLegacy(m *view.Core, s *[3]uint32) int {
 		count, base = view.Int32(b, off), uint32(m.Next)
 		m.Next += count * 8
 		off += 4
+	} else if off <= len(b)-4 && uint32(view.Int32(b, off)+1) == view.EmptyBase {
+		off, count, base = off+4, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 8, 11, fault.Count32, "Results", -1); off < 0 {
 		return -1
 	}
@@ -374,7 +376,7 @@ func parseResponseResultFlexible(m *view.Core, off, n int, at uint32) int {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 9
 			off++
-		} else if off < len(b) && b[off] == 1 {
+		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 9, 9, fault.CompactCount, "Configs", i); off < 0 {
 			return -1
@@ -428,6 +430,8 @@ func parseResponseResultLegacy(m *view.Core, off, n int, at uint32) int {
 			count, base = view.Int32(b, off), uint32(m.Next)
 			m.Next += count * 9
 			off += 4
+		} else if off <= len(b)-4 && uint32(view.Int32(b, off)+1) == view.EmptyBase {
+			off, count, base = off+4, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 9, 7, fault.Count32, "Configs", i); off < 0 {
 			return -1
 		}
@@ -470,7 +474,7 @@ func parseResponseConfigFlexible(m *view.Core, off, n int, at uint32) int {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 4
 			off++
-		} else if off < len(b) && b[off] == 1 {
+		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 4, 4, fault.CompactCount, "Synonyms", i); off < 0 {
 			return -1
@@ -537,6 +541,8 @@ func parseResponseConfigLegacy(m *view.Core, off, n int, at uint32) int {
 				count, base = view.Int32(b, off), uint32(m.Next)
 				m.Next += count * 4
 				off += 4
+			} else if off <= len(b)-4 && uint32(view.Int32(b, off)+1) == view.EmptyBase {
+				off, count, base = off+4, 0, view.EmptyBase
 			} else if off, count, base = m.Array(off, 4, 5, fault.Count32, "Synonyms", i); off < 0 {
 				return -1
 			}

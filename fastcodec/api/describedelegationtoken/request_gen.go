@@ -126,8 +126,8 @@ func parseRequestFlexible(m *view.Core, s *[3]uint32) int {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 4
 		off++
-	} else if off < len(b) && b[off] == 1 {
-		off, count, base = off+1, 0, view.EmptyBase
+	} else if off < len(b) && uint32(b[off]) <= view.EmptyBase {
+		off, count, base = off+1, 0, uint32(b[off])
 	} else if off, count, base = m.Array(off, 4, 3, fault.CompactCountNullable, "Owners", -1); off < 0 {
 		return -1
 	}
@@ -147,6 +147,8 @@ func parseRequestLegacy(m *view.Core, s *[3]uint32) int {
 		count, base = view.Int32(b, off), uint32(m.Next)
 		m.Next += count * 4
 		off += 4
+	} else if off <= len(b)-4 && uint32(view.Int32(b, off)+1) <= view.EmptyBase {
+		off, count, base = off+4, 0, uint32(view.Int32(b, off)+1)
 	} else if off, count, base = m.Array(off, 4, 4, fault.Count32Nullable, "Owners", -1); off < 0 {
 		return -1
 	}

@@ -249,7 +249,7 @@ func parseResponseFlexible(m *view.Core, s *[3]uint32) int {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 14
 		off++
-	} else if off < len(b) && b[off] == 1 {
+	} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
 		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 14, 12, fault.CompactCount, "Groups", -1); off < 0 {
 		return -1
@@ -278,6 +278,8 @@ func parseResponseLegacy(m *view.Core, s *[3]uint32) int {
 		count, base = view.Int32(b, off), uint32(m.Next)
 		m.Next += count * 14
 		off += 4
+	} else if off <= len(b)-4 && uint32(view.Int32(b, off)+1) == view.EmptyBase {
+		off, count, base = off+4, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 14, 14, fault.Count32, "Groups", -1); off < 0 {
 		return -1
 	}
@@ -338,7 +340,7 @@ func parseResponseGroupFlexible(m *view.Core, off, n int, at uint32) int {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 12
 			off++
-		} else if off < len(b) && b[off] == 1 {
+		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 12, 7, fault.CompactCount, "Members", i); off < 0 {
 			return -1
@@ -405,6 +407,8 @@ func parseResponseGroupLegacy(m *view.Core, off, n int, at uint32) int {
 			count, base = view.Int32(b, off), uint32(m.Next)
 			m.Next += count * 12
 			off += 4
+		} else if off <= len(b)-4 && uint32(view.Int32(b, off)+1) == view.EmptyBase {
+			off, count, base = off+4, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 12, 14, fault.Count32, "Members", i); off < 0 {
 			return -1
 		}

@@ -62,6 +62,9 @@ func NewResponseResultData() ResponseResultData {
 // ResponseTopicData before it unless the last one is of the same topic. The result is
 // valid until the next call. Like append, it uses the spare capacity of an array that
 // you assigned.
+//
+// It allocates when an array is full, also after the message's Reset. To avoid that,
+// fill the arrays with arena.Append.
 func (x *ResponseResultData) AddPartition(topic []byte, partition int32) *ResponsePartitionData {
 	if t := x.Topics; len(t) == 0 || !encode.Equal(t[len(t)-1].Topic, topic) {
 		x.Topics = append(t, NewResponseTopicData())
@@ -270,9 +273,11 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 	return mem
 }
 
-// Reset gives x Kafka's defaults and keeps its memory for the next message. It forgets
-// the bodies that x borrows from. The arrays that x made are no longer valid; slices
-// that were assigned to it are left alone.
+// Reset gives x Kafka's defaults, and forgets the bodies that x borrows from. The arrays
+// that x made are no longer valid; slices that were assigned to it are left alone.
+//
+// It keeps the memory of CopyTo and BorrowTo, and leaves room to append to Results.
+// Appending to any other array allocates, unless you use arena.Append.
 //
 // A copy of a struct shares the original's arrays. Refilling the copy allocates, and
 // leaves the original alone. To free the memory, assign a new struct.

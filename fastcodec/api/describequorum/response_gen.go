@@ -470,7 +470,7 @@ func parseResponseFlexible(m *view.Core, s *[7]uint32) int {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 5
 		off++
-	} else if off < len(b) && b[off] == 1 {
+	} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
 		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 5, 3, fault.CompactCount, "Topics", -1); off < 0 {
 		return -1
@@ -486,7 +486,7 @@ func parseResponseFlexible(m *view.Core, s *[7]uint32) int {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 4
 			off++
-		} else if off < len(b) && b[off] == 1 {
+		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 4, 6, fault.CompactCount, "Nodes", -1); off < 0 {
 			return -1
@@ -517,7 +517,7 @@ func parseResponseTopicFlexible(m *view.Core, off, n int, at uint32) int {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 8
 			off++
-		} else if off < len(b) && b[off] == 1 {
+		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 8, 25, fault.CompactCount, "Partitions", i); off < 0 {
 			return -1
@@ -583,6 +583,8 @@ func parseResponsePartitionFlexible(m *view.Core, off, n int, at uint32) int {
 					return -1
 				}
 			}
+		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Strided(off, size1, fault.CompactCount, "ReplicaId:4 ReplicaDirectoryId:16@2+ LogEndOffset:8 LastFetchTimestamp:8@1+ LastCaughtUpTimestamp:8@1+", "CurrentVoters", i); off < 0 {
 			return -1
 		}
@@ -599,6 +601,8 @@ func parseResponsePartitionFlexible(m *view.Core, off, n int, at uint32) int {
 					return -1
 				}
 			}
+		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Strided(off, size1, fault.CompactCount, "ReplicaId:4 ReplicaDirectoryId:16@2+ LogEndOffset:8 LastFetchTimestamp:8@1+ LastCaughtUpTimestamp:8@1+", "Observers", i); off < 0 {
 			return -1
 		}
@@ -627,7 +631,7 @@ func parseResponseNodeFlexible(m *view.Core, off, n int, at uint32) int {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 4
 			off++
-		} else if off < len(b) && b[off] == 1 {
+		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 4, 5, fault.CompactCount, "Listeners", i); off < 0 {
 			return -1

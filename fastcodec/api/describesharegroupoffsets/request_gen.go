@@ -174,7 +174,7 @@ func parseRequestFlexible(m *view.Core, s *[3]uint32) int {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 5
 		off++
-	} else if off < len(b) && b[off] == 1 {
+	} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
 		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 5, 3, fault.CompactCount, "Groups", -1); off < 0 {
 		return -1
@@ -202,8 +202,8 @@ func parseRequestGroupFlexible(m *view.Core, off, n int, at uint32) int {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 4
 			off++
-		} else if off < len(b) && b[off] == 1 {
-			off, count, base = off+1, 0, view.EmptyBase
+		} else if off < len(b) && uint32(b[off]) <= view.EmptyBase {
+			off, count, base = off+1, 0, uint32(b[off])
 		} else if off, count, base = m.Array(off, 4, 3, fault.CompactCountNullable, "Topics", i); off < 0 {
 			return -1
 		}

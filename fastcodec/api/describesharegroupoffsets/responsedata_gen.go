@@ -47,6 +47,9 @@ func NewResponseGroupData() ResponseGroupData { return ResponseGroupData{} }
 // ResponseTopicData before it unless the last one is of the same topic. The result is
 // valid until the next call. Like append, it uses the spare capacity of an array that
 // you assigned.
+//
+// It allocates when an array is full, also after the message's Reset. To avoid that,
+// fill the arrays with arena.Append.
 func (x *ResponseGroupData) AddPartition(topic []byte, id fastcodec.UUID, partition int32) *ResponsePartitionData {
 	if t := x.Topics; len(t) == 0 || !encode.Equal(t[len(t)-1].Topic, topic) || t[len(t)-1].TopicID != id {
 		x.Topics = append(t, NewResponseTopicData())
@@ -168,6 +171,17 @@ func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 						dst = dst[:len(dst)+28]
 						continue
 					}
+					if n := len(dst) + 20; uint(n) <= uint(cap(dst)) && e.Version <= 0 && len(x.ErrorMessage) == 0 && len(x.UnknownTags) == 0 {
+						w := dst[len(dst):n:n]
+						binary.BigEndian.PutUint32(w[0:4], uint32(x.Partition))
+						binary.BigEndian.PutUint64(w[4:12], uint64(x.StartOffset))
+						binary.BigEndian.PutUint32(w[12:16], uint32(x.LeaderEpoch))
+						binary.BigEndian.PutUint16(w[16:18], uint16(x.ErrorCode))
+						w[18] = byte(encode.Len(x.ErrorMessage, true) + 1)
+						w[19] = 0 // no tagged fields
+						dst = dst[:len(dst)+20]
+						continue
+					}
 					dst = x.append(dst, e)
 				}
 				dst = e.Tags(dst, x.UnknownTags)
@@ -234,9 +248,11 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 	return mem
 }
 
-// Reset gives x Kafka's defaults and keeps its memory for the next message. It forgets
-// the bodies that x borrows from. The arrays that x made are no longer valid; slices
-// that were assigned to it are left alone.
+// Reset gives x Kafka's defaults, and forgets the bodies that x borrows from. The arrays
+// that x made are no longer valid; slices that were assigned to it are left alone.
+//
+// It keeps the memory of CopyTo and BorrowTo, and leaves room to append to Groups.
+// Appending to any other array allocates, unless you use arena.Append.
 //
 // A copy of a struct shares the original's arrays. Refilling the copy allocates, and
 // leaves the original alone. To free the memory, assign a new struct.

@@ -59,7 +59,7 @@ func (m *Request) Cursor() RequestCursor {
 	if m.s[3] == 0 {
 		return RequestCursor{}
 	}
-	return RequestCursor{&m.c, (*[2]uint32)(m.c.Index[m.s[3]:])}
+	return RequestCursor{&m.c, (*[2]uint32)(m.c.Words(m.s[3]))}
 }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
@@ -169,7 +169,7 @@ func parseRequestFlexible(m *view.Core, s *[5]uint32) int {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 2
 		off++
-	} else if off < len(b) && b[off] == 1 {
+	} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
 		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 2, 2, fault.CompactCount, "Topics", -1); off < 0 {
 		return -1

@@ -69,7 +69,7 @@ func (m *Response) NextCursor() ResponseNextCursor {
 	if m.s[2] == 0 {
 		return ResponseNextCursor{}
 	}
-	return ResponseNextCursor{&m.c, (*[2]uint32)(m.c.Index[m.s[2]:])}
+	return ResponseNextCursor{&m.c, (*[2]uint32)(m.c.Words(m.s[2]))}
 }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
@@ -307,7 +307,7 @@ func parseResponseFlexible(m *view.Core, s *[4]uint32) int {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 6
 		off++
-	} else if off < len(b) && b[off] == 1 {
+	} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
 		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 6, 26, fault.CompactCount, "Topics", -1); off < 0 {
 		return -1
@@ -362,7 +362,7 @@ func parseResponseTopicFlexible(m *view.Core, off, n int, at uint32) int {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 11
 			off++
-		} else if off < len(b) && b[off] == 1 {
+		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 11, 20, fault.CompactCount, "Partitions", i); off < 0 {
 			return -1
@@ -409,13 +409,19 @@ func parseResponsePartitionFlexible(m *view.Core, off, n int, at uint32) int {
 		} else if off = m.Numbers((*[2]uint32)(s[3:5]), off, 4, fault.CompactCount, "IsrNodes", i); off < 0 {
 			return -1
 		}
-		if off < len(b) && uint(b[off])-1 < 127 && (int(b[off])-1)*4 < len(b)-off {
+		if off < len(b) && b[off] == 0 {
+			off++
+			s[5], s[6] = 0, uint32(off)
+		} else if off < len(b) && uint(b[off])-1 < 127 && (int(b[off])-1)*4 < len(b)-off {
 			s[5], off = uint32(off+1), off+1+(int(b[off])-1)*4
 			s[6] = uint32(off)
 		} else if off = m.Numbers((*[2]uint32)(s[5:7]), off, 4, fault.CompactCountNullable, "EligibleLeaderReplicas", i); off < 0 {
 			return -1
 		}
-		if off < len(b) && uint(b[off])-1 < 127 && (int(b[off])-1)*4 < len(b)-off {
+		if off < len(b) && b[off] == 0 {
+			off++
+			s[7], s[8] = 0, uint32(off)
+		} else if off < len(b) && uint(b[off])-1 < 127 && (int(b[off])-1)*4 < len(b)-off {
 			s[7], off = uint32(off+1), off+1+(int(b[off])-1)*4
 			s[8] = uint32(off)
 		} else if off = m.Numbers((*[2]uint32)(s[7:9]), off, 4, fault.CompactCountNullable, "LastKnownElr", i); off < 0 {

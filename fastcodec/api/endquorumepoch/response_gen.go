@@ -275,7 +275,7 @@ func parseResponseFlexible(m *view.Core, s *[4]uint32) int {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 5
 		off++
-	} else if off < len(b) && b[off] == 1 {
+	} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
 		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 5, 3, fault.CompactCount, "Topics", -1); off < 0 {
 		return -1
@@ -318,7 +318,7 @@ func tagsResponse(m *view.Core, off, i int) (int, uint32) {
 				count, base = int(b[off])-1, uint32(m.Next)
 				m.Next += count * 3
 				off++
-			} else if off < len(b) && b[off] == 1 {
+			} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
 				off, count, base = off+1, 0, view.EmptyBase
 			} else if off, count, base = m.Array(off, 3, 8, fault.CompactCount, "NodeEndpoints", i); off < 0 {
 				return -1, 0
@@ -350,6 +350,8 @@ func parseResponseLegacy(m *view.Core, s *[4]uint32) int {
 		count, base = view.Int32(b, off), uint32(m.Next)
 		m.Next += count * 5
 		off += 4
+	} else if off <= len(b)-4 && uint32(view.Int32(b, off)+1) == view.EmptyBase {
+		off, count, base = off+4, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 5, 6, fault.Count32, "Topics", -1); off < 0 {
 		return -1
 	}
@@ -383,6 +385,8 @@ func parseResponseTopicFlexible(m *view.Core, off, n int, at uint32) int {
 					return -1
 				}
 			}
+		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Strided(off, 14, fault.CompactCount, "PartitionIndex:4 ErrorCode:2 LeaderId:4 LeaderEpoch:4", "Partitions", i); off < 0 {
 			return -1
 		}
@@ -408,7 +412,9 @@ func parseResponseTopicLegacy(m *view.Core, off, n int, at uint32) int {
 		} else if off = m.Span((*[2]uint32)(s[0:2]), off, fault.String16, "TopicName", i); off < 0 {
 			return -1
 		}
-		if off, count, base = m.Strided(off, 14, fault.Count32, "PartitionIndex:4 ErrorCode:2 LeaderId:4 LeaderEpoch:4", "Partitions", i); off < 0 {
+		if off <= len(b)-4 && uint32(view.Int32(b, off)+1) == view.EmptyBase {
+			off, count, base = off+4, 0, view.EmptyBase
+		} else if off, count, base = m.Strided(off, 14, fault.Count32, "PartitionIndex:4 ErrorCode:2 LeaderId:4 LeaderEpoch:4", "Partitions", i); off < 0 {
 			return -1
 		}
 		s = (*[5]uint32)(m.Index[at:])

@@ -580,7 +580,7 @@ func parseResponseFlexible(m *view.Core, s *[4]uint32) int {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 5
 		off++
-	} else if off < len(b) && b[off] == 1 {
+	} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
 		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 5, 3, fault.CompactCount, "Responses", -1); off < 0 {
 		return -1
@@ -623,7 +623,7 @@ func tagsResponse(m *view.Core, off, i int) (int, uint32) {
 				count, base = int(b[off])-1, uint32(m.Next)
 				m.Next += count * 5
 				off++
-			} else if off < len(b) && b[off] == 1 {
+			} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
 				off, count, base = off+1, 0, view.EmptyBase
 			} else if off, count, base = m.Array(off, 5, 11, fault.CompactCount, "NodeEndpoints", i); off < 0 {
 				return -1, 0
@@ -662,6 +662,8 @@ func parseResponseLegacy(m *view.Core, s *[4]uint32) int {
 		count, base = view.Int32(b, off), uint32(m.Next)
 		m.Next += count * 5
 		off += 4
+	} else if off <= len(b)-4 && uint32(view.Int32(b, off)+1) == view.EmptyBase {
+		off, count, base = off+4, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 5, 6, fault.Count32, "Responses", -1); off < 0 {
 		return -1
 	}
@@ -700,7 +702,7 @@ func parseResponseTopicFlexible(m *view.Core, off, n int, at uint32) int {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 7
 			off++
-		} else if off < len(b) && b[off] == 1 {
+		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 7, 37, fault.CompactCount, "Partitions", i); off < 0 {
 			return -1
@@ -736,6 +738,8 @@ func parseResponseTopicLegacy(m *view.Core, off, n int, at uint32) int {
 			count, base = view.Int32(b, off), uint32(m.Next)
 			m.Next += count * 7
 			off += 4
+		} else if off <= len(b)-4 && uint32(view.Int32(b, off)+1) == view.EmptyBase {
+			off, count, base = off+4, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 7, 18, fault.Count32, "Partitions", i); off < 0 {
 			return -1
 		}
@@ -771,6 +775,8 @@ func parseResponsePartitionFlexible(m *view.Core, off, n int, at uint32) int {
 					return -1
 				}
 			}
+		} else if off < len(b) && uint32(b[off]) <= view.EmptyBase {
+			off, count, base = off+1, 0, uint32(b[off])
 		} else if off, count, base = m.Strided(off, 16, fault.CompactCountNullable, "ProducerId:8 FirstOffset:8", "AbortedTransactions", i); off < 0 {
 			return -1
 		}
@@ -882,7 +888,9 @@ func parseResponsePartitionLegacy(m *view.Core, off, n int, at uint32) int {
 		}
 		off += size1
 		if v >= 4 {
-			if off, count, base = m.Strided(off, 16, fault.Count32Nullable, "ProducerId:8 FirstOffset:8", "AbortedTransactions", i); off < 0 {
+			if off <= len(b)-4 && uint32(view.Int32(b, off)+1) <= view.EmptyBase {
+				off, count, base = off+4, 0, uint32(view.Int32(b, off)+1)
+			} else if off, count, base = m.Strided(off, 16, fault.Count32Nullable, "ProducerId:8 FirstOffset:8", "AbortedTransactions", i); off < 0 {
 				return -1
 			}
 			s = (*[7]uint32)(m.Index[at:])

@@ -41,6 +41,9 @@ func NewResponseData() ResponseData { return ResponseData{} }
 // you assigned. After AddPartitionOf and until the next Reset, CopyTo or BorrowTo, it
 // finds its topic anywhere in x.
 //
+// To set other fields of a topic, append it to Topics just before its partitions:
+// AddPartition fills it if given the same topic and id.
+//
 // After Reset, BorrowTo or AddPartitionOf, it reuses the memory of x. In a new struct or
 // after CopyTo, it allocates arrays that you may keep.
 func (x *ResponseData) AddPartition(topic []byte, id fastcodec.UUID, partition int32) *ResponsePartitionData {
@@ -550,6 +553,15 @@ func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 					dst = dst[:len(dst)+o+4]
 					continue
 				}
+				if n := len(dst) + 18; uint(n) <= uint(cap(dst)) && e.Version <= 3 && len(x.Records) == 0 && len(x.UnknownTags) == 0 && x.DivergingEpoch.isDefault() && x.CurrentLeader.isDefault() && x.SnapshotID.isDefault() && x.PreferredReadReplica == -1 {
+					w := dst[len(dst):n:n]
+					binary.BigEndian.PutUint32(w[0:4], uint32(x.Partition))
+					binary.BigEndian.PutUint16(w[4:6], uint16(x.ErrorCode))
+					binary.BigEndian.PutUint64(w[6:14], uint64(x.HighWatermark))
+					binary.BigEndian.PutUint32(w[14:18], uint32(encode.Len(x.Records, true)))
+					dst = dst[:len(dst)+18]
+					continue
+				}
 				if e.Version < 12 && !x.DivergingEpoch.isDefault() ||
 					e.Version < 12 && !x.CurrentLeader.isDefault() ||
 					e.Version < 12 && !x.SnapshotID.isDefault() ||
@@ -769,9 +781,12 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 	return mem
 }
 
-// Reset gives x Kafka's defaults and keeps its memory for the next message. It forgets
-// the bodies that x borrows from. The arrays that x made are no longer valid; slices
-// that were assigned to it are left alone.
+// Reset gives x Kafka's defaults, and forgets the bodies that x borrows from. The arrays
+// that x made are no longer valid; slices that were assigned to it are left alone.
+//
+// It keeps the memory of CopyTo, BorrowTo and AddPartition, and leaves room to append to
+// Topics and NodeEndpoints. Appending to any other array allocates, unless you use
+// arena.Append.
 //
 // A copy of a struct shares the original's arrays. Refilling the copy allocates, and
 // leaves the original alone. To free the memory, assign a new struct.

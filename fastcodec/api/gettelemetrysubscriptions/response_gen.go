@@ -115,8 +115,19 @@ func parseResponseFlexible(m *view.Core, s *[5]uint32) int {
 		return m.FailFixed(off, "PushIntervalMs:4 TelemetryMaxBytes:4 DeltaTemporality:1", -1)
 	}
 	off += 9
-	if off, count, base = m.StringArray(off, fault.CompactCount, fault.CompactString, "RequestedMetrics", -1); off < 0 {
+	if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*1 < len(b)-off && m.Next+(int(b[off])-1)*2 <= len(m.Index) {
+		count, base = int(b[off])-1, uint32(m.Next)
+		m.Next += count * 2
+		off++
+	} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+		off, count, base = off+1, 0, view.EmptyBase
+	} else if off, count, base = m.Array(off, 2, 1, fault.CompactCount, "RequestedMetrics", -1); off < 0 {
 		return -1
+	}
+	if count > 0 {
+		if off = m.StringElements(off, count, base, fault.CompactString, "RequestedMetrics", -1); off < 0 {
+			return -1
+		}
 	}
 	s[2], s[3], s[4] = uint32(count), base, uint32(off)
 	return m.Last(b, off)

@@ -208,7 +208,7 @@ func parseRequestFlexible(m *view.Core, s *[12]uint32) int {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 4
 		off++
-	} else if off < len(b) && b[off] == 1 {
+	} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
 		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 4, 3, fault.CompactCount, "Protocols", -1); off < 0 {
 		return -1
@@ -279,6 +279,8 @@ func parseRequestLegacy(m *view.Core, s *[12]uint32) int {
 		count, base = view.Int32(b, off), uint32(m.Next)
 		m.Next += count * 4
 		off += 4
+	} else if off <= len(b)-4 && uint32(view.Int32(b, off)+1) == view.EmptyBase {
+		off, count, base = off+4, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 4, 6, fault.Count32, "Protocols", -1); off < 0 {
 		return -1
 	}

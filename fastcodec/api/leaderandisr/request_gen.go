@@ -447,7 +447,7 @@ func parseRequestFlexible(m *view.Core, s *[7]uint32) int {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 5
 		off++
-	} else if off < len(b) && b[off] == 1 {
+	} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
 		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 5, 3, fault.CompactCount, "TopicStates", -1); off < 0 {
 		return -1
@@ -462,7 +462,7 @@ func parseRequestFlexible(m *view.Core, s *[7]uint32) int {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 3
 		off++
-	} else if off < len(b) && b[off] == 1 {
+	} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
 		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 3, 10, fault.CompactCount, "LiveLeaders", -1); off < 0 {
 		return -1
@@ -492,6 +492,8 @@ func parseRequestLegacy(m *view.Core, s *[7]uint32) int {
 			count, base = view.Int32(b, off), uint32(m.Next)
 			m.Next += count * 10
 			off += 4
+		} else if off <= len(b)-4 && uint32(view.Int32(b, off)+1) == view.EmptyBase {
+			off, count, base = off+4, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 10, 29, fault.Count32, "UngroupedPartitionStates", -1); off < 0 {
 			return -1
 		}
@@ -507,6 +509,8 @@ func parseRequestLegacy(m *view.Core, s *[7]uint32) int {
 			count, base = view.Int32(b, off), uint32(m.Next)
 			m.Next += count * 5
 			off += 4
+		} else if off <= len(b)-4 && uint32(view.Int32(b, off)+1) == view.EmptyBase {
+			off, count, base = off+4, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 5, 6, fault.Count32, "TopicStates", -1); off < 0 {
 			return -1
 		}
@@ -521,6 +525,8 @@ func parseRequestLegacy(m *view.Core, s *[7]uint32) int {
 		count, base = view.Int32(b, off), uint32(m.Next)
 		m.Next += count * 3
 		off += 4
+	} else if off <= len(b)-4 && uint32(view.Int32(b, off)+1) == view.EmptyBase {
+		off, count, base = off+4, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 3, 10, fault.Count32, "LiveLeaders", -1); off < 0 {
 		return -1
 	}
@@ -675,7 +681,7 @@ func parseRequestTopicStateFlexible(m *view.Core, off, n int, at uint32) int {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 10
 			off++
-		} else if off < len(b) && b[off] == 1 {
+		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 10, 26, fault.CompactCount, "PartitionStates", i); off < 0 {
 			return -1
@@ -711,6 +717,8 @@ func parseRequestTopicStateLegacy(m *view.Core, off, n int, at uint32) int {
 			count, base = view.Int32(b, off), uint32(m.Next)
 			m.Next += count * 10
 			off += 4
+		} else if off <= len(b)-4 && uint32(view.Int32(b, off)+1) == view.EmptyBase {
+			off, count, base = off+4, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 10, 29, fault.Count32, "PartitionStates", i); off < 0 {
 			return -1
 		}

@@ -238,6 +238,30 @@ func appendRequestPartitionStates(dst []byte, all []RequestPartitionStateData, e
 			dst = dst[:len(dst)+o+3]
 			continue
 		}
+		if f0, f1, f2, f3, n := x.Isr, x.Replicas, x.AddingReplicas, x.RemovingReplicas, len(dst)+154; uint(n) <= uint(cap(dst)) && e.Version >= 4 && e.Version <= 5 && len(f0) <= 8 && len(f1) <= 8 && len(f2) <= 8 && len(f3) <= 8 && len(x.UnknownTags) == 0 && x.LeaderRecoveryState == 0 {
+			w := dst[len(dst):n:n]
+			binary.BigEndian.PutUint32(w[0:4], uint32(x.Partition))
+			binary.BigEndian.PutUint32(w[4:8], uint32(x.ControllerEpoch))
+			binary.BigEndian.PutUint32(w[8:12], uint32(x.Leader))
+			binary.BigEndian.PutUint32(w[12:16], uint32(x.LeaderEpoch))
+			w[16] = byte(len(f0) + 1)
+			encode.PutInt32s((*[32]byte)(w[17:49]), f0)
+			o := 17 + 4*len(f0)
+			binary.BigEndian.PutUint32(w[o:o+4], uint32(x.PartitionEpoch))
+			w[o+4] = byte(len(f1) + 1)
+			encode.PutInt32s((*[32]byte)(w[o+5:o+37]), f1)
+			o += 5 + 4*len(f1)
+			w[o] = byte(len(f2) + 1)
+			encode.PutInt32s((*[32]byte)(w[o+1:o+33]), f2)
+			o += 1 + 4*len(f2)
+			w[o] = byte(len(f3) + 1)
+			encode.PutInt32s((*[32]byte)(w[o+1:o+33]), f3)
+			o += 1 + 4*len(f3)
+			w[o] = encode.Bit(x.IsNew)
+			w[o+1] = 0 // no tagged fields
+			dst = dst[:len(dst)+o+2]
+			continue
+		}
 		if f0, f1, f2, f3, n := x.Isr, x.Replicas, x.AddingReplicas, x.RemovingReplicas, len(dst)+165; uint(n) <= uint(cap(dst)) && e.Version == 3 && len(f0) <= 8 && len(f1) <= 8 && len(f2) <= 8 && len(f3) <= 8 && len(x.UnknownTags) == 0 && x.LeaderRecoveryState == 0 {
 			w := dst[len(dst):n:n]
 			binary.BigEndian.PutUint32(w[0:4], uint32(x.Partition))
@@ -259,6 +283,47 @@ func appendRequestPartitionStates(dst []byte, all []RequestPartitionStateData, e
 			o += 4 + 4*len(f3)
 			w[o] = encode.Bit(x.IsNew)
 			dst = dst[:len(dst)+o+1]
+			continue
+		}
+		if f0, f1, n := x.Isr, x.Replicas, len(dst)+93; uint(n) <= uint(cap(dst)) && e.Version == 2 && len(f0) <= 8 && len(f1) <= 8 && len(x.UnknownTags) == 0 && x.LeaderRecoveryState == 0 {
+			w := dst[len(dst):n:n]
+			binary.BigEndian.PutUint32(w[0:4], uint32(x.Partition))
+			binary.BigEndian.PutUint32(w[4:8], uint32(x.ControllerEpoch))
+			binary.BigEndian.PutUint32(w[8:12], uint32(x.Leader))
+			binary.BigEndian.PutUint32(w[12:16], uint32(x.LeaderEpoch))
+			binary.BigEndian.PutUint32(w[16:20], uint32(len(f0)))
+			encode.PutInt32s((*[32]byte)(w[20:52]), f0)
+			o := 20 + 4*len(f0)
+			binary.BigEndian.PutUint32(w[o:o+4], uint32(x.PartitionEpoch))
+			binary.BigEndian.PutUint32(w[o+4:o+8], uint32(len(f1)))
+			encode.PutInt32s((*[32]byte)(w[o+8:o+40]), f1)
+			o += 8 + 4*len(f1)
+			w[o] = encode.Bit(x.IsNew)
+			dst = dst[:len(dst)+o+1]
+			continue
+		}
+		if f0, f1, f2, n := x.Topic, x.Isr, x.Replicas, len(dst)+159; uint(n) <= uint(cap(dst)) && e.Version <= 1 && len(f0) <= 64 && len(f1) <= 8 && len(f2) <= 8 && len(x.UnknownTags) == 0 && x.LeaderRecoveryState == 0 {
+			w := dst[len(dst):n:n]
+			binary.BigEndian.PutUint16(w[0:2], uint16(len(f0)))
+			encode.PutLong((*[64]byte)(w[2:66]), f0)
+			encode.PutShort((*[64]byte)(w[2:66]), f0)
+			o := 2 + len(f0)
+			binary.BigEndian.PutUint32(w[o:o+4], uint32(x.Partition))
+			binary.BigEndian.PutUint32(w[o+4:o+8], uint32(x.ControllerEpoch))
+			binary.BigEndian.PutUint32(w[o+8:o+12], uint32(x.Leader))
+			binary.BigEndian.PutUint32(w[o+12:o+16], uint32(x.LeaderEpoch))
+			binary.BigEndian.PutUint32(w[o+16:o+20], uint32(len(f1)))
+			encode.PutInt32s((*[32]byte)(w[o+20:o+52]), f1)
+			o += 20 + 4*len(f1)
+			binary.BigEndian.PutUint32(w[o:o+4], uint32(x.PartitionEpoch))
+			binary.BigEndian.PutUint32(w[o+4:o+8], uint32(len(f2)))
+			encode.PutInt32s((*[32]byte)(w[o+8:o+40]), f2)
+			o += 8 + 4*len(f2)
+			if e.Version >= 1 {
+				w[o] = encode.Bit(x.IsNew)
+				o += 1
+			}
+			dst = dst[:len(dst)+o]
 			continue
 		}
 		dst = x.append(dst, e)
@@ -363,9 +428,12 @@ func (x *RequestData) resetMemory() *memoryRequest {
 	return mem
 }
 
-// Reset gives x Kafka's defaults and keeps its memory for the next message. It forgets
-// the bodies that x borrows from. The arrays that x made are no longer valid; slices
-// that were assigned to it are left alone.
+// Reset gives x Kafka's defaults, and forgets the bodies that x borrows from. The arrays
+// that x made are no longer valid; slices that were assigned to it are left alone.
+//
+// It keeps the memory of CopyTo and BorrowTo, and leaves room to append to
+// UngroupedPartitionStates, TopicStates and LiveLeaders. Appending to any other array
+// allocates, unless you use arena.Append.
 //
 // A copy of a struct shares the original's arrays. Refilling the copy allocates, and
 // leaves the original alone. To free the memory, assign a new struct.

@@ -118,6 +118,18 @@ func appendResponsePartitionErrors(dst []byte, all []ResponsePartitionErrorData,
 			dst = dst[:len(dst)+7]
 			continue
 		}
+		if f0, n := x.Topic, len(dst)+72; uint(n) <= uint(cap(dst)) && e.Version == 4 && len(f0) <= 64 && len(x.UnknownTags) == 0 {
+			w := dst[len(dst):n:n]
+			w[0] = byte(len(f0) + 1)
+			encode.PutLong((*[64]byte)(w[1:65]), f0)
+			encode.PutShort((*[64]byte)(w[1:65]), f0)
+			o := 1 + len(f0)
+			binary.BigEndian.PutUint32(w[o:o+4], uint32(x.Partition))
+			binary.BigEndian.PutUint16(w[o+4:o+6], uint16(x.ErrorCode))
+			w[o+6] = 0 // no tagged fields
+			dst = dst[:len(dst)+o+7]
+			continue
+		}
 		if f0, n := x.Topic, len(dst)+72; uint(n) <= uint(cap(dst)) && e.Version <= 3 && len(f0) <= 64 && len(x.UnknownTags) == 0 {
 			w := dst[len(dst):n:n]
 			binary.BigEndian.PutUint16(w[0:2], uint16(len(f0)))
@@ -170,9 +182,12 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 	return mem
 }
 
-// Reset gives x Kafka's defaults and keeps its memory for the next message. It forgets
-// the bodies that x borrows from. The arrays that x made are no longer valid; slices
-// that were assigned to it are left alone.
+// Reset gives x Kafka's defaults, and forgets the bodies that x borrows from. The arrays
+// that x made are no longer valid; slices that were assigned to it are left alone.
+//
+// It keeps the memory of CopyTo and BorrowTo, and leaves room to append to
+// PartitionErrors and Topics. Appending to any other array allocates, unless you use
+// arena.Append.
 //
 // A copy of a struct shares the original's arrays. Refilling the copy allocates, and
 // leaves the original alone. To free the memory, assign a new struct.

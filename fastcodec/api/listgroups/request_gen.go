@@ -89,14 +89,36 @@ func parseRequestFlexible(m *view.Core, s *[5]uint32) int {
 	b, v, count, base := m.Body, m.Version, 0, uint32(0)
 	off := 0
 	if v >= 4 {
-		if off, count, base = m.StringArray(off, fault.CompactCount, fault.CompactString, "StatesFilter", -1); off < 0 {
+		if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*1 < len(b)-off && m.Next+(int(b[off])-1)*2 <= len(m.Index) {
+			count, base = int(b[off])-1, uint32(m.Next)
+			m.Next += count * 2
+			off++
+		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+			off, count, base = off+1, 0, view.EmptyBase
+		} else if off, count, base = m.Array(off, 2, 1, fault.CompactCount, "StatesFilter", -1); off < 0 {
 			return -1
+		}
+		if count > 0 {
+			if off = m.StringElements(off, count, base, fault.CompactString, "StatesFilter", -1); off < 0 {
+				return -1
+			}
 		}
 		s[0], s[1] = uint32(count), base
 	}
 	if v >= 5 {
-		if off, count, base = m.StringArray(off, fault.CompactCount, fault.CompactString, "TypesFilter", -1); off < 0 {
+		if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*1 < len(b)-off && m.Next+(int(b[off])-1)*2 <= len(m.Index) {
+			count, base = int(b[off])-1, uint32(m.Next)
+			m.Next += count * 2
+			off++
+		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+			off, count, base = off+1, 0, view.EmptyBase
+		} else if off, count, base = m.Array(off, 2, 1, fault.CompactCount, "TypesFilter", -1); off < 0 {
 			return -1
+		}
+		if count > 0 {
+			if off = m.StringElements(off, count, base, fault.CompactString, "TypesFilter", -1); off < 0 {
+				return -1
+			}
 		}
 		s[2], s[3], s[4] = uint32(count), base, uint32(off)
 	} else {

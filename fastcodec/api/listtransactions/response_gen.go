@@ -136,15 +136,26 @@ func parseResponseFlexible(m *view.Core, s *[5]uint32) int {
 		return m.FailFixed(off, "ThrottleTimeMs:4 ErrorCode:2", -1)
 	}
 	off += 6
-	if off, count, base = m.StringArray(off, fault.CompactCount, fault.CompactString, "UnknownStateFilters", -1); off < 0 {
+	if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*1 < len(b)-off && m.Next+(int(b[off])-1)*2 <= len(m.Index) {
+		count, base = int(b[off])-1, uint32(m.Next)
+		m.Next += count * 2
+		off++
+	} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+		off, count, base = off+1, 0, view.EmptyBase
+	} else if off, count, base = m.Array(off, 2, 1, fault.CompactCount, "UnknownStateFilters", -1); off < 0 {
 		return -1
+	}
+	if count > 0 {
+		if off = m.StringElements(off, count, base, fault.CompactString, "UnknownStateFilters", -1); off < 0 {
+			return -1
+		}
 	}
 	s[0], s[1] = uint32(count), base
 	if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*11 < len(b)-off && m.Next+(int(b[off])-1)*4 <= len(m.Index) {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 4
 		off++
-	} else if off < len(b) && b[off] == 1 {
+	} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
 		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 4, 11, fault.CompactCount, "TransactionStates", -1); off < 0 {
 		return -1

@@ -51,6 +51,9 @@ func NewResponseData() ResponseData {
 // you assigned. After AddPartitionOf and until the next Reset, CopyTo or BorrowTo, it
 // finds its topic anywhere in x.
 //
+// To set other fields of a topic, append it to Topics just before its partitions:
+// AddPartition fills it if given the same topic and id.
+//
 // After Reset, BorrowTo or AddPartitionOf, it reuses the memory of x. In a new struct or
 // after CopyTo, it allocates arrays that you may keep.
 func (x *ResponseData) AddPartition(topic []byte, id fastcodec.UUID, partition int32) *ResponsePartitionData {
@@ -473,6 +476,20 @@ func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 					dst = dst[:len(dst)+o]
 					continue
 				}
+				if f0, f1, n := x.ReplicaNodes, x.IsrNodes, len(dst)+82; uint(n) <= uint(cap(dst)) && e.Version <= 4 && len(f0) <= 8 && len(f1) <= 8 && len(x.UnknownTags) == 0 {
+					w := dst[len(dst):n:n]
+					binary.BigEndian.PutUint16(w[0:2], uint16(x.ErrorCode))
+					binary.BigEndian.PutUint32(w[2:6], uint32(x.Partition))
+					binary.BigEndian.PutUint32(w[6:10], uint32(x.LeaderID))
+					binary.BigEndian.PutUint32(w[10:14], uint32(len(f0)))
+					encode.PutInt32s((*[32]byte)(w[14:46]), f0)
+					o := 14 + 4*len(f0)
+					binary.BigEndian.PutUint32(w[o:o+4], uint32(len(f1)))
+					encode.PutInt32s((*[32]byte)(w[o+4:o+36]), f1)
+					o += 4 + 4*len(f1)
+					dst = dst[:len(dst)+o]
+					continue
+				}
 				dst = x.append(dst, e)
 			}
 			if e.Version >= 8 {
@@ -597,9 +614,12 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 	return mem
 }
 
-// Reset gives x Kafka's defaults and keeps its memory for the next message. It forgets
-// the bodies that x borrows from. The arrays that x made are no longer valid; slices
-// that were assigned to it are left alone.
+// Reset gives x Kafka's defaults, and forgets the bodies that x borrows from. The arrays
+// that x made are no longer valid; slices that were assigned to it are left alone.
+//
+// It keeps the memory of CopyTo, BorrowTo and AddPartition, and leaves room to append to
+// Brokers and Topics. Appending to any other array allocates, unless you use
+// arena.Append.
 //
 // A copy of a struct shares the original's arrays. Refilling the copy allocates, and
 // leaves the original alone. To free the memory, assign a new struct.

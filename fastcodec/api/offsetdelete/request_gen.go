@@ -197,6 +197,8 @@ func parseRequestLegacy(m *view.Core, s *[4]uint32) int {
 		count, base = view.Int32(b, off), uint32(m.Next)
 		m.Next += count * 4
 		off += 4
+	} else if off <= len(b)-4 && uint32(view.Int32(b, off)+1) == view.EmptyBase {
+		off, count, base = off+4, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 4, 6, fault.Count32, "Topics", -1); off < 0 {
 		return -1
 	}
@@ -219,7 +221,9 @@ func parseRequestTopicLegacy(m *view.Core, off, n int, at uint32) int {
 		} else if off = m.Span((*[2]uint32)(s[0:2]), off, fault.String16, "Name", i); off < 0 {
 			return -1
 		}
-		if off, count, base = m.Strided(off, 4, fault.Count32, "PartitionIndex:4", "Partitions", i); off < 0 {
+		if off <= len(b)-4 && uint32(view.Int32(b, off)+1) == view.EmptyBase {
+			off, count, base = off+4, 0, view.EmptyBase
+		} else if off, count, base = m.Strided(off, 4, fault.Count32, "PartitionIndex:4", "Partitions", i); off < 0 {
 			return -1
 		}
 		s = (*[4]uint32)(m.Index[at:])

@@ -268,8 +268,8 @@ func parseRequestFlexible(m *view.Core, s *[7]uint32) int {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 4
 			off++
-		} else if off < len(b) && b[off] == 1 {
-			off, count, base = off+1, 0, view.EmptyBase
+		} else if off < len(b) && uint32(b[off]) <= view.EmptyBase {
+			off, count, base = off+1, 0, uint32(b[off])
 		} else if off, count, base = m.Array(off, 4, 3, fault.CompactCountNullable, "Topics", -1); off < 0 {
 			return -1
 		}
@@ -285,7 +285,7 @@ func parseRequestFlexible(m *view.Core, s *[7]uint32) int {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 7
 			off++
-		} else if off < len(b) && b[off] == 1 {
+		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 7, 3, fault.CompactCount, "Groups", -1); off < 0 {
 			return -1
@@ -320,6 +320,8 @@ func parseRequestLegacy(m *view.Core, s *[7]uint32) int {
 			count, base = view.Int32(b, off), uint32(m.Next)
 			m.Next += count * 4
 			off += 4
+		} else if off <= len(b)-4 && uint32(view.Int32(b, off)+1) <= view.EmptyBase {
+			off, count, base = off+4, 0, uint32(view.Int32(b, off)+1)
 		} else if off, count, base = m.Array(off, 4, 6, fault.Count32Nullable, "Topics", -1); off < 0 {
 			return -1
 		}
@@ -334,6 +336,8 @@ func parseRequestLegacy(m *view.Core, s *[7]uint32) int {
 			count, base = view.Int32(b, off), uint32(m.Next)
 			m.Next += count * 4
 			off += 4
+		} else if off <= len(b)-4 && uint32(view.Int32(b, off)+1) == view.EmptyBase {
+			off, count, base = off+4, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 4, 6, fault.Count32, "Topics", -1); off < 0 {
 			return -1
 		}
@@ -441,8 +445,8 @@ func parseRequestGroupFlexible(m *view.Core, off, n int, at uint32) int {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 4
 			off++
-		} else if off < len(b) && b[off] == 1 {
-			off, count, base = off+1, 0, view.EmptyBase
+		} else if off < len(b) && uint32(b[off]) <= view.EmptyBase {
+			off, count, base = off+1, 0, uint32(b[off])
 		} else if off, count, base = m.Array(off, 4, 3, fault.CompactCountNullable, "Topics", i); off < 0 {
 			return -1
 		}

@@ -239,7 +239,7 @@ func parseRequestFlexible(m *view.Core, s *[3]uint32) int {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 5
 		off++
-	} else if off < len(b) && b[off] == 1 {
+	} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
 		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 5, 3, fault.CompactCount, "Topics", -1); off < 0 {
 		return -1
@@ -268,6 +268,8 @@ func parseRequestLegacy(m *view.Core, s *[3]uint32) int {
 		count, base = view.Int32(b, off), uint32(m.Next)
 		m.Next += count * 5
 		off += 4
+	} else if off <= len(b)-4 && uint32(view.Int32(b, off)+1) == view.EmptyBase {
+		off, count, base = off+4, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 5, 6, fault.Count32, "Topics", -1); off < 0 {
 		return -1
 	}
@@ -301,6 +303,8 @@ func parseRequestTopicFlexible(m *view.Core, off, n int, at uint32) int {
 					return -1
 				}
 			}
+		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Strided(off, 12, fault.CompactCount, "Partition:4 CurrentLeaderEpoch:4 LeaderEpoch:4", "Partitions", i); off < 0 {
 			return -1
 		}
@@ -330,7 +334,9 @@ func parseRequestTopicLegacy(m *view.Core, off, n int, at uint32) int {
 		} else if off = m.Span((*[2]uint32)(s[0:2]), off, fault.String16, "Topic", i); off < 0 {
 			return -1
 		}
-		if off, count, base = m.Strided(off, size1, fault.Count32, "Partition:4 CurrentLeaderEpoch:4@2+ LeaderEpoch:4", "Partitions", i); off < 0 {
+		if off <= len(b)-4 && uint32(view.Int32(b, off)+1) == view.EmptyBase {
+			off, count, base = off+4, 0, view.EmptyBase
+		} else if off, count, base = m.Strided(off, size1, fault.Count32, "Partition:4 CurrentLeaderEpoch:4@2+ LeaderEpoch:4", "Partitions", i); off < 0 {
 			return -1
 		}
 		s = (*[5]uint32)(m.Index[at:])

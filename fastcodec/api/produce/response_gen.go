@@ -450,7 +450,7 @@ func parseResponseFlexible(m *view.Core, s *[4]uint32) int {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 5
 		off++
-	} else if off < len(b) && b[off] == 1 {
+	} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
 		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 5, 3, fault.CompactCount, "Responses", -1); off < 0 {
 		return -1
@@ -497,7 +497,7 @@ func tagsResponse(m *view.Core, off, i int) (int, uint32) {
 				count, base = int(b[off])-1, uint32(m.Next)
 				m.Next += count * 5
 				off++
-			} else if off < len(b) && b[off] == 1 {
+			} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
 				off, count, base = off+1, 0, view.EmptyBase
 			} else if off, count, base = m.Array(off, 5, 11, fault.CompactCount, "NodeEndpoints", i); off < 0 {
 				return -1, 0
@@ -529,6 +529,8 @@ func parseResponseLegacy(m *view.Core, s *[4]uint32) int {
 		count, base = view.Int32(b, off), uint32(m.Next)
 		m.Next += count * 5
 		off += 4
+	} else if off <= len(b)-4 && uint32(view.Int32(b, off)+1) == view.EmptyBase {
+		off, count, base = off+4, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 5, 6, fault.Count32, "Responses", -1); off < 0 {
 		return -1
 	}
@@ -571,7 +573,7 @@ func parseResponseTopicFlexible(m *view.Core, off, n int, at uint32) int {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 6
 			off++
-		} else if off < len(b) && b[off] == 1 {
+		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 6, 33, fault.CompactCount, "PartitionResponses", i); off < 0 {
 			return -1
@@ -607,6 +609,8 @@ func parseResponseTopicLegacy(m *view.Core, off, n int, at uint32) int {
 			count, base = view.Int32(b, off), uint32(m.Next)
 			m.Next += count * 6
 			off += 4
+		} else if off <= len(b)-4 && uint32(view.Int32(b, off)+1) == view.EmptyBase {
+			off, count, base = off+4, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 6, 14, fault.Count32, "PartitionResponses", i); off < 0 {
 			return -1
 		}
@@ -635,7 +639,7 @@ func parseResponsePartitionFlexible(m *view.Core, off, n int, at uint32) int {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 3
 			off++
-		} else if off < len(b) && b[off] == 1 {
+		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 3, 6, fault.CompactCount, "RecordErrors", i); off < 0 {
 			return -1
@@ -721,6 +725,8 @@ func parseResponsePartitionLegacy(m *view.Core, off, n int, at uint32) int {
 				count, base = view.Int32(b, off), uint32(m.Next)
 				m.Next += count * 3
 				off += 4
+			} else if off <= len(b)-4 && uint32(view.Int32(b, off)+1) == view.EmptyBase {
+				off, count, base = off+4, 0, view.EmptyBase
 			} else if off, count, base = m.Array(off, 3, 6, fault.Count32, "RecordErrors", i); off < 0 {
 				return -1
 			}

@@ -28,6 +28,9 @@ func NewResponseData() ResponseData { return ResponseData{} }
 // you assigned. After AddPartitionOf and until the next Reset, CopyTo or BorrowTo, it
 // finds its topic anywhere in x.
 //
+// To set other fields of a topic, append it to Topics just before its partitions:
+// AddPartition fills it if given the same id.
+//
 // After Reset, BorrowTo or AddPartitionOf, it reuses the memory of x. In a new struct or
 // after CopyTo, it allocates arrays that you may keep.
 func (x *ResponseData) AddPartition(id fastcodec.UUID, partition int32) *ResponsePartitionData {
@@ -298,6 +301,18 @@ func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 					dst = dst[:len(dst)+28]
 					continue
 				}
+				if n := len(dst) + 24; uint(n) <= uint(cap(dst)) && e.Version <= 0 && len(x.ErrorMessage) == 0 && len(x.UnknownTags) == 0 {
+					w := dst[len(dst):n:n]
+					binary.BigEndian.PutUint32(w[0:4], uint32(x.Partition))
+					binary.BigEndian.PutUint16(w[4:6], uint16(x.ErrorCode))
+					w[6] = byte(encode.Len(x.ErrorMessage, true) + 1)
+					binary.BigEndian.PutUint32(w[7:11], uint32(x.StateEpoch))
+					binary.BigEndian.PutUint32(w[11:15], uint32(x.LeaderEpoch))
+					binary.BigEndian.PutUint64(w[15:23], uint64(x.StartOffset))
+					w[23] = 0 // no tagged fields
+					dst = dst[:len(dst)+24]
+					continue
+				}
 				dst = x.append(dst, e)
 			}
 			dst = e.Tags(dst, x.UnknownTags)
@@ -352,9 +367,11 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 	return mem
 }
 
-// Reset gives x Kafka's defaults and keeps its memory for the next message. It forgets
-// the bodies that x borrows from. The arrays that x made are no longer valid; slices
-// that were assigned to it are left alone.
+// Reset gives x Kafka's defaults, and forgets the bodies that x borrows from. The arrays
+// that x made are no longer valid; slices that were assigned to it are left alone.
+//
+// It keeps the memory of CopyTo, BorrowTo and AddPartition, and leaves room to append to
+// Topics. Appending to any other array allocates, unless you use arena.Append.
 //
 // A copy of a struct shares the original's arrays. Refilling the copy allocates, and
 // leaves the original alone. To free the memory, assign a new struct.

@@ -71,8 +71,19 @@ func parseResponseLegacy(m *view.Core, s *[2]uint32) int {
 		return m.FailFixed(off, "ErrorCode:2", -1)
 	}
 	off += 2
-	if off, count, base = m.StringArray(off, fault.Count32, fault.String16, "Mechanisms", -1); off < 0 {
+	if off <= len(b)-4 && uint(view.Int32(b, off))-1 < 1<<16 && view.Int32(b, off)*2 <= len(b)-4-off && m.Next+view.Int32(b, off)*2 <= len(m.Index) {
+		count, base = view.Int32(b, off), uint32(m.Next)
+		m.Next += count * 2
+		off += 4
+	} else if off <= len(b)-4 && uint32(view.Int32(b, off)+1) == view.EmptyBase {
+		off, count, base = off+4, 0, view.EmptyBase
+	} else if off, count, base = m.Array(off, 2, 2, fault.Count32, "Mechanisms", -1); off < 0 {
 		return -1
+	}
+	if count > 0 {
+		if off = m.StringElements(off, count, base, fault.String16, "Mechanisms", -1); off < 0 {
+			return -1
+		}
 	}
 	s[0], s[1] = uint32(count), base
 	return off

@@ -415,7 +415,7 @@ func parseRequestFlexible(m *view.Core, s *[9]uint32) int {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 4
 		off++
-	} else if off < len(b) && b[off] == 1 {
+	} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
 		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 4, 18, fault.CompactCount, "Topics", -1); off < 0 {
 		return -1
@@ -430,7 +430,7 @@ func parseRequestFlexible(m *view.Core, s *[9]uint32) int {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 3
 		off++
-	} else if off < len(b) && b[off] == 1 {
+	} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
 		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 3, 18, fault.CompactCount, "ForgottenTopicsData", -1); off < 0 {
 		return -1
@@ -457,7 +457,7 @@ func parseRequestTopicFlexible(m *view.Core, off, n int, at uint32) int {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 4
 			off++
-		} else if off < len(b) && b[off] == 1 {
+		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 4, 6, fault.CompactCount, "Partitions", i); off < 0 {
 			return -1
@@ -496,7 +496,7 @@ func parseRequestPartitionFlexible(m *view.Core, off, n int, at uint32) int {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 3
 			off++
-		} else if off < len(b) && b[off] == 1 {
+		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 3, 18, fault.CompactCount, "AcknowledgementBatches", i); off < 0 {
 			return -1

@@ -395,7 +395,7 @@ func parseResponseFlexible(m *view.Core, s *[7]uint32) int {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 4
 		off++
-	} else if off < len(b) && b[off] == 1 {
+	} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
 		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 4, 18, fault.CompactCount, "Responses", -1); off < 0 {
 		return -1
@@ -410,7 +410,7 @@ func parseResponseFlexible(m *view.Core, s *[7]uint32) int {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 5
 		off++
-	} else if off < len(b) && b[off] == 1 {
+	} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
 		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 5, 11, fault.CompactCount, "NodeEndpoints", -1); off < 0 {
 		return -1
@@ -437,7 +437,7 @@ func parseResponseTopicFlexible(m *view.Core, off, n int, at uint32) int {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 11
 			off++
-		} else if off < len(b) && b[off] == 1 {
+		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 11, 22, fault.CompactCount, "Partitions", i); off < 0 {
 			return -1
@@ -529,6 +529,8 @@ func parseResponsePartitionFlexible(m *view.Core, off, n int, at uint32) int {
 					return -1
 				}
 			}
+		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Strided(off, 18, fault.CompactCount, "FirstOffset:8 LastOffset:8 DeliveryCount:2", "AcquiredRecords", i); off < 0 {
 			return -1
 		}

@@ -184,7 +184,7 @@ func (v ResponseMember) SubscribedTopicNames() fastcodec.Strings { return v.m.St
 
 // Assignment is the current assignment of the member.
 func (v ResponseMember) Assignment() ResponseAssignment {
-	return ResponseAssignment{v.m, (*[3]uint32)(v.m.Index[v.s[10]:])}
+	return ResponseAssignment{v.m, (*[3]uint32)(v.m.Words(v.s[10]))}
 }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
@@ -298,7 +298,7 @@ func parseResponseFlexible(m *view.Core, s *[3]uint32) int {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 12
 		off++
-	} else if off < len(b) && b[off] == 1 {
+	} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
 		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 12, 20, fault.CompactCount, "Groups", -1); off < 0 {
 		return -1
@@ -356,7 +356,7 @@ func parseResponseGroupFlexible(m *view.Core, off, n int, at uint32) int {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 12
 			off++
-		} else if off < len(b) && b[off] == 1 {
+		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 12, 12, fault.CompactCount, "Members", i); off < 0 {
 			return -1
@@ -417,10 +417,21 @@ func parseResponseMemberFlexible(m *view.Core, off, n int, at uint32) int {
 		} else if off = m.Span((*[2]uint32)(s[6:8]), off, fault.CompactString, "ClientHost", i); off < 0 {
 			return -1
 		}
-		if off, count, base = m.StringArray(off, fault.CompactCount, fault.CompactString, "SubscribedTopicNames", i); off < 0 {
+		if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*1 < len(b)-off && m.Next+(int(b[off])-1)*2 <= len(m.Index) {
+			count, base = int(b[off])-1, uint32(m.Next)
+			m.Next += count * 2
+			off++
+		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+			off, count, base = off+1, 0, view.EmptyBase
+		} else if off, count, base = m.Array(off, 2, 1, fault.CompactCount, "SubscribedTopicNames", i); off < 0 {
 			return -1
 		}
-		s = (*[12]uint32)(m.Index[at:])
+		if count > 0 {
+			if off = m.StringElements(off, count, base, fault.CompactString, "SubscribedTopicNames", i); off < 0 {
+				return -1
+			}
+			s = (*[12]uint32)(m.Index[at:])
+		}
 		s[8], s[9] = uint32(count), base
 		if off, base = m.One(off, 3, "Assignment", i); off < 0 {
 			return -1
@@ -449,7 +460,7 @@ func parseResponseAssignmentFlexible(m *view.Core, off, n int, at uint32) int {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 5
 			off++
-		} else if off < len(b) && b[off] == 1 {
+		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 5, 19, fault.CompactCount, "TopicPartitions", i); off < 0 {
 			return -1

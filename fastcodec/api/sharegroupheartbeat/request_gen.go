@@ -110,8 +110,19 @@ func parseRequestFlexible(m *view.Core, s *[9]uint32) int {
 	} else if off = m.Span((*[2]uint32)(s[4:6]), off, fault.CompactStringNullable, "RackId", -1); off < 0 {
 		return -1
 	}
-	if off, count, base = m.StringArray(off, fault.CompactCountNullable, fault.CompactString, "SubscribedTopicNames", -1); off < 0 {
+	if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*1 < len(b)-off && m.Next+(int(b[off])-1)*2 <= len(m.Index) {
+		count, base = int(b[off])-1, uint32(m.Next)
+		m.Next += count * 2
+		off++
+	} else if off < len(b) && uint32(b[off]) <= view.EmptyBase {
+		off, count, base = off+1, 0, uint32(b[off])
+	} else if off, count, base = m.Array(off, 2, 1, fault.CompactCountNullable, "SubscribedTopicNames", -1); off < 0 {
 		return -1
+	}
+	if count > 0 {
+		if off = m.StringElements(off, count, base, fault.CompactString, "SubscribedTopicNames", -1); off < 0 {
+			return -1
+		}
 	}
 	s[6], s[7], s[8] = uint32(count), base, uint32(off)
 	return m.Last(b, off)

@@ -67,7 +67,7 @@ func (m *Response) Assignment() ResponseAssignment {
 	if m.s[4] == 0 {
 		return ResponseAssignment{}
 	}
-	return ResponseAssignment{&m.c, (*[3]uint32)(m.c.Index[m.s[4]:])}
+	return ResponseAssignment{&m.c, (*[3]uint32)(m.c.Words(m.s[4]))}
 }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
@@ -223,7 +223,7 @@ func parseResponseAssignmentFlexible(m *view.Core, off, n int, at uint32) int {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 3
 			off++
-		} else if off < len(b) && b[off] == 1 {
+		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 3, 18, fault.CompactCount, "TopicPartitions", i); off < 0 {
 			return -1

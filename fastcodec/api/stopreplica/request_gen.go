@@ -366,7 +366,7 @@ func parseRequestFlexible(m *view.Core, s *[7]uint32) int {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 4
 			off++
-		} else if off < len(b) && b[off] == 1 {
+		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 4, 3, fault.CompactCount, "Topics", -1); off < 0 {
 			return -1
@@ -383,7 +383,7 @@ func parseRequestFlexible(m *view.Core, s *[7]uint32) int {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 5
 			off++
-		} else if off < len(b) && b[off] == 1 {
+		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 5, 3, fault.CompactCount, "TopicStates", -1); off < 0 {
 			return -1
@@ -416,6 +416,8 @@ func parseRequestLegacy(m *view.Core, s *[7]uint32) int {
 			count, base = view.Int32(b, off), uint32(m.Next)
 			m.Next += count * 2
 			off += 4
+		} else if off <= len(b)-4 && uint32(view.Int32(b, off)+1) == view.EmptyBase {
+			off, count, base = off+4, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 2, 6, fault.Count32, "UngroupedPartitions", -1); off < 0 {
 			return -1
 		}
@@ -431,6 +433,8 @@ func parseRequestLegacy(m *view.Core, s *[7]uint32) int {
 			count, base = view.Int32(b, off), uint32(m.Next)
 			m.Next += count * 4
 			off += 4
+		} else if off <= len(b)-4 && uint32(view.Int32(b, off)+1) == view.EmptyBase {
+			off, count, base = off+4, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 4, 6, fault.Count32, "Topics", -1); off < 0 {
 			return -1
 		}
@@ -531,6 +535,8 @@ func parseRequestTopicStateFlexible(m *view.Core, off, n int, at uint32) int {
 					return -1
 				}
 			}
+		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Strided(off, 9, fault.CompactCount, "PartitionIndex:4 LeaderEpoch:4 DeletePartition:1", "PartitionStates", i); off < 0 {
 			return -1
 		}

@@ -114,7 +114,7 @@ func (v ResponseGroup) Topology() ResponseTopology {
 	if v.s[7] == 0 {
 		return ResponseTopology{}
 	}
-	return ResponseTopology{v.m, (*[4]uint32)(v.m.Index[v.s[7]:])}
+	return ResponseTopology{v.m, (*[4]uint32)(v.m.Words(v.s[7]))}
 }
 
 // Members are the members of the group.
@@ -135,7 +135,7 @@ func (v ResponseGroup) TopologyDescription() ResponseTopologyDescription {
 	if v.s[11] == 0 {
 		return ResponseTopologyDescription{}
 	}
-	return ResponseTopologyDescription{v.m, (*[5]uint32)(v.m.Index[v.s[11]:])}
+	return ResponseTopologyDescription{v.m, (*[5]uint32)(v.m.Words(v.s[11]))}
 }
 
 // TopologyDescriptionStatus is the state of TopologyDescription: 0 not requested, 1 not
@@ -449,7 +449,7 @@ func (v ResponseMember) UserEndpoint() ResponseUserEndpoint {
 	if v.s[12] == 0 {
 		return ResponseUserEndpoint{}
 	}
-	return ResponseUserEndpoint{v.m, (*[2]uint32)(v.m.Index[v.s[12]:])}
+	return ResponseUserEndpoint{v.m, (*[2]uint32)(v.m.Words(v.s[12]))}
 }
 
 // ClientTags are the tags of the client, used to place copies of state in different
@@ -470,12 +470,12 @@ func (v ResponseMember) TaskEndOffsets() ResponseTaskOffsets {
 
 // Assignment is the current assignment of the member.
 func (v ResponseMember) Assignment() ResponseAssignment {
-	return ResponseAssignment{v.m, (*[7]uint32)(v.m.Index[v.s[19]:])}
+	return ResponseAssignment{v.m, (*[7]uint32)(v.m.Words(v.s[19]))}
 }
 
 // TargetAssignment is the assignment that the member will have after the rebalance.
 func (v ResponseMember) TargetAssignment() ResponseAssignment {
-	return ResponseAssignment{v.m, (*[7]uint32)(v.m.Index[v.s[20]:])}
+	return ResponseAssignment{v.m, (*[7]uint32)(v.m.Words(v.s[20]))}
 }
 
 // IsClassic reports whether the member uses the classic group protocol.
@@ -847,12 +847,12 @@ type ResponseGlobalStore struct {
 
 // Source is the source that the store is filled from.
 func (v ResponseGlobalStore) Source() ResponseTopologyDescriptionNode {
-	return ResponseTopologyDescriptionNode{v.m, (*[11]uint32)(v.m.Index[v.s[0]:])}
+	return ResponseTopologyDescriptionNode{v.m, (*[11]uint32)(v.m.Words(v.s[0]))}
 }
 
 // Processor is the processor that maintains the store.
 func (v ResponseGlobalStore) Processor() ResponseTopologyDescriptionNode {
-	return ResponseTopologyDescriptionNode{v.m, (*[11]uint32)(v.m.Index[v.s[1]:])}
+	return ResponseTopologyDescriptionNode{v.m, (*[11]uint32)(v.m.Words(v.s[1]))}
 }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
@@ -897,7 +897,7 @@ func parseResponseFlexible(m *view.Core, s *[3]uint32) int {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 15
 		off++
-	} else if off < len(b) && b[off] == 1 {
+	} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
 		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 15, 20, fault.CompactCount, "Groups", -1); off < 0 {
 		return -1
@@ -968,7 +968,7 @@ func parseResponseGroupFlexible(m *view.Core, off, n int, at uint32) int {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 22
 			off++
-		} else if off < len(b) && b[off] == 1 {
+		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 22, 28, fault.CompactCount, "Members", i); off < 0 {
 			return -1
@@ -1044,8 +1044,8 @@ func parseResponseTopologyFlexible(m *view.Core, off, n int, at uint32) int {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 11
 			off++
-		} else if off < len(b) && b[off] == 1 {
-			off, count, base = off+1, 0, view.EmptyBase
+		} else if off < len(b) && uint32(b[off]) <= view.EmptyBase {
+			off, count, base = off+1, 0, uint32(b[off])
 		} else if off, count, base = m.Array(off, 11, 6, fault.CompactCountNullable, "Subtopologies", i); off < 0 {
 			return -1
 		}
@@ -1076,21 +1076,43 @@ func parseResponseTopologySubtopologyFlexible(m *view.Core, off, n int, at uint3
 		} else if off = m.Span((*[2]uint32)(s[0:2]), off, fault.CompactString, "SubtopologyId", i); off < 0 {
 			return -1
 		}
-		if off, count, base = m.StringArray(off, fault.CompactCount, fault.CompactString, "SourceTopics", i); off < 0 {
+		if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*1 < len(b)-off && m.Next+(int(b[off])-1)*2 <= len(m.Index) {
+			count, base = int(b[off])-1, uint32(m.Next)
+			m.Next += count * 2
+			off++
+		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+			off, count, base = off+1, 0, view.EmptyBase
+		} else if off, count, base = m.Array(off, 2, 1, fault.CompactCount, "SourceTopics", i); off < 0 {
 			return -1
 		}
-		s = (*[11]uint32)(m.Index[at:])
+		if count > 0 {
+			if off = m.StringElements(off, count, base, fault.CompactString, "SourceTopics", i); off < 0 {
+				return -1
+			}
+			s = (*[11]uint32)(m.Index[at:])
+		}
 		s[2], s[3] = uint32(count), base
-		if off, count, base = m.StringArray(off, fault.CompactCount, fault.CompactString, "RepartitionSinkTopics", i); off < 0 {
+		if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*1 < len(b)-off && m.Next+(int(b[off])-1)*2 <= len(m.Index) {
+			count, base = int(b[off])-1, uint32(m.Next)
+			m.Next += count * 2
+			off++
+		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+			off, count, base = off+1, 0, view.EmptyBase
+		} else if off, count, base = m.Array(off, 2, 1, fault.CompactCount, "RepartitionSinkTopics", i); off < 0 {
 			return -1
 		}
-		s = (*[11]uint32)(m.Index[at:])
+		if count > 0 {
+			if off = m.StringElements(off, count, base, fault.CompactString, "RepartitionSinkTopics", i); off < 0 {
+				return -1
+			}
+			s = (*[11]uint32)(m.Index[at:])
+		}
 		s[4], s[5] = uint32(count), base
 		if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*9 < len(b)-off && m.Next+(int(b[off])-1)*5 <= len(m.Index) {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 5
 			off++
-		} else if off < len(b) && b[off] == 1 {
+		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 5, 9, fault.CompactCount, "StateChangelogTopics", i); off < 0 {
 			return -1
@@ -1106,7 +1128,7 @@ func parseResponseTopologySubtopologyFlexible(m *view.Core, off, n int, at uint3
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 5
 			off++
-		} else if off < len(b) && b[off] == 1 {
+		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 5, 9, fault.CompactCount, "RepartitionSourceTopics", i); off < 0 {
 			return -1
@@ -1146,7 +1168,7 @@ func parseResponseTopicInfoFlexible(m *view.Core, off, n int, at uint32) int {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 4
 			off++
-		} else if off < len(b) && b[off] == 1 {
+		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 4, 3, fault.CompactCount, "TopicConfigs", i); off < 0 {
 			return -1
@@ -1267,7 +1289,7 @@ func parseResponseMemberFlexible(m *view.Core, off, n int, at uint32) int {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 4
 			off++
-		} else if off < len(b) && b[off] == 1 {
+		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 4, 3, fault.CompactCount, "ClientTags", i); off < 0 {
 			return -1
@@ -1283,7 +1305,7 @@ func parseResponseMemberFlexible(m *view.Core, off, n int, at uint32) int {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 2
 			off++
-		} else if off < len(b) && b[off] == 1 {
+		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 2, 14, fault.CompactCount, "TaskOffsets", i); off < 0 {
 			return -1
@@ -1299,7 +1321,7 @@ func parseResponseMemberFlexible(m *view.Core, off, n int, at uint32) int {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 2
 			off++
-		} else if off < len(b) && b[off] == 1 {
+		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 2, 14, fault.CompactCount, "TaskEndOffsets", i); off < 0 {
 			return -1
@@ -1398,7 +1420,7 @@ func parseResponseAssignmentFlexible(m *view.Core, off, n int, at uint32) int {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 4
 			off++
-		} else if off < len(b) && b[off] == 1 {
+		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 4, 3, fault.CompactCount, "ActiveTasks", i); off < 0 {
 			return -1
@@ -1414,7 +1436,7 @@ func parseResponseAssignmentFlexible(m *view.Core, off, n int, at uint32) int {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 4
 			off++
-		} else if off < len(b) && b[off] == 1 {
+		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 4, 3, fault.CompactCount, "StandbyTasks", i); off < 0 {
 			return -1
@@ -1430,7 +1452,7 @@ func parseResponseAssignmentFlexible(m *view.Core, off, n int, at uint32) int {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 4
 			off++
-		} else if off < len(b) && b[off] == 1 {
+		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 4, 3, fault.CompactCount, "WarmupTasks", i); off < 0 {
 			return -1
@@ -1486,7 +1508,7 @@ func parseResponseTopologyDescriptionFlexible(m *view.Core, off, n int, at uint3
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 5
 			off++
-		} else if off < len(b) && b[off] == 1 {
+		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 5, 3, fault.CompactCount, "Subtopologies", i); off < 0 {
 			return -1
@@ -1502,7 +1524,7 @@ func parseResponseTopologyDescriptionFlexible(m *view.Core, off, n int, at uint3
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 3
 			off++
-		} else if off < len(b) && b[off] == 1 {
+		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 3, 15, fault.CompactCount, "GlobalStores", i); off < 0 {
 			return -1
@@ -1538,7 +1560,7 @@ func parseResponseTopologyDescriptionSubtopologyFlexible(m *view.Core, off, n in
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 11
 			off++
-		} else if off < len(b) && b[off] == 1 {
+		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 11, 7, fault.CompactCount, "Nodes", i); off < 0 {
 			return -1
@@ -1574,10 +1596,21 @@ func parseResponseTopologyDescriptionNodeFlexible(m *view.Core, off, n int, at u
 			return m.FailFixed(off, "NodeType:1", i)
 		}
 		off += 1
-		if off, count, base = m.StringArray(off, fault.CompactCount, fault.CompactString, "SourceTopics", i); off < 0 {
+		if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*1 < len(b)-off && m.Next+(int(b[off])-1)*2 <= len(m.Index) {
+			count, base = int(b[off])-1, uint32(m.Next)
+			m.Next += count * 2
+			off++
+		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+			off, count, base = off+1, 0, view.EmptyBase
+		} else if off, count, base = m.Array(off, 2, 1, fault.CompactCount, "SourceTopics", i); off < 0 {
 			return -1
 		}
-		s = (*[11]uint32)(m.Index[at:])
+		if count > 0 {
+			if off = m.StringElements(off, count, base, fault.CompactString, "SourceTopics", i); off < 0 {
+				return -1
+			}
+			s = (*[11]uint32)(m.Index[at:])
+		}
 		s[2], s[3] = uint32(count), base
 		if off < len(b) && b[off] == 0 {
 			off++
@@ -1588,15 +1621,37 @@ func parseResponseTopologyDescriptionNodeFlexible(m *view.Core, off, n int, at u
 		} else if off = m.Span((*[2]uint32)(s[4:6]), off, fault.CompactStringNullable, "SinkTopic", i); off < 0 {
 			return -1
 		}
-		if off, count, base = m.StringArray(off, fault.CompactCount, fault.CompactString, "Stores", i); off < 0 {
+		if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*1 < len(b)-off && m.Next+(int(b[off])-1)*2 <= len(m.Index) {
+			count, base = int(b[off])-1, uint32(m.Next)
+			m.Next += count * 2
+			off++
+		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+			off, count, base = off+1, 0, view.EmptyBase
+		} else if off, count, base = m.Array(off, 2, 1, fault.CompactCount, "Stores", i); off < 0 {
 			return -1
 		}
-		s = (*[11]uint32)(m.Index[at:])
+		if count > 0 {
+			if off = m.StringElements(off, count, base, fault.CompactString, "Stores", i); off < 0 {
+				return -1
+			}
+			s = (*[11]uint32)(m.Index[at:])
+		}
 		s[6], s[7] = uint32(count), base
-		if off, count, base = m.StringArray(off, fault.CompactCount, fault.CompactString, "Successors", i); off < 0 {
+		if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*1 < len(b)-off && m.Next+(int(b[off])-1)*2 <= len(m.Index) {
+			count, base = int(b[off])-1, uint32(m.Next)
+			m.Next += count * 2
+			off++
+		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+			off, count, base = off+1, 0, view.EmptyBase
+		} else if off, count, base = m.Array(off, 2, 1, fault.CompactCount, "Successors", i); off < 0 {
 			return -1
 		}
-		s = (*[11]uint32)(m.Index[at:])
+		if count > 0 {
+			if off = m.StringElements(off, count, base, fault.CompactString, "Successors", i); off < 0 {
+				return -1
+			}
+			s = (*[11]uint32)(m.Index[at:])
+		}
 		s[8], s[9], s[10] = uint32(count), base, uint32(off)
 		if off < len(b) && b[off] == 0 {
 			off++

@@ -89,7 +89,7 @@ func (m *Request) Topology() RequestTopology {
 	if m.s[8] == 0 {
 		return RequestTopology{}
 	}
-	return RequestTopology{&m.c, (*[4]uint32)(m.c.Index[m.s[8]:])}
+	return RequestTopology{&m.c, (*[4]uint32)(m.c.Words(m.s[8]))}
 }
 
 // ActiveTasks are the tasks that the member processes; null if unchanged.
@@ -118,7 +118,7 @@ func (m *Request) UserEndpoint() RequestUserEndpoint {
 	if m.s[17] == 0 {
 		return RequestUserEndpoint{}
 	}
-	return RequestUserEndpoint{&m.c, (*[2]uint32)(m.c.Index[m.s[17]:])}
+	return RequestUserEndpoint{&m.c, (*[2]uint32)(m.c.Words(m.s[17]))}
 }
 
 // ClientTags are the tags of the client, used to place copies of state in different
@@ -632,8 +632,8 @@ func parseRequestFlexible(m *view.Core, s *[25]uint32) int {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 4
 		off++
-	} else if off < len(b) && b[off] == 1 {
-		off, count, base = off+1, 0, view.EmptyBase
+	} else if off < len(b) && uint32(b[off]) <= view.EmptyBase {
+		off, count, base = off+1, 0, uint32(b[off])
 	} else if off, count, base = m.Array(off, 4, 3, fault.CompactCountNullable, "ActiveTasks", -1); off < 0 {
 		return -1
 	}
@@ -647,8 +647,8 @@ func parseRequestFlexible(m *view.Core, s *[25]uint32) int {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 4
 		off++
-	} else if off < len(b) && b[off] == 1 {
-		off, count, base = off+1, 0, view.EmptyBase
+	} else if off < len(b) && uint32(b[off]) <= view.EmptyBase {
+		off, count, base = off+1, 0, uint32(b[off])
 	} else if off, count, base = m.Array(off, 4, 3, fault.CompactCountNullable, "StandbyTasks", -1); off < 0 {
 		return -1
 	}
@@ -662,8 +662,8 @@ func parseRequestFlexible(m *view.Core, s *[25]uint32) int {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 4
 		off++
-	} else if off < len(b) && b[off] == 1 {
-		off, count, base = off+1, 0, view.EmptyBase
+	} else if off < len(b) && uint32(b[off]) <= view.EmptyBase {
+		off, count, base = off+1, 0, uint32(b[off])
 	} else if off, count, base = m.Array(off, 4, 3, fault.CompactCountNullable, "WarmupTasks", -1); off < 0 {
 		return -1
 	}
@@ -700,8 +700,8 @@ func parseRequestFlexible(m *view.Core, s *[25]uint32) int {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 4
 		off++
-	} else if off < len(b) && b[off] == 1 {
-		off, count, base = off+1, 0, view.EmptyBase
+	} else if off < len(b) && uint32(b[off]) <= view.EmptyBase {
+		off, count, base = off+1, 0, uint32(b[off])
 	} else if off, count, base = m.Array(off, 4, 3, fault.CompactCountNullable, "ClientTags", -1); off < 0 {
 		return -1
 	}
@@ -715,8 +715,8 @@ func parseRequestFlexible(m *view.Core, s *[25]uint32) int {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 2
 		off++
-	} else if off < len(b) && b[off] == 1 {
-		off, count, base = off+1, 0, view.EmptyBase
+	} else if off < len(b) && uint32(b[off]) <= view.EmptyBase {
+		off, count, base = off+1, 0, uint32(b[off])
 	} else if off, count, base = m.Array(off, 2, 14, fault.CompactCountNullable, "TaskOffsets", -1); off < 0 {
 		return -1
 	}
@@ -730,8 +730,8 @@ func parseRequestFlexible(m *view.Core, s *[25]uint32) int {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 2
 		off++
-	} else if off < len(b) && b[off] == 1 {
-		off, count, base = off+1, 0, view.EmptyBase
+	} else if off < len(b) && uint32(b[off]) <= view.EmptyBase {
+		off, count, base = off+1, 0, uint32(b[off])
 	} else if off, count, base = m.Array(off, 2, 14, fault.CompactCountNullable, "TaskEndOffsets", -1); off < 0 {
 		return -1
 	}
@@ -761,7 +761,7 @@ func parseRequestTopologyFlexible(m *view.Core, off, n int, at uint32) int {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 15
 			off++
-		} else if off < len(b) && b[off] == 1 {
+		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 15, 8, fault.CompactCount, "Subtopologies", i); off < 0 {
 			return -1
@@ -793,21 +793,43 @@ func parseRequestSubtopologyFlexible(m *view.Core, off, n int, at uint32) int {
 		} else if off = m.Span((*[2]uint32)(s[0:2]), off, fault.CompactString, "SubtopologyId", i); off < 0 {
 			return -1
 		}
-		if off, count, base = m.StringArray(off, fault.CompactCount, fault.CompactString, "SourceTopics", i); off < 0 {
+		if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*1 < len(b)-off && m.Next+(int(b[off])-1)*2 <= len(m.Index) {
+			count, base = int(b[off])-1, uint32(m.Next)
+			m.Next += count * 2
+			off++
+		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+			off, count, base = off+1, 0, view.EmptyBase
+		} else if off, count, base = m.Array(off, 2, 1, fault.CompactCount, "SourceTopics", i); off < 0 {
 			return -1
 		}
-		s = (*[15]uint32)(m.Index[at:])
+		if count > 0 {
+			if off = m.StringElements(off, count, base, fault.CompactString, "SourceTopics", i); off < 0 {
+				return -1
+			}
+			s = (*[15]uint32)(m.Index[at:])
+		}
 		s[2], s[3] = uint32(count), base
-		if off, count, base = m.StringArray(off, fault.CompactCount, fault.CompactString, "SourceTopicRegex", i); off < 0 {
+		if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*1 < len(b)-off && m.Next+(int(b[off])-1)*2 <= len(m.Index) {
+			count, base = int(b[off])-1, uint32(m.Next)
+			m.Next += count * 2
+			off++
+		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+			off, count, base = off+1, 0, view.EmptyBase
+		} else if off, count, base = m.Array(off, 2, 1, fault.CompactCount, "SourceTopicRegex", i); off < 0 {
 			return -1
 		}
-		s = (*[15]uint32)(m.Index[at:])
+		if count > 0 {
+			if off = m.StringElements(off, count, base, fault.CompactString, "SourceTopicRegex", i); off < 0 {
+				return -1
+			}
+			s = (*[15]uint32)(m.Index[at:])
+		}
 		s[4], s[5] = uint32(count), base
 		if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*9 < len(b)-off && m.Next+(int(b[off])-1)*5 <= len(m.Index) {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 5
 			off++
-		} else if off < len(b) && b[off] == 1 {
+		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 5, 9, fault.CompactCount, "StateChangelogTopics", i); off < 0 {
 			return -1
@@ -819,16 +841,27 @@ func parseRequestSubtopologyFlexible(m *view.Core, off, n int, at uint32) int {
 			s = (*[15]uint32)(m.Index[at:])
 		}
 		s[6], s[7] = uint32(count), base
-		if off, count, base = m.StringArray(off, fault.CompactCount, fault.CompactString, "RepartitionSinkTopics", i); off < 0 {
+		if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*1 < len(b)-off && m.Next+(int(b[off])-1)*2 <= len(m.Index) {
+			count, base = int(b[off])-1, uint32(m.Next)
+			m.Next += count * 2
+			off++
+		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+			off, count, base = off+1, 0, view.EmptyBase
+		} else if off, count, base = m.Array(off, 2, 1, fault.CompactCount, "RepartitionSinkTopics", i); off < 0 {
 			return -1
 		}
-		s = (*[15]uint32)(m.Index[at:])
+		if count > 0 {
+			if off = m.StringElements(off, count, base, fault.CompactString, "RepartitionSinkTopics", i); off < 0 {
+				return -1
+			}
+			s = (*[15]uint32)(m.Index[at:])
+		}
 		s[8], s[9] = uint32(count), base
 		if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*9 < len(b)-off && m.Next+(int(b[off])-1)*5 <= len(m.Index) {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 5
 			off++
-		} else if off < len(b) && b[off] == 1 {
+		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 5, 9, fault.CompactCount, "RepartitionSourceTopics", i); off < 0 {
 			return -1
@@ -844,7 +877,7 @@ func parseRequestSubtopologyFlexible(m *view.Core, off, n int, at uint32) int {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 6
 			off++
-		} else if off < len(b) && b[off] == 1 {
+		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 6, 4, fault.CompactCount, "CopartitionGroups", i); off < 0 {
 			return -1
@@ -884,7 +917,7 @@ func parseRequestTopicInfoFlexible(m *view.Core, off, n int, at uint32) int {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 4
 			off++
-		} else if off < len(b) && b[off] == 1 {
+		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 4, 3, fault.CompactCount, "TopicConfigs", i); off < 0 {
 			return -1

@@ -278,7 +278,7 @@ type ResponsePartitionsByUserEndpoint struct {
 // UserEndpoint is the address for queries of the member's state stores
 // (application.server).
 func (v ResponsePartitionsByUserEndpoint) UserEndpoint() ResponseUserEndpoint {
-	return ResponseUserEndpoint{v.m, (*[2]uint32)(v.m.Index[v.s[0]:])}
+	return ResponseUserEndpoint{v.m, (*[2]uint32)(v.m.Words(v.s[0]))}
 }
 
 // ActivePartitions are the partitions that the member's active tasks read, by topic.
@@ -427,8 +427,8 @@ func parseResponseFlexible(m *view.Core, s *[16]uint32) int {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 3
 		off++
-	} else if off < len(b) && b[off] == 1 {
-		off, count, base = off+1, 0, view.EmptyBase
+	} else if off < len(b) && uint32(b[off]) <= view.EmptyBase {
+		off, count, base = off+1, 0, uint32(b[off])
 	} else if off, count, base = m.Array(off, 3, 3, fault.CompactCountNullable, "Status", -1); off < 0 {
 		return -1
 	}
@@ -442,8 +442,8 @@ func parseResponseFlexible(m *view.Core, s *[16]uint32) int {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 4
 		off++
-	} else if off < len(b) && b[off] == 1 {
-		off, count, base = off+1, 0, view.EmptyBase
+	} else if off < len(b) && uint32(b[off]) <= view.EmptyBase {
+		off, count, base = off+1, 0, uint32(b[off])
 	} else if off, count, base = m.Array(off, 4, 3, fault.CompactCountNullable, "ActiveTasks", -1); off < 0 {
 		return -1
 	}
@@ -457,8 +457,8 @@ func parseResponseFlexible(m *view.Core, s *[16]uint32) int {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 4
 		off++
-	} else if off < len(b) && b[off] == 1 {
-		off, count, base = off+1, 0, view.EmptyBase
+	} else if off < len(b) && uint32(b[off]) <= view.EmptyBase {
+		off, count, base = off+1, 0, uint32(b[off])
 	} else if off, count, base = m.Array(off, 4, 3, fault.CompactCountNullable, "StandbyTasks", -1); off < 0 {
 		return -1
 	}
@@ -472,8 +472,8 @@ func parseResponseFlexible(m *view.Core, s *[16]uint32) int {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 4
 		off++
-	} else if off < len(b) && b[off] == 1 {
-		off, count, base = off+1, 0, view.EmptyBase
+	} else if off < len(b) && uint32(b[off]) <= view.EmptyBase {
+		off, count, base = off+1, 0, uint32(b[off])
 	} else if off, count, base = m.Array(off, 4, 3, fault.CompactCountNullable, "WarmupTasks", -1); off < 0 {
 		return -1
 	}
@@ -491,8 +491,8 @@ func parseResponseFlexible(m *view.Core, s *[16]uint32) int {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 6
 		off++
-	} else if off < len(b) && b[off] == 1 {
-		off, count, base = off+1, 0, view.EmptyBase
+	} else if off < len(b) && uint32(b[off]) <= view.EmptyBase {
+		off, count, base = off+1, 0, uint32(b[off])
 	} else if off, count, base = m.Array(off, 6, 7, fault.CompactCountNullable, "PartitionsByUserEndpoint", -1); off < 0 {
 		return -1
 	}
@@ -572,7 +572,7 @@ func parseResponsePartitionsByUserEndpointFlexible(m *view.Core, off, n int, at 
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 4
 			off++
-		} else if off < len(b) && b[off] == 1 {
+		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 4, 3, fault.CompactCount, "ActivePartitions", i); off < 0 {
 			return -1
@@ -588,7 +588,7 @@ func parseResponsePartitionsByUserEndpointFlexible(m *view.Core, off, n int, at 
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 4
 			off++
-		} else if off < len(b) && b[off] == 1 {
+		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 4, 3, fault.CompactCount, "StandbyPartitions", i); off < 0 {
 			return -1

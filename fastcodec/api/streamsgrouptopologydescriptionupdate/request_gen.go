@@ -56,7 +56,7 @@ func (m *Request) TopologyEpoch() int32 { return m.c.Int32(m.s[3]) }
 
 // TopologyDescription is the graph of the application's processors.
 func (m *Request) TopologyDescription() RequestTopologyDescription {
-	return RequestTopologyDescription{&m.c, (*[5]uint32)(m.c.Index[m.s[4]:])}
+	return RequestTopologyDescription{&m.c, (*[5]uint32)(m.c.Words(m.s[4]))}
 }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
@@ -236,12 +236,12 @@ type RequestGlobalStore struct {
 
 // Source is the source that the store is filled from.
 func (v RequestGlobalStore) Source() RequestTopologyDescriptionNode {
-	return RequestTopologyDescriptionNode{v.m, (*[11]uint32)(v.m.Index[v.s[0]:])}
+	return RequestTopologyDescriptionNode{v.m, (*[11]uint32)(v.m.Words(v.s[0]))}
 }
 
 // Processor is the processor that maintains the store.
 func (v RequestGlobalStore) Processor() RequestTopologyDescriptionNode {
-	return RequestTopologyDescriptionNode{v.m, (*[11]uint32)(v.m.Index[v.s[1]:])}
+	return RequestTopologyDescriptionNode{v.m, (*[11]uint32)(v.m.Words(v.s[1]))}
 }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
@@ -313,7 +313,7 @@ func parseRequestTopologyDescriptionFlexible(m *view.Core, off, n int, at uint32
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 5
 			off++
-		} else if off < len(b) && b[off] == 1 {
+		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 5, 3, fault.CompactCount, "Subtopologies", i); off < 0 {
 			return -1
@@ -329,7 +329,7 @@ func parseRequestTopologyDescriptionFlexible(m *view.Core, off, n int, at uint32
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 3
 			off++
-		} else if off < len(b) && b[off] == 1 {
+		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 3, 15, fault.CompactCount, "GlobalStores", i); off < 0 {
 			return -1
@@ -365,7 +365,7 @@ func parseRequestSubtopologyFlexible(m *view.Core, off, n int, at uint32) int {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 11
 			off++
-		} else if off < len(b) && b[off] == 1 {
+		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 11, 7, fault.CompactCount, "Nodes", i); off < 0 {
 			return -1
@@ -401,10 +401,21 @@ func parseRequestTopologyDescriptionNodeFlexible(m *view.Core, off, n int, at ui
 			return m.FailFixed(off, "NodeType:1", i)
 		}
 		off += 1
-		if off, count, base = m.StringArray(off, fault.CompactCount, fault.CompactString, "SourceTopics", i); off < 0 {
+		if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*1 < len(b)-off && m.Next+(int(b[off])-1)*2 <= len(m.Index) {
+			count, base = int(b[off])-1, uint32(m.Next)
+			m.Next += count * 2
+			off++
+		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+			off, count, base = off+1, 0, view.EmptyBase
+		} else if off, count, base = m.Array(off, 2, 1, fault.CompactCount, "SourceTopics", i); off < 0 {
 			return -1
 		}
-		s = (*[11]uint32)(m.Index[at:])
+		if count > 0 {
+			if off = m.StringElements(off, count, base, fault.CompactString, "SourceTopics", i); off < 0 {
+				return -1
+			}
+			s = (*[11]uint32)(m.Index[at:])
+		}
 		s[2], s[3] = uint32(count), base
 		if off < len(b) && b[off] == 0 {
 			off++
@@ -415,15 +426,37 @@ func parseRequestTopologyDescriptionNodeFlexible(m *view.Core, off, n int, at ui
 		} else if off = m.Span((*[2]uint32)(s[4:6]), off, fault.CompactStringNullable, "SinkTopic", i); off < 0 {
 			return -1
 		}
-		if off, count, base = m.StringArray(off, fault.CompactCount, fault.CompactString, "Stores", i); off < 0 {
+		if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*1 < len(b)-off && m.Next+(int(b[off])-1)*2 <= len(m.Index) {
+			count, base = int(b[off])-1, uint32(m.Next)
+			m.Next += count * 2
+			off++
+		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+			off, count, base = off+1, 0, view.EmptyBase
+		} else if off, count, base = m.Array(off, 2, 1, fault.CompactCount, "Stores", i); off < 0 {
 			return -1
 		}
-		s = (*[11]uint32)(m.Index[at:])
+		if count > 0 {
+			if off = m.StringElements(off, count, base, fault.CompactString, "Stores", i); off < 0 {
+				return -1
+			}
+			s = (*[11]uint32)(m.Index[at:])
+		}
 		s[6], s[7] = uint32(count), base
-		if off, count, base = m.StringArray(off, fault.CompactCount, fault.CompactString, "Successors", i); off < 0 {
+		if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*1 < len(b)-off && m.Next+(int(b[off])-1)*2 <= len(m.Index) {
+			count, base = int(b[off])-1, uint32(m.Next)
+			m.Next += count * 2
+			off++
+		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+			off, count, base = off+1, 0, view.EmptyBase
+		} else if off, count, base = m.Array(off, 2, 1, fault.CompactCount, "Successors", i); off < 0 {
 			return -1
 		}
-		s = (*[11]uint32)(m.Index[at:])
+		if count > 0 {
+			if off = m.StringElements(off, count, base, fault.CompactString, "Successors", i); off < 0 {
+				return -1
+			}
+			s = (*[11]uint32)(m.Index[at:])
+		}
 		s[8], s[9], s[10] = uint32(count), base, uint32(off)
 		if off < len(b) && b[off] == 0 {
 			off++

@@ -507,7 +507,7 @@ func parseRequestFlexible(m *view.Core, s *[8]uint32) int {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 5
 		off++
-	} else if off < len(b) && b[off] == 1 {
+	} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
 		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 5, 3, fault.CompactCount, "TopicStates", -1); off < 0 {
 		return -1
@@ -522,7 +522,7 @@ func parseRequestFlexible(m *view.Core, s *[8]uint32) int {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 7
 		off++
-	} else if off < len(b) && b[off] == 1 {
+	} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
 		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 7, 7, fault.CompactCount, "LiveBrokers", -1); off < 0 {
 		return -1
@@ -591,6 +591,8 @@ func parseRequestLegacy(m *view.Core, s *[8]uint32) int {
 			count, base = view.Int32(b, off), uint32(m.Next)
 			m.Next += count * 8
 			off += 4
+		} else if off <= len(b)-4 && uint32(view.Int32(b, off)+1) == view.EmptyBase {
+			off, count, base = off+4, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 8, 30, fault.Count32, "UngroupedPartitionStates", -1); off < 0 {
 			return -1
 		}
@@ -606,6 +608,8 @@ func parseRequestLegacy(m *view.Core, s *[8]uint32) int {
 			count, base = view.Int32(b, off), uint32(m.Next)
 			m.Next += count * 5
 			off += 4
+		} else if off <= len(b)-4 && uint32(view.Int32(b, off)+1) == view.EmptyBase {
+			off, count, base = off+4, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 5, 6, fault.Count32, "TopicStates", -1); off < 0 {
 			return -1
 		}
@@ -620,6 +624,8 @@ func parseRequestLegacy(m *view.Core, s *[8]uint32) int {
 		count, base = view.Int32(b, off), uint32(m.Next)
 		m.Next += count * 7
 		off += 4
+	} else if off <= len(b)-4 && uint32(view.Int32(b, off)+1) == view.EmptyBase {
+		off, count, base = off+4, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 7, 8, fault.Count32, "LiveBrokers", -1); off < 0 {
 		return -1
 	}
@@ -742,7 +748,7 @@ func parseRequestTopicStateFlexible(m *view.Core, off, n int, at uint32) int {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 8
 			off++
-		} else if off < len(b) && b[off] == 1 {
+		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 8, 24, fault.CompactCount, "PartitionStates", i); off < 0 {
 			return -1
@@ -778,6 +784,8 @@ func parseRequestTopicStateLegacy(m *view.Core, off, n int, at uint32) int {
 			count, base = view.Int32(b, off), uint32(m.Next)
 			m.Next += count * 8
 			off += 4
+		} else if off <= len(b)-4 && uint32(view.Int32(b, off)+1) == view.EmptyBase {
+			off, count, base = off+4, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 8, 30, fault.Count32, "PartitionStates", i); off < 0 {
 			return -1
 		}
@@ -806,7 +814,7 @@ func parseRequestLiveBrokerFlexible(m *view.Core, off, n int, at uint32) int {
 			count, base = int(b[off])-1, uint32(m.Next)
 			m.Next += count * 5
 			off++
-		} else if off < len(b) && b[off] == 1 {
+		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
 			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Array(off, 5, 9, fault.CompactCount, "Endpoints", i); off < 0 {
 			return -1
@@ -869,6 +877,8 @@ func parseRequestLiveBrokerLegacy(m *view.Core, off, n int, at uint32) int {
 				count, base = view.Int32(b, off), uint32(m.Next)
 				m.Next += count * 5
 				off += 4
+			} else if off <= len(b)-4 && uint32(view.Int32(b, off)+1) == view.EmptyBase {
+				off, count, base = off+4, 0, view.EmptyBase
 			} else if off, count, base = m.Array(off, 5, 8, fault.Count32, "Endpoints", i); off < 0 {
 				return -1
 			}

@@ -350,6 +350,49 @@ func appendRequestPartitionStates(dst []byte, all []RequestPartitionStateData, e
 			dst = dst[:len(dst)+o]
 			continue
 		}
+		if f0, f1, f2, f3, n := x.Topic, x.Isr, x.Replicas, x.OfflineReplicas, len(dst)+194; uint(n) <= uint(cap(dst)) && e.Version == 4 && len(f0) <= 64 && len(f1) <= 8 && len(f2) <= 8 && len(f3) <= 8 && len(x.UnknownTags) == 0 {
+			w := dst[len(dst):n:n]
+			binary.BigEndian.PutUint16(w[0:2], uint16(len(f0)))
+			encode.PutLong((*[64]byte)(w[2:66]), f0)
+			encode.PutShort((*[64]byte)(w[2:66]), f0)
+			o := 2 + len(f0)
+			binary.BigEndian.PutUint32(w[o:o+4], uint32(x.Partition))
+			binary.BigEndian.PutUint32(w[o+4:o+8], uint32(x.ControllerEpoch))
+			binary.BigEndian.PutUint32(w[o+8:o+12], uint32(x.Leader))
+			binary.BigEndian.PutUint32(w[o+12:o+16], uint32(x.LeaderEpoch))
+			binary.BigEndian.PutUint32(w[o+16:o+20], uint32(len(f1)))
+			encode.PutInt32s((*[32]byte)(w[o+20:o+52]), f1)
+			o += 20 + 4*len(f1)
+			binary.BigEndian.PutUint32(w[o:o+4], uint32(x.ZkVersion))
+			binary.BigEndian.PutUint32(w[o+4:o+8], uint32(len(f2)))
+			encode.PutInt32s((*[32]byte)(w[o+8:o+40]), f2)
+			o += 8 + 4*len(f2)
+			binary.BigEndian.PutUint32(w[o:o+4], uint32(len(f3)))
+			encode.PutInt32s((*[32]byte)(w[o+4:o+36]), f3)
+			o += 4 + 4*len(f3)
+			dst = dst[:len(dst)+o]
+			continue
+		}
+		if f0, f1, f2, n := x.Topic, x.Isr, x.Replicas, len(dst)+158; uint(n) <= uint(cap(dst)) && e.Version <= 3 && len(f0) <= 64 && len(f1) <= 8 && len(f2) <= 8 && len(x.UnknownTags) == 0 {
+			w := dst[len(dst):n:n]
+			binary.BigEndian.PutUint16(w[0:2], uint16(len(f0)))
+			encode.PutLong((*[64]byte)(w[2:66]), f0)
+			encode.PutShort((*[64]byte)(w[2:66]), f0)
+			o := 2 + len(f0)
+			binary.BigEndian.PutUint32(w[o:o+4], uint32(x.Partition))
+			binary.BigEndian.PutUint32(w[o+4:o+8], uint32(x.ControllerEpoch))
+			binary.BigEndian.PutUint32(w[o+8:o+12], uint32(x.Leader))
+			binary.BigEndian.PutUint32(w[o+12:o+16], uint32(x.LeaderEpoch))
+			binary.BigEndian.PutUint32(w[o+16:o+20], uint32(len(f1)))
+			encode.PutInt32s((*[32]byte)(w[o+20:o+52]), f1)
+			o += 20 + 4*len(f1)
+			binary.BigEndian.PutUint32(w[o:o+4], uint32(x.ZkVersion))
+			binary.BigEndian.PutUint32(w[o+4:o+8], uint32(len(f2)))
+			encode.PutInt32s((*[32]byte)(w[o+8:o+40]), f2)
+			o += 8 + 4*len(f2)
+			dst = dst[:len(dst)+o]
+			continue
+		}
 		dst = x.append(dst, e)
 	}
 	return dst
@@ -417,9 +460,12 @@ func (x *RequestData) resetMemory() *memoryRequest {
 	return mem
 }
 
-// Reset gives x Kafka's defaults and keeps its memory for the next message. It forgets
-// the bodies that x borrows from. The arrays that x made are no longer valid; slices
-// that were assigned to it are left alone.
+// Reset gives x Kafka's defaults, and forgets the bodies that x borrows from. The arrays
+// that x made are no longer valid; slices that were assigned to it are left alone.
+//
+// It keeps the memory of CopyTo and BorrowTo, and leaves room to append to
+// UngroupedPartitionStates, TopicStates and LiveBrokers. Appending to any other array
+// allocates, unless you use arena.Append.
 //
 // A copy of a struct shares the original's arrays. Refilling the copy allocates, and
 // leaves the original alone. To free the memory, assign a new struct.

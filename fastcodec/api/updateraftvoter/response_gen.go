@@ -53,7 +53,7 @@ func (m *Response) CurrentLeader() ResponseCurrentLeader {
 	if t[0] == 0 {
 		return ResponseCurrentLeader{m: &m.c}
 	}
-	return ResponseCurrentLeader{&m.c, (*[3]uint32)(m.c.Index[t[0]:])}
+	return ResponseCurrentLeader{&m.c, (*[3]uint32)(m.c.Words(t[0]))}
 }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.

@@ -297,7 +297,7 @@ func parseRequestFlexible(m *view.Core, s *[5]uint32) int {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 5
 		off++
-	} else if off < len(b) && b[off] == 1 {
+	} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
 		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 5, 3, fault.CompactCount, "Topics", -1); off < 0 {
 		return -1
@@ -339,6 +339,8 @@ func parseRequestTopicFlexible(m *view.Core, off, n int, at uint32) int {
 					return -1
 				}
 			}
+		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Strided(off, size1, fault.CompactCount, "PartitionIndex:4 ReplicaEpoch:4 ReplicaId:4 ReplicaDirectoryId:16@1+ VoterDirectoryId:16@1+ LastOffsetEpoch:4 LastOffset:8 PreVote:1@2+", "Partitions", i); off < 0 {
 			return -1
 		}

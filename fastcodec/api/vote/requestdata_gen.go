@@ -34,6 +34,9 @@ func NewRequestData() RequestData { return RequestData{VoterID: -1} }
 // you assigned. After AddPartitionOf and until the next Reset, CopyTo or BorrowTo, it
 // finds its topic anywhere in x.
 //
+// To set other fields of a topic, append it to Topics just before its partitions:
+// AddPartition fills it if given the same topic.
+//
 // After Reset, BorrowTo or AddPartitionOf, it reuses the memory of x. In a new struct or
 // after CopyTo, it allocates arrays that you may keep.
 func (x *RequestData) AddPartition(topic []byte, partition int32) *RequestPartitionData {
@@ -334,6 +337,32 @@ func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 					dst = dst[:len(dst)+58]
 					continue
 				}
+				if n := len(dst) + 57; uint(n) <= uint(cap(dst)) && e.Version == 1 && len(x.UnknownTags) == 0 && !x.PreVote {
+					w := dst[len(dst):n:n]
+					binary.BigEndian.PutUint32(w[0:4], uint32(x.Partition))
+					binary.BigEndian.PutUint32(w[4:8], uint32(x.CandidateEpoch))
+					binary.BigEndian.PutUint32(w[8:12], uint32(x.CandidateID))
+					binary.BigEndian.PutUint64(w[12:20], x.CandidateDirectoryID.Hi)
+					binary.BigEndian.PutUint64(w[20:28], x.CandidateDirectoryID.Lo)
+					binary.BigEndian.PutUint64(w[28:36], x.VoterDirectoryID.Hi)
+					binary.BigEndian.PutUint64(w[36:44], x.VoterDirectoryID.Lo)
+					binary.BigEndian.PutUint32(w[44:48], uint32(x.LastOffsetEpoch))
+					binary.BigEndian.PutUint64(w[48:56], uint64(x.LastOffset))
+					w[56] = 0 // no tagged fields
+					dst = dst[:len(dst)+57]
+					continue
+				}
+				if n := len(dst) + 25; uint(n) <= uint(cap(dst)) && e.Version <= 0 && len(x.UnknownTags) == 0 && !x.PreVote {
+					w := dst[len(dst):n:n]
+					binary.BigEndian.PutUint32(w[0:4], uint32(x.Partition))
+					binary.BigEndian.PutUint32(w[4:8], uint32(x.CandidateEpoch))
+					binary.BigEndian.PutUint32(w[8:12], uint32(x.CandidateID))
+					binary.BigEndian.PutUint32(w[12:16], uint32(x.LastOffsetEpoch))
+					binary.BigEndian.PutUint64(w[16:24], uint64(x.LastOffset))
+					w[24] = 0 // no tagged fields
+					dst = dst[:len(dst)+25]
+					continue
+				}
 				dst = x.append(dst, e)
 			}
 			dst = e.Tags(dst, x.UnknownTags)
@@ -394,9 +423,11 @@ func (x *RequestData) resetMemory() *memoryRequest {
 	return mem
 }
 
-// Reset gives x Kafka's defaults and keeps its memory for the next message. It forgets
-// the bodies that x borrows from. The arrays that x made are no longer valid; slices
-// that were assigned to it are left alone.
+// Reset gives x Kafka's defaults, and forgets the bodies that x borrows from. The arrays
+// that x made are no longer valid; slices that were assigned to it are left alone.
+//
+// It keeps the memory of CopyTo, BorrowTo and AddPartition, and leaves room to append to
+// Topics. Appending to any other array allocates, unless you use arena.Append.
 //
 // A copy of a struct shares the original's arrays. Refilling the copy allocates, and
 // leaves the original alone. To free the memory, assign a new struct.

@@ -274,7 +274,7 @@ func parseResponseFlexible(m *view.Core, s *[4]uint32) int {
 		count, base = int(b[off])-1, uint32(m.Next)
 		m.Next += count * 5
 		off++
-	} else if off < len(b) && b[off] == 1 {
+	} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
 		off, count, base = off+1, 0, view.EmptyBase
 	} else if off, count, base = m.Array(off, 5, 3, fault.CompactCount, "Topics", -1); off < 0 {
 		return -1
@@ -317,7 +317,7 @@ func tagsResponse(m *view.Core, off, i int) (int, uint32) {
 				count, base = int(b[off])-1, uint32(m.Next)
 				m.Next += count * 3
 				off++
-			} else if off < len(b) && b[off] == 1 {
+			} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
 				off, count, base = off+1, 0, view.EmptyBase
 			} else if off, count, base = m.Array(off, 3, 8, fault.CompactCount, "NodeEndpoints", i); off < 0 {
 				return -1, 0
@@ -359,6 +359,8 @@ func parseResponseTopicFlexible(m *view.Core, off, n int, at uint32) int {
 					return -1
 				}
 			}
+		} else if off < len(b) && uint32(b[off]) == view.EmptyBase {
+			off, count, base = off+1, 0, view.EmptyBase
 		} else if off, count, base = m.Strided(off, 15, fault.CompactCount, "PartitionIndex:4 ErrorCode:2 LeaderId:4 LeaderEpoch:4 VoteGranted:1", "Partitions", i); off < 0 {
 			return -1
 		}

@@ -116,7 +116,11 @@ func TestKnownTagIsRefusedAgainAfterOthers(t *testing.T) {
 func TestErrorsNameTheElementOfEachArray(t *testing.T) {
 	const i, array = 7, fault.CompactCount
 	strided := func(m *Core) { m.Strided(0, 1, array, "A:1", "F", i) }
-	texts := func(m *Core) { m.StringArray(0, array, fault.CompactString, "F", i) }
+	texts := func(m *Core) {
+		if off, n, base := m.Array(0, 2, 1, array, "F", i); off >= 0 {
+			m.StringElements(off, n, base, fault.CompactString, "F", i)
+		}
+	}
 	for row, c := range []struct {
 		body, path string
 		parse      func(m *Core)

@@ -6,12 +6,24 @@ import (
 	"math"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/internal/life"
 )
 
 // The methods below load values from a body that a parse has checked, so they can't
 // fail. A view that is used after its message was parsed again may panic; it never
 // reads outside the body. Offsets stay uint32 up to the slice expression: each load
 // then has a single bounds check.
+
+// check panics in debug builds if there is no body to load from, or if it was released.
+// Other builds drop each "if life.Debug" before the compiler decides what to inline.
+func (m *Core) check() {
+	if life.Debug {
+		if m.Body == nil {
+			panic("kafkawire: read of a view that has no message: it was never parsed, it was Reset, or its Parse failed")
+		}
+		m.life.Check()
+	}
+}
 
 func (m *Core) Bool(o uint32) bool { return m.uint8(o) != 0 }
 
@@ -30,33 +42,39 @@ func (m *Core) ErrorCode(o uint32) fastcodec.ErrorCode { return fastcodec.ErrorC
 func (m *Core) APIKey(o uint32) fastcodec.APIKey { return fastcodec.APIKey(m.Uint16(o)) }
 
 func (m *Core) uint8(o uint32) uint8 {
-	m.life.Check()
+	m.check()
 	return m.Body[o]
 }
 
 func (m *Core) Uint16(o uint32) uint16 {
-	m.life.Check()
+	m.check()
 	i := int(o)
 	return binary.BigEndian.Uint16(m.Body[i : i+2])
 }
 
 func (m *Core) Uint32(o uint32) uint32 {
-	m.life.Check()
+	m.check()
 	i := int(o)
 	return binary.BigEndian.Uint32(m.Body[i : i+4])
 }
 
 func (m *Core) uint64(o uint32) uint64 {
-	m.life.Check()
+	m.check()
 	i := int(o)
 	return binary.BigEndian.Uint64(m.Body[i : i+8])
 }
 
 func (m *Core) UUID(o uint32) fastcodec.UUID {
-	m.life.Check()
+	m.check()
 	i := int(o)
 	b := m.Body[i : i+16]
 	return fastcodec.UUID{Hi: binary.BigEndian.Uint64(b), Lo: binary.BigEndian.Uint64(b[8:])}
+}
+
+// Words returns the index from the words of a struct that isn't an element of an array.
+func (m *Core) Words(at uint32) []uint32 {
+	m.check()
+	return m.Index[at:]
 }
 
 // Bytes returns the content of a string, bytes, records or number array field, nil
@@ -65,6 +83,9 @@ func (m *Core) Bytes(start, end uint32) []byte {
 	m.life.Check()
 	if start == NullBase {
 		return nil
+	}
+	if life.Debug {
+		m.check()
 	}
 	return m.Body[start:end:end]
 }
@@ -76,6 +97,9 @@ func (m *Core) Strings(n, base uint32) fastcodec.Strings {
 		return fastcodec.Strings{}
 	case n == 0:
 		return NoStrings
+	}
+	if life.Debug {
+		m.check()
 	}
 	at := int(base)
 	end := at + 2*int(n)
@@ -117,6 +141,9 @@ func (m *Core) Element(l List, i int, size uint32) uint32 {
 // the tag numbers that the schema has.
 func (m *Core) Tags(o uint32, known uint32) fastcodec.Tags {
 	m.life.Check()
+	if life.Debug && o > 0 { // at 0, a missing body reads as no tags
+		m.check()
+	}
 	return fastcodec.NewTags(m.Body[o:], known)
 }
 
