@@ -1,4 +1,5 @@
-package life_test
+// Package copytest tests what happens to copies of the types that hold pooled memory.
+package copytest
 
 import (
 	"bytes"
