@@ -59,7 +59,7 @@ func (l *batchLog) add(partition int32, batch []byte, count int32) int64 {
 	return offset
 }
 
-// A Server has the loop and the pools of docs/messages.md.
+// A Server has the loop and the pools of examples/basics/tuned.go.
 type Server struct{ log *batchLog }
 
 // Serve returns io.EOF when the client has left. Close conn after any error.

@@ -1,6 +1,6 @@
 package main
 
-// The jobs of docs/embedding.md, on messages that vary. Both sides reuse their structs and
+// The jobs of the manual, on messages that vary. Both sides reuse their structs and
 // keep one buffer. kmsg reads with UnsafeReadFrom, which copies no strings.
 
 import (
@@ -14,9 +14,7 @@ import (
 
 	"github.com/kafkawire/kafkawire/examples/embedding"
 	"github.com/kafkawire/kafkawire/fastcodec"
-	"github.com/kafkawire/kafkawire/fastcodec/api/describequorum"
 	"github.com/kafkawire/kafkawire/fastcodec/api/fetch"
-	"github.com/kafkawire/kafkawire/fastcodec/api/metadata"
 	"github.com/kafkawire/kafkawire/fastcodec/api/produce"
 )
 
@@ -118,79 +116,6 @@ func (o *output) answerKmsg(r kmsg.Response) { o.send(appendKmsgResponse(o.buf, 
 func lengthen[T any](s *[]T) *T {
 	*s = slices.Grow(*s, 1)[:len(*s)+1]
 	return &(*s)[len(*s)-1]
-}
-
-// answerFromModel keeps the topics in the structs of each codec. The untimed first pass fills them.
-func answerFromModel(out *output) (ours, theirs handler) {
-	var req metadata.Request
-	var resp metadata.ResponseData
-	model := embedding.Model{}
-	ours = func(x *exchange) {
-		if len(model) == 0 {
-			for name, partitions := range x.model {
-				model.Set(name, fastcodec.UUID{}, partitions)
-			}
-		}
-		must(req.Parse(x.metadata, exchangeVersion))
-		resp.Reset()
-		for t := range req.Topics().All() {
-			model.Describe(&resp, t.Topic())
-		}
-		out.answer(&resp)
-	}
-	in, k := kmsg.MetadataRequest{Version: exchangeVersion}, kmsg.NewMetadataResponse()
-	kept := map[string]kmsg.MetadataResponseTopic{}
-	return ours, func(x *exchange) {
-		if len(kept) == 0 {
-			for name, partitions := range x.model {
-				kept[name] = kmsgTopic(name, partitions)
-			}
-		}
-		must(in.UnsafeReadFrom(x.metadata))
-		k.Version, k.Topics = exchangeVersion, k.Topics[:0]
-		for _, t := range in.Topics {
-			k.Topics = append(k.Topics, kept[*t.Topic])
-		}
-		out.answerKmsg(&k)
-	}
-}
-
-func kmsgTopic(name string, partitions []embedding.Partition) kmsg.MetadataResponseTopic {
-	t := kmsg.NewMetadataResponseTopic()
-	t.Topic = &name
-	for i, m := range partitions {
-		t.Partitions = append(t.Partitions, kmsg.MetadataResponseTopicPartition{Partition: int32(i), Leader: m.Leader, LeaderEpoch: m.Epoch, Replicas: m.Replicas, ISR: m.ISR})
-	}
-	return t
-}
-
-// answerQuorum keeps a whole response per quorum, and sets its high watermark for each request.
-func answerQuorum(out *output) (ours, theirs handler) {
-	var req describequorum.Request
-	var kept []*describequorum.ResponseData
-	ours = func(x *exchange) {
-		if x.quorum.number == len(kept) {
-			kept = append(kept, x.quorum.response())
-		}
-		must(req.Parse(x.quorum.request, quorumVersion))
-		d := kept[x.quorum.number]
-		d.Topics[0].Partitions[0].HighWatermark++
-		out.send(fastcodec.AppendResponse(out.buf, &fastcodec.ResponseHeaderData{Key: fastcodec.DescribeQuorum, Version: quorumVersion}, d))
-	}
-	in := kmsg.DescribeQuorumRequest{Version: quorumVersion}
-	var keptKmsg []*kmsg.DescribeQuorumResponse
-	return ours, func(x *exchange) {
-		if x.quorum.number == len(keptKmsg) {
-			body, err := x.quorum.response().AppendTo(nil, quorumVersion)
-			must(err)
-			keptKmsg = append(keptKmsg, &kmsg.DescribeQuorumResponse{Version: quorumVersion})
-			must(keptKmsg[x.quorum.number].ReadFrom(body))
-		}
-		must(in.UnsafeReadFrom(x.quorum.request))
-		k := keptKmsg[x.quorum.number]
-		k.Topics[0].Partitions[0].HighWatermark++
-		out.answerKmsg(k)
-	}
 }
 
 func splitProduceJob(out *output) (ours, theirs handler) {

@@ -5,7 +5,7 @@ import (
 	"math/rand/v2"
 	"slices"
 
-	"github.com/kafkawire/kafkawire/examples/embedding"
+	"github.com/kafkawire/kafkawire/examples/basics"
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/api/describequorum"
 	"github.com/kafkawire/kafkawire/fastcodec/api/fetch"
@@ -20,42 +20,29 @@ type exchange struct {
 	produce, fetch, metadata []byte              // requests
 	produced, fetched        [brokerCount][]byte // responses
 	stored                   [][][]byte          // batches, by fetch offset
-	model                    map[string][]embedding.Partition
-	quorum                   quorum
+	describeQuorum           []byte              // a request
+	cluster                  *basics.Cluster
+	quorum                   basics.Quorum
 }
 
 const quorumVersion, quorumTopic = 2, "__cluster_metadata"
 
-// A quorum has 3 or 5 voters and up to 20 observers.
-type quorum struct {
-	number            int // of its exchange
-	request           []byte
-	voters, observers []describequorum.ResponseReplicaStateData
-}
-
-func newQuorum(number int) quorum {
-	r := rand.New(rand.NewPCG(3, uint64(number)))
-	replicas := func(n int) (all []describequorum.ResponseReplicaStateData) {
-		for range n {
-			all = append(all, describequorum.ResponseReplicaStateData{
-				ReplicaID: r.Int32(), ReplicaDirectoryID: fastcodec.UUID{Hi: r.Uint64(), Lo: r.Uint64()},
-				LogEndOffset: r.Int64(), LastFetchTimestamp: r.Int64(), LastCaughtUpTimestamp: r.Int64(),
-			})
+// newQuorum returns a quorum of 3 or 5 voters with one or two listeners each, and up to 20 observers.
+func newQuorum(seed int) basics.Quorum {
+	r := rand.New(rand.NewPCG(3, uint64(seed)))
+	replicas := func(n int) (all []basics.Replica) {
+		for i := range n {
+			all = append(all, basics.Replica{ID: r.Int32(), Directory: [16]byte{byte(i), 1}, End: r.Int64(), LastFetchMs: r.Int64(), CaughtUpMs: r.Int64()})
 		}
 		return all
 	}
-	var ask describequorum.RequestData
-	ask.AddPartition([]byte(quorumTopic), 0)
-	request, err := ask.AppendTo(nil, quorumVersion)
-	must(err)
-	return quorum{number, request, replicas(3 + 2*r.IntN(2)), replicas(r.IntN(21))}
-}
-
-func (q *quorum) response() *describequorum.ResponseData {
-	d := describequorum.NewResponseData()
-	p := d.AddPartition([]byte(quorumTopic), 0)
-	p.LeaderID, p.LeaderEpoch, p.CurrentVoters, p.Observers = q.voters[0].ReplicaID, 2, slices.Clone(q.voters), slices.Clone(q.observers)
-	return &d
+	q := basics.Quorum{Epoch: 2, HighWatermark: r.Int64(), Voters: replicas(3 + 2*r.IntN(2)), Observers: replicas(r.IntN(21))}
+	q.Leader = q.Voters[0].ID
+	for i := range q.Voters {
+		host := fmt.Sprintf("controller-%d.kafka.svc.cluster.local", r.IntN(1000))
+		q.Voters[i].Listeners = []basics.Listener{{Name: "CONTROLLER", Host: host, Port: 9093}, {Name: "CONTROLLER_SSL", Host: host, Port: 9094}}[:1+r.IntN(2)]
+	}
+	return q
 }
 
 func leaderOf(partition int32) int { return int(partition % brokerCount) }
@@ -68,20 +55,26 @@ func bodyOf(d fastcodec.Appender) []byte {
 
 // newExchanges returns n exchanges with about size bytes of records per partition, in four batches.
 func newExchanges(n, size int) []exchange {
-	r, model := rand.New(rand.NewPCG(1, 2)), map[string][]embedding.Partition{}
+	r := rand.New(rand.NewPCG(1, 2))
+	cluster := &basics.Cluster{ID: "MkU3OEVBNTcwNTJENDM2Qg", Topics: map[string]*basics.Topic{}}
+	for id := range int32(brokerCount) {
+		cluster.Brokers = append(cluster.Brokers, basics.Broker{ID: id, Host: fmt.Sprintf("broker-%d.kafka.svc.cluster.local", id), Port: 9092})
+	}
 	names := make([]string, 40)
 	for i := range names {
 		names[i] = fmt.Sprint("orders.region-", i)
+		topic := new(basics.Topic)
+		cluster.Topics[names[i]] = topic
 		for p := range 1 + r.Int32N(48) {
 			replicas := []int32{p % 3, (p + 1) % 3, (p + 2) % 3}
-			model[names[i]] = append(model[names[i]], embedding.Partition{Leader: p % 3, Epoch: 3, Replicas: replicas, ISR: replicas})
+			topic.Partitions = append(topic.Partitions, basics.Partition{Leader: p % 3, Epoch: 3, Replicas: replicas, ISR: replicas})
 		}
 	}
 	all := make([]exchange, n)
 	for i := range all {
 		r.Shuffle(len(names), func(i, j int) { names[i], names[j] = names[j], names[i] })
 		all[i] = newExchange(r, names[:1+r.IntN(4)], size)
-		all[i].model, all[i].quorum = model, newQuorum(i)
+		all[i].cluster, all[i].quorum = cluster, newQuorum(i)
 	}
 	return all
 }
@@ -110,6 +103,11 @@ func newExchange(r *rand.Rand, topics []string, size int) (x exchange) {
 		}
 	}
 	x.produce, x.fetch, x.metadata = bodyOf(&write), bodyOf(&read), bodyOf(&describe)
+	var ask describequorum.RequestData
+	ask.AddPartition([]byte(quorumTopic), 0)
+	body, err := ask.AppendTo(nil, quorumVersion)
+	must(err)
+	x.describeQuorum = body
 	for b := range brokerCount {
 		x.produced[b], x.fetched[b] = bodyOf(&produced[b]), bodyOf(&fetched[b])
 	}

@@ -166,7 +166,8 @@ func countErrors(stream []byte) (n int) {
 }
 
 func TestServerHasTheLoopOfTheManual(t *testing.T) {
-	manual, source := readText("../examples/basics/basics.go"), readText("broker_test.go")
+	manual, source := readText("../examples/basics/tuned.go"), readText("broker_test.go")
+	manual = strings.ReplaceAll(manual, "*TunedServer", "*Server")
 	for _, start := range []string{"func (s *Server) Serve(", "func (s *Server) serve(", "func send(", "func (s *Server) ServeTLS(", "func (s *socket) Read("} {
 		_, rest, found := strings.Cut(manual, start)
 		body, _, _ := strings.Cut(rest, "\n}\n")

@@ -34,6 +34,7 @@ type part struct {
 //   - routerfigures measures the router, and needs a quiet machine.
 var parts = []part{
 	{"mockbroker", 0, (*interop).mockBroker},
+	{"quorumserver", 0, (*interop).quorumServer},
 	{"connections", 0, (*interop).connections},
 	{"sasl", nodes, (*interop).secure},
 	{"policy", nodes, (*interop).policy},

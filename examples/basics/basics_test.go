@@ -53,10 +53,12 @@ func noAllocations(t *testing.T, job func()) {
 	}
 }
 
-func newServer() *Server {
-	return &Server{LeaderID: 3, Voters: []describequorum.ResponseReplicaStateData{
-		{ReplicaID: 1, LogEndOffset: 700, LastFetchTimestamp: 5}, {ReplicaID: 3, LogEndOffset: 739},
-	}}
+func newServer() *TunedServer { return &TunedServer{newCluster()} }
+
+// servers are the plain server and the tuned one.
+var servers = map[string]func(io.ReadWriter) error{
+	"plain": func(conn io.ReadWriter) error { return Serve(conn, newCluster()) },
+	"tuned": func(conn io.ReadWriter) error { return newServer().Serve(conn) },
 }
 
 func TestPageShowsExactlyThisCode(t *testing.T) {
@@ -64,9 +66,13 @@ func TestPageShowsExactlyThisCode(t *testing.T) {
 	for _, m := range regexp.MustCompile("(?s)```go\n(.*?)```").FindAllStringSubmatch(read(page), -1) {
 		blocks = append(blocks, m[1])
 	}
-	_, code, _ := strings.Cut(read("basics.go"), "\n)\n\n")
-	if want := strings.Join(blocks, "\n"); code != want {
-		t.Errorf("after its imports, basics.go must have the Go blocks of messages.md:\n%s", want)
+	var sources []string
+	for _, name := range []string{"server.go", "basics.go", "example_test.go"} {
+		_, code, _ := strings.Cut(read(name), "\n)\n\n")
+		sources = append(sources, code)
+	}
+	if want := strings.Join(sources, "\n"); strings.Join(blocks, "\n") != want {
+		t.Errorf("the Go blocks of messages.md must be:\n%s", want)
 	}
 }
 
@@ -88,13 +94,19 @@ func TestPageShowsTheRequestAndAnError(t *testing.T) {
 
 // TestExchange runs a whole exchange per frame within one call of Serve.
 func TestExchange(t *testing.T) {
+	for name, serve := range servers {
+		t.Run(name, func(t *testing.T) { testExchange(t, serve) })
+	}
+}
+
+func testExchange(t *testing.T, serve func(io.ReadWriter) error) {
 	var (
 		req  describequorum.RequestData
 		resp describequorum.Response
 	)
 	conn, serverConn := net.Pipe()
 	ended := make(chan error)
-	go func() { ended <- newServer().Serve(serverConn) }()
+	go func() { ended <- serve(serverConn) }()
 	frames, ends, want := fastcodec.NewReader(conn, fastcodec.Limits{}), map[int32]int64{}, map[int32]int64{1: 700, 3: 739}
 	var hellos [][]byte
 	for _, version := range []byte{0, 99} {
@@ -104,7 +116,7 @@ func TestExchange(t *testing.T) {
 		for i, hello := range hellos {
 			must(conn.Write(hello))
 			frame := must(frames.Next())
-			if p := frame.Payload(); len(p) != 22 || int(p[5]) != 35*i { // version 0, with two APIs
+			if p := frame.Payload(); len(p) != 28 || int(p[5]) != 35*i { // version 0, with three APIs
 				t.Fatalf("ApiVersions v%d: % x", hello[7], p)
 			}
 			frame.Release()
@@ -230,7 +242,7 @@ func TestServerHoldsBackOnlySomeKilobytes(t *testing.T) {
 			t.Errorf("a write of %d bytes", size)
 		}
 	}
-	if total != 5000 || len(conn.writes) > 100 {
+	if total != 5000 || len(conn.writes) > len(bytes.Join(conn.writes, nil))/(8<<10) {
 		t.Errorf("%d responses in %d writes", total, len(conn.writes))
 	}
 }
@@ -240,7 +252,7 @@ func TestConnectionsGetOnlyTheirOwnAnswers(t *testing.T) {
 	s := newServer()
 	var clients sync.WaitGroup
 	for i := range 8 {
-		name, voters := topic, len(s.Voters)
+		name, voters := topic, len(s.Cluster.Quorum.Voters)
 		if i%2 == 1 {
 			name, voters = fmt.Append(nil, "topic", i), 0
 		}
@@ -291,7 +303,7 @@ func TestLargeRequestsAllocateNothing(t *testing.T) {
 
 func TestAppendPatchedEqualsAppendResponse(t *testing.T) {
 	d := describequorum.NewResponseData()
-	d.AddPartition(topic, 0).CurrentVoters = newServer().Voters
+	d.AddPartition(topic, 0).CurrentVoters = make([]describequorum.ResponseReplicaStateData, 2)
 	h := fastcodec.ResponseHeaderData{Key: fastcodec.DescribeQuorum, Version: 2, CorrelationID: 7}
 	got, want := []byte{9}, must(fastcodec.AppendResponse([]byte{9}, &h, &d))
 	noAllocations(t, func() { got = must(AppendPatched(got[:1], &h, &d)) })

@@ -2,6 +2,7 @@ package basics
 
 import (
 	"errors"
+	"io"
 	"net"
 	"runtime"
 	"testing"
@@ -12,6 +13,12 @@ import (
 )
 
 func TestIdleConnectionsHoldNoFrames(t *testing.T) {
+	for name, serve := range servers {
+		t.Run(name, func(t *testing.T) { testIdleConnections(t, serve) })
+	}
+}
+
+func testIdleConnections(t *testing.T, serve func(io.ReadWriter) error) {
 	var tagged, named, partitioned, growing describequorum.RequestData
 	tagged.AddPartition(topic, 0)
 	tagged.UnknownTags = []fastcodec.Tag{{Number: 9, Data: make([]byte, 5<<20)}}
@@ -41,7 +48,7 @@ func TestIdleConnectionsHoldNoFrames(t *testing.T) {
 			for i := range responses {
 				conn, serverConn := net.Pipe()
 				defer conn.Close()
-				go newServer().Serve(serverConn)
+				go serve(serverConn)
 				must(conn.Write(request))
 				err := ReadVoters(fastcodec.NewReader(conn, fastcodec.Limits{}), &responses[i], 0, map[int32]int64{})
 				if err != nil && !errors.Is(err, fastcodec.CodeUnknownTopicOrPartition.Err()) {

@@ -10,7 +10,7 @@ import (
 )
 
 // answerLarge makes s answer one request of n partitions, which take turns among the topics.
-func answerLarge(s *Server, n int, topics ...string) {
+func answerLarge(s *TunedServer, n int, topics ...string) {
 	var req describequorum.RequestData
 	for i := range n {
 		req.AddPartition([]byte(topics[i%len(topics)]), 0)

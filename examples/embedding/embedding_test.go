@@ -85,11 +85,7 @@ func TestSnippetsAllocateNothingOnVariedMessages(t *testing.T) {
 	}
 	var version int16
 	write := func(d fastcodec.Appender) { out = must(d.AppendTo(out[:0], version)) }
-	model, stored := make([]Partition, 20), [][]byte{{1}, {2}}
-	kept := Model{}
-	for i := range 70 {
-		kept.Set(fmt.Sprint("topic-", i), fastcodec.UUID{Hi: 1, Lo: uint64(i)}, model)
-	}
+	stored := [][]byte{{1}, {2}}
 	log := func(fetch.RequestPartition) ([][]byte, int64, fastcodec.ErrorCode) { return stored, 2, 0 }
 	for name, job := range map[string]func(*messages){
 		"RequireAllAcks": func(m *messages) { RequireAllAcks(&edited, &m.produce); write(&edited) },
@@ -108,21 +104,6 @@ func TestSnippetsAllocateNothingOnVariedMessages(t *testing.T) {
 			write(&produced)
 		},
 		"setController": func(m *messages) { out = must(setController(out[:0], &m.described, &described, 1)) },
-		"Model": func(m *messages) {
-			described.Reset()
-			for t := range m.described.Topics().All() {
-				kept.Describe(&described, t.Topic())
-			}
-			write(&described)
-		},
-		"DescribeTopic": func(m *messages) {
-			described.Reset()
-			described.Brokers = append(described.Brokers, metadata.ResponseBrokerData{})
-			for t := range m.described.Topics().All() {
-				DescribeTopic(&described, t.Topic(), t.TopicID(), model[:t.Partitions().Len()-1])
-			}
-			write(&described)
-		},
 	} {
 		pass := func() {
 			for _, m := range all {
@@ -201,21 +182,6 @@ func TestLoopsHandleEveryFrameAndAllocateNothingPerFrame(t *testing.T) {
 		if count["group"] != frames || n > 0 && plainBuild() {
 			t.Errorf("%s: %d of %d frames, %v allocations", name, count["group"], frames, n)
 		}
-	}
-}
-
-func TestResponsesLeaveTheModelAlone(t *testing.T) {
-	model, name := Model{}, []byte("t")
-	model.Set("t", fastcodec.UUID{}, make([]Partition, 3))
-	var a, b metadata.ResponseData
-	for i, d := range []*metadata.ResponseData{&a, &b} {
-		d.Reset()
-		model.Describe(d, name)
-		d.AddPartition(name, fastcodec.UUID{}, int32(10+i))
-		model.Describe(d, []byte("missing"))
-	}
-	if got := a.Topics[0].Partitions[3].Partition; got != 10 || len(model["t"].Partitions) != 3 || a.Topics[1].ErrorCode != fastcodec.CodeUnknownTopicOrPartition {
-		t.Errorf("got %+v from %+v", a, model)
 	}
 }
 

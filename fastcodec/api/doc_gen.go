@@ -39,15 +39,15 @@
 // What accessors return aliases the body, and views alias the message that they came from:
 // both end at the next Parse of the message, and when the body is overwritten or its frame
 // released. Any number of goroutines may read a parsed message. After Reset, and after a
-// Parse that failed, call no accessor.
+// Parse that failed, call no accessor. Don't copy a parsed message: after the original's next
+// Parse, the copy reads wrong values.
 //
 // A view keeps its body in memory until its next Parse or its Reset, even if the frame was
 // released. So does a struct that borrows from the body. Reset both before a connection waits.
 //
 // Loops over Len and At never allocate. All and the flat loop Partitions allocate nothing if
-// the compiler inlines them. It may not do so in a function literal that a small function
-// returns or registers, so put such loops in a named function or method. Nested loops over All
-// may also allocate if their body has more than about 25 accessors.
+// the compiler inlines them. docs/allocations.md says where it doesn't, and how to fill a struct
+// from strings with package arena.
 //
 // # Writing
 //

@@ -42,8 +42,8 @@ func (a Action) String() string {
 	}
 }
 
-// Actions iterates over the rights that Kafka requires for a request. It allocates nothing. If the
-// body is malformed, the last pair has an error, as with [Message.Names].
+// Actions iterates over the rights that Kafka requires for a request. As with [Message.Names], an
+// inlined loop allocates nothing, and if the body is malformed, the last pair has an error.
 //
 // topicName returns the name of a topic id, or nil if it is unknown. It may be nil itself.
 //

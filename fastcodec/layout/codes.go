@@ -19,7 +19,7 @@ type Result struct {
 }
 
 // ErrorCodes iterates over all error codes in body, those that mean success too. It ends like
-// [Message.Names] if the body is cut short or malformed. It allocates nothing.
+// [Message.Names] if the body is cut short or malformed. An inlined loop allocates nothing.
 func (m *Message) ErrorCodes(body []byte) iter.Seq2[Result, error] {
 	return func(yield func(Result, error) bool) { m.errorCodes(body, yield) }
 }

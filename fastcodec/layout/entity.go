@@ -90,7 +90,7 @@ func (m *Message) Has(e Entity) bool { return m.finder(e).slots != nil }
 // They alias body, and the caller may overwrite them.
 //
 // Find checks the body as it goes, and ends like [Message.Names] if it is cut short or malformed.
-// It allocates nothing.
+// An inlined loop allocates nothing.
 func (m *Message) Find(body []byte, e Entity) iter.Seq2[[]byte, error] {
 	return func(yield func([]byte, error) bool) { m.find(body, e, yield) }
 }

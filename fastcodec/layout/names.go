@@ -59,7 +59,8 @@ func (n Name) String() string {
 	return n.Entity.String() + " " + text
 }
 
-// Names iterates over the names in body, in wire order. It allocates nothing.
+// Names iterates over the names in body, in wire order. It allocates nothing, if the compiler
+// inlines the loop: see docs/allocations.md.
 //
 //	for name, err := range m.Names(body) {
 //		if err != nil || !allowed(name) {

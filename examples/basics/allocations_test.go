@@ -1,0 +1,174 @@
+// The forms that docs/allocations.md advises.
+
+package basics
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/api/metadata"
+	"github.com/kafkawire/kafkawire/fastcodec/api/offsetfetch"
+	"github.com/kafkawire/kafkawire/fastcodec/arena"
+	"github.com/kafkawire/kafkawire/fastcodec/layout"
+	"github.com/kafkawire/kafkawire/fastcodec/records"
+)
+
+const formTopics, formPartitions = 20, 10
+
+// forms has a method for each advised form. Each calls note once per partition or topic.
+type forms struct {
+	names    []string // above 32 bytes
+	view     metadata.Response
+	offsets  offsetfetch.ResponseData
+	builder  records.Builder
+	batch    []byte
+	mem      arena.Arena
+	counts   map[string]*int
+	interner fastcodec.Interner
+	last     string
+	notes    int
+	sum      int32
+}
+
+func newForms() *forms {
+	f := &forms{counts: map[string]*int{}}
+	d := metadata.NewResponseData()
+	for i := range formTopics {
+		f.names = append(f.names, fmt.Sprint(strings.Repeat("orders.", 6), i))
+		for p := range int32(formPartitions) {
+			d.AddPartition([]byte(f.names[i]), fastcodec.UUID{}, p).ReplicaNodes = []int32{1}
+		}
+	}
+	check(f.view.Parse(must(d.AppendTo(nil, 9)), 9))
+	var b records.Builder
+	b.Begin(records.NewBatchHeader())
+	b.Append(1, nil, nil)
+	f.batch = must(b.Finish())
+	return f
+}
+
+//go:noinline
+func (f *forms) note(int32) { f.notes++ }
+
+//go:noinline
+func (f *forms) add(n int32) { f.sum += n }
+
+func (f *forms) bytesAsArguments() {
+	defer f.builder.Release()
+	f.mem.Reset()
+	f.builder.Begin(records.NewBatchHeader())
+	for _, name := range f.names {
+		f.builder.Append(1, f.mem.Bytes(name), f.mem.Bytes(name), records.Header{Key: f.mem.Bytes(name)})
+		f.note(0)
+	}
+	must(f.builder.Finish())
+}
+
+func (f *forms) nestedArrays() {
+	f.offsets.Reset()
+	f.mem.Reset()
+	group := offsetfetch.NewResponseGroupData()
+	for _, name := range f.names {
+		t := offsetfetch.ResponseTopicData{Topic: f.mem.Bytes(name)}
+		for range formPartitions {
+			t.Partitions = arena.Append(&f.mem, t.Partitions, offsetfetch.NewResponsePartitionData())
+			f.note(0)
+		}
+		group.Topics = arena.Append(&f.mem, group.Topics, t)
+	}
+	f.offsets.Groups = arena.Append(&f.mem, f.offsets.Groups, group)
+}
+
+func (f *forms) pointersInAMap() {
+	for p := range f.view.Partitions() {
+		count := f.counts[string(p.Topic())]
+		if count == nil {
+			count = new(int)
+			f.counts[string(p.Topic())] = count
+		}
+		*count++
+		f.note(0)
+	}
+}
+
+func (f *forms) interned() {
+	for t := range f.view.Topics().All() {
+		f.last = f.interner.String(t.Topic())
+		f.note(0)
+	}
+}
+
+func (f *forms) loops() {
+	for range f.view.Topics().All() {
+		for batches := records.Batches(f.batch); batches.Next(); {
+			f.note(batches.Batch().Count())
+		}
+	}
+}
+
+func (f *forms) namesOfAnyMessage() {
+	for name, err := range must(layout.For(fastcodec.Metadata, true, 9)).Names(f.view.Body()) {
+		check(err)
+		f.note(int32(len(name.Text)))
+	}
+}
+
+func (f *forms) flatLoop() {
+	for p := range f.view.Partitions() {
+		f.add(int32(p.ErrorCode()))
+		f.add(p.Partition())
+		f.add(p.LeaderID())
+		f.add(p.LeaderEpoch())
+		f.add(int32(len(p.Topic())))
+		f.add(int32(p.IsrNodes().Len()))
+		f.add(int32(p.OfflineReplicas().Len()))
+		for id := range p.ReplicaNodes().All() {
+			f.note(id)
+		}
+	}
+}
+
+// indexed returns a function literal, in which loops over All would allocate.
+func indexed(f *forms) func() {
+	return func() {
+		for i := range f.view.Topics().Len() {
+			partitions := f.view.Topics().At(i).Partitions()
+			for j := range partitions.Len() {
+				replicas := partitions.At(j).ReplicaNodes()
+				for k := range replicas.Len() {
+					f.note(replicas.At(k))
+				}
+			}
+		}
+	}
+}
+
+func TestAdvisedFormsAllocateNothing(t *testing.T) {
+	f := newForms()
+	for _, c := range []struct {
+		name  string
+		form  func()
+		notes int
+	}{
+		{"Bytes", f.bytesAsArguments, formTopics},
+		{"Append", f.nestedArrays, formTopics * formPartitions},
+		{"pointers in a map", f.pointersInAMap, formTopics * formPartitions},
+		{"Interner", f.interned, formTopics},
+		{"All and Batches in a method", f.loops, formTopics},
+		{"Names in a method", f.namesOfAnyMessage, formTopics},
+		{"Partitions", f.flatLoop, formTopics * formPartitions},
+		{"Len and At", indexed(f), formTopics * formPartitions},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			noAllocations(t, func() {
+				f.notes = 0
+				c.form()
+			})
+			if f.notes != c.notes {
+				t.Errorf("%d elements were visited, want %d", f.notes, c.notes)
+			}
+		})
+	}
+}
