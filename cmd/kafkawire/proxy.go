@@ -31,8 +31,8 @@ var proxyCommand = command{
 	synopsis: "-listen ADDR -bootstrap HOST:PORT[,...] [FLAGS]",
 	short:    "stand between Kafka clients and a cluster",
 	help: `Clients connect to -listen as to any broker. Responses then name addresses of the proxy
-in place of the brokers'. Everything else passes byte for byte, SASL too. There are three
-ways to reach broker N:
+in place of the brokers', and hide the values of configs that hold addresses. Records and
+SASL pass unchanged. There are three ways to reach broker N:
 
   -ports 19100-19199   at port 19100 + N, always. All these ports are open from the start;
                        until a broker is known, its port leads to one of -bootstrap.
