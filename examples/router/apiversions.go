@@ -41,6 +41,7 @@ var handlers = map[fastcodec.APIKey]handler{
 	fastcodec.EndTxn:               (*session).toTransactionCoordinator,
 	fastcodec.DescribeTransactions: (*session).toTransactionCoordinator,
 
+	// Add only requests that any broker can answer for the whole cluster, and whose responses name no broker.
 	fastcodec.CreateTopics:            (*session).toAnyBroker,
 	fastcodec.DeleteTopics:            (*session).toAnyBroker,
 	fastcodec.CreatePartitions:        (*session).toAnyBroker,

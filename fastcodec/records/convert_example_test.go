@@ -42,6 +42,9 @@ func ExampleBuilder_convert() {
 	for r.Open(converted); r.Next(); {
 		fmt.Printf("%d: %s\n", r.Record().Offset(), r.Record().Value())
 	}
+	if err := r.Err(); err != nil {
+		log.Fatal(err)
+	}
 	// Output:
 	// 100: ordered
 	// 101: paid

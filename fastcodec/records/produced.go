@@ -19,7 +19,7 @@
 //
 // It differs from Kafka 4.4 only for malformed batches:
 //
-//   - It refuses the malformed input that Kafka ignores and a Reader doesn't.
+//   - It refuses whatever a Reader refuses, such as trailing bytes, although Kafka ignores some of that.
 //   - It refuses a compressed record whose length doesn't match its fields. A broker can store it, but
 //     Java consumers then fail.
 //   - It refuses a compressed batch with wrong offsets. Kafka accepts one if the topic recompresses it.
