@@ -10,9 +10,11 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/api/metadata"
 	"github.com/kafkawire/kafkawire/fastcodec/api/offsetfetch"
+	"github.com/kafkawire/kafkawire/fastcodec/api/produce"
 	"github.com/kafkawire/kafkawire/fastcodec/arena"
 	"github.com/kafkawire/kafkawire/fastcodec/layout"
 	"github.com/kafkawire/kafkawire/fastcodec/records"
+	"github.com/kafkawire/kafkawire/fastcodec/rewrite"
 )
 
 const formTopics, formPartitions = 20, 10
@@ -64,6 +66,38 @@ func (f *forms) bytesAsArguments() {
 		f.note(0)
 	}
 	must(f.builder.Finish())
+}
+
+func (f *forms) joinedStrings() {
+	f.mem.Reset()
+	for _, name := range f.names {
+		joined := arena.Append(&f.mem, f.mem.Bytes(name), f.mem.Bytes(name)...)
+		f.note(int32(len(joined)))
+	}
+}
+
+// recordFunctions returns a form that rewrites a Produce request, with a function for each topic.
+func recordFunctions(f *forms) func() {
+	functions := map[string]func(records.Record, *records.Edit){}
+	d := produce.NewRequestData()
+	for _, name := range f.names {
+		value := []byte(name)
+		functions[name] = func(_ records.Record, e *records.Edit) {
+			e.SetValue(value)
+			f.note(0)
+		}
+		d.AddPartition([]byte(name), fastcodec.UUID{}, 0).Records = f.batch
+	}
+	choose := func(t rewrite.Topic) func(records.Record, *records.Edit) { return functions[t.Name] }
+	r := must(rewrite.Compile(rewrite.Edits{Records: rewrite.Records{Request: choose}}))
+	frame := must(fastcodec.AppendRequest(nil, &fastcodec.RequestHeaderData{Key: fastcodec.Produce, Version: 9}, &d))
+	var out []byte
+	var c rewrite.Context
+	return func() {
+		var err error
+		out, _, err = r.Request(out[:0], frame, &c)
+		check(err)
+	}
 }
 
 func (f *forms) nestedArrays() {
@@ -153,6 +187,8 @@ func TestAdvisedFormsAllocateNothing(t *testing.T) {
 		notes int
 	}{
 		{"Bytes", f.bytesAsArguments, formTopics},
+		{"joined strings", f.joinedStrings, formTopics},
+		{"record functions in a map", recordFunctions(f), formTopics},
 		{"Append", f.nestedArrays, formTopics * formPartitions},
 		{"pointers in a map", f.pointersInAMap, formTopics * formPartitions},
 		{"Interner", f.interned, formTopics},
