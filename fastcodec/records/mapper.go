@@ -48,9 +48,9 @@ type mapped = working.Mapped
 // incomplete batch at the end is copied. changed is false if the result equals field.
 //
 // A batch without changes is copied with its compressed bytes. In a changed batch, records
-// keep their offsets and timestamps. The header stays, too, except that MaxTimestamp
+// keep their offsets and timestamps, and snappy its framing, raw or xerial. The header stays, too, except that MaxTimestamp
 // follows dropped records, unless it is the time of the append. If f keeps no records,
-// Map leaves an empty batch, so that consumers get past its offsets; see [Edit.Drop] for exceptions.
+// Map leaves an empty batch, which keeps its offsets; see [Edit.Drop] for what consumers need.
 // Like those that Kafka's log cleaner leaves, it keeps its MaxTimestamp, has a BaseTimestamp of -1,
 // and has neither a codec nor DeleteHorizonBit. From magic 0 and 1 nothing is left in that case.
 //
@@ -249,7 +249,7 @@ func (m *Mapper) appendBatch(dst []byte) (_ []byte, err error) {
 	} else {
 		dst = append(dst, batch.data[:BatchHeaderSize]...)
 		if m.kept > 0 {
-			dst, err = appendCompressed(dst, m.out, codec, Magic2, m.Level)
+			dst, err = appendCompressed(dst, m.out, codec.framed(batch.data[BatchHeaderSize:]), Magic2, m.Level)
 		}
 	}
 	if err == nil && len(dst)-start-sizeOverhead > math.MaxInt32 {
@@ -289,7 +289,8 @@ func (m *Mapper) appendWrapper(dst []byte) ([]byte, error) {
 	if m.dropped && batch.TimestampType() == CreateTime {
 		w.timestamp = m.maxTimestamp
 	}
-	return appendWrapper(dst, w.magic, w.attributes, w.offset, w.timestamp, w.key.of(batch.data), m.out, m.Level)
+	codec := batch.Codec().framed(w.value.of(batch.data))
+	return appendWrapper(dst, w.magic, w.attributes, w.offset, w.timestamp, w.key.of(batch.data), m.out, codec, m.Level)
 }
 
 // reset drops what m needed for one batch.

@@ -238,7 +238,7 @@ func (b *MessageSetBuilder) Finish() ([]byte, error) {
 	b.open = false
 	if b.err == nil && b.inner.Block != nil && b.count > 0 {
 		b.out.Grow(compressedRoom(len(b.inner.B)))
-		b.out.B, b.err = appendWrapper(b.out.B, b.magic, b.attributes, b.last, b.maxTimestamp, nil, b.inner.B, b.Level)
+		b.out.B, b.err = appendWrapper(b.out.B, b.magic, b.attributes, b.last, b.maxTimestamp, nil, b.inner.B, b.attributes.Codec(), b.Level)
 	}
 	b.inner.Release()
 	if b.err != nil {
@@ -276,13 +276,13 @@ func appendMessage(dst []byte, magic int8, a Attributes, offset, timestamp int64
 
 // appendWrapper appends a wrapper for the message set inner, or nothing if there is an
 // error.
-func appendWrapper(dst []byte, magic int8, a Attributes, offset, timestamp int64, key, inner []byte, level int) (_ []byte, err error) {
+func appendWrapper(dst []byte, magic int8, a Attributes, offset, timestamp int64, key, inner []byte, codec Codec, level int) (_ []byte, err error) {
 	start := len(dst)
 	dst = appendMessageHeader(dst, magic, a, offset, timestamp)
 	dst = fastcodec.AppendNullableBytes(dst, key)
 	dst = append(dst, 0, 0, 0, 0)
 	value := len(dst)
-	dst, err = appendCompressed(dst, inner, a.Codec(), magic, level)
+	dst, err = appendCompressed(dst, inner, codec, magic, level)
 	if err == nil && len(dst)-start > math.MaxInt32 {
 		err = ErrTooLarge
 	}
