@@ -95,10 +95,12 @@ func (e *Edit) Fail(err error) {
 // only for idempotent producers.
 func (e *Edit) Refuse(code fastcodec.ErrorCode) { e.Fail(code.Err()) }
 
-// Drop leaves the record out. Its batch keeps its range of offsets, even if it has no record left,
-// and most consumers go on after that range. KafkaJS and kafka-go don't: they stop for good at a
-// response in which all of a partition's records were dropped. For them, clear the record with
-// SetKey, SetValue and SetHeaders instead; docs/edits.md has an example.
+// Drop leaves the record out. Its batch keeps its range of offsets, even if it has no record left.
+// But librdkafka, KafkaJS and kafka-go mishandle a Fetch response without any record. So packages
+// rewrite and proxy replace a partition's last emptied batch by a transaction marker; Map doesn't.
+//
+// kafka-go delivers that marker, and sarama and KafkaJS need a Fetch request for each dropped record
+// at the end of a batch. docs/edits.md says when to clear records instead.
 //
 // In magic 0 and 1, which have no such range, Drop makes Map return ErrMagic.
 func (e *Edit) Drop() { e.changes |= dropped }

@@ -52,7 +52,7 @@ func fetchThrough(t *testing.T, edits Edits, version int16, partitions ...[]byte
 		var next int64
 		for it := records.Batches(p.Records()); it.Next(); {
 			next = it.Batch().LastOffset() + 1
-			for r.OpenBatch(it.Batch()); r.Next(); {
+			for r.OpenBatch(it.Batch()); !it.Batch().Control() && r.Next(); {
 				offsets = append(offsets, r.Record().Offset())
 			}
 		}

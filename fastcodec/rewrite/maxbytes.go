@@ -95,9 +95,12 @@ type fetchedPartition struct {
 }
 
 // next returns the size of the first batch that isn't kept yet. Bytes that are no whole batch count as one.
+// Empty batches count with the one that follows, since some consumers don't get past them alone.
 func (p *fetchedPartition) next(frame []byte) int {
-	if it := records.Batches(frame[p.kept:p.end]); it.Next() {
-		return len(it.Batch().Bytes())
+	for it := records.Batches(frame[p.kept:p.end]); it.Next(); {
+		if it.Batch().Count() != 0 {
+			return it.Position() + it.Batch().Size()
+		}
 	}
 	return p.end - p.kept
 }

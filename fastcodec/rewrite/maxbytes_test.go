@@ -3,7 +3,6 @@ package rewrite
 import (
 	"bytes"
 	"errors"
-	"fmt"
 	"math/rand/v2"
 	"slices"
 	"testing"
@@ -203,68 +202,6 @@ func TestCutPartitionsBeginAsTheUncutOnes(t *testing.T) {
 		}
 		if n := len(join(got...)); n == 0 && len(join(uncut...)) > 0 || batches > 1 && (n > maxBytes || n > size && len(out) > maxBytes) {
 			t.Fatalf("round %d: %d batches of %d bytes in a frame of %d, for MaxBytes %d", round, batches, n, len(out), maxBytes)
-		}
-	}
-}
-
-func TestEmptiedBatchStaysOnlyAsTheLast(t *testing.T) {
-	// k is kept, c is changed, d is dropped, r is refused, e was stored empty, and m is a transaction's marker.
-	logOf := func(kinds string) []byte {
-		var b records.Builder
-		for i, kind := range []byte(kinds) {
-			h := records.NewBatchHeader()
-			h.BaseOffset = int64(i)
-			if kind == 'm' || kind == 'M' { // M was stored empty
-				h.Attributes |= records.ControlBit
-			}
-			b.Begin(h)
-			if kind != 'e' && kind != 'M' {
-				b.Append(1, []byte{0, 0, 0, 0}, []byte{0, 0, 0, 0, 0, kind})
-			}
-			if _, err := b.Finish(); err != nil {
-				t.Fatal(err)
-			}
-		}
-		return b.Bytes()
-	}
-	r := compiled(t, ofOrders(func(r records.Record, e *records.Edit) {
-		switch r.Value()[5] {
-		case 'c':
-			e.SetKey(nil)
-		case 'd':
-			e.Drop()
-		case 'r':
-			e.Refuse(fastcodec.CodeCorruptMessage)
-		}
-	}), false)
-	for kinds, want := range map[string]string{ // the offset and number of records of each batch
-		"kddk": "0:1 3:1 ", "ddc": "2:1 ", "ddd": "2:0 ", "kdd": "0:1 2:0 ", "dmdm": "1:1 3:1 ", "dMd": "1:0 2:0 ",
-		"kddr": "0:1 2:0 ", "eekee": "0:0 1:0 2:1 3:0 4:0 ", "eed": "2:0 ", "ede": "2:0 ", "dkec": "1:1 2:0 3:1 ",
-	} {
-		for _, key := range []fastcodec.APIKey{fastcodec.Fetch, fastcodec.ShareFetch} {
-			log := logOf(kinds)
-			frame := withRecords(t, key, 2, [][]byte{join(log, log[:30])}, nil)
-			out, _, err := r.Response(nil, frame, &Context{Key: key, Version: 2})
-			if err != nil {
-				t.Fatal(err)
-			}
-			var field []byte
-			if key == fastcodec.Fetch {
-				field = fieldsOf(t, out, 2)[0]
-			} else {
-				var resp sharefetch.Response
-				if err := resp.Parse(out[bodyOf(t, out, key, 2, true):], 2); err != nil {
-					t.Fatal(err)
-				}
-				field = resp.Topics().At(0).Partitions().At(0).Records()
-			}
-			got, it := "", records.Batches(field)
-			for it.Next() && it.Batch().CheckCRC() == nil {
-				got += fmt.Sprintf("%d:%d ", it.Batch().BaseOffset(), it.Batch().Count())
-			}
-			if got != want || it.Remaining() > 0 {
-				t.Errorf("%v, %s: got %s and %d bytes, want %s", key, kinds, got, it.Remaining(), want)
-			}
 		}
 	}
 }

@@ -111,10 +111,10 @@ func (w *waitingBatches) admit(frame []byte, partitions []fetchedPartition, room
 	return room
 }
 
-// mayOpenReserve reports whether the partition whose records begin at src[start] may be the first to use the reserve.
+// mayOpenReserve reports whether the partition with the batch at src[off] may be the first to use the reserve.
 // Batches are edited in the frame's order, and only that shows how much they need. So the reserve stays closed
 // up to the partition that has waited longest, which then has all of it.
-func (e *editor) mayOpenReserve(start int) bool {
+func (e *editor) mayOpenReserve(off int) bool {
 	if e.unedited == nil && e.plan.recordFields != nil {
 		c := cutters.Get().(*cutter)
 		c.find(e.src, e.plan.recordFields, e.body, e.queueFor(roomInReserve))
@@ -122,12 +122,12 @@ func (e *editor) mayOpenReserve(start int) bool {
 		for i, p := range c.partitions {
 			c.partitions[i].kept = p.end // so a partition that is hidden by now loses its turn
 		}
-		if rest := c.from(start); len(rest) > 0 {
+		if rest := c.from(off); len(rest) > 0 {
 			e.reserveFrom = slices.MinFunc(rest, byTurn).start
 		}
 		e.unedited = c
 	}
-	return start >= e.reserveFrom
+	return off >= e.reserveFrom
 }
 
 // waitForReserve marks the partition whose records begin at src[start] as left out.
@@ -140,8 +140,8 @@ func (e *editor) waitForReserve(start int) {
 	}
 }
 
-// from returns the partitions from an offset on, while they are in the frame's order.
-func (c *cutter) from(start int) []fetchedPartition {
-	i, _ := slices.BinarySearchFunc(c.partitions, start, func(p fetchedPartition, start int) int { return cmp.Compare(p.start, start) })
+// from returns the partitions whose records end after an offset, while they are in the frame's order.
+func (c *cutter) from(off int) []fetchedPartition {
+	i, _ := slices.BinarySearchFunc(c.partitions, off, func(p fetchedPartition, off int) int { return cmp.Compare(p.end-1, off) })
 	return c.partitions[i:]
 }

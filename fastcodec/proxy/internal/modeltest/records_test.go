@@ -52,13 +52,21 @@ func (w *world) checkRecords(q *request, p partition, field []byte, want []batch
 	var got batch
 	var r records.Reader
 	defer r.Release()
+	marked := false
 	for it := records.Batches(field); it.Next(); {
+		if it.Batch().Control() && it.Remaining() == 0 {
+			marked = true
+			break
+		}
 		if b := it.Batch(); r.OpenChecked(b) != nil || b.ProducerID() != 7 || b.BaseSequence() != q.serial {
 			w.t.Errorf("%v: %v has a damaged or foreign batch", q, p)
 		}
 		for r.Next() {
 			got = append(got, record{string(r.Record().Key()), string(r.Record().Value())})
 		}
+	}
+	if emptied := len(want) > 0 && len(want[len(want)-1]) == 0; marked != (emptied && q.key == fastcodec.Fetch) {
+		w.t.Errorf("%v: %v ends with a marker: %v, its last batch is emptied: %v", q, p, marked, emptied)
 	}
 	if want := slices.Concat(want...); !slices.Equal(got, want) {
 		w.t.Errorf("%v: %v has the records %v, want %v", q, p, got, want)
