@@ -19,9 +19,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// backlogRead tells a consumer to read count records from the start of a topic's partitions.
+// backlogRead tells a consumer to read count records of a topic.
 type backlogRead struct {
 	bootstrap, topic string
+	starts           []int64 // the first offset of each partition
 	committed        bool
 	count            int
 }
@@ -32,17 +33,21 @@ type recordSink = func(partition int32, r backlogRecord) error
 type backlogConsumer struct {
 	name string
 	read func(context.Context, backlogRead, recordSink) error
+
+	committed           bool // its default is read_committed
+	ignoresTransactions bool // it delivers aborted records at either isolation level
+	fetchesAlone        bool // it has a connection for each partition
 }
 
 // backlogConsumers returns the chosen clients, and kafka-go.
 func (x *interop) backlogConsumers() []backlogConsumer {
 	chosen := slices.DeleteFunc([]backlogConsumer{
-		{"java", programBacklog(java(x.ctx, x.here, x.classpath, "-Xmx512m", "Backlog").Args...)},
-		{"librdkafka", programBacklog(x.python, filepath.Join(x.here, "python", "backlog.py"))},
-		{"franz", franzBacklog},
-		{"sarama", saramaBacklog},
+		{name: "java", read: programBacklog(java(x.ctx, x.here, x.classpath, "-Xmx512m", "Backlog").Args...)},
+		{name: "librdkafka", read: programBacklog(x.python, filepath.Join(x.here, "python", "backlog.py")), committed: true},
+		{name: "franz", read: franzBacklog},
+		{name: "sarama", read: saramaBacklog},
 	}, func(c backlogConsumer) bool { return !slices.Contains(x.clients, c.name) })
-	return append(chosen, backlogConsumer{"kafka-go", kafkaGoBacklog})
+	return append(chosen, backlogConsumer{name: "kafka-go", read: kafkaGoBacklog, ignoresTransactions: true, fetchesAlone: true})
 }
 
 // programBacklog returns a consumer that runs a program, which prints the partition, offset and checksum of each record.
@@ -53,7 +58,11 @@ func programBacklog(args ...string) func(context.Context, backlogRead, recordSin
 			isolation = "read_committed"
 		}
 		var errs bytes.Buffer
-		cmd := exec.CommandContext(ctx, args[0], slices.Concat(args[1:], []string{read.bootstrap, read.topic, fmt.Sprint(backlogPartitions), isolation, fmt.Sprint(read.count)})...)
+		task := []string{read.bootstrap, read.topic, isolation, fmt.Sprint(read.count)}
+		for _, offset := range read.starts {
+			task = append(task, fmt.Sprint(offset))
+		}
+		cmd := exec.CommandContext(ctx, args[0], slices.Concat(args[1:], task)...)
 		cmd.Stderr = &errs
 		out, err := cmd.Output()
 		for lines := bufio.NewScanner(bytes.NewReader(out)); lines.Scan(); {
@@ -78,8 +87,8 @@ func franzBacklog(ctx context.Context, read backlogRead, sink recordSink) error 
 	if read.committed {
 		isolation = kgo.ReadCommitted()
 	}
-	for p := range int32(backlogPartitions) {
-		offsets[p] = kgo.NewOffset().AtStart()
+	for p, start := range read.starts {
+		offsets[int32(p)] = kgo.NewOffset().At(start)
 	}
 	c, err := kgo.NewClient(kgo.SeedBrokers(read.bootstrap), kgo.FetchIsolationLevel(isolation), kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{read.topic: offsets}))
 	if err != nil {
@@ -103,6 +112,7 @@ func franzBacklog(ctx context.Context, read backlogRead, sink recordSink) error 
 
 func saramaBacklog(ctx context.Context, read backlogRead, sink recordSink) error {
 	config := sarama.NewConfig()
+	config.Consumer.Return.Errors = true // or it would only log them
 	if read.committed {
 		config.Consumer.IsolationLevel = sarama.ReadCommitted
 	}
@@ -112,8 +122,8 @@ func saramaBacklog(ctx context.Context, read backlogRead, sink recordSink) error
 	}
 	defer c.Close()
 	var partitions []sarama.PartitionConsumer
-	for p := range int32(backlogPartitions) {
-		consumer, err := c.ConsumePartition(read.topic, p, sarama.OffsetOldest)
+	for p, start := range read.starts {
+		consumer, err := c.ConsumePartition(read.topic, int32(p), start)
 		if err != nil {
 			return err
 		}
@@ -122,13 +132,15 @@ func saramaBacklog(ctx context.Context, read backlogRead, sink recordSink) error
 		partitions = append(partitions, consumer)
 	}
 	c.ResumeAll()
-	return readEach(ctx, read.count, sink, func(ctx context.Context, partition int32) (backlogRecord, error) {
+	return readEach(ctx, read, sink, func(ctx context.Context, partition int32) (backlogRecord, error) {
 		select {
 		case m, ok := <-partitions[partition].Messages():
 			if !ok {
 				return backlogRecord{}, fmt.Errorf("partition %d has stopped", partition)
 			}
 			return backlogRecord{m.Offset, crc32.ChecksumIEEE(m.Value)}, nil
+		case err := <-partitions[partition].Errors():
+			return backlogRecord{}, fmt.Errorf("partition %d: %v", partition, err)
 		case <-ctx.Done():
 			return backlogRecord{}, ctx.Err()
 		}
@@ -137,29 +149,32 @@ func saramaBacklog(ctx context.Context, read backlogRead, sink recordSink) error
 
 func kafkaGoBacklog(ctx context.Context, read backlogRead, sink recordSink) error {
 	var readers []*kafkago.Reader
-	for p := range backlogPartitions {
+	for p, start := range read.starts {
 		r := kafkago.NewReader(kafkago.ReaderConfig{Brokers: []string{read.bootstrap}, Topic: read.topic, Partition: p})
 		defer func() { go r.Close() }() // it waits for the current Fetch
+		if err := r.SetOffset(start); err != nil {
+			return err
+		}
 		readers = append(readers, r)
 	}
-	return readEach(ctx, read.count, sink, func(ctx context.Context, partition int32) (backlogRecord, error) {
+	return readEach(ctx, read, sink, func(ctx context.Context, partition int32) (backlogRecord, error) {
 		for {
-			// kafka-go also returns transaction markers, the only records with a key.
-			if m, err := readers[partition].ReadMessage(ctx); err != nil || len(m.Key) == 0 {
+			// kafka-go also returns markers, the only records with a key of four bytes.
+			if m, err := readers[partition].ReadMessage(ctx); err != nil || len(m.Key) != 4 {
 				return backlogRecord{m.Offset, crc32.ChecksumIEEE(m.Value)}, err
 			}
 		}
 	})
 }
 
-// readEach reads count records, with one goroutine per partition.
-func readEach(ctx context.Context, count int, sink recordSink, next func(context.Context, int32) (backlogRecord, error)) error {
+// readEach reads the records, with one goroutine per partition.
+func readEach(ctx context.Context, read backlogRead, sink recordSink, next func(context.Context, int32) (backlogRecord, error)) error {
 	var all sync.WaitGroup
 	defer all.Wait()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	results := make(chan error)
-	for p := range int32(backlogPartitions) {
+	for p := range int32(len(read.starts)) {
 		all.Go(func() {
 			for ctx.Err() == nil {
 				r, err := next(ctx, p)
@@ -173,7 +188,7 @@ func readEach(ctx context.Context, count int, sink recordSink, next func(context
 			}
 		})
 	}
-	for ; count > 0; count-- {
+	for count := read.count; count > 0; count-- {
 		select {
 		case err := <-results:
 			if err != nil {

@@ -1,6 +1,6 @@
 """Prints each record's partition, offset and checksum.
 
-Arguments: BOOTSTRAP TOPIC PARTITIONS ISOLATION COUNT.
+Arguments: BOOTSTRAP TOPIC ISOLATION COUNT, and the first offset of each partition.
 """
 
 import sys
@@ -9,7 +9,7 @@ import zlib
 from confluent_kafka import Consumer, TopicPartition
 
 
-def main(bootstrap: str, topic: str, partitions: int, level: str, left: int) -> None:
+def main(bootstrap: str, topic: str, level: str, left: int, starts: list[int]) -> None:
     consumer = Consumer(
         {
             "bootstrap.servers": bootstrap,
@@ -17,7 +17,7 @@ def main(bootstrap: str, topic: str, partitions: int, level: str, left: int) -> 
             "isolation.level": level,
         }
     )
-    consumer.assign([TopicPartition(topic, p, 0) for p in range(partitions)])
+    consumer.assign([TopicPartition(topic, p, at) for p, at in enumerate(starts)])
     while left > 0:
         for record in consumer.consume(min(left, 1000), 1):
             assert not record.error(), record.error()
@@ -28,4 +28,5 @@ def main(bootstrap: str, topic: str, partitions: int, level: str, left: int) -> 
 
 
 if __name__ == "__main__":
-    main(sys.argv[1], sys.argv[2], int(sys.argv[3]), sys.argv[4], int(sys.argv[5]))
+    offsets = [int(offset) for offset in sys.argv[5:]]
+    main(sys.argv[1], sys.argv[2], sys.argv[3], int(sys.argv[4]), offsets)
