@@ -83,7 +83,7 @@ func (r *runner) measure() (raw []byte, err error) {
 // Some benchmarks help to tune the library, but not to choose one. They run only if -only names
 // them. The others run with all inputs, unless reportedInputs has a pattern.
 var (
-	unreported     = []string{"LayoutCheck", "Names", "Parse", "TopicIDs"}
+	unreported     = []string{"EachVersion", "LayoutCheck", "Names", "Parse", "TopicIDs"}
 	reportedInputs = map[string]string{"UvarintConsume": usualVarints, "UvarintAppend": usualVarints, "CompactLengthConsume": usualVarints}
 )
 
