@@ -36,7 +36,7 @@ func TestRecipesAreThoseOfTheRouter(t *testing.T) {
 // topic or id.
 type leaderFunc func(topic []byte, id fastcodec.UUID, partition int32) int
 
-// splitProduce fills one request per broker.
+// splitProduce fills one request per broker. BorrowTo would read the whole request once for each.
 func splitProduce(parts []produce.RequestData, req *produce.Request, leader leaderFunc) {
 	tags := req.UnknownTags().AppendTo(nil)
 	for i := range parts {
