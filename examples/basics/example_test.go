@@ -2,7 +2,6 @@ package basics
 
 import (
 	"bytes"
-	"errors"
 	"fmt"
 
 	"github.com/kafkawire/kafkawire/fastcodec/api/describequorum"
@@ -24,9 +23,9 @@ func ExampleQuorumHandler() {
 	}
 	a, errA := got.AppendTo(nil, 0)
 	b, errB := want.AppendTo(nil, 0)
-	fmt.Println(bytes.Equal(a, b), errors.Join(errA, errB))
-	fmt.Println(layout.ShowData(&req, 0))
+	if errA != nil || errB != nil || !bytes.Equal(a, b) {
+		fmt.Println(" got", layout.ShowData(got, 0))
+		fmt.Println("want", layout.ShowData(&want, 0))
+	}
 	// Output:
-	// true <nil>
-	// DescribeQuorumRequest v0 {Topics: [{TopicName: "__cluster_metadata", Partitions: [{PartitionIndex: 0}]}]}
 }

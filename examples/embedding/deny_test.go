@@ -1,4 +1,4 @@
-// The edits of docs/refusals.md that deny a topic.
+// The Handler of docs/refusals.md that denies a topic.
 
 package embedding
 
@@ -10,20 +10,19 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/api/metadata"
 	"github.com/kafkawire/kafkawire/fastcodec/client"
+	"github.com/kafkawire/kafkawire/fastcodec/layout"
 	"github.com/kafkawire/kafkawire/fastcodec/proxy"
-	"github.com/kafkawire/kafkawire/fastcodec/rewrite"
 	"github.com/kafkawire/kafkawire/internal/testkit/brokertest"
 )
 
-// deny returns the Options.Edits that deny one topic to all clients.
-func deny(topic string) rewrite.Edits {
-	hide := func(name, _ []byte) ([]byte, rewrite.Action) {
-		if string(name) == topic {
-			return nil, rewrite.Hide
+// deny returns the Options.Handler that denies one topic to all clients.
+func deny(topic string) *proxy.Handler {
+	return proxy.Permit(func(_ *proxy.Session, a layout.Action) bool {
+		if a.Resource == fastcodec.ACLResourceCluster { // some of its rights apply to all topics
+			return false
 		}
-		return nil, rewrite.Keep
-	}
-	return rewrite.Edits{Topics: rewrite.Names{Request: hide, Response: hide}}
+		return a.Resource != fastcodec.ACLResourceTopic || string(a.Name) != topic
+	})
 }
 
 func TestDeniedTopicFailsAloneAndIsNotListed(t *testing.T) {
@@ -34,7 +33,7 @@ func TestDeniedTopicFailsAloneAndIsNotListed(t *testing.T) {
 		return &d
 	}}).Serve)
 	s := must(proxy.NewServer(proxy.ServerOptions{
-		Options:   proxy.Options{Edits: deny("ledger")},
+		Options:   proxy.Options{Handler: deny("ledger")},
 		Listen:    "127.0.0.1:0",
 		Bootstrap: []string{broker},
 		Logger:    slog.New(slog.DiscardHandler),
