@@ -10,11 +10,17 @@
 //	node.Listeners = arena.Append(&a, node.Listeners, listener)
 //	resp.Nodes = arena.Append(&a, resp.Nodes, node)
 //
-// The slices are valid until the arena's next Reset, so write the struct before that. With the build
-// tag kafkawiredebug, Reset overwrites their bytes.
+// The slices are valid until the arena's next Reset, so write the struct before that. Afterwards, begin
+// each list with nil, not list[:0]. With the build tag kafkawiredebug, Reset overwrites the slices'
+// bytes, and Append panics for a slice of the previous message.
 package arena
 
-import "github.com/kafkawire/kafkawire/fastcodec/internal/life"
+import (
+	"reflect"
+	"slices"
+
+	"github.com/kafkawire/kafkawire/fastcodec/internal/life"
+)
 
 // Arena is memory for one message at a time. The zero value is ready to use. An Arena is for one
 // goroutine, and must not be copied after first use.
@@ -34,6 +40,9 @@ func (a *Arena) Bytes(s string) []byte {
 
 // Append is like the built-in append, but if s lacks capacity, it moves s into a.
 func Append[T any](a *Arena, s []T, v ...T) []T {
+	if life.Debug && blockOf[T](a).wasReset(s) {
+		panic("kafkawire: Append to a slice from before the arena's Reset: begin each list with nil")
+	}
 	if n := len(s) + len(v); n > cap(s) {
 		room := blockOf[T](a).take(max(n, 2*len(s), 4))
 		s = append(room, s...)
@@ -55,6 +64,7 @@ type block[T any] struct {
 	array    []T
 	used     int
 	outgrown [][]T // earlier arrays, which slices may still lie in
+	invalid  [][]T // with kafkawiredebug, the arrays of the previous message
 }
 
 func blockOf[T any](a *Arena) *block[T] {
@@ -93,9 +103,18 @@ func (b *block[T]) rewind(erase func([]T)) {
 		erase(array)
 	}
 	erase(b.array[:b.used])
-	b.used = 0
-	b.outgrown = nil
-	if life.Debug { // invalid memory is never used again
+	if life.Debug && b.array != nil { // invalid memory is never used again
+		b.invalid = append(b.outgrown, b.array)
 		b.array = nil
 	}
+	b.used = 0
+	b.outgrown = nil
+}
+
+// wasReset reports whether s lies in one of the invalid arrays.
+func (b *block[T]) wasReset(s []T) bool {
+	return cap(s) > 0 && slices.ContainsFunc(b.invalid, func(array []T) bool {
+		offset := reflect.ValueOf(s).Pointer() - reflect.ValueOf(array).Pointer()
+		return offset < uintptr(len(array))*reflect.TypeFor[T]().Size()
+	})
 }

@@ -241,3 +241,31 @@ func TestResetOverwritesBytes(t *testing.T) {
 		}
 	}
 }
+
+// In the normal build, such a list would share its memory with the next message's other lists.
+func TestAppendToAListFromBeforeResetPanics(t *testing.T) {
+	if !life.Debug {
+		t.Skip("found with the build tag kafkawiredebug only")
+	}
+	var a Arena
+	var kept [][]int32 // in the current array, and in outgrown ones
+	for range 20 {
+		kept = append(kept, Append(&a, nil, int32(1), 2, 3))
+	}
+	own := Append(&a, make([]int32, 0, 2), 1)
+	a.Reset()
+	a.Reset()
+	if got := Append(&a, own[:0], 4, 5, 6); !slices.Equal(got, []int32{4, 5, 6}) {
+		t.Errorf("a list outside the arena becomes %v", got)
+	}
+	for i, list := range kept {
+		func() {
+			defer func() {
+				if text, _ := recover().(string); !strings.Contains(text, "before the arena's Reset") {
+					t.Errorf("list %d: the panic is %q", i, text)
+				}
+			}()
+			Append(&a, list[i%2:1], 4)
+		}()
+	}
+}
