@@ -21,10 +21,11 @@ func answerFromModel(out *output) (ours, theirs handler) {
 	return ours, func(x *exchange) {
 		must(in.UnsafeReadFrom(x.metadata))
 		c := x.cluster
-		k.Version, k.ClusterID, k.ControllerID = exchangeVersion, &c.ID, c.Quorum.Leader
+		k.Version, k.ClusterID = exchangeVersion, &c.ID
 		k.Brokers, k.Topics = k.Brokers[:0], k.Topics[:0]
 		for _, b := range c.Brokers {
 			k.Brokers = append(k.Brokers, kmsg.MetadataResponseBroker{NodeID: b.ID, Host: b.Host, Port: b.Port})
+			k.ControllerID = b.ID
 		}
 		clear(listed)
 		for _, asked := range in.Topics {

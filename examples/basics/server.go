@@ -189,15 +189,16 @@ func (x *MetadataHandler) Answer(c *Cluster, body []byte, version int16) (*metad
 	}
 	x.resp.Reset()
 	x.mem.Reset()
-	x.resp.ClusterID, x.resp.ControllerID = x.mem.Bytes(c.ID), c.Quorum.Leader
+	x.resp.ClusterID = x.mem.Bytes(c.ID)
 	for _, b := range c.Brokers {
 		broker := metadata.ResponseBrokerData{NodeID: b.ID, Host: x.mem.Bytes(b.Host), Port: b.Port}
 		x.resp.Brokers = arena.Append(&x.mem, x.resp.Brokers, broker)
+		x.resp.ControllerID = b.ID // any broker, not the quorum's leader: clients send admin requests there
 	}
 	asked := x.req.Topics()
 	if asked.IsNull() || version == 0 && asked.Len() == 0 { // all topics
 		for name, topic := range c.Topics {
-			x.add(x.mem.Bytes(name), topic)
+			x.add(x.mem.Bytes(name), fastcodec.UUID{}, topic)
 		}
 	}
 	if x.listed == nil {
@@ -208,17 +209,20 @@ func (x *MetadataHandler) Answer(c *Cluster, body []byte, version int16) (*metad
 		topic := c.Topics[string(t.Topic())]
 		if topic == nil || !x.listed[topic] { // only once, as above
 			x.listed[topic] = true
-			x.add(t.Topic(), topic)
+			x.add(t.Topic(), t.TopicID(), topic)
 		}
 	}
 	return &x.resp, nil
 }
 
-func (x *MetadataHandler) add(name []byte, topic *Topic) {
+func (x *MetadataHandler) add(name []byte, id fastcodec.UUID, topic *Topic) {
 	t := metadata.NewResponseTopicData()
 	t.Topic = name
 	if topic == nil {
 		t.ErrorCode = fastcodec.CodeUnknownTopicOrPartition
+		if !id.IsZero() { // this model has no ids
+			t.TopicID, t.ErrorCode = id, fastcodec.CodeUnknownTopicID
+		}
 		x.resp.Topics = arena.Append(&x.mem, x.resp.Topics, t)
 		return
 	}

@@ -117,6 +117,25 @@ func TestMetadataAtEveryVersion(t *testing.T) {
 	}
 }
 
+// franz-go sends DescribeQuorum to the controller, and fails unless that is among the brokers.
+func TestControllerIsABroker(t *testing.T) {
+	var resp metadata.Response
+	exchanger(t)(new(metadata.RequestData), 12, &resp)
+	if got := resp.ControllerID(); got != 4 {
+		t.Errorf("the controller is %d, but the only broker is 4", got)
+	}
+}
+
+// Clients find the topic in the response by the id that they asked for.
+func TestMetadataForATopicID(t *testing.T) {
+	id := fastcodec.UUID{Hi: 7, Lo: 8}
+	var resp metadata.Response
+	exchanger(t)(&metadata.RequestData{Topics: []metadata.RequestTopicData{{TopicID: id}}}, 12, &resp)
+	if got := resp.Topics().At(0); got.TopicID() != id || got.ErrorCode() != fastcodec.CodeUnknownTopicID {
+		t.Errorf("the topic has id %v and error %v", got.TopicID(), got.ErrorCode())
+	}
+}
+
 func listTopics(resp *metadata.Response) (lines []string) {
 	for t := range resp.Topics().All() {
 		line := string(t.Topic())
