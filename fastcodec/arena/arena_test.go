@@ -201,6 +201,22 @@ func TestGrowingMessagesSeldomAllocate(t *testing.T) {
 	}
 }
 
+// SECURITY.md names this factor.
+func TestListNeedsAtMost16TimesItsSize(t *testing.T) {
+	for _, n := range []int{1<<16 + 1, 100_000, 1 << 17} {
+		before := testenv.LiveHeap()
+		var a Arena
+		var list []int64
+		for range n {
+			list = Append(&a, list, 1)
+		}
+		if factor := (testenv.LiveHeap() - before) / int64(8*n); factor > 16 {
+			t.Errorf("%d elements: factor %d", n, factor)
+		}
+		runtime.KeepAlive(&a)
+	}
+}
+
 func TestResetKeepsNoFrameAlive(t *testing.T) {
 	var a Arena
 	frame := new([1 << 10]byte)
