@@ -10,9 +10,8 @@
 //	node.Listeners = arena.Append(&a, node.Listeners, listener)
 //	resp.Nodes = arena.Append(&a, resp.Nodes, node)
 //
-// The slices are valid until the arena's next Reset, so write the struct before that. Afterwards, begin
-// each list with nil, not list[:0]. With the build tag kafkawiredebug, Reset overwrites the slices'
-// bytes, and Append panics for a slice of the previous message.
+// The slices are valid until the arena's next Reset, so write the struct before that. With the build
+// tag kafkawiredebug, Reset overwrites their bytes.
 package arena
 
 import (
@@ -38,10 +37,11 @@ func (a *Arena) Bytes(s string) []byte {
 	return append(a.bytes.take(len(s)), s...)
 }
 
-// Append is like the built-in append, but if s lacks capacity, it moves s into a.
+// Append is like the built-in append, but if s lacks capacity, it moves s into a. It also moves an
+// empty slice of a's memory, so that list[:0] is safe to append to even after Reset.
 func Append[T any](a *Arena, s []T, v ...T) []T {
-	if life.Debug && blockOf[T](a).wasReset(s) {
-		panic("kafkawire: Append to a slice from before the arena's Reset: begin each list with nil")
+	if len(s) == 0 && cap(s) > 0 && blockOf[T](a).contains(&s[:1][0]) {
+		s = s[:0:0]
 	}
 	if n := len(s) + len(v); n > cap(s) {
 		room := blockOf[T](a).take(max(n, 2*len(s), 4))
@@ -64,7 +64,7 @@ type block[T any] struct {
 	array    []T
 	used     int
 	outgrown [][]T // earlier arrays, which slices may still lie in
-	invalid  [][]T // with kafkawiredebug, the arrays of the previous message
+	erased   int   // of those
 }
 
 func blockOf[T any](a *Arena) *block[T] {
@@ -99,22 +99,23 @@ func (b *block[T]) reset() {
 
 // rewind calls erase for all memory that was taken, and begins anew.
 func (b *block[T]) rewind(erase func([]T)) {
-	for _, array := range b.outgrown {
+	for _, array := range b.outgrown[b.erased:] {
 		erase(array)
 	}
 	erase(b.array[:b.used])
-	if life.Debug && b.array != nil { // invalid memory is never used again
-		b.invalid = append(b.outgrown, b.array)
-		b.array = nil
+	b.used, b.erased = 0, len(b.outgrown)
+	if life.Debug { // invalid memory is never used again
+		*b = block[T]{}
 	}
-	b.used = 0
-	b.outgrown = nil
 }
 
-// wasReset reports whether s lies in one of the invalid arrays.
-func (b *block[T]) wasReset(s []T) bool {
-	return cap(s) > 0 && slices.ContainsFunc(b.invalid, func(array []T) bool {
-		offset := reflect.ValueOf(s).Pointer() - reflect.ValueOf(array).Pointer()
-		return offset < uintptr(len(array))*reflect.TypeFor[T]().Size()
-	})
+// contains reports whether p lies in memory that take has ever had.
+func (b *block[T]) contains(p *T) bool {
+	in := func(array []T) bool {
+		return len(array) > 0 && address(&array[0]) <= address(p) && address(p) <= address(&array[len(array)-1])
+	}
+	return in(b.array) || slices.ContainsFunc(b.outgrown, in)
 }
+
+// address lets p stay on the stack, unlike reflect's method Pointer.
+func address[T any](p *T) uintptr { return uintptr(reflect.ValueOf(p).UnsafePointer()) }

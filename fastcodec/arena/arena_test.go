@@ -258,30 +258,54 @@ func TestResetOverwritesBytes(t *testing.T) {
 	}
 }
 
-// In the normal build, such a list would share its memory with the next message's other lists.
-func TestAppendToAListFromBeforeResetPanics(t *testing.T) {
-	if !life.Debug {
-		t.Skip("found with the build tag kafkawiredebug only")
-	}
+// Go programs reuse a list as list[:0]. After Reset, its capacity belongs to other lists.
+func TestEmptiedListSharesNoMemory(t *testing.T) {
 	var a Arena
-	var kept [][]int32 // in the current array, and in outgrown ones
-	for range 20 {
-		kept = append(kept, Append(&a, nil, int32(1), 2, 3))
+	var kept []int32
+	var text []byte
+	allocations := testenv.Allocations(10, func() {
+		a.Reset()
+		first, name := Append(&a, nil, int32(9), 9), a.Bytes("name")
+		kept, text = Append(&a, kept[:0], 1, 2, 3), Append(&a, text[:0], 'x')
+		last, other := Append(&a, nil, int32(8), 8), a.Bytes("other")
+		if !slices.Equal(first, []int32{9, 9}) || !slices.Equal(kept, []int32{1, 2, 3}) || !slices.Equal(last, []int32{8, 8}) {
+			t.Fatalf("the lists are %v, %v and %v", first, kept, last)
+		}
+		if string(name) != "name" || string(text) != "x" || string(other) != "other" {
+			t.Fatalf("the strings are %q, %q and %q", name, text, other)
+		}
+		kept, text = last, other
+	})
+	if allocations > 0 && !life.Debug {
+		t.Errorf("%d allocations", allocations)
 	}
-	own := Append(&a, make([]int32, 0, 2), 1)
-	a.Reset()
-	a.Reset()
-	if got := Append(&a, own[:0], 4, 5, 6); !slices.Equal(got, []int32{4, 5, 6}) {
-		t.Errorf("a list outside the arena becomes %v", got)
+}
+
+// The emptied lists come from different messages, and lie in arrays that the arena has outgrown.
+func TestEmptiedListsOfAGrowingArena(t *testing.T) {
+	for seed := range uint64(100) {
+		random := rand.New(rand.NewPCG(seed, 1))
+		var a Arena
+		var numbers lists[int]
+		for message := range 12 {
+			a.Reset()
+			for i := range numbers.got {
+				numbers.got[i], numbers.want[i] = numbers.got[i][:0], numbers.want[i][:0]
+			}
+			for step := range random.IntN(4) {
+				numbers.add(&a, random.IntN(4), slices.Repeat([]int{step}, random.IntN(1+random.IntN(2<<message))))
+			}
+			numbers.check(t, same)
+		}
 	}
-	for i, list := range kept {
-		func() {
-			defer func() {
-				if text, _ := recover().(string); !strings.Contains(text, "before the arena's Reset") {
-					t.Errorf("list %d: the panic is %q", i, text)
-				}
-			}()
-			Append(&a, list[i%2:1], 4)
-		}()
+}
+
+func TestAppendUsesTheCapacityOfOtherSlices(t *testing.T) {
+	var a Arena
+	Append(&a, nil, 1)
+	own := make([]int, 2)
+	Append(&a, own[:0], 5, 6)
+	if !slices.Equal(own, []int{5, 6}) {
+		t.Errorf("the slice has %v", own)
 	}
 }
