@@ -21,8 +21,8 @@ func TestIdleConnectionsHoldNoFrames(t *testing.T) {
 func testIdleConnections(t *testing.T, serve func(io.ReadWriter) error) {
 	var tagged, named, partitioned, growing describequorum.RequestData
 	tagged.AddPartition(topic, 0)
-	tagged.UnknownTags = []fastcodec.Tag{{Number: 9, Data: make([]byte, 5<<20)}}
-	for i := range 160 {
+	tagged.UnknownTags = []fastcodec.Tag{{Number: 9, Data: make([]byte, 1000<<10)}}
+	for i := range 30 {
 		named.AddPartition(make([]byte, fastcodec.MaxString-i), 0)
 	}
 	for i := range int32(100_000) {

@@ -16,7 +16,7 @@ import (
 
 // Serve returns io.EOF when the client has left. Close conn after any error.
 func Serve(conn io.ReadWriter, c *Cluster) error {
-	frames := fastcodec.NewReader(conn, fastcodec.Limits{})
+	frames := fastcodec.NewReader(conn, fastcodec.Limits{Frame: 1 << 20}) // raise it if you take records
 	var out fastcodec.Encoder
 	for {
 		frame, err := frames.Next()
@@ -120,7 +120,7 @@ func (x *QuorumHandler) Answer(q *Quorum, body []byte, version int16) (*describe
 			listener := describequorum.ResponseListenerData{Name: x.mem.Bytes(l.Name), Host: x.mem.Bytes(l.Host), Port: l.Port}
 			node.Listeners = arena.Append(&x.mem, node.Listeners, listener)
 		}
-		x.resp.Nodes = arena.Append(&x.mem, x.resp.Nodes, node)
+		x.resp.Nodes = append(x.resp.Nodes, node)
 	}
 	return &x.resp, nil
 }
@@ -192,7 +192,7 @@ func (x *MetadataHandler) Answer(c *Cluster, body []byte, version int16) (*metad
 	x.resp.ClusterID = x.mem.Bytes(c.ID)
 	for _, b := range c.Brokers {
 		broker := metadata.ResponseBrokerData{NodeID: b.ID, Host: x.mem.Bytes(b.Host), Port: b.Port}
-		x.resp.Brokers = arena.Append(&x.mem, x.resp.Brokers, broker)
+		x.resp.Brokers = append(x.resp.Brokers, broker)
 		x.resp.ControllerID = b.ID // any broker, not the quorum's leader: clients send admin requests there
 	}
 	asked := x.req.Topics()
@@ -223,11 +223,11 @@ func (x *MetadataHandler) add(name []byte, id fastcodec.UUID, topic *Topic) {
 		if !id.IsZero() { // this model has no ids
 			t.TopicID, t.ErrorCode = id, fastcodec.CodeUnknownTopicID
 		}
-		x.resp.Topics = arena.Append(&x.mem, x.resp.Topics, t)
+		x.resp.Topics = append(x.resp.Topics, t)
 		return
 	}
 	t.IsInternal = topic.Internal
-	x.resp.Topics = arena.Append(&x.mem, x.resp.Topics, t)
+	x.resp.Topics = append(x.resp.Topics, t)
 	for i, m := range topic.Partitions {
 		p := x.resp.AddPartition(name, t.TopicID, int32(i)) // goes into the last topic, which is t
 		p.LeaderID, p.LeaderEpoch, p.ReplicaNodes, p.IsrNodes = m.Leader, m.Epoch, m.Replicas, m.ISR
