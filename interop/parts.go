@@ -31,6 +31,8 @@ type part struct {
 //     must see every name, and a refused topic must store nothing, also after the relay restarts.
 //   - embedded runs those clients at their defaults through examples/relay, which it restarts. Only records
 //     and commits for the denied topic may fail. It also runs them through the event loop of examples/embedding.
+//   - backlog has Java, librdkafka, franz-go, sarama and kafka-go keep up with, catch up with and resume in
+//     plain, transactional and compacted logs, through edits that drop, clear and enlarge records.
 //   - routerfigures measures the router, and needs a quiet machine.
 var parts = []part{
 	{"mockbroker", 0, (*interop).mockBroker},
