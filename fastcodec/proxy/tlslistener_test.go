@@ -169,3 +169,42 @@ func TestPanicOfTheTLSClockCostsOneConnection(t *testing.T) {
 	mended.Store(true)
 	ask(t, newTLSPeer(connect(t, s.Addr()), base), askVersionsV0)
 }
+
+// As with tls.NewListener, a handshake has the keys that are set when its GetConfigForClient returns.
+func TestWithdrawnTicketKeyResumesNoSession(t *testing.T) {
+	base := brokertest.TLS(t, "proxy")
+	getCertificate := func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return &base.Certificates[0], nil }
+	for _, version := range tlsVersions {
+		for _, way := range []string{"returns nil", "returns the same Config", "returns another Config", "set after Accept"} {
+			t.Run(tls.VersionName(version)+" "+way, func(t *testing.T) {
+				var key atomic.Int32
+				config := &tls.Config{GetCertificate: getCertificate}
+				setKey := func() { config.SetSessionTicketKeys([][32]byte{{byte(key.Load())}}) }
+				chosen := map[string]*tls.Config{"returns the same Config": config, "returns another Config": {GetCertificate: getCertificate}}[way]
+				if way != "set after Accept" {
+					config.GetConfigForClient = func(*tls.ClientHelloInfo) (*tls.Config, error) {
+						setKey()
+						return chosen, nil
+					}
+				}
+				o := startMovable(t, "one.test").options()
+				o.TLS = config
+				s, _ := startServer(t, o)
+				own := &tls.Config{RootCAs: base.RootCAs, ServerName: "proxy", MaxVersion: version, ClientSessionCache: tls.NewLRUClientSessionCache(1)}
+				for i, next := range []int32{1, 1, 2, 2} {
+					client := tls.Client(connect(t, s.Addr()), own)
+					defer client.Close()
+					eventually(t, "it is accepted", func() bool { return s.Connections() == i+1 })
+					want := key.Swap(next) == next
+					if config.GetConfigForClient == nil {
+						setKey()
+					}
+					ask(t, client, askVersionsV0)
+					if got := client.ConnectionState().DidResume; got != want {
+						t.Errorf("connection %d: resumed is %t", i+1, got)
+					}
+				}
+			})
+		}
+	}
+}
