@@ -13,19 +13,22 @@ import (
 	"slices"
 
 	"github.com/kafkawire/kafkawire/cmd/kafkawire/internal/input"
+	"github.com/kafkawire/kafkawire/cmd/kafkawire/internal/listing"
 	"github.com/kafkawire/kafkawire/internal/inspect/capture"
 	"github.com/kafkawire/kafkawire/internal/inspect/talk"
 )
 
 // inputFile is what reading ahead tells of a file.
 type inputFile struct {
-	talk.Outline           // of capture lines, only First
-	index        int       // among the arguments
-	lines        bool      // it has capture lines, not packets
-	err          error     // why it is no capture; io.EOF if it has no byte
-	pipe         io.Reader // has the whole content, if the file can't be opened again
-	partial      bool      // it is a pipe with more than maxLookahead bytes
-	apart        bool      // if it has packets, it may belong to a series that it isn't read with
+	talk.Outline              // of capture lines, only First
+	index        int          // among the arguments
+	lines        bool         // it has capture lines, not packets
+	err          error        // why it is no capture; io.EOF if it has no byte
+	pipe         io.Reader    // has the whole content, if the file can't be opened again
+	partial      bool         // it is a pipe with more than maxLookahead bytes
+	apart        bool         // if it has packets, it may belong to a series that it isn't read with
+	series       []*inputFile // if it is the last file of one
+	until        int          // no file after this position, by time, can continue that series
 }
 
 func byTime(a, b *inputFile) int { return a.First.Compare(b.First) }
@@ -56,29 +59,43 @@ func (t *talker) readFiles(names []string) error {
 // series, which takes the place of its earliest file. All other files stay apart, and keep their order.
 // Beside a series, an empty file that is no segment is skipped: tcpdump has only just opened it.
 func (e *env) eachFile(names []string, read func(index int)) {
-	var all [][]*inputFile
-	last := func(series []*inputFile) *inputFile { return series[len(series)-1] }
-	for _, f := range e.lookInto(names, true) {
-		series := []*inputFile{f}
-		for !f.First.IsZero() && len(all) > 0 { // the captures of two hosts can share a connection, so the best fit gets it
-			slices.SortFunc(all, func(a, b []*inputFile) int { return cmp.Compare(f.Fit(&last(b).Outline), f.Fit(&last(a).Outline)) })
-			if best := last(all[0]); best.partial || f.Fit(&best.Outline) <= 0 {
+	files, wanted := e.lookInto(names, true), map[talk.Direction]int{} // the last of the files that can continue each
+	for i, f := range files {
+		for key := range f.Begins {
+			wanted[key] = i
+		}
+	}
+	var open []*inputFile // the last file of each series that can go on; only these are compared with the next file
+	for i, f := range files {
+		for key := range f.Ends {
+			f.until = max(f.until, wanted[key])
+		}
+		f.series = []*inputFile{f}
+		for len(open) > 0 { // the captures of two hosts can share a connection, so the best fit gets it
+			slices.SortStableFunc(open, func(a, b *inputFile) int { return cmp.Compare(f.Fit(&b.Outline), f.Fit(&a.Outline)) })
+			if best := open[0]; best.partial || f.Fit(&best.Outline) <= 0 {
 				break
 			}
-			f.Join(&last(all[0]).Outline)
-			series, all = append(all[0], series...), all[1:]
+			f.Join(&open[0].Outline)
+			f.series, f.until, open[0].series = append(open[0].series, f.series...), max(f.until, open[0].until), nil
 		}
-		for _, s := range all {
-			if end := last(s); end.partial || f.Fit(&end.Outline) < 0 {
-				f.apart, end.Outline = true, talk.Outline{} // or an idle connection would join s to a later file
+		for _, end := range open {
+			if end.partial || f.Fit(&end.Outline) < 0 {
+				f.apart, end.Ends = true, nil // or an idle connection would join its series to a later file
 			}
 		}
-		all = append(all, slices.SortedStableFunc(slices.Values(series), byTime))
+		open = slices.DeleteFunc(append(open, f), func(end *inputFile) bool {
+			return !end.partial && (end.Ends == nil || end.until <= i || !files[end.until].First.After(end.First))
+		})
 	}
-	slices.SortFunc(all, func(a, b []*inputFile) int { return a[0].index - b[0].index })
-	for _, series := range all {
-		if f := series[0]; len(all) == len(names) || !f.Empty && f.err != io.EOF || filepath.Ext(names[f.index]) == ".log" {
-			e.readSeries(series, read)
+	files = slices.DeleteFunc(files, func(f *inputFile) bool { return f.series == nil })
+	for _, last := range files {
+		slices.SortStableFunc(last.series, byTime)
+	}
+	slices.SortFunc(files, func(a, b *inputFile) int { return a.series[0].index - b.series[0].index })
+	for _, f := range files {
+		if len(files) == len(names) || !f.Empty && f.err != io.EOF || filepath.Ext(names[f.index]) == ".log" {
+			e.readSeries(f.series, read)
 		}
 	}
 }
@@ -93,7 +110,7 @@ func (e *env) readSeries(files []*inputFile, read func(index int)) {
 }
 
 // lookInto returns files in the order of their first times. If there are several, it reads ahead
-// to the first packet or line of each, or through whole packet captures.
+// to the first packet or line of each, or through whole packet captures, which a broker's segments aren't.
 func (e *env) lookInto(names []string, whole bool) (files []*inputFile) {
 	held := false // a pipe hasn't been read to its end, and its writer may be that of the next one
 	for i, name := range names {
@@ -101,7 +118,7 @@ func (e *env) lookInto(names []string, whole bool) (files []*inputFile) {
 		piped := name == "-" || err == nil && !info.Mode().IsRegular()
 		f := &inputFile{index: i, apart: piped && held}
 		files = append(files, f)
-		if len(names) == 1 || piped && (held || slices.Index(names, name) < i) {
+		if len(names) == 1 || piped && (held || slices.Index(names, name) < i) || !piped && whole && listing.SegmentName.MatchString(filepath.Base(name)) {
 			continue
 		}
 		switch r, err := e.open(name); {

@@ -10,9 +10,9 @@ import (
 
 // table is text in aligned columns.
 type table struct {
-	right []bool // by column: aligned to the right
-	rows  [][]string
-	rules []int // rows with a line above them
+	right  []bool // by column: aligned to the right
+	rows   [][]string
+	totals bool // the last row has a line above it
 }
 
 // newTable returns a table with the given columns. Those that end in ">" are aligned to the
@@ -28,9 +28,6 @@ func newTable(heads ...string) *table {
 }
 
 func (t *table) add(cells ...string) { t.rows = append(t.rows, cells) }
-
-// rule adds a line above the next row.
-func (t *table) rule() { t.rules = append(t.rules, len(t.rows)) }
 
 // omit empties the columns with the given heads, so that write leaves them out.
 func (t *table) omit(heads ...string) {
@@ -52,21 +49,16 @@ func (t *table) write(w io.Writer) {
 			used[c] = used[c] || i > 0 && cell != ""
 		}
 	}
-	var b strings.Builder
 	for i, row := range t.rows {
-		if len(t.rules) > 0 && t.rules[0] == i || i == 1 {
-			t.line(&b, width, used, nil)
+		if i == 1 || t.totals && i == len(t.rows)-1 {
+			t.line(w, width, used, nil)
 		}
-		if len(t.rules) > 0 && t.rules[0] == i {
-			t.rules = t.rules[1:]
-		}
-		t.line(&b, width, used, row)
+		t.line(w, width, used, row)
 	}
-	io.WriteString(w, b.String())
 }
 
 // line writes a row, or a line if row is nil.
-func (t *table) line(b *strings.Builder, width []int, used []bool, row []string) {
+func (t *table) line(w io.Writer, width []int, used []bool, row []string) {
 	var out strings.Builder
 	for c := range width {
 		if !used[c] {
@@ -84,5 +76,5 @@ func (t *table) line(b *strings.Builder, width []int, used []bool, row []string)
 			fmt.Fprintf(&out, "%-*s", width[c], row[c])
 		}
 	}
-	b.WriteString(strings.TrimRight(out.String(), " ") + "\n")
+	fmt.Fprintln(w, strings.TrimRight(out.String(), " "))
 }

@@ -5,6 +5,7 @@ package talk
 import (
 	"bufio"
 	"cmp"
+	"maps"
 	"time"
 
 	"github.com/gopacket/gopacket"
@@ -109,33 +110,31 @@ func (t *Talk) observedUntil(i int) time.Time {
 
 // Outline says where a file of packets and its connections begin and end.
 type Outline struct {
-	First, last time.Time                 // zero if the packets have no times
-	Empty       bool                      // the file is intact, and has no packet
-	spans       map[[2]gopacket.Flow]span // for each direction of a connection, by hosts and ports
+	First, last  time.Time            // zero if the packets have no times
+	Empty        bool                 // the file is intact, and has no packet
+	Begins, Ends map[Direction]uint32 // sequence numbers; Begins lacks what begins with a SYN, or in a file that was joined
 }
 
-// span holds the sequence numbers of one direction of a connection.
-type span struct {
-	begin, end uint32
-	rooted     bool // it begins with a SYN, or continues a file that was joined
-}
+// Direction is one direction of a connection, by hosts and ports.
+type Direction [2]gopacket.Flow
 
 // ReadOutline reads a whole pcap or pcapng, or only its first packet. It stops at damage.
 func ReadOutline(r *bufio.Reader, whole bool) Outline {
-	o, d := Outline{Empty: true, spans: map[[2]gopacket.Flow]span{}}, newDecoder(map[string]int{})
+	o, d := Outline{Empty: true, Begins: map[Direction]uint32{}, Ends: map[Direction]uint32{}}, newDecoder(map[string]int{})
 	err := eachPacket(r, func(p *packet, _ bool) bool {
 		o.First, o.last, o.Empty = cmp.Or(o.First, p.at), p.at, false
 		if d.decode(p) {
-			key, end := [2]gopacket.Flow{d.flow, d.tcp.TransportFlow()}, d.tcp.Seq+uint32(len(d.tcp.Payload)+max(d.cut, 0))
+			key, end := Direction{d.flow, d.tcp.TransportFlow()}, d.tcp.Seq+uint32(len(d.tcp.Payload)+max(d.cut, 0))
 			if d.tcp.SYN || d.tcp.FIN {
 				end++
 			}
-			if s, known := o.spans[key]; known && (d.tcp.SYN || int32(end-s.end) > 0) {
-				o.spans[key] = span{s.begin, end, s.rooted}
-			} else if known && s.begin-d.tcp.Seq < 1<<24 { // it was overtaken, within a TCP window
-				o.spans[key] = span{d.tcp.Seq, s.end, s.rooted}
-			} else if !known && len(o.spans) < 2*maxConns {
-				o.spans[key] = span{d.tcp.Seq, end, d.tcp.SYN}
+			before, known := o.Ends[key]
+			if fits := known || len(o.Ends) < 2*maxConns; fits && d.tcp.SYN || known && int32(end-before) > 0 {
+				o.Ends[key] = end
+			} else if fits && !known {
+				o.Begins[key], o.Ends[key] = d.tcp.Seq, end
+			} else if begin, open := o.Begins[key]; open && begin-d.tcp.Seq < 1<<24 { // it was overtaken, within a TCP window
+				o.Begins[key] = d.tcp.Seq
 			}
 		}
 		return whole
@@ -148,9 +147,9 @@ func ReadOutline(r *bufio.Reader, whole bool) Outline {
 // them. It is higher if they share more connections or, at equal numbers, if the earlier file has fewer.
 func (o *Outline) Fit(earlier *Outline) int64 {
 	step, shared := o.First.Sub(earlier.last), 0
-	for key, s := range o.spans {
-		if before, known := earlier.spans[key]; known && !s.rooted {
-			gap := int32(s.begin - before.end) // negative if a segment is sent again; 1 after a keep-alive
+	for key, begin := range o.Begins {
+		if before, known := earlier.Ends[key]; known {
+			gap := int32(begin - before) // negative if a segment is sent again; 1 after a keep-alive
 			if gap > 1 && step > maxJitter {
 				return -1
 			}
@@ -160,17 +159,25 @@ func (o *Outline) Fit(earlier *Outline) int64 {
 			shared++
 		}
 	}
-	return max(0, int64(shared)<<32-int64(len(earlier.spans)))
+	return max(0, int64(shared)<<32-int64(len(earlier.Ends)))
 }
 
-// Join moves the connections of an earlier file to o, which continues it.
+// Join moves the connections of an earlier file to o, which continues it. It copies the smaller of their maps.
 func (o *Outline) Join(earlier *Outline) {
-	for key, before := range earlier.spans {
-		if s, known := o.spans[key]; known && (s.rooted || int32(s.end-before.end) > 0) {
-			o.spans[key] = span{end: s.end, rooted: true}
-		} else if known || len(o.spans) < 2*maxConns {
-			o.spans[key] = span{end: before.end, rooted: true}
+	for key := range o.Begins {
+		if before, known := earlier.Ends[key]; known {
+			o.Ends[key] = before + uint32(max(0, int32(o.Ends[key]-before))) // o may only repeat a segment
+			delete(o.Begins, key)
 		}
 	}
-	earlier.spans = nil
+	if len(earlier.Ends) > len(o.Ends) {
+		maps.Copy(earlier.Ends, o.Ends)
+		o.Ends, earlier.Ends = earlier.Ends, nil
+	}
+	for key, end := range earlier.Ends {
+		if _, own := o.Ends[key]; !own {
+			o.Ends[key] = end
+		}
+	}
+	earlier.Ends = nil
 }

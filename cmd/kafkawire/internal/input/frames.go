@@ -24,7 +24,8 @@ func (in *Input) Each(do Handler) error {
 	case JSON:
 		return in.lines(do)
 	case Packets:
-		return in.end(At(in.Name, in.packets(do)))
+		err := in.packets(do) // can change the name
+		return in.end(At(in.Name, err))
 	}
 	return in.end(At(in.Name, in.binary(do)))
 }

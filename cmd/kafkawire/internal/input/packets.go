@@ -21,7 +21,8 @@ type Series struct {
 	GoesOn bool // the current file isn't the last
 	Apart  bool // the current file may continue one that isn't in the series
 	talk   talk.Talk
-	seen   int // frames
+	seen   int    // frames
+	from   string // the name of the first file and " to ", once another follows
 }
 
 // packets yields the frames in a packet capture, broken ones included.
@@ -65,14 +66,18 @@ func (in *Input) packets(do Handler) error {
 	}
 	err := t.AddPackets(bufio.NewReader(source))
 	if series.GoesOn && !ended {
+		series.from = cmp.Or(series.from, in.Name+" to ")
 		return err
 	}
 	t.Close()
-	switch {
-	case ended:
+	if ended {
 		return stopped
-	case err != nil:
+	}
+	if err != nil {
 		return err
+	}
+	in.Name = series.from + in.Name // the cause of the following errors can be in any of the files
+	switch {
 	case t.Stats.Misordered:
 		return errors.New(`the time goes back within a connection, so requests and responses may be missing; keep the files of a capture in the order of their times`)
 	case series.seen == 0:

@@ -60,7 +60,7 @@ func lastEntry(name string, size int) []byte {
 // noteFolder notes the folder of a file for ReportMissing, if the file is part of a log.
 func (l *Lister) noteFolder(name string) {
 	dir, base := filepath.Dir(name), filepath.Base(name)
-	if isDeletedFolder(dir) || !segmentName.MatchString(base) && !indexName.MatchString(base) {
+	if isDeletedFolder(dir) || !SegmentName.MatchString(base) && !indexName.MatchString(base) {
 		return
 	}
 	l.folders = append(l.folders, dir)
