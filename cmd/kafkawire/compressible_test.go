@@ -33,6 +33,7 @@ func zstdBatch(t *testing.T, n int, value []byte, headers ...records.Header) []b
 }
 
 func TestCommandsReadBatchesThatCompressWell(t *testing.T) {
+	testenv.NeedMemory(t)
 	value := make([]byte, 1<<20)
 	field := append(bytes.Repeat(zstdBatch(t, 1, value), 70), zstdBatch(t, 70, value)...)
 	const count = 140

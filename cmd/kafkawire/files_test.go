@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/kafkawire/kafkawire/internal/inspect/talk/talktest"
+	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
 )
 
 const (
@@ -268,6 +269,7 @@ func TestIdleConnectionDoesNotJoinCapturesAcrossAPause(t *testing.T) {
 }
 
 func TestLargePipeIsReadApartFromLaterCaptures(t *testing.T) {
+	testenv.NeedMemory(t)
 	all := conversationAt(0, "10.0.0.9:9092", 3, time.Second)
 	second := firstSaid(all, 2)
 	third := firstSaid(all, 4)
@@ -337,6 +339,7 @@ func TestFileCanBeginWithASegmentThatHasOvertakenAnother(t *testing.T) {
 
 // What is read ahead of the pipe has only the idle connection. The busy one shows that there was a pause.
 func TestLargePipeIsNotJoinedToALaterCapture(t *testing.T) {
+	testenv.NeedMemory(t)
 	idle := conversationAt(0, "10.0.0.8:9092", 2, time.Second)
 	busy := conversationAt(10*time.Second, "10.0.0.9:9092", 3, time.Second)
 	again := slices.Clone(idle[firstSaid(idle, 2):])

@@ -9,9 +9,12 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
 )
 
 func TestOneWriterCanFillNamedPipesInTurn(t *testing.T) {
+	testenv.NeedMemory(t)
 	lines := strings.Repeat(captureLine(0, "c2s", 1, produceV1), 5000) // more than a pipe holds
 	verifyPipesInTurn(t, lines, "verify: 10000 frames", 0)
 	packets := beyondLookahead(pcapOf(t, conversationAt(0, "10.0.0.2:9092", 5, time.Second)))

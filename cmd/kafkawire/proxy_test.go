@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"fmt"
 	"io"
 	"log/slog"
 	"net"
@@ -13,6 +14,7 @@ import (
 	"time"
 
 	"github.com/kafkawire/kafkawire/fastcodec/proxy"
+	"github.com/kafkawire/kafkawire/internal/testkit/brokertest"
 )
 
 // TestProxyFlags: what the flags can't mean is said before anything is opened.
@@ -144,12 +146,7 @@ func TestProxyStops(t *testing.T) {
 				}()
 			}
 		}()
-		free, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			t.Fatal(err)
-		}
-		address := free.Addr().String()
-		free.Close()
+		address := fmt.Sprint("127.0.0.1:", brokertest.ReservePort(t))
 		log := &lockedBuffer{}
 		stop := make(chan os.Signal, 2)
 		done := make(chan error)

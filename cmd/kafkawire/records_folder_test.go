@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/kafkawire/kafkawire/fastcodec/layout"
 	"github.com/kafkawire/kafkawire/fastcodec/records"
@@ -66,6 +67,8 @@ func TestOverwrittenBlockHidesNoLaterBatch(t *testing.T) {
 			if err := os.WriteFile(name, damaged, 0o644); err != nil {
 				t.Fatal(err)
 			}
+			old := time.Now().Add(-time.Minute) // or the command waits for a broker to finish the batch
+			succeeds(t, os.Chtimes(name, old, old))
 			if code, out, stderr := kafkawire("", "records", "-batches", name); code != 1 || strings.Count(out, "crc=right") != intact {
 				t.Errorf("%q from %d: exit %d, %s%s", filler, from, code, stderr, out)
 			}

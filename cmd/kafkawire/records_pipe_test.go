@@ -5,10 +5,13 @@ import (
 	"io"
 	"strings"
 	"testing"
+
+	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
 )
 
 // Totals of its first part could be taken for those of the segment.
 func TestPipedSegmentAboveTheLimitIsNotListed(t *testing.T) {
+	testenv.NeedMemory(t)
 	stdin := io.MultiReader(bytes.NewReader(batchesAt(t, 0)), zeroReader{})
 	var out, errs strings.Builder
 	code := run([]string{"records", "-count", "-"}, stdin, &out, &errs)

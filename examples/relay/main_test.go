@@ -39,14 +39,12 @@ func (r *rig) list(brokers ...metadata.ResponseBrokerData) { r.listed.Store(&bro
 
 func address(port int) string { return net.JoinHostPort(host, strconv.Itoa(port)) }
 
-// newRig finds free ports. The broker's node id follows from them.
+// newRig reserves ports. The broker's node id follows from them.
 func newRig(t *testing.T) *rig {
 	r := &rig{T: t}
 	var ports []int
 	for range 4 {
-		l := r.listen(0)
-		defer l.Close()
-		ports = append(ports, l.Addr().(*net.TCPAddr).Port)
+		ports = append(ports, brokertest.ReservePort(t))
 	}
 	slices.Sort(ports)
 	r.first, r.own, r.broker, r.spare = ports[0], ports[1], ports[2], ports[3]

@@ -11,8 +11,9 @@ import (
 	"io"
 	"log/slog"
 	"net"
-	"os"
+	"net/netip"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 
@@ -57,17 +58,59 @@ func versionsRequest(t *testing.T, node int32) []byte {
 	return frame
 }
 
+// listenerAt claims to listen at another address.
+type listenerAt struct {
+	net.Listener
+	address net.Addr
+}
+
+func (l listenerAt) Addr() net.Addr { return l.address }
+
+// idleListener accepts nobody, and needs no file descriptor.
+type idleListener struct {
+	ctx   context.Context
+	close context.CancelFunc
+}
+
+func (l idleListener) Accept() (net.Conn, error) {
+	<-l.ctx.Done()
+	return nil, net.ErrClosed
+}
+
+func (l idleListener) Close() error {
+	l.close()
+	return nil
+}
+
+func (idleListener) Addr() net.Addr { return &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: 2} }
+
 // TestPorts: broker N has the port Low + N from the start. Until it is known, the port leads
 // to another broker, which isn't told the node id. Once a response names the broker, such
 // connections end, and what they are owed is answered first.
 func TestPorts(t *testing.T) {
-	low := 20000 + os.Getpid()%1000*5 // two test runs don't get in each other's way
+	const low = 100
+	var real sync.Map // addresses, by the ports that the Server has asked for
+	listen := func(ctx context.Context, network, address string) (net.Listener, error) {
+		l, err := listenAnywhere(ctx, network, address)
+		asked := net.TCPAddrFromAddrPort(netip.MustParseAddrPort(address))
+		if err != nil || asked.Port == 0 {
+			return l, err
+		}
+		real.Store(asked.Port, l.Addr())
+		return listenerAt{l, asked}, nil
+	}
 	var expected atomic.Int32
 	var nodes atomic.Pointer[[]address]
 	nodes.Store(&[]address{})
 	b := clusterBroker(t, nil, func() []address { return *nodes.Load() }, &expected)
-	s, log := startServer(t, ServerOptions{Bootstrap: []string{b.Addr().String()}, Ports: PortRange{low, low + 4}})
-	port := func(node int) net.Addr { return &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: low + node} }
+	s, log := startServer(t, ServerOptions{Bootstrap: []string{b.Addr().String()}, Ports: PortRange{low, low + 4}, ListenFunc: listen})
+	port := func(node int) net.Addr {
+		address, ok := real.Load(low + node)
+		if !ok {
+			t.Fatalf("port %d isn't open", low+node)
+		}
+		return address.(net.Addr)
+	}
 	guest := connect(t, port(2))
 	ask(t, guest, versionsRequest(t, 2))
 	if n := expected.Load(); n != -1 {
@@ -111,9 +154,10 @@ func TestPortsMany(t *testing.T) {
 	const anyPorts = 1000
 	opened := 0
 	startServer(t, ServerOptions{Options: Options{SASL: true}, Bootstrap: []string{"127.0.0.1:1"}, Ports: PortRange{1001, 1001 + anyPorts}, Map: map[int32]string{5000: "127.0.0.1:5000"},
-		ListenFunc: func(_ context.Context, network, _ string) (net.Listener, error) {
+		ListenFunc: func(ctx context.Context, _, _ string) (net.Listener, error) {
 			opened++
-			return net.Listen(network, "127.0.0.1:0")
+			ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
+			return idleListener{ctx, cancel}, nil
 		}})
 	if want := 1 + anyPorts + 1 + 1; opened != want {
 		t.Errorf("%d listeners, want %d", opened, want)

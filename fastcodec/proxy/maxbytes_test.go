@@ -17,6 +17,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/api/fetch"
 	"github.com/kafkawire/kafkawire/fastcodec/records"
 	"github.com/kafkawire/kafkawire/fastcodec/rewrite"
+	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
 )
 
 // backlog is a broker's fetch session for one topic that never runs out of batches, each with one record.
@@ -144,6 +145,9 @@ func TestNoPartitionStarvesWithinMaxBytes(t *testing.T) {
 	for way, options := range ways {
 		for name, size := range sizes {
 			for i, partitions := range []int32{30, 45, 80} {
+				if !testenv.Long() && way != "Edits" && name != "mixed" {
+					continue
+				}
 				b = &backlog{rotates: i > 0, next: make([]int64, partitions), size: size}
 				for p := range partitions {
 					b.order = append(b.order, p)

@@ -38,6 +38,7 @@ func TestSmallBatchesBeginWithRoomForTheVectorWriter(t *testing.T) {
 }
 
 func TestBuilderGrowsBeyondTheLargestPooledBuffer(t *testing.T) {
+	testenv.NeedMemory(t)
 	if testenv.Race {
 		t.Skip("the race detector multiplies the memory")
 	}

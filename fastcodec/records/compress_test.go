@@ -199,6 +199,7 @@ func allowedPercent(filler, mixture string, size, level int) int {
 }
 
 func TestDataWithoutRepeatsShrinksAboutAsInJava(t *testing.T) {
+	testenv.NeedMemory(t)
 	var b Builder
 	var m Mapper
 	defer b.Release()
@@ -255,6 +256,7 @@ func wantRoundTrip(t *testing.T, plain []byte, codec Codec, level int) int {
 }
 
 func TestAnyMixtureIsRead(t *testing.T) {
+	testenv.NeedMemory(t)
 	r := rand.New(rand.NewPCG(2, 3))
 	fillZeros := func(_ *rand.Rand, n int) []byte { return make([]byte, n) }
 	all := []filler{fillRandom, fillBase64, fillHex, fillFloat32, fillFloat64, fillJSON, fillRows, fillZeros}

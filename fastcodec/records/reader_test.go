@@ -10,6 +10,7 @@ import (
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/records"
+	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
 )
 
 // TestOpenReadsAllBatches: a Reader of a records field gives the records of all batches,
@@ -228,6 +229,7 @@ func TestDecompressed(t *testing.T) {
 
 // TestBudget: highly compressed batches share the Budget until Release; others need none.
 func TestBudget(t *testing.T) {
+	testenv.NeedMemory(t)
 	tiny := rawBatch(records.Attributes(records.Zstd), 1000000, zstdOf(bytes.Repeat(record("\x01\x01\x00"), 1000000)))
 	zeros := rawBatch(records.Attributes(records.Zstd), 1, zstdOf(largeRecord(make([]byte, 20<<20))))
 	random := make([]byte, 1<<20)

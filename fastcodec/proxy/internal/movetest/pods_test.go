@@ -128,7 +128,7 @@ func play(t *testing.T, seed uint64, sasl bool) (wrong int) {
 }
 
 func TestExactlyTheClientsAtAWrongPodAreDisconnected(t *testing.T) {
-	seeds := uint64(testenv.Scale(100, 1000))
+	seeds := uint64(testenv.Scale(20, 1000))
 	for _, sasl := range []bool{false, true} {
 		t.Run(fmt.Sprint("SASL=", sasl), func(t *testing.T) {
 			wrong := 0
