@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"net"
 	"sync"
+	"sync/atomic"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/api/metadata"
@@ -26,6 +27,7 @@ type relay struct {
 	forward  func(client, broker net.Conn)
 	denied   func(topic string) bool // the relay's own rule, or nil
 	names    fastcodec.TopicNames
+	cluster  atomic.Pointer[metadata.ResponseData] // the last response, as clients see it
 
 	mu      sync.Mutex
 	brokers map[int32]string // the real address for each port
@@ -186,7 +188,7 @@ func (r *relay) requests(ctx context.Context, client, broker net.Conn, queue cha
 		}
 		e.refusal = nil
 		if code != 0 {
-			e.refusal, err = refusalOf(payload, code)
+			e.refusal, err = r.refusalOf(payload, code)
 		} else if err == nil {
 			_, err = broker.Write(out)
 		}
@@ -233,7 +235,7 @@ func (r *relay) check(payload []byte) (fastcodec.ErrorCode, error) {
 }
 
 // refusalOf returns the frame that refuses a request.
-func refusalOf(payload []byte, code fastcodec.ErrorCode) ([]byte, error) {
+func (r *relay) refusalOf(payload []byte, code fastcodec.ErrorCode) ([]byte, error) {
 	h, body, err := fastcodec.ParseRequest(payload)
 	if err != nil {
 		return nil, err
@@ -242,7 +244,20 @@ func refusalOf(payload []byte, code fastcodec.ErrorCode) ([]byte, error) {
 	if raw, err = layout.AppendRefusal(nil, h.Key(), h.Version(), body, code, ""); err != nil {
 		return nil, err
 	}
-	return fastcodec.AppendResponse(nil, h.Reply(), &raw)
+	cluster := r.cluster.Load()
+	if h.Key() != fastcodec.Metadata || cluster == nil {
+		return fastcodec.AppendResponse(nil, h.Reply(), &raw)
+	}
+	// Java ignores a Metadata response without brokers. Each send of a producer that doesn't know the topic
+	// would wait for max.block.ms, and then fail with a timeout.
+	var refusal metadata.Response
+	if err := refusal.Parse(raw, h.Version()); err != nil {
+		return nil, err
+	}
+	var d metadata.ResponseData
+	refusal.BorrowTo(&d)
+	d.Brokers, d.ClusterID, d.ControllerID = cluster.Brokers, cluster.ClusterID, cluster.ControllerID
+	return fastcodec.AppendResponse(nil, h.Reply(), &d)
 }
 
 func (r *relay) responses(client, broker net.Conn, queue <-chan exchange) (err error) {
@@ -274,7 +289,7 @@ func (r *relay) responses(client, broker net.Conn, queue <-chan exchange) (err e
 	return nil
 }
 
-// learn notes the topic ids in a Metadata response.
+// learn notes the brokers and topic ids in a Metadata response.
 func (r *relay) learn(frame []byte, ctx *rewrite.Context) error {
 	if ctx.Key != fastcodec.Metadata {
 		return nil
@@ -290,5 +305,8 @@ func (r *relay) learn(frame []byte, ctx *rewrite.Context) error {
 	for t := range resp.Topics().All() {
 		r.names.Learn(t.Topic(), t.TopicID())
 	}
+	cluster := new(metadata.ResponseData)
+	resp.CopyTo(cluster)
+	r.cluster.Store(cluster)
 	return nil
 }

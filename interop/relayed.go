@@ -8,12 +8,15 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime/pprof"
 	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -148,19 +151,32 @@ type relayedProducer struct {
 	send  func() error
 }
 
-// startProducer starts a producer that ends with ctx. Its records fail after 15 s.
-func (x *interop) startProducer(ctx context.Context, client, topic, acks string) (relayedProducer, error) {
+// startProducer starts a producer that ends with ctx, and that running waits for. Its records fail after 15 s.
+// A file in x.dir gets its log, and its stacks from when ctx ended.
+func (x *interop) startProducer(ctx context.Context, running *sync.WaitGroup, client, topic, acks string) (relayedProducer, error) {
 	p, bootstrap := relayedProducer{topic: topic}, relayRound.bootstrap()
+	log, err := os.Create(filepath.Join(x.dir, topic+".log"))
+	if err != nil {
+		return p, err
+	}
 	if client == "franz" {
-		options := []kgo.Opt{kgo.SeedBrokers(bootstrap), kgo.DefaultProduceTopic(topic), kgo.RecordDeliveryTimeout(15 * time.Second)}
+		options := []kgo.Opt{
+			kgo.SeedBrokers(bootstrap), kgo.DefaultProduceTopic(topic), kgo.RecordDeliveryTimeout(15 * time.Second),
+			kgo.WithLogger(kgo.BasicLogger(log, kgo.LogLevelInfo, func() string { return time.Now().Format("15:04:05.000 ") })),
+		}
 		if acks == "0" {
 			options = append(options, kgo.RequiredAcks(kgo.NoAck()), kgo.DisableIdempotentWrite())
 		}
 		k, err := kgo.NewClient(options...)
 		if err != nil {
-			return p, err
+			return p, errors.Join(err, log.Close())
 		}
-		context.AfterFunc(ctx, k.Close)
+		running.Go(func() {
+			defer log.Close()
+			<-ctx.Done()
+			pprof.Lookup("goroutine").WriteTo(log, 1)
+			k.Close()
+		})
 		p.send = func() error {
 			var all []*kgo.Record
 			for n := range 100 {
@@ -175,42 +191,65 @@ func (x *interop) startProducer(ctx context.Context, client, topic, acks string)
 	if client == "librdkafka" {
 		cmd = exec.CommandContext(ctx, x.python, filepath.Join(x.here, "python", "relayed.py"), bootstrap, topic, acks)
 	}
-	in, inErr := cmd.StdinPipe()
-	out, outErr := cmd.StdoutPipe()
-	if err := errors.Join(inErr, outErr, cmd.Start()); err != nil {
-		return p, err
+	cmd.Env, cmd.Stderr = append([]string{"INTEROP_LOG=INFO"}, os.Environ()...), log
+	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGQUIT) } // both programs print their stacks
+	cmd.WaitDelay = 3 * time.Second
+	out, stdout := io.Pipe()
+	cmd.Stdout = stdout
+	in, err := cmd.StdinPipe()
+	if err = errors.Join(err, cmd.Start()); err != nil {
+		return p, errors.Join(err, log.Close())
 	}
-	context.AfterFunc(ctx, func() { cmd.Wait() })
-	lines := bufio.NewScanner(out)
-	p.send = func() error {
-		io.WriteString(in, "\n") // if it fails, no line follows
+	running.Go(func() { stdout.CloseWithError(cmd.Wait()) })
+	done := make(chan struct{}, 1)
+	running.Go(func() {
+		defer log.Close()
+		defer close(done)
+		lines := bufio.NewScanner(out)
 		for lines.Scan() {
+			fmt.Fprintln(log, lines.Text())
 			if lines.Text() == "done" {
-				return nil
+				done <- struct{}{}
 			}
 		}
-		return fmt.Errorf("the producer of %s has ended", topic)
+		fmt.Fprintln(log, "ended:", lines.Err())
+	})
+	p.send = func() error {
+		io.WriteString(in, "\n") // if it fails, no line follows
+		if _, ok := <-done; !ok {
+			return errors.Join(fmt.Errorf("the producer of %s didn't finish; its log and stacks are in %s", topic, log.Name()), ctx.Err())
+		}
+		return nil
 	}
 	return p, nil
 }
 
 // relayDenies lets producers write through a relay without a rule, and restarts it with one.
 // Each client has a topic that is then denied, and one that isn't. A third has acks 0.
+//
+// A fourth is denied before its first record, so its producer lacks the topic's metadata. The others only
+// sometimes do: Java's drops all metadata if it finds every broker disconnected during a restart.
 func (x *interop) relayDenies(how string, clients []string, direct *kadm.Client, edits rewrite.Edits, denied func(string) bool) error {
+	var running sync.WaitGroup
+	defer running.Wait()
 	ctx, cancel := context.WithTimeout(x.ctx, 5*time.Minute)
 	defer cancel()
-	var producers []relayedProducer
+	var producers, later []relayedProducer
 	for _, c := range clients {
-		for kind, acks := range map[string]string{"ledger": "all", "orders": "all", "silent": "0"} {
+		for kind, acks := range map[string]string{"ledger": "all", "orders": "all", "silent": "0", "new-ledger": "all"} {
 			topic := fmt.Sprintf("relay-%s-%s-%s", how, c, kind)
 			if _, err := direct.CreateTopic(ctx, 3, 1, nil, topic); err != nil {
 				return err
 			}
-			p, err := x.startProducer(ctx, c, topic, acks)
+			p, err := x.startProducer(ctx, &running, c, topic, acks)
 			if err != nil {
 				return err
 			}
-			producers = append(producers, p)
+			if kind == "new-ledger" {
+				later = append(later, p)
+			} else {
+				producers = append(producers, p)
+			}
 		}
 	}
 	// phase runs a relay until each topic has the records that it should.
@@ -243,9 +282,13 @@ func (x *interop) relayDenies(how string, clients []string, direct *kadm.Client,
 	}
 	// Records with acks 0 may be lost when a relay restarts.
 	producers = slices.DeleteFunc(producers, func(p relayedProducer) bool { return strings.HasSuffix(p.topic, "-silent") })
+	producers = append(producers, later...)
 	for restarts := int64(1); restarts <= 2; restarts++ {
 		err := phase(edits, denied, func(topic string) int64 {
-			if strings.HasSuffix(topic, "-ledger") {
+			switch {
+			case strings.HasSuffix(topic, "-new-ledger"):
+				return 0
+			case strings.HasSuffix(topic, "-ledger"):
 				return 100
 			}
 			return 100 + 100*restarts

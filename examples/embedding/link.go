@@ -78,7 +78,8 @@ func (l *Link) Full() bool {
 	return len(l.waiting) >= 1000 || slices.ContainsFunc(l.waiting, func(e exchange) bool { return e.refusals != nil })
 }
 
-// refuse answers a request if cause has an error code.
+// refuse answers a request if cause has an error code. A prefix never causes that for Metadata. An edit of
+// your own that does must add the brokers to the answer, or Java ignores it, and each send waits for a minute.
 func (l *Link) refuse(frame []byte, cause error) error {
 	refused := fastcodec.CodeError{Code: l.ctx.Refusal()}
 	h, body, err := fastcodec.ParseRequest(frame[fastcodec.SizePrefix:])
