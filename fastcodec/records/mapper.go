@@ -48,8 +48,8 @@ type mapped = working.Mapped
 // incomplete batch at the end is copied. changed is false if the result equals field.
 //
 // A batch without changes is copied with its compressed bytes. In a changed batch, records
-// keep their offsets and timestamps, and snappy its framing, raw or xerial. The header stays, too, except that MaxTimestamp
-// follows dropped records, unless it is the time of the append. If f keeps no records,
+// keep their offsets and timestamps, and snappy keeps its framing, raw or xerial. The header stays, too,
+// except that MaxTimestamp follows dropped records, unless it is the time of the append. If f keeps no records,
 // Map leaves an empty batch, which keeps its offsets; see [Edit.Drop] for what consumers need.
 // Like those that Kafka's log cleaner leaves, it keeps its MaxTimestamp, has a BaseTimestamp of -1,
 // and has neither a codec nor DeleteHorizonBit. From magic 0 and 1 nothing is left in that case.
