@@ -18,12 +18,11 @@ type table struct {
 // newTable returns a table with the given columns. Those that end in ">" are aligned to the
 // right.
 func newTable(heads ...string) *table {
-	t := &table{}
+	t := &table{rows: [][]string{heads}}
 	for i, h := range heads {
 		name, right := strings.CutSuffix(h, ">")
 		heads[i], t.right = name, append(t.right, right)
 	}
-	t.rows = [][]string{heads}
 	return t
 }
 

@@ -6,6 +6,7 @@ import (
 	"bufio"
 	"cmp"
 	"maps"
+	"slices"
 	"time"
 
 	"github.com/gopacket/gopacket"
@@ -147,8 +148,9 @@ func ReadOutline(r *bufio.Reader, whole bool) Outline {
 // them. It is higher if they share more connections or, at equal numbers, if the earlier file has fewer.
 func (o *Outline) Fit(earlier *Outline) int64 {
 	step, shared := o.First.Sub(earlier.last), 0
-	for key, begin := range o.Begins {
-		if before, known := earlier.Ends[key]; known {
+	for key := range slices.MinFunc([]map[Direction]uint32{o.Begins, earlier.Ends}, func(a, b map[Direction]uint32) int { return len(a) - len(b) }) {
+		begin, open := o.Begins[key]
+		if before, known := earlier.Ends[key]; known && open {
 			gap := int32(begin - before) // negative if a segment is sent again; 1 after a keep-alive
 			if gap > 1 && step > maxJitter {
 				return -1
