@@ -112,6 +112,8 @@ func (e *Error) appendReason(b []byte) []byte {
 	refused, remaining := strconv.FormatInt(e.Refused, 10), strconv.FormatInt(e.Remaining, 10)+" remaining "+plural(e.Remaining)
 	text := ""
 	switch {
+	case e.Err == ErrVersion && e.highest < e.lowest:
+		text = "unsupported version: this API isn't offered"
 	case e.Err == ErrVersion:
 		text = "unsupported version: want " + strconv.Itoa(int(e.lowest))
 		if e.highest > e.lowest {

@@ -214,7 +214,7 @@ func TestAPIThatIsNotOfferedIsCalledThat(t *testing.T) {
 			continue
 		}
 		cause, ok := frame.Err.(*fastcodec.Error)
-		if !ok || !errors.Is(cause, fastcodec.ErrVersion) || cause.Message != x.key.String()+"Request" || cause.Version != x.version {
+		if !ok || cause.Err != fastcodec.ErrVersion || cause.Message != x.key.String()+"Request" || cause.Version != x.version {
 			t.Errorf("%s: the cause is %#v", name, frame.Err)
 		}
 		if !strings.HasSuffix(w.err.Error(), "unsupported version: "+x.want) {
