@@ -143,6 +143,25 @@ func TestFailedWriteToTheBrokerNamesTheOldestRequest(t *testing.T) {
 	}
 }
 
+func TestFailedWriteToTheBrokerEndsAWaitingFunction(t *testing.T) {
+	waits := make(chan struct{})
+	var h Handler
+	h.HandleResponse(fastcodec.Heartbeat, func(r *Response) {
+		close(waits)
+		<-r.Session().Context().Done()
+	})
+	e := openEnds(t, newProxy(t, Options{Handler: &h}), func(*testing.T) (net.Conn, net.Conn) { return net.Pipe() })
+	carry(t, e.client, e.broker, beatOf(1), beatOf(1))
+	carry(t, e.client, e.broker, produceV2, produceV2[:1]) // the proxy is still writing the rest
+	e.broker.Write(response(1, beaten...))
+	<-waits
+	e.broker.Close()
+	eventually(t, "the connection has ended", func() bool { return len(e.result) > 0 })
+	if err := <-e.result; !errors.Is(err, io.ErrClosedPipe) || !isOutage(err) {
+		t.Errorf("got %v", err)
+	}
+}
+
 func TestServerLogsTheRequestAtWhichABrokerEnds(t *testing.T) {
 	config := brokertest.TLS(t, "proxy")
 	for _, secure := range []bool{false, true} {
