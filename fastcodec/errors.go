@@ -73,7 +73,7 @@ type Error struct {
 }
 
 // VersionError returns the error for a message at a version outside lowest to highest.
-// The name is Kafka's, such as "FetchRequest".
+// The name is Kafka's, such as "FetchRequest". An empty range says that the API isn't offered.
 func VersionError(message string, version, lowest, highest int16) *Error {
 	return &Error{Message: message, Version: version, Offset: -1, Err: ErrVersion, lowest: lowest, highest: highest}
 }
