@@ -59,25 +59,39 @@ func (t *talker) readFiles(names []string) error {
 // series, which takes the place of its earliest file. All other files stay apart, and keep their order.
 // Beside a series, an empty file that is no segment is skipped: tcpdump has only just opened it.
 func (e *env) eachFile(names []string, read func(index int)) {
-	files, wanted := e.lookInto(names, true), map[talk.Direction]int{} // the last of the files that can continue each
-	for i, f := range files {
-		for key := range f.Begins {
-			wanted[key] = i
+	all := groupIntoSeries(e.lookInto(names, true))
+	slices.SortFunc(all, func(a, b []*inputFile) int { return a[0].index - b[0].index })
+	for _, series := range all {
+		if f := series[0]; len(all) == len(names) || !f.Empty && f.err != io.EOF || filepath.Ext(names[f.index]) == ".log" {
+			e.readSeries(series, read)
 		}
 	}
-	var open []*inputFile // the last file of each series that can go on; only these are compared with the next file
+}
+
+// groupIntoSeries returns the series that files form. The argument and each series are in the order of their
+// times. A file is compared only with the series that can still go on, or the time would be quadratic.
+func groupIntoSeries(files []*inputFile) (all [][]*inputFile) {
+	lastBegin := map[talk.Direction]int{} // the position of the last file that can continue each direction
+	for i, f := range files {
+		for key := range f.Begins {
+			lastBegin[key] = i
+		}
+	}
+	var open []*inputFile // the last file of each series that can go on
 	for i, f := range files {
 		for key := range f.Ends {
-			f.until = max(f.until, wanted[key])
+			f.until = max(f.until, lastBegin[key])
 		}
 		f.series = []*inputFile{f}
 		for len(open) > 0 { // the captures of two hosts can share a connection, so the best fit gets it
 			slices.SortStableFunc(open, func(a, b *inputFile) int { return cmp.Compare(f.Fit(&b.Outline), f.Fit(&a.Outline)) })
-			if best := open[0]; best.partial || f.Fit(&best.Outline) <= 0 {
+			best := open[0]
+			if best.partial || f.Fit(&best.Outline) <= 0 {
 				break
 			}
-			f.Join(&open[0].Outline)
-			f.series, f.until, open[0].series = append(open[0].series, f.series...), max(f.until, open[0].until), nil
+			f.Join(&best.Outline)
+			f.until = max(f.until, best.until)
+			f.series, best.series = append(best.series, f.series...), nil
 		}
 		for _, end := range open {
 			if end.partial || f.Fit(&end.Outline) < 0 {
@@ -85,19 +99,16 @@ func (e *env) eachFile(names []string, read func(index int)) {
 			}
 		}
 		open = slices.DeleteFunc(append(open, f), func(end *inputFile) bool {
-			return !end.partial && (end.Ends == nil || end.until <= i || !files[end.until].First.After(end.First))
+			goesOn := end.Ends != nil && end.until > i && files[end.until].First.After(end.First)
+			return !goesOn && !end.partial // any later file may continue what wasn't read ahead
 		})
 	}
-	files = slices.DeleteFunc(files, func(f *inputFile) bool { return f.series == nil })
-	for _, last := range files {
-		slices.SortStableFunc(last.series, byTime)
-	}
-	slices.SortFunc(files, func(a, b *inputFile) int { return a.series[0].index - b.series[0].index })
 	for _, f := range files {
-		if len(files) == len(names) || !f.Empty && f.err != io.EOF || filepath.Ext(names[f.index]) == ".log" {
-			e.readSeries(f.series, read)
+		if f.series != nil {
+			all = append(all, slices.SortedStableFunc(slices.Values(f.series), byTime))
 		}
 	}
+	return all
 }
 
 // readSeries calls read for each file of one capture.
@@ -110,7 +121,7 @@ func (e *env) readSeries(files []*inputFile, read func(index int)) {
 }
 
 // lookInto returns files in the order of their first times. If there are several, it reads ahead
-// to the first packet or line of each, or through whole packet captures, which a broker's segments aren't.
+// to the first packet or line of each, or through whole packet captures.
 func (e *env) lookInto(names []string, whole bool) (files []*inputFile) {
 	held := false // a pipe hasn't been read to its end, and its writer may be that of the next one
 	for i, name := range names {
@@ -118,8 +129,11 @@ func (e *env) lookInto(names []string, whole bool) (files []*inputFile) {
 		piped := name == "-" || err == nil && !info.Mode().IsRegular()
 		f := &inputFile{index: i, apart: piped && held}
 		files = append(files, f)
-		if len(names) == 1 || piped && (held || slices.Index(names, name) < i) || !piped && whole && listing.SegmentName.MatchString(filepath.Base(name)) {
+		if len(names) == 1 || piped && (held || slices.Index(names, name) < i) {
 			continue
+		}
+		if e.listsSegments && !piped && listing.SegmentName.MatchString(filepath.Base(name)) {
+			continue // opening each segment twice would take half as long again
 		}
 		switch r, err := e.open(name); {
 		case err != nil:

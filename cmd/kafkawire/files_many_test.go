@@ -145,6 +145,31 @@ func TestStatementsGrowWithTheNumberOfFiles(t *testing.T) {
 	wantProportion(t, "segments", 50, func(n int) uint64 { return busiest(append([]string{"records"}, manySegments(t, "orders-0", n)...)) })
 }
 
+// The outlines of all files are in memory at once, and each has every lasting connection.
+func TestOutlineTakesLittleMemory(t *testing.T) {
+	const connections = 5000
+	names := manyCaptures(t, 1, 0, func(c *talktest.Capture, _ int, exchange func(*talktest.Conn)) {
+		for i := range connections {
+			exchange(joinAs(c, i))
+		}
+	})
+	before := testenv.LiveHeap()
+	files := new(env).lookInto(slices.Repeat(names, 4), true)
+	if each := (testenv.LiveHeap() - before) / connections / int64(len(files)); each > 400 || len(files[0].Ends) != 2*connections {
+		t.Errorf("%d bytes per connection and file, and %d directions", each, len(files[0].Ends))
+	}
+}
+
+func TestCapturesThatAreNamedLikeSegmentsFormASeries(t *testing.T) {
+	_, thirds := ringOf()
+	var files []string
+	for i, third := range thirds {
+		files = append(files, filepath.Join(t.TempDir(), logName(i)))
+		succeeds(t, os.WriteFile(files[i], []byte(pcap(t, third)), 0o600))
+	}
+	wantFrames(t, "verify", 0, 18, "", files...)
+}
+
 func TestLossInASeriesNamesItsFileOrTheSeries(t *testing.T) {
 	all := conversationAt(0, "10.0.0.9:9092", 12, time.Millisecond)
 	request := firstSaid(all, 6)

@@ -18,11 +18,12 @@ type table struct {
 // newTable returns a table with the given columns. Those that end in ">" are aligned to the
 // right.
 func newTable(heads ...string) *table {
-	t := &table{rows: [][]string{heads}}
+	t := &table{}
 	for i, h := range heads {
 		name, right := strings.CutSuffix(h, ">")
 		heads[i], t.right = name, append(t.right, right)
 	}
+	t.rows = [][]string{heads}
 	return t
 }
 

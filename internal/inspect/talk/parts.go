@@ -6,10 +6,9 @@ import (
 	"bufio"
 	"cmp"
 	"maps"
-	"slices"
 	"time"
 
-	"github.com/gopacket/gopacket"
+	"github.com/gopacket/gopacket/layers"
 )
 
 // part is a stretch of a capture during which tcpdump was surely running: a file, up to a jump in
@@ -116,8 +115,12 @@ type Outline struct {
 	Begins, Ends map[Direction]uint32 // sequence numbers; Begins lacks what begins with a SYN, or in a file that was joined
 }
 
-// Direction is one direction of a connection, by hosts and ports.
-type Direction [2]gopacket.Flow
+// Direction is one direction of a connection. It is a third of the size of two gopacket.Flows, which
+// matters because the outlines of all files are in memory at once.
+type Direction struct {
+	from, to         [16]byte
+	fromPort, toPort layers.TCPPort
+}
 
 // ReadOutline reads a whole pcap or pcapng, or only its first packet. It stops at damage.
 func ReadOutline(r *bufio.Reader, whole bool) Outline {
@@ -125,18 +128,7 @@ func ReadOutline(r *bufio.Reader, whole bool) Outline {
 	err := eachPacket(r, func(p *packet, _ bool) bool {
 		o.First, o.last, o.Empty = cmp.Or(o.First, p.at), p.at, false
 		if d.decode(p) {
-			key, end := Direction{d.flow, d.tcp.TransportFlow()}, d.tcp.Seq+uint32(len(d.tcp.Payload)+max(d.cut, 0))
-			if d.tcp.SYN || d.tcp.FIN {
-				end++
-			}
-			before, known := o.Ends[key]
-			if fits := known || len(o.Ends) < 2*maxConns; fits && d.tcp.SYN || known && int32(end-before) > 0 {
-				o.Ends[key] = end
-			} else if fits && !known {
-				o.Begins[key], o.Ends[key] = d.tcp.Seq, end
-			} else if begin, open := o.Begins[key]; open && begin-d.tcp.Seq < 1<<24 { // it was overtaken, within a TCP window
-				o.Begins[key] = d.tcp.Seq
-			}
+			o.add(d)
 		}
 		return whole
 	})
@@ -144,11 +136,37 @@ func ReadOutline(r *bufio.Reader, whole bool) Outline {
 	return o
 }
 
+// add notes the segment that d has decoded.
+func (o *Outline) add(d *decoder) {
+	key := Direction{fromPort: d.tcp.SrcPort, toPort: d.tcp.DstPort}
+	copy(key.from[:], d.flow.Src().Raw())
+	copy(key.to[:], d.flow.Dst().Raw())
+	end := d.tcp.Seq + uint32(len(d.tcp.Payload)+max(d.cut, 0))
+	if d.tcp.SYN || d.tcp.FIN {
+		end++
+	}
+	switch before, known := o.Ends[key]; {
+	case !known && len(o.Ends) >= 2*maxConns:
+	case d.tcp.SYN, known && int32(end-before) > 0:
+		o.Ends[key] = end
+	case !known:
+		o.Begins[key], o.Ends[key] = d.tcp.Seq, end
+	default:
+		if begin, open := o.Begins[key]; open && begin-d.tcp.Seq < 1<<24 { // it was overtaken, within a TCP window
+			o.Begins[key] = d.tcp.Seq
+		}
+	}
+}
+
 // Fit is positive if a file continues an earlier one, and negative if a connection lacks bytes in a pause between
 // them. It is higher if they share more connections or, at equal numbers, if the earlier file has fewer.
 func (o *Outline) Fit(earlier *Outline) int64 {
 	step, shared := o.First.Sub(earlier.last), 0
-	for key := range slices.MinFunc([]map[Direction]uint32{o.Begins, earlier.Ends}, func(a, b map[Direction]uint32) int { return len(a) - len(b) }) {
+	smaller := o.Begins
+	if len(earlier.Ends) < len(smaller) {
+		smaller = earlier.Ends
+	}
+	for key := range smaller {
 		begin, open := o.Begins[key]
 		if before, known := earlier.Ends[key]; known && open {
 			gap := int32(begin - before) // negative if a segment is sent again; 1 after a keep-alive
@@ -168,17 +186,20 @@ func (o *Outline) Fit(earlier *Outline) int64 {
 func (o *Outline) Join(earlier *Outline) {
 	for key := range o.Begins {
 		if before, known := earlier.Ends[key]; known {
-			o.Ends[key] = before + uint32(max(0, int32(o.Ends[key]-before))) // o may only repeat a segment
+			if int32(o.Ends[key]-before) < 0 { // o only repeats a segment
+				o.Ends[key] = before
+			}
 			delete(o.Begins, key)
 		}
 	}
 	if len(earlier.Ends) > len(o.Ends) {
 		maps.Copy(earlier.Ends, o.Ends)
-		o.Ends, earlier.Ends = earlier.Ends, nil
-	}
-	for key, end := range earlier.Ends {
-		if _, own := o.Ends[key]; !own {
-			o.Ends[key] = end
+		o.Ends = earlier.Ends
+	} else {
+		for key, end := range earlier.Ends {
+			if _, own := o.Ends[key]; !own {
+				o.Ends[key] = end
+			}
 		}
 	}
 	earlier.Ends = nil
