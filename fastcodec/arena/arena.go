@@ -37,11 +37,20 @@ func (a *Arena) Bytes(s string) []byte {
 	return append(a.bytes.take(len(s)), s...)
 }
 
-// Append is like the built-in append, but if s lacks capacity, it moves s into a. It also moves an
-// empty slice of a's memory, so that list[:0] is safe to append to even after Reset.
+// Append is like the built-in append, but if s lacks capacity, it moves s into a.
+//
+// It also gives new room to an empty slice of a's memory, each time. So after Reset you may pass
+// list[:0] to Append with the same arena. Appending to it in any other way overwrites other slices.
 func Append[T any](a *Arena, s []T, v ...T) []T {
-	if len(s) == 0 && cap(s) > 0 && blockOf[T](a).contains(&s[:1][0]) {
-		s = s[:0:0]
+	if len(s) == 0 && cap(s) > 0 {
+		if b := blockOf[T](a); liesIn(s, b.array) || liesIn(s, b.outgrown...) {
+			s = s[:0:0]
+		}
+	}
+	if life.Debug && len(s) > 0 {
+		if b := blockOf[T](a); liesIn(s, b.outgrown[:b.erased]...) {
+			panic("kafkawire: Append to a slice from before the arena's Reset")
+		}
 	}
 	if n := len(s) + len(v); n > cap(s) {
 		room := blockOf[T](a).take(max(n, 2*len(s), 4))
@@ -103,18 +112,19 @@ func (b *block[T]) rewind(erase func([]T)) {
 		erase(array)
 	}
 	erase(b.array[:b.used])
-	b.used, b.erased = 0, len(b.outgrown)
-	if life.Debug { // invalid memory is never used again
-		*b = block[T]{}
+	if life.Debug { // invalid memory is never used again, and that of the last message is remembered
+		b.outgrown = append(slices.Clone(b.outgrown[b.erased:]), b.array)
+		b.array = nil
 	}
+	b.used, b.erased = 0, len(b.outgrown)
 }
 
-// contains reports whether p lies in memory that take has ever had.
-func (b *block[T]) contains(p *T) bool {
-	in := func(array []T) bool {
-		return len(array) > 0 && address(&array[0]) <= address(p) && address(p) <= address(&array[len(array)-1])
-	}
-	return in(b.array) || slices.ContainsFunc(b.outgrown, in)
+// liesIn reports whether s, which has capacity, begins in one of the arrays.
+func liesIn[T any](s []T, arrays ...[]T) bool {
+	start, size := address(&s[:1][0]), reflect.TypeFor[T]().Size()
+	return slices.ContainsFunc(arrays, func(array []T) bool {
+		return len(array) > 0 && start-address(&array[0]) < uintptr(len(array))*size
+	})
 }
 
 // address lets p stay on the stack, unlike reflect's method Pointer.

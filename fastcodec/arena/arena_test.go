@@ -309,3 +309,23 @@ func TestAppendUsesTheCapacityOfOtherSlices(t *testing.T) {
 		t.Errorf("the slice has %v", own)
 	}
 }
+
+func TestDebugBuildFollowsListsAcrossReset(t *testing.T) {
+	if !life.Debug {
+		t.Skip("found with the build tag kafkawiredebug only")
+	}
+	var a Arena
+	text := a.Bytes("text")
+	a.Reset()
+	text = Append(&a, text[:0], 'x')
+	a.Reset()
+	if text[0] != life.Poison {
+		t.Errorf("a reused list has %q after Reset", text)
+	}
+	defer func() {
+		if got, _ := recover().(string); !strings.Contains(got, "before the arena's Reset") {
+			t.Errorf("the panic is %q", got)
+		}
+	}()
+	Append(&a, text, 'y')
+}
