@@ -19,7 +19,7 @@ type Reader struct {
 	// least 32 bytes. 0 means DefaultBudget, 64 MiB.
 	Budget int
 	// Strict refuses compressed data that this package can read and Kafka can't, with
-	// [ErrCompressed]. docs/records.md describes those forms. Brokers and policies set it, so
+	// [ErrCompressed]. The file strict.go lists those forms. Brokers and policies set it, so
 	// that they accept nothing that would stop a Java consumer. It speaks for Kafka and its
 	// Java client only: other clients can fail on a batch that it accepts.
 	Strict bool
