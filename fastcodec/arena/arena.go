@@ -10,6 +10,9 @@
 //	node.Listeners = arena.Append(&a, node.Listeners, listener)
 //	resp.Nodes = arena.Append(&a, resp.Nodes, node)
 //
+// An arena grows until its Reset, so also call that when you refill the struct with BorrowTo. For a
+// scratch buffer that you reuse within a message, keep the built-in append.
+//
 // The slices are valid until the arena's next Reset, so write the struct before that. With the build
 // tag kafkawiredebug, Reset overwrites their bytes.
 package arena

@@ -87,9 +87,10 @@ func TestManualShowsTheTestedHandlers(t *testing.T) {
 	comment := regexp.MustCompile(`(?m)^//\t?`).ReplaceAllString(read("doc.go"), "")
 	for name, code := range map[string]string{
 		"docs/policies.md": regexp.MustCompile(`(?s)func durablePayments.*?func raiseAcks.*?\n}\n`).FindString(read("../../docs/policies.md")),
+		"docs/edits.md":    regexp.MustCompile("func ownRecords[^`]*").FindString(read("../../docs/edits.md")),
 		"doc.go":           regexp.MustCompile(`(?s)var views.*?\n}\n`).FindString(comment),
 	} {
-		if code == "" || !strings.Contains(read("manual_test.go"), code) {
+		if code == "" || !strings.Contains(read("manual_test.go")+read("manual_records_test.go"), code) {
 			t.Errorf("the Handler in %s isn't the tested one:\n%s", name, code)
 		}
 	}
@@ -109,7 +110,7 @@ func TestHandlersOfTheManual(t *testing.T) {
 		{"frozen", frozenTopic(), 1, []string{"logs", "frozen"}, map[string]produced{"logs": {acks: 1}, "frozen": {code: refused}}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			frame := exchangeThrough(t, c.handler)(produceFrame(t, c.acks, c.topics...))
+			frame := exchangeThrough(t, c.handler, echoAcks)(produceFrame(t, c.acks, c.topics...))
 			defer frame.Release()
 			var resp produce.Response
 			_, body, err := fastcodec.ParseResponse(frame.Payload(), fastcodec.Produce, produceVersion)
@@ -141,7 +142,7 @@ func TestHandlersOfTheManualAllocateNothing(t *testing.T) {
 	}
 	request := produceFrame(t, 1, append(topics, "payments")...)
 	for name, h := range map[string]*proxy.Handler{"docs/policies.md": durablePayments(), "doc.go": frozenTopic()} {
-		exchange := exchangeThrough(t, h)
+		exchange := exchangeThrough(t, h, echoAcks)
 		if n := testenv.Allocations(100, func() { exchange(request).Release() }); n > 0 && !life.Poisons {
 			t.Errorf("the Handler in %s: %d allocations in 100 requests", name, n)
 		}
@@ -161,15 +162,19 @@ func produceFrame(t *testing.T, acks int16, topics ...string) []byte {
 	for _, topic := range topics {
 		req.AddPartition([]byte(topic), fastcodec.UUID{}, 0).Records = []byte{}
 	}
-	frame, err := fastcodec.AppendRequest(nil, &fastcodec.RequestHeaderData{Key: fastcodec.Produce, Version: produceVersion}, &req)
+	return frameOf(t, &req, produceVersion)
+}
+
+func frameOf(t *testing.T, req fastcodec.Appender, version int16) []byte {
+	frame, err := fastcodec.AppendRequest(nil, &fastcodec.RequestHeaderData{Key: req.APIKey(), Version: version}, req)
 	if err != nil {
 		t.Fatal(err)
 	}
 	return frame
 }
 
-// exchangeThrough returns a function that sends a request through h to echoAcks, and returns the response.
-func exchangeThrough(t *testing.T, h *proxy.Handler) func(request []byte) fastcodec.Frame {
+// exchangeThrough returns a function that sends a request through h to a broker, and returns the response.
+func exchangeThrough(t *testing.T, h *proxy.Handler, serve func(net.Conn)) func(request []byte) fastcodec.Frame {
 	p, err := proxy.New(proxy.Options{Handler: h})
 	if err != nil {
 		t.Fatal(err)
@@ -180,7 +185,7 @@ func exchangeThrough(t *testing.T, h *proxy.Handler) func(request []byte) fastco
 	running.Go(func() {
 		p.ServeConn(t.Context(), accepted, func(context.Context) (net.Conn, error) { return dialed, nil })
 	})
-	running.Go(func() { echoAcks(broker) })
+	running.Go(func() { serve(broker) })
 	t.Cleanup(func() {
 		client.Close()
 		broker.Close()
@@ -200,11 +205,24 @@ func exchangeThrough(t *testing.T, h *proxy.Handler) func(request []byte) fastco
 }
 
 // echoAcks is a broker that answers each Produce request with its acks as the base offset.
-// It closes conn at the first error.
 func echoAcks(conn net.Conn) {
-	defer conn.Close()
 	var req produce.Request
 	var resp produce.ResponseData
+	answerWith(conn, func(h fastcodec.RequestHeader, body []byte) (fastcodec.Appender, error) {
+		if err := req.Parse(body, h.Version()); err != nil {
+			return nil, err
+		}
+		resp.Reset()
+		for p := range req.Partitions() {
+			resp.AddPartition(p.Topic(), p.TopicID(), p.Partition()).BaseOffset = int64(req.Acks())
+		}
+		return &resp, nil
+	})
+}
+
+// answerWith is a broker that allocates nothing. It closes conn at the first error.
+func answerWith(conn net.Conn, answer func(h fastcodec.RequestHeader, body []byte) (fastcodec.Appender, error)) {
+	defer conn.Close()
 	var out []byte
 	requests := fastcodec.NewReader(conn, fastcodec.Limits{})
 	for {
@@ -213,14 +231,14 @@ func echoAcks(conn net.Conn) {
 			return
 		}
 		h, body, err := fastcodec.ParseRequest(frame.Payload())
-		if err != nil || req.Parse(body, h.Version()) != nil {
+		if err != nil {
 			return
 		}
-		resp.Reset()
-		for p := range req.Partitions() {
-			resp.AddPartition(p.Topic(), p.TopicID(), p.Partition()).BaseOffset = int64(req.Acks())
+		resp, err := answer(h, body)
+		if err != nil {
+			return
 		}
-		out, err = fastcodec.AppendResponse(out[:0], h.Reply(), &resp)
+		out, err = fastcodec.AppendResponse(out[:0], h.Reply(), resp)
 		frame.Release()
 		if err != nil {
 			return

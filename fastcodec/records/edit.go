@@ -3,7 +3,8 @@ package records
 import "github.com/kafkawire/kafkawire/fastcodec"
 
 // Edit takes the changes to one record. Without any, the record stays as it is. The slices
-// in an Edit are copied after the function of the Mapper has returned.
+// in an Edit are copied after the function of the Mapper has returned. So the function must not put
+// them back into a pool, or share a buffer with other goroutines.
 type Edit struct {
 	changes    changes
 	key, value []byte

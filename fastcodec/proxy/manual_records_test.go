@@ -1,0 +1,183 @@
+// The Handler of docs/edits.md, and the forms that docs/allocations.md advises for Handlers.
+
+package proxy_test
+
+import (
+	"fmt"
+	"net"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/api/fetch"
+	"github.com/kafkawire/kafkawire/fastcodec/api/saslauthenticate"
+	"github.com/kafkawire/kafkawire/fastcodec/api/saslhandshake"
+	"github.com/kafkawire/kafkawire/fastcodec/internal/life"
+	"github.com/kafkawire/kafkawire/fastcodec/proxy"
+	"github.com/kafkawire/kafkawire/fastcodec/records"
+	"github.com/kafkawire/kafkawire/fastcodec/rewrite"
+	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
+)
+
+func ownRecords(h *proxy.Handler) {
+	h.HandleResponse(fastcodec.Fetch, filterInbox)
+	h.HandleResponse(fastcodec.ShareFetch, filterInbox)
+}
+
+func filterInbox(r *proxy.Response) {
+	f := filters.Get().(*filter)
+	defer filters.Put(f)
+	f.user = r.Session().Principal().Name
+	r.EditRecords(f.choose)
+}
+
+// A filter edits one response at a time, so it could also have a buffer for SetValue.
+type filter struct {
+	user   string // empty if unknown
+	choose rewrite.RecordsFunc
+}
+
+var filters = sync.Pool{New: func() any {
+	f := new(filter)
+	edit := f.edit // this allocates, so do it once
+	f.choose = func(t rewrite.Topic) func(records.Record, *records.Edit) {
+		if t.Name != "inbox" {
+			return nil
+		}
+		return edit
+	}
+	return f
+}}
+
+func (f *filter) edit(r records.Record, e *records.Edit) {
+	if f.user == "" || string(r.Key()) != f.user {
+		e.Drop()
+	}
+}
+
+func TestOwnRecords(t *testing.T) {
+	var h proxy.Handler
+	ownRecords(&h)
+	for user, inbox := range map[string][]string{"alice": {"a"}, "bob": {"b"}, "carol": nil, "": nil} {
+		next := fetcher(t, &h, user)
+		if got, want := fetchedValues(t, next()), append(inbox, "a", "b", "keyless"); !slices.Equal(got, want) {
+			t.Errorf("user %q gets %q, want %q", user, got, want)
+		}
+		if n := testenv.Allocations(100, func() { next().Release() }); n > 0 && !life.Poisons {
+			t.Errorf("user %q: %d allocations in 100 responses", user, n)
+		}
+	}
+}
+
+// A prefixer is like a filter, with a buffer.
+type prefixer struct {
+	prefix string
+	value  []byte
+	choose rewrite.RecordsFunc
+}
+
+var prefixers = sync.Pool{New: func() any {
+	p := new(prefixer)
+	edit := func(r records.Record, e *records.Edit) {
+		p.value = append(append(p.value[:0], p.prefix...), r.Value()...)
+		e.SetValue(p.value)
+	}
+	p.choose = func(rewrite.Topic) func(records.Record, *records.Edit) { return edit }
+	return p
+}}
+
+func TestPooledBufferAndPointerInValue(t *testing.T) {
+	type account struct{ name string }
+	accounts := map[string]*account{}
+	for i := range 8 {
+		name := strings.Repeat(fmt.Sprint(i), 40)
+		accounts[name] = &account{name}
+	}
+	var h proxy.Handler
+	h.HandleRequest(fastcodec.Fetch, func(r *proxy.Request) { r.Value = accounts[r.Session().Principal().Name] })
+	h.HandleResponse(fastcodec.Fetch, func(r *proxy.Response) {
+		p := prefixers.Get().(*prefixer)
+		defer prefixers.Put(p)
+		p.prefix = r.Value.(*account).name
+		r.EditRecords(p.choose)
+	})
+	next := fetcher(t, &h, strings.Repeat("0", 40))
+	if n := testenv.Allocations(100, func() { next().Release() }); n > 0 && !life.Poisons {
+		t.Errorf("%d allocations in 100 responses", n)
+	}
+	for user := range accounts {
+		t.Run(user[:1], func(t *testing.T) {
+			t.Parallel()
+			next := fetcher(t, &h, user)
+			want := slices.Repeat([]string{user + "a", user + "b", user + "keyless"}, 2)
+			for range 200 {
+				if got := fetchedValues(t, next()); !slices.Equal(got, want) {
+					t.Fatalf("got %q, want %q", got, want)
+				}
+			}
+		})
+	}
+}
+
+const fetchVersion = 12
+
+// fetcher logs a user in, unless the name is empty. Its result fetches the topics inbox and news
+// through h. Each has a record for alice, one for bob, and one without a key.
+func fetcher(t *testing.T, h *proxy.Handler, user string) func() fastcodec.Frame {
+	var b records.Builder
+	b.Begin(records.NewBatchHeader())
+	b.Append(1, []byte("alice"), []byte("a"))
+	b.Append(1, []byte("bob"), []byte("b"))
+	b.Append(1, nil, []byte("keyless"))
+	batch, err := b.Finish()
+	if err != nil {
+		t.Fatal(err)
+	}
+	req, resp := fetch.NewRequestData(), fetch.NewResponseData()
+	for _, topic := range []string{"inbox", "news"} {
+		req.AddPartition([]byte(topic), fastcodec.UUID{}, 0)
+		resp.AddPartition([]byte(topic), fastcodec.UUID{}, 0).Records = batch
+	}
+	answers := map[fastcodec.APIKey]fastcodec.Appender{
+		fastcodec.SaslHandshake:    new(saslhandshake.ResponseData),
+		fastcodec.SaslAuthenticate: new(saslauthenticate.ResponseData),
+		fastcodec.Fetch:            &resp,
+	}
+	exchange := exchangeThrough(t, h, func(conn net.Conn) {
+		answerWith(conn, func(h fastcodec.RequestHeader, _ []byte) (fastcodec.Appender, error) { return answers[h.Key()], nil })
+	})
+	if user != "" {
+		exchange(frameOf(t, &saslhandshake.RequestData{Mechanism: []byte("PLAIN")}, 1)).Release()
+		exchange(frameOf(t, &saslauthenticate.RequestData{AuthBytes: []byte("\x00" + user + "\x00secret")}, 1)).Release()
+	}
+	request := frameOf(t, &req, fetchVersion)
+	return func() fastcodec.Frame { return exchange(request) }
+}
+
+// fetchedValues returns the values that a consumer gets from a response, and releases it.
+func fetchedValues(t *testing.T, frame fastcodec.Frame) (values []string) {
+	defer frame.Release()
+	var resp fetch.Response
+	_, body, err := fastcodec.ParseResponse(frame.Payload(), fastcodec.Fetch, fetchVersion)
+	if err == nil {
+		err = resp.Parse(body, fetchVersion)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	var r records.Reader
+	defer r.Release()
+	for p := range resp.Partitions() {
+		for r.Open(p.Records()); r.Next(); {
+			if !r.Record().Batch().Control() {
+				values = append(values, string(r.Record().Value()))
+			}
+		}
+		if err := r.Err(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return values
+}
