@@ -36,7 +36,7 @@ const maxInterned = 255
 
 // Interner turns names into strings and remembers them, so that a name seen before costs
 // no allocation. It keeps a limited number of names of up to 255 bytes; once it is full, a new
-// name may replace others. The zero value keeps about 1,000. An Interner is for one goroutine;
+// name may replace all others. The zero value keeps about 1,000. An Interner is for one goroutine;
 // for topics, TopicNames serves many.
 type Interner struct {
 	names map[string]string // Go seeds its hash, so nobody can choose names that collide
