@@ -30,12 +30,14 @@ func filterInbox(r *proxy.Response) {
 	f := filters.Get().(*filter)
 	defer filters.Put(f)
 	f.user = r.Session().Principal().Name
+	f.share = r.Key() == fastcodec.ShareFetch
 	r.EditRecords(f.choose)
 }
 
 // A filter edits one response at a time, so it could also have a buffer for SetValue.
 type filter struct {
 	user   string // empty if unknown
+	share  bool
 	choose rewrite.RecordsFunc
 }
 
@@ -52,9 +54,20 @@ var filters = sync.Pool{New: func() any {
 }}
 
 func (f *filter) edit(r records.Record, e *records.Edit) {
-	if f.user == "" || string(r.Key()) != f.user {
+	if f.user != "" && string(r.Key()) == f.user {
+		return
+	}
+	if f.share {
+		blank(e) // Drop stalls share consumers; see below
+	} else {
 		e.Drop()
 	}
+}
+
+func blank(e *records.Edit) {
+	e.SetKey(nil)
+	e.SetValue(nil)
+	e.SetHeaders(nil)
 }
 
 func TestOwnRecords(t *testing.T) {
@@ -68,6 +81,19 @@ func TestOwnRecords(t *testing.T) {
 		if n := testenv.Allocations(100, func() { next().Release() }); n > 0 && !life.Poisons {
 			t.Errorf("user %q: %d allocations in 100 responses", user, n)
 		}
+	}
+}
+
+func TestOwnRecordsClearsThoseOfOthersForShareConsumers(t *testing.T) {
+	f := filter{user: "alice", share: true}
+	var m records.Mapper
+	defer m.Release()
+	field, _, err := m.Map(nil, inboxBatch(t), func(r records.Record, e *records.Edit) bool {
+		f.edit(r, e)
+		return true
+	})
+	if got, want := valuesIn(t, field), []string{"a", "", ""}; err != nil || !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q: %v", got, want, err)
 	}
 }
 
@@ -121,11 +147,7 @@ func TestPooledBufferAndPointerInValue(t *testing.T) {
 	}
 }
 
-const fetchVersion = 12
-
-// fetcher logs a user in, unless the name is empty. Its result fetches the topics inbox and news
-// through h. Each has a record for alice, one for bob, and one without a key.
-func fetcher(t *testing.T, h *proxy.Handler, user string) func() fastcodec.Frame {
+func inboxBatch(t *testing.T) []byte {
 	var b records.Builder
 	b.Begin(records.NewBatchHeader())
 	b.Append(1, []byte("alice"), []byte("a"))
@@ -135,10 +157,18 @@ func fetcher(t *testing.T, h *proxy.Handler, user string) func() fastcodec.Frame
 	if err != nil {
 		t.Fatal(err)
 	}
+	return batch
+}
+
+const fetchVersion = 12
+
+// fetcher logs a user in, unless the name is empty. Its result fetches the topics inbox and news
+// through h. Each has an inboxBatch.
+func fetcher(t *testing.T, h *proxy.Handler, user string) func() fastcodec.Frame {
 	req, resp := fetch.NewRequestData(), fetch.NewResponseData()
 	for _, topic := range []string{"inbox", "news"} {
 		req.AddPartition([]byte(topic), fastcodec.UUID{}, 0)
-		resp.AddPartition([]byte(topic), fastcodec.UUID{}, 0).Records = batch
+		resp.AddPartition([]byte(topic), fastcodec.UUID{}, 0).Records = inboxBatch(t)
 	}
 	answers := map[fastcodec.APIKey]fastcodec.Appender{
 		fastcodec.SaslHandshake:    new(saslhandshake.ResponseData),
@@ -167,17 +197,22 @@ func fetchedValues(t *testing.T, frame fastcodec.Frame) (values []string) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	for p := range resp.Partitions() {
+		values = append(values, valuesIn(t, p.Records())...)
+	}
+	return values
+}
+
+func valuesIn(t *testing.T, field []byte) (values []string) {
 	var r records.Reader
 	defer r.Release()
-	for p := range resp.Partitions() {
-		for r.Open(p.Records()); r.Next(); {
-			if !r.Record().Batch().Control() {
-				values = append(values, string(r.Record().Value()))
-			}
+	for r.Open(field); r.Next(); {
+		if !r.Record().Batch().Control() {
+			values = append(values, string(r.Record().Value()))
 		}
-		if err := r.Err(); err != nil {
-			t.Fatal(err)
-		}
+	}
+	if err := r.Err(); err != nil {
+		t.Fatal(err)
 	}
 	return values
 }

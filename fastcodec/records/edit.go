@@ -101,7 +101,7 @@ func (e *Edit) Refuse(code fastcodec.ErrorCode) { e.Fail(code.Err()) }
 // rewrite and proxy replace a partition's last emptied batch by a transaction marker; Map doesn't.
 //
 // kafka-go delivers that marker, and sarama and KafkaJS need a Fetch request for each dropped record
-// at the end of a batch. docs/edits.md says when to clear records instead.
+// at the end of a batch. Share consumers can stall. docs/edits.md says when to clear records instead.
 //
 // In magic 0 and 1, which have no such range, Drop makes Map return ErrMagic.
 func (e *Edit) Drop() { e.changes |= dropped }
