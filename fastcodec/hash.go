@@ -43,8 +43,8 @@ type Interner struct {
 	most  int
 }
 
-// NewInterner returns an Interner that keeps at least size names. It rounds size to a power of two
-// from 16 to 2^20, and has room for twice as many.
+// NewInterner returns an Interner that keeps about size names: a power of two from 16 to
+// 2^20. It is full at twice as many.
 func NewInterner(size int) *Interner {
 	log := min(max(bits.Len(uint(max(size, 1)-1)), 4), 20)
 	return &Interner{make(map[string]string), 2 << log} // twice the size, so that strays seldom fill it

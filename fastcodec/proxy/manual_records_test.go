@@ -12,8 +12,10 @@ import (
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/api/fetch"
+	"github.com/kafkawire/kafkawire/fastcodec/api/metadata"
 	"github.com/kafkawire/kafkawire/fastcodec/api/saslauthenticate"
 	"github.com/kafkawire/kafkawire/fastcodec/api/saslhandshake"
+	"github.com/kafkawire/kafkawire/fastcodec/api/sharefetch"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/life"
 	"github.com/kafkawire/kafkawire/fastcodec/proxy"
 	"github.com/kafkawire/kafkawire/fastcodec/records"
@@ -85,15 +87,25 @@ func TestOwnRecords(t *testing.T) {
 }
 
 func TestOwnRecordsClearsThoseOfOthersForShareConsumers(t *testing.T) {
-	f := filter{user: "alice", share: true}
-	var m records.Mapper
-	defer m.Release()
-	field, _, err := m.Map(nil, inboxBatch(t), func(r records.Record, e *records.Edit) bool {
-		f.edit(r, e)
-		return true
-	})
-	if got, want := valuesIn(t, field), []string{"a", "", ""}; err != nil || !slices.Equal(got, want) {
-		t.Errorf("got %q, want %q: %v", got, want, err)
+	var h proxy.Handler
+	ownRecords(&h)
+	id := fastcodec.UUID{Lo: 7}
+	topics, req, stored := metadata.NewResponseData(), sharefetch.NewRequestData(), sharefetch.NewResponseData()
+	topics.AddPartition([]byte("inbox"), id, 0)
+	req.AddPartition(id, 0)
+	stored.AddPartition(id, 0).Records = inboxBatch(t)
+	exchange := loggedIn(t, &h, "alice", &topics, &stored)
+	exchange(frameOf(t, new(metadata.RequestData), 12)).Release() // from which a client has the id
+	frame := exchange(frameOf(t, &req, 1))
+	defer frame.Release()
+	var resp sharefetch.Response
+	parseFrame(t, frame, &resp, fastcodec.ShareFetch, 1)
+	field := resp.Topics().At(0).Partitions().At(0).Records()
+	if got, want := valuesIn(t, field), []string{"a", "", ""}; !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+	if strings.Contains(string(field), "bob") {
+		t.Errorf("bob's key or header remains: %q", field)
 	}
 }
 
@@ -151,7 +163,7 @@ func inboxBatch(t *testing.T) []byte {
 	var b records.Builder
 	b.Begin(records.NewBatchHeader())
 	b.Append(1, []byte("alice"), []byte("a"))
-	b.Append(1, []byte("bob"), []byte("b"))
+	b.Append(1, []byte("bob"), []byte("b"), records.Header{Key: []byte("to bob")})
 	b.Append(1, nil, []byte("keyless"))
 	batch, err := b.Finish()
 	if err != nil {
@@ -162,18 +174,26 @@ func inboxBatch(t *testing.T) []byte {
 
 const fetchVersion = 12
 
-// fetcher logs a user in, unless the name is empty. Its result fetches the topics inbox and news
-// through h. Each has an inboxBatch.
+// fetcher returns a function that fetches the topics inbox and news through h. Each has an inboxBatch.
 func fetcher(t *testing.T, h *proxy.Handler, user string) func() fastcodec.Frame {
 	req, resp := fetch.NewRequestData(), fetch.NewResponseData()
 	for _, topic := range []string{"inbox", "news"} {
 		req.AddPartition([]byte(topic), fastcodec.UUID{}, 0)
 		resp.AddPartition([]byte(topic), fastcodec.UUID{}, 0).Records = inboxBatch(t)
 	}
+	exchange := loggedIn(t, h, user, &resp)
+	request := frameOf(t, &req, fetchVersion)
+	return func() fastcodec.Frame { return exchange(request) }
+}
+
+// loggedIn is like exchangeThrough, for a broker with fixed responses. It logs the user in, unless the name is empty.
+func loggedIn(t *testing.T, h *proxy.Handler, user string, responses ...fastcodec.Appender) func([]byte) fastcodec.Frame {
 	answers := map[fastcodec.APIKey]fastcodec.Appender{
 		fastcodec.SaslHandshake:    new(saslhandshake.ResponseData),
 		fastcodec.SaslAuthenticate: new(saslauthenticate.ResponseData),
-		fastcodec.Fetch:            &resp,
+	}
+	for _, resp := range responses {
+		answers[resp.APIKey()] = resp
 	}
 	exchange := exchangeThrough(t, h, func(conn net.Conn) {
 		answerWith(conn, func(h fastcodec.RequestHeader, _ []byte) (fastcodec.Appender, error) { return answers[h.Key()], nil })
@@ -182,25 +202,28 @@ func fetcher(t *testing.T, h *proxy.Handler, user string) func() fastcodec.Frame
 		exchange(frameOf(t, &saslhandshake.RequestData{Mechanism: []byte("PLAIN")}, 1)).Release()
 		exchange(frameOf(t, &saslauthenticate.RequestData{AuthBytes: []byte("\x00" + user + "\x00secret")}, 1)).Release()
 	}
-	request := frameOf(t, &req, fetchVersion)
-	return func() fastcodec.Frame { return exchange(request) }
+	return exchange
 }
 
 // fetchedValues returns the values that a consumer gets from a response, and releases it.
 func fetchedValues(t *testing.T, frame fastcodec.Frame) (values []string) {
 	defer frame.Release()
 	var resp fetch.Response
-	_, body, err := fastcodec.ParseResponse(frame.Payload(), fastcodec.Fetch, fetchVersion)
-	if err == nil {
-		err = resp.Parse(body, fetchVersion)
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	parseFrame(t, frame, &resp, fastcodec.Fetch, fetchVersion)
 	for p := range resp.Partitions() {
 		values = append(values, valuesIn(t, p.Records())...)
 	}
 	return values
+}
+
+func parseFrame(t *testing.T, frame fastcodec.Frame, resp fastcodec.Message, key fastcodec.APIKey, version int16) {
+	_, body, err := fastcodec.ParseResponse(frame.Payload(), key, version)
+	if err == nil {
+		err = resp.Parse(body, version)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
 }
 
 func valuesIn(t *testing.T, field []byte) (values []string) {

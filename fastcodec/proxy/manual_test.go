@@ -88,6 +88,7 @@ func TestManualShowsTheTestedHandlers(t *testing.T) {
 	for name, code := range map[string]string{
 		"docs/policies.md": regexp.MustCompile(`(?s)func durablePayments.*?func raiseAcks.*?\n}\n`).FindString(read("../../docs/policies.md")),
 		"docs/edits.md":    regexp.MustCompile("func ownRecords[^`]*").FindString(read("../../docs/edits.md")),
+		"edits.md: blank":  regexp.MustCompile("func blank[^`]*").FindString(read("../../docs/edits.md")),
 		"doc.go":           regexp.MustCompile(`(?s)var views.*?\n}\n`).FindString(comment),
 	} {
 		if code == "" || !strings.Contains(read("manual_test.go")+read("manual_records_test.go"), code) {
