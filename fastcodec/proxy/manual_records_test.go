@@ -216,16 +216,6 @@ func fetchedValues(t *testing.T, frame fastcodec.Frame) (values []string) {
 	return values
 }
 
-func parseFrame(t *testing.T, frame fastcodec.Frame, resp fastcodec.Message, key fastcodec.APIKey, version int16) {
-	_, body, err := fastcodec.ParseResponse(frame.Payload(), key, version)
-	if err == nil {
-		err = resp.Parse(body, version)
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 func valuesIn(t *testing.T, field []byte) (values []string) {
 	var r records.Reader
 	defer r.Release()

@@ -114,13 +114,7 @@ func TestHandlersOfTheManual(t *testing.T) {
 			frame := exchangeThrough(t, c.handler, echoAcks)(produceFrame(t, c.acks, c.topics...))
 			defer frame.Release()
 			var resp produce.Response
-			_, body, err := fastcodec.ParseResponse(frame.Payload(), fastcodec.Produce, produceVersion)
-			if err == nil {
-				err = resp.Parse(body, produceVersion)
-			}
-			if err != nil {
-				t.Fatal(err)
-			}
+			parseFrame(t, frame, &resp, fastcodec.Produce, produceVersion)
 			got := map[string]produced{}
 			for p := range resp.Partitions() {
 				result := produced{code: p.ErrorCode()}
@@ -172,6 +166,16 @@ func frameOf(t *testing.T, req fastcodec.Appender, version int16) []byte {
 		t.Fatal(err)
 	}
 	return frame
+}
+
+func parseFrame(t *testing.T, frame fastcodec.Frame, resp fastcodec.Message, key fastcodec.APIKey, version int16) {
+	_, body, err := fastcodec.ParseResponse(frame.Payload(), key, version)
+	if err == nil {
+		err = resp.Parse(body, version)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
 }
 
 // exchangeThrough returns a function that sends a request through h to a broker, and returns the response.
