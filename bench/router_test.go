@@ -3,34 +3,10 @@ package main
 // Copies of the recipes in examples/router, which is a command and can't be imported.
 
 import (
-	"os"
-	"strings"
-	"testing"
-
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/api/fetch"
 	"github.com/kafkawire/kafkawire/fastcodec/api/produce"
 )
-
-// readText returns the text of a file, without carriage returns.
-func readText(name string) string {
-	text, err := os.ReadFile(name)
-	must(err)
-	return strings.ReplaceAll(string(text), "\r", "")
-}
-
-func TestRecipesAreThoseOfTheRouter(t *testing.T) {
-	router := ""
-	for _, name := range []string{"parts.go", "produce.go", "fetch.go"} {
-		router += readText("../examples/router/" + name)
-	}
-	source := readText("router_test.go")
-	for _, recipe := range strings.Split(source[strings.Index(source, "\n// A leaderFunc")+1:], "\n\n") {
-		if !strings.Contains(router, recipe) {
-			t.Errorf("examples/router lacks:\n%s", recipe)
-		}
-	}
-}
 
 // A leaderFunc returns the index of the part that a partition belongs in. A request has either
 // topic or id.

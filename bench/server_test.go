@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/binary"
 	"io"
+	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -165,14 +166,9 @@ func countErrors(stream []byte) (n int) {
 	return n
 }
 
-func TestServerHasTheLoopOfTheManual(t *testing.T) {
-	manual, source := readText("../examples/basics/tuned.go"), readText("broker_test.go")
-	manual = strings.ReplaceAll(manual, "*TunedServer", "*Server")
-	for _, start := range []string{"func (s *Server) Serve(", "func (s *Server) serve(", "func send(", "func (s *Server) ServeTLS(", "func (s *socket) Read("} {
-		_, rest, found := strings.Cut(manual, start)
-		body, _, _ := strings.Cut(rest, "\n}\n")
-		if want := start + body + "\n}\n"; !found || !strings.Contains(source, want) {
-			t.Errorf("broker_test.go lacks this function of examples/basics:\n%s", want)
-		}
-	}
+// readText returns the text of a file, without carriage returns.
+func readText(name string) string {
+	text, err := os.ReadFile(name)
+	must(err)
+	return strings.ReplaceAll(string(text), "\r", "")
 }

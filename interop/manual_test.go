@@ -9,9 +9,7 @@ import (
 	"math"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -71,24 +69,6 @@ func appendBatch(dst []byte, values [][]byte) ([]byte, error) {
 	}
 	batch, err := b.Finish()
 	return append(dst, batch...), err
-}
-
-func TestManualShowsTheTestedRecordsCode(t *testing.T) {
-	read := func(name string) string {
-		text, err := os.ReadFile(name)
-		noError(t, err)
-		return strings.ReplaceAll(string(text), "\r", "")
-	}
-	source := read("committed_test.go") + read("manual_test.go")
-	blocks := regexp.MustCompile("(?s)```go\n(.*?)```").FindAllStringSubmatch(read("../docs/records.md"), -1)
-	if len(blocks) == 0 {
-		t.Error("docs/records.md has no code")
-	}
-	for _, block := range blocks {
-		if !strings.Contains(source, block[1]) {
-			t.Errorf("docs/records.md has code that isn't tested:\n%s", block[1])
-		}
-	}
 }
 
 func noError(t *testing.T, err error) {

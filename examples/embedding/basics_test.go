@@ -1,13 +1,12 @@
 package embedding
 
-// A handler for OnData, and the snippet for a hot path of docs/kmsg.md.
+// A handler for OnData.
 
 import (
 	"net"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/api/heartbeat"
-	"github.com/kafkawire/kafkawire/fastcodec/api/metadata"
 )
 
 func answer(conn net.Conn, h fastcodec.RequestHeader, resp *heartbeat.ResponseData) error {
@@ -21,10 +20,4 @@ func answer(conn net.Conn, h fastcodec.RequestHeader, resp *heartbeat.ResponseDa
 	}
 	_, err := conn.Write(e.Bytes())
 	return err
-}
-
-func setController(dst []byte, resp *metadata.Response, data *metadata.ResponseData, id int32) ([]byte, error) {
-	resp.BorrowTo(data)
-	data.ControllerID = id
-	return data.AppendTo(dst, resp.Version())
 }

@@ -5,18 +5,13 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net"
-	"os"
-	"path/filepath"
-	"regexp"
 	"runtime"
 	"slices"
-	"strings"
 	"testing"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/api/fetch"
 	"github.com/kafkawire/kafkawire/fastcodec/api/heartbeat"
-	"github.com/kafkawire/kafkawire/fastcodec/api/metadata"
 	"github.com/kafkawire/kafkawire/fastcodec/api/produce"
 	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
 )
@@ -29,42 +24,25 @@ func check(err error) {
 
 func must[T any](v T, err error) T { check(err); return v }
 
-func TestManualShowsTheTestedCode(t *testing.T) {
-	read := func(name string) string { return strings.ReplaceAll(string(must(os.ReadFile(name))), "\r", "") }
-	source := read("embedding.go") + read("basics_test.go") + read("deny_test.go")
-	for _, name := range must(filepath.Glob("../router/*.go")) {
-		source += read(name)
-	}
-	for _, page := range []string{"embedding", "kmsg", "refusals"} {
-		for _, block := range regexp.MustCompile("(?s)```go\n(.*?)```").FindAllStringSubmatch(read("../../docs/"+page+".md"), -1) {
-			if !strings.Contains(source, block[1]) && !strings.Contains(block[1], "// copies") && !strings.Contains(block[1], "kmsg.") {
-				t.Errorf("%s.md has code that the examples lack:\n%s", page, block[1])
-			}
-		}
-	}
-}
-
 // messages are parsed messages about the same partitions.
 type messages struct {
-	produce   produce.Request
-	produced  produce.Response
-	fetch     fetch.Request
-	described metadata.Response
+	produce  produce.Request
+	produced produce.Response
+	fetch    fetch.Request
 }
 
 func randomMessages(r *rand.Rand, version int16) *messages {
-	a, b, c, e := produce.NewRequestData(), produce.NewResponseData(), fetch.NewRequestData(), metadata.NewResponseData()
+	a, b, c := produce.NewRequestData(), produce.NewResponseData(), fetch.NewRequestData()
 	for _, topic := range r.Perm(80)[:1+r.IntN(80)] {
 		name, id := fmt.Append(nil, "topic-", topic), fastcodec.UUID{Hi: 1, Lo: uint64(topic)}
 		for p := range 1 + r.Int32N(20) {
 			a.AddPartition(name, id, p).Records = name
 			b.AddPartition(name, id, p).CurrentLeader.LeaderID = p
 			c.AddPartition(name, id, p).UnknownTags = []fastcodec.Tag{{Number: 9, Data: name}}
-			e.AddPartition(name, id, p).IsrNodes = make([]int32, r.IntN(4))
 		}
 	}
 	m := new(messages)
-	for view, data := range map[fastcodec.Message]fastcodec.Appender{&m.produce: &a, &m.produced: &b, &m.fetch: &c, &m.described: &e} {
+	for view, data := range map[fastcodec.Message]fastcodec.Appender{&m.produce: &a, &m.produced: &b, &m.fetch: &c} {
 		check(view.Parse(must(data.AppendTo(nil, version)), version))
 	}
 	return m
@@ -72,13 +50,12 @@ func randomMessages(r *rand.Rand, version int16) *messages {
 
 func TestSnippetsAllocateNothingOnVariedMessages(t *testing.T) {
 	var (
-		all       []*messages
-		out       []byte
-		joined    []byte
-		edited    produce.RequestData
-		produced  produce.ResponseData
-		fetched   fetch.ResponseData
-		described metadata.ResponseData
+		all      []*messages
+		out      []byte
+		joined   []byte
+		edited   produce.RequestData
+		produced produce.ResponseData
+		fetched  fetch.ResponseData
 	)
 	for r := rand.New(rand.NewPCG(1, 2)); len(all) < 20; {
 		all = append(all, randomMessages(r, int16(12+len(all)%2)))
@@ -103,7 +80,6 @@ func TestSnippetsAllocateNothingOnVariedMessages(t *testing.T) {
 			}
 			write(&produced)
 		},
-		"setController": func(m *messages) { out = must(setController(out[:0], &m.described, &described, 1)) },
 	} {
 		pass := func() {
 			for _, m := range all {

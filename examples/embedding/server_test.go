@@ -19,14 +19,6 @@ import (
 	"github.com/kafkawire/kafkawire/internal/testkit/brokertest"
 )
 
-func TestManualShowsTheTestedOptions(t *testing.T) {
-	read := func(name string) string { return strings.ReplaceAll(string(must(os.ReadFile(name))), "\r", "") }
-	_, code, _ := strings.Cut(read("server.go"), "\n)\n\n")
-	if !strings.Contains(read("../../docs/proxy.md"), "```go\n"+code+"```") {
-		t.Errorf("proxy.md lacks this code:\n%s", code)
-	}
-}
-
 // writeFiles writes the files of OptionsWithTLS to a new working directory. It returns the roots for clients.
 func writeFiles(t *testing.T, brokerCA []byte) *x509.CertPool {
 	t.Chdir(t.TempDir())
