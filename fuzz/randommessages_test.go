@@ -59,11 +59,11 @@ func (x *batchExercise) editSet(m *setModel, set []byte) {
 		rest = rest[1:]
 		if x.r.IntN(3) == 0 {
 			r.key = randomBytes(x.r)
-			e.SetKey(r.key)
+			x.replaceKey(e, r.key)
 		}
 		if x.r.IntN(3) == 0 {
 			r.value = randomBytes(x.r)
-			e.SetValue(r.value)
+			x.replaceValue(e, r.value)
 		}
 		keep := x.r.IntN(4) > 0
 		if keep {

@@ -251,7 +251,7 @@ func (c *recordChecker) batch(t *testing.T, b records.Batch, w *naiveBatch) int 
 		t.Fatalf("mapped to %x, %v", c.dst, err)
 	}
 	if !b.Control() && len(got) > 0 {
-		c.dst, _, err = c.mapper.MapBatch(c.dst[:0], b, func(r records.Record, e *records.Edit) bool { e.SetValue(r.Value()); return true })
+		c.dst, _, err = c.mapper.MapBatch(c.dst[:0], b, func(r records.Record, e *records.Edit) bool { e.ReplaceValue(r.Value()); return true })
 		c.same(t, "mapped", b, got, err)
 	}
 	c.dst = c.dst[:0]

@@ -58,7 +58,7 @@ func encrypt(_ string, k *key) recordFunc {
 	return func(r records.Record, e *records.Edit) {
 		if r.Value() != nil { // compaction has to recognize tombstones
 			value = k.ciphers[0].Seal(value[:0], nil, r.Value(), r.Key())
-			e.SetValue(value)
+			e.ReplaceValue(value)
 		}
 	}
 }
@@ -77,7 +77,7 @@ func decrypt(topic string, k *key, failed func()) recordFunc {
 		for _, aead := range k.ciphers {
 			if value, err := aead.Open(buffer[:0], nil, r.Value(), r.Key()); err == nil {
 				buffer = value
-				e.SetValue(value)
+				e.ReplaceValue(value)
 				return
 			}
 		}

@@ -26,7 +26,7 @@ func TestEditedBatchesAreCompressedAtTheChosenLevels(t *testing.T) {
 		return b.Bytes()
 	}
 	choose := func(rewrite.Topic) func(records.Record, *records.Edit) {
-		return func(_ records.Record, e *records.Edit) { e.SetKey([]byte("new")) }
+		return func(_ records.Record, e *records.Edit) { e.ReplaceKey([]byte("new")) }
 	}
 	h := handle(AnyAPI, func(r *Request) { r.EditRecords(choose) })
 	h.HandleResponse(AnyAPI, func(r *Response) { r.EditRecords(choose) })

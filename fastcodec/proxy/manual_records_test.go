@@ -1,9 +1,11 @@
-// The Handler of docs/edits.md, and the forms that docs/allocations.md advises for Handlers.
+// The record functions of docs/edits.md, and the forms that docs/allocations.md advises for Handlers.
 
 package proxy_test
 
 import (
+	"bytes"
 	"fmt"
+	"maps"
 	"net"
 	"slices"
 	"strings"
@@ -23,6 +25,52 @@ import (
 	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
 )
 
+func maskPayroll(t rewrite.Topic) func(records.Record, *records.Edit) {
+	if t.Name != "payroll" {
+		return nil
+	}
+	return func(r records.Record, e *records.Edit) {
+		if len(r.Value()) > 0 { // tombstones stay null, and empty values empty
+			e.ReplaceValue([]byte("****"))
+		}
+	}
+}
+
+func TestMaskPayroll(t *testing.T) {
+	batch := func(values ...[]byte) []byte {
+		var b records.Builder
+		b.Begin(records.NewBatchHeader())
+		for _, value := range values {
+			b.Append(1, nil, value)
+		}
+		batch, err := b.Finish()
+		if err != nil {
+			t.Fatal(err)
+		}
+		return batch
+	}
+	plain := batch([]byte{}, []byte("4111"), nil)
+	want := map[string][]byte{"payroll": batch([]byte{}, []byte("****"), nil), "news": plain}
+	req, stored := fetch.NewRequestData(), fetch.NewResponseData()
+	for topic := range want {
+		req.AddPartition([]byte(topic), fastcodec.UUID{}, 0)
+		stored.AddPartition([]byte(topic), fastcodec.UUID{}, 0).Records = plain
+	}
+	var h proxy.Handler
+	h.HandleResponse(fastcodec.Fetch, func(r *proxy.Response) { r.EditRecords(maskPayroll) })
+	frame := loggedIn(t, &h, "", &stored)(frameOf(t, &req, fetchVersion))
+	defer frame.Release()
+	var resp fetch.Response
+	parseFrame(t, frame, &resp, fastcodec.Fetch, fetchVersion)
+	got := map[string][]byte{}
+	for p := range resp.Partitions() {
+		got[string(p.Topic())] = p.Records()
+	}
+	if !maps.EqualFunc(got, want, bytes.Equal) {
+		t.Errorf("got  %x\nwant %x", got, want)
+	}
+}
+
 func ownRecords(h *proxy.Handler) {
 	h.HandleResponse(fastcodec.Fetch, filterInbox)
 	h.HandleResponse(fastcodec.ShareFetch, filterInbox)
@@ -36,7 +84,7 @@ func filterInbox(r *proxy.Response) {
 	r.EditRecords(f.choose)
 }
 
-// A filter edits one response at a time, so it could also have a buffer for SetValue.
+// A filter edits one response at a time.
 type filter struct {
 	user   string // empty if unknown
 	share  bool
@@ -67,9 +115,9 @@ func (f *filter) edit(r records.Record, e *records.Edit) {
 }
 
 func blank(e *records.Edit) {
-	e.SetKey(nil)
-	e.SetValue(nil)
-	e.SetHeaders(nil)
+	e.ReplaceKey(nil)
+	e.ReplaceValue(nil)
+	e.ReplaceHeaders(nil)
 }
 
 func TestOwnRecords(t *testing.T) {
@@ -109,18 +157,24 @@ func TestOwnRecordsClearsThoseOfOthersForShareConsumers(t *testing.T) {
 	}
 }
 
-// A prefixer is like a filter, with a buffer.
+// A prefixer is like a filter. Its record function takes a buffer from another pool.
 type prefixer struct {
 	prefix string
-	value  []byte
 	choose rewrite.RecordsFunc
 }
+
+var valueBuffers = sync.Pool{New: func() any { return new(bytes.Buffer) }}
 
 var prefixers = sync.Pool{New: func() any {
 	p := new(prefixer)
 	edit := func(r records.Record, e *records.Edit) {
-		p.value = append(append(p.value[:0], p.prefix...), r.Value()...)
-		e.SetValue(p.value)
+		buf := valueBuffers.Get().(*bytes.Buffer)
+		defer valueBuffers.Put(buf)
+		buf.Reset()
+		buf.WriteString(p.prefix)
+		buf.Write(r.Value())
+		e.ReplaceValue(buf.Bytes())
+		clear(buf.Bytes()) // what the pool's next user could do before the record is written
 	}
 	p.choose = func(rewrite.Topic) func(records.Record, *records.Edit) { return edit }
 	return p

@@ -144,7 +144,7 @@ func TestLaterResponsesThatAreCutAllocateNothing(t *testing.T) {
 			requests = append(requests, request)
 		}
 		turn, calls := 0, 0
-		edit := func(_ records.Record, e *records.Edit) { e.SetValue(grown[:int(c.growth[turn]*float64(c.size))]) }
+		edit := func(_ records.Record, e *records.Edit) { e.ReplaceValue(grown[:int(c.growth[turn]*float64(c.size))]) }
 		choose := func(rewrite.Topic) func(records.Record, *records.Edit) {
 			turn = calls % len(c.growth)
 			calls++
@@ -153,7 +153,7 @@ func TestLaterResponsesThatAreCutAllocateNothing(t *testing.T) {
 		for way, options := range map[string]Options{
 			"Edits":       {Edits: rewrite.Edits{Records: rewrite.Records{Response: choose}}},
 			"EditRecords": {Handler: editsFetched(choose)},
-			"then a copy": {Handler: editsFetched(choose, inAllTopics(func(r records.Record, e *records.Edit) { e.SetValue(r.Value()) }))},
+			"then a copy": {Handler: editsFetched(choose, inAllTopics(func(r records.Record, e *records.Edit) { e.ReplaceValue(r.Value()) }))},
 		} {
 			e, got := openEnds(t, newProxy(t, options), overTCP), make([]byte, 10*len(response))
 			go func() {

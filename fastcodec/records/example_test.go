@@ -79,7 +79,7 @@ func ExampleMapper() {
 	var m records.Mapper
 	defer m.Release()
 	out, changed, err := m.Map(nil, exampleField(), func(r records.Record, e *records.Edit) (keep bool) {
-		e.SetValue([]byte("****"))
+		e.ReplaceValue([]byte("****"))
 		return r.Value() != nil
 	})
 	fmt.Println(changed, err)

@@ -70,7 +70,7 @@ func TestEditedSnappyKeepsItsFraming(t *testing.T) {
 				edit := func() {
 					var err error
 					out, _, err = m.Map(out[:0], stored, func(_ records.Record, e *records.Edit) bool {
-						e.SetValue(text[:size])
+						e.ReplaceValue(text[:size])
 						return true
 					})
 					if err != nil {

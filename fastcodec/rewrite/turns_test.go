@@ -65,7 +65,7 @@ func TestPartitionsTakeTurnsAtTheReserve(t *testing.T) {
 func TestTurnsAtTheReserveAndAtMaxBytesStarveNoPartition(t *testing.T) {
 	batch, noise := zerosBatch(t, 1<<20), make([]byte, 1000)
 	rand.NewChaCha8([32]byte{}).Read(noise)
-	edits := ofOrders(func(_ records.Record, e *records.Edit) { e.SetValue(noise) })
+	edits := ofOrders(func(_ records.Record, e *records.Edit) { e.ReplaceValue(noise) })
 	edits.Records.Budget = 1
 	r, next := compiled(t, edits, false), make([]int64, 300)
 	for range 3 {
@@ -107,7 +107,7 @@ func TestPartitionThatIsHiddenWhileItWaitsLeavesTheReserveToOthers(t *testing.T)
 func TestUsingTheReserveKeepsTheBrokersOrderForTheFirstCut(t *testing.T) {
 	noise := make([]byte, 1000)
 	rand.NewChaCha8([32]byte{}).Read(noise)
-	edits := ofOrders(func(_ records.Record, e *records.Edit) { e.SetValue(noise) })
+	edits := ofOrders(func(_ records.Record, e *records.Edit) { e.ReplaceValue(noise) })
 	edits.Records.Budget = 1
 	next := make([]int64, 8)
 	frame := withRecords(t, fastcodec.Fetch, 12, atOffsets(zerosBatch(t, 100_000), next), nil)

@@ -86,7 +86,7 @@ func (w *world) recordsFunc(link int, fetched bool) rewrite.RecordsFunc {
 			case c.drop:
 				e.Drop()
 			case c.suffix != "":
-				e.SetValue(append(bytes.Clone(r.Value()), c.suffix...))
+				e.ReplaceValue(append(bytes.Clone(r.Value()), c.suffix...))
 			}
 		}
 	}
