@@ -45,6 +45,9 @@ var addressProxies = map[bool]*Proxy{}
 
 // addressProxy returns a Proxy that edits only addresses. Tests share it, since New takes some time.
 func addressProxy(t *testing.T, sasl bool) *Proxy {
+	if isStrict(t) {
+		return newProxy(t, Options{Edits: hideAddresses, SASL: sasl})
+	}
 	if addressProxies[sasl] == nil {
 		addressProxies[sasl] = newProxy(t, Options{Edits: hideAddresses, SASL: sasl})
 	}
