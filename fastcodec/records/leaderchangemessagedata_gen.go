@@ -67,12 +67,30 @@ func (x *LeaderChangeMessageData) AppendTo(dst []byte, version int16) ([]byte, e
 	}
 	if version >= 0 && version <= 1 && !e.Failed {
 		dst := dst
-		dst = binary.BigEndian.AppendUint16(dst, uint16(x.VersionField))
-		dst = binary.BigEndian.AppendUint32(dst, uint32(x.LeaderID))
-		dst = e.Count(dst, len(x.Voters))
-		dst = appendLeaderChangeMessageVoters(dst, x.Voters, e)
-		dst = e.Count(dst, len(x.GrantingVoters))
-		dst = appendLeaderChangeMessageVoters(dst, x.GrantingVoters, e)
+		if n := len(dst) + 7; uint(n) <= uint(cap(dst)) && len(x.Voters) < 127 {
+			w := dst[len(dst):n:n]
+			binary.BigEndian.PutUint16(w[0:2], uint16(x.VersionField))
+			binary.BigEndian.PutUint32(w[2:6], uint32(x.LeaderID))
+			w[6] = byte(len(x.Voters) + 1)
+			dst = dst[:len(dst)+7]
+		} else {
+			dst = binary.BigEndian.AppendUint16(dst, uint16(x.VersionField))
+			dst = binary.BigEndian.AppendUint32(dst, uint32(x.LeaderID))
+			dst = e.Count(dst, len(x.Voters))
+		}
+		if len(x.Voters) > 0 {
+			dst = appendLeaderChangeMessageVoters(dst, x.Voters, e)
+		}
+		if n := len(dst) + 1; uint(n) <= uint(cap(dst)) && len(x.GrantingVoters) < 127 {
+			w := dst[len(dst):n:n]
+			w[0] = byte(len(x.GrantingVoters) + 1)
+			dst = dst[:len(dst)+1]
+		} else {
+			dst = e.Count(dst, len(x.GrantingVoters))
+		}
+		if len(x.GrantingVoters) > 0 {
+			dst = appendLeaderChangeMessageVoters(dst, x.GrantingVoters, e)
+		}
 		dst = e.Tags(dst, x.UnknownTags)
 		if !e.Failed {
 			return dst, nil

@@ -96,13 +96,29 @@ func (x *VotersRecordData) AppendTo(dst []byte, version int16) ([]byte, error) {
 	}
 	if version >= 0 && version <= 0 && !e.Failed {
 		dst := dst
-		dst = binary.BigEndian.AppendUint16(dst, uint16(x.VersionField))
-		dst = e.Count(dst, len(x.Voters))
+		if n := len(dst) + 3; uint(n) <= uint(cap(dst)) && len(x.Voters) < 127 {
+			w := dst[len(dst):n:n]
+			binary.BigEndian.PutUint16(w[0:2], uint16(x.VersionField))
+			w[2] = byte(len(x.Voters) + 1)
+			dst = dst[:len(dst)+3]
+		} else {
+			dst = binary.BigEndian.AppendUint16(dst, uint16(x.VersionField))
+			dst = e.Count(dst, len(x.Voters))
+		}
 		for i := range x.Voters {
 			x := &x.Voters[i]
-			dst = binary.BigEndian.AppendUint32(dst, uint32(x.VoterID))
-			dst = fastcodec.AppendUUID(dst, x.VoterDirectoryID)
-			dst = e.Count(dst, len(x.Endpoints))
+			if n := len(dst) + 21; uint(n) <= uint(cap(dst)) && len(x.Endpoints) < 127 {
+				w := dst[len(dst):n:n]
+				binary.BigEndian.PutUint32(w[0:4], uint32(x.VoterID))
+				binary.BigEndian.PutUint64(w[4:12], x.VoterDirectoryID.Hi)
+				binary.BigEndian.PutUint64(w[12:20], x.VoterDirectoryID.Lo)
+				w[20] = byte(len(x.Endpoints) + 1)
+				dst = dst[:len(dst)+21]
+			} else {
+				dst = binary.BigEndian.AppendUint32(dst, uint32(x.VoterID))
+				dst = fastcodec.AppendUUID(dst, x.VoterDirectoryID)
+				dst = e.Count(dst, len(x.Endpoints))
+			}
 			for i := range x.Endpoints {
 				x := &x.Endpoints[i]
 				if f0, f1, n := x.Name, x.Host, len(dst)+133; uint(n) <= uint(cap(dst)) && len(f0) <= 64 && len(f1) <= 64 && len(x.UnknownTags) == 0 {

@@ -91,8 +91,16 @@ func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 			e.Version > 3 && len(x.V3AndBelowTopics) > 0 {
 			e.Failed = true
 		}
+		if n := len(dst) + 1; uint(n) <= uint(cap(dst)) && e.Version >= 4 && len(x.Transactions) < 127 {
+			w := dst[len(dst):n:n]
+			w[0] = byte(len(x.Transactions) + 1)
+			dst = dst[:len(dst)+1]
+		} else {
+			if e.Version >= 4 {
+				dst = e.Count(dst, len(x.Transactions))
+			}
+		}
 		if e.Version >= 4 {
-			dst = e.Count(dst, len(x.Transactions))
 			for i := range x.Transactions {
 				x := &x.Transactions[i]
 				if f0, n := x.TransactionalID, len(dst)+77; uint(n) <= uint(cap(dst)) && len(f0) <= 64 && len(x.Topics) < 127 {
@@ -113,7 +121,9 @@ func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 					dst = append(dst, encode.Bit(x.VerifyOnly))
 					dst = e.Count(dst, len(x.Topics))
 				}
-				dst = appendRequestTopics(dst, x.Topics, e)
+				if len(x.Topics) > 0 {
+					dst = appendRequestTopics(dst, x.Topics, e)
+				}
 				dst = e.Tags(dst, x.UnknownTags)
 			}
 		}
@@ -136,7 +146,9 @@ func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 			}
 		}
 		if e.Version <= 3 {
-			dst = appendRequestTopics(dst, x.V3AndBelowTopics, e)
+			if len(x.V3AndBelowTopics) > 0 {
+				dst = appendRequestTopics(dst, x.V3AndBelowTopics, e)
+			}
 		}
 		dst = e.Tags(dst, x.UnknownTags)
 		if !e.Failed {

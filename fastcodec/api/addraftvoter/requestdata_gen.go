@@ -99,7 +99,9 @@ func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 			dst = fastcodec.AppendUUID(dst, x.VoterDirectoryID)
 			dst = e.Count(dst, len(x.Listeners))
 		}
-		dst = appendRequestListeners(dst, x.Listeners, e)
+		if len(x.Listeners) > 0 {
+			dst = appendRequestListeners(dst, x.Listeners, e)
+		}
 		if e.Version >= 1 {
 			dst = append(dst, encode.Bit(x.AckWhenCommitted))
 		}

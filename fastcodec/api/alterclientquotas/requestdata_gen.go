@@ -90,10 +90,30 @@ func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 	}
 	if version >= 0 && version <= 1 && !e.Failed {
 		dst := dst
-		dst = e.Count(dst, len(x.Entries))
+		if n := len(dst) + 1; uint(n) <= uint(cap(dst)) && e.Version >= 1 && len(x.Entries) < 127 {
+			w := dst[len(dst):n:n]
+			w[0] = byte(len(x.Entries) + 1)
+			dst = dst[:len(dst)+1]
+		} else if n := len(dst) + 4; uint(n) <= uint(cap(dst)) && e.Version <= 0 && len(x.Entries) < 127 {
+			w := dst[len(dst):n:n]
+			binary.BigEndian.PutUint32(w[0:4], uint32(len(x.Entries)))
+			dst = dst[:len(dst)+4]
+		} else {
+			dst = e.Count(dst, len(x.Entries))
+		}
 		for i := range x.Entries {
 			x := &x.Entries[i]
-			dst = e.Count(dst, len(x.Entity))
+			if n := len(dst) + 1; uint(n) <= uint(cap(dst)) && e.Version >= 1 && len(x.Entity) < 127 {
+				w := dst[len(dst):n:n]
+				w[0] = byte(len(x.Entity) + 1)
+				dst = dst[:len(dst)+1]
+			} else if n := len(dst) + 4; uint(n) <= uint(cap(dst)) && e.Version <= 0 && len(x.Entity) < 127 {
+				w := dst[len(dst):n:n]
+				binary.BigEndian.PutUint32(w[0:4], uint32(len(x.Entity)))
+				dst = dst[:len(dst)+4]
+			} else {
+				dst = e.Count(dst, len(x.Entity))
+			}
 			for i := range x.Entity {
 				x := &x.Entity[i]
 				if f0, f1, n := x.EntityType, x.EntityName, len(dst)+131; uint(n) <= uint(cap(dst)) && e.Version >= 1 && len(f0) <= 64 && len(f1) <= 64 && len(x.UnknownTags) == 0 {
@@ -125,7 +145,17 @@ func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 				}
 				dst = x.append(dst, e)
 			}
-			dst = e.Count(dst, len(x.Ops))
+			if n := len(dst) + 1; uint(n) <= uint(cap(dst)) && e.Version >= 1 && len(x.Ops) < 127 {
+				w := dst[len(dst):n:n]
+				w[0] = byte(len(x.Ops) + 1)
+				dst = dst[:len(dst)+1]
+			} else if n := len(dst) + 4; uint(n) <= uint(cap(dst)) && e.Version <= 0 && len(x.Ops) < 127 {
+				w := dst[len(dst):n:n]
+				binary.BigEndian.PutUint32(w[0:4], uint32(len(x.Ops)))
+				dst = dst[:len(dst)+4]
+			} else {
+				dst = e.Count(dst, len(x.Ops))
+			}
 			for i := range x.Ops {
 				x := &x.Ops[i]
 				if f0, n := x.Key, len(dst)+75; uint(n) <= uint(cap(dst)) && e.Version >= 1 && len(f0) <= 64 && len(x.UnknownTags) == 0 {

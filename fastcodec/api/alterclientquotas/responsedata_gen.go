@@ -77,8 +77,20 @@ func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 	}
 	if version >= 0 && version <= 1 && !e.Failed {
 		dst := dst
-		dst = binary.BigEndian.AppendUint32(dst, uint32(x.ThrottleTimeMs))
-		dst = e.Count(dst, len(x.Entries))
+		if n := len(dst) + 5; uint(n) <= uint(cap(dst)) && e.Version >= 1 && len(x.Entries) < 127 {
+			w := dst[len(dst):n:n]
+			binary.BigEndian.PutUint32(w[0:4], uint32(x.ThrottleTimeMs))
+			w[4] = byte(len(x.Entries) + 1)
+			dst = dst[:len(dst)+5]
+		} else if n := len(dst) + 8; uint(n) <= uint(cap(dst)) && e.Version <= 0 && len(x.Entries) < 127 {
+			w := dst[len(dst):n:n]
+			binary.BigEndian.PutUint32(w[0:4], uint32(x.ThrottleTimeMs))
+			binary.BigEndian.PutUint32(w[4:8], uint32(len(x.Entries)))
+			dst = dst[:len(dst)+8]
+		} else {
+			dst = binary.BigEndian.AppendUint32(dst, uint32(x.ThrottleTimeMs))
+			dst = e.Count(dst, len(x.Entries))
+		}
 		for i := range x.Entries {
 			x := &x.Entries[i]
 			if n := len(dst) + 4; uint(n) <= uint(cap(dst)) && e.Version >= 1 && len(x.ErrorMessage) == 0 && len(x.Entity) < 127 {

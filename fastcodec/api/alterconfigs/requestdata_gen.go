@@ -79,7 +79,17 @@ func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 	}
 	if version >= 0 && version <= 2 && !e.Failed {
 		dst := dst
-		dst = e.Count(dst, len(x.Resources))
+		if n := len(dst) + 1; uint(n) <= uint(cap(dst)) && e.Version >= 2 && len(x.Resources) < 127 {
+			w := dst[len(dst):n:n]
+			w[0] = byte(len(x.Resources) + 1)
+			dst = dst[:len(dst)+1]
+		} else if n := len(dst) + 4; uint(n) <= uint(cap(dst)) && e.Version <= 1 && len(x.Resources) < 127 {
+			w := dst[len(dst):n:n]
+			binary.BigEndian.PutUint32(w[0:4], uint32(len(x.Resources)))
+			dst = dst[:len(dst)+4]
+		} else {
+			dst = e.Count(dst, len(x.Resources))
+		}
 		for i := range x.Resources {
 			x := &x.Resources[i]
 			if f0, n := x.ResourceName, len(dst)+67; uint(n) <= uint(cap(dst)) && e.Version >= 2 && len(f0) <= 64 && len(x.Configs) < 127 {

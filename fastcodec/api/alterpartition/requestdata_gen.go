@@ -30,9 +30,10 @@ func NewRequestData() RequestData { return RequestData{BrokerEpoch: -1} }
 
 // AddPartition appends a RequestPartitionData with Kafka's defaults, and a
 // RequestTopicData before it unless the last one is of the same topic. The result is
-// valid until the next call. Like append, it uses the spare capacity of an array that
-// you assigned. After AddPartitionOf and until the next Reset, CopyTo or BorrowTo, it
-// finds its topic anywhere in x.
+// valid until the next call. It keeps the slice topic, so leave that unchanged until x
+// is written. Like append, it uses the spare capacity of an array that you assigned.
+// After AddPartitionOf and until the next Reset, CopyTo or BorrowTo, it finds its topic
+// anywhere in x.
 //
 // To set other fields of a topic, append it to Topics just before its partitions:
 // AddPartition fills it if given the same topic and id.
@@ -334,13 +335,23 @@ func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 					e.Version < 1 && x.LeaderRecoveryState != 0 {
 					e.Failed = true
 				}
-				dst = binary.BigEndian.AppendUint32(dst, uint32(x.Partition))
-				dst = binary.BigEndian.AppendUint32(dst, uint32(x.LeaderEpoch))
-				if e.Version <= 2 {
-					dst = e.Int32s(dst, x.NewIsr, false)
+				if n := len(dst) + 9; uint(n) <= uint(cap(dst)) && e.Version >= 3 && len(x.NewIsrWithEpochs) < 127 {
+					w := dst[len(dst):n:n]
+					binary.BigEndian.PutUint32(w[0:4], uint32(x.Partition))
+					binary.BigEndian.PutUint32(w[4:8], uint32(x.LeaderEpoch))
+					w[8] = byte(len(x.NewIsrWithEpochs) + 1)
+					dst = dst[:len(dst)+9]
+				} else {
+					dst = binary.BigEndian.AppendUint32(dst, uint32(x.Partition))
+					dst = binary.BigEndian.AppendUint32(dst, uint32(x.LeaderEpoch))
+					if e.Version <= 2 {
+						dst = e.Int32s(dst, x.NewIsr, false)
+					}
+					if e.Version >= 3 {
+						dst = e.Count(dst, len(x.NewIsrWithEpochs))
+					}
 				}
 				if e.Version >= 3 {
-					dst = e.Count(dst, len(x.NewIsrWithEpochs))
 					for i := range x.NewIsrWithEpochs {
 						x := &x.NewIsrWithEpochs[i]
 						if n := len(dst) + 13; uint(n) <= uint(cap(dst)) && len(x.UnknownTags) == 0 {

@@ -114,9 +114,23 @@ func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 	}
 	if version >= 0 && version <= 5 && !e.Failed {
 		dst := dst
-		dst = binary.BigEndian.AppendUint16(dst, uint16(x.ErrorCode))
-		dst = e.Count(dst, len(x.APIKeys))
-		dst = appendResponseAPIKeys(dst, x.APIKeys, e)
+		if n := len(dst) + 3; uint(n) <= uint(cap(dst)) && e.Version >= 3 && len(x.APIKeys) < 127 {
+			w := dst[len(dst):n:n]
+			binary.BigEndian.PutUint16(w[0:2], uint16(x.ErrorCode))
+			w[2] = byte(len(x.APIKeys) + 1)
+			dst = dst[:len(dst)+3]
+		} else if n := len(dst) + 6; uint(n) <= uint(cap(dst)) && e.Version <= 2 && len(x.APIKeys) < 127 {
+			w := dst[len(dst):n:n]
+			binary.BigEndian.PutUint16(w[0:2], uint16(x.ErrorCode))
+			binary.BigEndian.PutUint32(w[2:6], uint32(len(x.APIKeys)))
+			dst = dst[:len(dst)+6]
+		} else {
+			dst = binary.BigEndian.AppendUint16(dst, uint16(x.ErrorCode))
+			dst = e.Count(dst, len(x.APIKeys))
+		}
+		if len(x.APIKeys) > 0 {
+			dst = appendResponseAPIKeys(dst, x.APIKeys, e)
+		}
 		if e.Version >= 1 {
 			dst = binary.BigEndian.AppendUint32(dst, uint32(x.ThrottleTimeMs))
 		}
@@ -156,7 +170,9 @@ func (x *ResponseData) appendTags(dst []byte, e *encode.Encoder) []byte {
 		dst = append(m.Below(dst, 0), 0, 0)
 		at := len(dst)
 		dst = e.Count(dst, len(x.SupportedFeatures))
-		dst = appendResponseSupportedFeatures(dst, x.SupportedFeatures, e)
+		if len(x.SupportedFeatures) > 0 {
+			dst = appendResponseSupportedFeatures(dst, x.SupportedFeatures, e)
+		}
 		dst = encode.SetTagSize(dst, at)
 	}
 	if e.Version >= 3 && x.FinalizedFeaturesEpoch != -1 {
@@ -169,7 +185,9 @@ func (x *ResponseData) appendTags(dst []byte, e *encode.Encoder) []byte {
 		dst = append(m.Below(dst, 2), 2, 0)
 		at := len(dst)
 		dst = e.Count(dst, len(x.FinalizedFeatures))
-		dst = appendResponseFinalizedFeatures(dst, x.FinalizedFeatures, e)
+		if len(x.FinalizedFeatures) > 0 {
+			dst = appendResponseFinalizedFeatures(dst, x.FinalizedFeatures, e)
+		}
 		dst = encode.SetTagSize(dst, at)
 	}
 	if e.Version >= 3 && x.ZkMigrationReady {

@@ -32,9 +32,10 @@ func NewRequestData() RequestData { return RequestData{VoterID: -1} }
 
 // AddPartition appends a RequestPartitionData with Kafka's defaults, and a
 // RequestTopicData before it unless the last one is of the same topic. The result is
-// valid until the next call. Like append, it uses the spare capacity of an array that
-// you assigned. After AddPartitionOf and until the next Reset, CopyTo or BorrowTo, it
-// finds its topic anywhere in x.
+// valid until the next call. It keeps the slice topic, so leave that unchanged until x
+// is written. Like append, it uses the spare capacity of an array that you assigned.
+// After AddPartitionOf and until the next Reset, CopyTo or BorrowTo, it finds its topic
+// anywhere in x.
 //
 // To set other fields of a topic, append it to Topics just before its partitions:
 // AddPartition fills it if given the same topic.
@@ -368,7 +369,9 @@ func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 		if e.Version >= 1 {
 			dst = e.Count(dst, len(x.LeaderEndpoints))
-			dst = appendRequestLeaderEndpoints(dst, x.LeaderEndpoints, e)
+			if len(x.LeaderEndpoints) > 0 {
+				dst = appendRequestLeaderEndpoints(dst, x.LeaderEndpoints, e)
+			}
 		}
 		dst = e.Tags(dst, x.UnknownTags)
 		if !e.Failed {

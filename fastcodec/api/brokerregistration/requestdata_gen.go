@@ -122,9 +122,19 @@ func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 			dst = fastcodec.AppendUUID(dst, x.IncarnationID)
 			dst = e.Count(dst, len(x.Listeners))
 		}
-		dst = appendRequestListeners(dst, x.Listeners, e)
-		dst = e.Count(dst, len(x.Features))
-		dst = appendRequestFeatures(dst, x.Features, e)
+		if len(x.Listeners) > 0 {
+			dst = appendRequestListeners(dst, x.Listeners, e)
+		}
+		if n := len(dst) + 1; uint(n) <= uint(cap(dst)) && len(x.Features) < 127 {
+			w := dst[len(dst):n:n]
+			w[0] = byte(len(x.Features) + 1)
+			dst = dst[:len(dst)+1]
+		} else {
+			dst = e.Count(dst, len(x.Features))
+		}
+		if len(x.Features) > 0 {
+			dst = appendRequestFeatures(dst, x.Features, e)
+		}
 		dst = e.String(dst, x.Rack, true)
 		if e.Version >= 1 {
 			dst = append(dst, encode.Bit(x.IsMigratingZkBroker))

@@ -134,7 +134,9 @@ func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 			dst = e.String(dst, x.ServerAssignor, true)
 			dst = e.Count(dst, encode.Len(x.Topics, true))
 		}
-		dst = appendRequestTopics(dst, x.Topics, e)
+		if len(x.Topics) > 0 {
+			dst = appendRequestTopics(dst, x.Topics, e)
+		}
 		dst = e.Tags(dst, x.UnknownTags)
 		if !e.Failed {
 			return dst, nil

@@ -118,7 +118,9 @@ func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 
 func (x *ResponseAssignmentData) append(dst []byte, e *encode.Encoder) []byte {
 	dst = e.Count(dst, len(x.Topics))
-	dst = appendResponseTopics(dst, x.Topics, e)
+	if len(x.Topics) > 0 {
+		dst = appendResponseTopics(dst, x.Topics, e)
+	}
 	dst = e.Tags(dst, x.UnknownTags)
 	return dst
 }

@@ -99,9 +99,19 @@ func (x *ConsumerGroupCurrentMemberAssignmentValueData) AppendTo(dst []byte, ver
 			dst = append(dst, byte(x.State))
 			dst = e.Count(dst, len(x.AssignedPartitions))
 		}
-		dst = appendConsumerGroupCurrentMemberAssignmentValueTopicPartitions(dst, x.AssignedPartitions, e)
-		dst = e.Count(dst, len(x.PartitionsPendingRevocation))
-		dst = appendConsumerGroupCurrentMemberAssignmentValueTopicPartitions(dst, x.PartitionsPendingRevocation, e)
+		if len(x.AssignedPartitions) > 0 {
+			dst = appendConsumerGroupCurrentMemberAssignmentValueTopicPartitions(dst, x.AssignedPartitions, e)
+		}
+		if n := len(dst) + 1; uint(n) <= uint(cap(dst)) && len(x.PartitionsPendingRevocation) < 127 {
+			w := dst[len(dst):n:n]
+			w[0] = byte(len(x.PartitionsPendingRevocation) + 1)
+			dst = dst[:len(dst)+1]
+		} else {
+			dst = e.Count(dst, len(x.PartitionsPendingRevocation))
+		}
+		if len(x.PartitionsPendingRevocation) > 0 {
+			dst = appendConsumerGroupCurrentMemberAssignmentValueTopicPartitions(dst, x.PartitionsPendingRevocation, e)
+		}
 		dst = e.Tags(dst, x.UnknownTags)
 		if !e.Failed {
 			return dst, nil

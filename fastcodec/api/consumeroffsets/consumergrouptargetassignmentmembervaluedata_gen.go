@@ -70,8 +70,16 @@ func (x *ConsumerGroupTargetAssignmentMemberValueData) AppendTo(dst []byte, vers
 	}
 	if version >= 0 && version <= 0 && !e.Failed {
 		dst := dst
-		dst = e.Count(dst, len(x.Topics))
-		dst = appendConsumerGroupTargetAssignmentMemberValueTopics(dst, x.Topics, e)
+		if n := len(dst) + 1; uint(n) <= uint(cap(dst)) && len(x.Topics) < 127 {
+			w := dst[len(dst):n:n]
+			w[0] = byte(len(x.Topics) + 1)
+			dst = dst[:len(dst)+1]
+		} else {
+			dst = e.Count(dst, len(x.Topics))
+		}
+		if len(x.Topics) > 0 {
+			dst = appendConsumerGroupTargetAssignmentMemberValueTopics(dst, x.Topics, e)
+		}
 		dst = e.Tags(dst, x.UnknownTags)
 		if !e.Failed {
 			return dst, nil

@@ -56,8 +56,16 @@ func (x *AssignmentData) AppendTo(dst []byte, version int16) ([]byte, error) {
 	}
 	if version >= 0 && version <= 3 && !e.Failed {
 		dst := dst
-		dst = e.Count(dst, len(x.Topics))
-		dst = appendAssignmentTopics(dst, x.Topics, e)
+		if n := len(dst) + 4; uint(n) <= uint(cap(dst)) && len(x.Topics) < 127 {
+			w := dst[len(dst):n:n]
+			binary.BigEndian.PutUint32(w[0:4], uint32(len(x.Topics)))
+			dst = dst[:len(dst)+4]
+		} else {
+			dst = e.Count(dst, len(x.Topics))
+		}
+		if len(x.Topics) > 0 {
+			dst = appendAssignmentTopics(dst, x.Topics, e)
+		}
 		dst = e.Bytes(dst, x.UserData, true)
 		if !e.Failed {
 			return dst, nil

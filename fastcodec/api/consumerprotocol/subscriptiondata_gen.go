@@ -70,9 +70,19 @@ func (x *SubscriptionData) AppendTo(dst []byte, version int16) ([]byte, error) {
 		dst := dst
 		dst = e.Strings(dst, x.Topics, false)
 		dst = e.Bytes(dst, x.UserData, true)
+		if n := len(dst) + 4; uint(n) <= uint(cap(dst)) && e.Version >= 1 && len(x.OwnedPartitions) < 127 {
+			w := dst[len(dst):n:n]
+			binary.BigEndian.PutUint32(w[0:4], uint32(len(x.OwnedPartitions)))
+			dst = dst[:len(dst)+4]
+		} else {
+			if e.Version >= 1 {
+				dst = e.Count(dst, len(x.OwnedPartitions))
+			}
+		}
 		if e.Version >= 1 {
-			dst = e.Count(dst, len(x.OwnedPartitions))
-			dst = appendSubscriptionOwnedPartitions(dst, x.OwnedPartitions, e)
+			if len(x.OwnedPartitions) > 0 {
+				dst = appendSubscriptionOwnedPartitions(dst, x.OwnedPartitions, e)
+			}
 		}
 		if e.Version >= 2 {
 			dst = binary.BigEndian.AppendUint32(dst, uint32(x.GenerationID))

@@ -65,7 +65,9 @@ func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 		dst := dst
 		dst = binary.BigEndian.AppendUint16(dst, uint16(x.ErrorCode))
 		dst = e.Count(dst, len(x.RemainingPartitions))
-		dst = appendResponseRemainingPartitions(dst, x.RemainingPartitions, e)
+		if len(x.RemainingPartitions) > 0 {
+			dst = appendResponseRemainingPartitions(dst, x.RemainingPartitions, e)
+		}
 		dst = e.Tags(dst, x.UnknownTags)
 		if !e.Failed {
 			return dst, nil

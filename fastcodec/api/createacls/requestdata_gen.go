@@ -72,8 +72,20 @@ func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 	}
 	if version >= 0 && version <= 3 && !e.Failed {
 		dst := dst
-		dst = e.Count(dst, len(x.Creations))
-		dst = appendRequestCreations(dst, x.Creations, e)
+		if n := len(dst) + 1; uint(n) <= uint(cap(dst)) && e.Version >= 2 && len(x.Creations) < 127 {
+			w := dst[len(dst):n:n]
+			w[0] = byte(len(x.Creations) + 1)
+			dst = dst[:len(dst)+1]
+		} else if n := len(dst) + 4; uint(n) <= uint(cap(dst)) && e.Version <= 1 && len(x.Creations) < 127 {
+			w := dst[len(dst):n:n]
+			binary.BigEndian.PutUint32(w[0:4], uint32(len(x.Creations)))
+			dst = dst[:len(dst)+4]
+		} else {
+			dst = e.Count(dst, len(x.Creations))
+		}
+		if len(x.Creations) > 0 {
+			dst = appendRequestCreations(dst, x.Creations, e)
+		}
 		dst = e.Tags(dst, x.UnknownTags)
 		if !e.Failed {
 			return dst, nil

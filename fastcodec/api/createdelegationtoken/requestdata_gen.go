@@ -88,6 +88,10 @@ func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 			o += 1 + len(f1)
 			w[o] = byte(len(x.Renewers) + 1)
 			dst = dst[:len(dst)+o+1]
+		} else if n := len(dst) + 4; uint(n) <= uint(cap(dst)) && e.Version <= 1 && len(x.Renewers) < 127 {
+			w := dst[len(dst):n:n]
+			binary.BigEndian.PutUint32(w[0:4], uint32(len(x.Renewers)))
+			dst = dst[:len(dst)+4]
 		} else {
 			if e.Version >= 3 {
 				dst = e.String(dst, x.OwnerPrincipalType, true)
@@ -95,7 +99,9 @@ func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 			}
 			dst = e.Count(dst, len(x.Renewers))
 		}
-		dst = appendRequestRenewers(dst, x.Renewers, e)
+		if len(x.Renewers) > 0 {
+			dst = appendRequestRenewers(dst, x.Renewers, e)
+		}
 		dst = binary.BigEndian.AppendUint64(dst, uint64(x.MaxLifetimeMs))
 		dst = e.Tags(dst, x.UnknownTags)
 		if !e.Failed {

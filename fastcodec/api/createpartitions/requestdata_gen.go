@@ -78,7 +78,17 @@ func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 	}
 	if version >= 0 && version <= 3 && !e.Failed {
 		dst := dst
-		dst = e.Count(dst, len(x.Topics))
+		if n := len(dst) + 1; uint(n) <= uint(cap(dst)) && e.Version >= 2 && len(x.Topics) < 127 {
+			w := dst[len(dst):n:n]
+			w[0] = byte(len(x.Topics) + 1)
+			dst = dst[:len(dst)+1]
+		} else if n := len(dst) + 4; uint(n) <= uint(cap(dst)) && e.Version <= 1 && len(x.Topics) < 127 {
+			w := dst[len(dst):n:n]
+			binary.BigEndian.PutUint32(w[0:4], uint32(len(x.Topics)))
+			dst = dst[:len(dst)+4]
+		} else {
+			dst = e.Count(dst, len(x.Topics))
+		}
 		for i := range x.Topics {
 			x := &x.Topics[i]
 			if f0, n := x.Topic, len(dst)+70; uint(n) <= uint(cap(dst)) && e.Version >= 2 && len(f0) <= 64 && len(x.Assignments) < 127 {

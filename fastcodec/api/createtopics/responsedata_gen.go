@@ -112,11 +112,29 @@ func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 	}
 	if version >= 0 && version <= 7 && !e.Failed {
 		dst := dst
-		if e.Version >= 2 {
-			dst = binary.BigEndian.AppendUint32(dst, uint32(x.ThrottleTimeMs))
+		if n := len(dst) + 5; uint(n) <= uint(cap(dst)) && e.Version >= 5 && len(x.Topics) < 127 {
+			w := dst[len(dst):n:n]
+			binary.BigEndian.PutUint32(w[0:4], uint32(x.ThrottleTimeMs))
+			w[4] = byte(len(x.Topics) + 1)
+			dst = dst[:len(dst)+5]
+		} else if n := len(dst) + 8; uint(n) <= uint(cap(dst)) && e.Version <= 4 && len(x.Topics) < 127 {
+			w := dst[len(dst):n:n]
+			o := 0
+			if e.Version >= 2 {
+				binary.BigEndian.PutUint32(w[o:o+4], uint32(x.ThrottleTimeMs))
+				o += 4
+			}
+			binary.BigEndian.PutUint32(w[o:o+4], uint32(len(x.Topics)))
+			dst = dst[:len(dst)+o+4]
+		} else {
+			if e.Version >= 2 {
+				dst = binary.BigEndian.AppendUint32(dst, uint32(x.ThrottleTimeMs))
+			}
+			dst = e.Count(dst, len(x.Topics))
 		}
-		dst = e.Count(dst, len(x.Topics))
-		dst = appendResponseTopics(dst, x.Topics, e)
+		if len(x.Topics) > 0 {
+			dst = appendResponseTopics(dst, x.Topics, e)
+		}
 		dst = e.Tags(dst, x.UnknownTags)
 		if mem := encode.Hidden(x.mem); e.LostTopic && mem != nil && mem.common.Parsed {
 			e.Failed, e.Parsed = true, true

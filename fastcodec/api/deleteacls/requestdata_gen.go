@@ -85,8 +85,20 @@ func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 	}
 	if version >= 0 && version <= 3 && !e.Failed {
 		dst := dst
-		dst = e.Count(dst, len(x.Filters))
-		dst = appendRequestFilters(dst, x.Filters, e)
+		if n := len(dst) + 1; uint(n) <= uint(cap(dst)) && e.Version >= 2 && len(x.Filters) < 127 {
+			w := dst[len(dst):n:n]
+			w[0] = byte(len(x.Filters) + 1)
+			dst = dst[:len(dst)+1]
+		} else if n := len(dst) + 4; uint(n) <= uint(cap(dst)) && e.Version <= 1 && len(x.Filters) < 127 {
+			w := dst[len(dst):n:n]
+			binary.BigEndian.PutUint32(w[0:4], uint32(len(x.Filters)))
+			dst = dst[:len(dst)+4]
+		} else {
+			dst = e.Count(dst, len(x.Filters))
+		}
+		if len(x.Filters) > 0 {
+			dst = appendRequestFilters(dst, x.Filters, e)
+		}
 		dst = e.Tags(dst, x.UnknownTags)
 		if !e.Failed {
 			return dst, nil

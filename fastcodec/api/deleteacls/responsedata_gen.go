@@ -103,8 +103,20 @@ func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 	}
 	if version >= 0 && version <= 3 && !e.Failed {
 		dst := dst
-		dst = binary.BigEndian.AppendUint32(dst, uint32(x.ThrottleTimeMs))
-		dst = e.Count(dst, len(x.FilterResults))
+		if n := len(dst) + 5; uint(n) <= uint(cap(dst)) && e.Version >= 2 && len(x.FilterResults) < 127 {
+			w := dst[len(dst):n:n]
+			binary.BigEndian.PutUint32(w[0:4], uint32(x.ThrottleTimeMs))
+			w[4] = byte(len(x.FilterResults) + 1)
+			dst = dst[:len(dst)+5]
+		} else if n := len(dst) + 8; uint(n) <= uint(cap(dst)) && e.Version <= 1 && len(x.FilterResults) < 127 {
+			w := dst[len(dst):n:n]
+			binary.BigEndian.PutUint32(w[0:4], uint32(x.ThrottleTimeMs))
+			binary.BigEndian.PutUint32(w[4:8], uint32(len(x.FilterResults)))
+			dst = dst[:len(dst)+8]
+		} else {
+			dst = binary.BigEndian.AppendUint32(dst, uint32(x.ThrottleTimeMs))
+			dst = e.Count(dst, len(x.FilterResults))
+		}
 		for i := range x.FilterResults {
 			x := &x.FilterResults[i]
 			if n := len(dst) + 4; uint(n) <= uint(cap(dst)) && e.Version >= 2 && len(x.ErrorMessage) == 0 && len(x.MatchingACLs) < 127 {

@@ -65,7 +65,9 @@ func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 			dst = e.String(dst, x.GroupID, false)
 			dst = e.Count(dst, len(x.Topics))
 		}
-		dst = appendRequestTopics(dst, x.Topics, e)
+		if len(x.Topics) > 0 {
+			dst = appendRequestTopics(dst, x.Topics, e)
+		}
 		dst = e.Tags(dst, x.UnknownTags)
 		if !e.Failed {
 			return dst, nil

@@ -80,7 +80,9 @@ func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 			dst = e.String(dst, x.ErrorMessage, true)
 			dst = e.Count(dst, len(x.Topics))
 		}
-		dst = appendResponseTopics(dst, x.Topics, e)
+		if len(x.Topics) > 0 {
+			dst = appendResponseTopics(dst, x.Topics, e)
+		}
 		dst = e.Tags(dst, x.UnknownTags)
 		if !e.Failed {
 			return dst, nil

@@ -63,8 +63,20 @@ func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 	}
 	if version >= 0 && version <= 1 && !e.Failed {
 		dst := dst
-		dst = e.Count(dst, len(x.Components))
-		dst = appendRequestComponents(dst, x.Components, e)
+		if n := len(dst) + 1; uint(n) <= uint(cap(dst)) && e.Version >= 1 && len(x.Components) < 127 {
+			w := dst[len(dst):n:n]
+			w[0] = byte(len(x.Components) + 1)
+			dst = dst[:len(dst)+1]
+		} else if n := len(dst) + 4; uint(n) <= uint(cap(dst)) && e.Version <= 0 && len(x.Components) < 127 {
+			w := dst[len(dst):n:n]
+			binary.BigEndian.PutUint32(w[0:4], uint32(len(x.Components)))
+			dst = dst[:len(dst)+4]
+		} else {
+			dst = e.Count(dst, len(x.Components))
+		}
+		if len(x.Components) > 0 {
+			dst = appendRequestComponents(dst, x.Components, e)
+		}
 		dst = append(dst, encode.Bit(x.Strict))
 		dst = e.Tags(dst, x.UnknownTags)
 		if !e.Failed {

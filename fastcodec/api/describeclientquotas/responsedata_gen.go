@@ -120,7 +120,17 @@ func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 		for i := range x.Entries {
 			x := &x.Entries[i]
-			dst = e.Count(dst, len(x.Entity))
+			if n := len(dst) + 1; uint(n) <= uint(cap(dst)) && e.Version >= 1 && len(x.Entity) < 127 {
+				w := dst[len(dst):n:n]
+				w[0] = byte(len(x.Entity) + 1)
+				dst = dst[:len(dst)+1]
+			} else if n := len(dst) + 4; uint(n) <= uint(cap(dst)) && e.Version <= 0 && len(x.Entity) < 127 {
+				w := dst[len(dst):n:n]
+				binary.BigEndian.PutUint32(w[0:4], uint32(len(x.Entity)))
+				dst = dst[:len(dst)+4]
+			} else {
+				dst = e.Count(dst, len(x.Entity))
+			}
 			for i := range x.Entity {
 				x := &x.Entity[i]
 				if f0, f1, n := x.EntityType, x.EntityName, len(dst)+131; uint(n) <= uint(cap(dst)) && e.Version >= 1 && len(f0) <= 64 && len(f1) <= 64 && len(x.UnknownTags) == 0 {
@@ -152,7 +162,17 @@ func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 				}
 				dst = x.append(dst, e)
 			}
-			dst = e.Count(dst, len(x.Values))
+			if n := len(dst) + 1; uint(n) <= uint(cap(dst)) && e.Version >= 1 && len(x.Values) < 127 {
+				w := dst[len(dst):n:n]
+				w[0] = byte(len(x.Values) + 1)
+				dst = dst[:len(dst)+1]
+			} else if n := len(dst) + 4; uint(n) <= uint(cap(dst)) && e.Version <= 0 && len(x.Values) < 127 {
+				w := dst[len(dst):n:n]
+				binary.BigEndian.PutUint32(w[0:4], uint32(len(x.Values)))
+				dst = dst[:len(dst)+4]
+			} else {
+				dst = e.Count(dst, len(x.Values))
+			}
 			for i := range x.Values {
 				x := &x.Values[i]
 				if f0, n := x.Key, len(dst)+74; uint(n) <= uint(cap(dst)) && e.Version >= 1 && len(f0) <= 64 && len(x.UnknownTags) == 0 {

@@ -120,7 +120,9 @@ func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 			dst = binary.BigEndian.AppendUint32(dst, uint32(x.ControllerID))
 			dst = e.Count(dst, len(x.Brokers))
 		}
-		dst = appendResponseBrokers(dst, x.Brokers, e)
+		if len(x.Brokers) > 0 {
+			dst = appendResponseBrokers(dst, x.Brokers, e)
+		}
 		dst = binary.BigEndian.AppendUint32(dst, uint32(x.ClusterAuthorizedOperations))
 		dst = e.Tags(dst, x.UnknownTags)
 		if !e.Failed {

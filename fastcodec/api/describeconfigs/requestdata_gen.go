@@ -3,6 +3,8 @@
 package describeconfigs
 
 import (
+	"encoding/binary"
+
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/encode"
 )
@@ -70,7 +72,17 @@ func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 			e.Version < 3 && x.IncludeDocumentation {
 			e.Failed = true
 		}
-		dst = e.Count(dst, len(x.Resources))
+		if n := len(dst) + 1; uint(n) <= uint(cap(dst)) && e.Version >= 4 && len(x.Resources) < 127 {
+			w := dst[len(dst):n:n]
+			w[0] = byte(len(x.Resources) + 1)
+			dst = dst[:len(dst)+1]
+		} else if n := len(dst) + 4; uint(n) <= uint(cap(dst)) && e.Version <= 3 && len(x.Resources) < 127 {
+			w := dst[len(dst):n:n]
+			binary.BigEndian.PutUint32(w[0:4], uint32(len(x.Resources)))
+			dst = dst[:len(dst)+4]
+		} else {
+			dst = e.Count(dst, len(x.Resources))
+		}
 		for i := range x.Resources {
 			x := &x.Resources[i]
 			dst = append(dst, byte(x.ResourceType))

@@ -125,8 +125,20 @@ func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 	}
 	if version >= 0 && version <= 4 && !e.Failed {
 		dst := dst
-		dst = binary.BigEndian.AppendUint32(dst, uint32(x.ThrottleTimeMs))
-		dst = e.Count(dst, len(x.Results))
+		if n := len(dst) + 5; uint(n) <= uint(cap(dst)) && e.Version >= 4 && len(x.Results) < 127 {
+			w := dst[len(dst):n:n]
+			binary.BigEndian.PutUint32(w[0:4], uint32(x.ThrottleTimeMs))
+			w[4] = byte(len(x.Results) + 1)
+			dst = dst[:len(dst)+5]
+		} else if n := len(dst) + 8; uint(n) <= uint(cap(dst)) && e.Version <= 3 && len(x.Results) < 127 {
+			w := dst[len(dst):n:n]
+			binary.BigEndian.PutUint32(w[0:4], uint32(x.ThrottleTimeMs))
+			binary.BigEndian.PutUint32(w[4:8], uint32(len(x.Results)))
+			dst = dst[:len(dst)+8]
+		} else {
+			dst = binary.BigEndian.AppendUint32(dst, uint32(x.ThrottleTimeMs))
+			dst = e.Count(dst, len(x.Results))
+		}
 		for i := range x.Results {
 			x := &x.Results[i]
 			if f0, n := x.ResourceName, len(dst)+70; uint(n) <= uint(cap(dst)) && e.Version >= 4 && len(x.ErrorMessage) == 0 && len(f0) <= 64 && len(x.Configs) < 127 {

@@ -57,8 +57,20 @@ func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 	}
 	if version >= 0 && version <= 3 && !e.Failed {
 		dst := dst
-		dst = e.Count(dst, encode.Len(x.Owners, true))
-		dst = appendRequestOwners(dst, x.Owners, e)
+		if n := len(dst) + 1; uint(n) <= uint(cap(dst)) && e.Version >= 2 && len(x.Owners) < 127 {
+			w := dst[len(dst):n:n]
+			w[0] = byte(encode.Len(x.Owners, true) + 1)
+			dst = dst[:len(dst)+1]
+		} else if n := len(dst) + 4; uint(n) <= uint(cap(dst)) && e.Version <= 1 && len(x.Owners) < 127 {
+			w := dst[len(dst):n:n]
+			binary.BigEndian.PutUint32(w[0:4], uint32(encode.Len(x.Owners, true)))
+			dst = dst[:len(dst)+4]
+		} else {
+			dst = e.Count(dst, encode.Len(x.Owners, true))
+		}
+		if len(x.Owners) > 0 {
+			dst = appendRequestOwners(dst, x.Owners, e)
+		}
 		dst = e.Tags(dst, x.UnknownTags)
 		if !e.Failed {
 			return dst, nil

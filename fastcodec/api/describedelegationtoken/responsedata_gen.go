@@ -93,8 +93,20 @@ func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 	}
 	if version >= 0 && version <= 3 && !e.Failed {
 		dst := dst
-		dst = binary.BigEndian.AppendUint16(dst, uint16(x.ErrorCode))
-		dst = e.Count(dst, len(x.Tokens))
+		if n := len(dst) + 3; uint(n) <= uint(cap(dst)) && e.Version >= 2 && len(x.Tokens) < 127 {
+			w := dst[len(dst):n:n]
+			binary.BigEndian.PutUint16(w[0:2], uint16(x.ErrorCode))
+			w[2] = byte(len(x.Tokens) + 1)
+			dst = dst[:len(dst)+3]
+		} else if n := len(dst) + 6; uint(n) <= uint(cap(dst)) && e.Version <= 1 && len(x.Tokens) < 127 {
+			w := dst[len(dst):n:n]
+			binary.BigEndian.PutUint16(w[0:2], uint16(x.ErrorCode))
+			binary.BigEndian.PutUint32(w[2:6], uint32(len(x.Tokens)))
+			dst = dst[:len(dst)+6]
+		} else {
+			dst = binary.BigEndian.AppendUint16(dst, uint16(x.ErrorCode))
+			dst = e.Count(dst, len(x.Tokens))
+		}
 		for i := range x.Tokens {
 			x := &x.Tokens[i]
 			if e.Version < 3 && len(x.TokenRequesterPrincipalType) > 0 ||
@@ -158,7 +170,17 @@ func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 				dst = e.String(dst, x.TokenID, false)
 			}
 			dst = e.Bytes(dst, x.Hmac, false)
-			dst = e.Count(dst, len(x.Renewers))
+			if n := len(dst) + 1; uint(n) <= uint(cap(dst)) && e.Version >= 2 && len(x.Renewers) < 127 {
+				w := dst[len(dst):n:n]
+				w[0] = byte(len(x.Renewers) + 1)
+				dst = dst[:len(dst)+1]
+			} else if n := len(dst) + 4; uint(n) <= uint(cap(dst)) && e.Version <= 1 && len(x.Renewers) < 127 {
+				w := dst[len(dst):n:n]
+				binary.BigEndian.PutUint32(w[0:4], uint32(len(x.Renewers)))
+				dst = dst[:len(dst)+4]
+			} else {
+				dst = e.Count(dst, len(x.Renewers))
+			}
 			for i := range x.Renewers {
 				x := &x.Renewers[i]
 				if f0, f1, n := x.PrincipalType, x.PrincipalName, len(dst)+131; uint(n) <= uint(cap(dst)) && e.Version >= 2 && len(f0) <= 64 && len(f1) <= 64 && len(x.UnknownTags) == 0 {

@@ -104,10 +104,26 @@ func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 	}
 	if version >= 0 && version <= 6 && !e.Failed {
 		dst := dst
-		if e.Version >= 1 {
-			dst = binary.BigEndian.AppendUint32(dst, uint32(x.ThrottleTimeMs))
+		if n := len(dst) + 5; uint(n) <= uint(cap(dst)) && e.Version >= 5 && len(x.Groups) < 127 {
+			w := dst[len(dst):n:n]
+			binary.BigEndian.PutUint32(w[0:4], uint32(x.ThrottleTimeMs))
+			w[4] = byte(len(x.Groups) + 1)
+			dst = dst[:len(dst)+5]
+		} else if n := len(dst) + 8; uint(n) <= uint(cap(dst)) && e.Version <= 4 && len(x.Groups) < 127 {
+			w := dst[len(dst):n:n]
+			o := 0
+			if e.Version >= 1 {
+				binary.BigEndian.PutUint32(w[o:o+4], uint32(x.ThrottleTimeMs))
+				o += 4
+			}
+			binary.BigEndian.PutUint32(w[o:o+4], uint32(len(x.Groups)))
+			dst = dst[:len(dst)+o+4]
+		} else {
+			if e.Version >= 1 {
+				dst = binary.BigEndian.AppendUint32(dst, uint32(x.ThrottleTimeMs))
+			}
+			dst = e.Count(dst, len(x.Groups))
 		}
-		dst = e.Count(dst, len(x.Groups))
 		for i := range x.Groups {
 			x := &x.Groups[i]
 			if e.Version < 6 && x.ErrorMessage != nil ||

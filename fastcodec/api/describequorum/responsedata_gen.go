@@ -32,9 +32,10 @@ func NewResponseData() ResponseData { return ResponseData{ErrorMessage: []byte{}
 
 // AddPartition appends a ResponsePartitionData with Kafka's defaults, and a
 // ResponseTopicData before it unless the last one is of the same topic. The result is
-// valid until the next call. Like append, it uses the spare capacity of an array that
-// you assigned. After AddPartitionOf and until the next Reset, CopyTo or BorrowTo, it
-// finds its topic anywhere in x.
+// valid until the next call. It keeps the slice topic, so leave that unchanged until x
+// is written. Like append, it uses the spare capacity of an array that you assigned.
+// After AddPartitionOf and until the next Reset, CopyTo or BorrowTo, it finds its topic
+// anywhere in x.
 //
 // To set other fields of a topic, append it to Topics just before its partitions:
 // AddPartition fills it if given the same topic.
@@ -402,9 +403,19 @@ func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 					dst = binary.BigEndian.AppendUint64(dst, uint64(x.HighWatermark))
 					dst = e.Count(dst, len(x.CurrentVoters))
 				}
-				dst = appendResponseReplicaStates(dst, x.CurrentVoters, e)
-				dst = e.Count(dst, len(x.Observers))
-				dst = appendResponseReplicaStates(dst, x.Observers, e)
+				if len(x.CurrentVoters) > 0 {
+					dst = appendResponseReplicaStates(dst, x.CurrentVoters, e)
+				}
+				if n := len(dst) + 1; uint(n) <= uint(cap(dst)) && len(x.Observers) < 127 {
+					w := dst[len(dst):n:n]
+					w[0] = byte(len(x.Observers) + 1)
+					dst = dst[:len(dst)+1]
+				} else {
+					dst = e.Count(dst, len(x.Observers))
+				}
+				if len(x.Observers) > 0 {
+					dst = appendResponseReplicaStates(dst, x.Observers, e)
+				}
 				dst = e.Tags(dst, x.UnknownTags)
 			}
 			dst = e.Tags(dst, x.UnknownTags)
@@ -413,8 +424,15 @@ func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 			dst = e.Count(dst, len(x.Nodes))
 			for i := range x.Nodes {
 				x := &x.Nodes[i]
-				dst = binary.BigEndian.AppendUint32(dst, uint32(x.NodeID))
-				dst = e.Count(dst, len(x.Listeners))
+				if n := len(dst) + 5; uint(n) <= uint(cap(dst)) && len(x.Listeners) < 127 {
+					w := dst[len(dst):n:n]
+					binary.BigEndian.PutUint32(w[0:4], uint32(x.NodeID))
+					w[4] = byte(len(x.Listeners) + 1)
+					dst = dst[:len(dst)+5]
+				} else {
+					dst = binary.BigEndian.AppendUint32(dst, uint32(x.NodeID))
+					dst = e.Count(dst, len(x.Listeners))
+				}
 				for i := range x.Listeners {
 					x := &x.Listeners[i]
 					if f0, f1, n := x.Name, x.Host, len(dst)+133; uint(n) <= uint(cap(dst)) && len(f0) <= 64 && len(f1) <= 64 && len(x.UnknownTags) == 0 {
@@ -459,6 +477,24 @@ func appendResponseReplicaStates(dst []byte, all []ResponseReplicaStateData, e *
 			binary.BigEndian.PutUint64(w[36:44], uint64(x.LastCaughtUpTimestamp))
 			w[44] = 0 // no tagged fields
 			dst = dst[:len(dst)+45]
+			continue
+		}
+		if n := len(dst) + 29; uint(n) <= uint(cap(dst)) && e.Version == 1 && len(x.UnknownTags) == 0 && x.ReplicaDirectoryID == (fastcodec.UUID{}) {
+			w := dst[len(dst):n:n]
+			binary.BigEndian.PutUint32(w[0:4], uint32(x.ReplicaID))
+			binary.BigEndian.PutUint64(w[4:12], uint64(x.LogEndOffset))
+			binary.BigEndian.PutUint64(w[12:20], uint64(x.LastFetchTimestamp))
+			binary.BigEndian.PutUint64(w[20:28], uint64(x.LastCaughtUpTimestamp))
+			w[28] = 0 // no tagged fields
+			dst = dst[:len(dst)+29]
+			continue
+		}
+		if n := len(dst) + 13; uint(n) <= uint(cap(dst)) && e.Version <= 0 && len(x.UnknownTags) == 0 && x.ReplicaDirectoryID == (fastcodec.UUID{}) {
+			w := dst[len(dst):n:n]
+			binary.BigEndian.PutUint32(w[0:4], uint32(x.ReplicaID))
+			binary.BigEndian.PutUint64(w[4:12], uint64(x.LogEndOffset))
+			w[12] = 0 // no tagged fields
+			dst = dst[:len(dst)+13]
 			continue
 		}
 		dst = x.append(dst, e)

@@ -68,7 +68,13 @@ func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 	}
 	if version >= 0 && version <= 1 && !e.Failed {
 		dst := dst
-		dst = e.Count(dst, len(x.Groups))
+		if n := len(dst) + 1; uint(n) <= uint(cap(dst)) && len(x.Groups) < 127 {
+			w := dst[len(dst):n:n]
+			w[0] = byte(len(x.Groups) + 1)
+			dst = dst[:len(dst)+1]
+		} else {
+			dst = e.Count(dst, len(x.Groups))
+		}
 		for i := range x.Groups {
 			x := &x.Groups[i]
 			if f0, n := x.GroupID, len(dst)+66; uint(n) <= uint(cap(dst)) && len(f0) <= 64 && len(x.Topics) < 127 {

@@ -74,8 +74,16 @@ func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 	}
 	if version >= 0 && version <= 0 && !e.Failed {
 		dst := dst
-		dst = e.Count(dst, len(x.Topics))
-		dst = appendRequestTopics(dst, x.Topics, e)
+		if n := len(dst) + 1; uint(n) <= uint(cap(dst)) && len(x.Topics) < 127 {
+			w := dst[len(dst):n:n]
+			w[0] = byte(len(x.Topics) + 1)
+			dst = dst[:len(dst)+1]
+		} else {
+			dst = e.Count(dst, len(x.Topics))
+		}
+		if len(x.Topics) > 0 {
+			dst = appendRequestTopics(dst, x.Topics, e)
+		}
 		dst = binary.BigEndian.AppendUint32(dst, uint32(x.ResponsePartitionLimit))
 		if x.Cursor != nil {
 			dst = x.Cursor.append(append(dst, 1), e)

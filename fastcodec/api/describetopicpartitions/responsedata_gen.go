@@ -30,9 +30,10 @@ func NewResponseData() ResponseData { return ResponseData{} }
 
 // AddPartition appends a ResponsePartitionData with Kafka's defaults, and a
 // ResponseTopicData before it unless the last one is of the same topic. The result is
-// valid until the next call. Like append, it uses the spare capacity of an array that
-// you assigned. After AddPartitionOf and until the next Reset, CopyTo or BorrowTo, it
-// finds its topic anywhere in x.
+// valid until the next call. It keeps the slice topic, so leave that unchanged until x
+// is written. Like append, it uses the spare capacity of an array that you assigned.
+// After AddPartitionOf and until the next Reset, CopyTo or BorrowTo, it finds its topic
+// anywhere in x.
 //
 // To set other fields of a topic, append it to Topics just before its partitions:
 // AddPartition fills it if given the same topic and id.
@@ -362,6 +363,29 @@ func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 			}
 			for i := range x.Partitions {
 				x := &x.Partitions[i]
+				if f0, f1, f2, f3, n := x.ReplicaNodes, x.IsrNodes, x.EligibleLeaderReplicas, x.LastKnownElr, len(dst)+148; uint(n) <= uint(cap(dst)) && len(f0) <= 8 && len(f1) <= 8 && len(f2) <= 8 && len(f3) <= 8 && len(x.OfflineReplicas) == 0 && len(x.UnknownTags) == 0 {
+					w := dst[len(dst):n:n]
+					binary.BigEndian.PutUint16(w[0:2], uint16(x.ErrorCode))
+					binary.BigEndian.PutUint32(w[2:6], uint32(x.Partition))
+					binary.BigEndian.PutUint32(w[6:10], uint32(x.LeaderID))
+					binary.BigEndian.PutUint32(w[10:14], uint32(x.LeaderEpoch))
+					w[14] = byte(len(f0) + 1)
+					encode.PutInt32s((*[32]byte)(w[15:47]), f0)
+					o := 15 + 4*len(f0)
+					w[o] = byte(len(f1) + 1)
+					encode.PutInt32s((*[32]byte)(w[o+1:o+33]), f1)
+					o += 1 + 4*len(f1)
+					w[o] = byte(encode.Len(f2, true) + 1)
+					encode.PutInt32s((*[32]byte)(w[o+1:o+33]), f2)
+					o += 1 + 4*len(f2)
+					w[o] = byte(encode.Len(f3, true) + 1)
+					encode.PutInt32s((*[32]byte)(w[o+1:o+33]), f3)
+					o += 1 + 4*len(f3)
+					w[o] = byte(len(x.OfflineReplicas) + 1)
+					w[o+1] = 0 // no tagged fields
+					dst = dst[:len(dst)+o+2]
+					continue
+				}
 				if f0, f1, f2, f3, f4, n := x.ReplicaNodes, x.IsrNodes, x.EligibleLeaderReplicas, x.LastKnownElr, x.OfflineReplicas, len(dst)+180; uint(n) <= uint(cap(dst)) && len(f0) <= 8 && len(f1) <= 8 && len(f2) <= 8 && len(f3) <= 8 && len(f4) <= 8 && len(x.UnknownTags) == 0 {
 					w := dst[len(dst):n:n]
 					binary.BigEndian.PutUint16(w[0:2], uint16(x.ErrorCode))

@@ -90,8 +90,15 @@ func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 	}
 	if version >= 0 && version <= 0 && !e.Failed {
 		dst := dst
-		dst = binary.BigEndian.AppendUint32(dst, uint32(x.ThrottleTimeMs))
-		dst = e.Count(dst, len(x.TransactionStates))
+		if n := len(dst) + 5; uint(n) <= uint(cap(dst)) && len(x.TransactionStates) < 127 {
+			w := dst[len(dst):n:n]
+			binary.BigEndian.PutUint32(w[0:4], uint32(x.ThrottleTimeMs))
+			w[4] = byte(len(x.TransactionStates) + 1)
+			dst = dst[:len(dst)+5]
+		} else {
+			dst = binary.BigEndian.AppendUint32(dst, uint32(x.ThrottleTimeMs))
+			dst = e.Count(dst, len(x.TransactionStates))
+		}
 		for i := range x.TransactionStates {
 			x := &x.TransactionStates[i]
 			if f0, f1, n := x.TransactionalID, x.TransactionState, len(dst)+155; uint(n) <= uint(cap(dst)) && len(f0) <= 64 && len(f1) <= 64 && len(x.Topics) < 127 {

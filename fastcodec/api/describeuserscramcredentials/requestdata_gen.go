@@ -52,8 +52,16 @@ func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 	}
 	if version >= 0 && version <= 0 && !e.Failed {
 		dst := dst
-		dst = e.Count(dst, encode.Len(x.Users, true))
-		dst = appendRequestUsers(dst, x.Users, e)
+		if n := len(dst) + 1; uint(n) <= uint(cap(dst)) && len(x.Users) < 127 {
+			w := dst[len(dst):n:n]
+			w[0] = byte(encode.Len(x.Users, true) + 1)
+			dst = dst[:len(dst)+1]
+		} else {
+			dst = e.Count(dst, encode.Len(x.Users, true))
+		}
+		if len(x.Users) > 0 {
+			dst = appendRequestUsers(dst, x.Users, e)
+		}
 		dst = e.Tags(dst, x.UnknownTags)
 		if !e.Failed {
 			return dst, nil

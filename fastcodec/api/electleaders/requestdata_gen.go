@@ -73,11 +73,29 @@ func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 		if e.Version < 1 && x.ElectionType != 0 {
 			e.Failed = true
 		}
-		if e.Version >= 1 {
-			dst = append(dst, byte(x.ElectionType))
+		if n := len(dst) + 2; uint(n) <= uint(cap(dst)) && e.Version >= 2 && len(x.Topics) < 127 {
+			w := dst[len(dst):n:n]
+			w[0] = byte(x.ElectionType)
+			w[1] = byte(encode.Len(x.Topics, true) + 1)
+			dst = dst[:len(dst)+2]
+		} else if n := len(dst) + 5; uint(n) <= uint(cap(dst)) && e.Version <= 1 && len(x.Topics) < 127 {
+			w := dst[len(dst):n:n]
+			o := 0
+			if e.Version >= 1 {
+				w[o] = byte(x.ElectionType)
+				o += 1
+			}
+			binary.BigEndian.PutUint32(w[o:o+4], uint32(encode.Len(x.Topics, true)))
+			dst = dst[:len(dst)+o+4]
+		} else {
+			if e.Version >= 1 {
+				dst = append(dst, byte(x.ElectionType))
+			}
+			dst = e.Count(dst, encode.Len(x.Topics, true))
 		}
-		dst = e.Count(dst, encode.Len(x.Topics, true))
-		dst = appendRequestTopics(dst, x.Topics, e)
+		if len(x.Topics) > 0 {
+			dst = appendRequestTopics(dst, x.Topics, e)
+		}
 		dst = binary.BigEndian.AppendUint32(dst, uint32(x.TimeoutMs))
 		dst = e.Tags(dst, x.UnknownTags)
 		if !e.Failed {

@@ -29,9 +29,10 @@ func NewRequestData() RequestData { return RequestData{} }
 
 // AddPartition appends a RequestPartitionData with Kafka's defaults, and a
 // RequestTopicData before it unless the last one is of the same topic. The result is
-// valid until the next call. Like append, it uses the spare capacity of an array that
-// you assigned. After AddPartitionOf and until the next Reset, CopyTo or BorrowTo, it
-// finds its topic anywhere in x.
+// valid until the next call. It keeps the slice topic, so leave that unchanged until x
+// is written. Like append, it uses the spare capacity of an array that you assigned.
+// After AddPartitionOf and until the next Reset, CopyTo or BorrowTo, it finds its topic
+// anywhere in x.
 //
 // To set other fields of a topic, append it to Topics just before its partitions:
 // AddPartition fills it if given the same topic.
@@ -367,6 +368,16 @@ func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 					dst = dst[:len(dst)+14]
 					continue
 				}
+				if n := len(dst) + 14; uint(n) <= uint(cap(dst)) && e.Version >= 1 && len(x.PreferredCandidates) == 0 && len(x.UnknownTags) == 0 {
+					w := dst[len(dst):n:n]
+					binary.BigEndian.PutUint32(w[0:4], uint32(x.Partition))
+					binary.BigEndian.PutUint32(w[4:8], uint32(x.LeaderID))
+					binary.BigEndian.PutUint32(w[8:12], uint32(x.LeaderEpoch))
+					w[12] = byte(len(x.PreferredCandidates) + 1)
+					w[13] = 0 // no tagged fields
+					dst = dst[:len(dst)+14]
+					continue
+				}
 				if f0, n := x.PreferredSuccessors, len(dst)+48; uint(n) <= uint(cap(dst)) && e.Version <= 0 && len(f0) <= 8 && len(x.UnknownTags) == 0 {
 					w := dst[len(dst):n:n]
 					binary.BigEndian.PutUint32(w[0:4], uint32(x.Partition))
@@ -384,7 +395,9 @@ func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 		if e.Version >= 1 {
 			dst = e.Count(dst, len(x.LeaderEndpoints))
-			dst = appendRequestLeaderEndpoints(dst, x.LeaderEndpoints, e)
+			if len(x.LeaderEndpoints) > 0 {
+				dst = appendRequestLeaderEndpoints(dst, x.LeaderEndpoints, e)
+			}
 		}
 		dst = e.Tags(dst, x.UnknownTags)
 		if !e.Failed {

@@ -155,7 +155,9 @@ func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 		if e.Version <= 1 {
 			dst = e.Count(dst, len(x.UngroupedPartitionStates))
-			dst = appendRequestPartitionStates(dst, x.UngroupedPartitionStates, e)
+			if len(x.UngroupedPartitionStates) > 0 {
+				dst = appendRequestPartitionStates(dst, x.UngroupedPartitionStates, e)
+			}
 		}
 		if e.Version >= 2 {
 			dst = e.Count(dst, len(x.TopicStates))
@@ -192,12 +194,16 @@ func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 					}
 					dst = e.Count(dst, len(x.Partitions))
 				}
-				dst = appendRequestPartitionStates(dst, x.Partitions, e)
+				if len(x.Partitions) > 0 {
+					dst = appendRequestPartitionStates(dst, x.Partitions, e)
+				}
 				dst = e.Tags(dst, x.UnknownTags)
 			}
 		}
 		dst = e.Count(dst, len(x.LiveLeaders))
-		dst = appendRequestLiveLeaders(dst, x.LiveLeaders, e)
+		if len(x.LiveLeaders) > 0 {
+			dst = appendRequestLiveLeaders(dst, x.LiveLeaders, e)
+		}
 		dst = e.Tags(dst, x.UnknownTags)
 		if mem := encode.Hidden(x.mem); e.LostTopic && mem != nil && mem.common.Parsed {
 			e.Failed, e.Parsed = true, true
@@ -213,6 +219,27 @@ func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 func appendRequestPartitionStates(dst []byte, all []RequestPartitionStateData, e *encode.Encoder) []byte {
 	for i := range all {
 		x := &all[i]
+		if f0, f1, n := x.Isr, x.Replicas, len(dst)+91; uint(n) <= uint(cap(dst)) && e.Version >= 6 && len(f0) <= 8 && len(f1) <= 8 && len(x.AddingReplicas) == 0 && len(x.RemovingReplicas) == 0 && len(x.UnknownTags) == 0 {
+			w := dst[len(dst):n:n]
+			binary.BigEndian.PutUint32(w[0:4], uint32(x.Partition))
+			binary.BigEndian.PutUint32(w[4:8], uint32(x.ControllerEpoch))
+			binary.BigEndian.PutUint32(w[8:12], uint32(x.Leader))
+			binary.BigEndian.PutUint32(w[12:16], uint32(x.LeaderEpoch))
+			w[16] = byte(len(f0) + 1)
+			encode.PutInt32s((*[32]byte)(w[17:49]), f0)
+			o := 17 + 4*len(f0)
+			binary.BigEndian.PutUint32(w[o:o+4], uint32(x.PartitionEpoch))
+			w[o+4] = byte(len(f1) + 1)
+			encode.PutInt32s((*[32]byte)(w[o+5:o+37]), f1)
+			o += 5 + 4*len(f1)
+			w[o] = byte(len(x.AddingReplicas) + 1)
+			w[o+1] = byte(len(x.RemovingReplicas) + 1)
+			w[o+2] = encode.Bit(x.IsNew)
+			w[o+3] = byte(x.LeaderRecoveryState)
+			w[o+4] = 0 // no tagged fields
+			dst = dst[:len(dst)+o+5]
+			continue
+		}
 		if f0, f1, f2, f3, n := x.Isr, x.Replicas, x.AddingReplicas, x.RemovingReplicas, len(dst)+155; uint(n) <= uint(cap(dst)) && e.Version >= 6 && len(f0) <= 8 && len(f1) <= 8 && len(f2) <= 8 && len(f3) <= 8 && len(x.UnknownTags) == 0 {
 			w := dst[len(dst):n:n]
 			binary.BigEndian.PutUint32(w[0:4], uint32(x.Partition))

@@ -86,7 +86,9 @@ func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 		dst = binary.BigEndian.AppendUint16(dst, uint16(x.ErrorCode))
 		if e.Version <= 4 {
 			dst = e.Count(dst, len(x.PartitionErrors))
-			dst = appendResponsePartitionErrors(dst, x.PartitionErrors, e)
+			if len(x.PartitionErrors) > 0 {
+				dst = appendResponsePartitionErrors(dst, x.PartitionErrors, e)
+			}
 		}
 		if e.Version >= 5 {
 			dst = e.Count(dst, len(x.Topics))
@@ -94,7 +96,9 @@ func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 				x := &x.Topics[i]
 				dst = fastcodec.AppendUUID(dst, x.TopicID)
 				dst = e.Count(dst, len(x.Partitions))
-				dst = appendResponsePartitionErrors(dst, x.Partitions, e)
+				if len(x.Partitions) > 0 {
+					dst = appendResponsePartitionErrors(dst, x.Partitions, e)
+				}
 				dst = e.Tags(dst, x.UnknownTags)
 			}
 		}

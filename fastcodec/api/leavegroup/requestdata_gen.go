@@ -94,7 +94,9 @@ func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 			}
 		}
 		if e.Version >= 3 {
-			dst = appendRequestMembers(dst, x.Members, e)
+			if len(x.Members) > 0 {
+				dst = appendRequestMembers(dst, x.Members, e)
+			}
 		}
 		dst = e.Tags(dst, x.UnknownTags)
 		if !e.Failed {

@@ -67,13 +67,31 @@ func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 		if e.Version < 3 && len(x.Members) > 0 {
 			e.Failed = true
 		}
-		if e.Version >= 1 {
-			dst = binary.BigEndian.AppendUint32(dst, uint32(x.ThrottleTimeMs))
+		if n := len(dst) + 7; uint(n) <= uint(cap(dst)) && e.Version >= 4 && len(x.Members) < 127 {
+			w := dst[len(dst):n:n]
+			binary.BigEndian.PutUint32(w[0:4], uint32(x.ThrottleTimeMs))
+			binary.BigEndian.PutUint16(w[4:6], uint16(x.ErrorCode))
+			w[6] = byte(len(x.Members) + 1)
+			dst = dst[:len(dst)+7]
+		} else if n := len(dst) + 10; uint(n) <= uint(cap(dst)) && e.Version == 3 && len(x.Members) < 127 {
+			w := dst[len(dst):n:n]
+			binary.BigEndian.PutUint32(w[0:4], uint32(x.ThrottleTimeMs))
+			binary.BigEndian.PutUint16(w[4:6], uint16(x.ErrorCode))
+			binary.BigEndian.PutUint32(w[6:10], uint32(len(x.Members)))
+			dst = dst[:len(dst)+10]
+		} else {
+			if e.Version >= 1 {
+				dst = binary.BigEndian.AppendUint32(dst, uint32(x.ThrottleTimeMs))
+			}
+			dst = binary.BigEndian.AppendUint16(dst, uint16(x.ErrorCode))
+			if e.Version >= 3 {
+				dst = e.Count(dst, len(x.Members))
+			}
 		}
-		dst = binary.BigEndian.AppendUint16(dst, uint16(x.ErrorCode))
 		if e.Version >= 3 {
-			dst = e.Count(dst, len(x.Members))
-			dst = appendResponseMembers(dst, x.Members, e)
+			if len(x.Members) > 0 {
+				dst = appendResponseMembers(dst, x.Members, e)
+			}
 		}
 		dst = e.Tags(dst, x.UnknownTags)
 		if !e.Failed {

@@ -67,10 +67,20 @@ func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 	}
 	if version >= 0 && version <= 1 && !e.Failed {
 		dst := dst
-		dst = binary.BigEndian.AppendUint32(dst, uint32(x.ThrottleTimeMs))
-		dst = binary.BigEndian.AppendUint16(dst, uint16(x.ErrorCode))
-		dst = e.Count(dst, len(x.ConfigResources))
-		dst = appendResponseConfigResources(dst, x.ConfigResources, e)
+		if n := len(dst) + 7; uint(n) <= uint(cap(dst)) && len(x.ConfigResources) < 127 {
+			w := dst[len(dst):n:n]
+			binary.BigEndian.PutUint32(w[0:4], uint32(x.ThrottleTimeMs))
+			binary.BigEndian.PutUint16(w[4:6], uint16(x.ErrorCode))
+			w[6] = byte(len(x.ConfigResources) + 1)
+			dst = dst[:len(dst)+7]
+		} else {
+			dst = binary.BigEndian.AppendUint32(dst, uint32(x.ThrottleTimeMs))
+			dst = binary.BigEndian.AppendUint16(dst, uint16(x.ErrorCode))
+			dst = e.Count(dst, len(x.ConfigResources))
+		}
+		if len(x.ConfigResources) > 0 {
+			dst = appendResponseConfigResources(dst, x.ConfigResources, e)
+		}
 		dst = e.Tags(dst, x.UnknownTags)
 		if !e.Failed {
 			return dst, nil

@@ -59,9 +59,18 @@ func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 	}
 	if version >= 0 && version <= 0 && !e.Failed {
 		dst := dst
-		dst = binary.BigEndian.AppendUint32(dst, uint32(x.TimeoutMs))
-		dst = e.Count(dst, encode.Len(x.Topics, true))
-		dst = appendRequestTopics(dst, x.Topics, e)
+		if n := len(dst) + 5; uint(n) <= uint(cap(dst)) && len(x.Topics) < 127 {
+			w := dst[len(dst):n:n]
+			binary.BigEndian.PutUint32(w[0:4], uint32(x.TimeoutMs))
+			w[4] = byte(encode.Len(x.Topics, true) + 1)
+			dst = dst[:len(dst)+5]
+		} else {
+			dst = binary.BigEndian.AppendUint32(dst, uint32(x.TimeoutMs))
+			dst = e.Count(dst, encode.Len(x.Topics, true))
+		}
+		if len(x.Topics) > 0 {
+			dst = appendRequestTopics(dst, x.Topics, e)
+		}
 		dst = e.Tags(dst, x.UnknownTags)
 		if !e.Failed {
 			return dst, nil

@@ -72,8 +72,16 @@ func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 		dst = binary.BigEndian.AppendUint32(dst, uint32(x.ThrottleTimeMs))
 		dst = binary.BigEndian.AppendUint16(dst, uint16(x.ErrorCode))
 		dst = e.Strings(dst, x.UnknownStateFilters, false)
-		dst = e.Count(dst, len(x.TransactionStates))
-		dst = appendResponseTransactionStates(dst, x.TransactionStates, e)
+		if n := len(dst) + 1; uint(n) <= uint(cap(dst)) && len(x.TransactionStates) < 127 {
+			w := dst[len(dst):n:n]
+			w[0] = byte(len(x.TransactionStates) + 1)
+			dst = dst[:len(dst)+1]
+		} else {
+			dst = e.Count(dst, len(x.TransactionStates))
+		}
+		if len(x.TransactionStates) > 0 {
+			dst = appendResponseTransactionStates(dst, x.TransactionStates, e)
+		}
 		dst = e.Tags(dst, x.UnknownTags)
 		if !e.Failed {
 			return dst, nil

@@ -47,9 +47,10 @@ func NewResponseData() ResponseData {
 
 // AddPartition appends a ResponsePartitionData with Kafka's defaults, and a
 // ResponseTopicData before it unless the last one is of the same topic. The result is
-// valid until the next call. Like append, it uses the spare capacity of an array that
-// you assigned. After AddPartitionOf and until the next Reset, CopyTo or BorrowTo, it
-// finds its topic anywhere in x.
+// valid until the next call. It keeps the slice topic, so leave that unchanged until x
+// is written. Like append, it uses the spare capacity of an array that you assigned.
+// After AddPartitionOf and until the next Reset, CopyTo or BorrowTo, it finds its topic
+// anywhere in x.
 //
 // To set other fields of a topic, append it to Topics just before its partitions:
 // AddPartition fills it if given the same topic and id.
@@ -358,7 +359,9 @@ func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 			dst = binary.BigEndian.AppendUint32(dst, uint32(x.ThrottleTimeMs))
 		}
 		dst = e.Count(dst, len(x.Brokers))
-		dst = appendResponseBrokers(dst, x.Brokers, e)
+		if len(x.Brokers) > 0 {
+			dst = appendResponseBrokers(dst, x.Brokers, e)
+		}
 		if f0, n := x.ClusterID, len(dst)+70; uint(n) <= uint(cap(dst)) && e.Version >= 9 && len(f0) <= 64 && len(x.Topics) < 127 {
 			w := dst[len(dst):n:n]
 			w[0] = byte(encode.Len(f0, true) + 1)
@@ -435,6 +438,23 @@ func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 			}
 			for i := range x.Partitions {
 				x := &x.Partitions[i]
+				if f0, f1, n := x.ReplicaNodes, x.IsrNodes, len(dst)+82; uint(n) <= uint(cap(dst)) && e.Version >= 9 && len(f0) <= 8 && len(f1) <= 8 && len(x.OfflineReplicas) == 0 && len(x.UnknownTags) == 0 {
+					w := dst[len(dst):n:n]
+					binary.BigEndian.PutUint16(w[0:2], uint16(x.ErrorCode))
+					binary.BigEndian.PutUint32(w[2:6], uint32(x.Partition))
+					binary.BigEndian.PutUint32(w[6:10], uint32(x.LeaderID))
+					binary.BigEndian.PutUint32(w[10:14], uint32(x.LeaderEpoch))
+					w[14] = byte(len(f0) + 1)
+					encode.PutInt32s((*[32]byte)(w[15:47]), f0)
+					o := 15 + 4*len(f0)
+					w[o] = byte(len(f1) + 1)
+					encode.PutInt32s((*[32]byte)(w[o+1:o+33]), f1)
+					o += 1 + 4*len(f1)
+					w[o] = byte(len(x.OfflineReplicas) + 1)
+					w[o+1] = 0 // no tagged fields
+					dst = dst[:len(dst)+o+2]
+					continue
+				}
 				if f0, f1, f2, n := x.ReplicaNodes, x.IsrNodes, x.OfflineReplicas, len(dst)+114; uint(n) <= uint(cap(dst)) && e.Version >= 9 && len(f0) <= 8 && len(f1) <= 8 && len(f2) <= 8 && len(x.UnknownTags) == 0 {
 					w := dst[len(dst):n:n]
 					binary.BigEndian.PutUint16(w[0:2], uint16(x.ErrorCode))

@@ -117,10 +117,20 @@ func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 			}
 		}
 		if e.Version <= 7 {
-			dst = appendRequestTopics(dst, x.Topics, e)
+			if len(x.Topics) > 0 {
+				dst = appendRequestTopics(dst, x.Topics, e)
+			}
+		}
+		if n := len(dst) + 1; uint(n) <= uint(cap(dst)) && e.Version >= 8 && len(x.Groups) < 127 {
+			w := dst[len(dst):n:n]
+			w[0] = byte(len(x.Groups) + 1)
+			dst = dst[:len(dst)+1]
+		} else {
+			if e.Version >= 8 {
+				dst = e.Count(dst, len(x.Groups))
+			}
 		}
 		if e.Version >= 8 {
-			dst = e.Count(dst, len(x.Groups))
 			for i := range x.Groups {
 				x := &x.Groups[i]
 				if f0, f1, n := x.GroupID, x.MemberID, len(dst)+135; uint(n) <= uint(cap(dst)) && e.Version >= 9 && len(f0) <= 64 && len(f1) <= 64 && len(x.Topics) < 127 {
@@ -144,7 +154,9 @@ func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 					}
 					dst = e.Count(dst, encode.Len(x.Topics, true))
 				}
-				dst = appendRequestTopics(dst, x.Topics, e)
+				if len(x.Topics) > 0 {
+					dst = appendRequestTopics(dst, x.Topics, e)
+				}
 				dst = e.Tags(dst, x.UnknownTags)
 			}
 		}

@@ -342,8 +342,15 @@ func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 			dst = e.Count(dst, len(x.Partitions))
 			for i := range x.Partitions {
 				x := &x.Partitions[i]
-				dst = binary.BigEndian.AppendUint32(dst, uint32(x.Partition))
-				dst = e.Count(dst, len(x.AcknowledgementBatches))
+				if n := len(dst) + 5; uint(n) <= uint(cap(dst)) && len(x.AcknowledgementBatches) < 127 {
+					w := dst[len(dst):n:n]
+					binary.BigEndian.PutUint32(w[0:4], uint32(x.Partition))
+					w[4] = byte(len(x.AcknowledgementBatches) + 1)
+					dst = dst[:len(dst)+5]
+				} else {
+					dst = binary.BigEndian.AppendUint32(dst, uint32(x.Partition))
+					dst = e.Count(dst, len(x.AcknowledgementBatches))
+				}
 				for i := range x.AcknowledgementBatches {
 					x := &x.AcknowledgementBatches[i]
 					dst = binary.BigEndian.AppendUint64(dst, uint64(x.FirstOffset))

@@ -353,7 +353,9 @@ func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 			dst = e.Tags(dst, x.UnknownTags)
 		}
 		dst = e.Count(dst, len(x.NodeEndpoints))
-		dst = appendResponseNodeEndpoints(dst, x.NodeEndpoints, e)
+		if len(x.NodeEndpoints) > 0 {
+			dst = appendResponseNodeEndpoints(dst, x.NodeEndpoints, e)
+		}
 		dst = e.Tags(dst, x.UnknownTags)
 		if !e.Failed {
 			return dst, nil

@@ -410,11 +410,23 @@ func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 				if e.Version > 0 && x.PartitionMaxBytes != 0 {
 					e.Failed = true
 				}
-				dst = binary.BigEndian.AppendUint32(dst, uint32(x.Partition))
-				if e.Version <= 0 {
-					dst = binary.BigEndian.AppendUint32(dst, uint32(x.PartitionMaxBytes))
+				if n := len(dst) + 9; uint(n) <= uint(cap(dst)) && len(x.AcknowledgementBatches) < 127 {
+					w := dst[len(dst):n:n]
+					binary.BigEndian.PutUint32(w[0:4], uint32(x.Partition))
+					o := 4
+					if e.Version <= 0 {
+						binary.BigEndian.PutUint32(w[o:o+4], uint32(x.PartitionMaxBytes))
+						o += 4
+					}
+					w[o] = byte(len(x.AcknowledgementBatches) + 1)
+					dst = dst[:len(dst)+o+1]
+				} else {
+					dst = binary.BigEndian.AppendUint32(dst, uint32(x.Partition))
+					if e.Version <= 0 {
+						dst = binary.BigEndian.AppendUint32(dst, uint32(x.PartitionMaxBytes))
+					}
+					dst = e.Count(dst, len(x.AcknowledgementBatches))
 				}
-				dst = e.Count(dst, len(x.AcknowledgementBatches))
 				for i := range x.AcknowledgementBatches {
 					x := &x.AcknowledgementBatches[i]
 					dst = binary.BigEndian.AppendUint64(dst, uint64(x.FirstOffset))
@@ -427,7 +439,9 @@ func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 			dst = e.Tags(dst, x.UnknownTags)
 		}
 		dst = e.Count(dst, len(x.ForgottenTopicsData))
-		dst = appendRequestForgottenTopics(dst, x.ForgottenTopicsData, e)
+		if len(x.ForgottenTopicsData) > 0 {
+			dst = appendRequestForgottenTopics(dst, x.ForgottenTopicsData, e)
+		}
 		dst = e.Tags(dst, x.UnknownTags)
 		if !e.Failed {
 			return dst, nil

@@ -407,7 +407,13 @@ func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 				}
 				dst = x.CurrentLeader.append(dst, e)
 				dst = e.Records(dst, x.Records, e.Version <= 0)
-				dst = e.Count(dst, len(x.AcquiredRecords))
+				if n := len(dst) + 1; uint(n) <= uint(cap(dst)) && len(x.AcquiredRecords) < 127 {
+					w := dst[len(dst):n:n]
+					w[0] = byte(len(x.AcquiredRecords) + 1)
+					dst = dst[:len(dst)+1]
+				} else {
+					dst = e.Count(dst, len(x.AcquiredRecords))
+				}
 				for i := range x.AcquiredRecords {
 					x := &x.AcquiredRecords[i]
 					if n := len(dst) + 19; uint(n) <= uint(cap(dst)) && len(x.UnknownTags) == 0 {
@@ -426,7 +432,9 @@ func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 			dst = e.Tags(dst, x.UnknownTags)
 		}
 		dst = e.Count(dst, len(x.NodeEndpoints))
-		dst = appendResponseNodeEndpoints(dst, x.NodeEndpoints, e)
+		if len(x.NodeEndpoints) > 0 {
+			dst = appendResponseNodeEndpoints(dst, x.NodeEndpoints, e)
+		}
 		dst = e.Tags(dst, x.UnknownTags)
 		if !e.Failed {
 			return dst, nil

@@ -131,8 +131,15 @@ func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 	}
 	if version >= 0 && version <= 1 && !e.Failed {
 		dst := dst
-		dst = binary.BigEndian.AppendUint32(dst, uint32(x.ThrottleTimeMs))
-		dst = e.Count(dst, len(x.Groups))
+		if n := len(dst) + 5; uint(n) <= uint(cap(dst)) && len(x.Groups) < 127 {
+			w := dst[len(dst):n:n]
+			binary.BigEndian.PutUint32(w[0:4], uint32(x.ThrottleTimeMs))
+			w[4] = byte(len(x.Groups) + 1)
+			dst = dst[:len(dst)+5]
+		} else {
+			dst = binary.BigEndian.AppendUint32(dst, uint32(x.ThrottleTimeMs))
+			dst = e.Count(dst, len(x.Groups))
+		}
 		for i := range x.Groups {
 			x := &x.Groups[i]
 			if f0, f1, f2, n := x.GroupID, x.GroupState, x.AssignorName, len(dst)+207; uint(n) <= uint(cap(dst)) && len(x.ErrorMessage) == 0 && len(f0) <= 64 && len(f1) <= 64 && len(f2) <= 64 && len(x.Members) < 127 {
@@ -212,7 +219,9 @@ func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 
 func (x *ResponseAssignmentData) append(dst []byte, e *encode.Encoder) []byte {
 	dst = e.Count(dst, len(x.Topics))
-	dst = appendResponseTopics(dst, x.Topics, e)
+	if len(x.Topics) > 0 {
+		dst = appendResponseTopics(dst, x.Topics, e)
+	}
 	dst = e.Tags(dst, x.UnknownTags)
 	return dst
 }

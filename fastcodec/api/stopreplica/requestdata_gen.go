@@ -132,27 +132,74 @@ func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 			e.Version < 3 && len(x.TopicStates) > 0 {
 			e.Failed = true
 		}
-		dst = binary.BigEndian.AppendUint32(dst, uint32(x.ControllerID))
-		if e.Version >= 4 {
-			dst = append(dst, encode.Bit(x.IsKRaftController))
-		}
-		dst = binary.BigEndian.AppendUint32(dst, uint32(x.ControllerEpoch))
-		if e.Version >= 1 {
-			dst = binary.BigEndian.AppendUint64(dst, uint64(x.BrokerEpoch))
-		}
-		if e.Version <= 2 {
-			dst = append(dst, encode.Bit(x.DeletePartitions))
+		if n := len(dst) + 18; uint(n) <= uint(cap(dst)) && e.Version >= 2 {
+			w := dst[len(dst):n:n]
+			binary.BigEndian.PutUint32(w[0:4], uint32(x.ControllerID))
+			o := 4
+			if e.Version >= 4 {
+				w[o] = encode.Bit(x.IsKRaftController)
+				o += 1
+			}
+			binary.BigEndian.PutUint32(w[o:o+4], uint32(x.ControllerEpoch))
+			binary.BigEndian.PutUint64(w[o+4:o+12], uint64(x.BrokerEpoch))
+			o += 12
+			if e.Version <= 2 {
+				w[o] = encode.Bit(x.DeletePartitions)
+				o += 1
+			}
+			dst = dst[:len(dst)+o]
+		} else if n := len(dst) + 17; uint(n) <= uint(cap(dst)) && e.Version == 1 {
+			w := dst[len(dst):n:n]
+			binary.BigEndian.PutUint32(w[0:4], uint32(x.ControllerID))
+			binary.BigEndian.PutUint32(w[4:8], uint32(x.ControllerEpoch))
+			binary.BigEndian.PutUint64(w[8:16], uint64(x.BrokerEpoch))
+			w[16] = encode.Bit(x.DeletePartitions)
+			dst = dst[:len(dst)+17]
+		} else {
+			dst = binary.BigEndian.AppendUint32(dst, uint32(x.ControllerID))
+			if e.Version >= 4 {
+				dst = append(dst, encode.Bit(x.IsKRaftController))
+			}
+			dst = binary.BigEndian.AppendUint32(dst, uint32(x.ControllerEpoch))
+			if e.Version >= 1 {
+				dst = binary.BigEndian.AppendUint64(dst, uint64(x.BrokerEpoch))
+			}
+			if e.Version <= 2 {
+				dst = append(dst, encode.Bit(x.DeletePartitions))
+			}
+			if e.Version <= 0 {
+				dst = e.Count(dst, len(x.UngroupedPartitions))
+			}
 		}
 		if e.Version <= 0 {
-			dst = e.Count(dst, len(x.UngroupedPartitions))
-			dst = appendRequestUngroupedPartitions(dst, x.UngroupedPartitions, e)
+			if len(x.UngroupedPartitions) > 0 {
+				dst = appendRequestUngroupedPartitions(dst, x.UngroupedPartitions, e)
+			}
+		}
+		if n := len(dst) + 4; uint(n) <= uint(cap(dst)) && e.Version == 1 && len(x.Topics) < 127 {
+			w := dst[len(dst):n:n]
+			binary.BigEndian.PutUint32(w[0:4], uint32(len(x.Topics)))
+			dst = dst[:len(dst)+4]
+		} else {
+			if e.Version >= 1 && e.Version <= 2 {
+				dst = e.Count(dst, len(x.Topics))
+			}
 		}
 		if e.Version >= 1 && e.Version <= 2 {
-			dst = e.Count(dst, len(x.Topics))
-			dst = appendRequestTopics(dst, x.Topics, e)
+			if len(x.Topics) > 0 {
+				dst = appendRequestTopics(dst, x.Topics, e)
+			}
+		}
+		if n := len(dst) + 1; uint(n) <= uint(cap(dst)) && e.Version >= 3 && len(x.TopicStates) < 127 {
+			w := dst[len(dst):n:n]
+			w[0] = byte(len(x.TopicStates) + 1)
+			dst = dst[:len(dst)+1]
+		} else {
+			if e.Version >= 3 {
+				dst = e.Count(dst, len(x.TopicStates))
+			}
 		}
 		if e.Version >= 3 {
-			dst = e.Count(dst, len(x.TopicStates))
 			for i := range x.TopicStates {
 				x := &x.TopicStates[i]
 				if f0, n := x.Topic, len(dst)+66; uint(n) <= uint(cap(dst)) && len(f0) <= 64 && len(x.Partitions) < 127 {

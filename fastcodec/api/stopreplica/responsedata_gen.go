@@ -64,7 +64,9 @@ func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 		dst := dst
 		dst = binary.BigEndian.AppendUint16(dst, uint16(x.ErrorCode))
 		dst = e.Count(dst, len(x.PartitionErrors))
-		dst = appendResponsePartitionErrors(dst, x.PartitionErrors, e)
+		if len(x.PartitionErrors) > 0 {
+			dst = appendResponsePartitionErrors(dst, x.PartitionErrors, e)
+		}
 		dst = e.Tags(dst, x.UnknownTags)
 		if !e.Failed {
 			return dst, nil

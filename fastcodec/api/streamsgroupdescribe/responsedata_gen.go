@@ -335,8 +335,15 @@ func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 	}
 	if version >= 0 && version <= 1 && !e.Failed {
 		dst := dst
-		dst = binary.BigEndian.AppendUint32(dst, uint32(x.ThrottleTimeMs))
-		dst = e.Count(dst, len(x.Groups))
+		if n := len(dst) + 5; uint(n) <= uint(cap(dst)) && len(x.Groups) < 127 {
+			w := dst[len(dst):n:n]
+			binary.BigEndian.PutUint32(w[0:4], uint32(x.ThrottleTimeMs))
+			w[4] = byte(len(x.Groups) + 1)
+			dst = dst[:len(dst)+5]
+		} else {
+			dst = binary.BigEndian.AppendUint32(dst, uint32(x.ThrottleTimeMs))
+			dst = e.Count(dst, len(x.Groups))
+		}
 		for i := range x.Groups {
 			x := &x.Groups[i]
 			if e.Version < 1 && x.TopologyDescription != nil ||
@@ -371,7 +378,13 @@ func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 			} else {
 				dst = append(dst, 0xff)
 			}
-			dst = e.Count(dst, len(x.Members))
+			if n := len(dst) + 1; uint(n) <= uint(cap(dst)) && len(x.Members) < 127 {
+				w := dst[len(dst):n:n]
+				w[0] = byte(len(x.Members) + 1)
+				dst = dst[:len(dst)+1]
+			} else {
+				dst = e.Count(dst, len(x.Members))
+			}
 			for i := range x.Members {
 				x := &x.Members[i]
 				if f0, f1, f2, f3, f4, f5, n := x.MemberID, x.InstanceID, x.RackID, x.ClientID, x.ClientHost, x.ProcessID, len(dst)+398; uint(n) <= uint(cap(dst)) && len(f0) <= 64 && len(f1) <= 64 && len(f2) <= 64 && len(f3) <= 64 && len(f4) <= 64 && len(f5) <= 64 {
@@ -418,12 +431,36 @@ func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 				} else {
 					dst = append(dst, 0xff)
 				}
-				dst = e.Count(dst, len(x.ClientTags))
-				dst = appendResponseKeyValues(dst, x.ClientTags, e)
-				dst = e.Count(dst, len(x.TaskOffsets))
-				dst = appendResponseTaskOffsets(dst, x.TaskOffsets, e)
-				dst = e.Count(dst, len(x.TaskEndOffsets))
-				dst = appendResponseTaskOffsets(dst, x.TaskEndOffsets, e)
+				if n := len(dst) + 1; uint(n) <= uint(cap(dst)) && len(x.ClientTags) < 127 {
+					w := dst[len(dst):n:n]
+					w[0] = byte(len(x.ClientTags) + 1)
+					dst = dst[:len(dst)+1]
+				} else {
+					dst = e.Count(dst, len(x.ClientTags))
+				}
+				if len(x.ClientTags) > 0 {
+					dst = appendResponseKeyValues(dst, x.ClientTags, e)
+				}
+				if n := len(dst) + 1; uint(n) <= uint(cap(dst)) && len(x.TaskOffsets) < 127 {
+					w := dst[len(dst):n:n]
+					w[0] = byte(len(x.TaskOffsets) + 1)
+					dst = dst[:len(dst)+1]
+				} else {
+					dst = e.Count(dst, len(x.TaskOffsets))
+				}
+				if len(x.TaskOffsets) > 0 {
+					dst = appendResponseTaskOffsets(dst, x.TaskOffsets, e)
+				}
+				if n := len(dst) + 1; uint(n) <= uint(cap(dst)) && len(x.TaskEndOffsets) < 127 {
+					w := dst[len(dst):n:n]
+					w[0] = byte(len(x.TaskEndOffsets) + 1)
+					dst = dst[:len(dst)+1]
+				} else {
+					dst = e.Count(dst, len(x.TaskEndOffsets))
+				}
+				if len(x.TaskEndOffsets) > 0 {
+					dst = appendResponseTaskOffsets(dst, x.TaskEndOffsets, e)
+				}
 				dst = x.Assignment.append(dst, e)
 				dst = x.TargetAssignment.append(dst, e)
 				dst = append(dst, encode.Bit(x.IsClassic))
@@ -471,11 +508,23 @@ func (x *ResponseTopologyData) append(dst []byte, e *encode.Encoder) []byte {
 		dst = e.String(dst, x.SubtopologyID, false)
 		dst = e.Strings(dst, x.SourceTopics, false)
 		dst = e.Strings(dst, x.RepartitionSinkTopics, false)
-		dst = e.Count(dst, len(x.StateChangelogTopics))
+		if n := len(dst) + 1; uint(n) <= uint(cap(dst)) && len(x.StateChangelogTopics) < 127 {
+			w := dst[len(dst):n:n]
+			w[0] = byte(len(x.StateChangelogTopics) + 1)
+			dst = dst[:len(dst)+1]
+		} else {
+			dst = e.Count(dst, len(x.StateChangelogTopics))
+		}
 		for i := range x.StateChangelogTopics {
 			dst = x.StateChangelogTopics[i].append(dst, e)
 		}
-		dst = e.Count(dst, len(x.RepartitionSourceTopics))
+		if n := len(dst) + 1; uint(n) <= uint(cap(dst)) && len(x.RepartitionSourceTopics) < 127 {
+			w := dst[len(dst):n:n]
+			w[0] = byte(len(x.RepartitionSourceTopics) + 1)
+			dst = dst[:len(dst)+1]
+		} else {
+			dst = e.Count(dst, len(x.RepartitionSourceTopics))
+		}
 		for i := range x.RepartitionSourceTopics {
 			dst = x.RepartitionSourceTopics[i].append(dst, e)
 		}
@@ -502,7 +551,9 @@ func (x *ResponseTopicInfoData) append(dst []byte, e *encode.Encoder) []byte {
 		dst = binary.BigEndian.AppendUint16(dst, uint16(x.ReplicationFactor))
 		dst = e.Count(dst, len(x.TopicConfigs))
 	}
-	dst = appendResponseKeyValues(dst, x.TopicConfigs, e)
+	if len(x.TopicConfigs) > 0 {
+		dst = appendResponseKeyValues(dst, x.TopicConfigs, e)
+	}
 	dst = e.Tags(dst, x.UnknownTags)
 	return dst
 }
@@ -573,11 +624,17 @@ func (x *ResponseTaskOffsetData) append(dst []byte, e *encode.Encoder) []byte {
 
 func (x *ResponseAssignmentData) append(dst []byte, e *encode.Encoder) []byte {
 	dst = e.Count(dst, len(x.ActiveTasks))
-	dst = appendResponseTaskIDs(dst, x.ActiveTasks, e)
+	if len(x.ActiveTasks) > 0 {
+		dst = appendResponseTaskIDs(dst, x.ActiveTasks, e)
+	}
 	dst = e.Count(dst, len(x.StandbyTasks))
-	dst = appendResponseTaskIDs(dst, x.StandbyTasks, e)
+	if len(x.StandbyTasks) > 0 {
+		dst = appendResponseTaskIDs(dst, x.StandbyTasks, e)
+	}
 	dst = e.Count(dst, len(x.WarmupTasks))
-	dst = appendResponseTaskIDs(dst, x.WarmupTasks, e)
+	if len(x.WarmupTasks) > 0 {
+		dst = appendResponseTaskIDs(dst, x.WarmupTasks, e)
+	}
 	dst = e.Tags(dst, x.UnknownTags)
 	return dst
 }

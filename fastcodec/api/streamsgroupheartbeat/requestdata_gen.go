@@ -258,24 +258,72 @@ func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 		} else {
 			dst = append(dst, 0xff)
 		}
-		dst = e.Count(dst, encode.Len(x.ActiveTasks, true))
-		dst = appendRequestTaskIDs(dst, x.ActiveTasks, e)
-		dst = e.Count(dst, encode.Len(x.StandbyTasks, true))
-		dst = appendRequestTaskIDs(dst, x.StandbyTasks, e)
-		dst = e.Count(dst, encode.Len(x.WarmupTasks, true))
-		dst = appendRequestTaskIDs(dst, x.WarmupTasks, e)
+		if n := len(dst) + 1; uint(n) <= uint(cap(dst)) && len(x.ActiveTasks) < 127 {
+			w := dst[len(dst):n:n]
+			w[0] = byte(encode.Len(x.ActiveTasks, true) + 1)
+			dst = dst[:len(dst)+1]
+		} else {
+			dst = e.Count(dst, encode.Len(x.ActiveTasks, true))
+		}
+		if len(x.ActiveTasks) > 0 {
+			dst = appendRequestTaskIDs(dst, x.ActiveTasks, e)
+		}
+		if n := len(dst) + 1; uint(n) <= uint(cap(dst)) && len(x.StandbyTasks) < 127 {
+			w := dst[len(dst):n:n]
+			w[0] = byte(encode.Len(x.StandbyTasks, true) + 1)
+			dst = dst[:len(dst)+1]
+		} else {
+			dst = e.Count(dst, encode.Len(x.StandbyTasks, true))
+		}
+		if len(x.StandbyTasks) > 0 {
+			dst = appendRequestTaskIDs(dst, x.StandbyTasks, e)
+		}
+		if n := len(dst) + 1; uint(n) <= uint(cap(dst)) && len(x.WarmupTasks) < 127 {
+			w := dst[len(dst):n:n]
+			w[0] = byte(encode.Len(x.WarmupTasks, true) + 1)
+			dst = dst[:len(dst)+1]
+		} else {
+			dst = e.Count(dst, encode.Len(x.WarmupTasks, true))
+		}
+		if len(x.WarmupTasks) > 0 {
+			dst = appendRequestTaskIDs(dst, x.WarmupTasks, e)
+		}
 		dst = e.String(dst, x.ProcessID, true)
 		if x.UserEndpoint != nil {
 			dst = x.UserEndpoint.append(append(dst, 1), e)
 		} else {
 			dst = append(dst, 0xff)
 		}
-		dst = e.Count(dst, encode.Len(x.ClientTags, true))
-		dst = appendRequestKeyValues(dst, x.ClientTags, e)
-		dst = e.Count(dst, encode.Len(x.TaskOffsets, true))
-		dst = appendRequestTaskOffsets(dst, x.TaskOffsets, e)
-		dst = e.Count(dst, encode.Len(x.TaskEndOffsets, true))
-		dst = appendRequestTaskOffsets(dst, x.TaskEndOffsets, e)
+		if n := len(dst) + 1; uint(n) <= uint(cap(dst)) && len(x.ClientTags) < 127 {
+			w := dst[len(dst):n:n]
+			w[0] = byte(encode.Len(x.ClientTags, true) + 1)
+			dst = dst[:len(dst)+1]
+		} else {
+			dst = e.Count(dst, encode.Len(x.ClientTags, true))
+		}
+		if len(x.ClientTags) > 0 {
+			dst = appendRequestKeyValues(dst, x.ClientTags, e)
+		}
+		if n := len(dst) + 1; uint(n) <= uint(cap(dst)) && len(x.TaskOffsets) < 127 {
+			w := dst[len(dst):n:n]
+			w[0] = byte(encode.Len(x.TaskOffsets, true) + 1)
+			dst = dst[:len(dst)+1]
+		} else {
+			dst = e.Count(dst, encode.Len(x.TaskOffsets, true))
+		}
+		if len(x.TaskOffsets) > 0 {
+			dst = appendRequestTaskOffsets(dst, x.TaskOffsets, e)
+		}
+		if n := len(dst) + 1; uint(n) <= uint(cap(dst)) && len(x.TaskEndOffsets) < 127 {
+			w := dst[len(dst):n:n]
+			w[0] = byte(encode.Len(x.TaskEndOffsets, true) + 1)
+			dst = dst[:len(dst)+1]
+		} else {
+			dst = e.Count(dst, encode.Len(x.TaskEndOffsets, true))
+		}
+		if len(x.TaskEndOffsets) > 0 {
+			dst = appendRequestTaskOffsets(dst, x.TaskEndOffsets, e)
+		}
 		dst = append(dst, encode.Bit(x.ShutdownApplication))
 		dst = e.Tags(dst, x.UnknownTags)
 		if !e.Failed {
@@ -294,16 +342,34 @@ func (x *RequestTopologyData) append(dst []byte, e *encode.Encoder) []byte {
 		dst = e.String(dst, x.SubtopologyID, false)
 		dst = e.Strings(dst, x.SourceTopics, false)
 		dst = e.Strings(dst, x.SourceTopicRegex, false)
-		dst = e.Count(dst, len(x.StateChangelogTopics))
+		if n := len(dst) + 1; uint(n) <= uint(cap(dst)) && len(x.StateChangelogTopics) < 127 {
+			w := dst[len(dst):n:n]
+			w[0] = byte(len(x.StateChangelogTopics) + 1)
+			dst = dst[:len(dst)+1]
+		} else {
+			dst = e.Count(dst, len(x.StateChangelogTopics))
+		}
 		for i := range x.StateChangelogTopics {
 			dst = x.StateChangelogTopics[i].append(dst, e)
 		}
 		dst = e.Strings(dst, x.RepartitionSinkTopics, false)
-		dst = e.Count(dst, len(x.RepartitionSourceTopics))
+		if n := len(dst) + 1; uint(n) <= uint(cap(dst)) && len(x.RepartitionSourceTopics) < 127 {
+			w := dst[len(dst):n:n]
+			w[0] = byte(len(x.RepartitionSourceTopics) + 1)
+			dst = dst[:len(dst)+1]
+		} else {
+			dst = e.Count(dst, len(x.RepartitionSourceTopics))
+		}
 		for i := range x.RepartitionSourceTopics {
 			dst = x.RepartitionSourceTopics[i].append(dst, e)
 		}
-		dst = e.Count(dst, len(x.CopartitionGroups))
+		if n := len(dst) + 1; uint(n) <= uint(cap(dst)) && len(x.CopartitionGroups) < 127 {
+			w := dst[len(dst):n:n]
+			w[0] = byte(len(x.CopartitionGroups) + 1)
+			dst = dst[:len(dst)+1]
+		} else {
+			dst = e.Count(dst, len(x.CopartitionGroups))
+		}
 		for i := range x.CopartitionGroups {
 			x := &x.CopartitionGroups[i]
 			dst = e.Int16s(dst, x.SourceTopics, false)
@@ -334,7 +400,9 @@ func (x *RequestTopicInfoData) append(dst []byte, e *encode.Encoder) []byte {
 		dst = binary.BigEndian.AppendUint16(dst, uint16(x.ReplicationFactor))
 		dst = e.Count(dst, len(x.TopicConfigs))
 	}
-	dst = appendRequestKeyValues(dst, x.TopicConfigs, e)
+	if len(x.TopicConfigs) > 0 {
+		dst = appendRequestKeyValues(dst, x.TopicConfigs, e)
+	}
 	dst = e.Tags(dst, x.UnknownTags)
 	return dst
 }

@@ -209,25 +209,79 @@ func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 			}
 			dst = e.Count(dst, encode.Len(x.Status, true))
 		}
-		dst = appendResponseStatuss(dst, x.Status, e)
-		dst = e.Count(dst, encode.Len(x.ActiveTasks, true))
-		dst = appendResponseTaskIDs(dst, x.ActiveTasks, e)
-		dst = e.Count(dst, encode.Len(x.StandbyTasks, true))
-		dst = appendResponseTaskIDs(dst, x.StandbyTasks, e)
-		dst = e.Count(dst, encode.Len(x.WarmupTasks, true))
-		dst = appendResponseTaskIDs(dst, x.WarmupTasks, e)
-		if e.Version >= 1 {
-			dst = append(dst, encode.Bit(x.TopologyDescriptionRequired))
+		if len(x.Status) > 0 {
+			dst = appendResponseStatuss(dst, x.Status, e)
 		}
-		dst = binary.BigEndian.AppendUint32(dst, uint32(x.EndpointInformationEpoch))
-		dst = e.Count(dst, encode.Len(x.PartitionsByUserEndpoint, true))
+		if n := len(dst) + 1; uint(n) <= uint(cap(dst)) && len(x.ActiveTasks) < 127 {
+			w := dst[len(dst):n:n]
+			w[0] = byte(encode.Len(x.ActiveTasks, true) + 1)
+			dst = dst[:len(dst)+1]
+		} else {
+			dst = e.Count(dst, encode.Len(x.ActiveTasks, true))
+		}
+		if len(x.ActiveTasks) > 0 {
+			dst = appendResponseTaskIDs(dst, x.ActiveTasks, e)
+		}
+		if n := len(dst) + 1; uint(n) <= uint(cap(dst)) && len(x.StandbyTasks) < 127 {
+			w := dst[len(dst):n:n]
+			w[0] = byte(encode.Len(x.StandbyTasks, true) + 1)
+			dst = dst[:len(dst)+1]
+		} else {
+			dst = e.Count(dst, encode.Len(x.StandbyTasks, true))
+		}
+		if len(x.StandbyTasks) > 0 {
+			dst = appendResponseTaskIDs(dst, x.StandbyTasks, e)
+		}
+		if n := len(dst) + 1; uint(n) <= uint(cap(dst)) && len(x.WarmupTasks) < 127 {
+			w := dst[len(dst):n:n]
+			w[0] = byte(encode.Len(x.WarmupTasks, true) + 1)
+			dst = dst[:len(dst)+1]
+		} else {
+			dst = e.Count(dst, encode.Len(x.WarmupTasks, true))
+		}
+		if len(x.WarmupTasks) > 0 {
+			dst = appendResponseTaskIDs(dst, x.WarmupTasks, e)
+		}
+		if n := len(dst) + 6; uint(n) <= uint(cap(dst)) && len(x.PartitionsByUserEndpoint) < 127 {
+			w := dst[len(dst):n:n]
+			o := 0
+			if e.Version >= 1 {
+				w[o] = encode.Bit(x.TopologyDescriptionRequired)
+				o += 1
+			}
+			binary.BigEndian.PutUint32(w[o:o+4], uint32(x.EndpointInformationEpoch))
+			w[o+4] = byte(encode.Len(x.PartitionsByUserEndpoint, true) + 1)
+			dst = dst[:len(dst)+o+5]
+		} else {
+			if e.Version >= 1 {
+				dst = append(dst, encode.Bit(x.TopologyDescriptionRequired))
+			}
+			dst = binary.BigEndian.AppendUint32(dst, uint32(x.EndpointInformationEpoch))
+			dst = e.Count(dst, encode.Len(x.PartitionsByUserEndpoint, true))
+		}
 		for i := range x.PartitionsByUserEndpoint {
 			x := &x.PartitionsByUserEndpoint[i]
 			dst = x.UserEndpoint.append(dst, e)
-			dst = e.Count(dst, len(x.ActivePartitions))
-			dst = appendResponseTopicPartitions(dst, x.ActivePartitions, e)
-			dst = e.Count(dst, len(x.StandbyPartitions))
-			dst = appendResponseTopicPartitions(dst, x.StandbyPartitions, e)
+			if n := len(dst) + 1; uint(n) <= uint(cap(dst)) && len(x.ActivePartitions) < 127 {
+				w := dst[len(dst):n:n]
+				w[0] = byte(len(x.ActivePartitions) + 1)
+				dst = dst[:len(dst)+1]
+			} else {
+				dst = e.Count(dst, len(x.ActivePartitions))
+			}
+			if len(x.ActivePartitions) > 0 {
+				dst = appendResponseTopicPartitions(dst, x.ActivePartitions, e)
+			}
+			if n := len(dst) + 1; uint(n) <= uint(cap(dst)) && len(x.StandbyPartitions) < 127 {
+				w := dst[len(dst):n:n]
+				w[0] = byte(len(x.StandbyPartitions) + 1)
+				dst = dst[:len(dst)+1]
+			} else {
+				dst = e.Count(dst, len(x.StandbyPartitions))
+			}
+			if len(x.StandbyPartitions) > 0 {
+				dst = appendResponseTopicPartitions(dst, x.StandbyPartitions, e)
+			}
 			dst = e.Tags(dst, x.UnknownTags)
 		}
 		dst = e.Tags(dst, x.UnknownTags)

@@ -125,7 +125,9 @@ func (x *TransactionLogValueData) AppendTo(dst []byte, version int16) ([]byte, e
 			dst = append(dst, byte(x.TransactionStatus))
 			dst = e.Count(dst, encode.Len(x.Topics, true))
 		}
-		dst = appendTransactionLogValueTopics(dst, x.Topics, e)
+		if len(x.Topics) > 0 {
+			dst = appendTransactionLogValueTopics(dst, x.Topics, e)
+		}
 		dst = binary.BigEndian.AppendUint64(dst, uint64(x.TransactionLastUpdateTimestampMs))
 		dst = binary.BigEndian.AppendUint64(dst, uint64(x.TransactionStartTimestampMs))
 		if len(x.UnknownTags) > 0 ||

@@ -66,12 +66,24 @@ func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 	}
 	if version >= 0 && version <= 2 && !e.Failed {
 		dst := dst
-		dst = binary.BigEndian.AppendUint32(dst, uint32(x.ThrottleTimeMs))
-		dst = binary.BigEndian.AppendUint16(dst, uint16(x.ErrorCode))
-		dst = e.String(dst, x.ErrorMessage, true)
+		if n := len(dst) + 7; uint(n) <= uint(cap(dst)) && e.Version >= 2 && len(x.ErrorMessage) == 0 {
+			w := dst[len(dst):n:n]
+			binary.BigEndian.PutUint32(w[0:4], uint32(x.ThrottleTimeMs))
+			binary.BigEndian.PutUint16(w[4:6], uint16(x.ErrorCode))
+			w[6] = byte(encode.Len(x.ErrorMessage, true) + 1)
+			dst = dst[:len(dst)+7]
+		} else {
+			dst = binary.BigEndian.AppendUint32(dst, uint32(x.ThrottleTimeMs))
+			dst = binary.BigEndian.AppendUint16(dst, uint16(x.ErrorCode))
+			dst = e.String(dst, x.ErrorMessage, true)
+			if e.Version <= 1 {
+				dst = e.Count(dst, len(x.Results))
+			}
+		}
 		if e.Version <= 1 {
-			dst = e.Count(dst, len(x.Results))
-			dst = appendResponseResults(dst, x.Results, e)
+			if len(x.Results) > 0 {
+				dst = appendResponseResults(dst, x.Results, e)
+			}
 		}
 		dst = e.Tags(dst, x.UnknownTags)
 		if !e.Failed {

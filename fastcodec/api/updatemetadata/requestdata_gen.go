@@ -170,7 +170,9 @@ func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 		if e.Version <= 4 {
 			dst = e.Count(dst, len(x.UngroupedPartitionStates))
-			dst = appendRequestPartitionStates(dst, x.UngroupedPartitionStates, e)
+			if len(x.UngroupedPartitionStates) > 0 {
+				dst = appendRequestPartitionStates(dst, x.UngroupedPartitionStates, e)
+			}
 		}
 		if e.Version >= 5 {
 			dst = e.Count(dst, len(x.TopicStates))
@@ -207,20 +209,36 @@ func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 					}
 					dst = e.Count(dst, len(x.Partitions))
 				}
-				dst = appendRequestPartitionStates(dst, x.Partitions, e)
+				if len(x.Partitions) > 0 {
+					dst = appendRequestPartitionStates(dst, x.Partitions, e)
+				}
 				dst = e.Tags(dst, x.UnknownTags)
 			}
 		}
 		dst = e.Count(dst, len(x.LiveBrokers))
 		for i := range x.LiveBrokers {
 			x := &x.LiveBrokers[i]
-			dst = binary.BigEndian.AppendUint32(dst, uint32(x.ID))
-			if e.Version <= 0 {
-				dst = e.String(dst, x.V0Host, false)
-				dst = binary.BigEndian.AppendUint32(dst, uint32(x.V0Port))
+			if n := len(dst) + 5; uint(n) <= uint(cap(dst)) && e.Version >= 6 && len(x.Endpoints) < 127 {
+				w := dst[len(dst):n:n]
+				binary.BigEndian.PutUint32(w[0:4], uint32(x.ID))
+				w[4] = byte(len(x.Endpoints) + 1)
+				dst = dst[:len(dst)+5]
+			} else if n := len(dst) + 8; uint(n) <= uint(cap(dst)) && e.Version >= 1 && e.Version <= 5 && len(x.Endpoints) < 127 {
+				w := dst[len(dst):n:n]
+				binary.BigEndian.PutUint32(w[0:4], uint32(x.ID))
+				binary.BigEndian.PutUint32(w[4:8], uint32(len(x.Endpoints)))
+				dst = dst[:len(dst)+8]
+			} else {
+				dst = binary.BigEndian.AppendUint32(dst, uint32(x.ID))
+				if e.Version <= 0 {
+					dst = e.String(dst, x.V0Host, false)
+					dst = binary.BigEndian.AppendUint32(dst, uint32(x.V0Port))
+				}
+				if e.Version >= 1 {
+					dst = e.Count(dst, len(x.Endpoints))
+				}
 			}
 			if e.Version >= 1 {
-				dst = e.Count(dst, len(x.Endpoints))
 				for i := range x.Endpoints {
 					x := &x.Endpoints[i]
 					if f0, f1, n := x.Host, x.Listener, len(dst)+137; uint(n) <= uint(cap(dst)) && e.Version >= 6 && len(f0) <= 64 && len(f1) <= 64 && len(x.UnknownTags) == 0 {
@@ -311,6 +329,24 @@ func (x *RequestData) appendTags(dst []byte, e *encode.Encoder) []byte {
 func appendRequestPartitionStates(dst []byte, all []RequestPartitionStateData, e *encode.Encoder) []byte {
 	for i := range all {
 		x := &all[i]
+		if f0, f1, n := x.Isr, x.Replicas, len(dst)+88; uint(n) <= uint(cap(dst)) && e.Version >= 6 && len(f0) <= 8 && len(f1) <= 8 && len(x.OfflineReplicas) == 0 && len(x.UnknownTags) == 0 {
+			w := dst[len(dst):n:n]
+			binary.BigEndian.PutUint32(w[0:4], uint32(x.Partition))
+			binary.BigEndian.PutUint32(w[4:8], uint32(x.ControllerEpoch))
+			binary.BigEndian.PutUint32(w[8:12], uint32(x.Leader))
+			binary.BigEndian.PutUint32(w[12:16], uint32(x.LeaderEpoch))
+			w[16] = byte(len(f0) + 1)
+			encode.PutInt32s((*[32]byte)(w[17:49]), f0)
+			o := 17 + 4*len(f0)
+			binary.BigEndian.PutUint32(w[o:o+4], uint32(x.ZkVersion))
+			w[o+4] = byte(len(f1) + 1)
+			encode.PutInt32s((*[32]byte)(w[o+5:o+37]), f1)
+			o += 5 + 4*len(f1)
+			w[o] = byte(len(x.OfflineReplicas) + 1)
+			w[o+1] = 0 // no tagged fields
+			dst = dst[:len(dst)+o+2]
+			continue
+		}
 		if f0, f1, f2, n := x.Isr, x.Replicas, x.OfflineReplicas, len(dst)+120; uint(n) <= uint(cap(dst)) && e.Version >= 6 && len(f0) <= 8 && len(f1) <= 8 && len(f2) <= 8 && len(x.UnknownTags) == 0 {
 			w := dst[len(dst):n:n]
 			binary.BigEndian.PutUint32(w[0:4], uint32(x.Partition))

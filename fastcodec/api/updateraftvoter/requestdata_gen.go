@@ -107,7 +107,9 @@ func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 			dst = fastcodec.AppendUUID(dst, x.VoterDirectoryID)
 			dst = e.Count(dst, len(x.Listeners))
 		}
-		dst = appendRequestListeners(dst, x.Listeners, e)
+		if len(x.Listeners) > 0 {
+			dst = appendRequestListeners(dst, x.Listeners, e)
+		}
 		dst = x.KRaftVersionFeature.append(dst, e)
 		dst = e.Tags(dst, x.UnknownTags)
 		if !e.Failed {
