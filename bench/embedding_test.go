@@ -28,6 +28,7 @@ var embeddingJobs = []struct {
 }{
 	{"model", false, answerFromModel},
 	{"quorum", false, answerQuorum},
+	{"direct", false, answerQuorumDirectly},
 	{"split", false, splitProduceJob},
 	{"merge", false, mergeProduceJob},
 	{"change", false, changeFetch},

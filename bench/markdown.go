@@ -26,6 +26,7 @@ var jobTitles = map[string]string{
 
 	"Job: model":        "Answer Metadata from in-memory state",
 	"Job: quorum":       "Answer DescribeQuorum from in-memory state",
+	"Job: direct":       "The same, written without a struct",
 	"Job: split":        "Split a Produce request by leader",
 	"Job: merge":        "Merge three Produce responses",
 	"Job: change":       "Change fields of a Fetch request",
@@ -85,6 +86,7 @@ func (r *results) markdown() []byte {
 	parts["reads"], parts["newValues"], parts["readers"] = reads.text("Read"), newValues.text("NewValues"), readers.text("Reader")
 	parts["batches"] = r.batchTable()
 	parts["servers"], parts["heaps"], parts["relays"] = r.serverTable(), r.heapTable(), r.relayTable()
+	parts["root"] = r.rootTable()
 	parts["origins"] = r.origins()
 	for _, n := range r.notes {
 		parts[n.topic] += "- " + n.text + "\n"

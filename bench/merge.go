@@ -24,10 +24,9 @@ func merge(stored, fresh []byte) (all []byte) {
 // about returns what a line has in common with those that replace it: the name of a benchmark,
 // the topic of a note, or the key of a setting.
 func about(line string) string {
-	end := ":"
 	if strings.HasPrefix(line, "Benchmark") {
-		end = "/"
+		return workName.FindString(line)
 	}
-	key, _, _ := strings.Cut(line, end)
+	key, _, _ := strings.Cut(line, ":")
 	return key
 }

@@ -1,13 +1,19 @@
 package main
 
-// The answers of docs/messages.md. Both sides fill a reused struct from the same model of ordinary Go types.
+// The answers of docs/messages.md. Both sides answer from the same model of ordinary Go types,
+// and set the fields of their arrays' elements in place.
 
 import (
+	"slices"
+
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kafkawire/kafkawire/examples/basics"
 	"github.com/kafkawire/kafkawire/fastcodec"
 )
+
+// resize sets the length of a slice. The elements keep their old values, and so their arrays.
+func resize[T any](s []T, n int) []T { return slices.Grow(s[:0], n)[:n] }
 
 func answerFromModel(out *output) (ours, theirs handler) {
 	var h basics.MetadataHandler
@@ -22,9 +28,10 @@ func answerFromModel(out *output) (ours, theirs handler) {
 		must(in.UnsafeReadFrom(x.metadata))
 		c := x.cluster
 		k.Version, k.ClusterID = exchangeVersion, &c.ID
-		k.Brokers, k.Topics = k.Brokers[:0], k.Topics[:0]
-		for _, b := range c.Brokers {
-			k.Brokers = append(k.Brokers, kmsg.MetadataResponseBroker{NodeID: b.ID, Host: b.Host, Port: b.Port})
+		k.Brokers, k.Topics = resize(k.Brokers, len(c.Brokers)), k.Topics[:0]
+		for i := range c.Brokers {
+			to, b := &k.Brokers[i], &c.Brokers[i]
+			to.NodeID, to.Host, to.Port = b.ID, b.Host, b.Port
 			k.ControllerID = b.ID
 		}
 		clear(listed)
@@ -36,9 +43,9 @@ func answerFromModel(out *output) (ours, theirs handler) {
 			listed[topic] = true
 			t := lengthen(&k.Topics)
 			t.Default()
-			t.Topic, t.IsInternal, t.Partitions = asked.Topic, topic.Internal, t.Partitions[:0]
-			for i, m := range topic.Partitions {
-				p := lengthen(&t.Partitions)
+			t.Topic, t.IsInternal, t.Partitions = asked.Topic, topic.Internal, resize(t.Partitions, len(topic.Partitions))
+			for i := range topic.Partitions {
+				p, m := &t.Partitions[i], &topic.Partitions[i]
 				p.Partition, p.Leader, p.LeaderEpoch, p.Replicas, p.ISR = int32(i), m.Leader, m.Epoch, m.Replicas, m.ISR
 			}
 		}
@@ -48,17 +55,32 @@ func answerFromModel(out *output) (ours, theirs handler) {
 
 func answerQuorum(out *output) (ours, theirs handler) {
 	var h basics.QuorumHandler
-	ours = func(x *exchange) {
+	return func(x *exchange) {
 		resp, err := h.Answer(&x.quorum, x.describeQuorum, quorumVersion)
 		must(err)
 		out.send(fastcodec.AppendResponse(out.buf, &fastcodec.ResponseHeaderData{Key: fastcodec.DescribeQuorum, Version: quorumVersion}, resp))
-	}
+	}, kmsgAnswerQuorum(out)
+}
+
+func answerQuorumDirectly(out *output) (ours, theirs handler) {
+	var h basics.DirectQuorumHandler
+	return func(x *exchange) {
+		resp, err := h.Answer(&x.quorum, x.describeQuorum, quorumVersion)
+		must(err)
+		out.send(fastcodec.AppendResponse(out.buf, &fastcodec.ResponseHeaderData{Key: fastcodec.DescribeQuorum, Version: quorumVersion}, resp))
+	}, kmsgAnswerQuorum(out)
+}
+
+// If this function were inlined, the calls in its function literal wouldn't be, which would slow kmsg.
+//
+//go:noinline
+func kmsgAnswerQuorum(out *output) handler {
 	in := kmsg.DescribeQuorumRequest{Version: quorumVersion}
 	k := kmsg.DescribeQuorumResponse{Version: quorumVersion, ErrorMessage: new(string)}
-	return ours, func(x *exchange) {
+	return func(x *exchange) {
 		must(in.UnsafeReadFrom(x.describeQuorum))
 		q := &x.quorum
-		k.Topics, k.Nodes = k.Topics[:0], k.Nodes[:0]
+		k.Topics, k.Nodes = k.Topics[:0], resize(k.Nodes, len(q.Voters))
 		for _, asked := range in.Topics {
 			t := lengthen(&k.Topics)
 			t.Topic, t.Partitions = asked.Topic, t.Partitions[:0]
@@ -66,15 +88,16 @@ func answerQuorum(out *output) (ours, theirs handler) {
 				p := lengthen(&t.Partitions)
 				p.Partition, p.ErrorMessage = partition.Partition, k.ErrorMessage
 				p.LeaderID, p.LeaderEpoch, p.HighWatermark = q.Leader, q.Epoch, q.HighWatermark
-				p.CurrentVoters = appendKmsgReplicas(p.CurrentVoters[:0], q.Voters)
-				p.Observers = appendKmsgReplicas(p.Observers[:0], q.Observers)
+				p.CurrentVoters = setKmsgReplicas(p.CurrentVoters, q.Voters)
+				p.Observers = setKmsgReplicas(p.Observers, q.Observers)
 			}
 		}
-		for _, voter := range q.Voters {
-			node := lengthen(&k.Nodes)
-			node.NodeID, node.Listeners = voter.ID, node.Listeners[:0]
-			for _, l := range voter.Listeners {
-				node.Listeners = append(node.Listeners, kmsg.DescribeQuorumResponseNodeListener{Name: l.Name, Host: l.Host, Port: l.Port})
+		for i := range q.Voters {
+			node, voter := &k.Nodes[i], &q.Voters[i]
+			node.NodeID, node.Listeners = voter.ID, resize(node.Listeners, len(voter.Listeners))
+			for j := range voter.Listeners {
+				to, l := &node.Listeners[j], &voter.Listeners[j]
+				to.Name, to.Host, to.Port = l.Name, l.Host, l.Port
 			}
 		}
 		out.answerKmsg(&k)
@@ -83,11 +106,12 @@ func answerQuorum(out *output) (ours, theirs handler) {
 
 type kmsgReplica = kmsg.DescribeQuorumResponseTopicPartitionReplicaState
 
-func appendKmsgReplicas(states []kmsgReplica, replicas []basics.Replica) []kmsgReplica {
-	for _, r := range replicas {
-		states = append(states, kmsgReplica{
-			ReplicaID: r.ID, ReplicaDirectoryID: r.Directory, LogEndOffset: r.End, LastFetchTimestamp: r.LastFetchMs, LastCaughtUpTimestamp: r.CaughtUpMs,
-		})
+func setKmsgReplicas(states []kmsgReplica, replicas []basics.Replica) []kmsgReplica {
+	states = resize(states, len(replicas))
+	for i := range replicas {
+		s, r := &states[i], &replicas[i]
+		s.ReplicaID, s.ReplicaDirectoryID, s.LogEndOffset = r.ID, r.Directory, r.End
+		s.LastFetchTimestamp, s.LastCaughtUpTimestamp = r.LastFetchMs, r.CaughtUpMs
 	}
 	return states
 }

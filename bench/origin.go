@@ -16,7 +16,7 @@ import (
 const originTopic = "Origin of "
 
 var (
-	workName  = regexp.MustCompile(`(?m)^(?:Benchmark(\w+)/|# (Build|Pauses): )`)
+	workName  = regexp.MustCompile(`(?m)^(?:Benchmark(\w+)|# (Build|Pauses): )`)
 	processor = regexp.MustCompile(`(?m)^(?:cpu|model name\s*): (.+)`)
 )
 

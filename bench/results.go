@@ -19,6 +19,7 @@ const kafkawire = "kafkawire"
 type results struct {
 	rows   []row
 	sizes  []row // of compressed batches; they are counted once, not timed
+	root   []rootRow
 	notes  []note
 	config map[string]string // such as cpu and goos
 	least  bool              // the figures are least times, not medians
@@ -69,6 +70,10 @@ func parseResults(raw []byte, least bool) (*results, error) {
 				r.config[c.Key] = string(c.Value)
 			}
 			s, codec := splitName(line.Name)
+			if codec == "" {
+				r.addRootResult(line)
+				continue
+			}
 			i := find(s, codec)
 			if i < 0 {
 				i, all = len(all), append(all, &series{subject: s, codec: codec})

@@ -91,6 +91,19 @@ func TestReportHasEachRowOnceInItsSection(t *testing.T) {
 	}
 }
 
+func TestRootBenchmarksKeepTheirNames(t *testing.T) {
+	round := func(ns int) string {
+		return fmt.Sprintf("BenchmarkParseLengths/length=1B-2 5 %d ns/op 9 MB/s 0 B/op 0 allocs/op\n", ns) +
+			fmt.Sprintf("BenchmarkAnswerParallel-2 %d %[1]d ns/op 9 MB/s 8 B/op 1 allocs/op\n", 10*ns)
+	}
+	r := parsed(t, string(merge([]byte(round(99)), []byte(round(30)+round(10)+round(20)))))
+	want := "| benchmark | ns/op | allocs/op |\n|---|--:|--:|\n" +
+		"| BenchmarkParseLengths/length=1B | 20.0 | 0 |\n| BenchmarkAnswerParallel | 200 | 1 |"
+	if before, _, _ := strings.Cut(string(r.markdown()), want); strings.Contains(before, "|") {
+		t.Errorf("the page's first table isn't\n%s\nThe rows are\n%s", want, r.rootTable())
+	}
+}
+
 func TestMeasuringAPartKeepsTheOtherResultsAndTheirOrigin(t *testing.T) {
 	part := func(work, input, commit string) string {
 		return rounds(work+"/input="+input, 2) + note{originTopic + work, commit}.String()

@@ -39,7 +39,7 @@ func (r *runner) measure() (raw []byte, err error) {
 		return slices.ContainsFunc(only, func(start string) bool { return start != "" && strings.HasPrefix(work, start) })
 	}
 	inThisPackage := func(start string) bool {
-		return !slices.Contains([]string{"Batches", "Languages", "Broker", "Heap", "Pauses", "Build"}, start)
+		return !slices.Contains([]string{"Root", "Batches", "Languages", "Broker", "Heap", "Pauses", "Build"}, start)
 	}
 	all := r.write && r.only == ""
 	for _, step := range []struct {
@@ -47,6 +47,7 @@ func (r *runner) measure() (raw []byte, err error) {
 		wanted bool
 		run    func() error
 	}{
+		{"root", all || named("Root"), r.rootBenchmarks},
 		{"benchmarks", slices.ContainsFunc(only, inThisPackage), r.benchmarks},
 		{"heap", all || named("Heap"), r.heap},
 		{"batches", all || named("Batches"), r.batches},
@@ -185,25 +186,32 @@ func (r *runner) testBinary() (string, error) {
 	return binary, err
 }
 
-// heap runs BenchmarkHeap with the largest heap at which a server stays below 1 GB. A round takes
-// many seconds, so there are only as many as a confidence interval needs.
+// slowRounds limits the rounds that take many seconds each. A confidence interval needs that many.
+const slowRounds = 6
+
+// heap runs BenchmarkHeap with the largest heap at which a server stays below 1 GB.
 func (r *runner) heap() error {
 	binary, err := r.testBinary()
 	if err != nil {
 		return err
 	}
-	for range min(r.rounds, 6) {
+	for range min(r.rounds, slowRounds) {
 		out, err := r.output(binary, "-test.run=^$", "-test.bench=^BenchmarkHeap$", "-test.benchtime=1x", "-heap=450")
 		if err != nil {
 			return err
 		}
-		for line := range strings.Lines(out) {
-			if strings.HasPrefix(line, "Benchmark") {
-				fmt.Fprintln(&r.raw, strings.Join(strings.Fields(line), " "))
-			}
-		}
+		r.addResults(out)
 	}
 	return nil
+}
+
+// addResults adds the lines of results in the output of benchmarks.
+func (r *runner) addResults(out string) {
+	for line := range strings.Lines(out) {
+		if strings.HasPrefix(line, "Benchmark") {
+			fmt.Fprintln(&r.raw, strings.Join(strings.Fields(line), " "))
+		}
+	}
 }
 
 // unsettled returns patterns for the benchmarks whose spread isn't well within maxSpread.
