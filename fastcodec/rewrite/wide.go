@@ -3,6 +3,8 @@
 package rewrite
 
 import (
+	"slices"
+
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/message"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/partial"
@@ -99,7 +101,7 @@ func (e *editor) comesBack(name []byte, off int) bool {
 		shown, action := topics.Response(name, scratch)
 		if action == Replace {
 			name = append(scratch, shown...)
-			name, scratch = name[:len(name):len(name)], name[len(name):]
+			name, scratch = slices.Clip(name), slices.Grow(name[len(name):], len(name)+minScratch)
 		} else if action != Keep {
 			return true // the client doesn't get it
 		}

@@ -234,6 +234,28 @@ func TestCursorIsShownOnlyIfTheClientMaySendIt(t *testing.T) {
 	}
 }
 
+func TestScratchHasItsRoomAfterACursorHasGrown(t *testing.T) {
+	in := smallestWith(fastcodec.DescribeTopicPartitions, true, `"topicName":"`, `"topicName":"t`)
+	in = regexp.MustCompile(`"topics":\[.*\]`).ReplaceAllString(in, `"topics":[]`)
+	for size := 1; size < 5000; size += 100 {
+		called := false
+		names := Names{
+			Response: func([]byte, []byte) ([]byte, Action) { return []byte(strings.Repeat("n", size)), Replace },
+			Request: func(old, scratch []byte) ([]byte, Action) {
+				called = true
+				if len(scratch) != 0 || cap(scratch) < len(old)+256 {
+					t.Errorf("a name of %d bytes has scratch of length %d and capacity %d", len(old), len(scratch), cap(scratch))
+				}
+				return nil, Keep
+			},
+		}
+		_, err := exchange(t, compiled(t, Edits{Topics: names}, false), fastcodec.DescribeTopicPartitions, 0, true, &Context{}, in)
+		if err != nil || !called {
+			t.Fatalf("a name of %d bytes: called %v, %v", size, called, err)
+		}
+	}
+}
+
 func TestMetadataLogKeepsItsNameOnlyInDescribeQuorum(t *testing.T) {
 	r := compiled(t, tenantA, false)
 	for key, kept := range map[fastcodec.APIKey]bool{fastcodec.DescribeQuorum: true, fastcodec.DeleteRecords: false} {
