@@ -8,7 +8,6 @@ import (
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/api/heartbeat"
-	"github.com/kafkawire/kafkawire/fastcodec/api/metadata"
 	"github.com/kafkawire/kafkawire/fastcodec/proxy"
 )
 
@@ -57,26 +56,4 @@ func heartbeatOf(client net.Conn) []byte {
 	b := make([]byte, 10)
 	io.ReadFull(client, b)
 	return b
-}
-
-// A Server without brokers: its Handler answers all requests, and the Server does the rest.
-// examples/mockbroker is a whole broker for tests.
-func ExampleServer_withoutBrokers() {
-	var h proxy.Handler
-	h.HandleRequest(fastcodec.Metadata, func(r *proxy.Request) {
-		resp := metadata.NewResponseData()
-		resp.Brokers = []metadata.ResponseBrokerData{{NodeID: 0, Host: []byte("127.0.0.1"), Port: 9092}}
-		resp.AddPartition([]byte("events"), fastcodec.UUID{Lo: 1}, 0)
-		r.Answer(&resp)
-	})
-	s, err := proxy.NewServer(proxy.ServerOptions{Options: proxy.Options{Handler: &h}, Listen: "127.0.0.1:0"})
-	if err == nil {
-		err = s.Start()
-	}
-	if err != nil {
-		fmt.Println(err)
-		return
-	}
-	defer s.Close()
-	// Clients can now connect to s.Addr().
 }
