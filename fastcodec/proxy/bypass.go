@@ -38,8 +38,7 @@ func (p *Proxy) noteEdit(key fastcodec.APIKey, by link) {
 		b.settled.Store(true)
 	}
 	other := otherFetch(key)
-	// If key has no function of its own, this is that for AnyAPI, which gets the other API too.
-	hasOther := by.responses[other] != nil || by.requests[other] != nil || by.responses[key] == nil
+	hasOther := by.responses[other] != nil || by.requests[other] != nil
 	if hasOther || slices.Max(p.rules[other][:]) == refused {
 		return
 	}
@@ -67,7 +66,7 @@ func (s *Session) checkBypass(e *entry, frame []byte) {
 func (p *Proxy) warnOfBypass(key fastcodec.APIKey) {
 	p.warnedOfBypass.Do(func() {
 		p.bypassOf(key).settled.Store(true)
-		p.log.log.Warn("clients can read records unedited", "error", fmt.Errorf("a Handler edits the records of %v, but not those of %v: "+
-			"give it a function for both, use Edits.Records, or put %[2]v in Edits.Versions.Hide", otherFetch(key), key))
+		p.log.log.Warn("clients may read records unedited", "error", fmt.Errorf("a Handler edits the records of %v, but not those of %v: "+
+			"edit both, use Edits.Records, or put %[2]v in Edits.Versions.Hide", otherFetch(key), key))
 	})
 }

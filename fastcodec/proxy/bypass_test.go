@@ -18,6 +18,11 @@ func TestHandlerThatEditsOnlyOneKindOfFetchGetsOneWarning(t *testing.T) {
 			h.HandleResponse(second, f)
 			return h
 		}
+		editsOne := func(r *Response) {
+			if r.Key() == key {
+				edit(r)
+			}
+		}
 		refuses := onResponses(edit, key)
 		refuses.HandleRequest(other, func(r *Request) { r.Refuse(fastcodec.CodeTopicAuthorizationFailed, "") })
 		hidden := rewrite.Edits{Versions: rewrite.Versions{Hide: []fastcodec.APIKey{other}}}
@@ -35,6 +40,7 @@ func TestHandlerThatEditsOnlyOneKindOfFetchGetsOneWarning(t *testing.T) {
 			"with a log of requests":  {Options{Handler: Chain(handle(other, func(*Request) {}), edits)}, atTheEdit},
 			"with a count of other":   {Options{Handler: Chain(onResponses(count, other), edits)}, atRecords},
 			"its AnyAPI only counts":  {Options{Handler: with(AnyAPI, count)}, atRecords},
+			"AnyAPI edits only one":   {Options{Handler: onResponses(editsOne, AnyAPI)}, atRecords},
 			"its AnyAPI edits":        {Options{Handler: with(AnyAPI, edit)}, never},
 			"both in one Handler":     {Options{Handler: with(other, edit)}, never},
 			"AnyAPI":                  {Options{Handler: onResponses(edit, AnyAPI)}, never},
@@ -50,7 +56,7 @@ func TestHandlerThatEditsOnlyOneKindOfFetchGetsOneWarning(t *testing.T) {
 				newFetchTrial(c, key, highest).fetch(0, ids...)
 			}
 			want := func(when string, warned bool) {
-				if n := log.count("clients can read records unedited"); n > 1 || (n == 1) != warned {
+				if n := log.count("clients may read records unedited"); n > 1 || (n == 1) != warned {
 					t.Errorf("%v, %s: %d warnings %s, want one %s", key, name, n, when, x.warns)
 				}
 			}

@@ -303,6 +303,19 @@ func TestFilterSeesNoRecordsOfATopicThatIsHiddenDuringASession(t *testing.T) {
 	x.fetch(1).wantFetched("a1=value b1=100")
 }
 
+func TestEditRecordsWithholdsUnnamedRecordsWithoutBrokers(t *testing.T) {
+	broker := handle(fastcodec.Fetch, func(r *Request) {
+		var m fetch.ResponseData
+		m.AddPartition(nil, ownID, 0).Records = batchOf(t, "value")
+		r.Answer(&m)
+	})
+	filter := onResponses(func(r *Response) { r.EditRecords(masks) }, fastcodec.Fetch)
+	c, _ := startStandalone(t, Options{Handler: Chain(filter, broker)})
+	if got := sendData(t, c, 15, fetchIn(0, -1, ownID)); bytes.Contains(got, []byte("value")) {
+		t.Errorf("response %q", got)
+	}
+}
+
 func TestLoggerOfResponsesLeavesSessionsAlone(t *testing.T) {
 	for _, key := range bothFetches {
 		p := newProxy(t, Options{Handler: onResponses(func(*Response) {}, AnyAPI)})
