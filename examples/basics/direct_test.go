@@ -48,7 +48,7 @@ func randomReplicas(r *rand.Rand) []Replica {
 // randomQuorumRequest has unknown, repeated and empty topics too.
 func randomQuorumRequest(r *rand.Rand) *describequorum.RequestData {
 	req := new(describequorum.RequestData)
-	for range 1 + randomCount(r) {
+	for range 1 + pick(r, 4, 126, 300) { // empty and repeated topics don't reach the response
 		t := describequorum.RequestTopicData{Topic: topic}
 		if r.IntN(2) == 0 {
 			t.Topic = []byte(randomText(r, 0))
