@@ -311,9 +311,11 @@ func TestEditRecordsWithholdsUnnamedRecordsWithoutBrokers(t *testing.T) {
 	})
 	filter := onResponses(func(r *Response) { r.EditRecords(masks) }, fastcodec.Fetch)
 	c, _ := startStandalone(t, Options{Handler: Chain(filter, broker)})
-	if got := sendData(t, c, 15, fetchIn(0, -1, ownID)); bytes.Contains(got, []byte("value")) {
+	got := sendData(t, c, 15, fetchIn(0, -1, ownID))
+	if bytes.Contains(got, []byte("value")) {
 		t.Errorf("response %q", got)
 	}
+	parcel{t: t, key: fastcodec.Fetch, version: 15, response: true, body: got}.wantFetched("a1=100")
 }
 
 func TestLoggerOfResponsesLeavesSessionsAlone(t *testing.T) {
