@@ -32,8 +32,8 @@ type loop struct {
 func (g *writer) findLoops() {
 	g.contexts, g.loops = map[*slots.Struct][]context{}, map[*slots.Struct]*loop{}
 	for _, p := range g.all()[1:] {
-		topic, ok := g.above(p, isPartitions)
-		if !ok || !slices.ContainsFunc(p.Schema.Fields, isPartitionNumber) {
+		topic, ok := g.above(p, (*schema.Field).IsPartitions)
+		if !ok || !slices.ContainsFunc(p.Schema.Fields, (*schema.Field).IsPartitionNumber) {
 			continue
 		}
 		var group *slots.Struct
@@ -85,7 +85,7 @@ func (g *writer) above(s *slots.Struct, is func(*schema.Field) bool) (only *slot
 }
 
 func isTopic(s *schema.Struct) bool {
-	return slices.ContainsFunc(s.Fields, isTopicName) || slices.ContainsFunc(s.Fields, isTopicID)
+	return slices.ContainsFunc(s.Fields, (*schema.Field).IsTopicName) || slices.ContainsFunc(s.Fields, (*schema.Field).IsTopicID)
 }
 
 // loopOf returns the flat loop of s over all structs p, or nil if no single loop

@@ -4,8 +4,6 @@ package main
 // on versions.
 
 import (
-	"encoding/base64"
-	"encoding/binary"
 	"fmt"
 	"strings"
 
@@ -135,64 +133,11 @@ func (g *writer) number(name, typ, version string, s []step) string {
 	return name
 }
 
-// goType returns the Go type of a field, or of its elements.
-func goType(f *schema.Field) string {
-	switch f.Type {
-	case schema.Bool:
-		return "bool"
-	case schema.Int8:
-		return "int8"
-	case schema.Int16:
-		switch {
-		case f.Array:
-		case f.Role == schema.RoleErrorCode:
-			return "fastcodec.ErrorCode"
-		case f.Role == schema.RoleAPIKey:
-			return "fastcodec.APIKey"
-		}
-		return "int16"
-	case schema.Uint16:
-		return "uint16"
-	case schema.Int32:
-		return "int32"
-	case schema.Uint32:
-		return "uint32"
-	case schema.Int64:
-		return "int64"
-	case schema.Float64:
-		return "float64"
-	case schema.UUID:
-		return "fastcodec.UUID"
-	case schema.StructType:
-		return f.Struct.GoName
-	}
-	return "[]byte"
-}
-
 // loadName returns the method of view.Core that loads a field of fixed size, which is
 // named after the type.
 func loadName(f *schema.Field) string {
-	t := strings.TrimPrefix(goType(f), "fastcodec.")
+	t := strings.TrimPrefix(f.GoType(), "fastcodec.")
 	return strings.ToUpper(t[:1]) + t[1:]
-}
-
-// defaultValue returns a Go expression for the default of a field of fixed size.
-func defaultValue(f *schema.Field) string {
-	switch {
-	case f.Type == schema.UUID && f.Default == "":
-		return "fastcodec.UUID{}"
-	case f.Type == schema.UUID:
-		u, err := uuidWords(f.Default)
-		if err != nil {
-			panic(err)
-		}
-		return fmt.Sprintf("fastcodec.UUID{Hi: %#x, Lo: %#x}", u[0], u[1])
-	case f.Default != "":
-		return f.Default
-	case f.Type == schema.Bool:
-		return "false"
-	}
-	return "0"
 }
 
 // encodingName ends the names of functions that exist for both encodings.
@@ -203,11 +148,12 @@ func encodingName(flexible bool) string {
 	return "Legacy"
 }
 
-// uuidWords parses a default as Kafka's schemas write it, in base64.
-func uuidWords(s string) ([2]uint64, error) {
-	b, err := base64.RawURLEncoding.DecodeString(s)
-	if err != nil || len(b) != 16 {
-		return [2]uint64{}, fmt.Errorf("uuid default %q: want 16 bytes in base64", s)
+func plural(s string) string {
+	switch {
+	case strings.HasSuffix(s, "y") && !strings.HasSuffix(s, "ey"):
+		return s[:len(s)-1] + "ies"
+	case strings.HasSuffix(s, "s"), strings.HasSuffix(s, "tch"):
+		return s + "es"
 	}
-	return [2]uint64{binary.BigEndian.Uint64(b), binary.BigEndian.Uint64(b[8:])}, nil
+	return s + "s"
 }

@@ -1,4 +1,4 @@
-package main
+package schema
 
 // The names of the generated types, fields and accessors. Kafka calls the name of a
 // topic Name, TopicName or Topic, the number of a partition Index, PartitionIndex,
@@ -7,35 +7,32 @@ package main
 
 import (
 	"fmt"
-	"slices"
 	"strings"
-
-	"github.com/kafkawire/kafkawire/internal/schema"
 )
 
-// setNames replaces the Go names of a message, whose type is to be called root, and
+// SetAPINames replaces the Go names of a message, whose type is to be called root, and
 // returns an error if two types of the message would have the same name, or two
 // fields of a struct.
-func setNames(m *schema.Message, root string) error {
-	all := append([]*schema.Struct{m.Root}, m.Structs...)
+func (m *Message) SetAPINames(root string) error {
+	all := append([]*Struct{m.Root}, m.Structs...)
 	for _, s := range all {
-		renameOnly(s, isTopicName, "Topic")
-		renameOnly(s, isPartitionNumber, "Partition")
-		renameOnly(s, func(f *schema.Field) bool { return isTopics(f) && f.Versions.Covers(s.Versions.And(m.Valid)) }, "Topics")
+		renameOnly(s, (*Field).IsTopicName, "Topic")
+		renameOnly(s, (*Field).IsPartitionNumber, "Partition")
+		renameOnly(s, func(f *Field) bool { return isTopics(f) && f.Versions.Covers(s.Versions.And(m.Valid)) }, "Topics")
 		if s != m.Root {
-			renameOnly(s, isPartitions, "Partitions")
+			renameOnly(s, (*Field).IsPartitions, "Partitions")
 		}
 		for _, f := range s.Fields {
 			if methods[f.GoName] {
 				f.GoName += "Field"
 			}
 		}
-		if name := repeated(s.Fields, func(f *schema.Field) string { return f.GoName }); name != "" {
+		if name := repeated(s.Fields, func(f *Field) string { return f.GoName }); name != "" {
 			return fmt.Errorf("%s: two fields of %s would be called %s", m.Name, s.Name, name)
 		}
 	}
-	holders := map[*schema.Struct][]*schema.Field{}
-	parents := map[*schema.Struct]*schema.Struct{}
+	holders := map[*Struct][]*Field{}
+	parents := map[*Struct]*Struct{}
 	for _, s := range all {
 		for _, f := range s.Fields {
 			if f.Struct != nil {
@@ -44,7 +41,7 @@ func setNames(m *schema.Message, root string) error {
 			}
 		}
 	}
-	short := map[*schema.Struct]string{m.Root: ""}
+	short := map[*Struct]string{m.Root: ""}
 	used := map[string]int{}
 	for _, s := range m.Structs {
 		short[s] = structName(m, s, holders[s])
@@ -58,11 +55,11 @@ func setNames(m *schema.Message, root string) error {
 		case parents[s] != m.Root:
 			name = short[parents[s]] + name // the topic of a group beside another topic
 		default:
-			name = schema.GoName(s.Name)
+			name = GoName(s.Name)
 		}
 		s.GoName = root + name
 	}
-	if name := repeated(all, func(s *schema.Struct) string { return s.GoName }); name != "" {
+	if name := repeated(all, func(s *Struct) string { return s.GoName }); name != "" {
 		return fmt.Errorf("%s: two structs would be called %s", m.Name, name)
 	}
 	return nil
@@ -78,7 +75,7 @@ var methods = map[string]bool{
 
 // structName returns the name of a struct inside its message: that of the field that
 // holds it, in the singular, or Kafka's own if several fields do.
-func structName(m *schema.Message, s *schema.Struct, holders []*schema.Field) string {
+func structName(m *Message, s *Struct, holders []*Field) string {
 	first := holders[0]
 	for _, f := range holders {
 		if f.GoName != first.GoName || f.Array != first.Array {
@@ -91,7 +88,7 @@ func structName(m *schema.Message, s *schema.Struct, holders []*schema.Field) st
 			if f.Array {
 				name = singular(name) // TaskIds
 			}
-			return schema.GoName(name)
+			return GoName(name)
 		}
 	}
 	if first.Array {
@@ -102,8 +99,8 @@ func structName(m *schema.Message, s *schema.Struct, holders []*schema.Field) st
 
 // renameOnly gives the only field of s for which is holds a name, if no other field
 // has it.
-func renameOnly(s *schema.Struct, is func(*schema.Field) bool, name string) {
-	var only *schema.Field
+func renameOnly(s *Struct, is func(*Field) bool, name string) {
+	var only *Field
 	for _, f := range s.Fields {
 		switch {
 		case f.GoName == name:
@@ -117,28 +114,6 @@ func renameOnly(s *schema.Struct, is func(*schema.Field) bool, name string) {
 	if only != nil {
 		only.GoName = name
 	}
-}
-
-func isTopicName(f *schema.Field) bool {
-	return !f.Array && f.Type == schema.String && slices.Contains([]string{"Topic", "TopicName", "Name"}, f.Name) &&
-		slices.ContainsFunc(f.Entities, func(e schema.Entity) bool { return e.Kind == "topic" && e.Condition == "" })
-}
-
-func isTopicID(f *schema.Field) bool { return !f.Array && f.Role == schema.RoleTopicID }
-
-func isPartitionNumber(f *schema.Field) bool {
-	return !f.Array && f.Role == schema.RolePartition
-}
-
-// isTopics reports whether a field is an array of topics, named or with their ids.
-func isTopics(f *schema.Field) bool {
-	return f.Array && f.Struct != nil && (slices.ContainsFunc(f.Struct.Fields, isTopicName) || slices.ContainsFunc(f.Struct.Fields, isTopicID)) &&
-		!slices.ContainsFunc(f.Struct.Fields, isPartitionNumber)
-}
-
-// isPartitions reports whether a field is an array of partitions, or of their numbers.
-func isPartitions(f *schema.Field) bool {
-	return f.Array && (f.Struct != nil && slices.ContainsFunc(f.Struct.Fields, isPartitionNumber) || f.Role == schema.RolePartition)
 }
 
 // repeated returns a name that two of all have, or "".
@@ -169,14 +144,4 @@ func singular(s string) string {
 		return s[:len(s)-2]
 	}
 	return strings.TrimSuffix(s, "s")
-}
-
-func plural(s string) string {
-	switch {
-	case strings.HasSuffix(s, "y") && !strings.HasSuffix(s, "ey"):
-		return s[:len(s)-1] + "ies"
-	case strings.HasSuffix(s, "s"), strings.HasSuffix(s, "tch"):
-		return s + "es"
-	}
-	return s + "s"
 }
