@@ -1,0 +1,121 @@
+package main
+
+// The directive and its arguments.
+
+import (
+	"go/ast"
+	"go/token"
+	"go/types"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/kafkawire/kafkawire/internal/schema"
+)
+
+// A target is one argument: a type, and the response that it is written as.
+type target struct {
+	name    string
+	typ     *types.Named
+	message *schema.Message
+	root    *binding
+}
+
+// apiPath returns the import path of the package with the response's ResponseData.
+func (t *target) apiPath() string {
+	return codecPath + "/api/" + strings.ToLower(t.message.API.Name)
+}
+
+var directive = regexp.MustCompile(`^//go:generate\s(.*[\s/"])?kafkawriter(@\S+)?["/]?\s.*=`)
+
+func directivesOf(file *ast.File) (all []token.Pos) {
+	for _, group := range file.Comments {
+		for _, c := range group.List {
+			if directive.MatchString(c.Text) {
+				all = append(all, c.Pos())
+			}
+		}
+	}
+	return all
+}
+
+// responses returns all responses by name, with the structs and Go names of fastcodec/api.
+func responses() (map[string]*schema.Message, error) {
+	apis, err := schema.Load()
+	if err != nil {
+		return nil, err
+	}
+	all := map[string]*schema.Message{}
+	for _, api := range apis {
+		for _, m := range api.Messages {
+			if m.Kind != schema.Response {
+				continue
+			}
+			m.MergeStructs()
+			if err := m.SetAPINames("Response"); err != nil {
+				return nil, err
+			}
+			all[m.Name] = m
+		}
+	}
+	return all, nil
+}
+
+// targets returns the arguments that name a struct and a response, and refuses the others.
+func (p *program) targets(args []string) ([]*target, error) {
+	messages, err := responses()
+	if err != nil {
+		return nil, err
+	}
+	at := p.files[0].Package
+	if len(p.directives) > 0 {
+		at = p.directives[0]
+		for _, pos := range p.directives[1:] {
+			p.refuse(pos, "a second directive would overwrite %s; move its arguments to the one at %s", outputName, p.fset.Position(at))
+		}
+	}
+	var all []*target
+	seen := map[string]bool{}
+	for _, arg := range args {
+		name, message, _ := strings.Cut(arg, "=")
+		if !token.IsIdentifier(name) || message == "" {
+			p.refuse(at, "the argument %q isn't TYPE=MESSAGE, such as list=ListGroupsResponse", arg)
+			continue
+		}
+		if seen[name] {
+			p.refuse(at, "%s occurs twice; declare a type for each response", name)
+			continue
+		}
+		seen[name] = true
+		t := &target{name: name, typ: p.rootType(at, name), message: messages[message]}
+		if t.message == nil {
+			api := strings.TrimSuffix(strings.TrimSuffix(message, "Request"), "Response")
+			right := nearest(api+"Response", slices.Sorted(maps.Keys(messages)))
+			p.refuse(at, "%q is no response, and only responses can be generated; did you mean %s=%s?", message, name, right)
+		} else if t.typ != nil {
+			all = append(all, t)
+		}
+	}
+	return all, nil
+}
+
+// rootType returns the type of an argument, or nil if it can't get methods.
+func (p *program) rootType(at token.Pos, name string) *types.Named {
+	object, ok := p.pkg.Scope().Lookup(name).(*types.TypeName)
+	if !ok {
+		p.refuse(at, "the package has no type %s; %sdeclare it:\n\ttype %[1]s struct{}", name, p.suggestType(name))
+		return nil
+	}
+	named, ok := object.Type().(*types.Named)
+	if !ok || !isStruct(named) || named.TypeParams() != nil {
+		p.refuse(object.Pos(), "%s must be a struct, and neither an alias nor generic, though it may embed one:\n\ttype %[1]s struct{ ... }", name)
+		return nil
+	}
+	for _, method := range []string{"APIKey", "MessageName", "AppendTo"} {
+		if found, path, _ := types.LookupFieldOrMethod(named, true, p.pkg, method); found != nil && len(path) == 1 {
+			p.refuse(found.Pos(), "%s.%s has the name of a generated method; rename it", name, method)
+		}
+	}
+	return named
+}
