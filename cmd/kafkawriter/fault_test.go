@@ -1,0 +1,153 @@
+package main
+
+import (
+	"cmp"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+const (
+	beatArgument = "beat=HeartbeatResponse"
+	beat         = `type beat struct{ _ struct{} 'kafka:"ThrottleTimeMs"'; Code fastcodec.ErrorCode 'kafka:"ErrorCode"' }` + "\n"
+	addErrorCode = "\n\tErrorCode fastcodec.ErrorCode `kafka:\"ErrorCode\"`"
+)
+
+// beatWith returns a type whose error code is left to the given fields, which begin in line 3.
+func beatWith(fields string) string {
+	return `type beat struct{ _ struct{} 'kafka:"ThrottleTimeMs"'` + "\n" + fields + "}\n"
+}
+
+var refusals = []struct {
+	name, args string
+	source     string // of a.go, from line 2
+	others     files
+	want       []string
+}{
+	{name: "forgotten tag", source: beatWith(`Code fastcodec.ErrorCode`), want: []string{"a.go:2:6: beat doesn't name", addErrorCode}},
+	{name: "misspelled key", source: beatWith(`Code fastcodec.ErrorCode 'kakfa:"ErrorCode"'`), want: []string{addErrorCode}},
+	{
+		name: "malformed tags",
+		source: beatWith(`A int16 'kafka: "ErrorCode"'
+B int16 'kafka:"A" kafka:"B"'
+C int16 'kafka:"-"'
+D int16 'kafka:",keepzero"'
+E int16 'json:"e",kafka:"E"'
+F int16 'kafka:"F,ignoreable,ErrorCode"'
+fastcodec.ErrorCode 'kafka:"ErrorCode"'`),
+		want: []string{"3:1: malformed", "4:1: malformed", "5:1: the tag \"-\" names no field", "6:1: the tag", "7:1: malformed",
+			`did you mean "ignorable"`, "separated by spaces", "9:1: an embedded field"},
+	},
+	{
+		name: "misspelled names",
+		args: "m=MetadataResponse",
+		source: `type m struct{ T []t 'kafka:"Topics"'; C int32 'kafka:"Controller"'; _ struct{} 'kafka:"ErorCode UnknownTags"' }
+			type t struct{ N []byte 'kafka:"Name"' }`,
+		want: []string{"did you mean ControllerID?", "did you mean Topic?", "if you mean ErrorCode, give that a field of its own", "no unknown tags"},
+	},
+	{
+		name:   "named twice",
+		source: beatWith(`Code fastcodec.ErrorCode 'kafka:"ErrorCode"'; T int32 'kafka:"ThrottleTimeMs"'`),
+		want:   []string{"a.go:2:19: HeartbeatResponse.ThrottleTimeMs is named twice, also by T"},
+	},
+	{name: "blank with a value", source: beatWith(`_ fastcodec.ErrorCode 'kafka:"ErrorCode"'`), want: []string{"3:1: a field _ has no value"}},
+	{
+		name: "shared struct that binds partly",
+		args: "q=DescribeQuorumResponse",
+		source: `type q struct{ T []struct{ P []struct{ V []r 'kafka:"CurrentVoters"' } 'kafka:"Partitions"' } 'kafka:"Topics"'; N []r 'kafka:"Nodes"' }
+			type r struct{ ID int32 'kafka:"ReplicaID"' }`,
+		want: []string{"r doesn't name all fields of DescribeQuorumResponse.Nodes", "NodeID int32"},
+	},
+	{
+		name: "no partition number, topic id or aborted transactions",
+		args: "f=FetchResponse",
+		source: `type f struct{ T []t 'kafka:"Topics"' }
+			type t struct{ N string 'kafka:"Topic"'; P []*p 'kafka:"Partitions"' }
+			type p struct{ R []byte 'kafka:"Records"' }`,
+		want: []string{"\tPartition int32", "\tTopicID fastcodec.UUID", "\tAbortedTransactions []fAbortedTransaction"},
+	},
+	{
+		name: "zero in place of the default",
+		args: "m=MetadataResponse h=BrokerHeartbeatResponse",
+		source: `type m struct{ C int32 'kafka:"ControllerID"'; ID string 'kafka:"ClusterID"' }
+			type h struct{ F bool 'kafka:"IsFenced"' }`,
+		want: []string{"0 rather than -1 as ControllerID; use:\n\t_ struct{}", "C int32 `kafka:\"ControllerID,keepzero\"`",
+			"\"\" rather than null as ClusterID; use:\n\tID *string", "false rather than true"},
+	},
+	{
+		name: "wrong types",
+		args: "s=SaslAuthenticateResponse l=ListGroupsResponse d=DescribeTopicPartitionsResponse",
+		others: files{"b.go": `package user; import "time"
+			type s struct{ Life time.Duration 'kafka:"SessionLifetimeMs"'; Code code 'kafka:"ErrorCode"' }`},
+		source: `type code int16
+			type l struct{ T int 'kafka:"ThrottleTimeMs"'; Plain int16 'kafka:"ErrorCode"'; G map[string]*g 'kafka:"Groups"' }
+			type g struct{ ID *string 'kafka:"GroupID"'; State code 'kafka:"GroupState"'; Type undeclared 'kafka:"GroupType"' }
+			type d struct{ Next g 'kafka:"NextCursor"' }`,
+		want: []string{"\tLife int64", "\tCode fastcodec.ErrorCode", "\tT int32", "\tPlain fastcodec.ErrorCode", "\tG []g",
+			"\tID string", "\tState string", "\tNext *g", "undefined: undeclared"},
+	},
+	{
+		name:   "wrong arguments",
+		args:   beatArgument + " beat=ListGroupsResponse a=DeleteTopicsRequest b=APIVersionsResponse c=DescribeACLsResponse baet=Heartbeat d",
+		source: beat + "type a struct{}\ntype b = a\ntype c[T any] struct{}",
+		want: []string{"beat occurs twice", "only responses can be generated; did you mean a=DeleteTopicsResponse", "b=ApiVersionsResponse",
+			"c=DescribeAclsResponse", "did you mean beat?", "baet=HeartbeatResponse", `"d" isn't TYPE=MESSAGE`, "4:6: b must be", "5:6: c must be"},
+	},
+	{
+		name: "structs of other packages",
+		args: "l=ListGroupsResponse e=HeartbeatResponse d=HeartbeatResponse",
+		others: files{
+			"other/a.go": `package other; type G struct{ ID string 'kafka:"GroupID"' }`,
+			"b.go": `package user; import ("` + userModule + `/other"; "` + codecPath + `/api/heartbeat")
+				type l struct{ G []other.G 'kafka:"Groups"' }
+				type e struct{ heartbeat.ResponseData }
+				type d other.G`,
+		},
+		want: []string{"of other.G are declared in another package", "of heartbeat.ResponseData are declared", "of d are declared"},
+	},
+	{
+		name: "embedded TYPE",
+		source: beat + `type failed struct{ beat; Code fastcodec.ErrorCode 'kafka:"ErrorCode"' }
+func f() { type local struct{ beat; Code fastcodec.ErrorCode 'kafka:"ErrorCode"' } }`,
+		want: []string{"3:13: this struct has tags, but no TYPE reaches it", "4:23: this struct has tags"},
+	},
+	{name: "struct that embeds itself", source: beatWith("*beat"), want: []string{"named twice"}},
+	{
+		name:   "two directives",
+		source: "//go:" + "generate go tool kafkawriter " + beatArgument + "\n" + beat,
+		others: files{"b.go": "package user\n//go:" + "generate go run example.com/cmd/kafkawriter@v1.0.0 l=ListGroupsResponse"},
+		want:   []string{"b.go:2:1: a second directive", "the one at a.go:2:1"},
+	},
+	{
+		name:   "names that the output needs",
+		source: beatWith("APIKey int") + "func (beat) AppendTo() {}\nvar copy, kwBit, kwMake, append_beat_v0, fill_beat int",
+		want:   []string{"beat.APIKey has", "beat.AppendTo has", "name copy;", "name kwBit;", "name kwMake;", "name append_beat_v0;", "name fill_beat;"},
+	},
+	{name: "in a test", others: files{"b_test.go": head + beat}, want: []string{"b_test.go:2:11: beat is declared in a test"}},
+	{name: "for a platform", others: files{"b_linux.go": head + beat}, want: []string{"under a build constraint"}},
+	{name: "under a build tag", others: files{"b.go": "//go:build !x\n\n" + head + beat}, want: []string{"under a build constraint"}},
+	{name: "syntax error", source: beat + "func (", want: []string{"a.go:3:"}},
+}
+
+func TestRefusals(t *testing.T) {
+	for _, c := range refusals {
+		t.Run(c.name, func(t *testing.T) {
+			t.Parallel()
+			dir := newModule(t, files{"a.go": head + c.source, outputName: generatedLine})
+			write(t, dir, c.others)
+			code, messages := command(dir, cmp.Or(c.args, beatArgument))
+			for _, want := range c.want {
+				if !strings.Contains(messages, want) {
+					t.Errorf("the messages lack %q", want)
+				}
+			}
+			if string(must(os.ReadFile(filepath.Join(dir, outputName)))) != generatedLine {
+				t.Error("the output has changed")
+			}
+			if code != 1 || t.Failed() {
+				t.Errorf("exit code %d: %s", code, messages)
+			}
+		})
+	}
+}

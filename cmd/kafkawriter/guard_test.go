@@ -1,0 +1,63 @@
+package main
+
+import (
+	"strings"
+	"testing"
+)
+
+const guardedSource = `package user
+
+import "sync"
+
+type (
+	millis = int32
+	name   string
+	text   = string
+	groups []*group[text]
+	common = first
+	first  struct{ Throttle millis 'kafka:"ThrottleTimeMs"' }
+	second struct{ Throttle millis }
+	extra  struct{ Note string }
+)
+
+type list struct {
+	sync.Mutex
+	common
+	extra
+	_      struct{} 'kafka:"ErrorCode"'
+	Groups groups   'kafka:"Groups"'
+	Cache  map[int]bool
+}
+
+type group[S any] struct {
+	ID    name   'kafka:"GroupID"'
+	State S      'kafka:"GroupState"'
+	Type  string 'kafka:"GroupType ProtocolType"'
+	Owner string
+}
+`
+
+func TestStaleFileDoesNotCompile(t *testing.T) {
+	t.Parallel()
+	dir := newModule(t, files{"a.go": guardedSource})
+	generated(t, dir, "list=ListGroupsResponse")
+	for old, changed := range map[string]string{
+		`Owner string`:        `Owner string 'kafka:"GroupID"'`,
+		`Note string`:         `Note string 'kafka:"Groups"'`,
+		`"GroupState"`:        `"GroupState,ignorable"`,
+		`'kafka:"ErrorCode"'`: ``,
+		`= int32`:             `= int64`,
+		`name   string`:       `name []byte`,
+		`text   = string`:     `text = []byte`,
+		`Type  string`:        `Type []byte`,
+		`[]*group`:            `[]group`,
+		`= first`:             `= second`,
+	} {
+		write(t, dir, files{"a.go": strings.Replace(guardedSource, old, changed, 1)})
+		if out, err := goCommand(dir, "build"); err == nil || !strings.Contains(out, outputName) {
+			t.Errorf("after %s became %s: %v\n%s", old, changed, err, out)
+		}
+	}
+	write(t, dir, files{"a.go": strings.Replace(guardedSource, "map[int]bool", "[]string", 1)})
+	mustGo(t, dir, "build") // the type of an untagged field doesn't matter
+}

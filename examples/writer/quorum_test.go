@@ -1,0 +1,48 @@
+package writer
+
+import (
+	"bytes"
+	"testing"
+
+	"github.com/kafkawire/kafkawire/examples/basics"
+	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/api/describequorum"
+	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
+)
+
+func must[T any](v T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return v
+}
+
+func TestAnswerEqualsThatOfTheStructs(t *testing.T) {
+	own := &Quorum{1, 2, 3, []Replica{{4, [16]byte{5}, 6, 7, 8, []Listener{{"CONTROLLER", "host", 9093}}}}, []Replica{{ID: 9}}}
+	voter := basics.Replica{ID: 4, Directory: [16]byte{5}, End: 6, LastFetchMs: 7, CaughtUpMs: 8}
+	voter.Listeners = []basics.Listener{{Name: "CONTROLLER", Host: "host", Port: 9093}}
+	plain := &basics.Quorum{Leader: 1, Epoch: 2, HighWatermark: 3, Voters: []basics.Replica{voter}, Observers: []basics.Replica{{ID: 9}}}
+
+	var req describequorum.RequestData
+	req.AddPartition([]byte("unknown"), 0)
+	for _, partition := range []int32{1, 0, 0} {
+		req.AddPartition([]byte("__cluster_metadata"), partition)
+	}
+	var h QuorumHandler
+	var out fastcodec.Encoder
+	for version := range int16(3) {
+		body := must(req.AppendTo(nil, version))
+		header := &fastcodec.ResponseHeaderData{Key: fastcodec.DescribeQuorum, Version: version}
+		want := must(fastcodec.AppendResponse(nil, header, must(new(basics.QuorumHandler).Answer(plain, body, version))))
+		n := testenv.Allocations(10, func() {
+			err := out.Response(header, must(h.Answer(own, body, version)))
+			if err != nil || !bytes.Equal(out.Bytes(), want) {
+				t.Fatalf("v%d: got %x, %v; want %x", version, out.Bytes(), err, want)
+			}
+			out.Reset()
+		})
+		if n > 0 && !testenv.Race {
+			t.Errorf("v%d: %d allocations", version, n)
+		}
+	}
+}
