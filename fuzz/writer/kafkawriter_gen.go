@@ -1056,9 +1056,7 @@ func fill_Described_Topics(d *describetopicpartitions.ResponseTopicData, x *Topi
 		return kwNilError("a struct")
 	}
 	d.ErrorCode = x.Result.Code
-	if version >= 0 {
-		d.Topic = x.Name
-	}
+	d.Topic = x.Name
 	d.TopicID = fastcodec.UUIDFrom(x.ID)
 	d.IsInternal = x.Internal
 	kwMake(&d.Partitions, x.Partitions)
