@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"testing"
 
+	"github.com/kafkawire/kafkawire/examples/writer"
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/api/deletegroups"
 	"github.com/kafkawire/kafkawire/fastcodec/api/describequorum"
@@ -32,6 +33,10 @@ var messageKinds = []kind{
 	{"MetadataResponse", fastcodec.Metadata, false, []int16{8, 12, 13}, new(metadata.Response), metadataResponse},
 }
 
+var generatedKinds = []kind{
+	{name: "DescribeQuorumResponse", key: fastcodec.DescribeQuorum, versions: []int16{1, 2}, build: taggedQuorumResponse},
+}
+
 // lengthKinds are requests of up to 16 names, whose lengths all have one form.
 var lengthKinds = []kind{
 	{"length=1B", fastcodec.DeleteGroups, true, []int16{2}, new(deletegroups.Request), names(1, 126)},
@@ -53,14 +58,14 @@ type sample struct {
 type samples [sampleCount]sample
 
 // samples returns the same messages in every run.
-func (k kind) samples(b *testing.B) *samples {
+func (k kind) samples(t testing.TB) *samples {
 	r, all := random{rand.New(rand.NewPCG(1, 2))}, new(samples)
 	for i := range all {
 		version := k.versions[r.IntN(len(k.versions))]
 		data := k.build(r, version)
 		body, err := data.AppendTo(nil, version)
 		if err != nil {
-			b.Fatal(err)
+			t.Fatal(err)
 		}
 		all[i] = sample{version, data, body}
 	}
@@ -138,6 +143,36 @@ func quorumResponse(r random, version int16) fastcodec.Appender {
 		}
 	}
 	return d
+}
+
+// taggedQuorumResponse has the values of quorumResponse in the structs of examples/writer.
+func taggedQuorumResponse(r random, version int16) fastcodec.Appender {
+	d := quorumResponse(r, version).(*describequorum.ResponseData)
+	p := &d.Topics[0].Partitions[0]
+	q := &writer.Quorum{Voters: taggedReplicas(p.CurrentVoters), Observers: taggedReplicas(p.Observers)}
+	for i, node := range d.Nodes {
+		l := node.Listeners[0]
+		q.Voters[i].Listeners = []writer.Listener{{Name: string(l.Name), Host: string(l.Host), Port: l.Port}}
+	}
+	topic := writer.Topic{Name: quorumTopic, Partitions: []writer.Partition{{Quorum: q}}}
+	return &writer.Answer{Topics: []writer.Topic{topic}, Nodes: q.Voters}
+}
+
+func taggedReplicas(states []describequorum.ResponseReplicaStateData) []writer.Replica {
+	all := make([]writer.Replica, len(states))
+	for i, s := range states {
+		all[i] = writer.Replica{ID: s.ReplicaID, Directory: s.ReplicaDirectoryID.Bytes(), End: s.LogEndOffset}
+	}
+	return all
+}
+
+func TestGeneratedWriterIsTimedOnTheSameResponses(t *testing.T) {
+	want := messageKinds[0].samples(t)
+	for i, got := range generatedKinds[0].samples(t) {
+		if !bytes.Equal(got.body, want[i].body) {
+			t.Fatalf("response %d is\n%x, want\n%x", i, got.body, want[i].body)
+		}
+	}
 }
 
 // produceRequest has one or two topics of up to four partitions.

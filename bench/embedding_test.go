@@ -26,9 +26,6 @@ var embeddingJobs = []struct {
 	large    bool // about 1 MB per exchange, written to a socket
 	handlers func(*output) (ours, theirs handler)
 }{
-	{"model", false, answerFromModel},
-	{"quorum", false, answerQuorum},
-	{"direct", false, answerQuorumDirectly},
 	{"split", false, splitProduceJob},
 	{"merge", false, mergeProduceJob},
 	{"change", false, changeFetch},

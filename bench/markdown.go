@@ -24,9 +24,6 @@ var jobTitles = map[string]string{
 	"Job: produce": "Build batches and their Produce requests",
 	"Job: segment": "Read a log segment",
 
-	"Job: model":        "Answer Metadata from in-memory state",
-	"Job: quorum":       "Answer DescribeQuorum from in-memory state",
-	"Job: direct":       "The same, written without a struct",
 	"Job: split":        "Split a Produce request by leader",
 	"Job: merge":        "Merge three Produce responses",
 	"Job: change":       "Change fields of a Fetch request",
@@ -53,21 +50,25 @@ func (r *results) markdown() []byte {
 		case x.unit == "ns/varint":
 			if !slices.ContainsFunc(r.rows, func(y row) bool { return y.subject == x.subject && y.ratio.Center < x.ratio.Center }) {
 				name := strings.TrimSuffix(x.work+" by "+x.loop, " by ")
-				varints.set(name, x.input, marked(x.ratio)+" ("+strings.TrimSuffix(x.time(), "/varint")+")")
+				varints.set(name, x.input, x.ratioAndTime())
 			}
 		case x.work == "Job":
+			jobs.set(x.title(), kafkawire, x.time())
 			jobs.set(x.title(), "ratio", marked(x.ratio))
-			jobs.set(x.title(), allocationsColumn, x.allocations)
+			jobs.set(x.title(), allocationsColumn, x.bothAllocations())
 		case x.work == "Read":
 			reads.set(x.input, kafkawire, x.time())
 			reads.set(x.input, x.peer, marked(x.ratio))
+			if x.peer == "reused kmsg" {
+				reads.set(x.input, "allocations, ours vs reused", x.bothAllocations())
+			}
 		case x.work == "NewValues":
 			newValues.set(x.input, kafkawire, strings.TrimSuffix(x.time(), "/message"))
 			newValues.set(x.input, "ratio", marked(x.ratio))
-			newValues.set(x.input, allocationsColumn, strings.TrimSuffix(x.allocations, " per message"))
+			newValues.set(x.input, allocationsColumn, x.bothAllocations())
 		case x.work == "Languages":
 			languages.set(x.input, x.peer, marked(x.ratio))
-		case x.work == "Broker", x.work == "Batches", x.work == "Server", x.work == "Heap", x.work == "Relay", x.isCompressedRecords():
+		case x.work == "Answer", x.work == "Broker", x.work == "Batches", x.work == "Server", x.work == "Heap", x.work == "Relay", x.isCompressedRecords():
 		case x.work == "Rewrite":
 			rewrites.add(x.input, x)
 		case x.work == "Reader":
@@ -77,6 +78,7 @@ func (r *results) markdown() []byte {
 			records.add(strings.TrimPrefix(x.label(), "Records: "), x)
 		default:
 			messages.add(x.label(), x)
+			messages.set(x.label(), allocationsColumn, x.bothAllocations())
 		}
 	}
 	parts := map[string]string{
@@ -84,6 +86,7 @@ func (r *results) markdown() []byte {
 		"records": records.text("Records"), "jobs": jobs.text("job"), "languages": languages.text("ratio"), "proxy": r.brokerTables(),
 	}
 	parts["reads"], parts["newValues"], parts["readers"] = reads.text("Read"), newValues.text("NewValues"), readers.text("Reader")
+	parts["answers"] = r.answerTable()
 	parts["batches"] = r.batchTable()
 	parts["servers"], parts["heaps"], parts["relays"] = r.serverTable(), r.heapTable(), r.relayTable()
 	parts["root"] = r.rootTable()
@@ -94,12 +97,32 @@ func (r *results) markdown() []byte {
 	return []byte(os.Expand(reportText, func(name string) string { return strings.TrimSpace(cmp.Or(parts[name], r.config[name])) }))
 }
 
-// processTable has a column per server or relay. A cell has its CPU time or ratio, and one more figure.
+// answerTable has a row per API, and a column per way of writing. The ways share the column of
+// allocations, since the benchmark fails if either allocates.
+func (r *results) answerTable() string {
+	var t table
+	rows := r.of("Answer")
+	for _, x := range rows {
+		api, way, _ := strings.Cut(x.input, ", ")
+		t.set(api, way, x.ratioAndTime())
+	}
+	for _, x := range rows {
+		api, _, _ := strings.Cut(x.input, ", ")
+		t.set(api, allocationsColumn, x.bothAllocations())
+	}
+	return t.text("ratio (time)")
+}
+
+// processTable has a column per server or relay. A cell has its CPU time or ratio, and one more
+// figure unless that rounds to 0.
 func processTable(rows []row, figure func(row) [2]float64) *table {
+	cell := func(first string, second float64) string {
+		return strings.TrimSuffix(fmt.Sprintf("%s (%.1f)", first, second), " (0.0)")
+	}
 	t := new(table)
 	for _, x := range rows {
-		t.set(x.input, kafkawire, fmt.Sprintf("%s (%.1f)", strings.TrimSuffix(x.time(), "/request"), figure(x)[0]))
-		t.set(x.input, x.peer, fmt.Sprintf("%s (%.1f)", marked(x.ratio), figure(x)[1]))
+		t.set(x.input, kafkawire, cell(strings.TrimSuffix(x.time(), "/request"), figure(x)[0]))
+		t.set(x.input, x.peer, cell(marked(x.ratio), figure(x)[1]))
 	}
 	return t
 }
@@ -119,7 +142,7 @@ func (r *results) serverTable() string {
 			t.set(x.input, "p99 in ms, ours vs tuned kmsg", fmt.Sprintf("%.1f vs %.1f", x.p99[0], x.p99[1]))
 		}
 	}
-	return t.text("CPU per request (allocations)")
+	return t.text("CPU per request (allocations, if any)")
 }
 
 func (r *results) heapTable() string {
@@ -127,10 +150,11 @@ func (r *results) heapTable() string {
 }
 
 func (r *results) relayTable() string {
-	return processTable(r.of("Relay"), allocationsOf).text("CPU per request (allocations)")
+	return processTable(r.of("Relay"), allocationsOf).text("CPU per request (allocations, if any)")
 }
 
-// brokerTables returns a table for each proxy that kafkawire's is compared with.
+// brokerTables returns a table for each proxy that kafkawire's is compared with. Each input
+// ends with its API, as in "1 MB pass, Fetch", and the APIs of one setup share a row.
 func (r *results) brokerTables() string {
 	var peers, texts []string
 	tables := map[string]*table{}
@@ -139,10 +163,11 @@ func (r *results) brokerTables() string {
 			peers, tables[x.peer] = append(peers, x.peer), new(table)
 		}
 		t := tables[x.peer]
-		t.set(x.input, "CPU per request", x.time())
-		t.set(x.input, "CPU ratio", marked(x.ratio))
-		t.set(x.input, "resident MiB, ours vs theirs", fmt.Sprintf("%.0f vs %.0f", x.resident[0], x.resident[1]))
-		t.set(x.input, "p99 in ms, ours vs theirs", fmt.Sprintf("%.1f vs %.1f", x.p99[0], x.p99[1]))
+		at := strings.LastIndex(x.input, ", ")
+		setup, api := x.input[:at], x.input[at+len(", "):]
+		t.set(setup, "resident MiB", fmt.Sprintf("%.0f vs %.0f", x.resident[0], x.resident[1]))
+		t.set(setup, api+": ratio (CPU per request)", x.ratioAndTime())
+		t.set(setup, api+": p99 in ms", fmt.Sprintf("%.1f vs %.1f", x.p99[0], x.p99[1]))
 	}
 	for _, peer := range peers {
 		t := tables[peer]
@@ -156,6 +181,18 @@ func (r *results) brokerTables() string {
 
 // time returns kafkawire's cost without its spread, which mostly shows how the machine varies.
 func (x row) time() string { return strings.TrimSuffix(x.cost(x.ours), spread(x.ours)) }
+
+// ratioAndTime returns a cell such as "1.7 (1.35 ns)".
+func (x row) ratioAndTime() string {
+	time, _, _ := strings.Cut(x.time(), "/")
+	return marked(x.ratio) + " (" + time + ")"
+}
+
+// bothAllocations returns a cell such as "0 vs 2.49", for the same item as the row's time.
+func (x row) bothAllocations() string {
+	counts, _, _ := strings.Cut(x.allocations, " per ")
+	return counts
+}
 
 // spreads says which ratios have more than maxSpread.
 func (r *results) spreads() string {
@@ -191,7 +228,7 @@ func marked(ratio benchmath.Summary) string {
 }
 
 const (
-	allocationsColumn = "allocations, ours vs theirs"
+	allocationsColumn = "allocations"
 	noRows            = "None in this run."
 )
 

@@ -12,6 +12,8 @@ import (
 	"github.com/kafkawire/kafkawire/internal/testkit/sample"
 )
 
+const quorumVersion, quorumTopic = 2, "__cluster_metadata"
+
 // BenchmarkNewValues is a program that keeps only its output buffer: both codecs get new views
 // and structs for each message. It counts CPU time, which includes collecting them.
 func BenchmarkNewValues(b *testing.B) {

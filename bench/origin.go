@@ -48,23 +48,37 @@ func worksIn(raw string) (works []string) {
 	return works
 }
 
-// origins returns a table of the benchmarks, with one row for those of the same origin.
+// origins returns a table of the benchmarks, with one row for those of the same origin. What all
+// origins have in common, such as the machine, stands once above it.
 func (r *results) origins() string {
-	var texts []string
+	var texts, common []string
 	works := map[string][]string{}
 	for _, n := range r.notes {
 		work, ok := strings.CutPrefix(n.topic, originTopic)
 		if !ok {
 			continue
 		}
+		parts := strings.Split(n.text, "; ")
+		if texts == nil {
+			common = slices.Clone(parts)
+		}
+		common = slices.DeleteFunc(common, func(part string) bool { return !slices.Contains(parts, part) })
 		if works[n.text] == nil {
 			texts = append(texts, n.text)
 		}
 		works[n.text] = append(works[n.text], work)
 	}
-	table := "| benchmarks | measured at |\n|---|---|"
-	for _, text := range texts {
-		table += fmt.Sprintf("\n| %s | %s |", strings.Join(works[text], ", "), text)
+	var paragraphs []string
+	if len(common) > 0 {
+		paragraphs = append(paragraphs, "All were measured with "+strings.Join(common, "; ")+".")
 	}
-	return table
+	if len(texts) > 1 {
+		table := "| benchmarks | measured at |\n|---|---|"
+		for _, text := range texts {
+			own := slices.DeleteFunc(strings.Split(text, "; "), func(part string) bool { return slices.Contains(common, part) })
+			table += fmt.Sprintf("\n| %s | %s |", strings.Join(works[text], ", "), strings.Join(own, "; "))
+		}
+		paragraphs = append(paragraphs, table)
+	}
+	return strings.Join(paragraphs, "\n\n")
 }

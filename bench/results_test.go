@@ -51,23 +51,25 @@ func TestReportHasEachRowOnceInItsSection(t *testing.T) {
 	r := parsed(t, rounds("Job/input=segment", 10)+rounds("Job/input=new", 0.1)+rounds("Write/input=a_loss", 0.5)+
 		rounds("Read/input=a_frame", 7)+strings.ReplaceAll(otherSide(rounds("Read/input=a_frame", 5)), "kmsg", "reused_kmsg")+
 		rounds("NewValues/input=an_answer", 1)+
+		rounds("Answer/input=Fetch,_structs", 0.8)+rounds("Answer/input=Fetch,_generated_writer", 2)+
 		rounds("New/input=a_win", 3)+rounds("Records/input=a", 2)+strings.ReplaceAll(otherSide(rounds("Records/input=a", 1.3)), "kmsg", "scalar")+
 		rounds("Records/input=read_lz4", 4)+
 		strings.ReplaceAll(rounds("UvarintAppend/input=1B", 1.5), "record", "varint")+
-		strings.NewReplacer("0 allocs/op", "14 p99-ms 20 resident-MiB", "75 allocs/op", "7 p99-ms 10 resident-MiB").Replace(rounds("Broker/input=held", 0.015)))
+		strings.NewReplacer("0 allocs/op", "14 p99-ms 20 resident-MiB", "75 allocs/op", "7 p99-ms 10 resident-MiB").Replace(rounds("Broker/input=held,_TLS,_Produce", 0.015)+rounds("Broker/input=held,_TLS,_Fetch", 2)))
 	text := string(r.markdown())
 	last := 0
 	for _, c := range [][2]string{
-		{"## Messages", "| a frame | 10.0 ns/record | 7.0 | 5.0 |"},
-		{"## Messages", "| an answer | 10.0 ns/record | level | 0 vs 7.50 per record |"},
-		{"## Messages", "| Write: a loss | 10.0 ns/record | *0.50* |"},
+		{"## Messages", "| a frame | 10.0 ns/record | 7.0 | 5.0 | 0 vs 7.50 |"},
+		{"## Messages", "| an answer | 10.0 ns/record | level | 0 vs 7.50 |"},
+		{"## Messages", "| Write: a loss | 10.0 ns/record | *0.50* | 0 vs 7.50 |"},
 		{"## Messages", "| New: a win | 10.0 ns/record | 3.0 |"},
 		{"## Varints", "| UvarintAppend | 1.5 (10.0 ns) |"},
-		{"## Whole jobs", "| Read a log segment | 10 | 0 vs 7.50 per record |"},
-		{"## Whole jobs", "| Job: new | *0.10* | 0 vs 7.50 per record |"},
+		{"## Whole jobs", "| Fetch | *0.80* (10.0 ns) | 2.0 (10.0 ns) | 0 vs 7.50 |"},
+		{"## Whole jobs", "| Read a log segment | 10.0 ns/record | 10 | 0 vs 7.50 |"},
+		{"## Whole jobs", "| Job: new | 10.0 ns/record | *0.10* | 0 vs 7.50 |"},
 		{"## Records", "| a | 10.0 ns/record | 2.0; scalar: 1.3 |"},
 		{"## Compressed batches", "| Records: read, compared with kmsg |  |  |  | 4.0 |  |"},
-		{"## The proxy", "| held | 10.0 ns/record | *0.015* | 20 vs 10 | 14.0 vs 7.0 |\n"},
+		{"## The proxy", "| held, TLS | 20 vs 10 | *0.015* (10.0 ns) | 14.0 vs 7.0 | 2.0 (10.0 ns) | 14.0 vs 7.0 |\n"},
 	} {
 		heading, want := c[0], c[1]
 		before, section, _ := strings.Cut(text, heading)
@@ -106,7 +108,7 @@ func TestRootBenchmarksKeepTheirNames(t *testing.T) {
 
 func TestMeasuringAPartKeepsTheOtherResultsAndTheirOrigin(t *testing.T) {
 	part := func(work, input, commit string) string {
-		return rounds(work+"/input="+input, 2) + note{originTopic + work, commit}.String()
+		return rounds(work+"/input="+input, 2) + note{originTopic + work, commit + "; one machine"}.String()
 	}
 	kept := part("Broker", "a", "old") + part("Write", "a", "old") + "# Build: grows by 5 KB\n"
 	fresh := part("Job", "b", "new")
@@ -114,7 +116,8 @@ func TestMeasuringAPartKeepsTheOtherResultsAndTheirOrigin(t *testing.T) {
 	if want := fresh + kept; got != want {
 		t.Errorf("got\n%swant\n%s", got, want)
 	}
-	if table := parsed(t, got).origins(); !strings.HasSuffix(table, "|\n| Job | new |\n| Broker, Write | old |") {
+	const want = "All were measured with one machine.\n\n| benchmarks | measured at |\n|---|---|\n| Job | new |\n| Broker, Write | old |"
+	if table := parsed(t, got).origins(); table != want {
 		t.Error(table)
 	}
 }
@@ -213,8 +216,8 @@ func TestServersHaveATableWithAColumnEach(t *testing.T) {
 	page := string(parsed(t, metrics.Replace(rounds("Server/input=a", 2)+rounds("Server/input=b", 0.5))).markdown())
 	const want = `| kafkawire | kmsg |
 |---|--:|--:|
-| a | 10.0 ns (0.0) | 2.0 (7.5) |
-| b | 10.0 ns (0.0) | *0.50* (7.5) |
+| a | 10.0 ns | 2.0 (7.5) |
+| b | 10.0 ns | *0.50* (7.5) |
 | memory of an idle connection | 9.00 KB | 70.0 KB |
 `
 	if !strings.Contains(page, want) || strings.Contains(page, "Server: a") {
@@ -229,7 +232,7 @@ func TestHeapsAndRelaysHaveTablesOfTheirOwn(t *testing.T) {
 	if want := "| a | 10.0 ns (4.0) | 2.0 (30.0) |\n\n"; !strings.Contains(servers, want) || strings.Contains(page, "Heap: a") {
 		t.Errorf("want only %q in\n%s", want, servers)
 	}
-	if want := "| b | 10.0 ns (0.0) | *0.50* (7.5) |\n\n"; !strings.Contains(relays, want) || strings.Contains(page, "Relay: b") {
+	if want := "| b | 10.0 ns | *0.50* (7.5) |\n\n"; !strings.Contains(relays, want) || strings.Contains(page, "Relay: b") {
 		t.Errorf("want only %q in\n%s", want, relays)
 	}
 }
@@ -239,7 +242,7 @@ func TestServersShowTheLatencyOfTunedKmsgInTheLastColumn(t *testing.T) {
 BenchmarkServer/input=a/codec=tuned_kmsg 1 10 ns/request 2.5 p99-ms
 BenchmarkServer/input=a/codec=kmsg 1 20 ns/request 9.5 p99-ms
 `
-	if got, want := parsed(t, text).serverTable(), "| ≈4.0 (0.0) | 1.5 vs 2.5 |\n"; !strings.Contains(got, want) {
+	if got, want := parsed(t, text).serverTable(), "| ≈4.0 | 1.5 vs 2.5 |\n"; !strings.Contains(got, want) {
 		t.Errorf("want %q in\n%s", want, got)
 	}
 }

@@ -1,0 +1,58 @@
+package main
+
+import (
+	"bytes"
+	"testing"
+
+	"github.com/kafkawire/kafkawire/bench/answers"
+	"github.com/kafkawire/kafkawire/fastcodec"
+)
+
+// BenchmarkAnswer parses requests, and writes their responses from a model into a kept buffer.
+func BenchmarkAnswer(b *testing.B) {
+	// A branch predictor learns a few hundred requests.
+	for _, api := range answers.APIs(4096) {
+		if api.Key == fastcodec.Produce || api.Key == fastcodec.Fetch {
+			// A request is in the cache after it has been read, but all of these wouldn't fit.
+			api.Requests = api.Requests[:1024]
+		}
+		in := input{item: "answer", items: len(api.Requests), bytes: sameAnswers(b, &api)}
+		theirs := side{"reused kmsg", passOver(api.Kmsg, api.Requests)}
+		in.name = api.Key.String() + ", structs"
+		compare(b, in, []side{{kafkawire, passOver(api.Structs, api.Requests)}, theirs})
+		in.name = api.Key.String() + ", generated writer"
+		compare(b, in, []side{{kafkawire, passOver(api.Writer, api.Requests)}, theirs})
+	}
+}
+
+func passOver(handle answers.Handler, requests []answers.Request) func() {
+	buf := make([]byte, 0, 64<<10)
+	return func() {
+		for i := range requests {
+			sink += uint64(len(handle(buf, &requests[i])))
+		}
+	}
+}
+
+func TestBothWaysOfAnsweringWriteTheBytesOfKmsg(t *testing.T) {
+	for _, api := range answers.APIs(300) {
+		t.Run(api.Key.String(), func(t *testing.T) { sameAnswers(t, &api) })
+	}
+}
+
+// sameAnswers checks that all handlers of an API write the same bytes, and returns their number.
+func sameAnswers(t testing.TB, api *answers.API) (size int) {
+	var got, want []byte
+	for i := range api.Requests {
+		r := &api.Requests[i]
+		want = api.Kmsg(want[:0], r)
+		if got = api.Structs(got[:0], r); !bytes.Equal(got, want) {
+			t.Fatalf("%v request %d: the struct writes\n%x, want\n%x", api.Key, i, got, want)
+		}
+		if got = api.Writer(got[:0], r); !bytes.Equal(got, want) {
+			t.Fatalf("%v request %d: the generated writer writes\n%x, want\n%x", api.Key, i, got, want)
+		}
+		size += len(want)
+	}
+	return size
+}
