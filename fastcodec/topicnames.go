@@ -10,6 +10,9 @@ import "sync"
 //		names.Learn(t.Topic(), t.TopicID())
 //	}
 //
+// Name suits statistics, where an unknown topic id may stand for itself. A rule, such as one that
+// refuses a topic, must use Lookup, and refuse the ids that it doesn't know.
+//
 // The zero value is ready to use, and any number of goroutines may share it. Use one
 // TopicNames per cluster. Its memory is bounded, whatever brokers and clients send: it keeps
 // at most Max ids and Max names. If it is full, a new one replaces any other.

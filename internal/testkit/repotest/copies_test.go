@@ -57,6 +57,7 @@ var copies = []struct {
 	{copy: excerpt{"docs/refusals.md", goBlocks}, original: embeddingCode},
 	{copy: excerpt{"docs/policies.md", "(?s)```go\n(func durablePayments.*?)```"}, original: handlerCode},
 	{copy: excerpt{"docs/edits.md", goBlocks}, original: handlerCode},
+	{copy: excerpt{"fastcodec/doc.go", function("func serve(")}, original: excerpt{"fastcodec/doc_test.go", wholeFile}, edit: uncomment},
 	{copy: excerpt{"fastcodec/proxy/doc.go", function("var views")}, original: handlerCode, edit: uncomment},
 	{copy: excerpt{"docs/writers.md", goBlocks}, original: excerpt{"examples/writer/quorum.go", wholeFile}},
 	{copy: excerpt{"docs/records.md", goBlocks}, original: excerpt{"interop/committed_test.go interop/manual_test.go", wholeFile}},
