@@ -49,8 +49,8 @@ const (
 
 // info returns the row of the table, or an empty one for an unknown key.
 func (k APIKey) info() *apiInfo {
-	if k >= 0 && int(k) < len(apis) {
-		return &apis[k]
+	if i := uint(k); i < uint(len(apis)) {
+		return &apis[i]
 	}
 	return &noAPI
 }

@@ -73,6 +73,30 @@ func TestWrongBodiesAreRefusedAfterRightOnes(t *testing.T) {
 	}
 }
 
+// movingBody returns another array than it was given, with the same capacity.
+type movingBody struct{ fastcodec.Raw }
+
+func (b movingBody) AppendTo(dst []byte, version int16) ([]byte, error) {
+	moved := append(make([]byte, 0, cap(dst)), dst...)
+	return b.Raw.AppendTo(moved, version)
+}
+
+func TestEncoderKeepsOwnBodiesAmongRefusedOnes(t *testing.T) {
+	var e fastcodec.Encoder
+	defer e.Release()
+	h := fastcodec.ResponseHeaderData{Key: fastcodec.EndTxn, CorrelationID: 7}
+	want := ""
+	for _, body := range []string{"first", "next", "last"} {
+		if err := e.Response(&h, movingBody{fastcodec.Raw(body)}); err != nil {
+			t.Fatal(err)
+		}
+		want += frameOf("\x00\x00\x00\x07", body)
+		if err := e.Response(&h, valueBody{}); !errors.Is(err, fastcodec.ErrWrongBody) || string(e.Bytes()) != want {
+			t.Fatalf("got %q, %v; want %q, ErrWrongBody", e.Bytes(), err, want)
+		}
+	}
+}
+
 // frameOf returns a size prefix and the parts.
 func frameOf(parts ...string) string {
 	payload := strings.Join(parts, "")

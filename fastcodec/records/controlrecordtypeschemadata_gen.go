@@ -78,7 +78,10 @@ func (x *ControlRecordTypeSchemaData) resetMemory() *memoryControlRecordTypeSche
 // A copy of a struct shares the original's arrays. Refilling the copy allocates, and
 // leaves the original alone. To free the memory, assign a new struct.
 func (x *ControlRecordTypeSchemaData) Reset() {
-	x.resetMemory()
+	mem := encode.Hidden(x.mem)
+	if mem == nil || mem.owner != x || mem.common.Parsed {
+		x.resetMemory()
+	}
 	kept := x.mem
 	*x = ControlRecordTypeSchemaData{}
 	x.mem = kept

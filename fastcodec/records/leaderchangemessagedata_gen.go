@@ -161,14 +161,23 @@ func (x *LeaderChangeMessageData) resetMemory() *memoryLeaderChangeMessage {
 // A copy of a struct shares the original's arrays. Refilling the copy allocates, and
 // leaves the original alone. To free the memory, assign a new struct.
 func (x *LeaderChangeMessageData) Reset() {
-	mem := x.resetMemory()
+	mem := encode.Hidden(x.mem)
+	if mem == nil || mem.owner != x || mem.common.Parsed {
+		mem = x.resetMemory()
+	} else {
+		mem.slabLeaderChangeMessageVoter.Old = nil
+	}
 	oldVoters := len(x.Voters)
 	oldGrantingVoters := len(x.GrantingVoters)
 	kept := x.mem
 	*x = LeaderChangeMessageData{}
 	x.mem = kept
-	x.Voters = encode.Room(&mem.slabLeaderChangeMessageVoter, &mem.spareVoters, oldVoters)
-	x.GrantingVoters = encode.Room(&mem.slabLeaderChangeMessageVoter, &mem.spareGrantingVoters, oldGrantingVoters)
+	if oldVoters > 0 || mem.spareVoters.Used != nil {
+		x.Voters = encode.Room(&mem.slabLeaderChangeMessageVoter, &mem.spareVoters, oldVoters)
+	}
+	if oldGrantingVoters > 0 || mem.spareGrantingVoters.Used != nil {
+		x.GrantingVoters = encode.Room(&mem.slabLeaderChangeMessageVoter, &mem.spareGrantingVoters, oldGrantingVoters)
+	}
 }
 
 // CopyTo copies the whole message into d, with its strings and bytes. It reuses the

@@ -199,12 +199,19 @@ func (x *VotersRecordData) resetMemory() *memoryVotersRecord {
 // A copy of a struct shares the original's arrays. Refilling the copy allocates, and
 // leaves the original alone. To free the memory, assign a new struct.
 func (x *VotersRecordData) Reset() {
-	mem := x.resetMemory()
+	mem := encode.Hidden(x.mem)
+	if mem == nil || mem.owner != x || mem.common.Parsed {
+		mem = x.resetMemory()
+	} else {
+		mem.slabVotersRecordVoter.Old = nil
+	}
 	oldVoters := len(x.Voters)
 	kept := x.mem
 	*x = VotersRecordData{}
 	x.mem = kept
-	x.Voters = encode.Room(&mem.slabVotersRecordVoter, &mem.spareVoters, oldVoters)
+	if oldVoters > 0 || mem.spareVoters.Used != nil {
+		x.Voters = encode.Room(&mem.slabVotersRecordVoter, &mem.spareVoters, oldVoters)
+	}
 }
 
 // CopyTo copies the whole message into d, with its strings and bytes. It reuses the

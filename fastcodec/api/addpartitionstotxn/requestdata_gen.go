@@ -7,6 +7,7 @@ import (
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/encode"
+	"github.com/kafkawire/kafkawire/fastcodec/internal/generated"
 )
 
 // RequestData is a Request to write. Its zero value has Kafka's defaults.
@@ -69,6 +70,8 @@ func (x *RequestData) APIKey() fastcodec.APIKey { return fastcodec.AddPartitions
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
 func (x *RequestData) MessageName() string { return "AddPartitionsToTxnRequest" }
+
+func init() { generated.Requests.Add(uint8(fastcodec.AddPartitionsToTxn), (*RequestData)(nil)) }
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It
@@ -235,14 +238,24 @@ func (x *RequestData) resetMemory() *memoryRequest {
 // A copy of a struct shares the original's arrays. Refilling the copy allocates, and
 // leaves the original alone. To free the memory, assign a new struct.
 func (x *RequestData) Reset() {
-	mem := x.resetMemory()
+	mem := encode.Hidden(x.mem)
+	if mem == nil || mem.owner != x || mem.common.Parsed {
+		mem = x.resetMemory()
+	} else {
+		mem.slabRequestTransaction.Old = nil
+		mem.slabRequestTopic.Old = nil
+	}
 	oldTransactions := len(x.Transactions)
 	oldV3AndBelowTopics := len(x.V3AndBelowTopics)
 	kept := x.mem
 	*x = RequestData{}
 	x.mem = kept
-	x.Transactions = encode.Room(&mem.slabRequestTransaction, &mem.spareTransactions, oldTransactions)
-	x.V3AndBelowTopics = encode.Room(&mem.slabRequestTopic, &mem.spareV3AndBelowTopics, oldV3AndBelowTopics)
+	if oldTransactions > 0 || mem.spareTransactions.Used != nil {
+		x.Transactions = encode.Room(&mem.slabRequestTransaction, &mem.spareTransactions, oldTransactions)
+	}
+	if oldV3AndBelowTopics > 0 || mem.spareV3AndBelowTopics.Used != nil {
+		x.V3AndBelowTopics = encode.Room(&mem.slabRequestTopic, &mem.spareV3AndBelowTopics, oldV3AndBelowTopics)
+	}
 }
 
 // CopyTo copies the whole message into d, with its strings and bytes. It reuses the

@@ -7,6 +7,7 @@ import (
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/encode"
+	"github.com/kafkawire/kafkawire/fastcodec/internal/generated"
 )
 
 // ResponseData is a Response to write. Its zero value has Kafka's defaults.
@@ -100,6 +101,8 @@ func (x *ResponseData) APIKey() fastcodec.APIKey { return fastcodec.AddPartition
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
 func (x *ResponseData) MessageName() string { return "AddPartitionsToTxnResponse" }
+
+func init() { generated.Responses.Add(uint8(fastcodec.AddPartitionsToTxn), (*ResponseData)(nil)) }
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It
@@ -248,14 +251,24 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 // A copy of a struct shares the original's arrays. Refilling the copy allocates, and
 // leaves the original alone. To free the memory, assign a new struct.
 func (x *ResponseData) Reset() {
-	mem := x.resetMemory()
+	mem := encode.Hidden(x.mem)
+	if mem == nil || mem.owner != x || mem.common.Parsed {
+		mem = x.resetMemory()
+	} else {
+		mem.slabResponseTransaction.Old = nil
+		mem.slabResponseTopicResult.Old = nil
+	}
 	oldResultsByTransaction := len(x.ResultsByTransaction)
 	oldResultsByTopicV3AndBelow := len(x.ResultsByTopicV3AndBelow)
 	kept := x.mem
 	*x = ResponseData{}
 	x.mem = kept
-	x.ResultsByTransaction = encode.Room(&mem.slabResponseTransaction, &mem.spareResultsByTransaction, oldResultsByTransaction)
-	x.ResultsByTopicV3AndBelow = encode.Room(&mem.slabResponseTopicResult, &mem.spareResultsByTopicV3AndBelow, oldResultsByTopicV3AndBelow)
+	if oldResultsByTransaction > 0 || mem.spareResultsByTransaction.Used != nil {
+		x.ResultsByTransaction = encode.Room(&mem.slabResponseTransaction, &mem.spareResultsByTransaction, oldResultsByTransaction)
+	}
+	if oldResultsByTopicV3AndBelow > 0 || mem.spareResultsByTopicV3AndBelow.Used != nil {
+		x.ResultsByTopicV3AndBelow = encode.Room(&mem.slabResponseTopicResult, &mem.spareResultsByTopicV3AndBelow, oldResultsByTopicV3AndBelow)
+	}
 }
 
 // CopyTo copies the whole message into d, with its strings and bytes. It reuses the

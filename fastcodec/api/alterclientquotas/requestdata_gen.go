@@ -8,6 +8,7 @@ import (
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/encode"
+	"github.com/kafkawire/kafkawire/fastcodec/internal/generated"
 )
 
 // RequestData is a Request to write. Its zero value has Kafka's defaults.
@@ -75,6 +76,8 @@ func (x *RequestData) APIKey() fastcodec.APIKey { return fastcodec.AlterClientQu
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
 func (x *RequestData) MessageName() string { return "AlterClientQuotasRequest" }
+
+func init() { generated.Requests.Add(uint8(fastcodec.AlterClientQuotas), (*RequestData)(nil)) }
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It
@@ -247,12 +250,19 @@ func (x *RequestData) resetMemory() *memoryRequest {
 // A copy of a struct shares the original's arrays. Refilling the copy allocates, and
 // leaves the original alone. To free the memory, assign a new struct.
 func (x *RequestData) Reset() {
-	mem := x.resetMemory()
+	mem := encode.Hidden(x.mem)
+	if mem == nil || mem.owner != x || mem.common.Parsed {
+		mem = x.resetMemory()
+	} else {
+		mem.slabRequestEntry.Old = nil
+	}
 	oldEntries := len(x.Entries)
 	kept := x.mem
 	*x = RequestData{}
 	x.mem = kept
-	x.Entries = encode.Room(&mem.slabRequestEntry, &mem.spareEntries, oldEntries)
+	if oldEntries > 0 || mem.spareEntries.Used != nil {
+		x.Entries = encode.Room(&mem.slabRequestEntry, &mem.spareEntries, oldEntries)
+	}
 }
 
 // CopyTo copies the whole message into d, with its strings and bytes. It reuses the

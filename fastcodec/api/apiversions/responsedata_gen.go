@@ -7,6 +7,7 @@ import (
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/encode"
+	"github.com/kafkawire/kafkawire/fastcodec/internal/generated"
 )
 
 // ResponseData is a Response to write. Its zero value has Kafka's defaults except for
@@ -99,6 +100,8 @@ func (x *ResponseData) APIKey() fastcodec.APIKey { return fastcodec.APIVersions 
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
 func (x *ResponseData) MessageName() string { return "ApiVersionsResponse" }
+
+func init() { generated.Responses.Add(uint8(fastcodec.APIVersions), (*ResponseData)(nil)) }
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It
@@ -327,7 +330,14 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 // A copy of a struct shares the original's arrays. Refilling the copy allocates, and
 // leaves the original alone. To free the memory, assign a new struct.
 func (x *ResponseData) Reset() {
-	mem := x.resetMemory()
+	mem := encode.Hidden(x.mem)
+	if mem == nil || mem.owner != x || mem.common.Parsed {
+		mem = x.resetMemory()
+	} else {
+		mem.slabResponseAPIKey.Old = nil
+		mem.slabResponseSupportedFeature.Old = nil
+		mem.slabResponseFinalizedFeature.Old = nil
+	}
 	oldAPIKeys := len(x.APIKeys)
 	oldSupportedFeatures := len(x.SupportedFeatures)
 	oldFinalizedFeatures := len(x.FinalizedFeatures)
@@ -335,9 +345,15 @@ func (x *ResponseData) Reset() {
 	*x = ResponseData{}
 	x.FinalizedFeaturesEpoch = -1
 	x.mem = kept
-	x.APIKeys = encode.Room(&mem.slabResponseAPIKey, &mem.spareAPIKeys, oldAPIKeys)
-	x.SupportedFeatures = encode.Room(&mem.slabResponseSupportedFeature, &mem.spareSupportedFeatures, oldSupportedFeatures)
-	x.FinalizedFeatures = encode.Room(&mem.slabResponseFinalizedFeature, &mem.spareFinalizedFeatures, oldFinalizedFeatures)
+	if oldAPIKeys > 0 || mem.spareAPIKeys.Used != nil {
+		x.APIKeys = encode.Room(&mem.slabResponseAPIKey, &mem.spareAPIKeys, oldAPIKeys)
+	}
+	if oldSupportedFeatures > 0 || mem.spareSupportedFeatures.Used != nil {
+		x.SupportedFeatures = encode.Room(&mem.slabResponseSupportedFeature, &mem.spareSupportedFeatures, oldSupportedFeatures)
+	}
+	if oldFinalizedFeatures > 0 || mem.spareFinalizedFeatures.Used != nil {
+		x.FinalizedFeatures = encode.Room(&mem.slabResponseFinalizedFeature, &mem.spareFinalizedFeatures, oldFinalizedFeatures)
+	}
 }
 
 // CopyTo copies the whole message into d, with its strings and bytes. It reuses the

@@ -7,6 +7,7 @@ import (
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/encode"
+	"github.com/kafkawire/kafkawire/fastcodec/internal/generated"
 )
 
 // RequestData is a Request to write. Its zero value has Kafka's defaults except for
@@ -94,6 +95,8 @@ func (x *RequestData) APIKey() fastcodec.APIKey { return fastcodec.AssignReplica
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
 func (x *RequestData) MessageName() string { return "AssignReplicasToDirsRequest" }
+
+func init() { generated.Requests.Add(uint8(fastcodec.AssignReplicasToDirs), (*RequestData)(nil)) }
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It
@@ -187,13 +190,20 @@ func (x *RequestData) resetMemory() *memoryRequest {
 // A copy of a struct shares the original's arrays. Refilling the copy allocates, and
 // leaves the original alone. To free the memory, assign a new struct.
 func (x *RequestData) Reset() {
-	mem := x.resetMemory()
+	mem := encode.Hidden(x.mem)
+	if mem == nil || mem.owner != x || mem.common.Parsed {
+		mem = x.resetMemory()
+	} else {
+		mem.slabRequestDirectory.Old = nil
+	}
 	oldDirectories := len(x.Directories)
 	kept := x.mem
 	*x = RequestData{}
 	x.BrokerEpoch = -1
 	x.mem = kept
-	x.Directories = encode.Room(&mem.slabRequestDirectory, &mem.spareDirectories, oldDirectories)
+	if oldDirectories > 0 || mem.spareDirectories.Used != nil {
+		x.Directories = encode.Room(&mem.slabRequestDirectory, &mem.spareDirectories, oldDirectories)
+	}
 }
 
 // CopyTo copies the whole message into d, with its strings and bytes. It reuses the

@@ -7,6 +7,7 @@ import (
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/encode"
+	"github.com/kafkawire/kafkawire/fastcodec/internal/generated"
 )
 
 // RequestData is a Request to write. Its zero value has Kafka's defaults except for Rack
@@ -87,6 +88,8 @@ func (x *RequestData) APIKey() fastcodec.APIKey { return fastcodec.BrokerRegistr
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
 func (x *RequestData) MessageName() string { return "BrokerRegistrationRequest" }
+
+func init() { generated.Requests.Add(uint8(fastcodec.BrokerRegistration), (*RequestData)(nil)) }
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It
@@ -252,7 +255,14 @@ func (x *RequestData) resetMemory() *memoryRequest {
 // A copy of a struct shares the original's arrays. Refilling the copy allocates, and
 // leaves the original alone. To free the memory, assign a new struct.
 func (x *RequestData) Reset() {
-	mem := x.resetMemory()
+	mem := encode.Hidden(x.mem)
+	if mem == nil || mem.owner != x || mem.common.Parsed {
+		mem = x.resetMemory()
+	} else {
+		mem.slabRequestListener.Old = nil
+		mem.slabRequestFeature.Old = nil
+		mem.slabUUID.Old = nil
+	}
 	oldListeners := len(x.Listeners)
 	oldFeatures := len(x.Features)
 	oldLogDirs := len(x.LogDirs)
@@ -261,9 +271,15 @@ func (x *RequestData) Reset() {
 	x.Rack = []byte{}
 	x.PreviousBrokerEpoch = -1
 	x.mem = kept
-	x.Listeners = encode.Room(&mem.slabRequestListener, &mem.spareListeners, oldListeners)
-	x.Features = encode.Room(&mem.slabRequestFeature, &mem.spareFeatures, oldFeatures)
-	x.LogDirs = encode.Room(&mem.slabUUID, &mem.spareLogDirs, oldLogDirs)
+	if oldListeners > 0 || mem.spareListeners.Used != nil {
+		x.Listeners = encode.Room(&mem.slabRequestListener, &mem.spareListeners, oldListeners)
+	}
+	if oldFeatures > 0 || mem.spareFeatures.Used != nil {
+		x.Features = encode.Room(&mem.slabRequestFeature, &mem.spareFeatures, oldFeatures)
+	}
+	if oldLogDirs > 0 || mem.spareLogDirs.Used != nil {
+		x.LogDirs = encode.Room(&mem.slabUUID, &mem.spareLogDirs, oldLogDirs)
+	}
 }
 
 // CopyTo copies the whole message into d, with its strings and bytes. It reuses the

@@ -97,7 +97,10 @@ func (x *ConsumerGroupCurrentMemberAssignmentKeyData) resetMemory() *memoryConsu
 // A copy of a struct shares the original's arrays. Refilling the copy allocates, and
 // leaves the original alone. To free the memory, assign a new struct.
 func (x *ConsumerGroupCurrentMemberAssignmentKeyData) Reset() {
-	x.resetMemory()
+	mem := encode.Hidden(x.mem)
+	if mem == nil || mem.owner != x || mem.common.Parsed {
+		x.resetMemory()
+	}
 	kept := x.mem
 	*x = ConsumerGroupCurrentMemberAssignmentKeyData{}
 	x.mem = kept

@@ -202,14 +202,23 @@ func (x *ConsumerGroupCurrentMemberAssignmentValueData) resetMemory() *memoryCon
 // A copy of a struct shares the original's arrays. Refilling the copy allocates, and
 // leaves the original alone. To free the memory, assign a new struct.
 func (x *ConsumerGroupCurrentMemberAssignmentValueData) Reset() {
-	mem := x.resetMemory()
+	mem := encode.Hidden(x.mem)
+	if mem == nil || mem.owner != x || mem.common.Parsed {
+		mem = x.resetMemory()
+	} else {
+		mem.slabConsumerGroupCurrentMemberAssignmentValueTopicPartition.Old = nil
+	}
 	oldAssignedPartitions := len(x.AssignedPartitions)
 	oldPartitionsPendingRevocation := len(x.PartitionsPendingRevocation)
 	kept := x.mem
 	*x = ConsumerGroupCurrentMemberAssignmentValueData{}
 	x.mem = kept
-	x.AssignedPartitions = encode.Room(&mem.slabConsumerGroupCurrentMemberAssignmentValueTopicPartition, &mem.spareAssignedPartitions, oldAssignedPartitions)
-	x.PartitionsPendingRevocation = encode.Room(&mem.slabConsumerGroupCurrentMemberAssignmentValueTopicPartition, &mem.sparePartitionsPendingRevocation, oldPartitionsPendingRevocation)
+	if oldAssignedPartitions > 0 || mem.spareAssignedPartitions.Used != nil {
+		x.AssignedPartitions = encode.Room(&mem.slabConsumerGroupCurrentMemberAssignmentValueTopicPartition, &mem.spareAssignedPartitions, oldAssignedPartitions)
+	}
+	if oldPartitionsPendingRevocation > 0 || mem.sparePartitionsPendingRevocation.Used != nil {
+		x.PartitionsPendingRevocation = encode.Room(&mem.slabConsumerGroupCurrentMemberAssignmentValueTopicPartition, &mem.sparePartitionsPendingRevocation, oldPartitionsPendingRevocation)
+	}
 }
 
 // CopyTo copies the whole message into d, with its strings and bytes. It reuses the

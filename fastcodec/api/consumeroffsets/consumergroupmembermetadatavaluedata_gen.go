@@ -251,7 +251,12 @@ func (x *ConsumerGroupMemberMetadataValueData) resetMemory() *memoryConsumerGrou
 // A copy of a struct shares the original's arrays. Refilling the copy allocates, and
 // leaves the original alone. To free the memory, assign a new struct.
 func (x *ConsumerGroupMemberMetadataValueData) Reset() {
-	mem := x.resetMemory()
+	mem := encode.Hidden(x.mem)
+	if mem == nil || mem.owner != x || mem.common.Parsed {
+		mem = x.resetMemory()
+	} else {
+		mem.slabString.Old = nil
+	}
 	oldSubscribedTopicNames := len(x.SubscribedTopicNames)
 	kept := x.mem
 	*x = ConsumerGroupMemberMetadataValueData{}
@@ -262,7 +267,9 @@ func (x *ConsumerGroupMemberMetadataValueData) Reset() {
 	x.ServerAssignor = []byte{}
 	x.ClassicMemberMetadata = new(ConsumerGroupMemberMetadataValueClassicMemberMetadataData)
 	x.mem = kept
-	x.SubscribedTopicNames = encode.Room(&mem.slabString, &mem.spareSubscribedTopicNames, oldSubscribedTopicNames)
+	if oldSubscribedTopicNames > 0 || mem.spareSubscribedTopicNames.Used != nil {
+		x.SubscribedTopicNames = encode.Room(&mem.slabString, &mem.spareSubscribedTopicNames, oldSubscribedTopicNames)
+	}
 }
 
 // CopyTo copies the whole message into d, with its strings and bytes. It reuses the

@@ -104,7 +104,10 @@ func (x *ConsumerGroupMetadataValueData) resetMemory() *memoryConsumerGroupMetad
 // A copy of a struct shares the original's arrays. Refilling the copy allocates, and
 // leaves the original alone. To free the memory, assign a new struct.
 func (x *ConsumerGroupMetadataValueData) Reset() {
-	x.resetMemory()
+	mem := encode.Hidden(x.mem)
+	if mem == nil || mem.owner != x || mem.common.Parsed {
+		x.resetMemory()
+	}
 	kept := x.mem
 	*x = ConsumerGroupMetadataValueData{}
 	x.mem = kept

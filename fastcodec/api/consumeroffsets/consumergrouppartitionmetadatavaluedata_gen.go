@@ -73,6 +73,16 @@ func (x *ConsumerGroupPartitionMetadataValueData) topicFor(id fastcodec.UUID, to
 		t.Partitions = make([]ConsumerGroupPartitionMetadataValuePartitionData, 0, 1)
 		return t
 	}
+	if len(x.Topics) == 0 && cap(x.Topics) > 0 && mem != nil && mem.owner == x && !mem.common.Parsed &&
+		len(mem.slabConsumerGroupPartitionMetadataValuePartition.Used) == 0 && encode.CanReserve(&mem.slabConsumerGroupPartitionMetadataValuePartition, encode.LeastRoom) {
+		mem.topics.Count(1)
+		x.Topics = x.Topics[:1]
+		t := &x.Topics[0]
+		*t = ConsumerGroupPartitionMetadataValueTopicData{}
+		t.TopicID, t.Topic = id, topic
+		t.Partitions = encode.Reserve(&mem.slabConsumerGroupPartitionMetadataValuePartition, encode.LeastRoom)
+		return t
+	}
 	if mem != nil && mem.owner != x {
 		mem = x.detach()
 	} else if mem != nil && mem.common.Copied {
@@ -376,12 +386,22 @@ func (x *ConsumerGroupPartitionMetadataValueData) resetMemory() *memoryConsumerG
 // A copy of a struct shares the original's arrays. Refilling the copy allocates, and
 // leaves the original alone. To free the memory, assign a new struct.
 func (x *ConsumerGroupPartitionMetadataValueData) Reset() {
-	mem := x.resetMemory()
+	mem := encode.Hidden(x.mem)
+	if mem == nil || mem.owner != x || mem.common.Parsed {
+		mem = x.resetMemory()
+	} else {
+		mem.topics.Waste = encode.Waste{}
+		clear(mem.slabConsumerGroupPartitionMetadataValueTopic.Used)
+		mem.slabConsumerGroupPartitionMetadataValueTopic.Used, mem.slabConsumerGroupPartitionMetadataValueTopic.Old, mem.slabConsumerGroupPartitionMetadataValueTopic.Gaps = mem.slabConsumerGroupPartitionMetadataValueTopic.Used[:0], nil, 0
+		mem.slabConsumerGroupPartitionMetadataValuePartition.Used, mem.slabConsumerGroupPartitionMetadataValuePartition.Old, mem.slabConsumerGroupPartitionMetadataValuePartition.Gaps = mem.slabConsumerGroupPartitionMetadataValuePartition.Used[:0], nil, 0
+	}
 	oldTopics := len(x.Topics)
 	kept := x.mem
 	*x = ConsumerGroupPartitionMetadataValueData{}
 	x.mem = kept
-	x.Topics = encode.Room(&mem.slabConsumerGroupPartitionMetadataValueTopic, &mem.spareTopics, oldTopics)
+	if oldTopics > 0 || mem.spareTopics.Used != nil {
+		x.Topics = encode.Room(&mem.slabConsumerGroupPartitionMetadataValueTopic, &mem.spareTopics, oldTopics)
+	}
 }
 
 // CopyTo copies the whole message into d, with its strings and bytes. It reuses the

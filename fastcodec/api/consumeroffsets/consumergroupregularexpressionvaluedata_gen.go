@@ -93,12 +93,19 @@ func (x *ConsumerGroupRegularExpressionValueData) resetMemory() *memoryConsumerG
 // A copy of a struct shares the original's arrays. Refilling the copy allocates, and
 // leaves the original alone. To free the memory, assign a new struct.
 func (x *ConsumerGroupRegularExpressionValueData) Reset() {
-	mem := x.resetMemory()
+	mem := encode.Hidden(x.mem)
+	if mem == nil || mem.owner != x || mem.common.Parsed {
+		mem = x.resetMemory()
+	} else {
+		mem.slabString.Old = nil
+	}
 	oldTopics := len(x.Topics)
 	kept := x.mem
 	*x = ConsumerGroupRegularExpressionValueData{}
 	x.mem = kept
-	x.Topics = encode.Room(&mem.slabString, &mem.spareTopics, oldTopics)
+	if oldTopics > 0 || mem.spareTopics.Used != nil {
+		x.Topics = encode.Room(&mem.slabString, &mem.spareTopics, oldTopics)
+	}
 }
 
 // CopyTo copies the whole message into d, with its strings and bytes. It reuses the

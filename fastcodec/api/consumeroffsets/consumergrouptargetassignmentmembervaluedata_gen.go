@@ -148,12 +148,19 @@ func (x *ConsumerGroupTargetAssignmentMemberValueData) resetMemory() *memoryCons
 // A copy of a struct shares the original's arrays. Refilling the copy allocates, and
 // leaves the original alone. To free the memory, assign a new struct.
 func (x *ConsumerGroupTargetAssignmentMemberValueData) Reset() {
-	mem := x.resetMemory()
+	mem := encode.Hidden(x.mem)
+	if mem == nil || mem.owner != x || mem.common.Parsed {
+		mem = x.resetMemory()
+	} else {
+		mem.slabConsumerGroupTargetAssignmentMemberValueTopic.Old = nil
+	}
 	oldTopics := len(x.Topics)
 	kept := x.mem
 	*x = ConsumerGroupTargetAssignmentMemberValueData{}
 	x.mem = kept
-	x.Topics = encode.Room(&mem.slabConsumerGroupTargetAssignmentMemberValueTopic, &mem.spareTopics, oldTopics)
+	if oldTopics > 0 || mem.spareTopics.Used != nil {
+		x.Topics = encode.Room(&mem.slabConsumerGroupTargetAssignmentMemberValueTopic, &mem.spareTopics, oldTopics)
+	}
 }
 
 // CopyTo copies the whole message into d, with its strings and bytes. It reuses the

@@ -108,7 +108,10 @@ func (x *ConsumerGroupTargetAssignmentMetadataValueData) resetMemory() *memoryCo
 // A copy of a struct shares the original's arrays. Refilling the copy allocates, and
 // leaves the original alone. To free the memory, assign a new struct.
 func (x *ConsumerGroupTargetAssignmentMetadataValueData) Reset() {
-	x.resetMemory()
+	mem := encode.Hidden(x.mem)
+	if mem == nil || mem.owner != x || mem.common.Parsed {
+		x.resetMemory()
+	}
 	kept := x.mem
 	*x = ConsumerGroupTargetAssignmentMetadataValueData{}
 	x.mem = kept

@@ -246,7 +246,12 @@ func (x *GroupMetadataValueData) resetMemory() *memoryGroupMetadataValue {
 // A copy of a struct shares the original's arrays. Refilling the copy allocates, and
 // leaves the original alone. To free the memory, assign a new struct.
 func (x *GroupMetadataValueData) Reset() {
-	mem := x.resetMemory()
+	mem := encode.Hidden(x.mem)
+	if mem == nil || mem.owner != x || mem.common.Parsed {
+		mem = x.resetMemory()
+	} else {
+		mem.slabGroupMetadataValueMember.Old = nil
+	}
 	oldMembers := len(x.Members)
 	kept := x.mem
 	*x = GroupMetadataValueData{}
@@ -254,7 +259,9 @@ func (x *GroupMetadataValueData) Reset() {
 	x.Leader = []byte{}
 	x.CurrentStateTimestamp = -1
 	x.mem = kept
-	x.Members = encode.Room(&mem.slabGroupMetadataValueMember, &mem.spareMembers, oldMembers)
+	if oldMembers > 0 || mem.spareMembers.Used != nil {
+		x.Members = encode.Room(&mem.slabGroupMetadataValueMember, &mem.spareMembers, oldMembers)
+	}
 }
 
 // CopyTo copies the whole message into d, with its strings and bytes. It reuses the

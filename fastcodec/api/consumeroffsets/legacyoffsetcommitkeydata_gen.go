@@ -95,7 +95,10 @@ func (x *LegacyOffsetCommitKeyData) resetMemory() *memoryLegacyOffsetCommitKey {
 // A copy of a struct shares the original's arrays. Refilling the copy allocates, and
 // leaves the original alone. To free the memory, assign a new struct.
 func (x *LegacyOffsetCommitKeyData) Reset() {
-	x.resetMemory()
+	mem := encode.Hidden(x.mem)
+	if mem == nil || mem.owner != x || mem.common.Parsed {
+		x.resetMemory()
+	}
 	kept := x.mem
 	*x = LegacyOffsetCommitKeyData{}
 	x.mem = kept

@@ -154,7 +154,10 @@ func (x *OffsetCommitValueData) resetMemory() *memoryOffsetCommitValue {
 // A copy of a struct shares the original's arrays. Refilling the copy allocates, and
 // leaves the original alone. To free the memory, assign a new struct.
 func (x *OffsetCommitValueData) Reset() {
-	x.resetMemory()
+	mem := encode.Hidden(x.mem)
+	if mem == nil || mem.owner != x || mem.common.Parsed {
+		x.resetMemory()
+	}
 	kept := x.mem
 	*x = OffsetCommitValueData{}
 	x.LeaderEpoch = -1

@@ -132,12 +132,19 @@ func (x *AssignmentData) resetMemory() *memoryAssignment {
 // A copy of a struct shares the original's arrays. Refilling the copy allocates, and
 // leaves the original alone. To free the memory, assign a new struct.
 func (x *AssignmentData) Reset() {
-	mem := x.resetMemory()
+	mem := encode.Hidden(x.mem)
+	if mem == nil || mem.owner != x || mem.common.Parsed {
+		mem = x.resetMemory()
+	} else {
+		mem.slabAssignmentTopic.Old = nil
+	}
 	oldTopics := len(x.Topics)
 	kept := x.mem
 	*x = AssignmentData{}
 	x.mem = kept
-	x.Topics = encode.Room(&mem.slabAssignmentTopic, &mem.spareTopics, oldTopics)
+	if oldTopics > 0 || mem.spareTopics.Used != nil {
+		x.Topics = encode.Room(&mem.slabAssignmentTopic, &mem.spareTopics, oldTopics)
+	}
 }
 
 // CopyTo copies the whole message into d, with its strings and bytes. It reuses the

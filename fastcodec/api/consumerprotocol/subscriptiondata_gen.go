@@ -159,15 +159,25 @@ func (x *SubscriptionData) resetMemory() *memorySubscription {
 // A copy of a struct shares the original's arrays. Refilling the copy allocates, and
 // leaves the original alone. To free the memory, assign a new struct.
 func (x *SubscriptionData) Reset() {
-	mem := x.resetMemory()
+	mem := encode.Hidden(x.mem)
+	if mem == nil || mem.owner != x || mem.common.Parsed {
+		mem = x.resetMemory()
+	} else {
+		mem.slabString.Old = nil
+		mem.slabSubscriptionOwnedPartition.Old = nil
+	}
 	oldTopics := len(x.Topics)
 	oldOwnedPartitions := len(x.OwnedPartitions)
 	kept := x.mem
 	*x = SubscriptionData{}
 	x.GenerationID = -1
 	x.mem = kept
-	x.Topics = encode.Room(&mem.slabString, &mem.spareTopics, oldTopics)
-	x.OwnedPartitions = encode.Room(&mem.slabSubscriptionOwnedPartition, &mem.spareOwnedPartitions, oldOwnedPartitions)
+	if oldTopics > 0 || mem.spareTopics.Used != nil {
+		x.Topics = encode.Room(&mem.slabString, &mem.spareTopics, oldTopics)
+	}
+	if oldOwnedPartitions > 0 || mem.spareOwnedPartitions.Used != nil {
+		x.OwnedPartitions = encode.Room(&mem.slabSubscriptionOwnedPartition, &mem.spareOwnedPartitions, oldOwnedPartitions)
+	}
 }
 
 // CopyTo copies the whole message into d, with its strings and bytes. It reuses the

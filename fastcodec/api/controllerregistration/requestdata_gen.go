@@ -7,6 +7,7 @@ import (
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/encode"
+	"github.com/kafkawire/kafkawire/fastcodec/internal/generated"
 )
 
 // RequestData is a Request to write. Its zero value has Kafka's defaults.
@@ -70,6 +71,8 @@ func (x *RequestData) APIKey() fastcodec.APIKey { return fastcodec.ControllerReg
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
 func (x *RequestData) MessageName() string { return "ControllerRegistrationRequest" }
+
+func init() { generated.Requests.Add(uint8(fastcodec.ControllerRegistration), (*RequestData)(nil)) }
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It
@@ -215,14 +218,24 @@ func (x *RequestData) resetMemory() *memoryRequest {
 // A copy of a struct shares the original's arrays. Refilling the copy allocates, and
 // leaves the original alone. To free the memory, assign a new struct.
 func (x *RequestData) Reset() {
-	mem := x.resetMemory()
+	mem := encode.Hidden(x.mem)
+	if mem == nil || mem.owner != x || mem.common.Parsed {
+		mem = x.resetMemory()
+	} else {
+		mem.slabRequestListener.Old = nil
+		mem.slabRequestFeature.Old = nil
+	}
 	oldListeners := len(x.Listeners)
 	oldFeatures := len(x.Features)
 	kept := x.mem
 	*x = RequestData{}
 	x.mem = kept
-	x.Listeners = encode.Room(&mem.slabRequestListener, &mem.spareListeners, oldListeners)
-	x.Features = encode.Room(&mem.slabRequestFeature, &mem.spareFeatures, oldFeatures)
+	if oldListeners > 0 || mem.spareListeners.Used != nil {
+		x.Listeners = encode.Room(&mem.slabRequestListener, &mem.spareListeners, oldListeners)
+	}
+	if oldFeatures > 0 || mem.spareFeatures.Used != nil {
+		x.Features = encode.Room(&mem.slabRequestFeature, &mem.spareFeatures, oldFeatures)
+	}
 }
 
 // CopyTo copies the whole message into d, with its strings and bytes. It reuses the

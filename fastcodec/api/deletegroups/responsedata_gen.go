@@ -7,6 +7,7 @@ import (
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/encode"
+	"github.com/kafkawire/kafkawire/fastcodec/internal/generated"
 )
 
 // ResponseData is a Response to write. Its zero value has Kafka's defaults.
@@ -46,6 +47,8 @@ func (x *ResponseData) APIKey() fastcodec.APIKey { return fastcodec.DeleteGroups
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
 func (x *ResponseData) MessageName() string { return "DeleteGroupsResponse" }
+
+func init() { generated.Responses.Add(uint8(fastcodec.DeleteGroups), (*ResponseData)(nil)) }
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It
@@ -155,12 +158,19 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 // A copy of a struct shares the original's arrays. Refilling the copy allocates, and
 // leaves the original alone. To free the memory, assign a new struct.
 func (x *ResponseData) Reset() {
-	mem := x.resetMemory()
+	mem := encode.Hidden(x.mem)
+	if mem == nil || mem.owner != x || mem.common.Parsed {
+		mem = x.resetMemory()
+	} else {
+		mem.slabResponseResult.Old = nil
+	}
 	oldResults := len(x.Results)
 	kept := x.mem
 	*x = ResponseData{}
 	x.mem = kept
-	x.Results = encode.Room(&mem.slabResponseResult, &mem.spareResults, oldResults)
+	if oldResults > 0 || mem.spareResults.Used != nil {
+		x.Results = encode.Room(&mem.slabResponseResult, &mem.spareResults, oldResults)
+	}
 }
 
 // CopyTo copies the whole message into d, with its strings and bytes. It reuses the

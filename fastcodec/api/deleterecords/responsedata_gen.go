@@ -7,6 +7,7 @@ import (
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/encode"
+	"github.com/kafkawire/kafkawire/fastcodec/internal/generated"
 )
 
 // ResponseData is a Response to write. Its zero value has Kafka's defaults.
@@ -70,6 +71,16 @@ func (x *ResponseData) topicFor(topic []byte) *ResponseTopicData {
 		t := &x.Topics[0]
 		t.Topic = topic
 		t.Partitions = make([]ResponsePartitionData, 0, 1)
+		return t
+	}
+	if len(x.Topics) == 0 && cap(x.Topics) > 0 && mem != nil && mem.owner == x && !mem.common.Parsed &&
+		len(mem.slabResponsePartition.Used) == 0 && encode.CanReserve(&mem.slabResponsePartition, encode.LeastRoom) {
+		mem.topics.Count(1)
+		x.Topics = x.Topics[:1]
+		t := &x.Topics[0]
+		*t = ResponseTopicData{}
+		t.Topic = topic
+		t.Partitions = encode.Reserve(&mem.slabResponsePartition, encode.LeastRoom)
 		return t
 	}
 	if mem != nil && mem.owner != x {
@@ -257,6 +268,8 @@ func (x *ResponseData) APIKey() fastcodec.APIKey { return fastcodec.DeleteRecord
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
 func (x *ResponseData) MessageName() string { return "DeleteRecordsResponse" }
 
+func init() { generated.Responses.Add(uint8(fastcodec.DeleteRecords), (*ResponseData)(nil)) }
+
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It
 // also fails if it would overwrite a body that x borrows from. Slices that you assigned
@@ -371,12 +384,22 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 // A copy of a struct shares the original's arrays. Refilling the copy allocates, and
 // leaves the original alone. To free the memory, assign a new struct.
 func (x *ResponseData) Reset() {
-	mem := x.resetMemory()
+	mem := encode.Hidden(x.mem)
+	if mem == nil || mem.owner != x || mem.common.Parsed {
+		mem = x.resetMemory()
+	} else {
+		mem.topics.Waste = encode.Waste{}
+		clear(mem.slabResponseTopic.Used)
+		mem.slabResponseTopic.Used, mem.slabResponseTopic.Old, mem.slabResponseTopic.Gaps = mem.slabResponseTopic.Used[:0], nil, 0
+		mem.slabResponsePartition.Used, mem.slabResponsePartition.Old, mem.slabResponsePartition.Gaps = mem.slabResponsePartition.Used[:0], nil, 0
+	}
 	oldTopics := len(x.Topics)
 	kept := x.mem
 	*x = ResponseData{}
 	x.mem = kept
-	x.Topics = encode.Room(&mem.slabResponseTopic, &mem.spareTopics, oldTopics)
+	if oldTopics > 0 || mem.spareTopics.Used != nil {
+		x.Topics = encode.Room(&mem.slabResponseTopic, &mem.spareTopics, oldTopics)
+	}
 }
 
 // CopyTo copies the whole message into d, with its strings and bytes. It reuses the

@@ -8,6 +8,7 @@ import (
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/encode"
+	"github.com/kafkawire/kafkawire/fastcodec/internal/generated"
 )
 
 // ResponseData is a Response to write. Its zero value has Kafka's defaults except for
@@ -83,6 +84,8 @@ func (x *ResponseData) APIKey() fastcodec.APIKey { return fastcodec.DescribeClie
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
 func (x *ResponseData) MessageName() string { return "DescribeClientQuotasResponse" }
+
+func init() { generated.Responses.Add(uint8(fastcodec.DescribeClientQuotas), (*ResponseData)(nil)) }
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It
@@ -260,15 +263,20 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 // A copy of a struct shares the original's arrays. Refilling the copy allocates, and
 // leaves the original alone. To free the memory, assign a new struct.
 func (x *ResponseData) Reset() {
-	mem := x.resetMemory()
+	mem := encode.Hidden(x.mem)
+	if mem == nil || mem.owner != x || mem.common.Parsed {
+		mem = x.resetMemory()
+	} else {
+		mem.slabResponseEntry.Old = nil
+	}
 	oldEntries := len(x.Entries)
 	kept := x.mem
 	*x = ResponseData{}
 	x.ErrorMessage = []byte{}
 	x.Entries = []ResponseEntryData{}
 	x.mem = kept
-	if room := encode.Room(&mem.slabResponseEntry, &mem.spareEntries, oldEntries); room != nil {
-		x.Entries = room
+	if oldEntries > 0 || mem.spareEntries.Used != nil {
+		x.Entries = encode.Room(&mem.slabResponseEntry, &mem.spareEntries, oldEntries)
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/encode"
+	"github.com/kafkawire/kafkawire/fastcodec/internal/generated"
 )
 
 // ResponseData is a Response to write. Its zero value has Kafka's defaults except for
@@ -74,6 +75,8 @@ func (x *ResponseData) APIKey() fastcodec.APIKey { return fastcodec.DescribeClus
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
 func (x *ResponseData) MessageName() string { return "DescribeClusterResponse" }
+
+func init() { generated.Responses.Add(uint8(fastcodec.DescribeCluster), (*ResponseData)(nil)) }
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It
@@ -201,7 +204,12 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 // A copy of a struct shares the original's arrays. Refilling the copy allocates, and
 // leaves the original alone. To free the memory, assign a new struct.
 func (x *ResponseData) Reset() {
-	mem := x.resetMemory()
+	mem := encode.Hidden(x.mem)
+	if mem == nil || mem.owner != x || mem.common.Parsed {
+		mem = x.resetMemory()
+	} else {
+		mem.slabResponseBroker.Old = nil
+	}
 	oldBrokers := len(x.Brokers)
 	kept := x.mem
 	*x = ResponseData{}
@@ -209,7 +217,9 @@ func (x *ResponseData) Reset() {
 	x.ControllerID = -1
 	x.ClusterAuthorizedOperations = -2147483648
 	x.mem = kept
-	x.Brokers = encode.Room(&mem.slabResponseBroker, &mem.spareBrokers, oldBrokers)
+	if oldBrokers > 0 || mem.spareBrokers.Used != nil {
+		x.Brokers = encode.Room(&mem.slabResponseBroker, &mem.spareBrokers, oldBrokers)
+	}
 }
 
 // CopyTo copies the whole message into d, with its strings and bytes. It reuses the

@@ -7,6 +7,7 @@ import (
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/encode"
+	"github.com/kafkawire/kafkawire/fastcodec/internal/generated"
 )
 
 // RequestData is a Request to write. Its zero value has Kafka's defaults except for
@@ -42,6 +43,8 @@ func (x *RequestData) APIKey() fastcodec.APIKey { return fastcodec.DescribeDeleg
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
 func (x *RequestData) MessageName() string { return "DescribeDelegationTokenRequest" }
+
+func init() { generated.Requests.Add(uint8(fastcodec.DescribeDelegationToken), (*RequestData)(nil)) }
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It
@@ -151,14 +154,19 @@ func (x *RequestData) resetMemory() *memoryRequest {
 // A copy of a struct shares the original's arrays. Refilling the copy allocates, and
 // leaves the original alone. To free the memory, assign a new struct.
 func (x *RequestData) Reset() {
-	mem := x.resetMemory()
+	mem := encode.Hidden(x.mem)
+	if mem == nil || mem.owner != x || mem.common.Parsed {
+		mem = x.resetMemory()
+	} else {
+		mem.slabRequestOwner.Old = nil
+	}
 	oldOwners := len(x.Owners)
 	kept := x.mem
 	*x = RequestData{}
 	x.Owners = []RequestOwnerData{}
 	x.mem = kept
-	if room := encode.Room(&mem.slabRequestOwner, &mem.spareOwners, oldOwners); room != nil {
-		x.Owners = room
+	if oldOwners > 0 || mem.spareOwners.Used != nil {
+		x.Owners = encode.Room(&mem.slabRequestOwner, &mem.spareOwners, oldOwners)
 	}
 }
 

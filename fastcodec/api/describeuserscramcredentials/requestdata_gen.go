@@ -5,6 +5,7 @@ package describeuserscramcredentials
 import (
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/encode"
+	"github.com/kafkawire/kafkawire/fastcodec/internal/generated"
 )
 
 // RequestData is a Request to write. Its zero value has Kafka's defaults except for
@@ -37,6 +38,10 @@ func (x *RequestData) APIKey() fastcodec.APIKey { return fastcodec.DescribeUserS
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
 func (x *RequestData) MessageName() string { return "DescribeUserScramCredentialsRequest" }
+
+func init() {
+	generated.Requests.Add(uint8(fastcodec.DescribeUserScramCredentials), (*RequestData)(nil))
+}
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It
@@ -123,14 +128,19 @@ func (x *RequestData) resetMemory() *memoryRequest {
 // A copy of a struct shares the original's arrays. Refilling the copy allocates, and
 // leaves the original alone. To free the memory, assign a new struct.
 func (x *RequestData) Reset() {
-	mem := x.resetMemory()
+	mem := encode.Hidden(x.mem)
+	if mem == nil || mem.owner != x || mem.common.Parsed {
+		mem = x.resetMemory()
+	} else {
+		mem.slabRequestUser.Old = nil
+	}
 	oldUsers := len(x.Users)
 	kept := x.mem
 	*x = RequestData{}
 	x.Users = []RequestUserData{}
 	x.mem = kept
-	if room := encode.Room(&mem.slabRequestUser, &mem.spareUsers, oldUsers); room != nil {
-		x.Users = room
+	if oldUsers > 0 || mem.spareUsers.Used != nil {
+		x.Users = encode.Room(&mem.slabRequestUser, &mem.spareUsers, oldUsers)
 	}
 }
 

@@ -96,7 +96,10 @@ func (x *DefaultPrincipalData) resetMemory() *memoryDefaultPrincipal {
 // A copy of a struct shares the original's arrays. Refilling the copy allocates, and
 // leaves the original alone. To free the memory, assign a new struct.
 func (x *DefaultPrincipalData) Reset() {
-	x.resetMemory()
+	mem := encode.Hidden(x.mem)
+	if mem == nil || mem.owner != x || mem.common.Parsed {
+		x.resetMemory()
+	}
 	kept := x.mem
 	*x = DefaultPrincipalData{}
 	x.mem = kept

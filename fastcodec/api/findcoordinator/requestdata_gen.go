@@ -5,6 +5,7 @@ package findcoordinator
 import (
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/encode"
+	"github.com/kafkawire/kafkawire/fastcodec/internal/generated"
 )
 
 // RequestData is a Request to write. Its zero value has Kafka's defaults.
@@ -31,6 +32,8 @@ func (x *RequestData) APIKey() fastcodec.APIKey { return fastcodec.FindCoordinat
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
 func (x *RequestData) MessageName() string { return "FindCoordinatorRequest" }
+
+func init() { generated.Requests.Add(uint8(fastcodec.FindCoordinator), (*RequestData)(nil)) }
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It
@@ -98,12 +101,19 @@ func (x *RequestData) resetMemory() *memoryRequest {
 // A copy of a struct shares the original's arrays. Refilling the copy allocates, and
 // leaves the original alone. To free the memory, assign a new struct.
 func (x *RequestData) Reset() {
-	mem := x.resetMemory()
+	mem := encode.Hidden(x.mem)
+	if mem == nil || mem.owner != x || mem.common.Parsed {
+		mem = x.resetMemory()
+	} else {
+		mem.slabString.Old = nil
+	}
 	oldCoordinatorKeys := len(x.CoordinatorKeys)
 	kept := x.mem
 	*x = RequestData{}
 	x.mem = kept
-	x.CoordinatorKeys = encode.Room(&mem.slabString, &mem.spareCoordinatorKeys, oldCoordinatorKeys)
+	if oldCoordinatorKeys > 0 || mem.spareCoordinatorKeys.Used != nil {
+		x.CoordinatorKeys = encode.Room(&mem.slabString, &mem.spareCoordinatorKeys, oldCoordinatorKeys)
+	}
 }
 
 // CopyTo copies the whole message into d, with its strings and bytes. It reuses the

@@ -7,6 +7,7 @@ import (
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/encode"
+	"github.com/kafkawire/kafkawire/fastcodec/internal/generated"
 )
 
 // ResponseData is a Response to write. Its zero value has Kafka's defaults.
@@ -47,6 +48,10 @@ func (x *ResponseData) APIKey() fastcodec.APIKey { return fastcodec.GetTelemetry
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
 func (x *ResponseData) MessageName() string { return "GetTelemetrySubscriptionsResponse" }
+
+func init() {
+	generated.Responses.Add(uint8(fastcodec.GetTelemetrySubscriptions), (*ResponseData)(nil))
+}
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It
@@ -112,14 +117,24 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 // A copy of a struct shares the original's arrays. Refilling the copy allocates, and
 // leaves the original alone. To free the memory, assign a new struct.
 func (x *ResponseData) Reset() {
-	mem := x.resetMemory()
+	mem := encode.Hidden(x.mem)
+	if mem == nil || mem.owner != x || mem.common.Parsed {
+		mem = x.resetMemory()
+	} else {
+		mem.slabInt8.Old = nil
+		mem.slabString.Old = nil
+	}
 	oldAcceptedCompressionTypes := len(x.AcceptedCompressionTypes)
 	oldRequestedMetrics := len(x.RequestedMetrics)
 	kept := x.mem
 	*x = ResponseData{}
 	x.mem = kept
-	x.AcceptedCompressionTypes = encode.Room(&mem.slabInt8, &mem.spareAcceptedCompressionTypes, oldAcceptedCompressionTypes)
-	x.RequestedMetrics = encode.Room(&mem.slabString, &mem.spareRequestedMetrics, oldRequestedMetrics)
+	if oldAcceptedCompressionTypes > 0 || mem.spareAcceptedCompressionTypes.Used != nil {
+		x.AcceptedCompressionTypes = encode.Room(&mem.slabInt8, &mem.spareAcceptedCompressionTypes, oldAcceptedCompressionTypes)
+	}
+	if oldRequestedMetrics > 0 || mem.spareRequestedMetrics.Used != nil {
+		x.RequestedMetrics = encode.Room(&mem.slabString, &mem.spareRequestedMetrics, oldRequestedMetrics)
+	}
 }
 
 // CopyTo copies the whole message into d, with its strings and bytes. It reuses the

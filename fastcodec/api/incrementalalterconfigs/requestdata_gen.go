@@ -7,6 +7,7 @@ import (
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/encode"
+	"github.com/kafkawire/kafkawire/fastcodec/internal/generated"
 )
 
 // RequestData is a Request to write. Its zero value has Kafka's defaults.
@@ -67,6 +68,8 @@ func (x *RequestData) APIKey() fastcodec.APIKey { return fastcodec.IncrementalAl
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
 func (x *RequestData) MessageName() string { return "IncrementalAlterConfigsRequest" }
+
+func init() { generated.Requests.Add(uint8(fastcodec.IncrementalAlterConfigs), (*RequestData)(nil)) }
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It
@@ -203,12 +206,19 @@ func (x *RequestData) resetMemory() *memoryRequest {
 // A copy of a struct shares the original's arrays. Refilling the copy allocates, and
 // leaves the original alone. To free the memory, assign a new struct.
 func (x *RequestData) Reset() {
-	mem := x.resetMemory()
+	mem := encode.Hidden(x.mem)
+	if mem == nil || mem.owner != x || mem.common.Parsed {
+		mem = x.resetMemory()
+	} else {
+		mem.slabRequestResource.Old = nil
+	}
 	oldResources := len(x.Resources)
 	kept := x.mem
 	*x = RequestData{}
 	x.mem = kept
-	x.Resources = encode.Room(&mem.slabRequestResource, &mem.spareResources, oldResources)
+	if oldResources > 0 || mem.spareResources.Used != nil {
+		x.Resources = encode.Room(&mem.slabRequestResource, &mem.spareResources, oldResources)
+	}
 }
 
 // CopyTo copies the whole message into d, with its strings and bytes. It reuses the

@@ -7,6 +7,7 @@ import (
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/encode"
+	"github.com/kafkawire/kafkawire/fastcodec/internal/generated"
 )
 
 // ResponseData is a Response to write. Its zero value has Kafka's defaults except for
@@ -69,6 +70,8 @@ func (x *ResponseData) APIKey() fastcodec.APIKey { return fastcodec.JoinGroup }
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
 func (x *ResponseData) MessageName() string { return "JoinGroupResponse" }
+
+func init() { generated.Responses.Add(uint8(fastcodec.JoinGroup), (*ResponseData)(nil)) }
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It
@@ -224,14 +227,21 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 // A copy of a struct shares the original's arrays. Refilling the copy allocates, and
 // leaves the original alone. To free the memory, assign a new struct.
 func (x *ResponseData) Reset() {
-	mem := x.resetMemory()
+	mem := encode.Hidden(x.mem)
+	if mem == nil || mem.owner != x || mem.common.Parsed {
+		mem = x.resetMemory()
+	} else {
+		mem.slabResponseMember.Old = nil
+	}
 	oldMembers := len(x.Members)
 	kept := x.mem
 	*x = ResponseData{}
 	x.GenerationID = -1
 	x.ProtocolName = []byte{}
 	x.mem = kept
-	x.Members = encode.Room(&mem.slabResponseMember, &mem.spareMembers, oldMembers)
+	if oldMembers > 0 || mem.spareMembers.Used != nil {
+		x.Members = encode.Room(&mem.slabResponseMember, &mem.spareMembers, oldMembers)
+	}
 }
 
 // CopyTo copies the whole message into d, with its strings and bytes. It reuses the

@@ -7,6 +7,7 @@ import (
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/encode"
+	"github.com/kafkawire/kafkawire/fastcodec/internal/generated"
 )
 
 // RequestData is a Request to write. Its zero value has Kafka's defaults except for
@@ -120,6 +121,8 @@ func (x *RequestData) APIKey() fastcodec.APIKey { return fastcodec.LeaderAndIsr 
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
 func (x *RequestData) MessageName() string { return "LeaderAndIsrRequest" }
+
+func init() { generated.Requests.Add(uint8(fastcodec.LeaderAndIsr), (*RequestData)(nil)) }
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It
@@ -465,7 +468,14 @@ func (x *RequestData) resetMemory() *memoryRequest {
 // A copy of a struct shares the original's arrays. Refilling the copy allocates, and
 // leaves the original alone. To free the memory, assign a new struct.
 func (x *RequestData) Reset() {
-	mem := x.resetMemory()
+	mem := encode.Hidden(x.mem)
+	if mem == nil || mem.owner != x || mem.common.Parsed {
+		mem = x.resetMemory()
+	} else {
+		mem.slabRequestPartitionState.Old = nil
+		mem.slabRequestTopicState.Old = nil
+		mem.slabRequestLiveLeader.Old = nil
+	}
 	oldUngroupedPartitionStates := len(x.UngroupedPartitionStates)
 	oldTopicStates := len(x.TopicStates)
 	oldLiveLeaders := len(x.LiveLeaders)
@@ -473,9 +483,15 @@ func (x *RequestData) Reset() {
 	*x = RequestData{}
 	x.BrokerEpoch = -1
 	x.mem = kept
-	x.UngroupedPartitionStates = encode.Room(&mem.slabRequestPartitionState, &mem.spareUngroupedPartitionStates, oldUngroupedPartitionStates)
-	x.TopicStates = encode.Room(&mem.slabRequestTopicState, &mem.spareTopicStates, oldTopicStates)
-	x.LiveLeaders = encode.Room(&mem.slabRequestLiveLeader, &mem.spareLiveLeaders, oldLiveLeaders)
+	if oldUngroupedPartitionStates > 0 || mem.spareUngroupedPartitionStates.Used != nil {
+		x.UngroupedPartitionStates = encode.Room(&mem.slabRequestPartitionState, &mem.spareUngroupedPartitionStates, oldUngroupedPartitionStates)
+	}
+	if oldTopicStates > 0 || mem.spareTopicStates.Used != nil {
+		x.TopicStates = encode.Room(&mem.slabRequestTopicState, &mem.spareTopicStates, oldTopicStates)
+	}
+	if oldLiveLeaders > 0 || mem.spareLiveLeaders.Used != nil {
+		x.LiveLeaders = encode.Room(&mem.slabRequestLiveLeader, &mem.spareLiveLeaders, oldLiveLeaders)
+	}
 }
 
 // CopyTo copies the whole message into d, with its strings and bytes. It reuses the

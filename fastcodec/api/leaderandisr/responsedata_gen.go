@@ -7,6 +7,7 @@ import (
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/encode"
+	"github.com/kafkawire/kafkawire/fastcodec/internal/generated"
 )
 
 // ResponseData is a Response to write. Its zero value has Kafka's defaults.
@@ -64,6 +65,8 @@ func (x *ResponseData) APIKey() fastcodec.APIKey { return fastcodec.LeaderAndIsr
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
 func (x *ResponseData) MessageName() string { return "LeaderAndIsrResponse" }
+
+func init() { generated.Responses.Add(uint8(fastcodec.LeaderAndIsr), (*ResponseData)(nil)) }
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It
@@ -196,14 +199,24 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 // A copy of a struct shares the original's arrays. Refilling the copy allocates, and
 // leaves the original alone. To free the memory, assign a new struct.
 func (x *ResponseData) Reset() {
-	mem := x.resetMemory()
+	mem := encode.Hidden(x.mem)
+	if mem == nil || mem.owner != x || mem.common.Parsed {
+		mem = x.resetMemory()
+	} else {
+		mem.slabResponsePartitionError.Old = nil
+		mem.slabResponseTopic.Old = nil
+	}
 	oldPartitionErrors := len(x.PartitionErrors)
 	oldTopics := len(x.Topics)
 	kept := x.mem
 	*x = ResponseData{}
 	x.mem = kept
-	x.PartitionErrors = encode.Room(&mem.slabResponsePartitionError, &mem.sparePartitionErrors, oldPartitionErrors)
-	x.Topics = encode.Room(&mem.slabResponseTopic, &mem.spareTopics, oldTopics)
+	if oldPartitionErrors > 0 || mem.sparePartitionErrors.Used != nil {
+		x.PartitionErrors = encode.Room(&mem.slabResponsePartitionError, &mem.sparePartitionErrors, oldPartitionErrors)
+	}
+	if oldTopics > 0 || mem.spareTopics.Used != nil {
+		x.Topics = encode.Room(&mem.slabResponseTopic, &mem.spareTopics, oldTopics)
+	}
 }
 
 // CopyTo copies the whole message into d, with its strings and bytes. It reuses the

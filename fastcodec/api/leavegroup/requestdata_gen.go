@@ -7,6 +7,7 @@ import (
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/encode"
+	"github.com/kafkawire/kafkawire/fastcodec/internal/generated"
 )
 
 // RequestData is a Request to write. Its zero value has Kafka's defaults.
@@ -49,6 +50,8 @@ func (x *RequestData) APIKey() fastcodec.APIKey { return fastcodec.LeaveGroup }
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
 func (x *RequestData) MessageName() string { return "LeaveGroupRequest" }
+
+func init() { generated.Requests.Add(uint8(fastcodec.LeaveGroup), (*RequestData)(nil)) }
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It
@@ -184,12 +187,19 @@ func (x *RequestData) resetMemory() *memoryRequest {
 // A copy of a struct shares the original's arrays. Refilling the copy allocates, and
 // leaves the original alone. To free the memory, assign a new struct.
 func (x *RequestData) Reset() {
-	mem := x.resetMemory()
+	mem := encode.Hidden(x.mem)
+	if mem == nil || mem.owner != x || mem.common.Parsed {
+		mem = x.resetMemory()
+	} else {
+		mem.slabRequestMember.Old = nil
+	}
 	oldMembers := len(x.Members)
 	kept := x.mem
 	*x = RequestData{}
 	x.mem = kept
-	x.Members = encode.Room(&mem.slabRequestMember, &mem.spareMembers, oldMembers)
+	if oldMembers > 0 || mem.spareMembers.Used != nil {
+		x.Members = encode.Room(&mem.slabRequestMember, &mem.spareMembers, oldMembers)
+	}
 }
 
 // CopyTo copies the whole message into d, with its strings and bytes. It reuses the

@@ -5,6 +5,7 @@ package listgroups
 import (
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/encode"
+	"github.com/kafkawire/kafkawire/fastcodec/internal/generated"
 )
 
 // RequestData is a Request to write. Its zero value has Kafka's defaults.
@@ -29,6 +30,8 @@ func (x *RequestData) APIKey() fastcodec.APIKey { return fastcodec.ListGroups }
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
 func (x *RequestData) MessageName() string { return "ListGroupsRequest" }
+
+func init() { generated.Requests.Add(uint8(fastcodec.ListGroups), (*RequestData)(nil)) }
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It
@@ -93,14 +96,23 @@ func (x *RequestData) resetMemory() *memoryRequest {
 // A copy of a struct shares the original's arrays. Refilling the copy allocates, and
 // leaves the original alone. To free the memory, assign a new struct.
 func (x *RequestData) Reset() {
-	mem := x.resetMemory()
+	mem := encode.Hidden(x.mem)
+	if mem == nil || mem.owner != x || mem.common.Parsed {
+		mem = x.resetMemory()
+	} else {
+		mem.slabString.Old = nil
+	}
 	oldStatesFilter := len(x.StatesFilter)
 	oldTypesFilter := len(x.TypesFilter)
 	kept := x.mem
 	*x = RequestData{}
 	x.mem = kept
-	x.StatesFilter = encode.Room(&mem.slabString, &mem.spareStatesFilter, oldStatesFilter)
-	x.TypesFilter = encode.Room(&mem.slabString, &mem.spareTypesFilter, oldTypesFilter)
+	if oldStatesFilter > 0 || mem.spareStatesFilter.Used != nil {
+		x.StatesFilter = encode.Room(&mem.slabString, &mem.spareStatesFilter, oldStatesFilter)
+	}
+	if oldTypesFilter > 0 || mem.spareTypesFilter.Used != nil {
+		x.TypesFilter = encode.Room(&mem.slabString, &mem.spareTypesFilter, oldTypesFilter)
+	}
 }
 
 // CopyTo copies the whole message into d, with its strings and bytes. It reuses the

@@ -7,6 +7,7 @@ import (
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/encode"
+	"github.com/kafkawire/kafkawire/fastcodec/internal/generated"
 )
 
 // RequestData is a Request to write. Its zero value has Kafka's defaults except for
@@ -36,6 +37,8 @@ func (x *RequestData) APIKey() fastcodec.APIKey { return fastcodec.ListTransacti
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
 func (x *RequestData) MessageName() string { return "ListTransactionsRequest" }
+
+func init() { generated.Requests.Add(uint8(fastcodec.ListTransactions), (*RequestData)(nil)) }
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It
@@ -115,15 +118,25 @@ func (x *RequestData) resetMemory() *memoryRequest {
 // A copy of a struct shares the original's arrays. Refilling the copy allocates, and
 // leaves the original alone. To free the memory, assign a new struct.
 func (x *RequestData) Reset() {
-	mem := x.resetMemory()
+	mem := encode.Hidden(x.mem)
+	if mem == nil || mem.owner != x || mem.common.Parsed {
+		mem = x.resetMemory()
+	} else {
+		mem.slabString.Old = nil
+		mem.slabInt64.Old = nil
+	}
 	oldStateFilters := len(x.StateFilters)
 	oldProducerIDFilters := len(x.ProducerIDFilters)
 	kept := x.mem
 	*x = RequestData{}
 	x.DurationFilter = -1
 	x.mem = kept
-	x.StateFilters = encode.Room(&mem.slabString, &mem.spareStateFilters, oldStateFilters)
-	x.ProducerIDFilters = encode.Room(&mem.slabInt64, &mem.spareProducerIDFilters, oldProducerIDFilters)
+	if oldStateFilters > 0 || mem.spareStateFilters.Used != nil {
+		x.StateFilters = encode.Room(&mem.slabString, &mem.spareStateFilters, oldStateFilters)
+	}
+	if oldProducerIDFilters > 0 || mem.spareProducerIDFilters.Used != nil {
+		x.ProducerIDFilters = encode.Room(&mem.slabInt64, &mem.spareProducerIDFilters, oldProducerIDFilters)
+	}
 }
 
 // CopyTo copies the whole message into d, with its strings and bytes. It reuses the

@@ -7,6 +7,7 @@ import (
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/encode"
+	"github.com/kafkawire/kafkawire/fastcodec/internal/generated"
 )
 
 // ResponseData is a Response to write. Its zero value has Kafka's defaults.
@@ -54,6 +55,8 @@ func (x *ResponseData) APIKey() fastcodec.APIKey { return fastcodec.ListTransact
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
 func (x *ResponseData) MessageName() string { return "ListTransactionsResponse" }
+
+func init() { generated.Responses.Add(uint8(fastcodec.ListTransactions), (*ResponseData)(nil)) }
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It
@@ -155,14 +158,24 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 // A copy of a struct shares the original's arrays. Refilling the copy allocates, and
 // leaves the original alone. To free the memory, assign a new struct.
 func (x *ResponseData) Reset() {
-	mem := x.resetMemory()
+	mem := encode.Hidden(x.mem)
+	if mem == nil || mem.owner != x || mem.common.Parsed {
+		mem = x.resetMemory()
+	} else {
+		mem.slabString.Old = nil
+		mem.slabResponseTransactionState.Old = nil
+	}
 	oldUnknownStateFilters := len(x.UnknownStateFilters)
 	oldTransactionStates := len(x.TransactionStates)
 	kept := x.mem
 	*x = ResponseData{}
 	x.mem = kept
-	x.UnknownStateFilters = encode.Room(&mem.slabString, &mem.spareUnknownStateFilters, oldUnknownStateFilters)
-	x.TransactionStates = encode.Room(&mem.slabResponseTransactionState, &mem.spareTransactionStates, oldTransactionStates)
+	if oldUnknownStateFilters > 0 || mem.spareUnknownStateFilters.Used != nil {
+		x.UnknownStateFilters = encode.Room(&mem.slabString, &mem.spareUnknownStateFilters, oldUnknownStateFilters)
+	}
+	if oldTransactionStates > 0 || mem.spareTransactionStates.Used != nil {
+		x.TransactionStates = encode.Room(&mem.slabResponseTransactionState, &mem.spareTransactionStates, oldTransactionStates)
+	}
 }
 
 // CopyTo copies the whole message into d, with its strings and bytes. It reuses the

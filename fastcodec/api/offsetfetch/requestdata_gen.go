@@ -7,6 +7,7 @@ import (
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/encode"
+	"github.com/kafkawire/kafkawire/fastcodec/internal/generated"
 )
 
 // RequestData is a Request to write. Its zero value has Kafka's defaults except for
@@ -80,6 +81,8 @@ func (x *RequestData) APIKey() fastcodec.APIKey { return fastcodec.OffsetFetch }
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
 func (x *RequestData) MessageName() string { return "OffsetFetchRequest" }
+
+func init() { generated.Requests.Add(uint8(fastcodec.OffsetFetch), (*RequestData)(nil)) }
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It
@@ -260,17 +263,25 @@ func (x *RequestData) resetMemory() *memoryRequest {
 // A copy of a struct shares the original's arrays. Refilling the copy allocates, and
 // leaves the original alone. To free the memory, assign a new struct.
 func (x *RequestData) Reset() {
-	mem := x.resetMemory()
+	mem := encode.Hidden(x.mem)
+	if mem == nil || mem.owner != x || mem.common.Parsed {
+		mem = x.resetMemory()
+	} else {
+		mem.slabRequestTopic.Old = nil
+		mem.slabRequestGroup.Old = nil
+	}
 	oldTopics := len(x.Topics)
 	oldGroups := len(x.Groups)
 	kept := x.mem
 	*x = RequestData{}
 	x.Topics = []RequestTopicData{}
 	x.mem = kept
-	if room := encode.Room(&mem.slabRequestTopic, &mem.spareTopics, oldTopics); room != nil {
-		x.Topics = room
+	if oldTopics > 0 || mem.spareTopics.Used != nil {
+		x.Topics = encode.Room(&mem.slabRequestTopic, &mem.spareTopics, oldTopics)
 	}
-	x.Groups = encode.Room(&mem.slabRequestGroup, &mem.spareGroups, oldGroups)
+	if oldGroups > 0 || mem.spareGroups.Used != nil {
+		x.Groups = encode.Room(&mem.slabRequestGroup, &mem.spareGroups, oldGroups)
+	}
 }
 
 // CopyTo copies the whole message into d, with its strings and bytes. It reuses the

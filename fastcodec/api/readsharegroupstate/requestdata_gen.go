@@ -7,6 +7,7 @@ import (
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/encode"
+	"github.com/kafkawire/kafkawire/fastcodec/internal/generated"
 )
 
 // RequestData is a Request to write. Its zero value has Kafka's defaults.
@@ -68,6 +69,16 @@ func (x *RequestData) topicFor(id fastcodec.UUID) *RequestTopicData {
 		t := &x.Topics[0]
 		t.TopicID = id
 		t.Partitions = make([]RequestPartitionData, 0, 1)
+		return t
+	}
+	if len(x.Topics) == 0 && cap(x.Topics) > 0 && mem != nil && mem.owner == x && !mem.common.Parsed &&
+		len(mem.slabRequestPartition.Used) == 0 && encode.CanReserve(&mem.slabRequestPartition, encode.LeastRoom) {
+		mem.topics.Count(1)
+		x.Topics = x.Topics[:1]
+		t := &x.Topics[0]
+		*t = RequestTopicData{}
+		t.TopicID = id
+		t.Partitions = encode.Reserve(&mem.slabRequestPartition, encode.LeastRoom)
 		return t
 	}
 	if mem != nil && mem.owner != x {
@@ -260,6 +271,8 @@ func (x *RequestData) APIKey() fastcodec.APIKey { return fastcodec.ReadShareGrou
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
 func (x *RequestData) MessageName() string { return "ReadShareGroupStateRequest" }
 
+func init() { generated.Requests.Add(uint8(fastcodec.ReadShareGroupState), (*RequestData)(nil)) }
+
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It
 // also fails if it would overwrite a body that x borrows from. Slices that you assigned
@@ -356,12 +369,21 @@ func (x *RequestData) resetMemory() *memoryRequest {
 // A copy of a struct shares the original's arrays. Refilling the copy allocates, and
 // leaves the original alone. To free the memory, assign a new struct.
 func (x *RequestData) Reset() {
-	mem := x.resetMemory()
+	mem := encode.Hidden(x.mem)
+	if mem == nil || mem.owner != x || mem.common.Parsed {
+		mem = x.resetMemory()
+	} else {
+		mem.topics.Waste = encode.Waste{}
+		mem.slabRequestTopic.Used, mem.slabRequestTopic.Old, mem.slabRequestTopic.Gaps = mem.slabRequestTopic.Used[:0], nil, 0
+		mem.slabRequestPartition.Used, mem.slabRequestPartition.Old, mem.slabRequestPartition.Gaps = mem.slabRequestPartition.Used[:0], nil, 0
+	}
 	oldTopics := len(x.Topics)
 	kept := x.mem
 	*x = RequestData{}
 	x.mem = kept
-	x.Topics = encode.Room(&mem.slabRequestTopic, &mem.spareTopics, oldTopics)
+	if oldTopics > 0 || mem.spareTopics.Used != nil {
+		x.Topics = encode.Room(&mem.slabRequestTopic, &mem.spareTopics, oldTopics)
+	}
 }
 
 // CopyTo copies the whole message into d, with its strings and bytes. It reuses the

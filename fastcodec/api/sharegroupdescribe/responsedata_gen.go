@@ -7,6 +7,7 @@ import (
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/encode"
+	"github.com/kafkawire/kafkawire/fastcodec/internal/generated"
 )
 
 // ResponseData is a Response to write. Its zero value has Kafka's defaults.
@@ -116,6 +117,8 @@ func (x *ResponseData) APIKey() fastcodec.APIKey { return fastcodec.ShareGroupDe
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
 func (x *ResponseData) MessageName() string { return "ShareGroupDescribeResponse" }
+
+func init() { generated.Responses.Add(uint8(fastcodec.ShareGroupDescribe), (*ResponseData)(nil)) }
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It
@@ -297,12 +300,19 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 // A copy of a struct shares the original's arrays. Refilling the copy allocates, and
 // leaves the original alone. To free the memory, assign a new struct.
 func (x *ResponseData) Reset() {
-	mem := x.resetMemory()
+	mem := encode.Hidden(x.mem)
+	if mem == nil || mem.owner != x || mem.common.Parsed {
+		mem = x.resetMemory()
+	} else {
+		mem.slabResponseGroup.Old = nil
+	}
 	oldGroups := len(x.Groups)
 	kept := x.mem
 	*x = ResponseData{}
 	x.mem = kept
-	x.Groups = encode.Room(&mem.slabResponseGroup, &mem.spareGroups, oldGroups)
+	if oldGroups > 0 || mem.spareGroups.Used != nil {
+		x.Groups = encode.Room(&mem.slabResponseGroup, &mem.spareGroups, oldGroups)
+	}
 }
 
 // CopyTo copies the whole message into d, with its strings and bytes. It reuses the

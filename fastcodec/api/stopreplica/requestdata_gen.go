@@ -7,6 +7,7 @@ import (
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/encode"
+	"github.com/kafkawire/kafkawire/fastcodec/internal/generated"
 )
 
 // RequestData is a Request to write. Its zero value has Kafka's defaults except for
@@ -110,6 +111,8 @@ func (x *RequestData) APIKey() fastcodec.APIKey { return fastcodec.StopReplica }
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
 func (x *RequestData) MessageName() string { return "StopReplicaRequest" }
+
+func init() { generated.Requests.Add(uint8(fastcodec.StopReplica), (*RequestData)(nil)) }
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It
@@ -357,7 +360,14 @@ func (x *RequestData) resetMemory() *memoryRequest {
 // A copy of a struct shares the original's arrays. Refilling the copy allocates, and
 // leaves the original alone. To free the memory, assign a new struct.
 func (x *RequestData) Reset() {
-	mem := x.resetMemory()
+	mem := encode.Hidden(x.mem)
+	if mem == nil || mem.owner != x || mem.common.Parsed {
+		mem = x.resetMemory()
+	} else {
+		mem.slabRequestUngroupedPartition.Old = nil
+		mem.slabRequestTopic.Old = nil
+		mem.slabRequestTopicState.Old = nil
+	}
 	oldUngroupedPartitions := len(x.UngroupedPartitions)
 	oldTopics := len(x.Topics)
 	oldTopicStates := len(x.TopicStates)
@@ -365,9 +375,15 @@ func (x *RequestData) Reset() {
 	*x = RequestData{}
 	x.BrokerEpoch = -1
 	x.mem = kept
-	x.UngroupedPartitions = encode.Room(&mem.slabRequestUngroupedPartition, &mem.spareUngroupedPartitions, oldUngroupedPartitions)
-	x.Topics = encode.Room(&mem.slabRequestTopic, &mem.spareTopics, oldTopics)
-	x.TopicStates = encode.Room(&mem.slabRequestTopicState, &mem.spareTopicStates, oldTopicStates)
+	if oldUngroupedPartitions > 0 || mem.spareUngroupedPartitions.Used != nil {
+		x.UngroupedPartitions = encode.Room(&mem.slabRequestUngroupedPartition, &mem.spareUngroupedPartitions, oldUngroupedPartitions)
+	}
+	if oldTopics > 0 || mem.spareTopics.Used != nil {
+		x.Topics = encode.Room(&mem.slabRequestTopic, &mem.spareTopics, oldTopics)
+	}
+	if oldTopicStates > 0 || mem.spareTopicStates.Used != nil {
+		x.TopicStates = encode.Room(&mem.slabRequestTopicState, &mem.spareTopicStates, oldTopicStates)
+	}
 }
 
 // CopyTo copies the whole message into d, with its strings and bytes. It reuses the

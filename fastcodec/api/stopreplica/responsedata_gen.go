@@ -7,6 +7,7 @@ import (
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/encode"
+	"github.com/kafkawire/kafkawire/fastcodec/internal/generated"
 )
 
 // ResponseData is a Response to write. Its zero value has Kafka's defaults.
@@ -47,6 +48,8 @@ func (x *ResponseData) APIKey() fastcodec.APIKey { return fastcodec.StopReplica 
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
 func (x *ResponseData) MessageName() string { return "StopReplicaResponse" }
+
+func init() { generated.Responses.Add(uint8(fastcodec.StopReplica), (*ResponseData)(nil)) }
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It
@@ -144,12 +147,19 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 // A copy of a struct shares the original's arrays. Refilling the copy allocates, and
 // leaves the original alone. To free the memory, assign a new struct.
 func (x *ResponseData) Reset() {
-	mem := x.resetMemory()
+	mem := encode.Hidden(x.mem)
+	if mem == nil || mem.owner != x || mem.common.Parsed {
+		mem = x.resetMemory()
+	} else {
+		mem.slabResponsePartitionError.Old = nil
+	}
 	oldPartitionErrors := len(x.PartitionErrors)
 	kept := x.mem
 	*x = ResponseData{}
 	x.mem = kept
-	x.PartitionErrors = encode.Room(&mem.slabResponsePartitionError, &mem.sparePartitionErrors, oldPartitionErrors)
+	if oldPartitionErrors > 0 || mem.sparePartitionErrors.Used != nil {
+		x.PartitionErrors = encode.Room(&mem.slabResponsePartitionError, &mem.sparePartitionErrors, oldPartitionErrors)
+	}
 }
 
 // CopyTo copies the whole message into d, with its strings and bytes. It reuses the

@@ -5,6 +5,7 @@ package streamsgroupdescribe
 import (
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/encode"
+	"github.com/kafkawire/kafkawire/fastcodec/internal/generated"
 )
 
 // RequestData is a Request to write. Its zero value has Kafka's defaults.
@@ -31,6 +32,8 @@ func (x *RequestData) APIKey() fastcodec.APIKey { return fastcodec.StreamsGroupD
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
 func (x *RequestData) MessageName() string { return "StreamsGroupDescribeRequest" }
+
+func init() { generated.Requests.Add(uint8(fastcodec.StreamsGroupDescribe), (*RequestData)(nil)) }
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It
@@ -91,12 +94,19 @@ func (x *RequestData) resetMemory() *memoryRequest {
 // A copy of a struct shares the original's arrays. Refilling the copy allocates, and
 // leaves the original alone. To free the memory, assign a new struct.
 func (x *RequestData) Reset() {
-	mem := x.resetMemory()
+	mem := encode.Hidden(x.mem)
+	if mem == nil || mem.owner != x || mem.common.Parsed {
+		mem = x.resetMemory()
+	} else {
+		mem.slabString.Old = nil
+	}
 	oldGroupIDs := len(x.GroupIDs)
 	kept := x.mem
 	*x = RequestData{}
 	x.mem = kept
-	x.GroupIDs = encode.Room(&mem.slabString, &mem.spareGroupIDs, oldGroupIDs)
+	if oldGroupIDs > 0 || mem.spareGroupIDs.Used != nil {
+		x.GroupIDs = encode.Room(&mem.slabString, &mem.spareGroupIDs, oldGroupIDs)
+	}
 }
 
 // CopyTo copies the whole message into d, with its strings and bytes. It reuses the

@@ -7,6 +7,7 @@ import (
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/encode"
+	"github.com/kafkawire/kafkawire/fastcodec/internal/generated"
 )
 
 // ResponseData is a Response to write. Its zero value has Kafka's defaults except for
@@ -150,6 +151,8 @@ func (x *ResponseData) APIKey() fastcodec.APIKey { return fastcodec.StreamsGroup
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
 func (x *ResponseData) MessageName() string { return "StreamsGroupHeartbeatResponse" }
+
+func init() { generated.Responses.Add(uint8(fastcodec.StreamsGroupHeartbeat), (*ResponseData)(nil)) }
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It
@@ -422,15 +425,20 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 // A copy of a struct shares the original's arrays. Refilling the copy allocates, and
 // leaves the original alone. To free the memory, assign a new struct.
 func (x *ResponseData) Reset() {
-	mem := x.resetMemory()
+	mem := encode.Hidden(x.mem)
+	if mem == nil || mem.owner != x || mem.common.Parsed {
+		mem = x.resetMemory()
+	} else {
+		mem.slabResponseStatus.Old = nil
+	}
 	oldStatus := len(x.Status)
 	kept := x.mem
 	*x = ResponseData{}
 	x.AcceptableRecoveryLag = -1
 	x.Status = []ResponseStatusData{}
 	x.mem = kept
-	if room := encode.Room(&mem.slabResponseStatus, &mem.spareStatus, oldStatus); room != nil {
-		x.Status = room
+	if oldStatus > 0 || mem.spareStatus.Used != nil {
+		x.Status = encode.Room(&mem.slabResponseStatus, &mem.spareStatus, oldStatus)
 	}
 }
 

@@ -260,7 +260,12 @@ func (x *TransactionLogValueData) resetMemory() *memoryTransactionLogValue {
 // A copy of a struct shares the original's arrays. Refilling the copy allocates, and
 // leaves the original alone. To free the memory, assign a new struct.
 func (x *TransactionLogValueData) Reset() {
-	mem := x.resetMemory()
+	mem := encode.Hidden(x.mem)
+	if mem == nil || mem.owner != x || mem.common.Parsed {
+		mem = x.resetMemory()
+	} else {
+		mem.slabTransactionLogValueTopic.Old = nil
+	}
 	oldTopics := len(x.Topics)
 	kept := x.mem
 	*x = TransactionLogValueData{}
@@ -269,8 +274,8 @@ func (x *TransactionLogValueData) Reset() {
 	x.NextProducerEpoch = -1
 	x.Topics = []TransactionLogValueTopicData{}
 	x.mem = kept
-	if room := encode.Room(&mem.slabTransactionLogValueTopic, &mem.spareTopics, oldTopics); room != nil {
-		x.Topics = room
+	if oldTopics > 0 || mem.spareTopics.Used != nil {
+		x.Topics = encode.Room(&mem.slabTransactionLogValueTopic, &mem.spareTopics, oldTopics)
 	}
 }
 

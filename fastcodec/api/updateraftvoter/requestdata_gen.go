@@ -7,6 +7,7 @@ import (
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/encode"
+	"github.com/kafkawire/kafkawire/fastcodec/internal/generated"
 )
 
 // RequestData is a Request to write. Its zero value has Kafka's defaults except for
@@ -73,6 +74,8 @@ func (x *RequestData) APIKey() fastcodec.APIKey { return fastcodec.UpdateRaftVot
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
 func (x *RequestData) MessageName() string { return "UpdateRaftVoterRequest" }
+
+func init() { generated.Requests.Add(uint8(fastcodec.UpdateRaftVoter), (*RequestData)(nil)) }
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It
@@ -187,13 +190,20 @@ func (x *RequestData) resetMemory() *memoryRequest {
 // A copy of a struct shares the original's arrays. Refilling the copy allocates, and
 // leaves the original alone. To free the memory, assign a new struct.
 func (x *RequestData) Reset() {
-	mem := x.resetMemory()
+	mem := encode.Hidden(x.mem)
+	if mem == nil || mem.owner != x || mem.common.Parsed {
+		mem = x.resetMemory()
+	} else {
+		mem.slabRequestListener.Old = nil
+	}
 	oldListeners := len(x.Listeners)
 	kept := x.mem
 	*x = RequestData{}
 	x.ClusterID = []byte{}
 	x.mem = kept
-	x.Listeners = encode.Room(&mem.slabRequestListener, &mem.spareListeners, oldListeners)
+	if oldListeners > 0 || mem.spareListeners.Used != nil {
+		x.Listeners = encode.Room(&mem.slabRequestListener, &mem.spareListeners, oldListeners)
+	}
 }
 
 // CopyTo copies the whole message into d, with its strings and bytes. It reuses the
