@@ -42,7 +42,9 @@ func (p *Proxy) noteEdit(key fastcodec.APIKey, by link) {
 	if hasOther || slices.Max(p.rules[other][:]) == refused {
 		return
 	}
-	onlyOther := func(l link) bool { return !l.hides && l.responses[other] != nil && l.responses[key] == nil }
+	onlyOther := func(l link) bool {
+		return !l.hides && !l.noLookups && l.responses[other] != nil && l.responses[key] == nil
+	}
 	if by.responses[AnyAPI] == nil && !slices.ContainsFunc(p.handler, onlyOther) {
 		p.warnOfBypass(other)
 	} else if b := p.bypassOf(other); !b.suspected.Load() {

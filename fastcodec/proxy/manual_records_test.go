@@ -71,9 +71,11 @@ func TestMaskPayroll(t *testing.T) {
 	}
 }
 
-func ownRecords(h *proxy.Handler) {
+func ownRecords() *proxy.Handler {
+	var h proxy.Handler
 	h.HandleResponse(fastcodec.Fetch, filterInbox)
 	h.HandleResponse(fastcodec.ShareFetch, filterInbox)
+	return &h
 }
 
 func filterInbox(r *proxy.Response) {
@@ -121,10 +123,8 @@ func blank(e *records.Edit) {
 }
 
 func TestOwnRecords(t *testing.T) {
-	var h proxy.Handler
-	ownRecords(&h)
 	for user, inbox := range map[string][]string{"alice": {"a"}, "bob": {"b"}, "carol": nil, "": nil} {
-		next := fetcher(t, &h, user)
+		next := fetcher(t, ownRecords(), user)
 		if got, want := fetchedValues(t, next()), append(inbox, "a", "b", "keyless"); !slices.Equal(got, want) {
 			t.Errorf("user %q gets %q, want %q", user, got, want)
 		}
@@ -135,14 +135,12 @@ func TestOwnRecords(t *testing.T) {
 }
 
 func TestOwnRecordsClearsThoseOfOthersForShareConsumers(t *testing.T) {
-	var h proxy.Handler
-	ownRecords(&h)
 	id := fastcodec.UUID{Lo: 7}
 	topics, req, stored := metadata.NewResponseData(), sharefetch.NewRequestData(), sharefetch.NewResponseData()
 	topics.AddPartition([]byte("inbox"), id, 0)
 	req.AddPartition(id, 0)
 	stored.AddPartition(id, 0).Records = inboxBatch(t)
-	exchange := loggedIn(t, &h, "alice", &topics, &stored)
+	exchange := loggedIn(t, ownRecords(), "alice", &topics, &stored)
 	exchange(frameOf(t, new(metadata.RequestData), 12)).Release() // from which a client has the id
 	frame := exchange(frameOf(t, &req, 1))
 	defer frame.Release()

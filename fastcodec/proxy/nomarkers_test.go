@@ -3,6 +3,7 @@ package proxy
 import (
 	"testing"
 
+	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/api/fetch"
 	"github.com/kafkawire/kafkawire/fastcodec/records"
 	"github.com/kafkawire/kafkawire/fastcodec/rewrite"
@@ -37,6 +38,20 @@ func TestNoMarkersAppliesToAllEditsOfFetchedRecords(t *testing.T) {
 			if len(markers) != 1 || markers[0] == noMarkers {
 				t.Errorf("%s, NoMarkers %v: batches that are markers: %v", name, noMarkers, markers)
 			}
+		}
+	}
+}
+
+func TestNoMarkersAppliesWithoutBrokers(t *testing.T) {
+	drops := editsFetched(inAllTopics(func(_ records.Record, e *records.Edit) { e.Drop() }))
+	broker := handle(fastcodec.Fetch, func(r *Request) { r.Answer(fetchedLogs(batchOf(t, "dropped"))) })
+	for _, noMarkers := range []bool{false, true} {
+		o := Options{Handler: Chain(drops, broker)}
+		o.Edits.Records.NoMarkers = noMarkers
+		c, _ := startStandalone(t, o)
+		got := parcel{t, fastcodec.Fetch, 12, true, sendData(t, c, 12, new(fetch.NewRequestData()))}
+		if it := records.Batches(got.partitions()[0].records); !it.Next() || it.Batch().Control() == noMarkers {
+			t.Errorf("NoMarkers %v: got %x", noMarkers, got.body)
 		}
 	}
 }

@@ -89,10 +89,11 @@ func (s Substitutes) Show(frame []byte, key fastcodec.APIKey, version int16) err
 // QuestionVersion is the first version of Metadata that can ask for topics by their ids.
 const QuestionVersion = 12
 
-// Question returns the frame of a Metadata request for the names of topics.
+// Question returns the frame of a Metadata request for the names of topics. Without ids, it asks for all.
 func Question(ids []fastcodec.UUID) []byte {
 	body := metadata.NewRequestData()
 	body.AllowAutoTopicCreation = false
+	body.Topics = nil
 	for _, id := range ids {
 		topic := metadata.NewRequestTopicData()
 		topic.TopicID, topic.Topic = id, nil
@@ -120,4 +121,20 @@ func Names(body []byte, version int16, f func(name []byte, id fastcodec.UUID)) e
 		}
 	}
 	return nil
+}
+
+// Codes returns the error code of each topic that has an id in the body of the response to a Question.
+func Codes(body []byte) (map[fastcodec.UUID]fastcodec.ErrorCode, error) {
+	m := views.Get().(*metadata.Response)
+	defer views.Put(m)
+	if err := m.Parse(body, QuestionVersion); err != nil {
+		return nil, err
+	}
+	codes := make(map[fastcodec.UUID]fastcodec.ErrorCode)
+	for t := range m.Topics().All() {
+		if id := t.TopicID(); !id.IsZero() {
+			codes[id] = t.ErrorCode()
+		}
+	}
+	return codes, nil
 }
