@@ -1,0 +1,181 @@
+package records_test
+
+import (
+	"bytes"
+	"fmt"
+	"runtime"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/kafkawire/kafkawire/fastcodec/internal/life"
+	"github.com/kafkawire/kafkawire/fastcodec/records"
+	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
+)
+
+// editMethods each put p into a record of twoRecords. want is the result, with P for p.
+var editMethods = []struct {
+	name, want string
+	call       func(e *records.Edit, p []byte)
+}{
+	{"AddHeader", "k v [{h 1} {a P}];", func(e *records.Edit, p []byte) { e.AddHeader([]byte("a"), p) }},
+	{"ReplaceKey", "P v [{h 1}];", (*records.Edit).ReplaceKey},
+	{"ReplaceValue", "k P [{h 1}];", (*records.Edit).ReplaceValue},
+	{"ReplaceHeaders", "k v [{P P}];", func(e *records.Edit, p []byte) { e.ReplaceHeaders([]records.Header{{Key: p, Value: p}}) }},
+	{"SetKey", "P v [{h 1}];", (*records.Edit).SetKey},
+	{"SetValue", "k P [{h 1}];", (*records.Edit).SetValue},
+	{"SetHeaders", "k v [{P P}];", func(e *records.Edit, p []byte) { e.SetHeaders([]records.Header{{Key: p, Value: p}}) }},
+}
+
+// mapToText maps a field and releases m. It returns the records as text, or the error's text.
+func mapToText(m *records.Mapper, field []byte, edit editFunc) (text string) {
+	defer m.Release()
+	out, _, err := m.Map(nil, field, keeping(edit))
+	if err != nil {
+		return err.Error()
+	}
+	var r records.Reader
+	defer r.Release()
+	for r.Open(out); r.Next(); {
+		x := r.Record()
+		text += fmt.Sprintf("%s %s %s;", x.Key(), x.Value(), x.Headers().AppendTo(nil))
+	}
+	return text
+}
+
+func assigning(prepared *records.Edit) editFunc {
+	return func(_ records.Record, e *records.Edit) { *e = *prepared }
+}
+
+// overwriteBuffers fills the buffers of m, and those that it takes from the pools.
+func overwriteBuffers(m *records.Mapper, field []byte, size int) {
+	mapToText(m, field, func(_ records.Record, e *records.Edit) { replaceAll(e, bytes.Repeat([]byte("!"), size)) })
+}
+
+func TestGoroutinesShareAPreparedEdit(t *testing.T) {
+	field := twoRecords(t, records.Magic2, records.None)
+	for _, method := range editMethods {
+		for _, size := range []int{7, 70_000} {
+			p := strings.Repeat("p", size)
+			var prepared records.Edit
+			method.call(&prepared, []byte(p))
+			plain := strings.ReplaceAll(method.want, "P", p)
+			var work sync.WaitGroup
+			for _, own := range []string{"x", "y", "z"} {
+				work.Go(func() {
+					var m records.Mapper
+					for _, c := range []struct {
+						want string
+						then func(*records.Edit)
+					}{
+						{strings.Replace(plain, "]", " {by "+own+"}]", 1), func(e *records.Edit) { e.AddHeader([]byte("by"), []byte(own)) }},
+						{strings.ReplaceAll("P P [{P P}];", "P", own), func(e *records.Edit) { replaceAll(e, []byte(own)) }},
+						{plain, func(*records.Edit) {}},
+					} {
+						got := mapToText(&m, field, func(_ records.Record, e *records.Edit) {
+							*e = prepared
+							c.then(e)
+							runtime.Gosched()
+						})
+						if got != c.want+c.want {
+							t.Errorf("%s of %d bytes: got %.60q, want %.60q twice", method.name, size, got, c.want)
+						}
+						overwriteBuffers(&m, field, size)
+					}
+				})
+			}
+			work.Wait()
+		}
+	}
+}
+
+func TestCopiesOfAPreparedEditAreIndependent(t *testing.T) {
+	var e records.Edit
+	replaceAll(&e, []byte("a"))
+	first := e
+	e.AddHeader([]byte("b"), nil)
+	second := e
+	e = first
+	e.AddHeader([]byte("c"), nil)
+	third := e
+	replaceAll(&e, []byte("d"))
+	field := twoRecords(t, records.Magic2, records.None)
+	for want, prepared := range map[string]*records.Edit{
+		"a a [{a a}];": &first, "a a [{a a} {b }];": &second, "a a [{a a} {c }];": &third, "d d [{d d}];": &e,
+	} {
+		if got := mapToText(new(records.Mapper), field, assigning(prepared)); got != want+want {
+			t.Errorf("got %q, want %q twice", got, want)
+		}
+	}
+}
+
+func TestEditCopiedFromARecordFunctionIsRightOrAnError(t *testing.T) {
+	field := twoRecords(t, records.Magic2, records.None)
+	for _, method := range editMethods {
+		for _, size := range []int{7, 70_000} {
+			p := strings.Repeat("p", size)
+			check := func(when, got string, reused bool) {
+				want := strings.ReplaceAll(method.want+method.want, "P", p)
+				if reused && !strings.HasPrefix(method.name, "Set") {
+					want = "its Mapper has reused"
+				}
+				if !strings.Contains(got, want) {
+					t.Errorf("%s of %d bytes, %s: got %.60q, want %.60q", method.name, size, when, got, want)
+				}
+			}
+			var m, other records.Mapper
+			var saved records.Edit
+			check("in the same batch", mapToText(&m, field, func(r records.Record, e *records.Edit) {
+				if r.Index() == 0 {
+					method.call(e, []byte(p))
+					saved = *e
+					scratch := saved
+					replaceAll(&scratch, []byte("!"))
+				}
+				*e = saved
+			}), false)
+			overwriteBuffers(&other, field, size)
+			check("after Release", mapToText(&m, field, assigning(&saved)), size > 64<<10)
+			check("in another Mapper", mapToText(&other, field, assigning(&saved)), size > 64<<10)
+			overwriteBuffers(&m, field, size)
+			check("after other edits", mapToText(&m, field, assigning(&saved)), true)
+			saved.AddHeader([]byte("more"), nil)
+			check("with another header", strings.ReplaceAll(mapToText(&other, field, assigning(&saved)), " {more }", ""), true)
+		}
+	}
+}
+
+func TestAssignedEditsAndEmptyPoolsCostNoAllocation(t *testing.T) {
+	if testenv.Race || life.Debug {
+		t.Skip("the race detector and kafkawiredebug allocate")
+	}
+	var m records.Mapper
+	var stamp records.Edit
+	replaceAll(&stamp, []byte("a"))
+	field, dst := twoRecords(t, records.Magic2, records.None), make([]byte, 0, 1000)
+	for _, prepared := range []*records.Edit{&stamp, {}} {
+		edit := keeping(func(r records.Record, e *records.Edit) {
+			if r.Index() == 0 {
+				*e = *prepared
+			} else {
+				e.AddHeader(r.Key(), r.Value())
+			}
+		})
+		n := testenv.Allocations(2, func() {
+			m.Map(dst, field, edit)
+			m.Release()
+			runtime.GC()
+			runtime.GC()
+		})
+		if n > 0 {
+			t.Errorf("%d allocations", n)
+		}
+	}
+}
+
+func TestPreparedEditDoesNotCopyItsHeadersForEachNewOne(t *testing.T) {
+	headers := make([]records.Header, 10_000)
+	if n := testenv.Allocations(1, func() { new(records.Edit).ReplaceHeaders(headers) }); n > 100 {
+		t.Errorf("%d allocations", n)
+	}
+}
