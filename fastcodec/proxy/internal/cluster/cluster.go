@@ -42,7 +42,6 @@ type Options struct {
 type Cluster struct {
 	ctx       context.Context
 	options   Options
-	others    *rewrite.Rewriter // makes all edits but those of addresses
 	listeners listeners
 	id        clusterID
 	first     net.Addr
@@ -66,7 +65,7 @@ func New(ctx context.Context, o Options) (*Cluster, error) {
 	return x, x.options.check()
 }
 
-// Edits adds the edits of addresses and ids to others. Call it once, before Respond.
+// Edits adds the edits of addresses and ids to others, and checks the result. Call it once, before Respond.
 func (x *Cluster) Edits(edits rewrite.Edits) (_ rewrite.Edits, err error) {
 	if by := int64(x.options.BrokerOffset); by != 0 {
 		edits.Brokers = rewrite.IDs{
@@ -77,7 +76,7 @@ func (x *Cluster) Edits(edits rewrite.Edits) (_ rewrite.Edits, err error) {
 	if x.options.ClusterID != "" {
 		edits.Clusters = rewrite.Names{Response: x.id.response, Request: x.id.request}
 	}
-	x.others, err = rewrite.Compile(edits)
+	_, err = rewrite.Compile(edits)
 	edits.Endpoints.Response = x.endpoint
 	return edits, err
 }

@@ -66,5 +66,5 @@ func (x *Cluster) ExpectLess(frame []byte, guest bool) ([]byte, error) {
 	data := apiversions.NewRequestData()
 	req.CopyTo(&data)
 	data.ClusterID, data.NodeID = nil, -1 // brokers refuse one without the other
-	return withBody(frame, body, &data, h.Version())
+	return appendWithBody(nil, frame, body, &data, h.Version())
 }
