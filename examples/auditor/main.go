@@ -30,6 +30,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/api/fetch"
 	"github.com/kafkawire/kafkawire/fastcodec/api/metadata"
 	"github.com/kafkawire/kafkawire/fastcodec/api/produce"
+	"github.com/kafkawire/kafkawire/fastcodec/api/sharefetch"
 	"github.com/kafkawire/kafkawire/fastcodec/records"
 	"github.com/kafkawire/kafkawire/fastcodec/tap"
 )
@@ -168,14 +169,12 @@ func (s *stream) count(m *tap.Message) {
 	if name := s.tap.Principal().Name; name != "" {
 		client = name
 	}
-	add := func(verb string, topic []byte, id fastcodec.UUID, field []byte) {
+	add := func(verb string, topic []byte, id fastcodec.UUID, field []byte, count int) {
 		u := use{client, verb, s.topics.Name(topic, id)}
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		n := s.used[u]
-		for batches := records.Batches(field); batches.Next(); {
-			n.records += recordsIn(batches.Batch())
-		}
+		n.records += count
 		n.bytes += len(field)
 		s.used[u] = n
 	}
@@ -184,14 +183,21 @@ func (s *stream) count(m *tap.Message) {
 		var req produce.Request
 		if req.Parse(m.Body, m.Version) == nil {
 			for p := range req.Partitions() {
-				add("produces", p.Topic(), p.TopicID(), p.Records())
+				add("produces", p.Topic(), p.TopicID(), p.Records(), allRecords(p.Records()))
 			}
 		}
 	case m.Response && m.Key == fastcodec.Fetch:
 		var resp fetch.Response
 		if resp.Parse(m.Body, m.Version) == nil {
 			for p := range resp.Partitions() {
-				add("consumes", p.Topic(), p.TopicID(), p.Records())
+				add("consumes", p.Topic(), p.TopicID(), p.Records(), allRecords(p.Records()))
+			}
+		}
+	case m.Response && m.Key == fastcodec.ShareFetch:
+		var resp sharefetch.Response
+		if resp.Parse(m.Body, m.Version) == nil {
+			for p := range resp.Partitions() {
+				add("consumes", nil, p.TopicID(), p.Records(), acquiredRecords(p))
 			}
 		}
 	case m.Response && m.Key == fastcodec.Metadata:
@@ -202,6 +208,31 @@ func (s *stream) count(m *tap.Message) {
 			}
 		}
 	}
+}
+
+// allRecords counts the records of a field.
+func allRecords(field []byte) (n int) {
+	for batches := records.Batches(field); batches.Next(); {
+		n += recordsIn(batches.Batch())
+	}
+	return n
+}
+
+// acquiredRecords counts the records that are meant for a share consumer. Its batches can also have
+// those of other members, and its ascending ranges can include offsets without a record.
+func acquiredRecords(p sharefetch.ResponsePartition) (n int) {
+	r := records.Reader{Budget: math.MaxInt}
+	defer r.Release()
+	r.Open(p.Records())
+	more := r.Next()
+	for acquired := range p.AcquiredRecords().All() {
+		for ; more && r.Record().Offset() <= acquired.LastOffset(); more = r.Next() {
+			if r.Record().Offset() >= acquired.FirstOffset() {
+				n++
+			}
+		}
+	}
+	return n
 }
 
 // recordsIn counts the records of a batch. Compressed batches of magic 0 and 1 don't state that number.

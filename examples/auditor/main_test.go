@@ -12,7 +12,9 @@ import (
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/api/produce"
+	"github.com/kafkawire/kafkawire/fastcodec/api/sharefetch"
 	"github.com/kafkawire/kafkawire/fastcodec/records"
+	"github.com/kafkawire/kafkawire/fastcodec/tap"
 	"github.com/kafkawire/kafkawire/internal/inspect/talk/talktest"
 )
 
@@ -52,4 +54,30 @@ func TestInterruptPrintsTheOldCompressedRecordsOfALivePcapng(t *testing.T) {
 			t.Errorf("output %q", &out)
 		}
 	})
+}
+
+func TestShareConsumerIsCountedForItsAcquiredRecords(t *testing.T) {
+	var b records.Builder
+	b.Begin(records.NewBatchHeader())
+	for range 10 {
+		b.Append(0, nil, []byte("value"))
+	}
+	batch, err := b.Finish()
+	if err != nil {
+		t.Fatal(err)
+	}
+	id, resp := fastcodec.UUID{Lo: 7}, sharefetch.NewResponseData()
+	p := resp.AddPartition(id, 0)
+	p.Records = batch
+	p.AcquiredRecords = []sharefetch.ResponseAcquiredRecordData{{FirstOffset: 1, LastOffset: 3}, {FirstOffset: 8, LastOffset: 20}}
+	body, err := resp.AppendTo(nil, 1)
+	if err != nil {
+		t.Fatal(err)
+	}
+	s := &stream{auditor: &auditor{used: map[use]amount{}}}
+	s.topics.Learn([]byte("jobs"), id)
+	s.count(&tap.Message{Response: true, Key: fastcodec.ShareFetch, Version: 1, ClientID: "worker", Body: body})
+	if got, want := s.used[use{"worker", "consumes", "jobs"}], (amount{5, len(batch)}); got != want {
+		t.Errorf("got %v, want %v", got, want)
+	}
 }
