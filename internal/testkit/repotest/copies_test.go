@@ -29,7 +29,7 @@ func function(start string) string {
 }
 
 var (
-	embeddingCode = excerpt{"examples/embedding/embedding.go examples/embedding/deny_test.go examples/router/*.go", wholeFile}
+	embeddingCode = excerpt{"examples/embedding/embedding.go examples/embedding/forward.go examples/embedding/deny_test.go examples/router/*.go", wholeFile}
 	handlerCode   = excerpt{"fastcodec/proxy/manual*_test.go", wholeFile}
 	tunedServer   = excerpt{"examples/basics/tuned.go", wholeFile}
 

@@ -1,0 +1,93 @@
+package embedding
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"io"
+	"slices"
+	"testing"
+
+	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/api/produce"
+	"github.com/kafkawire/kafkawire/internal/testkit/sample"
+	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
+)
+
+func withSize(payload string) []byte {
+	return append(binary.BigEndian.AppendUint32(nil, uint32(len(payload))), payload...)
+}
+
+func produceWithAcks(t *testing.T, version, acks int16, size int) []byte {
+	d := produce.RequestData{Acks: acks}
+	d.AddPartition([]byte("orders"), fastcodec.UUID{Lo: 7}, 3).Records = bytes.Repeat([]byte("r"), size)
+	h := fastcodec.RequestHeaderData{Key: fastcodec.Produce, Version: version, CorrelationID: 5, ClientID: []byte("shop")}
+	frame, err := fastcodec.AppendRequest(nil, &h, &d)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return frame
+}
+
+func wantForwarded(t *testing.T, in, want []byte, end error) {
+	t.Helper()
+	var got bytes.Buffer
+	if err := ForwardRequests(&got, bytes.NewReader(in)); !errors.Is(err, end) || !bytes.Equal(got.Bytes(), want) {
+		t.Errorf("got %.60x, %v; want %.60x, %v", got.Bytes(), err, want, end)
+	}
+}
+
+func TestForwardRequestsChangesOnlyAcks1(t *testing.T) {
+	for version := int16(0); fastcodec.Produce.HasVersion(version); version++ {
+		for acks, want := range map[int16]int16{-1: -1, 0: 0, 1: -1} {
+			wantForwarded(t, produceWithAcks(t, version, acks, 9), produceWithAcks(t, version, want, 9), io.EOF)
+		}
+	}
+}
+
+func TestForwardRequestsLeavesOtherFramesAlone(t *testing.T) {
+	unknownAPI := withSize("\x27\x0f\x00\x00\x00\x00\x00\x01\xff\xff")
+	in := slices.Concat(withSize("\x00alice\x00secret"), withSize("n,,n=alice,r=nonce"), withSize(""), withSize("\x01"), unknownAPI)
+	frames, err := sample.Recorded()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, f := range frames {
+		if !f.Response && f.Key != fastcodec.Produce {
+			in = append(in, withSize(string(f.Payload))...)
+		}
+	}
+	wantForwarded(t, in, in, io.EOF)
+}
+
+func TestForwardRequestsForwardsAllBeforeAnError(t *testing.T) {
+	good := produceWithAcks(t, 7, 0, 9)
+	newer := slices.Clone(good)
+	newer[7] = 99
+	wantForwarded(t, slices.Concat(good, newer, good), good, fastcodec.ErrVersion)
+	wantForwarded(t, slices.Concat(good, withSize("\x00\x00"), good), good, fastcodec.ErrShort)
+	wantForwarded(t, slices.Concat(good, good[:20]), good, io.ErrUnexpectedEOF)
+}
+
+func TestForwardRequestsSendsAtOnceAndAllocatesNothing(t *testing.T) {
+	fromClient, client := io.Pipe()
+	broker, toBroker := io.Pipe()
+	ended := make(chan error)
+	go func() { ended <- ForwardRequests(toBroker, fromClient) }()
+	frames := [][]byte{produceWithAcks(t, 7, 1, 9), withSize("other"), produceWithAcks(t, 13, 0, 500_000)}
+	got := make([]byte, 1<<20)
+	n := testenv.Allocations(10, func() {
+		for _, frame := range frames {
+			client.Write(frame)
+			io.ReadFull(broker, got[:len(frame)])
+		}
+	})
+	if n > 0 && plainBuild() {
+		t.Errorf("%d allocations", n)
+	}
+	broker.Close()
+	client.Write(frames[0])
+	if err := <-ended; err != io.ErrClosedPipe {
+		t.Errorf("got %v, want the error of the write", err)
+	}
+}
