@@ -40,11 +40,20 @@ func (p *program) refusal() error {
 
 // refuseInvalid refuses a field whose type doesn't compile, with the errors that may be the cause.
 func (p *program) refuseInvalid(field *types.Var) {
-	p.refuse(field.Pos(), "the type of %s doesn't compile; mend that first", field.Name())
+	explained := false
 	for _, err := range p.typeErrors {
-		if p.isCommon(err.Pos) {
+		if !p.isCommon(err.Pos) {
+			continue
+		}
+		explained = true
+		if err.Msg == "undefined: fastcodec" { // as after pasting a suggestion
+			p.refuse(p.fset.File(err.Pos).Pos(0), "this file lacks an import; add:\n\timport %q", codecPath)
+		} else {
 			p.refuse(err.Pos, "%s", err.Msg)
 		}
+	}
+	if !explained {
+		p.refuse(field.Pos(), "the type of %s can't be resolved; declare it in a file that every build has", field.Name())
 	}
 }
 

@@ -127,6 +127,7 @@ func f() { type local struct{ beat; Code fastcodec.ErrorCode 'kafka:"ErrorCode"'
 	{name: "in a test", others: files{"b_test.go": head + beat}, want: []string{"b_test.go:2:11: beat is declared in a test"}},
 	{name: "for a platform", others: files{"b_linux.go": head + beat}, want: []string{"under a build constraint"}},
 	{name: "under a build tag", others: files{"b.go": "//go:build !x\n\n" + head + beat}, want: []string{"under a build constraint"}},
+	{name: "no import", others: files{"b.go": "package user\n" + beat}, want: []string{"b.go:1:1: this file lacks an import"}},
 	{name: "syntax error", source: beat + "func (", want: []string{"a.go:3:"}},
 }
 

@@ -54,7 +54,7 @@ func TestStaleFileDoesNotCompile(t *testing.T) {
 		`= first`:             `= second`,
 	} {
 		write(t, dir, files{"a.go": strings.Replace(guardedSource, old, changed, 1)})
-		if out, err := goCommand(dir, "build"); err == nil || !strings.Contains(out, outputName) {
+		if out, err := goCommand(dir, "build"); err == nil || !strings.Contains(out, "does not satisfy") {
 			t.Errorf("after %s became %s: %v\n%s", old, changed, err, out)
 		}
 	}

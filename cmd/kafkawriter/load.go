@@ -130,7 +130,7 @@ func (p *program) typeCheck(dir string) error {
 				return os.Open(pkg.Export)
 			}
 		}
-		return nil, fmt.Errorf("go build %s shows why", path)
+		return nil, fmt.Errorf("run go mod tidy, and then go build %s", path)
 	}
 	config := types.Config{
 		Importer:         importer.ForCompiler(p.fset, "gc", open),
