@@ -16,41 +16,41 @@ import (
 
 // If the following doesn't compile, a struct has changed: run go generate.
 
-var _ = runGoGenerate_metadataAnswer[metadataAnswer]
+var _ func(*metadataAnswer) = kwUnchanged_metadataAnswer
 
-func runGoGenerate_metadataAnswer[_ ~struct {
+func kwUnchanged_metadataAnswer[Stale_RunGoGenerate ~struct {
 	_          struct{}            `kafka:"ThrottleTimeMs ClusterAuthorizedOperations"`
 	Code       fastcodec.ErrorCode `kafka:"ErrorCode"`
 	Brokers    []broker            `kafka:"Brokers"`
 	ClusterID  string              `kafka:"ClusterID,keepzero"`
 	Controller int32               `kafka:"ControllerID,keepzero"`
 	Topics     []metadataTopic     `kafka:"Topics"`
-}]() {
+}](*Stale_RunGoGenerate) {
 }
 
-var _ = runGoGenerate_broker[broker]
+var _ func(*broker) = kwUnchanged_broker
 
-func runGoGenerate_broker[_ ~struct {
+func kwUnchanged_broker[Stale_RunGoGenerate ~struct {
 	_    struct{} `kafka:"Rack"`
 	ID   int32    `kafka:"NodeID"`
 	Port int32    `kafka:"Port"`
 	Host string   `kafka:"Host"`
-}]() {
+}](*Stale_RunGoGenerate) {
 }
 
-var _ = runGoGenerate_metadataTopic[metadataTopic]
+var _ func(*metadataTopic) = kwUnchanged_metadataTopic
 
-func runGoGenerate_metadataTopic[_ ~struct {
+func kwUnchanged_metadataTopic[Stale_RunGoGenerate ~struct {
 	_          struct{}            `kafka:"TopicID IsInternal TopicAuthorizedOperations"`
 	Code       fastcodec.ErrorCode `kafka:"ErrorCode"`
 	Name       []byte              `kafka:"Topic"`
 	Partitions []partition         `kafka:"Partitions"`
-}]() {
+}](*Stale_RunGoGenerate) {
 }
 
-var _ = runGoGenerate_partition[partition]
+var _ func(*partition) = kwUnchanged_partition
 
-func runGoGenerate_partition[_ ~struct {
+func kwUnchanged_partition[Stale_RunGoGenerate ~struct {
 	_         struct{}            `kafka:"OfflineReplicas"`
 	Code      fastcodec.ErrorCode `kafka:"ErrorCode"`
 	ID        int32               `kafka:"Partition"`
@@ -61,93 +61,93 @@ func runGoGenerate_partition[_ ~struct {
 	Start     T1
 	End       T2
 	LastBatch T3
-}, T1 any, T2 any, T3 any]() {
+}, T1 any, T2 any, T3 any](*Stale_RunGoGenerate) {
 }
 
-var _ = runGoGenerate_produceAnswer[produceAnswer]
+var _ func(*produceAnswer) = kwUnchanged_produceAnswer
 
-func runGoGenerate_produceAnswer[_ ~struct {
+func kwUnchanged_produceAnswer[Stale_RunGoGenerate ~struct {
 	_      struct{}            `kafka:"ThrottleTimeMs NodeEndpoints"`
 	Topics []topicOf[produced] `kafka:"Topics"`
-}]() {
+}](*Stale_RunGoGenerate) {
 }
 
-var _ = runGoGenerate_topicOf_produced[topicOf[produced]]
+var _ func(*topicOf[produced]) = kwUnchanged_topicOf_produced
 
-func runGoGenerate_topicOf_produced[_ ~struct {
+func kwUnchanged_topicOf_produced[Stale_RunGoGenerate ~struct {
 	_          struct{}   `kafka:"TopicID"`
 	Name       []byte     `kafka:"Topic"`
 	Partitions []produced `kafka:"Partitions"`
-}]() {
+}](*Stale_RunGoGenerate) {
 }
 
-var _ = runGoGenerate_produced[produced]
+var _ func(*produced) = kwUnchanged_produced
 
-func runGoGenerate_produced[_ ~struct {
+func kwUnchanged_produced[Stale_RunGoGenerate ~struct {
 	_      struct{}            `kafka:"LogAppendTimeMs RecordErrors ErrorMessage CurrentLeader"`
 	ID     int32               `kafka:"Partition"`
 	Code   fastcodec.ErrorCode `kafka:"ErrorCode"`
 	Offset int64               `kafka:"BaseOffset"`
 	Start  int64               `kafka:"LogStartOffset,keepzero"`
-}]() {
+}](*Stale_RunGoGenerate) {
 }
 
-var _ = runGoGenerate_fetchAnswer[fetchAnswer]
+var _ func(*fetchAnswer) = kwUnchanged_fetchAnswer
 
-func runGoGenerate_fetchAnswer[_ ~struct {
+func kwUnchanged_fetchAnswer[Stale_RunGoGenerate ~struct {
 	_      struct{}            `kafka:"ThrottleTimeMs SessionID NodeEndpoints"`
 	Code   fastcodec.ErrorCode `kafka:"ErrorCode"`
 	Topics []topicOf[fetched]  `kafka:"Topics"`
-}]() {
+}](*Stale_RunGoGenerate) {
 }
 
-var _ = runGoGenerate_topicOf_fetched[topicOf[fetched]]
+var _ func(*topicOf[fetched]) = kwUnchanged_topicOf_fetched
 
-func runGoGenerate_topicOf_fetched[_ ~struct {
+func kwUnchanged_topicOf_fetched[Stale_RunGoGenerate ~struct {
 	_          struct{}  `kafka:"TopicID"`
 	Name       []byte    `kafka:"Topic"`
 	Partitions []fetched `kafka:"Partitions"`
-}]() {
+}](*Stale_RunGoGenerate) {
 }
 
-var _ = runGoGenerate_fetched[fetched]
+var _ func(*fetched) = kwUnchanged_fetched
 
-func runGoGenerate_fetched[_ ~struct {
+func kwUnchanged_fetched[Stale_RunGoGenerate ~struct {
 	_       struct{}            `kafka:"DivergingEpoch CurrentLeader SnapshotID AbortedTransactions PreferredReadReplica"`
 	ID      int32               `kafka:"Partition"`
 	Code    fastcodec.ErrorCode `kafka:"ErrorCode"`
 	End     int64               `kafka:"HighWatermark LastStableOffset,keepzero"`
 	Start   int64               `kafka:"LogStartOffset,keepzero"`
 	Records []byte              `kafka:"Records"`
-}]() {
+}](*Stale_RunGoGenerate) {
 }
 
-var _ = runGoGenerate_listAnswer[listAnswer]
+var _ func(*listAnswer) = kwUnchanged_listAnswer
 
-func runGoGenerate_listAnswer[_ ~struct {
+func kwUnchanged_listAnswer[Stale_RunGoGenerate ~struct {
 	_      struct{}            `kafka:"ThrottleTimeMs"`
 	Code   fastcodec.ErrorCode `kafka:"ErrorCode"`
 	Groups []*group            `kafka:"Groups"`
-}]() {
+}](*Stale_RunGoGenerate) {
 }
 
-var _ = runGoGenerate_group[group]
+var _ func(*group) = kwUnchanged_group
 
-func runGoGenerate_group[_ ~struct {
+func kwUnchanged_group[Stale_RunGoGenerate ~struct {
 	ID           string `kafka:"GroupID"`
 	ProtocolType string `kafka:"ProtocolType"`
 	State        string `kafka:"GroupState"`
 	Type         string `kafka:"GroupType"`
 	Generation   T1
-}, T1 any]() {
+}, T1 any](*Stale_RunGoGenerate) {
 }
 
-var _ = runGoGenerate_heartbeatAnswer[heartbeatAnswer]
+var _ func(*heartbeatAnswer) = kwUnchanged_heartbeatAnswer
 
-func runGoGenerate_heartbeatAnswer[_ ~struct {
+func kwUnchanged_heartbeatAnswer[Stale_RunGoGenerate ~struct {
 	_    struct{}            `kafka:"ThrottleTimeMs"`
 	Code fastcodec.ErrorCode `kafka:"ErrorCode"`
-}]() {
+}](*Stale_RunGoGenerate) {
 }
 
 func append_metadataAnswer_Brokers_v0(b []byte, all []broker) []byte {
@@ -939,7 +939,7 @@ func (x *metadataAnswer) AppendTo(dst []byte, version int16) ([]byte, error) {
 // append_metadataAnswer_fallback writes x through the library's struct, which knows later versions and explains errors.
 func append_metadataAnswer_fallback(dst []byte, x *metadataAnswer, version int16) ([]byte, error) {
 	d := metadata.NewResponseData()
-	// A struct that was filled from a parsed message refuses to lose a topic's name or id.
+	// A struct that was filled from a parsed message refuses to lose a topic's name or id, at any version to come.
 	empty, err := d.AppendTo(nil, version)
 	if err != nil {
 		return dst, err
@@ -1367,7 +1367,7 @@ func (x *produceAnswer) AppendTo(dst []byte, version int16) ([]byte, error) {
 // append_produceAnswer_fallback writes x through the library's struct, which knows later versions and explains errors.
 func append_produceAnswer_fallback(dst []byte, x *produceAnswer, version int16) ([]byte, error) {
 	d := produce.NewResponseData()
-	// A struct that was filled from a parsed message refuses to lose a topic's name or id.
+	// A struct that was filled from a parsed message refuses to lose a topic's name or id, at any version to come.
 	empty, err := d.AppendTo(nil, version)
 	if err != nil {
 		return dst, err
@@ -1820,7 +1820,7 @@ func (x *fetchAnswer) AppendTo(dst []byte, version int16) ([]byte, error) {
 // append_fetchAnswer_fallback writes x through the library's struct, which knows later versions and explains errors.
 func append_fetchAnswer_fallback(dst []byte, x *fetchAnswer, version int16) ([]byte, error) {
 	d := fetch.NewResponseData()
-	// A struct that was filled from a parsed message refuses to lose a topic's name or id.
+	// A struct that was filled from a parsed message refuses to lose a topic's name or id, at any version to come.
 	empty, err := d.AppendTo(nil, version)
 	if err != nil {
 		return dst, err

@@ -59,7 +59,7 @@ func load(dir string) (*program, error) {
 		}
 		file, err := parser.ParseFile(p.fset, name, text, parser.ParseComments|parser.SkipObjectResolution)
 		switch {
-		case buildLine(file) == "//go:build ignore":
+		case strings.HasSuffix(buildLine(file), "build ignore"):
 			continue
 		case err != nil:
 			return nil, err
@@ -117,8 +117,10 @@ func importsOf(file *ast.File) (paths []string) {
 // typeCheck only collects type errors, since the package may use the methods that are yet to be generated.
 func (p *program) typeCheck(dir string) error {
 	args := []string{"-export", "--", "errors"} // without a path, the go command would build the package itself
-	for _, file := range p.common {
-		args = append(args, importsOf(file)...)
+	for _, file := range p.files {
+		if !strings.HasSuffix(p.fset.File(file.Package).Name(), "_test.go") {
+			args = append(args, importsOf(file)...)
+		}
 	}
 	listed, err := goList(dir, args)
 	if err != nil {

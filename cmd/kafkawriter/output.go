@@ -33,7 +33,7 @@ func (p *program) checkReserved(targets []*target) {
 		reserved := slices.Contains(predeclared, name) || strings.HasPrefix(name, guardPrefix) ||
 			strings.Contains(support, "func "+name+"(") || strings.Contains(support, "func "+name+"[")
 		for _, t := range targets {
-			reserved = reserved || strings.HasPrefix(name+"_", "append_"+t.name+"_") || strings.HasPrefix(name+"_", "fill_"+t.name+"_")
+			reserved = reserved || strings.HasPrefix(name+"_", t.prefix("append")+"_") || strings.HasPrefix(name+"_", t.prefix("fill")+"_")
 		}
 		if reserved {
 			p.refuse(p.pkg.Scope().Lookup(name).Pos(), "the generated code needs the name %s; rename this declaration", name)
@@ -92,7 +92,12 @@ func (o *output) typeName(t types.Type) string {
 // functionName returns a name such as append_answer_Topics_Partitions. It depends on no other TYPE.
 func (t *target) functionName(verb string, b *binding) string {
 	fields := strings.TrimPrefix(b.path, t.message.Name)
-	return verb + "_" + t.name + strings.ReplaceAll(fields, ".", "_")
+	return t.prefix(verb) + strings.ReplaceAll(fields, ".", "_")
+}
+
+// prefix doubles the underscores of the TYPE, so that a_Topics differs from the Topics of a.
+func (t *target) prefix(verb string) string {
+	return verb + "_" + strings.ReplaceAll(t.name, "_", "__")
 }
 
 // write returns the file. structs are those that it depends on.

@@ -1,6 +1,9 @@
 package main
 
 import (
+	"os"
+	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 )
@@ -22,7 +25,7 @@ func TestOutputCompilesBesideAnyNames(t *testing.T) {
 				b     other.Names 'kafka:"Mechanisms"'
 				Größe [size]byte  'default:"kafka:9092"'
 			}`,
-		"b.go":       "//go:build !tag\n\npackage user; const size = 1; type system struct{ a int }",
+		"b.go":       "//go:build !tag\n\npackage user; import \"sync\"; const size = 1; type system = sync.Mutex",
 		"c.go":       "//go:build tag\n\npackage user; const size = 2; type system struct{ b int }; var fastcodec int",
 		"d_test.go":  "package user; func saslhandshake() {}",
 		"e_test.go":  "package user_test",
@@ -41,11 +44,11 @@ func TestOutputCompilesBesideAnyNames(t *testing.T) {
 
 func TestAnotherTypeChangesNoFunction(t *testing.T) {
 	t.Parallel()
-	dir := newModule(t, files{"a.go": guardedSource + "type before struct{ *list }"})
+	dir := newModule(t, files{"a.go": guardedSource + "type list_Groups struct{ *list }"})
 	one := generated(t, dir, "list=ListGroupsResponse")
-	two := generated(t, dir, "before=ListGroupsResponse list=ListGroupsResponse")
-	if !strings.Contains(one, "func append_list_Groups_v5(") {
-		t.Error("no function is named after its type, field and version")
+	two := generated(t, dir, "list_Groups=ListGroupsResponse list=ListGroupsResponse")
+	if strings.Count(two, "func append_list_Groups_v5(") != 1 {
+		t.Error("not exactly one function is named after its type, field and version")
 	}
 	for declaration := range strings.SplitSeq(one, "\n\n") {
 		if !strings.Contains(two, declaration) {
@@ -60,5 +63,18 @@ func TestUnstableVersionIsLeftToTheLibrary(t *testing.T) {
 		type id struct{ _ struct{} 'kafka:"ThrottleTimeMs ErrorCode ProducerID ProducerEpoch OngoingTxnProducerID OngoingTxnProducerEpoch"' }`})
 	if text := generated(t, dir, "id=InitProducerIdResponse"); !strings.Contains(text, "case 2, 3, 4, 5:") || strings.Contains(text, "case 6") {
 		t.Errorf("want cases up to version 5:\n%s", text)
+	}
+}
+
+// The tests of these packages run committed writers, and so say nothing about a changed generator.
+func TestCommittedWritersAreCurrent(t *testing.T) {
+	t.Parallel()
+	for _, name := range []string{"../../fuzz/writer/types.go", "../../examples/writer/quorum.go"} {
+		source := string(must(os.ReadFile(name)))
+		args := regexp.MustCompile(`go tool kafkawriter (.*)`).FindStringSubmatch(source)[1]
+		committed := must(os.ReadFile(filepath.Join(filepath.Dir(name), outputName)))
+		if generated(t, newModule(t, files{"a.go": source}), args) != string(committed) {
+			t.Errorf("the writers of %s are out of date; run go generate", name)
+		}
 	}
 }

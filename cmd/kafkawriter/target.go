@@ -113,7 +113,9 @@ func (p *program) rootType(at token.Pos, name string) *types.Named {
 		return nil
 	}
 	for _, method := range []string{"APIKey", "MessageName", "AppendTo"} {
-		if found, path, _ := types.LookupFieldOrMethod(named, true, p.pkg, method); found != nil && len(path) == 1 {
+		found, path, _ := types.LookupFieldOrMethod(named, true, p.pkg, method)
+		_, isField := found.(*types.Var)
+		if isField || found != nil && len(path) == 1 { // a promoted method is simply overridden
 			p.refuse(found.Pos(), "%s.%s has the name of a generated method; rename it", name, method)
 		}
 	}

@@ -12,64 +12,64 @@ import (
 
 // If the following doesn't compile, a struct has changed: run go generate.
 
-var _ = runGoGenerate_Answer[Answer]
+var _ func(*Answer) = kwUnchanged_Answer
 
-func runGoGenerate_Answer[_ ~struct {
+func kwUnchanged_Answer[Stale_RunGoGenerate ~struct {
 	_      struct{}            `kafka:"ErrorMessage"`
 	Code   fastcodec.ErrorCode `kafka:"ErrorCode"`
 	Topics []Topic             `kafka:"Topics"`
 	Nodes  []Replica           `kafka:"Nodes,ignorable"`
-}]() {
+}](*Stale_RunGoGenerate) {
 }
 
-var _ = runGoGenerate_Topic[Topic]
+var _ func(*Topic) = kwUnchanged_Topic
 
-func runGoGenerate_Topic[_ ~struct {
+func kwUnchanged_Topic[Stale_RunGoGenerate ~struct {
 	Name       []byte      `kafka:"Topic"`
 	Partitions []Partition `kafka:"Partitions"`
-}]() {
+}](*Stale_RunGoGenerate) {
 }
 
-var _ = runGoGenerate_Partition[Partition]
+var _ func(*Partition) = kwUnchanged_Partition
 
-func runGoGenerate_Partition[_ ~struct {
+func kwUnchanged_Partition[Stale_RunGoGenerate ~struct {
 	_    struct{}            `kafka:"ErrorMessage"`
 	ID   int32               `kafka:"Partition"`
 	Code fastcodec.ErrorCode `kafka:"ErrorCode"`
 	*Quorum
-}]() {
+}](*Stale_RunGoGenerate) {
 }
 
-var _ = runGoGenerate_Quorum[Quorum]
+var _ func(*Quorum) = kwUnchanged_Quorum
 
-func runGoGenerate_Quorum[_ ~struct {
+func kwUnchanged_Quorum[Stale_RunGoGenerate ~struct {
 	Leader        int32     `kafka:"LeaderID"`
 	Epoch         int32     `kafka:"LeaderEpoch"`
 	HighWatermark int64     `kafka:"HighWatermark"`
 	Voters        []Replica `kafka:"CurrentVoters"`
 	Observers     []Replica `kafka:"Observers"`
-}]() {
+}](*Stale_RunGoGenerate) {
 }
 
-var _ = runGoGenerate_Replica[Replica]
+var _ func(*Replica) = kwUnchanged_Replica
 
-func runGoGenerate_Replica[_ ~struct {
+func kwUnchanged_Replica[Stale_RunGoGenerate ~struct {
 	ID          int32      `kafka:"ReplicaID NodeID"`
 	Directory   [16]byte   `kafka:"ReplicaDirectoryID,ignorable"`
 	End         int64      `kafka:"LogEndOffset"`
 	LastFetchMs int64      `kafka:"LastFetchTimestamp,keepzero"`
 	CaughtUpMs  int64      `kafka:"LastCaughtUpTimestamp,keepzero"`
 	Listeners   []Listener `kafka:"Listeners"`
-}]() {
+}](*Stale_RunGoGenerate) {
 }
 
-var _ = runGoGenerate_Listener[Listener]
+var _ func(*Listener) = kwUnchanged_Listener
 
-func runGoGenerate_Listener[_ ~struct {
+func kwUnchanged_Listener[Stale_RunGoGenerate ~struct {
 	Name string `kafka:"Name"`
 	Host string `kafka:"Host"`
 	Port uint16 `kafka:"Port"`
-}]() {
+}](*Stale_RunGoGenerate) {
 }
 
 func append_Answer_Topics_Partitions_CurrentVoters_v0(b []byte, all []Replica) []byte {
@@ -430,7 +430,7 @@ func (x *Answer) AppendTo(dst []byte, version int16) ([]byte, error) {
 // append_Answer_fallback writes x through the library's struct, which knows later versions and explains errors.
 func append_Answer_fallback(dst []byte, x *Answer, version int16) ([]byte, error) {
 	d := describequorum.NewResponseData()
-	// A struct that was filled from a parsed message refuses to lose a topic's name or id.
+	// A struct that was filled from a parsed message refuses to lose a topic's name or id, at any version to come.
 	empty, err := d.AppendTo(nil, version)
 	if err != nil {
 		return dst, err

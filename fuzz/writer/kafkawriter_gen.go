@@ -14,38 +14,37 @@ import (
 
 // If the following doesn't compile, a struct has changed: run go generate.
 
-var _ = runGoGenerate_Fetched[Fetched]
+var _ func(*Fetched) = kwUnchanged_Fetched
 
-func runGoGenerate_Fetched[_ ~struct {
+func kwUnchanged_Fetched[Stale_RunGoGenerate ~struct {
 	Result
 	_         struct{}                         `kafka:"ThrottleTimeMs SessionID"`
 	Topics    []Topic[*Served, fastcodec.UUID] `kafka:"Topics"`
 	Endpoints []Endpoint                       `kafka:"NodeEndpoints,ignorable"`
-}]() {
+}](*Stale_RunGoGenerate) {
 }
 
-var _ = runGoGenerate_Result[Result]
+var _ func(*Result) = kwUnchanged_Result
 
-func runGoGenerate_Result[_ ~struct {
+func kwUnchanged_Result[Stale_RunGoGenerate ~struct {
 	Code fastcodec.ErrorCode `kafka:"ErrorCode"`
-}]() {
+}](*Stale_RunGoGenerate) {
 }
 
-var _ = runGoGenerate_Topic_Served_fastcodec_UUID[Topic[*Served, fastcodec.UUID]]
+var _ func(*Topic[*Served, fastcodec.UUID]) = kwUnchanged_Topic_Served_fastcodec_UUID
 
-func runGoGenerate_Topic_Served_fastcodec_UUID[_ ~struct {
-	Result
+func kwUnchanged_Topic_Served_fastcodec_UUID[Stale_RunGoGenerate ~struct {
 	Name       T1             `kafka:"Topic,ignorable"`
 	ID         fastcodec.UUID `kafka:"TopicID,ignorable"`
 	Internal   bool           `kafka:"IsInternal"`
 	Partitions []*Served      `kafka:"Partitions"`
-	_          struct{}       `kafka:"TopicAuthorizedOperations"`
-}, T1 ~[]byte]() {
+	_          struct{}       `kafka:"ErrorCode TopicAuthorizedOperations"`
+}, T1 ~[]byte](*Stale_RunGoGenerate) {
 }
 
-var _ = runGoGenerate_Served[Served]
+var _ func(*Served) = kwUnchanged_Served
 
-func runGoGenerate_Served[_ ~struct {
+func kwUnchanged_Served[Stale_RunGoGenerate ~struct {
 	*Result
 	_      struct{} `kafka:"LogStartOffset DivergingEpoch SnapshotID PreferredReadReplica"`
 	ID     int32    `kafka:"Partition"`
@@ -55,79 +54,78 @@ func runGoGenerate_Served[_ ~struct {
 	} `kafka:"CurrentLeader"`
 	Aborted []*Aborted `kafka:"AbortedTransactions"`
 	Records []byte     `kafka:"Records"`
-}]() {
+}](*Stale_RunGoGenerate) {
 }
 
-var _ = runGoGenerate_Leader[Leader]
+var _ func(*Leader) = kwUnchanged_Leader
 
-func runGoGenerate_Leader[_ ~struct {
-	ID    int32 `kafka:"LeaderID,keepzero"`
-	Epoch int32 `kafka:"LeaderEpoch,keepzero"`
-}]() {
+func kwUnchanged_Leader[Stale_RunGoGenerate ~struct {
+	ID    int32 `kafka:"LeaderID,keepzero,ignorable"`
+	Epoch int32 `kafka:"LeaderEpoch,keepzero,ignorable"`
+}](*Stale_RunGoGenerate) {
 }
 
-var _ = runGoGenerate_Aborted[Aborted]
+var _ func(*Aborted) = kwUnchanged_Aborted
 
-func runGoGenerate_Aborted[_ ~struct {
+func kwUnchanged_Aborted[Stale_RunGoGenerate ~struct {
 	Producer int64 `kafka:"ProducerID"`
 	First    int64 `kafka:"FirstOffset"`
-}]() {
+}](*Stale_RunGoGenerate) {
 }
 
-var _ = runGoGenerate_Endpoint[Endpoint]
+var _ func(*Endpoint) = kwUnchanged_Endpoint
 
-func runGoGenerate_Endpoint[_ ~struct {
+func kwUnchanged_Endpoint[Stale_RunGoGenerate ~struct {
 	ID   int32 `kafka:"NodeID"`
 	Host T1    `kafka:"Host"`
 	Port int32 `kafka:"Port"`
 	Rack *T2   `kafka:"Rack"`
-}, T1 ~string, T2 ~string]() {
+}, T1 ~string, T2 ~string](*Stale_RunGoGenerate) {
 }
 
-var _ = runGoGenerate_Described[Described]
+var _ func(*Described) = kwUnchanged_Described
 
-func runGoGenerate_Described[_ ~struct {
+func kwUnchanged_Described[Stale_RunGoGenerate ~struct {
 	Throttle int32                   `kafka:"ThrottleTimeMs"`
 	Topics   []*Topic[Partition, ID] `kafka:"Topics"`
 	Next     *Cursor                 `kafka:"NextCursor"`
-}]() {
+}](*Stale_RunGoGenerate) {
 }
 
-var _ = runGoGenerate_Topic_Partition_ID[Topic[Partition, ID]]
+var _ func(*Topic[Partition, ID]) = kwUnchanged_Topic_Partition_ID
 
-func runGoGenerate_Topic_Partition_ID[_ ~struct {
-	Result
+func kwUnchanged_Topic_Partition_ID[Stale_RunGoGenerate ~struct {
 	Name       T1          `kafka:"Topic,ignorable"`
 	ID         T2          `kafka:"TopicID,ignorable"`
 	Internal   bool        `kafka:"IsInternal"`
 	Partitions []Partition `kafka:"Partitions"`
-	_          struct{}    `kafka:"TopicAuthorizedOperations"`
-}, T1 ~[]byte, T2 ~[16]byte]() {
+	_          struct{}    `kafka:"ErrorCode TopicAuthorizedOperations"`
+}, T1 ~[]byte, T2 ~[16]byte](*Stale_RunGoGenerate) {
 }
 
-var _ = runGoGenerate_Partition[Partition]
+var _ func(*Partition) = kwUnchanged_Partition
 
-func runGoGenerate_Partition[_ ~struct {
+func kwUnchanged_Partition[Stale_RunGoGenerate ~struct {
 	Result
 	*Leader
 	_        struct{} `kafka:"LastKnownElr OfflineReplicas"`
 	ID       int32    `kafka:"Partition"`
 	Replicas T1       `kafka:"ReplicaNodes IsrNodes"`
 	Eligible []int32  `kafka:"EligibleLeaderReplicas"`
-}, T1 ~[]int32]() {
+}, T1 ~[]int32](*Stale_RunGoGenerate) {
 }
 
-var _ = runGoGenerate_Cursor[Cursor]
+var _ func(*Cursor) = kwUnchanged_Cursor
 
-func runGoGenerate_Cursor[_ ~struct {
+func kwUnchanged_Cursor[Stale_RunGoGenerate ~struct {
 	Topic     string `kafka:"Topic"`
 	Partition int32  `kafka:"Partition"`
-}]() {
+}](*Stale_RunGoGenerate) {
 }
 
-var _ = runGoGenerate_Joined[Joined]
+var _ func(*Joined) = kwUnchanged_Joined
 
-func runGoGenerate_Joined[_ ~struct {
+func kwUnchanged_Joined[Stale_RunGoGenerate ~struct {
 	Result
 	_        struct{} `kafka:"ThrottleTimeMs GenerationID Leader"`
 	Type     string   `kafka:"ProtocolType,keepzero"`
@@ -135,16 +133,16 @@ func runGoGenerate_Joined[_ ~struct {
 	Skip     bool     `kafka:"SkipAssignment"`
 	ID       T1       `kafka:"MemberID"`
 	Members  []Member `kafka:"Members"`
-}, T1 ~string]() {
+}, T1 ~string](*Stale_RunGoGenerate) {
 }
 
-var _ = runGoGenerate_Member[Member]
+var _ func(*Member) = kwUnchanged_Member
 
-func runGoGenerate_Member[_ ~struct {
+func kwUnchanged_Member[Stale_RunGoGenerate ~struct {
 	ID       []byte `kafka:"MemberID"`
 	Instance []byte `kafka:"GroupInstanceID"`
 	Metadata string `kafka:"Metadata"`
-}]() {
+}](*Stale_RunGoGenerate) {
 }
 
 func append_Fetched_Topics_Partitions_v0(b []byte, all []*Served) []byte {
@@ -729,7 +727,7 @@ func (x *Fetched) AppendTo(dst []byte, version int16) ([]byte, error) {
 // append_Fetched_fallback writes x through the library's struct, which knows later versions and explains errors.
 func append_Fetched_fallback(dst []byte, x *Fetched, version int16) ([]byte, error) {
 	d := fetch.NewResponseData()
-	// A struct that was filled from a parsed message refuses to lose a topic's name or id.
+	// A struct that was filled from a parsed message refuses to lose a topic's name or id, at any version to come.
 	empty, err := d.AppendTo(nil, version)
 	if err != nil {
 		return dst, err
@@ -922,7 +920,7 @@ func append_Described_Topics_v0(b []byte, all []*Topic[Partition, ID]) []byte {
 			return nil
 		}
 		b, w = kwExtend(b, 2)
-		binary.BigEndian.PutUint16(w[0:2], uint16(x.Result.Code))
+		binary.BigEndian.PutUint16(w[0:2], 0) // ErrorCode
 		if x.Name == nil {
 			b = append(b, 0) // Topic is null
 		} else {
@@ -1011,7 +1009,7 @@ func (x *Described) AppendTo(dst []byte, version int16) ([]byte, error) {
 // append_Described_fallback writes x through the library's struct, which knows later versions and explains errors.
 func append_Described_fallback(dst []byte, x *Described, version int16) ([]byte, error) {
 	d := describetopicpartitions.NewResponseData()
-	// A struct that was filled from a parsed message refuses to lose a topic's name or id.
+	// A struct that was filled from a parsed message refuses to lose a topic's name or id, at any version to come.
 	empty, err := d.AppendTo(nil, version)
 	if err != nil {
 		return dst, err
@@ -1055,7 +1053,6 @@ func fill_Described_Topics(d *describetopicpartitions.ResponseTopicData, x *Topi
 	if x == nil {
 		return kwNilError("a struct")
 	}
-	d.ErrorCode = x.Result.Code
 	d.Topic = x.Name
 	d.TopicID = fastcodec.UUIDFrom(x.ID)
 	d.IsInternal = x.Internal
@@ -1419,7 +1416,7 @@ func (x *Joined) AppendTo(dst []byte, version int16) ([]byte, error) {
 // append_Joined_fallback writes x through the library's struct, which knows later versions and explains errors.
 func append_Joined_fallback(dst []byte, x *Joined, version int16) ([]byte, error) {
 	d := joingroup.NewResponseData()
-	// A struct that was filled from a parsed message refuses to lose a topic's name or id.
+	// A struct that was filled from a parsed message refuses to lose a topic's name or id, at any version to come.
 	empty, err := d.AppendTo(nil, version)
 	if err != nil {
 		return dst, err

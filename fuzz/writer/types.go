@@ -18,17 +18,16 @@ type Result struct {
 }
 
 type Topic[P, UUID any] struct {
-	Result
 	Name       Blob     `kafka:"Topic,ignorable"`
 	ID         UUID     `kafka:"TopicID,ignorable"`
 	Internal   bool     `kafka:"IsInternal"`
 	Partitions []P      `kafka:"Partitions"`
-	_          struct{} `kafka:"TopicAuthorizedOperations"`
+	_          struct{} `kafka:"ErrorCode TopicAuthorizedOperations"`
 }
 
 type Leader struct {
-	ID    int32 `kafka:"LeaderID,keepzero"`
-	Epoch int32 `kafka:"LeaderEpoch,keepzero"`
+	ID    int32 `kafka:"LeaderID,keepzero,ignorable"`
+	Epoch int32 `kafka:"LeaderEpoch,keepzero,ignorable"`
 }
 
 type Fetched struct {

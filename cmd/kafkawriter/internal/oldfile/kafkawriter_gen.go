@@ -12,32 +12,32 @@ import (
 
 // If the following doesn't compile, a struct has changed: run go generate.
 
-var _ = runGoGenerate_Produced[Produced]
+var _ func(*Produced) = kwUnchanged_Produced
 
-func runGoGenerate_Produced[_ ~struct {
+func kwUnchanged_Produced[Stale_RunGoGenerate ~struct {
 	_      struct{} `kafka:"ThrottleTimeMs"`
 	Topics []Topic  `kafka:"Topics"`
-}]() {
+}](*Stale_RunGoGenerate) {
 }
 
-var _ = runGoGenerate_Topic[Topic]
+var _ func(*Topic) = kwUnchanged_Topic
 
-func runGoGenerate_Topic[_ ~struct {
+func kwUnchanged_Topic[Stale_RunGoGenerate ~struct {
 	Name       string       `kafka:"Topic"`
 	Partitions []*Partition `kafka:"Partitions"`
-}]() {
+}](*Stale_RunGoGenerate) {
 }
 
-var _ = runGoGenerate_Partition[Partition]
+var _ func(*Partition) = kwUnchanged_Partition
 
-func runGoGenerate_Partition[_ ~struct {
+func kwUnchanged_Partition[Stale_RunGoGenerate ~struct {
 	_       struct{}            `kafka:"LogAppendTimeMs RecordErrors"`
 	ID      int32               `kafka:"Partition"`
 	Code    fastcodec.ErrorCode `kafka:"ErrorCode"`
 	Offset  int64               `kafka:"BaseOffset"`
 	Start   int64               `kafka:"LogStartOffset,keepzero"`
 	Message *string             `kafka:"ErrorMessage"`
-}]() {
+}](*Stale_RunGoGenerate) {
 }
 
 func append_Produced_Topics_Partitions_v0(b []byte, all []*Partition) []byte {
@@ -360,7 +360,7 @@ func (x *Produced) AppendTo(dst []byte, version int16) ([]byte, error) {
 // append_Produced_fallback writes x through the library's struct, which knows later versions and explains errors.
 func append_Produced_fallback(dst []byte, x *Produced, version int16) ([]byte, error) {
 	d := produce.NewResponseData()
-	// A struct that was filled from a parsed message refuses to lose a topic's name or id.
+	// A struct that was filled from a parsed message refuses to lose a topic's name or id, at any version to come.
 	empty, err := d.AppendTo(nil, version)
 	if err != nil {
 		return dst, err
