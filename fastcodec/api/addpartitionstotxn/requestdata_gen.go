@@ -69,9 +69,10 @@ func NewRequestTopicData() RequestTopicData { return RequestTopicData{} }
 func (x *RequestData) APIKey() fastcodec.APIKey { return fastcodec.AddPartitionsToTxn }
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
-func (x *RequestData) MessageName() string { return "AddPartitionsToTxnRequest" }
-
-func init() { generated.Requests.Add(uint8(fastcodec.AddPartitionsToTxn), (*RequestData)(nil)) }
+func (x *RequestData) MessageName() string {
+	generated.Requests.Add(uint8(fastcodec.AddPartitionsToTxn), (*RequestData)(nil))
+	return "AddPartitionsToTxnRequest"
+}
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It

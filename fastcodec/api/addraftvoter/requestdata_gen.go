@@ -62,9 +62,10 @@ func NewRequestListenerData() RequestListenerData { return RequestListenerData{}
 func (x *RequestData) APIKey() fastcodec.APIKey { return fastcodec.AddRaftVoter }
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
-func (x *RequestData) MessageName() string { return "AddRaftVoterRequest" }
-
-func init() { generated.Requests.Add(uint8(fastcodec.AddRaftVoter), (*RequestData)(nil)) }
+func (x *RequestData) MessageName() string {
+	generated.Requests.Add(uint8(fastcodec.AddRaftVoter), (*RequestData)(nil))
+	return "AddRaftVoterRequest"
+}
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It

@@ -75,9 +75,10 @@ func NewRequestOpData() RequestOpData { return RequestOpData{} }
 func (x *RequestData) APIKey() fastcodec.APIKey { return fastcodec.AlterClientQuotas }
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
-func (x *RequestData) MessageName() string { return "AlterClientQuotasRequest" }
-
-func init() { generated.Requests.Add(uint8(fastcodec.AlterClientQuotas), (*RequestData)(nil)) }
+func (x *RequestData) MessageName() string {
+	generated.Requests.Add(uint8(fastcodec.AlterClientQuotas), (*RequestData)(nil))
+	return "AlterClientQuotasRequest"
+}
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It

@@ -62,9 +62,10 @@ func NewResponseEntityData() ResponseEntityData { return ResponseEntityData{Enti
 func (x *ResponseData) APIKey() fastcodec.APIKey { return fastcodec.AlterClientQuotas }
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
-func (x *ResponseData) MessageName() string { return "AlterClientQuotasResponse" }
-
-func init() { generated.Responses.Add(uint8(fastcodec.AlterClientQuotas), (*ResponseData)(nil)) }
+func (x *ResponseData) MessageName() string {
+	generated.Responses.Add(uint8(fastcodec.AlterClientQuotas), (*ResponseData)(nil))
+	return "AlterClientQuotasResponse"
+}
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It

@@ -64,9 +64,10 @@ func NewRequestConfigData() RequestConfigData { return RequestConfigData{Value: 
 func (x *RequestData) APIKey() fastcodec.APIKey { return fastcodec.AlterConfigs }
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
-func (x *RequestData) MessageName() string { return "AlterConfigsRequest" }
-
-func init() { generated.Requests.Add(uint8(fastcodec.AlterConfigs), (*RequestData)(nil)) }
+func (x *RequestData) MessageName() string {
+	generated.Requests.Add(uint8(fastcodec.AlterConfigs), (*RequestData)(nil))
+	return "AlterConfigsRequest"
+}
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It

@@ -52,9 +52,10 @@ func NewResponseResponseData() ResponseResponseData {
 func (x *ResponseData) APIKey() fastcodec.APIKey { return fastcodec.AlterConfigs }
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
-func (x *ResponseData) MessageName() string { return "AlterConfigsResponse" }
-
-func init() { generated.Responses.Add(uint8(fastcodec.AlterConfigs), (*ResponseData)(nil)) }
+func (x *ResponseData) MessageName() string {
+	generated.Responses.Add(uint8(fastcodec.AlterConfigs), (*ResponseData)(nil))
+	return "AlterConfigsResponse"
+}
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It

@@ -304,9 +304,10 @@ func NewRequestNewIsrWithEpochData() RequestNewIsrWithEpochData {
 func (x *RequestData) APIKey() fastcodec.APIKey { return fastcodec.AlterPartition }
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
-func (x *RequestData) MessageName() string { return "AlterPartitionRequest" }
-
-func init() { generated.Requests.Add(uint8(fastcodec.AlterPartition), (*RequestData)(nil)) }
+func (x *RequestData) MessageName() string {
+	generated.Requests.Add(uint8(fastcodec.AlterPartition), (*RequestData)(nil))
+	return "AlterPartitionRequest"
+}
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It

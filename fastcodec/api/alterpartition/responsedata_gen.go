@@ -286,9 +286,10 @@ func NewResponsePartitionData() ResponsePartitionData { return ResponsePartition
 func (x *ResponseData) APIKey() fastcodec.APIKey { return fastcodec.AlterPartition }
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
-func (x *ResponseData) MessageName() string { return "AlterPartitionResponse" }
-
-func init() { generated.Responses.Add(uint8(fastcodec.AlterPartition), (*ResponseData)(nil)) }
+func (x *ResponseData) MessageName() string {
+	generated.Responses.Add(uint8(fastcodec.AlterPartition), (*ResponseData)(nil))
+	return "AlterPartitionResponse"
+}
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It

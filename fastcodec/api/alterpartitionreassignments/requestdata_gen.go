@@ -284,10 +284,9 @@ func NewRequestPartitionData() RequestPartitionData { return RequestPartitionDat
 func (x *RequestData) APIKey() fastcodec.APIKey { return fastcodec.AlterPartitionReassignments }
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
-func (x *RequestData) MessageName() string { return "AlterPartitionReassignmentsRequest" }
-
-func init() {
+func (x *RequestData) MessageName() string {
 	generated.Requests.Add(uint8(fastcodec.AlterPartitionReassignments), (*RequestData)(nil))
+	return "AlterPartitionReassignmentsRequest"
 }
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be

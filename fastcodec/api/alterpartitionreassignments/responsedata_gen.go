@@ -282,10 +282,9 @@ func NewResponsePartitionData() ResponsePartitionData {
 func (x *ResponseData) APIKey() fastcodec.APIKey { return fastcodec.AlterPartitionReassignments }
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
-func (x *ResponseData) MessageName() string { return "AlterPartitionReassignmentsResponse" }
-
-func init() {
+func (x *ResponseData) MessageName() string {
 	generated.Responses.Add(uint8(fastcodec.AlterPartitionReassignments), (*ResponseData)(nil))
+	return "AlterPartitionReassignmentsResponse"
 }
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be

@@ -270,9 +270,10 @@ func NewResponsePartitionData() ResponsePartitionData { return ResponsePartition
 func (x *ResponseData) APIKey() fastcodec.APIKey { return fastcodec.AlterReplicaLogDirs }
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
-func (x *ResponseData) MessageName() string { return "AlterReplicaLogDirsResponse" }
-
-func init() { generated.Responses.Add(uint8(fastcodec.AlterReplicaLogDirs), (*ResponseData)(nil)) }
+func (x *ResponseData) MessageName() string {
+	generated.Responses.Add(uint8(fastcodec.AlterReplicaLogDirs), (*ResponseData)(nil))
+	return "AlterReplicaLogDirsResponse"
+}
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It

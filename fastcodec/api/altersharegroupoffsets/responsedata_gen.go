@@ -273,9 +273,10 @@ func NewResponsePartitionData() ResponsePartitionData { return ResponsePartition
 func (x *ResponseData) APIKey() fastcodec.APIKey { return fastcodec.AlterShareGroupOffsets }
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
-func (x *ResponseData) MessageName() string { return "AlterShareGroupOffsetsResponse" }
-
-func init() { generated.Responses.Add(uint8(fastcodec.AlterShareGroupOffsets), (*ResponseData)(nil)) }
+func (x *ResponseData) MessageName() string {
+	generated.Responses.Add(uint8(fastcodec.AlterShareGroupOffsets), (*ResponseData)(nil))
+	return "AlterShareGroupOffsetsResponse"
+}
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It

@@ -46,10 +46,9 @@ func NewResponseResultData() ResponseResultData { return ResponseResultData{Erro
 func (x *ResponseData) APIKey() fastcodec.APIKey { return fastcodec.AlterUserScramCredentials }
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
-func (x *ResponseData) MessageName() string { return "AlterUserScramCredentialsResponse" }
-
-func init() {
+func (x *ResponseData) MessageName() string {
 	generated.Responses.Add(uint8(fastcodec.AlterUserScramCredentials), (*ResponseData)(nil))
+	return "AlterUserScramCredentialsResponse"
 }
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be

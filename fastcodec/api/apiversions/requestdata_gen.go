@@ -39,9 +39,10 @@ func NewRequestData() RequestData { return RequestData{NodeID: -1} }
 func (x *RequestData) APIKey() fastcodec.APIKey { return fastcodec.APIVersions }
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
-func (x *RequestData) MessageName() string { return "ApiVersionsRequest" }
-
-func init() { generated.Requests.Add(uint8(fastcodec.APIVersions), (*RequestData)(nil)) }
+func (x *RequestData) MessageName() string {
+	generated.Requests.Add(uint8(fastcodec.APIVersions), (*RequestData)(nil))
+	return "ApiVersionsRequest"
+}
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It

@@ -99,9 +99,10 @@ func NewResponseFinalizedFeatureData() ResponseFinalizedFeatureData {
 func (x *ResponseData) APIKey() fastcodec.APIKey { return fastcodec.APIVersions }
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
-func (x *ResponseData) MessageName() string { return "ApiVersionsResponse" }
-
-func init() { generated.Responses.Add(uint8(fastcodec.APIVersions), (*ResponseData)(nil)) }
+func (x *ResponseData) MessageName() string {
+	generated.Responses.Add(uint8(fastcodec.APIVersions), (*ResponseData)(nil))
+	return "ApiVersionsResponse"
+}
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It

@@ -291,9 +291,10 @@ func NewRequestLeaderEndpointData() RequestLeaderEndpointData { return RequestLe
 func (x *RequestData) APIKey() fastcodec.APIKey { return fastcodec.BeginQuorumEpoch }
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
-func (x *RequestData) MessageName() string { return "BeginQuorumEpochRequest" }
-
-func init() { generated.Requests.Add(uint8(fastcodec.BeginQuorumEpoch), (*RequestData)(nil)) }
+func (x *RequestData) MessageName() string {
+	generated.Requests.Add(uint8(fastcodec.BeginQuorumEpoch), (*RequestData)(nil))
+	return "BeginQuorumEpochRequest"
+}
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It

@@ -46,9 +46,10 @@ func NewRequestData() RequestData { return RequestData{BrokerEpoch: -1} }
 func (x *RequestData) APIKey() fastcodec.APIKey { return fastcodec.BrokerHeartbeat }
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
-func (x *RequestData) MessageName() string { return "BrokerHeartbeatRequest" }
-
-func init() { generated.Requests.Add(uint8(fastcodec.BrokerHeartbeat), (*RequestData)(nil)) }
+func (x *RequestData) MessageName() string {
+	generated.Requests.Add(uint8(fastcodec.BrokerHeartbeat), (*RequestData)(nil))
+	return "BrokerHeartbeatRequest"
+}
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It

@@ -38,9 +38,10 @@ func NewResponseData() ResponseData { return ResponseData{IsFenced: true} }
 func (x *ResponseData) APIKey() fastcodec.APIKey { return fastcodec.BrokerHeartbeat }
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
-func (x *ResponseData) MessageName() string { return "BrokerHeartbeatResponse" }
-
-func init() { generated.Responses.Add(uint8(fastcodec.BrokerHeartbeat), (*ResponseData)(nil)) }
+func (x *ResponseData) MessageName() string {
+	generated.Responses.Add(uint8(fastcodec.BrokerHeartbeat), (*ResponseData)(nil))
+	return "BrokerHeartbeatResponse"
+}
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It

@@ -87,9 +87,10 @@ func NewRequestFeatureData() RequestFeatureData { return RequestFeatureData{} }
 func (x *RequestData) APIKey() fastcodec.APIKey { return fastcodec.BrokerRegistration }
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
-func (x *RequestData) MessageName() string { return "BrokerRegistrationRequest" }
-
-func init() { generated.Requests.Add(uint8(fastcodec.BrokerRegistration), (*RequestData)(nil)) }
+func (x *RequestData) MessageName() string {
+	generated.Requests.Add(uint8(fastcodec.BrokerRegistration), (*RequestData)(nil))
+	return "BrokerRegistrationRequest"
+}
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It

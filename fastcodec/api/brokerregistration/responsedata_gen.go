@@ -34,9 +34,10 @@ func NewResponseData() ResponseData { return ResponseData{BrokerEpoch: -1} }
 func (x *ResponseData) APIKey() fastcodec.APIKey { return fastcodec.BrokerRegistration }
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
-func (x *ResponseData) MessageName() string { return "BrokerRegistrationResponse" }
-
-func init() { generated.Responses.Add(uint8(fastcodec.BrokerRegistration), (*ResponseData)(nil)) }
+func (x *ResponseData) MessageName() string {
+	generated.Responses.Add(uint8(fastcodec.BrokerRegistration), (*ResponseData)(nil))
+	return "BrokerRegistrationResponse"
+}
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It

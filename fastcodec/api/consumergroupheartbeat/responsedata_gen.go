@@ -67,9 +67,10 @@ func NewResponseTopicData() ResponseTopicData { return ResponseTopicData{} }
 func (x *ResponseData) APIKey() fastcodec.APIKey { return fastcodec.ConsumerGroupHeartbeat }
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
-func (x *ResponseData) MessageName() string { return "ConsumerGroupHeartbeatResponse" }
-
-func init() { generated.Responses.Add(uint8(fastcodec.ConsumerGroupHeartbeat), (*ResponseData)(nil)) }
+func (x *ResponseData) MessageName() string {
+	generated.Responses.Add(uint8(fastcodec.ConsumerGroupHeartbeat), (*ResponseData)(nil))
+	return "ConsumerGroupHeartbeatResponse"
+}
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It

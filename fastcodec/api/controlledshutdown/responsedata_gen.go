@@ -48,9 +48,10 @@ func NewResponseRemainingPartitionData() ResponseRemainingPartitionData {
 func (x *ResponseData) APIKey() fastcodec.APIKey { return fastcodec.ControlledShutdown }
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
-func (x *ResponseData) MessageName() string { return "ControlledShutdownResponse" }
-
-func init() { generated.Responses.Add(uint8(fastcodec.ControlledShutdown), (*ResponseData)(nil)) }
+func (x *ResponseData) MessageName() string {
+	generated.Responses.Add(uint8(fastcodec.ControlledShutdown), (*ResponseData)(nil))
+	return "ControlledShutdownResponse"
+}
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It

@@ -70,9 +70,10 @@ func NewRequestFeatureData() RequestFeatureData { return RequestFeatureData{} }
 func (x *RequestData) APIKey() fastcodec.APIKey { return fastcodec.ControllerRegistration }
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
-func (x *RequestData) MessageName() string { return "ControllerRegistrationRequest" }
-
-func init() { generated.Requests.Add(uint8(fastcodec.ControllerRegistration), (*RequestData)(nil)) }
+func (x *RequestData) MessageName() string {
+	generated.Requests.Add(uint8(fastcodec.ControllerRegistration), (*RequestData)(nil))
+	return "ControllerRegistrationRequest"
+}
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It

@@ -57,9 +57,10 @@ func NewRequestCreationData() RequestCreationData { return RequestCreationData{R
 func (x *RequestData) APIKey() fastcodec.APIKey { return fastcodec.CreateACLs }
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
-func (x *RequestData) MessageName() string { return "CreateAclsRequest" }
-
-func init() { generated.Requests.Add(uint8(fastcodec.CreateACLs), (*RequestData)(nil)) }
+func (x *RequestData) MessageName() string {
+	generated.Requests.Add(uint8(fastcodec.CreateACLs), (*RequestData)(nil))
+	return "CreateAclsRequest"
+}
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It

@@ -44,9 +44,10 @@ func NewResponseResultData() ResponseResultData { return ResponseResultData{Erro
 func (x *ResponseData) APIKey() fastcodec.APIKey { return fastcodec.CreateACLs }
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
-func (x *ResponseData) MessageName() string { return "CreateAclsResponse" }
-
-func init() { generated.Responses.Add(uint8(fastcodec.CreateACLs), (*ResponseData)(nil)) }
+func (x *ResponseData) MessageName() string {
+	generated.Responses.Add(uint8(fastcodec.CreateACLs), (*ResponseData)(nil))
+	return "CreateAclsResponse"
+}
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It

@@ -57,9 +57,10 @@ func NewRequestRenewerData() RequestRenewerData { return RequestRenewerData{} }
 func (x *RequestData) APIKey() fastcodec.APIKey { return fastcodec.CreateDelegationToken }
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
-func (x *RequestData) MessageName() string { return "CreateDelegationTokenRequest" }
-
-func init() { generated.Requests.Add(uint8(fastcodec.CreateDelegationToken), (*RequestData)(nil)) }
+func (x *RequestData) MessageName() string {
+	generated.Requests.Add(uint8(fastcodec.CreateDelegationToken), (*RequestData)(nil))
+	return "CreateDelegationTokenRequest"
+}
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It

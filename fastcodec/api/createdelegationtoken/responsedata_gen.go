@@ -51,9 +51,10 @@ func NewResponseData() ResponseData { return ResponseData{} }
 func (x *ResponseData) APIKey() fastcodec.APIKey { return fastcodec.CreateDelegationToken }
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
-func (x *ResponseData) MessageName() string { return "CreateDelegationTokenResponse" }
-
-func init() { generated.Responses.Add(uint8(fastcodec.CreateDelegationToken), (*ResponseData)(nil)) }
+func (x *ResponseData) MessageName() string {
+	generated.Responses.Add(uint8(fastcodec.CreateDelegationToken), (*ResponseData)(nil))
+	return "CreateDelegationTokenResponse"
+}
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It

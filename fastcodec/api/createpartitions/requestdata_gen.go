@@ -63,9 +63,10 @@ func NewRequestAssignmentData() RequestAssignmentData { return RequestAssignment
 func (x *RequestData) APIKey() fastcodec.APIKey { return fastcodec.CreatePartitions }
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
-func (x *RequestData) MessageName() string { return "CreatePartitionsRequest" }
-
-func init() { generated.Requests.Add(uint8(fastcodec.CreatePartitions), (*RequestData)(nil)) }
+func (x *RequestData) MessageName() string {
+	generated.Requests.Add(uint8(fastcodec.CreatePartitions), (*RequestData)(nil))
+	return "CreatePartitionsRequest"
+}
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It

@@ -45,9 +45,10 @@ func NewResponseTopicData() ResponseTopicData { return ResponseTopicData{} }
 func (x *ResponseData) APIKey() fastcodec.APIKey { return fastcodec.CreatePartitions }
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
-func (x *ResponseData) MessageName() string { return "CreatePartitionsResponse" }
-
-func init() { generated.Responses.Add(uint8(fastcodec.CreatePartitions), (*ResponseData)(nil)) }
+func (x *ResponseData) MessageName() string {
+	generated.Responses.Add(uint8(fastcodec.CreatePartitions), (*ResponseData)(nil))
+	return "CreatePartitionsResponse"
+}
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It

@@ -308,9 +308,10 @@ func NewRequestConfigData() RequestConfigData { return RequestConfigData{Value: 
 func (x *RequestData) APIKey() fastcodec.APIKey { return fastcodec.CreateTopics }
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
-func (x *RequestData) MessageName() string { return "CreateTopicsRequest" }
-
-func init() { generated.Requests.Add(uint8(fastcodec.CreateTopics), (*RequestData)(nil)) }
+func (x *RequestData) MessageName() string {
+	generated.Requests.Add(uint8(fastcodec.CreateTopics), (*RequestData)(nil))
+	return "CreateTopicsRequest"
+}
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It

@@ -96,9 +96,10 @@ func NewResponseConfigData() ResponseConfigData {
 func (x *ResponseData) APIKey() fastcodec.APIKey { return fastcodec.CreateTopics }
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
-func (x *ResponseData) MessageName() string { return "CreateTopicsResponse" }
-
-func init() { generated.Responses.Add(uint8(fastcodec.CreateTopics), (*ResponseData)(nil)) }
+func (x *ResponseData) MessageName() string {
+	generated.Responses.Add(uint8(fastcodec.CreateTopics), (*ResponseData)(nil))
+	return "CreateTopicsResponse"
+}
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It

@@ -70,9 +70,10 @@ func NewRequestFilterData() RequestFilterData {
 func (x *RequestData) APIKey() fastcodec.APIKey { return fastcodec.DeleteACLs }
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
-func (x *RequestData) MessageName() string { return "DeleteAclsRequest" }
-
-func init() { generated.Requests.Add(uint8(fastcodec.DeleteACLs), (*RequestData)(nil)) }
+func (x *RequestData) MessageName() string {
+	generated.Requests.Add(uint8(fastcodec.DeleteACLs), (*RequestData)(nil))
+	return "DeleteAclsRequest"
+}
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It

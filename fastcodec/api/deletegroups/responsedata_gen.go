@@ -46,9 +46,10 @@ func NewResponseResultData() ResponseResultData { return ResponseResultData{} }
 func (x *ResponseData) APIKey() fastcodec.APIKey { return fastcodec.DeleteGroups }
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
-func (x *ResponseData) MessageName() string { return "DeleteGroupsResponse" }
-
-func init() { generated.Responses.Add(uint8(fastcodec.DeleteGroups), (*ResponseData)(nil)) }
+func (x *ResponseData) MessageName() string {
+	generated.Responses.Add(uint8(fastcodec.DeleteGroups), (*ResponseData)(nil))
+	return "DeleteGroupsResponse"
+}
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It

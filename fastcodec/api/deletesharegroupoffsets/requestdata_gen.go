@@ -38,9 +38,10 @@ func NewRequestTopicData() RequestTopicData { return RequestTopicData{} }
 func (x *RequestData) APIKey() fastcodec.APIKey { return fastcodec.DeleteShareGroupOffsets }
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
-func (x *RequestData) MessageName() string { return "DeleteShareGroupOffsetsRequest" }
-
-func init() { generated.Requests.Add(uint8(fastcodec.DeleteShareGroupOffsets), (*RequestData)(nil)) }
+func (x *RequestData) MessageName() string {
+	generated.Requests.Add(uint8(fastcodec.DeleteShareGroupOffsets), (*RequestData)(nil))
+	return "DeleteShareGroupOffsetsRequest"
+}
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It

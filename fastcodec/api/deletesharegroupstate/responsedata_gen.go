@@ -262,9 +262,10 @@ func NewResponsePartitionData() ResponsePartitionData { return ResponsePartition
 func (x *ResponseData) APIKey() fastcodec.APIKey { return fastcodec.DeleteShareGroupState }
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
-func (x *ResponseData) MessageName() string { return "DeleteShareGroupStateResponse" }
-
-func init() { generated.Responses.Add(uint8(fastcodec.DeleteShareGroupState), (*ResponseData)(nil)) }
+func (x *ResponseData) MessageName() string {
+	generated.Responses.Add(uint8(fastcodec.DeleteShareGroupState), (*ResponseData)(nil))
+	return "DeleteShareGroupStateResponse"
+}
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It

@@ -51,9 +51,10 @@ func NewResponseTopicData() ResponseTopicData { return ResponseTopicData{Topic: 
 func (x *ResponseData) APIKey() fastcodec.APIKey { return fastcodec.DeleteTopics }
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
-func (x *ResponseData) MessageName() string { return "DeleteTopicsResponse" }
-
-func init() { generated.Responses.Add(uint8(fastcodec.DeleteTopics), (*ResponseData)(nil)) }
+func (x *ResponseData) MessageName() string {
+	generated.Responses.Add(uint8(fastcodec.DeleteTopics), (*ResponseData)(nil))
+	return "DeleteTopicsResponse"
+}
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It

@@ -59,9 +59,10 @@ func NewRequestData() RequestData {
 func (x *RequestData) APIKey() fastcodec.APIKey { return fastcodec.DescribeACLs }
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
-func (x *RequestData) MessageName() string { return "DescribeAclsRequest" }
-
-func init() { generated.Requests.Add(uint8(fastcodec.DescribeACLs), (*RequestData)(nil)) }
+func (x *RequestData) MessageName() string {
+	generated.Requests.Add(uint8(fastcodec.DescribeACLs), (*RequestData)(nil))
+	return "DescribeAclsRequest"
+}
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It

@@ -76,9 +76,10 @@ func NewResponseACLData() ResponseACLData { return ResponseACLData{} }
 func (x *ResponseData) APIKey() fastcodec.APIKey { return fastcodec.DescribeACLs }
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
-func (x *ResponseData) MessageName() string { return "DescribeAclsResponse" }
-
-func init() { generated.Responses.Add(uint8(fastcodec.DescribeACLs), (*ResponseData)(nil)) }
+func (x *ResponseData) MessageName() string {
+	generated.Responses.Add(uint8(fastcodec.DescribeACLs), (*ResponseData)(nil))
+	return "DescribeAclsResponse"
+}
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It

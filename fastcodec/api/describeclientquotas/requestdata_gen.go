@@ -48,9 +48,10 @@ func NewRequestComponentData() RequestComponentData { return RequestComponentDat
 func (x *RequestData) APIKey() fastcodec.APIKey { return fastcodec.DescribeClientQuotas }
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
-func (x *RequestData) MessageName() string { return "DescribeClientQuotasRequest" }
-
-func init() { generated.Requests.Add(uint8(fastcodec.DescribeClientQuotas), (*RequestData)(nil)) }
+func (x *RequestData) MessageName() string {
+	generated.Requests.Add(uint8(fastcodec.DescribeClientQuotas), (*RequestData)(nil))
+	return "DescribeClientQuotasRequest"
+}
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It

@@ -83,9 +83,10 @@ func NewResponseValueData() ResponseValueData { return ResponseValueData{} }
 func (x *ResponseData) APIKey() fastcodec.APIKey { return fastcodec.DescribeClientQuotas }
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
-func (x *ResponseData) MessageName() string { return "DescribeClientQuotasResponse" }
-
-func init() { generated.Responses.Add(uint8(fastcodec.DescribeClientQuotas), (*ResponseData)(nil)) }
+func (x *ResponseData) MessageName() string {
+	generated.Responses.Add(uint8(fastcodec.DescribeClientQuotas), (*ResponseData)(nil))
+	return "DescribeClientQuotasResponse"
+}
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It

@@ -34,9 +34,10 @@ func NewRequestData() RequestData { return RequestData{EndpointType: 1} }
 func (x *RequestData) APIKey() fastcodec.APIKey { return fastcodec.DescribeCluster }
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
-func (x *RequestData) MessageName() string { return "DescribeClusterRequest" }
-
-func init() { generated.Requests.Add(uint8(fastcodec.DescribeCluster), (*RequestData)(nil)) }
+func (x *RequestData) MessageName() string {
+	generated.Requests.Add(uint8(fastcodec.DescribeCluster), (*RequestData)(nil))
+	return "DescribeClusterRequest"
+}
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It

@@ -74,9 +74,10 @@ func NewResponseBrokerData() ResponseBrokerData { return ResponseBrokerData{} }
 func (x *ResponseData) APIKey() fastcodec.APIKey { return fastcodec.DescribeCluster }
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
-func (x *ResponseData) MessageName() string { return "DescribeClusterResponse" }
-
-func init() { generated.Responses.Add(uint8(fastcodec.DescribeCluster), (*ResponseData)(nil)) }
+func (x *ResponseData) MessageName() string {
+	generated.Responses.Add(uint8(fastcodec.DescribeCluster), (*ResponseData)(nil))
+	return "DescribeClusterResponse"
+}
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It

@@ -53,9 +53,10 @@ func NewRequestResourceData() RequestResourceData {
 func (x *RequestData) APIKey() fastcodec.APIKey { return fastcodec.DescribeConfigs }
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
-func (x *RequestData) MessageName() string { return "DescribeConfigsRequest" }
-
-func init() { generated.Requests.Add(uint8(fastcodec.DescribeConfigs), (*RequestData)(nil)) }
+func (x *RequestData) MessageName() string {
+	generated.Requests.Add(uint8(fastcodec.DescribeConfigs), (*RequestData)(nil))
+	return "DescribeConfigsRequest"
+}
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It

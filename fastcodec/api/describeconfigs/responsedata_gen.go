@@ -110,9 +110,10 @@ func NewResponseSynonymData() ResponseSynonymData { return ResponseSynonymData{V
 func (x *ResponseData) APIKey() fastcodec.APIKey { return fastcodec.DescribeConfigs }
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
-func (x *ResponseData) MessageName() string { return "DescribeConfigsResponse" }
-
-func init() { generated.Responses.Add(uint8(fastcodec.DescribeConfigs), (*ResponseData)(nil)) }
+func (x *ResponseData) MessageName() string {
+	generated.Responses.Add(uint8(fastcodec.DescribeConfigs), (*ResponseData)(nil))
+	return "DescribeConfigsResponse"
+}
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It

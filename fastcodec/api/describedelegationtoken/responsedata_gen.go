@@ -78,9 +78,10 @@ func NewResponseRenewerData() ResponseRenewerData { return ResponseRenewerData{}
 func (x *ResponseData) APIKey() fastcodec.APIKey { return fastcodec.DescribeDelegationToken }
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
-func (x *ResponseData) MessageName() string { return "DescribeDelegationTokenResponse" }
-
-func init() { generated.Responses.Add(uint8(fastcodec.DescribeDelegationToken), (*ResponseData)(nil)) }
+func (x *ResponseData) MessageName() string {
+	generated.Responses.Add(uint8(fastcodec.DescribeDelegationToken), (*ResponseData)(nil))
+	return "DescribeDelegationTokenResponse"
+}
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It

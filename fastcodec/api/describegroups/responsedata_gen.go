@@ -89,9 +89,10 @@ func NewResponseMemberData() ResponseMemberData { return ResponseMemberData{} }
 func (x *ResponseData) APIKey() fastcodec.APIKey { return fastcodec.DescribeGroups }
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
-func (x *ResponseData) MessageName() string { return "DescribeGroupsResponse" }
-
-func init() { generated.Responses.Add(uint8(fastcodec.DescribeGroups), (*ResponseData)(nil)) }
+func (x *ResponseData) MessageName() string {
+	generated.Responses.Add(uint8(fastcodec.DescribeGroups), (*ResponseData)(nil))
+	return "DescribeGroupsResponse"
+}
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It

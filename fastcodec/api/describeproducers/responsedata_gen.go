@@ -303,9 +303,10 @@ func NewResponseActiveProducerData() ResponseActiveProducerData {
 func (x *ResponseData) APIKey() fastcodec.APIKey { return fastcodec.DescribeProducers }
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
-func (x *ResponseData) MessageName() string { return "DescribeProducersResponse" }
-
-func init() { generated.Responses.Add(uint8(fastcodec.DescribeProducers), (*ResponseData)(nil)) }
+func (x *ResponseData) MessageName() string {
+	generated.Responses.Add(uint8(fastcodec.DescribeProducers), (*ResponseData)(nil))
+	return "DescribeProducersResponse"
+}
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It

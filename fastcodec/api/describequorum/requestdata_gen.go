@@ -265,9 +265,10 @@ func NewRequestPartitionData() RequestPartitionData { return RequestPartitionDat
 func (x *RequestData) APIKey() fastcodec.APIKey { return fastcodec.DescribeQuorum }
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
-func (x *RequestData) MessageName() string { return "DescribeQuorumRequest" }
-
-func init() { generated.Requests.Add(uint8(fastcodec.DescribeQuorum), (*RequestData)(nil)) }
+func (x *RequestData) MessageName() string {
+	generated.Requests.Add(uint8(fastcodec.DescribeQuorum), (*RequestData)(nil))
+	return "DescribeQuorumRequest"
+}
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It

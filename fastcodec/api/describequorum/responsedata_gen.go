@@ -345,9 +345,10 @@ func NewResponseListenerData() ResponseListenerData { return ResponseListenerDat
 func (x *ResponseData) APIKey() fastcodec.APIKey { return fastcodec.DescribeQuorum }
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
-func (x *ResponseData) MessageName() string { return "DescribeQuorumResponse" }
-
-func init() { generated.Responses.Add(uint8(fastcodec.DescribeQuorum), (*ResponseData)(nil)) }
+func (x *ResponseData) MessageName() string {
+	generated.Responses.Add(uint8(fastcodec.DescribeQuorum), (*ResponseData)(nil))
+	return "DescribeQuorumResponse"
+}
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It

@@ -53,9 +53,10 @@ func NewRequestTopicData() RequestTopicData { return RequestTopicData{} }
 func (x *RequestData) APIKey() fastcodec.APIKey { return fastcodec.DescribeShareGroupOffsets }
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
-func (x *RequestData) MessageName() string { return "DescribeShareGroupOffsetsRequest" }
-
-func init() { generated.Requests.Add(uint8(fastcodec.DescribeShareGroupOffsets), (*RequestData)(nil)) }
+func (x *RequestData) MessageName() string {
+	generated.Requests.Add(uint8(fastcodec.DescribeShareGroupOffsets), (*RequestData)(nil))
+	return "DescribeShareGroupOffsetsRequest"
+}
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It

@@ -335,9 +335,10 @@ func NewResponseNextCursorData() ResponseNextCursorData { return ResponseNextCur
 func (x *ResponseData) APIKey() fastcodec.APIKey { return fastcodec.DescribeTopicPartitions }
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
-func (x *ResponseData) MessageName() string { return "DescribeTopicPartitionsResponse" }
-
-func init() { generated.Responses.Add(uint8(fastcodec.DescribeTopicPartitions), (*ResponseData)(nil)) }
+func (x *ResponseData) MessageName() string {
+	generated.Responses.Add(uint8(fastcodec.DescribeTopicPartitions), (*ResponseData)(nil))
+	return "DescribeTopicPartitionsResponse"
+}
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It

@@ -75,9 +75,10 @@ func NewResponseTopicData() ResponseTopicData { return ResponseTopicData{} }
 func (x *ResponseData) APIKey() fastcodec.APIKey { return fastcodec.DescribeTransactions }
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
-func (x *ResponseData) MessageName() string { return "DescribeTransactionsResponse" }
-
-func init() { generated.Responses.Add(uint8(fastcodec.DescribeTransactions), (*ResponseData)(nil)) }
+func (x *ResponseData) MessageName() string {
+	generated.Responses.Add(uint8(fastcodec.DescribeTransactions), (*ResponseData)(nil))
+	return "DescribeTransactionsResponse"
+}
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It

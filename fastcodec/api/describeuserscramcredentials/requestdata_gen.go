@@ -37,10 +37,9 @@ func NewRequestUserData() RequestUserData { return RequestUserData{} }
 func (x *RequestData) APIKey() fastcodec.APIKey { return fastcodec.DescribeUserScramCredentials }
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
-func (x *RequestData) MessageName() string { return "DescribeUserScramCredentialsRequest" }
-
-func init() {
+func (x *RequestData) MessageName() string {
 	generated.Requests.Add(uint8(fastcodec.DescribeUserScramCredentials), (*RequestData)(nil))
+	return "DescribeUserScramCredentialsRequest"
 }
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be

@@ -69,10 +69,9 @@ func NewResponseCredentialInfoData() ResponseCredentialInfoData { return Respons
 func (x *ResponseData) APIKey() fastcodec.APIKey { return fastcodec.DescribeUserScramCredentials }
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
-func (x *ResponseData) MessageName() string { return "DescribeUserScramCredentialsResponse" }
-
-func init() {
+func (x *ResponseData) MessageName() string {
 	generated.Responses.Add(uint8(fastcodec.DescribeUserScramCredentials), (*ResponseData)(nil))
+	return "DescribeUserScramCredentialsResponse"
 }
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be

@@ -55,9 +55,10 @@ func NewRequestTopicData() RequestTopicData { return RequestTopicData{} }
 func (x *RequestData) APIKey() fastcodec.APIKey { return fastcodec.ElectLeaders }
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
-func (x *RequestData) MessageName() string { return "ElectLeadersRequest" }
-
-func init() { generated.Requests.Add(uint8(fastcodec.ElectLeaders), (*RequestData)(nil)) }
+func (x *RequestData) MessageName() string {
+	generated.Requests.Add(uint8(fastcodec.ElectLeaders), (*RequestData)(nil))
+	return "ElectLeadersRequest"
+}
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It

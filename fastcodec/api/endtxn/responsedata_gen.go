@@ -42,9 +42,10 @@ func NewResponseData() ResponseData {
 func (x *ResponseData) APIKey() fastcodec.APIKey { return fastcodec.EndTxn }
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
-func (x *ResponseData) MessageName() string { return "EndTxnResponse" }
-
-func init() { generated.Responses.Add(uint8(fastcodec.EndTxn), (*ResponseData)(nil)) }
+func (x *ResponseData) MessageName() string {
+	generated.Responses.Add(uint8(fastcodec.EndTxn), (*ResponseData)(nil))
+	return "EndTxnResponse"
+}
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It

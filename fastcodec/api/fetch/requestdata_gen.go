@@ -377,9 +377,10 @@ func NewRequestForgottenTopicData() RequestForgottenTopicData { return RequestFo
 func (x *RequestData) APIKey() fastcodec.APIKey { return fastcodec.Fetch }
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
-func (x *RequestData) MessageName() string { return "FetchRequest" }
-
-func init() { generated.Requests.Add(uint8(fastcodec.Fetch), (*RequestData)(nil)) }
+func (x *RequestData) MessageName() string {
+	generated.Requests.Add(uint8(fastcodec.Fetch), (*RequestData)(nil))
+	return "FetchRequest"
+}
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It

@@ -448,9 +448,10 @@ func NewResponseNodeEndpointData() ResponseNodeEndpointData { return ResponseNod
 func (x *ResponseData) APIKey() fastcodec.APIKey { return fastcodec.Fetch }
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
-func (x *ResponseData) MessageName() string { return "FetchResponse" }
-
-func init() { generated.Responses.Add(uint8(fastcodec.Fetch), (*ResponseData)(nil)) }
+func (x *ResponseData) MessageName() string {
+	generated.Responses.Add(uint8(fastcodec.Fetch), (*ResponseData)(nil))
+	return "FetchResponse"
+}
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It

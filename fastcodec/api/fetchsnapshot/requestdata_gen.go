@@ -294,9 +294,10 @@ func NewRequestSnapshotIDData() RequestSnapshotIDData { return RequestSnapshotID
 func (x *RequestData) APIKey() fastcodec.APIKey { return fastcodec.FetchSnapshot }
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
-func (x *RequestData) MessageName() string { return "FetchSnapshotRequest" }
-
-func init() { generated.Requests.Add(uint8(fastcodec.FetchSnapshot), (*RequestData)(nil)) }
+func (x *RequestData) MessageName() string {
+	generated.Requests.Add(uint8(fastcodec.FetchSnapshot), (*RequestData)(nil))
+	return "FetchSnapshotRequest"
+}
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It

@@ -31,9 +31,10 @@ func NewRequestData() RequestData { return RequestData{} }
 func (x *RequestData) APIKey() fastcodec.APIKey { return fastcodec.FindCoordinator }
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
-func (x *RequestData) MessageName() string { return "FindCoordinatorRequest" }
-
-func init() { generated.Requests.Add(uint8(fastcodec.FindCoordinator), (*RequestData)(nil)) }
+func (x *RequestData) MessageName() string {
+	generated.Requests.Add(uint8(fastcodec.FindCoordinator), (*RequestData)(nil))
+	return "FindCoordinatorRequest"
+}
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It

@@ -47,10 +47,9 @@ func NewResponseData() ResponseData { return ResponseData{} }
 func (x *ResponseData) APIKey() fastcodec.APIKey { return fastcodec.GetTelemetrySubscriptions }
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
-func (x *ResponseData) MessageName() string { return "GetTelemetrySubscriptionsResponse" }
-
-func init() {
+func (x *ResponseData) MessageName() string {
 	generated.Responses.Add(uint8(fastcodec.GetTelemetrySubscriptions), (*ResponseData)(nil))
+	return "GetTelemetrySubscriptionsResponse"
 }
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be

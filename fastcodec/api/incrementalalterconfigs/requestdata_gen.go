@@ -67,9 +67,10 @@ func NewRequestConfigData() RequestConfigData { return RequestConfigData{Value: 
 func (x *RequestData) APIKey() fastcodec.APIKey { return fastcodec.IncrementalAlterConfigs }
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
-func (x *RequestData) MessageName() string { return "IncrementalAlterConfigsRequest" }
-
-func init() { generated.Requests.Add(uint8(fastcodec.IncrementalAlterConfigs), (*RequestData)(nil)) }
+func (x *RequestData) MessageName() string {
+	generated.Requests.Add(uint8(fastcodec.IncrementalAlterConfigs), (*RequestData)(nil))
+	return "IncrementalAlterConfigsRequest"
+}
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It

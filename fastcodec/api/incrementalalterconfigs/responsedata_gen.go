@@ -52,9 +52,10 @@ func NewResponseResponseData() ResponseResponseData {
 func (x *ResponseData) APIKey() fastcodec.APIKey { return fastcodec.IncrementalAlterConfigs }
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
-func (x *ResponseData) MessageName() string { return "IncrementalAlterConfigsResponse" }
-
-func init() { generated.Responses.Add(uint8(fastcodec.IncrementalAlterConfigs), (*ResponseData)(nil)) }
+func (x *ResponseData) MessageName() string {
+	generated.Responses.Add(uint8(fastcodec.IncrementalAlterConfigs), (*ResponseData)(nil))
+	return "IncrementalAlterConfigsResponse"
+}
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It

@@ -265,9 +265,10 @@ func NewRequestPartitionData() RequestPartitionData { return RequestPartitionDat
 func (x *RequestData) APIKey() fastcodec.APIKey { return fastcodec.InitializeShareGroupState }
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
-func (x *RequestData) MessageName() string { return "InitializeShareGroupStateRequest" }
-
-func init() { generated.Requests.Add(uint8(fastcodec.InitializeShareGroupState), (*RequestData)(nil)) }
+func (x *RequestData) MessageName() string {
+	generated.Requests.Add(uint8(fastcodec.InitializeShareGroupState), (*RequestData)(nil))
+	return "InitializeShareGroupStateRequest"
+}
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It

@@ -262,10 +262,9 @@ func NewResponsePartitionData() ResponsePartitionData { return ResponsePartition
 func (x *ResponseData) APIKey() fastcodec.APIKey { return fastcodec.InitializeShareGroupState }
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
-func (x *ResponseData) MessageName() string { return "InitializeShareGroupStateResponse" }
-
-func init() {
+func (x *ResponseData) MessageName() string {
 	generated.Responses.Add(uint8(fastcodec.InitializeShareGroupState), (*ResponseData)(nil))
+	return "InitializeShareGroupStateResponse"
 }
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be

@@ -48,9 +48,10 @@ func NewResponseData() ResponseData {
 func (x *ResponseData) APIKey() fastcodec.APIKey { return fastcodec.InitProducerID }
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
-func (x *ResponseData) MessageName() string { return "InitProducerIdResponse" }
-
-func init() { generated.Responses.Add(uint8(fastcodec.InitProducerID), (*ResponseData)(nil)) }
+func (x *ResponseData) MessageName() string {
+	generated.Responses.Add(uint8(fastcodec.InitProducerID), (*ResponseData)(nil))
+	return "InitProducerIdResponse"
+}
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It

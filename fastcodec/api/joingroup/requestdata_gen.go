@@ -64,9 +64,10 @@ func NewRequestProtocolData() RequestProtocolData { return RequestProtocolData{}
 func (x *RequestData) APIKey() fastcodec.APIKey { return fastcodec.JoinGroup }
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
-func (x *RequestData) MessageName() string { return "JoinGroupRequest" }
-
-func init() { generated.Requests.Add(uint8(fastcodec.JoinGroup), (*RequestData)(nil)) }
+func (x *RequestData) MessageName() string {
+	generated.Requests.Add(uint8(fastcodec.JoinGroup), (*RequestData)(nil))
+	return "JoinGroupRequest"
+}
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It

@@ -69,9 +69,10 @@ func NewResponseMemberData() ResponseMemberData { return ResponseMemberData{} }
 func (x *ResponseData) APIKey() fastcodec.APIKey { return fastcodec.JoinGroup }
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
-func (x *ResponseData) MessageName() string { return "JoinGroupResponse" }
-
-func init() { generated.Responses.Add(uint8(fastcodec.JoinGroup), (*ResponseData)(nil)) }
+func (x *ResponseData) MessageName() string {
+	generated.Responses.Add(uint8(fastcodec.JoinGroup), (*ResponseData)(nil))
+	return "JoinGroupResponse"
+}
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It

@@ -120,9 +120,10 @@ func NewRequestLiveLeaderData() RequestLiveLeaderData { return RequestLiveLeader
 func (x *RequestData) APIKey() fastcodec.APIKey { return fastcodec.LeaderAndIsr }
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
-func (x *RequestData) MessageName() string { return "LeaderAndIsrRequest" }
-
-func init() { generated.Requests.Add(uint8(fastcodec.LeaderAndIsr), (*RequestData)(nil)) }
+func (x *RequestData) MessageName() string {
+	generated.Requests.Add(uint8(fastcodec.LeaderAndIsr), (*RequestData)(nil))
+	return "LeaderAndIsrRequest"
+}
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It

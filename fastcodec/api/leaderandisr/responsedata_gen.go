@@ -64,9 +64,10 @@ func NewResponseTopicData() ResponseTopicData { return ResponseTopicData{} }
 func (x *ResponseData) APIKey() fastcodec.APIKey { return fastcodec.LeaderAndIsr }
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
-func (x *ResponseData) MessageName() string { return "LeaderAndIsrResponse" }
-
-func init() { generated.Responses.Add(uint8(fastcodec.LeaderAndIsr), (*ResponseData)(nil)) }
+func (x *ResponseData) MessageName() string {
+	generated.Responses.Add(uint8(fastcodec.LeaderAndIsr), (*ResponseData)(nil))
+	return "LeaderAndIsrResponse"
+}
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It

@@ -49,9 +49,10 @@ func NewRequestMemberData() RequestMemberData { return RequestMemberData{} }
 func (x *RequestData) APIKey() fastcodec.APIKey { return fastcodec.LeaveGroup }
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
-func (x *RequestData) MessageName() string { return "LeaveGroupRequest" }
-
-func init() { generated.Requests.Add(uint8(fastcodec.LeaveGroup), (*RequestData)(nil)) }
+func (x *RequestData) MessageName() string {
+	generated.Requests.Add(uint8(fastcodec.LeaveGroup), (*RequestData)(nil))
+	return "LeaveGroupRequest"
+}
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It

@@ -49,9 +49,10 @@ func NewResponseMemberData() ResponseMemberData { return ResponseMemberData{Grou
 func (x *ResponseData) APIKey() fastcodec.APIKey { return fastcodec.LeaveGroup }
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
-func (x *ResponseData) MessageName() string { return "LeaveGroupResponse" }
-
-func init() { generated.Responses.Add(uint8(fastcodec.LeaveGroup), (*ResponseData)(nil)) }
+func (x *ResponseData) MessageName() string {
+	generated.Responses.Add(uint8(fastcodec.LeaveGroup), (*ResponseData)(nil))
+	return "LeaveGroupResponse"
+}
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It

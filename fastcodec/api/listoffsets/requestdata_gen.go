@@ -287,9 +287,10 @@ func NewRequestPartitionData() RequestPartitionData {
 func (x *RequestData) APIKey() fastcodec.APIKey { return fastcodec.ListOffsets }
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
-func (x *RequestData) MessageName() string { return "ListOffsetsRequest" }
-
-func init() { generated.Requests.Add(uint8(fastcodec.ListOffsets), (*RequestData)(nil)) }
+func (x *RequestData) MessageName() string {
+	generated.Requests.Add(uint8(fastcodec.ListOffsets), (*RequestData)(nil))
+	return "ListOffsetsRequest"
+}
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It

@@ -44,9 +44,10 @@ func NewRequestTopicData() RequestTopicData { return RequestTopicData{} }
 func (x *RequestData) APIKey() fastcodec.APIKey { return fastcodec.ListPartitionReassignments }
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
-func (x *RequestData) MessageName() string { return "ListPartitionReassignmentsRequest" }
-
-func init() { generated.Requests.Add(uint8(fastcodec.ListPartitionReassignments), (*RequestData)(nil)) }
+func (x *RequestData) MessageName() string {
+	generated.Requests.Add(uint8(fastcodec.ListPartitionReassignments), (*RequestData)(nil))
+	return "ListPartitionReassignmentsRequest"
+}
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It

@@ -274,10 +274,9 @@ func NewResponsePartitionData() ResponsePartitionData { return ResponsePartition
 func (x *ResponseData) APIKey() fastcodec.APIKey { return fastcodec.ListPartitionReassignments }
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
-func (x *ResponseData) MessageName() string { return "ListPartitionReassignmentsResponse" }
-
-func init() {
+func (x *ResponseData) MessageName() string {
 	generated.Responses.Add(uint8(fastcodec.ListPartitionReassignments), (*ResponseData)(nil))
+	return "ListPartitionReassignmentsResponse"
 }
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be

@@ -54,9 +54,10 @@ func NewResponseTransactionStateData() ResponseTransactionStateData {
 func (x *ResponseData) APIKey() fastcodec.APIKey { return fastcodec.ListTransactions }
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
-func (x *ResponseData) MessageName() string { return "ListTransactionsResponse" }
-
-func init() { generated.Responses.Add(uint8(fastcodec.ListTransactions), (*ResponseData)(nil)) }
+func (x *ResponseData) MessageName() string {
+	generated.Responses.Add(uint8(fastcodec.ListTransactions), (*ResponseData)(nil))
+	return "ListTransactionsResponse"
+}
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It

@@ -258,9 +258,10 @@ func NewResponsePartitionData() ResponsePartitionData { return ResponsePartition
 func (x *ResponseData) APIKey() fastcodec.APIKey { return fastcodec.OffsetDelete }
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
-func (x *ResponseData) MessageName() string { return "OffsetDeleteResponse" }
-
-func init() { generated.Responses.Add(uint8(fastcodec.OffsetDelete), (*ResponseData)(nil)) }
+func (x *ResponseData) MessageName() string {
+	generated.Responses.Add(uint8(fastcodec.OffsetDelete), (*ResponseData)(nil))
+	return "OffsetDeleteResponse"
+}
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It

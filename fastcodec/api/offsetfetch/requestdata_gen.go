@@ -80,9 +80,10 @@ func NewRequestGroupData() RequestGroupData {
 func (x *RequestData) APIKey() fastcodec.APIKey { return fastcodec.OffsetFetch }
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
-func (x *RequestData) MessageName() string { return "OffsetFetchRequest" }
-
-func init() { generated.Requests.Add(uint8(fastcodec.OffsetFetch), (*RequestData)(nil)) }
+func (x *RequestData) MessageName() string {
+	generated.Requests.Add(uint8(fastcodec.OffsetFetch), (*RequestData)(nil))
+	return "OffsetFetchRequest"
+}
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It

@@ -271,9 +271,10 @@ func NewRequestPartitionData() RequestPartitionData {
 func (x *RequestData) APIKey() fastcodec.APIKey { return fastcodec.OffsetForLeaderEpoch }
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
-func (x *RequestData) MessageName() string { return "OffsetForLeaderEpochRequest" }
-
-func init() { generated.Requests.Add(uint8(fastcodec.OffsetForLeaderEpoch), (*RequestData)(nil)) }
+func (x *RequestData) MessageName() string {
+	generated.Requests.Add(uint8(fastcodec.OffsetForLeaderEpoch), (*RequestData)(nil))
+	return "OffsetForLeaderEpochRequest"
+}
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It

@@ -276,9 +276,10 @@ func NewResponsePartitionData() ResponsePartitionData {
 func (x *ResponseData) APIKey() fastcodec.APIKey { return fastcodec.OffsetForLeaderEpoch }
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
-func (x *ResponseData) MessageName() string { return "OffsetForLeaderEpochResponse" }
-
-func init() { generated.Responses.Add(uint8(fastcodec.OffsetForLeaderEpoch), (*ResponseData)(nil)) }
+func (x *ResponseData) MessageName() string {
+	generated.Responses.Add(uint8(fastcodec.OffsetForLeaderEpoch), (*ResponseData)(nil))
+	return "OffsetForLeaderEpochResponse"
+}
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It

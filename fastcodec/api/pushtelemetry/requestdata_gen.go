@@ -36,9 +36,10 @@ func NewRequestData() RequestData { return RequestData{} }
 func (x *RequestData) APIKey() fastcodec.APIKey { return fastcodec.PushTelemetry }
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
-func (x *RequestData) MessageName() string { return "PushTelemetryRequest" }
-
-func init() { generated.Requests.Add(uint8(fastcodec.PushTelemetry), (*RequestData)(nil)) }
+func (x *RequestData) MessageName() string {
+	generated.Requests.Add(uint8(fastcodec.PushTelemetry), (*RequestData)(nil))
+	return "PushTelemetryRequest"
+}
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It

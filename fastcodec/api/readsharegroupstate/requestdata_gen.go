@@ -269,9 +269,10 @@ func NewRequestPartitionData() RequestPartitionData { return RequestPartitionDat
 func (x *RequestData) APIKey() fastcodec.APIKey { return fastcodec.ReadShareGroupState }
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
-func (x *RequestData) MessageName() string { return "ReadShareGroupStateRequest" }
-
-func init() { generated.Requests.Add(uint8(fastcodec.ReadShareGroupState), (*RequestData)(nil)) }
+func (x *RequestData) MessageName() string {
+	generated.Requests.Add(uint8(fastcodec.ReadShareGroupState), (*RequestData)(nil))
+	return "ReadShareGroupStateRequest"
+}
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It

@@ -287,9 +287,10 @@ func NewResponseStateBatchData() ResponseStateBatchData { return ResponseStateBa
 func (x *ResponseData) APIKey() fastcodec.APIKey { return fastcodec.ReadShareGroupState }
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
-func (x *ResponseData) MessageName() string { return "ReadShareGroupStateResponse" }
-
-func init() { generated.Responses.Add(uint8(fastcodec.ReadShareGroupState), (*ResponseData)(nil)) }
+func (x *ResponseData) MessageName() string {
+	generated.Responses.Add(uint8(fastcodec.ReadShareGroupState), (*ResponseData)(nil))
+	return "ReadShareGroupStateResponse"
+}
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It

@@ -276,10 +276,9 @@ func NewResponsePartitionData() ResponsePartitionData {
 func (x *ResponseData) APIKey() fastcodec.APIKey { return fastcodec.ReadShareGroupStateSummary }
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
-func (x *ResponseData) MessageName() string { return "ReadShareGroupStateSummaryResponse" }
-
-func init() {
+func (x *ResponseData) MessageName() string {
 	generated.Responses.Add(uint8(fastcodec.ReadShareGroupStateSummary), (*ResponseData)(nil))
+	return "ReadShareGroupStateSummaryResponse"
 }
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be

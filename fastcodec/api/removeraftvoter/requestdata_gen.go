@@ -33,9 +33,10 @@ func NewRequestData() RequestData { return RequestData{ClusterID: []byte{}} }
 func (x *RequestData) APIKey() fastcodec.APIKey { return fastcodec.RemoveRaftVoter }
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
-func (x *RequestData) MessageName() string { return "RemoveRaftVoterRequest" }
-
-func init() { generated.Requests.Add(uint8(fastcodec.RemoveRaftVoter), (*RequestData)(nil)) }
+func (x *RequestData) MessageName() string {
+	generated.Requests.Add(uint8(fastcodec.RemoveRaftVoter), (*RequestData)(nil))
+	return "RemoveRaftVoterRequest"
+}
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It

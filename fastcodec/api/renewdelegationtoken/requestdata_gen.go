@@ -30,9 +30,10 @@ func NewRequestData() RequestData { return RequestData{} }
 func (x *RequestData) APIKey() fastcodec.APIKey { return fastcodec.RenewDelegationToken }
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
-func (x *RequestData) MessageName() string { return "RenewDelegationTokenRequest" }
-
-func init() { generated.Requests.Add(uint8(fastcodec.RenewDelegationToken), (*RequestData)(nil)) }
+func (x *RequestData) MessageName() string {
+	generated.Requests.Add(uint8(fastcodec.RenewDelegationToken), (*RequestData)(nil))
+	return "RenewDelegationTokenRequest"
+}
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It

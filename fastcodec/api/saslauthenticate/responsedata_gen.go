@@ -35,9 +35,10 @@ func NewResponseData() ResponseData { return ResponseData{ErrorMessage: []byte{}
 func (x *ResponseData) APIKey() fastcodec.APIKey { return fastcodec.SaslAuthenticate }
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
-func (x *ResponseData) MessageName() string { return "SaslAuthenticateResponse" }
-
-func init() { generated.Responses.Add(uint8(fastcodec.SaslAuthenticate), (*ResponseData)(nil)) }
+func (x *ResponseData) MessageName() string {
+	generated.Responses.Add(uint8(fastcodec.SaslAuthenticate), (*ResponseData)(nil))
+	return "SaslAuthenticateResponse"
+}
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It

@@ -27,9 +27,10 @@ func NewResponseData() ResponseData { return ResponseData{} }
 func (x *ResponseData) APIKey() fastcodec.APIKey { return fastcodec.SaslHandshake }
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
-func (x *ResponseData) MessageName() string { return "SaslHandshakeResponse" }
-
-func init() { generated.Responses.Add(uint8(fastcodec.SaslHandshake), (*ResponseData)(nil)) }
+func (x *ResponseData) MessageName() string {
+	generated.Responses.Add(uint8(fastcodec.SaslHandshake), (*ResponseData)(nil))
+	return "SaslHandshakeResponse"
+}
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It

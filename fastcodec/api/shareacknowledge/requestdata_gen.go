@@ -301,9 +301,10 @@ func NewRequestAcknowledgementBatchData() RequestAcknowledgementBatchData {
 func (x *RequestData) APIKey() fastcodec.APIKey { return fastcodec.ShareAcknowledge }
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
-func (x *RequestData) MessageName() string { return "ShareAcknowledgeRequest" }
-
-func init() { generated.Requests.Add(uint8(fastcodec.ShareAcknowledge), (*RequestData)(nil)) }
+func (x *RequestData) MessageName() string {
+	generated.Requests.Add(uint8(fastcodec.ShareAcknowledge), (*RequestData)(nil))
+	return "ShareAcknowledgeRequest"
+}
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It

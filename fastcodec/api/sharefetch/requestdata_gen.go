@@ -341,9 +341,10 @@ func NewRequestForgottenTopicData() RequestForgottenTopicData { return RequestFo
 func (x *RequestData) APIKey() fastcodec.APIKey { return fastcodec.ShareFetch }
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
-func (x *RequestData) MessageName() string { return "ShareFetchRequest" }
-
-func init() { generated.Requests.Add(uint8(fastcodec.ShareFetch), (*RequestData)(nil)) }
+func (x *RequestData) MessageName() string {
+	generated.Requests.Add(uint8(fastcodec.ShareFetch), (*RequestData)(nil))
+	return "ShareFetchRequest"
+}
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It

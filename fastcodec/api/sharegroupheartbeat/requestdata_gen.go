@@ -35,9 +35,10 @@ func NewRequestData() RequestData { return RequestData{} }
 func (x *RequestData) APIKey() fastcodec.APIKey { return fastcodec.ShareGroupHeartbeat }
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
-func (x *RequestData) MessageName() string { return "ShareGroupHeartbeatRequest" }
-
-func init() { generated.Requests.Add(uint8(fastcodec.ShareGroupHeartbeat), (*RequestData)(nil)) }
+func (x *RequestData) MessageName() string {
+	generated.Requests.Add(uint8(fastcodec.ShareGroupHeartbeat), (*RequestData)(nil))
+	return "ShareGroupHeartbeatRequest"
+}
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It

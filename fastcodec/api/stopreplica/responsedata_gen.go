@@ -47,9 +47,10 @@ func NewResponsePartitionErrorData() ResponsePartitionErrorData { return Respons
 func (x *ResponseData) APIKey() fastcodec.APIKey { return fastcodec.StopReplica }
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
-func (x *ResponseData) MessageName() string { return "StopReplicaResponse" }
-
-func init() { generated.Responses.Add(uint8(fastcodec.StopReplica), (*ResponseData)(nil)) }
+func (x *ResponseData) MessageName() string {
+	generated.Responses.Add(uint8(fastcodec.StopReplica), (*ResponseData)(nil))
+	return "StopReplicaResponse"
+}
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It

@@ -320,9 +320,10 @@ func NewResponseGlobalStoreData() ResponseGlobalStoreData { return ResponseGloba
 func (x *ResponseData) APIKey() fastcodec.APIKey { return fastcodec.StreamsGroupDescribe }
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
-func (x *ResponseData) MessageName() string { return "StreamsGroupDescribeResponse" }
-
-func init() { generated.Responses.Add(uint8(fastcodec.StreamsGroupDescribe), (*ResponseData)(nil)) }
+func (x *ResponseData) MessageName() string {
+	generated.Responses.Add(uint8(fastcodec.StreamsGroupDescribe), (*ResponseData)(nil))
+	return "StreamsGroupDescribeResponse"
+}
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It

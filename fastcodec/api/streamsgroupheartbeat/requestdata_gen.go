@@ -207,9 +207,10 @@ func NewRequestTaskOffsetData() RequestTaskOffsetData { return RequestTaskOffset
 func (x *RequestData) APIKey() fastcodec.APIKey { return fastcodec.StreamsGroupHeartbeat }
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
-func (x *RequestData) MessageName() string { return "StreamsGroupHeartbeatRequest" }
-
-func init() { generated.Requests.Add(uint8(fastcodec.StreamsGroupHeartbeat), (*RequestData)(nil)) }
+func (x *RequestData) MessageName() string {
+	generated.Requests.Add(uint8(fastcodec.StreamsGroupHeartbeat), (*RequestData)(nil))
+	return "StreamsGroupHeartbeatRequest"
+}
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It

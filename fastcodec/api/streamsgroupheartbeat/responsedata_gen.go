@@ -150,9 +150,10 @@ func NewResponseTopicPartitionData() ResponseTopicPartitionData { return Respons
 func (x *ResponseData) APIKey() fastcodec.APIKey { return fastcodec.StreamsGroupHeartbeat }
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
-func (x *ResponseData) MessageName() string { return "StreamsGroupHeartbeatResponse" }
-
-func init() { generated.Responses.Add(uint8(fastcodec.StreamsGroupHeartbeat), (*ResponseData)(nil)) }
+func (x *ResponseData) MessageName() string {
+	generated.Responses.Add(uint8(fastcodec.StreamsGroupHeartbeat), (*ResponseData)(nil))
+	return "StreamsGroupHeartbeatResponse"
+}
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It

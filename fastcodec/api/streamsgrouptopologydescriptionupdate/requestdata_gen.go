@@ -107,10 +107,9 @@ func (x *RequestData) APIKey() fastcodec.APIKey {
 }
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
-func (x *RequestData) MessageName() string { return "StreamsGroupTopologyDescriptionUpdateRequest" }
-
-func init() {
+func (x *RequestData) MessageName() string {
 	generated.Requests.Add(uint8(fastcodec.StreamsGroupTopologyDescriptionUpdate), (*RequestData)(nil))
+	return "StreamsGroupTopologyDescriptionUpdateRequest"
 }
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be

@@ -34,10 +34,9 @@ func (x *ResponseData) APIKey() fastcodec.APIKey {
 }
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
-func (x *ResponseData) MessageName() string { return "StreamsGroupTopologyDescriptionUpdateResponse" }
-
-func init() {
+func (x *ResponseData) MessageName() string {
 	generated.Responses.Add(uint8(fastcodec.StreamsGroupTopologyDescriptionUpdate), (*ResponseData)(nil))
+	return "StreamsGroupTopologyDescriptionUpdateResponse"
 }
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be

@@ -57,9 +57,10 @@ func NewRequestAssignmentData() RequestAssignmentData { return RequestAssignment
 func (x *RequestData) APIKey() fastcodec.APIKey { return fastcodec.SyncGroup }
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
-func (x *RequestData) MessageName() string { return "SyncGroupRequest" }
-
-func init() { generated.Requests.Add(uint8(fastcodec.SyncGroup), (*RequestData)(nil)) }
+func (x *RequestData) MessageName() string {
+	generated.Requests.Add(uint8(fastcodec.SyncGroup), (*RequestData)(nil))
+	return "SyncGroupRequest"
+}
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It

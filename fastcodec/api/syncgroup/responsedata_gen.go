@@ -39,9 +39,10 @@ func NewResponseData() ResponseData { return ResponseData{} }
 func (x *ResponseData) APIKey() fastcodec.APIKey { return fastcodec.SyncGroup }
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
-func (x *ResponseData) MessageName() string { return "SyncGroupResponse" }
-
-func init() { generated.Responses.Add(uint8(fastcodec.SyncGroup), (*ResponseData)(nil)) }
+func (x *ResponseData) MessageName() string {
+	generated.Responses.Add(uint8(fastcodec.SyncGroup), (*ResponseData)(nil))
+	return "SyncGroupResponse"
+}
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It

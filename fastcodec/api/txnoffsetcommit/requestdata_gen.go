@@ -301,9 +301,10 @@ func NewRequestPartitionData() RequestPartitionData {
 func (x *RequestData) APIKey() fastcodec.APIKey { return fastcodec.TxnOffsetCommit }
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
-func (x *RequestData) MessageName() string { return "TxnOffsetCommitRequest" }
-
-func init() { generated.Requests.Add(uint8(fastcodec.TxnOffsetCommit), (*RequestData)(nil)) }
+func (x *RequestData) MessageName() string {
+	generated.Requests.Add(uint8(fastcodec.TxnOffsetCommit), (*RequestData)(nil))
+	return "TxnOffsetCommitRequest"
+}
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It

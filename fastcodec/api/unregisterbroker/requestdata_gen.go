@@ -28,9 +28,10 @@ func NewRequestData() RequestData { return RequestData{} }
 func (x *RequestData) APIKey() fastcodec.APIKey { return fastcodec.UnregisterBroker }
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
-func (x *RequestData) MessageName() string { return "UnregisterBrokerRequest" }
-
-func init() { generated.Requests.Add(uint8(fastcodec.UnregisterBroker), (*RequestData)(nil)) }
+func (x *RequestData) MessageName() string {
+	generated.Requests.Add(uint8(fastcodec.UnregisterBroker), (*RequestData)(nil))
+	return "UnregisterBrokerRequest"
+}
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It

@@ -33,9 +33,10 @@ func NewResponseData() ResponseData { return ResponseData{ErrorMessage: []byte{}
 func (x *ResponseData) APIKey() fastcodec.APIKey { return fastcodec.UnregisterBroker }
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
-func (x *ResponseData) MessageName() string { return "UnregisterBrokerResponse" }
-
-func init() { generated.Responses.Add(uint8(fastcodec.UnregisterBroker), (*ResponseData)(nil)) }
+func (x *ResponseData) MessageName() string {
+	generated.Responses.Add(uint8(fastcodec.UnregisterBroker), (*ResponseData)(nil))
+	return "UnregisterBrokerResponse"
+}
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It

@@ -51,9 +51,10 @@ func NewResponseResultData() ResponseResultData { return ResponseResultData{Erro
 func (x *ResponseData) APIKey() fastcodec.APIKey { return fastcodec.UpdateFeatures }
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
-func (x *ResponseData) MessageName() string { return "UpdateFeaturesResponse" }
-
-func init() { generated.Responses.Add(uint8(fastcodec.UpdateFeatures), (*ResponseData)(nil)) }
+func (x *ResponseData) MessageName() string {
+	generated.Responses.Add(uint8(fastcodec.UpdateFeatures), (*ResponseData)(nil))
+	return "UpdateFeaturesResponse"
+}
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It

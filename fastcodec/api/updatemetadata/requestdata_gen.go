@@ -138,9 +138,10 @@ func NewRequestEndpointData() RequestEndpointData { return RequestEndpointData{}
 func (x *RequestData) APIKey() fastcodec.APIKey { return fastcodec.UpdateMetadata }
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
-func (x *RequestData) MessageName() string { return "UpdateMetadataRequest" }
-
-func init() { generated.Requests.Add(uint8(fastcodec.UpdateMetadata), (*RequestData)(nil)) }
+func (x *RequestData) MessageName() string {
+	generated.Requests.Add(uint8(fastcodec.UpdateMetadata), (*RequestData)(nil))
+	return "UpdateMetadataRequest"
+}
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It

@@ -73,9 +73,10 @@ func NewRequestKRaftVersionFeatureData() RequestKRaftVersionFeatureData {
 func (x *RequestData) APIKey() fastcodec.APIKey { return fastcodec.UpdateRaftVoter }
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
-func (x *RequestData) MessageName() string { return "UpdateRaftVoterRequest" }
-
-func init() { generated.Requests.Add(uint8(fastcodec.UpdateRaftVoter), (*RequestData)(nil)) }
+func (x *RequestData) MessageName() string {
+	generated.Requests.Add(uint8(fastcodec.UpdateRaftVoter), (*RequestData)(nil))
+	return "UpdateRaftVoterRequest"
+}
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It

@@ -60,9 +60,10 @@ func NewResponseCurrentLeaderData() ResponseCurrentLeaderData {
 func (x *ResponseData) APIKey() fastcodec.APIKey { return fastcodec.UpdateRaftVoter }
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
-func (x *ResponseData) MessageName() string { return "UpdateRaftVoterResponse" }
-
-func init() { generated.Responses.Add(uint8(fastcodec.UpdateRaftVoter), (*ResponseData)(nil)) }
+func (x *ResponseData) MessageName() string {
+	generated.Responses.Add(uint8(fastcodec.UpdateRaftVoter), (*ResponseData)(nil))
+	return "UpdateRaftVoterResponse"
+}
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It

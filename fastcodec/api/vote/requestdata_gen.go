@@ -282,9 +282,10 @@ func NewRequestPartitionData() RequestPartitionData { return RequestPartitionDat
 func (x *RequestData) APIKey() fastcodec.APIKey { return fastcodec.Vote }
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
-func (x *RequestData) MessageName() string { return "VoteRequest" }
-
-func init() { generated.Requests.Add(uint8(fastcodec.Vote), (*RequestData)(nil)) }
+func (x *RequestData) MessageName() string {
+	generated.Requests.Add(uint8(fastcodec.Vote), (*RequestData)(nil))
+	return "VoteRequest"
+}
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It

@@ -293,9 +293,10 @@ func NewRequestStateBatchData() RequestStateBatchData { return RequestStateBatch
 func (x *RequestData) APIKey() fastcodec.APIKey { return fastcodec.WriteShareGroupState }
 
 // MessageName returns Kafka's name for the message, as layout.Named takes it.
-func (x *RequestData) MessageName() string { return "WriteShareGroupStateRequest" }
-
-func init() { generated.Requests.Add(uint8(fastcodec.WriteShareGroupState), (*RequestData)(nil)) }
+func (x *RequestData) MessageName() string {
+	generated.Requests.Add(uint8(fastcodec.WriteShareGroupState), (*RequestData)(nil))
+	return "WriteShareGroupStateRequest"
+}
 
 // AppendTo appends the message's body at the given version to dst. If a field can't be
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It

@@ -8,14 +8,19 @@ import (
 	"github.com/kafkawire/kafkawire/internal/unsafeio"
 )
 
-// Types has one type per API key. The entries are atomic, since a plugin can add to them at any time.
+// Types has one type per API key.
 type Types [256]atomic.Uintptr
 
-// Each API's package adds its two structs when it is initialized.
+// A struct adds its type in MessageName, which the check of its first frame calls. An init function
+// would make the linker keep the structs that a program never uses.
 var Requests, Responses Types
 
 // Add records the type of body for an API.
-func (t *Types) Add(key uint8, body any) { t[key].Store(unsafeio.TypeOf(body)) }
+func (t *Types) Add(key uint8, body any) {
+	if !t.Has(key, body) { // a store would slow the other cores, which read t for each frame
+		t[key].Store(unsafeio.TypeOf(body))
+	}
+}
 
 // Has reports whether body has the type that was added for an API.
 func (t *Types) Has(key uint8, body any) bool { return t[key].Load() == unsafeio.TypeOf(body) }
