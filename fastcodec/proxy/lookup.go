@@ -13,14 +13,18 @@ import (
 // nameLookup holds the state of a Session's lookups. At most one is in flight.
 type nameLookup struct {
 	key   fastcodec.APIKey // of the request that waits
-	asked []fastcodec.UUID // nil unless a lookup is in flight
-	all   bool             // the broker has left ids out, and is now asked for all topics
+	asked topicid.Set      // nil unless a lookup is in flight
+	omits bool             // the broker has left ids out
+	all   bool             // the latest lookup has therefore asked for all topics
 }
 
 // askForNames sends a lookup. The current request, of the given API, waits for it.
 func (s *Session) askForNames(b *batch, key fastcodec.APIKey, ids []fastcodec.UUID) {
 	l := &s.ids.lookup
-	l.key, l.asked = key, ids
+	l.key, l.all = key, l.omits
+	for _, id := range ids {
+		l.asked.Add(id)
+	}
 	if l.all {
 		ids = nil
 	}
@@ -34,21 +38,19 @@ func (s *Session) checkLookup(body []byte) error {
 		return err
 	}
 	l := &s.ids.lookup
-	askedForAll := l.all
-	for _, id := range l.asked {
+	for id := range l.asked {
 		if _, known := s.topicText(id); known {
 			continue
 		}
 		switch code, listed := codes[id]; {
-		case !listed && !askedForAll:
-			l.all = true
-			if s.unacknowledged.Load() { // other clients try again
-				s.warnOfLookup(id, "leaves it out")
-			}
+		case !listed && !l.all:
+			l.omits = true
 		case len(codes) == 0:
 			s.warnOfLookup(id, "lists no topic ids")
-		case code == 0, code == fastcodec.CodeUnknownTopicID, code == fastcodec.CodeUnknownTopicOrPartition:
+		case !listed, code == fastcodec.CodeUnknownTopicID, code == fastcodec.CodeUnknownTopicOrPartition:
 			// The topic is deleted, or too new. So is one that the list of all topics lacks.
+		case code == 0:
+			s.warnOfLookup(id, "gives no name")
 		default:
 			s.warnOfLookup(id, "answers "+code.String())
 		}
@@ -60,8 +62,11 @@ func (s *Session) checkLookup(body []byte) error {
 // checkUnansweredLookup warns if the client gave up while the broker owed the response to a lookup.
 // cause is the error that has ended the connection.
 func (s *Session) checkUnansweredLookup(cause error) {
-	if asked := s.ids.lookup.asked; asked != nil && errors.Is(cause, errLeft) && s.inflight.front().rule.has(lookup) {
-		s.warnOfLookup(asked[0], "doesn't answer")
+	for id := range s.ids.lookup.asked {
+		if errors.Is(cause, errLeft) && s.inflight.front().rule.has(lookup) {
+			s.warnOfLookup(id, "doesn't answer")
+			return
+		}
 	}
 }
 

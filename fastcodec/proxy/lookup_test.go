@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -260,12 +261,47 @@ func TestLookupThatCostsRecordsIsLogged(t *testing.T) {
 		x.fetch(0, ownID).wantFetched("a1=100")
 		x.wantWarning("lists no topic ids")
 	})
-	for acks, cause := range []string{"leaves it out", ""} { // with acks 1, the producer tries again
-		c, log := loggedTrial(t, o)
+	forBothFetches(t, "listed without a name", o, func(x *lookupTrial) {
+		delete(x.topics, ownID)
+		x.fetch(0, ownID).wantFetched("a1=100")
+		x.wantWarning("gives no name")
+	})
+}
+
+func TestLookupIsRepeatedAtOnceForAcksZero(t *testing.T) {
+	for _, exists := range []bool{true, false} {
+		c, log := loggedTrial(t, Options{Handler: handle(fastcodec.Produce, func(*Request) {})})
 		x := &lookupTrial{fetchTrial: &fetchTrial{trial: c}, log: log, omits: map[fastcodec.UUID]bool{ownID: true}}
-		x.fromClient(produceFrameByID(t, int16(acks)))
-		x.answerLookup()
-		x.wantWarning(cause)
+		if !exists {
+			delete(x.topics, ownID)
+		}
+		sent := produceFrameByID(t, 0)
+		x.fromClient(sent)
+		for i := 0; i < 3 && len(x.toBroker) > 0; i++ {
+			x.answerLookup()
+		}
+		if arrived := bytes.Equal(x.toBroker, sent); arrived != exists {
+			t.Errorf("topic exists: %v, request arrived: %v", exists, arrived)
+		}
+		x.wantLookups("ids all")
+		x.wantWarning("")
+	}
+}
+
+func TestLookupOfAllTopicsKeepsToTheLimit(t *testing.T) {
+	for _, limit := range []int{1, unknownMost + 100} {
+		o := Options{Handler: onResponses(maskResponse, AnyAPI), Limits: Limits{Topics: limit}}
+		forBothFetches(t, fmt.Sprint(limit), o, func(x *lookupTrial) {
+			x.omits = map[fastcodec.UUID]bool{ownID: true, othersID: true}
+			for i := range 1000 {
+				x.topics[fastcodec.UUID{Hi: 9, Lo: uint64(i)}] = fmt.Sprint("topic", i)
+			}
+			x.fetch(0, ownID, othersID)
+			x.fetch(0, ownID, othersID).wantFetched("a1=***** b1=value")
+			if n := len(x.s.ids.pinned); n > 2 {
+				x.t.Errorf("the connection keeps %d names for 2 topics", n)
+			}
+		})
 	}
 }
 
@@ -309,5 +345,30 @@ func TestLookupAtASilentBrokerEndsAfterTheClientLeft(t *testing.T) {
 				t.Errorf("acks %d: ended %v, warned %v", acks, ended, warned)
 			}
 		})
+	}
+}
+
+func TestLookupOutlastsAClientWithUnreadAcksZero(t *testing.T) {
+	for _, acks := range []int16{1, 0} {
+		for _, together := range []bool{true, false} {
+			synctest.Test(t, func(t *testing.T) {
+				c, _ := loggedTrial(t, Options{Handler: handle(AnyAPI, func(*Request) {})})
+				e := openEnds(t, c.s.proxy, inMemory)
+				go io.Copy(io.Discard, e.broker)
+				first, second := produceFrameByID(t, 1), produceFrameByID(t, acks)
+				if together {
+					e.client.Write(join(first, second))
+				} else {
+					e.client.Write(first)
+					synctest.Wait()
+					e.client.Write(second)
+				}
+				e.client.Close()
+				time.Sleep(time.Minute)
+				if ended := len(e.result) > 0; ended != (acks != 0) {
+					t.Errorf("acks %d, in one write %v: ended %v", acks, together, ended)
+				}
+			})
+		}
 	}
 }
