@@ -3,17 +3,15 @@
 package records
 
 import (
-	"errors"
 	"slices"
 
 	"github.com/kafkawire/kafkawire/fastcodec/internal/pool"
 )
 
-// An editBuffer holds the key, the value or the added headers of an Edit. A Mapper reuses its three
-// for all records. Any other is only appended to, and never released.
+// An editBuffer holds the keys, the values or the added headers of an Edit. An Edit only appends to it,
+// so the Edit's copies keep their bytes. A Mapper empties its three for each record. Any other is never released.
 type editBuffer struct {
-	writer *Edit  // the only Edit that may append
-	round  uint64 // counts how often the content was discarded
+	writer *Edit  // outside a Mapper, the only Edit that may append
 	bytes  []byte // the content, in small or in large
 	small  []byte // stays after release, so that usual edits need no pool
 	large  pool.Buffer
@@ -22,18 +20,20 @@ type editBuffer struct {
 // maxSmallEdit is the size above which an editBuffer takes its memory from a pool.
 const maxSmallEdit = 64 << 10
 
-// restart discards the content, and returns a loan of the next one.
-func (b *editBuffer) restart() loan {
-	b.round++
-	b.bytes = b.bytes[:0]
-	return loan{b, b.round}
+// full reports whether further replacements for this record should be left to the garbage collector.
+// That bounds the memory of a function that replaces a field again and again.
+func (b *editBuffer) full() bool { return len(b.bytes) > 512<<10 }
+
+// endsWith reports whether the last byte of p is in the same place as that of the content.
+func (b *editBuffer) endsWith(p []byte) bool {
+	return len(p) > 0 && len(p) <= len(b.bytes) && &p[len(p)-1] == &b.bytes[len(b.bytes)-1]
 }
 
-// append adds p to the content, and returns the content.
+// append adds a copy of p to the content, and returns the copy.
 func (b *editBuffer) append(p []byte) []byte {
 	b.grow(len(p))
 	b.bytes = append(b.bytes, p...)
-	return b.bytes
+	return b.bytes[len(b.bytes)-len(p):]
 }
 
 // grow makes room for n more bytes. Slices of the content stay valid.
@@ -54,22 +54,17 @@ func (b *editBuffer) move(n int) {
 	b.bytes = append(b.large.B, b.bytes...)
 }
 
-// release returns any pooled memory, and then discards the content.
-func (b *editBuffer) release() {
-	if b.large.Block != nil {
-		b.large.Release()
-		b.bytes = b.small
-		b.restart()
+// abandon leaves any content, with its memory, to the Edits that refer to it.
+func (b *editBuffer) abandon() {
+	if len(b.bytes) > 0 {
+		*b = editBuffer{}
 	}
 }
 
-// A loan says which content of an editBuffer a field of an Edit refers to. The zero value stands for none.
-type loan struct {
-	buffer *editBuffer
-	round  uint64
+// release returns any pooled memory.
+func (b *editBuffer) release() {
+	if b.large.Block != nil {
+		b.large.Release()
+		b.bytes = b.small[:0]
+	}
 }
-
-// expired reports whether the buffer has discarded that content.
-func (l loan) expired() bool { return l.buffer != nil && l.round != l.buffer.round }
-
-var errExpired = errors.New("the Edit was copied in a record function, and its Mapper has reused the memory: prepare an Edit from the zero value")

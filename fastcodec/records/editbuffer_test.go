@@ -109,38 +109,68 @@ func TestCopiesOfAPreparedEditAreIndependent(t *testing.T) {
 	}
 }
 
-func TestEditCopiedFromARecordFunctionIsRightOrAnError(t *testing.T) {
+func TestRecordFunctionRestoresItsEdit(t *testing.T) {
+	field := twoRecords(t, records.Magic2, records.None)
+	for _, method := range editMethods {
+		for _, undone := range editMethods {
+			for _, sizes := range [][2]int{{7, 7}, {7, 70_000}, {70_000, 7}, {600_000, 7}} {
+				p := strings.Repeat("p", sizes[0])
+				got := mapToText(new(records.Mapper), field, func(_ records.Record, e *records.Edit) {
+					method.call(e, []byte(p))
+					old := *e
+					undone.call(e, bytes.Repeat([]byte("!"), sizes[1]))
+					*e = old
+					e.AddHeader([]byte("by"), []byte("x"))
+					replaceAll(&old, []byte("?"))
+				})
+				want := strings.NewReplacer("P", p, "]", " {by x}]").Replace(method.want)
+				if got != want+want {
+					t.Errorf("%s, then %s, %v bytes: got %.60q, want %.60q twice", method.name, undone.name, sizes, got, want)
+				}
+			}
+		}
+	}
+}
+
+// The connections of a proxy share Mappers, and each may keep the Edit of its first record.
+func TestFunctionsKeepEqualEditsOfOneMapper(t *testing.T) {
+	field := twoRecords(t, records.Magic2, records.None)
+	for _, method := range editMethods {
+		var m records.Mapper
+		var kept [2]*records.Edit
+		for _, i := range []int{0, 1, 0, 1} {
+			got := mapToText(&m, field, func(_ records.Record, e *records.Edit) {
+				if kept[i] == nil {
+					method.call(e, []byte("P"))
+					kept[i] = new(*e)
+				}
+				*e = *kept[i]
+			})
+			if got != method.want+method.want {
+				t.Errorf("%s: got %q, want %q twice", method.name, got, method.want)
+			}
+			overwriteBuffers(new(records.Mapper), field, 1)
+		}
+	}
+}
+
+func TestEditMovedOutOfARecordFunctionKeepsItsBytes(t *testing.T) {
 	field := twoRecords(t, records.Magic2, records.None)
 	for _, method := range editMethods {
 		for _, size := range []int{7, 70_000} {
-			p := strings.Repeat("p", size)
-			check := func(when, got string, reused bool) {
-				want := strings.ReplaceAll(method.want+method.want, "P", p)
-				if reused && !strings.HasPrefix(method.name, "Set") {
-					want = "its Mapper has reused"
-				}
-				if !strings.Contains(got, want) {
-					t.Errorf("%s of %d bytes, %s: got %.60q, want %.60q", method.name, size, when, got, want)
-				}
-			}
-			var m, other records.Mapper
-			var saved records.Edit
-			check("in the same batch", mapToText(&m, field, func(r records.Record, e *records.Edit) {
-				if r.Index() == 0 {
-					method.call(e, []byte(p))
-					saved = *e
-					scratch := saved
-					replaceAll(&scratch, []byte("!"))
-				}
-				*e = saved
-			}), false)
-			overwriteBuffers(&other, field, size)
-			check("after Release", mapToText(&m, field, assigning(&saved)), size > 64<<10)
-			check("in another Mapper", mapToText(&other, field, assigning(&saved)), size > 64<<10)
+			var m records.Mapper
+			var moved [2]records.Edit
+			p := []string{strings.Repeat("a", size), strings.Repeat("b", size)}
+			mapToText(&m, field, func(r records.Record, e *records.Edit) {
+				method.call(e, []byte(p[r.Index()]))
+				moved[r.Index()] = *e
+				*e = records.Edit{}
+			})
 			overwriteBuffers(&m, field, size)
-			check("after other edits", mapToText(&m, field, assigning(&saved)), true)
-			saved.AddHeader([]byte("more"), nil)
-			check("with another header", strings.ReplaceAll(mapToText(&other, field, assigning(&saved)), " {more }", ""), true)
+			got := mapToText(&m, field, func(r records.Record, e *records.Edit) { *e = moved[r.Index()] })
+			if want := strings.ReplaceAll(method.want, "P", p[0]) + strings.ReplaceAll(method.want, "P", p[1]); got != want {
+				t.Errorf("%s of %d bytes: got %.60q, want %.60q", method.name, size, got, want)
+			}
 		}
 	}
 }
