@@ -50,12 +50,13 @@ func TestControllerInBootstrapIsNamedInTheLog(t *testing.T) {
 
 func TestBrokerThatHangsUpIsNotCalledAController(t *testing.T) {
 	wantsLogin, _ := startNodeThatOnlyLists(t, fastcodec.DescribeQuorum, fastcodec.Metadata)
+	mock, _ := startNodeThatOnlyLists(t, fastcodec.Produce)
 	wantsTLS := startBroker(t, func(c net.Conn) { c.Read(make([]byte, 100)) })
-	for _, b := range []*testBroker{wantsLogin, wantsTLS} {
+	for _, b := range []*testBroker{wantsLogin, wantsTLS, mock} {
 		_, log := startServer(t, ServerOptions{Bootstrap: []string{b.Addr().String()}})
-		eventually(t, "a warning", func() bool { return log.count("the peer closed the connection") > 0 })
-		if log.count("controller") > 0 {
-			t.Error("the log names a controller")
+		eventually(t, "a warning", func() bool { return log.count("brokers not known yet") > 0 })
+		if log.count("controller") > 0 || log.count("the peer closed the connection") == 0 {
+			t.Error("the log names a controller, or lacks the cause")
 		}
 	}
 }
