@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"fmt"
 	"log/slog"
+	"runtime"
+	"slices"
 	"strings"
 	"testing"
 
@@ -154,5 +156,34 @@ func TestServerHidesKnownAddressesWithoutAllocating(t *testing.T) {
 				t.Error("a topic's config is hidden, or its name isn't edited")
 			}
 		})
+	}
+}
+
+func TestSmallResponsesDoNotKeepTheMemoryOfALargeOne(t *testing.T) {
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1)) // a sync.Pool has a part for each processor
+	p := proxyOfServer(t, ServerOptions{})
+	const key, version = fastcodec.DescribeConfigs, 4
+	request, err := fastcodec.AppendRequest(nil, &fastcodec.RequestHeaderData{Key: key, Version: version}, new(describeconfigs.NewRequestData()))
+	if err != nil {
+		t.Fatal(err)
+	}
+	heapAfter := func(counts ...int) int64 {
+		for _, count := range counts {
+			configs := slices.Repeat([]describeconfigs.ResponseConfigData{{Name: []byte("listeners")}}, count)
+			data := describeconfigs.ResponseData{Results: []describeconfigs.ResponseResultData{{ResourceType: 4, Configs: configs}}}
+			response, err := fastcodec.AppendResponse(nil, &fastcodec.ResponseHeaderData{Key: key, Version: version}, &data)
+			if err != nil {
+				t.Fatal(err)
+			}
+			repeatFrames(t, p, said{false, key, version, request}, said{true, key, version, response})
+			runtime.GC()
+		}
+		var stats runtime.MemStats
+		runtime.ReadMemStats(&stats)
+		return int64(stats.HeapAlloc)
+	}
+	before := heapAfter(1, 1, 1)
+	if n := heapAfter(100_000, 1, 1, 1) - before; n > 10<<20 {
+		t.Errorf("%d bytes are kept", n)
 	}
 }

@@ -20,11 +20,25 @@ import (
 
 // anew has the APIs with responses that aren't edited in place: those that may name
 // controllers, and configs with addresses in their values.
-// Each has its own pool of editors, so that a frequent API doesn't keep the memory of a rare one.
-var anew = map[fastcodec.APIKey]*sync.Pool{
-	fastcodec.DescribeQuorum:  {New: func() any { return &quorumEditor{named: newOwners()} }},
-	fastcodec.DescribeCluster: {New: func() any { return &nodesEditor{named: newOwners()} }},
-	fastcodec.DescribeConfigs: {New: func() any { return new(configsEditor) }},
+// Each has its own pools of editors, so that a frequent API doesn't keep the memory of a rare one.
+var anew = map[fastcodec.APIKey]*editors{
+	fastcodec.DescribeQuorum:  {create: func() editor { return &quorumEditor{named: newOwners()} }},
+	fastcodec.DescribeCluster: {create: func() editor { return &nodesEditor{named: newOwners()} }},
+	fastcodec.DescribeConfigs: {create: func() editor { return new(configsEditor) }},
+}
+
+// editors has the unused editors of one API.
+type editors struct {
+	create       func() editor
+	small, large sync.Pool
+}
+
+// poolFor returns the pool for a frame. There are two, so that small frames don't keep the memory of a large one.
+func (all *editors) poolFor(frame []byte) *sync.Pool {
+	if len(frame) > 256<<10 {
+		return &all.large
+	}
+	return &all.small
 }
 
 // An editor has the memory to edit the responses of one API.
@@ -43,8 +57,12 @@ func (x *Cluster) writeAnew(rewriter *rewrite.Rewriter, dst, frame []byte, ctx *
 	if err != nil {
 		return dst, false, err
 	}
-	e := anew[ctx.Key].Get().(editor)
-	defer anew[ctx.Key].Put(e)
+	unused := anew[ctx.Key].poolFor(frame)
+	e, ok := unused.Get().(editor)
+	if !ok {
+		e = anew[ctx.Key].create()
+	}
+	defer unused.Put(e)
 	response, err := e.edit(x, body, ctx.Version)
 	if err != nil {
 		return dst, false, err
