@@ -85,7 +85,11 @@ func (e *editor) cursor(b []byte, o *message.Op, off int) int {
 			return next
 		}
 	}
-	e.splice(o, off, start, end, e.rewriter.cursors.Seal(e.scratch(off, 3*len(name)), name))
+	sealed := e.rewriter.cursors.Seal(e.scratch(off, 3*len(name)), name)
+	if len(sealed) > fastcodec.MaxString {
+		return e.fail(off, fastcodec.ErrTooLong, "at most 32767 bytes after encryption")
+	}
+	e.splice(o, off, start, end, sealed)
 	return end
 }
 

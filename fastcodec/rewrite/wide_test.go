@@ -314,3 +314,26 @@ func TestHiddenCursorAllocatesNothing(t *testing.T) {
 		t.Errorf("%v allocations, changed %t, error %v", allocs, changed, err)
 	}
 }
+
+func TestCursorThatIsTooLongAfterEncryptionIsAnError(t *testing.T) {
+	r, err := Compile(Edits{Topics: Prefix("a.")})
+	if err != nil {
+		t.Fatal(err)
+	}
+	// A mark of 8 bytes precedes the base 64 of a nonce of 12 bytes, the name, and a tag of 16 bytes.
+	const longest = (fastcodec.MaxString-8)*3/4 - 12 - 16
+	for size, want := range map[int]error{longest: nil, longest + 1: fastcodec.ErrTooLong} {
+		body := fastcodec.Raw{0, 0, 0, 0, 1, 1} // no topics, and a cursor
+		body = fastcodec.AppendCompactLength(body, size)
+		body = append(body, strings.Repeat("x", size)...)
+		body = append(body, 0, 0, 0, 0, 0, 0) // its partition, and no tagged fields
+		frame, err := fastcodec.AppendResponse(nil, &fastcodec.ResponseHeaderData{Key: fastcodec.DescribeTopicPartitions}, &body)
+		if err != nil {
+			t.Fatal(err)
+		}
+		_, changed, err := r.Response(nil, frame, &Context{Key: fastcodec.DescribeTopicPartitions})
+		if !errors.Is(err, want) || changed != (want == nil) {
+			t.Errorf("a hidden name of %d bytes: got %t and %v, want the error %v", size, changed, err, want)
+		}
+	}
+}

@@ -5,6 +5,7 @@ package rewrite
 import (
 	"bytes"
 	"cmp"
+	"encoding/base64"
 	"encoding/binary"
 	"errors"
 	"math"
@@ -212,16 +213,23 @@ func (m *model) cursor(v *conform.Value) *failure {
 	old := v.Bytes
 	if shown, action := call(m.Topics.Response, old); action == rewrite.Keep || action == rewrite.Replace {
 		if _, back := call(m.Topics.Request, shown); back == rewrite.Refuse {
-			m.sealed = old
-			return nil
+			return m.seal(old)
 		}
 	}
 	bad := m.name("topic", v)
 	if bad != nil && bad.hides {
-		m.sealed = old
-		return nil
+		return m.seal(old)
 	}
 	return bad
+}
+
+// seal notes a name that the client gets encrypted, with a nonce and a tag, in base 64.
+func (m *model) seal(name []byte) *failure {
+	if len("~sealed~")+base64.RawURLEncoding.EncodedLen(12+len(name)+16) > math.MaxInt16 {
+		return fails(fastcodec.ErrTooLong)
+	}
+	m.sealed = name
+	return nil
 }
 
 var (
