@@ -131,6 +131,9 @@ func (c *connection) requestFor(response *input) *input {
 		if c.r.IntN(3) > 0 {
 			size := int64(len(predict(response, c.edits, memory{}).want()))
 			limit.Number = testenv.Pick(c.r, size-c.r.Int64N(2), c.r.Int64N(size), c.r.Int64N(size), size-c.r.Int64N(size/3))
+			if c.r.IntN(3) == 0 { // the batches that stay fit exactly, or just don't
+				limit.Number = int64(len(predict(response, c.edits, memory{maxBytes: limit}).want()) - c.r.IntN(2))
+			}
 		}
 	}
 	return newInput(c.r, m, v)

@@ -71,6 +71,8 @@ func (g *generator) batch(offset int64, span, count int) []byte {
 		h.Attributes |= records.ControlBit
 	case n < 12:
 		h.Attributes = h.Attributes.WithCodec(testenv.Pick(r, records.Gzip, records.Zstd, records.LZ4))
+	case n < 18 && !g.response: // its header shows the level
+		h.Attributes = h.Attributes.WithCodec(records.Gzip)
 	case n < 22:
 		h.Attributes = h.Attributes.WithCodec(records.Snappy)
 	case n < 36 && g.edits.Records.Budget > 0: // it compresses so well that it counts against the budget

@@ -3,6 +3,7 @@
 package rewrite
 
 import (
+	"cmp"
 	"math/rand/v2"
 	"regexp"
 	"strings"
@@ -48,7 +49,8 @@ func randomPattern(r *rand.Rand) pattern {
 		p.add(testenv.Pick(r, `\Q`, `\Qa)`, `\Q\`))
 		p.confined += `\E`
 	case 3:
-		p.add(strings.Repeat("a", testenv.Pick(r, r.IntN(600), fastcodec.MaxString-len(p.confined)-r.IntN(10))))
+		longest := sometimes(r, 0.1, fastcodec.MaxString-len(p.confined)-r.IntN(10))
+		p.add(strings.Repeat("a", cmp.Or(longest, r.IntN(600))))
 	}
 	return p
 }

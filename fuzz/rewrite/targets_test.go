@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/rewrite"
 	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
 )
 
@@ -38,6 +39,25 @@ func checkRewrites(t *testing.T, r *rand.Rand) {
 		if m.key == fastcodec.APIVersions {
 			c.checkOldOffer(m.Version)
 		}
+	}
+	checkPatterns(t, r)
+}
+
+// checkPatterns sends regular expressions, which have many rules and occur in few messages.
+func checkPatterns(t *testing.T, r *rand.Rand) {
+	prefix := randomPrefix(r)
+	c := newConnection(t, r, &edits{
+		Edits:    rewrite.Edits{Transactions: rewrite.Prefix(prefix)},
+		prefixes: map[string]string{"transaction": prefix},
+	})
+	m := byName["ListTransactionsRequest"][2]
+	v := m.Naive.Small()
+	for range 4 {
+		p := randomPattern(r)
+		m.root(&v).get("TransactionalIdPattern").Bytes = []byte(p.text)
+		in := newInput(r, m, v)
+		in.patterns = map[string]pattern{p.text: p}
+		c.check(in)
 	}
 }
 

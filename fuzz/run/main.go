@@ -39,7 +39,7 @@ var (
 	blind   = flag.Bool("blind", false, "run without coverage, which is many times as fast; starts from the inputs that earlier runs with coverage have found")
 	fresh   = flag.Bool("fresh", false, "ignore the inputs that earlier runs on this machine have found")
 	keep    = flag.Int("keep", 0, "fill each target's committed corpus with found inputs, up to `N` files")
-	planted = flag.Bool("planted", false, "plant bugs in the codec, one at a time, and fail unless each passes the seed inputs and fuzzing finds it")
+	planted = flag.Bool("planted", false, "plant bugs in the codec and the rewriter, one at a time, and fail unless each passes the seed inputs and fuzzing finds it")
 )
 
 func main() {

@@ -11,8 +11,8 @@ import (
 	"strings"
 )
 
-// bug is a wrong version of a line of the codec, and the target that has to find it. No seed
-// input may reach it: neither those of f.Add, nor the committed corpus.
+// bug is a wrong version of a line of the codec or the rewriter, and the target that has to find it.
+// No seed input may reach it: neither those of f.Add, nor the committed corpus.
 type bug struct {
 	name, file, right, wrong string
 	target                   target
@@ -21,6 +21,10 @@ type bug struct {
 var (
 	encoders = target{"./fuzz/wire", "FuzzRandomEncoders"}
 	bodies   = target{"./fastcodec/api/all", "FuzzRandomBodies"}
+
+	rewrites   = target{"./fuzz/rewrite", "FuzzRandomRewrites"}
+	batchEdits = target{"./fuzz/rewrite", "FuzzRandomBatchEdits"}
+	histories  = target{"./fuzz/rewrite", "FuzzRandomHistories"}
 )
 
 var bugs = []bug{
@@ -50,6 +54,27 @@ var bugs = []bug{
 		"uint64(b[i])<<14", "uint64(b[i]&0x3f)<<14", target{"./fuzz/records", "FuzzRecordVarints"}},
 	{"assembly writes the length 64 as 0", "internal/unsafeio/vector/record_amd64.s",
 		"CMPL    CX, $64", "CMPL    CX, $65", target{"./fuzz/records", "FuzzVectorRecords"}},
+
+	{"the size of an edited tagged field is taken to have one byte", "fastcodec/rewrite/editor.go",
+		"e.dstOffset(end) - at - (start - off); edited", "e.dstOffset(end) - at - 1; edited", rewrites},
+	{"a null client id moves the body back by one byte", "fastcodec/rewrite/rewriter.go",
+		"max(int(int16(binary.BigEndian.Uint16(frame[requestStart:]))), 0)", "int(int16(binary.BigEndian.Uint16(frame[requestStart:])))", rewrites},
+	{"a pooled table of node ids keeps its entries", "fastcodec/rewrite/id.go",
+		"\n\t\t*e.ids = idTable{}", "", histories},
+	{"an acquired range that ends at the first offset left out stays whole", "fastcodec/rewrite/batches.go",
+		"cut && last >= e.cutAt", "cut && last > e.cutAt", batchEdits},
+	{"With forgets the NoMarkers of its Rewriter", "fastcodec/rewrite/rewriter.go",
+		"all.Records.NoMarkers || edits.Records.NoMarkers", "edits.Records.NoMarkers", histories},
+	{"transaction.version stays at 2 with EndTxn v4", "fastcodec/rewrite/apiversions.go",
+		"fastcodec.EndTxn, 5", "fastcodec.EndTxn, 4", rewrites},
+	{"the port 65535 is refused", "fastcodec/rewrite/endpoint.go",
+		"port > 65535", "port >= 65535", rewrites},
+	{"the producer id 0 stays in a batch", "fastcodec/rewrite/records.go",
+		"if old < 0 {", "if old <= 0 {", batchEdits},
+	{"a blank group id gets a prefix in heartbeats", "fastcodec/rewrite/illegal.go",
+		"name[0] <= '.'", "name[0] == '.'", rewrites},
+	{"a subscription of a later version is refused for its new fields", "fastcodec/rewrite/embedded.go",
+		"end > 0 && v == newest", "end > 0 && v == claimed", rewrites},
 }
 
 // findPlanted fails unless fuzzing, and only fuzzing, finds each bug whose target matches.
