@@ -150,6 +150,9 @@ func (g *generator) value(in *scope, f *conform.Field, k mark, v conform.Value) 
 		v.Bytes = sometimes(r, 0.7, v.Bytes)
 	case f.Type == "records":
 		v.Bytes = g.records()
+		if g.response {
+			in.get("ErrorCode").Number &= 1 // unlike any code that an edit gives
+		}
 	case k.Form == schema.EmbeddedForm:
 		v.Bytes = g.embedded(byName[k.Arg])
 	case f.Type == "string":
