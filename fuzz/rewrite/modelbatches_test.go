@@ -301,6 +301,7 @@ func (m *model) rebuild(old records.Batch, kept []records.RecordData) []byte {
 	h := old.Header()
 	if len(kept) == 0 {
 		h.BaseTimestamp = -1
+		h.Attributes &^= records.DeleteHorizonBit
 	} else if len(kept) < int(old.Count()) && old.TimestampType() == records.CreateTime {
 		h.MaxTimestamp = 0
 		for _, d := range kept {

@@ -27,13 +27,13 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 func checksum(batch []byte) uint32 { return crc32.Checksum(batch[atAttributes:], castagnoli) }
 
-// records returns the batches of a partition. Their offsets are small, like those of acquired ranges.
+// records returns the batches of a partition. Their offsets are near those of the acquired ranges.
 func (g *generator) records() (field []byte) {
 	r := g.r
 	if g.batches > 24 {
 		return nil
 	}
-	offset := r.Int64N(2)
+	offset := g.firstOffset + r.Int64N(2)
 	empty := testenv.Pick(r, 0, 0.2, 0.7)
 	for range testenv.Pick(r, 0, 1, 1, 2, 3, 4, 6) {
 		span := 1 + r.IntN(3)
@@ -54,18 +54,21 @@ func (g *generator) batch(offset int64, span, count int) []byte {
 	if r.IntN(16) == 0 {
 		return oldMessage(int8(r.IntN(2)), offset, letters[:r.IntN(60)])
 	}
+	timestamp := testenv.Pick(r, 0, r.Int64N(1<<42))
 	h := records.BatchHeader{
 		BaseOffset:      offset,
-		LeaderEpoch:     r.Int32N(100),
-		Attributes:      sometimes(r, 0.3, records.LogAppendTimeBit) | sometimes(r, 0.3, records.TransactionalBit),
+		LeaderEpoch:     testenv.Pick(r, -1, 0, r.Int32()),
 		LastOffsetDelta: int32(span - 1),
-		BaseTimestamp:   1000,
-		MaxTimestamp:    1010 + r.Int64N(100),
+		BaseTimestamp:   timestamp,
+		MaxTimestamp:    timestamp + 10 + r.Int64N(100),
 		ProducerID:      testenv.Pick(r, -1, 0, r.Int64N(100), r.Int64()),
-		ProducerEpoch:   int16(r.IntN(100)),
-		BaseSequence:    r.Int32N(100),
+		ProducerEpoch:   int16(testenv.Pick(r, -1, 0, r.IntN(1<<15))),
+		BaseSequence:    testenv.Pick(r, -1, 0, r.Int32()),
 	}
-	value := letters[:r.IntN(64)]
+	for _, bit := range []records.Attributes{records.LogAppendTimeBit, records.TransactionalBit, records.DeleteHorizonBit} {
+		h.Attributes |= sometimes(r, 0.3, bit)
+	}
+	value := sometimes(r, 0.9, letters[:r.IntN(64)])
 	switch n := r.IntN(100); {
 	case n < 10:
 		h.Attributes |= records.ControlBit
@@ -86,7 +89,12 @@ func (g *generator) batch(offset int64, span, count int) []byte {
 	defer b.Release()
 	b.BeginExact(h)
 	for i := range int64(count) {
-		b.AppendAt(offset+i, h.BaseTimestamp+r.Int64N(10), letters[:r.IntN(4)], value)
+		key := sometimes(r, 0.8, letters[:r.IntN(4)])
+		if h.Attributes.Has(records.ControlBit) {
+			key = []byte{0, 0, 0, byte(r.IntN(3))} // an abort, a commit, or another type
+		}
+		headers := sometimes(r, 0.2, []records.Header{{Key: letters[:r.IntN(4)], Value: key}})
+		b.AppendAt(offset+i, timestamp+r.Int64N(10), key, value, headers...)
 	}
 	batch := bytes.Clone(must(b.Finish()))
 	if r.Float64() < g.special/4 {

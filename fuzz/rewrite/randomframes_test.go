@@ -63,10 +63,13 @@ type generator struct {
 	special  float64 // the probability of a name with a rule of its own
 	patterns map[string]pattern
 	batches  int // so far
+
+	firstOffset int64 // of batches and acquired ranges
 }
 
 func randomInput(r *rand.Rand, m *message, e *edits) *input {
 	g := &generator{r: r, edits: e, response: m.response, special: testenv.Pick(r, 0, 0.1, 0.6), patterns: map[string]pattern{}}
+	g.firstOffset = testenv.Pick(r, 0, 0, 1<<31-r.Int64N(10), 1<<32-r.Int64N(10), r.Int64N(1<<62))
 	in := newInput(r, m, g.message(m))
 	in.patterns = g.patterns
 	in.body = append(in.body, sometimes(r, 0.05, "trailing")...)
@@ -176,7 +179,7 @@ func (g *generator) element(array string, fields []conform.Value) {
 		fields[1].Number = g.r.Int64N(5) - 1
 		fields[2].Number = g.r.Int64N(5) - 1
 	case "AcquiredRecords":
-		fields[0].Number = g.r.Int64N(10)
+		fields[0].Number = g.firstOffset + g.r.Int64N(10)
 		fields[1].Number = fields[0].Number + g.r.Int64N(6)
 	}
 }

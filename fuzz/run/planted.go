@@ -70,7 +70,7 @@ var bugs = []bug{
 	{"the port 65535 is refused", "fastcodec/rewrite/endpoint.go",
 		"port > 65535", "port >= 65535", rewrites},
 	{"the producer id 0 stays in a batch", "fastcodec/rewrite/records.go",
-		"if old < 0 {", "if old <= 0 {", batchEdits},
+		"if old < 0 {", "if old <= 0 {", histories},
 	{"a blank group id gets a prefix in heartbeats", "fastcodec/rewrite/illegal.go",
 		"name[0] <= '.'", "name[0] == '.'", rewrites},
 	{"a subscription of a later version is refused for its new fields", "fastcodec/rewrite/embedded.go",
