@@ -592,7 +592,7 @@ func append_Fetched_Topics_v13(b []byte, all []Topic[*Served, fastcodec.UUID]) [
 	for i := range all {
 		x := &all[i]
 		var w []byte
-		if !(!x.ID.IsZero()) && len(x.Name) > 0 {
+		if x.ID.IsZero() && len(x.Name) > 0 {
 			return nil
 		}
 		b, w = kwExtend(b, 17)
