@@ -67,7 +67,7 @@ func (c *connection) with(own *edits) *connection {
 	return &connection{t: c.t, r: c.r, rewriter: c.rewriter.With(own.Edits), edits: &e, hasTurns: c.hasTurns}
 }
 
-// result is what a Rewriter has made of a frame.
+// A result holds a Rewriter's output for one frame.
 type result struct {
 	frame   []byte // to forward
 	changed bool

@@ -28,7 +28,7 @@ type mark struct {
 	schema.Condition
 }
 
-// meaning is what the schema says about one version of a field.
+// A meaning holds the schema's marks for one version of a field.
 type meaning struct {
 	*schema.Field
 	marks []mark

@@ -15,7 +15,7 @@ import (
 	"github.com/kafkawire/kafkawire/internal/testkit/conform"
 )
 
-// memory is what a rewrite.Context has to keep.
+// A memory is the model's counterpart of a rewrite.Context.
 type memory struct {
 	protocol          rewrite.Protocol
 	keyType, maxBytes *conform.Value // of the request; nil if unknown

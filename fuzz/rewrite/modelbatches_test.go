@@ -31,7 +31,7 @@ type batchModel struct {
 	refused    []refusedPartition // of a request
 }
 
-// partition is what has become of a partition's batches.
+// A partition holds the outcome of editing one partition's batches.
 type partition struct {
 	*scope                      // the edited partition
 	code    fastcodec.ErrorCode // in place of the batches
@@ -40,7 +40,7 @@ type partition struct {
 	waits   bool   // all its batches are left for the next fetch
 }
 
-// refusedPartition is what package proxy needs to answer a partition of a Produce request.
+// A refusedPartition describes a refused partition of a Produce request, for package proxy to answer.
 type refusedPartition struct {
 	err    error
 	offset int // of its records in the body

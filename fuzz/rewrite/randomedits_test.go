@@ -251,7 +251,7 @@ type recordRule struct {
 	calls                      int     // of the RecordsFunc
 }
 
-// verdict is what becomes of one record. At most one field is set.
+// A verdict says how to treat one record. At most one field is set.
 type verdict struct {
 	drop          bool
 	code          fastcodec.ErrorCode
