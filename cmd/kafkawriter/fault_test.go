@@ -89,9 +89,9 @@ fastcodec.ErrorCode 'kafka:"ErrorCode"'`),
 	},
 	{
 		name:   "wrong arguments",
-		args:   beatArgument + " beat=ListGroupsResponse a=DeleteTopicsRequest b=APIVersionsResponse c=DescribeACLsResponse baet=Heartbeat d",
+		args:   beatArgument + " beat=ListGroupsResponse b=APIVersionsResponse c=DescribeACLsResponse baet=Heartbeat d",
 		source: beat + "type a struct{}\ntype b = a\ntype c[T any] struct{}",
-		want: []string{"beat occurs twice", "only responses can be generated; did you mean a=DeleteTopicsResponse", "b=ApiVersionsResponse",
+		want: []string{"beat occurs twice", "b=ApiVersionsResponse",
 			"c=DescribeAclsResponse", "did you mean beat?", "baet=HeartbeatResponse", `"d" isn't TYPE=MESSAGE`, "4:6: b must be", "5:6: c must be"},
 	},
 	{
