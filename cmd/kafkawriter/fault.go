@@ -42,7 +42,7 @@ func (p *program) refusal() error {
 func (p *program) refuseInvalid(field *types.Var) {
 	explained := false
 	for _, err := range p.typeErrors {
-		if !p.isCommon(err.Pos) {
+		if p.limitAt(err.Pos) != "" {
 			continue
 		}
 		explained = true
@@ -53,7 +53,7 @@ func (p *program) refuseInvalid(field *types.Var) {
 		}
 	}
 	if !explained {
-		p.refuse(field.Pos(), "the type of %s can't be resolved; declare it in a file that every build has", field.Name())
+		p.refuse(field.Pos(), "the type of %s can't be resolved; declare it in a file that every build has, and without cgo", field.Name())
 	}
 }
 

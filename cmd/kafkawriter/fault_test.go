@@ -24,6 +24,7 @@ var refusals = []struct {
 	source     string // of a.go, from line 2
 	others     files
 	want       []string
+	not        string
 }{
 	{name: "forgotten tag", source: beatWith(`Code fastcodec.ErrorCode`), want: []string{"a.go:2:6: beat doesn't name", addErrorCode}},
 	{name: "misspelled key", source: beatWith(`Code fastcodec.ErrorCode 'kakfa:"ErrorCode"'`), want: []string{addErrorCode}},
@@ -69,11 +70,72 @@ fastcodec.ErrorCode 'kafka:"ErrorCode"'`),
 	},
 	{
 		name: "zero in place of the default",
+		not:  `_ struct{} ` + "`kafka:\"ControllerID",
 		args: "m=MetadataResponse h=BrokerHeartbeatResponse",
 		source: `type m struct{ C int32 'kafka:"ControllerID"'; ID string 'kafka:"ClusterID"' }
 			type h struct{ F bool 'kafka:"IsFenced"' }`,
-		want: []string{"0 rather than -1 as ControllerID; use:\n\t_ struct{}", "C int32 `kafka:\"ControllerID,keepzero\"`",
+		want: []string{"0 rather than -1 as ControllerID; use:\n\tC int32 `kafka:\"ControllerID,keepzero\"`",
 			"\"\" rather than null as ClusterID; use:\n\tID *string", "false rather than true"},
+	},
+	{
+		name: "numbers that old versions lack",
+		args: "l=ListOffsetsResponse c=OffsetCommitRequest",
+		source: `type l struct{ T []struct{ P []p 'kafka:"Partitions"' } 'kafka:"Topics"' }
+			type c struct{ T []struct{ P []p 'kafka:"Partitions"' } 'kafka:"Topics"' }
+			type p struct{ E int32 'kafka:"LeaderEpoch"'; O int64 'kafka:"Offset"'; At int64 'kafka:"CommitTimestamp"' }`,
+		want: []string{"as LeaderEpoch; use:\n\t_ struct{}", "LeaderEpoch,keepzero,ignorable\"` // dropped outside versions 4+",
+			"Offset,keepzero\"` // outside versions 1+, any value but -1 fails", "CommitTimestamp,keepzero\"` // outside versions 1,"},
+	},
+	{
+		name: "nil in a request",
+		args: "m=MetadataRequest a=DeleteAclsRequest q=AlterClientQuotasRequest r=AlterPartitionReassignmentsRequest",
+		source: `type m struct{ T []struct{} 'kafka:"Topics"' }
+			type a struct{ F []struct{ P *string 'kafka:"PrincipalFilter"'; H string 'kafka:"HostFilter"' } 'kafka:"Filters"' }
+			type q struct{ E []struct{ E []struct{ N []byte 'kafka:"EntityName"' } 'kafka:"Entity"' } 'kafka:"Entries"' }
+			type r struct{ T []struct{ P []struct{ R []int32 'kafka:"Replicas"' } 'kafka:"Partitions"' } 'kafka:"Topics"' }`,
+		want: []string{"null as Topics, which can mean all, cancel", "T []struct{} `kafka:\"Topics,nonnull\"`", "T []struct{} `kafka:\"Topics,keepzero\"`",
+			"P string `kafka:\"PrincipalFilter,keepzero", "P *string `kafka:\"PrincipalFilter,keepzero", "H *string `kafka:\"HostFilter,keepzero",
+			"N []byte `kafka:\"EntityName,nonnull", "null for the default", "a nil R would send null"},
+	},
+	{
+		name:   "ignorable in a request",
+		args:   "u=UpdateFeaturesRequest j=JoinGroupRequest",
+		source: `type u struct{ V bool 'kafka:"ValidateOnly,ignorable"' }; type j struct{ R *string 'kafka:"Reason,ignorable"'; G string 'kafka:"GroupID,ignorable"' }`,
+		want:   []string{"ignorable would drop UpdateFeaturesRequest.ValidateOnly outside versions 1+"},
+		not:    "would drop JoinGroupRequest",
+	},
+	{
+		name: "nonnull without a slice",
+		args: "d=DescribeTopicPartitionsRequest h=HeartbeatRequest",
+		source: `type d struct{ C *struct{} 'kafka:"Cursor,nonnull"'
+_ struct{} 'kafka:"Topics,nonnull"' }; type h struct{
+I *string 'kafka:"GroupInstanceID,nonnull"' }`,
+		want: []string{"2:16: nonnull is only for slices", "3:1: nonnull is only", "4:1: nonnull is only"},
+	},
+	{
+		name: "named integers that may mean something else",
+		args: "f=FetchRequest i=InitProducerIdRequest",
+		others: files{"b.go": `package user; import "time"
+			type i struct{ P time.Duration 'kafka:"ProducerID,keepzero"'; E epoch 'kafka:"ProducerEpoch,keepzero"' }`},
+		source: `type (level int8; millis int32; id int; epoch = fastcodec.ErrorCode)
+			type f struct{ L level 'kafka:"IsolationLevel"'; W millis 'kafka:"MaxWaitMs"'; S id 'kafka:"SessionID"'; B millis 'kafka:"SessionEpoch"' }`,
+		want: []string{"\tL int8", "\tW int32", "\tS int32", "\tP int64", "\tE int16", "an unset B would send 0 rather than -1"},
+	},
+	{
+		name: "shared struct whose other use has the field already",
+		args: "a=HeartbeatResponse b=HeartbeatResponse",
+		source: `type a struct{ _ struct{} 'kafka:"ThrottleTimeMs"' }
+			type b struct{ a; Code fastcodec.ErrorCode 'kafka:"ErrorCode"' }`,
+		want: []string{"\ttype aWrapper struct {\n\t\t*a\n\t\tErrorCode fastcodec.ErrorCode"},
+	},
+	{
+		name: "shared struct whose other use has no error code, or another type",
+		args: "m=MetadataResponse p=ProduceResponse d=DeleteRecordsRequest e=ElectLeadersRequest",
+		source: `type m struct{ T []t 'kafka:"Topics"' }; type p struct{ T []t 'kafka:"Topics"' }
+			type t struct{ _ struct{} 'kafka:"Topic Partitions"' }
+			type d struct{ T []u 'kafka:"Topics"' }; type e struct{ T []u 'kafka:"Topics,nonnull"' }
+			type u struct{ _ struct{} 'kafka:"Topic"' }`,
+		want: []string{"type mTopicWrapper struct", "type dTopicWrapper struct", "type eTopicWrapper struct", "of ProduceResponse.Topics; tag your own"},
 	},
 	{
 		name: "wrong types",
@@ -146,6 +208,19 @@ func f() { type local struct{ beat; Code fastcodec.ErrorCode 'kafka:"ErrorCode"'
 	{name: "in a test", others: files{"b_test.go": head + beat}, want: []string{"b_test.go:2:11: beat is declared in a test"}},
 	{name: "for a platform", others: files{"b_linux.go": head + beat}, want: []string{"under a build constraint"}},
 	{name: "under a build tag", others: files{"b.go": "//go:build !x\n\n" + head + beat}, want: []string{"under a build constraint"}},
+	{name: "with cgo", others: files{"b.go": "package user\nimport \"C\"\n" + strings.TrimPrefix(head, "package user; ") + beat}, want: []string{"in a file that uses cgo"}},
+	{
+		name: "types that differ between builds",
+		args: "h=HeartbeatRequest",
+		source: `type h struct{ G text 'kafka:"GroupID"'; E epoch 'kafka:"GenerationID"'; ref }
+			type first struct{ _ struct{} 'kafka:"MemberID GroupInstanceID"' }`,
+		others: files{
+			"b_linux.go":   "package user\ntype text []byte\ntype epoch int32\ntype ref = *first\ntype unused int",
+			"b_windows.go": "package user\ntype text string\ntype epoch int64\ntype ref = *struct{}\ntype unused string",
+		},
+		want: []string{"b_windows.go:2:6: text differs from its declaration at b_linux.go:2:6", "3:6: epoch differs", "4:6: ref differs"},
+		not:  "unused",
+	},
 	{name: "no import", others: files{"b.go": "package user\n" + beat}, want: []string{"b.go:1:1: this file lacks an import"}},
 	{name: "syntax error", source: beat + "func (", want: []string{"a.go:3:"}},
 }
@@ -161,6 +236,9 @@ func TestRefusals(t *testing.T) {
 				if !strings.Contains(messages, want) {
 					t.Errorf("the messages lack %q", want)
 				}
+			}
+			if c.not != "" && strings.Contains(messages, c.not) {
+				t.Errorf("the messages have %q", c.not)
 			}
 			if string(must(os.ReadFile(filepath.Join(dir, outputName)))) != generatedLine {
 				t.Error("the output has changed")

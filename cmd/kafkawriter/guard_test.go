@@ -18,6 +18,8 @@ type (
 	first  struct{ Throttle millis 'kafka:"ThrottleTimeMs"' }
 	second struct{ Throttle millis }
 	extra  struct{ Note string }
+	ref    = *kinds
+	kinds  struct{ Type  string 'kafka:"GroupType"'; Protocol string 'kafka:"ProtocolType"' }
 )
 
 type list struct {
@@ -32,10 +34,24 @@ type list struct {
 type group[S any] struct {
 	ID    name   'kafka:"GroupID"'
 	State S      'kafka:"GroupState"'
-	Type  string 'kafka:"GroupType ProtocolType"'
 	Owner string
+	ref
 }
 `
+
+func TestGuardPinsNamedIntegerOfAnotherPackage(t *testing.T) {
+	t.Parallel()
+	dir := newModule(t, files{
+		"model/a.go": "package model; type Epoch int32",
+		"a.go": `package user; import "` + userModule + `/model"
+			type beat struct{ _ struct{} 'kafka:"GroupID MemberID GroupInstanceID"'; E model.Epoch 'kafka:"GenerationID"' }`,
+	})
+	generated(t, dir, "beat=HeartbeatRequest")
+	write(t, dir, files{"model/a.go": "package model; type Epoch int64"})
+	if out, err := goCommand(dir, "build"); err == nil || !strings.Contains(out, "does not satisfy ~int32") {
+		t.Errorf("%v\n%s", err, out)
+	}
+}
 
 func TestStaleFileDoesNotCompile(t *testing.T) {
 	t.Parallel()
@@ -52,6 +68,7 @@ func TestStaleFileDoesNotCompile(t *testing.T) {
 		`Type  string`:        `Type []byte`,
 		`[]*group`:            `[]group`,
 		`= first`:             `= second`,
+		`= *kinds`:            `= *struct{ Type string 'kafka:"ProtocolType"'; Protocol string 'kafka:"GroupType"' }`,
 	} {
 		write(t, dir, files{"a.go": strings.Replace(guardedSource, old, changed, 1)})
 		if out, err := goCommand(dir, "build"); err == nil || !strings.Contains(out, "does not satisfy") {

@@ -4,19 +4,13 @@ package main
 
 import (
 	"bytes"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"go/ast"
-	"go/build"
-	"go/build/constraint"
-	"go/importer"
 	"go/parser"
 	"go/token"
 	"go/types"
-	"io"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -27,21 +21,22 @@ import (
 // depend on the platform or on GOFLAGS.
 type program struct {
 	fset       *token.FileSet
-	files      []*ast.File // without the output
-	common     []*ast.File // those that every build has
-	directives []token.Pos // that run this command
+	files      []*ast.File          // without the output, and beginning with those that every build has
+	limits     map[*ast.File]string // why a build may lack a file, see limitOf
+	directives []token.Pos          // that run this command
+	importer   *packageImporter
 	pkg        *types.Package
 	typeErrors []types.Error
 	faults     []fault
 }
 
 func load(dir string) (*program, error) {
-	p := &program{fset: token.NewFileSet()}
+	p := &program{fset: token.NewFileSet(), limits: map[*ast.File]string{}}
 	entries, err := os.ReadDir(dir)
 	if err != nil {
 		return nil, err
 	}
-	var others []*ast.File
+	var common, others []*ast.File
 	for _, entry := range entries {
 		name := entry.Name()
 		if entry.IsDir() || filepath.Ext(name) != ".go" || name[0] == '_' || name[0] == '.' {
@@ -58,52 +53,29 @@ func load(dir string) (*program, error) {
 			continue
 		}
 		file, err := parser.ParseFile(p.fset, name, text, parser.ParseComments|parser.SkipObjectResolution)
+		limit := limitOf(name, text, file)
 		switch {
-		case strings.HasSuffix(buildLine(file), "build ignore"):
+		case strings.HasSuffix(buildLine(text), "build ignore"):
 			continue
+		case err != nil && limit != "":
+			continue // it may be a template, or for a later release of Go
 		case err != nil:
-			return nil, err
-		case isInEveryBuild(name, file):
-			p.common = append(p.common, file)
+			return nil, fmt.Errorf("%w\n%s", err, olderGoAdvice)
+		case limit == "":
+			common = append(common, file)
 		default:
 			others = append(others, file)
 		}
+		p.limits[file] = limit
 		p.directives = append(p.directives, directivesOf(file)...)
 	}
-	all := slices.Concat(p.common, others) // of two declarations of a name, the first one counts
+	all := slices.Concat(common, others) // of two declarations of a name, the first one counts
 	if len(all) == 0 {
 		return nil, errors.New("the current directory has no Go files")
 	}
 	name := all[0].Name.Name
 	p.files = slices.DeleteFunc(all, func(f *ast.File) bool { return f.Name.Name != name })
 	return p, p.typeCheck(dir)
-}
-
-// buildLine returns the build constraint of a file, or "".
-func buildLine(file *ast.File) string {
-	for _, group := range file.Comments {
-		for _, c := range group.List {
-			if c.Pos() < file.Package && (constraint.IsGoBuild(c.Text) || constraint.IsPlusBuild(c.Text)) {
-				return c.Text
-			}
-		}
-	}
-	return ""
-}
-
-func isInEveryBuild(name string, file *ast.File) bool {
-	// A context without a platform matches no name such as x_linux.go.
-	context := build.Context{OpenFile: func(string) (io.ReadCloser, error) {
-		return io.NopCloser(strings.NewReader("package p")), nil
-	}}
-	portable, _ := context.MatchFile("", name) // only OpenFile could fail
-	usesCgo := slices.Contains(importsOf(file), "C")
-	return portable && !usesCgo && buildLine(file) == "" && !strings.HasSuffix(name, "_test.go")
-}
-
-// isCommon reports whether every build of the package has the declaration at pos.
-func (p *program) isCommon(pos token.Pos) bool {
-	return slices.ContainsFunc(p.common, func(f *ast.File) bool { return f.FileStart <= pos && pos <= f.FileEnd })
 }
 
 func importsOf(file *ast.File) (paths []string) {
@@ -115,56 +87,16 @@ func importsOf(file *ast.File) (paths []string) {
 }
 
 // typeCheck only collects type errors, since the package may use the methods that are yet to be generated.
-func (p *program) typeCheck(dir string) error {
-	args := []string{"-export", "--", "errors"} // without a path, the go command would build the package itself
+func (p *program) typeCheck(dir string) (err error) {
+	var paths []string
 	for _, file := range p.files {
-		if !strings.HasSuffix(p.fset.File(file.Package).Name(), "_test.go") {
-			args = append(args, importsOf(file)...)
+		if p.limits[file] != inTest {
+			paths = append(paths, importsOf(file)...)
 		}
 	}
-	listed, err := goList(dir, args)
-	if err != nil {
+	if p.importer, err = newImporter(p.fset, dir, paths); err != nil {
 		return err
 	}
-	open := func(path string) (io.ReadCloser, error) {
-		for _, pkg := range listed {
-			if pkg.ImportPath == path && pkg.Export != "" {
-				return os.Open(pkg.Export)
-			}
-		}
-		return nil, fmt.Errorf("run go mod tidy, and then go build %s", path)
-	}
-	config := types.Config{
-		Importer:         importer.ForCompiler(p.fset, "gc", open),
-		IgnoreFuncBodies: true,
-		Error:            func(err error) { p.typeErrors = append(p.typeErrors, err.(types.Error)) },
-	}
-	p.pkg, _ = config.Check(".", p.fset, p.files, nil)
-	return nil
-}
-
-type listedPackage struct {
-	ImportPath string
-	Export     string // the file with its types
-	Error      *struct{}
-}
-
-func goList(dir string, args []string) ([]listedPackage, error) {
-	var stderr bytes.Buffer
-	cmd := exec.Command("go", append([]string{"list", "-e", "-json=ImportPath,Export,Error"}, args...)...)
-	cmd.Dir = dir
-	cmd.Stderr = &stderr
-	out, err := cmd.Output()
-	if err != nil {
-		return nil, fmt.Errorf("go list: %w\n%s", err, bytes.TrimSpace(stderr.Bytes()))
-	}
-	var all []listedPackage
-	for d := json.NewDecoder(bytes.NewReader(out)); d.More(); {
-		var pkg listedPackage
-		if err := d.Decode(&pkg); err != nil {
-			return nil, fmt.Errorf("go list: %w", err)
-		}
-		all = append(all, pkg)
-	}
-	return all, nil
+	p.pkg, p.typeErrors = p.importer.check(".", p.files)
+	return p.importer.unreadable
 }

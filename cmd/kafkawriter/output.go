@@ -100,9 +100,9 @@ func (t *target) prefix(verb string) string {
 	return verb + "_" + strings.ReplaceAll(t.name, "_", "__")
 }
 
-// write returns the file. structs are those that it depends on.
-func (o *output) write(targets []*target, structs []types.Type) ([]byte, error) {
-	o.guards(structs)
+// write returns the file. guarded has pointers to the structs that it depends on.
+func (o *output) write(targets []*target, guarded []types.Type) ([]byte, error) {
+	o.guards(guarded)
 	for _, t := range targets {
 		o.methods(t)
 		o.fallback(t)

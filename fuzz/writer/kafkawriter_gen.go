@@ -7,9 +7,11 @@ import (
 	"math"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/api/deletetopics"
 	"github.com/kafkawire/kafkawire/fastcodec/api/describetopicpartitions"
 	"github.com/kafkawire/kafkawire/fastcodec/api/fetch"
 	"github.com/kafkawire/kafkawire/fastcodec/api/joingroup"
+	"github.com/kafkawire/kafkawire/fastcodec/api/metadata"
 )
 
 // If the following doesn't compile, a struct has changed: run go generate.
@@ -48,21 +50,21 @@ func kwUnchanged_Served[Stale_RunGoGenerate ~struct {
 	*Result
 	_      struct{} `kafka:"LogStartOffset DivergingEpoch SnapshotID PreferredReadReplica"`
 	ID     int32    `kafka:"Partition"`
-	End    int64    `kafka:"HighWatermark LastStableOffset,keepzero"`
+	End    T1       `kafka:"HighWatermark LastStableOffset,keepzero"`
 	Leader *struct {
 		*Leader
 	} `kafka:"CurrentLeader"`
-	Aborted []*Aborted `kafka:"AbortedTransactions"`
+	Aborted []*Aborted `kafka:"AbortedTransactions,nonnull"`
 	Records []byte     `kafka:"Records"`
-}](*Stale_RunGoGenerate) {
+}, T1 ~int64](*Stale_RunGoGenerate) {
 }
 
 var _ func(*Leader) = kwUnchanged_Leader
 
 func kwUnchanged_Leader[Stale_RunGoGenerate ~struct {
-	ID    int32 `kafka:"LeaderID,keepzero,ignorable"`
+	ID    T1    `kafka:"LeaderID,keepzero,ignorable"`
 	Epoch int32 `kafka:"LeaderEpoch,keepzero,ignorable"`
-}](*Stale_RunGoGenerate) {
+}, T1 ~int32](*Stale_RunGoGenerate) {
 }
 
 var _ func(*Aborted) = kwUnchanged_Aborted
@@ -108,11 +110,12 @@ var _ func(*Partition) = kwUnchanged_Partition
 func kwUnchanged_Partition[Stale_RunGoGenerate ~struct {
 	Result
 	*Leader
-	_        struct{} `kafka:"LastKnownElr OfflineReplicas"`
+	_        struct{} `kafka:"OfflineReplicas"`
 	ID       int32    `kafka:"Partition"`
-	Replicas T1       `kafka:"ReplicaNodes IsrNodes"`
-	Eligible []int32  `kafka:"EligibleLeaderReplicas"`
-}, T1 ~[]int32](*Stale_RunGoGenerate) {
+	Replicas T2       `kafka:"ReplicaNodes IsrNodes"`
+	Eligible []int32  `kafka:"EligibleLeaderReplicas,nonnull"`
+	Last     T4       `kafka:"LastKnownElr"`
+}, T1 ~int32, T2 ~[]T1, T3 ~int32, T4 ~[]T3](*Stale_RunGoGenerate) {
 }
 
 var _ func(*Cursor) = kwUnchanged_Cursor
@@ -142,6 +145,81 @@ func kwUnchanged_Member[Stale_RunGoGenerate ~struct {
 	ID       []byte `kafka:"MemberID"`
 	Instance []byte `kafka:"GroupInstanceID"`
 	Metadata string `kafka:"Metadata"`
+}](*Stale_RunGoGenerate) {
+}
+
+var _ func(*Fetching) = kwUnchanged_Fetching
+
+func kwUnchanged_Fetching[Stale_RunGoGenerate ~struct {
+	_         struct{}           `kafka:"ReplicaID MinBytes MaxBytes IsolationLevel SessionEpoch RackID"`
+	Cluster   *T1                `kafka:"ClusterID"`
+	Replica   *Replica           `kafka:"ReplicaState"`
+	Wait      int32              `kafka:"MaxWaitMs"`
+	Session   int32              `kafka:"SessionID"`
+	Topics    []Wanted[Position] `kafka:"Topics"`
+	Forgotten []*Wanted[int32]   `kafka:"ForgottenTopicsData"`
+}, T1 ~string](*Stale_RunGoGenerate) {
+}
+
+var _ func(*Replica) = kwUnchanged_Replica
+
+func kwUnchanged_Replica[Stale_RunGoGenerate ~struct {
+	ID T1       `kafka:"ReplicaID,keepzero"`
+	_  struct{} `kafka:"ReplicaEpoch"`
+}, T1 ~int32](*Stale_RunGoGenerate) {
+}
+
+var _ func(*Wanted[Position]) = kwUnchanged_Wanted_Position
+
+func kwUnchanged_Wanted_Position[Stale_RunGoGenerate ~struct {
+	Name       T1         `kafka:"Topic"`
+	ID         T2         `kafka:"TopicID"`
+	Partitions []Position `kafka:"Partitions"`
+}, T1 ~string, T2 ~[16]byte](*Stale_RunGoGenerate) {
+}
+
+var _ func(*Position) = kwUnchanged_Position
+
+func kwUnchanged_Position[Stale_RunGoGenerate ~struct {
+	_         struct{} `kafka:"CurrentLeaderEpoch LastFetchedEpoch LogStartOffset PartitionMaxBytes"`
+	ID        int32    `kafka:"Partition"`
+	Next      T1       `kafka:"FetchOffset"`
+	Directory T2       `kafka:"ReplicaDirectoryID"`
+	End       T3       `kafka:"HighWatermark,keepzero"`
+}, T1 ~int64, T2 ~[16]byte, T3 ~int64](*Stale_RunGoGenerate) {
+}
+
+var _ func(*Wanted[int32]) = kwUnchanged_Wanted_int32
+
+func kwUnchanged_Wanted_int32[Stale_RunGoGenerate ~struct {
+	Name       T1      `kafka:"Topic"`
+	ID         T2      `kafka:"TopicID"`
+	Partitions []int32 `kafka:"Partitions"`
+}, T1 ~string, T2 ~[16]byte](*Stale_RunGoGenerate) {
+}
+
+var _ func(*Deleting) = kwUnchanged_Deleting
+
+func kwUnchanged_Deleting[Stale_RunGoGenerate ~struct {
+	_      struct{} `kafka:"TimeoutMs"`
+	Topics []Named  `kafka:"Topics"`
+	Names  []string `kafka:"TopicNames"`
+}](*Stale_RunGoGenerate) {
+}
+
+var _ func(*Named) = kwUnchanged_Named
+
+func kwUnchanged_Named[Stale_RunGoGenerate ~struct {
+	Name T1             `kafka:"Topic,nonnull"`
+	ID   fastcodec.UUID `kafka:"TopicID"`
+}, T1 ~[]byte](*Stale_RunGoGenerate) {
+}
+
+var _ func(*Asking) = kwUnchanged_Asking
+
+func kwUnchanged_Asking[Stale_RunGoGenerate ~struct {
+	_      struct{} `kafka:"AllowAutoTopicCreation IncludeClusterAuthorizedOperations IncludeTopicAuthorizedOperations"`
+	Topics []Named  `kafka:"Topics,keepzero"`
 }](*Stale_RunGoGenerate) {
 }
 
@@ -253,7 +331,7 @@ func append_Fetched_Topics_Partitions_v4(b []byte, all []*Served) []byte {
 		binary.BigEndian.PutUint16(w[4:6], uint16(x.Result.Code))
 		binary.BigEndian.PutUint64(w[6:14], uint64(x.End))
 		binary.BigEndian.PutUint64(w[14:22], uint64(x.End))
-		binary.BigEndian.PutUint32(w[22:26], uint32(len(x.Aborted)-kwBit(x.Aborted == nil)))
+		binary.BigEndian.PutUint32(w[22:26], uint32(len(x.Aborted)))
 		if len(x.Aborted) > 0 {
 			if b = append_Fetched_Topics_Partitions_AbortedTransactions_v4(b, x.Aborted); b == nil {
 				return nil
@@ -325,7 +403,7 @@ func append_Fetched_Topics_Partitions_v5(b []byte, all []*Served) []byte {
 		binary.BigEndian.PutUint64(w[6:14], uint64(x.End))
 		binary.BigEndian.PutUint64(w[14:22], uint64(x.End))
 		binary.BigEndian.PutUint64(w[22:30], 0xffffffffffffffff) // LogStartOffset
-		binary.BigEndian.PutUint32(w[30:34], uint32(len(x.Aborted)-kwBit(x.Aborted == nil)))
+		binary.BigEndian.PutUint32(w[30:34], uint32(len(x.Aborted)))
 		if len(x.Aborted) > 0 {
 			if b = append_Fetched_Topics_Partitions_AbortedTransactions_v4(b, x.Aborted); b == nil {
 				return nil
@@ -415,7 +493,7 @@ func append_Fetched_Topics_Partitions_v11(b []byte, all []*Served) []byte {
 		binary.BigEndian.PutUint64(w[6:14], uint64(x.End))
 		binary.BigEndian.PutUint64(w[14:22], uint64(x.End))
 		binary.BigEndian.PutUint64(w[22:30], 0xffffffffffffffff) // LogStartOffset
-		binary.BigEndian.PutUint32(w[30:34], uint32(len(x.Aborted)-kwBit(x.Aborted == nil)))
+		binary.BigEndian.PutUint32(w[30:34], uint32(len(x.Aborted)))
 		if len(x.Aborted) > 0 {
 			if b = append_Fetched_Topics_Partitions_AbortedTransactions_v4(b, x.Aborted); b == nil {
 				return nil
@@ -516,7 +594,7 @@ func append_Fetched_Topics_Partitions_v12(b []byte, all []*Served) []byte {
 		binary.BigEndian.PutUint64(w[6:14], uint64(x.End))
 		binary.BigEndian.PutUint64(w[14:22], uint64(x.End))
 		binary.BigEndian.PutUint64(w[22:30], 0xffffffffffffffff) // LogStartOffset
-		w[30] = byte(len(x.Aborted) - kwBit(x.Aborted == nil) + 1)
+		w[30] = byte(len(x.Aborted) + 1)
 		b = kwWiden(b, len(x.Aborted))
 		if len(x.Aborted) > 0 {
 			if b = append_Fetched_Topics_Partitions_AbortedTransactions_v12(b, x.Aborted); b == nil {
@@ -796,8 +874,8 @@ func fill_Fetched_Topics_Partitions(d *fetch.ResponsePartitionData, x *Served, v
 	}
 	d.Partition = x.ID
 	d.ErrorCode = x.Result.Code
-	d.HighWatermark = x.End
-	d.LastStableOffset = x.End
+	d.HighWatermark = int64(x.End)
+	d.LastStableOffset = int64(x.End)
 	if x.Leader != nil {
 		d.CurrentLeader = fetch.NewResponseCurrentLeaderData()
 		if err := fill_Fetched_Topics_Partitions_CurrentLeader(&d.CurrentLeader, x.Leader, version); err != nil {
@@ -806,7 +884,7 @@ func fill_Fetched_Topics_Partitions(d *fetch.ResponsePartitionData, x *Served, v
 		}
 	}
 	if version >= 4 {
-		kwMake(&d.AbortedTransactions, x.Aborted)
+		kwMake(&d.AbortedTransactions, make([]struct{}, len(x.Aborted)))
 		for i := range x.Aborted {
 			d.AbortedTransactions[i] = fetch.NewResponseAbortedTransactionData()
 			if err := fill_Fetched_Topics_Partitions_AbortedTransactions(&d.AbortedTransactions[i], x.Aborted[i], version); err != nil {
@@ -826,7 +904,7 @@ func fill_Fetched_Topics_Partitions_CurrentLeader(d *fetch.ResponseCurrentLeader
 	if x.Leader == nil {
 		return kwNilError("the embedded Leader")
 	}
-	d.LeaderID = x.Leader.ID
+	d.LeaderID = int32(x.Leader.ID)
 	d.LeaderEpoch = x.Leader.Epoch
 	return nil
 }
@@ -898,17 +976,30 @@ func append_Described_Topics_Partitions_v0(b []byte, all []Partition) []byte {
 			binary.BigEndian.PutUint32(w[5:9], uint32(ids[1]))
 			binary.BigEndian.PutUint32(w[9:13], uint32(ids[2]))
 		} else {
-			b = append(b, byte(len(x.Eligible)-kwBit(x.Eligible == nil)+1))
+			b = append(b, byte(len(x.Eligible)+1))
 			b = kwWiden(b, len(x.Eligible))
 			for _, v := range x.Eligible {
 				b, w = kwExtend(b, 4)
 				binary.BigEndian.PutUint32(w[0:4], uint32(v))
 			}
 		}
-		b, w = kwExtend(b, 3)
-		w[0] = 1 // LastKnownElr is empty
-		w[1] = 1 // OfflineReplicas is empty
-		w[2] = 0 // no tagged fields
+		if ids := x.Last; len(ids) == 3 {
+			b, w = kwExtend(b, 13)
+			w[0] = 4 // the count
+			binary.BigEndian.PutUint32(w[1:5], uint32(ids[0]))
+			binary.BigEndian.PutUint32(w[5:9], uint32(ids[1]))
+			binary.BigEndian.PutUint32(w[9:13], uint32(ids[2]))
+		} else {
+			b = append(b, byte(len(x.Last)-kwBit(x.Last == nil)+1))
+			b = kwWiden(b, len(x.Last))
+			for _, v := range x.Last {
+				b, w = kwExtend(b, 4)
+				binary.BigEndian.PutUint32(w[0:4], uint32(v))
+			}
+		}
+		b, w = kwExtend(b, 2)
+		w[0] = 1 // OfflineReplicas is empty
+		w[1] = 0 // no tagged fields
 	}
 	return b
 }
@@ -1076,19 +1167,23 @@ func fill_Described_Topics_Partitions(d *describetopicpartitions.ResponsePartiti
 	}
 	d.ErrorCode = x.Result.Code
 	d.Partition = x.ID
-	d.LeaderID = x.Leader.ID
+	d.LeaderID = int32(x.Leader.ID)
 	d.LeaderEpoch = x.Leader.Epoch
 	kwMake(&d.ReplicaNodes, x.Replicas)
 	for i := range x.Replicas {
-		d.ReplicaNodes[i] = x.Replicas[i]
+		d.ReplicaNodes[i] = int32(x.Replicas[i])
 	}
 	kwMake(&d.IsrNodes, x.Replicas)
 	for i := range x.Replicas {
-		d.IsrNodes[i] = x.Replicas[i]
+		d.IsrNodes[i] = int32(x.Replicas[i])
 	}
-	kwMake(&d.EligibleLeaderReplicas, x.Eligible)
+	kwMake(&d.EligibleLeaderReplicas, make([]struct{}, len(x.Eligible)))
 	for i := range x.Eligible {
 		d.EligibleLeaderReplicas[i] = x.Eligible[i]
+	}
+	kwMake(&d.LastKnownElr, x.Last)
+	for i := range x.Last {
+		d.LastKnownElr[i] = int32(x.Last[i])
 	}
 	return nil
 }
@@ -1460,6 +1555,1347 @@ func fill_Joined_Members(d *joingroup.ResponseMemberData, x *Member, version int
 	d.MemberID = x.ID
 	d.GroupInstanceID = x.Instance
 	d.Metadata = []byte(x.Metadata)
+	return nil
+}
+
+func append_Fetching_Topics_Partitions_v0(b []byte, all []Position) []byte {
+	for i := range all {
+		x := &all[i]
+		var w []byte
+		b, w = kwExtend(b, 16)
+		binary.BigEndian.PutUint32(w[0:4], uint32(x.ID))
+		binary.BigEndian.PutUint64(w[4:12], uint64(x.Next))
+		binary.BigEndian.PutUint32(w[12:16], 0) // PartitionMaxBytes
+	}
+	return b
+}
+
+func append_Fetching_Topics_v0(b []byte, all []Wanted[Position]) []byte {
+	for i := range all {
+		x := &all[i]
+		var w []byte
+		if !(len(x.Name) > 0) && x.ID != [16]byte{} {
+			return nil
+		}
+		if b = kwString(b, []byte(x.Name), false); b == nil {
+			return nil
+		}
+		b, w = kwExtend(b, 4)
+		binary.BigEndian.PutUint32(w[0:4], uint32(len(x.Partitions)))
+		if len(x.Partitions) > 0 {
+			if b = append_Fetching_Topics_Partitions_v0(b, x.Partitions); b == nil {
+				return nil
+			}
+		}
+	}
+	return b
+}
+
+func append_Fetching_v0(b []byte, x *Fetching) []byte {
+	var w []byte
+	if x == nil {
+		return nil
+	}
+	if x.Replica != nil && (x.Replica.ID != -1) {
+		return nil
+	}
+	if len(x.Forgotten) > 0 {
+		return nil
+	}
+	b, w = kwExtend(b, 16)
+	binary.BigEndian.PutUint32(w[0:4], 0xffffffff) // ReplicaID
+	binary.BigEndian.PutUint32(w[4:8], uint32(x.Wait))
+	binary.BigEndian.PutUint32(w[8:12], 0) // MinBytes
+	binary.BigEndian.PutUint32(w[12:16], uint32(len(x.Topics)))
+	if len(x.Topics) > 0 {
+		if b = append_Fetching_Topics_v0(b, x.Topics); b == nil {
+			return nil
+		}
+	}
+	return b
+}
+
+func append_Fetching_v3(b []byte, x *Fetching) []byte {
+	var w []byte
+	if x == nil {
+		return nil
+	}
+	if x.Replica != nil && (x.Replica.ID != -1) {
+		return nil
+	}
+	if len(x.Forgotten) > 0 {
+		return nil
+	}
+	b, w = kwExtend(b, 20)
+	binary.BigEndian.PutUint32(w[0:4], 0xffffffff) // ReplicaID
+	binary.BigEndian.PutUint32(w[4:8], uint32(x.Wait))
+	binary.BigEndian.PutUint32(w[8:12], 0)           // MinBytes
+	binary.BigEndian.PutUint32(w[12:16], 2147483647) // MaxBytes
+	binary.BigEndian.PutUint32(w[16:20], uint32(len(x.Topics)))
+	if len(x.Topics) > 0 {
+		if b = append_Fetching_Topics_v0(b, x.Topics); b == nil {
+			return nil
+		}
+	}
+	return b
+}
+
+func append_Fetching_v4(b []byte, x *Fetching) []byte {
+	var w []byte
+	if x == nil {
+		return nil
+	}
+	if x.Replica != nil && (x.Replica.ID != -1) {
+		return nil
+	}
+	if len(x.Forgotten) > 0 {
+		return nil
+	}
+	b, w = kwExtend(b, 21)
+	binary.BigEndian.PutUint32(w[0:4], 0xffffffff) // ReplicaID
+	binary.BigEndian.PutUint32(w[4:8], uint32(x.Wait))
+	binary.BigEndian.PutUint32(w[8:12], 0)           // MinBytes
+	binary.BigEndian.PutUint32(w[12:16], 2147483647) // MaxBytes
+	w[16] = 0                                        // IsolationLevel
+	binary.BigEndian.PutUint32(w[17:21], uint32(len(x.Topics)))
+	if len(x.Topics) > 0 {
+		if b = append_Fetching_Topics_v0(b, x.Topics); b == nil {
+			return nil
+		}
+	}
+	return b
+}
+
+func append_Fetching_Topics_Partitions_v5(b []byte, all []Position) []byte {
+	for i := range all {
+		x := &all[i]
+		var w []byte
+		b, w = kwExtend(b, 24)
+		binary.BigEndian.PutUint32(w[0:4], uint32(x.ID))
+		binary.BigEndian.PutUint64(w[4:12], uint64(x.Next))
+		binary.BigEndian.PutUint64(w[12:20], 0xffffffffffffffff) // LogStartOffset
+		binary.BigEndian.PutUint32(w[20:24], 0)                  // PartitionMaxBytes
+	}
+	return b
+}
+
+func append_Fetching_Topics_v5(b []byte, all []Wanted[Position]) []byte {
+	for i := range all {
+		x := &all[i]
+		var w []byte
+		if !(len(x.Name) > 0) && x.ID != [16]byte{} {
+			return nil
+		}
+		if b = kwString(b, []byte(x.Name), false); b == nil {
+			return nil
+		}
+		b, w = kwExtend(b, 4)
+		binary.BigEndian.PutUint32(w[0:4], uint32(len(x.Partitions)))
+		if len(x.Partitions) > 0 {
+			if b = append_Fetching_Topics_Partitions_v5(b, x.Partitions); b == nil {
+				return nil
+			}
+		}
+	}
+	return b
+}
+
+func append_Fetching_v5(b []byte, x *Fetching) []byte {
+	var w []byte
+	if x == nil {
+		return nil
+	}
+	if x.Replica != nil && (x.Replica.ID != -1) {
+		return nil
+	}
+	if len(x.Forgotten) > 0 {
+		return nil
+	}
+	b, w = kwExtend(b, 21)
+	binary.BigEndian.PutUint32(w[0:4], 0xffffffff) // ReplicaID
+	binary.BigEndian.PutUint32(w[4:8], uint32(x.Wait))
+	binary.BigEndian.PutUint32(w[8:12], 0)           // MinBytes
+	binary.BigEndian.PutUint32(w[12:16], 2147483647) // MaxBytes
+	w[16] = 0                                        // IsolationLevel
+	binary.BigEndian.PutUint32(w[17:21], uint32(len(x.Topics)))
+	if len(x.Topics) > 0 {
+		if b = append_Fetching_Topics_v5(b, x.Topics); b == nil {
+			return nil
+		}
+	}
+	return b
+}
+
+func append_Fetching_ForgottenTopicsData_v7(b []byte, all []*Wanted[int32]) []byte {
+	for _, x := range all {
+		var w []byte
+		if x == nil {
+			return nil
+		}
+		if !(len(x.Name) > 0) && x.ID != [16]byte{} {
+			return nil
+		}
+		if b = kwString(b, []byte(x.Name), false); b == nil {
+			return nil
+		}
+		b, w = kwExtend(b, 4)
+		binary.BigEndian.PutUint32(w[0:4], uint32(len(x.Partitions)))
+		for _, v := range x.Partitions {
+			b, w = kwExtend(b, 4)
+			binary.BigEndian.PutUint32(w[0:4], uint32(v))
+		}
+	}
+	return b
+}
+
+func append_Fetching_v7(b []byte, x *Fetching) []byte {
+	var w []byte
+	if x == nil {
+		return nil
+	}
+	if x.Replica != nil && (x.Replica.ID != -1) {
+		return nil
+	}
+	b, w = kwExtend(b, 29)
+	binary.BigEndian.PutUint32(w[0:4], 0xffffffff) // ReplicaID
+	binary.BigEndian.PutUint32(w[4:8], uint32(x.Wait))
+	binary.BigEndian.PutUint32(w[8:12], 0)           // MinBytes
+	binary.BigEndian.PutUint32(w[12:16], 2147483647) // MaxBytes
+	w[16] = 0                                        // IsolationLevel
+	binary.BigEndian.PutUint32(w[17:21], uint32(x.Session))
+	binary.BigEndian.PutUint32(w[21:25], 0xffffffff) // SessionEpoch
+	binary.BigEndian.PutUint32(w[25:29], uint32(len(x.Topics)))
+	if len(x.Topics) > 0 {
+		if b = append_Fetching_Topics_v5(b, x.Topics); b == nil {
+			return nil
+		}
+	}
+	b, w = kwExtend(b, 4)
+	binary.BigEndian.PutUint32(w[0:4], uint32(len(x.Forgotten)))
+	if len(x.Forgotten) > 0 {
+		if b = append_Fetching_ForgottenTopicsData_v7(b, x.Forgotten); b == nil {
+			return nil
+		}
+	}
+	return b
+}
+
+func append_Fetching_Topics_Partitions_v9(b []byte, all []Position) []byte {
+	for i := range all {
+		x := &all[i]
+		var w []byte
+		b, w = kwExtend(b, 28)
+		binary.BigEndian.PutUint32(w[0:4], uint32(x.ID))
+		binary.BigEndian.PutUint32(w[4:8], 0xffffffff) // CurrentLeaderEpoch
+		binary.BigEndian.PutUint64(w[8:16], uint64(x.Next))
+		binary.BigEndian.PutUint64(w[16:24], 0xffffffffffffffff) // LogStartOffset
+		binary.BigEndian.PutUint32(w[24:28], 0)                  // PartitionMaxBytes
+	}
+	return b
+}
+
+func append_Fetching_Topics_v9(b []byte, all []Wanted[Position]) []byte {
+	for i := range all {
+		x := &all[i]
+		var w []byte
+		if !(len(x.Name) > 0) && x.ID != [16]byte{} {
+			return nil
+		}
+		if b = kwString(b, []byte(x.Name), false); b == nil {
+			return nil
+		}
+		b, w = kwExtend(b, 4)
+		binary.BigEndian.PutUint32(w[0:4], uint32(len(x.Partitions)))
+		if len(x.Partitions) > 0 {
+			if b = append_Fetching_Topics_Partitions_v9(b, x.Partitions); b == nil {
+				return nil
+			}
+		}
+	}
+	return b
+}
+
+func append_Fetching_v9(b []byte, x *Fetching) []byte {
+	var w []byte
+	if x == nil {
+		return nil
+	}
+	if x.Replica != nil && (x.Replica.ID != -1) {
+		return nil
+	}
+	b, w = kwExtend(b, 29)
+	binary.BigEndian.PutUint32(w[0:4], 0xffffffff) // ReplicaID
+	binary.BigEndian.PutUint32(w[4:8], uint32(x.Wait))
+	binary.BigEndian.PutUint32(w[8:12], 0)           // MinBytes
+	binary.BigEndian.PutUint32(w[12:16], 2147483647) // MaxBytes
+	w[16] = 0                                        // IsolationLevel
+	binary.BigEndian.PutUint32(w[17:21], uint32(x.Session))
+	binary.BigEndian.PutUint32(w[21:25], 0xffffffff) // SessionEpoch
+	binary.BigEndian.PutUint32(w[25:29], uint32(len(x.Topics)))
+	if len(x.Topics) > 0 {
+		if b = append_Fetching_Topics_v9(b, x.Topics); b == nil {
+			return nil
+		}
+	}
+	b, w = kwExtend(b, 4)
+	binary.BigEndian.PutUint32(w[0:4], uint32(len(x.Forgotten)))
+	if len(x.Forgotten) > 0 {
+		if b = append_Fetching_ForgottenTopicsData_v7(b, x.Forgotten); b == nil {
+			return nil
+		}
+	}
+	return b
+}
+
+func append_Fetching_v11(b []byte, x *Fetching) []byte {
+	var w []byte
+	if x == nil {
+		return nil
+	}
+	if x.Replica != nil && (x.Replica.ID != -1) {
+		return nil
+	}
+	b, w = kwExtend(b, 29)
+	binary.BigEndian.PutUint32(w[0:4], 0xffffffff) // ReplicaID
+	binary.BigEndian.PutUint32(w[4:8], uint32(x.Wait))
+	binary.BigEndian.PutUint32(w[8:12], 0)           // MinBytes
+	binary.BigEndian.PutUint32(w[12:16], 2147483647) // MaxBytes
+	w[16] = 0                                        // IsolationLevel
+	binary.BigEndian.PutUint32(w[17:21], uint32(x.Session))
+	binary.BigEndian.PutUint32(w[21:25], 0xffffffff) // SessionEpoch
+	binary.BigEndian.PutUint32(w[25:29], uint32(len(x.Topics)))
+	if len(x.Topics) > 0 {
+		if b = append_Fetching_Topics_v9(b, x.Topics); b == nil {
+			return nil
+		}
+	}
+	b, w = kwExtend(b, 4)
+	binary.BigEndian.PutUint32(w[0:4], uint32(len(x.Forgotten)))
+	if len(x.Forgotten) > 0 {
+		if b = append_Fetching_ForgottenTopicsData_v7(b, x.Forgotten); b == nil {
+			return nil
+		}
+	}
+	b, w = kwExtend(b, 2)
+	binary.BigEndian.PutUint16(w[0:2], 0) // RackID is empty
+	return b
+}
+
+func append_Fetching_Topics_Partitions_v12(b []byte, all []Position) []byte {
+	for i := range all {
+		x := &all[i]
+		var w []byte
+		b, w = kwExtend(b, 33)
+		binary.BigEndian.PutUint32(w[0:4], uint32(x.ID))
+		binary.BigEndian.PutUint32(w[4:8], 0xffffffff) // CurrentLeaderEpoch
+		binary.BigEndian.PutUint64(w[8:16], uint64(x.Next))
+		binary.BigEndian.PutUint32(w[16:20], 0xffffffff)         // LastFetchedEpoch
+		binary.BigEndian.PutUint64(w[20:28], 0xffffffffffffffff) // LogStartOffset
+		binary.BigEndian.PutUint32(w[28:32], 0)                  // PartitionMaxBytes
+		w[32] = 0                                                // no tagged fields
+	}
+	return b
+}
+
+func append_Fetching_Topics_v12(b []byte, all []Wanted[Position]) []byte {
+	for i := range all {
+		x := &all[i]
+		if !(len(x.Name) > 0) && x.ID != [16]byte{} {
+			return nil
+		}
+		if b = kwString(b, []byte(x.Name), true); b == nil {
+			return nil
+		}
+		b = append(b, byte(len(x.Partitions)+1))
+		b = kwWiden(b, len(x.Partitions))
+		if len(x.Partitions) > 0 {
+			if b = append_Fetching_Topics_Partitions_v12(b, x.Partitions); b == nil {
+				return nil
+			}
+		}
+		b = append(b, 0) // no tagged fields
+	}
+	return b
+}
+
+func append_Fetching_ForgottenTopicsData_v12(b []byte, all []*Wanted[int32]) []byte {
+	for _, x := range all {
+		var w []byte
+		if x == nil {
+			return nil
+		}
+		if !(len(x.Name) > 0) && x.ID != [16]byte{} {
+			return nil
+		}
+		if b = kwString(b, []byte(x.Name), true); b == nil {
+			return nil
+		}
+		b = append(b, byte(len(x.Partitions)+1))
+		b = kwWiden(b, len(x.Partitions))
+		for _, v := range x.Partitions {
+			b, w = kwExtend(b, 4)
+			binary.BigEndian.PutUint32(w[0:4], uint32(v))
+		}
+		b = append(b, 0) // no tagged fields
+	}
+	return b
+}
+
+func append_Fetching_v12(b []byte, x *Fetching) []byte {
+	var w []byte
+	if x == nil {
+		return nil
+	}
+	if x.Replica != nil && (x.Replica.ID != -1) {
+		return nil
+	}
+	b, w = kwExtend(b, 26)
+	binary.BigEndian.PutUint32(w[0:4], 0xffffffff) // ReplicaID
+	binary.BigEndian.PutUint32(w[4:8], uint32(x.Wait))
+	binary.BigEndian.PutUint32(w[8:12], 0)           // MinBytes
+	binary.BigEndian.PutUint32(w[12:16], 2147483647) // MaxBytes
+	w[16] = 0                                        // IsolationLevel
+	binary.BigEndian.PutUint32(w[17:21], uint32(x.Session))
+	binary.BigEndian.PutUint32(w[21:25], 0xffffffff) // SessionEpoch
+	w[25] = byte(len(x.Topics) + 1)
+	b = kwWiden(b, len(x.Topics))
+	if len(x.Topics) > 0 {
+		if b = append_Fetching_Topics_v12(b, x.Topics); b == nil {
+			return nil
+		}
+	}
+	b = append(b, byte(len(x.Forgotten)+1))
+	b = kwWiden(b, len(x.Forgotten))
+	if len(x.Forgotten) > 0 {
+		if b = append_Fetching_ForgottenTopicsData_v12(b, x.Forgotten); b == nil {
+			return nil
+		}
+	}
+	b, w = kwExtend(b, 2)
+	w[0] = 1 // RackID is empty
+	w[1] = 0 // the number of tagged fields
+	count := len(b) - 1
+	if x.Cluster != nil {
+		b[count]++
+		b = append(b, 0, 0) // the tag and size of ClusterID
+		start := len(b)
+		if x.Cluster == nil {
+			b = append(b, 0) // ClusterID is null
+		} else {
+			if b = kwString(b, []byte(*x.Cluster), true); b == nil {
+				return nil
+			}
+		}
+		b = kwSetSize(b, start)
+	}
+	return b
+}
+
+func append_Fetching_Topics_v13(b []byte, all []Wanted[Position]) []byte {
+	for i := range all {
+		x := &all[i]
+		var w []byte
+		if !(x.ID != [16]byte{}) && len(x.Name) > 0 {
+			return nil
+		}
+		b, w = kwExtend(b, 17)
+		*(*[16]byte)(w[0:16]) = x.ID
+		w[16] = byte(len(x.Partitions) + 1)
+		b = kwWiden(b, len(x.Partitions))
+		if len(x.Partitions) > 0 {
+			if b = append_Fetching_Topics_Partitions_v12(b, x.Partitions); b == nil {
+				return nil
+			}
+		}
+		b = append(b, 0) // no tagged fields
+	}
+	return b
+}
+
+func append_Fetching_ForgottenTopicsData_v13(b []byte, all []*Wanted[int32]) []byte {
+	for _, x := range all {
+		var w []byte
+		if x == nil {
+			return nil
+		}
+		if !(x.ID != [16]byte{}) && len(x.Name) > 0 {
+			return nil
+		}
+		b, w = kwExtend(b, 17)
+		*(*[16]byte)(w[0:16]) = x.ID
+		w[16] = byte(len(x.Partitions) + 1)
+		b = kwWiden(b, len(x.Partitions))
+		for _, v := range x.Partitions {
+			b, w = kwExtend(b, 4)
+			binary.BigEndian.PutUint32(w[0:4], uint32(v))
+		}
+		b = append(b, 0) // no tagged fields
+	}
+	return b
+}
+
+func append_Fetching_v13(b []byte, x *Fetching) []byte {
+	var w []byte
+	if x == nil {
+		return nil
+	}
+	if x.Replica != nil && (x.Replica.ID != -1) {
+		return nil
+	}
+	b, w = kwExtend(b, 26)
+	binary.BigEndian.PutUint32(w[0:4], 0xffffffff) // ReplicaID
+	binary.BigEndian.PutUint32(w[4:8], uint32(x.Wait))
+	binary.BigEndian.PutUint32(w[8:12], 0)           // MinBytes
+	binary.BigEndian.PutUint32(w[12:16], 2147483647) // MaxBytes
+	w[16] = 0                                        // IsolationLevel
+	binary.BigEndian.PutUint32(w[17:21], uint32(x.Session))
+	binary.BigEndian.PutUint32(w[21:25], 0xffffffff) // SessionEpoch
+	w[25] = byte(len(x.Topics) + 1)
+	b = kwWiden(b, len(x.Topics))
+	if len(x.Topics) > 0 {
+		if b = append_Fetching_Topics_v13(b, x.Topics); b == nil {
+			return nil
+		}
+	}
+	b = append(b, byte(len(x.Forgotten)+1))
+	b = kwWiden(b, len(x.Forgotten))
+	if len(x.Forgotten) > 0 {
+		if b = append_Fetching_ForgottenTopicsData_v13(b, x.Forgotten); b == nil {
+			return nil
+		}
+	}
+	b, w = kwExtend(b, 2)
+	w[0] = 1 // RackID is empty
+	w[1] = 0 // the number of tagged fields
+	count := len(b) - 1
+	if x.Cluster != nil {
+		b[count]++
+		b = append(b, 0, 0) // the tag and size of ClusterID
+		start := len(b)
+		if x.Cluster == nil {
+			b = append(b, 0) // ClusterID is null
+		} else {
+			if b = kwString(b, []byte(*x.Cluster), true); b == nil {
+				return nil
+			}
+		}
+		b = kwSetSize(b, start)
+	}
+	return b
+}
+
+func append_Fetching_ReplicaState_v15(b []byte, x *Replica) []byte {
+	var w []byte
+	if x == nil {
+		return nil
+	}
+	b, w = kwExtend(b, 13)
+	binary.BigEndian.PutUint32(w[0:4], uint32(x.ID))
+	binary.BigEndian.PutUint64(w[4:12], 0xffffffffffffffff) // ReplicaEpoch
+	w[12] = 0                                               // no tagged fields
+	return b
+}
+
+func append_Fetching_v15(b []byte, x *Fetching) []byte {
+	var w []byte
+	if x == nil {
+		return nil
+	}
+	b, w = kwExtend(b, 22)
+	binary.BigEndian.PutUint32(w[0:4], uint32(x.Wait))
+	binary.BigEndian.PutUint32(w[4:8], 0)           // MinBytes
+	binary.BigEndian.PutUint32(w[8:12], 2147483647) // MaxBytes
+	w[12] = 0                                       // IsolationLevel
+	binary.BigEndian.PutUint32(w[13:17], uint32(x.Session))
+	binary.BigEndian.PutUint32(w[17:21], 0xffffffff) // SessionEpoch
+	w[21] = byte(len(x.Topics) + 1)
+	b = kwWiden(b, len(x.Topics))
+	if len(x.Topics) > 0 {
+		if b = append_Fetching_Topics_v13(b, x.Topics); b == nil {
+			return nil
+		}
+	}
+	b = append(b, byte(len(x.Forgotten)+1))
+	b = kwWiden(b, len(x.Forgotten))
+	if len(x.Forgotten) > 0 {
+		if b = append_Fetching_ForgottenTopicsData_v13(b, x.Forgotten); b == nil {
+			return nil
+		}
+	}
+	b, w = kwExtend(b, 2)
+	w[0] = 1 // RackID is empty
+	w[1] = 0 // the number of tagged fields
+	count := len(b) - 1
+	if x.Cluster != nil {
+		b[count]++
+		b = append(b, 0, 0) // the tag and size of ClusterID
+		start := len(b)
+		if x.Cluster == nil {
+			b = append(b, 0) // ClusterID is null
+		} else {
+			if b = kwString(b, []byte(*x.Cluster), true); b == nil {
+				return nil
+			}
+		}
+		b = kwSetSize(b, start)
+	}
+	if x.Replica != nil && (x.Replica.ID != -1) {
+		b[count]++
+		b = append(b, 1, 0) // the tag and size of ReplicaState
+		start := len(b)
+		if b = append_Fetching_ReplicaState_v15(b, x.Replica); b == nil {
+			return nil
+		}
+		b = kwSetSize(b, start)
+	}
+	return b
+}
+
+func append_Fetching_Topics_Partitions_v17(b []byte, all []Position) []byte {
+	for i := range all {
+		x := &all[i]
+		var w []byte
+		b, w = kwExtend(b, 33)
+		binary.BigEndian.PutUint32(w[0:4], uint32(x.ID))
+		binary.BigEndian.PutUint32(w[4:8], 0xffffffff) // CurrentLeaderEpoch
+		binary.BigEndian.PutUint64(w[8:16], uint64(x.Next))
+		binary.BigEndian.PutUint32(w[16:20], 0xffffffff)         // LastFetchedEpoch
+		binary.BigEndian.PutUint64(w[20:28], 0xffffffffffffffff) // LogStartOffset
+		binary.BigEndian.PutUint32(w[28:32], 0)                  // PartitionMaxBytes
+		w[32] = 0                                                // the number of tagged fields
+		count := len(b) - 1
+		if x.Directory != [16]byte{} {
+			b[count]++
+			b = append(b, 0, 0) // the tag and size of ReplicaDirectoryID
+			start := len(b)
+			b, w = kwExtend(b, 16)
+			*(*[16]byte)(w[0:16]) = x.Directory
+			b = kwSetSize(b, start)
+		}
+	}
+	return b
+}
+
+func append_Fetching_Topics_v17(b []byte, all []Wanted[Position]) []byte {
+	for i := range all {
+		x := &all[i]
+		var w []byte
+		if !(x.ID != [16]byte{}) && len(x.Name) > 0 {
+			return nil
+		}
+		b, w = kwExtend(b, 17)
+		*(*[16]byte)(w[0:16]) = x.ID
+		w[16] = byte(len(x.Partitions) + 1)
+		b = kwWiden(b, len(x.Partitions))
+		if len(x.Partitions) > 0 {
+			if b = append_Fetching_Topics_Partitions_v17(b, x.Partitions); b == nil {
+				return nil
+			}
+		}
+		b = append(b, 0) // no tagged fields
+	}
+	return b
+}
+
+func append_Fetching_v17(b []byte, x *Fetching) []byte {
+	var w []byte
+	if x == nil {
+		return nil
+	}
+	b, w = kwExtend(b, 22)
+	binary.BigEndian.PutUint32(w[0:4], uint32(x.Wait))
+	binary.BigEndian.PutUint32(w[4:8], 0)           // MinBytes
+	binary.BigEndian.PutUint32(w[8:12], 2147483647) // MaxBytes
+	w[12] = 0                                       // IsolationLevel
+	binary.BigEndian.PutUint32(w[13:17], uint32(x.Session))
+	binary.BigEndian.PutUint32(w[17:21], 0xffffffff) // SessionEpoch
+	w[21] = byte(len(x.Topics) + 1)
+	b = kwWiden(b, len(x.Topics))
+	if len(x.Topics) > 0 {
+		if b = append_Fetching_Topics_v17(b, x.Topics); b == nil {
+			return nil
+		}
+	}
+	b = append(b, byte(len(x.Forgotten)+1))
+	b = kwWiden(b, len(x.Forgotten))
+	if len(x.Forgotten) > 0 {
+		if b = append_Fetching_ForgottenTopicsData_v13(b, x.Forgotten); b == nil {
+			return nil
+		}
+	}
+	b, w = kwExtend(b, 2)
+	w[0] = 1 // RackID is empty
+	w[1] = 0 // the number of tagged fields
+	count := len(b) - 1
+	if x.Cluster != nil {
+		b[count]++
+		b = append(b, 0, 0) // the tag and size of ClusterID
+		start := len(b)
+		if x.Cluster == nil {
+			b = append(b, 0) // ClusterID is null
+		} else {
+			if b = kwString(b, []byte(*x.Cluster), true); b == nil {
+				return nil
+			}
+		}
+		b = kwSetSize(b, start)
+	}
+	if x.Replica != nil && (x.Replica.ID != -1) {
+		b[count]++
+		b = append(b, 1, 0) // the tag and size of ReplicaState
+		start := len(b)
+		if b = append_Fetching_ReplicaState_v15(b, x.Replica); b == nil {
+			return nil
+		}
+		b = kwSetSize(b, start)
+	}
+	return b
+}
+
+func append_Fetching_Topics_Partitions_v18(b []byte, all []Position) []byte {
+	for i := range all {
+		x := &all[i]
+		var w []byte
+		b, w = kwExtend(b, 33)
+		binary.BigEndian.PutUint32(w[0:4], uint32(x.ID))
+		binary.BigEndian.PutUint32(w[4:8], 0xffffffff) // CurrentLeaderEpoch
+		binary.BigEndian.PutUint64(w[8:16], uint64(x.Next))
+		binary.BigEndian.PutUint32(w[16:20], 0xffffffff)         // LastFetchedEpoch
+		binary.BigEndian.PutUint64(w[20:28], 0xffffffffffffffff) // LogStartOffset
+		binary.BigEndian.PutUint32(w[28:32], 0)                  // PartitionMaxBytes
+		w[32] = 0                                                // the number of tagged fields
+		count := len(b) - 1
+		if x.Directory != [16]byte{} {
+			b[count]++
+			b = append(b, 0, 0) // the tag and size of ReplicaDirectoryID
+			start := len(b)
+			b, w = kwExtend(b, 16)
+			*(*[16]byte)(w[0:16]) = x.Directory
+			b = kwSetSize(b, start)
+		}
+		if x.End != 9223372036854775807 {
+			b[count]++
+			b = append(b, 1, 0) // the tag and size of HighWatermark
+			start := len(b)
+			b, w = kwExtend(b, 8)
+			binary.BigEndian.PutUint64(w[0:8], uint64(x.End))
+			b = kwSetSize(b, start)
+		}
+	}
+	return b
+}
+
+func append_Fetching_Topics_v18(b []byte, all []Wanted[Position]) []byte {
+	for i := range all {
+		x := &all[i]
+		var w []byte
+		if !(x.ID != [16]byte{}) && len(x.Name) > 0 {
+			return nil
+		}
+		b, w = kwExtend(b, 17)
+		*(*[16]byte)(w[0:16]) = x.ID
+		w[16] = byte(len(x.Partitions) + 1)
+		b = kwWiden(b, len(x.Partitions))
+		if len(x.Partitions) > 0 {
+			if b = append_Fetching_Topics_Partitions_v18(b, x.Partitions); b == nil {
+				return nil
+			}
+		}
+		b = append(b, 0) // no tagged fields
+	}
+	return b
+}
+
+func append_Fetching_v18(b []byte, x *Fetching) []byte {
+	var w []byte
+	if x == nil {
+		return nil
+	}
+	b, w = kwExtend(b, 22)
+	binary.BigEndian.PutUint32(w[0:4], uint32(x.Wait))
+	binary.BigEndian.PutUint32(w[4:8], 0)           // MinBytes
+	binary.BigEndian.PutUint32(w[8:12], 2147483647) // MaxBytes
+	w[12] = 0                                       // IsolationLevel
+	binary.BigEndian.PutUint32(w[13:17], uint32(x.Session))
+	binary.BigEndian.PutUint32(w[17:21], 0xffffffff) // SessionEpoch
+	w[21] = byte(len(x.Topics) + 1)
+	b = kwWiden(b, len(x.Topics))
+	if len(x.Topics) > 0 {
+		if b = append_Fetching_Topics_v18(b, x.Topics); b == nil {
+			return nil
+		}
+	}
+	b = append(b, byte(len(x.Forgotten)+1))
+	b = kwWiden(b, len(x.Forgotten))
+	if len(x.Forgotten) > 0 {
+		if b = append_Fetching_ForgottenTopicsData_v13(b, x.Forgotten); b == nil {
+			return nil
+		}
+	}
+	b, w = kwExtend(b, 2)
+	w[0] = 1 // RackID is empty
+	w[1] = 0 // the number of tagged fields
+	count := len(b) - 1
+	if x.Cluster != nil {
+		b[count]++
+		b = append(b, 0, 0) // the tag and size of ClusterID
+		start := len(b)
+		if x.Cluster == nil {
+			b = append(b, 0) // ClusterID is null
+		} else {
+			if b = kwString(b, []byte(*x.Cluster), true); b == nil {
+				return nil
+			}
+		}
+		b = kwSetSize(b, start)
+	}
+	if x.Replica != nil && (x.Replica.ID != -1) {
+		b[count]++
+		b = append(b, 1, 0) // the tag and size of ReplicaState
+		start := len(b)
+		if b = append_Fetching_ReplicaState_v15(b, x.Replica); b == nil {
+			return nil
+		}
+		b = kwSetSize(b, start)
+	}
+	return b
+}
+
+// APIKey returns fastcodec.Fetch.
+func (*Fetching) APIKey() fastcodec.APIKey { return fastcodec.Fetch }
+
+// MessageName returns Kafka's name of the message.
+func (*Fetching) MessageName() string { return "FetchRequest" }
+
+// AppendTo appends the message's body at the given version to dst. If a field can't be written,
+// it returns dst as it was, and an error that names the field. No slice in x may lie in the
+// spare capacity of dst.
+func (x *Fetching) AppendTo(dst []byte, version int16) ([]byte, error) {
+	var b []byte // stays nil if a field can't be written
+	switch version {
+	case 0, 1, 2:
+		b = append_Fetching_v0(dst, x)
+	case 3:
+		b = append_Fetching_v3(dst, x)
+	case 4:
+		b = append_Fetching_v4(dst, x)
+	case 5, 6:
+		b = append_Fetching_v5(dst, x)
+	case 7, 8:
+		b = append_Fetching_v7(dst, x)
+	case 9, 10:
+		b = append_Fetching_v9(dst, x)
+	case 11:
+		b = append_Fetching_v11(dst, x)
+	case 12:
+		b = append_Fetching_v12(dst, x)
+	case 13, 14:
+		b = append_Fetching_v13(dst, x)
+	case 15, 16:
+		b = append_Fetching_v15(dst, x)
+	case 17:
+		b = append_Fetching_v17(dst, x)
+	case 18:
+		b = append_Fetching_v18(dst, x)
+	}
+	if b == nil {
+		return append_Fetching_fallback(dst, x, version)
+	}
+	return b, nil
+}
+
+// append_Fetching_fallback writes x through the library's struct, which knows later versions and explains errors.
+func append_Fetching_fallback(dst []byte, x *Fetching, version int16) ([]byte, error) {
+	d := fetch.NewRequestData()
+	// A struct that was filled from a parsed message refuses to lose a topic's name or id, at any version to come.
+	empty, err := d.AppendTo(nil, version)
+	if err != nil {
+		return dst, err
+	}
+	var parsed fetch.Request
+	if err := parsed.Parse(empty, version); err != nil {
+		return dst, err
+	}
+	parsed.CopyTo(&d)
+	if err := fill_Fetching(&d, x, version); err != nil {
+		err.Message, err.Version = x.MessageName(), version
+		return dst, err
+	}
+	return d.AppendTo(dst, version)
+}
+
+func fill_Fetching(d *fetch.RequestData, x *Fetching, version int16) *fastcodec.Error {
+	if x == nil {
+		return kwNilError("a struct")
+	}
+	d.ClusterID = kwNullable(x.Cluster)
+	if x.Replica != nil {
+		d.ReplicaState = fetch.NewRequestReplicaStateData()
+		if err := fill_Fetching_ReplicaState(&d.ReplicaState, x.Replica, version); err != nil {
+			err.Path.Prepend("ReplicaState", -1)
+			return err
+		}
+	}
+	d.MaxWaitMs = x.Wait
+	d.SessionID = x.Session
+	kwMake(&d.Topics, x.Topics)
+	for i := range x.Topics {
+		d.Topics[i] = fetch.NewRequestTopicData()
+		if err := fill_Fetching_Topics(&d.Topics[i], &x.Topics[i], version); err != nil {
+			err.Path.Prepend("Topics", i)
+			return err
+		}
+	}
+	kwMake(&d.ForgottenTopicsData, x.Forgotten)
+	for i := range x.Forgotten {
+		d.ForgottenTopicsData[i] = fetch.NewRequestForgottenTopicData()
+		if err := fill_Fetching_ForgottenTopicsData(&d.ForgottenTopicsData[i], x.Forgotten[i], version); err != nil {
+			err.Path.Prepend("ForgottenTopicsData", i)
+			return err
+		}
+	}
+	return nil
+}
+
+func fill_Fetching_ReplicaState(d *fetch.RequestReplicaStateData, x *Replica, version int16) *fastcodec.Error {
+	if x == nil {
+		return kwNilError("a struct")
+	}
+	d.ReplicaID = int32(x.ID)
+	return nil
+}
+
+func fill_Fetching_Topics(d *fetch.RequestTopicData, x *Wanted[Position], version int16) *fastcodec.Error {
+	if x == nil {
+		return kwNilError("a struct")
+	}
+	d.Topic = []byte(x.Name)
+	d.TopicID = fastcodec.UUIDFrom(x.ID)
+	kwMake(&d.Partitions, x.Partitions)
+	for i := range x.Partitions {
+		d.Partitions[i] = fetch.NewRequestPartitionData()
+		if err := fill_Fetching_Topics_Partitions(&d.Partitions[i], &x.Partitions[i], version); err != nil {
+			err.Path.Prepend("Partitions", i)
+			return err
+		}
+	}
+	return nil
+}
+
+func fill_Fetching_Topics_Partitions(d *fetch.RequestPartitionData, x *Position, version int16) *fastcodec.Error {
+	if x == nil {
+		return kwNilError("a struct")
+	}
+	d.Partition = x.ID
+	d.FetchOffset = int64(x.Next)
+	d.ReplicaDirectoryID = fastcodec.UUIDFrom(x.Directory)
+	d.HighWatermark = int64(x.End)
+	return nil
+}
+
+func fill_Fetching_ForgottenTopicsData(d *fetch.RequestForgottenTopicData, x *Wanted[int32], version int16) *fastcodec.Error {
+	if x == nil {
+		return kwNilError("a struct")
+	}
+	d.Topic = []byte(x.Name)
+	d.TopicID = fastcodec.UUIDFrom(x.ID)
+	kwMake(&d.Partitions, x.Partitions)
+	for i := range x.Partitions {
+		d.Partitions[i] = x.Partitions[i]
+	}
+	return nil
+}
+
+func append_Deleting_v0(b []byte, x *Deleting) []byte {
+	var w []byte
+	if x == nil {
+		return nil
+	}
+	if len(x.Topics) > 0 {
+		return nil
+	}
+	b, w = kwExtend(b, 4)
+	binary.BigEndian.PutUint32(w[0:4], uint32(len(x.Names)))
+	for _, v := range x.Names {
+		if b = kwString(b, []byte(v), false); b == nil {
+			return nil
+		}
+	}
+	b, w = kwExtend(b, 4)
+	binary.BigEndian.PutUint32(w[0:4], 0) // TimeoutMs
+	return b
+}
+
+func append_Deleting_v4(b []byte, x *Deleting) []byte {
+	var w []byte
+	if x == nil {
+		return nil
+	}
+	if len(x.Topics) > 0 {
+		return nil
+	}
+	b = append(b, byte(len(x.Names)+1))
+	b = kwWiden(b, len(x.Names))
+	for _, v := range x.Names {
+		if b = kwString(b, []byte(v), true); b == nil {
+			return nil
+		}
+	}
+	b, w = kwExtend(b, 5)
+	binary.BigEndian.PutUint32(w[0:4], 0) // TimeoutMs
+	w[4] = 0                              // no tagged fields
+	return b
+}
+
+func append_Deleting_Topics_v6(b []byte, all []Named) []byte {
+	for i := range all {
+		x := &all[i]
+		var w []byte
+		if b = kwString(b, x.Name, true); b == nil {
+			return nil
+		}
+		b, w = kwExtend(b, 17)
+		binary.BigEndian.PutUint64(w[0:8], uint64(x.ID.Hi))
+		binary.BigEndian.PutUint64(w[8:16], uint64(x.ID.Lo))
+		w[16] = 0 // no tagged fields
+	}
+	return b
+}
+
+func append_Deleting_v6(b []byte, x *Deleting) []byte {
+	var w []byte
+	if x == nil {
+		return nil
+	}
+	if len(x.Names) > len(x.Topics) {
+		return nil
+	}
+	b = append(b, byte(len(x.Topics)+1))
+	b = kwWiden(b, len(x.Topics))
+	if len(x.Topics) > 0 {
+		if b = append_Deleting_Topics_v6(b, x.Topics); b == nil {
+			return nil
+		}
+	}
+	b, w = kwExtend(b, 5)
+	binary.BigEndian.PutUint32(w[0:4], 0) // TimeoutMs
+	w[4] = 0                              // no tagged fields
+	return b
+}
+
+// APIKey returns fastcodec.DeleteTopics.
+func (*Deleting) APIKey() fastcodec.APIKey { return fastcodec.DeleteTopics }
+
+// MessageName returns Kafka's name of the message.
+func (*Deleting) MessageName() string { return "DeleteTopicsRequest" }
+
+// AppendTo appends the message's body at the given version to dst. If a field can't be written,
+// it returns dst as it was, and an error that names the field. No slice in x may lie in the
+// spare capacity of dst.
+func (x *Deleting) AppendTo(dst []byte, version int16) ([]byte, error) {
+	var b []byte // stays nil if a field can't be written
+	switch version {
+	case 0, 1, 2, 3:
+		b = append_Deleting_v0(dst, x)
+	case 4, 5:
+		b = append_Deleting_v4(dst, x)
+	case 6:
+		b = append_Deleting_v6(dst, x)
+	}
+	if b == nil {
+		return append_Deleting_fallback(dst, x, version)
+	}
+	return b, nil
+}
+
+// append_Deleting_fallback writes x through the library's struct, which knows later versions and explains errors.
+func append_Deleting_fallback(dst []byte, x *Deleting, version int16) ([]byte, error) {
+	d := deletetopics.NewRequestData()
+	// A struct that was filled from a parsed message refuses to lose a topic's name or id, at any version to come.
+	empty, err := d.AppendTo(nil, version)
+	if err != nil {
+		return dst, err
+	}
+	var parsed deletetopics.Request
+	if err := parsed.Parse(empty, version); err != nil {
+		return dst, err
+	}
+	parsed.CopyTo(&d)
+	if err := fill_Deleting(&d, x, version); err != nil {
+		err.Message, err.Version = x.MessageName(), version
+		return dst, err
+	}
+	return d.AppendTo(dst, version)
+}
+
+func fill_Deleting(d *deletetopics.RequestData, x *Deleting, version int16) *fastcodec.Error {
+	if x == nil {
+		return kwNilError("a struct")
+	}
+	kwMake(&d.Topics, x.Topics)
+	for i := range x.Topics {
+		d.Topics[i] = deletetopics.NewRequestTopicData()
+		if err := fill_Deleting_Topics(&d.Topics[i], &x.Topics[i], version); err != nil {
+			err.Path.Prepend("Topics", i)
+			return err
+		}
+	}
+	kwMake(&d.TopicNames, x.Names)
+	for i := range x.Names {
+		d.TopicNames[i] = []byte(x.Names[i])
+	}
+	return nil
+}
+
+func fill_Deleting_Topics(d *deletetopics.RequestTopicData, x *Named, version int16) *fastcodec.Error {
+	if x == nil {
+		return kwNilError("a struct")
+	}
+	d.Topic = kwNotNull(x.Name)
+	d.TopicID = x.ID
+	return nil
+}
+
+func append_Asking_Topics_v0(b []byte, all []Named) []byte {
+	for i := range all {
+		x := &all[i]
+		if !(len(x.Name) > 0) && !x.ID.IsZero() {
+			return nil
+		}
+		if b = kwString(b, x.Name, false); b == nil {
+			return nil
+		}
+	}
+	return b
+}
+
+func append_Asking_v0(b []byte, x *Asking) []byte {
+	var w []byte
+	if x == nil {
+		return nil
+	}
+	b, w = kwExtend(b, 4)
+	binary.BigEndian.PutUint32(w[0:4], uint32(len(x.Topics)))
+	if len(x.Topics) > 0 {
+		if b = append_Asking_Topics_v0(b, x.Topics); b == nil {
+			return nil
+		}
+	}
+	return b
+}
+
+func append_Asking_v1(b []byte, x *Asking) []byte {
+	var w []byte
+	if x == nil {
+		return nil
+	}
+	b, w = kwExtend(b, 4)
+	binary.BigEndian.PutUint32(w[0:4], uint32(len(x.Topics)-kwBit(x.Topics == nil)))
+	if len(x.Topics) > 0 {
+		if b = append_Asking_Topics_v0(b, x.Topics); b == nil {
+			return nil
+		}
+	}
+	return b
+}
+
+func append_Asking_v4(b []byte, x *Asking) []byte {
+	var w []byte
+	if x == nil {
+		return nil
+	}
+	b, w = kwExtend(b, 4)
+	binary.BigEndian.PutUint32(w[0:4], uint32(len(x.Topics)-kwBit(x.Topics == nil)))
+	if len(x.Topics) > 0 {
+		if b = append_Asking_Topics_v0(b, x.Topics); b == nil {
+			return nil
+		}
+	}
+	b = append(b, 1) // AllowAutoTopicCreation
+	return b
+}
+
+func append_Asking_v8(b []byte, x *Asking) []byte {
+	var w []byte
+	if x == nil {
+		return nil
+	}
+	b, w = kwExtend(b, 4)
+	binary.BigEndian.PutUint32(w[0:4], uint32(len(x.Topics)-kwBit(x.Topics == nil)))
+	if len(x.Topics) > 0 {
+		if b = append_Asking_Topics_v0(b, x.Topics); b == nil {
+			return nil
+		}
+	}
+	b, w = kwExtend(b, 3)
+	w[0] = 1 // AllowAutoTopicCreation
+	w[1] = 0 // IncludeClusterAuthorizedOperations
+	w[2] = 0 // IncludeTopicAuthorizedOperations
+	return b
+}
+
+func append_Asking_Topics_v9(b []byte, all []Named) []byte {
+	for i := range all {
+		x := &all[i]
+		if !(len(x.Name) > 0) && !x.ID.IsZero() {
+			return nil
+		}
+		if b = kwString(b, x.Name, true); b == nil {
+			return nil
+		}
+		b = append(b, 0) // no tagged fields
+	}
+	return b
+}
+
+func append_Asking_v9(b []byte, x *Asking) []byte {
+	var w []byte
+	if x == nil {
+		return nil
+	}
+	b = append(b, byte(len(x.Topics)-kwBit(x.Topics == nil)+1))
+	b = kwWiden(b, len(x.Topics))
+	if len(x.Topics) > 0 {
+		if b = append_Asking_Topics_v9(b, x.Topics); b == nil {
+			return nil
+		}
+	}
+	b, w = kwExtend(b, 4)
+	w[0] = 1 // AllowAutoTopicCreation
+	w[1] = 0 // IncludeClusterAuthorizedOperations
+	w[2] = 0 // IncludeTopicAuthorizedOperations
+	w[3] = 0 // no tagged fields
+	return b
+}
+
+func append_Asking_Topics_v10(b []byte, all []Named) []byte {
+	for i := range all {
+		x := &all[i]
+		var w []byte
+		b, w = kwExtend(b, 16)
+		binary.BigEndian.PutUint64(w[0:8], uint64(x.ID.Hi))
+		binary.BigEndian.PutUint64(w[8:16], uint64(x.ID.Lo))
+		if b = kwString(b, x.Name, true); b == nil {
+			return nil
+		}
+		b = append(b, 0) // no tagged fields
+	}
+	return b
+}
+
+func append_Asking_v10(b []byte, x *Asking) []byte {
+	var w []byte
+	if x == nil {
+		return nil
+	}
+	b = append(b, byte(len(x.Topics)-kwBit(x.Topics == nil)+1))
+	b = kwWiden(b, len(x.Topics))
+	if len(x.Topics) > 0 {
+		if b = append_Asking_Topics_v10(b, x.Topics); b == nil {
+			return nil
+		}
+	}
+	b, w = kwExtend(b, 4)
+	w[0] = 1 // AllowAutoTopicCreation
+	w[1] = 0 // IncludeClusterAuthorizedOperations
+	w[2] = 0 // IncludeTopicAuthorizedOperations
+	w[3] = 0 // no tagged fields
+	return b
+}
+
+func append_Asking_v11(b []byte, x *Asking) []byte {
+	var w []byte
+	if x == nil {
+		return nil
+	}
+	b = append(b, byte(len(x.Topics)-kwBit(x.Topics == nil)+1))
+	b = kwWiden(b, len(x.Topics))
+	if len(x.Topics) > 0 {
+		if b = append_Asking_Topics_v10(b, x.Topics); b == nil {
+			return nil
+		}
+	}
+	b, w = kwExtend(b, 3)
+	w[0] = 1 // AllowAutoTopicCreation
+	w[1] = 0 // IncludeTopicAuthorizedOperations
+	w[2] = 0 // no tagged fields
+	return b
+}
+
+// APIKey returns fastcodec.Metadata.
+func (*Asking) APIKey() fastcodec.APIKey { return fastcodec.Metadata }
+
+// MessageName returns Kafka's name of the message.
+func (*Asking) MessageName() string { return "MetadataRequest" }
+
+// AppendTo appends the message's body at the given version to dst. If a field can't be written,
+// it returns dst as it was, and an error that names the field. No slice in x may lie in the
+// spare capacity of dst.
+func (x *Asking) AppendTo(dst []byte, version int16) ([]byte, error) {
+	var b []byte // stays nil if a field can't be written
+	switch version {
+	case 0:
+		b = append_Asking_v0(dst, x)
+	case 1, 2, 3:
+		b = append_Asking_v1(dst, x)
+	case 4, 5, 6, 7:
+		b = append_Asking_v4(dst, x)
+	case 8:
+		b = append_Asking_v8(dst, x)
+	case 9:
+		b = append_Asking_v9(dst, x)
+	case 10:
+		b = append_Asking_v10(dst, x)
+	case 11, 12, 13:
+		b = append_Asking_v11(dst, x)
+	}
+	if b == nil {
+		return append_Asking_fallback(dst, x, version)
+	}
+	return b, nil
+}
+
+// append_Asking_fallback writes x through the library's struct, which knows later versions and explains errors.
+func append_Asking_fallback(dst []byte, x *Asking, version int16) ([]byte, error) {
+	d := metadata.NewRequestData()
+	// A struct that was filled from a parsed message refuses to lose a topic's name or id, at any version to come.
+	empty, err := d.AppendTo(nil, version)
+	if err != nil {
+		return dst, err
+	}
+	var parsed metadata.Request
+	if err := parsed.Parse(empty, version); err != nil {
+		return dst, err
+	}
+	parsed.CopyTo(&d)
+	if err := fill_Asking(&d, x, version); err != nil {
+		err.Message, err.Version = x.MessageName(), version
+		return dst, err
+	}
+	return d.AppendTo(dst, version)
+}
+
+func fill_Asking(d *metadata.RequestData, x *Asking, version int16) *fastcodec.Error {
+	if x == nil {
+		return kwNilError("a struct")
+	}
+	kwMake(&d.Topics, x.Topics)
+	for i := range x.Topics {
+		d.Topics[i] = metadata.NewRequestTopicData()
+		if err := fill_Asking_Topics(&d.Topics[i], &x.Topics[i], version); err != nil {
+			err.Path.Prepend("Topics", i)
+			return err
+		}
+	}
+	return nil
+}
+
+func fill_Asking_Topics(d *metadata.RequestTopicData, x *Named, version int16) *fastcodec.Error {
+	if x == nil {
+		return kwNilError("a struct")
+	}
+	d.TopicID = x.ID
+	d.Topic = kwNotNull(x.Name)
 	return nil
 }
 

@@ -4,13 +4,15 @@ package writer
 
 import "github.com/kafkawire/kafkawire/fastcodec"
 
-//go:generate go tool kafkawriter Fetched=FetchResponse Described=DescribeTopicPartitionsResponse Joined=JoinGroupResponse
+//go:generate go tool kafkawriter Fetched=FetchResponse Described=DescribeTopicPartitionsResponse Joined=JoinGroupResponse Fetching=FetchRequest Deleting=DeleteTopicsRequest Asking=MetadataRequest
 
 type (
 	Name    string
 	Blob    []byte
 	ID      [16]byte
-	Brokers []int32
+	Broker  int32
+	Brokers []Broker
+	Offset  int64
 )
 
 type Result struct {
@@ -26,8 +28,8 @@ type Topic[P, UUID any] struct {
 }
 
 type Leader struct {
-	ID    int32 `kafka:"LeaderID,keepzero,ignorable"`
-	Epoch int32 `kafka:"LeaderEpoch,keepzero,ignorable"`
+	ID    Broker `kafka:"LeaderID,keepzero,ignorable"`
+	Epoch int32  `kafka:"LeaderEpoch,keepzero,ignorable"`
 }
 
 type Fetched struct {
@@ -41,9 +43,9 @@ type Served struct {
 	*Result
 	_       struct{}           `kafka:"LogStartOffset DivergingEpoch SnapshotID PreferredReadReplica"`
 	ID      int32              `kafka:"Partition"`
-	End     int64              `kafka:"HighWatermark LastStableOffset,keepzero"`
+	End     Offset             `kafka:"HighWatermark LastStableOffset,keepzero"`
 	Leader  *struct{ *Leader } `kafka:"CurrentLeader"`
-	Aborted []*Aborted         `kafka:"AbortedTransactions"`
+	Aborted []*Aborted         `kafka:"AbortedTransactions,nonnull"`
 	Records []byte             `kafka:"Records"`
 }
 
@@ -68,10 +70,11 @@ type Described struct {
 type Partition struct {
 	Result
 	*Leader
-	_        struct{} `kafka:"LastKnownElr OfflineReplicas"`
+	_        struct{} `kafka:"OfflineReplicas"`
 	ID       int32    `kafka:"Partition"`
 	Replicas Brokers  `kafka:"ReplicaNodes IsrNodes"`
-	Eligible []int32  `kafka:"EligibleLeaderReplicas"`
+	Eligible []int32  `kafka:"EligibleLeaderReplicas,nonnull"`
+	Last     Brokers  `kafka:"LastKnownElr"`
 }
 
 type Cursor struct {
@@ -93,4 +96,49 @@ type Member struct {
 	ID       []byte `kafka:"MemberID"`
 	Instance []byte `kafka:"GroupInstanceID"`
 	Metadata string `kafka:"Metadata"`
+}
+
+type Fetching struct {
+	_         struct{}           `kafka:"ReplicaID MinBytes MaxBytes IsolationLevel SessionEpoch RackID"`
+	Cluster   *Name              `kafka:"ClusterID"`
+	Replica   *Replica           `kafka:"ReplicaState"`
+	Wait      int32              `kafka:"MaxWaitMs"`
+	Session   int32              `kafka:"SessionID"`
+	Topics    []Wanted[Position] `kafka:"Topics"`
+	Forgotten []*Wanted[int32]   `kafka:"ForgottenTopicsData"`
+}
+
+type Replica struct {
+	ID Broker   `kafka:"ReplicaID,keepzero"`
+	_  struct{} `kafka:"ReplicaEpoch"`
+}
+
+type Wanted[P any] struct {
+	Name       Name `kafka:"Topic"`
+	ID         ID   `kafka:"TopicID"`
+	Partitions []P  `kafka:"Partitions"`
+}
+
+type Position struct {
+	_         struct{} `kafka:"CurrentLeaderEpoch LastFetchedEpoch LogStartOffset PartitionMaxBytes"`
+	ID        int32    `kafka:"Partition"`
+	Next      Offset   `kafka:"FetchOffset"`
+	Directory ID       `kafka:"ReplicaDirectoryID"`
+	End       Offset   `kafka:"HighWatermark,keepzero"`
+}
+
+type Deleting struct {
+	_      struct{} `kafka:"TimeoutMs"`
+	Topics []Named  `kafka:"Topics"`
+	Names  []string `kafka:"TopicNames"`
+}
+
+type Named struct {
+	Name Blob           `kafka:"Topic,nonnull"`
+	ID   fastcodec.UUID `kafka:"TopicID"`
+}
+
+type Asking struct {
+	_      struct{} `kafka:"AllowAutoTopicCreation IncludeClusterAuthorizedOperations IncludeTopicAuthorizedOperations"`
+	Topics []Named  `kafka:"Topics,keepzero"`
 }

@@ -8,9 +8,11 @@ import (
 	"testing"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/api/deletetopics"
 	"github.com/kafkawire/kafkawire/fastcodec/api/describetopicpartitions"
 	"github.com/kafkawire/kafkawire/fastcodec/api/fetch"
 	"github.com/kafkawire/kafkawire/fastcodec/api/joingroup"
+	"github.com/kafkawire/kafkawire/fastcodec/api/metadata"
 	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
 	"github.com/kafkawire/kafkawire/internal/testkit/writertest"
 )
@@ -36,6 +38,15 @@ var writers = []*writertest.Writer{
 		joingroup.NewResponseData(),
 		joingroup.NewResponseMemberData(),
 	),
+	writertest.New(new(Fetching), append_Fetching_fallback,
+		fetch.NewRequestData(),
+		fetch.NewRequestReplicaStateData(),
+		fetch.NewRequestTopicData(),
+		fetch.NewRequestPartitionData(),
+		fetch.NewRequestForgottenTopicData(),
+	),
+	writertest.New(new(Deleting), append_Deleting_fallback, deletetopics.NewRequestData(), deletetopics.NewRequestTopicData()),
+	writertest.New(new(Asking), append_Asking_fallback, metadata.NewRequestData(), metadata.NewRequestTopicData()),
 }
 
 func FuzzRandomWriters(f *testing.F) {
@@ -60,6 +71,13 @@ func TestNilRecordsAreEmpty(t *testing.T) {
 	const end = "\xff\xff\xff\xff" + "\x00\x00\x00\x00" // no preferred replica, and no bytes of records
 	if err != nil || !strings.HasSuffix(string(body), end) {
 		t.Errorf("got %x, %v", body, err)
+	}
+}
+
+func TestNoTopicToDeleteIsDropped(t *testing.T) {
+	x := &Deleting{Topics: []Named{{Name: Blob("a")}}, Names: []string{"a", "b"}}
+	if _, err := x.AppendTo(nil, 6); !errors.Is(err, fastcodec.ErrNotInVersion) {
+		t.Errorf("v6 has no place for the second name, but gives %v", err)
 	}
 }
 
@@ -97,5 +115,8 @@ func TestEncoderRefusesAnotherHeader(t *testing.T) {
 	}
 	if err := e.Request(&fastcodec.RequestHeaderData{Key: fastcodec.Fetch}, new(Fetched)); !errors.Is(err, fastcodec.ErrWrongBody) {
 		t.Errorf("a request gives %v", err)
+	}
+	if err := e.Response(&fastcodec.ResponseHeaderData{Key: fastcodec.Fetch}, new(Fetching)); !errors.Is(err, fastcodec.ErrWrongBody) {
+		t.Errorf("a request's body in a response gives %v", err)
 	}
 }

@@ -19,12 +19,12 @@ import (
 type Writer struct {
 	own      fastcodec.Appender
 	fallback func(dst []byte, version int16) ([]byte, error)
-	data     reflect.Type // ResponseData
+	data     reflect.Type // RequestData or ResponseData
 	defaults map[reflect.Type]reflect.Value
 }
 
 // New returns the Writer for the type of own. defaults are the results of all constructors of
-// the response's structs, beginning with NewResponseData.
+// the message's structs, beginning with NewRequestData or NewResponseData.
 func New[T fastcodec.Appender](own T, fallback func([]byte, T, int16) ([]byte, error), defaults ...any) *Writer {
 	w := &Writer{own: own, data: reflect.TypeOf(defaults[0]), defaults: map[reflect.Type]reflect.Value{}}
 	w.fallback = func(dst []byte, version int16) ([]byte, error) { return fallback(dst, own, version) }
@@ -45,7 +45,7 @@ func (w *Writer) Compare(t *testing.T, r *rand.Rand) (written []int16) {
 	lowest, highest, _ := w.own.APIKey().Versions()
 	for version := lowest - 1; version <= highest+1; version++ {
 		data := reflect.New(w.data)
-		c := converter{defaults: w.defaults, version: version}
+		c := converter{defaults: w.defaults, version: version, response: w.data.Name() == "ResponseData"}
 		c.fields(data.Elem(), own)
 		earlier := bytes.Repeat([]byte{0xee}, r.IntN(4))
 		want, wantErr := data.Interface().(fastcodec.Appender).AppendTo(slices.Clip(earlier), version)

@@ -1,0 +1,80 @@
+package main
+
+import (
+	"bytes"
+	"go/token"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
+)
+
+func TestFilesAndTagsOfOthersDoNotCount(t *testing.T) {
+	t.Parallel()
+	const generate = "//go:" + "generate "
+	dir := newModule(t, files{
+		"a.go": head + generate + "go tool kafkawriter " + beatArgument + "\n" +
+			generate + "mockgen -package kafkawriter -destination=mock.go . Sink\n" +
+			generate + "other -name kafkawriter -set Type=Sink\n" +
+			generate + "other ./kafkawriter level=3\n" + beat +
+			`type config struct{ A string 'help:"address of Kafka:"'; B string 'help:"as in kafka=" env:"B"'; C string 'help: "for kafka:"' }`,
+		"later.go":    "//go:build go1.99\n\npackage user\nfunc (config) Get[T any]() {}",
+		"template.go": "// A template.\r\n//go:build ignore\r\n\r\npackage {{.Name}}",
+		"other.go":    "//go:build template && linux\n\n{{define}}",
+		"b_plan9.go":  "package user\nfunc (",
+		"b_test.go":   "package user\nfunc (",
+	})
+	generated(t, dir, beatArgument)
+}
+
+func TestTypesThatFitInEveryBuild(t *testing.T) {
+	t.Parallel()
+	dir := newModule(t, files{
+		"a.go": `package user
+			type s struct{ _ struct{} 'kafka:"ErrorCode"'; M names 'kafka:"Mechanisms"'; ref }`,
+		"b.go": "//go:build !tag\n\npackage user; type names []name; type name string; type ref = *struct{ a int }",
+		"c.go": "//go:build tag\n\npackage user; type names = []string; type ref = *struct{ b bool }",
+	})
+	generated(t, dir, "s=SaslHandshakeResponse")
+	mustGo(t, dir, "build", "-tags", "tag")
+}
+
+// go generate ./... may reach a package before those that it imports.
+func TestImportedPackageNeedsNoCurrentOutput(t *testing.T) {
+	t.Parallel()
+	const model = head + beat + "var _ fastcodec.Appender = (*beat)(nil); type Name string"
+	dir := newModule(t, files{
+		"model/a.go":  model,
+		"middle/a.go": `package middle; import ("unsafe"; model "` + userModule + `/model"); type Name = model.Name; var _ unsafe.Pointer`,
+		"a.go": `package user; import "` + userModule + `/middle"
+			type s struct{ M middle.Name 'kafka:"Mechanism"' }`,
+	})
+	const argument = "s=SaslHandshakeRequest"
+	missing := generated(t, dir, argument)
+	generated(t, filepath.Join(dir, "model"), beatArgument)
+	current := generated(t, dir, argument)
+	write(t, dir, files{"model/a.go": strings.Replace(model, "Code ", "Added int; Code ", 1)})
+	if stale := generated(t, dir, argument); stale != current || missing != current {
+		t.Error("the output depends on that of an imported package")
+	}
+}
+
+func TestFormatOfLaterGoIsAnError(t *testing.T) {
+	t.Parallel()
+	testenv.NeedGo(t)
+	m := must(newImporter(token.NewFileSet(), ".", nil))
+	listed := m.listed["errors"]
+	archive := must(os.ReadFile(listed.Export))
+	const start = "$$B\nu" // the version of the format follows
+	archive[bytes.Index(archive, []byte(start))+len(start)] = 99
+	listed.Export = filepath.Join(t.TempDir(), "errors.a")
+	if err := os.WriteFile(listed.Export, archive, 0o666); err != nil {
+		t.Fatal(err)
+	}
+	m.listed["errors"] = listed
+	if _, err := m.Import("errors"); err == nil || m.unreadable == nil || !strings.Contains(err.Error(), "go tool kafkawriter") {
+		t.Errorf("got %v", err)
+	}
+}
