@@ -69,12 +69,19 @@ func TestUnstableVersionIsLeftToTheLibrary(t *testing.T) {
 // The tests of these packages run committed writers, and so say nothing about a changed generator.
 func TestCommittedWritersAreCurrent(t *testing.T) {
 	t.Parallel()
-	for _, name := range []string{"../../fuzz/writer/types.go", "../../examples/writer/quorum.go"} {
-		source := string(must(os.ReadFile(name)))
-		args := regexp.MustCompile(`go tool kafkawriter (.*)`).FindStringSubmatch(source)[1]
-		committed := must(os.ReadFile(filepath.Join(filepath.Dir(name), outputName)))
-		if generated(t, newModule(t, files{"a.go": source}), args) != string(committed) {
-			t.Errorf("the writers of %s are out of date; run go generate", name)
+	for _, dir := range []string{"../../fuzz/writer", "../../examples/writer"} {
+		sources, args := files{}, ""
+		for _, name := range must(filepath.Glob(dir + "/*.go")) {
+			source := string(must(os.ReadFile(name)))
+			if match := regexp.MustCompile(`go tool kafkawriter (.*)`).FindStringSubmatch(source); match != nil {
+				args = match[1]
+			}
+			if !strings.HasSuffix(name, "_test.go") {
+				sources[filepath.Base(name)] = source
+			}
+		}
+		if generated(t, newModule(t, sources), args) != string(must(os.ReadFile(filepath.Join(dir, outputName)))) {
+			t.Errorf("the writers of %s are out of date; run go generate", dir)
 		}
 	}
 }

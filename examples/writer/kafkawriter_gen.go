@@ -8,6 +8,7 @@ import (
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/api/describequorum"
+	"github.com/kafkawire/kafkawire/fastcodec/api/offsetcommit"
 )
 
 // If the following doesn't compile, a struct has changed: run go generate.
@@ -70,6 +71,33 @@ func kwUnchanged_Listener[Stale_RunGoGenerate ~struct {
 	Host string `kafka:"Host"`
 	Port uint16 `kafka:"Port"`
 }](*Stale_RunGoGenerate) {
+}
+
+var _ func(*Commit) = kwUnchanged_Commit
+
+func kwUnchanged_Commit[Stale_RunGoGenerate ~struct {
+	_      struct{}   `kafka:"GenerationIDOrMemberEpoch MemberID GroupInstanceID RetentionTimeMs"`
+	Group  string     `kafka:"GroupID"`
+	Topics []Progress `kafka:"Topics"`
+}](*Stale_RunGoGenerate) {
+}
+
+var _ func(*Progress) = kwUnchanged_Progress
+
+func kwUnchanged_Progress[Stale_RunGoGenerate ~struct {
+	Name       string     `kafka:"Topic"`
+	ID         [16]byte   `kafka:"TopicID"`
+	Partitions []Position `kafka:"Partitions"`
+}](*Stale_RunGoGenerate) {
+}
+
+var _ func(*Position) = kwUnchanged_Position
+
+func kwUnchanged_Position[Stale_RunGoGenerate ~struct {
+	_    struct{} `kafka:"CommittedLeaderEpoch CommitTimestamp CommittedMetadata"`
+	ID   int32    `kafka:"Partition"`
+	Next T1       `kafka:"CommittedOffset"`
+}, T1 ~int64](*Stale_RunGoGenerate) {
 }
 
 func append_Answer_Topics_Partitions_CurrentVoters_v0(b []byte, all []Replica) []byte {
@@ -571,6 +599,426 @@ func fill_Answer_Nodes_Listeners(d *describequorum.ResponseListenerData, x *List
 	d.Name = []byte(x.Name)
 	d.Host = []byte(x.Host)
 	d.Port = x.Port
+	return nil
+}
+
+func append_Commit_Topics_Partitions_v0(b []byte, all []Position) []byte {
+	for i := range all {
+		x := &all[i]
+		var w []byte
+		b, w = kwExtend(b, 14)
+		binary.BigEndian.PutUint32(w[0:4], uint32(x.ID))
+		binary.BigEndian.PutUint64(w[4:12], uint64(x.Next))
+		binary.BigEndian.PutUint16(w[12:14], 0) // CommittedMetadata is empty
+	}
+	return b
+}
+
+func append_Commit_Topics_v0(b []byte, all []Progress) []byte {
+	for i := range all {
+		x := &all[i]
+		var w []byte
+		if !(len(x.Name) > 0) && x.ID != [16]byte{} {
+			return nil
+		}
+		if b = kwString(b, []byte(x.Name), false); b == nil {
+			return nil
+		}
+		b, w = kwExtend(b, 4)
+		binary.BigEndian.PutUint32(w[0:4], uint32(len(x.Partitions)))
+		if len(x.Partitions) > 0 {
+			if b = append_Commit_Topics_Partitions_v0(b, x.Partitions); b == nil {
+				return nil
+			}
+		}
+	}
+	return b
+}
+
+func append_Commit_v0(b []byte, x *Commit) []byte {
+	var w []byte
+	if x == nil {
+		return nil
+	}
+	if b = kwString(b, []byte(x.Group), false); b == nil {
+		return nil
+	}
+	b, w = kwExtend(b, 4)
+	binary.BigEndian.PutUint32(w[0:4], uint32(len(x.Topics)))
+	if len(x.Topics) > 0 {
+		if b = append_Commit_Topics_v0(b, x.Topics); b == nil {
+			return nil
+		}
+	}
+	return b
+}
+
+func append_Commit_Topics_Partitions_v1(b []byte, all []Position) []byte {
+	for i := range all {
+		x := &all[i]
+		var w []byte
+		b, w = kwExtend(b, 22)
+		binary.BigEndian.PutUint32(w[0:4], uint32(x.ID))
+		binary.BigEndian.PutUint64(w[4:12], uint64(x.Next))
+		binary.BigEndian.PutUint64(w[12:20], 0xffffffffffffffff) // CommitTimestamp
+		binary.BigEndian.PutUint16(w[20:22], 0)                  // CommittedMetadata is empty
+	}
+	return b
+}
+
+func append_Commit_Topics_v1(b []byte, all []Progress) []byte {
+	for i := range all {
+		x := &all[i]
+		var w []byte
+		if !(len(x.Name) > 0) && x.ID != [16]byte{} {
+			return nil
+		}
+		if b = kwString(b, []byte(x.Name), false); b == nil {
+			return nil
+		}
+		b, w = kwExtend(b, 4)
+		binary.BigEndian.PutUint32(w[0:4], uint32(len(x.Partitions)))
+		if len(x.Partitions) > 0 {
+			if b = append_Commit_Topics_Partitions_v1(b, x.Partitions); b == nil {
+				return nil
+			}
+		}
+	}
+	return b
+}
+
+func append_Commit_v1(b []byte, x *Commit) []byte {
+	var w []byte
+	if x == nil {
+		return nil
+	}
+	if b = kwString(b, []byte(x.Group), false); b == nil {
+		return nil
+	}
+	b, w = kwExtend(b, 10)
+	binary.BigEndian.PutUint32(w[0:4], 0xffffffff) // GenerationIDOrMemberEpoch
+	binary.BigEndian.PutUint16(w[4:6], 0)          // MemberID is empty
+	binary.BigEndian.PutUint32(w[6:10], uint32(len(x.Topics)))
+	if len(x.Topics) > 0 {
+		if b = append_Commit_Topics_v1(b, x.Topics); b == nil {
+			return nil
+		}
+	}
+	return b
+}
+
+func append_Commit_v2(b []byte, x *Commit) []byte {
+	var w []byte
+	if x == nil {
+		return nil
+	}
+	if b = kwString(b, []byte(x.Group), false); b == nil {
+		return nil
+	}
+	b, w = kwExtend(b, 18)
+	binary.BigEndian.PutUint32(w[0:4], 0xffffffff)          // GenerationIDOrMemberEpoch
+	binary.BigEndian.PutUint16(w[4:6], 0)                   // MemberID is empty
+	binary.BigEndian.PutUint64(w[6:14], 0xffffffffffffffff) // RetentionTimeMs
+	binary.BigEndian.PutUint32(w[14:18], uint32(len(x.Topics)))
+	if len(x.Topics) > 0 {
+		if b = append_Commit_Topics_v0(b, x.Topics); b == nil {
+			return nil
+		}
+	}
+	return b
+}
+
+func append_Commit_v5(b []byte, x *Commit) []byte {
+	var w []byte
+	if x == nil {
+		return nil
+	}
+	if b = kwString(b, []byte(x.Group), false); b == nil {
+		return nil
+	}
+	b, w = kwExtend(b, 10)
+	binary.BigEndian.PutUint32(w[0:4], 0xffffffff) // GenerationIDOrMemberEpoch
+	binary.BigEndian.PutUint16(w[4:6], 0)          // MemberID is empty
+	binary.BigEndian.PutUint32(w[6:10], uint32(len(x.Topics)))
+	if len(x.Topics) > 0 {
+		if b = append_Commit_Topics_v0(b, x.Topics); b == nil {
+			return nil
+		}
+	}
+	return b
+}
+
+func append_Commit_Topics_Partitions_v6(b []byte, all []Position) []byte {
+	for i := range all {
+		x := &all[i]
+		var w []byte
+		b, w = kwExtend(b, 18)
+		binary.BigEndian.PutUint32(w[0:4], uint32(x.ID))
+		binary.BigEndian.PutUint64(w[4:12], uint64(x.Next))
+		binary.BigEndian.PutUint32(w[12:16], 0xffffffff) // CommittedLeaderEpoch
+		binary.BigEndian.PutUint16(w[16:18], 0)          // CommittedMetadata is empty
+	}
+	return b
+}
+
+func append_Commit_Topics_v6(b []byte, all []Progress) []byte {
+	for i := range all {
+		x := &all[i]
+		var w []byte
+		if !(len(x.Name) > 0) && x.ID != [16]byte{} {
+			return nil
+		}
+		if b = kwString(b, []byte(x.Name), false); b == nil {
+			return nil
+		}
+		b, w = kwExtend(b, 4)
+		binary.BigEndian.PutUint32(w[0:4], uint32(len(x.Partitions)))
+		if len(x.Partitions) > 0 {
+			if b = append_Commit_Topics_Partitions_v6(b, x.Partitions); b == nil {
+				return nil
+			}
+		}
+	}
+	return b
+}
+
+func append_Commit_v6(b []byte, x *Commit) []byte {
+	var w []byte
+	if x == nil {
+		return nil
+	}
+	if b = kwString(b, []byte(x.Group), false); b == nil {
+		return nil
+	}
+	b, w = kwExtend(b, 10)
+	binary.BigEndian.PutUint32(w[0:4], 0xffffffff) // GenerationIDOrMemberEpoch
+	binary.BigEndian.PutUint16(w[4:6], 0)          // MemberID is empty
+	binary.BigEndian.PutUint32(w[6:10], uint32(len(x.Topics)))
+	if len(x.Topics) > 0 {
+		if b = append_Commit_Topics_v6(b, x.Topics); b == nil {
+			return nil
+		}
+	}
+	return b
+}
+
+func append_Commit_v7(b []byte, x *Commit) []byte {
+	var w []byte
+	if x == nil {
+		return nil
+	}
+	if b = kwString(b, []byte(x.Group), false); b == nil {
+		return nil
+	}
+	b, w = kwExtend(b, 12)
+	binary.BigEndian.PutUint32(w[0:4], 0xffffffff) // GenerationIDOrMemberEpoch
+	binary.BigEndian.PutUint16(w[4:6], 0)          // MemberID is empty
+	binary.BigEndian.PutUint16(w[6:8], 0xffff)     // GroupInstanceID is null
+	binary.BigEndian.PutUint32(w[8:12], uint32(len(x.Topics)))
+	if len(x.Topics) > 0 {
+		if b = append_Commit_Topics_v6(b, x.Topics); b == nil {
+			return nil
+		}
+	}
+	return b
+}
+
+func append_Commit_Topics_Partitions_v8(b []byte, all []Position) []byte {
+	for i := range all {
+		x := &all[i]
+		var w []byte
+		b, w = kwExtend(b, 18)
+		binary.BigEndian.PutUint32(w[0:4], uint32(x.ID))
+		binary.BigEndian.PutUint64(w[4:12], uint64(x.Next))
+		binary.BigEndian.PutUint32(w[12:16], 0xffffffff) // CommittedLeaderEpoch
+		w[16] = 1                                        // CommittedMetadata is empty
+		w[17] = 0                                        // no tagged fields
+	}
+	return b
+}
+
+func append_Commit_Topics_v8(b []byte, all []Progress) []byte {
+	for i := range all {
+		x := &all[i]
+		if !(len(x.Name) > 0) && x.ID != [16]byte{} {
+			return nil
+		}
+		if b = kwString(b, []byte(x.Name), true); b == nil {
+			return nil
+		}
+		b = append(b, byte(len(x.Partitions)+1))
+		b = kwWiden(b, len(x.Partitions))
+		if len(x.Partitions) > 0 {
+			if b = append_Commit_Topics_Partitions_v8(b, x.Partitions); b == nil {
+				return nil
+			}
+		}
+		b = append(b, 0) // no tagged fields
+	}
+	return b
+}
+
+func append_Commit_v8(b []byte, x *Commit) []byte {
+	var w []byte
+	if x == nil {
+		return nil
+	}
+	if b = kwString(b, []byte(x.Group), true); b == nil {
+		return nil
+	}
+	b, w = kwExtend(b, 7)
+	binary.BigEndian.PutUint32(w[0:4], 0xffffffff) // GenerationIDOrMemberEpoch
+	w[4] = 1                                       // MemberID is empty
+	w[5] = 0                                       // GroupInstanceID is null
+	w[6] = byte(len(x.Topics) + 1)
+	b = kwWiden(b, len(x.Topics))
+	if len(x.Topics) > 0 {
+		if b = append_Commit_Topics_v8(b, x.Topics); b == nil {
+			return nil
+		}
+	}
+	b = append(b, 0) // no tagged fields
+	return b
+}
+
+func append_Commit_Topics_v10(b []byte, all []Progress) []byte {
+	for i := range all {
+		x := &all[i]
+		var w []byte
+		if !(x.ID != [16]byte{}) && len(x.Name) > 0 {
+			return nil
+		}
+		b, w = kwExtend(b, 17)
+		*(*[16]byte)(w[0:16]) = x.ID
+		w[16] = byte(len(x.Partitions) + 1)
+		b = kwWiden(b, len(x.Partitions))
+		if len(x.Partitions) > 0 {
+			if b = append_Commit_Topics_Partitions_v8(b, x.Partitions); b == nil {
+				return nil
+			}
+		}
+		b = append(b, 0) // no tagged fields
+	}
+	return b
+}
+
+func append_Commit_v10(b []byte, x *Commit) []byte {
+	var w []byte
+	if x == nil {
+		return nil
+	}
+	if b = kwString(b, []byte(x.Group), true); b == nil {
+		return nil
+	}
+	b, w = kwExtend(b, 7)
+	binary.BigEndian.PutUint32(w[0:4], 0xffffffff) // GenerationIDOrMemberEpoch
+	w[4] = 1                                       // MemberID is empty
+	w[5] = 0                                       // GroupInstanceID is null
+	w[6] = byte(len(x.Topics) + 1)
+	b = kwWiden(b, len(x.Topics))
+	if len(x.Topics) > 0 {
+		if b = append_Commit_Topics_v10(b, x.Topics); b == nil {
+			return nil
+		}
+	}
+	b = append(b, 0) // no tagged fields
+	return b
+}
+
+// APIKey returns fastcodec.OffsetCommit.
+func (*Commit) APIKey() fastcodec.APIKey { return fastcodec.OffsetCommit }
+
+// MessageName returns Kafka's name of the message.
+func (*Commit) MessageName() string { return "OffsetCommitRequest" }
+
+// AppendTo appends the message's body at the given version to dst. If a field can't be written,
+// it returns dst as it was, and an error that names the field. No slice in x may lie in the
+// spare capacity of dst.
+func (x *Commit) AppendTo(dst []byte, version int16) ([]byte, error) {
+	var b []byte // stays nil if a field can't be written
+	switch version {
+	case 0:
+		b = append_Commit_v0(dst, x)
+	case 1:
+		b = append_Commit_v1(dst, x)
+	case 2, 3, 4:
+		b = append_Commit_v2(dst, x)
+	case 5:
+		b = append_Commit_v5(dst, x)
+	case 6:
+		b = append_Commit_v6(dst, x)
+	case 7:
+		b = append_Commit_v7(dst, x)
+	case 8, 9:
+		b = append_Commit_v8(dst, x)
+	case 10:
+		b = append_Commit_v10(dst, x)
+	}
+	if b == nil {
+		return append_Commit_fallback(dst, x, version)
+	}
+	return b, nil
+}
+
+// append_Commit_fallback writes x through the library's struct, which knows later versions and explains errors.
+func append_Commit_fallback(dst []byte, x *Commit, version int16) ([]byte, error) {
+	d := offsetcommit.NewRequestData()
+	// A struct that was filled from a parsed message refuses to lose a topic's name or id, at any version to come.
+	empty, err := d.AppendTo(nil, version)
+	if err != nil {
+		return dst, err
+	}
+	var parsed offsetcommit.Request
+	if err := parsed.Parse(empty, version); err != nil {
+		return dst, err
+	}
+	parsed.CopyTo(&d)
+	if err := fill_Commit(&d, x, version); err != nil {
+		err.Message, err.Version = x.MessageName(), version
+		return dst, err
+	}
+	return d.AppendTo(dst, version)
+}
+
+func fill_Commit(d *offsetcommit.RequestData, x *Commit, version int16) *fastcodec.Error {
+	if x == nil {
+		return kwNilError("a struct")
+	}
+	d.GroupID = []byte(x.Group)
+	kwMake(&d.Topics, x.Topics)
+	for i := range x.Topics {
+		d.Topics[i] = offsetcommit.NewRequestTopicData()
+		if err := fill_Commit_Topics(&d.Topics[i], &x.Topics[i], version); err != nil {
+			err.Path.Prepend("Topics", i)
+			return err
+		}
+	}
+	return nil
+}
+
+func fill_Commit_Topics(d *offsetcommit.RequestTopicData, x *Progress, version int16) *fastcodec.Error {
+	if x == nil {
+		return kwNilError("a struct")
+	}
+	d.Topic = []byte(x.Name)
+	d.TopicID = fastcodec.UUIDFrom(x.ID)
+	kwMake(&d.Partitions, x.Partitions)
+	for i := range x.Partitions {
+		d.Partitions[i] = offsetcommit.NewRequestPartitionData()
+		if err := fill_Commit_Topics_Partitions(&d.Partitions[i], &x.Partitions[i], version); err != nil {
+			err.Path.Prepend("Partitions", i)
+			return err
+		}
+	}
+	return nil
+}
+
+func fill_Commit_Topics_Partitions(d *offsetcommit.RequestPartitionData, x *Position, version int16) *fastcodec.Error {
+	if x == nil {
+		return kwNilError("a struct")
+	}
+	d.Partition = x.ID
+	d.CommittedOffset = int64(x.Next)
 	return nil
 }
 

@@ -1,5 +1,5 @@
-// Package writer answers DescribeQuorum from its own structs, with an AppendTo method that
-// cmd/kafkawriter generates. See docs/writers.md.
+// Package writer answers DescribeQuorum and commits offsets from its own structs, with AppendTo
+// methods that cmd/kafkawriter generates. See docs/writers.md.
 package writer
 
 import (
@@ -7,7 +7,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/api/describequorum"
 )
 
-//go:generate go tool kafkawriter Answer=DescribeQuorumResponse
+//go:generate go tool kafkawriter Answer=DescribeQuorumResponse Commit=OffsetCommitRequest
 
 type Answer struct {
 	_      struct{}            `kafka:"ErrorMessage"`
