@@ -2,13 +2,7 @@
 // three nodes, and prints a table of clients and scenarios. It needs Java 17, Maven, HAProxy and,
 // for kafka-python and librdkafka, Python 3, on Linux.
 //
-// A run consists of the parts in parts.go, of which -parts chooses some.
-//
-// Three parts are rounds: a plain proxy; one that shows other broker ids and another
-// cluster id; and one with TLS on both sides, SASL, and one port for all brokers. An inspector
-// between clients and proxy looks at every answer for addresses that aren't the proxy's. In each
-// round, idempotent producers go on while leaders move and a broker is restarted; in the last
-// one, while the proxy and all brokers are.
+// A run consists of checks called parts, of which -parts chooses some. README.md lists them.
 //
 //	go run . [-clients NAMES] [-parts NAMES] [-skip NAMES] [-megabytes SIZE] [-keep]
 package main

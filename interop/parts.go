@@ -17,23 +17,7 @@ type part struct {
 	run   func(*interop) error
 }
 
-// parts run in this order. These test the library outside a Server:
-//
-//   - records sends fixed cases and mutated Records values to a real broker, and compares the broker's
-//     answers with OpenProduced. It runs the code of docs/records.md there, and has Java and librdkafka
-//     read built batches in every compression format. Three clients must read past emptied batches. It
-//     also compares "kafkawire records" with and without kafkawiresafe.
-//   - stored has groups of both protocols and transactions fill __consumer_offsets and __transaction_state.
-//     Their packages must read the values that kafka-dump-log prints, and write the same bytes again.
-//   - router runs Java, librdkafka and franz-go through examples/router, with idempotent and transactional
-//     producers, both group protocols and read_committed, while leaders move and a broker is killed.
-//   - relay runs those clients through a relay that has only a Rewriter. With NamesOnly, record functions
-//     must see every name, and a refused topic must store nothing, also after the relay restarts.
-//   - embedded runs those clients at their defaults through examples/relay, which it restarts. Only records
-//     and commits for the denied topic may fail. It also runs them through the event loop of examples/embedding.
-//   - backlog has Java, librdkafka, franz-go, sarama and kafka-go keep up with, catch up with and resume in
-//     plain, transactional and compacted logs, through edits that drop, clear and enlarge records.
-//   - routerfigures measures the router, and needs a quiet machine.
+// parts run in this order. README.md says what each checks.
 var parts = []part{
 	{"mockbroker", 0, (*interop).mockBroker},
 	{"quorumserver", 0, (*interop).quorumServer},
@@ -42,7 +26,6 @@ var parts = []part{
 	{"policy", nodes, (*interop).policy},
 	{"tenants", nodes, (*interop).tenants},
 	{"gateway", nodes, (*interop).gateway},
-	{"routerfigures", nodes, (*interop).routerFigures},
 	{"router", nodes, (*interop).router},
 	{"relay", nodes, (*interop).relayed},
 	{"embedded", nodes, (*interop).embedded},

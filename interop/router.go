@@ -20,23 +20,14 @@ const (
 	openTopic     = "router-open"
 )
 
-// A routerRun is the router of one part, and a client that administers the cluster directly.
-type routerRun struct {
-	process *process
-	logFile string
-	admin   *kadm.Client
-}
-
-// withRouter starts the router, and calls check as the part of the given name.
-func (x *interop) withRouter(name string, check func(context.Context, routerRun) error) error {
-	begun := time.Now()
+func (x *interop) router() error {
 	ctx, cancel := context.WithTimeout(x.ctx, 10*time.Minute)
 	defer cancel()
 	if err := x.buildRouter(); err != nil {
 		return err
 	}
 	bootstrap := x.cluster.addresses(brokerPort)[0] // the broker that is killed
-	logFile := filepath.Join(x.dir, name+".log")
+	logFile := filepath.Join(x.dir, "router.log")
 	p, err := launch(exec.Command(filepath.Join(x.dir, "router"), "-listen", routerAddress, "-bootstrap", bootstrap), logFile)
 	if err != nil {
 		return err
@@ -50,22 +41,15 @@ func (x *interop) withRouter(name string, check func(context.Context, routerRun)
 		return err
 	}
 	defer admin.Close()
-	if err := check(ctx, routerRun{p, logFile, admin}); err != nil {
+	if err := createRouted(ctx, admin, 1, openTopic, steadyTopic); err != nil {
+		return err
+	}
+	err = errors.Join(checkAllocations(ctx, p, logFile), checkOpenTransaction(ctx))
+	_, deleteErr := admin.DeleteTopics(ctx, openTopic, steadyTopic)
+	if err := errors.Join(err, deleteErr, x.routedClients(ctx, admin)); err != nil {
 		return fmt.Errorf("%w\nend of the router's log:\n%s", err, tail(logFile, 2000))
 	}
-	fmt.Printf("%s: passed, %.0f s\n", name, time.Since(begun).Seconds())
 	return nil
-}
-
-func (x *interop) router() error {
-	return x.withRouter("router", func(ctx context.Context, r routerRun) error {
-		if err := createRouted(ctx, r.admin, 1, openTopic); err != nil {
-			return err
-		}
-		openErr := checkOpenTransaction(ctx)
-		_, deleteErr := r.admin.DeleteTopics(ctx, openTopic)
-		return errors.Join(openErr, deleteErr, x.routedClients(ctx, r.admin))
-	})
 }
 
 // createRouted creates topics through the router, and waits until each has a leader at every broker.
