@@ -25,6 +25,19 @@ jobs:
           distribution: temurin
           java-version: "17"
       - run: .ci/run
+        env:
+          CI_SKIP: fuzz # which has its own job
+
+  # Fuzzing needs only Go, so a failed download of another tool or a broker can't keep it from running.
+  fuzz:
+    runs-on: ubuntu-latest
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-go@v6
+        with:
+          go-version: "1.26"
+      - run: .ci/run fuzz
       - name: Keep failing inputs
         if: failure()
         uses: actions/upload-artifact@v6
