@@ -53,7 +53,8 @@ func (p *program) refuseInvalid(field *types.Var) {
 		}
 	}
 	if !explained {
-		p.refuse(field.Pos(), "the type of %s can't be resolved; declare it in a file that every build has, and without cgo", field.Name())
+		p.refuse(field.Pos(), "the type of %s can't be resolved; declare it without cgo in a file that every build has, "+
+			"or if another package declares it, run go mod tidy and build that package", field.Name())
 	}
 }
 

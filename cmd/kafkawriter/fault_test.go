@@ -83,8 +83,8 @@ fastcodec.ErrorCode 'kafka:"ErrorCode"'`),
 		source: `type l struct{ T []struct{ P []p 'kafka:"Partitions"' } 'kafka:"Topics"' }
 			type c struct{ T []struct{ P []p 'kafka:"Partitions"' } 'kafka:"Topics"' }
 			type p struct{ E int32 'kafka:"LeaderEpoch"'; O int64 'kafka:"Offset"'; At int64 'kafka:"CommitTimestamp"' }`,
-		want: []string{"as LeaderEpoch; use:\n\t_ struct{}", "LeaderEpoch,keepzero,ignorable\"` // dropped outside versions 4+",
-			"Offset,keepzero\"` // outside versions 1+, any value but -1 fails", "CommitTimestamp,keepzero\"` // outside versions 1,"},
+		want: []string{"as LeaderEpoch; use:\n\t_ struct{}", "LeaderEpoch,keepzero,ignorable\"` // dropped, except in versions 4+",
+			"Offset,keepzero\"` // can differ from -1 only in versions 1+", "CommitTimestamp,keepzero\"` // can differ from -1 only in version 1;"},
 	},
 	{
 		name: "nil in a request",
@@ -93,7 +93,7 @@ fastcodec.ErrorCode 'kafka:"ErrorCode"'`),
 			type a struct{ F []struct{ P *string 'kafka:"PrincipalFilter"'; H string 'kafka:"HostFilter"' } 'kafka:"Filters"' }
 			type q struct{ E []struct{ E []struct{ N []byte 'kafka:"EntityName"' } 'kafka:"Entity"' } 'kafka:"Entries"' }
 			type r struct{ T []struct{ P []struct{ R []int32 'kafka:"Replicas"' } 'kafka:"Partitions"' } 'kafka:"Topics"' }`,
-		want: []string{"null as Topics, which can mean all, cancel", "T []struct{} `kafka:\"Topics,nonnull\"`", "T []struct{} `kafka:\"Topics,keepzero\"`",
+		want: []string{"null as Topics, which can mean all, cancel", "null for all topics", "T []struct{} `kafka:\"Topics,nonnull\"`", "T []struct{} `kafka:\"Topics,keepzero\"`",
 			"P string `kafka:\"PrincipalFilter,keepzero", "P *string `kafka:\"PrincipalFilter,keepzero", "H *string `kafka:\"HostFilter,keepzero",
 			"N []byte `kafka:\"EntityName,nonnull", "null for the default", "a nil R would send null"},
 	},
@@ -119,23 +119,40 @@ I *string 'kafka:"GroupInstanceID,nonnull"' }`,
 			type i struct{ P time.Duration 'kafka:"ProducerID,keepzero"'; E epoch 'kafka:"ProducerEpoch,keepzero"' }`},
 		source: `type (level int8; millis int32; id int; epoch = fastcodec.ErrorCode)
 			type f struct{ L level 'kafka:"IsolationLevel"'; W millis 'kafka:"MaxWaitMs"'; S id 'kafka:"SessionID"'; B millis 'kafka:"SessionEpoch"' }`,
-		want: []string{"\tL int8", "\tW int32", "\tS int32", "\tP int64", "\tE int16", "an unset B would send 0 rather than -1"},
+		want: []string{"level (only ids, partitions", "\tL int8", "\tW int32", "\tS int32", "\tP int64", "\tE int16", "an unset B would send 0 rather than -1"},
 	},
 	{
-		name: "shared struct whose other use has the field already",
+		name: "shared struct that lacks a field in one place",
 		args: "a=HeartbeatResponse b=HeartbeatResponse",
 		source: `type a struct{ _ struct{} 'kafka:"ThrottleTimeMs"' }
 			type b struct{ a; Code fastcodec.ErrorCode 'kafka:"ErrorCode"' }`,
-		want: []string{"\ttype aWrapper struct {\n\t\t*a\n\t\tErrorCode fastcodec.ErrorCode"},
+		want: []string{"to a wrapper that embeds it):" + addErrorCode},
 	},
 	{
-		name: "shared struct whose other use has no error code, or another type",
-		args: "m=MetadataResponse p=ProduceResponse d=DeleteRecordsRequest e=ElectLeadersRequest",
-		source: `type m struct{ T []t 'kafka:"Topics"' }; type p struct{ T []t 'kafka:"Topics"' }
-			type t struct{ _ struct{} 'kafka:"Topic Partitions"' }
-			type d struct{ T []u 'kafka:"Topics"' }; type e struct{ T []u 'kafka:"Topics,nonnull"' }
-			type u struct{ _ struct{} 'kafka:"Topic"' }`,
-		want: []string{"type mTopicWrapper struct", "type dTopicWrapper struct", "type eTopicWrapper struct", "of ProduceResponse.Topics; tag your own"},
+		name: "shared field that suits only one place",
+		args: "a=HeartbeatResponse b=LeaveGroupResponse d=DeleteRecordsRequest e=ElectLeadersRequest",
+		source: `type a struct{ Code fastcodec.ErrorCode 'kafka:"ErrorCode"' }
+			type b struct{ a; Own fastcodec.ErrorCode 'kafka:"ErrorCode"' }
+			type d struct{ T []t 'kafka:"Topics"' }; type e struct{ T []t 'kafka:"Topics,nonnull"' }
+			type t struct{ P []int32 'kafka:"Partitions"' }`,
+		want: []string{"2:16: this field doesn't suit LeaveGroupResponse, but another place needs it; move it to a wrapper that embeds this struct, and use that only for HeartbeatResponse",
+			"doesn't suit DeleteRecordsRequest.Topics,", "only for ElectLeadersRequest.Topics"},
+		not: "3:22: this field doesn't suit",
+	},
+	{
+		name:   "wrong type where null cancels",
+		args:   "r=AlterPartitionReassignmentsRequest",
+		source: `type r struct{ T []struct{ P []struct{ R *[]int32 'kafka:"Replicas"' } 'kafka:"Partitions"' } 'kafka:"Topics"' }`,
+		want:   []string{"R []int32 `kafka:\"Replicas\"`"},
+	},
+	{
+		name: "imported type that doesn't compile",
+		args: "s=SaslHandshakeResponse",
+		others: files{
+			"model/a.go": "package model; type Name strng",
+			"b.go":       `package user; import "` + userModule + `/model"; type s struct{ M []model.Name 'kafka:"Mechanisms"' }`,
+		},
+		want: []string{"build that package"},
 	},
 	{
 		name: "wrong types",
@@ -178,7 +195,7 @@ func f() { type local struct{ beat; Code fastcodec.ErrorCode 'kafka:"ErrorCode"'
 		name:   "error code that one response lacks",
 		args:   beatArgument + " p=ProduceResponse",
 		source: beat + "type p struct{ beat }",
-		want:   []string{"ProduceResponse has no such error code"},
+		want:   []string{"ProduceResponse has no such error code", "wrapper"},
 	},
 	{
 		name:   "untagged field that hides a tagged one",
@@ -215,13 +232,14 @@ func f() { type local struct{ beat; Code fastcodec.ErrorCode 'kafka:"ErrorCode"'
 		source: `type h struct{ G text 'kafka:"GroupID"'; E epoch 'kafka:"GenerationID"'; ref }
 			type first struct{ _ struct{} 'kafka:"MemberID GroupInstanceID"' }`,
 		others: files{
-			"b_linux.go":   "package user\ntype text []byte\ntype epoch int32\ntype ref = *first\ntype unused int",
-			"b_windows.go": "package user\ntype text string\ntype epoch int64\ntype ref = *struct{}\ntype unused string",
+			"b_linux.go":   "package user\ntype text []byte\ntype epoch int32\ntype ref = *first\ntype same int",
+			"b_windows.go": "package user\ntype text string\ntype epoch int64\ntype ref = *struct{}\ntype same int",
 		},
 		want: []string{"b_windows.go:2:6: text differs from its declaration at b_linux.go:2:6", "3:6: epoch differs", "4:6: ref differs"},
-		not:  "unused",
+		not:  "same",
 	},
 	{name: "no import", others: files{"b.go": "package user\n" + beat}, want: []string{"b.go:1:1: this file lacks an import"}},
+	{name: "syntax error under a constraint", source: beat, others: files{"b.go": "//go:build !x\n\npackage user\nfunc ("}, want: []string{"b.go:4:"}},
 	{name: "syntax error", source: beat + "func (", want: []string{"a.go:3:"}},
 }
 

@@ -19,7 +19,7 @@ import (
 	"slices"
 )
 
-var olderGoAdvice = "if go build succeeds, it is newer than this command's " + runtime.Version() + "; run the command with go tool kafkawriter"
+var olderGoAdvice = "if go build accepts the package, this command's " + runtime.Version() + " is too old for it; run the command with go tool kafkawriter"
 
 // A packageImporter reads what the go command has compiled. It reads the source of a package that doesn't
 // compile, since that one's kafkawriter_gen.go may be stale or missing until go generate reaches it.

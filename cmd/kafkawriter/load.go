@@ -14,7 +14,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
-	"strings"
 )
 
 // A program is the user's package. It has the files of all builds, so that the result doesn't
@@ -53,12 +52,10 @@ func load(dir string) (*program, error) {
 			continue
 		}
 		file, err := parser.ParseFile(p.fset, name, text, parser.ParseComments|parser.SkipObjectResolution)
-		limit := limitOf(name, text, file)
+		limit := limitOf(name, file)
 		switch {
-		case strings.HasSuffix(buildLine(text), "build ignore"):
+		case isIgnored(file), err != nil && !isBuilt(dir, name): // it may be a template, or for a later release of Go
 			continue
-		case err != nil && limit != "":
-			continue // it may be a template, or for a later release of Go
 		case err != nil:
 			return nil, fmt.Errorf("%w\n%s", err, olderGoAdvice)
 		case limit == "":

@@ -18,11 +18,12 @@ func TestFilesAndTagsOfOthersDoNotCount(t *testing.T) {
 		"a.go": head + generate + "go tool kafkawriter " + beatArgument + "\n" +
 			generate + "mockgen -package kafkawriter -destination=mock.go . Sink\n" +
 			generate + "other -name kafkawriter -set Type=Sink\n" +
-			generate + "other ./kafkawriter level=3\n" + beat +
+			generate + "other ./kafkawriter Name=Sink\n" + beat +
 			`type config struct{ A string 'help:"address of Kafka:"'; B string 'help:"as in kafka=" env:"B"'; C string 'help: "for kafka:"' }`,
 		"later.go":    "//go:build go1.99\n\npackage user\nfunc (config) Get[T any]() {}",
 		"template.go": "// A template.\r\n//go:build ignore\r\n\r\npackage {{.Name}}",
 		"other.go":    "//go:build template && linux\n\n{{define}}",
+		"unused.go":   "//go:build ignore && linux\n\npackage user; type t struct{ A int 'kafka:\"A\"' }",
 		"b_plan9.go":  "package user\nfunc (",
 		"b_test.go":   "package user\nfunc (",
 	})
@@ -34,8 +35,10 @@ func TestTypesThatFitInEveryBuild(t *testing.T) {
 	dir := newModule(t, files{
 		"a.go": `package user
 			type s struct{ _ struct{} 'kafka:"ErrorCode"'; M names 'kafka:"Mechanisms"'; ref }`,
-		"b.go": "//go:build !tag\n\npackage user; type names []name; type name string; type ref = *struct{ a int }",
-		"c.go": "//go:build tag\n\npackage user; type names = []string; type ref = *struct{ b bool }",
+		"b.go":             "//go:build !tag\n\npackage user; type names []name; type name string; type ref = *struct{ a int }; type raw []byte",
+		"c.go":             "//go:build tag\n\npackage user; type names = raw; type raw = []string; type ref = *struct{ b bool }",
+		"d_plan9.go":       `package user; import "` + userModule + `/plan9"; type names []plan9.Name`,
+		"plan9/a_plan9.go": "package plan9; type Name string",
 	})
 	generated(t, dir, "s=SaslHandshakeResponse")
 	mustGo(t, dir, "build", "-tags", "tag")

@@ -58,7 +58,8 @@ func TestSuggestionsForRequests(t *testing.T) {
 		`"Acks".*always set it.*no response`,
 		`"ReplicaID".*always set it, for example to -1`,
 		`"Replicas,keepzero".*null to cancel`,
-		`"Topics,nonnull".*null for all topics, or an empty list in version 0`,
+		`"Topics,nonnull".*null for all topics, or an empty list in version 0; for null, replace nonnull with keepzero`,
+		`"TransactionalID,keepzero".*for null, use \*string`,
 		`"ValidateOnly".*only in versions 1\+`,
 	} {
 		if !regexp.MustCompile(warning).MatchString(source) {

@@ -17,7 +17,7 @@ func TestErrorNamesTheVersionsThatHaveAField(t *testing.T) {
 	commit := offsetcommit.NewRequestData()
 	commit.AddPartition([]byte("orders"), noID, 0).CommitTimestamp = 5
 	wantError(t, &commit, 2,
-		"CommitTimestamp: field not in this version: want version 1, or the default, -1")
+		"CommitTimestamp: field not in this version: want version 1, or the default, -1, as in the library's constructor")
 }
 
 // The fields of a null struct read as their defaults, and a struct's default isn't null.
