@@ -159,10 +159,12 @@ func TestDoAllocatesNothing(t *testing.T) {
 	records, key := &produce.RequestData{Acks: 1}, find("group")
 	records.AddPartition([]byte("orders"), fastcodec.UUID{}, 0).Records = make([]byte, 1<<20)
 	produced, found := new(produce.Response), new(findcoordinator.Response)
+	own := &wrapped{key}
 	if n := testenv.Allocations(100, func() {
+		must(t, c.DoVersion(context.Background(), 3, own, found))
 		must(t, c.Do(context.Background(), records, produced))
 		must(t, c.Do(context.Background(), key, found))
 	}); n != 0 {
-		t.Errorf("%v allocations per two requests", n)
+		t.Errorf("%v allocations per three requests", n)
 	}
 }

@@ -25,7 +25,7 @@ import (
 // AppendTo can still fail, as for a string that is too long, or for UnknownTags at a version
 // without tagged fields.
 func Fit(req fastcodec.Appender) (lowest, highest int16, ok bool) {
-	t, _ := typeOf(req, nil)
+	t, _ := typeOf(req)
 	if t == nil {
 		return 0, -1, false
 	}
@@ -43,7 +43,6 @@ type fit struct {
 
 // requestType describes a generated RequestData.
 type requestType struct {
-	path     string     // of its package
 	versions versionSet // without those that list less than later ones
 	fields   []field
 }
@@ -74,8 +73,8 @@ func generated(t reflect.Type) reflect.Type {
 }
 
 // typeOf returns the description of req, or nil if its type is the caller's own. It fails if
-// req is no request, or resp isn't its response.
-func typeOf(req fastcodec.Appender, resp fastcodec.Message) (*requestType, error) {
+// req is no request.
+func typeOf(req fastcodec.Appender) (*requestType, error) {
 	data := generated(reflect.TypeOf(req))
 	if data == nil {
 		return nil, nil
@@ -94,14 +93,21 @@ func typeOf(req fastcodec.Appender, resp fastcodec.Message) (*requestType, error
 		for _, listed := range m.Lists {
 			lowest = max(lowest, listed.Versions.Min) // ListConfigResources v0 lists no topics or groups
 		}
-		cached = &requestType{data.PkgPath(), between(lowest, m.Valid.Max), fieldsOf(m.Root, data, m.Valid)}
+		cached = &requestType{between(lowest, m.Valid.Max), fieldsOf(m.Root, data, m.Valid)}
 		requestTypes.Store(data, cached)
 	}
-	t := cached.(*requestType)
-	if view := generated(reflect.TypeOf(resp)); view != nil && (view.PkgPath() != t.path || view.Name() != "Response") {
-		return nil, fmt.Errorf("%T is not the response to %T: %w", resp, req, fastcodec.ErrWrongBody)
+	return cached.(*requestType), nil
+}
+
+// isOtherView reports whether resp is one of the library's views, but not that of an API's response.
+// The caller's own types pass: one that embeds a view has its name, but may parse in its own way.
+func isOtherView(resp fastcodec.Message, key fastcodec.APIKey) bool {
+	view, named := resp.(interface{ MessageName() string })
+	if !named || generated(reflect.TypeOf(resp)) == nil {
+		return false
 	}
-	return t, nil
+	api, isResponse := strings.CutSuffix(view.MessageName(), "Response")
+	return !isResponse || api != key.String()
 }
 
 // fieldsOf returns the fields that can rule out some of the versions in which s occurs.

@@ -103,9 +103,12 @@ func (c *Conn) choose(given int16, req fastcodec.Appender, resp fastcodec.Messag
 	if !key.Known() || given != fastcodec.NoVersion && !key.HasVersion(given) {
 		return 0, fastcodec.UnsupportedVersion(key, true, given)
 	}
-	t, err := typeOf(req, resp)
+	t, err := typeOf(req)
 	if err != nil {
 		return 0, err
+	}
+	if isOtherView(resp, key) {
+		return 0, fmt.Errorf("%v request: %T is not the response to %T: %w", key, resp, req, fastcodec.ErrWrongBody)
 	}
 	usable, err := c.offered(key, given)
 	switch {

@@ -1,14 +1,19 @@
 package client_test
 
 import (
+	"bytes"
+	"errors"
 	"net"
+	"sync/atomic"
 	"testing"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/api/apiversions"
+	"github.com/kafkawire/kafkawire/fastcodec/api/consumerprotocol"
 	"github.com/kafkawire/kafkawire/fastcodec/api/deletetopics"
 	"github.com/kafkawire/kafkawire/fastcodec/api/fetch"
 	"github.com/kafkawire/kafkawire/fastcodec/api/findcoordinator"
+	"github.com/kafkawire/kafkawire/fastcodec/api/heartbeat"
 	"github.com/kafkawire/kafkawire/fastcodec/api/initproducerid"
 	"github.com/kafkawire/kafkawire/fastcodec/api/leaderandisr"
 	"github.com/kafkawire/kafkawire/fastcodec/api/listconfigresources"
@@ -63,6 +68,7 @@ func TestChosenVersionCarriesTheRequest(t *testing.T) {
 		{"field of the unstable version", &initproducerid.RequestData{Enable2Pc: true}, 6, choose, 6, ""},
 		{"own type", wrapped{produces(named)}, 13, choose, 0, "use DoVersion"},
 		{"own type, given", wrapped{produces(named)}, 13, 12, 12, ""},
+		{"generated writer", writer{wrapped{find("group")}}, 6, choose, 0, "use DoVersion"},
 		{"a response", &produce.ResponseData{}, 13, choose, 0, "is not a request"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
@@ -116,6 +122,7 @@ func TestFit(t *testing.T) {
 		{"all transactions", &listtransactions.RequestData{DurationFilter: -1}, 0, 2},
 		{"added field", &findcoordinator.RequestData{Key: name, KeyType: 1}, 1, 3},
 		{"own type", wrapped{produces()}, 0, -1},
+		{"generated writer", writer{wrapped{find("group")}}, 0, -1},
 		{"a response", &produce.ResponseData{}, 0, -1},
 		{"nil", nil, 0, -1},
 	} {
@@ -125,10 +132,48 @@ func TestFit(t *testing.T) {
 	}
 }
 
-func TestResponseOfAnotherTypeIsRefused(t *testing.T) {
-	c := connect(t, &brokertest.Broker{Answer: echo}, client.Options{})
+// writer is a request of the caller's own type with the methods of a generated writer.
+type writer struct{ wrapped }
+
+func (writer) MessageName() string { return "FindCoordinatorRequest" }
+
+func TestViewOfAnotherMessageIsRefusedBeforeSending(t *testing.T) {
+	var received atomic.Int32
+	c := connect(t, &brokertest.Broker{Answer: func(r brokertest.Request) fastcodec.Appender {
+		received.Add(1)
+		return echo(r)
+	}}, client.Options{})
+	views := []fastcodec.Message{
+		new(heartbeat.Response), // it can parse the start of FindCoordinator's response
+		new(metadata.Response), new(findcoordinator.Request), new(consumerprotocol.Assignment),
+	}
+	for _, req := range []fastcodec.Appender{find("group"), wrapped{find("group")}, writer{wrapped{find("group")}}} {
+		for _, view := range views {
+			err := c.DoVersion(t.Context(), 1, req, view)
+			wantError(t, err, "is not the response")
+			if sent := received.Swap(0); sent != 0 || !errors.Is(err, fastcodec.ErrWrongBody) {
+				t.Errorf("%T with %T: sent %d requests, error %v", req, view, sent, err)
+			}
+		}
+	}
 	wantError(t, c.Do(t.Context(), find("group"), new(metadata.Response)), "is not the response")
-	wantError(t, c.Do(t.Context(), find("group"), new(findcoordinator.Request)), "is not the response")
+	must(t, ping(t.Context(), c, "next"))
+}
+
+func TestResponseMayBeOfTheCallersOwnType(t *testing.T) {
+	c := connect(t, &brokertest.Broker{Answer: echo}, client.Options{})
+	for _, req := range []fastcodec.Appender{find("group"), wrapped{find("group")}, writer{wrapped{find("group")}}} {
+		// A wrapper has the MessageName of its view, but can have a Parse of its own.
+		for _, resp := range []fastcodec.Message{new(struct{ findcoordinator.Response }), new(struct{ heartbeat.Response })} {
+			must(t, c.DoVersion(t.Context(), 1, req, resp))
+			if !bytes.Contains(resp.Body(), []byte("group")) {
+				t.Errorf("%T with %T: body %q", req, resp, resp.Body())
+			}
+		}
+		must(t, c.DoVersion(t.Context(), 1, req, nil))
+		_, err := c.DoFrame(t.Context(), 1, req)
+		must(t, err)
+	}
 }
 
 func TestOldBrokerIsAskedAtVersionZero(t *testing.T) {

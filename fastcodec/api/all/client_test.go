@@ -2,7 +2,9 @@ package all_test
 
 import (
 	"cmp"
+	"errors"
 	"maps"
+	"net"
 	"reflect"
 	"slices"
 	"strings"
@@ -64,6 +66,27 @@ func TestClientKeepsTheTopicsOfEveryRequest(t *testing.T) {
 	}
 	if checked == 0 {
 		t.Error("no request has topics")
+	}
+}
+
+func TestClientTakesOnlyTheResponseOfEachAPI(t *testing.T) {
+	conn, err := client.Dial(t.Context(), "broker:9092", client.Options{DialFunc: new(brokertest.Broker).Pipe})
+	if err != nil {
+		t.Fatal(err)
+	}
+	conn.Close() // a call that passes the check then fails with net.ErrClosed
+	for key := range fastcodec.APIKeys() {
+		own := struct{ fastcodec.Appender }{all.Request(key).Data}
+		_, version, _ := key.Versions()
+		for other := range fastcodec.APIKeys() {
+			want := fastcodec.ErrWrongBody
+			if other == key {
+				want = net.ErrClosed
+			}
+			if err := conn.DoVersion(t.Context(), version, own, all.Response(other).View); !errors.Is(err, want) {
+				t.Errorf("%v request with a view of %v: error %v, want %v", key, other, err, want)
+			}
+		}
 	}
 }
 
