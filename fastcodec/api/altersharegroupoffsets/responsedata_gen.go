@@ -44,25 +44,28 @@ func NewResponseData() ResponseData { return ResponseData{} }
 // after CopyTo, it allocates arrays that you may keep.
 func (x *ResponseData) AddPartition(topic []byte, id fastcodec.UUID, partition int32) *ResponsePartitionData {
 	var t *ResponseTopicData
-	if mem, n := encode.Hidden(x.mem), len(x.Topics); n > 0 && (mem == nil || mem.owner == x && !mem.common.Copied) {
+	mem, n := encode.Hidden(x.mem), len(x.Topics)
+	if n > 0 && (mem == nil || mem.owner == x && !mem.common.Copied) {
 		t = &x.Topics[n-1]
 	}
-	if t == nil || !(encode.Identical(t.Topic, topic) && t.TopicID == id) || len(t.Partitions) == cap(t.Partitions) {
-		if mem, n := encode.Hidden(x.mem), len(x.Topics); t != nil && mem != nil && mem.topics.Keys == 0 && n < cap(x.Topics) &&
-			encode.CanReserve(&mem.slabResponsePartition, len(t.Partitions)) && (!encode.Equal(t.Topic, topic) || t.TopicID != id) {
+	if t == nil || !(encode.Identical(t.Topic, topic) && t.TopicID == id) {
+		if t == nil || mem == nil || mem.topics.Keys != 0 || n == cap(x.Topics) {
+			t = x.topicFor(topic, id)
+		} else if !encode.Equal(t.Topic, topic) || t.TopicID != id {
 			room := encode.Reserve(&mem.slabResponsePartition, min(len(t.Partitions), len(x.Topics[max(n-2, 0)].Partitions)))
 			mem.topics.Count(cap(room))
 			x.Topics = x.Topics[:n+1]
 			t = &x.Topics[n]
 			*t = ResponseTopicData{}
 			t.Topic, t.TopicID, t.Partitions = topic, id, room
-		} else {
-			t = x.topicFor(topic, id)
 		}
 	}
-	n := len(t.Partitions)
-	t.Partitions = t.Partitions[:n+1]
-	p := &t.Partitions[n]
+	if len(t.Partitions) == cap(t.Partitions) {
+		x.grow(t)
+	}
+	i := len(t.Partitions)
+	t.Partitions = t.Partitions[:i+1]
+	p := &t.Partitions[i]
 	*p = ResponsePartitionData{}
 	p.Partition = partition
 	return p
@@ -77,8 +80,7 @@ func (x *ResponseData) topicFor(topic []byte, id fastcodec.UUID) *ResponseTopicD
 		t.Partitions = make([]ResponsePartitionData, 0, 1)
 		return t
 	}
-	if len(x.Topics) == 0 && cap(x.Topics) > 0 && mem != nil && mem.owner == x && !mem.common.Parsed &&
-		len(mem.slabResponsePartition.Used) == 0 && encode.CanReserve(&mem.slabResponsePartition, encode.LeastRoom) {
+	if len(x.Topics) == 0 && cap(x.Topics) > 0 && mem != nil && mem.owner == x && !mem.common.Parsed && len(mem.slabResponsePartition.Used) == 0 {
 		mem.topics.Count(1)
 		x.Topics = x.Topics[:1]
 		t := &x.Topics[0]
@@ -103,11 +105,7 @@ func (x *ResponseData) topicFor(topic []byte, id fastcodec.UUID) *ResponseTopicD
 			next.Topic, next.TopicID = topic, id
 		}
 	}
-	t := &x.Topics[i]
-	if len(t.Partitions) == cap(t.Partitions) {
-		x.grow(t)
-	}
-	return t
+	return &x.Topics[i]
 }
 
 // AddPartitionOf appends a parsed partition to its topic, with all fields and unknown
@@ -130,9 +128,9 @@ func (x *ResponseData) AddPartitionOf(v ResponsePartition) *ResponsePartitionDat
 	if len(t.Partitions) == cap(t.Partitions) {
 		x.grow(t)
 	}
-	n := len(t.Partitions)
-	t.Partitions = t.Partitions[:n+1]
-	p := &t.Partitions[n]
+	i := len(t.Partitions)
+	t.Partitions = t.Partitions[:i+1]
+	p := &t.Partitions[i]
 	p.fill(v, mem)
 	if mem.topics.Due(1, len(x.Topics)) {
 		x.dropWaste(mem)

@@ -40,25 +40,28 @@ func NewConsumerGroupPartitionMetadataValueData() ConsumerGroupPartitionMetadata
 // after CopyTo, it allocates arrays that you may keep.
 func (x *ConsumerGroupPartitionMetadataValueData) AddPartition(id fastcodec.UUID, topic []byte, partition int32) *ConsumerGroupPartitionMetadataValuePartitionData {
 	var t *ConsumerGroupPartitionMetadataValueTopicData
-	if mem, n := encode.Hidden(x.mem), len(x.Topics); n > 0 && (mem == nil || mem.owner == x && !mem.common.Copied) {
+	mem, n := encode.Hidden(x.mem), len(x.Topics)
+	if n > 0 && (mem == nil || mem.owner == x && !mem.common.Copied) {
 		t = &x.Topics[n-1]
 	}
-	if t == nil || !(t.TopicID == id && encode.Identical(t.Topic, topic)) || len(t.Partitions) == cap(t.Partitions) {
-		if mem, n := encode.Hidden(x.mem), len(x.Topics); t != nil && mem != nil && mem.topics.Keys == 0 && n < cap(x.Topics) &&
-			encode.CanReserve(&mem.slabConsumerGroupPartitionMetadataValuePartition, len(t.Partitions)) && (t.TopicID != id || !encode.Equal(t.Topic, topic)) {
+	if t == nil || !(t.TopicID == id && encode.Identical(t.Topic, topic)) {
+		if t == nil || mem == nil || mem.topics.Keys != 0 || n == cap(x.Topics) {
+			t = x.topicFor(id, topic)
+		} else if t.TopicID != id || !encode.Equal(t.Topic, topic) {
 			room := encode.Reserve(&mem.slabConsumerGroupPartitionMetadataValuePartition, min(len(t.Partitions), len(x.Topics[max(n-2, 0)].Partitions)))
 			mem.topics.Count(cap(room))
 			x.Topics = x.Topics[:n+1]
 			t = &x.Topics[n]
 			*t = ConsumerGroupPartitionMetadataValueTopicData{}
 			t.TopicID, t.Topic, t.Partitions = id, topic, room
-		} else {
-			t = x.topicFor(id, topic)
 		}
 	}
-	n := len(t.Partitions)
-	t.Partitions = t.Partitions[:n+1]
-	p := &t.Partitions[n]
+	if len(t.Partitions) == cap(t.Partitions) {
+		x.grow(t)
+	}
+	i := len(t.Partitions)
+	t.Partitions = t.Partitions[:i+1]
+	p := &t.Partitions[i]
 	*p = ConsumerGroupPartitionMetadataValuePartitionData{}
 	p.Partition = partition
 	return p
@@ -73,8 +76,7 @@ func (x *ConsumerGroupPartitionMetadataValueData) topicFor(id fastcodec.UUID, to
 		t.Partitions = make([]ConsumerGroupPartitionMetadataValuePartitionData, 0, 1)
 		return t
 	}
-	if len(x.Topics) == 0 && cap(x.Topics) > 0 && mem != nil && mem.owner == x && !mem.common.Parsed &&
-		len(mem.slabConsumerGroupPartitionMetadataValuePartition.Used) == 0 && encode.CanReserve(&mem.slabConsumerGroupPartitionMetadataValuePartition, encode.LeastRoom) {
+	if len(x.Topics) == 0 && cap(x.Topics) > 0 && mem != nil && mem.owner == x && !mem.common.Parsed && len(mem.slabConsumerGroupPartitionMetadataValuePartition.Used) == 0 {
 		mem.topics.Count(1)
 		x.Topics = x.Topics[:1]
 		t := &x.Topics[0]
@@ -99,11 +101,7 @@ func (x *ConsumerGroupPartitionMetadataValueData) topicFor(id fastcodec.UUID, to
 			next.TopicID, next.Topic = id, topic
 		}
 	}
-	t := &x.Topics[i]
-	if len(t.Partitions) == cap(t.Partitions) {
-		x.grow(t)
-	}
-	return t
+	return &x.Topics[i]
 }
 
 // AddPartitionOf appends a parsed partition to its topic, with all fields and unknown
@@ -126,9 +124,9 @@ func (x *ConsumerGroupPartitionMetadataValueData) AddPartitionOf(v ConsumerGroup
 	if len(t.Partitions) == cap(t.Partitions) {
 		x.grow(t)
 	}
-	n := len(t.Partitions)
-	t.Partitions = t.Partitions[:n+1]
-	p := &t.Partitions[n]
+	i := len(t.Partitions)
+	t.Partitions = t.Partitions[:i+1]
+	p := &t.Partitions[i]
 	d := p
 	d.Partition = v.Partition()
 	d.Racks = [][]byte{}

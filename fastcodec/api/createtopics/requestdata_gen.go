@@ -44,25 +44,28 @@ func NewRequestData() RequestData { return RequestData{TimeoutMs: 60000} }
 // after CopyTo, it allocates arrays that you may keep.
 func (x *RequestData) AddPartition(topic []byte, partition int32) *RequestPartitionData {
 	var t *RequestTopicData
-	if mem, n := encode.Hidden(x.mem), len(x.Topics); n > 0 && (mem == nil || mem.owner == x && !mem.common.Copied) {
+	mem, n := encode.Hidden(x.mem), len(x.Topics)
+	if n > 0 && (mem == nil || mem.owner == x && !mem.common.Copied) {
 		t = &x.Topics[n-1]
 	}
-	if t == nil || !(encode.Identical(t.Topic, topic)) || len(t.Partitions) == cap(t.Partitions) {
-		if mem, n := encode.Hidden(x.mem), len(x.Topics); t != nil && mem != nil && mem.topics.Keys == 0 && n < cap(x.Topics) &&
-			encode.CanReserve(&mem.slabRequestPartition, len(t.Partitions)) && (!encode.Equal(t.Topic, topic)) {
+	if t == nil || !(encode.Identical(t.Topic, topic)) {
+		if t == nil || mem == nil || mem.topics.Keys != 0 || n == cap(x.Topics) {
+			t = x.topicFor(topic)
+		} else if !encode.Equal(t.Topic, topic) {
 			room := encode.Reserve(&mem.slabRequestPartition, min(len(t.Partitions), len(x.Topics[max(n-2, 0)].Partitions)))
 			mem.topics.Count(cap(room))
 			x.Topics = x.Topics[:n+1]
 			t = &x.Topics[n]
 			*t = RequestTopicData{}
 			t.Topic, t.Partitions = topic, room
-		} else {
-			t = x.topicFor(topic)
 		}
 	}
-	n := len(t.Partitions)
-	t.Partitions = t.Partitions[:n+1]
-	p := &t.Partitions[n]
+	if len(t.Partitions) == cap(t.Partitions) {
+		x.grow(t)
+	}
+	i := len(t.Partitions)
+	t.Partitions = t.Partitions[:i+1]
+	p := &t.Partitions[i]
 	*p = RequestPartitionData{}
 	p.Partition = partition
 	return p
@@ -77,8 +80,7 @@ func (x *RequestData) topicFor(topic []byte) *RequestTopicData {
 		t.Partitions = make([]RequestPartitionData, 0, 1)
 		return t
 	}
-	if len(x.Topics) == 0 && cap(x.Topics) > 0 && mem != nil && mem.owner == x && !mem.common.Parsed &&
-		len(mem.slabRequestPartition.Used) == 0 && encode.CanReserve(&mem.slabRequestPartition, encode.LeastRoom) {
+	if len(x.Topics) == 0 && cap(x.Topics) > 0 && mem != nil && mem.owner == x && !mem.common.Parsed && len(mem.slabRequestPartition.Used) == 0 {
 		mem.topics.Count(1)
 		x.Topics = x.Topics[:1]
 		t := &x.Topics[0]
@@ -103,11 +105,7 @@ func (x *RequestData) topicFor(topic []byte) *RequestTopicData {
 			next.Topic = topic
 		}
 	}
-	t := &x.Topics[i]
-	if len(t.Partitions) == cap(t.Partitions) {
-		x.grow(t)
-	}
-	return t
+	return &x.Topics[i]
 }
 
 // AddPartitionOf appends a parsed partition to its topic, with all fields and unknown
@@ -130,9 +128,9 @@ func (x *RequestData) AddPartitionOf(v RequestPartition) *RequestPartitionData {
 	if len(t.Partitions) == cap(t.Partitions) {
 		x.grow(t)
 	}
-	n := len(t.Partitions)
-	t.Partitions = t.Partitions[:n+1]
-	p := &t.Partitions[n]
+	i := len(t.Partitions)
+	t.Partitions = t.Partitions[:i+1]
+	p := &t.Partitions[i]
 	d := p
 	d.Partition = v.Partition()
 	d.BrokerIDs = nil

@@ -27,6 +27,27 @@ func TestArraysOfASlabGrowApart(t *testing.T) {
 	}
 }
 
+func TestReserveTakesWhatIsLeftOfASlab(t *testing.T) {
+	slab := Slab[int]{Used: make([]int, 0, 7)}
+	for _, want := range []int{5, 2, 0} {
+		if got := Reserve(&slab, 5); len(got) != 0 || cap(got) != want {
+			t.Errorf("length %d and capacity %d, want 0 and %d", len(got), cap(got), want)
+		}
+	}
+}
+
+func TestLastArrayOfASlabGrowsInPlace(t *testing.T) {
+	slab := Slab[int]{Used: make([]int, 0, 9)}
+	Take(&slab, 1)
+	s := Take(&slab, 1)
+	for _, want := range []int{4, 8} {
+		s = Grow(&slab, s[:cap(s)])
+		if cap(s) != want || &s[0] != &slab.Used[1] || len(slab.Used) != 1+want {
+			t.Fatalf("capacity %d, and %d elements used; want %d in place", cap(s), len(slab.Used), want)
+		}
+	}
+}
+
 func TestCopiedNumbersHaveNoSpareCapacity(t *testing.T) {
 	for _, room := range []int{0, 64} {
 		slab := Slab[int32]{Used: make([]int32, 0, room)}
