@@ -53,6 +53,7 @@ var copies = []struct {
 		original: excerpt{"examples/embedding/server.go", afterImports},
 		exact:    true,
 	},
+	{copy: excerpt{"docs/allocations.md", function("func addOffsets(")}, original: excerpt{"examples/basics/allocations_test.go", wholeFile}},
 	{copy: excerpt{"docs/embedding.md", goBlocks}, original: embeddingCode},
 	{copy: excerpt{"docs/refusals.md", goBlocks}, original: embeddingCode},
 	{copy: excerpt{"docs/policies.md", "(?s)```go\n(func durablePayments.*?)```"}, original: handlerCode},
