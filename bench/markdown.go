@@ -68,7 +68,7 @@ func (r *results) markdown() []byte {
 			newValues.set(x.input, allocationsColumn, x.bothAllocations())
 		case x.work == "Languages":
 			languages.set(x.input, x.peer, marked(x.ratio))
-		case x.work == "Answer", x.work == "Broker", x.work == "Batches", x.work == "Server", x.work == "Heap", x.work == "Relay", x.isCompressedRecords():
+		case x.work == "Answer", x.work == "Request", x.work == "Broker", x.work == "Batches", x.work == "Server", x.work == "Heap", x.work == "Relay", x.isCompressedRecords():
 		case x.work == "Rewrite":
 			rewrites.add(x.input, x)
 		case x.work == "Reader":
@@ -86,7 +86,7 @@ func (r *results) markdown() []byte {
 		"records": records.text("Records"), "jobs": jobs.text("job"), "languages": languages.text("ratio"), "proxy": r.brokerTables(),
 	}
 	parts["reads"], parts["newValues"], parts["readers"] = reads.text("Read"), newValues.text("NewValues"), readers.text("Reader")
-	parts["answers"] = r.answerTable()
+	parts["answers"], parts["requests"] = r.waysTable("Answer"), r.waysTable("Request")
 	parts["batches"] = r.batchTable()
 	parts["servers"], parts["heaps"], parts["relays"] = r.serverTable(), r.heapTable(), r.relayTable()
 	parts["root"] = r.rootTable()
@@ -97,11 +97,11 @@ func (r *results) markdown() []byte {
 	return []byte(os.Expand(reportText, func(name string) string { return strings.TrimSpace(cmp.Or(parts[name], r.config[name])) }))
 }
 
-// answerTable has a row per API, and a column per way of writing. The ways share the column of
+// waysTable has a row per API, and a column per way of writing. The ways share the column of
 // allocations, since the benchmark fails if either allocates.
-func (r *results) answerTable() string {
+func (r *results) waysTable(work string) string {
 	var t table
-	rows := r.of("Answer")
+	rows := r.of(work)
 	for _, x := range rows {
 		api, way, _ := strings.Cut(x.input, ", ")
 		t.set(api, way, x.ratioAndTime())

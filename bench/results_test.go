@@ -52,6 +52,7 @@ func TestReportHasEachRowOnceInItsSection(t *testing.T) {
 		rounds("Read/input=a_frame", 7)+strings.ReplaceAll(otherSide(rounds("Read/input=a_frame", 5)), "kmsg", "reused_kmsg")+
 		rounds("NewValues/input=an_answer", 1)+
 		rounds("Answer/input=Fetch,_structs", 0.8)+rounds("Answer/input=Fetch,_generated_writer", 2)+
+		rounds("Request/input=Heartbeat,_structs", 0.7)+rounds("Request/input=Heartbeat,_generated_writer", 0.9)+
 		rounds("New/input=a_win", 3)+rounds("Records/input=a", 2)+strings.ReplaceAll(otherSide(rounds("Records/input=a", 1.3)), "kmsg", "scalar")+
 		rounds("Records/input=read_lz4", 4)+
 		strings.ReplaceAll(rounds("UvarintAppend/input=1B", 1.5), "record", "varint")+
@@ -65,6 +66,7 @@ func TestReportHasEachRowOnceInItsSection(t *testing.T) {
 		{"## Messages", "| New: a win | 10.0 ns/record | 3.0 |"},
 		{"## Varints", "| UvarintAppend | 1.5 (10.0 ns) |"},
 		{"## Whole jobs", "| Fetch | *0.80* (10.0 ns) | 2.0 (10.0 ns) | 0 vs 7.50 |"},
+		{"## Whole jobs", "| Heartbeat | *0.70* (10.0 ns) | *0.90* (10.0 ns) | 0 vs 7.50 |"},
 		{"## Whole jobs", "| Read a log segment | 10.0 ns/record | 10 | 0 vs 7.50 |"},
 		{"## Whole jobs", "| Job: new | 10.0 ns/record | *0.10* | 0 vs 7.50 |"},
 		{"## Records", "| a | 10.0 ns/record | 2.0; scalar: 1.3 |"},
