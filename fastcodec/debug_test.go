@@ -53,6 +53,21 @@ func TestUseAfterReleaseIsFound(t *testing.T) {
 	}
 }
 
+func TestFrameBytesDieAtRelease(t *testing.T) {
+	if !life.Poisons {
+		t.Skip("bytes are overwritten with kafkawiredebug or the race detector only")
+	}
+	f, err := NewReader(strings.NewReader("\x00\x00\x00\x02ab"), Limits{}).Next()
+	if err != nil {
+		t.Fatal(err)
+	}
+	b := f.Bytes()
+	f.Release()
+	if !bytes.Equal(b, bytes.Repeat([]byte{life.Poison}, 6)) {
+		t.Errorf("bytes afterwards are %x", b)
+	}
+}
+
 func TestEncoderBytesDieAtResetAndRelease(t *testing.T) {
 	if !life.Poisons {
 		t.Skip("bytes are overwritten with kafkawiredebug or the race detector only")
@@ -71,7 +86,7 @@ func TestEncoderBytesDieAtResetAndRelease(t *testing.T) {
 }
 
 func TestZeroFrameNamesItsCause(t *testing.T) {
-	for name, use := range map[string]func(){"Release": Frame{}.Release, "Payload": func() { Frame{}.Payload() }} {
+	for name, use := range map[string]func(){"Release": Frame{}.Release, "Payload": func() { Frame{}.Payload() }, "Bytes": func() { Frame{}.Bytes() }} {
 		if text := panics(use); !strings.Contains(text, "zero Frame") {
 			t.Errorf("%s: %q", name, text)
 		}

@@ -364,7 +364,11 @@ var faultRows = []struct {
 			if payload != nil || len(rest) != len(b) || int64(need) != size-12 || err != nil {
 				t.Errorf("%#x, allowed: payload %x, need %d, %v", size, payload, need, err)
 			}
-			if _, err := NewReader(bytes.NewReader(b), limits).Next(); err != io.ErrUnexpectedEOF {
+			want := io.ErrUnexpectedEOF
+			if size+SizePrefix > math.MaxInt { // only on 32 bits
+				want = ErrFrameSize
+			}
+			if _, err := NewReader(bytes.NewReader(b), limits).Next(); !errors.Is(err, want) {
 				t.Errorf("%#x, allowed: reader: %v", size, err)
 			}
 		}

@@ -274,6 +274,7 @@ func TestFrameReleasedTwicePanics(t *testing.T) {
 	for name, use := range map[string]func(){
 		"Release": first.Release, "Release of a copy": twin.Release, "Release of the zero value": Frame{}.Release,
 		"Payload": func() { first.Payload() }, "Payload of the zero value": func() { Frame{}.Payload() },
+		"Bytes": func() { first.Bytes() }, "Bytes of a copy": func() { twin.Bytes() },
 	} {
 		if text := panics(use); !strings.Contains(text, "released") {
 			t.Errorf("%s: %q", name, text)
@@ -332,6 +333,7 @@ func TestFrameBuffersAreReused(t *testing.T) {
 			if err != nil {
 				panic(err)
 			}
+			sinkInt = len(f.Bytes())
 			f.Release()
 		}
 	}); n != 0 {

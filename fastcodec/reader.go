@@ -3,6 +3,7 @@ package fastcodec
 import (
 	"encoding/binary"
 	"io"
+	"math"
 	"math/bits"
 	"sync"
 	"sync/atomic"
@@ -17,7 +18,10 @@ const (
 	maxReadAhead = 64 << 10
 	// maxQueued is the size of the largest frame that is read ahead whole. Larger ones are read
 	// directly into their buffer, since a copy would cost more than the system call that it saves.
-	maxQueued = maxReadAhead / 2
+	maxQueued = SizePrefix + maxReadAhead/2
+	// maxPayload is the size of the largest payload that fits a slice together with its prefix.
+	// A prefix can exceed it only on 32 bits.
+	maxPayload = math.MaxInt - SizePrefix
 )
 
 // Reader reads frames from a stream. It is for one goroutine, and must not be copied; the frames
@@ -38,7 +42,7 @@ type Reader struct {
 	start, end int
 	most       int // the largest number of such bytes so far
 
-	// The frame that is being read: the size of its payload, or -1 between frames, and the
+	// The frame that is being read: its size with the prefix, or -1 between frames, and the
 	// buffer, once it has one.
 	size int
 	buf  *buffer
@@ -46,7 +50,7 @@ type Reader struct {
 	largest int // size of the largest frame that the stream has delivered whole
 }
 
-// NewReader returns a Reader of r that accepts frames of up to limits.Frame bytes.
+// NewReader returns a Reader of r that accepts payloads of up to limits.Frame bytes.
 func NewReader(r io.Reader, limits Limits) *Reader {
 	x := &Reader{limits: limits.WithDefaults()}
 	x.Reset(r)
@@ -75,6 +79,8 @@ func (x *Reader) Reset(r io.Reader) {
 // Next never allocates by the size that a prefix claims: a frame's new buffer has at most twice
 // the bytes received of it, or 64. To save copying, a frame may start in a spare buffer from
 // the pool, of at most twice the largest frame that the stream has delivered whole.
+// A buffer holds the size prefix too, so these bounds count it: a payload of exactly 1 MiB
+// gets a buffer of 2 MiB.
 func (x *Reader) Next() (Frame, error) {
 	if x.err != nil {
 		return Frame{}, x.err
@@ -84,17 +90,19 @@ func (x *Reader) Next() (Frame, error) {
 			return Frame{}, err
 		}
 		size, err := x.limits.frameSize(binary.BigEndian.Uint32(x.buffered()))
+		if size > maxPayload {
+			err = frameError(uint32(size), maxPayload)
+		}
 		if err != nil {
 			x.err = err
 			return Frame{}, err
 		}
-		x.start += SizePrefix
-		x.size = size
+		x.size = SizePrefix + size
 	}
 	if x.buf == nil {
 		first := x.size
 		if first > maxQueued {
-			first = readAhead - SizePrefix
+			first = readAhead
 		}
 		if err := x.fill(first); err != nil {
 			return Frame{}, err
@@ -226,11 +234,20 @@ func endInside(err error) error {
 	return err
 }
 
-// Frame is the payload of one frame, in a buffer from a pool. Copies of a Frame share the
-// buffer.
+// Frame is one frame, in a buffer from a pool. Copies of a Frame share the buffer.
 type Frame struct {
 	buf      *buffer
 	releases uint64 // of buf when the frame got it
+}
+
+// Bytes returns the whole frame, with its size prefix, to forward it or to pass it to package
+// rewrite. It doesn't copy: Payload is Bytes()[SizePrefix:], so a change to one shows in the
+// other. The result is valid until Release. Bytes panics after Release.
+func (f Frame) Bytes() []byte {
+	if f.buf == nil || f.buf.releases.Load() != f.releases {
+		panic(f.misuse("fastcodec: Bytes of a released frame"))
+	}
+	return f.buf.b[:len(f.buf.b):len(f.buf.b)]
 }
 
 // Payload returns the frame without its size, for ParseRequest or ParseResponse. It is
@@ -239,11 +256,11 @@ func (f Frame) Payload() []byte {
 	if f.buf == nil || f.buf.releases.Load() != f.releases {
 		panic(f.misuse("fastcodec: Payload of a released frame"))
 	}
-	return f.buf.b[:len(f.buf.b):len(f.buf.b)]
+	return f.buf.b[SizePrefix:len(f.buf.b):len(f.buf.b)]
 }
 
-// Release returns the buffer to its pool. The payload is no longer valid, nor is anything
-// that aliases it. A second Release of the frame or of a copy panics.
+// Release returns the buffer to its pool. The frame's bytes are no longer valid, nor is
+// anything that aliases them. A second Release of the frame or of a copy panics.
 func (f Frame) Release() {
 	if f.buf == nil || !f.buf.releases.CompareAndSwap(f.releases, f.releases+1) {
 		panic(f.misuse("fastcodec: frame released twice"))

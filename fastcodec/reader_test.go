@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"io"
+	"math"
 	"slices"
 	"sync"
 	"testing"
@@ -12,7 +13,7 @@ import (
 
 func TestFrameStartsInASpareBufferOnlyOfASizeThatTheStreamDelivered(t *testing.T) {
 	const delivered, claimed = 1 << 16, 1 << 18
-	whole := AppendBytes(nil, make([]byte, delivered))
+	whole := AppendBytes(nil, make([]byte, delivered-SizePrefix))
 	cut := append(AppendInt32Length(nil, claimed), make([]byte, 5000)...)
 	for _, c := range []struct {
 		name         string
@@ -98,7 +99,7 @@ func TestReaderBorrowsOnlyByWhatHasArrived(t *testing.T) {
 	queue, payloads := stream(slices.Repeat([]int{7000}, 30)...)
 	claim, _ := stream(32 << 10)
 	r := NewReader(nil, Limits{})
-	for _, c := range []struct{ arrived, borrowed int }{{4, 0}, {4095, 0}, {4096, 8192}, {8195, 8192}, {8196, 16384}, {32771, 32768}} {
+	for _, c := range []struct{ arrived, borrowed int }{{4, 0}, {4095, 0}, {4096, 8192}, {8191, 8192}, {8192, 16384}, {32767, 32768}, {32771, 65536}} {
 		r.Reset(bytes.NewReader(queue)) // what an earlier stream has delivered doesn't count
 		expectFrames(t, r, payloads[:20])
 		r.Reset(bytes.NewReader(claim[:c.arrived]))
@@ -160,7 +161,7 @@ func TestReady(t *testing.T) {
 
 // Each frame arrives alone or with the start of the next, and is kept while the later ones are read.
 func TestFramesThatWereReadAheadOwnBuffersOfTheirSize(t *testing.T) {
-	sizes := []int{16_000, 16_000, 8192, 8191, 30_000, 16_384, 16_383, 5000, 20_000, 10}
+	sizes := []int{16_000, 16_000, 8192, 8189, 8188, 8187, 30_000, 16_384, 16_380, 16_379, 5000, 20_000, 10}
 	b, payloads := stream(sizes...)
 	for _, more := range []int{0, 1, 14} {
 		var pieces []io.Reader
@@ -179,10 +180,102 @@ func TestFramesThatWereReadAheadOwnBuffersOfTheirSize(t *testing.T) {
 			frames = append(frames, f)
 		}
 		for i, f := range frames {
-			if !bytes.Equal(f.Payload(), payloads[i]) || cap(f.buf.b) > max(2*sizes[i], 64) {
+			if !bytes.Equal(f.Payload(), payloads[i]) || cap(f.buf.b) > max(2*(SizePrefix+sizes[i]), 64) {
 				t.Errorf("with %d more bytes: frame %d differs, or has a buffer of %d for %d bytes", more, i, cap(f.buf.b), sizes[i])
 			}
 			f.Release()
+		}
+	}
+}
+
+// The prefix moves a payload of 2^n-3 to 2^n bytes into the next size of buffer.
+func TestReaderKeepsItsBoundsAroundPowersOfTwo(t *testing.T) {
+	var sizes []int
+	for _, power := range []int{64, 4096, 8192, 32 << 10, 64 << 10, 1 << 20} {
+		for size := power - SizePrefix - 1; size <= power+1; size++ {
+			sizes = append(sizes, size)
+		}
+	}
+	for _, size := range sizes {
+		for _, piece := range []int{1021, 4096, math.MaxInt} {
+			checkBounds(t, piece, size, 10, size, 2*size)
+		}
+	}
+}
+
+// checkBounds reads payloads of the given sizes in pieces. It checks the promises of Reader and
+// Next about memory before each read, and after each frame.
+func checkBounds(t *testing.T, piece int, sizes ...int) {
+	t.Helper()
+	b, _ := stream(sizes...)
+	var start, arrived, largest, backlog int // start is that of the frame that is being read
+	checkFrame := func(buf *buffer, received int) {
+		if buf != nil && cap(buf.b) > max(64, 2*received, 2*largest) {
+			t.Fatalf("payloads of %d: a buffer of %d for %d bytes, after frames of up to %d", sizes, cap(buf.b), received, largest)
+		}
+	}
+	r := NewReader(nil, Limits{})
+	r.Reset(readFunc(func(p []byte) (int, error) {
+		checkFrame(r.buf, arrived-start)
+		if r.borrowed != nil && (arrived-start < SizePrefix || cap(r.borrowed.b) > min(64<<10, 2*backlog)) {
+			t.Fatalf("payloads of %d: borrows %d at byte %d, after a backlog of %d", sizes, cap(r.borrowed.b), arrived, backlog)
+		}
+		n := copy(p[:min(len(p), piece)], b[arrived:])
+		arrived += n
+		if r.buf == nil {
+			backlog = max(backlog, arrived-start)
+		}
+		return n, nil
+	}))
+	for _, size := range sizes {
+		f, err := r.Next()
+		if err != nil {
+			t.Fatal(err)
+		}
+		whole := SizePrefix + size
+		checkFrame(f.buf, whole)
+		f.Release()
+		start, largest = start+whole, max(largest, whole)
+	}
+}
+
+func TestBytesIsTheFrameAroundThePayload(t *testing.T) {
+	sizes := []int{0, 1, 60, 61, 4092, 4093, 8188, 8192, 16_000, 16_000, 32 << 10, 32<<10 + 1, 100_000, 0}
+	b, _ := stream(sizes...)
+	for name, arrive := range readers {
+		r, rest := NewReader(arrive(b), Limits{Frame: 100_000}), b
+		for _, size := range sizes {
+			f, err := r.Next()
+			if err != nil {
+				t.Fatalf("%s: payload of %d: %v", name, size, err)
+			}
+			whole, payload := f.Bytes(), f.Payload()
+			if !bytes.Equal(whole, rest[:SizePrefix+size]) || cap(whole) != len(whole) {
+				t.Fatalf("%s: payload of %d: Bytes has length %d and capacity %d, and begins with %.8x", name, size, len(whole), cap(whole), whole)
+			}
+			if payload == nil || len(payload) != size || cap(payload) != size || size > 0 && &payload[0] != &whole[SizePrefix] {
+				t.Fatalf("%s: payload of %d: Payload isn't the end of Bytes", name, size)
+			}
+			f.Release()
+			rest = rest[len(whole):]
+		}
+	}
+}
+
+func TestReaderRefusesAFrameThatFitsNoSlice(t *testing.T) {
+	for _, limit := range []int{-1, math.MaxInt32} {
+		for size := int64(math.MaxInt32 - SizePrefix); size <= math.MaxInt32; size++ {
+			want := io.ErrUnexpectedEOF
+			if size+SizePrefix > math.MaxInt {
+				want = ErrFrameSize
+			}
+			b := append(AppendInt32Length(nil, int(size)), make([]byte, 10_000)...)
+			r := NewReader(bytes.NewReader(b), Limits{Frame: limit})
+			for range 2 {
+				if _, err := r.Next(); !errors.Is(err, want) || r.Ready() {
+					t.Errorf("size %#x, limit %d: got %v, want %v", size, limit, err, want)
+				}
+			}
 		}
 	}
 }

@@ -34,8 +34,8 @@
 //	// Send out to the broker, and read the response.
 //	out, changed, err = r.Response(buf[:0], response, &ctx)
 //
-// Frames include their size prefix here. A fastcodec.Reader removes it;
-// fastcodec.AppendFrame adds it again.
+// Frames include their size prefix here. If you read them with a fastcodec.Reader, pass
+// [fastcodec.Frame.Bytes], not the payload.
 //
 // A frame is read once, only up to the last field that can be edited. All other bytes
 // stay as they are, even where Kafka would encode them in another way. Rewriting

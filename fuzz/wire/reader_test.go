@@ -38,8 +38,8 @@ func (c *connection) Read(p []byte) (int, error) {
 }
 
 // FuzzFrameReader reads frames whose sizes are the squares of sizes, plus extra, from a stream that
-// lacks its last cut bytes. They must come out whole, however they arrive. Ready must be true
-// exactly if the next frame has been delivered, and a read between frames takes at most 4 KiB.
+// lacks its last cut bytes. They must come out whole, with their prefix, however they arrive. Ready
+// must be true exactly if the next frame has been delivered, and a read between frames takes at most 4 KiB.
 func FuzzFrameReader(f *testing.F) {
 	f.Add([]byte{0, 1, 10}, []byte{}, uint8(0), uint8(0))
 	f.Add([]byte{84, 84, 84, 84, 84, 84, 84, 84, 84, 84, 84, 84, 84, 84, 84, 84, 84, 84, 84, 84}, []byte{}, uint8(3), uint8(1))
@@ -71,6 +71,9 @@ func FuzzFrameReader(f *testing.F) {
 			if err == nil {
 				if !bytes.Equal(frame.Payload(), stream[start+fastcodec.SizePrefix:ends[0]]) {
 					t.Fatalf("the frame at byte %d differs", start)
+				}
+				if b := frame.Bytes(); !bytes.Equal(b, stream[start:ends[0]]) || cap(b) != len(b) {
+					t.Fatalf("Bytes of the frame at byte %d differs, or has spare capacity", start)
 				}
 				frame.Release()
 				start, ends = ends[0], ends[1:]
