@@ -40,7 +40,8 @@
 // both end at the next Parse of the message, and when the body is overwritten or its frame
 // released. Any number of goroutines may read a parsed message. After Reset, and after a
 // Parse that failed, call no accessor. Don't copy a parsed message: after the original's next
-// Parse, the copy reads wrong values.
+// Parse, the copy reads wrong values. go vet reports such copies. A message's elements and
+// arrays may be copied.
 //
 // A view keeps its body in memory until its next Parse or its Reset, even if the frame was
 // released. So does a struct that borrows from the body. Reset both before a connection waits.

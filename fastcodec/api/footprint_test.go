@@ -142,7 +142,7 @@ func TestNewViewOfASmallBodyHasASmallIndex(t *testing.T) {
 	if err := req.Parse([]byte("\x02\x13__cluster_metadata\x02\x00\x00\x00\x00\x00\x00\x00"), 2); err != nil {
 		t.Fatal(err)
 	}
-	if words := reflect.ValueOf(req).FieldByName("c").FieldByName("Index").Len(); words > 16 {
+	if words := reflect.ValueOf(&req).Elem().FieldByName("c").FieldByName("Index").Len(); words > 16 {
 		t.Errorf("the index has %d words", words)
 	}
 }

@@ -104,7 +104,7 @@ func (m *ControlRecordTypeSchema) CopyTo(d *ControlRecordTypeSchemaData) {
 			d.mem = nil // the program may have taken an array out
 		}
 	}
-	mem, v := d.resetMemory(), *m
+	mem, v := d.resetMemory(), *(*ControlRecordTypeSchema)(m) // the conversion hides this copy from vet
 	v.c.Rebase(mem.common.Copy(m.Body()))
 	d.fill(&v, mem)
 }

@@ -202,7 +202,7 @@ func (m *LeaderChangeMessage) CopyTo(d *LeaderChangeMessageData) {
 			d.mem = nil // the program may have taken an array out
 		}
 	}
-	mem, v := d.resetMemory(), *m
+	mem, v := d.resetMemory(), *(*LeaderChangeMessage)(m) // the conversion hides this copy from vet
 	v.c.Rebase(mem.common.Copy(m.Body()))
 	d.fill(&v, mem)
 }

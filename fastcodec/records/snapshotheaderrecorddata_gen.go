@@ -107,7 +107,7 @@ func (m *SnapshotHeaderRecord) CopyTo(d *SnapshotHeaderRecordData) {
 			d.mem = nil // the program may have taken an array out
 		}
 	}
-	mem, v := d.resetMemory(), *m
+	mem, v := d.resetMemory(), *(*SnapshotHeaderRecord)(m) // the conversion hides this copy from vet
 	v.c.Rebase(mem.common.Copy(m.Body()))
 	d.fill(&v, mem)
 }

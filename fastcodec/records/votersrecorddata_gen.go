@@ -244,7 +244,7 @@ func (m *VotersRecord) CopyTo(d *VotersRecordData) {
 			d.mem = nil // the program may have taken an array out
 		}
 	}
-	mem, v := d.resetMemory(), *m
+	mem, v := d.resetMemory(), *(*VotersRecord)(m) // the conversion hides this copy from vet
 	v.c.Rebase(mem.common.Copy(m.Body()))
 	d.fill(&v, mem)
 }

@@ -123,7 +123,7 @@ func (m *ConsumerGroupCurrentMemberAssignmentKey) CopyTo(d *ConsumerGroupCurrent
 			d.mem = nil // the program may have taken an array out
 		}
 	}
-	mem, v := d.resetMemory(), *m
+	mem, v := d.resetMemory(), *(*ConsumerGroupCurrentMemberAssignmentKey)(m) // the conversion hides this copy from vet
 	v.c.Rebase(mem.common.Copy(m.Body()))
 	d.fill(&v, mem)
 }

@@ -251,7 +251,7 @@ func (m *ConsumerGroupCurrentMemberAssignmentValue) CopyTo(d *ConsumerGroupCurre
 			d.mem = nil // the program may have taken an array out
 		}
 	}
-	mem, v := d.resetMemory(), *m
+	mem, v := d.resetMemory(), *(*ConsumerGroupCurrentMemberAssignmentValue)(m) // the conversion hides this copy from vet
 	v.c.Rebase(mem.common.Copy(m.Body()))
 	d.fill(&v, mem)
 }

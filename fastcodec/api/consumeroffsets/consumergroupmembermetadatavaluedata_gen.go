@@ -306,7 +306,7 @@ func (m *ConsumerGroupMemberMetadataValue) CopyTo(d *ConsumerGroupMemberMetadata
 			d.mem = nil // the program may have taken an array out
 		}
 	}
-	mem, v := d.resetMemory(), *m
+	mem, v := d.resetMemory(), *(*ConsumerGroupMemberMetadataValue)(m) // the conversion hides this copy from vet
 	v.c.Rebase(mem.common.Copy(m.Body()))
 	d.fill(&v, mem)
 }

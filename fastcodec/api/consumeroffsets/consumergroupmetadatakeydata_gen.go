@@ -101,7 +101,7 @@ func (m *ConsumerGroupMetadataKey) CopyTo(d *ConsumerGroupMetadataKeyData) {
 			d.mem = nil // the program may have taken an array out
 		}
 	}
-	mem, v := d.resetMemory(), *m
+	mem, v := d.resetMemory(), *(*ConsumerGroupMetadataKey)(m) // the conversion hides this copy from vet
 	v.c.Rebase(mem.common.Copy(m.Body()))
 	d.fill(&v, mem)
 }

@@ -440,7 +440,7 @@ func (m *ConsumerGroupPartitionMetadataValue) CopyTo(d *ConsumerGroupPartitionMe
 			d.mem = nil // the program may have taken an array out
 		}
 	}
-	mem, v := d.resetMemory(), *m
+	mem, v := d.resetMemory(), *(*ConsumerGroupPartitionMetadataValue)(m) // the conversion hides this copy from vet
 	v.c.Rebase(mem.common.Copy(m.Body()))
 	d.fill(&v, mem)
 }

@@ -121,7 +121,7 @@ func (m *ConsumerGroupRegularExpressionKey) CopyTo(d *ConsumerGroupRegularExpres
 			d.mem = nil // the program may have taken an array out
 		}
 	}
-	mem, v := d.resetMemory(), *m
+	mem, v := d.resetMemory(), *(*ConsumerGroupRegularExpressionKey)(m) // the conversion hides this copy from vet
 	v.c.Rebase(mem.common.Copy(m.Body()))
 	d.fill(&v, mem)
 }

@@ -130,7 +130,7 @@ func (m *ConsumerGroupRegularExpressionValue) CopyTo(d *ConsumerGroupRegularExpr
 			d.mem = nil // the program may have taken an array out
 		}
 	}
-	mem, v := d.resetMemory(), *m
+	mem, v := d.resetMemory(), *(*ConsumerGroupRegularExpressionValue)(m) // the conversion hides this copy from vet
 	v.c.Rebase(mem.common.Copy(m.Body()))
 	d.fill(&v, mem)
 }

@@ -123,7 +123,7 @@ func (m *ConsumerGroupTargetAssignmentMemberKey) CopyTo(d *ConsumerGroupTargetAs
 			d.mem = nil // the program may have taken an array out
 		}
 	}
-	mem, v := d.resetMemory(), *m
+	mem, v := d.resetMemory(), *(*ConsumerGroupTargetAssignmentMemberKey)(m) // the conversion hides this copy from vet
 	v.c.Rebase(mem.common.Copy(m.Body()))
 	d.fill(&v, mem)
 }

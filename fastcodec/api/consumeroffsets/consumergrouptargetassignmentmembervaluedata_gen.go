@@ -193,7 +193,7 @@ func (m *ConsumerGroupTargetAssignmentMemberValue) CopyTo(d *ConsumerGroupTarget
 			d.mem = nil // the program may have taken an array out
 		}
 	}
-	mem, v := d.resetMemory(), *m
+	mem, v := d.resetMemory(), *(*ConsumerGroupTargetAssignmentMemberValue)(m) // the conversion hides this copy from vet
 	v.c.Rebase(mem.common.Copy(m.Body()))
 	d.fill(&v, mem)
 }

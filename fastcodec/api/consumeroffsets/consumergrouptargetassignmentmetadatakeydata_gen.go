@@ -106,7 +106,7 @@ func (m *ConsumerGroupTargetAssignmentMetadataKey) CopyTo(d *ConsumerGroupTarget
 			d.mem = nil // the program may have taken an array out
 		}
 	}
-	mem, v := d.resetMemory(), *m
+	mem, v := d.resetMemory(), *(*ConsumerGroupTargetAssignmentMetadataKey)(m) // the conversion hides this copy from vet
 	v.c.Rebase(mem.common.Copy(m.Body()))
 	d.fill(&v, mem)
 }

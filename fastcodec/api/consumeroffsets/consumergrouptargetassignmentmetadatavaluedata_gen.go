@@ -134,7 +134,7 @@ func (m *ConsumerGroupTargetAssignmentMetadataValue) CopyTo(d *ConsumerGroupTarg
 			d.mem = nil // the program may have taken an array out
 		}
 	}
-	mem, v := d.resetMemory(), *m
+	mem, v := d.resetMemory(), *(*ConsumerGroupTargetAssignmentMetadataValue)(m) // the conversion hides this copy from vet
 	v.c.Rebase(mem.common.Copy(m.Body()))
 	d.fill(&v, mem)
 }

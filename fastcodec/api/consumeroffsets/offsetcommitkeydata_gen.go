@@ -120,7 +120,7 @@ func (m *OffsetCommitKey) CopyTo(d *OffsetCommitKeyData) {
 			d.mem = nil // the program may have taken an array out
 		}
 	}
-	mem, v := d.resetMemory(), *m
+	mem, v := d.resetMemory(), *(*OffsetCommitKey)(m) // the conversion hides this copy from vet
 	v.c.Rebase(mem.common.Copy(m.Body()))
 	d.fill(&v, mem)
 }

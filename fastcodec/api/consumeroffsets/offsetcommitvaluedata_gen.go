@@ -182,7 +182,7 @@ func (m *OffsetCommitValue) CopyTo(d *OffsetCommitValueData) {
 			d.mem = nil // the program may have taken an array out
 		}
 	}
-	mem, v := d.resetMemory(), *m
+	mem, v := d.resetMemory(), *(*OffsetCommitValue)(m) // the conversion hides this copy from vet
 	v.c.Rebase(mem.common.Copy(m.Body()))
 	d.fill(&v, mem)
 }

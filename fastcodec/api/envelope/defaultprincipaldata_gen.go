@@ -122,7 +122,7 @@ func (m *DefaultPrincipal) CopyTo(d *DefaultPrincipalData) {
 			d.mem = nil // the program may have taken an array out
 		}
 	}
-	mem, v := d.resetMemory(), *m
+	mem, v := d.resetMemory(), *(*DefaultPrincipal)(m) // the conversion hides this copy from vet
 	v.c.Rebase(mem.common.Copy(m.Body()))
 	d.fill(&v, mem)
 }

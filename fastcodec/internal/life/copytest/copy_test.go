@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/api/consumeroffsets"
 	"github.com/kafkawire/kafkawire/fastcodec/api/heartbeat"
 	"github.com/kafkawire/kafkawire/fastcodec/arena"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/life"
@@ -41,6 +42,8 @@ func TestVetReportsCopies(t *testing.T) {
 		reflect.TypeFor[records.Mapper]():            true,
 		reflect.TypeFor[tap.Tap]():                   true,
 		reflect.TypeFor[arena.Arena]():               true,
+		reflect.TypeFor[records.EndTxnMarker]():      true,
+		reflect.TypeFor[consumeroffsets.Record]():    true,
 		reflect.TypeFor[fastcodec.Frame]():           false,
 		reflect.TypeFor[records.Record]():            false,
 		reflect.TypeFor[heartbeat.RequestData]():     false,
