@@ -85,7 +85,7 @@ func (r *relay) findBrokers() error {
 	if _, err := conn.Write(frame); err != nil {
 		return err
 	}
-	_, err = nextFrame(nil, fastcodec.NewReader(conn, fastcodec.DefaultLimits))
+	_, err = fastcodec.NewReader(conn, fastcodec.DefaultLimits).Next()
 	return err
 }
 
@@ -154,30 +154,21 @@ func (r *relay) forwardFrames(client, broker net.Conn) {
 	<-ctx.Done()
 }
 
-// nextFrame appends the next frame, with its size prefix, to dst.
-func nextFrame(dst []byte, in *fastcodec.Reader) ([]byte, error) {
-	f, err := in.Next()
-	if err != nil {
-		return nil, err
-	}
-	defer f.Release()
-	return fastcodec.AppendFrame(dst, f.Payload())
-}
-
-func (r *relay) requests(ctx context.Context, client, broker net.Conn, queue chan<- exchange) (err error) {
+func (r *relay) requests(ctx context.Context, client, broker net.Conn, queue chan<- exchange) error {
 	in := fastcodec.NewReader(client, fastcodec.DefaultLimits)
-	var frame, buf []byte
+	var buf []byte
 	var e exchange // reused, so that the Protocol of its Context carries over
 	for {
-		if frame, err = nextFrame(frame[:0], in); err != nil {
+		frame, err := in.Next()
+		if err != nil {
 			return err
 		}
-		payload := frame[fastcodec.SizePrefix:]
-		out, changed, err := r.rewriter.Request(buf[:0], frame, &e.ctx)
+		payload := frame.Payload()
+		out, changed, err := r.rewriter.Request(buf[:0], frame.Bytes(), &e.ctx)
 		if changed {
 			buf = out
 		} else {
-			out = frame
+			out = frame.Bytes()
 		}
 		code := e.ctx.Refusal()
 		if refused, ok := errors.AsType[fastcodec.CodeError](err); ok && code == 0 {
@@ -192,10 +183,12 @@ func (r *relay) requests(ctx context.Context, client, broker net.Conn, queue cha
 		} else if err == nil {
 			_, err = broker.Write(out)
 		}
+		acks, isProduce := fastcodec.PeekProduceAcks(payload)
+		frame.Release()
 		if err != nil {
 			return err
 		}
-		if acks, ok := fastcodec.PeekProduceAcks(payload); ok && acks == 0 {
+		if isProduce && acks == 0 {
 			continue
 		}
 		select {
@@ -260,29 +253,38 @@ func (r *relay) refusalOf(payload []byte, code fastcodec.ErrorCode) ([]byte, err
 	return fastcodec.AppendResponse(nil, h.Reply(), &d)
 }
 
-func (r *relay) responses(client, broker net.Conn, queue <-chan exchange) (err error) {
+func (r *relay) responses(client, broker net.Conn, queue <-chan exchange) error {
 	in := fastcodec.NewReader(broker, fastcodec.DefaultLimits)
-	var frame, buf []byte
-	for e := range queue {
-		out := e.refusal
-		if out == nil {
-			if frame, err = nextFrame(frame[:0], in); err != nil {
-				return err
-			}
-			var changed bool
-			if out, changed, err = r.rewriter.Response(buf[:0], frame, &e.ctx); err != nil {
-				return err
-			}
-			if changed {
-				buf = out
-			} else {
-				out = frame
-			}
-			if err := r.learn(out, &e.ctx); err != nil {
-				return err
-			}
+	var buf []byte
+	forward := func(ctx *rewrite.Context) error {
+		frame, err := in.Next()
+		if err != nil {
+			return err
 		}
-		if _, err := client.Write(out); err != nil {
+		defer frame.Release()
+		out, changed, err := r.rewriter.Response(buf[:0], frame.Bytes(), ctx)
+		if err != nil {
+			return err
+		}
+		if changed {
+			buf = out
+		} else {
+			out = frame.Bytes()
+		}
+		if err := r.learn(out, ctx); err != nil {
+			return err
+		}
+		_, err = client.Write(out)
+		return err
+	}
+	for e := range queue {
+		var err error
+		if e.refusal != nil {
+			_, err = client.Write(e.refusal)
+		} else {
+			err = forward(&e.ctx)
+		}
+		if err != nil {
 			return err
 		}
 	}

@@ -6,39 +6,44 @@ import (
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/api/produce"
+	"github.com/kafkawire/kafkawire/fastcodec/layout"
 )
 
-// ForwardRequests changes acks 1 to all, and forwards other APIs untouched.
+// ForwardRequests changes acks 1 to all, and forwards other requests untouched.
 func ForwardRequests(broker io.Writer, client io.Reader) error {
 	var req produce.Request
 	var data produce.RequestData
 	var header fastcodec.RequestHeaderData
 	var out fastcodec.Encoder
-	encode := func(payload []byte) error {
+	edit := func(frame fastcodec.Frame) ([]byte, error) {
+		payload := frame.Payload()
 		if len(payload) < 2 || fastcodec.APIKey(binary.BigEndian.Uint16(payload)) != fastcodec.Produce {
-			return out.Frame(payload) // unparsed, since a raw SASL token has no header
+			return frame.Bytes(), nil // unparsed, since a raw SASL token has no header
 		}
 		h, body, err := fastcodec.ParseRequest(payload)
 		if err != nil {
-			return err
+			return nil, err
 		}
 		if err := req.Parse(body, h.Version()); err != nil {
-			return err // also for an unknown version
+			return nil, err // also for an unknown version
+		}
+		if req.Acks() != 1 {
+			return frame.Bytes(), nil
 		}
 		h.CopyTo(&header)
 		req.BorrowTo(&data)
-		if data.Acks == 1 {
-			data.Acks = -1
-		}
-		return out.Request(&header, &data)
+		data.Acks = -1
+		err = out.Request(&header, &data)
+		return out.Bytes(), err
 	}
 	for frames := fastcodec.NewReader(client, fastcodec.Limits{}); ; {
 		frame, err := frames.Next()
 		if err != nil {
 			return err // io.EOF after the last request
 		}
-		if err = encode(frame.Payload()); err == nil {
-			_, err = broker.Write(out.Bytes())
+		b, err := edit(frame)
+		if err == nil {
+			_, err = broker.Write(b)
 		}
 		frame.Release()
 		out.Release()
@@ -46,4 +51,24 @@ func ForwardRequests(broker io.Writer, client io.Reader) error {
 			return err
 		}
 	}
+}
+
+// ThrottleFetch forwards a Fetch response with a throttle time of at least ms.
+func ThrottleFetch(client io.Writer, frame fastcodec.Frame, version int16, ms uint32) error {
+	_, body, err := fastcodec.ParseResponse(frame.Payload(), fastcodec.Fetch, version)
+	if err != nil {
+		return err
+	}
+	m, err := layout.For(fastcodec.Fetch, true, version)
+	if err != nil {
+		return err
+	}
+	for field, err := range m.Find(body, layout.EntityThrottleTime) {
+		if err != nil {
+			return err
+		}
+		binary.BigEndian.PutUint32(field, max(ms, binary.BigEndian.Uint32(field)))
+	}
+	_, err = client.Write(frame.Bytes())
+	return err
 }

@@ -6,9 +6,11 @@ import (
 	"errors"
 	"io"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/api/fetch"
 	"github.com/kafkawire/kafkawire/fastcodec/api/produce"
 	"github.com/kafkawire/kafkawire/internal/testkit/sample"
 	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
@@ -89,5 +91,91 @@ func TestForwardRequestsSendsAtOnceAndAllocatesNothing(t *testing.T) {
 	client.Write(frames[0])
 	if err := <-ended; err != io.ErrClosedPipe {
 		t.Errorf("got %v, want the error of the write", err)
+	}
+}
+
+// sameMemory is both ends of a relay. It notes whether the last read went into the bytes that are written.
+type sameMemory struct {
+	io.Reader
+	last *byte
+	same bool
+}
+
+func (m *sameMemory) Read(p []byte) (int, error) {
+	n, err := m.Reader.Read(p)
+	if n > 0 {
+		m.last = &p[n-1]
+	}
+	return n, err
+}
+
+func (m *sameMemory) Write(p []byte) (int, error) {
+	m.same = &p[len(p)-1] == m.last
+	return len(p), nil
+}
+
+func TestForwardRequestsCopiesOnlyWhatItChanges(t *testing.T) {
+	for name, c := range map[string]struct {
+		frame []byte
+		same  bool
+	}{
+		"acks -1":     {produceWithAcks(t, 9, -1, 100_000), true},
+		"acks 0":      {produceWithAcks(t, 9, 0, 100_000), true},
+		"acks 1":      {produceWithAcks(t, 9, 1, 100_000), false},
+		"another API": {withSize(strings.Repeat("x", 100_000)), true},
+	} {
+		m := &sameMemory{Reader: bytes.NewReader(c.frame)}
+		if err := ForwardRequests(m, m); err != io.EOF || m.same != c.same {
+			t.Errorf("%s: error %v; written from where it was read: %v", name, err, m.same)
+		}
+	}
+}
+
+func fetchWithThrottle(version int16, ms int32) []byte {
+	d := fetch.NewResponseData()
+	d.ThrottleTimeMs = ms
+	d.AddPartition([]byte("orders"), fastcodec.UUID{Lo: 7}, 3).Records = bytes.Repeat([]byte("r"), 50_000)
+	return must(fastcodec.AppendResponse(nil, &fastcodec.ResponseHeaderData{Key: fastcodec.Fetch, Version: version, CorrelationID: 5}, &d))
+}
+
+func frameOf(b []byte) fastcodec.Frame {
+	return must(fastcodec.NewReader(bytes.NewReader(b), fastcodec.Limits{}).Next())
+}
+
+func TestThrottleFetchRaisesOnlyTheThrottleTime(t *testing.T) {
+	for version := int16(0); fastcodec.Fetch.HasVersion(version); version++ { // version 0 lacks the field
+		for ms, want := range map[int32]int32{0: 250, 249: 250, 70_000: 70_000} {
+			var got bytes.Buffer
+			err := ThrottleFetch(&got, frameOf(fetchWithThrottle(version, ms)), version, 250)
+			if err != nil || !bytes.Equal(got.Bytes(), fetchWithThrottle(version, want)) {
+				t.Errorf("v%d, %d ms: got %.20x, %v; want %d ms", version, ms, got.Bytes(), err, want)
+			}
+		}
+	}
+}
+
+func TestThrottleFetchForwardsNothingAfterAnError(t *testing.T) {
+	good := fetchWithThrottle(12, 0)
+	for _, c := range []struct {
+		frame   []byte
+		version int16
+		want    error
+	}{
+		{good, 9999, fastcodec.ErrVersion},
+		{withSize("\x00\x00"), 12, fastcodec.ErrShort},
+		{withSize(string(good[fastcodec.SizePrefix:11])), 12, fastcodec.ErrShort},
+		{withSize(string(good[fastcodec.SizePrefix:1000])), 12, fastcodec.ErrShort},
+	} {
+		var got bytes.Buffer
+		if err := ThrottleFetch(&got, frameOf(c.frame), c.version, 250); !errors.Is(err, c.want) || got.Len() > 0 {
+			t.Errorf("%d bytes at v%d: forwards %d bytes with error %v, want %v", len(c.frame), c.version, got.Len(), err, c.want)
+		}
+	}
+}
+
+func TestThrottleFetchAllocatesNothing(t *testing.T) {
+	frame := frameOf(fetchWithThrottle(12, 0))
+	if n := testenv.Allocations(10, func() { check(ThrottleFetch(io.Discard, frame, 12, 250)) }); n > 0 && plainBuild() {
+		t.Errorf("%d allocations", n)
 	}
 }
