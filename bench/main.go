@@ -7,7 +7,7 @@
 //
 //	go run -C bench . [-only WORK,...] [-beside DIR] [-rounds 15] [-time 25ms] [-capture FILE] [-write]
 //
-// -capture FILE measures your own traffic. Root, Heap, Batches, Languages, Broker, Pauses and Build take
+// -capture FILE measures your own traffic. Root, Heap, Batches, Languages, Broker and Build take
 // minutes, and run only if -only names them. Root is "go test -bench ." in the repository's root.
 // Batches compares every codec of record batches with Java and franz-go.
 // Broker measures the proxy at a real broker, and needs Linux, a JDK, Maven,
@@ -62,7 +62,7 @@ func main() {
 	flag.StringVar(&o.beside, "beside", "", "also measure the checkout in `DIR`, in the benchmarks that it has, in Batches and in Broker")
 	flag.BoolVar(&o.write, "write", false, "write the results to BENCHMARKS.md")
 	flag.BoolVar(&o.stored, "stored", false, "measure nothing, and use "+resultsFile)
-	flag.StringVar(&o.only, "only", "", "measure only `WORK` that starts with this: a benchmark such as Job, Parse or Records, or Root, Heap, Batches, Languages, Broker, Pauses, Build; commas separate several")
+	flag.StringVar(&o.only, "only", "", "measure only `WORK` that starts with this: a benchmark such as Job, Parse or Records, or Root, Heap, Batches, Languages, Broker, Build; commas separate several")
 	flag.IntVar(&o.slowest, "slowest", 5, "number of inputs to name among those with the lowest ratios")
 	flag.StringVar(&o.capture, "capture", "", "measure the frames of `FILE`, a packet capture or lines in the form of testdata/captures")
 	flag.BoolVar(&o.least, "least", false, "compare the least times instead of the medians, to try code on a busy machine")

@@ -214,8 +214,8 @@ func (r *results) spreads() string {
 // marked formats a ratio for the page. It is in italics if kafkawire is slower, and begins with ≈
 // if it has more than maxSpread.
 func marked(ratio benchmath.Summary) string {
-	if isLevel(ratio) {
-		return level
+	if isTie(ratio) {
+		return tie
 	}
 	text := twoDigits(ratio.Center)
 	if ratio.Center < 1 {

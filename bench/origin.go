@@ -16,7 +16,7 @@ import (
 const originTopic = "Origin of "
 
 var (
-	workName  = regexp.MustCompile(`(?m)^(?:Benchmark(\w+)|# (Build|Pauses): )`)
+	workName  = regexp.MustCompile(`(?m)^(?:Benchmark(\w+)|# (Build): )`)
 	processor = regexp.MustCompile(`(?m)^(?:cpu|model name\s*): (.+)`)
 )
 
@@ -48,7 +48,37 @@ func worksIn(raw string) (works []string) {
 	return works
 }
 
-// origins returns a table of the benchmarks, with one row for those of the same origin. What all
+// sections has the titles of the page's sections, each with its benchmarks.
+var sections = [][2]string{
+	{"go test -bench .", "ParseMessage EncodeMessage ParseLengths EncodeLengths AnswerParallel EncodeGenerated"},
+	{"Messages", "Read NewValues Encoder Write Edit Forward Rewrite Reader"},
+	{"Varints and compact lengths", "UvarintConsume CompactLengthConsume UvarintAppend"},
+	{"Whole jobs", "Answer Request Job"},
+	{"Other codecs and languages", "Languages"},
+	{"Records", "Records CRC Stored"},
+	{"Compressed batches", "Batches Sizes"},
+	{"Build time and size", "Build"},
+	{"Whole servers", "Server Heap"},
+	{"Whole relays", "Relay"},
+	{"The proxy", "Broker"},
+}
+
+// titlesOf returns the sections that have the given benchmarks. Of a section that has others too, it names them.
+func titlesOf(works []string) string {
+	var titles []string
+	for _, section := range sections {
+		title, all := section[0], strings.Fields(section[1])
+		some := slices.DeleteFunc(slices.Clone(all), func(work string) bool { return !slices.Contains(works, work) })
+		if len(some) == len(all) {
+			titles = append(titles, title)
+		} else if len(some) > 0 {
+			titles = append(titles, title+" (`"+strings.Join(some, "`, `")+"`)")
+		}
+	}
+	return strings.Join(titles, "; ")
+}
+
+// origins returns a table of the sections, with one row for those of the same origin. What all
 // origins have in common, such as the machine, stands once above it.
 func (r *results) origins() string {
 	var texts, common []string
@@ -73,10 +103,10 @@ func (r *results) origins() string {
 		paragraphs = append(paragraphs, "All were measured with "+strings.Join(common, "; ")+".")
 	}
 	if len(texts) > 1 {
-		table := "| benchmarks | measured at |\n|---|---|"
+		table := "| sections | measured at |\n|---|---|"
 		for _, text := range texts {
 			own := slices.DeleteFunc(strings.Split(text, "; "), func(part string) bool { return slices.Contains(common, part) })
-			table += fmt.Sprintf("\n| %s | %s |", strings.Join(works[text], ", "), strings.Join(own, "; "))
+			table += fmt.Sprintf("\n| %s | %s |", titlesOf(works[text]), strings.Join(own, "; "))
 		}
 		paragraphs = append(paragraphs, table)
 	}

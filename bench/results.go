@@ -209,19 +209,19 @@ func (x row) cost(s benchmath.Summary) string {
 	return number(v) + " " + unit + spread(s)
 }
 
-// level stands for a ratio that doesn't show which side is faster.
-const level = "level"
+// tie stands for a ratio that doesn't show which side is faster.
+const tie = "tie"
 
-// isLevel reports whether a ratio has a confidence interval that includes 1. Too few rounds give
+// isTie reports whether a ratio has a confidence interval that includes 1. Too few rounds give
 // no interval, and so no such verdict.
-func isLevel(ratio benchmath.Summary) bool {
+func isTie(ratio benchmath.Summary) bool {
 	return len(ratio.Warnings) == 0 && ratio.Lo <= 1 && 1 <= ratio.Hi
 }
 
 // withSpread formats a ratio.
 func withSpread(ratio benchmath.Summary) string {
-	if isLevel(ratio) {
-		return level
+	if isTie(ratio) {
+		return tie
 	}
 	return twoDigits(ratio.Center) + spread(ratio)
 }
@@ -232,9 +232,9 @@ func twoDigits(v float64) string {
 	return strconv.FormatFloat(rounded, 'f', max(0, 1-int(math.Floor(math.Log10(rounded)))), 64)
 }
 
-// shown returns the figure at which a ratio is drawn or sorted: 1 if it is level.
+// shown returns the figure at which a ratio is drawn or sorted: 1 if it is a tie.
 func shown(ratio benchmath.Summary) float64 {
-	if isLevel(ratio) {
+	if isTie(ratio) {
 		return 1
 	}
 	return ratio.Center

@@ -61,7 +61,7 @@ func TestReportHasEachRowOnceInItsSection(t *testing.T) {
 	last := 0
 	for _, c := range [][2]string{
 		{"## Messages", "| a frame | 10.0 ns/record | 7.0 | 5.0 | 0 vs 7.50 |"},
-		{"## Messages", "| an answer | 10.0 ns/record | level | 0 vs 7.50 |"},
+		{"## Messages", "| an answer | 10.0 ns/record | tie | 0 vs 7.50 |"},
 		{"## Messages", "| Write: a loss | 10.0 ns/record | *0.50* | 0 vs 7.50 |"},
 		{"## Messages", "| New: a win | 10.0 ns/record | 3.0 |"},
 		{"## Varints", "| UvarintAppend | 1.5 (10.0 ns) |"},
@@ -118,7 +118,7 @@ func TestMeasuringAPartKeepsTheOtherResultsAndTheirOrigin(t *testing.T) {
 	if want := fresh + kept; got != want {
 		t.Errorf("got\n%swant\n%s", got, want)
 	}
-	const want = "All were measured with one machine.\n\n| benchmarks | measured at |\n|---|---|\n| Job | new |\n| Broker, Write | old |"
+	const want = "All were measured with one machine.\n\n| sections | measured at |\n|---|---|\n| Whole jobs (`Job`) | new |\n| Messages (`Write`); The proxy | old |"
 	if table := parsed(t, got).origins(); table != want {
 		t.Error(table)
 	}
@@ -147,6 +147,9 @@ func TestCommittedReportIsMadeFromCommittedResults(t *testing.T) {
 		if !slices.ContainsFunc(r.notes, func(n note) bool { return n.topic == originTopic+work }) {
 			t.Errorf("the page doesn't say where %s was measured", work)
 		}
+		if title, _, _ := strings.Cut(titlesOf([]string{work}), " ("); !bytes.Contains(r.markdown(), []byte("\n## "+title+"\n")) {
+			t.Errorf("%s belongs to no section of the page", work)
+		}
 	}
 }
 
@@ -159,14 +162,14 @@ func varying(name, peer string, ratios ...float64) (text string) {
 	return text
 }
 
-func TestRatioIsLevelOrHasTwoDigits(t *testing.T) {
+func TestRatioIsATieOrHasTwoDigits(t *testing.T) {
 	// The interval of six rounds goes from the lowest to the highest.
 	for _, c := range []struct {
 		ratios         []float64
 		page, terminal string
 	}{
-		{[]float64{0.99, 1.5, 1.5, 1.5, 1.5, 1.5}, "level", "level"},
-		{[]float64{0.5, 0.5, 0.5, 0.5, 0.5, 1}, "level", "level"},
+		{[]float64{0.99, 1.5, 1.5, 1.5, 1.5, 1.5}, "tie", "tie"},
+		{[]float64{0.5, 0.5, 0.5, 0.5, 0.5, 1}, "tie", "tie"},
 		{[]float64{1.01, 1.5, 1.5, 1.5, 1.5, 1.5}, "≈1.5", "1.5 ±33%"},
 		{[]float64{0.9, 0.9, 0.9, 0.9, 0.9, 0.99}, "*0.90*", "0.90 ±10%"},
 		{slices.Repeat([]float64{9.96}, 6), "10", "10 ±0%"},
@@ -183,7 +186,7 @@ func TestRatioIsLevelOrHasTwoDigits(t *testing.T) {
 }
 
 func TestBatchesAreSummedUpByCodecWithEveryLoss(t *testing.T) {
-	text := varying("Batches/input=lz4,_Avro,_1_KB,_build", "Java", 0.2, 0.2, 0.2, 0.2, 0.2, 1.1) // level, so no loss
+	text := varying("Batches/input=lz4,_Avro,_1_KB,_build", "Java", 0.2, 0.2, 0.2, 0.2, 0.2, 1.1) // a tie, so no loss
 	for _, c := range []struct {
 		input, peer string
 		ratio       float64
@@ -200,7 +203,7 @@ func TestBatchesAreSummedUpByCodecWithEveryLoss(t *testing.T) {
 	}
 	const want = `| codec | none | gzip | snappy | lz4 | zstd |
 |---|--:|--:|--:|--:|--:|
-| Java: read |  | level to 5.0 |  |  |  |
+| Java: read |  | tie to 5.0 |  |  |  |
 | Java: build | 4.0 |  |  | *0.50* to 2.0 |  |
 | Java: edit |  |  |  | *0.70* |  |
 | **slower than Java** |  |  |  | JSON, 16 KB: *0.50*<br>Avro, 1 MB: *0.90* |  |

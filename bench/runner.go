@@ -39,7 +39,7 @@ func (r *runner) measure() (raw []byte, err error) {
 		return slices.ContainsFunc(only, func(start string) bool { return start != "" && strings.HasPrefix(work, start) })
 	}
 	inThisPackage := func(start string) bool {
-		return !slices.Contains([]string{"Root", "Batches", "Languages", "Broker", "Heap", "Pauses", "Build"}, start)
+		return !slices.Contains([]string{"Root", "Batches", "Languages", "Broker", "Heap", "Build"}, start)
 	}
 	all := r.write && r.only == ""
 	for _, step := range []struct {
@@ -53,7 +53,6 @@ func (r *runner) measure() (raw []byte, err error) {
 		{"batches", all || named("Batches"), r.batches},
 		{"other languages", all || named("Languages"), r.languages},
 		{"broker", named("Broker") || named("Proxy"), r.broker},
-		{"pauses", named("Pauses"), r.pauses},
 		{"build", all || named("Build"), r.builds},
 	} {
 		if !step.wanted {
@@ -249,15 +248,6 @@ func (r *runner) broker() error {
 	}
 	results, err := os.ReadFile(file)
 	r.raw.Write(results)
-	return err
-}
-
-// pauses keeps the lines of ./pauses as notes.
-func (r *runner) pauses() error {
-	out, err := r.output("go", "run", "./pauses")
-	for line := range strings.Lines(out) {
-		r.addNote("Pauses", "%s", strings.TrimSpace(line))
-	}
 	return err
 }
 
