@@ -13,12 +13,13 @@ import (
 type editBuffer struct {
 	writer *Edit  // outside a Mapper, the only Edit that may append
 	bytes  []byte // the content, in small or in large
-	small  []byte // stays after release, so that usual edits need no pool
+	small  []byte // stays after release, so that small edits need no pool
 	large  pool.Buffer
 }
 
-// maxSmallEdit is the size above which an editBuffer takes its memory from a pool.
-const maxSmallEdit = 64 << 10
+// maxSmallEdit is the size above which an editBuffer takes its memory from a pool. It is low,
+// since a program may have a Mapper per connection, or make one per frame.
+const maxSmallEdit = 1 << 10
 
 // full reports whether further replacements for this record should be left to the garbage collector.
 // That bounds the memory of a function that replaces a field again and again.

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"runtime"
+	"runtime/debug"
 	"strings"
 	"sync"
 	"testing"
@@ -207,5 +208,54 @@ func TestPreparedEditDoesNotCopyItsHeadersForEachNewOne(t *testing.T) {
 	headers := make([]records.Header, 10_000)
 	if n := testenv.Allocations(1, func() { new(records.Edit).ReplaceHeaders(headers) }); n > 100 {
 		t.Errorf("%d allocations", n)
+	}
+}
+
+// sizedEdits each copy p, or about as many bytes.
+var sizedEdits = map[string]func(e *records.Edit, p []byte){
+	"ReplaceKey":     (*records.Edit).ReplaceKey,
+	"ReplaceValue":   (*records.Edit).ReplaceValue,
+	"ReplaceHeaders": func(e *records.Edit, p []byte) { e.ReplaceHeaders([]records.Header{{Key: p[:1], Value: p}}) },
+	"AddHeader":      func(e *records.Edit, p []byte) { e.AddHeader(p[:1], p) },
+	"small headers": func(e *records.Edit, p []byte) {
+		for range len(p) / 50 {
+			e.AddHeader(p[:8], p[:40])
+		}
+	},
+}
+
+func TestReleasedMapperKeepsAndWastesLittle(t *testing.T) {
+	if testenv.Race || life.Debug {
+		t.Skip("the race detector empties pools at random, and kafkawiredebug allocates")
+	}
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1)) // each processor has its own pools
+	defer debug.SetGCPercent(debug.SetGCPercent(-1))
+	field, dst := twoRecords(t, records.Magic2, records.None), make([]byte, 0, 5<<20)
+	for name, call := range sizedEdits {
+		for _, size := range []int{1000, 5000, 60_000, 2 << 20} {
+			p := make([]byte, size)
+			edit := keeping(func(_ records.Record, e *records.Edit) { call(e, p) })
+			use := func(m *records.Mapper) {
+				if _, _, err := m.Map(dst, field, edit); err != nil {
+					t.Fatal(err)
+				}
+				m.Release()
+			}
+			var reused records.Mapper
+			if n := testenv.Allocations(2, func() { use(&reused) }); n > 0 {
+				t.Errorf("%s of %d bytes: a reused Mapper makes %d allocations", name, size, n)
+			}
+			// A Mapper can't keep more than it has allocated, unless it empties the pools for the next one.
+			mappers := make([]records.Mapper, 20)
+			var before, after runtime.MemStats
+			runtime.ReadMemStats(&before)
+			for i := range mappers {
+				use(&mappers[i])
+			}
+			runtime.ReadMemStats(&after)
+			if n := int(after.TotalAlloc-before.TotalAlloc) / len(mappers); n > 4<<10 {
+				t.Errorf("%s of %d bytes: each new Mapper allocates %d bytes", name, size, n)
+			}
+		}
 	}
 }
