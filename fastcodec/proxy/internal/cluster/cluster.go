@@ -65,8 +65,8 @@ func New(ctx context.Context, o Options) (*Cluster, error) {
 	return x, x.options.check()
 }
 
-// Edits adds the edits of addresses and ids to others, and checks the result. Call it once, before Respond.
-func (x *Cluster) Edits(edits rewrite.Edits) (_ rewrite.Edits, err error) {
+// Edits adds the edits of addresses and ids to others. Call it once, before Respond.
+func (x *Cluster) Edits(edits rewrite.Edits) rewrite.Edits {
 	if by := int64(x.options.BrokerOffset); by != 0 {
 		edits.Brokers = rewrite.IDs{
 			Response: func(id int64) int64 { return id + by },
@@ -76,9 +76,8 @@ func (x *Cluster) Edits(edits rewrite.Edits) (_ rewrite.Edits, err error) {
 	if x.options.ClusterID != "" {
 		edits.Clusters = rewrite.Names{Response: x.id.response, Request: x.id.request}
 	}
-	_, err = rewrite.Compile(edits)
 	edits.Endpoints.Response = x.endpoint
-	return edits, err
+	return edits
 }
 
 // Open opens the ports that the options name, and keeps the tables current in goroutines of work.
