@@ -5,14 +5,21 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
+	"runtime"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/api/metadata"
+	"github.com/kafkawire/kafkawire/fastcodec/api/offsetcommit"
+	"github.com/kafkawire/kafkawire/fastcodec/api/produce"
+	"github.com/kafkawire/kafkawire/fastcodec/proxy/internal/topicid"
 	"github.com/kafkawire/kafkawire/fastcodec/rewrite"
+	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
 )
 
 const lookupWarning = "records can't pass without their topic's name"
@@ -33,6 +40,9 @@ type lookupTrial struct {
 	codes   map[fastcodec.UUID]fastcodec.ErrorCode // that the broker sends in place of a name
 	omits   map[fastcodec.UUID]bool                // unless it is asked for all topics
 	lookups []string                               // "ids" or "all"
+
+	omitsUnknown, omitsAll bool // like omits, for the ids that the broker doesn't know, and for all
+	listsNothing           bool // when it is asked for all topics
 }
 
 // forBothFetches runs a test with a new Proxy for Fetch, and with another for ShareFetch.
@@ -47,11 +57,12 @@ func forBothFetches(t *testing.T, name string, o Options, test func(x *lookupTri
 	}
 }
 
-// send returns the response to a request, and answers the lookup that may precede it.
+// send returns the response to a request, and answers the lookups that may precede it.
 func (x *lookupTrial) send(key fastcodec.APIKey, version int16, req fastcodec.Appender) parcel {
 	x.t.Helper()
 	p := parcel{x.t, key, version, false, encoded(x.t, req, version)}
 	x.fromClient(p.frame(1))
+	x.answerLookup()
 	x.answerLookup()
 	for len(x.toBroker) > 0 {
 		x.answerNext()
@@ -85,14 +96,17 @@ func (x *lookupTrial) answerLookup() {
 	if req.Topics == nil {
 		kind = "all"
 		for id, name := range x.topics {
-			resp.AddPartition([]byte(name), id, 0)
+			if !x.listsNothing {
+				resp.AddPartition([]byte(name), id, 0)
+			}
 		}
 	}
 	for _, topic := range req.Topics {
 		switch id := topic.TopicID; {
 		case x.codes[id] != 0:
 			resp.Topics = append(resp.Topics, metadata.ResponseTopicData{TopicID: id, ErrorCode: x.codes[id]})
-		case !x.omits[id]:
+		case x.omits[id], x.omitsAll, x.omitsUnknown && x.topics[id] == "":
+		default:
 			resp.AddPartition([]byte(x.topics[id]), id, 0)
 		}
 	}
@@ -220,11 +234,11 @@ func TestLookupAsksForAllTopicsAfterIDsWereLeftOut(t *testing.T) {
 	o := Options{Handler: onResponses(maskResponse, AnyAPI)}
 	for first, omitsOthers := range map[string]bool{"a1=100 b1=100": true, "a1=100 b1=value": false} {
 		forBothFetches(t, first, o, func(x *lookupTrial) {
-			x.omits = map[fastcodec.UUID]bool{ownID: true, othersID: omitsOthers}
+			x.omits = map[fastcodec.UUID]bool{ownID: true, othersID: omitsOthers, missingID: true}
 			x.fetch(0, ownID, othersID).wantFetched(first)
 			x.fetch(0, ownID, othersID).wantFetched("a1=***** b1=value")
+			x.wantLookups("ids all")
 			x.fetch(0, ownID, missingID).wantFetched("a1=***** c1=100")
-			x.wantLookups("ids all all")
 			x.wantWarning("")
 		})
 	}
@@ -235,6 +249,140 @@ func TestLookupAsksForAllTopicsAfterIDsWereLeftOut(t *testing.T) {
 		x.fetch(6).wantFetched("a1=100")
 		x.fetch(7).wantFetched("a1=*****")
 	})
+}
+
+var masking = Options{Handler: onResponses(maskResponse, AnyAPI)}
+
+// wantLists checks that the broker was asked for all topics at most that often.
+func (x *lookupTrial) wantLists(most int) {
+	x.t.Helper()
+	if n := strings.Count(fmt.Sprint(x.lookups), "all"); n > most {
+		x.t.Errorf("got %d lists of all topics, want at most %d", n, most)
+	}
+}
+
+func TestDeletedTopicBlocksNoOther(t *testing.T) {
+	for tries := range 4 {
+		for _, ids := range [][]fastcodec.UUID{{ownID}, {missingID, ownID}, {ownID, missingID}} {
+			forBothFetches(t, fmt.Sprint(tries, " tries"), masking, func(x *lookupTrial) {
+				x.omitsUnknown, x.listsNothing = true, true
+				for range tries {
+					x.fetch(0, missingID).wantFetched("c1=100")
+				}
+				want := "a1=*****"
+				if len(ids) > 1 {
+					want += " c1=100"
+				}
+				x.fetch(0, ids...).wantFetched(want)
+				x.lookups = nil
+				x.fetch(0, othersID).wantFetched("b1=value")
+				x.wantLookups("ids")
+			})
+		}
+	}
+}
+
+func TestDeletedTopicBlocksNoProduceOrCommit(t *testing.T) {
+	commit := func(id fastcodec.UUID) fastcodec.Appender {
+		req := offsetcommit.NewRequestData()
+		req.AddPartition(nil, id, 0)
+		return &req
+	}
+	for _, c := range []struct {
+		key     fastcodec.APIKey
+		version int16
+		request func(fastcodec.UUID) fastcodec.Appender
+	}{
+		{fastcodec.Produce, 13, func(id fastcodec.UUID) fastcodec.Appender { return produceTo(t, id) }},
+		{fastcodec.OffsetCommit, 10, commit},
+	} {
+		trial, log := loggedTrial(t, Options{Handler: handle(c.key, func(*Request) {})})
+		x := &lookupTrial{fetchTrial: &fetchTrial{trial: trial}, log: log, omitsUnknown: true, listsNothing: true}
+		for _, id := range []fastcodec.UUID{missingID, ownID, missingID, missingID, othersID} {
+			x.seen = nil
+			x.send(c.key, c.version, c.request(id))
+			arrived := len(x.seen) > 0 && bytes.Contains(x.seen[0].body, fastcodec.AppendUUID(nil, id))
+			if arrived != (id != missingID) {
+				t.Errorf("%v for %v: arrived %v", c.key, id, arrived)
+			}
+		}
+		x.wantLists(0)
+		x.wantWarning("")
+	}
+}
+
+func TestDeletedTopicsCostAtMostOneList(t *testing.T) {
+	for name, deleted := range map[string]func(try uint64) fastcodec.UUID{
+		"the same":  func(uint64) fastcodec.UUID { return missingID },
+		"different": func(try uint64) fastcodec.UUID { return fastcodec.UUID{Hi: try, Lo: missingID.Lo} },
+	} {
+		forBothFetches(t, name, masking, func(x *lookupTrial) {
+			x.omitsUnknown = true
+			for try := range uint64(30) {
+				x.fetch(0, deleted(100+try)).wantFetched("c1=100")
+			}
+			x.wantLists(1)
+			x.wantWarning("")
+		})
+	}
+}
+
+func TestDeletedTopicsTakeBoundedMemory(t *testing.T) {
+	x := &lookupTrial{fetchTrial: newFetchTrial(newTrial(t, newProxy(t, masking)), fastcodec.Fetch, 15), omitsAll: true}
+	ids, before := make([]fastcodec.UUID, 500), testenv.LiveHeap()
+	for try := range uint64(60) {
+		for i := range ids {
+			ids[i] = fastcodec.UUID{Hi: 100 + try, Lo: uint64(i)}
+		}
+		x.seen = nil
+		x.fetch(0, ids...)
+	}
+	if kept := testenv.LiveHeap() - before; kept > 400<<10 {
+		t.Errorf("%d bytes after 30,000 ids", kept)
+	}
+	runtime.KeepAlive(x)
+}
+
+func TestTopicThatAppearsLaterPassesAtOnce(t *testing.T) {
+	for name, broker := range map[string]func(x *lookupTrial){
+		"omits unknown ids": func(x *lookupTrial) { x.omitsUnknown = true },
+		"lists nothing":     func(x *lookupTrial) { x.omitsUnknown, x.listsNothing = true, true },
+		"omits all ids":     func(x *lookupTrial) { x.omitsAll = true },
+	} {
+		for tries := 1; tries <= 4; tries++ {
+			forBothFetches(t, fmt.Sprint(name, "/", tries), masking, func(x *lookupTrial) {
+				broker(x)
+				clear(x.topics)
+				x.topics[fastcodec.UUID{Hi: 9}] = "third"
+				for range tries {
+					x.fetch(0, ownID).wantFetched("a1=100")
+				}
+				x.topics[ownID] = ownTopic
+				x.fetch(0, ownID).wantFetched("a1=*****")
+				x.topics[othersID] = othersTopic
+				x.fetch(0, missingID, othersID).wantFetched("b1=value c1=100")
+			})
+		}
+	}
+}
+
+func TestListAboveTheLimitIsSkipped(t *testing.T) {
+	o := masking
+	o.Limits.Response = 1000
+	for name, piece := range pieces {
+		forBothFetches(t, name, o, func(x *lookupTrial) {
+			x.piece, x.omitsUnknown = piece(), true
+			for i := range 100 {
+				x.topics[fastcodec.UUID{Hi: 9, Lo: uint64(i)}] = fmt.Sprint("topic", i)
+			}
+			for range 5 {
+				x.fetch(0, missingID).wantFetched("c1=100")
+			}
+			x.fetch(0, missingID, ownID).wantFetched("a1=***** c1=100")
+			x.wantLists(1)
+			x.wantWarning("omits it, and has a list of topics that exceeds Limits.Response")
+		})
+	}
 }
 
 func TestLookupThatCostsRecordsIsLogged(t *testing.T) {
@@ -346,6 +494,141 @@ func TestLookupAtASilentBrokerEndsAfterTheClientLeft(t *testing.T) {
 			}
 		})
 	}
+}
+
+// leavingClient is a connection in memory whose client can close only its sending side.
+type leavingClient struct {
+	net.Conn
+	requests net.Conn
+}
+
+func (c leavingClient) Read(p []byte) (int, error)        { return c.requests.Read(p) }
+func (c leavingClient) SetReadDeadline(t time.Time) error { return c.requests.SetReadDeadline(t) }
+func (c leavingClient) Close() error                      { return errors.Join(c.requests.Close(), c.Conn.Close()) }
+
+// lateLookup is a connection whose client has sent some JoinGroup requests and a Produce request, and
+// has then closed its sending side. The broker has received those JoinGroup requests and a lookup.
+type lateLookup struct {
+	ends
+	t       *testing.T
+	log     *lines
+	produce []byte
+}
+
+const lateIdle = 3 * time.Second
+
+func newLateLookup(t *testing.T, earlier int32) *lateLookup {
+	c, log := loggedTrial(t, Options{Handler: handle(fastcodec.Produce, func(*Request) {}), Limits: Limits{Idle: lateIdle}})
+	x := &lateLookup{t: t, log: log, produce: produceFrameByID(t, 1)}
+	var sending net.Conn
+	x.ends = openEnds(t, c.s.proxy, func(*testing.T) (net.Conn, net.Conn) {
+		outer, inner := net.Pipe()
+		if sending != nil { // the broker's pair
+			return outer, inner
+		}
+		client := leavingClient{Conn: inner}
+		sending, client.requests = net.Pipe()
+		return outer, client
+	})
+	x.client.SetDeadline(time.Now().Add(time.Hour))
+	x.broker.SetDeadline(time.Now().Add(time.Hour))
+	var joins []byte
+	for i := range earlier {
+		joins = append(joins, request(fastcodec.JoinGroup, 0, 10+i, "me")...)
+	}
+	go func() {
+		sending.Write(join(joins, x.produce))
+		sending.Close()
+	}()
+	expectBytes(t, x.broker, join(joins, topicid.Question([]fastcodec.UUID{ownID})))
+	return x
+}
+
+// wait lets time pass, in which the connection must not end.
+func (x *lateLookup) wait(d time.Duration) {
+	x.t.Helper()
+	time.Sleep(d)
+	if len(x.result) > 0 {
+		x.t.Fatal("ended too early:", <-x.result)
+	}
+}
+
+// finish answers the lookup just in time, and then the Produce request.
+func (x *lateLookup) finish() {
+	x.t.Helper()
+	x.wait(lateIdle - time.Millisecond)
+	names := metadata.NewResponseData()
+	names.AddPartition([]byte(ownTopic), ownID, 0)
+	carry(x.t, x.broker, x.broker, parcel{x.t, fastcodec.Metadata, 12, true, encoded(x.t, &names, 12)}.frame(0), x.produce)
+	stored := parcel{x.t, fastcodec.Produce, 13, true, encoded(x.t, new(produce.ResponseData), 13)}.frame(1)
+	carry(x.t, x.broker, x.client, stored, stored)
+	if err := <-x.result; err != nil {
+		x.t.Error(err)
+	}
+}
+
+func TestLookupGetsAFullIdleAfterEarlierResponses(t *testing.T) {
+	const slow = 2*lateIdle + watchEvery - 20*time.Millisecond // ends just before a look of the watchdog
+	for name, answer := range map[string]func(x *lateLookup, id int32){
+		"slow broker": func(x *lateLookup, id int32) {
+			x.wait(slow)
+			carry(x.t, x.broker, x.client, response(id), response(id))
+		},
+		"response in parts": func(x *lateLookup, id int32) {
+			large := response(id, make([]byte, 200_000)...)
+			var broker sync.WaitGroup
+			defer broker.Wait()
+			broker.Go(func() {
+				x.broker.Write(large[:100_000])
+				time.Sleep(slow)
+				x.broker.Write(large[100_000:])
+			})
+			expectBytes(x.t, x.client, large)
+		},
+		"slow client": func(x *lateLookup, id int32) {
+			x.broker.Write(response(id))
+			x.wait(slow)
+			expectBytes(x.t, x.client, response(id))
+		},
+	} {
+		for _, earlier := range []int32{1, 3} {
+			t.Run(fmt.Sprint(name, "/", earlier), func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) {
+					x := newLateLookup(t, earlier)
+					for i := range earlier {
+						answer(x, 10+i)
+					}
+					x.finish()
+				})
+			})
+		}
+	}
+}
+
+func TestLookupAfterEarlierResponsesEndsAtASilentBroker(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		x := newLateLookup(t, 1)
+		x.wait(time.Minute)
+		carry(t, x.broker, x.client, response(10), response(10))
+		x.wait(lateIdle - time.Millisecond)
+		time.Sleep(time.Second)
+		if len(x.result) == 0 || !errors.Is(<-x.result, errLeft) || x.log.count("the broker doesn't answer") != 1 {
+			t.Errorf("the lookup didn't end the connection; log %q", x.log.b.String())
+		}
+	})
+}
+
+func TestLookupOfAGoneClientEndsWithTheEarlierResponse(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		x := newLateLookup(t, 1)
+		x.client.Close()
+		x.wait(time.Minute)
+		x.broker.Write(response(10))
+		synctest.Wait()
+		if len(x.result) == 0 {
+			t.Error("the connection outlives its client")
+		}
+	})
 }
 
 func TestLookupOutlastsAClientWithUnreadAcksZero(t *testing.T) {

@@ -108,33 +108,17 @@ func Question(ids []fastcodec.UUID) []byte {
 
 var views = sync.Pool{New: func() any { return new(metadata.Response) }}
 
-// Names calls f with each topic that has both a name and an id in the body of a Metadata response.
-func Names(body []byte, version int16, f func(name []byte, id fastcodec.UUID)) error {
+// Names calls f with each topic that has an id in the body of a Metadata response. The name can be empty.
+func Names(body []byte, version int16, f func(name []byte, id fastcodec.UUID, code fastcodec.ErrorCode)) error {
 	m := views.Get().(*metadata.Response)
 	defer views.Put(m)
 	if err := m.Parse(body, version); err != nil {
 		return err
 	}
 	for t := range m.Topics().All() {
-		if name, id := t.Topic(), t.TopicID(); len(name) > 0 && !id.IsZero() {
-			f(name, id)
+		if id := t.TopicID(); !id.IsZero() {
+			f(t.Topic(), id, t.ErrorCode())
 		}
 	}
 	return nil
-}
-
-// Codes returns the error code of each topic that has an id in the body of the response to a Question.
-func Codes(body []byte) (map[fastcodec.UUID]fastcodec.ErrorCode, error) {
-	m := views.Get().(*metadata.Response)
-	defer views.Put(m)
-	if err := m.Parse(body, QuestionVersion); err != nil {
-		return nil, err
-	}
-	codes := make(map[fastcodec.UUID]fastcodec.ErrorCode)
-	for t := range m.Topics().All() {
-		if id := t.TopicID(); !id.IsZero() {
-			codes[id] = t.ErrorCode()
-		}
-	}
-	return codes, nil
 }

@@ -27,7 +27,7 @@ func TestHiddenIDIsReplacedInTheRequestAndRestoredInTheResponse(t *testing.T) {
 	}
 	const header = 9
 	got := map[string]fastcodec.UUID{}
-	err = Names(frame[header:], QuestionVersion, func(name []byte, id fastcodec.UUID) { got[string(name)] = id })
+	err = Names(frame[header:], QuestionVersion, func(name []byte, id fastcodec.UUID, _ fastcodec.ErrorCode) { got[string(name)] = id })
 	if err != nil || !maps.Equal(got, map[string]fastcodec.UUID{"a": open, "b": hidden}) {
 		t.Errorf("got %v, %v", got, err)
 	}
