@@ -2,84 +2,74 @@
 //
 // Kafka answers each id, with a name or an error. Other brokers leave out the ids that they don't know.
 // Some leave out every id, and give names only in the list of all topics. That list can be large, so a
-// session asks for it only for omitted ids, and only until it knows that the broker answers by id.
+// session always asks by id first.
 
 package proxy
 
 import (
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/proxy/internal/topicid"
 )
 
+// omittedMost is how many omitted ids a session remembers. A list of all topics settles them.
+const omittedMost = 1000
+
 // nameLookup holds the state of a Session's lookups. At most one is in flight.
 type nameLookup struct {
-	key   fastcodec.APIKey // of the request that waits
-	twice bool             // that request may wait for a second lookup
-
-	asked   topicid.Set // nil unless a lookup is in flight
-	all     bool        // the latest lookup has asked for all topics
-	omitted topicid.Set // the ids that its response lacks
-
-	omits   bool           // the broker has left ids out
-	sample  fastcodec.UUID // an id that it has named, to test whether it answers by id
-	noLists bool           // it has passed that test, or its list is too large
+	key     fastcodec.APIKey // of the request that waits
+	asked   topicid.Set      // nil unless a lookup is in flight
+	all     bool             // the latest lookup has asked for all topics
+	left    []fastcodec.UUID // the ids that the broker has left out for the request that waits
+	omitted topicid.Set      // those for earlier requests, since the last list of all topics
 }
 
-// askForNames sends a lookup. The current request, of the given API, waits for it. silent says that it has acks 0.
-func (s *Session) askForNames(b *batch, key fastcodec.APIKey, ids []fastcodec.UUID, silent bool) {
+// askForNames sends a lookup by id. The current request, of the given API, waits for it.
+func (s *Session) askForNames(b *batch, key fastcodec.APIKey, ids []fastcodec.UUID) {
 	l := &s.ids.lookup
-	// The first omission can wait until the client tries again, which it won't with acks 0.
-	l.key, l.twice = key, l.omits || silent
-	hasNew := slices.ContainsFunc(ids, func(id fastcodec.UUID) bool { return !l.omitted[id] })
-	s.sendLookup(b, ids, !hasNew && !l.noLists)
-}
-
-// askAgain sends a second lookup if the first has left ids out, and reports whether it did.
-// One of the two asks by id, and the other for all topics.
-func (s *Session) askAgain(b *batch) bool {
-	l := &s.ids.lookup
-	if !l.twice || len(l.omitted) == 0 || !l.all && l.noLists {
-		return false
-	}
-	l.twice = false
-	s.sendLookup(b, slices.Collect(maps.Keys(l.omitted)), !l.all)
-	return true
-}
-
-// sendLookup asks for the names of ids, by id or by asking for all topics.
-func (s *Session) sendLookup(b *batch, ids []fastcodec.UUID, all bool) {
-	l := &s.ids.lookup
-	l.all = all
+	l.key, l.all = key, false
 	for _, id := range ids {
 		l.asked.Add(id)
-	}
-	if all {
-		ids = nil
-	} else if l.omits && !l.noLists && !l.sample.IsZero() && !l.asked[l.sample] {
-		ids = append(ids, l.sample)
 	}
 	s.lookUp(b, topicid.Question(ids))
 }
 
-// isNameLookup reports whether an entry is that of sendLookup.
+// askForAll asks for all topics if the broker has left an id out again, and reports whether it did.
+// A first omission waits until the client tries again, unless the request is silent: it has acks 0.
+func (s *Session) askForAll(b *batch, silent bool) bool {
+	l := &s.ids.lookup
+	ids := l.left
+	if ids == nil {
+		return false
+	}
+	l.left = nil
+	again := slices.ContainsFunc(ids, func(id fastcodec.UUID) bool { return l.omitted[id] })
+	if !again && !silent && len(l.omitted)+len(ids) <= omittedMost {
+		for _, id := range ids {
+			l.omitted.Add(id)
+		}
+		return false
+	}
+	l.all, l.omitted = true, nil
+	for _, id := range ids {
+		l.asked.Add(id)
+	}
+	s.lookUp(b, topicid.Question(nil))
+	return true
+}
+
+// isNameLookup reports whether an entry is that of askForNames or askForAll.
 func (s *Session) isNameLookup(e *entry) bool { return e.rule.has(lookup) && s.ids.lookup.asked != nil }
 
 // readLookup learns the names in the response to a lookup, and notes the ids that it lacks.
 func (s *Session) readLookup(body []byte) error {
 	l := &s.ids.lookup
-	sample := l.sample
+	listed := false
 	err := topicid.Names(body, topicid.QuestionVersion, func(name []byte, id fastcodec.UUID, code fastcodec.ErrorCode) {
-		if id == sample && l.omits && !l.all {
-			l.noLists = true
-		}
-		if len(name) > 0 {
-			l.sample = id
-		}
+		listed = true
 		if l.asked[id] {
 			delete(l.asked, id)
 			s.learnTopic(name, id, true)
@@ -92,7 +82,7 @@ func (s *Session) readLookup(body []byte) error {
 		return err
 	}
 	reaction := ""
-	if l.all && l.sample.IsZero() {
+	if l.all && !listed {
 		reaction = "lists no topic ids"
 	}
 	s.endLookup(reaction)
@@ -103,7 +93,6 @@ func (s *Session) readLookup(body []byte) error {
 // asked for it, and so keeps its connection. size is that of the payload.
 func (s *Session) skipList(size int) {
 	s.skipUnasked(size)
-	s.ids.lookup.noLists = true
 	s.endLookup("omits it, and has a list of topics that exceeds Limits.Response")
 	s.requests.pause.end()
 }
@@ -111,13 +100,13 @@ func (s *Session) skipList(size int) {
 // endLookup notes the ids that the broker hasn't answered. It warns of them if reaction isn't empty.
 func (s *Session) endLookup(reaction string) {
 	l := &s.ids.lookup
-	l.omitted = nil
 	for id := range l.asked {
 		if _, known := s.topicText(id); known {
 			continue
 		}
-		l.omits = true
-		l.omitted.Add(id)
+		if !l.all {
+			l.left = append(l.left, id)
+		}
 		if reaction != "" {
 			s.warnOfLookup(id, reaction)
 		}

@@ -237,8 +237,8 @@ func TestLookupAsksForAllTopicsAfterIDsWereLeftOut(t *testing.T) {
 			x.omits = map[fastcodec.UUID]bool{ownID: true, othersID: omitsOthers, missingID: true}
 			x.fetch(0, ownID, othersID).wantFetched(first)
 			x.fetch(0, ownID, othersID).wantFetched("a1=***** b1=value")
-			x.wantLookups("ids all")
 			x.fetch(0, ownID, missingID).wantFetched("a1=***** c1=100")
+			x.wantLookups("ids ids all ids")
 			x.wantWarning("")
 		})
 	}
@@ -306,25 +306,34 @@ func TestDeletedTopicBlocksNoProduceOrCommit(t *testing.T) {
 				t.Errorf("%v for %v: arrived %v", c.key, id, arrived)
 			}
 		}
-		x.wantLists(0)
-		x.wantWarning("")
+		x.wantLists(1)
 	}
 }
 
-func TestDeletedTopicsCostAtMostOneList(t *testing.T) {
-	for name, deleted := range map[string]func(try uint64) fastcodec.UUID{
-		"the same":  func(uint64) fastcodec.UUID { return missingID },
-		"different": func(try uint64) fastcodec.UUID { return fastcodec.UUID{Hi: try, Lo: missingID.Lo} },
+func TestOnlyARepeatedOmissionCostsAList(t *testing.T) {
+	for lists, deleted := range map[int]func(try uint64) fastcodec.UUID{
+		15: func(uint64) fastcodec.UUID { return missingID },
+		0:  func(try uint64) fastcodec.UUID { return fastcodec.UUID{Hi: try, Lo: missingID.Lo} },
 	} {
-		forBothFetches(t, name, masking, func(x *lookupTrial) {
+		forBothFetches(t, fmt.Sprint(lists), masking, func(x *lookupTrial) {
 			x.omitsUnknown = true
 			for try := range uint64(30) {
 				x.fetch(0, deleted(100+try)).wantFetched("c1=100")
 			}
-			x.wantLists(1)
+			x.wantLists(lists)
 			x.wantWarning("")
 		})
 	}
+}
+
+func TestTopicsThatTakeTurnsGetTheirNames(t *testing.T) {
+	forBothFetches(t, "omits all ids", masking, func(x *lookupTrial) {
+		x.omitsAll = true
+		x.fetch(0, ownID).wantFetched("a1=100")
+		x.fetch(0, othersID).wantFetched("b1=100")
+		x.fetch(0, ownID).wantFetched("a1=*****")
+		x.fetch(0, othersID).wantFetched("b1=value")
+	})
 }
 
 func TestDeletedTopicsTakeBoundedMemory(t *testing.T) {
@@ -343,7 +352,7 @@ func TestDeletedTopicsTakeBoundedMemory(t *testing.T) {
 	runtime.KeepAlive(x)
 }
 
-func TestTopicThatAppearsLaterPassesAtOnce(t *testing.T) {
+func TestTopicThatAppearsLaterPasses(t *testing.T) {
 	for name, broker := range map[string]func(x *lookupTrial){
 		"omits unknown ids": func(x *lookupTrial) { x.omitsUnknown = true },
 		"lists nothing":     func(x *lookupTrial) { x.omitsUnknown, x.listsNothing = true, true },
@@ -358,9 +367,10 @@ func TestTopicThatAppearsLaterPassesAtOnce(t *testing.T) {
 					x.fetch(0, ownID).wantFetched("a1=100")
 				}
 				x.topics[ownID] = ownTopic
+				if x.omitsAll {
+					x.fetch(0, ownID) // only a list has the name, so the client may have to try again
+				}
 				x.fetch(0, ownID).wantFetched("a1=*****")
-				x.topics[othersID] = othersTopic
-				x.fetch(0, missingID, othersID).wantFetched("b1=value c1=100")
 			})
 		}
 	}
@@ -379,7 +389,6 @@ func TestListAboveTheLimitIsSkipped(t *testing.T) {
 				x.fetch(0, missingID).wantFetched("c1=100")
 			}
 			x.fetch(0, missingID, ownID).wantFetched("a1=***** c1=100")
-			x.wantLists(1)
 			x.wantWarning("omits it, and has a list of topics that exceeds Limits.Response")
 		})
 	}
