@@ -80,7 +80,7 @@ func (x *Reader) Reset(r io.Reader) {
 // the bytes received of it, or 64. To save copying, a frame may start in a spare buffer from
 // the pool, of at most twice the largest frame that the stream has delivered whole.
 // A buffer holds the size prefix too, so these bounds count it: a payload of exactly 1 MiB
-// gets a buffer of 2 MiB.
+// gets a buffer of 2 MiB. Buffers above 128 MiB aren't pooled.
 func (x *Reader) Next() (Frame, error) {
 	if x.err != nil {
 		return Frame{}, x.err

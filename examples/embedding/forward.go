@@ -53,8 +53,9 @@ func ForwardRequests(broker io.Writer, client io.Reader) error {
 	}
 }
 
-// ThrottleFetch forwards a Fetch response with a throttle time of at least ms.
-func ThrottleFetch(client io.Writer, frame fastcodec.Frame, version int16, ms uint32) error {
+// ThrottleFetch forwards a Fetch response with a throttle time of at least ms, if its version
+// has that field. The caller releases the frame.
+func ThrottleFetch(client io.Writer, frame fastcodec.Frame, version int16, ms int32) error {
 	_, body, err := fastcodec.ParseResponse(frame.Payload(), fastcodec.Fetch, version)
 	if err != nil {
 		return err
@@ -67,7 +68,8 @@ func ThrottleFetch(client io.Writer, frame fastcodec.Frame, version int16, ms ui
 		if err != nil {
 			return err
 		}
-		binary.BigEndian.PutUint32(field, max(ms, binary.BigEndian.Uint32(field)))
+		old := int32(binary.BigEndian.Uint32(field))
+		binary.BigEndian.PutUint32(field, uint32(max(ms, old)))
 	}
 	_, err = client.Write(frame.Bytes())
 	return err

@@ -144,7 +144,7 @@ func frameOf(b []byte) fastcodec.Frame {
 
 func TestThrottleFetchRaisesOnlyTheThrottleTime(t *testing.T) {
 	for version := int16(0); fastcodec.Fetch.HasVersion(version); version++ { // version 0 lacks the field
-		for ms, want := range map[int32]int32{0: 250, 249: 250, 70_000: 70_000} {
+		for ms, want := range map[int32]int32{-1: 250, 0: 250, 249: 250, 70_000: 70_000} {
 			var got bytes.Buffer
 			err := ThrottleFetch(&got, frameOf(fetchWithThrottle(version, ms)), version, 250)
 			if err != nil || !bytes.Equal(got.Bytes(), fetchWithThrottle(version, want)) {
