@@ -2,7 +2,7 @@
 //
 // Kafka answers each id, with a name or an error. Other brokers leave out the ids that they don't know.
 // Some leave out every id, and give names only in the list of all topics. That list can be large, so a
-// session always asks by id first.
+// session asks for it only for the sake of ids that the broker has left out.
 
 package proxy
 
@@ -15,30 +15,31 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/proxy/internal/topicid"
 )
 
-// omittedMost is how many omitted ids a session remembers. A list of all topics settles them.
+// omittedMost is how many omitted ids a session remembers.
 const omittedMost = 1000
 
 // nameLookup holds the state of a Session's lookups. At most one is in flight.
 type nameLookup struct {
-	key     fastcodec.APIKey // of the request that waits
-	asked   topicid.Set      // nil unless a lookup is in flight
-	all     bool             // the latest lookup has asked for all topics
-	left    []fastcodec.UUID // the ids that the broker has left out for the request that waits
-	omitted topicid.Set      // those for earlier requests, since the last list of all topics
+	key   fastcodec.APIKey // of the request that waits
+	asked topicid.Set      // nil unless a lookup is in flight
+	all   bool             // the latest lookup has asked for all topics
+	left  []fastcodec.UUID // the ids that the broker has just left out of a lookup by id
+
+	omitted   topicid.Set // ids that it left out for earlier requests; no list has been requested for them yet
+	listHelps bool        // a list has named an id that it had left out
 }
 
-// askForNames sends a lookup by id. The current request, of the given API, waits for it.
-func (s *Session) askForNames(b *batch, key fastcodec.APIKey, ids []fastcodec.UUID) {
+// askForNames sends a lookup. The current request, of the given API, waits for it. silent says that it has acks 0.
+func (s *Session) askForNames(b *batch, key fastcodec.APIKey, ids []fastcodec.UUID, silent bool) {
 	l := &s.ids.lookup
-	l.key, l.all = key, false
-	for _, id := range ids {
-		l.asked.Add(id)
-	}
-	s.lookUp(b, topicid.Question(ids))
+	l.key = key
+	hasNew := slices.ContainsFunc(ids, func(id fastcodec.UUID) bool { return !l.omitted[id] })
+	s.sendLookup(b, ids, !hasNew && !silent)
 }
 
-// askForAll asks for all topics if the broker has left an id out again, and reports whether it did.
-// A first omission waits until the client tries again, unless the request is silent: it has acks 0.
+// askForAll asks for all topics if a lookup by id has left some out, and reports whether it did.
+// An id that is left out for the first time may be deleted, so it waits until the client tries again.
+// The exceptions are acks 0, a broker whose list has helped before, and too many ids to remember.
 func (s *Session) askForAll(b *batch, silent bool) bool {
 	l := &s.ids.lookup
 	ids := l.left
@@ -46,22 +47,36 @@ func (s *Session) askForAll(b *batch, silent bool) bool {
 		return false
 	}
 	l.left = nil
-	again := slices.ContainsFunc(ids, func(id fastcodec.UUID) bool { return l.omitted[id] })
-	if !again && !silent && len(l.omitted)+len(ids) <= omittedMost {
+	switch {
+	case len(l.omitted)+len(ids) > omittedMost:
+		l.omitted = nil
+	case !silent && !l.listHelps && !slices.ContainsFunc(ids, func(id fastcodec.UUID) bool { return l.omitted[id] }):
 		for _, id := range ids {
 			l.omitted.Add(id)
 		}
 		return false
 	}
-	l.all, l.omitted = true, nil
-	for _, id := range ids {
-		l.asked.Add(id)
-	}
-	s.lookUp(b, topicid.Question(nil))
+	s.sendLookup(b, ids, true)
 	return true
 }
 
-// isNameLookup reports whether an entry is that of askForNames or askForAll.
+// sendLookup asks for the names of ids, by id or by asking for all topics.
+func (s *Session) sendLookup(b *batch, ids []fastcodec.UUID, all bool) {
+	l := &s.ids.lookup
+	l.all = all
+	for _, id := range ids {
+		l.asked.Add(id)
+		if all {
+			delete(l.omitted, id)
+		}
+	}
+	if all {
+		ids = nil
+	}
+	s.lookUp(b, topicid.Question(ids))
+}
+
+// isNameLookup reports whether an entry is that of sendLookup.
 func (s *Session) isNameLookup(e *entry) bool { return e.rule.has(lookup) && s.ids.lookup.asked != nil }
 
 // readLookup learns the names in the response to a lookup, and notes the ids that it lacks.
@@ -72,6 +87,7 @@ func (s *Session) readLookup(body []byte) error {
 		listed = true
 		if l.asked[id] {
 			delete(l.asked, id)
+			l.listHelps = l.listHelps || l.all
 			s.learnTopic(name, id, true)
 			s.checkNamed(id, code)
 		} else if !s.proxy.mayForget() { // a list must not displace the names in use
@@ -93,7 +109,7 @@ func (s *Session) readLookup(body []byte) error {
 // asked for it, and so keeps its connection. size is that of the payload.
 func (s *Session) skipList(size int) {
 	s.skipUnasked(size)
-	s.endLookup("omits it, and has a list of topics that exceeds Limits.Response")
+	s.endLookup("omits it, and has a list of topics that exceeds Limits.Response, which you can raise")
 	s.requests.pause.end()
 }
 

@@ -238,7 +238,7 @@ func TestLookupAsksForAllTopicsAfterIDsWereLeftOut(t *testing.T) {
 			x.fetch(0, ownID, othersID).wantFetched(first)
 			x.fetch(0, ownID, othersID).wantFetched("a1=***** b1=value")
 			x.fetch(0, ownID, missingID).wantFetched("a1=***** c1=100")
-			x.wantLookups("ids ids all ids")
+			x.wantLookups("ids all ids all")
 			x.wantWarning("")
 		})
 	}
@@ -336,6 +336,21 @@ func TestTopicsThatTakeTurnsGetTheirNames(t *testing.T) {
 	})
 }
 
+func TestForgottenNamesCostNoRetryOnceAListHasHelped(t *testing.T) {
+	o := masking
+	o.Limits.Topics = 1
+	forBothFetches(t, "omits all ids", o, func(x *lookupTrial) {
+		x.omitsAll = true
+		x.fetch(0, ownID).wantFetched("a1=100")
+		for range 5 {
+			x.fetch(0, missingID).wantFetched("c1=100")
+			x.fetch(0, missingID).wantFetched("c1=100")
+			x.fetch(0, ownID).wantFetched("a1=*****")
+			x.fetch(0, othersID).wantFetched("b1=value")
+		}
+	})
+}
+
 func TestDeletedTopicsTakeBoundedMemory(t *testing.T) {
 	x := &lookupTrial{fetchTrial: newFetchTrial(newTrial(t, newProxy(t, masking)), fastcodec.Fetch, 15), omitsAll: true}
 	ids, before := make([]fastcodec.UUID, 500), testenv.LiveHeap()
@@ -367,8 +382,8 @@ func TestTopicThatAppearsLaterPasses(t *testing.T) {
 					x.fetch(0, ownID).wantFetched("a1=100")
 				}
 				x.topics[ownID] = ownTopic
-				if x.omitsAll {
-					x.fetch(0, ownID) // only a list has the name, so the client may have to try again
+				if x.omitsAll || x.listsNothing {
+					x.fetch(0, ownID) // only one kind of lookup gives the name, so the client may have to try again
 				}
 				x.fetch(0, ownID).wantFetched("a1=*****")
 			})
