@@ -1,10 +1,9 @@
 package answers
 
 import (
-	"encoding/binary"
-
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/kafkawire/kafkawire/bench/internal/bykmsg"
 	"github.com/kafkawire/kafkawire/examples/basics"
 )
 
@@ -30,24 +29,8 @@ type kmsgServer struct {
 	}
 }
 
-// resize sets the length of a slice. Elements get their defaults once, and then keep their old
-// values, and so their arrays.
-func resize[T any](s []T, n int, defaults func() T) []T {
-	for cap(s) < n {
-		s = append(s[:cap(s)], defaults())
-		s = s[:len(s):len(s)]
-	}
-	return s[:n]
-}
-
 // appendHeader appends room for the size, and the header of a flexible response.
 func appendHeader(dst []byte) []byte { return append(dst, 0, 0, 0, 0, 0, 0, 0, 0, 0) }
-
-// patchSize sets the size of the frame that begins at start.
-func patchSize(dst []byte, start int) []byte {
-	binary.BigEndian.PutUint32(dst[start:], uint32(len(dst)-start-4))
-	return dst
-}
 
 // emptyMessage is Kafka's default for the error messages of DescribeQuorum. kmsg's is null.
 var emptyMessage string
@@ -58,11 +41,11 @@ func (s *kmsgServer) describeQuorum(dst []byte, r *Request) []byte {
 	must(req.UnsafeReadFrom(r.body))
 	q := &s.quorums[r.client]
 	resp.ErrorMessage = &emptyMessage
-	resp.Topics = resize(resp.Topics, len(req.Topics), kmsg.NewDescribeQuorumResponseTopic)
+	resp.Topics = bykmsg.Resize(resp.Topics, len(req.Topics), kmsg.NewDescribeQuorumResponseTopic)
 	for i := range req.Topics {
 		t, asked := &resp.Topics[i], req.Topics[i].Partitions
 		t.Topic = req.Topics[i].Topic
-		t.Partitions = resize(t.Partitions, len(asked), kmsg.NewDescribeQuorumResponseTopicPartition)
+		t.Partitions = bykmsg.Resize(t.Partitions, len(asked), kmsg.NewDescribeQuorumResponseTopicPartition)
 		for j := range asked {
 			to := &t.Partitions[j]
 			to.Partition, to.ErrorMessage = asked[j].Partition, &emptyMessage
@@ -71,23 +54,23 @@ func (s *kmsgServer) describeQuorum(dst []byte, r *Request) []byte {
 			to.Observers = setReplicas(to.Observers, q.Observers)
 		}
 	}
-	resp.Nodes = resize(resp.Nodes, len(q.Voters), kmsg.NewDescribeQuorumResponseNode)
+	resp.Nodes = bykmsg.Resize(resp.Nodes, len(q.Voters), kmsg.NewDescribeQuorumResponseNode)
 	for i := range q.Voters {
 		node, voter := &resp.Nodes[i], &q.Voters[i]
 		node.NodeID = voter.ID
-		node.Listeners = resize(node.Listeners, len(voter.Listeners), kmsg.NewDescribeQuorumResponseNodeListener)
+		node.Listeners = bykmsg.Resize(node.Listeners, len(voter.Listeners), kmsg.NewDescribeQuorumResponseNodeListener)
 		for j := range voter.Listeners {
 			to, l := &node.Listeners[j], &voter.Listeners[j]
 			to.Name, to.Host, to.Port = l.Name, l.Host, l.Port
 		}
 	}
-	return patchSize(resp.AppendTo(appendHeader(dst)), len(dst))
+	return bykmsg.PatchSize(resp.AppendTo(appendHeader(dst)), len(dst))
 }
 
 type kmsgReplica = kmsg.DescribeQuorumResponseTopicPartitionReplicaState
 
 func setReplicas(states []kmsgReplica, replicas []basics.Replica) []kmsgReplica {
-	states = resize(states, len(replicas), kmsg.NewDescribeQuorumResponseTopicPartitionReplicaState)
+	states = bykmsg.Resize(states, len(replicas), kmsg.NewDescribeQuorumResponseTopicPartitionReplicaState)
 	for i := range replicas {
 		to, r := &states[i], &replicas[i]
 		to.ReplicaID, to.LogEndOffset = r.ID, r.End
@@ -102,17 +85,17 @@ func (s *kmsgServer) metadata(dst []byte, r *Request) []byte {
 	req.Version, resp.Version = r.version, r.version
 	must(req.UnsafeReadFrom(r.body))
 	resp.ClusterID, resp.ControllerID = &s.clusterID, s.controller
-	resp.Brokers = resize(resp.Brokers, len(s.brokers), kmsg.NewMetadataResponseBroker)
+	resp.Brokers = bykmsg.Resize(resp.Brokers, len(s.brokers), kmsg.NewMetadataResponseBroker)
 	for i := range s.brokers {
 		to, b := &resp.Brokers[i], &s.brokers[i]
 		to.NodeID, to.Host, to.Port = b.ID, b.Host, b.Port
 	}
-	resp.Topics = resize(resp.Topics, len(req.Topics), kmsg.NewMetadataResponseTopic)
+	resp.Topics = bykmsg.Resize(resp.Topics, len(req.Topics), kmsg.NewMetadataResponseTopic)
 	for i := range req.Topics {
 		t := &resp.Topics[i]
 		t.Topic = req.Topics[i].Topic
 		partitions := s.topics[*t.Topic]
-		t.Partitions = resize(t.Partitions, len(partitions), kmsg.NewMetadataResponseTopicPartition)
+		t.Partitions = bykmsg.Resize(t.Partitions, len(partitions), kmsg.NewMetadataResponseTopicPartition)
 		for j := range partitions {
 			to, p := &t.Partitions[j], &partitions[j]
 			to.ErrorCode, to.Partition = int16(p.Code), p.ID
@@ -120,18 +103,18 @@ func (s *kmsgServer) metadata(dst []byte, r *Request) []byte {
 			to.Replicas, to.ISR = p.Replicas, p.ISR
 		}
 	}
-	return patchSize(resp.AppendTo(appendHeader(dst)), len(dst))
+	return bykmsg.PatchSize(resp.AppendTo(appendHeader(dst)), len(dst))
 }
 
 func (s *kmsgServer) produce(dst []byte, r *Request) []byte {
 	req, resp := &s.req.produce, &s.resp.produce
 	req.Version, resp.Version = r.version, r.version
 	must(req.UnsafeReadFrom(r.body))
-	resp.Topics = resize(resp.Topics, len(req.Topics), kmsg.NewProduceResponseTopic)
+	resp.Topics = bykmsg.Resize(resp.Topics, len(req.Topics), kmsg.NewProduceResponseTopic)
 	for i := range req.Topics {
 		t, asked := &resp.Topics[i], req.Topics[i].Partitions
 		t.Topic = req.Topics[i].Topic
-		t.Partitions = resize(t.Partitions, len(asked), kmsg.NewProduceResponseTopicPartition)
+		t.Partitions = bykmsg.Resize(t.Partitions, len(asked), kmsg.NewProduceResponseTopicPartition)
 		partitions := s.topics[t.Topic]
 		for j := range asked {
 			to, p := &t.Partitions[j], &partitions[asked[j].Partition]
@@ -139,18 +122,18 @@ func (s *kmsgServer) produce(dst []byte, r *Request) []byte {
 			to.BaseOffset, to.LogStartOffset = p.offsetFor(asked[j].Records), p.Start
 		}
 	}
-	return patchSize(resp.AppendTo(appendHeader(dst)), len(dst))
+	return bykmsg.PatchSize(resp.AppendTo(appendHeader(dst)), len(dst))
 }
 
 func (s *kmsgServer) fetch(dst []byte, r *Request) []byte {
 	req, resp := &s.req.fetch, &s.resp.fetch
 	req.Version, resp.Version = r.version, r.version
 	must(req.UnsafeReadFrom(r.body))
-	resp.Topics = resize(resp.Topics, len(req.Topics), kmsg.NewFetchResponseTopic)
+	resp.Topics = bykmsg.Resize(resp.Topics, len(req.Topics), kmsg.NewFetchResponseTopic)
 	for i := range req.Topics {
 		t, asked := &resp.Topics[i], req.Topics[i].Partitions
 		t.Topic = req.Topics[i].Topic
-		t.Partitions = resize(t.Partitions, len(asked), newFetchedPartition)
+		t.Partitions = bykmsg.Resize(t.Partitions, len(asked), newFetchedPartition)
 		partitions := s.topics[t.Topic]
 		for j := range asked {
 			to, p := &t.Partitions[j], &partitions[asked[j].Partition]
@@ -159,7 +142,7 @@ func (s *kmsgServer) fetch(dst []byte, r *Request) []byte {
 			to.RecordBatches = p.read(asked[j].FetchOffset)
 		}
 	}
-	return patchSize(resp.AppendTo(appendHeader(dst)), len(dst))
+	return bykmsg.PatchSize(resp.AppendTo(appendHeader(dst)), len(dst))
 }
 
 // newFetchedPartition returns Kafka's defaults, in which the aborted transactions aren't null.
@@ -174,13 +157,13 @@ func (s *kmsgServer) listGroups(dst []byte, r *Request) []byte {
 	req.Version, resp.Version = r.version, r.version
 	must(req.UnsafeReadFrom(r.body))
 	groups := s.visibleGroups[r.client]
-	resp.Groups = resize(resp.Groups, len(groups), kmsg.NewListGroupsResponseGroup)
+	resp.Groups = bykmsg.Resize(resp.Groups, len(groups), kmsg.NewListGroupsResponseGroup)
 	for i, g := range groups {
 		to := &resp.Groups[i]
 		to.Group, to.ProtocolType = g.ID, g.ProtocolType
 		to.GroupState, to.GroupType = g.State, g.Type
 	}
-	return patchSize(resp.AppendTo(appendHeader(dst)), len(dst))
+	return bykmsg.PatchSize(resp.AppendTo(appendHeader(dst)), len(dst))
 }
 
 func (s *kmsgServer) heartbeat(dst []byte, r *Request) []byte {
@@ -188,5 +171,5 @@ func (s *kmsgServer) heartbeat(dst []byte, r *Request) []byte {
 	req.Version, resp.Version = r.version, r.version
 	must(req.UnsafeReadFrom(r.body))
 	resp.ErrorCode = int16(s.groups[req.Group].check(req.Generation))
-	return patchSize(resp.AppendTo(appendHeader(dst)), len(dst))
+	return bykmsg.PatchSize(resp.AppendTo(appendHeader(dst)), len(dst))
 }
