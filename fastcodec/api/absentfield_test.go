@@ -6,6 +6,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/api/fetch"
 	"github.com/kafkawire/kafkawire/fastcodec/api/findcoordinator"
 	"github.com/kafkawire/kafkawire/fastcodec/api/offsetcommit"
+	"github.com/kafkawire/kafkawire/fastcodec/api/offsetfetch"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/fixtures"
 )
 
@@ -18,6 +19,15 @@ func TestErrorNamesTheVersionsThatHaveAField(t *testing.T) {
 	commit.AddPartition([]byte("orders"), noID, 0).CommitTimestamp = 5
 	wantError(t, &commit, 2,
 		"CommitTimestamp: field not in this version: want version 1, or the default, -1, as in the library's constructor")
+}
+
+func TestErrorSaysThatZeroIsNotTheDefault(t *testing.T) {
+	wantError(t, &fetch.RequestData{}, 12,
+		"ReplicaState: field not in this version: want version 15 or later, or the default, as in the library's constructor")
+	wantError(t, &offsetfetch.RequestData{}, 8,
+		"Topics: field not in this version: want versions 0 to 7, or the default, empty rather than nil, as in the library's constructor")
+	wantError(t, &offsetfetch.RequestData{GroupID: []byte("g")}, 8,
+		"GroupId: field not in this version: want versions 0 to 7, or the default")
 }
 
 // The fields of a null struct read as their defaults, and a struct's default isn't null.
