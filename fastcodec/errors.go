@@ -63,7 +63,7 @@ type Error struct {
 	Path    Path   // from the message to the field; empty for the message itself
 	Offset  int    // of the field in the body, or -1 if it was to be written
 	Want    string // what would be right, if Err doesn't say it
-	Err     error  // one of the reasons above
+	Err     error  // the reason, such as ErrShort
 
 	// The size, length or count that was refused, and the bytes that remained for it; 0
 	// where that isn't the reason.

@@ -50,7 +50,8 @@ type Reader struct {
 	largest int // size of the largest frame that the stream has delivered whole
 }
 
-// NewReader returns a Reader of r that accepts payloads of up to limits.Frame bytes.
+// NewReader returns a Reader of r that accepts payloads of up to limits.Frame bytes. It reads
+// ahead, so keep one Reader for the whole stream, and don't read from r yourself.
 func NewReader(r io.Reader, limits Limits) *Reader {
 	x := &Reader{limits: limits.WithDefaults()}
 	x.Reset(r)
@@ -260,7 +261,8 @@ func (f Frame) Payload() []byte {
 }
 
 // Release returns the buffer to its pool. The frame's bytes are no longer valid, nor is
-// anything that aliases them. A second Release of the frame or of a copy panics.
+// anything that aliases them. A second Release of the frame or of a copy panics. So does
+// Release of the zero Frame, which Next returns with an error.
 func (f Frame) Release() {
 	if f.buf == nil || !f.buf.releases.CompareAndSwap(f.releases, f.releases+1) {
 		panic(f.misuse("fastcodec: frame released twice"))
