@@ -1,11 +1,10 @@
 package main
 
-// The comments that warn of Kafka's defaults. They follow from the marks of the schema.
+// The comments that warn of Kafka's defaults. They follow from the marks of the schema, and its glossary.
 
 import (
 	"cmp"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/kafkawire/kafkawire/internal/schema"
@@ -15,7 +14,7 @@ import (
 func (g *writer) traps(s *schema.Struct) (sentences []string) {
 	var usual []string
 	for _, f := range s.Fields {
-		if text := trap(f, f.Versions.And(g.m.Schema.Valid)); text != "" {
+		if text := g.trap(s, f); text != "" {
 			sentences = append(sentences, text)
 		} else if value := usualValue(f); value != "" {
 			usual = append(usual, f.GoName+" to "+value)
@@ -27,17 +26,18 @@ func (g *writer) traps(s *schema.Struct) (sentences []string) {
 	return sentences
 }
 
-// trap returns what the default of a field means if that can surprise, else "". The field is in
-// the given versions.
-func trap(f *schema.Field, versions schema.Versions) string {
+// trap returns what the default of a field of s means if that can surprise, else "".
+func (g *writer) trap(s *schema.Struct, f *schema.Field) string {
+	versions := f.Versions.And(g.m.Schema.Valid)
 	nullIsAll, emptyIsAll := where(versions, f.NullMeansAll), where(versions, f.EmptyMeansAll)
-	isBroker := slices.ContainsFunc(f.Entities, func(e schema.Entity) bool { return e.Kind == "broker" })
 	switch {
 	case f.Silent:
 		return fmt.Sprintf("%s is %s, which asks for no response, so errors go unnoticed.", f.GoName, defaultText(f))
-	case f.Required:
+	case f.Required, f.Usual == "null" && g.about.RefusesNull(g.m.Schema, s, f):
 		return fmt.Sprintf("Always set %s: it is %s, and a broker acts on that.", f.GoName, defaultText(f))
-	case isBroker && f.Usual == "-1" && f.Default == "":
+	case g.m.Schema.DefaultCreatesTopics(f):
+		return fmt.Sprintf("%s is %s, so asking about a missing topic can create it.", f.GoName, defaultText(f))
+	case f.DefaultNamesBroker():
 		return fmt.Sprintf("%s is 0, which is the ID of a broker or controller: set it to -1 unless you mean one.", f.GoName)
 	case f.Default == "null":
 		return ""

@@ -59,6 +59,13 @@ func (d Descriptions) Field(m *Message, s *Struct, f *Field) string {
 	return d.first(fieldKeys(m, s, f))
 }
 
+// RefusesNull reports whether the description of a field says "null is invalid": the encoding
+// allows null, but brokers refuse it. Such a field can still have the mark "usual null", so that
+// a forgotten value is an error rather than an empty setting.
+func (d Descriptions) RefusesNull(m *Message, s *Struct, f *Field) bool {
+	return strings.Contains(d.Field(m, s, f), "null is invalid")
+}
+
 // Missing returns the keys of all entries that apis need and glossary.txt lacks.
 func (d Descriptions) Missing(apis []*API) []string {
 	var missing []string

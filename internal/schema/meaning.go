@@ -197,3 +197,9 @@ func (m *Message) Mark(mark string) bool {
 	m.Lists = append(m.Lists, Entity{Kind: words[1], Versions: r})
 	return err == nil
 }
+
+// DefaultNamesBroker reports whether the default of f is broker 0, where clients send -1 for none.
+func (f *Field) DefaultNamesBroker() bool {
+	isBroker := slices.ContainsFunc(f.Entities, func(e Entity) bool { return e.Kind == "broker" })
+	return isBroker && f.Usual == "-1" && f.Default == ""
+}

@@ -298,8 +298,8 @@ type RequestConfigData struct {
 	UnknownTags []fastcodec.Tag
 }
 
-// NewRequestConfigData returns a RequestConfigData with Kafka's defaults. Where you have
-// no value of your own, set Value to nil.
+// NewRequestConfigData returns a RequestConfigData with Kafka's defaults. Always set
+// Value: it is empty, and a broker acts on that.
 func NewRequestConfigData() RequestConfigData { return RequestConfigData{Value: []byte{}} }
 
 // APIKey returns fastcodec.CreateTopics.

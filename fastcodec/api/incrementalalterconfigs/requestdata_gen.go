@@ -53,14 +53,15 @@ type RequestConfigData struct {
 	// list, 3 remove from a list. See the constants such as
 	// [fastcodec.ConfigOperationDelete].
 	ConfigOperation int8
-	// Value is the value to set, add or remove, as text; null to return to the default.
+	// Value is the value to set, add or remove, as text; null is invalid, except with
+	// operation 1.
 	Value []byte `kafka:"Value string null"`
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
 }
 
-// NewRequestConfigData returns a RequestConfigData with Kafka's defaults. Where you have
-// no value of your own, set Value to nil.
+// NewRequestConfigData returns a RequestConfigData with Kafka's defaults. Always set
+// Value: it is empty, and a broker acts on that.
 func NewRequestConfigData() RequestConfigData { return RequestConfigData{Value: []byte{}} }
 
 // APIKey returns fastcodec.IncrementalAlterConfigs.
