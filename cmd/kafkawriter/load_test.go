@@ -44,6 +44,24 @@ func TestTypesThatFitInEveryBuild(t *testing.T) {
 	mustGo(t, dir, "build", "-tags", "tag")
 }
 
+func TestEmbeddedTypesOfOtherBuilds(t *testing.T) {
+	t.Parallel()
+	dir := newModule(t, files{
+		"c.go":       `package user; import "C"; type handle C.int`,
+		"d_plan9.go": `package user; import "syscall"; type status syscall.Waitmsg`,
+	})
+	for field, want := range map[string]int{
+		"*handle; *status; handles; pointers; ref": 0,
+		"*misspelled": 1, // it may be meant to have tags
+	} {
+		write(t, dir, files{"a.go": `package user; type handles []handle; type pointers []*status; type ref = *handle
+			type beat struct{ _ struct{} 'kafka:"ThrottleTimeMs ErrorCode"'; ` + field + "}"})
+		if code, messages := command(dir, beatArgument); code != want {
+			t.Errorf("%s: exit code %d, want %d: %s", field, code, want, messages)
+		}
+	}
+}
+
 // go generate ./... may reach a package before those that it imports.
 func TestImportedPackageNeedsNoCurrentOutput(t *testing.T) {
 	t.Parallel()
