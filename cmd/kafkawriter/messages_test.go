@@ -189,7 +189,7 @@ var r = rand.New(rand.NewPCG(%d, 1))
 func (u *suite) run(t *testing.T, source string) {
 	imports := strings.Join(slices.Compact(slices.Sorted(slices.Values(u.imports))), "\n")
 	dir := newModule(t, files{"a.go": source, "a_test.go": fmt.Sprintf(suiteForm, imports, *seed, u.tests)})
-	generated(t, dir, u.args)
+	generatedWithNotes(t, dir, u.args)
 	vet := "-vet=off"
 	if testenv.Long() {
 		vet = "-vet=all"

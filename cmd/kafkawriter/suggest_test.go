@@ -61,10 +61,15 @@ func TestSuggestionsForRequests(t *testing.T) {
 		`"Topics,nonnull".*null for all topics, or an empty list in version 0; for null, replace nonnull with keepzero`,
 		`"TransactionalID,keepzero".*for null, use \*string`,
 		`"ValidateOnly".*only in versions 1\+`,
+		`"AllowAutoTopicCreation".*sends true, which can create missing topics`,
+		`"TransactionalID,keepzero".*clients usually send null`,
 	} {
 		if !regexp.MustCompile(warning).MatchString(source) {
 			t.Errorf("no line matches %s", warning)
 		}
+	}
+	for _, line := range regexp.MustCompile(`.*(send null.*null is invalid|null is invalid; for null|null to return to the default).*`).FindAllString(source, -1) {
+		t.Errorf("brokers refuse the null of %s", line)
 	}
 	generated(t, newModule(t, files{"a.go": source}), args)
 }

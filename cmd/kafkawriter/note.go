@@ -1,0 +1,39 @@
+package main
+
+// The notes on harmful defaults. They are no faults, since a program may mean such a default,
+// and a new mark in the schema mustn't break its package.
+
+import (
+	"fmt"
+
+	"github.com/kafkawire/kafkawire/internal/schema"
+)
+
+// noteBlanks adds a note for each harmful default that out sends. named has the sources of its fields, including those called _.
+func (b *binder) noteBlanks(out *binding, named map[*schema.Field]*source) {
+	version := out.likelyVersion()
+	for _, f := range out.schema.Fields {
+		src := named[f]
+		if src == nil || !src.blank || !hasHarmfulDefault(f, version) {
+			continue
+		}
+		b.notes = append(b.notes, fmt.Sprintf("%s: note: _ sends the default of %s.%s, which is seldom meant; give it a field:%s",
+			b.fset.Position(src.field.Pos()), out.path, f.GoName, out.suggestFields(out.schema, []*schema.Field{f})))
+	}
+}
+
+// likelyVersion returns the highest version that hasn't removed a field that the user supplies.
+// Fields of other versions belong on _, as the outer Topics of OffsetFetch do from version 8.
+func (b *binding) likelyVersion() int16 {
+	version := b.versions.Max
+	for f := range b.sources {
+		version = min(version, f.Versions.Max)
+	}
+	return version
+}
+
+// hasHarmfulDefault reports whether a broker accepts the default of f, and then does what a client seldom means.
+func hasHarmfulDefault(f *schema.Field, version int16) bool {
+	selectsNone := f.Selects || f.NullMeansAll(version) && !f.HasNullDefault()
+	return f.Versions.Has(version) && (f.Silent || f.Required || f.DefaultNamesBroker() || selectsNone)
+}

@@ -1,0 +1,54 @@
+package main
+
+import (
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+)
+
+// noteForm matches a note. Its groups are the field's path, and the declaration to paste.
+var noteForm = regexp.MustCompile(`kafkawriter: a\.go:\d+:\d+: note: _ sends the default of \w+\.(\S+), .*\n\t(.*)\n(?:[ \t].*\n)*`)
+
+// generatedWithNotes runs kafkawriter, which must write its output and print only notes. It returns their matches of noteForm.
+func generatedWithNotes(t *testing.T, dir, args string) [][]string {
+	t.Helper()
+	code, messages := command(dir, args)
+	if code != 0 || noteForm.ReplaceAllString(messages, "") != "" {
+		t.Fatalf("exit code %d: %s", code, messages)
+	}
+	must(os.Stat(filepath.Join(dir, outputName)))
+	return noteForm.FindAllStringSubmatch(messages, -1)
+}
+
+func TestHarmfulDefaultOnBlankGetsANote(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct{ name, message, fields, want, advice string }{
+		{"no response", "ProduceRequest", `_ struct{} 'kafka:"TransactionalID Acks TimeoutMs Topics"'`, "Acks", "no response"},
+		{"broker 0", "ListOffsetsRequest", `_ struct{} 'kafka:"ReplicaID IsolationLevel TimeoutMs Topics"'`, "ReplicaID", "to -1"},
+		{"no offsets", "OffsetFetchRequest", `_ struct{} 'kafka:"GroupID Topics RequireStable"'
+			G []struct{ _ struct{} 'kafka:"MemberID MemberEpoch Topics"'; ID string 'kafka:"GroupID"' } 'kafka:"Groups"'`, "Groups.Topics", "null for all"},
+		{"no offsets at old versions", "OffsetFetchRequest", `_ struct{} 'kafka:"Groups Topics RequireStable"'; ID string 'kafka:"GroupID"'`, "Topics", "null for all"},
+		{"no partitions", "DescribeProducersRequest", `T []struct{ _ struct{} 'kafka:"Partitions"'; N string 'kafka:"Topic"' } 'kafka:"Topics"'`, "Topics.Partitions", "[]int32"},
+		{"all settings", "AlterConfigsRequest", `_ struct{} 'kafka:"ValidateOnly"'
+			R []struct{ _ struct{} 'kafka:"ResourceType ResourceName Configs"' } 'kafka:"Resources"'`, "Resources.ResourceName Resources.Configs", "always set it"},
+		{"acks has a field", "ProduceRequest", `_ struct{} 'kafka:"TransactionalID TimeoutMs Topics"'; A int16 'kafka:"Acks"'`, "", ""},
+		{"null selects all", "ListPartitionReassignmentsRequest", `_ struct{} 'kafka:"TimeoutMs Topics"'`, "", ""},
+		{"the default names no broker", "OffsetForLeaderEpochRequest", `_ struct{} 'kafka:"ReplicaID Topics"'`, "", ""},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			dir := newModule(t, files{"a.go": "package user; type s struct {" + c.fields + "}"})
+			var paths []string
+			for _, note := range generatedWithNotes(t, dir, "s="+c.message) {
+				paths = append(paths, note[1])
+				if !strings.Contains(note[2], c.advice) {
+					t.Errorf("the note lacks %q: %s", c.advice, note[0])
+				}
+			}
+			if got := strings.Join(paths, " "); got != c.want {
+				t.Errorf("notes for %q, want %q", got, c.want)
+			}
+		})
+	}
+}
