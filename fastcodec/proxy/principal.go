@@ -13,13 +13,14 @@ import (
 
 // tlsSubject keeps the principal of a connection, since policies ask for it per request.
 type tlsSubject struct {
-	once      sync.Once
-	principal Principal
+	once       sync.Once
+	principal  Principal
+	unverified bool // nothing vouches for the certificate; set before the first request
 }
 
 func (t *tlsSubject) of(c *tls.Conn) Principal {
 	t.once.Do(func() {
-		if certs := c.ConnectionState().PeerCertificates; len(certs) > 0 {
+		if certs := c.ConnectionState().PeerCertificates; len(certs) > 0 && !t.unverified {
 			t.principal = Principal{Mechanism: "SSL", Name: subjectName(certs[0].RawSubject)}
 		}
 	})

@@ -66,8 +66,8 @@ type directions struct {
 }
 
 // directionsOf describes the fields that EditsFor can replace.
-func directionsOf(e *rewrite.Edits) [4]directions {
-	return [...]directions{
+func directionsOf(e *rewrite.Edits) []directions {
+	return []directions{
 		{"Topics", e.Topics.Request != nil, e.Topics.Response != nil},
 		{"Groups", e.Groups.Request != nil, e.Groups.Response != nil},
 		{"Transactions", e.Transactions.Request != nil, e.Transactions.Response != nil},

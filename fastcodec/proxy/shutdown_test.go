@@ -136,3 +136,38 @@ func TestShutdownForwardsWhatItHasReadOrFails(t *testing.T) {
 		}
 	}
 }
+
+// A client with acks 1 stops sending when it sees the close. Any wait before that would let it send a
+// request that gets no response. The clock is fake, and moves only if the proxy waits.
+func TestShutdownClosesAnIdleProducerAtOnce(t *testing.T) {
+	for _, closesHalf := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			client, front := net.Pipe()
+			broker, back := net.Pipe()
+			if closesHalf {
+				front = closesWhole{front}
+			}
+			c := newProxy(t, Options{Edits: hideAddresses}).newConn(t.Context(), front)
+			done := make(chan error)
+			go func() { done <- c.serve(t.Context(), func(context.Context) (net.Conn, error) { return back, nil }) }()
+			sent, answer := request(fastcodec.Produce, 7, 1, "me", produceBody(7, 1, "null")...), response(1, make([]byte, 8)...)
+			carry(t, client, broker, sent, sent)
+			carry(t, broker, client, answer, answer)
+			synctest.Wait()
+
+			begun := time.Now()
+			c.drain()
+			if _, err := client.Read(make([]byte, 1)); err != io.EOF || time.Since(begun) > 0 {
+				t.Errorf("CloseWrite %t: got %v after %v, want EOF at once", closesHalf, err, time.Since(begun))
+			}
+			if err := <-done; err != nil || c.dropped.Load() {
+				t.Errorf("CloseWrite %t: error %v, dropped %t", closesHalf, err, c.dropped.Load())
+			}
+		})
+	}
+}
+
+// closesWhole gives a pipe a CloseWrite that its peer sees.
+type closesWhole struct{ net.Conn }
+
+func (c closesWhole) CloseWrite() error { return c.Close() }
