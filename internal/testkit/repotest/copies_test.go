@@ -54,6 +54,7 @@ var copies = []struct {
 		exact:    true,
 	},
 	{copy: excerpt{"docs/allocations.md", function("func addOffsets(")}, original: excerpt{"examples/basics/allocations_test.go", wholeFile}},
+	{copy: excerpt{"docs/allocations.md", function("func commitEach(")}, original: excerpt{"examples/basics/repeat_test.go", wholeFile}},
 	{copy: excerpt{"docs/embedding.md", goBlocks}, original: embeddingCode},
 	{copy: excerpt{"docs/refusals.md", goBlocks}, original: embeddingCode},
 	{copy: excerpt{"docs/policies.md", "(?s)```go\n(func durablePayments.*?)```"}, original: handlerCode},
