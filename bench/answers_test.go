@@ -17,11 +17,12 @@ func BenchmarkAnswer(b *testing.B) {
 			api.Requests = api.Requests[:1024]
 		}
 		in := input{item: "answer", items: len(api.Requests), bytes: sameAnswers(b, &api)}
-		theirs := side{"reused kmsg", passOver(api.Kmsg, api.Requests)}
+		plain := side{"plain kmsg", passOver(api.PlainKmsg, api.Requests)}
+		tuned := side{"tuned kmsg", passOver(api.TunedKmsg, api.Requests)}
 		in.name = api.Key.String() + ", structs"
-		compare(b, in, []side{{kafkawire, passOver(api.Structs, api.Requests)}, theirs})
+		compare(b, in, []side{{kafkawire, passOver(api.Structs, api.Requests)}, plain, tuned})
 		in.name = api.Key.String() + ", generated writer"
-		compare(b, in, []side{{kafkawire, passOver(api.Writer, api.Requests)}, theirs})
+		compare(b, in, []side{{kafkawire, passOver(api.Writer, api.Requests)}, plain, tuned})
 	}
 }
 
@@ -45,7 +46,10 @@ func sameAnswers(t testing.TB, api *answers.API) (size int) {
 	var got, want []byte
 	for i := range api.Requests {
 		r := &api.Requests[i]
-		want = api.Kmsg(want[:0], r)
+		want = api.PlainKmsg(want[:0], r)
+		if got = api.TunedKmsg(got[:0], r); !bytes.Equal(got, want) {
+			t.Fatalf("%v request %d: tuned kmsg writes\n%x, want\n%x", api.Key, i, got, want)
+		}
 		if got = api.Structs(got[:0], r); !bytes.Equal(got, want) {
 			t.Fatalf("%v request %d: the struct writes\n%x, want\n%x", api.Key, i, got, want)
 		}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/kafkawire/kafkawire/bench/requests"
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/api/describequorum"
 	"github.com/kafkawire/kafkawire/fastcodec/api/fetch"
@@ -38,6 +39,16 @@ func BenchmarkNewValues(b *testing.B) {
 		in := input{name: row.name, bytes: len(row.body), item: "message", items: 1, cpu: true, allowed: row.allowed}
 		compare(b, in, withKmsg(func() { row.ours(buf, row.body) }, func() { row.theirs(buf, row.body) }))
 	}
+	compareNewRequests(b)
+}
+
+// compareNewRequests builds each DescribeQuorum request of BenchmarkRequest in a new struct.
+func compareNewRequests(b *testing.B) {
+	const n = 1024
+	api := requests.APIs(n)[0]
+	in := input{name: "build varied DescribeQuorum requests", item: "message", items: n, cpu: true, allowed: 10 * n}
+	in.bytes = sameRequests(b, &api, kafkawire, requests.AppendNewQuorum)
+	compare(b, in, withKmsg(buildAll(requests.AppendNewQuorum, api.Clients), buildAll(api.PlainKmsg, api.Clients)))
 }
 
 func readNewQuorum(_, body []byte) {

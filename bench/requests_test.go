@@ -11,12 +11,15 @@ import (
 func BenchmarkRequest(b *testing.B) {
 	// A branch predictor learns a few hundred requests.
 	for _, api := range requests.APIs(1024) {
-		in := input{item: "request", items: len(api.Clients), bytes: sameRequests(b, &api)}
-		theirs := side{"reused kmsg", buildAll(api.Kmsg, api.Clients)}
-		in.name = api.Key.String() + ", structs"
-		compare(b, in, []side{{kafkawire, buildAll(api.Structs, api.Clients)}, theirs})
-		in.name = api.Key.String() + ", generated writer"
-		compare(b, in, []side{{kafkawire, buildAll(api.Writer, api.Clients)}, theirs})
+		in := input{item: "request", items: len(api.Clients), bytes: checkWays(b, &api)}
+		for _, way := range api.Ways {
+			in.name = api.Key.String() + ", " + way.Name
+			compare(b, in, []side{
+				{kafkawire, buildAll(way.Kafkawire, api.Clients)},
+				{"plain kmsg", buildAll(api.PlainKmsg, api.Clients)},
+				{"tuned kmsg", buildAll(way.TunedKmsg, api.Clients)},
+			})
+		}
 	}
 }
 
@@ -29,23 +32,29 @@ func buildAll(build requests.Builder, clients []requests.Client) func() {
 	}
 }
 
-func TestBothWaysOfBuildingRequestsWriteTheBytesOfKmsg(t *testing.T) {
+func TestAllWaysOfBuildingRequestsWriteTheBytesOfKmsg(t *testing.T) {
 	for _, api := range requests.APIs(300) {
-		t.Run(api.Key.String(), func(t *testing.T) { sameRequests(t, &api) })
+		t.Run(api.Key.String(), func(t *testing.T) { checkWays(t, &api) })
 	}
 }
 
-// sameRequests checks that all builders of an API write the same bytes, and returns their number.
-func sameRequests(t testing.TB, api *requests.API) (size int) {
+// checkWays calls sameRequests for both sides of each way.
+func checkWays(t testing.TB, api *requests.API) (size int) {
+	for _, way := range api.Ways {
+		sameRequests(t, api, way.Name+", tuned kmsg", way.TunedKmsg)
+		size = sameRequests(t, api, way.Name, way.Kafkawire)
+	}
+	return size
+}
+
+// sameRequests checks that build writes the same bytes as plain kmsg, and returns their number.
+func sameRequests(t testing.TB, api *requests.API, name string, build requests.Builder) (size int) {
 	var got, want []byte
 	for i := range api.Clients {
 		c := &api.Clients[i]
-		want = api.Kmsg(want[:0], c)
-		if got = api.Structs(got[:0], c); !bytes.Equal(got, want) {
-			t.Fatalf("%v request %d: the struct writes\n%x, want\n%x", api.Key, i, got, want)
-		}
-		if got = api.Writer(got[:0], c); !bytes.Equal(got, want) {
-			t.Fatalf("%v request %d: the generated writer writes\n%x, want\n%x", api.Key, i, got, want)
+		want = api.PlainKmsg(want[:0], c)
+		if got = build(got[:0], c); !bytes.Equal(got, want) {
+			t.Fatalf("%v request %d, %s: got\n%x, want\n%x", api.Key, i, name, got, want)
 		}
 		size += len(want)
 	}

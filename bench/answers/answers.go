@@ -1,5 +1,5 @@
-// Package answers answers six APIs from a model of ordinary Go types. It does so in three ways:
-// with the library's structs, with generated writers, and with kmsg.
+// Package answers answers six APIs from a model of ordinary Go types. It does so in four ways:
+// with the library's structs, with generated writers, and with plain and tuned kmsg.
 //
 // All requests are valid, and name only what the model has. Any error causes a panic.
 package answers
@@ -21,11 +21,12 @@ type Request struct {
 // A Handler parses a request, and appends the frame of its response to dst.
 type Handler func(dst []byte, r *Request) []byte
 
-// An API has three Handlers that write the same bytes.
+// An API has four Handlers that write the same bytes.
 type API struct {
-	Key                   fastcodec.APIKey
-	Requests              []Request
-	Structs, Writer, Kmsg Handler
+	Key                  fastcodec.APIKey
+	Requests             []Request
+	Structs, Writer      Handler
+	PlainKmsg, TunedKmsg Handler
 }
 
 // APIs returns each API with n requests, which are the same for each call.
@@ -42,14 +43,15 @@ func APIs(n int) []API {
 		pack(all)
 		return all
 	}
-	s, w, k := &structServer{model: m}, &writerServer{model: m}, &kmsgServer{model: m}
+	s, w := &structServer{model: m}, &writerServer{model: m}
+	p, k := &plainServer{model: m}, &kmsgServer{model: m}
 	return []API{
-		{fastcodec.DescribeQuorum, requests(2, quorumRequest), s.describeQuorum, w.describeQuorum, k.describeQuorum},
-		{fastcodec.Metadata, requests(12, metadataRequest), s.metadata, w.metadata, k.metadata},
-		{fastcodec.Produce, requests(12, m.produceRequest), s.produce, w.produce, k.produce},
-		{fastcodec.Fetch, requests(12, m.fetchRequest), s.fetch, w.fetch, k.fetch},
-		{fastcodec.ListGroups, requests(5, listRequest), s.listGroups, w.listGroups, k.listGroups},
-		{fastcodec.Heartbeat, requests(4, m.heartbeatRequest), s.heartbeat, w.heartbeat, k.heartbeat},
+		{fastcodec.DescribeQuorum, requests(2, quorumRequest), s.describeQuorum, w.describeQuorum, p.describeQuorum, k.describeQuorum},
+		{fastcodec.Metadata, requests(12, metadataRequest), s.metadata, w.metadata, p.metadata, k.metadata},
+		{fastcodec.Produce, requests(12, m.produceRequest), s.produce, w.produce, p.produce, k.produce},
+		{fastcodec.Fetch, requests(12, m.fetchRequest), s.fetch, w.fetch, p.fetch, k.fetch},
+		{fastcodec.ListGroups, requests(5, listRequest), s.listGroups, w.listGroups, p.listGroups, k.listGroups},
+		{fastcodec.Heartbeat, requests(4, m.heartbeatRequest), s.heartbeat, w.heartbeat, p.heartbeat, k.heartbeat},
 	}
 }
 
@@ -65,10 +67,14 @@ func pack(requests []Request) {
 	}
 }
 
-func appendFrame(dst []byte, key fastcodec.APIKey, version int16, body fastcodec.Appender) []byte {
-	dst, err := fastcodec.AppendResponse(dst, &fastcodec.ResponseHeaderData{Key: key, Version: version}, body)
+// reply returns the header of the response. It inlines, as the helpers for kmsg do.
+func (r *Request) reply(key fastcodec.APIKey) *fastcodec.ResponseHeaderData {
+	return &fastcodec.ResponseHeaderData{Key: key, Version: r.version}
+}
+
+func mustFrame(frame []byte, err error) []byte {
 	must(err)
-	return dst
+	return frame
 }
 
 func must(err error) {

@@ -38,7 +38,7 @@ type structServer struct {
 func (s *structServer) describeQuorum(dst []byte, r *Request) []byte {
 	resp, err := s.quorum.Answer(&s.quorums[r.client], r.body, r.version)
 	must(err)
-	return appendFrame(dst, fastcodec.DescribeQuorum, r.version, resp)
+	return mustFrame(fastcodec.AppendResponse(dst, r.reply(fastcodec.DescribeQuorum), resp))
 }
 
 func (s *structServer) metadata(dst []byte, r *Request) []byte {
@@ -63,7 +63,7 @@ func (s *structServer) metadata(dst []byte, r *Request) []byte {
 		}
 		resp.Topics = append(resp.Topics, t)
 	}
-	return appendFrame(dst, fastcodec.Metadata, r.version, resp)
+	return mustFrame(fastcodec.AppendResponse(dst, r.reply(fastcodec.Metadata), resp))
 }
 
 func (s *structServer) produce(dst []byte, r *Request) []byte {
@@ -79,7 +79,7 @@ func (s *structServer) produce(dst []byte, r *Request) []byte {
 			to.BaseOffset, to.LogStartOffset = p.offsetFor(asked.Records()), p.Start
 		}
 	}
-	return appendFrame(dst, fastcodec.Produce, r.version, resp)
+	return mustFrame(fastcodec.AppendResponse(dst, r.reply(fastcodec.Produce), resp))
 }
 
 func (s *structServer) fetch(dst []byte, r *Request) []byte {
@@ -96,7 +96,7 @@ func (s *structServer) fetch(dst []byte, r *Request) []byte {
 			to.Records = p.read(asked.FetchOffset())
 		}
 	}
-	return appendFrame(dst, fastcodec.Fetch, r.version, resp)
+	return mustFrame(fastcodec.AppendResponse(dst, r.reply(fastcodec.Fetch), resp))
 }
 
 func (s *structServer) listGroups(dst []byte, r *Request) []byte {
@@ -112,7 +112,7 @@ func (s *structServer) listGroups(dst []byte, r *Request) []byte {
 			GroupType:    s.mem.Bytes(g.Type),
 		})
 	}
-	return appendFrame(dst, fastcodec.ListGroups, r.version, resp)
+	return mustFrame(fastcodec.AppendResponse(dst, r.reply(fastcodec.ListGroups), resp))
 }
 
 func (s *structServer) heartbeat(dst []byte, r *Request) []byte {
@@ -120,5 +120,5 @@ func (s *structServer) heartbeat(dst []byte, r *Request) []byte {
 	must(req.Parse(r.body, r.version))
 	resp.Reset()
 	resp.ErrorCode = s.groups[string(req.GroupID())].check(req.GenerationID())
-	return appendFrame(dst, fastcodec.Heartbeat, r.version, resp)
+	return mustFrame(fastcodec.AppendResponse(dst, r.reply(fastcodec.Heartbeat), resp))
 }

@@ -28,7 +28,7 @@ type writerServer struct {
 func (s *writerServer) describeQuorum(dst []byte, r *Request) []byte {
 	resp, err := s.quorum.Answer(&s.taggedQuorums[r.client], r.body, r.version)
 	must(err)
-	return appendFrame(dst, fastcodec.DescribeQuorum, r.version, resp)
+	return mustFrame(fastcodec.AppendResponse(dst, r.reply(fastcodec.DescribeQuorum), resp))
 }
 
 type metadataAnswer struct {
@@ -55,7 +55,7 @@ func (s *writerServer) metadata(dst []byte, r *Request) []byte {
 		name := t.Topic()
 		resp.Topics = append(resp.Topics, metadataTopic{Name: name, Partitions: s.topics[string(name)]})
 	}
-	return appendFrame(dst, fastcodec.Metadata, r.version, resp)
+	return mustFrame(fastcodec.AppendResponse(dst, r.reply(fastcodec.Metadata), resp))
 }
 
 // topicOf has no id, so it serves Produce and Fetch only up to v12.
@@ -91,7 +91,7 @@ func (s *writerServer) produce(dst []byte, r *Request) []byte {
 		}
 		resp.Topics = append(resp.Topics, topicOf[produced]{Name: name, Partitions: s.produced[first:]})
 	}
-	return appendFrame(dst, fastcodec.Produce, r.version, resp)
+	return mustFrame(fastcodec.AppendResponse(dst, r.reply(fastcodec.Produce), resp))
 }
 
 type fetchAnswer struct {
@@ -122,7 +122,7 @@ func (s *writerServer) fetch(dst []byte, r *Request) []byte {
 		}
 		resp.Topics = append(resp.Topics, topicOf[fetched]{Name: name, Partitions: s.fetched[first:]})
 	}
-	return appendFrame(dst, fastcodec.Fetch, r.version, resp)
+	return mustFrame(fastcodec.AppendResponse(dst, r.reply(fastcodec.Fetch), resp))
 }
 
 type listAnswer struct {
@@ -135,7 +135,7 @@ func (s *writerServer) listGroups(dst []byte, r *Request) []byte {
 	req, resp := &s.req.listGroups, &s.resp.listGroups
 	must(req.Parse(r.body, r.version))
 	resp.Groups = s.visibleGroups[r.client]
-	return appendFrame(dst, fastcodec.ListGroups, r.version, resp)
+	return mustFrame(fastcodec.AppendResponse(dst, r.reply(fastcodec.ListGroups), resp))
 }
 
 type heartbeatAnswer struct {
@@ -147,5 +147,5 @@ func (s *writerServer) heartbeat(dst []byte, r *Request) []byte {
 	req, resp := &s.req.heartbeat, &s.resp.heartbeat
 	must(req.Parse(r.body, r.version))
 	resp.Code = s.groups[string(req.GroupID())].check(req.GenerationID())
-	return appendFrame(dst, fastcodec.Heartbeat, r.version, resp)
+	return mustFrame(fastcodec.AppendResponse(dst, r.reply(fastcodec.Heartbeat), resp))
 }

@@ -1,6 +1,10 @@
 package requests
 
-import "math/rand/v2"
+import (
+	"math/rand/v2"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
 
 // Settings that all clients share.
 const (
@@ -10,6 +14,8 @@ const (
 
 // A Client is the state from which requests are built. Only the generated writers need the tags of its types.
 type Client struct {
+	index               int // among the clients of its API
+	formatter           *kmsg.RequestFormatter
 	id                  []byte
 	correlationID       int32
 	group, member, rack string

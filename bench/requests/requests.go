@@ -1,5 +1,5 @@
-// Package requests builds the requests of four APIs from a model of ordinary Go types. It does so
-// in three ways: with the library's structs, with generated writers, and with kmsg.
+// Package requests builds the requests of four APIs from a model of ordinary Go types. It does so with
+// the library's structs, with generated writers, by repeating a request, and with plain and tuned kmsg.
 //
 // Any error causes a panic.
 package requests
@@ -7,17 +7,26 @@ package requests
 import (
 	"math/rand/v2"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"github.com/kafkawire/kafkawire/fastcodec"
 )
 
-// A Builder appends the frame of a client's next request to dst.
+// A Builder appends the frame of a client's next request to dst, which must be empty for kmsg's formatter.
 type Builder func(dst []byte, c *Client) []byte
 
-// An API has three Builders that write the same bytes.
+// An API has Builders that all write the same bytes.
 type API struct {
-	Key                   fastcodec.APIKey
-	Clients               []Client
-	Structs, Writer, Kmsg Builder
+	Key       fastcodec.APIKey
+	Clients   []Client
+	PlainKmsg Builder
+	Ways      []Way
+}
+
+// A Way is one use of kafkawire, and the fastest use of kmsg that corresponds to it.
+type Way struct {
+	Name                 string
+	Kafkawire, TunedKmsg Builder
 }
 
 // All these versions are flexible. Produce and Fetch identify their topics by id.
@@ -29,25 +38,51 @@ func APIs(n int) []API {
 	clients := func(fill func(*Client, *rand.Rand)) []Client {
 		all := make([]Client, n)
 		for i := range all {
-			all[i] = Client{id: []byte(text(r, 4, 30)), correlationID: r.Int32()}
+			all[i] = Client{index: i, id: []byte(text(r, 4, 30)), correlationID: r.Int32()}
+			all[i].formatter = kmsg.NewRequestFormatter(kmsg.FormatterClientID(string(all[i].id)))
 			fill(&all[i], r)
 		}
 		return all
 	}
+	quorum := clients((*Client).setQuorums)
+	produce := clients((*Client).setBatch)
+	fetch := clients((*Client).setPositions)
+	heartbeat := clients((*Client).setGroup)
 	s, w, k := new(structBuilder), new(writerBuilder), newKmsgBuilder()
+	ours := &repeater{each(quorum, newQuorum), each(produce, newProduce), each(heartbeat, newHeartbeat)}
+	theirs := &kmsgRepeater{each(quorum, newKmsgQuorum), each(produce, newKmsgProduce), each(heartbeat, newKmsgHeartbeat)}
+	const structs, writer, repeated = "structs", "generated writer", "repeated"
 	return []API{
-		{fastcodec.DescribeQuorum, clients((*Client).setQuorums), s.describeQuorum, w.describeQuorum, k.describeQuorum},
-		{fastcodec.Produce, clients((*Client).setBatch), s.produce, w.produce, k.produce},
-		{fastcodec.Fetch, clients((*Client).setPositions), s.fetch, w.fetch, k.fetch},
-		{fastcodec.Heartbeat, clients((*Client).setGroup), s.heartbeat, w.heartbeat, k.heartbeat},
+		{fastcodec.DescribeQuorum, quorum, plainQuorum, []Way{
+			{structs, s.describeQuorum, k.describeQuorum},
+			{writer, w.describeQuorum, k.describeQuorum},
+			{repeated, ours.describeQuorum, theirs.describeQuorum},
+		}},
+		{fastcodec.Produce, produce, plainProduce, []Way{
+			{structs, s.produce, k.produce},
+			{writer, w.produce, k.produce},
+			{repeated, ours.produce, theirs.produce},
+		}},
+		{fastcodec.Fetch, fetch, plainFetch, []Way{
+			{structs, s.fetch, k.fetch},
+			{writer, w.fetch, k.fetch},
+		}},
+		{fastcodec.Heartbeat, heartbeat, plainHeartbeat, []Way{
+			{structs, s.heartbeat, k.heartbeat},
+			{writer, w.heartbeat, k.heartbeat},
+			{repeated, ours.heartbeat, theirs.heartbeat},
+		}},
 	}
 }
 
-func appendFrame(dst []byte, c *Client, key fastcodec.APIKey, version int16, body fastcodec.Appender) []byte {
-	h := fastcodec.RequestHeaderData{Key: key, Version: version, CorrelationID: c.correlationID, ClientID: c.id}
-	dst, err := fastcodec.AppendRequest(dst, &h, body)
+// header returns the header of the client's next request. It inlines, as the helpers for kmsg do.
+func (c *Client) header(key fastcodec.APIKey, version int16) *fastcodec.RequestHeaderData {
+	return &fastcodec.RequestHeaderData{Key: key, Version: version, CorrelationID: c.correlationID, ClientID: c.id}
+}
+
+func must(frame []byte, err error) []byte {
 	if err != nil {
 		panic(err)
 	}
-	return dst
+	return frame
 }

@@ -32,7 +32,7 @@ func (b *structBuilder) describeQuorum(dst []byte, c *Client) []byte {
 		}
 		req.Topics = append(req.Topics, describequorum.RequestTopicData{Topic: b.mem.Bytes(t.Name), Partitions: all})
 	}
-	return appendFrame(dst, c, fastcodec.DescribeQuorum, quorumVersion, req)
+	return must(fastcodec.AppendRequest(dst, c.header(fastcodec.DescribeQuorum, quorumVersion), req))
 }
 
 func (b *structBuilder) produce(dst []byte, c *Client) []byte {
@@ -48,7 +48,7 @@ func (b *structBuilder) produce(dst []byte, c *Client) []byte {
 		}
 		req.Topics = append(req.Topics, produce.RequestTopicData{Topic: b.mem.Bytes(t.Name), TopicID: fastcodec.UUIDFrom(t.ID), Partitions: all})
 	}
-	return appendFrame(dst, c, fastcodec.Produce, produceVersion, req)
+	return must(fastcodec.AppendRequest(dst, c.header(fastcodec.Produce, produceVersion), req))
 }
 
 func (b *structBuilder) fetch(dst []byte, c *Client) []byte {
@@ -66,7 +66,7 @@ func (b *structBuilder) fetch(dst []byte, c *Client) []byte {
 		}
 		req.Topics = append(req.Topics, fetch.RequestTopicData{Topic: b.mem.Bytes(t.Name), TopicID: fastcodec.UUIDFrom(t.ID), Partitions: all})
 	}
-	return appendFrame(dst, c, fastcodec.Fetch, fetchVersion, req)
+	return must(fastcodec.AppendRequest(dst, c.header(fastcodec.Fetch, fetchVersion), req))
 }
 
 func (b *structBuilder) heartbeat(dst []byte, c *Client) []byte {
@@ -74,5 +74,5 @@ func (b *structBuilder) heartbeat(dst []byte, c *Client) []byte {
 	req.Reset()
 	b.mem.Reset()
 	req.GroupID, req.GenerationID, req.MemberID = b.mem.Bytes(c.group), c.generation, b.mem.Bytes(c.member)
-	return appendFrame(dst, c, fastcodec.Heartbeat, heartbeatVersion, req)
+	return must(fastcodec.AppendRequest(dst, c.header(fastcodec.Heartbeat, heartbeatVersion), req))
 }

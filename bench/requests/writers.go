@@ -21,7 +21,7 @@ type quorumRequest struct {
 func (b *writerBuilder) describeQuorum(dst []byte, c *Client) []byte {
 	req := &b.req.quorum
 	req.Topics = c.quorums
-	return appendFrame(dst, c, fastcodec.DescribeQuorum, quorumVersion, req)
+	return must(fastcodec.AppendRequest(dst, c.header(fastcodec.DescribeQuorum, quorumVersion), req))
 }
 
 type produceRequest struct {
@@ -34,7 +34,7 @@ type produceRequest struct {
 func (b *writerBuilder) produce(dst []byte, c *Client) []byte {
 	req := &b.req.produce
 	req.Acks, req.TimeoutMs, req.Topics = allReplicas, timeoutMs, c.batches
-	return appendFrame(dst, c, fastcodec.Produce, produceVersion, req)
+	return must(fastcodec.AppendRequest(dst, c.header(fastcodec.Produce, produceVersion), req))
 }
 
 type fetchRequest struct {
@@ -52,7 +52,7 @@ func (b *writerBuilder) fetch(dst []byte, c *Client) []byte {
 	req := &b.req.fetch
 	req.MaxWaitMs, req.MinBytes, req.MaxBytes = maxWaitMs, minBytes, maxBytes
 	req.Session, req.Epoch, req.Rack, req.Topics = c.session, c.epoch, c.rack, c.positions
-	return appendFrame(dst, c, fastcodec.Fetch, fetchVersion, req)
+	return must(fastcodec.AppendRequest(dst, c.header(fastcodec.Fetch, fetchVersion), req))
 }
 
 type heartbeatRequest struct {
@@ -65,5 +65,5 @@ type heartbeatRequest struct {
 func (b *writerBuilder) heartbeat(dst []byte, c *Client) []byte {
 	req := &b.req.heartbeat
 	req.Group, req.Generation, req.Member = c.group, c.generation, c.member
-	return appendFrame(dst, c, fastcodec.Heartbeat, heartbeatVersion, req)
+	return must(fastcodec.AppendRequest(dst, c.header(fastcodec.Heartbeat, heartbeatVersion), req))
 }
