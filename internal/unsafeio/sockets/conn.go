@@ -15,9 +15,10 @@ type Conn struct {
 	net.Conn
 	transport transport
 
-	use    sync.RWMutex // see BeginPolling and Share
-	polls  bool         // guarded by use
-	filled bool         // the last read filled its buffer, so more has probably arrived
+	use     sync.RWMutex // see BeginPolling and Share
+	polls   bool         // guarded by use
+	filled  bool         // the last read filled its buffer, so more has probably arrived
+	hasRead bool
 }
 
 // A transport moves the bytes of a Conn.
@@ -61,8 +62,12 @@ func (c *Conn) Read(p []byte) (n int, err error) {
 		err = os.ErrDeadlineExceeded
 	}
 	c.filled = n == len(p)
+	c.hasRead = c.hasRead || n > 0
 	return n, err
 }
+
+// HasRead reports whether a Read has returned any bytes. Only the goroutine that reads may call it.
+func (c *Conn) HasRead() bool { return c.hasRead }
 
 func (c *Conn) Write(p []byte) (int, error) { return c.transport.Write(p) }
 

@@ -22,6 +22,12 @@ func beneath(conn net.Conn) *sockets.Conn {
 	return below
 }
 
+// inHandshake reports whether the peer may have begun a TLS handshake that isn't complete.
+func (r *Reader) inHandshake() bool {
+	secure, ok := r.conn.(interface{ ConnectionState() tls.ConnectionState })
+	return ok && !secure.ConnectionState().HandshakeComplete && (r.beneath == nil || r.beneath.HasRead())
+}
+
 // gather reads the further records that have arrived, so that they share a write. It waits for none.
 func (r *Reader) gather() {
 	if !r.beneath.BeginPolling() {

@@ -1,0 +1,73 @@
+package proxy
+
+import (
+	"crypto/tls"
+	"net"
+	"runtime"
+	"sync/atomic"
+	"testing"
+
+	"github.com/kafkawire/kafkawire/internal/testkit/brokertest"
+)
+
+// countsBytes counts what passes a connection.
+type countsBytes struct {
+	net.Conn
+	read, written *atomic.Int64
+}
+
+func (c countsBytes) Read(p []byte) (int, error) {
+	n, err := c.Conn.Read(p)
+	c.read.Add(int64(n))
+	return n, err
+}
+
+func (c countsBytes) Write(p []byte) (int, error) {
+	c.written.Add(int64(len(p)))
+	return c.Conn.Write(p)
+}
+
+func TestResetBeforeTheFirstRequestIsNoError(t *testing.T) {
+	config := brokertest.TLS(t, "proxy")
+	config.ServerName = "proxy"
+	for name, x := range map[string]struct {
+		server    *tls.Config
+		handshake uint16 // its version, if the client makes one
+		sent      []byte
+		failures  int
+	}{
+		"plaintext":                {},
+		"before a handshake":       {server: config},
+		"after TLS 1.2":            {server: config, handshake: tls.VersionTLS12},
+		"after TLS 1.3":            {server: config, handshake: tls.VersionTLS13},
+		"within a handshake":       {server: config, sent: []byte("\x16\x03\x01"), failures: 1},
+		"within a frame":           {sent: beatOf(1)[:2], failures: 1},
+		"within a frame under TLS": {server: config, handshake: tls.VersionTLS13, sent: beatOf(1)[:6], failures: 1},
+	} {
+		var observed, sent, arrived, ignored atomic.Int64
+		o := ServerOptions{Options: Options{Handler: tellsPrincipal(), Observe: func(Exchange) { observed.Add(1) }}, TLS: x.server}
+		losesUnread := runtime.GOOS != "linux" // at a reset
+		if losesUnread {
+			o.ListenFunc = listenWrapped(func(c net.Conn) net.Conn { return countsBytes{c, &arrived, &ignored} })
+		}
+		s, log := startServer(t, o)
+		tcp := connect(t, s.Addr())
+		var c net.Conn = countsBytes{tcp, &ignored, &sent}
+		if x.handshake != 0 {
+			own := config.Clone()
+			own.MaxVersion = x.handshake
+			c = tls.Client(c, own)
+		}
+		if _, err := c.Write(x.sent); err != nil { // an empty write makes the handshake too
+			t.Fatal(err)
+		}
+		eventually(t, "the proxy reads", func() bool { return s.Connections() == 1 && (!losesUnread || arrived.Load() == sent.Load()) })
+		tcp.SetLinger(0)
+		tcp.Close()
+		eventually(t, "the connection ends", func() bool { return s.Connections() == 0 })
+		s.Shutdown(t.Context()) // waits for the log and Observe
+		if log.count("WARN") != x.failures || int(observed.Load()) != x.failures {
+			t.Errorf("%s: got %d failures and the log %q, want %d", name, observed.Load(), log.b.String(), x.failures)
+		}
+	}
+}
