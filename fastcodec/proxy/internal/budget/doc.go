@@ -11,7 +11,8 @@
 // A large frame reserves its need at once: room for itself and for one edited copy. Each gets up
 // to 4 KiB of slack and is rounded up by at most an eighth, or 1 MiB if that is less. More or larger
 // copies are counted once they exist, and belong to the need of the Claim's later frames. So do
-// large copies of small frames. Before a frame is written, all that isn't sent is returned.
+// large copies of small frames. The need falls again after 100 copies with over four times the room that
+// recent ones have needed. Before a frame is written, all that isn't sent is returned.
 //
 // # Who waits
 //
