@@ -30,6 +30,8 @@ func (c countsBytes) Write(p []byte) (int, error) {
 func TestResetBeforeTheFirstRequestIsNoError(t *testing.T) {
 	config := brokertest.TLS(t, "proxy")
 	config.ServerName = "proxy"
+	mutual := config.Clone()
+	mutual.ClientAuth = tls.RequireAndVerifyClientCert
 	for name, x := range map[string]struct {
 		server    *tls.Config
 		handshake uint16 // its version, if the client makes one
@@ -40,6 +42,7 @@ func TestResetBeforeTheFirstRequestIsNoError(t *testing.T) {
 		"before a handshake":       {server: config},
 		"after TLS 1.2":            {server: config, handshake: tls.VersionTLS12},
 		"after TLS 1.3":            {server: config, handshake: tls.VersionTLS13},
+		"after a certificate":      {server: mutual, handshake: tls.VersionTLS13},
 		"within a handshake":       {server: config, sent: []byte("\x16\x03\x01"), failures: 1},
 		"within a frame":           {sent: beatOf(1)[:2], failures: 1},
 		"within a frame under TLS": {server: config, handshake: tls.VersionTLS13, sent: beatOf(1)[:6], failures: 1},
@@ -47,8 +50,14 @@ func TestResetBeforeTheFirstRequestIsNoError(t *testing.T) {
 		var observed, sent, arrived, ignored atomic.Int64
 		o := ServerOptions{Options: Options{Handler: tellsPrincipal(), Observe: func(Exchange) { observed.Add(1) }}, TLS: x.server}
 		losesUnread := runtime.GOOS != "linux" // at a reset
+		reset := make(chan struct{})
 		if losesUnread {
 			o.ListenFunc = listenWrapped(func(c net.Conn) net.Conn { return countsBytes{c, &arrived, &ignored} })
+		} else if x.server == mutual {
+			mutual.VerifyConnection = func(tls.ConnectionState) error { // so that the session ticket follows the reset
+				<-reset
+				return nil
+			}
 		}
 		s, log := startServer(t, o)
 		tcp := connect(t, s.Addr())
@@ -64,6 +73,7 @@ func TestResetBeforeTheFirstRequestIsNoError(t *testing.T) {
 		eventually(t, "the proxy reads", func() bool { return s.Connections() == 1 && (!losesUnread || arrived.Load() == sent.Load()) })
 		tcp.SetLinger(0)
 		tcp.Close()
+		close(reset)
 		eventually(t, "the connection ends", func() bool { return s.Connections() == 0 })
 		s.Shutdown(t.Context()) // waits for the log and Observe
 		if log.count("WARN") != x.failures || int(observed.Load()) != x.failures {

@@ -22,10 +22,16 @@ func beneath(conn net.Conn) *sockets.Conn {
 	return below
 }
 
-// inHandshake reports whether the peer may have begun a TLS handshake that isn't complete.
+// inHandshake reports whether a client may have begun its part of a TLS handshake, and not finished it.
 func (r *Reader) inHandshake() bool {
 	secure, ok := r.conn.(interface{ ConnectionState() tls.ConnectionState })
-	return ok && !secure.ConnectionState().HandshakeComplete && (r.beneath == nil || r.beneath.HasRead())
+	if !ok || r.beneath != nil && !r.beneath.HasRead() {
+		return false
+	}
+	// In TLS 1.3, a client is done once it has sent its certificate, while the server still has a ticket to write.
+	state := secure.ConnectionState()
+	sentCertificate := state.Version == tls.VersionTLS13 && !state.DidResume && len(state.PeerCertificates) > 0
+	return !state.HandshakeComplete && !sentCertificate
 }
 
 // gather reads the further records that have arrived, so that they share a write. It waits for none.
