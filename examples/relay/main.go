@@ -8,6 +8,8 @@
 //
 //   - Pass the *tls.Conn itself to ServeConn, and put any wrapper, such as one for metrics, beneath TLS.
 //     With a wrapper around it, a client's certificate gives an empty principal, and no error.
+//   - If you ask for client certificates, verify them with tls.RequireAndVerifyClientCert. The proxy takes
+//     the principal from any certificate that the handshake has accepted.
 //   - Expect more writes than with ServerOptions.TLS, which joins the requests that arrive together.
 //     Here, only the TLS records of one frame share a write.
 //   - findBrokers dials a local address, but gets your public certificate. Set ServerName to a name
