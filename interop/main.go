@@ -172,9 +172,6 @@ func (x *interop) prepare() (err error) {
 			}
 			x.python = python
 			x.commands[c] = []string{python, filepath.Join(x.here, "python", c+".py")}
-			if c == "librdkafka" { // it finds names only in /etc/hosts, so it gets one of its own
-				x.commands[c] = append([]string{"unshare", "-rm", "sh", "-c", `mount --bind "$0" /etc/hosts && exec "$@"`, x.hosts}, x.commands[c]...)
-			}
 		default:
 			return fmt.Errorf("there is no client %q", c)
 		}
@@ -288,7 +285,7 @@ func (x *interop) round(r round) error {
 		}
 	}
 	if err := x.streams(t, r); err != nil {
-		return err
+		return errors.Join(err, t.require()) // a client's own failure may be the cause
 	}
 
 	text, clean := look.verdict()
@@ -320,8 +317,11 @@ func warnings(file string) string {
 func (x *interop) client(t *table, name, mode string, r round, stdin io.Reader) {
 	ctx, cancel := context.WithTimeout(x.ctx, 10*time.Minute)
 	defer cancel()
-	args := append(x.commands[name][1:len(x.commands[name]):len(x.commands[name])], mode, r.bootstrap(), r.name, r.cluster, fmt.Sprint(r.offset), r.certs)
-	cmd := exec.CommandContext(ctx, x.commands[name][0], args...)
+	args := append(slices.Clone(x.commands[name]), mode, r.bootstrap(), r.name, r.cluster, fmt.Sprint(r.offset), r.certs)
+	if name == "librdkafka" && r.certs != "" {
+		args = x.withHostNames(args)
+	}
+	cmd := exec.CommandContext(ctx, args[0], args[1:]...)
 	cmd.Stdin = stdin
 	errs, err := os.CreateTemp(x.dir, fmt.Sprintf("%s-%s-%s-*.err", r.name, name, mode))
 	if err != nil {
@@ -349,8 +349,18 @@ func (x *interop) client(t *table, name, mode string, r round, stdin io.Reader) 
 		}
 	}
 	if err := cmd.Wait(); err != nil {
-		t.set(name, mode, false, err.Error())
+		t.set(name, mode, false, fmt.Sprintf("%v\n%s", err, tail(errs.Name(), 2000)))
 	}
+}
+
+// withHostNames returns a command that finds the names of the certificates in /etc/hosts, where librdkafka
+// needs them. If that file lacks them, the command gets its own in a user namespace, which some systems forbid.
+func (x *interop) withHostNames(command []string) []string {
+	hosts, err := os.ReadFile("/etc/hosts")
+	if err == nil && strings.Contains(string(hosts), "b1."+clientName) {
+		return command
+	}
+	return append([]string{"unshare", "-rm", "sh", "-c", `mount --bind "$0" /etc/hosts && exec "$@"`, x.hosts}, command...)
 }
 
 // step is a disturbance while clients produce and consume, such as the restart of a broker.

@@ -210,8 +210,8 @@ func (x *interop) quorumSpeed() error {
 	ours, theirs := time.Hour, time.Hour
 	for range 3 {
 		begun := time.Now()
-		if err := java(x.ctx, x.here, x.classpath, quorumTool, "--bootstrap-server", address, "describe", "--replication").Run(); err != nil {
-			return err
+		if out, err := java(x.ctx, x.here, x.classpath, quorumTool, "--bootstrap-server", address, "describe", "--replication").CombinedOutput(); err != nil {
+			return fmt.Errorf("%s: %w\n%s", quorumTool, err, out)
 		}
 		between := time.Now()
 		if _, err := x.runCommand("quorum", "-bootstrap", address); err != nil {

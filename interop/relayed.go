@@ -217,7 +217,7 @@ func (x *interop) startProducer(ctx context.Context, running *sync.WaitGroup, cl
 	p.send = func() error {
 		io.WriteString(in, "\n") // if it fails, no line follows
 		if _, ok := <-done; !ok {
-			return errors.Join(fmt.Errorf("the producer of %s didn't finish; its log and stacks are in %s", topic, log.Name()), ctx.Err())
+			return errors.Join(fmt.Errorf("the producer of %s didn't finish; its log and stacks are in %s, which ends:\n%s", topic, log.Name(), tail(log.Name(), 2000)), ctx.Err())
 		}
 		return nil
 	}

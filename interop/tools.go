@@ -133,6 +133,7 @@ func (x *interop) tools(t *table, r round) {
 
 // toolbox is the JVM that runs them, java/Tools.java.
 type toolbox struct {
+	log    bytes.Buffer // the standard error
 	cmd    *exec.Cmd
 	cancel func()
 	in     io.WriteCloser
@@ -144,7 +145,7 @@ func (x *interop) startTools(errs io.Writer) (b *toolbox, err error) {
 	ctx, cancel := context.WithCancel(x.ctx)
 	b.cancel = cancel
 	b.cmd = java(ctx, x.here, x.classpath, "-Xmx256m", "-Djdk.net.hosts.file="+x.hosts, "Tools")
-	b.cmd.Stderr = errs
+	b.cmd.Stderr = io.MultiWriter(errs, &b.log)
 	if b.in, err = b.cmd.StdinPipe(); err != nil {
 		return nil, err
 	}
@@ -166,15 +167,21 @@ func (b *toolbox) run(stdin, class string, args ...string) (out []byte, code int
 		ask = append(binary.BigEndian.AppendUint32(ask, uint32(len(s))), s...)
 	}
 	if _, err := b.in.Write(ask); err != nil {
-		return nil, 0, err
+		return nil, 0, b.failure(err)
 	}
 	var head struct{ Code, Size int32 }
 	if err := binary.Read(b.out, binary.BigEndian, &head); err != nil {
-		return nil, 0, err
+		return nil, 0, b.failure(err)
 	}
 	out = make([]byte, head.Size)
 	_, err = io.ReadFull(b.out, out)
 	return out, head.Code, err
+}
+
+// failure waits for a JVM whose pipes have closed, and adds the end of its log to err.
+func (b *toolbox) failure(err error) error {
+	b.end()
+	return fmt.Errorf("%w\n%s", err, b.log.Bytes()[max(0, b.log.Len()-2000):])
 }
 
 func (b *toolbox) end() {
