@@ -97,20 +97,25 @@ func (r *results) markdown() []byte {
 	return []byte(os.Expand(reportText, func(name string) string { return strings.TrimSpace(cmp.Or(parts[name], r.config[name])) }))
 }
 
-// waysTable has a row per API, and a column per way of writing. The ways share the column of
-// allocations, since the benchmark fails if either allocates.
+// waysTable has a row per API, and a column per way of writing. A cell has the ratios to plain
+// and to tuned kmsg. Only kmsg's allocations are shown, since the benchmark fails if kafkawire allocates.
 func (r *results) waysTable(work string) string {
 	var t table
-	rows := r.of(work)
-	for _, x := range rows {
+	plain := map[string]row{}
+	allocations := map[string]string{}
+	for _, x := range r.of(work) {
+		if x.peer == "plain kmsg" { // it is measured before tuned kmsg
+			plain[x.input] = x
+			continue
+		}
 		api, way, _ := strings.Cut(x.input, ", ")
-		t.set(api, way, x.ratioAndTime())
+		t.set(api, way, marked(plain[x.input].ratio)+" / "+x.ratioAndTime())
+		allocations[api] = count(plain[x.input].allocated[1]) + " / " + count(x.allocated[1])
 	}
-	for _, x := range rows {
-		api, _, _ := strings.Cut(x.input, ", ")
-		t.set(api, allocationsColumn, x.bothAllocations())
+	for _, api := range t.rows {
+		t.set(api, "kmsg's allocations", allocations[api])
 	}
-	return t.text("ratio (time)")
+	return t.text("plain / tuned kmsg (time)")
 }
 
 // processTable has a column per server or relay. A cell has its CPU time or ratio, and one more

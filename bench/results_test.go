@@ -30,6 +30,12 @@ func otherSide(rounds string) (text string) {
 	return text
 }
 
+// bothKmsgs returns rounds against plain and tuned kmsg, which allocates less.
+func bothKmsgs(name string, plain, tuned float64) string {
+	return strings.ReplaceAll(rounds(name, plain), "kmsg", "plain_kmsg") +
+		strings.NewReplacer("kmsg", "tuned_kmsg", "75 allocs", "10 allocs").Replace(otherSide(rounds(name, tuned)))
+}
+
 func parsed(t *testing.T, text string) *results {
 	t.Helper()
 	r, err := parseResults([]byte(text), false)
@@ -51,8 +57,8 @@ func TestReportHasEachRowOnceInItsSection(t *testing.T) {
 	r := parsed(t, rounds("Job/input=segment", 10)+rounds("Job/input=new", 0.1)+rounds("Write/input=a_loss", 0.5)+
 		rounds("Read/input=a_frame", 7)+strings.ReplaceAll(otherSide(rounds("Read/input=a_frame", 5)), "kmsg", "reused_kmsg")+
 		rounds("NewValues/input=an_answer", 1)+
-		rounds("Answer/input=Fetch,_structs", 0.8)+rounds("Answer/input=Fetch,_generated_writer", 2)+
-		rounds("Request/input=Heartbeat,_structs", 0.7)+rounds("Request/input=Heartbeat,_generated_writer", 0.9)+
+		bothKmsgs("Answer/input=Fetch,_structs", 3, 0.8)+bothKmsgs("Answer/input=Fetch,_generated_writer", 4, 2)+
+		bothKmsgs("Request/input=Heartbeat,_structs", 3, 0.7)+bothKmsgs("Request/input=Heartbeat,_generated_writer", 4, 0.9)+
 		rounds("New/input=a_win", 3)+rounds("Records/input=a", 2)+strings.ReplaceAll(otherSide(rounds("Records/input=a", 1.3)), "kmsg", "scalar")+
 		rounds("Records/input=read_lz4", 4)+
 		strings.ReplaceAll(rounds("UvarintAppend/input=1B", 1.5), "record", "varint")+
@@ -65,8 +71,8 @@ func TestReportHasEachRowOnceInItsSection(t *testing.T) {
 		{"## Messages", "| Write: a loss | 10.0 ns/record | *0.50* | 0 vs 7.50 |"},
 		{"## Messages", "| New: a win | 10.0 ns/record | 3.0 |"},
 		{"## Varints", "| UvarintAppend | 1.5 (10.0 ns) |"},
-		{"## Whole jobs", "| Fetch | *0.80* (10.0 ns) | 2.0 (10.0 ns) | 0 vs 7.50 |"},
-		{"## Whole jobs", "| Heartbeat | *0.70* (10.0 ns) | *0.90* (10.0 ns) | 0 vs 7.50 |"},
+		{"## Whole jobs", "| Fetch | 3.0 / *0.80* (10.0 ns) | 4.0 / 2.0 (10.0 ns) | 7.50 / 1 |"},
+		{"## Whole jobs", "| Heartbeat | 3.0 / *0.70* (10.0 ns) | 4.0 / *0.90* (10.0 ns) | 7.50 / 1 |"},
 		{"## Whole jobs", "| Read a log segment | 10.0 ns/record | 10 | 0 vs 7.50 |"},
 		{"## Whole jobs", "| Job: new | 10.0 ns/record | *0.10* | 0 vs 7.50 |"},
 		{"## Records", "| a | 10.0 ns/record | 2.0; scalar: 1.3 |"},

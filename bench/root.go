@@ -42,11 +42,18 @@ func (r *results) addRootResult(line *benchfmt.Result) {
 	r.root[i].add(line)
 }
 
+// rootTable has a column of allocations only if a benchmark allocates.
 func (r *results) rootTable() string {
 	var t table
+	allocates := slices.ContainsFunc(r.root, func(x rootRow) bool { return median(x.allocations).Center > 0 })
 	for _, x := range r.root {
 		t.set(x.name, x.unit, number(median(x.costs).Center))
-		t.set(x.name, "allocs/op", count(median(x.allocations).Center))
+		if allocates {
+			t.set(x.name, "allocs/op", count(median(x.allocations).Center))
+		}
 	}
-	return t.text("benchmark")
+	if allocates {
+		return t.text("benchmark")
+	}
+	return t.text("benchmark (all at 0 allocs/op)")
 }
