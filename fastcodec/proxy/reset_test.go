@@ -65,6 +65,7 @@ func TestResetBeforeTheFirstRequestIsNoError(t *testing.T) {
 		if x.handshake != 0 {
 			own := config.Clone()
 			own.MaxVersion = x.handshake
+			own.ClientSessionCache = tls.NewLRUClientSessionCache(1) // asks for a ticket
 			c = tls.Client(c, own)
 		}
 		if _, err := c.Write(x.sent); err != nil { // an empty write makes the handshake too
