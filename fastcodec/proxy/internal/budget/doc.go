@@ -11,8 +11,8 @@
 // A large frame reserves its need at once: room for itself and for one edited copy. Each gets up
 // to 4 KiB of slack and is rounded up by at most an eighth, or 1 MiB if that is less. More or larger
 // copies are counted once they exist, and belong to the need of the Claim's later frames. So do
-// large copies of small frames. The need falls again after 100 copies with over four times the room that
-// recent ones have needed. Before a frame is written, all that isn't sent is returned.
+// large copies of small frames. Once 100 frames have used under a quarter of their room, only the recent
+// copies count. Before a frame is written, all that isn't sent is returned.
 //
 // # Who waits
 //
@@ -44,6 +44,8 @@
 //   - Answers and refusals that wait to be sent: per connection, 256 KiB plus one response.
 //   - The queue of requests in flight, which never shrinks: about 64 bytes per request, for up to
 //     Limits.InFlight requests per connection.
+//   - Room for the topic names of requests in flight, once Limits.Topics is nearly reached: about 60 bytes
+//     per topic. Between requests, a connection keeps room for up to 10,000.
 //   - Partitions that wait for a producer to retry its first batch: 20,000 per connection.
 //   - Share sessions, if Handlers or edits see them: 32 bytes per partition, for 100,000 partitions per
 //     connection. With more, the connection ends.

@@ -24,23 +24,33 @@ func (g *growth) include(kind, input, needed int) {
 	}
 }
 
-// maxWasted is the number of copies with far too much room after which a Claim expects only their own growth,
-// and that of the copies between them. A large edit that recurs less often allocates each time.
+// maxWasted is the number of frames with far too much room after which older growth is forgotten.
+// A large edit that recurs less often allocates each time.
 const maxWasted = 100
+
+// noteWaste counts the current frame as one with far too much room, and reports whether it is time to forget.
+func (c *Claim) noteWaste() bool {
+	if c.counted {
+		return false
+	}
+	c.counted = true
+	c.wasted = (c.wasted + 1) % maxWasted
+	return c.wasted == 0
+}
 
 // learn adjusts the expected growth to the current copy, which has needed so many bytes.
 func (c *Claim) learn(needed int) {
 	room := c.growth.room(c.input)
 	c.growth.include(c.kind, c.input, needed)
 	c.recent.include(c.kind, c.input, needed)
-	if max(needed, c.input) < room/4 {
-		c.wasted++
-	}
-	if c.wasted == maxWasted && c.recent.room(c.input) < room/4 {
-		c.growth = c.recent
-		c.memory.surprise.Store(nil) // it may be a copy of the old growth
-	}
-	if c.wasted == maxWasted || needed > room {
+	switch {
+	case needed > room:
 		c.recent, c.wasted = growth{}, 0
+	case max(needed, c.input) < room/4 && c.noteWaste():
+		if c.recent.room(c.input) < room/4 {
+			c.growth = c.recent
+			c.memory.surprise.Store(nil) // it may be a copy of the old growth
+		}
+		c.recent = growth{}
 	}
 }
