@@ -31,11 +31,12 @@ func TestResetBeforeTheFirstRequestIsNoError(t *testing.T) {
 	config := brokertest.TLS(t, "proxy")
 	config.ServerName = "proxy"
 	mutual := config.Clone()
-	mutual.ClientAuth = tls.RequireAndVerifyClientCert
+	mutual.ClientAuth = tls.VerifyClientCertIfGiven
 	for name, x := range map[string]struct {
 		server    *tls.Config
 		handshake uint16 // its version, if the client makes one
 		sent      []byte
+		anonymous bool
 		failures  int
 	}{
 		"plaintext":                {},
@@ -43,6 +44,7 @@ func TestResetBeforeTheFirstRequestIsNoError(t *testing.T) {
 		"after TLS 1.2":            {server: config, handshake: tls.VersionTLS12},
 		"after TLS 1.3":            {server: config, handshake: tls.VersionTLS13},
 		"after a certificate":      {server: mutual, handshake: tls.VersionTLS13},
+		"without a certificate":    {server: mutual, handshake: tls.VersionTLS13, anonymous: true},
 		"within a handshake":       {server: config, sent: []byte("\x16\x03\x01"), failures: 1},
 		"within a frame":           {sent: beatOf(1)[:2], failures: 1},
 		"within a frame under TLS": {server: config, handshake: tls.VersionTLS13, sent: beatOf(1)[:6], failures: 1},
@@ -66,6 +68,9 @@ func TestResetBeforeTheFirstRequestIsNoError(t *testing.T) {
 			own := config.Clone()
 			own.MaxVersion = x.handshake
 			own.ClientSessionCache = tls.NewLRUClientSessionCache(1) // asks for a ticket
+			if x.anonymous {
+				own.Certificates = nil
+			}
 			c = tls.Client(c, own)
 		}
 		if _, err := c.Write(x.sent); err != nil { // an empty write makes the handshake too

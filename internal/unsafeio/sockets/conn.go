@@ -15,10 +15,11 @@ type Conn struct {
 	net.Conn
 	transport transport
 
-	use     sync.RWMutex // see BeginPolling and Share
-	polls   bool         // guarded by use
-	filled  bool         // the last read filled its buffer, so more has probably arrived
-	hasRead bool
+	use    sync.RWMutex // see BeginPolling and Share
+	polls  bool         // guarded by use
+	filled bool         // the last read filled its buffer, so more has probably arrived
+
+	hasRead, hasWritten bool
 }
 
 // A transport moves the bytes of a Conn.
@@ -66,10 +67,14 @@ func (c *Conn) Read(p []byte) (n int, err error) {
 	return n, err
 }
 
-// HasRead reports whether a Read has returned any bytes. Only the goroutine that reads may call it.
-func (c *Conn) HasRead() bool { return c.hasRead }
+func (c *Conn) Write(p []byte) (int, error) {
+	n, err := c.transport.Write(p)
+	c.hasWritten = c.hasWritten || n > 0
+	return n, err
+}
 
-func (c *Conn) Write(p []byte) (int, error) { return c.transport.Write(p) }
+// Traffic reports whether any bytes have been read and written. Don't call it during a Read or Write.
+func (c *Conn) Traffic() (read, written bool) { return c.hasRead, c.hasWritten }
 
 // SetMore says whether more follows the next writes, so that their records can share segments.
 func (c *Conn) SetMore(more bool) { c.transport.setMore(more) }

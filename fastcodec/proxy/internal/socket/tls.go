@@ -22,16 +22,20 @@ func beneath(conn net.Conn) *sockets.Conn {
 	return below
 }
 
-// inHandshake reports whether a client may have begun its part of a TLS handshake, and not finished it.
-func (r *Reader) inHandshake() bool {
+// inHandshake reports whether err may have interrupted a client's part of a TLS handshake.
+func (r *Reader) inHandshake(err error) bool {
 	secure, ok := r.conn.(interface{ ConnectionState() tls.ConnectionState })
-	if !ok || r.beneath != nil && !r.beneath.HasRead() {
+	if !ok || secure.ConnectionState().HandshakeComplete {
 		return false
 	}
-	// In TLS 1.3, a client is done once it has sent its certificate, while the server still has a ticket to write.
-	state := secure.ConnectionState()
-	sentCertificate := state.Version == tls.VersionTLS13 && !state.DidResume && len(state.PeerCertificates) > 0
-	return !state.HandshakeComplete && !sentCertificate
+	if r.beneath == nil {
+		return true
+	}
+	// If a server of TLS 1.3 asks for certificates, its second write is a ticket, for which clients don't wait.
+	read, written := r.beneath.Traffic()
+	failed, _ := errors.AsType[*net.OpError](err)
+	atTicket := written && failed != nil && failed.Op == "write" && secure.ConnectionState().Version == tls.VersionTLS13
+	return read && !atTicket
 }
 
 // gather reads the further records that have arrived, so that they share a write. It waits for none.
