@@ -5,6 +5,7 @@ package main
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/kafkawire/kafkawire/internal/schema"
 )
@@ -14,11 +15,14 @@ func (b *binder) noteBlanks(out *binding, named map[*schema.Field]*source) {
 	version := out.likelyVersion()
 	for _, f := range out.schema.Fields {
 		src := named[f]
-		if src == nil || !src.blank || !hasHarmfulDefault(f, version) {
+		if src == nil || !src.blank || !out.hasHarmfulDefault(f, version) {
 			continue
 		}
-		b.notes = append(b.notes, fmt.Sprintf("%s: note: _ sends the default of %s.%s, which is seldom meant; give it a field:%s",
-			b.fset.Position(src.field.Pos()), out.path, f.GoName, out.suggestFields(out.schema, []*schema.Field{f})))
+		note := fmt.Sprintf("%s: note: _ sends the default of %s.%s, which is seldom meant; move it to its own field:%s",
+			b.fset.Position(src.field.Pos()), out.path, f.GoName, out.suggestFields(out.schema, []*schema.Field{f}))
+		if !slices.Contains(b.notes, note) { // several types may embed the struct
+			b.notes = append(b.notes, note)
+		}
 	}
 }
 
@@ -33,7 +37,8 @@ func (b *binding) likelyVersion() int16 {
 }
 
 // hasHarmfulDefault reports whether a broker accepts the default of f, and then does what a client seldom means.
-func hasHarmfulDefault(f *schema.Field, version int16) bool {
+func (b *binding) hasHarmfulDefault(f *schema.Field, version int16) bool {
 	selectsNone := f.Selects || f.NullMeansAll(version) && !f.HasNullDefault()
-	return f.Versions.Has(version) && (f.Silent || f.Required || f.DefaultNamesBroker() || selectsNone)
+	setsEmpty := f.Usual == "null" && glossary().RefusesNull(b.message, b.schema, f)
+	return f.Versions.Has(version) && (f.Silent || f.Required || f.DefaultNamesBroker() || selectsNone || setsEmpty)
 }

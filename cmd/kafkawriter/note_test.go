@@ -33,6 +33,9 @@ func TestHarmfulDefaultOnBlankGetsANote(t *testing.T) {
 		{"no partitions", "DescribeProducersRequest", `T []struct{ _ struct{} 'kafka:"Partitions"'; N string 'kafka:"Topic"' } 'kafka:"Topics"'`, "Topics.Partitions", "[]int32"},
 		{"all settings", "AlterConfigsRequest", `_ struct{} 'kafka:"ValidateOnly"'
 			R []struct{ _ struct{} 'kafka:"ResourceType ResourceName Configs"' } 'kafka:"Resources"'`, "Resources.ResourceName Resources.Configs", "always set it"},
+		{"empty setting", "IncrementalAlterConfigsRequest", `_ struct{} 'kafka:"ValidateOnly"'
+			R []struct{ _ struct{} 'kafka:"ResourceType"'; N string 'kafka:"ResourceName"'
+				C []struct{ _ struct{} 'kafka:"Name ConfigOperation Value"' } 'kafka:"Configs"' } 'kafka:"Resources"'`, "Resources.Configs.Value", "string"},
 		{"acks has a field", "ProduceRequest", `_ struct{} 'kafka:"TransactionalID TimeoutMs Topics"'; A int16 'kafka:"Acks"'`, "", ""},
 		{"null selects all", "ListPartitionReassignmentsRequest", `_ struct{} 'kafka:"TimeoutMs Topics"'`, "", ""},
 		{"the default names no broker", "OffsetForLeaderEpochRequest", `_ struct{} 'kafka:"ReplicaID Topics"'`, "", ""},
