@@ -113,6 +113,37 @@ func TestEditsThatKeepEnlargingKeepTheirRoom(t *testing.T) {
 	}
 }
 
+func TestEnlargedFramesHaveTheirRoomAfterAPause(t *testing.T) {
+	const edited = 4 << 20
+	x := openResizing(t, 50<<20)
+	large := x.response(1, 300_000, edited)
+	empty := parcel{t, fastcodec.Fetch, 12, true, encoded(t, fetchedLogs(make([][]byte, 1200)...), 12)}.frame(1)
+	x.fetch(large)
+	for pause := range 2 {
+		for range 210 {
+			carry(t, x.client, x.broker, x.request, x.request)
+			carry(t, x.broker, x.client, empty, empty)
+		}
+		for i := range 2 {
+			if held := x.fetch(large); held < edited {
+				t.Errorf("frame %d after pause %d has only %d bytes", i, pause, held)
+			}
+		}
+	}
+}
+
+func TestLargeFramesRecoverFromOneLargeEdit(t *testing.T) {
+	x := openResizing(t, 50<<20)
+	usual := x.response(1, 300_000, 300_000)
+	x.fetch(x.response(1, 4, 4<<20))
+	for range 110 {
+		x.fetch(usual)
+	}
+	if held := x.fetch(usual); held > 3*len(usual) {
+		t.Errorf("a frame of %d bytes still reserves %d", len(usual), held)
+	}
+}
+
 func TestRequestsAllocateNothingWithAFullCacheOfNames(t *testing.T) {
 	if testenv.Race || life.Debug {
 		t.Skip("the race detector drops from pools at random")

@@ -12,7 +12,7 @@
 // to 4 KiB of slack and is rounded up by at most an eighth, or 1 MiB if that is less. More or larger
 // copies are counted once they exist, and belong to the need of the Claim's later frames. So do
 // large copies of small frames. Once 100 frames have used under a quarter of their room, only the recent
-// copies count. Before a frame is written, all that isn't sent is returned.
+// copies count, except for the next large frame. Before a frame is written, all that isn't sent is returned.
 //
 // # Who waits
 //

@@ -48,7 +48,7 @@ func (c *Claim) learn(needed int) {
 		c.recent, c.wasted = growth{}, 0
 	case max(needed, c.input) < room/4 && c.noteWaste():
 		if c.recent.room(c.input) < room/4 {
-			c.growth = c.recent
+			c.former, c.growth = c.growth, c.recent
 			c.memory.surprise.Store(nil) // it may be a copy of the old growth
 		}
 		c.recent = growth{}
