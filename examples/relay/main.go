@@ -34,6 +34,7 @@ import (
 	"context"
 	"errors"
 	"flag"
+	"io"
 	"log"
 	"net"
 	"os/signal"
@@ -113,7 +114,7 @@ func serve(ctx context.Context, p *proxy.Proxy, l net.Listener, dial proxy.Dial)
 			continue
 		}
 		go func() {
-			if err := p.ServeConn(ctx, conn, dial); err != nil && ctx.Err() == nil {
+			if err := p.ServeConn(ctx, conn, dial); err != nil && err != io.EOF && ctx.Err() == nil {
 				log.Print(err)
 			}
 		}()

@@ -2,12 +2,16 @@ package proxy
 
 import (
 	"crypto/tls"
+	"io"
 	"net"
+	"os"
 	"runtime"
 	"sync/atomic"
+	"syscall"
 	"testing"
 
 	"github.com/kafkawire/kafkawire/internal/testkit/brokertest"
+	"github.com/kafkawire/kafkawire/internal/unsafeio/sockets"
 )
 
 // countsBytes counts what passes a connection.
@@ -84,6 +88,53 @@ func TestResetBeforeTheFirstRequestIsNoError(t *testing.T) {
 		s.Shutdown(t.Context()) // waits for the log and Observe
 		if log.count("WARN") != x.failures || int(observed.Load()) != x.failures {
 			t.Errorf("%s: got %d failures and the log %q, want %d", name, observed.Load(), log.b.String(), x.failures)
+		}
+	}
+}
+
+// resetAtWrite reports a reset to all writes once reset is true.
+type resetAtWrite struct {
+	net.Conn
+	reset *bool
+}
+
+func (c resetAtWrite) Write(p []byte) (int, error) {
+	if *c.reset {
+		return 0, &net.OpError{Op: "write", Err: os.NewSyscallError("write", syscall.ECONNRESET)}
+	}
+	return c.Conn.Write(p)
+}
+
+func TestServeConnTellsALostTicketFromAFailedHandshake(t *testing.T) {
+	for _, lost := range []string{"ticket", "first hello", "second hello"} {
+		for _, own := range []bool{false, true} { // whether the proxy has added TLS itself
+			server := brokertest.TLS(t, "proxy")
+			client := server.Clone()
+			client.ServerName = "proxy"
+			client.ClientSessionCache = tls.NewLRUClientSessionCache(1)
+			server.ClientAuth = tls.RequireAndVerifyClientCert
+			if lost != "first hello" {
+				server.CurvePreferences = []tls.CurveID{tls.CurveP384} // for which the client sends a key only on request
+			}
+			reset := false
+			server.GetCertificate = func(*tls.ClientHelloInfo) (*tls.Certificate, error) {
+				reset = lost != "ticket"
+				return nil, nil
+			}
+			server.VerifyConnection = func(tls.ConnectionState) error {
+				reset = true
+				return nil
+			}
+			near, far := overTCP(t)
+			go tls.Client(near, client).Handshake()
+			far = resetAtWrite{far, &reset}
+			if own {
+				far = sockets.BeneathTLS(far, false)
+			}
+			err := newProxy(t, Options{}).ServeConn(t.Context(), tls.Server(far, server), noBroker)
+			if err == nil || (err == io.EOF) != (lost == "ticket") {
+				t.Errorf("%s lost, own TLS %v: got %v", lost, own, err)
+			}
 		}
 	}
 }

@@ -25,17 +25,19 @@ func beneath(conn net.Conn) *sockets.Conn {
 // inHandshake reports whether err may have interrupted a client's part of a TLS handshake.
 func (r *Reader) inHandshake(err error) bool {
 	secure, ok := r.conn.(interface{ ConnectionState() tls.ConnectionState })
-	if !ok || secure.ConnectionState().HandshakeComplete {
+	if !ok {
 		return false
 	}
-	if r.beneath == nil {
-		return true
+	state := secure.ConnectionState()
+	begun, answered := true, len(state.PeerCertificates) > 0
+	if r.beneath != nil {
+		read, written := r.beneath.Traffic()
+		begun, answered = read, written && (answered || !state.HelloRetryRequest)
 	}
-	// If a server of TLS 1.3 asks for certificates, its second write is a ticket, for which clients don't wait.
-	read, written := r.beneath.Traffic()
+	// If a server of TLS 1.3 asks for certificates, it writes a ticket after the client's answer. Clients don't wait for that.
 	failed, _ := errors.AsType[*net.OpError](err)
-	atTicket := written && failed != nil && failed.Op == "write" && secure.ConnectionState().Version == tls.VersionTLS13
-	return read && !atTicket
+	atTicket := answered && failed != nil && failed.Op == "write" && state.Version == tls.VersionTLS13
+	return begun && !state.HandshakeComplete && !atTicket
 }
 
 // gather reads the further records that have arrived, so that they share a write. It waits for none.
