@@ -166,8 +166,7 @@ func TestFramesOnAnErrorReturnDstAsItWas(t *testing.T) {
 	}
 }
 
-// TestEncoderKeepsBuffersThatGrew: once the pool has learned the usual size, it keeps
-// buffers of that size that grew by appends.
+// TestEncoderKeepsBuffersThatGrew: the pool keeps buffers that grew by appends.
 func TestEncoderKeepsBuffersThatGrew(t *testing.T) {
 	if testenv.Race || debugBuild {
 		t.Skip("buffers are pooled without the race detector and kafkawiredebug only")
@@ -186,9 +185,6 @@ func TestEncoderKeepsBuffersThatGrew(t *testing.T) {
 			}
 			e.Release()
 		}
-	}
-	for range 20_000 { // the pool learns every 42,000 buffers
-		write()
 	}
 	if n := testenv.Allocations(1000, write); n != 0 {
 		t.Errorf("%v allocations for 5 frames", n)

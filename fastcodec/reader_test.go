@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"math"
+	"reflect"
 	"slices"
 	"sync"
 	"testing"
@@ -277,5 +278,17 @@ func TestReaderRefusesAFrameThatFitsNoSlice(t *testing.T) {
 				}
 			}
 		}
+	}
+}
+
+func TestHeadersOfFramesShareNoCacheLine(t *testing.T) {
+	lines := map[uintptr]*buffer{}
+	for range 100 {
+		b := newBuffer(1)
+		line := reflect.ValueOf(b).Pointer() / 64
+		if lines[line] != nil {
+			t.Fatalf("the headers at %p and %p share a cache line", b, lines[line])
+		}
+		lines[line] = b
 	}
 }

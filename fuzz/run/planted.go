@@ -41,7 +41,7 @@ var bugs = []bug{
 	{"the Encoder copies the gap of a borrowed block with the frame", "fastcodec/encoder.go",
 		"b.B[start:]...", "b.B...", encoders},
 	{"a block above 4 MiB returns to its pool with its bytes", "fastcodec/internal/pool/pool.go",
-		"b.Reset()\n\t\thuge[c].Put(b)", "huge[c].Put(b)", target{"./fastcodec/internal/pool", "FuzzRandomBuffers"}},
+		"b.Reset()\n\t\tplain[c].Put(b)", "if c <= smallClass {\nb.Reset()\n}\nplain[c].Put(b)", target{"./fastcodec/internal/pool", "FuzzRandomBuffers"}},
 	{"Parse accepts a Metadata partition that ends inside its leader epoch", "fastcodec/api/metadata/response_gen.go",
 		"if off > len(b)-14 {", "if off > len(b)-12 {", bodies},
 	{"AppendTo writes the count of 127 Produce topics as one byte", "fastcodec/api/produce/requestdata_gen.go",
