@@ -49,6 +49,21 @@ func TestTurnsComeInOrderAndSkipThoseWhoLeft(t *testing.T) {
 	})
 }
 
+func TestLaterTopicOfAFrameIsNotedWithoutTheLock(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		all, busy, c := &Turns{Limit: 1}, new(Turn), new(Claim)
+		all.Take(busy, c, "first")
+		all.mu.Lock()
+		all.Take(busy, c, "later") // never returns if it takes the lock
+		all.mu.Unlock()
+		began := time.Now()
+		all.Take(new(Turn), new(Claim), "later")
+		if waited := time.Since(began); waited != time.Second {
+			t.Errorf("a frame of the same topic waited %v, want 1s", waited)
+		}
+	})
+}
+
 // BenchmarkTurns measures the queue alone: an edit only yields its processor.
 func BenchmarkTurns(b *testing.B) {
 	for _, limit := range []int{2, 32} {
