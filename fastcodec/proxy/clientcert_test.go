@@ -135,7 +135,7 @@ func (l wrapsAccepted) Accept() (net.Conn, error) {
 
 func TestProgramThatCanVerifyCertificatesIsTrusted(t *testing.T) {
 	cert := issueCertificate(t, "admin", nil, time.Hour)
-	for _, way := range []string{"VerifyConnection", "VerifyPeerCertificate", "GetConfigForClient", "ListenFunc", "ClientAuth", "no way"} {
+	for _, way := range []string{"VerifyConnection", "VerifyPeerCertificate", "ListenFunc", "ClientAuth", "no way"} {
 		t.Run(way, func(t *testing.T) {
 			config := brokertest.TLS(t, "proxy")
 			config.ClientAuth, config.ClientCAs = tls.RequireAnyClientCert, nil
@@ -146,8 +146,6 @@ func TestProgramThatCanVerifyCertificatesIsTrusted(t *testing.T) {
 				config.VerifyConnection = func(tls.ConnectionState) error { return nil }
 			case "VerifyPeerCertificate":
 				config.VerifyPeerCertificate = func([][]byte, [][]*x509.Certificate) error { return nil }
-			case "GetConfigForClient":
-				config.GetConfigForClient = func(*tls.ClientHelloInfo) (*tls.Config, error) { return nil, nil }
 			case "ListenFunc":
 				o.TLS = nil
 				o.ListenFunc = listenWrapped(func(c net.Conn) net.Conn { return tls.Server(c, config) })
@@ -163,6 +161,111 @@ func TestProgramThatCanVerifyCertificatesIsTrusted(t *testing.T) {
 				t.Errorf("got %d warnings, want %d", n, warnings)
 			}
 		})
+	}
+}
+
+// choosing returns a copy of outer whose GetConfigForClient returns chosen.
+func choosing(outer, chosen *tls.Config) *tls.Config {
+	config := outer.Clone()
+	config.GetConfigForClient = func(*tls.ClientHelloInfo) (*tls.Config, error) { return chosen, nil }
+	return config
+}
+
+// withClientAuth returns a copy of base with other settings for client certificates.
+func withClientAuth(base *tls.Config, mode tls.ClientAuthType, cas *x509.CertPool) *tls.Config {
+	config := base.Clone()
+	config.ClientAuth = mode
+	config.ClientCAs = cas
+	return config
+}
+
+// withVerifier returns a copy of base whose VerifyConnection accepts everybody.
+func withVerifier(base *tls.Config) *tls.Config {
+	config := base.Clone()
+	config.VerifyConnection = func(tls.ConnectionState) error { return nil }
+	return config
+}
+
+func TestCertificateIsJudgedByTheConfigOfItsHandshake(t *testing.T) {
+	const admin = "SSL/CN=admin"
+	ca := issueCertificate(t, "ca", nil, time.Hour)
+	honest := issueCertificate(t, "admin", ca, time.Hour)
+	selfSigned := issueCertificate(t, "admin", nil, time.Hour)
+	base := brokertest.TLS(t, "proxy")
+	base.ClientCAs.AddCert(ca.Leaf)
+	withCA := withClientAuth(base, tls.RequestClientCert, base.ClientCAs)
+	noCAs := withClientAuth(base, tls.RequireAnyClientCert, nil)
+	emptyPool := withClientAuth(base, tls.RequireAnyClientCert, x509.NewCertPool())
+	for name, x := range map[string]struct {
+		outer, chosen      *tls.Config
+		honest, selfSigned string
+		warnings           int
+	}{
+		"none is chosen":            {withCA, nil, admin, noPrincipal, 1},
+		"chosen has the CA":         {new(tls.Config), withCA, admin, noPrincipal, 1},
+		"only outer has the CA":     {withCA, noCAs, admin, noPrincipal, 1},
+		"chosen has an empty pool":  {withCA, emptyPool, noPrincipal, noPrincipal, 1},
+		"neither has a CA":          {noCAs, noCAs, noPrincipal, noPrincipal, 1},
+		"only outer has a callback": {withVerifier(withCA), withCA, admin, noPrincipal, 1},
+		"chosen has a callback":     {noCAs, withVerifier(noCAs), admin, admin, 0},
+		"callback, none is chosen":  {withVerifier(noCAs), nil, admin, admin, 0},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s, log := startServer(t, ServerOptions{Options: Options{Handler: tellsPrincipal()}, TLS: choosing(x.outer, x.chosen)})
+			for cert, want := range map[*tls.Certificate]string{honest: x.honest, selfSigned: x.selfSigned} {
+				for _, version := range tlsVersions {
+					own := presenting(cert, base)
+					own.MaxVersion = version
+					for range 2 { // the second connection resumes the session
+						wantToldPrincipal(t, tls.Client(connect(t, s.Addr()), own), want)
+					}
+				}
+			}
+			if n := log.count("WARN"); n != x.warnings {
+				t.Errorf("got %d warnings, want %d", n, x.warnings)
+			}
+		})
+	}
+}
+
+func TestReloadDoesNotChangeHowAnEarlierHandshakeIsJudged(t *testing.T) {
+	lax := withClientAuth(brokertest.TLS(t, "proxy"), tls.RequireAnyClientCert, nil)
+	var current atomic.Pointer[tls.Config]
+	current.Store(lax)
+	reloading := &tls.Config{GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) { return current.Load(), nil }}
+	s, _ := startServer(t, ServerOptions{Options: Options{Handler: tellsPrincipal()}, TLS: reloading})
+	cert := issueCertificate(t, "admin", nil, time.Hour)
+	early := tls.Client(connect(t, s.Addr()), presenting(cert, lax))
+	if err := early.Handshake(); err != nil {
+		t.Fatal(err)
+	}
+	current.Store(withVerifier(lax))
+	wantToldPrincipal(t, tls.Client(connect(t, s.Addr()), presenting(cert, lax)), "SSL/CN=admin")
+	wantToldPrincipal(t, early, noPrincipal)
+}
+
+func TestVerifyingModeWithoutClientCAsGetsOneWarning(t *testing.T) {
+	base := brokertest.TLS(t, "proxy")
+	withCA := withClientAuth(base, tls.VerifyClientCertIfGiven, base.ClientCAs)
+	noCAs := withClientAuth(base, tls.VerifyClientCertIfGiven, nil)
+	for name, x := range map[string]struct {
+		config            *tls.Config
+		clients, warnings int
+	}{
+		"at the start":           {withClientAuth(base, tls.RequireAndVerifyClientCert, nil), 0, 1},
+		"no CAs":                 {noCAs, 2, 1},
+		"chosen has no CAs":      {choosing(withCA, noCAs), 2, 1},
+		"chosen has a CA":        {choosing(noCAs, withCA), 2, 0},
+		"callback":               {withVerifier(noCAs), 2, 0},
+		"no client certificates": {withClientAuth(base, tls.NoClientCert, nil), 2, 0},
+	} {
+		s, log := startServer(t, ServerOptions{Options: Options{Handler: tellsPrincipal()}, TLS: x.config})
+		for range x.clients {
+			wantToldPrincipal(t, tls.Client(connect(t, s.Addr()), presenting(new(tls.Certificate), base)), noPrincipal)
+		}
+		if n := log.count("every CA that this system trusts"); n != x.warnings {
+			t.Errorf("%s: got %d warnings, want %d", name, n, x.warnings)
+		}
 	}
 }
 

@@ -1,6 +1,7 @@
 package sockets
 
 import (
+	"crypto/tls"
 	"io"
 	"net"
 	"os"
@@ -14,6 +15,10 @@ import (
 type Conn struct {
 	net.Conn
 	transport transport
+
+	// ChosenConfig is what a server's GetConfigForClient has returned, or nil. The listener
+	// stores it here, because a tls.Conn doesn't tell which Config it uses.
+	ChosenConfig *tls.Config
 
 	use    sync.RWMutex // see BeginPolling and Share
 	polls  bool         // guarded by use
