@@ -98,6 +98,7 @@ func (x *Cluster) Open(first net.Addr, work *sync.WaitGroup) error {
 	}
 	if !x.options.SASL {
 		work.Go(x.discover)
+		work.Go(func() { x.watchBootstrap(work) })
 	}
 	work.Go(func() {
 		for x.sleep(tidyEvery) {
