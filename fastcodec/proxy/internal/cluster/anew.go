@@ -208,13 +208,19 @@ func brokerTargets(brokers []describecluster.ResponseBrokerData) targets {
 // unnamedController stands for the name of a controller's listener where only its address is known.
 const unnamedController = "CONTROLLER"
 
-// controller returns the address of the listener in front of a controller.
-func (x *Cluster) controller(at nodeListener, host []byte, port int32) ([]byte, int32, error) {
+// knownController returns the controller listener that at's node has at host and port. If none is known, it returns at.
+func (x *Cluster) knownController(at nodeListener, host []byte, port int32) nodeListener {
 	for known, l := range x.listeners.get() {
 		if to := l.upstream.Load(); known.node == at.node && known.controller != "" && to != nil && to.is(host, port) {
-			at = known
+			return known
 		}
 	}
+	return at
+}
+
+// controller returns the address of the listener in front of a controller.
+func (x *Cluster) controller(at nodeListener, host []byte, port int32) ([]byte, int32, error) {
+	at = x.knownController(at, host, port)
 	var err error
 	if x.listeners.get()[at] == nil {
 		err = x.add(targets{at: {string(host), port}})

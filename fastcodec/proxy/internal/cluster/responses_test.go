@@ -3,8 +3,10 @@ package cluster
 import (
 	"slices"
 	"testing"
+	"testing/synctest"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/rewrite"
 	"github.com/kafkawire/kafkawire/internal/schema"
 )
 
@@ -12,10 +14,11 @@ import (
 // test fails for a new response with an address, until somebody has decided.
 func TestEveryResponseWithAnAddressIsKnown(t *testing.T) {
 	onlyBrokers := []fastcodec.APIKey{
-		fastcodec.Produce, fastcodec.Fetch, fastcodec.Metadata, fastcodec.FindCoordinator,
+		fastcodec.Produce, fastcodec.Metadata, fastcodec.FindCoordinator,
 		fastcodec.ShareFetch, fastcodec.ShareAcknowledge,
 	}
-	notOffered := []fastcodec.APIKey{ // only controllers send them
+	toldApartByAddress := []fastcodec.APIKey{fastcodec.Fetch} // see Cluster.endpoint
+	notOffered := []fastcodec.APIKey{                         // only controllers send them
 		fastcodec.Vote, fastcodec.BeginQuorumEpoch, fastcodec.EndQuorumEpoch, fastcodec.FetchSnapshot, fastcodec.UpdateRaftVoter,
 	}
 	for key := range fastcodec.APIKeys() {
@@ -29,12 +32,42 @@ func TestEveryResponseWithAnAddressIsKnown(t *testing.T) {
 				hasHost = hasHost || f.Endpoint == schema.EndpointHost
 			}
 		}
-		listed := slices.Contains(onlyBrokers, key) || slices.Contains(notOffered, key)
+		listed := slices.Contains(slices.Concat(onlyBrokers, toldApartByAddress, notOffered), key)
 		if hasHost && !listed && anew[key] == nil {
 			t.Errorf("%v has an address: add it to anew if that can be a controller's, or else to this test", key)
 		}
 		if listed && !hasHost {
 			t.Errorf("%v has no address", key)
 		}
+	}
+}
+
+func TestFetchResponseOfAControllerDoesNotMoveTheBroker(t *testing.T) {
+	const brokerPort, controllerPort = 101, 201
+	for name, test := range map[string]struct {
+		controller string // node 1 is also the broker at a:1
+		named      address
+		wantPort   int32
+		wantBroker string
+	}{
+		"controller":           {"a:2", address{"a", 2}, controllerPort, "a:1"},
+		"broker":               {"a:2", address{"a", 1}, brokerPort, "a:1"},
+		"broker that moved":    {"a:2", address{"b", 1}, brokerPort, "b:1"},
+		"one address for both": {"a:1", address{"a", 1}, brokerPort, "a:1"},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			x, _ := start(t, Options{
+				SASL:                true, // so that no discovery corrects the address
+				Ports:               PortRange{100, 102},
+				Controllers:         PortRange{200, 202},
+				Brokers:             map[int32]string{1: "a:1"},
+				ControllerAddresses: map[int32]string{1: test.controller},
+			})
+			_, port := x.endpoint(rewrite.Endpoint{Key: fastcodec.Fetch, NodeID: 1, Host: []byte(test.named.host), Port: test.named.port})
+			broker := x.upstream(nodeListener{node: 1}).String()
+			if port != test.wantPort || broker != test.wantBroker {
+				t.Errorf("%s: got port %d and the broker at %s, want %d and %s", name, port, broker, test.wantPort, test.wantBroker)
+			}
+		})
 	}
 }
