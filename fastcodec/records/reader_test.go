@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/internal/life"
 	"github.com/kafkawire/kafkawire/fastcodec/records"
 	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
 )
@@ -312,4 +313,93 @@ func TestLargeFieldsAreReadLikeSmallOnes(t *testing.T) {
 	if read != 17*2004*500 || failed != 17 {
 		t.Errorf("read %d bytes of values, with %d errors", read, failed)
 	}
+}
+
+// shownBy returns what all accessors of a Reader and of its current record give.
+func shownBy(r *records.Reader) (shown string) {
+	defer func() {
+		if reason := recover(); reason != nil {
+			shown = fmt.Sprint("panic: ", reason)
+		}
+	}()
+	x := r.Record()
+	var d records.RecordData
+	x.Fill(&d)
+	return fmt.Sprintln(
+		"offset", x.Offset(), x.OffsetDelta(), "time", x.Timestamp(), x.TimestampDelta(),
+		"bytes", x.Key(), x.Value(), x.Bytes(), r.Decompressed(), "headers", x.Headers().Len(),
+		"attributes", x.Attributes(), "at", x.Index(), x.Position(), "filled", d,
+	)
+}
+
+func TestOpenedReaderShowsNothingOfAnEarlierField(t *testing.T) {
+	const empty = "offset 0 0 time 0 0 bytes [] [] [] [] headers 0 attributes 0 at -1 0 filled {0 0 0 [] [] []}\n"
+	sound := rawBatch(0, 1, largeRecord([]byte("new")))
+	badMagic := bytes.Clone(sound)
+	badMagic[16] = 9
+	badCRC := bytes.Clone(sound)
+	badCRC[17]++
+	marker := rawBatch(records.ControlBit, 1, largeRecord(nil))
+	for _, c := range []struct {
+		name      string
+		open      func(r *records.Reader)
+		hasRecord bool
+	}{
+		{"Open", func(r *records.Reader) { r.Open(sound) }, true},
+		{"Open of null", func(r *records.Reader) { r.Open(nil) }, false},
+		{"Open of a marker", func(r *records.Reader) { r.Open(marker) }, false},
+		{"Open of a cut batch", func(r *records.Reader) { r.Open(sound[:30]) }, false},
+		{"Open of a bad magic", func(r *records.Reader) { r.Open(badMagic) }, false},
+		{"OpenBatch", func(r *records.Reader) { r.OpenBatch(must(t, sound)) }, true},
+		{"OpenBatch of a bad count", func(r *records.Reader) { r.OpenBatch(must(t, rawBatch(0, -1, nil))) }, false},
+		{"OpenChecked of a bad checksum", func(r *records.Reader) { _ = r.OpenChecked(must(t, badCRC)) }, false},
+		{"OpenProduced of null", func(r *records.Reader) { _ = r.OpenProduced(nil, 2) }, false},
+		{"OpenProduced of a bad magic", func(r *records.Reader) { _ = r.OpenProduced(badMagic, 9) }, false},
+		{"Release", (*records.Reader).Release, false},
+	} {
+		for _, codec := range []records.Codec{records.None, records.Gzip} {
+			r := stoppedReader(t, codec)
+			c.open(r)
+			if got := shownBy(r); got != empty {
+				t.Errorf("%s after %v: got %s", c.name, codec, got)
+			}
+			if r.Batch().Size() > len(sound) || r.Record().Batch().Size() > len(sound) {
+				t.Errorf("%s after %v: got the earlier batch", c.name, codec)
+			}
+			if got := r.Next(); got != c.hasRecord {
+				t.Errorf("%s after %v: Next is %v", c.name, codec, got)
+			}
+			if got := shownBy(r); !c.hasRecord && got != empty {
+				t.Errorf("%s after %v, and Next: got %s", c.name, codec, got)
+			}
+			r.Release()
+		}
+	}
+}
+
+// stoppedReader returns a Reader that has stopped within a field, whose buffer was then released.
+func stoppedReader(t *testing.T, codec records.Codec) *records.Reader {
+	t.Helper()
+	h := records.NewBatchHeader()
+	h.BaseOffset = 700
+	h.Attributes = h.Attributes.WithCodec(codec)
+	var b records.Builder
+	b.Begin(h)
+	for i := range int64(3) {
+		b.Append(5000+i, []byte("old key"), []byte("old value"), records.Header{Key: []byte("old header")})
+	}
+	field, err := b.Finish()
+	if err != nil {
+		t.Fatal(err)
+	}
+	field = bytes.Clone(field)
+	b.Release()
+	life.Begin(field)
+	defer life.End(field)
+	r := new(records.Reader)
+	r.Open(field)
+	if r.Skip(1) != 1 || !r.Next() {
+		t.Fatalf("no second record: %v", r.Err())
+	}
+	return r
 }
