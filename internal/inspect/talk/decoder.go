@@ -33,7 +33,7 @@ const (
 func newDecoder(ignored map[string]int) *decoder {
 	d := &decoder{ignored: ignored}
 	for _, l := range []gopacket.DecodingLayer{
-		new(layers.Ethernet), new(layers.Dot1Q), new(layers.Loopback), new(layers.LinuxSLL), new(layers.LinuxSLL2),
+		new(layers.Ethernet), new(layers.Dot1Q), new(layers.Loopback),
 		new(layers.PktapV1), new(layers.PFLog), new(layers.IPv4), new(layers.IPv6), new(layers.IPv6ExtensionSkipper),
 		new(layers.IPv6Fragment), new(layers.UDP), new(layers.VXLAN), new(layers.Geneve), new(layers.GRE), new(layers.ERSPANII),
 	} {
@@ -122,6 +122,9 @@ func ipLayer(b []byte) gopacket.LayerType {
 
 // strip removes a header from b, and returns the type of the following one.
 func (d *decoder) strip(p *packet, header gopacket.LayerType, b []byte) (gopacket.LayerType, []byte) {
+	if header == layers.LayerTypeLinuxSLL || header == layers.LayerTypeLinuxSLL2 {
+		return d.stripCooked(header, b)
+	}
 	l, ok := d.layers.Decoder(header)
 	if !ok {
 		return d.stripRare(header, b)
@@ -169,6 +172,8 @@ func (d *decoder) strip(p *packet, header gopacket.LayerType, b []byte) (gopacke
 const (
 	ipv6Header  = 40
 	pppoeHeader = 6
+	sllHeader   = 16
+	sll2Header  = 20
 
 	// EtherTypes that gopacket doesn't know.
 	oldQinQ   = 0x9100
@@ -194,6 +199,30 @@ func tunnelIn(udp *layers.UDP) gopacket.LayerType {
 		return layers.LayerTypeVXLAN
 	}
 	return noLayer
+}
+
+// stripCooked is like strip for the two headers of tcpdump -i any. gopacket's decoders refuse
+// addresses of more than 8 bytes, which InfiniBand devices and IPv6 tunnels have.
+func (d *decoder) stripCooked(header gopacket.LayerType, b []byte) (gopacket.LayerType, []byte) {
+	size, deviceAt, protocolAt := sllHeader, 2, 14
+	if header == layers.LayerTypeLinuxSLL2 {
+		size, deviceAt, protocolAt = sll2Header, 8, 0
+	}
+	if len(b) < size {
+		return d.skip(damaged)
+	}
+	l := layers.LinuxSLL2{ // these fields mean the same in both headers
+		ARPHardwareType: layers.ARPHardwareType(binary.BigEndian.Uint16(b[deviceAt:])),
+		ProtocolType:    layers.EthernetType(binary.BigEndian.Uint16(b[protocolAt:])),
+	}
+	next := l.NextLayerType()
+	if l.ARPHardwareType == layers.ARPHardwareTypeIPGRE { // gopacket assumes that Ethernet follows
+		next = l.ProtocolType.LayerType()
+	}
+	if next == gopacket.LayerTypeZero {
+		return d.skip("an unknown protocol in " + header.String())
+	}
+	return next, b[size:]
 }
 
 // stripRare is strip for headers that gopacket decodes only into a new Packet.

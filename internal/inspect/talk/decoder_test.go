@@ -198,3 +198,48 @@ func TestIncompleteDatagramsTakeBoundedMemory(t *testing.T) {
 	}
 	expect(t, "notes", x.Notes(), "150000 with IP fragments")
 }
+
+// cookedHeader returns a header of tcpdump -i any. device is one of Linux's ARPHRD constants.
+func cookedHeader(link layers.LinkType, device, addressLength, protocol int) string {
+	if link == layers.LinkTypeLinuxSLL {
+		return zeros(2) + be16(device) + be16(addressLength) + zeros(8) + be16(protocol)
+	}
+	return be16(protocol) + zeros(6) + be16(device) + be16(addressLength) + zeros(8)
+}
+
+// cooked is like wrapped for another link type.
+func cooked(t testing.TB, link layers.LinkType, wrap wrapping) []byte {
+	file := wrapped(t, wrap)
+	copy(file[20:], le32(uint32(link)))
+	return file
+}
+
+var cookedLinks = []layers.LinkType{layers.LinkTypeLinuxSLL, layers.LinkTypeLinuxSLL2}
+
+func TestCookedPacketsOfInfiniBandAndTunnelsAreRead(t *testing.T) {
+	for _, link := range cookedLinks {
+		for name, header := range map[string]string{
+			"Ethernet":      cookedHeader(link, 1, 6, 0x800),
+			"InfiniBand":    cookedHeader(link, 32, 20, 0x800),
+			"IP in IP":      cookedHeader(link, 768, 4, 0x800),
+			"IPv6 tunnel":   cookedHeader(link, 769, 16, 0x800),
+			"GRE":           cookedHeader(link, 778, 4, 0x800),
+			"GRE bridge":    cookedHeader(link, 778, 4, 0x6558) + ethernet(0x800, ""),
+			"GRE over IPv6": cookedHeader(link, 823, 16, 0x800),
+			"tun":           cookedHeader(link, 0xfffe, 0, 0x800),
+		} {
+			file := cooked(t, link, func(p string) []string { return []string{header + p[14:]} })
+			expect(t, link.String()+", "+name, transcript(file), "20>16")
+		}
+	}
+}
+
+func TestShortCookedPacketsCountAsDamaged(t *testing.T) {
+	for _, link := range cookedLinks {
+		header := cookedHeader(link, 32, 20, 0x800)
+		for size := range len(header) + 1 {
+			file := cooked(t, link, func(p string) []string { return []string{header[:size], header + p[14:]} })
+			expect(t, link.String(), transcript(file), "20>16|7 with damaged or cut headers")
+		}
+	}
+}
