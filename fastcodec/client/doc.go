@@ -20,6 +20,9 @@
 // Other requests and [Conn.Close] don't affect it. A response value that you keep holds its
 // frame in memory: call its Reset when you are done with it.
 //
+// To keep a response longer, use its CopyTo, or pass another variable to the next call. A Conn
+// recognizes a response value by its address, so copying or zeroing the variable keeps nothing.
+//
 // # Timeouts
 //
 // If a call times out or is cancelled while its request is in flight, the connection is
