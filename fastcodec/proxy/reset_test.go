@@ -2,6 +2,7 @@ package proxy
 
 import (
 	"crypto/tls"
+	"fmt"
 	"io"
 	"net"
 	"os"
@@ -135,6 +136,40 @@ func TestServeConnTellsALostTicketFromAFailedHandshake(t *testing.T) {
 			if err == nil || (err == io.EOF) != (lost == "ticket") {
 				t.Errorf("%s lost, own TLS %v: got %v", lost, own, err)
 			}
+		}
+	}
+}
+
+func TestNetworkErrorOfATLSCallbackIsLogged(t *testing.T) {
+	dial := &net.OpError{Op: "dial", Err: os.NewSyscallError("connect", syscall.ECONNREFUSED)}
+	write := &net.OpError{Op: "write", Err: os.NewSyscallError("write", syscall.EPIPE)}
+	for _, x := range []struct {
+		way string // in which TLS is added
+		err error
+	}{
+		{"TLS", write},
+		{"TLS", dial},
+		{"ListenFunc", dial},
+		{"wrapped", dial},
+	} {
+		config := brokertest.TLS(t, "proxy")
+		config.ClientAuth = tls.RequireAndVerifyClientCert
+		config.VerifyConnection = func(tls.ConnectionState) error { return fmt.Errorf("revocation service: %w", x.err) }
+		o := ServerOptions{Options: Options{Handler: tellsPrincipal()}}
+		switch x.way {
+		case "TLS":
+			o.TLS = config
+		case "ListenFunc":
+			o.ListenFunc = listenWrapped(func(c net.Conn) net.Conn { return tls.Server(c, config) })
+		case "wrapped":
+			o.ListenFunc = listenWrapped(func(c net.Conn) net.Conn { return struct{ net.Conn }{tls.Server(c, config)} })
+		}
+		s, log := startServer(t, o)
+		io.ReadAll(tls.Client(connect(t, s.Addr()), presenting(&config.Certificates[0], config)))
+		eventually(t, "the connection ends", func() bool { return s.Connections() == 0 })
+		s.Shutdown(t.Context()) // waits for the log
+		if log.count("WARN") != 1 || log.count("revocation service") != 1 {
+			t.Errorf("%s, %v: got the log %q, want one warning with the cause", x.way, x.err, log.b.String())
 		}
 	}
 }

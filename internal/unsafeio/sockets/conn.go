@@ -24,7 +24,7 @@ type Conn struct {
 	polls  bool         // guarded by use
 	filled bool         // the last read filled its buffer, so more has probably arrived
 
-	hasRead, hasWritten bool
+	hasRead, hasWritten, writeFailed bool
 }
 
 // A transport moves the bytes of a Conn.
@@ -75,11 +75,15 @@ func (c *Conn) Read(p []byte) (n int, err error) {
 func (c *Conn) Write(p []byte) (int, error) {
 	n, err := c.transport.Write(p)
 	c.hasWritten = c.hasWritten || n > 0
+	c.writeFailed = c.writeFailed || err != nil
 	return n, err
 }
 
 // Traffic reports whether any bytes have been read and written. Don't call it during a Read or Write.
 func (c *Conn) Traffic() (read, written bool) { return c.hasRead, c.hasWritten }
+
+// WriteFailed reports whether any Write has failed. Don't call it during a Write.
+func (c *Conn) WriteFailed() bool { return c.writeFailed }
 
 // SetMore says whether more follows the next writes, so that their records can share segments.
 func (c *Conn) SetMore(more bool) { c.transport.setMore(more) }

@@ -30,13 +30,15 @@ func (r *Reader) inHandshake(err error) bool {
 	}
 	state := secure.ConnectionState()
 	begun, answered := true, len(state.PeerCertificates) > 0
+	failed, _ := errors.AsType[*net.OpError](err)
+	writeFailed := failed != nil && failed.Op == "write"
 	if r.beneath != nil {
 		read, written := r.beneath.Traffic()
 		begun, answered = read, written && (answered || !state.HelloRetryRequest)
+		writeFailed = writeFailed && r.beneath.WriteFailed() // err may come from a callback's own connection
 	}
 	// If a server of TLS 1.3 asks for certificates, it writes a ticket after the client's answer. Clients don't wait for that.
-	failed, _ := errors.AsType[*net.OpError](err)
-	atTicket := answered && failed != nil && failed.Op == "write" && state.Version == tls.VersionTLS13
+	atTicket := answered && writeFailed && state.Version == tls.VersionTLS13
 	return begun && !state.HandshakeComplete && !atTicket
 }
 
