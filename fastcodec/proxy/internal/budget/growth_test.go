@@ -2,6 +2,7 @@ package budget
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
@@ -47,4 +48,25 @@ func TestSeveralCopiesPerFrameKeepTheirRoomForAsManyFrames(t *testing.T) {
 			t.Fatalf("frame %d reserves %d bytes", i, got)
 		}
 	}
+}
+
+// Empty fetches must count as waste, or a consumer without records never stops reserving room for its one large edit.
+func TestQuietConsumerDoesNotWaitBecauseOfAnOldEdit(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var m Memory
+		m.Init(8<<20, time.Minute)
+		_, quiet := joined(t, &m)
+		_, busy := joined(t, &m)
+		editSmallFrame(quiet, len(filler))
+		for range 300 {
+			editSmallFrame(quiet, 0) // a response without records needs no copy
+		}
+		busy.grow(7<<20, false)
+		time.AfterFunc(time.Second, func() { busy.keepOnly(nil, nil) })
+		began := time.Now()
+		editSmallFrame(quiet, 2028)
+		if waited := time.Since(began); waited > 0 {
+			t.Errorf("a small frame waited %v", waited)
+		}
+	})
 }
