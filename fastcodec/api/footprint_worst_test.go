@@ -1,0 +1,130 @@
+// The figures of "Memory per request" in SECURITY.md. Memory grows in steps, so most sizes
+// here lie just after a step, where the factor is highest.
+
+package api_test
+
+import (
+	"math/big"
+	"runtime"
+	"slices"
+	"testing"
+
+	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/api/listgroups"
+	"github.com/kafkawire/kafkawire/fastcodec/api/listpartitionreassignments"
+	"github.com/kafkawire/kafkawire/fastcodec/api/offsetfetch"
+	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
+)
+
+// checkFactor fails if fill makes a new T keep more than limit times the size of its message.
+func checkFactor[T any](t *testing.T, size, limit int, fill func(*T)) {
+	t.Helper()
+	var factor float64
+	for range 3 { // the runtime's own allocations can spoil the measurement of a small message
+		value := new(T)
+		before := testenv.LiveHeap()
+		fill(value)
+		factor = float64(testenv.LiveHeap()-before) / float64(size)
+		runtime.KeepAlive(value)
+		runtime.KeepAlive(fill) // freeing its input would lower the result
+		if factor <= float64(limit) {
+			t.Logf("a message of %d bytes: factor %.1f", size, factor)
+			return
+		}
+	}
+	t.Errorf("a message of %d bytes: factor %.1f, want at most %d", size, factor, limit)
+}
+
+func needLargeHeap(t *testing.T) {
+	t.Helper()
+	if testenv.Race {
+		t.Skip("the race detector would multiply a heap of several hundred megabytes")
+	}
+	testenv.NeedMemory(t)
+}
+
+// parseData encodes d, and parses the result into view.
+func parseData(t *testing.T, view fastcodec.Message, d fastcodec.Appender, version int16) {
+	t.Helper()
+	body, err := d.AppendTo(nil, version)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := view.Parse(body, version); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestWorstKnownIndex(t *testing.T) {
+	const groupSize = 3
+	for _, c := range []struct{ size, limit int }{{1540, 27}, {64 << 10, 22}, {1 << 20, 22}} {
+		groups := make([]listgroups.ResponseGroupData, c.size/groupSize)
+		var smaller, larger listgroups.Response
+		parseData(t, &smaller, &listgroups.ResponseData{Groups: groups[1:]}, 3)
+		parseData(t, &larger, &listgroups.ResponseData{Groups: groups}, 3)
+		checkFactor(t, len(larger.Body()), c.limit, func(view *listgroups.Response) {
+			for _, body := range [][]byte{smaller.Body(), larger.Body()} { // the second doubles the index
+				if err := view.Parse(body, 3); err != nil {
+					t.Fatal(err)
+				}
+			}
+		})
+	}
+}
+
+func TestWorstKnownCopy(t *testing.T) {
+	needLargeHeap(t)
+	for _, c := range []struct{ groups, topics int }{{5, 65}, {215, 65}, {1615, 65}, {3679, 94}} {
+		group := offsetfetch.NewRequestGroupData()
+		group.Topics = make([]offsetfetch.RequestTopicData, c.topics)
+		d := offsetfetch.NewRequestData()
+		d.Groups = slices.Repeat([]offsetfetch.RequestGroupData{group}, c.groups)
+		var view offsetfetch.Request
+		parseData(t, &view, &d, 8)
+		checkFactor(t, len(view.Body()), 135, view.CopyTo)
+		checkFactor(t, len(view.Body()), 135, view.BorrowTo)
+	}
+}
+
+func TestWorstKnownAddPartitionOf(t *testing.T) {
+	needLargeHeap(t)
+	for _, c := range []struct{ topics, limit int }{{140, 230}, {2400, 230}, {41_061, 180}, {79_597, 180}} {
+		var d listpartitionreassignments.ResponseData
+		for topic := range int64(c.topics) {
+			d.AddPartition(big.NewInt(topic).Bytes(), 0) // the shortest names that differ
+		}
+		var view listpartitionreassignments.Response
+		parseData(t, &view, &d, 0)
+		checkFactor(t, len(view.Body()), c.limit, func(merged *listpartitionreassignments.ResponseData) {
+			for p := range view.Partitions() {
+				merged.AddPartitionOf(p)
+			}
+		})
+	}
+}
+
+func TestWorstKnownAddPartition(t *testing.T) {
+	needLargeHeap(t)
+	const topicSize, partitionSize = 3, 4 // in the request, without the topic's name
+	for _, c := range []struct {
+		size, limit int
+		partitions  []int32 // per topic, in turn
+	}{
+		{1144, 310, []int32{33, 33, 1, 1}},
+		{25_387, 280, []int32{33, 33, 1}},
+		{659_543, 280, []int32{33, 33, 1}},
+		{1 << 20, 280, []int32{33, 33, 1}},
+	} {
+		checkFactor(t, c.size, c.limit, func(d *listpartitionreassignments.ResponseData) {
+			d.Reset()
+			for topic, size := 0, 0; size < c.size; topic++ {
+				name := twoTopics[topic%2]
+				size += topicSize + len(name)
+				for p := int32(0); p < c.partitions[topic%len(c.partitions)] && size < c.size; p++ {
+					d.AddPartition(name, p)
+					size += partitionSize
+				}
+			}
+		})
+	}
+}
