@@ -4,6 +4,7 @@ package kafkawire_test
 
 import (
 	"bytes"
+	"fmt"
 	"math/rand/v2"
 	"testing"
 
@@ -12,6 +13,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/api/deletegroups"
 	"github.com/kafkawire/kafkawire/fastcodec/api/describequorum"
 	"github.com/kafkawire/kafkawire/fastcodec/api/fetch"
+	"github.com/kafkawire/kafkawire/fastcodec/api/heartbeat"
 	"github.com/kafkawire/kafkawire/fastcodec/api/metadata"
 	"github.com/kafkawire/kafkawire/fastcodec/api/produce"
 )
@@ -45,7 +47,11 @@ var lengthKinds = []kind{
 	{"length=int16", fastcodec.DeleteGroups, true, []int16{1}, new(deletegroups.Request), names(1, 126)},
 }
 
-var quorumRequests = kind{versions: []int16{0, 1, 2}, build: quorumRequest}
+var (
+	quorumRequests    = kind{versions: []int16{0, 1, 2}, build: quorumRequest}
+	heartbeatRequests = kind{versions: []int16{3, 4}, build: heartbeatRequest}
+	fetchRequests     = kind{versions: []int16{12, 16, 17}, build: fetchRequest}
+)
 
 const sampleCount = 512
 
@@ -188,6 +194,32 @@ func produceRequest(r random, _ int16) fastcodec.Appender {
 		for p := range r.between(1, 4) {
 			d.AddPartition(topic, id, int32(p)).Records = r.records()
 		}
+	}
+	return d
+}
+
+func heartbeatRequest(r random, _ int16) fastcodec.Appender {
+	return &heartbeat.RequestData{GroupID: r.text(2, 40), GenerationID: r.Int32N(100), MemberID: r.text(40, 60)}
+}
+
+const (
+	clusterTopics = 1000
+	topicPrefix   = "orders."
+)
+
+// clusterTopic returns the name and the id of one of the topics that fetchRequest asks for.
+func clusterTopic(i int) ([]byte, fastcodec.UUID) {
+	r := random{rand.New(rand.NewPCG(3, uint64(i)))}
+	return fmt.Appendf(nil, "%s%s-%d", topicPrefix, r.text(2, 40), i), r.id()
+}
+
+// fetchRequest has up to 100 topics of one partition.
+func fetchRequest(r random, _ int16) fastcodec.Appender {
+	d := new(fetch.RequestData)
+	d.Reset()
+	for _, i := range r.Perm(clusterTopics)[:r.between(1, 100)] {
+		topic, id := clusterTopic(i)
+		d.AddPartition(topic, id, 0)
 	}
 	return d
 }

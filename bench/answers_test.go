@@ -5,23 +5,22 @@ import (
 	"testing"
 
 	"github.com/kafkawire/kafkawire/bench/answers"
-	"github.com/kafkawire/kafkawire/fastcodec"
 )
 
 // BenchmarkAnswer parses requests, and writes their responses from a model into a kept buffer.
 func BenchmarkAnswer(b *testing.B) {
 	// A branch predictor learns a few hundred requests.
 	for _, api := range answers.APIs(4096) {
-		if api.Key == fastcodec.Produce || api.Key == fastcodec.Fetch {
+		if api.Name == "Produce" || api.Name == "Fetch" {
 			// A request is in the cache after it has been read, but all of these wouldn't fit.
 			api.Requests = api.Requests[:1024]
 		}
 		in := input{item: "answer", items: len(api.Requests), bytes: sameAnswers(b, &api)}
 		plain := side{"plain kmsg", passOver(api.PlainKmsg, api.Requests)}
 		tuned := side{"tuned kmsg", passOver(api.TunedKmsg, api.Requests)}
-		in.name = api.Key.String() + ", structs"
+		in.name = api.Name + ", structs"
 		compare(b, in, []side{{kafkawire, passOver(api.Structs, api.Requests)}, plain, tuned})
-		in.name = api.Key.String() + ", generated writer"
+		in.name = api.Name + ", generated writer"
 		compare(b, in, []side{{kafkawire, passOver(api.Writer, api.Requests)}, plain, tuned})
 	}
 }
@@ -37,7 +36,7 @@ func passOver(handle answers.Handler, requests []answers.Request) func() {
 
 func TestBothWaysOfAnsweringWriteTheBytesOfKmsg(t *testing.T) {
 	for _, api := range answers.APIs(300) {
-		t.Run(api.Key.String(), func(t *testing.T) { sameAnswers(t, &api) })
+		t.Run(api.Name, func(t *testing.T) { sameAnswers(t, &api) })
 	}
 }
 
@@ -48,13 +47,13 @@ func sameAnswers(t testing.TB, api *answers.API) (size int) {
 		r := &api.Requests[i]
 		want = api.PlainKmsg(want[:0], r)
 		if got = api.TunedKmsg(got[:0], r); !bytes.Equal(got, want) {
-			t.Fatalf("%v request %d: tuned kmsg writes\n%x, want\n%x", api.Key, i, got, want)
+			t.Fatalf("%v request %d: tuned kmsg writes\n%x, want\n%x", api.Name, i, got, want)
 		}
 		if got = api.Structs(got[:0], r); !bytes.Equal(got, want) {
-			t.Fatalf("%v request %d: the struct writes\n%x, want\n%x", api.Key, i, got, want)
+			t.Fatalf("%v request %d: the struct writes\n%x, want\n%x", api.Name, i, got, want)
 		}
 		if got = api.Writer(got[:0], r); !bytes.Equal(got, want) {
-			t.Fatalf("%v request %d: the generated writer writes\n%x, want\n%x", api.Key, i, got, want)
+			t.Fatalf("%v request %d: the generated writer writes\n%x, want\n%x", api.Name, i, got, want)
 		}
 		size += len(want)
 	}

@@ -138,7 +138,7 @@ func (r *results) print(w io.Writer, slowest int) {
 	if len(rows) < len(r.rows) {
 		fmt.Fprintf(t, "%s\n\n", r.brokerTables())
 	}
-	for _, text := range []string{r.rootTable(), r.serverTable(), r.heapTable(), r.relayTable()} {
+	for _, text := range []string{r.rootTable(), r.coresTable(), r.serverTable(), r.heapTable(), r.relayTable()} {
 		if text != noRows {
 			fmt.Fprintf(t, "%s\n\n", text)
 		}

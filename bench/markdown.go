@@ -90,6 +90,7 @@ func (r *results) markdown() []byte {
 	parts["batches"] = r.batchTable()
 	parts["servers"], parts["heaps"], parts["relays"] = r.serverTable(), r.heapTable(), r.relayTable()
 	parts["root"] = r.rootTable()
+	parts["cores"] = r.coresTable()
 	parts["origins"] = r.origins()
 	for _, n := range r.notes {
 		parts[n.topic] += "- " + n.text + "\n"

@@ -104,13 +104,24 @@ func TestReportHasEachRowOnceInItsSection(t *testing.T) {
 func TestRootBenchmarksKeepTheirNames(t *testing.T) {
 	round := func(ns int) string {
 		return fmt.Sprintf("BenchmarkParseLengths/length=1B-2 5 %d ns/op 9 MB/s 0 B/op 0 allocs/op\n", ns) +
-			fmt.Sprintf("BenchmarkAnswerParallel-2 %d %[1]d ns/op 9 MB/s 8 B/op 1 allocs/op\n", 10*ns)
+			fmt.Sprintf("BenchmarkEncodeGenerated-2 %d %[1]d ns/op 9 MB/s 8 B/op 1 allocs/op\n", 10*ns)
 	}
 	r := parsed(t, string(merge([]byte(round(99)), []byte(round(30)+round(10)+round(20)))))
 	want := "| benchmark | ns/op | allocs/op |\n|---|--:|--:|\n" +
-		"| BenchmarkParseLengths/length=1B | 20.0 | 0 |\n| BenchmarkAnswerParallel | 200 | 1 |"
+		"| BenchmarkParseLengths/length=1B | 20.0 | 0 |\n| BenchmarkEncodeGenerated | 200 | 1 |"
 	if before, _, _ := strings.Cut(string(r.markdown()), want); strings.Contains(before, "|") {
 		t.Errorf("the page's first table isn't\n%s\nThe rows are\n%s", want, r.rootTable())
+	}
+}
+
+func TestParallelBenchmarksHaveATableOfTheirOwn(t *testing.T) {
+	const round = "BenchmarkParseMessage-2 5 7 ns/op 0 allocs/op\n" +
+		"BenchmarkAnswerParallel 5 300 ns/op 0 allocs/op\nBenchmarkAnswerParallel-2 5 200 ns/op 1 allocs/op\n"
+	const want = "| benchmark | ns/op on one core | on two | speedup | allocs/op |\n|---|--:|--:|--:|--:|\n" +
+		"| BenchmarkAnswerParallel | 300 | 200 | 1.5 | 1 |\n\n"
+	r := parsed(t, strings.Repeat(round, 6))
+	if !strings.Contains(string(r.markdown()), want) || strings.Contains(r.rootTable(), "Parallel") {
+		t.Errorf("the tables are\n%s\n\n%s", r.rootTable(), r.coresTable())
 	}
 }
 

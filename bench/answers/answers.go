@@ -23,7 +23,7 @@ type Handler func(dst []byte, r *Request) []byte
 
 // An API has four Handlers that write the same bytes.
 type API struct {
-	Key                  fastcodec.APIKey
+	Name                 string // of its row in the results
 	Requests             []Request
 	Structs, Writer      Handler
 	PlainKmsg, TunedKmsg Handler
@@ -46,13 +46,20 @@ func APIs(n int) []API {
 	s, w := &structServer{model: m}, &writerServer{model: m}
 	p, k := &plainServer{model: m}, &kmsgServer{model: m}
 	return []API{
-		{fastcodec.DescribeQuorum, requests(2, quorumRequest), s.describeQuorum, w.describeQuorum, p.describeQuorum, k.describeQuorum},
-		{fastcodec.Metadata, requests(12, metadataRequest), s.metadata, w.metadata, p.metadata, k.metadata},
-		{fastcodec.Produce, requests(12, m.produceRequest), s.produce, w.produce, p.produce, k.produce},
-		{fastcodec.Fetch, requests(12, m.fetchRequest), s.fetch, w.fetch, p.fetch, k.fetch},
-		{fastcodec.ListGroups, requests(5, listRequest), s.listGroups, w.listGroups, p.listGroups, k.listGroups},
-		{fastcodec.Heartbeat, requests(4, m.heartbeatRequest), s.heartbeat, w.heartbeat, p.heartbeat, k.heartbeat},
+		quorumAPI("DescribeQuorum", requests(2, quorumRequest), m),
+		quorumAPI("DescribeQuorum of three voters", requests(2, quorumRequest), newSmallModel(n)),
+		{"Metadata", requests(12, metadataRequest), s.metadata, w.metadata, p.metadata, k.metadata},
+		{"Produce", requests(12, m.produceRequest), s.produce, w.produce, p.produce, k.produce},
+		{"Fetch", requests(12, m.fetchRequest), s.fetch, w.fetch, p.fetch, k.fetch},
+		{"ListGroups", requests(5, listRequest), s.listGroups, w.listGroups, p.listGroups, k.listGroups},
+		{"Heartbeat", requests(4, m.heartbeatRequest), s.heartbeat, w.heartbeat, p.heartbeat, k.heartbeat},
 	}
+}
+
+func quorumAPI(name string, requests []Request, m *model) API {
+	s, w := &structServer{model: m}, &writerServer{model: m}
+	p, k := &plainServer{model: m}, &kmsgServer{model: m}
+	return API{name, requests, s.describeQuorum, w.describeQuorum, p.describeQuorum, k.describeQuorum}
 }
 
 // pack moves the bodies side by side, as if they had come from a socket.

@@ -80,6 +80,10 @@ func groupName(i int) string {
 	return fmt.Sprintf("%s-%s-%d", words[i%len(words)], words[i/len(words)%3], i)
 }
 
+func controllerHost(r *rand.Rand) string {
+	return fmt.Sprintf("controller-%d.kafka.svc.cluster.local", r.IntN(1000))
+}
+
 func oneOf(r *rand.Rand, all ...string) string { return all[r.IntN(len(all))] }
 
 // some returns 1 to most different numbers below n.
@@ -115,13 +119,32 @@ func newModel(r *rand.Rand, clients int) *model {
 	for range clients {
 		m.quorums = append(m.quorums, newQuorum(r))
 	}
+	m.tagQuorums()
+	return m
+}
+
+// newSmallModel returns a model with nothing but quorums. Each has three voters with one listener, and no observers.
+func newSmallModel(clients int) *model {
+	r := rand.New(rand.NewPCG(3, 4))
+	m := new(model)
+	for range clients {
+		voters := newReplicas(r, 3)
+		for i := range voters {
+			voters[i].Listeners = []basics.Listener{{Name: "CONTROLLER", Host: controllerHost(r), Port: 9093}}
+		}
+		m.quorums = append(m.quorums, basics.Quorum{Leader: voters[0].ID, Epoch: 2, HighWatermark: r.Int64(), Voters: voters})
+	}
+	m.tagQuorums()
+	return m
+}
+
+func (m *model) tagQuorums() {
 	for _, q := range m.quorums {
 		m.taggedQuorums = append(m.taggedQuorums, writer.Quorum{
 			Leader: q.Leader, Epoch: q.Epoch, HighWatermark: q.HighWatermark,
 			Voters: taggedReplicas(q.Voters), Observers: taggedReplicas(q.Observers),
 		})
 	}
-	return m
 }
 
 // newPartitions returns 1 to 48 partitions, of which a few have a replica that lags.
@@ -145,7 +168,7 @@ func newPartitions(r *rand.Rand) []partition {
 func newQuorum(r *rand.Rand) basics.Quorum {
 	voters := newReplicas(r, 3+2*r.IntN(2))
 	for i := range voters {
-		host := fmt.Sprintf("controller-%d.kafka.svc.cluster.local", r.IntN(1000))
+		host := controllerHost(r)
 		voters[i].Listeners = []basics.Listener{{Name: "CONTROLLER", Host: host, Port: 9093}}
 		if r.IntN(2) == 0 {
 			voters[i].Listeners = append(voters[i].Listeners, basics.Listener{Name: "CONTROLLER_SSL", Host: host, Port: 9094})
