@@ -34,7 +34,7 @@ func TestTopicsOfEqualSizeReserveNoSparePartitions(t *testing.T) {
 	}
 }
 
-// Only smaller requests are known to exceed this factor. Of the APIs whose requests name their partitions, this one has the highest.
+// Only requests below 25 KB are known to exceed this factor. Of the APIs whose requests name their partitions, this one has the highest.
 func TestResponseNeedsAtMost280TimesItsRequest(t *testing.T) {
 	for _, sizes := range [][]int32{{1}, {1, 33}, {33, 33, 1}, {1 << 30}} {
 		before := testenv.LiveHeap()

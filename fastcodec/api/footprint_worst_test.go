@@ -72,18 +72,35 @@ func TestWorstKnownIndex(t *testing.T) {
 	}
 }
 
+// groupsOfEmptyTopics returns a parsed request with the given number of topics in each group.
+func groupsOfEmptyTopics(t *testing.T, groups, topics int) *offsetfetch.Request {
+	group := offsetfetch.NewRequestGroupData()
+	group.Topics = make([]offsetfetch.RequestTopicData, topics)
+	d := offsetfetch.NewRequestData()
+	d.Groups = slices.Repeat([]offsetfetch.RequestGroupData{group}, groups)
+	view := new(offsetfetch.Request)
+	parseData(t, view, &d, 8)
+	return view
+}
+
 func TestWorstKnownCopy(t *testing.T) {
 	needLargeHeap(t)
 	for _, c := range []struct{ groups, topics int }{{5, 65}, {215, 65}, {1615, 65}, {3679, 94}} {
-		group := offsetfetch.NewRequestGroupData()
-		group.Topics = make([]offsetfetch.RequestTopicData, c.topics)
-		d := offsetfetch.NewRequestData()
-		d.Groups = slices.Repeat([]offsetfetch.RequestGroupData{group}, c.groups)
-		var view offsetfetch.Request
-		parseData(t, &view, &d, 8)
+		view := groupsOfEmptyTopics(t, c.groups, c.topics)
 		checkFactor(t, len(view.Body()), 135, view.CopyTo)
 		checkFactor(t, len(view.Body()), 135, view.BorrowTo)
 	}
+}
+
+// The struct still has the room for the groups of the first two requests when it grows for the topics of the third.
+func TestWorstKnownCopyToReusedStruct(t *testing.T) {
+	needLargeHeap(t)
+	views := []*offsetfetch.Request{groupsOfEmptyTopics(t, 349_000, 0), groupsOfEmptyTopics(t, 349_500, 0), groupsOfEmptyTopics(t, 3679, 94)}
+	checkFactor(t, 1<<20, 185, func(d *offsetfetch.RequestData) {
+		for _, view := range views {
+			view.CopyTo(d)
+		}
+	})
 }
 
 func TestWorstKnownAddPartitionOf(t *testing.T) {
