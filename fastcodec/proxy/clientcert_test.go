@@ -216,8 +216,12 @@ func TestCertificateIsJudgedByTheConfigOfItsHandshake(t *testing.T) {
 				for _, version := range tlsVersions {
 					own := presenting(cert, base)
 					own.MaxVersion = version
-					for range 2 { // the second connection resumes the session
-						wantToldPrincipal(t, tls.Client(connect(t, s.Addr()), own), want)
+					for _, resumes := range []bool{false, true} {
+						c := tls.Client(connect(t, s.Addr()), own)
+						wantToldPrincipal(t, c, want)
+						if c.ConnectionState().DidResume != resumes {
+							t.Errorf("DidResume isn't %t", resumes)
+						}
 					}
 				}
 			}
