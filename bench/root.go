@@ -20,7 +20,10 @@ func (r *runner) rootBenchmarks() error {
 			return err
 		}
 		r.addResults(out)
-		out, err = outputIn(r.root, "go", "test", "-run", "^$", "-bench", parallel, "-cpu", "1,2")
+	}
+	// These give ratios, so they take short rounds, within which the machine's speed changes less.
+	for range r.rounds {
+		out, err := outputIn(r.root, "go", "test", "-run", "^$", "-bench", parallel, "-cpu", "1,2", "-benchtime", r.time.String())
 		if err != nil {
 			return err
 		}
