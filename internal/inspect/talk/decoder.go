@@ -204,25 +204,38 @@ func tunnelIn(udp *layers.UDP) gopacket.LayerType {
 // stripCooked is like strip for the two headers of tcpdump -i any. gopacket's decoders refuse
 // addresses of more than 8 bytes, which InfiniBand devices and IPv6 tunnels have.
 func (d *decoder) stripCooked(header gopacket.LayerType, b []byte) (gopacket.LayerType, []byte) {
-	size, deviceAt, protocolAt := sllHeader, 2, 14
+	size, layerAfter := sllHeader, layerAfterSLL
 	if header == layers.LayerTypeLinuxSLL2 {
-		size, deviceAt, protocolAt = sll2Header, 8, 0
+		size, layerAfter = sll2Header, layerAfterSLL2
 	}
 	if len(b) < size {
 		return d.skip(damaged)
 	}
-	l := layers.LinuxSLL2{ // these fields mean the same in both headers
-		ARPHardwareType: layers.ARPHardwareType(binary.BigEndian.Uint16(b[deviceAt:])),
-		ProtocolType:    layers.EthernetType(binary.BigEndian.Uint16(b[protocolAt:])),
-	}
-	next := l.NextLayerType()
-	if l.ARPHardwareType == layers.ARPHardwareTypeIPGRE { // gopacket assumes that Ethernet follows
-		next = l.ProtocolType.LayerType()
-	}
+	next := layerAfter(b)
 	if next == gopacket.LayerTypeZero {
 		return d.skip("an unknown protocol in " + header.String())
 	}
 	return next, b[size:]
+}
+
+func layerAfterSLL(b []byte) gopacket.LayerType {
+	l := layers.LinuxSLL{
+		AddrType:     binary.BigEndian.Uint16(b[2:]),
+		EthernetType: layers.EthernetType(binary.BigEndian.Uint16(b[14:])),
+	}
+	return l.NextLayerType()
+}
+
+func layerAfterSLL2(b []byte) gopacket.LayerType {
+	l := layers.LinuxSLL2{
+		ProtocolType:    layers.EthernetType(binary.BigEndian.Uint16(b)),
+		ARPHardwareType: layers.ARPHardwareType(binary.BigEndian.Uint16(b[8:])),
+	}
+	// For a GRE device, gopacket assumes that Ethernet follows, even if the header names a protocol.
+	if l.ARPHardwareType == layers.ARPHardwareTypeIPGRE && l.ProtocolType != 0 {
+		return l.ProtocolType.LayerType()
+	}
+	return l.NextLayerType()
 }
 
 // stripRare is strip for headers that gopacket decodes only into a new Packet.

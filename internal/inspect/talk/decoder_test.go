@@ -234,6 +234,22 @@ func TestCookedPacketsOfInfiniBandAndTunnelsAreRead(t *testing.T) {
 	}
 }
 
+func TestCookedPacketsWithAnOddDeviceOrNoProtocolAreRead(t *testing.T) {
+	for name, c := range map[string]struct {
+		link             layers.LinkType
+		device, protocol int
+		inner            string
+	}{
+		"Frame Relay":            {layers.LinkTypeLinuxSLL, 770, 0x800, ""},
+		"radiotap":               {layers.LinkTypeLinuxSLL, 803, 0x800, ""},
+		"GRE without a protocol": {layers.LinkTypeLinuxSLL2, 778, 0, ethernet(0x800, "")},
+	} {
+		header := cookedHeader(c.link, c.device, 4, c.protocol) + c.inner
+		file := cooked(t, c.link, func(p string) []string { return []string{header + p[14:]} })
+		expect(t, name, transcript(file), "20>16")
+	}
+}
+
 func TestShortCookedPacketsCountAsDamaged(t *testing.T) {
 	for _, link := range cookedLinks {
 		header := cookedHeader(link, 32, 20, 0x800)
