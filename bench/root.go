@@ -12,7 +12,7 @@ import (
 // parallel ends the names of the benchmarks that are measured on one core and on two.
 const parallel = "Parallel"
 
-// rootBenchmarks runs them as the README says, so that the page shows what a user sees.
+// rootBenchmarks runs the root's benchmarks as the README says, so that the page shows what a user sees.
 func (r *runner) rootBenchmarks() error {
 	for range min(r.rounds, slowRounds) {
 		out, err := outputIn(r.root, "go", "test", "-run", "^$", "-bench", ".", "-skip", parallel)

@@ -16,7 +16,7 @@ type Conn struct {
 	net.Conn
 	transport transport
 
-	// ChosenConfig is what a server's GetConfigForClient has returned, or nil. The listener
+	// ChosenConfig holds the result of a server's GetConfigForClient, or nil. The listener
 	// stores it here, because a tls.Conn doesn't tell which Config it uses.
 	ChosenConfig *tls.Config
 

@@ -24,7 +24,7 @@ const (
 	avoidFor = watchEvery * 3 / 2
 )
 
-// evidence is what a successful attempt shows about a bootstrap broker.
+// evidence says whether a bootstrap broker has answered a request, or has only accepted a connection.
 type evidence int
 
 const (
@@ -33,7 +33,7 @@ const (
 )
 
 // anyBootstrap returns the result of open for the first bootstrap address at which it succeeds.
-// shows is what such a success proves.
+// Pass answered for shows if open waits for a response. Only a response clears an address's recent failure.
 func anyBootstrap[T io.Closer](ctx context.Context, x *Cluster, open func(context.Context, string) (T, error), shows evidence) (T, error) {
 	order := x.bootstrapOrder()
 	result, winner, errs := firstOf(len(order), nextAddressAfter, func(i int) (T, error) { return open(ctx, order[i].address) })
