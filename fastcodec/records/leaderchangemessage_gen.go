@@ -48,12 +48,12 @@ func (m *LeaderChangeMessage) LeaderID() int32 { return m.c.Int32(2) }
 
 // Voters are the voters at the time of the election.
 func (m *LeaderChangeMessage) Voters() LeaderChangeMessageVoters {
-	return LeaderChangeMessageVoters{&m.c, view.List{N: m.s[0], Base: m.s[1]}}
+	return LeaderChangeMessageVoters{view.Of(&m.c), view.List{N: m.s[0], Base: m.s[1]}}
 }
 
 // GrantingVoters are the voters that elected the leader.
 func (m *LeaderChangeMessage) GrantingVoters() LeaderChangeMessageVoters {
-	return LeaderChangeMessageVoters{&m.c, view.List{N: m.s[2], Base: m.s[3]}}
+	return LeaderChangeMessageVoters{view.Of(&m.c), view.List{N: m.s[2], Base: m.s[3]}}
 }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
@@ -130,14 +130,14 @@ func (l LeaderChangeMessageVoters) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l LeaderChangeMessageVoters) At(i int) LeaderChangeMessageVoter {
-	return LeaderChangeMessageVoter{l.m, l.m.Element(l.l, i, sizeLeaderChangeMessageVoter(l.m.Version))}
+	return LeaderChangeMessageVoter{view.Of(l.m), l.m.Element(l.l, i, sizeLeaderChangeMessageVoter(l.m.Version))}
 }
 
 // All iterates over the elements.
 func (l LeaderChangeMessageVoters) All() iter.Seq[LeaderChangeMessageVoter] {
 	return func(yield func(LeaderChangeMessageVoter) bool) {
 		for i := range int(l.l.N) {
-			if !yield(LeaderChangeMessageVoter{l.m, l.m.Element(l.l, i, sizeLeaderChangeMessageVoter(l.m.Version))}) {
+			if !yield(LeaderChangeMessageVoter{view.Of(l.m), l.m.Element(l.l, i, sizeLeaderChangeMessageVoter(l.m.Version))}) {
 				return
 			}
 		}

@@ -43,7 +43,7 @@ func (m *VotersRecord) VersionField() int16 { return m.c.Int16(0) }
 
 // Voters are the voters from this offset on.
 func (m *VotersRecord) Voters() VotersRecordVoters {
-	return VotersRecordVoters{&m.c, view.List{N: m.s[0], Base: m.s[1]}}
+	return VotersRecordVoters{view.Of(&m.c), view.List{N: m.s[0], Base: m.s[1]}}
 }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
@@ -89,12 +89,12 @@ func (v VotersRecordVoter) VoterDirectoryID() fastcodec.UUID { return v.m.UUID(v
 
 // Endpoints are the addresses of the voter, one per listener.
 func (v VotersRecordVoter) Endpoints() VotersRecordEndpoints {
-	return VotersRecordEndpoints{v.m, view.List{N: v.s[1], Base: v.s[2]}}
+	return VotersRecordEndpoints{view.Of(v.m), view.List{N: v.s[1], Base: v.s[2]}}
 }
 
 // KRaftVersionFeature is the range of kraft.version levels that the voter supports.
 func (v VotersRecordVoter) KRaftVersionFeature() VotersRecordKRaftVersionFeature {
-	return VotersRecordKRaftVersionFeature{v.m, v.s[3]}
+	return VotersRecordKRaftVersionFeature{view.Of(v.m), v.s[3]}
 }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
@@ -114,14 +114,14 @@ func (l VotersRecordVoters) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l VotersRecordVoters) At(i int) VotersRecordVoter {
-	return VotersRecordVoter{l.m, (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}
+	return VotersRecordVoter{view.Of(l.m), (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}
 }
 
 // All iterates over the elements.
 func (l VotersRecordVoters) All() iter.Seq[VotersRecordVoter] {
 	return func(yield func(VotersRecordVoter) bool) {
 		for i := range int(l.l.N) {
-			if !yield(VotersRecordVoter{l.m, (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}) {
+			if !yield(VotersRecordVoter{view.Of(l.m), (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}) {
 				return
 			}
 		}
@@ -165,14 +165,14 @@ func (l VotersRecordEndpoints) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l VotersRecordEndpoints) At(i int) VotersRecordEndpoint {
-	return VotersRecordEndpoint{l.m, (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}
+	return VotersRecordEndpoint{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}
 }
 
 // All iterates over the elements.
 func (l VotersRecordEndpoints) All() iter.Seq[VotersRecordEndpoint] {
 	return func(yield func(VotersRecordEndpoint) bool) {
 		for i := range int(l.l.N) {
-			if !yield(VotersRecordEndpoint{l.m, (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}) {
+			if !yield(VotersRecordEndpoint{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}) {
 				return
 			}
 		}

@@ -56,7 +56,7 @@ func (m *Request) Transactions() RequestTransactions {
 	if m.c.Version < 4 {
 		return RequestTransactions{l: view.List{Base: view.EmptyBase}}
 	}
-	return RequestTransactions{&m.c, view.List{N: m.s[0], Base: m.s[1]}}
+	return RequestTransactions{view.Of(&m.c), view.List{N: m.s[0], Base: m.s[1]}}
 }
 
 // V3AndBelowTransactionalID is the transactional.id of the producer. Up to version 3.
@@ -88,7 +88,7 @@ func (m *Request) V3AndBelowTopics() RequestTopics {
 	if m.c.Version > 3 {
 		return RequestTopics{l: view.List{Base: view.EmptyBase}}
 	}
-	return RequestTopics{&m.c, view.List{N: m.s[4], Base: m.s[5]}}
+	return RequestTopics{view.Of(&m.c), view.List{N: m.s[4], Base: m.s[5]}}
 }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
@@ -141,7 +141,7 @@ func (v RequestTransaction) VerifyOnly() bool { return v.m.Bool(v.s[1] + 10) }
 
 // Topics are the topics, with the partitions to add or check.
 func (v RequestTransaction) Topics() RequestTopics {
-	return RequestTopics{v.m, view.List{N: v.s[2], Base: v.s[3]}}
+	return RequestTopics{view.Of(v.m), view.List{N: v.s[2], Base: v.s[3]}}
 }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
@@ -161,14 +161,14 @@ func (l RequestTransactions) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l RequestTransactions) At(i int) RequestTransaction {
-	return RequestTransaction{l.m, (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}
+	return RequestTransaction{view.Of(l.m), (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}
 }
 
 // All iterates over the elements.
 func (l RequestTransactions) All() iter.Seq[RequestTransaction] {
 	return func(yield func(RequestTransaction) bool) {
 		for i := range int(l.l.N) {
-			if !yield(RequestTransaction{l.m, (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}) {
+			if !yield(RequestTransaction{view.Of(l.m), (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}) {
 				return
 			}
 		}
@@ -209,14 +209,14 @@ func (l RequestTopics) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l RequestTopics) At(i int) RequestTopic {
-	return RequestTopic{l.m, (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}
+	return RequestTopic{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}
 }
 
 // All iterates over the elements.
 func (l RequestTopics) All() iter.Seq[RequestTopic] {
 	return func(yield func(RequestTopic) bool) {
 		for i := range int(l.l.N) {
-			if !yield(RequestTopic{l.m, (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}) {
+			if !yield(RequestTopic{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}) {
 				return
 			}
 		}

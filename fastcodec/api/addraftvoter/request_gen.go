@@ -62,7 +62,7 @@ func (m *Request) VoterDirectoryID() fastcodec.UUID { return m.c.UUID(m.s[1] + 8
 
 // Listeners are the addresses of the new voter, one per listener.
 func (m *Request) Listeners() RequestListeners {
-	return RequestListeners{&m.c, view.List{N: m.s[2], Base: m.s[3]}}
+	return RequestListeners{view.Of(&m.c), view.List{N: m.s[2], Base: m.s[3]}}
 }
 
 // AckWhenCommitted reports whether to respond only after a majority of the voters has
@@ -138,14 +138,14 @@ func (l RequestListeners) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l RequestListeners) At(i int) RequestListener {
-	return RequestListener{l.m, (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}
+	return RequestListener{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}
 }
 
 // All iterates over the elements.
 func (l RequestListeners) All() iter.Seq[RequestListener] {
 	return func(yield func(RequestListener) bool) {
 		for i := range int(l.l.N) {
-			if !yield(RequestListener{l.m, (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}) {
+			if !yield(RequestListener{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}) {
 				return
 			}
 		}

@@ -49,7 +49,7 @@ func (m *Request) Reset() { m.c.Reset() }
 
 // Entries are the quotas to change, by owner.
 func (m *Request) Entries() RequestEntries {
-	return RequestEntries{&m.c, view.List{N: m.s[0], Base: m.s[1]}}
+	return RequestEntries{view.Of(&m.c), view.List{N: m.s[0], Base: m.s[1]}}
 }
 
 // ValidateOnly reports whether to check the request without making any change.
@@ -89,11 +89,13 @@ type RequestEntry struct {
 // Entity holds the parts that identify the owner of the quotas, such as a user and a
 // client ID.
 func (v RequestEntry) Entity() RequestEntities {
-	return RequestEntities{v.m, view.List{N: v.s[0], Base: v.s[1]}}
+	return RequestEntities{view.Of(v.m), view.List{N: v.s[0], Base: v.s[1]}}
 }
 
 // Ops are the quotas to set or remove.
-func (v RequestEntry) Ops() RequestOps { return RequestOps{v.m, view.List{N: v.s[2], Base: v.s[3]}} }
+func (v RequestEntry) Ops() RequestOps {
+	return RequestOps{view.Of(v.m), view.List{N: v.s[2], Base: v.s[3]}}
+}
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
 func (v RequestEntry) UnknownTags() fastcodec.Tags { return v.m.TagsSince(1, v.s[4], 0) }
@@ -112,14 +114,14 @@ func (l RequestEntries) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l RequestEntries) At(i int) RequestEntry {
-	return RequestEntry{l.m, (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}
+	return RequestEntry{view.Of(l.m), (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}
 }
 
 // All iterates over the elements.
 func (l RequestEntries) All() iter.Seq[RequestEntry] {
 	return func(yield func(RequestEntry) bool) {
 		for i := range int(l.l.N) {
-			if !yield(RequestEntry{l.m, (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}) {
+			if !yield(RequestEntry{view.Of(l.m), (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}) {
 				return
 			}
 		}
@@ -160,14 +162,14 @@ func (l RequestEntities) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l RequestEntities) At(i int) RequestEntity {
-	return RequestEntity{l.m, (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}
+	return RequestEntity{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}
 }
 
 // All iterates over the elements.
 func (l RequestEntities) All() iter.Seq[RequestEntity] {
 	return func(yield func(RequestEntity) bool) {
 		for i := range int(l.l.N) {
-			if !yield(RequestEntity{l.m, (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}) {
+			if !yield(RequestEntity{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}) {
 				return
 			}
 		}
@@ -211,14 +213,14 @@ func (l RequestOps) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l RequestOps) At(i int) RequestOp {
-	return RequestOp{l.m, (*[2]uint32)(l.m.Index[l.l.Entry(i, 2):])}
+	return RequestOp{view.Of(l.m), (*[2]uint32)(l.m.Index[l.l.Entry(i, 2):])}
 }
 
 // All iterates over the elements.
 func (l RequestOps) All() iter.Seq[RequestOp] {
 	return func(yield func(RequestOp) bool) {
 		for i := range int(l.l.N) {
-			if !yield(RequestOp{l.m, (*[2]uint32)(l.m.Index[l.l.Entry(i, 2):])}) {
+			if !yield(RequestOp{view.Of(l.m), (*[2]uint32)(l.m.Index[l.l.Entry(i, 2):])}) {
 				return
 			}
 		}

@@ -48,7 +48,7 @@ func (m *Response) ThrottleTimeMs() int32 { return m.c.Int32(0) }
 
 // Entries are the results, one per owner.
 func (m *Response) Entries() ResponseEntries {
-	return ResponseEntries{&m.c, view.List{N: m.s[0], Base: m.s[1]}}
+	return ResponseEntries{view.Of(&m.c), view.List{N: m.s[0], Base: m.s[1]}}
 }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
@@ -92,7 +92,7 @@ func (v ResponseEntry) ErrorMessage() []byte { return v.m.Bytes(v.s[1], v.s[2]) 
 // Entity holds the parts that identify the owner of the quotas, such as a user and a
 // client ID.
 func (v ResponseEntry) Entity() ResponseEntities {
-	return ResponseEntities{v.m, view.List{N: v.s[3], Base: v.s[4]}}
+	return ResponseEntities{view.Of(v.m), view.List{N: v.s[3], Base: v.s[4]}}
 }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
@@ -112,14 +112,14 @@ func (l ResponseEntries) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l ResponseEntries) At(i int) ResponseEntry {
-	return ResponseEntry{l.m, (*[6]uint32)(l.m.Index[l.l.Entry(i, 6):])}
+	return ResponseEntry{view.Of(l.m), (*[6]uint32)(l.m.Index[l.l.Entry(i, 6):])}
 }
 
 // All iterates over the elements.
 func (l ResponseEntries) All() iter.Seq[ResponseEntry] {
 	return func(yield func(ResponseEntry) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponseEntry{l.m, (*[6]uint32)(l.m.Index[l.l.Entry(i, 6):])}) {
+			if !yield(ResponseEntry{view.Of(l.m), (*[6]uint32)(l.m.Index[l.l.Entry(i, 6):])}) {
 				return
 			}
 		}
@@ -160,14 +160,14 @@ func (l ResponseEntities) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l ResponseEntities) At(i int) ResponseEntity {
-	return ResponseEntity{l.m, (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}
+	return ResponseEntity{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}
 }
 
 // All iterates over the elements.
 func (l ResponseEntities) All() iter.Seq[ResponseEntity] {
 	return func(yield func(ResponseEntity) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponseEntity{l.m, (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}) {
+			if !yield(ResponseEntity{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}) {
 				return
 			}
 		}

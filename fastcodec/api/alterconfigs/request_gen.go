@@ -49,7 +49,7 @@ func (m *Request) Reset() { m.c.Reset() }
 
 // Resources are the resources to change.
 func (m *Request) Resources() RequestResources {
-	return RequestResources{&m.c, view.List{N: m.s[0], Base: m.s[1]}}
+	return RequestResources{view.Of(&m.c), view.List{N: m.s[0], Base: m.s[1]}}
 }
 
 // ValidateOnly reports whether to check the request without making any change.
@@ -98,7 +98,7 @@ func (v RequestResource) ResourceName() []byte { return v.m.Bytes(v.s[1], v.s[2]
 
 // Configs are all settings that the resource should have.
 func (v RequestResource) Configs() RequestConfigs {
-	return RequestConfigs{v.m, view.List{N: v.s[3], Base: v.s[4]}}
+	return RequestConfigs{view.Of(v.m), view.List{N: v.s[3], Base: v.s[4]}}
 }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
@@ -118,14 +118,14 @@ func (l RequestResources) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l RequestResources) At(i int) RequestResource {
-	return RequestResource{l.m, (*[6]uint32)(l.m.Index[l.l.Entry(i, 6):])}
+	return RequestResource{view.Of(l.m), (*[6]uint32)(l.m.Index[l.l.Entry(i, 6):])}
 }
 
 // All iterates over the elements.
 func (l RequestResources) All() iter.Seq[RequestResource] {
 	return func(yield func(RequestResource) bool) {
 		for i := range int(l.l.N) {
-			if !yield(RequestResource{l.m, (*[6]uint32)(l.m.Index[l.l.Entry(i, 6):])}) {
+			if !yield(RequestResource{view.Of(l.m), (*[6]uint32)(l.m.Index[l.l.Entry(i, 6):])}) {
 				return
 			}
 		}
@@ -164,14 +164,14 @@ func (l RequestConfigs) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l RequestConfigs) At(i int) RequestConfig {
-	return RequestConfig{l.m, (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}
+	return RequestConfig{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}
 }
 
 // All iterates over the elements.
 func (l RequestConfigs) All() iter.Seq[RequestConfig] {
 	return func(yield func(RequestConfig) bool) {
 		for i := range int(l.l.N) {
-			if !yield(RequestConfig{l.m, (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}) {
+			if !yield(RequestConfig{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}) {
 				return
 			}
 		}

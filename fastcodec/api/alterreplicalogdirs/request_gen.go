@@ -47,7 +47,9 @@ func (m *Request) Parse(body []byte, version int16) error {
 func (m *Request) Reset() { m.c.Reset() }
 
 // Dirs are the log directories, with the replicas that they should hold.
-func (m *Request) Dirs() RequestDirs { return RequestDirs{&m.c, view.List{N: m.s[0], Base: m.s[1]}} }
+func (m *Request) Dirs() RequestDirs {
+	return RequestDirs{view.Of(&m.c), view.List{N: m.s[0], Base: m.s[1]}}
+}
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
 func (m *Request) UnknownTags() fastcodec.Tags { return m.c.TagsSince(2, m.s[2], 0) }
@@ -86,7 +88,7 @@ func (v RequestDir) Path() []byte { return v.m.Bytes(v.s[0], v.s[1]) }
 
 // Topics are the topics, with the partitions whose replicas to move there.
 func (v RequestDir) Topics() RequestTopics {
-	return RequestTopics{v.m, view.List{N: v.s[2], Base: v.s[3]}}
+	return RequestTopics{view.Of(v.m), view.List{N: v.s[2], Base: v.s[3]}}
 }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
@@ -106,14 +108,14 @@ func (l RequestDirs) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l RequestDirs) At(i int) RequestDir {
-	return RequestDir{l.m, (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}
+	return RequestDir{view.Of(l.m), (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}
 }
 
 // All iterates over the elements.
 func (l RequestDirs) All() iter.Seq[RequestDir] {
 	return func(yield func(RequestDir) bool) {
 		for i := range int(l.l.N) {
-			if !yield(RequestDir{l.m, (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}) {
+			if !yield(RequestDir{view.Of(l.m), (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}) {
 				return
 			}
 		}
@@ -154,14 +156,14 @@ func (l RequestTopics) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l RequestTopics) At(i int) RequestTopic {
-	return RequestTopic{l.m, (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}
+	return RequestTopic{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}
 }
 
 // All iterates over the elements.
 func (l RequestTopics) All() iter.Seq[RequestTopic] {
 	return func(yield func(RequestTopic) bool) {
 		for i := range int(l.l.N) {
-			if !yield(RequestTopic{l.m, (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}) {
+			if !yield(RequestTopic{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}) {
 				return
 			}
 		}

@@ -42,6 +42,9 @@ func (m *Response) Reset() { m.c.Reset() }
 
 // Partitions iterates over all partitions of all topics.
 func (m *Response) Partitions() iter.Seq[ResponsePartition] {
+	if view.Debug {
+		m = new(*(*Response)(m)) // a copy, which ends with this parse
+	}
 	return func(yield func(ResponsePartition) bool) {
 		topics := m.Topics()
 		for i := range topics.Len() {
@@ -67,7 +70,7 @@ func (m *Response) ErrorMessage() []byte { return m.c.Bytes(m.s[0], m.s[1]) }
 
 // Topics are the topics, with their results. Kafka's Responses.
 func (m *Response) Topics() ResponseTopics {
-	return ResponseTopics{&m.c, view.List{N: m.s[2], Base: m.s[3]}}
+	return ResponseTopics{view.Of(&m.c), view.List{N: m.s[2], Base: m.s[3]}}
 }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
@@ -112,7 +115,7 @@ func (v ResponseTopic) TopicID() fastcodec.UUID { return v.m.UUID(v.s[1]) }
 
 // Partitions are the partitions of this topic.
 func (v ResponseTopic) Partitions() ResponsePartitions {
-	return ResponsePartitions{v.m, view.List{N: v.s[2], Base: v.s[3]}, v.s}
+	return ResponsePartitions{view.Of(v.m), view.List{N: v.s[2], Base: v.s[3]}, v.s}
 }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
@@ -132,14 +135,14 @@ func (l ResponseTopics) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l ResponseTopics) At(i int) ResponseTopic {
-	return ResponseTopic{l.m, (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}
+	return ResponseTopic{view.Of(l.m), (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}
 }
 
 // All iterates over the elements.
 func (l ResponseTopics) All() iter.Seq[ResponseTopic] {
 	return func(yield func(ResponseTopic) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponseTopic{l.m, (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}) {
+			if !yield(ResponseTopic{view.Of(l.m), (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}) {
 				return
 			}
 		}
@@ -195,14 +198,14 @@ func (l ResponsePartitions) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l ResponsePartitions) At(i int) ResponsePartition {
-	return ResponsePartition{l.m, (*[3]uint32)(l.m.Index[l.l.Entry(i, 3):]), l.topic}
+	return ResponsePartition{view.Of(l.m), (*[3]uint32)(l.m.Index[l.l.Entry(i, 3):]), l.topic}
 }
 
 // All iterates over the elements.
 func (l ResponsePartitions) All() iter.Seq[ResponsePartition] {
 	return func(yield func(ResponsePartition) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponsePartition{l.m, (*[3]uint32)(l.m.Index[l.l.Entry(i, 3):]), l.topic}) {
+			if !yield(ResponsePartition{view.Of(l.m), (*[3]uint32)(l.m.Index[l.l.Entry(i, 3):]), l.topic}) {
 				return
 			}
 		}

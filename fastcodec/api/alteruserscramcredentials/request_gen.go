@@ -44,12 +44,12 @@ func (m *Request) Reset() { m.c.Reset() }
 
 // Deletions are the credentials to remove.
 func (m *Request) Deletions() RequestDeletions {
-	return RequestDeletions{&m.c, view.List{N: m.s[0], Base: m.s[1]}}
+	return RequestDeletions{view.Of(&m.c), view.List{N: m.s[0], Base: m.s[1]}}
 }
 
 // Upsertions are the credentials to add or replace.
 func (m *Request) Upsertions() RequestUpsertions {
-	return RequestUpsertions{&m.c, view.List{N: m.s[2], Base: m.s[3]}}
+	return RequestUpsertions{view.Of(&m.c), view.List{N: m.s[2], Base: m.s[3]}}
 }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
@@ -106,14 +106,14 @@ func (l RequestDeletions) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l RequestDeletions) At(i int) RequestDeletion {
-	return RequestDeletion{l.m, (*[2]uint32)(l.m.Index[l.l.Entry(i, 2):])}
+	return RequestDeletion{view.Of(l.m), (*[2]uint32)(l.m.Index[l.l.Entry(i, 2):])}
 }
 
 // All iterates over the elements.
 func (l RequestDeletions) All() iter.Seq[RequestDeletion] {
 	return func(yield func(RequestDeletion) bool) {
 		for i := range int(l.l.N) {
-			if !yield(RequestDeletion{l.m, (*[2]uint32)(l.m.Index[l.l.Entry(i, 2):])}) {
+			if !yield(RequestDeletion{view.Of(l.m), (*[2]uint32)(l.m.Index[l.l.Entry(i, 2):])}) {
 				return
 			}
 		}
@@ -166,14 +166,14 @@ func (l RequestUpsertions) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l RequestUpsertions) At(i int) RequestUpsertion {
-	return RequestUpsertion{l.m, (*[6]uint32)(l.m.Index[l.l.Entry(i, 6):])}
+	return RequestUpsertion{view.Of(l.m), (*[6]uint32)(l.m.Index[l.l.Entry(i, 6):])}
 }
 
 // All iterates over the elements.
 func (l RequestUpsertions) All() iter.Seq[RequestUpsertion] {
 	return func(yield func(RequestUpsertion) bool) {
 		for i := range int(l.l.N) {
-			if !yield(RequestUpsertion{l.m, (*[6]uint32)(l.m.Index[l.l.Entry(i, 6):])}) {
+			if !yield(RequestUpsertion{view.Of(l.m), (*[6]uint32)(l.m.Index[l.l.Entry(i, 6):])}) {
 				return
 			}
 		}

@@ -53,7 +53,7 @@ func (m *Response) ErrorCode() fastcodec.ErrorCode { return m.c.ErrorCode(0) }
 
 // APIKeys are the APIs that this listener supports, with their versions.
 func (m *Response) APIKeys() ResponseAPIKeys {
-	return ResponseAPIKeys{&m.c, view.List{N: m.s[0], Base: m.s[1]}}
+	return ResponseAPIKeys{view.Of(&m.c), view.List{N: m.s[0], Base: m.s[1]}}
 }
 
 // ThrottleTimeMs is the time that the client must wait before its next request, in ms; 0
@@ -71,7 +71,7 @@ func (m *Response) SupportedFeatures() ResponseSupportedFeatures {
 		return ResponseSupportedFeatures{l: view.List{Base: view.EmptyBase}}
 	}
 	t := (*[6]uint32)(m.c.Index[m.s[3]:])
-	return ResponseSupportedFeatures{&m.c, view.List{N: t[0], Base: t[1]}}
+	return ResponseSupportedFeatures{view.Of(&m.c), view.List{N: t[0], Base: t[1]}}
 }
 
 // FinalizedFeaturesEpoch is the version of FinalizedFeatures, which increases with each
@@ -94,7 +94,7 @@ func (m *Response) FinalizedFeatures() ResponseFinalizedFeatures {
 		return ResponseFinalizedFeatures{l: view.List{Base: view.EmptyBase}}
 	}
 	t := (*[6]uint32)(m.c.Index[m.s[3]:])
-	return ResponseFinalizedFeatures{&m.c, view.List{N: t[3], Base: t[4]}}
+	return ResponseFinalizedFeatures{view.Of(&m.c), view.List{N: t[3], Base: t[4]}}
 }
 
 // ZkMigrationReady reports whether a KRaft controller is ready for a migration from
@@ -177,14 +177,14 @@ func (l ResponseAPIKeys) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l ResponseAPIKeys) At(i int) ResponseAPIKey {
-	return ResponseAPIKey{l.m, l.m.Element(l.l, i, sizeResponseAPIKey(l.m.Version))}
+	return ResponseAPIKey{view.Of(l.m), l.m.Element(l.l, i, sizeResponseAPIKey(l.m.Version))}
 }
 
 // All iterates over the elements.
 func (l ResponseAPIKeys) All() iter.Seq[ResponseAPIKey] {
 	return func(yield func(ResponseAPIKey) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponseAPIKey{l.m, l.m.Element(l.l, i, sizeResponseAPIKey(l.m.Version))}) {
+			if !yield(ResponseAPIKey{view.Of(l.m), l.m.Element(l.l, i, sizeResponseAPIKey(l.m.Version))}) {
 				return
 			}
 		}
@@ -228,14 +228,14 @@ func (l ResponseSupportedFeatures) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l ResponseSupportedFeatures) At(i int) ResponseSupportedFeature {
-	return ResponseSupportedFeature{l.m, (*[2]uint32)(l.m.Index[l.l.Entry(i, 2):])}
+	return ResponseSupportedFeature{view.Of(l.m), (*[2]uint32)(l.m.Index[l.l.Entry(i, 2):])}
 }
 
 // All iterates over the elements.
 func (l ResponseSupportedFeatures) All() iter.Seq[ResponseSupportedFeature] {
 	return func(yield func(ResponseSupportedFeature) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponseSupportedFeature{l.m, (*[2]uint32)(l.m.Index[l.l.Entry(i, 2):])}) {
+			if !yield(ResponseSupportedFeature{view.Of(l.m), (*[2]uint32)(l.m.Index[l.l.Entry(i, 2):])}) {
 				return
 			}
 		}
@@ -280,14 +280,14 @@ func (l ResponseFinalizedFeatures) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l ResponseFinalizedFeatures) At(i int) ResponseFinalizedFeature {
-	return ResponseFinalizedFeature{l.m, (*[2]uint32)(l.m.Index[l.l.Entry(i, 2):])}
+	return ResponseFinalizedFeature{view.Of(l.m), (*[2]uint32)(l.m.Index[l.l.Entry(i, 2):])}
 }
 
 // All iterates over the elements.
 func (l ResponseFinalizedFeatures) All() iter.Seq[ResponseFinalizedFeature] {
 	return func(yield func(ResponseFinalizedFeature) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponseFinalizedFeature{l.m, (*[2]uint32)(l.m.Index[l.l.Entry(i, 2):])}) {
+			if !yield(ResponseFinalizedFeature{view.Of(l.m), (*[2]uint32)(l.m.Index[l.l.Entry(i, 2):])}) {
 				return
 			}
 		}

@@ -46,6 +46,9 @@ func (m *Request) Reset() { m.c.Reset() }
 
 // Partitions iterates over all partitions of all topics, in all directories.
 func (m *Request) Partitions() iter.Seq[RequestPartition] {
+	if view.Debug {
+		m = new(*(*Request)(m)) // a copy, which ends with this parse
+	}
 	return func(yield func(RequestPartition) bool) {
 		directories := m.Directories()
 		for i := range directories.Len() {
@@ -71,7 +74,7 @@ func (m *Request) BrokerEpoch() int64 { return m.c.Int64(4) }
 
 // Directories are the log directories, with their replicas.
 func (m *Request) Directories() RequestDirectories {
-	return RequestDirectories{&m.c, view.List{N: m.s[0], Base: m.s[1]}}
+	return RequestDirectories{view.Of(&m.c), view.List{N: m.s[0], Base: m.s[1]}}
 }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
@@ -125,7 +128,7 @@ func (v RequestDirectory) ID() fastcodec.UUID { return v.m.UUID(v.s[0]) }
 
 // Topics are the topics, with the replicas in the directory.
 func (v RequestDirectory) Topics() RequestTopics {
-	return RequestTopics{v.m, view.List{N: v.s[1], Base: v.s[2]}, v.s}
+	return RequestTopics{view.Of(v.m), view.List{N: v.s[1], Base: v.s[2]}, v.s}
 }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
@@ -145,14 +148,14 @@ func (l RequestDirectories) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l RequestDirectories) At(i int) RequestDirectory {
-	return RequestDirectory{l.m, (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}
+	return RequestDirectory{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}
 }
 
 // All iterates over the elements.
 func (l RequestDirectories) All() iter.Seq[RequestDirectory] {
 	return func(yield func(RequestDirectory) bool) {
 		for i := range int(l.l.N) {
-			if !yield(RequestDirectory{l.m, (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}) {
+			if !yield(RequestDirectory{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}) {
 				return
 			}
 		}
@@ -178,7 +181,7 @@ func (v RequestTopic) TopicID() fastcodec.UUID { return v.m.UUID(v.s[0]) }
 
 // Partitions are the partitions of this topic.
 func (v RequestTopic) Partitions() RequestPartitions {
-	return RequestPartitions{v.m, view.List{N: v.s[1], Base: v.s[2]}, v.s, v.group}
+	return RequestPartitions{view.Of(v.m), view.List{N: v.s[1], Base: v.s[2]}, v.s, v.group}
 }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
@@ -199,14 +202,14 @@ func (l RequestTopics) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l RequestTopics) At(i int) RequestTopic {
-	return RequestTopic{l.m, (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):]), l.group}
+	return RequestTopic{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):]), l.group}
 }
 
 // All iterates over the elements.
 func (l RequestTopics) All() iter.Seq[RequestTopic] {
 	return func(yield func(RequestTopic) bool) {
 		for i := range int(l.l.N) {
-			if !yield(RequestTopic{l.m, (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):]), l.group}) {
+			if !yield(RequestTopic{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):]), l.group}) {
 				return
 			}
 		}
@@ -253,14 +256,14 @@ func (l RequestPartitions) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l RequestPartitions) At(i int) RequestPartition {
-	return RequestPartition{l.m, l.m.Element(l.l, i, 5), l.topic, l.group}
+	return RequestPartition{view.Of(l.m), l.m.Element(l.l, i, 5), l.topic, l.group}
 }
 
 // All iterates over the elements.
 func (l RequestPartitions) All() iter.Seq[RequestPartition] {
 	return func(yield func(RequestPartition) bool) {
 		for i := range int(l.l.N) {
-			if !yield(RequestPartition{l.m, l.m.Element(l.l, i, 5), l.topic, l.group}) {
+			if !yield(RequestPartition{view.Of(l.m), l.m.Element(l.l, i, 5), l.topic, l.group}) {
 				return
 			}
 		}

@@ -41,6 +41,9 @@ func (m *Response) Reset() { m.c.Reset() }
 
 // Partitions iterates over all partitions of all topics, in all directories.
 func (m *Response) Partitions() iter.Seq[ResponsePartition] {
+	if view.Debug {
+		m = new(*(*Response)(m)) // a copy, which ends with this parse
+	}
 	return func(yield func(ResponsePartition) bool) {
 		directories := m.Directories()
 		for i := range directories.Len() {
@@ -66,7 +69,7 @@ func (m *Response) ErrorCode() fastcodec.ErrorCode { return m.c.ErrorCode(4) }
 
 // Directories are the log directories, with their results.
 func (m *Response) Directories() ResponseDirectories {
-	return ResponseDirectories{&m.c, view.List{N: m.s[0], Base: m.s[1]}}
+	return ResponseDirectories{view.Of(&m.c), view.List{N: m.s[0], Base: m.s[1]}}
 }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
@@ -120,7 +123,7 @@ func (v ResponseDirectory) ID() fastcodec.UUID { return v.m.UUID(v.s[0]) }
 
 // Topics are the topics, with their results.
 func (v ResponseDirectory) Topics() ResponseTopics {
-	return ResponseTopics{v.m, view.List{N: v.s[1], Base: v.s[2]}, v.s}
+	return ResponseTopics{view.Of(v.m), view.List{N: v.s[1], Base: v.s[2]}, v.s}
 }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
@@ -140,14 +143,14 @@ func (l ResponseDirectories) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l ResponseDirectories) At(i int) ResponseDirectory {
-	return ResponseDirectory{l.m, (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}
+	return ResponseDirectory{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}
 }
 
 // All iterates over the elements.
 func (l ResponseDirectories) All() iter.Seq[ResponseDirectory] {
 	return func(yield func(ResponseDirectory) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponseDirectory{l.m, (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}) {
+			if !yield(ResponseDirectory{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}) {
 				return
 			}
 		}
@@ -173,7 +176,7 @@ func (v ResponseTopic) TopicID() fastcodec.UUID { return v.m.UUID(v.s[0]) }
 
 // Partitions are the partitions of this topic.
 func (v ResponseTopic) Partitions() ResponsePartitions {
-	return ResponsePartitions{v.m, view.List{N: v.s[1], Base: v.s[2]}, v.s, v.group}
+	return ResponsePartitions{view.Of(v.m), view.List{N: v.s[1], Base: v.s[2]}, v.s, v.group}
 }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
@@ -194,14 +197,14 @@ func (l ResponseTopics) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l ResponseTopics) At(i int) ResponseTopic {
-	return ResponseTopic{l.m, (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):]), l.group}
+	return ResponseTopic{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):]), l.group}
 }
 
 // All iterates over the elements.
 func (l ResponseTopics) All() iter.Seq[ResponseTopic] {
 	return func(yield func(ResponseTopic) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponseTopic{l.m, (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):]), l.group}) {
+			if !yield(ResponseTopic{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):]), l.group}) {
 				return
 			}
 		}
@@ -256,14 +259,14 @@ func (l ResponsePartitions) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l ResponsePartitions) At(i int) ResponsePartition {
-	return ResponsePartition{l.m, l.m.Element(l.l, i, 7), l.topic, l.group}
+	return ResponsePartition{view.Of(l.m), l.m.Element(l.l, i, 7), l.topic, l.group}
 }
 
 // All iterates over the elements.
 func (l ResponsePartitions) All() iter.Seq[ResponsePartition] {
 	return func(yield func(ResponsePartition) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponsePartition{l.m, l.m.Element(l.l, i, 7), l.topic, l.group}) {
+			if !yield(ResponsePartition{view.Of(l.m), l.m.Element(l.l, i, 7), l.topic, l.group}) {
 				return
 			}
 		}

@@ -45,6 +45,9 @@ func (m *Response) Reset() { m.c.Reset() }
 
 // Partitions iterates over all partitions of all topics.
 func (m *Response) Partitions() iter.Seq[ResponsePartition] {
+	if view.Debug {
+		m = new(*(*Response)(m)) // a copy, which ends with this parse
+	}
 	return func(yield func(ResponsePartition) bool) {
 		topics := m.Topics()
 		for i := range topics.Len() {
@@ -63,7 +66,7 @@ func (m *Response) ErrorCode() fastcodec.ErrorCode { return m.c.ErrorCode(0) }
 
 // Topics are the topics: always __cluster_metadata with partition 0.
 func (m *Response) Topics() ResponseTopics {
-	return ResponseTopics{&m.c, view.List{N: m.s[0], Base: m.s[1]}}
+	return ResponseTopics{view.Of(&m.c), view.List{N: m.s[0], Base: m.s[1]}}
 }
 
 // NodeEndpoints are the addresses of the leaders named in this response. Version 1 only,
@@ -73,7 +76,7 @@ func (m *Response) NodeEndpoints() ResponseNodeEndpoints {
 		return ResponseNodeEndpoints{l: view.List{Base: view.EmptyBase}}
 	}
 	t := (*[2]uint32)(m.c.Index[m.s[3]:])
-	return ResponseNodeEndpoints{&m.c, view.List{N: t[0], Base: t[1]}}
+	return ResponseNodeEndpoints{view.Of(&m.c), view.List{N: t[0], Base: t[1]}}
 }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
@@ -112,7 +115,7 @@ func (v ResponseTopic) Topic() []byte { return v.m.Bytes(v.s[0], v.s[1]) }
 
 // Partitions are the partitions of this topic.
 func (v ResponseTopic) Partitions() ResponsePartitions {
-	return ResponsePartitions{v.m, view.List{N: v.s[2], Base: v.s[3]}, v.s}
+	return ResponsePartitions{view.Of(v.m), view.List{N: v.s[2], Base: v.s[3]}, v.s}
 }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
@@ -132,14 +135,14 @@ func (l ResponseTopics) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l ResponseTopics) At(i int) ResponseTopic {
-	return ResponseTopic{l.m, (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}
+	return ResponseTopic{view.Of(l.m), (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}
 }
 
 // All iterates over the elements.
 func (l ResponseTopics) All() iter.Seq[ResponseTopic] {
 	return func(yield func(ResponseTopic) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponseTopic{l.m, (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}) {
+			if !yield(ResponseTopic{view.Of(l.m), (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}) {
 				return
 			}
 		}
@@ -200,14 +203,14 @@ func (l ResponsePartitions) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l ResponsePartitions) At(i int) ResponsePartition {
-	return ResponsePartition{l.m, l.m.Element(l.l, i, sizeResponsePartition(l.m.Version)), l.topic}
+	return ResponsePartition{view.Of(l.m), l.m.Element(l.l, i, sizeResponsePartition(l.m.Version)), l.topic}
 }
 
 // All iterates over the elements.
 func (l ResponsePartitions) All() iter.Seq[ResponsePartition] {
 	return func(yield func(ResponsePartition) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponsePartition{l.m, l.m.Element(l.l, i, sizeResponsePartition(l.m.Version)), l.topic}) {
+			if !yield(ResponsePartition{view.Of(l.m), l.m.Element(l.l, i, sizeResponsePartition(l.m.Version)), l.topic}) {
 				return
 			}
 		}
@@ -250,14 +253,14 @@ func (l ResponseNodeEndpoints) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l ResponseNodeEndpoints) At(i int) ResponseNodeEndpoint {
-	return ResponseNodeEndpoint{l.m, (*[3]uint32)(l.m.Index[l.l.Entry(i, 3):])}
+	return ResponseNodeEndpoint{view.Of(l.m), (*[3]uint32)(l.m.Index[l.l.Entry(i, 3):])}
 }
 
 // All iterates over the elements.
 func (l ResponseNodeEndpoints) All() iter.Seq[ResponseNodeEndpoint] {
 	return func(yield func(ResponseNodeEndpoint) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponseNodeEndpoint{l.m, (*[3]uint32)(l.m.Index[l.l.Entry(i, 3):])}) {
+			if !yield(ResponseNodeEndpoint{view.Of(l.m), (*[3]uint32)(l.m.Index[l.l.Entry(i, 3):])}) {
 				return
 			}
 		}

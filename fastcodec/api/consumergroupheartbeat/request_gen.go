@@ -93,7 +93,7 @@ func (m *Request) ServerAssignor() []byte { return m.c.Bytes(m.s[12], m.s[13]) }
 // Topics are the partitions that the member holds, by topic; null if unchanged. Kafka's
 // TopicPartitions.
 func (m *Request) Topics() RequestTopics {
-	return RequestTopics{&m.c, view.List{N: m.s[14], Base: m.s[15]}}
+	return RequestTopics{view.Of(&m.c), view.List{N: m.s[14], Base: m.s[15]}}
 }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
@@ -153,14 +153,14 @@ func (l RequestTopics) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l RequestTopics) At(i int) RequestTopic {
-	return RequestTopic{l.m, (*[3]uint32)(l.m.Index[l.l.Entry(i, 3):])}
+	return RequestTopic{view.Of(l.m), (*[3]uint32)(l.m.Index[l.l.Entry(i, 3):])}
 }
 
 // All iterates over the elements.
 func (l RequestTopics) All() iter.Seq[RequestTopic] {
 	return func(yield func(RequestTopic) bool) {
 		for i := range int(l.l.N) {
-			if !yield(RequestTopic{l.m, (*[3]uint32)(l.m.Index[l.l.Entry(i, 3):])}) {
+			if !yield(RequestTopic{view.Of(l.m), (*[3]uint32)(l.m.Index[l.l.Entry(i, 3):])}) {
 				return
 			}
 		}

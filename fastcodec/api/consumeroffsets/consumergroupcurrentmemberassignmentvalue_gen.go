@@ -56,13 +56,13 @@ func (m *ConsumerGroupCurrentMemberAssignmentValue) State() int8 { return m.c.In
 
 // AssignedPartitions are the partitions that the member may read, by topic.
 func (m *ConsumerGroupCurrentMemberAssignmentValue) AssignedPartitions() ConsumerGroupCurrentMemberAssignmentValueTopicPartitions {
-	return ConsumerGroupCurrentMemberAssignmentValueTopicPartitions{&m.c, view.List{N: m.s[0], Base: m.s[1]}}
+	return ConsumerGroupCurrentMemberAssignmentValueTopicPartitions{view.Of(&m.c), view.List{N: m.s[0], Base: m.s[1]}}
 }
 
 // PartitionsPendingRevocation holds the partitions that the member must release, by
 // topic.
 func (m *ConsumerGroupCurrentMemberAssignmentValue) PartitionsPendingRevocation() ConsumerGroupCurrentMemberAssignmentValueTopicPartitions {
-	return ConsumerGroupCurrentMemberAssignmentValueTopicPartitions{&m.c, view.List{N: m.s[2], Base: m.s[3]}}
+	return ConsumerGroupCurrentMemberAssignmentValueTopicPartitions{view.Of(&m.c), view.List{N: m.s[2], Base: m.s[3]}}
 }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
@@ -118,6 +118,9 @@ func (v ConsumerGroupCurrentMemberAssignmentValueTopicPartition) Partitions() fa
 // AssignmentEpochs are the epochs in which the member received the partitions, in the
 // same order; null if unknown. Tag 0.
 func (v ConsumerGroupCurrentMemberAssignmentValueTopicPartition) AssignmentEpochs() fastcodec.Int32s {
+	if view.Debug {
+		_ = view.Of(v.m)
+	}
 	if v.s[3] == 0 {
 		return fastcodec.Int32s{Wire: view.Empty}
 	}
@@ -147,14 +150,14 @@ func (l ConsumerGroupCurrentMemberAssignmentValueTopicPartitions) IsNull() bool 
 
 // At returns element i. It panics if i is out of range.
 func (l ConsumerGroupCurrentMemberAssignmentValueTopicPartitions) At(i int) ConsumerGroupCurrentMemberAssignmentValueTopicPartition {
-	return ConsumerGroupCurrentMemberAssignmentValueTopicPartition{l.m, (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}
+	return ConsumerGroupCurrentMemberAssignmentValueTopicPartition{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}
 }
 
 // All iterates over the elements.
 func (l ConsumerGroupCurrentMemberAssignmentValueTopicPartitions) All() iter.Seq[ConsumerGroupCurrentMemberAssignmentValueTopicPartition] {
 	return func(yield func(ConsumerGroupCurrentMemberAssignmentValueTopicPartition) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ConsumerGroupCurrentMemberAssignmentValueTopicPartition{l.m, (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}) {
+			if !yield(ConsumerGroupCurrentMemberAssignmentValueTopicPartition{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}) {
 				return
 			}
 		}

@@ -85,16 +85,16 @@ func (m *ConsumerGroupMemberMetadataValue) ServerAssignor() []byte {
 // the others. Tag 0.
 func (m *ConsumerGroupMemberMetadataValue) ClassicMemberMetadata() ConsumerGroupMemberMetadataValueClassicMemberMetadata {
 	if m.s[14] == 0 {
-		return ConsumerGroupMemberMetadataValueClassicMemberMetadata{m: &m.c}
+		return ConsumerGroupMemberMetadataValueClassicMemberMetadata{m: view.Of(&m.c)}
 	}
 	t := (*[1]uint32)(m.c.Index[m.s[14]:])
 	if t[0] == view.ExplicitNull {
 		return ConsumerGroupMemberMetadataValueClassicMemberMetadata{}
 	}
 	if t[0] == 0 {
-		return ConsumerGroupMemberMetadataValueClassicMemberMetadata{m: &m.c}
+		return ConsumerGroupMemberMetadataValueClassicMemberMetadata{m: view.Of(&m.c)}
 	}
-	return ConsumerGroupMemberMetadataValueClassicMemberMetadata{&m.c, (*[4]uint32)(m.c.Words(t[0]))}
+	return ConsumerGroupMemberMetadataValueClassicMemberMetadata{view.Of(&m.c), (*[4]uint32)(m.c.Words(t[0]))}
 }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
@@ -151,7 +151,7 @@ func (v ConsumerGroupMemberMetadataValueClassicMemberMetadata) SupportedProtocol
 	if v.s == nil {
 		return ConsumerGroupMemberMetadataValueSupportedProtocols{l: view.List{Base: view.EmptyBase}}
 	}
-	return ConsumerGroupMemberMetadataValueSupportedProtocols{v.m, view.List{N: v.s[1], Base: v.s[2]}}
+	return ConsumerGroupMemberMetadataValueSupportedProtocols{view.Of(v.m), view.List{N: v.s[1], Base: v.s[2]}}
 }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
@@ -202,14 +202,14 @@ func (l ConsumerGroupMemberMetadataValueSupportedProtocols) IsNull() bool { retu
 
 // At returns element i. It panics if i is out of range.
 func (l ConsumerGroupMemberMetadataValueSupportedProtocols) At(i int) ConsumerGroupMemberMetadataValueSupportedProtocol {
-	return ConsumerGroupMemberMetadataValueSupportedProtocol{l.m, (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}
+	return ConsumerGroupMemberMetadataValueSupportedProtocol{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}
 }
 
 // All iterates over the elements.
 func (l ConsumerGroupMemberMetadataValueSupportedProtocols) All() iter.Seq[ConsumerGroupMemberMetadataValueSupportedProtocol] {
 	return func(yield func(ConsumerGroupMemberMetadataValueSupportedProtocol) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ConsumerGroupMemberMetadataValueSupportedProtocol{l.m, (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}) {
+			if !yield(ConsumerGroupMemberMetadataValueSupportedProtocol{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}) {
 				return
 			}
 		}

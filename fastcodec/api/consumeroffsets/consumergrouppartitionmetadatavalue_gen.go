@@ -41,6 +41,9 @@ func (m *ConsumerGroupPartitionMetadataValue) Reset() { m.c.Reset() }
 
 // Partitions iterates over all partitions of all topics.
 func (m *ConsumerGroupPartitionMetadataValue) Partitions() iter.Seq[ConsumerGroupPartitionMetadataValuePartition] {
+	if view.Debug {
+		m = new(*(*ConsumerGroupPartitionMetadataValue)(m)) // a copy, which ends with this parse
+	}
 	return func(yield func(ConsumerGroupPartitionMetadataValuePartition) bool) {
 		topics := m.Topics()
 		for i := range topics.Len() {
@@ -56,7 +59,7 @@ func (m *ConsumerGroupPartitionMetadataValue) Partitions() iter.Seq[ConsumerGrou
 
 // Topics are the subscribed topics, with the number of their partitions.
 func (m *ConsumerGroupPartitionMetadataValue) Topics() ConsumerGroupPartitionMetadataValueTopics {
-	return ConsumerGroupPartitionMetadataValueTopics{&m.c, view.List{N: m.s[0], Base: m.s[1]}}
+	return ConsumerGroupPartitionMetadataValueTopics{view.Of(&m.c), view.List{N: m.s[0], Base: m.s[1]}}
 }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
@@ -112,7 +115,7 @@ func (v ConsumerGroupPartitionMetadataValueTopic) NumPartitions() int32 { return
 // Partitions are the partitions, with their racks; empty if unknown. Kafka's
 // PartitionMetadata.
 func (v ConsumerGroupPartitionMetadataValueTopic) Partitions() ConsumerGroupPartitionMetadataValuePartitions {
-	return ConsumerGroupPartitionMetadataValuePartitions{v.m, view.List{N: v.s[3], Base: v.s[4]}, v.s}
+	return ConsumerGroupPartitionMetadataValuePartitions{view.Of(v.m), view.List{N: v.s[3], Base: v.s[4]}, v.s}
 }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
@@ -134,14 +137,14 @@ func (l ConsumerGroupPartitionMetadataValueTopics) IsNull() bool { return l.l.Is
 
 // At returns element i. It panics if i is out of range.
 func (l ConsumerGroupPartitionMetadataValueTopics) At(i int) ConsumerGroupPartitionMetadataValueTopic {
-	return ConsumerGroupPartitionMetadataValueTopic{l.m, (*[6]uint32)(l.m.Index[l.l.Entry(i, 6):])}
+	return ConsumerGroupPartitionMetadataValueTopic{view.Of(l.m), (*[6]uint32)(l.m.Index[l.l.Entry(i, 6):])}
 }
 
 // All iterates over the elements.
 func (l ConsumerGroupPartitionMetadataValueTopics) All() iter.Seq[ConsumerGroupPartitionMetadataValueTopic] {
 	return func(yield func(ConsumerGroupPartitionMetadataValueTopic) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ConsumerGroupPartitionMetadataValueTopic{l.m, (*[6]uint32)(l.m.Index[l.l.Entry(i, 6):])}) {
+			if !yield(ConsumerGroupPartitionMetadataValueTopic{view.Of(l.m), (*[6]uint32)(l.m.Index[l.l.Entry(i, 6):])}) {
 				return
 			}
 		}
@@ -198,14 +201,14 @@ func (l ConsumerGroupPartitionMetadataValuePartitions) IsNull() bool { return l.
 
 // At returns element i. It panics if i is out of range.
 func (l ConsumerGroupPartitionMetadataValuePartitions) At(i int) ConsumerGroupPartitionMetadataValuePartition {
-	return ConsumerGroupPartitionMetadataValuePartition{l.m, (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):]), l.topic}
+	return ConsumerGroupPartitionMetadataValuePartition{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):]), l.topic}
 }
 
 // All iterates over the elements.
 func (l ConsumerGroupPartitionMetadataValuePartitions) All() iter.Seq[ConsumerGroupPartitionMetadataValuePartition] {
 	return func(yield func(ConsumerGroupPartitionMetadataValuePartition) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ConsumerGroupPartitionMetadataValuePartition{l.m, (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):]), l.topic}) {
+			if !yield(ConsumerGroupPartitionMetadataValuePartition{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):]), l.topic}) {
 				return
 			}
 		}

@@ -41,7 +41,7 @@ func (m *ConsumerGroupTargetAssignmentMemberValue) Reset() { m.c.Reset() }
 
 // Topics are the partitions, by topic. Kafka's TopicPartitions.
 func (m *ConsumerGroupTargetAssignmentMemberValue) Topics() ConsumerGroupTargetAssignmentMemberValueTopics {
-	return ConsumerGroupTargetAssignmentMemberValueTopics{&m.c, view.List{N: m.s[0], Base: m.s[1]}}
+	return ConsumerGroupTargetAssignmentMemberValueTopics{view.Of(&m.c), view.List{N: m.s[0], Base: m.s[1]}}
 }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
@@ -112,14 +112,14 @@ func (l ConsumerGroupTargetAssignmentMemberValueTopics) IsNull() bool { return l
 
 // At returns element i. It panics if i is out of range.
 func (l ConsumerGroupTargetAssignmentMemberValueTopics) At(i int) ConsumerGroupTargetAssignmentMemberValueTopic {
-	return ConsumerGroupTargetAssignmentMemberValueTopic{l.m, (*[3]uint32)(l.m.Index[l.l.Entry(i, 3):])}
+	return ConsumerGroupTargetAssignmentMemberValueTopic{view.Of(l.m), (*[3]uint32)(l.m.Index[l.l.Entry(i, 3):])}
 }
 
 // All iterates over the elements.
 func (l ConsumerGroupTargetAssignmentMemberValueTopics) All() iter.Seq[ConsumerGroupTargetAssignmentMemberValueTopic] {
 	return func(yield func(ConsumerGroupTargetAssignmentMemberValueTopic) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ConsumerGroupTargetAssignmentMemberValueTopic{l.m, (*[3]uint32)(l.m.Index[l.l.Entry(i, 3):])}) {
+			if !yield(ConsumerGroupTargetAssignmentMemberValueTopic{view.Of(l.m), (*[3]uint32)(l.m.Index[l.l.Entry(i, 3):])}) {
 				return
 			}
 		}

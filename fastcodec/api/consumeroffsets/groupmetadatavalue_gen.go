@@ -73,7 +73,7 @@ func (m *GroupMetadataValue) CurrentStateTimestamp() int64 {
 
 // Members are the members of the group.
 func (m *GroupMetadataValue) Members() GroupMetadataValueMembers {
-	return GroupMetadataValueMembers{&m.c, view.List{N: m.s[6], Base: m.s[7]}}
+	return GroupMetadataValueMembers{view.Of(&m.c), view.List{N: m.s[6], Base: m.s[7]}}
 }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
@@ -177,14 +177,14 @@ func (l GroupMetadataValueMembers) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l GroupMetadataValueMembers) At(i int) GroupMetadataValueMember {
-	return GroupMetadataValueMember{l.m, (*[12]uint32)(l.m.Index[l.l.Entry(i, 12):])}
+	return GroupMetadataValueMember{view.Of(l.m), (*[12]uint32)(l.m.Index[l.l.Entry(i, 12):])}
 }
 
 // All iterates over the elements.
 func (l GroupMetadataValueMembers) All() iter.Seq[GroupMetadataValueMember] {
 	return func(yield func(GroupMetadataValueMember) bool) {
 		for i := range int(l.l.N) {
-			if !yield(GroupMetadataValueMember{l.m, (*[12]uint32)(l.m.Index[l.l.Entry(i, 12):])}) {
+			if !yield(GroupMetadataValueMember{view.Of(l.m), (*[12]uint32)(l.m.Index[l.l.Entry(i, 12):])}) {
 				return
 			}
 		}

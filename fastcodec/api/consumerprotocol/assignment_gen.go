@@ -47,7 +47,7 @@ func (m *Assignment) Reset() { m.c.Reset() }
 // Topics are the partitions that the consumer should read, by topic. Kafka's
 // AssignedPartitions.
 func (m *Assignment) Topics() AssignmentTopics {
-	return AssignmentTopics{&m.c, view.List{N: m.s[0], Base: m.s[1]}}
+	return AssignmentTopics{view.Of(&m.c), view.List{N: m.s[0], Base: m.s[1]}}
 }
 
 // UserData is the data of a custom assignor; null if there is none.
@@ -109,14 +109,14 @@ func (l AssignmentTopics) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l AssignmentTopics) At(i int) AssignmentTopic {
-	return AssignmentTopic{l.m, (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}
+	return AssignmentTopic{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}
 }
 
 // All iterates over the elements.
 func (l AssignmentTopics) All() iter.Seq[AssignmentTopic] {
 	return func(yield func(AssignmentTopic) bool) {
 		for i := range int(l.l.N) {
-			if !yield(AssignmentTopic{l.m, (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}) {
+			if !yield(AssignmentTopic{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}) {
 				return
 			}
 		}

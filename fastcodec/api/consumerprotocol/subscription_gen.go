@@ -56,7 +56,7 @@ func (m *Subscription) OwnedPartitions() SubscriptionOwnedPartitions {
 	if m.c.Version < 1 {
 		return SubscriptionOwnedPartitions{l: view.List{Base: view.EmptyBase}}
 	}
-	return SubscriptionOwnedPartitions{&m.c, view.List{N: m.s[4], Base: m.s[5]}}
+	return SubscriptionOwnedPartitions{view.Of(&m.c), view.List{N: m.s[4], Base: m.s[5]}}
 }
 
 // GenerationID is the generation in which the consumer received OwnedPartitions; -1 if
@@ -134,14 +134,14 @@ func (l SubscriptionOwnedPartitions) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l SubscriptionOwnedPartitions) At(i int) SubscriptionOwnedPartition {
-	return SubscriptionOwnedPartition{l.m, (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}
+	return SubscriptionOwnedPartition{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}
 }
 
 // All iterates over the elements.
 func (l SubscriptionOwnedPartitions) All() iter.Seq[SubscriptionOwnedPartition] {
 	return func(yield func(SubscriptionOwnedPartition) bool) {
 		for i := range int(l.l.N) {
-			if !yield(SubscriptionOwnedPartition{l.m, (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}) {
+			if !yield(SubscriptionOwnedPartition{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}) {
 				return
 			}
 		}

@@ -44,6 +44,9 @@ func (m *Response) Reset() { m.c.Reset() }
 
 // Partitions iterates over all partitions.
 func (m *Response) Partitions() iter.Seq[ResponseRemainingPartition] {
+	if view.Debug {
+		m = new(*(*Response)(m)) // a copy, which ends with this parse
+	}
 	return func(yield func(ResponseRemainingPartition) bool) {
 		remainingpartitions := m.RemainingPartitions()
 		for i := range remainingpartitions.Len() {
@@ -60,7 +63,7 @@ func (m *Response) ErrorCode() fastcodec.ErrorCode { return m.c.ErrorCode(0) }
 // RemainingPartitions are the partitions that the broker still leads; it repeats the
 // request until the list is empty.
 func (m *Response) RemainingPartitions() ResponseRemainingPartitions {
-	return ResponseRemainingPartitions{&m.c, view.List{N: m.s[0], Base: m.s[1]}}
+	return ResponseRemainingPartitions{view.Of(&m.c), view.List{N: m.s[0], Base: m.s[1]}}
 }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
@@ -121,14 +124,14 @@ func (l ResponseRemainingPartitions) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l ResponseRemainingPartitions) At(i int) ResponseRemainingPartition {
-	return ResponseRemainingPartition{l.m, (*[2]uint32)(l.m.Index[l.l.Entry(i, 2):])}
+	return ResponseRemainingPartition{view.Of(l.m), (*[2]uint32)(l.m.Index[l.l.Entry(i, 2):])}
 }
 
 // All iterates over the elements.
 func (l ResponseRemainingPartitions) All() iter.Seq[ResponseRemainingPartition] {
 	return func(yield func(ResponseRemainingPartition) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponseRemainingPartition{l.m, (*[2]uint32)(l.m.Index[l.l.Entry(i, 2):])}) {
+			if !yield(ResponseRemainingPartition{view.Of(l.m), (*[2]uint32)(l.m.Index[l.l.Entry(i, 2):])}) {
 				return
 			}
 		}

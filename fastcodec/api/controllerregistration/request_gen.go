@@ -57,12 +57,12 @@ func (m *Request) ZkMigrationReady() bool { return m.c.Bool(20) }
 
 // Listeners are the addresses of the node, one per listener.
 func (m *Request) Listeners() RequestListeners {
-	return RequestListeners{&m.c, view.List{N: m.s[0], Base: m.s[1]}}
+	return RequestListeners{view.Of(&m.c), view.List{N: m.s[0], Base: m.s[1]}}
 }
 
 // Features are the features that the controller supports.
 func (m *Request) Features() RequestFeatures {
-	return RequestFeatures{&m.c, view.List{N: m.s[2], Base: m.s[3]}}
+	return RequestFeatures{view.Of(&m.c), view.List{N: m.s[2], Base: m.s[3]}}
 }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
@@ -128,14 +128,14 @@ func (l RequestListeners) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l RequestListeners) At(i int) RequestListener {
-	return RequestListener{l.m, (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}
+	return RequestListener{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}
 }
 
 // All iterates over the elements.
 func (l RequestListeners) All() iter.Seq[RequestListener] {
 	return func(yield func(RequestListener) bool) {
 		for i := range int(l.l.N) {
-			if !yield(RequestListener{l.m, (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}) {
+			if !yield(RequestListener{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}) {
 				return
 			}
 		}
@@ -179,14 +179,14 @@ func (l RequestFeatures) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l RequestFeatures) At(i int) RequestFeature {
-	return RequestFeature{l.m, (*[2]uint32)(l.m.Index[l.l.Entry(i, 2):])}
+	return RequestFeature{view.Of(l.m), (*[2]uint32)(l.m.Index[l.l.Entry(i, 2):])}
 }
 
 // All iterates over the elements.
 func (l RequestFeatures) All() iter.Seq[RequestFeature] {
 	return func(yield func(RequestFeature) bool) {
 		for i := range int(l.l.N) {
-			if !yield(RequestFeature{l.m, (*[2]uint32)(l.m.Index[l.l.Entry(i, 2):])}) {
+			if !yield(RequestFeature{view.Of(l.m), (*[2]uint32)(l.m.Index[l.l.Entry(i, 2):])}) {
 				return
 			}
 		}

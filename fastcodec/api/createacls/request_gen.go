@@ -48,7 +48,7 @@ func (m *Request) Reset() { m.c.Reset() }
 
 // Creations are the ACLs to create.
 func (m *Request) Creations() RequestCreations {
-	return RequestCreations{&m.c, view.List{N: m.s[0], Base: m.s[1]}}
+	return RequestCreations{view.Of(&m.c), view.List{N: m.s[0], Base: m.s[1]}}
 }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
@@ -136,14 +136,14 @@ func (l RequestCreations) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l RequestCreations) At(i int) RequestCreation {
-	return RequestCreation{l.m, (*[7]uint32)(l.m.Index[l.l.Entry(i, 7):])}
+	return RequestCreation{view.Of(l.m), (*[7]uint32)(l.m.Index[l.l.Entry(i, 7):])}
 }
 
 // All iterates over the elements.
 func (l RequestCreations) All() iter.Seq[RequestCreation] {
 	return func(yield func(RequestCreation) bool) {
 		for i := range int(l.l.N) {
-			if !yield(RequestCreation{l.m, (*[7]uint32)(l.m.Index[l.l.Entry(i, 7):])}) {
+			if !yield(RequestCreation{view.Of(l.m), (*[7]uint32)(l.m.Index[l.l.Entry(i, 7):])}) {
 				return
 			}
 		}

@@ -70,7 +70,7 @@ func (m *Request) OwnerPrincipalName() []byte {
 
 // Renewers are the principals that may renew the token, in addition to its owner.
 func (m *Request) Renewers() RequestRenewers {
-	return RequestRenewers{&m.c, view.List{N: m.s[4], Base: m.s[5]}}
+	return RequestRenewers{view.Of(&m.c), view.List{N: m.s[4], Base: m.s[5]}}
 }
 
 // MaxLifetimeMs is the time after which the token can no longer be renewed, in ms; -1
@@ -132,14 +132,14 @@ func (l RequestRenewers) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l RequestRenewers) At(i int) RequestRenewer {
-	return RequestRenewer{l.m, (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}
+	return RequestRenewer{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}
 }
 
 // All iterates over the elements.
 func (l RequestRenewers) All() iter.Seq[RequestRenewer] {
 	return func(yield func(RequestRenewer) bool) {
 		for i := range int(l.l.N) {
-			if !yield(RequestRenewer{l.m, (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}) {
+			if !yield(RequestRenewer{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}) {
 				return
 			}
 		}

@@ -50,7 +50,7 @@ func (m *Request) Reset() { m.c.Reset() }
 
 // Topics are the topics to add partitions to.
 func (m *Request) Topics() RequestTopics {
-	return RequestTopics{&m.c, view.List{N: m.s[0], Base: m.s[1]}}
+	return RequestTopics{view.Of(&m.c), view.List{N: m.s[0], Base: m.s[1]}}
 }
 
 // TimeoutMs is the time that the server has to complete the request, in ms.
@@ -100,7 +100,7 @@ func (v RequestTopic) Count() int32 { return v.m.Int32(v.s[1]) }
 
 // Assignments are the brokers for each new partition; null to let the controller choose.
 func (v RequestTopic) Assignments() RequestAssignments {
-	return RequestAssignments{v.m, view.List{N: v.s[2], Base: v.s[3]}}
+	return RequestAssignments{view.Of(v.m), view.List{N: v.s[2], Base: v.s[3]}}
 }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
@@ -120,14 +120,14 @@ func (l RequestTopics) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l RequestTopics) At(i int) RequestTopic {
-	return RequestTopic{l.m, (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}
+	return RequestTopic{view.Of(l.m), (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}
 }
 
 // All iterates over the elements.
 func (l RequestTopics) All() iter.Seq[RequestTopic] {
 	return func(yield func(RequestTopic) bool) {
 		for i := range int(l.l.N) {
-			if !yield(RequestTopic{l.m, (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}) {
+			if !yield(RequestTopic{view.Of(l.m), (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}) {
 				return
 			}
 		}
@@ -165,14 +165,14 @@ func (l RequestAssignments) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l RequestAssignments) At(i int) RequestAssignment {
-	return RequestAssignment{l.m, (*[2]uint32)(l.m.Index[l.l.Entry(i, 2):])}
+	return RequestAssignment{view.Of(l.m), (*[2]uint32)(l.m.Index[l.l.Entry(i, 2):])}
 }
 
 // All iterates over the elements.
 func (l RequestAssignments) All() iter.Seq[RequestAssignment] {
 	return func(yield func(RequestAssignment) bool) {
 		for i := range int(l.l.N) {
-			if !yield(RequestAssignment{l.m, (*[2]uint32)(l.m.Index[l.l.Entry(i, 2):])}) {
+			if !yield(RequestAssignment{view.Of(l.m), (*[2]uint32)(l.m.Index[l.l.Entry(i, 2):])}) {
 				return
 			}
 		}

@@ -50,6 +50,9 @@ func (m *Request) Reset() { m.c.Reset() }
 
 // Partitions iterates over all partitions of all topics.
 func (m *Request) Partitions() iter.Seq[RequestPartition] {
+	if view.Debug {
+		m = new(*(*Request)(m)) // a copy, which ends with this parse
+	}
 	return func(yield func(RequestPartition) bool) {
 		topics := m.Topics()
 		for i := range topics.Len() {
@@ -65,7 +68,7 @@ func (m *Request) Partitions() iter.Seq[RequestPartition] {
 
 // Topics are the topics to create.
 func (m *Request) Topics() RequestTopics {
-	return RequestTopics{&m.c, view.List{N: m.s[0], Base: m.s[1]}}
+	return RequestTopics{view.Of(&m.c), view.List{N: m.s[0], Base: m.s[1]}}
 }
 
 // TimeoutMs is the time that the server has to complete the request, in ms. Default
@@ -129,12 +132,12 @@ func (v RequestTopic) ReplicationFactor() int16 { return v.m.Int16(v.s[1] + 4) }
 // Partitions are the brokers for each partition; empty to let the controller choose.
 // Kafka's Assignments.
 func (v RequestTopic) Partitions() RequestPartitions {
-	return RequestPartitions{v.m, view.List{N: v.s[2], Base: v.s[3]}, v.s}
+	return RequestPartitions{view.Of(v.m), view.List{N: v.s[2], Base: v.s[3]}, v.s}
 }
 
 // Configs are the settings that differ from the defaults.
 func (v RequestTopic) Configs() RequestConfigs {
-	return RequestConfigs{v.m, view.List{N: v.s[4], Base: v.s[5]}}
+	return RequestConfigs{view.Of(v.m), view.List{N: v.s[4], Base: v.s[5]}}
 }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
@@ -154,14 +157,14 @@ func (l RequestTopics) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l RequestTopics) At(i int) RequestTopic {
-	return RequestTopic{l.m, (*[7]uint32)(l.m.Index[l.l.Entry(i, 7):])}
+	return RequestTopic{view.Of(l.m), (*[7]uint32)(l.m.Index[l.l.Entry(i, 7):])}
 }
 
 // All iterates over the elements.
 func (l RequestTopics) All() iter.Seq[RequestTopic] {
 	return func(yield func(RequestTopic) bool) {
 		for i := range int(l.l.N) {
-			if !yield(RequestTopic{l.m, (*[7]uint32)(l.m.Index[l.l.Entry(i, 7):])}) {
+			if !yield(RequestTopic{view.Of(l.m), (*[7]uint32)(l.m.Index[l.l.Entry(i, 7):])}) {
 				return
 			}
 		}
@@ -209,14 +212,14 @@ func (l RequestPartitions) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l RequestPartitions) At(i int) RequestPartition {
-	return RequestPartition{l.m, (*[3]uint32)(l.m.Index[l.l.Entry(i, 3):]), l.topic}
+	return RequestPartition{view.Of(l.m), (*[3]uint32)(l.m.Index[l.l.Entry(i, 3):]), l.topic}
 }
 
 // All iterates over the elements.
 func (l RequestPartitions) All() iter.Seq[RequestPartition] {
 	return func(yield func(RequestPartition) bool) {
 		for i := range int(l.l.N) {
-			if !yield(RequestPartition{l.m, (*[3]uint32)(l.m.Index[l.l.Entry(i, 3):]), l.topic}) {
+			if !yield(RequestPartition{view.Of(l.m), (*[3]uint32)(l.m.Index[l.l.Entry(i, 3):]), l.topic}) {
 				return
 			}
 		}
@@ -255,14 +258,14 @@ func (l RequestConfigs) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l RequestConfigs) At(i int) RequestConfig {
-	return RequestConfig{l.m, (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}
+	return RequestConfig{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}
 }
 
 // All iterates over the elements.
 func (l RequestConfigs) All() iter.Seq[RequestConfig] {
 	return func(yield func(RequestConfig) bool) {
 		for i := range int(l.l.N) {
-			if !yield(RequestConfig{l.m, (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}) {
+			if !yield(RequestConfig{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}) {
 				return
 			}
 		}

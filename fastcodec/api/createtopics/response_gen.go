@@ -53,7 +53,7 @@ func (m *Response) ThrottleTimeMs() int32 {
 
 // Topics are the topics, with their results.
 func (m *Response) Topics() ResponseTopics {
-	return ResponseTopics{&m.c, view.List{N: m.s[0], Base: m.s[1]}}
+	return ResponseTopics{view.Of(&m.c), view.List{N: m.s[0], Base: m.s[1]}}
 }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
@@ -125,6 +125,9 @@ func (v ResponseTopic) ErrorMessage() []byte {
 // TopicConfigErrorCode is the reason why NumPartitions, ReplicationFactor and Configs
 // are missing; 0 if they are present. From version 5, tag 0.
 func (v ResponseTopic) TopicConfigErrorCode() fastcodec.ErrorCode {
+	if view.Debug {
+		_ = view.Of(v.m)
+	}
 	if v.m.Version < 5 || v.s[7] == 0 {
 		return 0
 	}
@@ -159,7 +162,7 @@ func (v ResponseTopic) Configs() ResponseConfigs {
 	if v.m.Version < 5 {
 		return ResponseConfigs{l: view.List{Base: view.EmptyBase}}
 	}
-	return ResponseConfigs{v.m, view.List{N: v.s[4], Base: v.s[5]}}
+	return ResponseConfigs{view.Of(v.m), view.List{N: v.s[4], Base: v.s[5]}}
 }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
@@ -179,14 +182,14 @@ func (l ResponseTopics) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l ResponseTopics) At(i int) ResponseTopic {
-	return ResponseTopic{l.m, (*[8]uint32)(l.m.Index[l.l.Entry(i, 8):])}
+	return ResponseTopic{view.Of(l.m), (*[8]uint32)(l.m.Index[l.l.Entry(i, 8):])}
 }
 
 // All iterates over the elements.
 func (l ResponseTopics) All() iter.Seq[ResponseTopic] {
 	return func(yield func(ResponseTopic) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponseTopic{l.m, (*[8]uint32)(l.m.Index[l.l.Entry(i, 8):])}) {
+			if !yield(ResponseTopic{view.Of(l.m), (*[8]uint32)(l.m.Index[l.l.Entry(i, 8):])}) {
 				return
 			}
 		}
@@ -240,14 +243,14 @@ func (l ResponseConfigs) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l ResponseConfigs) At(i int) ResponseConfig {
-	return ResponseConfig{l.m, (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}
+	return ResponseConfig{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}
 }
 
 // All iterates over the elements.
 func (l ResponseConfigs) All() iter.Seq[ResponseConfig] {
 	return func(yield func(ResponseConfig) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponseConfig{l.m, (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}) {
+			if !yield(ResponseConfig{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}) {
 				return
 			}
 		}

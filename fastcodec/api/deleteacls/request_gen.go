@@ -48,7 +48,7 @@ func (m *Request) Reset() { m.c.Reset() }
 
 // Filters are the filters; an ACL that matches any of them is deleted.
 func (m *Request) Filters() RequestFilters {
-	return RequestFilters{&m.c, view.List{N: m.s[0], Base: m.s[1]}}
+	return RequestFilters{view.Of(&m.c), view.List{N: m.s[0], Base: m.s[1]}}
 }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
@@ -138,14 +138,14 @@ func (l RequestFilters) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l RequestFilters) At(i int) RequestFilter {
-	return RequestFilter{l.m, (*[7]uint32)(l.m.Index[l.l.Entry(i, 7):])}
+	return RequestFilter{view.Of(l.m), (*[7]uint32)(l.m.Index[l.l.Entry(i, 7):])}
 }
 
 // All iterates over the elements.
 func (l RequestFilters) All() iter.Seq[RequestFilter] {
 	return func(yield func(RequestFilter) bool) {
 		for i := range int(l.l.N) {
-			if !yield(RequestFilter{l.m, (*[7]uint32)(l.m.Index[l.l.Entry(i, 7):])}) {
+			if !yield(RequestFilter{view.Of(l.m), (*[7]uint32)(l.m.Index[l.l.Entry(i, 7):])}) {
 				return
 			}
 		}

@@ -48,7 +48,7 @@ func (m *Response) ThrottleTimeMs() int32 { return m.c.Int32(0) }
 
 // FilterResults are the results, one per filter, in the order of the request.
 func (m *Response) FilterResults() ResponseFilterResults {
-	return ResponseFilterResults{&m.c, view.List{N: m.s[0], Base: m.s[1]}}
+	return ResponseFilterResults{view.Of(&m.c), view.List{N: m.s[0], Base: m.s[1]}}
 }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
@@ -91,7 +91,7 @@ func (v ResponseFilterResult) ErrorMessage() []byte { return v.m.Bytes(v.s[1], v
 
 // MatchingACLs are the ACLs that matched the filter.
 func (v ResponseFilterResult) MatchingACLs() ResponseMatchingACLs {
-	return ResponseMatchingACLs{v.m, view.List{N: v.s[3], Base: v.s[4]}}
+	return ResponseMatchingACLs{view.Of(v.m), view.List{N: v.s[3], Base: v.s[4]}}
 }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
@@ -111,14 +111,14 @@ func (l ResponseFilterResults) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l ResponseFilterResults) At(i int) ResponseFilterResult {
-	return ResponseFilterResult{l.m, (*[6]uint32)(l.m.Index[l.l.Entry(i, 6):])}
+	return ResponseFilterResult{view.Of(l.m), (*[6]uint32)(l.m.Index[l.l.Entry(i, 6):])}
 }
 
 // All iterates over the elements.
 func (l ResponseFilterResults) All() iter.Seq[ResponseFilterResult] {
 	return func(yield func(ResponseFilterResult) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponseFilterResult{l.m, (*[6]uint32)(l.m.Index[l.l.Entry(i, 6):])}) {
+			if !yield(ResponseFilterResult{view.Of(l.m), (*[6]uint32)(l.m.Index[l.l.Entry(i, 6):])}) {
 				return
 			}
 		}
@@ -197,14 +197,14 @@ func (l ResponseMatchingACLs) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l ResponseMatchingACLs) At(i int) ResponseMatchingACL {
-	return ResponseMatchingACL{l.m, (*[9]uint32)(l.m.Index[l.l.Entry(i, 9):])}
+	return ResponseMatchingACL{view.Of(l.m), (*[9]uint32)(l.m.Index[l.l.Entry(i, 9):])}
 }
 
 // All iterates over the elements.
 func (l ResponseMatchingACLs) All() iter.Seq[ResponseMatchingACL] {
 	return func(yield func(ResponseMatchingACL) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponseMatchingACL{l.m, (*[9]uint32)(l.m.Index[l.l.Entry(i, 9):])}) {
+			if !yield(ResponseMatchingACL{view.Of(l.m), (*[9]uint32)(l.m.Index[l.l.Entry(i, 9):])}) {
 				return
 			}
 		}

@@ -49,6 +49,9 @@ func (m *Request) Reset() { m.c.Reset() }
 
 // Partitions iterates over all partitions of all topics.
 func (m *Request) Partitions() iter.Seq[RequestPartition] {
+	if view.Debug {
+		m = new(*(*Request)(m)) // a copy, which ends with this parse
+	}
 	return func(yield func(RequestPartition) bool) {
 		topics := m.Topics()
 		for i := range topics.Len() {
@@ -64,7 +67,7 @@ func (m *Request) Partitions() iter.Seq[RequestPartition] {
 
 // Topics are the topics, with the partitions to delete records from.
 func (m *Request) Topics() RequestTopics {
-	return RequestTopics{&m.c, view.List{N: m.s[0], Base: m.s[1]}}
+	return RequestTopics{view.Of(&m.c), view.List{N: m.s[0], Base: m.s[1]}}
 }
 
 // TimeoutMs is the time that the server has to complete the request, in ms.
@@ -106,7 +109,7 @@ func (v RequestTopic) Topic() []byte { return v.m.Bytes(v.s[0], v.s[1]) }
 
 // Partitions are the partitions of this topic.
 func (v RequestTopic) Partitions() RequestPartitions {
-	return RequestPartitions{v.m, view.List{N: v.s[2], Base: v.s[3]}, v.s}
+	return RequestPartitions{view.Of(v.m), view.List{N: v.s[2], Base: v.s[3]}, v.s}
 }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
@@ -126,14 +129,14 @@ func (l RequestTopics) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l RequestTopics) At(i int) RequestTopic {
-	return RequestTopic{l.m, (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}
+	return RequestTopic{view.Of(l.m), (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}
 }
 
 // All iterates over the elements.
 func (l RequestTopics) All() iter.Seq[RequestTopic] {
 	return func(yield func(RequestTopic) bool) {
 		for i := range int(l.l.N) {
-			if !yield(RequestTopic{l.m, (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}) {
+			if !yield(RequestTopic{view.Of(l.m), (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}) {
 				return
 			}
 		}
@@ -187,14 +190,14 @@ func (l RequestPartitions) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l RequestPartitions) At(i int) RequestPartition {
-	return RequestPartition{l.m, l.m.Element(l.l, i, sizeRequestPartition(l.m.Version)), l.topic}
+	return RequestPartition{view.Of(l.m), l.m.Element(l.l, i, sizeRequestPartition(l.m.Version)), l.topic}
 }
 
 // All iterates over the elements.
 func (l RequestPartitions) All() iter.Seq[RequestPartition] {
 	return func(yield func(RequestPartition) bool) {
 		for i := range int(l.l.N) {
-			if !yield(RequestPartition{l.m, l.m.Element(l.l, i, sizeRequestPartition(l.m.Version)), l.topic}) {
+			if !yield(RequestPartition{view.Of(l.m), l.m.Element(l.l, i, sizeRequestPartition(l.m.Version)), l.topic}) {
 				return
 			}
 		}

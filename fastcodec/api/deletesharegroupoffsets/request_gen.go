@@ -48,7 +48,7 @@ func (m *Request) GroupID() []byte { return m.c.Bytes(m.s[0], m.s[1]) }
 
 // Topics are the topics to delete the offsets for.
 func (m *Request) Topics() RequestTopics {
-	return RequestTopics{&m.c, view.List{N: m.s[2], Base: m.s[3]}}
+	return RequestTopics{view.Of(&m.c), view.List{N: m.s[2], Base: m.s[3]}}
 }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
@@ -102,14 +102,14 @@ func (l RequestTopics) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l RequestTopics) At(i int) RequestTopic {
-	return RequestTopic{l.m, (*[2]uint32)(l.m.Index[l.l.Entry(i, 2):])}
+	return RequestTopic{view.Of(l.m), (*[2]uint32)(l.m.Index[l.l.Entry(i, 2):])}
 }
 
 // All iterates over the elements.
 func (l RequestTopics) All() iter.Seq[RequestTopic] {
 	return func(yield func(RequestTopic) bool) {
 		for i := range int(l.l.N) {
-			if !yield(RequestTopic{l.m, (*[2]uint32)(l.m.Index[l.l.Entry(i, 2):])}) {
+			if !yield(RequestTopic{view.Of(l.m), (*[2]uint32)(l.m.Index[l.l.Entry(i, 2):])}) {
 				return
 			}
 		}

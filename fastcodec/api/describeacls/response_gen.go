@@ -55,7 +55,7 @@ func (m *Response) ErrorMessage() []byte { return m.c.Bytes(m.s[0], m.s[1]) }
 
 // Resources are the resources that have matching ACLs.
 func (m *Response) Resources() ResponseResources {
-	return ResponseResources{&m.c, view.List{N: m.s[2], Base: m.s[3]}}
+	return ResponseResources{view.Of(&m.c), view.List{N: m.s[2], Base: m.s[3]}}
 }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
@@ -109,7 +109,7 @@ func (v ResponseResource) PatternType() int8 {
 
 // ACLs are the ACLs of the resource.
 func (v ResponseResource) ACLs() ResponseACLs {
-	return ResponseACLs{v.m, view.List{N: v.s[3], Base: v.s[4]}}
+	return ResponseACLs{view.Of(v.m), view.List{N: v.s[3], Base: v.s[4]}}
 }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
@@ -129,14 +129,14 @@ func (l ResponseResources) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l ResponseResources) At(i int) ResponseResource {
-	return ResponseResource{l.m, (*[6]uint32)(l.m.Index[l.l.Entry(i, 6):])}
+	return ResponseResource{view.Of(l.m), (*[6]uint32)(l.m.Index[l.l.Entry(i, 6):])}
 }
 
 // All iterates over the elements.
 func (l ResponseResources) All() iter.Seq[ResponseResource] {
 	return func(yield func(ResponseResource) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponseResource{l.m, (*[6]uint32)(l.m.Index[l.l.Entry(i, 6):])}) {
+			if !yield(ResponseResource{view.Of(l.m), (*[6]uint32)(l.m.Index[l.l.Entry(i, 6):])}) {
 				return
 			}
 		}
@@ -187,14 +187,14 @@ func (l ResponseACLs) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l ResponseACLs) At(i int) ResponseACL {
-	return ResponseACL{l.m, (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}
+	return ResponseACL{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}
 }
 
 // All iterates over the elements.
 func (l ResponseACLs) All() iter.Seq[ResponseACL] {
 	return func(yield func(ResponseACL) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponseACL{l.m, (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}) {
+			if !yield(ResponseACL{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}) {
 				return
 			}
 		}

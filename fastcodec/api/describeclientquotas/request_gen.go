@@ -50,7 +50,7 @@ func (m *Request) Reset() { m.c.Reset() }
 // Components are the conditions that the owner of a quota must meet; empty for all
 // quotas.
 func (m *Request) Components() RequestComponents {
-	return RequestComponents{&m.c, view.List{N: m.s[0], Base: m.s[1]}}
+	return RequestComponents{view.Of(&m.c), view.List{N: m.s[0], Base: m.s[1]}}
 }
 
 // Strict reports whether to leave out quotas whose owner has other types of names than
@@ -115,14 +115,14 @@ func (l RequestComponents) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l RequestComponents) At(i int) RequestComponent {
-	return RequestComponent{l.m, (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}
+	return RequestComponent{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}
 }
 
 // All iterates over the elements.
 func (l RequestComponents) All() iter.Seq[RequestComponent] {
 	return func(yield func(RequestComponent) bool) {
 		for i := range int(l.l.N) {
-			if !yield(RequestComponent{l.m, (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}) {
+			if !yield(RequestComponent{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}) {
 				return
 			}
 		}

@@ -56,7 +56,7 @@ func (m *Response) ErrorMessage() []byte { return m.c.Bytes(m.s[0], m.s[1]) }
 
 // Entries are the quotas, by owner; null after an error.
 func (m *Response) Entries() ResponseEntries {
-	return ResponseEntries{&m.c, view.List{N: m.s[2], Base: m.s[3]}}
+	return ResponseEntries{view.Of(&m.c), view.List{N: m.s[2], Base: m.s[3]}}
 }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
@@ -93,12 +93,12 @@ type ResponseEntry struct {
 // Entity holds the parts that identify the owner of the quotas, such as a user and a
 // client ID.
 func (v ResponseEntry) Entity() ResponseEntities {
-	return ResponseEntities{v.m, view.List{N: v.s[0], Base: v.s[1]}}
+	return ResponseEntities{view.Of(v.m), view.List{N: v.s[0], Base: v.s[1]}}
 }
 
 // Values are the quotas of this owner.
 func (v ResponseEntry) Values() ResponseValues {
-	return ResponseValues{v.m, view.List{N: v.s[2], Base: v.s[3]}}
+	return ResponseValues{view.Of(v.m), view.List{N: v.s[2], Base: v.s[3]}}
 }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
@@ -118,14 +118,14 @@ func (l ResponseEntries) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l ResponseEntries) At(i int) ResponseEntry {
-	return ResponseEntry{l.m, (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}
+	return ResponseEntry{view.Of(l.m), (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}
 }
 
 // All iterates over the elements.
 func (l ResponseEntries) All() iter.Seq[ResponseEntry] {
 	return func(yield func(ResponseEntry) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponseEntry{l.m, (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}) {
+			if !yield(ResponseEntry{view.Of(l.m), (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}) {
 				return
 			}
 		}
@@ -166,14 +166,14 @@ func (l ResponseEntities) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l ResponseEntities) At(i int) ResponseEntity {
-	return ResponseEntity{l.m, (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}
+	return ResponseEntity{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}
 }
 
 // All iterates over the elements.
 func (l ResponseEntities) All() iter.Seq[ResponseEntity] {
 	return func(yield func(ResponseEntity) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponseEntity{l.m, (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}) {
+			if !yield(ResponseEntity{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}) {
 				return
 			}
 		}
@@ -212,14 +212,14 @@ func (l ResponseValues) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l ResponseValues) At(i int) ResponseValue {
-	return ResponseValue{l.m, (*[2]uint32)(l.m.Index[l.l.Entry(i, 2):])}
+	return ResponseValue{view.Of(l.m), (*[2]uint32)(l.m.Index[l.l.Entry(i, 2):])}
 }
 
 // All iterates over the elements.
 func (l ResponseValues) All() iter.Seq[ResponseValue] {
 	return func(yield func(ResponseValue) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponseValue{l.m, (*[2]uint32)(l.m.Index[l.l.Entry(i, 2):])}) {
+			if !yield(ResponseValue{view.Of(l.m), (*[2]uint32)(l.m.Index[l.l.Entry(i, 2):])}) {
 				return
 			}
 		}

@@ -72,7 +72,7 @@ func (m *Response) ControllerID() int32 { return m.c.Int32(m.s[3]) }
 
 // Brokers are the brokers or controllers, depending on EndpointType.
 func (m *Response) Brokers() ResponseBrokers {
-	return ResponseBrokers{&m.c, view.List{N: m.s[4], Base: m.s[5]}}
+	return ResponseBrokers{view.Of(&m.c), view.List{N: m.s[4], Base: m.s[5]}}
 }
 
 // ClusterAuthorizedOperations is the set of operations that the client may perform on
@@ -159,14 +159,14 @@ func (l ResponseBrokers) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l ResponseBrokers) At(i int) ResponseBroker {
-	return ResponseBroker{l.m, (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}
+	return ResponseBroker{view.Of(l.m), (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}
 }
 
 // All iterates over the elements.
 func (l ResponseBrokers) All() iter.Seq[ResponseBroker] {
 	return func(yield func(ResponseBroker) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponseBroker{l.m, (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}) {
+			if !yield(ResponseBroker{view.Of(l.m), (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}) {
 				return
 			}
 		}

@@ -50,7 +50,7 @@ func (m *Request) Reset() { m.c.Reset() }
 
 // Resources are the resources to return the settings of.
 func (m *Request) Resources() RequestResources {
-	return RequestResources{&m.c, view.List{N: m.s[0], Base: m.s[1]}}
+	return RequestResources{view.Of(&m.c), view.List{N: m.s[0], Base: m.s[1]}}
 }
 
 // IncludeSynonyms reports whether the response should contain Synonyms. From version 1.
@@ -131,14 +131,14 @@ func (l RequestResources) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l RequestResources) At(i int) RequestResource {
-	return RequestResource{l.m, (*[6]uint32)(l.m.Index[l.l.Entry(i, 6):])}
+	return RequestResource{view.Of(l.m), (*[6]uint32)(l.m.Index[l.l.Entry(i, 6):])}
 }
 
 // All iterates over the elements.
 func (l RequestResources) All() iter.Seq[RequestResource] {
 	return func(yield func(RequestResource) bool) {
 		for i := range int(l.l.N) {
-			if !yield(RequestResource{l.m, (*[6]uint32)(l.m.Index[l.l.Entry(i, 6):])}) {
+			if !yield(RequestResource{view.Of(l.m), (*[6]uint32)(l.m.Index[l.l.Entry(i, 6):])}) {
 				return
 			}
 		}

@@ -48,7 +48,7 @@ func (m *Response) ThrottleTimeMs() int32 { return m.c.Int32(0) }
 
 // Results are the resources, with their settings.
 func (m *Response) Results() ResponseResults {
-	return ResponseResults{&m.c, view.List{N: m.s[0], Base: m.s[1]}}
+	return ResponseResults{view.Of(&m.c), view.List{N: m.s[0], Base: m.s[1]}}
 }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
@@ -101,7 +101,7 @@ func (v ResponseResult) ResourceName() []byte { return v.m.Bytes(v.s[3], v.s[4])
 
 // Configs are the settings of the resource.
 func (v ResponseResult) Configs() ResponseConfigs {
-	return ResponseConfigs{v.m, view.List{N: v.s[5], Base: v.s[6]}}
+	return ResponseConfigs{view.Of(v.m), view.List{N: v.s[5], Base: v.s[6]}}
 }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
@@ -121,14 +121,14 @@ func (l ResponseResults) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l ResponseResults) At(i int) ResponseResult {
-	return ResponseResult{l.m, (*[8]uint32)(l.m.Index[l.l.Entry(i, 8):])}
+	return ResponseResult{view.Of(l.m), (*[8]uint32)(l.m.Index[l.l.Entry(i, 8):])}
 }
 
 // All iterates over the elements.
 func (l ResponseResults) All() iter.Seq[ResponseResult] {
 	return func(yield func(ResponseResult) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponseResult{l.m, (*[8]uint32)(l.m.Index[l.l.Entry(i, 8):])}) {
+			if !yield(ResponseResult{view.Of(l.m), (*[8]uint32)(l.m.Index[l.l.Entry(i, 8):])}) {
 				return
 			}
 		}
@@ -187,7 +187,7 @@ func (v ResponseConfig) Synonyms() ResponseSynonyms {
 	if v.m.Version < 1 {
 		return ResponseSynonyms{l: view.List{Base: view.EmptyBase}}
 	}
-	return ResponseSynonyms{v.m, view.List{N: v.s[4], Base: v.s[5]}}
+	return ResponseSynonyms{view.Of(v.m), view.List{N: v.s[4], Base: v.s[5]}}
 }
 
 // ConfigType is the data type: 1 boolean, 2 string, 3 int, 4 short, 5 long, 6 double, 7
@@ -226,14 +226,14 @@ func (l ResponseConfigs) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l ResponseConfigs) At(i int) ResponseConfig {
-	return ResponseConfig{l.m, (*[9]uint32)(l.m.Index[l.l.Entry(i, 9):])}
+	return ResponseConfig{view.Of(l.m), (*[9]uint32)(l.m.Index[l.l.Entry(i, 9):])}
 }
 
 // All iterates over the elements.
 func (l ResponseConfigs) All() iter.Seq[ResponseConfig] {
 	return func(yield func(ResponseConfig) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponseConfig{l.m, (*[9]uint32)(l.m.Index[l.l.Entry(i, 9):])}) {
+			if !yield(ResponseConfig{view.Of(l.m), (*[9]uint32)(l.m.Index[l.l.Entry(i, 9):])}) {
 				return
 			}
 		}
@@ -280,14 +280,14 @@ func (l ResponseSynonyms) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l ResponseSynonyms) At(i int) ResponseSynonym {
-	return ResponseSynonym{l.m, (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}
+	return ResponseSynonym{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}
 }
 
 // All iterates over the elements.
 func (l ResponseSynonyms) All() iter.Seq[ResponseSynonym] {
 	return func(yield func(ResponseSynonym) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponseSynonym{l.m, (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}) {
+			if !yield(ResponseSynonym{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}) {
 				return
 			}
 		}

@@ -48,7 +48,7 @@ func (m *Request) Reset() { m.c.Reset() }
 
 // Owners are the owners whose tokens to list; null for all.
 func (m *Request) Owners() RequestOwners {
-	return RequestOwners{&m.c, view.List{N: m.s[0], Base: m.s[1]}}
+	return RequestOwners{view.Of(&m.c), view.List{N: m.s[0], Base: m.s[1]}}
 }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
@@ -105,14 +105,14 @@ func (l RequestOwners) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l RequestOwners) At(i int) RequestOwner {
-	return RequestOwner{l.m, (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}
+	return RequestOwner{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}
 }
 
 // All iterates over the elements.
 func (l RequestOwners) All() iter.Seq[RequestOwner] {
 	return func(yield func(RequestOwner) bool) {
 		for i := range int(l.l.N) {
-			if !yield(RequestOwner{l.m, (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}) {
+			if !yield(RequestOwner{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}) {
 				return
 			}
 		}

@@ -48,7 +48,7 @@ func (m *Response) ErrorCode() fastcodec.ErrorCode { return m.c.ErrorCode(0) }
 
 // Tokens are the matching tokens.
 func (m *Response) Tokens() ResponseTokens {
-	return ResponseTokens{&m.c, view.List{N: m.s[0], Base: m.s[1]}}
+	return ResponseTokens{view.Of(&m.c), view.List{N: m.s[0], Base: m.s[1]}}
 }
 
 // ThrottleTimeMs is the time that the client must wait before its next request, in ms; 0
@@ -137,7 +137,7 @@ func (v ResponseToken) Hmac() []byte { return v.m.Bytes(v.s[10], v.s[11]) }
 
 // Renewers are the principals that may renew the token, in addition to its owner.
 func (v ResponseToken) Renewers() ResponseRenewers {
-	return ResponseRenewers{v.m, view.List{N: v.s[12], Base: v.s[13]}}
+	return ResponseRenewers{view.Of(v.m), view.List{N: v.s[12], Base: v.s[13]}}
 }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
@@ -157,14 +157,14 @@ func (l ResponseTokens) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l ResponseTokens) At(i int) ResponseToken {
-	return ResponseToken{l.m, (*[15]uint32)(l.m.Index[l.l.Entry(i, 15):])}
+	return ResponseToken{view.Of(l.m), (*[15]uint32)(l.m.Index[l.l.Entry(i, 15):])}
 }
 
 // All iterates over the elements.
 func (l ResponseTokens) All() iter.Seq[ResponseToken] {
 	return func(yield func(ResponseToken) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponseToken{l.m, (*[15]uint32)(l.m.Index[l.l.Entry(i, 15):])}) {
+			if !yield(ResponseToken{view.Of(l.m), (*[15]uint32)(l.m.Index[l.l.Entry(i, 15):])}) {
 				return
 			}
 		}
@@ -204,14 +204,14 @@ func (l ResponseRenewers) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l ResponseRenewers) At(i int) ResponseRenewer {
-	return ResponseRenewer{l.m, (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}
+	return ResponseRenewer{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}
 }
 
 // All iterates over the elements.
 func (l ResponseRenewers) All() iter.Seq[ResponseRenewer] {
 	return func(yield func(ResponseRenewer) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponseRenewer{l.m, (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}) {
+			if !yield(ResponseRenewer{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}) {
 				return
 			}
 		}

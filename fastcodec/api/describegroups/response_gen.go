@@ -53,7 +53,7 @@ func (m *Response) ThrottleTimeMs() int32 {
 
 // Groups are the requested groups.
 func (m *Response) Groups() ResponseGroups {
-	return ResponseGroups{&m.c, view.List{N: m.s[0], Base: m.s[1]}}
+	return ResponseGroups{view.Of(&m.c), view.List{N: m.s[0], Base: m.s[1]}}
 }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
@@ -122,7 +122,7 @@ func (v ResponseGroup) ProtocolData() []byte { return v.m.Bytes(v.s[9], v.s[10])
 
 // Members are the members of the group.
 func (v ResponseGroup) Members() ResponseMembers {
-	return ResponseMembers{v.m, view.List{N: v.s[11], Base: v.s[12]}}
+	return ResponseMembers{view.Of(v.m), view.List{N: v.s[11], Base: v.s[12]}}
 }
 
 // AuthorizedOperations is the set of operations that the client may perform on the
@@ -152,14 +152,14 @@ func (l ResponseGroups) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l ResponseGroups) At(i int) ResponseGroup {
-	return ResponseGroup{l.m, (*[14]uint32)(l.m.Index[l.l.Entry(i, 14):])}
+	return ResponseGroup{view.Of(l.m), (*[14]uint32)(l.m.Index[l.l.Entry(i, 14):])}
 }
 
 // All iterates over the elements.
 func (l ResponseGroups) All() iter.Seq[ResponseGroup] {
 	return func(yield func(ResponseGroup) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponseGroup{l.m, (*[14]uint32)(l.m.Index[l.l.Entry(i, 14):])}) {
+			if !yield(ResponseGroup{view.Of(l.m), (*[14]uint32)(l.m.Index[l.l.Entry(i, 14):])}) {
 				return
 			}
 		}
@@ -224,14 +224,14 @@ func (l ResponseMembers) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l ResponseMembers) At(i int) ResponseMember {
-	return ResponseMember{l.m, (*[12]uint32)(l.m.Index[l.l.Entry(i, 12):])}
+	return ResponseMember{view.Of(l.m), (*[12]uint32)(l.m.Index[l.l.Entry(i, 12):])}
 }
 
 // All iterates over the elements.
 func (l ResponseMembers) All() iter.Seq[ResponseMember] {
 	return func(yield func(ResponseMember) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponseMember{l.m, (*[12]uint32)(l.m.Index[l.l.Entry(i, 12):])}) {
+			if !yield(ResponseMember{view.Of(l.m), (*[12]uint32)(l.m.Index[l.l.Entry(i, 12):])}) {
 				return
 			}
 		}

@@ -45,6 +45,9 @@ func (m *Response) Reset() { m.c.Reset() }
 
 // Partitions iterates over all partitions of all topics, in all results.
 func (m *Response) Partitions() iter.Seq[ResponsePartition] {
+	if view.Debug {
+		m = new(*(*Response)(m)) // a copy, which ends with this parse
+	}
 	return func(yield func(ResponsePartition) bool) {
 		results := m.Results()
 		for i := range results.Len() {
@@ -76,7 +79,7 @@ func (m *Response) ErrorCode() fastcodec.ErrorCode {
 
 // Results are the log directories of the broker.
 func (m *Response) Results() ResponseResults {
-	return ResponseResults{&m.c, view.List{N: m.s[0], Base: m.s[1]}}
+	return ResponseResults{view.Of(&m.c), view.List{N: m.s[0], Base: m.s[1]}}
 }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
@@ -139,7 +142,7 @@ func (v ResponseResult) LogDir() []byte { return v.m.Bytes(v.s[1], v.s[2]) }
 
 // Topics are the topics, with the replicas in the directory.
 func (v ResponseResult) Topics() ResponseTopics {
-	return ResponseTopics{v.m, view.List{N: v.s[3], Base: v.s[4]}, v.s}
+	return ResponseTopics{view.Of(v.m), view.List{N: v.s[3], Base: v.s[4]}, v.s}
 }
 
 // TotalBytes is the total size of the disk, in bytes; -1 if unknown. From version 4,
@@ -197,14 +200,14 @@ func (l ResponseResults) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l ResponseResults) At(i int) ResponseResult {
-	return ResponseResult{l.m, (*[6]uint32)(l.m.Index[l.l.Entry(i, 6):])}
+	return ResponseResult{view.Of(l.m), (*[6]uint32)(l.m.Index[l.l.Entry(i, 6):])}
 }
 
 // All iterates over the elements.
 func (l ResponseResults) All() iter.Seq[ResponseResult] {
 	return func(yield func(ResponseResult) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponseResult{l.m, (*[6]uint32)(l.m.Index[l.l.Entry(i, 6):])}) {
+			if !yield(ResponseResult{view.Of(l.m), (*[6]uint32)(l.m.Index[l.l.Entry(i, 6):])}) {
 				return
 			}
 		}
@@ -229,7 +232,7 @@ func (v ResponseTopic) Topic() []byte { return v.m.Bytes(v.s[0], v.s[1]) }
 
 // Partitions are the partitions of this topic.
 func (v ResponseTopic) Partitions() ResponsePartitions {
-	return ResponsePartitions{v.m, view.List{N: v.s[2], Base: v.s[3]}, v.s, v.group}
+	return ResponsePartitions{view.Of(v.m), view.List{N: v.s[2], Base: v.s[3]}, v.s, v.group}
 }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
@@ -250,14 +253,14 @@ func (l ResponseTopics) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l ResponseTopics) At(i int) ResponseTopic {
-	return ResponseTopic{l.m, (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):]), l.group}
+	return ResponseTopic{view.Of(l.m), (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):]), l.group}
 }
 
 // All iterates over the elements.
 func (l ResponseTopics) All() iter.Seq[ResponseTopic] {
 	return func(yield func(ResponseTopic) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponseTopic{l.m, (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):]), l.group}) {
+			if !yield(ResponseTopic{view.Of(l.m), (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):]), l.group}) {
 				return
 			}
 		}
@@ -325,14 +328,14 @@ func (l ResponsePartitions) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l ResponsePartitions) At(i int) ResponsePartition {
-	return ResponsePartition{l.m, l.m.Element(l.l, i, sizeResponsePartition(l.m.Version)), l.topic, l.group}
+	return ResponsePartition{view.Of(l.m), l.m.Element(l.l, i, sizeResponsePartition(l.m.Version)), l.topic, l.group}
 }
 
 // All iterates over the elements.
 func (l ResponsePartitions) All() iter.Seq[ResponsePartition] {
 	return func(yield func(ResponsePartition) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponsePartition{l.m, l.m.Element(l.l, i, sizeResponsePartition(l.m.Version)), l.topic, l.group}) {
+			if !yield(ResponsePartition{view.Of(l.m), l.m.Element(l.l, i, sizeResponsePartition(l.m.Version)), l.topic, l.group}) {
 				return
 			}
 		}

@@ -44,7 +44,7 @@ func (m *Request) Reset() { m.c.Reset() }
 
 // Groups are the share groups to describe.
 func (m *Request) Groups() RequestGroups {
-	return RequestGroups{&m.c, view.List{N: m.s[0], Base: m.s[1]}}
+	return RequestGroups{view.Of(&m.c), view.List{N: m.s[0], Base: m.s[1]}}
 }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
@@ -84,7 +84,7 @@ func (v RequestGroup) GroupID() []byte { return v.m.Bytes(v.s[0], v.s[1]) }
 
 // Topics are the topics, with the partitions to describe; null for all.
 func (v RequestGroup) Topics() RequestTopics {
-	return RequestTopics{v.m, view.List{N: v.s[2], Base: v.s[3]}}
+	return RequestTopics{view.Of(v.m), view.List{N: v.s[2], Base: v.s[3]}}
 }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
@@ -104,14 +104,14 @@ func (l RequestGroups) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l RequestGroups) At(i int) RequestGroup {
-	return RequestGroup{l.m, (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}
+	return RequestGroup{view.Of(l.m), (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}
 }
 
 // All iterates over the elements.
 func (l RequestGroups) All() iter.Seq[RequestGroup] {
 	return func(yield func(RequestGroup) bool) {
 		for i := range int(l.l.N) {
-			if !yield(RequestGroup{l.m, (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}) {
+			if !yield(RequestGroup{view.Of(l.m), (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}) {
 				return
 			}
 		}
@@ -153,14 +153,14 @@ func (l RequestTopics) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l RequestTopics) At(i int) RequestTopic {
-	return RequestTopic{l.m, (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}
+	return RequestTopic{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}
 }
 
 // All iterates over the elements.
 func (l RequestTopics) All() iter.Seq[RequestTopic] {
 	return func(yield func(RequestTopic) bool) {
 		for i := range int(l.l.N) {
-			if !yield(RequestTopic{l.m, (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}) {
+			if !yield(RequestTopic{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}) {
 				return
 			}
 		}

@@ -40,6 +40,9 @@ func (m *Response) Reset() { m.c.Reset() }
 
 // Partitions iterates over all partitions of all topics, in all groups.
 func (m *Response) Partitions() iter.Seq[ResponsePartition] {
+	if view.Debug {
+		m = new(*(*Response)(m)) // a copy, which ends with this parse
+	}
 	return func(yield func(ResponsePartition) bool) {
 		groups := m.Groups()
 		for i := range groups.Len() {
@@ -62,7 +65,7 @@ func (m *Response) ThrottleTimeMs() int32 { return m.c.Int32(0) }
 
 // Groups are the requested share groups.
 func (m *Response) Groups() ResponseGroups {
-	return ResponseGroups{&m.c, view.List{N: m.s[0], Base: m.s[1]}}
+	return ResponseGroups{view.Of(&m.c), view.List{N: m.s[0], Base: m.s[1]}}
 }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
@@ -119,7 +122,7 @@ func (v ResponseGroup) GroupID() []byte { return v.m.Bytes(v.s[0], v.s[1]) }
 
 // Topics are the topics, with their start offsets.
 func (v ResponseGroup) Topics() ResponseTopics {
-	return ResponseTopics{v.m, view.List{N: v.s[2], Base: v.s[3]}, v.s}
+	return ResponseTopics{view.Of(v.m), view.List{N: v.s[2], Base: v.s[3]}, v.s}
 }
 
 // ErrorCode is the error that affects the whole group; 0 if there is none.
@@ -145,14 +148,14 @@ func (l ResponseGroups) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l ResponseGroups) At(i int) ResponseGroup {
-	return ResponseGroup{l.m, (*[7]uint32)(l.m.Index[l.l.Entry(i, 7):])}
+	return ResponseGroup{view.Of(l.m), (*[7]uint32)(l.m.Index[l.l.Entry(i, 7):])}
 }
 
 // All iterates over the elements.
 func (l ResponseGroups) All() iter.Seq[ResponseGroup] {
 	return func(yield func(ResponseGroup) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponseGroup{l.m, (*[7]uint32)(l.m.Index[l.l.Entry(i, 7):])}) {
+			if !yield(ResponseGroup{view.Of(l.m), (*[7]uint32)(l.m.Index[l.l.Entry(i, 7):])}) {
 				return
 			}
 		}
@@ -183,7 +186,7 @@ func (v ResponseTopic) TopicID() fastcodec.UUID { return v.m.UUID(v.s[1]) }
 
 // Partitions are the partitions of this topic.
 func (v ResponseTopic) Partitions() ResponsePartitions {
-	return ResponsePartitions{v.m, view.List{N: v.s[2], Base: v.s[3]}, v.s, v.group}
+	return ResponsePartitions{view.Of(v.m), view.List{N: v.s[2], Base: v.s[3]}, v.s, v.group}
 }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
@@ -204,14 +207,14 @@ func (l ResponseTopics) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l ResponseTopics) At(i int) ResponseTopic {
-	return ResponseTopic{l.m, (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):]), l.group}
+	return ResponseTopic{view.Of(l.m), (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):]), l.group}
 }
 
 // All iterates over the elements.
 func (l ResponseTopics) All() iter.Seq[ResponseTopic] {
 	return func(yield func(ResponseTopic) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponseTopic{l.m, (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):]), l.group}) {
+			if !yield(ResponseTopic{view.Of(l.m), (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):]), l.group}) {
 				return
 			}
 		}
@@ -297,14 +300,14 @@ func (l ResponsePartitions) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l ResponsePartitions) At(i int) ResponsePartition {
-	return ResponsePartition{l.m, (*[3]uint32)(l.m.Index[l.l.Entry(i, 3):]), l.topic, l.group}
+	return ResponsePartition{view.Of(l.m), (*[3]uint32)(l.m.Index[l.l.Entry(i, 3):]), l.topic, l.group}
 }
 
 // All iterates over the elements.
 func (l ResponsePartitions) All() iter.Seq[ResponsePartition] {
 	return func(yield func(ResponsePartition) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponsePartition{l.m, (*[3]uint32)(l.m.Index[l.l.Entry(i, 3):]), l.topic, l.group}) {
+			if !yield(ResponsePartition{view.Of(l.m), (*[3]uint32)(l.m.Index[l.l.Entry(i, 3):]), l.topic, l.group}) {
 				return
 			}
 		}

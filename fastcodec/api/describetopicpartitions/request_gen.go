@@ -46,7 +46,7 @@ func (m *Request) Reset() { m.c.Reset() }
 
 // Topics are the topics to describe; empty for all.
 func (m *Request) Topics() RequestTopics {
-	return RequestTopics{&m.c, view.List{N: m.s[0], Base: m.s[1]}}
+	return RequestTopics{view.Of(&m.c), view.List{N: m.s[0], Base: m.s[1]}}
 }
 
 // ResponsePartitionLimit is the maximum number of partitions in the page; the broker's
@@ -59,7 +59,7 @@ func (m *Request) Cursor() RequestCursor {
 	if m.s[3] == 0 {
 		return RequestCursor{}
 	}
-	return RequestCursor{&m.c, (*[2]uint32)(m.c.Words(m.s[3]))}
+	return RequestCursor{view.Of(&m.c), (*[2]uint32)(m.c.Words(m.s[3]))}
 }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
@@ -112,14 +112,14 @@ func (l RequestTopics) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l RequestTopics) At(i int) RequestTopic {
-	return RequestTopic{l.m, (*[2]uint32)(l.m.Index[l.l.Entry(i, 2):])}
+	return RequestTopic{view.Of(l.m), (*[2]uint32)(l.m.Index[l.l.Entry(i, 2):])}
 }
 
 // All iterates over the elements.
 func (l RequestTopics) All() iter.Seq[RequestTopic] {
 	return func(yield func(RequestTopic) bool) {
 		for i := range int(l.l.N) {
-			if !yield(RequestTopic{l.m, (*[2]uint32)(l.m.Index[l.l.Entry(i, 2):])}) {
+			if !yield(RequestTopic{view.Of(l.m), (*[2]uint32)(l.m.Index[l.l.Entry(i, 2):])}) {
 				return
 			}
 		}

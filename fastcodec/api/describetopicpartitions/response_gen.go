@@ -41,6 +41,9 @@ func (m *Response) Reset() { m.c.Reset() }
 
 // Partitions iterates over all partitions of all topics.
 func (m *Response) Partitions() iter.Seq[ResponsePartition] {
+	if view.Debug {
+		m = new(*(*Response)(m)) // a copy, which ends with this parse
+	}
 	return func(yield func(ResponsePartition) bool) {
 		topics := m.Topics()
 		for i := range topics.Len() {
@@ -61,7 +64,7 @@ func (m *Response) ThrottleTimeMs() int32 { return m.c.Int32(0) }
 // Topics are the topics of this page, in alphabetical order; the last one can continue
 // in the next page.
 func (m *Response) Topics() ResponseTopics {
-	return ResponseTopics{&m.c, view.List{N: m.s[0], Base: m.s[1]}}
+	return ResponseTopics{view.Of(&m.c), view.List{N: m.s[0], Base: m.s[1]}}
 }
 
 // NextCursor is the start of the next page; null if this is the last one.
@@ -69,7 +72,7 @@ func (m *Response) NextCursor() ResponseNextCursor {
 	if m.s[2] == 0 {
 		return ResponseNextCursor{}
 	}
-	return ResponseNextCursor{&m.c, (*[2]uint32)(m.c.Words(m.s[2]))}
+	return ResponseNextCursor{view.Of(&m.c), (*[2]uint32)(m.c.Words(m.s[2]))}
 }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
@@ -122,7 +125,7 @@ func (v ResponseTopic) IsInternal() bool { return v.m.Bool(v.s[2] + 16) }
 
 // Partitions are the partitions of this topic.
 func (v ResponseTopic) Partitions() ResponsePartitions {
-	return ResponsePartitions{v.m, view.List{N: v.s[3], Base: v.s[4]}, v.s}
+	return ResponsePartitions{view.Of(v.m), view.List{N: v.s[3], Base: v.s[4]}, v.s}
 }
 
 // TopicAuthorizedOperations is the set of operations that the client may perform on the
@@ -146,14 +149,14 @@ func (l ResponseTopics) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l ResponseTopics) At(i int) ResponseTopic {
-	return ResponseTopic{l.m, (*[6]uint32)(l.m.Index[l.l.Entry(i, 6):])}
+	return ResponseTopic{view.Of(l.m), (*[6]uint32)(l.m.Index[l.l.Entry(i, 6):])}
 }
 
 // All iterates over the elements.
 func (l ResponseTopics) All() iter.Seq[ResponseTopic] {
 	return func(yield func(ResponseTopic) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponseTopic{l.m, (*[6]uint32)(l.m.Index[l.l.Entry(i, 6):])}) {
+			if !yield(ResponseTopic{view.Of(l.m), (*[6]uint32)(l.m.Index[l.l.Entry(i, 6):])}) {
 				return
 			}
 		}
@@ -246,14 +249,14 @@ func (l ResponsePartitions) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l ResponsePartitions) At(i int) ResponsePartition {
-	return ResponsePartition{l.m, (*[11]uint32)(l.m.Index[l.l.Entry(i, 11):]), l.topic}
+	return ResponsePartition{view.Of(l.m), (*[11]uint32)(l.m.Index[l.l.Entry(i, 11):]), l.topic}
 }
 
 // All iterates over the elements.
 func (l ResponsePartitions) All() iter.Seq[ResponsePartition] {
 	return func(yield func(ResponsePartition) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponsePartition{l.m, (*[11]uint32)(l.m.Index[l.l.Entry(i, 11):]), l.topic}) {
+			if !yield(ResponsePartition{view.Of(l.m), (*[11]uint32)(l.m.Index[l.l.Entry(i, 11):]), l.topic}) {
 				return
 			}
 		}

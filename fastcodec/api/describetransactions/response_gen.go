@@ -44,7 +44,7 @@ func (m *Response) ThrottleTimeMs() int32 { return m.c.Int32(0) }
 
 // TransactionStates are the requested transactional IDs, with their transactions.
 func (m *Response) TransactionStates() ResponseTransactionStates {
-	return ResponseTransactionStates{&m.c, view.List{N: m.s[0], Base: m.s[1]}}
+	return ResponseTransactionStates{view.Of(&m.c), view.List{N: m.s[0], Base: m.s[1]}}
 }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
@@ -111,7 +111,7 @@ func (v ResponseTransactionState) ProducerEpoch() int16 { return v.m.Int16(v.s[4
 
 // Topics are the topics, with the partitions of the open transaction.
 func (v ResponseTransactionState) Topics() ResponseTopics {
-	return ResponseTopics{v.m, view.List{N: v.s[5], Base: v.s[6]}}
+	return ResponseTopics{view.Of(v.m), view.List{N: v.s[5], Base: v.s[6]}}
 }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
@@ -131,14 +131,14 @@ func (l ResponseTransactionStates) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l ResponseTransactionStates) At(i int) ResponseTransactionState {
-	return ResponseTransactionState{l.m, (*[8]uint32)(l.m.Index[l.l.Entry(i, 8):])}
+	return ResponseTransactionState{view.Of(l.m), (*[8]uint32)(l.m.Index[l.l.Entry(i, 8):])}
 }
 
 // All iterates over the elements.
 func (l ResponseTransactionStates) All() iter.Seq[ResponseTransactionState] {
 	return func(yield func(ResponseTransactionState) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponseTransactionState{l.m, (*[8]uint32)(l.m.Index[l.l.Entry(i, 8):])}) {
+			if !yield(ResponseTransactionState{view.Of(l.m), (*[8]uint32)(l.m.Index[l.l.Entry(i, 8):])}) {
 				return
 			}
 		}
@@ -179,14 +179,14 @@ func (l ResponseTopics) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l ResponseTopics) At(i int) ResponseTopic {
-	return ResponseTopic{l.m, (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}
+	return ResponseTopic{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}
 }
 
 // All iterates over the elements.
 func (l ResponseTopics) All() iter.Seq[ResponseTopic] {
 	return func(yield func(ResponseTopic) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponseTopic{l.m, (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}) {
+			if !yield(ResponseTopic{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}) {
 				return
 			}
 		}

@@ -43,7 +43,9 @@ func (m *Request) Parse(body []byte, version int16) error {
 func (m *Request) Reset() { m.c.Reset() }
 
 // Users are the users to describe; null or empty for all.
-func (m *Request) Users() RequestUsers { return RequestUsers{&m.c, view.List{N: m.s[0], Base: m.s[1]}} }
+func (m *Request) Users() RequestUsers {
+	return RequestUsers{view.Of(&m.c), view.List{N: m.s[0], Base: m.s[1]}}
+}
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
 func (m *Request) UnknownTags() fastcodec.Tags { return m.c.Tags(m.s[2], 0) }
@@ -95,14 +97,14 @@ func (l RequestUsers) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l RequestUsers) At(i int) RequestUser {
-	return RequestUser{l.m, (*[2]uint32)(l.m.Index[l.l.Entry(i, 2):])}
+	return RequestUser{view.Of(l.m), (*[2]uint32)(l.m.Index[l.l.Entry(i, 2):])}
 }
 
 // All iterates over the elements.
 func (l RequestUsers) All() iter.Seq[RequestUser] {
 	return func(yield func(RequestUser) bool) {
 		for i := range int(l.l.N) {
-			if !yield(RequestUser{l.m, (*[2]uint32)(l.m.Index[l.l.Entry(i, 2):])}) {
+			if !yield(RequestUser{view.Of(l.m), (*[2]uint32)(l.m.Index[l.l.Entry(i, 2):])}) {
 				return
 			}
 		}

@@ -52,7 +52,7 @@ func (m *Response) ErrorMessage() []byte { return m.c.Bytes(m.s[0], m.s[1]) }
 
 // Results are the users, with their results.
 func (m *Response) Results() ResponseResults {
-	return ResponseResults{&m.c, view.List{N: m.s[2], Base: m.s[3]}}
+	return ResponseResults{view.Of(&m.c), view.List{N: m.s[2], Base: m.s[3]}}
 }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
@@ -101,7 +101,7 @@ func (v ResponseResult) ErrorMessage() []byte { return v.m.Bytes(v.s[2], v.s[3])
 
 // CredentialInfos are the credentials of the user, one per mechanism.
 func (v ResponseResult) CredentialInfos() ResponseCredentialInfos {
-	return ResponseCredentialInfos{v.m, view.List{N: v.s[4], Base: v.s[5]}}
+	return ResponseCredentialInfos{view.Of(v.m), view.List{N: v.s[4], Base: v.s[5]}}
 }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
@@ -121,14 +121,14 @@ func (l ResponseResults) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l ResponseResults) At(i int) ResponseResult {
-	return ResponseResult{l.m, (*[7]uint32)(l.m.Index[l.l.Entry(i, 7):])}
+	return ResponseResult{view.Of(l.m), (*[7]uint32)(l.m.Index[l.l.Entry(i, 7):])}
 }
 
 // All iterates over the elements.
 func (l ResponseResults) All() iter.Seq[ResponseResult] {
 	return func(yield func(ResponseResult) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponseResult{l.m, (*[7]uint32)(l.m.Index[l.l.Entry(i, 7):])}) {
+			if !yield(ResponseResult{view.Of(l.m), (*[7]uint32)(l.m.Index[l.l.Entry(i, 7):])}) {
 				return
 			}
 		}
@@ -168,14 +168,14 @@ func (l ResponseCredentialInfos) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l ResponseCredentialInfos) At(i int) ResponseCredentialInfo {
-	return ResponseCredentialInfo{l.m, l.m.Element(l.l, i, 6)}
+	return ResponseCredentialInfo{view.Of(l.m), l.m.Element(l.l, i, 6)}
 }
 
 // All iterates over the elements.
 func (l ResponseCredentialInfos) All() iter.Seq[ResponseCredentialInfo] {
 	return func(yield func(ResponseCredentialInfo) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponseCredentialInfo{l.m, l.m.Element(l.l, i, 6)}) {
+			if !yield(ResponseCredentialInfo{view.Of(l.m), l.m.Element(l.l, i, 6)}) {
 				return
 			}
 		}

@@ -47,6 +47,9 @@ func (m *Request) Reset() { m.c.Reset() }
 
 // Partitions iterates over all partitions of all topics.
 func (m *Request) Partitions() iter.Seq[RequestPartition] {
+	if view.Debug {
+		m = new(*(*Request)(m)) // a copy, which ends with this parse
+	}
 	return func(yield func(RequestPartition) bool) {
 		topics := m.Topics()
 		for i := range topics.Len() {
@@ -77,7 +80,7 @@ func (m *Request) MaxBytes() int32 { return m.c.Int32(4) }
 
 // Topics are the topics: always __cluster_metadata with partition 0.
 func (m *Request) Topics() RequestTopics {
-	return RequestTopics{&m.c, view.List{N: m.s[0], Base: m.s[1]}}
+	return RequestTopics{view.Of(&m.c), view.List{N: m.s[0], Base: m.s[1]}}
 }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
@@ -116,7 +119,7 @@ func (v RequestTopic) Topic() []byte { return v.m.Bytes(v.s[0], v.s[1]) }
 
 // Partitions are the partitions of this topic.
 func (v RequestTopic) Partitions() RequestPartitions {
-	return RequestPartitions{v.m, view.List{N: v.s[2], Base: v.s[3]}, v.s}
+	return RequestPartitions{view.Of(v.m), view.List{N: v.s[2], Base: v.s[3]}, v.s}
 }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
@@ -136,14 +139,14 @@ func (l RequestTopics) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l RequestTopics) At(i int) RequestTopic {
-	return RequestTopic{l.m, (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}
+	return RequestTopic{view.Of(l.m), (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}
 }
 
 // All iterates over the elements.
 func (l RequestTopics) All() iter.Seq[RequestTopic] {
 	return func(yield func(RequestTopic) bool) {
 		for i := range int(l.l.N) {
-			if !yield(RequestTopic{l.m, (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}) {
+			if !yield(RequestTopic{view.Of(l.m), (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}) {
 				return
 			}
 		}
@@ -175,7 +178,9 @@ func (v RequestPartition) Partition() int32 { return v.m.Int32(v.s[0]) }
 func (v RequestPartition) CurrentLeaderEpoch() int32 { return v.m.Int32(v.s[0] + 4) }
 
 // SnapshotID is the snapshot, as named in a FetchResponse.
-func (v RequestPartition) SnapshotID() RequestSnapshotID { return RequestSnapshotID{v.m, v.s[1]} }
+func (v RequestPartition) SnapshotID() RequestSnapshotID {
+	return RequestSnapshotID{view.Of(v.m), v.s[1]}
+}
 
 // Position is the position in the snapshot to start at, in bytes.
 func (v RequestPartition) Position() int64 { return v.m.Int64(v.s[2]) }
@@ -183,6 +188,9 @@ func (v RequestPartition) Position() int64 { return v.m.Int64(v.s[2]) }
 // ReplicaDirectoryID is the ID of the log directory that holds the replica; zero if
 // unknown. Version 1 only, tag 0.
 func (v RequestPartition) ReplicaDirectoryID() fastcodec.UUID {
+	if view.Debug {
+		_ = view.Of(v.m)
+	}
 	if v.m.Version < 1 || v.s[3] == 0 {
 		return fastcodec.UUID{}
 	}
@@ -217,14 +225,14 @@ func (l RequestPartitions) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l RequestPartitions) At(i int) RequestPartition {
-	return RequestPartition{l.m, (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):]), l.topic}
+	return RequestPartition{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):]), l.topic}
 }
 
 // All iterates over the elements.
 func (l RequestPartitions) All() iter.Seq[RequestPartition] {
 	return func(yield func(RequestPartition) bool) {
 		for i := range int(l.l.N) {
-			if !yield(RequestPartition{l.m, (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):]), l.topic}) {
+			if !yield(RequestPartition{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):]), l.topic}) {
 				return
 			}
 		}

@@ -42,6 +42,9 @@ func (m *Response) Reset() { m.c.Reset() }
 
 // Partitions iterates over all partitions of all topics.
 func (m *Response) Partitions() iter.Seq[ResponsePartition] {
+	if view.Debug {
+		m = new(*(*Response)(m)) // a copy, which ends with this parse
+	}
 	return func(yield func(ResponsePartition) bool) {
 		topics := m.Topics()
 		for i := range topics.Len() {
@@ -64,7 +67,7 @@ func (m *Response) ErrorCode() fastcodec.ErrorCode { return m.c.ErrorCode(4) }
 
 // Topics are the topics: always __cluster_metadata with partition 0.
 func (m *Response) Topics() ResponseTopics {
-	return ResponseTopics{&m.c, view.List{N: m.s[0], Base: m.s[1]}}
+	return ResponseTopics{view.Of(&m.c), view.List{N: m.s[0], Base: m.s[1]}}
 }
 
 // NodeEndpoints are the addresses of the leaders named in this response. Version 1 only,
@@ -74,7 +77,7 @@ func (m *Response) NodeEndpoints() ResponseNodeEndpoints {
 		return ResponseNodeEndpoints{l: view.List{Base: view.EmptyBase}}
 	}
 	t := (*[2]uint32)(m.c.Index[m.s[3]:])
-	return ResponseNodeEndpoints{&m.c, view.List{N: t[0], Base: t[1]}}
+	return ResponseNodeEndpoints{view.Of(&m.c), view.List{N: t[0], Base: t[1]}}
 }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
@@ -119,7 +122,7 @@ func (v ResponseTopic) Topic() []byte { return v.m.Bytes(v.s[0], v.s[1]) }
 
 // Partitions are the partitions of this topic.
 func (v ResponseTopic) Partitions() ResponsePartitions {
-	return ResponsePartitions{v.m, view.List{N: v.s[2], Base: v.s[3]}, v.s}
+	return ResponsePartitions{view.Of(v.m), view.List{N: v.s[2], Base: v.s[3]}, v.s}
 }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
@@ -139,14 +142,14 @@ func (l ResponseTopics) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l ResponseTopics) At(i int) ResponseTopic {
-	return ResponseTopic{l.m, (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}
+	return ResponseTopic{view.Of(l.m), (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}
 }
 
 // All iterates over the elements.
 func (l ResponseTopics) All() iter.Seq[ResponseTopic] {
 	return func(yield func(ResponseTopic) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponseTopic{l.m, (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}) {
+			if !yield(ResponseTopic{view.Of(l.m), (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}) {
 				return
 			}
 		}
@@ -179,19 +182,24 @@ func (v ResponsePartition) Partition() int32 { return v.m.Int32(v.s[0]) }
 func (v ResponsePartition) ErrorCode() fastcodec.ErrorCode { return v.m.ErrorCode(v.s[0] + 4) }
 
 // SnapshotID is the snapshot that the bytes come from.
-func (v ResponsePartition) SnapshotID() ResponseSnapshotID { return ResponseSnapshotID{v.m, v.s[1]} }
+func (v ResponsePartition) SnapshotID() ResponseSnapshotID {
+	return ResponseSnapshotID{view.Of(v.m), v.s[1]}
+}
 
 // CurrentLeader is the partition's current leader, in case the client asked another
 // broker. Tag 0.
 func (v ResponsePartition) CurrentLeader() ResponseCurrentLeader {
+	if view.Debug {
+		_ = view.Of(v.m)
+	}
 	if v.s[5] == 0 {
-		return ResponseCurrentLeader{v.m, view.Absent}
+		return ResponseCurrentLeader{view.Of(v.m), view.Absent}
 	}
 	t := (*[1]uint32)(v.m.Index[v.s[5]:])
 	if t[0] == 0 {
-		return ResponseCurrentLeader{v.m, view.Absent}
+		return ResponseCurrentLeader{view.Of(v.m), view.Absent}
 	}
-	return ResponseCurrentLeader{v.m, t[0]}
+	return ResponseCurrentLeader{view.Of(v.m), t[0]}
 }
 
 // Size is the size of the whole snapshot, in bytes.
@@ -222,14 +230,14 @@ func (l ResponsePartitions) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l ResponsePartitions) At(i int) ResponsePartition {
-	return ResponsePartition{l.m, (*[6]uint32)(l.m.Index[l.l.Entry(i, 6):]), l.topic}
+	return ResponsePartition{view.Of(l.m), (*[6]uint32)(l.m.Index[l.l.Entry(i, 6):]), l.topic}
 }
 
 // All iterates over the elements.
 func (l ResponsePartitions) All() iter.Seq[ResponsePartition] {
 	return func(yield func(ResponsePartition) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponsePartition{l.m, (*[6]uint32)(l.m.Index[l.l.Entry(i, 6):]), l.topic}) {
+			if !yield(ResponsePartition{view.Of(l.m), (*[6]uint32)(l.m.Index[l.l.Entry(i, 6):]), l.topic}) {
 				return
 			}
 		}
@@ -326,14 +334,14 @@ func (l ResponseNodeEndpoints) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l ResponseNodeEndpoints) At(i int) ResponseNodeEndpoint {
-	return ResponseNodeEndpoint{l.m, (*[3]uint32)(l.m.Index[l.l.Entry(i, 3):])}
+	return ResponseNodeEndpoint{view.Of(l.m), (*[3]uint32)(l.m.Index[l.l.Entry(i, 3):])}
 }
 
 // All iterates over the elements.
 func (l ResponseNodeEndpoints) All() iter.Seq[ResponseNodeEndpoint] {
 	return func(yield func(ResponseNodeEndpoint) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponseNodeEndpoint{l.m, (*[3]uint32)(l.m.Index[l.l.Entry(i, 3):])}) {
+			if !yield(ResponseNodeEndpoint{view.Of(l.m), (*[3]uint32)(l.m.Index[l.l.Entry(i, 3):])}) {
 				return
 			}
 		}

@@ -48,7 +48,7 @@ func (m *Response) ThrottleTimeMs() int32 { return m.c.Int32(0) }
 
 // Responses are the resources, with their results.
 func (m *Response) Responses() ResponseResponses {
-	return ResponseResponses{&m.c, view.List{N: m.s[0], Base: m.s[1]}}
+	return ResponseResponses{view.Of(&m.c), view.List{N: m.s[0], Base: m.s[1]}}
 }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
@@ -116,14 +116,14 @@ func (l ResponseResponses) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l ResponseResponses) At(i int) ResponseResponse {
-	return ResponseResponse{l.m, (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}
+	return ResponseResponse{view.Of(l.m), (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}
 }
 
 // All iterates over the elements.
 func (l ResponseResponses) All() iter.Seq[ResponseResponse] {
 	return func(yield func(ResponseResponse) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponseResponse{l.m, (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}) {
+			if !yield(ResponseResponse{view.Of(l.m), (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}) {
 				return
 			}
 		}

@@ -39,6 +39,9 @@ func (m *Response) Reset() { m.c.Reset() }
 
 // Partitions iterates over all partitions of all topics.
 func (m *Response) Partitions() iter.Seq[ResponsePartition] {
+	if view.Debug {
+		m = new(*(*Response)(m)) // a copy, which ends with this parse
+	}
 	return func(yield func(ResponsePartition) bool) {
 		topics := m.Topics()
 		for i := range topics.Len() {
@@ -54,7 +57,7 @@ func (m *Response) Partitions() iter.Seq[ResponsePartition] {
 
 // Topics are the topics, with their results. Kafka's Results.
 func (m *Response) Topics() ResponseTopics {
-	return ResponseTopics{&m.c, view.List{N: m.s[0], Base: m.s[1]}}
+	return ResponseTopics{view.Of(&m.c), view.List{N: m.s[0], Base: m.s[1]}}
 }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
@@ -94,7 +97,7 @@ func (v ResponseTopic) TopicID() fastcodec.UUID { return v.m.UUID(v.s[0]) }
 
 // Partitions are the partitions of this topic.
 func (v ResponseTopic) Partitions() ResponsePartitions {
-	return ResponsePartitions{v.m, view.List{N: v.s[1], Base: v.s[2]}, v.s}
+	return ResponsePartitions{view.Of(v.m), view.List{N: v.s[1], Base: v.s[2]}, v.s}
 }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
@@ -114,14 +117,14 @@ func (l ResponseTopics) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l ResponseTopics) At(i int) ResponseTopic {
-	return ResponseTopic{l.m, (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}
+	return ResponseTopic{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}
 }
 
 // All iterates over the elements.
 func (l ResponseTopics) All() iter.Seq[ResponseTopic] {
 	return func(yield func(ResponseTopic) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponseTopic{l.m, (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}) {
+			if !yield(ResponseTopic{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}) {
 				return
 			}
 		}
@@ -172,14 +175,14 @@ func (l ResponsePartitions) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l ResponsePartitions) At(i int) ResponsePartition {
-	return ResponsePartition{l.m, (*[3]uint32)(l.m.Index[l.l.Entry(i, 3):]), l.topic}
+	return ResponsePartition{view.Of(l.m), (*[3]uint32)(l.m.Index[l.l.Entry(i, 3):]), l.topic}
 }
 
 // All iterates over the elements.
 func (l ResponsePartitions) All() iter.Seq[ResponsePartition] {
 	return func(yield func(ResponsePartition) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponsePartition{l.m, (*[3]uint32)(l.m.Index[l.l.Entry(i, 3):]), l.topic}) {
+			if !yield(ResponsePartition{view.Of(l.m), (*[3]uint32)(l.m.Index[l.l.Entry(i, 3):]), l.topic}) {
 				return
 			}
 		}

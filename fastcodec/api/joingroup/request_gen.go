@@ -88,7 +88,7 @@ func (m *Request) ProtocolType() []byte { return m.c.Bytes(m.s[6], m.s[7]) }
 // Protocols are the assignment strategies that the member supports, the preferred one
 // first.
 func (m *Request) Protocols() RequestProtocols {
-	return RequestProtocols{&m.c, view.List{N: m.s[8], Base: m.s[9]}}
+	return RequestProtocols{view.Of(&m.c), view.List{N: m.s[8], Base: m.s[9]}}
 }
 
 // Reason is the reason for joining, for the broker's log; null if there is none. From
@@ -156,14 +156,14 @@ func (l RequestProtocols) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l RequestProtocols) At(i int) RequestProtocol {
-	return RequestProtocol{l.m, (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}
+	return RequestProtocol{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}
 }
 
 // All iterates over the elements.
 func (l RequestProtocols) All() iter.Seq[RequestProtocol] {
 	return func(yield func(RequestProtocol) bool) {
 		for i := range int(l.l.N) {
-			if !yield(RequestProtocol{l.m, (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}) {
+			if !yield(RequestProtocol{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}) {
 				return
 			}
 		}

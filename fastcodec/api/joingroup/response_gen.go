@@ -106,7 +106,7 @@ func (m *Response) MemberID() []byte { return m.c.Bytes(m.s[6], m.s[7]) }
 
 // Members are all members of the group, sent only to the leader.
 func (m *Response) Members() ResponseMembers {
-	return ResponseMembers{&m.c, view.List{N: m.s[8], Base: m.s[9]}}
+	return ResponseMembers{view.Of(&m.c), view.List{N: m.s[8], Base: m.s[9]}}
 }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
@@ -174,14 +174,14 @@ func (l ResponseMembers) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l ResponseMembers) At(i int) ResponseMember {
-	return ResponseMember{l.m, (*[6]uint32)(l.m.Index[l.l.Entry(i, 6):])}
+	return ResponseMember{view.Of(l.m), (*[6]uint32)(l.m.Index[l.l.Entry(i, 6):])}
 }
 
 // All iterates over the elements.
 func (l ResponseMembers) All() iter.Seq[ResponseMember] {
 	return func(yield func(ResponseMember) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponseMember{l.m, (*[6]uint32)(l.m.Index[l.l.Entry(i, 6):])}) {
+			if !yield(ResponseMember{view.Of(l.m), (*[6]uint32)(l.m.Index[l.l.Entry(i, 6):])}) {
 				return
 			}
 		}

@@ -55,6 +55,9 @@ func (m *Request) Reset() { m.c.Reset() }
 
 // Partitions iterates over all partitions of all topics.
 func (m *Request) Partitions() iter.Seq[RequestPartitionState] {
+	if view.Debug {
+		m = new(*(*Request)(m)) // a copy, which ends with this parse
+	}
 	return func(yield func(RequestPartitionState) bool) {
 		topicstates, n := m.TopicStates(), 1 // versions without topicstates have one loop less
 		if m.c.Version >= 2 {
@@ -128,7 +131,7 @@ func (m *Request) UngroupedPartitionStates() RequestPartitionStates {
 	if m.c.Version > 1 {
 		return RequestPartitionStates{l: view.List{Base: view.EmptyBase}}
 	}
-	return RequestPartitionStates{&m.c, view.List{N: m.s[0], Base: m.s[1]}, nil}
+	return RequestPartitionStates{view.Of(&m.c), view.List{N: m.s[0], Base: m.s[1]}, nil}
 }
 
 // TopicStates are the topics, with the state of their partitions. From version 2.
@@ -136,12 +139,12 @@ func (m *Request) TopicStates() RequestTopicStates {
 	if m.c.Version < 2 {
 		return RequestTopicStates{l: view.List{Base: view.EmptyBase}}
 	}
-	return RequestTopicStates{&m.c, view.List{N: m.s[2], Base: m.s[3]}}
+	return RequestTopicStates{view.Of(&m.c), view.List{N: m.s[2], Base: m.s[3]}}
 }
 
 // LiveLeaders are the addresses of the brokers that lead these partitions.
 func (m *Request) LiveLeaders() RequestLiveLeaders {
-	return RequestLiveLeaders{&m.c, view.List{N: m.s[4], Base: m.s[5]}}
+	return RequestLiveLeaders{view.Of(&m.c), view.List{N: m.s[4], Base: m.s[5]}}
 }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
@@ -293,14 +296,14 @@ func (l RequestPartitionStates) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l RequestPartitionStates) At(i int) RequestPartitionState {
-	return RequestPartitionState{l.m, (*[10]uint32)(l.m.Index[l.l.Entry(i, 10):]), l.topic}
+	return RequestPartitionState{view.Of(l.m), (*[10]uint32)(l.m.Index[l.l.Entry(i, 10):]), l.topic}
 }
 
 // All iterates over the elements.
 func (l RequestPartitionStates) All() iter.Seq[RequestPartitionState] {
 	return func(yield func(RequestPartitionState) bool) {
 		for i := range int(l.l.N) {
-			if !yield(RequestPartitionState{l.m, (*[10]uint32)(l.m.Index[l.l.Entry(i, 10):]), l.topic}) {
+			if !yield(RequestPartitionState{view.Of(l.m), (*[10]uint32)(l.m.Index[l.l.Entry(i, 10):]), l.topic}) {
 				return
 			}
 		}
@@ -340,7 +343,7 @@ func (v RequestTopicState) Partitions() RequestPartitionStates {
 	if v.s == nil {
 		return RequestPartitionStates{l: view.List{Base: view.EmptyBase}}
 	}
-	return RequestPartitionStates{v.m, view.List{N: v.s[2], Base: v.s[3]}, v.s}
+	return RequestPartitionStates{view.Of(v.m), view.List{N: v.s[2], Base: v.s[3]}, v.s}
 }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
@@ -365,14 +368,14 @@ func (l RequestTopicStates) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l RequestTopicStates) At(i int) RequestTopicState {
-	return RequestTopicState{l.m, (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}
+	return RequestTopicState{view.Of(l.m), (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}
 }
 
 // All iterates over the elements.
 func (l RequestTopicStates) All() iter.Seq[RequestTopicState] {
 	return func(yield func(RequestTopicState) bool) {
 		for i := range int(l.l.N) {
-			if !yield(RequestTopicState{l.m, (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}) {
+			if !yield(RequestTopicState{view.Of(l.m), (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}) {
 				return
 			}
 		}
@@ -415,14 +418,14 @@ func (l RequestLiveLeaders) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l RequestLiveLeaders) At(i int) RequestLiveLeader {
-	return RequestLiveLeader{l.m, (*[3]uint32)(l.m.Index[l.l.Entry(i, 3):])}
+	return RequestLiveLeader{view.Of(l.m), (*[3]uint32)(l.m.Index[l.l.Entry(i, 3):])}
 }
 
 // All iterates over the elements.
 func (l RequestLiveLeaders) All() iter.Seq[RequestLiveLeader] {
 	return func(yield func(RequestLiveLeader) bool) {
 		for i := range int(l.l.N) {
-			if !yield(RequestLiveLeader{l.m, (*[3]uint32)(l.m.Index[l.l.Entry(i, 3):])}) {
+			if !yield(RequestLiveLeader{view.Of(l.m), (*[3]uint32)(l.m.Index[l.l.Entry(i, 3):])}) {
 				return
 			}
 		}

@@ -64,7 +64,7 @@ func (m *Request) Members() RequestMembers {
 	if m.c.Version < 3 {
 		return RequestMembers{l: view.List{Base: view.EmptyBase}}
 	}
-	return RequestMembers{&m.c, view.List{N: m.s[4], Base: m.s[5]}}
+	return RequestMembers{view.Of(&m.c), view.List{N: m.s[4], Base: m.s[5]}}
 }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
@@ -133,14 +133,14 @@ func (l RequestMembers) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l RequestMembers) At(i int) RequestMember {
-	return RequestMember{l.m, (*[6]uint32)(l.m.Index[l.l.Entry(i, 6):])}
+	return RequestMember{view.Of(l.m), (*[6]uint32)(l.m.Index[l.l.Entry(i, 6):])}
 }
 
 // All iterates over the elements.
 func (l RequestMembers) All() iter.Seq[RequestMember] {
 	return func(yield func(RequestMember) bool) {
 		for i := range int(l.l.N) {
-			if !yield(RequestMember{l.m, (*[6]uint32)(l.m.Index[l.l.Entry(i, 6):])}) {
+			if !yield(RequestMember{view.Of(l.m), (*[6]uint32)(l.m.Index[l.l.Entry(i, 6):])}) {
 				return
 			}
 		}

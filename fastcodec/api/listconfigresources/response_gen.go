@@ -48,7 +48,7 @@ func (m *Response) ErrorCode() fastcodec.ErrorCode { return m.c.ErrorCode(4) }
 
 // ConfigResources are the matching resources.
 func (m *Response) ConfigResources() ResponseConfigResources {
-	return ResponseConfigResources{&m.c, view.List{N: m.s[0], Base: m.s[1]}}
+	return ResponseConfigResources{view.Of(&m.c), view.List{N: m.s[0], Base: m.s[1]}}
 }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
@@ -119,14 +119,14 @@ func (l ResponseConfigResources) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l ResponseConfigResources) At(i int) ResponseConfigResource {
-	return ResponseConfigResource{l.m, (*[2]uint32)(l.m.Index[l.l.Entry(i, 2):])}
+	return ResponseConfigResource{view.Of(l.m), (*[2]uint32)(l.m.Index[l.l.Entry(i, 2):])}
 }
 
 // All iterates over the elements.
 func (l ResponseConfigResources) All() iter.Seq[ResponseConfigResource] {
 	return func(yield func(ResponseConfigResource) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponseConfigResource{l.m, (*[2]uint32)(l.m.Index[l.l.Entry(i, 2):])}) {
+			if !yield(ResponseConfigResource{view.Of(l.m), (*[2]uint32)(l.m.Index[l.l.Entry(i, 2):])}) {
 				return
 			}
 		}

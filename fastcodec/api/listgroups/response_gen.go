@@ -63,7 +63,7 @@ func (m *Response) ErrorCode() fastcodec.ErrorCode {
 
 // Groups are the groups that match the filters.
 func (m *Response) Groups() ResponseGroups {
-	return ResponseGroups{&m.c, view.List{N: m.s[0], Base: m.s[1]}}
+	return ResponseGroups{view.Of(&m.c), view.List{N: m.s[0], Base: m.s[1]}}
 }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
@@ -141,14 +141,14 @@ func (l ResponseGroups) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l ResponseGroups) At(i int) ResponseGroup {
-	return ResponseGroup{l.m, (*[8]uint32)(l.m.Index[l.l.Entry(i, 8):])}
+	return ResponseGroup{view.Of(l.m), (*[8]uint32)(l.m.Index[l.l.Entry(i, 8):])}
 }
 
 // All iterates over the elements.
 func (l ResponseGroups) All() iter.Seq[ResponseGroup] {
 	return func(yield func(ResponseGroup) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponseGroup{l.m, (*[8]uint32)(l.m.Index[l.l.Entry(i, 8):])}) {
+			if !yield(ResponseGroup{view.Of(l.m), (*[8]uint32)(l.m.Index[l.l.Entry(i, 8):])}) {
 				return
 			}
 		}

@@ -52,7 +52,7 @@ func (m *Response) UnknownStateFilters() fastcodec.Strings { return m.c.Strings(
 
 // TransactionStates are the matching transactional IDs, with their states.
 func (m *Response) TransactionStates() ResponseTransactionStates {
-	return ResponseTransactionStates{&m.c, view.List{N: m.s[2], Base: m.s[3]}}
+	return ResponseTransactionStates{view.Of(&m.c), view.List{N: m.s[2], Base: m.s[3]}}
 }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
@@ -115,14 +115,14 @@ func (l ResponseTransactionStates) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l ResponseTransactionStates) At(i int) ResponseTransactionState {
-	return ResponseTransactionState{l.m, (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}
+	return ResponseTransactionState{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}
 }
 
 // All iterates over the elements.
 func (l ResponseTransactionStates) All() iter.Seq[ResponseTransactionState] {
 	return func(yield func(ResponseTransactionState) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponseTransactionState{l.m, (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}) {
+			if !yield(ResponseTransactionState{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}) {
 				return
 			}
 		}

@@ -49,6 +49,9 @@ func (m *Response) Reset() { m.c.Reset() }
 
 // Partitions iterates over all partitions of all topics.
 func (m *Response) Partitions() iter.Seq[ResponsePartition] {
+	if view.Debug {
+		m = new(*(*Response)(m)) // a copy, which ends with this parse
+	}
 	return func(yield func(ResponsePartition) bool) {
 		topics := m.Topics()
 		for i := range topics.Len() {
@@ -73,7 +76,7 @@ func (m *Response) ThrottleTimeMs() int32 {
 
 // Brokers are the live brokers, with the addresses of the listener that the client uses.
 func (m *Response) Brokers() ResponseBrokers {
-	return ResponseBrokers{&m.c, view.List{N: m.s[0], Base: m.s[1]}}
+	return ResponseBrokers{view.Of(&m.c), view.List{N: m.s[0], Base: m.s[1]}}
 }
 
 // ClusterID is the ID of the cluster; null if unknown. From version 2.
@@ -95,7 +98,7 @@ func (m *Response) ControllerID() int32 {
 
 // Topics are the requested topics; if all were requested, those that the client may see.
 func (m *Response) Topics() ResponseTopics {
-	return ResponseTopics{&m.c, view.List{N: m.s[4], Base: m.s[5]}}
+	return ResponseTopics{view.Of(&m.c), view.List{N: m.s[4], Base: m.s[5]}}
 }
 
 // ClusterAuthorizedOperations is the set of operations that the client may perform on
@@ -196,14 +199,14 @@ func (l ResponseBrokers) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l ResponseBrokers) At(i int) ResponseBroker {
-	return ResponseBroker{l.m, (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}
+	return ResponseBroker{view.Of(l.m), (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}
 }
 
 // All iterates over the elements.
 func (l ResponseBrokers) All() iter.Seq[ResponseBroker] {
 	return func(yield func(ResponseBroker) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponseBroker{l.m, (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}) {
+			if !yield(ResponseBroker{view.Of(l.m), (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}) {
 				return
 			}
 		}
@@ -254,7 +257,7 @@ func (v ResponseTopic) IsInternal() bool {
 
 // Partitions are the partitions of this topic.
 func (v ResponseTopic) Partitions() ResponsePartitions {
-	return ResponsePartitions{v.m, view.List{N: v.s[3], Base: v.s[4]}, v.s}
+	return ResponsePartitions{view.Of(v.m), view.List{N: v.s[3], Base: v.s[4]}, v.s}
 }
 
 // TopicAuthorizedOperations is the set of operations that the client may perform on the
@@ -284,14 +287,14 @@ func (l ResponseTopics) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l ResponseTopics) At(i int) ResponseTopic {
-	return ResponseTopic{l.m, (*[6]uint32)(l.m.Index[l.l.Entry(i, 6):])}
+	return ResponseTopic{view.Of(l.m), (*[6]uint32)(l.m.Index[l.l.Entry(i, 6):])}
 }
 
 // All iterates over the elements.
 func (l ResponseTopics) All() iter.Seq[ResponseTopic] {
 	return func(yield func(ResponseTopic) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponseTopic{l.m, (*[6]uint32)(l.m.Index[l.l.Entry(i, 6):])}) {
+			if !yield(ResponseTopic{view.Of(l.m), (*[6]uint32)(l.m.Index[l.l.Entry(i, 6):])}) {
 				return
 			}
 		}
@@ -380,14 +383,14 @@ func (l ResponsePartitions) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l ResponsePartitions) At(i int) ResponsePartition {
-	return ResponsePartition{l.m, (*[7]uint32)(l.m.Index[l.l.Entry(i, 7):]), l.topic}
+	return ResponsePartition{view.Of(l.m), (*[7]uint32)(l.m.Index[l.l.Entry(i, 7):]), l.topic}
 }
 
 // All iterates over the elements.
 func (l ResponsePartitions) All() iter.Seq[ResponsePartition] {
 	return func(yield func(ResponsePartition) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponsePartition{l.m, (*[7]uint32)(l.m.Index[l.l.Entry(i, 7):]), l.topic}) {
+			if !yield(ResponsePartition{view.Of(l.m), (*[7]uint32)(l.m.Index[l.l.Entry(i, 7):]), l.topic}) {
 				return
 			}
 		}

@@ -39,6 +39,9 @@ func (m *Response) Reset() { m.c.Reset() }
 
 // Partitions iterates over all partitions of all topics.
 func (m *Response) Partitions() iter.Seq[ResponsePartition] {
+	if view.Debug {
+		m = new(*(*Response)(m)) // a copy, which ends with this parse
+	}
 	return func(yield func(ResponsePartition) bool) {
 		topics := m.Topics()
 		for i := range topics.Len() {
@@ -54,7 +57,7 @@ func (m *Response) Partitions() iter.Seq[ResponsePartition] {
 
 // Topics are the topics, with their states. Kafka's Results.
 func (m *Response) Topics() ResponseTopics {
-	return ResponseTopics{&m.c, view.List{N: m.s[0], Base: m.s[1]}}
+	return ResponseTopics{view.Of(&m.c), view.List{N: m.s[0], Base: m.s[1]}}
 }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
@@ -95,7 +98,7 @@ func (v ResponseTopic) TopicID() fastcodec.UUID { return v.m.UUID(v.s[0]) }
 
 // Partitions are the partitions of this topic.
 func (v ResponseTopic) Partitions() ResponsePartitions {
-	return ResponsePartitions{v.m, view.List{N: v.s[1], Base: v.s[2]}, v.s}
+	return ResponsePartitions{view.Of(v.m), view.List{N: v.s[1], Base: v.s[2]}, v.s}
 }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
@@ -115,14 +118,14 @@ func (l ResponseTopics) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l ResponseTopics) At(i int) ResponseTopic {
-	return ResponseTopic{l.m, (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}
+	return ResponseTopic{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}
 }
 
 // All iterates over the elements.
 func (l ResponseTopics) All() iter.Seq[ResponseTopic] {
 	return func(yield func(ResponseTopic) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponseTopic{l.m, (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}) {
+			if !yield(ResponseTopic{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}) {
 				return
 			}
 		}
@@ -167,7 +170,7 @@ func (v ResponsePartition) StartOffset() int64 { return v.m.Int64(v.s[2] + 4) }
 
 // StateBatches are the states of the records from StartOffset on.
 func (v ResponsePartition) StateBatches() ResponseStateBatches {
-	return ResponseStateBatches{v.m, view.List{N: v.s[3], Base: v.s[4]}}
+	return ResponseStateBatches{view.Of(v.m), view.List{N: v.s[3], Base: v.s[4]}}
 }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
@@ -188,14 +191,14 @@ func (l ResponsePartitions) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l ResponsePartitions) At(i int) ResponsePartition {
-	return ResponsePartition{l.m, (*[6]uint32)(l.m.Index[l.l.Entry(i, 6):]), l.topic}
+	return ResponsePartition{view.Of(l.m), (*[6]uint32)(l.m.Index[l.l.Entry(i, 6):]), l.topic}
 }
 
 // All iterates over the elements.
 func (l ResponsePartitions) All() iter.Seq[ResponsePartition] {
 	return func(yield func(ResponsePartition) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponsePartition{l.m, (*[6]uint32)(l.m.Index[l.l.Entry(i, 6):]), l.topic}) {
+			if !yield(ResponsePartition{view.Of(l.m), (*[6]uint32)(l.m.Index[l.l.Entry(i, 6):]), l.topic}) {
 				return
 			}
 		}
@@ -243,14 +246,14 @@ func (l ResponseStateBatches) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l ResponseStateBatches) At(i int) ResponseStateBatch {
-	return ResponseStateBatch{l.m, l.m.Element(l.l, i, 20)}
+	return ResponseStateBatch{view.Of(l.m), l.m.Element(l.l, i, 20)}
 }
 
 // All iterates over the elements.
 func (l ResponseStateBatches) All() iter.Seq[ResponseStateBatch] {
 	return func(yield func(ResponseStateBatch) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponseStateBatch{l.m, l.m.Element(l.l, i, 20)}) {
+			if !yield(ResponseStateBatch{view.Of(l.m), l.m.Element(l.l, i, 20)}) {
 				return
 			}
 		}

@@ -44,6 +44,9 @@ func (m *Response) Reset() { m.c.Reset() }
 
 // Partitions iterates over all partitions of all topics.
 func (m *Response) Partitions() iter.Seq[ResponsePartition] {
+	if view.Debug {
+		m = new(*(*Response)(m)) // a copy, which ends with this parse
+	}
 	return func(yield func(ResponsePartition) bool) {
 		topics := m.Topics()
 		for i := range topics.Len() {
@@ -78,12 +81,12 @@ func (m *Response) AcquisitionLockTimeoutMs() int32 {
 
 // Topics are the topics, with their results. Kafka's Responses.
 func (m *Response) Topics() ResponseTopics {
-	return ResponseTopics{&m.c, view.List{N: m.s[2], Base: m.s[3]}}
+	return ResponseTopics{view.Of(&m.c), view.List{N: m.s[2], Base: m.s[3]}}
 }
 
 // NodeEndpoints are the addresses of the leaders named in this response.
 func (m *Response) NodeEndpoints() ResponseNodeEndpoints {
-	return ResponseNodeEndpoints{&m.c, view.List{N: m.s[4], Base: m.s[5]}}
+	return ResponseNodeEndpoints{view.Of(&m.c), view.List{N: m.s[4], Base: m.s[5]}}
 }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
@@ -124,7 +127,7 @@ func (v ResponseTopic) TopicID() fastcodec.UUID { return v.m.UUID(v.s[0]) }
 
 // Partitions are the partitions of this topic.
 func (v ResponseTopic) Partitions() ResponsePartitions {
-	return ResponsePartitions{v.m, view.List{N: v.s[1], Base: v.s[2]}, v.s}
+	return ResponsePartitions{view.Of(v.m), view.List{N: v.s[1], Base: v.s[2]}, v.s}
 }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
@@ -144,14 +147,14 @@ func (l ResponseTopics) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l ResponseTopics) At(i int) ResponseTopic {
-	return ResponseTopic{l.m, (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}
+	return ResponseTopic{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}
 }
 
 // All iterates over the elements.
 func (l ResponseTopics) All() iter.Seq[ResponseTopic] {
 	return func(yield func(ResponseTopic) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponseTopic{l.m, (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}) {
+			if !yield(ResponseTopic{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}) {
 				return
 			}
 		}
@@ -189,7 +192,7 @@ func (v ResponsePartition) ErrorMessage() []byte { return v.m.Bytes(v.s[1], v.s[
 // CurrentLeader is the partition's current leader, in case the client asked another
 // broker.
 func (v ResponsePartition) CurrentLeader() ResponseCurrentLeader {
-	return ResponseCurrentLeader{v.m, v.s[3]}
+	return ResponseCurrentLeader{view.Of(v.m), v.s[3]}
 }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
@@ -210,14 +213,14 @@ func (l ResponsePartitions) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l ResponsePartitions) At(i int) ResponsePartition {
-	return ResponsePartition{l.m, (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):]), l.topic}
+	return ResponsePartition{view.Of(l.m), (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):]), l.topic}
 }
 
 // All iterates over the elements.
 func (l ResponsePartitions) All() iter.Seq[ResponsePartition] {
 	return func(yield func(ResponsePartition) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponsePartition{l.m, (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):]), l.topic}) {
+			if !yield(ResponsePartition{view.Of(l.m), (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):]), l.topic}) {
 				return
 			}
 		}
@@ -284,14 +287,14 @@ func (l ResponseNodeEndpoints) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l ResponseNodeEndpoints) At(i int) ResponseNodeEndpoint {
-	return ResponseNodeEndpoint{l.m, (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}
+	return ResponseNodeEndpoint{view.Of(l.m), (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}
 }
 
 // All iterates over the elements.
 func (l ResponseNodeEndpoints) All() iter.Seq[ResponseNodeEndpoint] {
 	return func(yield func(ResponseNodeEndpoint) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponseNodeEndpoint{l.m, (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}) {
+			if !yield(ResponseNodeEndpoint{view.Of(l.m), (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}) {
 				return
 			}
 		}

@@ -56,6 +56,9 @@ func (m *Request) Reset() { m.c.Reset() }
 
 // Partitions iterates over all partitions of all topics.
 func (m *Request) Partitions() iter.Seq[RequestPartition] {
+	if view.Debug {
+		m = new(*(*Request)(m)) // a copy, which ends with this parse
+	}
 	return func(yield func(RequestPartition) bool) {
 		topics := m.Topics()
 		for i := range topics.Len() {
@@ -129,13 +132,13 @@ func (m *Request) IsRenewAck() bool {
 // Topics are the topics, with the partitions to read or acknowledge; within a session
 // only those that have changed.
 func (m *Request) Topics() RequestTopics {
-	return RequestTopics{&m.c, view.List{N: m.s[4], Base: m.s[5]}}
+	return RequestTopics{view.Of(&m.c), view.List{N: m.s[4], Base: m.s[5]}}
 }
 
 // ForgottenTopicsData holds the topics, with the partitions to remove from the share
 // session.
 func (m *Request) ForgottenTopicsData() RequestForgottenTopics {
-	return RequestForgottenTopics{&m.c, view.List{N: m.s[6], Base: m.s[7]}}
+	return RequestForgottenTopics{view.Of(&m.c), view.List{N: m.s[6], Base: m.s[7]}}
 }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
@@ -175,7 +178,7 @@ func (v RequestTopic) TopicID() fastcodec.UUID { return v.m.UUID(v.s[0]) }
 
 // Partitions are the partitions of this topic.
 func (v RequestTopic) Partitions() RequestPartitions {
-	return RequestPartitions{v.m, view.List{N: v.s[1], Base: v.s[2]}, v.s}
+	return RequestPartitions{view.Of(v.m), view.List{N: v.s[1], Base: v.s[2]}, v.s}
 }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
@@ -195,14 +198,14 @@ func (l RequestTopics) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l RequestTopics) At(i int) RequestTopic {
-	return RequestTopic{l.m, (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}
+	return RequestTopic{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}
 }
 
 // All iterates over the elements.
 func (l RequestTopics) All() iter.Seq[RequestTopic] {
 	return func(yield func(RequestTopic) bool) {
 		for i := range int(l.l.N) {
-			if !yield(RequestTopic{l.m, (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}) {
+			if !yield(RequestTopic{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}) {
 				return
 			}
 		}
@@ -239,7 +242,7 @@ func (v RequestPartition) PartitionMaxBytes() int32 {
 
 // AcknowledgementBatches are the outcomes of earlier records.
 func (v RequestPartition) AcknowledgementBatches() RequestAcknowledgementBatches {
-	return RequestAcknowledgementBatches{v.m, view.List{N: v.s[1], Base: v.s[2]}}
+	return RequestAcknowledgementBatches{view.Of(v.m), view.List{N: v.s[1], Base: v.s[2]}}
 }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
@@ -260,14 +263,14 @@ func (l RequestPartitions) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l RequestPartitions) At(i int) RequestPartition {
-	return RequestPartition{l.m, (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):]), l.topic}
+	return RequestPartition{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):]), l.topic}
 }
 
 // All iterates over the elements.
 func (l RequestPartitions) All() iter.Seq[RequestPartition] {
 	return func(yield func(RequestPartition) bool) {
 		for i := range int(l.l.N) {
-			if !yield(RequestPartition{l.m, (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):]), l.topic}) {
+			if !yield(RequestPartition{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):]), l.topic}) {
 				return
 			}
 		}
@@ -315,14 +318,14 @@ func (l RequestAcknowledgementBatches) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l RequestAcknowledgementBatches) At(i int) RequestAcknowledgementBatch {
-	return RequestAcknowledgementBatch{l.m, (*[3]uint32)(l.m.Index[l.l.Entry(i, 3):])}
+	return RequestAcknowledgementBatch{view.Of(l.m), (*[3]uint32)(l.m.Index[l.l.Entry(i, 3):])}
 }
 
 // All iterates over the elements.
 func (l RequestAcknowledgementBatches) All() iter.Seq[RequestAcknowledgementBatch] {
 	return func(yield func(RequestAcknowledgementBatch) bool) {
 		for i := range int(l.l.N) {
-			if !yield(RequestAcknowledgementBatch{l.m, (*[3]uint32)(l.m.Index[l.l.Entry(i, 3):])}) {
+			if !yield(RequestAcknowledgementBatch{view.Of(l.m), (*[3]uint32)(l.m.Index[l.l.Entry(i, 3):])}) {
 				return
 			}
 		}
@@ -365,14 +368,14 @@ func (l RequestForgottenTopics) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l RequestForgottenTopics) At(i int) RequestForgottenTopic {
-	return RequestForgottenTopic{l.m, (*[3]uint32)(l.m.Index[l.l.Entry(i, 3):])}
+	return RequestForgottenTopic{view.Of(l.m), (*[3]uint32)(l.m.Index[l.l.Entry(i, 3):])}
 }
 
 // All iterates over the elements.
 func (l RequestForgottenTopics) All() iter.Seq[RequestForgottenTopic] {
 	return func(yield func(RequestForgottenTopic) bool) {
 		for i := range int(l.l.N) {
-			if !yield(RequestForgottenTopic{l.m, (*[3]uint32)(l.m.Index[l.l.Entry(i, 3):])}) {
+			if !yield(RequestForgottenTopic{view.Of(l.m), (*[3]uint32)(l.m.Index[l.l.Entry(i, 3):])}) {
 				return
 			}
 		}

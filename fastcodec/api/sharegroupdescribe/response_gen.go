@@ -44,7 +44,7 @@ func (m *Response) ThrottleTimeMs() int32 { return m.c.Int32(0) }
 
 // Groups are the requested groups.
 func (m *Response) Groups() ResponseGroups {
-	return ResponseGroups{&m.c, view.List{N: m.s[0], Base: m.s[1]}}
+	return ResponseGroups{view.Of(&m.c), view.List{N: m.s[0], Base: m.s[1]}}
 }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
@@ -110,7 +110,7 @@ func (v ResponseGroup) AssignorName() []byte { return v.m.Bytes(v.s[7], v.s[8]) 
 
 // Members are the members of the group.
 func (v ResponseGroup) Members() ResponseMembers {
-	return ResponseMembers{v.m, view.List{N: v.s[9], Base: v.s[10]}}
+	return ResponseMembers{view.Of(v.m), view.List{N: v.s[9], Base: v.s[10]}}
 }
 
 // AuthorizedOperations is the set of operations that the client may perform on the
@@ -134,14 +134,14 @@ func (l ResponseGroups) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l ResponseGroups) At(i int) ResponseGroup {
-	return ResponseGroup{l.m, (*[12]uint32)(l.m.Index[l.l.Entry(i, 12):])}
+	return ResponseGroup{view.Of(l.m), (*[12]uint32)(l.m.Index[l.l.Entry(i, 12):])}
 }
 
 // All iterates over the elements.
 func (l ResponseGroups) All() iter.Seq[ResponseGroup] {
 	return func(yield func(ResponseGroup) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponseGroup{l.m, (*[12]uint32)(l.m.Index[l.l.Entry(i, 12):])}) {
+			if !yield(ResponseGroup{view.Of(l.m), (*[12]uint32)(l.m.Index[l.l.Entry(i, 12):])}) {
 				return
 			}
 		}
@@ -184,7 +184,7 @@ func (v ResponseMember) SubscribedTopicNames() fastcodec.Strings { return v.m.St
 
 // Assignment is the current assignment of the member.
 func (v ResponseMember) Assignment() ResponseAssignment {
-	return ResponseAssignment{v.m, (*[3]uint32)(v.m.Words(v.s[10]))}
+	return ResponseAssignment{view.Of(v.m), (*[3]uint32)(v.m.Words(v.s[10]))}
 }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
@@ -204,14 +204,14 @@ func (l ResponseMembers) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l ResponseMembers) At(i int) ResponseMember {
-	return ResponseMember{l.m, (*[12]uint32)(l.m.Index[l.l.Entry(i, 12):])}
+	return ResponseMember{view.Of(l.m), (*[12]uint32)(l.m.Index[l.l.Entry(i, 12):])}
 }
 
 // All iterates over the elements.
 func (l ResponseMembers) All() iter.Seq[ResponseMember] {
 	return func(yield func(ResponseMember) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponseMember{l.m, (*[12]uint32)(l.m.Index[l.l.Entry(i, 12):])}) {
+			if !yield(ResponseMember{view.Of(l.m), (*[12]uint32)(l.m.Index[l.l.Entry(i, 12):])}) {
 				return
 			}
 		}
@@ -228,7 +228,7 @@ type ResponseAssignment struct {
 
 // Topics are the partitions, by topic. Kafka's TopicPartitions.
 func (v ResponseAssignment) Topics() ResponseTopics {
-	return ResponseTopics{v.m, view.List{N: v.s[0], Base: v.s[1]}}
+	return ResponseTopics{view.Of(v.m), view.List{N: v.s[0], Base: v.s[1]}}
 }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
@@ -273,14 +273,14 @@ func (l ResponseTopics) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l ResponseTopics) At(i int) ResponseTopic {
-	return ResponseTopic{l.m, (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}
+	return ResponseTopic{view.Of(l.m), (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}
 }
 
 // All iterates over the elements.
 func (l ResponseTopics) All() iter.Seq[ResponseTopic] {
 	return func(yield func(ResponseTopic) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponseTopic{l.m, (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}) {
+			if !yield(ResponseTopic{view.Of(l.m), (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}) {
 				return
 			}
 		}

@@ -67,7 +67,7 @@ func (m *Response) Assignment() ResponseAssignment {
 	if m.s[4] == 0 {
 		return ResponseAssignment{}
 	}
-	return ResponseAssignment{&m.c, (*[3]uint32)(m.c.Words(m.s[4]))}
+	return ResponseAssignment{view.Of(&m.c), (*[3]uint32)(m.c.Words(m.s[4]))}
 }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
@@ -108,7 +108,7 @@ func (v ResponseAssignment) Topics() ResponseTopics {
 	if v.s == nil {
 		return ResponseTopics{l: view.List{Base: view.EmptyBase}}
 	}
-	return ResponseTopics{v.m, view.List{N: v.s[0], Base: v.s[1]}}
+	return ResponseTopics{view.Of(v.m), view.List{N: v.s[0], Base: v.s[1]}}
 }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
@@ -154,14 +154,14 @@ func (l ResponseTopics) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l ResponseTopics) At(i int) ResponseTopic {
-	return ResponseTopic{l.m, (*[3]uint32)(l.m.Index[l.l.Entry(i, 3):])}
+	return ResponseTopic{view.Of(l.m), (*[3]uint32)(l.m.Index[l.l.Entry(i, 3):])}
 }
 
 // All iterates over the elements.
 func (l ResponseTopics) All() iter.Seq[ResponseTopic] {
 	return func(yield func(ResponseTopic) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponseTopic{l.m, (*[3]uint32)(l.m.Index[l.l.Entry(i, 3):])}) {
+			if !yield(ResponseTopic{view.Of(l.m), (*[3]uint32)(l.m.Index[l.l.Entry(i, 3):])}) {
 				return
 			}
 		}

@@ -106,7 +106,7 @@ func (m *Request) UngroupedPartitions() RequestUngroupedPartitions {
 	if m.c.Version > 0 {
 		return RequestUngroupedPartitions{l: view.List{Base: view.EmptyBase}}
 	}
-	return RequestUngroupedPartitions{&m.c, view.List{N: m.s[0], Base: m.s[1]}}
+	return RequestUngroupedPartitions{view.Of(&m.c), view.List{N: m.s[0], Base: m.s[1]}}
 }
 
 // Topics are the topics, with the replicas to stop. Versions 1 to 2.
@@ -114,7 +114,7 @@ func (m *Request) Topics() RequestTopics {
 	if m.c.Version < 1 || m.c.Version > 2 {
 		return RequestTopics{l: view.List{Base: view.EmptyBase}}
 	}
-	return RequestTopics{&m.c, view.List{N: m.s[2], Base: m.s[3]}}
+	return RequestTopics{view.Of(&m.c), view.List{N: m.s[2], Base: m.s[3]}}
 }
 
 // TopicStates are the topics, with the replicas to stop and their leader epochs. From
@@ -123,7 +123,7 @@ func (m *Request) TopicStates() RequestTopicStates {
 	if m.c.Version < 3 {
 		return RequestTopicStates{l: view.List{Base: view.EmptyBase}}
 	}
-	return RequestTopicStates{&m.c, view.List{N: m.s[4], Base: m.s[5]}}
+	return RequestTopicStates{view.Of(&m.c), view.List{N: m.s[4], Base: m.s[5]}}
 }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
@@ -182,14 +182,14 @@ func (l RequestUngroupedPartitions) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l RequestUngroupedPartitions) At(i int) RequestUngroupedPartition {
-	return RequestUngroupedPartition{l.m, (*[2]uint32)(l.m.Index[l.l.Entry(i, 2):])}
+	return RequestUngroupedPartition{view.Of(l.m), (*[2]uint32)(l.m.Index[l.l.Entry(i, 2):])}
 }
 
 // All iterates over the elements.
 func (l RequestUngroupedPartitions) All() iter.Seq[RequestUngroupedPartition] {
 	return func(yield func(RequestUngroupedPartition) bool) {
 		for i := range int(l.l.N) {
-			if !yield(RequestUngroupedPartition{l.m, (*[2]uint32)(l.m.Index[l.l.Entry(i, 2):])}) {
+			if !yield(RequestUngroupedPartition{view.Of(l.m), (*[2]uint32)(l.m.Index[l.l.Entry(i, 2):])}) {
 				return
 			}
 		}
@@ -231,14 +231,14 @@ func (l RequestTopics) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l RequestTopics) At(i int) RequestTopic {
-	return RequestTopic{l.m, (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}
+	return RequestTopic{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}
 }
 
 // All iterates over the elements.
 func (l RequestTopics) All() iter.Seq[RequestTopic] {
 	return func(yield func(RequestTopic) bool) {
 		for i := range int(l.l.N) {
-			if !yield(RequestTopic{l.m, (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}) {
+			if !yield(RequestTopic{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}) {
 				return
 			}
 		}
@@ -260,7 +260,7 @@ func (v RequestTopicState) Topic() []byte { return v.m.Bytes(v.s[0], v.s[1]) }
 
 // Partitions are the replicas to stop. Kafka's PartitionStates.
 func (v RequestTopicState) Partitions() RequestPartitions {
-	return RequestPartitions{v.m, view.List{N: v.s[2], Base: v.s[3]}}
+	return RequestPartitions{view.Of(v.m), view.List{N: v.s[2], Base: v.s[3]}}
 }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
@@ -280,14 +280,14 @@ func (l RequestTopicStates) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l RequestTopicStates) At(i int) RequestTopicState {
-	return RequestTopicState{l.m, (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}
+	return RequestTopicState{view.Of(l.m), (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}
 }
 
 // All iterates over the elements.
 func (l RequestTopicStates) All() iter.Seq[RequestTopicState] {
 	return func(yield func(RequestTopicState) bool) {
 		for i := range int(l.l.N) {
-			if !yield(RequestTopicState{l.m, (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}) {
+			if !yield(RequestTopicState{view.Of(l.m), (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}) {
 				return
 			}
 		}
@@ -333,14 +333,14 @@ func (l RequestPartitions) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l RequestPartitions) At(i int) RequestPartition {
-	return RequestPartition{l.m, l.m.Element(l.l, i, 10)}
+	return RequestPartition{view.Of(l.m), l.m.Element(l.l, i, 10)}
 }
 
 // All iterates over the elements.
 func (l RequestPartitions) All() iter.Seq[RequestPartition] {
 	return func(yield func(RequestPartition) bool) {
 		for i := range int(l.l.N) {
-			if !yield(RequestPartition{l.m, l.m.Element(l.l, i, 10)}) {
+			if !yield(RequestPartition{view.Of(l.m), l.m.Element(l.l, i, 10)}) {
 				return
 			}
 		}

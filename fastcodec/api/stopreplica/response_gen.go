@@ -44,6 +44,9 @@ func (m *Response) Reset() { m.c.Reset() }
 
 // Partitions iterates over all partitions.
 func (m *Response) Partitions() iter.Seq[ResponsePartitionError] {
+	if view.Debug {
+		m = new(*(*Response)(m)) // a copy, which ends with this parse
+	}
 	return func(yield func(ResponsePartitionError) bool) {
 		partitionerrors := m.PartitionErrors()
 		for i := range partitionerrors.Len() {
@@ -59,7 +62,7 @@ func (m *Response) ErrorCode() fastcodec.ErrorCode { return m.c.ErrorCode(0) }
 
 // PartitionErrors are the partitions, with their results, in one list for all topics.
 func (m *Response) PartitionErrors() ResponsePartitionErrors {
-	return ResponsePartitionErrors{&m.c, view.List{N: m.s[0], Base: m.s[1]}}
+	return ResponsePartitionErrors{view.Of(&m.c), view.List{N: m.s[0], Base: m.s[1]}}
 }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
@@ -122,14 +125,14 @@ func (l ResponsePartitionErrors) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l ResponsePartitionErrors) At(i int) ResponsePartitionError {
-	return ResponsePartitionError{l.m, (*[2]uint32)(l.m.Index[l.l.Entry(i, 2):])}
+	return ResponsePartitionError{view.Of(l.m), (*[2]uint32)(l.m.Index[l.l.Entry(i, 2):])}
 }
 
 // All iterates over the elements.
 func (l ResponsePartitionErrors) All() iter.Seq[ResponsePartitionError] {
 	return func(yield func(ResponsePartitionError) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponsePartitionError{l.m, (*[2]uint32)(l.m.Index[l.l.Entry(i, 2):])}) {
+			if !yield(ResponsePartitionError{view.Of(l.m), (*[2]uint32)(l.m.Index[l.l.Entry(i, 2):])}) {
 				return
 			}
 		}

@@ -44,7 +44,7 @@ func (m *Response) ThrottleTimeMs() int32 { return m.c.Int32(0) }
 
 // Groups are the requested groups.
 func (m *Response) Groups() ResponseGroups {
-	return ResponseGroups{&m.c, view.List{N: m.s[0], Base: m.s[1]}}
+	return ResponseGroups{view.Of(&m.c), view.List{N: m.s[0], Base: m.s[1]}}
 }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
@@ -111,15 +111,18 @@ func (v ResponseGroup) AssignmentEpoch() int32 { return v.m.Int32(v.s[6] + 4) }
 
 // Topology is the topology of the application; null after an error.
 func (v ResponseGroup) Topology() ResponseTopology {
+	if view.Debug {
+		_ = view.Of(v.m)
+	}
 	if v.s[7] == 0 {
 		return ResponseTopology{}
 	}
-	return ResponseTopology{v.m, (*[4]uint32)(v.m.Words(v.s[7]))}
+	return ResponseTopology{view.Of(v.m), (*[4]uint32)(v.m.Words(v.s[7]))}
 }
 
 // Members are the members of the group.
 func (v ResponseGroup) Members() ResponseMembers {
-	return ResponseMembers{v.m, view.List{N: v.s[8], Base: v.s[9]}}
+	return ResponseMembers{view.Of(v.m), view.List{N: v.s[8], Base: v.s[9]}}
 }
 
 // AuthorizedOperations is the set of operations that the client may perform on the
@@ -132,10 +135,13 @@ func (v ResponseGroup) TopologyDescription() ResponseTopologyDescription {
 	if v.m.Version < 1 {
 		return ResponseTopologyDescription{}
 	}
+	if view.Debug {
+		_ = view.Of(v.m)
+	}
 	if v.s[11] == 0 {
 		return ResponseTopologyDescription{}
 	}
-	return ResponseTopologyDescription{v.m, (*[5]uint32)(v.m.Words(v.s[11]))}
+	return ResponseTopologyDescription{view.Of(v.m), (*[5]uint32)(v.m.Words(v.s[11]))}
 }
 
 // TopologyDescriptionStatus is the state of TopologyDescription: 0 not requested, 1 not
@@ -173,14 +179,14 @@ func (l ResponseGroups) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l ResponseGroups) At(i int) ResponseGroup {
-	return ResponseGroup{l.m, (*[15]uint32)(l.m.Index[l.l.Entry(i, 15):])}
+	return ResponseGroup{view.Of(l.m), (*[15]uint32)(l.m.Index[l.l.Entry(i, 15):])}
 }
 
 // All iterates over the elements.
 func (l ResponseGroups) All() iter.Seq[ResponseGroup] {
 	return func(yield func(ResponseGroup) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponseGroup{l.m, (*[15]uint32)(l.m.Index[l.l.Entry(i, 15):])}) {
+			if !yield(ResponseGroup{view.Of(l.m), (*[15]uint32)(l.m.Index[l.l.Entry(i, 15):])}) {
 				return
 			}
 		}
@@ -213,7 +219,7 @@ func (v ResponseTopology) Subtopologies() ResponseTopologySubtopologies {
 	if v.s == nil {
 		return ResponseTopologySubtopologies{}
 	}
-	return ResponseTopologySubtopologies{v.m, view.List{N: v.s[1], Base: v.s[2]}}
+	return ResponseTopologySubtopologies{view.Of(v.m), view.List{N: v.s[1], Base: v.s[2]}}
 }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
@@ -252,12 +258,12 @@ func (v ResponseTopologySubtopology) RepartitionSinkTopics() fastcodec.Strings {
 
 // StateChangelogTopics are the topics that back up the state stores.
 func (v ResponseTopologySubtopology) StateChangelogTopics() ResponseTopicInfos {
-	return ResponseTopicInfos{v.m, view.List{N: v.s[6], Base: v.s[7]}}
+	return ResponseTopicInfos{view.Of(v.m), view.List{N: v.s[6], Base: v.s[7]}}
 }
 
 // RepartitionSourceTopics are the repartition topics that the subtopology reads.
 func (v ResponseTopologySubtopology) RepartitionSourceTopics() ResponseTopicInfos {
-	return ResponseTopicInfos{v.m, view.List{N: v.s[8], Base: v.s[9]}}
+	return ResponseTopicInfos{view.Of(v.m), view.List{N: v.s[8], Base: v.s[9]}}
 }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
@@ -277,14 +283,14 @@ func (l ResponseTopologySubtopologies) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l ResponseTopologySubtopologies) At(i int) ResponseTopologySubtopology {
-	return ResponseTopologySubtopology{l.m, (*[11]uint32)(l.m.Index[l.l.Entry(i, 11):])}
+	return ResponseTopologySubtopology{view.Of(l.m), (*[11]uint32)(l.m.Index[l.l.Entry(i, 11):])}
 }
 
 // All iterates over the elements.
 func (l ResponseTopologySubtopologies) All() iter.Seq[ResponseTopologySubtopology] {
 	return func(yield func(ResponseTopologySubtopology) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponseTopologySubtopology{l.m, (*[11]uint32)(l.m.Index[l.l.Entry(i, 11):])}) {
+			if !yield(ResponseTopologySubtopology{view.Of(l.m), (*[11]uint32)(l.m.Index[l.l.Entry(i, 11):])}) {
 				return
 			}
 		}
@@ -313,7 +319,7 @@ func (v ResponseTopicInfo) ReplicationFactor() int16 { return v.m.Int16(v.s[1] +
 
 // TopicConfigs are the settings of the topic.
 func (v ResponseTopicInfo) TopicConfigs() ResponseKeyValues {
-	return ResponseKeyValues{v.m, view.List{N: v.s[2], Base: v.s[3]}}
+	return ResponseKeyValues{view.Of(v.m), view.List{N: v.s[2], Base: v.s[3]}}
 }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
@@ -333,14 +339,14 @@ func (l ResponseTopicInfos) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l ResponseTopicInfos) At(i int) ResponseTopicInfo {
-	return ResponseTopicInfo{l.m, (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}
+	return ResponseTopicInfo{view.Of(l.m), (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}
 }
 
 // All iterates over the elements.
 func (l ResponseTopicInfos) All() iter.Seq[ResponseTopicInfo] {
 	return func(yield func(ResponseTopicInfo) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponseTopicInfo{l.m, (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}) {
+			if !yield(ResponseTopicInfo{view.Of(l.m), (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}) {
 				return
 			}
 		}
@@ -380,14 +386,14 @@ func (l ResponseKeyValues) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l ResponseKeyValues) At(i int) ResponseKeyValue {
-	return ResponseKeyValue{l.m, (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}
+	return ResponseKeyValue{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}
 }
 
 // All iterates over the elements.
 func (l ResponseKeyValues) All() iter.Seq[ResponseKeyValue] {
 	return func(yield func(ResponseKeyValue) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponseKeyValue{l.m, (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}) {
+			if !yield(ResponseKeyValue{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}) {
 				return
 			}
 		}
@@ -446,36 +452,39 @@ func (v ResponseMember) ProcessID() []byte { return v.m.Bytes(v.s[10], v.s[11]) 
 // UserEndpoint is the address for queries of the member's state stores
 // (application.server); null if not set.
 func (v ResponseMember) UserEndpoint() ResponseUserEndpoint {
+	if view.Debug {
+		_ = view.Of(v.m)
+	}
 	if v.s[12] == 0 {
 		return ResponseUserEndpoint{}
 	}
-	return ResponseUserEndpoint{v.m, (*[2]uint32)(v.m.Words(v.s[12]))}
+	return ResponseUserEndpoint{view.Of(v.m), (*[2]uint32)(v.m.Words(v.s[12]))}
 }
 
 // ClientTags are the tags of the client, used to place copies of state in different
 // racks or zones.
 func (v ResponseMember) ClientTags() ResponseKeyValues {
-	return ResponseKeyValues{v.m, view.List{N: v.s[13], Base: v.s[14]}}
+	return ResponseKeyValues{view.Of(v.m), view.List{N: v.s[13], Base: v.s[14]}}
 }
 
 // TaskOffsets are the offsets that the member's tasks have reached.
 func (v ResponseMember) TaskOffsets() ResponseTaskOffsets {
-	return ResponseTaskOffsets{v.m, view.List{N: v.s[15], Base: v.s[16]}}
+	return ResponseTaskOffsets{view.Of(v.m), view.List{N: v.s[15], Base: v.s[16]}}
 }
 
 // TaskEndOffsets are the end offsets of the member's tasks.
 func (v ResponseMember) TaskEndOffsets() ResponseTaskOffsets {
-	return ResponseTaskOffsets{v.m, view.List{N: v.s[17], Base: v.s[18]}}
+	return ResponseTaskOffsets{view.Of(v.m), view.List{N: v.s[17], Base: v.s[18]}}
 }
 
 // Assignment is the current assignment of the member.
 func (v ResponseMember) Assignment() ResponseAssignment {
-	return ResponseAssignment{v.m, (*[7]uint32)(v.m.Words(v.s[19]))}
+	return ResponseAssignment{view.Of(v.m), (*[7]uint32)(v.m.Words(v.s[19]))}
 }
 
 // TargetAssignment is the assignment that the member will have after the rebalance.
 func (v ResponseMember) TargetAssignment() ResponseAssignment {
-	return ResponseAssignment{v.m, (*[7]uint32)(v.m.Words(v.s[20]))}
+	return ResponseAssignment{view.Of(v.m), (*[7]uint32)(v.m.Words(v.s[20]))}
 }
 
 // IsClassic reports whether the member uses the classic group protocol.
@@ -498,14 +507,14 @@ func (l ResponseMembers) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l ResponseMembers) At(i int) ResponseMember {
-	return ResponseMember{l.m, (*[22]uint32)(l.m.Index[l.l.Entry(i, 22):])}
+	return ResponseMember{view.Of(l.m), (*[22]uint32)(l.m.Index[l.l.Entry(i, 22):])}
 }
 
 // All iterates over the elements.
 func (l ResponseMembers) All() iter.Seq[ResponseMember] {
 	return func(yield func(ResponseMember) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponseMember{l.m, (*[22]uint32)(l.m.Index[l.l.Entry(i, 22):])}) {
+			if !yield(ResponseMember{view.Of(l.m), (*[22]uint32)(l.m.Index[l.l.Entry(i, 22):])}) {
 				return
 			}
 		}
@@ -584,14 +593,14 @@ func (l ResponseTaskOffsets) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l ResponseTaskOffsets) At(i int) ResponseTaskOffset {
-	return ResponseTaskOffset{l.m, (*[2]uint32)(l.m.Index[l.l.Entry(i, 2):])}
+	return ResponseTaskOffset{view.Of(l.m), (*[2]uint32)(l.m.Index[l.l.Entry(i, 2):])}
 }
 
 // All iterates over the elements.
 func (l ResponseTaskOffsets) All() iter.Seq[ResponseTaskOffset] {
 	return func(yield func(ResponseTaskOffset) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponseTaskOffset{l.m, (*[2]uint32)(l.m.Index[l.l.Entry(i, 2):])}) {
+			if !yield(ResponseTaskOffset{view.Of(l.m), (*[2]uint32)(l.m.Index[l.l.Entry(i, 2):])}) {
 				return
 			}
 		}
@@ -610,17 +619,17 @@ type ResponseAssignment struct {
 
 // ActiveTasks are the tasks that the member processes.
 func (v ResponseAssignment) ActiveTasks() ResponseTaskIDs {
-	return ResponseTaskIDs{v.m, view.List{N: v.s[0], Base: v.s[1]}}
+	return ResponseTaskIDs{view.Of(v.m), view.List{N: v.s[0], Base: v.s[1]}}
 }
 
 // StandbyTasks are the tasks whose state the member keeps a copy of.
 func (v ResponseAssignment) StandbyTasks() ResponseTaskIDs {
-	return ResponseTaskIDs{v.m, view.List{N: v.s[2], Base: v.s[3]}}
+	return ResponseTaskIDs{view.Of(v.m), view.List{N: v.s[2], Base: v.s[3]}}
 }
 
 // WarmupTasks are the tasks whose state the member loads, to process them later.
 func (v ResponseAssignment) WarmupTasks() ResponseTaskIDs {
-	return ResponseTaskIDs{v.m, view.List{N: v.s[4], Base: v.s[5]}}
+	return ResponseTaskIDs{view.Of(v.m), view.List{N: v.s[4], Base: v.s[5]}}
 }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
@@ -660,14 +669,14 @@ func (l ResponseTaskIDs) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l ResponseTaskIDs) At(i int) ResponseTaskID {
-	return ResponseTaskID{l.m, (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}
+	return ResponseTaskID{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}
 }
 
 // All iterates over the elements.
 func (l ResponseTaskIDs) All() iter.Seq[ResponseTaskID] {
 	return func(yield func(ResponseTaskID) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponseTaskID{l.m, (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}) {
+			if !yield(ResponseTaskID{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}) {
 				return
 			}
 		}
@@ -692,7 +701,7 @@ func (v ResponseTopologyDescription) Subtopologies() ResponseTopologyDescription
 	if v.s == nil {
 		return ResponseTopologyDescriptionSubtopologies{l: view.List{Base: view.EmptyBase}}
 	}
-	return ResponseTopologyDescriptionSubtopologies{v.m, view.List{N: v.s[0], Base: v.s[1]}}
+	return ResponseTopologyDescriptionSubtopologies{view.Of(v.m), view.List{N: v.s[0], Base: v.s[1]}}
 }
 
 // GlobalStores are the state stores that every process keeps in full.
@@ -700,7 +709,7 @@ func (v ResponseTopologyDescription) GlobalStores() ResponseGlobalStores {
 	if v.s == nil {
 		return ResponseGlobalStores{l: view.List{Base: view.EmptyBase}}
 	}
-	return ResponseGlobalStores{v.m, view.List{N: v.s[2], Base: v.s[3]}}
+	return ResponseGlobalStores{view.Of(v.m), view.List{N: v.s[2], Base: v.s[3]}}
 }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
@@ -728,7 +737,7 @@ func (v ResponseTopologyDescriptionSubtopology) SubtopologyID() []byte {
 
 // Nodes are the sources, processors and sinks of the subtopology.
 func (v ResponseTopologyDescriptionSubtopology) Nodes() ResponseTopologyDescriptionNodes {
-	return ResponseTopologyDescriptionNodes{v.m, view.List{N: v.s[2], Base: v.s[3]}}
+	return ResponseTopologyDescriptionNodes{view.Of(v.m), view.List{N: v.s[2], Base: v.s[3]}}
 }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
@@ -750,14 +759,14 @@ func (l ResponseTopologyDescriptionSubtopologies) IsNull() bool { return l.l.IsN
 
 // At returns element i. It panics if i is out of range.
 func (l ResponseTopologyDescriptionSubtopologies) At(i int) ResponseTopologyDescriptionSubtopology {
-	return ResponseTopologyDescriptionSubtopology{l.m, (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}
+	return ResponseTopologyDescriptionSubtopology{view.Of(l.m), (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}
 }
 
 // All iterates over the elements.
 func (l ResponseTopologyDescriptionSubtopologies) All() iter.Seq[ResponseTopologyDescriptionSubtopology] {
 	return func(yield func(ResponseTopologyDescriptionSubtopology) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponseTopologyDescriptionSubtopology{l.m, (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}) {
+			if !yield(ResponseTopologyDescriptionSubtopology{view.Of(l.m), (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}) {
 				return
 			}
 		}
@@ -821,14 +830,14 @@ func (l ResponseTopologyDescriptionNodes) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l ResponseTopologyDescriptionNodes) At(i int) ResponseTopologyDescriptionNode {
-	return ResponseTopologyDescriptionNode{l.m, (*[11]uint32)(l.m.Index[l.l.Entry(i, 11):])}
+	return ResponseTopologyDescriptionNode{view.Of(l.m), (*[11]uint32)(l.m.Index[l.l.Entry(i, 11):])}
 }
 
 // All iterates over the elements.
 func (l ResponseTopologyDescriptionNodes) All() iter.Seq[ResponseTopologyDescriptionNode] {
 	return func(yield func(ResponseTopologyDescriptionNode) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponseTopologyDescriptionNode{l.m, (*[11]uint32)(l.m.Index[l.l.Entry(i, 11):])}) {
+			if !yield(ResponseTopologyDescriptionNode{view.Of(l.m), (*[11]uint32)(l.m.Index[l.l.Entry(i, 11):])}) {
 				return
 			}
 		}
@@ -847,12 +856,12 @@ type ResponseGlobalStore struct {
 
 // Source is the source that the store is filled from.
 func (v ResponseGlobalStore) Source() ResponseTopologyDescriptionNode {
-	return ResponseTopologyDescriptionNode{v.m, (*[11]uint32)(v.m.Words(v.s[0]))}
+	return ResponseTopologyDescriptionNode{view.Of(v.m), (*[11]uint32)(v.m.Words(v.s[0]))}
 }
 
 // Processor is the processor that maintains the store.
 func (v ResponseGlobalStore) Processor() ResponseTopologyDescriptionNode {
-	return ResponseTopologyDescriptionNode{v.m, (*[11]uint32)(v.m.Words(v.s[1]))}
+	return ResponseTopologyDescriptionNode{view.Of(v.m), (*[11]uint32)(v.m.Words(v.s[1]))}
 }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
@@ -872,14 +881,14 @@ func (l ResponseGlobalStores) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l ResponseGlobalStores) At(i int) ResponseGlobalStore {
-	return ResponseGlobalStore{l.m, (*[3]uint32)(l.m.Index[l.l.Entry(i, 3):])}
+	return ResponseGlobalStore{view.Of(l.m), (*[3]uint32)(l.m.Index[l.l.Entry(i, 3):])}
 }
 
 // All iterates over the elements.
 func (l ResponseGlobalStores) All() iter.Seq[ResponseGlobalStore] {
 	return func(yield func(ResponseGlobalStore) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponseGlobalStore{l.m, (*[3]uint32)(l.m.Index[l.l.Entry(i, 3):])}) {
+			if !yield(ResponseGlobalStore{view.Of(l.m), (*[3]uint32)(l.m.Index[l.l.Entry(i, 3):])}) {
 				return
 			}
 		}

@@ -89,23 +89,23 @@ func (m *Request) Topology() RequestTopology {
 	if m.s[8] == 0 {
 		return RequestTopology{}
 	}
-	return RequestTopology{&m.c, (*[4]uint32)(m.c.Words(m.s[8]))}
+	return RequestTopology{view.Of(&m.c), (*[4]uint32)(m.c.Words(m.s[8]))}
 }
 
 // ActiveTasks are the tasks that the member processes; null if unchanged.
 func (m *Request) ActiveTasks() RequestTaskIDs {
-	return RequestTaskIDs{&m.c, view.List{N: m.s[9], Base: m.s[10]}}
+	return RequestTaskIDs{view.Of(&m.c), view.List{N: m.s[9], Base: m.s[10]}}
 }
 
 // StandbyTasks are the tasks whose state the member keeps a copy of; null if unchanged.
 func (m *Request) StandbyTasks() RequestTaskIDs {
-	return RequestTaskIDs{&m.c, view.List{N: m.s[11], Base: m.s[12]}}
+	return RequestTaskIDs{view.Of(&m.c), view.List{N: m.s[11], Base: m.s[12]}}
 }
 
 // WarmupTasks are the tasks whose state the member loads, to process them later; null if
 // unchanged.
 func (m *Request) WarmupTasks() RequestTaskIDs {
-	return RequestTaskIDs{&m.c, view.List{N: m.s[13], Base: m.s[14]}}
+	return RequestTaskIDs{view.Of(&m.c), view.List{N: m.s[13], Base: m.s[14]}}
 }
 
 // ProcessID is the UUID of the application's process, which can have several members;
@@ -118,23 +118,23 @@ func (m *Request) UserEndpoint() RequestUserEndpoint {
 	if m.s[17] == 0 {
 		return RequestUserEndpoint{}
 	}
-	return RequestUserEndpoint{&m.c, (*[2]uint32)(m.c.Words(m.s[17]))}
+	return RequestUserEndpoint{view.Of(&m.c), (*[2]uint32)(m.c.Words(m.s[17]))}
 }
 
 // ClientTags are the tags of the client, used to place copies of state in different
 // racks or zones; null if unchanged.
 func (m *Request) ClientTags() RequestKeyValues {
-	return RequestKeyValues{&m.c, view.List{N: m.s[18], Base: m.s[19]}}
+	return RequestKeyValues{view.Of(&m.c), view.List{N: m.s[18], Base: m.s[19]}}
 }
 
 // TaskOffsets are the offsets that the member's tasks have reached; null if unchanged.
 func (m *Request) TaskOffsets() RequestTaskOffsets {
-	return RequestTaskOffsets{&m.c, view.List{N: m.s[20], Base: m.s[21]}}
+	return RequestTaskOffsets{view.Of(&m.c), view.List{N: m.s[20], Base: m.s[21]}}
 }
 
 // TaskEndOffsets are the end offsets of the member's tasks; null if unchanged.
 func (m *Request) TaskEndOffsets() RequestTaskOffsets {
-	return RequestTaskOffsets{&m.c, view.List{N: m.s[22], Base: m.s[23]}}
+	return RequestTaskOffsets{view.Of(&m.c), view.List{N: m.s[22], Base: m.s[23]}}
 }
 
 // ShutdownApplication reports whether to stop all members of the group.
@@ -187,7 +187,7 @@ func (v RequestTopology) Subtopologies() RequestSubtopologies {
 	if v.s == nil {
 		return RequestSubtopologies{l: view.List{Base: view.EmptyBase}}
 	}
-	return RequestSubtopologies{v.m, view.List{N: v.s[1], Base: v.s[2]}}
+	return RequestSubtopologies{view.Of(v.m), view.List{N: v.s[1], Base: v.s[2]}}
 }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
@@ -226,7 +226,7 @@ func (v RequestSubtopology) SourceTopicRegex() fastcodec.Strings { return v.m.St
 // StateChangelogTopics are the topics that back up the state stores; the coordinator
 // creates them.
 func (v RequestSubtopology) StateChangelogTopics() RequestTopicInfos {
-	return RequestTopicInfos{v.m, view.List{N: v.s[6], Base: v.s[7]}}
+	return RequestTopicInfos{view.Of(v.m), view.List{N: v.s[6], Base: v.s[7]}}
 }
 
 // RepartitionSinkTopics are the repartition topics that the subtopology writes to.
@@ -237,13 +237,13 @@ func (v RequestSubtopology) RepartitionSinkTopics() fastcodec.Strings {
 // RepartitionSourceTopics are the repartition topics that the subtopology reads; the
 // coordinator creates them.
 func (v RequestSubtopology) RepartitionSourceTopics() RequestTopicInfos {
-	return RequestTopicInfos{v.m, view.List{N: v.s[10], Base: v.s[11]}}
+	return RequestTopicInfos{view.Of(v.m), view.List{N: v.s[10], Base: v.s[11]}}
 }
 
 // CopartitionGroups are the groups of source topics that must have the same number of
 // partitions.
 func (v RequestSubtopology) CopartitionGroups() RequestCopartitionGroups {
-	return RequestCopartitionGroups{v.m, view.List{N: v.s[12], Base: v.s[13]}}
+	return RequestCopartitionGroups{view.Of(v.m), view.List{N: v.s[12], Base: v.s[13]}}
 }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
@@ -263,14 +263,14 @@ func (l RequestSubtopologies) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l RequestSubtopologies) At(i int) RequestSubtopology {
-	return RequestSubtopology{l.m, (*[15]uint32)(l.m.Index[l.l.Entry(i, 15):])}
+	return RequestSubtopology{view.Of(l.m), (*[15]uint32)(l.m.Index[l.l.Entry(i, 15):])}
 }
 
 // All iterates over the elements.
 func (l RequestSubtopologies) All() iter.Seq[RequestSubtopology] {
 	return func(yield func(RequestSubtopology) bool) {
 		for i := range int(l.l.N) {
-			if !yield(RequestSubtopology{l.m, (*[15]uint32)(l.m.Index[l.l.Entry(i, 15):])}) {
+			if !yield(RequestSubtopology{view.Of(l.m), (*[15]uint32)(l.m.Index[l.l.Entry(i, 15):])}) {
 				return
 			}
 		}
@@ -299,7 +299,7 @@ func (v RequestTopicInfo) ReplicationFactor() int16 { return v.m.Int16(v.s[1] + 
 
 // TopicConfigs are the settings of the topic.
 func (v RequestTopicInfo) TopicConfigs() RequestKeyValues {
-	return RequestKeyValues{v.m, view.List{N: v.s[2], Base: v.s[3]}}
+	return RequestKeyValues{view.Of(v.m), view.List{N: v.s[2], Base: v.s[3]}}
 }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
@@ -319,14 +319,14 @@ func (l RequestTopicInfos) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l RequestTopicInfos) At(i int) RequestTopicInfo {
-	return RequestTopicInfo{l.m, (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}
+	return RequestTopicInfo{view.Of(l.m), (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}
 }
 
 // All iterates over the elements.
 func (l RequestTopicInfos) All() iter.Seq[RequestTopicInfo] {
 	return func(yield func(RequestTopicInfo) bool) {
 		for i := range int(l.l.N) {
-			if !yield(RequestTopicInfo{l.m, (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}) {
+			if !yield(RequestTopicInfo{view.Of(l.m), (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}) {
 				return
 			}
 		}
@@ -365,14 +365,14 @@ func (l RequestKeyValues) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l RequestKeyValues) At(i int) RequestKeyValue {
-	return RequestKeyValue{l.m, (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}
+	return RequestKeyValue{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}
 }
 
 // All iterates over the elements.
 func (l RequestKeyValues) All() iter.Seq[RequestKeyValue] {
 	return func(yield func(RequestKeyValue) bool) {
 		for i := range int(l.l.N) {
-			if !yield(RequestKeyValue{l.m, (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}) {
+			if !yield(RequestKeyValue{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}) {
 				return
 			}
 		}
@@ -425,14 +425,14 @@ func (l RequestCopartitionGroups) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l RequestCopartitionGroups) At(i int) RequestCopartitionGroup {
-	return RequestCopartitionGroup{l.m, (*[6]uint32)(l.m.Index[l.l.Entry(i, 6):])}
+	return RequestCopartitionGroup{view.Of(l.m), (*[6]uint32)(l.m.Index[l.l.Entry(i, 6):])}
 }
 
 // All iterates over the elements.
 func (l RequestCopartitionGroups) All() iter.Seq[RequestCopartitionGroup] {
 	return func(yield func(RequestCopartitionGroup) bool) {
 		for i := range int(l.l.N) {
-			if !yield(RequestCopartitionGroup{l.m, (*[6]uint32)(l.m.Index[l.l.Entry(i, 6):])}) {
+			if !yield(RequestCopartitionGroup{view.Of(l.m), (*[6]uint32)(l.m.Index[l.l.Entry(i, 6):])}) {
 				return
 			}
 		}
@@ -473,14 +473,14 @@ func (l RequestTaskIDs) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l RequestTaskIDs) At(i int) RequestTaskID {
-	return RequestTaskID{l.m, (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}
+	return RequestTaskID{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}
 }
 
 // All iterates over the elements.
 func (l RequestTaskIDs) All() iter.Seq[RequestTaskID] {
 	return func(yield func(RequestTaskID) bool) {
 		for i := range int(l.l.N) {
-			if !yield(RequestTaskID{l.m, (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}) {
+			if !yield(RequestTaskID{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}) {
 				return
 			}
 		}
@@ -559,14 +559,14 @@ func (l RequestTaskOffsets) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l RequestTaskOffsets) At(i int) RequestTaskOffset {
-	return RequestTaskOffset{l.m, (*[2]uint32)(l.m.Index[l.l.Entry(i, 2):])}
+	return RequestTaskOffset{view.Of(l.m), (*[2]uint32)(l.m.Index[l.l.Entry(i, 2):])}
 }
 
 // All iterates over the elements.
 func (l RequestTaskOffsets) All() iter.Seq[RequestTaskOffset] {
 	return func(yield func(RequestTaskOffset) bool) {
 		for i := range int(l.l.N) {
-			if !yield(RequestTaskOffset{l.m, (*[2]uint32)(l.m.Index[l.l.Entry(i, 2):])}) {
+			if !yield(RequestTaskOffset{view.Of(l.m), (*[2]uint32)(l.m.Index[l.l.Entry(i, 2):])}) {
 				return
 			}
 		}

@@ -102,24 +102,24 @@ func (m *Response) AcceptableRecoveryLag() int64 {
 // Status holds the problems of the group that are not errors; null or empty if there are
 // none.
 func (m *Response) Status() ResponseStatuses {
-	return ResponseStatuses{&m.c, view.List{N: m.s[4], Base: m.s[5]}}
+	return ResponseStatuses{view.Of(&m.c), view.List{N: m.s[4], Base: m.s[5]}}
 }
 
 // ActiveTasks are the tasks that the member should process; null if unchanged.
 func (m *Response) ActiveTasks() ResponseTaskIDs {
-	return ResponseTaskIDs{&m.c, view.List{N: m.s[6], Base: m.s[7]}}
+	return ResponseTaskIDs{view.Of(&m.c), view.List{N: m.s[6], Base: m.s[7]}}
 }
 
 // StandbyTasks are the tasks whose state the member should keep a copy of; null if
 // unchanged.
 func (m *Response) StandbyTasks() ResponseTaskIDs {
-	return ResponseTaskIDs{&m.c, view.List{N: m.s[8], Base: m.s[9]}}
+	return ResponseTaskIDs{view.Of(&m.c), view.List{N: m.s[8], Base: m.s[9]}}
 }
 
 // WarmupTasks are the tasks that the member should load the state of, to process them
 // later; null if unchanged.
 func (m *Response) WarmupTasks() ResponseTaskIDs {
-	return ResponseTaskIDs{&m.c, view.List{N: m.s[10], Base: m.s[11]}}
+	return ResponseTaskIDs{view.Of(&m.c), view.List{N: m.s[10], Base: m.s[11]}}
 }
 
 // TopologyDescriptionRequired reports whether the member should send a
@@ -144,7 +144,7 @@ func (m *Response) EndpointInformationEpoch() int32 {
 // PartitionsByUserEndpoint holds the partitions that each member can answer queries for;
 // null if unchanged.
 func (m *Response) PartitionsByUserEndpoint() ResponsePartitionsByUserEndpoints {
-	return ResponsePartitionsByUserEndpoints{&m.c, view.List{N: m.s[13], Base: m.s[14]}}
+	return ResponsePartitionsByUserEndpoints{view.Of(&m.c), view.List{N: m.s[13], Base: m.s[14]}}
 }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
@@ -202,14 +202,14 @@ func (l ResponseStatuses) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l ResponseStatuses) At(i int) ResponseStatus {
-	return ResponseStatus{l.m, (*[3]uint32)(l.m.Index[l.l.Entry(i, 3):])}
+	return ResponseStatus{view.Of(l.m), (*[3]uint32)(l.m.Index[l.l.Entry(i, 3):])}
 }
 
 // All iterates over the elements.
 func (l ResponseStatuses) All() iter.Seq[ResponseStatus] {
 	return func(yield func(ResponseStatus) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponseStatus{l.m, (*[3]uint32)(l.m.Index[l.l.Entry(i, 3):])}) {
+			if !yield(ResponseStatus{view.Of(l.m), (*[3]uint32)(l.m.Index[l.l.Entry(i, 3):])}) {
 				return
 			}
 		}
@@ -250,14 +250,14 @@ func (l ResponseTaskIDs) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l ResponseTaskIDs) At(i int) ResponseTaskID {
-	return ResponseTaskID{l.m, (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}
+	return ResponseTaskID{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}
 }
 
 // All iterates over the elements.
 func (l ResponseTaskIDs) All() iter.Seq[ResponseTaskID] {
 	return func(yield func(ResponseTaskID) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponseTaskID{l.m, (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}) {
+			if !yield(ResponseTaskID{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}) {
 				return
 			}
 		}
@@ -278,18 +278,18 @@ type ResponsePartitionsByUserEndpoint struct {
 // UserEndpoint is the address for queries of the member's state stores
 // (application.server).
 func (v ResponsePartitionsByUserEndpoint) UserEndpoint() ResponseUserEndpoint {
-	return ResponseUserEndpoint{v.m, (*[2]uint32)(v.m.Words(v.s[0]))}
+	return ResponseUserEndpoint{view.Of(v.m), (*[2]uint32)(v.m.Words(v.s[0]))}
 }
 
 // ActivePartitions are the partitions that the member's active tasks read, by topic.
 func (v ResponsePartitionsByUserEndpoint) ActivePartitions() ResponseTopicPartitions {
-	return ResponseTopicPartitions{v.m, view.List{N: v.s[1], Base: v.s[2]}}
+	return ResponseTopicPartitions{view.Of(v.m), view.List{N: v.s[1], Base: v.s[2]}}
 }
 
 // StandbyPartitions are the partitions that the member's standby and warm-up tasks read,
 // by topic.
 func (v ResponsePartitionsByUserEndpoint) StandbyPartitions() ResponseTopicPartitions {
-	return ResponseTopicPartitions{v.m, view.List{N: v.s[3], Base: v.s[4]}}
+	return ResponseTopicPartitions{view.Of(v.m), view.List{N: v.s[3], Base: v.s[4]}}
 }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
@@ -309,14 +309,14 @@ func (l ResponsePartitionsByUserEndpoints) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l ResponsePartitionsByUserEndpoints) At(i int) ResponsePartitionsByUserEndpoint {
-	return ResponsePartitionsByUserEndpoint{l.m, (*[6]uint32)(l.m.Index[l.l.Entry(i, 6):])}
+	return ResponsePartitionsByUserEndpoint{view.Of(l.m), (*[6]uint32)(l.m.Index[l.l.Entry(i, 6):])}
 }
 
 // All iterates over the elements.
 func (l ResponsePartitionsByUserEndpoints) All() iter.Seq[ResponsePartitionsByUserEndpoint] {
 	return func(yield func(ResponsePartitionsByUserEndpoint) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponsePartitionsByUserEndpoint{l.m, (*[6]uint32)(l.m.Index[l.l.Entry(i, 6):])}) {
+			if !yield(ResponsePartitionsByUserEndpoint{view.Of(l.m), (*[6]uint32)(l.m.Index[l.l.Entry(i, 6):])}) {
 				return
 			}
 		}
@@ -375,14 +375,14 @@ func (l ResponseTopicPartitions) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l ResponseTopicPartitions) At(i int) ResponseTopicPartition {
-	return ResponseTopicPartition{l.m, (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}
+	return ResponseTopicPartition{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}
 }
 
 // All iterates over the elements.
 func (l ResponseTopicPartitions) All() iter.Seq[ResponseTopicPartition] {
 	return func(yield func(ResponseTopicPartition) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponseTopicPartition{l.m, (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}) {
+			if !yield(ResponseTopicPartition{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}) {
 				return
 			}
 		}

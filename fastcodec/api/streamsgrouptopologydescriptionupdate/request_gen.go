@@ -56,7 +56,7 @@ func (m *Request) TopologyEpoch() int32 { return m.c.Int32(m.s[3]) }
 
 // TopologyDescription is the graph of the application's processors.
 func (m *Request) TopologyDescription() RequestTopologyDescription {
-	return RequestTopologyDescription{&m.c, (*[5]uint32)(m.c.Words(m.s[4]))}
+	return RequestTopologyDescription{view.Of(&m.c), (*[5]uint32)(m.c.Words(m.s[4]))}
 }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
@@ -93,12 +93,12 @@ type RequestTopologyDescription struct {
 
 // Subtopologies are the parts of the graph that are independent of each other.
 func (v RequestTopologyDescription) Subtopologies() RequestSubtopologies {
-	return RequestSubtopologies{v.m, view.List{N: v.s[0], Base: v.s[1]}}
+	return RequestSubtopologies{view.Of(v.m), view.List{N: v.s[0], Base: v.s[1]}}
 }
 
 // GlobalStores are the state stores that every process keeps in full.
 func (v RequestTopologyDescription) GlobalStores() RequestGlobalStores {
-	return RequestGlobalStores{v.m, view.List{N: v.s[2], Base: v.s[3]}}
+	return RequestGlobalStores{view.Of(v.m), view.List{N: v.s[2], Base: v.s[3]}}
 }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
@@ -119,7 +119,7 @@ func (v RequestSubtopology) SubtopologyID() []byte { return v.m.Bytes(v.s[0], v.
 
 // Nodes are the sources, processors and sinks of the subtopology.
 func (v RequestSubtopology) Nodes() RequestTopologyDescriptionNodes {
-	return RequestTopologyDescriptionNodes{v.m, view.List{N: v.s[2], Base: v.s[3]}}
+	return RequestTopologyDescriptionNodes{view.Of(v.m), view.List{N: v.s[2], Base: v.s[3]}}
 }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
@@ -139,14 +139,14 @@ func (l RequestSubtopologies) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l RequestSubtopologies) At(i int) RequestSubtopology {
-	return RequestSubtopology{l.m, (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}
+	return RequestSubtopology{view.Of(l.m), (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}
 }
 
 // All iterates over the elements.
 func (l RequestSubtopologies) All() iter.Seq[RequestSubtopology] {
 	return func(yield func(RequestSubtopology) bool) {
 		for i := range int(l.l.N) {
-			if !yield(RequestSubtopology{l.m, (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}) {
+			if !yield(RequestSubtopology{view.Of(l.m), (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}) {
 				return
 			}
 		}
@@ -210,14 +210,14 @@ func (l RequestTopologyDescriptionNodes) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l RequestTopologyDescriptionNodes) At(i int) RequestTopologyDescriptionNode {
-	return RequestTopologyDescriptionNode{l.m, (*[11]uint32)(l.m.Index[l.l.Entry(i, 11):])}
+	return RequestTopologyDescriptionNode{view.Of(l.m), (*[11]uint32)(l.m.Index[l.l.Entry(i, 11):])}
 }
 
 // All iterates over the elements.
 func (l RequestTopologyDescriptionNodes) All() iter.Seq[RequestTopologyDescriptionNode] {
 	return func(yield func(RequestTopologyDescriptionNode) bool) {
 		for i := range int(l.l.N) {
-			if !yield(RequestTopologyDescriptionNode{l.m, (*[11]uint32)(l.m.Index[l.l.Entry(i, 11):])}) {
+			if !yield(RequestTopologyDescriptionNode{view.Of(l.m), (*[11]uint32)(l.m.Index[l.l.Entry(i, 11):])}) {
 				return
 			}
 		}
@@ -236,12 +236,12 @@ type RequestGlobalStore struct {
 
 // Source is the source that the store is filled from.
 func (v RequestGlobalStore) Source() RequestTopologyDescriptionNode {
-	return RequestTopologyDescriptionNode{v.m, (*[11]uint32)(v.m.Words(v.s[0]))}
+	return RequestTopologyDescriptionNode{view.Of(v.m), (*[11]uint32)(v.m.Words(v.s[0]))}
 }
 
 // Processor is the processor that maintains the store.
 func (v RequestGlobalStore) Processor() RequestTopologyDescriptionNode {
-	return RequestTopologyDescriptionNode{v.m, (*[11]uint32)(v.m.Words(v.s[1]))}
+	return RequestTopologyDescriptionNode{view.Of(v.m), (*[11]uint32)(v.m.Words(v.s[1]))}
 }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
@@ -261,14 +261,14 @@ func (l RequestGlobalStores) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l RequestGlobalStores) At(i int) RequestGlobalStore {
-	return RequestGlobalStore{l.m, (*[3]uint32)(l.m.Index[l.l.Entry(i, 3):])}
+	return RequestGlobalStore{view.Of(l.m), (*[3]uint32)(l.m.Index[l.l.Entry(i, 3):])}
 }
 
 // All iterates over the elements.
 func (l RequestGlobalStores) All() iter.Seq[RequestGlobalStore] {
 	return func(yield func(RequestGlobalStore) bool) {
 		for i := range int(l.l.N) {
-			if !yield(RequestGlobalStore{l.m, (*[3]uint32)(l.m.Index[l.l.Entry(i, 3):])}) {
+			if !yield(RequestGlobalStore{view.Of(l.m), (*[3]uint32)(l.m.Index[l.l.Entry(i, 3):])}) {
 				return
 			}
 		}

@@ -90,7 +90,7 @@ func (m *Request) ProtocolName() []byte {
 
 // Assignments are the assignments of all members; empty unless the sender is the leader.
 func (m *Request) Assignments() RequestAssignments {
-	return RequestAssignments{&m.c, view.List{N: m.s[10], Base: m.s[11]}}
+	return RequestAssignments{view.Of(&m.c), view.List{N: m.s[10], Base: m.s[11]}}
 }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
@@ -149,14 +149,14 @@ func (l RequestAssignments) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l RequestAssignments) At(i int) RequestAssignment {
-	return RequestAssignment{l.m, (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}
+	return RequestAssignment{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}
 }
 
 // All iterates over the elements.
 func (l RequestAssignments) All() iter.Seq[RequestAssignment] {
 	return func(yield func(RequestAssignment) bool) {
 		for i := range int(l.l.N) {
-			if !yield(RequestAssignment{l.m, (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}) {
+			if !yield(RequestAssignment{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}) {
 				return
 			}
 		}

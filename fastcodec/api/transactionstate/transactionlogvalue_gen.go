@@ -108,7 +108,7 @@ func (m *TransactionLogValue) TransactionStatus() int8 { return m.c.Int8(14) }
 // Topics are the topics, with the partitions of the transaction; null if it is empty.
 // Kafka's TransactionPartitions.
 func (m *TransactionLogValue) Topics() TransactionLogValueTopics {
-	return TransactionLogValueTopics{&m.c, view.List{N: m.s[0], Base: m.s[1]}}
+	return TransactionLogValueTopics{view.Of(&m.c), view.List{N: m.s[0], Base: m.s[1]}}
 }
 
 // TransactionLastUpdateTimestampMs is the time of the latest change, in Unix ms.
@@ -188,14 +188,14 @@ func (l TransactionLogValueTopics) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l TransactionLogValueTopics) At(i int) TransactionLogValueTopic {
-	return TransactionLogValueTopic{l.m, (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}
+	return TransactionLogValueTopic{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}
 }
 
 // All iterates over the elements.
 func (l TransactionLogValueTopics) All() iter.Seq[TransactionLogValueTopic] {
 	return func(yield func(TransactionLogValueTopic) bool) {
 		for i := range int(l.l.N) {
-			if !yield(TransactionLogValueTopic{l.m, (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}) {
+			if !yield(TransactionLogValueTopic{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}) {
 				return
 			}
 		}

@@ -50,7 +50,7 @@ func (m *Request) TimeoutMs() int32 { return m.c.Int32(0) }
 
 // FeatureUpdates are the features to change.
 func (m *Request) FeatureUpdates() RequestFeatureUpdates {
-	return RequestFeatureUpdates{&m.c, view.List{N: m.s[0], Base: m.s[1]}}
+	return RequestFeatureUpdates{view.Of(&m.c), view.List{N: m.s[0], Base: m.s[1]}}
 }
 
 // ValidateOnly reports whether to check the request without making any change. From
@@ -142,14 +142,14 @@ func (l RequestFeatureUpdates) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l RequestFeatureUpdates) At(i int) RequestFeatureUpdate {
-	return RequestFeatureUpdate{l.m, (*[2]uint32)(l.m.Index[l.l.Entry(i, 2):])}
+	return RequestFeatureUpdate{view.Of(l.m), (*[2]uint32)(l.m.Index[l.l.Entry(i, 2):])}
 }
 
 // All iterates over the elements.
 func (l RequestFeatureUpdates) All() iter.Seq[RequestFeatureUpdate] {
 	return func(yield func(RequestFeatureUpdate) bool) {
 		for i := range int(l.l.N) {
-			if !yield(RequestFeatureUpdate{l.m, (*[2]uint32)(l.m.Index[l.l.Entry(i, 2):])}) {
+			if !yield(RequestFeatureUpdate{view.Of(l.m), (*[2]uint32)(l.m.Index[l.l.Entry(i, 2):])}) {
 				return
 			}
 		}

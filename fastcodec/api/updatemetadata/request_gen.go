@@ -56,6 +56,9 @@ func (m *Request) Reset() { m.c.Reset() }
 
 // Partitions iterates over all partitions of all topics.
 func (m *Request) Partitions() iter.Seq[RequestPartitionState] {
+	if view.Debug {
+		m = new(*(*Request)(m)) // a copy, which ends with this parse
+	}
 	return func(yield func(RequestPartitionState) bool) {
 		topicstates, n := m.TopicStates(), 1 // versions without topicstates have one loop less
 		if m.c.Version >= 5 {
@@ -129,7 +132,7 @@ func (m *Request) UngroupedPartitionStates() RequestPartitionStates {
 	if m.c.Version > 4 {
 		return RequestPartitionStates{l: view.List{Base: view.EmptyBase}}
 	}
-	return RequestPartitionStates{&m.c, view.List{N: m.s[0], Base: m.s[1]}, nil}
+	return RequestPartitionStates{view.Of(&m.c), view.List{N: m.s[0], Base: m.s[1]}, nil}
 }
 
 // TopicStates are the topics, with the state of their partitions. From version 5.
@@ -137,12 +140,12 @@ func (m *Request) TopicStates() RequestTopicStates {
 	if m.c.Version < 5 {
 		return RequestTopicStates{l: view.List{Base: view.EmptyBase}}
 	}
-	return RequestTopicStates{&m.c, view.List{N: m.s[2], Base: m.s[3]}}
+	return RequestTopicStates{view.Of(&m.c), view.List{N: m.s[2], Base: m.s[3]}}
 }
 
 // LiveBrokers are the live brokers, with their addresses.
 func (m *Request) LiveBrokers() RequestLiveBrokers {
-	return RequestLiveBrokers{&m.c, view.List{N: m.s[4], Base: m.s[5]}}
+	return RequestLiveBrokers{view.Of(&m.c), view.List{N: m.s[4], Base: m.s[5]}}
 }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
@@ -267,14 +270,14 @@ func (l RequestPartitionStates) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l RequestPartitionStates) At(i int) RequestPartitionState {
-	return RequestPartitionState{l.m, (*[8]uint32)(l.m.Index[l.l.Entry(i, 8):]), l.topic}
+	return RequestPartitionState{view.Of(l.m), (*[8]uint32)(l.m.Index[l.l.Entry(i, 8):]), l.topic}
 }
 
 // All iterates over the elements.
 func (l RequestPartitionStates) All() iter.Seq[RequestPartitionState] {
 	return func(yield func(RequestPartitionState) bool) {
 		for i := range int(l.l.N) {
-			if !yield(RequestPartitionState{l.m, (*[8]uint32)(l.m.Index[l.l.Entry(i, 8):]), l.topic}) {
+			if !yield(RequestPartitionState{view.Of(l.m), (*[8]uint32)(l.m.Index[l.l.Entry(i, 8):]), l.topic}) {
 				return
 			}
 		}
@@ -314,7 +317,7 @@ func (v RequestTopicState) Partitions() RequestPartitionStates {
 	if v.s == nil {
 		return RequestPartitionStates{l: view.List{Base: view.EmptyBase}}
 	}
-	return RequestPartitionStates{v.m, view.List{N: v.s[2], Base: v.s[3]}, v.s}
+	return RequestPartitionStates{view.Of(v.m), view.List{N: v.s[2], Base: v.s[3]}, v.s}
 }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
@@ -339,14 +342,14 @@ func (l RequestTopicStates) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l RequestTopicStates) At(i int) RequestTopicState {
-	return RequestTopicState{l.m, (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}
+	return RequestTopicState{view.Of(l.m), (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}
 }
 
 // All iterates over the elements.
 func (l RequestTopicStates) All() iter.Seq[RequestTopicState] {
 	return func(yield func(RequestTopicState) bool) {
 		for i := range int(l.l.N) {
-			if !yield(RequestTopicState{l.m, (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}) {
+			if !yield(RequestTopicState{view.Of(l.m), (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}) {
 				return
 			}
 		}
@@ -389,7 +392,7 @@ func (v RequestLiveBroker) Endpoints() RequestEndpoints {
 	if v.m.Version < 1 {
 		return RequestEndpoints{l: view.List{Base: view.EmptyBase}}
 	}
-	return RequestEndpoints{v.m, view.List{N: v.s[3], Base: v.s[4]}}
+	return RequestEndpoints{view.Of(v.m), view.List{N: v.s[3], Base: v.s[4]}}
 }
 
 // Rack is the rack of the broker (broker.rack); null if not set. From version 2.
@@ -417,14 +420,14 @@ func (l RequestLiveBrokers) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l RequestLiveBrokers) At(i int) RequestLiveBroker {
-	return RequestLiveBroker{l.m, (*[7]uint32)(l.m.Index[l.l.Entry(i, 7):])}
+	return RequestLiveBroker{view.Of(l.m), (*[7]uint32)(l.m.Index[l.l.Entry(i, 7):])}
 }
 
 // All iterates over the elements.
 func (l RequestLiveBrokers) All() iter.Seq[RequestLiveBroker] {
 	return func(yield func(RequestLiveBroker) bool) {
 		for i := range int(l.l.N) {
-			if !yield(RequestLiveBroker{l.m, (*[7]uint32)(l.m.Index[l.l.Entry(i, 7):])}) {
+			if !yield(RequestLiveBroker{view.Of(l.m), (*[7]uint32)(l.m.Index[l.l.Entry(i, 7):])}) {
 				return
 			}
 		}
@@ -478,14 +481,14 @@ func (l RequestEndpoints) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l RequestEndpoints) At(i int) RequestEndpoint {
-	return RequestEndpoint{l.m, (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}
+	return RequestEndpoint{view.Of(l.m), (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}
 }
 
 // All iterates over the elements.
 func (l RequestEndpoints) All() iter.Seq[RequestEndpoint] {
 	return func(yield func(RequestEndpoint) bool) {
 		for i := range int(l.l.N) {
-			if !yield(RequestEndpoint{l.m, (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}) {
+			if !yield(RequestEndpoint{view.Of(l.m), (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):])}) {
 				return
 			}
 		}

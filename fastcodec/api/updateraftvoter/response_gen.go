@@ -47,13 +47,13 @@ func (m *Response) ErrorCode() fastcodec.ErrorCode { return m.c.ErrorCode(4) }
 // CurrentLeader is the leader of the quorum, with its address. Tag 0.
 func (m *Response) CurrentLeader() ResponseCurrentLeader {
 	if m.s[0] == 0 {
-		return ResponseCurrentLeader{m: &m.c}
+		return ResponseCurrentLeader{m: view.Of(&m.c)}
 	}
 	t := (*[1]uint32)(m.c.Index[m.s[0]:])
 	if t[0] == 0 {
-		return ResponseCurrentLeader{m: &m.c}
+		return ResponseCurrentLeader{m: view.Of(&m.c)}
 	}
-	return ResponseCurrentLeader{&m.c, (*[3]uint32)(m.c.Words(t[0]))}
+	return ResponseCurrentLeader{view.Of(&m.c), (*[3]uint32)(m.c.Words(t[0]))}
 }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.

@@ -48,7 +48,7 @@ func (m *Request) Reset() { m.c.Reset() }
 
 // Markers are the transactions that have ended.
 func (m *Request) Markers() RequestMarkers {
-	return RequestMarkers{&m.c, view.List{N: m.s[0], Base: m.s[1]}}
+	return RequestMarkers{view.Of(&m.c), view.List{N: m.s[0], Base: m.s[1]}}
 }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
@@ -98,7 +98,7 @@ func (v RequestMarker) TransactionResult() bool { return v.m.Bool(v.s[0] + 10) }
 
 // Topics are the topics, with the partitions that need a marker.
 func (v RequestMarker) Topics() RequestTopics {
-	return RequestTopics{v.m, view.List{N: v.s[1], Base: v.s[2]}}
+	return RequestTopics{view.Of(v.m), view.List{N: v.s[1], Base: v.s[2]}}
 }
 
 // CoordinatorEpoch is the epoch of the transaction coordinator; markers with an older
@@ -140,14 +140,14 @@ func (l RequestMarkers) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l RequestMarkers) At(i int) RequestMarker {
-	return RequestMarker{l.m, (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}
+	return RequestMarker{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}
 }
 
 // All iterates over the elements.
 func (l RequestMarkers) All() iter.Seq[RequestMarker] {
 	return func(yield func(RequestMarker) bool) {
 		for i := range int(l.l.N) {
-			if !yield(RequestMarker{l.m, (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}) {
+			if !yield(RequestMarker{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}) {
 				return
 			}
 		}
@@ -188,14 +188,14 @@ func (l RequestTopics) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l RequestTopics) At(i int) RequestTopic {
-	return RequestTopic{l.m, (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}
+	return RequestTopic{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}
 }
 
 // All iterates over the elements.
 func (l RequestTopics) All() iter.Seq[RequestTopic] {
 	return func(yield func(RequestTopic) bool) {
 		for i := range int(l.l.N) {
-			if !yield(RequestTopic{l.m, (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}) {
+			if !yield(RequestTopic{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}) {
 				return
 			}
 		}

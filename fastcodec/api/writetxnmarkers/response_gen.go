@@ -43,6 +43,9 @@ func (m *Response) Reset() { m.c.Reset() }
 
 // Partitions iterates over all partitions of all topics, in all markers.
 func (m *Response) Partitions() iter.Seq[ResponsePartition] {
+	if view.Debug {
+		m = new(*(*Response)(m)) // a copy, which ends with this parse
+	}
 	return func(yield func(ResponsePartition) bool) {
 		markers := m.Markers()
 		for i := range markers.Len() {
@@ -61,7 +64,7 @@ func (m *Response) Partitions() iter.Seq[ResponsePartition] {
 
 // Markers are the transactions, with their results.
 func (m *Response) Markers() ResponseMarkers {
-	return ResponseMarkers{&m.c, view.List{N: m.s[0], Base: m.s[1]}}
+	return ResponseMarkers{view.Of(&m.c), view.List{N: m.s[0], Base: m.s[1]}}
 }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
@@ -116,7 +119,7 @@ func (v ResponseMarker) ProducerID() int64 { return v.m.Int64(v.s[0]) }
 
 // Topics are the topics, with their results.
 func (v ResponseMarker) Topics() ResponseTopics {
-	return ResponseTopics{v.m, view.List{N: v.s[1], Base: v.s[2]}, v.s}
+	return ResponseTopics{view.Of(v.m), view.List{N: v.s[1], Base: v.s[2]}, v.s}
 }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
@@ -136,14 +139,14 @@ func (l ResponseMarkers) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l ResponseMarkers) At(i int) ResponseMarker {
-	return ResponseMarker{l.m, (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}
+	return ResponseMarker{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}
 }
 
 // All iterates over the elements.
 func (l ResponseMarkers) All() iter.Seq[ResponseMarker] {
 	return func(yield func(ResponseMarker) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponseMarker{l.m, (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}) {
+			if !yield(ResponseMarker{view.Of(l.m), (*[4]uint32)(l.m.Index[l.l.Entry(i, 4):])}) {
 				return
 			}
 		}
@@ -169,7 +172,7 @@ func (v ResponseTopic) Topic() []byte { return v.m.Bytes(v.s[0], v.s[1]) }
 
 // Partitions are the partitions, with their results.
 func (v ResponseTopic) Partitions() ResponsePartitions {
-	return ResponsePartitions{v.m, view.List{N: v.s[2], Base: v.s[3]}, v.s, v.group}
+	return ResponsePartitions{view.Of(v.m), view.List{N: v.s[2], Base: v.s[3]}, v.s, v.group}
 }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
@@ -190,14 +193,14 @@ func (l ResponseTopics) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l ResponseTopics) At(i int) ResponseTopic {
-	return ResponseTopic{l.m, (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):]), l.group}
+	return ResponseTopic{view.Of(l.m), (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):]), l.group}
 }
 
 // All iterates over the elements.
 func (l ResponseTopics) All() iter.Seq[ResponseTopic] {
 	return func(yield func(ResponseTopic) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponseTopic{l.m, (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):]), l.group}) {
+			if !yield(ResponseTopic{view.Of(l.m), (*[5]uint32)(l.m.Index[l.l.Entry(i, 5):]), l.group}) {
 				return
 			}
 		}
@@ -256,14 +259,14 @@ func (l ResponsePartitions) IsNull() bool { return l.l.IsNull() }
 
 // At returns element i. It panics if i is out of range.
 func (l ResponsePartitions) At(i int) ResponsePartition {
-	return ResponsePartition{l.m, l.m.Element(l.l, i, sizeResponsePartition(l.m.Version)), l.topic, l.group}
+	return ResponsePartition{view.Of(l.m), l.m.Element(l.l, i, sizeResponsePartition(l.m.Version)), l.topic, l.group}
 }
 
 // All iterates over the elements.
 func (l ResponsePartitions) All() iter.Seq[ResponsePartition] {
 	return func(yield func(ResponsePartition) bool) {
 		for i := range int(l.l.N) {
-			if !yield(ResponsePartition{l.m, l.m.Element(l.l, i, sizeResponsePartition(l.m.Version)), l.topic, l.group}) {
+			if !yield(ResponsePartition{view.Of(l.m), l.m.Element(l.l, i, sizeResponsePartition(l.m.Version)), l.topic, l.group}) {
 				return
 			}
 		}
