@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -23,6 +24,7 @@ type seeds struct {
 
 	mu           sync.Mutex
 	frozen, down string   // addresses
+	cutOff       bool     // all dials time out
 	dialed       []string // since the last takeDialed
 	log          strings.Builder
 }
@@ -31,7 +33,7 @@ type seeds struct {
 func startSeeds(t *testing.T, o Options) *seeds {
 	s := new(seeds)
 	o.Listen = "proxy:1"
-	o.DialTimeout = 10 * time.Second
+	o.DialTimeout = cmp.Or(o.DialTimeout, 10*time.Second)
 	o.DialFunc = s.dial
 	o.Logger = slog.New(slog.NewTextHandler(s, nil))
 	x, err := New(t.Context(), o)
@@ -49,6 +51,13 @@ func startSeeds(t *testing.T, o Options) *seeds {
 }
 
 func (s *seeds) dial(ctx context.Context, address string) (net.Conn, error) {
+	for s.isCutOff() {
+		select {
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		case <-time.After(time.Second): // as TCP repeats its SYN
+		}
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.dialed = append(s.dialed, address)
@@ -69,6 +78,18 @@ func (s *seeds) setFaults(frozen, down string) {
 	defer s.mu.Unlock()
 	s.frozen = frozen
 	s.down = down
+}
+
+func (s *seeds) setCutOff(cutOff bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.cutOff = cutOff
+}
+
+func (s *seeds) isCutOff() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.cutOff
 }
 
 func (s *seeds) takeDialed() []string {
@@ -124,7 +145,7 @@ func TestNewClientsAvoidAFrozenBootstrapBrokerUntilItRecovers(t *testing.T) {
 			s.wantLogged(t, "answers again", 0)
 
 			s.setFaults("", "")
-			time.Sleep(90 * time.Second)
+			time.Sleep(20 * time.Second) // the open question times out, and the next one is answered
 			if s.clientsAt(t, host, time.Minute) == 0 {
 				t.Errorf("no client returns to %s", host)
 			}
@@ -144,6 +165,70 @@ func TestAcceptedConnectionIsNoAnswerOfAFrozenBroker(t *testing.T) {
 		}
 		s.wantLogged(t, `doesn't answer" address=a:1`, 1)
 		s.wantLogged(t, "answers again", 0)
+	})
+}
+
+func TestClientsSpreadOutAfterANetworkOutage(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := startSeeds(t, Options{Bootstrap: []string{"a:1", "b:1", "c:1"}})
+		s.setCutOff(true)
+		time.Sleep(95 * time.Second) // it ends between two questions
+		s.setCutOff(false)
+		s.wantLogged(t, "bootstrap address doesn't answer", 0)
+		time.Sleep(10 * time.Second)
+		reached := map[string]bool{}
+		for range 100 {
+			conn, _, err := s.cluster.Connect(t.Context(), new(Client), Question)
+			if err != nil {
+				t.Fatal(err)
+			}
+			conn.Close()
+			reached[conn.(connTo).host] = true
+		}
+		if len(reached) < 2 { // discovery can mark one address at the moment of the repair
+			t.Errorf("all clients reach %v", reached)
+		}
+	})
+}
+
+func TestAddressThatAcceptsAgainGetsClientsAgain(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := startSeeds(t, Options{SASL: true, Bootstrap: []string{"a:1", "b:1"}})
+		s.setFaults("", "a:1")
+		s.clientsAt(t, "b", 40*time.Second)
+		s.wantLogged(t, `doesn't answer" address=a:1`, 1)
+		s.setFaults("", "b:1") // a rolling restart
+		if n := s.clientsAt(t, "a", time.Second); n != 1 {
+			t.Error("the client doesn't reach a")
+		}
+		s.wantLogged(t, `answers again" address=a:1`, 1)
+	})
+}
+
+// A broker that refuses connections costs a client nothing, so the watcher needn't tell.
+func TestWatcherMarksOnlyAFrozenAddress(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := startSeeds(t, Options{Bootstrap: []string{"a:1", "b:1"}})
+		s.takeDialed()
+		s.setFaults("", "a:1")
+		time.Sleep(40 * time.Second) // before the next discovery
+		if got := s.takeDialed(); !slices.Equal(got, []string{"a:1"}) {
+			t.Errorf("dialed %q, want a:1 once", got)
+		}
+		s.wantLogged(t, "doesn't answer", 0)
+	})
+}
+
+func TestFrozenBrokerIsAskedAtMostSixTimesPerMinute(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := startSeeds(t, Options{Bootstrap: []string{"a:1", "b:1"}, DialTimeout: 200 * time.Millisecond})
+		s.setFaults("a:1", "")
+		time.Sleep(2 * time.Minute)
+		s.takeDialed()
+		time.Sleep(10 * time.Minute)
+		if n := len(slices.DeleteFunc(s.takeDialed(), func(a string) bool { return a != "a:1" })); n < 10 || n > 61 {
+			t.Errorf("%d questions in ten minutes", n)
+		}
 	})
 }
 
