@@ -41,7 +41,7 @@ func (m *ConsumerGroupPartitionMetadataValue) Reset() { m.c.Reset() }
 
 // Partitions iterates over all partitions of all topics.
 func (m *ConsumerGroupPartitionMetadataValue) Partitions() iter.Seq[ConsumerGroupPartitionMetadataValuePartition] {
-	if view.Debug {
+	if view.Debug && m.c.Body != nil {
 		m = new(*(*ConsumerGroupPartitionMetadataValue)(m)) // a copy, which ends with this parse
 	}
 	return func(yield func(ConsumerGroupPartitionMetadataValuePartition) bool) {

@@ -44,7 +44,7 @@ func (m *Request) Reset() { m.c.Reset() }
 
 // Partitions iterates over all partitions of all topics.
 func (m *Request) Partitions() iter.Seq[RequestPartition] {
-	if view.Debug {
+	if view.Debug && m.c.Body != nil {
 		m = new(*(*Request)(m)) // a copy, which ends with this parse
 	}
 	return func(yield func(RequestPartition) bool) {

@@ -17,7 +17,7 @@ const (
 	releasedHeaders = "kafkawire: read after release: the buffer that these headers lie in was released"
 	returned        = "kafkawire: read after release: a frame of the proxy is valid only until the function that got it returns"
 	staleElement    = "kafkawire: element, array or iterator used after its view's next Parse, Do or Reset"
-	staleRecord     = "kafkawire: Record used after the record function that got it has returned"
+	staleRecord     = "kafkawire: Record or Edit used after the record function that got it has returned"
 	staleRequest    = "proxy: Request used after its Handler returned"
 	staleResponse   = "proxy: Response used after its Handler returned"
 )

@@ -120,6 +120,26 @@ var proxyMistakes = []struct {
 	{"name after a name function for responses", poison, func(o *proxy.Options, keep keep) { o.Edits.Topics.Response = keep.name }},
 	{"value after a record function for requests", poison, func(o *proxy.Options, keep keep) { o.Edits.Records.Request = keep.values }},
 	{"value after a record function for responses", poison, func(o *proxy.Options, keep keep) { o.Edits.Records.Response = keep.values }},
+	{"Key of a Request after its function", staleRequest, func(o *proxy.Options, keep keep) {
+		o.Handler.HandleRequest(fastcodec.Produce, func(r *proxy.Request) { keep(func() any { return r.Key() }) })
+	}},
+	{"scratch after a name function", poison, func(o *proxy.Options, keep keep) {
+		o.Edits.Topics.Request = func(old, scratch []byte) ([]byte, rewrite.Action) {
+			name := append(scratch, old...)
+			keep.bytes(name)
+			return name, rewrite.Replace
+		}
+	}},
+	{"Edit after a record function", staleRecord, func(o *proxy.Options, keep keep) {
+		o.Edits.Records.Request = func(rewrite.Topic) func(records.Record, *records.Edit) {
+			return func(_ records.Record, e *records.Edit) {
+				keep(func() any {
+					e.ReplaceValue([]byte("late"))
+					return nil
+				})
+			}
+		}
+	}},
 	{"Record after a record function", staleRecord, func(o *proxy.Options, keep keep) {
 		o.Edits.Records.Request = func(rewrite.Topic) func(records.Record, *records.Edit) {
 			return func(r records.Record, _ *records.Edit) { keep(func() any { return r.Value() }) }
