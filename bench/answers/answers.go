@@ -52,6 +52,7 @@ func APIs(n int) []API {
 		{"Produce", requests(12, m.produceRequest), s.produce, w.produce, p.produce, k.produce},
 		{"Fetch", requests(12, m.fetchRequest), s.fetch, w.fetch, p.fetch, k.fetch},
 		{"ListGroups", requests(5, listRequest), s.listGroups, w.listGroups, p.listGroups, k.listGroups},
+		{"ListGroups v4", requests(4, listRequest), s.listGroups, w.listGroups, p.listGroups, k.listGroups},
 		{"Heartbeat", requests(4, m.heartbeatRequest), s.heartbeat, w.heartbeat, p.heartbeat, k.heartbeat},
 	}
 }

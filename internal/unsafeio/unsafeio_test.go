@@ -39,3 +39,19 @@ func TestTypeOf(t *testing.T) {
 		t.Error("nil has a type")
 	}
 }
+
+func TestIsZeroSeesEveryField(t *testing.T) {
+	type element struct {
+		flag bool
+		name []byte
+		last int16
+	}
+	if !IsZero(new(element)) || !IsZero(new(struct{})) {
+		t.Error("a new value isn't zero")
+	}
+	for _, e := range []element{{flag: true}, {name: []byte{}}, {last: 256}} {
+		if IsZero(&e) {
+			t.Errorf("%+v is zero", e)
+		}
+	}
+}

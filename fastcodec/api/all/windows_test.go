@@ -58,3 +58,46 @@ func TestPlainPartitionsKeepTheRulesOfTheirVersion(t *testing.T) {
 		t.Errorf("only %d layouts have partitions", len(tested))
 	}
 }
+
+// setStrings gives each string of a value n bytes of text. It removes the tagged fields, which would
+// keep their struct from the fast path.
+func setStrings(s *conform.Struct, v *conform.Value, text []byte, n int) {
+	clear(v.Known)
+	v.Tags = nil
+	for i, f := range s.Fields {
+		values := v.Fields[i : i+1]
+		if f.Array {
+			values = v.Fields[i].Items
+		}
+		for j := range values {
+			if f.Struct != nil {
+				setStrings(f.Struct, &values[j], text, n)
+			} else if f.Type == "string" {
+				values[j].Bytes = text[i : i+n]
+			}
+		}
+	}
+}
+
+// The fast path copies a string by moves that depend on its length, and takes up to 64 bytes.
+func TestStringsOfEachLengthAreWrittenWithAndWithoutRoom(t *testing.T) {
+	text, room := make([]byte, 200), make([]byte, 0, 1<<16)
+	for i := range text {
+		text[i] = byte(i + 1)
+	}
+	for _, m := range everyLayout(t) {
+		v, c := m.Naive.Small(), m.New()
+		for n := range 71 {
+			setStrings(m.Naive, &v, text, n)
+			want := m.Naive.Write(&v, nil)
+			mustParse(t, c.View, want, m.Version)
+			c.Copy()
+			clear(room[:len(want)])
+			for _, dst := range [][]byte{room, nil} {
+				if got, err := c.Data.AppendTo(dst, m.Version); err != nil || !bytes.Equal(got, want) {
+					t.Fatalf("%v, strings of %d bytes, room for %d: %v\ngot  %x\nwant %x", m, n, cap(dst), err, got, want)
+				}
+			}
+		}
+	}
+}

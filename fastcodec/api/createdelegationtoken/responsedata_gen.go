@@ -101,6 +101,25 @@ func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 			encode.PutShort((*[64]byte)(w[o+25:o+89]), f4)
 			o += 25 + len(f4)
 			dst = dst[:len(dst)+o]
+		} else if f0, f1, f2, n := x.PrincipalType, x.PrincipalName, x.TokenID, len(dst)+221; uint(n) <= uint(cap(dst)) && e.Version == 2 && len(f0) <= 64 && len(f1) <= 64 && len(f2) <= 64 {
+			w := dst[len(dst):n:n]
+			binary.BigEndian.PutUint16(w[0:2], uint16(x.ErrorCode))
+			w[2] = byte(len(f0) + 1)
+			encode.PutLong((*[64]byte)(w[3:67]), f0)
+			encode.PutShort((*[64]byte)(w[3:67]), f0)
+			o := 3 + len(f0)
+			w[o] = byte(len(f1) + 1)
+			encode.PutLong((*[64]byte)(w[o+1:o+65]), f1)
+			encode.PutShort((*[64]byte)(w[o+1:o+65]), f1)
+			o += 1 + len(f1)
+			binary.BigEndian.PutUint64(w[o:o+8], uint64(x.IssueTimestampMs))
+			binary.BigEndian.PutUint64(w[o+8:o+16], uint64(x.ExpiryTimestampMs))
+			binary.BigEndian.PutUint64(w[o+16:o+24], uint64(x.MaxTimestampMs))
+			w[o+24] = byte(len(f2) + 1)
+			encode.PutLong((*[64]byte)(w[o+25:o+89]), f2)
+			encode.PutShort((*[64]byte)(w[o+25:o+89]), f2)
+			o += 25 + len(f2)
+			dst = dst[:len(dst)+o]
 		} else if f0, f1, f2, n := x.PrincipalType, x.PrincipalName, x.TokenID, len(dst)+224; uint(n) <= uint(cap(dst)) && e.Version <= 1 && len(f0) <= 64 && len(f1) <= 64 && len(f2) <= 64 {
 			w := dst[len(dst):n:n]
 			binary.BigEndian.PutUint16(w[0:2], uint16(x.ErrorCode))

@@ -143,6 +143,24 @@ func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 				encode.PutShort((*[64]byte)(w[o+25:o+89]), f4)
 				o += 25 + len(f4)
 				dst = dst[:len(dst)+o]
+			} else if f0, f1, f2, n := x.PrincipalType, x.PrincipalName, x.TokenID, len(dst)+219; uint(n) <= uint(cap(dst)) && e.Version == 2 && len(f0) <= 64 && len(f1) <= 64 && len(f2) <= 64 {
+				w := dst[len(dst):n:n]
+				w[0] = byte(len(f0) + 1)
+				encode.PutLong((*[64]byte)(w[1:65]), f0)
+				encode.PutShort((*[64]byte)(w[1:65]), f0)
+				o := 1 + len(f0)
+				w[o] = byte(len(f1) + 1)
+				encode.PutLong((*[64]byte)(w[o+1:o+65]), f1)
+				encode.PutShort((*[64]byte)(w[o+1:o+65]), f1)
+				o += 1 + len(f1)
+				binary.BigEndian.PutUint64(w[o:o+8], uint64(x.IssueTimestamp))
+				binary.BigEndian.PutUint64(w[o+8:o+16], uint64(x.ExpiryTimestamp))
+				binary.BigEndian.PutUint64(w[o+16:o+24], uint64(x.MaxTimestamp))
+				w[o+24] = byte(len(f2) + 1)
+				encode.PutLong((*[64]byte)(w[o+25:o+89]), f2)
+				encode.PutShort((*[64]byte)(w[o+25:o+89]), f2)
+				o += 25 + len(f2)
+				dst = dst[:len(dst)+o]
 			} else if f0, f1, f2, n := x.PrincipalType, x.PrincipalName, x.TokenID, len(dst)+222; uint(n) <= uint(cap(dst)) && e.Version <= 1 && len(f0) <= 64 && len(f1) <= 64 && len(f2) <= 64 {
 				w := dst[len(dst):n:n]
 				binary.BigEndian.PutUint16(w[0:2], uint16(len(f0)))

@@ -156,6 +156,27 @@ func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 				o += 1 + len(f3)
 				w[o] = byte(len(x.Members) + 1)
 				dst = dst[:len(dst)+o+1]
+			} else if f0, f1, f2, f3, n := x.GroupID, x.GroupState, x.ProtocolType, x.ProtocolData, len(dst)+263; uint(n) <= uint(cap(dst)) && e.Version == 5 && len(f0) <= 64 && len(f1) <= 64 && len(f2) <= 64 && len(f3) <= 64 && len(x.Members) < 127 {
+				w := dst[len(dst):n:n]
+				binary.BigEndian.PutUint16(w[0:2], uint16(x.ErrorCode))
+				w[2] = byte(len(f0) + 1)
+				encode.PutLong((*[64]byte)(w[3:67]), f0)
+				encode.PutShort((*[64]byte)(w[3:67]), f0)
+				o := 3 + len(f0)
+				w[o] = byte(len(f1) + 1)
+				encode.PutLong((*[64]byte)(w[o+1:o+65]), f1)
+				encode.PutShort((*[64]byte)(w[o+1:o+65]), f1)
+				o += 1 + len(f1)
+				w[o] = byte(len(f2) + 1)
+				encode.PutLong((*[64]byte)(w[o+1:o+65]), f2)
+				encode.PutShort((*[64]byte)(w[o+1:o+65]), f2)
+				o += 1 + len(f2)
+				w[o] = byte(len(f3) + 1)
+				encode.PutLong((*[64]byte)(w[o+1:o+65]), f3)
+				encode.PutShort((*[64]byte)(w[o+1:o+65]), f3)
+				o += 1 + len(f3)
+				w[o] = byte(len(x.Members) + 1)
+				dst = dst[:len(dst)+o+1]
 			} else if f0, f1, f2, f3, n := x.GroupID, x.GroupState, x.ProtocolType, x.ProtocolData, len(dst)+270; uint(n) <= uint(cap(dst)) && e.Version <= 4 && len(f0) <= 64 && len(f1) <= 64 && len(f2) <= 64 && len(f3) <= 64 && len(x.Members) < 127 {
 				w := dst[len(dst):n:n]
 				binary.BigEndian.PutUint16(w[0:2], uint16(x.ErrorCode))

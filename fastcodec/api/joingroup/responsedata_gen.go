@@ -118,6 +118,25 @@ func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 			o += 1 + len(f3)
 			w[o] = byte(len(x.Members) + 1)
 			dst = dst[:len(dst)+o+1]
+		} else if f0, f1, f2, n := x.ProtocolName, x.Leader, x.MemberID, len(dst)+206; uint(n) <= uint(cap(dst)) && e.Version == 6 && len(f0) <= 64 && len(f1) <= 64 && len(f2) <= 64 && len(x.Members) < 127 {
+			w := dst[len(dst):n:n]
+			binary.BigEndian.PutUint32(w[0:4], uint32(x.ThrottleTimeMs))
+			binary.BigEndian.PutUint16(w[4:6], uint16(x.ErrorCode))
+			binary.BigEndian.PutUint32(w[6:10], uint32(x.GenerationID))
+			w[10] = byte(len(f0) + 1)
+			encode.PutLong((*[64]byte)(w[11:75]), f0)
+			encode.PutShort((*[64]byte)(w[11:75]), f0)
+			o := 11 + len(f0)
+			w[o] = byte(len(f1) + 1)
+			encode.PutLong((*[64]byte)(w[o+1:o+65]), f1)
+			encode.PutShort((*[64]byte)(w[o+1:o+65]), f1)
+			o += 1 + len(f1)
+			w[o] = byte(len(f2) + 1)
+			encode.PutLong((*[64]byte)(w[o+1:o+65]), f2)
+			encode.PutShort((*[64]byte)(w[o+1:o+65]), f2)
+			o += 1 + len(f2)
+			w[o] = byte(len(x.Members) + 1)
+			dst = dst[:len(dst)+o+1]
 		} else if f0, f1, f2, n := x.ProtocolName, x.Leader, x.MemberID, len(dst)+212; uint(n) <= uint(cap(dst)) && e.Version <= 5 && len(f0) <= 64 && len(f1) <= 64 && len(f2) <= 64 && len(x.Members) < 127 {
 			w := dst[len(dst):n:n]
 			o := 0

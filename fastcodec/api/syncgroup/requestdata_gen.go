@@ -104,6 +104,23 @@ func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 			o += 1 + len(f4)
 			w[o] = byte(len(x.Assignments) + 1)
 			dst = dst[:len(dst)+o+1]
+		} else if f0, f1, f2, n := x.GroupID, x.MemberID, x.GroupInstanceID, len(dst)+200; uint(n) <= uint(cap(dst)) && e.Version == 4 && len(f0) <= 64 && len(f1) <= 64 && len(f2) <= 64 && len(x.Assignments) < 127 {
+			w := dst[len(dst):n:n]
+			w[0] = byte(len(f0) + 1)
+			encode.PutLong((*[64]byte)(w[1:65]), f0)
+			encode.PutShort((*[64]byte)(w[1:65]), f0)
+			o := 1 + len(f0)
+			binary.BigEndian.PutUint32(w[o:o+4], uint32(x.GenerationID))
+			w[o+4] = byte(len(f1) + 1)
+			encode.PutLong((*[64]byte)(w[o+5:o+69]), f1)
+			encode.PutShort((*[64]byte)(w[o+5:o+69]), f1)
+			o += 5 + len(f1)
+			w[o] = byte(encode.Len(f2, true) + 1)
+			encode.PutLong((*[64]byte)(w[o+1:o+65]), f2)
+			encode.PutShort((*[64]byte)(w[o+1:o+65]), f2)
+			o += 1 + len(f2)
+			w[o] = byte(len(x.Assignments) + 1)
+			dst = dst[:len(dst)+o+1]
 		} else if f0, f1, f2, n := x.GroupID, x.MemberID, x.GroupInstanceID, len(dst)+206; uint(n) <= uint(cap(dst)) && e.Version == 3 && len(f0) <= 64 && len(f1) <= 64 && len(f2) <= 64 && len(x.Assignments) < 127 {
 			w := dst[len(dst):n:n]
 			binary.BigEndian.PutUint16(w[0:2], uint16(len(f0)))
