@@ -37,6 +37,7 @@ var parts = []part{
 	{"quorum", nodes, (*interop).quorum},
 	{"records", 1, (*interop).records},
 	{"stored", 1, (*interop).stored},
+	{"masked", 1, (*interop).masked},
 	{"rights", 1, (*interop).rights},
 	{"backlog", 1, (*interop).backlog},
 	{"volume", 1, (*interop).volume},

@@ -14,11 +14,13 @@ import (
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/api/fetch"
+	"github.com/kafkawire/kafkawire/fastcodec/api/incrementalalterconfigs"
 	"github.com/kafkawire/kafkawire/fastcodec/api/metadata"
 	"github.com/kafkawire/kafkawire/fastcodec/api/saslauthenticate"
 	"github.com/kafkawire/kafkawire/fastcodec/api/saslhandshake"
 	"github.com/kafkawire/kafkawire/fastcodec/api/sharefetch"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/life"
+	"github.com/kafkawire/kafkawire/fastcodec/layout"
 	"github.com/kafkawire/kafkawire/fastcodec/proxy"
 	"github.com/kafkawire/kafkawire/fastcodec/records"
 	"github.com/kafkawire/kafkawire/fastcodec/rewrite"
@@ -26,7 +28,7 @@ import (
 )
 
 func maskPayroll(t rewrite.Topic) func(records.Record, *records.Edit) {
-	if t.Name != "payroll" {
+	if t.Name != "payroll" && t.Name != "dlq.payroll" { // its share groups' dead-letter topic has copies
 		return nil
 	}
 	return func(r records.Record, e *records.Edit) {
@@ -75,7 +77,8 @@ func ownRecords() *proxy.Handler {
 	var h proxy.Handler
 	h.HandleResponse(fastcodec.Fetch, filterInbox)
 	h.HandleResponse(fastcodec.ShareFetch, filterInbox)
-	return &h
+	// Without this, a share consumer can have the broker copy others' records to an unfiltered topic.
+	return proxy.Chain(proxy.Permit(noGroupConfigs), &h)
 }
 
 func filterInbox(r *proxy.Response) {
@@ -97,7 +100,7 @@ var filters = sync.Pool{New: func() any {
 	f := new(filter)
 	edit := f.edit // this allocates, so do it once
 	f.choose = func(t rewrite.Topic) func(records.Record, *records.Edit) {
-		if t.Name != "inbox" {
+		if t.Name != "inbox" && t.Name != "dlq.inbox" { // its share groups' dead-letter topic has copies
 			return nil
 		}
 		return edit
@@ -120,6 +123,28 @@ func blank(e *records.Edit) {
 	e.ReplaceKey(nil)
 	e.ReplaceValue(nil)
 	e.ReplaceHeaders(nil)
+}
+
+// noGroupConfigs is a function for proxy.Permit. It keeps clients from choosing a dead-letter topic.
+func noGroupConfigs(_ *proxy.Session, a layout.Action) bool {
+	if a.Resource == fastcodec.ACLResourceCluster { // its rights can stand in for those on a group
+		return false
+	}
+	return a.Resource != fastcodec.ACLResourceGroup || a.Operation != fastcodec.ACLOperationAlterConfigs
+}
+
+func TestOwnRecordsLetsNoClientChooseADeadLetterTopic(t *testing.T) {
+	config := incrementalalterconfigs.RequestConfigData{Name: []byte("errors.deadletterqueue.topic.name"), Value: []byte("dlq.mine")}
+	req := incrementalalterconfigs.RequestData{Resources: []incrementalalterconfigs.RequestResourceData{
+		{ResourceType: fastcodec.ConfigResourceGroup, ResourceName: []byte("g"), Configs: []incrementalalterconfigs.RequestConfigData{config}},
+	}}
+	frame := loggedIn(t, ownRecords(), "alice", new(incrementalalterconfigs.ResponseData))(frameOf(t, &req, 1))
+	defer frame.Release()
+	var resp incrementalalterconfigs.Response
+	parseFrame(t, frame, &resp, fastcodec.IncrementalAlterConfigs, 1)
+	if resp.Responses().Len() != 1 || resp.Responses().At(0).ErrorCode() != fastcodec.CodeGroupAuthorizationFailed {
+		t.Errorf("got %s", layout.Show(&resp))
+	}
 }
 
 func TestOwnRecords(t *testing.T) {
