@@ -185,7 +185,7 @@ func TestClientsSpreadOutAfterANetworkOutage(t *testing.T) {
 			conn.Close()
 			reached[conn.(connTo).host] = true
 		}
-		if len(reached) < 2 { // discovery can mark one address at the moment of the repair
+		if len(reached) < 2 { // a round of discovery that the repair interrupts can mark some addresses
 			t.Errorf("all clients reach %v", reached)
 		}
 	})
