@@ -89,7 +89,7 @@ func TestHandlers(t *testing.T) {
 		var before, after fetch.Response
 		r.Parse(&before)
 		r.EditRecords(func(rewrite.Topic) func(records.Record, *records.Edit) {
-			return func(x records.Record, e *records.Edit) { e.SetValue(x.Value()[1:]) }
+			return func(x records.Record, e *records.Edit) { e.ReplaceValue(x.Value()[1:]) }
 		})
 		r.Throttle(time.Second)
 		r.Parse(&after)
