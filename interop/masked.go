@@ -41,7 +41,7 @@ func (x *interop) masked() error {
 // The functions below are those of docs/edits.md.
 
 func maskPayroll(t rewrite.Topic) func(records.Record, *records.Edit) {
-	if t.Name != "payroll" && t.Name != "dlq.payroll" { // its share groups' dead-letter topic has copies
+	if t.Name != "payroll" && t.Name != "dlq.payroll" { // list every dead-letter topic here
 		return nil
 	}
 	return func(r records.Record, e *records.Edit) {
@@ -53,7 +53,7 @@ func maskPayroll(t rewrite.Topic) func(records.Record, *records.Edit) {
 
 // noGroupConfigs is a function for proxy.Permit. It keeps clients from choosing a dead-letter topic.
 func noGroupConfigs(_ *proxy.Session, a layout.Action) bool {
-	if a.Resource == fastcodec.ACLResourceCluster { // its rights can stand in for those on a group
+	if a.Resource == fastcodec.ACLResourceCluster { // its rights let a client change the brokers' configs
 		return false
 	}
 	return a.Resource != fastcodec.ACLResourceGroup || a.Operation != fastcodec.ACLOperationAlterConfigs

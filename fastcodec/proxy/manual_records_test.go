@@ -28,7 +28,7 @@ import (
 )
 
 func maskPayroll(t rewrite.Topic) func(records.Record, *records.Edit) {
-	if t.Name != "payroll" && t.Name != "dlq.payroll" { // its share groups' dead-letter topic has copies
+	if t.Name != "payroll" && t.Name != "dlq.payroll" { // list every dead-letter topic here
 		return nil
 	}
 	return func(r records.Record, e *records.Edit) {
@@ -100,7 +100,7 @@ var filters = sync.Pool{New: func() any {
 	f := new(filter)
 	edit := f.edit // this allocates, so do it once
 	f.choose = func(t rewrite.Topic) func(records.Record, *records.Edit) {
-		if t.Name != "inbox" && t.Name != "dlq.inbox" { // its share groups' dead-letter topic has copies
+		if t.Name != "inbox" && t.Name != "dlq.inbox" { // list every dead-letter topic here
 			return nil
 		}
 		return edit
@@ -127,7 +127,7 @@ func blank(e *records.Edit) {
 
 // noGroupConfigs is a function for proxy.Permit. It keeps clients from choosing a dead-letter topic.
 func noGroupConfigs(_ *proxy.Session, a layout.Action) bool {
-	if a.Resource == fastcodec.ACLResourceCluster { // its rights can stand in for those on a group
+	if a.Resource == fastcodec.ACLResourceCluster { // its rights let a client change the brokers' configs
 		return false
 	}
 	return a.Resource != fastcodec.ACLResourceGroup || a.Operation != fastcodec.ACLOperationAlterConfigs
