@@ -88,7 +88,7 @@ func TestSnippetsAllocateNothingOnVariedMessages(t *testing.T) {
 			}
 		}
 		pass()
-		if n := testenv.Allocations(3, pass); n > 0 && plainBuild() {
+		if n := testenv.Allocations(3, pass); n > 0 && testenv.Plain {
 			t.Errorf("%s: %v allocations for %d messages", name, n, len(all))
 		}
 	}
@@ -125,16 +125,6 @@ type discard struct{ net.Conn }
 
 func (c *discard) Write(b []byte) (int, error) { return len(b), nil }
 
-// plainBuild reports whether the build has no checks that allocate.
-func plainBuild() bool {
-	var e fastcodec.Encoder
-	defer e.Release()
-	check(e.Frame(nil))
-	b := e.Bytes()
-	e.Reset()
-	return b[0] == 0 // the race detector and kafkawiredebug overwrite it
-}
-
 func TestLoopsHandleEveryFrameAndAllocateNothingPerFrame(t *testing.T) {
 	const frames = 1000
 	frame := must(fastcodec.AppendRequest(nil, &fastcodec.RequestHeaderData{Key: fastcodec.Heartbeat, Version: 4}, &heartbeat.RequestData{GroupID: []byte("group")}))
@@ -155,7 +145,7 @@ func TestLoopsHandleEveryFrameAndAllocateNothingPerFrame(t *testing.T) {
 		},
 	} {
 		n := testenv.Allocations(3, func() { clear(count); loop() })
-		if count["group"] != frames || n > 0 && plainBuild() {
+		if count["group"] != frames || n > 0 && testenv.Plain {
 			t.Errorf("%s: %d of %d frames, %v allocations", name, count["group"], frames, n)
 		}
 	}

@@ -84,7 +84,7 @@ func TestForwardRequestsSendsAtOnceAndAllocatesNothing(t *testing.T) {
 			io.ReadFull(broker, got[:len(frame)])
 		}
 	})
-	if n > 0 && plainBuild() {
+	if n > 0 && testenv.Plain {
 		t.Errorf("%d allocations", n)
 	}
 	broker.Close()
@@ -175,7 +175,7 @@ func TestThrottleFetchForwardsNothingAfterAnError(t *testing.T) {
 
 func TestThrottleFetchAllocatesNothing(t *testing.T) {
 	frame := frameOf(fetchWithThrottle(12, 0))
-	if n := testenv.Allocations(10, func() { check(ThrottleFetch(io.Discard, frame, 12, 250)) }); n > 0 && plainBuild() {
+	if n := testenv.Allocations(10, func() { check(ThrottleFetch(io.Discard, frame, 12, 250)) }); n > 0 && testenv.Plain {
 		t.Errorf("%d allocations", n)
 	}
 }

@@ -240,7 +240,7 @@ func TestLinkAllocatesNothing(t *testing.T) {
 		must(OnData(responses, l.Response))
 	}
 	event()
-	if n := testenv.Allocations(100, event); n != 0 && plainBuild() {
+	if n := testenv.Allocations(100, event); n != 0 && testenv.Plain {
 		t.Errorf("%d allocations", n)
 	}
 }

@@ -41,7 +41,7 @@ func TestAnswerEqualsThatOfTheStructs(t *testing.T) {
 			}
 			out.Reset()
 		})
-		if n > 0 && !testenv.Race && !testenv.Debug {
+		if n > 0 && testenv.Plain {
 			t.Errorf("v%d: %d allocations", version, n)
 		}
 	}
