@@ -32,6 +32,8 @@ type setup struct {
 	Prefix   string // of topics
 	NoSplice bool   // the relay with kmsg reads each frame whole
 	BothTLS  bool   // the broker has TLS too, and kafkawire's relay is a proxy.Server
+
+	Unwrapped bool // kafkawire's relay doesn't call proxy.BeneathTLS
 }
 
 // A serveFunc serves a connection, with TLS unless config is nil.

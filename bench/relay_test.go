@@ -21,6 +21,8 @@ type relayRow struct {
 	prefix   string
 	noSplice bool
 	bothTLS  bool // the broker has TLS too, and kafkawire is a proxy.Server
+
+	unwrapped bool // kafkawire doesn't call proxy.BeneathTLS
 }
 
 var relayRows = []relayRow{
@@ -36,6 +38,7 @@ var relayRows = []relayRow{
 	{load: load{name: "Server, TLS: 300 B, five in flight", size: 300, depth: 5, tls: true}, bothTLS: true},
 	{load: load{name: "Server, TLS: 16 KB, five in flight", size: 16e3, depth: 5, tls: true}, bothTLS: true},
 	{load: smallRecords, bothTLS: true},
+	{load: load{name: "TLS without BeneathTLS: 300 B, five in flight", size: 300, depth: 5, tls: true}, unwrapped: true},
 	{load: load{name: "prefix: 16 KB, five in flight", size: 16e3, depth: 5}, prefix: tenantPrefix},
 	{load: largeFetch("prefix: Fetch of 1 MB"), prefix: tenantPrefix},
 	{load: wideFetch.named("prefix: " + wideFetch.name), prefix: tenantPrefix},
@@ -145,7 +148,7 @@ func startRelay(t testing.TB, codec string, row relayRow, atClient, atBroker con
 // startRelayAlone starts a relay, and returns the broker that it dials.
 func startRelayAlone(t testing.TB, codec string, row relayRow) (*process, *relayBroker) {
 	broker := startRelayBroker(t, row.bothTLS)
-	s := setup{Codec: codec, Upstream: broker.address.String(), Prefix: row.prefix, NoSplice: row.noSplice, BothTLS: row.bothTLS}
+	s := setup{Codec: codec, Upstream: broker.address.String(), Prefix: row.prefix, NoSplice: row.noSplice, BothTLS: row.bothTLS, Unwrapped: row.unwrapped}
 	return startProcess(t, s), broker
 }
 
