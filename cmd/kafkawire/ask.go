@@ -22,8 +22,8 @@ Error codes in the response are explained, and the exit code is then 1.
 
 JSON is the request's body, as "kafkawire json" prints it. A missing field has what an
 ordinary client sends, and never widens a change to "all". Where that isn't Kafka's default,
-a remark on standard error says so. Produce has acks 0, though, and Metadata creates the
-topics it names unless allowAutoTopicCreation is false.
+or is the target of a change, a remark on standard error says so. Produce has acks 0, though,
+and Metadata creates the topics it names unless allowAutoTopicCreation is false.
 Without JSON, only requests that change nothing are sent. The version is the highest stable one
 that the broker serves and that has the given fields. A response may have 100 MiB.
 

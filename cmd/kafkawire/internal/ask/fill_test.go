@@ -1,6 +1,8 @@
 package ask
 
 import (
+	"bytes"
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -103,6 +105,70 @@ func TestNoMissingFieldOfAChangeMeansAll(t *testing.T) {
 					}
 				}
 			}
+		}
+	}
+}
+
+func TestDefaultsThatAChangeActsOnAreSentAndNamed(t *testing.T) {
+	const inPartition = `{"topics":[{"partitions":[{%s}]}]}`
+	for _, tt := range []struct {
+		key               fastcodec.APIKey
+		body, field, zero string
+	}{
+		{fastcodec.DeleteRecords, inPartition, "partitionIndex", `0`},
+		{fastcodec.DeleteRecords, inPartition, "offset", `0`},
+		{fastcodec.InitializeShareGroupState, inPartition, "startOffset", `0`},
+		{fastcodec.UpdateFeatures, `{"featureUpdates":[{%s}]}`, "maxVersionLevel", `0`},
+		{fastcodec.WriteTxnMarkers, `{"markers":[{%s}]}`, "producerId", `0`},
+		{fastcodec.AlterUserScramCredentials, `{"upsertions":[{%s}]}`, "salt", `""`},
+		{fastcodec.EndTxn, `{%s}`, "committed", `false`},
+		{fastcodec.OffsetCommit, `{%s}`, "groupId", `""`},
+	} {
+		var sent [2][]byte
+		for i, member := range []string{"", fmt.Sprintf("%q:%s", tt.field, tt.zero)} {
+			r, err := FromJSON(tt.key, 0, fmt.Appendf(nil, tt.body, member))
+			if err != nil {
+				t.Fatal(err)
+			}
+			sent[i], err = r.AppendTo(nil, 0)
+			remarks := strings.Join(r.Remarks(0), "; ")
+			named := strings.Contains(remarks, tt.field+" = "+tt.zero)
+			if err != nil || named != (member == "") {
+				t.Errorf("%v %s: remarks %q, %v", tt.key, r.body, remarks, err)
+			}
+		}
+		if !bytes.Equal(sent[0], sent[1]) {
+			t.Errorf("%v: %x without %s, and %x with it", tt.key, sent[0], tt.field, sent[1])
+		}
+	}
+}
+
+func TestMissingIndexesCollideOnlyWithinATopic(t *testing.T) {
+	const a, b = "AAAAAAAAAAAAAAAAAAAQAg", "AAAAAAAAAAAAAAAAAAAQAw" // valid as names and as ids
+	for _, tt := range []struct {
+		key                  fastcodec.APIKey
+		topics, topic, index string
+	}{
+		{fastcodec.Produce, "topicData", `{"name":%q,"partitionData":[{}]}`, "index"},
+		{fastcodec.Produce, "topicData", `{"topicId":%q,"partitionData":[{}]}`, "index"},
+		{fastcodec.OffsetCommit, "topics", `{"name":%q,"partitions":[{"committedOffset":9}]}`, "partitionIndex"},
+		{fastcodec.OffsetCommit, "topics", `{"topicId":%q,"partitions":[{"committedOffset":9}]}`, "partitionIndex"},
+		{fastcodec.TxnOffsetCommit, "topics", `{"name":%q,"partitions":[{"committedOffset":9}]}`, "partitionIndex"},
+		{fastcodec.OffsetDelete, "topics", `{"name":%q,"partitions":[{}]}`, "partitionIndex"},
+		{fastcodec.DeleteRecords, "topics", `{"partitions":[{}],"name":%q}`, "partitionIndex"},
+		{fastcodec.AlterPartitionReassignments, "topics", `{"name":%q,"partitions":[{"replicas":[1]}]}`, "partitionIndex"},
+		{fastcodec.AlterShareGroupOffsets, "topics", `{"topicName":%q,"partitions":[{"startOffset":9}]}`, "partitionIndex"},
+		{fastcodec.InitializeShareGroupState, "topics", `{"topicId":%q,"partitions":[{}]}`, "partition"},
+		{fastcodec.WriteShareGroupState, "topics", `{"topicId":%q,"partitions":[{}]}`, "partition"},
+		{fastcodec.DeleteShareGroupState, "topics", `{"topicId":%q,"partitions":[{}]}`, "partition"},
+	} {
+		body := `{%q:[` + tt.topic + `,` + tt.topic + `]}`
+		if _, err := FromJSON(tt.key, fastcodec.NoVersion, fmt.Appendf(nil, body, tt.topics, a, b)); err != nil {
+			t.Errorf("%+v, two topics: %v", tt, err)
+		}
+		_, err := FromJSON(tt.key, fastcodec.NoVersion, fmt.Appendf(nil, body, tt.topics, a, a))
+		if err == nil || !strings.Contains(err.Error(), "[0]."+tt.index+" is missing") {
+			t.Errorf("%+v, one topic twice: %v", tt, err)
 		}
 	}
 }
