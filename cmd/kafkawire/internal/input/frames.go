@@ -156,10 +156,13 @@ func (in *Input) binary(do Handler) error {
 	return nil
 }
 
+// MaxSizeless is the maximum size of a frame without a size prefix. Only the end of the input tells
+// where such a frame ends, so this many bytes are read ahead.
+const MaxSizeless = 16 << 20
+
 // fill reads until data begins with a whole frame. It returns io.EOF if no frames follow those in
 // the result. Memory grows with the bytes read, not with the size that a prefix claims.
 func (in *Input) fill(data []byte) ([]byte, error) {
-	const ahead = 16 << 20 // also the maximum size of a frame without a size prefix
 	in.gzip.release()
 	for {
 		_, _, missing, err := fastcodec.Limits{Frame: MaxSize}.Split(data)
@@ -169,7 +172,7 @@ func (in *Input) fill(data []byte) ([]byte, error) {
 		case missing == 0:
 			return data, nil
 		}
-		more := &io.LimitedReader{R: in.R, N: int64(max(missing, ahead))}
+		more := &io.LimitedReader{R: in.R, N: int64(max(missing, MaxSizeless))}
 		if data, err = io.ReadAll(io.MultiReader(bytes.NewReader(data), more)); err != nil || more.N > 0 {
 			return data, cmp.Or(err, io.EOF)
 		}
