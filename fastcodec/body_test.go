@@ -73,6 +73,21 @@ func TestWrongBodiesAreRefusedAfterRightOnes(t *testing.T) {
 	}
 }
 
+func TestEncoderSaysHowToMendAResponseHeader(t *testing.T) {
+	const want = "use the request's Reply as the header, or set both Key and Version"
+	var e fastcodec.Encoder
+	defer e.Release()
+	// A header with tags takes the general path.
+	for _, h := range []fastcodec.ResponseHeaderData{{}, {Version: 9, UnknownTags: []fastcodec.Tag{{Number: 1}}}} {
+		for _, body := range []fastcodec.Appender{new(metadata.ResponseData), valueBody{}} {
+			err := e.Response(&h, body)
+			if !errors.Is(err, fastcodec.ErrWrongBody) || !strings.HasSuffix(err.Error(), want) {
+				t.Errorf("%T with %+v: %v", body, h, err)
+			}
+		}
+	}
+}
+
 // movingBody returns another array than it was given, with the same capacity.
 type movingBody struct{ fastcodec.Raw }
 
