@@ -63,8 +63,7 @@ func (e *editor) pattern(b []byte, o *message.Op, off int) int {
 	if !ok || len(text) > fastcodec.MaxString {
 		return e.fail(off, errPattern, "a valid regular expression that can follow a prefix")
 	}
-	e.splice(o, off, start, end, text)
-	return end
+	return e.setName(o, r, off, start, end, text)
 }
 
 // appendConfined appends an expression that matches the prefix followed by what text matches. It
