@@ -29,6 +29,7 @@ func lendingResponse(f func(*Response)) func(*Response) {
 // next one: the names of topic ids, and a Request or Response that isn't held.
 func (s *Session) discardReused() {
 	life.Discard(&s.ids.buffer)
+	life.Discard(&s.ids.stack)
 	life.Discard(&s.ids.scratch)
 	if !s.requests.resumes() {
 		s.handledRequest, s.handledAnswer = nil, nil

@@ -518,3 +518,52 @@ func TestEachRefusedPartHasItsOwnMessageAndRecord(t *testing.T) {
 		}
 	}
 }
+
+func TestNameStaysValidWhateverItsFunctionCalls(t *testing.T) {
+	req := &produce.RequestData{Acks: 1}
+	req.AddPartition([]byte(ownTopic), ownID, 0).Records = batchOf(t, "plain")
+	req.AddPartition([]byte(othersTopic), othersID, 0).Records = batchOf(t, "plain")
+	for name, call := range map[string]func(*Request){
+		"TopicName":   func(r *Request) { r.TopicName(nil, ownID) },
+		"Replace":     func(r *Request) { r.Replace(req) },
+		"EditRecords": func(r *Request) { r.EditRecords(noRecords) },
+		"RefuseNames": func(r *Request) { r.RefuseNames(func(layout.Name) fastcodec.ErrorCode { return 0 }) },
+	} {
+		for _, version := range []int16{12, 13} { // with names, and with ids
+			var got []string
+			c := newTrial(t, newProxy(t, Options{Handler: handle(fastcodec.Produce, func(r *Request) {
+				r.RefuseNames(func(n layout.Name) fastcodec.ErrorCode {
+					call(r)
+					got = append(got, string(n.Text))
+					return 0
+				})
+			})}))
+			c.ask(fastcodec.Produce, version, req)
+			if want := []string{ownTopic, othersTopic}; !slices.Equal(got, want) {
+				t.Errorf("v%d: after %s, the names are %q, want %q", version, name, got, want)
+			}
+		}
+	}
+}
+
+func TestNestedLookupsOfNamesAllocateNothing(t *testing.T) {
+	if !testenv.Plain {
+		t.Skip("the checks of this build allocate")
+	}
+	allocations := -1
+	c := newTrial(t, newProxy(t, Options{Handler: handle(fastcodec.Produce, func(r *Request) {
+		inner := func(layout.Name) fastcodec.ErrorCode {
+			r.TopicName(nil, ownID)
+			return 0
+		}
+		outer := func(layout.Name) fastcodec.ErrorCode {
+			r.RefuseNames(inner)
+			return 0
+		}
+		allocations = testenv.Allocations(100, func() { r.RefuseNames(outer) })
+	})}))
+	c.ask(fastcodec.Produce, 13, produceTo(t, ownID, othersID))
+	if allocations != 0 || len(c.s.ids.stack) > 0 {
+		t.Errorf("%d allocations, and %d bytes of names are kept", allocations, len(c.s.ids.stack))
+	}
+}
