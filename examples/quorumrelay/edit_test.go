@@ -122,7 +122,7 @@ func TestLagIsNeverMadeUp(t *testing.T) {
 	type replicas = []describequorum.ResponseReplicaStateData
 	for leader, want := range map[int32]string{
 		1:  "voter 1 lag 0\nvoter 2 lag 30\nvoter 3 lag unknown\n",
-		4:  "voter 1 lag 5\nvoter 2 lag 35\nvoter 3 lag unknown\n",
+		4:  "voter 1 lag unknown\nvoter 2 lag unknown\nvoter 3 lag unknown\n",
 		3:  "voter 1 lag unknown\nvoter 2 lag unknown\nvoter 3 lag unknown\n",
 		-1: "voter 1 lag unknown\nvoter 2 lag unknown\nvoter 3 lag unknown\n",
 	} {

@@ -2,7 +2,8 @@
 // lag in DescribeQuorum responses, removes their listeners, and forwards all else untouched.
 //
 // Unlike package proxy, it doesn't replace the addresses in other APIs, so the broker must
-// advertise the relay. It also can't relay the raw SASL tokens that follow SaslHandshake v0.
+// advertise the relay. It also can't relay the raw SASL tokens that follow SaslHandshake v0,
+// or a version of Produce that is newer than the codec.
 package main
 
 import (
@@ -58,6 +59,9 @@ func relay(client net.Conn, address string) error {
 		broker.(*net.TCPConn).CloseWrite() // Close could lose what the broker hasn't read yet
 	}()
 	responseErr := forwardResponses(client, broker, replies, logLag)
+	if responseErr == io.EOF && len(replies) > 0 {
+		responseErr = errors.New("the broker closed the connection without answering")
+	}
 	client.Close()
 	broker.Close()
 	for range replies { // unblocks the goroutine if the queue is full, and waits for it
@@ -139,8 +143,29 @@ func forwardResponses(client io.Writer, broker io.Reader, replies <-chan fastcod
 			}
 			b = out.Bytes()
 		}
-		client.Write(b) // go on if the client has left: its last records may still be in transit
+		if _, err := client.Write(b); err != nil {
+			client = io.Discard // it has left, but its last records may still be in transit
+		}
 		out.Release()
 		frame.Release()
+	}
+}
+
+// logLag logs how far each voter is behind the end of the leader's log.
+func logLag(resp *describequorum.Response) {
+	for p := range resp.Partitions() {
+		end := int64(-1) // unknown, unless a voter is the leader
+		for v := range p.CurrentVoters().All() {
+			if v.ReplicaID() == p.LeaderID() {
+				end = v.LogEndOffset()
+			}
+		}
+		for v := range p.CurrentVoters().All() {
+			if v.LogEndOffset() < 0 || v.LogEndOffset() > end {
+				log.Printf("voter %d lag unknown", v.ReplicaID())
+			} else {
+				log.Printf("voter %d lag %d", v.ReplicaID(), end-v.LogEndOffset())
+			}
+		}
 	}
 }

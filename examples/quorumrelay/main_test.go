@@ -6,6 +6,8 @@ import (
 	"net"
 	"strings"
 	"testing"
+
+	"github.com/kafkawire/kafkawire/fastcodec"
 )
 
 func must[T any](v T, err error) T {
@@ -134,8 +136,25 @@ func TestBrokerClosesWhileTheQueueIsFull(t *testing.T) {
 	expect(t, broker, strings.Repeat(metadata, maxInFlight))
 	broker.Close()
 	expectEnd(t, client)
-	if err := <-ended; err != nil {
-		t.Error(err)
+	expectError(t, <-ended, "without answering")
+}
+
+// A shortWriter fails in the middle of each write, as at a deadline.
+type shortWriter struct{ writes int }
+
+func (w *shortWriter) Write(p []byte) (int, error) {
+	w.writes++
+	return len(p) / 2, io.ErrShortWrite
+}
+
+func TestNothingFollowsHalfAResponse(t *testing.T) {
+	replies := make(chan fastcodec.ResponseHeaderData, 2)
+	replies <- fastcodec.ResponseHeaderData{CorrelationID: 1}
+	replies <- fastcodec.ResponseHeaderData{CorrelationID: 2}
+	var client shortWriter
+	err := forwardResponses(&client, strings.NewReader(response(1, "")+response(2, "")), replies, logLag)
+	if err != io.EOF || client.writes != 1 {
+		t.Errorf("got %d writes and %v, want 1 and EOF", client.writes, err)
 	}
 }
 
