@@ -54,7 +54,7 @@ func withScalar(ours, theirs func()) []side {
 func BenchmarkCRC(b *testing.B) {
 	fmt.Println("instructions:", vector.InUse())
 	data := slices.Concat(encodedBatches(records.None)...)
-	for _, size := range []int{1 << 10, 4 << 10, 16 << 10, 128 << 10, 1 << 20} {
+	for _, size := range []int{1 << 10, 128 << 10} {
 		var pieces [][]byte
 		for i := range 1 << 20 / size {
 			pieces = append(pieces, data[21+i*(size+1):][:size-i%64])

@@ -252,6 +252,9 @@ func count(v float64) string {
 	if v == math.Trunc(v) {
 		return strconv.FormatFloat(v, 'f', 0, 64)
 	}
+	if v < 0.001 {
+		return "<0.001"
+	}
 	return number(v)
 }
 

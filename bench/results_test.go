@@ -301,3 +301,11 @@ func TestAnotherCheckoutJoinsTheRowsThatBothHave(t *testing.T) {
 		t.Errorf("got %v, want %s", got, want)
 	}
 }
+
+func TestRareAllocationsDoNotLookLikeNone(t *testing.T) {
+	for v, want := range map[float64]string{0: "0", 0.0002: "<0.001", 0.002: "0.002", 4: "4"} {
+		if got := count(v); got != want {
+			t.Errorf("count(%v) = %q, want %q", v, got, want)
+		}
+	}
+}
