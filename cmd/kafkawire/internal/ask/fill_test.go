@@ -120,9 +120,11 @@ func TestDefaultsThatAChangeActsOnAreSentAndNamed(t *testing.T) {
 		{fastcodec.InitializeShareGroupState, inPartition, "startOffset", `0`},
 		{fastcodec.UpdateFeatures, `{"featureUpdates":[{%s}]}`, "maxVersionLevel", `0`},
 		{fastcodec.WriteTxnMarkers, `{"markers":[{%s}]}`, "producerId", `0`},
+		{fastcodec.WriteTxnMarkers, `{"markers":[{%s}]}`, "transactionResult", `false`},
 		{fastcodec.AlterUserScramCredentials, `{"upsertions":[{%s}]}`, "salt", `""`},
 		{fastcodec.EndTxn, `{%s}`, "committed", `false`},
 		{fastcodec.OffsetCommit, `{%s}`, "groupId", `""`},
+		{fastcodec.TxnOffsetCommit, `{%s}`, "groupId", `""`},
 	} {
 		var sent [2][]byte
 		for i, member := range []string{"", fmt.Sprintf("%q:%s", tt.field, tt.zero)} {
@@ -170,5 +172,14 @@ func TestMissingIndexesCollideOnlyWithinATopic(t *testing.T) {
 		if err == nil || !strings.Contains(err.Error(), "[0]."+tt.index+" is missing") {
 			t.Errorf("%+v, one topic twice: %v", tt, err)
 		}
+	}
+}
+
+func TestCollisionDoesNotChooseAnOlderVersion(t *testing.T) {
+	const topic = `{"name":%q,"topicId":"AAAAAAAAAAAAAAAAAAAQAg","partitions":[{"committedOffset":9}]}`
+	body := fmt.Appendf(nil, `{"topics":[`+topic+`,`+topic+`]}`, "a", "b")
+	_, err := FromJSON(fastcodec.OffsetCommit, fastcodec.NoVersion, body)
+	if err == nil || !strings.Contains(err.Error(), "partitionIndex is missing") {
+		t.Errorf("got %v, want a collision", err)
 	}
 }

@@ -35,6 +35,9 @@ func (r *Request) Send(ctx context.Context, addresses []string, o client.Options
 		if isRemovedProduce(f, highest) && isClosed(err) {
 			return f, fmt.Errorf("%s: the peer closed the connection: %s", c.address, removedProduce)
 		}
+		if targets := r.fill(f.Version).targets; targets != nil { // the change may have been made
+			err = fmt.Errorf("%w; filled in %s", err, strings.Join(targets, ", "))
+		}
 		return f, fmt.Errorf("%s: %w", c.address, err)
 	}
 	r.unserved = f.Data == nil && isRemovedProduce(f, highest)
