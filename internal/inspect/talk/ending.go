@@ -117,6 +117,9 @@ func (c *conn) end() {
 				t.Stats.Missing += int(s.lost)
 			}
 		}
+		if broker > 0 && !c.whole { // the capture may begin inside a response
+			t.Stats.BrokerGap = true
+		}
 		if c.oneSided() {
 			t.Stats.OneSided++
 		}
