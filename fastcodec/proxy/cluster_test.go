@@ -173,6 +173,8 @@ func TestBrokerThatAdvertisesTheProxyIsRefused(t *testing.T) {
 			b.hosts.Store("public.test:1", port)
 			wantHangUp(t, connect(t, port), askVersionsV0)
 			wantHangUp(t, connect(t, port), askVersionsV0)
+			// The probe's goroutine logs the loop after it has marked the address.
+			eventually(t, "the log names the loop", func() bool { return log.count("broker 1 advertises this proxy") > 0 })
 			if lines, dials := log.count("broker 1 advertises this proxy"), b.dials.Load(); lines != 1 || dials > test.maxDials {
 				t.Errorf("%d log lines, %d dials", lines, dials)
 			}
