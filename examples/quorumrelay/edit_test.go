@@ -2,19 +2,18 @@ package main
 
 import (
 	"bytes"
-	"compress/gzip"
 	"encoding/binary"
-	"encoding/hex"
 	"encoding/json"
+	"errors"
 	"io"
 	"log"
 	"net"
-	"os"
 	"strings"
 	"testing"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/api/describequorum"
+	"github.com/kafkawire/kafkawire/internal/testkit/conform"
 	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
 )
 
@@ -23,31 +22,24 @@ type exchange struct{ request, response, want []byte }
 
 // referenceExchanges returns an exchange for each DescribeQuorum response of the reference vectors.
 func referenceExchanges(t *testing.T) (all []exchange) {
-	file := must(os.Open("../../testdata/vectors/vectors.jsonl.gz"))
-	defer file.Close()
-	versions := map[int]bool{}
+	versions := map[int16]bool{}
 	removed := 0
-	for line := range bytes.Lines(must(io.ReadAll(must(gzip.NewReader(file))))) {
-		if !bytes.Contains(line, []byte(`"name":"DescribeQuorum","kind":"response"`)) {
+	for _, v := range must(conform.Vectors("vectors")) {
+		if v.API != fastcodec.DescribeQuorum || !v.Response() {
 			continue
 		}
-		var v struct {
-			Version int
-			Frame   string
-			Header  struct{ CorrelationID int }
-			Body    struct {
-				Nodes []struct {
-					NodeID    int
-					Listeners []struct{ Name string }
-				}
+		var header struct{ CorrelationID int }
+		var body struct {
+			Nodes []struct {
+				NodeID    int
+				Listeners []struct{ Name string }
 			}
 		}
-		if err := json.Unmarshal(line, &v); err != nil {
+		if err := errors.Join(json.Unmarshal(v.HeaderJSON, &header), json.Unmarshal(v.BodyJSON, &body)); err != nil {
 			t.Fatal(err)
 		}
-		frame := must(hex.DecodeString(v.Frame))
-		want := string(frame[4:])
-		for _, node := range v.Body.Nodes {
+		want := string(v.Frame[4:])
+		for _, node := range body.Nodes {
 			if len(node.Listeners) == 0 {
 				continue
 			}
@@ -57,7 +49,7 @@ func referenceExchanges(t *testing.T) (all []exchange) {
 			removed++
 		}
 		versions[v.Version] = true
-		all = append(all, exchange{[]byte(request(55, v.Version, v.Header.CorrelationID, "\x00\x01\x00")), frame, []byte(withSize(want))})
+		all = append(all, exchange{[]byte(request(55, int(v.Version), header.CorrelationID, "\x00\x01\x00")), v.Frame, []byte(withSize(want))})
 	}
 	if len(versions) < 3 || removed == 0 {
 		t.Fatalf("the vectors have versions %v, and %d nodes with listeners", versions, removed)

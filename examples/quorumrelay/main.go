@@ -151,7 +151,7 @@ func forwardResponses(client io.Writer, broker io.Reader, replies <-chan fastcod
 	}
 }
 
-// logLag logs how far each voter is behind the end of the leader's log.
+// logLag logs each voter's lag, which is the leader's log end offset minus the voter's.
 func logLag(resp *describequorum.Response) {
 	for p := range resp.Partitions() {
 		end := int64(-1) // unknown, unless a voter is the leader

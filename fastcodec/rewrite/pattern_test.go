@@ -16,12 +16,7 @@ import (
 )
 
 func heartbeatWith(t *testing.T, pattern string) []byte {
-	frame, err := fastcodec.AppendRequest(nil, &fastcodec.RequestHeaderData{Key: fastcodec.ConsumerGroupHeartbeat, Version: 1},
-		&consumergroupheartbeat.RequestData{SubscribedTopicRegex: []byte(pattern)})
-	if err != nil {
-		t.Fatal(err)
-	}
-	return frame
+	return requestAt(t, 1, &consumergroupheartbeat.RequestData{SubscribedTopicRegex: []byte(pattern)})
 }
 
 // subscribed returns the expression that the broker gets, or "" if it is refused.
