@@ -2,12 +2,16 @@ package proxy
 
 import (
 	"bytes"
+	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/api/deletetopics"
 	"github.com/kafkawire/kafkawire/fastcodec/api/fetch"
 	"github.com/kafkawire/kafkawire/fastcodec/api/produce"
+	"github.com/kafkawire/kafkawire/fastcodec/layout"
 	"github.com/kafkawire/kafkawire/fastcodec/records"
 	"github.com/kafkawire/kafkawire/fastcodec/rewrite"
 )
@@ -157,5 +161,75 @@ func TestReplaceThatUndoesEditRecordsIsLoggedOnce(t *testing.T) {
 				t.Errorf("case %d, %s: got %d warnings, want %d", i, api, n, x.warnings)
 			}
 		}
+	}
+}
+
+func TestRefuseNamesThatUndoesAnswerIsLoggedOnce(t *testing.T) {
+	const code = fastcodec.CodeTopicAuthorizationFailed
+	denied := func(name []byte) fastcodec.ErrorCode {
+		if string(name) == othersTopic {
+			return code
+		}
+		return 0
+	}
+	refuse := func(r *Request) { r.RefuseNames(func(n layout.Name) fastcodec.ErrorCode { return denied(n.Text) }) }
+	keep := func(r *Request) { r.RefuseNames(func(layout.Name) fastcodec.ErrorCode { return 0 }) }
+	answer := func(r *Request) {
+		body := parcel{t, r.Key(), r.Version(), false, r.Body()}.served().body
+		r.Answer((*fastcodec.Raw)(&body))
+	}
+	calls := func(functions ...func(*Request)) *Handler {
+		return handle(AnyAPI, func(r *Request) {
+			for _, f := range functions {
+				f(r)
+			}
+		})
+	}
+	edits := func(action rewrite.Action) Options {
+		return Options{Edits: rewrite.Edits{Topics: rewrite.Names{Request: func(name, _ []byte) ([]byte, rewrite.Action) {
+			if denied(name) != 0 {
+				return nil, action
+			}
+			return nil, rewrite.Keep
+		}}}}
+	}
+	permit := Permit(func(_ *Session, a layout.Action) bool {
+		return a.Resource == fastcodec.ACLResourceTopic && denied(a.Name) == 0
+	})
+	authorize := Authorize(func(_ *Session, _ fastcodec.APIKey, n layout.Name) fastcodec.ErrorCode { return denied(n.Text) })
+	for name, x := range map[string]struct {
+		options     Options
+		own, others fastcodec.ErrorCode // 7 is the code of an answer
+		warnings    int
+	}{
+		"RefuseNames, Answer": {Options{Handler: calls(refuse, answer)}, code, code, 1},
+		"Answer, RefuseNames": {Options{Handler: calls(answer, refuse)}, code, code, 1},
+		"no name is refused":  {Options{Handler: calls(keep, answer)}, 7, 7, 0},
+		"a later Handler":     {Options{Handler: Chain(calls(refuse), calls(answer))}, 7, code, 0},
+		"Permit":              {Options{Handler: Chain(permit, calls(answer))}, 7, code, 0},
+		"Authorize":           {Options{Handler: Chain(authorize, calls(answer))}, 7, code, 0},
+		"Refuse":              {Options{Handler: calls(func(r *Request) { r.Refuse(code, "") })}, code, code, 0},
+		"an edit that hides":  {edits(rewrite.Hide), 7, code, 0},
+		"an edit that fails":  {edits(rewrite.Refuse), code, code, 0},
+	} {
+		t.Run(name, func(t *testing.T) {
+			deletion := &deletetopics.RequestData{TopicNames: [][]byte{[]byte(ownTopic), []byte(othersTopic)}}
+			want := []string{fmt.Sprintf("%s=%d", ownTopic, x.own), fmt.Sprintf("%s=%d", othersTopic, x.others)}
+			slices.Sort(want)
+			c, log := loggedTrial(t, x.options)
+			for range 2 {
+				c = newTrial(t, c.s.proxy)
+				for _, response := range []parcel{c.ask(fastcodec.Produce, 9, produceToBoth(t)), c.ask(fastcodec.DeleteTopics, 5, deletion)} {
+					if got := slices.Sorted(slices.Values(response.results())); !slices.Equal(got, want) {
+						t.Errorf("%v: got %v, want %v", response.key, got, want)
+					}
+				}
+			}
+			for _, api := range []string{"Produce", "DeleteTopics"} {
+				if n := log.count(`RefuseNames has undone Answer" error="` + api); n != x.warnings {
+					t.Errorf("%s: got %d warnings, want %d", api, n, x.warnings)
+				}
+			}
+		})
 	}
 }
