@@ -183,3 +183,32 @@ func TestCollisionDoesNotChooseAnOlderVersion(t *testing.T) {
 		t.Errorf("got %v, want a collision", err)
 	}
 }
+
+// withElements returns a body that has only arrays of structs, each with n elements.
+func withElements(s *schema.Struct, version int16, n int) string {
+	var members []string
+	for _, field := range s.Fields {
+		if field.Array && field.Struct != nil && field.Versions.Has(version) {
+			elements := slices.Repeat([]string{withElements(field.Struct, version, n)}, n)
+			members = append(members, fmt.Sprintf("%q:[%s]", schema.JSONName(field.Name), strings.Join(elements, ",")))
+		}
+	}
+	return "{" + strings.Join(members, ",") + "}"
+}
+
+// The command cuts a message at 2,000 bytes, and an error can precede the remarks.
+func TestRemarksOfEveryRequestFitInAMessage(t *testing.T) {
+	for key := range fastcodec.APIKeys() {
+		r, err := newRequest(key, fastcodec.NoVersion)
+		if err != nil {
+			t.Fatal(err)
+		}
+		r.Timeout = time.Minute
+		for v := range r.schema.Valid.Max + 1 {
+			r.body = []byte(withElements(r.schema.Root, v, 5))
+			if remarks := strings.Join(r.Remarks(v), "; "); len(remarks) > 1500 {
+				t.Errorf("%v v%d: %d bytes: %s", key, v, len(remarks), remarks)
+			}
+		}
+	}
+}

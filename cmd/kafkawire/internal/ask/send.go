@@ -35,8 +35,8 @@ func (r *Request) Send(ctx context.Context, addresses []string, o client.Options
 		if isRemovedProduce(f, highest) && isClosed(err) {
 			return f, fmt.Errorf("%s: the peer closed the connection: %s", c.address, removedProduce)
 		}
-		if targets := r.fill(f.Version).targets; targets != nil { // the change may have been made
-			err = fmt.Errorf("%w; filled in %s", err, strings.Join(targets, ", "))
+		if remarks := r.Remarks(f.Version); remarks != nil { // the change may have been made
+			err = fmt.Errorf("%w; %s", err, strings.Join(remarks, "; "))
 		}
 		return f, fmt.Errorf("%s: %w", c.address, err)
 	}
