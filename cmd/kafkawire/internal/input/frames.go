@@ -125,6 +125,7 @@ func (in *Input) binary(do Handler) error {
 	reader := identify.Reader{Known: in.Known}
 	data, readErr := in.fill(nil)
 	data = reader.WithSize(data)
+	hint := in.missingSize(data)
 	n, guesses := 0, 0
 	for ; len(data) > 0; n++ {
 		f, rest := reader.Next(data)
@@ -152,8 +153,23 @@ func (in *Input) binary(do Handler) error {
 		return errNoFrame
 	case in.Only > 0:
 		return fmt.Errorf("no frame %d; the last is %d", in.Only, n)
+	case in.any:
+		return hint
 	}
 	return nil
+}
+
+// missingSize returns an error if data is also a whole message of the chosen API and version,
+// without a size. In a short response, the correlation id can pass for a size.
+func (in *Input) missingSize(data []byte) error {
+	if in.Known.Key == fastcodec.NoAPI || in.Known.Version == fastcodec.NoVersion {
+		return nil
+	}
+	reader := identify.Reader{Known: in.Known}
+	if readings := reader.Read(data, len(data)); len(readings) == 0 || !readings[0].Whole {
+		return nil
+	}
+	return fmt.Errorf("if the size prefix is missing, put the bytes %08x first", len(data))
 }
 
 // MaxSizeless is the maximum size of a frame without a size prefix. Only the end of the input tells
