@@ -2,8 +2,9 @@
 // lag in DescribeQuorum responses, removes their listeners, and forwards all else untouched.
 //
 // Unlike package proxy, it doesn't replace the addresses in other APIs, so the broker must
-// advertise the relay. It also can't relay the raw SASL tokens that follow SaslHandshake v0,
-// or a version of Produce that is newer than the codec.
+// advertise the relay. It also can't relay the raw SASL tokens that follow SaslHandshake v0.
+// It ends a connection at a version of Produce or DescribeQuorum that is newer than the codec,
+// and if the broker answers a Produce request with acks 0.
 package main
 
 import (
