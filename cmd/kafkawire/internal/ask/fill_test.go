@@ -184,13 +184,18 @@ func TestCollisionDoesNotChooseAnOlderVersion(t *testing.T) {
 	}
 }
 
-// withElements returns a body that has only arrays of structs, each with n elements.
+// withElements returns a body whose arrays of structs have n elements. Of the other fields,
+// it has only those that would be refused if they were missing.
 func withElements(s *schema.Struct, version int16, n int) string {
 	var members []string
 	for _, field := range s.Fields {
-		if field.Array && field.Struct != nil && field.Versions.Has(version) {
+		switch {
+		case !field.Versions.Has(version):
+		case field.Array && field.Struct != nil:
 			elements := slices.Repeat([]string{withElements(field.Struct, version, n)}, n)
 			members = append(members, fmt.Sprintf("%q:[%s]", schema.JSONName(field.Name), strings.Join(elements, ",")))
+		case field.Required || field.Acts && field.IsPartitionNumber():
+			members = append(members, fmt.Sprintf("%q:%s", schema.JSONName(field.Name), defaultOf(field)))
 		}
 	}
 	return "{" + strings.Join(members, ",") + "}"
@@ -205,7 +210,10 @@ func TestRemarksOfEveryRequestFitInAMessage(t *testing.T) {
 		}
 		r.Timeout = time.Minute
 		for v := range r.schema.Valid.Max + 1 {
-			r.body = []byte(withElements(r.schema.Root, v, 5))
+			r.body = []byte(withElements(r.schema.Root, v, 12))
+			if err := r.fill(v).err; err != nil {
+				t.Errorf("%v v%d: %v", key, v, err)
+			}
 			if remarks := strings.Join(r.Remarks(v), "; "); len(remarks) > 1500 {
 				t.Errorf("%v v%d: %d bytes: %s", key, v, len(remarks), remarks)
 			}
