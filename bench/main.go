@@ -5,7 +5,9 @@
 //
 // This command runs them in rounds, so that the codecs alternate, and prints the ratios:
 //
-//	go run -C bench . [-only WORK,...] [-beside DIR] [-rounds 15] [-time 25ms] [-capture FILE] [-write]
+//	go run -C bench . [-only WORK,...] [-rows REGEXP] [-beside DIR] [-rounds 15] [-time 25ms] [-capture FILE] [-write]
+//
+// -readme measures the table in the repository's README, and prints it beside the published ratios.
 //
 // -capture FILE measures your own traffic. Root, Heap, Batches, Languages, Broker and Build take
 // minutes, and run only if -only names them. Root is "go test -bench ." in the repository's root.
@@ -48,6 +50,7 @@ type options struct {
 	rounds, slowest          int
 	time, settle, brokerTime time.Duration
 	least, write, stored     bool
+	readme                   bool
 	only, capture            string
 	beside, rows             string
 }
@@ -58,7 +61,8 @@ func main() {
 	flag.DurationVar(&o.time, "time", 25*time.Millisecond, "time per benchmark and round")
 	flag.DurationVar(&o.settle, "settle", 90*time.Second, "with -write, the most time for further rounds of ratios with a wide spread")
 	flag.DurationVar(&o.brokerTime, "broker-time", 12*time.Minute, "the most time for all rounds of Broker")
-	flag.StringVar(&o.rows, "rows", "", "measure only the rows of Batches or Broker that match `REGEXP`, such as 'lz4, JSON, 16 KB, build'; it can also choose payloads of which BENCHMARKS.md has only sizes")
+	flag.StringVar(&o.rows, "rows", "", "measure only the rows that match `REGEXP`, such as 'Heartbeat' or 'lz4, JSON, 16 KB, build'; in Batches, it can also choose payloads of which BENCHMARKS.md has only sizes; Root, Heap, Languages and Build refuse it")
+	flag.BoolVar(&o.readme, "readme", false, "measure the README's table, and print it beside the published ratios")
 	flag.StringVar(&o.beside, "beside", "", "also measure the checkout in `DIR`, in the benchmarks that it has, in Batches and in Broker")
 	flag.BoolVar(&o.write, "write", false, "write the results to BENCHMARKS.md")
 	flag.BoolVar(&o.stored, "stored", false, "measure nothing, and use "+resultsFile)
@@ -79,13 +83,18 @@ func (o options) run() error {
 		return errors.New("-rounds and -time must be above 0")
 	case o.write && (o.capture != "" || o.rows != "" || o.least):
 		return errors.New("-write can't be combined with -capture, -rows or -least")
+	case o.readme && (o.write || o.stored || o.least || o.only != "" || o.rows != "" || o.beside != "" || o.capture != ""):
+		return errors.New("-readme can be combined only with -rounds and -time")
+	}
+	if err := o.checkRows(); err != nil {
+		return err
 	}
 	root, err := conform.Root()
 	if err != nil {
 		return err
 	}
 	raw, err := os.ReadFile(filepath.Join(root, resultsFile))
-	if err != nil && o.stored {
+	if err != nil && (o.stored || o.readme) {
 		return err
 	}
 	stored := raw
@@ -97,6 +106,13 @@ func (o options) run() error {
 	now, err := parseResults(raw, o.least)
 	if err != nil {
 		return err
+	}
+	if o.readme {
+		published, err := parseResults(stored, false)
+		if err != nil {
+			return err
+		}
+		return printReadme(os.Stdout, now, published)
 	}
 	now.print(os.Stdout, o.slowest)
 	if !o.write {

@@ -64,20 +64,20 @@ func (r *results) markdown() []byte {
 			}
 		case x.work == "NewValues":
 			newValues.set(x.input, kafkawire, strings.TrimSuffix(x.time(), "/message"))
-			newValues.set(x.input, "ratio", marked(x.ratio))
+			newValues.set(x.input, "plain kmsg", marked(x.ratio))
 			newValues.set(x.input, allocationsColumn, x.bothAllocations())
 		case x.work == "Languages":
 			languages.set(x.input, x.peer, marked(x.ratio))
 		case x.work == "Answer", x.work == "Request", x.work == "Broker", x.work == "Batches", x.work == "Server", x.work == "Heap", x.work == "Relay", x.isCompressedRecords():
 		case x.work == "Rewrite":
-			rewrites.add(x.input, x)
+			rewrites.add(x.input, "plain kmsg", x)
 		case x.work == "Reader":
 			readers.set(x.input, kafkawire, x.time())
 			readers.set(x.input, x.peer, marked(x.ratio))
 		case recordWork.MatchString(x.work):
-			records.add(strings.TrimPrefix(x.label(), "Records: "), x)
+			records.add(strings.TrimPrefix(x.label(), "Records: "), "ratio", x)
 		default:
-			messages.add(x.label(), x)
+			messages.add(x.label(), "ratio", x)
 			messages.set(x.label(), allocationsColumn, x.bothAllocations())
 		}
 	}
@@ -257,17 +257,17 @@ func (t *table) set(row, column, cell string) {
 	t.cells[[2]string{row, column}] = cell
 }
 
-// add adds a ratio to a row. It names the other side unless that is kmsg.
-func (t *table) add(name string, x row) {
+// add adds a ratio to a cell. It names the other side unless that is kmsg.
+func (t *table) add(name, column string, x row) {
 	cell := marked(x.ratio)
 	if x.peer != "kmsg" {
 		cell = x.peer + ": " + cell
 	}
-	if before := t.cells[[2]string{name, "ratio"}]; before != "" {
+	if before := t.cells[[2]string{name, column}]; before != "" {
 		cell = before + "; " + cell
 	}
 	t.set(name, kafkawire, x.time())
-	t.set(name, "ratio", cell)
+	t.set(name, column, cell)
 }
 
 // text returns the table in Markdown. corner is the heading of the first column.

@@ -41,7 +41,7 @@ type serveFunc func(conn net.Conn, config *tls.Config) error
 
 var servers = map[string]func(net.Conn, *tls.Config, *batchLog) error{
 	kafkawire:    serveKafkawire,
-	"kmsg":       serveKmsg,
+	"plain kmsg": serveKmsg,
 	"tuned kmsg": serveTunedKmsg,
 	"floor":      serveFloor,
 }

@@ -39,7 +39,7 @@ func BenchmarkLayoutCheck(b *testing.B) {
 }
 
 // readSides parse a Metadata or DescribeQuorum response, and read all of its fields or none.
-// "kmsg" has a new struct for each. "reused kmsg" keeps one, and doesn't copy strings.
+// "plain kmsg" has a new struct for each. "reused kmsg" keeps one, and doesn't copy strings.
 func readSides(f *frame, allFields bool) []side {
 	if f.Key == fastcodec.Metadata {
 		return readMetadataSides(f, allFields)
@@ -64,7 +64,7 @@ func readMetadataSides(f *frame, allFields bool) []side {
 				sink = sample.ReadMetadata(m)
 			}
 		}},
-		{"kmsg", func() {
+		{"plain kmsg", func() {
 			k := kmsg.NewPtrMetadataResponse()
 			k.Version = f.Version
 			must(k.ReadFrom(f.Body))
@@ -94,7 +94,7 @@ func readQuorumSides(f *frame, allFields bool) []side {
 				sink = sample.ReadQuorum(m)
 			}
 		}},
-		{"kmsg", func() {
+		{"plain kmsg", func() {
 			k := kmsg.NewPtrDescribeQuorumResponse()
 			k.Version = f.Version
 			must(k.ReadFrom(f.Body))

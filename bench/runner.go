@@ -23,6 +23,11 @@ type runner struct {
 	raw        bytes.Buffer // the results so far, in the format of Go benchmarks
 }
 
+// names reports whether -only names a benchmark.
+func (o options) names(work string) bool {
+	return slices.ContainsFunc(strings.Split(o.only, ","), func(start string) bool { return start != "" && strings.HasPrefix(work, start) })
+}
+
 // measure returns the results of all that the options select.
 func (r *runner) measure() (raw []byte, err error) {
 	if r.temp, err = os.MkdirTemp("", "kafkawire-bench"); err != nil {
@@ -35,9 +40,6 @@ func (r *runner) measure() (raw []byte, err error) {
 		}
 	}
 	only := strings.Split(r.only, ",")
-	named := func(work string) bool {
-		return slices.ContainsFunc(only, func(start string) bool { return start != "" && strings.HasPrefix(work, start) })
-	}
 	inThisPackage := func(start string) bool {
 		return !slices.Contains([]string{"Root", "Batches", "Languages", "Broker", "Heap", "Build"}, start)
 	}
@@ -47,13 +49,13 @@ func (r *runner) measure() (raw []byte, err error) {
 		wanted bool
 		run    func() error
 	}{
-		{"root", all || named("Root"), r.rootBenchmarks},
+		{"root", all || r.names("Root"), r.rootBenchmarks},
 		{"benchmarks", slices.ContainsFunc(only, inThisPackage), r.benchmarks},
-		{"heap", all || named("Heap"), r.heap},
-		{"batches", all || named("Batches"), r.batches},
-		{"other languages", all || named("Languages"), r.languages},
-		{"broker", named("Broker") || named("Proxy"), r.broker},
-		{"build", all || named("Build"), r.builds},
+		{"heap", all || r.names("Heap"), r.heap},
+		{"batches", all || r.names("Batches"), r.batches},
+		{"other languages", all || r.names("Languages"), r.languages},
+		{"broker", r.names("Broker") || r.names("Proxy"), r.broker},
+		{"build", all || r.names("Build"), r.builds},
 	} {
 		if !step.wanted {
 			continue
@@ -72,7 +74,7 @@ func (r *runner) measure() (raw []byte, err error) {
 	if r.raw.Len() == 0 {
 		return nil, fmt.Errorf("no benchmark starts with %q", r.only)
 	}
-	if r.only != "" && r.write { // the page describes the full run
+	if r.readme || r.only != "" && r.write { // the page describes the full run
 		return r.raw.Bytes(), nil
 	}
 	peers, err := r.output("go", "list", "-m", "-f", "{{.Path}}@{{.Version}}", "github.com/twmb/franz-go/...", "github.com/segmentio/kafka-go", "google.golang.org/protobuf")
@@ -106,31 +108,13 @@ func (r *runner) benchmarks() error {
 	if err != nil {
 		return err
 	}
-	names, err := r.output(binary, "-test.list", "^Benchmark("+strings.ReplaceAll(regexp.QuoteMeta(r.only), ",", "|")+")")
+	patterns, err := r.patterns(binary)
 	if err != nil {
 		return err
 	}
 	beside, err := r.buildBeside()
 	if err != nil {
 		return err
-	}
-	var patterns []string
-	for name := range strings.FieldsSeq(names) {
-		work := strings.TrimSuffix(strings.TrimPrefix(name, "Benchmark"), compared)
-		if work == "Heap" {
-			continue // it has a step of its own
-		}
-		if r.only != "" && !r.write {
-			patterns = append(patterns, patternOf(work))
-		} else if !slices.Contains(unreported, work) {
-			patterns = append(patterns, patternOf(work)+reportedInputs[work])
-		}
-	}
-	if r.capture != "" {
-		patterns = []string{"BenchmarkJob/input=audit", "BenchmarkWrite/input=recorded"}
-		if r.capture, err = filepath.Abs(r.capture); err != nil {
-			return err
-		}
 	}
 	seen := map[string]bool{"PASS\n": true}
 	args := []string{"-test.run=^$", "-test.benchtime=" + r.time.String(), "-capture=" + r.capture}
@@ -178,6 +162,39 @@ func (r *runner) benchmarks() error {
 	return nil
 }
 
+// patterns returns what the options select among the benchmarks of this package.
+func (r *runner) patterns(binary string) (patterns []string, err error) {
+	if r.readme {
+		fmt.Fprintf(os.Stderr, "measuring %d jobs in %d rounds\n", len(readmeRows), r.rounds)
+		return readmePatterns(), nil
+	}
+	names, err := r.output(binary, "-test.list", "^Benchmark("+strings.ReplaceAll(regexp.QuoteMeta(r.only), ",", "|")+")")
+	if err != nil {
+		return nil, err
+	}
+	for name := range strings.FieldsSeq(names) {
+		work := strings.TrimSuffix(strings.TrimPrefix(name, "Benchmark"), compared)
+		if work == "Heap" {
+			continue // it has a step of its own
+		}
+		if r.only != "" && !r.write {
+			patterns = append(patterns, patternOf(work))
+		} else if !slices.Contains(unreported, work) {
+			patterns = append(patterns, patternOf(work)+reportedInputs[work])
+		}
+	}
+	if r.capture != "" {
+		patterns = []string{"BenchmarkJob/input=audit", "BenchmarkWrite/input=recorded"}
+		if r.capture, err = filepath.Abs(r.capture); err != nil {
+			return nil, err
+		}
+	}
+	if r.rows != "" && patterns != nil {
+		return r.chooseRows(binary, patterns)
+	}
+	return patterns, nil
+}
+
 // testBinary builds the benchmarks of this package.
 func (r *runner) testBinary() (string, error) {
 	binary := filepath.Join(r.temp, "bench.exe")
@@ -214,17 +231,8 @@ func (r *runner) addResults(out string) {
 }
 
 // unsettled returns patterns for the benchmarks whose spread isn't well within maxSpread.
-func (r *results) unsettled() (patterns []string) {
-	inputs := map[string][]string{}
-	for _, x := range r.rows {
-		if exceeds(x.ratio, maxSpread*2/3) {
-			inputs[x.work] = append(inputs[x.work], regexp.QuoteMeta(strings.ReplaceAll(x.input, " ", "_")))
-		}
-	}
-	for work, names := range inputs {
-		patterns = append(patterns, patternOf(work)+"$/^input=("+strings.Join(names, "|")+")")
-	}
-	return patterns
+func (r *results) unsettled() []string {
+	return patternsOf(slices.DeleteFunc(slices.Clone(r.rows), func(x row) bool { return !exceeds(x.ratio, maxSpread*2/3) }))
 }
 
 // languages takes more rounds: its sides are processes, which the machine doesn't slow alike.

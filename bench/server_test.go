@@ -113,7 +113,7 @@ func idleMemory(p *process) float64 {
 // every load, and that they refuse a corrupt batch and no other.
 func startBrokers(t testing.TB) []*process {
 	var all []*process
-	for _, codec := range []string{kafkawire, "tuned kmsg", "kmsg"} {
+	for _, codec := range []string{kafkawire, "tuned kmsg", "plain kmsg"} {
 		all = append(all, startProcess(t, setup{Codec: codec}))
 	}
 	for i, l := range serverLoads {

@@ -18,6 +18,7 @@ package main
 
 import (
 	"cmp"
+	"errors"
 	"flag"
 	"fmt"
 	"math"
@@ -82,6 +83,9 @@ func (r row) ratio() float64 {
 func (o *options) run() error {
 	if o.batches {
 		return o.compareBatches()
+	}
+	if o.pattern != "" {
+		return errors.New("-rows needs -batches")
 	}
 	frames, err := selectFrames()
 	if err != nil {

@@ -1,0 +1,65 @@
+package main
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+)
+
+func TestReadmeHasThePublishedFigures(t *testing.T) {
+	published := parsed(t, readText("../"+resultsFile))
+	want := "| job (0 allocations) | time | speedup | compared with |\n|---|--:|--:|---|\n"
+	var opening []string
+	for _, x := range readmeRows {
+		figures, err := x.in(published)
+		if err != nil {
+			t.Fatal(err)
+		}
+		time, _, _ := strings.Cut(figures.time(), "/")
+		want += fmt.Sprintf("| %s | %s | %s× | %s |\n", x.job, time, marked(figures.ratio), x.peer)
+		if strings.Contains(x.job, "DescribeQuorum") {
+			opening = append(opening, twoDigits(figures.ratio.Center)+" times")
+		}
+	}
+	readme := readText("../README.md")
+	if !strings.Contains(readme, "\n\n"+want+"\n") {
+		t.Errorf("the README's table should be\n%s", want)
+	}
+	first, _, _ := strings.Cut(readme, "[Reference]")
+	for _, figure := range opening {
+		var found bool
+		if _, first, found = strings.Cut(first, figure); !found {
+			t.Fatalf("the README's opening should have %q, in this order", opening)
+		}
+	}
+}
+
+func TestReadmeRowsArePrintedBesideThePublishedOnes(t *testing.T) {
+	var now, published string
+	for _, x := range readmeRows {
+		name := strings.ReplaceAll(x.work+"/input="+x.input, " ", "_")
+		peer := strings.ReplaceAll(x.peer, " ", "_")
+		now += varying(name, peer, 0.9, 1, 1, 1, 1, 1)
+		published += varying(name, peer, 2.5)
+	}
+	var out strings.Builder
+	if err := printReadme(&out, parsed(t, now), parsed(t, published)); err != nil {
+		t.Fatal(err)
+	}
+	const want = "answer DescribeQuorum with the library's structs 1.0 ±10% 2.5 tuned kmsg"
+	if !strings.Contains(strings.Join(strings.Fields(out.String()), " "), want) {
+		t.Errorf("want %q in\n%s", want, &out)
+	}
+	if err := printReadme(&out, parsed(t, ""), parsed(t, published)); err == nil {
+		t.Error("no error for a missing row")
+	}
+}
+
+func TestReadmeMeasuresItsRowsAndNoOthers(t *testing.T) {
+	var want []string
+	for _, x := range readmeRows {
+		want = append(want, x.work+": "+x.input+" / "+x.peer)
+	}
+	wantMeasured(t, options{readme: true, rounds: 1, time: time.Millisecond}, want...)
+}
