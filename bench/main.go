@@ -98,6 +98,9 @@ func (o options) run() error {
 		return err
 	}
 	stored := raw
+	if o.readme {
+		fmt.Fprintf(os.Stderr, "building, then measuring %d jobs in %d rounds\n", len(readmeRows), o.rounds)
+	}
 	if !o.stored {
 		if raw, err = (&runner{options: o, root: root}).measure(); err != nil {
 			return err

@@ -2,6 +2,8 @@ package main
 
 import (
 	"fmt"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -27,11 +29,8 @@ func TestReadmeHasThePublishedFigures(t *testing.T) {
 		t.Errorf("the README's table should be\n%s", want)
 	}
 	first, _, _ := strings.Cut(readme, "[Reference]")
-	for _, figure := range opening {
-		var found bool
-		if _, first, found = strings.Cut(first, figure); !found {
-			t.Fatalf("the README's opening should have %q, in this order", opening)
-		}
+	if got := regexp.MustCompile(`[\d.]+ times`).FindAllString(first, -1); !slices.Equal(got, opening) {
+		t.Errorf("the README opens with %q, want %q", got, opening)
 	}
 }
 

@@ -56,9 +56,17 @@ func (r *runner) chooseRows(binary string, patterns []string) ([]string, error) 
 	if err != nil {
 		return nil, err
 	}
-	rows := slices.DeleteFunc(all.rows, func(x row) bool { return !wanted.MatchString(x.input) })
+	var rows []row
+	var others []string
+	for _, x := range all.rows {
+		if wanted.MatchString(x.input) {
+			rows = append(rows, x)
+		} else if !slices.Contains(others, x.input) {
+			others = append(others, x.input)
+		}
+	}
 	if len(rows) == 0 {
-		return nil, fmt.Errorf("no row matches %q; a row's name lacks that of its benchmark, which -only chooses", r.rows)
+		return nil, fmt.Errorf("no row matches %q; the rows are %q", r.rows, others)
 	}
 	return patternsOf(rows), nil
 }

@@ -42,8 +42,9 @@ func TestFlagThatWouldHaveNoEffectIsRefused(t *testing.T) {
 		"rows of Languages": {rows: "a", only: "Languages"},
 		"rows of Build":     {rows: "a", only: "Build"},
 		"with -stored":      {rows: "a", stored: true},
-		"no row matches":    {rows: "a", only: "CRC"},
+		`rows are ["1 KB"`:  {rows: "a", only: "CRC"},
 		"-readme can":       {rows: "a", readme: true},
+		"only with -rounds": {write: true, readme: true},
 	} {
 		o.rounds, o.time = 1, time.Millisecond
 		if err := o.run(); err == nil || !strings.Contains(err.Error(), want) {

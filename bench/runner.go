@@ -165,7 +165,6 @@ func (r *runner) benchmarks() error {
 // patterns returns what the options select among the benchmarks of this package.
 func (r *runner) patterns(binary string) (patterns []string, err error) {
 	if r.readme {
-		fmt.Fprintf(os.Stderr, "measuring %d jobs in %d rounds\n", len(readmeRows), r.rounds)
 		return readmePatterns(), nil
 	}
 	names, err := r.output(binary, "-test.list", "^Benchmark("+strings.ReplaceAll(regexp.QuoteMeta(r.only), ",", "|")+")")
