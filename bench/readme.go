@@ -62,6 +62,6 @@ func printReadme(w io.Writer, now, published *results) error {
 		}
 		fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%s\n", x.job, twoDigits(here.ratio.Center), strings.TrimSpace(spread(here.ratio)), twoDigits(there.ratio.Center), x.peer)
 	}
-	fmt.Fprintln(t, "\nBelow 1, kafkawire is slower. The spread is the 95% confidence interval, and needs six rounds.")
+	fmt.Fprintln(t, "\nBelow 1, kafkawire is slower. The spread is the 95% confidence interval.")
 	return t.Flush()
 }

@@ -69,7 +69,9 @@ func (r *runner) measure() (raw []byte, err error) {
 				return nil, err
 			}
 		}
-		fmt.Fprintf(os.Stderr, "%s: %v\n", step.name, time.Since(start).Round(time.Second))
+		if !r.readme {
+			fmt.Fprintf(os.Stderr, "%s: %v\n", step.name, time.Since(start).Round(time.Second))
+		}
 	}
 	if r.raw.Len() == 0 {
 		return nil, fmt.Errorf("no benchmark starts with %q", r.only)
