@@ -76,7 +76,8 @@ func (r *runner) measure() (raw []byte, err error) {
 	if r.raw.Len() == 0 {
 		return nil, fmt.Errorf("no benchmark starts with %q", r.only)
 	}
-	if r.readme || r.only != "" && r.write { // the page describes the full run
+	// -readme doesn't print the peers' versions, and the page has those of the full run.
+	if r.readme || r.only != "" && r.write {
 		return r.raw.Bytes(), nil
 	}
 	peers, err := r.output("go", "list", "-m", "-f", "{{.Path}}@{{.Version}}", "github.com/twmb/franz-go/...", "github.com/segmentio/kafka-go", "google.golang.org/protobuf")
