@@ -153,15 +153,22 @@ func (in *Input) binary(do Handler) error {
 		return errNoFrame
 	case in.Only > 0:
 		return fmt.Errorf("no frame %d; the last is %d", in.Only, n)
-	case in.any:
-		return hint
+	case in.any && hint != nil:
+		in.endRow()
+		in.say("kafkawire: " + At(in.Name, hint).Error()) // verify would count a returned error as a failure
 	}
 	return nil
 }
 
-// missingSize returns an error if data is also a whole message of the chosen API and version,
-// without a size. In a short response, the correlation id can pass for a size.
+// missingSize returns an error if data may be a message without a size: it begins with the header
+// of a request, or is a whole message of the chosen API and version. A request's key and version
+// can pass for a size, and so can a short response's correlation id.
 func (in *Input) missingSize(data []byte) error {
+	hint := fmt.Errorf("if the size prefix is missing, put the bytes %08x first", len(data))
+	// A very short frame with its size also reads as a Produce request, but as one without a client id.
+	if h, _, err := fastcodec.ParseRequest(data); err == nil && h.Known() && (h.Key() != fastcodec.Produce || len(h.ClientID()) > 0) {
+		return hint
+	}
 	if in.Known.Key == fastcodec.NoAPI || in.Known.Version == fastcodec.NoVersion {
 		return nil
 	}
@@ -169,7 +176,7 @@ func (in *Input) missingSize(data []byte) error {
 	if readings := reader.Read(data, len(data)); len(readings) == 0 || !readings[0].Whole {
 		return nil
 	}
-	return fmt.Errorf("if the size prefix is missing, put the bytes %08x first", len(data))
+	return hint
 }
 
 // MaxSizeless is the maximum size of a frame without a size prefix. Only the end of the input tells
