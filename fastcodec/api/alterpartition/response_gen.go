@@ -101,7 +101,9 @@ type ResponseTopic struct {
 	s *[5]uint32
 }
 
-// Topic is the name of the topic. Kafka's TopicName, up to version 1.
+// Topic is the name of the topic. Kafka's TopicName, up to version 1. It is empty in
+// later versions, which have only the topic's id. Look the name up with
+// [fastcodec.TopicNames], or in package proxy with the method TopicName.
 func (v ResponseTopic) Topic() []byte {
 	if v.m.Version > 1 {
 		return view.Empty
@@ -170,7 +172,9 @@ type ResponsePartition struct {
 	topic *[5]uint32
 }
 
-// Topic is the name of the topic. Kafka's TopicName, up to version 1.
+// Topic is the name of the topic. Kafka's TopicName, up to version 1. It is empty in
+// later versions, which have only the topic's id. Look the name up with
+// [fastcodec.TopicNames], or in package proxy with the method TopicName.
 func (v ResponsePartition) Topic() []byte { return ResponseTopic{m: v.m, s: v.topic}.Topic() }
 
 // TopicID is the UUID of the topic; a topic that is deleted and created again receives a

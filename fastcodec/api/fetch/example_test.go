@@ -11,7 +11,7 @@ import (
 // Fetch a partition from its leader, as a consumer without a fetch session. Package records reads
 // the batches that the response holds, and has an example that goes on from here.
 func Example() {
-	const version = 12            // later versions have a topic's id instead of its name
+	const version = 12            // later versions have a topic's id, and Topic is empty: see fastcodec.TopicNames
 	req := fetch.NewRequestData() // unlike the zero value, it names no replica and opens no session
 	req.MaxWaitMs, req.MinBytes, req.MaxBytes = 500, 1, 50<<20
 	asked := req.AddPartition([]byte("orders"), fastcodec.UUID{}, 0)

@@ -298,7 +298,9 @@ func NewRequestReplicaStateData() RequestReplicaStateData {
 
 // RequestTopicData is a RequestTopic to write. Its zero value has Kafka's defaults.
 type RequestTopicData struct {
-	// Topic is the name of the topic. Up to version 12.
+	// Topic is the name of the topic. Up to version 12. It is empty in later versions, which
+	// have only the topic's id. Look the name up with [fastcodec.TopicNames], or in package
+	// proxy with the method TopicName.
 	Topic []byte `kafka:"Topic string 0-12 ignorable or TopicID"`
 	// TopicID is the UUID of the topic; a topic that is deleted and created again receives a
 	// new one. From version 13.
@@ -356,7 +358,9 @@ func NewRequestPartitionData() RequestPartitionData {
 // RequestForgottenTopicData is a RequestForgottenTopic to write. Its zero value has
 // Kafka's defaults.
 type RequestForgottenTopicData struct {
-	// Topic is the name of the topic. Up to version 12.
+	// Topic is the name of the topic. Up to version 12. It is empty in later versions, which
+	// have only the topic's id. Look the name up with [fastcodec.TopicNames], or in package
+	// proxy with the method TopicName.
 	Topic []byte `kafka:"Topic string 7-12 ignorable or TopicID"`
 	// TopicID is the UUID of the topic; a topic that is deleted and created again receives a
 	// new one. From version 13.

@@ -31,7 +31,8 @@ func NewResponseData() ResponseData { return ResponseData{} }
 // ResponsePartitionErrorData is a ResponsePartitionError to write. Its zero value has
 // Kafka's defaults.
 type ResponsePartitionErrorData struct {
-	// Topic is the name of the topic. Kafka's TopicName, up to version 4.
+	// Topic is the name of the topic; empty from version 5, which has only the topic's id:
+	// look the name up with fastcodec.TopicNames. Kafka's TopicName, up to version 4.
 	Topic []byte `kafka:"TopicName string 0-4 ignorable"`
 	// Partition is the number of the partition, counted from 0 within its topic. Kafka's
 	// PartitionIndex.

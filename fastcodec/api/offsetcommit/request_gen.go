@@ -145,7 +145,9 @@ type RequestTopic struct {
 	s *[5]uint32
 }
 
-// Topic is the name of the topic. Kafka's Name, up to version 9.
+// Topic is the name of the topic. Kafka's Name, up to version 9. It is empty in later
+// versions, which have only the topic's id. Look the name up with
+// [fastcodec.TopicNames], or in package proxy with the method TopicName.
 func (v RequestTopic) Topic() []byte {
 	if v.m.Version > 9 {
 		return view.Empty
@@ -212,7 +214,9 @@ type RequestPartition struct {
 	topic *[5]uint32
 }
 
-// Topic is the name of the topic. Kafka's Name, up to version 9.
+// Topic is the name of the topic. Kafka's Name, up to version 9. It is empty in later
+// versions, which have only the topic's id. Look the name up with
+// [fastcodec.TopicNames], or in package proxy with the method TopicName.
 func (v RequestPartition) Topic() []byte { return RequestTopic{m: v.m, s: v.topic}.Topic() }
 
 // TopicID is the UUID of the topic; a topic that is deleted and created again receives a

@@ -30,6 +30,7 @@ func ExampleRequestData_AddPartitionOf() {
 		part := &parts[leader]
 		for _, t := range part.Topics {
 			for _, p := range t.Partitions {
+				// From version 13 on, Topic is empty: look up TopicID with fastcodec.TopicNames.
 				fmt.Printf("to broker %d with acks %d: %s-%d\n", leader, part.Acks, t.Topic, p.Partition)
 			}
 		}

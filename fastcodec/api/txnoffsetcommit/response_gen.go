@@ -102,7 +102,9 @@ type ResponseTopic struct {
 	s *[5]uint32
 }
 
-// Topic is the name of the topic. Kafka's Name, up to version 5.
+// Topic is the name of the topic. Kafka's Name, up to version 5. It is empty in later
+// versions, which have only the topic's id. Look the name up with
+// [fastcodec.TopicNames], or in package proxy with the method TopicName.
 func (v ResponseTopic) Topic() []byte {
 	if v.m.Version > 5 {
 		return view.Empty
@@ -166,7 +168,9 @@ type ResponsePartition struct {
 	topic *[5]uint32
 }
 
-// Topic is the name of the topic. Kafka's Name, up to version 5.
+// Topic is the name of the topic. Kafka's Name, up to version 5. It is empty in later
+// versions, which have only the topic's id. Look the name up with
+// [fastcodec.TopicNames], or in package proxy with the method TopicName.
 func (v ResponsePartition) Topic() []byte { return ResponseTopic{m: v.m, s: v.topic}.Topic() }
 
 // TopicID is the UUID of the topic; a topic that is deleted and created again receives a
