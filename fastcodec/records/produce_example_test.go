@@ -13,6 +13,7 @@ import (
 // Send a batch of two records to the leader of a partition.
 func Example_produce() {
 	var b records.Builder
+	// In a loop, call Release after sending each request. Otherwise b keeps every batch, and grows without limit.
 	defer b.Release()
 	b.Begin(records.NewBatchHeader())
 	b.Append(time.Now().UnixMilli(), []byte("order-1"), []byte("paid"))
@@ -22,7 +23,7 @@ func Example_produce() {
 		log.Fatal(err)
 	}
 
-	const version = 12 // later versions have a topic's id instead of its name
+	const version = 12 // later versions have a topic's id, and Topic is empty: see fastcodec.TopicNames
 	req := produce.NewRequestData()
 	req.Acks, req.TimeoutMs = -1, 30000 // with the default, acks 0, there is no response
 	req.AddPartition([]byte("orders"), fastcodec.UUID{}, 0).Records = batch
