@@ -23,7 +23,8 @@ func deny(topic string) *proxy.Handler {
 	})
 }
 
-// Deny one topic, so that no client can list, read, write or delete it.
+// Deny one topic, so that no client can list, read, write or delete it. This also denies all
+// rights on the cluster, which some admin tools need.
 func ExamplePermit() {
 	broker := launch(proxy.ServerOptions{Options: proxy.Options{Handler: deletingBroker()}, Listen: "127.0.0.1:0"})
 	defer broker.Close()

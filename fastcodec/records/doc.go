@@ -18,7 +18,8 @@
 // batch is compressed, keys, values and headers are slices of the Reader's buffer instead.
 // Copy what you want to keep before the Reader moves on to another batch, which any call of
 // Next may do, and before the next Open or Release. A Record always shows the current record
-// of its Reader. The bytes of a Builder are valid until its next Begin or Release.
+// of its Reader. The bytes of a Builder are valid until its next Begin or Release, but only
+// Release frees their memory.
 //
 // # Limits
 //

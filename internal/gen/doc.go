@@ -146,7 +146,7 @@ func (g *writer) fieldDoc(s *slots.Struct, f *schema.Field) {
 	}
 	if f.IsTopicName() && s.Schema.OtherKey(f, g.versions(s)) != nil {
 		text += " It is empty in later versions, which have only the topic's id." +
-			" Look the name up with [fastcodec.TopicNames], or in package proxy with the method TopicName."
+			" Look the name up with [fastcodec.TopicNames], or with TopicName of a proxy.Request or proxy.Response."
 	}
 	if f.Enum != nil {
 		text += fmt.Sprintf(" See the constants such as [fastcodec.%s].", constantName(f.Enum.Name, f.Enum.Values[1].Name))

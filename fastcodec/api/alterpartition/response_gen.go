@@ -103,7 +103,7 @@ type ResponseTopic struct {
 
 // Topic is the name of the topic. Kafka's TopicName, up to version 1. It is empty in
 // later versions, which have only the topic's id. Look the name up with
-// [fastcodec.TopicNames], or in package proxy with the method TopicName.
+// [fastcodec.TopicNames], or with TopicName of a proxy.Request or proxy.Response.
 func (v ResponseTopic) Topic() []byte {
 	if v.m.Version > 1 {
 		return view.Empty
@@ -174,7 +174,7 @@ type ResponsePartition struct {
 
 // Topic is the name of the topic. Kafka's TopicName, up to version 1. It is empty in
 // later versions, which have only the topic's id. Look the name up with
-// [fastcodec.TopicNames], or in package proxy with the method TopicName.
+// [fastcodec.TopicNames], or with TopicName of a proxy.Request or proxy.Response.
 func (v ResponsePartition) Topic() []byte { return ResponseTopic{m: v.m, s: v.topic}.Topic() }
 
 // TopicID is the UUID of the topic; a topic that is deleted and created again receives a

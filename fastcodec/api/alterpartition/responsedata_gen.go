@@ -240,7 +240,7 @@ func (x *ResponseData) addTopic() *ResponseTopicData {
 type ResponseTopicData struct {
 	// Topic is the name of the topic. Kafka's TopicName, up to version 1. It is empty in
 	// later versions, which have only the topic's id. Look the name up with
-	// [fastcodec.TopicNames], or in package proxy with the method TopicName.
+	// [fastcodec.TopicNames], or with TopicName of a proxy.Request or proxy.Response.
 	Topic []byte `kafka:"TopicName string 0-1 ignorable or TopicID"`
 	// TopicID is the UUID of the topic; a topic that is deleted and created again receives a
 	// new one. From version 2.

@@ -70,9 +70,9 @@ func (m *Request) Partitions() iter.Seq[RequestPartition] {
 // ReplicaID is the broker that sends the request; -1 for clients, -2 for debugging.
 func (m *Request) ReplicaID() int32 { return m.c.Int32(0) }
 
-// IsolationLevel is the choice of the latest offset: 0 high watermark, 1 last stable
-// offset; set ReplicaId to -1, or Kafka ignores this field. From version 2. See the
-// constants such as [fastcodec.IsolationReadCommitted].
+// IsolationLevel is the isolation level, which is ignored unless ReplicaID is -1: the
+// latest offset is the high watermark for 0, the last stable offset for 1. From version
+// 2. See the constants such as [fastcodec.IsolationReadCommitted].
 func (m *Request) IsolationLevel() int8 {
 	if m.c.Version < 2 {
 		return 0

@@ -14,9 +14,9 @@ import (
 type RequestData struct {
 	// ReplicaID is the broker that sends the request; -1 for clients, -2 for debugging.
 	ReplicaID int32 `kafka:"ReplicaId"`
-	// IsolationLevel is the choice of the latest offset: 0 high watermark, 1 last stable
-	// offset; set ReplicaId to -1, or Kafka ignores this field. From version 2. See the
-	// constants such as [fastcodec.IsolationReadCommitted].
+	// IsolationLevel is the isolation level, which is ignored unless ReplicaID is -1: the
+	// latest offset is the high watermark for 0, the last stable offset for 1. From version
+	// 2. See the constants such as [fastcodec.IsolationReadCommitted].
 	IsolationLevel int8 `kafka:"IsolationLevel 2+"`
 	// Topics are the topics, with the partitions to search.
 	Topics []RequestTopicData

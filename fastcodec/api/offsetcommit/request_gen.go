@@ -147,7 +147,7 @@ type RequestTopic struct {
 
 // Topic is the name of the topic. Kafka's Name, up to version 9. It is empty in later
 // versions, which have only the topic's id. Look the name up with
-// [fastcodec.TopicNames], or in package proxy with the method TopicName.
+// [fastcodec.TopicNames], or with TopicName of a proxy.Request or proxy.Response.
 func (v RequestTopic) Topic() []byte {
 	if v.m.Version > 9 {
 		return view.Empty
@@ -216,7 +216,7 @@ type RequestPartition struct {
 
 // Topic is the name of the topic. Kafka's Name, up to version 9. It is empty in later
 // versions, which have only the topic's id. Look the name up with
-// [fastcodec.TopicNames], or in package proxy with the method TopicName.
+// [fastcodec.TopicNames], or with TopicName of a proxy.Request or proxy.Response.
 func (v RequestPartition) Topic() []byte { return RequestTopic{m: v.m, s: v.topic}.Topic() }
 
 // TopicID is the UUID of the topic; a topic that is deleted and created again receives a

@@ -255,7 +255,7 @@ func (x *RequestData) addTopic() *RequestTopicData {
 type RequestTopicData struct {
 	// Topic is the name of the topic. Kafka's Name, up to version 5. It is empty in later
 	// versions, which have only the topic's id. Look the name up with
-	// [fastcodec.TopicNames], or in package proxy with the method TopicName.
+	// [fastcodec.TopicNames], or with TopicName of a proxy.Request or proxy.Response.
 	Topic []byte `kafka:"Name string 0-5 ignorable or TopicID"`
 	// TopicID is the UUID of the topic; a topic that is deleted and created again receives a
 	// new one. Version 6 only.
