@@ -61,10 +61,7 @@ func (x *interop) withLeastRights(admin *kadm.Client, name string, command []str
 	if _, err := admin.CreateTopics(ctx, 1, 1, nil, name+".in", name+".out"); err != nil {
 		return err
 	}
-	if err := until(ctx, "the topics exist", func(ctx context.Context) (bool, error) {
-		ends, err := admin.ListEndOffsets(ctx, name+".in", name+".out")
-		return err == nil && ends.Error() == nil, err
-	}); err != nil {
+	if err := awaitLeaders(ctx, admin, 1, name+".in", name+".out"); err != nil {
 		return err
 	}
 	var mu sync.Mutex

@@ -224,20 +224,6 @@ func (x *interop) startProducer(ctx context.Context, running *sync.WaitGroup, cl
 	return p, nil
 }
 
-// createWithLeaders creates a topic, and waits until each partition's leader answers for it.
-// Before that, a broker drops the partition's records, and a producer with acks 0 doesn't notice.
-func createWithLeaders(ctx context.Context, a *kadm.Client, topic string) error {
-	const partitions = 3
-	if _, err := a.CreateTopic(ctx, partitions, 1, nil, topic); err != nil {
-		return err
-	}
-	return until(ctx, "leaders of "+topic, func(ctx context.Context) (bool, error) {
-		ends, err := a.ListEndOffsets(ctx, topic)
-		err = errors.Join(err, ends.Error())
-		return err == nil && len(ends[topic]) == partitions, err
-	})
-}
-
 // relayDenies lets producers write through a relay without a rule, and restarts it with one.
 // Each client has a topic that is then denied, and one that isn't. A third has acks 0.
 //
@@ -252,7 +238,10 @@ func (x *interop) relayDenies(how string, clients []string, direct *kadm.Client,
 	for _, c := range clients {
 		for kind, acks := range map[string]string{"ledger": "all", "orders": "all", "silent": "0", "new-ledger": "all"} {
 			topic := fmt.Sprintf("relay-%s-%s-%s", how, c, kind)
-			if err := createWithLeaders(ctx, direct, topic); err != nil {
+			if _, err := direct.CreateTopic(ctx, 3, 1, nil, topic); err != nil {
+				return err
+			}
+			if err := awaitLeaders(ctx, direct, 3, topic); err != nil {
 				return err
 			}
 			p, err := x.startProducer(ctx, &running, c, topic, acks)
