@@ -54,6 +54,7 @@ func Pieces(text []byte) (pieces []Piece, err error) {
 	if bytes.IndexByte(text, '\n') < 0 && bytes.IndexByte(text, '\r') >= 0 {
 		text = bytes.ReplaceAll(text, []byte("\r"), []byte("\n"))
 	}
+	text = withoutDetails(text)
 	first, ok := firstRow(text)
 	if at := otherOffset().FindIndex(head(text)); !ok && at != nil && !stray().Match(text[:at[0]]) {
 		text = otherOffset().ReplaceAll(text[at[0]:], []byte("00$1$2: $3"))
