@@ -67,7 +67,7 @@ func (n *network) listen(address string) (net.Listener, error) {
 func start(t *testing.T, o Options, hosts ...string) (*Cluster, *network) {
 	n := new(network)
 	n.hosts.Store(&hosts)
-	o.Listen, o.Bootstrap, o.DialTimeout, o.Logger = "proxy:1", []string{"seed:1"}, time.Minute, slog.New(slog.DiscardHandler)
+	o.Listen, o.Bootstrap, o.DialTimeout, o.Logger = "proxy:1", []string{"seed:1"}, time.Minute, cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
 	o.DialFunc, o.ListenFunc, o.Serve = n.dial, n.listen, func(net.Listener) {}
 	var work sync.WaitGroup
 	x, err := New(t.Context(), o)
