@@ -190,3 +190,39 @@ func TestRemoteLogMetadataFolderShowsMessages(t *testing.T) {
 		t.Error(out)
 	}
 }
+
+// symlink makes a symbolic link, or skips the test.
+func symlink(t *testing.T, target, name string) {
+	t.Helper()
+	if err := os.Symlink(target, name); err != nil {
+		t.Skip("this system refuses symbolic links: ", err) // Windows wants a privilege
+	}
+	if _, err := os.Lstat(name); err != nil {
+		t.Skip("this system reports success, but makes no symbolic link: ", err) // Wine does that
+	}
+}
+
+func TestLinkedPartitionsAreNamed(t *testing.T) {
+	t.Chdir(t.TempDir())
+	for _, dir := range []string{"logs/orders-0", "disk/orders-1"} {
+		succeeds(t, os.MkdirAll(dir, 0o755))
+		succeeds(t, os.WriteFile(filepath.Join(dir, logName(0)), oneBatch(t, 1, nil, []byte("value")), 0o644))
+	}
+	symlink(t, "../disk/orders-1", "logs/orders-1")
+	symlink(t, "../unmounted/orders-2", "logs/orders-2")
+	symlink(t, "../disk", "logs/other")
+	symlink(t, "orders-0/"+logName(0), "logs/file")
+	want := ""
+	for _, name := range []string{"orders-1", "orders-2", "other"} {
+		want += filepath.Join("logs", name) + ": a symbolic link, skipped; give it as an argument to read it\n"
+	}
+	for _, args := range []string{"logs", "-count logs", "-json logs"} {
+		code, out, stderr := kafkawire("", strings.Fields("records "+args)...)
+		if code != 0 || stderr != want || strings.Contains(out, "orders-1") {
+			t.Errorf("%s: exit %d, %s%s", args, code, stderr, out)
+		}
+	}
+	if out := succeed(t, "", "records", "logs/orders-1"); !strings.Contains(out, "records: 1 batch") {
+		t.Errorf("the link as an argument: %s", out)
+	}
+}
