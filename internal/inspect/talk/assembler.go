@@ -41,6 +41,7 @@ type assembler struct {
 	ended   [256]closedConn // the last ones, in a ring
 	ends    int
 	recent  [1024]*stream // by a hash of their ports
+	opening opening       // of the newest connection
 
 	// The current segment.
 	captured *captured
@@ -57,6 +58,19 @@ type assembler struct {
 var zeros [1 << 16]byte
 
 type endpoints struct{ client, broker netip.AddrPort }
+
+// opening is the first segment that the capture has of a connection.
+type opening struct {
+	flow     gopacket.Flow
+	seq, ack uint32
+	at       time.Time
+}
+
+// translates reports whether o is a copy of an earlier segment with other addresses. NAT keeps the
+// sequence numbers, which are otherwise random.
+func (o opening) translates(earlier opening) bool {
+	return o.seq == earlier.seq && o.ack == earlier.ack && o.flow != earlier.flow && o.at.Sub(earlier.at).Abs() < maxJitter
+}
 
 type closedConn struct {
 	endpoints
@@ -234,6 +248,9 @@ func (a *assembler) New(flow, _ gopacket.Flow, tcp *layers.TCP, _ reassembly.Ass
 	}
 	a.conns++
 	c := a.t.newConn(e, tcp.SYN)
+	o := opening{flow, tcp.Seq, tcp.Ack, a.captured.at}
+	c.translated = o.translates(a.opening)
+	a.opening = o
 	return &stream{a: a, c: c, fromClient: reassembly.TCPFlowDirection(fromBroker), first: tcp.Seq, flow: flow, from: tcp.SrcPort, to: tcp.DstPort}
 }
 

@@ -36,6 +36,9 @@ type conn struct {
 	first   int
 	part    int // index of the part with its last packet
 	entered int // and with the packet before that
+	// translated says that the capture also has the connection with other addresses. Stats
+	// ignores that for other protocols than Kafka's.
+	translated bool
 	clues
 	pace
 }

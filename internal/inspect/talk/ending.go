@@ -22,6 +22,7 @@ type clues struct {
 	closer      int  // fromClient or fromBroker
 	closedAt    time.Time
 	reset       bool           // by the broker, as when it closes with unread bytes
+	forgotten   bool           // it ended with a reset from a host on the broker's side that doesn't know it
 	proxied     bool           // a PROXY protocol header came first
 	tls         *handshake     // if the client speaks TLS
 	other       string         // what else the client has sent, if it isn't a request
@@ -128,6 +129,7 @@ func (c *conn) end() {
 	c.Ending, c.Failed = c.why()
 	switch {
 	case c.heard || c.Failed && (t.isBroker(port) || t.advertOf(c.route) != nil || c.tls != nil && port == usualTLSPort):
+		t.Stats.Translated = t.Stats.Translated || c.translated
 		c.number()
 		t.ended(c)
 	case c.Broker.IsValid():
@@ -160,6 +162,9 @@ func (c *conn) why() (text string, failed bool) {
 	client := c.sides[fromClient].begin
 	if !c.accepted {
 		return c.whyNotAccepted()
+	}
+	if c.forgotten {
+		return c.whyForgotten(), true
 	}
 	proxied := c.proxied || bytes.HasPrefix(client, []byte(proxyV1)) || bytes.HasPrefix(client, []byte(proxyV2))
 	switch {
@@ -208,6 +213,16 @@ func (c *conn) whyNotAccepted() (text string, failed bool) {
 		return "no answer to the first packet was captured; the capture doesn't tell why", true
 	}
 	return "no answer: the broker is down, or a firewall blocks the connection", true
+}
+
+// whyForgotten explains a reset that isn't the broker's answer to anything that the client has sent.
+func (c *conn) whyForgotten() string {
+	const text = "reset by a host that doesn't know the connection, such as a NAT or load balancer that dropped it while it was idle; " +
+		"lower the client's connections.max.idle.ms to less than that host's idle timeout"
+	if x := c.unanswered; x != nil {
+		return fmt.Sprintf("no response to %v v%d: %s", x.Key, x.Version, text)
+	}
+	return text
 }
 
 // foreign says which side has sent something other than frames, or returns "".

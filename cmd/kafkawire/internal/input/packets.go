@@ -22,6 +22,7 @@ type Series struct {
 	Apart  bool // the current file may continue one that isn't in the series
 	talk   talk.Talk
 	seen   int    // frames
+	warned bool   // of connections before and after NAT
 	from   string // the name of the first file and " to ", once another follows
 }
 
@@ -40,6 +41,10 @@ func (in *Input) packets(do Handler) error {
 			return
 		}
 		series.seen++
+		if t.Stats.Translated && !series.warned { // not at the end, which a running capture never reaches
+			series.warned = true
+			in.say(in.Name + ": " + talk.TranslatedNote)
+		}
 		f := &capture.Frame{Frame: layout.Frame{Response: m.Response, Key: m.Key, Version: m.Version, Topics: &in.Topics}, Fault: m.Err}
 		if m.Err == io.ErrUnexpectedEOF {
 			f.Fault = fmt.Errorf("the capture has only the first %d of the frame's %d bytes", fastcodec.SizePrefix+len(m.Payload), m.Size)

@@ -2,6 +2,7 @@
 package talktest
 
 import (
+	"hash/crc32"
 	"io"
 	"math/rand/v2"
 	"net/netip"
@@ -42,7 +43,9 @@ type Conn struct {
 
 // Join adds a connection whose beginning isn't captured.
 func (c *Capture) Join(client, broker string) *Conn {
-	return &Conn{Client: netip.MustParseAddrPort(client), Broker: netip.MustParseAddrPort(broker), capture: c, next: [2]uint32{1<<32 - 1000 + c.First, 1<<31 + c.First}}
+	// Real connections begin with different sequence numbers. These stay close to an overflow.
+	first := c.First + crc32.ChecksumIEEE([]byte(client+broker))%500
+	return &Conn{Client: netip.MustParseAddrPort(client), Broker: netip.MustParseAddrPort(broker), capture: c, next: [2]uint32{1<<32 - 1000 + first, 1<<31 + first}}
 }
 
 // Dial adds a connection with the packets that open it.
@@ -77,7 +80,10 @@ func (x *Conn) Close(at time.Time, broker bool) {
 }
 
 // Reset adds the packet with which one side resets the connection.
-func (x *Conn) Reset(at time.Time, broker bool) { x.add(at, broker, layers.TCP{RST: true}) }
+func (x *Conn) Reset(at time.Time, broker bool) { x.add(at, broker, layers.TCP{RST: true, ACK: true}) }
+
+// Disown adds the reset, without ACK, of a host that doesn't know the connection.
+func (x *Conn) Disown(at time.Time, broker bool) { x.add(at, broker, layers.TCP{RST: true}) }
 
 func (x *Conn) add(at time.Time, broker bool, t layers.TCP) {
 	p := Packet{At: at, Conn: x, Said: -1, Broker: broker, TCP: t}
