@@ -14,15 +14,13 @@ import (
 const natNote = "before and after NAT"
 
 // withCopies returns packets as a host with a published port sees them on all its interfaces.
-// Each is followed, after a delay, by a copy with the address of a container.
-func withCopies(packets []talktest.Packet, delay time.Duration) (all []talktest.Packet) {
+// Each is followed by a copy with the address of a container.
+func withCopies(packets []talktest.Packet) (all []talktest.Packet) {
 	for _, p := range packets {
 		inner := p
-		inner.At = p.At.Add(delay)
 		inner.Conn = &talktest.Conn{Client: p.Conn.Client, Broker: netip.AddrPortFrom(netip.MustParseAddr("172.17.0.2"), p.Conn.Broker.Port())}
 		all = append(all, p, inner)
 	}
-	slices.SortStableFunc(all, func(a, b talktest.Packet) int { return a.At.Compare(b.At) })
 	return all
 }
 
@@ -40,7 +38,11 @@ func producers(clients ...string) []talktest.Packet {
 
 func TestCommandsSayOnceThatNATDoublesConnections(t *testing.T) {
 	plain := producers("10.0.0.1:40000", "10.0.0.2:40000")
-	doubled := withCopies(plain, 0)
+	doubled := withCopies(plain)
+	var bridged []talktest.Packet
+	for _, p := range plain {
+		bridged = append(bridged, p, p)
+	}
 	var web talktest.Capture
 	web.Dial(plain[0].At, "10.0.0.1:40001", "10.0.0.9:80").Say(plain[0].At, false, []byte("GET / HTTP/1.1\r\n\r\n"))
 	for _, c := range []struct {
@@ -48,10 +50,11 @@ func TestCommandsSayOnceThatNATDoublesConnections(t *testing.T) {
 		notes      int
 	}{
 		{"all interfaces", pcapOf(t, doubled), 1},
-		{"without the handshake", pcapOf(t, withCopies(producers("10.0.0.1:40000")[3:], 0)), 1},
+		{"without the handshake", pcapOf(t, withCopies(producers("10.0.0.1:40000")[3:])), 1},
+		{"from between two copies", pcapOf(t, withCopies(producers("10.0.0.1:40000"))[1:]), 1},
 		{"one interface", pcapOf(t, plain), 0},
-		{"the same numbers a second later", pcapOf(t, withCopies(producers("10.0.0.1:40000"), time.Second)), 0},
-		{"only another protocol crosses NAT", pcapOf(t, withCopies(web.Packets, 0), plain), 0},
+		{"a bridge, which keeps the addresses", pcapOf(t, bridged), 0},
+		{"only another protocol crosses NAT", pcapOf(t, withCopies(web.Packets), plain), 0},
 	} {
 		for _, command := range []string{"talk", "talk -errors", "talk -json", "explain", "json", "json -line 2", "page", "records", "records -count", "records -json", "replay -repeat 0", "verify"} {
 			code, out, stderr := kafkawire(c.file, append(strings.Fields(command), "-")...)
@@ -65,7 +68,7 @@ func TestCommandsSayOnceThatNATDoublesConnections(t *testing.T) {
 		}
 	}
 
-	half := slices.IndexFunc(doubled, func(p talktest.Packet) bool { return p.Said == 1 }) // the first response
+	half := slices.IndexFunc(doubled, func(p talktest.Packet) bool { return p.Said == 1 }) // at the first response
 	code, out, stderr := kafkawire("", "records", written(t, []byte(pcapOf(t, doubled[:half]))), written(t, []byte(pcapOf(t, doubled[half:]))))
 	if code != 0 || strings.Count(stderr, natNote) != 1 || !strings.Contains(out, " 12 records") {
 		t.Errorf("two files: want one note, and the records of both copies; exit %d, %s%s", code, stderr, out)
@@ -82,7 +85,7 @@ func TestTalkSaysThatNATDoublesFailedConnections(t *testing.T) {
 	x := c.Dial(at, "10.0.0.1:40000", "10.0.0.9:9092")
 	c.Packets = c.Packets[:1]
 	x.Reset(at, true)
-	if out := succeed(t, pcapOf(t, withCopies(c.Packets, 0)), "talk", "-"); strings.Count(out, natNote) != 1 {
+	if out := succeed(t, pcapOf(t, withCopies(c.Packets)), "talk", "-"); strings.Count(out, natNote) != 1 {
 		t.Error(out)
 	}
 }

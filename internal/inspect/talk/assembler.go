@@ -41,7 +41,7 @@ type assembler struct {
 	ended   [256]closedConn // the last ones, in a ring
 	ends    int
 	recent  [1024]*stream // by a hash of their ports
-	opening opening       // of the newest connection
+	last    sighting      // of any connection
 
 	// The current segment.
 	captured *captured
@@ -59,17 +59,19 @@ var zeros [1 << 16]byte
 
 type endpoints struct{ client, broker netip.AddrPort }
 
-// opening is the first segment that the capture has of a connection.
-type opening struct {
-	flow     gopacket.Flow
+// sighting identifies a segment of a connection.
+type sighting struct {
+	c        *conn
 	seq, ack uint32
-	at       time.Time
 }
 
-// translates reports whether o is a copy of an earlier segment with other addresses. NAT keeps the
-// sequence numbers, which are otherwise random.
-func (o opening) translates(earlier opening) bool {
-	return o.seq == earlier.seq && o.ack == earlier.ack && o.flow != earlier.flow && o.at.Sub(earlier.at).Abs() < maxJitter
+// translates reports whether s is a copy of an earlier segment, with other addresses. NAT keeps the
+// sequence numbers, which each connection chooses at random.
+func (s sighting) translates(earlier sighting) bool {
+	if earlier.c == nil || s.seq != earlier.seq || s.ack != earlier.ack {
+		return false
+	}
+	return s.c.Client.Addr() != earlier.c.Client.Addr() || s.c.Broker.Addr() != earlier.c.Broker.Addr()
 }
 
 type closedConn struct {
@@ -248,9 +250,6 @@ func (a *assembler) New(flow, _ gopacket.Flow, tcp *layers.TCP, _ reassembly.Ass
 	}
 	a.conns++
 	c := a.t.newConn(e, tcp.SYN)
-	o := opening{flow, tcp.Seq, tcp.Ack, a.captured.at}
-	c.translated = o.translates(a.opening)
-	a.opening = o
 	return &stream{a: a, c: c, fromClient: reassembly.TCPFlowDirection(fromBroker), first: tcp.Seq, flow: flow, from: tcp.SrcPort, to: tcp.DstPort}
 }
 

@@ -36,8 +36,8 @@ type conn struct {
 	first   int
 	part    int // index of the part with its last packet
 	entered int // and with the packet before that
-	// translated says that the capture also has the connection with other addresses. Stats
-	// ignores that for other protocols than Kafka's.
+	// translated says that the capture also has the connection with other addresses. That gets
+	// into Stats only if the connection is reported, since other protocols double no records.
 	translated bool
 	clues
 	pace
