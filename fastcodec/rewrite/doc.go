@@ -24,15 +24,33 @@
 // returned. The [Context] of a request is kept for its response:
 //
 //	var ctx rewrite.Context
-//	out, changed, err := r.Request(buf[:0], frame, &ctx)
-//	if err != nil {
-//		return err // forward nothing
+//	var buf []byte
+//	for {
+//		// Read request from the client.
+//		out, changed, err := r.Request(buf[:0], request, &ctx)
+//		if err != nil {
+//			return err // forward nothing
+//		}
+//		buf = out // keep the buffer, so that later frames don't allocate
+//		if !changed {
+//			out = request
+//		}
+//		// Send out to the broker.
+//		acks, ok := fastcodec.PeekProduceAcks(request[fastcodec.SizePrefix:])
+//		if ok && acks == 0 {
+//			continue // a Produce request with acks 0 has no response
+//		}
+//		// Read response from the broker.
+//		out, changed, err = r.Response(buf[:0], response, &ctx)
+//		if err != nil {
+//			return err
+//		}
+//		buf = out
+//		if !changed {
+//			out = response
+//		}
+//		// Send out to the client.
 //	}
-//	if !changed {
-//		out = frame
-//	}
-//	// Send out to the broker, and read the response.
-//	out, changed, err = r.Response(buf[:0], response, &ctx)
 //
 // Frames include their size prefix here. If you read them with a fastcodec.Reader, pass
 // [fastcodec.Frame.Bytes], not the payload.

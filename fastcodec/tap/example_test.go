@@ -12,12 +12,16 @@ import (
 // This program adds up the bytes that each client produces to each topic. Requests may name a
 // topic by its id only; Metadata responses tell its name.
 func ExampleTap() {
+	// All connections to a cluster must share one TopicNames, because clients ask for Metadata
+	// on one connection and produce on another.
+	var topics fastcodec.TopicNames
+
+	// Each connection has its own Tap, views and totals.
 	var (
-		conn   tap.Tap
-		topics fastcodec.TopicNames
-		names  metadata.Response
-		req    produce.Request
-		total  = map[string]int{}
+		conn  tap.Tap
+		names metadata.Response
+		req   produce.Request
+		total = map[string]int{}
 	)
 	for _, segment := range recording() {
 		messages := conn.FromClient(segment.bytes)
