@@ -134,8 +134,15 @@ func facts(f *schema.Field, all schema.Versions) (out []string) {
 	return out
 }
 
-// fieldDoc writes the comment of an accessor or of a struct's field.
-func (g *writer) fieldDoc(s *slots.Struct, f *schema.Field) {
+// These end the comment of a topic name that later versions replace with an id.
+const (
+	readingByID = "It is empty in later versions, which have only the topic's id." +
+		" Look the name up with [fastcodec.TopicNames], or with TopicName of a proxy.Request or proxy.Response."
+	writingByID = "Later versions have only the topic's id, so also set TopicID."
+)
+
+// fieldDoc writes the comment of an accessor or of a struct's field. byID is readingByID or writingByID.
+func (g *writer) fieldDoc(s *slots.Struct, f *schema.Field, byID string) {
 	text := fmt.Sprintf("%s %s %s.", f.GoName, schema.Verb(f.GoName, f), g.about.Field(g.m.Schema, s.Schema, f))
 	all := facts(f, g.versions(s))
 	if strings.Contains(text, " null") { // the sentence says when it is null
@@ -145,8 +152,7 @@ func (g *writer) fieldDoc(s *slots.Struct, f *schema.Field) {
 		text += " " + strings.ToUpper(more[:1]) + more[1:] + "."
 	}
 	if f.IsTopicName() && s.Schema.OtherKey(f, g.versions(s)) != nil {
-		text += " It is empty in later versions, which have only the topic's id." +
-			" Look the name up with [fastcodec.TopicNames], or with TopicName of a proxy.Request or proxy.Response."
+		text += " " + byID
 	}
 	if f.Enum != nil {
 		text += fmt.Sprintf(" See the constants such as [fastcodec.%s].", constantName(f.Enum.Name, f.Enum.Values[1].Name))

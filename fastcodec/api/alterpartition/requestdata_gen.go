@@ -239,9 +239,8 @@ func (x *RequestData) addTopic() *RequestTopicData {
 
 // RequestTopicData is a RequestTopic to write. Its zero value has Kafka's defaults.
 type RequestTopicData struct {
-	// Topic is the name of the topic. Kafka's TopicName, up to version 1. It is empty in
-	// later versions, which have only the topic's id. Look the name up with
-	// [fastcodec.TopicNames], or with TopicName of a proxy.Request or proxy.Response.
+	// Topic is the name of the topic. Kafka's TopicName, up to version 1. Later versions
+	// have only the topic's id, so also set TopicID.
 	Topic []byte `kafka:"TopicName string 0-1 ignorable or TopicID"`
 	// TopicID is the UUID of the topic; a topic that is deleted and created again receives a
 	// new one. From version 2.

@@ -51,8 +51,8 @@ func (m *Response) Reset() { m.c.Reset() }
 // the supported versions.
 func (m *Response) ErrorCode() fastcodec.ErrorCode { return m.c.ErrorCode(0) }
 
-// APIKeys are the supported APIs; unless they include Produce from v0, Fetch v4 to v10
-// and FindCoordinator, librdkafka may omit headers or compression.
+// APIKeys are the supported APIs; unless they list Produce from v0, Fetch v4 to v10 and
+// FindCoordinator, librdkafka may omit record headers or compression.
 func (m *Response) APIKeys() ResponseAPIKeys {
 	return ResponseAPIKeys{view.Of(&m.c), view.List{N: m.s[0], Base: m.s[1]}}
 }

@@ -16,8 +16,8 @@ type ResponseData struct {
 	// ErrorCode is the error; UNSUPPORTED_VERSION comes in a version 0 response that lists
 	// the supported versions.
 	ErrorCode fastcodec.ErrorCode
-	// APIKeys are the supported APIs; unless they include Produce from v0, Fetch v4 to v10
-	// and FindCoordinator, librdkafka may omit headers or compression.
+	// APIKeys are the supported APIs; unless they list Produce from v0, Fetch v4 to v10 and
+	// FindCoordinator, librdkafka may omit record headers or compression.
 	APIKeys []ResponseAPIKeyData `kafka:"ApiKeys"`
 	// ThrottleTimeMs is the time that the client must wait before its next request, in ms; 0
 	// unless it exceeded a quota. From version 1.

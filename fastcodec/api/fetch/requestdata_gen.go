@@ -298,9 +298,8 @@ func NewRequestReplicaStateData() RequestReplicaStateData {
 
 // RequestTopicData is a RequestTopic to write. Its zero value has Kafka's defaults.
 type RequestTopicData struct {
-	// Topic is the name of the topic. Up to version 12. It is empty in later versions, which
-	// have only the topic's id. Look the name up with [fastcodec.TopicNames], or with
-	// TopicName of a proxy.Request or proxy.Response.
+	// Topic is the name of the topic. Up to version 12. Later versions have only the topic's
+	// id, so also set TopicID.
 	Topic []byte `kafka:"Topic string 0-12 ignorable or TopicID"`
 	// TopicID is the UUID of the topic; a topic that is deleted and created again receives a
 	// new one. From version 13.
@@ -358,9 +357,8 @@ func NewRequestPartitionData() RequestPartitionData {
 // RequestForgottenTopicData is a RequestForgottenTopic to write. Its zero value has
 // Kafka's defaults.
 type RequestForgottenTopicData struct {
-	// Topic is the name of the topic. Up to version 12. It is empty in later versions, which
-	// have only the topic's id. Look the name up with [fastcodec.TopicNames], or with
-	// TopicName of a proxy.Request or proxy.Response.
+	// Topic is the name of the topic. Up to version 12. Later versions have only the topic's
+	// id, so also set TopicID.
 	Topic []byte `kafka:"Topic string 7-12 ignorable or TopicID"`
 	// TopicID is the UUID of the topic; a topic that is deleted and created again receives a
 	// new one. From version 13.

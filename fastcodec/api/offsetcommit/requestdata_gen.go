@@ -256,9 +256,8 @@ func (x *RequestData) addTopic() *RequestTopicData {
 
 // RequestTopicData is a RequestTopic to write. Its zero value has Kafka's defaults.
 type RequestTopicData struct {
-	// Topic is the name of the topic. Kafka's Name, up to version 9. It is empty in later
-	// versions, which have only the topic's id. Look the name up with
-	// [fastcodec.TopicNames], or with TopicName of a proxy.Request or proxy.Response.
+	// Topic is the name of the topic. Kafka's Name, up to version 9. Later versions have
+	// only the topic's id, so also set TopicID.
 	Topic []byte `kafka:"Name string 0-9 ignorable or TopicID"`
 	// TopicID is the UUID of the topic; a topic that is deleted and created again receives a
 	// new one. Version 10 only.
