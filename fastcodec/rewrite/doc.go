@@ -21,12 +21,13 @@
 //	})
 //
 // Each request is rewritten before it is forwarded, and each response before it is
-// returned. The [Context] of a request is kept for its response:
+// returned. The [Context] of a request is kept for its response. This loop serves one
+// connection, one request at a time, so one Context is enough:
 //
 //	var ctx rewrite.Context
 //	var buf []byte
 //	for {
-//		// Read request from the client.
+//		// Read a frame from the client into request.
 //		out, changed, err := r.Request(buf[:0], request, &ctx)
 //		if err != nil {
 //			return err // forward nothing
@@ -40,7 +41,7 @@
 //		if ok && acks == 0 {
 //			continue // a Produce request with acks 0 has no response
 //		}
-//		// Read response from the broker.
+//		// Read a frame from the broker into response.
 //		out, changed, err = r.Response(buf[:0], response, &ctx)
 //		if err != nil {
 //			return err
