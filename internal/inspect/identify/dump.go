@@ -43,22 +43,24 @@ func rowIn(line []byte, digits int, fits func(row) bool) (row, bool) {
 	return row{}, false
 }
 
-// withoutDetails keeps only the rows of a text in which Wireshark also describes each packet, as
-// with tshark -V -x. Details such as "0100 .... = Version: 4", or a record's text, can pass for rows.
+// withoutDetails empties the lines in which Wireshark describes the packets of a dump, as with
+// tshark -V -x. Details such as "0100 .... = Version: 4", or a record's text, can pass for rows.
 func withoutDetails(text []byte) []byte {
 	if !bytes.Contains(text, []byte("0 .... = Version: ")) { // of IPv4 or IPv6
 		return text
 	}
 	var rows []byte
 	for line := range bytes.Lines(text) {
-		if _, ok := rowIn(bytes.TrimSpace(line), 4, func(r row) bool { return len(r.prefix) == 0 && group(r.rest) == 2 }); ok {
+		line = bytes.TrimSpace(line)
+		if _, ok := rowIn(line, 4, func(r row) bool { return len(r.prefix) == 0 && group(r.rest) == 2 }); ok {
 			rows = append(rows, line...)
 		}
+		rows = append(rows, '\n') // errors count lines
 	}
-	if rows == nil {
-		return text
+	if len(bytes.TrimSpace(rows)) == 0 {
+		return text // it has another form, and only quotes Wireshark
 	}
-	return bytes.TrimSpace(rows)
+	return rows
 }
 
 // otherOffset matches the other ways to begin a row: "10:", "0010h:", "[0010]", "0x4010 <buf+16>:".

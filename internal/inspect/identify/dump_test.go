@@ -36,3 +36,22 @@ Internet Protocol Version 4, Src: 10.0.0.1, Dst: 10.0.0.2
 		}
 	}
 }
+
+func TestErrorAmongWiresharksDetailsNamesItsLine(t *testing.T) {
+	const text = `Frame 1: 34 bytes on wire (272 bits), 34 bytes captured (272 bits)
+    0100 .... = Version: 4
+
+0000  00 00 00 1d 00 12 00 02 00 00 00 07 00 13 30 30   ..............00
+0030  2a ff                                             *.
+`
+	if _, err := Decode([]byte(text)); err == nil || !strings.Contains(err.Error(), "line 5 of the dump: offset 0x30") {
+		t.Error(err)
+	}
+}
+
+func TestStringMayContainWiresharksDetails(t *testing.T) {
+	got, err := Decode([]byte(`"\x00\x00\x00\x160100 .... = Version: 4"`))
+	if err != nil || string(got) != "\x00\x00\x00\x160100 .... = Version: 4" {
+		t.Errorf("%q, %v", got, err)
+	}
+}
