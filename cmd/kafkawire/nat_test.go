@@ -39,9 +39,12 @@ func producers(clients ...string) []talktest.Packet {
 func TestCommandsSayOnceThatNATDoublesConnections(t *testing.T) {
 	plain := producers("10.0.0.1:40000", "10.0.0.2:40000")
 	doubled := withCopies(plain)
-	var bridged []talktest.Packet
-	for _, p := range plain {
+	var bridged, masqueraded []talktest.Packet
+	for _, p := range producers("172.17.0.3:40000") {
 		bridged = append(bridged, p, p)
+		outer := p
+		outer.Conn = &talktest.Conn{Client: netip.MustParseAddrPort("10.0.0.1:40000"), Broker: p.Conn.Broker}
+		masqueraded = append(masqueraded, p, outer)
 	}
 	var web talktest.Capture
 	web.Dial(plain[0].At, "10.0.0.1:40001", "10.0.0.9:80").Say(plain[0].At, false, []byte("GET / HTTP/1.1\r\n\r\n"))
@@ -50,6 +53,7 @@ func TestCommandsSayOnceThatNATDoublesConnections(t *testing.T) {
 		notes      int
 	}{
 		{"all interfaces", pcapOf(t, doubled), 1},
+		{"a client in a container", pcapOf(t, masqueraded), 1},
 		{"without the handshake", pcapOf(t, withCopies(producers("10.0.0.1:40000")[3:])), 1},
 		{"from between two copies", pcapOf(t, withCopies(producers("10.0.0.1:40000"))[1:]), 1},
 		{"one interface", pcapOf(t, plain), 0},

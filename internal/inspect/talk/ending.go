@@ -215,10 +215,10 @@ func (c *conn) whyNotAccepted() (text string, failed bool) {
 	return "no answer: the broker is down, or a firewall blocks the connection", true
 }
 
-// whyForgotten explains a reset that isn't the broker's answer to anything that the client has sent.
+// whyForgotten explains a reset from a host that doesn't know the connection.
 func (c *conn) whyForgotten() string {
-	const text = "reset by a host that doesn't know the connection, such as a NAT or load balancer that dropped it while it was idle; " +
-		"lower the client's connections.max.idle.ms to less than that host's idle timeout"
+	const text = "reset by a host that doesn't know the connection, such as a NAT or load balancer that drops idle connections; " +
+		"if this one was idle, lower the client's connections.max.idle.ms to half that host's idle timeout"
 	if x := c.unanswered; x != nil {
 		return fmt.Sprintf("no response to %v v%d: %s", x.Key, x.Version, text)
 	}
