@@ -77,7 +77,7 @@ type proxyFlags struct {
 func (p *proxyFlags) define(fs *flag.FlagSet) {
 	fs.StringVar(&p.Listen, "listen", "", "listen at this `ADDR` for the first connection of each client: HOST:PORT or :PORT")
 	fs.StringVar(&p.bootstrap, "bootstrap", "", "find the cluster by these brokers, `HOST:PORT[,...]`, any of which may be down")
-	fs.StringVar(&p.Advertise, "advertise", "", "tell clients that each broker is at `HOST[:PORT]`, where {node} is the broker's id, and {port} the port of its listener; without it, the host of -listen or the name of this machine. A fixed PORT is right only for a single broker, or if a HOST with {node} leads to that broker, as with -sni")
+	fs.StringVar(&p.Advertise, "advertise", "", "tell clients that each broker is at `HOST[:PORT]`, where {node} is the broker's id, and {port} the port of its listener; without it, the host of -listen or the name of this machine. A fixed PORT is right only for a single broker, or if HOST has {node} and each name leads to its own broker, as with -sni")
 	fs.Func("broker", "know from the start where a broker is, `N=HOST:PORT`, so that clients can come back to it at once after a restart; may be repeated", addBroker(&p.Brokers))
 	fs.Func("map", "listen for broker N at another address, `N=ADDR`; may be repeated", addBroker(&p.Map))
 	fs.Func("ports", "listen for broker N on port LOW + N, `LOW-HIGH`; without it, on any free port", setPorts(&p.Ports))

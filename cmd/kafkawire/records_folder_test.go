@@ -214,7 +214,7 @@ func TestLinkedPartitionsAreNamed(t *testing.T) {
 	symlink(t, "orders-0/"+logName(0), "logs/file")
 	want := ""
 	for _, name := range []string{"orders-1", "orders-2", "other"} {
-		want += filepath.Join("logs", name) + ": a symbolic link, skipped; give it as an argument to read it\n"
+		want += filepath.Join("logs", name) + ": a symbolic link, skipped unless you also give it as an argument\n"
 	}
 	for _, args := range []string{"logs", "-count logs", "-json logs"} {
 		code, out, stderr := kafkawire("", strings.Fields("records "+args)...)
