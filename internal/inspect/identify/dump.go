@@ -50,14 +50,16 @@ func withoutDetails(text []byte) []byte {
 		return text
 	}
 	var rows []byte
+	own := false // some row is Wireshark's: hexdump and od print longer offsets
 	for line := range bytes.Lines(text) {
 		line = bytes.TrimSpace(line)
-		if _, ok := rowIn(line, 4, func(r row) bool { return len(r.prefix) == 0 && group(r.rest) == 2 }); ok {
+		if r, ok := rowIn(line, 4, func(r row) bool { return len(r.prefix) == 0 && group(r.rest) == 2 }); ok {
 			rows = append(rows, line...)
+			own = own || len(r.offset) == 4
 		}
 		rows = append(rows, '\n') // errors count lines
 	}
-	if len(bytes.TrimSpace(rows)) == 0 {
+	if !own {
 		return text // it has another form, and only quotes Wireshark
 	}
 	return rows

@@ -49,9 +49,19 @@ func TestErrorAmongWiresharksDetailsNamesItsLine(t *testing.T) {
 	}
 }
 
-func TestStringMayContainWiresharksDetails(t *testing.T) {
-	got, err := Decode([]byte(`"\x00\x00\x00\x160100 .... = Version: 4"`))
-	if err != nil || string(got) != "\x00\x00\x00\x160100 .... = Version: 4" {
-		t.Errorf("%q, %v", got, err)
+func TestOtherFormsMayQuoteWiresharksDetails(t *testing.T) {
+	const detail = "0100 .... = Version: 4"
+	const dump = detail + `
+00000000  61 61 61 61 61 61 61 61  61 61 61 61 61 61 61 61  |aaaaaaaaaaaaaaaa|
+*
+00000030
+`
+	for text, want := range map[string]string{
+		`"\x00\x00\x00\x16` + detail + `"`: "\x00\x00\x00\x16" + detail,
+		dump:                               strings.Repeat("a", 0x30),
+	} {
+		if got, err := Decode([]byte(text)); err != nil || string(got) != want {
+			t.Errorf("%s: %q, %v", text, got, err)
+		}
 	}
 }
