@@ -31,7 +31,7 @@ func producers(clients ...string) []talktest.Packet {
 	for _, client := range clients {
 		x := c.Dial(at, client, "10.0.0.9:9092")
 		x.Say(at, false, conform.Unhex(wrapperProduce))
-		x.Say(at.Add(time.Millisecond), true, frameOf("\x00\x00\x00\x07\x00\x00\x00\x01\x00\x03old\x00\x00\x00\x01\x00\x00\x00\x03"+strings.Repeat("\x00", 22)))
+		x.Say(at.Add(time.Millisecond), true, wrapperResponse)
 	}
 	return c.Packets
 }
