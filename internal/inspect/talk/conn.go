@@ -121,6 +121,9 @@ func (c *conn) saw(side int, closes bool, at time.Time) {
 		c.closed, c.closer, c.closedAt = true, side, at
 		c.sides[1-side].atClose = c.sides[1-side].offset
 	}
+	if side == fromBroker && !c.closed {
+		c.brokerSent = at
+	}
 }
 
 // take takes the next bytes of one side.

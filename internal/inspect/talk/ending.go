@@ -23,6 +23,7 @@ type clues struct {
 	closedAt    time.Time
 	reset       bool           // by the broker, as when it closes with unread bytes
 	forgotten   bool           // it ended with a reset from a host on the broker's side that doesn't know it
+	brokerSent  time.Time      // when the broker last sent its SYN or bytes, before the close
 	proxied     bool           // a PROXY protocol header came first
 	tls         *handshake     // if the client speaks TLS
 	other       string         // what else the client has sent, if it isn't a request
@@ -215,10 +216,19 @@ func (c *conn) whyNotAccepted() (text string, failed bool) {
 	return "no answer: the broker is down, or a firewall blocks the connection", true
 }
 
+// minIdleTimeout is the shortest silence after which a NAT is taken to drop a connection.
+const minIdleTimeout = 10 * time.Second
+
 // whyForgotten explains a reset from a host that doesn't know the connection.
 func (c *conn) whyForgotten() string {
-	const text = "reset by a host that doesn't know the connection, such as a NAT or load balancer that drops idle connections; " +
-		"if this one was idle, lower the client's connections.max.idle.ms to half that host's idle timeout"
+	text := "reset by a host that doesn't know the connection"
+	timed := c.closedAt.After(c.First) // packets without times hide any silence
+	if timed && c.closedAt.Sub(c.brokerSent) < minIdleTimeout {
+		text += ": the broker or its host has stopped, or a proxy, NAT or firewall has dropped the connection"
+	} else {
+		text += ", such as a NAT or load balancer that drops idle connections; " +
+			"if this one was idle, lower the client's connections.max.idle.ms to half that host's idle timeout"
+	}
 	if x := c.unanswered; x != nil {
 		return fmt.Sprintf("no response to %v v%d: %s", x.Key, x.Version, text)
 	}
