@@ -18,7 +18,7 @@ var askCommand = command{
 	synopsis: "-bootstrap HOST:PORT [FLAGS] API [JSON | FILE | -]",
 	short:    "send any request to a live broker and show the response",
 	help: `Sends one request to one broker or controller, and shows the response as explain does.
-Error codes in the response are explained, and the exit code is then 1.
+Error codes that report a failure are explained, and the exit code is then 1.
 
 JSON is the request's body, as "kafkawire json" prints it. A missing field has what an
 ordinary client sends, and never widens a change to "all". Where that isn't Kafka's default,

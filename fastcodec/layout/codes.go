@@ -20,6 +20,10 @@ type Result struct {
 
 // ErrorCodes iterates over all error codes in body, those that mean success too. It ends like
 // [Message.Names] if the body is cut short or malformed. An inlined loop allocates nothing.
+//
+// One code reports no failure even if it isn't 0: TopicConfigErrorCode in CreateTopics says only
+// that the configs of a created topic are withheld. Its Result looks like that of a refused topic,
+// so read the topic's ErrorCode with package createtopics to learn whether it was created.
 func (m *Message) ErrorCodes(body []byte) iter.Seq2[Result, error] {
 	return func(yield func(Result, error) bool) { m.errorCodes(body, yield) }
 }

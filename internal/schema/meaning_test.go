@@ -52,3 +52,32 @@ func TestAnswersLeadToFieldsOfTheRequest(t *testing.T) {
 		}
 	}
 }
+
+// The commands ask and talk take a tagged error code for no failure. If Kafka adds another, check
+// that this holds for it too.
+func TestOnlyWithheldConfigsHaveATaggedErrorCode(t *testing.T) {
+	var tagged []string
+	var collect func(s *Struct)
+	collect = func(s *Struct) {
+		for _, f := range s.Fields {
+			if f.Role == RoleErrorCode && f.IsTagged() {
+				tagged = append(tagged, s.Name+"."+f.Name)
+			}
+			if f.Struct != nil {
+				collect(f.Struct)
+			}
+		}
+	}
+	apis, err := Load()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, a := range apis {
+		for _, m := range a.Messages {
+			collect(m.Root)
+		}
+	}
+	if want := []string{"CreatableTopicResult.TopicConfigErrorCode"}; !slices.Equal(tagged, want) {
+		t.Errorf("ask and talk would ignore the error codes %v, want only %v", tagged, want)
+	}
+}

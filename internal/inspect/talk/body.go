@@ -291,6 +291,8 @@ func (b *body) Leaf(n *layout.Node) {
 		e.identify(n, entity)
 	}
 	switch {
+	case entity == layout.EntityErrorCode && n.Tagged:
+		// This is no failure: the only such code says that a created topic's configs are withheld.
 	case entity == layout.EntityErrorCode:
 		b.code(fastcodec.ErrorCode(n.Value), n.Depth)
 	case entity == layout.EntityErrorMessage:

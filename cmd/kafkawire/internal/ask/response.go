@@ -2,6 +2,7 @@ package ask
 
 import (
 	"bufio"
+	"bytes"
 	"fmt"
 	"io"
 
@@ -15,14 +16,16 @@ import (
 // maxFailures is the number of error codes that are explained.
 const maxFailures = 20
 
-// Failures explains the error codes in a response, up to a fault in it.
+// Failures explains the error codes that report failures in a response, up to a fault in it.
 func (r *Request) Failures(f layout.Frame) (failures []error) {
 	parts, err := f.Split()
 	if err != nil {
 		return nil
 	}
+	body := bytes.Clone(parts.Body)
+	_, _ = parts.BodyLayout.Walk(parts.Body, taggedCodeEraser(body)) // ErrorCodes ends at the same fault
 	count, creates := 0, r.createsTopics(f.Version)
-	for result, err := range parts.BodyLayout.ErrorCodes(parts.Body) {
+	for result, err := range parts.BodyLayout.ErrorCodes(body) {
 		if err != nil || result.Code == 0 {
 			continue
 		}
@@ -34,6 +37,19 @@ func (r *Request) Failures(f layout.Frame) (failures []error) {
 		failures = append(failures, fmt.Errorf("%d error codes in all", count))
 	}
 	return failures
+}
+
+// taggedCodeEraser is a layout.Visitor that clears the tagged error codes in a copy of the body.
+// They report no failure: the only such code says that a created topic's configs are withheld.
+type taggedCodeEraser []byte
+
+func (taggedCodeEraser) Open(*layout.Node)  {}
+func (taggedCodeEraser) Close(*layout.Node) {}
+
+func (body taggedCodeEraser) Leaf(n *layout.Node) {
+	if n.Tagged && n.Entity() == layout.EntityErrorCode {
+		clear(body[n.Offset : n.Offset+n.Size])
+	}
 }
 
 // createsTopics reports whether the request lets the broker create the topics that it asks about.
