@@ -298,7 +298,7 @@ func (t *talker) notes(r *talk.Report) []string {
 	case t.client != "":
 		note("no client has %q in its client id or address", t.client)
 	default:
-		note("no Kafka requests found")
+		note("no Kafka requests found; if the capture begins within connections, name the brokers' ports with -port")
 	}
 	for _, text := range t.talk.Notes() {
 		notes = append(notes, printable(text))
