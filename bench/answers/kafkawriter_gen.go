@@ -14,7 +14,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/api/produce"
 )
 
-// If the following doesn't compile, a struct has changed: run go generate.
+// If the following doesn't compile, a struct has changed: run "go generate -run kafkawriter".
 
 var _ func(*metadataAnswer) = kwUnchanged_metadataAnswer
 

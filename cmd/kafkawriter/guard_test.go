@@ -56,7 +56,10 @@ func TestGuardPinsNamedIntegerOfAnotherPackage(t *testing.T) {
 func TestStaleFileDoesNotCompile(t *testing.T) {
 	t.Parallel()
 	dir := newModule(t, files{"a.go": guardedSource})
-	generated(t, dir, "list=ListGroupsResponse")
+	// A plain go generate can stop at an earlier generator that needs the package to compile.
+	if !strings.Contains(generated(t, dir, "list=ListGroupsResponse"), "go generate -run kafkawriter") {
+		t.Error("the file doesn't say how to generate only itself")
+	}
 	for old, changed := range map[string]string{
 		`Owner string`:        `Owner string 'kafka:"GroupID"'`,
 		`Note string`:         `Note string 'kafka:"Groups"'`,

@@ -11,7 +11,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/api/offsetcommit"
 )
 
-// If the following doesn't compile, a struct has changed: run go generate.
+// If the following doesn't compile, a struct has changed: run "go generate -run kafkawriter".
 
 var _ func(*Answer) = kwUnchanged_Answer
 

@@ -14,7 +14,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/api/metadata"
 )
 
-// If the following doesn't compile, a struct has changed: run go generate.
+// If the following doesn't compile, a struct has changed: run "go generate -run kafkawriter".
 
 var _ func(*Fetched) = kwUnchanged_Fetched
 
