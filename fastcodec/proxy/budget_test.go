@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"math/rand/v2"
+	"regexp"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -99,6 +100,21 @@ func passReaders(t *testing.T, held int, large, medium, small []byte) {
 			}
 		})
 	}
+}
+
+func TestWarningOfALongWaitSaysWhatToRaise(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := holding(t, Limits{Held: 1 << 20})
+		warnings := make(chan error, 1)
+		p.memory.Log = func(err error) { warnings <- err }
+		asking(t, p, filler(400_000))
+		synctest.Wait()
+		asking(t, p, filler(400_000))
+		want := regexp.MustCompile(`^a frame needs \d+ bytes; \d+ of 1048576 are reserved, and 1 frames wait: raise Limits\.Held \(-max-held\)$`)
+		if got := <-warnings; !want.MatchString(got.Error()) {
+			t.Errorf("got %q, want %v", got, want)
+		}
+	})
 }
 
 func TestLargeFrameIsNotStarvedBySmallOnes(t *testing.T) {
