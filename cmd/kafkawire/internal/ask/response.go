@@ -23,7 +23,7 @@ func (r *Request) Failures(f layout.Frame) (failures []error) {
 		return nil
 	}
 	body := bytes.Clone(parts.Body)
-	_, _ = parts.BodyLayout.Walk(parts.Body, taggedCodeEraser(body)) // ErrorCodes ends at the same fault
+	_, _ = parts.BodyLayout.Walk(parts.Body, taggedCodeEraser(body)) // a fault is reported when the response is shown
 	count, creates := 0, r.createsTopics(f.Version)
 	for result, err := range parts.BodyLayout.ErrorCodes(body) {
 		if err != nil || result.Code == 0 {
