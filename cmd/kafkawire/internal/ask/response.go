@@ -11,6 +11,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/api/metadata"
 	"github.com/kafkawire/kafkawire/fastcodec/layout"
 	"github.com/kafkawire/kafkawire/internal/inspect/capture"
+	"github.com/kafkawire/kafkawire/internal/inspect/verify"
 )
 
 // maxFailures is the number of error codes that are explained.
@@ -22,10 +23,8 @@ func (r *Request) Failures(f layout.Frame) (failures []error) {
 	if err != nil {
 		return nil
 	}
-	body := bytes.Clone(parts.Body)
-	_, _ = parts.BodyLayout.Walk(parts.Body, taggedCodeEraser(body)) // a fault is reported when the response is shown
 	count, creates := 0, r.createsTopics(f.Version)
-	for result, err := range parts.BodyLayout.ErrorCodes(body) {
+	for result, err := range parts.BodyLayout.ErrorCodes(withoutTaggedCodes(parts.BodyLayout, parts.Body)) {
 		if err != nil || result.Code == 0 {
 			continue
 		}
@@ -39,17 +38,24 @@ func (r *Request) Failures(f layout.Frame) (failures []error) {
 	return failures
 }
 
-// taggedCodeEraser is a layout.Visitor that clears the tagged error codes in a copy of the body.
-// They report no failure: the only such code says that a created topic's configs are withheld.
-type taggedCodeEraser []byte
-
-func (taggedCodeEraser) Open(*layout.Node)  {}
-func (taggedCodeEraser) Close(*layout.Node) {}
-
-func (body taggedCodeEraser) Leaf(n *layout.Node) {
-	if n.Tagged && n.Entity() == layout.EntityErrorCode {
-		clear(body[n.Offset : n.Offset+n.Size])
+// withoutTaggedCodes returns body, or a copy in which its tagged error codes are 0. They report no
+// failure: the only such code says that a created topic's configs are withheld.
+func withoutTaggedCodes(m *layout.Message, body []byte) []byte {
+	var cleared []byte
+	// A fault is reported when the response is shown.
+	_, _ = m.Walk(body, verify.LeafFunc(func(n *layout.Node) {
+		if !n.Tagged || n.Entity() != layout.EntityErrorCode {
+			return
+		}
+		if cleared == nil {
+			cleared = bytes.Clone(body)
+		}
+		clear(cleared[n.Offset : n.Offset+n.Size])
+	}))
+	if cleared == nil {
+		return body
 	}
+	return cleared
 }
 
 // createsTopics reports whether the request lets the broker create the topics that it asks about.
