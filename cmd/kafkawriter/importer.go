@@ -49,8 +49,10 @@ func (m *packageImporter) Import(path string) (pkg *types.Package, err error) {
 	listed := m.listed[path]
 	if listed.Export != "" {
 		defer func() {
-			if cause := recover(); cause != nil { // as go/importer does for the format of a later Go
-				m.unreadable = fmt.Errorf("can't read the compiled package %s: %v\n%s", path, cause, olderGoAdvice)
+			// For the format of a later Go, go/importer panics or returns an error. Its text is left
+			// out, since it can quote kilobytes of the file.
+			if recover() != nil || err != nil {
+				m.unreadable = fmt.Errorf("can't read the compiled package %s\n%s", path, olderGoAdvice)
 				err = m.unreadable
 			}
 		}()

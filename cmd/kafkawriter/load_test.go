@@ -1,10 +1,11 @@
 package main
 
 import (
-	"bytes"
+	"errors"
 	"go/token"
-	"os"
+	"go/types"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"testing"
 
@@ -82,20 +83,30 @@ func TestImportedPackageNeedsNoCurrentOutput(t *testing.T) {
 	}
 }
 
+type importerFunc func() error
+
+func (f importerFunc) Import(string) (*types.Package, error) { return nil, f() }
+
 func TestFormatOfLaterGoIsAnError(t *testing.T) {
 	t.Parallel()
 	testenv.NeedGo(t)
-	m := must(newImporter(token.NewFileSet(), ".", nil))
-	listed := m.listed["errors"]
-	archive := must(os.ReadFile(listed.Export))
-	const start = "$$B\nu" // the version of the format follows
-	archive[bytes.Index(archive, []byte(start))+len(start)] = 99
-	listed.Export = filepath.Join(t.TempDir(), "errors.a")
-	if err := os.WriteFile(listed.Export, archive, 0o666); err != nil {
-		t.Fatal(err)
-	}
-	m.listed["errors"] = listed
-	if _, err := m.Import("errors"); err == nil || m.unreadable == nil || !strings.Contains(err.Error(), "go tool kafkawriter") {
-		t.Errorf("got %v", err)
+	content := strings.Repeat("unknown\x00", 300) + "\n"
+	dir := t.TempDir()
+	write(t, dir, files{"errors.a": content})
+	want := "can't read the compiled package errors\nif go build accepts the package, this command's " +
+		runtime.Version() + " is too old for it; run the command with go tool kafkawriter"
+	for name, compiled := range map[string]types.Importer{
+		"panic":       importerFunc(func() error { panic(content) }),
+		"error":       importerFunc(func() error { return errors.New(content) }),
+		"go/importer": nil,
+	} {
+		m := must(newImporter(token.NewFileSet(), ".", nil))
+		m.listed["errors"] = listedPackage{Export: filepath.Join(dir, "errors.a")}
+		if compiled != nil {
+			m.compiled = compiled
+		}
+		if _, err := m.Import("errors"); err == nil || err != m.unreadable || err.Error() != want {
+			t.Errorf("%s: got %.200q, want %q", name, err, want)
+		}
 	}
 }
