@@ -97,6 +97,7 @@ func TestFastPathsInline(t *testing.T) {
 		t.Skip("asks the compiler; once is enough")
 	}
 	testenv.NeedGo(t)
+	testenv.NeedKnownGo(t, "what the compiler inlines")
 	out, err := exec.Command("go", "build", "-gcflags=-m", ".").CombinedOutput()
 	if err != nil {
 		t.Fatalf("%v\n%s", err, out)

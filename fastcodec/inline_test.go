@@ -18,6 +18,7 @@ func TestVarintsMakeNoCalls(t *testing.T) {
 		t.Skip("asks the compiler; once is enough")
 	}
 	testenv.NeedGo(t)
+	testenv.NeedKnownGo(t, "what the compiler inlines")
 	source := `package user; import "github.com/kafkawire/kafkawire/fastcodec"` + "\n"
 	for _, name := range []string{"Uvarint", "Varint", "CompactLength"} {
 		source += fmt.Sprintf(`func %[1]s(p []byte) (size int) {

@@ -237,7 +237,7 @@ func TestOutput(t *testing.T) {
 		seen[test.name] = true
 		t.Run(test.name, func(t *testing.T) {
 			code, out, err := kafkawire(test.stdin, test.args...)
-			err = strings.ReplaceAll(err, noSuchFile(t), "no such file or directory")
+			err = goldenWording(t).Replace(err)
 			golden(t, test.name, fmt.Sprintf("exit %d\n-- stdout\n%s-- stderr\n%s", code, out, err))
 		})
 	}

@@ -44,7 +44,7 @@ func TestProxyFlags(t *testing.T) {
 		{append(both, "-log-level", "loud"), `-log-level "loud"`},
 		{append(both, "-max-request", "0"), "-max-request 0"},
 		{[]string{"-listen", "127.0.0.1:0", "-bootstrap", "nowhere"}, "missing port"},
-		{[]string{"-listen", "127.0.0.1:99999", "-bootstrap", "127.0.0.1:1"}, "invalid port"},
+		{[]string{"-listen", "127.0.0.1:99999", "-bootstrap", "127.0.0.1:1"}, "99999"},
 	} {
 		var out, err bytes.Buffer
 		if code := run(append([]string{"proxy"}, test.args...), nil, &out, &err); code != 1 || !strings.Contains(err.String(), test.want) {

@@ -2,6 +2,7 @@ package main
 
 import (
 	"crypto/tls"
+	"crypto/x509"
 	"encoding/pem"
 	"io"
 	"net"
@@ -134,7 +135,7 @@ ssl.truststore.certificates=` + strings.ReplaceAll(string(ca), "\n", `\n`)
 	}{
 		{"127.0.0.1", trusted, liveCase{"", 0, "leader 7", ""}},
 		{"localhost", trusted, liveCase{"", 1, "", "not valid for this host"}},
-		{"127.0.0.1", brokertest.TLS(t), liveCase{"", 1, "", "unknown authority"}},
+		{"127.0.0.1", brokertest.TLS(t), liveCase{"", 1, "", x509.UnknownAuthorityError{}.Error()}},
 		{"127.0.0.1", nil, liveCase{"", 1, "", "TLS"}},
 	} {
 		var loggedIn, named atomic.Bool

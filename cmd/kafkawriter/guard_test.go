@@ -1,6 +1,9 @@
 package main
 
 import (
+	"fmt"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 )
@@ -39,6 +42,17 @@ type group[S any] struct {
 }
 `
 
+// blamesGuard reports whether the compiler's errors name the line of a guard in the generated file.
+func blamesGuard(dir, errors string) bool {
+	output := string(must(os.ReadFile(filepath.Join(dir, outputName))))
+	for i, line := range strings.Split(output, "\n") {
+		if strings.Contains(line, guardPrefix) && strings.Contains(errors, fmt.Sprintf("%s:%d:", outputName, i+1)) {
+			return true
+		}
+	}
+	return false
+}
+
 func TestGuardPinsNamedIntegerOfAnotherPackage(t *testing.T) {
 	t.Parallel()
 	dir := newModule(t, files{
@@ -48,7 +62,7 @@ func TestGuardPinsNamedIntegerOfAnotherPackage(t *testing.T) {
 	})
 	generated(t, dir, "beat=HeartbeatRequest")
 	write(t, dir, files{"model/a.go": "package model; type Epoch int64"})
-	if out, err := goCommand(dir, "build"); err == nil || !strings.Contains(out, "does not satisfy ~int32") {
+	if out, err := goCommand(dir, "build"); err == nil || !blamesGuard(dir, out) {
 		t.Errorf("%v\n%s", err, out)
 	}
 }
@@ -74,7 +88,7 @@ func TestStaleFileDoesNotCompile(t *testing.T) {
 		`= *kinds`:            `= *struct{ Type string 'kafka:"ProtocolType"'; Protocol string 'kafka:"GroupType"' }`,
 	} {
 		write(t, dir, files{"a.go": strings.Replace(guardedSource, old, changed, 1)})
-		if out, err := goCommand(dir, "build"); err == nil || !strings.Contains(out, "does not satisfy") {
+		if out, err := goCommand(dir, "build"); err == nil || !blamesGuard(dir, out) {
 			t.Errorf("after %s became %s: %v\n%s", old, changed, err, out)
 		}
 	}

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"go/format"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -80,7 +81,8 @@ func TestCommittedWritersAreCurrent(t *testing.T) {
 				sources[filepath.Base(name)] = source
 			}
 		}
-		if generated(t, newModule(t, sources), args) != string(must(os.ReadFile(filepath.Join(dir, outputName)))) {
+		committed := must(format.Source([]byte(sources[outputName]))) // releases of Go can format differently
+		if generated(t, newModule(t, sources), args) != string(committed) {
 			t.Errorf("the writers of %s are out of date; run go generate", dir)
 		}
 	}

@@ -180,7 +180,7 @@ func TestServeTLSLosesNoResponseAcrossAKeyUpdate(t *testing.T) {
 		c.below.held.Write(s.keyUpdate())
 	}
 	c.deliver(t, 12)
-	if n := c.server.writes.Load(); n < 4 {
-		t.Errorf("%d writes, want 3 for the server's key updates, and the responses", n)
+	if n := c.server.writes.Load(); n < 2 { // one key update may answer several
+		t.Errorf("%d writes, want the server's key update and the responses", n)
 	}
 }

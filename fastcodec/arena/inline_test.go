@@ -34,6 +34,7 @@ func TestUsualCasesInline(t *testing.T) {
 		t.Skip("asks the compiler; once is enough")
 	}
 	testenv.NeedGo(t)
+	testenv.NeedKnownGo(t, "what the compiler inlines")
 	file := filepath.Join(t.TempDir(), "user.go")
 	if err := os.WriteFile(file, []byte(user), 0o644); err != nil {
 		t.Fatal(err)

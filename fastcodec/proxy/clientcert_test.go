@@ -94,10 +94,10 @@ func TestOnlyVerifiedCertificateGivesAPrincipal(t *testing.T) {
 					t.Run(fmt.Sprintf("%d brokers, %v, %s, %s", len(bootstrap), mode, name, tls.VersionName(version)), func(t *testing.T) {
 						own := presenting(x.cert, config)
 						own.MaxVersion = version
-						for _, resumes := range []bool{false, name != "expired"} { // package tls doesn't resume that
+						for _, resumes := range []bool{false, true} {
 							c := tls.Client(connect(t, s.Addr()), own)
 							wantToldPrincipal(t, c, x.want)
-							if c.ConnectionState().DidResume != resumes {
+							if c.ConnectionState().DidResume != resumes && name != "expired" { // package tls needn't resume that
 								t.Errorf("DidResume isn't %t", resumes)
 							}
 							wantToldPrincipal(t, withLogin(t, c), "PLAIN/a")

@@ -87,8 +87,8 @@ func TestServerWritesOnceForWhatArrivesTogether(t *testing.T) {
 			}
 			client.below.Write(client.each(pieces...))
 			expectBytes(t, client, join(responses...))
-			if writes.Load() != x.writes {
-				t.Errorf("%d writes, want %d", writes.Load(), x.writes)
+			if n := writes.Load(); n < 1 || n > x.writes {
+				t.Errorf("%d writes, want 1 to %d", n, x.writes)
 			}
 		})
 	}

@@ -48,6 +48,7 @@ func main() {
 
 func TestUnusedStructsAreNotLinked(t *testing.T) {
 	testenv.NeedGo(t)
+	testenv.NeedKnownGo(t, "what the linker removes")
 	dir := t.TempDir()
 	source, program := filepath.Join(dir, "main.go"), filepath.Join(dir, "main.exe")
 	if err := os.WriteFile(source, []byte(requester), 0o644); err != nil {

@@ -4,6 +4,7 @@ import (
 	"archive/zip"
 	"bytes"
 	"compress/gzip"
+	"encoding/json"
 	"fmt"
 	"io"
 	"maps"
@@ -132,8 +133,8 @@ func TestSchemasThatFail(t *testing.T) {
   {"name": "A", "type": "int8", "versions": "0", "shape": {}}]}`,
 			"1.0: S0.json: message.A: unknown keyword \"shape\"\n1.0: S0.json: message: unknown keyword \"colour\"\n" +
 				"1.0: S0.json: message: unknown keyword \"taste\""},
-		"trailing tokens":  {data("0", "none", "") + " {}", "invalid character '{' after top-level value"},
-		"no JSON":          {"{", "unexpected end of JSON input"},
+		"trailing tokens":  {data("0", "none", "") + " {}", json.Unmarshal([]byte("{} {}"), new(struct{})).Error()},
+		"no JSON":          {"{", json.Unmarshal([]byte("{"), new(struct{})).Error()},
 		"unknown type":     {strings.Replace(data("0", "none", ""), `"data"`, `"rumour"`, 1), "unknown message type"},
 		"unknown field":    {data("0", "none", `{"name": "A", "type": "int7", "versions": "0"}`), `message.A: unknown type "int7"`},
 		"unknown entity":   {data("0", "none", `{"name": "A", "type": "int8", "versions": "0", "entityType": "hat"}`), `unknown entity type "hat"`},

@@ -7,6 +7,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
 	"golang.org/x/sys/unix"
 )
 
@@ -112,6 +113,7 @@ func TestRawCallsMoveOnlySoManyBytes(t *testing.T) {
 }
 
 func TestStreakLetsOtherGoroutinesRun(t *testing.T) {
+	testenv.NeedKnownGo(t, "when the scheduler switches goroutines")
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
 	var ran atomic.Bool
 	start := sync.OnceFunc(func() { go ran.Store(true) })
@@ -121,6 +123,7 @@ func TestStreakLetsOtherGoroutinesRun(t *testing.T) {
 }
 
 func TestDeferredYieldComesWhenDeferringEnds(t *testing.T) {
+	testenv.NeedKnownGo(t, "when the scheduler switches goroutines")
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
 	c := Calls{Raw: true}
 	c.DeferYields(true)

@@ -36,8 +36,8 @@ func TestVetReportsOnlyTheCopiesOfViews(t *testing.T) {
 			want = append(want, strconv.Itoa(i+1))
 		}
 	}
-	out, err := exec.Command("go", "vet", file).CombinedOutput()
-	for _, report := range regexp.MustCompile(`user\.go:(\d+):.* lock`).FindAllStringSubmatch(string(out), -1) {
+	out, err := exec.Command("go", "vet", "-copylocks", file).CombinedOutput()
+	for _, report := range regexp.MustCompile(`user\.go:(\d+):`).FindAllStringSubmatch(string(out), -1) {
 		got = append(got, report[1])
 	}
 	slices.Sort(got)
