@@ -79,7 +79,7 @@ func (r *Reader) Read(b []byte, size int) []Reading {
 		return []Reading{answer}
 	}
 	_, highest, known := key.Versions()
-	likeRequest := isRequest && known && 0 <= version && version <= highest+maxNew && (key != fastcodec.Produce || reachesRecords(b, size, version))
+	likeRequest := isRequest && known && 0 <= version && version <= highest+maxNew && (key != fastcodec.Produce || ReachesRecords(b, size, version))
 	all := r.responses(b, size, true)
 	if len(all) == 0 {
 		if likeRequest {
@@ -121,9 +121,9 @@ func (k Known) Allows(key fastcodec.APIKey, version int16) bool {
 	return (k.Key == fastcodec.NoAPI || k.Key == key) && (k.Version == fastcodec.NoVersion || k.Version == version)
 }
 
-// reachesRecords reports whether a payload is a well-formed Produce request up to the content of
+// ReachesRecords reports whether a payload is a well-formed Produce request up to the content of
 // its first records. A response can begin like one, but hardly gets that far.
-func reachesRecords(b []byte, size int, version int16) bool {
+func ReachesRecords(b []byte, size int, version int16) bool {
 	_, body, err := fastcodec.ParseRequest(b)
 	m, _ := layout.For(fastcodec.Produce, false, version)
 	var c cost

@@ -225,6 +225,8 @@ func (a *assembler) New(flow, _ gopacket.Flow, tcp *layers.TCP, _ reassembly.Ass
 		fromBroker = true
 	case !isRequest(tcp.Payload) || !hasClientID(tcp.Payload):
 		return nil
+	case isResponse(tcp.Payload[:len(tcp.Payload)-a.captured.cut]):
+		return nil
 	}
 	src, dst := flow.Endpoints()
 	e := endpoints{address(src, tcp.SrcPort), address(dst, tcp.DstPort)}

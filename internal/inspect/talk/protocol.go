@@ -35,6 +35,15 @@ func (c *conn) recognize(side int, b []byte) {
 	}
 }
 
+// speaksTLS reports whether the connection is encrypted, also if the capture lacks its handshake.
+func (c *conn) speaksTLS() bool {
+	first := c.sides[fromClient].begin
+	if len(first) == 0 {
+		first = c.sides[fromBroker].begin
+	}
+	return c.tls != nil || !c.heard && isRecord(first)
+}
+
 // isWholeHello reports whether a segment of n bytes is a ClientHello, by its beginning.
 func isWholeHello(b []byte, n int) bool {
 	return len(b) > recordHeader && isRecord(b) && b[0] == recordHandshake && b[recordHeader] == 1 && recordHeader+int(binary.BigEndian.Uint16(b[3:])) == n
@@ -83,11 +92,41 @@ func isRequest(b []byte) bool {
 	return b[0] < 0x40 && (key.HasVersion(version) || key == fastcodec.APIVersions && version > 0)
 }
 
-// hasClientID reports whether the request in b has a client id. A response that looks like a
-// request to isRequest seldom does.
+// hasClientID reports whether the request in b has a client id.
 func hasClientID(b []byte) bool {
 	_, _, _, id, _ := fastcodec.PeekRequest(b[fastcodec.SizePrefix:])
 	return isName(id)
+}
+
+// isResponse reports whether b begins with a response that only looks like a request. A small
+// correlation id reads as the key and version of Produce, and a topic's name as a client id.
+func isResponse(b []byte) bool {
+	// Within this many bytes, a Produce request reaches its records. Before them, it can pass for a response.
+	const enough = 512
+	payload, _, missing, err := fastcodec.Limits{Frame: maxFrame}.Split(b)
+	if err != nil || missing > 0 && len(b) < enough {
+		return false
+	}
+	if missing > 0 {
+		return likeliest(identify.Known{}, b[fastcodec.SizePrefix:], missing).Response
+	}
+	request := likeliest(identify.Known{Request: true}, payload, 0)
+	if request.Whole {
+		return false
+	}
+	// Large offsets and timestamps would make a response less likely than a malformed Produce request.
+	ruledOut := request.Key == fastcodec.Produce && !identify.ReachesRecords(payload, len(payload), request.Version)
+	return likeliest(identify.Known{Response: ruledOut}, payload, 0).Whole
+}
+
+// likeliest returns the most likely reading of a payload, of any API and version, or the zero value.
+func likeliest(kind identify.Known, payload []byte, missing int) identify.Reading {
+	kind.Key, kind.Version = fastcodec.NoAPI, fastcodec.NoVersion
+	r := identify.Reader{Known: kind}
+	if all := r.Read(payload, len(payload)+missing); len(all) > 0 {
+		return all[0]
+	}
+	return identify.Reading{}
 }
 
 func isName(id []byte) bool {

@@ -44,6 +44,8 @@ type Input struct {
 	// Topics has the names of topics that the frames so far have given with their ids.
 	Topics fastcodec.TopicNames
 	Series *Series // of a packet capture; can be nil
+	// Untimed is the number of packets if the input is a dump without times. They all get the Unix time 0.
+	Untimed int
 
 	failures
 	gzip    gzipReader

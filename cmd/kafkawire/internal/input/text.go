@@ -89,6 +89,9 @@ func (in *Input) decode() error {
 	}
 	if slices.ContainsFunc(pieces, identify.Piece.IsPacket) {
 		in.packet = pcapOf(pieces)
+		if !slices.ContainsFunc(pieces, func(p identify.Piece) bool { return p.Time != 0 }) {
+			in.Untimed = len(pieces)
+		}
 	}
 	if in.packet != nil && len(pieces) > 1 {
 		in.Format = Packets
