@@ -203,7 +203,8 @@ const (
 	CodeInvalidPrincipalType ErrorCode = 67
 	// NON_EMPTY_GROUP: the group has members; stop them first.
 	CodeNonEmptyGroup ErrorCode = 68
-	// GROUP_ID_NOT_FOUND: the group does not exist; check its ID.
+	// GROUP_ID_NOT_FOUND: the group does not exist, or is of another type; check its ID and
+	// type.
 	CodeGroupIDNotFound ErrorCode = 69
 	// FETCH_SESSION_ID_NOT_FOUND: the broker no longer knows the fetch session; open a new
 	// one. Retriable.
@@ -469,7 +470,7 @@ var errorCodes = [...]errorInfo{
 	{"DELEGATION_TOKEN_EXPIRED", "the delegation token has expired; create another one", false},
 	{"INVALID_PRINCIPAL_TYPE", "the server does not support this type of principal; use User", false},
 	{"NON_EMPTY_GROUP", "the group has members; stop them first", false},
-	{"GROUP_ID_NOT_FOUND", "the group does not exist; check its ID", false},
+	{"GROUP_ID_NOT_FOUND", "the group does not exist, or is of another type; check its ID and type", false},
 	{"FETCH_SESSION_ID_NOT_FOUND", "the broker no longer knows the fetch session; open a new one", true},
 	{"INVALID_FETCH_SESSION_EPOCH", "the request is out of order in its fetch session; open a new one", true},
 	{"LISTENER_NOT_FOUND", "the partition's leader does not have the listener that the client uses; check the listeners of all brokers", true},
