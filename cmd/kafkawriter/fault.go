@@ -9,6 +9,7 @@ import (
 	"go/token"
 	"go/types"
 	"slices"
+	"strings"
 )
 
 // A fault is a reason to generate nothing. Its text includes the remedy.
@@ -40,13 +41,14 @@ func (p *program) refusal() error {
 
 // refuseInvalid refuses a field whose type doesn't compile, with the errors that may be the cause.
 func (p *program) refuseInvalid(field *types.Var) {
+	_, undefined := types.Eval(token.NewFileSet(), nil, token.NoPos, "fastcodec") // in the words of this Go
 	explained := false
 	for _, err := range p.typeErrors {
 		if p.limitAt(err.Pos) != "" {
 			continue
 		}
 		explained = true
-		if err.Msg == "undefined: fastcodec" { // as after pasting a suggestion
+		if strings.HasSuffix(undefined.Error(), err.Msg) { // as after pasting a suggestion
 			p.refuse(p.fset.File(err.Pos).Pos(0), "this file lacks an import; add:\n\timport %q", codecPath)
 		} else {
 			p.refuse(err.Pos, "%s", err.Msg)
