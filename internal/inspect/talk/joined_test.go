@@ -61,14 +61,18 @@ func TestResponseDoesNotMakeItsSenderAClient(t *testing.T) {
 
 func TestFirstRequestIsFoundWhereverItsPacketEnds(t *testing.T) {
 	const packetHeaders, requestHeader = 54, 16
-	for n := requestHeader; n <= len(produceOrders); n++ {
-		for name, segment := range map[string]int{"split": n, "cut": len(produceOrders)} {
-			c := talktest.Capture{Cut: func() int { return segment }}
-			c.Join("10.0.0.1:40000", otherBroker).Say(time.Unix(1e9, 0), false, produceOrders)
-			packets := packetsOf(written(t, &c))
-			packets[0] = packets[0][:packetHeaders+n]
-			if got := brokersIn(t, packets); !slices.Equal(got, []string{otherBroker}) {
-				t.Errorf("%s after %d bytes: the brokers are %v", name, n, got)
+	// With the correlation id 1, and zeros for its body, this request would be a Produce response.
+	metadata := withByte(request(fastcodec.Metadata, 1, "me", []byte{0, 0, 0, 1}, text("ab")), 11, 1)
+	for _, first := range [][]byte{produceOrders, metadata} {
+		for n := requestHeader; n <= len(first); n++ {
+			for name, segment := range map[string]int{"split": n, "cut": len(first)} {
+				c := talktest.Capture{Cut: func() int { return segment }}
+				c.Join("10.0.0.1:40000", otherBroker).Say(time.Unix(1e9, 0), false, first)
+				packets := packetsOf(written(t, &c))
+				packets[0] = packets[0][:packetHeaders+n]
+				if got := brokersIn(t, packets); !slices.Equal(got, []string{otherBroker}) {
+					t.Errorf("%s after %d of %d bytes: the brokers are %v", name, n, len(first), got)
+				}
 			}
 		}
 	}
