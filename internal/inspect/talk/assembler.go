@@ -223,7 +223,7 @@ func (a *assembler) New(flow, _ gopacket.Flow, tcp *layers.TCP, _ reassembly.Ass
 	case a.t.isBroker(uint16(tcp.DstPort)):
 	case a.t.isBroker(uint16(tcp.SrcPort)):
 		fromBroker = true
-	case !isRequest(tcp.Payload) || !hasClientID(tcp.Payload):
+	case len(a.t.Ports) > 0 || !isRequest(tcp.Payload) || !hasClientID(tcp.Payload):
 		return nil
 	case isResponse(tcp.Payload[:len(tcp.Payload)-a.captured.cut]):
 		return nil
