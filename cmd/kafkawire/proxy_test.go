@@ -20,6 +20,7 @@ import (
 // TestProxyFlags: what the flags can't mean is said before anything is opened.
 func TestProxyFlags(t *testing.T) {
 	both := []string{"-listen", "127.0.0.1:0", "-bootstrap", "127.0.0.1:1"}
+	_, badPort := net.LookupPort("tcp", "99999")
 	for _, test := range []struct {
 		args []string
 		want string
@@ -44,7 +45,7 @@ func TestProxyFlags(t *testing.T) {
 		{append(both, "-log-level", "loud"), `-log-level "loud"`},
 		{append(both, "-max-request", "0"), "-max-request 0"},
 		{[]string{"-listen", "127.0.0.1:0", "-bootstrap", "nowhere"}, "missing port"},
-		{[]string{"-listen", "127.0.0.1:99999", "-bootstrap", "127.0.0.1:1"}, "99999"},
+		{[]string{"-listen", "127.0.0.1:99999", "-bootstrap", "127.0.0.1:1"}, badPort.Error()},
 	} {
 		var out, err bytes.Buffer
 		if code := run(append([]string{"proxy"}, test.args...), nil, &out, &err); code != 1 || !strings.Contains(err.String(), test.want) {

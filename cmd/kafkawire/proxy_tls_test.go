@@ -84,6 +84,7 @@ func TestProxyTLSFlags(t *testing.T) {
 	cert, key := certificateFiles(t, "*.kafka.test")
 	_, otherKey := certificateFiles(t, "other.test")
 	secure := []string{"-tls-cert", cert, "-tls-key", key}
+	_, mismatch := tls.LoadX509KeyPair(cert, otherKey)
 	for _, test := range []struct {
 		args []string
 		want string // the error, or what is logged; "" for neither
@@ -93,7 +94,7 @@ func TestProxyTLSFlags(t *testing.T) {
 		{secure[2:], "-tls-cert and -tls-key need each other"},
 		{[]string{"-broker-cert", cert}, "-broker-cert and -broker-key need each other"},
 		{[]string{"-tls-client-ca", cert}, "-tls-client-ca needs -tls-cert"},
-		{[]string{"-tls-cert", cert, "-tls-key", otherKey}, "as the key of the first certificate in"},
+		{[]string{"-tls-cert", cert, "-tls-key", otherKey}, mismatch.Error()},
 		{[]string{"-tls-cert", "missing", "-tls-key", key}, "open missing"},
 		{append(secure, "-tls-client-ca", key), "no certificate in PEM form"},
 		{[]string{"-broker-cert", cert, "-broker-key", key}, "add -sasl if clients authenticate, or else -shared-identity"},

@@ -9,7 +9,6 @@ import (
 	"go/token"
 	"go/types"
 	"slices"
-	"strings"
 )
 
 // A fault is a reason to generate nothing. Its text includes the remedy.
@@ -41,14 +40,13 @@ func (p *program) refusal() error {
 
 // refuseInvalid refuses a field whose type doesn't compile, with the errors that may be the cause.
 func (p *program) refuseInvalid(field *types.Var) {
-	_, undefined := types.Eval(token.NewFileSet(), nil, token.NoPos, "fastcodec") // in the words of this Go
 	explained := false
 	for _, err := range p.typeErrors {
 		if p.limitAt(err.Pos) != "" {
 			continue
 		}
 		explained = true
-		if strings.HasSuffix(undefined.Error(), err.Msg) { // as after pasting a suggestion
+		if err.Msg == undefined("fastcodec") { // as after pasting a suggestion
 			p.refuse(p.fset.File(err.Pos).Pos(0), "this file lacks an import; add:\n\timport %q", codecPath)
 		} else {
 			p.refuse(err.Pos, "%s", err.Msg)
@@ -58,6 +56,13 @@ func (p *program) refuseInvalid(field *types.Var) {
 		p.refuse(field.Pos(), "the type of %s can't be resolved; declare it without cgo in a file that every build has, "+
 			"or if another package declares it, run go mod tidy and build that package", field.Name())
 	}
+}
+
+// undefined returns the message of this Go's type checker for a name that isn't declared.
+func undefined(name string) string {
+	_, err := types.Eval(token.NewFileSet(), nil, token.NoPos, name)
+	typeError, _ := errors.AsType[types.Error](err)
+	return typeError.Msg
 }
 
 // spell returns a type as the user would write it.

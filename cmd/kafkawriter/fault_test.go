@@ -164,7 +164,7 @@ I *string 'kafka:"GroupInstanceID,nonnull"' }`,
 			type g struct{ ID *string 'kafka:"GroupID"'; State code 'kafka:"GroupState"'; Type undeclared 'kafka:"GroupType"' }
 			type d struct{ Next g 'kafka:"NextCursor"' }`,
 		want: []string{"\tLife int64", "\tCode fastcodec.ErrorCode", "\tT int32", "\tPlain fastcodec.ErrorCode", "\tG []g",
-			"\tID string", "\tState string", "\tNext *g", "undeclared"},
+			"\tID string", "\tState string", "\tNext *g", "undeclared", undefined("undeclared")},
 	},
 	{
 		name:   "wrong arguments",

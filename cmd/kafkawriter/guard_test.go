@@ -62,7 +62,7 @@ func TestGuardPinsNamedIntegerOfAnotherPackage(t *testing.T) {
 	})
 	generated(t, dir, "beat=HeartbeatRequest")
 	write(t, dir, files{"model/a.go": "package model; type Epoch int64"})
-	if out, err := goCommand(dir, "build"); err == nil || !blamesGuard(dir, out) {
+	if out, err := goCommand(dir, "build"); err == nil || !blamesGuard(dir, out) || !strings.Contains(out, "~int32") {
 		t.Errorf("%v\n%s", err, out)
 	}
 }

@@ -2,6 +2,7 @@ package ask
 
 import (
 	"bytes"
+	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
@@ -73,7 +74,7 @@ var bodies = []struct {
 	{fastcodec.AlterConfigs, 2, `{"resources":[{"resourceType":2,"resourceName":"t"}]}`, "resources[0].configs is missing"},
 	{fastcodec.Metadata, 13, `{"topics":["t"]}`, "want an object"},
 	{fastcodec.ElectLeaders, 2, `null`, "want an object"},
-	{fastcodec.ElectLeaders, 2, ``, "JSON, line 1:"},
+	{fastcodec.ElectLeaders, 2, ``, json.Unmarshal(nil, new(struct{})).Error()},
 	{fastcodec.ElectLeaders, 2, "{}\n{}", "line 2"},
 }
 

@@ -1,6 +1,8 @@
 package pemfile
 
 import (
+	"crypto/tls"
+	"crypto/x509"
 	"encoding/binary"
 	"encoding/pem"
 	"strings"
@@ -59,6 +61,8 @@ func TestSavedFormsGiveAllCertificates(t *testing.T) {
 func TestUnusableFilesAreNamedWithTheCause(t *testing.T) {
 	cert, key := issue(t, "first")
 	_, otherKey := issue(t, "second")
+	_, junk := x509.ParseCertificate([]byte("junk"))
+	_, mismatch := tls.X509KeyPair([]byte(cert), []byte(otherKey))
 	for _, test := range []struct{ cert, key, want string }{
 		{"", key, "c.pem: no certificate"},
 		{key, cert, "c.pem: no certificate in PEM form, found PRIVATE KEY"},
@@ -66,7 +70,7 @@ func TestUnusableFilesAreNamedWithTheCause(t *testing.T) {
 		{cert + cert[:100], key, "has no END line"},
 		{cert + cert[100:], key, "has no BEGIN line"},
 		{cert + cert[:50] + "?" + cert[51:], key, "not valid base64"},
-		{cert + armored("CERTIFICATE", "junk"), key, "c.pem: certificate 2: "},
+		{cert + armored("CERTIFICATE", "junk"), key, "c.pem: certificate 2: " + junk.Error()},
 		{cert + armored("TRUSTED CERTIFICATE", "x"), key, "trust settings"},
 		{armored("PKCS7", "x"), key, "c.pem: a PKCS#7"},
 		{"\x30\x05\x02\x01\x03\x30\x00", key, "c.pem: a PKCS#12"},
@@ -74,7 +78,7 @@ func TestUnusableFilesAreNamedWithTheCause(t *testing.T) {
 		{cert, cert, "k.pem: no private key"},
 		{cert, armored(encryptedKey, "x"), "k.pem: the private key is encrypted"},
 		{cert, strings.Replace(key, "\n", "\nProc-Type: 4,ENCRYPTED\n", 1), "k.pem: the private key is encrypted"},
-		{cert, otherKey, "k.pem, as the key of the first certificate in c.pem: "},
+		{cert, otherKey, "k.pem, as the key of the first certificate in c.pem: " + mismatch.Error()},
 	} {
 		if _, err := KeyPair("c.pem", []byte(test.cert), "k.pem", []byte(test.key)); err == nil || !strings.Contains(err.Error(), test.want) {
 			t.Errorf("%v, want %s", err, test.want)
