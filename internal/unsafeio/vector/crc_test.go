@@ -57,7 +57,9 @@ func testLengthsAndAlignments(t *testing.T) {
 }
 
 func TestLongCRCIsPreempted(t *testing.T) {
-	testenv.NeedKnownGo(t, "when the scheduler switches goroutines")
+	if !testenv.Long() { // the stage avx512 fails if a test skips
+		testenv.NeedKnownGo(t, "when the scheduler switches goroutines")
+	}
 	data := make([]byte, 64<<20)
 	eachChecksum(t, func(t *testing.T) {
 		if !isPreempted("vector.updateChunks", func() { UpdateCRC(0, data) }) {
