@@ -297,7 +297,7 @@ func (t *talker) notes(r *talk.Report) []string {
 	case len(r.Clients) > 0:
 	case t.client != "":
 		note("no client has %q in its client id or address", t.client)
-	case len(t.talk.Ports) > 0 || t.talk.Stats.OnlyTLS():
+	case len(t.talk.Ports) > 0:
 		note("no Kafka requests found")
 	default:
 		note("no Kafka requests found; if the capture begins within connections, name the brokers' ports with -port")

@@ -139,9 +139,6 @@ func (c *conn) end() {
 			o = new(Other)
 			t.Stats.Others[port] = o
 		}
-		if c.speaksTLS() {
-			o.TLS++
-		}
 		if o.Conns++; c.Failed && c.tls != nil {
 			o.FailedTLS++
 			o.Ending = c.Ending
@@ -176,7 +173,7 @@ func (c *conn) why() (text string, failed bool) {
 		return "a load balancer sends a PROXY protocol header, which brokers don't understand: turn it off there", true
 	case c.tls != nil:
 		return c.whyTLS()
-	case c.speaksTLS():
+	case !c.heard && (isRecord(client) || len(client) == 0 && isRecord(c.sides[fromBroker].begin)):
 		return encrypted, false
 	}
 	if text := cmp.Or(c.foreign(), c.refusal); text != "" {

@@ -35,15 +35,6 @@ func (c *conn) recognize(side int, b []byte) {
 	}
 }
 
-// speaksTLS reports whether the connection is encrypted, also if the capture lacks its handshake.
-func (c *conn) speaksTLS() bool {
-	first := c.sides[fromClient].begin
-	if len(first) == 0 {
-		first = c.sides[fromBroker].begin
-	}
-	return c.tls != nil || !c.heard && isRecord(first)
-}
-
 // isWholeHello reports whether a segment of n bytes is a ClientHello, by its beginning.
 func isWholeHello(b []byte, n int) bool {
 	return len(b) > recordHeader && isRecord(b) && b[0] == recordHandshake && b[recordHeader] == 1 && recordHeader+int(binary.BigEndian.Uint16(b[3:])) == n
