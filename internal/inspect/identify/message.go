@@ -18,12 +18,14 @@ type Known struct {
 	Version           int16            // of the request, or fastcodec.NoVersion
 }
 
-// Reader finds out which messages the frames of a connection hold.
+// Reader finds out which messages the frames of a connection hold, or those of several connections
+// in one log. Some clients count correlation ids per connection, so open requests can share an id.
 type Reader struct {
 	Known
-	asked    map[int32]Reading // requests without a response so far, by correlation id
-	sizeless bool              // WithSize has added the size prefix
-	checked  int               // bytes that fits has read
+	asked    map[int32]openRequest   // the latest request with each correlation id, until it is answered
+	earlier  map[int32][]openRequest // the other open requests, the oldest first
+	sizeless bool                    // WithSize has added the size prefix
+	checked  int                     // bytes that fits has read
 }
 
 // Reading is one way to read a payload.
@@ -35,8 +37,7 @@ const (
 	// it only looks at the first ones of a payload. Real responses fit few schemas for long, but
 	// others can be made that fit hundreds.
 	maxChecked = 1 << 30
-	maxAsked   = 1 << 16 // requests without a response
-	maxNew     = 32      // versions above the latest that still look like versions
+	maxNew     = 32 // versions above the latest that still look like versions
 
 	// coincidence is how unlikely it is, in bits, that a correlation id looks like the key and
 	// version of a request.
@@ -49,6 +50,8 @@ const (
 // There is one way to read a request, since it says what it is, and one to read a response
 // whose request was read before. Otherwise Read returns all responses that take up the whole
 // payload. If there are none, because it is cut or damaged, it returns those of all APIs.
+//
+// If open requests share an id, a response belongs to the latest one that it fits whole.
 func (r *Reader) Read(b []byte, size int) []Reading {
 	if len(b) < 4 {
 		return nil
@@ -69,8 +72,15 @@ func (r *Reader) Read(b []byte, size int) []Reading {
 		}
 	}
 	id := int32(binary.BigEndian.Uint32(b))
+	if len(b) == size {
+		if q, ok := r.takeEarlier(id, b); ok {
+			answer := read(b, size, true, q.key, q.version)
+			answer.Answer = true
+			return []Reading{answer}
+		}
+	}
 	if q, ok := r.asked[id]; ok {
-		answer := read(b, size, true, q.Key, q.Version)
+		answer := read(b, size, true, q.key, q.version)
 		if isRequest && !answer.Whole && request.Bits+fault < answer.Bits {
 			return r.request(b, request) // a cut Produce request
 		}
@@ -103,17 +113,6 @@ func (r *Reader) Read(b []byte, size int) []Reading {
 		return []Reading{{Response: true, Key: r.Key, Version: r.Version, Oldest: r.Version}}
 	}
 	return all
-}
-
-// request remembers a request, and returns it as the only reading.
-func (r *Reader) request(b []byte, x Reading) []Reading {
-	if _, _, id, _, ok := fastcodec.PeekRequest(b); ok && len(r.asked) < maxAsked {
-		if r.asked == nil {
-			r.asked = map[int32]Reading{}
-		}
-		r.asked[id] = x
-	}
-	return []Reading{x}
 }
 
 // Allows reports whether a frame can be of an API and version.

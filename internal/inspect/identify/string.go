@@ -29,8 +29,8 @@ type dialect struct {
 }
 
 // decodeString decodes the quoted parts of a text, or all of it if it has no quotes. at is the
-// offset of its first escape.
-func decodeString(text string, at int, cut bool) ([]byte, error) {
+// offset of its first escape. parts is the number of strings.
+func decodeString(text string, at int, cut bool) (data []byte, parts int, err error) {
 	if at > 0 && text[at-1] == '\\' { // a string within another, as in a JSON log
 		unescape := strings.NewReplacer(`\\`, `\`, `\"`, `"`, `\'`, `'`).Replace
 		text, at = unescape(text), len(unescape(text[:at-1]))
@@ -43,45 +43,46 @@ func decodeString(text string, at int, cut bool) ([]byte, error) {
 		text = strings.TrimRight(text[strings.IndexByte(text, '\\'):], "`") // a label or fence can precede it
 	}
 	d := dialect{rust: strings.Contains(text, `\0\`) && strings.Contains(text, `\x`), cut: cut}
-	data, err := d.parts(text)
+	data, parts, err = d.parts(text)
 	if err != nil || isFrames(data) {
-		return data, err
+		return data, parts, err
 	}
 	// Where \x stands for a byte, as in Go's %+q, \u stands for a character.
 	d.latin = !strings.Contains(text, `\x00`) || !strings.Contains(text, `\u00`)
-	if data, err := d.parts(text); err == nil && isFrames(data) {
-		return data, nil
+	if data, parts, err := d.parts(text); err == nil && isFrames(data) {
+		return data, parts, nil
 	}
 	if strings.Contains(text, `\u0000`) && bytes.Contains(data, []byte("\ufffd")) {
-		return nil, errors.New("the string has U+FFFD in place of bytes that aren't UTF-8; print the frame in hex")
+		return nil, 0, errors.New("the string has U+FFFD in place of bytes that aren't UTF-8; print the frame in hex")
 	}
-	return data, nil
+	return data, parts, nil
 }
 
-// parts decodes the strings in a text that begins with one. Those that neither begin nor continue
-// a frame are other text, as in a log.
-func (d dialect) parts(text string) (data []byte, err error) {
+// parts decodes and counts the strings in a text that begins with one. Those that neither begin nor
+// continue a frame are other text, as in a log.
+func (d dialect) parts(text string) (data []byte, n int, err error) {
 	whole := 0 // bytes of data that are whole frames
 	for {
 		if data, text, err = d.appendPart(data, text); err != nil {
-			return nil, err
+			return nil, 0, err
 		}
+		n++
 		whole = len(data) - len(afterFrames(data[whole:]))
 		gap := between().FindString(text[:min(len(text), headSize)])
 		next := strings.IndexAny(text[len(gap):], `"'`)
 		switch cut := strings.HasPrefix(text, "..."); {
 		case strings.HasPrefix(text, " <repeats "):
-			return nil, errors.New(`gdb has shortened the string; use "set print repeats unlimited"`)
+			return nil, 0, errors.New(`gdb has shortened the string; use "set print repeats unlimited"`)
 		case cut && opening().MatchString(text):
-			return nil, errors.New(`a string is cut by "...", and more follow; print them whole, as by strace -s 100000`)
+			return nil, 0, errors.New(`a string is cut by "...", and more follow; print them whole, as by strace -s 100000`)
 		case cut:
-			return data, nil
+			return data, n, nil
 		case next >= 0 && whole < len(data), next == 0 && !strings.Contains(gap, ","):
 			text = text[len(gap)+next:]
 		default:
 			at := opening().FindStringIndex(text)
 			if at == nil {
-				return data, nil
+				return data, n, nil
 			}
 			text = text[at[0]:]
 		}

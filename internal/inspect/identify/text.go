@@ -63,12 +63,14 @@ func Pieces(text []byte) (pieces []Piece, err error) {
 	if ok {
 		pieces, err = decodeDump(text, first)
 	} else {
-		pieces = make([]Piece, 1)
-		if pieces[0].Data, err = decodeLiteral(text); err != nil {
-			if data := decodeRows(text); isFrames(data) {
-				pieces[0].Data, err = data, nil
+		var data []byte
+		var parts int
+		if data, parts, err = decodeLiteral(text); err != nil {
+			if data = decodeRows(text); isFrames(data) {
+				err = nil
 			}
 		}
+		pieces = []Piece{{Data: data, Joined: parts > 1 && bytes.IndexByte(text, '\n') >= 0}}
 	}
 	if err != nil {
 		return nil, err
@@ -87,49 +89,51 @@ func head(text []byte) []byte { return text[:min(len(text), headSize)] }
 // isFrames reports whether data is one or more whole frames.
 func isFrames(data []byte) bool { return len(data) > 0 && len(afterFrames(data)) == 0 }
 
-// decodeLiteral decodes all forms but dumps.
-func decodeLiteral(text []byte) ([]byte, error) {
+// decodeLiteral decodes all forms but dumps. parts is the number of strings or lists that it has joined.
+func decodeLiteral(text []byte) (data []byte, parts int, err error) {
 	all := len(text)
 	text = bytes.TrimSuffix(bytes.TrimSuffix(text, []byte("...")), []byte("…"))
 	cut := len(text) < all
 	if at := escaped().FindIndex(text); at != nil {
 		if digits := byteaDigits(text[at[0]:]); digits != nil {
-			return decodeHex(digits, cut)
+			data, err = decodeHex(digits, cut)
+			return data, 1, err
 		}
 		// Lists can have escapes in characters and comments. The beginning rules out most strings.
-		if data, err := decodeLists(bare(text[:at[0]+len(head(text[at[0]:]))])); data != nil || err != nil {
+		if data, _, err := decodeLists(bare(text[:at[0]+len(head(text[at[0]:]))])); data != nil || err != nil {
 			list := bare(text)
-			if data, err := decodeLists(list); (len(data) >= shortList || err != nil) && !escaped().Match(list) {
-				return data, err
+			if data, parts, err := decodeLists(list); (len(data) >= shortList || err != nil) && !escaped().Match(list) {
+				return data, parts, err
 			}
 		}
 		return decodeString(string(text), at[0], cut)
 	}
 	if data, err := decodeDigits(text, cut); err == nil {
-		return unswapped(data, text), nil
+		return unswapped(data, text), 1, nil
 	}
 	if starred().Match(text) {
-		return nil, errors.New(`without offsets, "*" doesn't say how many rows are left out; use od -v`)
+		return nil, 0, errors.New(`without offsets, "*" doesn't say how many rows are left out; use od -v`)
 	}
 	text = bare(text)
 	data, digitsErr := decodeDigits(text, cut)
 	if digitsErr == nil {
-		return unswapped(data, text), nil
+		return unswapped(data, text), 1, nil
 	}
-	if data, err := decodeLists(text); data != nil || err != nil {
-		return data, err
+	if data, parts, err := decodeLists(text); data != nil || err != nil {
+		return data, parts, err
 	}
-	for _, match := range quoted().FindAllSubmatch(text, -1) {
+	matches := quoted().FindAllSubmatch(text, -1)
+	for _, match := range matches {
 		more, err := decodeDigits(slices.Concat(match[1:]...), cut)
 		if err != nil {
-			return nil, err
+			return nil, 0, err
 		}
 		data = append(data, more...)
 	}
 	if data == nil || stray().Match(quoted().ReplaceAll(text, nil)) {
-		return nil, digitsErr
+		return nil, 0, digitsErr
 	}
-	return data, nil
+	return data, len(matches), nil
 }
 
 var (

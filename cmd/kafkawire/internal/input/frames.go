@@ -27,7 +27,17 @@ func (in *Input) Each(do Handler) error {
 		err := in.packets(do) // can change the name
 		return in.end(At(in.Name, err))
 	}
-	return in.end(At(in.Name, in.binary(do)))
+	err := in.end(At(in.Name, in.binary(do)))
+	if err != nil && in.derailed {
+		in.advise(errOtherBytes)
+	}
+	return err
+}
+
+// advise prints a hint. It isn't returned, since verify would count that as a failure.
+func (in *Input) advise(hint error) {
+	in.endRow()
+	in.say("kafkawire: " + At(in.Name, hint).Error())
 }
 
 // Frames is like Each for commands that have no use for lines without a frame.
@@ -78,6 +88,8 @@ func (in *Input) report(err error) error {
 var (
 	errNoFrame    = errors.New("no frame")
 	errNoneChosen = errors.New("nothing is of the chosen API, version and kind")
+	errOtherBytes = errors.New("if the text also has other bytes, such as logged fields, keep only the lines with frames; " +
+		"if frames span lines, keep only those of one connection")
 )
 
 func (in *Input) lines(do Handler) error {
@@ -154,8 +166,7 @@ func (in *Input) binary(do Handler) error {
 	case in.Only > 0:
 		return fmt.Errorf("no frame %d; the last is %d", in.Only, n)
 	case in.any && hint != nil:
-		in.endRow()
-		in.say("kafkawire: " + At(in.Name, hint).Error()) // verify would count a returned error as a failure
+		in.advise(hint)
 	}
 	return nil
 }
