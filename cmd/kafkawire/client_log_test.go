@@ -143,6 +143,7 @@ func TestLogWithOtherBytesGetsAdvice(t *testing.T) {
 		"size beyond the end":    logOf(fetchOut, fetchIn, assignment(3), beatOut, beatIn),
 		"invalid size":           logOf(fetchOut, fetchIn, []byte("\xffkey"), beatOut, beatIn),
 		"before the first frame": logOf(assignment(3), beatOut, beatIn),
+		"frames in parts":        logOf(fetchOut[:4], fetchOut[4:], assignment(3), fetchIn[:4], fetchIn[4:]),
 		"too many errors":        logOf(fetchOut, make([]byte, 8000), fetchIn),
 	}
 	for _, value := range among {
@@ -161,6 +162,7 @@ func TestLogWithOtherBytesGetsAdvice(t *testing.T) {
 	if _, out, _ := kafkawire(logOf(among...), "json", "-"); len(printedLines(t, out)) != 2 {
 		t.Errorf("want the two frames before the assignment:\n%s", out)
 	}
+	succeed(t, logOf(among...), "json", "-line", "2", "-") // no advice without an error
 }
 
 func TestOtherFailuresGetNoAdviceOnLines(t *testing.T) {
@@ -174,6 +176,9 @@ func TestOtherFailuresGetNoAdviceOnLines(t *testing.T) {
 		"one line with a size 0":    fmt.Sprintf("%x00000000\n", fetchOut),
 		"one line with two strings": strings.Replace(logOf(fetchOut, assignment(0)), "\n", " ", 1),
 		"one string in Markdown":    "```python\n" + logOf(derailed) + "```\n",
+		"a cut frame in strings":    logOf(fetchOut[:20], fetchOut[20:40]),
+		"strings without frames":    logOf(assignment(3), assignment(3)),
+		"lists without frames":      "replicas [1 2 3]\nisr [1 2]\n",
 		"a cut dump":                hex.Dump(long[:100]),
 		"a cut second frame":        hex.Dump(slices.Concat(beatIn, long[:100])),
 		"a malformed frame":         logOf(fetchOut, beatIn),

@@ -63,8 +63,9 @@ func bare(text []byte) []byte {
 const shortList = 8
 
 // decodeLists decodes all lists of numbers between brackets of any kind. Names, types and sizes
-// around them are skipped. It returns nil if there is no list. parts is the number of lists.
-func decodeLists(text []byte) (_ []byte, parts int, _ error) {
+// around them are skipped. It returns nil if there is no list.
+// framed reports that some list is whole frames.
+func decodeLists(text []byte) (_ []byte, framed bool, _ error) {
 	var lists [][]byte
 	for list := range bytes.FieldsFuncSeq(text, func(r rune) bool { return strings.ContainsRune("[]{}<>()=", r) }) {
 		words := bytes.FieldsFuncSeq(list, func(r rune) bool { return unicode.IsSpace(r) || strings.ContainsRune(",;\"'`", r) })
@@ -85,18 +86,19 @@ func decodeLists(text []byte) (_ []byte, parts int, _ error) {
 		for word := range words {
 			c, ok := parseByte(word, base)
 			if !ok {
-				return nil, 0, fmt.Errorf("want a byte in the list, not %.20q", word)
+				return nil, false, fmt.Errorf("want a byte in the list, not %.20q", word)
 			}
 			data = append(data, c)
 		}
 		lists = append(lists, data)
 	}
 	data := slices.Concat(lists...)
-	if !isFrames(data) && slices.ContainsFunc(lists, func(b []byte) bool { return len(b) >= shortList && isFrames(b) }) {
+	framed = slices.ContainsFunc(lists, func(b []byte) bool { return len(b) >= shortList && isFrames(b) })
+	if framed && !isFrames(data) {
 		// A log also has lists of partitions and brokers.
 		data = slices.Concat(slices.DeleteFunc(lists, func(b []byte) bool { return len(b) < shortList && b[0]|b[1] != 0 })...)
 	}
-	return data, len(lists), nil
+	return data, framed, nil
 }
 
 // parseByte parses a number in a list. It can be signed, as in Java.

@@ -29,8 +29,8 @@ type dialect struct {
 }
 
 // decodeString decodes the quoted parts of a text, or all of it if it has no quotes. at is the
-// offset of its first escape. parts is the number of strings.
-func decodeString(text string, at int, cut bool) (data []byte, parts int, err error) {
+// offset of its first escape. framed reports that some of the strings are whole frames.
+func decodeString(text string, at int, cut bool) (data []byte, framed bool, err error) {
 	if at > 0 && text[at-1] == '\\' { // a string within another, as in a JSON log
 		unescape := strings.NewReplacer(`\\`, `\`, `\"`, `"`, `\'`, `'`).Replace
 		text, at = unescape(text), len(unescape(text[:at-1]))
@@ -43,46 +43,47 @@ func decodeString(text string, at int, cut bool) (data []byte, parts int, err er
 		text = strings.TrimRight(text[strings.IndexByte(text, '\\'):], "`") // a label or fence can precede it
 	}
 	d := dialect{rust: strings.Contains(text, `\0\`) && strings.Contains(text, `\x`), cut: cut}
-	data, parts, err = d.parts(text)
+	data, framed, err = d.parts(text)
 	if err != nil || isFrames(data) {
-		return data, parts, err
+		return data, framed, err
 	}
 	// Where \x stands for a byte, as in Go's %+q, \u stands for a character.
 	d.latin = !strings.Contains(text, `\x00`) || !strings.Contains(text, `\u00`)
-	if data, parts, err := d.parts(text); err == nil && isFrames(data) {
-		return data, parts, nil
+	if data, framed, err := d.parts(text); err == nil && isFrames(data) {
+		return data, framed, nil
 	}
 	if strings.Contains(text, `\u0000`) && bytes.Contains(data, []byte("\ufffd")) {
-		return nil, 0, errors.New("the string has U+FFFD in place of bytes that aren't UTF-8; print the frame in hex")
+		return nil, false, errors.New("the string has U+FFFD in place of bytes that aren't UTF-8; print the frame in hex")
 	}
-	return data, parts, nil
+	return data, framed, nil
 }
 
-// parts decodes and counts the strings in a text that begins with one. Those that neither begin nor
-// continue a frame are other text, as in a log.
-func (d dialect) parts(text string) (data []byte, n int, err error) {
+// parts decodes the strings in a text that begins with one. Those that neither begin nor continue
+// a frame are other text, as in a log.
+func (d dialect) parts(text string) (data []byte, framed bool, err error) {
 	whole := 0 // bytes of data that are whole frames
 	for {
+		start := len(data)
 		if data, text, err = d.appendPart(data, text); err != nil {
-			return nil, 0, err
+			return nil, false, err
 		}
-		n++
 		whole = len(data) - len(afterFrames(data[whole:]))
+		framed = framed || isFrames(data[start:]) || whole == len(data) && whole >= shortList
 		gap := between().FindString(text[:min(len(text), headSize)])
 		next := strings.IndexAny(text[len(gap):], `"'`)
 		switch cut := strings.HasPrefix(text, "..."); {
 		case strings.HasPrefix(text, " <repeats "):
-			return nil, 0, errors.New(`gdb has shortened the string; use "set print repeats unlimited"`)
+			return nil, false, errors.New(`gdb has shortened the string; use "set print repeats unlimited"`)
 		case cut && opening().MatchString(text):
-			return nil, 0, errors.New(`a string is cut by "...", and more follow; print them whole, as by strace -s 100000`)
+			return nil, false, errors.New(`a string is cut by "...", and more follow; print them whole, as by strace -s 100000`)
 		case cut:
-			return data, n, nil
+			return data, framed, nil
 		case next >= 0 && whole < len(data), next == 0 && !strings.Contains(gap, ","):
 			text = text[len(gap)+next:]
 		default:
 			at := opening().FindStringIndex(text)
 			if at == nil {
-				return data, n, nil
+				return data, framed, nil
 			}
 			text = text[at[0]:]
 		}

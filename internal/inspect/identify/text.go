@@ -64,13 +64,13 @@ func Pieces(text []byte) (pieces []Piece, err error) {
 		pieces, err = decodeDump(text, first)
 	} else {
 		var data []byte
-		var parts int
-		if data, parts, err = decodeLiteral(text); err != nil {
+		var framed bool
+		if data, framed, err = decodeLiteral(text); err != nil {
 			if data = decodeRows(text); isFrames(data) {
 				err = nil
 			}
 		}
-		pieces = []Piece{{Data: data, Joined: parts > 1 && bytes.IndexByte(text, '\n') >= 0}}
+		pieces = []Piece{{Data: data, Logged: framed && bytes.IndexByte(text, '\n') >= 0}}
 	}
 	if err != nil {
 		return nil, err
@@ -89,51 +89,52 @@ func head(text []byte) []byte { return text[:min(len(text), headSize)] }
 // isFrames reports whether data is one or more whole frames.
 func isFrames(data []byte) bool { return len(data) > 0 && len(afterFrames(data)) == 0 }
 
-// decodeLiteral decodes all forms but dumps. parts is the number of strings or lists that it has joined.
-func decodeLiteral(text []byte) (data []byte, parts int, err error) {
+// decodeLiteral decodes all forms but dumps. framed reports that the text has strings or lists,
+// and that some of them are whole frames.
+func decodeLiteral(text []byte) (data []byte, framed bool, err error) {
 	all := len(text)
 	text = bytes.TrimSuffix(bytes.TrimSuffix(text, []byte("...")), []byte("…"))
 	cut := len(text) < all
 	if at := escaped().FindIndex(text); at != nil {
 		if digits := byteaDigits(text[at[0]:]); digits != nil {
 			data, err = decodeHex(digits, cut)
-			return data, 1, err
+			return data, false, err
 		}
 		// Lists can have escapes in characters and comments. The beginning rules out most strings.
 		if data, _, err := decodeLists(bare(text[:at[0]+len(head(text[at[0]:]))])); data != nil || err != nil {
 			list := bare(text)
-			if data, parts, err := decodeLists(list); (len(data) >= shortList || err != nil) && !escaped().Match(list) {
-				return data, parts, err
+			if data, framed, err := decodeLists(list); (len(data) >= shortList || err != nil) && !escaped().Match(list) {
+				return data, framed, err
 			}
 		}
 		return decodeString(string(text), at[0], cut)
 	}
 	if data, err := decodeDigits(text, cut); err == nil {
-		return unswapped(data, text), 1, nil
+		return unswapped(data, text), false, nil
 	}
 	if starred().Match(text) {
-		return nil, 0, errors.New(`without offsets, "*" doesn't say how many rows are left out; use od -v`)
+		return nil, false, errors.New(`without offsets, "*" doesn't say how many rows are left out; use od -v`)
 	}
 	text = bare(text)
 	data, digitsErr := decodeDigits(text, cut)
 	if digitsErr == nil {
-		return unswapped(data, text), 1, nil
+		return unswapped(data, text), false, nil
 	}
-	if data, parts, err := decodeLists(text); data != nil || err != nil {
-		return data, parts, err
+	if data, framed, err := decodeLists(text); data != nil || err != nil {
+		return data, framed, err
 	}
-	matches := quoted().FindAllSubmatch(text, -1)
-	for _, match := range matches {
+	for _, match := range quoted().FindAllSubmatch(text, -1) {
 		more, err := decodeDigits(slices.Concat(match[1:]...), cut)
 		if err != nil {
-			return nil, 0, err
+			return nil, false, err
 		}
 		data = append(data, more...)
+		framed = framed || isFrames(more)
 	}
 	if data == nil || stray().Match(quoted().ReplaceAll(text, nil)) {
-		return nil, 0, digitsErr
+		return nil, false, digitsErr
 	}
-	return data, len(matches), nil
+	return data, framed, nil
 }
 
 var (

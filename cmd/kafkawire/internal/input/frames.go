@@ -89,7 +89,7 @@ var (
 	errNoFrame    = errors.New("no frame")
 	errNoneChosen = errors.New("nothing is of the chosen API, version and kind")
 	errOtherBytes = errors.New("if the text also has other bytes, such as logged fields, keep only the lines with frames; " +
-		"if frames span lines, keep only those of one connection")
+		"if frames span lines, keep only the lines of one connection")
 )
 
 func (in *Input) lines(do Handler) error {

@@ -52,7 +52,7 @@ type Input struct {
 	objects  jsonline.Scanner
 	frame    int    // number of the current frame; 0 if it is the only one
 	packet   []byte // a pcap of the single packet whose payload R has
-	derailed bool   // R has the joined strings of a log, and they aren't only whole frames
+	derailed bool   // R has the strings of a log, and they aren't only whole frames
 }
 
 // New finds out the format of r. say prints the errors of single frames and lines.

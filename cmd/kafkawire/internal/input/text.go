@@ -100,7 +100,7 @@ func (in *Input) decode() error {
 		return nil
 	}
 	data := identify.Join(pieces)
-	in.derailed = len(pieces) == 1 && pieces[0].Joined && !onlyFrames(data)
+	in.derailed = len(pieces) == 1 && pieces[0].Logged && !onlyFrames(data)
 	in.use(bytes.NewReader(data))
 	return nil
 }
