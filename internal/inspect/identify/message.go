@@ -52,6 +52,7 @@ const (
 // payload. If there are none, because it is cut or damaged, it returns those of all APIs.
 //
 // If open requests share an id, a response belongs to the latest one that it fits whole.
+// If it fits none, it belongs to the last request with that id, unless that has been answered.
 func (r *Reader) Read(b []byte, size int) []Reading {
 	if len(b) < 4 {
 		return nil

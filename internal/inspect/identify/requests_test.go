@@ -72,21 +72,40 @@ func TestConnectionsToAHundredBrokersShareAnID(t *testing.T) {
 	}
 }
 
-// Requests with acks 0 stay open for ever. They must not keep later ones from being paired.
-func TestUnansweredRequestsAreBounded(t *testing.T) {
+// withID returns a payload with another correlation id, which is at an offset.
+func withID(payload string, offset int, id uint32) string {
+	b := []byte(payload)
+	binary.BigEndian.PutUint32(b[offset:], id)
+	return string(b)
+}
+
+func TestOpenRequestsAreBounded(t *testing.T) {
+	const first = 0x7f000000 // as the start of a response, such an id looks like no request
+	for name, answered := range map[string]bool{"none is answered": false, "only the latest are answered": true} {
+		r := Reader{Known: unknown}
+		paired(&r, metadataV0)
+		for id := uint32(first); id < first+maxAsked+100; id++ {
+			request := withID(metadataV0, 4, id)
+			paired(&r, request, request)
+			if answered {
+				paired(&r, withID(metadataAnswer, 0, id))
+			}
+		}
+		paired(&r, slices.Repeat([]string{metadataV0}, 1000)...)
+		if len(r.asked) > maxAsked || len(r.earlier) > maxAsked || len(r.earlier[8]) >= maxSameID {
+			t.Errorf("%s: %d latest requests, earlier ones with %d ids, %d with one id", name, len(r.asked), len(r.earlier), len(r.earlier[8]))
+		}
+		if got := paired(&r, heartbeatV1, metadataV0, metadataV0, heartbeatAnswer); got != "Heartbeat v1" {
+			t.Errorf("%s: at the limits, a recent request that shares an id is paired with %s", name, got)
+		}
+	}
+}
+
+func TestAnsweredRequestsAreForgotten(t *testing.T) {
 	r := Reader{Known: unknown}
-	payload := []byte(metadataV0)
-	for id := range uint32(maxAsked + 100) {
-		binary.BigEndian.PutUint32(payload[4:], id)
-		r.Read(payload, len(payload))
-		r.Read(payload, len(payload))
-	}
-	paired(&r, slices.Repeat([]string{metadataV0}, 1000)...)
-	if got := paired(&r, heartbeatV1, metadataV0, heartbeatAnswer); got != "Heartbeat v1" {
-		t.Errorf("paired with %s", got)
-	}
-	if len(r.asked) > maxAsked || len(r.earlier) > maxAsked || len(r.earlier[8]) >= maxSameID {
-		t.Errorf("%d latest requests, earlier ones with %d ids, %d with one id", len(r.asked), len(r.earlier), len(r.earlier[8]))
+	paired(&r, heartbeatV1, metadataV0, heartbeatAnswer, metadataAnswer)
+	if len(r.asked)+len(r.earlier) > 0 {
+		t.Errorf("%v and %v remain", r.asked, r.earlier)
 	}
 }
 
