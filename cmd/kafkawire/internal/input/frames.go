@@ -136,7 +136,9 @@ func (in *Input) binary(do Handler) error {
 	}
 	reader := identify.Reader{Known: in.Known}
 	data, readErr := in.fill(nil)
-	data = reader.WithSize(data)
+	if len(in.front(1)) == 0 { // a frame without a size is the whole input, and looking for one can take seconds
+		data = reader.WithSize(data)
+	}
 	hint := in.missingSize(data)
 	n, guesses := 0, 0
 	for ; len(data) > 0; n++ {
