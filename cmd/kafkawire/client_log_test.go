@@ -169,19 +169,23 @@ func TestOtherFailuresGetNoAdviceOnLines(t *testing.T) {
 	derailed := slices.Concat(fetchOut, fetchIn, assignment(0), beatOut)
 	long := frameOf(string(fetchOut[4:]) + strings.Repeat("\x00", 100))
 	for name, text := range map[string]string{
-		"binary":                    string(derailed),
-		"one string":                logOf(derailed),
-		"one line of hex":           fmt.Sprintf("%x\n", derailed),
-		"one line in Markdown":      fmt.Sprintf("```\n%x\n```\n", derailed),
-		"one line with a size 0":    fmt.Sprintf("%x00000000\n", fetchOut),
-		"one line with two strings": strings.Replace(logOf(fetchOut, assignment(0)), "\n", " ", 1),
-		"one string in Markdown":    "```python\n" + logOf(derailed) + "```\n",
-		"a cut frame in strings":    logOf(fetchOut[:20], fetchOut[20:40]),
-		"strings without frames":    logOf(assignment(3), assignment(3)),
-		"lists without frames":      "replicas [1 2 3]\nisr [1 2]\n",
-		"a cut dump":                hex.Dump(long[:100]),
-		"a cut second frame":        hex.Dump(slices.Concat(beatIn, long[:100])),
-		"a malformed frame":         logOf(fetchOut, beatIn),
+		"binary":                          string(derailed),
+		"one string":                      logOf(derailed),
+		"one line of hex":                 fmt.Sprintf("%x\n", derailed),
+		"one line in Markdown":            fmt.Sprintf("```\n%x\n```\n", derailed),
+		"one line with a size 0":          fmt.Sprintf("%x00000000\n", fetchOut),
+		"one line with two strings":       strings.Replace(logOf(fetchOut, assignment(0)), "\n", " ", 1),
+		"one string in Markdown":          "```python\n" + logOf(derailed) + "```\n",
+		"a cut frame in strings":          logOf(fetchOut[:20], fetchOut[20:40]),
+		"strings without frames":          logOf(assignment(3), assignment(3)),
+		"lists without frames":            "replicas [1 2 3]\nisr [1 2]\n",
+		"padded hex after a label":        fmt.Sprintf("frame:\nbytes=%x0000000000000000\n", fetchOut),
+		"a padded string in Markdown":     "```\n" + logOf(slices.Concat(fetchOut, make([]byte, 8))) + "```\n",
+		"a padded list in Markdown":       fmt.Sprintf("```\n%d\n```\n", slices.Concat(fetchOut, make([]byte, 8))),
+		"a cut frame with a row of zeros": logOf(long[:52], long[52:60]),
+		"a cut dump":                      hex.Dump(long[:100]),
+		"a cut second frame":              hex.Dump(slices.Concat(beatIn, long[:100])),
+		"a malformed frame":               logOf(fetchOut, beatIn),
 	} {
 		if code, _, stderr := kafkawire(text, "json", "-"); code != 1 || strings.Contains(stderr, keepFrames) {
 			t.Errorf("%s: exit %d, %s", name, code, stderr)

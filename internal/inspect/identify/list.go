@@ -64,7 +64,7 @@ const shortList = 8
 
 // decodeLists decodes all lists of numbers between brackets of any kind. Names, types and sizes
 // around them are skipped. It returns nil if there is no list.
-// framed reports that some list is whole frames.
+// framed reports that some list consists of whole frames.
 func decodeLists(text []byte) (_ []byte, framed bool, _ error) {
 	var lists [][]byte
 	for list := range bytes.FieldsFuncSeq(text, func(r rune) bool { return strings.ContainsRune("[]{}<>()=", r) }) {
@@ -93,8 +93,8 @@ func decodeLists(text []byte) (_ []byte, framed bool, _ error) {
 		lists = append(lists, data)
 	}
 	data := slices.Concat(lists...)
-	framed = slices.ContainsFunc(lists, func(b []byte) bool { return len(b) >= shortList && isFrames(b) })
-	if framed && !isFrames(data) {
+	framed = slices.ContainsFunc(lists, isMessages)
+	if !isFrames(data) && slices.ContainsFunc(lists, func(b []byte) bool { return len(b) >= shortList && isFrames(b) }) {
 		// A log also has lists of partitions and brokers.
 		data = slices.Concat(slices.DeleteFunc(lists, func(b []byte) bool { return len(b) < shortList && b[0]|b[1] != 0 })...)
 	}

@@ -14,9 +14,9 @@ type Piece struct {
 	Time time.Duration // since 1970 or midnight, if tcpdump has printed it above the dump
 	// Payload is set if the piece is a TCP packet. Data then begins with its IP header.
 	Payload []byte
-	// Logged is set if Data comes from the strings or lists in a text of several lines, and some of
-	// them are whole frames. The others can be any bytes.
-	Logged bool
+	// Derailed is set if Data comes from the strings or lists in a text of several lines, such as a
+	// log. Some of them form whole frames, but all of them together don't.
+	Derailed bool
 }
 
 // IsPacket reports whether the piece is a TCP packet with its headers.

@@ -38,9 +38,9 @@ func (r *Reader) request(b []byte, x Reading) []Reading {
 	return []Reading{x}
 }
 
-// keepEarlier remembers a request whose correlation id a later one has taken. Requests with acks 0
-// are never answered, so it makes room at the limits. At maxSameID it forgets the oldest request
-// with the id, and at maxAsked all earlier requests.
+// keepEarlier remembers a request whose correlation id a later one has taken. At maxSameID it
+// forgets the oldest request with that id. At maxAsked it forgets all earlier requests. Otherwise
+// requests with acks 0, which are never answered, would keep out new ones.
 func (r *Reader) keepEarlier(id int32, q openRequest) {
 	if r.earlier == nil || len(r.earlier) == maxAsked {
 		r.earlier = map[int32][]openRequest{}

@@ -29,7 +29,7 @@ type dialect struct {
 }
 
 // decodeString decodes the quoted parts of a text, or all of it if it has no quotes. at is the
-// offset of its first escape. framed reports that some of the strings are whole frames.
+// offset of its first escape. framed reports that some of the strings form whole frames.
 func decodeString(text string, at int, cut bool) (data []byte, framed bool, err error) {
 	if at > 0 && text[at-1] == '\\' { // a string within another, as in a JSON log
 		unescape := strings.NewReplacer(`\\`, `\`, `\"`, `"`, `\'`, `'`).Replace
@@ -67,8 +67,9 @@ func (d dialect) parts(text string) (data []byte, framed bool, err error) {
 		if data, text, err = d.appendPart(data, text); err != nil {
 			return nil, false, err
 		}
+		// The string can have frames of its own, or complete one that earlier strings have begun.
+		framed = framed || isMessages(data[start:]) || isMessages(data[whole:])
 		whole = len(data) - len(afterFrames(data[whole:]))
-		framed = framed || isFrames(data[start:]) || whole == len(data) && whole >= shortList
 		gap := between().FindString(text[:min(len(text), headSize)])
 		next := strings.IndexAny(text[len(gap):], `"'`)
 		switch cut := strings.HasPrefix(text, "..."); {

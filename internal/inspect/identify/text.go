@@ -8,6 +8,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/kafkawire/kafkawire/fastcodec"
 )
 
 // IsText reports whether data is text for Decode, and not binary.
@@ -70,7 +72,7 @@ func Pieces(text []byte) (pieces []Piece, err error) {
 				err = nil
 			}
 		}
-		pieces = []Piece{{Data: data, Logged: framed && bytes.IndexByte(text, '\n') >= 0}}
+		pieces = []Piece{{Data: data, Derailed: framed && bytes.IndexByte(text, '\n') >= 0 && !isMessages(data)}}
 	}
 	if err != nil {
 		return nil, err
@@ -89,8 +91,19 @@ func head(text []byte) []byte { return text[:min(len(text), headSize)] }
 // isFrames reports whether data is one or more whole frames.
 func isFrames(data []byte) bool { return len(data) > 0 && len(afterFrames(data)) == 0 }
 
+// isMessages is like isFrames, but no frame may be empty. Otherwise a run of zeros would pass.
+func isMessages(data []byte) bool {
+	for {
+		payload, rest, _, _ := fastcodec.Split(data)
+		if len(payload) == 0 || len(rest) == 0 {
+			return len(payload) > 0
+		}
+		data = rest
+	}
+}
+
 // decodeLiteral decodes all forms but dumps. framed reports that the text has strings or lists,
-// and that some of them are whole frames.
+// and that some of them form whole frames.
 func decodeLiteral(text []byte) (data []byte, framed bool, err error) {
 	all := len(text)
 	text = bytes.TrimSuffix(bytes.TrimSuffix(text, []byte("...")), []byte("…"))
@@ -129,7 +142,7 @@ func decodeLiteral(text []byte) (data []byte, framed bool, err error) {
 			return nil, false, err
 		}
 		data = append(data, more...)
-		framed = framed || isFrames(more)
+		framed = framed || isMessages(more)
 	}
 	if data == nil || stray().Match(quoted().ReplaceAll(text, nil)) {
 		return nil, false, digitsErr

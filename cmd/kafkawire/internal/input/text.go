@@ -10,7 +10,6 @@ import (
 
 	"golang.org/x/text/encoding/unicode"
 
-	"github.com/kafkawire/kafkawire/internal/inspect/capture"
 	"github.com/kafkawire/kafkawire/internal/inspect/identify"
 )
 
@@ -97,23 +96,11 @@ func (in *Input) decode() error {
 	if in.packet != nil && len(pieces) > 1 {
 		in.Format = Packets
 		in.use(bytes.NewReader(in.packet))
-		return nil
+	} else {
+		in.derailed = len(pieces) == 1 && pieces[0].Derailed
+		in.use(bytes.NewReader(identify.Join(pieces)))
 	}
-	data := identify.Join(pieces)
-	in.derailed = len(pieces) == 1 && pieces[0].Logged && !onlyFrames(data)
-	in.use(bytes.NewReader(data))
 	return nil
-}
-
-// onlyFrames reports whether data consists of one or more complete frames, none of them empty.
-func onlyFrames(data []byte) bool {
-	for {
-		payload, rest, _, _ := capture.Cut(data)
-		if len(payload) == 0 || len(rest) == 0 {
-			return len(payload) > 0
-		}
-		data = rest
-	}
 }
 
 // pcapOf returns a pcap file of raw IP packets.
