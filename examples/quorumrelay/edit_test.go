@@ -13,6 +13,7 @@ import (
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/api/describequorum"
+	"github.com/kafkawire/kafkawire/fastcodec/rewrite"
 	"github.com/kafkawire/kafkawire/internal/testkit/conform"
 	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
 )
@@ -76,15 +77,29 @@ func afterListeners(s string) string {
 }
 
 func TestOnlyListenersAreRemovedAndNothingIsAllocated(t *testing.T) {
+	other := []byte(response(1, "\x00body"))
+	checkExchanges(t, nil, append(referenceExchanges(t), exchange{[]byte(metadata), other, other}))
+	// The controllers in these responses are no second broker.
+	checkExchanges(t, must(advertise(relayAddress)), referenceExchanges(t))
+}
+
+// checkExchanges checks the bytes and the allocations of exchanges on one connection.
+func checkExchanges(t *testing.T, addresses *rewrite.Rewriter, all []exchange) {
+	t.Helper()
+	requests := editor{addresses: addresses}
+	responses := editor{addresses: addresses}
 	client, fromClient := net.Pipe()
 	broker, toBroker := net.Pipe()
 	defer client.Close()
 	defer broker.Close()
 	replies := make(chan fastcodec.ResponseHeaderData, 1)
-	go forwardRequests(toBroker, fromClient, replies)
+	go func() {
+		defer toBroker.Close()
+		forwardRequests(toBroker, fromClient, replies, requests.request)
+	}()
 	go func() {
 		defer fromClient.Close()
-		forwardResponses(fromClient, toBroker, replies, func(*describequorum.Response) {})
+		forwardResponses(fromClient, toBroker, replies, func(*describequorum.Response) {}, responses.response)
 	}()
 	buf := make([]byte, 1<<20)
 	pass := func(from, to net.Conn, frame, want []byte) {
@@ -94,14 +109,13 @@ func TestOnlyListenersAreRemovedAndNothingIsAllocated(t *testing.T) {
 			t.Fatalf("got %x, %v; want %x", buf[:n], err, want)
 		}
 	}
-	other := []byte(response(1, "\x00body"))
-	for i, x := range append(referenceExchanges(t), exchange{[]byte(metadata), other, other}) {
+	for i, x := range all {
 		n := testenv.Allocations(10, func() {
 			pass(client, broker, x.request, x.request)
 			pass(broker, client, x.response, x.want)
 		})
-		headerTags := x.response[8] // CopyTo allocates for these, but Kafka sends none
-		if n > 0 && headerTags == 0 && testenv.Plain {
+		headerTags := x.request[5] == 55 && x.response[8] > 0 // CopyTo allocates for these, but Kafka sends none
+		if n > 0 && !headerTags && testenv.Plain {
 			t.Errorf("exchange %d: %d allocations", i, n)
 		}
 	}
@@ -130,7 +144,7 @@ func TestLagIsNeverMadeUp(t *testing.T) {
 		replies <- reply
 		var got strings.Builder
 		log.SetOutput(&got)
-		err := forwardResponses(io.Discard, bytes.NewReader(frame), replies, logLag)
+		err := forwardResponses(io.Discard, bytes.NewReader(frame), replies, logLag, new(editor).response)
 		if err != io.EOF || got.String() != want {
 			t.Errorf("leader %d: got %q, %v; want %q", leader, &got, err, want)
 		}

@@ -1,8 +1,20 @@
-// Command quorumrelay relays connections to one broker, with the codec alone. It logs the voters'
-// lag in DescribeQuorum responses, removes their listeners, and forwards all else untouched.
+// Command quorumrelay relays connections to one broker. It logs the voters' lag in DescribeQuorum
+// responses, and removes their listeners. With a broker at 127.0.0.1:9092, Kafka's quorum tool
+// then shows the voters without endpoints:
 //
-// Unlike package proxy, it doesn't replace the addresses in other APIs, so the broker must
-// advertise the relay. It also can't relay the raw SASL tokens that follow SaslHandshake v0.
+//	go run ./examples/quorumrelay -advertise 127.0.0.1:19092
+//	kafka-metadata-quorum.sh --bootstrap-server 127.0.0.1:19092 describe --status
+//
+// Clients connect to the addresses that they find in responses. With -advertise, the code in
+// advertise.go puts the relay's address in place of the broker's, except in the values of configs.
+// It also offers only the versions that the codec knows. One address can serve only one broker, so
+// a response with a second node's address ends the connection. For a cluster, see examples/relay.
+// If the broker gets a new node id, restart the relay.
+//
+// Without -advertise, all other responses are forwarded untouched, so clients bypass the relay
+// unless the broker advertises it.
+//
+// Unlike package proxy, the relay can't forward the raw SASL tokens that follow SaslHandshake v0.
 // It ends a connection at a version of Produce or DescribeQuorum that is newer than the codec,
 // and if the broker answers a Produce request with acks 0.
 package main
@@ -18,6 +30,7 @@ import (
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/api/describequorum"
+	"github.com/kafkawire/kafkawire/fastcodec/rewrite"
 )
 
 const maxInFlight = 64 // enough to keep a broker busy; further requests wait
@@ -25,10 +38,20 @@ const maxInFlight = 64 // enough to keep a broker busy; further requests wait
 func main() {
 	listen := flag.String("listen", "127.0.0.1:19092", "`ADDRESS` to listen at")
 	broker := flag.String("broker", "127.0.0.1:9092", "`ADDRESS` of the broker")
+	var addresses *rewrite.Rewriter
+	flag.Func("advertise", "tell clients the relay's `HOST:PORT` in place of the broker's; for one broker only", func(address string) (err error) {
+		addresses, err = advertise(address)
+		return err
+	})
 	flag.Parse()
 	listener, err := net.Listen("tcp", *listen)
 	if err != nil {
 		log.Fatal(err)
+	}
+	if addresses == nil {
+		log.Printf("listening at %v without -advertise: clients bypass the relay unless the broker advertises it", listener.Addr())
+	} else {
+		log.Printf("listening at %v", listener.Addr())
 	}
 	for {
 		client, err := listener.Accept()
@@ -38,7 +61,7 @@ func main() {
 			continue
 		}
 		go func() {
-			if err := relay(client, *broker); err != nil {
+			if err := relay(client, *broker, addresses); err != nil {
 				log.Printf("%v: %v", client.RemoteAddr(), err)
 			}
 		}()
@@ -46,20 +69,23 @@ func main() {
 }
 
 // relay connects a client to the broker, and returns when both directions have ended.
-func relay(client net.Conn, address string) error {
+// addresses can be nil.
+func relay(client net.Conn, address string, addresses *rewrite.Rewriter) error {
 	broker, err := net.Dial("tcp", address)
 	if err != nil {
 		client.Close()
 		return err
 	}
 	replies := make(chan fastcodec.ResponseHeaderData, maxInFlight)
+	toBroker := editor{addresses: addresses}
+	toClient := editor{addresses: addresses}
 	var requestErr error
 	go func() {
 		defer close(replies)
-		requestErr = forwardRequests(broker, client, replies)
+		requestErr = forwardRequests(broker, client, replies, toBroker.request)
 		broker.(*net.TCPConn).CloseWrite() // Close could lose what the broker hasn't read yet
 	}()
-	responseErr := forwardResponses(client, broker, replies, logLag)
+	responseErr := forwardResponses(client, broker, replies, logLag, toClient.response)
 	if responseErr == io.EOF && len(replies) > 0 {
 		responseErr = errors.New("the broker closed the connection without answering")
 	}
@@ -79,7 +105,8 @@ func failure(direction string, err error) error {
 }
 
 // forwardRequests forwards requests, and queues the header of each response to expect.
-func forwardRequests(broker io.Writer, client io.Reader, replies chan<- fastcodec.ResponseHeaderData) error {
+func forwardRequests(broker io.Writer, client io.Reader, replies chan<- fastcodec.ResponseHeaderData,
+	edit func([]byte) ([]byte, error)) error {
 	frames := fastcodec.NewReader(client, fastcodec.Limits{})
 	for {
 		frame, err := frames.Next()
@@ -94,10 +121,14 @@ func forwardRequests(broker io.Writer, client io.Reader, replies chan<- fastcode
 		if h.Key() == fastcodec.Produce && !ok {
 			return fmt.Errorf("can't read the acks of a Produce v%d request", h.Version())
 		}
+		b, err := edit(frame.Bytes())
+		if err != nil {
+			return err
+		}
 		if h.Key() != fastcodec.Produce || acks != 0 { // acks 0 gets no response
 			replies <- *h.Reply() // before the write, since the broker may answer at once
 		}
-		if _, err := broker.Write(frame.Bytes()); err != nil {
+		if _, err := broker.Write(b); err != nil {
 			return err
 		}
 		frame.Release()
@@ -107,7 +138,7 @@ func forwardRequests(broker io.Writer, client io.Reader, replies chan<- fastcode
 // forwardResponses pairs each response with the oldest queued header. It passes DescribeQuorum
 // responses to inspect, and removes their listeners.
 func forwardResponses(client io.Writer, broker io.Reader, replies <-chan fastcodec.ResponseHeaderData,
-	inspect func(*describequorum.Response)) error {
+	inspect func(*describequorum.Response), edit func([]byte, fastcodec.ResponseHeaderData) ([]byte, error)) error {
 	var resp describequorum.Response
 	var data describequorum.ResponseData
 	var out fastcodec.Encoder
@@ -143,6 +174,9 @@ func forwardResponses(client io.Writer, broker io.Reader, replies <-chan fastcod
 				return err
 			}
 			b = out.Bytes()
+		}
+		if b, err = edit(b, reply); err != nil {
+			return err
 		}
 		if _, err := client.Write(b); err != nil {
 			client = io.Discard // it has left, but its last records may still be in transit

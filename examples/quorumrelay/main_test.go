@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/rewrite"
 )
 
 func must[T any](v T, err error) T {
@@ -43,10 +44,10 @@ func listen(t *testing.T) net.Listener {
 }
 
 // start relays conn, and returns the broker's end and the result of relay.
-func start(t *testing.T, conn net.Conn) (net.Conn, <-chan error) {
+func start(t *testing.T, conn net.Conn, addresses *rewrite.Rewriter) (net.Conn, <-chan error) {
 	l := listen(t)
 	ended := make(chan error, 1)
-	go func() { ended <- relay(conn, l.Addr().String()) }()
+	go func() { ended <- relay(conn, l.Addr().String(), addresses) }()
 	broker := must(l.Accept())
 	t.Cleanup(func() { broker.Close() })
 	return broker, ended
@@ -79,7 +80,7 @@ func TestHalfClosedClientGetsAllResponsesUntouched(t *testing.T) {
 	l := listen(t)
 	client := must(net.Dial("tcp", l.Addr().String()))
 	defer client.Close()
-	broker, ended := start(t, must(l.Accept()))
+	broker, ended := start(t, must(l.Accept()), nil)
 	const unsupported = "\x00\x23\x00\x00\x00\x01\x00\x12\x00\x00\x00\x02" // ApiVersions' error, at v0
 	var requests, responses string
 	for _, pair := range [][2]string{
@@ -117,7 +118,7 @@ func (leftClient) Write([]byte) (int, error)    { return 0, io.ErrClosedPipe }
 func (leftClient) Close() error                 { return nil }
 
 func TestDeepPipelineArrivesAfterTheClientHasLeft(t *testing.T) {
-	broker, ended := start(t, leftClient{requests: strings.NewReader(strings.Repeat(metadata+acks0, overflow))})
+	broker, ended := start(t, leftClient{requests: strings.NewReader(strings.Repeat(metadata+acks0, overflow))}, nil)
 	for range overflow {
 		expect(t, broker, metadata+acks0)
 		io.WriteString(broker, response(1, "body"))
@@ -131,7 +132,7 @@ func TestDeepPipelineArrivesAfterTheClientHasLeft(t *testing.T) {
 
 func TestBrokerClosesWhileTheQueueIsFull(t *testing.T) {
 	client, conn := net.Pipe()
-	broker, ended := start(t, conn)
+	broker, ended := start(t, conn, nil)
 	io.WriteString(client, strings.Repeat(metadata, maxInFlight+2))
 	expect(t, broker, strings.Repeat(metadata, maxInFlight))
 	broker.Close()
@@ -152,7 +153,7 @@ func TestNothingFollowsHalfAResponse(t *testing.T) {
 	replies <- fastcodec.ResponseHeaderData{CorrelationID: 1}
 	replies <- fastcodec.ResponseHeaderData{CorrelationID: 2}
 	var client shortWriter
-	err := forwardResponses(&client, strings.NewReader(response(1, "")+response(2, "")), replies, logLag)
+	err := forwardResponses(&client, strings.NewReader(response(1, "")+response(2, "")), replies, logLag, new(editor).response)
 	if err != io.EOF || client.writes != 1 {
 		t.Errorf("got %d writes and %v, want 1 and EOF", client.writes, err)
 	}
@@ -167,7 +168,7 @@ func TestBadResponseEndsTheConnection(t *testing.T) {
 		{request(55, 99, 1, "\x00"), response(1, "\x00"), "DescribeQuorum response v99: unsupported version"},
 	} {
 		client, conn := net.Pipe()
-		broker, ended := start(t, conn)
+		broker, ended := start(t, conn, nil)
 		io.WriteString(client, c.request)
 		expect(t, broker, c.request)
 		io.WriteString(broker, c.response)
@@ -183,7 +184,7 @@ func TestBadRequestEndsTheConnectionAfterEarlierOnes(t *testing.T) {
 		request(0, 99, 2, "body"): "acks of a Produce v99 request",
 	} {
 		client, conn := net.Pipe()
-		broker, ended := start(t, conn)
+		broker, ended := start(t, conn, nil)
 		io.WriteString(client, metadata+bad)
 		expect(t, broker, metadata)
 		expectEnd(t, broker)
