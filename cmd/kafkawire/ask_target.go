@@ -25,7 +25,7 @@ PEM, PKCS#12 or JKS stores. A security setting that isn't supported is an error.
 func (t *target) define(fs *flag.FlagSet) {
 	fs.StringVar(&t.bootstrap, "bootstrap", "", "`HOST:PORT` of a broker or controller, or several with commas")
 	fs.Func("config", "read addresses, TLS and SASL from the properties `FILE`", func(name string) error { t.config = &name; return nil })
-	fs.DurationVar(&t.timeout, "timeout", 10*time.Second, "give up after `DURATION`")
+	durationVar(fs, &t.timeout, "timeout", 10*time.Second, "give up after `DURATION`")
 }
 
 func (t *target) load(e *env) (c clientconfig.Config, err error) {

@@ -2,10 +2,12 @@ package main
 
 import (
 	"encoding/hex"
+	"errors"
 	"flag"
 
 	"github.com/kafkawire/kafkawire/cmd/kafkawire/internal/input"
 	"github.com/kafkawire/kafkawire/fastcodec/layout"
+	"github.com/kafkawire/kafkawire/internal/inspect/identify"
 )
 
 var encodeCommand = command{
@@ -32,7 +34,7 @@ func encode(e *env, args []string) error {
 	if len(args) != 1 {
 		return misused("want one FILE of JSON lines, or - for standard input")
 	}
-	return e.read(args[0], func(in *input.Input) error {
+	err := e.read(args[0], func(in *input.Input) error {
 		return in.Objects(func(text []byte) error {
 			f, err := layout.FrameFromJSON(text)
 			if err == nil {
@@ -41,4 +43,8 @@ func encode(e *env, args []string) error {
 			return err
 		})
 	})
+	if _, ok := errors.AsType[*identify.TextError](err); ok { // it would ask for hex or the like
+		return input.At(input.Name(args[0]), input.ErrNotJSON)
+	}
+	return err
 }

@@ -45,13 +45,16 @@ func (t *talker) readFiles(names []string) error {
 	}
 	for _, f := range files {
 		if f.err != nil {
-			return f.err
+			return captureError(names[f.index], f.err)
 		}
 		if f.lines != files[0].lines {
 			return fmt.Errorf("%s and %s: packets and capture lines have different clocks, and can't be read as one capture", names[files[0].index], names[f.index])
 		}
 	}
-	t.e.readSeries(files, func(i int) { t.e.complain(t.e.read(names[i], t.read)) })
+	t.e.readSeries(files, func(i int) {
+		err := t.e.read(names[i], t.read)
+		t.e.complain(captureError(names[i], err))
+	})
 	return nil
 }
 
@@ -166,7 +169,7 @@ func (f *inputFile) readAhead(name string, r io.Reader, whole bool) error {
 		return err
 	}
 	if in.Format != input.JSON {
-		return errNoCapture(in)
+		return errNoCapture(in.Name)
 	}
 	f.lines, in.Only = true, 1
 	_ = in.Frames(func(line *capture.Frame) error {

@@ -106,7 +106,7 @@ func (p *proxyFlags) define(fs *flag.FlagSet) {
 	fs.IntVar(&p.Limits.InFlight, "max-in-flight", proxy.DefaultLimits.InFlight, "let at most `N` requests of a connection wait for their answers")
 	fs.IntVar(&p.MaxConnections, "max-connections", 0, "serve at most `N` clients at once; 0 is no limit")
 	fs.StringVar(&p.monitor, "monitor", "", "serve /metrics for Prometheus, /health and /ready at this `ADDR`")
-	fs.DurationVar(&p.drain, "drain", 30*time.Second, "at the end, wait for requests in flight for at most `TIME`")
+	durationVar(fs, &p.drain, "drain", 30*time.Second, "at the end, wait for requests in flight for at most `TIME`")
 	fs.StringVar(&p.logLevel, "log-level", "info", "log from `LEVEL` on: debug, info, warn, error")
 	fs.BoolVar(&p.logJSON, "log-json", false, "log as JSON lines")
 }

@@ -36,9 +36,9 @@ majority of the voters counts before -timeout ends. Before a restart of node 2, 
 		fs.BoolVar(&q.json, "json", false, "print a line of JSON")
 		fs.BoolVar(&q.check, "check", false, "exit with 1 unless the addresses are one quorum, and a majority of the voters is caught up")
 		fs.Func("without", "-check as if node `ID` were stopped; may be repeated", q.addWithout)
-		fs.DurationVar(&q.maxAge, "max-age", quorum.FetchTimeout, "a voter counts if it was caught up less than `DURATION` ago")
+		durationVar(fs, &q.maxAge, "max-age", quorum.FetchTimeout, "a voter counts if it was caught up less than `DURATION` ago")
 		fs.BoolVar(&q.watch, "watch", false, "repeat until interrupted, also after errors")
-		fs.DurationVar(&q.interval, "interval", time.Second, "with -watch, pause for `DURATION`")
+		durationVar(fs, &q.interval, "interval", time.Second, "with -watch, pause for `DURATION`")
 		return q.run
 	},
 }

@@ -41,6 +41,16 @@ func Decode(text []byte) ([]byte, error) {
 	return Join(pieces), err
 }
 
+// A TextError says why Decode or Pieces can't decode a text.
+type TextError struct {
+	Err  error
+	Dump bool // the text has the form of a dump
+}
+
+func (e *TextError) Error() string { return e.Err.Error() }
+
+var errStarred = errors.New(`without offsets, "*" doesn't say how many rows are left out; use od -v`)
+
 // Pieces is like Decode, but keeps dumps apart, and the headers of packets.
 func Pieces(text []byte) (pieces []Piece, err error) {
 	if bytes.IndexByte(text, escape) >= 0 {
@@ -75,7 +85,7 @@ func Pieces(text []byte) (pieces []Piece, err error) {
 		pieces = []Piece{{Data: data, Derailed: framed && bytes.IndexByte(text, '\n') >= 0 && !isMessages(data)}}
 	}
 	if err != nil {
-		return nil, err
+		return nil, &TextError{Err: err, Dump: ok || err == errStarred}
 	}
 	for i := range pieces {
 		pieces[i].findPayload()
@@ -126,7 +136,7 @@ func decodeLiteral(text []byte) (data []byte, framed bool, err error) {
 		return unswapped(data, text), false, nil
 	}
 	if starred().Match(text) {
-		return nil, false, errors.New(`without offsets, "*" doesn't say how many rows are left out; use od -v`)
+		return nil, false, errStarred
 	}
 	text = bare(text)
 	data, digitsErr := decodeDigits(text, cut)

@@ -28,10 +28,17 @@ func (in *Input) Each(do Handler) error {
 		return in.end(At(in.Name, err))
 	}
 	err := in.end(At(in.Name, in.binary(do)))
-	if err != nil && in.derailed {
-		in.advise(errOtherBytes)
+	if err != nil {
+		in.AdviseOnLines()
 	}
 	return err
+}
+
+// AdviseOnLines says which lines to keep, if the input is a log with frames and other bytes.
+func (in *Input) AdviseOnLines() {
+	if in.derailed {
+		in.advise(errOtherBytes)
+	}
 }
 
 // advise prints a hint. It isn't returned, since verify would count that as a failure.
@@ -50,11 +57,14 @@ func (in *Input) Frames(do func(*capture.Frame) error) error {
 	})
 }
 
+// ErrNotJSON is the error for other input where only JSON is read.
+var ErrNotJSON = errors.New(`not JSON; "kafkawire json" converts frames to it`)
+
 // Objects is like Each for the text of JSON objects.
 func (in *Input) Objects(do func(text []byte) error) error {
 	if in.Format != JSON {
 		if _, err := in.R.Peek(1); err != io.EOF {
-			return At(in.Name, cmp.Or(err, errors.New(`not JSON; "kafkawire json" converts frames to it`)))
+			return At(in.Name, cmp.Or(err, ErrNotJSON))
 		}
 	}
 	in.objects = jsonline.Scanner{R: in.R, Max: MaxSize}

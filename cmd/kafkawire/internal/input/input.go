@@ -57,12 +57,17 @@ type Input struct {
 
 // New finds out the format of r. say prints the errors of single frames and lines.
 func New(name string, r io.Reader, say func(string)) (*Input, error) {
-	if name == "-" {
-		name = "stdin"
-	}
-	in := &Input{Name: show.Printable(name), Known: identify.Known{Key: fastcodec.NoAPI, Version: fastcodec.NoVersion}, failures: failures{say: say}}
+	in := &Input{Name: Name(name), Known: identify.Known{Key: fastcodec.NoAPI, Version: fastcodec.NoVersion}, failures: failures{say: say}}
 	in.use(r)
 	return in, At(in.Name, in.recognize())
+}
+
+// Name returns the name of a file as messages show it.
+func Name(file string) string {
+	if file == "-" {
+		return "stdin"
+	}
+	return show.Printable(file)
 }
 
 func (in *Input) use(r io.Reader) { in.R = bufio.NewReaderSize(&stickyReader{r: r}, 1<<16) }
