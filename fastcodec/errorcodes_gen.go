@@ -62,8 +62,8 @@ const (
 	// RECORD_LIST_TOO_LARGE: a record batch exceeds the topic's segment.bytes; send smaller
 	// batches.
 	CodeRecordListTooLarge ErrorCode = 18
-	// NOT_ENOUGH_REPLICAS: nothing was written, because the partition has fewer in-sync
-	// replicas than min.insync.replicas; wait, then send the records again. Retriable.
+	// NOT_ENOUGH_REPLICAS: nothing was written; fewer than min.insync.replicas are in sync,
+	// or the transaction coordinator is not ready; wait, then repeat the request. Retriable.
 	CodeNotEnoughReplicas ErrorCode = 19
 	// NOT_ENOUGH_REPLICAS_AFTER_APPEND: the records were written, but to fewer replicas than
 	// min.insync.replicas; sending them again can duplicate them. Retriable.
@@ -150,8 +150,8 @@ const (
 	// INVALID_PRODUCER_ID_MAPPING: the transactional ID belongs to another producer ID, or
 	// has expired; call InitProducerId.
 	CodeInvalidProducerIDMapping ErrorCode = 49
-	// INVALID_TRANSACTION_TIMEOUT: the transaction timeout exceeds the broker's
-	// transaction.max.timeout.ms; choose a shorter one.
+	// INVALID_TRANSACTION_TIMEOUT: the transaction timeout is invalid; it must be positive,
+	// and no higher than the broker's transaction.max.timeout.ms.
 	CodeInvalidTransactionTimeout ErrorCode = 50
 	// CONCURRENT_TRANSACTIONS: the previous transaction of this transactional ID is still
 	// ending; wait, then repeat the request. Retriable.
@@ -238,8 +238,8 @@ const (
 	// PREFERRED_LEADER_NOT_AVAILABLE: the partition's preferred leader is offline or not in
 	// sync; wait until it is in sync. Retriable.
 	CodePreferredLeaderNotAvailable ErrorCode = 80
-	// GROUP_MAX_SIZE_REACHED: the group has reached group.max.size; run fewer members, or
-	// raise the limit.
+	// GROUP_MAX_SIZE_REACHED: the group is full; run fewer members, or raise the limit for
+	// its type, such as group.share.max.size, or group.max.size for a classic group.
 	CodeGroupMaxSizeReached ErrorCode = 81
 	// FENCED_INSTANCE_ID: another member uses the same group.instance.id; stop this one, and
 	// give each member its own.
@@ -295,8 +295,8 @@ const (
 	// UNKNOWN_TOPIC_ID: the broker does not know the topic's UUID; refresh the metadata,
 	// because the topic may be new or deleted. Retriable.
 	CodeUnknownTopicID ErrorCode = 100
-	// DUPLICATE_BROKER_REGISTRATION: another running broker has the same ID; give each
-	// broker its own node.id.
+	// DUPLICATE_BROKER_REGISTRATION: a broker with this ID still has a session; after a
+	// restart, wait until it times out; otherwise give each broker its own node.id.
 	CodeDuplicateBrokerRegistration ErrorCode = 101
 	// BROKER_ID_NOT_REGISTERED: no broker with this ID is registered; check the ID.
 	CodeBrokerIDNotRegistered ErrorCode = 102
@@ -367,7 +367,8 @@ const (
 	// INVALID_VOTER_KEY: the request is for a voter with another ID or log directory;
 	// clients never receive this error.
 	CodeInvalidVoterKey ErrorCode = 125
-	// DUPLICATE_VOTER: the controller is already a voter; there is nothing to do.
+	// DUPLICATE_VOTER: a voter already has this ID; if its directory ID differs, as with a
+	// new disk, remove the old voter first.
 	CodeDuplicateVoter ErrorCode = 126
 	// VOTER_NOT_FOUND: the controller is not a voter; see the voters with DescribeQuorum.
 	CodeVoterNotFound ErrorCode = 127
@@ -420,7 +421,7 @@ var errorCodes = [...]errorInfo{
 	{"NOT_COORDINATOR", "another broker is the coordinator now; find it with FindCoordinator", true},
 	{"INVALID_TOPIC_EXCEPTION", "the topic's name is invalid, or the topic is reserved for Kafka itself; use another topic", false},
 	{"RECORD_LIST_TOO_LARGE", "a record batch exceeds the topic's segment.bytes; send smaller batches", false},
-	{"NOT_ENOUGH_REPLICAS", "nothing was written, because the partition has fewer in-sync replicas than min.insync.replicas; wait, then send the records again", true},
+	{"NOT_ENOUGH_REPLICAS", "nothing was written; fewer than min.insync.replicas are in sync, or the transaction coordinator is not ready; wait, then repeat the request", true},
 	{"NOT_ENOUGH_REPLICAS_AFTER_APPEND", "the records were written, but to fewer replicas than min.insync.replicas; sending them again can duplicate them", true},
 	{"INVALID_REQUIRED_ACKS", "Acks is not 0, 1 or -1; correct it", false},
 	{"ILLEGAL_GENERATION", "the group has a newer generation; join the group again", false},
@@ -451,7 +452,7 @@ var errorCodes = [...]errorInfo{
 	{"INVALID_PRODUCER_EPOCH", "the producer's epoch is outdated; abort the transaction, then call InitProducerId", false},
 	{"INVALID_TXN_STATE", "the transaction is in a state that does not permit this request; correct the client", false},
 	{"INVALID_PRODUCER_ID_MAPPING", "the transactional ID belongs to another producer ID, or has expired; call InitProducerId", false},
-	{"INVALID_TRANSACTION_TIMEOUT", "the transaction timeout exceeds the broker's transaction.max.timeout.ms; choose a shorter one", false},
+	{"INVALID_TRANSACTION_TIMEOUT", "the transaction timeout is invalid; it must be positive, and no higher than the broker's transaction.max.timeout.ms", false},
 	{"CONCURRENT_TRANSACTIONS", "the previous transaction of this transactional ID is still ending; wait, then repeat the request", true},
 	{"TRANSACTION_COORDINATOR_FENCED", "the request comes from a former transaction coordinator; clients never receive this error", false},
 	{"TRANSACTIONAL_ID_AUTHORIZATION_FAILED", "the client may not use the transactional ID; it needs an ACL", false},
@@ -482,7 +483,7 @@ var errorCodes = [...]errorInfo{
 	{"OFFSET_NOT_AVAILABLE", "the new leader does not know the partition's high watermark yet; wait, then repeat the request", true},
 	{"MEMBER_ID_REQUIRED", "the client must join the group again, with the member ID from this response; this is a normal step", false},
 	{"PREFERRED_LEADER_NOT_AVAILABLE", "the partition's preferred leader is offline or not in sync; wait until it is in sync", true},
-	{"GROUP_MAX_SIZE_REACHED", "the group has reached group.max.size; run fewer members, or raise the limit", false},
+	{"GROUP_MAX_SIZE_REACHED", "the group is full; run fewer members, or raise the limit for its type, such as group.share.max.size, or group.max.size for a classic group", false},
 	{"FENCED_INSTANCE_ID", "another member uses the same group.instance.id; stop this one, and give each member its own", false},
 	{"ELIGIBLE_LEADERS_NOT_AVAILABLE", "no replica can lead the partition; start one of its brokers again", true},
 	{"ELECTION_NOT_NEEDED", "the partition already has the right leader; there is nothing to do", true},
@@ -502,7 +503,7 @@ var errorCodes = [...]errorInfo{
 	{"SNAPSHOT_NOT_FOUND", "the leader no longer has the snapshot; fetch again to find the current one; clients never receive this error", false},
 	{"POSITION_OUT_OF_RANGE", "the position is beyond the end of the snapshot; clients never receive this error", false},
 	{"UNKNOWN_TOPIC_ID", "the broker does not know the topic's UUID; refresh the metadata, because the topic may be new or deleted", true},
-	{"DUPLICATE_BROKER_REGISTRATION", "another running broker has the same ID; give each broker its own node.id", false},
+	{"DUPLICATE_BROKER_REGISTRATION", "a broker with this ID still has a session; after a restart, wait until it times out; otherwise give each broker its own node.id", false},
 	{"BROKER_ID_NOT_REGISTERED", "no broker with this ID is registered; check the ID", false},
 	{"INCONSISTENT_TOPIC_ID", "the topic has another UUID now, because it was deleted and created again; refresh the metadata", true},
 	{"INCONSISTENT_CLUSTER_ID", "the request is for another cluster; check the addresses", false},
@@ -527,7 +528,7 @@ var errorCodes = [...]errorInfo{
 	{"INVALID_SHARE_SESSION_EPOCH", "the request is out of order in its share session; open a new one", true},
 	{"FENCED_STATE_EPOCH", "the state of the share partition was reset; clients never receive this error", false},
 	{"INVALID_VOTER_KEY", "the request is for a voter with another ID or log directory; clients never receive this error", false},
-	{"DUPLICATE_VOTER", "the controller is already a voter; there is nothing to do", false},
+	{"DUPLICATE_VOTER", "a voter already has this ID; if its directory ID differs, as with a new disk, remove the old voter first", false},
 	{"VOTER_NOT_FOUND", "the controller is not a voter; see the voters with DescribeQuorum", false},
 	{"INVALID_REGULAR_EXPRESSION", "the regular expression is invalid; use RE2 syntax", false},
 	{"REBOOTSTRAP_REQUIRED", "the client's addresses belong to another cluster or node now; connect to bootstrap.servers again", false},
