@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/kafkawire/kafkawire/fastcodec"
 )
 
 // exchangeLines returns the capture lines of a request and its response.
@@ -102,5 +104,22 @@ func TestDurationWithoutAUnitSaysSo(t *testing.T) {
 			t.Errorf("%s: exit %d, %s", name, code, stderr)
 		}
 		succeed(t, "", strings.Fields(name+" 0 -h")...) // 0 needs no unit
+	}
+}
+
+// A Kafka 4.4 cluster has returned each code for the cause that the hint must cover.
+func TestHintsCoverTheLessObviousCause(t *testing.T) {
+	for code, want := range map[fastcodec.ErrorCode]string{
+		fastcodec.CodeDuplicateVoter:              "remove the old voter",
+		fastcodec.CodeGroupMaxSizeReached:         "group.share.max.size",
+		fastcodec.CodeDuplicateBrokerRegistration: "after a restart",
+		fastcodec.CodeNotEnoughReplicas:           "transaction coordinator",
+		fastcodec.CodeInvalidTransactionTimeout:   "positive",
+	} {
+		response := string(beatIn[4:13]) + string([]byte{0, byte(code), 0})
+		out := succeed(t, exchangeLines(string(beatOut[4:]), response), "talk", "-")
+		if !strings.Contains(out, want) {
+			t.Errorf("%v: want %q:\n%s", code, want, out)
+		}
 	}
 }
