@@ -78,7 +78,7 @@ func TestCommandsAskOnlyForFormsThatTheyRead(t *testing.T) {
 	for _, c := range []struct{ text, json, talk string }{
 		{"api: 55", "want hex", noCapture},
 		{"hello there!", "want hex", noCapture},
-		{"00000", "odd number of hex digits", noCapture},
+		{"4500003c0000400", "odd number of hex digits", "odd number of hex digits"},
 		{"[0 0 0 10 0 18 0 999 0 0 0 0]", "want a byte in the list", noCapture},
 		{`"\u0000\u0000\ufffd"`, "print the frame in hex", noCapture},
 		{"0x0000:  4500 003c 0000 4000\n0x0020:  4006 3cba 7f00 0001\n", "line 2 of the dump", "line 2 of the dump"},

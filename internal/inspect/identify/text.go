@@ -49,7 +49,11 @@ type TextError struct {
 
 func (e *TextError) Error() string { return e.Err.Error() }
 
-var errStarred = errors.New(`without offsets, "*" doesn't say how many rows are left out; use od -v`)
+// These are the errors of a dump without offsets.
+var (
+	errOddDigits = errors.New("odd number of hex digits")
+	errStarred   = errors.New(`without offsets, "*" doesn't say how many rows are left out; use od -v`)
+)
 
 // Pieces is like Decode, but keeps dumps apart, and the headers of packets.
 func Pieces(text []byte) (pieces []Piece, err error) {
@@ -85,7 +89,7 @@ func Pieces(text []byte) (pieces []Piece, err error) {
 		pieces = []Piece{{Data: data, Derailed: framed && bytes.IndexByte(text, '\n') >= 0 && !isMessages(data)}}
 	}
 	if err != nil {
-		return nil, &TextError{Err: err, Dump: ok || err == errStarred}
+		return nil, &TextError{Err: err, Dump: ok || err == errStarred || err == errOddDigits}
 	}
 	for i := range pieces {
 		pieces[i].findPayload()
@@ -239,7 +243,7 @@ func decodeHex(text []byte, cut bool) ([]byte, error) {
 	}
 	n, err := hex.Decode(digits, digits)
 	if err != nil {
-		return nil, errors.New("odd number of hex digits")
+		return nil, errOddDigits
 	}
 	return digits[:n], nil
 }
