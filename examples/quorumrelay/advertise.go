@@ -14,7 +14,7 @@ import (
 const noPort = 65536 // fails the frame with rewrite.ErrResult
 
 // advertise returns a Rewriter that puts address in place of the broker's. All connections share it.
-// It takes the first node that it sees for the broker, and fails responses with the address of
+// It assumes that the first node it sees is the broker, and fails responses with the address of
 // another. Otherwise clients would send that node's requests to the wrong broker.
 func advertise(address string) (*rewrite.Rewriter, error) {
 	name, digits, err := net.SplitHostPort(address)

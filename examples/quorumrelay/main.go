@@ -11,7 +11,7 @@
 // a response with a second node's address ends the connection. For a cluster, see examples/relay.
 // If the broker gets a new node id, restart the relay.
 //
-// Without -advertise, all other responses are forwarded untouched, so clients bypass the relay
+// Without -advertise, only DescribeQuorum responses change, so clients bypass the relay
 // unless the broker advertises it.
 //
 // Unlike package proxy, the relay can't forward the raw SASL tokens that follow SaslHandshake v0.
