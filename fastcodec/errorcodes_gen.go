@@ -238,8 +238,8 @@ const (
 	// PREFERRED_LEADER_NOT_AVAILABLE: the partition's preferred leader is offline or not in
 	// sync; wait until it is in sync. Retriable.
 	CodePreferredLeaderNotAvailable ErrorCode = 80
-	// GROUP_MAX_SIZE_REACHED: the group is full; run fewer members, or raise the limit for
-	// its type, such as group.share.max.size, or group.max.size for a classic group.
+	// GROUP_MAX_SIZE_REACHED: the group is full; raise group.max.size (classic),
+	// group.consumer.max.size, group.share.max.size or group.streams.max.size, by its type.
 	CodeGroupMaxSizeReached ErrorCode = 81
 	// FENCED_INSTANCE_ID: another member uses the same group.instance.id; stop this one, and
 	// give each member its own.
@@ -296,7 +296,7 @@ const (
 	// because the topic may be new or deleted. Retriable.
 	CodeUnknownTopicID ErrorCode = 100
 	// DUPLICATE_BROKER_REGISTRATION: a broker with this ID still has a session; after a
-	// restart, wait until it times out; otherwise give each broker its own node.id.
+	// restart, wait until the session ends; otherwise give each broker its own node.id.
 	CodeDuplicateBrokerRegistration ErrorCode = 101
 	// BROKER_ID_NOT_REGISTERED: no broker with this ID is registered; check the ID.
 	CodeBrokerIDNotRegistered ErrorCode = 102
@@ -483,7 +483,7 @@ var errorCodes = [...]errorInfo{
 	{"OFFSET_NOT_AVAILABLE", "the new leader does not know the partition's high watermark yet; wait, then repeat the request", true},
 	{"MEMBER_ID_REQUIRED", "the client must join the group again, with the member ID from this response; this is a normal step", false},
 	{"PREFERRED_LEADER_NOT_AVAILABLE", "the partition's preferred leader is offline or not in sync; wait until it is in sync", true},
-	{"GROUP_MAX_SIZE_REACHED", "the group is full; run fewer members, or raise the limit for its type, such as group.share.max.size, or group.max.size for a classic group", false},
+	{"GROUP_MAX_SIZE_REACHED", "the group is full; raise group.max.size (classic), group.consumer.max.size, group.share.max.size or group.streams.max.size, by its type", false},
 	{"FENCED_INSTANCE_ID", "another member uses the same group.instance.id; stop this one, and give each member its own", false},
 	{"ELIGIBLE_LEADERS_NOT_AVAILABLE", "no replica can lead the partition; start one of its brokers again", true},
 	{"ELECTION_NOT_NEEDED", "the partition already has the right leader; there is nothing to do", true},
@@ -503,7 +503,7 @@ var errorCodes = [...]errorInfo{
 	{"SNAPSHOT_NOT_FOUND", "the leader no longer has the snapshot; fetch again to find the current one; clients never receive this error", false},
 	{"POSITION_OUT_OF_RANGE", "the position is beyond the end of the snapshot; clients never receive this error", false},
 	{"UNKNOWN_TOPIC_ID", "the broker does not know the topic's UUID; refresh the metadata, because the topic may be new or deleted", true},
-	{"DUPLICATE_BROKER_REGISTRATION", "a broker with this ID still has a session; after a restart, wait until it times out; otherwise give each broker its own node.id", false},
+	{"DUPLICATE_BROKER_REGISTRATION", "a broker with this ID still has a session; after a restart, wait until the session ends; otherwise give each broker its own node.id", false},
 	{"BROKER_ID_NOT_REGISTERED", "no broker with this ID is registered; check the ID", false},
 	{"INCONSISTENT_TOPIC_ID", "the topic has another UUID now, because it was deleted and created again; refresh the metadata", true},
 	{"INCONSISTENT_CLUSTER_ID", "the request is for another cluster; check the addresses", false},
