@@ -5,6 +5,7 @@ package proxy
 import (
 	"crypto/tls"
 	"encoding/asn1"
+	"encoding/binary"
 	"fmt"
 	"slices"
 	"strings"
@@ -39,10 +40,7 @@ var attributeKeywords = map[string]string{
 	"0.9.2342.19200300.100.1.1": "UID", "0.9.2342.19200300.100.1.25": "DC",
 }
 
-// stringTags are the types of values that Java prints as text.
-var stringTags = []int{asn1.TagUTF8String, asn1.TagPrintableString, asn1.TagT61String, asn1.TagIA5String, asn1.TagGeneralString, asn1.TagBMPString}
-
-// subjectName formats a certificate's RawSubject as Java's X500Principal.getName does, which
+// subjectName formats a certificate's RawSubject as X500Principal.getName of Java 25 does, which
 // is the name in Kafka's ACLs. pkix.Name.String reorders attributes and has other keywords.
 func subjectName(raw []byte) string {
 	var sets []attributeSET
@@ -57,14 +55,38 @@ func subjectName(raw []byte) string {
 			value := fmt.Sprintf("#%x", a.Value.FullBytes)
 			if !named {
 				keyword = a.Type.String()
-			} else if slices.Contains(stringTags, a.Value.Tag) {
-				value = escapeAttribute(string(a.Value.Bytes)) // Java 17 reads them all as UTF-8
+			} else if text, ok := attributeText(a.Value); ok {
+				value = escapeAttribute(text)
 			}
 			attributes = append(attributes, keyword+"="+value)
 		}
 		names = append(names, strings.Join(attributes, "+"))
 	}
 	return strings.Join(names, ",")
+}
+
+// attributeText decodes a value, if its type is one that Java prints as text. Package asn1 would
+// drop the final NUL of a BMPString, and so give two subjects one name.
+func attributeText(v asn1.RawValue) (string, bool) {
+	if v.Class != asn1.ClassUniversal || v.IsCompound {
+		return "", false
+	}
+	var text []rune
+	switch v.Tag {
+	case asn1.TagUTF8String, asn1.TagPrintableString, asn1.TagIA5String:
+		return string(v.Bytes), true
+	case asn1.TagT61String, asn1.TagGeneralString: // ISO 8859-1
+		for _, b := range v.Bytes {
+			text = append(text, rune(b))
+		}
+	case asn1.TagBMPString: // package x509 refuses surrogates and odd sizes
+		for b := v.Bytes; len(b) >= 2; b = b[2:] {
+			text = append(text, rune(binary.BigEndian.Uint16(b)))
+		}
+	default:
+		return "", false
+	}
+	return string(text), true
 }
 
 // escapeAttribute escapes special characters, and leading and trailing spaces.

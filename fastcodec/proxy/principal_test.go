@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// The names are what X500Principal.getName of OpenJDK 17 returns for the subjects.
+// The names are what X500Principal.getName of OpenJDK 25 returns for the subjects.
 func TestSubjectsAreSpelledAsInKafka(t *testing.T) {
 	for _, test := range []struct{ want, subject string }{
 		{`CN=bob,OU=Users,DC=example,DC=com`, "304c31133011060a0992268993f22c6401191603636f6d31173015060a0992268993f22c64011916076578616d706c65310e300c060355040b13055573657273310c300a06035504031303626f62"},
@@ -14,8 +14,8 @@ func TestSubjectsAreSpelledAsInKafka(t *testing.T) {
 		{`CN=dave+UID=d,O=Acme\, Inc.`, "303531133011060355040a130a41636d652c20496e632e311e300b0603550403130464617665300f060a0992268993f22c640101130164"},
 		{`CN=\ \ a\#b\=c\+\<\>\;\"\\\00\ \ `, "301b3119301706035504030c1020206123623d632b3c3e3b225c002020"},
 		{`2.5.4.5=#13023132,CN=Jürgen`, "301f3110300e06035504030c074ac3bc7267656e310b3009060355040513023132"},
-		{`CN=\00a\00�`, "300f310d300b06035504031e04006100fc"},
-		{`CN=a�b`, "300e310c300a0603550403140361fc62"},
+		{`CN=aü`, "300f310d300b06035504031e04006100fc"},
+		{`CN=aüb`, "300e310c300a0603550403140361fc62"},
 		{`CN=#12023132`, "300d310b3009060355040312023132"},
 		{``, "3000"},
 	} {
