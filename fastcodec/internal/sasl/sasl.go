@@ -24,6 +24,13 @@ var ErrMechanism = errors.New("SaslHandshake v0 with a mechanism whose tokens ca
 // ErrSequence is the error for a step that was accepted although its mechanism doesn't allow it.
 var ErrSequence = errors.New("SASL step that doesn't belong to the agreed exchange")
 
+// These are the errors for an accepted message in which the verifier may have read another name
+// than State has. The exchange still advances, with the name that Kafka reads.
+var (
+	ErrBearerTokens = errors.New(`OAUTHBEARER message must have exactly one token, in a single field "auth"`)
+	ErrSCRAMNames   = errors.New("SCRAM message has several user names")
+)
+
 // State follows the authentication of a client. It takes one step at a time: while the
 // answer to a step is missing, no later frame of the client is looked at.
 type State struct {
@@ -36,6 +43,7 @@ type State struct {
 	Left      int   // steps until the exchange is complete; 0 if that isn't known
 	steps     int   // that the broker accepted
 	expected  bool  // the last token is one that the mechanism allows at this step
+	ambiguity error // ErrBearerTokens or ErrSCRAMNames, if one applies to the last token
 	wrapped   bool  // the broker has sent the wrap token of GSSAPI, so it has accepted the ticket
 	Named     Principal
 	Principal Principal // accepted by the broker
@@ -124,13 +132,14 @@ func IsWrapToken(payload []byte) bool {
 // which old types of encryption use.
 var gssapiWrap = []byte("\x2a\x86\x48\x86\xf7\x12\x01\x02\x02\x02\x01")
 
-// TokenAnswer notes the broker's answer to a token.
-func (a *State) TokenAnswer(payload []byte) {
+// TokenAnswer notes the broker's answer to a token. Its errors are those of Response.
+func (a *State) TokenAnswer(payload []byte) (err error) {
 	a.Pending = false
 	if a.Phase == BareTokens {
-		a.stepDone(payload)
+		err = a.stepDone(payload)
 	}
 	a.wrapped = a.wrapped || IsWrapToken(payload)
+	return err
 }
 
 // Request notes a SaslHandshake or SaslAuthenticate request. body is what follows its
@@ -153,7 +162,8 @@ func (a *State) Request(key fastcodec.APIKey, version int16, body []byte) {
 
 // Response notes the response to a SaslHandshake or SaslAuthenticate request. It
 // returns ErrMechanism if the tokens that follow couldn't be told from requests, and
-// ErrSequence if the response accepts a step that is out of place.
+// ErrSequence if the response accepts a step that is out of place. If it accepts an
+// ambiguous message, the error is ErrBearerTokens or ErrSCRAMNames.
 func (a *State) Response(key fastcodec.APIKey, version int16, body []byte) error {
 	a.Pending = false
 	if len(body) < 2 {
@@ -227,6 +237,7 @@ func (a *State) stepDone(token []byte) error {
 		if a.Left--; a.Left == 0 {
 			a.Complete()
 		}
+		return a.ambiguity
 	}
 	return nil
 }
@@ -242,6 +253,7 @@ func (a *State) Complete() {
 
 // name notes the name that the client gives in a token, and whether the token is in its place.
 func (a *State) name(token []byte) {
+	a.ambiguity = nil
 	switch a.expected = false; {
 	case a.Left == 0:
 	case a.mechanism == "PLAIN":
@@ -250,11 +262,17 @@ func (a *State) name(token []byte) {
 		}
 	case a.mechanism == "OAUTHBEARER":
 		if a.steps == 0 {
-			a.Named, a.expected = Principal{Mechanism: a.mechanism, Name: subject(token)}, bytes.Contains(token, []byte("\x01auth="))
+			a.Named, a.expected = Principal{Mechanism: a.mechanism, Name: subject(token)}, true
+			if !hasOneBearerToken(string(token)) {
+				a.ambiguity = ErrBearerTokens
+			}
 		}
 	case a.Left == 2:
 		a.Named = scramUser(a.mechanism, token)
 		a.expected = a.Named.Name != "" && !bytes.HasPrefix(token, []byte("c="))
+		if strings.Count(","+string(token), ",n=") > 1 {
+			a.ambiguity = ErrSCRAMNames
+		}
 	default:
 		a.expected = bytes.HasPrefix(token, []byte("c="))
 	}
@@ -273,6 +291,18 @@ func scramUser(mechanism string, token []byte) Principal {
 		}
 	}
 	return p
+}
+
+// hasOneBearerToken reports whether a message of OAUTHBEARER has exactly one field "auth", and
+// whether a verifier that searches for the first "auth=" or "Bearer " finds that field's token.
+func hasOneBearerToken(message string) bool {
+	before, after, found := strings.Cut(message, "auth=")
+	if !found || !strings.HasSuffix(before, "\x01") || strings.Contains(after, "\x01auth=") {
+		return false
+	}
+	valueAt := len(message) - len(after)
+	schemeAt := strings.Index(message, "Bearer ")
+	return schemeAt < 0 || schemeAt == valueAt
 }
 
 // subject reads the claim "sub" of a bearer token: "n,,\x01auth=Bearer A.B.C\x01\x01",

@@ -1,0 +1,184 @@
+// Logins in which a verifier could read another name than the proxy does.
+
+package proxy
+
+import (
+	"encoding/base64"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/kafkawire/kafkawire/fastcodec"
+)
+
+const (
+	bearerCause = "exactly one token"
+	scramCause  = "several user names"
+	jwtHeader   = "eyJhbGciOiJub25lIn0"
+)
+
+func jwtOf(sub string) string {
+	return jwtHeader + "." + base64.RawURLEncoding.EncodeToString(fmt.Appendf(nil, `{"sub":%q}`, sub)) + ".sig"
+}
+
+var expandBearer = strings.NewReplacer("|", "\x01", "VALID", jwtOf("valid"), "OTHER", jwtOf("other")).Replace
+
+var bearerMessages = []struct {
+	text string
+	ok   bool
+}{
+	{"n,,|auth=Bearer VALID|auth=Bearer OTHER||", false},
+	{"n,,|xauth=Bearer VALID|auth=Bearer OTHER||", false},
+	{"n,,|auth=bearer OTHER|x=Bearer VALID||", false},
+	{"n,,|xauth=bearer VALID|auth=Bearer OTHER||", false},
+	{"n,,|x=Bearer VALID|auth=Bearer OTHER||", false},
+	{"n,a=Bearer VALID,|auth=Bearer OTHER||", false},
+	{"n,,|auth=Bearer VALID||auth=Bearer OTHER||", false},
+	{"n,,|auth=OTHER Bearer opaque||", false},
+	{"auth=Bearer VALID|auth=Bearer OTHER||", false},
+	{"n,,|xauth=Bearer VALID||", false},
+	{"n,,|", false},
+
+	{"n,,|auth=Bearer VALID||", true},
+	{"n,,|auth=bearer VALID||", true},
+	{"n,a=user,|host=h|port=1|auth=Bearer VALID||", true},
+	{"n,,|auth=Bearer VALID|oauth=1|x=Bearer y||", true},
+	{"n,,|auth=Bearer VALID|x=auth=Bearer OTHER||", true},
+}
+
+// eachLogin calls try for a first and a second login, with and without Options.SASL.
+func eachLogin(t *testing.T, party, name string, try func(*testing.T, *loginRig, *wire)) {
+	g := newLoginRig(t, party)
+	for _, required := range []bool{true, false} {
+		for _, second := range []bool{false, true} {
+			t.Run(fmt.Sprintf("%s/%s/required=%v/second=%v", name, party, required, second), func(t *testing.T) {
+				g.proxy.sasl = required
+				w := newWire(g.proxy, nil)
+				if second {
+					g.play(w, 1, completeLogins["olga"]...)
+				}
+				try(t, g, w)
+			})
+		}
+	}
+}
+
+func wantLogin(t *testing.T, w *wire, name string) {
+	t.Helper()
+	if !isServed(w) || w.s.Principal().Name != name {
+		t.Errorf("principal %q, %v; want to be served as %q", w.s.Principal().Name, w.err, name)
+	}
+}
+
+func wantCause(t *testing.T, err error, cause string) {
+	t.Helper()
+	if err == nil || !strings.Contains(err.Error(), cause) || strings.Contains(err.Error(), jwtHeader) {
+		t.Errorf("got %v, want %q and no token", err, cause)
+	}
+}
+
+func wantFailedLogin(t *testing.T, w *wire, cause string) {
+	t.Helper()
+	if w.s.Principal() != (Principal{}) || len(w.toClient) > 0 {
+		t.Errorf("principal %+v, and the client got %x; want neither", w.s.Principal(), w.toClient)
+	}
+	wantCause(t, w.err, cause)
+	w.err = nil // the other direction may not have ended yet
+	if isServed(w) {
+		t.Error("a later request was served")
+	}
+	wantCause(t, w.err, cause)
+}
+
+func TestBearerMessageNeedsExactlyOneToken(t *testing.T) {
+	for i, m := range bearerMessages {
+		check := func(t *testing.T, w *wire) {
+			if m.ok {
+				wantLogin(t, w, "valid")
+			} else {
+				wantFailedLogin(t, w, bearerCause)
+			}
+		}
+		for _, party := range loginParties {
+			eachLogin(t, party, m.text, func(t *testing.T, g *loginRig, w *wire) {
+				g.play(w, int16(i%3), loginStep{mechanism: "OAUTHBEARER"}, loginStep{token: expandBearer(m.text)})
+				check(t, w)
+			})
+		}
+		eachLogin(t, "broker", m.text+"/SaslHandshake v0", func(t *testing.T, _ *loginRig, w *wire) {
+			w.fromClient(handshake(0, 1, "OAUTHBEARER"))
+			w.fromBroker(accepted(1))
+			w.toClient = nil
+			w.fromClient(bare(expandBearer(m.text)))
+			w.fromBroker(bare(""))
+			check(t, w)
+		})
+	}
+}
+
+func TestHandlerCannotAcceptSeveralSCRAMNames(t *testing.T) {
+	for _, m := range []struct {
+		text, name string
+		several    bool
+	}{
+		{"n,,n=other,r=1,n=valid", "other", true},
+		{"n,n=valid,n=other,r=1", "other", true},
+		{"n=valid,,n=other,r=1", "other", true},
+		{"n,a=valid,n=valid,r=n=,token=1", "valid", false},
+		{"n,,n=a=2Cn=3Db,r=1", "a,n=b", false},
+	} {
+		steps := slices.Clone(completeLogins["sam"])
+		steps[1].token = m.text
+		for _, party := range loginParties {
+			eachLogin(t, party, m.text, func(t *testing.T, g *loginRig, w *wire) {
+				g.play(w, 1, steps[:2]...)
+				if m.several && party == "answering Handler" {
+					wantFailedLogin(t, w, scramCause)
+					return
+				}
+				g.play(w, 1, steps[2])
+				wantLogin(t, w, m.name)
+			})
+		}
+	}
+}
+
+func TestRefusalOfAnAmbiguousLoginReachesTheClient(t *testing.T) {
+	twoTokens := expandBearer(bearerMessages[0].text)
+	for name, steps := range map[string][]loginStep{
+		"error code": {{mechanism: "OAUTHBEARER"}, {token: twoTokens, code: fastcodec.CodeSaslAuthenticationFailed}},
+		"challenge":  {{mechanism: "OAUTHBEARER"}, {token: twoTokens, reply: `{"status":"invalid_token"}`}},
+		"SCRAM":      {{mechanism: "SCRAM-SHA-512"}, {token: "n,,n=other,r=1,n=valid", reply: "e=unknown-user"}},
+	} {
+		for _, party := range []string{"broker", "answering Handler"} {
+			eachLogin(t, party, name, func(t *testing.T, g *loginRig, w *wire) {
+				g.play(w, 1, steps...)
+				equal(t, "the response", w.toClient, steps[1].response(1))
+			})
+		}
+	}
+}
+
+// After other errors, such a Proxy copies the connection. Here, that would hide a logged-in client from Observe.
+func TestProxyThatOnlyObservesEndsALoginWithTwoTokens(t *testing.T) {
+	for _, required := range []bool{true, false} {
+		e := openEnds(t, newProxy(t, Options{SASL: required, Observe: func(Exchange) {}}), overTCP)
+		hello := handshake(1, 1, "OAUTHBEARER")
+		carry(t, e.client, e.broker, hello, hello)
+		carry(t, e.broker, e.client, accepted(1), accepted(1))
+		message := authenticate(1, 2, expandBearer(bearerMessages[0].text))
+		carry(t, e.client, e.broker, join(message, beatWith("")), message)
+		e.broker.Write(authenticated(1, 2, 0, ""))
+		if n, _ := e.client.Read(make([]byte, 1)); n > 0 {
+			t.Fatalf("SASL %v: the client got the broker's acceptance", required)
+		}
+		e.client.Close()
+		if got, _ := io.ReadAll(e.broker); len(got) > 0 {
+			t.Errorf("SASL %v: the broker got %x", required, got)
+		}
+		e.broker.Close()
+		wantCause(t, <-e.result, bearerCause)
+	}
+}
