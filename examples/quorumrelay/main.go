@@ -105,6 +105,7 @@ func failure(direction string, err error) error {
 }
 
 // forwardRequests forwards requests, and queues the header of each response to expect.
+// edit must keep the API, the version, the correlation id, and whether acks is 0.
 func forwardRequests(broker io.Writer, client io.Reader, replies chan<- fastcodec.ResponseHeaderData,
 	edit func([]byte) ([]byte, error)) error {
 	frames := fastcodec.NewReader(client, fastcodec.Limits{})
