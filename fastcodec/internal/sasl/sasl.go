@@ -27,8 +27,8 @@ var ErrSequence = errors.New("SASL step that doesn't belong to the agreed exchan
 // These are the errors for an accepted message in which the verifier may have read another name
 // than State has. The exchange still advances, with the name that Kafka reads.
 var (
-	ErrBearerTokens = errors.New(`OAUTHBEARER message must have exactly one token, in a single field "auth"`)
-	ErrSCRAMNames   = errors.New("SCRAM message has several user names")
+	ErrBearerTokens = errors.New(`the client's OAUTHBEARER message must have exactly one token, in a single field "auth"`)
+	ErrSCRAMNames   = errors.New("the client's SCRAM message has several user names")
 )
 
 // State follows the authentication of a client. It takes one step at a time: while the
