@@ -28,10 +28,8 @@ func appendBatch(dst []byte, b records.Batch, at int) []byte {
 		put("records=%d", n)
 	}
 	if t := b.TimestampType(); t != records.NoTimestampType {
-		put("%s=%s", t, layout.AppendTime(nil, b.BaseTimestamp()))
-		if b.Magic() == records.Magic2 {
-			dst = append(append(dst, ".."...), layout.AppendTime(nil, b.MaxTimestamp())...)
-		}
+		put("%s=", t)
+		dst = appendTimes(dst, b)
 	}
 	if epoch := b.LeaderEpoch(); epoch != -1 {
 		put("epoch=%d", epoch)
@@ -42,8 +40,12 @@ func appendBatch(dst []byte, b records.Batch, at int) []byte {
 	if first := b.BaseSequence(); first != -1 {
 		put("sequence=%d..%d", first, b.LastSequence())
 	}
-	if more := b.Attributes().WithCodec(records.None) &^ records.LogAppendTimeBit; b.Magic() == records.Magic2 && more != 0 {
+	more := b.Attributes().WithCodec(records.None) &^ (records.LogAppendTimeBit | records.DeleteHorizonBit)
+	if b.Magic() == records.Magic2 && more != 0 {
 		put("%s", strings.ReplaceAll(strings.TrimPrefix(more.String(), "none, "), ", ", " "))
+	}
+	if ms, ok := b.DeleteHorizon(); ok {
+		put("delete-horizon=%s", layout.AppendTime(nil, ms))
 	}
 	if b.CheckCRC() == nil {
 		put("crc=right")
@@ -51,6 +53,23 @@ func appendBatch(dst []byte, b records.Batch, at int) []byte {
 		put("crc=wrong")
 	}
 	return dst
+}
+
+// appendTimes appends the first and the largest time of a batch's records, or a message's only time.
+func appendTimes(dst []byte, b records.Batch) []byte {
+	_, hasHorizon := b.DeleteHorizon()
+	switch {
+	case b.Magic() < records.Magic2:
+		return layout.AppendTime(dst, b.MaxTimestamp())
+	case b.TimestampType() == records.LogAppendTime:
+		dst = layout.AppendTime(dst, b.MaxTimestamp()) // BaseTimestamp may still be the producer's
+	case hasHorizon:
+		// The horizon has replaced the first time in the header.
+	default:
+		dst = layout.AppendTime(dst, b.BaseTimestamp())
+	}
+	dst = append(dst, ".."...)
+	return layout.AppendTime(dst, b.MaxTimestamp())
 }
 
 // maxRecordLine is the length after which the headers of a record are cut.
