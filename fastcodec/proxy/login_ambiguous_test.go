@@ -118,6 +118,20 @@ func TestBearerMessageNeedsExactlyOneToken(t *testing.T) {
 	}
 }
 
+// A Handler may verify only the word after the scheme.
+func TestJWTAfterAnOpaqueTokenGivesNoName(t *testing.T) {
+	for text, want := range map[string]string{
+		"n,,|auth=Bearer opaque OTHER||":  "",
+		"n,,|auth=Bearer opaque\tOTHER||": "",
+		"n,,|auth=Bearer  VALID\n||":      "valid",
+	} {
+		eachLogin(t, "answering Handler", text, func(t *testing.T, g *loginRig, w *wire) {
+			g.play(w, 1, loginStep{mechanism: "OAUTHBEARER"}, loginStep{token: expandBearer(text)})
+			wantLogin(t, w, want)
+		})
+	}
+}
+
 func TestHandlerCannotAcceptSeveralSCRAMNames(t *testing.T) {
 	for _, m := range []struct {
 		text, name string

@@ -315,7 +315,7 @@ func subject(token []byte) (sub string) {
 		}
 		sub = "" // brokers take the last one
 		parts := strings.Split(value, ".")
-		if len(parts) != 3 {
+		if len(parts) != 3 || len(strings.Fields(value)) > 2 { // the scheme and one token
 			continue
 		}
 		text, err := base64.RawURLEncoding.DecodeString(strings.TrimRight(parts[1], "="))
