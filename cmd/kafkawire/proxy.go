@@ -87,7 +87,7 @@ func (p *proxyFlags) define(fs *flag.FlagSet) {
 	fs.StringVar(&p.clients.CA, "tls-client-ca", "", "accept only clients with a certificate of the authorities in this `FILE`")
 	fs.BoolVar(&p.brokerTLS, "broker-tls", false, "speak TLS to brokers; -broker-ca and -broker-cert imply it")
 	fs.StringVar(&p.brokers.CA, "broker-ca", "", "the `FILE` with the authorities of the brokers' certificates; without it, those that this machine trusts")
-	fs.StringVar(&p.brokers.Cert, "broker-cert", "", "the `FILE` with the proxy's certificate, if brokers ask for one; add its intermediate CAs after it, or it may not be sent")
+	fs.StringVar(&p.brokers.Cert, "broker-cert", "", "the `FILE` with the proxy's certificate, if brokers ask for one; append its intermediate CAs, or the certificate may not be sent")
 	fs.StringVar(&p.brokers.Key, "broker-key", "", "the `FILE` with the key of -broker-cert")
 	fs.StringVar((*string)(&p.brokers.Verify), "broker-verify", string(tlsfiles.VerifySAN), "`HOW` to check a broker's host name: san by its certificate's alternative names, cn also by the common name as Java does, ca not at all")
 	fs.BoolVar(&p.sharedIdentity, "shared-identity", false, "let brokers take all clients for the owner of -broker-cert")

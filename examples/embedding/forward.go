@@ -27,7 +27,7 @@ func ForwardRequests(broker io.Writer, client io.Reader) error {
 		if err := req.Parse(body, h.Version()); err != nil {
 			return nil, err // also for an unknown version
 		}
-		// Never change acks 0: that client expects no response, and records would be lost.
+		// Never change acks 0: its producer expects no response, and records would be lost.
 		if req.Acks() != 1 {
 			return frame.Bytes(), nil
 		}

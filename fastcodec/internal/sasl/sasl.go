@@ -27,7 +27,7 @@ var ErrSequence = errors.New("SASL step that doesn't belong to the agreed exchan
 // These are the errors for an accepted message in which the verifier may have read another name
 // than State has. The exchange still advances, with the name that Kafka reads.
 var (
-	ErrBearerTokens = errors.New(`the client's OAUTHBEARER message must have exactly one token, in a single field "auth"`)
+	ErrBearerTokens = errors.New(`the client's OAUTHBEARER message must have exactly one token, in a single field "auth", and nothing that resembles one before it`)
 	ErrSCRAMNames   = errors.New("the client's SCRAM message has several user names")
 )
 
