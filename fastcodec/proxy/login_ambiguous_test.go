@@ -48,12 +48,20 @@ var bearerMessages = []struct {
 	{"n,,|auth=Bearer VALID|x=auth=Bearer OTHER||", true},
 }
 
+// newLoginRigs returns a rig for each party. Rows share them, since a Proxy is slow to build.
+func newLoginRigs(t *testing.T) map[string]*loginRig {
+	rigs := make(map[string]*loginRig)
+	for _, party := range loginParties {
+		rigs[party] = newLoginRig(t, party)
+	}
+	return rigs
+}
+
 // eachLogin calls try for a first and a second login, with and without Options.SASL.
-func eachLogin(t *testing.T, party, name string, try func(*testing.T, *loginRig, *wire)) {
-	g := newLoginRig(t, party)
+func eachLogin(t *testing.T, g *loginRig, name string, try func(*testing.T, *loginRig, *wire)) {
 	for _, required := range []bool{true, false} {
 		for _, second := range []bool{false, true} {
-			t.Run(fmt.Sprintf("%s/%s/required=%v/second=%v", name, party, required, second), func(t *testing.T) {
+			t.Run(fmt.Sprintf("%s/%s/required=%v/second=%v", name, g.party, required, second), func(t *testing.T) {
 				g.proxy.sasl = required
 				w := newWire(g.proxy, nil)
 				if second {
@@ -93,6 +101,7 @@ func wantFailedLogin(t *testing.T, w *wire, cause string) {
 }
 
 func TestBearerMessageNeedsExactlyOneToken(t *testing.T) {
+	rigs := newLoginRigs(t)
 	for i, m := range bearerMessages {
 		check := func(t *testing.T, w *wire) {
 			if m.ok {
@@ -102,12 +111,12 @@ func TestBearerMessageNeedsExactlyOneToken(t *testing.T) {
 			}
 		}
 		for _, party := range loginParties {
-			eachLogin(t, party, m.text, func(t *testing.T, g *loginRig, w *wire) {
+			eachLogin(t, rigs[party], m.text, func(t *testing.T, g *loginRig, w *wire) {
 				g.play(w, int16(i%3), loginStep{mechanism: "OAUTHBEARER"}, loginStep{token: expandBearer(m.text)})
 				check(t, w)
 			})
 		}
-		eachLogin(t, "broker", m.text+"/SaslHandshake v0", func(t *testing.T, _ *loginRig, w *wire) {
+		eachLogin(t, rigs["broker"], m.text+"/SaslHandshake v0", func(t *testing.T, _ *loginRig, w *wire) {
 			w.fromClient(handshake(0, 1, "OAUTHBEARER"))
 			w.fromBroker(accepted(1))
 			w.toClient = nil
@@ -120,12 +129,13 @@ func TestBearerMessageNeedsExactlyOneToken(t *testing.T) {
 
 // A Handler may verify only the word after the scheme.
 func TestJWTAfterAnOpaqueTokenGivesNoName(t *testing.T) {
+	rigs := newLoginRigs(t)
 	for text, want := range map[string]string{
 		"n,,|auth=Bearer opaque OTHER||":  "",
 		"n,,|auth=Bearer opaque\tOTHER||": "",
 		"n,,|auth=Bearer  VALID\n||":      "valid",
 	} {
-		eachLogin(t, "answering Handler", text, func(t *testing.T, g *loginRig, w *wire) {
+		eachLogin(t, rigs["answering Handler"], text, func(t *testing.T, g *loginRig, w *wire) {
 			g.play(w, 1, loginStep{mechanism: "OAUTHBEARER"}, loginStep{token: expandBearer(text)})
 			wantLogin(t, w, want)
 		})
@@ -133,6 +143,7 @@ func TestJWTAfterAnOpaqueTokenGivesNoName(t *testing.T) {
 }
 
 func TestHandlerCannotAcceptSeveralSCRAMNames(t *testing.T) {
+	rigs := newLoginRigs(t)
 	for _, m := range []struct {
 		text, name string
 		several    bool
@@ -146,7 +157,7 @@ func TestHandlerCannotAcceptSeveralSCRAMNames(t *testing.T) {
 		steps := slices.Clone(completeLogins["sam"])
 		steps[1].token = m.text
 		for _, party := range loginParties {
-			eachLogin(t, party, m.text, func(t *testing.T, g *loginRig, w *wire) {
+			eachLogin(t, rigs[party], m.text, func(t *testing.T, g *loginRig, w *wire) {
 				g.play(w, 1, steps[:2]...)
 				if m.several && party == "answering Handler" {
 					wantFailedLogin(t, w, scramCause)
@@ -160,6 +171,7 @@ func TestHandlerCannotAcceptSeveralSCRAMNames(t *testing.T) {
 }
 
 func TestRefusalOfAnAmbiguousLoginReachesTheClient(t *testing.T) {
+	rigs := newLoginRigs(t)
 	twoTokens := expandBearer(bearerMessages[0].text)
 	for name, steps := range map[string][]loginStep{
 		"error code": {{mechanism: "OAUTHBEARER"}, {token: twoTokens, code: fastcodec.CodeSaslAuthenticationFailed}},
@@ -167,7 +179,7 @@ func TestRefusalOfAnAmbiguousLoginReachesTheClient(t *testing.T) {
 		"SCRAM":      {{mechanism: "SCRAM-SHA-512"}, {token: "n,,n=other,r=1,n=valid", reply: "e=unknown-user"}},
 	} {
 		for _, party := range []string{"broker", "answering Handler"} {
-			eachLogin(t, party, name, func(t *testing.T, g *loginRig, w *wire) {
+			eachLogin(t, rigs[party], name, func(t *testing.T, g *loginRig, w *wire) {
 				g.play(w, 1, steps...)
 				equal(t, "the response", w.toClient, steps[1].response(1))
 			})
