@@ -81,8 +81,7 @@ func TestBrokerCommittedRecords(t *testing.T) {
 		return c
 	}
 	producers := []*kgo.Client{client()}
-	_, err := kadm.NewClient(producers[0]).CreateTopic(ctx, 1, 1, nil, topic)
-	must(err)
+	must(createTopics(ctx, kadm.NewClient(producers[0]), 1, 1, topic))
 	for i, codec := range []kgo.CompressionCodec{kgo.NoCompression(), kgo.Lz4Compression(), kgo.ZstdCompression()} {
 		producers = append(producers, client(kgo.TransactionalID(fmt.Sprint(topic, i)), kgo.ProducerBatchCompression(codec)))
 		must(producers[i+1].BeginTransaction())

@@ -104,7 +104,7 @@ func (x *interop) eventLoop(direct *kadm.Client) (err error) {
 
 // start creates the topics, and starts clients that end with ctx.
 func (r *embeddedRun) start(ctx context.Context, x *interop) error {
-	if _, err := r.direct.CreateTopic(ctx, 3, 1, nil, r.prefix+"ledger"); err != nil {
+	if err := createTopics(ctx, r.direct, 3, 1, r.prefix+"ledger"); err != nil {
 		return err
 	}
 	r.clients = map[string]tripFunc{}
@@ -112,8 +112,8 @@ func (r *embeddedRun) start(ctx context.Context, x *interop) error {
 		if !slices.Contains(x.clients, name) {
 			continue
 		}
-		created, err := r.direct.CreateTopics(ctx, 3, 1, nil, r.prefix+name+"-orders", r.prefix+name+"-clicks")
-		if err := errors.Join(err, created.Error()); err != nil {
+		err := createTopics(ctx, r.direct, 3, 1, r.prefix+name+"-orders", r.prefix+name+"-clicks")
+		if err != nil {
 			return err
 		}
 		switch bootstrap := relayRound.bootstrap(); name {

@@ -97,8 +97,10 @@ func createOnOneBroker(ctx context.Context, c *kgo.Client, broker int32, topics 
 			Configs:           []kmsg.CreateTopicsRequestTopicConfig{{Name: "max.message.bytes", Value: new(maxBatch)}},
 			ReplicaAssignment: []kmsg.CreateTopicsRequestTopicReplicaAssignment{{Replicas: []int32{broker}}}})
 	}
-	_, err := req.RequestWith(ctx, c)
-	return err
+	if _, err := req.RequestWith(ctx, c); err != nil {
+		return err
+	}
+	return awaitLeaders(ctx, kadm.NewClient(c), 1, topics...)
 }
 
 // gatewayClient runs the scenarios of one client, and returns their times.

@@ -58,10 +58,7 @@ func (x *interop) withLeastRights(admin *kadm.Client, name string, command []str
 	}
 	ctx, cancel := context.WithTimeout(x.ctx, 3*time.Minute)
 	defer cancel()
-	if _, err := admin.CreateTopics(ctx, 1, 1, nil, name+".in", name+".out"); err != nil {
-		return err
-	}
-	if err := awaitLeaders(ctx, admin, 1, name+".in", name+".out"); err != nil {
+	if err := createTopics(ctx, admin, 1, 1, name+".in", name+".out"); err != nil {
 		return err
 	}
 	var mu sync.Mutex

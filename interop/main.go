@@ -485,21 +485,6 @@ func grown(ctx context.Context, a *kadm.Client, topics []string, total int64) er
 	})
 }
 
-// awaitLeaders waits until a leader answers for each partition of some new topics. Before that, a
-// broker drops the partition's records, and a producer with acks 0 doesn't notice.
-func awaitLeaders(ctx context.Context, a *kadm.Client, partitions int, topics ...string) error {
-	return until(ctx, fmt.Sprint("leaders of ", topics), func(ctx context.Context) (bool, error) {
-		ends, err := a.ListEndOffsets(ctx, topics...)
-		err = errors.Join(err, ends.Error())
-		for _, topic := range topics {
-			if len(ends[topic]) != partitions {
-				return false, err
-			}
-		}
-		return err == nil, err
-	})
-}
-
 // inSync waits until every replica has all records.
 func inSync(ctx context.Context, a *kadm.Client) error {
 	return until(ctx, "replicas in sync", func(ctx context.Context) (bool, error) {

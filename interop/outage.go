@@ -61,7 +61,7 @@ func (x *interop) outage() error {
 		return err
 	}
 	defer a.Close()
-	if _, err := a.CreateTopic(ctx, nodes, nodes, nil, "outage"); err != nil {
+	if err := createTopics(ctx, a, nodes, nodes, "outage"); err != nil {
 		return err
 	}
 	for i, f := range fronts {

@@ -238,10 +238,7 @@ func (x *interop) relayDenies(how string, clients []string, direct *kadm.Client,
 	for _, c := range clients {
 		for kind, acks := range map[string]string{"ledger": "all", "orders": "all", "silent": "0", "new-ledger": "all"} {
 			topic := fmt.Sprintf("relay-%s-%s-%s", how, c, kind)
-			if _, err := direct.CreateTopic(ctx, 3, 1, nil, topic); err != nil {
-				return err
-			}
-			if err := awaitLeaders(ctx, direct, 3, topic); err != nil {
+			if err := createTopics(ctx, direct, 3, 1, topic); err != nil {
 				return err
 			}
 			p, err := x.startProducer(ctx, &running, c, topic, acks)

@@ -142,6 +142,9 @@ func (c *comparison) setUp(direct *kgo.Client) error {
 	if err != nil {
 		return err
 	}
+	if err := awaitLeaders(c.ctx, c.admin, 1, "p.topic", "q.topic"); err != nil {
+		return err
+	}
 	id := topics["p.topic"].ID
 	c.topicID, _ = fastcodec.ConsumeUUID(id[:])
 	return direct.ProduceSync(c.ctx, &kgo.Record{Topic: "p.topic"}).FirstErr()

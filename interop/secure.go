@@ -233,7 +233,7 @@ func (x *interop) policy() error {
 		return err
 	}
 	defer a.Close()
-	if _, err := a.CreateTopic(x.ctx, nodes, 1, nil, topic); err != nil {
+	if err := createTopics(x.ctx, a, nodes, 1, topic); err != nil {
 		return err
 	}
 	k, err := kgo.NewClient(kgo.SeedBrokers(s.Addr().String()), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerLinger(5*time.Millisecond))

@@ -71,7 +71,7 @@ func useCoordinators(ctx context.Context, address string) error {
 	}
 	defer c.Close()
 	admin := kadm.NewClient(c)
-	if _, err := admin.CreateTopic(ctx, 3, 1, nil, storedTopic); err != nil {
+	if err := createTopics(ctx, admin, 3, 1, storedTopic); err != nil {
 		return err
 	}
 	for i := range 30 {

@@ -68,6 +68,14 @@ func (x *interop) tools(t *table, r round) {
 			return tool("", "TopicCommand", nil, with("--create", "--topic", topic, "--partitions", "3", "--replication-factor", "3")...)
 		},
 		func() error {
+			direct, err := x.cluster.admin()
+			if err != nil {
+				return err
+			}
+			defer direct.Close()
+			return awaitLeaders(x.ctx, direct, 3, topic) // each broker leads one partition
+		},
+		func() error {
 			return tool("", "TopicCommand", []string{"Leader: " + node(1), "Leader: " + node(2), "Leader: " + node(3)}, with("--describe", "--topic", topic)...)
 		},
 		func() error {

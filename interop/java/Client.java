@@ -48,6 +48,23 @@ public class Client {
         if (!ok) throw new IllegalStateException(String.valueOf(what));
     }
 
+    // Waits until each broker has a replica of a new topic. The controller answers CreateTopics before the brokers know of it.
+    static void awaitReplicas(Admin admin, String topic, List<Integer> brokers) throws Exception {
+        var partition = new TopicPartition(topic, 0);
+        long end = System.currentTimeMillis() + 60000;
+        for (int broker : brokers) {
+            while (!hasReplica(admin, broker, partition)) {
+                want(System.currentTimeMillis() < end, "broker " + broker + " has no replica of " + partition);
+                Thread.sleep(100);
+            }
+        }
+    }
+
+    static boolean hasReplica(Admin admin, int broker, TopicPartition partition) throws Exception {
+        var dirs = admin.describeLogDirs(List.of(broker)).descriptions().get(broker).get();
+        return dirs.values().stream().anyMatch(dir -> dir.replicaInfos().containsKey(partition));
+    }
+
     // Reads as a member of a group until it has them all, and commits.
     static Object group(String topic, String group, String protocol, int want) {
         try (Consumer<String, String> c = consumer("group.id", group, "group.protocol", protocol, "enable.auto.commit", false)) {
@@ -76,6 +93,7 @@ public class Client {
         try (Admin admin = Admin.create(config())) {
             check("admin", () -> {
                 admin.createTopics(List.of(new NewTopic(topic, 3, (short) 3), new NewTopic(topic + "-tx", 1, (short) 3))).all().get();
+                awaitReplicas(admin, topic, List.of(offset + 1, offset + 2, offset + 3));
                 var d = admin.describeCluster();
                 for (Node n : d.nodes().get()) want(n.id() > offset && n.host().endsWith(host), n);
                 want(cluster.isEmpty() || d.clusterId().get().equals(cluster), d.clusterId().get());
@@ -84,7 +102,6 @@ public class Client {
                     for (var p : t.partitions()) for (Node n : p.replicas()) want(n.id() > offset && n.host().endsWith(host), n);
                 for (var n : admin.describeMetadataQuorum().quorumInfo().get().nodes().values())
                     for (var e : n.endpoints()) want(e.host().endsWith(host), e);
-                admin.describeLogDirs(List.of(offset + 1, offset + 2, offset + 3)).allDescriptions().get();
                 admin.describeConfigs(List.of(new ConfigResource(ConfigResource.Type.BROKER, String.valueOf(offset + 2)))).all().get();
                 return d.nodes().get().size() + " brokers of " + d.clusterId().get();
             });
