@@ -81,7 +81,7 @@ func TestBrokerCommittedRecords(t *testing.T) {
 		return c
 	}
 	producers := []*kgo.Client{client()}
-	must(createTopics(ctx, kadm.NewClient(producers[0]), 1, 1, topic))
+	must(createTopics(ctx, kadm.NewClient(client(kgo.MetadataMinAge(100*time.Millisecond))), 1, 1, topic))
 	for i, codec := range []kgo.CompressionCodec{kgo.NoCompression(), kgo.Lz4Compression(), kgo.ZstdCompression()} {
 		producers = append(producers, client(kgo.TransactionalID(fmt.Sprint(topic, i)), kgo.ProducerBatchCompression(codec)))
 		must(producers[i+1].BeginTransaction())

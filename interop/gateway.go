@@ -27,6 +27,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -97,8 +98,14 @@ func createOnOneBroker(ctx context.Context, c *kgo.Client, broker int32, topics 
 			Configs:           []kmsg.CreateTopicsRequestTopicConfig{{Name: "max.message.bytes", Value: new(maxBatch)}},
 			ReplicaAssignment: []kmsg.CreateTopicsRequestTopicReplicaAssignment{{Replicas: []int32{broker}}}})
 	}
-	if _, err := req.RequestWith(ctx, c); err != nil {
+	resp, err := req.RequestWith(ctx, c)
+	if err != nil {
 		return err
+	}
+	for _, t := range resp.Topics {
+		if err := kerr.ErrorForCode(t.ErrorCode); err != nil {
+			return fmt.Errorf("create %s: %w", t.Topic, err)
+		}
 	}
 	return awaitLeaders(ctx, kadm.NewClient(c), 1, topics...)
 }

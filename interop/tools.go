@@ -64,6 +64,10 @@ func (x *interop) tools(t *table, r round) {
 	}
 	node := func(n int) string { return fmt.Sprint(r.offset + n) }
 	step("admin",
+		// The share group's config comes first, so that a broker that knows the topic knows it too.
+		func() error {
+			return tool("", "ConfigCommand", nil, with("--alter", "--entity-type", "groups", "--entity-name", topic+"-share", "--add-config", "share.auto.offset.reset=earliest")...)
+		},
 		func() error {
 			return tool("", "TopicCommand", nil, with("--create", "--topic", topic, "--partitions", "3", "--replication-factor", "3")...)
 		},
@@ -108,9 +112,6 @@ func (x *interop) tools(t *table, r round) {
 	step("classic", read(topic+"-classic", "classic"))
 	step("consumer", read(topic+"-consumer", "consumer"))
 	step("share",
-		func() error {
-			return tool("", "ConfigCommand", nil, with("--alter", "--entity-type", "groups", "--entity-name", topic+"-share", "--add-config", "share.auto.offset.reset=earliest")...)
-		},
 		func() error {
 			return tool("", "consumer.ConsoleShareConsumer", []string{"Processed a total of " + all + " messages"},
 				with("--topic", topic, "--max-messages", all, "--timeout-ms", "60000", "--group", topic+"-share")...)

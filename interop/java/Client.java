@@ -92,6 +92,9 @@ public class Client {
         int each = 20, all = codecs.length * each;
         try (Admin admin = Admin.create(config())) {
             check("admin", () -> {
+                // The share group's config comes first, so that a broker that knows the topics knows it too.
+                admin.incrementalAlterConfigs(Map.of(new ConfigResource(ConfigResource.Type.GROUP, prefix + "-java-share"),
+                    List.of(new AlterConfigOp(new ConfigEntry("share.auto.offset.reset", "earliest"), AlterConfigOp.OpType.SET)))).all().get();
                 admin.createTopics(List.of(new NewTopic(topic, 3, (short) 3), new NewTopic(topic + "-tx", 1, (short) 3))).all().get();
                 awaitReplicas(admin, topic, List.of(offset + 1, offset + 2, offset + 3));
                 var d = admin.describeCluster();
@@ -118,8 +121,6 @@ public class Client {
             check("consumer", () -> group(topic, prefix + "-java-consumer", "consumer", all));
             check("share", () -> {
                 String group = prefix + "-java-share";
-                admin.incrementalAlterConfigs(Map.of(new ConfigResource(ConfigResource.Type.GROUP, group),
-                    List.of(new AlterConfigOp(new ConfigEntry("share.auto.offset.reset", "earliest"), AlterConfigOp.OpType.SET)))).all().get();
                 try (ShareConsumer<String, String> c = new KafkaShareConsumer<>(config("group.id", group), new StringDeserializer(), new StringDeserializer())) {
                     c.subscribe(List.of(topic));
                     int n = 0;

@@ -42,6 +42,7 @@ public class Grants {
                 "sasl.jaas.config", "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required unsecuredLoginStringClaim_sub=\"grants\";"));
         }
         admin.createTopics(List.of(new NewTopic(open, 1, (short) 1), new NewTopic(guarded, 1, (short) 1))).all().get();
+        Client.awaitReplicas(admin, guarded, List.of(1)); // a broker that knows the topics knows the earlier ACLs
     }
 
     static AclBinding acl(ResourceType type, String prefix, AclOperation operation, AclPermissionType permission) {
