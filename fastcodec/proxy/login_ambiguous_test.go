@@ -5,7 +5,6 @@ package proxy
 import (
 	"encoding/base64"
 	"fmt"
-	"io"
 	"slices"
 	"strings"
 	"testing"
@@ -187,42 +186,31 @@ func TestRefusalOfAnAmbiguousLoginReachesTheClient(t *testing.T) {
 	}
 }
 
-// After other errors, such a Proxy copies the connection. Here, that would hide a logged-in client from Observe.
-func TestObserverWithSASLEndsALoginWithTwoTokens(t *testing.T) {
-	e := openEnds(t, newProxy(t, Options{SASL: true, Observe: func(Exchange) {}}), overTCP)
-	hello := handshake(1, 1, "OAUTHBEARER")
-	carry(t, e.client, e.broker, hello, hello)
-	carry(t, e.broker, e.client, accepted(1), accepted(1))
-	message := authenticate(1, 2, expandBearer(bearerMessages[0].text))
-	carry(t, e.client, e.broker, join(message, beatWith("")), message)
-	e.broker.Write(authenticated(1, 2, 0, ""))
-	if n, _ := e.client.Read(make([]byte, 1)); n > 0 {
-		t.Fatal("the client got the broker's acceptance")
-	}
-	e.client.Close()
-	if got, _ := io.ReadAll(e.broker); len(got) > 0 {
-		t.Errorf("the broker got %x", got)
-	}
-	e.broker.Close()
-	wantCause(t, <-e.result, bearerCause)
-}
-
 // Options.Observe promises to forward all bytes. Kafka takes the last token.
 func TestObserverFollowsALoginWithTwoTokens(t *testing.T) {
-	p := newProxy(t, Options{Observe: func(Exchange) {}})
 	message := expandBearer(bearerMessages[0].text)
-	for version, step := range []struct{ request, response []byte }{
+	steps := []struct{ request, response []byte }{
 		{bare(message), bare("")},
 		{authenticate(1, 2, message), authenticated(1, 2, 0, "")},
-	} {
-		t.Run(fmt.Sprint("SaslHandshake v", version), func(t *testing.T) {
-			w := newWire(p, nil)
-			w.fromClient(handshake(int16(version), 1, "OAUTHBEARER"))
-			w.fromBroker(accepted(1))
-			w.fromClient(step.request)
-			w.fromBroker(step.response)
-			equal(t, "the responses", w.toClient, join(accepted(1), step.response))
-			wantLogin(t, w, "other")
-		})
+	}
+	for _, required := range []bool{true, false} {
+		for version, step := range steps {
+			t.Run(fmt.Sprintf("required=%v/SaslHandshake v%d", required, version), func(t *testing.T) {
+				var observed fastcodec.APIKey
+				observe := func(x Exchange) { observed = x.Key }
+				w := newWire(newProxy(t, Options{SASL: required, Observe: observe}), nil)
+				hello := handshake(int16(version), 1, "OAUTHBEARER")
+				w.fromClient(hello)
+				w.fromBroker(accepted(1))
+				w.fromClient(step.request)
+				w.fromBroker(step.response)
+				equal(t, "the requests", w.toBroker, join(hello, step.request))
+				equal(t, "the responses", w.toClient, join(accepted(1), step.response))
+				wantLogin(t, w, "other")
+				if observed != fastcodec.Heartbeat {
+					t.Errorf("Observe last saw %v, want the Heartbeat after the login", observed)
+				}
+			})
+		}
 	}
 }
