@@ -81,7 +81,8 @@ func TestBrokerCommittedRecords(t *testing.T) {
 		return c
 	}
 	producers := []*kgo.Client{client()}
-	must(createTopics(ctx, kadm.NewClient(client(kgo.MetadataMinAge(100*time.Millisecond))), 1, 1, topic))
+	_, err := kadm.NewClient(producers[0]).CreateTopic(ctx, 1, 1, nil, topic)
+	must(err)
 	for i, codec := range []kgo.CompressionCodec{kgo.NoCompression(), kgo.Lz4Compression(), kgo.ZstdCompression()} {
 		producers = append(producers, client(kgo.TransactionalID(fmt.Sprint(topic, i)), kgo.ProducerBatchCompression(codec)))
 		must(producers[i+1].BeginTransaction())
