@@ -219,8 +219,8 @@ func (b Batch) DeleteHorizon() (ms int64, ok bool) {
 }
 
 // BaseTimestamp is the time in ms that the timestamp deltas of the records count from:
-// the timestamp of the first record, or the delete horizon. A message has its own
-// timestamp. With LogAppendTime, it can still be the producer's time: use MaxTimestamp.
+// the timestamp of the first record, or the delete horizon. With LogAppendTime, that can
+// still be the producer's time: use MaxTimestamp. A message has its own timestamp.
 func (b Batch) BaseTimestamp() int64 {
 	if b.isMessage() {
 		return b.messageTimestamp()
