@@ -127,11 +127,15 @@ func TestBearerMessageNeedsExactlyOneToken(t *testing.T) {
 }
 
 // A Handler may verify only the word after the scheme.
-func TestJWTAfterAnOpaqueTokenGivesNoName(t *testing.T) {
+func TestJWTBesideAnOpaqueTokenGivesNoName(t *testing.T) {
 	rigs := newLoginRigs(t)
 	for text, want := range map[string]string{
 		"n,,|auth=Bearer opaque OTHER||":  "",
 		"n,,|auth=Bearer opaque\tOTHER||": "",
+		"n,,|auth=OTHER opaque||":         "",
+		"n,,|auth=bearerOTHER opaque||":   "",
+		"n,,|auth=VALID OTHER||":          "",
+		"n,,|auth=VALID||":                "valid",
 		"n,,|auth=Bearer  VALID\n||":      "valid",
 	} {
 		eachLogin(t, rigs["answering Handler"], text, func(t *testing.T, g *loginRig, w *wire) {

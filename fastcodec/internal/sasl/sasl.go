@@ -315,8 +315,9 @@ func subject(token []byte) (sub string) {
 		}
 		sub = "" // brokers take the last one
 		parts := strings.Split(value, ".")
-		if len(parts) != 3 || len(strings.Fields(value)) > 2 { // the scheme and one token
-			continue
+		words := strings.Fields(value)
+		if len(parts) != 3 || len(words) > 2 || len(words) == 2 && strings.Contains(words[0], ".") {
+			continue // only a scheme may stand beside the JWT
 		}
 		text, err := base64.RawURLEncoding.DecodeString(strings.TrimRight(parts[1], "="))
 		// A map, as the fields of a struct would be matched whatever their case.
