@@ -7,6 +7,7 @@ import (
 	"encoding/base64"
 	"encoding/json"
 	"errors"
+	"strconv"
 	"strings"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
@@ -47,6 +48,7 @@ type State struct {
 	wrapped   bool  // the broker has sent the wrap token of GSSAPI, so it has accepted the ticket
 	Named     Principal
 	Principal Principal // accepted by the broker
+	Expiry    int64     // the claim "exp" of the last token, in whole seconds since 1970; 0 if it has none
 }
 
 // Phase is how far an exchange has come.
@@ -87,6 +89,21 @@ func (a *State) EndsWith(key fastcodec.APIKey) bool {
 
 // Kerberos reports whether the mechanism is GSSAPI.
 func (a *State) Kerberos() bool { return a.mechanism == gssapi }
+
+// Bare reports whether the tokens of the current exchange come without a request around them.
+func (a *State) Bare() bool { return a.Phase == BareTokens || a.Phase == gssapiTokens }
+
+// IsRefusal reports whether a server's token is its mechanism's own form of a refusal:
+// OAUTHBEARER's JSON error, or SCRAM's "e=".
+func (a *State) IsRefusal(token []byte) bool {
+	switch a.mechanism {
+	case "OAUTHBEARER":
+		return len(token) > 0
+	case "SCRAM-SHA-256", "SCRAM-SHA-512":
+		return bytes.HasPrefix(token, []byte("e="))
+	}
+	return false
+}
 
 // IsToken reports whether a frame of a client is a token. payload has at least its
 // first two bytes, if there are any.
@@ -253,7 +270,7 @@ func (a *State) Complete() {
 
 // name notes the name that the client gives in a token, and whether the token is in its place.
 func (a *State) name(token []byte) {
-	a.ambiguity = nil
+	a.ambiguity, a.Expiry = nil, 0
 	switch a.expected = false; {
 	case a.Left == 0:
 	case a.mechanism == "PLAIN":
@@ -262,7 +279,8 @@ func (a *State) name(token []byte) {
 		}
 	case a.mechanism == "OAUTHBEARER":
 		if a.steps == 0 {
-			a.Named, a.expected = Principal{Mechanism: a.mechanism, Name: subject(token)}, true
+			a.Named, a.expected = Principal{Mechanism: a.mechanism}, true
+			a.Named.Name, a.Expiry = bearerClaims(token)
 			if !hasOneBearerToken(string(token)) {
 				a.ambiguity = ErrBearerTokens
 			}
@@ -305,15 +323,15 @@ func hasOneBearerToken(message string) bool {
 	return schemeAt < 0 || schemeAt == valueAt
 }
 
-// subject reads the claim "sub" of a bearer token: "n,,\x01auth=Bearer A.B.C\x01\x01",
+// bearerClaims reads the claims "sub" and "exp" of a bearer token: "n,,\x01auth=Bearer A.B.C\x01\x01",
 // where B is the base64 of a JSON object.
-func subject(token []byte) (sub string) {
+func bearerClaims(token []byte) (sub string, exp int64) {
 	for _, field := range strings.Split(string(token), "\x01") {
 		value, ok := strings.CutPrefix(field, "auth=")
 		if !ok {
 			continue
 		}
-		sub = "" // brokers take the last one
+		sub, exp = "", 0 // brokers take the last one
 		parts := strings.Split(value, ".")
 		words := strings.Fields(value)
 		if len(parts) != 3 || len(words) > 2 || len(words) == 2 && strings.Contains(words[0], ".") {
@@ -325,6 +343,16 @@ func subject(token []byte) (sub string) {
 		if err != nil || json.Unmarshal(text, &claims) != nil || json.Unmarshal(claims["sub"], &sub) != nil {
 			sub = ""
 		}
+		exp = wholeSeconds(claims["exp"])
 	}
-	return sub
+	return sub, exp
+}
+
+// wholeSeconds reads a JWT's date without its fraction. It returns 0 if date isn't a number.
+func wholeSeconds(date json.RawMessage) int64 {
+	seconds, err := strconv.ParseFloat(strings.Trim(string(date), `"`), 64) // some verifiers allow quotes
+	if err != nil {
+		return 0
+	}
+	return int64(seconds)
 }
