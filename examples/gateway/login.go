@@ -11,6 +11,7 @@ import (
 )
 
 // login ends SASL PLAIN in the proxy. An answer without an error code sets Session.Principal.
+// These passwords never change, so the sessions have no limit. If yours can, set SessionLifetimeMs.
 func login(passwords map[string]string) *proxy.Handler {
 	var h proxy.Handler
 	h.HandleRequest(fastcodec.SaslHandshake, func(r *proxy.Request) {
@@ -33,11 +34,16 @@ func login(passwords map[string]string) *proxy.Handler {
 }
 
 // validToken checks a token of PLAIN: an optional role, the user and the password (RFC 4616).
-// As in Kafka, a connection that has logged in can do so again only as its current user.
 func validToken(passwords map[string]string, token string, current proxy.Principal) bool {
 	role, rest, _ := strings.Cut(token, "\x00")
 	user, password, _ := strings.Cut(rest, "\x00")
 	want, known := passwords[user]
-	return known && (role == "" || role == user) && (current.Mechanism != "PLAIN" || current.Name == user) &&
+	return known && (role == "" || role == user) && mayLogIn(current, user) &&
 		subtle.ConstantTimeCompare([]byte(password), []byte(want)) == 1
+}
+
+// mayLogIn reports whether a connection may log in as user. As in Kafka, one that has logged in,
+// by any mechanism, can do so again only as the same user. A certificate ("SSL") isn't a login.
+func mayLogIn(current proxy.Principal, user string) bool {
+	return current.Mechanism == "" || current.Mechanism == "SSL" || current.Name == user
 }
