@@ -42,8 +42,8 @@ func validToken(passwords map[string]string, token string, current proxy.Princip
 		subtle.ConstantTimeCompare([]byte(password), []byte(want)) == 1
 }
 
-// mayLogIn reports whether a connection may log in as user. As in Kafka, one that has logged in,
-// by any mechanism, can do so again only as the same user. A certificate ("SSL") isn't a login.
+// mayLogIn reports whether a connection may log in as user. As in Kafka, one that has logged in
+// with PLAIN, SCRAM or OAUTHBEARER can do so again only as the same user. A certificate ("SSL") isn't a login.
 func mayLogIn(current proxy.Principal, user string) bool {
 	return current.Mechanism == "" || current.Mechanism == "SSL" || current.Name == user
 }

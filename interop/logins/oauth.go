@@ -23,7 +23,7 @@ type OAuth struct {
 	Leeway   time.Duration // for clocks that differ, and for new tokens that come late
 }
 
-// Handler returns a Handler that answers logins, and refuses other mechanisms.
+// Handler returns a Handler that answers logins, and refuses handshakes for other mechanisms.
 // Set Options.SASL, or clients can skip the login. Use TLS, since whoever reads a token can log in with it.
 func (o OAuth) Handler() (*proxy.Handler, error) {
 	if o.Key == nil || len(o.Methods) == 0 || o.Issuer == "" || o.Audience == "" {

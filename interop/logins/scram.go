@@ -17,6 +17,7 @@ import (
 )
 
 // SCRAM logs clients in with a user name and a password.
+// librdkafka needs release 2.6.1 or later, since earlier ones send a wrong nonce.
 type SCRAM struct {
 	Mechanism string // "SCRAM-SHA-256" or "SCRAM-SHA-512"
 
@@ -33,7 +34,7 @@ type SCRAM struct {
 
 var scramHashes = map[string]scram.HashGeneratorFcn{"SCRAM-SHA-256": scram.SHA256, "SCRAM-SHA-512": scram.SHA512}
 
-// Handler returns a Handler that answers logins, and refuses other mechanisms.
+// Handler returns a Handler that answers logins, and refuses handshakes for other mechanisms.
 // Set Options.SASL, or clients can skip the login. Use TLS, since SCRAM doesn't protect later requests.
 func (s SCRAM) Handler() (*proxy.Handler, error) {
 	if scramHashes[s.Mechanism] == nil || s.Lookup == nil || s.Lifetime < time.Millisecond { // a session of 0 ms would never end

@@ -11,7 +11,7 @@ import (
 )
 
 var (
-	alice = franz.Auth{User: "alice", Pass: "secret"}
+	alice = franz.Auth{User: "alice", Pass: "secret", Zid: "alice"}
 	bob   = franz.Auth{User: "bob=,", Pass: "Ⅸ"} // the name is escaped, and SASLprep would change the password
 )
 
@@ -123,6 +123,26 @@ func TestSCRAMChecksTheUserAgain(t *testing.T) {
 			c.scram(alice).wantRefused("wrong user or password")
 		})
 	}
+}
+
+func TestSCRAMHeedsAnErrorBesideCredentials(t *testing.T) {
+	s, _ := newSCRAM("SCRAM-SHA-256")
+	lookup := s.Lookup
+	var disabled error
+	s.Lookup = func(user string) (scram.StoredCredentials, error) {
+		credentials, _ := lookup(user)
+		return credentials, disabled
+	}
+	finish := connect(t, newProxy(t, s)).begin(alice.AsSha256Mechanism())
+	disabled = errors.New("the user is disabled")
+	finish().wantRefused("wrong user or password")
+}
+
+func TestSCRAMRefusesDelegationTokensInAnyCase(t *testing.T) {
+	c, _ := connectSCRAM(t)
+	c.handshake("SCRAM-SHA-256")
+	c.send("n,,n=alice,r=nonce,tokenauth=TRUE")
+	c.wantRefused("delegation tokens")
 }
 
 func TestSCRAMRenewsOnlyForTheSameUser(t *testing.T) {
