@@ -2,6 +2,7 @@ package capture
 
 import (
 	"fmt"
+	"strings"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 )
@@ -10,7 +11,7 @@ import (
 type Reading struct {
 	Response bool
 	Key      fastcodec.APIKey
-	// Version is the latest of the versions that are equally likely, Oldest the first.
+	// Version is the latest of a range of equally likely versions, Oldest the first.
 	Version, Oldest int16
 	Whole           bool // valid fields take up the whole payload
 	Answer          bool // it answers a request that precedes it
@@ -38,7 +39,24 @@ func (f *Frame) Notes() (notes []string) {
 	case len(f.Guesses) == 1:
 		notes = append(notes, fmt.Sprintf("The request is unknown. Only a response of %s fits", f.Guesses[0]))
 	default:
-		notes = append(notes, fmt.Sprintf("The request is unknown. Responses of %d APIs fit", len(f.Guesses)))
+		notes = append(notes, severalFit(f.Guesses))
 	}
 	return notes
+}
+
+// severalFit returns the note for a response with several readings. It names all versions of the
+// most likely API, since a list of the first readings may end before them.
+func severalFit(guesses []Reading) string {
+	byAPI := map[fastcodec.APIKey][]string{}
+	for _, x := range guesses {
+		byAPI[x.Key] = append(byAPI[x.Key], x.String())
+	}
+	note := "The request is unknown"
+	if len(byAPI) > 1 {
+		note += fmt.Sprintf(". Responses of %d APIs fit", len(byAPI))
+	}
+	if versions := byAPI[guesses[0].Key]; len(versions) > 1 {
+		note += ". Several versions fit, with different fields: " + strings.Join(versions, ", ")
+	}
+	return note
 }

@@ -27,15 +27,19 @@ func (r *Reader) Next(data []byte) (f *capture.Frame, rest []byte) {
 	default:
 		f.Data = data[:fastcodec.SizePrefix+len(payload)]
 	}
-	readings := r.Read(payload, len(payload)+missing)
+	readings := r.readings(payload, len(payload)+missing)
 	if len(readings) == 0 {
 		return f, rest
 	}
 	best := readings[0]
 	f.Response, f.Key, f.Version = best.Response, best.Key, best.Version
 	isKnown := best.Answer || r.Key != fastcodec.NoAPI && r.Version != fastcodec.NoVersion
-	if !isKnown && (best.Response || !best.Whole) {
-		f.Guesses = readings
+	switch {
+	case isKnown:
+	case !best.Whole:
+		f.Guesses = firstPerAPI(readings)
+	case best.Response:
+		f.Guesses = r.splitByFields(payload, readings)
 	}
 	return f, rest
 }

@@ -26,6 +26,7 @@ type Reader struct {
 	earlier  map[int32][]openRequest // the other open requests, the oldest first
 	sizeless bool                    // WithSize has added the size prefix
 	checked  int                     // bytes that fits has read
+	compared int64                   // bytes that count against maxCompared
 }
 
 // Reading is one way to read a payload.
@@ -48,12 +49,17 @@ const (
 // bytes, or all.
 //
 // There is one way to read a request, since it says what it is, and one to read a response
-// whose request was read before. Otherwise Read returns all responses that take up the whole
-// payload. If there are none, because it is cut or damaged, it returns those of all APIs.
+// whose request was read before. Otherwise Read returns one reading per API whose response takes up
+// the whole payload. If there are none, because it is cut or damaged, it returns those of all APIs.
 //
 // If open requests share an id, a response belongs to the latest one that it fits whole.
 // If it fits none, it belongs to the last request with that id, unless that has been answered.
 func (r *Reader) Read(b []byte, size int) []Reading {
+	return firstPerAPI(r.readings(b, size))
+}
+
+// readings is like Read, but also returns the less likely versions of each API.
+func (r *Reader) readings(b []byte, size int) []Reading {
 	if len(b) < 4 {
 		return nil
 	}
@@ -133,30 +139,24 @@ func ReachesRecords(b []byte, size int, version int16) bool {
 	return c.records
 }
 
-// responses returns the most likely version of each response: of those that take up the
-// whole payload, or of all.
+// responses returns the responses that take up the whole payload, or all responses. Consecutive
+// versions that are equally likely share a reading, and an API's later versions come first.
 func (r *Reader) responses(b []byte, size int, whole bool) (all []Reading) {
 	if whole && len(b) < size || r.Request {
 		return nil
 	}
 	for key := range fastcodec.APIKeys() {
 		lowest, highest, _ := key.Versions()
-		found := false
-		var best Reading
 		for version := highest; version >= lowest; version-- {
 			if !r.Allows(key, version) || whole && !r.fits(b, key, version) {
 				continue
 			}
 			x := read(b, size, true, key, version)
-			switch {
-			case !found || x.Bits < best.Bits:
-				found, best = true, x
-			case x.Bits == best.Bits && version == best.Oldest-1:
-				best.Oldest = version
+			if i := len(all) - 1; i >= 0 && all[i].Key == key && all[i].Bits == x.Bits && all[i].Oldest == version+1 {
+				all[i].Oldest = version
+			} else {
+				all = append(all, x)
 			}
-		}
-		if found {
-			all = append(all, best)
 		}
 	}
 	return all

@@ -51,8 +51,8 @@ func (in *Input) packets(do Handler) error {
 		}
 		if m.Response && m.Key == fastcodec.NoAPI && guesses < maxGuesses { // its request isn't in the capture
 			guesses++
-			if all := guesser.Read(m.Payload, m.Size-fastcodec.SizePrefix); len(all) > 0 && all[0].Whole {
-				f.Key, f.Version, f.Guesses = all[0].Key, all[0].Version, all
+			if guess, _ := guesser.Next(frameOf(m)); len(guess.Guesses) > 0 && guess.Guesses[0].Whole {
+				f.Key, f.Version, f.Guesses = guess.Key, guess.Version, guess.Guesses
 			}
 		}
 		chosen := in.chooses(f)
@@ -61,7 +61,7 @@ func (in *Input) packets(do Handler) error {
 			chosen = in.frame >= in.Only
 		}
 		if chosen || namesTopics(f) {
-			f.Data = append(binary.BigEndian.AppendUint32(nil, uint32(m.Size-fastcodec.SizePrefix)), m.Payload...)
+			f.Data = frameOf(m)
 		}
 		if !chosen {
 			learn(f)
@@ -95,6 +95,11 @@ func (in *Input) packets(do Handler) error {
 		return errors.New(`not all requests and responses could be read; "kafkawire talk" says more`)
 	}
 	return nil
+}
+
+// frameOf returns a copy of a message's payload, with its size prefix.
+func frameOf(m *tap.Message) []byte {
+	return append(binary.BigEndian.AppendUint32(nil, uint32(m.Size-fastcodec.SizePrefix)), m.Payload...)
 }
 
 // checkBanner returns an error if text precedes a packet capture. The text isn't skipped, because

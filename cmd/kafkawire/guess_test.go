@@ -1,0 +1,125 @@
+package main
+
+import (
+	"bytes"
+	"encoding/binary"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/kafkawire/kafkawire/internal/inspect/talk/talktest"
+	"github.com/kafkawire/kafkawire/internal/testkit/conform"
+)
+
+const (
+	// A Metadata v6 response with the replicas 1 and 2. As v7, it has the epoch 2 and the replica 2.
+	metadataV6OrV7    = "000000530000002900000000000000010000000100016200002384ffffffff0000000100000001000000017400000000010000000000000000000100000002000000010000000200000002000000010000000200000000"
+	metadataV6Request = "000000100003000600000029000161ffffffff00"
+	metadataV7Warning = "kafkawire: Metadata response v7 is a guess: 1 other message as likely; choose with -key and -version\n"
+	metadataV7Note    = "Several versions fit, with different fields: Metadata v7, Metadata v5 to v6."
+)
+
+var (
+	explainChoice = regexp.MustCompile(`(?m)^  (\w+ v\d+(?: to v\d+)?) `)
+	pageChoice    = regexp.MustCompile(`name="bytes" value="([^"]+)"`)
+)
+
+// choicesIn returns the readings that the output of explain or page offers.
+func choicesIn(text string, choice *regexp.Regexp) (all []string) {
+	for _, match := range choice.FindAllStringSubmatch(text, -1) {
+		all = append(all, match[1])
+	}
+	return all
+}
+
+// withManyBrokers returns metadataV6OrV7 with its broker repeated, so that the versions differ only after 64 KiB.
+func withManyBrokers() string {
+	const countAt, brokerAt, brokerEnd, brokers = 12, 16, 29, 6000
+	frame := conform.Unhex(metadataV6OrV7)
+	frame = slices.Concat(frame[:brokerAt], bytes.Repeat(frame[brokerAt:brokerEnd], brokers), frame[brokerEnd:])
+	binary.BigEndian.PutUint32(frame, uint32(len(frame)-4))
+	binary.BigEndian.PutUint32(frame[countAt:], brokers)
+	return string(frame)
+}
+
+// joinedLate returns a packet capture that begins after the request for metadataV6OrV7.
+func joinedLate(t *testing.T) string {
+	var packets talktest.Capture
+	conn := packets.Join("10.0.0.1:40000", "10.0.0.2:9092")
+	conn.Say(time.Unix(1, 0), false, conform.Unhex("0000000b001200000000002a000161"))
+	conn.Say(time.Unix(2, 0), true, conform.Unhex(metadataV6OrV7))
+	conn.Say(time.Unix(3, 0), true, conform.Unhex("0000000a0000002a000000000000"))
+	var file strings.Builder
+	if err := packets.WriteNg(&file); err != nil {
+		t.Fatal(err)
+	}
+	return file.String()
+}
+
+func TestVersionsWithDifferentFieldsAreListedApart(t *testing.T) {
+	v7First := []string{"Metadata v7", "Metadata v5 to v6"}
+	for _, test := range []struct {
+		name, input, flags string
+		version, warning   string // of json
+		choices            []string
+	}{
+		{"v6", metadataV6OrV7, "", "7", metadataV7Warning, v7First},
+		{"v7", "0000004f0000002a00000000000000010000000100016200002384ffffffff00000001000000010000000174000000000100000000000000000001000000020000000100000001000000010000000100000000", "", "7", metadataV7Warning, v7First},
+		{"v7 is less likely", "0000004b0000002b00000000000000010000000000016200002384ffffffff000000000000000100000001740000000001000000000000000000000000000100000000000000010000000000000000", "", "6", "", []string{"Metadata v5 to v6", "Metadata v7"}},
+		{"known API", metadataV6OrV7, "-response -key Metadata", "7", metadataV7Warning, v7First},
+		{"known version", metadataV6OrV7, "-key Metadata -version 6", "6", "", nil},
+		{"no size", metadataV6OrV7[8:], "", "7", metadataV7Warning, v7First},
+		{"large", withManyBrokers(), "", "7", metadataV7Warning, v7First},
+		{"packets", joinedLate(t), "-key Metadata", "7", metadataV7Warning, v7First},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			code, out, warning := kafkawire(test.input, strings.Fields("json - "+test.flags)...)
+			if code != 0 || warning != test.warning || !strings.Contains(out, `"Metadata","kind":"response","version":`+test.version) {
+				t.Errorf("json: exit %d, stderr %q, stdout %.80s", code, warning, out)
+			}
+			for command, choice := range map[string]*regexp.Regexp{"explain": explainChoice, "page": pageChoice} {
+				_, out, _ := kafkawire(test.input, strings.Fields(command+" - "+test.flags)...)
+				if got := choicesIn(out, choice); !slices.Equal(got, test.choices) {
+					t.Errorf("%s offers %q, want %q", command, got, test.choices)
+				}
+				if strings.Contains(out, "Only a response") || strings.Contains(out, "APIs fit") {
+					t.Errorf("%s says that one response fits, or several APIs", command)
+				}
+			}
+		})
+	}
+}
+
+func TestPageOfSeveralFramesNamesOtherVersions(t *testing.T) {
+	_, out, _ := kafkawire(lines(apiVersions35, metadataV6OrV7), "page", "-")
+	if want := "<p>Frame 2: The request is unknown. " + metadataV7Note + "</p>"; !strings.Contains(out, want) {
+		t.Errorf("the page lacks %q", want)
+	}
+}
+
+func TestFramesWithOneReadingGetNoWarning(t *testing.T) {
+	for _, test := range []struct {
+		input, want string // want is in the output of explain
+		code        int
+	}{
+		{"0000005b0000002c00000000000000010000000100016200002384ffffffff00000001000000010000000174000000000100000000000000000003000000030000000300000001000000020000000300000003000000010000000200000000", "Only a response of Metadata v5 to v6 fits", 0},
+		{metadataV6Request + metadataV6OrV7, "MetadataResponse message v6", 0},
+		{"00000011001204d200000005000361626300010100", "request_api_version int16 = 1234", 0},
+		{"000000160012674a6f75ef810006746573746572000274023100", "request_api_version int16 = 26442", 0},
+		{"0000000c271200000000000900026162", "request_api_key int16 = 10002", 0},
+		{"0000000f000303e7000000000000ffffffff00", "request_api_version int16 = 999", 0},
+		{"000000110003000f00000002000261620001000000", "request_api_version int16 = 15", 0},
+		{"000493e000000000000000000000000100", "size int32 = 300000", 1},
+	} {
+		code, out, _ := kafkawire(test.input, "explain", "-")
+		if code != test.code || !strings.Contains(out, test.want) || explainChoice.MatchString(out) {
+			t.Errorf("explain %s: exit %d, want %q and no choice in\n%s", test.input, code, test.want, out)
+		}
+		code, _, stderr := kafkawire(test.input, "json", "-")
+		if code != test.code || strings.Contains(stderr, "is a guess") {
+			t.Errorf("json %s: exit %d, stderr %q", test.input, code, stderr)
+		}
+	}
+}
