@@ -287,7 +287,7 @@ func TestControllersHavePortsBeforeAClientAsks(t *testing.T) {
 }
 
 func TestServerNamesThatJavaDoesNotSendGetAWarning(t *testing.T) {
-	for host, want := range map[string]int{"b-{node}.kafka.test": 0, "b_{node}.kafka.test": 1, "b{node}-.kafka.test": 1, "b{node}.kafka.test.": 1, "127.0.0.{node}": 1} {
+	for host, want := range map[string]int{"b-{node}.kafka.test": 0, "b_{node}.kafka.test": 1, "b{node}-.kafka.test": 1, "b{node}.kafka.test.": 0, "127.0.0.{node}": 1} {
 		_, log := startServer(t, ServerOptions{Bootstrap: []string{"seed.test:1"}, DialFunc: new(testNetwork).dial, SNI: true, TLS: &tls.Config{}, Advertise: host})
 		if got := log.count("Java clients send no server name"); got != want {
 			t.Errorf("%s: %d warnings", host, got)

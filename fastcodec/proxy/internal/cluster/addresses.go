@@ -110,14 +110,15 @@ func (o *Options) readAddresses() error {
 }
 
 // javaSendsSNI reports whether Java names a host in its TLS handshake. It doesn't for IP
-// addresses, and for names that break the rules of RFC 1123.
+// addresses, single labels, and names that break the rules of RFC 1123. It removes a final dot first.
 func javaSendsSNI(host string) bool {
+	host = strings.TrimSuffix(host, ".")
 	for label := range strings.SplitSeq(host, ".") {
 		if label == "" || len(label) > 63 || label != strings.Trim(label, "-") || strings.Contains(label, "_") {
 			return false
 		}
 	}
-	return net.ParseIP(host) == nil
+	return strings.Contains(host, ".") && net.ParseIP(host) == nil
 }
 
 // reachable returns an error if there is no port for a broker.
@@ -145,11 +146,11 @@ func (o *Options) advertised(node int32, port int) (host string, _ int32, err er
 }
 
 // nodeOf returns the broker that a client means by a server name. ok is false if it means
-// none.
+// none. A final dot is ignored, since TLS sends names without it.
 func (o *Options) nodeOf(server string) (node int32, ok bool) {
 	host, _, _ := strings.Cut(o.Advertise, ":")
-	before, after, _ := strings.Cut(strings.ToLower(host), "{node}")
-	server = strings.ToLower(server)
+	before, after, _ := strings.Cut(strings.ToLower(strings.TrimSuffix(host, ".")), "{node}")
+	server = strings.ToLower(strings.TrimSuffix(server, "."))
 	if len(server) <= len(before)+len(after) || !strings.HasPrefix(server, before) || !strings.HasSuffix(server, after) {
 		return 0, false
 	}

@@ -12,6 +12,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -92,9 +93,14 @@ func (x *Cluster) Open(first net.Addr, work *sync.WaitGroup) error {
 		attrs = append(attrs, "ports", fmt.Sprintf("%d-%d", p.Low, p.High))
 	}
 	x.options.Logger.Info("listening", attrs...)
-	if host, _, _ := x.options.advertised(1, 1); x.options.SNI && !javaSendsSNI(host) {
+	host, _, _ := x.options.advertised(1, 1)
+	if x.options.SNI && !javaSendsSNI(host) {
 		x.options.Logger.Warn("Java clients send no server name (SNI) for this host, and will reach the wrong brokers", "host", host,
 			"want", "a DNS name of letters, digits and inner hyphens")
+	}
+	if x.options.SNI && strings.HasSuffix(host, ".") {
+		x.options.Logger.Warn("old librdkafka sends the final dot of this host in its server name (SNI), and will fail the TLS handshake", "host", host,
+			"want", "no final dot")
 	}
 	if !x.options.SASL {
 		work.Go(x.discover)
