@@ -32,8 +32,9 @@ Three members are added if there is something to put in them:
 If the version of a header is unknown, headerVersion is -1, header has the fields that
 are in every version, and opaque has the rest.
 
-"kafkawire encode" turns these lines back into the same frames. A string that isn't
-UTF-8 can't be shown in JSON and is an error; explain shows it.
+"kafkawire encode" turns these lines back into frames with the same values. The bytes
+can differ: as in Kafka, a tagged field that was sent with its default is dropped.
+A string that isn't UTF-8 can't be shown in JSON and is an error; explain shows it.
 
 ` + sourceHelp,
 	define: func(fs *flag.FlagSet) func(*env, []string) error {
