@@ -21,7 +21,7 @@ type Frame struct {
 	// Fault is an error found by following the connection, such as a wrong correlation id.
 	Fault error
 	// Guesses are all ways to read a frame that doesn't say what it is, the most likely first.
-	// Versions that fit the whole frame with different fields have separate readings.
+	// Versions of the most likely API have separate readings if they fit with different fields.
 	Guesses  []Reading
 	Sizeless bool // the source lacks the size prefix
 }

@@ -39,7 +39,7 @@ func (r *Reader) Next(data []byte) (f *capture.Frame, rest []byte) {
 	case !best.Whole:
 		f.Guesses = firstPerAPI(readings)
 	case best.Response:
-		f.Guesses = r.splitByFields(payload, readings)
+		f.Guesses = splitByFields(payload, readings)
 	}
 	return f, rest
 }

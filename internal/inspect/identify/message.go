@@ -26,7 +26,6 @@ type Reader struct {
 	earlier  map[int32][]openRequest // the other open requests, the oldest first
 	sizeless bool                    // WithSize has added the size prefix
 	checked  int                     // bytes that fits has read
-	compared int64                   // bytes that count against maxCompared
 }
 
 // Reading is one way to read a payload.

@@ -10,11 +10,6 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/layout"
 )
 
-// maxCompared is how many bytes a Reader hashes for APIs other than the most likely one, which
-// takes about a second. After that, their ranges shrink to the latest version. Real responses that
-// fit many APIs are short, but long ones can be made.
-const maxCompared = 16 << 20
-
 // firstPerAPI removes all but the first reading of each API.
 func firstPerAPI(all []Reading) []Reading {
 	kept := all[:0]
@@ -26,17 +21,15 @@ func firstPerAPI(all []Reading) []Reading {
 	return kept
 }
 
-// splitByFields splits the ranges of whole responses wherever two versions find different fields
-// in the payload. The later versions come first, so the first reading keeps its Version.
-func (r *Reader) splitByFields(b []byte, all []Reading) (split []Reading) {
+// splitByFields returns the whole readings, and splits the ranges of the first one's API wherever
+// two versions find different fields in the payload. The later versions come first, so the first
+// reading keeps its Version. Other APIs aren't compared, since a payload can fit hundreds of versions.
+func splitByFields(b []byte, all []Reading) (split []Reading) {
 	for _, x := range all {
-		if x.Key != all[0].Key && x.Oldest < x.Version {
-			r.compared += int64(len(b)) * int64(x.Version-x.Oldest+1)
-			if r.compared > maxCompared {
-				x.Oldest = x.Version
-			}
+		if !x.Whole {
+			continue
 		}
-		if x.Oldest == x.Version {
+		if x.Key != all[0].Key || x.Oldest == x.Version {
 			split = append(split, x)
 			continue
 		}
@@ -58,7 +51,7 @@ func (r *Reader) splitByFields(b []byte, all []Reading) (split []Reading) {
 // hashFields hashes the fields of a response that fits the payload. It reads all of them, since
 // versions can differ in the last one alone.
 func hashFields(b []byte, key fastcodec.APIKey, version int16) fieldHash {
-	// These calls can't fail, since fits has accepted the payload.
+	// These calls can't fail, since the reading is whole.
 	_, body, _ := fastcodec.ParseResponse(b, key, version)
 	m, _ := layout.For(key, true, version)
 	h := fieldHash(len(body))

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/api/metadata"
 	"github.com/kafkawire/kafkawire/fastcodec/layout"
 	"github.com/kafkawire/kafkawire/internal/testkit/conform"
 )
@@ -63,10 +64,25 @@ func TestLessLikelyAPIsHaveTheirVersionsApart(t *testing.T) {
 	}
 }
 
-func TestOnlyTheLikeliestAPIIsComparedAfterTheLimit(t *testing.T) {
-	r := Reader{Known: unknown, compared: maxCompared}
-	f, _ := r.Next(conform.Unhex("0000000a00000007000000000000"))
-	if f.Guesses[0].String() != "Heartbeat v1 to v3" || f.Guesses[1].String() != "LeaveGroup v2" {
-		t.Errorf("read as %v", f.Guesses)
+// A frame that crosses maxChecked is also read at versions that don't fit it.
+func TestOnlyVersionsThatFitAreListed(t *testing.T) {
+	resp := metadata.NewResponseData()
+	resp.Brokers = slices.Repeat([]metadata.ResponseBrokerData{{Host: []byte("b"), Port: 9092}}, front)
+	frame, err := fastcodec.AppendResponse(nil, &fastcodec.ResponseHeaderData{Key: fastcodec.Metadata, Version: 1}, &resp)
+	if err != nil {
+		t.Fatal(err)
+	}
+	r := Reader{Known: Known{Response: true, Key: fastcodec.Metadata, Version: fastcodec.NoVersion}, checked: maxChecked}
+	f, _ := r.Next(frame)
+	if len(f.Guesses) != 1 || f.Guesses[0].String() != "Metadata v1" {
+		t.Errorf("read as %v, want only Metadata v1", f.Guesses)
+	}
+}
+
+func TestCutResponseHasOneGuessPerAPI(t *testing.T) {
+	r := Reader{Known: Known{Response: true, Key: fastcodec.Metadata, Version: fastcodec.NoVersion}}
+	f, _ := r.Next(conform.Unhex("000000530000002900000000000000010000000100016200002384"))
+	if len(f.Guesses) != 1 {
+		t.Errorf("read as %v, want one guess", f.Guesses)
 	}
 }
