@@ -43,3 +43,10 @@ func TestSNIWithOnlyAFinalDot(t *testing.T) {
 		t.Errorf("%d warnings about Java, want 1", n)
 	}
 }
+
+func TestSNIWithoutFinalDotGetsNoWarning(t *testing.T) {
+	_, log := startServer(t, ServerOptions{Bootstrap: []string{"seed.test:1"}, DialFunc: new(testNetwork).dial, SNI: true, TLS: &tls.Config{}, Advertise: "b{node}.kafka.test"})
+	if n := log.count("final dot"); n != 0 {
+		t.Errorf("%d warnings about a final dot, want none", n)
+	}
+}

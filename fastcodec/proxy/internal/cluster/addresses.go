@@ -110,7 +110,7 @@ func (o *Options) readAddresses() error {
 }
 
 // javaSendsSNI reports whether Java names a host in its TLS handshake. It doesn't for IP
-// addresses, single labels, and names that break the rules of RFC 1123. It removes a final dot first.
+// addresses, single labels, and names that break the rules of RFC 1123. Java removes a final dot first.
 func javaSendsSNI(host string) bool {
 	host = strings.TrimSuffix(host, ".")
 	for label := range strings.SplitSeq(host, ".") {
@@ -146,7 +146,7 @@ func (o *Options) advertised(node int32, port int) (host string, _ int32, err er
 }
 
 // nodeOf returns the broker that a client means by a server name. ok is false if it means
-// none. A final dot is ignored, since TLS sends names without it.
+// none. A final dot is ignored, since most clients send the name without it.
 func (o *Options) nodeOf(server string) (node int32, ok bool) {
 	host, _, _ := strings.Cut(o.Advertise, ":")
 	before, after, _ := strings.Cut(strings.ToLower(strings.TrimSuffix(host, ".")), "{node}")

@@ -99,7 +99,7 @@ func (x *Cluster) Open(first net.Addr, work *sync.WaitGroup) error {
 			"want", "a DNS name of letters, digits and inner hyphens")
 	}
 	if x.options.SNI && strings.HasSuffix(host, ".") {
-		x.options.Logger.Warn("old librdkafka sends the final dot of this host in its server name (SNI), and will fail the TLS handshake", "host", host,
+		x.options.Logger.Warn("some clients, such as aiokafka and old librdkafka, send the final dot of this host in their server name (SNI), and will fail the TLS handshake", "host", host,
 			"want", "no final dot")
 	}
 	if !x.options.SASL {
