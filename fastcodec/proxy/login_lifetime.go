@@ -34,13 +34,21 @@ func expiresNow(exp time.Time) bool {
 	return -2*time.Second < left && left < time.Millisecond
 }
 
-// give notes the lifetime in a Handler's response. Otherwise a client could escape it by its
-// choice of version. At version 0, "never" undoes no earlier lifetime, which the function couldn't read.
-func (l *login) give(key fastcodec.APIKey, version int16, m fastcodec.Appender) {
-	if key == fastcodec.SaslAuthenticate && version == 0 {
-		body, _ := m.AppendTo(nil, 1)
-		if _, ms := readStep(key, 1, body); ms > 0 || isPast(ms) || l.lifetime == 0 {
-			l.lifetime = ms
-		}
+// unwrittenLifetime returns the lifetime in a Handler's response to SaslAuthenticate v0, which has
+// no field for it. For other responses, it returns 0.
+func unwrittenLifetime(key fastcodec.APIKey, version int16, m fastcodec.Appender) int64 {
+	if key != fastcodec.SaslAuthenticate || version != 0 {
+		return 0
+	}
+	body, _ := m.AppendTo(nil, 1)
+	_, ms := readStep(key, 1, body)
+	return ms
+}
+
+// give notes the unwritten lifetime that a function has decided on. Otherwise a client could escape it by its
+// choice of version. "Never" doesn't undo another Handler's lifetime, which the function couldn't read.
+func (l *login) give(ms int64) {
+	if ms > 0 || isPast(ms) || l.lifetime == 0 {
+		l.lifetime = ms
 	}
 }

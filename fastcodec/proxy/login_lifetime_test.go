@@ -362,3 +362,46 @@ func TestResponseFunctionRefusesInTheMechanismsForm(t *testing.T) {
 		},
 	})
 }
+
+func TestOnlyTheLastCallGivesALifetime(t *testing.T) {
+	past, never := loginStep{lifetime: -87}.answer(), loginStep{}.answer()
+	onResponse := func(f func(*Response)) *Handler {
+		var h Handler
+		h.HandleResponse(fastcodec.SaslAuthenticate, f)
+		return &h
+	}
+	for name, h := range map[string]*Handler{
+		"Answer twice": handle(fastcodec.SaslAuthenticate, func(r *Request) {
+			r.Answer(past)
+			r.Answer(never)
+		}),
+		"Answer, then Hold": handle(fastcodec.SaslAuthenticate, func(r *Request) {
+			if r.Value == nil {
+				r.Value = true
+				r.Answer(past)
+				r.Hold()()
+				return
+			}
+			r.Answer(never)
+		}),
+		"Replace twice": onResponse(func(r *Response) {
+			r.Replace(past)
+			r.Replace(never)
+		}),
+		"Replace, then Hold": onResponse(func(r *Response) {
+			if r.Value == nil {
+				r.Value = true
+				r.Replace(past)
+				r.Hold()()
+			}
+		}),
+	} {
+		p := newProxy(t, Options{SASL: true, Handler: h})
+		for version := range int16(3) {
+			t.Run(fmt.Sprintf("%s/v%d", name, version), func(t *testing.T) {
+				c := loginClient{t, new(loginRig), newWire(p, nil), version}
+				c.plain(0).wantAnswer().wantServed(true)
+			})
+		}
+	}
+}
