@@ -48,9 +48,9 @@ func TestGuessesIncludeTheTrueVersion(t *testing.T) {
 	}
 }
 
-// TestLessLikelyAPIsHaveTheirVersionsApart: as OffsetFetch, the 1 in these bytes is a throttle
+// TestLessLikelyAPIsKeepAllTheirRanges: as OffsetFetch, the 1 in these bytes is a throttle
 // time from v3 on, and a count of topics before.
-func TestLessLikelyAPIsHaveTheirVersionsApart(t *testing.T) {
+func TestLessLikelyAPIsKeepAllTheirRanges(t *testing.T) {
 	r := Reader{Known: unknown}
 	f, _ := r.Next(conform.Unhex("0000000e0000000700000001000000000000"))
 	var got []string
