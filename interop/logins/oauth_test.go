@@ -1,12 +1,17 @@
 package logins
 
 import (
+	"crypto/ed25519"
 	"maps"
+	"os"
+	"os/exec"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/golang-jwt/jwt/v5"
+
+	"github.com/kafkawire/kafkawire/fastcodec/proxy"
 )
 
 var issuerKey = []byte("the issuer's key, of enough bytes")
@@ -76,6 +81,83 @@ func TestOAuthRefusesWrongSignatures(t *testing.T) {
 	}
 }
 
+// connectWithKey connects to a sample whose Key returns key, and that has 10 s of leeway.
+func connectWithKey(t *testing.T, method jwt.SigningMethod, key any) *client {
+	o := newOAuth(10 * time.Second)
+	o.Methods = []string{method.Alg()}
+	o.Key = func(*jwt.Token) (any, error) { return key, nil }
+	return connect(t, newProxy(t, o))
+}
+
+func keySet(keys ...jwt.VerificationKey) jwt.VerificationKeySet {
+	return jwt.VerificationKeySet{Keys: keys}
+}
+
+func TestOAuthRefusesTheEmptyKey(t *testing.T) {
+	for name, key := range map[string]any{
+		"unknown kid":              map[string][]byte{"known": issuerKey}["unknown"],
+		"unset variable":           []byte(""),
+		"unfilled array":           make([]byte, 64),
+		"first of a set":           keySet([]byte(""), issuerKey),
+		"last of a set":            keySet(issuerKey, []byte("")),
+		"only the issuer lacks it": issuerKey,
+	} {
+		for _, method := range []jwt.SigningMethod{jwt.SigningMethodHS256, jwt.SigningMethodHS384, jwt.SigningMethodHS512} {
+			run(t, name+"/"+method.Alg(), func(t *testing.T) {
+				message := bearer(sign(t, method, []byte{}, nil))
+				connectWithKey(t, method, key).oauth(message).wantRefused("empty key")
+				time.Sleep(63 * time.Second) // into the leeway
+				connectWithKey(t, method, key).oauth(message).wantRefused("empty key")
+			})
+		}
+	}
+}
+
+// A remoteMethod has its own key, like a method that asks a key service.
+type remoteMethod struct{ jwt.SigningMethod }
+
+func (remoteMethod) Alg() string { return "remote" }
+
+func (m remoteMethod) Verify(text string, signature []byte, _ any) error {
+	return m.SigningMethod.Verify(text, signature, issuerKey)
+}
+
+func TestOAuthAcceptsOtherKeys(t *testing.T) {
+	private := ed25519.NewKeyFromSeed(issuerKey[:ed25519.SeedSize])
+	remote := remoteMethod{jwt.SigningMethodHS256}
+	jwt.RegisterSigningMethod(remote.Alg(), func() jwt.SigningMethod { return remote })
+	for name, x := range map[string]struct {
+		method             jwt.SigningMethod
+		signing, verifying any
+	}{
+		"one byte":            {jwt.SigningMethodHS256, []byte("k"), []byte("k")},
+		"before an empty key": {jwt.SigningMethodHS384, issuerKey, keySet(issuerKey, []byte(""))},
+		"after an empty key":  {jwt.SigningMethodHS512, issuerKey, keySet([]byte(""), issuerKey)},
+		"public":              {jwt.SigningMethodEdDSA, private, private.Public()},
+		"remote":              {remote, issuerKey, nil},
+	} {
+		run(t, name, func(t *testing.T) {
+			message := bearer(sign(t, x.method, x.signing, nil))
+			connectWithKey(t, x.method, x.verifying).oauth(message).wantSession("alice", 70*time.Second)
+		})
+	}
+}
+
+// In this mode, which only a new process can enter, HMAC panics if its key is short.
+func TestOAuthInFIPSOnlyMode(t *testing.T) {
+	if os.Getenv("GODEBUG") == "fips140=only" {
+		if _, err := newOAuth(0).verify(bearer(issue(t, nil)), proxy.Principal{}); err != nil {
+			t.Error(err)
+		}
+		return
+	}
+	cmd := exec.Command(os.Args[0], "-test.run=^"+t.Name()+"$")
+	cmd.Env = append(os.Environ(), "GODEBUG=fips140=only")
+	if out, err := cmd.CombinedOutput(); err != nil {
+		t.Errorf("%v: %s", err, out)
+	}
+}
+
 func TestOAuthMessages(t *testing.T) {
 	for message, cause := range map[string]string{
 		"n,,|auth=Bearer JWT||":                   "",
@@ -83,6 +165,13 @@ func TestOAuthMessages(t *testing.T) {
 		"n,a=bob,|auth=Bearer JWT||":              "authorization id",
 		"n,,|auth=Bearer JWT extra||":             "malformed",
 		"n,,|xauth=Bearer JWT||":                  "malformed",
+		"xn,,|auth=Bearer JWT||":                  "malformed",
+		"y,,|auth=Bearer JWT||":                   "malformed",
+		",,|auth=Bearer JWT||":                    "malformed",
+		"n,,|auth=Basic JWT||":                    "malformed",
+		"n,,|auth= JWT||":                         "malformed",
+		"n,,|auth=Bearer opaque||":                "malformed",
+		"n,,|auth=Bearer a.b.c||":                 "malformed",
 		"":                                        "malformed",
 	} {
 		run(t, message, func(t *testing.T) {
