@@ -3,6 +3,7 @@ package logins
 import (
 	"context"
 	"crypto/hmac"
+	"crypto/rand"
 	"errors"
 	"strings"
 	"sync"
@@ -22,9 +23,8 @@ type SCRAM struct {
 	Mechanism string // "SCRAM-SHA-256" or "SCRAM-SHA-512"
 
 	// Lookup returns the stored credentials of the user with exactly that name, or an error.
-	// Connections call it concurrently. To derive credentials from a password as Kafka does, call
-	// NewClientUnprepped of the mechanism's hash, and then GetStoredCredentialsWithError with
-	// a random salt and 4096 iterations.
+	// Connections call it concurrently. Its errors reach neither the client nor the log,
+	// so log them yourself. Make the credentials beforehand, with [DeriveCredentials].
 	Lookup scram.CredentialLookup
 
 	// Lifetime is how long a session lasts, and so how long a removed user can still send requests.
@@ -33,6 +33,24 @@ type SCRAM struct {
 }
 
 var scramHashes = map[string]scram.HashGeneratorFcn{"SCRAM-SHA-256": scram.SHA256, "SCRAM-SHA-512": scram.SHA512}
+
+// DeriveCredentials derives a user's stored credentials for a mechanism, as Kafka does.
+// Call it once per password, and store the result. Each call picks a new random salt,
+// so a Lookup that derives at every call refuses even the right password.
+func DeriveCredentials(mechanism, password string) (scram.StoredCredentials, error) {
+	hash := scramHashes[mechanism]
+	if hash == nil {
+		return scram.StoredCredentials{}, errors.New("unknown mechanism: want SCRAM-SHA-256 or SCRAM-SHA-512")
+	}
+	if password == "" {
+		return scram.StoredCredentials{}, errors.New("empty password")
+	}
+	client, err := hash.NewClientUnprepped("", password, "") // Kafka doesn't apply SASLprep
+	if err != nil {
+		return scram.StoredCredentials{}, err
+	}
+	return client.GetStoredCredentialsWithError(scram.KeyFactors{Salt: rand.Text(), Iters: 4096})
+}
 
 // Handler returns a Handler that answers logins, and refuses handshakes for other mechanisms.
 // Set Options.SASL, or clients can skip the login. Use TLS, since SCRAM doesn't protect later requests.

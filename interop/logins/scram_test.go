@@ -2,8 +2,11 @@ package logins
 
 import (
 	"errors"
+	"runtime"
 	"testing"
+	"testing/synctest"
 	"time"
+	"weak"
 
 	"github.com/twmb/franz-go/pkg/sasl"
 	franz "github.com/twmb/franz-go/pkg/sasl/scram"
@@ -166,6 +169,32 @@ func TestSCRAMRenewsOnlyForTheSameUser(t *testing.T) {
 			t.Errorf("after %+v: %v; want accepted: %v", earlier, err, want)
 		}
 	}
+}
+
+func TestSCRAMForgetsAClosedConnection(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var key weak.Pointer[byte] // only the connection's exchange keeps it alive
+		s, _ := newSCRAM("SCRAM-SHA-256")
+		s.Lookup = func(string) (scram.StoredCredentials, error) {
+			credentials := derive(t, s.Mechanism, alice.Pass)
+			key = weak.Make(&credentials.StoredKey[0])
+			return credentials, nil
+		}
+		p := newProxy(t, s)
+		c := connect(t, p)
+		c.begin(alice.AsSha256Mechanism())
+		runtime.GC()
+		if key.Value() == nil {
+			t.Fatal("the exchange is gone while its connection is open")
+		}
+		c.conn.Close()
+		time.Sleep(time.Minute)
+		runtime.GC()
+		if key.Value() != nil {
+			t.Error("the exchange has outlived its connection")
+		}
+		runtime.KeepAlive(p)
+	})
 }
 
 func TestSCRAMNeedsItsSettings(t *testing.T) {
