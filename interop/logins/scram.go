@@ -28,7 +28,10 @@ type SCRAM struct {
 	Lookup scram.CredentialLookup
 
 	// Lifetime is how long a session lasts, and so how long a removed user can still send requests.
-	// Clients renew it by logging in again.
+	//
+	// kafka-go and aiokafka don't renew their sessions, so the proxy disconnects them at each expiry.
+	// With acks 0, the default of a kafka.Writer, they then lose records without an error.
+	// Whatever the lifetime, set RequiredAcks to RequireAll in kafka-go, and acks to "all" in aiokafka.
 	Lifetime time.Duration
 }
 
@@ -53,6 +56,7 @@ func DeriveCredentials(mechanism, password string) (scram.StoredCredentials, err
 }
 
 // Handler returns a Handler that answers logins, and refuses handshakes for other mechanisms.
+// In a Chain of logins, only the first works, so run a Server for each mechanism.
 // Set Options.SASL, or clients can skip the login. Use TLS, since SCRAM doesn't protect later requests.
 func (s SCRAM) Handler() (*proxy.Handler, error) {
 	if scramHashes[s.Mechanism] == nil || s.Lookup == nil || s.Lifetime < time.Millisecond { // a session of 0 ms would never end
