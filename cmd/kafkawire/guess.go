@@ -37,16 +37,38 @@ func frameNotes(f *capture.Frame) string {
 	return b.String()
 }
 
-// warnOfGuess says on stderr that other messages are as likely as the one that is shown. It is for
-// output that has no room for notes.
+// warnOfGuess says on stderr if a response may be another message than the one that is shown. It is
+// for output that has no room for notes.
 func warnOfGuess(e *env, f *capture.Frame) {
-	same := 0
-	for _, x := range f.Guesses {
-		if x.Whole && x.Bits == f.Guesses[0].Bits {
-			same++
+	if why := doubt(f); why != "" {
+		e.say(fmt.Sprintf("kafkawire: %s is a guess: %s; choose with -key and -version", f.Title(), why))
+	}
+}
+
+// doubt returns the reason to doubt the reading of a guessed response, or "".
+func doubt(f *capture.Frame) string {
+	if !f.Response || len(f.Guesses) == 0 {
+		return ""
+	}
+	best := f.Guesses[0]
+	if !best.Whole {
+		return "it doesn't fit completely"
+	}
+	ties := 0
+	otherAPI := false
+	for _, x := range f.Guesses[1:] { // all are whole, since the best one is
+		if x.Bits == best.Bits {
+			ties++
+		}
+		if x.Key != best.Key {
+			otherAPI = true
 		}
 	}
-	if same > 1 {
-		e.say(fmt.Sprintf("kafkawire: %s is a guess: %s as likely; choose with -key and -version", f.Title(), count(same-1, "other message")))
+	switch {
+	case ties > 0:
+		return count(ties, "other message") + " as likely"
+	case otherAPI:
+		return "another API fits too"
 	}
+	return ""
 }

@@ -123,3 +123,44 @@ func TestFramesWithOneReadingGetNoWarning(t *testing.T) {
 		}
 	}
 }
+
+func TestDoubtfulResponsesGetAWarning(t *testing.T) {
+	const (
+		// A DescribeQuorum v0 response whose header lacks its count of tags.
+		damaged = "000000430000003a000002135f5f636c75737465725f6d657461646174610200000000000000000002000000020000000000000002020000000200000000000000020001000000"
+		// An AlterConfigs v1 response, and a request with its correlation id.
+		alterConfigs        = "000000160000000f00000000000000010000ffff0200036a7332"
+		alterConfigsRequest = "0000000f002100010000000fffff0000000000"
+		// A Metadata v0 response with one broker and no topics.
+		metadataV0 = "0000001900000029000000010000000100036162630000238400000000"
+
+		misfit   = "it doesn't fit completely"
+		otherAPI = "another API fits too"
+	)
+	warning := regexp.MustCompile(`(?m)^kafkawire: \w+ response v\d+ is a guess: (.*); choose with -key and -version$`)
+	for _, test := range []struct {
+		name, input, flags string
+		code               int
+		want               []string
+	}{
+		{"damaged", damaged, "", 0, []string{misfit}},
+		{"trailing bytes, known API", "0000001a" + metadataV0[8:] + "ff", "-response -key Metadata", 1, []string{misfit}},
+		{"two APIs", alterConfigs, "", 0, []string{otherAPI}},
+		{"only an error code", apiVersions35, "", 0, []string{otherAPI}},
+		{"two APIs, known version", alterConfigs, "-version 0", 0, []string{otherAPI}},
+
+		{"one API", metadataV0, "", 0, nil},
+		{"known API", alterConfigs, "-key AlterConfigs", 0, nil},
+		{"known request", alterConfigsRequest + alterConfigs, "", 0, nil},
+		{"trailing bytes, known message", "0000001a" + metadataV0[8:] + "ff", "-key Metadata -version 0", 0, nil},
+		{"request with trailing bytes", "00000010" + alterConfigsRequest[8:] + "ff", "", 0, nil},
+	} {
+		for _, command := range []string{"json", "explain -path correlation_id"} {
+			code, out, stderr := kafkawire(test.input, strings.Fields(command+" - "+test.flags)...)
+			got := choicesIn(stderr, warning)
+			if code != test.code || !slices.Equal(got, test.want) || strings.Count(out+stderr, "guess") != len(test.want) {
+				t.Errorf("%s: %s: exit %d, stderr %q, want exit %d and %q", test.name, command, code, stderr, test.code, test.want)
+			}
+		}
+	}
+}

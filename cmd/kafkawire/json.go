@@ -48,10 +48,10 @@ A string that isn't UTF-8 can't be shown in JSON and is an error; explain shows 
 
 // printJSON prints the line of a frame.
 func printJSON(e *env, f *capture.Frame) error {
-	warnOfGuess(e, f)
 	if _, err := f.Split(); err != nil {
 		return err
 	}
+	warnOfGuess(e, f)
 	// Growing a large line step by step would take twice the memory. Few are longer than this.
 	text, err := f.AppendJSON(slices.Grow(e.out.AvailableBuffer(), 4*min(len(f.Data), input.MaxSize/2)))
 	if err != nil {

@@ -109,7 +109,7 @@ func TestPaths(t *testing.T) {
 		{"TopicData.PartitionData.Records", "-bytes " + oddProduce, "6869\n"},
 		{"TopicData.Name", "-bytes " + oddProduce, "a\\u000ab\n"},
 		{"TransactionalId", "-bytes " + oddProduce, "null\n"},
-		{"ErrorCode", "-bytes " + apiVersions35, "35 UNSUPPORTED_VERSION\n"},
+		{"ErrorCode", "-key ApiVersions -bytes " + apiVersions35, "35 UNSUPPORTED_VERSION\n"},
 	} {
 		code, out, stderr := kafkawire("", append([]string{"explain", "-path", test.path}, strings.Fields(test.args)...)...)
 		if code != 0 || stderr != "" || !strings.HasPrefix(out, test.want) {
