@@ -72,9 +72,11 @@ type proxyFlags struct {
 	brokerOffset        int
 	logJSON             bool
 	drain               time.Duration
+	flags               *flag.FlagSet // tells an empty flag from an absent one
 }
 
 func (p *proxyFlags) define(fs *flag.FlagSet) {
+	p.flags = fs
 	fs.StringVar(&p.Listen, "listen", "", "listen at this `ADDR` for the first connection of each client: HOST:PORT or :PORT")
 	fs.StringVar(&p.bootstrap, "bootstrap", "", "find the cluster by these brokers, `HOST:PORT[,...]`, any of which may be down")
 	fs.StringVar(&p.Advertise, "advertise", "", "tell clients that each broker is at `HOST[:PORT]`, where {node} is the broker's id, and {port} the port of its listener; without it, the host of -listen or the name of this machine. A fixed PORT is right only for a single broker, or if HOST has {node} and each name leads to its own broker, as with -sni")
@@ -84,7 +86,7 @@ func (p *proxyFlags) define(fs *flag.FlagSet) {
 	fs.BoolVar(&p.SNI, "sni", false, "tell brokers apart by the server name in the TLS handshake")
 	fs.StringVar(&p.clients.Cert, "tls-cert", "", "speak TLS to clients, with the certificate in this PEM `FILE`, followed by those of its authorities")
 	fs.StringVar(&p.clients.Key, "tls-key", "", "the `FILE` with the key of -tls-cert")
-	fs.StringVar(&p.clients.CA, "tls-client-ca", "", "accept only clients with a certificate of the authorities in this `FILE`")
+	fs.StringVar(&p.clients.CA, "tls-client-ca", "", "accept only clients with a certificate of the authorities in this `FILE`; an empty name turns the check off, which \"${CA:?}\" prevents in a shell")
 	fs.BoolVar(&p.brokerTLS, "broker-tls", false, "speak TLS to brokers; -broker-ca and -broker-cert imply it")
 	fs.StringVar(&p.brokers.CA, "broker-ca", "", "the `FILE` with the authorities of the brokers' certificates; without it, those that this machine trusts")
 	fs.StringVar(&p.brokers.Cert, "broker-cert", "", "the `FILE` with the proxy's certificate, if brokers ask for one; append its intermediate CAs, or the certificate may not be sent")

@@ -5,6 +5,7 @@ package main
 import (
 	"cmp"
 	"errors"
+	"flag"
 	"log/slog"
 	"net"
 	"slices"
@@ -55,7 +56,42 @@ func (p *proxyFlags) setTLS(log *slog.Logger) error {
 	if p.brokers.Cert != "" && !p.SASL {
 		log.Warn("brokers take all clients for the owner of -broker-cert", "file", p.brokers.Cert)
 	}
+	p.warnOfEmptyFlags(log)
 	return p.readTLS()
+}
+
+// warnOfEmptyFlags warns of flags for TLS with an empty file name, which an unset variable gives.
+// That isn't an error, since scripts may use it to mean "off".
+func (p *proxyFlags) warnOfEmptyFlags(log *slog.Logger) {
+	warn := func(effect string, names ...string) {
+		var empty []string
+		p.flags.Visit(func(f *flag.Flag) {
+			if slices.Contains(names, f.Name) && f.Value.String() == "" {
+				empty = append(empty, "-"+f.Name)
+			}
+		})
+		if len(empty) == 0 {
+			return
+		}
+		cause := empty[0] + " is empty"
+		if len(empty) > 1 {
+			cause = strings.Join(empty, " and ") + " are empty"
+		}
+		remedy := "name a file, or leave the flag out"
+		if len(names) > 1 {
+			remedy = "name the files, or leave the flags out"
+		}
+		log.Warn(cause + ", so " + effect + ": " + remedy + " if you mean that")
+	}
+	warn("clients connect in plaintext", "tls-cert", "tls-key")
+	warn("clients need no certificate", "tls-client-ca")
+	if p.DialFunc == nil {
+		warn("brokers are reached in plaintext", "broker-ca")
+		warn("brokers are reached in plaintext", "broker-cert", "broker-key")
+	} else {
+		warn("the system's CAs are trusted", "broker-ca")
+		warn("the proxy shows brokers no certificate", "broker-cert", "broker-key")
+	}
 }
 
 func (p *proxyFlags) readTLS() error { return cmp.Or(p.clients.Read(), p.brokers.Read()) }

@@ -19,7 +19,7 @@ import (
 type Config struct {
 	Bootstrap []string
 	Options   client.Options
-	Warning   string // about settings that work, but may not be meant
+	Warnings  []string // about settings that work, but may not be meant
 }
 
 // Parse reads the text of a properties file, which may be empty. bootstrap, if set, replaces
@@ -51,12 +51,12 @@ func Parse(text []byte, bootstrap string) (c Config, err error) {
 	if err := s.refuseRest("security."); err != nil {
 		return c, err
 	}
+	written, _ := readProperties(text) // parseProperties has read them
+	c.Warnings = s.warnings(written, protocol, bootstrap)
 	if strings.HasSuffix(protocol, "SSL") {
 		if c.Options.TLS, err = s.tls(""); err != nil {
 			return c, err
 		}
-	} else if hostport.NamesTLS(bootstrap) {
-		c.Warning = "an address names a TLS listener, but security.protocol is " + protocol + ": all is sent in plaintext, passwords included; for TLS, set SSL or SASL_SSL"
 	}
 	if strings.HasPrefix(protocol, "SASL") {
 		c.Options.SASL, err = s.sasl()

@@ -16,6 +16,8 @@ import (
 	"github.com/kafkawire/kafkawire/internal/hostcheck"
 )
 
+const identification = "ssl.endpoint.identification.algorithm"
+
 // tls returns the configuration for one host, or with "" for the hosts that package client dials.
 func (s settings) tls(host string) (config *tls.Config, err error) {
 	config = &tls.Config{}
@@ -28,7 +30,6 @@ func (s settings) tls(host string) (config *tls.Config, err error) {
 	if config.Certificates, err = s.certificates(); err != nil {
 		return nil, err
 	}
-	const identification = "ssl.endpoint.identification.algorithm"
 	pemfile.VerifyChainOnly(config)
 	if algorithm, set := s[identification]; set && algorithm == "" {
 		return config, s.refuseRest("ssl.")
