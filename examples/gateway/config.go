@@ -4,6 +4,7 @@ import (
 	"crypto/hkdf"
 	"crypto/sha256"
 	"errors"
+	"log"
 	"net"
 	"os"
 	"strings"
@@ -35,13 +36,14 @@ var demoPasswords = map[string]string{"alice": "alice-secret", "bob": "bob-secre
 func readPasswords(listen string) (map[string]string, error) {
 	list := os.Getenv("GATEWAY_PASSWORDS")
 	if host, _, _ := net.SplitHostPort(listen); list == "" && (host == "localhost" || net.ParseIP(host).IsLoopback()) {
+		log.Print("warning: GATEWAY_PASSWORDS is unset or empty, so anyone on this machine can log in with the published passwords: set it to USER=PASSWORD,...")
 		return demoPasswords, nil
 	}
 	passwords := map[string]string{}
 	for pair := range strings.SplitSeq(list, ",") {
 		user, password, _ := strings.Cut(pair, "=")
-		if user == "" || password == "" {
-			return nil, errors.New("GATEWAY_PASSWORDS: want USER=PASSWORD,...; it may be unset only if -listen is a loopback address")
+		if user == "" || strings.TrimSpace(password) == "" {
+			return nil, errors.New("GATEWAY_PASSWORDS: want USER=PASSWORD,... with no blank password; it may be unset only if -listen is a loopback address")
 		}
 		passwords[user] = password
 	}

@@ -3,7 +3,9 @@ package main
 import (
 	"encoding/hex"
 	"fmt"
+	"log"
 	"math"
+	"strings"
 	"testing"
 )
 
@@ -66,11 +68,33 @@ func TestBlankSecretIsAnError(t *testing.T) {
 func TestPublishedPasswordsServeOnlyOnLoopback(t *testing.T) {
 	for _, c := range []struct{ listen, list, alice string }{
 		{"127.0.0.1:1", "", "alice-secret"}, {"[::1]:1", "", "alice-secret"}, {":1", "", ""}, {"192.0.2.1:1", "", ""},
-		{":1", "bob=b,alice=a=", "a="}, {"localhost:1", "alice=", ""},
+		{":1", "bob=b,alice=a=", "a="}, {":1", "alice= a ", " a "}, {"localhost:1", "alice=", ""},
 	} {
 		t.Setenv("GATEWAY_PASSWORDS", c.list)
 		if got, err := readPasswords(c.listen); got["alice"] != c.alice || (err != nil) != (c.alice == "") {
 			t.Errorf("%+v: %v, %v", c, got, err)
+		}
+	}
+}
+
+func TestBlankPasswordIsAnError(t *testing.T) {
+	for _, list := range []string{"bob=b,alice=\r", "alice= ,bob=b", "alice=\t\n", "\r"} {
+		t.Setenv("GATEWAY_PASSWORDS", list)
+		if got, err := readPasswords("127.0.0.1:1"); err == nil {
+			t.Errorf("%q gives the passwords %q", list, got)
+		}
+	}
+}
+
+func TestOnlyPublishedPasswordsGetAWarning(t *testing.T) {
+	defer log.SetOutput(log.Writer())
+	for list, want := range map[string]int{"": 1, "alice=a": 0} {
+		var logged strings.Builder
+		log.SetOutput(&logged)
+		t.Setenv("GATEWAY_PASSWORDS", list)
+		_, err := readPasswords("127.0.0.1:1")
+		if err != nil || strings.Count(logged.String(), "published passwords") != want {
+			t.Errorf("%q: error %v, log %q, want %d warnings", list, err, &logged, want)
 		}
 	}
 }
