@@ -14,8 +14,8 @@ import (
 
 func TestEmptyTLSFlagsGetAWarning(t *testing.T) {
 	const (
-		oneFile        = ": name a file, or leave the flag out if you mean that"
-		twoFiles       = ": name the files, or leave the flags out if you mean that"
+		oneFile        = ": name a file or, if this is intended, omit the flag"
+		twoFiles       = ": name the files or, if this is intended, omit the flags"
 		anyClient      = "-tls-client-ca is empty, so clients need no certificate" + oneFile
 		plainClients   = "-tls-cert and -tls-key are empty, so clients connect in plaintext" + twoFiles
 		plainByCA      = "-broker-ca is empty, so brokers are reached in plaintext" + oneFile
@@ -96,12 +96,13 @@ func TestEmptyPropertiesGetAWarning(t *testing.T) {
 		ssl       = "security.protocol=SSL\n"
 		provider  = "config.providers=env\nconfig.providers.env.class=org.apache.kafka.common.config.provider.EnvVarConfigProvider\n"
 		algorithm = "ssl.endpoint.identification.algorithm"
-		systemCAs = ", so the system's CAs are trusted: name a trust store, or remove ssl.truststore.* if you mean that"
+		systemCAs = ", so the system's CAs are trusted: name a trust store or, if this is intended, remove ssl.truststore.*"
 		location  = "ssl.truststore.location is empty" + systemCAs
 		inline    = "ssl.truststore.certificates is empty" + systemCAs
 		password  = "ssl.truststore.password is set without a store" + systemCAs
 		anyHost   = algorithm + " gets an empty value from its config provider, so any host name is accepted: " +
-			"provide https, or leave the value empty in the file if you mean that"
+			"make the provider give https or, if this is intended, leave the value empty in the file"
+		anyValue  = " is empty, so it doesn't limit what the provider reads: set it or, if this is intended, remove it"
 		inJAAS    = "sasl.jaas.config, for the token endpoint: "
 		plaintext = "an address names a TLS listener, but security.protocol is SASL_PLAINTEXT: " +
 			"all is sent in plaintext, passwords included; for TLS, set SSL or SASL_SSL"
@@ -121,7 +122,11 @@ func TestEmptyPropertiesGetAWarning(t *testing.T) {
 		{oauth("SASL_SSL", "https", `ssl.truststore.certificates=""`) + "ssl.truststore.location=", []string{location, inJAAS + inline}},
 		{oauth("SASL_SSL", "https", algorithm+`="${env:EMPTY}"`) + provider, []string{inJAAS + anyHost}},
 		{oauth("SASL_PLAINTEXT", "https", `ssl.truststore.location=""`) + "bootstrap.servers=SSL://" + address, []string{plaintext, inJAAS + location}},
+		{provider + "config.providers.env.param.allowlist.pattern=", []string{`"config.providers.env.param.allowlist.pattern"` + anyValue}},
+		{"config.providers=dir, file\nconfig.providers.file.param.allowed.paths=", []string{`"config.providers.file.param.allowed.paths"` + anyValue}},
 
+		{provider + "config.providers.env.param.allowlist.pattern=KAFKA_.*", nil},
+		{provider + "config.providers.unused.param.allowed.paths=", nil},
 		{ssl, nil},
 		{ssl + "ssl.truststore.type=PEM", nil},
 		{ssl + "ssl.truststore.certificates=\nssl.truststore.password=\nssl.truststore.location=" + cert, nil},

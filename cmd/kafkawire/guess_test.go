@@ -131,6 +131,8 @@ func TestDoubtfulResponsesGetAWarning(t *testing.T) {
 		// An AlterConfigs v1 response, and a request with its correlation id.
 		alterConfigs        = "000000160000000f00000000000000010000ffff0200036a7332"
 		alterConfigsRequest = "0000000f002100010000000fffff0000000000"
+		// A SyncGroup v3 response that also fits v5.
+		syncGroup = "00000039000000060000000000000000002b00000000000200027264000000020000000000000001000372643200000002000000000000000100000000"
 		// A Metadata v0 response with one broker and no topics.
 		metadataV0 = "0000001900000029000000010000000100036162630000238400000000"
 
@@ -151,6 +153,7 @@ func TestDoubtfulResponsesGetAWarning(t *testing.T) {
 
 		{"one API", metadataV0, "", 0, nil},
 		{"known API", alterConfigs, "-key AlterConfigs", 0, nil},
+		{"known API, two versions", syncGroup, "-response -key SyncGroup", 0, nil},
 		{"known request", alterConfigsRequest + alterConfigs, "", 0, nil},
 		{"trailing bytes, known message", "0000001a" + metadataV0[8:] + "ff", "-key Metadata -version 0", 0, nil},
 		{"request with trailing bytes", "00000010" + alterConfigsRequest[8:] + "ff", "", 0, nil},

@@ -77,11 +77,11 @@ func (p *proxyFlags) warnOfEmptyFlags(log *slog.Logger) {
 		if len(empty) > 1 {
 			cause = strings.Join(empty, " and ") + " are empty"
 		}
-		remedy := "name a file, or leave the flag out"
+		remedy := "name a file or, if this is intended, omit the flag"
 		if len(names) > 1 {
-			remedy = "name the files, or leave the flags out"
+			remedy = "name the files or, if this is intended, omit the flags"
 		}
-		log.Warn(cause + ", so " + effect + ": " + remedy + " if you mean that")
+		log.Warn(cause + ", so " + effect + ": " + remedy)
 	}
 	warn("clients connect in plaintext", "tls-cert", "tls-key")
 	warn("clients need no certificate", "tls-client-ca")
