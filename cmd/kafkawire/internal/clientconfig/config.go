@@ -25,7 +25,7 @@ type Config struct {
 // Parse reads the text of a properties file, which may be empty. bootstrap, if set, replaces
 // the file's addresses.
 func Parse(text []byte, bootstrap string) (c Config, err error) {
-	s, err := parseProperties(text)
+	s, written, err := parseProperties(text)
 	if err != nil {
 		return c, err
 	}
@@ -51,7 +51,6 @@ func Parse(text []byte, bootstrap string) (c Config, err error) {
 	if err := s.refuseRest("security."); err != nil {
 		return c, err
 	}
-	written, _ := readProperties(text) // parseProperties has read them
 	c.Warnings = s.warnings(written, protocol, bootstrap)
 	if strings.HasSuffix(protocol, "SSL") {
 		if c.Options.TLS, err = s.tls(""); err != nil {
