@@ -11,6 +11,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/api/shareacknowledge"
 	"github.com/kafkawire/kafkawire/fastcodec/api/sharefetch"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/life"
+	"github.com/kafkawire/kafkawire/fastcodec/layout"
 	"github.com/kafkawire/kafkawire/fastcodec/records"
 	"github.com/kafkawire/kafkawire/fastcodec/rewrite"
 	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
@@ -113,6 +114,69 @@ func TestTopicThatIsRevokedDuringAShareFetchKeepsTheResultOfItsAcknowledgements(
 			if x.epoch > 0 && len(c.s.shares.byMember) != 1 {
 				t.Errorf("%s, %s: the session has ended", name, x.what)
 			}
+		}
+	}
+}
+
+// leaders returns the error code, leader and epoch of each partition in a response to a share consumer.
+func (p parcel) leaders(key fastcodec.APIKey) string {
+	var all []string
+	add := func(code fastcodec.ErrorCode, leader, epoch int32) {
+		all = append(all, fmt.Sprintf("%d: %d/%d", code, leader, epoch))
+	}
+	if key == fastcodec.ShareFetch {
+		var view sharefetch.Response
+		p.check(view.Parse(p.body, p.version))
+		for part := range view.Partitions() {
+			add(part.ErrorCode(), part.CurrentLeader().LeaderID(), part.CurrentLeader().LeaderEpoch())
+		}
+	} else {
+		var view shareacknowledge.Response
+		p.check(view.Parse(p.body, p.version))
+		for part := range view.Partitions() {
+			add(part.ErrorCode(), part.CurrentLeader().LeaderID(), part.CurrentLeader().LeaderEpoch())
+		}
+	}
+	slices.Sort(all)
+	return strings.Join(all, ", ")
+}
+
+// Java's share consumer takes 0/0 for a leader, and then never looks for the real one.
+func TestRefusedSharePartitionsNameNoLeader(t *testing.T) {
+	for _, code := range []fastcodec.ErrorCode{fastcodec.CodeNotLeaderOrFollower, fastcodec.CodeFencedLeaderEpoch} {
+		for _, version := range []int16{1, 2} {
+			var denied bool
+			c := newTrial(t, newProxy(t, Options{Handler: Authorize(func(_ *Session, _ fastcodec.APIKey, n layout.Name) fastcodec.ErrorCode {
+				if denied && string(n.Text) == othersTopic {
+					return code
+				}
+				return 0
+			})}))
+			c.s.proxy.topics.Learn([]byte(ownTopic), ownID)
+			c.s.proxy.topics.Learn([]byte(othersTopic), othersID)
+			check := func(what string, key fastcodec.APIKey, req fastcodec.Appender) {
+				want := fmt.Sprintf("0: 0/0, %d: -1/-1", code)
+				if got := c.ask(key, version, req).leaders(key); got != want {
+					t.Errorf("%v v%d, %s: got %s, want %s", key, version, what, got, want)
+				}
+			}
+
+			c.broker = func(parcel) []byte {
+				denied = true
+				return encoded(t, sharedRecords(t, 0, ownID, othersID), version)
+			}
+			check("refused in the response", fastcodec.ShareFetch, shareFetchOf(0, ownID, othersID))
+
+			c.broker = func(parcel) []byte { return encoded(t, sharedRecords(t, 0, ownID), version) }
+			check("refused in the request", fastcodec.ShareFetch, shareFetchOf(0, ownID, othersID))
+
+			req := &shareacknowledge.RequestData{GroupID: []byte("g"), MemberID: []byte("m"), ShareSessionEpoch: 1}
+			req.AddPartition(ownID, 0)
+			req.AddPartition(othersID, 0)
+			resp := new(shareacknowledge.ResponseData)
+			resp.AddPartition(ownID, 0)
+			c.broker = func(parcel) []byte { return encoded(t, resp, version) }
+			check("refused in the request", fastcodec.ShareAcknowledge, req)
 		}
 	}
 }
