@@ -214,6 +214,12 @@ func (w *walk) at(v any, path []string) any {
 	return v
 }
 
+// isLiteral reports whether the current ACL has a literal name, as all have in version 0.
+func (w *walk) isLiteral() bool {
+	pattern, ok := w.around[len(w.around)-1][w.row.acl]
+	return !ok || fmt.Sprint(pattern) == "3"
+}
+
 func (w *walk) leaf(old any) any {
 	r := w.row
 	switch {
@@ -248,7 +254,7 @@ func (w *walk) leaf(old any) any {
 	case r.changesACLs() && (text == "*" || text == "" && r.message == "CreateAclsRequest" || fmt.Sprint(w.around[len(w.around)-1][r.acl]) == "2"):
 		w.refused = true
 		return old
-	case r.acl != "" && text == "*":
+	case r.acl != "" && text == "*" && (strings.HasSuffix(r.message, "Request") || w.isLiteral()):
 		return old
 	case r.decimal:
 		n, err := strconv.ParseInt(text, 10, 32)
