@@ -157,7 +157,7 @@ func printQuorum(e *env, s *quorum.State) {
 		caughtUp := "no"
 		if r.CaughtUp {
 			caughtUp = "yes"
-		} else if r.Unconfirmed {
+		} else if r.Unconfirmed || !s.HasTimes() {
 			caughtUp = "unknown"
 		}
 		t.add(node, r.Role, known(&r.LogEndOffset, ""), known(r.Lag, ""), known(r.LastFetchAgeMs, " ms ago"),

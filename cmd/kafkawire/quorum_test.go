@@ -70,6 +70,39 @@ node  role      log end      lag  last fetch  last caught up  caught up
 	}
 }
 
+// loneVoter answers as the leader of a partition, with DescribeQuorum up to a version.
+func loneVoter(t *testing.T, topic string, partition int32, version int16) (address string) {
+	highest := map[fastcodec.APIKey]int16{fastcodec.DescribeCluster: -1, fastcodec.DescribeQuorum: version}
+	b := brokertest.Broker{Highest: highest, Answer: func(brokertest.Request) fastcodec.Appender {
+		resp := describequorum.NewResponseData()
+		p := resp.AddPartition([]byte(topic), partition)
+		p.LeaderID = 1
+		p.CurrentVoters = []describequorum.ResponseReplicaStateData{{ReplicaID: 1, LastFetchTimestamp: -1, LastCaughtUpTimestamp: 5000}}
+		return &resp
+	}}
+	return brokertest.Listen(t, b.Serve)
+}
+
+func TestQuorumJudgesOnlyWhatTheResponseSays(t *testing.T) {
+	const metadataLog = "__cluster_metadata"
+	for _, test := range []struct {
+		topic     string
+		partition int32
+		version   int16
+		liveCase
+	}{
+		{metadataLog, 0, 2, liveCase{"-check", 0, "0 ms ago  yes\n", ""}},
+		{"t", 42, 2, liveCase{"", 1, "", `is about partition 42 of "t"`}},
+		{"t", 0, 2, liveCase{"-check", 1, "", `is about partition 0 of "t"`}},
+		{metadataLog, 1, 2, liveCase{"-check", 1, "", "is about partition 1 of"}},
+		{metadataLog, 0, 0, liveCase{"", 0, "unknown  unknown\n", ""}},
+		{metadataLog, 0, 0, liveCase{"-check", 1, "unknown  unknown\n", "no timestamps"}},
+		{metadataLog, 0, 0, liveCase{"-json", 0, `"caughtUp":false`, ""}},
+	} {
+		test.run(t, "", "quorum", "-bootstrap", loneVoter(t, test.topic, test.partition, test.version))
+	}
+}
+
 // firstWrites keeps as many writes as it has capacity for, and fails after that.
 type firstWrites []string
 

@@ -102,6 +102,15 @@ func TestCheckSaysYesOnlyWithAMajority(t *testing.T) {
 			}), []int32{2}, no},
 			{"never caught up", node(2, func(p *partition) { p.CurrentVoters[1].LastCaughtUpTimestamp = -1 }), nil, no},
 			{"never fetched", node(2, func(p *partition) { p.CurrentVoters[1].LastFetchTimestamp = -1 }), nil, no},
+			{"the leader has no last fetch", node(3, func(p *partition) { p.CurrentVoters[0].LastFetchTimestamp = -1 }), []int32{2}, ""},
+			{"the leader's last fetch is after its time", node(3, func(p *partition) { p.CurrentVoters[0].LastFetchTimestamp++ }), []int32{2}, ""},
+			{"neither has a last fetch", node(3, func(p *partition) {
+				p.CurrentVoters[0].LastFetchTimestamp, p.CurrentVoters[2].LastFetchTimestamp = -1, -1
+			}), []int32{2}, no},
+			{"the leader has no last fetch, and another one is behind", node(3, func(p *partition) {
+				p.CurrentVoters[0].LastFetchTimestamp = -1
+				behind(p)
+			}), []int32{2}, no},
 			{"unknown offset", node(2, func(p *partition) { p.CurrentVoters[1].LogEndOffset = -1 }), nil, no},
 			{"clock set back", node(2, func(p *partition) { p.CurrentVoters[1].LastCaughtUpTimestamp += 60000 }), nil, no},
 			{"one node twice", node(3, func(p *partition) { p.CurrentVoters[2].ReplicaID = 2 }), []int32{1}, no},
