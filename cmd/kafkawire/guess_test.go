@@ -18,6 +18,7 @@ const (
 	metadataV6OrV7    = "000000530000002900000000000000010000000100016200002384ffffffff0000000100000001000000017400000000010000000000000000000100000002000000010000000200000002000000010000000200000000"
 	metadataV6Request = "000000100003000600000029000161ffffffff00"
 	metadataV7Warning = "kafkawire: Metadata response v7 is a guess: 1 other message as likely; choose with -key and -version\n"
+	capturedV7Warning = "kafkawire: stdin: frame 1: Metadata response v7 is a guess: 1 other message as likely; its request isn't in the capture\n"
 	metadataV7Note    = "Several versions fit, with different fields: Metadata v7, Metadata v5 to v6."
 )
 
@@ -72,7 +73,7 @@ func TestVersionsWithDifferentFieldsAreListedApart(t *testing.T) {
 		{"known version", metadataV6OrV7, "-key Metadata -version 6", "6", "", nil},
 		{"no size", metadataV6OrV7[8:], "", "7", metadataV7Warning, v7First},
 		{"large", withManyBrokers(), "", "7", metadataV7Warning, v7First},
-		{"packets", joinedLate(t), "-key Metadata", "7", metadataV7Warning, v7First},
+		{"packets", joinedLate(t), "-key Metadata", "7", capturedV7Warning, v7First},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			code, out, warning := kafkawire(test.input, strings.Fields("json - "+test.flags)...)
@@ -139,7 +140,7 @@ func TestDoubtfulResponsesGetAWarning(t *testing.T) {
 		misfit   = "it doesn't fit completely"
 		otherAPI = "another API fits too"
 	)
-	warning := regexp.MustCompile(`(?m)^kafkawire: \w+ response v\d+ is a guess: (.*); choose with -key and -version$`)
+	warning := regexp.MustCompile(`(?m)^kafkawire: (?:.*; )?\w+ response v\d+ is a guess: (.*); choose with -key and -version$`)
 	for _, test := range []struct {
 		name, input, flags string
 		code               int
@@ -164,6 +165,62 @@ func TestDoubtfulResponsesGetAWarning(t *testing.T) {
 			if code != test.code || !slices.Equal(got, test.want) || strings.Count(out+stderr, "guess") != len(test.want) {
 				t.Errorf("%s: %s: exit %d, stderr %q, want exit %d and %q", test.name, command, code, stderr, test.code, test.want)
 			}
+		}
+	}
+}
+
+func TestAdviceForAGuessInALogHelps(t *testing.T) {
+	const createACLs = "0000000f000000070000000000020000010000"
+	heartbeat := lines("0000001f000c0004000000080003617070000862696c6c696e6700000001036d310000", "0000000c000000080000000000000000")
+	for number, log := range map[string]string{"1": lines(createACLs) + heartbeat, "3": heartbeat + lines(createACLs)} {
+		advice := "-line " + number + ", -key and -version"
+		for _, command := range []string{"json", "explain -path correlation_id", "page"} {
+			code, _, stderr := kafkawire(log, strings.Fields(command+" -")...)
+			if code != 0 || !strings.HasSuffix(stderr, "; choose with "+advice+"\n") || strings.Count(stderr, "\n") != 1 {
+				t.Errorf("%s: exit %d, stderr %q, want %q", command, code, stderr, advice)
+			}
+		}
+		if _, out, _ := kafkawire(log, "explain", "-"); !strings.Contains(out, "Choose one by "+advice+":\n") {
+			t.Errorf("explain lacks %q:\n%s", advice, out)
+		}
+		code, out, stderr := kafkawire(log, "json", "-line", number, "-key", "CreateAcls", "-version", "3", "-")
+		if code != 0 || stderr != "" || !strings.Contains(out, `"CreateAcls","kind":"response","version":3`) {
+			t.Errorf("as advised: exit %d, stderr %q, stdout %s", code, stderr, out)
+		}
+	}
+}
+
+func TestGuessInACaptureAdvisesNoFlag(t *testing.T) {
+	for _, command := range []string{"json", "explain", "explain -path correlation_id", "page"} {
+		_, out, stderr := kafkawire(joinedLate(t), strings.Fields(command+" -")...)
+		if command == "explain" {
+			stderr = out
+		}
+		if !strings.Contains(stderr, "request isn't in the capture") || strings.Contains(stderr, "-key") {
+			t.Errorf("%s: %s", command, stderr)
+		}
+	}
+}
+
+func TestDoubtsKeepToTheLimitOfErrorsInARow(t *testing.T) {
+	const failing, doubtful, sure = "0000000b0000000700000000000000\n", metadataV6OrV7 + "\n", "0000000a001200000000002affff\n"
+	for _, test := range []struct {
+		name, log     string
+		code          int
+		frames, lines int // of stdout and stderr
+		doubts        int
+		last          string
+	}{
+		{"errors", strings.Repeat(failing, 500), 1, 0, 21, 20, "... and 480 more errors in a row\n"},
+		{"warnings", strings.Repeat(doubtful, 1001), 0, 1001, 21, 20, "... and 981 more warnings in a row\n"},
+		{"two rows", strings.Repeat(doubtful, 21) + sure + strings.Repeat(doubtful, 20), 0, 42, 41, 40, "-line 42, -key and -version\n"},
+		{"an error after warnings", strings.Repeat(doubtful, 30) + failing, 1, 30, 22, 21, "-line 31, -key and -version\n"},
+		{"a warning after errors", strings.Repeat(failing, 30) + doubtful, 1, 1, 22, 21, "-line 31, -key and -version\n"},
+	} {
+		code, out, stderr := kafkawire(test.log, "json", "-")
+		if code != test.code || strings.Count(out, "\n") != test.frames || strings.Count(stderr, "\n") != test.lines ||
+			strings.Count(stderr, "is a guess") != test.doubts || !strings.HasSuffix(stderr, test.last) {
+			t.Errorf("%s: exit %d, %d frames, %d lines of stderr:\n%.3000s", test.name, code, strings.Count(out, "\n"), strings.Count(stderr, "\n"), stderr)
 		}
 	}
 }
