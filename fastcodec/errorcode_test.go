@@ -17,7 +17,7 @@ func ExampleErrorCode() {
 	}
 	// Output:
 	// NOT_LEADER_OR_FOLLOWER
-	// the broker no longer leads or follows the partition; refresh the metadata, then ask the current leader
+	// the node is not the partition's leader, or not a replica; find the current leader; after Produce, the records may have been written
 	// true true
 }
 

@@ -4,60 +4,58 @@ package fastcodec
 
 // The error codes, each with Kafka's name, the meaning and the remedy.
 const (
-	// UNKNOWN_SERVER_ERROR: the server had an error without a code of its own; its log has
-	// the details.
+	// UNKNOWN_SERVER_ERROR: the server had an error without a code of its own; see its log.
 	CodeUnknownServerError ErrorCode = -1
 	// NONE: there is no error.
 	CodeNone ErrorCode = 0
-	// OFFSET_OUT_OF_RANGE: the partition does not hold this offset; continue at its first or
-	// its last offset.
+	// OFFSET_OUT_OF_RANGE: the offset is outside the partition's range on this broker; ask
+	// the leader for the range with ListOffsets.
 	CodeOffsetOutOfRange ErrorCode = 1
-	// CORRUPT_MESSAGE: a record batch failed its checksum or another check; send or fetch it
-	// again. Retriable.
+	// CORRUPT_MESSAGE: a record batch failed its checksum or another check. Retriable.
 	CodeCorruptMessage ErrorCode = 2
-	// UNKNOWN_TOPIC_OR_PARTITION: the broker does not know the partition; refresh the
-	// metadata, and check the topic's name if that does not help. Retriable.
+	// UNKNOWN_TOPIC_OR_PARTITION: the server does not know the topic or partition; refresh
+	// the metadata, and check the topic's name if that does not help. Retriable.
 	CodeUnknownTopicOrPartition ErrorCode = 3
 	// INVALID_FETCH_SIZE: the size limit in the request is invalid; correct it.
 	CodeInvalidFetchSize ErrorCode = 4
-	// LEADER_NOT_AVAILABLE: the partition has no leader yet; wait for the election, then
-	// refresh the metadata. Retriable.
+	// LEADER_NOT_AVAILABLE: the partition has no leader that is ready; wait, then refresh
+	// the metadata. Retriable.
 	CodeLeaderNotAvailable ErrorCode = 5
-	// NOT_LEADER_OR_FOLLOWER: the broker no longer leads or follows the partition; refresh
-	// the metadata, then ask the current leader. Retriable.
+	// NOT_LEADER_OR_FOLLOWER: the node is not the partition's leader, or not a replica; find
+	// the current leader; after Produce, the records may have been written. Retriable.
 	CodeNotLeaderOrFollower ErrorCode = 6
 	// REQUEST_TIMED_OUT: the server did not finish in time, but may finish later; check the
 	// result before you repeat a change. Retriable.
 	CodeRequestTimedOut ErrorCode = 7
-	// BROKER_NOT_AVAILABLE: the request needs a broker that is not running; start it, or
-	// choose another.
+	// BROKER_NOT_AVAILABLE: a node that the request needs is not running, or is shutting
+	// down.
 	CodeBrokerNotAvailable ErrorCode = 8
-	// REPLICA_NOT_AVAILABLE: the broker has no working replica of the partition; refresh the
-	// metadata, then ask another broker. Retriable.
+	// REPLICA_NOT_AVAILABLE: a replica of the partition is missing, offline or not ready;
+	// wait, then refresh the metadata. Retriable.
 	CodeReplicaNotAvailable ErrorCode = 9
 	// MESSAGE_TOO_LARGE: a record batch exceeds the topic's max.message.bytes; send smaller
 	// batches, or raise the limit.
 	CodeMessageTooLarge ErrorCode = 10
-	// STALE_CONTROLLER_EPOCH: the request comes from a former controller; clients never
-	// receive this error.
+	// STALE_CONTROLLER_EPOCH: the request comes from a former controller, or was sent to
+	// one.
 	CodeStaleControllerEpoch ErrorCode = 11
 	// OFFSET_METADATA_TOO_LARGE: the text to store with the offset exceeds
 	// offset.metadata.max.bytes; shorten it.
 	CodeOffsetMetadataTooLarge ErrorCode = 12
-	// NETWORK_EXCEPTION: the connection was lost before the response arrived; clients report
-	// this error, servers never send it. Retriable.
+	// NETWORK_EXCEPTION: the client's connection, or one between brokers, was lost before
+	// the response arrived; the request may have taken effect. Retriable.
 	CodeNetworkException ErrorCode = 13
-	// COORDINATOR_LOAD_IN_PROGRESS: the coordinator is still loading its state; wait, then
-	// repeat the request. Retriable.
+	// COORDINATOR_LOAD_IN_PROGRESS: the coordinator is not ready, for example because it is
+	// still loading its state; wait, then repeat the request. Retriable.
 	CodeCoordinatorLoadInProgress ErrorCode = 14
-	// COORDINATOR_NOT_AVAILABLE: there is no coordinator yet; wait, then ask for it again
-	// with FindCoordinator. Retriable.
+	// COORDINATOR_NOT_AVAILABLE: the coordinator is not available; wait, then ask for it
+	// again with FindCoordinator. Retriable.
 	CodeCoordinatorNotAvailable ErrorCode = 15
-	// NOT_COORDINATOR: another broker is the coordinator now; find it with FindCoordinator.
-	// Retriable.
+	// NOT_COORDINATOR: the broker is not the coordinator; find the current one with
+	// FindCoordinator. Retriable.
 	CodeNotCoordinator ErrorCode = 16
-	// INVALID_TOPIC_EXCEPTION: the topic's name is invalid, or the topic is reserved for
-	// Kafka itself; use another topic.
+	// INVALID_TOPIC_EXCEPTION: the topic's name is invalid or too similar to another, or the
+	// topic is reserved for Kafka itself.
 	CodeInvalidTopicException ErrorCode = 17
 	// RECORD_LIST_TOO_LARGE: a record batch exceeds the topic's segment.bytes; send smaller
 	// batches.
@@ -70,21 +68,21 @@ const (
 	CodeNotEnoughReplicasAfterAppend ErrorCode = 20
 	// INVALID_REQUIRED_ACKS: Acks is not 0, 1 or -1; correct it.
 	CodeInvalidRequiredAcks ErrorCode = 21
-	// ILLEGAL_GENERATION: the group has a newer generation; join the group again.
+	// ILLEGAL_GENERATION: the member's generation or epoch does not fit the group; after
+	// TxnOffsetCommit, abort the transaction; otherwise join the group again.
 	CodeIllegalGeneration ErrorCode = 22
-	// INCONSISTENT_GROUP_PROTOCOL: the member supports none of the assignment strategies
-	// that the group uses; configure the same one for all members.
+	// INCONSISTENT_GROUP_PROTOCOL: the member does not fit the group's type, ProtocolType or
+	// assignment strategies; use the same ones in all members.
 	CodeInconsistentGroupProtocol ErrorCode = 23
 	// INVALID_GROUP_ID: the group ID is empty or invalid; set group.id.
 	CodeInvalidGroupID ErrorCode = 24
-	// UNKNOWN_MEMBER_ID: the coordinator does not know the member; join the group again as a
-	// new member.
+	// UNKNOWN_MEMBER_ID: the group has no such member; a consumer must give up its
+	// partitions and join again; a tool can reset offsets only in an empty group.
 	CodeUnknownMemberID ErrorCode = 25
 	// INVALID_SESSION_TIMEOUT: the session timeout is outside the range that the broker
 	// permits; change session.timeout.ms.
 	CodeInvalidSessionTimeout ErrorCode = 26
-	// REBALANCE_IN_PROGRESS: the group is rebalancing; commit your offsets, then join the
-	// group again.
+	// REBALANCE_IN_PROGRESS: the group is rebalancing; join it again.
 	CodeRebalanceInProgress ErrorCode = 27
 	// INVALID_COMMIT_OFFSET_SIZE: the offsets are too large to store in one batch; commit
 	// fewer at a time.
@@ -97,78 +95,77 @@ const (
 	// CLUSTER_AUTHORIZATION_FAILED: the client may not perform this operation on the
 	// cluster; it needs an ACL.
 	CodeClusterAuthorizationFailed ErrorCode = 31
-	// INVALID_TIMESTAMP: a record's timestamp is too far from the broker's time; see the
-	// topic's message.timestamp settings.
+	// INVALID_TIMESTAMP: a record's timestamp is too far from the broker's time, or has the
+	// wrong type; see the topic's message.timestamp settings.
 	CodeInvalidTimestamp ErrorCode = 32
-	// UNSUPPORTED_SASL_MECHANISM: the server does not support the SASL mechanism; the
-	// response lists those that it supports.
+	// UNSUPPORTED_SASL_MECHANISM: the server does not support the SASL mechanism; a
+	// SaslHandshake response lists those that it supports.
 	CodeUnsupportedSaslMechanism ErrorCode = 33
-	// ILLEGAL_SASL_STATE: the request is out of order in the SASL exchange; correct the
-	// client.
+	// ILLEGAL_SASL_STATE: the request is out of order in the SASL exchange, or the listener
+	// does not use SASL.
 	CodeIllegalSaslState ErrorCode = 34
-	// UNSUPPORTED_VERSION: the server does not support this version of the API; ask for the
-	// supported versions with ApiVersions.
+	// UNSUPPORTED_VERSION: the server does not support this version of the API, or a feature
+	// that the request needs; see versions and features with ApiVersions.
 	CodeUnsupportedVersion ErrorCode = 35
 	// TOPIC_ALREADY_EXISTS: the topic exists already; use it, or choose another name.
 	CodeTopicAlreadyExists ErrorCode = 36
-	// INVALID_PARTITIONS: the number of partitions is invalid; it must be positive, and
-	// higher than the current one when you add partitions.
+	// INVALID_PARTITIONS: the number of partitions is invalid, or not higher than the
+	// current one when you add partitions.
 	CodeInvalidPartitions ErrorCode = 37
-	// INVALID_REPLICATION_FACTOR: the number of replicas is invalid; it must be positive,
-	// and no higher than the number of brokers.
+	// INVALID_REPLICATION_FACTOR: the number of replicas is invalid, exceeds the number of
+	// usable brokers, or would change in a reassignment that forbids this.
 	CodeInvalidReplicationFactor ErrorCode = 38
-	// INVALID_REPLICA_ASSIGNMENT: the list of brokers for a partition is invalid; it must
-	// name existing brokers, each once.
+	// INVALID_REPLICA_ASSIGNMENT: the replicas can't be placed as requested, for example on
+	// an unknown broker, or twice on the same one.
 	CodeInvalidReplicaAssignment ErrorCode = 39
-	// INVALID_CONFIG: a setting has an unknown name or an invalid value; the error message
-	// names it.
+	// INVALID_CONFIG: a setting has an unknown name or an invalid value, or can't be changed
+	// in this way; see the error message.
 	CodeInvalidConfig ErrorCode = 40
-	// NOT_CONTROLLER: the node is not the active controller; refresh the metadata, then ask
-	// the current one. Retriable.
+	// NOT_CONTROLLER: the node is not the active controller; with KRaft, ask a controller
+	// for the active one with DescribeCluster. Retriable.
 	CodeNotController ErrorCode = 41
-	// INVALID_REQUEST: the request is inconsistent; correct the client, using the error
-	// message or the server's log.
+	// INVALID_REQUEST: the request is invalid; see the error message or the server's log.
 	CodeInvalidRequest ErrorCode = 42
-	// UNSUPPORTED_FOR_MESSAGE_FORMAT: the topic's record format is too old for this request;
-	// use another topic.
+	// UNSUPPORTED_FOR_MESSAGE_FORMAT: the topic's record format is too old for this request.
 	CodeUnsupportedForMessageFormat ErrorCode = 43
-	// POLICY_VIOLATION: a policy of the cluster forbids the change; the error message has
-	// the details.
+	// POLICY_VIOLATION: a policy or a limit forbids the change; see the error message, or
+	// after DeleteRecords the topic's cleanup.policy.
 	CodePolicyViolation ErrorCode = 44
-	// OUT_OF_ORDER_SEQUENCE_NUMBER: an earlier batch of the producer is missing; the
-	// producer must start again with a new ID or epoch.
+	// OUT_OF_ORDER_SEQUENCE_NUMBER: the batch's sequence number is not the next one; if an
+	// earlier batch failed with a retriable error, resend both in order.
 	CodeOutOfOrderSequenceNumber ErrorCode = 45
 	// DUPLICATE_SEQUENCE_NUMBER: the partition already holds this batch; treat it as
 	// written.
 	CodeDuplicateSequenceNumber ErrorCode = 46
-	// INVALID_PRODUCER_EPOCH: the producer's epoch is outdated; abort the transaction, then
-	// call InitProducerId.
+	// INVALID_PRODUCER_EPOCH: the producer's epoch is outdated; after Produce, abort the
+	// transaction; after other requests, stop this producer.
 	CodeInvalidProducerEpoch ErrorCode = 47
-	// INVALID_TXN_STATE: the transaction is in a state that does not permit this request;
-	// correct the client.
+	// INVALID_TXN_STATE: the transaction's state does not permit this request, as with a
+	// commit after the transaction timed out.
 	CodeInvalidTxnState ErrorCode = 48
 	// INVALID_PRODUCER_ID_MAPPING: the transactional ID belongs to another producer ID, or
-	// has expired; call InitProducerId.
+	// has expired; stop this producer, since InitProducerId can fence a successor.
 	CodeInvalidProducerIDMapping ErrorCode = 49
 	// INVALID_TRANSACTION_TIMEOUT: the transaction timeout is invalid; it must be positive,
 	// and no higher than the broker's transaction.max.timeout.ms.
 	CodeInvalidTransactionTimeout ErrorCode = 50
-	// CONCURRENT_TRANSACTIONS: the previous transaction of this transactional ID is still
-	// ending; wait, then repeat the request. Retriable.
+	// CONCURRENT_TRANSACTIONS: another change to the transactional ID is in progress, such
+	// as the end of a transaction; wait, then repeat the request. Retriable.
 	CodeConcurrentTransactions ErrorCode = 51
-	// TRANSACTION_COORDINATOR_FENCED: the request comes from a former transaction
-	// coordinator; clients never receive this error.
+	// TRANSACTION_COORDINATOR_FENCED: the transaction marker has an older coordinator epoch
+	// than the partition knows for this producer.
 	CodeTransactionCoordinatorFenced ErrorCode = 52
-	// TRANSACTIONAL_ID_AUTHORIZATION_FAILED: the client may not use the transactional ID; it
-	// needs an ACL.
+	// TRANSACTIONAL_ID_AUTHORIZATION_FAILED: the client lacks an ACL for the transactional
+	// ID, or asks for two-phase commit where that is off.
 	CodeTransactionalIDAuthorizationFailed ErrorCode = 53
-	// SECURITY_DISABLED: the cluster has no ACLs, because authorizer.class.name is not set.
+	// SECURITY_DISABLED: the server does not use ACLs, because its authorizer.class.name is
+	// not set.
 	CodeSecurityDisabled ErrorCode = 54
 	// OPERATION_NOT_ATTEMPTED: this part of the request was skipped, because another part
 	// failed; correct that one, then repeat the request.
 	CodeOperationNotAttempted ErrorCode = 55
-	// KAFKA_STORAGE_ERROR: the disk that holds the partition has failed; refresh the
-	// metadata, then ask the new leader. Retriable.
+	// KAFKA_STORAGE_ERROR: a log directory of the broker has failed; refresh the metadata,
+	// because its partitions may have new leaders. Retriable.
 	CodeKafkaStorageError ErrorCode = 56
 	// LOG_DIR_NOT_FOUND: the broker has no such log directory; check the path against
 	// log.dirs.
@@ -177,16 +174,15 @@ const (
 	// attempt with the same ones.
 	CodeSaslAuthenticationFailed ErrorCode = 58
 	// UNKNOWN_PRODUCER_ID: the partition no longer knows the producer, usually because its
-	// records expired; call InitProducerId.
+	// records expired.
 	CodeUnknownProducerID ErrorCode = 59
-	// REASSIGNMENT_IN_PROGRESS: the partition is already moving; wait until the move ends,
-	// or cancel it.
+	// REASSIGNMENT_IN_PROGRESS: a partition of the topic is moving; wait until the move
+	// ends.
 	CodeReassignmentInProgress ErrorCode = 60
 	// DELEGATION_TOKEN_AUTH_DISABLED: the cluster does not support delegation tokens; set
 	// delegation.token.secret.key.
 	CodeDelegationTokenAuthDisabled ErrorCode = 61
-	// DELEGATION_TOKEN_NOT_FOUND: the delegation token does not exist, or has expired;
-	// create another one.
+	// DELEGATION_TOKEN_NOT_FOUND: the delegation token does not exist, or has expired.
 	CodeDelegationTokenNotFound ErrorCode = 62
 	// DELEGATION_TOKEN_OWNER_MISMATCH: the client is neither the owner nor a renewer of the
 	// delegation token.
@@ -194,14 +190,14 @@ const (
 	// DELEGATION_TOKEN_REQUEST_NOT_ALLOWED: the connection may not manage delegation tokens;
 	// authenticate it with SASL or a client certificate, not with a token.
 	CodeDelegationTokenRequestNotAllowed ErrorCode = 64
-	// DELEGATION_TOKEN_AUTHORIZATION_FAILED: the client may not use the delegation token; it
-	// needs an ACL.
+	// DELEGATION_TOKEN_AUTHORIZATION_FAILED: the client may not create a delegation token
+	// for another owner; it needs the ACL CreateTokens on that user.
 	CodeDelegationTokenAuthorizationFailed ErrorCode = 65
-	// DELEGATION_TOKEN_EXPIRED: the delegation token has expired; create another one.
+	// DELEGATION_TOKEN_EXPIRED: the delegation token has expired.
 	CodeDelegationTokenExpired ErrorCode = 66
 	// INVALID_PRINCIPAL_TYPE: the server does not support this type of principal; use User.
 	CodeInvalidPrincipalType ErrorCode = 67
-	// NON_EMPTY_GROUP: the group has members; stop them first.
+	// NON_EMPTY_GROUP: the group has members, and this request needs an empty group.
 	CodeNonEmptyGroup ErrorCode = 68
 	// GROUP_ID_NOT_FOUND: the group does not exist, or is of another type; check its ID and
 	// type.
@@ -215,7 +211,8 @@ const (
 	// LISTENER_NOT_FOUND: the partition's leader does not have the listener that the client
 	// uses; check the listeners of all brokers. Retriable.
 	CodeListenerNotFound ErrorCode = 72
-	// TOPIC_DELETION_DISABLED: the cluster does not delete topics; set delete.topic.enable.
+	// TOPIC_DELETION_DISABLED: the cluster does not delete topics, because
+	// delete.topic.enable is false.
 	CodeTopicDeletionDisabled ErrorCode = 73
 	// FENCED_LEADER_EPOCH: the request has an old leader epoch; refresh the metadata.
 	// Retriable.
@@ -223,11 +220,11 @@ const (
 	// UNKNOWN_LEADER_EPOCH: the request has a newer leader epoch than the broker knows;
 	// wait, then repeat the request. Retriable.
 	CodeUnknownLeaderEpoch ErrorCode = 75
-	// UNSUPPORTED_COMPRESSION_TYPE: this version of the request does not support the
-	// records' compression type; use a newer version.
+	// UNSUPPORTED_COMPRESSION_TYPE: the server does not support the compression type, or not
+	// in this version of the request.
 	CodeUnsupportedCompressionType ErrorCode = 76
-	// STALE_BROKER_EPOCH: the request comes from an earlier run of a broker; clients never
-	// receive this error.
+	// STALE_BROKER_EPOCH: the request's broker epoch is not the current one, or the broker
+	// is not registered.
 	CodeStaleBrokerEpoch ErrorCode = 77
 	// OFFSET_NOT_AVAILABLE: the new leader does not know the partition's high watermark yet;
 	// wait, then repeat the request. Retriable.
@@ -252,19 +249,20 @@ const (
 	CodeElectionNotNeeded ErrorCode = 84
 	// NO_REASSIGNMENT_IN_PROGRESS: the partition is not moving; there is nothing to cancel.
 	CodeNoReassignmentInProgress ErrorCode = 85
-	// GROUP_SUBSCRIBED_TO_TOPIC: the group still reads the topic; stop its members before
-	// you delete the offsets.
+	// GROUP_SUBSCRIBED_TO_TOPIC: the group still subscribes to the topic, so its offsets
+	// can't be deleted.
 	CodeGroupSubscribedToTopic ErrorCode = 86
-	// INVALID_RECORD: a record is invalid, for example without a key in a compacted topic;
-	// the broker rejected its whole batch.
+	// INVALID_RECORD: the broker rejected a batch with an invalid record, such as one
+	// without a key in a compacted topic, or could not process pushed metrics.
 	CodeInvalidRecord ErrorCode = 87
 	// UNSTABLE_OFFSET_COMMIT: a transaction is about to change the offset; wait, then repeat
 	// the request. Retriable.
 	CodeUnstableOffsetCommit ErrorCode = 88
-	// THROTTLING_QUOTA_EXCEEDED: the client exceeded its quota; wait for ThrottleTimeMs,
-	// then repeat the request. Retriable.
+	// THROTTLING_QUOTA_EXCEEDED: the client exceeded its quota; wait for ThrottleTimeMs, or
+	// for PushIntervalMs after a telemetry request, then repeat the request. Retriable.
 	CodeThrottlingQuotaExceeded ErrorCode = 89
-	// PRODUCER_FENCED: a newer producer uses the same transactional ID; stop this one.
+	// PRODUCER_FENCED: a newer producer uses the same transactional ID, or the transaction
+	// timed out and was aborted; stop this producer.
 	CodeProducerFenced ErrorCode = 90
 	// RESOURCE_NOT_FOUND: the request names something that does not exist, such as a user;
 	// check the name.
@@ -280,17 +278,15 @@ const (
 	// INVALID_UPDATE_VERSION: the state has changed since the sender read it, or a feature
 	// can't have this level; read the state again.
 	CodeInvalidUpdateVersion ErrorCode = 95
-	// FEATURE_UPDATE_FAILED: the features could not be changed; the error message has the
-	// details.
+	// FEATURE_UPDATE_FAILED: the features could not be changed.
 	CodeFeatureUpdateFailed ErrorCode = 96
 	// PRINCIPAL_DESERIALIZATION_FAILURE: the controller can't read the identity in a
 	// forwarded request; set the same principal.builder.class on all nodes.
 	CodePrincipalDeserializationFailure ErrorCode = 97
-	// SNAPSHOT_NOT_FOUND: the leader no longer has the snapshot; fetch again to find the
-	// current one; clients never receive this error.
+	// SNAPSHOT_NOT_FOUND: the leader does not have the snapshot; send Fetch to find the
+	// current one.
 	CodeSnapshotNotFound ErrorCode = 98
-	// POSITION_OUT_OF_RANGE: the position is beyond the end of the snapshot; clients never
-	// receive this error.
+	// POSITION_OUT_OF_RANGE: the position is outside the snapshot.
 	CodePositionOutOfRange ErrorCode = 99
 	// UNKNOWN_TOPIC_ID: the broker does not know the topic's UUID; refresh the metadata,
 	// because the topic may be new or deleted. Retriable.
@@ -311,17 +307,16 @@ const (
 	// FETCH_SESSION_TOPIC_ID_ERROR: the fetch session mixes topic names and topic UUIDs;
 	// open a new one. Retriable.
 	CodeFetchSessionTopicIDError ErrorCode = 106
-	// INELIGIBLE_REPLICA: a replica can't be in sync, because its broker is fenced or stops;
-	// clients never receive this error.
+	// INELIGIBLE_REPLICA: a replica can't be in sync, because its broker is fenced, stopping
+	// or not registered, or has another epoch.
 	CodeIneligibleReplica ErrorCode = 107
-	// NEW_LEADER_ELECTED: the change was made, and another broker leads the partition now;
-	// clients never receive this error.
+	// NEW_LEADER_ELECTED: the change was made, and another broker leads the partition now.
 	CodeNewLeaderElected ErrorCode = 108
 	// OFFSET_MOVED_TO_TIERED_STORAGE: the offset is in remote storage only, where followers
-	// do not read; clients never receive this error.
+	// do not read.
 	CodeOffsetMovedToTieredStorage ErrorCode = 109
-	// FENCED_MEMBER_EPOCH: the member's epoch is wrong, and its partitions have other
-	// owners; release them, then join again with epoch 0.
+	// FENCED_MEMBER_EPOCH: the member's epoch is wrong; give up all its partitions, then
+	// join again with epoch 0.
 	CodeFencedMemberEpoch ErrorCode = 110
 	// UNRELEASED_INSTANCE_ID: another member still uses this group.instance.id; wait until
 	// it leaves or its session times out.
@@ -329,14 +324,14 @@ const (
 	// UNSUPPORTED_ASSIGNOR: the coordinator does not support the assignment strategy; use
 	// one from its group.consumer.assignors.
 	CodeUnsupportedAssignor ErrorCode = 112
-	// STALE_MEMBER_EPOCH: the request has an old member epoch; repeat it with the epoch from
-	// the latest heartbeat.
+	// STALE_MEMBER_EPOCH: the member's epoch is not the current one, or the member does not
+	// own the partition; after TxnOffsetCommit, abort the transaction.
 	CodeStaleMemberEpoch ErrorCode = 113
 	// MISMATCHED_ENDPOINT_TYPE: the request was for a broker but reached a controller, or
 	// the reverse; check the addresses.
 	CodeMismatchedEndpointType ErrorCode = 114
-	// UNSUPPORTED_ENDPOINT_TYPE: the node can't list this type of node; ask a controller for
-	// controllers.
+	// UNSUPPORTED_ENDPOINT_TYPE: the node does not know this EndpointType; use 1 for brokers
+	// or 2 for controllers.
 	CodeUnsupportedEndpointType ErrorCode = 115
 	// UNKNOWN_CONTROLLER_ID: no controller with this ID is known; clients never receive this
 	// error.
@@ -352,8 +347,8 @@ const (
 	// TRANSACTION_ABORTABLE: the transaction can't continue; abort it, then start another
 	// one.
 	CodeTransactionAbortable ErrorCode = 120
-	// INVALID_RECORD_STATE: the member no longer has these records locked; other members may
-	// receive them.
+	// INVALID_RECORD_STATE: the acknowledgement was refused, usually because the member no
+	// longer has the records locked; they may be delivered again.
 	CodeInvalidRecordState ErrorCode = 121
 	// SHARE_SESSION_NOT_FOUND: the broker no longer knows the share session; open a new one.
 	// Retriable.
@@ -361,16 +356,16 @@ const (
 	// INVALID_SHARE_SESSION_EPOCH: the request is out of order in its share session; open a
 	// new one. Retriable.
 	CodeInvalidShareSessionEpoch ErrorCode = 123
-	// FENCED_STATE_EPOCH: the state of the share partition was reset; clients never receive
-	// this error.
+	// FENCED_STATE_EPOCH: the share partition's state has a newer epoch than the attempted
+	// change.
 	CodeFencedStateEpoch ErrorCode = 124
-	// INVALID_VOTER_KEY: the request is for a voter with another ID or log directory;
-	// clients never receive this error.
+	// INVALID_VOTER_KEY: the request is for a voter with another ID or log directory.
 	CodeInvalidVoterKey ErrorCode = 125
-	// DUPLICATE_VOTER: a voter already has this ID; if its directory ID differs, as with a
-	// new disk, remove the old voter first.
+	// DUPLICATE_VOTER: a voter already has this ID; if that node's disk was replaced, remove
+	// the old voter first.
 	CodeDuplicateVoter ErrorCode = 126
-	// VOTER_NOT_FOUND: the controller is not a voter; see the voters with DescribeQuorum.
+	// VOTER_NOT_FOUND: no voter has this ID and directory ID, or the only voter would be
+	// removed; see the voters with DescribeQuorum.
 	CodeVoterNotFound ErrorCode = 127
 	// INVALID_REGULAR_EXPRESSION: the regular expression is invalid; use RE2 syntax.
 	CodeInvalidRegularExpression ErrorCode = 128
@@ -380,8 +375,7 @@ const (
 	// STREAMS_INVALID_TOPOLOGY: the topology of the Kafka Streams application is invalid;
 	// the error message has the details.
 	CodeStreamsInvalidTopology ErrorCode = 130
-	// STREAMS_INVALID_TOPOLOGY_EPOCH: the member has another version of the topology than
-	// the group; run the same application in all members.
+	// STREAMS_INVALID_TOPOLOGY_EPOCH: the member's topology epoch is invalid.
 	CodeStreamsInvalidTopologyEpoch ErrorCode = 131
 	// STREAMS_TOPOLOGY_FENCED: the group uses a newer topology; restart this member with the
 	// newer application.
@@ -401,85 +395,85 @@ const (
 
 // errorCodes describes the codes from -1 on.
 var errorCodes = [...]errorInfo{
-	{"UNKNOWN_SERVER_ERROR", "the server had an error without a code of its own; its log has the details", false},
+	{"UNKNOWN_SERVER_ERROR", "the server had an error without a code of its own; see its log", false},
 	{"NONE", "there is no error", false},
-	{"OFFSET_OUT_OF_RANGE", "the partition does not hold this offset; continue at its first or its last offset", false},
-	{"CORRUPT_MESSAGE", "a record batch failed its checksum or another check; send or fetch it again", true},
-	{"UNKNOWN_TOPIC_OR_PARTITION", "the broker does not know the partition; refresh the metadata, and check the topic's name if that does not help", true},
+	{"OFFSET_OUT_OF_RANGE", "the offset is outside the partition's range on this broker; ask the leader for the range with ListOffsets", false},
+	{"CORRUPT_MESSAGE", "a record batch failed its checksum or another check", true},
+	{"UNKNOWN_TOPIC_OR_PARTITION", "the server does not know the topic or partition; refresh the metadata, and check the topic's name if that does not help", true},
 	{"INVALID_FETCH_SIZE", "the size limit in the request is invalid; correct it", false},
-	{"LEADER_NOT_AVAILABLE", "the partition has no leader yet; wait for the election, then refresh the metadata", true},
-	{"NOT_LEADER_OR_FOLLOWER", "the broker no longer leads or follows the partition; refresh the metadata, then ask the current leader", true},
+	{"LEADER_NOT_AVAILABLE", "the partition has no leader that is ready; wait, then refresh the metadata", true},
+	{"NOT_LEADER_OR_FOLLOWER", "the node is not the partition's leader, or not a replica; find the current leader; after Produce, the records may have been written", true},
 	{"REQUEST_TIMED_OUT", "the server did not finish in time, but may finish later; check the result before you repeat a change", true},
-	{"BROKER_NOT_AVAILABLE", "the request needs a broker that is not running; start it, or choose another", false},
-	{"REPLICA_NOT_AVAILABLE", "the broker has no working replica of the partition; refresh the metadata, then ask another broker", true},
+	{"BROKER_NOT_AVAILABLE", "a node that the request needs is not running, or is shutting down", false},
+	{"REPLICA_NOT_AVAILABLE", "a replica of the partition is missing, offline or not ready; wait, then refresh the metadata", true},
 	{"MESSAGE_TOO_LARGE", "a record batch exceeds the topic's max.message.bytes; send smaller batches, or raise the limit", false},
-	{"STALE_CONTROLLER_EPOCH", "the request comes from a former controller; clients never receive this error", false},
+	{"STALE_CONTROLLER_EPOCH", "the request comes from a former controller, or was sent to one", false},
 	{"OFFSET_METADATA_TOO_LARGE", "the text to store with the offset exceeds offset.metadata.max.bytes; shorten it", false},
-	{"NETWORK_EXCEPTION", "the connection was lost before the response arrived; clients report this error, servers never send it", true},
-	{"COORDINATOR_LOAD_IN_PROGRESS", "the coordinator is still loading its state; wait, then repeat the request", true},
-	{"COORDINATOR_NOT_AVAILABLE", "there is no coordinator yet; wait, then ask for it again with FindCoordinator", true},
-	{"NOT_COORDINATOR", "another broker is the coordinator now; find it with FindCoordinator", true},
-	{"INVALID_TOPIC_EXCEPTION", "the topic's name is invalid, or the topic is reserved for Kafka itself; use another topic", false},
+	{"NETWORK_EXCEPTION", "the client's connection, or one between brokers, was lost before the response arrived; the request may have taken effect", true},
+	{"COORDINATOR_LOAD_IN_PROGRESS", "the coordinator is not ready, for example because it is still loading its state; wait, then repeat the request", true},
+	{"COORDINATOR_NOT_AVAILABLE", "the coordinator is not available; wait, then ask for it again with FindCoordinator", true},
+	{"NOT_COORDINATOR", "the broker is not the coordinator; find the current one with FindCoordinator", true},
+	{"INVALID_TOPIC_EXCEPTION", "the topic's name is invalid or too similar to another, or the topic is reserved for Kafka itself", false},
 	{"RECORD_LIST_TOO_LARGE", "a record batch exceeds the topic's segment.bytes; send smaller batches", false},
 	{"NOT_ENOUGH_REPLICAS", "nothing was written; fewer than min.insync.replicas are in sync, or the transaction coordinator is not ready; wait, then repeat the request", true},
 	{"NOT_ENOUGH_REPLICAS_AFTER_APPEND", "the records were written, but to fewer replicas than min.insync.replicas; sending them again can duplicate them", true},
 	{"INVALID_REQUIRED_ACKS", "Acks is not 0, 1 or -1; correct it", false},
-	{"ILLEGAL_GENERATION", "the group has a newer generation; join the group again", false},
-	{"INCONSISTENT_GROUP_PROTOCOL", "the member supports none of the assignment strategies that the group uses; configure the same one for all members", false},
+	{"ILLEGAL_GENERATION", "the member's generation or epoch does not fit the group; after TxnOffsetCommit, abort the transaction; otherwise join the group again", false},
+	{"INCONSISTENT_GROUP_PROTOCOL", "the member does not fit the group's type, ProtocolType or assignment strategies; use the same ones in all members", false},
 	{"INVALID_GROUP_ID", "the group ID is empty or invalid; set group.id", false},
-	{"UNKNOWN_MEMBER_ID", "the coordinator does not know the member; join the group again as a new member", false},
+	{"UNKNOWN_MEMBER_ID", "the group has no such member; a consumer must give up its partitions and join again; a tool can reset offsets only in an empty group", false},
 	{"INVALID_SESSION_TIMEOUT", "the session timeout is outside the range that the broker permits; change session.timeout.ms", false},
-	{"REBALANCE_IN_PROGRESS", "the group is rebalancing; commit your offsets, then join the group again", false},
+	{"REBALANCE_IN_PROGRESS", "the group is rebalancing; join it again", false},
 	{"INVALID_COMMIT_OFFSET_SIZE", "the offsets are too large to store in one batch; commit fewer at a time", false},
 	{"TOPIC_AUTHORIZATION_FAILED", "the client may not perform this operation on the topic; it needs an ACL", false},
 	{"GROUP_AUTHORIZATION_FAILED", "the client may not use the group; it needs an ACL", false},
 	{"CLUSTER_AUTHORIZATION_FAILED", "the client may not perform this operation on the cluster; it needs an ACL", false},
-	{"INVALID_TIMESTAMP", "a record's timestamp is too far from the broker's time; see the topic's message.timestamp settings", false},
-	{"UNSUPPORTED_SASL_MECHANISM", "the server does not support the SASL mechanism; the response lists those that it supports", false},
-	{"ILLEGAL_SASL_STATE", "the request is out of order in the SASL exchange; correct the client", false},
-	{"UNSUPPORTED_VERSION", "the server does not support this version of the API; ask for the supported versions with ApiVersions", false},
+	{"INVALID_TIMESTAMP", "a record's timestamp is too far from the broker's time, or has the wrong type; see the topic's message.timestamp settings", false},
+	{"UNSUPPORTED_SASL_MECHANISM", "the server does not support the SASL mechanism; a SaslHandshake response lists those that it supports", false},
+	{"ILLEGAL_SASL_STATE", "the request is out of order in the SASL exchange, or the listener does not use SASL", false},
+	{"UNSUPPORTED_VERSION", "the server does not support this version of the API, or a feature that the request needs; see versions and features with ApiVersions", false},
 	{"TOPIC_ALREADY_EXISTS", "the topic exists already; use it, or choose another name", false},
-	{"INVALID_PARTITIONS", "the number of partitions is invalid; it must be positive, and higher than the current one when you add partitions", false},
-	{"INVALID_REPLICATION_FACTOR", "the number of replicas is invalid; it must be positive, and no higher than the number of brokers", false},
-	{"INVALID_REPLICA_ASSIGNMENT", "the list of brokers for a partition is invalid; it must name existing brokers, each once", false},
-	{"INVALID_CONFIG", "a setting has an unknown name or an invalid value; the error message names it", false},
-	{"NOT_CONTROLLER", "the node is not the active controller; refresh the metadata, then ask the current one", true},
-	{"INVALID_REQUEST", "the request is inconsistent; correct the client, using the error message or the server's log", false},
-	{"UNSUPPORTED_FOR_MESSAGE_FORMAT", "the topic's record format is too old for this request; use another topic", false},
-	{"POLICY_VIOLATION", "a policy of the cluster forbids the change; the error message has the details", false},
-	{"OUT_OF_ORDER_SEQUENCE_NUMBER", "an earlier batch of the producer is missing; the producer must start again with a new ID or epoch", false},
+	{"INVALID_PARTITIONS", "the number of partitions is invalid, or not higher than the current one when you add partitions", false},
+	{"INVALID_REPLICATION_FACTOR", "the number of replicas is invalid, exceeds the number of usable brokers, or would change in a reassignment that forbids this", false},
+	{"INVALID_REPLICA_ASSIGNMENT", "the replicas can't be placed as requested, for example on an unknown broker, or twice on the same one", false},
+	{"INVALID_CONFIG", "a setting has an unknown name or an invalid value, or can't be changed in this way; see the error message", false},
+	{"NOT_CONTROLLER", "the node is not the active controller; with KRaft, ask a controller for the active one with DescribeCluster", true},
+	{"INVALID_REQUEST", "the request is invalid; see the error message or the server's log", false},
+	{"UNSUPPORTED_FOR_MESSAGE_FORMAT", "the topic's record format is too old for this request", false},
+	{"POLICY_VIOLATION", "a policy or a limit forbids the change; see the error message, or after DeleteRecords the topic's cleanup.policy", false},
+	{"OUT_OF_ORDER_SEQUENCE_NUMBER", "the batch's sequence number is not the next one; if an earlier batch failed with a retriable error, resend both in order", false},
 	{"DUPLICATE_SEQUENCE_NUMBER", "the partition already holds this batch; treat it as written", false},
-	{"INVALID_PRODUCER_EPOCH", "the producer's epoch is outdated; abort the transaction, then call InitProducerId", false},
-	{"INVALID_TXN_STATE", "the transaction is in a state that does not permit this request; correct the client", false},
-	{"INVALID_PRODUCER_ID_MAPPING", "the transactional ID belongs to another producer ID, or has expired; call InitProducerId", false},
+	{"INVALID_PRODUCER_EPOCH", "the producer's epoch is outdated; after Produce, abort the transaction; after other requests, stop this producer", false},
+	{"INVALID_TXN_STATE", "the transaction's state does not permit this request, as with a commit after the transaction timed out", false},
+	{"INVALID_PRODUCER_ID_MAPPING", "the transactional ID belongs to another producer ID, or has expired; stop this producer, since InitProducerId can fence a successor", false},
 	{"INVALID_TRANSACTION_TIMEOUT", "the transaction timeout is invalid; it must be positive, and no higher than the broker's transaction.max.timeout.ms", false},
-	{"CONCURRENT_TRANSACTIONS", "the previous transaction of this transactional ID is still ending; wait, then repeat the request", true},
-	{"TRANSACTION_COORDINATOR_FENCED", "the request comes from a former transaction coordinator; clients never receive this error", false},
-	{"TRANSACTIONAL_ID_AUTHORIZATION_FAILED", "the client may not use the transactional ID; it needs an ACL", false},
-	{"SECURITY_DISABLED", "the cluster has no ACLs, because authorizer.class.name is not set", false},
+	{"CONCURRENT_TRANSACTIONS", "another change to the transactional ID is in progress, such as the end of a transaction; wait, then repeat the request", true},
+	{"TRANSACTION_COORDINATOR_FENCED", "the transaction marker has an older coordinator epoch than the partition knows for this producer", false},
+	{"TRANSACTIONAL_ID_AUTHORIZATION_FAILED", "the client lacks an ACL for the transactional ID, or asks for two-phase commit where that is off", false},
+	{"SECURITY_DISABLED", "the server does not use ACLs, because its authorizer.class.name is not set", false},
 	{"OPERATION_NOT_ATTEMPTED", "this part of the request was skipped, because another part failed; correct that one, then repeat the request", false},
-	{"KAFKA_STORAGE_ERROR", "the disk that holds the partition has failed; refresh the metadata, then ask the new leader", true},
+	{"KAFKA_STORAGE_ERROR", "a log directory of the broker has failed; refresh the metadata, because its partitions may have new leaders", true},
 	{"LOG_DIR_NOT_FOUND", "the broker has no such log directory; check the path against log.dirs", false},
 	{"SASL_AUTHENTICATION_FAILED", "the server rejected the credentials; do not repeat the attempt with the same ones", false},
-	{"UNKNOWN_PRODUCER_ID", "the partition no longer knows the producer, usually because its records expired; call InitProducerId", false},
-	{"REASSIGNMENT_IN_PROGRESS", "the partition is already moving; wait until the move ends, or cancel it", false},
+	{"UNKNOWN_PRODUCER_ID", "the partition no longer knows the producer, usually because its records expired", false},
+	{"REASSIGNMENT_IN_PROGRESS", "a partition of the topic is moving; wait until the move ends", false},
 	{"DELEGATION_TOKEN_AUTH_DISABLED", "the cluster does not support delegation tokens; set delegation.token.secret.key", false},
-	{"DELEGATION_TOKEN_NOT_FOUND", "the delegation token does not exist, or has expired; create another one", false},
+	{"DELEGATION_TOKEN_NOT_FOUND", "the delegation token does not exist, or has expired", false},
 	{"DELEGATION_TOKEN_OWNER_MISMATCH", "the client is neither the owner nor a renewer of the delegation token", false},
 	{"DELEGATION_TOKEN_REQUEST_NOT_ALLOWED", "the connection may not manage delegation tokens; authenticate it with SASL or a client certificate, not with a token", false},
-	{"DELEGATION_TOKEN_AUTHORIZATION_FAILED", "the client may not use the delegation token; it needs an ACL", false},
-	{"DELEGATION_TOKEN_EXPIRED", "the delegation token has expired; create another one", false},
+	{"DELEGATION_TOKEN_AUTHORIZATION_FAILED", "the client may not create a delegation token for another owner; it needs the ACL CreateTokens on that user", false},
+	{"DELEGATION_TOKEN_EXPIRED", "the delegation token has expired", false},
 	{"INVALID_PRINCIPAL_TYPE", "the server does not support this type of principal; use User", false},
-	{"NON_EMPTY_GROUP", "the group has members; stop them first", false},
+	{"NON_EMPTY_GROUP", "the group has members, and this request needs an empty group", false},
 	{"GROUP_ID_NOT_FOUND", "the group does not exist, or is of another type; check its ID and type", false},
 	{"FETCH_SESSION_ID_NOT_FOUND", "the broker no longer knows the fetch session; open a new one", true},
 	{"INVALID_FETCH_SESSION_EPOCH", "the request is out of order in its fetch session; open a new one", true},
 	{"LISTENER_NOT_FOUND", "the partition's leader does not have the listener that the client uses; check the listeners of all brokers", true},
-	{"TOPIC_DELETION_DISABLED", "the cluster does not delete topics; set delete.topic.enable", false},
+	{"TOPIC_DELETION_DISABLED", "the cluster does not delete topics, because delete.topic.enable is false", false},
 	{"FENCED_LEADER_EPOCH", "the request has an old leader epoch; refresh the metadata", true},
 	{"UNKNOWN_LEADER_EPOCH", "the request has a newer leader epoch than the broker knows; wait, then repeat the request", true},
-	{"UNSUPPORTED_COMPRESSION_TYPE", "this version of the request does not support the records' compression type; use a newer version", false},
-	{"STALE_BROKER_EPOCH", "the request comes from an earlier run of a broker; clients never receive this error", false},
+	{"UNSUPPORTED_COMPRESSION_TYPE", "the server does not support the compression type, or not in this version of the request", false},
+	{"STALE_BROKER_EPOCH", "the request's broker epoch is not the current one, or the broker is not registered", false},
 	{"OFFSET_NOT_AVAILABLE", "the new leader does not know the partition's high watermark yet; wait, then repeat the request", true},
 	{"MEMBER_ID_REQUIRED", "the client must join the group again, with the member ID from this response; this is a normal step", false},
 	{"PREFERRED_LEADER_NOT_AVAILABLE", "the partition's preferred leader is offline or not in sync; wait until it is in sync", true},
@@ -488,20 +482,20 @@ var errorCodes = [...]errorInfo{
 	{"ELIGIBLE_LEADERS_NOT_AVAILABLE", "no replica can lead the partition; start one of its brokers again", true},
 	{"ELECTION_NOT_NEEDED", "the partition already has the right leader; there is nothing to do", true},
 	{"NO_REASSIGNMENT_IN_PROGRESS", "the partition is not moving; there is nothing to cancel", false},
-	{"GROUP_SUBSCRIBED_TO_TOPIC", "the group still reads the topic; stop its members before you delete the offsets", false},
-	{"INVALID_RECORD", "a record is invalid, for example without a key in a compacted topic; the broker rejected its whole batch", false},
+	{"GROUP_SUBSCRIBED_TO_TOPIC", "the group still subscribes to the topic, so its offsets can't be deleted", false},
+	{"INVALID_RECORD", "the broker rejected a batch with an invalid record, such as one without a key in a compacted topic, or could not process pushed metrics", false},
 	{"UNSTABLE_OFFSET_COMMIT", "a transaction is about to change the offset; wait, then repeat the request", true},
-	{"THROTTLING_QUOTA_EXCEEDED", "the client exceeded its quota; wait for ThrottleTimeMs, then repeat the request", true},
-	{"PRODUCER_FENCED", "a newer producer uses the same transactional ID; stop this one", false},
+	{"THROTTLING_QUOTA_EXCEEDED", "the client exceeded its quota; wait for ThrottleTimeMs, or for PushIntervalMs after a telemetry request, then repeat the request", true},
+	{"PRODUCER_FENCED", "a newer producer uses the same transactional ID, or the transaction timed out and was aborted; stop this producer", false},
 	{"RESOURCE_NOT_FOUND", "the request names something that does not exist, such as a user; check the name", false},
 	{"DUPLICATE_RESOURCE", "the request names the same resource twice; correct it", false},
 	{"UNACCEPTABLE_CREDENTIAL", "the new SCRAM credential is invalid, for example with too few iterations; correct it", false},
 	{"INCONSISTENT_VOTER_SET", "sender and receiver disagree about the voters of the KRaft quorum; clients never receive this error", false},
 	{"INVALID_UPDATE_VERSION", "the state has changed since the sender read it, or a feature can't have this level; read the state again", false},
-	{"FEATURE_UPDATE_FAILED", "the features could not be changed; the error message has the details", false},
+	{"FEATURE_UPDATE_FAILED", "the features could not be changed", false},
 	{"PRINCIPAL_DESERIALIZATION_FAILURE", "the controller can't read the identity in a forwarded request; set the same principal.builder.class on all nodes", false},
-	{"SNAPSHOT_NOT_FOUND", "the leader no longer has the snapshot; fetch again to find the current one; clients never receive this error", false},
-	{"POSITION_OUT_OF_RANGE", "the position is beyond the end of the snapshot; clients never receive this error", false},
+	{"SNAPSHOT_NOT_FOUND", "the leader does not have the snapshot; send Fetch to find the current one", false},
+	{"POSITION_OUT_OF_RANGE", "the position is outside the snapshot", false},
 	{"UNKNOWN_TOPIC_ID", "the broker does not know the topic's UUID; refresh the metadata, because the topic may be new or deleted", true},
 	{"DUPLICATE_BROKER_REGISTRATION", "a broker with this ID still has a session; after a restart, wait until the session ends; otherwise give each broker its own node.id", false},
 	{"BROKER_ID_NOT_REGISTERED", "no broker with this ID is registered; check the ID", false},
@@ -509,31 +503,31 @@ var errorCodes = [...]errorInfo{
 	{"INCONSISTENT_CLUSTER_ID", "the request is for another cluster; check the addresses", false},
 	{"TRANSACTIONAL_ID_NOT_FOUND", "the transactional ID does not exist, or has expired; check it", false},
 	{"FETCH_SESSION_TOPIC_ID_ERROR", "the fetch session mixes topic names and topic UUIDs; open a new one", true},
-	{"INELIGIBLE_REPLICA", "a replica can't be in sync, because its broker is fenced or stops; clients never receive this error", false},
-	{"NEW_LEADER_ELECTED", "the change was made, and another broker leads the partition now; clients never receive this error", false},
-	{"OFFSET_MOVED_TO_TIERED_STORAGE", "the offset is in remote storage only, where followers do not read; clients never receive this error", false},
-	{"FENCED_MEMBER_EPOCH", "the member's epoch is wrong, and its partitions have other owners; release them, then join again with epoch 0", false},
+	{"INELIGIBLE_REPLICA", "a replica can't be in sync, because its broker is fenced, stopping or not registered, or has another epoch", false},
+	{"NEW_LEADER_ELECTED", "the change was made, and another broker leads the partition now", false},
+	{"OFFSET_MOVED_TO_TIERED_STORAGE", "the offset is in remote storage only, where followers do not read", false},
+	{"FENCED_MEMBER_EPOCH", "the member's epoch is wrong; give up all its partitions, then join again with epoch 0", false},
 	{"UNRELEASED_INSTANCE_ID", "another member still uses this group.instance.id; wait until it leaves or its session times out", false},
 	{"UNSUPPORTED_ASSIGNOR", "the coordinator does not support the assignment strategy; use one from its group.consumer.assignors", false},
-	{"STALE_MEMBER_EPOCH", "the request has an old member epoch; repeat it with the epoch from the latest heartbeat", false},
+	{"STALE_MEMBER_EPOCH", "the member's epoch is not the current one, or the member does not own the partition; after TxnOffsetCommit, abort the transaction", false},
 	{"MISMATCHED_ENDPOINT_TYPE", "the request was for a broker but reached a controller, or the reverse; check the addresses", false},
-	{"UNSUPPORTED_ENDPOINT_TYPE", "the node can't list this type of node; ask a controller for controllers", false},
+	{"UNSUPPORTED_ENDPOINT_TYPE", "the node does not know this EndpointType; use 1 for brokers or 2 for controllers", false},
 	{"UNKNOWN_CONTROLLER_ID", "no controller with this ID is known; clients never receive this error", false},
 	{"UNKNOWN_SUBSCRIPTION_ID", "the cluster now collects other metrics; call GetTelemetrySubscriptions again", false},
 	{"TELEMETRY_TOO_LARGE", "the metrics exceed TelemetryMaxBytes; send fewer", false},
 	{"INVALID_REGISTRATION", "the controller rejected a node that starts, because of its configuration; the error message or the log has the details", false},
 	{"TRANSACTION_ABORTABLE", "the transaction can't continue; abort it, then start another one", false},
-	{"INVALID_RECORD_STATE", "the member no longer has these records locked; other members may receive them", false},
+	{"INVALID_RECORD_STATE", "the acknowledgement was refused, usually because the member no longer has the records locked; they may be delivered again", false},
 	{"SHARE_SESSION_NOT_FOUND", "the broker no longer knows the share session; open a new one", true},
 	{"INVALID_SHARE_SESSION_EPOCH", "the request is out of order in its share session; open a new one", true},
-	{"FENCED_STATE_EPOCH", "the state of the share partition was reset; clients never receive this error", false},
-	{"INVALID_VOTER_KEY", "the request is for a voter with another ID or log directory; clients never receive this error", false},
-	{"DUPLICATE_VOTER", "a voter already has this ID; if its directory ID differs, as with a new disk, remove the old voter first", false},
-	{"VOTER_NOT_FOUND", "the controller is not a voter; see the voters with DescribeQuorum", false},
+	{"FENCED_STATE_EPOCH", "the share partition's state has a newer epoch than the attempted change", false},
+	{"INVALID_VOTER_KEY", "the request is for a voter with another ID or log directory", false},
+	{"DUPLICATE_VOTER", "a voter already has this ID; if that node's disk was replaced, remove the old voter first", false},
+	{"VOTER_NOT_FOUND", "no voter has this ID and directory ID, or the only voter would be removed; see the voters with DescribeQuorum", false},
 	{"INVALID_REGULAR_EXPRESSION", "the regular expression is invalid; use RE2 syntax", false},
 	{"REBOOTSTRAP_REQUIRED", "the client's addresses belong to another cluster or node now; connect to bootstrap.servers again", false},
 	{"STREAMS_INVALID_TOPOLOGY", "the topology of the Kafka Streams application is invalid; the error message has the details", false},
-	{"STREAMS_INVALID_TOPOLOGY_EPOCH", "the member has another version of the topology than the group; run the same application in all members", false},
+	{"STREAMS_INVALID_TOPOLOGY_EPOCH", "the member's topology epoch is invalid", false},
 	{"STREAMS_TOPOLOGY_FENCED", "the group uses a newer topology; restart this member with the newer application", false},
 	{"SHARE_SESSION_LIMIT_REACHED", "the broker has no room for another share session; wait, then repeat the request", true},
 	{"GROUP_DELETION_FAILED", "the group could not be deleted; the error message has the details", false},

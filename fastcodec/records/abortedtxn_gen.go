@@ -8,7 +8,7 @@ import (
 )
 
 // AbortedTxn is an entry of a segment's .txnindex file, which lists aborted
-// transactions. It is Kafka's AbortedTxn, version 0.
+// transactions; its int16 version comes first. It is Kafka's AbortedTxn, version 0.
 //
 //	ProducerID        int64
 //	FirstOffset       int64
@@ -46,8 +46,8 @@ func (m *AbortedTxn) FirstOffset() int64 { return m.c.Int64(8) }
 // LastOffset is the offset of the transaction's abort marker.
 func (m *AbortedTxn) LastOffset() int64 { return m.c.Int64(16) }
 
-// LastStableOffset is the partition's last stable offset when the transaction was
-// aborted.
+// LastStableOffset is the first offset of the oldest transaction that was still open
+// after the abort; LastOffset + 1 if there was none.
 func (m *AbortedTxn) LastStableOffset() int64 { return m.c.Int64(24) }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.

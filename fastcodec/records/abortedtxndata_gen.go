@@ -17,8 +17,8 @@ type AbortedTxnData struct {
 	FirstOffset int64
 	// LastOffset is the offset of the transaction's abort marker.
 	LastOffset int64
-	// LastStableOffset is the partition's last stable offset when the transaction was
-	// aborted.
+	// LastStableOffset is the first offset of the oldest transaction that was still open
+	// after the abort; LastOffset + 1 if there was none.
 	LastStableOffset int64
 
 	mem []memoryAbortedTxn // see encode.Hidden

@@ -7,8 +7,8 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/view"
 )
 
-// KRaftVersionRecord is the control record that changes kraft.version in the metadata
-// log. It is Kafka's KRaftVersionRecord, version 0.
+// KRaftVersionRecord is the control record that sets kraft.version in the metadata log.
+// It is Kafka's KRaftVersionRecord, version 0.
 //
 //	VersionField  int16  Kafka's Version
 //	KRaftVersion  int16

@@ -96,8 +96,8 @@ func Verb(name string, f *Field) string {
 type ErrorCode struct {
 	Code        int16
 	Name        string // Kafka's: "NOT_CONTROLLER"
-	Retriable   bool   // whether Kafka's clients repeat the request
-	Description string // the meaning and the remedy, in the form of Descriptions
+	Retriable   bool   // whether Kafka's exception is a RetriableException
+	Description string // the meaning and any remedy, in the form of Descriptions
 }
 
 // ErrorCodes reads errors.txt, which lists all error codes in ascending order.

@@ -50,6 +50,22 @@ func TestGlossaryDescribesEverythingOnce(t *testing.T) {
 	}
 }
 
+func TestGlossaryOffersNullOnlyWhereItIsLegal(t *testing.T) {
+	d, null := Glossary(), regexp.MustCompile(`\bnull\b`)
+	for _, a := range loadAll(t) {
+		for _, m := range a.Messages {
+			for _, s := range slices.Concat(m.Structs, []*Struct{m.Root}) {
+				for _, f := range s.Fields {
+					text := d.Field(m, s, f)
+					if null.MatchString(text) && f.Nullable.And(f.Versions).And(m.Valid).Empty() {
+						t.Errorf("%s %s %s can't be null, but is %q", m.Name, s.Name, f.Name, text)
+					}
+				}
+			}
+		}
+	}
+}
+
 func TestErrorCodesAreComplete(t *testing.T) {
 	name, text := regexp.MustCompile(`^[A-Z]+(_[A-Z]+)*$`), regexp.MustCompile(`^[a-zA-Z].*[^.]$`)
 	for i, e := range ErrorCodes() {

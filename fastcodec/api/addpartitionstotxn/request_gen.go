@@ -16,8 +16,8 @@ import (
 )
 
 // Request tells the transaction coordinator which partitions a transaction uses; sent by
-// producers, and by brokers from version 4 on. It is Kafka's AddPartitionsToTxnRequest,
-// versions 0 to 5.
+// producers up to version 3, and by brokers from version 4 on. It is Kafka's
+// AddPartitionsToTxnRequest, versions 0 to 5.
 //
 //	Transactions               []RequestTransaction  from version 4
 //	V3AndBelowTransactionalID  string                up to version 3
@@ -132,7 +132,7 @@ func (v RequestTransaction) TransactionalID() []byte { return v.m.Bytes(v.s[0], 
 // ProducerID is the ID of the producer, assigned by InitProducerId.
 func (v RequestTransaction) ProducerID() int64 { return v.m.Int64(v.s[1]) }
 
-// ProducerEpoch is the epoch of the producer; brokers refuse writes with an older one.
+// ProducerEpoch is the epoch of the producer.
 func (v RequestTransaction) ProducerEpoch() int16 { return v.m.Int16(v.s[1] + 8) }
 
 // VerifyOnly reports whether to check that the transaction contains the partitions,

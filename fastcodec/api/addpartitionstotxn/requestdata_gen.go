@@ -38,7 +38,7 @@ type RequestTransactionData struct {
 	TransactionalID []byte `kafka:"TransactionalId string"`
 	// ProducerID is the ID of the producer, assigned by InitProducerId.
 	ProducerID int64 `kafka:"ProducerId"`
-	// ProducerEpoch is the epoch of the producer; brokers refuse writes with an older one.
+	// ProducerEpoch is the epoch of the producer.
 	ProducerEpoch int16
 	// VerifyOnly reports whether to check that the transaction contains the partitions,
 	// instead of adding them.

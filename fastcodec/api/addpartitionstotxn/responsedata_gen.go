@@ -86,8 +86,8 @@ type ResponsePartitionData struct {
 	// Partition is the number of the partition, counted from 0 within its topic. Kafka's
 	// PartitionIndex.
 	Partition int32 `kafka:"PartitionIndex"`
-	// PartitionErrorCode is the reason why the transaction does not contain the partition; 0
-	// if it does.
+	// PartitionErrorCode is the error; 0 confirms that the transaction contains the
+	// partition.
 	PartitionErrorCode fastcodec.ErrorCode
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag

@@ -16,7 +16,8 @@ import (
 )
 
 // Request asks the leader of the quorum to let a controller vote; sent by administrators
-// and by controllers that start. It is Kafka's AddRaftVoterRequest, versions 0 to 1.
+// and by controllers that join automatically. It is Kafka's AddRaftVoterRequest,
+// versions 0 to 1.
 //
 //	ClusterID         string             can be null
 //	TimeoutMs         int32
@@ -47,10 +48,12 @@ func (m *Request) Parse(body []byte, version int16) error {
 // settings stay for the next Parse. Call no accessor until then.
 func (m *Request) Reset() { m.c.Reset() }
 
-// ClusterID is the ID of the cluster; null if unknown.
+// ClusterID is the ID of the cluster, which the receiver compares with its own; null
+// skips this check, but an empty ID fails it.
 func (m *Request) ClusterID() []byte { return m.c.Bytes(m.s[0], m.s[1]) }
 
-// TimeoutMs is the time that the server has to complete the request, in ms.
+// TimeoutMs is the time that the client is willing to wait, in ms; the leader ignores it
+// and uses controller.quorum.request.timeout.ms.
 func (m *Request) TimeoutMs() int32 { return m.c.Int32(m.s[1]) }
 
 // VoterID is the node ID of the new voter.

@@ -13,9 +13,11 @@ import (
 // RequestData is a Request to write. Its zero value has Kafka's defaults except for
 // ClusterID and AckWhenCommitted, which NewRequestData sets.
 type RequestData struct {
-	// ClusterID is the ID of the cluster; null if unknown.
+	// ClusterID is the ID of the cluster, which the receiver compares with its own; null
+	// skips this check, but an empty ID fails it.
 	ClusterID []byte `kafka:"ClusterId string null"`
-	// TimeoutMs is the time that the server has to complete the request, in ms.
+	// TimeoutMs is the time that the client is willing to wait, in ms; the leader ignores it
+	// and uses controller.quorum.request.timeout.ms.
 	TimeoutMs int32
 	// VoterID is the node ID of the new voter.
 	VoterID int32 `kafka:"VoterId"`

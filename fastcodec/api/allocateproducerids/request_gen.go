@@ -43,8 +43,7 @@ func (m *Request) Reset() { m.c.Reset() }
 // BrokerID is the broker that needs producer IDs.
 func (m *Request) BrokerID() int32 { return m.c.Int32(0) }
 
-// BrokerEpoch is the epoch that the broker received when it last registered; requests
-// with an older epoch are refused; -1 if unknown. Default -1.
+// BrokerEpoch is the epoch that the broker received when it registered. Default -1.
 func (m *Request) BrokerEpoch() int64 { return m.c.Int64(4) }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.

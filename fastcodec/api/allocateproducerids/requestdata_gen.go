@@ -15,8 +15,7 @@ import (
 type RequestData struct {
 	// BrokerID is the broker that needs producer IDs.
 	BrokerID int32 `kafka:"BrokerId"`
-	// BrokerEpoch is the epoch that the broker received when it last registered; requests
-	// with an older epoch are refused; -1 if unknown. Default -1.
+	// BrokerEpoch is the epoch that the broker received when it registered. Default -1.
 	BrokerEpoch int64 `kafka:"BrokerEpoch = -1"`
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag

@@ -83,10 +83,10 @@ type ResponseEntry struct {
 	s *[6]uint32
 }
 
-// ErrorCode is the error; 0 if there is none.
+// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
 func (v ResponseEntry) ErrorCode() fastcodec.ErrorCode { return v.m.ErrorCode(v.s[0]) }
 
-// ErrorMessage is the server's explanation of the error; null or empty if it gives none.
+// ErrorMessage is the server's text for the error code, if it gives one. Can be null.
 func (v ResponseEntry) ErrorMessage() []byte { return v.m.Bytes(v.s[1], v.s[2]) }
 
 // Entity holds the parts that identify the owner of the quotas, such as a user and a

@@ -88,8 +88,8 @@ type RequestResource struct {
 	s *[6]uint32
 }
 
-// ResourceType is the type of the resource: 2 topic, 4 broker, 8 broker logger, 16
-// client metrics, 32 group. See the constants such as [fastcodec.ConfigResourceTopic].
+// ResourceType is the type of the resource, such as 2 topic, 4 broker, 16 client metrics
+// or 32 group. See the constants such as [fastcodec.ConfigResourceTopic].
 func (v RequestResource) ResourceType() int8 { return v.m.Int8(v.s[0]) }
 
 // ResourceName is the name of the resource; for a broker its ID, or empty for the

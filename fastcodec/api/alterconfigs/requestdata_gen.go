@@ -28,8 +28,8 @@ func NewRequestData() RequestData { return RequestData{} }
 // RequestResourceData is a RequestResource to write. Its zero value has Kafka's
 // defaults.
 type RequestResourceData struct {
-	// ResourceType is the type of the resource: 2 topic, 4 broker, 8 broker logger, 16
-	// client metrics, 32 group. See the constants such as [fastcodec.ConfigResourceTopic].
+	// ResourceType is the type of the resource, such as 2 topic, 4 broker, 16 client metrics
+	// or 32 group. See the constants such as [fastcodec.ConfigResourceTopic].
 	ResourceType int8
 	// ResourceName is the name of the resource; for a broker its ID, or empty for the
 	// default of all brokers.

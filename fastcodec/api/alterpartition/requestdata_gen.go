@@ -15,8 +15,8 @@ import (
 type RequestData struct {
 	// BrokerID is the broker that leads the partitions.
 	BrokerID int32 `kafka:"BrokerId"`
-	// BrokerEpoch is the epoch that the broker received when it last registered; requests
-	// with an older epoch are refused; -1 if unknown. Default -1.
+	// BrokerEpoch is the epoch of the broker's current registration; the controller refuses
+	// any other value, including -1. Default -1.
 	BrokerEpoch int64 `kafka:"BrokerEpoch = -1"`
 	// Topics are the topics, with the partitions to change.
 	Topics []RequestTopicData
@@ -260,8 +260,8 @@ type RequestPartitionData struct {
 	// Partition is the number of the partition, counted from 0 within its topic. Kafka's
 	// PartitionIndex.
 	Partition int32 `kafka:"PartitionIndex"`
-	// LeaderEpoch is the partition's leader epoch, which increases with each election; -1 if
-	// unknown.
+	// LeaderEpoch is the partition's current leader epoch; the controller refuses any other
+	// value, including -1.
 	LeaderEpoch int32
 	// NewIsr holds the replicas that are in sync now. Up to version 2.
 	NewIsr []int32 `kafka:"NewIsr 0-2"`
@@ -271,8 +271,8 @@ type RequestPartitionData struct {
 	// LeaderRecoveryState is the state after an unclean election: 1 while the leader
 	// recovers, 0 otherwise. From version 1.
 	LeaderRecoveryState int8 `kafka:"LeaderRecoveryState 1+"`
-	// PartitionEpoch is the version of the partition's state that the leader knows; the
-	// controller refuses an older one.
+	// PartitionEpoch is the current version of the partition's state; the controller refuses
+	// any other value.
 	PartitionEpoch int32
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag

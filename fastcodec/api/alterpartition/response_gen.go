@@ -187,14 +187,14 @@ func (v ResponsePartition) TopicID() fastcodec.UUID {
 // PartitionIndex.
 func (v ResponsePartition) Partition() int32 { return v.m.Int32(v.s[0]) }
 
-// ErrorCode is the error; 0 if there is none.
+// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
 func (v ResponsePartition) ErrorCode() fastcodec.ErrorCode { return v.m.ErrorCode(v.s[0] + 4) }
 
-// LeaderID is the broker that leads the partition; -1 if there is none or it is unknown.
+// LeaderID is the broker that leads the partition; after an error it is 0 and names no
+// broker.
 func (v ResponsePartition) LeaderID() int32 { return v.m.Int32(v.s[0] + 6) }
 
-// LeaderEpoch is the partition's leader epoch, which increases with each election; -1 if
-// unknown.
+// LeaderEpoch is the partition's leader epoch, which increases with each election.
 func (v ResponsePartition) LeaderEpoch() int32 { return v.m.Int32(v.s[0] + 10) }
 
 // Isr holds the in-sync replicas, including the leader.

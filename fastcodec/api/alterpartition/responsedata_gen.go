@@ -259,12 +259,12 @@ type ResponsePartitionData struct {
 	// Partition is the number of the partition, counted from 0 within its topic. Kafka's
 	// PartitionIndex.
 	Partition int32 `kafka:"PartitionIndex"`
-	// ErrorCode is the error; 0 if there is none.
+	// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
 	ErrorCode fastcodec.ErrorCode
-	// LeaderID is the broker that leads the partition; -1 if there is none or it is unknown.
+	// LeaderID is the broker that leads the partition; after an error it is 0 and names no
+	// broker.
 	LeaderID int32 `kafka:"LeaderId"`
-	// LeaderEpoch is the partition's leader epoch, which increases with each election; -1 if
-	// unknown.
+	// LeaderEpoch is the partition's leader epoch, which increases with each election.
 	LeaderEpoch int32
 	// Isr holds the in-sync replicas, including the leader.
 	Isr []int32

@@ -63,8 +63,7 @@ func (m *Request) Partitions() iter.Seq[RequestPartition] {
 	}
 }
 
-// TimeoutMs is the time that the server has to complete the request, in ms. Default
-// 60000.
+// TimeoutMs is the time that the client is willing to wait, in ms. Default 60000.
 func (m *Request) TimeoutMs() int32 { return m.c.Int32(0) }
 
 // AllowReplicationFactorChange reports whether a move may change the number of replicas

@@ -13,8 +13,7 @@ import (
 // RequestData is a Request to write. Its zero value has Kafka's defaults except for
 // TimeoutMs and AllowReplicationFactorChange, which NewRequestData sets.
 type RequestData struct {
-	// TimeoutMs is the time that the server has to complete the request, in ms. Default
-	// 60000.
+	// TimeoutMs is the time that the client is willing to wait, in ms. Default 60000.
 	TimeoutMs int32 `kafka:"TimeoutMs = 60000"`
 	// AllowReplicationFactorChange reports whether a move may change the number of replicas
 	// of a partition. Version 1 only, default true.

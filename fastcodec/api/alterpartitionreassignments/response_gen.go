@@ -64,7 +64,7 @@ func (m *Response) Partitions() iter.Seq[ResponsePartition] {
 func (m *Response) ThrottleTimeMs() int32 { return m.c.Int32(0) }
 
 // AllowReplicationFactorChange reports whether a move could change the number of
-// replicas, as in the request. Version 1 only, default true.
+// replicas; as in the request, unless ErrorCode is set. Version 1 only, default true.
 func (m *Response) AllowReplicationFactorChange() bool {
 	if m.c.Version < 1 {
 		return true
@@ -81,7 +81,7 @@ func (m *Response) ErrorCode() fastcodec.ErrorCode {
 	return m.c.ErrorCode(d)
 }
 
-// ErrorMessage is the server's explanation of the error; null or empty if it gives none.
+// ErrorMessage is the server's text for the error code, if it gives one. Can be null.
 func (m *Response) ErrorMessage() []byte { return m.c.Bytes(m.s[0], m.s[1]) }
 
 // Topics are the topics, with their results. Kafka's Responses.
@@ -178,10 +178,10 @@ func (v ResponsePartition) Topic() []byte { return ResponseTopic{m: v.m, s: v.to
 // PartitionIndex.
 func (v ResponsePartition) Partition() int32 { return v.m.Int32(v.s[0]) }
 
-// ErrorCode is the error; 0 if there is none.
+// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
 func (v ResponsePartition) ErrorCode() fastcodec.ErrorCode { return v.m.ErrorCode(v.s[0] + 4) }
 
-// ErrorMessage is the server's explanation of the error; null or empty if it gives none.
+// ErrorMessage is the server's text for the error code, if it gives one. Can be null.
 func (v ResponsePartition) ErrorMessage() []byte { return v.m.Bytes(v.s[1], v.s[2]) }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.

@@ -17,11 +17,11 @@ type ResponseData struct {
 	// unless it exceeded a quota.
 	ThrottleTimeMs int32
 	// AllowReplicationFactorChange reports whether a move could change the number of
-	// replicas, as in the request. Version 1 only, default true.
+	// replicas; as in the request, unless ErrorCode is set. Version 1 only, default true.
 	AllowReplicationFactorChange bool `kafka:"AllowReplicationFactorChange 1+ = true ignorable"`
 	// ErrorCode is the error that affects the whole request; 0 if there is none.
 	ErrorCode fastcodec.ErrorCode
-	// ErrorMessage is the server's explanation of the error; null or empty if it gives none.
+	// ErrorMessage is the server's text for the error code, if it gives one. Can be null.
 	ErrorMessage []byte `kafka:"ErrorMessage string null"`
 	// Topics are the topics, with their results. Kafka's Responses.
 	Topics []ResponseTopicData `kafka:"Responses"`
@@ -263,9 +263,9 @@ type ResponsePartitionData struct {
 	// Partition is the number of the partition, counted from 0 within its topic. Kafka's
 	// PartitionIndex.
 	Partition int32 `kafka:"PartitionIndex"`
-	// ErrorCode is the error; 0 if there is none.
+	// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
 	ErrorCode fastcodec.ErrorCode
-	// ErrorMessage is the server's explanation of the error; null or empty if it gives none.
+	// ErrorMessage is the server's text for the error code, if it gives one. Can be null.
 	ErrorMessage []byte `kafka:"ErrorMessage string null"`
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag

@@ -47,7 +47,8 @@ func (m *Request) Parse(body []byte, version int16) error {
 // settings stay for the next Parse. Call no accessor until then.
 func (m *Request) Reset() { m.c.Reset() }
 
-// ClientSoftwareName is the name of the client library, such as apache-kafka-java. From
+// ClientSoftwareName is the name of the client library, such as apache-kafka-java; it
+// must consist of letters and digits, with any dots or hyphens between them. From
 // version 3.
 func (m *Request) ClientSoftwareName() []byte {
 	if m.c.Version < 3 {
@@ -56,7 +57,8 @@ func (m *Request) ClientSoftwareName() []byte {
 	return m.c.Bytes(m.s[0], m.s[1])
 }
 
-// ClientSoftwareVersion is the version of the client library. From version 3.
+// ClientSoftwareVersion is the version of the client library; it must consist of letters
+// and digits, with any dots or hyphens between them. From version 3.
 func (m *Request) ClientSoftwareVersion() []byte {
 	if m.c.Version < 3 {
 		return view.Empty

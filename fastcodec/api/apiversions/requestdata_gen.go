@@ -13,10 +13,12 @@ import (
 // RequestData is a Request to write. Its zero value has Kafka's defaults except for
 // NodeID, which NewRequestData sets.
 type RequestData struct {
-	// ClientSoftwareName is the name of the client library, such as apache-kafka-java. From
+	// ClientSoftwareName is the name of the client library, such as apache-kafka-java; it
+	// must consist of letters and digits, with any dots or hyphens between them. From
 	// version 3.
 	ClientSoftwareName []byte `kafka:"ClientSoftwareName string 3+ ignorable"`
-	// ClientSoftwareVersion is the version of the client library. From version 3.
+	// ClientSoftwareVersion is the version of the client library; it must consist of letters
+	// and digits, with any dots or hyphens between them. From version 3.
 	ClientSoftwareVersion []byte `kafka:"ClientSoftwareVersion string 3+ ignorable"`
 	// ClusterID is the cluster that the client expects to reach, or null; brokers refuse it
 	// without a node id. Version 5 only.

@@ -47,8 +47,8 @@ func (m *Response) Parse(body []byte, version int16) error {
 // settings stay for the next Parse. Call no accessor until then.
 func (m *Response) Reset() { m.c.Reset() }
 
-// ErrorCode is the error; UNSUPPORTED_VERSION comes in a version 0 response that lists
-// the supported versions.
+// ErrorCode is the error, or 0; UNSUPPORTED_VERSION comes in a version 0 response that
+// lists only the versions of ApiVersions itself.
 func (m *Response) ErrorCode() fastcodec.ErrorCode { return m.c.ErrorCode(0) }
 
 // APIKeys are the supported APIs; unless they list Produce from v0, Fetch v4 to v10 and
@@ -66,7 +66,8 @@ func (m *Response) ThrottleTimeMs() int32 {
 	return m.c.Int32(m.s[2])
 }
 
-// SupportedFeatures are the features that the server supports. From version 3, tag 0.
+// SupportedFeatures are the features that the server supports; version 3 omits those
+// whose lowest level is 0. From version 3, tag 0.
 func (m *Response) SupportedFeatures() ResponseSupportedFeatures {
 	if m.c.Version < 3 || m.s[3] == 0 {
 		return ResponseSupportedFeatures{l: view.List{Base: view.EmptyBase}}
@@ -147,7 +148,8 @@ type ResponseAPIKey struct {
 // APIKey is the key of the API, as in request headers.
 func (v ResponseAPIKey) APIKey() fastcodec.APIKey { return v.m.APIKey(v.off) }
 
-// MinVersion is the lowest version that the server supports.
+// MinVersion is the lowest version that the server supports; Kafka 4 lists Produce from
+// version 0, but serves it only from version 3.
 func (v ResponseAPIKey) MinVersion() int16 { return v.m.Int16(v.off + 2) }
 
 // MaxVersion is the highest version that the server supports.

@@ -13,8 +13,8 @@ import (
 // ResponseData is a Response to write. Its zero value has Kafka's defaults except for
 // FinalizedFeaturesEpoch, which NewResponseData sets.
 type ResponseData struct {
-	// ErrorCode is the error; UNSUPPORTED_VERSION comes in a version 0 response that lists
-	// the supported versions.
+	// ErrorCode is the error, or 0; UNSUPPORTED_VERSION comes in a version 0 response that
+	// lists only the versions of ApiVersions itself.
 	ErrorCode fastcodec.ErrorCode
 	// APIKeys are the supported APIs; unless they list Produce from v0, Fetch v4 to v10 and
 	// FindCoordinator, librdkafka may omit record headers or compression.
@@ -22,7 +22,8 @@ type ResponseData struct {
 	// ThrottleTimeMs is the time that the client must wait before its next request, in ms; 0
 	// unless it exceeded a quota. From version 1.
 	ThrottleTimeMs int32 `kafka:"ThrottleTimeMs 1+ ignorable"`
-	// SupportedFeatures are the features that the server supports. From version 3, tag 0.
+	// SupportedFeatures are the features that the server supports; version 3 omits those
+	// whose lowest level is 0. From version 3, tag 0.
 	SupportedFeatures []ResponseSupportedFeatureData `kafka:"SupportedFeatures 3+ tag 0 ignorable"`
 	// FinalizedFeaturesEpoch is the version of FinalizedFeatures, which increases with each
 	// change; -1 if unknown. From version 3, default -1, tag 1.
@@ -46,7 +47,8 @@ func NewResponseData() ResponseData { return ResponseData{FinalizedFeaturesEpoch
 type ResponseAPIKeyData struct {
 	// APIKey is the key of the API, as in request headers.
 	APIKey fastcodec.APIKey `kafka:"ApiKey"`
-	// MinVersion is the lowest version that the server supports.
+	// MinVersion is the lowest version that the server supports; Kafka 4 lists Produce from
+	// version 0, but serves it only from version 3.
 	MinVersion int16
 	// MaxVersion is the highest version that the server supports.
 	MaxVersion int16

@@ -68,8 +68,8 @@ func (m *Request) Partitions() iter.Seq[RequestPartition] {
 // BrokerID is the broker that holds the replicas.
 func (m *Request) BrokerID() int32 { return m.c.Int32(0) }
 
-// BrokerEpoch is the epoch that the broker received when it last registered; requests
-// with an older epoch are refused; -1 if unknown. Default -1.
+// BrokerEpoch is the epoch of the broker's current registration; the controller refuses
+// any other value, including -1. Default -1.
 func (m *Request) BrokerEpoch() int64 { return m.c.Int64(4) }
 
 // Directories are the log directories, with their replicas.

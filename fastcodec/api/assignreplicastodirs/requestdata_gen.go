@@ -15,8 +15,8 @@ import (
 type RequestData struct {
 	// BrokerID is the broker that holds the replicas.
 	BrokerID int32 `kafka:"BrokerId"`
-	// BrokerEpoch is the epoch that the broker received when it last registered; requests
-	// with an older epoch are refused; -1 if unknown. Default -1.
+	// BrokerEpoch is the epoch of the broker's current registration; the controller refuses
+	// any other value, including -1. Default -1.
 	BrokerEpoch int64 `kafka:"BrokerEpoch = -1"`
 	// Directories are the log directories, with their replicas.
 	Directories []RequestDirectoryData

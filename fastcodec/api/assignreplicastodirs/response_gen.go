@@ -10,7 +10,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/view"
 )
 
-// Response reports the replicas that were recorded. It is Kafka's
+// Response reports for each replica whether its directory was recorded. It is Kafka's
 // AssignReplicasToDirsResponse, version 0.
 //
 //	ThrottleTimeMs  int32
@@ -237,7 +237,7 @@ func (v ResponsePartition) Directory() ResponseDirectory {
 // PartitionIndex.
 func (v ResponsePartition) Partition() int32 { return v.m.Int32(v.off) }
 
-// ErrorCode is the error; 0 if there is none.
+// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
 func (v ResponsePartition) ErrorCode() fastcodec.ErrorCode { return v.m.ErrorCode(v.off + 4) }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.

@@ -15,8 +15,9 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/view"
 )
 
-// Request tells a voter which node is the leader; sent by the new leader until all
-// voters have responded. It is Kafka's BeginQuorumEpochRequest, versions 0 to 1.
+// Request tells a voter which node is the leader; the leader sends it after its
+// election, and again to any voter that doesn't fetch. It is Kafka's
+// BeginQuorumEpochRequest, versions 0 to 1.
 //
 //	ClusterID        string                   can be null
 //	VoterID          int32                    version 1 only, default -1
@@ -67,7 +68,8 @@ func (m *Request) Partitions() iter.Seq[RequestPartition] {
 	}
 }
 
-// ClusterID is the ID of the cluster; null if unknown.
+// ClusterID is the ID of the cluster, which the receiver compares with its own; null to
+// skip this check.
 func (m *Request) ClusterID() []byte { return m.c.Bytes(m.s[0], m.s[1]) }
 
 // VoterID is the node ID of the voter that receives the request; -1 if unknown. Version

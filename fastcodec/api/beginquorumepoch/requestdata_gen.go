@@ -13,7 +13,8 @@ import (
 // RequestData is a Request to write. Its zero value has Kafka's defaults except for
 // VoterID, which NewRequestData sets.
 type RequestData struct {
-	// ClusterID is the ID of the cluster; null if unknown.
+	// ClusterID is the ID of the cluster, which the receiver compares with its own; null to
+	// skip this check.
 	ClusterID []byte `kafka:"ClusterId string null = null"`
 	// VoterID is the node ID of the voter that receives the request; -1 if unknown. Version
 	// 1 only, default -1.

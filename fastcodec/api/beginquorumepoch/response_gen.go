@@ -61,10 +61,10 @@ func (m *Response) Partitions() iter.Seq[ResponsePartition] {
 	}
 }
 
-// ErrorCode is the error; 0 if there is none.
+// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
 func (m *Response) ErrorCode() fastcodec.ErrorCode { return m.c.ErrorCode(0) }
 
-// Topics are the topics: always __cluster_metadata with partition 0.
+// Topics are the topics: only __cluster_metadata with partition 0.
 func (m *Response) Topics() ResponseTopics {
 	return ResponseTopics{view.Of(&m.c), view.List{N: m.s[0], Base: m.s[1]}}
 }
@@ -168,7 +168,7 @@ func (v ResponsePartition) Topic() []byte { return ResponseTopic{m: v.m, s: v.to
 // PartitionIndex.
 func (v ResponsePartition) Partition() int32 { return v.m.Int32(v.off) }
 
-// ErrorCode is the error; 0 if there is none.
+// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
 func (v ResponsePartition) ErrorCode() fastcodec.ErrorCode { return v.m.ErrorCode(v.off + 4) }
 
 // LeaderID is the node ID of the leader that the voter knows; -1 if it knows none.

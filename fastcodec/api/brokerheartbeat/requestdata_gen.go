@@ -15,8 +15,8 @@ import (
 type RequestData struct {
 	// BrokerID is the broker that sends the heartbeat.
 	BrokerID int32 `kafka:"BrokerId"`
-	// BrokerEpoch is the epoch that the broker received when it last registered; requests
-	// with an older epoch are refused; -1 if unknown. Default -1.
+	// BrokerEpoch is the epoch of the broker's current registration; the controller refuses
+	// any other value, including -1. Default -1.
 	BrokerEpoch int64 `kafka:"BrokerEpoch = -1"`
 	// CurrentMetadataOffset is the offset of the last metadata record that the broker has
 	// applied.
@@ -31,7 +31,7 @@ type RequestData struct {
 	// tag 0.
 	OfflineLogDirs []fastcodec.UUID `kafka:"OfflineLogDirs 1+ tag 0"`
 	// CordonedLogDirs are the IDs of the log directories that accept no new replicas; null
-	// while the broker starts. Version 2 only, tag 1.
+	// to leave them unchanged. Version 2 only, tag 1.
 	CordonedLogDirs []fastcodec.UUID `kafka:"CordonedLogDirs 2+ null = null tag 1"`
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag

@@ -42,14 +42,14 @@ func (m *Response) Reset() { m.c.Reset() }
 // unless it exceeded a quota.
 func (m *Response) ThrottleTimeMs() int32 { return m.c.Int32(0) }
 
-// ErrorCode is the error; 0 if there is none.
+// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
 func (m *Response) ErrorCode() fastcodec.ErrorCode { return m.c.ErrorCode(4) }
 
 // IsCaughtUp reports whether the broker's metadata is recent enough to serve clients.
 func (m *Response) IsCaughtUp() bool { return m.c.Bool(6) }
 
-// IsFenced reports whether the broker is fenced, which means that it must not serve
-// clients. Default true.
+// IsFenced reports whether the broker is fenced, which means that it leads no partitions
+// and Metadata doesn't list it. Default true.
 func (m *Response) IsFenced() bool { return m.c.Bool(7) }
 
 // ShouldShutDown reports whether the broker may shut down now.

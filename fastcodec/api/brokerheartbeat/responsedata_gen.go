@@ -16,12 +16,12 @@ type ResponseData struct {
 	// ThrottleTimeMs is the time that the client must wait before its next request, in ms; 0
 	// unless it exceeded a quota.
 	ThrottleTimeMs int32
-	// ErrorCode is the error; 0 if there is none.
+	// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
 	ErrorCode fastcodec.ErrorCode
 	// IsCaughtUp reports whether the broker's metadata is recent enough to serve clients.
 	IsCaughtUp bool
-	// IsFenced reports whether the broker is fenced, which means that it must not serve
-	// clients. Default true.
+	// IsFenced reports whether the broker is fenced, which means that it leads no partitions
+	// and Metadata doesn't list it. Default true.
 	IsFenced bool `kafka:"IsFenced = true"`
 	// ShouldShutDown reports whether the broker may shut down now.
 	ShouldShutDown bool

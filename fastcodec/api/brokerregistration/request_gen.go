@@ -53,11 +53,11 @@ func (m *Request) Reset() { m.c.Reset() }
 // BrokerID is the ID of the broker that starts (node.id).
 func (m *Request) BrokerID() int32 { return m.c.Int32(0) }
 
-// ClusterID is the ID of the cluster; null if unknown.
+// ClusterID is the ID of the cluster.
 func (m *Request) ClusterID() []byte { return m.c.Bytes(m.s[0], m.s[1]) }
 
-// IncarnationID is a random ID of this process, which distinguishes a restart from a
-// second broker with the same ID.
+// IncarnationID is a random ID, new at each start, which distinguishes a repeated
+// request from another process with the same broker ID.
 func (m *Request) IncarnationID() fastcodec.UUID { return m.c.UUID(m.s[1]) }
 
 // Listeners are the addresses of the node, one per listener.

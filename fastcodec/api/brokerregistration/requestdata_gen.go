@@ -15,10 +15,10 @@ import (
 type RequestData struct {
 	// BrokerID is the ID of the broker that starts (node.id).
 	BrokerID int32 `kafka:"BrokerId"`
-	// ClusterID is the ID of the cluster; null if unknown.
+	// ClusterID is the ID of the cluster.
 	ClusterID []byte `kafka:"ClusterId string"`
-	// IncarnationID is a random ID of this process, which distinguishes a restart from a
-	// second broker with the same ID.
+	// IncarnationID is a random ID, new at each start, which distinguishes a repeated
+	// request from another process with the same broker ID.
 	IncarnationID fastcodec.UUID `kafka:"IncarnationId"`
 	// Listeners are the addresses of the node, one per listener.
 	Listeners []RequestListenerData

@@ -7,7 +7,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/view"
 )
 
-// Response returns the broker's new epoch. It is Kafka's BrokerRegistrationResponse,
+// Response returns the broker's epoch. It is Kafka's BrokerRegistrationResponse,
 // versions 0 to 4.
 //
 //	ThrottleTimeMs  int32
@@ -40,7 +40,7 @@ func (m *Response) Reset() { m.c.Reset() }
 // unless it exceeded a quota.
 func (m *Response) ThrottleTimeMs() int32 { return m.c.Int32(0) }
 
-// ErrorCode is the error; 0 if there is none.
+// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
 func (m *Response) ErrorCode() fastcodec.ErrorCode { return m.c.ErrorCode(4) }
 
 // BrokerEpoch is the epoch that the broker must send in its requests; -1 after an error.

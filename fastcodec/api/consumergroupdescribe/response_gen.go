@@ -85,21 +85,20 @@ type ResponseGroup struct {
 	s *[12]uint32
 }
 
-// ErrorCode is the error; 0 if there is none.
+// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
 func (v ResponseGroup) ErrorCode() fastcodec.ErrorCode { return v.m.ErrorCode(v.s[0]) }
 
-// ErrorMessage is the server's explanation of the error; null or empty if it gives none.
+// ErrorMessage is the server's text for the error code, if it gives one. Can be null.
 func (v ResponseGroup) ErrorMessage() []byte { return v.m.Bytes(v.s[1], v.s[2]) }
 
 // GroupID is the ID of the group (group.id).
 func (v ResponseGroup) GroupID() []byte { return v.m.Bytes(v.s[3], v.s[4]) }
 
-// GroupState is the state of the group, such as Empty, Stable or Dead; empty after an
-// error.
+// GroupState is the state of the group, such as Empty or Stable.
 func (v ResponseGroup) GroupState() []byte { return v.m.Bytes(v.s[5], v.s[6]) }
 
-// GroupEpoch is the version of the group's members and subscriptions; each new version
-// leads to a new assignment.
+// GroupEpoch is the epoch of the group, which increases when the group needs a new
+// assignment.
 func (v ResponseGroup) GroupEpoch() int32 { return v.m.Int32(v.s[6]) }
 
 // AssignmentEpoch is the group epoch that the target assignment was computed for.
@@ -169,15 +168,14 @@ type ResponseMember struct {
 // MemberID is the ID of the member, unique within its group.
 func (v ResponseMember) MemberID() []byte { return v.m.Bytes(v.s[0], v.s[1]) }
 
-// InstanceID is the member's group.instance.id, which lets it keep its partitions over a
+// InstanceID is the member's group.instance.id, which lets it keep its assignment over a
 // restart; null if it has none.
 func (v ResponseMember) InstanceID() []byte { return v.m.Bytes(v.s[2], v.s[3]) }
 
 // RackID is the rack of the client (client.rack); null or empty if not set.
 func (v ResponseMember) RackID() []byte { return v.m.Bytes(v.s[4], v.s[5]) }
 
-// MemberEpoch is the epoch of the member's assignment; lower than the group epoch while
-// a rebalance is in progress.
+// MemberEpoch is the epoch of the member's assignment; -2 while a static member is away.
 func (v ResponseMember) MemberEpoch() int32 { return v.m.Int32(v.s[5]) }
 
 // ClientID is the client.id of the member.

@@ -29,17 +29,16 @@ func NewResponseData() ResponseData { return ResponseData{} }
 // ResponseGroupData is a ResponseGroup to write. Its zero value has Kafka's defaults
 // except for AuthorizedOperations, which NewResponseGroupData sets.
 type ResponseGroupData struct {
-	// ErrorCode is the error; 0 if there is none.
+	// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
 	ErrorCode fastcodec.ErrorCode
-	// ErrorMessage is the server's explanation of the error; null or empty if it gives none.
+	// ErrorMessage is the server's text for the error code, if it gives one. Can be null.
 	ErrorMessage []byte `kafka:"ErrorMessage string null = null"`
 	// GroupID is the ID of the group (group.id).
 	GroupID []byte `kafka:"GroupId string"`
-	// GroupState is the state of the group, such as Empty, Stable or Dead; empty after an
-	// error.
+	// GroupState is the state of the group, such as Empty or Stable.
 	GroupState []byte `kafka:"GroupState string"`
-	// GroupEpoch is the version of the group's members and subscriptions; each new version
-	// leads to a new assignment.
+	// GroupEpoch is the epoch of the group, which increases when the group needs a new
+	// assignment.
 	GroupEpoch int32
 	// AssignmentEpoch is the group epoch that the target assignment was computed for.
 	AssignmentEpoch int32
@@ -64,13 +63,12 @@ func NewResponseGroupData() ResponseGroupData {
 type ResponseMemberData struct {
 	// MemberID is the ID of the member, unique within its group.
 	MemberID []byte `kafka:"MemberId string"`
-	// InstanceID is the member's group.instance.id, which lets it keep its partitions over a
+	// InstanceID is the member's group.instance.id, which lets it keep its assignment over a
 	// restart; null if it has none.
 	InstanceID []byte `kafka:"InstanceId string null = null"`
 	// RackID is the rack of the client (client.rack); null or empty if not set.
 	RackID []byte `kafka:"RackId string null = null"`
-	// MemberEpoch is the epoch of the member's assignment; lower than the group epoch while
-	// a rebalance is in progress.
+	// MemberEpoch is the epoch of the member's assignment; -2 while a static member is away.
 	MemberEpoch int32
 	// ClientID is the client.id of the member.
 	ClientID []byte `kafka:"ClientId string"`

@@ -16,8 +16,9 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/view"
 )
 
-// Request tells the coordinator that a member is alive, and what has changed since its
-// last heartbeat. It is Kafka's ConsumerGroupHeartbeatRequest, versions 0 to 1.
+// Request tells the coordinator that a member is alive, and what has changed; after a
+// lost response, send the unchanged fields too. It is Kafka's
+// ConsumerGroupHeartbeatRequest, versions 0 to 1.
 //
 //	GroupID               string
 //	MemberID              string
@@ -55,30 +56,32 @@ func (m *Request) Reset() { m.c.Reset() }
 // GroupID is the ID of the group (group.id).
 func (m *Request) GroupID() []byte { return m.c.Bytes(m.s[0], m.s[1]) }
 
-// MemberID is the UUID that the client chose for the member; empty in the first request
-// of version 0.
+// MemberID is the ID that the client chose for the member, usually a UUID; in version 0
+// it may join with an empty one, then use the ID in the response.
 func (m *Request) MemberID() []byte { return m.c.Bytes(m.s[2], m.s[3]) }
 
 // MemberEpoch is the member epoch from the last response; 0 to join, -1 to leave, -2 to
 // leave temporarily as a static member.
 func (m *Request) MemberEpoch() int32 { return m.c.Int32(m.s[3]) }
 
-// InstanceID is the member's group.instance.id, which lets it keep its partitions over a
-// restart; null if there is none or it is unchanged.
+// InstanceID is the member's group.instance.id; null if it has none or it is unchanged,
+// but a static member must send it with MemberEpoch 0 or -2.
 func (m *Request) InstanceID() []byte { return m.c.Bytes(m.s[4], m.s[5]) }
 
-// RackID is the rack of the client (client.rack); null if not set or unchanged.
+// RackID is the rack of the client (client.rack); null if not set or unchanged; send it
+// again with MemberEpoch 0.
 func (m *Request) RackID() []byte { return m.c.Bytes(m.s[6], m.s[7]) }
 
 // RebalanceTimeoutMs is the time that the member has to release partitions in a
-// rebalance, in ms; -1 if unchanged. Default -1.
+// rebalance, in ms; -1 if unchanged, but MemberEpoch 0 requires a value. Default -1.
 func (m *Request) RebalanceTimeoutMs() int32 { return m.c.Int32(m.s[7]) }
 
-// SubscribedTopicNames are the topics to read, by name; null if unchanged.
+// SubscribedTopicNames are the topics to read, by name; null if unchanged, but
+// MemberEpoch 0 requires this or SubscribedTopicRegex.
 func (m *Request) SubscribedTopicNames() fastcodec.Strings { return m.c.Strings(m.s[8], m.s[9]) }
 
 // SubscribedTopicRegex is a regular expression for further topics to read; empty for
-// none, null if unchanged. Version 1 only.
+// none, null if unchanged; send it again with MemberEpoch 0. Version 1 only.
 func (m *Request) SubscribedTopicRegex() []byte {
 	if m.c.Version < 1 {
 		return nil
@@ -87,11 +90,11 @@ func (m *Request) SubscribedTopicRegex() []byte {
 }
 
 // ServerAssignor is the assignment strategy that the member prefers, such as uniform or
-// range; null for none or if unchanged.
+// range; null for none or if unchanged; send it again with MemberEpoch 0.
 func (m *Request) ServerAssignor() []byte { return m.c.Bytes(m.s[12], m.s[13]) }
 
-// Topics are the partitions that the member holds, by topic; null if unchanged. Kafka's
-// TopicPartitions.
+// Topics are the partitions that the member holds, by topic; null if unchanged, but
+// MemberEpoch 0 requires an empty array. Kafka's TopicPartitions.
 func (m *Request) Topics() RequestTopics {
 	return RequestTopics{view.Of(&m.c), view.List{N: m.s[14], Base: m.s[15]}}
 }

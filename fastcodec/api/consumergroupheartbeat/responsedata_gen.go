@@ -15,17 +15,19 @@ type ResponseData struct {
 	// ThrottleTimeMs is the time that the client must wait before its next request, in ms; 0
 	// unless it exceeded a quota.
 	ThrottleTimeMs int32
-	// ErrorCode is the error; 0 if there is none.
+	// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
 	ErrorCode fastcodec.ErrorCode
-	// ErrorMessage is the server's explanation of the error; null or empty if it gives none.
+	// ErrorMessage is the server's text for the error code, if it gives one. Can be null.
 	ErrorMessage []byte `kafka:"ErrorMessage string null = null"`
 	// MemberID is the ID of the member; null after an error.
 	MemberID []byte `kafka:"MemberId string null = null"`
-	// MemberEpoch is the epoch to send in the next heartbeat.
+	// MemberEpoch is the epoch to send in the next heartbeat; -1 or -2 if the member has
+	// left.
 	MemberEpoch int32
 	// HeartbeatIntervalMs is the time until the next heartbeat, in ms.
 	HeartbeatIntervalMs int32
-	// Assignment is the new assignment of the member; null if unchanged.
+	// Assignment is the assignment of the member, which can repeat the previous one; null
+	// means no change.
 	Assignment *ResponseAssignmentData `kafka:"Assignment null = null"`
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag

@@ -13,11 +13,9 @@ import (
 // ConsumerGroupCurrentMemberAssignmentValue to write. Its zero value has Kafka's
 // defaults.
 type ConsumerGroupCurrentMemberAssignmentValueData struct {
-	// MemberEpoch is the epoch of the member's assignment; lower than the group epoch while
-	// a rebalance is in progress.
+	// MemberEpoch is the epoch of the member's assignment; -2 while a static member is away.
 	MemberEpoch int32
-	// PreviousMemberEpoch is the member epoch before this one; accepted once more, in case
-	// the member missed the response.
+	// PreviousMemberEpoch is the member epoch before this one.
 	PreviousMemberEpoch int32
 	// State is the state of the member: 0 stable, 1 has to release partitions, 2 waits for
 	// partitions that others release.
@@ -50,7 +48,7 @@ type ConsumerGroupCurrentMemberAssignmentValueTopicPartitionData struct {
 	// Partitions are the numbers of the partitions.
 	Partitions []int32
 	// AssignmentEpochs are the epochs in which the member received the partitions, in the
-	// same order; null if unknown. Tag 0.
+	// same order; reset to 0 when a static member leaves; null if unknown. Tag 0.
 	AssignmentEpochs []int32 `kafka:"AssignmentEpochs null tag 0"`
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag

@@ -46,7 +46,7 @@ func (m *ConsumerGroupMemberMetadataValue) Parse(body []byte, version int16) err
 // settings stay for the next Parse. Call no accessor until then.
 func (m *ConsumerGroupMemberMetadataValue) Reset() { m.c.Reset() }
 
-// InstanceID is the member's group.instance.id, which lets it keep its partitions over a
+// InstanceID is the member's group.instance.id, which lets it keep its assignment over a
 // restart; null if it has none.
 func (m *ConsumerGroupMemberMetadataValue) InstanceID() []byte { return m.c.Bytes(m.s[0], m.s[1]) }
 

@@ -14,7 +14,7 @@ import (
 // SubscribedTopicRegex, RebalanceTimeoutMs, ServerAssignor and ClassicMemberMetadata,
 // which NewConsumerGroupMemberMetadataValueData sets.
 type ConsumerGroupMemberMetadataValueData struct {
-	// InstanceID is the member's group.instance.id, which lets it keep its partitions over a
+	// InstanceID is the member's group.instance.id, which lets it keep its assignment over a
 	// restart; null if it has none.
 	InstanceID []byte `kafka:"InstanceId string null"`
 	// RackID is the rack of the client (client.rack); null or empty if not set.

@@ -37,11 +37,10 @@ func (m *ConsumerGroupMetadataValue) Parse(body []byte, version int16) error {
 // settings stay for the next Parse. Call no accessor until then.
 func (m *ConsumerGroupMetadataValue) Reset() { m.c.Reset() }
 
-// Epoch is the group epoch, which increases when members, subscriptions or topics
-// change.
+// Epoch is the group epoch, which increases when the group needs a new assignment.
 func (m *ConsumerGroupMetadataValue) Epoch() int32 { return m.c.Int32(0) }
 
-// MetadataHash is a hash of the partitions and racks of all subscribed topics; the group
+// MetadataHash is a hash of the partitions and racks of the group's topics; the group
 // rebalances when it changes. Tag 0.
 func (m *ConsumerGroupMetadataValue) MetadataHash() int64 {
 	if m.s[0] == 0 {

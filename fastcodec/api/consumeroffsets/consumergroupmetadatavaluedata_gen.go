@@ -12,10 +12,9 @@ import (
 // ConsumerGroupMetadataValueData is a ConsumerGroupMetadataValue to write. Its zero
 // value has Kafka's defaults.
 type ConsumerGroupMetadataValueData struct {
-	// Epoch is the group epoch, which increases when members, subscriptions or topics
-	// change.
+	// Epoch is the group epoch, which increases when the group needs a new assignment.
 	Epoch int32
-	// MetadataHash is a hash of the partitions and racks of all subscribed topics; the group
+	// MetadataHash is a hash of the partitions and racks of the group's topics; the group
 	// rebalances when it changes. Tag 0.
 	MetadataHash int64 `kafka:"MetadataHash tag 0"`
 	// UnknownTags are tagged fields that the schema lacks.

@@ -112,7 +112,7 @@ func (v ConsumerGroupPartitionMetadataValueTopic) Topic() []byte { return v.m.By
 // NumPartitions is the number of the topic's partitions.
 func (v ConsumerGroupPartitionMetadataValueTopic) NumPartitions() int32 { return v.m.Int32(v.s[2]) }
 
-// Partitions are the partitions, with their racks; empty if unknown. Kafka's
+// Partitions are the partitions, with their racks; empty since Kafka 4.0. Kafka's
 // PartitionMetadata.
 func (v ConsumerGroupPartitionMetadataValueTopic) Partitions() ConsumerGroupPartitionMetadataValuePartitions {
 	return ConsumerGroupPartitionMetadataValuePartitions{view.Of(v.m), view.List{N: v.s[3], Base: v.s[4]}, v.s}

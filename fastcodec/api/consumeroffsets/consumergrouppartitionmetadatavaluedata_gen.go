@@ -255,7 +255,7 @@ type ConsumerGroupPartitionMetadataValueTopicData struct {
 	Topic []byte `kafka:"TopicName string"`
 	// NumPartitions is the number of the topic's partitions.
 	NumPartitions int32
-	// Partitions are the partitions, with their racks; empty if unknown. Kafka's
+	// Partitions are the partitions, with their racks; empty since Kafka 4.0. Kafka's
 	// PartitionMetadata.
 	Partitions []ConsumerGroupPartitionMetadataValuePartitionData `kafka:"PartitionMetadata"`
 	// UnknownTags are tagged fields that the schema lacks.

@@ -10,8 +10,8 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/view"
 )
 
-// GroupMetadataValue holds the state and the members of a classic group. It is Kafka's
-// GroupMetadataValue, versions 0 to 4.
+// GroupMetadataValue holds the generation and the members of a classic group. It is
+// Kafka's GroupMetadataValue, versions 0 to 4.
 //
 //	ProtocolType           string
 //	Generation             int32
@@ -47,8 +47,8 @@ func (m *GroupMetadataValue) Parse(body []byte, version int16) error {
 // settings stay for the next Parse. Call no accessor until then.
 func (m *GroupMetadataValue) Reset() { m.c.Reset() }
 
-// ProtocolType is the kind of group, such as consumer or connect; empty for a group that
-// only commits offsets.
+// ProtocolType is the kind of group, such as consumer or connect; empty until a member
+// has joined.
 func (m *GroupMetadataValue) ProtocolType() []byte { return m.c.Bytes(m.s[0], m.s[1]) }
 
 // Generation is the generation of the group, which increases with each rebalance.
@@ -157,7 +157,7 @@ func (v GroupMetadataValueMember) SessionTimeout() int32 {
 func (v GroupMetadataValueMember) Subscription() []byte { return v.m.Bytes(v.s[8], v.s[9]) }
 
 // Assignment is the member's assignment; for consumers a ConsumerProtocolAssignment with
-// its version in front.
+// its version in front; empty if the leader sent none.
 func (v GroupMetadataValueMember) Assignment() []byte { return v.m.Bytes(v.s[10], v.s[11]) }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.

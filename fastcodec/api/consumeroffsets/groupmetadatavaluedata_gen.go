@@ -13,8 +13,8 @@ import (
 // defaults except for Protocol, Leader and CurrentStateTimestamp, which
 // NewGroupMetadataValueData sets.
 type GroupMetadataValueData struct {
-	// ProtocolType is the kind of group, such as consumer or connect; empty for a group that
-	// only commits offsets.
+	// ProtocolType is the kind of group, such as consumer or connect; empty until a member
+	// has joined.
 	ProtocolType []byte `kafka:"protocolType string"`
 	// Generation is the generation of the group, which increases with each rebalance.
 	Generation int32 `kafka:"generation"`
@@ -68,7 +68,7 @@ type GroupMetadataValueMemberData struct {
 	// ConsumerProtocolSubscription with its version in front.
 	Subscription []byte `kafka:"subscription bytes"`
 	// Assignment is the member's assignment; for consumers a ConsumerProtocolAssignment with
-	// its version in front.
+	// its version in front; empty if the leader sent none.
 	Assignment []byte `kafka:"assignment bytes"`
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag

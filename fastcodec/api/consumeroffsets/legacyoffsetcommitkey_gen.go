@@ -8,8 +8,8 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/view"
 )
 
-// LegacyOffsetCommitKey identifies an offset that a group has committed; written by very
-// old releases. It is Kafka's LegacyOffsetCommitKey, version 0.
+// LegacyOffsetCommitKey identifies an offset that a group has committed; Kafka no longer
+// writes it. It is Kafka's LegacyOffsetCommitKey, version 0.
 //
 //	Group      string
 //	Topic      string

@@ -8,7 +8,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/view"
 )
 
-// LegacyOffsetCommitValue holds a committed offset; written by very old releases. It is
+// LegacyOffsetCommitValue holds a committed offset; Kafka no longer writes it. It is
 // Kafka's LegacyOffsetCommitValue, version 0.
 //
 //	Offset           int64

@@ -47,7 +47,7 @@ func (m *Subscription) Reset() { m.c.Reset() }
 // Topics are the names of the topics that the consumer wants to read.
 func (m *Subscription) Topics() fastcodec.Strings { return m.c.Strings(m.s[0], m.s[1]) }
 
-// UserData is the data of a custom assignor; null if there is none.
+// UserData is the assignor's own data; null if there is none.
 func (m *Subscription) UserData() []byte { return m.c.Bytes(m.s[2], m.s[3]) }
 
 // OwnedPartitions are the partitions that the consumer currently holds, by topic. From
@@ -59,8 +59,8 @@ func (m *Subscription) OwnedPartitions() SubscriptionOwnedPartitions {
 	return SubscriptionOwnedPartitions{view.Of(&m.c), view.List{N: m.s[4], Base: m.s[5]}}
 }
 
-// GenerationID is the generation in which the consumer received OwnedPartitions; -1 if
-// unknown. From version 2, default -1.
+// GenerationID is the last generation that the consumer joined; -1 if unknown. From
+// version 2, default -1.
 func (m *Subscription) GenerationID() int32 {
 	if m.c.Version < 2 {
 		return -1

@@ -14,13 +14,13 @@ import (
 type SubscriptionData struct {
 	// Topics are the names of the topics that the consumer wants to read.
 	Topics [][]byte `kafka:"Topics string"`
-	// UserData is the data of a custom assignor; null if there is none.
+	// UserData is the assignor's own data; null if there is none.
 	UserData []byte `kafka:"UserData bytes null = null"`
 	// OwnedPartitions are the partitions that the consumer currently holds, by topic. From
 	// version 1.
 	OwnedPartitions []SubscriptionOwnedPartitionData `kafka:"OwnedPartitions 1+ ignorable"`
-	// GenerationID is the generation in which the consumer received OwnedPartitions; -1 if
-	// unknown. From version 2, default -1.
+	// GenerationID is the last generation that the consumer joined; -1 if unknown. From
+	// version 2, default -1.
 	GenerationID int32 `kafka:"GenerationId 2+ = -1 ignorable"`
 	// RackID is the rack of the client (client.rack); null or empty if not set. Version 3
 	// only.

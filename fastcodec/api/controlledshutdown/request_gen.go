@@ -47,8 +47,8 @@ func (m *Request) Reset() { m.c.Reset() }
 // BrokerID is the broker that will stop.
 func (m *Request) BrokerID() int32 { return m.c.Int32(0) }
 
-// BrokerEpoch is the epoch that the broker received when it last registered; requests
-// with an older epoch are refused; -1 if unknown. From version 2, default -1.
+// BrokerEpoch is the epoch that the broker received when it registered; -1 if unknown.
+// From version 2, default -1.
 func (m *Request) BrokerEpoch() int64 {
 	if m.c.Version < 2 {
 		return -1

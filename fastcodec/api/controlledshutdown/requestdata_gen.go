@@ -15,8 +15,8 @@ import (
 type RequestData struct {
 	// BrokerID is the broker that will stop.
 	BrokerID int32 `kafka:"BrokerId"`
-	// BrokerEpoch is the epoch that the broker received when it last registered; requests
-	// with an older epoch are refused; -1 if unknown. From version 2, default -1.
+	// BrokerEpoch is the epoch that the broker received when it registered; -1 if unknown.
+	// From version 2, default -1.
 	BrokerEpoch int64 `kafka:"BrokerEpoch 2+ = -1 ignorable"`
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag

@@ -12,10 +12,10 @@ import (
 
 // ResponseData is a Response to write. Its zero value has Kafka's defaults.
 type ResponseData struct {
-	// ErrorCode is the error; 0 if there is none.
+	// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
 	ErrorCode fastcodec.ErrorCode
-	// RemainingPartitions are the partitions that the broker still leads; it repeats the
-	// request until the list is empty.
+	// RemainingPartitions are the partitions that the broker still leads, except those with
+	// only one replica.
 	RemainingPartitions []ResponseRemainingPartitionData
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag

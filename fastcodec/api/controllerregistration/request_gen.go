@@ -14,8 +14,8 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/view"
 )
 
-// Request tells the active controller the addresses and the features of another
-// controller. It is Kafka's ControllerRegistrationRequest, version 0.
+// Request tells the active controller the addresses and the features of a controller. It
+// is Kafka's ControllerRegistrationRequest, version 0.
 //
 //	ControllerID      int32
 //	IncarnationID     uuid

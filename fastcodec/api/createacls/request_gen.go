@@ -91,7 +91,8 @@ type RequestCreation struct {
 // ID, 6 delegation token, 7 user. See the constants such as [fastcodec.ACLResourceAny].
 func (v RequestCreation) ResourceType() int8 { return v.m.Int8(v.s[0]) }
 
-// ResourceName is the name or the prefix of the resources; * for all of this type.
+// ResourceName is the name or the prefix of the resources; * means all of this type, but
+// only with the literal pattern type; kafka-cluster for the cluster.
 func (v RequestCreation) ResourceName() []byte { return v.m.Bytes(v.s[1], v.s[2]) }
 
 // ResourcePatternType is the meaning of ResourceName: 3 literal, 4 prefix. From version
@@ -107,7 +108,8 @@ func (v RequestCreation) ResourcePatternType() int8 {
 // all.
 func (v RequestCreation) Principal() []byte { return v.m.Bytes(v.s[3], v.s[4]) }
 
-// Host is the client address that the rule applies to; * for any.
+// Host is the client IP address that the rule applies to, or from Kafka 4.4 a range such
+// as 10.0.0.0/8; * for any.
 func (v RequestCreation) Host() []byte { return v.m.Bytes(v.s[5], v.s[6]) }
 
 // Operation is the operation, such as 2 all, 3 read, 4 write, 5 create, 6 delete, 7

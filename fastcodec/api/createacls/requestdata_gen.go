@@ -29,7 +29,8 @@ type RequestCreationData struct {
 	// ResourceType is the type of the resource: 2 topic, 3 group, 4 cluster, 5 transactional
 	// ID, 6 delegation token, 7 user. See the constants such as [fastcodec.ACLResourceAny].
 	ResourceType int8
-	// ResourceName is the name or the prefix of the resources; * for all of this type.
+	// ResourceName is the name or the prefix of the resources; * means all of this type, but
+	// only with the literal pattern type; kafka-cluster for the cluster.
 	ResourceName []byte `kafka:"ResourceName string"`
 	// ResourcePatternType is the meaning of ResourceName: 3 literal, 4 prefix. From version
 	// 1, default 3. See the constants such as [fastcodec.PatternAny].
@@ -37,7 +38,8 @@ type RequestCreationData struct {
 	// Principal is the principal that the rule applies to, such as User:alice; User:* for
 	// all.
 	Principal []byte `kafka:"Principal string"`
-	// Host is the client address that the rule applies to; * for any.
+	// Host is the client IP address that the rule applies to, or from Kafka 4.4 a range such
+	// as 10.0.0.0/8; * for any.
 	Host []byte `kafka:"Host string"`
 	// Operation is the operation, such as 2 all, 3 read, 4 write, 5 create, 6 delete, 7
 	// alter, 8 describe or 9 cluster action. See the constants such as

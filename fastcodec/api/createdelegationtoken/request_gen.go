@@ -50,8 +50,8 @@ func (m *Request) Parse(body []byte, version int16) error {
 // settings stay for the next Parse. Call no accessor until then.
 func (m *Request) Reset() { m.c.Reset() }
 
-// OwnerPrincipalType is the type of the token's owner, usually User; null for the
-// sender. Version 3 only.
+// OwnerPrincipalType is the type of the token's owner, usually User; required if
+// OwnerPrincipalName is set, otherwise ignored and can be null. Version 3 only.
 func (m *Request) OwnerPrincipalType() []byte {
 	if m.c.Version < 3 {
 		return view.Empty
@@ -59,8 +59,8 @@ func (m *Request) OwnerPrincipalType() []byte {
 	return m.c.Bytes(m.s[0], m.s[1])
 }
 
-// OwnerPrincipalName is the name of the token's owner; null for the sender. Version 3
-// only.
+// OwnerPrincipalName is the name of the token's owner; null or empty for the sender.
+// Version 3 only.
 func (m *Request) OwnerPrincipalName() []byte {
 	if m.c.Version < 3 {
 		return view.Empty
@@ -73,8 +73,8 @@ func (m *Request) Renewers() RequestRenewers {
 	return RequestRenewers{view.Of(&m.c), view.List{N: m.s[4], Base: m.s[5]}}
 }
 
-// MaxLifetimeMs is the time after which the token can no longer be renewed, in ms; -1
-// for the broker's maximum.
+// MaxLifetimeMs is the token's longest life with renewals, in ms, at most the
+// controller's delegation.token.max.lifetime.ms; -1 for that limit.
 func (m *Request) MaxLifetimeMs() int64 { return m.c.Int64(m.s[6]) }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
@@ -109,7 +109,7 @@ type RequestRenewer struct {
 	s *[4]uint32
 }
 
-// PrincipalType is the type of the principal, usually User.
+// PrincipalType is the type of the principal, which must be User.
 func (v RequestRenewer) PrincipalType() []byte { return v.m.Bytes(v.s[0], v.s[1]) }
 
 // PrincipalName is the name of the principal.

@@ -13,16 +13,16 @@ import (
 // RequestData is a Request to write. Its zero value has Kafka's defaults except for
 // OwnerPrincipalType and OwnerPrincipalName, which NewRequestData sets.
 type RequestData struct {
-	// OwnerPrincipalType is the type of the token's owner, usually User; null for the
-	// sender. Version 3 only.
+	// OwnerPrincipalType is the type of the token's owner, usually User; required if
+	// OwnerPrincipalName is set, otherwise ignored and can be null. Version 3 only.
 	OwnerPrincipalType []byte `kafka:"OwnerPrincipalType string 3+ null"`
-	// OwnerPrincipalName is the name of the token's owner; null for the sender. Version 3
-	// only.
+	// OwnerPrincipalName is the name of the token's owner; null or empty for the sender.
+	// Version 3 only.
 	OwnerPrincipalName []byte `kafka:"OwnerPrincipalName string 3+ null"`
 	// Renewers are the principals that may renew the token, in addition to its owner.
 	Renewers []RequestRenewerData
-	// MaxLifetimeMs is the time after which the token can no longer be renewed, in ms; -1
-	// for the broker's maximum.
+	// MaxLifetimeMs is the token's longest life with renewals, in ms, at most the
+	// controller's delegation.token.max.lifetime.ms; -1 for that limit.
 	MaxLifetimeMs int64
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
@@ -42,7 +42,7 @@ func NewRequestData() RequestData {
 
 // RequestRenewerData is a RequestRenewer to write. Its zero value has Kafka's defaults.
 type RequestRenewerData struct {
-	// PrincipalType is the type of the principal, usually User.
+	// PrincipalType is the type of the principal, which must be User.
 	PrincipalType []byte `kafka:"PrincipalType string"`
 	// PrincipalName is the name of the principal.
 	PrincipalName []byte `kafka:"PrincipalName string"`

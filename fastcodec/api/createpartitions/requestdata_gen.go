@@ -14,7 +14,8 @@ import (
 type RequestData struct {
 	// Topics are the topics to add partitions to.
 	Topics []RequestTopicData
-	// TimeoutMs is the time that the server has to complete the request, in ms.
+	// TimeoutMs is the time that the client is willing to wait, in ms; with 0, a KRaft
+	// controller times out at once.
 	TimeoutMs int32
 	// ValidateOnly reports whether to check the request without making any change.
 	ValidateOnly bool

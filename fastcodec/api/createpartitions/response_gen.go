@@ -86,10 +86,10 @@ type ResponseTopic struct {
 // Topic is the name of the topic. Kafka's Name.
 func (v ResponseTopic) Topic() []byte { return v.m.Bytes(v.s[0], v.s[1]) }
 
-// ErrorCode is the error; 0 if there is none.
+// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
 func (v ResponseTopic) ErrorCode() fastcodec.ErrorCode { return v.m.ErrorCode(v.s[1]) }
 
-// ErrorMessage is the server's explanation of the error; null or empty if it gives none.
+// ErrorMessage is the server's text for the error code, if it gives one. Can be null.
 func (v ResponseTopic) ErrorMessage() []byte { return v.m.Bytes(v.s[2], v.s[3]) }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.

@@ -71,8 +71,7 @@ func (m *Request) Topics() RequestTopics {
 	return RequestTopics{view.Of(&m.c), view.List{N: m.s[0], Base: m.s[1]}}
 }
 
-// TimeoutMs is the time that the server has to complete the request, in ms. Default
-// 60000.
+// TimeoutMs is the time that the client is willing to wait, in ms. Default 60000.
 func (m *Request) TimeoutMs() int32 { return m.c.Int32(m.s[2]) }
 
 // ValidateOnly reports whether to check the request without creating any topic. From
@@ -121,12 +120,12 @@ type RequestTopic struct {
 // Topic is the name of the topic. Kafka's Name.
 func (v RequestTopic) Topic() []byte { return v.m.Bytes(v.s[0], v.s[1]) }
 
-// NumPartitions is the number of partitions; -1 for the broker's default, or if
-// Assignments is set.
+// NumPartitions is the number of partitions; -1 for the controller's num.partitions, or
+// if Assignments is set.
 func (v RequestTopic) NumPartitions() int32 { return v.m.Int32(v.s[1]) }
 
-// ReplicationFactor is the number of replicas per partition; -1 for the broker's
-// default, or if Assignments is set.
+// ReplicationFactor is the number of replicas per partition; -1 for the controller's
+// default.replication.factor, or if Assignments is set.
 func (v RequestTopic) ReplicationFactor() int16 { return v.m.Int16(v.s[1] + 4) }
 
 // Partitions are the brokers for each partition; empty to let the controller choose.

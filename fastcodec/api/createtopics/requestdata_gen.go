@@ -15,8 +15,7 @@ import (
 type RequestData struct {
 	// Topics are the topics to create.
 	Topics []RequestTopicData
-	// TimeoutMs is the time that the server has to complete the request, in ms. Default
-	// 60000.
+	// TimeoutMs is the time that the client is willing to wait, in ms. Default 60000.
 	TimeoutMs int32 `kafka:"timeoutMs = 60000"`
 	// ValidateOnly reports whether to check the request without creating any topic. From
 	// version 1.
@@ -253,11 +252,11 @@ func (x *RequestData) addTopic() *RequestTopicData {
 type RequestTopicData struct {
 	// Topic is the name of the topic. Kafka's Name.
 	Topic []byte `kafka:"Name string"`
-	// NumPartitions is the number of partitions; -1 for the broker's default, or if
-	// Assignments is set.
+	// NumPartitions is the number of partitions; -1 for the controller's num.partitions, or
+	// if Assignments is set.
 	NumPartitions int32
-	// ReplicationFactor is the number of replicas per partition; -1 for the broker's
-	// default, or if Assignments is set.
+	// ReplicationFactor is the number of replicas per partition; -1 for the controller's
+	// default.replication.factor, or if Assignments is set.
 	ReplicationFactor int16
 	// Partitions are the brokers for each partition; empty to let the controller choose.
 	// Kafka's Assignments.

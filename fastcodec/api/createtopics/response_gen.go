@@ -96,7 +96,8 @@ type ResponseTopic struct {
 // Topic is the name of the topic. Kafka's Name.
 func (v ResponseTopic) Topic() []byte { return v.m.Bytes(v.s[0], v.s[1]) }
 
-// TopicID is the UUID of the new topic; zero after an error. Version 7 only.
+// TopicID is the UUID of the new topic; zero after an error; meaningless if the request
+// only validated. Version 7 only.
 func (v ResponseTopic) TopicID() fastcodec.UUID {
 	if v.m.Version < 7 {
 		return fastcodec.UUID{}
@@ -104,7 +105,7 @@ func (v ResponseTopic) TopicID() fastcodec.UUID {
 	return v.m.UUID(v.s[1])
 }
 
-// ErrorCode is the error; 0 if there is none.
+// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
 func (v ResponseTopic) ErrorCode() fastcodec.ErrorCode {
 	d := uint32(0)
 	if v.m.Version >= 7 {
@@ -113,8 +114,8 @@ func (v ResponseTopic) ErrorCode() fastcodec.ErrorCode {
 	return v.m.ErrorCode(v.s[1] + d)
 }
 
-// ErrorMessage is the server's explanation of the error; null or empty if it gives none.
-// From version 1.
+// ErrorMessage is the server's text for the error code, if it gives one. From version 1,
+// can be null.
 func (v ResponseTopic) ErrorMessage() []byte {
 	if v.m.Version < 1 {
 		return view.Empty
@@ -123,7 +124,7 @@ func (v ResponseTopic) ErrorMessage() []byte {
 }
 
 // TopicConfigErrorCode is the reason why NumPartitions, ReplicationFactor and Configs
-// are missing; 0 if they are present. From version 5, tag 0.
+// are withheld although the topic has no error, or 0. From version 5, tag 0.
 func (v ResponseTopic) TopicConfigErrorCode() fastcodec.ErrorCode {
 	if view.Debug {
 		_ = view.Of(v.m)
@@ -156,8 +157,8 @@ func (v ResponseTopic) ReplicationFactor() int16 {
 	return v.m.Int16(v.s[3] + 4)
 }
 
-// Configs are all settings of the topic, including defaults; null or empty if the client
-// may not see them. From version 5.
+// Configs are the topic's settings, with the controller's defaults, which can differ
+// from the brokers'; null or empty if the client may not see them. From version 5.
 func (v ResponseTopic) Configs() ResponseConfigs {
 	if v.m.Version < 5 {
 		return ResponseConfigs{l: view.List{Base: view.EmptyBase}}
@@ -215,15 +216,15 @@ func (v ResponseConfig) Name() []byte { return v.m.Bytes(v.s[0], v.s[1]) }
 // Value is the value of the setting, as text; null if it is secret.
 func (v ResponseConfig) Value() []byte { return v.m.Bytes(v.s[2], v.s[3]) }
 
-// ReadOnly reports whether the setting is fixed while the broker runs.
+// ReadOnly reports whether the broker reports the setting as fixed while it runs.
 func (v ResponseConfig) ReadOnly() bool { return v.m.Bool(v.s[3]) }
 
-// ConfigSource is the origin of the value: 1 topic, 2 broker, 3 default of all brokers,
-// 4 broker's properties file, 5 Kafka's default; -1 unknown. Default -1. See the
+// ConfigSource is the origin of the value: 1 topic, 2 controller's node, 3 default of
+// all brokers, 4 controller's properties file, 5 Kafka's default. Default -1. See the
 // constants such as [fastcodec.ConfigSourceTopic].
 func (v ResponseConfig) ConfigSource() int8 { return v.m.Int8(v.s[3] + 1) }
 
-// IsSensitive reports whether the value is secret, and therefore left out.
+// IsSensitive reports whether the value is treated as secret, and therefore left out.
 func (v ResponseConfig) IsSensitive() bool { return v.m.Bool(v.s[3] + 2) }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.

@@ -32,15 +32,16 @@ func NewResponseData() ResponseData { return ResponseData{} }
 type ResponseTopicData struct {
 	// Topic is the name of the topic. Kafka's Name.
 	Topic []byte `kafka:"Name string"`
-	// TopicID is the UUID of the new topic; zero after an error. Version 7 only.
+	// TopicID is the UUID of the new topic; zero after an error; meaningless if the request
+	// only validated. Version 7 only.
 	TopicID fastcodec.UUID `kafka:"TopicId 7+ ignorable or Topic"`
-	// ErrorCode is the error; 0 if there is none.
+	// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
 	ErrorCode fastcodec.ErrorCode
-	// ErrorMessage is the server's explanation of the error; null or empty if it gives none.
-	// From version 1.
+	// ErrorMessage is the server's text for the error code, if it gives one. From version 1,
+	// can be null.
 	ErrorMessage []byte `kafka:"ErrorMessage string 1+ null ignorable"`
 	// TopicConfigErrorCode is the reason why NumPartitions, ReplicationFactor and Configs
-	// are missing; 0 if they are present. From version 5, tag 0.
+	// are withheld although the topic has no error, or 0. From version 5, tag 0.
 	TopicConfigErrorCode fastcodec.ErrorCode `kafka:"TopicConfigErrorCode 5+ tag 0 ignorable"`
 	// NumPartitions is the number of partitions; -1 if the client may not see it. From
 	// version 5, default -1.
@@ -48,8 +49,8 @@ type ResponseTopicData struct {
 	// ReplicationFactor is the number of replicas per partition; -1 if the client may not
 	// see it. From version 5, default -1.
 	ReplicationFactor int16 `kafka:"ReplicationFactor 5+ = -1 ignorable"`
-	// Configs are all settings of the topic, including defaults; null or empty if the client
-	// may not see them. From version 5.
+	// Configs are the topic's settings, with the controller's defaults, which can differ
+	// from the brokers'; null or empty if the client may not see them. From version 5.
 	Configs []ResponseConfigData `kafka:"Configs 5+ null ignorable"`
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
@@ -72,13 +73,13 @@ type ResponseConfigData struct {
 	Name []byte `kafka:"Name string"`
 	// Value is the value of the setting, as text; null if it is secret.
 	Value []byte `kafka:"Value string null"`
-	// ReadOnly reports whether the setting is fixed while the broker runs.
+	// ReadOnly reports whether the broker reports the setting as fixed while it runs.
 	ReadOnly bool
-	// ConfigSource is the origin of the value: 1 topic, 2 broker, 3 default of all brokers,
-	// 4 broker's properties file, 5 Kafka's default; -1 unknown. Default -1. See the
+	// ConfigSource is the origin of the value: 1 topic, 2 controller's node, 3 default of
+	// all brokers, 4 controller's properties file, 5 Kafka's default. Default -1. See the
 	// constants such as [fastcodec.ConfigSourceTopic].
 	ConfigSource int8 `kafka:"ConfigSource = -1 ignorable"`
-	// IsSensitive reports whether the value is secret, and therefore left out.
+	// IsSensitive reports whether the value is treated as secret, and therefore left out.
 	IsSensitive bool
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag

@@ -83,10 +83,10 @@ type ResponseFilterResult struct {
 	s *[6]uint32
 }
 
-// ErrorCode is the error; 0 if there is none.
+// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
 func (v ResponseFilterResult) ErrorCode() fastcodec.ErrorCode { return v.m.ErrorCode(v.s[0]) }
 
-// ErrorMessage is the server's explanation of the error; null or empty if it gives none.
+// ErrorMessage is the server's text for the error code, if it gives one. Can be null.
 func (v ResponseFilterResult) ErrorMessage() []byte { return v.m.Bytes(v.s[1], v.s[2]) }
 
 // MatchingACLs are the ACLs that matched the filter.
@@ -145,14 +145,15 @@ type ResponseMatchingACL struct {
 // ErrorCode is the reason why the ACL was not deleted; 0 if it was.
 func (v ResponseMatchingACL) ErrorCode() fastcodec.ErrorCode { return v.m.ErrorCode(v.s[0]) }
 
-// ErrorMessage is the server's explanation of the error; null or empty if it gives none.
+// ErrorMessage is the server's text for the error code, if it gives one. Can be null.
 func (v ResponseMatchingACL) ErrorMessage() []byte { return v.m.Bytes(v.s[1], v.s[2]) }
 
 // ResourceType is the type of the resource: 2 topic, 3 group, 4 cluster, 5 transactional
 // ID, 6 delegation token, 7 user. See the constants such as [fastcodec.ACLResourceAny].
 func (v ResponseMatchingACL) ResourceType() int8 { return v.m.Int8(v.s[2]) }
 
-// ResourceName is the name or the prefix of the resources; * for all of this type.
+// ResourceName is the name or the prefix of the resources; * means all of this type, but
+// only with the literal pattern type.
 func (v ResponseMatchingACL) ResourceName() []byte { return v.m.Bytes(v.s[3], v.s[4]) }
 
 // PatternType is the meaning of the resource name: 3 literal, 4 prefix. From version 1,
@@ -168,7 +169,8 @@ func (v ResponseMatchingACL) PatternType() int8 {
 // all.
 func (v ResponseMatchingACL) Principal() []byte { return v.m.Bytes(v.s[5], v.s[6]) }
 
-// Host is the client address that the rule applies to; * for any.
+// Host is the client IP address that the rule applies to, or from Kafka 4.4 a range such
+// as 10.0.0.0/8; * for any.
 func (v ResponseMatchingACL) Host() []byte { return v.m.Bytes(v.s[7], v.s[8]) }
 
 // Operation is the operation, such as 2 all, 3 read, 4 write, 5 create, 6 delete, 7

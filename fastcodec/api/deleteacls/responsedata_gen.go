@@ -29,9 +29,9 @@ func NewResponseData() ResponseData { return ResponseData{} }
 // ResponseFilterResultData is a ResponseFilterResult to write. Its zero value has
 // Kafka's defaults except for ErrorMessage, which NewResponseFilterResultData sets.
 type ResponseFilterResultData struct {
-	// ErrorCode is the error; 0 if there is none.
+	// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
 	ErrorCode fastcodec.ErrorCode
-	// ErrorMessage is the server's explanation of the error; null or empty if it gives none.
+	// ErrorMessage is the server's text for the error code, if it gives one. Can be null.
 	ErrorMessage []byte `kafka:"ErrorMessage string null"`
 	// MatchingACLs are the ACLs that matched the filter.
 	MatchingACLs []ResponseMatchingACLData `kafka:"MatchingAcls"`
@@ -50,12 +50,13 @@ func NewResponseFilterResultData() ResponseFilterResultData {
 type ResponseMatchingACLData struct {
 	// ErrorCode is the reason why the ACL was not deleted; 0 if it was.
 	ErrorCode fastcodec.ErrorCode
-	// ErrorMessage is the server's explanation of the error; null or empty if it gives none.
+	// ErrorMessage is the server's text for the error code, if it gives one. Can be null.
 	ErrorMessage []byte `kafka:"ErrorMessage string null"`
 	// ResourceType is the type of the resource: 2 topic, 3 group, 4 cluster, 5 transactional
 	// ID, 6 delegation token, 7 user. See the constants such as [fastcodec.ACLResourceAny].
 	ResourceType int8
-	// ResourceName is the name or the prefix of the resources; * for all of this type.
+	// ResourceName is the name or the prefix of the resources; * means all of this type, but
+	// only with the literal pattern type.
 	ResourceName []byte `kafka:"ResourceName string"`
 	// PatternType is the meaning of the resource name: 3 literal, 4 prefix. From version 1,
 	// default 3. See the constants such as [fastcodec.PatternAny].
@@ -63,7 +64,8 @@ type ResponseMatchingACLData struct {
 	// Principal is the principal that the rule applies to, such as User:alice; User:* for
 	// all.
 	Principal []byte `kafka:"Principal string"`
-	// Host is the client address that the rule applies to; * for any.
+	// Host is the client IP address that the rule applies to, or from Kafka 4.4 a range such
+	// as 10.0.0.0/8; * for any.
 	Host []byte `kafka:"Host string"`
 	// Operation is the operation, such as 2 all, 3 read, 4 write, 5 create, 6 delete, 7
 	// alter, 8 describe or 9 cluster action. See the constants such as

@@ -86,11 +86,11 @@ type ResponseResult struct {
 // GroupID is the ID of the group (group.id).
 func (v ResponseResult) GroupID() []byte { return v.m.Bytes(v.s[0], v.s[1]) }
 
-// ErrorCode is the error; 0 if there is none.
+// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
 func (v ResponseResult) ErrorCode() fastcodec.ErrorCode { return v.m.ErrorCode(v.s[1]) }
 
-// ErrorMessage is the server's explanation of the error; null or empty if it gives none.
-// Version 3 only.
+// ErrorMessage is the server's text for the error code, if it gives one. Version 3 only,
+// can be null.
 func (v ResponseResult) ErrorMessage() []byte {
 	if v.m.Version < 3 {
 		return nil

@@ -30,10 +30,10 @@ func NewResponseData() ResponseData { return ResponseData{} }
 type ResponseResultData struct {
 	// GroupID is the ID of the group (group.id).
 	GroupID []byte `kafka:"GroupId string"`
-	// ErrorCode is the error; 0 if there is none.
+	// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
 	ErrorCode fastcodec.ErrorCode
-	// ErrorMessage is the server's explanation of the error; null or empty if it gives none.
-	// Version 3 only.
+	// ErrorMessage is the server's text for the error code, if it gives one. Version 3 only,
+	// can be null.
 	ErrorMessage []byte `kafka:"ErrorMessage string 3+ null = null ignorable"`
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag

@@ -70,7 +70,7 @@ func (m *Request) Topics() RequestTopics {
 	return RequestTopics{view.Of(&m.c), view.List{N: m.s[0], Base: m.s[1]}}
 }
 
-// TimeoutMs is the time that the server has to complete the request, in ms.
+// TimeoutMs is the time that the client is willing to wait, in ms.
 func (m *Request) TimeoutMs() int32 { return m.c.Int32(m.s[2]) }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.

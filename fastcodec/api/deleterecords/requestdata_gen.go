@@ -14,7 +14,7 @@ import (
 type RequestData struct {
 	// Topics are the topics, with the partitions to delete records from.
 	Topics []RequestTopicData
-	// TimeoutMs is the time that the server has to complete the request, in ms.
+	// TimeoutMs is the time that the client is willing to wait, in ms.
 	TimeoutMs int32
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag

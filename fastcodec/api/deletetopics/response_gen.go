@@ -89,8 +89,8 @@ type ResponseTopic struct {
 	s *[4]uint32
 }
 
-// Topic is the name of the topic; null if the client sent a UUID and may not see the
-// name. Kafka's Name, can be null version 6 only.
+// Topic is the name of the topic; can be null after an error, if the client sent a UUID.
+// Kafka's Name, can be null version 6 only.
 func (v ResponseTopic) Topic() []byte { return v.m.Bytes(v.s[0], v.s[1]) }
 
 // TopicID is the UUID of the topic; zero if the client sent an unknown name. Version 6
@@ -102,7 +102,7 @@ func (v ResponseTopic) TopicID() fastcodec.UUID {
 	return v.m.UUID(v.s[1])
 }
 
-// ErrorCode is the error; 0 if there is none.
+// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
 func (v ResponseTopic) ErrorCode() fastcodec.ErrorCode {
 	d := uint32(0)
 	if v.m.Version >= 6 {
@@ -111,8 +111,8 @@ func (v ResponseTopic) ErrorCode() fastcodec.ErrorCode {
 	return v.m.ErrorCode(v.s[1] + d)
 }
 
-// ErrorMessage is the server's explanation of the error; null or empty if it gives none.
-// From version 5.
+// ErrorMessage is the server's text for the error code, if it gives one. From version 5,
+// can be null.
 func (v ResponseTopic) ErrorMessage() []byte {
 	if v.m.Version < 5 {
 		return nil

@@ -29,16 +29,16 @@ func NewResponseData() ResponseData { return ResponseData{} }
 // ResponseTopicData is a ResponseTopic to write. Its zero value has Kafka's defaults
 // except for Topic, which NewResponseTopicData sets.
 type ResponseTopicData struct {
-	// Topic is the name of the topic; null if the client sent a UUID and may not see the
-	// name. Kafka's Name, can be null version 6 only.
+	// Topic is the name of the topic; can be null after an error, if the client sent a UUID.
+	// Kafka's Name, can be null version 6 only.
 	Topic []byte `kafka:"Name string null 6+"`
 	// TopicID is the UUID of the topic; zero if the client sent an unknown name. Version 6
 	// only.
 	TopicID fastcodec.UUID `kafka:"TopicId 6+ ignorable or Topic"`
-	// ErrorCode is the error; 0 if there is none.
+	// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
 	ErrorCode fastcodec.ErrorCode
-	// ErrorMessage is the server's explanation of the error; null or empty if it gives none.
-	// From version 5.
+	// ErrorMessage is the server's text for the error code, if it gives one. From version 5,
+	// can be null.
 	ErrorMessage []byte `kafka:"ErrorMessage string 5+ null = null ignorable"`
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag

@@ -47,10 +47,10 @@ func (m *Response) Reset() { m.c.Reset() }
 // unless it exceeded a quota.
 func (m *Response) ThrottleTimeMs() int32 { return m.c.Int32(0) }
 
-// ErrorCode is the error; 0 if there is none.
+// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
 func (m *Response) ErrorCode() fastcodec.ErrorCode { return m.c.ErrorCode(4) }
 
-// ErrorMessage is the server's explanation of the error; null or empty if it gives none.
+// ErrorMessage is the server's text for the error code, if it gives one. Can be null.
 func (m *Response) ErrorMessage() []byte { return m.c.Bytes(m.s[0], m.s[1]) }
 
 // Resources are the resources that have matching ACLs.
@@ -95,7 +95,8 @@ type ResponseResource struct {
 // ID, 6 delegation token, 7 user. See the constants such as [fastcodec.ACLResourceAny].
 func (v ResponseResource) ResourceType() int8 { return v.m.Int8(v.s[0]) }
 
-// ResourceName is the name or the prefix of the resources; * for all of this type.
+// ResourceName is the name or the prefix of the resources; * means all of this type, but
+// only with the literal pattern type.
 func (v ResponseResource) ResourceName() []byte { return v.m.Bytes(v.s[1], v.s[2]) }
 
 // PatternType is the meaning of the resource name: 3 literal, 4 prefix. From version 1,
@@ -158,7 +159,8 @@ type ResponseACL struct {
 // all.
 func (v ResponseACL) Principal() []byte { return v.m.Bytes(v.s[0], v.s[1]) }
 
-// Host is the client address that the rule applies to; * for any.
+// Host is the client IP address that the rule applies to, or from Kafka 4.4 a range such
+// as 10.0.0.0/8; * for any.
 func (v ResponseACL) Host() []byte { return v.m.Bytes(v.s[2], v.s[3]) }
 
 // Operation is the operation, such as 2 all, 3 read, 4 write, 5 create, 6 delete, 7

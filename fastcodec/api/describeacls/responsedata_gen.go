@@ -16,9 +16,9 @@ type ResponseData struct {
 	// ThrottleTimeMs is the time that the client must wait before its next request, in ms; 0
 	// unless it exceeded a quota.
 	ThrottleTimeMs int32
-	// ErrorCode is the error; 0 if there is none.
+	// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
 	ErrorCode fastcodec.ErrorCode
-	// ErrorMessage is the server's explanation of the error; null or empty if it gives none.
+	// ErrorMessage is the server's text for the error code, if it gives one. Can be null.
 	ErrorMessage []byte `kafka:"ErrorMessage string null"`
 	// Resources are the resources that have matching ACLs.
 	Resources []ResponseResourceData
@@ -37,7 +37,8 @@ type ResponseResourceData struct {
 	// ResourceType is the type of the resource: 2 topic, 3 group, 4 cluster, 5 transactional
 	// ID, 6 delegation token, 7 user. See the constants such as [fastcodec.ACLResourceAny].
 	ResourceType int8
-	// ResourceName is the name or the prefix of the resources; * for all of this type.
+	// ResourceName is the name or the prefix of the resources; * means all of this type, but
+	// only with the literal pattern type.
 	ResourceName []byte `kafka:"ResourceName string"`
 	// PatternType is the meaning of the resource name: 3 literal, 4 prefix. From version 1,
 	// default 3. See the constants such as [fastcodec.PatternAny].
@@ -56,7 +57,8 @@ type ResponseACLData struct {
 	// Principal is the principal that the rule applies to, such as User:alice; User:* for
 	// all.
 	Principal []byte `kafka:"Principal string"`
-	// Host is the client address that the rule applies to; * for any.
+	// Host is the client IP address that the rule applies to, or from Kafka 4.4 a range such
+	// as 10.0.0.0/8; * for any.
 	Host []byte `kafka:"Host string"`
 	// Operation is the operation, such as 2 all, 3 read, 4 write, 5 create, 6 delete, 7
 	// alter, 8 describe or 9 cluster action. See the constants such as

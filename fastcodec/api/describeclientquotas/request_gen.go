@@ -48,7 +48,7 @@ func (m *Request) Parse(body []byte, version int16) error {
 func (m *Request) Reset() { m.c.Reset() }
 
 // Components are the conditions that the owner of a quota must meet; empty for all
-// quotas.
+// quotas, if Strict is false.
 func (m *Request) Components() RequestComponents {
 	return RequestComponents{view.Of(&m.c), view.List{N: m.s[0], Base: m.s[1]}}
 }
@@ -92,7 +92,8 @@ type RequestComponent struct {
 // EntityType is the type of the name: user, client-id or ip.
 func (v RequestComponent) EntityType() []byte { return v.m.Bytes(v.s[0], v.s[1]) }
 
-// MatchType is the condition: 0 the name in Match, 1 the default, 2 any name.
+// MatchType is the condition: 0 the name in Match, 1 the default, 2 any name or the
+// default.
 func (v RequestComponent) MatchType() int8 { return v.m.Int8(v.s[1]) }
 
 // Match is the name to match; null unless MatchType is 0.

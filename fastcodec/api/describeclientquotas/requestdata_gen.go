@@ -13,7 +13,7 @@ import (
 // RequestData is a Request to write. Its zero value has Kafka's defaults.
 type RequestData struct {
 	// Components are the conditions that the owner of a quota must meet; empty for all
-	// quotas.
+	// quotas, if Strict is false.
 	Components []RequestComponentData
 	// Strict reports whether to leave out quotas whose owner has other types of names than
 	// those in Components.
@@ -32,7 +32,8 @@ func NewRequestData() RequestData { return RequestData{} }
 type RequestComponentData struct {
 	// EntityType is the type of the name: user, client-id or ip.
 	EntityType []byte `kafka:"EntityType string"`
-	// MatchType is the condition: 0 the name in Match, 1 the default, 2 any name.
+	// MatchType is the condition: 0 the name in Match, 1 the default, 2 any name or the
+	// default.
 	MatchType int8
 	// Match is the name to match; null unless MatchType is 0.
 	Match []byte `kafka:"Match string null"`

@@ -45,9 +45,9 @@ func (m *Request) Reset() { m.c.Reset() }
 // ClusterAuthorizedOperations.
 func (m *Request) IncludeClusterAuthorizedOperations() bool { return m.c.Bool(0) }
 
-// EndpointType is the type of the nodes to list: 1 brokers, 2 controllers; only
-// controllers can list controllers. From version 1, default 1. See the constants such as
-// [fastcodec.EndpointBroker].
+// EndpointType is the type of the nodes to list: 1 brokers, 2 controllers; brokers list
+// only brokers, and controllers only controllers. From version 1, default 1. See the
+// constants such as [fastcodec.EndpointBroker].
 func (m *Request) EndpointType() int8 {
 	if m.c.Version < 1 {
 		return 1
@@ -55,8 +55,8 @@ func (m *Request) EndpointType() int8 {
 	return m.c.Int8(1)
 }
 
-// IncludeFencedBrokers reports whether to list fenced brokers, which do not serve
-// clients. Version 2 only.
+// IncludeFencedBrokers reports whether to list fenced brokers too, which Metadata omits.
+// Version 2 only.
 func (m *Request) IncludeFencedBrokers() bool {
 	if m.c.Version < 2 {
 		return false

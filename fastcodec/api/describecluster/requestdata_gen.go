@@ -14,12 +14,12 @@ type RequestData struct {
 	// IncludeClusterAuthorizedOperations reports whether the response should contain
 	// ClusterAuthorizedOperations.
 	IncludeClusterAuthorizedOperations bool
-	// EndpointType is the type of the nodes to list: 1 brokers, 2 controllers; only
-	// controllers can list controllers. From version 1, default 1. See the constants such as
-	// [fastcodec.EndpointBroker].
+	// EndpointType is the type of the nodes to list: 1 brokers, 2 controllers; brokers list
+	// only brokers, and controllers only controllers. From version 1, default 1. See the
+	// constants such as [fastcodec.EndpointBroker].
 	EndpointType int8 `kafka:"EndpointType 1+ = 1"`
-	// IncludeFencedBrokers reports whether to list fenced brokers, which do not serve
-	// clients. Version 2 only.
+	// IncludeFencedBrokers reports whether to list fenced brokers too, which Metadata omits.
+	// Version 2 only.
 	IncludeFencedBrokers bool `kafka:"IncludeFencedBrokers 2+"`
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag

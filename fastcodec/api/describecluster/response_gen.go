@@ -48,10 +48,10 @@ func (m *Response) Reset() { m.c.Reset() }
 // unless it exceeded a quota.
 func (m *Response) ThrottleTimeMs() int32 { return m.c.Int32(0) }
 
-// ErrorCode is the error that affects the whole request; 0 if there is none.
+// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
 func (m *Response) ErrorCode() fastcodec.ErrorCode { return m.c.ErrorCode(4) }
 
-// ErrorMessage is the server's explanation of the error; null or empty if it gives none.
+// ErrorMessage is the server's text for the error code, if it gives one. Can be null.
 func (m *Response) ErrorMessage() []byte { return m.c.Bytes(m.s[0], m.s[1]) }
 
 // EndpointType is the type of the listed nodes: 1 brokers, 2 controllers. From version
@@ -63,10 +63,10 @@ func (m *Response) EndpointType() int8 {
 	return m.c.Int8(m.s[1])
 }
 
-// ClusterID is the ID of the cluster; null if unknown.
+// ClusterID is the ID of the cluster.
 func (m *Response) ClusterID() []byte { return m.c.Bytes(m.s[2], m.s[3]) }
 
-// ControllerID is the node to send requests for the controller to; -1 if there is none.
+// ControllerID is the node to send requests for the controller to; -1 if none is known.
 // Default -1.
 func (m *Response) ControllerID() int32 { return m.c.Int32(m.s[3]) }
 
@@ -127,8 +127,8 @@ func (v ResponseBroker) Port() int32 { return v.m.Int32(v.s[2]) }
 // Rack is the rack of the broker (broker.rack); null if not set.
 func (v ResponseBroker) Rack() []byte { return v.m.Bytes(v.s[3], v.s[4]) }
 
-// IsFenced reports whether the broker is fenced, which means that it does not serve
-// clients. Version 2 only.
+// IsFenced reports whether the broker is fenced, which means that it may not lead
+// partitions and Metadata omits it. Version 2 only.
 func (v ResponseBroker) IsFenced() bool {
 	if v.m.Version < 2 {
 		return false

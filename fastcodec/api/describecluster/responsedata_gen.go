@@ -17,16 +17,16 @@ type ResponseData struct {
 	// ThrottleTimeMs is the time that the client must wait before its next request, in ms; 0
 	// unless it exceeded a quota.
 	ThrottleTimeMs int32
-	// ErrorCode is the error that affects the whole request; 0 if there is none.
+	// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
 	ErrorCode fastcodec.ErrorCode
-	// ErrorMessage is the server's explanation of the error; null or empty if it gives none.
+	// ErrorMessage is the server's text for the error code, if it gives one. Can be null.
 	ErrorMessage []byte `kafka:"ErrorMessage string null = null"`
 	// EndpointType is the type of the listed nodes: 1 brokers, 2 controllers. From version
 	// 1, default 1. See the constants such as [fastcodec.EndpointBroker].
 	EndpointType int8 `kafka:"EndpointType 1+ = 1"`
-	// ClusterID is the ID of the cluster; null if unknown.
+	// ClusterID is the ID of the cluster.
 	ClusterID []byte `kafka:"ClusterId string"`
-	// ControllerID is the node to send requests for the controller to; -1 if there is none.
+	// ControllerID is the node to send requests for the controller to; -1 if none is known.
 	// Default -1.
 	ControllerID int32 `kafka:"ControllerId = -1"`
 	// Brokers are the brokers or controllers, depending on EndpointType.
@@ -60,8 +60,8 @@ type ResponseBrokerData struct {
 	Port int32
 	// Rack is the rack of the broker (broker.rack); null if not set.
 	Rack []byte `kafka:"Rack string null = null"`
-	// IsFenced reports whether the broker is fenced, which means that it does not serve
-	// clients. Version 2 only.
+	// IsFenced reports whether the broker is fenced, which means that it may not lead
+	// partitions and Metadata omits it. Version 2 only.
 	IsFenced bool `kafka:"IsFenced 2+"`
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag

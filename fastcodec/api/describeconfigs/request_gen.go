@@ -15,8 +15,8 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/view"
 )
 
-// Request asks for the settings of resources; only the broker itself knows all of its
-// settings. It is Kafka's DescribeConfigsRequest, versions 0 to 4.
+// Request asks for the settings of resources; for the settings or loggers of one broker,
+// send it to that broker. It is Kafka's DescribeConfigsRequest, versions 0 to 4.
 //
 //	Resources             []RequestResource
 //	IncludeSynonyms       bool               from version 1
@@ -111,7 +111,7 @@ func (v RequestResource) ResourceType() int8 { return v.m.Int8(v.s[0]) }
 // default of all brokers.
 func (v RequestResource) ResourceName() []byte { return v.m.Bytes(v.s[1], v.s[2]) }
 
-// ConfigurationKeys are the names of the settings to return; null for all.
+// ConfigurationKeys are the names of the settings to return; null or empty for all.
 func (v RequestResource) ConfigurationKeys() fastcodec.Strings { return v.m.Strings(v.s[3], v.s[4]) }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.

@@ -37,7 +37,7 @@ type RequestResourceData struct {
 	// ResourceName is the name of the resource; for a broker its ID, or empty for the
 	// default of all brokers.
 	ResourceName []byte `kafka:"ResourceName string"`
-	// ConfigurationKeys are the names of the settings to return; null for all.
+	// ConfigurationKeys are the names of the settings to return; null or empty for all.
 	ConfigurationKeys [][]byte `kafka:"ConfigurationKeys string null"`
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag

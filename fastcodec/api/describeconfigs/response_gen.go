@@ -85,10 +85,10 @@ type ResponseResult struct {
 	s *[8]uint32
 }
 
-// ErrorCode is the error; 0 if there is none.
+// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
 func (v ResponseResult) ErrorCode() fastcodec.ErrorCode { return v.m.ErrorCode(v.s[0]) }
 
-// ErrorMessage is the server's explanation of the error; null or empty if it gives none.
+// ErrorMessage is the server's text for the error code, if it gives one. Can be null.
 func (v ResponseResult) ErrorMessage() []byte { return v.m.Bytes(v.s[1], v.s[2]) }
 
 // ResourceType is the type of the resource: 2 topic, 4 broker, 8 broker logger, 16
@@ -155,13 +155,14 @@ type ResponseConfig struct {
 // Name is the name of the setting, such as retention.ms.
 func (v ResponseConfig) Name() []byte { return v.m.Bytes(v.s[0], v.s[1]) }
 
-// Value is the value of the setting, as text; null if it is secret or not set.
+// Value is the value of the setting, as text; null if IsSensitive is true or there is no
+// value.
 func (v ResponseConfig) Value() []byte { return v.m.Bytes(v.s[2], v.s[3]) }
 
-// ReadOnly reports whether the setting is fixed while the broker runs.
+// ReadOnly reports whether the broker reports the setting as fixed while it runs.
 func (v ResponseConfig) ReadOnly() bool { return v.m.Bool(v.s[3]) }
 
-// IsDefault reports whether the setting has its default value. Version 0 only.
+// IsDefault reports whether the broker reports the value as a default. Version 0 only.
 func (v ResponseConfig) IsDefault() bool {
 	if v.m.Version > 0 {
 		return false
@@ -169,9 +170,9 @@ func (v ResponseConfig) IsDefault() bool {
 	return v.m.Bool(v.s[3] + 1)
 }
 
-// ConfigSource is the origin of the value, such as 1 topic, 2 broker, 3 default of all
-// brokers, 4 broker's properties file or 5 Kafka's default. From version 1, default -1.
-// See the constants such as [fastcodec.ConfigSourceTopic].
+// ConfigSource is the origin, such as 1 topic, 2 broker, 3 default of all brokers, 4
+// properties file or 5 default; some values from the file also show 5. From version 1,
+// default -1. See the constants such as [fastcodec.ConfigSourceTopic].
 func (v ResponseConfig) ConfigSource() int8 {
 	if v.m.Version < 1 {
 		return -1
@@ -179,10 +180,12 @@ func (v ResponseConfig) ConfigSource() int8 {
 	return v.m.Int8(v.s[3] + 1)
 }
 
-// IsSensitive reports whether the value is secret, and therefore left out.
+// IsSensitive reports whether the value is left out, because it is a password or the
+// broker doesn't know its type.
 func (v ResponseConfig) IsSensitive() bool { return v.m.Bool(v.s[3] + 2) }
 
-// Synonyms are all places that set the value, in order of precedence. From version 1.
+// Synonyms are the places that set the value, in order of precedence; keys in other
+// units, such as log.retention.hours, can be missing. From version 1.
 func (v ResponseConfig) Synonyms() ResponseSynonyms {
 	if v.m.Version < 1 {
 		return ResponseSynonyms{l: view.List{Base: view.EmptyBase}}
@@ -200,8 +203,8 @@ func (v ResponseConfig) ConfigType() int8 {
 	return v.m.Int8(v.s[6])
 }
 
-// Documentation is the documentation of the setting; null if it was not requested. From
-// version 3.
+// Documentation is the documentation of the setting; null or empty if there is none or
+// it was not requested. From version 3.
 func (v ResponseConfig) Documentation() []byte {
 	if v.m.Version < 3 {
 		return view.Empty
@@ -255,7 +258,7 @@ type ResponseSynonym struct {
 // retention.ms.
 func (v ResponseSynonym) Name() []byte { return v.m.Bytes(v.s[0], v.s[1]) }
 
-// Value is the value at this place, as text; null if it is secret.
+// Value is the value at this place, as text; null if the setting's IsSensitive is true.
 func (v ResponseSynonym) Value() []byte { return v.m.Bytes(v.s[2], v.s[3]) }
 
 // Source is the place, such as 1 topic, 2 broker, 3 default of all brokers, 4 broker's

@@ -29,9 +29,9 @@ func NewResponseData() ResponseData { return ResponseData{} }
 // ResponseResultData is a ResponseResult to write. Its zero value has Kafka's defaults
 // except for ErrorMessage, which NewResponseResultData sets.
 type ResponseResultData struct {
-	// ErrorCode is the error; 0 if there is none.
+	// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
 	ErrorCode fastcodec.ErrorCode
-	// ErrorMessage is the server's explanation of the error; null or empty if it gives none.
+	// ErrorMessage is the server's text for the error code, if it gives one. Can be null.
 	ErrorMessage []byte `kafka:"ErrorMessage string null"`
 	// ResourceType is the type of the resource: 2 topic, 4 broker, 8 broker logger, 16
 	// client metrics, 32 group. See the constants such as [fastcodec.ConfigResourceTopic].
@@ -53,26 +53,29 @@ func NewResponseResultData() ResponseResultData { return ResponseResultData{Erro
 type ResponseConfigData struct {
 	// Name is the name of the setting, such as retention.ms.
 	Name []byte `kafka:"Name string"`
-	// Value is the value of the setting, as text; null if it is secret or not set.
+	// Value is the value of the setting, as text; null if IsSensitive is true or there is no
+	// value.
 	Value []byte `kafka:"Value string null"`
-	// ReadOnly reports whether the setting is fixed while the broker runs.
+	// ReadOnly reports whether the broker reports the setting as fixed while it runs.
 	ReadOnly bool
-	// IsDefault reports whether the setting has its default value. Version 0 only.
+	// IsDefault reports whether the broker reports the value as a default. Version 0 only.
 	IsDefault bool `kafka:"IsDefault 0"`
-	// ConfigSource is the origin of the value, such as 1 topic, 2 broker, 3 default of all
-	// brokers, 4 broker's properties file or 5 Kafka's default. From version 1, default -1.
-	// See the constants such as [fastcodec.ConfigSourceTopic].
+	// ConfigSource is the origin, such as 1 topic, 2 broker, 3 default of all brokers, 4
+	// properties file or 5 default; some values from the file also show 5. From version 1,
+	// default -1. See the constants such as [fastcodec.ConfigSourceTopic].
 	ConfigSource int8 `kafka:"ConfigSource 1+ = -1 ignorable"`
-	// IsSensitive reports whether the value is secret, and therefore left out.
+	// IsSensitive reports whether the value is left out, because it is a password or the
+	// broker doesn't know its type.
 	IsSensitive bool
-	// Synonyms are all places that set the value, in order of precedence. From version 1.
+	// Synonyms are the places that set the value, in order of precedence; keys in other
+	// units, such as log.retention.hours, can be missing. From version 1.
 	Synonyms []ResponseSynonymData `kafka:"Synonyms 1+ ignorable"`
 	// ConfigType is the data type: 1 boolean, 2 string, 3 int, 4 short, 5 long, 6 double, 7
 	// list, 8 class, 9 password; 0 unknown. From version 3. See the constants such as
 	// [fastcodec.ConfigTypeBoolean].
 	ConfigType int8 `kafka:"ConfigType 3+ ignorable"`
-	// Documentation is the documentation of the setting; null if it was not requested. From
-	// version 3.
+	// Documentation is the documentation of the setting; null or empty if there is none or
+	// it was not requested. From version 3.
 	Documentation []byte `kafka:"Documentation string 3+ null ignorable"`
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
@@ -93,7 +96,7 @@ type ResponseSynonymData struct {
 	// Name is the name of the setting at this place, such as log.retention.ms for
 	// retention.ms.
 	Name []byte `kafka:"Name string"`
-	// Value is the value at this place, as text; null if it is secret.
+	// Value is the value at this place, as text; null if the setting's IsSensitive is true.
 	Value []byte `kafka:"Value string null"`
 	// Source is the place, such as 1 topic, 2 broker, 3 default of all brokers, 4 broker's
 	// properties file or 5 Kafka's default. See the constants such as

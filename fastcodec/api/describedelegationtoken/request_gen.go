@@ -46,7 +46,8 @@ func (m *Request) Parse(body []byte, version int16) error {
 // settings stay for the next Parse. Call no accessor until then.
 func (m *Request) Reset() { m.c.Reset() }
 
-// Owners are the owners whose tokens to list; null for all.
+// Owners are the principals whose tokens to list, including tokens that they only
+// requested or may renew; null for all.
 func (m *Request) Owners() RequestOwners {
 	return RequestOwners{view.Of(&m.c), view.List{N: m.s[0], Base: m.s[1]}}
 }
@@ -73,7 +74,8 @@ func (m *Request) SetStrict(strict bool) { m.c.Strict = strict }
 // default. Call it before Parse.
 func (m *Request) SetIndexLimit(words int) { m.c.Limit, m.c.Index = words, nil }
 
-// RequestOwner is an owner of tokens. It is Kafka's DescribeDelegationTokenOwner.
+// RequestOwner is a principal whose tokens to list. It is Kafka's
+// DescribeDelegationTokenOwner.
 //
 //	PrincipalType  string
 //	PrincipalName  string
@@ -85,7 +87,7 @@ type RequestOwner struct {
 // PrincipalType is the type of the principal, usually User.
 func (v RequestOwner) PrincipalType() []byte { return v.m.Bytes(v.s[0], v.s[1]) }
 
-// PrincipalName is the name of the owner.
+// PrincipalName is the name of the principal.
 func (v RequestOwner) PrincipalName() []byte { return v.m.Bytes(v.s[2], v.s[3]) }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.

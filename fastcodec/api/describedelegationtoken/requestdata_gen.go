@@ -13,7 +13,8 @@ import (
 // RequestData is a Request to write. Its zero value has Kafka's defaults except for
 // Owners, which NewRequestData sets.
 type RequestData struct {
-	// Owners are the owners whose tokens to list; null for all.
+	// Owners are the principals whose tokens to list, including tokens that they only
+	// requested or may renew; null for all.
 	Owners []RequestOwnerData `kafka:"Owners null"`
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
@@ -29,7 +30,7 @@ func NewRequestData() RequestData { return RequestData{Owners: []RequestOwnerDat
 type RequestOwnerData struct {
 	// PrincipalType is the type of the principal, usually User.
 	PrincipalType []byte `kafka:"PrincipalType string"`
-	// PrincipalName is the name of the owner.
+	// PrincipalName is the name of the principal.
 	PrincipalName []byte `kafka:"PrincipalName string"`
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag

@@ -93,11 +93,11 @@ type ResponseGroup struct {
 	s *[14]uint32
 }
 
-// ErrorCode is the error; 0 if there is none.
+// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
 func (v ResponseGroup) ErrorCode() fastcodec.ErrorCode { return v.m.ErrorCode(v.s[0]) }
 
-// ErrorMessage is the server's explanation of the error; null or empty if it gives none.
-// Version 6 only.
+// ErrorMessage is the server's text for the error code, if it gives one. Version 6 only,
+// can be null.
 func (v ResponseGroup) ErrorMessage() []byte {
 	if v.m.Version < 6 {
 		return nil
@@ -108,12 +108,12 @@ func (v ResponseGroup) ErrorMessage() []byte {
 // GroupID is the ID of the group (group.id).
 func (v ResponseGroup) GroupID() []byte { return v.m.Bytes(v.s[3], v.s[4]) }
 
-// GroupState is the state of the group: Empty, PreparingRebalance, CompletingRebalance,
-// Stable or Dead; Dead also if it is unknown.
+// GroupState is the state: Empty, PreparingRebalance, CompletingRebalance, Stable or
+// Dead; Dead also for an unknown group, or a live one that isn't classic.
 func (v ResponseGroup) GroupState() []byte { return v.m.Bytes(v.s[5], v.s[6]) }
 
-// ProtocolType is the kind of group, such as consumer or connect; empty for a group
-// without members.
+// ProtocolType is the kind of group, such as consumer or connect; empty if the group is
+// Dead or has never had a member.
 func (v ResponseGroup) ProtocolType() []byte { return v.m.Bytes(v.s[7], v.s[8]) }
 
 // ProtocolData is the assignment strategy, such as range; empty unless the group is
@@ -199,12 +199,14 @@ func (v ResponseMember) ClientID() []byte { return v.m.Bytes(v.s[4], v.s[5]) }
 // /127.0.0.1.
 func (v ResponseMember) ClientHost() []byte { return v.m.Bytes(v.s[6], v.s[7]) }
 
-// MemberMetadata is the member's data for the assignment; for consumers a
-// ConsumerProtocolSubscription with its version in front.
+// MemberMetadata is the member's data for the strategy; for consumers a
+// ConsumerProtocolSubscription with its version in front; empty unless the group is
+// Stable.
 func (v ResponseMember) MemberMetadata() []byte { return v.m.Bytes(v.s[8], v.s[9]) }
 
 // MemberAssignment is the member's assignment; for consumers a
-// ConsumerProtocolAssignment with its version in front.
+// ConsumerProtocolAssignment with its version in front; it can be empty, as during a
+// rebalance.
 func (v ResponseMember) MemberAssignment() []byte { return v.m.Bytes(v.s[10], v.s[11]) }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.

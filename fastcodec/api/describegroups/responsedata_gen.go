@@ -29,18 +29,18 @@ func NewResponseData() ResponseData { return ResponseData{} }
 // ResponseGroupData is a ResponseGroup to write. Its zero value has Kafka's defaults
 // except for AuthorizedOperations, which NewResponseGroupData sets.
 type ResponseGroupData struct {
-	// ErrorCode is the error; 0 if there is none.
+	// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
 	ErrorCode fastcodec.ErrorCode
-	// ErrorMessage is the server's explanation of the error; null or empty if it gives none.
-	// Version 6 only.
+	// ErrorMessage is the server's text for the error code, if it gives one. Version 6 only,
+	// can be null.
 	ErrorMessage []byte `kafka:"ErrorMessage string 6+ null = null"`
 	// GroupID is the ID of the group (group.id).
 	GroupID []byte `kafka:"GroupId string"`
-	// GroupState is the state of the group: Empty, PreparingRebalance, CompletingRebalance,
-	// Stable or Dead; Dead also if it is unknown.
+	// GroupState is the state: Empty, PreparingRebalance, CompletingRebalance, Stable or
+	// Dead; Dead also for an unknown group, or a live one that isn't classic.
 	GroupState []byte `kafka:"GroupState string"`
-	// ProtocolType is the kind of group, such as consumer or connect; empty for a group
-	// without members.
+	// ProtocolType is the kind of group, such as consumer or connect; empty if the group is
+	// Dead or has never had a member.
 	ProtocolType []byte `kafka:"ProtocolType string"`
 	// ProtocolData is the assignment strategy, such as range; empty unless the group is
 	// Stable.
@@ -72,11 +72,13 @@ type ResponseMemberData struct {
 	// ClientHost is the address that the member connects from, after a slash, as in
 	// /127.0.0.1.
 	ClientHost []byte `kafka:"ClientHost string"`
-	// MemberMetadata is the member's data for the assignment; for consumers a
-	// ConsumerProtocolSubscription with its version in front.
+	// MemberMetadata is the member's data for the strategy; for consumers a
+	// ConsumerProtocolSubscription with its version in front; empty unless the group is
+	// Stable.
 	MemberMetadata []byte `kafka:"MemberMetadata bytes"`
 	// MemberAssignment is the member's assignment; for consumers a
-	// ConsumerProtocolAssignment with its version in front.
+	// ConsumerProtocolAssignment with its version in front; it can be empty, as during a
+	// rebalance.
 	MemberAssignment []byte `kafka:"MemberAssignment bytes"`
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag

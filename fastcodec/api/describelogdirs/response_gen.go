@@ -163,7 +163,8 @@ func (v ResponseResult) UsableBytes() int64 {
 	return v.m.Int64(v.s[5] + 8)
 }
 
-// IsCordoned reports whether the directory accepts no new replicas. Version 5 only.
+// IsCordoned reports whether the broker avoids the directory for new replicas
+// (cordoned.log.dirs). Version 5 only.
 func (v ResponseResult) IsCordoned() bool {
 	if v.m.Version < 5 {
 		return false
@@ -290,11 +291,11 @@ func (v ResponsePartition) Result() ResponseResult { return ResponseResult{m: v.
 // PartitionIndex.
 func (v ResponsePartition) Partition() int32 { return v.m.Int32(v.off) }
 
-// PartitionSize is the size of the replica, in bytes.
+// PartitionSize is the size of the replica's log segments in this directory, in bytes.
 func (v ResponsePartition) PartitionSize() int64 { return v.m.Int64(v.off + 4) }
 
-// OffsetLag is the number of records that the replica is behind the high watermark, or a
-// future replica behind the current one.
+// OffsetLag is the number of offsets that a future replica is behind the current one;
+// for a current replica normally 0, even if it trails its leader.
 func (v ResponsePartition) OffsetLag() int64 { return v.m.Int64(v.off + 12) }
 
 // IsFutureKey reports whether AlterReplicaLogDirs is still copying the replica to this

@@ -45,7 +45,8 @@ type ResponseResultData struct {
 	// UsableBytes is the free space on the disk, in bytes; -1 if unknown. From version 4,
 	// default -1.
 	UsableBytes int64 `kafka:"UsableBytes 4+ = -1 ignorable"`
-	// IsCordoned reports whether the directory accepts no new replicas. Version 5 only.
+	// IsCordoned reports whether the broker avoids the directory for new replicas
+	// (cordoned.log.dirs). Version 5 only.
 	IsCordoned bool `kafka:"IsCordoned 5+ ignorable"`
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
@@ -98,10 +99,10 @@ type ResponsePartitionData struct {
 	// Partition is the number of the partition, counted from 0 within its topic. Kafka's
 	// PartitionIndex.
 	Partition int32 `kafka:"PartitionIndex"`
-	// PartitionSize is the size of the replica, in bytes.
+	// PartitionSize is the size of the replica's log segments in this directory, in bytes.
 	PartitionSize int64
-	// OffsetLag is the number of records that the replica is behind the high watermark, or a
-	// future replica behind the current one.
+	// OffsetLag is the number of offsets that a future replica is behind the current one;
+	// for a current replica normally 0, even if it trails its leader.
 	OffsetLag int64
 	// IsFutureKey reports whether AlterReplicaLogDirs is still copying the replica to this
 	// directory.

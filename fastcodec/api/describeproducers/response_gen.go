@@ -154,14 +154,14 @@ func (v ResponsePartition) Topic() []byte { return ResponseTopic{m: v.m, s: v.to
 // PartitionIndex.
 func (v ResponsePartition) Partition() int32 { return v.m.Int32(v.s[0]) }
 
-// ErrorCode is the error; 0 if there is none.
+// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
 func (v ResponsePartition) ErrorCode() fastcodec.ErrorCode { return v.m.ErrorCode(v.s[0] + 4) }
 
-// ErrorMessage is the server's explanation of the error; null or empty if it gives none.
+// ErrorMessage is the server's text for the error code, if it gives one. Can be null.
 func (v ResponsePartition) ErrorMessage() []byte { return v.m.Bytes(v.s[1], v.s[2]) }
 
 // ActiveProducers are the idempotent and transactional producers that have written
-// recently.
+// recently or have an open transaction.
 func (v ResponsePartition) ActiveProducers() ResponseActiveProducers {
 	return ResponseActiveProducers{view.Of(v.m), view.List{N: v.s[3], Base: v.s[4]}}
 }
@@ -214,15 +214,15 @@ type ResponseActiveProducer struct {
 // ProducerID is the ID of the producer, assigned by InitProducerId.
 func (v ResponseActiveProducer) ProducerID() int64 { return v.m.Int64(v.off) }
 
-// ProducerEpoch is the epoch of the producer; brokers refuse writes with an older one.
+// ProducerEpoch is the epoch of the producer.
 func (v ResponseActiveProducer) ProducerEpoch() int32 { return v.m.Int32(v.off + 8) }
 
-// LastSequence is the sequence number of the producer's last record; -1 if unknown.
-// Default -1.
+// LastSequence is the sequence number of the producer's last record in this epoch; -1 if
+// there is none. Default -1.
 func (v ResponseActiveProducer) LastSequence() int32 { return v.m.Int32(v.off + 12) }
 
-// LastTimestamp is the timestamp of the producer's last batch, in Unix ms; -1 if
-// unknown. Default -1.
+// LastTimestamp is the timestamp of the producer's last batch or marker, in Unix ms; -1
+// if unknown. Default -1.
 func (v ResponseActiveProducer) LastTimestamp() int64 { return v.m.Int64(v.off + 16) }
 
 // CoordinatorEpoch is the epoch of the coordinator that wrote the producer's last

@@ -249,12 +249,12 @@ type ResponsePartitionData struct {
 	// Partition is the number of the partition, counted from 0 within its topic. Kafka's
 	// PartitionIndex.
 	Partition int32 `kafka:"PartitionIndex"`
-	// ErrorCode is the error; 0 if there is none.
+	// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
 	ErrorCode fastcodec.ErrorCode
-	// ErrorMessage is the server's explanation of the error; null or empty if it gives none.
+	// ErrorMessage is the server's text for the error code, if it gives one. Can be null.
 	ErrorMessage []byte `kafka:"ErrorMessage string null = null"`
 	// ActiveProducers are the idempotent and transactional producers that have written
-	// recently.
+	// recently or have an open transaction.
 	ActiveProducers []ResponseActiveProducerData
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
@@ -269,13 +269,13 @@ func NewResponsePartitionData() ResponsePartitionData { return ResponsePartition
 type ResponseActiveProducerData struct {
 	// ProducerID is the ID of the producer, assigned by InitProducerId.
 	ProducerID int64 `kafka:"ProducerId"`
-	// ProducerEpoch is the epoch of the producer; brokers refuse writes with an older one.
+	// ProducerEpoch is the epoch of the producer.
 	ProducerEpoch int32
-	// LastSequence is the sequence number of the producer's last record; -1 if unknown.
-	// Default -1.
+	// LastSequence is the sequence number of the producer's last record in this epoch; -1 if
+	// there is none. Default -1.
 	LastSequence int32 `kafka:"LastSequence = -1"`
-	// LastTimestamp is the timestamp of the producer's last batch, in Unix ms; -1 if
-	// unknown. Default -1.
+	// LastTimestamp is the timestamp of the producer's last batch or marker, in Unix ms; -1
+	// if unknown. Default -1.
 	LastTimestamp int64 `kafka:"LastTimestamp = -1"`
 	// CoordinatorEpoch is the epoch of the coordinator that wrote the producer's last
 	// marker; -1 if there is none.

@@ -13,14 +13,16 @@ import (
 // ResponseData is a Response to write. Its zero value has Kafka's defaults except for
 // ErrorMessage, which NewResponseData sets.
 type ResponseData struct {
-	// ErrorCode is the error that affects the whole request; 0 if there is none.
+	// ErrorCode is the error that affects the whole request, or 0; check the partition's
+	// ErrorCode too.
 	ErrorCode fastcodec.ErrorCode
-	// ErrorMessage is the server's explanation of the error; null or empty if it gives none.
-	// Version 2 only.
+	// ErrorMessage is the server's text for the error code, if it gives one. Version 2 only,
+	// can be null.
 	ErrorMessage []byte `kafka:"ErrorMessage string 2+ null ignorable"`
-	// Topics are the topics: always __cluster_metadata with partition 0.
+	// Topics are the topics of the request, normally just __cluster_metadata with partition
+	// 0.
 	Topics []ResponseTopicData
-	// Nodes are the nodes of the quorum, with their addresses. Version 2 only.
+	// Nodes are the voters, with their addresses. Version 2 only.
 	Nodes []ResponseNodeData `kafka:"Nodes 2+"`
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
@@ -255,21 +257,24 @@ type ResponsePartitionData struct {
 	// Partition is the number of the partition, counted from 0 within its topic. Kafka's
 	// PartitionIndex.
 	Partition int32 `kafka:"PartitionIndex"`
-	// ErrorCode is the error; 0 if there is none.
+	// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
 	ErrorCode fastcodec.ErrorCode
-	// ErrorMessage is the server's explanation of the error; null or empty if it gives none.
-	// Version 2 only.
+	// ErrorMessage is the server's text for the error code, if it gives one. Version 2 only,
+	// can be null.
 	ErrorMessage []byte `kafka:"ErrorMessage string 2+ null ignorable"`
-	// LeaderID is the node ID of the leader, which is the active controller; -1 if unknown.
+	// LeaderID is the node ID of the leader, which is the active controller; after an error
+	// it is 0 and names no node.
 	LeaderID int32 `kafka:"LeaderId"`
 	// LeaderEpoch is the epoch of the leader, which increases with each election.
 	LeaderEpoch int32
 	// HighWatermark is the offset after the last record that a majority of the voters holds;
-	// -1 if unknown.
+	// -1 if a new leader doesn't know it yet.
 	HighWatermark int64
-	// CurrentVoters are the controllers that vote, including the leader.
+	// CurrentVoters are the controllers that vote, normally including the leader; a leader
+	// that is being removed is in Observers instead.
 	CurrentVoters []ResponseReplicaStateData
-	// Observers are the nodes that replicate the log without a vote, usually brokers.
+	// Observers are the nodes that replicate the log without a vote, usually brokers; one
+	// that has stopped stays listed for up to 5 minutes.
 	Observers []ResponseReplicaStateData
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
@@ -289,14 +294,14 @@ type ResponseReplicaStateData struct {
 	// ReplicaDirectoryID is the ID of the log directory that holds the replica; zero if
 	// unknown. Version 2 only.
 	ReplicaDirectoryID fastcodec.UUID `kafka:"ReplicaDirectoryId 2+"`
-	// LogEndOffset is the offset after the last record that the node holds; the leader's
-	// minus this is the node's lag; -1 if unknown.
+	// LogEndOffset is the offset after the node's last record, or -1 if unknown; subtract it
+	// from the leader's to get the node's lag.
 	LogEndOffset int64
-	// LastFetchTimestamp is the time of the node's last fetch from the leader, in Unix ms;
-	// -1 if unknown. From version 1, default -1.
+	// LastFetchTimestamp is the time of the node's last fetch, in Unix ms, or -1 if unknown;
+	// the leader reports the current time for itself. From version 1, default -1.
 	LastFetchTimestamp int64 `kafka:"LastFetchTimestamp 1+ = -1 ignorable"`
-	// LastCaughtUpTimestamp is the latest time at which the node held all records of the
-	// leader, in Unix ms; -1 if unknown. From version 1, default -1.
+	// LastCaughtUpTimestamp is the time up to which the node is known to hold all of the
+	// leader's records, in Unix ms; -1 if unknown. From version 1, default -1.
 	LastCaughtUpTimestamp int64 `kafka:"LastCaughtUpTimestamp 1+ = -1 ignorable"`
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
@@ -314,7 +319,8 @@ func NewResponseReplicaStateData() ResponseReplicaStateData {
 type ResponseNodeData struct {
 	// NodeID is the ID of the node (node.id).
 	NodeID int32 `kafka:"NodeId"`
-	// Listeners are the addresses of the node, one per listener.
+	// Listeners are the addresses of the voter's controller listeners, as far as the leader
+	// knows them.
 	Listeners []ResponseListenerData
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag

@@ -82,7 +82,8 @@ type RequestGroup struct {
 // GroupID is the ID of the group (group.id).
 func (v RequestGroup) GroupID() []byte { return v.m.Bytes(v.s[0], v.s[1]) }
 
-// Topics are the topics, with the partitions to describe; null for all.
+// Topics are the topics, with the partitions to describe; null for all that the group
+// has a state for.
 func (v RequestGroup) Topics() RequestTopics {
 	return RequestTopics{view.Of(v.m), view.List{N: v.s[2], Base: v.s[3]}}
 }

@@ -26,7 +26,8 @@ func NewRequestData() RequestData { return RequestData{} }
 type RequestGroupData struct {
 	// GroupID is the ID of the group (group.id).
 	GroupID []byte `kafka:"GroupId string"`
-	// Topics are the topics, with the partitions to describe; null for all.
+	// Topics are the topics, with the partitions to describe; null for all that the group
+	// has a state for.
 	Topics []RequestTopicData `kafka:"Topics null"`
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag

@@ -128,7 +128,7 @@ func (v ResponseGroup) Topics() ResponseTopics {
 // ErrorCode is the error that affects the whole group; 0 if there is none.
 func (v ResponseGroup) ErrorCode() fastcodec.ErrorCode { return v.m.ErrorCode(v.s[4]) }
 
-// ErrorMessage is the server's explanation of the error; null or empty if it gives none.
+// ErrorMessage is the server's text for the error code, if it gives one. Can be null.
 func (v ResponseGroup) ErrorMessage() []byte { return v.m.Bytes(v.s[5], v.s[6]) }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
@@ -253,15 +253,16 @@ func (v ResponsePartition) Group() ResponseGroup { return ResponseGroup{m: v.m, 
 // PartitionIndex.
 func (v ResponsePartition) Partition() int32 { return v.m.Int32(v.s[0]) }
 
-// StartOffset is the first offset that can still be delivered; -1 if unknown.
+// StartOffset is the offset before which the group is done with all records; -1 if
+// unknown, but it can be 0 after an error.
 func (v ResponsePartition) StartOffset() int64 { return v.m.Int64(v.s[0] + 4) }
 
-// LeaderEpoch is the partition's leader epoch, which increases with each election; -1 if
-// unknown.
+// LeaderEpoch is the leader epoch stored with the share partition's state, which can be
+// older than the current one; 0 if none is stored.
 func (v ResponsePartition) LeaderEpoch() int32 { return v.m.Int32(v.s[0] + 12) }
 
-// Lag is the number of records that the group has not finished; -1 if unknown. Version 1
-// only, default -1.
+// Lag is the number of offsets from StartOffset to the end of the partition that the
+// group has not finished; -1 if unknown. Version 1 only, default -1.
 func (v ResponsePartition) Lag() int64 {
 	if v.m.Version < 1 {
 		return -1
@@ -269,7 +270,7 @@ func (v ResponsePartition) Lag() int64 {
 	return v.m.Int64(v.s[0] + 16)
 }
 
-// ErrorCode is the error; 0 if there is none.
+// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
 func (v ResponsePartition) ErrorCode() fastcodec.ErrorCode {
 	d := uint32(16)
 	if v.m.Version >= 1 {
@@ -278,7 +279,7 @@ func (v ResponsePartition) ErrorCode() fastcodec.ErrorCode {
 	return v.m.ErrorCode(v.s[0] + d)
 }
 
-// ErrorMessage is the server's explanation of the error; null or empty if it gives none.
+// ErrorMessage is the server's text for the error code, if it gives one. Can be null.
 func (v ResponsePartition) ErrorMessage() []byte { return v.m.Bytes(v.s[1], v.s[2]) }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.

@@ -35,7 +35,7 @@ type ResponseGroupData struct {
 	Topics []ResponseTopicData
 	// ErrorCode is the error that affects the whole group; 0 if there is none.
 	ErrorCode fastcodec.ErrorCode
-	// ErrorMessage is the server's explanation of the error; null or empty if it gives none.
+	// ErrorMessage is the server's text for the error code, if it gives one. Can be null.
 	ErrorMessage []byte `kafka:"ErrorMessage string null = null"`
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
@@ -86,17 +86,18 @@ type ResponsePartitionData struct {
 	// Partition is the number of the partition, counted from 0 within its topic. Kafka's
 	// PartitionIndex.
 	Partition int32 `kafka:"PartitionIndex"`
-	// StartOffset is the first offset that can still be delivered; -1 if unknown.
+	// StartOffset is the offset before which the group is done with all records; -1 if
+	// unknown, but it can be 0 after an error.
 	StartOffset int64
-	// LeaderEpoch is the partition's leader epoch, which increases with each election; -1 if
-	// unknown.
+	// LeaderEpoch is the leader epoch stored with the share partition's state, which can be
+	// older than the current one; 0 if none is stored.
 	LeaderEpoch int32
-	// Lag is the number of records that the group has not finished; -1 if unknown. Version 1
-	// only, default -1.
+	// Lag is the number of offsets from StartOffset to the end of the partition that the
+	// group has not finished; -1 if unknown. Version 1 only, default -1.
 	Lag int64 `kafka:"Lag 1+ = -1 ignorable"`
-	// ErrorCode is the error; 0 if there is none.
+	// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
 	ErrorCode fastcodec.ErrorCode
-	// ErrorMessage is the server's explanation of the error; null or empty if it gives none.
+	// ErrorMessage is the server's text for the error code, if it gives one. Can be null.
 	ErrorMessage []byte `kafka:"ErrorMessage string null = null"`
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag

@@ -61,8 +61,8 @@ func (m *Response) Partitions() iter.Seq[ResponsePartition] {
 // unless it exceeded a quota.
 func (m *Response) ThrottleTimeMs() int32 { return m.c.Int32(0) }
 
-// Topics are the topics of this page, in alphabetical order; the last one can continue
-// in the next page.
+// Topics are the topics of this page, in ASCII order, then requested ones that the
+// client may not describe; a topic can continue in the next page.
 func (m *Response) Topics() ResponseTopics {
 	return ResponseTopics{view.Of(&m.c), view.List{N: m.s[0], Base: m.s[1]}}
 }
@@ -111,13 +111,14 @@ type ResponseTopic struct {
 	s *[6]uint32
 }
 
-// ErrorCode is the error; 0 if there is none.
+// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
 func (v ResponseTopic) ErrorCode() fastcodec.ErrorCode { return v.m.ErrorCode(v.s[0]) }
 
-// Topic is the name of the topic; null if unknown. Kafka's Name.
+// Topic is the name of the topic. Kafka's Name, can be null.
 func (v ResponseTopic) Topic() []byte { return v.m.Bytes(v.s[1], v.s[2]) }
 
-// TopicID is the UUID of the topic; zero if the topic does not exist.
+// TopicID is the UUID of the topic; zero if the topic does not exist, or the client may
+// not describe it.
 func (v ResponseTopic) TopicID() fastcodec.UUID { return v.m.UUID(v.s[2]) }
 
 // IsInternal reports whether Kafka itself uses the topic, as it does __consumer_offsets.
@@ -129,7 +130,7 @@ func (v ResponseTopic) Partitions() ResponsePartitions {
 }
 
 // TopicAuthorizedOperations is the set of operations that the client may perform on the
-// topic: bit N for ACL operation N; -2147483648 if not requested. Default -2147483648.
+// topic: bit N for ACL operation N. Default -2147483648.
 func (v ResponseTopic) TopicAuthorizedOperations() int32 { return v.m.Int32(v.s[5]) }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
@@ -181,26 +182,27 @@ type ResponsePartition struct {
 	topic *[6]uint32
 }
 
-// Topic is the name of the topic; null if unknown. Kafka's Name.
+// Topic is the name of the topic. Kafka's Name, can be null.
 func (v ResponsePartition) Topic() []byte { return ResponseTopic{m: v.m, s: v.topic}.Topic() }
 
-// TopicID is the UUID of the topic; zero if the topic does not exist.
+// TopicID is the UUID of the topic; zero if the topic does not exist, or the client may
+// not describe it.
 func (v ResponsePartition) TopicID() fastcodec.UUID {
 	return ResponseTopic{m: v.m, s: v.topic}.TopicID()
 }
 
-// ErrorCode is the error; 0 if there is none.
+// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
 func (v ResponsePartition) ErrorCode() fastcodec.ErrorCode { return v.m.ErrorCode(v.s[0]) }
 
 // Partition is the number of the partition, counted from 0 within its topic. Kafka's
 // PartitionIndex.
 func (v ResponsePartition) Partition() int32 { return v.m.Int32(v.s[0] + 2) }
 
-// LeaderID is the broker that leads the partition; -1 if there is none or it is unknown.
+// LeaderID is the broker that leads the partition; -1 if no leader is available.
 func (v ResponsePartition) LeaderID() int32 { return v.m.Int32(v.s[0] + 6) }
 
-// LeaderEpoch is the partition's leader epoch, which increases with each election; -1 if
-// unknown. Default -1.
+// LeaderEpoch is the partition's leader epoch, which increases with each election.
+// Default -1.
 func (v ResponsePartition) LeaderEpoch() int32 { return v.m.Int32(v.s[0] + 10) }
 
 // ReplicaNodes are the brokers that hold a replica, the preferred leader first.
@@ -214,19 +216,19 @@ func (v ResponsePartition) IsrNodes() fastcodec.Int32s {
 }
 
 // EligibleLeaderReplicas are the replicas that are not in sync but hold all committed
-// records, so that they can become the leader; null if unknown.
+// records, so that they can become the leader. Can be null.
 func (v ResponsePartition) EligibleLeaderReplicas() fastcodec.Int32s {
 	return fastcodec.Int32s{Wire: v.m.Bytes(v.s[5], v.s[6])}
 }
 
-// LastKnownElr holds the replicas that were eligible leaders before a failure, for use
-// if no other replica can lead; null if unknown.
+// LastKnownElr holds the replicas to elect if none is in sync or eligible: at most one,
+// the last leader of a partition that now has none. Can be null.
 func (v ResponsePartition) LastKnownElr() fastcodec.Int32s {
 	return fastcodec.Int32s{Wire: v.m.Bytes(v.s[7], v.s[8])}
 }
 
-// OfflineReplicas are the replicas that are offline, because their broker or its disk
-// has failed.
+// OfflineReplicas are the replicas that are offline, for example because their broker is
+// down or its disk has failed.
 func (v ResponsePartition) OfflineReplicas() fastcodec.Int32s {
 	return fastcodec.Int32s{Wire: v.m.Bytes(v.s[9], v.s[10])}
 }

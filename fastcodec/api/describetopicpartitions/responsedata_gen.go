@@ -15,8 +15,8 @@ type ResponseData struct {
 	// ThrottleTimeMs is the time that the client must wait before its next request, in ms; 0
 	// unless it exceeded a quota.
 	ThrottleTimeMs int32 `kafka:"ThrottleTimeMs ignorable"`
-	// Topics are the topics of this page, in alphabetical order; the last one can continue
-	// in the next page.
+	// Topics are the topics of this page, in ASCII order, then requested ones that the
+	// client may not describe; a topic can continue in the next page.
 	Topics []ResponseTopicData
 	// NextCursor is the start of the next page; null if this is the last one.
 	NextCursor *ResponseNextCursorData `kafka:"NextCursor null = null"`
@@ -250,18 +250,19 @@ func (x *ResponseData) addTopic() *ResponseTopicData {
 // ResponseTopicData is a ResponseTopic to write. Its zero value has Kafka's defaults
 // except for Topic and TopicAuthorizedOperations, which NewResponseTopicData sets.
 type ResponseTopicData struct {
-	// ErrorCode is the error; 0 if there is none.
+	// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
 	ErrorCode fastcodec.ErrorCode
-	// Topic is the name of the topic; null if unknown. Kafka's Name.
+	// Topic is the name of the topic. Kafka's Name, can be null.
 	Topic []byte `kafka:"Name string null"`
-	// TopicID is the UUID of the topic; zero if the topic does not exist.
+	// TopicID is the UUID of the topic; zero if the topic does not exist, or the client may
+	// not describe it.
 	TopicID fastcodec.UUID `kafka:"TopicId ignorable"`
 	// IsInternal reports whether Kafka itself uses the topic, as it does __consumer_offsets.
 	IsInternal bool `kafka:"IsInternal ignorable"`
 	// Partitions are the partitions of this topic.
 	Partitions []ResponsePartitionData
 	// TopicAuthorizedOperations is the set of operations that the client may perform on the
-	// topic: bit N for ACL operation N; -2147483648 if not requested. Default -2147483648.
+	// topic: bit N for ACL operation N. Default -2147483648.
 	TopicAuthorizedOperations int32 `kafka:"TopicAuthorizedOperations = -2147483648"`
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
@@ -279,28 +280,28 @@ func NewResponseTopicData() ResponseTopicData {
 // defaults except for LeaderEpoch, EligibleLeaderReplicas and LastKnownElr, which
 // NewResponsePartitionData sets.
 type ResponsePartitionData struct {
-	// ErrorCode is the error; 0 if there is none.
+	// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
 	ErrorCode fastcodec.ErrorCode
 	// Partition is the number of the partition, counted from 0 within its topic. Kafka's
 	// PartitionIndex.
 	Partition int32 `kafka:"PartitionIndex"`
-	// LeaderID is the broker that leads the partition; -1 if there is none or it is unknown.
+	// LeaderID is the broker that leads the partition; -1 if no leader is available.
 	LeaderID int32 `kafka:"LeaderId"`
-	// LeaderEpoch is the partition's leader epoch, which increases with each election; -1 if
-	// unknown. Default -1.
+	// LeaderEpoch is the partition's leader epoch, which increases with each election.
+	// Default -1.
 	LeaderEpoch int32 `kafka:"LeaderEpoch = -1 ignorable"`
 	// ReplicaNodes are the brokers that hold a replica, the preferred leader first.
 	ReplicaNodes []int32
 	// IsrNodes are the in-sync replicas, including the leader.
 	IsrNodes []int32
 	// EligibleLeaderReplicas are the replicas that are not in sync but hold all committed
-	// records, so that they can become the leader; null if unknown.
+	// records, so that they can become the leader. Can be null.
 	EligibleLeaderReplicas []int32 `kafka:"EligibleLeaderReplicas null = null"`
-	// LastKnownElr holds the replicas that were eligible leaders before a failure, for use
-	// if no other replica can lead; null if unknown.
+	// LastKnownElr holds the replicas to elect if none is in sync or eligible: at most one,
+	// the last leader of a partition that now has none. Can be null.
 	LastKnownElr []int32 `kafka:"LastKnownElr null = null"`
-	// OfflineReplicas are the replicas that are offline, because their broker or its disk
-	// has failed.
+	// OfflineReplicas are the replicas that are offline, for example because their broker is
+	// down or its disk has failed.
 	OfflineReplicas []int32 `kafka:"OfflineReplicas ignorable"`
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag

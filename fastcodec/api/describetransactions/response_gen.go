@@ -85,7 +85,7 @@ type ResponseTransactionState struct {
 	s *[8]uint32
 }
 
-// ErrorCode is the error; 0 if there is none.
+// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
 func (v ResponseTransactionState) ErrorCode() fastcodec.ErrorCode { return v.m.ErrorCode(v.s[0]) }
 
 // TransactionalID is the transactional.id of the producer.
@@ -99,17 +99,18 @@ func (v ResponseTransactionState) TransactionState() []byte { return v.m.Bytes(v
 // transaction, in ms.
 func (v ResponseTransactionState) TransactionTimeoutMs() int32 { return v.m.Int32(v.s[4]) }
 
-// TransactionStartTimeMs is the time at which the open transaction started, in Unix ms;
-// -1 if there is none.
+// TransactionStartTimeMs is the time at which the latest transaction started, even if it
+// has ended, in Unix ms; -1 if none has started since InitProducerId.
 func (v ResponseTransactionState) TransactionStartTimeMs() int64 { return v.m.Int64(v.s[4] + 4) }
 
 // ProducerID is the ID of the producer, assigned by InitProducerId.
 func (v ResponseTransactionState) ProducerID() int64 { return v.m.Int64(v.s[4] + 12) }
 
-// ProducerEpoch is the epoch of the producer; brokers refuse writes with an older one.
+// ProducerEpoch is the epoch of the producer.
 func (v ResponseTransactionState) ProducerEpoch() int16 { return v.m.Int16(v.s[4] + 20) }
 
-// Topics are the topics, with the partitions of the open transaction.
+// Topics are the topics, with the partitions of the transaction that have no commit or
+// abort marker yet.
 func (v ResponseTransactionState) Topics() ResponseTopics {
 	return ResponseTopics{view.Of(v.m), view.List{N: v.s[5], Base: v.s[6]}}
 }

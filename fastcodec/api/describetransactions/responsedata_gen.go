@@ -29,7 +29,7 @@ func NewResponseData() ResponseData { return ResponseData{} }
 // ResponseTransactionStateData is a ResponseTransactionState to write. Its zero value
 // has Kafka's defaults.
 type ResponseTransactionStateData struct {
-	// ErrorCode is the error; 0 if there is none.
+	// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
 	ErrorCode fastcodec.ErrorCode
 	// TransactionalID is the transactional.id of the producer.
 	TransactionalID []byte `kafka:"TransactionalId string"`
@@ -39,14 +39,15 @@ type ResponseTransactionStateData struct {
 	// TransactionTimeoutMs is the time after which the coordinator aborts an open
 	// transaction, in ms.
 	TransactionTimeoutMs int32
-	// TransactionStartTimeMs is the time at which the open transaction started, in Unix ms;
-	// -1 if there is none.
+	// TransactionStartTimeMs is the time at which the latest transaction started, even if it
+	// has ended, in Unix ms; -1 if none has started since InitProducerId.
 	TransactionStartTimeMs int64
 	// ProducerID is the ID of the producer, assigned by InitProducerId.
 	ProducerID int64 `kafka:"ProducerId"`
-	// ProducerEpoch is the epoch of the producer; brokers refuse writes with an older one.
+	// ProducerEpoch is the epoch of the producer.
 	ProducerEpoch int16
-	// Topics are the topics, with the partitions of the open transaction.
+	// Topics are the topics, with the partitions of the transaction that have no commit or
+	// abort marker yet.
 	Topics []ResponseTopicData
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag

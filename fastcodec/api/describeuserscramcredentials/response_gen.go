@@ -47,7 +47,7 @@ func (m *Response) ThrottleTimeMs() int32 { return m.c.Int32(0) }
 // ErrorCode is the error that affects the whole request; 0 if there is none.
 func (m *Response) ErrorCode() fastcodec.ErrorCode { return m.c.ErrorCode(4) }
 
-// ErrorMessage is the server's explanation of the error; null or empty if it gives none.
+// ErrorMessage is the server's text for the error code, if it gives one. Can be null.
 func (m *Response) ErrorMessage() []byte { return m.c.Bytes(m.s[0], m.s[1]) }
 
 // Results are the users, with their results.
@@ -92,11 +92,10 @@ type ResponseResult struct {
 // User is the name of the user.
 func (v ResponseResult) User() []byte { return v.m.Bytes(v.s[0], v.s[1]) }
 
-// ErrorCode is the error; RESOURCE_NOT_FOUND if the user has no SCRAM credentials; 0 if
-// there is none.
+// ErrorCode is the error, or 0; RESOURCE_NOT_FOUND if the user has no SCRAM credentials.
 func (v ResponseResult) ErrorCode() fastcodec.ErrorCode { return v.m.ErrorCode(v.s[1]) }
 
-// ErrorMessage is the server's explanation of the error; null or empty if it gives none.
+// ErrorMessage is the server's text for the error code, if it gives one. Can be null.
 func (v ResponseResult) ErrorMessage() []byte { return v.m.Bytes(v.s[2], v.s[3]) }
 
 // CredentialInfos are the credentials of the user, one per mechanism.

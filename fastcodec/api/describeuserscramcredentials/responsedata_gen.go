@@ -18,7 +18,7 @@ type ResponseData struct {
 	ThrottleTimeMs int32
 	// ErrorCode is the error that affects the whole request; 0 if there is none.
 	ErrorCode fastcodec.ErrorCode
-	// ErrorMessage is the server's explanation of the error; null or empty if it gives none.
+	// ErrorMessage is the server's text for the error code, if it gives one. Can be null.
 	ErrorMessage []byte `kafka:"ErrorMessage string null"`
 	// Results are the users, with their results.
 	Results []ResponseResultData
@@ -36,10 +36,9 @@ func NewResponseData() ResponseData { return ResponseData{ErrorMessage: []byte{}
 type ResponseResultData struct {
 	// User is the name of the user.
 	User []byte `kafka:"User string"`
-	// ErrorCode is the error; RESOURCE_NOT_FOUND if the user has no SCRAM credentials; 0 if
-	// there is none.
+	// ErrorCode is the error, or 0; RESOURCE_NOT_FOUND if the user has no SCRAM credentials.
 	ErrorCode fastcodec.ErrorCode
-	// ErrorMessage is the server's explanation of the error; null or empty if it gives none.
+	// ErrorMessage is the server's text for the error code, if it gives one. Can be null.
 	ErrorMessage []byte `kafka:"ErrorMessage string null"`
 	// CredentialInfos are the credentials of the user, one per mechanism.
 	CredentialInfos []ResponseCredentialInfoData

@@ -49,8 +49,8 @@ func (m *Request) Parse(body []byte, version int16) error {
 func (m *Request) Reset() { m.c.Reset() }
 
 // ElectionType is the type of election: 0 elects the preferred leader; 1 elects any live
-// replica, which can lose records. From version 1. See the constants such as
-// [fastcodec.ElectionUnclean].
+// replica if there is no leader, which can lose records. From version 1. See the
+// constants such as [fastcodec.ElectionUnclean].
 func (m *Request) ElectionType() int8 {
 	if m.c.Version < 1 {
 		return 0
@@ -64,8 +64,7 @@ func (m *Request) Topics() RequestTopics {
 	return RequestTopics{view.Of(&m.c), view.List{N: m.s[0], Base: m.s[1]}}
 }
 
-// TimeoutMs is the time that the server has to complete the request, in ms. Default
-// 60000.
+// TimeoutMs is the time that the client is willing to wait, in ms. Default 60000.
 func (m *Request) TimeoutMs() int32 { return m.c.Int32(m.s[2]) }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.

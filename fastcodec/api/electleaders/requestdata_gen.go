@@ -14,14 +14,13 @@ import (
 // Topics and TimeoutMs, which NewRequestData sets.
 type RequestData struct {
 	// ElectionType is the type of election: 0 elects the preferred leader; 1 elects any live
-	// replica, which can lose records. From version 1. See the constants such as
-	// [fastcodec.ElectionUnclean].
+	// replica if there is no leader, which can lose records. From version 1. See the
+	// constants such as [fastcodec.ElectionUnclean].
 	ElectionType int8 `kafka:"ElectionType 1+"`
 	// Topics are the partitions that need an election, by topic; null for all. Kafka's
 	// TopicPartitions.
 	Topics []RequestTopicData `kafka:"TopicPartitions null"`
-	// TimeoutMs is the time that the server has to complete the request, in ms. Default
-	// 60000.
+	// TimeoutMs is the time that the client is willing to wait, in ms. Default 60000.
 	TimeoutMs int32 `kafka:"TimeoutMs = 60000"`
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag

@@ -74,8 +74,8 @@ func (m *Response) ErrorCode() fastcodec.ErrorCode {
 	return m.c.ErrorCode(4)
 }
 
-// Topics are the topics, with their results; if all partitions were requested, only
-// those that needed an election. Kafka's ReplicaElectionResults.
+// Topics are the topics, with their results; if all partitions were requested,
+// partitions that needed no election are left out. Kafka's ReplicaElectionResults.
 func (m *Response) Topics() ResponseTopics {
 	return ResponseTopics{view.Of(&m.c), view.List{N: m.s[0], Base: m.s[1]}}
 }
@@ -172,7 +172,7 @@ func (v ResponsePartition) Partition() int32 { return v.m.Int32(v.s[0]) }
 // there was one.
 func (v ResponsePartition) ErrorCode() fastcodec.ErrorCode { return v.m.ErrorCode(v.s[0] + 4) }
 
-// ErrorMessage is the server's explanation of the error; null or empty if it gives none.
+// ErrorMessage is the server's text for the error code, if it gives one. Can be null.
 func (v ResponsePartition) ErrorMessage() []byte { return v.m.Bytes(v.s[1], v.s[2]) }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.

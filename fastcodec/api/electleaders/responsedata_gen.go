@@ -18,8 +18,8 @@ type ResponseData struct {
 	// ErrorCode is the error that affects the whole request; 0 if there is none. From
 	// version 1.
 	ErrorCode fastcodec.ErrorCode `kafka:"ErrorCode 1+"`
-	// Topics are the topics, with their results; if all partitions were requested, only
-	// those that needed an election. Kafka's ReplicaElectionResults.
+	// Topics are the topics, with their results; if all partitions were requested,
+	// partitions that needed no election are left out. Kafka's ReplicaElectionResults.
 	Topics []ResponseTopicData `kafka:"ReplicaElectionResults"`
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
@@ -257,7 +257,7 @@ type ResponsePartitionData struct {
 	// ErrorCode is the reason why there was no election, such as ELECTION_NOT_NEEDED; 0 if
 	// there was one.
 	ErrorCode fastcodec.ErrorCode
-	// ErrorMessage is the server's explanation of the error; null or empty if it gives none.
+	// ErrorMessage is the server's text for the error code, if it gives one. Can be null.
 	ErrorMessage []byte `kafka:"ErrorMessage string null"`
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag

@@ -66,7 +66,8 @@ func (m *Request) Partitions() iter.Seq[RequestPartition] {
 	}
 }
 
-// ClusterID is the ID of the cluster; null if unknown.
+// ClusterID is the ID of the cluster, which the receiver compares with its own; null to
+// skip this check.
 func (m *Request) ClusterID() []byte { return m.c.Bytes(m.s[0], m.s[1]) }
 
 // Topics are the topics: always __cluster_metadata with partition 0.
@@ -74,8 +75,8 @@ func (m *Request) Topics() RequestTopics {
 	return RequestTopics{view.Of(&m.c), view.List{N: m.s[2], Base: m.s[3]}}
 }
 
-// LeaderEndpoints are the addresses of the leader that resigns, one per listener.
-// Version 1 only.
+// LeaderEndpoints are the addresses of the leader that resigns, one per listener; the
+// list can be empty. Version 1 only.
 func (m *Request) LeaderEndpoints() RequestLeaderEndpoints {
 	if m.c.Version < 1 {
 		return RequestLeaderEndpoints{l: view.List{Base: view.EmptyBase}}
@@ -244,7 +245,7 @@ type RequestPreferredCandidate struct {
 func (v RequestPreferredCandidate) CandidateID() int32 { return v.m.Int32(v.off) }
 
 // CandidateDirectoryID is the ID of the log directory that holds the voter's metadata
-// log.
+// log; zero if unknown.
 func (v RequestPreferredCandidate) CandidateDirectoryID() fastcodec.UUID { return v.m.UUID(v.off + 4) }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.

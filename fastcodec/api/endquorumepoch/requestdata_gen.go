@@ -12,12 +12,13 @@ import (
 
 // RequestData is a Request to write. Its zero value has Kafka's defaults.
 type RequestData struct {
-	// ClusterID is the ID of the cluster; null if unknown.
+	// ClusterID is the ID of the cluster, which the receiver compares with its own; null to
+	// skip this check.
 	ClusterID []byte `kafka:"ClusterId string null = null"`
 	// Topics are the topics: always __cluster_metadata with partition 0.
 	Topics []RequestTopicData
-	// LeaderEndpoints are the addresses of the leader that resigns, one per listener.
-	// Version 1 only.
+	// LeaderEndpoints are the addresses of the leader that resigns, one per listener; the
+	// list can be empty. Version 1 only.
 	LeaderEndpoints []RequestLeaderEndpointData `kafka:"LeaderEndpoints 1+ ignorable"`
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
@@ -274,7 +275,7 @@ type RequestPreferredCandidateData struct {
 	// CandidateID is the node ID of the voter.
 	CandidateID int32 `kafka:"CandidateId"`
 	// CandidateDirectoryID is the ID of the log directory that holds the voter's metadata
-	// log.
+	// log; zero if unknown.
 	CandidateDirectoryID fastcodec.UUID `kafka:"CandidateDirectoryId"`
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag

@@ -12,9 +12,9 @@ import (
 
 // ResponseData is a Response to write. Its zero value has Kafka's defaults.
 type ResponseData struct {
-	// ErrorCode is the error; 0 if there is none.
+	// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
 	ErrorCode fastcodec.ErrorCode
-	// Topics are the topics: always __cluster_metadata with partition 0.
+	// Topics are the topics: only __cluster_metadata with partition 0.
 	Topics []ResponseTopicData
 	// NodeEndpoints are the addresses of the leaders named in this response. Version 1 only,
 	// tag 0.
@@ -251,7 +251,7 @@ type ResponsePartitionData struct {
 	// Partition is the number of the partition, counted from 0 within its topic. Kafka's
 	// PartitionIndex.
 	Partition int32 `kafka:"PartitionIndex"`
-	// ErrorCode is the error; 0 if there is none.
+	// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
 	ErrorCode fastcodec.ErrorCode
 	// LeaderID is the node ID of the leader that the voter knows; -1 if it knows none.
 	LeaderID int32 `kafka:"LeaderId"`

@@ -53,7 +53,7 @@ func (m *Request) TransactionalID() []byte { return m.c.Bytes(m.s[0], m.s[1]) }
 // ProducerID is the ID of the producer, assigned by InitProducerId.
 func (m *Request) ProducerID() int64 { return m.c.Int64(m.s[1]) }
 
-// ProducerEpoch is the epoch of the producer; brokers refuse writes with an older one.
+// ProducerEpoch is the epoch of the producer.
 func (m *Request) ProducerEpoch() int16 { return m.c.Int16(m.s[1] + 8) }
 
 // Committed reports whether to commit the transaction, rather than abort it.

@@ -16,7 +16,7 @@ type RequestData struct {
 	TransactionalID []byte `kafka:"TransactionalId string"`
 	// ProducerID is the ID of the producer, assigned by InitProducerId.
 	ProducerID int64 `kafka:"ProducerId"`
-	// ProducerEpoch is the epoch of the producer; brokers refuse writes with an older one.
+	// ProducerEpoch is the epoch of the producer.
 	ProducerEpoch int16
 	// Committed reports whether to commit the transaction, rather than abort it.
 	Committed bool

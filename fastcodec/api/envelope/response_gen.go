@@ -36,12 +36,12 @@ func (m *Response) Parse(body []byte, version int16) error {
 // settings stay for the next Parse. Call no accessor until then.
 func (m *Response) Reset() { m.c.Reset() }
 
-// ResponseData is the response for the client, including its header; null after an
-// error.
+// ResponseData is the response for the client, including its header; null if ErrorCode
+// is not 0.
 func (m *Response) ResponseData() []byte { return m.c.Bytes(m.s[0], m.s[1]) }
 
-// ErrorCode is the error of the forwarding itself; errors of the client's request are in
-// ResponseData.
+// ErrorCode is the error of the forwarding itself, such as NOT_CONTROLLER; other errors
+// of the client's request are in ResponseData.
 func (m *Response) ErrorCode() fastcodec.ErrorCode { return m.c.ErrorCode(m.s[1]) }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.

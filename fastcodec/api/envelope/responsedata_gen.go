@@ -12,11 +12,11 @@ import (
 
 // ResponseData is a Response to write. Its zero value has Kafka's defaults.
 type ResponseData struct {
-	// ResponseData is the response for the client, including its header; null after an
-	// error.
+	// ResponseData is the response for the client, including its header; null if ErrorCode
+	// is not 0.
 	ResponseData []byte `kafka:"ResponseData bytes null = null"`
-	// ErrorCode is the error of the forwarding itself; errors of the client's request are in
-	// ResponseData.
+	// ErrorCode is the error of the forwarding itself, such as NOT_CONTROLLER; other errors
+	// of the client's request are in ResponseData.
 	ErrorCode fastcodec.ErrorCode
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag

@@ -14,8 +14,8 @@ import (
 type RequestData struct {
 	// Hmac is the secret part of the token, which also identifies it.
 	Hmac []byte `kafka:"Hmac bytes"`
-	// ExpiryTimePeriodMs is the time until the token expires, in ms; -1 to expire it
-	// immediately.
+	// ExpiryTimePeriodMs is the requested time until the token expires, in ms; -1 to expire
+	// it immediately.
 	ExpiryTimePeriodMs int64
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag

@@ -16,7 +16,7 @@ type RequestData struct {
 	// ClusterID is the cluster that the sender belongs to, sent by replicas of the metadata
 	// log; null if unknown. From version 12, tag 0.
 	ClusterID []byte `kafka:"ClusterId string 12+ null = null tag 0 ignorable"`
-	// ReplicaID is the broker that follows the partitions; -1 for consumers; replaced by
+	// ReplicaID is the node that follows the partitions; -1 for consumers; replaced by
 	// ReplicaState in version 15. Up to version 14, default -1.
 	ReplicaID int32 `kafka:"ReplicaId 0-14 = -1"`
 	// ReplicaState is the node that follows the partitions; left out by consumers. From
@@ -24,14 +24,14 @@ type RequestData struct {
 	ReplicaState RequestReplicaStateData `kafka:"ReplicaState 15+ tag 1"`
 	// MaxWaitMs is the longest time that the broker waits for MinBytes of records, in ms.
 	MaxWaitMs int32
-	// MinBytes is the number of bytes that the broker collects before it responds; 0 to
-	// respond immediately.
+	// MinBytes is the number of bytes that the broker tries to collect before it responds.
 	MinBytes int32
 	// MaxBytes is the limit for all records of the response, in bytes; its first batch may
 	// exceed it. From version 3, default 2147483647.
 	MaxBytes int32 `kafka:"MaxBytes 3+ = 2147483647 ignorable"`
-	// IsolationLevel is the isolation level: 0 for all records, 1 for committed records
-	// only. From version 4. See the constants such as [fastcodec.IsolationReadCommitted].
+	// IsolationLevel is the consumer's isolation level: 0 reads up to HighWatermark, 1 up to
+	// LastStableOffset; with 1, the consumer must drop aborted records itself. From version
+	// 4. See the constants such as [fastcodec.IsolationReadCommitted].
 	IsolationLevel int8 `kafka:"IsolationLevel 4+ ignorable"`
 	// SessionID is the ID of the fetch session to continue; 0 for none or a new one. From
 	// version 7.
@@ -282,7 +282,8 @@ func (x *RequestData) addTopic() *RequestTopicData {
 type RequestReplicaStateData struct {
 	// ReplicaID is the node ID of the follower; -1 for consumers. Default -1.
 	ReplicaID int32 `kafka:"ReplicaId = -1"`
-	// ReplicaEpoch is the broker epoch of the follower; -1 if it has none. Default -1.
+	// ReplicaEpoch is the broker epoch of the follower; -1 if unknown, and for the metadata
+	// log. Default -1.
 	ReplicaEpoch int64 `kafka:"ReplicaEpoch = -1"`
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
@@ -319,22 +320,24 @@ func NewRequestTopicData() RequestTopicData { return RequestTopicData{} }
 type RequestPartitionData struct {
 	// Partition is the number of the partition, counted from 0 within its topic.
 	Partition int32
-	// CurrentLeaderEpoch is the leader epoch that the sender knows; the request fails if the
-	// receiver knows another; -1 to skip this check. From version 9, default -1.
+	// CurrentLeaderEpoch is the leader epoch that the sender knows, which must match the
+	// receiver's; -1 skips this check, except for the metadata log. From version 9, default
+	// -1.
 	CurrentLeaderEpoch int32 `kafka:"CurrentLeaderEpoch 9+ = -1 ignorable"`
 	// FetchOffset is the offset to start reading at.
 	FetchOffset int64
 	// LastFetchedEpoch is the leader epoch of the follower's last record, to detect logs
-	// that differ; -1 if there is none. From version 12, default -1.
+	// that differ; -1 if there is none, but 0 for an empty metadata log. From version 12,
+	// default -1.
 	LastFetchedEpoch int32 `kafka:"LastFetchedEpoch 12+ = -1"`
-	// LogStartOffset is the first offset that the follower holds; -1 for consumers. From
-	// version 5, default -1.
+	// LogStartOffset is the first offset that the follower holds; -1 for consumers, and for
+	// the metadata log. From version 5, default -1.
 	LogStartOffset int64 `kafka:"LogStartOffset 5+ = -1 ignorable"`
 	// PartitionMaxBytes is the limit for the partition's records, in bytes; the first batch
 	// of the response may exceed it.
 	PartitionMaxBytes int32
-	// ReplicaDirectoryID is the ID of the log directory that holds the replica; zero if
-	// unknown. From version 17, tag 0.
+	// ReplicaDirectoryID is the ID of the directory in which the follower keeps the metadata
+	// log; zero for other partitions. From version 17, tag 0.
 	ReplicaDirectoryID fastcodec.UUID `kafka:"ReplicaDirectoryId 17+ tag 0 ignorable"`
 	// HighWatermark is the high watermark that the follower knows; -1 if it knows none,
 	// 2^63-1 if it sends none. Version 18 only, default 9223372036854775807, tag 1.

@@ -21,8 +21,8 @@ type ResponseData struct {
 	// SessionID is the ID of the fetch session to use in the next request; 0 if there is
 	// none. From version 7.
 	SessionID int32 `kafka:"SessionId 7+"`
-	// Topics are the topics, with their records; within a session only partitions with
-	// changes. Kafka's Responses.
+	// Topics are the topics, with their records; after a session's first response, only
+	// partitions with records, errors or changes. Kafka's Responses.
 	Topics []ResponseTopicData `kafka:"Responses"`
 	// NodeEndpoints are the addresses of the leaders named in this response. From version
 	// 16, tag 0.
@@ -280,10 +280,10 @@ type ResponsePartitionData struct {
 	// Partition is the number of the partition, counted from 0 within its topic. Kafka's
 	// PartitionIndex.
 	Partition int32 `kafka:"PartitionIndex"`
-	// ErrorCode is the error; 0 if there is none.
+	// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
 	ErrorCode fastcodec.ErrorCode
-	// HighWatermark is the offset after the last record that all in-sync replicas hold;
-	// consumers read up to it; -1 after an error.
+	// HighWatermark is the offset after the last record that counts as replicated; consumers
+	// read up to it; -1 if unknown.
 	HighWatermark int64
 	// LastStableOffset is the offset of the first record that may belong to an open
 	// transaction; -1 if unknown. From version 4, default -1.
@@ -291,20 +291,21 @@ type ResponsePartitionData struct {
 	// LogStartOffset is the first offset that the partition still holds; -1 if unknown. From
 	// version 5, default -1.
 	LogStartOffset int64 `kafka:"LogStartOffset 5+ = -1 ignorable"`
-	// DivergingEpoch is the point up to which the logs of follower and leader agree; the
-	// follower must truncate its log there. From version 12, tag 0.
+	// DivergingEpoch is the sign that the logs differ; the follower must truncate its log at
+	// EndOffset, or where Epoch ends in its own log if that is earlier. From version 12, tag
+	// 0.
 	DivergingEpoch ResponseDivergingEpochData `kafka:"DivergingEpoch 12+ tag 0"`
-	// CurrentLeader is the partition's current leader, sent if the reader asked another
-	// broker or with an old epoch. From version 12, tag 1.
+	// CurrentLeader is the partition's current leader; from version 16 on, brokers send it
+	// with NOT_LEADER_OR_FOLLOWER and FENCED_LEADER_EPOCH. From version 12, tag 1.
 	CurrentLeader ResponseCurrentLeaderData `kafka:"CurrentLeader 12+ tag 1"`
-	// SnapshotID is the snapshot to load first, because the metadata log no longer holds the
-	// requested offset. From version 12, tag 2.
+	// SnapshotID is the snapshot of the metadata log that the follower must load first, with
+	// FetchSnapshot. From version 12, tag 2.
 	SnapshotID ResponseSnapshotIDData `kafka:"SnapshotId 12+ tag 2"`
 	// AbortedTransactions are the aborted transactions whose records the consumer must skip;
-	// null unless IsolationLevel is 1. From version 4.
+	// null or empty unless IsolationLevel is 1. From version 4.
 	AbortedTransactions []ResponseAbortedTransactionData `kafka:"AbortedTransactions 4+ null ignorable"`
-	// PreferredReadReplica is the broker that the consumer should read from instead, because
-	// it is closer; -1 for none. From version 11, default -1.
+	// PreferredReadReplica is the broker that the consumer should read from instead, usually
+	// a closer one; -1 for none. From version 11, default -1.
 	PreferredReadReplica int32 `kafka:"PreferredReadReplica 11+ = -1"`
 	// Records are the record batches; the last one may be incomplete, the first may begin
 	// before the requested offset. Can be null.
@@ -344,11 +345,11 @@ func (x *ResponsePartitionData) BorrowRecords(batches [][]byte) {
 // Kafka's defaults except for Epoch and EndOffset, which NewResponseDivergingEpochData
 // sets.
 type ResponseDivergingEpochData struct {
-	// Epoch is the last leader epoch that both logs contain; -1 if the logs agree. Default
-	// -1.
+	// Epoch is the leader's latest epoch up to LastFetchedEpoch; -1 if no difference was
+	// found. Default -1.
 	Epoch int32 `kafka:"Epoch = -1"`
-	// EndOffset is the offset after the last record of this epoch; -1 if the logs agree.
-	// Default -1.
+	// EndOffset is the offset at which Epoch ends in the leader's log; -1 if no difference
+	// was found. Default -1.
 	EndOffset int64 `kafka:"EndOffset = -1"`
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
@@ -367,7 +368,7 @@ func NewResponseDivergingEpochData() ResponseDivergingEpochData {
 // Kafka's defaults except for LeaderID and LeaderEpoch, which
 // NewResponseCurrentLeaderData sets.
 type ResponseCurrentLeaderData struct {
-	// LeaderID is the broker that leads the partition; -1 if there is none or it is unknown.
+	// LeaderID is the node that leads the partition; -1 if there is none or it is unknown.
 	// Default -1.
 	LeaderID int32 `kafka:"LeaderId = -1"`
 	// LeaderEpoch is the partition's leader epoch, which increases with each election; -1 if
@@ -410,8 +411,8 @@ func NewResponseSnapshotIDData() ResponseSnapshotIDData {
 // ResponseAbortedTransactionData is a ResponseAbortedTransaction to write. Its zero
 // value has Kafka's defaults.
 type ResponseAbortedTransactionData struct {
-	// ProducerID is the producer whose records the consumer must skip, up to its next abort
-	// marker.
+	// ProducerID is the producer whose records the consumer must skip, from FirstOffset to
+	// its next abort marker.
 	ProducerID int64 `kafka:"ProducerId"`
 	// FirstOffset is the offset of the transaction's first record in this partition.
 	FirstOffset int64

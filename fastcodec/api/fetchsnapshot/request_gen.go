@@ -63,7 +63,8 @@ func (m *Request) Partitions() iter.Seq[RequestPartition] {
 	}
 }
 
-// ClusterID is the ID of the cluster; null if unknown. Tag 0.
+// ClusterID is the ID of the cluster, which the receiver compares with its own; null to
+// skip this check. Tag 0.
 func (m *Request) ClusterID() []byte {
 	if m.s[3] == 0 {
 		return nil
@@ -173,8 +174,8 @@ func (v RequestPartition) Topic() []byte { return RequestTopic{m: v.m, s: v.topi
 // Partition is the number of the partition, counted from 0 within its topic.
 func (v RequestPartition) Partition() int32 { return v.m.Int32(v.s[0]) }
 
-// CurrentLeaderEpoch is the leader epoch that the sender knows; the request fails if the
-// receiver knows another; -1 to skip this check.
+// CurrentLeaderEpoch is the current epoch of the quorum's leader; the request fails with
+// any other value, including -1.
 func (v RequestPartition) CurrentLeaderEpoch() int32 { return v.m.Int32(v.s[0] + 4) }
 
 // SnapshotID is the snapshot, as named in a FetchResponse.

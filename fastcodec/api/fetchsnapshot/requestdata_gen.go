@@ -13,7 +13,8 @@ import (
 // RequestData is a Request to write. Its zero value has Kafka's defaults except for
 // ReplicaID and MaxBytes, which NewRequestData sets.
 type RequestData struct {
-	// ClusterID is the ID of the cluster; null if unknown. Tag 0.
+	// ClusterID is the ID of the cluster, which the receiver compares with its own; null to
+	// skip this check. Tag 0.
 	ClusterID []byte `kafka:"ClusterId string null = null tag 0"`
 	// ReplicaID is the node that copies the snapshot; -1 if it has no ID. Default -1.
 	ReplicaID int32 `kafka:"ReplicaId = -1"`
@@ -257,8 +258,8 @@ func NewRequestTopicData() RequestTopicData { return RequestTopicData{} }
 type RequestPartitionData struct {
 	// Partition is the number of the partition, counted from 0 within its topic.
 	Partition int32
-	// CurrentLeaderEpoch is the leader epoch that the sender knows; the request fails if the
-	// receiver knows another; -1 to skip this check.
+	// CurrentLeaderEpoch is the current epoch of the quorum's leader; the request fails with
+	// any other value, including -1.
 	CurrentLeaderEpoch int32
 	// SnapshotID is the snapshot, as named in a FetchResponse.
 	SnapshotID RequestSnapshotIDData `kafka:"SnapshotId"`

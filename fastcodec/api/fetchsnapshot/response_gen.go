@@ -65,7 +65,8 @@ func (m *Response) ThrottleTimeMs() int32 { return m.c.Int32(0) }
 // ErrorCode is the error that affects the whole request; 0 if there is none.
 func (m *Response) ErrorCode() fastcodec.ErrorCode { return m.c.ErrorCode(4) }
 
-// Topics are the topics: always __cluster_metadata with partition 0.
+// Topics are the topics of the request, normally just __cluster_metadata with partition
+// 0.
 func (m *Response) Topics() ResponseTopics {
 	return ResponseTopics{view.Of(&m.c), view.List{N: m.s[0], Base: m.s[1]}}
 }
@@ -178,7 +179,7 @@ func (v ResponsePartition) Topic() []byte { return ResponseTopic{m: v.m, s: v.to
 // Index.
 func (v ResponsePartition) Partition() int32 { return v.m.Int32(v.s[0]) }
 
-// ErrorCode is the error; 0 if there is none.
+// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
 func (v ResponsePartition) ErrorCode() fastcodec.ErrorCode { return v.m.ErrorCode(v.s[0] + 4) }
 
 // SnapshotID is the snapshot that the bytes come from.
@@ -186,8 +187,8 @@ func (v ResponsePartition) SnapshotID() ResponseSnapshotID {
 	return ResponseSnapshotID{view.Of(v.m), v.s[1]}
 }
 
-// CurrentLeader is the partition's current leader, in case the client asked another
-// broker. Tag 0.
+// CurrentLeader is the leader of the quorum, as the responding controller knows it. Tag
+// 0.
 func (v ResponsePartition) CurrentLeader() ResponseCurrentLeader {
 	if view.Debug {
 		_ = view.Of(v.m)
@@ -263,7 +264,7 @@ func (v ResponseSnapshotID) Epoch() int32 { return v.m.Int32(v.off + 8) }
 // UnknownTags returns the tagged fields that the schema of this version lacks.
 func (v ResponseSnapshotID) UnknownTags() fastcodec.Tags { return v.m.Tags(v.off+12, 0) }
 
-// ResponseCurrentLeader is the leader of a partition, with its epoch. It is Kafka's
+// ResponseCurrentLeader is the leader of the quorum, with its epoch. It is Kafka's
 // LeaderIdAndEpoch.
 //
 //	LeaderID     int32
@@ -273,7 +274,8 @@ type ResponseCurrentLeader struct {
 	off uint32
 }
 
-// LeaderID is the broker that leads the partition; -1 if there is none or it is unknown.
+// LeaderID is the node ID of the quorum's leader; -1 if the responding controller knows
+// none.
 func (v ResponseCurrentLeader) LeaderID() int32 {
 	if v.off == view.Absent {
 		return 0
@@ -281,8 +283,7 @@ func (v ResponseCurrentLeader) LeaderID() int32 {
 	return v.m.Int32(v.off)
 }
 
-// LeaderEpoch is the partition's leader epoch, which increases with each election; -1 if
-// unknown.
+// LeaderEpoch is the latest epoch that the responding controller knows.
 func (v ResponseCurrentLeader) LeaderEpoch() int32 {
 	if v.off == view.Absent {
 		return 0

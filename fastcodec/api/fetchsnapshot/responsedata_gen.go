@@ -17,7 +17,8 @@ type ResponseData struct {
 	ThrottleTimeMs int32 `kafka:"ThrottleTimeMs ignorable"`
 	// ErrorCode is the error that affects the whole request; 0 if there is none.
 	ErrorCode fastcodec.ErrorCode
-	// Topics are the topics: always __cluster_metadata with partition 0.
+	// Topics are the topics of the request, normally just __cluster_metadata with partition
+	// 0.
 	Topics []ResponseTopicData
 	// NodeEndpoints are the addresses of the leaders named in this response. Version 1 only,
 	// tag 0.
@@ -254,12 +255,12 @@ type ResponsePartitionData struct {
 	// Partition is the number of the partition, counted from 0 within its topic. Kafka's
 	// Index.
 	Partition int32 `kafka:"Index"`
-	// ErrorCode is the error; 0 if there is none.
+	// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
 	ErrorCode fastcodec.ErrorCode
 	// SnapshotID is the snapshot that the bytes come from.
 	SnapshotID ResponseSnapshotIDData `kafka:"SnapshotId"`
-	// CurrentLeader is the partition's current leader, in case the client asked another
-	// broker. Tag 0.
+	// CurrentLeader is the leader of the quorum, as the responding controller knows it. Tag
+	// 0.
 	CurrentLeader ResponseCurrentLeaderData `kafka:"CurrentLeader tag 0"`
 	// Size is the size of the whole snapshot, in bytes.
 	Size int64
@@ -305,10 +306,10 @@ func NewResponseSnapshotIDData() ResponseSnapshotIDData { return ResponseSnapsho
 // ResponseCurrentLeaderData is a ResponseCurrentLeader to write. Its zero value has
 // Kafka's defaults.
 type ResponseCurrentLeaderData struct {
-	// LeaderID is the broker that leads the partition; -1 if there is none or it is unknown.
+	// LeaderID is the node ID of the quorum's leader; -1 if the responding controller knows
+	// none.
 	LeaderID int32 `kafka:"LeaderId"`
-	// LeaderEpoch is the partition's leader epoch, which increases with each election; -1 if
-	// unknown.
+	// LeaderEpoch is the latest epoch that the responding controller knows.
 	LeaderEpoch int32
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag

@@ -47,7 +47,7 @@ func (m *Response) Reset() { m.c.Reset() }
 // unless it exceeded a quota.
 func (m *Response) ThrottleTimeMs() int32 { return m.c.Int32(0) }
 
-// ErrorCode is the error; 0 if there is none.
+// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
 func (m *Response) ErrorCode() fastcodec.ErrorCode { return m.c.ErrorCode(4) }
 
 // ClientInstanceID is the UUID that the client must use from now on.
@@ -56,8 +56,8 @@ func (m *Response) ClientInstanceID() fastcodec.UUID { return m.c.UUID(6) }
 // SubscriptionID is the ID of this subscription, which PushTelemetry must send.
 func (m *Response) SubscriptionID() int32 { return m.c.Int32(22) }
 
-// AcceptedCompressionTypes are the compression types that the broker accepts, in order
-// of preference: 1 gzip, 2 snappy, 3 lz4, 4 zstd.
+// AcceptedCompressionTypes are the compression types that the broker accepts (1 gzip, 2
+// snappy, 3 lz4, 4 zstd), the preferred one first.
 func (m *Response) AcceptedCompressionTypes() fastcodec.Int8s {
 	return fastcodec.Int8s{Wire: m.c.Bytes(m.s[0], m.s[1])}
 }
@@ -72,8 +72,8 @@ func (m *Response) TelemetryMaxBytes() int32 { return m.c.Int32(m.s[1] + 4) }
 // instead of the total.
 func (m *Response) DeltaTemporality() bool { return m.c.Bool(m.s[1] + 8) }
 
-// RequestedMetrics are the prefixes of the requested metric names; one empty string for
-// all metrics, no prefix for none.
+// RequestedMetrics are the prefixes of the requested metric names; a single * for all
+// metrics, an empty list for none.
 func (m *Response) RequestedMetrics() fastcodec.Strings { return m.c.Strings(m.s[2], m.s[3]) }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.

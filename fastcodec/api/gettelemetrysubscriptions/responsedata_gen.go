@@ -15,14 +15,14 @@ type ResponseData struct {
 	// ThrottleTimeMs is the time that the client must wait before its next request, in ms; 0
 	// unless it exceeded a quota.
 	ThrottleTimeMs int32
-	// ErrorCode is the error; 0 if there is none.
+	// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
 	ErrorCode fastcodec.ErrorCode
 	// ClientInstanceID is the UUID that the client must use from now on.
 	ClientInstanceID fastcodec.UUID `kafka:"ClientInstanceId"`
 	// SubscriptionID is the ID of this subscription, which PushTelemetry must send.
 	SubscriptionID int32 `kafka:"SubscriptionId"`
-	// AcceptedCompressionTypes are the compression types that the broker accepts, in order
-	// of preference: 1 gzip, 2 snappy, 3 lz4, 4 zstd.
+	// AcceptedCompressionTypes are the compression types that the broker accepts (1 gzip, 2
+	// snappy, 3 lz4, 4 zstd), the preferred one first.
 	AcceptedCompressionTypes []int8
 	// PushIntervalMs is the time between two PushTelemetry requests, in ms.
 	PushIntervalMs int32
@@ -31,8 +31,8 @@ type ResponseData struct {
 	// DeltaTemporality reports whether counters contain the change since the last request,
 	// instead of the total.
 	DeltaTemporality bool
-	// RequestedMetrics are the prefixes of the requested metric names; one empty string for
-	// all metrics, no prefix for none.
+	// RequestedMetrics are the prefixes of the requested metric names; a single * for all
+	// metrics, an empty list for none.
 	RequestedMetrics [][]byte `kafka:"RequestedMetrics string"`
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag

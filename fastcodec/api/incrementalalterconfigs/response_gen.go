@@ -85,10 +85,10 @@ type ResponseResponse struct {
 	s *[5]uint32
 }
 
-// ErrorCode is the error; 0 if there is none.
+// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
 func (v ResponseResponse) ErrorCode() fastcodec.ErrorCode { return v.m.ErrorCode(v.s[0]) }
 
-// ErrorMessage is the server's explanation of the error; null or empty if it gives none.
+// ErrorMessage is the server's text for the error code, if it gives one. Can be null.
 func (v ResponseResponse) ErrorMessage() []byte { return v.m.Bytes(v.s[1], v.s[2]) }
 
 // ResourceType is the type of the resource: 2 topic, 4 broker, 8 broker logger, 16

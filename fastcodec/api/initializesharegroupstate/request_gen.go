@@ -159,8 +159,8 @@ func (v RequestPartition) TopicID() fastcodec.UUID { return RequestTopic{m: v.m,
 // Partition is the number of the partition, counted from 0 within its topic.
 func (v RequestPartition) Partition() int32 { return v.m.Int32(v.off) }
 
-// StateEpoch is the epoch of the share partition's state, which increases when its
-// offsets are reset; older writers are refused.
+// StateEpoch is the epoch to give to the share partition's state; the coordinator
+// refuses one below the stored epoch.
 func (v RequestPartition) StateEpoch() int32 { return v.m.Int32(v.off + 4) }
 
 // StartOffset is the offset to start at; -1 to follow share.auto.offset.reset.

@@ -247,8 +247,8 @@ func NewRequestTopicData() RequestTopicData { return RequestTopicData{} }
 type RequestPartitionData struct {
 	// Partition is the number of the partition, counted from 0 within its topic.
 	Partition int32
-	// StateEpoch is the epoch of the share partition's state, which increases when its
-	// offsets are reset; older writers are refused.
+	// StateEpoch is the epoch to give to the share partition's state; the coordinator
+	// refuses one below the stored epoch.
 	StateEpoch int32
 	// StartOffset is the offset to start at; -1 to follow share.auto.offset.reset.
 	StartOffset int64

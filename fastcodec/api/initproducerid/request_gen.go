@@ -57,8 +57,8 @@ func (m *Request) TransactionalID() []byte { return m.c.Bytes(m.s[0], m.s[1]) }
 // transaction, in ms.
 func (m *Request) TransactionTimeoutMs() int32 { return m.c.Int32(m.s[1]) }
 
-// ProducerID is the producer's current ID, to keep it after an error; -1 for a new one.
-// From version 3, default -1.
+// ProducerID is the producer's current ID, or -1 if it has none; the response can assign
+// another ID. From version 3, default -1.
 func (m *Request) ProducerID() int64 {
 	if m.c.Version < 3 {
 		return -1
@@ -85,7 +85,7 @@ func (m *Request) Enable2Pc() bool {
 }
 
 // KeepPreparedTxn reports whether to keep a prepared transaction open after a restart,
-// instead of aborting it. Version 6 only.
+// instead of aborting it; Kafka 4.4 refuses true. Version 6 only.
 func (m *Request) KeepPreparedTxn() bool {
 	if m.c.Version < 6 {
 		return false

@@ -19,8 +19,8 @@ type RequestData struct {
 	// TransactionTimeoutMs is the time after which the coordinator aborts an open
 	// transaction, in ms.
 	TransactionTimeoutMs int32
-	// ProducerID is the producer's current ID, to keep it after an error; -1 for a new one.
-	// From version 3, default -1.
+	// ProducerID is the producer's current ID, or -1 if it has none; the response can assign
+	// another ID. From version 3, default -1.
 	ProducerID int64 `kafka:"ProducerId 3+ = -1"`
 	// ProducerEpoch is the producer's current epoch; -1 if it has none. From version 3,
 	// default -1.
@@ -29,7 +29,7 @@ type RequestData struct {
 	// transactions never time out. Version 6 only.
 	Enable2Pc bool `kafka:"Enable2Pc 6+"`
 	// KeepPreparedTxn reports whether to keep a prepared transaction open after a restart,
-	// instead of aborting it. Version 6 only.
+	// instead of aborting it; Kafka 4.4 refuses true. Version 6 only.
 	KeepPreparedTxn bool `kafka:"KeepPreparedTxn 6+"`
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag

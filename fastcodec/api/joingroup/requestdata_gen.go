@@ -18,8 +18,8 @@ type RequestData struct {
 	// SessionTimeoutMs is the time without a heartbeat after which the coordinator removes
 	// the member, in ms.
 	SessionTimeoutMs int32
-	// RebalanceTimeoutMs is the time that members have to rejoin during a rebalance, in ms;
-	// -1 in version 0, which uses SessionTimeoutMs. From version 1, default -1.
+	// RebalanceTimeoutMs is the time that the member has to rejoin during a rebalance, in
+	// ms; version 0 uses SessionTimeoutMs instead. From version 1, default -1.
 	RebalanceTimeoutMs int32 `kafka:"RebalanceTimeoutMs 1+ = -1 ignorable"`
 	// MemberID is the ID that the coordinator assigned to the member; empty in the first
 	// request.

@@ -10,8 +10,8 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/view"
 )
 
-// Response starts a new generation; the member that is the leader then assigns the
-// partitions. It is Kafka's JoinGroupResponse, versions 0 to 9.
+// Response admits the member to a generation; the member that is the leader then assigns
+// the partitions. It is Kafka's JoinGroupResponse, versions 0 to 9.
 //
 //	ThrottleTimeMs  int32             from version 2
 //	ErrorCode       int16
@@ -58,7 +58,7 @@ func (m *Response) ThrottleTimeMs() int32 {
 	return m.c.Int32(0)
 }
 
-// ErrorCode is the error; 0 if there is none.
+// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
 func (m *Response) ErrorCode() fastcodec.ErrorCode {
 	d := uint32(0)
 	if m.c.Version >= 2 {
@@ -67,7 +67,7 @@ func (m *Response) ErrorCode() fastcodec.ErrorCode {
 	return m.c.ErrorCode(d)
 }
 
-// GenerationID is the new generation of the group; -1 after an error. Default -1.
+// GenerationID is the generation that the member now belongs to. Default -1.
 func (m *Response) GenerationID() int32 {
 	d := uint32(2)
 	if m.c.Version >= 2 {
@@ -76,8 +76,8 @@ func (m *Response) GenerationID() int32 {
 	return m.c.Int32(d)
 }
 
-// ProtocolType is the kind of group, such as consumer; null after an error. From version
-// 7.
+// ProtocolType is the kind of group, such as consumer; it can be null after an error.
+// From version 7.
 func (m *Response) ProtocolType() []byte {
 	if m.c.Version < 7 {
 		return nil
@@ -85,11 +85,12 @@ func (m *Response) ProtocolType() []byte {
 	return m.c.Bytes(m.s[0], m.s[1])
 }
 
-// ProtocolName is the assignment strategy of this generation, such as range; null or
-// empty after an error. Can be null from version 7.
+// ProtocolName is the assignment strategy of this generation, such as range; it can be
+// null or empty after an error. Can be null from version 7.
 func (m *Response) ProtocolName() []byte { return m.c.Bytes(m.s[2], m.s[3]) }
 
-// Leader is the ID of the member that assigns the partitions.
+// Leader is the ID of the member that assigns the partitions; empty if the coordinator
+// assigns them.
 func (m *Response) Leader() []byte { return m.c.Bytes(m.s[4], m.s[5]) }
 
 // SkipAssignment reports whether the leader should leave the assignment as it is,
@@ -101,7 +102,8 @@ func (m *Response) SkipAssignment() bool {
 	return m.c.Bool(m.s[5])
 }
 
-// MemberID is the ID of the member that receives this response.
+// MemberID is the ID of the member that receives this response; after
+// MEMBER_ID_REQUIRED, join again with this ID.
 func (m *Response) MemberID() []byte { return m.c.Bytes(m.s[6], m.s[7]) }
 
 // Members are all members of the group, sent only to the leader.

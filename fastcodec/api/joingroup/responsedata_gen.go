@@ -16,22 +16,24 @@ type ResponseData struct {
 	// ThrottleTimeMs is the time that the client must wait before its next request, in ms; 0
 	// unless it exceeded a quota. From version 2.
 	ThrottleTimeMs int32 `kafka:"ThrottleTimeMs 2+ ignorable"`
-	// ErrorCode is the error; 0 if there is none.
+	// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
 	ErrorCode fastcodec.ErrorCode
-	// GenerationID is the new generation of the group; -1 after an error. Default -1.
+	// GenerationID is the generation that the member now belongs to. Default -1.
 	GenerationID int32 `kafka:"GenerationId = -1"`
-	// ProtocolType is the kind of group, such as consumer; null after an error. From version
-	// 7.
+	// ProtocolType is the kind of group, such as consumer; it can be null after an error.
+	// From version 7.
 	ProtocolType []byte `kafka:"ProtocolType string 7+ null = null ignorable"`
-	// ProtocolName is the assignment strategy of this generation, such as range; null or
-	// empty after an error. Can be null from version 7.
+	// ProtocolName is the assignment strategy of this generation, such as range; it can be
+	// null or empty after an error. Can be null from version 7.
 	ProtocolName []byte `kafka:"ProtocolName string null 7+"`
-	// Leader is the ID of the member that assigns the partitions.
+	// Leader is the ID of the member that assigns the partitions; empty if the coordinator
+	// assigns them.
 	Leader []byte `kafka:"Leader string"`
 	// SkipAssignment reports whether the leader should leave the assignment as it is,
 	// because it rejoined as a static member. Version 9 only.
 	SkipAssignment bool `kafka:"SkipAssignment 9+"`
-	// MemberID is the ID of the member that receives this response.
+	// MemberID is the ID of the member that receives this response; after
+	// MEMBER_ID_REQUIRED, join again with this ID.
 	MemberID []byte `kafka:"MemberId string"`
 	// Members are all members of the group, sent only to the leader.
 	Members []ResponseMemberData

@@ -15,8 +15,8 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/view"
 )
 
-// Request tells a broker which partitions to lead or follow; sent by a controller that
-// uses ZooKeeper. It is Kafka's LeaderAndIsrRequest, versions 0 to 7.
+// Request tells a broker which partitions to lead or follow; sent by the controller to
+// brokers that use ZooKeeper. It is Kafka's LeaderAndIsrRequest, versions 0 to 7.
 //
 //	ControllerID              int32
 //	IsKRaftController         bool                     version 7 only
@@ -99,8 +99,8 @@ func (m *Request) ControllerEpoch() int32 {
 	return m.c.Int32(d)
 }
 
-// BrokerEpoch is the epoch that the broker received when it last registered; requests
-// with an older epoch are refused; -1 if unknown. From version 2, default -1.
+// BrokerEpoch is the epoch of the receiving broker's registration; the broker refuses an
+// older one, but accepts -1. From version 2, default -1.
 func (m *Request) BrokerEpoch() int64 {
 	if m.c.Version < 2 {
 		return -1
@@ -214,12 +214,10 @@ func (v RequestPartitionState) Partition() int32 { return v.m.Int32(v.s[1]) }
 // ControllerEpoch is the epoch of the controller that last changed the partition.
 func (v RequestPartitionState) ControllerEpoch() int32 { return v.m.Int32(v.s[1] + 4) }
 
-// Leader is the broker that leads the partition; -1 for none, -2 while the topic is
-// being deleted.
+// Leader is the broker that leads the partition; -1 for none.
 func (v RequestPartitionState) Leader() int32 { return v.m.Int32(v.s[1] + 8) }
 
-// LeaderEpoch is the partition's leader epoch, which increases with each election; -1 if
-// unknown.
+// LeaderEpoch is the partition's leader epoch, which increases with each election.
 func (v RequestPartitionState) LeaderEpoch() int32 { return v.m.Int32(v.s[1] + 12) }
 
 // Isr holds the in-sync replicas, including the leader.
@@ -252,7 +250,8 @@ func (v RequestPartitionState) RemovingReplicas() fastcodec.Int32s {
 	return fastcodec.Int32s{Wire: v.m.Bytes(v.s[8], v.s[9])}
 }
 
-// IsNew reports whether the broker must create the replica. From version 1.
+// IsNew reports whether the replica is new, so that the broker may create it even while
+// a log directory is offline. From version 1.
 func (v RequestPartitionState) IsNew() bool {
 	if v.m.Version < 1 {
 		return false
@@ -392,7 +391,7 @@ type RequestLiveLeader struct {
 	s *[3]uint32
 }
 
-// BrokerID is the ID of the broker (node.id).
+// BrokerID is the ID of the broker (broker.id).
 func (v RequestLiveLeader) BrokerID() int32 { return v.m.Int32(v.s[0]) }
 
 // HostName is the host name or IP address to connect to.

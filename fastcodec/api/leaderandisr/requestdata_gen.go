@@ -21,8 +21,8 @@ type RequestData struct {
 	// ControllerEpoch is the epoch of the controller; brokers refuse requests with an older
 	// one.
 	ControllerEpoch int32
-	// BrokerEpoch is the epoch that the broker received when it last registered; requests
-	// with an older epoch are refused; -1 if unknown. From version 2, default -1.
+	// BrokerEpoch is the epoch of the receiving broker's registration; the broker refuses an
+	// older one, but accepts -1. From version 2, default -1.
 	BrokerEpoch int64 `kafka:"BrokerEpoch 2+ = -1 ignorable"`
 	// Type is the scope of the request: 0 unknown, 1 changed partitions, 2 all partitions of
 	// the broker. From version 5.
@@ -53,11 +53,9 @@ type RequestPartitionStateData struct {
 	Partition int32 `kafka:"PartitionIndex"`
 	// ControllerEpoch is the epoch of the controller that last changed the partition.
 	ControllerEpoch int32
-	// Leader is the broker that leads the partition; -1 for none, -2 while the topic is
-	// being deleted.
+	// Leader is the broker that leads the partition; -1 for none.
 	Leader int32
-	// LeaderEpoch is the partition's leader epoch, which increases with each election; -1 if
-	// unknown.
+	// LeaderEpoch is the partition's leader epoch, which increases with each election.
 	LeaderEpoch int32
 	// Isr holds the in-sync replicas, including the leader.
 	Isr []int32
@@ -70,7 +68,8 @@ type RequestPartitionStateData struct {
 	AddingReplicas []int32 `kafka:"AddingReplicas 3+ ignorable"`
 	// RemovingReplicas are the brokers that a reassignment removes. From version 3.
 	RemovingReplicas []int32 `kafka:"RemovingReplicas 3+ ignorable"`
-	// IsNew reports whether the broker must create the replica. From version 1.
+	// IsNew reports whether the replica is new, so that the broker may create it even while
+	// a log directory is offline. From version 1.
 	IsNew bool `kafka:"IsNew 1+ ignorable"`
 	// LeaderRecoveryState is the state after an unclean election: 1 while the leader
 	// recovers, 0 otherwise. From version 6.
@@ -103,7 +102,7 @@ func NewRequestTopicStateData() RequestTopicStateData { return RequestTopicState
 // RequestLiveLeaderData is a RequestLiveLeader to write. Its zero value has Kafka's
 // defaults.
 type RequestLiveLeaderData struct {
-	// BrokerID is the ID of the broker (node.id).
+	// BrokerID is the ID of the broker (broker.id).
 	BrokerID int32 `kafka:"BrokerId"`
 	// HostName is the host name or IP address to connect to.
 	HostName []byte `kafka:"HostName string"`

@@ -103,8 +103,8 @@ type RequestMember struct {
 // group.instance.id.
 func (v RequestMember) MemberID() []byte { return v.m.Bytes(v.s[0], v.s[1]) }
 
-// GroupInstanceID is the member's group.instance.id, which lets it keep its partitions
-// over a restart; null if it has none.
+// GroupInstanceID is the group.instance.id of a static member; null to identify the
+// member by MemberId alone.
 func (v RequestMember) GroupInstanceID() []byte { return v.m.Bytes(v.s[2], v.s[3]) }
 
 // Reason is the reason for leaving, for the broker's log; null if there is none. Version

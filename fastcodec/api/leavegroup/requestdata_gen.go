@@ -32,8 +32,8 @@ type RequestMemberData struct {
 	// MemberID is the ID of the member; empty to identify a static member by its
 	// group.instance.id.
 	MemberID []byte `kafka:"MemberId string"`
-	// GroupInstanceID is the member's group.instance.id, which lets it keep its partitions
-	// over a restart; null if it has none.
+	// GroupInstanceID is the group.instance.id of a static member; null to identify the
+	// member by MemberId alone.
 	GroupInstanceID []byte `kafka:"GroupInstanceId string null = null"`
 	// Reason is the reason for leaving, for the broker's log; null if there is none. Version
 	// 5 only.

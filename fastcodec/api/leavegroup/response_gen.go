@@ -52,7 +52,7 @@ func (m *Response) ThrottleTimeMs() int32 {
 	return m.c.Int32(0)
 }
 
-// ErrorCode is the error; 0 if there is none.
+// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
 func (m *Response) ErrorCode() fastcodec.ErrorCode {
 	d := uint32(0)
 	if m.c.Version >= 1 {
@@ -102,14 +102,14 @@ type ResponseMember struct {
 	s *[4]uint32
 }
 
-// MemberID is the ID of the member, unique within its group.
+// MemberID is the member's ID as in the request, where it can be empty.
 func (v ResponseMember) MemberID() []byte { return v.m.Bytes(v.s[0], v.s[1]) }
 
-// GroupInstanceID is the member's group.instance.id, which lets it keep its partitions
-// over a restart; null if it has none.
+// GroupInstanceID is the member's group.instance.id as in the request, where it can be
+// null.
 func (v ResponseMember) GroupInstanceID() []byte { return v.m.Bytes(v.s[2], v.s[3]) }
 
-// ErrorCode is the error; 0 if there is none.
+// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
 func (v ResponseMember) ErrorCode() fastcodec.ErrorCode { return v.m.ErrorCode(v.s[3]) }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.

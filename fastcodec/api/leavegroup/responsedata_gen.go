@@ -15,7 +15,7 @@ type ResponseData struct {
 	// ThrottleTimeMs is the time that the client must wait before its next request, in ms; 0
 	// unless it exceeded a quota. From version 1.
 	ThrottleTimeMs int32 `kafka:"ThrottleTimeMs 1+ ignorable"`
-	// ErrorCode is the error; 0 if there is none.
+	// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
 	ErrorCode fastcodec.ErrorCode
 	// Members are the members, with their results. From version 3.
 	Members []ResponseMemberData `kafka:"Members 3+"`
@@ -31,12 +31,12 @@ func NewResponseData() ResponseData { return ResponseData{} }
 // ResponseMemberData is a ResponseMember to write. Its zero value has Kafka's defaults
 // except for GroupInstanceID, which NewResponseMemberData sets.
 type ResponseMemberData struct {
-	// MemberID is the ID of the member, unique within its group.
+	// MemberID is the member's ID as in the request, where it can be empty.
 	MemberID []byte `kafka:"MemberId string"`
-	// GroupInstanceID is the member's group.instance.id, which lets it keep its partitions
-	// over a restart; null if it has none.
+	// GroupInstanceID is the member's group.instance.id as in the request, where it can be
+	// null.
 	GroupInstanceID []byte `kafka:"GroupInstanceId string null"`
-	// ErrorCode is the error; 0 if there is none.
+	// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
 	ErrorCode fastcodec.ErrorCode
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag

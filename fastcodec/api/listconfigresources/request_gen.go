@@ -14,8 +14,8 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/view"
 )
 
-// Request asks a broker for the resources that DescribeConfigs can describe. It is
-// Kafka's ListConfigResourcesRequest, versions 0 to 1.
+// Request asks a broker for the resources that have settings. It is Kafka's
+// ListConfigResourcesRequest, versions 0 to 1.
 //
 //	ResourceTypes  []int8  version 1 only
 type Request struct {

@@ -43,10 +43,11 @@ func (m *Response) Reset() { m.c.Reset() }
 // unless it exceeded a quota.
 func (m *Response) ThrottleTimeMs() int32 { return m.c.Int32(0) }
 
-// ErrorCode is the error; 0 if there is none.
+// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
 func (m *Response) ErrorCode() fastcodec.ErrorCode { return m.c.ErrorCode(4) }
 
-// ConfigResources are the matching resources.
+// ConfigResources are the matching resources; a group appears only if it was given
+// settings of its own.
 func (m *Response) ConfigResources() ResponseConfigResources {
 	return ResponseConfigResources{view.Of(&m.c), view.List{N: m.s[0], Base: m.s[1]}}
 }

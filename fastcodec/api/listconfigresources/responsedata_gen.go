@@ -15,9 +15,10 @@ type ResponseData struct {
 	// ThrottleTimeMs is the time that the client must wait before its next request, in ms; 0
 	// unless it exceeded a quota.
 	ThrottleTimeMs int32
-	// ErrorCode is the error; 0 if there is none.
+	// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
 	ErrorCode fastcodec.ErrorCode
-	// ConfigResources are the matching resources.
+	// ConfigResources are the matching resources; a group appears only if it was given
+	// settings of its own.
 	ConfigResources []ResponseConfigResourceData
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag

@@ -52,7 +52,7 @@ func (m *Response) ThrottleTimeMs() int32 {
 	return m.c.Int32(0)
 }
 
-// ErrorCode is the error; 0 if there is none.
+// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
 func (m *Response) ErrorCode() fastcodec.ErrorCode {
 	d := uint32(0)
 	if m.c.Version >= 1 {
@@ -102,12 +102,11 @@ type ResponseGroup struct {
 // GroupID is the ID of the group (group.id).
 func (v ResponseGroup) GroupID() []byte { return v.m.Bytes(v.s[0], v.s[1]) }
 
-// ProtocolType is the kind of group, such as consumer or connect; empty if the group
-// only stores offsets.
+// ProtocolType is the kind of group, such as consumer or connect; empty for a classic
+// group that has never had a member.
 func (v ResponseGroup) ProtocolType() []byte { return v.m.Bytes(v.s[2], v.s[3]) }
 
-// GroupState is the state of the group, such as Empty, Stable or Dead; empty after an
-// error. From version 4.
+// GroupState is the state of the group, such as Empty or Stable. From version 4.
 func (v ResponseGroup) GroupState() []byte {
 	if v.m.Version < 4 {
 		return view.Empty

@@ -259,12 +259,13 @@ type RequestPartitionData struct {
 	// Partition is the number of the partition, counted from 0 within its topic. Kafka's
 	// PartitionIndex.
 	Partition int32 `kafka:"PartitionIndex"`
-	// CurrentLeaderEpoch is the leader epoch that the sender knows; the request fails if the
-	// receiver knows another; -1 to skip this check. From version 4, default -1.
+	// CurrentLeaderEpoch is the leader epoch that the sender knows; the partition gets an
+	// error if the receiver knows another; -1 to skip this check. From version 4, default
+	// -1.
 	CurrentLeaderEpoch int32 `kafka:"CurrentLeaderEpoch 4+ = -1 ignorable"`
-	// Timestamp is the timestamp to find, in Unix ms; or -1 latest, -2 earliest, -3 newest
-	// record, -4 earliest local, -5 latest remote, -6 next to upload. See the constants such
-	// as [fastcodec.TimestampEarliest].
+	// Timestamp is the timestamp to find, in Unix ms; or -1 latest, -2 earliest, -3 highest
+	// timestamp, -4 earliest local, -5 latest remote, -6 next to upload. See the constants
+	// such as [fastcodec.TimestampEarliest].
 	Timestamp int64
 	// MaxNumOffsets is the maximum number of offsets to return. Version 0 only, default 1.
 	MaxNumOffsets int32 `kafka:"MaxNumOffsets 0 = 1"`

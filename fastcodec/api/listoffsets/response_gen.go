@@ -10,8 +10,8 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/view"
 )
 
-// Response returns one offset per partition, in any order. It is Kafka's
-// ListOffsetsResponse, versions 0 to 11.
+// Response returns the offsets that were found, with the partitions in any order. It is
+// Kafka's ListOffsetsResponse, versions 0 to 11.
 //
 //	ThrottleTimeMs  int32            from version 2
 //	Topics          []ResponseTopic
@@ -167,11 +167,11 @@ func (v ResponsePartition) Topic() []byte { return ResponseTopic{m: v.m, s: v.to
 // PartitionIndex.
 func (v ResponsePartition) Partition() int32 { return v.m.Int32(v.s[0]) }
 
-// ErrorCode is the error; 0 if there is none.
+// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
 func (v ResponsePartition) ErrorCode() fastcodec.ErrorCode { return v.m.ErrorCode(v.s[0] + 4) }
 
-// OldStyleOffsets are the offsets at which log segments begin, in descending order.
-// Version 0 only.
+// OldStyleOffsets are the offsets at which log segments begin, in descending order; the
+// first one can be the end of the partition instead. Version 0 only.
 func (v ResponsePartition) OldStyleOffsets() fastcodec.Int64s {
 	if v.m.Version > 0 {
 		return fastcodec.Int64s{Wire: view.Empty}
@@ -188,8 +188,8 @@ func (v ResponsePartition) Timestamp() int64 {
 	return v.m.Int64(v.s[2])
 }
 
-// Offset is the offset that was found: the first one whose record is not older than the
-// timestamp; -1 if there is none. From version 1, default -1.
+// Offset is the offset that was found; for a time, that of the first record that is not
+// older; -1 if there is none. From version 1, default -1.
 func (v ResponsePartition) Offset() int64 {
 	if v.m.Version < 1 {
 		return -1
@@ -197,8 +197,8 @@ func (v ResponsePartition) Offset() int64 {
 	return v.m.Int64(v.s[2] + 8)
 }
 
-// LeaderEpoch is the leader epoch of the record at this offset; -1 if unknown. From
-// version 4, default -1.
+// LeaderEpoch is the leader epoch of the record at this offset, but the current leader
+// epoch if the latest offset was requested; -1 if unknown. From version 4, default -1.
 func (v ResponsePartition) LeaderEpoch() int32 {
 	if v.m.Version < 4 {
 		return -1

@@ -254,19 +254,19 @@ type ResponsePartitionData struct {
 	// Partition is the number of the partition, counted from 0 within its topic. Kafka's
 	// PartitionIndex.
 	Partition int32 `kafka:"PartitionIndex"`
-	// ErrorCode is the error; 0 if there is none.
+	// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
 	ErrorCode fastcodec.ErrorCode
-	// OldStyleOffsets are the offsets at which log segments begin, in descending order.
-	// Version 0 only.
+	// OldStyleOffsets are the offsets at which log segments begin, in descending order; the
+	// first one can be the end of the partition instead. Version 0 only.
 	OldStyleOffsets []int64 `kafka:"OldStyleOffsets 0"`
 	// Timestamp is the timestamp of the record at this offset, in Unix ms; -1 if no record
 	// was found or searched for. From version 1, default -1.
 	Timestamp int64 `kafka:"Timestamp 1+ = -1"`
-	// Offset is the offset that was found: the first one whose record is not older than the
-	// timestamp; -1 if there is none. From version 1, default -1.
+	// Offset is the offset that was found; for a time, that of the first record that is not
+	// older; -1 if there is none. From version 1, default -1.
 	Offset int64 `kafka:"Offset 1+ = -1"`
-	// LeaderEpoch is the leader epoch of the record at this offset; -1 if unknown. From
-	// version 4, default -1.
+	// LeaderEpoch is the leader epoch of the record at this offset, but the current leader
+	// epoch if the latest offset was requested; -1 if unknown. From version 4, default -1.
 	LeaderEpoch int32 `kafka:"LeaderEpoch 4+ = -1"`
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag

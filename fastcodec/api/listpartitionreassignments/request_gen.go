@@ -43,8 +43,7 @@ func (m *Request) Parse(body []byte, version int16) error {
 // settings stay for the next Parse. Call no accessor until then.
 func (m *Request) Reset() { m.c.Reset() }
 
-// TimeoutMs is the time that the server has to complete the request, in ms. Default
-// 60000.
+// TimeoutMs is the time that the client is willing to wait, in ms. Default 60000.
 func (m *Request) TimeoutMs() int32 { return m.c.Int32(0) }
 
 // Topics are the topics, with the partitions to list; null for all.

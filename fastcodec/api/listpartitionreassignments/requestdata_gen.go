@@ -13,8 +13,7 @@ import (
 // RequestData is a Request to write. Its zero value has Kafka's defaults except for
 // TimeoutMs, which NewRequestData sets.
 type RequestData struct {
-	// TimeoutMs is the time that the server has to complete the request, in ms. Default
-	// 60000.
+	// TimeoutMs is the time that the client is willing to wait, in ms. Default 60000.
 	TimeoutMs int32 `kafka:"TimeoutMs = 60000"`
 	// Topics are the topics, with the partitions to list; null for all.
 	Topics []RequestTopicData `kafka:"Topics null = null"`

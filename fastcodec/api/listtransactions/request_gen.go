@@ -51,8 +51,9 @@ func (m *Request) ProducerIDFilters() fastcodec.Int64s {
 	return fastcodec.Int64s{Wire: m.c.Bytes(m.s[2], m.s[3])}
 }
 
-// DurationFilter is the minimum age of the transactions to list, in ms; -1 for all. From
-// version 1, default -1.
+// DurationFilter is the minimum time since an ID's latest transaction started, even if
+// it has ended, in ms; IDs without a transaction always match; -1 for all. From version
+// 1, default -1.
 func (m *Request) DurationFilter() int64 {
 	if m.c.Version < 1 {
 		return -1
@@ -60,7 +61,7 @@ func (m *Request) DurationFilter() int64 {
 	return m.c.Int64(m.s[3])
 }
 
-// TransactionalIDPattern is the regular expression that the transactional IDs must
+// TransactionalIDPattern is the regular expression that a whole transactional ID must
 // match; null or empty for all. Version 2 only.
 func (m *Request) TransactionalIDPattern() []byte {
 	if m.c.Version < 2 {

@@ -17,10 +17,11 @@ type RequestData struct {
 	StateFilters [][]byte `kafka:"StateFilters string"`
 	// ProducerIDFilters are the producer IDs to list; empty for all.
 	ProducerIDFilters []int64 `kafka:"ProducerIdFilters"`
-	// DurationFilter is the minimum age of the transactions to list, in ms; -1 for all. From
-	// version 1, default -1.
+	// DurationFilter is the minimum time since an ID's latest transaction started, even if
+	// it has ended, in ms; IDs without a transaction always match; -1 for all. From version
+	// 1, default -1.
 	DurationFilter int64 `kafka:"DurationFilter 1+ = -1"`
-	// TransactionalIDPattern is the regular expression that the transactional IDs must
+	// TransactionalIDPattern is the regular expression that a whole transactional ID must
 	// match; null or empty for all. Version 2 only.
 	TransactionalIDPattern []byte `kafka:"TransactionalIdPattern string 2+ null = null"`
 	// UnknownTags are tagged fields that the schema lacks.

@@ -79,7 +79,7 @@ func (m *Response) Brokers() ResponseBrokers {
 	return ResponseBrokers{view.Of(&m.c), view.List{N: m.s[0], Base: m.s[1]}}
 }
 
-// ClusterID is the ID of the cluster; null if unknown. From version 2.
+// ClusterID is the ID of the cluster. From version 2, can be null.
 func (m *Response) ClusterID() []byte {
 	if m.c.Version < 2 {
 		return nil
@@ -111,8 +111,8 @@ func (m *Response) ClusterAuthorizedOperations() int32 {
 	return m.c.Int32(m.s[6])
 }
 
-// ErrorCode is the error that affects the whole request, such as REBOOTSTRAP_REQUIRED; 0
-// if there is none. Version 13 only.
+// ErrorCode is the error that affects the whole request; 0 if there is none;
+// REBOOTSTRAP_REQUIRED tells the client to bootstrap again. Version 13 only.
 func (m *Response) ErrorCode() fastcodec.ErrorCode {
 	if m.c.Version < 13 {
 		return 0
@@ -226,15 +226,15 @@ type ResponseTopic struct {
 	s *[6]uint32
 }
 
-// ErrorCode is the error; 0 if there is none.
+// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
 func (v ResponseTopic) ErrorCode() fastcodec.ErrorCode { return v.m.ErrorCode(v.s[0]) }
 
-// Topic is the name of the topic; null if the UUID in the request is unknown. Kafka's
-// Name, can be null from version 12.
+// Topic is the name of the topic; null if it was requested by a UUID that is unknown, or
+// that the client may not describe. Kafka's Name, can be null from version 12.
 func (v ResponseTopic) Topic() []byte { return v.m.Bytes(v.s[1], v.s[2]) }
 
-// TopicID is the UUID of the topic; zero if the name in the request is unknown. From
-// version 10.
+// TopicID is the UUID of the topic; zero if it was requested by a name that is unknown,
+// or that the client may not describe. From version 10.
 func (v ResponseTopic) TopicID() fastcodec.UUID {
 	if v.m.Version < 10 {
 		return fastcodec.UUID{}
@@ -317,28 +317,28 @@ type ResponsePartition struct {
 	topic *[6]uint32
 }
 
-// Topic is the name of the topic; null if the UUID in the request is unknown. Kafka's
-// Name, can be null from version 12.
+// Topic is the name of the topic; null if it was requested by a UUID that is unknown, or
+// that the client may not describe. Kafka's Name, can be null from version 12.
 func (v ResponsePartition) Topic() []byte { return ResponseTopic{m: v.m, s: v.topic}.Topic() }
 
-// TopicID is the UUID of the topic; zero if the name in the request is unknown. From
-// version 10.
+// TopicID is the UUID of the topic; zero if it was requested by a name that is unknown,
+// or that the client may not describe. From version 10.
 func (v ResponsePartition) TopicID() fastcodec.UUID {
 	return ResponseTopic{m: v.m, s: v.topic}.TopicID()
 }
 
-// ErrorCode is the error; 0 if there is none.
+// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
 func (v ResponsePartition) ErrorCode() fastcodec.ErrorCode { return v.m.ErrorCode(v.s[0]) }
 
 // Partition is the number of the partition, counted from 0 within its topic. Kafka's
 // PartitionIndex.
 func (v ResponsePartition) Partition() int32 { return v.m.Int32(v.s[0] + 2) }
 
-// LeaderID is the broker that leads the partition; -1 if there is none or it is unknown.
+// LeaderID is the broker that leads the partition; -1 if no leader is available.
 func (v ResponsePartition) LeaderID() int32 { return v.m.Int32(v.s[0] + 6) }
 
-// LeaderEpoch is the partition's leader epoch, which increases with each election; -1 if
-// unknown. From version 7, default -1.
+// LeaderEpoch is the partition's leader epoch, which increases with each election. From
+// version 7, default -1.
 func (v ResponsePartition) LeaderEpoch() int32 {
 	if v.m.Version < 7 {
 		return -1
@@ -356,8 +356,8 @@ func (v ResponsePartition) IsrNodes() fastcodec.Int32s {
 	return fastcodec.Int32s{Wire: v.m.Bytes(v.s[3], v.s[4])}
 }
 
-// OfflineReplicas are the replicas that are offline, because their broker or its disk
-// has failed. From version 5.
+// OfflineReplicas are the replicas that are offline, for example because their broker is
+// down or its disk has failed. From version 5.
 func (v ResponsePartition) OfflineReplicas() fastcodec.Int32s {
 	if v.m.Version < 5 {
 		return fastcodec.Int32s{Wire: view.Empty}

@@ -18,7 +18,7 @@ type ResponseData struct {
 	ThrottleTimeMs int32 `kafka:"ThrottleTimeMs 3+ ignorable"`
 	// Brokers are the live brokers, with the addresses of the listener that the client uses.
 	Brokers []ResponseBrokerData
-	// ClusterID is the ID of the cluster; null if unknown. From version 2.
+	// ClusterID is the ID of the cluster. From version 2, can be null.
 	ClusterID []byte `kafka:"ClusterId string 2+ null = null ignorable"`
 	// ControllerID is the broker to send requests for the controller to; -1 if there is
 	// none. From version 1, default -1.
@@ -29,8 +29,8 @@ type ResponseData struct {
 	// the cluster: bit N for ACL operation N; -2147483648 if not requested. Versions 8 to
 	// 10, default -2147483648.
 	ClusterAuthorizedOperations int32 `kafka:"ClusterAuthorizedOperations 8-10 = -2147483648"`
-	// ErrorCode is the error that affects the whole request, such as REBOOTSTRAP_REQUIRED; 0
-	// if there is none. Version 13 only.
+	// ErrorCode is the error that affects the whole request; 0 if there is none;
+	// REBOOTSTRAP_REQUIRED tells the client to bootstrap again. Version 13 only.
 	ErrorCode fastcodec.ErrorCode `kafka:"ErrorCode 13+ ignorable"`
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
@@ -286,13 +286,13 @@ func NewResponseBrokerData() ResponseBrokerData { return ResponseBrokerData{} }
 // ResponseTopicData is a ResponseTopic to write. Its zero value has Kafka's defaults
 // except for Topic and TopicAuthorizedOperations, which NewResponseTopicData sets.
 type ResponseTopicData struct {
-	// ErrorCode is the error; 0 if there is none.
+	// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
 	ErrorCode fastcodec.ErrorCode
-	// Topic is the name of the topic; null if the UUID in the request is unknown. Kafka's
-	// Name, can be null from version 12.
+	// Topic is the name of the topic; null if it was requested by a UUID that is unknown, or
+	// that the client may not describe. Kafka's Name, can be null from version 12.
 	Topic []byte `kafka:"Name string null 12+"`
-	// TopicID is the UUID of the topic; zero if the name in the request is unknown. From
-	// version 10.
+	// TopicID is the UUID of the topic; zero if it was requested by a name that is unknown,
+	// or that the client may not describe. From version 10.
 	TopicID fastcodec.UUID `kafka:"TopicId 10+ ignorable or Topic"`
 	// IsInternal reports whether Kafka itself uses the topic, as it does __consumer_offsets.
 	// From version 1.
@@ -318,22 +318,22 @@ func NewResponseTopicData() ResponseTopicData {
 // ResponsePartitionData is a ResponsePartition to write. Its zero value has Kafka's
 // defaults except for LeaderEpoch, which NewResponsePartitionData sets.
 type ResponsePartitionData struct {
-	// ErrorCode is the error; 0 if there is none.
+	// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
 	ErrorCode fastcodec.ErrorCode
 	// Partition is the number of the partition, counted from 0 within its topic. Kafka's
 	// PartitionIndex.
 	Partition int32 `kafka:"PartitionIndex"`
-	// LeaderID is the broker that leads the partition; -1 if there is none or it is unknown.
+	// LeaderID is the broker that leads the partition; -1 if no leader is available.
 	LeaderID int32 `kafka:"LeaderId"`
-	// LeaderEpoch is the partition's leader epoch, which increases with each election; -1 if
-	// unknown. From version 7, default -1.
+	// LeaderEpoch is the partition's leader epoch, which increases with each election. From
+	// version 7, default -1.
 	LeaderEpoch int32 `kafka:"LeaderEpoch 7+ = -1 ignorable"`
 	// ReplicaNodes are the brokers that hold a replica, the preferred leader first.
 	ReplicaNodes []int32
 	// IsrNodes are the in-sync replicas, including the leader.
 	IsrNodes []int32
-	// OfflineReplicas are the replicas that are offline, because their broker or its disk
-	// has failed. From version 5.
+	// OfflineReplicas are the replicas that are offline, for example because their broker is
+	// down or its disk has failed. From version 5.
 	OfflineReplicas []int32 `kafka:"OfflineReplicas 5+ ignorable"`
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag

@@ -73,7 +73,8 @@ func (m *Request) Partitions() iter.Seq[RequestPartition] {
 func (m *Request) GroupID() []byte { return m.c.Bytes(m.s[0], m.s[1]) }
 
 // GenerationIDOrMemberEpoch is the generation of a classic group, or else the member's
-// epoch; -1 if the sender is not a member. From version 1, default -1.
+// epoch; -1 for a non-member, which can commit only while the group is empty. From
+// version 1, default -1.
 func (m *Request) GenerationIDOrMemberEpoch() int32 {
 	if m.c.Version < 1 {
 		return -1
@@ -248,8 +249,8 @@ func (v RequestPartition) CommitTimestamp() int64 {
 	return v.m.Int64(v.s[0] + 12)
 }
 
-// CommittedMetadata is any text that the client wants to store with the offset. Can be
-// null.
+// CommittedMetadata is a text that the client wants to store with the offset; null is
+// stored as an empty text.
 func (v RequestPartition) CommittedMetadata() []byte { return v.m.Bytes(v.s[1], v.s[2]) }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.

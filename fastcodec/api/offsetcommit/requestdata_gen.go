@@ -16,7 +16,8 @@ type RequestData struct {
 	// GroupID is the ID of the group (group.id).
 	GroupID []byte `kafka:"GroupId string"`
 	// GenerationIDOrMemberEpoch is the generation of a classic group, or else the member's
-	// epoch; -1 if the sender is not a member. From version 1, default -1.
+	// epoch; -1 for a non-member, which can commit only while the group is empty. From
+	// version 1, default -1.
 	GenerationIDOrMemberEpoch int32 `kafka:"GenerationIdOrMemberEpoch 1+ = -1 ignorable"`
 	// MemberID is the ID of the member that commits; empty if the sender is not a member.
 	// From version 1.
@@ -286,8 +287,8 @@ type RequestPartitionData struct {
 	// CommitTimestamp is the time of the commit, in Unix ms; -1 for the current time.
 	// Version 1 only, default -1.
 	CommitTimestamp int64 `kafka:"CommitTimestamp 1 = -1"`
-	// CommittedMetadata is any text that the client wants to store with the offset. Can be
-	// null.
+	// CommittedMetadata is a text that the client wants to store with the offset; null is
+	// stored as an empty text.
 	CommittedMetadata []byte `kafka:"CommittedMetadata string null"`
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag

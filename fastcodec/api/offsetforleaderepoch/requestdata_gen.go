@@ -13,8 +13,8 @@ import (
 // RequestData is a Request to write. Its zero value has Kafka's defaults except for
 // ReplicaID, which NewRequestData sets.
 type RequestData struct {
-	// ReplicaID is the broker that follows the partitions; -1 for consumers, -2 for
-	// debugging. From version 3, default -2.
+	// ReplicaID is the broker that follows the partitions; -1 for consumers. From version 3,
+	// default -2.
 	ReplicaID int32 `kafka:"ReplicaId 3+ = -2 ignorable"`
 	// Topics are the topics, with the partitions to search.
 	Topics []RequestTopicData
@@ -251,8 +251,9 @@ func NewRequestTopicData() RequestTopicData { return RequestTopicData{} }
 type RequestPartitionData struct {
 	// Partition is the number of the partition, counted from 0 within its topic.
 	Partition int32
-	// CurrentLeaderEpoch is the leader epoch that the sender knows; the request fails if the
-	// receiver knows another; -1 to skip this check. From version 2, default -1.
+	// CurrentLeaderEpoch is the leader epoch that the sender knows; the partition gets an
+	// error if the receiver knows another; -1 to skip this check. From version 2, default
+	// -1.
 	CurrentLeaderEpoch int32 `kafka:"CurrentLeaderEpoch 2+ = -1 ignorable"`
 	// LeaderEpoch is the leader epoch to search for.
 	LeaderEpoch int32

@@ -160,14 +160,14 @@ type ResponsePartition struct {
 // Topic is the name of the topic.
 func (v ResponsePartition) Topic() []byte { return ResponseTopic{m: v.m, s: v.topic}.Topic() }
 
-// ErrorCode is the error; 0 if there is none.
+// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
 func (v ResponsePartition) ErrorCode() fastcodec.ErrorCode { return v.m.ErrorCode(v.off) }
 
 // Partition is the number of the partition, counted from 0 within its topic.
 func (v ResponsePartition) Partition() int32 { return v.m.Int32(v.off + 2) }
 
-// LeaderEpoch is the latest epoch in the log up to the requested one; -1 if there is
-// none. From version 1, default -1.
+// LeaderEpoch is the log's latest epoch up to the requested one; the requested one if
+// all epochs are later; -1 if all are earlier. From version 1, default -1.
 func (v ResponsePartition) LeaderEpoch() int32 {
 	if v.m.Version < 1 {
 		return -1
@@ -175,8 +175,8 @@ func (v ResponsePartition) LeaderEpoch() int32 {
 	return v.m.Int32(v.off + 6)
 }
 
-// EndOffset is the offset after the last record of LeaderEpoch; -1 if unknown. Default
-// -1.
+// EndOffset is the offset at which the next epoch begins, or the end of the log for the
+// latest epoch; -1 if unknown. Default -1.
 func (v ResponsePartition) EndOffset() int64 {
 	d := uint32(6)
 	if v.m.Version >= 1 {

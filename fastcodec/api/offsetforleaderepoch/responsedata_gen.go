@@ -248,15 +248,15 @@ func NewResponseTopicData() ResponseTopicData { return ResponseTopicData{} }
 // ResponsePartitionData is a ResponsePartition to write. Its zero value has Kafka's
 // defaults except for LeaderEpoch and EndOffset, which NewResponsePartitionData sets.
 type ResponsePartitionData struct {
-	// ErrorCode is the error; 0 if there is none.
+	// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
 	ErrorCode fastcodec.ErrorCode
 	// Partition is the number of the partition, counted from 0 within its topic.
 	Partition int32
-	// LeaderEpoch is the latest epoch in the log up to the requested one; -1 if there is
-	// none. From version 1, default -1.
+	// LeaderEpoch is the log's latest epoch up to the requested one; the requested one if
+	// all epochs are later; -1 if all are earlier. From version 1, default -1.
 	LeaderEpoch int32 `kafka:"LeaderEpoch 1+ = -1 ignorable"`
-	// EndOffset is the offset after the last record of LeaderEpoch; -1 if unknown. Default
-	// -1.
+	// EndOffset is the offset at which the next epoch begins, or the end of the log for the
+	// latest epoch; -1 if unknown. Default -1.
 	EndOffset int64 `kafka:"EndOffset = -1"`
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag

@@ -268,12 +268,14 @@ type ResponsePartitionData struct {
 	// Partition is the number of the partition, counted from 0 within its topic. Kafka's
 	// Index.
 	Partition int32 `kafka:"Index"`
-	// ErrorCode is the error; 0 if there is none.
+	// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
 	ErrorCode fastcodec.ErrorCode
-	// BaseOffset is the offset of the first new record; -1 after an error.
+	// BaseOffset is the offset of the batch's first record; -1 if the leader rejected the
+	// batch.
 	BaseOffset int64
-	// LogAppendTimeMs is the time at which the leader appended the records, in Unix ms; -1
-	// if the topic keeps the producer's timestamps. From version 2, default -1.
+	// LogAppendTimeMs is the time of the append, in Unix ms, if the topic uses
+	// LogAppendTime; otherwise -1, or the producer's timestamp for a repeated batch. From
+	// version 2, default -1.
 	LogAppendTimeMs int64 `kafka:"LogAppendTimeMs 2+ = -1 ignorable"`
 	// LogStartOffset is the first offset that the partition still holds; -1 if unknown. From
 	// version 5, default -1.
@@ -281,11 +283,11 @@ type ResponsePartitionData struct {
 	// RecordErrors are the records that caused the broker to reject the batch. From version
 	// 8.
 	RecordErrors []ResponseRecordErrorData `kafka:"RecordErrors 8+ ignorable"`
-	// ErrorMessage is the reason for the rejection of the batch; null if there is none
-	// beyond ErrorCode. From version 8.
+	// ErrorMessage is the broker's text for the error; null if it gives none. From version
+	// 8.
 	ErrorMessage []byte `kafka:"ErrorMessage string 8+ null = null ignorable"`
-	// CurrentLeader is the partition's current leader, in case the client asked another
-	// broker. From version 10, tag 0.
+	// CurrentLeader is the partition's current leader, sent with the error
+	// NOT_LEADER_OR_FOLLOWER. From version 10, tag 0.
 	CurrentLeader ResponseCurrentLeaderData `kafka:"CurrentLeader 10+ tag 0"`
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
@@ -305,8 +307,8 @@ func NewResponsePartitionData() ResponsePartitionData {
 type ResponseRecordErrorData struct {
 	// BatchIndex is the position of the record in its batch, counted from 0.
 	BatchIndex int32
-	// BatchIndexErrorMessage is the reason why the record is invalid; null if ErrorMessage
-	// holds the reason.
+	// BatchIndexErrorMessage is the reason why the record is invalid; null if the broker
+	// gives none.
 	BatchIndexErrorMessage []byte `kafka:"BatchIndexErrorMessage string null = null"`
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
@@ -319,7 +321,7 @@ func NewResponseRecordErrorData() ResponseRecordErrorData { return ResponseRecor
 // Kafka's defaults except for LeaderID and LeaderEpoch, which
 // NewResponseCurrentLeaderData sets.
 type ResponseCurrentLeaderData struct {
-	// LeaderID is the broker that leads the partition; -1 if there is none or it is unknown.
+	// LeaderID is the node that leads the partition; -1 if there is none or it is unknown.
 	// Default -1.
 	LeaderID int32 `kafka:"LeaderId = -1"`
 	// LeaderEpoch is the partition's leader epoch, which increases with each election; -1 if

@@ -14,7 +14,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/view"
 )
 
-// Request asks the share coordinator for the state of share partitions; sent by new
+// Request asks the share coordinator for the state of share partitions; sent by
 // partition leaders. It is Kafka's ReadShareGroupStateRequest, version 0.
 //
 //	GroupID  string

@@ -245,14 +245,15 @@ func NewResponseTopicData() ResponseTopicData { return ResponseTopicData{} }
 type ResponsePartitionData struct {
 	// Partition is the number of the partition, counted from 0 within its topic.
 	Partition int32
-	// ErrorCode is the error; 0 if there is none.
+	// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
 	ErrorCode fastcodec.ErrorCode
-	// ErrorMessage is the server's explanation of the error; null or empty if it gives none.
+	// ErrorMessage is the server's text for the error code, if it gives one. Can be null.
 	ErrorMessage []byte `kafka:"ErrorMessage string null = null"`
-	// StateEpoch is the epoch of the share partition's state, which increases when its
-	// offsets are reset; older writers are refused.
+	// StateEpoch is the epoch of the share partition's state, which is set when that state
+	// is initialized.
 	StateEpoch int32
-	// StartOffset is the first offset that can still be delivered; -1 if it was never set.
+	// StartOffset is the offset before which the group is done with all records; -1 if not
+	// set yet.
 	StartOffset int64
 	// StateBatches are the states of the records from StartOffset on.
 	StateBatches []ResponseStateBatchData
@@ -270,7 +271,8 @@ type ResponseStateBatchData struct {
 	FirstOffset int64
 	// LastOffset is the offset of the last record.
 	LastOffset int64
-	// DeliveryState is the state of the records: 0 available, 2 acknowledged, 4 archived.
+	// DeliveryState is the state of the records: 0 available, 2 acknowledged, 3 on their way
+	// to the dead-letter topic, 4 archived.
 	DeliveryState int8
 	// DeliveryCount is the number of times that the records were delivered.
 	DeliveryCount int16

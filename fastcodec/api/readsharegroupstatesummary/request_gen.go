@@ -158,7 +158,7 @@ func (v RequestPartition) TopicID() fastcodec.UUID { return RequestTopic{m: v.m,
 // Partition is the number of the partition, counted from 0 within its topic.
 func (v RequestPartition) Partition() int32 { return v.m.Int32(v.off) }
 
-// LeaderEpoch is the leader epoch that the sender knows; -1 if unknown.
+// LeaderEpoch is a leader epoch that the share coordinator ignores.
 func (v RequestPartition) LeaderEpoch() int32 { return v.m.Int32(v.off + 4) }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.

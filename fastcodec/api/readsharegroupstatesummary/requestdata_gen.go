@@ -253,7 +253,7 @@ func NewRequestTopicData() RequestTopicData { return RequestTopicData{} }
 type RequestPartitionData struct {
 	// Partition is the number of the partition, counted from 0 within its topic.
 	Partition int32
-	// LeaderEpoch is the leader epoch that the sender knows; -1 if unknown.
+	// LeaderEpoch is a leader epoch that the share coordinator ignores.
 	LeaderEpoch int32
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag

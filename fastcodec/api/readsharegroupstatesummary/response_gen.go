@@ -157,21 +157,22 @@ func (v ResponsePartition) TopicID() fastcodec.UUID {
 // Partition is the number of the partition, counted from 0 within its topic.
 func (v ResponsePartition) Partition() int32 { return v.m.Int32(v.s[0]) }
 
-// ErrorCode is the error; 0 if there is none.
+// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
 func (v ResponsePartition) ErrorCode() fastcodec.ErrorCode { return v.m.ErrorCode(v.s[0] + 4) }
 
-// ErrorMessage is the server's explanation of the error; null or empty if it gives none.
+// ErrorMessage is the server's text for the error code, if it gives one. Can be null.
 func (v ResponsePartition) ErrorMessage() []byte { return v.m.Bytes(v.s[1], v.s[2]) }
 
-// StateEpoch is the epoch of the share partition's state, which increases when its
-// offsets are reset; older writers are refused.
+// StateEpoch is the epoch of the share partition's state, which is set when that state
+// is initialized.
 func (v ResponsePartition) StateEpoch() int32 { return v.m.Int32(v.s[2]) }
 
-// LeaderEpoch is the partition's leader epoch, which increases with each election; -1 if
-// unknown.
+// LeaderEpoch is the leader epoch stored with the share partition's state, which can be
+// older than the current one; 0 if none is stored.
 func (v ResponsePartition) LeaderEpoch() int32 { return v.m.Int32(v.s[2] + 4) }
 
-// StartOffset is the first offset that can still be delivered; -1 if it was never set.
+// StartOffset is the offset before which the group is done with all records; -1 if not
+// set yet.
 func (v ResponsePartition) StartOffset() int64 { return v.m.Int64(v.s[2] + 8) }
 
 // DeliveryCompleteCount is the number of records from StartOffset on that need no

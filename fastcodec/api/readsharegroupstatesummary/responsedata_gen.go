@@ -246,17 +246,18 @@ func NewResponseTopicData() ResponseTopicData { return ResponseTopicData{} }
 type ResponsePartitionData struct {
 	// Partition is the number of the partition, counted from 0 within its topic.
 	Partition int32
-	// ErrorCode is the error; 0 if there is none.
+	// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
 	ErrorCode fastcodec.ErrorCode
-	// ErrorMessage is the server's explanation of the error; null or empty if it gives none.
+	// ErrorMessage is the server's text for the error code, if it gives one. Can be null.
 	ErrorMessage []byte `kafka:"ErrorMessage string null = null"`
-	// StateEpoch is the epoch of the share partition's state, which increases when its
-	// offsets are reset; older writers are refused.
+	// StateEpoch is the epoch of the share partition's state, which is set when that state
+	// is initialized.
 	StateEpoch int32
-	// LeaderEpoch is the partition's leader epoch, which increases with each election; -1 if
-	// unknown.
+	// LeaderEpoch is the leader epoch stored with the share partition's state, which can be
+	// older than the current one; 0 if none is stored.
 	LeaderEpoch int32
-	// StartOffset is the first offset that can still be delivered; -1 if it was never set.
+	// StartOffset is the offset before which the group is done with all records; -1 if not
+	// set yet.
 	StartOffset int64
 	// DeliveryCompleteCount is the number of records from StartOffset on that need no
 	// further delivery; -1 if unknown. Version 1 only, default -1.

@@ -12,7 +12,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/view"
 )
 
-// Request asks the leader of the quorum to remove a voter; sent by administrators. It is
+// Request asks the leader of the quorum to remove a voter; brokers forward it. It is
 // Kafka's RemoveRaftVoterRequest, version 0.
 //
 //	ClusterID         string  can be null
@@ -41,7 +41,8 @@ func (m *Request) Parse(body []byte, version int16) error {
 // settings stay for the next Parse. Call no accessor until then.
 func (m *Request) Reset() { m.c.Reset() }
 
-// ClusterID is the ID of the cluster; null if unknown.
+// ClusterID is the ID of the cluster, which the receiver compares with its own; null
+// skips this check, but an empty ID fails it.
 func (m *Request) ClusterID() []byte { return m.c.Bytes(m.s[0], m.s[1]) }
 
 // VoterID is the node ID of the voter to remove.

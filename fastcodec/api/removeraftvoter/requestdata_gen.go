@@ -13,7 +13,8 @@ import (
 // RequestData is a Request to write. Its zero value has Kafka's defaults except for
 // ClusterID, which NewRequestData sets.
 type RequestData struct {
-	// ClusterID is the ID of the cluster; null if unknown.
+	// ClusterID is the ID of the cluster, which the receiver compares with its own; null
+	// skips this check, but an empty ID fails it.
 	ClusterID []byte `kafka:"ClusterId string null"`
 	// VoterID is the node ID of the voter to remove.
 	VoterID int32 `kafka:"VoterId"`

@@ -14,7 +14,8 @@ import (
 type RequestData struct {
 	// Hmac is the secret part of the token, which also identifies it.
 	Hmac []byte `kafka:"Hmac bytes"`
-	// RenewPeriodMs is the time until the token expires, in ms; -1 for the broker's default.
+	// RenewPeriodMs is the requested time until the token expires, in ms, at most the
+	// controller's delegation.token.expiry.time.ms; -1 for that limit.
 	RenewPeriodMs int64
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag

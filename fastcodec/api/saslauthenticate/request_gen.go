@@ -13,8 +13,8 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/view"
 )
 
-// Request carries the client's next SASL message, after SaslHandshake. It is Kafka's
-// SaslAuthenticateRequest, versions 0 to 2.
+// Request carries the client's next SASL message, after version 1 of SaslHandshake. It
+// is Kafka's SaslAuthenticateRequest, versions 0 to 2.
 //
 //	AuthBytes  bytes
 type Request struct {

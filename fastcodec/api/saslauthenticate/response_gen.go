@@ -42,17 +42,17 @@ func (m *Response) Parse(body []byte, version int16) error {
 // settings stay for the next Parse. Call no accessor until then.
 func (m *Response) Reset() { m.c.Reset() }
 
-// ErrorCode is the error; 0 if there is none.
+// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
 func (m *Response) ErrorCode() fastcodec.ErrorCode { return m.c.ErrorCode(0) }
 
-// ErrorMessage is the server's explanation of the error; null or empty if it gives none.
+// ErrorMessage is the server's text for the error code, if it gives one. Can be null.
 func (m *Response) ErrorMessage() []byte { return m.c.Bytes(m.s[0], m.s[1]) }
 
 // AuthBytes is the SASL message; often empty at the end of the exchange.
 func (m *Response) AuthBytes() []byte { return m.c.Bytes(m.s[2], m.s[3]) }
 
-// SessionLifetimeMs is the time after which the client must authenticate again, in ms; 0
-// for never. From version 1.
+// SessionLifetimeMs is the time within which the client must authenticate again, in ms;
+// 0 if there is no limit, or the exchange is not complete. From version 1.
 func (m *Response) SessionLifetimeMs() int64 {
 	if m.c.Version < 1 {
 		return 0

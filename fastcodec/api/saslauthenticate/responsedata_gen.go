@@ -13,14 +13,14 @@ import (
 // ResponseData is a Response to write. Its zero value has Kafka's defaults except for
 // ErrorMessage, which NewResponseData sets.
 type ResponseData struct {
-	// ErrorCode is the error; 0 if there is none.
+	// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
 	ErrorCode fastcodec.ErrorCode
-	// ErrorMessage is the server's explanation of the error; null or empty if it gives none.
+	// ErrorMessage is the server's text for the error code, if it gives one. Can be null.
 	ErrorMessage []byte `kafka:"ErrorMessage string null"`
 	// AuthBytes is the SASL message; often empty at the end of the exchange.
 	AuthBytes []byte `kafka:"AuthBytes bytes"`
-	// SessionLifetimeMs is the time after which the client must authenticate again, in ms; 0
-	// for never. From version 1.
+	// SessionLifetimeMs is the time within which the client must authenticate again, in ms;
+	// 0 if there is no limit, or the exchange is not complete. From version 1.
 	SessionLifetimeMs int64 `kafka:"SessionLifetimeMs 1+ ignorable"`
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag

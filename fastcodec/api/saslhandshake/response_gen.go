@@ -36,10 +36,10 @@ func (m *Response) Parse(body []byte, version int16) error {
 // settings stay for the next Parse. Call no accessor until then.
 func (m *Response) Reset() { m.c.Reset() }
 
-// ErrorCode is the error; 0 if there is none.
+// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
 func (m *Response) ErrorCode() fastcodec.ErrorCode { return m.c.ErrorCode(0) }
 
-// Mechanisms are the SASL mechanisms that the server supports.
+// Mechanisms are the SASL mechanisms that are enabled on this listener.
 func (m *Response) Mechanisms() fastcodec.Strings { return m.c.Strings(m.s[0], m.s[1]) }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.

@@ -12,9 +12,9 @@ import (
 
 // ResponseData is a Response to write. Its zero value has Kafka's defaults.
 type ResponseData struct {
-	// ErrorCode is the error; 0 if there is none.
+	// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
 	ErrorCode fastcodec.ErrorCode
-	// Mechanisms are the SASL mechanisms that the server supports.
+	// Mechanisms are the SASL mechanisms that are enabled on this listener.
 	Mechanisms [][]byte `kafka:"Mechanisms string"`
 
 	mem []memoryResponse // see encode.Hidden

@@ -70,11 +70,12 @@ func (m *Request) GroupID() []byte { return m.c.Bytes(m.s[0], m.s[1]) }
 // MemberID is the ID of the member, as in ShareGroupHeartbeat; null is invalid.
 func (m *Request) MemberID() []byte { return m.c.Bytes(m.s[2], m.s[3]) }
 
-// ShareSessionEpoch is the number of this request within its share session; -1 closes
-// the session and releases all locks.
+// ShareSessionEpoch is the number of this request within the share session that
+// ShareFetch opened; -1 closes the session and releases its locks.
 func (m *Request) ShareSessionEpoch() int32 { return m.c.Int32(m.s[3]) }
 
-// IsRenewAck reports whether the request renews locks. Version 2 only.
+// IsRenewAck reports whether the request renews locks; it must be true if
+// AcknowledgeTypes contains 4. Version 2 only.
 func (m *Request) IsRenewAck() bool {
 	if m.c.Version < 2 {
 		return false
@@ -176,7 +177,7 @@ func (v RequestPartition) TopicID() fastcodec.UUID { return RequestTopic{m: v.m,
 // PartitionIndex.
 func (v RequestPartition) Partition() int32 { return v.m.Int32(v.s[0]) }
 
-// AcknowledgementBatches are the outcomes of the records.
+// AcknowledgementBatches are the outcomes of the records, in ascending order of offsets.
 func (v RequestPartition) AcknowledgementBatches() RequestAcknowledgementBatches {
 	return RequestAcknowledgementBatches{view.Of(v.m), view.List{N: v.s[1], Base: v.s[2]}}
 }

@@ -17,10 +17,11 @@ type RequestData struct {
 	GroupID []byte `kafka:"GroupId string null = null"`
 	// MemberID is the ID of the member, as in ShareGroupHeartbeat; null is invalid.
 	MemberID []byte `kafka:"MemberId string null"`
-	// ShareSessionEpoch is the number of this request within its share session; -1 closes
-	// the session and releases all locks.
+	// ShareSessionEpoch is the number of this request within the share session that
+	// ShareFetch opened; -1 closes the session and releases its locks.
 	ShareSessionEpoch int32
-	// IsRenewAck reports whether the request renews locks. Version 2 only.
+	// IsRenewAck reports whether the request renews locks; it must be true if
+	// AcknowledgeTypes contains 4. Version 2 only.
 	IsRenewAck bool `kafka:"IsRenewAck 2+"`
 	// Topics are the topics, with the partitions to acknowledge.
 	Topics []RequestTopicData
@@ -265,7 +266,7 @@ type RequestPartitionData struct {
 	// Partition is the number of the partition, counted from 0 within its topic. Kafka's
 	// PartitionIndex.
 	Partition int32 `kafka:"PartitionIndex"`
-	// AcknowledgementBatches are the outcomes of the records.
+	// AcknowledgementBatches are the outcomes of the records, in ascending order of offsets.
 	AcknowledgementBatches []RequestAcknowledgementBatchData
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag

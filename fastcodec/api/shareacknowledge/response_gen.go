@@ -67,7 +67,7 @@ func (m *Response) ThrottleTimeMs() int32 { return m.c.Int32(0) }
 // ErrorCode is the error of the request or its session; 0 if there is none.
 func (m *Response) ErrorCode() fastcodec.ErrorCode { return m.c.ErrorCode(4) }
 
-// ErrorMessage is the server's explanation of the error; null or empty if it gives none.
+// ErrorMessage is the server's text for the error code, if it gives one. Can be null.
 func (m *Response) ErrorMessage() []byte { return m.c.Bytes(m.s[0], m.s[1]) }
 
 // AcquisitionLockTimeoutMs is the time until renewed locks expire, in ms. Version 2
@@ -183,14 +183,14 @@ func (v ResponsePartition) TopicID() fastcodec.UUID {
 // PartitionIndex.
 func (v ResponsePartition) Partition() int32 { return v.m.Int32(v.s[0]) }
 
-// ErrorCode is the error; 0 if there is none.
+// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
 func (v ResponsePartition) ErrorCode() fastcodec.ErrorCode { return v.m.ErrorCode(v.s[0] + 4) }
 
-// ErrorMessage is the server's explanation of the error; null or empty if it gives none.
+// ErrorMessage is the server's text for the error code, if it gives one. Can be null.
 func (v ResponsePartition) ErrorMessage() []byte { return v.m.Bytes(v.s[1], v.s[2]) }
 
-// CurrentLeader is the partition's current leader, in case the client asked another
-// broker.
+// CurrentLeader is the partition's current leader; set only if ErrorCode is
+// NOT_LEADER_OR_FOLLOWER or FENCED_LEADER_EPOCH.
 func (v ResponsePartition) CurrentLeader() ResponseCurrentLeader {
 	return ResponseCurrentLeader{view.Of(v.m), v.s[3]}
 }
@@ -237,11 +237,12 @@ type ResponseCurrentLeader struct {
 	off uint32
 }
 
-// LeaderID is the broker that leads the partition; -1 if there is none or it is unknown.
+// LeaderID is the ID of the leader, or -1 if unknown; a meaningless 0 unless the
+// partition's ErrorCode is NOT_LEADER_OR_FOLLOWER or FENCED_LEADER_EPOCH.
 func (v ResponseCurrentLeader) LeaderID() int32 { return v.m.Int32(v.off) }
 
-// LeaderEpoch is the partition's leader epoch, which increases with each election; -1 if
-// unknown.
+// LeaderEpoch is the leader epoch, or -1 if unknown; a meaningless 0 unless the
+// partition's ErrorCode is NOT_LEADER_OR_FOLLOWER or FENCED_LEADER_EPOCH.
 func (v ResponseCurrentLeader) LeaderEpoch() int32 { return v.m.Int32(v.off + 4) }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.

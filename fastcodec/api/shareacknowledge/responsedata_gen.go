@@ -17,7 +17,7 @@ type ResponseData struct {
 	ThrottleTimeMs int32
 	// ErrorCode is the error of the request or its session; 0 if there is none.
 	ErrorCode fastcodec.ErrorCode
-	// ErrorMessage is the server's explanation of the error; null or empty if it gives none.
+	// ErrorMessage is the server's text for the error code, if it gives one. Can be null.
 	ErrorMessage []byte `kafka:"ErrorMessage string null = null"`
 	// AcquisitionLockTimeoutMs is the time until renewed locks expire, in ms. Version 2
 	// only.
@@ -258,12 +258,12 @@ type ResponsePartitionData struct {
 	// Partition is the number of the partition, counted from 0 within its topic. Kafka's
 	// PartitionIndex.
 	Partition int32 `kafka:"PartitionIndex"`
-	// ErrorCode is the error; 0 if there is none.
+	// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
 	ErrorCode fastcodec.ErrorCode
-	// ErrorMessage is the server's explanation of the error; null or empty if it gives none.
+	// ErrorMessage is the server's text for the error code, if it gives one. Can be null.
 	ErrorMessage []byte `kafka:"ErrorMessage string null = null"`
-	// CurrentLeader is the partition's current leader, in case the client asked another
-	// broker.
+	// CurrentLeader is the partition's current leader; set only if ErrorCode is
+	// NOT_LEADER_OR_FOLLOWER or FENCED_LEADER_EPOCH.
 	CurrentLeader ResponseCurrentLeaderData
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
@@ -275,10 +275,11 @@ func NewResponsePartitionData() ResponsePartitionData { return ResponsePartition
 // ResponseCurrentLeaderData is a ResponseCurrentLeader to write. Its zero value has
 // Kafka's defaults.
 type ResponseCurrentLeaderData struct {
-	// LeaderID is the broker that leads the partition; -1 if there is none or it is unknown.
+	// LeaderID is the ID of the leader, or -1 if unknown; a meaningless 0 unless the
+	// partition's ErrorCode is NOT_LEADER_OR_FOLLOWER or FENCED_LEADER_EPOCH.
 	LeaderID int32 `kafka:"LeaderId"`
-	// LeaderEpoch is the partition's leader epoch, which increases with each election; -1 if
-	// unknown.
+	// LeaderEpoch is the leader epoch, or -1 if unknown; a meaningless 0 unless the
+	// partition's ErrorCode is NOT_LEADER_OR_FOLLOWER or FENCED_LEADER_EPOCH.
 	LeaderEpoch int32
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag

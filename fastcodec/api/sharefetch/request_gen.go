@@ -85,16 +85,15 @@ func (m *Request) ShareSessionEpoch() int32 { return m.c.Int32(m.s[3]) }
 // MaxWaitMs is the longest time that the broker waits for MinBytes of records, in ms.
 func (m *Request) MaxWaitMs() int32 { return m.c.Int32(m.s[3] + 4) }
 
-// MinBytes is the number of bytes that the broker collects before it responds; 0 to
-// respond immediately.
+// MinBytes is the number of bytes that the broker tries to collect before it responds.
 func (m *Request) MinBytes() int32 { return m.c.Int32(m.s[3] + 8) }
 
 // MaxBytes is the limit for all records of the response, in bytes; its first batch may
 // exceed it. Default 2147483647.
 func (m *Request) MaxBytes() int32 { return m.c.Int32(m.s[3] + 12) }
 
-// MaxRecords is the limit for the number of records; batches are returned whole, so that
-// it can be exceeded unless ShareAcquireMode is 1. From version 1.
+// MaxRecords is the limit for the number of records to lock; it can be exceeded unless
+// ShareAcquireMode is 1; 0 locks none. From version 1.
 func (m *Request) MaxRecords() int32 {
 	if m.c.Version < 1 {
 		return 0
@@ -102,8 +101,8 @@ func (m *Request) MaxRecords() int32 {
 	return m.c.Int32(m.s[3] + 16)
 }
 
-// BatchSize is the preferred number of records per element of AcquiredRecords. From
-// version 1.
+// BatchSize is the preferred number of records per element of AcquiredRecords; ignored
+// if ShareAcquireMode is 1. From version 1.
 func (m *Request) BatchSize() int32 {
 	if m.c.Version < 1 {
 		return 0
@@ -111,8 +110,8 @@ func (m *Request) BatchSize() int32 {
 	return m.c.Int32(m.s[3] + 20)
 }
 
-// ShareAcquireMode is the way to lock records: 0 in whole batches, 1 at most MaxRecords.
-// Version 2 only.
+// ShareAcquireMode is the way to apply MaxRecords: 0 may exceed it to complete a batch,
+// 1 never locks more. Version 2 only.
 func (m *Request) ShareAcquireMode() int8 {
 	if m.c.Version < 2 {
 		return 0
@@ -120,8 +119,8 @@ func (m *Request) ShareAcquireMode() int8 {
 	return m.c.Int8(m.s[3] + 24)
 }
 
-// IsRenewAck reports whether the request renews locks; it then reads no records. Version
-// 2 only.
+// IsRenewAck reports whether the request renews locks; it then reads no records, and
+// MaxWaitMs, MinBytes, MaxBytes and MaxRecords must be 0. Version 2 only.
 func (m *Request) IsRenewAck() bool {
 	if m.c.Version < 2 {
 		return false
@@ -129,8 +128,8 @@ func (m *Request) IsRenewAck() bool {
 	return m.c.Bool(m.s[3] + 25)
 }
 
-// Topics are the topics, with the partitions to read or acknowledge; within a session
-// only those that have changed.
+// Topics are the topics, with the partitions to add to the share session or to
+// acknowledge.
 func (m *Request) Topics() RequestTopics {
 	return RequestTopics{view.Of(&m.c), view.List{N: m.s[4], Base: m.s[5]}}
 }
@@ -240,7 +239,8 @@ func (v RequestPartition) PartitionMaxBytes() int32 {
 	return v.m.Int32(v.s[0] + 4)
 }
 
-// AcknowledgementBatches are the outcomes of earlier records.
+// AcknowledgementBatches are the outcomes of earlier records, in ascending order of
+// offsets.
 func (v RequestPartition) AcknowledgementBatches() RequestAcknowledgementBatches {
 	return RequestAcknowledgementBatches{view.Of(v.m), view.List{N: v.s[1], Base: v.s[2]}}
 }

@@ -22,26 +22,25 @@ type RequestData struct {
 	ShareSessionEpoch int32
 	// MaxWaitMs is the longest time that the broker waits for MinBytes of records, in ms.
 	MaxWaitMs int32
-	// MinBytes is the number of bytes that the broker collects before it responds; 0 to
-	// respond immediately.
+	// MinBytes is the number of bytes that the broker tries to collect before it responds.
 	MinBytes int32
 	// MaxBytes is the limit for all records of the response, in bytes; its first batch may
 	// exceed it. Default 2147483647.
 	MaxBytes int32 `kafka:"MaxBytes = 2147483647"`
-	// MaxRecords is the limit for the number of records; batches are returned whole, so that
-	// it can be exceeded unless ShareAcquireMode is 1. From version 1.
+	// MaxRecords is the limit for the number of records to lock; it can be exceeded unless
+	// ShareAcquireMode is 1; 0 locks none. From version 1.
 	MaxRecords int32 `kafka:"MaxRecords 1+"`
-	// BatchSize is the preferred number of records per element of AcquiredRecords. From
-	// version 1.
+	// BatchSize is the preferred number of records per element of AcquiredRecords; ignored
+	// if ShareAcquireMode is 1. From version 1.
 	BatchSize int32 `kafka:"BatchSize 1+"`
-	// ShareAcquireMode is the way to lock records: 0 in whole batches, 1 at most MaxRecords.
-	// Version 2 only.
+	// ShareAcquireMode is the way to apply MaxRecords: 0 may exceed it to complete a batch,
+	// 1 never locks more. Version 2 only.
 	ShareAcquireMode int8 `kafka:"ShareAcquireMode 2+ ignorable"`
-	// IsRenewAck reports whether the request renews locks; it then reads no records. Version
-	// 2 only.
+	// IsRenewAck reports whether the request renews locks; it then reads no records, and
+	// MaxWaitMs, MinBytes, MaxBytes and MaxRecords must be 0. Version 2 only.
 	IsRenewAck bool `kafka:"IsRenewAck 2+"`
-	// Topics are the topics, with the partitions to read or acknowledge; within a session
-	// only those that have changed.
+	// Topics are the topics, with the partitions to add to the share session or to
+	// acknowledge.
 	Topics []RequestTopicData
 	// ForgottenTopicsData holds the topics, with the partitions to remove from the share
 	// session.
@@ -288,7 +287,8 @@ type RequestPartitionData struct {
 	// PartitionMaxBytes is the limit for the partition's records, in bytes; 0 to acknowledge
 	// only. Version 0 only.
 	PartitionMaxBytes int32 `kafka:"PartitionMaxBytes 0"`
-	// AcknowledgementBatches are the outcomes of earlier records.
+	// AcknowledgementBatches are the outcomes of earlier records, in ascending order of
+	// offsets.
 	AcknowledgementBatches []RequestAcknowledgementBatchData
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag

@@ -48,16 +48,18 @@ func (m *Request) Reset() { m.c.Reset() }
 // GroupID is the ID of the group (group.id).
 func (m *Request) GroupID() []byte { return m.c.Bytes(m.s[0], m.s[1]) }
 
-// MemberID is the UUID that the client chose for the member.
+// MemberID is the ID that the client chose for the member, usually a UUID.
 func (m *Request) MemberID() []byte { return m.c.Bytes(m.s[2], m.s[3]) }
 
 // MemberEpoch is the member epoch from the last response; 0 to join, -1 to leave.
 func (m *Request) MemberEpoch() int32 { return m.c.Int32(m.s[3]) }
 
-// RackID is the rack of the client (client.rack); null if not set or unchanged.
+// RackID is the rack of the client (client.rack); null keeps the rack that the
+// coordinator knows, if any.
 func (m *Request) RackID() []byte { return m.c.Bytes(m.s[4], m.s[5]) }
 
-// SubscribedTopicNames are the topics to read, by name; null if unchanged.
+// SubscribedTopicNames are the topics to read, by name; at least one is required if
+// MemberEpoch is 0; otherwise null means no change.
 func (m *Request) SubscribedTopicNames() fastcodec.Strings { return m.c.Strings(m.s[6], m.s[7]) }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.

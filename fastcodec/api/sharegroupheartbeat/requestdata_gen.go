@@ -14,13 +14,15 @@ import (
 type RequestData struct {
 	// GroupID is the ID of the group (group.id).
 	GroupID []byte `kafka:"GroupId string"`
-	// MemberID is the UUID that the client chose for the member.
+	// MemberID is the ID that the client chose for the member, usually a UUID.
 	MemberID []byte `kafka:"MemberId string"`
 	// MemberEpoch is the member epoch from the last response; 0 to join, -1 to leave.
 	MemberEpoch int32
-	// RackID is the rack of the client (client.rack); null if not set or unchanged.
+	// RackID is the rack of the client (client.rack); null keeps the rack that the
+	// coordinator knows, if any.
 	RackID []byte `kafka:"RackId string null = null"`
-	// SubscribedTopicNames are the topics to read, by name; null if unchanged.
+	// SubscribedTopicNames are the topics to read, by name; at least one is required if
+	// MemberEpoch is 0; otherwise null means no change.
 	SubscribedTopicNames [][]byte `kafka:"SubscribedTopicNames string null = null"`
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag

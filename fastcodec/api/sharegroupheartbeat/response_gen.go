@@ -47,22 +47,22 @@ func (m *Response) Reset() { m.c.Reset() }
 // unless it exceeded a quota.
 func (m *Response) ThrottleTimeMs() int32 { return m.c.Int32(0) }
 
-// ErrorCode is the error; 0 if there is none.
+// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
 func (m *Response) ErrorCode() fastcodec.ErrorCode { return m.c.ErrorCode(4) }
 
-// ErrorMessage is the server's explanation of the error; null or empty if it gives none.
+// ErrorMessage is the server's text for the error code, if it gives one. Can be null.
 func (m *Response) ErrorMessage() []byte { return m.c.Bytes(m.s[0], m.s[1]) }
 
 // MemberID is the ID of the member; null after an error.
 func (m *Response) MemberID() []byte { return m.c.Bytes(m.s[2], m.s[3]) }
 
-// MemberEpoch is the epoch to send in the next heartbeat.
+// MemberEpoch is the epoch to send in the next heartbeat; -1 after the member has left.
 func (m *Response) MemberEpoch() int32 { return m.c.Int32(m.s[3]) }
 
 // HeartbeatIntervalMs is the time until the next heartbeat, in ms.
 func (m *Response) HeartbeatIntervalMs() int32 { return m.c.Int32(m.s[3] + 4) }
 
-// Assignment is the new assignment of the member; null if unchanged.
+// Assignment is the whole assignment of the member; null means no change.
 func (m *Response) Assignment() ResponseAssignment {
 	if m.s[4] == 0 {
 		return ResponseAssignment{}

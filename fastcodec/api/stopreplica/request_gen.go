@@ -15,8 +15,8 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/view"
 )
 
-// Request tells a broker which replicas to stop; sent by a controller that uses
-// ZooKeeper. It is Kafka's StopReplicaRequest, versions 0 to 4.
+// Request tells a broker which replicas to stop; sent by the controller to brokers that
+// use ZooKeeper. It is Kafka's StopReplicaRequest, versions 0 to 4.
 //
 //	ControllerID         int32
 //	IsKRaftController    bool                         version 4 only
@@ -75,8 +75,8 @@ func (m *Request) ControllerEpoch() int32 {
 	return m.c.Int32(d)
 }
 
-// BrokerEpoch is the epoch that the broker received when it last registered; requests
-// with an older epoch are refused; -1 if unknown. From version 1, default -1.
+// BrokerEpoch is the epoch of the receiving broker's registration; the broker refuses an
+// older one, but accepts -1. From version 1, default -1.
 func (m *Request) BrokerEpoch() int64 {
 	if m.c.Version < 1 {
 		return -1

@@ -21,8 +21,8 @@ type RequestData struct {
 	// ControllerEpoch is the epoch of the controller; brokers refuse requests with an older
 	// one.
 	ControllerEpoch int32
-	// BrokerEpoch is the epoch that the broker received when it last registered; requests
-	// with an older epoch are refused; -1 if unknown. From version 1, default -1.
+	// BrokerEpoch is the epoch of the receiving broker's registration; the broker refuses an
+	// older one, but accepts -1. From version 1, default -1.
 	BrokerEpoch int64 `kafka:"BrokerEpoch 1+ = -1 ignorable"`
 	// DeletePartitions reports whether to delete the files of the replicas. Up to version 2.
 	DeletePartitions bool `kafka:"DeletePartitions 0-2"`

@@ -10,7 +10,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/view"
 )
 
-// Response reports the replicas that the broker has stopped. It is Kafka's
+// Response reports for each replica whether the broker has stopped it. It is Kafka's
 // StopReplicaResponse, versions 0 to 4.
 //
 //	ErrorCode        int16
@@ -57,7 +57,7 @@ func (m *Response) Partitions() iter.Seq[ResponsePartitionError] {
 	}
 }
 
-// ErrorCode is the error; 0 if there is none.
+// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
 func (m *Response) ErrorCode() fastcodec.ErrorCode { return m.c.ErrorCode(0) }
 
 // PartitionErrors are the partitions, with their results, in one list for all topics.
@@ -105,7 +105,7 @@ func (v ResponsePartitionError) Topic() []byte { return v.m.Bytes(v.s[0], v.s[1]
 // PartitionIndex.
 func (v ResponsePartitionError) Partition() int32 { return v.m.Int32(v.s[1]) }
 
-// ErrorCode is the error; 0 if there is none.
+// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
 func (v ResponsePartitionError) ErrorCode() fastcodec.ErrorCode { return v.m.ErrorCode(v.s[1] + 4) }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.

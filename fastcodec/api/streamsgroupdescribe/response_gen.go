@@ -89,21 +89,21 @@ type ResponseGroup struct {
 	s *[15]uint32
 }
 
-// ErrorCode is the error; 0 if there is none.
+// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
 func (v ResponseGroup) ErrorCode() fastcodec.ErrorCode { return v.m.ErrorCode(v.s[0]) }
 
-// ErrorMessage is the server's explanation of the error; null or empty if it gives none.
+// ErrorMessage is the server's text for the error code, if it gives one. Can be null.
 func (v ResponseGroup) ErrorMessage() []byte { return v.m.Bytes(v.s[1], v.s[2]) }
 
 // GroupID is the ID of the group (group.id).
 func (v ResponseGroup) GroupID() []byte { return v.m.Bytes(v.s[3], v.s[4]) }
 
-// GroupState is the state of the group, such as Empty, Stable or Dead; empty after an
-// error.
+// GroupState is the state of the group: Empty, NotReady, Assigning, Reconciling or
+// Stable.
 func (v ResponseGroup) GroupState() []byte { return v.m.Bytes(v.s[5], v.s[6]) }
 
-// GroupEpoch is the version of the group's members and subscriptions; each new version
-// leads to a new assignment.
+// GroupEpoch is the epoch of the group, which increases when the group needs a new
+// assignment.
 func (v ResponseGroup) GroupEpoch() int32 { return v.m.Int32(v.s[6]) }
 
 // AssignmentEpoch is the group epoch that the target assignment was computed for.
@@ -213,8 +213,8 @@ func (v ResponseTopology) Epoch() int32 {
 	return v.m.Int32(v.s[0])
 }
 
-// Subtopologies are the parts of the topology that are independent of each other; null
-// while topics are missing.
+// Subtopologies are the parts of the topology that are independent of each other. Can be
+// null.
 func (v ResponseTopology) Subtopologies() ResponseTopologySubtopologies {
 	if v.s == nil {
 		return ResponseTopologySubtopologies{}
@@ -311,7 +311,7 @@ type ResponseTopicInfo struct {
 // Topic is the name of the topic. Kafka's Name.
 func (v ResponseTopicInfo) Topic() []byte { return v.m.Bytes(v.s[0], v.s[1]) }
 
-// Partitions is the number of partitions; 0 if it depends on other topics.
+// Partitions is the number of partitions; 0 if not determined yet, as in state NotReady.
 func (v ResponseTopicInfo) Partitions() int32 { return v.m.Int32(v.s[1]) }
 
 // ReplicationFactor is the number of replicas per partition; 0 for the broker's default.
@@ -425,11 +425,10 @@ type ResponseMember struct {
 // MemberID is the ID of the member, unique within its group.
 func (v ResponseMember) MemberID() []byte { return v.m.Bytes(v.s[0], v.s[1]) }
 
-// MemberEpoch is the epoch of the member's assignment; lower than the group epoch while
-// a rebalance is in progress.
+// MemberEpoch is the epoch of the member's assignment; -2 while a static member is away.
 func (v ResponseMember) MemberEpoch() int32 { return v.m.Int32(v.s[1]) }
 
-// InstanceID is the member's group.instance.id, which lets it keep its partitions over a
+// InstanceID is the member's group.instance.id, which lets it keep its assignment over a
 // restart; null if it has none.
 func (v ResponseMember) InstanceID() []byte { return v.m.Bytes(v.s[2], v.s[3]) }
 
@@ -461,18 +460,17 @@ func (v ResponseMember) UserEndpoint() ResponseUserEndpoint {
 	return ResponseUserEndpoint{view.Of(v.m), (*[2]uint32)(v.m.Words(v.s[12]))}
 }
 
-// ClientTags are the tags of the client, used to place copies of state in different
-// racks or zones.
+// ClientTags are the tags of the client, such as its zone.
 func (v ResponseMember) ClientTags() ResponseKeyValues {
 	return ResponseKeyValues{view.Of(v.m), view.List{N: v.s[13], Base: v.s[14]}}
 }
 
-// TaskOffsets are the offsets that the member's tasks have reached.
+// TaskOffsets are the offsets that the member last reported for its tasks.
 func (v ResponseMember) TaskOffsets() ResponseTaskOffsets {
 	return ResponseTaskOffsets{view.Of(v.m), view.List{N: v.s[15], Base: v.s[16]}}
 }
 
-// TaskEndOffsets are the end offsets of the member's tasks.
+// TaskEndOffsets are the end offsets that the member last reported for its tasks.
 func (v ResponseMember) TaskEndOffsets() ResponseTaskOffsets {
 	return ResponseTaskOffsets{view.Of(v.m), view.List{N: v.s[17], Base: v.s[18]}}
 }
@@ -521,7 +519,8 @@ func (l ResponseMembers) All() iter.Seq[ResponseMember] {
 	}
 }
 
-// ResponseUserEndpoint is the address of a listener. It is Kafka's Endpoint.
+// ResponseUserEndpoint is the address for queries of a member's state stores. It is
+// Kafka's Endpoint.
 //
 //	Host  string
 //	Port  uint16
@@ -573,7 +572,8 @@ func (v ResponseTaskOffset) SubtopologyID() []byte { return v.m.Bytes(v.s[0], v.
 // Partition is the partition number of the task.
 func (v ResponseTaskOffset) Partition() int32 { return v.m.Int32(v.s[1]) }
 
-// Offset is the sum of the offsets in the task's changelog partitions.
+// Offset is the sum of the offsets in the task's changelog partitions; the largest int64
+// for an unknown end offset.
 func (v ResponseTaskOffset) Offset() int64 { return v.m.Int64(v.s[1] + 4) }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
@@ -617,17 +617,18 @@ type ResponseAssignment struct {
 	s *[7]uint32
 }
 
-// ActiveTasks are the tasks that the member processes.
+// ActiveTasks are the tasks that the member should process.
 func (v ResponseAssignment) ActiveTasks() ResponseTaskIDs {
 	return ResponseTaskIDs{view.Of(v.m), view.List{N: v.s[0], Base: v.s[1]}}
 }
 
-// StandbyTasks are the tasks whose state the member keeps a copy of.
+// StandbyTasks are the tasks whose state the member should keep a copy of.
 func (v ResponseAssignment) StandbyTasks() ResponseTaskIDs {
 	return ResponseTaskIDs{view.Of(v.m), view.List{N: v.s[2], Base: v.s[3]}}
 }
 
-// WarmupTasks are the tasks whose state the member loads, to process them later.
+// WarmupTasks are the tasks that the member should load the state of, to process them
+// later.
 func (v ResponseAssignment) WarmupTasks() ResponseTaskIDs {
 	return ResponseTaskIDs{view.Of(v.m), view.List{N: v.s[4], Base: v.s[5]}}
 }

@@ -29,17 +29,17 @@ func NewResponseData() ResponseData { return ResponseData{} }
 // ResponseGroupData is a ResponseGroup to write. Its zero value has Kafka's defaults
 // except for AuthorizedOperations, which NewResponseGroupData sets.
 type ResponseGroupData struct {
-	// ErrorCode is the error; 0 if there is none.
+	// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
 	ErrorCode fastcodec.ErrorCode
-	// ErrorMessage is the server's explanation of the error; null or empty if it gives none.
+	// ErrorMessage is the server's text for the error code, if it gives one. Can be null.
 	ErrorMessage []byte `kafka:"ErrorMessage string null = null"`
 	// GroupID is the ID of the group (group.id).
 	GroupID []byte `kafka:"GroupId string"`
-	// GroupState is the state of the group, such as Empty, Stable or Dead; empty after an
-	// error.
+	// GroupState is the state of the group: Empty, NotReady, Assigning, Reconciling or
+	// Stable.
 	GroupState []byte `kafka:"GroupState string"`
-	// GroupEpoch is the version of the group's members and subscriptions; each new version
-	// leads to a new assignment.
+	// GroupEpoch is the epoch of the group, which increases when the group needs a new
+	// assignment.
 	GroupEpoch int32
 	// AssignmentEpoch is the group epoch that the target assignment was computed for.
 	AssignmentEpoch int32
@@ -73,8 +73,8 @@ func NewResponseGroupData() ResponseGroupData {
 type ResponseTopologyData struct {
 	// Epoch is the version of the topology.
 	Epoch int32
-	// Subtopologies are the parts of the topology that are independent of each other; null
-	// while topics are missing.
+	// Subtopologies are the parts of the topology that are independent of each other. Can be
+	// null.
 	Subtopologies []ResponseTopologySubtopologyData `kafka:"Subtopologies null = null"`
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
@@ -111,7 +111,7 @@ func NewResponseTopologySubtopologyData() ResponseTopologySubtopologyData {
 type ResponseTopicInfoData struct {
 	// Topic is the name of the topic. Kafka's Name.
 	Topic []byte `kafka:"Name string"`
-	// Partitions is the number of partitions; 0 if it depends on other topics.
+	// Partitions is the number of partitions; 0 if not determined yet, as in state NotReady.
 	Partitions int32
 	// ReplicationFactor is the number of replicas per partition; 0 for the broker's default.
 	ReplicationFactor int16
@@ -142,10 +142,9 @@ func NewResponseKeyValueData() ResponseKeyValueData { return ResponseKeyValueDat
 type ResponseMemberData struct {
 	// MemberID is the ID of the member, unique within its group.
 	MemberID []byte `kafka:"MemberId string"`
-	// MemberEpoch is the epoch of the member's assignment; lower than the group epoch while
-	// a rebalance is in progress.
+	// MemberEpoch is the epoch of the member's assignment; -2 while a static member is away.
 	MemberEpoch int32
-	// InstanceID is the member's group.instance.id, which lets it keep its partitions over a
+	// InstanceID is the member's group.instance.id, which lets it keep its assignment over a
 	// restart; null if it has none.
 	InstanceID []byte `kafka:"InstanceId string null = null"`
 	// RackID is the rack of the client (client.rack); null or empty if not set.
@@ -162,12 +161,11 @@ type ResponseMemberData struct {
 	// UserEndpoint is the address for queries of the member's state stores
 	// (application.server); null if not set.
 	UserEndpoint *ResponseUserEndpointData `kafka:"UserEndpoint null = null"`
-	// ClientTags are the tags of the client, used to place copies of state in different
-	// racks or zones.
+	// ClientTags are the tags of the client, such as its zone.
 	ClientTags []ResponseKeyValueData
-	// TaskOffsets are the offsets that the member's tasks have reached.
+	// TaskOffsets are the offsets that the member last reported for its tasks.
 	TaskOffsets []ResponseTaskOffsetData
-	// TaskEndOffsets are the end offsets of the member's tasks.
+	// TaskEndOffsets are the end offsets that the member last reported for its tasks.
 	TaskEndOffsets []ResponseTaskOffsetData
 	// Assignment is the current assignment of the member.
 	Assignment ResponseAssignmentData
@@ -203,7 +201,8 @@ type ResponseTaskOffsetData struct {
 	SubtopologyID []byte `kafka:"SubtopologyId string"`
 	// Partition is the partition number of the task.
 	Partition int32
-	// Offset is the sum of the offsets in the task's changelog partitions.
+	// Offset is the sum of the offsets in the task's changelog partitions; the largest int64
+	// for an unknown end offset.
 	Offset int64
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
@@ -215,11 +214,12 @@ func NewResponseTaskOffsetData() ResponseTaskOffsetData { return ResponseTaskOff
 // ResponseAssignmentData is a ResponseAssignment to write. Its zero value has Kafka's
 // defaults.
 type ResponseAssignmentData struct {
-	// ActiveTasks are the tasks that the member processes.
+	// ActiveTasks are the tasks that the member should process.
 	ActiveTasks []ResponseTaskIDData
-	// StandbyTasks are the tasks whose state the member keeps a copy of.
+	// StandbyTasks are the tasks whose state the member should keep a copy of.
 	StandbyTasks []ResponseTaskIDData
-	// WarmupTasks are the tasks whose state the member loads, to process them later.
+	// WarmupTasks are the tasks that the member should load the state of, to process them
+	// later.
 	WarmupTasks []ResponseTaskIDData
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag

@@ -62,7 +62,7 @@ func (m *Request) Reset() { m.c.Reset() }
 // GroupID is the ID of the group (group.id).
 func (m *Request) GroupID() []byte { return m.c.Bytes(m.s[0], m.s[1]) }
 
-// MemberID is the UUID that the client chose for the member.
+// MemberID is the ID that the client chose for the member, such as a UUID.
 func (m *Request) MemberID() []byte { return m.c.Bytes(m.s[2], m.s[3]) }
 
 // MemberEpoch is the member epoch from the last response; 0 to join, -1 to leave, -2 to
@@ -73,15 +73,16 @@ func (m *Request) MemberEpoch() int32 { return m.c.Int32(m.s[3]) }
 // has.
 func (m *Request) EndpointInformationEpoch() int32 { return m.c.Int32(m.s[3] + 4) }
 
-// InstanceID is the member's group.instance.id, which lets it keep its tasks over a
-// restart; null if there is none or it is unchanged.
+// InstanceID is the member's group.instance.id, which lets it keep its assignment over a
+// restart; null if it has none.
 func (m *Request) InstanceID() []byte { return m.c.Bytes(m.s[4], m.s[5]) }
 
-// RackID is the rack of the client (client.rack); null if not set or unchanged.
+// RackID is the rack of the client (client.rack), if set; sent to join, later null if
+// unchanged.
 func (m *Request) RackID() []byte { return m.c.Bytes(m.s[6], m.s[7]) }
 
 // RebalanceTimeoutMs is the time that the member has to release tasks in a rebalance, in
-// ms; -1 if unchanged. Default -1.
+// ms; required to join, later -1 if unchanged. Default -1.
 func (m *Request) RebalanceTimeoutMs() int32 { return m.c.Int32(m.s[7]) }
 
 // Topology is the topology of the application, sent to join; null in later requests.
@@ -92,28 +93,30 @@ func (m *Request) Topology() RequestTopology {
 	return RequestTopology{view.Of(&m.c), (*[4]uint32)(m.c.Words(m.s[8]))}
 }
 
-// ActiveTasks are the tasks that the member processes; null if unchanged.
+// ActiveTasks are the tasks that the member processes; empty to join; null only if all
+// three task lists are null and unchanged.
 func (m *Request) ActiveTasks() RequestTaskIDs {
 	return RequestTaskIDs{view.Of(&m.c), view.List{N: m.s[9], Base: m.s[10]}}
 }
 
-// StandbyTasks are the tasks whose state the member keeps a copy of; null if unchanged.
+// StandbyTasks are the tasks whose state the member keeps a copy of; empty to join; null
+// only if all three task lists are null and unchanged.
 func (m *Request) StandbyTasks() RequestTaskIDs {
 	return RequestTaskIDs{view.Of(&m.c), view.List{N: m.s[11], Base: m.s[12]}}
 }
 
-// WarmupTasks are the tasks whose state the member loads, to process them later; null if
-// unchanged.
+// WarmupTasks are the tasks whose state the member loads, to process them later; empty
+// to join; null only if all three task lists are null and unchanged.
 func (m *Request) WarmupTasks() RequestTaskIDs {
 	return RequestTaskIDs{view.Of(&m.c), view.List{N: m.s[13], Base: m.s[14]}}
 }
 
 // ProcessID is the UUID of the application's process, which can have several members;
-// null if unchanged.
+// sent to join, later null if unchanged.
 func (m *Request) ProcessID() []byte { return m.c.Bytes(m.s[15], m.s[16]) }
 
 // UserEndpoint is the address for queries of the member's state stores
-// (application.server); null if not set or unchanged.
+// (application.server), if set; sent to join, later null if unchanged.
 func (m *Request) UserEndpoint() RequestUserEndpoint {
 	if m.s[17] == 0 {
 		return RequestUserEndpoint{}
@@ -121,23 +124,26 @@ func (m *Request) UserEndpoint() RequestUserEndpoint {
 	return RequestUserEndpoint{view.Of(&m.c), (*[2]uint32)(m.c.Words(m.s[17]))}
 }
 
-// ClientTags are the tags of the client, used to place copies of state in different
-// racks or zones; null if unchanged.
+// ClientTags are the tags of the client, such as its zone; sent to join, later null if
+// unchanged.
 func (m *Request) ClientTags() RequestKeyValues {
 	return RequestKeyValues{view.Of(&m.c), view.List{N: m.s[18], Base: m.s[19]}}
 }
 
-// TaskOffsets are the offsets that the member's tasks have reached; null if unchanged.
+// TaskOffsets are the offsets that the member's tasks have reached; sent to join, later
+// null if unchanged.
 func (m *Request) TaskOffsets() RequestTaskOffsets {
 	return RequestTaskOffsets{view.Of(&m.c), view.List{N: m.s[20], Base: m.s[21]}}
 }
 
-// TaskEndOffsets are the end offsets of the member's tasks; null if unchanged.
+// TaskEndOffsets are the end offsets of the member's tasks; sent to join, later null if
+// unchanged.
 func (m *Request) TaskEndOffsets() RequestTaskOffsets {
 	return RequestTaskOffsets{view.Of(&m.c), view.List{N: m.s[22], Base: m.s[23]}}
 }
 
-// ShutdownApplication reports whether to stop all members of the group.
+// ShutdownApplication reports whether the coordinator should tell all members of the
+// group to shut down.
 func (m *Request) ShutdownApplication() bool { return m.c.Bool(m.s[24]) }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
@@ -219,8 +225,8 @@ func (v RequestSubtopology) SubtopologyID() []byte { return v.m.Bytes(v.s[0], v.
 // SourceTopics are the topics that the subtopology reads, except repartition topics.
 func (v RequestSubtopology) SourceTopics() fastcodec.Strings { return v.m.Strings(v.s[2], v.s[3]) }
 
-// SourceTopicRegex holds the regular expressions for further topics that the subtopology
-// reads.
+// SourceTopicRegex holds the regular expressions for further topics to read; must be
+// empty in Kafka 4.4.
 func (v RequestSubtopology) SourceTopicRegex() fastcodec.Strings { return v.m.Strings(v.s[4], v.s[5]) }
 
 // StateChangelogTopics are the topics that back up the state stores; the coordinator
@@ -291,7 +297,8 @@ type RequestTopicInfo struct {
 // Topic is the name of the topic. Kafka's Name.
 func (v RequestTopicInfo) Topic() []byte { return v.m.Bytes(v.s[0], v.s[1]) }
 
-// Partitions is the number of partitions; 0 if it depends on other topics.
+// Partitions is the number of partitions, or 0 to let the coordinator compute it; must
+// be 0 for a changelog topic.
 func (v RequestTopicInfo) Partitions() int32 { return v.m.Int32(v.s[1]) }
 
 // ReplicationFactor is the number of replicas per partition; 0 for the broker's default.
@@ -487,7 +494,8 @@ func (l RequestTaskIDs) All() iter.Seq[RequestTaskID] {
 	}
 }
 
-// RequestUserEndpoint is the address of a listener. It is Kafka's Endpoint.
+// RequestUserEndpoint is the address for queries of a member's state stores. It is
+// Kafka's Endpoint.
 //
 //	Host  string
 //	Port  uint16
@@ -539,7 +547,8 @@ func (v RequestTaskOffset) SubtopologyID() []byte { return v.m.Bytes(v.s[0], v.s
 // Partition is the partition number of the task.
 func (v RequestTaskOffset) Partition() int32 { return v.m.Int32(v.s[1]) }
 
-// Offset is the sum of the offsets in the task's changelog partitions.
+// Offset is the sum of the offsets in the task's changelog partitions; the largest int64
+// for an unknown end offset.
 func (v RequestTaskOffset) Offset() int64 { return v.m.Int64(v.s[1] + 4) }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.

@@ -15,7 +15,7 @@ import (
 type RequestData struct {
 	// GroupID is the ID of the group (group.id).
 	GroupID []byte `kafka:"GroupId string"`
-	// MemberID is the UUID that the client chose for the member.
+	// MemberID is the ID that the client chose for the member, such as a UUID.
 	MemberID []byte `kafka:"MemberId string"`
 	// MemberEpoch is the member epoch from the last response; 0 to join, -1 to leave, -2 to
 	// leave temporarily as a static member.
@@ -23,37 +23,43 @@ type RequestData struct {
 	// EndpointInformationEpoch is the version of PartitionsByUserEndpoint that the member
 	// has.
 	EndpointInformationEpoch int32
-	// InstanceID is the member's group.instance.id, which lets it keep its tasks over a
-	// restart; null if there is none or it is unchanged.
+	// InstanceID is the member's group.instance.id, which lets it keep its assignment over a
+	// restart; null if it has none.
 	InstanceID []byte `kafka:"InstanceId string null = null"`
-	// RackID is the rack of the client (client.rack); null if not set or unchanged.
+	// RackID is the rack of the client (client.rack), if set; sent to join, later null if
+	// unchanged.
 	RackID []byte `kafka:"RackId string null = null"`
 	// RebalanceTimeoutMs is the time that the member has to release tasks in a rebalance, in
-	// ms; -1 if unchanged. Default -1.
+	// ms; required to join, later -1 if unchanged. Default -1.
 	RebalanceTimeoutMs int32 `kafka:"RebalanceTimeoutMs = -1"`
 	// Topology is the topology of the application, sent to join; null in later requests.
 	Topology *RequestTopologyData `kafka:"Topology null = null"`
-	// ActiveTasks are the tasks that the member processes; null if unchanged.
+	// ActiveTasks are the tasks that the member processes; empty to join; null only if all
+	// three task lists are null and unchanged.
 	ActiveTasks []RequestTaskIDData `kafka:"ActiveTasks null = null"`
-	// StandbyTasks are the tasks whose state the member keeps a copy of; null if unchanged.
+	// StandbyTasks are the tasks whose state the member keeps a copy of; empty to join; null
+	// only if all three task lists are null and unchanged.
 	StandbyTasks []RequestTaskIDData `kafka:"StandbyTasks null = null"`
-	// WarmupTasks are the tasks whose state the member loads, to process them later; null if
-	// unchanged.
+	// WarmupTasks are the tasks whose state the member loads, to process them later; empty
+	// to join; null only if all three task lists are null and unchanged.
 	WarmupTasks []RequestTaskIDData `kafka:"WarmupTasks null = null"`
 	// ProcessID is the UUID of the application's process, which can have several members;
-	// null if unchanged.
+	// sent to join, later null if unchanged.
 	ProcessID []byte `kafka:"ProcessId string null = null"`
 	// UserEndpoint is the address for queries of the member's state stores
-	// (application.server); null if not set or unchanged.
+	// (application.server), if set; sent to join, later null if unchanged.
 	UserEndpoint *RequestUserEndpointData `kafka:"UserEndpoint null = null"`
-	// ClientTags are the tags of the client, used to place copies of state in different
-	// racks or zones; null if unchanged.
+	// ClientTags are the tags of the client, such as its zone; sent to join, later null if
+	// unchanged.
 	ClientTags []RequestKeyValueData `kafka:"ClientTags null = null"`
-	// TaskOffsets are the offsets that the member's tasks have reached; null if unchanged.
+	// TaskOffsets are the offsets that the member's tasks have reached; sent to join, later
+	// null if unchanged.
 	TaskOffsets []RequestTaskOffsetData `kafka:"TaskOffsets null = null"`
-	// TaskEndOffsets are the end offsets of the member's tasks; null if unchanged.
+	// TaskEndOffsets are the end offsets of the member's tasks; sent to join, later null if
+	// unchanged.
 	TaskEndOffsets []RequestTaskOffsetData `kafka:"TaskEndOffsets null = null"`
-	// ShutdownApplication reports whether to stop all members of the group.
+	// ShutdownApplication reports whether the coordinator should tell all members of the
+	// group to shut down.
 	ShutdownApplication bool
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
@@ -85,8 +91,8 @@ type RequestSubtopologyData struct {
 	SubtopologyID []byte `kafka:"SubtopologyId string"`
 	// SourceTopics are the topics that the subtopology reads, except repartition topics.
 	SourceTopics [][]byte `kafka:"SourceTopics string"`
-	// SourceTopicRegex holds the regular expressions for further topics that the subtopology
-	// reads.
+	// SourceTopicRegex holds the regular expressions for further topics to read; must be
+	// empty in Kafka 4.4.
 	SourceTopicRegex [][]byte `kafka:"SourceTopicRegex string"`
 	// StateChangelogTopics are the topics that back up the state stores; the coordinator
 	// creates them.
@@ -111,7 +117,8 @@ func NewRequestSubtopologyData() RequestSubtopologyData { return RequestSubtopol
 type RequestTopicInfoData struct {
 	// Topic is the name of the topic. Kafka's Name.
 	Topic []byte `kafka:"Name string"`
-	// Partitions is the number of partitions; 0 if it depends on other topics.
+	// Partitions is the number of partitions, or 0 to let the coordinator compute it; must
+	// be 0 for a changelog topic.
 	Partitions int32
 	// ReplicationFactor is the number of replicas per partition; 0 for the broker's default.
 	ReplicationFactor int16
@@ -194,7 +201,8 @@ type RequestTaskOffsetData struct {
 	SubtopologyID []byte `kafka:"SubtopologyId string"`
 	// Partition is the partition number of the task.
 	Partition int32
-	// Offset is the sum of the offsets in the task's changelog partitions.
+	// Offset is the sum of the offsets in the task's changelog partitions; the largest int64
+	// for an unknown end offset.
 	Offset int64
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag

@@ -56,23 +56,24 @@ func (m *Response) Reset() { m.c.Reset() }
 // unless it exceeded a quota.
 func (m *Response) ThrottleTimeMs() int32 { return m.c.Int32(0) }
 
-// ErrorCode is the error; 0 if there is none.
+// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
 func (m *Response) ErrorCode() fastcodec.ErrorCode { return m.c.ErrorCode(4) }
 
-// ErrorMessage is the server's explanation of the error; null or empty if it gives none.
+// ErrorMessage is the server's text for the error code, if it gives one. Can be null.
 func (m *Response) ErrorMessage() []byte { return m.c.Bytes(m.s[0], m.s[1]) }
 
 // MemberID is the ID of the member, unique within its group.
 func (m *Response) MemberID() []byte { return m.c.Bytes(m.s[2], m.s[3]) }
 
-// MemberEpoch is the epoch to send in the next heartbeat.
+// MemberEpoch is the epoch to send in the next heartbeat; -1 or -2 confirms that the
+// member has left.
 func (m *Response) MemberEpoch() int32 { return m.c.Int32(m.s[3]) }
 
 // HeartbeatIntervalMs is the time until the next heartbeat, in ms.
 func (m *Response) HeartbeatIntervalMs() int32 { return m.c.Int32(m.s[3] + 4) }
 
-// AcceptableRecoveryLagLegacy is the number of offsets that a task's state may be behind
-// and still count as complete. Version 0 only.
+// AcceptableRecoveryLagLegacy is an obsolete field that Kafka 4.4 leaves at 0; version 1
+// has the real value in AcceptableRecoveryLag. Version 0 only.
 func (m *Response) AcceptableRecoveryLagLegacy() int32 {
 	if m.c.Version > 0 {
 		return 0
@@ -91,7 +92,7 @@ func (m *Response) TaskOffsetIntervalMs() int32 {
 }
 
 // AcceptableRecoveryLag is the number of offsets that a task's state may be behind and
-// still count as complete; -1 if unknown. Version 1 only, default -1.
+// still count as complete; -1 if not given. Version 1 only, default -1.
 func (m *Response) AcceptableRecoveryLag() int64 {
 	if m.c.Version < 1 {
 		return -1
@@ -141,8 +142,8 @@ func (m *Response) EndpointInformationEpoch() int32 {
 	return m.c.Int32(m.s[12] + d)
 }
 
-// PartitionsByUserEndpoint holds the partitions that each member can answer queries for;
-// null if unchanged.
+// PartitionsByUserEndpoint holds the members that answer queries, with their partitions;
+// null if the request's EndpointInformationEpoch is current.
 func (m *Response) PartitionsByUserEndpoint() ResponsePartitionsByUserEndpoints {
 	return ResponsePartitionsByUserEndpoints{view.Of(&m.c), view.List{N: m.s[13], Base: m.s[14]}}
 }
@@ -276,7 +277,7 @@ type ResponsePartitionsByUserEndpoint struct {
 }
 
 // UserEndpoint is the address for queries of the member's state stores
-// (application.server).
+// (application.server); members of one process share it.
 func (v ResponsePartitionsByUserEndpoint) UserEndpoint() ResponseUserEndpoint {
 	return ResponseUserEndpoint{view.Of(v.m), (*[2]uint32)(v.m.Words(v.s[0]))}
 }
@@ -323,7 +324,8 @@ func (l ResponsePartitionsByUserEndpoints) All() iter.Seq[ResponsePartitionsByUs
 	}
 }
 
-// ResponseUserEndpoint is the address of a listener. It is Kafka's Endpoint.
+// ResponseUserEndpoint is the address for queries of a member's state stores. It is
+// Kafka's Endpoint.
 //
 //	Host  string
 //	Port  uint16

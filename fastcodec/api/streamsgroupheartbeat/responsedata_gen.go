@@ -16,24 +16,25 @@ type ResponseData struct {
 	// ThrottleTimeMs is the time that the client must wait before its next request, in ms; 0
 	// unless it exceeded a quota.
 	ThrottleTimeMs int32
-	// ErrorCode is the error; 0 if there is none.
+	// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
 	ErrorCode fastcodec.ErrorCode
-	// ErrorMessage is the server's explanation of the error; null or empty if it gives none.
+	// ErrorMessage is the server's text for the error code, if it gives one. Can be null.
 	ErrorMessage []byte `kafka:"ErrorMessage string null = null"`
 	// MemberID is the ID of the member, unique within its group.
 	MemberID []byte `kafka:"MemberId string"`
-	// MemberEpoch is the epoch to send in the next heartbeat.
+	// MemberEpoch is the epoch to send in the next heartbeat; -1 or -2 confirms that the
+	// member has left.
 	MemberEpoch int32
 	// HeartbeatIntervalMs is the time until the next heartbeat, in ms.
 	HeartbeatIntervalMs int32
-	// AcceptableRecoveryLagLegacy is the number of offsets that a task's state may be behind
-	// and still count as complete. Version 0 only.
+	// AcceptableRecoveryLagLegacy is an obsolete field that Kafka 4.4 leaves at 0; version 1
+	// has the real value in AcceptableRecoveryLag. Version 0 only.
 	AcceptableRecoveryLagLegacy int32 `kafka:"AcceptableRecoveryLagLegacy 0"`
 	// TaskOffsetIntervalMs is the time until the member should send TaskOffsets again, in
 	// ms.
 	TaskOffsetIntervalMs int32
 	// AcceptableRecoveryLag is the number of offsets that a task's state may be behind and
-	// still count as complete; -1 if unknown. Version 1 only, default -1.
+	// still count as complete; -1 if not given. Version 1 only, default -1.
 	AcceptableRecoveryLag int64 `kafka:"AcceptableRecoveryLag 1+ = -1 ignorable"`
 	// Status holds the problems of the group that are not errors; null or empty if there are
 	// none.
@@ -52,8 +53,8 @@ type ResponseData struct {
 	// EndpointInformationEpoch is the version of PartitionsByUserEndpoint, to send in the
 	// next heartbeat.
 	EndpointInformationEpoch int32
-	// PartitionsByUserEndpoint holds the partitions that each member can answer queries for;
-	// null if unchanged.
+	// PartitionsByUserEndpoint holds the members that answer queries, with their partitions;
+	// null if the request's EndpointInformationEpoch is current.
 	PartitionsByUserEndpoint []ResponsePartitionsByUserEndpointData `kafka:"PartitionsByUserEndpoint null = null"`
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
@@ -100,7 +101,7 @@ func NewResponseTaskIDData() ResponseTaskIDData { return ResponseTaskIDData{} }
 // Its zero value has Kafka's defaults.
 type ResponsePartitionsByUserEndpointData struct {
 	// UserEndpoint is the address for queries of the member's state stores
-	// (application.server).
+	// (application.server); members of one process share it.
 	UserEndpoint ResponseUserEndpointData
 	// ActivePartitions are the partitions that the member's active tasks read, by topic.
 	ActivePartitions []ResponseTopicPartitionData

@@ -51,7 +51,7 @@ func (m *Request) GroupID() []byte { return m.c.Bytes(m.s[0], m.s[1]) }
 // MemberID is the ID of the member, unique within its group.
 func (m *Request) MemberID() []byte { return m.c.Bytes(m.s[2], m.s[3]) }
 
-// TopologyEpoch is the version of the topology.
+// TopologyEpoch is the version of the topology; must be the group's current one.
 func (m *Request) TopologyEpoch() int32 { return m.c.Int32(m.s[3]) }
 
 // TopologyDescription is the graph of the application's processors.

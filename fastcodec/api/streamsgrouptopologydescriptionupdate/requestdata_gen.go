@@ -16,7 +16,7 @@ type RequestData struct {
 	GroupID []byte `kafka:"GroupId string"`
 	// MemberID is the ID of the member, unique within its group.
 	MemberID []byte `kafka:"MemberId string"`
-	// TopologyEpoch is the version of the topology.
+	// TopologyEpoch is the version of the topology; must be the group's current one.
 	TopologyEpoch int32
 	// TopologyDescription is the graph of the application's processors.
 	TopologyDescription RequestTopologyDescriptionData

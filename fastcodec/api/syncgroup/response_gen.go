@@ -52,7 +52,7 @@ func (m *Response) ThrottleTimeMs() int32 {
 	return m.c.Int32(0)
 }
 
-// ErrorCode is the error; 0 if there is none.
+// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
 func (m *Response) ErrorCode() fastcodec.ErrorCode {
 	d := uint32(0)
 	if m.c.Version >= 1 {
@@ -80,7 +80,7 @@ func (m *Response) ProtocolName() []byte {
 }
 
 // Assignment is the member's assignment; for consumers a ConsumerProtocolAssignment with
-// its version in front.
+// its version in front; empty if the leader sent none.
 func (m *Response) Assignment() []byte { return m.c.Bytes(m.s[4], m.s[5]) }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.

@@ -52,11 +52,11 @@ func (m *TransactionLogValue) Parse(body []byte, version int16) error {
 // settings stay for the next Parse. Call no accessor until then.
 func (m *TransactionLogValue) Reset() { m.c.Reset() }
 
-// ProducerID is the ID of the producer in this transaction.
+// ProducerID is the current ID of the producer.
 func (m *TransactionLogValue) ProducerID() int64 { return m.c.Int64(0) }
 
-// PreviousProducerID is the producer ID of the transaction before; -1 if unknown.
-// Version 1 only, default -1, tag 0.
+// PreviousProducerID is the ProducerId before this change of state, which is usually the
+// same; -1 if unknown. Version 1 only, default -1, tag 0.
 func (m *TransactionLogValue) PreviousProducerID() int64 {
 	if m.c.Version < 1 || m.s[3] == 0 {
 		return -1
@@ -68,8 +68,8 @@ func (m *TransactionLogValue) PreviousProducerID() int64 {
 	return m.c.Int64(t[0])
 }
 
-// NextProducerID is the producer ID for the next transaction, if this one uses up the
-// epochs of ProducerId; -1 otherwise. Version 1 only, default -1, tag 1.
+// NextProducerID is the ID that replaces ProducerId, whose epochs are used up, once this
+// commit or abort is complete; -1 if there is none. Version 1 only, default -1, tag 1.
 func (m *TransactionLogValue) NextProducerID() int64 {
 	if m.c.Version < 1 || m.s[3] == 0 {
 		return -1
@@ -81,11 +81,11 @@ func (m *TransactionLogValue) NextProducerID() int64 {
 	return m.c.Int64(t[1])
 }
 
-// ProducerEpoch is the epoch of the producer; brokers refuse writes with an older one.
+// ProducerEpoch is the epoch of the producer.
 func (m *TransactionLogValue) ProducerEpoch() int16 { return m.c.Int16(8) }
 
-// NextProducerEpoch is the epoch that belongs to NextProducerId; -1 if there is none.
-// Version 1 only, default -1, tag 3.
+// NextProducerEpoch is a field reserved for the epoch of NextProducerId, but Kafka 4.4
+// leaves it at -1; a new ID starts with epoch 0. Version 1 only, default -1, tag 3.
 func (m *TransactionLogValue) NextProducerEpoch() int16 {
 	if m.c.Version < 1 || m.s[3] == 0 {
 		return -1
@@ -105,8 +105,8 @@ func (m *TransactionLogValue) TransactionTimeoutMs() int32 { return m.c.Int32(10
 // and 5 commit and abort complete, 6 dead, 7 fencing.
 func (m *TransactionLogValue) TransactionStatus() int8 { return m.c.Int8(14) }
 
-// Topics are the topics, with the partitions of the transaction; null if it is empty.
-// Kafka's TransactionPartitions.
+// Topics are the topics, with the partitions of the transaction; empty once it is
+// complete; null only if TransactionStatus is 0. Kafka's TransactionPartitions.
 func (m *TransactionLogValue) Topics() TransactionLogValueTopics {
 	return TransactionLogValueTopics{view.Of(&m.c), view.List{N: m.s[0], Base: m.s[1]}}
 }
@@ -114,12 +114,12 @@ func (m *TransactionLogValue) Topics() TransactionLogValueTopics {
 // TransactionLastUpdateTimestampMs is the time of the latest change, in Unix ms.
 func (m *TransactionLogValue) TransactionLastUpdateTimestampMs() int64 { return m.c.Int64(m.s[2]) }
 
-// TransactionStartTimestampMs is the time at which the transaction started, in Unix ms;
-// -1 if it has not.
+// TransactionStartTimestampMs is the time at which the latest transaction started, in
+// Unix ms; -1 if none has started since InitProducerId.
 func (m *TransactionLogValue) TransactionStartTimestampMs() int64 { return m.c.Int64(m.s[2] + 8) }
 
-// ClientTransactionVersion is the transaction.version that the producer uses; from 2 on,
-// each transaction has its own epoch. Version 1 only, tag 2.
+// ClientTransactionVersion is the transaction.version last used for this ID, not always
+// the cluster's; with 2, ending a transaction raises the epoch. Version 1 only, tag 2.
 func (m *TransactionLogValue) ClientTransactionVersion() int16 {
 	if m.c.Version < 1 || m.s[3] == 0 {
 		return 0

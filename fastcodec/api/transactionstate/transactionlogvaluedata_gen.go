@@ -13,18 +13,18 @@ import (
 // defaults except for PreviousProducerID, NextProducerID, NextProducerEpoch and Topics,
 // which NewTransactionLogValueData sets.
 type TransactionLogValueData struct {
-	// ProducerID is the ID of the producer in this transaction.
+	// ProducerID is the current ID of the producer.
 	ProducerID int64 `kafka:"ProducerId"`
-	// PreviousProducerID is the producer ID of the transaction before; -1 if unknown.
-	// Version 1 only, default -1, tag 0.
+	// PreviousProducerID is the ProducerId before this change of state, which is usually the
+	// same; -1 if unknown. Version 1 only, default -1, tag 0.
 	PreviousProducerID int64 `kafka:"PreviousProducerId 1+ = -1 tag 0"`
-	// NextProducerID is the producer ID for the next transaction, if this one uses up the
-	// epochs of ProducerId; -1 otherwise. Version 1 only, default -1, tag 1.
+	// NextProducerID is the ID that replaces ProducerId, whose epochs are used up, once this
+	// commit or abort is complete; -1 if there is none. Version 1 only, default -1, tag 1.
 	NextProducerID int64 `kafka:"NextProducerId 1+ = -1 tag 1"`
-	// ProducerEpoch is the epoch of the producer; brokers refuse writes with an older one.
+	// ProducerEpoch is the epoch of the producer.
 	ProducerEpoch int16
-	// NextProducerEpoch is the epoch that belongs to NextProducerId; -1 if there is none.
-	// Version 1 only, default -1, tag 3.
+	// NextProducerEpoch is a field reserved for the epoch of NextProducerId, but Kafka 4.4
+	// leaves it at -1; a new ID starts with epoch 0. Version 1 only, default -1, tag 3.
 	NextProducerEpoch int16 `kafka:"NextProducerEpoch 1+ = -1 tag 3"`
 	// TransactionTimeoutMs is the time after which the coordinator aborts an open
 	// transaction, in ms.
@@ -32,16 +32,16 @@ type TransactionLogValueData struct {
 	// TransactionStatus is the state: 0 empty, 1 ongoing, 2 and 3 commit and abort begun, 4
 	// and 5 commit and abort complete, 6 dead, 7 fencing.
 	TransactionStatus int8
-	// Topics are the topics, with the partitions of the transaction; null if it is empty.
-	// Kafka's TransactionPartitions.
+	// Topics are the topics, with the partitions of the transaction; empty once it is
+	// complete; null only if TransactionStatus is 0. Kafka's TransactionPartitions.
 	Topics []TransactionLogValueTopicData `kafka:"TransactionPartitions null"`
 	// TransactionLastUpdateTimestampMs is the time of the latest change, in Unix ms.
 	TransactionLastUpdateTimestampMs int64
-	// TransactionStartTimestampMs is the time at which the transaction started, in Unix ms;
-	// -1 if it has not.
+	// TransactionStartTimestampMs is the time at which the latest transaction started, in
+	// Unix ms; -1 if none has started since InitProducerId.
 	TransactionStartTimestampMs int64
-	// ClientTransactionVersion is the transaction.version that the producer uses; from 2 on,
-	// each transaction has its own epoch. Version 1 only, tag 2.
+	// ClientTransactionVersion is the transaction.version last used for this ID, not always
+	// the cluster's; with 2, ending a transaction raises the epoch. Version 1 only, tag 2.
 	ClientTransactionVersion int16 `kafka:"ClientTransactionVersion 1+ tag 2"`
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag

@@ -81,11 +81,12 @@ func (m *Request) GroupID() []byte { return m.c.Bytes(m.s[2], m.s[3]) }
 // ProducerID is the ID of the producer, assigned by InitProducerId.
 func (m *Request) ProducerID() int64 { return m.c.Int64(m.s[3]) }
 
-// ProducerEpoch is the epoch of the producer; brokers refuse writes with an older one.
+// ProducerEpoch is the epoch of the producer.
 func (m *Request) ProducerEpoch() int16 { return m.c.Int16(m.s[3] + 8) }
 
-// GenerationID is the generation or epoch of the consumer that read the records; -1 to
-// skip this check. Kafka's GenerationIdOrMemberEpoch, from version 3, default -1.
+// GenerationID is the generation or epoch of the consumer that read the records; to skip
+// the check, send -1, an empty MemberId and no GroupInstanceId. Kafka's
+// GenerationIdOrMemberEpoch, from version 3, default -1.
 func (m *Request) GenerationID() int32 {
 	if m.c.Version < 3 {
 		return -1
@@ -93,8 +94,8 @@ func (m *Request) GenerationID() int32 {
 	return m.c.Int32(m.s[3] + 10)
 }
 
-// MemberID is the member ID of the consumer that read the records; empty to skip this
-// check. From version 3.
+// MemberID is the member ID of the consumer that read the records; see
+// GenerationIdOrMemberEpoch for when it may be empty. From version 3.
 func (m *Request) MemberID() []byte {
 	if m.c.Version < 3 {
 		return view.Empty
@@ -241,8 +242,8 @@ func (v RequestPartition) CommittedLeaderEpoch() int32 {
 	return v.m.Int32(v.s[0] + 12)
 }
 
-// CommittedMetadata is any text that the client wants to store with the offset. Can be
-// null.
+// CommittedMetadata is a text that the client wants to store with the offset; null is
+// stored as an empty text.
 func (v RequestPartition) CommittedMetadata() []byte { return v.m.Bytes(v.s[1], v.s[2]) }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.

@@ -19,13 +19,14 @@ type RequestData struct {
 	GroupID []byte `kafka:"GroupId string"`
 	// ProducerID is the ID of the producer, assigned by InitProducerId.
 	ProducerID int64 `kafka:"ProducerId"`
-	// ProducerEpoch is the epoch of the producer; brokers refuse writes with an older one.
+	// ProducerEpoch is the epoch of the producer.
 	ProducerEpoch int16
-	// GenerationID is the generation or epoch of the consumer that read the records; -1 to
-	// skip this check. Kafka's GenerationIdOrMemberEpoch, from version 3, default -1.
+	// GenerationID is the generation or epoch of the consumer that read the records; to skip
+	// the check, send -1, an empty MemberId and no GroupInstanceId. Kafka's
+	// GenerationIdOrMemberEpoch, from version 3, default -1.
 	GenerationID int32 `kafka:"GenerationIdOrMemberEpoch 3+ = -1"`
-	// MemberID is the member ID of the consumer that read the records; empty to skip this
-	// check. From version 3.
+	// MemberID is the member ID of the consumer that read the records; see
+	// GenerationIdOrMemberEpoch for when it may be empty. From version 3.
 	MemberID []byte `kafka:"MemberId string 3+"`
 	// GroupInstanceID is the group.instance.id of the consumer that read the records; null
 	// if it has none. From version 3.
@@ -280,8 +281,8 @@ type RequestPartitionData struct {
 	// CommittedLeaderEpoch is the leader epoch of the record before CommittedOffset; -1 if
 	// unknown. From version 2, default -1.
 	CommittedLeaderEpoch int32 `kafka:"CommittedLeaderEpoch 2+ = -1 ignorable"`
-	// CommittedMetadata is any text that the client wants to store with the offset. Can be
-	// null.
+	// CommittedMetadata is a text that the client wants to store with the offset; null is
+	// stored as an empty text.
 	CommittedMetadata []byte `kafka:"CommittedMetadata string null"`
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag

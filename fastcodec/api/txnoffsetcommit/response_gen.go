@@ -10,8 +10,8 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/view"
 )
 
-// Response reports the offsets that were added to the transaction. It is Kafka's
-// TxnOffsetCommitResponse, versions 0 to 6.
+// Response reports for each partition whether its offset was added to the transaction.
+// It is Kafka's TxnOffsetCommitResponse, versions 0 to 6.
 //
 //	ThrottleTimeMs  int32
 //	Topics          []ResponseTopic
@@ -183,7 +183,7 @@ func (v ResponsePartition) TopicID() fastcodec.UUID {
 // PartitionIndex.
 func (v ResponsePartition) Partition() int32 { return v.m.Int32(v.off) }
 
-// ErrorCode is the error; 0 if there is none.
+// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
 func (v ResponsePartition) ErrorCode() fastcodec.ErrorCode { return v.m.ErrorCode(v.off + 4) }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.

@@ -12,7 +12,7 @@ import (
 
 // RequestData is a Request to write. Its zero value has Kafka's defaults.
 type RequestData struct {
-	// BrokerID is the broker to remove.
+	// BrokerID is the broker to unregister.
 	BrokerID int32 `kafka:"BrokerId"`
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag

@@ -12,7 +12,7 @@ import (
 
 // RequestData is a Request to write. Its zero value has Kafka's defaults.
 type RequestData struct {
-	// ControllerID is the controller to remove.
+	// ControllerID is the controller to unregister.
 	ControllerID int32 `kafka:"ControllerId"`
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag

@@ -44,8 +44,7 @@ func (m *Request) Parse(body []byte, version int16) error {
 // settings stay for the next Parse. Call no accessor until then.
 func (m *Request) Reset() { m.c.Reset() }
 
-// TimeoutMs is the time that the server has to complete the request, in ms. Default
-// 60000.
+// TimeoutMs is the time that the client is willing to wait, in ms. Default 60000.
 func (m *Request) TimeoutMs() int32 { return m.c.Int32(0) }
 
 // FeatureUpdates are the features to change.
@@ -107,8 +106,8 @@ func (v RequestFeatureUpdate) Feature() []byte { return v.m.Bytes(v.s[0], v.s[1]
 // MaxVersionLevel is the new level; 0 disables the feature.
 func (v RequestFeatureUpdate) MaxVersionLevel() int16 { return v.m.Int16(v.s[1]) }
 
-// AllowDowngrade reports whether the new level may be lower than the current one.
-// Version 0 only.
+// AllowDowngrade reports whether the client permits a lower level; KRaft controllers
+// ignore it, so a downgrade needs UpgradeType. Version 0 only.
 func (v RequestFeatureUpdate) AllowDowngrade() bool {
 	if v.m.Version > 0 {
 		return false
@@ -116,8 +115,8 @@ func (v RequestFeatureUpdate) AllowDowngrade() bool {
 	return v.m.Bool(v.s[1] + 2)
 }
 
-// UpgradeType is the permitted change: 1 upgrade, 2 downgrade without loss of metadata,
-// 3 any downgrade. From version 1, default 1.
+// UpgradeType is the kind of change: 1 upgrade, 2 downgrade without loss of metadata, 3
+// downgrade even with loss; Kafka 4.4 refuses any loss. From version 1, default 1.
 func (v RequestFeatureUpdate) UpgradeType() int8 {
 	if v.m.Version < 1 {
 		return 1

@@ -47,10 +47,11 @@ func (m *Response) ThrottleTimeMs() int32 { return m.c.Int32(0) }
 // ErrorCode is the error that affects the whole request; 0 if there is none.
 func (m *Response) ErrorCode() fastcodec.ErrorCode { return m.c.ErrorCode(4) }
 
-// ErrorMessage is the server's explanation of the error; null or empty if it gives none.
+// ErrorMessage is the server's text for the error code, if it gives one. Can be null.
 func (m *Response) ErrorMessage() []byte { return m.c.Bytes(m.s[0], m.s[1]) }
 
-// Results are the features, with their results. Up to version 1.
+// Results are the features, with their results; the list can be empty after an error, so
+// check ErrorCode first. Up to version 1.
 func (m *Response) Results() ResponseResults {
 	if m.c.Version > 1 {
 		return ResponseResults{l: view.List{Base: view.EmptyBase}}
@@ -94,10 +95,10 @@ type ResponseResult struct {
 // Feature is the name of the feature.
 func (v ResponseResult) Feature() []byte { return v.m.Bytes(v.s[0], v.s[1]) }
 
-// ErrorCode is the error; 0 if there is none.
+// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
 func (v ResponseResult) ErrorCode() fastcodec.ErrorCode { return v.m.ErrorCode(v.s[1]) }
 
-// ErrorMessage is the server's explanation of the error; null or empty if it gives none.
+// ErrorMessage is the server's text for the error code, if it gives one. Can be null.
 func (v ResponseResult) ErrorMessage() []byte { return v.m.Bytes(v.s[2], v.s[3]) }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.

@@ -18,9 +18,10 @@ type ResponseData struct {
 	ThrottleTimeMs int32
 	// ErrorCode is the error that affects the whole request; 0 if there is none.
 	ErrorCode fastcodec.ErrorCode
-	// ErrorMessage is the server's explanation of the error; null or empty if it gives none.
+	// ErrorMessage is the server's text for the error code, if it gives one. Can be null.
 	ErrorMessage []byte `kafka:"ErrorMessage string null"`
-	// Results are the features, with their results. Up to version 1.
+	// Results are the features, with their results; the list can be empty after an error, so
+	// check ErrorCode first. Up to version 1.
 	Results []ResponseResultData `kafka:"Results 0-1 ignorable"`
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
@@ -36,9 +37,9 @@ func NewResponseData() ResponseData { return ResponseData{ErrorMessage: []byte{}
 type ResponseResultData struct {
 	// Feature is the name of the feature.
 	Feature []byte `kafka:"Feature string"`
-	// ErrorCode is the error; 0 if there is none.
+	// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
 	ErrorCode fastcodec.ErrorCode
-	// ErrorMessage is the server's explanation of the error; null or empty if it gives none.
+	// ErrorMessage is the server's text for the error code, if it gives one. Can be null.
 	ErrorMessage []byte `kafka:"ErrorMessage string null"`
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag

@@ -16,8 +16,8 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/view"
 )
 
-// Request updates the metadata that a broker gives to clients; sent by a controller that
-// uses ZooKeeper. It is Kafka's UpdateMetadataRequest, versions 0 to 8.
+// Request updates the metadata that a broker gives to clients; sent by the controller to
+// brokers that use ZooKeeper. It is Kafka's UpdateMetadataRequest, versions 0 to 8.
 //
 //	ControllerID              int32
 //	IsKRaftController         bool                     version 8 only
@@ -113,8 +113,8 @@ func (m *Request) ControllerEpoch() int32 {
 	return m.c.Int32(d)
 }
 
-// BrokerEpoch is the epoch that the broker received when it last registered; requests
-// with an older epoch are refused; -1 if unknown. From version 5, default -1.
+// BrokerEpoch is the epoch of the receiving broker's registration; the broker refuses an
+// older one, but accepts -1. From version 5, default -1.
 func (m *Request) BrokerEpoch() int64 {
 	if m.c.Version < 5 {
 		return -1
@@ -225,8 +225,7 @@ func (v RequestPartitionState) ControllerEpoch() int32 { return v.m.Int32(v.s[1]
 // being deleted.
 func (v RequestPartitionState) Leader() int32 { return v.m.Int32(v.s[1] + 8) }
 
-// LeaderEpoch is the partition's leader epoch, which increases with each election; -1 if
-// unknown.
+// LeaderEpoch is the partition's leader epoch, which increases with each election.
 func (v RequestPartitionState) LeaderEpoch() int32 { return v.m.Int32(v.s[1] + 12) }
 
 // Isr holds the in-sync replicas, including the leader.
@@ -243,8 +242,8 @@ func (v RequestPartitionState) Replicas() fastcodec.Int32s {
 	return fastcodec.Int32s{Wire: v.m.Bytes(v.s[4], v.s[5])}
 }
 
-// OfflineReplicas are the replicas that are offline, because their broker or its disk
-// has failed. From version 4.
+// OfflineReplicas are the replicas that are offline, for example because their broker is
+// down or its disk has failed. From version 4.
 func (v RequestPartitionState) OfflineReplicas() fastcodec.Int32s {
 	if v.m.Version < 4 {
 		return fastcodec.Int32s{Wire: view.Empty}
@@ -371,7 +370,8 @@ type RequestLiveBroker struct {
 // ID is the ID of the broker (broker.id).
 func (v RequestLiveBroker) ID() int32 { return v.m.Int32(v.s[0]) }
 
-// V0Host is the host name or IP address of the broker's only listener. Version 0 only.
+// V0Host is the host name or IP address of the broker's PLAINTEXT listener. Version 0
+// only.
 func (v RequestLiveBroker) V0Host() []byte {
 	if v.m.Version > 0 {
 		return view.Empty
@@ -379,7 +379,7 @@ func (v RequestLiveBroker) V0Host() []byte {
 	return v.m.Bytes(v.s[1], v.s[2])
 }
 
-// V0Port is the TCP port of the broker's only listener. Version 0 only.
+// V0Port is the TCP port of the broker's PLAINTEXT listener. Version 0 only.
 func (v RequestLiveBroker) V0Port() int32 {
 	if v.m.Version > 0 {
 		return 0

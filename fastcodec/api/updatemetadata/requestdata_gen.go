@@ -24,8 +24,8 @@ type RequestData struct {
 	// ControllerEpoch is the epoch of the controller; brokers refuse requests with an older
 	// one.
 	ControllerEpoch int32
-	// BrokerEpoch is the epoch that the broker received when it last registered; requests
-	// with an older epoch are refused; -1 if unknown. From version 5, default -1.
+	// BrokerEpoch is the epoch of the receiving broker's registration; the broker refuses an
+	// older one, but accepts -1. From version 5, default -1.
 	BrokerEpoch int64 `kafka:"BrokerEpoch 5+ = -1 ignorable"`
 	// UngroupedPartitionStates are the partitions, with their state, in one list for all
 	// topics. Up to version 4.
@@ -56,8 +56,7 @@ type RequestPartitionStateData struct {
 	// Leader is the broker that leads the partition; -1 for none, -2 while the topic is
 	// being deleted.
 	Leader int32
-	// LeaderEpoch is the partition's leader epoch, which increases with each election; -1 if
-	// unknown.
+	// LeaderEpoch is the partition's leader epoch, which increases with each election.
 	LeaderEpoch int32
 	// Isr holds the in-sync replicas, including the leader.
 	Isr []int32
@@ -66,8 +65,8 @@ type RequestPartitionStateData struct {
 	ZkVersion int32
 	// Replicas are the brokers that hold a replica, the preferred leader first.
 	Replicas []int32
-	// OfflineReplicas are the replicas that are offline, because their broker or its disk
-	// has failed. From version 4.
+	// OfflineReplicas are the replicas that are offline, for example because their broker is
+	// down or its disk has failed. From version 4.
 	OfflineReplicas []int32 `kafka:"OfflineReplicas 4+ ignorable"`
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
@@ -99,9 +98,10 @@ func NewRequestTopicStateData() RequestTopicStateData { return RequestTopicState
 type RequestLiveBrokerData struct {
 	// ID is the ID of the broker (broker.id).
 	ID int32 `kafka:"Id"`
-	// V0Host is the host name or IP address of the broker's only listener. Version 0 only.
+	// V0Host is the host name or IP address of the broker's PLAINTEXT listener. Version 0
+	// only.
 	V0Host []byte `kafka:"V0Host string 0 ignorable"`
-	// V0Port is the TCP port of the broker's only listener. Version 0 only.
+	// V0Port is the TCP port of the broker's PLAINTEXT listener. Version 0 only.
 	V0Port int32 `kafka:"V0Port 0 ignorable"`
 	// Endpoints are the addresses of the broker, one per listener. From version 1.
 	Endpoints []RequestEndpointData `kafka:"Endpoints 1+ ignorable"`

@@ -14,8 +14,8 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/view"
 )
 
-// Request tells the leader of the quorum what has changed; sent by the voter itself. It
-// is Kafka's UpdateRaftVoterRequest, version 0.
+// Request tells the leader of the quorum a voter's current addresses and kraft.version
+// levels; sent by the voter itself. It is Kafka's UpdateRaftVoterRequest, version 0.
 //
 //	ClusterID            string                      can be null
 //	CurrentLeaderEpoch   int32
@@ -46,11 +46,12 @@ func (m *Request) Parse(body []byte, version int16) error {
 // settings stay for the next Parse. Call no accessor until then.
 func (m *Request) Reset() { m.c.Reset() }
 
-// ClusterID is the ID of the cluster; null if unknown.
+// ClusterID is the ID of the cluster, which the receiver compares with its own; null
+// skips this check, but an empty ID fails it.
 func (m *Request) ClusterID() []byte { return m.c.Bytes(m.s[0], m.s[1]) }
 
-// CurrentLeaderEpoch is the leader epoch that the sender knows; the request fails if the
-// receiver knows another; -1 to skip this check.
+// CurrentLeaderEpoch is the current epoch of the quorum's leader; the request fails with
+// any other value, including -1.
 func (m *Request) CurrentLeaderEpoch() int32 { return m.c.Int32(m.s[1]) }
 
 // VoterID is the node ID of the voter.

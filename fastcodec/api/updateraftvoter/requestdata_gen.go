@@ -13,10 +13,11 @@ import (
 // RequestData is a Request to write. Its zero value has Kafka's defaults except for
 // ClusterID, which NewRequestData sets.
 type RequestData struct {
-	// ClusterID is the ID of the cluster; null if unknown.
+	// ClusterID is the ID of the cluster, which the receiver compares with its own; null
+	// skips this check, but an empty ID fails it.
 	ClusterID []byte `kafka:"ClusterId string null"`
-	// CurrentLeaderEpoch is the leader epoch that the sender knows; the request fails if the
-	// receiver knows another; -1 to skip this check.
+	// CurrentLeaderEpoch is the current epoch of the quorum's leader; the request fails with
+	// any other value, including -1.
 	CurrentLeaderEpoch int32
 	// VoterID is the node ID of the voter.
 	VoterID int32 `kafka:"VoterId"`

@@ -41,7 +41,7 @@ func (m *Response) Reset() { m.c.Reset() }
 // unless it exceeded a quota.
 func (m *Response) ThrottleTimeMs() int32 { return m.c.Int32(0) }
 
-// ErrorCode is the error; 0 if there is none.
+// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
 func (m *Response) ErrorCode() fastcodec.ErrorCode { return m.c.ErrorCode(4) }
 
 // CurrentLeader is the leader of the quorum, with its address. Tag 0.
@@ -98,7 +98,7 @@ func (v ResponseCurrentLeader) LeaderID() int32 {
 	return v.m.Int32(v.s[0])
 }
 
-// LeaderEpoch is the epoch of the leader; -1 if unknown. Default -1.
+// LeaderEpoch is the latest epoch that the responding controller knows. Default -1.
 func (v ResponseCurrentLeader) LeaderEpoch() int32 {
 	if v.s == nil {
 		return -1
@@ -106,7 +106,7 @@ func (v ResponseCurrentLeader) LeaderEpoch() int32 {
 	return v.m.Int32(v.s[0] + 4)
 }
 
-// Host is the host name or IP address to connect to.
+// Host is the host name or IP address of the leader; empty if unknown.
 func (v ResponseCurrentLeader) Host() []byte {
 	if v.s == nil {
 		return view.Empty

@@ -16,7 +16,7 @@ type ResponseData struct {
 	// ThrottleTimeMs is the time that the client must wait before its next request, in ms; 0
 	// unless it exceeded a quota.
 	ThrottleTimeMs int32
-	// ErrorCode is the error; 0 if there is none.
+	// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
 	ErrorCode fastcodec.ErrorCode
 	// CurrentLeader is the leader of the quorum, with its address. Tag 0.
 	CurrentLeader ResponseCurrentLeaderData `kafka:"CurrentLeader tag 0"`
@@ -37,9 +37,9 @@ func NewResponseData() ResponseData {
 type ResponseCurrentLeaderData struct {
 	// LeaderID is the node ID of the leader; -1 if unknown. Default -1.
 	LeaderID int32 `kafka:"LeaderId = -1"`
-	// LeaderEpoch is the epoch of the leader; -1 if unknown. Default -1.
+	// LeaderEpoch is the latest epoch that the responding controller knows. Default -1.
 	LeaderEpoch int32 `kafka:"LeaderEpoch = -1"`
-	// Host is the host name or IP address to connect to.
+	// Host is the host name or IP address of the leader; empty if unknown.
 	Host []byte `kafka:"Host string"`
 	// Port is the TCP port to connect to.
 	Port int32

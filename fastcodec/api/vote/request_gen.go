@@ -62,7 +62,8 @@ func (m *Request) Partitions() iter.Seq[RequestPartition] {
 	}
 }
 
-// ClusterID is the ID of the cluster; null if unknown.
+// ClusterID is the ID of the cluster, which the receiver compares with its own; null to
+// skip this check.
 func (m *Request) ClusterID() []byte { return m.c.Bytes(m.s[0], m.s[1]) }
 
 // VoterID is the node ID of the voter that receives the request; -1 if unknown. From
@@ -173,7 +174,8 @@ func (v RequestPartition) Topic() []byte { return RequestTopic{m: v.m, s: v.topi
 // PartitionIndex.
 func (v RequestPartition) Partition() int32 { return v.m.Int32(v.off) }
 
-// CandidateEpoch is the epoch that the candidate wants to lead. Kafka's ReplicaEpoch.
+// CandidateEpoch is the epoch that the candidate wants to lead; with PreVote it is the
+// current epoch, because a higher one makes the leader step down. Kafka's ReplicaEpoch.
 func (v RequestPartition) CandidateEpoch() int32 { return v.m.Int32(v.off + 4) }
 
 // CandidateID is the node ID of the candidate. Kafka's ReplicaId.

@@ -13,7 +13,8 @@ import (
 // RequestData is a Request to write. Its zero value has Kafka's defaults except for
 // VoterID, which NewRequestData sets.
 type RequestData struct {
-	// ClusterID is the ID of the cluster; null if unknown.
+	// ClusterID is the ID of the cluster, which the receiver compares with its own; null to
+	// skip this check.
 	ClusterID []byte `kafka:"ClusterId string null = null"`
 	// VoterID is the node ID of the voter that receives the request; -1 if unknown. From
 	// version 1, default -1.
@@ -252,7 +253,8 @@ type RequestPartitionData struct {
 	// Partition is the number of the partition, counted from 0 within its topic. Kafka's
 	// PartitionIndex.
 	Partition int32 `kafka:"PartitionIndex"`
-	// CandidateEpoch is the epoch that the candidate wants to lead. Kafka's ReplicaEpoch.
+	// CandidateEpoch is the epoch that the candidate wants to lead; with PreVote it is the
+	// current epoch, because a higher one makes the leader step down. Kafka's ReplicaEpoch.
 	CandidateEpoch int32 `kafka:"ReplicaEpoch"`
 	// CandidateID is the node ID of the candidate. Kafka's ReplicaId.
 	CandidateID int32 `kafka:"ReplicaId"`

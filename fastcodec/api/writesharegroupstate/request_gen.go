@@ -161,18 +161,20 @@ func (v RequestPartition) TopicID() fastcodec.UUID { return RequestTopic{m: v.m,
 // Partition is the number of the partition, counted from 0 within its topic.
 func (v RequestPartition) Partition() int32 { return v.m.Int32(v.s[0]) }
 
-// StateEpoch is the epoch of the share partition's state, which increases when its
-// offsets are reset; older writers are refused.
+// StateEpoch is the state epoch that ReadShareGroupState returned; the coordinator
+// refuses one below the stored epoch.
 func (v RequestPartition) StateEpoch() int32 { return v.m.Int32(v.s[0] + 4) }
 
 // LeaderEpoch is the leader epoch of the sender; the coordinator refuses an older one.
 func (v RequestPartition) LeaderEpoch() int32 { return v.m.Int32(v.s[0] + 8) }
 
-// StartOffset is the first offset that can still be delivered; -1 if unchanged.
+// StartOffset is the offset before which the group is done with all records; a value
+// below the stored one, such as -1, is ignored.
 func (v RequestPartition) StartOffset() int64 { return v.m.Int64(v.s[0] + 12) }
 
 // DeliveryCompleteCount is the number of records from StartOffset on that need no
-// further delivery; -1 if unknown. Version 1 only, default -1.
+// further delivery; ignored if StartOffset is below the stored one. Version 1 only,
+// default -1.
 func (v RequestPartition) DeliveryCompleteCount() int32 {
 	if v.m.Version < 1 {
 		return -1
@@ -234,7 +236,8 @@ func (v RequestStateBatch) FirstOffset() int64 { return v.m.Int64(v.off) }
 // LastOffset is the offset of the last record.
 func (v RequestStateBatch) LastOffset() int64 { return v.m.Int64(v.off + 8) }
 
-// DeliveryState is the state of the records: 0 available, 2 acknowledged, 4 archived.
+// DeliveryState is the state of the records: 0 available, 2 acknowledged, 3 on their way
+// to the dead-letter topic, 4 archived.
 func (v RequestStateBatch) DeliveryState() int8 { return v.m.Int8(v.off + 16) }
 
 // DeliveryCount is the number of times that the records were delivered.

@@ -248,15 +248,17 @@ func NewRequestTopicData() RequestTopicData { return RequestTopicData{} }
 type RequestPartitionData struct {
 	// Partition is the number of the partition, counted from 0 within its topic.
 	Partition int32
-	// StateEpoch is the epoch of the share partition's state, which increases when its
-	// offsets are reset; older writers are refused.
+	// StateEpoch is the state epoch that ReadShareGroupState returned; the coordinator
+	// refuses one below the stored epoch.
 	StateEpoch int32
 	// LeaderEpoch is the leader epoch of the sender; the coordinator refuses an older one.
 	LeaderEpoch int32
-	// StartOffset is the first offset that can still be delivered; -1 if unchanged.
+	// StartOffset is the offset before which the group is done with all records; a value
+	// below the stored one, such as -1, is ignored.
 	StartOffset int64
 	// DeliveryCompleteCount is the number of records from StartOffset on that need no
-	// further delivery; -1 if unknown. Version 1 only, default -1.
+	// further delivery; ignored if StartOffset is below the stored one. Version 1 only,
+	// default -1.
 	DeliveryCompleteCount int32 `kafka:"DeliveryCompleteCount 1+ = -1 ignorable"`
 	// StateBatches are the states of the records that have changed.
 	StateBatches []RequestStateBatchData
@@ -276,7 +278,8 @@ type RequestStateBatchData struct {
 	FirstOffset int64
 	// LastOffset is the offset of the last record.
 	LastOffset int64
-	// DeliveryState is the state of the records: 0 available, 2 acknowledged, 4 archived.
+	// DeliveryState is the state of the records: 0 available, 2 acknowledged, 3 on their way
+	// to the dead-letter topic, 4 archived.
 	DeliveryState int8
 	// DeliveryCount is the number of times that the records were delivered.
 	DeliveryCount int16

@@ -16,7 +16,8 @@ import (
 )
 
 // Request tells partition leaders which transactions have ended; sent by the transaction
-// coordinator. It is Kafka's WriteTxnMarkersRequest, versions 0 to 2.
+// coordinator, or by an admin tool to abort one. It is Kafka's WriteTxnMarkersRequest,
+// versions 0 to 2.
 //
 //	Markers  []RequestMarker
 type Request struct {
@@ -90,7 +91,7 @@ type RequestMarker struct {
 // ProducerID is the ID of the producer, assigned by InitProducerId.
 func (v RequestMarker) ProducerID() int64 { return v.m.Int64(v.s[0]) }
 
-// ProducerEpoch is the epoch of the producer; brokers refuse writes with an older one.
+// ProducerEpoch is the epoch of the producer.
 func (v RequestMarker) ProducerEpoch() int16 { return v.m.Int16(v.s[0] + 8) }
 
 // TransactionResult reports whether the transaction was committed, rather than aborted.
@@ -101,12 +102,13 @@ func (v RequestMarker) Topics() RequestTopics {
 	return RequestTopics{view.Of(v.m), view.List{N: v.s[1], Base: v.s[2]}}
 }
 
-// CoordinatorEpoch is the epoch of the transaction coordinator; markers with an older
-// one are refused.
+// CoordinatorEpoch is the epoch of the transaction coordinator; a partition refuses one
+// older than that of the producer's last marker.
 func (v RequestMarker) CoordinatorEpoch() int32 { return v.m.Int32(v.s[3]) }
 
-// TransactionVersion is the transaction.version of the cluster; from 2 on, brokers check
-// the producer epoch more strictly. Version 2 only.
+// TransactionVersion is the transaction.version used to end this transaction, not always
+// the cluster's; with 2, ProducerEpoch must exceed the epoch of its records. Version 2
+// only.
 func (v RequestMarker) TransactionVersion() int8 {
 	if v.m.Version < 2 {
 		return 0

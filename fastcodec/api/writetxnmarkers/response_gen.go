@@ -10,7 +10,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/view"
 )
 
-// Response reports the partitions whose marker was written. It is Kafka's
+// Response reports for each partition whether its marker was written. It is Kafka's
 // WriteTxnMarkersResponse, versions 0 to 2.
 //
 //	Markers  []ResponseMarker
@@ -229,7 +229,7 @@ func (v ResponsePartition) Marker() ResponseMarker { return ResponseMarker{m: v.
 // PartitionIndex.
 func (v ResponsePartition) Partition() int32 { return v.m.Int32(v.off) }
 
-// ErrorCode is the error; 0 if there is none.
+// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
 func (v ResponsePartition) ErrorCode() fastcodec.ErrorCode { return v.m.ErrorCode(v.off + 4) }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.
