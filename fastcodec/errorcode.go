@@ -5,6 +5,9 @@ import "strconv"
 // ErrorCode is the error code in a response; 0 means success. A broker can send codes
 // that this package doesn't know.
 //
+// Check the codes of a response and of its elements first. After an error, other fields can hold
+// mere defaults that look valid, such as the leader 0.
+//
 //	if code := p.ErrorCode(); code != 0 {
 //		log.Printf("%v: %s", code, code.Description())
 //	}
@@ -33,7 +36,7 @@ func (c ErrorCode) String() string {
 	return "ErrorCode(" + strconv.Itoa(int(c)) + ")"
 }
 
-// Description returns the meaning of the code and what to do about it, as a sentence
+// Description returns the meaning of the code, and often what to do about it, as a sentence
 // without a capital letter and a full stop. It returns "" for an unknown code.
 func (c ErrorCode) Description() string {
 	if info := c.info(); info != nil {
@@ -43,7 +46,8 @@ func (c ErrorCode) Description() string {
 }
 
 // Retriable reports whether the same request can succeed later, often after a refresh
-// of the metadata. Kafka's own clients repeat such requests.
+// of the metadata. It is Kafka's classification, and doesn't say that repeating is safe: a Produce
+// request that has timed out may have been written.
 func (c ErrorCode) Retriable() bool {
 	info := c.info()
 	return info != nil && info.retriable
