@@ -10,6 +10,16 @@ import (
 	"github.com/kafkawire/kafkawire/internal/inspect/identify"
 )
 
+// AdviseOnFirstBytes says which bytes to put first, if the input may be a message without its size
+// or header. Each calls it if a frame has failed.
+func (in *Input) AdviseOnFirstBytes() {
+	for _, hint := range in.hints {
+		if hint != nil {
+			in.advise(hint)
+		}
+	}
+}
+
 // missingSize returns an error if data may be a message without a size: it begins with the header
 // of a request, or is a whole message of the chosen API and version. A request's key and version
 // can pass for a size, and so can a short response's correlation id.
