@@ -52,6 +52,45 @@ func TestConnectionThatEndsForItsOwnReasonFailsNoShutdown(t *testing.T) {
 	}
 }
 
+func TestContextThatEndsAfterTheLastResponseFailsNoShutdown(t *testing.T) {
+	t.Parallel() // it mostly waits
+	silent := request(fastcodec.Produce, 7, 1, "me", produceBody(7, 0, "null")...)
+	for _, client := range []string{"idle", "idle with acks 0", "sends again with acks 0"} {
+		arrived := make(chan struct{})
+		h := handle(fastcodec.Produce, func(r *Request) {
+			if client == "idle" {
+				r.Answer(&fastcodec.Raw{0, 0, 0, 0, 0, 0, 0, 0}) // no topics
+			}
+			close(arrived)
+		})
+		s, _ := startServer(t, ServerOptions{Options: Options{Handler: h}, Bootstrap: []string{"broker.test:1"},
+			DialFunc: func(context.Context, string, string) (net.Conn, error) {
+				near, far := net.Pipe()
+				go io.Copy(io.Discard, far)
+				return near, nil
+			}})
+		c := connect(t, s.Addr())
+		if client == "idle" {
+			c.Write(request(fastcodec.Produce, 7, 1, "me", produceBody(7, 1, "null")...))
+		} else {
+			c.Write(silent)
+		}
+		<-arrived
+		ctx, cancel := context.WithCancel(t.Context())
+		done := make(chan error)
+		go func() { done <- s.Shutdown(ctx) }()
+		io.ReadAll(c) // the proxy now waits for c to close
+		loses := client == "sends again with acks 0"
+		if loses {
+			c.Write(bytes.Repeat(silent, 16<<20/len(silent))) // more than the sockets hold, so the proxy has read some
+		}
+		cancel()
+		if err := <-done; (err != nil) != loses || s.Connections() != 0 {
+			t.Errorf("%s: error %v, %d connections", client, err, s.Connections())
+		}
+	}
+}
+
 func TestFailedConnectionStopsAWriteToTheBroker(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		e := openEnds(t, newProxy(t, Options{Edits: hideAddresses}), func(*testing.T) (net.Conn, net.Conn) {
