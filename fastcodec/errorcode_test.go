@@ -17,7 +17,7 @@ func ExampleErrorCode() {
 	}
 	// Output:
 	// NOT_LEADER_OR_FOLLOWER
-	// the node is not the partition's leader, or not a replica; find the current leader; after Produce, the records may have been written
+	// the node can't serve the partition, usually because it isn't the leader; find the leader; after Produce, the records may have been written
 	// true true
 }
 

@@ -2,33 +2,36 @@
 
 package fastcodec
 
-// The error codes, each with Kafka's name, the meaning and the remedy.
+// The error codes, each with Kafka's name, the meaning and often a remedy.
 const (
-	// UNKNOWN_SERVER_ERROR: the server had an error without a code of its own; see its log.
+	// UNKNOWN_SERVER_ERROR: the server had an unexpected error; its log usually has the
+	// details.
 	CodeUnknownServerError ErrorCode = -1
 	// NONE: there is no error.
 	CodeNone ErrorCode = 0
-	// OFFSET_OUT_OF_RANGE: the offset is outside the partition's range on this broker; ask
-	// the leader for the range with ListOffsets.
+	// OFFSET_OUT_OF_RANGE: the broker can't use the offset, usually because it is outside
+	// the partition's range; ask the leader for the range with ListOffsets.
 	CodeOffsetOutOfRange ErrorCode = 1
 	// CORRUPT_MESSAGE: a record batch failed its checksum or another check. Retriable.
 	CodeCorruptMessage ErrorCode = 2
-	// UNKNOWN_TOPIC_OR_PARTITION: the server does not know the topic or partition; refresh
-	// the metadata, and check the topic's name if that does not help. Retriable.
+	// UNKNOWN_TOPIC_OR_PARTITION: the server does not know the topic or partition, or a
+	// share group's state for it; refresh the metadata, then check the topic's name.
+	// Retriable.
 	CodeUnknownTopicOrPartition ErrorCode = 3
 	// INVALID_FETCH_SIZE: the size limit in the request is invalid; correct it.
 	CodeInvalidFetchSize ErrorCode = 4
-	// LEADER_NOT_AVAILABLE: the partition has no leader that is ready; wait, then refresh
-	// the metadata. Retriable.
+	// LEADER_NOT_AVAILABLE: the partition's leader is not available, for example during an
+	// election; wait, then refresh the metadata. Retriable.
 	CodeLeaderNotAvailable ErrorCode = 5
-	// NOT_LEADER_OR_FOLLOWER: the node is not the partition's leader, or not a replica; find
-	// the current leader; after Produce, the records may have been written. Retriable.
+	// NOT_LEADER_OR_FOLLOWER: the node can't serve the partition, usually because it isn't
+	// the leader; find the leader; after Produce, the records may have been written.
+	// Retriable.
 	CodeNotLeaderOrFollower ErrorCode = 6
-	// REQUEST_TIMED_OUT: the server did not finish in time, but may finish later; check the
-	// result before you repeat a change. Retriable.
+	// REQUEST_TIMED_OUT: the server was not ready or did not finish in time; it may still
+	// finish, so check the result before you repeat a change. Retriable.
 	CodeRequestTimedOut ErrorCode = 7
-	// BROKER_NOT_AVAILABLE: a node that the request needs is not running, or is shutting
-	// down.
+	// BROKER_NOT_AVAILABLE: a node that the request needs is not available, for example
+	// because it is shutting down.
 	CodeBrokerNotAvailable ErrorCode = 8
 	// REPLICA_NOT_AVAILABLE: a replica of the partition is missing, offline or not ready;
 	// wait, then refresh the metadata. Retriable.
@@ -36,64 +39,66 @@ const (
 	// MESSAGE_TOO_LARGE: a record batch exceeds the topic's max.message.bytes; send smaller
 	// batches, or raise the limit.
 	CodeMessageTooLarge ErrorCode = 10
-	// STALE_CONTROLLER_EPOCH: the request comes from a former controller, or was sent to
-	// one.
+	// STALE_CONTROLLER_EPOCH: the controller has changed; usually the request comes from a
+	// former controller, or was sent to one.
 	CodeStaleControllerEpoch ErrorCode = 11
 	// OFFSET_METADATA_TOO_LARGE: the text to store with the offset exceeds
 	// offset.metadata.max.bytes; shorten it.
 	CodeOffsetMetadataTooLarge ErrorCode = 12
-	// NETWORK_EXCEPTION: the client's connection, or one between brokers, was lost before
-	// the response arrived; the request may have taken effect. Retriable.
+	// NETWORK_EXCEPTION: the client's connection, or one between brokers, failed before the
+	// response arrived; the request may have taken effect. Retriable.
 	CodeNetworkException ErrorCode = 13
 	// COORDINATOR_LOAD_IN_PROGRESS: the coordinator is not ready, for example because it is
 	// still loading its state; wait, then repeat the request. Retriable.
 	CodeCoordinatorLoadInProgress ErrorCode = 14
-	// COORDINATOR_NOT_AVAILABLE: the coordinator is not available; wait, then ask for it
-	// again with FindCoordinator. Retriable.
+	// COORDINATOR_NOT_AVAILABLE: a coordinator is not available, or can't write its state
+	// now; wait, then look it up again, usually with FindCoordinator. Retriable.
 	CodeCoordinatorNotAvailable ErrorCode = 15
-	// NOT_COORDINATOR: the broker is not the coordinator; find the current one with
-	// FindCoordinator. Retriable.
+	// NOT_COORDINATOR: the broker is not the coordinator, or can't act as it now; find the
+	// current one with FindCoordinator. Retriable.
 	CodeNotCoordinator ErrorCode = 16
-	// INVALID_TOPIC_EXCEPTION: the topic's name is invalid or too similar to another, or the
-	// topic is reserved for Kafka itself.
+	// INVALID_TOPIC_EXCEPTION: the topic can't be used, usually because its name is invalid
+	// or too similar to another, or it is reserved for Kafka itself.
 	CodeInvalidTopicException ErrorCode = 17
-	// RECORD_LIST_TOO_LARGE: a record batch exceeds the topic's segment.bytes; send smaller
-	// batches.
+	// RECORD_LIST_TOO_LARGE: a record batch is too large, usually for the topic's
+	// segment.bytes; send smaller batches.
 	CodeRecordListTooLarge ErrorCode = 18
-	// NOT_ENOUGH_REPLICAS: nothing was written; fewer than min.insync.replicas are in sync,
-	// or the transaction coordinator is not ready; wait, then repeat the request. Retriable.
+	// NOT_ENOUGH_REPLICAS: the batch was not written; fewer than min.insync.replicas are in
+	// sync, or the transaction coordinator is not ready; resend the batch later. Retriable.
 	CodeNotEnoughReplicas ErrorCode = 19
-	// NOT_ENOUGH_REPLICAS_AFTER_APPEND: the records were written, but to fewer replicas than
-	// min.insync.replicas; sending them again can duplicate them. Retriable.
+	// NOT_ENOUGH_REPLICAS_AFTER_APPEND: the records were written, but fewer than
+	// min.insync.replicas are in sync now; sending them again can duplicate them. Retriable.
 	CodeNotEnoughReplicasAfterAppend ErrorCode = 20
 	// INVALID_REQUIRED_ACKS: Acks is not 0, 1 or -1; correct it.
 	CodeInvalidRequiredAcks ErrorCode = 21
-	// ILLEGAL_GENERATION: the member's generation or epoch does not fit the group; after
-	// TxnOffsetCommit, abort the transaction; otherwise join the group again.
+	// ILLEGAL_GENERATION: the generation or epoch does not fit the group; after
+	// TxnOffsetCommit, abort the transaction; otherwise give up the partitions and rejoin.
 	CodeIllegalGeneration ErrorCode = 22
-	// INCONSISTENT_GROUP_PROTOCOL: the member does not fit the group's type, ProtocolType or
-	// assignment strategies; use the same ones in all members.
+	// INCONSISTENT_GROUP_PROTOCOL: the member's protocols are invalid or don't fit the
+	// group, as with no common assignment strategy, or a null ProtocolName in SyncGroup v5.
 	CodeInconsistentGroupProtocol ErrorCode = 23
 	// INVALID_GROUP_ID: the group ID is empty or invalid; set group.id.
 	CodeInvalidGroupID ErrorCode = 24
-	// UNKNOWN_MEMBER_ID: the group has no such member; a consumer must give up its
-	// partitions and join again; a tool can reset offsets only in an empty group.
+	// UNKNOWN_MEMBER_ID: the group has no such member; after TxnOffsetCommit, abort the
+	// transaction; to stay a member, give up the partitions and join again.
 	CodeUnknownMemberID ErrorCode = 25
 	// INVALID_SESSION_TIMEOUT: the session timeout is outside the range that the broker
 	// permits; change session.timeout.ms.
 	CodeInvalidSessionTimeout ErrorCode = 26
-	// REBALANCE_IN_PROGRESS: the group is rebalancing; join it again.
+	// REBALANCE_IN_PROGRESS: the member must join the group again, usually because the group
+	// is rebalancing.
 	CodeRebalanceInProgress ErrorCode = 27
 	// INVALID_COMMIT_OFFSET_SIZE: the offsets are too large to store in one batch; commit
 	// fewer at a time.
 	CodeInvalidCommitOffsetSize ErrorCode = 28
-	// TOPIC_AUTHORIZATION_FAILED: the client may not perform this operation on the topic; it
-	// needs an ACL.
+	// TOPIC_AUTHORIZATION_FAILED: the client may not perform this operation on the topic;
+	// check the ACLs.
 	CodeTopicAuthorizationFailed ErrorCode = 29
-	// GROUP_AUTHORIZATION_FAILED: the client may not use the group; it needs an ACL.
+	// GROUP_AUTHORIZATION_FAILED: the client may not perform this operation on the group;
+	// check the ACLs.
 	CodeGroupAuthorizationFailed ErrorCode = 30
 	// CLUSTER_AUTHORIZATION_FAILED: the client may not perform this operation on the
-	// cluster; it needs an ACL.
+	// cluster; check the ACLs.
 	CodeClusterAuthorizationFailed ErrorCode = 31
 	// INVALID_TIMESTAMP: a record's timestamp is too far from the broker's time, or has the
 	// wrong type; see the topic's message.timestamp settings.
@@ -104,10 +109,11 @@ const (
 	// ILLEGAL_SASL_STATE: the request is out of order in the SASL exchange, or the listener
 	// does not use SASL.
 	CodeIllegalSaslState ErrorCode = 34
-	// UNSUPPORTED_VERSION: the server does not support this version of the API, or a feature
-	// that the request needs; see versions and features with ApiVersions.
+	// UNSUPPORTED_VERSION: the API version, or a feature or option that is needed, is not
+	// supported; ApiVersions lists the server's versions and features.
 	CodeUnsupportedVersion ErrorCode = 35
-	// TOPIC_ALREADY_EXISTS: the topic exists already; use it, or choose another name.
+	// TOPIC_ALREADY_EXISTS: a topic with this name exists already; check it before you use
+	// it, or choose another name.
 	CodeTopicAlreadyExists ErrorCode = 36
 	// INVALID_PARTITIONS: the number of partitions is invalid, or not higher than the
 	// current one when you add partitions.
@@ -119,17 +125,18 @@ const (
 	// an unknown broker, or twice on the same one.
 	CodeInvalidReplicaAssignment ErrorCode = 39
 	// INVALID_CONFIG: a setting has an unknown name or an invalid value, or can't be changed
-	// in this way; see the error message.
+	// in this way; the error message usually says which.
 	CodeInvalidConfig ErrorCode = 40
-	// NOT_CONTROLLER: the node is not the active controller; with KRaft, ask a controller
-	// for the active one with DescribeCluster. Retriable.
+	// NOT_CONTROLLER: the node can't act as the active controller; with KRaft, send
+	// DescribeCluster with EndpointType 2 to any controller to find it. Retriable.
 	CodeNotController ErrorCode = 41
-	// INVALID_REQUEST: the request is invalid; see the error message or the server's log.
+	// INVALID_REQUEST: the request is invalid, or does not fit the server's state; the error
+	// message or the server's log may say why.
 	CodeInvalidRequest ErrorCode = 42
 	// UNSUPPORTED_FOR_MESSAGE_FORMAT: the topic's record format is too old for this request.
 	CodeUnsupportedForMessageFormat ErrorCode = 43
-	// POLICY_VIOLATION: a policy or a limit forbids the change; see the error message, or
-	// after DeleteRecords the topic's cleanup.policy.
+	// POLICY_VIOLATION: a policy or a limit forbids the change; see the error message if
+	// there is one, or after DeleteRecords the topic's cleanup.policy.
 	CodePolicyViolation ErrorCode = 44
 	// OUT_OF_ORDER_SEQUENCE_NUMBER: the batch's sequence number is not the next one; if an
 	// earlier batch failed with a retriable error, resend both in order.
@@ -137,14 +144,15 @@ const (
 	// DUPLICATE_SEQUENCE_NUMBER: the partition already holds this batch; treat it as
 	// written.
 	CodeDuplicateSequenceNumber ErrorCode = 46
-	// INVALID_PRODUCER_EPOCH: the producer's epoch is outdated; after Produce, abort the
-	// transaction; after other requests, stop this producer.
+	// INVALID_PRODUCER_EPOCH: the producer's epoch is not current; after Produce in a
+	// transaction, abort it; after requests to a coordinator, stop this producer.
 	CodeInvalidProducerEpoch ErrorCode = 47
-	// INVALID_TXN_STATE: the transaction's state does not permit this request, as with a
-	// commit after the transaction timed out.
+	// INVALID_TXN_STATE: the request does not fit the transaction's state as far as the
+	// broker can tell, as with a commit of a transaction that was aborted.
 	CodeInvalidTxnState ErrorCode = 48
-	// INVALID_PRODUCER_ID_MAPPING: the transactional ID belongs to another producer ID, or
-	// has expired; stop this producer, since InitProducerId can fence a successor.
+	// INVALID_PRODUCER_ID_MAPPING: the producer ID does not match the transactional ID,
+	// which may have expired; stop this producer, since InitProducerId can fence a
+	// successor.
 	CodeInvalidProducerIDMapping ErrorCode = 49
 	// INVALID_TRANSACTION_TIMEOUT: the transaction timeout is invalid; it must be positive,
 	// and no higher than the broker's transaction.max.timeout.ms.
@@ -155,23 +163,23 @@ const (
 	// TRANSACTION_COORDINATOR_FENCED: the transaction marker has an older coordinator epoch
 	// than the partition knows for this producer.
 	CodeTransactionCoordinatorFenced ErrorCode = 52
-	// TRANSACTIONAL_ID_AUTHORIZATION_FAILED: the client lacks an ACL for the transactional
-	// ID, or asks for two-phase commit where that is off.
+	// TRANSACTIONAL_ID_AUTHORIZATION_FAILED: the ACLs don't let the client use the
+	// transactional ID in this way, or it asks for two-phase commit where that is off.
 	CodeTransactionalIDAuthorizationFailed ErrorCode = 53
 	// SECURITY_DISABLED: the server does not use ACLs, because its authorizer.class.name is
 	// not set.
 	CodeSecurityDisabled ErrorCode = 54
-	// OPERATION_NOT_ATTEMPTED: this part of the request was skipped, because another part
-	// failed; correct that one, then repeat the request.
+	// OPERATION_NOT_ATTEMPTED: this part of the request was skipped, usually because another
+	// part failed; correct that one, then repeat the request.
 	CodeOperationNotAttempted ErrorCode = 55
-	// KAFKA_STORAGE_ERROR: a log directory of the broker has failed; refresh the metadata,
-	// because its partitions may have new leaders. Retriable.
+	// KAFKA_STORAGE_ERROR: the broker can't access a log, usually because a log directory
+	// has failed; refresh the metadata, because leaders may have changed. Retriable.
 	CodeKafkaStorageError ErrorCode = 56
 	// LOG_DIR_NOT_FOUND: the broker has no such log directory; check the path against
 	// log.dirs.
 	CodeLogDirNotFound ErrorCode = 57
-	// SASL_AUTHENTICATION_FAILED: the server rejected the credentials; do not repeat the
-	// attempt with the same ones.
+	// SASL_AUTHENTICATION_FAILED: authentication failed, usually because the credentials are
+	// wrong; check them before you try again.
 	CodeSaslAuthenticationFailed ErrorCode = 58
 	// UNKNOWN_PRODUCER_ID: the partition no longer knows the producer, usually because its
 	// records expired.
@@ -179,8 +187,8 @@ const (
 	// REASSIGNMENT_IN_PROGRESS: a partition of the topic is moving; wait until the move
 	// ends.
 	CodeReassignmentInProgress ErrorCode = 60
-	// DELEGATION_TOKEN_AUTH_DISABLED: the cluster does not support delegation tokens; set
-	// delegation.token.secret.key.
+	// DELEGATION_TOKEN_AUTH_DISABLED: the server does not support delegation tokens; set the
+	// same delegation.token.secret.key on all brokers and controllers.
 	CodeDelegationTokenAuthDisabled ErrorCode = 61
 	// DELEGATION_TOKEN_NOT_FOUND: the delegation token does not exist, or has expired.
 	CodeDelegationTokenNotFound ErrorCode = 62
@@ -202,8 +210,8 @@ const (
 	// GROUP_ID_NOT_FOUND: the group does not exist, or is of another type; check its ID and
 	// type.
 	CodeGroupIDNotFound ErrorCode = 69
-	// FETCH_SESSION_ID_NOT_FOUND: the broker no longer knows the fetch session; open a new
-	// one. Retriable.
+	// FETCH_SESSION_ID_NOT_FOUND: the broker does not know the fetch session, usually
+	// because it dropped it or restarted; open a new one. Retriable.
 	CodeFetchSessionIDNotFound ErrorCode = 70
 	// INVALID_FETCH_SESSION_EPOCH: the request is out of order in its fetch session; open a
 	// new one. Retriable.
@@ -217,7 +225,7 @@ const (
 	// FENCED_LEADER_EPOCH: the request has an old leader epoch; refresh the metadata.
 	// Retriable.
 	CodeFencedLeaderEpoch ErrorCode = 74
-	// UNKNOWN_LEADER_EPOCH: the request has a newer leader epoch than the broker knows;
+	// UNKNOWN_LEADER_EPOCH: the request has a newer leader epoch than the server knows;
 	// wait, then repeat the request. Retriable.
 	CodeUnknownLeaderEpoch ErrorCode = 75
 	// UNSUPPORTED_COMPRESSION_TYPE: the server does not support the compression type, or not
@@ -226,8 +234,8 @@ const (
 	// STALE_BROKER_EPOCH: the request's broker epoch is not the current one, or the broker
 	// is not registered.
 	CodeStaleBrokerEpoch ErrorCode = 77
-	// OFFSET_NOT_AVAILABLE: the new leader does not know the partition's high watermark yet;
-	// wait, then repeat the request. Retriable.
+	// OFFSET_NOT_AVAILABLE: the leader can't tell the offset yet, usually because it is new
+	// and its high watermark lags; wait, then repeat the request. Retriable.
 	CodeOffsetNotAvailable ErrorCode = 78
 	// MEMBER_ID_REQUIRED: the client must join the group again, with the member ID from this
 	// response; this is a normal step.
@@ -249,55 +257,58 @@ const (
 	CodeElectionNotNeeded ErrorCode = 84
 	// NO_REASSIGNMENT_IN_PROGRESS: the partition is not moving; there is nothing to cancel.
 	CodeNoReassignmentInProgress ErrorCode = 85
-	// GROUP_SUBSCRIBED_TO_TOPIC: the group still subscribes to the topic, so its offsets
-	// can't be deleted.
+	// GROUP_SUBSCRIBED_TO_TOPIC: the topic's offsets can't be deleted, usually because the
+	// group still subscribes to the topic.
 	CodeGroupSubscribedToTopic ErrorCode = 86
-	// INVALID_RECORD: the broker rejected a batch with an invalid record, such as one
-	// without a key in a compacted topic, or could not process pushed metrics.
+	// INVALID_RECORD: a batch or record is invalid, such as a record without a key in a
+	// compacted topic, or the broker could not process pushed metrics.
 	CodeInvalidRecord ErrorCode = 87
-	// UNSTABLE_OFFSET_COMMIT: a transaction is about to change the offset; wait, then repeat
-	// the request. Retriable.
+	// UNSTABLE_OFFSET_COMMIT: an unfinished transaction may still change the offset; wait,
+	// then repeat the request. Retriable.
 	CodeUnstableOffsetCommit ErrorCode = 88
 	// THROTTLING_QUOTA_EXCEEDED: the client exceeded its quota; wait for ThrottleTimeMs, or
 	// for PushIntervalMs after a telemetry request, then repeat the request. Retriable.
 	CodeThrottlingQuotaExceeded ErrorCode = 89
-	// PRODUCER_FENCED: a newer producer uses the same transactional ID, or the transaction
-	// timed out and was aborted; stop this producer.
+	// PRODUCER_FENCED: the producer is out of date, usually because a newer one uses its
+	// transactional ID or its transaction timed out; stop this producer.
 	CodeProducerFenced ErrorCode = 90
 	// RESOURCE_NOT_FOUND: the request names something that does not exist, such as a user;
 	// check the name.
 	CodeResourceNotFound ErrorCode = 91
 	// DUPLICATE_RESOURCE: the request names the same resource twice; correct it.
 	CodeDuplicateResource ErrorCode = 92
-	// UNACCEPTABLE_CREDENTIAL: the new SCRAM credential is invalid, for example with too few
-	// iterations; correct it.
+	// UNACCEPTABLE_CREDENTIAL: the SCRAM credential is invalid, for example because it has
+	// too few iterations or an empty user name; correct it.
 	CodeUnacceptableCredential ErrorCode = 93
 	// INCONSISTENT_VOTER_SET: sender and receiver disagree about the voters of the KRaft
 	// quorum; clients never receive this error.
 	CodeInconsistentVoterSet ErrorCode = 94
 	// INVALID_UPDATE_VERSION: the state has changed since the sender read it, or a feature
-	// can't have this level; read the state again.
+	// can't change to this level; read the state again.
 	CodeInvalidUpdateVersion ErrorCode = 95
-	// FEATURE_UPDATE_FAILED: the features could not be changed.
+	// FEATURE_UPDATE_FAILED: the server failed to change the features, or to confirm the
+	// change; check their levels with ApiVersions.
 	CodeFeatureUpdateFailed ErrorCode = 96
 	// PRINCIPAL_DESERIALIZATION_FAILURE: the controller can't read the identity in a
-	// forwarded request; set the same principal.builder.class on all nodes.
+	// forwarded request; check that all nodes have the same principal.builder.class.
 	CodePrincipalDeserializationFailure ErrorCode = 97
 	// SNAPSHOT_NOT_FOUND: the leader does not have the snapshot; send Fetch to find the
 	// current one.
 	CodeSnapshotNotFound ErrorCode = 98
 	// POSITION_OUT_OF_RANGE: the position is outside the snapshot.
 	CodePositionOutOfRange ErrorCode = 99
-	// UNKNOWN_TOPIC_ID: the broker does not know the topic's UUID; refresh the metadata,
+	// UNKNOWN_TOPIC_ID: the server does not know the topic's UUID; refresh the metadata,
 	// because the topic may be new or deleted. Retriable.
 	CodeUnknownTopicID ErrorCode = 100
 	// DUPLICATE_BROKER_REGISTRATION: a broker with this ID still has a session; after a
 	// restart, wait until the session ends; otherwise give each broker its own node.id.
 	CodeDuplicateBrokerRegistration ErrorCode = 101
-	// BROKER_ID_NOT_REGISTERED: no broker with this ID is registered; check the ID.
+	// BROKER_ID_NOT_REGISTERED: the controller does not know or accept the broker, usually
+	// because no broker with this ID is registered; check the ID.
 	CodeBrokerIDNotRegistered ErrorCode = 102
-	// INCONSISTENT_TOPIC_ID: the topic has another UUID now, because it was deleted and
-	// created again; refresh the metadata. Retriable.
+	// INCONSISTENT_TOPIC_ID: the broker's log has another topic UUID than the request,
+	// usually because the topic was deleted and created again; refresh the metadata.
+	// Retriable.
 	CodeInconsistentTopicID ErrorCode = 103
 	// INCONSISTENT_CLUSTER_ID: the request is for another cluster; check the addresses.
 	CodeInconsistentClusterID ErrorCode = 104
@@ -315,8 +326,8 @@ const (
 	// OFFSET_MOVED_TO_TIERED_STORAGE: the offset is in remote storage only, where followers
 	// do not read.
 	CodeOffsetMovedToTieredStorage ErrorCode = 109
-	// FENCED_MEMBER_EPOCH: the member's epoch is wrong; give up all its partitions, then
-	// join again with epoch 0.
+	// FENCED_MEMBER_EPOCH: the coordinator fenced the member, usually because its epoch is
+	// wrong; give up all its partitions, then join again with epoch 0.
 	CodeFencedMemberEpoch ErrorCode = 110
 	// UNRELEASED_INSTANCE_ID: another member still uses this group.instance.id; wait until
 	// it leaves or its session times out.
@@ -336,13 +347,13 @@ const (
 	// UNKNOWN_CONTROLLER_ID: no controller with this ID is known; clients never receive this
 	// error.
 	CodeUnknownControllerID ErrorCode = 116
-	// UNKNOWN_SUBSCRIPTION_ID: the cluster now collects other metrics; call
-	// GetTelemetrySubscriptions again.
+	// UNKNOWN_SUBSCRIPTION_ID: the SubscriptionId is not the current one, usually because
+	// the metrics to collect have changed; call GetTelemetrySubscriptions again.
 	CodeUnknownSubscriptionID ErrorCode = 117
 	// TELEMETRY_TOO_LARGE: the metrics exceed TelemetryMaxBytes; send fewer.
 	CodeTelemetryTooLarge ErrorCode = 118
-	// INVALID_REGISTRATION: the controller rejected a node that starts, because of its
-	// configuration; the error message or the log has the details.
+	// INVALID_REGISTRATION: the controller rejected a broker that starts, usually because of
+	// its log directory IDs; see the controller's log.
 	CodeInvalidRegistration ErrorCode = 119
 	// TRANSACTION_ABORTABLE: the transaction can't continue; abort it, then start another
 	// one.
@@ -350,8 +361,8 @@ const (
 	// INVALID_RECORD_STATE: the acknowledgement was refused, usually because the member no
 	// longer has the records locked; they may be delivered again.
 	CodeInvalidRecordState ErrorCode = 121
-	// SHARE_SESSION_NOT_FOUND: the broker no longer knows the share session; open a new one.
-	// Retriable.
+	// SHARE_SESSION_NOT_FOUND: the broker does not know the share session, for example
+	// because its connection was closed; open a new one. Retriable.
 	CodeShareSessionNotFound ErrorCode = 122
 	// INVALID_SHARE_SESSION_EPOCH: the request is out of order in its share session; open a
 	// new one. Retriable.
@@ -361,16 +372,16 @@ const (
 	CodeFencedStateEpoch ErrorCode = 124
 	// INVALID_VOTER_KEY: the request is for a voter with another ID or log directory.
 	CodeInvalidVoterKey ErrorCode = 125
-	// DUPLICATE_VOTER: a voter already has this ID; if that node's disk was replaced, remove
-	// the old voter first.
+	// DUPLICATE_VOTER: a voter already has this ID; if it has another directory ID because
+	// the node's disk was replaced, remove the old voter first.
 	CodeDuplicateVoter ErrorCode = 126
 	// VOTER_NOT_FOUND: no voter has this ID and directory ID, or the only voter would be
 	// removed; see the voters with DescribeQuorum.
 	CodeVoterNotFound ErrorCode = 127
 	// INVALID_REGULAR_EXPRESSION: the regular expression is invalid; use RE2 syntax.
 	CodeInvalidRegularExpression ErrorCode = 128
-	// REBOOTSTRAP_REQUIRED: the client's addresses belong to another cluster or node now;
-	// connect to bootstrap.servers again.
+	// REBOOTSTRAP_REQUIRED: the client's metadata is stale, for example because an address
+	// belongs to another cluster or node now; connect to bootstrap.servers again.
 	CodeRebootstrapRequired ErrorCode = 129
 	// STREAMS_INVALID_TOPOLOGY: the topology of the Kafka Streams application is invalid;
 	// the error message has the details.
@@ -383,8 +394,8 @@ const (
 	// SHARE_SESSION_LIMIT_REACHED: the broker has no room for another share session; wait,
 	// then repeat the request. Retriable.
 	CodeShareSessionLimitReached ErrorCode = 133
-	// GROUP_DELETION_FAILED: the group could not be deleted; the error message has the
-	// details.
+	// GROUP_DELETION_FAILED: the group could not be deleted, usually because the broker's
+	// plugin failed to delete its Kafka Streams topology description.
 	CodeGroupDeletionFailed ErrorCode = 134
 	// STREAMS_TOPOLOGY_DESCRIPTION_UPDATE_FAILED: the broker could not store the topology
 	// description; the group works without it.
@@ -395,69 +406,69 @@ const (
 
 // errorCodes describes the codes from -1 on.
 var errorCodes = [...]errorInfo{
-	{"UNKNOWN_SERVER_ERROR", "the server had an error without a code of its own; see its log", false},
+	{"UNKNOWN_SERVER_ERROR", "the server had an unexpected error; its log usually has the details", false},
 	{"NONE", "there is no error", false},
-	{"OFFSET_OUT_OF_RANGE", "the offset is outside the partition's range on this broker; ask the leader for the range with ListOffsets", false},
+	{"OFFSET_OUT_OF_RANGE", "the broker can't use the offset, usually because it is outside the partition's range; ask the leader for the range with ListOffsets", false},
 	{"CORRUPT_MESSAGE", "a record batch failed its checksum or another check", true},
-	{"UNKNOWN_TOPIC_OR_PARTITION", "the server does not know the topic or partition; refresh the metadata, and check the topic's name if that does not help", true},
+	{"UNKNOWN_TOPIC_OR_PARTITION", "the server does not know the topic or partition, or a share group's state for it; refresh the metadata, then check the topic's name", true},
 	{"INVALID_FETCH_SIZE", "the size limit in the request is invalid; correct it", false},
-	{"LEADER_NOT_AVAILABLE", "the partition has no leader that is ready; wait, then refresh the metadata", true},
-	{"NOT_LEADER_OR_FOLLOWER", "the node is not the partition's leader, or not a replica; find the current leader; after Produce, the records may have been written", true},
-	{"REQUEST_TIMED_OUT", "the server did not finish in time, but may finish later; check the result before you repeat a change", true},
-	{"BROKER_NOT_AVAILABLE", "a node that the request needs is not running, or is shutting down", false},
+	{"LEADER_NOT_AVAILABLE", "the partition's leader is not available, for example during an election; wait, then refresh the metadata", true},
+	{"NOT_LEADER_OR_FOLLOWER", "the node can't serve the partition, usually because it isn't the leader; find the leader; after Produce, the records may have been written", true},
+	{"REQUEST_TIMED_OUT", "the server was not ready or did not finish in time; it may still finish, so check the result before you repeat a change", true},
+	{"BROKER_NOT_AVAILABLE", "a node that the request needs is not available, for example because it is shutting down", false},
 	{"REPLICA_NOT_AVAILABLE", "a replica of the partition is missing, offline or not ready; wait, then refresh the metadata", true},
 	{"MESSAGE_TOO_LARGE", "a record batch exceeds the topic's max.message.bytes; send smaller batches, or raise the limit", false},
-	{"STALE_CONTROLLER_EPOCH", "the request comes from a former controller, or was sent to one", false},
+	{"STALE_CONTROLLER_EPOCH", "the controller has changed; usually the request comes from a former controller, or was sent to one", false},
 	{"OFFSET_METADATA_TOO_LARGE", "the text to store with the offset exceeds offset.metadata.max.bytes; shorten it", false},
-	{"NETWORK_EXCEPTION", "the client's connection, or one between brokers, was lost before the response arrived; the request may have taken effect", true},
+	{"NETWORK_EXCEPTION", "the client's connection, or one between brokers, failed before the response arrived; the request may have taken effect", true},
 	{"COORDINATOR_LOAD_IN_PROGRESS", "the coordinator is not ready, for example because it is still loading its state; wait, then repeat the request", true},
-	{"COORDINATOR_NOT_AVAILABLE", "the coordinator is not available; wait, then ask for it again with FindCoordinator", true},
-	{"NOT_COORDINATOR", "the broker is not the coordinator; find the current one with FindCoordinator", true},
-	{"INVALID_TOPIC_EXCEPTION", "the topic's name is invalid or too similar to another, or the topic is reserved for Kafka itself", false},
-	{"RECORD_LIST_TOO_LARGE", "a record batch exceeds the topic's segment.bytes; send smaller batches", false},
-	{"NOT_ENOUGH_REPLICAS", "nothing was written; fewer than min.insync.replicas are in sync, or the transaction coordinator is not ready; wait, then repeat the request", true},
-	{"NOT_ENOUGH_REPLICAS_AFTER_APPEND", "the records were written, but to fewer replicas than min.insync.replicas; sending them again can duplicate them", true},
+	{"COORDINATOR_NOT_AVAILABLE", "a coordinator is not available, or can't write its state now; wait, then look it up again, usually with FindCoordinator", true},
+	{"NOT_COORDINATOR", "the broker is not the coordinator, or can't act as it now; find the current one with FindCoordinator", true},
+	{"INVALID_TOPIC_EXCEPTION", "the topic can't be used, usually because its name is invalid or too similar to another, or it is reserved for Kafka itself", false},
+	{"RECORD_LIST_TOO_LARGE", "a record batch is too large, usually for the topic's segment.bytes; send smaller batches", false},
+	{"NOT_ENOUGH_REPLICAS", "the batch was not written; fewer than min.insync.replicas are in sync, or the transaction coordinator is not ready; resend the batch later", true},
+	{"NOT_ENOUGH_REPLICAS_AFTER_APPEND", "the records were written, but fewer than min.insync.replicas are in sync now; sending them again can duplicate them", true},
 	{"INVALID_REQUIRED_ACKS", "Acks is not 0, 1 or -1; correct it", false},
-	{"ILLEGAL_GENERATION", "the member's generation or epoch does not fit the group; after TxnOffsetCommit, abort the transaction; otherwise join the group again", false},
-	{"INCONSISTENT_GROUP_PROTOCOL", "the member does not fit the group's type, ProtocolType or assignment strategies; use the same ones in all members", false},
+	{"ILLEGAL_GENERATION", "the generation or epoch does not fit the group; after TxnOffsetCommit, abort the transaction; otherwise give up the partitions and rejoin", false},
+	{"INCONSISTENT_GROUP_PROTOCOL", "the member's protocols are invalid or don't fit the group, as with no common assignment strategy, or a null ProtocolName in SyncGroup v5", false},
 	{"INVALID_GROUP_ID", "the group ID is empty or invalid; set group.id", false},
-	{"UNKNOWN_MEMBER_ID", "the group has no such member; a consumer must give up its partitions and join again; a tool can reset offsets only in an empty group", false},
+	{"UNKNOWN_MEMBER_ID", "the group has no such member; after TxnOffsetCommit, abort the transaction; to stay a member, give up the partitions and join again", false},
 	{"INVALID_SESSION_TIMEOUT", "the session timeout is outside the range that the broker permits; change session.timeout.ms", false},
-	{"REBALANCE_IN_PROGRESS", "the group is rebalancing; join it again", false},
+	{"REBALANCE_IN_PROGRESS", "the member must join the group again, usually because the group is rebalancing", false},
 	{"INVALID_COMMIT_OFFSET_SIZE", "the offsets are too large to store in one batch; commit fewer at a time", false},
-	{"TOPIC_AUTHORIZATION_FAILED", "the client may not perform this operation on the topic; it needs an ACL", false},
-	{"GROUP_AUTHORIZATION_FAILED", "the client may not use the group; it needs an ACL", false},
-	{"CLUSTER_AUTHORIZATION_FAILED", "the client may not perform this operation on the cluster; it needs an ACL", false},
+	{"TOPIC_AUTHORIZATION_FAILED", "the client may not perform this operation on the topic; check the ACLs", false},
+	{"GROUP_AUTHORIZATION_FAILED", "the client may not perform this operation on the group; check the ACLs", false},
+	{"CLUSTER_AUTHORIZATION_FAILED", "the client may not perform this operation on the cluster; check the ACLs", false},
 	{"INVALID_TIMESTAMP", "a record's timestamp is too far from the broker's time, or has the wrong type; see the topic's message.timestamp settings", false},
 	{"UNSUPPORTED_SASL_MECHANISM", "the server does not support the SASL mechanism; a SaslHandshake response lists those that it supports", false},
 	{"ILLEGAL_SASL_STATE", "the request is out of order in the SASL exchange, or the listener does not use SASL", false},
-	{"UNSUPPORTED_VERSION", "the server does not support this version of the API, or a feature that the request needs; see versions and features with ApiVersions", false},
-	{"TOPIC_ALREADY_EXISTS", "the topic exists already; use it, or choose another name", false},
+	{"UNSUPPORTED_VERSION", "the API version, or a feature or option that is needed, is not supported; ApiVersions lists the server's versions and features", false},
+	{"TOPIC_ALREADY_EXISTS", "a topic with this name exists already; check it before you use it, or choose another name", false},
 	{"INVALID_PARTITIONS", "the number of partitions is invalid, or not higher than the current one when you add partitions", false},
 	{"INVALID_REPLICATION_FACTOR", "the number of replicas is invalid, exceeds the number of usable brokers, or would change in a reassignment that forbids this", false},
 	{"INVALID_REPLICA_ASSIGNMENT", "the replicas can't be placed as requested, for example on an unknown broker, or twice on the same one", false},
-	{"INVALID_CONFIG", "a setting has an unknown name or an invalid value, or can't be changed in this way; see the error message", false},
-	{"NOT_CONTROLLER", "the node is not the active controller; with KRaft, ask a controller for the active one with DescribeCluster", true},
-	{"INVALID_REQUEST", "the request is invalid; see the error message or the server's log", false},
+	{"INVALID_CONFIG", "a setting has an unknown name or an invalid value, or can't be changed in this way; the error message usually says which", false},
+	{"NOT_CONTROLLER", "the node can't act as the active controller; with KRaft, send DescribeCluster with EndpointType 2 to any controller to find it", true},
+	{"INVALID_REQUEST", "the request is invalid, or does not fit the server's state; the error message or the server's log may say why", false},
 	{"UNSUPPORTED_FOR_MESSAGE_FORMAT", "the topic's record format is too old for this request", false},
-	{"POLICY_VIOLATION", "a policy or a limit forbids the change; see the error message, or after DeleteRecords the topic's cleanup.policy", false},
+	{"POLICY_VIOLATION", "a policy or a limit forbids the change; see the error message if there is one, or after DeleteRecords the topic's cleanup.policy", false},
 	{"OUT_OF_ORDER_SEQUENCE_NUMBER", "the batch's sequence number is not the next one; if an earlier batch failed with a retriable error, resend both in order", false},
 	{"DUPLICATE_SEQUENCE_NUMBER", "the partition already holds this batch; treat it as written", false},
-	{"INVALID_PRODUCER_EPOCH", "the producer's epoch is outdated; after Produce, abort the transaction; after other requests, stop this producer", false},
-	{"INVALID_TXN_STATE", "the transaction's state does not permit this request, as with a commit after the transaction timed out", false},
-	{"INVALID_PRODUCER_ID_MAPPING", "the transactional ID belongs to another producer ID, or has expired; stop this producer, since InitProducerId can fence a successor", false},
+	{"INVALID_PRODUCER_EPOCH", "the producer's epoch is not current; after Produce in a transaction, abort it; after requests to a coordinator, stop this producer", false},
+	{"INVALID_TXN_STATE", "the request does not fit the transaction's state as far as the broker can tell, as with a commit of a transaction that was aborted", false},
+	{"INVALID_PRODUCER_ID_MAPPING", "the producer ID does not match the transactional ID, which may have expired; stop this producer, since InitProducerId can fence a successor", false},
 	{"INVALID_TRANSACTION_TIMEOUT", "the transaction timeout is invalid; it must be positive, and no higher than the broker's transaction.max.timeout.ms", false},
 	{"CONCURRENT_TRANSACTIONS", "another change to the transactional ID is in progress, such as the end of a transaction; wait, then repeat the request", true},
 	{"TRANSACTION_COORDINATOR_FENCED", "the transaction marker has an older coordinator epoch than the partition knows for this producer", false},
-	{"TRANSACTIONAL_ID_AUTHORIZATION_FAILED", "the client lacks an ACL for the transactional ID, or asks for two-phase commit where that is off", false},
+	{"TRANSACTIONAL_ID_AUTHORIZATION_FAILED", "the ACLs don't let the client use the transactional ID in this way, or it asks for two-phase commit where that is off", false},
 	{"SECURITY_DISABLED", "the server does not use ACLs, because its authorizer.class.name is not set", false},
-	{"OPERATION_NOT_ATTEMPTED", "this part of the request was skipped, because another part failed; correct that one, then repeat the request", false},
-	{"KAFKA_STORAGE_ERROR", "a log directory of the broker has failed; refresh the metadata, because its partitions may have new leaders", true},
+	{"OPERATION_NOT_ATTEMPTED", "this part of the request was skipped, usually because another part failed; correct that one, then repeat the request", false},
+	{"KAFKA_STORAGE_ERROR", "the broker can't access a log, usually because a log directory has failed; refresh the metadata, because leaders may have changed", true},
 	{"LOG_DIR_NOT_FOUND", "the broker has no such log directory; check the path against log.dirs", false},
-	{"SASL_AUTHENTICATION_FAILED", "the server rejected the credentials; do not repeat the attempt with the same ones", false},
+	{"SASL_AUTHENTICATION_FAILED", "authentication failed, usually because the credentials are wrong; check them before you try again", false},
 	{"UNKNOWN_PRODUCER_ID", "the partition no longer knows the producer, usually because its records expired", false},
 	{"REASSIGNMENT_IN_PROGRESS", "a partition of the topic is moving; wait until the move ends", false},
-	{"DELEGATION_TOKEN_AUTH_DISABLED", "the cluster does not support delegation tokens; set delegation.token.secret.key", false},
+	{"DELEGATION_TOKEN_AUTH_DISABLED", "the server does not support delegation tokens; set the same delegation.token.secret.key on all brokers and controllers", false},
 	{"DELEGATION_TOKEN_NOT_FOUND", "the delegation token does not exist, or has expired", false},
 	{"DELEGATION_TOKEN_OWNER_MISMATCH", "the client is neither the owner nor a renewer of the delegation token", false},
 	{"DELEGATION_TOKEN_REQUEST_NOT_ALLOWED", "the connection may not manage delegation tokens; authenticate it with SASL or a client certificate, not with a token", false},
@@ -466,15 +477,15 @@ var errorCodes = [...]errorInfo{
 	{"INVALID_PRINCIPAL_TYPE", "the server does not support this type of principal; use User", false},
 	{"NON_EMPTY_GROUP", "the group has members, and this request needs an empty group", false},
 	{"GROUP_ID_NOT_FOUND", "the group does not exist, or is of another type; check its ID and type", false},
-	{"FETCH_SESSION_ID_NOT_FOUND", "the broker no longer knows the fetch session; open a new one", true},
+	{"FETCH_SESSION_ID_NOT_FOUND", "the broker does not know the fetch session, usually because it dropped it or restarted; open a new one", true},
 	{"INVALID_FETCH_SESSION_EPOCH", "the request is out of order in its fetch session; open a new one", true},
 	{"LISTENER_NOT_FOUND", "the partition's leader does not have the listener that the client uses; check the listeners of all brokers", true},
 	{"TOPIC_DELETION_DISABLED", "the cluster does not delete topics, because delete.topic.enable is false", false},
 	{"FENCED_LEADER_EPOCH", "the request has an old leader epoch; refresh the metadata", true},
-	{"UNKNOWN_LEADER_EPOCH", "the request has a newer leader epoch than the broker knows; wait, then repeat the request", true},
+	{"UNKNOWN_LEADER_EPOCH", "the request has a newer leader epoch than the server knows; wait, then repeat the request", true},
 	{"UNSUPPORTED_COMPRESSION_TYPE", "the server does not support the compression type, or not in this version of the request", false},
 	{"STALE_BROKER_EPOCH", "the request's broker epoch is not the current one, or the broker is not registered", false},
-	{"OFFSET_NOT_AVAILABLE", "the new leader does not know the partition's high watermark yet; wait, then repeat the request", true},
+	{"OFFSET_NOT_AVAILABLE", "the leader can't tell the offset yet, usually because it is new and its high watermark lags; wait, then repeat the request", true},
 	{"MEMBER_ID_REQUIRED", "the client must join the group again, with the member ID from this response; this is a normal step", false},
 	{"PREFERRED_LEADER_NOT_AVAILABLE", "the partition's preferred leader is offline or not in sync; wait until it is in sync", true},
 	{"GROUP_MAX_SIZE_REACHED", "the group is full; raise group.max.size (classic), group.consumer.max.size, group.share.max.size or group.streams.max.size, by its type", false},
@@ -482,55 +493,55 @@ var errorCodes = [...]errorInfo{
 	{"ELIGIBLE_LEADERS_NOT_AVAILABLE", "no replica can lead the partition; start one of its brokers again", true},
 	{"ELECTION_NOT_NEEDED", "the partition already has the right leader; there is nothing to do", true},
 	{"NO_REASSIGNMENT_IN_PROGRESS", "the partition is not moving; there is nothing to cancel", false},
-	{"GROUP_SUBSCRIBED_TO_TOPIC", "the group still subscribes to the topic, so its offsets can't be deleted", false},
-	{"INVALID_RECORD", "the broker rejected a batch with an invalid record, such as one without a key in a compacted topic, or could not process pushed metrics", false},
-	{"UNSTABLE_OFFSET_COMMIT", "a transaction is about to change the offset; wait, then repeat the request", true},
+	{"GROUP_SUBSCRIBED_TO_TOPIC", "the topic's offsets can't be deleted, usually because the group still subscribes to the topic", false},
+	{"INVALID_RECORD", "a batch or record is invalid, such as a record without a key in a compacted topic, or the broker could not process pushed metrics", false},
+	{"UNSTABLE_OFFSET_COMMIT", "an unfinished transaction may still change the offset; wait, then repeat the request", true},
 	{"THROTTLING_QUOTA_EXCEEDED", "the client exceeded its quota; wait for ThrottleTimeMs, or for PushIntervalMs after a telemetry request, then repeat the request", true},
-	{"PRODUCER_FENCED", "a newer producer uses the same transactional ID, or the transaction timed out and was aborted; stop this producer", false},
+	{"PRODUCER_FENCED", "the producer is out of date, usually because a newer one uses its transactional ID or its transaction timed out; stop this producer", false},
 	{"RESOURCE_NOT_FOUND", "the request names something that does not exist, such as a user; check the name", false},
 	{"DUPLICATE_RESOURCE", "the request names the same resource twice; correct it", false},
-	{"UNACCEPTABLE_CREDENTIAL", "the new SCRAM credential is invalid, for example with too few iterations; correct it", false},
+	{"UNACCEPTABLE_CREDENTIAL", "the SCRAM credential is invalid, for example because it has too few iterations or an empty user name; correct it", false},
 	{"INCONSISTENT_VOTER_SET", "sender and receiver disagree about the voters of the KRaft quorum; clients never receive this error", false},
-	{"INVALID_UPDATE_VERSION", "the state has changed since the sender read it, or a feature can't have this level; read the state again", false},
-	{"FEATURE_UPDATE_FAILED", "the features could not be changed", false},
-	{"PRINCIPAL_DESERIALIZATION_FAILURE", "the controller can't read the identity in a forwarded request; set the same principal.builder.class on all nodes", false},
+	{"INVALID_UPDATE_VERSION", "the state has changed since the sender read it, or a feature can't change to this level; read the state again", false},
+	{"FEATURE_UPDATE_FAILED", "the server failed to change the features, or to confirm the change; check their levels with ApiVersions", false},
+	{"PRINCIPAL_DESERIALIZATION_FAILURE", "the controller can't read the identity in a forwarded request; check that all nodes have the same principal.builder.class", false},
 	{"SNAPSHOT_NOT_FOUND", "the leader does not have the snapshot; send Fetch to find the current one", false},
 	{"POSITION_OUT_OF_RANGE", "the position is outside the snapshot", false},
-	{"UNKNOWN_TOPIC_ID", "the broker does not know the topic's UUID; refresh the metadata, because the topic may be new or deleted", true},
+	{"UNKNOWN_TOPIC_ID", "the server does not know the topic's UUID; refresh the metadata, because the topic may be new or deleted", true},
 	{"DUPLICATE_BROKER_REGISTRATION", "a broker with this ID still has a session; after a restart, wait until the session ends; otherwise give each broker its own node.id", false},
-	{"BROKER_ID_NOT_REGISTERED", "no broker with this ID is registered; check the ID", false},
-	{"INCONSISTENT_TOPIC_ID", "the topic has another UUID now, because it was deleted and created again; refresh the metadata", true},
+	{"BROKER_ID_NOT_REGISTERED", "the controller does not know or accept the broker, usually because no broker with this ID is registered; check the ID", false},
+	{"INCONSISTENT_TOPIC_ID", "the broker's log has another topic UUID than the request, usually because the topic was deleted and created again; refresh the metadata", true},
 	{"INCONSISTENT_CLUSTER_ID", "the request is for another cluster; check the addresses", false},
 	{"TRANSACTIONAL_ID_NOT_FOUND", "the transactional ID does not exist, or has expired; check it", false},
 	{"FETCH_SESSION_TOPIC_ID_ERROR", "the fetch session mixes topic names and topic UUIDs; open a new one", true},
 	{"INELIGIBLE_REPLICA", "a replica can't be in sync, because its broker is fenced, stopping or not registered, or has another epoch", false},
 	{"NEW_LEADER_ELECTED", "the change was made, and another broker leads the partition now", false},
 	{"OFFSET_MOVED_TO_TIERED_STORAGE", "the offset is in remote storage only, where followers do not read", false},
-	{"FENCED_MEMBER_EPOCH", "the member's epoch is wrong; give up all its partitions, then join again with epoch 0", false},
+	{"FENCED_MEMBER_EPOCH", "the coordinator fenced the member, usually because its epoch is wrong; give up all its partitions, then join again with epoch 0", false},
 	{"UNRELEASED_INSTANCE_ID", "another member still uses this group.instance.id; wait until it leaves or its session times out", false},
 	{"UNSUPPORTED_ASSIGNOR", "the coordinator does not support the assignment strategy; use one from its group.consumer.assignors", false},
 	{"STALE_MEMBER_EPOCH", "the member's epoch is not the current one, or the member does not own the partition; after TxnOffsetCommit, abort the transaction", false},
 	{"MISMATCHED_ENDPOINT_TYPE", "the request was for a broker but reached a controller, or the reverse; check the addresses", false},
 	{"UNSUPPORTED_ENDPOINT_TYPE", "the node does not know this EndpointType; use 1 for brokers or 2 for controllers", false},
 	{"UNKNOWN_CONTROLLER_ID", "no controller with this ID is known; clients never receive this error", false},
-	{"UNKNOWN_SUBSCRIPTION_ID", "the cluster now collects other metrics; call GetTelemetrySubscriptions again", false},
+	{"UNKNOWN_SUBSCRIPTION_ID", "the SubscriptionId is not the current one, usually because the metrics to collect have changed; call GetTelemetrySubscriptions again", false},
 	{"TELEMETRY_TOO_LARGE", "the metrics exceed TelemetryMaxBytes; send fewer", false},
-	{"INVALID_REGISTRATION", "the controller rejected a node that starts, because of its configuration; the error message or the log has the details", false},
+	{"INVALID_REGISTRATION", "the controller rejected a broker that starts, usually because of its log directory IDs; see the controller's log", false},
 	{"TRANSACTION_ABORTABLE", "the transaction can't continue; abort it, then start another one", false},
 	{"INVALID_RECORD_STATE", "the acknowledgement was refused, usually because the member no longer has the records locked; they may be delivered again", false},
-	{"SHARE_SESSION_NOT_FOUND", "the broker no longer knows the share session; open a new one", true},
+	{"SHARE_SESSION_NOT_FOUND", "the broker does not know the share session, for example because its connection was closed; open a new one", true},
 	{"INVALID_SHARE_SESSION_EPOCH", "the request is out of order in its share session; open a new one", true},
 	{"FENCED_STATE_EPOCH", "the share partition's state has a newer epoch than the attempted change", false},
 	{"INVALID_VOTER_KEY", "the request is for a voter with another ID or log directory", false},
-	{"DUPLICATE_VOTER", "a voter already has this ID; if that node's disk was replaced, remove the old voter first", false},
+	{"DUPLICATE_VOTER", "a voter already has this ID; if it has another directory ID because the node's disk was replaced, remove the old voter first", false},
 	{"VOTER_NOT_FOUND", "no voter has this ID and directory ID, or the only voter would be removed; see the voters with DescribeQuorum", false},
 	{"INVALID_REGULAR_EXPRESSION", "the regular expression is invalid; use RE2 syntax", false},
-	{"REBOOTSTRAP_REQUIRED", "the client's addresses belong to another cluster or node now; connect to bootstrap.servers again", false},
+	{"REBOOTSTRAP_REQUIRED", "the client's metadata is stale, for example because an address belongs to another cluster or node now; connect to bootstrap.servers again", false},
 	{"STREAMS_INVALID_TOPOLOGY", "the topology of the Kafka Streams application is invalid; the error message has the details", false},
 	{"STREAMS_INVALID_TOPOLOGY_EPOCH", "the member's topology epoch is invalid", false},
 	{"STREAMS_TOPOLOGY_FENCED", "the group uses a newer topology; restart this member with the newer application", false},
 	{"SHARE_SESSION_LIMIT_REACHED", "the broker has no room for another share session; wait, then repeat the request", true},
-	{"GROUP_DELETION_FAILED", "the group could not be deleted; the error message has the details", false},
+	{"GROUP_DELETION_FAILED", "the group could not be deleted, usually because the broker's plugin failed to delete its Kafka Streams topology description", false},
 	{"STREAMS_TOPOLOGY_DESCRIPTION_UPDATE_FAILED", "the broker could not store the topology description; the group works without it", false},
 	{"CONTROLLER_ID_NOT_REGISTERED", "no controller with this ID is registered; check the ID", false},
 }

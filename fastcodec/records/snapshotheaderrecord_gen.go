@@ -39,7 +39,7 @@ func (m *SnapshotHeaderRecord) Reset() { m.c.Reset() }
 func (m *SnapshotHeaderRecord) VersionField() int16 { return m.c.Int16(0) }
 
 // LastContainedLogTimestamp is the timestamp of the last record that the snapshot
-// covers, in Unix ms.
+// covers, in Unix ms; in a bootstrap snapshot, 0 or the time of formatting.
 func (m *SnapshotHeaderRecord) LastContainedLogTimestamp() int64 { return m.c.Int64(2) }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.

@@ -15,7 +15,7 @@ type SnapshotHeaderRecordData struct {
 	// VersionField is the version of this record. Kafka's Version.
 	VersionField int16 `kafka:"Version"`
 	// LastContainedLogTimestamp is the timestamp of the last record that the snapshot
-	// covers, in Unix ms.
+	// covers, in Unix ms; in a bootstrap snapshot, 0 or the time of formatting.
 	LastContainedLogTimestamp int64
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag

@@ -19,7 +19,7 @@ func ErrorCodes() string {
 		constants.comment(text)
 		constants.p("%s ErrorCode = %d", constantName("Code", e.Name), e.Code)
 	}
-	return fmt.Sprintf(`// The error codes, each with Kafka's name, the meaning and the remedy.
+	return fmt.Sprintf(`// The error codes, each with Kafka's name, the meaning and often a remedy.
 const (
 %s)
 

@@ -14,7 +14,7 @@ import (
 type RequestData struct {
 	// TransactionalID is the transactional.id of the producer.
 	TransactionalID []byte `kafka:"TransactionalId string"`
-	// ProducerID is the ID of the producer, assigned by InitProducerId.
+	// ProducerID is the ID of the producer.
 	ProducerID int64 `kafka:"ProducerId"`
 	// ProducerEpoch is the epoch of the producer.
 	ProducerEpoch int16

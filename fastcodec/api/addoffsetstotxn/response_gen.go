@@ -7,8 +7,8 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/view"
 )
 
-// Response reports whether the transaction contains the group. It is Kafka's
-// AddOffsetsToTxnResponse, versions 0 to 4.
+// Response reports whether the group's partition of __consumer_offsets was added to the
+// transaction. It is Kafka's AddOffsetsToTxnResponse, versions 0 to 4.
 //
 //	ThrottleTimeMs  int32
 //	ErrorCode       int16
@@ -43,7 +43,8 @@ func (m *Response) Reset() { m.c.Reset() }
 // unless it exceeded a quota.
 func (m *Response) ThrottleTimeMs() int32 { return m.c.Int32(0) }
 
-// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
+// ErrorCode is the error, or 0; after an error, other fields may only hold their
+// defaults.
 func (m *Response) ErrorCode() fastcodec.ErrorCode { return m.c.ErrorCode(4) }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.

@@ -129,7 +129,7 @@ type RequestTransaction struct {
 // TransactionalID is the transactional.id of the producer.
 func (v RequestTransaction) TransactionalID() []byte { return v.m.Bytes(v.s[0], v.s[1]) }
 
-// ProducerID is the ID of the producer, assigned by InitProducerId.
+// ProducerID is the ID of the producer.
 func (v RequestTransaction) ProducerID() int64 { return v.m.Int64(v.s[1]) }
 
 // ProducerEpoch is the epoch of the producer.

@@ -144,7 +144,8 @@ type RequestConfig struct {
 // Name is the name of the setting, such as retention.ms.
 func (v RequestConfig) Name() []byte { return v.m.Bytes(v.s[0], v.s[1]) }
 
-// Value is the new value of the setting, as text; null is invalid.
+// Value is the new value of the setting, as text; null is invalid in a request to a
+// broker.
 func (v RequestConfig) Value() []byte { return v.m.Bytes(v.s[2], v.s[3]) }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.

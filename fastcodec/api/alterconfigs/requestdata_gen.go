@@ -50,7 +50,8 @@ func NewRequestResourceData() RequestResourceData { return RequestResourceData{}
 type RequestConfigData struct {
 	// Name is the name of the setting, such as retention.ms.
 	Name []byte `kafka:"Name string"`
-	// Value is the new value of the setting, as text; null is invalid.
+	// Value is the new value of the setting, as text; null is invalid in a request to a
+	// broker.
 	Value []byte `kafka:"Value string null"`
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag

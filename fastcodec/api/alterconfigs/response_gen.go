@@ -85,7 +85,8 @@ type ResponseResponse struct {
 	s *[5]uint32
 }
 
-// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
+// ErrorCode is the error, or 0; after an error, other fields may only hold their
+// defaults.
 func (v ResponseResponse) ErrorCode() fastcodec.ErrorCode { return v.m.ErrorCode(v.s[0]) }
 
 // ErrorMessage is the server's text for the error code, if it gives one. Can be null.

@@ -286,8 +286,8 @@ func NewRequestPartitionData() RequestPartitionData { return RequestPartitionDat
 type RequestNewIsrWithEpochData struct {
 	// BrokerID is the broker that holds the replica.
 	BrokerID int32 `kafka:"BrokerId"`
-	// BrokerEpoch is the broker epoch that the replica last used; -1 to skip this check.
-	// Default -1.
+	// BrokerEpoch is the broker epoch that the replica last used, which must match its
+	// broker's registration; -1 to skip this check. Default -1.
 	BrokerEpoch int64 `kafka:"BrokerEpoch = -1"`
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag

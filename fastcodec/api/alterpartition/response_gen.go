@@ -187,7 +187,8 @@ func (v ResponsePartition) TopicID() fastcodec.UUID {
 // PartitionIndex.
 func (v ResponsePartition) Partition() int32 { return v.m.Int32(v.s[0]) }
 
-// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
+// ErrorCode is the error, or 0; after an error, other fields may only hold their
+// defaults.
 func (v ResponsePartition) ErrorCode() fastcodec.ErrorCode { return v.m.ErrorCode(v.s[0] + 4) }
 
 // LeaderID is the broker that leads the partition; after an error it is 0 and names no

@@ -63,8 +63,8 @@ func (m *Response) Partitions() iter.Seq[ResponsePartition] {
 // unless it exceeded a quota.
 func (m *Response) ThrottleTimeMs() int32 { return m.c.Int32(0) }
 
-// AllowReplicationFactorChange reports whether a move could change the number of
-// replicas; as in the request, unless ErrorCode is set. Version 1 only, default true.
+// AllowReplicationFactorChange reports whether the moves were allowed to change the
+// number of replicas; meaningless if ErrorCode is set. Version 1 only, default true.
 func (m *Response) AllowReplicationFactorChange() bool {
 	if m.c.Version < 1 {
 		return true
@@ -178,7 +178,8 @@ func (v ResponsePartition) Topic() []byte { return ResponseTopic{m: v.m, s: v.to
 // PartitionIndex.
 func (v ResponsePartition) Partition() int32 { return v.m.Int32(v.s[0]) }
 
-// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
+// ErrorCode is the error, or 0; after an error, other fields may only hold their
+// defaults.
 func (v ResponsePartition) ErrorCode() fastcodec.ErrorCode { return v.m.ErrorCode(v.s[0] + 4) }
 
 // ErrorMessage is the server's text for the error code, if it gives one. Can be null.

@@ -16,8 +16,8 @@ type ResponseData struct {
 	// ThrottleTimeMs is the time that the client must wait before its next request, in ms; 0
 	// unless it exceeded a quota.
 	ThrottleTimeMs int32
-	// AllowReplicationFactorChange reports whether a move could change the number of
-	// replicas; as in the request, unless ErrorCode is set. Version 1 only, default true.
+	// AllowReplicationFactorChange reports whether the moves were allowed to change the
+	// number of replicas; meaningless if ErrorCode is set. Version 1 only, default true.
 	AllowReplicationFactorChange bool `kafka:"AllowReplicationFactorChange 1+ = true ignorable"`
 	// ErrorCode is the error that affects the whole request; 0 if there is none.
 	ErrorCode fastcodec.ErrorCode
@@ -263,7 +263,8 @@ type ResponsePartitionData struct {
 	// Partition is the number of the partition, counted from 0 within its topic. Kafka's
 	// PartitionIndex.
 	Partition int32 `kafka:"PartitionIndex"`
-	// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
+	// ErrorCode is the error, or 0; after an error, other fields may only hold their
+	// defaults.
 	ErrorCode fastcodec.ErrorCode
 	// ErrorMessage is the server's text for the error code, if it gives one. Can be null.
 	ErrorMessage []byte `kafka:"ErrorMessage string null"`

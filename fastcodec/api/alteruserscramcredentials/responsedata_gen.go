@@ -31,7 +31,8 @@ func NewResponseData() ResponseData { return ResponseData{} }
 type ResponseResultData struct {
 	// User is the name of the user.
 	User []byte `kafka:"User string"`
-	// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
+	// ErrorCode is the error, or 0; after an error, other fields may only hold their
+	// defaults.
 	ErrorCode fastcodec.ErrorCode
 	// ErrorMessage is the server's text for the error code, if it gives one. Can be null.
 	ErrorMessage []byte `kafka:"ErrorMessage string null"`

@@ -61,7 +61,8 @@ func (m *Response) Partitions() iter.Seq[ResponsePartition] {
 	}
 }
 
-// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
+// ErrorCode is the error, or 0; after an error, other fields may only hold their
+// defaults.
 func (m *Response) ErrorCode() fastcodec.ErrorCode { return m.c.ErrorCode(0) }
 
 // Topics are the topics: only __cluster_metadata with partition 0.
@@ -69,8 +70,8 @@ func (m *Response) Topics() ResponseTopics {
 	return ResponseTopics{view.Of(&m.c), view.List{N: m.s[0], Base: m.s[1]}}
 }
 
-// NodeEndpoints are the addresses of the leaders named in this response. Version 1 only,
-// tag 0.
+// NodeEndpoints are the addresses of leaders named in this response; some can be
+// missing. Version 1 only, tag 0.
 func (m *Response) NodeEndpoints() ResponseNodeEndpoints {
 	if m.c.Version < 1 || m.s[3] == 0 {
 		return ResponseNodeEndpoints{l: view.List{Base: view.EmptyBase}}
@@ -168,7 +169,8 @@ func (v ResponsePartition) Topic() []byte { return ResponseTopic{m: v.m, s: v.to
 // PartitionIndex.
 func (v ResponsePartition) Partition() int32 { return v.m.Int32(v.off) }
 
-// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
+// ErrorCode is the error, or 0; after an error, other fields may only hold their
+// defaults.
 func (v ResponsePartition) ErrorCode() fastcodec.ErrorCode { return v.m.ErrorCode(v.off + 4) }
 
 // LeaderID is the node ID of the leader that the voter knows; -1 if it knows none.

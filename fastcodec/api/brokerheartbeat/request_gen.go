@@ -55,15 +55,15 @@ func (m *Request) BrokerID() int32 { return m.c.Int32(0) }
 func (m *Request) BrokerEpoch() int64 { return m.c.Int64(4) }
 
 // CurrentMetadataOffset is the offset of the last metadata record that the broker has
-// applied.
+// applied; -1 if there is none yet.
 func (m *Request) CurrentMetadataOffset() int64 { return m.c.Int64(12) }
 
-// WantFence reports whether the broker asks to stay fenced, because it can't serve
-// clients yet.
+// WantFence reports whether the broker asks to be fenced, as it does while it starts and
+// can't serve clients yet.
 func (m *Request) WantFence() bool { return m.c.Bool(20) }
 
-// WantShutDown reports whether the broker asks to shut down, after its partitions have
-// other leaders.
+// WantShutDown reports whether the broker asks to shut down, after the controller has
+// ended its leadership of partitions.
 func (m *Request) WantShutDown() bool { return m.c.Bool(21) }
 
 // OfflineLogDirs are the IDs of the log directories that have failed. From version 1,
@@ -79,8 +79,8 @@ func (m *Request) OfflineLogDirs() fastcodec.UUIDs {
 	return fastcodec.UUIDs{Wire: m.c.Bytes(t[0], t[1])}
 }
 
-// CordonedLogDirs are the IDs of the log directories that accept no new replicas; null
-// to leave them unchanged. Version 2 only, tag 1.
+// CordonedLogDirs are the IDs of the log directories that should receive no new
+// replicas; null to leave them unchanged. Version 2 only, tag 1.
 func (m *Request) CordonedLogDirs() fastcodec.UUIDs {
 	if m.c.Version < 2 || m.s[0] == 0 {
 		return fastcodec.UUIDs{}

@@ -19,19 +19,19 @@ type RequestData struct {
 	// any other value, including -1. Default -1.
 	BrokerEpoch int64 `kafka:"BrokerEpoch = -1"`
 	// CurrentMetadataOffset is the offset of the last metadata record that the broker has
-	// applied.
+	// applied; -1 if there is none yet.
 	CurrentMetadataOffset int64
-	// WantFence reports whether the broker asks to stay fenced, because it can't serve
-	// clients yet.
+	// WantFence reports whether the broker asks to be fenced, as it does while it starts and
+	// can't serve clients yet.
 	WantFence bool
-	// WantShutDown reports whether the broker asks to shut down, after its partitions have
-	// other leaders.
+	// WantShutDown reports whether the broker asks to shut down, after the controller has
+	// ended its leadership of partitions.
 	WantShutDown bool
 	// OfflineLogDirs are the IDs of the log directories that have failed. From version 1,
 	// tag 0.
 	OfflineLogDirs []fastcodec.UUID `kafka:"OfflineLogDirs 1+ tag 0"`
-	// CordonedLogDirs are the IDs of the log directories that accept no new replicas; null
-	// to leave them unchanged. Version 2 only, tag 1.
+	// CordonedLogDirs are the IDs of the log directories that should receive no new
+	// replicas; null to leave them unchanged. Version 2 only, tag 1.
 	CordonedLogDirs []fastcodec.UUID `kafka:"CordonedLogDirs 2+ null = null tag 1"`
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag

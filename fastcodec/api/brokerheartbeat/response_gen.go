@@ -42,10 +42,12 @@ func (m *Response) Reset() { m.c.Reset() }
 // unless it exceeded a quota.
 func (m *Response) ThrottleTimeMs() int32 { return m.c.Int32(0) }
 
-// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
+// ErrorCode is the error, or 0; after an error, other fields may only hold their
+// defaults.
 func (m *Response) ErrorCode() fastcodec.ErrorCode { return m.c.ErrorCode(4) }
 
-// IsCaughtUp reports whether the broker's metadata is recent enough to serve clients.
+// IsCaughtUp reports whether the broker has applied the metadata log up to its own
+// registration.
 func (m *Response) IsCaughtUp() bool { return m.c.Bool(6) }
 
 // IsFenced reports whether the broker is fenced, which means that it leads no partitions

@@ -16,9 +16,11 @@ type ResponseData struct {
 	// ThrottleTimeMs is the time that the client must wait before its next request, in ms; 0
 	// unless it exceeded a quota.
 	ThrottleTimeMs int32
-	// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
+	// ErrorCode is the error, or 0; after an error, other fields may only hold their
+	// defaults.
 	ErrorCode fastcodec.ErrorCode
-	// IsCaughtUp reports whether the broker's metadata is recent enough to serve clients.
+	// IsCaughtUp reports whether the broker has applied the metadata log up to its own
+	// registration.
 	IsCaughtUp bool
 	// IsFenced reports whether the broker is fenced, which means that it leads no partitions
 	// and Metadata doesn't list it. Default true.

@@ -65,7 +65,8 @@ func (m *Request) Listeners() RequestListeners {
 	return RequestListeners{view.Of(&m.c), view.List{N: m.s[2], Base: m.s[3]}}
 }
 
-// Features are the features that the broker supports.
+// Features are the features that the broker supports; before version 4, brokers omit
+// those whose lowest level is 0.
 func (m *Request) Features() RequestFeatures {
 	return RequestFeatures{view.Of(&m.c), view.List{N: m.s[4], Base: m.s[5]}}
 }
@@ -90,8 +91,8 @@ func (m *Request) LogDirs() fastcodec.UUIDs {
 	return fastcodec.UUIDs{Wire: m.c.Bytes(m.s[8], m.s[9])}
 }
 
-// PreviousBrokerEpoch is the broker epoch before a clean shutdown; -1 after any other
-// shutdown. From version 3, default -1.
+// PreviousBrokerEpoch is the broker epoch before a clean shutdown; -1 if the shutdown
+// wasn't clean or the epoch is unknown. From version 3, default -1.
 func (m *Request) PreviousBrokerEpoch() int64 {
 	if m.c.Version < 3 {
 		return -1

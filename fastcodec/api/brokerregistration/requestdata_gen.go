@@ -22,7 +22,8 @@ type RequestData struct {
 	IncarnationID fastcodec.UUID `kafka:"IncarnationId"`
 	// Listeners are the addresses of the node, one per listener.
 	Listeners []RequestListenerData
-	// Features are the features that the broker supports.
+	// Features are the features that the broker supports; before version 4, brokers omit
+	// those whose lowest level is 0.
 	Features []RequestFeatureData
 	// Rack is the rack of the broker (broker.rack); null if not set.
 	Rack []byte `kafka:"Rack string null"`
@@ -31,8 +32,8 @@ type RequestData struct {
 	IsMigratingZkBroker bool `kafka:"IsMigratingZkBroker 1+"`
 	// LogDirs are the IDs of the available log directories. From version 2.
 	LogDirs []fastcodec.UUID `kafka:"LogDirs 2+ ignorable"`
-	// PreviousBrokerEpoch is the broker epoch before a clean shutdown; -1 after any other
-	// shutdown. From version 3, default -1.
+	// PreviousBrokerEpoch is the broker epoch before a clean shutdown; -1 if the shutdown
+	// wasn't clean or the epoch is unknown. From version 3, default -1.
 	PreviousBrokerEpoch int64 `kafka:"PreviousBrokerEpoch 3+ = -1 ignorable"`
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag

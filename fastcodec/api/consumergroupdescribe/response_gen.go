@@ -85,7 +85,8 @@ type ResponseGroup struct {
 	s *[12]uint32
 }
 
-// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
+// ErrorCode is the error, or 0; after an error, other fields may only hold their
+// defaults.
 func (v ResponseGroup) ErrorCode() fastcodec.ErrorCode { return v.m.ErrorCode(v.s[0]) }
 
 // ErrorMessage is the server's text for the error code, if it gives one. Can be null.
@@ -199,7 +200,8 @@ func (v ResponseMember) Assignment() ResponseAssignment {
 	return ResponseAssignment{view.Of(v.m), (*[3]uint32)(v.m.Words(v.s[14]))}
 }
 
-// TargetAssignment is the assignment that the member will have after the rebalance.
+// TargetAssignment is the assignment that the member is moving to, as computed for
+// AssignmentEpoch.
 func (v ResponseMember) TargetAssignment() ResponseAssignment {
 	return ResponseAssignment{view.Of(v.m), (*[3]uint32)(v.m.Words(v.s[15]))}
 }

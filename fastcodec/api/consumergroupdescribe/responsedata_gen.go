@@ -29,7 +29,8 @@ func NewResponseData() ResponseData { return ResponseData{} }
 // ResponseGroupData is a ResponseGroup to write. Its zero value has Kafka's defaults
 // except for AuthorizedOperations, which NewResponseGroupData sets.
 type ResponseGroupData struct {
-	// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
+	// ErrorCode is the error, or 0; after an error, other fields may only hold their
+	// defaults.
 	ErrorCode fastcodec.ErrorCode
 	// ErrorMessage is the server's text for the error code, if it gives one. Can be null.
 	ErrorMessage []byte `kafka:"ErrorMessage string null = null"`
@@ -82,7 +83,8 @@ type ResponseMemberData struct {
 	SubscribedTopicRegex []byte `kafka:"SubscribedTopicRegex string null = null"`
 	// Assignment is the current assignment of the member.
 	Assignment ResponseAssignmentData
-	// TargetAssignment is the assignment that the member will have after the rebalance.
+	// TargetAssignment is the assignment that the member is moving to, as computed for
+	// AssignmentEpoch.
 	TargetAssignment ResponseAssignmentData
 	// MemberType is the protocol that the member uses: 0 classic, 1 consumer; -1 unknown.
 	// Version 1 only, default -1.

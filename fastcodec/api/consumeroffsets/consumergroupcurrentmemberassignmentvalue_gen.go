@@ -45,7 +45,8 @@ func (m *ConsumerGroupCurrentMemberAssignmentValue) Reset() { m.c.Reset() }
 // MemberEpoch is the epoch of the member's assignment; -2 while a static member is away.
 func (m *ConsumerGroupCurrentMemberAssignmentValue) MemberEpoch() int32 { return m.c.Int32(0) }
 
-// PreviousMemberEpoch is the member epoch before this one.
+// PreviousMemberEpoch is the member epoch before the latest step of a rebalance; can
+// equal MemberEpoch.
 func (m *ConsumerGroupCurrentMemberAssignmentValue) PreviousMemberEpoch() int32 { return m.c.Int32(4) }
 
 // State is the state of the member: 0 stable, 1 has to release partitions, 2 waits for
@@ -114,7 +115,8 @@ func (v ConsumerGroupCurrentMemberAssignmentValueTopicPartition) Partitions() fa
 }
 
 // AssignmentEpochs are the epochs in which the member received the partitions, in the
-// same order; reset to 0 when a static member leaves; null if unknown. Tag 0.
+// same order; reset to 0 when a static member leaves; empty if unknown. Can be null, tag
+// 0.
 func (v ConsumerGroupCurrentMemberAssignmentValueTopicPartition) AssignmentEpochs() fastcodec.Int32s {
 	if view.Debug {
 		_ = view.Of(v.m)

@@ -15,7 +15,8 @@ import (
 type ConsumerGroupCurrentMemberAssignmentValueData struct {
 	// MemberEpoch is the epoch of the member's assignment; -2 while a static member is away.
 	MemberEpoch int32
-	// PreviousMemberEpoch is the member epoch before this one.
+	// PreviousMemberEpoch is the member epoch before the latest step of a rebalance; can
+	// equal MemberEpoch.
 	PreviousMemberEpoch int32
 	// State is the state of the member: 0 stable, 1 has to release partitions, 2 waits for
 	// partitions that others release.
@@ -48,7 +49,8 @@ type ConsumerGroupCurrentMemberAssignmentValueTopicPartitionData struct {
 	// Partitions are the numbers of the partitions.
 	Partitions []int32
 	// AssignmentEpochs are the epochs in which the member received the partitions, in the
-	// same order; reset to 0 when a static member leaves; null if unknown. Tag 0.
+	// same order; reset to 0 when a static member leaves; empty if unknown. Can be null, tag
+	// 0.
 	AssignmentEpochs []int32 `kafka:"AssignmentEpochs null tag 0"`
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag

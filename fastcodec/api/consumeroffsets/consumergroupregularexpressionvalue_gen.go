@@ -38,7 +38,8 @@ func (m *ConsumerGroupRegularExpressionValue) Parse(body []byte, version int16) 
 // settings stay for the next Parse. Call no accessor until then.
 func (m *ConsumerGroupRegularExpressionValue) Reset() { m.c.Reset() }
 
-// Topics are the names of the topics that match.
+// Topics are the names of the topics that match, except those that the member whose
+// heartbeat started the matching may not describe.
 func (m *ConsumerGroupRegularExpressionValue) Topics() fastcodec.Strings {
 	return m.c.Strings(m.s[0], m.s[1])
 }

@@ -12,7 +12,8 @@ import (
 // ConsumerGroupRegularExpressionValueData is a ConsumerGroupRegularExpressionValue to
 // write. Its zero value has Kafka's defaults.
 type ConsumerGroupRegularExpressionValueData struct {
-	// Topics are the names of the topics that match.
+	// Topics are the names of the topics that match, except those that the member whose
+	// heartbeat started the matching may not describe.
 	Topics [][]byte `kafka:"Topics string"`
 	// VersionField is the offset in the metadata log up to which topics were matched.
 	// Kafka's Version.

@@ -10,9 +10,9 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/view"
 )
 
-// ConsumerGroupTargetAssignmentMemberValue lists the partitions that the member will
-// have after the rebalance. It is Kafka's ConsumerGroupTargetAssignmentMemberValue,
-// version 0.
+// ConsumerGroupTargetAssignmentMemberValue lists the partitions that the target
+// assignment gives to the member. It is Kafka's
+// ConsumerGroupTargetAssignmentMemberValue, version 0.
 //
 //	Topics  []ConsumerGroupTargetAssignmentMemberValueTopic  Kafka's TopicPartitions
 type ConsumerGroupTargetAssignmentMemberValue struct {

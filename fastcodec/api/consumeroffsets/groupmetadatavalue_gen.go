@@ -126,15 +126,15 @@ func (v GroupMetadataValueMember) GroupInstanceID() []byte {
 	return v.m.Bytes(v.s[2], v.s[3])
 }
 
-// ClientID is the client.id of the member.
+// ClientID is the client.id that the member first joined with.
 func (v GroupMetadataValueMember) ClientID() []byte { return v.m.Bytes(v.s[4], v.s[5]) }
 
-// ClientHost is the address that the member connects from, after a slash, as in
+// ClientHost is the address that the member first joined from, after a slash, as in
 // /127.0.0.1.
 func (v GroupMetadataValueMember) ClientHost() []byte { return v.m.Bytes(v.s[6], v.s[7]) }
 
-// RebalanceTimeout is the time that the member has to rejoin during a rebalance, in ms;
-// -1 to use sessionTimeout. From version 1, default -1.
+// RebalanceTimeout is the time that the member may need to rejoin during a rebalance, in
+// ms; -1 to use sessionTimeout. From version 1, default -1.
 func (v GroupMetadataValueMember) RebalanceTimeout() int32 {
 	if v.m.Version < 1 {
 		return -1

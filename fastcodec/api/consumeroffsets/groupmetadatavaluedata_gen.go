@@ -53,13 +53,13 @@ type GroupMetadataValueMemberData struct {
 	// GroupInstanceID is the member's group.instance.id, which lets it keep its partitions
 	// over a restart; null if it has none. From version 3.
 	GroupInstanceID []byte `kafka:"groupInstanceId string 3+ null = null ignorable"`
-	// ClientID is the client.id of the member.
+	// ClientID is the client.id that the member first joined with.
 	ClientID []byte `kafka:"clientId string"`
-	// ClientHost is the address that the member connects from, after a slash, as in
+	// ClientHost is the address that the member first joined from, after a slash, as in
 	// /127.0.0.1.
 	ClientHost []byte `kafka:"clientHost string"`
-	// RebalanceTimeout is the time that the member has to rejoin during a rebalance, in ms;
-	// -1 to use sessionTimeout. From version 1, default -1.
+	// RebalanceTimeout is the time that the member may need to rejoin during a rebalance, in
+	// ms; -1 to use sessionTimeout. From version 1, default -1.
 	RebalanceTimeout int32 `kafka:"rebalanceTimeout 1+ = -1 ignorable"`
 	// SessionTimeout is the time without a heartbeat after which the coordinator removes the
 	// member, in ms.

@@ -48,8 +48,8 @@ func (m *OffsetCommitValue) Reset() { m.c.Reset() }
 // Offset is the offset of the next record to read.
 func (m *OffsetCommitValue) Offset() int64 { return m.c.Int64(0) }
 
-// LeaderEpoch is the leader epoch of the record before the offset; -1 if unknown. From
-// version 3, default -1.
+// LeaderEpoch is the leader epoch that goes with the offset, usually that of the
+// preceding record; -1 if unknown. From version 3, default -1.
 func (m *OffsetCommitValue) LeaderEpoch() int32 {
 	if m.c.Version < 3 {
 		return -1
@@ -63,7 +63,7 @@ func (m *OffsetCommitValue) Metadata() []byte { return m.c.Bytes(m.s[0], m.s[1])
 // CommitTimestamp is the time of the commit, in Unix ms.
 func (m *OffsetCommitValue) CommitTimestamp() int64 { return m.c.Int64(m.s[1]) }
 
-// ExpireTimestamp is the time at which the offset expires, in Unix ms; -1 for the
+// ExpireTimestamp is the time after which the offset can expire, in Unix ms; -1 for the
 // broker's default. Version 1 only, default -1.
 func (m *OffsetCommitValue) ExpireTimestamp() int64 {
 	if m.c.Version < 1 || m.c.Version > 1 {

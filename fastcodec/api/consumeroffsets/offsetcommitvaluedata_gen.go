@@ -15,14 +15,14 @@ import (
 type OffsetCommitValueData struct {
 	// Offset is the offset of the next record to read.
 	Offset int64 `kafka:"offset"`
-	// LeaderEpoch is the leader epoch of the record before the offset; -1 if unknown. From
-	// version 3, default -1.
+	// LeaderEpoch is the leader epoch that goes with the offset, usually that of the
+	// preceding record; -1 if unknown. From version 3, default -1.
 	LeaderEpoch int32 `kafka:"leaderEpoch 3+ = -1 ignorable"`
 	// Metadata is the text that the client stored with the offset.
 	Metadata []byte `kafka:"metadata string"`
 	// CommitTimestamp is the time of the commit, in Unix ms.
 	CommitTimestamp int64 `kafka:"commitTimestamp"`
-	// ExpireTimestamp is the time at which the offset expires, in Unix ms; -1 for the
+	// ExpireTimestamp is the time after which the offset can expire, in Unix ms; -1 for the
 	// broker's default. Version 1 only, default -1.
 	ExpireTimestamp int64 `kafka:"expireTimestamp 1 = -1 ignorable"`
 	// TopicID is the UUID of the topic; zero if unknown. Version 4 only, tag 0.

@@ -50,7 +50,7 @@ func (m *Assignment) Topics() AssignmentTopics {
 	return AssignmentTopics{view.Of(&m.c), view.List{N: m.s[0], Base: m.s[1]}}
 }
 
-// UserData is the assignor's own data; null if there is none.
+// UserData is the assignor's own data; null or empty if there is none.
 func (m *Assignment) UserData() []byte { return m.c.Bytes(m.s[2], m.s[3]) }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.

@@ -14,7 +14,7 @@ type AssignmentData struct {
 	// Topics are the partitions that the consumer should read, by topic. Kafka's
 	// AssignedPartitions.
 	Topics []AssignmentTopicData `kafka:"AssignedPartitions"`
-	// UserData is the assignor's own data; null if there is none.
+	// UserData is the assignor's own data; null or empty if there is none.
 	UserData []byte `kafka:"UserData bytes null = null"`
 
 	mem []memoryAssignment // see encode.Hidden

@@ -47,7 +47,7 @@ func (m *Subscription) Reset() { m.c.Reset() }
 // Topics are the names of the topics that the consumer wants to read.
 func (m *Subscription) Topics() fastcodec.Strings { return m.c.Strings(m.s[0], m.s[1]) }
 
-// UserData is the assignor's own data; null if there is none.
+// UserData is the assignor's own data; null or empty if there is none.
 func (m *Subscription) UserData() []byte { return m.c.Bytes(m.s[2], m.s[3]) }
 
 // OwnedPartitions are the partitions that the consumer currently holds, by topic. From

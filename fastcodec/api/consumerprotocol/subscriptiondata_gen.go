@@ -14,7 +14,7 @@ import (
 type SubscriptionData struct {
 	// Topics are the names of the topics that the consumer wants to read.
 	Topics [][]byte `kafka:"Topics string"`
-	// UserData is the assignor's own data; null if there is none.
+	// UserData is the assignor's own data; null or empty if there is none.
 	UserData []byte `kafka:"UserData bytes null = null"`
 	// OwnedPartitions are the partitions that the consumer currently holds, by topic. From
 	// version 1.

@@ -10,7 +10,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/view"
 )
 
-// Response lists the replicated partitions that the broker still leads. It is Kafka's
+// Response lists the partitions that still need another leader. It is Kafka's
 // ControlledShutdownResponse, versions 0 to 3.
 //
 //	ErrorCode            int16
@@ -57,11 +57,12 @@ func (m *Response) Partitions() iter.Seq[ResponseRemainingPartition] {
 	}
 }
 
-// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
+// ErrorCode is the error, or 0; after an error, other fields may only hold their
+// defaults.
 func (m *Response) ErrorCode() fastcodec.ErrorCode { return m.c.ErrorCode(0) }
 
-// RemainingPartitions are the partitions that the broker still leads, except those with
-// only one replica.
+// RemainingPartitions are the partitions that the broker still leads, except those that
+// have only one replica or are being deleted.
 func (m *Response) RemainingPartitions() ResponseRemainingPartitions {
 	return ResponseRemainingPartitions{view.Of(&m.c), view.List{N: m.s[0], Base: m.s[1]}}
 }

@@ -12,10 +12,11 @@ import (
 
 // ResponseData is a Response to write. Its zero value has Kafka's defaults.
 type ResponseData struct {
-	// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
+	// ErrorCode is the error, or 0; after an error, other fields may only hold their
+	// defaults.
 	ErrorCode fastcodec.ErrorCode
-	// RemainingPartitions are the partitions that the broker still leads, except those with
-	// only one replica.
+	// RemainingPartitions are the partitions that the broker still leads, except those that
+	// have only one replica or are being deleted.
 	RemainingPartitions []ResponseRemainingPartitionData
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag

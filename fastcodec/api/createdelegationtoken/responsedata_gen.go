@@ -12,7 +12,8 @@ import (
 
 // ResponseData is a Response to write. Its zero value has Kafka's defaults.
 type ResponseData struct {
-	// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
+	// ErrorCode is the error, or 0; after an error, other fields may only hold their
+	// defaults.
 	ErrorCode fastcodec.ErrorCode
 	// PrincipalType is the type of the token's owner, usually User.
 	PrincipalType []byte `kafka:"PrincipalType string"`

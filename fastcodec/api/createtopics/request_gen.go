@@ -71,7 +71,8 @@ func (m *Request) Topics() RequestTopics {
 	return RequestTopics{view.Of(&m.c), view.List{N: m.s[0], Base: m.s[1]}}
 }
 
-// TimeoutMs is the time that the client is willing to wait, in ms. Default 60000.
+// TimeoutMs is the time that the client is willing to wait, in ms; with 0, a KRaft
+// controller times out at once. Default 60000.
 func (m *Request) TimeoutMs() int32 { return m.c.Int32(m.s[2]) }
 
 // ValidateOnly reports whether to check the request without creating any topic. From
@@ -134,7 +135,7 @@ func (v RequestTopic) Partitions() RequestPartitions {
 	return RequestPartitions{view.Of(v.m), view.List{N: v.s[2], Base: v.s[3]}, v.s}
 }
 
-// Configs are the settings that differ from the defaults.
+// Configs are the settings that override the defaults.
 func (v RequestTopic) Configs() RequestConfigs {
 	return RequestConfigs{view.Of(v.m), view.List{N: v.s[4], Base: v.s[5]}}
 }

@@ -15,7 +15,8 @@ import (
 type RequestData struct {
 	// Topics are the topics to create.
 	Topics []RequestTopicData
-	// TimeoutMs is the time that the client is willing to wait, in ms. Default 60000.
+	// TimeoutMs is the time that the client is willing to wait, in ms; with 0, a KRaft
+	// controller times out at once. Default 60000.
 	TimeoutMs int32 `kafka:"timeoutMs = 60000"`
 	// ValidateOnly reports whether to check the request without creating any topic. From
 	// version 1.
@@ -261,7 +262,7 @@ type RequestTopicData struct {
 	// Partitions are the brokers for each partition; empty to let the controller choose.
 	// Kafka's Assignments.
 	Partitions []RequestPartitionData `kafka:"Assignments"`
-	// Configs are the settings that differ from the defaults.
+	// Configs are the settings that override the defaults.
 	Configs []RequestConfigData
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag

@@ -105,7 +105,8 @@ func (v ResponseTopic) TopicID() fastcodec.UUID {
 	return v.m.UUID(v.s[1])
 }
 
-// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
+// ErrorCode is the error, or 0; after an error, other fields may only hold their
+// defaults.
 func (v ResponseTopic) ErrorCode() fastcodec.ErrorCode {
 	d := uint32(0)
 	if v.m.Version >= 7 {
@@ -123,8 +124,8 @@ func (v ResponseTopic) ErrorMessage() []byte {
 	return v.m.Bytes(v.s[2], v.s[3])
 }
 
-// TopicConfigErrorCode is the reason why NumPartitions, ReplicationFactor and Configs
-// are withheld although the topic has no error, or 0. From version 5, tag 0.
+// TopicConfigErrorCode is the error that kept NumPartitions, ReplicationFactor and
+// Configs out of a successful result; 0 if there is none. From version 5, tag 0.
 func (v ResponseTopic) TopicConfigErrorCode() fastcodec.ErrorCode {
 	if view.Debug {
 		_ = view.Of(v.m)

@@ -35,13 +35,14 @@ type ResponseTopicData struct {
 	// TopicID is the UUID of the new topic; zero after an error; meaningless if the request
 	// only validated. Version 7 only.
 	TopicID fastcodec.UUID `kafka:"TopicId 7+ ignorable or Topic"`
-	// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
+	// ErrorCode is the error, or 0; after an error, other fields may only hold their
+	// defaults.
 	ErrorCode fastcodec.ErrorCode
 	// ErrorMessage is the server's text for the error code, if it gives one. From version 1,
 	// can be null.
 	ErrorMessage []byte `kafka:"ErrorMessage string 1+ null ignorable"`
-	// TopicConfigErrorCode is the reason why NumPartitions, ReplicationFactor and Configs
-	// are withheld although the topic has no error, or 0. From version 5, tag 0.
+	// TopicConfigErrorCode is the error that kept NumPartitions, ReplicationFactor and
+	// Configs out of a successful result; 0 if there is none. From version 5, tag 0.
 	TopicConfigErrorCode fastcodec.ErrorCode `kafka:"TopicConfigErrorCode 5+ tag 0 ignorable"`
 	// NumPartitions is the number of partitions; -1 if the client may not see it. From
 	// version 5, default -1.

@@ -113,8 +113,8 @@ func (v RequestFilter) PrincipalFilter() []byte { return v.m.Bytes(v.s[3], v.s[4
 // HostFilter is the host that the ACLs must name; null for any.
 func (v RequestFilter) HostFilter() []byte { return v.m.Bytes(v.s[5], v.s[6]) }
 
-// Operation is the operation to match, such as 1 any, 2 all, 3 read, 4 write, 5 create
-// or 6 delete. See the constants such as [fastcodec.ACLOperationAny].
+// Operation is the operation that the ACLs must name, such as 2 all, 3 read, 4 write, 5
+// create or 6 delete; 1 for any. See the constants such as [fastcodec.ACLOperationAny].
 func (v RequestFilter) Operation() int8 { return v.m.Int8(v.s[6]) }
 
 // PermissionType is the permission type to match: 1 any, 2 deny, 3 allow. See the

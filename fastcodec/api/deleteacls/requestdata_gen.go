@@ -43,8 +43,8 @@ type RequestFilterData struct {
 	PrincipalFilter []byte `kafka:"PrincipalFilter string null"`
 	// HostFilter is the host that the ACLs must name; null for any.
 	HostFilter []byte `kafka:"HostFilter string null"`
-	// Operation is the operation to match, such as 1 any, 2 all, 3 read, 4 write, 5 create
-	// or 6 delete. See the constants such as [fastcodec.ACLOperationAny].
+	// Operation is the operation that the ACLs must name, such as 2 all, 3 read, 4 write, 5
+	// create or 6 delete; 1 for any. See the constants such as [fastcodec.ACLOperationAny].
 	Operation int8
 	// PermissionType is the permission type to match: 1 any, 2 deny, 3 allow. See the
 	// constants such as [fastcodec.ACLPermissionAny].

@@ -158,10 +158,11 @@ func (v ResponsePartition) Topic() []byte { return ResponseTopic{m: v.m, s: v.to
 // PartitionIndex.
 func (v ResponsePartition) Partition() int32 { return v.m.Int32(v.off) }
 
-// LowWatermark is the first offset that any live replica still holds.
+// LowWatermark is the lowest log start offset among the live replicas.
 func (v ResponsePartition) LowWatermark() int64 { return v.m.Int64(v.off + 4) }
 
-// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
+// ErrorCode is the error, or 0; after an error, other fields may only hold their
+// defaults.
 func (v ResponsePartition) ErrorCode() fastcodec.ErrorCode { return v.m.ErrorCode(v.off + 12) }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.

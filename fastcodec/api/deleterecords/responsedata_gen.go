@@ -249,9 +249,10 @@ type ResponsePartitionData struct {
 	// Partition is the number of the partition, counted from 0 within its topic. Kafka's
 	// PartitionIndex.
 	Partition int32 `kafka:"PartitionIndex"`
-	// LowWatermark is the first offset that any live replica still holds.
+	// LowWatermark is the lowest log start offset among the live replicas.
 	LowWatermark int64
-	// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
+	// ErrorCode is the error, or 0; after an error, other fields may only hold their
+	// defaults.
 	ErrorCode fastcodec.ErrorCode
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag

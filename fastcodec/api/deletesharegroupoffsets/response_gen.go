@@ -96,7 +96,8 @@ func (v ResponseTopic) Topic() []byte { return v.m.Bytes(v.s[0], v.s[1]) }
 // new one.
 func (v ResponseTopic) TopicID() fastcodec.UUID { return v.m.UUID(v.s[1]) }
 
-// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
+// ErrorCode is the error, or 0; after an error, other fields may only hold their
+// defaults.
 func (v ResponseTopic) ErrorCode() fastcodec.ErrorCode { return v.m.ErrorCode(v.s[1] + 16) }
 
 // ErrorMessage is the server's text for the error code, if it gives one. Can be null.

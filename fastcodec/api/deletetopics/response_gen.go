@@ -93,8 +93,8 @@ type ResponseTopic struct {
 // Kafka's Name, can be null version 6 only.
 func (v ResponseTopic) Topic() []byte { return v.m.Bytes(v.s[0], v.s[1]) }
 
-// TopicID is the UUID of the topic; zero if the client sent an unknown name. Version 6
-// only.
+// TopicID is the UUID of the topic; can be zero after an error, if the client sent a
+// name. Version 6 only.
 func (v ResponseTopic) TopicID() fastcodec.UUID {
 	if v.m.Version < 6 {
 		return fastcodec.UUID{}
@@ -102,7 +102,8 @@ func (v ResponseTopic) TopicID() fastcodec.UUID {
 	return v.m.UUID(v.s[1])
 }
 
-// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
+// ErrorCode is the error, or 0; after an error, other fields may only hold their
+// defaults.
 func (v ResponseTopic) ErrorCode() fastcodec.ErrorCode {
 	d := uint32(0)
 	if v.m.Version >= 6 {

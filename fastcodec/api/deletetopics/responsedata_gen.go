@@ -32,10 +32,11 @@ type ResponseTopicData struct {
 	// Topic is the name of the topic; can be null after an error, if the client sent a UUID.
 	// Kafka's Name, can be null version 6 only.
 	Topic []byte `kafka:"Name string null 6+"`
-	// TopicID is the UUID of the topic; zero if the client sent an unknown name. Version 6
-	// only.
+	// TopicID is the UUID of the topic; can be zero after an error, if the client sent a
+	// name. Version 6 only.
 	TopicID fastcodec.UUID `kafka:"TopicId 6+ ignorable or Topic"`
-	// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
+	// ErrorCode is the error, or 0; after an error, other fields may only hold their
+	// defaults.
 	ErrorCode fastcodec.ErrorCode
 	// ErrorMessage is the server's text for the error code, if it gives one. From version 5,
 	// can be null.

@@ -76,8 +76,8 @@ func (m *Request) PrincipalFilter() []byte { return m.c.Bytes(m.s[2], m.s[3]) }
 // HostFilter is the host that the ACLs must name; null for any.
 func (m *Request) HostFilter() []byte { return m.c.Bytes(m.s[4], m.s[5]) }
 
-// Operation is the operation to match, such as 1 any, 2 all, 3 read, 4 write, 5 create
-// or 6 delete. See the constants such as [fastcodec.ACLOperationAny].
+// Operation is the operation that the ACLs must name, such as 2 all, 3 read, 4 write, 5
+// create or 6 delete; 1 for any. See the constants such as [fastcodec.ACLOperationAny].
 func (m *Request) Operation() int8 { return m.c.Int8(m.s[5]) }
 
 // PermissionType is the permission type to match: 1 any, 2 deny, 3 allow. See the

@@ -48,7 +48,8 @@ func (m *Response) Reset() { m.c.Reset() }
 // unless it exceeded a quota.
 func (m *Response) ThrottleTimeMs() int32 { return m.c.Int32(0) }
 
-// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
+// ErrorCode is the error, or 0; after an error, other fields may only hold their
+// defaults.
 func (m *Response) ErrorCode() fastcodec.ErrorCode { return m.c.ErrorCode(4) }
 
 // ErrorMessage is the server's text for the error code, if it gives one. Can be null.
@@ -75,9 +76,9 @@ func (m *Response) Brokers() ResponseBrokers {
 	return ResponseBrokers{view.Of(&m.c), view.List{N: m.s[4], Base: m.s[5]}}
 }
 
-// ClusterAuthorizedOperations is the set of operations that the client may perform on
-// the cluster: bit N for ACL operation N; -2147483648 if not requested. Default
-// -2147483648.
+// ClusterAuthorizedOperations is the client's rights on the cluster: bit N for ACL
+// operation N; 0 if it may not describe the cluster; -2147483648 if not requested.
+// Default -2147483648.
 func (m *Response) ClusterAuthorizedOperations() int32 { return m.c.Int32(m.s[6]) }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.

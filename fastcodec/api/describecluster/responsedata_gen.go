@@ -17,7 +17,8 @@ type ResponseData struct {
 	// ThrottleTimeMs is the time that the client must wait before its next request, in ms; 0
 	// unless it exceeded a quota.
 	ThrottleTimeMs int32
-	// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
+	// ErrorCode is the error, or 0; after an error, other fields may only hold their
+	// defaults.
 	ErrorCode fastcodec.ErrorCode
 	// ErrorMessage is the server's text for the error code, if it gives one. Can be null.
 	ErrorMessage []byte `kafka:"ErrorMessage string null = null"`
@@ -31,9 +32,9 @@ type ResponseData struct {
 	ControllerID int32 `kafka:"ControllerId = -1"`
 	// Brokers are the brokers or controllers, depending on EndpointType.
 	Brokers []ResponseBrokerData
-	// ClusterAuthorizedOperations is the set of operations that the client may perform on
-	// the cluster: bit N for ACL operation N; -2147483648 if not requested. Default
-	// -2147483648.
+	// ClusterAuthorizedOperations is the client's rights on the cluster: bit N for ACL
+	// operation N; 0 if it may not describe the cluster; -2147483648 if not requested.
+	// Default -2147483648.
 	ClusterAuthorizedOperations int32 `kafka:"ClusterAuthorizedOperations = -2147483648"`
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag

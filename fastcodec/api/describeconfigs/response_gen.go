@@ -85,7 +85,8 @@ type ResponseResult struct {
 	s *[8]uint32
 }
 
-// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
+// ErrorCode is the error, or 0; after an error, other fields may only hold their
+// defaults.
 func (v ResponseResult) ErrorCode() fastcodec.ErrorCode { return v.m.ErrorCode(v.s[0]) }
 
 // ErrorMessage is the server's text for the error code, if it gives one. Can be null.
@@ -184,8 +185,8 @@ func (v ResponseConfig) ConfigSource() int8 {
 // broker doesn't know its type.
 func (v ResponseConfig) IsSensitive() bool { return v.m.Bool(v.s[3] + 2) }
 
-// Synonyms are the places that set the value, in order of precedence; keys in other
-// units, such as log.retention.hours, can be missing. From version 1.
+// Synonyms are the places that set the value, in order of precedence; some can be
+// missing, such as a default or log.retention.hours. From version 1.
 func (v ResponseConfig) Synonyms() ResponseSynonyms {
 	if v.m.Version < 1 {
 		return ResponseSynonyms{l: view.List{Base: view.EmptyBase}}

@@ -29,7 +29,8 @@ func NewResponseData() ResponseData { return ResponseData{} }
 // ResponseResultData is a ResponseResult to write. Its zero value has Kafka's defaults
 // except for ErrorMessage, which NewResponseResultData sets.
 type ResponseResultData struct {
-	// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
+	// ErrorCode is the error, or 0; after an error, other fields may only hold their
+	// defaults.
 	ErrorCode fastcodec.ErrorCode
 	// ErrorMessage is the server's text for the error code, if it gives one. Can be null.
 	ErrorMessage []byte `kafka:"ErrorMessage string null"`
@@ -67,8 +68,8 @@ type ResponseConfigData struct {
 	// IsSensitive reports whether the value is left out, because it is a password or the
 	// broker doesn't know its type.
 	IsSensitive bool
-	// Synonyms are the places that set the value, in order of precedence; keys in other
-	// units, such as log.retention.hours, can be missing. From version 1.
+	// Synonyms are the places that set the value, in order of precedence; some can be
+	// missing, such as a default or log.retention.hours. From version 1.
 	Synonyms []ResponseSynonymData `kafka:"Synonyms 1+ ignorable"`
 	// ConfigType is the data type: 1 boolean, 2 string, 3 int, 4 short, 5 long, 6 double, 7
 	// list, 8 class, 9 password; 0 unknown. From version 3. See the constants such as

@@ -93,7 +93,8 @@ type ResponseGroup struct {
 	s *[14]uint32
 }
 
-// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
+// ErrorCode is the error, or 0; after an error, other fields may only hold their
+// defaults.
 func (v ResponseGroup) ErrorCode() fastcodec.ErrorCode { return v.m.ErrorCode(v.s[0]) }
 
 // ErrorMessage is the server's text for the error code, if it gives one. Version 6 only,
@@ -192,10 +193,10 @@ func (v ResponseMember) GroupInstanceID() []byte {
 	return v.m.Bytes(v.s[2], v.s[3])
 }
 
-// ClientID is the client.id of the member.
+// ClientID is the client.id that the member first joined with.
 func (v ResponseMember) ClientID() []byte { return v.m.Bytes(v.s[4], v.s[5]) }
 
-// ClientHost is the address that the member connects from, after a slash, as in
+// ClientHost is the address that the member first joined from, after a slash, as in
 // /127.0.0.1.
 func (v ResponseMember) ClientHost() []byte { return v.m.Bytes(v.s[6], v.s[7]) }
 

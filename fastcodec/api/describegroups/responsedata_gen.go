@@ -29,7 +29,8 @@ func NewResponseData() ResponseData { return ResponseData{} }
 // ResponseGroupData is a ResponseGroup to write. Its zero value has Kafka's defaults
 // except for AuthorizedOperations, which NewResponseGroupData sets.
 type ResponseGroupData struct {
-	// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
+	// ErrorCode is the error, or 0; after an error, other fields may only hold their
+	// defaults.
 	ErrorCode fastcodec.ErrorCode
 	// ErrorMessage is the server's text for the error code, if it gives one. Version 6 only,
 	// can be null.
@@ -67,9 +68,9 @@ type ResponseMemberData struct {
 	// GroupInstanceID is the member's group.instance.id, which lets it keep its partitions
 	// over a restart; null if it has none. From version 4.
 	GroupInstanceID []byte `kafka:"GroupInstanceId string 4+ null = null ignorable"`
-	// ClientID is the client.id of the member.
+	// ClientID is the client.id that the member first joined with.
 	ClientID []byte `kafka:"ClientId string"`
-	// ClientHost is the address that the member connects from, after a slash, as in
+	// ClientHost is the address that the member first joined from, after a slash, as in
 	// /127.0.0.1.
 	ClientHost []byte `kafka:"ClientHost string"`
 	// MemberMetadata is the member's data for the strategy; for consumers a

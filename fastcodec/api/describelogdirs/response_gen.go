@@ -10,8 +10,8 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/view"
 )
 
-// Response returns the size of each log directory and replica. It is Kafka's
-// DescribeLogDirsResponse, versions 0 to 5.
+// Response lists the log directories, with their disk space and the sizes of their
+// replicas. It is Kafka's DescribeLogDirsResponse, versions 0 to 5.
 //
 //	ThrottleTimeMs  int32
 //	ErrorCode       int16             from version 3
@@ -133,8 +133,7 @@ func (v ResponseResult) Partitions() iter.Seq[ResponsePartition] {
 	}
 }
 
-// ErrorCode is the state of the directory: KAFKA_STORAGE_ERROR if its disk has failed, 0
-// if it works.
+// ErrorCode is the error, or 0; KAFKA_STORAGE_ERROR if the directory is offline.
 func (v ResponseResult) ErrorCode() fastcodec.ErrorCode { return v.m.ErrorCode(v.s[0]) }
 
 // LogDir is the absolute path of the log directory.
@@ -294,8 +293,8 @@ func (v ResponsePartition) Partition() int32 { return v.m.Int32(v.off) }
 // PartitionSize is the size of the replica's log segments in this directory, in bytes.
 func (v ResponsePartition) PartitionSize() int64 { return v.m.Int64(v.off + 4) }
 
-// OffsetLag is the number of offsets that a future replica is behind the current one;
-// for a current replica normally 0, even if it trails its leader.
+// OffsetLag is the number of offsets that a future replica trails the current one;
+// normally 0 for a current replica, even if it lags; -1 if unknown.
 func (v ResponsePartition) OffsetLag() int64 { return v.m.Int64(v.off + 12) }
 
 // IsFutureKey reports whether AlterReplicaLogDirs is still copying the replica to this

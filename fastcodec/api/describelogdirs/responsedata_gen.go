@@ -32,8 +32,7 @@ func NewResponseData() ResponseData { return ResponseData{} }
 // ResponseResultData is a ResponseResult to write. Its zero value has Kafka's defaults
 // except for TotalBytes and UsableBytes, which NewResponseResultData sets.
 type ResponseResultData struct {
-	// ErrorCode is the state of the directory: KAFKA_STORAGE_ERROR if its disk has failed, 0
-	// if it works.
+	// ErrorCode is the error, or 0; KAFKA_STORAGE_ERROR if the directory is offline.
 	ErrorCode fastcodec.ErrorCode
 	// LogDir is the absolute path of the log directory.
 	LogDir []byte `kafka:"LogDir string"`
@@ -101,8 +100,8 @@ type ResponsePartitionData struct {
 	Partition int32 `kafka:"PartitionIndex"`
 	// PartitionSize is the size of the replica's log segments in this directory, in bytes.
 	PartitionSize int64
-	// OffsetLag is the number of offsets that a future replica is behind the current one;
-	// for a current replica normally 0, even if it trails its leader.
+	// OffsetLag is the number of offsets that a future replica trails the current one;
+	// normally 0 for a current replica, even if it lags; -1 if unknown.
 	OffsetLag int64
 	// IsFutureKey reports whether AlterReplicaLogDirs is still copying the replica to this
 	// directory.

@@ -154,14 +154,15 @@ func (v ResponsePartition) Topic() []byte { return ResponseTopic{m: v.m, s: v.to
 // PartitionIndex.
 func (v ResponsePartition) Partition() int32 { return v.m.Int32(v.s[0]) }
 
-// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
+// ErrorCode is the error, or 0; after an error, other fields may only hold their
+// defaults.
 func (v ResponsePartition) ErrorCode() fastcodec.ErrorCode { return v.m.ErrorCode(v.s[0] + 4) }
 
 // ErrorMessage is the server's text for the error code, if it gives one. Can be null.
 func (v ResponsePartition) ErrorMessage() []byte { return v.m.Bytes(v.s[1], v.s[2]) }
 
-// ActiveProducers are the idempotent and transactional producers that have written
-// recently or have an open transaction.
+// ActiveProducers are the idempotent and transactional producers whose state the replica
+// still keeps.
 func (v ResponsePartition) ActiveProducers() ResponseActiveProducers {
 	return ResponseActiveProducers{view.Of(v.m), view.List{N: v.s[3], Base: v.s[4]}}
 }
@@ -211,7 +212,7 @@ type ResponseActiveProducer struct {
 	off uint32
 }
 
-// ProducerID is the ID of the producer, assigned by InitProducerId.
+// ProducerID is the ID of the producer.
 func (v ResponseActiveProducer) ProducerID() int64 { return v.m.Int64(v.off) }
 
 // ProducerEpoch is the epoch of the producer.

@@ -249,12 +249,13 @@ type ResponsePartitionData struct {
 	// Partition is the number of the partition, counted from 0 within its topic. Kafka's
 	// PartitionIndex.
 	Partition int32 `kafka:"PartitionIndex"`
-	// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
+	// ErrorCode is the error, or 0; after an error, other fields may only hold their
+	// defaults.
 	ErrorCode fastcodec.ErrorCode
 	// ErrorMessage is the server's text for the error code, if it gives one. Can be null.
 	ErrorMessage []byte `kafka:"ErrorMessage string null = null"`
-	// ActiveProducers are the idempotent and transactional producers that have written
-	// recently or have an open transaction.
+	// ActiveProducers are the idempotent and transactional producers whose state the replica
+	// still keeps.
 	ActiveProducers []ResponseActiveProducerData
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
@@ -267,7 +268,7 @@ func NewResponsePartitionData() ResponsePartitionData { return ResponsePartition
 // Kafka's defaults except for LastSequence, LastTimestamp and CurrentTxnStartOffset,
 // which NewResponseActiveProducerData sets.
 type ResponseActiveProducerData struct {
-	// ProducerID is the ID of the producer, assigned by InitProducerId.
+	// ProducerID is the ID of the producer.
 	ProducerID int64 `kafka:"ProducerId"`
 	// ProducerEpoch is the epoch of the producer.
 	ProducerEpoch int32

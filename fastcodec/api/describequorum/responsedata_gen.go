@@ -257,7 +257,8 @@ type ResponsePartitionData struct {
 	// Partition is the number of the partition, counted from 0 within its topic. Kafka's
 	// PartitionIndex.
 	Partition int32 `kafka:"PartitionIndex"`
-	// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
+	// ErrorCode is the error, or 0; a controller that doesn't lead answers
+	// NOT_LEADER_OR_FOLLOWER here, and 0 in the response's ErrorCode.
 	ErrorCode fastcodec.ErrorCode
 	// ErrorMessage is the server's text for the error code, if it gives one. Version 2 only,
 	// can be null.

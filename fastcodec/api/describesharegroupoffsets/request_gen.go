@@ -83,7 +83,7 @@ type RequestGroup struct {
 func (v RequestGroup) GroupID() []byte { return v.m.Bytes(v.s[0], v.s[1]) }
 
 // Topics are the topics, with the partitions to describe; null for all that the group
-// has a state for.
+// has a state for and the client may describe.
 func (v RequestGroup) Topics() RequestTopics {
 	return RequestTopics{view.Of(v.m), view.List{N: v.s[2], Base: v.s[3]}}
 }

@@ -27,7 +27,7 @@ type RequestGroupData struct {
 	// GroupID is the ID of the group (group.id).
 	GroupID []byte `kafka:"GroupId string"`
 	// Topics are the topics, with the partitions to describe; null for all that the group
-	// has a state for.
+	// has a state for and the client may describe.
 	Topics []RequestTopicData `kafka:"Topics null"`
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag

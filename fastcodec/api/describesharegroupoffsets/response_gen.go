@@ -180,8 +180,8 @@ func (v ResponseTopic) Group() ResponseGroup { return ResponseGroup{m: v.m, s: v
 // Topic is the name of the topic. Kafka's TopicName.
 func (v ResponseTopic) Topic() []byte { return v.m.Bytes(v.s[0], v.s[1]) }
 
-// TopicID is the UUID of the topic; a topic that is deleted and created again receives a
-// new one.
+// TopicID is the UUID of the topic; all zeros if the topic is unknown or the client may
+// not describe it.
 func (v ResponseTopic) TopicID() fastcodec.UUID { return v.m.UUID(v.s[1]) }
 
 // Partitions are the partitions of this topic.
@@ -240,8 +240,8 @@ type ResponsePartition struct {
 // Topic is the name of the topic. Kafka's TopicName.
 func (v ResponsePartition) Topic() []byte { return ResponseTopic{m: v.m, s: v.topic}.Topic() }
 
-// TopicID is the UUID of the topic; a topic that is deleted and created again receives a
-// new one.
+// TopicID is the UUID of the topic; all zeros if the topic is unknown or the client may
+// not describe it.
 func (v ResponsePartition) TopicID() fastcodec.UUID {
 	return ResponseTopic{m: v.m, s: v.topic}.TopicID()
 }
@@ -258,11 +258,11 @@ func (v ResponsePartition) Partition() int32 { return v.m.Int32(v.s[0]) }
 func (v ResponsePartition) StartOffset() int64 { return v.m.Int64(v.s[0] + 4) }
 
 // LeaderEpoch is the leader epoch stored with the share partition's state, which can be
-// older than the current one; 0 if none is stored.
+// older than the current one; 0 if unknown.
 func (v ResponsePartition) LeaderEpoch() int32 { return v.m.Int32(v.s[0] + 12) }
 
-// Lag is the number of offsets from StartOffset to the end of the partition that the
-// group has not finished; -1 if unknown. Version 1 only, default -1.
+// Lag is the number of offsets from StartOffset on that the group has not finished; -1
+// if unknown; negative if StartOffset is after the log end. Version 1 only, default -1.
 func (v ResponsePartition) Lag() int64 {
 	if v.m.Version < 1 {
 		return -1
@@ -270,7 +270,8 @@ func (v ResponsePartition) Lag() int64 {
 	return v.m.Int64(v.s[0] + 16)
 }
 
-// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
+// ErrorCode is the error, or 0; after an error, other fields may only hold their
+// defaults.
 func (v ResponsePartition) ErrorCode() fastcodec.ErrorCode {
 	d := uint32(16)
 	if v.m.Version >= 1 {

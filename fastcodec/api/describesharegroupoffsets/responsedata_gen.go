@@ -68,8 +68,8 @@ func (x *ResponseGroupData) AddPartition(topic []byte, id fastcodec.UUID, partit
 type ResponseTopicData struct {
 	// Topic is the name of the topic. Kafka's TopicName.
 	Topic []byte `kafka:"TopicName string"`
-	// TopicID is the UUID of the topic; a topic that is deleted and created again receives a
-	// new one.
+	// TopicID is the UUID of the topic; all zeros if the topic is unknown or the client may
+	// not describe it.
 	TopicID fastcodec.UUID `kafka:"TopicId"`
 	// Partitions are the partitions of this topic.
 	Partitions []ResponsePartitionData
@@ -90,12 +90,13 @@ type ResponsePartitionData struct {
 	// unknown, but it can be 0 after an error.
 	StartOffset int64
 	// LeaderEpoch is the leader epoch stored with the share partition's state, which can be
-	// older than the current one; 0 if none is stored.
+	// older than the current one; 0 if unknown.
 	LeaderEpoch int32
-	// Lag is the number of offsets from StartOffset to the end of the partition that the
-	// group has not finished; -1 if unknown. Version 1 only, default -1.
+	// Lag is the number of offsets from StartOffset on that the group has not finished; -1
+	// if unknown; negative if StartOffset is after the log end. Version 1 only, default -1.
 	Lag int64 `kafka:"Lag 1+ = -1 ignorable"`
-	// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
+	// ErrorCode is the error, or 0; after an error, other fields may only hold their
+	// defaults.
 	ErrorCode fastcodec.ErrorCode
 	// ErrorMessage is the server's text for the error code, if it gives one. Can be null.
 	ErrorMessage []byte `kafka:"ErrorMessage string null = null"`

@@ -2,7 +2,7 @@
 
 // Package describetopicpartitions reads and writes the messages of Kafka's
 // DescribeTopicPartitions API, which lists topics and their partitions page by page;
-// used by tools.
+// used by admin clients.
 //
 // It has API key 75 and version 0. Package api shows how messages are read and written.
 package describetopicpartitions
@@ -49,8 +49,8 @@ func (m *Request) Topics() RequestTopics {
 	return RequestTopics{view.Of(&m.c), view.List{N: m.s[0], Base: m.s[1]}}
 }
 
-// ResponsePartitionLimit is the maximum number of partitions in the page; the broker's
-// own limit can be lower. Default 2000.
+// ResponsePartitionLimit is the maximum number of partitions in the page, where 0 or
+// less means 1; the broker's own limit can be lower. Default 2000.
 func (m *Request) ResponsePartitionLimit() int32 { return m.c.Int32(m.s[2]) }
 
 // Cursor is the start of the page, from NextCursor of the previous one; null for the

@@ -15,8 +15,8 @@ import (
 type RequestData struct {
 	// Topics are the topics to describe; empty for all.
 	Topics []RequestTopicData
-	// ResponsePartitionLimit is the maximum number of partitions in the page; the broker's
-	// own limit can be lower. Default 2000.
+	// ResponsePartitionLimit is the maximum number of partitions in the page, where 0 or
+	// less means 1; the broker's own limit can be lower. Default 2000.
 	ResponsePartitionLimit int32 `kafka:"ResponsePartitionLimit = 2000"`
 	// Cursor is the start of the page, from NextCursor of the previous one; null for the
 	// first page.

@@ -111,7 +111,8 @@ type ResponseTopic struct {
 	s *[6]uint32
 }
 
-// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
+// ErrorCode is the error, or 0; after an error, other fields may only hold their
+// defaults.
 func (v ResponseTopic) ErrorCode() fastcodec.ErrorCode { return v.m.ErrorCode(v.s[0]) }
 
 // Topic is the name of the topic. Kafka's Name, can be null.
@@ -121,7 +122,8 @@ func (v ResponseTopic) Topic() []byte { return v.m.Bytes(v.s[1], v.s[2]) }
 // not describe it.
 func (v ResponseTopic) TopicID() fastcodec.UUID { return v.m.UUID(v.s[2]) }
 
-// IsInternal reports whether Kafka itself uses the topic, as it does __consumer_offsets.
+// IsInternal reports whether the topic holds the state of a coordinator, as
+// __consumer_offsets does.
 func (v ResponseTopic) IsInternal() bool { return v.m.Bool(v.s[2] + 16) }
 
 // Partitions are the partitions of this topic.
@@ -191,7 +193,8 @@ func (v ResponsePartition) TopicID() fastcodec.UUID {
 	return ResponseTopic{m: v.m, s: v.topic}.TopicID()
 }
 
-// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
+// ErrorCode is the error, or 0; after an error, other fields may only hold their
+// defaults.
 func (v ResponsePartition) ErrorCode() fastcodec.ErrorCode { return v.m.ErrorCode(v.s[0]) }
 
 // Partition is the number of the partition, counted from 0 within its topic. Kafka's
@@ -221,8 +224,8 @@ func (v ResponsePartition) EligibleLeaderReplicas() fastcodec.Int32s {
 	return fastcodec.Int32s{Wire: v.m.Bytes(v.s[5], v.s[6])}
 }
 
-// LastKnownElr holds the replicas to elect if none is in sync or eligible: at most one,
-// the last leader of a partition that now has none. Can be null.
+// LastKnownElr holds the last known leaders; Kafka lists at most one, while the
+// partition has no leader. Can be null.
 func (v ResponsePartition) LastKnownElr() fastcodec.Int32s {
 	return fastcodec.Int32s{Wire: v.m.Bytes(v.s[7], v.s[8])}
 }

@@ -250,14 +250,16 @@ func (x *ResponseData) addTopic() *ResponseTopicData {
 // ResponseTopicData is a ResponseTopic to write. Its zero value has Kafka's defaults
 // except for Topic and TopicAuthorizedOperations, which NewResponseTopicData sets.
 type ResponseTopicData struct {
-	// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
+	// ErrorCode is the error, or 0; after an error, other fields may only hold their
+	// defaults.
 	ErrorCode fastcodec.ErrorCode
 	// Topic is the name of the topic. Kafka's Name, can be null.
 	Topic []byte `kafka:"Name string null"`
 	// TopicID is the UUID of the topic; zero if the topic does not exist, or the client may
 	// not describe it.
 	TopicID fastcodec.UUID `kafka:"TopicId ignorable"`
-	// IsInternal reports whether Kafka itself uses the topic, as it does __consumer_offsets.
+	// IsInternal reports whether the topic holds the state of a coordinator, as
+	// __consumer_offsets does.
 	IsInternal bool `kafka:"IsInternal ignorable"`
 	// Partitions are the partitions of this topic.
 	Partitions []ResponsePartitionData
@@ -280,7 +282,8 @@ func NewResponseTopicData() ResponseTopicData {
 // defaults except for LeaderEpoch, EligibleLeaderReplicas and LastKnownElr, which
 // NewResponsePartitionData sets.
 type ResponsePartitionData struct {
-	// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
+	// ErrorCode is the error, or 0; after an error, other fields may only hold their
+	// defaults.
 	ErrorCode fastcodec.ErrorCode
 	// Partition is the number of the partition, counted from 0 within its topic. Kafka's
 	// PartitionIndex.
@@ -297,8 +300,8 @@ type ResponsePartitionData struct {
 	// EligibleLeaderReplicas are the replicas that are not in sync but hold all committed
 	// records, so that they can become the leader. Can be null.
 	EligibleLeaderReplicas []int32 `kafka:"EligibleLeaderReplicas null = null"`
-	// LastKnownElr holds the replicas to elect if none is in sync or eligible: at most one,
-	// the last leader of a partition that now has none. Can be null.
+	// LastKnownElr holds the last known leaders; Kafka lists at most one, while the
+	// partition has no leader. Can be null.
 	LastKnownElr []int32 `kafka:"LastKnownElr null = null"`
 	// OfflineReplicas are the replicas that are offline, for example because their broker is
 	// down or its disk has failed.

@@ -85,7 +85,8 @@ type ResponseTransactionState struct {
 	s *[8]uint32
 }
 
-// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
+// ErrorCode is the error, or 0; after an error, other fields may only hold their
+// defaults.
 func (v ResponseTransactionState) ErrorCode() fastcodec.ErrorCode { return v.m.ErrorCode(v.s[0]) }
 
 // TransactionalID is the transactional.id of the producer.
@@ -103,14 +104,14 @@ func (v ResponseTransactionState) TransactionTimeoutMs() int32 { return v.m.Int3
 // has ended, in Unix ms; -1 if none has started since InitProducerId.
 func (v ResponseTransactionState) TransactionStartTimeMs() int64 { return v.m.Int64(v.s[4] + 4) }
 
-// ProducerID is the ID of the producer, assigned by InitProducerId.
+// ProducerID is the ID of the producer.
 func (v ResponseTransactionState) ProducerID() int64 { return v.m.Int64(v.s[4] + 12) }
 
 // ProducerEpoch is the epoch of the producer.
 func (v ResponseTransactionState) ProducerEpoch() int16 { return v.m.Int16(v.s[4] + 20) }
 
-// Topics are the topics, with the partitions of the transaction that have no commit or
-// abort marker yet.
+// Topics are the topics that the client may describe, with the partitions of the
+// transaction that still wait for a commit or abort marker.
 func (v ResponseTransactionState) Topics() ResponseTopics {
 	return ResponseTopics{view.Of(v.m), view.List{N: v.s[5], Base: v.s[6]}}
 }

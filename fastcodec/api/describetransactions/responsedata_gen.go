@@ -29,7 +29,8 @@ func NewResponseData() ResponseData { return ResponseData{} }
 // ResponseTransactionStateData is a ResponseTransactionState to write. Its zero value
 // has Kafka's defaults.
 type ResponseTransactionStateData struct {
-	// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
+	// ErrorCode is the error, or 0; after an error, other fields may only hold their
+	// defaults.
 	ErrorCode fastcodec.ErrorCode
 	// TransactionalID is the transactional.id of the producer.
 	TransactionalID []byte `kafka:"TransactionalId string"`
@@ -42,12 +43,12 @@ type ResponseTransactionStateData struct {
 	// TransactionStartTimeMs is the time at which the latest transaction started, even if it
 	// has ended, in Unix ms; -1 if none has started since InitProducerId.
 	TransactionStartTimeMs int64
-	// ProducerID is the ID of the producer, assigned by InitProducerId.
+	// ProducerID is the ID of the producer.
 	ProducerID int64 `kafka:"ProducerId"`
 	// ProducerEpoch is the epoch of the producer.
 	ProducerEpoch int16
-	// Topics are the topics, with the partitions of the transaction that have no commit or
-	// abort marker yet.
+	// Topics are the topics that the client may describe, with the partitions of the
+	// transaction that still wait for a commit or abort marker.
 	Topics []ResponseTopicData
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag

@@ -168,8 +168,8 @@ func (v ResponsePartition) Topic() []byte { return ResponseTopic{m: v.m, s: v.to
 // PartitionId.
 func (v ResponsePartition) Partition() int32 { return v.m.Int32(v.s[0]) }
 
-// ErrorCode is the reason why there was no election, such as ELECTION_NOT_NEEDED; 0 if
-// there was one.
+// ErrorCode is the error, or 0; ELECTION_NOT_NEEDED if the partition already has a
+// leader that satisfies the election type.
 func (v ResponsePartition) ErrorCode() fastcodec.ErrorCode { return v.m.ErrorCode(v.s[0] + 4) }
 
 // ErrorMessage is the server's text for the error code, if it gives one. Can be null.

@@ -254,8 +254,8 @@ type ResponsePartitionData struct {
 	// Partition is the number of the partition, counted from 0 within its topic. Kafka's
 	// PartitionId.
 	Partition int32 `kafka:"PartitionId"`
-	// ErrorCode is the reason why there was no election, such as ELECTION_NOT_NEEDED; 0 if
-	// there was one.
+	// ErrorCode is the error, or 0; ELECTION_NOT_NEEDED if the partition already has a
+	// leader that satisfies the election type.
 	ErrorCode fastcodec.ErrorCode
 	// ErrorMessage is the server's text for the error code, if it gives one. Can be null.
 	ErrorMessage []byte `kafka:"ErrorMessage string null"`

@@ -12,12 +12,13 @@ import (
 
 // ResponseData is a Response to write. Its zero value has Kafka's defaults.
 type ResponseData struct {
-	// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
+	// ErrorCode is the error, or 0; after an error, other fields may only hold their
+	// defaults.
 	ErrorCode fastcodec.ErrorCode
 	// Topics are the topics: only __cluster_metadata with partition 0.
 	Topics []ResponseTopicData
-	// NodeEndpoints are the addresses of the leaders named in this response. Version 1 only,
-	// tag 0.
+	// NodeEndpoints are the addresses of leaders named in this response; some can be
+	// missing. Version 1 only, tag 0.
 	NodeEndpoints []ResponseNodeEndpointData `kafka:"NodeEndpoints 1+ tag 0"`
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
@@ -251,7 +252,8 @@ type ResponsePartitionData struct {
 	// Partition is the number of the partition, counted from 0 within its topic. Kafka's
 	// PartitionIndex.
 	Partition int32 `kafka:"PartitionIndex"`
-	// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
+	// ErrorCode is the error, or 0; after an error, other fields may only hold their
+	// defaults.
 	ErrorCode fastcodec.ErrorCode
 	// LeaderID is the node ID of the leader that the voter knows; -1 if it knows none.
 	LeaderID int32 `kafka:"LeaderId"`

@@ -50,7 +50,7 @@ func (m *Request) Reset() { m.c.Reset() }
 // TransactionalID is the transactional.id of the producer.
 func (m *Request) TransactionalID() []byte { return m.c.Bytes(m.s[0], m.s[1]) }
 
-// ProducerID is the ID of the producer, assigned by InitProducerId.
+// ProducerID is the ID of the producer.
 func (m *Request) ProducerID() int64 { return m.c.Int64(m.s[1]) }
 
 // ProducerEpoch is the epoch of the producer.

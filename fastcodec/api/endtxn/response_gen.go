@@ -7,8 +7,8 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/view"
 )
 
-// Response reports whether the transaction will end as requested. It is Kafka's
-// EndTxnResponse, versions 0 to 5.
+// Response confirms that the transaction will end as requested; an error does not always
+// mean that it won't. It is Kafka's EndTxnResponse, versions 0 to 5.
 //
 //	ThrottleTimeMs  int32
 //	ErrorCode       int16
@@ -45,7 +45,8 @@ func (m *Response) Reset() { m.c.Reset() }
 // unless it exceeded a quota.
 func (m *Response) ThrottleTimeMs() int32 { return m.c.Int32(0) }
 
-// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
+// ErrorCode is the error, or 0; after an error, other fields may only hold their
+// defaults.
 func (m *Response) ErrorCode() fastcodec.ErrorCode { return m.c.ErrorCode(4) }
 
 // ProducerID is the producer ID for the next transaction; -1 after an error. Version 5

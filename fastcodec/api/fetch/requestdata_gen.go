@@ -16,8 +16,8 @@ type RequestData struct {
 	// ClusterID is the cluster that the sender belongs to, sent by replicas of the metadata
 	// log; null if unknown. From version 12, tag 0.
 	ClusterID []byte `kafka:"ClusterId string 12+ null = null tag 0 ignorable"`
-	// ReplicaID is the node that follows the partitions; -1 for consumers; replaced by
-	// ReplicaState in version 15. Up to version 14, default -1.
+	// ReplicaID is the node that follows the partitions; -1 for consumers, -2 for debugging;
+	// replaced by ReplicaState in version 15. Up to version 14, default -1.
 	ReplicaID int32 `kafka:"ReplicaId 0-14 = -1"`
 	// ReplicaState is the node that follows the partitions; left out by consumers. From
 	// version 15, tag 1.
@@ -33,10 +33,10 @@ type RequestData struct {
 	// LastStableOffset; with 1, the consumer must drop aborted records itself. From version
 	// 4. See the constants such as [fastcodec.IsolationReadCommitted].
 	IsolationLevel int8 `kafka:"IsolationLevel 4+ ignorable"`
-	// SessionID is the ID of the fetch session to continue; 0 for none or a new one. From
-	// version 7.
+	// SessionID is the ID of the fetch session to continue, or to close if SessionEpoch is 0
+	// or -1; 0 for none. From version 7.
 	SessionID int32 `kafka:"SessionId 7+ ignorable"`
-	// SessionEpoch is the number of this request within its fetch session; 0 opens a
+	// SessionEpoch is the number of this request within its fetch session; 0 asks for a new
 	// session, -1 closes it or uses none. From version 7, default -1.
 	SessionEpoch int32 `kafka:"SessionEpoch 7+ = -1 ignorable"`
 	// Topics are the topics, with the partitions to read; within a session only those that
@@ -280,9 +280,10 @@ func (x *RequestData) addTopic() *RequestTopicData {
 // RequestReplicaStateData is a RequestReplicaState to write. Its zero value has Kafka's
 // defaults except for ReplicaID and ReplicaEpoch, which NewRequestReplicaStateData sets.
 type RequestReplicaStateData struct {
-	// ReplicaID is the node ID of the follower; -1 for consumers. Default -1.
+	// ReplicaID is the node ID of the follower; -1 for consumers, -2 for debugging. Default
+	// -1.
 	ReplicaID int32 `kafka:"ReplicaId = -1"`
-	// ReplicaEpoch is the broker epoch of the follower; -1 if unknown, and for the metadata
+	// ReplicaEpoch is the broker epoch of the follower; -1 if unknown or for the metadata
 	// log. Default -1.
 	ReplicaEpoch int64 `kafka:"ReplicaEpoch = -1"`
 	// UnknownTags are tagged fields that the schema lacks.
@@ -327,7 +328,7 @@ type RequestPartitionData struct {
 	// FetchOffset is the offset to start reading at.
 	FetchOffset int64
 	// LastFetchedEpoch is the leader epoch of the follower's last record, to detect logs
-	// that differ; -1 if there is none, but 0 for an empty metadata log. From version 12,
+	// that differ; -1 if there is none, but 0 for a new metadata log. From version 12,
 	// default -1.
 	LastFetchedEpoch int32 `kafka:"LastFetchedEpoch 12+ = -1"`
 	// LogStartOffset is the first offset that the follower holds; -1 for consumers, and for

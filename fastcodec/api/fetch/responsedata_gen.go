@@ -24,8 +24,8 @@ type ResponseData struct {
 	// Topics are the topics, with their records; after a session's first response, only
 	// partitions with records, errors or changes. Kafka's Responses.
 	Topics []ResponseTopicData `kafka:"Responses"`
-	// NodeEndpoints are the addresses of the leaders named in this response. From version
-	// 16, tag 0.
+	// NodeEndpoints are the addresses of leaders named in this response; some can be
+	// missing. From version 16, tag 0.
 	NodeEndpoints []ResponseNodeEndpointData `kafka:"NodeEndpoints 16+ tag 0"`
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
@@ -280,20 +280,20 @@ type ResponsePartitionData struct {
 	// Partition is the number of the partition, counted from 0 within its topic. Kafka's
 	// PartitionIndex.
 	Partition int32 `kafka:"PartitionIndex"`
-	// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
+	// ErrorCode is the error, or 0; after an error, other fields may only hold their
+	// defaults.
 	ErrorCode fastcodec.ErrorCode
 	// HighWatermark is the offset after the last record that counts as replicated; consumers
 	// read up to it; -1 if unknown.
 	HighWatermark int64
-	// LastStableOffset is the offset of the first record that may belong to an open
-	// transaction; -1 if unknown. From version 4, default -1.
+	// LastStableOffset is the offset before which all records are replicated and none
+	// belongs to an open transaction; -1 if unknown. From version 4, default -1.
 	LastStableOffset int64 `kafka:"LastStableOffset 4+ = -1 ignorable"`
 	// LogStartOffset is the first offset that the partition still holds; -1 if unknown. From
 	// version 5, default -1.
 	LogStartOffset int64 `kafka:"LogStartOffset 5+ = -1 ignorable"`
-	// DivergingEpoch is the sign that the logs differ; the follower must truncate its log at
-	// EndOffset, or where Epoch ends in its own log if that is earlier. From version 12, tag
-	// 0.
+	// DivergingEpoch is the sign that the logs differ; the follower truncates at EndOffset,
+	// or at the end of Epoch in its own log if that comes first. From version 12, tag 0.
 	DivergingEpoch ResponseDivergingEpochData `kafka:"DivergingEpoch 12+ tag 0"`
 	// CurrentLeader is the partition's current leader; from version 16 on, brokers send it
 	// with NOT_LEADER_OR_FOLLOWER and FENCED_LEADER_EPOCH. From version 12, tag 1.
@@ -345,8 +345,8 @@ func (x *ResponsePartitionData) BorrowRecords(batches [][]byte) {
 // Kafka's defaults except for Epoch and EndOffset, which NewResponseDivergingEpochData
 // sets.
 type ResponseDivergingEpochData struct {
-	// Epoch is the leader's latest epoch up to LastFetchedEpoch; -1 if no difference was
-	// found. Default -1.
+	// Epoch is the epoch that ends at EndOffset, at most LastFetchedEpoch; -1 if no
+	// difference was found. Default -1.
 	Epoch int32 `kafka:"Epoch = -1"`
 	// EndOffset is the offset at which Epoch ends in the leader's log; -1 if no difference
 	// was found. Default -1.

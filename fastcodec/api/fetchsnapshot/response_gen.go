@@ -71,8 +71,8 @@ func (m *Response) Topics() ResponseTopics {
 	return ResponseTopics{view.Of(&m.c), view.List{N: m.s[0], Base: m.s[1]}}
 }
 
-// NodeEndpoints are the addresses of the leaders named in this response. Version 1 only,
-// tag 0.
+// NodeEndpoints are the addresses of leaders named in this response; some can be
+// missing. Version 1 only, tag 0.
 func (m *Response) NodeEndpoints() ResponseNodeEndpoints {
 	if m.c.Version < 1 || m.s[3] == 0 {
 		return ResponseNodeEndpoints{l: view.List{Base: view.EmptyBase}}
@@ -179,7 +179,8 @@ func (v ResponsePartition) Topic() []byte { return ResponseTopic{m: v.m, s: v.to
 // Index.
 func (v ResponsePartition) Partition() int32 { return v.m.Int32(v.s[0]) }
 
-// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
+// ErrorCode is the error, or 0; after an error, other fields may only hold their
+// defaults.
 func (v ResponsePartition) ErrorCode() fastcodec.ErrorCode { return v.m.ErrorCode(v.s[0] + 4) }
 
 // SnapshotID is the snapshot that the bytes come from.

@@ -20,8 +20,8 @@ type ResponseData struct {
 	// Topics are the topics of the request, normally just __cluster_metadata with partition
 	// 0.
 	Topics []ResponseTopicData
-	// NodeEndpoints are the addresses of the leaders named in this response. Version 1 only,
-	// tag 0.
+	// NodeEndpoints are the addresses of leaders named in this response; some can be
+	// missing. Version 1 only, tag 0.
 	NodeEndpoints []ResponseNodeEndpointData `kafka:"NodeEndpoints 1+ tag 0"`
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
@@ -255,7 +255,8 @@ type ResponsePartitionData struct {
 	// Partition is the number of the partition, counted from 0 within its topic. Kafka's
 	// Index.
 	Partition int32 `kafka:"Index"`
-	// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
+	// ErrorCode is the error, or 0; after an error, other fields may only hold their
+	// defaults.
 	ErrorCode fastcodec.ErrorCode
 	// SnapshotID is the snapshot that the bytes come from.
 	SnapshotID ResponseSnapshotIDData `kafka:"SnapshotId"`

@@ -48,7 +48,8 @@ func (m *Response) ThrottleTimeMs() int32 {
 	return m.c.Int32(0)
 }
 
-// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
+// ErrorCode is the error, or 0; after an error, other fields may only hold their
+// defaults.
 func (m *Response) ErrorCode() fastcodec.ErrorCode {
 	d := uint32(0)
 	if m.c.Version >= 1 {

@@ -151,8 +151,8 @@ func (v RequestConfig) Name() []byte { return v.m.Bytes(v.s[0], v.s[1]) }
 // [fastcodec.ConfigOperationDelete].
 func (v RequestConfig) ConfigOperation() int8 { return v.m.Int8(v.s[1]) }
 
-// Value is the value to set, add or remove, as text; null is invalid, except with
-// operation 1.
+// Value is the value to set, add or remove, as text; null is invalid in a request to a
+// broker, except with operation 1.
 func (v RequestConfig) Value() []byte { return v.m.Bytes(v.s[2], v.s[3]) }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.

@@ -53,8 +53,8 @@ type RequestConfigData struct {
 	// list, 3 remove from a list. See the constants such as
 	// [fastcodec.ConfigOperationDelete].
 	ConfigOperation int8
-	// Value is the value to set, add or remove, as text; null is invalid, except with
-	// operation 1.
+	// Value is the value to set, add or remove, as text; null is invalid in a request to a
+	// broker, except with operation 1.
 	Value []byte `kafka:"Value string null"`
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag

@@ -54,7 +54,7 @@ func (m *Request) Reset() { m.c.Reset() }
 func (m *Request) TransactionalID() []byte { return m.c.Bytes(m.s[0], m.s[1]) }
 
 // TransactionTimeoutMs is the time after which the coordinator aborts an open
-// transaction, in ms.
+// transaction, in ms; ignored with Enable2Pc or without a TransactionalId.
 func (m *Request) TransactionTimeoutMs() int32 { return m.c.Int32(m.s[1]) }
 
 // ProducerID is the producer's current ID, or -1 if it has none; the response can assign
@@ -85,7 +85,7 @@ func (m *Request) Enable2Pc() bool {
 }
 
 // KeepPreparedTxn reports whether to keep a prepared transaction open after a restart,
-// instead of aborting it; Kafka 4.4 refuses true. Version 6 only.
+// instead of aborting it; Kafka 4.4 does not support this. Version 6 only.
 func (m *Request) KeepPreparedTxn() bool {
 	if m.c.Version < 6 {
 		return false

@@ -17,7 +17,7 @@ type RequestData struct {
 	// transactions.
 	TransactionalID []byte `kafka:"TransactionalId string null"`
 	// TransactionTimeoutMs is the time after which the coordinator aborts an open
-	// transaction, in ms.
+	// transaction, in ms; ignored with Enable2Pc or without a TransactionalId.
 	TransactionTimeoutMs int32
 	// ProducerID is the producer's current ID, or -1 if it has none; the response can assign
 	// another ID. From version 3, default -1.
@@ -29,7 +29,7 @@ type RequestData struct {
 	// transactions never time out. Version 6 only.
 	Enable2Pc bool `kafka:"Enable2Pc 6+"`
 	// KeepPreparedTxn reports whether to keep a prepared transaction open after a restart,
-	// instead of aborting it; Kafka 4.4 refuses true. Version 6 only.
+	// instead of aborting it; Kafka 4.4 does not support this. Version 6 only.
 	KeepPreparedTxn bool `kafka:"KeepPreparedTxn 6+"`
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag

@@ -47,13 +47,14 @@ func (m *Response) Reset() { m.c.Reset() }
 // unless it exceeded a quota.
 func (m *Response) ThrottleTimeMs() int32 { return m.c.Int32(0) }
 
-// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
+// ErrorCode is the error, or 0; after an error, other fields may only hold their
+// defaults.
 func (m *Response) ErrorCode() fastcodec.ErrorCode { return m.c.ErrorCode(4) }
 
 // ProducerID is the ID of the producer; -1 after an error. Default -1.
 func (m *Response) ProducerID() int64 { return m.c.Int64(6) }
 
-// ProducerEpoch is the epoch of the producer; instances with an older one are fenced.
+// ProducerEpoch is the epoch of the producer; -1 after an error.
 func (m *Response) ProducerEpoch() int16 { return m.c.Int16(14) }
 
 // OngoingTxnProducerID is the producer ID of the transaction that was kept open; -1 if

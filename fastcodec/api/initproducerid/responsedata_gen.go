@@ -17,11 +17,12 @@ type ResponseData struct {
 	// ThrottleTimeMs is the time that the client must wait before its next request, in ms; 0
 	// unless it exceeded a quota.
 	ThrottleTimeMs int32 `kafka:"ThrottleTimeMs ignorable"`
-	// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
+	// ErrorCode is the error, or 0; after an error, other fields may only hold their
+	// defaults.
 	ErrorCode fastcodec.ErrorCode
 	// ProducerID is the ID of the producer; -1 after an error. Default -1.
 	ProducerID int64 `kafka:"ProducerId = -1"`
-	// ProducerEpoch is the epoch of the producer; instances with an older one are fenced.
+	// ProducerEpoch is the epoch of the producer; -1 after an error.
 	ProducerEpoch int16
 	// OngoingTxnProducerID is the producer ID of the transaction that was kept open; -1 if
 	// there is none. Version 6 only, default -1.

@@ -15,8 +15,8 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/view"
 )
 
-// Request asks the coordinator to admit a consumer or a Connect worker to a group. It is
-// Kafka's JoinGroupRequest, versions 0 to 9.
+// Request asks the coordinator to admit a client, such as a consumer or a Connect
+// worker, to a group. It is Kafka's JoinGroupRequest, versions 0 to 9.
 //
 //	GroupID             string
 //	SessionTimeoutMs    int32
@@ -60,8 +60,8 @@ func (m *Request) GroupID() []byte { return m.c.Bytes(m.s[0], m.s[1]) }
 // the member, in ms.
 func (m *Request) SessionTimeoutMs() int32 { return m.c.Int32(m.s[1]) }
 
-// RebalanceTimeoutMs is the time that the member has to rejoin during a rebalance, in
-// ms; version 0 uses SessionTimeoutMs instead. From version 1, default -1.
+// RebalanceTimeoutMs is the time that the member may need to rejoin during a rebalance,
+// in ms; version 0 uses SessionTimeoutMs instead. From version 1, default -1.
 func (m *Request) RebalanceTimeoutMs() int32 {
 	if m.c.Version < 1 {
 		return -1
@@ -91,8 +91,8 @@ func (m *Request) Protocols() RequestProtocols {
 	return RequestProtocols{view.Of(&m.c), view.List{N: m.s[8], Base: m.s[9]}}
 }
 
-// Reason is the reason for joining, for the broker's log; null if there is none. From
-// version 8.
+// Reason is the reason for joining, for the broker's log; null or empty if there is
+// none. From version 8.
 func (m *Request) Reason() []byte {
 	if m.c.Version < 8 {
 		return nil

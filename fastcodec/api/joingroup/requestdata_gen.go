@@ -18,8 +18,8 @@ type RequestData struct {
 	// SessionTimeoutMs is the time without a heartbeat after which the coordinator removes
 	// the member, in ms.
 	SessionTimeoutMs int32
-	// RebalanceTimeoutMs is the time that the member has to rejoin during a rebalance, in
-	// ms; version 0 uses SessionTimeoutMs instead. From version 1, default -1.
+	// RebalanceTimeoutMs is the time that the member may need to rejoin during a rebalance,
+	// in ms; version 0 uses SessionTimeoutMs instead. From version 1, default -1.
 	RebalanceTimeoutMs int32 `kafka:"RebalanceTimeoutMs 1+ = -1 ignorable"`
 	// MemberID is the ID that the coordinator assigned to the member; empty in the first
 	// request.
@@ -32,8 +32,8 @@ type RequestData struct {
 	// Protocols are the assignment strategies that the member supports, the preferred one
 	// first.
 	Protocols []RequestProtocolData
-	// Reason is the reason for joining, for the broker's log; null if there is none. From
-	// version 8.
+	// Reason is the reason for joining, for the broker's log; null or empty if there is
+	// none. From version 8.
 	Reason []byte `kafka:"Reason string 8+ null = null ignorable"`
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag

@@ -16,7 +16,8 @@ type ResponseData struct {
 	// ThrottleTimeMs is the time that the client must wait before its next request, in ms; 0
 	// unless it exceeded a quota. From version 2.
 	ThrottleTimeMs int32 `kafka:"ThrottleTimeMs 2+ ignorable"`
-	// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
+	// ErrorCode is the error, or 0; after an error, other fields may only hold their
+	// defaults.
 	ErrorCode fastcodec.ErrorCode
 	// GenerationID is the generation that the member now belongs to. Default -1.
 	GenerationID int32 `kafka:"GenerationId = -1"`

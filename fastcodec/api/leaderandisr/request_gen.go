@@ -225,8 +225,8 @@ func (v RequestPartitionState) Isr() fastcodec.Int32s {
 	return fastcodec.Int32s{Wire: v.m.Bytes(v.s[2], v.s[3])}
 }
 
-// PartitionEpoch is the version of the partition's state in ZooKeeper, which increases
-// with each change.
+// PartitionEpoch is the version of the partition's state, which increases with each
+// change.
 func (v RequestPartitionState) PartitionEpoch() int32 { return v.m.Int32(v.s[3]) }
 
 // Replicas are the brokers that hold a replica, the preferred leader first.

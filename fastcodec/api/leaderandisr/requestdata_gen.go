@@ -59,8 +59,8 @@ type RequestPartitionStateData struct {
 	LeaderEpoch int32
 	// Isr holds the in-sync replicas, including the leader.
 	Isr []int32
-	// PartitionEpoch is the version of the partition's state in ZooKeeper, which increases
-	// with each change.
+	// PartitionEpoch is the version of the partition's state, which increases with each
+	// change.
 	PartitionEpoch int32
 	// Replicas are the brokers that hold a replica, the preferred leader first.
 	Replicas []int32

@@ -52,7 +52,8 @@ func (m *Response) ThrottleTimeMs() int32 {
 	return m.c.Int32(0)
 }
 
-// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
+// ErrorCode is the error, or 0; after an error, other fields may only hold their
+// defaults.
 func (m *Response) ErrorCode() fastcodec.ErrorCode {
 	d := uint32(0)
 	if m.c.Version >= 1 {
@@ -109,7 +110,8 @@ func (v ResponseMember) MemberID() []byte { return v.m.Bytes(v.s[0], v.s[1]) }
 // null.
 func (v ResponseMember) GroupInstanceID() []byte { return v.m.Bytes(v.s[2], v.s[3]) }
 
-// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
+// ErrorCode is the error, or 0; after an error, other fields may only hold their
+// defaults.
 func (v ResponseMember) ErrorCode() fastcodec.ErrorCode { return v.m.ErrorCode(v.s[3]) }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.

@@ -15,7 +15,8 @@ type ResponseData struct {
 	// ThrottleTimeMs is the time that the client must wait before its next request, in ms; 0
 	// unless it exceeded a quota. From version 1.
 	ThrottleTimeMs int32 `kafka:"ThrottleTimeMs 1+ ignorable"`
-	// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
+	// ErrorCode is the error, or 0; after an error, other fields may only hold their
+	// defaults.
 	ErrorCode fastcodec.ErrorCode
 	// Members are the members, with their results. From version 3.
 	Members []ResponseMemberData `kafka:"Members 3+"`
@@ -36,7 +37,8 @@ type ResponseMemberData struct {
 	// GroupInstanceID is the member's group.instance.id as in the request, where it can be
 	// null.
 	GroupInstanceID []byte `kafka:"GroupInstanceId string null"`
-	// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
+	// ErrorCode is the error, or 0; after an error, other fields may only hold their
+	// defaults.
 	ErrorCode fastcodec.ErrorCode
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag

@@ -52,7 +52,8 @@ func (m *Response) ThrottleTimeMs() int32 {
 	return m.c.Int32(0)
 }
 
-// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
+// ErrorCode is the error, or 0; after an error, other fields may only hold their
+// defaults.
 func (m *Response) ErrorCode() fastcodec.ErrorCode {
 	d := uint32(0)
 	if m.c.Version >= 1 {
@@ -61,7 +62,7 @@ func (m *Response) ErrorCode() fastcodec.ErrorCode {
 	return m.c.ErrorCode(d)
 }
 
-// Groups are the groups that match the filters.
+// Groups are the groups that match the filters and that the client has the right to see.
 func (m *Response) Groups() ResponseGroups {
 	return ResponseGroups{view.Of(&m.c), view.List{N: m.s[0], Base: m.s[1]}}
 }

@@ -20,7 +20,8 @@ type RequestData struct {
 	IsolationLevel int8 `kafka:"IsolationLevel 2+"`
 	// Topics are the topics, with the partitions to search.
 	Topics []RequestTopicData
-	// TimeoutMs is the time for a search in remote storage, in ms. From version 10.
+	// TimeoutMs is the time for a search in remote storage, in ms; 0 or less for the
+	// broker's default. From version 10.
 	TimeoutMs int32 `kafka:"TimeoutMs 10+ ignorable"`
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag

@@ -167,11 +167,12 @@ func (v ResponsePartition) Topic() []byte { return ResponseTopic{m: v.m, s: v.to
 // PartitionIndex.
 func (v ResponsePartition) Partition() int32 { return v.m.Int32(v.s[0]) }
 
-// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
+// ErrorCode is the error, or 0; after an error, other fields may only hold their
+// defaults.
 func (v ResponsePartition) ErrorCode() fastcodec.ErrorCode { return v.m.ErrorCode(v.s[0] + 4) }
 
 // OldStyleOffsets are the offsets at which log segments begin, in descending order; the
-// first one can be the end of the partition instead. Version 0 only.
+// list can also hold the partition's earliest and latest offsets. Version 0 only.
 func (v ResponsePartition) OldStyleOffsets() fastcodec.Int64s {
 	if v.m.Version > 0 {
 		return fastcodec.Int64s{Wire: view.Empty}
@@ -188,8 +189,8 @@ func (v ResponsePartition) Timestamp() int64 {
 	return v.m.Int64(v.s[2])
 }
 
-// Offset is the offset that was found; for a time, that of the first record that is not
-// older; -1 if there is none. From version 1, default -1.
+// Offset is the offset that was found, or -1; for a timestamp, the first offset whose
+// record is at or after that time. From version 1, default -1.
 func (v ResponsePartition) Offset() int64 {
 	if v.m.Version < 1 {
 		return -1

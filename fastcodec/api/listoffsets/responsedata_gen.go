@@ -254,16 +254,17 @@ type ResponsePartitionData struct {
 	// Partition is the number of the partition, counted from 0 within its topic. Kafka's
 	// PartitionIndex.
 	Partition int32 `kafka:"PartitionIndex"`
-	// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
+	// ErrorCode is the error, or 0; after an error, other fields may only hold their
+	// defaults.
 	ErrorCode fastcodec.ErrorCode
 	// OldStyleOffsets are the offsets at which log segments begin, in descending order; the
-	// first one can be the end of the partition instead. Version 0 only.
+	// list can also hold the partition's earliest and latest offsets. Version 0 only.
 	OldStyleOffsets []int64 `kafka:"OldStyleOffsets 0"`
 	// Timestamp is the timestamp of the record at this offset, in Unix ms; -1 if no record
 	// was found or searched for. From version 1, default -1.
 	Timestamp int64 `kafka:"Timestamp 1+ = -1"`
-	// Offset is the offset that was found; for a time, that of the first record that is not
-	// older; -1 if there is none. From version 1, default -1.
+	// Offset is the offset that was found, or -1; for a timestamp, the first offset whose
+	// record is at or after that time. From version 1, default -1.
 	Offset int64 `kafka:"Offset 1+ = -1"`
 	// LeaderEpoch is the leader epoch of the record at this offset, but the current leader
 	// epoch if the latest offset was requested; -1 if unknown. From version 4, default -1.

@@ -62,7 +62,8 @@ func (m *Response) Partitions() iter.Seq[ResponsePartition] {
 // unless it exceeded a quota.
 func (m *Response) ThrottleTimeMs() int32 { return m.c.Int32(0) }
 
-// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
+// ErrorCode is the error, or 0; after an error, other fields may only hold their
+// defaults.
 func (m *Response) ErrorCode() fastcodec.ErrorCode { return m.c.ErrorCode(4) }
 
 // ErrorMessage is the server's text for the error code, if it gives one. Can be null.
@@ -175,7 +176,7 @@ func (v ResponsePartition) AddingReplicas() fastcodec.Int32s {
 	return fastcodec.Int32s{Wire: v.m.Bytes(v.s[3], v.s[4])}
 }
 
-// RemovingReplicas are the brokers that the move removes when the new ones are in sync.
+// RemovingReplicas are the brokers that the move removes when it completes.
 func (v ResponsePartition) RemovingReplicas() fastcodec.Int32s {
 	return fastcodec.Int32s{Wire: v.m.Bytes(v.s[5], v.s[6])}
 }

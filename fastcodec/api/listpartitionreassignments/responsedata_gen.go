@@ -16,7 +16,8 @@ type ResponseData struct {
 	// ThrottleTimeMs is the time that the client must wait before its next request, in ms; 0
 	// unless it exceeded a quota.
 	ThrottleTimeMs int32
-	// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
+	// ErrorCode is the error, or 0; after an error, other fields may only hold their
+	// defaults.
 	ErrorCode fastcodec.ErrorCode
 	// ErrorMessage is the server's text for the error code, if it gives one. Can be null.
 	ErrorMessage []byte `kafka:"ErrorMessage string null"`
@@ -259,7 +260,7 @@ type ResponsePartitionData struct {
 	Replicas []int32
 	// AddingReplicas are the brokers that the move adds.
 	AddingReplicas []int32
-	// RemovingReplicas are the brokers that the move removes when the new ones are in sync.
+	// RemovingReplicas are the brokers that the move removes when it completes.
 	RemovingReplicas []int32
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag

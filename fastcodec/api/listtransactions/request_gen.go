@@ -51,9 +51,9 @@ func (m *Request) ProducerIDFilters() fastcodec.Int64s {
 	return fastcodec.Int64s{Wire: m.c.Bytes(m.s[2], m.s[3])}
 }
 
-// DurationFilter is the minimum time since an ID's latest transaction started, even if
-// it has ended, in ms; IDs without a transaction always match; -1 for all. From version
-// 1, default -1.
+// DurationFilter is the age in ms that an ID's latest transaction must exceed, even if
+// it has ended; -1 for all; IDs without one count as very old. From version 1, default
+// -1.
 func (m *Request) DurationFilter() int64 {
 	if m.c.Version < 1 {
 		return -1

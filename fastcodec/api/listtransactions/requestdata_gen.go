@@ -17,9 +17,9 @@ type RequestData struct {
 	StateFilters [][]byte `kafka:"StateFilters string"`
 	// ProducerIDFilters are the producer IDs to list; empty for all.
 	ProducerIDFilters []int64 `kafka:"ProducerIdFilters"`
-	// DurationFilter is the minimum time since an ID's latest transaction started, even if
-	// it has ended, in ms; IDs without a transaction always match; -1 for all. From version
-	// 1, default -1.
+	// DurationFilter is the age in ms that an ID's latest transaction must exceed, even if
+	// it has ended; -1 for all; IDs without one count as very old. From version 1, default
+	// -1.
 	DurationFilter int64 `kafka:"DurationFilter 1+ = -1"`
 	// TransactionalIDPattern is the regular expression that a whole transactional ID must
 	// match; null or empty for all. Version 2 only.

@@ -10,8 +10,8 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/view"
 )
 
-// Response lists the matching transactional IDs. It is Kafka's ListTransactionsResponse,
-// versions 0 to 2.
+// Response lists the matching transactional IDs that the client may describe. It is
+// Kafka's ListTransactionsResponse, versions 0 to 2.
 //
 //	ThrottleTimeMs       int32
 //	ErrorCode            int16
@@ -44,13 +44,15 @@ func (m *Response) Reset() { m.c.Reset() }
 // unless it exceeded a quota.
 func (m *Response) ThrottleTimeMs() int32 { return m.c.Int32(0) }
 
-// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
+// ErrorCode is the error, or 0; after an error, other fields may only hold their
+// defaults.
 func (m *Response) ErrorCode() fastcodec.ErrorCode { return m.c.ErrorCode(4) }
 
 // UnknownStateFilters are the names in StateFilters that the broker does not know.
 func (m *Response) UnknownStateFilters() fastcodec.Strings { return m.c.Strings(m.s[0], m.s[1]) }
 
-// TransactionStates are the matching transactional IDs, with their states.
+// TransactionStates are the matching transactional IDs that the client may describe,
+// with their states.
 func (m *Response) TransactionStates() ResponseTransactionStates {
 	return ResponseTransactionStates{view.Of(&m.c), view.List{N: m.s[2], Base: m.s[3]}}
 }
@@ -91,7 +93,7 @@ type ResponseTransactionState struct {
 // TransactionalID is the transactional.id of the producer.
 func (v ResponseTransactionState) TransactionalID() []byte { return v.m.Bytes(v.s[0], v.s[1]) }
 
-// ProducerID is the ID of the producer, assigned by InitProducerId.
+// ProducerID is the ID of the producer.
 func (v ResponseTransactionState) ProducerID() int64 { return v.m.Int64(v.s[1]) }
 
 // TransactionState is the state of the transaction, such as Empty, Ongoing,

@@ -15,11 +15,13 @@ type ResponseData struct {
 	// ThrottleTimeMs is the time that the client must wait before its next request, in ms; 0
 	// unless it exceeded a quota.
 	ThrottleTimeMs int32
-	// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
+	// ErrorCode is the error, or 0; after an error, other fields may only hold their
+	// defaults.
 	ErrorCode fastcodec.ErrorCode
 	// UnknownStateFilters are the names in StateFilters that the broker does not know.
 	UnknownStateFilters [][]byte `kafka:"UnknownStateFilters string"`
-	// TransactionStates are the matching transactional IDs, with their states.
+	// TransactionStates are the matching transactional IDs that the client may describe,
+	// with their states.
 	TransactionStates []ResponseTransactionStateData
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
@@ -35,7 +37,7 @@ func NewResponseData() ResponseData { return ResponseData{} }
 type ResponseTransactionStateData struct {
 	// TransactionalID is the transactional.id of the producer.
 	TransactionalID []byte `kafka:"TransactionalId string"`
-	// ProducerID is the ID of the producer, assigned by InitProducerId.
+	// ProducerID is the ID of the producer.
 	ProducerID int64 `kafka:"ProducerId"`
 	// TransactionState is the state of the transaction, such as Empty, Ongoing,
 	// PrepareCommit or CompleteCommit.

@@ -101,9 +101,9 @@ func (m *Response) Topics() ResponseTopics {
 	return ResponseTopics{view.Of(&m.c), view.List{N: m.s[4], Base: m.s[5]}}
 }
 
-// ClusterAuthorizedOperations is the set of operations that the client may perform on
-// the cluster: bit N for ACL operation N; -2147483648 if not requested. Versions 8 to
-// 10, default -2147483648.
+// ClusterAuthorizedOperations is the client's rights on the cluster: bit N for ACL
+// operation N; 0 if it may not describe the cluster; -2147483648 if not requested.
+// Versions 8 to 10, default -2147483648.
 func (m *Response) ClusterAuthorizedOperations() int32 {
 	if m.c.Version < 8 || m.c.Version > 10 {
 		return -2147483648
@@ -226,7 +226,8 @@ type ResponseTopic struct {
 	s *[6]uint32
 }
 
-// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
+// ErrorCode is the error, or 0; after an error, other fields may only hold their
+// defaults.
 func (v ResponseTopic) ErrorCode() fastcodec.ErrorCode { return v.m.ErrorCode(v.s[0]) }
 
 // Topic is the name of the topic; null if it was requested by a UUID that is unknown, or
@@ -242,8 +243,8 @@ func (v ResponseTopic) TopicID() fastcodec.UUID {
 	return v.m.UUID(v.s[2])
 }
 
-// IsInternal reports whether Kafka itself uses the topic, as it does __consumer_offsets.
-// From version 1.
+// IsInternal reports whether the topic holds the state of a coordinator, as
+// __consumer_offsets does. From version 1.
 func (v ResponseTopic) IsInternal() bool {
 	if v.m.Version < 1 {
 		return false
@@ -327,7 +328,8 @@ func (v ResponsePartition) TopicID() fastcodec.UUID {
 	return ResponseTopic{m: v.m, s: v.topic}.TopicID()
 }
 
-// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
+// ErrorCode is the error, or 0; after an error, other fields may only hold their
+// defaults.
 func (v ResponsePartition) ErrorCode() fastcodec.ErrorCode { return v.m.ErrorCode(v.s[0]) }
 
 // Partition is the number of the partition, counted from 0 within its topic. Kafka's

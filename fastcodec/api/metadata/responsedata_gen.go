@@ -25,9 +25,9 @@ type ResponseData struct {
 	ControllerID int32 `kafka:"ControllerId 1+ = -1 ignorable"`
 	// Topics are the requested topics; if all were requested, those that the client may see.
 	Topics []ResponseTopicData
-	// ClusterAuthorizedOperations is the set of operations that the client may perform on
-	// the cluster: bit N for ACL operation N; -2147483648 if not requested. Versions 8 to
-	// 10, default -2147483648.
+	// ClusterAuthorizedOperations is the client's rights on the cluster: bit N for ACL
+	// operation N; 0 if it may not describe the cluster; -2147483648 if not requested.
+	// Versions 8 to 10, default -2147483648.
 	ClusterAuthorizedOperations int32 `kafka:"ClusterAuthorizedOperations 8-10 = -2147483648"`
 	// ErrorCode is the error that affects the whole request; 0 if there is none;
 	// REBOOTSTRAP_REQUIRED tells the client to bootstrap again. Version 13 only.
@@ -286,7 +286,8 @@ func NewResponseBrokerData() ResponseBrokerData { return ResponseBrokerData{} }
 // ResponseTopicData is a ResponseTopic to write. Its zero value has Kafka's defaults
 // except for Topic and TopicAuthorizedOperations, which NewResponseTopicData sets.
 type ResponseTopicData struct {
-	// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
+	// ErrorCode is the error, or 0; after an error, other fields may only hold their
+	// defaults.
 	ErrorCode fastcodec.ErrorCode
 	// Topic is the name of the topic; null if it was requested by a UUID that is unknown, or
 	// that the client may not describe. Kafka's Name, can be null from version 12.
@@ -294,8 +295,8 @@ type ResponseTopicData struct {
 	// TopicID is the UUID of the topic; zero if it was requested by a name that is unknown,
 	// or that the client may not describe. From version 10.
 	TopicID fastcodec.UUID `kafka:"TopicId 10+ ignorable or Topic"`
-	// IsInternal reports whether Kafka itself uses the topic, as it does __consumer_offsets.
-	// From version 1.
+	// IsInternal reports whether the topic holds the state of a coordinator, as
+	// __consumer_offsets does. From version 1.
 	IsInternal bool `kafka:"IsInternal 1+ ignorable"`
 	// Partitions are the partitions of this topic.
 	Partitions []ResponsePartitionData
@@ -318,7 +319,8 @@ func NewResponseTopicData() ResponseTopicData {
 // ResponsePartitionData is a ResponsePartition to write. Its zero value has Kafka's
 // defaults except for LeaderEpoch, which NewResponsePartitionData sets.
 type ResponsePartitionData struct {
-	// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
+	// ErrorCode is the error, or 0; after an error, other fields may only hold their
+	// defaults.
 	ErrorCode fastcodec.ErrorCode
 	// Partition is the number of the partition, counted from 0 within its topic. Kafka's
 	// PartitionIndex.

@@ -15,7 +15,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/view"
 )
 
-// Request carries the offsets from a consumer to the group's coordinator. It is Kafka's
+// Request carries the offsets to the group's coordinator. It is Kafka's
 // OffsetCommitRequest, versions 0 to 10.
 //
 //	GroupID                    string
@@ -82,8 +82,8 @@ func (m *Request) GenerationIDOrMemberEpoch() int32 {
 	return m.c.Int32(m.s[1])
 }
 
-// MemberID is the ID of the member that commits; empty if the sender is not a member.
-// From version 1.
+// MemberID is the ID of the member that commits; a non-member can leave it empty. From
+// version 1.
 func (m *Request) MemberID() []byte {
 	if m.c.Version < 1 {
 		return view.Empty
@@ -100,8 +100,8 @@ func (m *Request) GroupInstanceID() []byte {
 	return m.c.Bytes(m.s[4], m.s[5])
 }
 
-// RetentionTimeMs is the time to keep the offsets, in ms; -1 for the broker's default.
-// Versions 2 to 4, default -1.
+// RetentionTimeMs is the time after which the offsets can expire, in ms; -1 for the
+// broker's default. Versions 2 to 4, default -1.
 func (m *Request) RetentionTimeMs() int64 {
 	if m.c.Version < 2 || m.c.Version > 4 {
 		return -1
@@ -231,8 +231,8 @@ func (v RequestPartition) Partition() int32 { return v.m.Int32(v.s[0]) }
 // CommittedOffset is the offset of the next record to read.
 func (v RequestPartition) CommittedOffset() int64 { return v.m.Int64(v.s[0] + 4) }
 
-// CommittedLeaderEpoch is the leader epoch of the record before CommittedOffset; -1 if
-// unknown. From version 6, default -1.
+// CommittedLeaderEpoch is the leader epoch that goes with CommittedOffset, usually that
+// of the preceding record; -1 if unknown. From version 6, default -1.
 func (v RequestPartition) CommittedLeaderEpoch() int32 {
 	if v.m.Version < 6 {
 		return -1

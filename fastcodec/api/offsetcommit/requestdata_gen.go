@@ -19,14 +19,14 @@ type RequestData struct {
 	// epoch; -1 for a non-member, which can commit only while the group is empty. From
 	// version 1, default -1.
 	GenerationIDOrMemberEpoch int32 `kafka:"GenerationIdOrMemberEpoch 1+ = -1 ignorable"`
-	// MemberID is the ID of the member that commits; empty if the sender is not a member.
-	// From version 1.
+	// MemberID is the ID of the member that commits; a non-member can leave it empty. From
+	// version 1.
 	MemberID []byte `kafka:"MemberId string 1+ ignorable"`
 	// GroupInstanceID is the member's group.instance.id, which lets it keep its partitions
 	// over a restart; null if it has none. From version 7.
 	GroupInstanceID []byte `kafka:"GroupInstanceId string 7+ null = null"`
-	// RetentionTimeMs is the time to keep the offsets, in ms; -1 for the broker's default.
-	// Versions 2 to 4, default -1.
+	// RetentionTimeMs is the time after which the offsets can expire, in ms; -1 for the
+	// broker's default. Versions 2 to 4, default -1.
 	RetentionTimeMs int64 `kafka:"RetentionTimeMs 2-4 = -1 ignorable"`
 	// Topics are the topics, with the offsets to store.
 	Topics []RequestTopicData
@@ -281,8 +281,8 @@ type RequestPartitionData struct {
 	Partition int32 `kafka:"PartitionIndex"`
 	// CommittedOffset is the offset of the next record to read.
 	CommittedOffset int64
-	// CommittedLeaderEpoch is the leader epoch of the record before CommittedOffset; -1 if
-	// unknown. From version 6, default -1.
+	// CommittedLeaderEpoch is the leader epoch that goes with CommittedOffset, usually that
+	// of the preceding record; -1 if unknown. From version 6, default -1.
 	CommittedLeaderEpoch int32 `kafka:"CommittedLeaderEpoch 6+ = -1 ignorable"`
 	// CommitTimestamp is the time of the commit, in Unix ms; -1 for the current time.
 	// Version 1 only, default -1.

@@ -15,8 +15,8 @@ import (
 type RequestData struct {
 	// GroupID is the group to read the offsets of. Up to version 7.
 	GroupID []byte `kafka:"GroupId string 0-7"`
-	// Topics are the topics, with the partitions to return; null for all that have an
-	// offset. Up to version 7, can be null from version 2.
+	// Topics are the topics, with the partitions to return; null for all that have an offset
+	// and that the client may describe. Up to version 7, can be null from version 2.
 	Topics []RequestTopicData `kafka:"Topics 0-7 null 2-7"`
 	// Groups are the groups to read the offsets of. From version 8.
 	Groups []RequestGroupData `kafka:"Groups 8+"`
@@ -55,14 +55,14 @@ func NewRequestTopicData() RequestTopicData { return RequestTopicData{} }
 type RequestGroupData struct {
 	// GroupID is the ID of the group (group.id).
 	GroupID []byte `kafka:"GroupId string"`
-	// MemberID is the ID of the member that sends the request; null if the sender is not a
-	// member. From version 9.
+	// MemberID is the ID of the member that sends the request; null, with MemberEpoch -1, to
+	// skip the check of membership. From version 9.
 	MemberID []byte `kafka:"MemberId string 9+ null = null ignorable"`
-	// MemberEpoch is the epoch of the member that sends the request; -1 if the sender is not
-	// a member. From version 9, default -1.
+	// MemberEpoch is the epoch of the member that sends the request; -1 if no member is
+	// named. From version 9, default -1.
 	MemberEpoch int32 `kafka:"MemberEpoch 9+ = -1 ignorable"`
-	// Topics are the topics, with the partitions to return; null for all that have an
-	// offset.
+	// Topics are the topics, with the partitions to return; null for all that have an offset
+	// and that the client may describe.
 	Topics []RequestTopicData `kafka:"Topics null"`
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag

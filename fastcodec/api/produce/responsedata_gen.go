@@ -19,8 +19,8 @@ type ResponseData struct {
 	// ThrottleTimeMs is the time that the client must wait before its next request, in ms; 0
 	// unless it exceeded a quota. From version 1.
 	ThrottleTimeMs int32 `kafka:"ThrottleTimeMs 1+ ignorable"`
-	// NodeEndpoints are the addresses of the leaders named in this response. From version
-	// 10, tag 0.
+	// NodeEndpoints are the addresses of leaders named in this response; some can be
+	// missing. From version 10, tag 0.
 	NodeEndpoints []ResponseNodeEndpointData `kafka:"NodeEndpoints 10+ tag 0"`
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
@@ -268,14 +268,15 @@ type ResponsePartitionData struct {
 	// Partition is the number of the partition, counted from 0 within its topic. Kafka's
 	// Index.
 	Partition int32 `kafka:"Index"`
-	// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
+	// ErrorCode is the error, or 0; after an error, other fields may only hold their
+	// defaults.
 	ErrorCode fastcodec.ErrorCode
 	// BaseOffset is the offset of the batch's first record; -1 if the leader rejected the
 	// batch.
 	BaseOffset int64
-	// LogAppendTimeMs is the time of the append, in Unix ms, if the topic uses
-	// LogAppendTime; otherwise -1, or the producer's timestamp for a repeated batch. From
-	// version 2, default -1.
+	// LogAppendTimeMs is the time at which the leader appended the batch, in Unix ms; -1
+	// with CreateTime, but a duplicate batch gets the producer's timestamp. From version 2,
+	// default -1.
 	LogAppendTimeMs int64 `kafka:"LogAppendTimeMs 2+ = -1 ignorable"`
 	// LogStartOffset is the first offset that the partition still holds; -1 if unknown. From
 	// version 5, default -1.

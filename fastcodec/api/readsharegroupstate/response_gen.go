@@ -155,7 +155,8 @@ func (v ResponsePartition) TopicID() fastcodec.UUID {
 // Partition is the number of the partition, counted from 0 within its topic.
 func (v ResponsePartition) Partition() int32 { return v.m.Int32(v.s[0]) }
 
-// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
+// ErrorCode is the error, or 0; after an error, other fields may only hold their
+// defaults.
 func (v ResponsePartition) ErrorCode() fastcodec.ErrorCode { return v.m.ErrorCode(v.s[0] + 4) }
 
 // ErrorMessage is the server's text for the error code, if it gives one. Can be null.
@@ -169,7 +170,8 @@ func (v ResponsePartition) StateEpoch() int32 { return v.m.Int32(v.s[2]) }
 // set yet.
 func (v ResponsePartition) StartOffset() int64 { return v.m.Int64(v.s[2] + 4) }
 
-// StateBatches are the states of the records from StartOffset on.
+// StateBatches are the stored states of records from StartOffset on; the ranges can have
+// gaps.
 func (v ResponsePartition) StateBatches() ResponseStateBatches {
 	return ResponseStateBatches{view.Of(v.m), view.List{N: v.s[3], Base: v.s[4]}}
 }

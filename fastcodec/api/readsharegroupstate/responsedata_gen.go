@@ -245,7 +245,8 @@ func NewResponseTopicData() ResponseTopicData { return ResponseTopicData{} }
 type ResponsePartitionData struct {
 	// Partition is the number of the partition, counted from 0 within its topic.
 	Partition int32
-	// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
+	// ErrorCode is the error, or 0; after an error, other fields may only hold their
+	// defaults.
 	ErrorCode fastcodec.ErrorCode
 	// ErrorMessage is the server's text for the error code, if it gives one. Can be null.
 	ErrorMessage []byte `kafka:"ErrorMessage string null = null"`
@@ -255,7 +256,8 @@ type ResponsePartitionData struct {
 	// StartOffset is the offset before which the group is done with all records; -1 if not
 	// set yet.
 	StartOffset int64
-	// StateBatches are the states of the records from StartOffset on.
+	// StateBatches are the stored states of records from StartOffset on; the ranges can have
+	// gaps.
 	StateBatches []ResponseStateBatchData
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag

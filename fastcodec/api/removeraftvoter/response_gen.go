@@ -41,7 +41,8 @@ func (m *Response) Reset() { m.c.Reset() }
 // unless it exceeded a quota.
 func (m *Response) ThrottleTimeMs() int32 { return m.c.Int32(0) }
 
-// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
+// ErrorCode is the error, or 0; after an error, other fields may only hold their
+// defaults.
 func (m *Response) ErrorCode() fastcodec.ErrorCode { return m.c.ErrorCode(4) }
 
 // ErrorMessage is the server's text for the error code, if it gives one. Can be null.

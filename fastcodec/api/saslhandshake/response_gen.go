@@ -36,7 +36,8 @@ func (m *Response) Parse(body []byte, version int16) error {
 // settings stay for the next Parse. Call no accessor until then.
 func (m *Response) Reset() { m.c.Reset() }
 
-// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
+// ErrorCode is the error, or 0; after an error, other fields may only hold their
+// defaults.
 func (m *Response) ErrorCode() fastcodec.ErrorCode { return m.c.ErrorCode(0) }
 
 // Mechanisms are the SASL mechanisms that are enabled on this listener.

@@ -71,7 +71,7 @@ func (m *Request) GroupID() []byte { return m.c.Bytes(m.s[0], m.s[1]) }
 func (m *Request) MemberID() []byte { return m.c.Bytes(m.s[2], m.s[3]) }
 
 // ShareSessionEpoch is the number of this request within the share session that
-// ShareFetch opened; -1 closes the session and releases its locks.
+// ShareFetch opened; -1 closes it and releases the locks on its partitions.
 func (m *Request) ShareSessionEpoch() int32 { return m.c.Int32(m.s[3]) }
 
 // IsRenewAck reports whether the request renews locks; it must be true if

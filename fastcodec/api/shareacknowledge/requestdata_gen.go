@@ -18,7 +18,7 @@ type RequestData struct {
 	// MemberID is the ID of the member, as in ShareGroupHeartbeat; null is invalid.
 	MemberID []byte `kafka:"MemberId string null"`
 	// ShareSessionEpoch is the number of this request within the share session that
-	// ShareFetch opened; -1 closes the session and releases its locks.
+	// ShareFetch opened; -1 closes it and releases the locks on its partitions.
 	ShareSessionEpoch int32
 	// IsRenewAck reports whether the request renews locks; it must be true if
 	// AcknowledgeTypes contains 4. Version 2 only.

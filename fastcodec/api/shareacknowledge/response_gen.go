@@ -10,7 +10,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/view"
 )
 
-// Response reports the acknowledgements that were accepted. It is Kafka's
+// Response returns the result of each partition's acknowledgements. It is Kafka's
 // ShareAcknowledgeResponse, versions 0 to 2.
 //
 //	ThrottleTimeMs            int32
@@ -84,7 +84,8 @@ func (m *Response) Topics() ResponseTopics {
 	return ResponseTopics{view.Of(&m.c), view.List{N: m.s[2], Base: m.s[3]}}
 }
 
-// NodeEndpoints are the addresses of the leaders named in this response.
+// NodeEndpoints are the addresses of leaders named in this response; some can be
+// missing.
 func (m *Response) NodeEndpoints() ResponseNodeEndpoints {
 	return ResponseNodeEndpoints{view.Of(&m.c), view.List{N: m.s[4], Base: m.s[5]}}
 }
@@ -183,7 +184,8 @@ func (v ResponsePartition) TopicID() fastcodec.UUID {
 // PartitionIndex.
 func (v ResponsePartition) Partition() int32 { return v.m.Int32(v.s[0]) }
 
-// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
+// ErrorCode is the error, or 0; after an error, other fields may only hold their
+// defaults.
 func (v ResponsePartition) ErrorCode() fastcodec.ErrorCode { return v.m.ErrorCode(v.s[0] + 4) }
 
 // ErrorMessage is the server's text for the error code, if it gives one. Can be null.

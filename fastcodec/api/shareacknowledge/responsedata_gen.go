@@ -24,7 +24,8 @@ type ResponseData struct {
 	AcquisitionLockTimeoutMs int32 `kafka:"AcquisitionLockTimeoutMs 2+ ignorable"`
 	// Topics are the topics, with their results. Kafka's Responses.
 	Topics []ResponseTopicData `kafka:"Responses"`
-	// NodeEndpoints are the addresses of the leaders named in this response.
+	// NodeEndpoints are the addresses of leaders named in this response; some can be
+	// missing.
 	NodeEndpoints []ResponseNodeEndpointData
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
@@ -258,7 +259,8 @@ type ResponsePartitionData struct {
 	// Partition is the number of the partition, counted from 0 within its topic. Kafka's
 	// PartitionIndex.
 	Partition int32 `kafka:"PartitionIndex"`
-	// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
+	// ErrorCode is the error, or 0; after an error, other fields may only hold their
+	// defaults.
 	ErrorCode fastcodec.ErrorCode
 	// ErrorMessage is the server's text for the error code, if it gives one. Can be null.
 	ErrorMessage []byte `kafka:"ErrorMessage string null = null"`

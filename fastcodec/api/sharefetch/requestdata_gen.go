@@ -24,8 +24,8 @@ type RequestData struct {
 	MaxWaitMs int32
 	// MinBytes is the number of bytes that the broker tries to collect before it responds.
 	MinBytes int32
-	// MaxBytes is the limit for all records of the response, in bytes; its first batch may
-	// exceed it. Default 2147483647.
+	// MaxBytes is the limit for all records of the response, in bytes; the broker may exceed
+	// it to return whole batches. Default 2147483647.
 	MaxBytes int32 `kafka:"MaxBytes = 2147483647"`
 	// MaxRecords is the limit for the number of records to lock; it can be exceeded unless
 	// ShareAcquireMode is 1; 0 locks none. From version 1.

@@ -83,7 +83,8 @@ func (m *Response) Topics() ResponseTopics {
 	return ResponseTopics{view.Of(&m.c), view.List{N: m.s[2], Base: m.s[3]}}
 }
 
-// NodeEndpoints are the addresses of the leaders named in this response.
+// NodeEndpoints are the addresses of leaders named in this response; some can be
+// missing.
 func (m *Response) NodeEndpoints() ResponseNodeEndpoints {
 	return ResponseNodeEndpoints{view.Of(&m.c), view.List{N: m.s[4], Base: m.s[5]}}
 }
@@ -208,7 +209,8 @@ func (v ResponsePartition) CurrentLeader() ResponseCurrentLeader {
 // does not contain. Can be null version 0 only.
 func (v ResponsePartition) Records() []byte { return v.m.Bytes(v.s[6], v.s[7]) }
 
-// AcquiredRecords are the ranges of records that are locked for this member.
+// AcquiredRecords are the ranges of offsets that are locked for this member; they can
+// include offsets without a record.
 func (v ResponsePartition) AcquiredRecords() ResponseAcquiredRecords {
 	return ResponseAcquiredRecords{view.Of(v.m), view.List{N: v.s[8], Base: v.s[9]}}
 }
@@ -283,7 +285,7 @@ func (v ResponseAcquiredRecord) FirstOffset() int64 { return v.m.Int64(v.off) }
 func (v ResponseAcquiredRecord) LastOffset() int64 { return v.m.Int64(v.off + 8) }
 
 // DeliveryCount is the number of times that the records were delivered, including this
-// time.
+// time; it can miss deliveries by an earlier leader.
 func (v ResponseAcquiredRecord) DeliveryCount() int16 { return v.m.Int16(v.off + 16) }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.

@@ -23,7 +23,8 @@ type ResponseData struct {
 	AcquisitionLockTimeoutMs int32 `kafka:"AcquisitionLockTimeoutMs 1+"`
 	// Topics are the topics, with their records. Kafka's Responses.
 	Topics []ResponseTopicData `kafka:"Responses"`
-	// NodeEndpoints are the addresses of the leaders named in this response.
+	// NodeEndpoints are the addresses of leaders named in this response; some can be
+	// missing.
 	NodeEndpoints []ResponseNodeEndpointData
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
@@ -273,7 +274,8 @@ type ResponsePartitionData struct {
 	// Records are the record batches; the member must skip all records that AcquiredRecords
 	// does not contain. Can be null version 0 only.
 	Records []byte `kafka:"Records records null 0"`
-	// AcquiredRecords are the ranges of records that are locked for this member.
+	// AcquiredRecords are the ranges of offsets that are locked for this member; they can
+	// include offsets without a record.
 	AcquiredRecords []ResponseAcquiredRecordData
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
@@ -322,7 +324,7 @@ type ResponseAcquiredRecordData struct {
 	// LastOffset is the offset of the last record.
 	LastOffset int64
 	// DeliveryCount is the number of times that the records were delivered, including this
-	// time.
+	// time; it can miss deliveries by an earlier leader.
 	DeliveryCount int16
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag

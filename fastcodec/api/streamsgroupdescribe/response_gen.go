@@ -89,7 +89,8 @@ type ResponseGroup struct {
 	s *[15]uint32
 }
 
-// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
+// ErrorCode is the error, or 0; after an error, other fields may only hold their
+// defaults.
 func (v ResponseGroup) ErrorCode() fastcodec.ErrorCode { return v.m.ErrorCode(v.s[0]) }
 
 // ErrorMessage is the server's text for the error code, if it gives one. Can be null.
@@ -213,8 +214,7 @@ func (v ResponseTopology) Epoch() int32 {
 	return v.m.Int32(v.s[0])
 }
 
-// Subtopologies are the parts of the topology that are independent of each other. Can be
-// null.
+// Subtopologies are the parts of the topology, each with its own tasks. Can be null.
 func (v ResponseTopology) Subtopologies() ResponseTopologySubtopologies {
 	if v.s == nil {
 		return ResponseTopologySubtopologies{}
@@ -230,8 +230,8 @@ func (v ResponseTopology) UnknownTags() fastcodec.Tags {
 	return v.m.Tags(v.s[3], 0)
 }
 
-// ResponseTopologySubtopology is a part of the topology that is independent of the
-// others. It is Kafka's Subtopology.
+// ResponseTopologySubtopology is a part of the topology, with its own tasks. It is
+// Kafka's Subtopology.
 //
 //	SubtopologyID            string
 //	SourceTopics             []string
@@ -311,10 +311,12 @@ type ResponseTopicInfo struct {
 // Topic is the name of the topic. Kafka's Name.
 func (v ResponseTopicInfo) Topic() []byte { return v.m.Bytes(v.s[0], v.s[1]) }
 
-// Partitions is the number of partitions; 0 if not determined yet, as in state NotReady.
+// Partitions is the number of partitions; can be 0 until the coordinator has checked the
+// group's topics and found them ready.
 func (v ResponseTopicInfo) Partitions() int32 { return v.m.Int32(v.s[1]) }
 
-// ReplicationFactor is the number of replicas per partition; 0 for the broker's default.
+// ReplicationFactor is the number of replicas per partition; 0 or -1 for the broker's
+// default.
 func (v ResponseTopicInfo) ReplicationFactor() int16 { return v.m.Int16(v.s[1] + 4) }
 
 // TopicConfigs are the settings of the topic.
@@ -465,12 +467,14 @@ func (v ResponseMember) ClientTags() ResponseKeyValues {
 	return ResponseKeyValues{view.Of(v.m), view.List{N: v.s[13], Base: v.s[14]}}
 }
 
-// TaskOffsets are the offsets that the member last reported for its tasks.
+// TaskOffsets are the task offsets that the member last reported; a new coordinator
+// starts without them.
 func (v ResponseMember) TaskOffsets() ResponseTaskOffsets {
 	return ResponseTaskOffsets{view.Of(v.m), view.List{N: v.s[15], Base: v.s[16]}}
 }
 
-// TaskEndOffsets are the end offsets that the member last reported for its tasks.
+// TaskEndOffsets are the end offsets of tasks that the member last reported; a new
+// coordinator starts without them.
 func (v ResponseMember) TaskEndOffsets() ResponseTaskOffsets {
 	return ResponseTaskOffsets{view.Of(v.m), view.List{N: v.s[17], Base: v.s[18]}}
 }
@@ -480,7 +484,7 @@ func (v ResponseMember) Assignment() ResponseAssignment {
 	return ResponseAssignment{view.Of(v.m), (*[7]uint32)(v.m.Words(v.s[19]))}
 }
 
-// TargetAssignment is the assignment that the member will have after the rebalance.
+// TargetAssignment is the assignment that the member should have after the rebalance.
 func (v ResponseMember) TargetAssignment() ResponseAssignment {
 	return ResponseAssignment{view.Of(v.m), (*[7]uint32)(v.m.Words(v.s[20]))}
 }
@@ -697,7 +701,7 @@ type ResponseTopologyDescription struct {
 // IsNull reports whether the struct is null. Its fields then read as their defaults.
 func (v ResponseTopologyDescription) IsNull() bool { return v.m == nil }
 
-// Subtopologies are the parts of the graph that are independent of each other.
+// Subtopologies are the parts of the graph, each with its own tasks.
 func (v ResponseTopologyDescription) Subtopologies() ResponseTopologyDescriptionSubtopologies {
 	if v.s == nil {
 		return ResponseTopologyDescriptionSubtopologies{l: view.List{Base: view.EmptyBase}}
@@ -721,8 +725,8 @@ func (v ResponseTopologyDescription) UnknownTags() fastcodec.Tags {
 	return v.m.Tags(v.s[4], 0)
 }
 
-// ResponseTopologyDescriptionSubtopology is a part of the graph that is independent of
-// the others. It is Kafka's TopologyDescriptionSubtopology, version 1.
+// ResponseTopologyDescriptionSubtopology is a part of the graph, with its own tasks. It
+// is Kafka's TopologyDescriptionSubtopology, version 1.
 //
 //	SubtopologyID  string
 //	Nodes          []ResponseTopologyDescriptionNode

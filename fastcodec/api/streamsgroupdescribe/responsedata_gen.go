@@ -29,7 +29,8 @@ func NewResponseData() ResponseData { return ResponseData{} }
 // ResponseGroupData is a ResponseGroup to write. Its zero value has Kafka's defaults
 // except for AuthorizedOperations, which NewResponseGroupData sets.
 type ResponseGroupData struct {
-	// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
+	// ErrorCode is the error, or 0; after an error, other fields may only hold their
+	// defaults.
 	ErrorCode fastcodec.ErrorCode
 	// ErrorMessage is the server's text for the error code, if it gives one. Can be null.
 	ErrorMessage []byte `kafka:"ErrorMessage string null = null"`
@@ -73,8 +74,7 @@ func NewResponseGroupData() ResponseGroupData {
 type ResponseTopologyData struct {
 	// Epoch is the version of the topology.
 	Epoch int32
-	// Subtopologies are the parts of the topology that are independent of each other. Can be
-	// null.
+	// Subtopologies are the parts of the topology, each with its own tasks. Can be null.
 	Subtopologies []ResponseTopologySubtopologyData `kafka:"Subtopologies null = null"`
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
@@ -111,9 +111,11 @@ func NewResponseTopologySubtopologyData() ResponseTopologySubtopologyData {
 type ResponseTopicInfoData struct {
 	// Topic is the name of the topic. Kafka's Name.
 	Topic []byte `kafka:"Name string"`
-	// Partitions is the number of partitions; 0 if not determined yet, as in state NotReady.
+	// Partitions is the number of partitions; can be 0 until the coordinator has checked the
+	// group's topics and found them ready.
 	Partitions int32
-	// ReplicationFactor is the number of replicas per partition; 0 for the broker's default.
+	// ReplicationFactor is the number of replicas per partition; 0 or -1 for the broker's
+	// default.
 	ReplicationFactor int16
 	// TopicConfigs are the settings of the topic.
 	TopicConfigs []ResponseKeyValueData
@@ -163,13 +165,15 @@ type ResponseMemberData struct {
 	UserEndpoint *ResponseUserEndpointData `kafka:"UserEndpoint null = null"`
 	// ClientTags are the tags of the client, such as its zone.
 	ClientTags []ResponseKeyValueData
-	// TaskOffsets are the offsets that the member last reported for its tasks.
+	// TaskOffsets are the task offsets that the member last reported; a new coordinator
+	// starts without them.
 	TaskOffsets []ResponseTaskOffsetData
-	// TaskEndOffsets are the end offsets that the member last reported for its tasks.
+	// TaskEndOffsets are the end offsets of tasks that the member last reported; a new
+	// coordinator starts without them.
 	TaskEndOffsets []ResponseTaskOffsetData
 	// Assignment is the current assignment of the member.
 	Assignment ResponseAssignmentData
-	// TargetAssignment is the assignment that the member will have after the rebalance.
+	// TargetAssignment is the assignment that the member should have after the rebalance.
 	TargetAssignment ResponseAssignmentData
 	// IsClassic reports whether the member uses the classic group protocol.
 	IsClassic bool
@@ -244,7 +248,7 @@ func NewResponseTaskIDData() ResponseTaskIDData { return ResponseTaskIDData{} }
 // ResponseTopologyDescriptionData is a ResponseTopologyDescription to write. Its zero
 // value has Kafka's defaults.
 type ResponseTopologyDescriptionData struct {
-	// Subtopologies are the parts of the graph that are independent of each other.
+	// Subtopologies are the parts of the graph, each with its own tasks.
 	Subtopologies []ResponseTopologyDescriptionSubtopologyData
 	// GlobalStores are the state stores that every process keeps in full.
 	GlobalStores []ResponseGlobalStoreData

@@ -70,7 +70,7 @@ func (m *Request) MemberID() []byte { return m.c.Bytes(m.s[2], m.s[3]) }
 func (m *Request) MemberEpoch() int32 { return m.c.Int32(m.s[3]) }
 
 // EndpointInformationEpoch is the version of PartitionsByUserEndpoint that the member
-// has.
+// has; -1 if it has none yet.
 func (m *Request) EndpointInformationEpoch() int32 { return m.c.Int32(m.s[3] + 4) }
 
 // InstanceID is the member's group.instance.id, which lets it keep its assignment over a
@@ -93,20 +93,20 @@ func (m *Request) Topology() RequestTopology {
 	return RequestTopology{view.Of(&m.c), (*[4]uint32)(m.c.Words(m.s[8]))}
 }
 
-// ActiveTasks are the tasks that the member processes; empty to join; null only if all
-// three task lists are null and unchanged.
+// ActiveTasks are the tasks that the member processes; must be empty to join; null if
+// all three task lists are unchanged.
 func (m *Request) ActiveTasks() RequestTaskIDs {
 	return RequestTaskIDs{view.Of(&m.c), view.List{N: m.s[9], Base: m.s[10]}}
 }
 
-// StandbyTasks are the tasks whose state the member keeps a copy of; empty to join; null
-// only if all three task lists are null and unchanged.
+// StandbyTasks are the tasks whose state the member keeps a copy of; must be empty to
+// join; null if all three task lists are unchanged.
 func (m *Request) StandbyTasks() RequestTaskIDs {
 	return RequestTaskIDs{view.Of(&m.c), view.List{N: m.s[11], Base: m.s[12]}}
 }
 
-// WarmupTasks are the tasks whose state the member loads, to process them later; empty
-// to join; null only if all three task lists are null and unchanged.
+// WarmupTasks are the tasks whose state the member loads, to process them later; must be
+// empty to join; null if all three task lists are unchanged.
 func (m *Request) WarmupTasks() RequestTaskIDs {
 	return RequestTaskIDs{view.Of(&m.c), view.List{N: m.s[13], Base: m.s[14]}}
 }
@@ -130,14 +130,14 @@ func (m *Request) ClientTags() RequestKeyValues {
 	return RequestKeyValues{view.Of(&m.c), view.List{N: m.s[18], Base: m.s[19]}}
 }
 
-// TaskOffsets are the offsets that the member's tasks have reached; sent to join, later
-// null if unchanged.
+// TaskOffsets are the offsets of the task state in the member's process, except for its
+// running active tasks; null keeps the previous report.
 func (m *Request) TaskOffsets() RequestTaskOffsets {
 	return RequestTaskOffsets{view.Of(&m.c), view.List{N: m.s[20], Base: m.s[21]}}
 }
 
-// TaskEndOffsets are the end offsets of the member's tasks; sent to join, later null if
-// unchanged.
+// TaskEndOffsets are the end offsets of the tasks whose state the member is loading or
+// copying; null keeps the previous report.
 func (m *Request) TaskEndOffsets() RequestTaskOffsets {
 	return RequestTaskOffsets{view.Of(&m.c), view.List{N: m.s[22], Base: m.s[23]}}
 }
@@ -188,7 +188,7 @@ func (v RequestTopology) Epoch() int32 {
 	return v.m.Int32(v.s[0])
 }
 
-// Subtopologies are the parts of the topology that are independent of each other.
+// Subtopologies are the parts of the topology, each with its own tasks.
 func (v RequestTopology) Subtopologies() RequestSubtopologies {
 	if v.s == nil {
 		return RequestSubtopologies{l: view.List{Base: view.EmptyBase}}
@@ -204,8 +204,8 @@ func (v RequestTopology) UnknownTags() fastcodec.Tags {
 	return v.m.Tags(v.s[3], 0)
 }
 
-// RequestSubtopology is a part of the topology that is independent of the others. It is
-// Kafka's Subtopology.
+// RequestSubtopology is a part of the topology, with its own tasks. It is Kafka's
+// Subtopology.
 //
 //	SubtopologyID            string
 //	SourceTopics             []string
@@ -229,8 +229,8 @@ func (v RequestSubtopology) SourceTopics() fastcodec.Strings { return v.m.String
 // empty in Kafka 4.4.
 func (v RequestSubtopology) SourceTopicRegex() fastcodec.Strings { return v.m.Strings(v.s[4], v.s[5]) }
 
-// StateChangelogTopics are the topics that back up the state stores; the coordinator
-// creates them.
+// StateChangelogTopics are the topics that back up the state stores; the broker tries to
+// create missing ones.
 func (v RequestSubtopology) StateChangelogTopics() RequestTopicInfos {
 	return RequestTopicInfos{view.Of(v.m), view.List{N: v.s[6], Base: v.s[7]}}
 }
@@ -241,7 +241,7 @@ func (v RequestSubtopology) RepartitionSinkTopics() fastcodec.Strings {
 }
 
 // RepartitionSourceTopics are the repartition topics that the subtopology reads; the
-// coordinator creates them.
+// broker tries to create missing ones.
 func (v RequestSubtopology) RepartitionSourceTopics() RequestTopicInfos {
 	return RequestTopicInfos{view.Of(v.m), view.List{N: v.s[10], Base: v.s[11]}}
 }
@@ -301,7 +301,8 @@ func (v RequestTopicInfo) Topic() []byte { return v.m.Bytes(v.s[0], v.s[1]) }
 // be 0 for a changelog topic.
 func (v RequestTopicInfo) Partitions() int32 { return v.m.Int32(v.s[1]) }
 
-// ReplicationFactor is the number of replicas per partition; 0 for the broker's default.
+// ReplicationFactor is the number of replicas per partition; 0 or -1 for the broker's
+// default.
 func (v RequestTopicInfo) ReplicationFactor() int16 { return v.m.Int16(v.s[1] + 4) }
 
 // TopicConfigs are the settings of the topic.

@@ -21,7 +21,7 @@ type RequestData struct {
 	// leave temporarily as a static member.
 	MemberEpoch int32
 	// EndpointInformationEpoch is the version of PartitionsByUserEndpoint that the member
-	// has.
+	// has; -1 if it has none yet.
 	EndpointInformationEpoch int32
 	// InstanceID is the member's group.instance.id, which lets it keep its assignment over a
 	// restart; null if it has none.
@@ -34,14 +34,14 @@ type RequestData struct {
 	RebalanceTimeoutMs int32 `kafka:"RebalanceTimeoutMs = -1"`
 	// Topology is the topology of the application, sent to join; null in later requests.
 	Topology *RequestTopologyData `kafka:"Topology null = null"`
-	// ActiveTasks are the tasks that the member processes; empty to join; null only if all
-	// three task lists are null and unchanged.
+	// ActiveTasks are the tasks that the member processes; must be empty to join; null if
+	// all three task lists are unchanged.
 	ActiveTasks []RequestTaskIDData `kafka:"ActiveTasks null = null"`
-	// StandbyTasks are the tasks whose state the member keeps a copy of; empty to join; null
-	// only if all three task lists are null and unchanged.
+	// StandbyTasks are the tasks whose state the member keeps a copy of; must be empty to
+	// join; null if all three task lists are unchanged.
 	StandbyTasks []RequestTaskIDData `kafka:"StandbyTasks null = null"`
-	// WarmupTasks are the tasks whose state the member loads, to process them later; empty
-	// to join; null only if all three task lists are null and unchanged.
+	// WarmupTasks are the tasks whose state the member loads, to process them later; must be
+	// empty to join; null if all three task lists are unchanged.
 	WarmupTasks []RequestTaskIDData `kafka:"WarmupTasks null = null"`
 	// ProcessID is the UUID of the application's process, which can have several members;
 	// sent to join, later null if unchanged.
@@ -52,11 +52,11 @@ type RequestData struct {
 	// ClientTags are the tags of the client, such as its zone; sent to join, later null if
 	// unchanged.
 	ClientTags []RequestKeyValueData `kafka:"ClientTags null = null"`
-	// TaskOffsets are the offsets that the member's tasks have reached; sent to join, later
-	// null if unchanged.
+	// TaskOffsets are the offsets of the task state in the member's process, except for its
+	// running active tasks; null keeps the previous report.
 	TaskOffsets []RequestTaskOffsetData `kafka:"TaskOffsets null = null"`
-	// TaskEndOffsets are the end offsets of the member's tasks; sent to join, later null if
-	// unchanged.
+	// TaskEndOffsets are the end offsets of the tasks whose state the member is loading or
+	// copying; null keeps the previous report.
 	TaskEndOffsets []RequestTaskOffsetData `kafka:"TaskEndOffsets null = null"`
 	// ShutdownApplication reports whether the coordinator should tell all members of the
 	// group to shut down.
@@ -75,7 +75,7 @@ func NewRequestData() RequestData { return RequestData{RebalanceTimeoutMs: -1} }
 type RequestTopologyData struct {
 	// Epoch is the version of the topology.
 	Epoch int32
-	// Subtopologies are the parts of the topology that are independent of each other.
+	// Subtopologies are the parts of the topology, each with its own tasks.
 	Subtopologies []RequestSubtopologyData
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
@@ -94,13 +94,13 @@ type RequestSubtopologyData struct {
 	// SourceTopicRegex holds the regular expressions for further topics to read; must be
 	// empty in Kafka 4.4.
 	SourceTopicRegex [][]byte `kafka:"SourceTopicRegex string"`
-	// StateChangelogTopics are the topics that back up the state stores; the coordinator
-	// creates them.
+	// StateChangelogTopics are the topics that back up the state stores; the broker tries to
+	// create missing ones.
 	StateChangelogTopics []RequestTopicInfoData
 	// RepartitionSinkTopics are the repartition topics that the subtopology writes to.
 	RepartitionSinkTopics [][]byte `kafka:"RepartitionSinkTopics string"`
 	// RepartitionSourceTopics are the repartition topics that the subtopology reads; the
-	// coordinator creates them.
+	// broker tries to create missing ones.
 	RepartitionSourceTopics []RequestTopicInfoData
 	// CopartitionGroups are the groups of source topics that must have the same number of
 	// partitions.
@@ -120,7 +120,8 @@ type RequestTopicInfoData struct {
 	// Partitions is the number of partitions, or 0 to let the coordinator compute it; must
 	// be 0 for a changelog topic.
 	Partitions int32
-	// ReplicationFactor is the number of replicas per partition; 0 for the broker's default.
+	// ReplicationFactor is the number of replicas per partition; 0 or -1 for the broker's
+	// default.
 	ReplicationFactor int16
 	// TopicConfigs are the settings of the topic.
 	TopicConfigs []RequestKeyValueData

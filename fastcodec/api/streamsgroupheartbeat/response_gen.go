@@ -56,7 +56,8 @@ func (m *Response) Reset() { m.c.Reset() }
 // unless it exceeded a quota.
 func (m *Response) ThrottleTimeMs() int32 { return m.c.Int32(0) }
 
-// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
+// ErrorCode is the error, or 0; after an error, other fields may only hold their
+// defaults.
 func (m *Response) ErrorCode() fastcodec.ErrorCode { return m.c.ErrorCode(4) }
 
 // ErrorMessage is the server's text for the error code, if it gives one. Can be null.
@@ -81,8 +82,8 @@ func (m *Response) AcceptableRecoveryLagLegacy() int32 {
 	return m.c.Int32(m.s[3] + 8)
 }
 
-// TaskOffsetIntervalMs is the time until the member should send TaskOffsets again, in
-// ms.
+// TaskOffsetIntervalMs is the interval at which the member should report changes of
+// TaskOffsets, in ms; 0 if not given.
 func (m *Response) TaskOffsetIntervalMs() int32 {
 	d := uint32(12)
 	if m.c.Version >= 1 {
@@ -100,8 +101,8 @@ func (m *Response) AcceptableRecoveryLag() int64 {
 	return m.c.Int64(m.s[3] + 12)
 }
 
-// Status holds the problems of the group that are not errors; null or empty if there are
-// none.
+// Status holds the problems of the group or the member that are not errors; can be null
+// or empty.
 func (m *Response) Status() ResponseStatuses {
 	return ResponseStatuses{view.Of(&m.c), view.List{N: m.s[4], Base: m.s[5]}}
 }
@@ -170,7 +171,7 @@ func (m *Response) SetStrict(strict bool) { m.c.Strict = strict }
 // default. Call it before Parse.
 func (m *Response) SetIndexLimit(words int) { m.c.Limit, m.c.Index = words, nil }
 
-// ResponseStatus is a problem of the group. It is Kafka's Status.
+// ResponseStatus is a problem of the group or the member. It is Kafka's Status.
 //
 //	StatusCode    int8
 //	StatusDetail  string

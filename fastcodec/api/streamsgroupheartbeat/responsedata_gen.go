@@ -16,7 +16,8 @@ type ResponseData struct {
 	// ThrottleTimeMs is the time that the client must wait before its next request, in ms; 0
 	// unless it exceeded a quota.
 	ThrottleTimeMs int32
-	// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
+	// ErrorCode is the error, or 0; after an error, other fields may only hold their
+	// defaults.
 	ErrorCode fastcodec.ErrorCode
 	// ErrorMessage is the server's text for the error code, if it gives one. Can be null.
 	ErrorMessage []byte `kafka:"ErrorMessage string null = null"`
@@ -30,14 +31,14 @@ type ResponseData struct {
 	// AcceptableRecoveryLagLegacy is an obsolete field that Kafka 4.4 leaves at 0; version 1
 	// has the real value in AcceptableRecoveryLag. Version 0 only.
 	AcceptableRecoveryLagLegacy int32 `kafka:"AcceptableRecoveryLagLegacy 0"`
-	// TaskOffsetIntervalMs is the time until the member should send TaskOffsets again, in
-	// ms.
+	// TaskOffsetIntervalMs is the interval at which the member should report changes of
+	// TaskOffsets, in ms; 0 if not given.
 	TaskOffsetIntervalMs int32
 	// AcceptableRecoveryLag is the number of offsets that a task's state may be behind and
 	// still count as complete; -1 if not given. Version 1 only, default -1.
 	AcceptableRecoveryLag int64 `kafka:"AcceptableRecoveryLag 1+ = -1 ignorable"`
-	// Status holds the problems of the group that are not errors; null or empty if there are
-	// none.
+	// Status holds the problems of the group or the member that are not errors; can be null
+	// or empty.
 	Status []ResponseStatusData `kafka:"Status null"`
 	// ActiveTasks are the tasks that the member should process; null if unchanged.
 	ActiveTasks []ResponseTaskIDData `kafka:"ActiveTasks null = null"`

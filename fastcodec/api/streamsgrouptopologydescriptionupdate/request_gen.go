@@ -2,7 +2,7 @@
 
 // Package streamsgrouptopologydescriptionupdate reads and writes the messages of Kafka's
 // StreamsGroupTopologyDescriptionUpdate API, which stores the graph of a Kafka Streams
-// application, for StreamsGroupDescribe.
+// application, for StreamsGroupDescribe; needs a plugin on the broker.
 //
 // It has API key 93 and version 0. Package api shows how messages are read and written.
 package streamsgrouptopologydescriptionupdate
@@ -91,7 +91,7 @@ type RequestTopologyDescription struct {
 	s *[5]uint32
 }
 
-// Subtopologies are the parts of the graph that are independent of each other.
+// Subtopologies are the parts of the graph, each with its own tasks.
 func (v RequestTopologyDescription) Subtopologies() RequestSubtopologies {
 	return RequestSubtopologies{view.Of(v.m), view.List{N: v.s[0], Base: v.s[1]}}
 }
@@ -104,8 +104,8 @@ func (v RequestTopologyDescription) GlobalStores() RequestGlobalStores {
 // UnknownTags returns the tagged fields that the schema of this version lacks.
 func (v RequestTopologyDescription) UnknownTags() fastcodec.Tags { return v.m.Tags(v.s[4], 0) }
 
-// RequestSubtopology is a part of the graph that is independent of the others. It is
-// Kafka's TopologyDescriptionSubtopology.
+// RequestSubtopology is a part of the graph, with its own tasks. It is Kafka's
+// TopologyDescriptionSubtopology.
 //
 //	SubtopologyID  string
 //	Nodes          []RequestTopologyDescriptionNode

@@ -32,7 +32,7 @@ func NewRequestData() RequestData { return RequestData{} }
 // RequestTopologyDescriptionData is a RequestTopologyDescription to write. Its zero
 // value has Kafka's defaults.
 type RequestTopologyDescriptionData struct {
-	// Subtopologies are the parts of the graph that are independent of each other.
+	// Subtopologies are the parts of the graph, each with its own tasks.
 	Subtopologies []RequestSubtopologyData
 	// GlobalStores are the state stores that every process keeps in full.
 	GlobalStores []RequestGlobalStoreData

@@ -70,8 +70,8 @@ func (m *Request) GroupInstanceID() []byte {
 	return m.c.Bytes(m.s[4], m.s[5])
 }
 
-// ProtocolType is the kind of group, as in JoinGroup, such as consumer; version 5 fails
-// if it is null. Version 5 only.
+// ProtocolType is the kind of group, as in JoinGroup, such as consumer; brokers refuse
+// null. Version 5 only.
 func (m *Request) ProtocolType() []byte {
 	if m.c.Version < 5 {
 		return nil
@@ -80,7 +80,7 @@ func (m *Request) ProtocolType() []byte {
 }
 
 // ProtocolName is the assignment strategy from the JoinGroup response, such as range;
-// version 5 fails if it is null. Version 5 only.
+// brokers refuse null. Version 5 only.
 func (m *Request) ProtocolName() []byte {
 	if m.c.Version < 5 {
 		return nil

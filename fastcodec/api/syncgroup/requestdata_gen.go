@@ -21,11 +21,11 @@ type RequestData struct {
 	// GroupInstanceID is the member's group.instance.id, which lets it keep its partitions
 	// over a restart; null if it has none. From version 3.
 	GroupInstanceID []byte `kafka:"GroupInstanceId string 3+ null = null"`
-	// ProtocolType is the kind of group, as in JoinGroup, such as consumer; version 5 fails
-	// if it is null. Version 5 only.
+	// ProtocolType is the kind of group, as in JoinGroup, such as consumer; brokers refuse
+	// null. Version 5 only.
 	ProtocolType []byte `kafka:"ProtocolType string 5+ null = null ignorable"`
 	// ProtocolName is the assignment strategy from the JoinGroup response, such as range;
-	// version 5 fails if it is null. Version 5 only.
+	// brokers refuse null. Version 5 only.
 	ProtocolName []byte `kafka:"ProtocolName string 5+ null = null ignorable"`
 	// Assignments are the assignments of all members; empty unless the sender is the leader.
 	Assignments []RequestAssignmentData

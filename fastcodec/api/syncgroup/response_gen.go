@@ -52,7 +52,8 @@ func (m *Response) ThrottleTimeMs() int32 {
 	return m.c.Int32(0)
 }
 
-// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
+// ErrorCode is the error, or 0; after an error, other fields may only hold their
+// defaults.
 func (m *Response) ErrorCode() fastcodec.ErrorCode {
 	d := uint32(0)
 	if m.c.Version >= 1 {
@@ -80,7 +81,7 @@ func (m *Response) ProtocolName() []byte {
 }
 
 // Assignment is the member's assignment; for consumers a ConsumerProtocolAssignment with
-// its version in front; empty if the leader sent none.
+// its version in front; it can be empty.
 func (m *Response) Assignment() []byte { return m.c.Bytes(m.s[4], m.s[5]) }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.

@@ -15,7 +15,8 @@ type ResponseData struct {
 	// ThrottleTimeMs is the time that the client must wait before its next request, in ms; 0
 	// unless it exceeded a quota. From version 1.
 	ThrottleTimeMs int32 `kafka:"ThrottleTimeMs 1+ ignorable"`
-	// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
+	// ErrorCode is the error, or 0; after an error, other fields may only hold their
+	// defaults.
 	ErrorCode fastcodec.ErrorCode
 	// ProtocolType is the kind of group, such as consumer; null after an error. Version 5
 	// only.
@@ -24,7 +25,7 @@ type ResponseData struct {
 	// an error. Version 5 only.
 	ProtocolName []byte `kafka:"ProtocolName string 5+ null = null ignorable"`
 	// Assignment is the member's assignment; for consumers a ConsumerProtocolAssignment with
-	// its version in front; empty if the leader sent none.
+	// its version in front; it can be empty.
 	Assignment []byte `kafka:"Assignment bytes"`
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag

@@ -111,7 +111,8 @@ func (m *TransactionLogValue) Topics() TransactionLogValueTopics {
 	return TransactionLogValueTopics{view.Of(&m.c), view.List{N: m.s[0], Base: m.s[1]}}
 }
 
-// TransactionLastUpdateTimestampMs is the time of the latest change, in Unix ms.
+// TransactionLastUpdateTimestampMs is the time at which the coordinator began the latest
+// change, in Unix ms.
 func (m *TransactionLogValue) TransactionLastUpdateTimestampMs() int64 { return m.c.Int64(m.s[2]) }
 
 // TransactionStartTimestampMs is the time at which the latest transaction started, in

@@ -35,7 +35,8 @@ type TransactionLogValueData struct {
 	// Topics are the topics, with the partitions of the transaction; empty once it is
 	// complete; null only if TransactionStatus is 0. Kafka's TransactionPartitions.
 	Topics []TransactionLogValueTopicData `kafka:"TransactionPartitions null"`
-	// TransactionLastUpdateTimestampMs is the time of the latest change, in Unix ms.
+	// TransactionLastUpdateTimestampMs is the time at which the coordinator began the latest
+	// change, in Unix ms.
 	TransactionLastUpdateTimestampMs int64
 	// TransactionStartTimestampMs is the time at which the latest transaction started, in
 	// Unix ms; -1 if none has started since InitProducerId.

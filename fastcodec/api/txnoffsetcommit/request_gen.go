@@ -78,7 +78,7 @@ func (m *Request) TransactionalID() []byte { return m.c.Bytes(m.s[0], m.s[1]) }
 // GroupID is the ID of the group (group.id).
 func (m *Request) GroupID() []byte { return m.c.Bytes(m.s[2], m.s[3]) }
 
-// ProducerID is the ID of the producer, assigned by InitProducerId.
+// ProducerID is the ID of the producer.
 func (m *Request) ProducerID() int64 { return m.c.Int64(m.s[3]) }
 
 // ProducerEpoch is the epoch of the producer.
@@ -94,8 +94,8 @@ func (m *Request) GenerationID() int32 {
 	return m.c.Int32(m.s[3] + 10)
 }
 
-// MemberID is the member ID of the consumer that read the records; see
-// GenerationIdOrMemberEpoch for when it may be empty. From version 3.
+// MemberID is the member ID of the consumer that read the records; empty to skip the
+// check, as described for GenerationIdOrMemberEpoch. From version 3.
 func (m *Request) MemberID() []byte {
 	if m.c.Version < 3 {
 		return view.Empty
@@ -233,8 +233,8 @@ func (v RequestPartition) Partition() int32 { return v.m.Int32(v.s[0]) }
 // CommittedOffset is the offset of the next record to read.
 func (v RequestPartition) CommittedOffset() int64 { return v.m.Int64(v.s[0] + 4) }
 
-// CommittedLeaderEpoch is the leader epoch of the record before CommittedOffset; -1 if
-// unknown. From version 2, default -1.
+// CommittedLeaderEpoch is the leader epoch that goes with CommittedOffset, usually that
+// of the preceding record; -1 if unknown. From version 2, default -1.
 func (v RequestPartition) CommittedLeaderEpoch() int32 {
 	if v.m.Version < 2 {
 		return -1

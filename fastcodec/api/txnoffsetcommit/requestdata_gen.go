@@ -17,7 +17,7 @@ type RequestData struct {
 	TransactionalID []byte `kafka:"TransactionalId string"`
 	// GroupID is the ID of the group (group.id).
 	GroupID []byte `kafka:"GroupId string"`
-	// ProducerID is the ID of the producer, assigned by InitProducerId.
+	// ProducerID is the ID of the producer.
 	ProducerID int64 `kafka:"ProducerId"`
 	// ProducerEpoch is the epoch of the producer.
 	ProducerEpoch int16
@@ -25,8 +25,8 @@ type RequestData struct {
 	// the check, send -1, an empty MemberId and no GroupInstanceId. Kafka's
 	// GenerationIdOrMemberEpoch, from version 3, default -1.
 	GenerationID int32 `kafka:"GenerationIdOrMemberEpoch 3+ = -1"`
-	// MemberID is the member ID of the consumer that read the records; see
-	// GenerationIdOrMemberEpoch for when it may be empty. From version 3.
+	// MemberID is the member ID of the consumer that read the records; empty to skip the
+	// check, as described for GenerationIdOrMemberEpoch. From version 3.
 	MemberID []byte `kafka:"MemberId string 3+"`
 	// GroupInstanceID is the group.instance.id of the consumer that read the records; null
 	// if it has none. From version 3.
@@ -278,8 +278,8 @@ type RequestPartitionData struct {
 	Partition int32 `kafka:"PartitionIndex"`
 	// CommittedOffset is the offset of the next record to read.
 	CommittedOffset int64
-	// CommittedLeaderEpoch is the leader epoch of the record before CommittedOffset; -1 if
-	// unknown. From version 2, default -1.
+	// CommittedLeaderEpoch is the leader epoch that goes with CommittedOffset, usually that
+	// of the preceding record; -1 if unknown. From version 2, default -1.
 	CommittedLeaderEpoch int32 `kafka:"CommittedLeaderEpoch 2+ = -1 ignorable"`
 	// CommittedMetadata is a text that the client wants to store with the offset; null is
 	// stored as an empty text.

@@ -183,7 +183,8 @@ func (v ResponsePartition) TopicID() fastcodec.UUID {
 // PartitionIndex.
 func (v ResponsePartition) Partition() int32 { return v.m.Int32(v.off) }
 
-// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
+// ErrorCode is the error, or 0; after an error, other fields may only hold their
+// defaults.
 func (v ResponsePartition) ErrorCode() fastcodec.ErrorCode { return v.m.ErrorCode(v.off + 4) }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.

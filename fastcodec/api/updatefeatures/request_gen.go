@@ -115,8 +115,9 @@ func (v RequestFeatureUpdate) AllowDowngrade() bool {
 	return v.m.Bool(v.s[1] + 2)
 }
 
-// UpgradeType is the kind of change: 1 upgrade, 2 downgrade without loss of metadata, 3
-// downgrade even with loss; Kafka 4.4 refuses any loss. From version 1, default 1.
+// UpgradeType is the kind of change: 1 upgrade, 2 safe downgrade, 3 downgrade that may
+// lose metadata; for metadata.version, Kafka 4.4 treats 3 like 2. From version 1,
+// default 1.
 func (v RequestFeatureUpdate) UpgradeType() int8 {
 	if v.m.Version < 1 {
 		return 1

@@ -95,7 +95,8 @@ type ResponseResult struct {
 // Feature is the name of the feature.
 func (v ResponseResult) Feature() []byte { return v.m.Bytes(v.s[0], v.s[1]) }
 
-// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
+// ErrorCode is the error, or 0; after an error, other fields may only hold their
+// defaults.
 func (v ResponseResult) ErrorCode() fastcodec.ErrorCode { return v.m.ErrorCode(v.s[1]) }
 
 // ErrorMessage is the server's text for the error code, if it gives one. Can be null.

@@ -225,7 +225,7 @@ func (v RequestPartitionState) ControllerEpoch() int32 { return v.m.Int32(v.s[1]
 // being deleted.
 func (v RequestPartitionState) Leader() int32 { return v.m.Int32(v.s[1] + 8) }
 
-// LeaderEpoch is the partition's leader epoch, which increases with each election.
+// LeaderEpoch is the partition's leader epoch; meaningless if Leader is -2.
 func (v RequestPartitionState) LeaderEpoch() int32 { return v.m.Int32(v.s[1] + 12) }
 
 // Isr holds the in-sync replicas, including the leader.
@@ -233,8 +233,7 @@ func (v RequestPartitionState) Isr() fastcodec.Int32s {
 	return fastcodec.Int32s{Wire: v.m.Bytes(v.s[2], v.s[3])}
 }
 
-// ZkVersion is the version of the partition's state in ZooKeeper, which increases with
-// each change.
+// ZkVersion is the version of the partition's state; meaningless if Leader is -2.
 func (v RequestPartitionState) ZkVersion() int32 { return v.m.Int32(v.s[3]) }
 
 // Replicas are the brokers that hold a replica, the preferred leader first.

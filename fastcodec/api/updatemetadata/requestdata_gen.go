@@ -56,12 +56,11 @@ type RequestPartitionStateData struct {
 	// Leader is the broker that leads the partition; -1 for none, -2 while the topic is
 	// being deleted.
 	Leader int32
-	// LeaderEpoch is the partition's leader epoch, which increases with each election.
+	// LeaderEpoch is the partition's leader epoch; meaningless if Leader is -2.
 	LeaderEpoch int32
 	// Isr holds the in-sync replicas, including the leader.
 	Isr []int32
-	// ZkVersion is the version of the partition's state in ZooKeeper, which increases with
-	// each change.
+	// ZkVersion is the version of the partition's state; meaningless if Leader is -2.
 	ZkVersion int32
 	// Replicas are the brokers that hold a replica, the preferred leader first.
 	Replicas []int32

@@ -174,7 +174,7 @@ func (v RequestPartition) Topic() []byte { return RequestTopic{m: v.m, s: v.topi
 // PartitionIndex.
 func (v RequestPartition) Partition() int32 { return v.m.Int32(v.off) }
 
-// CandidateEpoch is the epoch that the candidate wants to lead; with PreVote it is the
+// CandidateEpoch is the epoch that the candidate wants to lead; with PreVote, send the
 // current epoch, because a higher one makes the leader step down. Kafka's ReplicaEpoch.
 func (v RequestPartition) CandidateEpoch() int32 { return v.m.Int32(v.off + 4) }
 

@@ -253,7 +253,7 @@ type RequestPartitionData struct {
 	// Partition is the number of the partition, counted from 0 within its topic. Kafka's
 	// PartitionIndex.
 	Partition int32 `kafka:"PartitionIndex"`
-	// CandidateEpoch is the epoch that the candidate wants to lead; with PreVote it is the
+	// CandidateEpoch is the epoch that the candidate wants to lead; with PreVote, send the
 	// current epoch, because a higher one makes the leader step down. Kafka's ReplicaEpoch.
 	CandidateEpoch int32 `kafka:"ReplicaEpoch"`
 	// CandidateID is the node ID of the candidate. Kafka's ReplicaId.

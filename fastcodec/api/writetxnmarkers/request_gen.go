@@ -88,7 +88,7 @@ type RequestMarker struct {
 	s *[4]uint32
 }
 
-// ProducerID is the ID of the producer, assigned by InitProducerId.
+// ProducerID is the ID of the producer.
 func (v RequestMarker) ProducerID() int64 { return v.m.Int64(v.s[0]) }
 
 // ProducerEpoch is the epoch of the producer.

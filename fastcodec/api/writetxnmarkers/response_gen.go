@@ -114,7 +114,7 @@ func (v ResponseMarker) Partitions() iter.Seq[ResponsePartition] {
 	}
 }
 
-// ProducerID is the ID of the producer, assigned by InitProducerId.
+// ProducerID is the ID of the producer.
 func (v ResponseMarker) ProducerID() int64 { return v.m.Int64(v.s[0]) }
 
 // Topics are the topics, with their results.
@@ -229,7 +229,8 @@ func (v ResponsePartition) Marker() ResponseMarker { return ResponseMarker{m: v.
 // PartitionIndex.
 func (v ResponsePartition) Partition() int32 { return v.m.Int32(v.off) }
 
-// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
+// ErrorCode is the error, or 0; after an error, other fields may only hold their
+// defaults.
 func (v ResponsePartition) ErrorCode() fastcodec.ErrorCode { return v.m.ErrorCode(v.off + 4) }
 
 // UnknownTags returns the tagged fields that the schema of this version lacks.

@@ -25,7 +25,7 @@ func NewResponseData() ResponseData { return ResponseData{} }
 
 // ResponseMarkerData is a ResponseMarker to write. Its zero value has Kafka's defaults.
 type ResponseMarkerData struct {
-	// ProducerID is the ID of the producer, assigned by InitProducerId.
+	// ProducerID is the ID of the producer.
 	ProducerID int64 `kafka:"ProducerId"`
 	// Topics are the topics, with their results.
 	Topics []ResponseTopicData
@@ -75,7 +75,8 @@ type ResponsePartitionData struct {
 	// Partition is the number of the partition, counted from 0 within its topic. Kafka's
 	// PartitionIndex.
 	Partition int32 `kafka:"PartitionIndex"`
-	// ErrorCode is the error, or 0; after an error, other fields can hold mere defaults.
+	// ErrorCode is the error, or 0; after an error, other fields may only hold their
+	// defaults.
 	ErrorCode fastcodec.ErrorCode
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
