@@ -5,8 +5,8 @@ import "strconv"
 // ErrorCode is the error code in a response; 0 means success. A broker can send codes
 // that this package doesn't know.
 //
-// Check the codes of a response and of its elements first. After an error, other fields may only
-// hold their defaults, which can look valid, as leader 0 does.
+// Check the codes of a response and of its elements first. After an error, other fields might
+// hold just their defaults, which can look valid, as leader 0 does.
 //
 //	if code := p.ErrorCode(); code != 0 {
 //		log.Printf("%v: %s", code, code.Description())

@@ -61,7 +61,7 @@ const (
 	// or too similar to another, or it is reserved for Kafka itself.
 	CodeInvalidTopicException ErrorCode = 17
 	// RECORD_LIST_TOO_LARGE: a record batch is too large, usually for the topic's
-	// segment.bytes; send smaller batches.
+	// segment.bytes; send smaller batches, or raise the limit.
 	CodeRecordListTooLarge ErrorCode = 18
 	// NOT_ENOUGH_REPLICAS: the batch was not written; fewer than min.insync.replicas are in
 	// sync, or the transaction coordinator is not ready; resend the batch later. Retriable.
@@ -71,8 +71,8 @@ const (
 	CodeNotEnoughReplicasAfterAppend ErrorCode = 20
 	// INVALID_REQUIRED_ACKS: Acks is not 0, 1 or -1; correct it.
 	CodeInvalidRequiredAcks ErrorCode = 21
-	// ILLEGAL_GENERATION: the generation or epoch does not fit the group; after
-	// TxnOffsetCommit, abort the transaction; otherwise give up the partitions and rejoin.
+	// ILLEGAL_GENERATION: the generation or epoch is wrong; after TxnOffsetCommit, abort and
+	// rewind to committed offsets; otherwise give up the partitions and rejoin.
 	CodeIllegalGeneration ErrorCode = 22
 	// INCONSISTENT_GROUP_PROTOCOL: the member's protocols are invalid or don't fit the
 	// group, as with no common assignment strategy, or a null ProtocolName in SyncGroup v5.
@@ -80,13 +80,13 @@ const (
 	// INVALID_GROUP_ID: the group ID is empty or invalid; set group.id.
 	CodeInvalidGroupID ErrorCode = 24
 	// UNKNOWN_MEMBER_ID: the group has no such member; after TxnOffsetCommit, abort the
-	// transaction; to stay a member, give up the partitions and join again.
+	// transaction; to stay, give up the partitions and join again as a new member.
 	CodeUnknownMemberID ErrorCode = 25
 	// INVALID_SESSION_TIMEOUT: the session timeout is outside the range that the broker
 	// permits; change session.timeout.ms.
 	CodeInvalidSessionTimeout ErrorCode = 26
 	// REBALANCE_IN_PROGRESS: the member must join the group again, usually because the group
-	// is rebalancing.
+	// is rebalancing; after Heartbeat, first commit what was processed.
 	CodeRebalanceInProgress ErrorCode = 27
 	// INVALID_COMMIT_OFFSET_SIZE: the offsets are too large to store in one batch; commit
 	// fewer at a time.
@@ -144,8 +144,8 @@ const (
 	// DUPLICATE_SEQUENCE_NUMBER: the partition already holds this batch; treat it as
 	// written.
 	CodeDuplicateSequenceNumber ErrorCode = 46
-	// INVALID_PRODUCER_EPOCH: the producer's epoch is not current; after Produce in a
-	// transaction, abort it; after requests to a coordinator, stop this producer.
+	// INVALID_PRODUCER_EPOCH: the producer's epoch is not current; after Produce, abort and
+	// redo any transaction; after requests to a coordinator, stop this producer.
 	CodeInvalidProducerEpoch ErrorCode = 47
 	// INVALID_TXN_STATE: the request does not fit the transaction's state as far as the
 	// broker can tell, as with a commit of a transaction that was aborted.
@@ -211,10 +211,11 @@ const (
 	// type.
 	CodeGroupIDNotFound ErrorCode = 69
 	// FETCH_SESSION_ID_NOT_FOUND: the broker does not know the fetch session, usually
-	// because it dropped it or restarted; open a new one. Retriable.
+	// because it dropped it or restarted; open a new one with epoch 0 and all partitions.
+	// Retriable.
 	CodeFetchSessionIDNotFound ErrorCode = 70
 	// INVALID_FETCH_SESSION_EPOCH: the request is out of order in its fetch session; open a
-	// new one. Retriable.
+	// new one with epoch 0 and all partitions. Retriable.
 	CodeInvalidFetchSessionEpoch ErrorCode = 71
 	// LISTENER_NOT_FOUND: the partition's leader does not have the listener that the client
 	// uses; check the listeners of all brokers. Retriable.
@@ -222,11 +223,11 @@ const (
 	// TOPIC_DELETION_DISABLED: the cluster does not delete topics, because
 	// delete.topic.enable is false.
 	CodeTopicDeletionDisabled ErrorCode = 73
-	// FENCED_LEADER_EPOCH: the request has an old leader epoch; refresh the metadata.
-	// Retriable.
+	// FENCED_LEADER_EPOCH: the request has an old leader epoch; refresh the metadata; before
+	// the next Fetch, a consumer checks for truncation with OffsetForLeaderEpoch. Retriable.
 	CodeFencedLeaderEpoch ErrorCode = 74
 	// UNKNOWN_LEADER_EPOCH: the request has a newer leader epoch than the server knows;
-	// wait, then repeat the request. Retriable.
+	// wait, then repeat the request; if the error persists, refresh the metadata. Retriable.
 	CodeUnknownLeaderEpoch ErrorCode = 75
 	// UNSUPPORTED_COMPRESSION_TYPE: the server does not support the compression type, or not
 	// in this version of the request.
@@ -267,7 +268,8 @@ const (
 	// then repeat the request. Retriable.
 	CodeUnstableOffsetCommit ErrorCode = 88
 	// THROTTLING_QUOTA_EXCEEDED: the client exceeded its quota; wait for ThrottleTimeMs, or
-	// for PushIntervalMs after a telemetry request, then repeat the request. Retriable.
+	// for PushIntervalMs after a telemetry request, then repeat only what was refused.
+	// Retriable.
 	CodeThrottlingQuotaExceeded ErrorCode = 89
 	// PRODUCER_FENCED: the producer is out of date, usually because a newer one uses its
 	// transactional ID or its transaction timed out; stop this producer.
@@ -316,7 +318,8 @@ const (
 	// it.
 	CodeTransactionalIDNotFound ErrorCode = 105
 	// FETCH_SESSION_TOPIC_ID_ERROR: the fetch session mixes topic names and topic UUIDs;
-	// open a new one. Retriable.
+	// open a new one with epoch 0 and all partitions, and keep to one version of Fetch.
+	// Retriable.
 	CodeFetchSessionTopicIDError ErrorCode = 106
 	// INELIGIBLE_REPLICA: a replica can't be in sync, because its broker is fenced, stopping
 	// or not registered, or has another epoch.
@@ -329,14 +332,14 @@ const (
 	// FENCED_MEMBER_EPOCH: the coordinator fenced the member, usually because its epoch is
 	// wrong; give up all its partitions, then join again with epoch 0.
 	CodeFencedMemberEpoch ErrorCode = 110
-	// UNRELEASED_INSTANCE_ID: another member still uses this group.instance.id; wait until
-	// it leaves or its session times out.
+	// UNRELEASED_INSTANCE_ID: another member still uses this group.instance.id; after a
+	// restart, wait until its session times out; otherwise give each member its own.
 	CodeUnreleasedInstanceID ErrorCode = 111
 	// UNSUPPORTED_ASSIGNOR: the coordinator does not support the assignment strategy; use
 	// one from its group.consumer.assignors.
 	CodeUnsupportedAssignor ErrorCode = 112
-	// STALE_MEMBER_EPOCH: the member's epoch is not the current one, or the member does not
-	// own the partition; after TxnOffsetCommit, abort the transaction.
+	// STALE_MEMBER_EPOCH: the member's epoch is not current, or it does not own the
+	// partition; after TxnOffsetCommit, abort and rewind to the committed offsets.
 	CodeStaleMemberEpoch ErrorCode = 113
 	// MISMATCHED_ENDPOINT_TYPE: the request was for a broker but reached a controller, or
 	// the reverse; check the addresses.
@@ -355,17 +358,19 @@ const (
 	// INVALID_REGISTRATION: the controller rejected a broker that starts, usually because of
 	// its log directory IDs; see the controller's log.
 	CodeInvalidRegistration ErrorCode = 119
-	// TRANSACTION_ABORTABLE: the transaction can't continue; abort it, then start another
-	// one.
+	// TRANSACTION_ABORTABLE: the transaction can't continue; abort it, which discards its
+	// records.
 	CodeTransactionAbortable ErrorCode = 120
 	// INVALID_RECORD_STATE: the acknowledgement was refused, usually because the member no
 	// longer has the records locked; they may be delivered again.
 	CodeInvalidRecordState ErrorCode = 121
-	// SHARE_SESSION_NOT_FOUND: the broker does not know the share session, for example
-	// because its connection was closed; open a new one. Retriable.
+	// SHARE_SESSION_NOT_FOUND: the broker does not know the share session, as after a
+	// disconnect; send ShareFetch with epoch 0, all partitions and no acknowledgements.
+	// Retriable.
 	CodeShareSessionNotFound ErrorCode = 122
 	// INVALID_SHARE_SESSION_EPOCH: the request is out of order in its share session; open a
-	// new one. Retriable.
+	// new one: send ShareFetch with epoch 0, all partitions and no acknowledgements.
+	// Retriable.
 	CodeInvalidShareSessionEpoch ErrorCode = 123
 	// FENCED_STATE_EPOCH: the share partition's state has a newer epoch than the attempted
 	// change.
@@ -380,8 +385,8 @@ const (
 	CodeVoterNotFound ErrorCode = 127
 	// INVALID_REGULAR_EXPRESSION: the regular expression is invalid; use RE2 syntax.
 	CodeInvalidRegularExpression ErrorCode = 128
-	// REBOOTSTRAP_REQUIRED: the client's metadata is stale, for example because an address
-	// belongs to another cluster or node now; connect to bootstrap.servers again.
+	// REBOOTSTRAP_REQUIRED: the client's metadata is stale, as when an address now belongs
+	// to another cluster or node; drop it and connect to bootstrap.servers again.
 	CodeRebootstrapRequired ErrorCode = 129
 	// STREAMS_INVALID_TOPOLOGY: the topology of the Kafka Streams application is invalid;
 	// the error message has the details.
@@ -425,16 +430,16 @@ var errorCodes = [...]errorInfo{
 	{"COORDINATOR_NOT_AVAILABLE", "a coordinator is not available, or can't write its state now; wait, then look it up again, usually with FindCoordinator", true},
 	{"NOT_COORDINATOR", "the broker is not the coordinator, or can't act as it now; find the current one with FindCoordinator", true},
 	{"INVALID_TOPIC_EXCEPTION", "the topic can't be used, usually because its name is invalid or too similar to another, or it is reserved for Kafka itself", false},
-	{"RECORD_LIST_TOO_LARGE", "a record batch is too large, usually for the topic's segment.bytes; send smaller batches", false},
+	{"RECORD_LIST_TOO_LARGE", "a record batch is too large, usually for the topic's segment.bytes; send smaller batches, or raise the limit", false},
 	{"NOT_ENOUGH_REPLICAS", "the batch was not written; fewer than min.insync.replicas are in sync, or the transaction coordinator is not ready; resend the batch later", true},
 	{"NOT_ENOUGH_REPLICAS_AFTER_APPEND", "the records were written, but fewer than min.insync.replicas are in sync now; sending them again can duplicate them", true},
 	{"INVALID_REQUIRED_ACKS", "Acks is not 0, 1 or -1; correct it", false},
-	{"ILLEGAL_GENERATION", "the generation or epoch does not fit the group; after TxnOffsetCommit, abort the transaction; otherwise give up the partitions and rejoin", false},
+	{"ILLEGAL_GENERATION", "the generation or epoch is wrong; after TxnOffsetCommit, abort and rewind to committed offsets; otherwise give up the partitions and rejoin", false},
 	{"INCONSISTENT_GROUP_PROTOCOL", "the member's protocols are invalid or don't fit the group, as with no common assignment strategy, or a null ProtocolName in SyncGroup v5", false},
 	{"INVALID_GROUP_ID", "the group ID is empty or invalid; set group.id", false},
-	{"UNKNOWN_MEMBER_ID", "the group has no such member; after TxnOffsetCommit, abort the transaction; to stay a member, give up the partitions and join again", false},
+	{"UNKNOWN_MEMBER_ID", "the group has no such member; after TxnOffsetCommit, abort the transaction; to stay, give up the partitions and join again as a new member", false},
 	{"INVALID_SESSION_TIMEOUT", "the session timeout is outside the range that the broker permits; change session.timeout.ms", false},
-	{"REBALANCE_IN_PROGRESS", "the member must join the group again, usually because the group is rebalancing", false},
+	{"REBALANCE_IN_PROGRESS", "the member must join the group again, usually because the group is rebalancing; after Heartbeat, first commit what was processed", false},
 	{"INVALID_COMMIT_OFFSET_SIZE", "the offsets are too large to store in one batch; commit fewer at a time", false},
 	{"TOPIC_AUTHORIZATION_FAILED", "the client may not perform this operation on the topic; check the ACLs", false},
 	{"GROUP_AUTHORIZATION_FAILED", "the client may not perform this operation on the group; check the ACLs", false},
@@ -454,7 +459,7 @@ var errorCodes = [...]errorInfo{
 	{"POLICY_VIOLATION", "a policy or a limit forbids the change; see the error message if there is one, or after DeleteRecords the topic's cleanup.policy", false},
 	{"OUT_OF_ORDER_SEQUENCE_NUMBER", "the batch's sequence number is not the next one; if an earlier batch failed with a retriable error, resend both in order", false},
 	{"DUPLICATE_SEQUENCE_NUMBER", "the partition already holds this batch; treat it as written", false},
-	{"INVALID_PRODUCER_EPOCH", "the producer's epoch is not current; after Produce in a transaction, abort it; after requests to a coordinator, stop this producer", false},
+	{"INVALID_PRODUCER_EPOCH", "the producer's epoch is not current; after Produce, abort and redo any transaction; after requests to a coordinator, stop this producer", false},
 	{"INVALID_TXN_STATE", "the request does not fit the transaction's state as far as the broker can tell, as with a commit of a transaction that was aborted", false},
 	{"INVALID_PRODUCER_ID_MAPPING", "the producer ID does not match the transactional ID, which may have expired; stop this producer, since InitProducerId can fence a successor", false},
 	{"INVALID_TRANSACTION_TIMEOUT", "the transaction timeout is invalid; it must be positive, and no higher than the broker's transaction.max.timeout.ms", false},
@@ -477,12 +482,12 @@ var errorCodes = [...]errorInfo{
 	{"INVALID_PRINCIPAL_TYPE", "the server does not support this type of principal; use User", false},
 	{"NON_EMPTY_GROUP", "the group has members, and this request needs an empty group", false},
 	{"GROUP_ID_NOT_FOUND", "the group does not exist, or is of another type; check its ID and type", false},
-	{"FETCH_SESSION_ID_NOT_FOUND", "the broker does not know the fetch session, usually because it dropped it or restarted; open a new one", true},
-	{"INVALID_FETCH_SESSION_EPOCH", "the request is out of order in its fetch session; open a new one", true},
+	{"FETCH_SESSION_ID_NOT_FOUND", "the broker does not know the fetch session, usually because it dropped it or restarted; open a new one with epoch 0 and all partitions", true},
+	{"INVALID_FETCH_SESSION_EPOCH", "the request is out of order in its fetch session; open a new one with epoch 0 and all partitions", true},
 	{"LISTENER_NOT_FOUND", "the partition's leader does not have the listener that the client uses; check the listeners of all brokers", true},
 	{"TOPIC_DELETION_DISABLED", "the cluster does not delete topics, because delete.topic.enable is false", false},
-	{"FENCED_LEADER_EPOCH", "the request has an old leader epoch; refresh the metadata", true},
-	{"UNKNOWN_LEADER_EPOCH", "the request has a newer leader epoch than the server knows; wait, then repeat the request", true},
+	{"FENCED_LEADER_EPOCH", "the request has an old leader epoch; refresh the metadata; before the next Fetch, a consumer checks for truncation with OffsetForLeaderEpoch", true},
+	{"UNKNOWN_LEADER_EPOCH", "the request has a newer leader epoch than the server knows; wait, then repeat the request; if the error persists, refresh the metadata", true},
 	{"UNSUPPORTED_COMPRESSION_TYPE", "the server does not support the compression type, or not in this version of the request", false},
 	{"STALE_BROKER_EPOCH", "the request's broker epoch is not the current one, or the broker is not registered", false},
 	{"OFFSET_NOT_AVAILABLE", "the leader can't tell the offset yet, usually because it is new and its high watermark lags; wait, then repeat the request", true},
@@ -496,7 +501,7 @@ var errorCodes = [...]errorInfo{
 	{"GROUP_SUBSCRIBED_TO_TOPIC", "the topic's offsets can't be deleted, usually because the group still subscribes to the topic", false},
 	{"INVALID_RECORD", "a batch or record is invalid, such as a record without a key in a compacted topic, or the broker could not process pushed metrics", false},
 	{"UNSTABLE_OFFSET_COMMIT", "an unfinished transaction may still change the offset; wait, then repeat the request", true},
-	{"THROTTLING_QUOTA_EXCEEDED", "the client exceeded its quota; wait for ThrottleTimeMs, or for PushIntervalMs after a telemetry request, then repeat the request", true},
+	{"THROTTLING_QUOTA_EXCEEDED", "the client exceeded its quota; wait for ThrottleTimeMs, or for PushIntervalMs after a telemetry request, then repeat only what was refused", true},
 	{"PRODUCER_FENCED", "the producer is out of date, usually because a newer one uses its transactional ID or its transaction timed out; stop this producer", false},
 	{"RESOURCE_NOT_FOUND", "the request names something that does not exist, such as a user; check the name", false},
 	{"DUPLICATE_RESOURCE", "the request names the same resource twice; correct it", false},
@@ -513,30 +518,30 @@ var errorCodes = [...]errorInfo{
 	{"INCONSISTENT_TOPIC_ID", "the broker's log has another topic UUID than the request, usually because the topic was deleted and created again; refresh the metadata", true},
 	{"INCONSISTENT_CLUSTER_ID", "the request is for another cluster; check the addresses", false},
 	{"TRANSACTIONAL_ID_NOT_FOUND", "the transactional ID does not exist, or has expired; check it", false},
-	{"FETCH_SESSION_TOPIC_ID_ERROR", "the fetch session mixes topic names and topic UUIDs; open a new one", true},
+	{"FETCH_SESSION_TOPIC_ID_ERROR", "the fetch session mixes topic names and topic UUIDs; open a new one with epoch 0 and all partitions, and keep to one version of Fetch", true},
 	{"INELIGIBLE_REPLICA", "a replica can't be in sync, because its broker is fenced, stopping or not registered, or has another epoch", false},
 	{"NEW_LEADER_ELECTED", "the change was made, and another broker leads the partition now", false},
 	{"OFFSET_MOVED_TO_TIERED_STORAGE", "the offset is in remote storage only, where followers do not read", false},
 	{"FENCED_MEMBER_EPOCH", "the coordinator fenced the member, usually because its epoch is wrong; give up all its partitions, then join again with epoch 0", false},
-	{"UNRELEASED_INSTANCE_ID", "another member still uses this group.instance.id; wait until it leaves or its session times out", false},
+	{"UNRELEASED_INSTANCE_ID", "another member still uses this group.instance.id; after a restart, wait until its session times out; otherwise give each member its own", false},
 	{"UNSUPPORTED_ASSIGNOR", "the coordinator does not support the assignment strategy; use one from its group.consumer.assignors", false},
-	{"STALE_MEMBER_EPOCH", "the member's epoch is not the current one, or the member does not own the partition; after TxnOffsetCommit, abort the transaction", false},
+	{"STALE_MEMBER_EPOCH", "the member's epoch is not current, or it does not own the partition; after TxnOffsetCommit, abort and rewind to the committed offsets", false},
 	{"MISMATCHED_ENDPOINT_TYPE", "the request was for a broker but reached a controller, or the reverse; check the addresses", false},
 	{"UNSUPPORTED_ENDPOINT_TYPE", "the node does not know this EndpointType; use 1 for brokers or 2 for controllers", false},
 	{"UNKNOWN_CONTROLLER_ID", "no controller with this ID is known; clients never receive this error", false},
 	{"UNKNOWN_SUBSCRIPTION_ID", "the SubscriptionId is not the current one, usually because the metrics to collect have changed; call GetTelemetrySubscriptions again", false},
 	{"TELEMETRY_TOO_LARGE", "the metrics exceed TelemetryMaxBytes; send fewer", false},
 	{"INVALID_REGISTRATION", "the controller rejected a broker that starts, usually because of its log directory IDs; see the controller's log", false},
-	{"TRANSACTION_ABORTABLE", "the transaction can't continue; abort it, then start another one", false},
+	{"TRANSACTION_ABORTABLE", "the transaction can't continue; abort it, which discards its records", false},
 	{"INVALID_RECORD_STATE", "the acknowledgement was refused, usually because the member no longer has the records locked; they may be delivered again", false},
-	{"SHARE_SESSION_NOT_FOUND", "the broker does not know the share session, for example because its connection was closed; open a new one", true},
-	{"INVALID_SHARE_SESSION_EPOCH", "the request is out of order in its share session; open a new one", true},
+	{"SHARE_SESSION_NOT_FOUND", "the broker does not know the share session, as after a disconnect; send ShareFetch with epoch 0, all partitions and no acknowledgements", true},
+	{"INVALID_SHARE_SESSION_EPOCH", "the request is out of order in its share session; open a new one: send ShareFetch with epoch 0, all partitions and no acknowledgements", true},
 	{"FENCED_STATE_EPOCH", "the share partition's state has a newer epoch than the attempted change", false},
 	{"INVALID_VOTER_KEY", "the request is for a voter with another ID or log directory", false},
 	{"DUPLICATE_VOTER", "a voter already has this ID; if it has another directory ID because the node's disk was replaced, remove the old voter first", false},
 	{"VOTER_NOT_FOUND", "no voter has this ID and directory ID, or the only voter would be removed; see the voters with DescribeQuorum", false},
 	{"INVALID_REGULAR_EXPRESSION", "the regular expression is invalid; use RE2 syntax", false},
-	{"REBOOTSTRAP_REQUIRED", "the client's metadata is stale, for example because an address belongs to another cluster or node now; connect to bootstrap.servers again", false},
+	{"REBOOTSTRAP_REQUIRED", "the client's metadata is stale, as when an address now belongs to another cluster or node; drop it and connect to bootstrap.servers again", false},
 	{"STREAMS_INVALID_TOPOLOGY", "the topology of the Kafka Streams application is invalid; the error message has the details", false},
 	{"STREAMS_INVALID_TOPOLOGY_EPOCH", "the member's topology epoch is invalid", false},
 	{"STREAMS_TOPOLOGY_FENCED", "the group uses a newer topology; restart this member with the newer application", false},

@@ -10,7 +10,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/view"
 )
 
-// Response reports the quotas that were changed. It is Kafka's
+// Response reports the result for each owner of quotas. It is Kafka's
 // AlterClientQuotasResponse, versions 0 to 1.
 //
 //	ThrottleTimeMs  int32
@@ -83,7 +83,7 @@ type ResponseEntry struct {
 	s *[6]uint32
 }
 
-// ErrorCode is the error, or 0; after an error, other fields may only hold their
+// ErrorCode is the error, or 0; after an error, other fields might hold just their
 // defaults.
 func (v ResponseEntry) ErrorCode() fastcodec.ErrorCode { return v.m.ErrorCode(v.s[0]) }
 

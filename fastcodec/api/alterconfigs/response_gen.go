@@ -10,7 +10,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/view"
 )
 
-// Response reports the resources that were changed. It is Kafka's AlterConfigsResponse,
+// Response reports the result for each resource. It is Kafka's AlterConfigsResponse,
 // versions 0 to 2.
 //
 //	ThrottleTimeMs  int32
@@ -85,7 +85,7 @@ type ResponseResponse struct {
 	s *[5]uint32
 }
 
-// ErrorCode is the error, or 0; after an error, other fields may only hold their
+// ErrorCode is the error, or 0; after an error, other fields might hold just their
 // defaults.
 func (v ResponseResponse) ErrorCode() fastcodec.ErrorCode { return v.m.ErrorCode(v.s[0]) }
 

@@ -10,8 +10,8 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/view"
 )
 
-// Response reports the moves that have started; DescribeLogDirs shows their progress. It
-// is Kafka's AlterReplicaLogDirsResponse, versions 0 to 2.
+// Response reports the result for each move; DescribeLogDirs shows their progress. It is
+// Kafka's AlterReplicaLogDirsResponse, versions 0 to 2.
 //
 //	ThrottleTimeMs  int32
 //	Topics          []ResponseTopic  Kafka's Results
@@ -158,7 +158,7 @@ func (v ResponsePartition) Topic() []byte { return ResponseTopic{m: v.m, s: v.to
 // PartitionIndex.
 func (v ResponsePartition) Partition() int32 { return v.m.Int32(v.off) }
 
-// ErrorCode is the error, or 0; after an error, other fields may only hold their
+// ErrorCode is the error, or 0; after an error, other fields might hold just their
 // defaults.
 func (v ResponsePartition) ErrorCode() fastcodec.ErrorCode { return v.m.ErrorCode(v.off + 4) }
 

@@ -10,7 +10,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/view"
 )
 
-// Response reports the credentials that were changed. It is Kafka's
+// Response reports the result for each user. It is Kafka's
 // AlterUserScramCredentialsResponse, version 0.
 //
 //	ThrottleTimeMs  int32
@@ -83,7 +83,7 @@ type ResponseResult struct {
 // User is the name of the user.
 func (v ResponseResult) User() []byte { return v.m.Bytes(v.s[0], v.s[1]) }
 
-// ErrorCode is the error, or 0; after an error, other fields may only hold their
+// ErrorCode is the error, or 0; after an error, other fields might hold just their
 // defaults.
 func (v ResponseResult) ErrorCode() fastcodec.ErrorCode { return v.m.ErrorCode(v.s[1]) }
 

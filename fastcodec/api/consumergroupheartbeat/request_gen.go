@@ -16,8 +16,8 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/view"
 )
 
-// Request tells the coordinator that a member is alive, and what has changed; after a
-// lost response, send the unchanged fields too. It is Kafka's
+// Request tells the coordinator that a member is alive, and what has changed; after an
+// error or a lost response, send the unchanged fields too. It is Kafka's
 // ConsumerGroupHeartbeatRequest, versions 0 to 1.
 //
 //	GroupID               string
@@ -60,8 +60,8 @@ func (m *Request) GroupID() []byte { return m.c.Bytes(m.s[0], m.s[1]) }
 // it may join with an empty one, then use the ID in the response.
 func (m *Request) MemberID() []byte { return m.c.Bytes(m.s[2], m.s[3]) }
 
-// MemberEpoch is the member epoch from the last response; 0 to join, -1 to leave, -2 to
-// leave temporarily as a static member.
+// MemberEpoch is the member epoch from the last successful response; 0 to join or
+// rejoin, -1 to leave, -2 to leave temporarily as a static member.
 func (m *Request) MemberEpoch() int32 { return m.c.Int32(m.s[3]) }
 
 // InstanceID is the member's group.instance.id; null if it has none or it is unchanged,
@@ -76,8 +76,8 @@ func (m *Request) RackID() []byte { return m.c.Bytes(m.s[6], m.s[7]) }
 // rebalance, in ms; -1 if unchanged, but MemberEpoch 0 requires a value. Default -1.
 func (m *Request) RebalanceTimeoutMs() int32 { return m.c.Int32(m.s[7]) }
 
-// SubscribedTopicNames are the topics to read, by name; null if unchanged, but
-// MemberEpoch 0 requires this or SubscribedTopicRegex.
+// SubscribedTopicNames are the topics to read, by name; empty for none, null if
+// unchanged; send it again with MemberEpoch 0.
 func (m *Request) SubscribedTopicNames() fastcodec.Strings { return m.c.Strings(m.s[8], m.s[9]) }
 
 // SubscribedTopicRegex is a regular expression for further topics to read; empty for
@@ -93,8 +93,9 @@ func (m *Request) SubscribedTopicRegex() []byte {
 // range; null for none or if unchanged; send it again with MemberEpoch 0.
 func (m *Request) ServerAssignor() []byte { return m.c.Bytes(m.s[12], m.s[13]) }
 
-// Topics are the partitions that the member holds, by topic; null if unchanged, but
-// MemberEpoch 0 requires an empty array. Kafka's TopicPartitions.
+// Topics are the partitions that the member holds; must be empty to join; send it after
+// each change, new assignment, error or lost response, else null. Kafka's
+// TopicPartitions.
 func (m *Request) Topics() RequestTopics {
 	return RequestTopics{view.Of(&m.c), view.List{N: m.s[14], Base: m.s[15]}}
 }

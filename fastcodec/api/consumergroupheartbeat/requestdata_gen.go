@@ -18,8 +18,8 @@ type RequestData struct {
 	// MemberID is the ID that the client chose for the member, usually a UUID; in version 0
 	// it may join with an empty one, then use the ID in the response.
 	MemberID []byte `kafka:"MemberId string"`
-	// MemberEpoch is the member epoch from the last response; 0 to join, -1 to leave, -2 to
-	// leave temporarily as a static member.
+	// MemberEpoch is the member epoch from the last successful response; 0 to join or
+	// rejoin, -1 to leave, -2 to leave temporarily as a static member.
 	MemberEpoch int32
 	// InstanceID is the member's group.instance.id; null if it has none or it is unchanged,
 	// but a static member must send it with MemberEpoch 0 or -2.
@@ -30,8 +30,8 @@ type RequestData struct {
 	// RebalanceTimeoutMs is the time that the member has to release partitions in a
 	// rebalance, in ms; -1 if unchanged, but MemberEpoch 0 requires a value. Default -1.
 	RebalanceTimeoutMs int32 `kafka:"RebalanceTimeoutMs = -1"`
-	// SubscribedTopicNames are the topics to read, by name; null if unchanged, but
-	// MemberEpoch 0 requires this or SubscribedTopicRegex.
+	// SubscribedTopicNames are the topics to read, by name; empty for none, null if
+	// unchanged; send it again with MemberEpoch 0.
 	SubscribedTopicNames [][]byte `kafka:"SubscribedTopicNames string null = null"`
 	// SubscribedTopicRegex is a regular expression for further topics to read; empty for
 	// none, null if unchanged; send it again with MemberEpoch 0. Version 1 only.
@@ -39,8 +39,9 @@ type RequestData struct {
 	// ServerAssignor is the assignment strategy that the member prefers, such as uniform or
 	// range; null for none or if unchanged; send it again with MemberEpoch 0.
 	ServerAssignor []byte `kafka:"ServerAssignor string null = null"`
-	// Topics are the partitions that the member holds, by topic; null if unchanged, but
-	// MemberEpoch 0 requires an empty array. Kafka's TopicPartitions.
+	// Topics are the partitions that the member holds; must be empty to join; send it after
+	// each change, new assignment, error or lost response, else null. Kafka's
+	// TopicPartitions.
 	Topics []RequestTopicData `kafka:"TopicPartitions null = null"`
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag

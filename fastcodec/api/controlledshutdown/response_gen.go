@@ -57,7 +57,7 @@ func (m *Response) Partitions() iter.Seq[ResponseRemainingPartition] {
 	}
 }
 
-// ErrorCode is the error, or 0; after an error, other fields may only hold their
+// ErrorCode is the error, or 0; after an error, other fields might hold just their
 // defaults.
 func (m *Response) ErrorCode() fastcodec.ErrorCode { return m.c.ErrorCode(0) }
 

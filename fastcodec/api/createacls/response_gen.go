@@ -10,8 +10,8 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/view"
 )
 
-// Response reports the ACLs that were created. It is Kafka's CreateAclsResponse,
-// versions 0 to 3.
+// Response reports the result for each ACL. It is Kafka's CreateAclsResponse, versions 0
+// to 3.
 //
 //	ThrottleTimeMs  int32
 //	Results         []ResponseResult
@@ -82,7 +82,7 @@ type ResponseResult struct {
 	s *[3]uint32
 }
 
-// ErrorCode is the error, or 0; after an error, other fields may only hold their
+// ErrorCode is the error, or 0; after an error, other fields might hold just their
 // defaults.
 func (v ResponseResult) ErrorCode() fastcodec.ErrorCode { return v.m.ErrorCode(v.s[0]) }
 

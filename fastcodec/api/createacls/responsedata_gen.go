@@ -29,7 +29,7 @@ func NewResponseData() ResponseData { return ResponseData{} }
 // ResponseResultData is a ResponseResult to write. Its zero value has Kafka's defaults
 // except for ErrorMessage, which NewResponseResultData sets.
 type ResponseResultData struct {
-	// ErrorCode is the error, or 0; after an error, other fields may only hold their
+	// ErrorCode is the error, or 0; after an error, other fields might hold just their
 	// defaults.
 	ErrorCode fastcodec.ErrorCode
 	// ErrorMessage is the server's text for the error code, if it gives one. Can be null.

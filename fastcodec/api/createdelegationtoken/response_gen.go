@@ -49,7 +49,7 @@ func (m *Response) Parse(body []byte, version int16) error {
 // settings stay for the next Parse. Call no accessor until then.
 func (m *Response) Reset() { m.c.Reset() }
 
-// ErrorCode is the error, or 0; after an error, other fields may only hold their
+// ErrorCode is the error, or 0; after an error, other fields might hold just their
 // defaults.
 func (m *Response) ErrorCode() fastcodec.ErrorCode { return m.c.ErrorCode(0) }
 

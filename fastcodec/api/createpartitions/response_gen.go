@@ -10,7 +10,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/view"
 )
 
-// Response reports the topics that were changed. It is Kafka's CreatePartitionsResponse,
+// Response reports the result for each topic. It is Kafka's CreatePartitionsResponse,
 // versions 0 to 3.
 //
 //	ThrottleTimeMs  int32
@@ -86,7 +86,7 @@ type ResponseTopic struct {
 // Topic is the name of the topic. Kafka's Name.
 func (v ResponseTopic) Topic() []byte { return v.m.Bytes(v.s[0], v.s[1]) }
 
-// ErrorCode is the error, or 0; after an error, other fields may only hold their
+// ErrorCode is the error, or 0; after an error, other fields might hold just their
 // defaults.
 func (v ResponseTopic) ErrorCode() fastcodec.ErrorCode { return v.m.ErrorCode(v.s[1]) }
 

@@ -10,7 +10,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/view"
 )
 
-// Response reports the topics that were created. It is Kafka's CreateTopicsResponse,
+// Response reports the result for each topic. It is Kafka's CreateTopicsResponse,
 // versions 0 to 7.
 //
 //	ThrottleTimeMs  int32            from version 2
@@ -105,7 +105,7 @@ func (v ResponseTopic) TopicID() fastcodec.UUID {
 	return v.m.UUID(v.s[1])
 }
 
-// ErrorCode is the error, or 0; after an error, other fields may only hold their
+// ErrorCode is the error, or 0; after an error, other fields might hold just their
 // defaults.
 func (v ResponseTopic) ErrorCode() fastcodec.ErrorCode {
 	d := uint32(0)

@@ -35,7 +35,7 @@ type ResponseTopicData struct {
 	// TopicID is the UUID of the new topic; zero after an error; meaningless if the request
 	// only validated. Version 7 only.
 	TopicID fastcodec.UUID `kafka:"TopicId 7+ ignorable or Topic"`
-	// ErrorCode is the error, or 0; after an error, other fields may only hold their
+	// ErrorCode is the error, or 0; after an error, other fields might hold just their
 	// defaults.
 	ErrorCode fastcodec.ErrorCode
 	// ErrorMessage is the server's text for the error code, if it gives one. From version 1,

@@ -10,8 +10,8 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/view"
 )
 
-// Response reports the ACLs that were deleted. It is Kafka's DeleteAclsResponse,
-// versions 0 to 3.
+// Response reports the result for each filter, with the ACLs that it matched. It is
+// Kafka's DeleteAclsResponse, versions 0 to 3.
 //
 //	ThrottleTimeMs  int32
 //	FilterResults   []ResponseFilterResult
@@ -83,7 +83,7 @@ type ResponseFilterResult struct {
 	s *[6]uint32
 }
 
-// ErrorCode is the error, or 0; after an error, other fields may only hold their
+// ErrorCode is the error, or 0; after an error, other fields might hold just their
 // defaults.
 func (v ResponseFilterResult) ErrorCode() fastcodec.ErrorCode { return v.m.ErrorCode(v.s[0]) }
 

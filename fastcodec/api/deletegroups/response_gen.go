@@ -10,7 +10,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/view"
 )
 
-// Response reports the groups that were deleted. It is Kafka's DeleteGroupsResponse,
+// Response reports the result for each group. It is Kafka's DeleteGroupsResponse,
 // versions 0 to 3.
 //
 //	ThrottleTimeMs  int32
@@ -86,7 +86,7 @@ type ResponseResult struct {
 // GroupID is the ID of the group (group.id).
 func (v ResponseResult) GroupID() []byte { return v.m.Bytes(v.s[0], v.s[1]) }
 
-// ErrorCode is the error, or 0; after an error, other fields may only hold their
+// ErrorCode is the error, or 0; after an error, other fields might hold just their
 // defaults.
 func (v ResponseResult) ErrorCode() fastcodec.ErrorCode { return v.m.ErrorCode(v.s[1]) }
 

@@ -161,7 +161,7 @@ func (v ResponsePartition) Partition() int32 { return v.m.Int32(v.off) }
 // LowWatermark is the lowest log start offset among the live replicas.
 func (v ResponsePartition) LowWatermark() int64 { return v.m.Int64(v.off + 4) }
 
-// ErrorCode is the error, or 0; after an error, other fields may only hold their
+// ErrorCode is the error, or 0; after an error, other fields might hold just their
 // defaults.
 func (v ResponsePartition) ErrorCode() fastcodec.ErrorCode { return v.m.ErrorCode(v.off + 12) }
 

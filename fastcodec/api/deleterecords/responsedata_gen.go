@@ -251,7 +251,7 @@ type ResponsePartitionData struct {
 	Partition int32 `kafka:"PartitionIndex"`
 	// LowWatermark is the lowest log start offset among the live replicas.
 	LowWatermark int64
-	// ErrorCode is the error, or 0; after an error, other fields may only hold their
+	// ErrorCode is the error, or 0; after an error, other fields might hold just their
 	// defaults.
 	ErrorCode fastcodec.ErrorCode
 	// UnknownTags are tagged fields that the schema lacks.

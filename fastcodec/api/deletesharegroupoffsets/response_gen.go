@@ -10,7 +10,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/view"
 )
 
-// Response reports the topics whose offsets were deleted. It is Kafka's
+// Response reports the result for each topic. It is Kafka's
 // DeleteShareGroupOffsetsResponse, version 0.
 //
 //	ThrottleTimeMs  int32
@@ -96,7 +96,7 @@ func (v ResponseTopic) Topic() []byte { return v.m.Bytes(v.s[0], v.s[1]) }
 // new one.
 func (v ResponseTopic) TopicID() fastcodec.UUID { return v.m.UUID(v.s[1]) }
 
-// ErrorCode is the error, or 0; after an error, other fields may only hold their
+// ErrorCode is the error, or 0; after an error, other fields might hold just their
 // defaults.
 func (v ResponseTopic) ErrorCode() fastcodec.ErrorCode { return v.m.ErrorCode(v.s[1] + 16) }
 

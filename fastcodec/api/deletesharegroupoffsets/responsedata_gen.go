@@ -37,7 +37,7 @@ type ResponseTopicData struct {
 	// TopicID is the UUID of the topic; a topic that is deleted and created again receives a
 	// new one.
 	TopicID fastcodec.UUID `kafka:"TopicId"`
-	// ErrorCode is the error, or 0; after an error, other fields may only hold their
+	// ErrorCode is the error, or 0; after an error, other fields might hold just their
 	// defaults.
 	ErrorCode fastcodec.ErrorCode
 	// ErrorMessage is the server's text for the error code, if it gives one. Can be null.

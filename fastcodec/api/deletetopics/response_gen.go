@@ -10,7 +10,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/view"
 )
 
-// Response reports the topics that were deleted. It is Kafka's DeleteTopicsResponse,
+// Response reports the result for each topic. It is Kafka's DeleteTopicsResponse,
 // versions 0 to 6.
 //
 //	ThrottleTimeMs  int32            from version 1
@@ -102,7 +102,7 @@ func (v ResponseTopic) TopicID() fastcodec.UUID {
 	return v.m.UUID(v.s[1])
 }
 
-// ErrorCode is the error, or 0; after an error, other fields may only hold their
+// ErrorCode is the error, or 0; after an error, other fields might hold just their
 // defaults.
 func (v ResponseTopic) ErrorCode() fastcodec.ErrorCode {
 	d := uint32(0)

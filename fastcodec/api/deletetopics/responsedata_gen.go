@@ -35,7 +35,7 @@ type ResponseTopicData struct {
 	// TopicID is the UUID of the topic; can be zero after an error, if the client sent a
 	// name. Version 6 only.
 	TopicID fastcodec.UUID `kafka:"TopicId 6+ ignorable or Topic"`
-	// ErrorCode is the error, or 0; after an error, other fields may only hold their
+	// ErrorCode is the error, or 0; after an error, other fields might hold just their
 	// defaults.
 	ErrorCode fastcodec.ErrorCode
 	// ErrorMessage is the server's text for the error code, if it gives one. From version 5,

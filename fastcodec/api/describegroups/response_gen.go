@@ -93,7 +93,7 @@ type ResponseGroup struct {
 	s *[14]uint32
 }
 
-// ErrorCode is the error, or 0; after an error, other fields may only hold their
+// ErrorCode is the error, or 0; after an error, other fields might hold just their
 // defaults.
 func (v ResponseGroup) ErrorCode() fastcodec.ErrorCode { return v.m.ErrorCode(v.s[0]) }
 

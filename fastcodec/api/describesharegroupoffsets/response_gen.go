@@ -270,7 +270,7 @@ func (v ResponsePartition) Lag() int64 {
 	return v.m.Int64(v.s[0] + 16)
 }
 
-// ErrorCode is the error, or 0; after an error, other fields may only hold their
+// ErrorCode is the error, or 0; after an error, other fields might hold just their
 // defaults.
 func (v ResponsePartition) ErrorCode() fastcodec.ErrorCode {
 	d := uint32(16)

@@ -95,7 +95,7 @@ type ResponsePartitionData struct {
 	// Lag is the number of offsets from StartOffset on that the group has not finished; -1
 	// if unknown; negative if StartOffset is after the log end. Version 1 only, default -1.
 	Lag int64 `kafka:"Lag 1+ = -1 ignorable"`
-	// ErrorCode is the error, or 0; after an error, other fields may only hold their
+	// ErrorCode is the error, or 0; after an error, other fields might hold just their
 	// defaults.
 	ErrorCode fastcodec.ErrorCode
 	// ErrorMessage is the server's text for the error code, if it gives one. Can be null.

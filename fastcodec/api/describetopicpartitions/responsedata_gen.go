@@ -250,7 +250,7 @@ func (x *ResponseData) addTopic() *ResponseTopicData {
 // ResponseTopicData is a ResponseTopic to write. Its zero value has Kafka's defaults
 // except for Topic and TopicAuthorizedOperations, which NewResponseTopicData sets.
 type ResponseTopicData struct {
-	// ErrorCode is the error, or 0; after an error, other fields may only hold their
+	// ErrorCode is the error, or 0; after an error, other fields might hold just their
 	// defaults.
 	ErrorCode fastcodec.ErrorCode
 	// Topic is the name of the topic. Kafka's Name, can be null.
@@ -282,7 +282,7 @@ func NewResponseTopicData() ResponseTopicData {
 // defaults except for LeaderEpoch, EligibleLeaderReplicas and LastKnownElr, which
 // NewResponsePartitionData sets.
 type ResponsePartitionData struct {
-	// ErrorCode is the error, or 0; after an error, other fields may only hold their
+	// ErrorCode is the error, or 0; after an error, other fields might hold just their
 	// defaults.
 	ErrorCode fastcodec.ErrorCode
 	// Partition is the number of the partition, counted from 0 within its topic. Kafka's

@@ -85,7 +85,7 @@ type ResponseTransactionState struct {
 	s *[8]uint32
 }
 
-// ErrorCode is the error, or 0; after an error, other fields may only hold their
+// ErrorCode is the error, or 0; after an error, other fields might hold just their
 // defaults.
 func (v ResponseTransactionState) ErrorCode() fastcodec.ErrorCode { return v.m.ErrorCode(v.s[0]) }
 

@@ -29,7 +29,7 @@ func NewResponseData() ResponseData { return ResponseData{} }
 // ResponseTransactionStateData is a ResponseTransactionState to write. Its zero value
 // has Kafka's defaults.
 type ResponseTransactionStateData struct {
-	// ErrorCode is the error, or 0; after an error, other fields may only hold their
+	// ErrorCode is the error, or 0; after an error, other fields might hold just their
 	// defaults.
 	ErrorCode fastcodec.ErrorCode
 	// TransactionalID is the transactional.id of the producer.

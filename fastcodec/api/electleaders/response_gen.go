@@ -10,8 +10,8 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/view"
 )
 
-// Response reports the partitions that have a new leader. It is Kafka's
-// ElectLeadersResponse, versions 0 to 2.
+// Response reports the result for each partition. It is Kafka's ElectLeadersResponse,
+// versions 0 to 2.
 //
 //	ThrottleTimeMs  int32
 //	ErrorCode       int16            from version 1

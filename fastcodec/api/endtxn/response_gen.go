@@ -45,7 +45,7 @@ func (m *Response) Reset() { m.c.Reset() }
 // unless it exceeded a quota.
 func (m *Response) ThrottleTimeMs() int32 { return m.c.Int32(0) }
 
-// ErrorCode is the error, or 0; after an error, other fields may only hold their
+// ErrorCode is the error, or 0; after an error, other fields might hold just their
 // defaults.
 func (m *Response) ErrorCode() fastcodec.ErrorCode { return m.c.ErrorCode(4) }
 
@@ -58,8 +58,8 @@ func (m *Response) ProducerID() int64 {
 	return m.c.Int64(6)
 }
 
-// ProducerEpoch is the producer epoch for the next transaction; -1 after an error.
-// Version 5 only, default -1.
+// ProducerEpoch is the producer epoch for the next transaction, whose sequence numbers
+// start at 0 again; -1 after an error. Version 5 only, default -1.
 func (m *Response) ProducerEpoch() int16 {
 	if m.c.Version < 5 {
 		return -1

@@ -16,14 +16,14 @@ type ResponseData struct {
 	// ThrottleTimeMs is the time that the client must wait before its next request, in ms; 0
 	// unless it exceeded a quota.
 	ThrottleTimeMs int32
-	// ErrorCode is the error, or 0; after an error, other fields may only hold their
+	// ErrorCode is the error, or 0; after an error, other fields might hold just their
 	// defaults.
 	ErrorCode fastcodec.ErrorCode
 	// ProducerID is the producer ID for the next transaction; -1 after an error. Version 5
 	// only, default -1.
 	ProducerID int64 `kafka:"ProducerId 5+ = -1 ignorable"`
-	// ProducerEpoch is the producer epoch for the next transaction; -1 after an error.
-	// Version 5 only, default -1.
+	// ProducerEpoch is the producer epoch for the next transaction, whose sequence numbers
+	// start at 0 again; -1 after an error. Version 5 only, default -1.
 	ProducerEpoch int16 `kafka:"ProducerEpoch 5+ = -1 ignorable"`
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag

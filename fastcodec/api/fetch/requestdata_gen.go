@@ -37,10 +37,11 @@ type RequestData struct {
 	// or -1; 0 for none. From version 7.
 	SessionID int32 `kafka:"SessionId 7+ ignorable"`
 	// SessionEpoch is the number of this request within its fetch session; 0 asks for a new
-	// session, -1 closes it or uses none. From version 7, default -1.
+	// session, as after a lost response; -1 closes it or uses none. From version 7, default
+	// -1.
 	SessionEpoch int32 `kafka:"SessionEpoch 7+ = -1 ignorable"`
-	// Topics are the topics, with the partitions to read; within a session only those that
-	// are new or have changed.
+	// Topics are the topics, with the partitions to read; if SessionEpoch is above 0, only
+	// those that are new or have changed, such as in FetchOffset.
 	Topics []RequestTopicData
 	// ForgottenTopicsData holds the topics, with the partitions to remove from the fetch
 	// session. From version 7.

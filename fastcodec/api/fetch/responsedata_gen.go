@@ -19,7 +19,7 @@ type ResponseData struct {
 	// 7.
 	ErrorCode fastcodec.ErrorCode `kafka:"ErrorCode 7+ ignorable"`
 	// SessionID is the ID of the fetch session to use in the next request; 0 if there is
-	// none. From version 7.
+	// none, so that the next SessionEpoch must be 0 or -1. From version 7.
 	SessionID int32 `kafka:"SessionId 7+"`
 	// Topics are the topics, with their records; after a session's first response, only
 	// partitions with records, errors or changes. Kafka's Responses.
@@ -280,7 +280,7 @@ type ResponsePartitionData struct {
 	// Partition is the number of the partition, counted from 0 within its topic. Kafka's
 	// PartitionIndex.
 	Partition int32 `kafka:"PartitionIndex"`
-	// ErrorCode is the error, or 0; after an error, other fields may only hold their
+	// ErrorCode is the error, or 0; after an error, other fields might hold just their
 	// defaults.
 	ErrorCode fastcodec.ErrorCode
 	// HighWatermark is the offset after the last record that counts as replicated; consumers
@@ -304,8 +304,8 @@ type ResponsePartitionData struct {
 	// AbortedTransactions are the aborted transactions whose records the consumer must skip;
 	// null or empty unless IsolationLevel is 1. From version 4.
 	AbortedTransactions []ResponseAbortedTransactionData `kafka:"AbortedTransactions 4+ null ignorable"`
-	// PreferredReadReplica is the broker that the consumer should read from instead, usually
-	// a closer one; -1 for none. From version 11, default -1.
+	// PreferredReadReplica is the broker that the consumer should read from instead, for a
+	// limited time or until an error; -1 for none. From version 11, default -1.
 	PreferredReadReplica int32 `kafka:"PreferredReadReplica 11+ = -1"`
 	// Records are the record batches; the last one may be incomplete, the first may begin
 	// before the requested offset. Can be null.

@@ -55,8 +55,9 @@ func (m *Request) Key() []byte {
 	return m.c.Bytes(m.s[0], m.s[1])
 }
 
-// KeyType is the type of the keys: 0 group IDs, 1 transactional IDs, 2 share partitions.
-// From version 1. See the constants such as [fastcodec.CoordinatorTransaction].
+// KeyType is the type of the keys: 0 group IDs, 1 transactional IDs, 2 share partitions
+// (from version 6). From version 1. See the constants such as
+// [fastcodec.CoordinatorTransaction].
 func (m *Request) KeyType() int8 {
 	if m.c.Version < 1 {
 		return 0

@@ -12,8 +12,9 @@ import (
 type RequestData struct {
 	// Key is the group ID or transactional ID to find the coordinator of. Up to version 3.
 	Key []byte `kafka:"Key string 0-3"`
-	// KeyType is the type of the keys: 0 group IDs, 1 transactional IDs, 2 share partitions.
-	// From version 1. See the constants such as [fastcodec.CoordinatorTransaction].
+	// KeyType is the type of the keys: 0 group IDs, 1 transactional IDs, 2 share partitions
+	// (from version 6). From version 1. See the constants such as
+	// [fastcodec.CoordinatorTransaction].
 	KeyType int8 `kafka:"KeyType 1+"`
 	// CoordinatorKeys are the group IDs or transactional IDs to find the coordinators of;
 	// GROUP:TOPICID:PARTITION for share partitions. From version 4.

@@ -69,8 +69,8 @@ func (m *Request) RebalanceTimeoutMs() int32 {
 	return m.c.Int32(m.s[1] + 4)
 }
 
-// MemberID is the ID that the coordinator assigned to the member; empty in the first
-// request.
+// MemberID is the ID that the coordinator assigned to the member; empty to join as a new
+// member.
 func (m *Request) MemberID() []byte { return m.c.Bytes(m.s[2], m.s[3]) }
 
 // GroupInstanceID is the member's group.instance.id, which lets it keep its partitions

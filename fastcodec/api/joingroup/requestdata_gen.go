@@ -21,8 +21,8 @@ type RequestData struct {
 	// RebalanceTimeoutMs is the time that the member may need to rejoin during a rebalance,
 	// in ms; version 0 uses SessionTimeoutMs instead. From version 1, default -1.
 	RebalanceTimeoutMs int32 `kafka:"RebalanceTimeoutMs 1+ = -1 ignorable"`
-	// MemberID is the ID that the coordinator assigned to the member; empty in the first
-	// request.
+	// MemberID is the ID that the coordinator assigned to the member; empty to join as a new
+	// member.
 	MemberID []byte `kafka:"MemberId string"`
 	// GroupInstanceID is the member's group.instance.id, which lets it keep its partitions
 	// over a restart; null if it has none. From version 5.

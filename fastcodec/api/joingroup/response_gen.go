@@ -58,7 +58,7 @@ func (m *Response) ThrottleTimeMs() int32 {
 	return m.c.Int32(0)
 }
 
-// ErrorCode is the error, or 0; after an error, other fields may only hold their
+// ErrorCode is the error, or 0; after an error, other fields might hold just their
 // defaults.
 func (m *Response) ErrorCode() fastcodec.ErrorCode {
 	d := uint32(0)
@@ -95,7 +95,7 @@ func (m *Response) ProtocolName() []byte { return m.c.Bytes(m.s[2], m.s[3]) }
 func (m *Response) Leader() []byte { return m.c.Bytes(m.s[4], m.s[5]) }
 
 // SkipAssignment reports whether the leader should leave the assignment as it is,
-// because it rejoined as a static member. Version 9 only.
+// because it rejoined as a static member; it still sends SyncGroup. Version 9 only.
 func (m *Response) SkipAssignment() bool {
 	if m.c.Version < 9 {
 		return false

@@ -16,7 +16,7 @@ type ResponseData struct {
 	// ThrottleTimeMs is the time that the client must wait before its next request, in ms; 0
 	// unless it exceeded a quota. From version 2.
 	ThrottleTimeMs int32 `kafka:"ThrottleTimeMs 2+ ignorable"`
-	// ErrorCode is the error, or 0; after an error, other fields may only hold their
+	// ErrorCode is the error, or 0; after an error, other fields might hold just their
 	// defaults.
 	ErrorCode fastcodec.ErrorCode
 	// GenerationID is the generation that the member now belongs to. Default -1.
@@ -31,7 +31,7 @@ type ResponseData struct {
 	// assigns them.
 	Leader []byte `kafka:"Leader string"`
 	// SkipAssignment reports whether the leader should leave the assignment as it is,
-	// because it rejoined as a static member. Version 9 only.
+	// because it rejoined as a static member; it still sends SyncGroup. Version 9 only.
 	SkipAssignment bool `kafka:"SkipAssignment 9+"`
 	// MemberID is the ID of the member that receives this response; after
 	// MEMBER_ID_REQUIRED, join again with this ID.

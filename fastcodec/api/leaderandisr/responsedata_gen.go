@@ -12,7 +12,7 @@ import (
 
 // ResponseData is a Response to write. Its zero value has Kafka's defaults.
 type ResponseData struct {
-	// ErrorCode is the error, or 0; after an error, other fields may only hold their
+	// ErrorCode is the error, or 0; after an error, other fields might hold just their
 	// defaults.
 	ErrorCode fastcodec.ErrorCode
 	// PartitionErrors are the partitions, with their results, in one list for all topics. Up
@@ -38,7 +38,7 @@ type ResponsePartitionErrorData struct {
 	// Partition is the number of the partition, counted from 0 within its topic. Kafka's
 	// PartitionIndex.
 	Partition int32 `kafka:"PartitionIndex"`
-	// ErrorCode is the error, or 0; after an error, other fields may only hold their
+	// ErrorCode is the error, or 0; after an error, other fields might hold just their
 	// defaults.
 	ErrorCode fastcodec.ErrorCode
 	// UnknownTags are tagged fields that the schema lacks.

@@ -10,7 +10,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/view"
 )
 
-// Response reports the members that were removed. It is Kafka's LeaveGroupResponse,
+// Response reports the result for each member. It is Kafka's LeaveGroupResponse,
 // versions 0 to 5.
 //
 //	ThrottleTimeMs  int32             from version 1
@@ -52,7 +52,7 @@ func (m *Response) ThrottleTimeMs() int32 {
 	return m.c.Int32(0)
 }
 
-// ErrorCode is the error, or 0; after an error, other fields may only hold their
+// ErrorCode is the error, or 0; after an error, other fields might hold just their
 // defaults.
 func (m *Response) ErrorCode() fastcodec.ErrorCode {
 	d := uint32(0)
@@ -110,7 +110,7 @@ func (v ResponseMember) MemberID() []byte { return v.m.Bytes(v.s[0], v.s[1]) }
 // null.
 func (v ResponseMember) GroupInstanceID() []byte { return v.m.Bytes(v.s[2], v.s[3]) }
 
-// ErrorCode is the error, or 0; after an error, other fields may only hold their
+// ErrorCode is the error, or 0; after an error, other fields might hold just their
 // defaults.
 func (v ResponseMember) ErrorCode() fastcodec.ErrorCode { return v.m.ErrorCode(v.s[3]) }
 

@@ -174,7 +174,8 @@ func (l RequestTopics) All() iter.Seq[RequestTopic] {
 	}
 }
 
-// RequestPartition is a partition to search, with a timestamp. It is Kafka's
+// RequestPartition is a partition to search, with a timestamp; Timestamp -3 needs
+// version 7, -4 version 8, -5 version 9, and -6 version 11. It is Kafka's
 // ListOffsetsPartition.
 //
 //	Partition           int32  Kafka's PartitionIndex

@@ -286,7 +286,7 @@ func NewResponseBrokerData() ResponseBrokerData { return ResponseBrokerData{} }
 // ResponseTopicData is a ResponseTopic to write. Its zero value has Kafka's defaults
 // except for Topic and TopicAuthorizedOperations, which NewResponseTopicData sets.
 type ResponseTopicData struct {
-	// ErrorCode is the error, or 0; after an error, other fields may only hold their
+	// ErrorCode is the error, or 0; after an error, other fields might hold just their
 	// defaults.
 	ErrorCode fastcodec.ErrorCode
 	// Topic is the name of the topic; null if it was requested by a UUID that is unknown, or
@@ -319,7 +319,7 @@ func NewResponseTopicData() ResponseTopicData {
 // ResponsePartitionData is a ResponsePartition to write. Its zero value has Kafka's
 // defaults except for LeaderEpoch, which NewResponsePartitionData sets.
 type ResponsePartitionData struct {
-	// ErrorCode is the error, or 0; after an error, other fields may only hold their
+	// ErrorCode is the error, or 0; after an error, other fields might hold just their
 	// defaults.
 	ErrorCode fastcodec.ErrorCode
 	// Partition is the number of the partition, counted from 0 within its topic. Kafka's

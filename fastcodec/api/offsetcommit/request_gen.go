@@ -72,9 +72,9 @@ func (m *Request) Partitions() iter.Seq[RequestPartition] {
 // GroupID is the ID of the group (group.id).
 func (m *Request) GroupID() []byte { return m.c.Bytes(m.s[0], m.s[1]) }
 
-// GenerationIDOrMemberEpoch is the generation of a classic group, or else the member's
-// epoch; -1 for a non-member, which can commit only while the group is empty. From
-// version 1, default -1.
+// GenerationIDOrMemberEpoch is the generation of a classic member, or from version 9 a
+// member's epoch; -1 for a non-member, which can commit only while the group is empty.
+// From version 1, default -1.
 func (m *Request) GenerationIDOrMemberEpoch() int32 {
 	if m.c.Version < 1 {
 		return -1

@@ -15,9 +15,9 @@ import (
 type RequestData struct {
 	// GroupID is the ID of the group (group.id).
 	GroupID []byte `kafka:"GroupId string"`
-	// GenerationIDOrMemberEpoch is the generation of a classic group, or else the member's
-	// epoch; -1 for a non-member, which can commit only while the group is empty. From
-	// version 1, default -1.
+	// GenerationIDOrMemberEpoch is the generation of a classic member, or from version 9 a
+	// member's epoch; -1 for a non-member, which can commit only while the group is empty.
+	// From version 1, default -1.
 	GenerationIDOrMemberEpoch int32 `kafka:"GenerationIdOrMemberEpoch 1+ = -1 ignorable"`
 	// MemberID is the ID of the member that commits; a non-member can leave it empty. From
 	// version 1.

@@ -10,7 +10,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/view"
 )
 
-// Response reports the offsets that were deleted. It is Kafka's OffsetDeleteResponse,
+// Response reports the result for each partition. It is Kafka's OffsetDeleteResponse,
 // version 0.
 //
 //	ErrorCode       int16
@@ -157,7 +157,7 @@ func (v ResponsePartition) Topic() []byte { return ResponseTopic{m: v.m, s: v.to
 // PartitionIndex.
 func (v ResponsePartition) Partition() int32 { return v.m.Int32(v.off) }
 
-// ErrorCode is the error, or 0; after an error, other fields may only hold their
+// ErrorCode is the error, or 0; after an error, other fields might hold just their
 // defaults.
 func (v ResponsePartition) ErrorCode() fastcodec.ErrorCode { return v.m.ErrorCode(v.off + 4) }
 

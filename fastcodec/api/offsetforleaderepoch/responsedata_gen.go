@@ -248,7 +248,7 @@ func NewResponseTopicData() ResponseTopicData { return ResponseTopicData{} }
 // ResponsePartitionData is a ResponsePartition to write. Its zero value has Kafka's
 // defaults except for LeaderEpoch and EndOffset, which NewResponsePartitionData sets.
 type ResponsePartitionData struct {
-	// ErrorCode is the error, or 0; after an error, other fields may only hold their
+	// ErrorCode is the error, or 0; after an error, other fields might hold just their
 	// defaults.
 	ErrorCode fastcodec.ErrorCode
 	// Partition is the number of the partition, counted from 0 within its topic.

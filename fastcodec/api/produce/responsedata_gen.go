@@ -268,7 +268,7 @@ type ResponsePartitionData struct {
 	// Partition is the number of the partition, counted from 0 within its topic. Kafka's
 	// Index.
 	Partition int32 `kafka:"Index"`
-	// ErrorCode is the error, or 0; after an error, other fields may only hold their
+	// ErrorCode is the error, or 0; after an error, other fields might hold just their
 	// defaults.
 	ErrorCode fastcodec.ErrorCode
 	// BaseOffset is the offset of the batch's first record; -1 if the leader rejected the

@@ -232,8 +232,8 @@ func (v RequestAcknowledgementBatch) FirstOffset() int64 { return v.m.Int64(v.s[
 func (v RequestAcknowledgementBatch) LastOffset() int64 { return v.m.Int64(v.s[0] + 8) }
 
 // AcknowledgeTypes are the outcomes, one per offset or one for all: 0 no record, 1
-// accepted, 2 released, 3 rejected, 4 lock renewed. See the constants such as
-// [fastcodec.AcknowledgeAccept].
+// accepted, 2 released, 3 rejected, 4 lock renewed (from version 2). See the constants
+// such as [fastcodec.AcknowledgeAccept].
 func (v RequestAcknowledgementBatch) AcknowledgeTypes() fastcodec.Int8s {
 	return fastcodec.Int8s{Wire: v.m.Bytes(v.s[1], v.s[2])}
 }

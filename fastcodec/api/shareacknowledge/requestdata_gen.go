@@ -283,8 +283,8 @@ type RequestAcknowledgementBatchData struct {
 	// LastOffset is the offset of the last record.
 	LastOffset int64
 	// AcknowledgeTypes are the outcomes, one per offset or one for all: 0 no record, 1
-	// accepted, 2 released, 3 rejected, 4 lock renewed. See the constants such as
-	// [fastcodec.AcknowledgeAccept].
+	// accepted, 2 released, 3 rejected, 4 lock renewed (from version 2). See the constants
+	// such as [fastcodec.AcknowledgeAccept].
 	AcknowledgeTypes []int8
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag

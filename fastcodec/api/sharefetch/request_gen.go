@@ -77,8 +77,8 @@ func (m *Request) GroupID() []byte { return m.c.Bytes(m.s[0], m.s[1]) }
 // MemberID is the ID of the member, as in ShareGroupHeartbeat; null is invalid.
 func (m *Request) MemberID() []byte { return m.c.Bytes(m.s[2], m.s[3]) }
 
-// ShareSessionEpoch is the number of this request within its share session; 0 opens a
-// session, -1 closes it.
+// ShareSessionEpoch is the number of this request in its share session, counting
+// ShareAcknowledge too; 0 opens one, without acknowledgements; -1 closes it.
 func (m *Request) ShareSessionEpoch() int32 { return m.c.Int32(m.s[3]) }
 
 // MaxWaitMs is the longest time that the broker waits for MinBytes of records, in ms.
@@ -128,7 +128,7 @@ func (m *Request) IsRenewAck() bool {
 }
 
 // Topics are the topics, with the partitions to add to the share session or to
-// acknowledge.
+// acknowledge; to only acknowledge one, also list it in ForgottenTopicsData.
 func (m *Request) Topics() RequestTopics {
 	return RequestTopics{view.Of(&m.c), view.List{N: m.s[4], Base: m.s[5]}}
 }
@@ -294,8 +294,8 @@ func (v RequestAcknowledgementBatch) FirstOffset() int64 { return v.m.Int64(v.s[
 func (v RequestAcknowledgementBatch) LastOffset() int64 { return v.m.Int64(v.s[0] + 8) }
 
 // AcknowledgeTypes are the outcomes, one per offset or one for all: 0 no record, 1
-// accepted, 2 released, 3 rejected, 4 lock renewed. See the constants such as
-// [fastcodec.AcknowledgeAccept].
+// accepted, 2 released, 3 rejected, 4 lock renewed (from version 2). See the constants
+// such as [fastcodec.AcknowledgeAccept].
 func (v RequestAcknowledgementBatch) AcknowledgeTypes() fastcodec.Int8s {
 	return fastcodec.Int8s{Wire: v.m.Bytes(v.s[1], v.s[2])}
 }

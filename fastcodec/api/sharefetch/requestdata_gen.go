@@ -17,8 +17,8 @@ type RequestData struct {
 	GroupID []byte `kafka:"GroupId string null = null"`
 	// MemberID is the ID of the member, as in ShareGroupHeartbeat; null is invalid.
 	MemberID []byte `kafka:"MemberId string null"`
-	// ShareSessionEpoch is the number of this request within its share session; 0 opens a
-	// session, -1 closes it.
+	// ShareSessionEpoch is the number of this request in its share session, counting
+	// ShareAcknowledge too; 0 opens one, without acknowledgements; -1 closes it.
 	ShareSessionEpoch int32
 	// MaxWaitMs is the longest time that the broker waits for MinBytes of records, in ms.
 	MaxWaitMs int32
@@ -40,7 +40,7 @@ type RequestData struct {
 	// MaxWaitMs, MinBytes, MaxBytes and MaxRecords must be 0. Version 2 only.
 	IsRenewAck bool `kafka:"IsRenewAck 2+"`
 	// Topics are the topics, with the partitions to add to the share session or to
-	// acknowledge.
+	// acknowledge; to only acknowledge one, also list it in ForgottenTopicsData.
 	Topics []RequestTopicData
 	// ForgottenTopicsData holds the topics, with the partitions to remove from the share
 	// session.
@@ -306,8 +306,8 @@ type RequestAcknowledgementBatchData struct {
 	// LastOffset is the offset of the last record.
 	LastOffset int64
 	// AcknowledgeTypes are the outcomes, one per offset or one for all: 0 no record, 1
-	// accepted, 2 released, 3 rejected, 4 lock renewed. See the constants such as
-	// [fastcodec.AcknowledgeAccept].
+	// accepted, 2 released, 3 rejected, 4 lock renewed (from version 2). See the constants
+	// such as [fastcodec.AcknowledgeAccept].
 	AcknowledgeTypes []int8
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag

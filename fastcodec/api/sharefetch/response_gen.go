@@ -205,12 +205,12 @@ func (v ResponsePartition) CurrentLeader() ResponseCurrentLeader {
 	return ResponseCurrentLeader{view.Of(v.m), v.s[5]}
 }
 
-// Records are the record batches; the member must skip all records that AcquiredRecords
-// does not contain. Can be null version 0 only.
+// Records are the record batches; the member must skip control batches, and all records
+// that AcquiredRecords does not contain. Can be null version 0 only.
 func (v ResponsePartition) Records() []byte { return v.m.Bytes(v.s[6], v.s[7]) }
 
-// AcquiredRecords are the ranges of offsets that are locked for this member; they can
-// include offsets without a record.
+// AcquiredRecords are the ranges of offsets that are locked for this member; it must
+// acknowledge offsets without a record too, with type 0.
 func (v ResponsePartition) AcquiredRecords() ResponseAcquiredRecords {
 	return ResponseAcquiredRecords{view.Of(v.m), view.List{N: v.s[8], Base: v.s[9]}}
 }

@@ -271,11 +271,11 @@ type ResponsePartitionData struct {
 	// CurrentLeader is the partition's current leader; set only if ErrorCode is
 	// NOT_LEADER_OR_FOLLOWER or FENCED_LEADER_EPOCH.
 	CurrentLeader ResponseCurrentLeaderData
-	// Records are the record batches; the member must skip all records that AcquiredRecords
-	// does not contain. Can be null version 0 only.
+	// Records are the record batches; the member must skip control batches, and all records
+	// that AcquiredRecords does not contain. Can be null version 0 only.
 	Records []byte `kafka:"Records records null 0"`
-	// AcquiredRecords are the ranges of offsets that are locked for this member; they can
-	// include offsets without a record.
+	// AcquiredRecords are the ranges of offsets that are locked for this member; it must
+	// acknowledge offsets without a record too, with type 0.
 	AcquiredRecords []ResponseAcquiredRecordData
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag

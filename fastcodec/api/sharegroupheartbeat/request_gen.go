@@ -14,8 +14,9 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/view"
 )
 
-// Request tells the coordinator that a member is alive, and what has changed since its
-// last heartbeat. It is Kafka's ShareGroupHeartbeatRequest, versions 0 to 1.
+// Request tells the coordinator that a member is alive, and what has changed; after an
+// error or a lost response, send the unchanged fields too. It is Kafka's
+// ShareGroupHeartbeatRequest, versions 0 to 1.
 //
 //	GroupID               string
 //	MemberID              string
@@ -48,10 +49,12 @@ func (m *Request) Reset() { m.c.Reset() }
 // GroupID is the ID of the group (group.id).
 func (m *Request) GroupID() []byte { return m.c.Bytes(m.s[0], m.s[1]) }
 
-// MemberID is the ID that the client chose for the member, usually a UUID.
+// MemberID is the ID that the client chose for the member, usually a UUID; at most 36
+// characters.
 func (m *Request) MemberID() []byte { return m.c.Bytes(m.s[2], m.s[3]) }
 
-// MemberEpoch is the member epoch from the last response; 0 to join, -1 to leave.
+// MemberEpoch is the member epoch from the last successful response; 0 to join or
+// rejoin, -1 to leave.
 func (m *Request) MemberEpoch() int32 { return m.c.Int32(m.s[3]) }
 
 // RackID is the rack of the client (client.rack); null keeps the rack that the

@@ -14,9 +14,11 @@ import (
 type RequestData struct {
 	// GroupID is the ID of the group (group.id).
 	GroupID []byte `kafka:"GroupId string"`
-	// MemberID is the ID that the client chose for the member, usually a UUID.
+	// MemberID is the ID that the client chose for the member, usually a UUID; at most 36
+	// characters.
 	MemberID []byte `kafka:"MemberId string"`
-	// MemberEpoch is the member epoch from the last response; 0 to join, -1 to leave.
+	// MemberEpoch is the member epoch from the last successful response; 0 to join or
+	// rejoin, -1 to leave.
 	MemberEpoch int32
 	// RackID is the rack of the client (client.rack); null keeps the rack that the
 	// coordinator knows, if any.

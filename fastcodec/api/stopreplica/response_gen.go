@@ -57,7 +57,7 @@ func (m *Response) Partitions() iter.Seq[ResponsePartitionError] {
 	}
 }
 
-// ErrorCode is the error, or 0; after an error, other fields may only hold their
+// ErrorCode is the error, or 0; after an error, other fields might hold just their
 // defaults.
 func (m *Response) ErrorCode() fastcodec.ErrorCode { return m.c.ErrorCode(0) }
 
@@ -106,7 +106,7 @@ func (v ResponsePartitionError) Topic() []byte { return v.m.Bytes(v.s[0], v.s[1]
 // PartitionIndex.
 func (v ResponsePartitionError) Partition() int32 { return v.m.Int32(v.s[1]) }
 
-// ErrorCode is the error, or 0; after an error, other fields may only hold their
+// ErrorCode is the error, or 0; after an error, other fields might hold just their
 // defaults.
 func (v ResponsePartitionError) ErrorCode() fastcodec.ErrorCode { return v.m.ErrorCode(v.s[1] + 4) }
 

@@ -16,8 +16,9 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/view"
 )
 
-// Request tells the coordinator that a member is alive, and what has changed since its
-// last heartbeat. It is Kafka's StreamsGroupHeartbeatRequest, versions 0 to 1.
+// Request says that a member is alive, and what has changed; after an error or a lost
+// response, send unchanged fields too, but Topology only to join. It is Kafka's
+// StreamsGroupHeartbeatRequest, versions 0 to 1.
 //
 //	GroupID                   string
 //	MemberID                  string
@@ -65,12 +66,12 @@ func (m *Request) GroupID() []byte { return m.c.Bytes(m.s[0], m.s[1]) }
 // MemberID is the ID that the client chose for the member, such as a UUID.
 func (m *Request) MemberID() []byte { return m.c.Bytes(m.s[2], m.s[3]) }
 
-// MemberEpoch is the member epoch from the last response; 0 to join, -1 to leave, -2 to
-// leave temporarily as a static member.
+// MemberEpoch is the member epoch from the last successful response; 0 to join or
+// rejoin, -1 to leave, -2 to leave temporarily as a static member.
 func (m *Request) MemberEpoch() int32 { return m.c.Int32(m.s[3]) }
 
 // EndpointInformationEpoch is the version of PartitionsByUserEndpoint that the member
-// has; -1 if it has none yet.
+// has; -1 if it has none from this coordinator yet.
 func (m *Request) EndpointInformationEpoch() int32 { return m.c.Int32(m.s[3] + 4) }
 
 // InstanceID is the member's group.instance.id, which lets it keep its assignment over a
@@ -85,7 +86,8 @@ func (m *Request) RackID() []byte { return m.c.Bytes(m.s[6], m.s[7]) }
 // ms; required to join, later -1 if unchanged. Default -1.
 func (m *Request) RebalanceTimeoutMs() int32 { return m.c.Int32(m.s[7]) }
 
-// Topology is the topology of the application, sent to join; null in later requests.
+// Topology is the topology of the application; required with MemberEpoch 0, and must be
+// null otherwise.
 func (m *Request) Topology() RequestTopology {
 	if m.s[8] == 0 {
 		return RequestTopology{}
@@ -93,20 +95,20 @@ func (m *Request) Topology() RequestTopology {
 	return RequestTopology{view.Of(&m.c), (*[4]uint32)(m.c.Words(m.s[8]))}
 }
 
-// ActiveTasks are the tasks that the member processes; must be empty to join; null if
-// all three task lists are unchanged.
+// ActiveTasks are the tasks that the member processes; must be empty to join; send it
+// after each change, new assignment, error or lost response, else null.
 func (m *Request) ActiveTasks() RequestTaskIDs {
 	return RequestTaskIDs{view.Of(&m.c), view.List{N: m.s[9], Base: m.s[10]}}
 }
 
-// StandbyTasks are the tasks whose state the member keeps a copy of; must be empty to
-// join; null if all three task lists are unchanged.
+// StandbyTasks are the tasks whose state the member keeps a copy of; sent as described
+// for ActiveTasks; the three task lists are all null or all set.
 func (m *Request) StandbyTasks() RequestTaskIDs {
 	return RequestTaskIDs{view.Of(&m.c), view.List{N: m.s[11], Base: m.s[12]}}
 }
 
-// WarmupTasks are the tasks whose state the member loads, to process them later; must be
-// empty to join; null if all three task lists are unchanged.
+// WarmupTasks are the tasks whose state the member loads for later use; sent as
+// described for ActiveTasks; the three task lists are all null or all set.
 func (m *Request) WarmupTasks() RequestTaskIDs {
 	return RequestTaskIDs{view.Of(&m.c), view.List{N: m.s[13], Base: m.s[14]}}
 }

@@ -17,11 +17,11 @@ type RequestData struct {
 	GroupID []byte `kafka:"GroupId string"`
 	// MemberID is the ID that the client chose for the member, such as a UUID.
 	MemberID []byte `kafka:"MemberId string"`
-	// MemberEpoch is the member epoch from the last response; 0 to join, -1 to leave, -2 to
-	// leave temporarily as a static member.
+	// MemberEpoch is the member epoch from the last successful response; 0 to join or
+	// rejoin, -1 to leave, -2 to leave temporarily as a static member.
 	MemberEpoch int32
 	// EndpointInformationEpoch is the version of PartitionsByUserEndpoint that the member
-	// has; -1 if it has none yet.
+	// has; -1 if it has none from this coordinator yet.
 	EndpointInformationEpoch int32
 	// InstanceID is the member's group.instance.id, which lets it keep its assignment over a
 	// restart; null if it has none.
@@ -32,16 +32,17 @@ type RequestData struct {
 	// RebalanceTimeoutMs is the time that the member has to release tasks in a rebalance, in
 	// ms; required to join, later -1 if unchanged. Default -1.
 	RebalanceTimeoutMs int32 `kafka:"RebalanceTimeoutMs = -1"`
-	// Topology is the topology of the application, sent to join; null in later requests.
+	// Topology is the topology of the application; required with MemberEpoch 0, and must be
+	// null otherwise.
 	Topology *RequestTopologyData `kafka:"Topology null = null"`
-	// ActiveTasks are the tasks that the member processes; must be empty to join; null if
-	// all three task lists are unchanged.
+	// ActiveTasks are the tasks that the member processes; must be empty to join; send it
+	// after each change, new assignment, error or lost response, else null.
 	ActiveTasks []RequestTaskIDData `kafka:"ActiveTasks null = null"`
-	// StandbyTasks are the tasks whose state the member keeps a copy of; must be empty to
-	// join; null if all three task lists are unchanged.
+	// StandbyTasks are the tasks whose state the member keeps a copy of; sent as described
+	// for ActiveTasks; the three task lists are all null or all set.
 	StandbyTasks []RequestTaskIDData `kafka:"StandbyTasks null = null"`
-	// WarmupTasks are the tasks whose state the member loads, to process them later; must be
-	// empty to join; null if all three task lists are unchanged.
+	// WarmupTasks are the tasks whose state the member loads for later use; sent as
+	// described for ActiveTasks; the three task lists are all null or all set.
 	WarmupTasks []RequestTaskIDData `kafka:"WarmupTasks null = null"`
 	// ProcessID is the UUID of the application's process, which can have several members;
 	// sent to join, later null if unchanged.

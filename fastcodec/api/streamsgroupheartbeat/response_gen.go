@@ -56,7 +56,7 @@ func (m *Response) Reset() { m.c.Reset() }
 // unless it exceeded a quota.
 func (m *Response) ThrottleTimeMs() int32 { return m.c.Int32(0) }
 
-// ErrorCode is the error, or 0; after an error, other fields may only hold their
+// ErrorCode is the error, or 0; after an error, other fields might hold just their
 // defaults.
 func (m *Response) ErrorCode() fastcodec.ErrorCode { return m.c.ErrorCode(4) }
 
@@ -107,19 +107,20 @@ func (m *Response) Status() ResponseStatuses {
 	return ResponseStatuses{view.Of(&m.c), view.List{N: m.s[4], Base: m.s[5]}}
 }
 
-// ActiveTasks are the tasks that the member should process; null if unchanged.
+// ActiveTasks are the tasks that the member should process; null if unchanged since the
+// last response, even a lost one.
 func (m *Response) ActiveTasks() ResponseTaskIDs {
 	return ResponseTaskIDs{view.Of(&m.c), view.List{N: m.s[6], Base: m.s[7]}}
 }
 
 // StandbyTasks are the tasks whose state the member should keep a copy of; null if
-// unchanged.
+// unchanged since the last response, even a lost one.
 func (m *Response) StandbyTasks() ResponseTaskIDs {
 	return ResponseTaskIDs{view.Of(&m.c), view.List{N: m.s[8], Base: m.s[9]}}
 }
 
 // WarmupTasks are the tasks that the member should load the state of, to process them
-// later; null if unchanged.
+// later; null if unchanged since the last response, even a lost one.
 func (m *Response) WarmupTasks() ResponseTaskIDs {
 	return ResponseTaskIDs{view.Of(&m.c), view.List{N: m.s[10], Base: m.s[11]}}
 }

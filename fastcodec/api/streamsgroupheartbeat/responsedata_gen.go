@@ -16,7 +16,7 @@ type ResponseData struct {
 	// ThrottleTimeMs is the time that the client must wait before its next request, in ms; 0
 	// unless it exceeded a quota.
 	ThrottleTimeMs int32
-	// ErrorCode is the error, or 0; after an error, other fields may only hold their
+	// ErrorCode is the error, or 0; after an error, other fields might hold just their
 	// defaults.
 	ErrorCode fastcodec.ErrorCode
 	// ErrorMessage is the server's text for the error code, if it gives one. Can be null.
@@ -40,13 +40,14 @@ type ResponseData struct {
 	// Status holds the problems of the group or the member that are not errors; can be null
 	// or empty.
 	Status []ResponseStatusData `kafka:"Status null"`
-	// ActiveTasks are the tasks that the member should process; null if unchanged.
+	// ActiveTasks are the tasks that the member should process; null if unchanged since the
+	// last response, even a lost one.
 	ActiveTasks []ResponseTaskIDData `kafka:"ActiveTasks null = null"`
 	// StandbyTasks are the tasks whose state the member should keep a copy of; null if
-	// unchanged.
+	// unchanged since the last response, even a lost one.
 	StandbyTasks []ResponseTaskIDData `kafka:"StandbyTasks null = null"`
 	// WarmupTasks are the tasks that the member should load the state of, to process them
-	// later; null if unchanged.
+	// later; null if unchanged since the last response, even a lost one.
 	WarmupTasks []ResponseTaskIDData `kafka:"WarmupTasks null = null"`
 	// TopologyDescriptionRequired reports whether the member should send a
 	// StreamsGroupTopologyDescriptionUpdate. Version 1 only.

@@ -95,7 +95,7 @@ type ResponseResult struct {
 // Feature is the name of the feature.
 func (v ResponseResult) Feature() []byte { return v.m.Bytes(v.s[0], v.s[1]) }
 
-// ErrorCode is the error, or 0; after an error, other fields may only hold their
+// ErrorCode is the error, or 0; after an error, other fields might hold just their
 // defaults.
 func (v ResponseResult) ErrorCode() fastcodec.ErrorCode { return v.m.ErrorCode(v.s[1]) }
 

@@ -10,7 +10,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/view"
 )
 
-// Response reports the states that were stored. It is Kafka's
+// Response reports the result for each share partition. It is Kafka's
 // WriteShareGroupStateResponse, versions 0 to 1.
 //
 //	Topics  []ResponseTopic  Kafka's Results
@@ -151,7 +151,7 @@ func (v ResponsePartition) TopicID() fastcodec.UUID {
 // Partition is the number of the partition, counted from 0 within its topic.
 func (v ResponsePartition) Partition() int32 { return v.m.Int32(v.s[0]) }
 
-// ErrorCode is the error, or 0; after an error, other fields may only hold their
+// ErrorCode is the error, or 0; after an error, other fields might hold just their
 // defaults.
 func (v ResponsePartition) ErrorCode() fastcodec.ErrorCode { return v.m.ErrorCode(v.s[0] + 4) }
 
