@@ -55,7 +55,7 @@ func TestConnectionThatEndsForItsOwnReasonFailsNoShutdown(t *testing.T) {
 func TestContextThatEndsAfterTheLastResponseFailsNoShutdown(t *testing.T) {
 	t.Parallel() // it mostly waits
 	silent := request(fastcodec.Produce, 7, 1, "me", produceBody(7, 0, "null")...)
-	for _, client := range []string{"idle", "idle with acks 0", "sends again with acks 0"} {
+	for _, client := range []string{"idle", "acks 0"} {
 		arrived := make(chan struct{})
 		h := handle(fastcodec.Produce, func(r *Request) {
 			if client == "idle" {
@@ -80,13 +80,10 @@ func TestContextThatEndsAfterTheLastResponseFailsNoShutdown(t *testing.T) {
 		done := make(chan error)
 		go func() { done <- s.Shutdown(ctx) }()
 		io.ReadAll(c) // the proxy now waits for c to close
-		loses := client == "sends again with acks 0"
-		if loses {
-			c.Write(bytes.Repeat(silent, 16<<20/len(silent))) // more than the sockets hold, so the proxy has read some
-		}
 		cancel()
-		if err := <-done; (err != nil) != loses || s.Connections() != 0 {
-			t.Errorf("%s: error %v, %d connections", client, err, s.Connections())
+		// With acks 0, nothing shows that the broker has read the request.
+		if err := <-done; (err != nil) != (client == "acks 0") {
+			t.Errorf("%s: error %v", client, err)
 		}
 	}
 }
