@@ -76,8 +76,8 @@ func (m *Response) SupportedFeatures() ResponseSupportedFeatures {
 	return ResponseSupportedFeatures{view.Of(&m.c), view.List{N: t[0], Base: t[1]}}
 }
 
-// FinalizedFeaturesEpoch is the version of FinalizedFeatures, which increases at least
-// with each change; -1 if unknown. From version 3, default -1, tag 1.
+// FinalizedFeaturesEpoch is the metadata offset at which the server read
+// FinalizedFeatures; -1 if unknown. From version 3, default -1, tag 1.
 func (m *Response) FinalizedFeaturesEpoch() int64 {
 	if m.c.Version < 3 || m.s[3] == 0 {
 		return -1

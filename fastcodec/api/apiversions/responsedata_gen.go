@@ -25,8 +25,8 @@ type ResponseData struct {
 	// SupportedFeatures are the features that the server supports; version 3 omits those
 	// whose lowest level is 0. From version 3, tag 0.
 	SupportedFeatures []ResponseSupportedFeatureData `kafka:"SupportedFeatures 3+ tag 0 ignorable"`
-	// FinalizedFeaturesEpoch is the version of FinalizedFeatures, which increases at least
-	// with each change; -1 if unknown. From version 3, default -1, tag 1.
+	// FinalizedFeaturesEpoch is the metadata offset at which the server read
+	// FinalizedFeatures; -1 if unknown. From version 3, default -1, tag 1.
 	FinalizedFeaturesEpoch int64 `kafka:"FinalizedFeaturesEpoch 3+ = -1 tag 1 ignorable"`
 	// FinalizedFeatures are the features that are active in the whole cluster. From version
 	// 3, tag 2.

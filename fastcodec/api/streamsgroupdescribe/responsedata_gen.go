@@ -114,8 +114,8 @@ type ResponseTopicInfoData struct {
 	// Partitions is the number of partitions; can be 0 until the coordinator has checked the
 	// group's topics and found them ready.
 	Partitions int32
-	// ReplicationFactor is the number of replicas per partition; 0 or -1 for the broker's
-	// default.
+	// ReplicationFactor is the number of replicas per partition; 0 or -1 for the
+	// controller's default.
 	ReplicationFactor int16
 	// TopicConfigs are the settings of the topic.
 	TopicConfigs []ResponseKeyValueData

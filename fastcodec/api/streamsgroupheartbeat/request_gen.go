@@ -303,8 +303,8 @@ func (v RequestTopicInfo) Topic() []byte { return v.m.Bytes(v.s[0], v.s[1]) }
 // be 0 for a changelog topic.
 func (v RequestTopicInfo) Partitions() int32 { return v.m.Int32(v.s[1]) }
 
-// ReplicationFactor is the number of replicas per partition; 0 or -1 for the broker's
-// default.
+// ReplicationFactor is the number of replicas per partition; 0 or -1 for the
+// controller's default.
 func (v RequestTopicInfo) ReplicationFactor() int16 { return v.m.Int16(v.s[1] + 4) }
 
 // TopicConfigs are the settings of the topic.

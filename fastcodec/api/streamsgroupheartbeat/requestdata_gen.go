@@ -121,8 +121,8 @@ type RequestTopicInfoData struct {
 	// Partitions is the number of partitions, or 0 to let the coordinator compute it; must
 	// be 0 for a changelog topic.
 	Partitions int32
-	// ReplicationFactor is the number of replicas per partition; 0 or -1 for the broker's
-	// default.
+	// ReplicationFactor is the number of replicas per partition; 0 or -1 for the
+	// controller's default.
 	ReplicationFactor int16
 	// TopicConfigs are the settings of the topic.
 	TopicConfigs []RequestKeyValueData
