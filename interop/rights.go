@@ -298,6 +298,10 @@ func (c *comparison) verdict(conn *client.Conn, side string, forms []verdicts.Re
 	if len(codes) > 0 && comparesFields(forms[0], key, version) {
 		c.refusalsByID[key] = true
 		text = bytes.ReplaceAll(text, []byte(fresh), []byte("p.new"))
+		if side == "kafka" && (key == fastcodec.ShareFetch || key == fastcodec.ShareAcknowledge) {
+			// Kafka leaves the defaults here. The proxy names no leader, whatever the error code.
+			text = bytes.ReplaceAll(text, []byte(`{"leaderId":0,"leaderEpoch":0}`), []byte(`{"leaderId":-1,"leaderEpoch":-1}`))
+		}
 		return fmt.Sprintf("%v %s", codes, incidental.ReplaceAll(text, nil)), errors.Join(err, jsonErr)
 	}
 	if key == fastcodec.ShareFetch { // it lists an allowed partition only if that is ready in time
