@@ -90,6 +90,34 @@ func TestQuorumAtEveryVersion(t *testing.T) {
 	}
 }
 
+// Kafka's quorum tool crashes at a partition that has neither a leader nor an error.
+func TestQuorumWithoutALeaderIsAnError(t *testing.T) {
+	req := describequorum.NewRequestData()
+	for _, partition := range []int32{1, 0, 0} {
+		req.AddPartition(topic, partition)
+	}
+	var h QuorumHandler
+	for leader, want := range map[int32]string{
+		-1: "error 0; error 3, 0 voters; error 6, 0 voters; error 3, 0 voters",
+		0:  "error 0; error 3, 0 voters; error 0, 2 voters; error 3, 0 voters",
+	} {
+		q := newCluster().Quorum
+		q.Leader = leader
+		for version := range int16(3) {
+			body := must(req.AppendTo(nil, version))
+			var resp *describequorum.ResponseData
+			noAllocations(t, func() { resp = must(h.Answer(&q, body, version)) })
+			got := fmt.Sprintf("error %d", resp.ErrorCode)
+			for _, p := range resp.Topics[0].Partitions {
+				got += fmt.Sprintf("; error %d, %d voters", p.ErrorCode, len(p.CurrentVoters))
+			}
+			if got != want {
+				t.Errorf("leader %d, version %d:\n got %s\nwant %s", leader, version, got, want)
+			}
+		}
+	}
+}
+
 func TestMetadataAtEveryVersion(t *testing.T) {
 	exchange := exchanger(t)
 	orders := longName + " 0: 4 [4 5] [4] 1: 5 [5] [5]"

@@ -78,6 +78,9 @@ func (x *QuorumHandler) Answer(q *Quorum, body []byte, version int16) (*Answer, 
 				p.Code, p.Quorum = fastcodec.CodeUnknownTopicOrPartition, &noQuorum
 			} else {
 				described = true
+				if q.Leader < 0 {
+					p.Code, p.Quorum = fastcodec.CodeNotLeaderOrFollower, &noQuorum
+				}
 			}
 			x.partitions = append(x.partitions, p)
 		}

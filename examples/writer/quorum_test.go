@@ -2,6 +2,7 @@ package writer
 
 import (
 	"bytes"
+	"fmt"
 	"testing"
 
 	"github.com/kafkawire/kafkawire/examples/basics"
@@ -18,10 +19,17 @@ func must[T any](v T, err error) T {
 }
 
 func TestAnswerEqualsThatOfTheStructs(t *testing.T) {
-	own := &Quorum{1, 2, 3, []Replica{{4, [16]byte{5}, 6, 7, 8, []Listener{{"CONTROLLER", "host", 9093}}}}, []Replica{{ID: 9}}}
+	for leader, code := range map[int32]fastcodec.ErrorCode{1: 0, 0: 0, -1: fastcodec.CodeNotLeaderOrFollower} {
+		t.Run(fmt.Sprint("leader ", leader), func(t *testing.T) { testAnswer(t, leader, code) })
+	}
+}
+
+// testAnswer compares the two handlers. The partition of the metadata log must get the given code.
+func testAnswer(t *testing.T, leader int32, code fastcodec.ErrorCode) {
+	own := &Quorum{leader, 2, 3, []Replica{{4, [16]byte{5}, 6, 7, 8, []Listener{{"CONTROLLER", "host", 9093}}}}, []Replica{{ID: 9}}}
 	voter := basics.Replica{ID: 4, Directory: [16]byte{5}, End: 6, LastFetchMs: 7, CaughtUpMs: 8}
 	voter.Listeners = []basics.Listener{{Name: "CONTROLLER", Host: "host", Port: 9093}}
-	plain := &basics.Quorum{Leader: 1, Epoch: 2, HighWatermark: 3, Voters: []basics.Replica{voter}, Observers: []basics.Replica{{ID: 9}}}
+	plain := &basics.Quorum{Leader: leader, Epoch: 2, HighWatermark: 3, Voters: []basics.Replica{voter}, Observers: []basics.Replica{{ID: 9}}}
 
 	var req describequorum.RequestData
 	req.AddPartition([]byte("unknown"), 0)
@@ -32,6 +40,9 @@ func TestAnswerEqualsThatOfTheStructs(t *testing.T) {
 	var out fastcodec.Encoder
 	for version := range int16(3) {
 		body := must(req.AppendTo(nil, version))
+		if got := must(h.Answer(own, body, version)).Topics[1].Partitions[1].Code; got != code {
+			t.Errorf("v%d: got %v, want %v", version, got, code)
+		}
 		header := &fastcodec.ResponseHeaderData{Key: fastcodec.DescribeQuorum, Version: version}
 		want := must(fastcodec.AppendResponse(nil, header, must(new(basics.QuorumHandler).Answer(plain, body, version))))
 		n := testenv.Allocations(10, func() {
