@@ -1,5 +1,5 @@
 // Package hostport reads addresses of brokers in the forms that Kafka's bootstrap.servers
-// takes, and returns them in the form that net.Dial takes.
+// takes or that responses have, and returns them in the form that net.Dial takes.
 package hostport
 
 import (
@@ -56,6 +56,18 @@ func Parse(text string) (string, error) {
 		return "", fmt.Errorf("address %q: invalid port %q, want 1 to 65535", text, address[i+1:])
 	}
 	return net.JoinHostPort(host, strconv.Itoa(port)), nil
+}
+
+// Join returns the address of a host and port from a response. Like Java's client, it accepts
+// an IPv6 address with or without brackets.
+func Join(host string, port int) string {
+	if strings.HasPrefix(host, "[") && strings.HasSuffix(host, "]") {
+		inner := host[1 : len(host)-1]
+		if ip, err := netip.ParseAddr(inner); err == nil && ip.Is6() {
+			host = inner
+		}
+	}
+	return net.JoinHostPort(host, strconv.Itoa(port))
 }
 
 // NamesTLS reports whether one of the addresses in text has the name of a TLS listener, such as

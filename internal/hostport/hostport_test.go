@@ -43,3 +43,24 @@ func TestListWithOneBadAddressIsRefused(t *testing.T) {
 		}
 	}
 }
+
+func TestJoinRemovesBracketsOnlyAroundAnIPv6Address(t *testing.T) {
+	for host, want := range map[string]string{
+		"[::1]":             "[::1]:1",
+		"[fe80::1%lo]":      "[fe80::1%lo]:1",
+		"[::ffff:10.0.0.1]": "[::ffff:10.0.0.1]:1",
+		"::1":               "[::1]:1",
+		"a":                 "a:1",
+		"":                  ":1",
+		"[":                 "[:1",
+		"[]":                "[]:1",
+		"[10.0.0.1]":        "[10.0.0.1]:1",
+		"[a:b]":             "[[a:b]]:1",
+		"[::1":              "[[::1]:1",
+		"[[::1]]":           "[[[::1]]]:1",
+	} {
+		if got := Join(host, 1); got != want {
+			t.Errorf("%q: %s, want %s", host, got, want)
+		}
+	}
+}

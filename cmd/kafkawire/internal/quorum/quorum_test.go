@@ -187,6 +187,24 @@ func TestCheckDecidesWithinItsTimeout(t *testing.T) {
 	})
 }
 
+func TestLeaderIsDialedWithOnePairOfBrackets(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		for host, dialed := range map[string]string{"[::1]": "[::1]:1", "::1": "[::1]:1", "[b]": "[b]:1"} {
+			follower := &brokertest.Broker{Answer: func(r brokertest.Request) fastcodec.Appender {
+				if r.Key() != fastcodec.DescribeCluster {
+					return &describequorum.ResponseData{ErrorCode: fastcodec.CodeNotLeaderOrFollower}
+				}
+				leader := []describecluster.ResponseBrokerData{{BrokerID: 1, Host: []byte(host), Port: 1}}
+				return &describecluster.ResponseData{EndpointType: fastcodec.EndpointController, ControllerID: 1, Brokers: leader}
+			}}
+			s, err := cluster(nodes{"a:1": follower, dialed: node(3, nil)}, "a:1").Describe(t.Context())
+			if err != nil || s.Source != dialed {
+				t.Errorf("host %s: got %+v, %v; want the answer of %s", host, s, err, dialed)
+			}
+		}
+	})
+}
+
 func TestDescribeFindsTheLeaderOrSaysWhyNot(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var start atomic.Pointer[time.Time] // the mocks of an earlier row may still be answering
