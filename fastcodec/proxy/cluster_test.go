@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"net"
 	"regexp"
 	"sync"
@@ -283,6 +284,59 @@ func TestControllersHavePortsBeforeAClientAsks(t *testing.T) {
 	ask(t, connect(t, portOf(t, log, "raft.test")), request(fastcodec.DescribeQuorum, 2, 1, "me", 0, 1, 0))
 	if n := log.ports(); n != 1 {
 		t.Errorf("%d ports for one controller", n)
+	}
+}
+
+func TestBrokerIsDialedWithOnePairOfBrackets(t *testing.T) {
+	for host, dialed := range map[string]string{"[::1]": "[::1]:1", "::1": "[::1]:1", "[one.test]": "[one.test]:1"} {
+		t.Run(host, func(t *testing.T) {
+			b := startMovable(t, "one.test")
+			b.host.Store(&host)
+			b.hosts.Store(dialed, b.Addr())
+			_, log := startServer(t, b.options())
+			ask(t, connect(t, portOf(t, log, "")), askVersionsV0)
+			if log.count(" broker=1 at="+dialed) != 1 {
+				t.Errorf("the log doesn't name %s", dialed)
+			}
+		})
+	}
+}
+
+func TestAdvertisedWildcardGetsOneWarning(t *testing.T) {
+	for _, test := range []struct {
+		listen, advertise string
+		warnings          int
+	}{
+		{"127.0.0.1:9092", "0.0.0.0", 1},
+		{"0.0.0.0:9092", "0.0.0.0:1909{node}", 1},
+		{"0.0.0.0:9092", "::", 1},
+		{"[::]:9092", "[::]", 1},
+		{"[::]:9092", "[::]:{port}", 1},
+		{"0.0.0.0:9092", "proxy.test", 0},
+		{"0.0.0.0:9092", "192.0.2.1", 0},
+		{"[::]:9092", "::1", 0},
+		{"0.0.0.0:9092", "", 0},
+		{"[::]:9092", "", 0},
+	} {
+		b := startMovable(t, "one.test")
+		b.grown.Store(true)
+		log := new(lines)
+		o := b.options()
+		o.Listen, o.Advertise, o.ListenFunc = test.listen, test.advertise, listenAnywhere
+		o.Logger = slog.New(slog.NewTextHandler(log, nil))
+		s, err := NewServer(o)
+		if err == nil {
+			err = s.Start()
+		}
+		if err != nil {
+			t.Fatalf("%+v: %v", test, err)
+		}
+		eventually(t, "both brokers have a port", func() bool { return log.ports() == 2 })
+		ask(t, connect(t, s.Addr()), askVersionsV0)
+		if got := log.count(`WARN msg="clients are told a wildcard address`); got != test.warnings {
+			t.Errorf("%+v: %d warnings", test, got)
+		}
+		s.Close()
 	}
 }
 

@@ -94,6 +94,10 @@ func (x *Cluster) Open(first net.Addr, work *sync.WaitGroup) error {
 	}
 	x.options.Logger.Info("listening", attrs...)
 	host, _, _ := x.options.advertised(1, 1)
+	if net.ParseIP(host).IsUnspecified() {
+		x.options.Logger.Warn("clients are told a wildcard address, which leads to their own machine", "host", host,
+			"want", "a name or address that clients can reach, in Advertise (-advertise)")
+	}
 	if x.options.SNI && !javaSendsSNI(host) {
 		x.options.Logger.Warn("Java clients send no server name (SNI) for this host, and will reach the wrong brokers", "host", host,
 			"want", "a DNS name of letters, digits and inner hyphens")
