@@ -45,9 +45,9 @@ func (c ErrorCode) Description() string {
 	return ""
 }
 
-// Retriable reports whether the same request can succeed later, often after a refresh
-// of the metadata. It is Kafka's classification, and doesn't say that repeating is safe: a Produce
-// request that has timed out may have been written.
+// Retriable reports whether a later attempt can succeed, often after a refresh of the metadata.
+// The request may have to change, as after FETCH_SESSION_ID_NOT_FOUND. This is Kafka's classification,
+// and doesn't say that repeating is safe: a Produce request that has timed out may have been written.
 func (c ErrorCode) Retriable() bool {
 	info := c.info()
 	return info != nil && info.retriable

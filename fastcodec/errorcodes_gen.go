@@ -14,8 +14,8 @@ const (
 	CodeOffsetOutOfRange ErrorCode = 1
 	// CORRUPT_MESSAGE: a record batch failed its checksum or another check. Retriable.
 	CodeCorruptMessage ErrorCode = 2
-	// UNKNOWN_TOPIC_OR_PARTITION: the server does not know the topic or partition, or a
-	// share group's state for it; refresh the metadata, then check the topic's name.
+	// UNKNOWN_TOPIC_OR_PARTITION: the server doesn't know the topic or partition; refresh
+	// the metadata, then check the name; a share group can also just lack state for it.
 	// Retriable.
 	CodeUnknownTopicOrPartition ErrorCode = 3
 	// INVALID_FETCH_SIZE: the size limit in the request is invalid; correct it.
@@ -71,16 +71,16 @@ const (
 	CodeNotEnoughReplicasAfterAppend ErrorCode = 20
 	// INVALID_REQUIRED_ACKS: Acks is not 0, 1 or -1; correct it.
 	CodeInvalidRequiredAcks ErrorCode = 21
-	// ILLEGAL_GENERATION: the generation or epoch is wrong; after TxnOffsetCommit, abort and
-	// rewind to committed offsets; otherwise give up the partitions and rejoin.
+	// ILLEGAL_GENERATION: the generation or epoch is wrong; give up the partitions and
+	// rejoin; after TxnOffsetCommit, abort and rewind to committed offsets instead.
 	CodeIllegalGeneration ErrorCode = 22
 	// INCONSISTENT_GROUP_PROTOCOL: the member's protocols are invalid or don't fit the
 	// group, as with no common assignment strategy, or a null ProtocolName in SyncGroup v5.
 	CodeInconsistentGroupProtocol ErrorCode = 23
 	// INVALID_GROUP_ID: the group ID is empty or invalid; set group.id.
 	CodeInvalidGroupID ErrorCode = 24
-	// UNKNOWN_MEMBER_ID: the group has no such member; after TxnOffsetCommit, abort the
-	// transaction; to stay, give up the partitions and join again as a new member.
+	// UNKNOWN_MEMBER_ID: the group has no such member; to stay in it, give up the partitions
+	// and rejoin as a new member; after TxnOffsetCommit, abort the transaction.
 	CodeUnknownMemberID ErrorCode = 25
 	// INVALID_SESSION_TIMEOUT: the session timeout is outside the range that the broker
 	// permits; change session.timeout.ms.
@@ -127,8 +127,8 @@ const (
 	// INVALID_CONFIG: a setting has an unknown name or an invalid value, or can't be changed
 	// in this way; the error message usually says which.
 	CodeInvalidConfig ErrorCode = 40
-	// NOT_CONTROLLER: the node can't act as the active controller; with KRaft, send
-	// DescribeCluster with EndpointType 2 to any controller to find it. Retriable.
+	// NOT_CONTROLLER: the node can't act as the active controller; find it with Metadata
+	// (ZooKeeper), or DescribeCluster with EndpointType 2 at any controller. Retriable.
 	CodeNotController ErrorCode = 41
 	// INVALID_REQUEST: the request is invalid, or does not fit the server's state; the error
 	// message or the server's log may say why.
@@ -136,7 +136,7 @@ const (
 	// UNSUPPORTED_FOR_MESSAGE_FORMAT: the topic's record format is too old for this request.
 	CodeUnsupportedForMessageFormat ErrorCode = 43
 	// POLICY_VIOLATION: a policy or a limit forbids the change; see the error message if
-	// there is one, or after DeleteRecords the topic's cleanup.policy.
+	// there is one; after DeleteRecords, check the topic's cleanup.policy.
 	CodePolicyViolation ErrorCode = 44
 	// OUT_OF_ORDER_SEQUENCE_NUMBER: the batch's sequence number is not the next one; if an
 	// earlier batch failed with a retriable error, resend both in order.
@@ -338,8 +338,8 @@ const (
 	// UNSUPPORTED_ASSIGNOR: the coordinator does not support the assignment strategy; use
 	// one from its group.consumer.assignors.
 	CodeUnsupportedAssignor ErrorCode = 112
-	// STALE_MEMBER_EPOCH: the member's epoch is not current, or it does not own the
-	// partition; after TxnOffsetCommit, abort and rewind to the committed offsets.
+	// STALE_MEMBER_EPOCH: the member's epoch is stale; retry with the latest, but commit no
+	// partition revoked since; after TxnOffsetCommit, abort and rewind instead.
 	CodeStaleMemberEpoch ErrorCode = 113
 	// MISMATCHED_ENDPOINT_TYPE: the request was for a broker but reached a controller, or
 	// the reverse; check the addresses.
@@ -415,7 +415,7 @@ var errorCodes = [...]errorInfo{
 	{"NONE", "there is no error", false},
 	{"OFFSET_OUT_OF_RANGE", "the broker can't use the offset, usually because it is outside the partition's range; ask the leader for the range with ListOffsets", false},
 	{"CORRUPT_MESSAGE", "a record batch failed its checksum or another check", true},
-	{"UNKNOWN_TOPIC_OR_PARTITION", "the server does not know the topic or partition, or a share group's state for it; refresh the metadata, then check the topic's name", true},
+	{"UNKNOWN_TOPIC_OR_PARTITION", "the server doesn't know the topic or partition; refresh the metadata, then check the name; a share group can also just lack state for it", true},
 	{"INVALID_FETCH_SIZE", "the size limit in the request is invalid; correct it", false},
 	{"LEADER_NOT_AVAILABLE", "the partition's leader is not available, for example during an election; wait, then refresh the metadata", true},
 	{"NOT_LEADER_OR_FOLLOWER", "the node can't serve the partition, usually because it isn't the leader; find the leader; after Produce, the records may have been written", true},
@@ -434,10 +434,10 @@ var errorCodes = [...]errorInfo{
 	{"NOT_ENOUGH_REPLICAS", "the batch was not written; fewer than min.insync.replicas are in sync, or the transaction coordinator is not ready; resend the batch later", true},
 	{"NOT_ENOUGH_REPLICAS_AFTER_APPEND", "the records were written, but fewer than min.insync.replicas are in sync now; sending them again can duplicate them", true},
 	{"INVALID_REQUIRED_ACKS", "Acks is not 0, 1 or -1; correct it", false},
-	{"ILLEGAL_GENERATION", "the generation or epoch is wrong; after TxnOffsetCommit, abort and rewind to committed offsets; otherwise give up the partitions and rejoin", false},
+	{"ILLEGAL_GENERATION", "the generation or epoch is wrong; give up the partitions and rejoin; after TxnOffsetCommit, abort and rewind to committed offsets instead", false},
 	{"INCONSISTENT_GROUP_PROTOCOL", "the member's protocols are invalid or don't fit the group, as with no common assignment strategy, or a null ProtocolName in SyncGroup v5", false},
 	{"INVALID_GROUP_ID", "the group ID is empty or invalid; set group.id", false},
-	{"UNKNOWN_MEMBER_ID", "the group has no such member; after TxnOffsetCommit, abort the transaction; to stay, give up the partitions and join again as a new member", false},
+	{"UNKNOWN_MEMBER_ID", "the group has no such member; to stay in it, give up the partitions and rejoin as a new member; after TxnOffsetCommit, abort the transaction", false},
 	{"INVALID_SESSION_TIMEOUT", "the session timeout is outside the range that the broker permits; change session.timeout.ms", false},
 	{"REBALANCE_IN_PROGRESS", "the member must join the group again, usually because the group is rebalancing; after Heartbeat, first commit what was processed", false},
 	{"INVALID_COMMIT_OFFSET_SIZE", "the offsets are too large to store in one batch; commit fewer at a time", false},
@@ -453,10 +453,10 @@ var errorCodes = [...]errorInfo{
 	{"INVALID_REPLICATION_FACTOR", "the number of replicas is invalid, exceeds the number of usable brokers, or would change in a reassignment that forbids this", false},
 	{"INVALID_REPLICA_ASSIGNMENT", "the replicas can't be placed as requested, for example on an unknown broker, or twice on the same one", false},
 	{"INVALID_CONFIG", "a setting has an unknown name or an invalid value, or can't be changed in this way; the error message usually says which", false},
-	{"NOT_CONTROLLER", "the node can't act as the active controller; with KRaft, send DescribeCluster with EndpointType 2 to any controller to find it", true},
+	{"NOT_CONTROLLER", "the node can't act as the active controller; find it with Metadata (ZooKeeper), or DescribeCluster with EndpointType 2 at any controller", true},
 	{"INVALID_REQUEST", "the request is invalid, or does not fit the server's state; the error message or the server's log may say why", false},
 	{"UNSUPPORTED_FOR_MESSAGE_FORMAT", "the topic's record format is too old for this request", false},
-	{"POLICY_VIOLATION", "a policy or a limit forbids the change; see the error message if there is one, or after DeleteRecords the topic's cleanup.policy", false},
+	{"POLICY_VIOLATION", "a policy or a limit forbids the change; see the error message if there is one; after DeleteRecords, check the topic's cleanup.policy", false},
 	{"OUT_OF_ORDER_SEQUENCE_NUMBER", "the batch's sequence number is not the next one; if an earlier batch failed with a retriable error, resend both in order", false},
 	{"DUPLICATE_SEQUENCE_NUMBER", "the partition already holds this batch; treat it as written", false},
 	{"INVALID_PRODUCER_EPOCH", "the producer's epoch is not current; after Produce, abort and redo any transaction; after requests to a coordinator, stop this producer", false},
@@ -525,7 +525,7 @@ var errorCodes = [...]errorInfo{
 	{"FENCED_MEMBER_EPOCH", "the coordinator fenced the member, usually because its epoch is wrong; give up all its partitions, then join again with epoch 0", false},
 	{"UNRELEASED_INSTANCE_ID", "another member still uses this group.instance.id; after a restart, wait until its session times out; otherwise give each member its own", false},
 	{"UNSUPPORTED_ASSIGNOR", "the coordinator does not support the assignment strategy; use one from its group.consumer.assignors", false},
-	{"STALE_MEMBER_EPOCH", "the member's epoch is not current, or it does not own the partition; after TxnOffsetCommit, abort and rewind to the committed offsets", false},
+	{"STALE_MEMBER_EPOCH", "the member's epoch is stale; retry with the latest, but commit no partition revoked since; after TxnOffsetCommit, abort and rewind instead", false},
 	{"MISMATCHED_ENDPOINT_TYPE", "the request was for a broker but reached a controller, or the reverse; check the addresses", false},
 	{"UNSUPPORTED_ENDPOINT_TYPE", "the node does not know this EndpointType; use 1 for brokers or 2 for controllers", false},
 	{"UNKNOWN_CONTROLLER_ID", "no controller with this ID is known; clients never receive this error", false},

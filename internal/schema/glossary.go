@@ -20,7 +20,7 @@ var errorsText string
 //	Produce | appends records to partitions            API
 //	ProduceRequest | carries records from a producer   message
 //	TopicProduceData is | a topic, with the records    struct
-//	Acks is | the number of replicas that must ...     field, with Verb
+//	Acks is | the acknowledgement to wait for ...      field, with Verb
 //
 // The methods return "" if there is no entry.
 type Descriptions map[string]string

@@ -12,8 +12,8 @@ import (
 
 // ResponseData is a Response to write. Its zero value has Kafka's defaults.
 type ResponseData struct {
-	// ErrorCode is the error, or 0; after an error, other fields might hold just their
-	// defaults.
+	// ErrorCode is the error of the whole request, or 0; check the partition's ErrorCode
+	// too.
 	ErrorCode fastcodec.ErrorCode
 	// Topics are the topics: only __cluster_metadata with partition 0.
 	Topics []ResponseTopicData

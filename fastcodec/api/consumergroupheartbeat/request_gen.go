@@ -68,20 +68,20 @@ func (m *Request) MemberEpoch() int32 { return m.c.Int32(m.s[3]) }
 // but a static member must send it with MemberEpoch 0 or -2.
 func (m *Request) InstanceID() []byte { return m.c.Bytes(m.s[4], m.s[5]) }
 
-// RackID is the rack of the client (client.rack); null if not set or unchanged; send it
-// again with MemberEpoch 0.
+// RackID is the rack of the client (client.rack), if set; sent to join, later null if
+// unchanged.
 func (m *Request) RackID() []byte { return m.c.Bytes(m.s[6], m.s[7]) }
 
 // RebalanceTimeoutMs is the time that the member has to release partitions in a
 // rebalance, in ms; -1 if unchanged, but MemberEpoch 0 requires a value. Default -1.
 func (m *Request) RebalanceTimeoutMs() int32 { return m.c.Int32(m.s[7]) }
 
-// SubscribedTopicNames are the topics to read, by name; empty for none, null if
-// unchanged; send it again with MemberEpoch 0.
+// SubscribedTopicNames are the topics to read, by name; empty for none; sent to join,
+// later null if unchanged.
 func (m *Request) SubscribedTopicNames() fastcodec.Strings { return m.c.Strings(m.s[8], m.s[9]) }
 
 // SubscribedTopicRegex is a regular expression for further topics to read; empty for
-// none, null if unchanged; send it again with MemberEpoch 0. Version 1 only.
+// none; sent to join, later null if unchanged. Version 1 only.
 func (m *Request) SubscribedTopicRegex() []byte {
 	if m.c.Version < 1 {
 		return nil
@@ -90,11 +90,11 @@ func (m *Request) SubscribedTopicRegex() []byte {
 }
 
 // ServerAssignor is the assignment strategy that the member prefers, such as uniform or
-// range; null for none or if unchanged; send it again with MemberEpoch 0.
+// range, if set; sent to join, later null if unchanged.
 func (m *Request) ServerAssignor() []byte { return m.c.Bytes(m.s[12], m.s[13]) }
 
-// Topics are the partitions that the member holds; must be empty to join; send it after
-// each change, new assignment, error or lost response, else null. Kafka's
+// Topics are the partitions that the member holds; normally null, but empty to join;
+// send it after each change, new assignment, error or lost response. Kafka's
 // TopicPartitions.
 func (m *Request) Topics() RequestTopics {
 	return RequestTopics{view.Of(&m.c), view.List{N: m.s[14], Base: m.s[15]}}

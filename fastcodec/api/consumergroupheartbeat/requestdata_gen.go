@@ -24,23 +24,23 @@ type RequestData struct {
 	// InstanceID is the member's group.instance.id; null if it has none or it is unchanged,
 	// but a static member must send it with MemberEpoch 0 or -2.
 	InstanceID []byte `kafka:"InstanceId string null = null"`
-	// RackID is the rack of the client (client.rack); null if not set or unchanged; send it
-	// again with MemberEpoch 0.
+	// RackID is the rack of the client (client.rack), if set; sent to join, later null if
+	// unchanged.
 	RackID []byte `kafka:"RackId string null = null"`
 	// RebalanceTimeoutMs is the time that the member has to release partitions in a
 	// rebalance, in ms; -1 if unchanged, but MemberEpoch 0 requires a value. Default -1.
 	RebalanceTimeoutMs int32 `kafka:"RebalanceTimeoutMs = -1"`
-	// SubscribedTopicNames are the topics to read, by name; empty for none, null if
-	// unchanged; send it again with MemberEpoch 0.
+	// SubscribedTopicNames are the topics to read, by name; empty for none; sent to join,
+	// later null if unchanged.
 	SubscribedTopicNames [][]byte `kafka:"SubscribedTopicNames string null = null"`
 	// SubscribedTopicRegex is a regular expression for further topics to read; empty for
-	// none, null if unchanged; send it again with MemberEpoch 0. Version 1 only.
+	// none; sent to join, later null if unchanged. Version 1 only.
 	SubscribedTopicRegex []byte `kafka:"SubscribedTopicRegex string 1+ null = null"`
 	// ServerAssignor is the assignment strategy that the member prefers, such as uniform or
-	// range; null for none or if unchanged; send it again with MemberEpoch 0.
+	// range, if set; sent to join, later null if unchanged.
 	ServerAssignor []byte `kafka:"ServerAssignor string null = null"`
-	// Topics are the partitions that the member holds; must be empty to join; send it after
-	// each change, new assignment, error or lost response, else null. Kafka's
+	// Topics are the partitions that the member holds; normally null, but empty to join;
+	// send it after each change, new assignment, error or lost response. Kafka's
 	// TopicPartitions.
 	Topics []RequestTopicData `kafka:"TopicPartitions null = null"`
 	// UnknownTags are tagged fields that the schema lacks.

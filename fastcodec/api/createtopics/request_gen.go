@@ -122,11 +122,11 @@ type RequestTopic struct {
 func (v RequestTopic) Topic() []byte { return v.m.Bytes(v.s[0], v.s[1]) }
 
 // NumPartitions is the number of partitions; -1 for the controller's num.partitions, or
-// if Assignments is set.
+// if you assign the replicas.
 func (v RequestTopic) NumPartitions() int32 { return v.m.Int32(v.s[1]) }
 
 // ReplicationFactor is the number of replicas per partition; -1 for the controller's
-// default.replication.factor, or if Assignments is set.
+// default.replication.factor, or if you assign the replicas.
 func (v RequestTopic) ReplicationFactor() int16 { return v.m.Int16(v.s[1] + 4) }
 
 // Partitions are the brokers for each partition; empty to let the controller choose.

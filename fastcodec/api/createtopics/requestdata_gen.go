@@ -254,10 +254,10 @@ type RequestTopicData struct {
 	// Topic is the name of the topic. Kafka's Name.
 	Topic []byte `kafka:"Name string"`
 	// NumPartitions is the number of partitions; -1 for the controller's num.partitions, or
-	// if Assignments is set.
+	// if you assign the replicas.
 	NumPartitions int32
 	// ReplicationFactor is the number of replicas per partition; -1 for the controller's
-	// default.replication.factor, or if Assignments is set.
+	// default.replication.factor, or if you assign the replicas.
 	ReplicationFactor int16
 	// Partitions are the brokers for each partition; empty to let the controller choose.
 	// Kafka's Assignments.

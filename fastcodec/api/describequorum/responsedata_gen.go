@@ -13,8 +13,8 @@ import (
 // ResponseData is a Response to write. Its zero value has Kafka's defaults except for
 // ErrorMessage, which NewResponseData sets.
 type ResponseData struct {
-	// ErrorCode is the error that affects the whole request, or 0; check the partition's
-	// ErrorCode too.
+	// ErrorCode is the error of the whole request, or 0; check the partition's too; after 60
+	// s without a leader, a broker sends REQUEST_TIMED_OUT and no topics.
 	ErrorCode fastcodec.ErrorCode
 	// ErrorMessage is the server's text for the error code, if it gives one. Version 2 only,
 	// can be null.

@@ -13,8 +13,9 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/view"
 )
 
-// Request tells the transaction coordinator how the transaction ends. It is Kafka's
-// EndTxnRequest, versions 0 to 5.
+// Request tells the coordinator how the transaction ends; use v5 with Produce from v12,
+// TxnOffsetCommit from v5 and transaction.version 2. It is Kafka's EndTxnRequest,
+// versions 0 to 5.
 //
 //	TransactionalID  string
 //	ProducerID       int64

@@ -24,7 +24,8 @@ type RequestData struct {
 	ReplicaState RequestReplicaStateData `kafka:"ReplicaState 15+ tag 1"`
 	// MaxWaitMs is the longest time that the broker waits for MinBytes of records, in ms.
 	MaxWaitMs int32
-	// MinBytes is the number of bytes that the broker tries to collect before it responds.
+	// MinBytes is the number of bytes that the broker tries to collect before it responds;
+	// with 0, it doesn't wait for new records.
 	MinBytes int32
 	// MaxBytes is the limit for all records of the response, in bytes; its first batch may
 	// exceed it. From version 3, default 2147483647.
@@ -332,8 +333,8 @@ type RequestPartitionData struct {
 	// that differ; -1 if there is none, but 0 for a new metadata log. From version 12,
 	// default -1.
 	LastFetchedEpoch int32 `kafka:"LastFetchedEpoch 12+ = -1"`
-	// LogStartOffset is the first offset that the follower holds; -1 for consumers, and for
-	// the metadata log. From version 5, default -1.
+	// LogStartOffset is the offset at which the follower's log starts; -1 for consumers, and
+	// for the metadata log. From version 5, default -1.
 	LogStartOffset int64 `kafka:"LogStartOffset 5+ = -1 ignorable"`
 	// PartitionMaxBytes is the limit for the partition's records, in bytes; the first batch
 	// of the response may exceed it.

@@ -289,8 +289,8 @@ type ResponsePartitionData struct {
 	// LastStableOffset is the offset before which all records are replicated and none
 	// belongs to an open transaction; -1 if unknown. From version 4, default -1.
 	LastStableOffset int64 `kafka:"LastStableOffset 4+ = -1 ignorable"`
-	// LogStartOffset is the first offset that the partition still holds; -1 if unknown. From
-	// version 5, default -1.
+	// LogStartOffset is the lowest offset that can be fetched; after compaction, the first
+	// record can have a higher one; -1 if unknown. From version 5, default -1.
 	LogStartOffset int64 `kafka:"LogStartOffset 5+ = -1 ignorable"`
 	// DivergingEpoch is the sign that the logs differ; the follower truncates at EndOffset,
 	// or at the end of Epoch in its own log if that comes first. From version 12, tag 0.

@@ -52,8 +52,7 @@ func (m *Response) ThrottleTimeMs() int32 {
 	return m.c.Int32(0)
 }
 
-// ErrorCode is the error, or 0; after an error, other fields might hold just their
-// defaults.
+// ErrorCode is the error, or 0; from version 3 on, check each member's ErrorCode too.
 func (m *Response) ErrorCode() fastcodec.ErrorCode {
 	d := uint32(0)
 	if m.c.Version >= 1 {

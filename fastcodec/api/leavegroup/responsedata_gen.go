@@ -15,8 +15,7 @@ type ResponseData struct {
 	// ThrottleTimeMs is the time that the client must wait before its next request, in ms; 0
 	// unless it exceeded a quota. From version 1.
 	ThrottleTimeMs int32 `kafka:"ThrottleTimeMs 1+ ignorable"`
-	// ErrorCode is the error, or 0; after an error, other fields might hold just their
-	// defaults.
+	// ErrorCode is the error, or 0; from version 3 on, check each member's ErrorCode too.
 	ErrorCode fastcodec.ErrorCode
 	// Members are the members, with their results. From version 3.
 	Members []ResponseMemberData `kafka:"Members 3+"`

@@ -189,8 +189,8 @@ func (v ResponsePartition) Timestamp() int64 {
 	return v.m.Int64(v.s[2])
 }
 
-// Offset is the offset that was found, or -1; for a timestamp, the first offset whose
-// record is at or after that time. From version 1, default -1.
+// Offset is the offset found, or -1; the latest is one past the last offset that can be
+// read; a timestamp finds the first record at or after it. From version 1, default -1.
 func (v ResponsePartition) Offset() int64 {
 	if v.m.Version < 1 {
 		return -1

@@ -263,8 +263,8 @@ type ResponsePartitionData struct {
 	// Timestamp is the timestamp of the record at this offset, in Unix ms; -1 if no record
 	// was found or searched for. From version 1, default -1.
 	Timestamp int64 `kafka:"Timestamp 1+ = -1"`
-	// Offset is the offset that was found, or -1; for a timestamp, the first offset whose
-	// record is at or after that time. From version 1, default -1.
+	// Offset is the offset found, or -1; the latest is one past the last offset that can be
+	// read; a timestamp finds the first record at or after it. From version 1, default -1.
 	Offset int64 `kafka:"Offset 1+ = -1"`
 	// LeaderEpoch is the leader epoch of the record at this offset, but the current leader
 	// epoch if the latest offset was requested; -1 if unknown. From version 4, default -1.

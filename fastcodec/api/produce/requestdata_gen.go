@@ -15,8 +15,8 @@ type RequestData struct {
 	// TransactionalID is the transactional.id of the producer; null if the records belong to
 	// no transaction. From version 3.
 	TransactionalID []byte `kafka:"TransactionalId string 3+ null = null"`
-	// Acks is the number of replicas that must store the records before the leader responds:
-	// 0 none, and no response; 1 the leader; -1 all in sync.
+	// Acks is the acknowledgement to wait for: -1 by all in-sync replicas, 1 by the leader,
+	// 0 none, and no response; brokers refuse other values.
 	Acks int16
 	// TimeoutMs is the time that the leader waits for the other replicas, in ms.
 	TimeoutMs int32

@@ -274,12 +274,11 @@ type ResponsePartitionData struct {
 	// BaseOffset is the offset of the batch's first record; -1 if the leader rejected the
 	// batch.
 	BaseOffset int64
-	// LogAppendTimeMs is the time at which the leader appended the batch, in Unix ms; -1
-	// with CreateTime, but a duplicate batch gets the producer's timestamp. From version 2,
-	// default -1.
+	// LogAppendTimeMs is the time at which the leader appended the batch, in Unix ms;
+	// normally -1 if the topic uses CreateTime. From version 2, default -1.
 	LogAppendTimeMs int64 `kafka:"LogAppendTimeMs 2+ = -1 ignorable"`
-	// LogStartOffset is the first offset that the partition still holds; -1 if unknown. From
-	// version 5, default -1.
+	// LogStartOffset is the lowest offset that can be fetched; after compaction, the first
+	// record can have a higher one; -1 if unknown. From version 5, default -1.
 	LogStartOffset int64 `kafka:"LogStartOffset 5+ = -1 ignorable"`
 	// RecordErrors are the records that caused the broker to reject the batch. From version
 	// 8.

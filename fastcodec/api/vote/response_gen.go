@@ -57,8 +57,8 @@ func (m *Response) Partitions() iter.Seq[ResponsePartition] {
 	}
 }
 
-// ErrorCode is the error, or 0; after an error, other fields might hold just their
-// defaults.
+// ErrorCode is the error of the whole request, or 0; check the partition's ErrorCode
+// too.
 func (m *Response) ErrorCode() fastcodec.ErrorCode { return m.c.ErrorCode(0) }
 
 // Topics are the topics: only __cluster_metadata with partition 0.

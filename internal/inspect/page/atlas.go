@@ -87,7 +87,7 @@ func (p *Pages) Errors(w io.Writer) error {
 	var d document
 	d.add(`<header>
 <h1>Error codes</h1>
-<p>What a response means by its ErrorCode, and often what to do about it. After a retriable error, the same request can succeed later.</p>
+<p>What a response means by its ErrorCode, and often what to do about it. After a retriable error, a later attempt can succeed, but the request may have to change.</p>
 </header>
 <form id="controls" hidden>
 <label>Find <input type="search" name="find" placeholder="code, name or word" autocomplete="off"></label>
