@@ -15,7 +15,7 @@ const (
 	// CORRUPT_MESSAGE: a record batch failed its checksum or another check. Retriable.
 	CodeCorruptMessage ErrorCode = 2
 	// UNKNOWN_TOPIC_OR_PARTITION: the server doesn't know the topic or partition; refresh
-	// the metadata, then check the name; a share group can also just lack state for it.
+	// the metadata, then check the name; or a share group lacks the partition's state.
 	// Retriable.
 	CodeUnknownTopicOrPartition ErrorCode = 3
 	// INVALID_FETCH_SIZE: the size limit in the request is invalid; correct it.
@@ -415,7 +415,7 @@ var errorCodes = [...]errorInfo{
 	{"NONE", "there is no error", false},
 	{"OFFSET_OUT_OF_RANGE", "the broker can't use the offset, usually because it is outside the partition's range; ask the leader for the range with ListOffsets", false},
 	{"CORRUPT_MESSAGE", "a record batch failed its checksum or another check", true},
-	{"UNKNOWN_TOPIC_OR_PARTITION", "the server doesn't know the topic or partition; refresh the metadata, then check the name; a share group can also just lack state for it", true},
+	{"UNKNOWN_TOPIC_OR_PARTITION", "the server doesn't know the topic or partition; refresh the metadata, then check the name; or a share group lacks the partition's state", true},
 	{"INVALID_FETCH_SIZE", "the size limit in the request is invalid; correct it", false},
 	{"LEADER_NOT_AVAILABLE", "the partition's leader is not available, for example during an election; wait, then refresh the metadata", true},
 	{"NOT_LEADER_OR_FOLLOWER", "the node can't serve the partition, usually because it isn't the leader; find the leader; after Produce, the records may have been written", true},

@@ -16,7 +16,7 @@ type RequestData struct {
 	// no transaction. From version 3.
 	TransactionalID []byte `kafka:"TransactionalId string 3+ null = null"`
 	// Acks is the acknowledgement to wait for: -1 by all in-sync replicas, 1 by the leader,
-	// 0 none, and no response; brokers refuse other values.
+	// 0 none (no response); brokers refuse other values.
 	Acks int16
 	// TimeoutMs is the time that the leader waits for the other replicas, in ms.
 	TimeoutMs int32
