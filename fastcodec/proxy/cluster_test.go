@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"log/slog"
 	"net"
 	"regexp"
 	"sync"
@@ -320,23 +319,14 @@ func TestAdvertisedWildcardGetsOneWarning(t *testing.T) {
 	} {
 		b := startMovable(t, "one.test")
 		b.grown.Store(true)
-		log := new(lines)
 		o := b.options()
 		o.Listen, o.Advertise, o.ListenFunc = test.listen, test.advertise, listenAnywhere
-		o.Logger = slog.New(slog.NewTextHandler(log, nil))
-		s, err := NewServer(o)
-		if err == nil {
-			err = s.Start()
-		}
-		if err != nil {
-			t.Fatalf("%+v: %v", test, err)
-		}
+		s, log := startServer(t, o)
 		eventually(t, "both brokers have a port", func() bool { return log.ports() == 2 })
 		ask(t, connect(t, s.Addr()), askVersionsV0)
 		if got := log.count(`WARN msg="clients are told a wildcard address`); got != test.warnings {
 			t.Errorf("%+v: %d warnings", test, got)
 		}
-		s.Close()
 	}
 }
 
