@@ -93,8 +93,8 @@ func (m *Request) SubscribedTopicRegex() []byte {
 // range, if set; sent to join, later null if unchanged.
 func (m *Request) ServerAssignor() []byte { return m.c.Bytes(m.s[12], m.s[13]) }
 
-// Topics are the partitions that the member holds; normally null, but empty to join;
-// send it after each change, new assignment, error or lost response. Kafka's
+// Topics are the partitions that the member holds; normally null; must be empty to join;
+// send it after any change, new assignment, error or lost response. Kafka's
 // TopicPartitions.
 func (m *Request) Topics() RequestTopics {
 	return RequestTopics{view.Of(&m.c), view.List{N: m.s[14], Base: m.s[15]}}

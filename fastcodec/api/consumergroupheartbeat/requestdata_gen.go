@@ -39,8 +39,8 @@ type RequestData struct {
 	// ServerAssignor is the assignment strategy that the member prefers, such as uniform or
 	// range, if set; sent to join, later null if unchanged.
 	ServerAssignor []byte `kafka:"ServerAssignor string null = null"`
-	// Topics are the partitions that the member holds; normally null, but empty to join;
-	// send it after each change, new assignment, error or lost response. Kafka's
+	// Topics are the partitions that the member holds; normally null; must be empty to join;
+	// send it after any change, new assignment, error or lost response. Kafka's
 	// TopicPartitions.
 	Topics []RequestTopicData `kafka:"TopicPartitions null = null"`
 	// UnknownTags are tagged fields that the schema lacks.

@@ -95,8 +95,8 @@ func (m *Request) Topology() RequestTopology {
 	return RequestTopology{view.Of(&m.c), (*[4]uint32)(m.c.Words(m.s[8]))}
 }
 
-// ActiveTasks are the tasks being run; normally null, but empty to join; send all three
-// task lists after each change, new assignment, error or lost response.
+// ActiveTasks are the tasks being run; normally null; must be empty to join; send all
+// three task lists after a change, new assignment, error or lost response.
 func (m *Request) ActiveTasks() RequestTaskIDs {
 	return RequestTaskIDs{view.Of(&m.c), view.List{N: m.s[9], Base: m.s[10]}}
 }

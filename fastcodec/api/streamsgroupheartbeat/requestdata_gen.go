@@ -35,8 +35,8 @@ type RequestData struct {
 	// Topology is the topology of the application; required with MemberEpoch 0, and must be
 	// null otherwise.
 	Topology *RequestTopologyData `kafka:"Topology null = null"`
-	// ActiveTasks are the tasks being run; normally null, but empty to join; send all three
-	// task lists after each change, new assignment, error or lost response.
+	// ActiveTasks are the tasks being run; normally null; must be empty to join; send all
+	// three task lists after a change, new assignment, error or lost response.
 	ActiveTasks []RequestTaskIDData `kafka:"ActiveTasks null = null"`
 	// StandbyTasks are the tasks whose state the member keeps a copy of; sent as described
 	// for ActiveTasks; the three task lists are all null or all set.
