@@ -55,7 +55,7 @@ func TestOtherOddFirstFramesAreNotKafka(t *testing.T) {
 		"another API at v1024":      request(fastcodec.Metadata, 1024, 7, "a"),
 		"another API at v-1":        request(fastcodec.SaslHandshake, -1, 7, "a"),
 		"a negative key":            request(fastcodec.APIVersions+math.MinInt16, 0, 7, "a"),
-		"ApiVersions without an id": []byte("\x00\x00\x00\x07\x00\x12\x67\x4a\x00\x00\x00"),
+		"ApiVersions of 7 bytes":    []byte("\x00\x00\x00\x07\x00\x12\x67\x4a\x00\x00\x00"),
 		"ApiVersions above 100 MiB": []byte("\x06\x40\x00\x01\x00\x12\x67\x4a"),
 	} {
 		if _, err := checkFirst(first); !errors.Is(err, ErrNotKafka) {
