@@ -1,12 +1,14 @@
 package main
 
 import (
+	"fmt"
 	"testing"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/api/metadata"
 	"github.com/kafkawire/kafkawire/fastcodec/api/sharefetch"
 	"github.com/kafkawire/kafkawire/fastcodec/layout"
+	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
 )
 
 func TestShareGroupAcquiresNothingAfterABadRecord(t *testing.T) {
@@ -50,5 +52,35 @@ func TestDeadLettersHaveTheRightsAndTheKeyOfTheirTopic(t *testing.T) {
 		if got, code := r.fetch(t, topic, stored); code != want || want == 0 && (len(got) != 1 || string(got[0]) != "job") {
 			t.Errorf("%s: fetched %q, %v", topic, got, code)
 		}
+	}
+}
+
+func TestGatewayKeepsNoGroupIDs(t *testing.T) {
+	const groups, idSize = 200, 32_000
+	id, _ := fastcodec.ConsumeUUID([]byte(allowed.id))
+	r, topics, bad := rigWith(t, "first"), metadata.NewResponseData(), sharefetch.NewResponseData()
+	topics.AddPartition([]byte("alice.secret"), id, 0)
+	r.do(t, &metadata.RequestData{}, &topics, new(metadata.Response))
+	bad.AddPartition(id, 0).Records = batchOf(t, []byte("forged"))
+	conn := r.connect(t, aliceToken)
+	// acquires reports whether the broker is asked for a group's records.
+	acquires := func(group int) bool {
+		req := sharefetch.RequestData{GroupID: fmt.Appendf(nil, "alice.%*d", idSize, group)}
+		req.AddPartition(id, 0)
+		r.prepare(encode(t, &bad, 1))
+		exchange(t, conn, fastcodec.ShareFetch, 1, encode(t, &req, 1))
+		return allowed.in(r.prepare(nil))
+	}
+	before := testenv.LiveHeap()
+	for group := range groups {
+		if !acquires(group) {
+			t.Fatalf("group %d is stopped before its first record", group)
+		}
+	}
+	if kept := testenv.LiveHeap() - before; kept > groups*idSize/2 {
+		t.Errorf("%d stopped groups keep %d bytes", groups, kept)
+	}
+	if acquires(0) {
+		t.Error("the first group isn't stopped")
 	}
 }

@@ -3,7 +3,9 @@ package writer
 import (
 	"bytes"
 	"fmt"
+	"runtime"
 	"testing"
+	"weak"
 
 	"github.com/kafkawire/kafkawire/examples/basics"
 	"github.com/kafkawire/kafkawire/fastcodec"
@@ -56,4 +58,28 @@ func testAnswer(t *testing.T, leader int32, code fastcodec.ErrorCode) {
 			t.Errorf("v%d: %d allocations", version, n)
 		}
 	}
+}
+
+func TestHandlerKeepsNothingOfEarlierRequests(t *testing.T) {
+	var h QuorumHandler
+	var bodies []weak.Pointer[byte]
+	var quorums []weak.Pointer[Quorum]
+	for unknown := 20; unknown >= 0; unknown-- { // each request is shorter than the one before
+		var req describequorum.RequestData
+		for i := range unknown {
+			req.AddPartition(fmt.Append(nil, i), 0)
+		}
+		req.AddPartition([]byte("__cluster_metadata"), 0)
+		body, q := must(req.AppendTo(nil, 2)), new(Quorum)
+		must(h.Answer(q, body, 2))
+		bodies = append(bodies, weak.Make(&body[0]))
+		quorums = append(quorums, weak.Make(q))
+	}
+	runtime.GC()
+	for i := range len(bodies) - 1 {
+		if body, q := bodies[i].Value(), quorums[i].Value(); body != nil || q != nil {
+			t.Errorf("request %d: body kept: %v, Quorum kept: %v", i, body != nil, q != nil)
+		}
+	}
+	runtime.KeepAlive(&h)
 }
