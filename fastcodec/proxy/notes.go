@@ -72,7 +72,10 @@ func sizePool(capacity int) *sync.Pool { return &sizePools[bits.TrailingZeros(ui
 
 // growSizes moves n.sizes, which is full, to a larger array.
 func (n *notes) growSizes() {
-	capacity := 4 * len(n.sizes) // half as many steps as with doubling; each takes two calls of a pool
+	capacity := 2 * len(n.sizes)
+	if len(n.sizes) < 1000 {
+		capacity *= 2 // fewer steps, since each takes two calls of a pool
+	}
 	array, ok := sizePool(capacity).Get().(*[]batchSize)
 	if !ok {
 		array = new(make([]batchSize, 0, capacity))

@@ -140,3 +140,13 @@ func TestNotesKeepAllSizesWhileTheyGrow(t *testing.T) {
 		r.entry.dropNotes()
 	}
 }
+
+func TestLargeNotesAreAtLeastHalfFull(t *testing.T) {
+	r := &Request{session: newWire(newProxy(t, Options{}), nil).s}
+	for i := range int32(50_000) {
+		r.noteSize(ownTopic, i, 1)
+		if sizes := r.entry.notes.sizes; cap(sizes) > max(2*len(sizes), 5000) {
+			t.Fatalf("%d sizes have room for %d", len(sizes), cap(sizes))
+		}
+	}
+}
