@@ -230,6 +230,18 @@ func append_metadataAnswer_v0(b []byte, x *metadataAnswer) []byte {
 	if x == nil {
 		return nil
 	}
+	if (x.Code != 0) && !(func() bool {
+		for i := range x.Topics {
+			if x := &x.Topics[i]; x == nil {
+				return false
+			} else if x.Code != 0 {
+				return true
+			}
+		}
+		return false
+	}()) {
+		return nil
+	}
 	b, w = kwExtend(b, 4)
 	binary.BigEndian.PutUint32(w[0:4], uint32(len(x.Brokers)))
 	if len(x.Brokers) > 0 {
@@ -289,6 +301,18 @@ func append_metadataAnswer_v1(b []byte, x *metadataAnswer) []byte {
 	if x == nil {
 		return nil
 	}
+	if (x.Code != 0) && !(func() bool {
+		for i := range x.Topics {
+			if x := &x.Topics[i]; x == nil {
+				return false
+			} else if x.Code != 0 {
+				return true
+			}
+		}
+		return false
+	}()) {
+		return nil
+	}
 	b, w = kwExtend(b, 4)
 	binary.BigEndian.PutUint32(w[0:4], uint32(len(x.Brokers)))
 	if len(x.Brokers) > 0 {
@@ -310,6 +334,18 @@ func append_metadataAnswer_v1(b []byte, x *metadataAnswer) []byte {
 func append_metadataAnswer_v2(b []byte, x *metadataAnswer) []byte {
 	var w []byte
 	if x == nil {
+		return nil
+	}
+	if (x.Code != 0) && !(func() bool {
+		for i := range x.Topics {
+			if x := &x.Topics[i]; x == nil {
+				return false
+			} else if x.Code != 0 {
+				return true
+			}
+		}
+		return false
+	}()) {
 		return nil
 	}
 	b, w = kwExtend(b, 4)
@@ -336,6 +372,18 @@ func append_metadataAnswer_v2(b []byte, x *metadataAnswer) []byte {
 func append_metadataAnswer_v3(b []byte, x *metadataAnswer) []byte {
 	var w []byte
 	if x == nil {
+		return nil
+	}
+	if (x.Code != 0) && !(func() bool {
+		for i := range x.Topics {
+			if x := &x.Topics[i]; x == nil {
+				return false
+			} else if x.Code != 0 {
+				return true
+			}
+		}
+		return false
+	}()) {
 		return nil
 	}
 	b, w = kwExtend(b, 8)
@@ -426,6 +474,18 @@ func append_metadataAnswer_Topics_v5(b []byte, all []metadataTopic) []byte {
 func append_metadataAnswer_v5(b []byte, x *metadataAnswer) []byte {
 	var w []byte
 	if x == nil {
+		return nil
+	}
+	if (x.Code != 0) && !(func() bool {
+		for i := range x.Topics {
+			if x := &x.Topics[i]; x == nil {
+				return false
+			} else if x.Code != 0 {
+				return true
+			}
+		}
+		return false
+	}()) {
 		return nil
 	}
 	b, w = kwExtend(b, 8)
@@ -519,6 +579,18 @@ func append_metadataAnswer_v7(b []byte, x *metadataAnswer) []byte {
 	if x == nil {
 		return nil
 	}
+	if (x.Code != 0) && !(func() bool {
+		for i := range x.Topics {
+			if x := &x.Topics[i]; x == nil {
+				return false
+			} else if x.Code != 0 {
+				return true
+			}
+		}
+		return false
+	}()) {
+		return nil
+	}
 	b, w = kwExtend(b, 8)
 	binary.BigEndian.PutUint32(w[0:4], 0) // ThrottleTimeMs
 	binary.BigEndian.PutUint32(w[4:8], uint32(len(x.Brokers)))
@@ -567,6 +639,18 @@ func append_metadataAnswer_Topics_v8(b []byte, all []metadataTopic) []byte {
 func append_metadataAnswer_v8(b []byte, x *metadataAnswer) []byte {
 	var w []byte
 	if x == nil {
+		return nil
+	}
+	if (x.Code != 0) && !(func() bool {
+		for i := range x.Topics {
+			if x := &x.Topics[i]; x == nil {
+				return false
+			} else if x.Code != 0 {
+				return true
+			}
+		}
+		return false
+	}()) {
 		return nil
 	}
 	b, w = kwExtend(b, 8)
@@ -684,6 +768,18 @@ func append_metadataAnswer_v9(b []byte, x *metadataAnswer) []byte {
 	if x == nil {
 		return nil
 	}
+	if (x.Code != 0) && !(func() bool {
+		for i := range x.Topics {
+			if x := &x.Topics[i]; x == nil {
+				return false
+			} else if x.Code != 0 {
+				return true
+			}
+		}
+		return false
+	}()) {
+		return nil
+	}
 	b, w = kwExtend(b, 5)
 	binary.BigEndian.PutUint32(w[0:4], 0) // ThrottleTimeMs
 	w[4] = byte(len(x.Brokers) + 1)
@@ -743,6 +839,18 @@ func append_metadataAnswer_v10(b []byte, x *metadataAnswer) []byte {
 	if x == nil {
 		return nil
 	}
+	if (x.Code != 0) && !(func() bool {
+		for i := range x.Topics {
+			if x := &x.Topics[i]; x == nil {
+				return false
+			} else if x.Code != 0 {
+				return true
+			}
+		}
+		return false
+	}()) {
+		return nil
+	}
 	b, w = kwExtend(b, 5)
 	binary.BigEndian.PutUint32(w[0:4], 0) // ThrottleTimeMs
 	w[4] = byte(len(x.Brokers) + 1)
@@ -773,6 +881,18 @@ func append_metadataAnswer_v10(b []byte, x *metadataAnswer) []byte {
 func append_metadataAnswer_v11(b []byte, x *metadataAnswer) []byte {
 	var w []byte
 	if x == nil {
+		return nil
+	}
+	if (x.Code != 0) && !(func() bool {
+		for i := range x.Topics {
+			if x := &x.Topics[i]; x == nil {
+				return false
+			} else if x.Code != 0 {
+				return true
+			}
+		}
+		return false
+	}()) {
 		return nil
 	}
 	b, w = kwExtend(b, 5)
@@ -834,6 +954,18 @@ func append_metadataAnswer_Topics_v12(b []byte, all []metadataTopic) []byte {
 func append_metadataAnswer_v12(b []byte, x *metadataAnswer) []byte {
 	var w []byte
 	if x == nil {
+		return nil
+	}
+	if (x.Code != 0) && !(func() bool {
+		for i := range x.Topics {
+			if x := &x.Topics[i]; x == nil {
+				return false
+			} else if x.Code != 0 {
+				return true
+			}
+		}
+		return false
+	}()) {
 		return nil
 	}
 	b, w = kwExtend(b, 5)
@@ -939,16 +1071,6 @@ func (x *metadataAnswer) AppendTo(dst []byte, version int16) ([]byte, error) {
 // append_metadataAnswer_fallback writes x through the library's struct, which knows later versions and explains errors.
 func append_metadataAnswer_fallback(dst []byte, x *metadataAnswer, version int16) ([]byte, error) {
 	d := metadata.NewResponseData()
-	// A struct that was filled from a parsed message refuses to lose a topic's name or id, at any version to come.
-	empty, err := d.AppendTo(nil, version)
-	if err != nil {
-		return dst, err
-	}
-	var parsed metadata.Response
-	if err := parsed.Parse(empty, version); err != nil {
-		return dst, err
-	}
-	parsed.CopyTo(&d)
 	if err := fill_metadataAnswer(&d, x, version); err != nil {
 		err.Message, err.Version = x.MessageName(), version
 		return dst, err
@@ -1367,16 +1489,6 @@ func (x *produceAnswer) AppendTo(dst []byte, version int16) ([]byte, error) {
 // append_produceAnswer_fallback writes x through the library's struct, which knows later versions and explains errors.
 func append_produceAnswer_fallback(dst []byte, x *produceAnswer, version int16) ([]byte, error) {
 	d := produce.NewResponseData()
-	// A struct that was filled from a parsed message refuses to lose a topic's name or id, at any version to come.
-	empty, err := d.AppendTo(nil, version)
-	if err != nil {
-		return dst, err
-	}
-	var parsed produce.Response
-	if err := parsed.Parse(empty, version); err != nil {
-		return dst, err
-	}
-	parsed.CopyTo(&d)
 	if err := fill_produceAnswer(&d, x, version); err != nil {
 		err.Message, err.Version = x.MessageName(), version
 		return dst, err
@@ -1467,6 +1579,27 @@ func append_fetchAnswer_v0(b []byte, x *fetchAnswer) []byte {
 	if x == nil {
 		return nil
 	}
+	if (x.Code != 0) && !(func() bool {
+		for i := range x.Topics {
+			if x := &x.Topics[i]; x == nil {
+				return false
+			} else if func() bool {
+				for i := range x.Partitions {
+					if x := &x.Partitions[i]; x == nil {
+						return false
+					} else if x.Code != 0 {
+						return true
+					}
+				}
+				return false
+			}() {
+				return true
+			}
+		}
+		return false
+	}()) {
+		return nil
+	}
 	b, w = kwExtend(b, 4)
 	binary.BigEndian.PutUint32(w[0:4], uint32(len(x.Topics)))
 	if len(x.Topics) > 0 {
@@ -1480,6 +1613,27 @@ func append_fetchAnswer_v0(b []byte, x *fetchAnswer) []byte {
 func append_fetchAnswer_v1(b []byte, x *fetchAnswer) []byte {
 	var w []byte
 	if x == nil {
+		return nil
+	}
+	if (x.Code != 0) && !(func() bool {
+		for i := range x.Topics {
+			if x := &x.Topics[i]; x == nil {
+				return false
+			} else if func() bool {
+				for i := range x.Partitions {
+					if x := &x.Partitions[i]; x == nil {
+						return false
+					} else if x.Code != 0 {
+						return true
+					}
+				}
+				return false
+			}() {
+				return true
+			}
+		}
+		return false
+	}()) {
 		return nil
 	}
 	b, w = kwExtend(b, 8)
@@ -1536,6 +1690,27 @@ func append_fetchAnswer_v4(b []byte, x *fetchAnswer) []byte {
 	if x == nil {
 		return nil
 	}
+	if (x.Code != 0) && !(func() bool {
+		for i := range x.Topics {
+			if x := &x.Topics[i]; x == nil {
+				return false
+			} else if func() bool {
+				for i := range x.Partitions {
+					if x := &x.Partitions[i]; x == nil {
+						return false
+					} else if x.Code != 0 {
+						return true
+					}
+				}
+				return false
+			}() {
+				return true
+			}
+		}
+		return false
+	}()) {
+		return nil
+	}
 	b, w = kwExtend(b, 8)
 	binary.BigEndian.PutUint32(w[0:4], 0) // ThrottleTimeMs
 	binary.BigEndian.PutUint32(w[4:8], uint32(len(x.Topics)))
@@ -1589,6 +1764,27 @@ func append_fetchAnswer_Topics_v5(b []byte, all []topicOf[fetched]) []byte {
 func append_fetchAnswer_v5(b []byte, x *fetchAnswer) []byte {
 	var w []byte
 	if x == nil {
+		return nil
+	}
+	if (x.Code != 0) && !(func() bool {
+		for i := range x.Topics {
+			if x := &x.Topics[i]; x == nil {
+				return false
+			} else if func() bool {
+				for i := range x.Partitions {
+					if x := &x.Partitions[i]; x == nil {
+						return false
+					} else if x.Code != 0 {
+						return true
+					}
+				}
+				return false
+			}() {
+				return true
+			}
+		}
+		return false
+	}()) {
 		return nil
 	}
 	b, w = kwExtend(b, 8)
@@ -1820,16 +2016,6 @@ func (x *fetchAnswer) AppendTo(dst []byte, version int16) ([]byte, error) {
 // append_fetchAnswer_fallback writes x through the library's struct, which knows later versions and explains errors.
 func append_fetchAnswer_fallback(dst []byte, x *fetchAnswer, version int16) ([]byte, error) {
 	d := fetch.NewResponseData()
-	// A struct that was filled from a parsed message refuses to lose a topic's name or id, at any version to come.
-	empty, err := d.AppendTo(nil, version)
-	if err != nil {
-		return dst, err
-	}
-	var parsed fetch.Response
-	if err := parsed.Parse(empty, version); err != nil {
-		return dst, err
-	}
-	parsed.CopyTo(&d)
 	if err := fill_fetchAnswer(&d, x, version); err != nil {
 		err.Message, err.Version = x.MessageName(), version
 		return dst, err

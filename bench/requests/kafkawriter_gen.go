@@ -177,16 +177,6 @@ func (x *quorumRequest) AppendTo(dst []byte, version int16) ([]byte, error) {
 // append_quorumRequest_fallback writes x through the library's struct, which knows later versions and explains errors.
 func append_quorumRequest_fallback(dst []byte, x *quorumRequest, version int16) ([]byte, error) {
 	d := describequorum.NewRequestData()
-	// A struct that was filled from a parsed message refuses to lose a topic's name or id, at any version to come.
-	empty, err := d.AppendTo(nil, version)
-	if err != nil {
-		return dst, err
-	}
-	var parsed describequorum.Request
-	if err := parsed.Parse(empty, version); err != nil {
-		return dst, err
-	}
-	parsed.CopyTo(&d)
 	if err := fill_quorumRequest(&d, x, version); err != nil {
 		err.Message, err.Version = x.MessageName(), version
 		return dst, err
@@ -445,16 +435,6 @@ func (x *produceRequest) AppendTo(dst []byte, version int16) ([]byte, error) {
 // append_produceRequest_fallback writes x through the library's struct, which knows later versions and explains errors.
 func append_produceRequest_fallback(dst []byte, x *produceRequest, version int16) ([]byte, error) {
 	d := produce.NewRequestData()
-	// A struct that was filled from a parsed message refuses to lose a topic's name or id, at any version to come.
-	empty, err := d.AppendTo(nil, version)
-	if err != nil {
-		return dst, err
-	}
-	var parsed produce.Request
-	if err := parsed.Parse(empty, version); err != nil {
-		return dst, err
-	}
-	parsed.CopyTo(&d)
 	if err := fill_produceRequest(&d, x, version); err != nil {
 		err.Message, err.Version = x.MessageName(), version
 		return dst, err
@@ -543,6 +523,9 @@ func append_fetchRequest_v0(b []byte, x *fetchRequest) []byte {
 	if x == nil {
 		return nil
 	}
+	if x.Session != 0 {
+		return nil
+	}
 	b, w = kwExtend(b, 16)
 	binary.BigEndian.PutUint32(w[0:4], 0xffffffff) // ReplicaID
 	binary.BigEndian.PutUint32(w[4:8], uint32(x.MaxWaitMs))
@@ -559,6 +542,9 @@ func append_fetchRequest_v0(b []byte, x *fetchRequest) []byte {
 func append_fetchRequest_v3(b []byte, x *fetchRequest) []byte {
 	var w []byte
 	if x == nil {
+		return nil
+	}
+	if x.Session != 0 {
 		return nil
 	}
 	b, w = kwExtend(b, 20)
@@ -578,6 +564,9 @@ func append_fetchRequest_v3(b []byte, x *fetchRequest) []byte {
 func append_fetchRequest_v4(b []byte, x *fetchRequest) []byte {
 	var w []byte
 	if x == nil {
+		return nil
+	}
+	if x.Session != 0 {
 		return nil
 	}
 	b, w = kwExtend(b, 21)
@@ -632,6 +621,9 @@ func append_fetchRequest_Topics_v5(b []byte, all []topic[position]) []byte {
 func append_fetchRequest_v5(b []byte, x *fetchRequest) []byte {
 	var w []byte
 	if x == nil {
+		return nil
+	}
+	if x.Session != 0 {
 		return nil
 	}
 	b, w = kwExtend(b, 21)
@@ -942,16 +934,6 @@ func (x *fetchRequest) AppendTo(dst []byte, version int16) ([]byte, error) {
 // append_fetchRequest_fallback writes x through the library's struct, which knows later versions and explains errors.
 func append_fetchRequest_fallback(dst []byte, x *fetchRequest, version int16) ([]byte, error) {
 	d := fetch.NewRequestData()
-	// A struct that was filled from a parsed message refuses to lose a topic's name or id, at any version to come.
-	empty, err := d.AppendTo(nil, version)
-	if err != nil {
-		return dst, err
-	}
-	var parsed fetch.Request
-	if err := parsed.Parse(empty, version); err != nil {
-		return dst, err
-	}
-	parsed.CopyTo(&d)
 	if err := fill_fetchRequest(&d, x, version); err != nil {
 		err.Message, err.Version = x.MessageName(), version
 		return dst, err

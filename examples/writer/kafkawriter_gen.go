@@ -458,16 +458,6 @@ func (x *Answer) AppendTo(dst []byte, version int16) ([]byte, error) {
 // append_Answer_fallback writes x through the library's struct, which knows later versions and explains errors.
 func append_Answer_fallback(dst []byte, x *Answer, version int16) ([]byte, error) {
 	d := describequorum.NewResponseData()
-	// A struct that was filled from a parsed message refuses to lose a topic's name or id, at any version to come.
-	empty, err := d.AppendTo(nil, version)
-	if err != nil {
-		return dst, err
-	}
-	var parsed describequorum.Response
-	if err := parsed.Parse(empty, version); err != nil {
-		return dst, err
-	}
-	parsed.CopyTo(&d)
 	if err := fill_Answer(&d, x, version); err != nil {
 		err.Message, err.Version = x.MessageName(), version
 		return dst, err
@@ -963,16 +953,6 @@ func (x *Commit) AppendTo(dst []byte, version int16) ([]byte, error) {
 // append_Commit_fallback writes x through the library's struct, which knows later versions and explains errors.
 func append_Commit_fallback(dst []byte, x *Commit, version int16) ([]byte, error) {
 	d := offsetcommit.NewRequestData()
-	// A struct that was filled from a parsed message refuses to lose a topic's name or id, at any version to come.
-	empty, err := d.AppendTo(nil, version)
-	if err != nil {
-		return dst, err
-	}
-	var parsed offsetcommit.Request
-	if err := parsed.Parse(empty, version); err != nil {
-		return dst, err
-	}
-	parsed.CopyTo(&d)
 	if err := fill_Commit(&d, x, version); err != nil {
 		err.Message, err.Version = x.MessageName(), version
 		return dst, err

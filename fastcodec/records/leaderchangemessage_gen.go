@@ -30,7 +30,7 @@ func (m *LeaderChangeMessage) Parse(body []byte, version int16) error {
 		}
 	}
 	m.c.End = parseLeaderChangeMessageFlexible(&m.c, &m.s)
-	if m.c.End < 0 || m.c.Strict && m.c.End < len(body) {
+	if m.c.End < 0 || m.c.Strict && m.c.End < len(body) || m.c.Cost > view.FreeCost {
 		return m.c.Failed("LeaderChangeMessage")
 	}
 	return nil
@@ -74,9 +74,10 @@ func (m *LeaderChangeMessage) Trailing() []byte { return m.c.Trailing() }
 // SetStrict sets whether Parse refuses trailing bytes, with fastcodec.ErrTrailing.
 func (m *LeaderChangeMessage) SetStrict(strict bool) { m.c.Strict = strict }
 
-// SetIndexLimit limits the memory that Parse may take, in words of 4 bytes; 0 means the
-// default. Call it before Parse.
-func (m *LeaderChangeMessage) SetIndexLimit(words int) { m.c.Limit, m.c.Index = words, nil }
+// SetIndexLimit replaces the default bound of Parse: see [fastcodec.ErrIndexLimit]. A
+// body may then have n small elements, and an index of n words of 4 bytes. 0 restores
+// the default.
+func (m *LeaderChangeMessage) SetIndexLimit(n int) { m.c.SetLimit(n) }
 
 // LeaderChangeMessageVoter is a voter of the KRaft quorum. It is Kafka's Voter.
 //
@@ -171,6 +172,7 @@ func parseLeaderChangeMessageFlexible(m *view.Core, s *[5]uint32) int {
 	} else if off, count, base = m.Strided(off, size1, fault.CompactCount, "VoterId:4 VoterDirectoryId:16@1+", "Voters", -1); off < 0 {
 		return -1
 	}
+	m.Cost += int64(count) * max(44, view.LeastCost)
 	s[0], s[1] = uint32(count), base
 	if off < len(b) && uint(b[off])-2 < 126 && (int(b[off])-1)*(size1+1) < len(b)-off {
 		count, base = int(b[off])-1, uint32(off+1)
@@ -188,6 +190,7 @@ func parseLeaderChangeMessageFlexible(m *view.Core, s *[5]uint32) int {
 	} else if off, count, base = m.Strided(off, size1, fault.CompactCount, "VoterId:4 VoterDirectoryId:16@1+", "GrantingVoters", -1); off < 0 {
 		return -1
 	}
+	m.Cost += int64(count) * max(44, view.LeastCost)
 	s[2], s[3], s[4] = uint32(count), base, uint32(off)
 	return m.Last(b, off)
 }

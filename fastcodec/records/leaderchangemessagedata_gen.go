@@ -148,6 +148,9 @@ func (x *LeaderChangeMessageData) resetMemory() *memoryLeaderChangeMessage {
 		clear(mem.slabLeaderChangeMessageVoter.Used)
 	}
 	mem.common.Reset()
+	if mem.slabLeaderChangeMessageVoter.Large != nil {
+		mem.slabLeaderChangeMessageVoter.Park(&mem.common)
+	}
 	mem.slabLeaderChangeMessageVoter.Used, mem.slabLeaderChangeMessageVoter.Old, mem.slabLeaderChangeMessageVoter.Gaps = mem.slabLeaderChangeMessageVoter.Used[:0], nil, 0
 	return mem
 }

@@ -28,7 +28,7 @@ func (m *VotersRecord) Parse(body []byte, version int16) error {
 		}
 	}
 	m.c.End = parseVotersRecordFlexible(&m.c, &m.s)
-	if m.c.End < 0 || m.c.Strict && m.c.End < len(body) {
+	if m.c.End < 0 || m.c.Strict && m.c.End < len(body) || m.c.Cost > view.FreeCost {
 		return m.c.Failed("VotersRecord")
 	}
 	return nil
@@ -64,9 +64,10 @@ func (m *VotersRecord) Trailing() []byte { return m.c.Trailing() }
 // SetStrict sets whether Parse refuses trailing bytes, with fastcodec.ErrTrailing.
 func (m *VotersRecord) SetStrict(strict bool) { m.c.Strict = strict }
 
-// SetIndexLimit limits the memory that Parse may take, in words of 4 bytes; 0 means the
-// default. Call it before Parse.
-func (m *VotersRecord) SetIndexLimit(words int) { m.c.Limit, m.c.Index = words, nil }
+// SetIndexLimit replaces the default bound of Parse: see [fastcodec.ErrIndexLimit]. A
+// body may then have n small elements, and an index of n words of 4 bytes. 0 restores
+// the default.
+func (m *VotersRecord) SetIndexLimit(n int) { m.c.SetLimit(n) }
 
 // VotersRecordVoter is a voter of the KRaft quorum, with its addresses. It is Kafka's
 // Voter.
@@ -215,6 +216,7 @@ func parseVotersRecordFlexible(m *view.Core, s *[3]uint32) int {
 		return -1
 	}
 	if count > 0 {
+		m.Cost += int64(count) * max(116, view.LeastCost)
 		if off = parseVotersRecordVoterFlexible(m, off, count, base); off < 0 {
 			return m.In("Voters", -1)
 		}
@@ -242,6 +244,7 @@ func parseVotersRecordVoterFlexible(m *view.Core, off, n int, at uint32) int {
 			return -1
 		}
 		if count > 0 {
+			m.Cost += int64(count) * max(90, view.LeastCost)
 			if off = parseVotersRecordEndpointFlexible(m, off, count, base); off < 0 {
 				return m.In("Endpoints", i)
 			}

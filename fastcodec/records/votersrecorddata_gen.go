@@ -184,8 +184,14 @@ func (x *VotersRecordData) resetMemory() *memoryVotersRecord {
 		clear(mem.slabVotersRecordVoter.Used)
 	}
 	mem.common.Reset()
+	if mem.slabVotersRecordVoter.Large != nil {
+		mem.slabVotersRecordVoter.Park(&mem.common)
+	}
 	mem.slabVotersRecordVoter.Used, mem.slabVotersRecordVoter.Old, mem.slabVotersRecordVoter.Gaps = mem.slabVotersRecordVoter.Used[:0], nil, 0
 	clear(mem.slabVotersRecordEndpoint.Used)
+	if mem.slabVotersRecordEndpoint.Large != nil {
+		mem.slabVotersRecordEndpoint.Park(&mem.common)
+	}
 	mem.slabVotersRecordEndpoint.Used, mem.slabVotersRecordEndpoint.Old, mem.slabVotersRecordEndpoint.Gaps = mem.slabVotersRecordEndpoint.Used[:0], nil, 0
 	return mem
 }

@@ -275,6 +275,27 @@ func append_Fetched_v0(b []byte, x *Fetched) []byte {
 	if x == nil {
 		return nil
 	}
+	if (x.Result.Code != 0) && !(func() bool {
+		for i := range x.Topics {
+			if x := &x.Topics[i]; x == nil {
+				return false
+			} else if func() bool {
+				for i := range x.Partitions {
+					if x := x.Partitions[i]; x == nil || x.Result == nil {
+						return false
+					} else if x.Result.Code != 0 {
+						return true
+					}
+				}
+				return false
+			}() {
+				return true
+			}
+		}
+		return false
+	}()) {
+		return nil
+	}
 	b, w = kwExtend(b, 4)
 	binary.BigEndian.PutUint32(w[0:4], uint32(len(x.Topics)))
 	if len(x.Topics) > 0 {
@@ -288,6 +309,27 @@ func append_Fetched_v0(b []byte, x *Fetched) []byte {
 func append_Fetched_v1(b []byte, x *Fetched) []byte {
 	var w []byte
 	if x == nil {
+		return nil
+	}
+	if (x.Result.Code != 0) && !(func() bool {
+		for i := range x.Topics {
+			if x := &x.Topics[i]; x == nil {
+				return false
+			} else if func() bool {
+				for i := range x.Partitions {
+					if x := x.Partitions[i]; x == nil || x.Result == nil {
+						return false
+					} else if x.Result.Code != 0 {
+						return true
+					}
+				}
+				return false
+			}() {
+				return true
+			}
+		}
+		return false
+	}()) {
 		return nil
 	}
 	b, w = kwExtend(b, 8)
@@ -374,6 +416,27 @@ func append_Fetched_v4(b []byte, x *Fetched) []byte {
 	if x == nil {
 		return nil
 	}
+	if (x.Result.Code != 0) && !(func() bool {
+		for i := range x.Topics {
+			if x := &x.Topics[i]; x == nil {
+				return false
+			} else if func() bool {
+				for i := range x.Partitions {
+					if x := x.Partitions[i]; x == nil || x.Result == nil {
+						return false
+					} else if x.Result.Code != 0 {
+						return true
+					}
+				}
+				return false
+			}() {
+				return true
+			}
+		}
+		return false
+	}()) {
+		return nil
+	}
 	b, w = kwExtend(b, 8)
 	binary.BigEndian.PutUint32(w[0:4], 0) // ThrottleTimeMs
 	binary.BigEndian.PutUint32(w[4:8], uint32(len(x.Topics)))
@@ -444,6 +507,27 @@ func append_Fetched_Topics_v5(b []byte, all []Topic[*Served, fastcodec.UUID]) []
 func append_Fetched_v5(b []byte, x *Fetched) []byte {
 	var w []byte
 	if x == nil {
+		return nil
+	}
+	if (x.Result.Code != 0) && !(func() bool {
+		for i := range x.Topics {
+			if x := &x.Topics[i]; x == nil {
+				return false
+			} else if func() bool {
+				for i := range x.Partitions {
+					if x := x.Partitions[i]; x == nil || x.Result == nil {
+						return false
+					} else if x.Result.Code != 0 {
+						return true
+					}
+				}
+				return false
+			}() {
+				return true
+			}
+		}
+		return false
+	}()) {
 		return nil
 	}
 	b, w = kwExtend(b, 8)
@@ -805,16 +889,6 @@ func (x *Fetched) AppendTo(dst []byte, version int16) ([]byte, error) {
 // append_Fetched_fallback writes x through the library's struct, which knows later versions and explains errors.
 func append_Fetched_fallback(dst []byte, x *Fetched, version int16) ([]byte, error) {
 	d := fetch.NewResponseData()
-	// A struct that was filled from a parsed message refuses to lose a topic's name or id, at any version to come.
-	empty, err := d.AppendTo(nil, version)
-	if err != nil {
-		return dst, err
-	}
-	var parsed fetch.Response
-	if err := parsed.Parse(empty, version); err != nil {
-		return dst, err
-	}
-	parsed.CopyTo(&d)
 	if err := fill_Fetched(&d, x, version); err != nil {
 		err.Message, err.Version = x.MessageName(), version
 		return dst, err
@@ -1100,16 +1174,6 @@ func (x *Described) AppendTo(dst []byte, version int16) ([]byte, error) {
 // append_Described_fallback writes x through the library's struct, which knows later versions and explains errors.
 func append_Described_fallback(dst []byte, x *Described, version int16) ([]byte, error) {
 	d := describetopicpartitions.NewResponseData()
-	// A struct that was filled from a parsed message refuses to lose a topic's name or id, at any version to come.
-	empty, err := d.AppendTo(nil, version)
-	if err != nil {
-		return dst, err
-	}
-	var parsed describetopicpartitions.Response
-	if err := parsed.Parse(empty, version); err != nil {
-		return dst, err
-	}
-	parsed.CopyTo(&d)
 	if err := fill_Described(&d, x, version); err != nil {
 		err.Message, err.Version = x.MessageName(), version
 		return dst, err
@@ -1511,16 +1575,6 @@ func (x *Joined) AppendTo(dst []byte, version int16) ([]byte, error) {
 // append_Joined_fallback writes x through the library's struct, which knows later versions and explains errors.
 func append_Joined_fallback(dst []byte, x *Joined, version int16) ([]byte, error) {
 	d := joingroup.NewResponseData()
-	// A struct that was filled from a parsed message refuses to lose a topic's name or id, at any version to come.
-	empty, err := d.AppendTo(nil, version)
-	if err != nil {
-		return dst, err
-	}
-	var parsed joingroup.Response
-	if err := parsed.Parse(empty, version); err != nil {
-		return dst, err
-	}
-	parsed.CopyTo(&d)
 	if err := fill_Joined(&d, x, version); err != nil {
 		err.Message, err.Version = x.MessageName(), version
 		return dst, err
@@ -1565,7 +1619,7 @@ func append_Fetching_Topics_Partitions_v0(b []byte, all []Position) []byte {
 		b, w = kwExtend(b, 16)
 		binary.BigEndian.PutUint32(w[0:4], uint32(x.ID))
 		binary.BigEndian.PutUint64(w[4:12], uint64(x.Next))
-		binary.BigEndian.PutUint32(w[12:16], 0) // PartitionMaxBytes
+		binary.BigEndian.PutUint32(w[12:16], 1048576) // PartitionMaxBytes
 	}
 	return b
 }
@@ -1599,6 +1653,9 @@ func append_Fetching_v0(b []byte, x *Fetching) []byte {
 	if x.Replica != nil && (x.Replica.ID != -1) {
 		return nil
 	}
+	if x.Session != 0 {
+		return nil
+	}
 	if len(x.Forgotten) > 0 {
 		return nil
 	}
@@ -1621,6 +1678,9 @@ func append_Fetching_v3(b []byte, x *Fetching) []byte {
 		return nil
 	}
 	if x.Replica != nil && (x.Replica.ID != -1) {
+		return nil
+	}
+	if x.Session != 0 {
 		return nil
 	}
 	if len(x.Forgotten) > 0 {
@@ -1646,6 +1706,9 @@ func append_Fetching_v4(b []byte, x *Fetching) []byte {
 		return nil
 	}
 	if x.Replica != nil && (x.Replica.ID != -1) {
+		return nil
+	}
+	if x.Session != 0 {
 		return nil
 	}
 	if len(x.Forgotten) > 0 {
@@ -1674,7 +1737,7 @@ func append_Fetching_Topics_Partitions_v5(b []byte, all []Position) []byte {
 		binary.BigEndian.PutUint32(w[0:4], uint32(x.ID))
 		binary.BigEndian.PutUint64(w[4:12], uint64(x.Next))
 		binary.BigEndian.PutUint64(w[12:20], 0xffffffffffffffff) // LogStartOffset
-		binary.BigEndian.PutUint32(w[20:24], 0)                  // PartitionMaxBytes
+		binary.BigEndian.PutUint32(w[20:24], 1048576)            // PartitionMaxBytes
 	}
 	return b
 }
@@ -1706,6 +1769,9 @@ func append_Fetching_v5(b []byte, x *Fetching) []byte {
 		return nil
 	}
 	if x.Replica != nil && (x.Replica.ID != -1) {
+		return nil
+	}
+	if x.Session != 0 {
 		return nil
 	}
 	if len(x.Forgotten) > 0 {
@@ -1789,7 +1855,7 @@ func append_Fetching_Topics_Partitions_v9(b []byte, all []Position) []byte {
 		binary.BigEndian.PutUint32(w[4:8], 0xffffffff) // CurrentLeaderEpoch
 		binary.BigEndian.PutUint64(w[8:16], uint64(x.Next))
 		binary.BigEndian.PutUint64(w[16:24], 0xffffffffffffffff) // LogStartOffset
-		binary.BigEndian.PutUint32(w[24:28], 0)                  // PartitionMaxBytes
+		binary.BigEndian.PutUint32(w[24:28], 1048576)            // PartitionMaxBytes
 	}
 	return b
 }
@@ -1891,7 +1957,7 @@ func append_Fetching_Topics_Partitions_v12(b []byte, all []Position) []byte {
 		binary.BigEndian.PutUint64(w[8:16], uint64(x.Next))
 		binary.BigEndian.PutUint32(w[16:20], 0xffffffff)         // LastFetchedEpoch
 		binary.BigEndian.PutUint64(w[20:28], 0xffffffffffffffff) // LogStartOffset
-		binary.BigEndian.PutUint32(w[28:32], 0)                  // PartitionMaxBytes
+		binary.BigEndian.PutUint32(w[28:32], 1048576)            // PartitionMaxBytes
 		w[32] = 0                                                // no tagged fields
 	}
 	return b
@@ -2161,7 +2227,7 @@ func append_Fetching_Topics_Partitions_v17(b []byte, all []Position) []byte {
 		binary.BigEndian.PutUint64(w[8:16], uint64(x.Next))
 		binary.BigEndian.PutUint32(w[16:20], 0xffffffff)         // LastFetchedEpoch
 		binary.BigEndian.PutUint64(w[20:28], 0xffffffffffffffff) // LogStartOffset
-		binary.BigEndian.PutUint32(w[28:32], 0)                  // PartitionMaxBytes
+		binary.BigEndian.PutUint32(w[28:32], 1048576)            // PartitionMaxBytes
 		w[32] = 0                                                // the number of tagged fields
 		count := len(b) - 1
 		if x.Directory != [16]byte{} {
@@ -2262,7 +2328,7 @@ func append_Fetching_Topics_Partitions_v18(b []byte, all []Position) []byte {
 		binary.BigEndian.PutUint64(w[8:16], uint64(x.Next))
 		binary.BigEndian.PutUint32(w[16:20], 0xffffffff)         // LastFetchedEpoch
 		binary.BigEndian.PutUint64(w[20:28], 0xffffffffffffffff) // LogStartOffset
-		binary.BigEndian.PutUint32(w[28:32], 0)                  // PartitionMaxBytes
+		binary.BigEndian.PutUint32(w[28:32], 1048576)            // PartitionMaxBytes
 		w[32] = 0                                                // the number of tagged fields
 		count := len(b) - 1
 		if x.Directory != [16]byte{} {
@@ -2407,16 +2473,6 @@ func (x *Fetching) AppendTo(dst []byte, version int16) ([]byte, error) {
 // append_Fetching_fallback writes x through the library's struct, which knows later versions and explains errors.
 func append_Fetching_fallback(dst []byte, x *Fetching, version int16) ([]byte, error) {
 	d := fetch.NewRequestData()
-	// A struct that was filled from a parsed message refuses to lose a topic's name or id, at any version to come.
-	empty, err := d.AppendTo(nil, version)
-	if err != nil {
-		return dst, err
-	}
-	var parsed fetch.Request
-	if err := parsed.Parse(empty, version); err != nil {
-		return dst, err
-	}
-	parsed.CopyTo(&d)
 	if err := fill_Fetching(&d, x, version); err != nil {
 		err.Message, err.Version = x.MessageName(), version
 		return dst, err
@@ -2522,7 +2578,7 @@ func append_Deleting_v0(b []byte, x *Deleting) []byte {
 		}
 	}
 	b, w = kwExtend(b, 4)
-	binary.BigEndian.PutUint32(w[0:4], 0) // TimeoutMs
+	binary.BigEndian.PutUint32(w[0:4], 30000) // TimeoutMs
 	return b
 }
 
@@ -2542,8 +2598,8 @@ func append_Deleting_v4(b []byte, x *Deleting) []byte {
 		}
 	}
 	b, w = kwExtend(b, 5)
-	binary.BigEndian.PutUint32(w[0:4], 0) // TimeoutMs
-	w[4] = 0                              // no tagged fields
+	binary.BigEndian.PutUint32(w[0:4], 30000) // TimeoutMs
+	w[4] = 0                                  // no tagged fields
 	return b
 }
 
@@ -2578,8 +2634,8 @@ func append_Deleting_v6(b []byte, x *Deleting) []byte {
 		}
 	}
 	b, w = kwExtend(b, 5)
-	binary.BigEndian.PutUint32(w[0:4], 0) // TimeoutMs
-	w[4] = 0                              // no tagged fields
+	binary.BigEndian.PutUint32(w[0:4], 30000) // TimeoutMs
+	w[4] = 0                                  // no tagged fields
 	return b
 }
 
@@ -2611,16 +2667,6 @@ func (x *Deleting) AppendTo(dst []byte, version int16) ([]byte, error) {
 // append_Deleting_fallback writes x through the library's struct, which knows later versions and explains errors.
 func append_Deleting_fallback(dst []byte, x *Deleting, version int16) ([]byte, error) {
 	d := deletetopics.NewRequestData()
-	// A struct that was filled from a parsed message refuses to lose a topic's name or id, at any version to come.
-	empty, err := d.AppendTo(nil, version)
-	if err != nil {
-		return dst, err
-	}
-	var parsed deletetopics.Request
-	if err := parsed.Parse(empty, version); err != nil {
-		return dst, err
-	}
-	parsed.CopyTo(&d)
 	if err := fill_Deleting(&d, x, version); err != nil {
 		err.Message, err.Version = x.MessageName(), version
 		return dst, err
@@ -2672,6 +2718,9 @@ func append_Asking_Topics_v0(b []byte, all []Named) []byte {
 func append_Asking_v0(b []byte, x *Asking) []byte {
 	var w []byte
 	if x == nil {
+		return nil
+	}
+	if x.Topics != nil && len(x.Topics) == 0 {
 		return nil
 	}
 	b, w = kwExtend(b, 4)
@@ -2858,16 +2907,6 @@ func (x *Asking) AppendTo(dst []byte, version int16) ([]byte, error) {
 // append_Asking_fallback writes x through the library's struct, which knows later versions and explains errors.
 func append_Asking_fallback(dst []byte, x *Asking, version int16) ([]byte, error) {
 	d := metadata.NewRequestData()
-	// A struct that was filled from a parsed message refuses to lose a topic's name or id, at any version to come.
-	empty, err := d.AppendTo(nil, version)
-	if err != nil {
-		return dst, err
-	}
-	var parsed metadata.Request
-	if err := parsed.Parse(empty, version); err != nil {
-		return dst, err
-	}
-	parsed.CopyTo(&d)
 	if err := fill_Asking(&d, x, version); err != nil {
 		err.Message, err.Version = x.MessageName(), version
 		return dst, err

@@ -41,7 +41,7 @@ func (m *Request) Parse(body []byte, version int16) error {
 	} else {
 		m.c.End = parseRequestLegacy(&m.c, &m.s)
 	}
-	if m.c.End < 0 || m.c.Strict && m.c.End < len(body) {
+	if m.c.End < 0 || m.c.Strict && m.c.End < len(body) || m.c.Cost > view.FreeCost {
 		return m.c.Failed("AddPartitionsToTxnRequest")
 	}
 	return nil
@@ -109,9 +109,10 @@ func (m *Request) Trailing() []byte { return m.c.Trailing() }
 // SetStrict sets whether Parse refuses trailing bytes, with fastcodec.ErrTrailing.
 func (m *Request) SetStrict(strict bool) { m.c.Strict = strict }
 
-// SetIndexLimit limits the memory that Parse may take, in words of 4 bytes; 0 means the
-// default. Call it before Parse.
-func (m *Request) SetIndexLimit(words int) { m.c.Limit, m.c.Index = words, nil }
+// SetIndexLimit replaces the default bound of Parse: see [fastcodec.ErrIndexLimit]. A
+// body may then have n small elements, and an index of n words of 4 bytes. 0 restores
+// the default.
+func (m *Request) SetIndexLimit(n int) { m.c.SetLimit(n) }
 
 // RequestTransaction is a transaction, with the partitions to add or check. It is
 // Kafka's AddPartitionsToTxnTransaction, versions 4 to 5.
@@ -241,6 +242,7 @@ func parseRequestFlexible(m *view.Core, s *[7]uint32) int {
 			return -1
 		}
 		if count > 0 {
+			m.Cost += int64(count) * max(103, view.LeastCost)
 			if off = parseRequestTransactionFlexible(m, off, count, base); off < 0 {
 				return m.In("Transactions", -1)
 			}
@@ -272,6 +274,7 @@ func parseRequestFlexible(m *view.Core, s *[7]uint32) int {
 			return -1
 		}
 		if count > 0 {
+			m.Cost += int64(count) * max(88, view.LeastCost)
 			if off = parseRequestTopicFlexible(m, off, count, base); off < 0 {
 				return m.In("V3AndBelowTopics", -1)
 			}
@@ -306,6 +309,7 @@ func parseRequestLegacy(m *view.Core, s *[7]uint32) int {
 		return -1
 	}
 	if count > 0 {
+		m.Cost += int64(count) * max(88, view.LeastCost)
 		if off = parseRequestTopicLegacy(m, off, count, base); off < 0 {
 			return m.In("V3AndBelowTopics", -1)
 		}
@@ -338,6 +342,7 @@ func parseRequestTransactionFlexible(m *view.Core, off, n int, at uint32) int {
 			return -1
 		}
 		if count > 0 {
+			m.Cost += int64(count) * max(88, view.LeastCost)
 			if off = parseRequestTopicFlexible(m, off, count, base); off < 0 {
 				return m.In("Topics", i)
 			}
@@ -370,6 +375,9 @@ func parseRequestTopicFlexible(m *view.Core, off, n int, at uint32) int {
 		} else if off = m.Numbers((*[2]uint32)(s[2:4]), off, 4, fault.CompactCount, "Partitions", i); off < 0 {
 			return -1
 		}
+		if s[2] != view.NullBase {
+			m.Cost += int64(s[3]-s[2]) * (view.LeastCost / 4)
+		}
 		if off < len(b) && b[off] == 0 {
 			off++
 		} else if off = m.SkipTags(off, i); off < 0 {
@@ -395,6 +403,9 @@ func parseRequestTopicLegacy(m *view.Core, off, n int, at uint32) int {
 			s[3] = uint32(off)
 		} else if off = m.Numbers((*[2]uint32)(s[2:4]), off, 4, fault.Count32, "Partitions", i); off < 0 {
 			return -1
+		}
+		if s[2] != view.NullBase {
+			m.Cost += int64(s[3]-s[2]) * (view.LeastCost / 4)
 		}
 		at += 4
 	}

@@ -222,9 +222,18 @@ func (x *RequestData) resetMemory() *memoryRequest {
 	}
 	mem.common.Reset()
 	clear(mem.slabRequestTransaction.Used)
+	if mem.slabRequestTransaction.Large != nil {
+		mem.slabRequestTransaction.Park(&mem.common)
+	}
 	mem.slabRequestTransaction.Used, mem.slabRequestTransaction.Old, mem.slabRequestTransaction.Gaps = mem.slabRequestTransaction.Used[:0], nil, 0
 	clear(mem.slabRequestTopic.Used)
+	if mem.slabRequestTopic.Large != nil {
+		mem.slabRequestTopic.Park(&mem.common)
+	}
 	mem.slabRequestTopic.Used, mem.slabRequestTopic.Old, mem.slabRequestTopic.Gaps = mem.slabRequestTopic.Used[:0], nil, 0
+	if mem.slabInt32.Large != nil {
+		mem.slabInt32.Park(&mem.common)
+	}
 	mem.slabInt32.Used, mem.slabInt32.Old, mem.slabInt32.Gaps = mem.slabInt32.Used[:0], nil, 0
 	return mem
 }
@@ -270,9 +279,6 @@ func (x *RequestData) Reset() {
 // That lets you keep an array: set its field to nil or another slice, and don't assign
 // it back. If you filter the enclosing array first, use slices.DeleteFunc, which leaves
 // no second reference beyond the length.
-//
-// Tiny elements and tags take far more memory in d than in the body. If clients are
-// untrusted, see "Memory per request" in SECURITY.md.
 func (m *Request) CopyTo(d *RequestData) {
 	if mem := encode.Hidden(d.mem); mem != nil && mem.owner == d {
 		kept, made := encode.Span(d.Transactions)+encode.Span(d.V3AndBelowTopics), uint64(0)
@@ -311,9 +317,6 @@ func (m *Request) CopyTo(d *RequestData) {
 //
 // Begin edits with BorrowTo. It reuses all arrays that d made, even those that were
 // filtered, replaced or taken out of their fields.
-//
-// Tiny elements and tags take far more memory in d than in the body. If clients are
-// untrusted, see "Memory per request" in SECURITY.md.
 func (m *Request) BorrowTo(d *RequestData) {
 	mem := d.resetMemory()
 	mem.common.Borrow(m.Body())

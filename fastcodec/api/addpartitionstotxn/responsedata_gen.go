@@ -17,7 +17,7 @@ type ResponseData struct {
 	ThrottleTimeMs int32
 	// ErrorCode is the error that affects the whole request; 0 if there is none. From
 	// version 4.
-	ErrorCode fastcodec.ErrorCode `kafka:"ErrorCode 4+ ignorable"`
+	ErrorCode fastcodec.ErrorCode `kafka:"ErrorCode 4+ ignorable kept ErrorCode twin ResultsByTopicV3AndBelow.Partitions.PartitionErrorCode"`
 	// ResultsByTransaction holds the transactions, with their results. From version 4.
 	ResultsByTransaction []ResponseTransactionData `kafka:"ResultsByTransaction 4+"`
 	// ResultsByTopicV3AndBelow holds the topics, with the results for the only transaction.
@@ -120,7 +120,10 @@ func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 	if version >= 0 && version <= 5 && !e.Failed {
 		dst := dst
 		if e.Version < 4 && len(x.ResultsByTransaction) > 0 ||
-			e.Version > 3 && len(x.ResultsByTopicV3AndBelow) > 0 {
+			e.Version > 3 && len(x.ResultsByTopicV3AndBelow) > 0 ||
+			e.Version < 4 && x.ErrorCode != 0 && !(encode.Any(x.ResultsByTopicV3AndBelow, func(x *ResponseTopicResultData) bool {
+				return encode.Any(x.Partitions, func(x *ResponsePartitionData) bool { return x.PartitionErrorCode != 0 })
+			})) {
 			e.Failed = true
 		}
 		dst = binary.BigEndian.AppendUint32(dst, uint32(x.ThrottleTimeMs))
@@ -235,9 +238,18 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 	}
 	mem.common.Reset()
 	clear(mem.slabResponseTransaction.Used)
+	if mem.slabResponseTransaction.Large != nil {
+		mem.slabResponseTransaction.Park(&mem.common)
+	}
 	mem.slabResponseTransaction.Used, mem.slabResponseTransaction.Old, mem.slabResponseTransaction.Gaps = mem.slabResponseTransaction.Used[:0], nil, 0
 	clear(mem.slabResponseTopicResult.Used)
+	if mem.slabResponseTopicResult.Large != nil {
+		mem.slabResponseTopicResult.Park(&mem.common)
+	}
 	mem.slabResponseTopicResult.Used, mem.slabResponseTopicResult.Old, mem.slabResponseTopicResult.Gaps = mem.slabResponseTopicResult.Used[:0], nil, 0
+	if mem.slabResponsePartition.Large != nil {
+		mem.slabResponsePartition.Park(&mem.common)
+	}
 	mem.slabResponsePartition.Used, mem.slabResponsePartition.Old, mem.slabResponsePartition.Gaps = mem.slabResponsePartition.Used[:0], nil, 0
 	return mem
 }

@@ -37,7 +37,7 @@ func (m *Request) Parse(body []byte, version int16) error {
 	} else {
 		m.c.End = parseRequestLegacy(&m.c, &m.s)
 	}
-	if m.c.End < 0 || m.c.Strict && m.c.End < len(body) {
+	if m.c.End < 0 || m.c.Strict && m.c.End < len(body) || m.c.Cost > view.FreeCost {
 		return m.c.Failed("AlterClientQuotasRequest")
 	}
 	return nil
@@ -73,9 +73,10 @@ func (m *Request) Trailing() []byte { return m.c.Trailing() }
 // SetStrict sets whether Parse refuses trailing bytes, with fastcodec.ErrTrailing.
 func (m *Request) SetStrict(strict bool) { m.c.Strict = strict }
 
-// SetIndexLimit limits the memory that Parse may take, in words of 4 bytes; 0 means the
-// default. Call it before Parse.
-func (m *Request) SetIndexLimit(words int) { m.c.Limit, m.c.Index = words, nil }
+// SetIndexLimit replaces the default bound of Parse: see [fastcodec.ErrIndexLimit]. A
+// body may then have n small elements, and an index of n words of 4 bytes. 0 restores
+// the default.
+func (m *Request) SetIndexLimit(n int) { m.c.SetLimit(n) }
 
 // RequestEntry is an owner, with the quotas to change. It is Kafka's EntryData.
 //
@@ -240,6 +241,7 @@ func parseRequestFlexible(m *view.Core, s *[3]uint32) int {
 		return -1
 	}
 	if count > 0 {
+		m.Cost += int64(count) * max(92, view.LeastCost)
 		if off = parseRequestEntryFlexible(m, off, count, base); off < 0 {
 			return m.In("Entries", -1)
 		}
@@ -265,6 +267,7 @@ func parseRequestLegacy(m *view.Core, s *[3]uint32) int {
 		return -1
 	}
 	if count > 0 {
+		m.Cost += int64(count) * max(92, view.LeastCost)
 		if off = parseRequestEntryLegacy(m, off, count, base); off < 0 {
 			return m.In("Entries", -1)
 		}
@@ -291,6 +294,7 @@ func parseRequestEntryFlexible(m *view.Core, off, n int, at uint32) int {
 			return -1
 		}
 		if count > 0 {
+			m.Cost += int64(count) * max(88, view.LeastCost)
 			if off = parseRequestEntityFlexible(m, off, count, base); off < 0 {
 				return m.In("Entity", i)
 			}
@@ -307,6 +311,7 @@ func parseRequestEntryFlexible(m *view.Core, off, n int, at uint32) int {
 			return -1
 		}
 		if count > 0 {
+			m.Cost += int64(count) * max(65, view.LeastCost)
 			if off = parseRequestOpFlexible(m, off, count, base); off < 0 {
 				return m.In("Ops", i)
 			}
@@ -337,6 +342,7 @@ func parseRequestEntryLegacy(m *view.Core, off, n int, at uint32) int {
 			return -1
 		}
 		if count > 0 {
+			m.Cost += int64(count) * max(88, view.LeastCost)
 			if off = parseRequestEntityLegacy(m, off, count, base); off < 0 {
 				return m.In("Entity", i)
 			}
@@ -353,6 +359,7 @@ func parseRequestEntryLegacy(m *view.Core, off, n int, at uint32) int {
 			return -1
 		}
 		if count > 0 {
+			m.Cost += int64(count) * max(65, view.LeastCost)
 			if off = parseRequestOpLegacy(m, off, count, base); off < 0 {
 				return m.In("Ops", i)
 			}

@@ -234,10 +234,19 @@ func (x *RequestData) resetMemory() *memoryRequest {
 		clear(mem.slabRequestEntry.Used)
 	}
 	mem.common.Reset()
+	if mem.slabRequestEntry.Large != nil {
+		mem.slabRequestEntry.Park(&mem.common)
+	}
 	mem.slabRequestEntry.Used, mem.slabRequestEntry.Old, mem.slabRequestEntry.Gaps = mem.slabRequestEntry.Used[:0], nil, 0
 	clear(mem.slabRequestEntity.Used)
+	if mem.slabRequestEntity.Large != nil {
+		mem.slabRequestEntity.Park(&mem.common)
+	}
 	mem.slabRequestEntity.Used, mem.slabRequestEntity.Old, mem.slabRequestEntity.Gaps = mem.slabRequestEntity.Used[:0], nil, 0
 	clear(mem.slabRequestOp.Used)
+	if mem.slabRequestOp.Large != nil {
+		mem.slabRequestOp.Park(&mem.common)
+	}
 	mem.slabRequestOp.Used, mem.slabRequestOp.Old, mem.slabRequestOp.Gaps = mem.slabRequestOp.Used[:0], nil, 0
 	return mem
 }
@@ -277,9 +286,6 @@ func (x *RequestData) Reset() {
 // That lets you keep an array: set its field to nil or another slice, and don't assign
 // it back. If you filter the enclosing array first, use slices.DeleteFunc, which leaves
 // no second reference beyond the length.
-//
-// Tiny elements and tags take far more memory in d than in the body. If clients are
-// untrusted, see "Memory per request" in SECURITY.md.
 func (m *Request) CopyTo(d *RequestData) {
 	if mem := encode.Hidden(d.mem); mem != nil && mem.owner == d {
 		kept, made := encode.Span(d.Entries), uint64(0)
@@ -314,9 +320,6 @@ func (m *Request) CopyTo(d *RequestData) {
 //
 // Begin edits with BorrowTo. It reuses all arrays that d made, even those that were
 // filtered, replaced or taken out of their fields.
-//
-// Tiny elements and tags take far more memory in d than in the body. If clients are
-// untrusted, see "Memory per request" in SECURITY.md.
 func (m *Request) BorrowTo(d *RequestData) {
 	mem := d.resetMemory()
 	mem.common.Borrow(m.Body())

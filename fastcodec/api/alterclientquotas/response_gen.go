@@ -32,7 +32,7 @@ func (m *Response) Parse(body []byte, version int16) error {
 	} else {
 		m.c.End = parseResponseLegacy(&m.c, &m.s)
 	}
-	if m.c.End < 0 || m.c.Strict && m.c.End < len(body) {
+	if m.c.End < 0 || m.c.Strict && m.c.End < len(body) || m.c.Cost > view.FreeCost {
 		return m.c.Failed("AlterClientQuotasResponse")
 	}
 	return nil
@@ -69,9 +69,10 @@ func (m *Response) Trailing() []byte { return m.c.Trailing() }
 // SetStrict sets whether Parse refuses trailing bytes, with fastcodec.ErrTrailing.
 func (m *Response) SetStrict(strict bool) { m.c.Strict = strict }
 
-// SetIndexLimit limits the memory that Parse may take, in words of 4 bytes; 0 means the
-// default. Call it before Parse.
-func (m *Response) SetIndexLimit(words int) { m.c.Limit, m.c.Index = words, nil }
+// SetIndexLimit replaces the default bound of Parse: see [fastcodec.ErrIndexLimit]. A
+// body may then have n small elements, and an index of n words of 4 bytes. 0 restores
+// the default.
+func (m *Response) SetIndexLimit(n int) { m.c.SetLimit(n) }
 
 // ResponseEntry is an owner, with its result. It is Kafka's EntryData.
 //
@@ -192,6 +193,7 @@ func parseResponseFlexible(m *view.Core, s *[3]uint32) int {
 		return -1
 	}
 	if count > 0 {
+		m.Cost += int64(count) * max(98, view.LeastCost)
 		if off = parseResponseEntryFlexible(m, off, count, base); off < 0 {
 			return m.In("Entries", -1)
 		}
@@ -217,6 +219,7 @@ func parseResponseLegacy(m *view.Core, s *[3]uint32) int {
 		return -1
 	}
 	if count > 0 {
+		m.Cost += int64(count) * max(98, view.LeastCost)
 		if off = parseResponseEntryLegacy(m, off, count, base); off < 0 {
 			return m.In("Entries", -1)
 		}
@@ -253,6 +256,7 @@ func parseResponseEntryFlexible(m *view.Core, off, n int, at uint32) int {
 			return -1
 		}
 		if count > 0 {
+			m.Cost += int64(count) * max(88, view.LeastCost)
 			if off = parseResponseEntityFlexible(m, off, count, base); off < 0 {
 				return m.In("Entity", i)
 			}
@@ -297,6 +301,7 @@ func parseResponseEntryLegacy(m *view.Core, off, n int, at uint32) int {
 			return -1
 		}
 		if count > 0 {
+			m.Cost += int64(count) * max(88, view.LeastCost)
 			if off = parseResponseEntityLegacy(m, off, count, base); off < 0 {
 				return m.In("Entity", i)
 			}

@@ -187,8 +187,14 @@ func (x *RequestData) resetMemory() *memoryRequest {
 	}
 	mem.common.Reset()
 	clear(mem.slabRequestResource.Used)
+	if mem.slabRequestResource.Large != nil {
+		mem.slabRequestResource.Park(&mem.common)
+	}
 	mem.slabRequestResource.Used, mem.slabRequestResource.Old, mem.slabRequestResource.Gaps = mem.slabRequestResource.Used[:0], nil, 0
 	clear(mem.slabRequestConfig.Used)
+	if mem.slabRequestConfig.Large != nil {
+		mem.slabRequestConfig.Park(&mem.common)
+	}
 	mem.slabRequestConfig.Used, mem.slabRequestConfig.Old, mem.slabRequestConfig.Gaps = mem.slabRequestConfig.Used[:0], nil, 0
 	return mem
 }
@@ -228,9 +234,6 @@ func (x *RequestData) Reset() {
 // That lets you keep an array: set its field to nil or another slice, and don't assign
 // it back. If you filter the enclosing array first, use slices.DeleteFunc, which leaves
 // no second reference beyond the length.
-//
-// Tiny elements and tags take far more memory in d than in the body. If clients are
-// untrusted, see "Memory per request" in SECURITY.md.
 func (m *Request) CopyTo(d *RequestData) {
 	if mem := encode.Hidden(d.mem); mem != nil && mem.owner == d {
 		kept, made := encode.Span(d.Resources), uint64(0)
@@ -261,9 +264,6 @@ func (m *Request) CopyTo(d *RequestData) {
 //
 // Begin edits with BorrowTo. It reuses all arrays that d made, even those that were
 // filtered, replaced or taken out of their fields.
-//
-// Tiny elements and tags take far more memory in d than in the body. If clients are
-// untrusted, see "Memory per request" in SECURITY.md.
 func (m *Request) BorrowTo(d *RequestData) {
 	mem := d.resetMemory()
 	mem.common.Borrow(m.Body())

@@ -156,6 +156,9 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 	}
 	mem.common.Reset()
 	clear(mem.slabResponseResponse.Used)
+	if mem.slabResponseResponse.Large != nil {
+		mem.slabResponseResponse.Park(&mem.common)
+	}
 	mem.slabResponseResponse.Used, mem.slabResponseResponse.Old, mem.slabResponseResponse.Gaps = mem.slabResponseResponse.Used[:0], nil, 0
 	return mem
 }

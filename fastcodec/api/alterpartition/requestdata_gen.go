@@ -312,8 +312,7 @@ func (x *RequestData) MessageName() string {
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It
 // also fails if it would overwrite a body that x borrows from. Slices that you assigned
 // must not lie in the spare capacity of dst; only the build tag kafkawiredebug checks
-// that. If x was filled from a parsed message, it fails rather than write a topic
-// without its name or id.
+// that.
 func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: true}
 	if mem := encode.Hidden(x.mem); mem != nil && mem.common.Near(dst) {
@@ -328,11 +327,9 @@ func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 		dst = e.Count(dst, len(x.Topics))
 		for i := range x.Topics {
 			x := &x.Topics[i]
-			if e.Version > 1 && x.TopicID == (fastcodec.UUID{}) && len(x.Topic) > 0 {
-				e.LostTopic = true
-			}
-			if e.Version < 2 && len(x.Topic) == 0 && x.TopicID != (fastcodec.UUID{}) {
-				e.LostTopic = true
+			if e.Version > 1 && x.TopicID == (fastcodec.UUID{}) && len(x.Topic) > 0 ||
+				e.Version < 2 && len(x.Topic) == 0 && x.TopicID != (fastcodec.UUID{}) {
+				e.Failed = true
 			}
 			if e.Version <= 1 {
 				dst = e.String(dst, x.Topic, false)
@@ -387,9 +384,6 @@ func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 			dst = e.Tags(dst, x.UnknownTags)
 		}
 		dst = e.Tags(dst, x.UnknownTags)
-		if mem := encode.Hidden(x.mem); e.LostTopic && mem != nil && mem.common.Parsed {
-			e.Failed, e.Parsed = true, true
-		}
 		if !e.Failed {
 			return dst, nil
 		}
@@ -430,9 +424,21 @@ func (x *RequestData) resetMemory() *memoryRequest {
 	mem.common.Reset()
 	mem.topics.Reset()
 	clear(mem.slabRequestTopic.Used)
+	if mem.slabRequestTopic.Large != nil {
+		mem.slabRequestTopic.Park(&mem.common)
+	}
 	mem.slabRequestTopic.Used, mem.slabRequestTopic.Old, mem.slabRequestTopic.Gaps = mem.slabRequestTopic.Used[:0], nil, 0
+	if mem.slabRequestPartition.Large != nil {
+		mem.slabRequestPartition.Park(&mem.common)
+	}
 	mem.slabRequestPartition.Used, mem.slabRequestPartition.Old, mem.slabRequestPartition.Gaps = mem.slabRequestPartition.Used[:0], nil, 0
+	if mem.slabInt32.Large != nil {
+		mem.slabInt32.Park(&mem.common)
+	}
 	mem.slabInt32.Used, mem.slabInt32.Old, mem.slabInt32.Gaps = mem.slabInt32.Used[:0], nil, 0
+	if mem.slabRequestNewIsrWithEpoch.Large != nil {
+		mem.slabRequestNewIsrWithEpoch.Park(&mem.common)
+	}
 	mem.slabRequestNewIsrWithEpoch.Used, mem.slabRequestNewIsrWithEpoch.Old, mem.slabRequestNewIsrWithEpoch.Gaps = mem.slabRequestNewIsrWithEpoch.Used[:0], nil, 0
 	return mem
 }
@@ -452,7 +458,13 @@ func (x *RequestData) Reset() {
 	} else {
 		mem.topics.Waste = encode.Waste{}
 		clear(mem.slabRequestTopic.Used)
+		if mem.slabRequestTopic.Large != nil {
+			mem.slabRequestTopic.Park(&mem.common)
+		}
 		mem.slabRequestTopic.Used, mem.slabRequestTopic.Old, mem.slabRequestTopic.Gaps = mem.slabRequestTopic.Used[:0], nil, 0
+		if mem.slabRequestPartition.Large != nil {
+			mem.slabRequestPartition.Park(&mem.common)
+		}
 		mem.slabRequestPartition.Used, mem.slabRequestPartition.Old, mem.slabRequestPartition.Gaps = mem.slabRequestPartition.Used[:0], nil, 0
 	}
 	oldTopics := len(x.Topics)
@@ -476,9 +488,6 @@ func (x *RequestData) Reset() {
 // That lets you keep an array: set its field to nil or another slice, and don't assign
 // it back. If you filter the enclosing array first, use slices.DeleteFunc, which leaves
 // no second reference beyond the length.
-//
-// Tiny elements and tags take far more memory in d than in the body. If clients are
-// untrusted, see "Memory per request" in SECURITY.md.
 func (m *Request) CopyTo(d *RequestData) {
 	if mem := encode.Hidden(d.mem); mem != nil && mem.owner == d {
 		kept, made := encode.Span(d.Topics), uint64(0)
@@ -521,9 +530,6 @@ func (m *Request) CopyTo(d *RequestData) {
 //
 // Begin edits with BorrowTo. It reuses all arrays that d made, even those that were
 // filtered, replaced or taken out of their fields.
-//
-// Tiny elements and tags take far more memory in d than in the body. If clients are
-// untrusted, see "Memory per request" in SECURITY.md.
 func (m *Request) BorrowTo(d *RequestData) {
 	mem := d.resetMemory()
 	mem.common.Borrow(m.Body())

@@ -37,7 +37,7 @@ func (m *Response) Parse(body []byte, version int16) error {
 	} else {
 		m.c.End = parseResponseLegacy(&m.c, &m.s)
 	}
-	if m.c.End < 0 || m.c.Strict && m.c.End < len(body) {
+	if m.c.End < 0 || m.c.Strict && m.c.End < len(body) || m.c.Cost > view.FreeCost {
 		return m.c.Failed("ApiVersionsResponse")
 	}
 	return nil
@@ -130,9 +130,10 @@ func (m *Response) Trailing() []byte { return m.c.Trailing() }
 // SetStrict sets whether Parse refuses trailing bytes, with fastcodec.ErrTrailing.
 func (m *Response) SetStrict(strict bool) { m.c.Strict = strict }
 
-// SetIndexLimit limits the memory that Parse may take, in words of 4 bytes; 0 means the
-// default. Call it before Parse.
-func (m *Response) SetIndexLimit(words int) { m.c.Limit, m.c.Index = words, nil }
+// SetIndexLimit replaces the default bound of Parse: see [fastcodec.ErrIndexLimit]. A
+// body may then have n small elements, and an index of n words of 4 bytes. 0 restores
+// the default.
+func (m *Response) SetIndexLimit(n int) { m.c.SetLimit(n) }
 
 // ResponseAPIKey is an API, with the versions that the server supports. It is Kafka's
 // ApiVersion.
@@ -320,6 +321,7 @@ func parseResponseFlexible(m *view.Core, s *[4]uint32) int {
 	} else if off, count, base = m.Strided(off, 6, fault.CompactCount, "ApiKey:2 MinVersion:2 MaxVersion:2", "ApiKeys", -1); off < 0 {
 		return -1
 	}
+	m.Cost += int64(count) * max(30, view.LeastCost)
 	s[0], s[1], s[2] = uint32(count), base, uint32(off)
 	if off > len(b)-4 {
 		return m.FailFixed(off, "ThrottleTimeMs:4", -1)
@@ -363,6 +365,7 @@ func tagsResponse(m *view.Core, off, i int) (int, uint32) {
 				return -1, 0
 			}
 			if count > 0 {
+				m.Cost += int64(count) * max(60, view.LeastCost)
 				if off = parseResponseSupportedFeatureFlexible(m, off, count, base); off < 0 {
 					return m.In("SupportedFeatures", i), 0
 				}
@@ -402,6 +405,7 @@ func tagsResponse(m *view.Core, off, i int) (int, uint32) {
 				return -1, 0
 			}
 			if count > 0 {
+				m.Cost += int64(count) * max(60, view.LeastCost)
 				if off = parseResponseFinalizedFeatureFlexible(m, off, count, base); off < 0 {
 					return m.In("FinalizedFeatures", i), 0
 				}
@@ -447,6 +451,7 @@ func parseResponseLegacy(m *view.Core, s *[4]uint32) int {
 	} else if off, count, base = m.Strided(off, 6, fault.Count32, "ApiKey:2 MinVersion:2 MaxVersion:2", "ApiKeys", -1); off < 0 {
 		return -1
 	}
+	m.Cost += int64(count) * max(30, view.LeastCost)
 	s[0], s[1], s[2] = uint32(count), base, uint32(off)
 	if off > len(b)-size1 {
 		return m.FailFixed(off, "ThrottleTimeMs:4@1+", -1)

@@ -29,7 +29,7 @@ func (m *Response) Parse(body []byte, version int16) error {
 		}
 	}
 	m.c.End = parseResponseFlexible(&m.c, &m.s)
-	if m.c.End < 0 || m.c.Strict && m.c.End < len(body) {
+	if m.c.End < 0 || m.c.Strict && m.c.End < len(body) || m.c.Cost > view.FreeCost {
 		return m.c.Failed("AssignReplicasToDirsResponse")
 	}
 	return nil
@@ -90,9 +90,10 @@ func (m *Response) Trailing() []byte { return m.c.Trailing() }
 // SetStrict sets whether Parse refuses trailing bytes, with fastcodec.ErrTrailing.
 func (m *Response) SetStrict(strict bool) { m.c.Strict = strict }
 
-// SetIndexLimit limits the memory that Parse may take, in words of 4 bytes; 0 means the
-// default. Call it before Parse.
-func (m *Response) SetIndexLimit(words int) { m.c.Limit, m.c.Index = words, nil }
+// SetIndexLimit replaces the default bound of Parse: see [fastcodec.ErrIndexLimit]. A
+// body may then have n small elements, and an index of n words of 4 bytes. 0 restores
+// the default.
+func (m *Response) SetIndexLimit(n int) { m.c.SetLimit(n) }
 
 // ResponseDirectory is a log directory, with its results. It is Kafka's DirectoryData.
 //
@@ -291,6 +292,7 @@ func parseResponseFlexible(m *view.Core, s *[3]uint32) int {
 		return -1
 	}
 	if count > 0 {
+		m.Cost += int64(count) * max(80, view.LeastCost)
 		if off = parseResponseDirectoryFlexible(m, off, count, base); off < 0 {
 			return m.In("Directories", -1)
 		}
@@ -318,6 +320,7 @@ func parseResponseDirectoryFlexible(m *view.Core, off, n int, at uint32) int {
 			return -1
 		}
 		if count > 0 {
+			m.Cost += int64(count) * max(80, view.LeastCost)
 			if off = parseResponseTopicFlexible(m, off, count, base); off < 0 {
 				return m.In("Topics", i)
 			}
@@ -359,6 +362,7 @@ func parseResponseTopicFlexible(m *view.Core, off, n int, at uint32) int {
 		} else if off, count, base = m.Strided(off, 6, fault.CompactCount, "PartitionIndex:4 ErrorCode:2", "Partitions", i); off < 0 {
 			return -1
 		}
+		m.Cost += int64(count) * max(30, view.LeastCost)
 		s = (*[4]uint32)(m.Index[at:])
 		s[1], s[2], s[3] = uint32(count), base, uint32(off)
 		if off < len(b) && b[off] == 0 {

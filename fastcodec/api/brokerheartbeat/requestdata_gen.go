@@ -135,6 +135,9 @@ func (x *RequestData) resetMemory() *memoryRequest {
 		mem = encode.Hidden(x.mem)
 	}
 	mem.common.Reset()
+	if mem.slabUUID.Large != nil {
+		mem.slabUUID.Park(&mem.common)
+	}
 	mem.slabUUID.Used, mem.slabUUID.Old, mem.slabUUID.Gaps = mem.slabUUID.Used[:0], nil, 0
 	return mem
 }
@@ -175,9 +178,6 @@ func (x *RequestData) Reset() {
 // That lets you keep an array: set its field to nil or another slice, and don't assign
 // it back. If you filter the enclosing array first, use slices.DeleteFunc, which leaves
 // no second reference beyond the length.
-//
-// Tiny elements and tags take far more memory in d than in the body. If clients are
-// untrusted, see "Memory per request" in SECURITY.md.
 func (m *Request) CopyTo(d *RequestData) {
 	if mem := encode.Hidden(d.mem); mem != nil && mem.owner == d {
 		kept, made := encode.Span(d.OfflineLogDirs)+encode.Span(d.CordonedLogDirs), uint64(0)
@@ -200,9 +200,6 @@ func (m *Request) CopyTo(d *RequestData) {
 //
 // Begin edits with BorrowTo. It reuses all arrays that d made, even those that were
 // filtered, replaced or taken out of their fields.
-//
-// Tiny elements and tags take far more memory in d than in the body. If clients are
-// untrusted, see "Memory per request" in SECURITY.md.
 func (m *Request) BorrowTo(d *RequestData) {
 	mem := d.resetMemory()
 	mem.common.Borrow(m.Body())

@@ -43,7 +43,7 @@ func (m *Request) Parse(body []byte, version int16) error {
 		}
 	}
 	m.c.End = parseRequestFlexible(&m.c, &m.s)
-	if m.c.End < 0 || m.c.Strict && m.c.End < len(body) {
+	if m.c.End < 0 || m.c.Strict && m.c.End < len(body) || m.c.Cost > view.FreeCost {
 		return m.c.Failed("ConsumerGroupHeartbeatRequest")
 	}
 	return nil
@@ -118,9 +118,10 @@ func (m *Request) Trailing() []byte { return m.c.Trailing() }
 // SetStrict sets whether Parse refuses trailing bytes, with fastcodec.ErrTrailing.
 func (m *Request) SetStrict(strict bool) { m.c.Strict = strict }
 
-// SetIndexLimit limits the memory that Parse may take, in words of 4 bytes; 0 means the
-// default. Call it before Parse.
-func (m *Request) SetIndexLimit(words int) { m.c.Limit, m.c.Index = words, nil }
+// SetIndexLimit replaces the default bound of Parse: see [fastcodec.ErrIndexLimit]. A
+// body may then have n small elements, and an index of n words of 4 bytes. 0 restores
+// the default.
+func (m *Request) SetIndexLimit(n int) { m.c.SetLimit(n) }
 
 // RequestTopic is a topic, with its partitions. It is Kafka's TopicPartitions.
 //
@@ -222,6 +223,7 @@ func parseRequestFlexible(m *view.Core, s *[17]uint32) int {
 		return -1
 	}
 	if count > 0 {
+		m.Cost += int64(count) * view.LeastCost
 		if off = m.StringElements(off, count, base, fault.CompactString, "SubscribedTopicNames", -1); off < 0 {
 			return -1
 		}
@@ -257,6 +259,7 @@ func parseRequestFlexible(m *view.Core, s *[17]uint32) int {
 		return -1
 	}
 	if count > 0 {
+		m.Cost += int64(count) * max(76, view.LeastCost)
 		if off = parseRequestTopicFlexible(m, off, count, base); off < 0 {
 			return m.In("TopicPartitions", -1)
 		}
@@ -279,6 +282,9 @@ func parseRequestTopicFlexible(m *view.Core, off, n int, at uint32) int {
 			s[2] = uint32(off)
 		} else if off = m.Numbers((*[2]uint32)(s[1:3]), off, 4, fault.CompactCount, "Partitions", i); off < 0 {
 			return -1
+		}
+		if s[1] != view.NullBase {
+			m.Cost += int64(s[2]-s[1]) * (view.LeastCost / 4)
 		}
 		if off < len(b) && b[off] == 0 {
 			off++

@@ -32,7 +32,7 @@ func (m *ConsumerGroupCurrentMemberAssignmentValue) Parse(body []byte, version i
 		}
 	}
 	m.c.End = parseConsumerGroupCurrentMemberAssignmentValueFlexible(&m.c, &m.s)
-	if m.c.End < 0 || m.c.Strict && m.c.End < len(body) {
+	if m.c.End < 0 || m.c.Strict && m.c.End < len(body) || m.c.Cost > view.FreeCost {
 		return m.c.Failed("ConsumerGroupCurrentMemberAssignmentValue")
 	}
 	return nil
@@ -86,11 +86,10 @@ func (m *ConsumerGroupCurrentMemberAssignmentValue) Trailing() []byte { return m
 // SetStrict sets whether Parse refuses trailing bytes, with fastcodec.ErrTrailing.
 func (m *ConsumerGroupCurrentMemberAssignmentValue) SetStrict(strict bool) { m.c.Strict = strict }
 
-// SetIndexLimit limits the memory that Parse may take, in words of 4 bytes; 0 means the
-// default. Call it before Parse.
-func (m *ConsumerGroupCurrentMemberAssignmentValue) SetIndexLimit(words int) {
-	m.c.Limit, m.c.Index = words, nil
-}
+// SetIndexLimit replaces the default bound of Parse: see [fastcodec.ErrIndexLimit]. A
+// body may then have n small elements, and an index of n words of 4 bytes. 0 restores
+// the default.
+func (m *ConsumerGroupCurrentMemberAssignmentValue) SetIndexLimit(n int) { m.c.SetLimit(n) }
 
 // ConsumerGroupCurrentMemberAssignmentValueTopicPartition is a topic, with its
 // partitions. It is Kafka's TopicPartitions.
@@ -181,6 +180,7 @@ func parseConsumerGroupCurrentMemberAssignmentValueFlexible(m *view.Core, s *[5]
 		return -1
 	}
 	if count > 0 {
+		m.Cost += int64(count) * max(104, view.LeastCost)
 		if off = parseConsumerGroupCurrentMemberAssignmentValueTopicPartitionFlexible(m, off, count, base); off < 0 {
 			return m.In("AssignedPartitions", -1)
 		}
@@ -196,6 +196,7 @@ func parseConsumerGroupCurrentMemberAssignmentValueFlexible(m *view.Core, s *[5]
 		return -1
 	}
 	if count > 0 {
+		m.Cost += int64(count) * max(104, view.LeastCost)
 		if off = parseConsumerGroupCurrentMemberAssignmentValueTopicPartitionFlexible(m, off, count, base); off < 0 {
 			return m.In("PartitionsPendingRevocation", -1)
 		}

@@ -187,7 +187,13 @@ func (x *ConsumerGroupCurrentMemberAssignmentValueData) resetMemory() *memoryCon
 		clear(mem.slabConsumerGroupCurrentMemberAssignmentValueTopicPartition.Used)
 	}
 	mem.common.Reset()
+	if mem.slabConsumerGroupCurrentMemberAssignmentValueTopicPartition.Large != nil {
+		mem.slabConsumerGroupCurrentMemberAssignmentValueTopicPartition.Park(&mem.common)
+	}
 	mem.slabConsumerGroupCurrentMemberAssignmentValueTopicPartition.Used, mem.slabConsumerGroupCurrentMemberAssignmentValueTopicPartition.Old, mem.slabConsumerGroupCurrentMemberAssignmentValueTopicPartition.Gaps = mem.slabConsumerGroupCurrentMemberAssignmentValueTopicPartition.Used[:0], nil, 0
+	if mem.slabInt32.Large != nil {
+		mem.slabInt32.Park(&mem.common)
+	}
 	mem.slabInt32.Used, mem.slabInt32.Old, mem.slabInt32.Gaps = mem.slabInt32.Used[:0], nil, 0
 	return mem
 }

@@ -36,7 +36,7 @@ func (m *ConsumerGroupMemberMetadataValue) Parse(body []byte, version int16) err
 		}
 	}
 	m.c.End = parseConsumerGroupMemberMetadataValueFlexible(&m.c, &m.s)
-	if m.c.End < 0 || m.c.Strict && m.c.End < len(body) {
+	if m.c.End < 0 || m.c.Strict && m.c.End < len(body) || m.c.Cost > view.FreeCost {
 		return m.c.Failed("ConsumerGroupMemberMetadataValue")
 	}
 	return nil
@@ -117,11 +117,10 @@ func (m *ConsumerGroupMemberMetadataValue) Trailing() []byte { return m.c.Traili
 // SetStrict sets whether Parse refuses trailing bytes, with fastcodec.ErrTrailing.
 func (m *ConsumerGroupMemberMetadataValue) SetStrict(strict bool) { m.c.Strict = strict }
 
-// SetIndexLimit limits the memory that Parse may take, in words of 4 bytes; 0 means the
-// default. Call it before Parse.
-func (m *ConsumerGroupMemberMetadataValue) SetIndexLimit(words int) {
-	m.c.Limit, m.c.Index = words, nil
-}
+// SetIndexLimit replaces the default bound of Parse: see [fastcodec.ErrIndexLimit]. A
+// body may then have n small elements, and an index of n words of 4 bytes. 0 restores
+// the default.
+func (m *ConsumerGroupMemberMetadataValue) SetIndexLimit(n int) { m.c.SetLimit(n) }
 
 // ConsumerGroupMemberMetadataValueClassicMemberMetadata is the data of a member that
 // uses the classic protocol. It is Kafka's ClassicMemberMetadata.
@@ -259,6 +258,7 @@ func parseConsumerGroupMemberMetadataValueFlexible(m *view.Core, s *[15]uint32) 
 		return -1
 	}
 	if count > 0 {
+		m.Cost += int64(count) * view.LeastCost
 		if off = m.StringElements(off, count, base, fault.CompactString, "SubscribedTopicNames", -1); off < 0 {
 			return -1
 		}
@@ -357,6 +357,7 @@ func parseConsumerGroupMemberMetadataValueClassicMemberMetadataFlexible(m *view.
 			return -1
 		}
 		if count > 0 {
+			m.Cost += int64(count) * max(88, view.LeastCost)
 			if off = parseConsumerGroupMemberMetadataValueSupportedProtocolFlexible(m, off, count, base); off < 0 {
 				return m.In("SupportedProtocols", i)
 			}

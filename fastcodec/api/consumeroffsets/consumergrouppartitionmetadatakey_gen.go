@@ -26,7 +26,7 @@ func (m *ConsumerGroupPartitionMetadataKey) Parse(body []byte, version int16) er
 		}
 	}
 	m.c.End = parseConsumerGroupPartitionMetadataKeyLegacy(&m.c, &m.s)
-	if m.c.End < 0 || m.c.Strict && m.c.End < len(body) {
+	if m.c.End < 0 || m.c.Strict && m.c.End < len(body) || m.c.Cost > view.FreeCost {
 		return m.c.Failed("ConsumerGroupPartitionMetadataKey")
 	}
 	return nil
@@ -59,11 +59,10 @@ func (m *ConsumerGroupPartitionMetadataKey) Trailing() []byte { return m.c.Trail
 // SetStrict sets whether Parse refuses trailing bytes, with fastcodec.ErrTrailing.
 func (m *ConsumerGroupPartitionMetadataKey) SetStrict(strict bool) { m.c.Strict = strict }
 
-// SetIndexLimit limits the memory that Parse may take, in words of 4 bytes; 0 means the
-// default. Call it before Parse.
-func (m *ConsumerGroupPartitionMetadataKey) SetIndexLimit(words int) {
-	m.c.Limit, m.c.Index = words, nil
-}
+// SetIndexLimit replaces the default bound of Parse: see [fastcodec.ErrIndexLimit]. A
+// body may then have n small elements, and an index of n words of 4 bytes. 0 restores
+// the default.
+func (m *ConsumerGroupPartitionMetadataKey) SetIndexLimit(n int) { m.c.SetLimit(n) }
 
 func parseConsumerGroupPartitionMetadataKeyLegacy(m *view.Core, s *[2]uint32) int {
 	b := m.Body

@@ -29,7 +29,7 @@ func (m *ConsumerGroupPartitionMetadataValue) Parse(body []byte, version int16) 
 		}
 	}
 	m.c.End = parseConsumerGroupPartitionMetadataValueFlexible(&m.c, &m.s)
-	if m.c.End < 0 || m.c.Strict && m.c.End < len(body) {
+	if m.c.End < 0 || m.c.Strict && m.c.End < len(body) || m.c.Cost > view.FreeCost {
 		return m.c.Failed("ConsumerGroupPartitionMetadataValue")
 	}
 	return nil
@@ -84,11 +84,10 @@ func (m *ConsumerGroupPartitionMetadataValue) Trailing() []byte { return m.c.Tra
 // SetStrict sets whether Parse refuses trailing bytes, with fastcodec.ErrTrailing.
 func (m *ConsumerGroupPartitionMetadataValue) SetStrict(strict bool) { m.c.Strict = strict }
 
-// SetIndexLimit limits the memory that Parse may take, in words of 4 bytes; 0 means the
-// default. Call it before Parse.
-func (m *ConsumerGroupPartitionMetadataValue) SetIndexLimit(words int) {
-	m.c.Limit, m.c.Index = words, nil
-}
+// SetIndexLimit replaces the default bound of Parse: see [fastcodec.ErrIndexLimit]. A
+// body may then have n small elements, and an index of n words of 4 bytes. 0 restores
+// the default.
+func (m *ConsumerGroupPartitionMetadataValue) SetIndexLimit(n int) { m.c.SetLimit(n) }
 
 // ConsumerGroupPartitionMetadataValueTopic is a subscribed topic. It is Kafka's
 // TopicMetadata.
@@ -228,6 +227,7 @@ func parseConsumerGroupPartitionMetadataValueFlexible(m *view.Core, s *[3]uint32
 		return -1
 	}
 	if count > 0 {
+		m.Cost += int64(count) * max(116, view.LeastCost)
 		if off = parseConsumerGroupPartitionMetadataValueTopicFlexible(m, off, count, base); off < 0 {
 			return m.In("Topics", -1)
 		}
@@ -265,6 +265,7 @@ func parseConsumerGroupPartitionMetadataValueTopicFlexible(m *view.Core, off, n 
 			return -1
 		}
 		if count > 0 {
+			m.Cost += int64(count) * max(68, view.LeastCost)
 			if off = parseConsumerGroupPartitionMetadataValuePartitionFlexible(m, off, count, base); off < 0 {
 				return m.In("PartitionMetadata", i)
 			}
@@ -300,6 +301,7 @@ func parseConsumerGroupPartitionMetadataValuePartitionFlexible(m *view.Core, off
 			return -1
 		}
 		if count > 0 {
+			m.Cost += int64(count) * view.LeastCost
 			if off = m.StringElements(off, count, base, fault.CompactString, "Racks", i); off < 0 {
 				return -1
 			}

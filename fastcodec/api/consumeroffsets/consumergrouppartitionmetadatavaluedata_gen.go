@@ -368,9 +368,18 @@ func (x *ConsumerGroupPartitionMetadataValueData) resetMemory() *memoryConsumerG
 	mem.common.Reset()
 	mem.topics.Reset()
 	clear(mem.slabConsumerGroupPartitionMetadataValueTopic.Used)
+	if mem.slabConsumerGroupPartitionMetadataValueTopic.Large != nil {
+		mem.slabConsumerGroupPartitionMetadataValueTopic.Park(&mem.common)
+	}
 	mem.slabConsumerGroupPartitionMetadataValueTopic.Used, mem.slabConsumerGroupPartitionMetadataValueTopic.Old, mem.slabConsumerGroupPartitionMetadataValueTopic.Gaps = mem.slabConsumerGroupPartitionMetadataValueTopic.Used[:0], nil, 0
+	if mem.slabConsumerGroupPartitionMetadataValuePartition.Large != nil {
+		mem.slabConsumerGroupPartitionMetadataValuePartition.Park(&mem.common)
+	}
 	mem.slabConsumerGroupPartitionMetadataValuePartition.Used, mem.slabConsumerGroupPartitionMetadataValuePartition.Old, mem.slabConsumerGroupPartitionMetadataValuePartition.Gaps = mem.slabConsumerGroupPartitionMetadataValuePartition.Used[:0], nil, 0
 	clear(mem.slabString.Used)
+	if mem.slabString.Large != nil {
+		mem.slabString.Park(&mem.common)
+	}
 	mem.slabString.Used, mem.slabString.Old, mem.slabString.Gaps = mem.slabString.Used[:0], nil, 0
 	return mem
 }
@@ -390,7 +399,13 @@ func (x *ConsumerGroupPartitionMetadataValueData) Reset() {
 	} else {
 		mem.topics.Waste = encode.Waste{}
 		clear(mem.slabConsumerGroupPartitionMetadataValueTopic.Used)
+		if mem.slabConsumerGroupPartitionMetadataValueTopic.Large != nil {
+			mem.slabConsumerGroupPartitionMetadataValueTopic.Park(&mem.common)
+		}
 		mem.slabConsumerGroupPartitionMetadataValueTopic.Used, mem.slabConsumerGroupPartitionMetadataValueTopic.Old, mem.slabConsumerGroupPartitionMetadataValueTopic.Gaps = mem.slabConsumerGroupPartitionMetadataValueTopic.Used[:0], nil, 0
+		if mem.slabConsumerGroupPartitionMetadataValuePartition.Large != nil {
+			mem.slabConsumerGroupPartitionMetadataValuePartition.Park(&mem.common)
+		}
 		mem.slabConsumerGroupPartitionMetadataValuePartition.Used, mem.slabConsumerGroupPartitionMetadataValuePartition.Old, mem.slabConsumerGroupPartitionMetadataValuePartition.Gaps = mem.slabConsumerGroupPartitionMetadataValuePartition.Used[:0], nil, 0
 	}
 	oldTopics := len(x.Topics)

@@ -28,7 +28,7 @@ func (m *ConsumerGroupRegularExpressionKey) Parse(body []byte, version int16) er
 		}
 	}
 	m.c.End = parseConsumerGroupRegularExpressionKeyLegacy(&m.c, &m.s)
-	if m.c.End < 0 || m.c.Strict && m.c.End < len(body) {
+	if m.c.End < 0 || m.c.Strict && m.c.End < len(body) || m.c.Cost > view.FreeCost {
 		return m.c.Failed("ConsumerGroupRegularExpressionKey")
 	}
 	return nil
@@ -66,11 +66,10 @@ func (m *ConsumerGroupRegularExpressionKey) Trailing() []byte { return m.c.Trail
 // SetStrict sets whether Parse refuses trailing bytes, with fastcodec.ErrTrailing.
 func (m *ConsumerGroupRegularExpressionKey) SetStrict(strict bool) { m.c.Strict = strict }
 
-// SetIndexLimit limits the memory that Parse may take, in words of 4 bytes; 0 means the
-// default. Call it before Parse.
-func (m *ConsumerGroupRegularExpressionKey) SetIndexLimit(words int) {
-	m.c.Limit, m.c.Index = words, nil
-}
+// SetIndexLimit replaces the default bound of Parse: see [fastcodec.ErrIndexLimit]. A
+// body may then have n small elements, and an index of n words of 4 bytes. 0 restores
+// the default.
+func (m *ConsumerGroupRegularExpressionKey) SetIndexLimit(n int) { m.c.SetLimit(n) }
 
 func parseConsumerGroupRegularExpressionKeyLegacy(m *view.Core, s *[4]uint32) int {
 	b := m.Body

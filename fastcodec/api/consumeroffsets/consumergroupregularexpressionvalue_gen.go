@@ -28,7 +28,7 @@ func (m *ConsumerGroupRegularExpressionValue) Parse(body []byte, version int16) 
 		}
 	}
 	m.c.End = parseConsumerGroupRegularExpressionValueFlexible(&m.c, &m.s)
-	if m.c.End < 0 || m.c.Strict && m.c.End < len(body) {
+	if m.c.End < 0 || m.c.Strict && m.c.End < len(body) || m.c.Cost > view.FreeCost {
 		return m.c.Failed("ConsumerGroupRegularExpressionValue")
 	}
 	return nil
@@ -73,11 +73,10 @@ func (m *ConsumerGroupRegularExpressionValue) Trailing() []byte { return m.c.Tra
 // SetStrict sets whether Parse refuses trailing bytes, with fastcodec.ErrTrailing.
 func (m *ConsumerGroupRegularExpressionValue) SetStrict(strict bool) { m.c.Strict = strict }
 
-// SetIndexLimit limits the memory that Parse may take, in words of 4 bytes; 0 means the
-// default. Call it before Parse.
-func (m *ConsumerGroupRegularExpressionValue) SetIndexLimit(words int) {
-	m.c.Limit, m.c.Index = words, nil
-}
+// SetIndexLimit replaces the default bound of Parse: see [fastcodec.ErrIndexLimit]. A
+// body may then have n small elements, and an index of n words of 4 bytes. 0 restores
+// the default.
+func (m *ConsumerGroupRegularExpressionValue) SetIndexLimit(n int) { m.c.SetLimit(n) }
 
 func parseConsumerGroupRegularExpressionValueFlexible(m *view.Core, s *[3]uint32) int {
 	b, count, base := m.Body, 0, uint32(0)
@@ -92,6 +91,7 @@ func parseConsumerGroupRegularExpressionValueFlexible(m *view.Core, s *[3]uint32
 		return -1
 	}
 	if count > 0 {
+		m.Cost += int64(count) * view.LeastCost
 		if off = m.StringElements(off, count, base, fault.CompactString, "Topics", -1); off < 0 {
 			return -1
 		}

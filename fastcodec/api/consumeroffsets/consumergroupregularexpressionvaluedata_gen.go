@@ -82,6 +82,9 @@ func (x *ConsumerGroupRegularExpressionValueData) resetMemory() *memoryConsumerG
 	}
 	mem.common.Reset()
 	clear(mem.slabString.Used)
+	if mem.slabString.Large != nil {
+		mem.slabString.Park(&mem.common)
+	}
 	mem.slabString.Used, mem.slabString.Old, mem.slabString.Gaps = mem.slabString.Used[:0], nil, 0
 	return mem
 }

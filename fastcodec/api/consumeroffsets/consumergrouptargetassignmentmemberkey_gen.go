@@ -27,7 +27,7 @@ func (m *ConsumerGroupTargetAssignmentMemberKey) Parse(body []byte, version int1
 		}
 	}
 	m.c.End = parseConsumerGroupTargetAssignmentMemberKeyLegacy(&m.c, &m.s)
-	if m.c.End < 0 || m.c.Strict && m.c.End < len(body) {
+	if m.c.End < 0 || m.c.Strict && m.c.End < len(body) || m.c.Cost > view.FreeCost {
 		return m.c.Failed("ConsumerGroupTargetAssignmentMemberKey")
 	}
 	return nil
@@ -65,11 +65,10 @@ func (m *ConsumerGroupTargetAssignmentMemberKey) Trailing() []byte { return m.c.
 // SetStrict sets whether Parse refuses trailing bytes, with fastcodec.ErrTrailing.
 func (m *ConsumerGroupTargetAssignmentMemberKey) SetStrict(strict bool) { m.c.Strict = strict }
 
-// SetIndexLimit limits the memory that Parse may take, in words of 4 bytes; 0 means the
-// default. Call it before Parse.
-func (m *ConsumerGroupTargetAssignmentMemberKey) SetIndexLimit(words int) {
-	m.c.Limit, m.c.Index = words, nil
-}
+// SetIndexLimit replaces the default bound of Parse: see [fastcodec.ErrIndexLimit]. A
+// body may then have n small elements, and an index of n words of 4 bytes. 0 restores
+// the default.
+func (m *ConsumerGroupTargetAssignmentMemberKey) SetIndexLimit(n int) { m.c.SetLimit(n) }
 
 func parseConsumerGroupTargetAssignmentMemberKeyLegacy(m *view.Core, s *[4]uint32) int {
 	b := m.Body

@@ -29,7 +29,7 @@ func (m *ConsumerGroupTargetAssignmentMemberValue) Parse(body []byte, version in
 		}
 	}
 	m.c.End = parseConsumerGroupTargetAssignmentMemberValueFlexible(&m.c, &m.s)
-	if m.c.End < 0 || m.c.Strict && m.c.End < len(body) {
+	if m.c.End < 0 || m.c.Strict && m.c.End < len(body) || m.c.Cost > view.FreeCost {
 		return m.c.Failed("ConsumerGroupTargetAssignmentMemberValue")
 	}
 	return nil
@@ -66,11 +66,10 @@ func (m *ConsumerGroupTargetAssignmentMemberValue) Trailing() []byte { return m.
 // SetStrict sets whether Parse refuses trailing bytes, with fastcodec.ErrTrailing.
 func (m *ConsumerGroupTargetAssignmentMemberValue) SetStrict(strict bool) { m.c.Strict = strict }
 
-// SetIndexLimit limits the memory that Parse may take, in words of 4 bytes; 0 means the
-// default. Call it before Parse.
-func (m *ConsumerGroupTargetAssignmentMemberValue) SetIndexLimit(words int) {
-	m.c.Limit, m.c.Index = words, nil
-}
+// SetIndexLimit replaces the default bound of Parse: see [fastcodec.ErrIndexLimit]. A
+// body may then have n small elements, and an index of n words of 4 bytes. 0 restores
+// the default.
+func (m *ConsumerGroupTargetAssignmentMemberValue) SetIndexLimit(n int) { m.c.SetLimit(n) }
 
 // ConsumerGroupTargetAssignmentMemberValueTopic is a topic, with its partitions. It is
 // Kafka's TopicPartition.
@@ -139,6 +138,7 @@ func parseConsumerGroupTargetAssignmentMemberValueFlexible(m *view.Core, s *[3]u
 		return -1
 	}
 	if count > 0 {
+		m.Cost += int64(count) * max(76, view.LeastCost)
 		if off = parseConsumerGroupTargetAssignmentMemberValueTopicFlexible(m, off, count, base); off < 0 {
 			return m.In("TopicPartitions", -1)
 		}

@@ -26,7 +26,7 @@ func (m *ConsumerGroupTargetAssignmentMetadataKey) Parse(body []byte, version in
 		}
 	}
 	m.c.End = parseConsumerGroupTargetAssignmentMetadataKeyLegacy(&m.c, &m.s)
-	if m.c.End < 0 || m.c.Strict && m.c.End < len(body) {
+	if m.c.End < 0 || m.c.Strict && m.c.End < len(body) || m.c.Cost > view.FreeCost {
 		return m.c.Failed("ConsumerGroupTargetAssignmentMetadataKey")
 	}
 	return nil
@@ -61,11 +61,10 @@ func (m *ConsumerGroupTargetAssignmentMetadataKey) Trailing() []byte { return m.
 // SetStrict sets whether Parse refuses trailing bytes, with fastcodec.ErrTrailing.
 func (m *ConsumerGroupTargetAssignmentMetadataKey) SetStrict(strict bool) { m.c.Strict = strict }
 
-// SetIndexLimit limits the memory that Parse may take, in words of 4 bytes; 0 means the
-// default. Call it before Parse.
-func (m *ConsumerGroupTargetAssignmentMetadataKey) SetIndexLimit(words int) {
-	m.c.Limit, m.c.Index = words, nil
-}
+// SetIndexLimit replaces the default bound of Parse: see [fastcodec.ErrIndexLimit]. A
+// body may then have n small elements, and an index of n words of 4 bytes. 0 restores
+// the default.
+func (m *ConsumerGroupTargetAssignmentMetadataKey) SetIndexLimit(n int) { m.c.SetLimit(n) }
 
 func parseConsumerGroupTargetAssignmentMetadataKeyLegacy(m *view.Core, s *[2]uint32) int {
 	b := m.Body

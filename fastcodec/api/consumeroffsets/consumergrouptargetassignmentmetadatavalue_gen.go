@@ -27,7 +27,7 @@ func (m *ConsumerGroupTargetAssignmentMetadataValue) Parse(body []byte, version 
 		}
 	}
 	m.c.End = parseConsumerGroupTargetAssignmentMetadataValueFlexible(&m.c, &m.s)
-	if m.c.End < 0 || m.c.Strict && m.c.End < len(body) {
+	if m.c.End < 0 || m.c.Strict && m.c.End < len(body) || m.c.Cost > view.FreeCost {
 		return m.c.Failed("ConsumerGroupTargetAssignmentMetadataValue")
 	}
 	return nil
@@ -75,11 +75,10 @@ func (m *ConsumerGroupTargetAssignmentMetadataValue) Trailing() []byte { return 
 // SetStrict sets whether Parse refuses trailing bytes, with fastcodec.ErrTrailing.
 func (m *ConsumerGroupTargetAssignmentMetadataValue) SetStrict(strict bool) { m.c.Strict = strict }
 
-// SetIndexLimit limits the memory that Parse may take, in words of 4 bytes; 0 means the
-// default. Call it before Parse.
-func (m *ConsumerGroupTargetAssignmentMetadataValue) SetIndexLimit(words int) {
-	m.c.Limit, m.c.Index = words, nil
-}
+// SetIndexLimit replaces the default bound of Parse: see [fastcodec.ErrIndexLimit]. A
+// body may then have n small elements, and an index of n words of 4 bytes. 0 restores
+// the default.
+func (m *ConsumerGroupTargetAssignmentMetadataValue) SetIndexLimit(n int) { m.c.SetLimit(n) }
 
 func parseConsumerGroupTargetAssignmentMetadataValueFlexible(m *view.Core, s *[1]uint32) int {
 	b, base := m.Body, uint32(0)

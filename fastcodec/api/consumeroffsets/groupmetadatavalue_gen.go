@@ -37,7 +37,7 @@ func (m *GroupMetadataValue) Parse(body []byte, version int16) error {
 	} else {
 		m.c.End = parseGroupMetadataValueLegacy(&m.c, &m.s)
 	}
-	if m.c.End < 0 || m.c.Strict && m.c.End < len(body) {
+	if m.c.End < 0 || m.c.Strict && m.c.End < len(body) || m.c.Cost > view.FreeCost {
 		return m.c.Failed("GroupMetadataValue")
 	}
 	return nil
@@ -94,9 +94,10 @@ func (m *GroupMetadataValue) Trailing() []byte { return m.c.Trailing() }
 // SetStrict sets whether Parse refuses trailing bytes, with fastcodec.ErrTrailing.
 func (m *GroupMetadataValue) SetStrict(strict bool) { m.c.Strict = strict }
 
-// SetIndexLimit limits the memory that Parse may take, in words of 4 bytes; 0 means the
-// default. Call it before Parse.
-func (m *GroupMetadataValue) SetIndexLimit(words int) { m.c.Limit, m.c.Index = words, nil }
+// SetIndexLimit replaces the default bound of Parse: see [fastcodec.ErrIndexLimit]. A
+// body may then have n small elements, and an index of n words of 4 bytes. 0 restores
+// the default.
+func (m *GroupMetadataValue) SetIndexLimit(n int) { m.c.SetLimit(n) }
 
 // GroupMetadataValueMember is a member of the group, with its assignment. It is Kafka's
 // MemberMetadata.
@@ -236,6 +237,7 @@ func parseGroupMetadataValueFlexible(m *view.Core, s *[9]uint32) int {
 		return -1
 	}
 	if count > 0 {
+		m.Cost += int64(count) * max(224, view.LeastCost)
 		if off = parseGroupMetadataValueMemberFlexible(m, off, count, base); off < 0 {
 			return m.In("members", -1)
 		}
@@ -293,6 +295,7 @@ func parseGroupMetadataValueLegacy(m *view.Core, s *[9]uint32) int {
 		return -1
 	}
 	if count > 0 {
+		m.Cost += int64(count) * max(224, view.LeastCost)
 		if off = parseGroupMetadataValueMemberLegacy(m, off, count, base); off < 0 {
 			return m.In("members", -1)
 		}

@@ -34,7 +34,7 @@ func (m *Assignment) Parse(body []byte, version int16) error {
 		}
 	}
 	m.c.End = parseAssignmentLegacy(&m.c, &m.s)
-	if m.c.End < 0 || m.c.Strict && m.c.End < len(body) {
+	if m.c.End < 0 || m.c.Strict && m.c.End < len(body) || m.c.Cost > view.FreeCost {
 		return m.c.Failed("ConsumerProtocolAssignment")
 	}
 	return nil
@@ -71,9 +71,10 @@ func (m *Assignment) Trailing() []byte { return m.c.Trailing() }
 // SetStrict sets whether Parse refuses trailing bytes, with fastcodec.ErrTrailing.
 func (m *Assignment) SetStrict(strict bool) { m.c.Strict = strict }
 
-// SetIndexLimit limits the memory that Parse may take, in words of 4 bytes; 0 means the
-// default. Call it before Parse.
-func (m *Assignment) SetIndexLimit(words int) { m.c.Limit, m.c.Index = words, nil }
+// SetIndexLimit replaces the default bound of Parse: see [fastcodec.ErrIndexLimit]. A
+// body may then have n small elements, and an index of n words of 4 bytes. 0 restores
+// the default.
+func (m *Assignment) SetIndexLimit(n int) { m.c.SetLimit(n) }
 
 // AssignmentTopic is a topic, with its partitions. It is Kafka's TopicPartition.
 //
@@ -136,6 +137,7 @@ func parseAssignmentLegacy(m *view.Core, s *[4]uint32) int {
 		return -1
 	}
 	if count > 0 {
+		m.Cost += int64(count) * max(88, view.LeastCost)
 		if off = parseAssignmentTopicLegacy(m, off, count, base); off < 0 {
 			return m.In("AssignedPartitions", -1)
 		}

@@ -34,7 +34,7 @@ func (m *Subscription) Parse(body []byte, version int16) error {
 		}
 	}
 	m.c.End = parseSubscriptionLegacy(&m.c, &m.s)
-	if m.c.End < 0 || m.c.Strict && m.c.End < len(body) {
+	if m.c.End < 0 || m.c.Strict && m.c.End < len(body) || m.c.Cost > view.FreeCost {
 		return m.c.Failed("ConsumerProtocolSubscription")
 	}
 	return nil
@@ -95,9 +95,10 @@ func (m *Subscription) Trailing() []byte { return m.c.Trailing() }
 // SetStrict sets whether Parse refuses trailing bytes, with fastcodec.ErrTrailing.
 func (m *Subscription) SetStrict(strict bool) { m.c.Strict = strict }
 
-// SetIndexLimit limits the memory that Parse may take, in words of 4 bytes; 0 means the
-// default. Call it before Parse.
-func (m *Subscription) SetIndexLimit(words int) { m.c.Limit, m.c.Index = words, nil }
+// SetIndexLimit replaces the default bound of Parse: see [fastcodec.ErrIndexLimit]. A
+// body may then have n small elements, and an index of n words of 4 bytes. 0 restores
+// the default.
+func (m *Subscription) SetIndexLimit(n int) { m.c.SetLimit(n) }
 
 // SubscriptionOwnedPartition is a topic, with its partitions. It is Kafka's
 // TopicPartition, versions 1 to 3.
@@ -165,6 +166,7 @@ func parseSubscriptionLegacy(m *view.Core, s *[9]uint32) int {
 		return -1
 	}
 	if count > 0 {
+		m.Cost += int64(count) * view.LeastCost
 		if off = m.StringElements(off, count, base, fault.String16, "Topics", -1); off < 0 {
 			return -1
 		}
@@ -190,6 +192,7 @@ func parseSubscriptionLegacy(m *view.Core, s *[9]uint32) int {
 			return -1
 		}
 		if count > 0 {
+			m.Cost += int64(count) * max(88, view.LeastCost)
 			if off = parseSubscriptionOwnedPartitionLegacy(m, off, count, base); off < 0 {
 				return m.In("OwnedPartitions", -1)
 			}

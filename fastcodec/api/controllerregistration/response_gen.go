@@ -27,7 +27,7 @@ func (m *Response) Parse(body []byte, version int16) error {
 		}
 	}
 	m.c.End = parseResponseFlexible(&m.c, &m.s)
-	if m.c.End < 0 || m.c.Strict && m.c.End < len(body) {
+	if m.c.End < 0 || m.c.Strict && m.c.End < len(body) || m.c.Cost > view.FreeCost {
 		return m.c.Failed("ControllerRegistrationResponse")
 	}
 	return nil
@@ -66,9 +66,10 @@ func (m *Response) Trailing() []byte { return m.c.Trailing() }
 // SetStrict sets whether Parse refuses trailing bytes, with fastcodec.ErrTrailing.
 func (m *Response) SetStrict(strict bool) { m.c.Strict = strict }
 
-// SetIndexLimit limits the memory that Parse may take, in words of 4 bytes; 0 means the
-// default. Call it before Parse.
-func (m *Response) SetIndexLimit(words int) { m.c.Limit, m.c.Index = words, nil }
+// SetIndexLimit replaces the default bound of Parse: see [fastcodec.ErrIndexLimit]. A
+// body may then have n small elements, and an index of n words of 4 bytes. 0 restores
+// the default.
+func (m *Response) SetIndexLimit(n int) { m.c.SetLimit(n) }
 
 func parseResponseFlexible(m *view.Core, s *[2]uint32) int {
 	b := m.Body

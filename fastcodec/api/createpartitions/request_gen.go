@@ -38,7 +38,7 @@ func (m *Request) Parse(body []byte, version int16) error {
 	} else {
 		m.c.End = parseRequestLegacy(&m.c, &m.s)
 	}
-	if m.c.End < 0 || m.c.Strict && m.c.End < len(body) {
+	if m.c.End < 0 || m.c.Strict && m.c.End < len(body) || m.c.Cost > view.FreeCost {
 		return m.c.Failed("CreatePartitionsRequest")
 	}
 	return nil
@@ -78,9 +78,10 @@ func (m *Request) Trailing() []byte { return m.c.Trailing() }
 // SetStrict sets whether Parse refuses trailing bytes, with fastcodec.ErrTrailing.
 func (m *Request) SetStrict(strict bool) { m.c.Strict = strict }
 
-// SetIndexLimit limits the memory that Parse may take, in words of 4 bytes; 0 means the
-// default. Call it before Parse.
-func (m *Request) SetIndexLimit(words int) { m.c.Limit, m.c.Index = words, nil }
+// SetIndexLimit replaces the default bound of Parse: see [fastcodec.ErrIndexLimit]. A
+// body may then have n small elements, and an index of n words of 4 bytes. 0 restores
+// the default.
+func (m *Request) SetIndexLimit(n int) { m.c.SetLimit(n) }
 
 // RequestTopic is a topic, with its new number of partitions. It is Kafka's
 // CreatePartitionsTopic.
@@ -193,6 +194,7 @@ func parseRequestFlexible(m *view.Core, s *[3]uint32) int {
 		return -1
 	}
 	if count > 0 {
+		m.Cost += int64(count) * max(96, view.LeastCost)
 		if off = parseRequestTopicFlexible(m, off, count, base); off < 0 {
 			return m.In("Topics", -1)
 		}
@@ -218,6 +220,7 @@ func parseRequestLegacy(m *view.Core, s *[3]uint32) int {
 		return -1
 	}
 	if count > 0 {
+		m.Cost += int64(count) * max(96, view.LeastCost)
 		if off = parseRequestTopicLegacy(m, off, count, base); off < 0 {
 			return m.In("Topics", -1)
 		}
@@ -254,6 +257,7 @@ func parseRequestTopicFlexible(m *view.Core, off, n int, at uint32) int {
 			return -1
 		}
 		if count > 0 {
+			m.Cost += int64(count) * max(56, view.LeastCost)
 			if off = parseRequestAssignmentFlexible(m, off, count, base); off < 0 {
 				return m.In("Assignments", i)
 			}
@@ -294,6 +298,7 @@ func parseRequestTopicLegacy(m *view.Core, off, n int, at uint32) int {
 			return -1
 		}
 		if count > 0 {
+			m.Cost += int64(count) * max(56, view.LeastCost)
 			if off = parseRequestAssignmentLegacy(m, off, count, base); off < 0 {
 				return m.In("Assignments", i)
 			}

@@ -10,7 +10,8 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/generated"
 )
 
-// RequestData is a Request to write. Its zero value has Kafka's defaults.
+// RequestData is a Request to write. Its zero value has Kafka's defaults except for
+// TimeoutMs, which NewRequestData sets.
 type RequestData struct {
 	// Topics are the topics to add partitions to.
 	Topics []RequestTopicData
@@ -25,12 +26,11 @@ type RequestData struct {
 	mem []memoryRequest // see encode.Hidden
 }
 
-// NewRequestData returns a RequestData with Kafka's defaults. Where you have no value of
-// your own, set TimeoutMs to 30000.
-func NewRequestData() RequestData { return RequestData{} }
+// NewRequestData returns a RequestData with Kafka's defaults. Unlike in Kafka's schema,
+// TimeoutMs is 30000.
+func NewRequestData() RequestData { return RequestData{TimeoutMs: 30000} }
 
-// RequestTopicData is a RequestTopic to write. Its zero value has Kafka's defaults
-// except for Assignments, which NewRequestTopicData sets.
+// RequestTopicData is a RequestTopic to write. Its zero value has Kafka's defaults.
 type RequestTopicData struct {
 	// Topic is the name of the topic. Kafka's Name.
 	Topic []byte `kafka:"Name string"`
@@ -42,11 +42,9 @@ type RequestTopicData struct {
 	UnknownTags []fastcodec.Tag
 }
 
-// NewRequestTopicData returns a RequestTopicData with Kafka's defaults. Where you have
-// no value of your own, set Assignments to nil.
-func NewRequestTopicData() RequestTopicData {
-	return RequestTopicData{Assignments: []RequestAssignmentData{}}
-}
+// NewRequestTopicData returns a RequestTopicData with Kafka's defaults. Unlike in
+// Kafka's schema, Assignments is nil.
+func NewRequestTopicData() RequestTopicData { return RequestTopicData{} }
 
 // RequestAssignmentData is a RequestAssignment to write. Its zero value has Kafka's
 // defaults.
@@ -180,8 +178,17 @@ func (x *RequestData) resetMemory() *memoryRequest {
 	}
 	mem.common.Reset()
 	clear(mem.slabRequestTopic.Used)
+	if mem.slabRequestTopic.Large != nil {
+		mem.slabRequestTopic.Park(&mem.common)
+	}
 	mem.slabRequestTopic.Used, mem.slabRequestTopic.Old, mem.slabRequestTopic.Gaps = mem.slabRequestTopic.Used[:0], nil, 0
+	if mem.slabRequestAssignment.Large != nil {
+		mem.slabRequestAssignment.Park(&mem.common)
+	}
 	mem.slabRequestAssignment.Used, mem.slabRequestAssignment.Old, mem.slabRequestAssignment.Gaps = mem.slabRequestAssignment.Used[:0], nil, 0
+	if mem.slabInt32.Large != nil {
+		mem.slabInt32.Park(&mem.common)
+	}
 	mem.slabInt32.Used, mem.slabInt32.Old, mem.slabInt32.Gaps = mem.slabInt32.Used[:0], nil, 0
 	return mem
 }
@@ -205,6 +212,7 @@ func (x *RequestData) Reset() {
 	oldTopics := len(x.Topics)
 	kept := x.mem
 	*x = RequestData{}
+	x.TimeoutMs = 30000
 	x.mem = kept
 	if oldTopics > 0 || mem.spareTopics.Used != nil {
 		x.Topics = encode.Room(&mem.slabRequestTopic, &mem.spareTopics, oldTopics)
@@ -222,9 +230,6 @@ func (x *RequestData) Reset() {
 // That lets you keep an array: set its field to nil or another slice, and don't assign
 // it back. If you filter the enclosing array first, use slices.DeleteFunc, which leaves
 // no second reference beyond the length.
-//
-// Tiny elements and tags take far more memory in d than in the body. If clients are
-// untrusted, see "Memory per request" in SECURITY.md.
 func (m *Request) CopyTo(d *RequestData) {
 	if mem := encode.Hidden(d.mem); mem != nil && mem.owner == d {
 		kept, made := encode.Span(d.Topics), uint64(0)
@@ -263,9 +268,6 @@ func (m *Request) CopyTo(d *RequestData) {
 //
 // Begin edits with BorrowTo. It reuses all arrays that d made, even those that were
 // filtered, replaced or taken out of their fields.
-//
-// Tiny elements and tags take far more memory in d than in the body. If clients are
-// untrusted, see "Memory per request" in SECURITY.md.
 func (m *Request) BorrowTo(d *RequestData) {
 	mem := d.resetMemory()
 	mem.common.Borrow(m.Body())

@@ -32,7 +32,7 @@ func (m *Response) Parse(body []byte, version int16) error {
 	} else {
 		m.c.End = parseResponseLegacy(&m.c, &m.s)
 	}
-	if m.c.End < 0 || m.c.Strict && m.c.End < len(body) {
+	if m.c.End < 0 || m.c.Strict && m.c.End < len(body) || m.c.Cost > view.FreeCost {
 		return m.c.Failed("DeleteAclsResponse")
 	}
 	return nil
@@ -69,9 +69,10 @@ func (m *Response) Trailing() []byte { return m.c.Trailing() }
 // SetStrict sets whether Parse refuses trailing bytes, with fastcodec.ErrTrailing.
 func (m *Response) SetStrict(strict bool) { m.c.Strict = strict }
 
-// SetIndexLimit limits the memory that Parse may take, in words of 4 bytes; 0 means the
-// default. Call it before Parse.
-func (m *Response) SetIndexLimit(words int) { m.c.Limit, m.c.Index = words, nil }
+// SetIndexLimit replaces the default bound of Parse: see [fastcodec.ErrIndexLimit]. A
+// body may then have n small elements, and an index of n words of 4 bytes. 0 restores
+// the default.
+func (m *Response) SetIndexLimit(n int) { m.c.SetLimit(n) }
 
 // ResponseFilterResult is the result for a filter. It is Kafka's DeleteAclsFilterResult.
 //
@@ -231,6 +232,7 @@ func parseResponseFlexible(m *view.Core, s *[3]uint32) int {
 		return -1
 	}
 	if count > 0 {
+		m.Cost += int64(count) * max(98, view.LeastCost)
 		if off = parseResponseFilterResultFlexible(m, off, count, base); off < 0 {
 			return m.In("FilterResults", -1)
 		}
@@ -256,6 +258,7 @@ func parseResponseLegacy(m *view.Core, s *[3]uint32) int {
 		return -1
 	}
 	if count > 0 {
+		m.Cost += int64(count) * max(98, view.LeastCost)
 		if off = parseResponseFilterResultLegacy(m, off, count, base); off < 0 {
 			return m.In("FilterResults", -1)
 		}
@@ -292,6 +295,7 @@ func parseResponseFilterResultFlexible(m *view.Core, off, n int, at uint32) int 
 			return -1
 		}
 		if count > 0 {
+			m.Cost += int64(count) * max(162, view.LeastCost)
 			if off = parseResponseMatchingACLFlexible(m, off, count, base); off < 0 {
 				return m.In("MatchingAcls", i)
 			}
@@ -336,6 +340,7 @@ func parseResponseFilterResultLegacy(m *view.Core, off, n int, at uint32) int {
 			return -1
 		}
 		if count > 0 {
+			m.Cost += int64(count) * max(162, view.LeastCost)
 			if off = parseResponseMatchingACLLegacy(m, off, count, base); off < 0 {
 				return m.In("MatchingAcls", i)
 			}

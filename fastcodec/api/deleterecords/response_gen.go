@@ -32,7 +32,7 @@ func (m *Response) Parse(body []byte, version int16) error {
 	} else {
 		m.c.End = parseResponseLegacy(&m.c, &m.s)
 	}
-	if m.c.End < 0 || m.c.Strict && m.c.End < len(body) {
+	if m.c.End < 0 || m.c.Strict && m.c.End < len(body) || m.c.Cost > view.FreeCost {
 		return m.c.Failed("DeleteRecordsResponse")
 	}
 	return nil
@@ -87,9 +87,10 @@ func (m *Response) Trailing() []byte { return m.c.Trailing() }
 // SetStrict sets whether Parse refuses trailing bytes, with fastcodec.ErrTrailing.
 func (m *Response) SetStrict(strict bool) { m.c.Strict = strict }
 
-// SetIndexLimit limits the memory that Parse may take, in words of 4 bytes; 0 means the
-// default. Call it before Parse.
-func (m *Response) SetIndexLimit(words int) { m.c.Limit, m.c.Index = words, nil }
+// SetIndexLimit replaces the default bound of Parse: see [fastcodec.ErrIndexLimit]. A
+// body may then have n small elements, and an index of n words of 4 bytes. 0 restores
+// the default.
+func (m *Response) SetIndexLimit(n int) { m.c.SetLimit(n) }
 
 // ResponseTopic is a topic, with its results. It is Kafka's DeleteRecordsTopicResult.
 //
@@ -222,6 +223,7 @@ func parseResponseFlexible(m *view.Core, s *[3]uint32) int {
 		return -1
 	}
 	if count > 0 {
+		m.Cost += int64(count) * max(92, view.LeastCost)
 		if off = parseResponseTopicFlexible(m, off, count, base); off < 0 {
 			return m.In("Topics", -1)
 		}
@@ -247,6 +249,7 @@ func parseResponseLegacy(m *view.Core, s *[3]uint32) int {
 		return -1
 	}
 	if count > 0 {
+		m.Cost += int64(count) * max(92, view.LeastCost)
 		if off = parseResponseTopicLegacy(m, off, count, base); off < 0 {
 			return m.In("Topics", -1)
 		}
@@ -281,6 +284,7 @@ func parseResponseTopicFlexible(m *view.Core, off, n int, at uint32) int {
 		} else if off, count, base = m.Strided(off, 14, fault.CompactCount, "PartitionIndex:4 LowWatermark:8 ErrorCode:2", "Partitions", i); off < 0 {
 			return -1
 		}
+		m.Cost += int64(count) * max(38, view.LeastCost)
 		s = (*[5]uint32)(m.Index[at:])
 		s[2], s[3], s[4] = uint32(count), base, uint32(off)
 		if off < len(b) && b[off] == 0 {
@@ -308,6 +312,7 @@ func parseResponseTopicLegacy(m *view.Core, off, n int, at uint32) int {
 		} else if off, count, base = m.Strided(off, 14, fault.Count32, "PartitionIndex:4 LowWatermark:8 ErrorCode:2", "Partitions", i); off < 0 {
 			return -1
 		}
+		m.Cost += int64(count) * max(38, view.LeastCost)
 		s = (*[5]uint32)(m.Index[at:])
 		s[2], s[3] = uint32(count), base
 		at += 5

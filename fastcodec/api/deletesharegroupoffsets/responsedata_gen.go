@@ -144,6 +144,9 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 	}
 	mem.common.Reset()
 	clear(mem.slabResponseTopic.Used)
+	if mem.slabResponseTopic.Large != nil {
+		mem.slabResponseTopic.Park(&mem.common)
+	}
 	mem.slabResponseTopic.Used, mem.slabResponseTopic.Old, mem.slabResponseTopic.Gaps = mem.slabResponseTopic.Used[:0], nil, 0
 	return mem
 }

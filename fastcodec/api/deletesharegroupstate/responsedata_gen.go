@@ -339,7 +339,13 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 	}
 	mem.common.Reset()
 	mem.topics.Reset()
+	if mem.slabResponseTopic.Large != nil {
+		mem.slabResponseTopic.Park(&mem.common)
+	}
 	mem.slabResponseTopic.Used, mem.slabResponseTopic.Old, mem.slabResponseTopic.Gaps = mem.slabResponseTopic.Used[:0], nil, 0
+	if mem.slabResponsePartition.Large != nil {
+		mem.slabResponsePartition.Park(&mem.common)
+	}
 	mem.slabResponsePartition.Used, mem.slabResponsePartition.Old, mem.slabResponsePartition.Gaps = mem.slabResponsePartition.Used[:0], nil, 0
 	return mem
 }
@@ -358,7 +364,13 @@ func (x *ResponseData) Reset() {
 		mem = x.resetMemory()
 	} else {
 		mem.topics.Waste = encode.Waste{}
+		if mem.slabResponseTopic.Large != nil {
+			mem.slabResponseTopic.Park(&mem.common)
+		}
 		mem.slabResponseTopic.Used, mem.slabResponseTopic.Old, mem.slabResponseTopic.Gaps = mem.slabResponseTopic.Used[:0], nil, 0
+		if mem.slabResponsePartition.Large != nil {
+			mem.slabResponsePartition.Park(&mem.common)
+		}
 		mem.slabResponsePartition.Used, mem.slabResponsePartition.Old, mem.slabResponsePartition.Gaps = mem.slabResponsePartition.Used[:0], nil, 0
 	}
 	oldTopics := len(x.Topics)

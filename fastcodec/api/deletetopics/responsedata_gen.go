@@ -61,8 +61,7 @@ func (x *ResponseData) MessageName() string {
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It
 // also fails if it would overwrite a body that x borrows from. Slices that you assigned
 // must not lie in the spare capacity of dst; only the build tag kafkawiredebug checks
-// that. If x was filled from a parsed message, it fails rather than write a topic
-// without its name or id.
+// that.
 func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: version >= 4}
 	if mem := encode.Hidden(x.mem); mem != nil && mem.common.Near(dst) {
@@ -96,9 +95,6 @@ func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 			dst = appendResponseTopics(dst, x.Topics, e)
 		}
 		dst = e.Tags(dst, x.UnknownTags)
-		if mem := encode.Hidden(x.mem); e.LostTopic && mem != nil && mem.common.Parsed {
-			e.Failed, e.Parsed = true, true
-		}
 		if !e.Failed {
 			return dst, nil
 		}
@@ -141,7 +137,7 @@ func appendResponseTopics(dst []byte, all []ResponseTopicData, e *encode.Encoder
 
 func (x *ResponseTopicData) append(dst []byte, e *encode.Encoder) []byte {
 	if e.Version < 6 && len(x.Topic) == 0 && x.TopicID != (fastcodec.UUID{}) {
-		e.LostTopic = true
+		e.Failed = true
 	}
 	dst = e.String(dst, x.Topic, e.Version >= 6)
 	if e.Version >= 6 {
@@ -171,6 +167,9 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 	}
 	mem.common.Reset()
 	clear(mem.slabResponseTopic.Used)
+	if mem.slabResponseTopic.Large != nil {
+		mem.slabResponseTopic.Park(&mem.common)
+	}
 	mem.slabResponseTopic.Used, mem.slabResponseTopic.Old, mem.slabResponseTopic.Gaps = mem.slabResponseTopic.Used[:0], nil, 0
 	return mem
 }

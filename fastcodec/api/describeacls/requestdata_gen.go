@@ -11,8 +11,7 @@ import (
 )
 
 // RequestData is a Request to write. Its zero value has Kafka's defaults except for
-// ResourceNameFilter, PatternTypeFilter, PrincipalFilter and HostFilter, which
-// NewRequestData sets.
+// PatternTypeFilter, which NewRequestData sets.
 type RequestData struct {
 	// ResourceTypeFilter is the resource type to match: 1 any, 2 topic, 3 group, 4 cluster,
 	// 5 transactional ID, 6 delegation token, 7 user. See the constants such as
@@ -42,18 +41,12 @@ type RequestData struct {
 	mem []memoryRequest // see encode.Hidden
 }
 
-// NewRequestData returns a RequestData with Kafka's defaults. ResourceNameFilter is
-// empty, which selects none; nil selects all. Where you have no value of your own, set
-// ResourceTypeFilter to 1, PatternTypeFilter to 1, PrincipalFilter to nil, HostFilter to
-// nil, Operation to 1 and PermissionType to 1.
-func NewRequestData() RequestData {
-	return RequestData{
-		ResourceNameFilter: []byte{},
-		PatternTypeFilter:  3,
-		PrincipalFilter:    []byte{},
-		HostFilter:         []byte{},
-	}
-}
+// NewRequestData returns a RequestData with Kafka's defaults. Unlike in Kafka's schema,
+// ResourceNameFilter is nil. Unlike in Kafka's schema, PrincipalFilter is nil. Unlike in
+// Kafka's schema, HostFilter is nil. Where you have no value of your own, set
+// ResourceTypeFilter to 1, PatternTypeFilter to 1, Operation to 1 and PermissionType to
+// 1.
+func NewRequestData() RequestData { return RequestData{PatternTypeFilter: 3} }
 
 // APIKey returns fastcodec.DescribeACLs.
 func (x *RequestData) APIKey() fastcodec.APIKey { return fastcodec.DescribeACLs }
@@ -174,10 +167,7 @@ func (x *RequestData) Reset() {
 	}
 	kept := x.mem
 	*x = RequestData{}
-	x.ResourceNameFilter = []byte{}
 	x.PatternTypeFilter = 3
-	x.PrincipalFilter = []byte{}
-	x.HostFilter = []byte{}
 	x.mem = kept
 }
 
@@ -192,9 +182,6 @@ func (x *RequestData) Reset() {
 // That lets you keep an array: set its field to nil or another slice, and don't assign
 // it back. If you filter the enclosing array first, use slices.DeleteFunc, which leaves
 // no second reference beyond the length.
-//
-// Tiny elements and tags take far more memory in d than in the body. If clients are
-// untrusted, see "Memory per request" in SECURITY.md.
 func (m *Request) CopyTo(d *RequestData) {
 	if mem := encode.Hidden(d.mem); mem != nil && mem.owner == d {
 		if !mem.common.HasTags() {
@@ -212,9 +199,6 @@ func (m *Request) CopyTo(d *RequestData) {
 //
 // Begin edits with BorrowTo. It reuses all arrays that d made, even those that were
 // filtered, replaced or taken out of their fields.
-//
-// Tiny elements and tags take far more memory in d than in the body. If clients are
-// untrusted, see "Memory per request" in SECURITY.md.
 func (m *Request) BorrowTo(d *RequestData) {
 	mem := d.resetMemory()
 	mem.common.Borrow(m.Body())

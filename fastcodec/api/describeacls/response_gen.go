@@ -33,7 +33,7 @@ func (m *Response) Parse(body []byte, version int16) error {
 	} else {
 		m.c.End = parseResponseLegacy(&m.c, &m.s)
 	}
-	if m.c.End < 0 || m.c.Strict && m.c.End < len(body) {
+	if m.c.End < 0 || m.c.Strict && m.c.End < len(body) || m.c.Cost > view.FreeCost {
 		return m.c.Failed("DescribeAclsResponse")
 	}
 	return nil
@@ -77,9 +77,10 @@ func (m *Response) Trailing() []byte { return m.c.Trailing() }
 // SetStrict sets whether Parse refuses trailing bytes, with fastcodec.ErrTrailing.
 func (m *Response) SetStrict(strict bool) { m.c.Strict = strict }
 
-// SetIndexLimit limits the memory that Parse may take, in words of 4 bytes; 0 means the
-// default. Call it before Parse.
-func (m *Response) SetIndexLimit(words int) { m.c.Limit, m.c.Index = words, nil }
+// SetIndexLimit replaces the default bound of Parse: see [fastcodec.ErrIndexLimit]. A
+// body may then have n small elements, and an index of n words of 4 bytes. 0 restores
+// the default.
+func (m *Response) SetIndexLimit(n int) { m.c.SetLimit(n) }
 
 // ResponseResource is a resource, with its ACLs. It is Kafka's DescribeAclsResource.
 //
@@ -230,6 +231,7 @@ func parseResponseFlexible(m *view.Core, s *[5]uint32) int {
 		return -1
 	}
 	if count > 0 {
+		m.Cost += int64(count) * max(98, view.LeastCost)
 		if off = parseResponseResourceFlexible(m, off, count, base); off < 0 {
 			return m.In("Resources", -1)
 		}
@@ -264,6 +266,7 @@ func parseResponseLegacy(m *view.Core, s *[5]uint32) int {
 		return -1
 	}
 	if count > 0 {
+		m.Cost += int64(count) * max(98, view.LeastCost)
 		if off = parseResponseResourceLegacy(m, off, count, base); off < 0 {
 			return m.In("Resources", -1)
 		}
@@ -301,6 +304,7 @@ func parseResponseResourceFlexible(m *view.Core, off, n int, at uint32) int {
 			return -1
 		}
 		if count > 0 {
+			m.Cost += int64(count) * max(90, view.LeastCost)
 			if off = parseResponseACLFlexible(m, off, count, base); off < 0 {
 				return m.In("Acls", i)
 			}
@@ -350,6 +354,7 @@ func parseResponseResourceLegacy(m *view.Core, off, n int, at uint32) int {
 			return -1
 		}
 		if count > 0 {
+			m.Cost += int64(count) * max(90, view.LeastCost)
 			if off = parseResponseACLLegacy(m, off, count, base); off < 0 {
 				return m.In("Acls", i)
 			}

@@ -34,7 +34,7 @@ func (m *Response) Parse(body []byte, version int16) error {
 	} else {
 		m.c.End = parseResponseLegacy(&m.c, &m.s)
 	}
-	if m.c.End < 0 || m.c.Strict && m.c.End < len(body) {
+	if m.c.End < 0 || m.c.Strict && m.c.End < len(body) || m.c.Cost > view.FreeCost {
 		return m.c.Failed("DescribeClientQuotasResponse")
 	}
 	return nil
@@ -78,9 +78,10 @@ func (m *Response) Trailing() []byte { return m.c.Trailing() }
 // SetStrict sets whether Parse refuses trailing bytes, with fastcodec.ErrTrailing.
 func (m *Response) SetStrict(strict bool) { m.c.Strict = strict }
 
-// SetIndexLimit limits the memory that Parse may take, in words of 4 bytes; 0 means the
-// default. Call it before Parse.
-func (m *Response) SetIndexLimit(words int) { m.c.Limit, m.c.Index = words, nil }
+// SetIndexLimit replaces the default bound of Parse: see [fastcodec.ErrIndexLimit]. A
+// body may then have n small elements, and an index of n words of 4 bytes. 0 restores
+// the default.
+func (m *Response) SetIndexLimit(n int) { m.c.SetLimit(n) }
 
 // ResponseEntry is an owner, with its quotas. It is Kafka's EntryData.
 //
@@ -253,6 +254,7 @@ func parseResponseFlexible(m *view.Core, s *[5]uint32) int {
 		return -1
 	}
 	if count > 0 {
+		m.Cost += int64(count) * max(92, view.LeastCost)
 		if off = parseResponseEntryFlexible(m, off, count, base); off < 0 {
 			return m.In("Entries", -1)
 		}
@@ -287,6 +289,7 @@ func parseResponseLegacy(m *view.Core, s *[5]uint32) int {
 		return -1
 	}
 	if count > 0 {
+		m.Cost += int64(count) * max(92, view.LeastCost)
 		if off = parseResponseEntryLegacy(m, off, count, base); off < 0 {
 			return m.In("Entries", -1)
 		}
@@ -309,6 +312,7 @@ func parseResponseEntryFlexible(m *view.Core, off, n int, at uint32) int {
 			return -1
 		}
 		if count > 0 {
+			m.Cost += int64(count) * max(88, view.LeastCost)
 			if off = parseResponseEntityFlexible(m, off, count, base); off < 0 {
 				return m.In("Entity", i)
 			}
@@ -325,6 +329,7 @@ func parseResponseEntryFlexible(m *view.Core, off, n int, at uint32) int {
 			return -1
 		}
 		if count > 0 {
+			m.Cost += int64(count) * max(64, view.LeastCost)
 			if off = parseResponseValueFlexible(m, off, count, base); off < 0 {
 				return m.In("Values", i)
 			}
@@ -355,6 +360,7 @@ func parseResponseEntryLegacy(m *view.Core, off, n int, at uint32) int {
 			return -1
 		}
 		if count > 0 {
+			m.Cost += int64(count) * max(88, view.LeastCost)
 			if off = parseResponseEntityLegacy(m, off, count, base); off < 0 {
 				return m.In("Entity", i)
 			}
@@ -371,6 +377,7 @@ func parseResponseEntryLegacy(m *view.Core, off, n int, at uint32) int {
 			return -1
 		}
 		if count > 0 {
+			m.Cost += int64(count) * max(64, view.LeastCost)
 			if off = parseResponseValueLegacy(m, off, count, base); off < 0 {
 				return m.In("Values", i)
 			}

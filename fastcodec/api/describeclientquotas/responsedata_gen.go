@@ -248,10 +248,19 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 		clear(mem.slabResponseEntry.Used)
 	}
 	mem.common.Reset()
+	if mem.slabResponseEntry.Large != nil {
+		mem.slabResponseEntry.Park(&mem.common)
+	}
 	mem.slabResponseEntry.Used, mem.slabResponseEntry.Old, mem.slabResponseEntry.Gaps = mem.slabResponseEntry.Used[:0], nil, 0
 	clear(mem.slabResponseEntity.Used)
+	if mem.slabResponseEntity.Large != nil {
+		mem.slabResponseEntity.Park(&mem.common)
+	}
 	mem.slabResponseEntity.Used, mem.slabResponseEntity.Old, mem.slabResponseEntity.Gaps = mem.slabResponseEntity.Used[:0], nil, 0
 	clear(mem.slabResponseValue.Used)
+	if mem.slabResponseValue.Large != nil {
+		mem.slabResponseValue.Park(&mem.common)
+	}
 	mem.slabResponseValue.Used, mem.slabResponseValue.Old, mem.slabResponseValue.Gaps = mem.slabResponseValue.Used[:0], nil, 0
 	return mem
 }

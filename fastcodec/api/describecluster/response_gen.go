@@ -34,7 +34,7 @@ func (m *Response) Parse(body []byte, version int16) error {
 		}
 	}
 	m.c.End = parseResponseFlexible(&m.c, &m.s)
-	if m.c.End < 0 || m.c.Strict && m.c.End < len(body) {
+	if m.c.End < 0 || m.c.Strict && m.c.End < len(body) || m.c.Cost > view.FreeCost {
 		return m.c.Failed("DescribeClusterResponse")
 	}
 	return nil
@@ -99,9 +99,10 @@ func (m *Response) Trailing() []byte { return m.c.Trailing() }
 // SetStrict sets whether Parse refuses trailing bytes, with fastcodec.ErrTrailing.
 func (m *Response) SetStrict(strict bool) { m.c.Strict = strict }
 
-// SetIndexLimit limits the memory that Parse may take, in words of 4 bytes; 0 means the
-// default. Call it before Parse.
-func (m *Response) SetIndexLimit(words int) { m.c.Limit, m.c.Index = words, nil }
+// SetIndexLimit replaces the default bound of Parse: see [fastcodec.ErrIndexLimit]. A
+// body may then have n small elements, and an index of n words of 4 bytes. 0 restores
+// the default.
+func (m *Response) SetIndexLimit(n int) { m.c.SetLimit(n) }
 
 // ResponseBroker is a broker or controller, with its address. It is Kafka's
 // DescribeClusterBroker.
@@ -218,6 +219,7 @@ func parseResponseFlexible(m *view.Core, s *[7]uint32) int {
 		return -1
 	}
 	if count > 0 {
+		m.Cost += int64(count) * max(101, view.LeastCost)
 		if off = parseResponseBrokerFlexible(m, off, count, base); off < 0 {
 			return m.In("Brokers", -1)
 		}

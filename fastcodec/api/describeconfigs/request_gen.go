@@ -38,7 +38,7 @@ func (m *Request) Parse(body []byte, version int16) error {
 	} else {
 		m.c.End = parseRequestLegacy(&m.c, &m.s)
 	}
-	if m.c.End < 0 || m.c.Strict && m.c.End < len(body) {
+	if m.c.End < 0 || m.c.Strict && m.c.End < len(body) || m.c.Cost > view.FreeCost {
 		return m.c.Failed("DescribeConfigsRequest")
 	}
 	return nil
@@ -88,9 +88,10 @@ func (m *Request) Trailing() []byte { return m.c.Trailing() }
 // SetStrict sets whether Parse refuses trailing bytes, with fastcodec.ErrTrailing.
 func (m *Request) SetStrict(strict bool) { m.c.Strict = strict }
 
-// SetIndexLimit limits the memory that Parse may take, in words of 4 bytes; 0 means the
-// default. Call it before Parse.
-func (m *Request) SetIndexLimit(words int) { m.c.Limit, m.c.Index = words, nil }
+// SetIndexLimit replaces the default bound of Parse: see [fastcodec.ErrIndexLimit]. A
+// body may then have n small elements, and an index of n words of 4 bytes. 0 restores
+// the default.
+func (m *Request) SetIndexLimit(n int) { m.c.SetLimit(n) }
 
 // RequestResource is a resource to return the settings of. It is Kafka's
 // DescribeConfigsResource.
@@ -158,6 +159,7 @@ func parseRequestFlexible(m *view.Core, s *[3]uint32) int {
 		return -1
 	}
 	if count > 0 {
+		m.Cost += int64(count) * max(97, view.LeastCost)
 		if off = parseRequestResourceFlexible(m, off, count, base); off < 0 {
 			return m.In("Resources", -1)
 		}
@@ -190,6 +192,7 @@ func parseRequestLegacy(m *view.Core, s *[3]uint32) int {
 		return -1
 	}
 	if count > 0 {
+		m.Cost += int64(count) * max(97, view.LeastCost)
 		if off = parseRequestResourceLegacy(m, off, count, base); off < 0 {
 			return m.In("Resources", -1)
 		}
@@ -227,6 +230,7 @@ func parseRequestResourceFlexible(m *view.Core, off, n int, at uint32) int {
 			return -1
 		}
 		if count > 0 {
+			m.Cost += int64(count) * view.LeastCost
 			if off = m.StringElements(off, count, base, fault.CompactString, "ConfigurationKeys", i); off < 0 {
 				return -1
 			}
@@ -268,6 +272,7 @@ func parseRequestResourceLegacy(m *view.Core, off, n int, at uint32) int {
 			return -1
 		}
 		if count > 0 {
+			m.Cost += int64(count) * view.LeastCost
 			if off = m.StringElements(off, count, base, fault.String16, "ConfigurationKeys", i); off < 0 {
 				return -1
 			}

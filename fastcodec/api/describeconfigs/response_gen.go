@@ -32,7 +32,7 @@ func (m *Response) Parse(body []byte, version int16) error {
 	} else {
 		m.c.End = parseResponseLegacy(&m.c, &m.s)
 	}
-	if m.c.End < 0 || m.c.Strict && m.c.End < len(body) {
+	if m.c.End < 0 || m.c.Strict && m.c.End < len(body) || m.c.Cost > view.FreeCost {
 		return m.c.Failed("DescribeConfigsResponse")
 	}
 	return nil
@@ -69,9 +69,10 @@ func (m *Response) Trailing() []byte { return m.c.Trailing() }
 // SetStrict sets whether Parse refuses trailing bytes, with fastcodec.ErrTrailing.
 func (m *Response) SetStrict(strict bool) { m.c.Strict = strict }
 
-// SetIndexLimit limits the memory that Parse may take, in words of 4 bytes; 0 means the
-// default. Call it before Parse.
-func (m *Response) SetIndexLimit(words int) { m.c.Limit, m.c.Index = words, nil }
+// SetIndexLimit replaces the default bound of Parse: see [fastcodec.ErrIndexLimit]. A
+// body may then have n small elements, and an index of n words of 4 bytes. 0 restores
+// the default.
+func (m *Response) SetIndexLimit(n int) { m.c.SetLimit(n) }
 
 // ResponseResult is a resource, with its settings. It is Kafka's DescribeConfigsResult.
 //
@@ -315,6 +316,7 @@ func parseResponseFlexible(m *view.Core, s *[3]uint32) int {
 		return -1
 	}
 	if count > 0 {
+		m.Cost += int64(count) * max(131, view.LeastCost)
 		if off = parseResponseResultFlexible(m, off, count, base); off < 0 {
 			return m.In("Results", -1)
 		}
@@ -340,6 +342,7 @@ func parseResponseLegacy(m *view.Core, s *[3]uint32) int {
 		return -1
 	}
 	if count > 0 {
+		m.Cost += int64(count) * max(131, view.LeastCost)
 		if off = parseResponseResultLegacy(m, off, count, base); off < 0 {
 			return m.In("Results", -1)
 		}
@@ -386,6 +389,7 @@ func parseResponseResultFlexible(m *view.Core, off, n int, at uint32) int {
 			return -1
 		}
 		if count > 0 {
+			m.Cost += int64(count) * max(161, view.LeastCost)
 			if off = parseResponseConfigFlexible(m, off, count, base); off < 0 {
 				return m.In("Configs", i)
 			}
@@ -440,6 +444,7 @@ func parseResponseResultLegacy(m *view.Core, off, n int, at uint32) int {
 			return -1
 		}
 		if count > 0 {
+			m.Cost += int64(count) * max(161, view.LeastCost)
 			if off = parseResponseConfigLegacy(m, off, count, base); off < 0 {
 				return m.In("Configs", i)
 			}
@@ -484,6 +489,7 @@ func parseResponseConfigFlexible(m *view.Core, off, n int, at uint32) int {
 			return -1
 		}
 		if count > 0 {
+			m.Cost += int64(count) * max(89, view.LeastCost)
 			if off = parseResponseSynonymFlexible(m, off, count, base); off < 0 {
 				return m.In("Synonyms", i)
 			}
@@ -551,6 +557,7 @@ func parseResponseConfigLegacy(m *view.Core, off, n int, at uint32) int {
 				return -1
 			}
 			if count > 0 {
+				m.Cost += int64(count) * max(89, view.LeastCost)
 				if off = parseResponseSynonymLegacy(m, off, count, base); off < 0 {
 					return m.In("Synonyms", i)
 				}

@@ -33,7 +33,7 @@ func (m *Response) Parse(body []byte, version int16) error {
 	} else {
 		m.c.End = parseResponseLegacy(&m.c, &m.s)
 	}
-	if m.c.End < 0 || m.c.Strict && m.c.End < len(body) {
+	if m.c.End < 0 || m.c.Strict && m.c.End < len(body) || m.c.Cost > view.FreeCost {
 		return m.c.Failed("DescribeDelegationTokenResponse")
 	}
 	return nil
@@ -74,9 +74,10 @@ func (m *Response) Trailing() []byte { return m.c.Trailing() }
 // SetStrict sets whether Parse refuses trailing bytes, with fastcodec.ErrTrailing.
 func (m *Response) SetStrict(strict bool) { m.c.Strict = strict }
 
-// SetIndexLimit limits the memory that Parse may take, in words of 4 bytes; 0 means the
-// default. Call it before Parse.
-func (m *Response) SetIndexLimit(words int) { m.c.Limit, m.c.Index = words, nil }
+// SetIndexLimit replaces the default bound of Parse: see [fastcodec.ErrIndexLimit]. A
+// body may then have n small elements, and an index of n words of 4 bytes. 0 restores
+// the default.
+func (m *Response) SetIndexLimit(n int) { m.c.SetLimit(n) }
 
 // ResponseToken is a token, including its secret. It is Kafka's
 // DescribedDelegationToken.
@@ -236,6 +237,7 @@ func parseResponseFlexible(m *view.Core, s *[3]uint32) int {
 		return -1
 	}
 	if count > 0 {
+		m.Cost += int64(count) * max(276, view.LeastCost)
 		if off = parseResponseTokenFlexible(m, off, count, base); off < 0 {
 			return m.In("Tokens", -1)
 		}
@@ -265,6 +267,7 @@ func parseResponseLegacy(m *view.Core, s *[3]uint32) int {
 		return -1
 	}
 	if count > 0 {
+		m.Cost += int64(count) * max(276, view.LeastCost)
 		if off = parseResponseTokenLegacy(m, off, count, base); off < 0 {
 			return m.In("Tokens", -1)
 		}
@@ -340,6 +343,7 @@ func parseResponseTokenFlexible(m *view.Core, off, n int, at uint32) int {
 			return -1
 		}
 		if count > 0 {
+			m.Cost += int64(count) * max(88, view.LeastCost)
 			if off = parseResponseRenewerFlexible(m, off, count, base); off < 0 {
 				return m.In("Renewers", i)
 			}
@@ -399,6 +403,7 @@ func parseResponseTokenLegacy(m *view.Core, off, n int, at uint32) int {
 			return -1
 		}
 		if count > 0 {
+			m.Cost += int64(count) * max(88, view.LeastCost)
 			if off = parseResponseRenewerLegacy(m, off, count, base); off < 0 {
 				return m.In("Renewers", i)
 			}

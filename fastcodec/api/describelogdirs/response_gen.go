@@ -33,7 +33,7 @@ func (m *Response) Parse(body []byte, version int16) error {
 	} else {
 		m.c.End = parseResponseLegacy(&m.c, &m.s)
 	}
-	if m.c.End < 0 || m.c.Strict && m.c.End < len(body) {
+	if m.c.End < 0 || m.c.Strict && m.c.End < len(body) || m.c.Cost > view.FreeCost {
 		return m.c.Failed("DescribeLogDirsResponse")
 	}
 	return nil
@@ -100,9 +100,10 @@ func (m *Response) Trailing() []byte { return m.c.Trailing() }
 // SetStrict sets whether Parse refuses trailing bytes, with fastcodec.ErrTrailing.
 func (m *Response) SetStrict(strict bool) { m.c.Strict = strict }
 
-// SetIndexLimit limits the memory that Parse may take, in words of 4 bytes; 0 means the
-// default. Call it before Parse.
-func (m *Response) SetIndexLimit(words int) { m.c.Limit, m.c.Index = words, nil }
+// SetIndexLimit replaces the default bound of Parse: see [fastcodec.ErrIndexLimit]. A
+// body may then have n small elements, and an index of n words of 4 bytes. 0 restores
+// the default.
+func (m *Response) SetIndexLimit(n int) { m.c.SetLimit(n) }
 
 // ResponseResult is a log directory, with its replicas. It is Kafka's
 // DescribeLogDirsResult.
@@ -363,6 +364,7 @@ func parseResponseFlexible(m *view.Core, s *[3]uint32) int {
 		return -1
 	}
 	if count > 0 {
+		m.Cost += int64(count) * max(115, view.LeastCost)
 		if off = parseResponseResultFlexible(m, off, count, base); off < 0 {
 			return m.In("Results", -1)
 		}
@@ -388,6 +390,7 @@ func parseResponseLegacy(m *view.Core, s *[3]uint32) int {
 		return -1
 	}
 	if count > 0 {
+		m.Cost += int64(count) * max(115, view.LeastCost)
 		if off = parseResponseResultLegacy(m, off, count, base); off < 0 {
 			return m.In("Results", -1)
 		}
@@ -428,6 +431,7 @@ func parseResponseResultFlexible(m *view.Core, off, n int, at uint32) int {
 			return -1
 		}
 		if count > 0 {
+			m.Cost += int64(count) * max(92, view.LeastCost)
 			if off = parseResponseTopicFlexible(m, off, count, base); off < 0 {
 				return m.In("Topics", i)
 			}
@@ -473,6 +477,7 @@ func parseResponseResultLegacy(m *view.Core, off, n int, at uint32) int {
 			return -1
 		}
 		if count > 0 {
+			m.Cost += int64(count) * max(92, view.LeastCost)
 			if off = parseResponseTopicLegacy(m, off, count, base); off < 0 {
 				return m.In("Topics", i)
 			}
@@ -510,6 +515,7 @@ func parseResponseTopicFlexible(m *view.Core, off, n int, at uint32) int {
 		} else if off, count, base = m.Strided(off, 21, fault.CompactCount, "PartitionIndex:4 PartitionSize:8 OffsetLag:8 IsFutureKey:1", "Partitions", i); off < 0 {
 			return -1
 		}
+		m.Cost += int64(count) * max(45, view.LeastCost)
 		s = (*[5]uint32)(m.Index[at:])
 		s[2], s[3], s[4] = uint32(count), base, uint32(off)
 		if off < len(b) && b[off] == 0 {
@@ -537,6 +543,7 @@ func parseResponseTopicLegacy(m *view.Core, off, n int, at uint32) int {
 		} else if off, count, base = m.Strided(off, 21, fault.Count32, "PartitionIndex:4 PartitionSize:8 OffsetLag:8 IsFutureKey:1", "Partitions", i); off < 0 {
 			return -1
 		}
+		m.Cost += int64(count) * max(45, view.LeastCost)
 		s = (*[5]uint32)(m.Index[at:])
 		s[2], s[3] = uint32(count), base
 		at += 5

@@ -17,7 +17,7 @@ type ResponseData struct {
 	ThrottleTimeMs int32
 	// ErrorCode is the error that affects the whole request; 0 if there is none. From
 	// version 3.
-	ErrorCode fastcodec.ErrorCode `kafka:"ErrorCode 3+ ignorable"`
+	ErrorCode fastcodec.ErrorCode `kafka:"ErrorCode 3+ ignorable kept ErrorCode twin Results.ErrorCode"`
 	// Results are the log directories of the broker.
 	Results []ResponseResultData
 	// UnknownTags are tagged fields that the schema lacks.
@@ -136,6 +136,9 @@ func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 	}
 	if version >= 0 && version <= 5 && !e.Failed {
 		dst := dst
+		if e.Version < 3 && x.ErrorCode != 0 && !(encode.Any(x.Results, func(x *ResponseResultData) bool { return x.ErrorCode != 0 })) {
+			e.Failed = true
+		}
 		dst = binary.BigEndian.AppendUint32(dst, uint32(x.ThrottleTimeMs))
 		if e.Version >= 3 {
 			dst = binary.BigEndian.AppendUint16(dst, uint16(x.ErrorCode))
@@ -270,9 +273,18 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 	}
 	mem.common.Reset()
 	clear(mem.slabResponseResult.Used)
+	if mem.slabResponseResult.Large != nil {
+		mem.slabResponseResult.Park(&mem.common)
+	}
 	mem.slabResponseResult.Used, mem.slabResponseResult.Old, mem.slabResponseResult.Gaps = mem.slabResponseResult.Used[:0], nil, 0
 	clear(mem.slabResponseTopic.Used)
+	if mem.slabResponseTopic.Large != nil {
+		mem.slabResponseTopic.Park(&mem.common)
+	}
 	mem.slabResponseTopic.Used, mem.slabResponseTopic.Old, mem.slabResponseTopic.Gaps = mem.slabResponseTopic.Used[:0], nil, 0
+	if mem.slabResponsePartition.Large != nil {
+		mem.slabResponsePartition.Park(&mem.common)
+	}
 	mem.slabResponsePartition.Used, mem.slabResponsePartition.Old, mem.slabResponsePartition.Gaps = mem.slabResponsePartition.Used[:0], nil, 0
 	return mem
 }

@@ -28,7 +28,7 @@ func (m *Response) Parse(body []byte, version int16) error {
 		}
 	}
 	m.c.End = parseResponseFlexible(&m.c, &m.s)
-	if m.c.End < 0 || m.c.Strict && m.c.End < len(body) {
+	if m.c.End < 0 || m.c.Strict && m.c.End < len(body) || m.c.Cost > view.FreeCost {
 		return m.c.Failed("DescribeProducersResponse")
 	}
 	return nil
@@ -83,9 +83,10 @@ func (m *Response) Trailing() []byte { return m.c.Trailing() }
 // SetStrict sets whether Parse refuses trailing bytes, with fastcodec.ErrTrailing.
 func (m *Response) SetStrict(strict bool) { m.c.Strict = strict }
 
-// SetIndexLimit limits the memory that Parse may take, in words of 4 bytes; 0 means the
-// default. Call it before Parse.
-func (m *Response) SetIndexLimit(words int) { m.c.Limit, m.c.Index = words, nil }
+// SetIndexLimit replaces the default bound of Parse: see [fastcodec.ErrIndexLimit]. A
+// body may then have n small elements, and an index of n words of 4 bytes. 0 restores
+// the default.
+func (m *Response) SetIndexLimit(n int) { m.c.SetLimit(n) }
 
 // ResponseTopic is a topic, with its producers. It is Kafka's TopicResponse.
 //
@@ -282,6 +283,7 @@ func parseResponseFlexible(m *view.Core, s *[3]uint32) int {
 		return -1
 	}
 	if count > 0 {
+		m.Cost += int64(count) * max(92, view.LeastCost)
 		if off = parseResponseTopicFlexible(m, off, count, base); off < 0 {
 			return m.In("Topics", -1)
 		}
@@ -310,6 +312,7 @@ func parseResponseTopicFlexible(m *view.Core, off, n int, at uint32) int {
 			return -1
 		}
 		if count > 0 {
+			m.Cost += int64(count) * max(102, view.LeastCost)
 			if off = parseResponsePartitionFlexible(m, off, count, base); off < 0 {
 				return m.In("Partitions", i)
 			}
@@ -360,6 +363,7 @@ func parseResponsePartitionFlexible(m *view.Core, off, n int, at uint32) int {
 		} else if off, count, base = m.Strided(off, 36, fault.CompactCount, "ProducerId:8 ProducerEpoch:4 LastSequence:4 LastTimestamp:8 CoordinatorEpoch:4 CurrentTxnStartOffset:8", "ActiveProducers", i); off < 0 {
 			return -1
 		}
+		m.Cost += int64(count) * max(60, view.LeastCost)
 		s = (*[6]uint32)(m.Index[at:])
 		s[3], s[4], s[5] = uint32(count), base, uint32(off)
 		if off < len(b) && b[off] == 0 {

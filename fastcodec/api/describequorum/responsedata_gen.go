@@ -573,12 +573,27 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 	mem.common.Reset()
 	mem.topics.Reset()
 	clear(mem.slabResponseTopic.Used)
+	if mem.slabResponseTopic.Large != nil {
+		mem.slabResponseTopic.Park(&mem.common)
+	}
 	mem.slabResponseTopic.Used, mem.slabResponseTopic.Old, mem.slabResponseTopic.Gaps = mem.slabResponseTopic.Used[:0], nil, 0
+	if mem.slabResponseNode.Large != nil {
+		mem.slabResponseNode.Park(&mem.common)
+	}
 	mem.slabResponseNode.Used, mem.slabResponseNode.Old, mem.slabResponseNode.Gaps = mem.slabResponseNode.Used[:0], nil, 0
 	clear(mem.slabResponsePartition.Used)
+	if mem.slabResponsePartition.Large != nil {
+		mem.slabResponsePartition.Park(&mem.common)
+	}
 	mem.slabResponsePartition.Used, mem.slabResponsePartition.Old, mem.slabResponsePartition.Gaps = mem.slabResponsePartition.Used[:0], nil, 0
+	if mem.slabResponseReplicaState.Large != nil {
+		mem.slabResponseReplicaState.Park(&mem.common)
+	}
 	mem.slabResponseReplicaState.Used, mem.slabResponseReplicaState.Old, mem.slabResponseReplicaState.Gaps = mem.slabResponseReplicaState.Used[:0], nil, 0
 	clear(mem.slabResponseListener.Used)
+	if mem.slabResponseListener.Large != nil {
+		mem.slabResponseListener.Park(&mem.common)
+	}
 	mem.slabResponseListener.Used, mem.slabResponseListener.Old, mem.slabResponseListener.Gaps = mem.slabResponseListener.Used[:0], nil, 0
 	return mem
 }
@@ -598,8 +613,14 @@ func (x *ResponseData) Reset() {
 	} else {
 		mem.topics.Waste = encode.Waste{}
 		clear(mem.slabResponseTopic.Used)
+		if mem.slabResponseTopic.Large != nil {
+			mem.slabResponseTopic.Park(&mem.common)
+		}
 		mem.slabResponseTopic.Used, mem.slabResponseTopic.Old, mem.slabResponseTopic.Gaps = mem.slabResponseTopic.Used[:0], nil, 0
 		clear(mem.slabResponsePartition.Used)
+		if mem.slabResponsePartition.Large != nil {
+			mem.slabResponsePartition.Park(&mem.common)
+		}
 		mem.slabResponsePartition.Used, mem.slabResponsePartition.Old, mem.slabResponsePartition.Gaps = mem.slabResponsePartition.Used[:0], nil, 0
 		mem.slabResponseNode.Old = nil
 	}

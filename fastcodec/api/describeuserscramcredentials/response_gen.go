@@ -30,7 +30,7 @@ func (m *Response) Parse(body []byte, version int16) error {
 		}
 	}
 	m.c.End = parseResponseFlexible(&m.c, &m.s)
-	if m.c.End < 0 || m.c.Strict && m.c.End < len(body) {
+	if m.c.End < 0 || m.c.Strict && m.c.End < len(body) || m.c.Cost > view.FreeCost {
 		return m.c.Failed("DescribeUserScramCredentialsResponse")
 	}
 	return nil
@@ -73,9 +73,10 @@ func (m *Response) Trailing() []byte { return m.c.Trailing() }
 // SetStrict sets whether Parse refuses trailing bytes, with fastcodec.ErrTrailing.
 func (m *Response) SetStrict(strict bool) { m.c.Strict = strict }
 
-// SetIndexLimit limits the memory that Parse may take, in words of 4 bytes; 0 means the
-// default. Call it before Parse.
-func (m *Response) SetIndexLimit(words int) { m.c.Limit, m.c.Index = words, nil }
+// SetIndexLimit replaces the default bound of Parse: see [fastcodec.ErrIndexLimit]. A
+// body may then have n small elements, and an index of n words of 4 bytes. 0 restores
+// the default.
+func (m *Response) SetIndexLimit(n int) { m.c.SetLimit(n) }
 
 // ResponseResult is a user, with its credentials. It is Kafka's
 // DescribeUserScramCredentialsResult.
@@ -207,6 +208,7 @@ func parseResponseFlexible(m *view.Core, s *[5]uint32) int {
 		return -1
 	}
 	if count > 0 {
+		m.Cost += int64(count) * max(126, view.LeastCost)
 		if off = parseResponseResultFlexible(m, off, count, base); off < 0 {
 			return m.In("Results", -1)
 		}
@@ -254,6 +256,7 @@ func parseResponseResultFlexible(m *view.Core, off, n int, at uint32) int {
 		} else if off, count, base = m.Strided(off, 5, fault.CompactCount, "Mechanism:1 Iterations:4", "CredentialInfos", i); off < 0 {
 			return -1
 		}
+		m.Cost += int64(count) * max(29, view.LeastCost)
 		s = (*[7]uint32)(m.Index[at:])
 		s[4], s[5], s[6] = uint32(count), base, uint32(off)
 		if off < len(b) && b[off] == 0 {

@@ -258,10 +258,10 @@ type RequestPartitionData struct {
 	LeaderEpoch int32
 	// PreferredSuccessors are the node IDs of the voters that should become candidates,
 	// those with the longest log first. Version 0 only.
-	PreferredSuccessors []int32 `kafka:"PreferredSuccessors 0 ignorable"`
+	PreferredSuccessors []int32 `kafka:"PreferredSuccessors 0 ignorable kept PreferredSuccessors twin PreferredCandidates"`
 	// PreferredCandidates are the voters that should become candidates, those with the
 	// longest log first. Version 1 only.
-	PreferredCandidates []RequestPreferredCandidateData `kafka:"PreferredCandidates 1+ ignorable"`
+	PreferredCandidates []RequestPreferredCandidateData `kafka:"PreferredCandidates 1+ ignorable kept PreferredCandidates twin PreferredSuccessors"`
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
 }
@@ -371,7 +371,7 @@ func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 			}
 			for i := range x.Partitions {
 				x := &x.Partitions[i]
-				if n := len(dst) + 14; uint(n) <= uint(cap(dst)) && e.Version >= 1 && len(x.PreferredCandidates) == 0 && len(x.UnknownTags) == 0 {
+				if n := len(dst) + 14; uint(n) <= uint(cap(dst)) && e.Version >= 1 && len(x.PreferredCandidates) == 0 && len(x.UnknownTags) == 0 && !(len(x.PreferredSuccessors) > 0 && !(len(x.PreferredCandidates) > 0)) {
 					w := dst[len(dst):n:n]
 					binary.BigEndian.PutUint32(w[0:4], uint32(x.Partition))
 					binary.BigEndian.PutUint32(w[4:8], uint32(x.LeaderID))
@@ -381,7 +381,7 @@ func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 					dst = dst[:len(dst)+14]
 					continue
 				}
-				if n := len(dst) + 14; uint(n) <= uint(cap(dst)) && e.Version >= 1 && len(x.PreferredCandidates) == 0 && len(x.UnknownTags) == 0 {
+				if n := len(dst) + 14; uint(n) <= uint(cap(dst)) && e.Version >= 1 && len(x.PreferredCandidates) == 0 && len(x.UnknownTags) == 0 && !(len(x.PreferredSuccessors) > 0 && !(len(x.PreferredCandidates) > 0)) {
 					w := dst[len(dst):n:n]
 					binary.BigEndian.PutUint32(w[0:4], uint32(x.Partition))
 					binary.BigEndian.PutUint32(w[4:8], uint32(x.LeaderID))
@@ -391,7 +391,7 @@ func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 					dst = dst[:len(dst)+14]
 					continue
 				}
-				if f0, n := x.PreferredSuccessors, len(dst)+48; uint(n) <= uint(cap(dst)) && e.Version <= 0 && len(f0) <= 8 && len(x.UnknownTags) == 0 {
+				if f0, n := x.PreferredSuccessors, len(dst)+48; uint(n) <= uint(cap(dst)) && e.Version <= 0 && len(f0) <= 8 && len(x.UnknownTags) == 0 && !(len(x.PreferredCandidates) > 0 && !(len(x.PreferredSuccessors) > 0)) {
 					w := dst[len(dst):n:n]
 					binary.BigEndian.PutUint32(w[0:4], uint32(x.Partition))
 					binary.BigEndian.PutUint32(w[4:8], uint32(x.LeaderID))
@@ -422,6 +422,10 @@ func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 }
 
 func (x *RequestPartitionData) append(dst []byte, e *encode.Encoder) []byte {
+	if e.Version > 0 && len(x.PreferredSuccessors) > 0 && !(len(x.PreferredCandidates) > 0) ||
+		e.Version < 1 && len(x.PreferredCandidates) > 0 && !(len(x.PreferredSuccessors) > 0) {
+		e.Failed = true
+	}
 	dst = binary.BigEndian.AppendUint32(dst, uint32(x.Partition))
 	dst = binary.BigEndian.AppendUint32(dst, uint32(x.LeaderID))
 	dst = binary.BigEndian.AppendUint32(dst, uint32(x.LeaderEpoch))
@@ -499,11 +503,26 @@ func (x *RequestData) resetMemory() *memoryRequest {
 	mem.common.Reset()
 	mem.topics.Reset()
 	clear(mem.slabRequestTopic.Used)
+	if mem.slabRequestTopic.Large != nil {
+		mem.slabRequestTopic.Park(&mem.common)
+	}
 	mem.slabRequestTopic.Used, mem.slabRequestTopic.Old, mem.slabRequestTopic.Gaps = mem.slabRequestTopic.Used[:0], nil, 0
 	clear(mem.slabRequestLeaderEndpoint.Used)
+	if mem.slabRequestLeaderEndpoint.Large != nil {
+		mem.slabRequestLeaderEndpoint.Park(&mem.common)
+	}
 	mem.slabRequestLeaderEndpoint.Used, mem.slabRequestLeaderEndpoint.Old, mem.slabRequestLeaderEndpoint.Gaps = mem.slabRequestLeaderEndpoint.Used[:0], nil, 0
+	if mem.slabRequestPartition.Large != nil {
+		mem.slabRequestPartition.Park(&mem.common)
+	}
 	mem.slabRequestPartition.Used, mem.slabRequestPartition.Old, mem.slabRequestPartition.Gaps = mem.slabRequestPartition.Used[:0], nil, 0
+	if mem.slabInt32.Large != nil {
+		mem.slabInt32.Park(&mem.common)
+	}
 	mem.slabInt32.Used, mem.slabInt32.Old, mem.slabInt32.Gaps = mem.slabInt32.Used[:0], nil, 0
+	if mem.slabRequestPreferredCandidate.Large != nil {
+		mem.slabRequestPreferredCandidate.Park(&mem.common)
+	}
 	mem.slabRequestPreferredCandidate.Used, mem.slabRequestPreferredCandidate.Old, mem.slabRequestPreferredCandidate.Gaps = mem.slabRequestPreferredCandidate.Used[:0], nil, 0
 	return mem
 }
@@ -524,7 +543,13 @@ func (x *RequestData) Reset() {
 	} else {
 		mem.topics.Waste = encode.Waste{}
 		clear(mem.slabRequestTopic.Used)
+		if mem.slabRequestTopic.Large != nil {
+			mem.slabRequestTopic.Park(&mem.common)
+		}
 		mem.slabRequestTopic.Used, mem.slabRequestTopic.Old, mem.slabRequestTopic.Gaps = mem.slabRequestTopic.Used[:0], nil, 0
+		if mem.slabRequestPartition.Large != nil {
+			mem.slabRequestPartition.Park(&mem.common)
+		}
 		mem.slabRequestPartition.Used, mem.slabRequestPartition.Old, mem.slabRequestPartition.Gaps = mem.slabRequestPartition.Used[:0], nil, 0
 		mem.slabRequestLeaderEndpoint.Old = nil
 	}
@@ -552,9 +577,6 @@ func (x *RequestData) Reset() {
 // That lets you keep an array: set its field to nil or another slice, and don't assign
 // it back. If you filter the enclosing array first, use slices.DeleteFunc, which leaves
 // no second reference beyond the length.
-//
-// Tiny elements and tags take far more memory in d than in the body. If clients are
-// untrusted, see "Memory per request" in SECURITY.md.
 func (m *Request) CopyTo(d *RequestData) {
 	if mem := encode.Hidden(d.mem); mem != nil && mem.owner == d {
 		kept, made := encode.Span(d.Topics)+encode.Span(d.LeaderEndpoints), uint64(0)
@@ -601,9 +623,6 @@ func (m *Request) CopyTo(d *RequestData) {
 //
 // Begin edits with BorrowTo. It reuses all arrays that d made, even those that were
 // filtered, replaced or taken out of their fields.
-//
-// Tiny elements and tags take far more memory in d than in the body. If clients are
-// untrusted, see "Memory per request" in SECURITY.md.
 func (m *Request) BorrowTo(d *RequestData) {
 	mem := d.resetMemory()
 	mem.common.Borrow(m.Body())

@@ -33,10 +33,10 @@ type RequestData struct {
 	// IsolationLevel is the consumer's isolation level: 0 reads up to HighWatermark, 1 up to
 	// LastStableOffset; with 1, the consumer must drop aborted records itself. From version
 	// 4. See the constants such as [fastcodec.IsolationReadCommitted].
-	IsolationLevel int8 `kafka:"IsolationLevel 4+ ignorable"`
+	IsolationLevel int8 `kafka:"IsolationLevel 4+"`
 	// SessionID is the ID of the fetch session to continue, or to close if SessionEpoch is 0
 	// or -1; 0 for none. From version 7.
-	SessionID int32 `kafka:"SessionId 7+ ignorable"`
+	SessionID int32 `kafka:"SessionId 7+"`
 	// SessionEpoch is the number of this request within its fetch session; 0 asks for a new
 	// session, as after a lost response; -1 closes it or uses none. From version 7, default
 	// -1.
@@ -107,6 +107,7 @@ func (x *RequestData) AddPartition(topic []byte, id fastcodec.UUID, partition in
 	p.CurrentLeaderEpoch = -1
 	p.LastFetchedEpoch = -1
 	p.LogStartOffset = -1
+	p.PartitionMaxBytes = 1048576
 	p.HighWatermark = 9223372036854775807
 	p.Partition = partition
 	return p
@@ -318,8 +319,8 @@ type RequestTopicData struct {
 func NewRequestTopicData() RequestTopicData { return RequestTopicData{} }
 
 // RequestPartitionData is a RequestPartition to write. Its zero value has Kafka's
-// defaults except for CurrentLeaderEpoch, LastFetchedEpoch, LogStartOffset and
-// HighWatermark, which NewRequestPartitionData sets.
+// defaults except for CurrentLeaderEpoch, LastFetchedEpoch, LogStartOffset,
+// PartitionMaxBytes and HighWatermark, which NewRequestPartitionData sets.
 type RequestPartitionData struct {
 	// Partition is the number of the partition, counted from 0 within its topic.
 	Partition int32
@@ -349,13 +350,14 @@ type RequestPartitionData struct {
 	UnknownTags []fastcodec.Tag
 }
 
-// NewRequestPartitionData returns a RequestPartitionData with Kafka's defaults. Where
-// you have no value of your own, set PartitionMaxBytes to 1048576.
+// NewRequestPartitionData returns a RequestPartitionData with Kafka's defaults. Unlike
+// in Kafka's schema, PartitionMaxBytes is 1048576.
 func NewRequestPartitionData() RequestPartitionData {
 	return RequestPartitionData{
 		CurrentLeaderEpoch: -1,
 		LastFetchedEpoch:   -1,
 		LogStartOffset:     -1,
+		PartitionMaxBytes:  1048576,
 		HighWatermark:      9223372036854775807,
 	}
 }
@@ -392,8 +394,7 @@ func (x *RequestData) MessageName() string {
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It
 // also fails if it would overwrite a body that x borrows from. Slices that you assigned
 // must not lie in the spare capacity of dst; only the build tag kafkawiredebug checks
-// that. If x was filled from a parsed message, it fails rather than write a topic
-// without its name or id.
+// that.
 func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: version >= 12}
 	if mem := encode.Hidden(x.mem); mem != nil && mem.common.Near(dst) {
@@ -405,6 +406,8 @@ func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 		dst := dst
 		if e.Version > 14 && x.ReplicaID != -1 ||
 			e.Version < 15 && !x.ReplicaState.isDefault() ||
+			e.Version < 4 && x.IsolationLevel != 0 ||
+			e.Version < 7 && x.SessionID != 0 ||
 			e.Version < 7 && len(x.ForgottenTopicsData) > 0 {
 			e.Failed = true
 		}
@@ -467,11 +470,9 @@ func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 		for i := range x.Topics {
 			x := &x.Topics[i]
-			if e.Version > 12 && x.TopicID == (fastcodec.UUID{}) && len(x.Topic) > 0 {
-				e.LostTopic = true
-			}
-			if e.Version < 13 && len(x.Topic) == 0 && x.TopicID != (fastcodec.UUID{}) {
-				e.LostTopic = true
+			if e.Version > 12 && x.TopicID == (fastcodec.UUID{}) && len(x.Topic) > 0 ||
+				e.Version < 13 && len(x.Topic) == 0 && x.TopicID != (fastcodec.UUID{}) {
+				e.Failed = true
 			}
 			if f0, n := x.Topic, len(dst)+70; uint(n) <= uint(cap(dst)) && e.Version <= 11 && len(f0) <= 64 && len(x.Partitions) < 127 {
 				w := dst[len(dst):n:n]
@@ -541,9 +542,6 @@ func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 			dst = x.appendTags(dst, e)
 		} else {
 			dst = e.Tags(dst, nil)
-		}
-		if mem := encode.Hidden(x.mem); e.LostTopic && mem != nil && mem.common.Parsed {
-			e.Failed, e.Parsed = true, true
 		}
 		if !e.Failed {
 			return dst, nil
@@ -677,11 +675,9 @@ func appendRequestForgottenTopics(dst []byte, all []RequestForgottenTopicData, e
 }
 
 func (x *RequestForgottenTopicData) append(dst []byte, e *encode.Encoder) []byte {
-	if e.Version > 12 && x.TopicID == (fastcodec.UUID{}) && len(x.Topic) > 0 {
-		e.LostTopic = true
-	}
-	if e.Version < 13 && len(x.Topic) == 0 && x.TopicID != (fastcodec.UUID{}) {
-		e.LostTopic = true
+	if e.Version > 12 && x.TopicID == (fastcodec.UUID{}) && len(x.Topic) > 0 ||
+		e.Version < 13 && len(x.Topic) == 0 && x.TopicID != (fastcodec.UUID{}) {
+		e.Failed = true
 	}
 	if e.Version <= 12 {
 		dst = e.String(dst, x.Topic, false)
@@ -725,10 +721,22 @@ func (x *RequestData) resetMemory() *memoryRequest {
 	mem.common.Reset()
 	mem.topics.Reset()
 	clear(mem.slabRequestTopic.Used)
+	if mem.slabRequestTopic.Large != nil {
+		mem.slabRequestTopic.Park(&mem.common)
+	}
 	mem.slabRequestTopic.Used, mem.slabRequestTopic.Old, mem.slabRequestTopic.Gaps = mem.slabRequestTopic.Used[:0], nil, 0
 	clear(mem.slabRequestForgottenTopic.Used)
+	if mem.slabRequestForgottenTopic.Large != nil {
+		mem.slabRequestForgottenTopic.Park(&mem.common)
+	}
 	mem.slabRequestForgottenTopic.Used, mem.slabRequestForgottenTopic.Old, mem.slabRequestForgottenTopic.Gaps = mem.slabRequestForgottenTopic.Used[:0], nil, 0
+	if mem.slabRequestPartition.Large != nil {
+		mem.slabRequestPartition.Park(&mem.common)
+	}
 	mem.slabRequestPartition.Used, mem.slabRequestPartition.Old, mem.slabRequestPartition.Gaps = mem.slabRequestPartition.Used[:0], nil, 0
+	if mem.slabInt32.Large != nil {
+		mem.slabInt32.Park(&mem.common)
+	}
 	mem.slabInt32.Used, mem.slabInt32.Old, mem.slabInt32.Gaps = mem.slabInt32.Used[:0], nil, 0
 	return mem
 }
@@ -750,7 +758,13 @@ func (x *RequestData) Reset() {
 	} else {
 		mem.topics.Waste = encode.Waste{}
 		clear(mem.slabRequestTopic.Used)
+		if mem.slabRequestTopic.Large != nil {
+			mem.slabRequestTopic.Park(&mem.common)
+		}
 		mem.slabRequestTopic.Used, mem.slabRequestTopic.Old, mem.slabRequestTopic.Gaps = mem.slabRequestTopic.Used[:0], nil, 0
+		if mem.slabRequestPartition.Large != nil {
+			mem.slabRequestPartition.Park(&mem.common)
+		}
 		mem.slabRequestPartition.Used, mem.slabRequestPartition.Old, mem.slabRequestPartition.Gaps = mem.slabRequestPartition.Used[:0], nil, 0
 		mem.slabRequestForgottenTopic.Old = nil
 	}
@@ -783,9 +797,6 @@ func (x *RequestData) Reset() {
 // That lets you keep an array: set its field to nil or another slice, and don't assign
 // it back. If you filter the enclosing array first, use slices.DeleteFunc, which leaves
 // no second reference beyond the length.
-//
-// Tiny elements and tags take far more memory in d than in the body. If clients are
-// untrusted, see "Memory per request" in SECURITY.md.
 func (m *Request) CopyTo(d *RequestData) {
 	if mem := encode.Hidden(d.mem); mem != nil && mem.owner == d {
 		kept, made := encode.Span(d.Topics)+encode.Span(d.ForgottenTopicsData), uint64(0)
@@ -828,9 +839,6 @@ func (m *Request) CopyTo(d *RequestData) {
 //
 // Begin edits with BorrowTo. It reuses all arrays that d made, even those that were
 // filtered, replaced or taken out of their fields.
-//
-// Tiny elements and tags take far more memory in d than in the body. If clients are
-// untrusted, see "Memory per request" in SECURITY.md.
 func (m *Request) BorrowTo(d *RequestData) {
 	mem := d.resetMemory()
 	mem.common.Borrow(m.Body())
@@ -839,7 +847,9 @@ func (m *Request) BorrowTo(d *RequestData) {
 
 func (d *RequestData) fill(v *Request, mem *memoryRequest) {
 	d.ClusterID = v.ClusterID()
-	d.ReplicaID = v.ReplicaID()
+	if d.ReplicaID = -1; v.Version() <= 14 {
+		d.ReplicaID = v.ReplicaID()
+	}
 	d.ReplicaState.fill(v.ReplicaState(), mem)
 	d.MaxWaitMs = v.MaxWaitMs()
 	d.MinBytes = v.MinBytes()

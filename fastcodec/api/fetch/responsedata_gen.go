@@ -17,7 +17,7 @@ type ResponseData struct {
 	ThrottleTimeMs int32 `kafka:"ThrottleTimeMs 1+ ignorable"`
 	// ErrorCode is the error of the request or its session; 0 if there is none. From version
 	// 7.
-	ErrorCode fastcodec.ErrorCode `kafka:"ErrorCode 7+ ignorable"`
+	ErrorCode fastcodec.ErrorCode `kafka:"ErrorCode 7+ ignorable kept ErrorCode twin Topics.Partitions.ErrorCode"`
 	// SessionID is the ID of the fetch session to use in the next request; 0 if there is
 	// none, so that the next SessionEpoch must be 0 or -1. From version 7.
 	SessionID int32 `kafka:"SessionId 7+"`
@@ -457,8 +457,7 @@ func (x *ResponseData) MessageName() string {
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It
 // also fails if it would overwrite a body that x borrows from. Slices that you assigned
 // must not lie in the spare capacity of dst; only the build tag kafkawiredebug checks
-// that. If x was filled from a parsed message, it fails rather than write a topic
-// without its name or id.
+// that.
 func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: version >= 12}
 	if mem := encode.Hidden(x.mem); mem != nil && mem.common.Near(dst) {
@@ -469,7 +468,10 @@ func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 	if version >= 0 && version <= 18 && !e.Failed {
 		dst := dst
 		if e.Version < 7 && x.SessionID != 0 ||
-			e.Version < 16 && len(x.NodeEndpoints) > 0 {
+			e.Version < 16 && len(x.NodeEndpoints) > 0 ||
+			e.Version < 7 && x.ErrorCode != 0 && !(encode.Any(x.Topics, func(x *ResponseTopicData) bool {
+				return encode.Any(x.Partitions, func(x *ResponsePartitionData) bool { return x.ErrorCode != 0 })
+			})) {
 			e.Failed = true
 		}
 		if n := len(dst) + 11; uint(n) <= uint(cap(dst)) && e.Version >= 12 && len(x.Topics) < 127 {
@@ -508,11 +510,9 @@ func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 		for i := range x.Topics {
 			x := &x.Topics[i]
-			if e.Version > 12 && x.TopicID == (fastcodec.UUID{}) && len(x.Topic) > 0 {
-				e.LostTopic = true
-			}
-			if e.Version < 13 && len(x.Topic) == 0 && x.TopicID != (fastcodec.UUID{}) {
-				e.LostTopic = true
+			if e.Version > 12 && x.TopicID == (fastcodec.UUID{}) && len(x.Topic) > 0 ||
+				e.Version < 13 && len(x.Topic) == 0 && x.TopicID != (fastcodec.UUID{}) {
+				e.Failed = true
 			}
 			if f0, n := x.Topic, len(dst)+70; uint(n) <= uint(cap(dst)) && e.Version <= 11 && len(f0) <= 64 && len(x.Partitions) < 127 {
 				w := dst[len(dst):n:n]
@@ -647,9 +647,6 @@ func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 			dst = x.appendTags(dst, e)
 		} else {
 			dst = e.Tags(dst, nil)
-		}
-		if mem := encode.Hidden(x.mem); e.LostTopic && mem != nil && mem.common.Parsed {
-			e.Failed, e.Parsed = true, true
 		}
 		if !e.Failed {
 			return dst, nil
@@ -787,11 +784,23 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 	mem.common.Reset()
 	mem.topics.Reset()
 	clear(mem.slabResponseTopic.Used)
+	if mem.slabResponseTopic.Large != nil {
+		mem.slabResponseTopic.Park(&mem.common)
+	}
 	mem.slabResponseTopic.Used, mem.slabResponseTopic.Old, mem.slabResponseTopic.Gaps = mem.slabResponseTopic.Used[:0], nil, 0
 	clear(mem.slabResponseNodeEndpoint.Used)
+	if mem.slabResponseNodeEndpoint.Large != nil {
+		mem.slabResponseNodeEndpoint.Park(&mem.common)
+	}
 	mem.slabResponseNodeEndpoint.Used, mem.slabResponseNodeEndpoint.Old, mem.slabResponseNodeEndpoint.Gaps = mem.slabResponseNodeEndpoint.Used[:0], nil, 0
 	clear(mem.slabResponsePartition.Used)
+	if mem.slabResponsePartition.Large != nil {
+		mem.slabResponsePartition.Park(&mem.common)
+	}
 	mem.slabResponsePartition.Used, mem.slabResponsePartition.Old, mem.slabResponsePartition.Gaps = mem.slabResponsePartition.Used[:0], nil, 0
+	if mem.slabResponseAbortedTransaction.Large != nil {
+		mem.slabResponseAbortedTransaction.Park(&mem.common)
+	}
 	mem.slabResponseAbortedTransaction.Used, mem.slabResponseAbortedTransaction.Old, mem.slabResponseAbortedTransaction.Gaps = mem.slabResponseAbortedTransaction.Used[:0], nil, 0
 	return mem
 }
@@ -812,8 +821,14 @@ func (x *ResponseData) Reset() {
 	} else {
 		mem.topics.Waste = encode.Waste{}
 		clear(mem.slabResponseTopic.Used)
+		if mem.slabResponseTopic.Large != nil {
+			mem.slabResponseTopic.Park(&mem.common)
+		}
 		mem.slabResponseTopic.Used, mem.slabResponseTopic.Old, mem.slabResponseTopic.Gaps = mem.slabResponseTopic.Used[:0], nil, 0
 		clear(mem.slabResponsePartition.Used)
+		if mem.slabResponsePartition.Large != nil {
+			mem.slabResponsePartition.Park(&mem.common)
+		}
 		mem.slabResponsePartition.Used, mem.slabResponsePartition.Old, mem.slabResponsePartition.Gaps = mem.slabResponsePartition.Used[:0], nil, 0
 		mem.slabResponseNodeEndpoint.Old = nil
 	}

@@ -38,7 +38,7 @@ func (m *Request) Parse(body []byte, version int16) error {
 	} else {
 		m.c.End = parseRequestLegacy(&m.c, &m.s)
 	}
-	if m.c.End < 0 || m.c.Strict && m.c.End < len(body) {
+	if m.c.End < 0 || m.c.Strict && m.c.End < len(body) || m.c.Cost > view.FreeCost {
 		return m.c.Failed("IncrementalAlterConfigsRequest")
 	}
 	return nil
@@ -74,9 +74,10 @@ func (m *Request) Trailing() []byte { return m.c.Trailing() }
 // SetStrict sets whether Parse refuses trailing bytes, with fastcodec.ErrTrailing.
 func (m *Request) SetStrict(strict bool) { m.c.Strict = strict }
 
-// SetIndexLimit limits the memory that Parse may take, in words of 4 bytes; 0 means the
-// default. Call it before Parse.
-func (m *Request) SetIndexLimit(words int) { m.c.Limit, m.c.Index = words, nil }
+// SetIndexLimit replaces the default bound of Parse: see [fastcodec.ErrIndexLimit]. A
+// body may then have n small elements, and an index of n words of 4 bytes. 0 restores
+// the default.
+func (m *Request) SetIndexLimit(n int) { m.c.SetLimit(n) }
 
 // RequestResource is a resource, with the settings to change. It is Kafka's
 // AlterConfigsResource.
@@ -199,6 +200,7 @@ func parseRequestFlexible(m *view.Core, s *[3]uint32) int {
 		return -1
 	}
 	if count > 0 {
+		m.Cost += int64(count) * max(97, view.LeastCost)
 		if off = parseRequestResourceFlexible(m, off, count, base); off < 0 {
 			return m.In("Resources", -1)
 		}
@@ -224,6 +226,7 @@ func parseRequestLegacy(m *view.Core, s *[3]uint32) int {
 		return -1
 	}
 	if count > 0 {
+		m.Cost += int64(count) * max(97, view.LeastCost)
 		if off = parseRequestResourceLegacy(m, off, count, base); off < 0 {
 			return m.In("Resources", -1)
 		}
@@ -261,6 +264,7 @@ func parseRequestResourceFlexible(m *view.Core, off, n int, at uint32) int {
 			return -1
 		}
 		if count > 0 {
+			m.Cost += int64(count) * max(89, view.LeastCost)
 			if off = parseRequestConfigFlexible(m, off, count, base); off < 0 {
 				return m.In("Configs", i)
 			}
@@ -302,6 +306,7 @@ func parseRequestResourceLegacy(m *view.Core, off, n int, at uint32) int {
 			return -1
 		}
 		if count > 0 {
+			m.Cost += int64(count) * max(89, view.LeastCost)
 			if off = parseRequestConfigLegacy(m, off, count, base); off < 0 {
 				return m.In("Configs", i)
 			}

@@ -11,7 +11,7 @@ import (
 )
 
 // RequestData is a Request to write. Its zero value has Kafka's defaults except for
-// TransactionalID, ProducerID and ProducerEpoch, which NewRequestData sets.
+// ProducerID and ProducerEpoch, which NewRequestData sets.
 type RequestData struct {
 	// TransactionalID is the transactional.id of the producer; null if it uses no
 	// transactions.
@@ -37,13 +37,13 @@ type RequestData struct {
 	mem []memoryRequest // see encode.Hidden
 }
 
-// NewRequestData returns a RequestData with Kafka's defaults. Where you have no value of
-// your own, set TransactionalID to nil and TransactionTimeoutMs to 60000.
+// NewRequestData returns a RequestData with Kafka's defaults. Unlike in Kafka's schema,
+// TransactionalID is nil. Where you have no value of your own, set TransactionTimeoutMs
+// to 60000.
 func NewRequestData() RequestData {
 	return RequestData{
-		TransactionalID: []byte{},
-		ProducerID:      -1,
-		ProducerEpoch:   -1,
+		ProducerID:    -1,
+		ProducerEpoch: -1,
 	}
 }
 
@@ -154,7 +154,6 @@ func (x *RequestData) Reset() {
 	}
 	kept := x.mem
 	*x = RequestData{}
-	x.TransactionalID = []byte{}
 	x.ProducerID = -1
 	x.ProducerEpoch = -1
 	x.mem = kept
@@ -171,9 +170,6 @@ func (x *RequestData) Reset() {
 // That lets you keep an array: set its field to nil or another slice, and don't assign
 // it back. If you filter the enclosing array first, use slices.DeleteFunc, which leaves
 // no second reference beyond the length.
-//
-// Tiny elements and tags take far more memory in d than in the body. If clients are
-// untrusted, see "Memory per request" in SECURITY.md.
 func (m *Request) CopyTo(d *RequestData) {
 	if mem := encode.Hidden(d.mem); mem != nil && mem.owner == d {
 		if !mem.common.HasTags() {
@@ -191,9 +187,6 @@ func (m *Request) CopyTo(d *RequestData) {
 //
 // Begin edits with BorrowTo. It reuses all arrays that d made, even those that were
 // filtered, replaced or taken out of their fields.
-//
-// Tiny elements and tags take far more memory in d than in the body. If clients are
-// untrusted, see "Memory per request" in SECURITY.md.
 func (m *Request) BorrowTo(d *RequestData) {
 	mem := d.resetMemory()
 	mem.common.Borrow(m.Body())

@@ -43,7 +43,7 @@ func (m *Request) Parse(body []byte, version int16) error {
 	} else {
 		m.c.End = parseRequestLegacy(&m.c, &m.s)
 	}
-	if m.c.End < 0 || m.c.Strict && m.c.End < len(body) {
+	if m.c.End < 0 || m.c.Strict && m.c.End < len(body) || m.c.Cost > view.FreeCost {
 		return m.c.Failed("JoinGroupRequest")
 	}
 	return nil
@@ -64,7 +64,7 @@ func (m *Request) SessionTimeoutMs() int32 { return m.c.Int32(m.s[1]) }
 // in ms; version 0 uses SessionTimeoutMs instead. From version 1, default -1.
 func (m *Request) RebalanceTimeoutMs() int32 {
 	if m.c.Version < 1 {
-		return -1
+		return m.SessionTimeoutMs()
 	}
 	return m.c.Int32(m.s[1] + 4)
 }
@@ -118,9 +118,10 @@ func (m *Request) Trailing() []byte { return m.c.Trailing() }
 // SetStrict sets whether Parse refuses trailing bytes, with fastcodec.ErrTrailing.
 func (m *Request) SetStrict(strict bool) { m.c.Strict = strict }
 
-// SetIndexLimit limits the memory that Parse may take, in words of 4 bytes; 0 means the
-// default. Call it before Parse.
-func (m *Request) SetIndexLimit(words int) { m.c.Limit, m.c.Index = words, nil }
+// SetIndexLimit replaces the default bound of Parse: see [fastcodec.ErrIndexLimit]. A
+// body may then have n small elements, and an index of n words of 4 bytes. 0 restores
+// the default.
+func (m *Request) SetIndexLimit(n int) { m.c.SetLimit(n) }
 
 // RequestProtocol is an assignment strategy, with the member's data for it. It is
 // Kafka's JoinGroupRequestProtocol.
@@ -214,6 +215,7 @@ func parseRequestFlexible(m *view.Core, s *[12]uint32) int {
 		return -1
 	}
 	if count > 0 {
+		m.Cost += int64(count) * max(88, view.LeastCost)
 		if off = parseRequestProtocolFlexible(m, off, count, base); off < 0 {
 			return m.In("Protocols", -1)
 		}
@@ -285,6 +287,7 @@ func parseRequestLegacy(m *view.Core, s *[12]uint32) int {
 		return -1
 	}
 	if count > 0 {
+		m.Cost += int64(count) * max(88, view.LeastCost)
 		if off = parseRequestProtocolLegacy(m, off, count, base); off < 0 {
 			return m.In("Protocols", -1)
 		}

@@ -41,9 +41,10 @@ type RequestData struct {
 	mem []memoryRequest // see encode.Hidden
 }
 
-// NewRequestData returns a RequestData with Kafka's defaults. Where you have no value of
-// your own, set SessionTimeoutMs to 45000 and RebalanceTimeoutMs to 300000.
-func NewRequestData() RequestData { return RequestData{RebalanceTimeoutMs: -1} }
+// NewRequestData returns a RequestData with Kafka's defaults. Unlike in Kafka's schema,
+// RebalanceTimeoutMs is 300000. Where you have no value of your own, set
+// SessionTimeoutMs to 45000.
+func NewRequestData() RequestData { return RequestData{RebalanceTimeoutMs: 300000} }
 
 // RequestProtocolData is a RequestProtocol to write. Its zero value has Kafka's
 // defaults.
@@ -187,6 +188,9 @@ func (x *RequestData) resetMemory() *memoryRequest {
 	}
 	mem.common.Reset()
 	clear(mem.slabRequestProtocol.Used)
+	if mem.slabRequestProtocol.Large != nil {
+		mem.slabRequestProtocol.Park(&mem.common)
+	}
 	mem.slabRequestProtocol.Used, mem.slabRequestProtocol.Old, mem.slabRequestProtocol.Gaps = mem.slabRequestProtocol.Used[:0], nil, 0
 	return mem
 }
@@ -209,7 +213,7 @@ func (x *RequestData) Reset() {
 	oldProtocols := len(x.Protocols)
 	kept := x.mem
 	*x = RequestData{}
-	x.RebalanceTimeoutMs = -1
+	x.RebalanceTimeoutMs = 300000
 	x.mem = kept
 	if oldProtocols > 0 || mem.spareProtocols.Used != nil {
 		x.Protocols = encode.Room(&mem.slabRequestProtocol, &mem.spareProtocols, oldProtocols)
@@ -227,9 +231,6 @@ func (x *RequestData) Reset() {
 // That lets you keep an array: set its field to nil or another slice, and don't assign
 // it back. If you filter the enclosing array first, use slices.DeleteFunc, which leaves
 // no second reference beyond the length.
-//
-// Tiny elements and tags take far more memory in d than in the body. If clients are
-// untrusted, see "Memory per request" in SECURITY.md.
 func (m *Request) CopyTo(d *RequestData) {
 	if mem := encode.Hidden(d.mem); mem != nil && mem.owner == d {
 		kept, made := encode.Span(d.Protocols), uint64(0)
@@ -252,9 +253,6 @@ func (m *Request) CopyTo(d *RequestData) {
 //
 // Begin edits with BorrowTo. It reuses all arrays that d made, even those that were
 // filtered, replaced or taken out of their fields.
-//
-// Tiny elements and tags take far more memory in d than in the body. If clients are
-// untrusted, see "Memory per request" in SECURITY.md.
 func (m *Request) BorrowTo(d *RequestData) {
 	mem := d.resetMemory()
 	mem.common.Borrow(m.Body())

@@ -43,7 +43,7 @@ func (m *Request) Parse(body []byte, version int16) error {
 	} else {
 		m.c.End = parseRequestLegacy(&m.c, &m.s)
 	}
-	if m.c.End < 0 || m.c.Strict && m.c.End < len(body) {
+	if m.c.End < 0 || m.c.Strict && m.c.End < len(body) || m.c.Cost > view.FreeCost {
 		return m.c.Failed("LeaderAndIsrRequest")
 	}
 	return nil
@@ -165,9 +165,10 @@ func (m *Request) Trailing() []byte { return m.c.Trailing() }
 // SetStrict sets whether Parse refuses trailing bytes, with fastcodec.ErrTrailing.
 func (m *Request) SetStrict(strict bool) { m.c.Strict = strict }
 
-// SetIndexLimit limits the memory that Parse may take, in words of 4 bytes; 0 means the
-// default. Call it before Parse.
-func (m *Request) SetIndexLimit(words int) { m.c.Limit, m.c.Index = words, nil }
+// SetIndexLimit replaces the default bound of Parse: see [fastcodec.ErrIndexLimit]. A
+// body may then have n small elements, and an index of n words of 4 bytes. 0 restores
+// the default.
+func (m *Request) SetIndexLimit(n int) { m.c.SetLimit(n) }
 
 // RequestPartitionState is a partition, with its leader and replicas. It is Kafka's
 // LeaderAndIsrPartitionState.
@@ -455,6 +456,7 @@ func parseRequestFlexible(m *view.Core, s *[7]uint32) int {
 		return -1
 	}
 	if count > 0 {
+		m.Cost += int64(count) * max(108, view.LeastCost)
 		if off = parseRequestTopicStateFlexible(m, off, count, base); off < 0 {
 			return m.In("TopicStates", -1)
 		}
@@ -470,6 +472,7 @@ func parseRequestFlexible(m *view.Core, s *[7]uint32) int {
 		return -1
 	}
 	if count > 0 {
+		m.Cost += int64(count) * max(68, view.LeastCost)
 		if off = parseRequestLiveLeaderFlexible(m, off, count, base); off < 0 {
 			return m.In("LiveLeaders", -1)
 		}
@@ -500,6 +503,7 @@ func parseRequestLegacy(m *view.Core, s *[7]uint32) int {
 			return -1
 		}
 		if count > 0 {
+			m.Cost += int64(count) * max(206, view.LeastCost)
 			if off = parseRequestPartitionStateLegacy(m, off, count, base); off < 0 {
 				return m.In("UngroupedPartitionStates", -1)
 			}
@@ -517,6 +521,7 @@ func parseRequestLegacy(m *view.Core, s *[7]uint32) int {
 			return -1
 		}
 		if count > 0 {
+			m.Cost += int64(count) * max(108, view.LeastCost)
 			if off = parseRequestTopicStateLegacy(m, off, count, base); off < 0 {
 				return m.In("TopicStates", -1)
 			}
@@ -533,6 +538,7 @@ func parseRequestLegacy(m *view.Core, s *[7]uint32) int {
 		return -1
 	}
 	if count > 0 {
+		m.Cost += int64(count) * max(68, view.LeastCost)
 		if off = parseRequestLiveLeaderLegacy(m, off, count, base); off < 0 {
 			return m.In("LiveLeaders", -1)
 		}
@@ -689,6 +695,7 @@ func parseRequestTopicStateFlexible(m *view.Core, off, n int, at uint32) int {
 			return -1
 		}
 		if count > 0 {
+			m.Cost += int64(count) * max(206, view.LeastCost)
 			if off = parseRequestPartitionStateFlexible(m, off, count, base); off < 0 {
 				return m.In("PartitionStates", i)
 			}
@@ -725,6 +732,7 @@ func parseRequestTopicStateLegacy(m *view.Core, off, n int, at uint32) int {
 			return -1
 		}
 		if count > 0 {
+			m.Cost += int64(count) * max(206, view.LeastCost)
 			if off = parseRequestPartitionStateLegacy(m, off, count, base); off < 0 {
 				return m.In("PartitionStates", i)
 			}

@@ -128,8 +128,7 @@ func (x *RequestData) MessageName() string {
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It
 // also fails if it would overwrite a body that x borrows from. Slices that you assigned
 // must not lie in the spare capacity of dst; only the build tag kafkawiredebug checks
-// that. If x was filled from a parsed message, it fails rather than write a topic
-// without its name or id.
+// that.
 func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: version >= 4}
 	if mem := encode.Hidden(x.mem); mem != nil && mem.common.Near(dst) {
@@ -167,7 +166,7 @@ func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 			for i := range x.TopicStates {
 				x := &x.TopicStates[i]
 				if e.Version < 5 && len(x.Topic) == 0 && x.TopicID != (fastcodec.UUID{}) {
-					e.LostTopic = true
+					e.Failed = true
 				}
 				if f0, n := x.Topic, len(dst)+82; uint(n) <= uint(cap(dst)) && e.Version >= 4 && len(f0) <= 64 && len(x.Partitions) < 127 {
 					w := dst[len(dst):n:n]
@@ -208,9 +207,6 @@ func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 			dst = appendRequestLiveLeaders(dst, x.LiveLeaders, e)
 		}
 		dst = e.Tags(dst, x.UnknownTags)
-		if mem := encode.Hidden(x.mem); e.LostTopic && mem != nil && mem.common.Parsed {
-			e.Failed, e.Parsed = true, true
-		}
 		if !e.Failed {
 			return dst, nil
 		}
@@ -449,11 +445,23 @@ func (x *RequestData) resetMemory() *memoryRequest {
 	}
 	mem.common.Reset()
 	clear(mem.slabRequestPartitionState.Used)
+	if mem.slabRequestPartitionState.Large != nil {
+		mem.slabRequestPartitionState.Park(&mem.common)
+	}
 	mem.slabRequestPartitionState.Used, mem.slabRequestPartitionState.Old, mem.slabRequestPartitionState.Gaps = mem.slabRequestPartitionState.Used[:0], nil, 0
 	clear(mem.slabRequestTopicState.Used)
+	if mem.slabRequestTopicState.Large != nil {
+		mem.slabRequestTopicState.Park(&mem.common)
+	}
 	mem.slabRequestTopicState.Used, mem.slabRequestTopicState.Old, mem.slabRequestTopicState.Gaps = mem.slabRequestTopicState.Used[:0], nil, 0
 	clear(mem.slabRequestLiveLeader.Used)
+	if mem.slabRequestLiveLeader.Large != nil {
+		mem.slabRequestLiveLeader.Park(&mem.common)
+	}
 	mem.slabRequestLiveLeader.Used, mem.slabRequestLiveLeader.Old, mem.slabRequestLiveLeader.Gaps = mem.slabRequestLiveLeader.Used[:0], nil, 0
+	if mem.slabInt32.Large != nil {
+		mem.slabInt32.Park(&mem.common)
+	}
 	mem.slabInt32.Used, mem.slabInt32.Old, mem.slabInt32.Gaps = mem.slabInt32.Used[:0], nil, 0
 	return mem
 }
@@ -505,9 +513,6 @@ func (x *RequestData) Reset() {
 // That lets you keep an array: set its field to nil or another slice, and don't assign
 // it back. If you filter the enclosing array first, use slices.DeleteFunc, which leaves
 // no second reference beyond the length.
-//
-// Tiny elements and tags take far more memory in d than in the body. If clients are
-// untrusted, see "Memory per request" in SECURITY.md.
 func (m *Request) CopyTo(d *RequestData) {
 	if mem := encode.Hidden(d.mem); mem != nil && mem.owner == d {
 		kept, made := encode.Span(d.UngroupedPartitionStates)+encode.Span(d.TopicStates)+encode.Span(d.LiveLeaders), uint64(0)
@@ -550,9 +555,6 @@ func (m *Request) CopyTo(d *RequestData) {
 //
 // Begin edits with BorrowTo. It reuses all arrays that d made, even those that were
 // filtered, replaced or taken out of their fields.
-//
-// Tiny elements and tags take far more memory in d than in the body. If clients are
-// untrusted, see "Memory per request" in SECURITY.md.
 func (m *Request) BorrowTo(d *RequestData) {
 	mem := d.resetMemory()
 	mem.common.Borrow(m.Body())

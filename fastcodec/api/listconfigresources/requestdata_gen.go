@@ -76,6 +76,9 @@ func (x *RequestData) resetMemory() *memoryRequest {
 		mem = encode.Hidden(x.mem)
 	}
 	mem.common.Reset()
+	if mem.slabInt8.Large != nil {
+		mem.slabInt8.Park(&mem.common)
+	}
 	mem.slabInt8.Used, mem.slabInt8.Old, mem.slabInt8.Gaps = mem.slabInt8.Used[:0], nil, 0
 	return mem
 }
@@ -115,9 +118,6 @@ func (x *RequestData) Reset() {
 // That lets you keep an array: set its field to nil or another slice, and don't assign
 // it back. If you filter the enclosing array first, use slices.DeleteFunc, which leaves
 // no second reference beyond the length.
-//
-// Tiny elements and tags take far more memory in d than in the body. If clients are
-// untrusted, see "Memory per request" in SECURITY.md.
 func (m *Request) CopyTo(d *RequestData) {
 	if mem := encode.Hidden(d.mem); mem != nil && mem.owner == d {
 		kept, made := encode.Span(d.ResourceTypes), uint64(0)
@@ -140,9 +140,6 @@ func (m *Request) CopyTo(d *RequestData) {
 //
 // Begin edits with BorrowTo. It reuses all arrays that d made, even those that were
 // filtered, replaced or taken out of their fields.
-//
-// Tiny elements and tags take far more memory in d than in the body. If clients are
-// untrusted, see "Memory per request" in SECURITY.md.
 func (m *Request) BorrowTo(d *RequestData) {
 	mem := d.resetMemory()
 	mem.common.Borrow(m.Body())

@@ -39,7 +39,7 @@ type ResponseConfigResourceData struct {
 	// ResourceType is the type of the resource: 2 topic, 4 broker, 8 broker logger, 16
 	// client metrics, 32 group. Version 1 only, default 16. See the constants such as
 	// [fastcodec.ConfigResourceTopic].
-	ResourceType int8 `kafka:"ResourceType 1+ = 16 ignorable"`
+	ResourceType int8 `kafka:"ResourceType 1+ = 16 zero-ignorable"`
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
 }
@@ -116,6 +116,9 @@ func appendResponseConfigResources(dst []byte, all []ResponseConfigResourceData,
 }
 
 func (x *ResponseConfigResourceData) append(dst []byte, e *encode.Encoder) []byte {
+	if e.Version < 1 && x.ResourceType != 16 && x.ResourceType != 0 {
+		e.Failed = true
+	}
 	dst = e.String(dst, x.ResourceName, false)
 	if e.Version >= 1 {
 		dst = append(dst, byte(x.ResourceType))
@@ -140,6 +143,9 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 	}
 	mem.common.Reset()
 	clear(mem.slabResponseConfigResource.Used)
+	if mem.slabResponseConfigResource.Large != nil {
+		mem.slabResponseConfigResource.Park(&mem.common)
+	}
 	mem.slabResponseConfigResource.Used, mem.slabResponseConfigResource.Old, mem.slabResponseConfigResource.Gaps = mem.slabResponseConfigResource.Used[:0], nil, 0
 	return mem
 }

@@ -10,7 +10,8 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/generated"
 )
 
-// RequestData is a Request to write. Its zero value has Kafka's defaults.
+// RequestData is a Request to write. Its zero value has Kafka's defaults except for
+// ReplicaID, which NewRequestData sets.
 type RequestData struct {
 	// ReplicaID is the broker that sends the request; -1 for clients, -2 for debugging.
 	ReplicaID int32 `kafka:"ReplicaId"`
@@ -29,10 +30,9 @@ type RequestData struct {
 	mem []memoryRequest // see encode.Hidden
 }
 
-// NewRequestData returns a RequestData with Kafka's defaults. ReplicaID is 0, which is
-// the ID of a broker or controller: set it to -1 unless you mean one. Where you have no
-// value of your own, set TimeoutMs to 30000.
-func NewRequestData() RequestData { return RequestData{} }
+// NewRequestData returns a RequestData with Kafka's defaults. Unlike in Kafka's schema,
+// ReplicaID is -1. Where you have no value of your own, set TimeoutMs to 30000.
+func NewRequestData() RequestData { return RequestData{ReplicaID: -1} }
 
 // AddPartition appends a RequestPartitionData with Kafka's defaults, and a
 // RequestTopicData before it unless the last one is of the same topic. The result is
@@ -418,7 +418,13 @@ func (x *RequestData) resetMemory() *memoryRequest {
 	mem.common.Reset()
 	mem.topics.Reset()
 	clear(mem.slabRequestTopic.Used)
+	if mem.slabRequestTopic.Large != nil {
+		mem.slabRequestTopic.Park(&mem.common)
+	}
 	mem.slabRequestTopic.Used, mem.slabRequestTopic.Old, mem.slabRequestTopic.Gaps = mem.slabRequestTopic.Used[:0], nil, 0
+	if mem.slabRequestPartition.Large != nil {
+		mem.slabRequestPartition.Park(&mem.common)
+	}
 	mem.slabRequestPartition.Used, mem.slabRequestPartition.Old, mem.slabRequestPartition.Gaps = mem.slabRequestPartition.Used[:0], nil, 0
 	return mem
 }
@@ -439,12 +445,19 @@ func (x *RequestData) Reset() {
 	} else {
 		mem.topics.Waste = encode.Waste{}
 		clear(mem.slabRequestTopic.Used)
+		if mem.slabRequestTopic.Large != nil {
+			mem.slabRequestTopic.Park(&mem.common)
+		}
 		mem.slabRequestTopic.Used, mem.slabRequestTopic.Old, mem.slabRequestTopic.Gaps = mem.slabRequestTopic.Used[:0], nil, 0
+		if mem.slabRequestPartition.Large != nil {
+			mem.slabRequestPartition.Park(&mem.common)
+		}
 		mem.slabRequestPartition.Used, mem.slabRequestPartition.Old, mem.slabRequestPartition.Gaps = mem.slabRequestPartition.Used[:0], nil, 0
 	}
 	oldTopics := len(x.Topics)
 	kept := x.mem
 	*x = RequestData{}
+	x.ReplicaID = -1
 	x.mem = kept
 	if oldTopics > 0 || mem.spareTopics.Used != nil {
 		x.Topics = encode.Room(&mem.slabRequestTopic, &mem.spareTopics, oldTopics)
@@ -462,9 +475,6 @@ func (x *RequestData) Reset() {
 // That lets you keep an array: set its field to nil or another slice, and don't assign
 // it back. If you filter the enclosing array first, use slices.DeleteFunc, which leaves
 // no second reference beyond the length.
-//
-// Tiny elements and tags take far more memory in d than in the body. If clients are
-// untrusted, see "Memory per request" in SECURITY.md.
 func (m *Request) CopyTo(d *RequestData) {
 	if mem := encode.Hidden(d.mem); mem != nil && mem.owner == d {
 		kept, made := encode.Span(d.Topics), uint64(0)
@@ -495,9 +505,6 @@ func (m *Request) CopyTo(d *RequestData) {
 //
 // Begin edits with BorrowTo. It reuses all arrays that d made, even those that were
 // filtered, replaced or taken out of their fields.
-//
-// Tiny elements and tags take far more memory in d than in the body. If clients are
-// untrusted, see "Memory per request" in SECURITY.md.
 func (m *Request) BorrowTo(d *RequestData) {
 	mem := d.resetMemory()
 	mem.common.Borrow(m.Body())

@@ -30,7 +30,7 @@ func (m *Response) Parse(body []byte, version int16) error {
 		}
 	}
 	m.c.End = parseResponseFlexible(&m.c, &m.s)
-	if m.c.End < 0 || m.c.Strict && m.c.End < len(body) {
+	if m.c.End < 0 || m.c.Strict && m.c.End < len(body) || m.c.Cost > view.FreeCost {
 		return m.c.Failed("ListPartitionReassignmentsResponse")
 	}
 	return nil
@@ -92,9 +92,10 @@ func (m *Response) Trailing() []byte { return m.c.Trailing() }
 // SetStrict sets whether Parse refuses trailing bytes, with fastcodec.ErrTrailing.
 func (m *Response) SetStrict(strict bool) { m.c.Strict = strict }
 
-// SetIndexLimit limits the memory that Parse may take, in words of 4 bytes; 0 means the
-// default. Call it before Parse.
-func (m *Response) SetIndexLimit(words int) { m.c.Limit, m.c.Index = words, nil }
+// SetIndexLimit replaces the default bound of Parse: see [fastcodec.ErrIndexLimit]. A
+// body may then have n small elements, and an index of n words of 4 bytes. 0 restores
+// the default.
+func (m *Response) SetIndexLimit(n int) { m.c.SetLimit(n) }
 
 // ResponseTopic is a topic, with its moving partitions. It is Kafka's
 // OngoingTopicReassignment.
@@ -239,6 +240,7 @@ func parseResponseFlexible(m *view.Core, s *[5]uint32) int {
 		return -1
 	}
 	if count > 0 {
+		m.Cost += int64(count) * max(92, view.LeastCost)
 		if off = parseResponseTopicFlexible(m, off, count, base); off < 0 {
 			return m.In("Topics", -1)
 		}
@@ -267,6 +269,7 @@ func parseResponseTopicFlexible(m *view.Core, off, n int, at uint32) int {
 			return -1
 		}
 		if count > 0 {
+			m.Cost += int64(count) * max(128, view.LeastCost)
 			if off = parseResponsePartitionFlexible(m, off, count, base); off < 0 {
 				return m.In("Partitions", i)
 			}

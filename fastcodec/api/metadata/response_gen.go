@@ -37,7 +37,7 @@ func (m *Response) Parse(body []byte, version int16) error {
 	} else {
 		m.c.End = parseResponseLegacy(&m.c, &m.s)
 	}
-	if m.c.End < 0 || m.c.Strict && m.c.End < len(body) {
+	if m.c.End < 0 || m.c.Strict && m.c.End < len(body) || m.c.Cost > view.FreeCost {
 		return m.c.Failed("MetadataResponse")
 	}
 	return nil
@@ -150,9 +150,10 @@ func (m *Response) Trailing() []byte { return m.c.Trailing() }
 // SetStrict sets whether Parse refuses trailing bytes, with fastcodec.ErrTrailing.
 func (m *Response) SetStrict(strict bool) { m.c.Strict = strict }
 
-// SetIndexLimit limits the memory that Parse may take, in words of 4 bytes; 0 means the
-// default. Call it before Parse.
-func (m *Response) SetIndexLimit(words int) { m.c.Limit, m.c.Index = words, nil }
+// SetIndexLimit replaces the default bound of Parse: see [fastcodec.ErrIndexLimit]. A
+// body may then have n small elements, and an index of n words of 4 bytes. 0 restores
+// the default.
+func (m *Response) SetIndexLimit(n int) { m.c.SetLimit(n) }
 
 // ResponseBroker is a broker, with its address. It is Kafka's MetadataResponseBroker.
 //
@@ -423,6 +424,7 @@ func parseResponseFlexible(m *view.Core, s *[7]uint32) int {
 		return -1
 	}
 	if count > 0 {
+		m.Cost += int64(count) * max(100, view.LeastCost)
 		if off = parseResponseBrokerFlexible(m, off, count, base); off < 0 {
 			return m.In("Brokers", -1)
 		}
@@ -451,6 +453,7 @@ func parseResponseFlexible(m *view.Core, s *[7]uint32) int {
 		return -1
 	}
 	if count > 0 {
+		m.Cost += int64(count) * max(119, view.LeastCost)
 		if off = parseResponseTopicFlexible(m, off, count, base); off < 0 {
 			return m.In("Topics", -1)
 		}
@@ -492,6 +495,7 @@ func parseResponseLegacy(m *view.Core, s *[7]uint32) int {
 		return -1
 	}
 	if count > 0 {
+		m.Cost += int64(count) * max(100, view.LeastCost)
 		if off = parseResponseBrokerLegacy(m, off, count, base); off < 0 {
 			return m.In("Brokers", -1)
 		}
@@ -524,6 +528,7 @@ func parseResponseLegacy(m *view.Core, s *[7]uint32) int {
 		return -1
 	}
 	if count > 0 {
+		m.Cost += int64(count) * max(119, view.LeastCost)
 		if off = parseResponseTopicLegacy(m, off, count, base); off < 0 {
 			return m.In("Topics", -1)
 		}
@@ -654,6 +659,7 @@ func parseResponseTopicFlexible(m *view.Core, off, n int, at uint32) int {
 			return -1
 		}
 		if count > 0 {
+			m.Cost += int64(count) * max(138, view.LeastCost)
 			if off = parseResponsePartitionFlexible(m, off, count, base); off < 0 {
 				return m.In("Partitions", i)
 			}
@@ -711,6 +717,7 @@ func parseResponseTopicLegacy(m *view.Core, off, n int, at uint32) int {
 			return -1
 		}
 		if count > 0 {
+			m.Cost += int64(count) * max(138, view.LeastCost)
 			if off = parseResponsePartitionLegacy(m, off, count, base); off < 0 {
 				return m.In("Partitions", i)
 			}

@@ -31,7 +31,7 @@ type ResponseData struct {
 	ClusterAuthorizedOperations int32 `kafka:"ClusterAuthorizedOperations 8-10 = -2147483648"`
 	// ErrorCode is the error that affects the whole request; 0 if there is none;
 	// REBOOTSTRAP_REQUIRED tells the client to bootstrap again. Version 13 only.
-	ErrorCode fastcodec.ErrorCode `kafka:"ErrorCode 13+ ignorable"`
+	ErrorCode fastcodec.ErrorCode `kafka:"ErrorCode 13+ ignorable kept ErrorCode twin Topics.ErrorCode"`
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
 
@@ -357,8 +357,7 @@ func (x *ResponseData) MessageName() string {
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It
 // also fails if it would overwrite a body that x borrows from. Slices that you assigned
 // must not lie in the spare capacity of dst; only the build tag kafkawiredebug checks
-// that. If x was filled from a parsed message, it fails rather than write a topic
-// without its name or id.
+// that.
 func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: version >= 9}
 	if mem := encode.Hidden(x.mem); mem != nil && mem.common.Near(dst) {
@@ -368,7 +367,8 @@ func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 	}
 	if version >= 0 && version <= 13 && !e.Failed {
 		dst := dst
-		if (e.Version < 8 || e.Version > 10) && x.ClusterAuthorizedOperations != -2147483648 {
+		if (e.Version < 8 || e.Version > 10) && x.ClusterAuthorizedOperations != -2147483648 ||
+			e.Version < 13 && x.ErrorCode != 0 && !(encode.Any(x.Topics, func(x *ResponseTopicData) bool { return x.ErrorCode != 0 })) {
 			e.Failed = true
 		}
 		if e.Version >= 3 {
@@ -407,10 +407,8 @@ func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 		for i := range x.Topics {
 			x := &x.Topics[i]
-			if e.Version < 10 && len(x.Topic) == 0 && x.TopicID != (fastcodec.UUID{}) {
-				e.LostTopic = true
-			}
-			if e.Version < 8 && x.TopicAuthorizedOperations != -2147483648 {
+			if e.Version < 8 && x.TopicAuthorizedOperations != -2147483648 ||
+				e.Version < 10 && len(x.Topic) == 0 && x.TopicID != (fastcodec.UUID{}) {
 				e.Failed = true
 			}
 			if f0, n := x.Topic, len(dst)+85; uint(n) <= uint(cap(dst)) && e.Version >= 9 && len(f0) <= 64 && len(x.Partitions) < 127 {
@@ -540,9 +538,6 @@ func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 			dst = binary.BigEndian.AppendUint16(dst, uint16(x.ErrorCode))
 		}
 		dst = e.Tags(dst, x.UnknownTags)
-		if mem := encode.Hidden(x.mem); e.LostTopic && mem != nil && mem.common.Parsed {
-			e.Failed, e.Parsed = true, true
-		}
 		if !e.Failed {
 			return dst, nil
 		}
@@ -642,10 +637,22 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 	mem.common.Reset()
 	mem.topics.Reset()
 	clear(mem.slabResponseBroker.Used)
+	if mem.slabResponseBroker.Large != nil {
+		mem.slabResponseBroker.Park(&mem.common)
+	}
 	mem.slabResponseBroker.Used, mem.slabResponseBroker.Old, mem.slabResponseBroker.Gaps = mem.slabResponseBroker.Used[:0], nil, 0
 	clear(mem.slabResponseTopic.Used)
+	if mem.slabResponseTopic.Large != nil {
+		mem.slabResponseTopic.Park(&mem.common)
+	}
 	mem.slabResponseTopic.Used, mem.slabResponseTopic.Old, mem.slabResponseTopic.Gaps = mem.slabResponseTopic.Used[:0], nil, 0
+	if mem.slabResponsePartition.Large != nil {
+		mem.slabResponsePartition.Park(&mem.common)
+	}
 	mem.slabResponsePartition.Used, mem.slabResponsePartition.Old, mem.slabResponsePartition.Gaps = mem.slabResponsePartition.Used[:0], nil, 0
+	if mem.slabInt32.Large != nil {
+		mem.slabInt32.Park(&mem.common)
+	}
 	mem.slabInt32.Used, mem.slabInt32.Old, mem.slabInt32.Gaps = mem.slabInt32.Used[:0], nil, 0
 	return mem
 }
@@ -666,7 +673,13 @@ func (x *ResponseData) Reset() {
 	} else {
 		mem.topics.Waste = encode.Waste{}
 		clear(mem.slabResponseTopic.Used)
+		if mem.slabResponseTopic.Large != nil {
+			mem.slabResponseTopic.Park(&mem.common)
+		}
 		mem.slabResponseTopic.Used, mem.slabResponseTopic.Old, mem.slabResponseTopic.Gaps = mem.slabResponseTopic.Used[:0], nil, 0
+		if mem.slabResponsePartition.Large != nil {
+			mem.slabResponsePartition.Park(&mem.common)
+		}
 		mem.slabResponsePartition.Used, mem.slabResponsePartition.Old, mem.slabResponsePartition.Gaps = mem.slabResponsePartition.Used[:0], nil, 0
 		mem.slabResponseBroker.Old = nil
 	}

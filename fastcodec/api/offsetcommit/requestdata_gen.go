@@ -18,7 +18,7 @@ type RequestData struct {
 	// GenerationIDOrMemberEpoch is the generation of a classic member, or from version 9 a
 	// member's epoch; -1 for a non-member, which can commit only while the group is empty.
 	// From version 1, default -1.
-	GenerationIDOrMemberEpoch int32 `kafka:"GenerationIdOrMemberEpoch 1+ = -1 ignorable"`
+	GenerationIDOrMemberEpoch int32 `kafka:"GenerationIdOrMemberEpoch 1+ = -1 zero-ignorable"`
 	// MemberID is the ID of the member that commits; a non-member can leave it empty. From
 	// version 1.
 	MemberID []byte `kafka:"MemberId string 1+ ignorable"`
@@ -27,7 +27,7 @@ type RequestData struct {
 	GroupInstanceID []byte `kafka:"GroupInstanceId string 7+ null = null"`
 	// RetentionTimeMs is the time after which the offsets can expire, in ms; -1 for the
 	// broker's default. Versions 2 to 4, default -1.
-	RetentionTimeMs int64 `kafka:"RetentionTimeMs 2-4 = -1 ignorable"`
+	RetentionTimeMs int64 `kafka:"RetentionTimeMs 2-4 = -1 zero-ignorable"`
 	// Topics are the topics, with the offsets to store.
 	Topics []RequestTopicData
 	// UnknownTags are tagged fields that the schema lacks.
@@ -317,8 +317,7 @@ func (x *RequestData) MessageName() string {
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It
 // also fails if it would overwrite a body that x borrows from. Slices that you assigned
 // must not lie in the spare capacity of dst; only the build tag kafkawiredebug checks
-// that. If x was filled from a parsed message, it fails rather than write a topic
-// without its name or id.
+// that.
 func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: version >= 8}
 	if mem := encode.Hidden(x.mem); mem != nil && mem.common.Near(dst) {
@@ -328,7 +327,9 @@ func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 	}
 	if version >= 0 && version <= 10 && !e.Failed {
 		dst := dst
-		if e.Version < 7 && x.GroupInstanceID != nil {
+		if e.Version < 1 && x.GenerationIDOrMemberEpoch != -1 && x.GenerationIDOrMemberEpoch != 0 ||
+			e.Version < 7 && x.GroupInstanceID != nil ||
+			(e.Version < 2 || e.Version > 4) && x.RetentionTimeMs != -1 && x.RetentionTimeMs != 0 {
 			e.Failed = true
 		}
 		if f0, f1, f2, n := x.GroupID, x.MemberID, x.GroupInstanceID, len(dst)+200; uint(n) <= uint(cap(dst)) && e.Version >= 8 && len(f0) <= 64 && len(f1) <= 64 && len(f2) <= 64 && len(x.Topics) < 127 {
@@ -381,11 +382,9 @@ func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 		for i := range x.Topics {
 			x := &x.Topics[i]
-			if e.Version > 9 && x.TopicID == (fastcodec.UUID{}) && len(x.Topic) > 0 {
-				e.LostTopic = true
-			}
-			if e.Version < 10 && len(x.Topic) == 0 && x.TopicID != (fastcodec.UUID{}) {
-				e.LostTopic = true
+			if e.Version > 9 && x.TopicID == (fastcodec.UUID{}) && len(x.Topic) > 0 ||
+				e.Version < 10 && len(x.Topic) == 0 && x.TopicID != (fastcodec.UUID{}) {
+				e.Failed = true
 			}
 			if f0, n := x.Topic, len(dst)+70; uint(n) <= uint(cap(dst)) && e.Version <= 7 && len(f0) <= 64 && len(x.Partitions) < 127 {
 				w := dst[len(dst):n:n]
@@ -444,9 +443,6 @@ func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 			dst = e.Tags(dst, x.UnknownTags)
 		}
 		dst = e.Tags(dst, x.UnknownTags)
-		if mem := encode.Hidden(x.mem); e.LostTopic && mem != nil && mem.common.Parsed {
-			e.Failed, e.Parsed = true, true
-		}
 		if !e.Failed {
 			return dst, nil
 		}
@@ -491,8 +487,14 @@ func (x *RequestData) resetMemory() *memoryRequest {
 	mem.common.Reset()
 	mem.topics.Reset()
 	clear(mem.slabRequestTopic.Used)
+	if mem.slabRequestTopic.Large != nil {
+		mem.slabRequestTopic.Park(&mem.common)
+	}
 	mem.slabRequestTopic.Used, mem.slabRequestTopic.Old, mem.slabRequestTopic.Gaps = mem.slabRequestTopic.Used[:0], nil, 0
 	clear(mem.slabRequestPartition.Used)
+	if mem.slabRequestPartition.Large != nil {
+		mem.slabRequestPartition.Park(&mem.common)
+	}
 	mem.slabRequestPartition.Used, mem.slabRequestPartition.Old, mem.slabRequestPartition.Gaps = mem.slabRequestPartition.Used[:0], nil, 0
 	return mem
 }
@@ -512,8 +514,14 @@ func (x *RequestData) Reset() {
 	} else {
 		mem.topics.Waste = encode.Waste{}
 		clear(mem.slabRequestTopic.Used)
+		if mem.slabRequestTopic.Large != nil {
+			mem.slabRequestTopic.Park(&mem.common)
+		}
 		mem.slabRequestTopic.Used, mem.slabRequestTopic.Old, mem.slabRequestTopic.Gaps = mem.slabRequestTopic.Used[:0], nil, 0
 		clear(mem.slabRequestPartition.Used)
+		if mem.slabRequestPartition.Large != nil {
+			mem.slabRequestPartition.Park(&mem.common)
+		}
 		mem.slabRequestPartition.Used, mem.slabRequestPartition.Old, mem.slabRequestPartition.Gaps = mem.slabRequestPartition.Used[:0], nil, 0
 	}
 	oldTopics := len(x.Topics)
@@ -538,9 +546,6 @@ func (x *RequestData) Reset() {
 // That lets you keep an array: set its field to nil or another slice, and don't assign
 // it back. If you filter the enclosing array first, use slices.DeleteFunc, which leaves
 // no second reference beyond the length.
-//
-// Tiny elements and tags take far more memory in d than in the body. If clients are
-// untrusted, see "Memory per request" in SECURITY.md.
 func (m *Request) CopyTo(d *RequestData) {
 	if mem := encode.Hidden(d.mem); mem != nil && mem.owner == d {
 		kept, made := encode.Span(d.Topics), uint64(0)
@@ -571,9 +576,6 @@ func (m *Request) CopyTo(d *RequestData) {
 //
 // Begin edits with BorrowTo. It reuses all arrays that d made, even those that were
 // filtered, replaced or taken out of their fields.
-//
-// Tiny elements and tags take far more memory in d than in the body. If clients are
-// untrusted, see "Memory per request" in SECURITY.md.
 func (m *Request) BorrowTo(d *RequestData) {
 	mem := d.resetMemory()
 	mem.common.Borrow(m.Body())

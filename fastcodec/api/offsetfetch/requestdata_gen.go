@@ -17,7 +17,7 @@ type RequestData struct {
 	GroupID []byte `kafka:"GroupId string 0-7"`
 	// Topics are the topics, with the partitions to return; null for all that have an offset
 	// and that the client may describe. Up to version 7, can be null from version 2.
-	Topics []RequestTopicData `kafka:"Topics 0-7 null 2-7"`
+	Topics []RequestTopicData `kafka:"Topics 0-7 null 2-7 kept Topics twin Groups not-nil 0-1"`
 	// Groups are the groups to read the offsets of. From version 8.
 	Groups []RequestGroupData `kafka:"Groups 8+"`
 	// RequireStable reports whether to return an error while a transaction is about to
@@ -90,8 +90,7 @@ func (x *RequestData) MessageName() string {
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It
 // also fails if it would overwrite a body that x borrows from. Slices that you assigned
 // must not lie in the spare capacity of dst; only the build tag kafkawiredebug checks
-// that. If x was filled from a parsed message, it fails rather than write a topic
-// without its name or id.
+// that.
 func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: version >= 6}
 	if mem := encode.Hidden(x.mem); mem != nil && mem.common.Near(dst) {
@@ -102,9 +101,10 @@ func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 	if version >= 0 && version <= 10 && !e.Failed {
 		dst := dst
 		if e.Version > 7 && len(x.GroupID) > 0 ||
-			e.Version > 7 && (x.Topics == nil || len(x.Topics) > 0) ||
 			e.Version < 8 && len(x.Groups) > 0 ||
-			e.Version < 7 && x.RequireStable {
+			e.Version < 7 && x.RequireStable ||
+			e.Version <= 1 && x.Topics == nil ||
+			e.Version > 7 && (len(x.Topics) > 0 || x.Topics == nil && !(len(x.Groups) > 0)) {
 			e.Failed = true
 		}
 		if f0, n := x.GroupID, len(dst)+70; uint(n) <= uint(cap(dst)) && e.Version <= 5 && len(f0) <= 64 && len(x.Topics) < 127 {
@@ -169,9 +169,6 @@ func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 			dst = append(dst, encode.Bit(x.RequireStable))
 		}
 		dst = e.Tags(dst, x.UnknownTags)
-		if mem := encode.Hidden(x.mem); e.LostTopic && mem != nil && mem.common.Parsed {
-			e.Failed, e.Parsed = true, true
-		}
 		if !e.Failed {
 			return dst, nil
 		}
@@ -212,11 +209,9 @@ func appendRequestTopics(dst []byte, all []RequestTopicData, e *encode.Encoder) 
 }
 
 func (x *RequestTopicData) append(dst []byte, e *encode.Encoder) []byte {
-	if e.Version > 9 && x.TopicID == (fastcodec.UUID{}) && len(x.Topic) > 0 {
-		e.LostTopic = true
-	}
-	if e.Version < 10 && len(x.Topic) == 0 && x.TopicID != (fastcodec.UUID{}) {
-		e.LostTopic = true
+	if e.Version > 9 && x.TopicID == (fastcodec.UUID{}) && len(x.Topic) > 0 ||
+		e.Version < 10 && len(x.Topic) == 0 && x.TopicID != (fastcodec.UUID{}) {
+		e.Failed = true
 	}
 	if e.Version <= 9 {
 		dst = e.String(dst, x.Topic, false)
@@ -248,9 +243,18 @@ func (x *RequestData) resetMemory() *memoryRequest {
 	}
 	mem.common.Reset()
 	clear(mem.slabRequestTopic.Used)
+	if mem.slabRequestTopic.Large != nil {
+		mem.slabRequestTopic.Park(&mem.common)
+	}
 	mem.slabRequestTopic.Used, mem.slabRequestTopic.Old, mem.slabRequestTopic.Gaps = mem.slabRequestTopic.Used[:0], nil, 0
 	clear(mem.slabRequestGroup.Used)
+	if mem.slabRequestGroup.Large != nil {
+		mem.slabRequestGroup.Park(&mem.common)
+	}
 	mem.slabRequestGroup.Used, mem.slabRequestGroup.Old, mem.slabRequestGroup.Gaps = mem.slabRequestGroup.Used[:0], nil, 0
+	if mem.slabInt32.Large != nil {
+		mem.slabInt32.Park(&mem.common)
+	}
 	mem.slabInt32.Used, mem.slabInt32.Old, mem.slabInt32.Gaps = mem.slabInt32.Used[:0], nil, 0
 	return mem
 }
@@ -297,9 +301,6 @@ func (x *RequestData) Reset() {
 // That lets you keep an array: set its field to nil or another slice, and don't assign
 // it back. If you filter the enclosing array first, use slices.DeleteFunc, which leaves
 // no second reference beyond the length.
-//
-// Tiny elements and tags take far more memory in d than in the body. If clients are
-// untrusted, see "Memory per request" in SECURITY.md.
 func (m *Request) CopyTo(d *RequestData) {
 	if mem := encode.Hidden(d.mem); mem != nil && mem.owner == d {
 		kept, made := encode.Span(d.Topics)+encode.Span(d.Groups), uint64(0)
@@ -338,9 +339,6 @@ func (m *Request) CopyTo(d *RequestData) {
 //
 // Begin edits with BorrowTo. It reuses all arrays that d made, even those that were
 // filtered, replaced or taken out of their fields.
-//
-// Tiny elements and tags take far more memory in d than in the body. If clients are
-// untrusted, see "Memory per request" in SECURITY.md.
 func (m *Request) BorrowTo(d *RequestData) {
 	mem := d.resetMemory()
 	mem.common.Borrow(m.Body())

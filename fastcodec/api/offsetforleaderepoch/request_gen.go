@@ -39,7 +39,7 @@ func (m *Request) Parse(body []byte, version int16) error {
 	} else {
 		m.c.End = parseRequestLegacy(&m.c, &m.s)
 	}
-	if m.c.End < 0 || m.c.Strict && m.c.End < len(body) {
+	if m.c.End < 0 || m.c.Strict && m.c.End < len(body) || m.c.Cost > view.FreeCost {
 		return m.c.Failed("OffsetForLeaderEpochRequest")
 	}
 	return nil
@@ -99,9 +99,10 @@ func (m *Request) Trailing() []byte { return m.c.Trailing() }
 // SetStrict sets whether Parse refuses trailing bytes, with fastcodec.ErrTrailing.
 func (m *Request) SetStrict(strict bool) { m.c.Strict = strict }
 
-// SetIndexLimit limits the memory that Parse may take, in words of 4 bytes; 0 means the
-// default. Call it before Parse.
-func (m *Request) SetIndexLimit(words int) { m.c.Limit, m.c.Index = words, nil }
+// SetIndexLimit replaces the default bound of Parse: see [fastcodec.ErrIndexLimit]. A
+// body may then have n small elements, and an index of n words of 4 bytes. 0 restores
+// the default.
+func (m *Request) SetIndexLimit(n int) { m.c.SetLimit(n) }
 
 // RequestTopic is a topic, with the partitions to search. It is Kafka's
 // OffsetForLeaderTopic.
@@ -249,6 +250,7 @@ func parseRequestFlexible(m *view.Core, s *[3]uint32) int {
 		return -1
 	}
 	if count > 0 {
+		m.Cost += int64(count) * max(92, view.LeastCost)
 		if off = parseRequestTopicFlexible(m, off, count, base); off < 0 {
 			return m.In("Topics", -1)
 		}
@@ -278,6 +280,7 @@ func parseRequestLegacy(m *view.Core, s *[3]uint32) int {
 		return -1
 	}
 	if count > 0 {
+		m.Cost += int64(count) * max(92, view.LeastCost)
 		if off = parseRequestTopicLegacy(m, off, count, base); off < 0 {
 			return m.In("Topics", -1)
 		}
@@ -312,6 +315,7 @@ func parseRequestTopicFlexible(m *view.Core, off, n int, at uint32) int {
 		} else if off, count, base = m.Strided(off, 12, fault.CompactCount, "Partition:4 CurrentLeaderEpoch:4 LeaderEpoch:4", "Partitions", i); off < 0 {
 			return -1
 		}
+		m.Cost += int64(count) * max(36, view.LeastCost)
 		s = (*[5]uint32)(m.Index[at:])
 		s[2], s[3], s[4] = uint32(count), base, uint32(off)
 		if off < len(b) && b[off] == 0 {
@@ -343,6 +347,7 @@ func parseRequestTopicLegacy(m *view.Core, off, n int, at uint32) int {
 		} else if off, count, base = m.Strided(off, size1, fault.Count32, "Partition:4 CurrentLeaderEpoch:4@2+ LeaderEpoch:4", "Partitions", i); off < 0 {
 			return -1
 		}
+		m.Cost += int64(count) * max(36, view.LeastCost)
 		s = (*[5]uint32)(m.Index[at:])
 		s[2], s[3] = uint32(count), base
 		at += 5

@@ -10,7 +10,8 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/generated"
 )
 
-// RequestData is a Request to write. Its zero value has Kafka's defaults.
+// RequestData is a Request to write. Its zero value has Kafka's defaults except for Acks
+// and TimeoutMs, which NewRequestData sets.
 type RequestData struct {
 	// TransactionalID is the transactional.id of the producer; null if the records belong to
 	// no transaction. From version 3.
@@ -28,10 +29,14 @@ type RequestData struct {
 	mem []memoryRequest // see encode.Hidden
 }
 
-// NewRequestData returns a RequestData with Kafka's defaults. Acks is 0, which asks for
-// no response, so errors go unnoticed. Where you have no value of your own, set
-// TimeoutMs to 30000.
-func NewRequestData() RequestData { return RequestData{} }
+// NewRequestData returns a RequestData with Kafka's defaults. Unlike in Kafka's schema,
+// Acks is -1. Unlike in Kafka's schema, TimeoutMs is 30000.
+func NewRequestData() RequestData {
+	return RequestData{
+		Acks:      -1,
+		TimeoutMs: 30000,
+	}
+}
 
 // AddPartition appends a RequestPartitionData with Kafka's defaults, and a
 // RequestTopicData before it unless the last one is of the same topic. The result is
@@ -292,8 +297,7 @@ func (x *RequestData) MessageName() string {
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It
 // also fails if it would overwrite a body that x borrows from. Slices that you assigned
 // must not lie in the spare capacity of dst; only the build tag kafkawiredebug checks
-// that. If x was filled from a parsed message, it fails rather than write a topic
-// without its name or id.
+// that.
 func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: version >= 9}
 	if mem := encode.Hidden(x.mem); mem != nil && mem.common.Near(dst) {
@@ -336,11 +340,9 @@ func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 		}
 		for i := range x.Topics {
 			x := &x.Topics[i]
-			if e.Version > 12 && x.TopicID == (fastcodec.UUID{}) && len(x.Topic) > 0 {
-				e.LostTopic = true
-			}
-			if e.Version < 13 && len(x.Topic) == 0 && x.TopicID != (fastcodec.UUID{}) {
-				e.LostTopic = true
+			if e.Version > 12 && x.TopicID == (fastcodec.UUID{}) && len(x.Topic) > 0 ||
+				e.Version < 13 && len(x.Topic) == 0 && x.TopicID != (fastcodec.UUID{}) {
+				e.Failed = true
 			}
 			if f0, n := x.Topic, len(dst)+70; uint(n) <= uint(cap(dst)) && e.Version <= 8 && len(f0) <= 64 && len(x.Partitions) < 127 {
 				w := dst[len(dst):n:n]
@@ -368,9 +370,6 @@ func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 			dst = e.Tags(dst, x.UnknownTags)
 		}
 		dst = e.Tags(dst, x.UnknownTags)
-		if mem := encode.Hidden(x.mem); e.LostTopic && mem != nil && mem.common.Parsed {
-			e.Failed, e.Parsed = true, true
-		}
 		if !e.Failed {
 			return dst, nil
 		}
@@ -398,8 +397,14 @@ func (x *RequestData) resetMemory() *memoryRequest {
 	mem.common.Reset()
 	mem.topics.Reset()
 	clear(mem.slabRequestTopic.Used)
+	if mem.slabRequestTopic.Large != nil {
+		mem.slabRequestTopic.Park(&mem.common)
+	}
 	mem.slabRequestTopic.Used, mem.slabRequestTopic.Old, mem.slabRequestTopic.Gaps = mem.slabRequestTopic.Used[:0], nil, 0
 	clear(mem.slabRequestPartition.Used)
+	if mem.slabRequestPartition.Large != nil {
+		mem.slabRequestPartition.Park(&mem.common)
+	}
 	mem.slabRequestPartition.Used, mem.slabRequestPartition.Old, mem.slabRequestPartition.Gaps = mem.slabRequestPartition.Used[:0], nil, 0
 	return mem
 }
@@ -420,13 +425,21 @@ func (x *RequestData) Reset() {
 	} else {
 		mem.topics.Waste = encode.Waste{}
 		clear(mem.slabRequestTopic.Used)
+		if mem.slabRequestTopic.Large != nil {
+			mem.slabRequestTopic.Park(&mem.common)
+		}
 		mem.slabRequestTopic.Used, mem.slabRequestTopic.Old, mem.slabRequestTopic.Gaps = mem.slabRequestTopic.Used[:0], nil, 0
 		clear(mem.slabRequestPartition.Used)
+		if mem.slabRequestPartition.Large != nil {
+			mem.slabRequestPartition.Park(&mem.common)
+		}
 		mem.slabRequestPartition.Used, mem.slabRequestPartition.Old, mem.slabRequestPartition.Gaps = mem.slabRequestPartition.Used[:0], nil, 0
 	}
 	oldTopics := len(x.Topics)
 	kept := x.mem
 	*x = RequestData{}
+	x.Acks = -1
+	x.TimeoutMs = 30000
 	x.mem = kept
 	if oldTopics > 0 || mem.spareTopics.Used != nil {
 		x.Topics = encode.Room(&mem.slabRequestTopic, &mem.spareTopics, oldTopics)
@@ -444,9 +457,6 @@ func (x *RequestData) Reset() {
 // That lets you keep an array: set its field to nil or another slice, and don't assign
 // it back. If you filter the enclosing array first, use slices.DeleteFunc, which leaves
 // no second reference beyond the length.
-//
-// Tiny elements and tags take far more memory in d than in the body. If clients are
-// untrusted, see "Memory per request" in SECURITY.md.
 func (m *Request) CopyTo(d *RequestData) {
 	if mem := encode.Hidden(d.mem); mem != nil && mem.owner == d {
 		kept, made := encode.Span(d.Topics), uint64(0)
@@ -477,9 +487,6 @@ func (m *Request) CopyTo(d *RequestData) {
 //
 // Begin edits with BorrowTo. It reuses all arrays that d made, even those that were
 // filtered, replaced or taken out of their fields.
-//
-// Tiny elements and tags take far more memory in d than in the body. If clients are
-// untrusted, see "Memory per request" in SECURITY.md.
 func (m *Request) BorrowTo(d *RequestData) {
 	mem := d.resetMemory()
 	mem.common.Borrow(m.Body())

@@ -371,8 +371,7 @@ func (x *ResponseData) MessageName() string {
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It
 // also fails if it would overwrite a body that x borrows from. Slices that you assigned
 // must not lie in the spare capacity of dst; only the build tag kafkawiredebug checks
-// that. If x was filled from a parsed message, it fails rather than write a topic
-// without its name or id.
+// that.
 func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: version >= 9}
 	if mem := encode.Hidden(x.mem); mem != nil && mem.common.Near(dst) {
@@ -388,11 +387,9 @@ func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 		dst = e.Count(dst, len(x.Topics))
 		for i := range x.Topics {
 			x := &x.Topics[i]
-			if e.Version > 12 && x.TopicID == (fastcodec.UUID{}) && len(x.Topic) > 0 {
-				e.LostTopic = true
-			}
-			if e.Version < 13 && len(x.Topic) == 0 && x.TopicID != (fastcodec.UUID{}) {
-				e.LostTopic = true
+			if e.Version > 12 && x.TopicID == (fastcodec.UUID{}) && len(x.Topic) > 0 ||
+				e.Version < 13 && len(x.Topic) == 0 && x.TopicID != (fastcodec.UUID{}) {
+				e.Failed = true
 			}
 			if f0, n := x.Topic, len(dst)+70; uint(n) <= uint(cap(dst)) && e.Version <= 8 && len(f0) <= 64 && len(x.Partitions) < 127 {
 				w := dst[len(dst):n:n]
@@ -467,9 +464,6 @@ func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 			dst = x.appendTags(dst, e)
 		} else {
 			dst = e.Tags(dst, nil)
-		}
-		if mem := encode.Hidden(x.mem); e.LostTopic && mem != nil && mem.common.Parsed {
-			e.Failed, e.Parsed = true, true
 		}
 		if !e.Failed {
 			return dst, nil
@@ -602,10 +596,22 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 	mem.common.Reset()
 	mem.topics.Reset()
 	clear(mem.slabResponseTopic.Used)
+	if mem.slabResponseTopic.Large != nil {
+		mem.slabResponseTopic.Park(&mem.common)
+	}
 	mem.slabResponseTopic.Used, mem.slabResponseTopic.Old, mem.slabResponseTopic.Gaps = mem.slabResponseTopic.Used[:0], nil, 0
 	clear(mem.slabResponseNodeEndpoint.Used)
+	if mem.slabResponseNodeEndpoint.Large != nil {
+		mem.slabResponseNodeEndpoint.Park(&mem.common)
+	}
 	mem.slabResponseNodeEndpoint.Used, mem.slabResponseNodeEndpoint.Old, mem.slabResponseNodeEndpoint.Gaps = mem.slabResponseNodeEndpoint.Used[:0], nil, 0
+	if mem.slabResponsePartition.Large != nil {
+		mem.slabResponsePartition.Park(&mem.common)
+	}
 	mem.slabResponsePartition.Used, mem.slabResponsePartition.Old, mem.slabResponsePartition.Gaps = mem.slabResponsePartition.Used[:0], nil, 0
+	if mem.slabResponseRecordError.Large != nil {
+		mem.slabResponseRecordError.Park(&mem.common)
+	}
 	mem.slabResponseRecordError.Used, mem.slabResponseRecordError.Old, mem.slabResponseRecordError.Gaps = mem.slabResponseRecordError.Used[:0], nil, 0
 	return mem
 }
@@ -626,7 +632,13 @@ func (x *ResponseData) Reset() {
 	} else {
 		mem.topics.Waste = encode.Waste{}
 		clear(mem.slabResponseTopic.Used)
+		if mem.slabResponseTopic.Large != nil {
+			mem.slabResponseTopic.Park(&mem.common)
+		}
 		mem.slabResponseTopic.Used, mem.slabResponseTopic.Old, mem.slabResponseTopic.Gaps = mem.slabResponseTopic.Used[:0], nil, 0
+		if mem.slabResponsePartition.Large != nil {
+			mem.slabResponsePartition.Park(&mem.common)
+		}
 		mem.slabResponsePartition.Used, mem.slabResponsePartition.Old, mem.slabResponsePartition.Gaps = mem.slabResponsePartition.Used[:0], nil, 0
 		mem.slabResponseNodeEndpoint.Old = nil
 	}

@@ -27,7 +27,7 @@ func (m *Response) Parse(body []byte, version int16) error {
 		}
 	}
 	m.c.End = parseResponseFlexible(&m.c, &m.s)
-	if m.c.End < 0 || m.c.Strict && m.c.End < len(body) {
+	if m.c.End < 0 || m.c.Strict && m.c.End < len(body) || m.c.Cost > view.FreeCost {
 		return m.c.Failed("ReadShareGroupStateResponse")
 	}
 	return nil
@@ -78,9 +78,10 @@ func (m *Response) Trailing() []byte { return m.c.Trailing() }
 // SetStrict sets whether Parse refuses trailing bytes, with fastcodec.ErrTrailing.
 func (m *Response) SetStrict(strict bool) { m.c.Strict = strict }
 
-// SetIndexLimit limits the memory that Parse may take, in words of 4 bytes; 0 means the
-// default. Call it before Parse.
-func (m *Response) SetIndexLimit(words int) { m.c.Limit, m.c.Index = words, nil }
+// SetIndexLimit replaces the default bound of Parse: see [fastcodec.ErrIndexLimit]. A
+// body may then have n small elements, and an index of n words of 4 bytes. 0 restores
+// the default.
+func (m *Response) SetIndexLimit(n int) { m.c.SetLimit(n) }
 
 // ResponseTopic is a topic, with the states of its share partitions. It is Kafka's
 // ReadStateResult.
@@ -277,6 +278,7 @@ func parseResponseFlexible(m *view.Core, s *[3]uint32) int {
 		return -1
 	}
 	if count > 0 {
+		m.Cost += int64(count) * max(80, view.LeastCost)
 		if off = parseResponseTopicFlexible(m, off, count, base); off < 0 {
 			return m.In("Results", -1)
 		}
@@ -304,6 +306,7 @@ func parseResponseTopicFlexible(m *view.Core, off, n int, at uint32) int {
 			return -1
 		}
 		if count > 0 {
+			m.Cost += int64(count) * max(114, view.LeastCost)
 			if off = parseResponsePartitionFlexible(m, off, count, base); off < 0 {
 				return m.In("Partitions", i)
 			}
@@ -358,6 +361,7 @@ func parseResponsePartitionFlexible(m *view.Core, off, n int, at uint32) int {
 		} else if off, count, base = m.Strided(off, 19, fault.CompactCount, "FirstOffset:8 LastOffset:8 DeliveryState:1 DeliveryCount:2", "StateBatches", i); off < 0 {
 			return -1
 		}
+		m.Cost += int64(count) * max(43, view.LeastCost)
 		s = (*[6]uint32)(m.Index[at:])
 		s[3], s[4], s[5] = uint32(count), base, uint32(off)
 		if off < len(b) && b[off] == 0 {

@@ -392,8 +392,17 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 	}
 	mem.common.Reset()
 	mem.topics.Reset()
+	if mem.slabResponseTopic.Large != nil {
+		mem.slabResponseTopic.Park(&mem.common)
+	}
 	mem.slabResponseTopic.Used, mem.slabResponseTopic.Old, mem.slabResponseTopic.Gaps = mem.slabResponseTopic.Used[:0], nil, 0
+	if mem.slabResponsePartition.Large != nil {
+		mem.slabResponsePartition.Park(&mem.common)
+	}
 	mem.slabResponsePartition.Used, mem.slabResponsePartition.Old, mem.slabResponsePartition.Gaps = mem.slabResponsePartition.Used[:0], nil, 0
+	if mem.slabResponseStateBatch.Large != nil {
+		mem.slabResponseStateBatch.Park(&mem.common)
+	}
 	mem.slabResponseStateBatch.Used, mem.slabResponseStateBatch.Old, mem.slabResponseStateBatch.Gaps = mem.slabResponseStateBatch.Used[:0], nil, 0
 	return mem
 }
@@ -412,7 +421,13 @@ func (x *ResponseData) Reset() {
 		mem = x.resetMemory()
 	} else {
 		mem.topics.Waste = encode.Waste{}
+		if mem.slabResponseTopic.Large != nil {
+			mem.slabResponseTopic.Park(&mem.common)
+		}
 		mem.slabResponseTopic.Used, mem.slabResponseTopic.Old, mem.slabResponseTopic.Gaps = mem.slabResponseTopic.Used[:0], nil, 0
+		if mem.slabResponsePartition.Large != nil {
+			mem.slabResponsePartition.Park(&mem.common)
+		}
 		mem.slabResponsePartition.Used, mem.slabResponsePartition.Old, mem.slabResponsePartition.Gaps = mem.slabResponsePartition.Used[:0], nil, 0
 	}
 	oldTopics := len(x.Topics)

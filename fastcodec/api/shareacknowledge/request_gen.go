@@ -36,7 +36,7 @@ func (m *Request) Parse(body []byte, version int16) error {
 		}
 	}
 	m.c.End = parseRequestFlexible(&m.c, &m.s)
-	if m.c.End < 0 || m.c.Strict && m.c.End < len(body) {
+	if m.c.End < 0 || m.c.Strict && m.c.End < len(body) || m.c.Cost > view.FreeCost {
 		return m.c.Failed("ShareAcknowledgeRequest")
 	}
 	return nil
@@ -106,9 +106,10 @@ func (m *Request) Trailing() []byte { return m.c.Trailing() }
 // SetStrict sets whether Parse refuses trailing bytes, with fastcodec.ErrTrailing.
 func (m *Request) SetStrict(strict bool) { m.c.Strict = strict }
 
-// SetIndexLimit limits the memory that Parse may take, in words of 4 bytes; 0 means the
-// default. Call it before Parse.
-func (m *Request) SetIndexLimit(words int) { m.c.Limit, m.c.Index = words, nil }
+// SetIndexLimit replaces the default bound of Parse: see [fastcodec.ErrIndexLimit]. A
+// body may then have n small elements, and an index of n words of 4 bytes. 0 restores
+// the default.
+func (m *Request) SetIndexLimit(n int) { m.c.SetLimit(n) }
 
 // RequestTopic is a topic, with its partitions. It is Kafka's AcknowledgeTopic.
 //
@@ -308,6 +309,7 @@ func parseRequestFlexible(m *view.Core, s *[7]uint32) int {
 		return -1
 	}
 	if count > 0 {
+		m.Cost += int64(count) * max(80, view.LeastCost)
 		if off = parseRequestTopicFlexible(m, off, count, base); off < 0 {
 			return m.In("Topics", -1)
 		}
@@ -335,6 +337,7 @@ func parseRequestTopicFlexible(m *view.Core, off, n int, at uint32) int {
 			return -1
 		}
 		if count > 0 {
+			m.Cost += int64(count) * max(68, view.LeastCost)
 			if off = parseRequestPartitionFlexible(m, off, count, base); off < 0 {
 				return m.In("Partitions", i)
 			}
@@ -370,6 +373,7 @@ func parseRequestPartitionFlexible(m *view.Core, off, n int, at uint32) int {
 			return -1
 		}
 		if count > 0 {
+			m.Cost += int64(count) * max(76, view.LeastCost)
 			if off = parseRequestAcknowledgementBatchFlexible(m, off, count, base); off < 0 {
 				return m.In("AcknowledgementBatches", i)
 			}

@@ -35,7 +35,7 @@ type RequestData struct {
 	BatchSize int32 `kafka:"BatchSize 1+"`
 	// ShareAcquireMode is the way to apply MaxRecords: 0 may exceed it to complete a batch,
 	// 1 never locks more. Version 2 only.
-	ShareAcquireMode int8 `kafka:"ShareAcquireMode 2+ ignorable"`
+	ShareAcquireMode int8 `kafka:"ShareAcquireMode 2+"`
 	// IsRenewAck reports whether the request renews locks; it then reads no records, and
 	// MaxWaitMs, MinBytes, MaxBytes and MaxRecords must be 0. Version 2 only.
 	IsRenewAck bool `kafka:"IsRenewAck 2+"`
@@ -360,6 +360,7 @@ func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 		dst := dst
 		if e.Version < 1 && x.MaxRecords != 0 ||
 			e.Version < 1 && x.BatchSize != 0 ||
+			e.Version < 2 && x.ShareAcquireMode != 0 ||
 			e.Version < 2 && x.IsRenewAck {
 			e.Failed = true
 		}
@@ -518,11 +519,29 @@ func (x *RequestData) resetMemory() *memoryRequest {
 	}
 	mem.common.Reset()
 	mem.topics.Reset()
+	if mem.slabRequestTopic.Large != nil {
+		mem.slabRequestTopic.Park(&mem.common)
+	}
 	mem.slabRequestTopic.Used, mem.slabRequestTopic.Old, mem.slabRequestTopic.Gaps = mem.slabRequestTopic.Used[:0], nil, 0
+	if mem.slabRequestForgottenTopic.Large != nil {
+		mem.slabRequestForgottenTopic.Park(&mem.common)
+	}
 	mem.slabRequestForgottenTopic.Used, mem.slabRequestForgottenTopic.Old, mem.slabRequestForgottenTopic.Gaps = mem.slabRequestForgottenTopic.Used[:0], nil, 0
+	if mem.slabRequestPartition.Large != nil {
+		mem.slabRequestPartition.Park(&mem.common)
+	}
 	mem.slabRequestPartition.Used, mem.slabRequestPartition.Old, mem.slabRequestPartition.Gaps = mem.slabRequestPartition.Used[:0], nil, 0
+	if mem.slabRequestAcknowledgementBatch.Large != nil {
+		mem.slabRequestAcknowledgementBatch.Park(&mem.common)
+	}
 	mem.slabRequestAcknowledgementBatch.Used, mem.slabRequestAcknowledgementBatch.Old, mem.slabRequestAcknowledgementBatch.Gaps = mem.slabRequestAcknowledgementBatch.Used[:0], nil, 0
+	if mem.slabInt8.Large != nil {
+		mem.slabInt8.Park(&mem.common)
+	}
 	mem.slabInt8.Used, mem.slabInt8.Old, mem.slabInt8.Gaps = mem.slabInt8.Used[:0], nil, 0
+	if mem.slabInt32.Large != nil {
+		mem.slabInt32.Park(&mem.common)
+	}
 	mem.slabInt32.Used, mem.slabInt32.Old, mem.slabInt32.Gaps = mem.slabInt32.Used[:0], nil, 0
 	return mem
 }
@@ -543,7 +562,13 @@ func (x *RequestData) Reset() {
 		mem = x.resetMemory()
 	} else {
 		mem.topics.Waste = encode.Waste{}
+		if mem.slabRequestTopic.Large != nil {
+			mem.slabRequestTopic.Park(&mem.common)
+		}
 		mem.slabRequestTopic.Used, mem.slabRequestTopic.Old, mem.slabRequestTopic.Gaps = mem.slabRequestTopic.Used[:0], nil, 0
+		if mem.slabRequestPartition.Large != nil {
+			mem.slabRequestPartition.Park(&mem.common)
+		}
 		mem.slabRequestPartition.Used, mem.slabRequestPartition.Old, mem.slabRequestPartition.Gaps = mem.slabRequestPartition.Used[:0], nil, 0
 		mem.slabRequestForgottenTopic.Old = nil
 	}
@@ -573,9 +598,6 @@ func (x *RequestData) Reset() {
 // That lets you keep an array: set its field to nil or another slice, and don't assign
 // it back. If you filter the enclosing array first, use slices.DeleteFunc, which leaves
 // no second reference beyond the length.
-//
-// Tiny elements and tags take far more memory in d than in the body. If clients are
-// untrusted, see "Memory per request" in SECURITY.md.
 func (m *Request) CopyTo(d *RequestData) {
 	if mem := encode.Hidden(d.mem); mem != nil && mem.owner == d {
 		kept, made := encode.Span(d.Topics)+encode.Span(d.ForgottenTopicsData), uint64(0)
@@ -634,9 +656,6 @@ func (m *Request) CopyTo(d *RequestData) {
 //
 // Begin edits with BorrowTo. It reuses all arrays that d made, even those that were
 // filtered, replaced or taken out of their fields.
-//
-// Tiny elements and tags take far more memory in d than in the body. If clients are
-// untrusted, see "Memory per request" in SECURITY.md.
 func (m *Request) BorrowTo(d *RequestData) {
 	mem := d.resetMemory()
 	mem.common.Borrow(m.Body())

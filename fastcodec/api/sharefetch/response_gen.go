@@ -32,7 +32,7 @@ func (m *Response) Parse(body []byte, version int16) error {
 		}
 	}
 	m.c.End = parseResponseFlexible(&m.c, &m.s)
-	if m.c.End < 0 || m.c.Strict && m.c.End < len(body) {
+	if m.c.End < 0 || m.c.Strict && m.c.End < len(body) || m.c.Cost > view.FreeCost {
 		return m.c.Failed("ShareFetchResponse")
 	}
 	return nil
@@ -107,9 +107,10 @@ func (m *Response) Trailing() []byte { return m.c.Trailing() }
 // SetStrict sets whether Parse refuses trailing bytes, with fastcodec.ErrTrailing.
 func (m *Response) SetStrict(strict bool) { m.c.Strict = strict }
 
-// SetIndexLimit limits the memory that Parse may take, in words of 4 bytes; 0 means the
-// default. Call it before Parse.
-func (m *Response) SetIndexLimit(words int) { m.c.Limit, m.c.Index = words, nil }
+// SetIndexLimit replaces the default bound of Parse: see [fastcodec.ErrIndexLimit]. A
+// body may then have n small elements, and an index of n words of 4 bytes. 0 restores
+// the default.
+func (m *Response) SetIndexLimit(n int) { m.c.SetLimit(n) }
 
 // ResponseTopic is a topic, with its records. It is Kafka's ShareFetchableTopicResponse.
 //
@@ -407,6 +408,7 @@ func parseResponseFlexible(m *view.Core, s *[7]uint32) int {
 		return -1
 	}
 	if count > 0 {
+		m.Cost += int64(count) * max(80, view.LeastCost)
 		if off = parseResponseTopicFlexible(m, off, count, base); off < 0 {
 			return m.In("Responses", -1)
 		}
@@ -422,6 +424,7 @@ func parseResponseFlexible(m *view.Core, s *[7]uint32) int {
 		return -1
 	}
 	if count > 0 {
+		m.Cost += int64(count) * max(100, view.LeastCost)
 		if off = parseResponseNodeEndpointFlexible(m, off, count, base); off < 0 {
 			return m.In("NodeEndpoints", -1)
 		}
@@ -449,6 +452,7 @@ func parseResponseTopicFlexible(m *view.Core, off, n int, at uint32) int {
 			return -1
 		}
 		if count > 0 {
+			m.Cost += int64(count) * max(204, view.LeastCost)
 			if off = parseResponsePartitionFlexible(m, off, count, base); off < 0 {
 				return m.In("Partitions", i)
 			}
@@ -540,6 +544,7 @@ func parseResponsePartitionFlexible(m *view.Core, off, n int, at uint32) int {
 		} else if off, count, base = m.Strided(off, 18, fault.CompactCount, "FirstOffset:8 LastOffset:8 DeliveryCount:2", "AcquiredRecords", i); off < 0 {
 			return -1
 		}
+		m.Cost += int64(count) * max(42, view.LeastCost)
 		s = (*[11]uint32)(m.Index[at:])
 		s[8], s[9], s[10] = uint32(count), base, uint32(off)
 		if off < len(b) && b[off] == 0 {

@@ -31,7 +31,7 @@ func (m *Request) Parse(body []byte, version int16) error {
 		}
 	}
 	m.c.End = parseRequestFlexible(&m.c, &m.s)
-	if m.c.End < 0 || m.c.Strict && m.c.End < len(body) {
+	if m.c.End < 0 || m.c.Strict && m.c.End < len(body) || m.c.Cost > view.FreeCost {
 		return m.c.Failed("ShareGroupDescribeRequest")
 	}
 	return nil
@@ -66,9 +66,10 @@ func (m *Request) Trailing() []byte { return m.c.Trailing() }
 // SetStrict sets whether Parse refuses trailing bytes, with fastcodec.ErrTrailing.
 func (m *Request) SetStrict(strict bool) { m.c.Strict = strict }
 
-// SetIndexLimit limits the memory that Parse may take, in words of 4 bytes; 0 means the
-// default. Call it before Parse.
-func (m *Request) SetIndexLimit(words int) { m.c.Limit, m.c.Index = words, nil }
+// SetIndexLimit replaces the default bound of Parse: see [fastcodec.ErrIndexLimit]. A
+// body may then have n small elements, and an index of n words of 4 bytes. 0 restores
+// the default.
+func (m *Request) SetIndexLimit(n int) { m.c.SetLimit(n) }
 
 func parseRequestFlexible(m *view.Core, s *[3]uint32) int {
 	b, count, base := m.Body, 0, uint32(0)
@@ -83,6 +84,7 @@ func parseRequestFlexible(m *view.Core, s *[3]uint32) int {
 		return -1
 	}
 	if count > 0 {
+		m.Cost += int64(count) * view.LeastCost
 		if off = m.StringElements(off, count, base, fault.CompactString, "GroupIds", -1); off < 0 {
 			return -1
 		}

@@ -28,7 +28,7 @@ func (m *Response) Parse(body []byte, version int16) error {
 		}
 	}
 	m.c.End = parseResponseFlexible(&m.c, &m.s)
-	if m.c.End < 0 || m.c.Strict && m.c.End < len(body) {
+	if m.c.End < 0 || m.c.Strict && m.c.End < len(body) || m.c.Cost > view.FreeCost {
 		return m.c.Failed("ShareGroupDescribeResponse")
 	}
 	return nil
@@ -65,9 +65,10 @@ func (m *Response) Trailing() []byte { return m.c.Trailing() }
 // SetStrict sets whether Parse refuses trailing bytes, with fastcodec.ErrTrailing.
 func (m *Response) SetStrict(strict bool) { m.c.Strict = strict }
 
-// SetIndexLimit limits the memory that Parse may take, in words of 4 bytes; 0 means the
-// default. Call it before Parse.
-func (m *Response) SetIndexLimit(words int) { m.c.Limit, m.c.Index = words, nil }
+// SetIndexLimit replaces the default bound of Parse: see [fastcodec.ErrIndexLimit]. A
+// body may then have n small elements, and an index of n words of 4 bytes. 0 restores
+// the default.
+func (m *Response) SetIndexLimit(n int) { m.c.SetLimit(n) }
 
 // ResponseGroup is a group, with its state and members. It is Kafka's DescribedGroup.
 //
@@ -303,6 +304,7 @@ func parseResponseFlexible(m *view.Core, s *[3]uint32) int {
 		return -1
 	}
 	if count > 0 {
+		m.Cost += int64(count) * max(206, view.LeastCost)
 		if off = parseResponseGroupFlexible(m, off, count, base); off < 0 {
 			return m.In("Groups", -1)
 		}
@@ -361,6 +363,7 @@ func parseResponseGroupFlexible(m *view.Core, off, n int, at uint32) int {
 			return -1
 		}
 		if count > 0 {
+			m.Cost += int64(count) * max(256, view.LeastCost)
 			if off = parseResponseMemberFlexible(m, off, count, base); off < 0 {
 				return m.In("Members", i)
 			}
@@ -426,6 +429,7 @@ func parseResponseMemberFlexible(m *view.Core, off, n int, at uint32) int {
 			return -1
 		}
 		if count > 0 {
+			m.Cost += int64(count) * view.LeastCost
 			if off = m.StringElements(off, count, base, fault.CompactString, "SubscribedTopicNames", i); off < 0 {
 				return -1
 			}
@@ -465,6 +469,7 @@ func parseResponseAssignmentFlexible(m *view.Core, off, n int, at uint32) int {
 			return -1
 		}
 		if count > 0 {
+			m.Cost += int64(count) * max(108, view.LeastCost)
 			if off = parseResponseTopicFlexible(m, off, count, base); off < 0 {
 				return m.In("TopicPartitions", i)
 			}

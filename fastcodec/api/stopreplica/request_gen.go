@@ -43,7 +43,7 @@ func (m *Request) Parse(body []byte, version int16) error {
 	} else {
 		m.c.End = parseRequestLegacy(&m.c, &m.s)
 	}
-	if m.c.End < 0 || m.c.Strict && m.c.End < len(body) {
+	if m.c.End < 0 || m.c.Strict && m.c.End < len(body) || m.c.Cost > view.FreeCost {
 		return m.c.Failed("StopReplicaRequest")
 	}
 	return nil
@@ -144,9 +144,10 @@ func (m *Request) Trailing() []byte { return m.c.Trailing() }
 // SetStrict sets whether Parse refuses trailing bytes, with fastcodec.ErrTrailing.
 func (m *Request) SetStrict(strict bool) { m.c.Strict = strict }
 
-// SetIndexLimit limits the memory that Parse may take, in words of 4 bytes; 0 means the
-// default. Call it before Parse.
-func (m *Request) SetIndexLimit(words int) { m.c.Limit, m.c.Index = words, nil }
+// SetIndexLimit replaces the default bound of Parse: see [fastcodec.ErrIndexLimit]. A
+// body may then have n small elements, and an index of n words of 4 bytes. 0 restores
+// the default.
+func (m *Request) SetIndexLimit(n int) { m.c.SetLimit(n) }
 
 // RequestUngroupedPartition is a replica to stop. It is Kafka's StopReplicaPartitionV0,
 // version 0.
@@ -372,6 +373,7 @@ func parseRequestFlexible(m *view.Core, s *[7]uint32) int {
 			return -1
 		}
 		if count > 0 {
+			m.Cost += int64(count) * max(88, view.LeastCost)
 			if off = parseRequestTopicFlexible(m, off, count, base); off < 0 {
 				return m.In("Topics", -1)
 			}
@@ -389,6 +391,7 @@ func parseRequestFlexible(m *view.Core, s *[7]uint32) int {
 			return -1
 		}
 		if count > 0 {
+			m.Cost += int64(count) * max(92, view.LeastCost)
 			if off = parseRequestTopicStateFlexible(m, off, count, base); off < 0 {
 				return m.In("TopicStates", -1)
 			}
@@ -422,6 +425,7 @@ func parseRequestLegacy(m *view.Core, s *[7]uint32) int {
 			return -1
 		}
 		if count > 0 {
+			m.Cost += int64(count) * max(60, view.LeastCost)
 			if off = parseRequestUngroupedPartitionLegacy(m, off, count, base); off < 0 {
 				return m.In("UngroupedPartitions", -1)
 			}
@@ -439,6 +443,7 @@ func parseRequestLegacy(m *view.Core, s *[7]uint32) int {
 			return -1
 		}
 		if count > 0 {
+			m.Cost += int64(count) * max(88, view.LeastCost)
 			if off = parseRequestTopicLegacy(m, off, count, base); off < 0 {
 				return m.In("Topics", -1)
 			}
@@ -483,6 +488,9 @@ func parseRequestTopicFlexible(m *view.Core, off, n int, at uint32) int {
 		} else if off = m.Numbers((*[2]uint32)(s[2:4]), off, 4, fault.CompactCount, "PartitionIndexes", i); off < 0 {
 			return -1
 		}
+		if s[2] != view.NullBase {
+			m.Cost += int64(s[3]-s[2]) * (view.LeastCost / 4)
+		}
 		if off < len(b) && b[off] == 0 {
 			off++
 		} else if off = m.SkipTags(off, i); off < 0 {
@@ -508,6 +516,9 @@ func parseRequestTopicLegacy(m *view.Core, off, n int, at uint32) int {
 			s[3] = uint32(off)
 		} else if off = m.Numbers((*[2]uint32)(s[2:4]), off, 4, fault.Count32, "PartitionIndexes", i); off < 0 {
 			return -1
+		}
+		if s[2] != view.NullBase {
+			m.Cost += int64(s[3]-s[2]) * (view.LeastCost / 4)
 		}
 		at += 4
 	}
@@ -540,6 +551,7 @@ func parseRequestTopicStateFlexible(m *view.Core, off, n int, at uint32) int {
 		} else if off, count, base = m.Strided(off, 9, fault.CompactCount, "PartitionIndex:4 LeaderEpoch:4 DeletePartition:1", "PartitionStates", i); off < 0 {
 			return -1
 		}
+		m.Cost += int64(count) * max(33, view.LeastCost)
 		s = (*[5]uint32)(m.Index[at:])
 		s[2], s[3], s[4] = uint32(count), base, uint32(off)
 		if off < len(b) && b[off] == 0 {

@@ -137,6 +137,9 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 	}
 	mem.common.Reset()
 	clear(mem.slabResponsePartitionError.Used)
+	if mem.slabResponsePartitionError.Large != nil {
+		mem.slabResponsePartitionError.Park(&mem.common)
+	}
 	mem.slabResponsePartitionError.Used, mem.slabResponsePartitionError.Old, mem.slabResponsePartitionError.Gaps = mem.slabResponsePartitionError.Used[:0], nil, 0
 	return mem
 }

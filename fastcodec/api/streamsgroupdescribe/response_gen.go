@@ -28,7 +28,7 @@ func (m *Response) Parse(body []byte, version int16) error {
 		}
 	}
 	m.c.End = parseResponseFlexible(&m.c, &m.s)
-	if m.c.End < 0 || m.c.Strict && m.c.End < len(body) {
+	if m.c.End < 0 || m.c.Strict && m.c.End < len(body) || m.c.Cost > view.FreeCost {
 		return m.c.Failed("StreamsGroupDescribeResponse")
 	}
 	return nil
@@ -65,9 +65,10 @@ func (m *Response) Trailing() []byte { return m.c.Trailing() }
 // SetStrict sets whether Parse refuses trailing bytes, with fastcodec.ErrTrailing.
 func (m *Response) SetStrict(strict bool) { m.c.Strict = strict }
 
-// SetIndexLimit limits the memory that Parse may take, in words of 4 bytes; 0 means the
-// default. Call it before Parse.
-func (m *Response) SetIndexLimit(words int) { m.c.Limit, m.c.Index = words, nil }
+// SetIndexLimit replaces the default bound of Parse: see [fastcodec.ErrIndexLimit]. A
+// body may then have n small elements, and an index of n words of 4 bytes. 0 restores
+// the default.
+func (m *Response) SetIndexLimit(n int) { m.c.SetLimit(n) }
 
 // ResponseGroup is a group, with its state, members and topology. It is Kafka's
 // DescribedGroup.
@@ -917,6 +918,7 @@ func parseResponseFlexible(m *view.Core, s *[3]uint32) int {
 		return -1
 	}
 	if count > 0 {
+		m.Cost += int64(count) * max(379, view.LeastCost)
 		if off = parseResponseGroupFlexible(m, off, count, base); off < 0 {
 			return m.In("Groups", -1)
 		}
@@ -988,6 +990,7 @@ func parseResponseGroupFlexible(m *view.Core, off, n int, at uint32) int {
 			return -1
 		}
 		if count > 0 {
+			m.Cost += int64(count) * max(643, view.LeastCost)
 			if off = parseResponseMemberFlexible(m, off, count, base); off < 0 {
 				return m.In("Members", i)
 			}
@@ -1064,6 +1067,7 @@ func parseResponseTopologyFlexible(m *view.Core, off, n int, at uint32) int {
 			return -1
 		}
 		if count > 0 {
+			m.Cost += int64(count) * max(188, view.LeastCost)
 			if off = parseResponseTopologySubtopologyFlexible(m, off, count, base); off < 0 {
 				return m.In("Subtopologies", i)
 			}
@@ -1100,6 +1104,7 @@ func parseResponseTopologySubtopologyFlexible(m *view.Core, off, n int, at uint3
 			return -1
 		}
 		if count > 0 {
+			m.Cost += int64(count) * view.LeastCost
 			if off = m.StringElements(off, count, base, fault.CompactString, "SourceTopics", i); off < 0 {
 				return -1
 			}
@@ -1116,6 +1121,7 @@ func parseResponseTopologySubtopologyFlexible(m *view.Core, off, n int, at uint3
 			return -1
 		}
 		if count > 0 {
+			m.Cost += int64(count) * view.LeastCost
 			if off = m.StringElements(off, count, base, fault.CompactString, "RepartitionSinkTopics", i); off < 0 {
 				return -1
 			}
@@ -1132,6 +1138,7 @@ func parseResponseTopologySubtopologyFlexible(m *view.Core, off, n int, at uint3
 			return -1
 		}
 		if count > 0 {
+			m.Cost += int64(count) * max(98, view.LeastCost)
 			if off = parseResponseTopicInfoFlexible(m, off, count, base); off < 0 {
 				return m.In("StateChangelogTopics", i)
 			}
@@ -1148,6 +1155,7 @@ func parseResponseTopologySubtopologyFlexible(m *view.Core, off, n int, at uint3
 			return -1
 		}
 		if count > 0 {
+			m.Cost += int64(count) * max(98, view.LeastCost)
 			if off = parseResponseTopicInfoFlexible(m, off, count, base); off < 0 {
 				return m.In("RepartitionSourceTopics", i)
 			}
@@ -1188,6 +1196,7 @@ func parseResponseTopicInfoFlexible(m *view.Core, off, n int, at uint32) int {
 			return -1
 		}
 		if count > 0 {
+			m.Cost += int64(count) * max(88, view.LeastCost)
 			if off = parseResponseKeyValueFlexible(m, off, count, base); off < 0 {
 				return m.In("TopicConfigs", i)
 			}
@@ -1309,6 +1318,7 @@ func parseResponseMemberFlexible(m *view.Core, off, n int, at uint32) int {
 			return -1
 		}
 		if count > 0 {
+			m.Cost += int64(count) * max(88, view.LeastCost)
 			if off = parseResponseKeyValueFlexible(m, off, count, base); off < 0 {
 				return m.In("ClientTags", i)
 			}
@@ -1325,6 +1335,7 @@ func parseResponseMemberFlexible(m *view.Core, off, n int, at uint32) int {
 			return -1
 		}
 		if count > 0 {
+			m.Cost += int64(count) * max(68, view.LeastCost)
 			if off = parseResponseTaskOffsetFlexible(m, off, count, base); off < 0 {
 				return m.In("TaskOffsets", i)
 			}
@@ -1341,6 +1352,7 @@ func parseResponseMemberFlexible(m *view.Core, off, n int, at uint32) int {
 			return -1
 		}
 		if count > 0 {
+			m.Cost += int64(count) * max(68, view.LeastCost)
 			if off = parseResponseTaskOffsetFlexible(m, off, count, base); off < 0 {
 				return m.In("TaskEndOffsets", i)
 			}
@@ -1440,6 +1452,7 @@ func parseResponseAssignmentFlexible(m *view.Core, off, n int, at uint32) int {
 			return -1
 		}
 		if count > 0 {
+			m.Cost += int64(count) * max(88, view.LeastCost)
 			if off = parseResponseTaskIDFlexible(m, off, count, base); off < 0 {
 				return m.In("ActiveTasks", i)
 			}
@@ -1456,6 +1469,7 @@ func parseResponseAssignmentFlexible(m *view.Core, off, n int, at uint32) int {
 			return -1
 		}
 		if count > 0 {
+			m.Cost += int64(count) * max(88, view.LeastCost)
 			if off = parseResponseTaskIDFlexible(m, off, count, base); off < 0 {
 				return m.In("StandbyTasks", i)
 			}
@@ -1472,6 +1486,7 @@ func parseResponseAssignmentFlexible(m *view.Core, off, n int, at uint32) int {
 			return -1
 		}
 		if count > 0 {
+			m.Cost += int64(count) * max(88, view.LeastCost)
 			if off = parseResponseTaskIDFlexible(m, off, count, base); off < 0 {
 				return m.In("WarmupTasks", i)
 			}
@@ -1528,6 +1543,7 @@ func parseResponseTopologyDescriptionFlexible(m *view.Core, off, n int, at uint3
 			return -1
 		}
 		if count > 0 {
+			m.Cost += int64(count) * max(92, view.LeastCost)
 			if off = parseResponseTopologyDescriptionSubtopologyFlexible(m, off, count, base); off < 0 {
 				return m.In("Subtopologies", i)
 			}
@@ -1544,6 +1560,7 @@ func parseResponseTopologyDescriptionFlexible(m *view.Core, off, n int, at uint3
 			return -1
 		}
 		if count > 0 {
+			m.Cost += int64(count) * max(414, view.LeastCost)
 			if off = parseResponseGlobalStoreFlexible(m, off, count, base); off < 0 {
 				return m.In("GlobalStores", i)
 			}
@@ -1580,6 +1597,7 @@ func parseResponseTopologyDescriptionSubtopologyFlexible(m *view.Core, off, n in
 			return -1
 		}
 		if count > 0 {
+			m.Cost += int64(count) * max(189, view.LeastCost)
 			if off = parseResponseTopologyDescriptionNodeFlexible(m, off, count, base); off < 0 {
 				return m.In("Nodes", i)
 			}
@@ -1620,6 +1638,7 @@ func parseResponseTopologyDescriptionNodeFlexible(m *view.Core, off, n int, at u
 			return -1
 		}
 		if count > 0 {
+			m.Cost += int64(count) * view.LeastCost
 			if off = m.StringElements(off, count, base, fault.CompactString, "SourceTopics", i); off < 0 {
 				return -1
 			}
@@ -1645,6 +1664,7 @@ func parseResponseTopologyDescriptionNodeFlexible(m *view.Core, off, n int, at u
 			return -1
 		}
 		if count > 0 {
+			m.Cost += int64(count) * view.LeastCost
 			if off = m.StringElements(off, count, base, fault.CompactString, "Stores", i); off < 0 {
 				return -1
 			}
@@ -1661,6 +1681,7 @@ func parseResponseTopologyDescriptionNodeFlexible(m *view.Core, off, n int, at u
 			return -1
 		}
 		if count > 0 {
+			m.Cost += int64(count) * view.LeastCost
 			if off = m.StringElements(off, count, base, fault.CompactString, "Successors", i); off < 0 {
 				return -1
 			}

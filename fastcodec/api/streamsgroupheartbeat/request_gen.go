@@ -50,7 +50,7 @@ func (m *Request) Parse(body []byte, version int16) error {
 		}
 	}
 	m.c.End = parseRequestFlexible(&m.c, &m.s)
-	if m.c.End < 0 || m.c.Strict && m.c.End < len(body) {
+	if m.c.End < 0 || m.c.Strict && m.c.End < len(body) || m.c.Cost > view.FreeCost {
 		return m.c.Failed("StreamsGroupHeartbeatRequest")
 	}
 	return nil
@@ -166,9 +166,10 @@ func (m *Request) Trailing() []byte { return m.c.Trailing() }
 // SetStrict sets whether Parse refuses trailing bytes, with fastcodec.ErrTrailing.
 func (m *Request) SetStrict(strict bool) { m.c.Strict = strict }
 
-// SetIndexLimit limits the memory that Parse may take, in words of 4 bytes; 0 means the
-// default. Call it before Parse.
-func (m *Request) SetIndexLimit(words int) { m.c.Limit, m.c.Index = words, nil }
+// SetIndexLimit replaces the default bound of Parse: see [fastcodec.ErrIndexLimit]. A
+// body may then have n small elements, and an index of n words of 4 bytes. 0 restores
+// the default.
+func (m *Request) SetIndexLimit(n int) { m.c.SetLimit(n) }
 
 // RequestTopology is the topology of an application. It is Kafka's Topology.
 //
@@ -650,6 +651,7 @@ func parseRequestFlexible(m *view.Core, s *[25]uint32) int {
 		return -1
 	}
 	if count > 0 {
+		m.Cost += int64(count) * max(88, view.LeastCost)
 		if off = parseRequestTaskIDFlexible(m, off, count, base); off < 0 {
 			return m.In("ActiveTasks", -1)
 		}
@@ -665,6 +667,7 @@ func parseRequestFlexible(m *view.Core, s *[25]uint32) int {
 		return -1
 	}
 	if count > 0 {
+		m.Cost += int64(count) * max(88, view.LeastCost)
 		if off = parseRequestTaskIDFlexible(m, off, count, base); off < 0 {
 			return m.In("StandbyTasks", -1)
 		}
@@ -680,6 +683,7 @@ func parseRequestFlexible(m *view.Core, s *[25]uint32) int {
 		return -1
 	}
 	if count > 0 {
+		m.Cost += int64(count) * max(88, view.LeastCost)
 		if off = parseRequestTaskIDFlexible(m, off, count, base); off < 0 {
 			return m.In("WarmupTasks", -1)
 		}
@@ -718,6 +722,7 @@ func parseRequestFlexible(m *view.Core, s *[25]uint32) int {
 		return -1
 	}
 	if count > 0 {
+		m.Cost += int64(count) * max(88, view.LeastCost)
 		if off = parseRequestKeyValueFlexible(m, off, count, base); off < 0 {
 			return m.In("ClientTags", -1)
 		}
@@ -733,6 +738,7 @@ func parseRequestFlexible(m *view.Core, s *[25]uint32) int {
 		return -1
 	}
 	if count > 0 {
+		m.Cost += int64(count) * max(68, view.LeastCost)
 		if off = parseRequestTaskOffsetFlexible(m, off, count, base); off < 0 {
 			return m.In("TaskOffsets", -1)
 		}
@@ -748,6 +754,7 @@ func parseRequestFlexible(m *view.Core, s *[25]uint32) int {
 		return -1
 	}
 	if count > 0 {
+		m.Cost += int64(count) * max(68, view.LeastCost)
 		if off = parseRequestTaskOffsetFlexible(m, off, count, base); off < 0 {
 			return m.In("TaskEndOffsets", -1)
 		}
@@ -779,6 +786,7 @@ func parseRequestTopologyFlexible(m *view.Core, off, n int, at uint32) int {
 			return -1
 		}
 		if count > 0 {
+			m.Cost += int64(count) * max(252, view.LeastCost)
 			if off = parseRequestSubtopologyFlexible(m, off, count, base); off < 0 {
 				return m.In("Subtopologies", i)
 			}
@@ -815,6 +823,7 @@ func parseRequestSubtopologyFlexible(m *view.Core, off, n int, at uint32) int {
 			return -1
 		}
 		if count > 0 {
+			m.Cost += int64(count) * view.LeastCost
 			if off = m.StringElements(off, count, base, fault.CompactString, "SourceTopics", i); off < 0 {
 				return -1
 			}
@@ -831,6 +840,7 @@ func parseRequestSubtopologyFlexible(m *view.Core, off, n int, at uint32) int {
 			return -1
 		}
 		if count > 0 {
+			m.Cost += int64(count) * view.LeastCost
 			if off = m.StringElements(off, count, base, fault.CompactString, "SourceTopicRegex", i); off < 0 {
 				return -1
 			}
@@ -847,6 +857,7 @@ func parseRequestSubtopologyFlexible(m *view.Core, off, n int, at uint32) int {
 			return -1
 		}
 		if count > 0 {
+			m.Cost += int64(count) * max(98, view.LeastCost)
 			if off = parseRequestTopicInfoFlexible(m, off, count, base); off < 0 {
 				return m.In("StateChangelogTopics", i)
 			}
@@ -863,6 +874,7 @@ func parseRequestSubtopologyFlexible(m *view.Core, off, n int, at uint32) int {
 			return -1
 		}
 		if count > 0 {
+			m.Cost += int64(count) * view.LeastCost
 			if off = m.StringElements(off, count, base, fault.CompactString, "RepartitionSinkTopics", i); off < 0 {
 				return -1
 			}
@@ -879,6 +891,7 @@ func parseRequestSubtopologyFlexible(m *view.Core, off, n int, at uint32) int {
 			return -1
 		}
 		if count > 0 {
+			m.Cost += int64(count) * max(98, view.LeastCost)
 			if off = parseRequestTopicInfoFlexible(m, off, count, base); off < 0 {
 				return m.In("RepartitionSourceTopics", i)
 			}
@@ -895,6 +908,7 @@ func parseRequestSubtopologyFlexible(m *view.Core, off, n int, at uint32) int {
 			return -1
 		}
 		if count > 0 {
+			m.Cost += int64(count) * max(120, view.LeastCost)
 			if off = parseRequestCopartitionGroupFlexible(m, off, count, base); off < 0 {
 				return m.In("CopartitionGroups", i)
 			}
@@ -935,6 +949,7 @@ func parseRequestTopicInfoFlexible(m *view.Core, off, n int, at uint32) int {
 			return -1
 		}
 		if count > 0 {
+			m.Cost += int64(count) * max(88, view.LeastCost)
 			if off = parseRequestKeyValueFlexible(m, off, count, base); off < 0 {
 				return m.In("TopicConfigs", i)
 			}
@@ -1024,6 +1039,9 @@ func parseRequestTaskIDFlexible(m *view.Core, off, n int, at uint32) int {
 			s[3] = uint32(off)
 		} else if off = m.Numbers((*[2]uint32)(s[2:4]), off, 4, fault.CompactCount, "Partitions", i); off < 0 {
 			return -1
+		}
+		if s[2] != view.NullBase {
+			m.Cost += int64(s[3]-s[2]) * (view.LeastCost / 4)
 		}
 		if off < len(b) && b[off] == 0 {
 			off++

@@ -541,23 +541,56 @@ func (x *RequestData) resetMemory() *memoryRequest {
 		clear(mem.slabRequestCopartitionGroup.Used)
 	}
 	mem.common.Reset()
+	if mem.slabRequestTopology.Large != nil {
+		mem.slabRequestTopology.Park(&mem.common)
+	}
 	mem.slabRequestTopology.Used, mem.slabRequestTopology.Old, mem.slabRequestTopology.Gaps = mem.slabRequestTopology.Used[:0], nil, 0
 	clear(mem.slabRequestTaskID.Used)
+	if mem.slabRequestTaskID.Large != nil {
+		mem.slabRequestTaskID.Park(&mem.common)
+	}
 	mem.slabRequestTaskID.Used, mem.slabRequestTaskID.Old, mem.slabRequestTaskID.Gaps = mem.slabRequestTaskID.Used[:0], nil, 0
 	clear(mem.slabRequestUserEndpoint.Used)
+	if mem.slabRequestUserEndpoint.Large != nil {
+		mem.slabRequestUserEndpoint.Park(&mem.common)
+	}
 	mem.slabRequestUserEndpoint.Used, mem.slabRequestUserEndpoint.Old, mem.slabRequestUserEndpoint.Gaps = mem.slabRequestUserEndpoint.Used[:0], nil, 0
 	clear(mem.slabRequestKeyValue.Used)
+	if mem.slabRequestKeyValue.Large != nil {
+		mem.slabRequestKeyValue.Park(&mem.common)
+	}
 	mem.slabRequestKeyValue.Used, mem.slabRequestKeyValue.Old, mem.slabRequestKeyValue.Gaps = mem.slabRequestKeyValue.Used[:0], nil, 0
 	clear(mem.slabRequestTaskOffset.Used)
+	if mem.slabRequestTaskOffset.Large != nil {
+		mem.slabRequestTaskOffset.Park(&mem.common)
+	}
 	mem.slabRequestTaskOffset.Used, mem.slabRequestTaskOffset.Old, mem.slabRequestTaskOffset.Gaps = mem.slabRequestTaskOffset.Used[:0], nil, 0
 	clear(mem.slabRequestSubtopology.Used)
+	if mem.slabRequestSubtopology.Large != nil {
+		mem.slabRequestSubtopology.Park(&mem.common)
+	}
 	mem.slabRequestSubtopology.Used, mem.slabRequestSubtopology.Old, mem.slabRequestSubtopology.Gaps = mem.slabRequestSubtopology.Used[:0], nil, 0
 	clear(mem.slabString.Used)
+	if mem.slabString.Large != nil {
+		mem.slabString.Park(&mem.common)
+	}
 	mem.slabString.Used, mem.slabString.Old, mem.slabString.Gaps = mem.slabString.Used[:0], nil, 0
 	clear(mem.slabRequestTopicInfo.Used)
+	if mem.slabRequestTopicInfo.Large != nil {
+		mem.slabRequestTopicInfo.Park(&mem.common)
+	}
 	mem.slabRequestTopicInfo.Used, mem.slabRequestTopicInfo.Old, mem.slabRequestTopicInfo.Gaps = mem.slabRequestTopicInfo.Used[:0], nil, 0
+	if mem.slabRequestCopartitionGroup.Large != nil {
+		mem.slabRequestCopartitionGroup.Park(&mem.common)
+	}
 	mem.slabRequestCopartitionGroup.Used, mem.slabRequestCopartitionGroup.Old, mem.slabRequestCopartitionGroup.Gaps = mem.slabRequestCopartitionGroup.Used[:0], nil, 0
+	if mem.slabInt16.Large != nil {
+		mem.slabInt16.Park(&mem.common)
+	}
 	mem.slabInt16.Used, mem.slabInt16.Old, mem.slabInt16.Gaps = mem.slabInt16.Used[:0], nil, 0
+	if mem.slabInt32.Large != nil {
+		mem.slabInt32.Park(&mem.common)
+	}
 	mem.slabInt32.Used, mem.slabInt32.Old, mem.slabInt32.Gaps = mem.slabInt32.Used[:0], nil, 0
 	return mem
 }
@@ -592,9 +625,6 @@ func (x *RequestData) Reset() {
 // That lets you keep an array: set its field to nil or another slice, and don't assign
 // it back. If you filter the enclosing array first, use slices.DeleteFunc, which leaves
 // no second reference beyond the length.
-//
-// Tiny elements and tags take far more memory in d than in the body. If clients are
-// untrusted, see "Memory per request" in SECURITY.md.
 func (m *Request) CopyTo(d *RequestData) {
 	if mem := encode.Hidden(d.mem); mem != nil && mem.owner == d {
 		kept, made := encode.SpanOf(d.Topology)+encode.Span(d.ActiveTasks)+encode.Span(d.StandbyTasks)+encode.Span(d.WarmupTasks)+encode.SpanOf(d.UserEndpoint)+encode.Span(d.ClientTags)+encode.Span(d.TaskOffsets)+encode.Span(d.TaskEndOffsets), uint64(0)
@@ -677,9 +707,6 @@ func (m *Request) CopyTo(d *RequestData) {
 //
 // Begin edits with BorrowTo. It reuses all arrays that d made, even those that were
 // filtered, replaced or taken out of their fields.
-//
-// Tiny elements and tags take far more memory in d than in the body. If clients are
-// untrusted, see "Memory per request" in SECURITY.md.
 func (m *Request) BorrowTo(d *RequestData) {
 	mem := d.resetMemory()
 	mem.common.Borrow(m.Body())

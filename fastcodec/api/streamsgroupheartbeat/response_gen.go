@@ -42,7 +42,7 @@ func (m *Response) Parse(body []byte, version int16) error {
 		}
 	}
 	m.c.End = parseResponseFlexible(&m.c, &m.s)
-	if m.c.End < 0 || m.c.Strict && m.c.End < len(body) {
+	if m.c.End < 0 || m.c.Strict && m.c.End < len(body) || m.c.Cost > view.FreeCost {
 		return m.c.Failed("StreamsGroupHeartbeatResponse")
 	}
 	return nil
@@ -168,9 +168,10 @@ func (m *Response) Trailing() []byte { return m.c.Trailing() }
 // SetStrict sets whether Parse refuses trailing bytes, with fastcodec.ErrTrailing.
 func (m *Response) SetStrict(strict bool) { m.c.Strict = strict }
 
-// SetIndexLimit limits the memory that Parse may take, in words of 4 bytes; 0 means the
-// default. Call it before Parse.
-func (m *Response) SetIndexLimit(words int) { m.c.Limit, m.c.Index = words, nil }
+// SetIndexLimit replaces the default bound of Parse: see [fastcodec.ErrIndexLimit]. A
+// body may then have n small elements, and an index of n words of 4 bytes. 0 restores
+// the default.
+func (m *Response) SetIndexLimit(n int) { m.c.SetLimit(n) }
 
 // ResponseStatus is a problem of the group or the member. It is Kafka's Status.
 //
@@ -437,6 +438,7 @@ func parseResponseFlexible(m *view.Core, s *[16]uint32) int {
 		return -1
 	}
 	if count > 0 {
+		m.Cost += int64(count) * max(61, view.LeastCost)
 		if off = parseResponseStatusFlexible(m, off, count, base); off < 0 {
 			return m.In("Status", -1)
 		}
@@ -452,6 +454,7 @@ func parseResponseFlexible(m *view.Core, s *[16]uint32) int {
 		return -1
 	}
 	if count > 0 {
+		m.Cost += int64(count) * max(88, view.LeastCost)
 		if off = parseResponseTaskIDFlexible(m, off, count, base); off < 0 {
 			return m.In("ActiveTasks", -1)
 		}
@@ -467,6 +470,7 @@ func parseResponseFlexible(m *view.Core, s *[16]uint32) int {
 		return -1
 	}
 	if count > 0 {
+		m.Cost += int64(count) * max(88, view.LeastCost)
 		if off = parseResponseTaskIDFlexible(m, off, count, base); off < 0 {
 			return m.In("StandbyTasks", -1)
 		}
@@ -482,6 +486,7 @@ func parseResponseFlexible(m *view.Core, s *[16]uint32) int {
 		return -1
 	}
 	if count > 0 {
+		m.Cost += int64(count) * max(88, view.LeastCost)
 		if off = parseResponseTaskIDFlexible(m, off, count, base); off < 0 {
 			return m.In("WarmupTasks", -1)
 		}
@@ -501,6 +506,7 @@ func parseResponseFlexible(m *view.Core, s *[16]uint32) int {
 		return -1
 	}
 	if count > 0 {
+		m.Cost += int64(count) * max(154, view.LeastCost)
 		if off = parseResponsePartitionsByUserEndpointFlexible(m, off, count, base); off < 0 {
 			return m.In("PartitionsByUserEndpoint", -1)
 		}
@@ -582,6 +588,7 @@ func parseResponsePartitionsByUserEndpointFlexible(m *view.Core, off, n int, at 
 			return -1
 		}
 		if count > 0 {
+			m.Cost += int64(count) * max(88, view.LeastCost)
 			if off = parseResponseTopicPartitionFlexible(m, off, count, base); off < 0 {
 				return m.In("ActivePartitions", i)
 			}
@@ -598,6 +605,7 @@ func parseResponsePartitionsByUserEndpointFlexible(m *view.Core, off, n int, at 
 			return -1
 		}
 		if count > 0 {
+			m.Cost += int64(count) * max(88, view.LeastCost)
 			if off = parseResponseTopicPartitionFlexible(m, off, count, base); off < 0 {
 				return m.In("StandbyPartitions", i)
 			}

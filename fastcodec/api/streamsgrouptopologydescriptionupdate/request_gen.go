@@ -35,7 +35,7 @@ func (m *Request) Parse(body []byte, version int16) error {
 		}
 	}
 	m.c.End = parseRequestFlexible(&m.c, &m.s)
-	if m.c.End < 0 || m.c.Strict && m.c.End < len(body) {
+	if m.c.End < 0 || m.c.Strict && m.c.End < len(body) || m.c.Cost > view.FreeCost {
 		return m.c.Failed("StreamsGroupTopologyDescriptionUpdateRequest")
 	}
 	return nil
@@ -77,9 +77,10 @@ func (m *Request) Trailing() []byte { return m.c.Trailing() }
 // SetStrict sets whether Parse refuses trailing bytes, with fastcodec.ErrTrailing.
 func (m *Request) SetStrict(strict bool) { m.c.Strict = strict }
 
-// SetIndexLimit limits the memory that Parse may take, in words of 4 bytes; 0 means the
-// default. Call it before Parse.
-func (m *Request) SetIndexLimit(words int) { m.c.Limit, m.c.Index = words, nil }
+// SetIndexLimit replaces the default bound of Parse: see [fastcodec.ErrIndexLimit]. A
+// body may then have n small elements, and an index of n words of 4 bytes. 0 restores
+// the default.
+func (m *Request) SetIndexLimit(n int) { m.c.SetLimit(n) }
 
 // RequestTopologyDescription is the graph of a Kafka Streams application's processors.
 // It is Kafka's TopologyDescription.
@@ -319,6 +320,7 @@ func parseRequestTopologyDescriptionFlexible(m *view.Core, off, n int, at uint32
 			return -1
 		}
 		if count > 0 {
+			m.Cost += int64(count) * max(92, view.LeastCost)
 			if off = parseRequestSubtopologyFlexible(m, off, count, base); off < 0 {
 				return m.In("Subtopologies", i)
 			}
@@ -335,6 +337,7 @@ func parseRequestTopologyDescriptionFlexible(m *view.Core, off, n int, at uint32
 			return -1
 		}
 		if count > 0 {
+			m.Cost += int64(count) * max(414, view.LeastCost)
 			if off = parseRequestGlobalStoreFlexible(m, off, count, base); off < 0 {
 				return m.In("GlobalStores", i)
 			}
@@ -371,6 +374,7 @@ func parseRequestSubtopologyFlexible(m *view.Core, off, n int, at uint32) int {
 			return -1
 		}
 		if count > 0 {
+			m.Cost += int64(count) * max(189, view.LeastCost)
 			if off = parseRequestTopologyDescriptionNodeFlexible(m, off, count, base); off < 0 {
 				return m.In("Nodes", i)
 			}
@@ -411,6 +415,7 @@ func parseRequestTopologyDescriptionNodeFlexible(m *view.Core, off, n int, at ui
 			return -1
 		}
 		if count > 0 {
+			m.Cost += int64(count) * view.LeastCost
 			if off = m.StringElements(off, count, base, fault.CompactString, "SourceTopics", i); off < 0 {
 				return -1
 			}
@@ -436,6 +441,7 @@ func parseRequestTopologyDescriptionNodeFlexible(m *view.Core, off, n int, at ui
 			return -1
 		}
 		if count > 0 {
+			m.Cost += int64(count) * view.LeastCost
 			if off = m.StringElements(off, count, base, fault.CompactString, "Stores", i); off < 0 {
 				return -1
 			}
@@ -452,6 +458,7 @@ func parseRequestTopologyDescriptionNodeFlexible(m *view.Core, off, n int, at ui
 			return -1
 		}
 		if count > 0 {
+			m.Cost += int64(count) * view.LeastCost
 			if off = m.StringElements(off, count, base, fault.CompactString, "Successors", i); off < 0 {
 				return -1
 			}

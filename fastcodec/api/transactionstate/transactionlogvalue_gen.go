@@ -42,7 +42,7 @@ func (m *TransactionLogValue) Parse(body []byte, version int16) error {
 	} else {
 		m.c.End = parseTransactionLogValueLegacy(&m.c, &m.s)
 	}
-	if m.c.End < 0 || m.c.Strict && m.c.End < len(body) {
+	if m.c.End < 0 || m.c.Strict && m.c.End < len(body) || m.c.Cost > view.FreeCost {
 		return m.c.Failed("TransactionLogValue")
 	}
 	return nil
@@ -150,9 +150,10 @@ func (m *TransactionLogValue) Trailing() []byte { return m.c.Trailing() }
 // SetStrict sets whether Parse refuses trailing bytes, with fastcodec.ErrTrailing.
 func (m *TransactionLogValue) SetStrict(strict bool) { m.c.Strict = strict }
 
-// SetIndexLimit limits the memory that Parse may take, in words of 4 bytes; 0 means the
-// default. Call it before Parse.
-func (m *TransactionLogValue) SetIndexLimit(words int) { m.c.Limit, m.c.Index = words, nil }
+// SetIndexLimit replaces the default bound of Parse: see [fastcodec.ErrIndexLimit]. A
+// body may then have n small elements, and an index of n words of 4 bytes. 0 restores
+// the default.
+func (m *TransactionLogValue) SetIndexLimit(n int) { m.c.SetLimit(n) }
 
 // TransactionLogValueTopic is a topic, with its partitions. It is Kafka's
 // PartitionsSchema.
@@ -220,6 +221,7 @@ func parseTransactionLogValueFlexible(m *view.Core, s *[4]uint32) int {
 		return -1
 	}
 	if count > 0 {
+		m.Cost += int64(count) * max(88, view.LeastCost)
 		if off = parseTransactionLogValueTopicFlexible(m, off, count, base); off < 0 {
 			return m.In("TransactionPartitions", -1)
 		}
@@ -330,6 +332,7 @@ func parseTransactionLogValueLegacy(m *view.Core, s *[4]uint32) int {
 		return -1
 	}
 	if count > 0 {
+		m.Cost += int64(count) * max(88, view.LeastCost)
 		if off = parseTransactionLogValueTopicLegacy(m, off, count, base); off < 0 {
 			return m.In("TransactionPartitions", -1)
 		}

@@ -44,7 +44,7 @@ func (m *Request) Parse(body []byte, version int16) error {
 	} else {
 		m.c.End = parseRequestLegacy(&m.c, &m.s)
 	}
-	if m.c.End < 0 || m.c.Strict && m.c.End < len(body) {
+	if m.c.End < 0 || m.c.Strict && m.c.End < len(body) || m.c.Cost > view.FreeCost {
 		return m.c.Failed("TxnOffsetCommitRequest")
 	}
 	return nil
@@ -135,9 +135,10 @@ func (m *Request) Trailing() []byte { return m.c.Trailing() }
 // SetStrict sets whether Parse refuses trailing bytes, with fastcodec.ErrTrailing.
 func (m *Request) SetStrict(strict bool) { m.c.Strict = strict }
 
-// SetIndexLimit limits the memory that Parse may take, in words of 4 bytes; 0 means the
-// default. Call it before Parse.
-func (m *Request) SetIndexLimit(words int) { m.c.Limit, m.c.Index = words, nil }
+// SetIndexLimit replaces the default bound of Parse: see [fastcodec.ErrIndexLimit]. A
+// body may then have n small elements, and an index of n words of 4 bytes. 0 restores
+// the default.
+func (m *Request) SetIndexLimit(n int) { m.c.SetLimit(n) }
 
 // RequestTopic is a topic, with its offsets. It is Kafka's TxnOffsetCommitRequestTopic.
 //
@@ -322,6 +323,7 @@ func parseRequestFlexible(m *view.Core, s *[11]uint32) int {
 		return -1
 	}
 	if count > 0 {
+		m.Cost += int64(count) * max(108, view.LeastCost)
 		if off = parseRequestTopicFlexible(m, off, count, base); off < 0 {
 			return m.In("Topics", -1)
 		}
@@ -359,6 +361,7 @@ func parseRequestLegacy(m *view.Core, s *[11]uint32) int {
 		return -1
 	}
 	if count > 0 {
+		m.Cost += int64(count) * max(108, view.LeastCost)
 		if off = parseRequestTopicLegacy(m, off, count, base); off < 0 {
 			return m.In("Topics", -1)
 		}
@@ -399,6 +402,7 @@ func parseRequestTopicFlexible(m *view.Core, off, n int, at uint32) int {
 			return -1
 		}
 		if count > 0 {
+			m.Cost += int64(count) * max(76, view.LeastCost)
 			if off = parseRequestPartitionFlexible(m, off, count, base); off < 0 {
 				return m.In("Partitions", i)
 			}
@@ -435,6 +439,7 @@ func parseRequestTopicLegacy(m *view.Core, off, n int, at uint32) int {
 			return -1
 		}
 		if count > 0 {
+			m.Cost += int64(count) * max(76, view.LeastCost)
 			if off = parseRequestPartitionLegacy(m, off, count, base); off < 0 {
 				return m.In("Partitions", i)
 			}

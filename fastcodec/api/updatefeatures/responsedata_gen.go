@@ -22,7 +22,7 @@ type ResponseData struct {
 	ErrorMessage []byte `kafka:"ErrorMessage string null"`
 	// Results are the features, with their results; the list can be empty after an error, so
 	// check ErrorCode first. Up to version 1.
-	Results []ResponseResultData `kafka:"Results 0-1 ignorable"`
+	Results []ResponseResultData `kafka:"Results 0-1 ignorable kept Results.ErrorCode twin ErrorCode"`
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
 
@@ -72,6 +72,9 @@ func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 	}
 	if version >= 0 && version <= 2 && !e.Failed {
 		dst := dst
+		if e.Version > 1 && encode.Any(x.Results, func(x *ResponseResultData) bool { return x.ErrorCode != 0 }) && !(x.ErrorCode != 0) {
+			e.Failed = true
+		}
 		if n := len(dst) + 7; uint(n) <= uint(cap(dst)) && e.Version >= 2 && len(x.ErrorMessage) == 0 {
 			w := dst[len(dst):n:n]
 			binary.BigEndian.PutUint32(w[0:4], uint32(x.ThrottleTimeMs))
@@ -144,6 +147,9 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 	}
 	mem.common.Reset()
 	clear(mem.slabResponseResult.Used)
+	if mem.slabResponseResult.Large != nil {
+		mem.slabResponseResult.Park(&mem.common)
+	}
 	mem.slabResponseResult.Used, mem.slabResponseResult.Old, mem.slabResponseResult.Gaps = mem.slabResponseResult.Used[:0], nil, 0
 	return mem
 }

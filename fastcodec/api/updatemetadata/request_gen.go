@@ -44,7 +44,7 @@ func (m *Request) Parse(body []byte, version int16) error {
 	} else {
 		m.c.End = parseRequestLegacy(&m.c, &m.s)
 	}
-	if m.c.End < 0 || m.c.Strict && m.c.End < len(body) {
+	if m.c.End < 0 || m.c.Strict && m.c.End < len(body) || m.c.Cost > view.FreeCost {
 		return m.c.Failed("UpdateMetadataRequest")
 	}
 	return nil
@@ -175,9 +175,10 @@ func (m *Request) Trailing() []byte { return m.c.Trailing() }
 // SetStrict sets whether Parse refuses trailing bytes, with fastcodec.ErrTrailing.
 func (m *Request) SetStrict(strict bool) { m.c.Strict = strict }
 
-// SetIndexLimit limits the memory that Parse may take, in words of 4 bytes; 0 means the
-// default. Call it before Parse.
-func (m *Request) SetIndexLimit(words int) { m.c.Limit, m.c.Index = words, nil }
+// SetIndexLimit replaces the default bound of Parse: see [fastcodec.ErrIndexLimit]. A
+// body may then have n small elements, and an index of n words of 4 bytes. 0 restores
+// the default.
+func (m *Request) SetIndexLimit(n int) { m.c.SetLimit(n) }
 
 // RequestPartitionState is a partition, with its leader and replicas. It is Kafka's
 // UpdateMetadataPartitionState.
@@ -515,6 +516,7 @@ func parseRequestFlexible(m *view.Core, s *[8]uint32) int {
 		return -1
 	}
 	if count > 0 {
+		m.Cost += int64(count) * max(108, view.LeastCost)
 		if off = parseRequestTopicStateFlexible(m, off, count, base); off < 0 {
 			return m.In("TopicStates", -1)
 		}
@@ -530,6 +532,7 @@ func parseRequestFlexible(m *view.Core, s *[8]uint32) int {
 		return -1
 	}
 	if count > 0 {
+		m.Cost += int64(count) * max(132, view.LeastCost)
 		if off = parseRequestLiveBrokerFlexible(m, off, count, base); off < 0 {
 			return m.In("LiveBrokers", -1)
 		}
@@ -599,6 +602,7 @@ func parseRequestLegacy(m *view.Core, s *[8]uint32) int {
 			return -1
 		}
 		if count > 0 {
+			m.Cost += int64(count) * max(172, view.LeastCost)
 			if off = parseRequestPartitionStateLegacy(m, off, count, base); off < 0 {
 				return m.In("UngroupedPartitionStates", -1)
 			}
@@ -616,6 +620,7 @@ func parseRequestLegacy(m *view.Core, s *[8]uint32) int {
 			return -1
 		}
 		if count > 0 {
+			m.Cost += int64(count) * max(108, view.LeastCost)
 			if off = parseRequestTopicStateLegacy(m, off, count, base); off < 0 {
 				return m.In("TopicStates", -1)
 			}
@@ -632,6 +637,7 @@ func parseRequestLegacy(m *view.Core, s *[8]uint32) int {
 		return -1
 	}
 	if count > 0 {
+		m.Cost += int64(count) * max(132, view.LeastCost)
 		if off = parseRequestLiveBrokerLegacy(m, off, count, base); off < 0 {
 			return m.In("LiveBrokers", -1)
 		}
@@ -756,6 +762,7 @@ func parseRequestTopicStateFlexible(m *view.Core, off, n int, at uint32) int {
 			return -1
 		}
 		if count > 0 {
+			m.Cost += int64(count) * max(172, view.LeastCost)
 			if off = parseRequestPartitionStateFlexible(m, off, count, base); off < 0 {
 				return m.In("PartitionStates", i)
 			}
@@ -792,6 +799,7 @@ func parseRequestTopicStateLegacy(m *view.Core, off, n int, at uint32) int {
 			return -1
 		}
 		if count > 0 {
+			m.Cost += int64(count) * max(172, view.LeastCost)
 			if off = parseRequestPartitionStateLegacy(m, off, count, base); off < 0 {
 				return m.In("PartitionStates", i)
 			}
@@ -822,6 +830,7 @@ func parseRequestLiveBrokerFlexible(m *view.Core, off, n int, at uint32) int {
 			return -1
 		}
 		if count > 0 {
+			m.Cost += int64(count) * max(98, view.LeastCost)
 			if off = parseRequestEndpointFlexible(m, off, count, base); off < 0 {
 				return m.In("Endpoints", i)
 			}
@@ -885,6 +894,7 @@ func parseRequestLiveBrokerLegacy(m *view.Core, off, n int, at uint32) int {
 				return -1
 			}
 			if count > 0 {
+				m.Cost += int64(count) * max(98, view.LeastCost)
 				if off = parseRequestEndpointLegacy(m, off, count, base); off < 0 {
 					return m.In("Endpoints", i)
 				}

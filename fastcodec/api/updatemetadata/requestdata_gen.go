@@ -99,11 +99,11 @@ type RequestLiveBrokerData struct {
 	ID int32 `kafka:"Id"`
 	// V0Host is the host name or IP address of the broker's PLAINTEXT listener. Version 0
 	// only.
-	V0Host []byte `kafka:"V0Host string 0 ignorable"`
+	V0Host []byte `kafka:"V0Host string 0 ignorable kept V0Host twin Endpoints"`
 	// V0Port is the TCP port of the broker's PLAINTEXT listener. Version 0 only.
 	V0Port int32 `kafka:"V0Port 0 ignorable"`
 	// Endpoints are the addresses of the broker, one per listener. From version 1.
-	Endpoints []RequestEndpointData `kafka:"Endpoints 1+ ignorable"`
+	Endpoints []RequestEndpointData `kafka:"Endpoints 1+ ignorable kept Endpoints twin V0Host"`
 	// Rack is the rack of the broker (broker.rack); null if not set. From version 2.
 	Rack []byte `kafka:"Rack string 2+ null ignorable"`
 	// UnknownTags are tagged fields that the schema lacks.
@@ -146,8 +146,7 @@ func (x *RequestData) MessageName() string {
 // written, it returns dst as it was, and an *fastcodec.Error that names the field. It
 // also fails if it would overwrite a body that x borrows from. Slices that you assigned
 // must not lie in the spare capacity of dst; only the build tag kafkawiredebug checks
-// that. If x was filled from a parsed message, it fails rather than write a topic
-// without its name or id.
+// that.
 func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 	e := &encode.Encoder{Start: len(dst), Version: version, Flexible: version >= 6}
 	if mem := encode.Hidden(x.mem); mem != nil && mem.common.Near(dst) {
@@ -182,7 +181,7 @@ func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 			for i := range x.TopicStates {
 				x := &x.TopicStates[i]
 				if e.Version < 7 && len(x.Topic) == 0 && x.TopicID != (fastcodec.UUID{}) {
-					e.LostTopic = true
+					e.Failed = true
 				}
 				if f0, n := x.Topic, len(dst)+82; uint(n) <= uint(cap(dst)) && e.Version >= 6 && len(f0) <= 64 && len(x.Partitions) < 127 {
 					w := dst[len(dst):n:n]
@@ -221,6 +220,10 @@ func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 		dst = e.Count(dst, len(x.LiveBrokers))
 		for i := range x.LiveBrokers {
 			x := &x.LiveBrokers[i]
+			if e.Version > 0 && len(x.V0Host) > 0 && !(len(x.Endpoints) > 0) ||
+				e.Version < 1 && len(x.Endpoints) > 0 && !(len(x.V0Host) > 0) {
+				e.Failed = true
+			}
 			if n := len(dst) + 5; uint(n) <= uint(cap(dst)) && e.Version >= 6 && len(x.Endpoints) < 127 {
 				w := dst[len(dst):n:n]
 				binary.BigEndian.PutUint32(w[0:4], uint32(x.ID))
@@ -298,9 +301,6 @@ func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 			dst = x.appendTags(dst, e)
 		} else {
 			dst = e.Tags(dst, nil)
-		}
-		if mem := encode.Hidden(x.mem); e.LostTopic && mem != nil && mem.common.Parsed {
-			e.Failed, e.Parsed = true, true
 		}
 		if !e.Failed {
 			return dst, nil
@@ -488,13 +488,28 @@ func (x *RequestData) resetMemory() *memoryRequest {
 	}
 	mem.common.Reset()
 	clear(mem.slabRequestPartitionState.Used)
+	if mem.slabRequestPartitionState.Large != nil {
+		mem.slabRequestPartitionState.Park(&mem.common)
+	}
 	mem.slabRequestPartitionState.Used, mem.slabRequestPartitionState.Old, mem.slabRequestPartitionState.Gaps = mem.slabRequestPartitionState.Used[:0], nil, 0
 	clear(mem.slabRequestTopicState.Used)
+	if mem.slabRequestTopicState.Large != nil {
+		mem.slabRequestTopicState.Park(&mem.common)
+	}
 	mem.slabRequestTopicState.Used, mem.slabRequestTopicState.Old, mem.slabRequestTopicState.Gaps = mem.slabRequestTopicState.Used[:0], nil, 0
 	clear(mem.slabRequestLiveBroker.Used)
+	if mem.slabRequestLiveBroker.Large != nil {
+		mem.slabRequestLiveBroker.Park(&mem.common)
+	}
 	mem.slabRequestLiveBroker.Used, mem.slabRequestLiveBroker.Old, mem.slabRequestLiveBroker.Gaps = mem.slabRequestLiveBroker.Used[:0], nil, 0
+	if mem.slabInt32.Large != nil {
+		mem.slabInt32.Park(&mem.common)
+	}
 	mem.slabInt32.Used, mem.slabInt32.Old, mem.slabInt32.Gaps = mem.slabInt32.Used[:0], nil, 0
 	clear(mem.slabRequestEndpoint.Used)
+	if mem.slabRequestEndpoint.Large != nil {
+		mem.slabRequestEndpoint.Park(&mem.common)
+	}
 	mem.slabRequestEndpoint.Used, mem.slabRequestEndpoint.Old, mem.slabRequestEndpoint.Gaps = mem.slabRequestEndpoint.Used[:0], nil, 0
 	return mem
 }
@@ -546,9 +561,6 @@ func (x *RequestData) Reset() {
 // That lets you keep an array: set its field to nil or another slice, and don't assign
 // it back. If you filter the enclosing array first, use slices.DeleteFunc, which leaves
 // no second reference beyond the length.
-//
-// Tiny elements and tags take far more memory in d than in the body. If clients are
-// untrusted, see "Memory per request" in SECURITY.md.
 func (m *Request) CopyTo(d *RequestData) {
 	if mem := encode.Hidden(d.mem); mem != nil && mem.owner == d {
 		kept, made := encode.Span(d.UngroupedPartitionStates)+encode.Span(d.TopicStates)+encode.Span(d.LiveBrokers), uint64(0)
@@ -599,9 +611,6 @@ func (m *Request) CopyTo(d *RequestData) {
 //
 // Begin edits with BorrowTo. It reuses all arrays that d made, even those that were
 // filtered, replaced or taken out of their fields.
-//
-// Tiny elements and tags take far more memory in d than in the body. If clients are
-// untrusted, see "Memory per request" in SECURITY.md.
 func (m *Request) BorrowTo(d *RequestData) {
 	mem := d.resetMemory()
 	mem.common.Borrow(m.Body())
