@@ -5,25 +5,26 @@ package main
 import (
 	"context"
 	"fmt"
+	"strings"
 	"time"
 
-	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/layout"
 	"github.com/kafkawire/kafkawire/fastcodec/proxy"
 	"github.com/kafkawire/kafkawire/fastcodec/records"
 	"github.com/kafkawire/kafkawire/fastcodec/rewrite"
 )
 
-// masked runs Java's share consumer through a proxy that follows docs/edits.md. A second proxy lacks
-// the Permit, and has to leak: otherwise the check would pass at a broker that copies no records.
+// masked runs Java's share consumer through a proxy that follows docs/edits.md. A second proxy has a
+// Permit that allows everything, and has to leak: otherwise the check would pass at a broker that copies no records.
 func (x *interop) masked() error {
 	edits := rewrite.Edits{Records: rewrite.Records{Response: maskPayroll}}
-	advised, err := x.startServer(proxy.Options{Edits: edits, Handler: proxy.Permit(noGroupConfigs)})
+	advised, err := x.startServer(proxy.Options{Edits: edits})
 	if err != nil {
 		return err
 	}
 	defer advised.Close()
-	careless, err := x.startServer(proxy.Options{Edits: edits})
+	allowAll := proxy.Permit(func(*proxy.Session, layout.Action) bool { return true })
+	careless, err := x.startServer(proxy.Options{Edits: edits, Handler: allowAll})
 	if err != nil {
 		return err
 	}
@@ -34,14 +35,14 @@ func (x *interop) masked() error {
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return fmt.Errorf("%w\n%s", err, out)
 	}
-	fmt.Println("masked: a share consumer got the original from its dead-letter topic only through the proxy without Permit")
+	fmt.Println("masked: a share consumer got the original from its dead-letter topic only through the proxy that allows CLUSTER_ACTION")
 	return nil
 }
 
-// The functions below are those of docs/edits.md.
+// maskPayroll is a copy from docs/edits.md.
 
 func maskPayroll(t rewrite.Topic) func(records.Record, *records.Edit) {
-	if t.Name != "payroll" && t.Name != "dlq.payroll" { // list every dead-letter topic here
+	if t.Name != "payroll" && !strings.HasPrefix(t.Name, "dlq.") { // dead letters can be copies of any record
 		return nil
 	}
 	return func(r records.Record, e *records.Edit) {
@@ -49,12 +50,4 @@ func maskPayroll(t rewrite.Topic) func(records.Record, *records.Edit) {
 			e.ReplaceValue([]byte("****"))
 		}
 	}
-}
-
-// noGroupConfigs is a function for proxy.Permit. It keeps clients from choosing a dead-letter topic.
-func noGroupConfigs(_ *proxy.Session, a layout.Action) bool {
-	if a.Resource == fastcodec.ACLResourceCluster { // its rights let a client change the brokers' configs
-		return false
-	}
-	return a.Resource != fastcodec.ACLResourceGroup || a.Operation != fastcodec.ACLOperationAlterConfigs
 }

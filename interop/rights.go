@@ -167,7 +167,7 @@ func offerOffsetsByID(r *proxy.Response) {
 }
 
 func (c *comparison) compareAs(user string) error {
-	h := proxy.Permit(func(_ *proxy.Session, a layout.Action) bool { return verdicts.Allows(c.acls, user, a) })
+	h := proxy.Chain(proxy.Permit(func(_ *proxy.Session, a layout.Action) bool { return verdicts.Allows(c.acls, user, a) }))
 	h.HandleResponse(fastcodec.APIVersions, offerOffsetsByID)
 	s, err := c.startServer(proxy.Options{FetchEndpoints: true, Handler: h})
 	if err != nil {

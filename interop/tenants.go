@@ -39,9 +39,13 @@ func (x *interop) tenants() error {
 	results, admins := newTable(clients), map[string]*kadm.Client{}
 	var addresses []string
 	var running sync.WaitGroup
-	for _, prefix := range []string{"red.", "blue."} {
-		names := rewrite.Prefix(prefix)
-		s, err := x.startServer(proxy.Options{Edits: rewrite.Edits{Topics: names, Groups: names, Transactions: names}})
+	for _, tenant := range []string{"red", "blue"} {
+		prefix := tenant + "."
+		edits, err := rewrite.Tenant(tenant)
+		if err != nil {
+			return err
+		}
+		s, err := x.startServer(proxy.Options{Edits: edits})
 		if err != nil {
 			return err
 		}

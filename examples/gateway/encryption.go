@@ -22,13 +22,7 @@ func encryption(sources []keySource) *proxy.Handler {
 	keys := &keyring{sources: sources, keys: map[string]*key{}}
 	var h proxy.Handler
 	h.HandleRequest(fastcodec.Produce, func(r *proxy.Request) { r.EditRecords(withKey(keys.getIfRoom, r.Hold, encrypt)) })
-	var stopped stoppedGroups
-	fetched := func(r *proxy.Response) {
-		r.EditRecords(withKey(keys.get, r.Hold, func(topic string, k *key) recordFunc {
-			return decrypt(topic, k, func() { stopped.stop(r) })
-		}))
-	}
-	h.HandleRequest(fastcodec.ShareFetch, stopped.check)
+	fetched := func(r *proxy.Response) { r.EditRecords(withKey(keys.get, r.Hold, decrypt)) }
 	h.HandleResponse(fastcodec.Fetch, fetched)
 	h.HandleResponse(fastcodec.ShareFetch, fetched)
 	h.HandleResponse(fastcodec.Metadata, func(r *proxy.Response) { hideLeaders(keys, r) })
@@ -66,9 +60,9 @@ func encrypt(_ string, k *key) recordFunc {
 // undecryptable is the code for a record that no key opens. Clients report it to the application.
 const undecryptable = fastcodec.CodeResourceNotFound
 
-// decrypt stops a consumer at a record that can't be decrypted, and calls failed. If the record were
-// left out, the consumer would commit an offset after it.
-func decrypt(topic string, k *key, failed func()) recordFunc {
+// decrypt stops a consumer at a record that can't be decrypted. If the record were left out, the
+// consumer would commit an offset after it.
+func decrypt(topic string, k *key) recordFunc {
 	buffer := []byte{} // not nil, since an empty value is no tombstone
 	return func(r records.Record, e *records.Edit) {
 		if r.Value() == nil {
@@ -82,7 +76,6 @@ func decrypt(topic string, k *key, failed func()) recordFunc {
 			}
 		}
 		e.Refuse(undecryptable)
-		failed()
 		if minute := time.Now().Unix() / 60; k.logged.Swap(minute) != minute {
 			log.Printf("consumers of %q stop at offset %d: it was written with another secret, or without the gateway", topic, r.Offset())
 		}

@@ -1,45 +1,65 @@
 package main
 
 import (
-	"fmt"
+	"math"
 	"testing"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/api/incrementalalterconfigs"
 	"github.com/kafkawire/kafkawire/fastcodec/api/metadata"
 	"github.com/kafkawire/kafkawire/fastcodec/api/sharefetch"
 	"github.com/kafkawire/kafkawire/fastcodec/layout"
-	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
 )
 
-func TestShareGroupAcquiresNothingAfterABadRecord(t *testing.T) {
+func TestShareGroupStopsAtABadRecordBeforeTheBrokerGivesItUp(t *testing.T) {
 	id, _ := fastcodec.ConsumeUUID([]byte(allowed.id))
-	r, topics, bad := rigWith(t, "first"), metadata.NewResponseData(), sharefetch.NewResponseData()
+	r, topics := rigWith(t, "first"), metadata.NewResponseData()
 	topics.AddPartition([]byte("alice.secret"), id, 0)
 	r.do(t, &metadata.RequestData{}, &topics, new(metadata.Response))
-	bad.AddPartition(id, 0).Records = batchOf(t, []byte("forged"))
-	m, _ := layout.For(fastcodec.ShareFetch, true, 1)
 	for _, c := range []struct {
 		group    string
-		epoch    int32
-		acquires bool
-		code     fastcodec.ErrorCode
-	}{
-		{"alice.g", 0, true, undecryptable},
-		{"alice.g", 1, false, fastcodec.CodeShareSessionNotFound},
-		{"alice.g", 0, false, undecryptable},
-		{"alice.other", 0, true, undecryptable},
-	} {
-		req := sharefetch.RequestData{GroupID: []byte(c.group), ShareSessionEpoch: c.epoch}
+		delivery int16 // 0 if the broker must not be asked for the topic
+	}{{"alice.g", 1}, {"alice.g", 2}, {"alice.g", 0}, {"alice.other", 1}} {
+		req := sharefetch.RequestData{GroupID: []byte(c.group), MemberID: []byte("member")}
 		req.AddPartition(id, 0)
-		if r.prepare(encode(t, &sharefetch.ResponseData{}, 1)); c.acquires {
-			r.prepare(encode(t, &bad, 1))
+		answer := sharefetch.NewResponseData()
+		if c.delivery > 0 {
+			p := answer.AddPartition(id, 0)
+			p.Records = batchOf(t, []byte("forged"))
+			p.AcquiredRecords = []sharefetch.ResponseAcquiredRecordData{{DeliveryCount: c.delivery}}
 		}
-		got, told := exchange(t, r.connect(t, aliceToken), fastcodec.ShareFetch, 1, encode(t, &req, 1)), false
-		for result := range m.ErrorCodes(got) {
-			told = told || result.Code == c.code
+		r.prepare(encode(t, &answer, 1))
+		var resp sharefetch.Response
+		if err := resp.Parse(exchange(t, r.connect(t, aliceToken), fastcodec.ShareFetch, 1, encode(t, &req, 1)), 1); err != nil {
+			t.Fatal(err)
 		}
-		if forwarded := r.prepare(nil); !told || allowed.in(forwarded) != c.acquires {
-			t.Errorf("%+v: forwarded %q, got %s", c, forwarded, m.Show(got))
+		told := false
+		for p := range resp.Partitions() {
+			told = p.ErrorCode() == undecryptable && len(p.Records()) == 0
+		}
+		if forwarded := r.prepare(nil); !told || allowed.in(forwarded) != (c.delivery > 0) {
+			t.Errorf("%+v: forwarded %q, got %s", c, forwarded, layout.Show(&resp))
+		}
+	}
+}
+
+func TestNoUserChoosesADeadLetterTopic(t *testing.T) {
+	r := newRig(t, math.MaxInt32)
+	for _, c := range []struct {
+		config, value string
+		forwarded     bool
+	}{
+		{"errors.deadletterqueue.topic.name", "dlq.alice.copies", false},
+		{"errors.deadletterqueue.copy.record.enable", "true", false},
+		{"share.auto.offset.reset", "earliest", true},
+	} {
+		req := incrementalalterconfigs.RequestData{Resources: []incrementalalterconfigs.RequestResourceData{{
+			ResourceType: fastcodec.ConfigResourceGroup,
+			ResourceName: []byte("shared.g"),
+			Configs:      []incrementalalterconfigs.RequestConfigData{{Name: []byte(c.config), Value: []byte(c.value)}},
+		}}}
+		if got := r.forwards(t, aliceToken, req.APIKey(), 1, encode(t, &req, 1)); got != c.forwarded {
+			t.Errorf("%s forwarded: %t", c.config, got)
 		}
 	}
 }
@@ -52,35 +72,5 @@ func TestDeadLettersHaveTheRightsAndTheKeyOfTheirTopic(t *testing.T) {
 		if got, code := r.fetch(t, topic, stored); code != want || want == 0 && (len(got) != 1 || string(got[0]) != "job") {
 			t.Errorf("%s: fetched %q, %v", topic, got, code)
 		}
-	}
-}
-
-func TestGatewayKeepsNoGroupIDs(t *testing.T) {
-	const groups, idSize = 200, 32_000
-	id, _ := fastcodec.ConsumeUUID([]byte(allowed.id))
-	r, topics, bad := rigWith(t, "first"), metadata.NewResponseData(), sharefetch.NewResponseData()
-	topics.AddPartition([]byte("alice.secret"), id, 0)
-	r.do(t, &metadata.RequestData{}, &topics, new(metadata.Response))
-	bad.AddPartition(id, 0).Records = batchOf(t, []byte("forged"))
-	conn := r.connect(t, aliceToken)
-	// acquires reports whether the broker is asked for a group's records.
-	acquires := func(group int) bool {
-		req := sharefetch.RequestData{GroupID: fmt.Appendf(nil, "alice.%*d", idSize, group)}
-		req.AddPartition(id, 0)
-		r.prepare(encode(t, &bad, 1))
-		exchange(t, conn, fastcodec.ShareFetch, 1, encode(t, &req, 1))
-		return allowed.in(r.prepare(nil))
-	}
-	before := testenv.LiveHeap()
-	for group := range groups {
-		if !acquires(group) {
-			t.Fatalf("group %d is stopped before its first record", group)
-		}
-	}
-	if kept := testenv.LiveHeap() - before; kept > groups*idSize/2 {
-		t.Errorf("%d stopped groups keep %d bytes", groups, kept)
-	}
-	if acquires(0) {
-		t.Error("the first group isn't stopped")
 	}
 }

@@ -15,8 +15,10 @@ import (
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/api/describequorum"
+	"github.com/kafkawire/kafkawire/fastcodec/api/incrementalalterconfigs"
 	"github.com/kafkawire/kafkawire/fastcodec/api/metadata"
 	"github.com/kafkawire/kafkawire/fastcodec/client"
+	"github.com/kafkawire/kafkawire/fastcodec/proxy"
 	"github.com/kafkawire/kafkawire/internal/testkit/brokertest"
 )
 
@@ -28,6 +30,7 @@ type rig struct {
 	before     string                                        // precedes the broker's address in the list of bootstrap addresses
 	spare      int                                           // a free port above those
 	listed     atomic.Pointer[[]metadata.ResponseBrokerData] // in Metadata responses
+	options    proxy.Options
 }
 
 // node returns the broker at a real port that the relay gives its own port.
@@ -41,7 +44,11 @@ func address(port int) string { return net.JoinHostPort(host, strconv.Itoa(port)
 
 // newRig reserves ports. The broker's node id follows from them.
 func newRig(t *testing.T) *rig {
-	r := &rig{T: t}
+	o, err := policy("shop", "ledger")
+	if err != nil {
+		t.Fatal(err)
+	}
+	r := &rig{T: t, options: o}
 	var ports []int
 	for range 4 {
 		ports = append(ports, brokertest.ReservePort(t))
@@ -61,12 +68,17 @@ func (r *rig) listen(port int) net.Listener {
 	return l
 }
 
-// startBroker starts a broker that has three topics. Its cluster id is its address.
+// startBroker starts a broker that has four topics, and accepts any change of a config. Its cluster id is its address.
 func (r *rig) startBroker(port int) {
 	b := brokertest.Broker{Answer: func(req brokertest.Request) fastcodec.Appender {
 		if req.Key() == fastcodec.DescribeQuorum {
 			listeners := []describequorum.ResponseListenerData{{Name: []byte("C"), Host: []byte("controller"), Port: 9093}}
 			return &describequorum.ResponseData{Nodes: []describequorum.ResponseNodeData{{NodeID: r.node(r.own, 0).NodeID, Listeners: listeners}}}
+		}
+		if req.Key() == fastcodec.IncrementalAlterConfigs {
+			return &incrementalalterconfigs.ResponseData{Responses: []incrementalalterconfigs.ResponseResponseData{
+				{ResourceType: fastcodec.ConfigResourceGroup, ResourceName: []byte("shop.jobs")},
+			}}
 		}
 		var asked metadata.Request
 		if err := asked.Parse(req.Body, req.Version()); err != nil {
@@ -74,7 +86,7 @@ func (r *rig) startBroker(port int) {
 		}
 		d := metadata.NewResponseData()
 		d.Brokers, d.ClusterID = *r.listed.Load(), []byte(address(port))
-		for i, topic := range []string{"shop.orders", "shop.ledger", "other.orders"} {
+		for i, topic := range []string{"shop.orders", "shop.ledger", "shop.dlq.jobs", "other.orders"} {
 			listed := asked.Topics().Len() == 0
 			for t := range asked.Topics().All() {
 				listed = listed || string(t.Topic()) == topic
@@ -94,7 +106,7 @@ func (r *rig) startBroker(port int) {
 }
 
 func (r *rig) run(ctx context.Context) error {
-	return run(ctx, r.first, r.before+address(r.broker), policy("shop.", "ledger"))
+	return run(ctx, r.first, r.before+address(r.broker), r.options)
 }
 
 // startRelay starts a relay. stop returns once its ports are closed.
@@ -214,6 +226,41 @@ func TestOnlyTheDeniedTopicFails(t *testing.T) {
 	}
 }
 
+func TestDeadLettersRevealNoRecordOfTheDeniedTopic(t *testing.T) {
+	r := newRig(t)
+	r.startBroker(r.broker)
+	r.startRelay()
+	if got, err := r.ask(r.first, "dlq.jobs"); got["dlq.jobs"] != fastcodec.CodeTopicAuthorizationFailed {
+		t.Errorf("a dead-letter topic that was set at the brokers: got %v, %v", got, err)
+	}
+	c, err := client.Dial(t.Context(), address(r.first), client.Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	for _, tc := range []struct {
+		config, value string
+		want          fastcodec.ErrorCode
+	}{
+		{"errors.deadletterqueue.topic.name", "orders", fastcodec.CodeGroupAuthorizationFailed},
+		{"errors.deadletterqueue.copy.record.enable", "true", fastcodec.CodeGroupAuthorizationFailed},
+		{"share.auto.offset.reset", "earliest", fastcodec.CodeNone},
+	} {
+		req := incrementalalterconfigs.RequestData{Resources: []incrementalalterconfigs.RequestResourceData{{
+			ResourceType: fastcodec.ConfigResourceGroup,
+			ResourceName: []byte("jobs"),
+			Configs:      []incrementalalterconfigs.RequestConfigData{{Name: []byte(tc.config), Value: []byte(tc.value)}},
+		}}}
+		var resp incrementalalterconfigs.Response
+		if err := c.Do(t.Context(), &req, &resp); err != nil {
+			t.Fatal(err)
+		}
+		if got := resp.Responses().At(0).ErrorCode(); got != tc.want {
+			t.Errorf("%s: got %v, want %v", tc.config, got, tc.want)
+		}
+	}
+}
+
 func TestStopClosesPortsAndConnections(t *testing.T) {
 	r := newRig(t)
 	r.startBroker(r.broker)
@@ -291,6 +338,7 @@ func TestNodeIDWithoutAPortStopsOnlyItsBroker(t *testing.T) {
 
 func TestControllersGetNoPort(t *testing.T) {
 	r := newRig(t)
+	r.options.Handler = nil // DenyTopics refuses DescribeQuorum
 	r.startBroker(r.broker)
 	r.startRelay()
 	c, err := client.Dial(t.Context(), address(r.first), client.Options{})

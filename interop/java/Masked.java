@@ -1,5 +1,5 @@
 // A share consumer rejects a masked record, and reads its dead-letter topic. Arguments: ADVISED CARELESS BROKER.
-// The first two are proxies that mask the topics payroll and dlq.payroll. Only the first denies changes to groups' configs.
+// The first two are proxies that mask payroll and the topics that begin with "dlq.". Only the second allows CLUSTER_ACTION.
 import java.time.Duration;
 import java.util.*;
 import org.apache.kafka.clients.admin.*;
@@ -68,12 +68,12 @@ public class Masked {
         try (var direct = Admin.create(Client.config()); var producer = Client.producer()) {
             var forDeadLetters = Map.of("errors.deadletterqueue.group.enable", "true");
             direct.createTopics(List.of(new NewTopic("payroll", 1, (short) 1), new NewTopic("dlq.payroll", 1, (short) 1).configs(forDeadLetters),
-                new NewTopic("dlq.mine", 1, (short) 1).configs(forDeadLetters))).all().get();
+                new NewTopic("copies", 1, (short) 1).configs(forDeadLetters))).all().get();
             producer.send(new ProducerRecord<>("payroll", ORIGINAL)).get();
             for (String group : List.of("chooser", "given", "reader", "control")) configure(broker, group, FROM_START);
 
             // The client can't choose a dead-letter topic.
-            Gateway.refused(GroupAuthorizationException.class, () -> configure(advised, "chooser", copyTo("dlq.mine")));
+            Gateway.refused(GroupAuthorizationException.class, () -> configure(advised, "chooser", copyTo("copies")));
             want("payroll", reject(advised, "chooser", "payroll"), MASK);
 
             // The one that the operator has chosen gets the original, and is masked too.
@@ -82,13 +82,13 @@ public class Masked {
             want("dlq.payroll at the broker", first(broker, "dlq.payroll"), ORIGINAL);
             want("dlq.payroll by Fetch", first(advised, "dlq.payroll"), MASK);
             want("dlq.payroll by ShareFetch", reject(advised, "reader", "dlq.payroll"), MASK);
-            var mine = new TopicPartition("dlq.mine", 0);
+            var mine = new TopicPartition("copies", 0);
             long copies = direct.listOffsets(Map.of(mine, OffsetSpec.latest())).partitionResult(mine).get().offset();
-            Client.want(copies == 0, copies + " records in dlq.mine");
+            Client.want(copies == 0, copies + " records in copies");
 
-            configure(careless, "control", copyTo("dlq.mine"));
-            want("payroll without Permit", reject(careless, "control", "payroll"), MASK);
-            want("dlq.mine without Permit", first(careless, "dlq.mine"), ORIGINAL);
+            configure(careless, "control", copyTo("copies"));
+            want("payroll with CLUSTER_ACTION", reject(careless, "control", "payroll"), MASK);
+            want("copies with CLUSTER_ACTION", first(careless, "copies"), ORIGINAL);
         }
     }
 }
