@@ -51,6 +51,12 @@ type editor interface {
 // WritesAnew reports whether Respond needs an API's responses even without edits. x may be nil.
 func (x *Cluster) WritesAnew(key fastcodec.APIKey) bool { return x != nil && anew[key] != nil }
 
+// HideConfigs is like Respond, for a response to DescribeConfigs in a proxy without a Cluster.
+func HideConfigs(rewriter *rewrite.Rewriter, dst, frame []byte, ctx *rewrite.Context) ([]byte, bool, error) {
+	var none *Cluster // a configsEditor needs none
+	return none.writeAnew(rewriter, dst, frame, ctx)
+}
+
 // writeAnew is Respond for the APIs in anew. It replaces the addresses, and leaves the other edits to rewriter.
 func (x *Cluster) writeAnew(rewriter *rewrite.Rewriter, dst, frame []byte, ctx *rewrite.Context) ([]byte, bool, error) {
 	_, body, err := fastcodec.ParseResponse(frame[fastcodec.SizePrefix:], ctx.Key, ctx.Version)
