@@ -6,8 +6,8 @@ import (
 	"io"
 	"math"
 	"strconv"
+	"strings"
 	"testing"
-	"time"
 
 	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
 )
@@ -170,19 +170,20 @@ var faultRows = []struct {
 			t.Errorf("%x", got)
 		}
 	}},
-	{"T10", "1 MB of two-byte tags in a header", func(t *testing.T) {
-		for _, ascending := range []bool{true, false} {
-			payload := requestPayload(Fetch, 13, 1, nil, manyTags(ascending))
-			start := time.Now()
+	{"T10", "a header has at most 10,000 tags", func(t *testing.T) {
+		for n, want := range map[int]error{10_000: nil, 10_001: ErrIndexLimit, 1 << 19: ErrIndexLimit} {
+			tags := append(AppendUvarint(nil, uint32(n)), bytes.Repeat([]byte{5, 0}, n)...)
+			payload := requestPayload(Fetch, 13, 1, nil, tags)
 			h, _, err := ParseRequest(payload)
-			if err != nil || h.UnknownTags().Len() != 1<<19 {
-				t.Errorf("ascending %v: %v", ascending, err)
+			if !errors.Is(err, want) || err == nil && h.UnknownTags().Len() != n {
+				t.Errorf("request with %d tags: %v", n, err)
 			}
-			if d := time.Since(start); d > time.Minute {
-				t.Errorf("ascending %v: took %v", ascending, d)
+			if err == nil && !debugBuild && testenv.Allocations(10, func() { ParseRequest(payload) }) != 0 {
+				t.Errorf("%d tags allocate", n)
 			}
-			if n := testenv.Allocations(10, func() { ParseRequest(payload) }); n != 0 && !debugBuild {
-				t.Errorf("ascending %v: %v allocations", ascending, n)
+			_, _, err = ParseResponse(append(make([]byte, 4), tags...), Fetch, 13)
+			if !errors.Is(err, want) || err != nil && !strings.Contains(err.Error(), "want at most 10000") {
+				t.Errorf("response with %d tags: %v", n, err)
 			}
 		}
 	}},
