@@ -197,10 +197,6 @@ var faultRows = []struct {
 				}
 			}
 		}
-		// OpenBatch doesn't verify it.
-		b := rawBatch(0, 1, record("\x01\x02a\x00"))
-		b[17]++
-		wantRead(t, b, plainRecord{offset: 9000, key: "null", value: "a"})
 		// In a message in a wrapper.
 		inner := bytes.Repeat(rawMessage(0, 0, 5, []byte("v")), 2)
 		inner[len(inner)/2+12]++

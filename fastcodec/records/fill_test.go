@@ -63,3 +63,15 @@ func TestFillingAndEditingHeadersAllocatesNothing(t *testing.T) {
 		}
 	}
 }
+
+func TestFillLeavesAKeptArrayThatIsAssignedAgain(t *testing.T) {
+	var d RecordData
+	recordWith(t, "one").Fill(&d)
+	kept := d.Headers
+	d.Headers = nil
+	recordWith(t).Fill(&d)
+	d.Headers = kept
+	if recordWith(t, "two").Fill(&d); string(kept[0].Key) != "one" {
+		t.Errorf("kept %s", kept)
+	}
+}
