@@ -12,10 +12,11 @@ import (
 // Varints are as short as possible, bools are 0 or 1, and null has its usual form.
 // Tagged fields are in ascending order, unknown ones of the same number in the order
 // of body, and known ones with their default value are left out. Trailing bytes are
-// kept. If there is an error, dst is returned at its old length.
+// kept. If there is an error, dst is returned at its old length. It wraps
+// [fastcodec.ErrIndexLimit] if a struct has millions of tagged fields.
 func (m *Message) AppendCanonical(dst, body []byte) ([]byte, error) {
 	c := canonical{dst: dst}
-	end, err := m.Walk(body, &c)
+	end, err := m.walkBounded(body, &c)
 	if err != nil {
 		return dst, err
 	}
@@ -29,6 +30,8 @@ type canonical struct {
 	payloads []payload // of the tagged fields of those sections
 	scratch  []byte
 }
+
+func (c *canonical) size() int64 { return int64(len(c.dst)) + tagBytes*int64(len(c.payloads)) }
 
 // section is a tagged field section. Its payloads stand in dst until it closes.
 type section struct {

@@ -35,5 +35,5 @@
 // introduced is kept as an unknown one.
 //
 // No input makes a function panic, read past its end, or allocate by a size that it
-// claims.
+// claims. Results are bounded too: see [Message.AppendJSON] and [ErrFields].
 package layout

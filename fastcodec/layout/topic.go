@@ -143,7 +143,7 @@ func (m *Message) AppendRecordJSON(dst, body []byte) (text []byte, end int, err 
 	}
 	j := groupWriter{jsonWriter: jsonWriter{m: m, dst: append(dst, '{'), body: body, members: []bool{false}}}
 	j.texts = map[string][]byte{}
-	end, err = m.Walk(body, &j)
+	end, err = m.walkBounded(body, &j)
 	if err != nil {
 		return dst, 0, err
 	}

@@ -6,5 +6,5 @@
 //
 // Kafka accepts some messages that are dangerous in a proxy, because two readers could
 // understand them differently. Where kafkawire deliberately differs from Kafka, there is a
-// [Rule] for it: D1 to D5. Any other difference is a bug.
+// [Rule] for it: D1 to D6. Any other difference is a bug.
 package verify

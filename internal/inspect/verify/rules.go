@@ -31,6 +31,9 @@ const (
 	D4
 	// D5: Kafka replaces what isn't UTF-8 in strings. All bytes are kept here.
 	D5
+	// D6: Kafka limits each array and tag section by itself. Here a body's elements are limited
+	// together: see fastcodec.ErrIndexLimit.
+	D6
 	// Rules is the number of rules, NoRule included.
 	Rules
 )
@@ -38,6 +41,9 @@ const (
 // RefusalRule returns the rule by which kafkawire may refuse a body that Kafka accepts. err
 // is the error with which it was refused. s is the schema of m.
 func RefusalRule(s *schema.Message, m *layout.Message, body []byte, err error) Rule {
+	if errors.Is(err, fastcodec.ErrIndexLimit) {
+		return D6
+	}
 	var e *fastcodec.Error
 	if !errors.As(err, &e) || e.Offset < 0 || e.Offset > len(body) {
 		return NoRule
