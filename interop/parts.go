@@ -38,6 +38,8 @@ var parts = []part{
 	{"records", 1, (*interop).records},
 	{"stored", 1, (*interop).stored},
 	{"masked", 1, (*interop).masked},
+	{"denials", 1, (*interop).denials},
+	{"recovery", 1, (*interop).recovery},
 	{"rights", 1, (*interop).rights},
 	{"backlog", 1, (*interop).backlog},
 	{"volume", 1, (*interop).volume},

@@ -237,9 +237,17 @@ func (c *comparison) compareAs(user string) error {
 	return nil
 }
 
+// onClusterOnly lists by user the APIs in which Kafka takes a right on the cluster for one on the topic.
+var onClusterOnly = map[string][]string{
+	"cluster-CREATE":         {"CreateTopics"},
+	"cluster-DELETE":         {"DeleteTopics"},
+	"cluster-CLUSTER_ACTION": {"Fetch", "OffsetForLeaderEpoch"},
+}
+
 // isStricter reports whether a verdict is one of the refusals that docs/access.md lists.
 func isStricter(r verdicts.Request, user, got string) bool {
-	onTopics := r.Case == "regular expression" || r.Case == "missing internal topic" || user == "groups" && strings.HasSuffix(r.API, "GroupDescribe")
+	onTopics := r.Case == "regular expression" || r.Case == "missing internal topic" || user == "groups" && strings.HasSuffix(r.API, "GroupDescribe") ||
+		slices.Contains(onClusterOnly[user], r.API)
 	return strings.HasPrefix(got, "[65]") || strings.HasPrefix(got, "[29") && onTopics
 }
 

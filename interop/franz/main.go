@@ -42,6 +42,10 @@ func main() {
 		rights(os.Args[2], os.Args[3], os.Args[4], os.Args[5])
 		return
 	}
+	if os.Args[1] == "recovery" {
+		recovery(os.Args[2:])
+		return
+	}
 	mode, bootstrap, prefix, cluster := os.Args[1], os.Args[2], os.Args[3], os.Args[4]
 	offset, _ := strconv.Atoi(os.Args[5])
 	base := []kgo.Opt{kgo.SeedBrokers(bootstrap), kgo.ClientID("franz"), kgo.UnknownTopicRetries(100), kgo.MetadataMinAge(250 * time.Millisecond), kgo.FetchMaxWait(300 * time.Millisecond)}
