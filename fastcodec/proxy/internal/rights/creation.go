@@ -50,12 +50,8 @@ func RefuseMissing(body []byte, version int16) {
 	}
 }
 
-// CreatesAll reports whether the client may create any topic.
-func (allow Allow) CreatesAll(key fastcodec.APIKey) bool {
-	return allow.may(key, fastcodec.ACLResourceCluster, fastcodec.ACLOperationCreate, nil)
-}
 
-// Creates reports whether a client without CreatesAll may create a topic.
+// Creates reports whether the client may create a topic.
 func (allow Allow) Creates(key fastcodec.APIKey, name []byte) bool {
 	return len(name) > 0 && allow(layout.Action{Key: key, Resource: fastcodec.ACLResourceTopic, Operation: fastcodec.ACLOperationCreate,
 		Name: name, Optional: key == fastcodec.Metadata, Code: fastcodec.CodeTopicAuthorizationFailed, Offset: -1})
