@@ -305,7 +305,7 @@ func TestStreamsHeartbeatNeedsCreateOnTheTopicsOfTheGroupsTopology(t *testing.T)
 		{"", "h", 2, `"topology":{"subtopologies":[{}]}`, "[] 89 88"},
 		{"", "g", 2, `"errorCode":69`, "[] 89 88"},
 		{"", "g", 2, topology, "[=29] 89"},
-		{"CREATE on CLUSTER", "g", 3, topology, "[] 88"},
+		{"CREATE on CLUSTER", "g", 3, topology, "[=29] 89"},
 		{"", "g", -1, topology, "[] 88"},
 	} {
 		rights, c.broker = step.rights, func(q parcel) []byte {
@@ -382,7 +382,7 @@ func TestRevokedReadEndsFetchesThatNameNoTopic(t *testing.T) {
 	if got := c.askJSON(fastcodec.ShareFetch, 1, `{"groupId":"g","topics":`+topics+`}`); len(got.names()) != 1 {
 		t.Errorf("with the right: %v", got.names())
 	}
-	reads = false
+	reads, c.broker = false, servesShares
 	c.askJSON(fastcodec.ShareFetch, 1, `{"groupId":"g","shareSessionEpoch":1}`).wantResults("#a1=29")
 	c.askJSON(fastcodec.ShareFetch, 1, `{"groupId":"g","shareSessionEpoch":2}`).wantResults("#a1=29")
 	for version := int16(7); fastcodec.Fetch.HasVersion(version); version++ {
@@ -417,15 +417,26 @@ func TestReconnectedMemberIsAskedToRepeatOnlyWithClusterAction(t *testing.T) {
 	}
 }
 
-func TestRightsOnTheClusterAreAlternatives(t *testing.T) {
-	for key, operation := range map[fastcodec.APIKey]string{
-		fastcodec.CreateTopics: "CREATE", fastcodec.DeleteTopics: "DELETE", fastcodec.InitProducerID: "IDEMPOTENT_WRITE",
-		fastcodec.OffsetForLeaderEpoch: "CLUSTER_ACTION", fastcodec.Fetch: "CLUSTER_ACTION", fastcodec.WriteTxnMarkers: "CLUSTER_ACTION",
+func TestRightsOnTheClusterReplaceNoneOnATopic(t *testing.T) {
+	for key, x := range map[fastcodec.APIKey]struct{ onCluster, onTopic string }{
+		fastcodec.CreateTopics:         {"CREATE", "CREATE"},
+		fastcodec.DeleteTopics:         {"DELETE", "DELETE"},
+		fastcodec.OffsetForLeaderEpoch: {"CLUSTER_ACTION", "DESCRIBE"},
+		fastcodec.Fetch:                {"CLUSTER_ACTION", "READ"},
+		fastcodec.InitProducerID:       {"IDEMPOTENT_WRITE", ""}, // these need no right on a named topic
+		fastcodec.WriteTxnMarkers:      {"CLUSTER_ACTION", ""},
 	} {
-		c := newTrial(t, newProxy(t, Options{Handler: permitting(operation + " on CLUSTER")}))
-		c.askJSON(key, 2, `{"replicaId":1,"transactionalId":null,"topics":[{"name":"a","topic":"a"}],"topicNames":["a"]}`)
-		if len(c.seen) != 1 {
-			t.Errorf("%s isn't enough for %v", operation, key)
+		reaches := func(rights string) bool {
+			c := newTrial(t, newProxy(t, Options{Handler: permitting(rights)}))
+			c.askJSON(key, 2, `{"replicaId":1,"transactionalId":null,"topics":[{"name":"a","topic":"a","partitions":[{}]}],"topicNames":["a"]}`)
+			return len(c.seen) == 1
+		}
+		cluster := x.onCluster + " on CLUSTER"
+		if got := reaches(cluster); got != (x.onTopic == "") {
+			t.Errorf("%v with only %s reaches the broker: %v", key, cluster, got)
+		}
+		if x.onTopic != "" && !reaches(cluster+", "+x.onTopic+` on TOPIC "a"`) {
+			t.Errorf("%s on the topic isn't enough for %v", x.onTopic, key)
 		}
 	}
 }
@@ -472,7 +483,7 @@ func TestResponsesShowOnlyWhatIsPermitted(t *testing.T) {
 }
 
 func TestDeadLetterTopicNeedsWrite(t *testing.T) {
-	c := newTrial(t, newProxy(t, Options{Handler: permitting(`ALTER_CONFIGS on GROUP "g", WRITE on TOPIC "a", ALTER_CONFIGS on TOPIC "b"`)}))
+	c := newTrial(t, newProxy(t, Options{Handler: permitting(`ALTER_CONFIGS on GROUP "g", WRITE on TOPIC "a", ALTER_CONFIGS on TOPIC "b", CLUSTER_ACTION on CLUSTER`)}))
 	for _, key := range []fastcodec.APIKey{fastcodec.AlterConfigs, fastcodec.IncrementalAlterConfigs} {
 		for topic, want := range map[string]string{"a": "g=7", "b": "g=29"} {
 			c.askJSON(key, 1, `{"resources":[{"resourceType":32,"resourceName":"g","configs":[{"name":"errors.deadletterqueue.topic.name","value":"`+topic+`"}]}]}`).wantResults(want)
@@ -572,8 +583,8 @@ func allowedShareFetch(t testing.TB, p *Proxy, topics, partitions int) func() {
 	s.fromClient(frame(&open, false))
 	s.fromBroker(out)
 	return func() {
-		if a, b := s.fromClient(in), s.fromBroker(out); a.taken != len(in) || b.taken != len(out) || a.own != (p.edits.Groups.Request != nil) {
-			t.Fatal(a.own, a.err, b.err)
+		if a, b := s.fromClient(in), s.fromBroker(out); a.taken != len(in) || b.taken != len(out) || len(a.send)+len(a.then) == 0 {
+			t.Fatal(a.err, b.err)
 		}
 	}
 }

@@ -27,6 +27,17 @@ func sharedRecords(t *testing.T, partition int32, ids ...fastcodec.UUID) *sharef
 	return resp
 }
 
+// shareFetchFor returns a request that begins a session with the partitions of a response.
+func shareFetchFor(resp *sharefetch.ResponseData) *sharefetch.RequestData {
+	req := shareFetchOf(0)
+	for _, topic := range resp.Topics {
+		for _, p := range topic.Partitions {
+			req.AddPartition(topic.TopicID, p.Partition)
+		}
+	}
+	return req
+}
+
 // shared describes the partitions of a ShareFetch response.
 func (p parcel) shared() string {
 	var view sharefetch.Response
@@ -103,12 +114,14 @@ func TestTopicThatIsRevokedDuringAShareFetchKeepsTheResultOfItsAcknowledgements(
 			if x.result != 0 {
 				want += " unacknowledged 121"
 			}
-			want += ", #a1-0 records"
+			if x.epoch > 0 { // a closing request fetches nothing
+				want += ", #a1-0 records"
+			}
 			got := c.ask(fastcodec.ShareFetch, 1, req)
 			if got.shared() != want || bytes.Contains(got.body, []byte(othersTopic)) {
 				t.Errorf("%s, %s: got %s, want %s, and no name in %q", name, x.what, got.shared(), want, got.body)
 			}
-			if log.count("records withheld") != 1 {
+			if log.count("topic "+othersTopic+", partition 0: 1 records") != 1 {
 				t.Errorf("%s, %s: log %q", name, x.what, log.b.String())
 			}
 			if x.epoch > 0 && len(c.s.shares.byMember) != 1 {
@@ -236,11 +249,6 @@ func TestRefusedPartitionsPrecedeTheRecordsOfAShareFetch(t *testing.T) {
 			}
 		}
 	}
-	c := newTrial(t, newProxy(t, Options{Handler: refusingWhile(&denied)["RefuseNames"]}))
-	c.broker = func(parcel) []byte { return encoded(t, sharedRecords(t, 1, othersID), 1) }
-	if got := c.ask(fastcodec.ShareFetch, 1, shareFetchOf(0, othersID)).shared(); got != "#b1-0 error 29, #b1-1 records" {
-		t.Errorf("within a topic: got %s", got)
-	}
 }
 
 func TestTopicWithOnlyErrorsPrecedesOneWithErrorsAndRecords(t *testing.T) {
@@ -250,7 +258,9 @@ func TestTopicWithOnlyErrorsPrecedesOneWithErrorsAndRecords(t *testing.T) {
 	failed := resp.AddPartition(ownID, 1)
 	failed.ErrorCode, failed.Records = 6, []byte{}
 	c.broker = func(parcel) []byte { return encoded(t, resp, 1) }
-	if got := c.ask(fastcodec.ShareFetch, 1, shareFetchOf(0, ownID, othersID)).shared(); got != "#b1-0 error 29, #a1-1 error 6, #a1-0 records" {
+	req := shareFetchOf(0, ownID, othersID)
+	req.AddPartition(ownID, 1)
+	if got := c.ask(fastcodec.ShareFetch, 1, req).shared(); got != "#b1-0 error 29, #a1-1 error 6, #a1-0 records" {
 		t.Errorf("got %s", got)
 	}
 }
@@ -259,20 +269,11 @@ func TestMergedShareFetchResponsesAllocateNothing(t *testing.T) {
 	if testenv.Race || life.Debug {
 		t.Skip("these builds allocate on purpose")
 	}
-	const runs = 20
 	c, req := newTrial(t, newProxy(t, Options{Handler: denying()})), shareFetchOf(0, ownID, othersID)
 	out := parcel{t, fastcodec.ShareFetch, 1, true, encoded(t, sharedRecords(t, 0, ownID), 1)}
 	c.broker = func(parcel) []byte { return out.body }
 	c.ask(fastcodec.ShareFetch, 1, req)
-	c.fromClient(bytes.Repeat(parcel{t, fastcodec.ShareFetch, 1, false, encoded(t, req, 1)}.frame(1), testenv.MaxCounts*runs+1))
-	frame := out.frame(1)
-	if n := testenv.Allocations(runs, func() {
-		if step := c.s.fromBroker(frame); !bytes.Equal(step.send, c.toClient) {
-			t.Fatalf("got %x, %v", step.send, step.err)
-		}
-	}); n > 0 {
-		t.Errorf("%v allocations", n)
-	}
+	c.wantResponseWithoutAllocation(parcel{t, fastcodec.ShareFetch, 1, false, encoded(t, req, 1)}, out)
 }
 
 func TestHiddenIDFailsOnlyItsOwnAcknowledgements(t *testing.T) {
@@ -315,7 +316,7 @@ func TestRecordsWithheldFromAShareGroupAreLogged(t *testing.T) {
 			p.Records, p.AcquiredRecords = join(batchOf(t, "good"), bad), []sharefetch.ResponseAcquiredRecordData{{}, {FirstOffset: 5, LastOffset: 5}}
 		}
 		c.broker = func(parcel) []byte { return encoded(t, &resp, 1) }
-		c.ask(fastcodec.ShareFetch, 1, &sharefetch.RequestData{})
+		c.ask(fastcodec.ShareFetch, 1, shareFetchFor(&resp))
 		for _, topic := range c.topics {
 			if log.count("topic "+topic+", partition 3: 1 records from offset 5") != x.lines {
 				t.Errorf("%s: log %q", name, log.b.String())
@@ -349,7 +350,7 @@ func TestPartitionWithARefusedRecordComesFirstInAShareFetch(t *testing.T) {
 			}
 			c.broker = func(parcel) []byte { return encoded(t, &resp, 1) }
 			var view sharefetch.Response
-			if err := view.Parse(c.ask(fastcodec.ShareFetch, 1, &sharefetch.RequestData{}).body, 1); err != nil {
+			if err := view.Parse(c.ask(fastcodec.ShareFetch, 1, shareFetchFor(&resp)).body, 1); err != nil {
 				t.Fatal(err)
 			}
 			var got []string

@@ -143,9 +143,9 @@ func TestMemberThatChangesToNamesKeepsItsWholeAssignment(t *testing.T) {
 func TestMemberGetsTheErrorOnlyIfATopicCanBeCutFromItsAssignment(t *testing.T) {
 	permit := refusingWhile(new(bool))["Permit"]
 	noPatterns := Permit(func(_ *Session, a layout.Action) bool { return a.Resource != fastcodec.ACLResourceCluster })
-	prefix := rewrite.Edits{Topics: rewrite.Prefix(""), Groups: rewrite.Prefix("shop.")}
+	prefix := rewrite.Edits{Topics: rewrite.Prefix("a."), Groups: rewrite.Prefix("shop.")}
 	hides := hidingWhile(new(bool))["Edits"].Edits
-	hidingPrefix := rewrite.Prefix("")
+	hidingPrefix := rewrite.Prefix("a.")
 	hidingPrefix.Response = hides.Topics.Response
 	for name, x := range map[string]struct {
 		options     Options

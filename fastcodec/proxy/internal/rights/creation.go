@@ -50,7 +50,6 @@ func RefuseMissing(body []byte, version int16) {
 	}
 }
 
-
 // Creates reports whether the client may create a topic.
 func (allow Allow) Creates(key fastcodec.APIKey, name []byte) bool {
 	return len(name) > 0 && allow(layout.Action{Key: key, Resource: fastcodec.ACLResourceTopic, Operation: fastcodec.ACLOperationCreate,
