@@ -435,7 +435,7 @@ func TestRightsOnTheClusterReplaceNoneOnATopic(t *testing.T) {
 		if got := reaches(cluster); got != (x.onTopic == "") {
 			t.Errorf("%v with only %s reaches the broker: %v", key, cluster, got)
 		}
-		if x.onTopic != "" && !reaches(cluster+", "+x.onTopic+` on TOPIC "a"`) {
+		if x.onTopic != "" && !reaches(cluster+", "+x.onTopic+` on TOPIC "a", DESCRIBE on TOPIC "a"`) {
 			t.Errorf("%s on the topic isn't enough for %v", x.onTopic, key)
 		}
 	}
