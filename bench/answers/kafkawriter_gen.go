@@ -232,9 +232,7 @@ func append_metadataAnswer_v0(b []byte, x *metadataAnswer) []byte {
 	}
 	if (x.Code != 0) && !(func() bool {
 		for i := range x.Topics {
-			if x := &x.Topics[i]; x == nil {
-				return false
-			} else if x.Code != 0 {
+			if x := &x.Topics[i]; !(x == nil) && (x.Code != 0) {
 				return true
 			}
 		}
@@ -303,9 +301,7 @@ func append_metadataAnswer_v1(b []byte, x *metadataAnswer) []byte {
 	}
 	if (x.Code != 0) && !(func() bool {
 		for i := range x.Topics {
-			if x := &x.Topics[i]; x == nil {
-				return false
-			} else if x.Code != 0 {
+			if x := &x.Topics[i]; !(x == nil) && (x.Code != 0) {
 				return true
 			}
 		}
@@ -338,9 +334,7 @@ func append_metadataAnswer_v2(b []byte, x *metadataAnswer) []byte {
 	}
 	if (x.Code != 0) && !(func() bool {
 		for i := range x.Topics {
-			if x := &x.Topics[i]; x == nil {
-				return false
-			} else if x.Code != 0 {
+			if x := &x.Topics[i]; !(x == nil) && (x.Code != 0) {
 				return true
 			}
 		}
@@ -376,9 +370,7 @@ func append_metadataAnswer_v3(b []byte, x *metadataAnswer) []byte {
 	}
 	if (x.Code != 0) && !(func() bool {
 		for i := range x.Topics {
-			if x := &x.Topics[i]; x == nil {
-				return false
-			} else if x.Code != 0 {
+			if x := &x.Topics[i]; !(x == nil) && (x.Code != 0) {
 				return true
 			}
 		}
@@ -478,9 +470,7 @@ func append_metadataAnswer_v5(b []byte, x *metadataAnswer) []byte {
 	}
 	if (x.Code != 0) && !(func() bool {
 		for i := range x.Topics {
-			if x := &x.Topics[i]; x == nil {
-				return false
-			} else if x.Code != 0 {
+			if x := &x.Topics[i]; !(x == nil) && (x.Code != 0) {
 				return true
 			}
 		}
@@ -581,9 +571,7 @@ func append_metadataAnswer_v7(b []byte, x *metadataAnswer) []byte {
 	}
 	if (x.Code != 0) && !(func() bool {
 		for i := range x.Topics {
-			if x := &x.Topics[i]; x == nil {
-				return false
-			} else if x.Code != 0 {
+			if x := &x.Topics[i]; !(x == nil) && (x.Code != 0) {
 				return true
 			}
 		}
@@ -643,9 +631,7 @@ func append_metadataAnswer_v8(b []byte, x *metadataAnswer) []byte {
 	}
 	if (x.Code != 0) && !(func() bool {
 		for i := range x.Topics {
-			if x := &x.Topics[i]; x == nil {
-				return false
-			} else if x.Code != 0 {
+			if x := &x.Topics[i]; !(x == nil) && (x.Code != 0) {
 				return true
 			}
 		}
@@ -770,9 +756,7 @@ func append_metadataAnswer_v9(b []byte, x *metadataAnswer) []byte {
 	}
 	if (x.Code != 0) && !(func() bool {
 		for i := range x.Topics {
-			if x := &x.Topics[i]; x == nil {
-				return false
-			} else if x.Code != 0 {
+			if x := &x.Topics[i]; !(x == nil) && (x.Code != 0) {
 				return true
 			}
 		}
@@ -841,9 +825,7 @@ func append_metadataAnswer_v10(b []byte, x *metadataAnswer) []byte {
 	}
 	if (x.Code != 0) && !(func() bool {
 		for i := range x.Topics {
-			if x := &x.Topics[i]; x == nil {
-				return false
-			} else if x.Code != 0 {
+			if x := &x.Topics[i]; !(x == nil) && (x.Code != 0) {
 				return true
 			}
 		}
@@ -885,9 +867,7 @@ func append_metadataAnswer_v11(b []byte, x *metadataAnswer) []byte {
 	}
 	if (x.Code != 0) && !(func() bool {
 		for i := range x.Topics {
-			if x := &x.Topics[i]; x == nil {
-				return false
-			} else if x.Code != 0 {
+			if x := &x.Topics[i]; !(x == nil) && (x.Code != 0) {
 				return true
 			}
 		}
@@ -958,9 +938,7 @@ func append_metadataAnswer_v12(b []byte, x *metadataAnswer) []byte {
 	}
 	if (x.Code != 0) && !(func() bool {
 		for i := range x.Topics {
-			if x := &x.Topics[i]; x == nil {
-				return false
-			} else if x.Code != 0 {
+			if x := &x.Topics[i]; !(x == nil) && (x.Code != 0) {
 				return true
 			}
 		}
@@ -1581,18 +1559,14 @@ func append_fetchAnswer_v0(b []byte, x *fetchAnswer) []byte {
 	}
 	if (x.Code != 0) && !(func() bool {
 		for i := range x.Topics {
-			if x := &x.Topics[i]; x == nil {
-				return false
-			} else if func() bool {
+			if x := &x.Topics[i]; !(x == nil) && (func() bool {
 				for i := range x.Partitions {
-					if x := &x.Partitions[i]; x == nil {
-						return false
-					} else if x.Code != 0 {
+					if x := &x.Partitions[i]; !(x == nil) && (x.Code != 0) {
 						return true
 					}
 				}
 				return false
-			}() {
+			}()) {
 				return true
 			}
 		}
@@ -1617,18 +1591,14 @@ func append_fetchAnswer_v1(b []byte, x *fetchAnswer) []byte {
 	}
 	if (x.Code != 0) && !(func() bool {
 		for i := range x.Topics {
-			if x := &x.Topics[i]; x == nil {
-				return false
-			} else if func() bool {
+			if x := &x.Topics[i]; !(x == nil) && (func() bool {
 				for i := range x.Partitions {
-					if x := &x.Partitions[i]; x == nil {
-						return false
-					} else if x.Code != 0 {
+					if x := &x.Partitions[i]; !(x == nil) && (x.Code != 0) {
 						return true
 					}
 				}
 				return false
-			}() {
+			}()) {
 				return true
 			}
 		}
@@ -1692,18 +1662,14 @@ func append_fetchAnswer_v4(b []byte, x *fetchAnswer) []byte {
 	}
 	if (x.Code != 0) && !(func() bool {
 		for i := range x.Topics {
-			if x := &x.Topics[i]; x == nil {
-				return false
-			} else if func() bool {
+			if x := &x.Topics[i]; !(x == nil) && (func() bool {
 				for i := range x.Partitions {
-					if x := &x.Partitions[i]; x == nil {
-						return false
-					} else if x.Code != 0 {
+					if x := &x.Partitions[i]; !(x == nil) && (x.Code != 0) {
 						return true
 					}
 				}
 				return false
-			}() {
+			}()) {
 				return true
 			}
 		}
@@ -1768,18 +1734,14 @@ func append_fetchAnswer_v5(b []byte, x *fetchAnswer) []byte {
 	}
 	if (x.Code != 0) && !(func() bool {
 		for i := range x.Topics {
-			if x := &x.Topics[i]; x == nil {
-				return false
-			} else if func() bool {
+			if x := &x.Topics[i]; !(x == nil) && (func() bool {
 				for i := range x.Partitions {
-					if x := &x.Partitions[i]; x == nil {
-						return false
-					} else if x.Code != 0 {
+					if x := &x.Partitions[i]; !(x == nil) && (x.Code != 0) {
 						return true
 					}
 				}
 				return false
-			}() {
+			}()) {
 				return true
 			}
 		}

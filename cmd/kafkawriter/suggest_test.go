@@ -55,14 +55,16 @@ func TestSuggestionsForRequests(t *testing.T) {
 	t.Parallel()
 	source, args := pasted(t, allSides(true))
 	for _, warning := range []string{
-		`"Acks".*always set it.*no response`,
-		`"ReplicaID".*always set it, for example to -1`,
+		`"Acks". // sends -1; if you always have a value`,
+		`"BrokerID".*always set it, for example to -1`,
 		`"Replicas,keepzero".*null to cancel`,
 		`"Topics,nonnull".*null for all topics, or an empty list in version 0; for null, replace nonnull with keepzero`,
-		`"TransactionalID,keepzero".*for null, use \*string`,
+		`"ClusterID,keepzero".*for null, use \*string`,
+		`"TransactionalID". // sends null; if you always have a value`,
+		`"IsolationLevel".*can be set only in versions 4\+`,
 		`"ValidateOnly".*only in versions 1\+`,
 		`"AllowAutoTopicCreation".*sends true, which can create missing topics`,
-		`"TransactionalID,keepzero".*clients usually send null`,
+		`"ClusterID,keepzero".*clients usually send null`,
 	} {
 		if !regexp.MustCompile(warning).MatchString(source) {
 			t.Errorf("no line matches %s", warning)

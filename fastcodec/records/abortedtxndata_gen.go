@@ -9,7 +9,8 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/encode"
 )
 
-// AbortedTxnData is an AbortedTxn to write. Its zero value has Kafka's defaults.
+// AbortedTxnData is an AbortedTxn to write. Its zero value equals the result of
+// NewAbortedTxnData.
 type AbortedTxnData struct {
 	// ProducerID is the ID of the producer that wrote the transaction.
 	ProducerID int64 `kafka:"ProducerId"`
@@ -75,8 +76,9 @@ func (x *AbortedTxnData) resetMemory() *memoryAbortedTxn {
 	return mem
 }
 
-// Reset gives x Kafka's defaults, and forgets the bodies that x borrows from. The arrays
-// that x made are no longer valid; slices that were assigned to it are left alone.
+// Reset gives x the values of [NewAbortedTxnData], and forgets the bodies that x borrows
+// from. The arrays that x made are no longer valid; slices that were assigned to it are
+// left alone.
 //
 // It keeps the memory of CopyTo and BorrowTo.
 //

@@ -9,8 +9,8 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/encode"
 )
 
-// ControlRecordTypeSchemaData is a ControlRecordTypeSchema to write. Its zero value has
-// Kafka's defaults.
+// ControlRecordTypeSchemaData is a ControlRecordTypeSchema to write. Its zero value
+// equals the result of NewControlRecordTypeSchemaData.
 type ControlRecordTypeSchemaData struct {
 	// Type is the type of the record: 0 abort, 1 commit, 2 leader change, 3 snapshot start,
 	// 4 snapshot end, 5 KRaft version, 6 voters.
@@ -70,8 +70,9 @@ func (x *ControlRecordTypeSchemaData) resetMemory() *memoryControlRecordTypeSche
 	return mem
 }
 
-// Reset gives x Kafka's defaults, and forgets the bodies that x borrows from. The arrays
-// that x made are no longer valid; slices that were assigned to it are left alone.
+// Reset gives x the values of [NewControlRecordTypeSchemaData], and forgets the bodies
+// that x borrows from. The arrays that x made are no longer valid; slices that were
+// assigned to it are left alone.
 //
 // It keeps the memory of CopyTo and BorrowTo.
 //

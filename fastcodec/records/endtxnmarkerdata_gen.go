@@ -9,7 +9,8 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/encode"
 )
 
-// EndTxnMarkerData is an EndTxnMarker to write. Its zero value has Kafka's defaults.
+// EndTxnMarkerData is an EndTxnMarker to write. Its zero value equals the result of
+// NewEndTxnMarkerData.
 type EndTxnMarkerData struct {
 	// CoordinatorEpoch is the epoch of the transaction coordinator that wrote the marker.
 	CoordinatorEpoch int32
@@ -65,8 +66,9 @@ func (x *EndTxnMarkerData) resetMemory() *memoryEndTxnMarker {
 	return mem
 }
 
-// Reset gives x Kafka's defaults, and forgets the bodies that x borrows from. The arrays
-// that x made are no longer valid; slices that were assigned to it are left alone.
+// Reset gives x the values of [NewEndTxnMarkerData], and forgets the bodies that x
+// borrows from. The arrays that x made are no longer valid; slices that were assigned to
+// it are left alone.
 //
 // It keeps the memory of CopyTo and BorrowTo.
 //

@@ -9,8 +9,8 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/encode"
 )
 
-// KRaftVersionRecordData is a KRaftVersionRecord to write. Its zero value has Kafka's
-// defaults.
+// KRaftVersionRecordData is a KRaftVersionRecord to write. Its zero value equals the
+// result of NewKRaftVersionRecordData.
 type KRaftVersionRecordData struct {
 	// VersionField is the version of this record. Kafka's Version.
 	VersionField int16 `kafka:"Version"`
@@ -73,8 +73,9 @@ func (x *KRaftVersionRecordData) resetMemory() *memoryKRaftVersionRecord {
 	return mem
 }
 
-// Reset gives x Kafka's defaults, and forgets the bodies that x borrows from. The arrays
-// that x made are no longer valid; slices that were assigned to it are left alone.
+// Reset gives x the values of [NewKRaftVersionRecordData], and forgets the bodies that x
+// borrows from. The arrays that x made are no longer valid; slices that were assigned to
+// it are left alone.
 //
 // It keeps the memory of CopyTo and BorrowTo.
 //

@@ -9,8 +9,8 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/encode"
 )
 
-// LeaderChangeMessageData is a LeaderChangeMessage to write. Its zero value has Kafka's
-// defaults.
+// LeaderChangeMessageData is a LeaderChangeMessage to write. Its zero value equals the
+// result of NewLeaderChangeMessageData.
 type LeaderChangeMessageData struct {
 	// VersionField is the version of this record. Kafka's Version.
 	VersionField int16 `kafka:"Version"`
@@ -30,7 +30,7 @@ type LeaderChangeMessageData struct {
 func NewLeaderChangeMessageData() LeaderChangeMessageData { return LeaderChangeMessageData{} }
 
 // LeaderChangeMessageVoterData is a LeaderChangeMessageVoter to write. Its zero value
-// has Kafka's defaults.
+// equals the result of NewLeaderChangeMessageVoterData.
 type LeaderChangeMessageVoterData struct {
 	// VoterID is the node ID of the voter.
 	VoterID int32 `kafka:"VoterId"`
@@ -155,8 +155,9 @@ func (x *LeaderChangeMessageData) resetMemory() *memoryLeaderChangeMessage {
 	return mem
 }
 
-// Reset gives x Kafka's defaults, and forgets the bodies that x borrows from. The arrays
-// that x made are no longer valid; slices that were assigned to it are left alone.
+// Reset gives x the values of [NewLeaderChangeMessageData], and forgets the bodies that
+// x borrows from. The arrays that x made are no longer valid; slices that were assigned
+// to it are left alone.
 //
 // It keeps the memory of CopyTo and BorrowTo, and leaves room to append to Voters and
 // GrantingVoters.

@@ -9,8 +9,8 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/encode"
 )
 
-// SnapshotFooterRecordData is a SnapshotFooterRecord to write. Its zero value has
-// Kafka's defaults.
+// SnapshotFooterRecordData is a SnapshotFooterRecord to write. Its zero value equals the
+// result of NewSnapshotFooterRecordData.
 type SnapshotFooterRecordData struct {
 	// VersionField is the version of this record. Kafka's Version.
 	VersionField int16 `kafka:"Version"`
@@ -69,8 +69,9 @@ func (x *SnapshotFooterRecordData) resetMemory() *memorySnapshotFooterRecord {
 	return mem
 }
 
-// Reset gives x Kafka's defaults, and forgets the bodies that x borrows from. The arrays
-// that x made are no longer valid; slices that were assigned to it are left alone.
+// Reset gives x the values of [NewSnapshotFooterRecordData], and forgets the bodies that
+// x borrows from. The arrays that x made are no longer valid; slices that were assigned
+// to it are left alone.
 //
 // It keeps the memory of CopyTo and BorrowTo.
 //

@@ -9,8 +9,8 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/encode"
 )
 
-// SnapshotHeaderRecordData is a SnapshotHeaderRecord to write. Its zero value has
-// Kafka's defaults.
+// SnapshotHeaderRecordData is a SnapshotHeaderRecord to write. Its zero value equals the
+// result of NewSnapshotHeaderRecordData.
 type SnapshotHeaderRecordData struct {
 	// VersionField is the version of this record. Kafka's Version.
 	VersionField int16 `kafka:"Version"`
@@ -73,8 +73,9 @@ func (x *SnapshotHeaderRecordData) resetMemory() *memorySnapshotHeaderRecord {
 	return mem
 }
 
-// Reset gives x Kafka's defaults, and forgets the bodies that x borrows from. The arrays
-// that x made are no longer valid; slices that were assigned to it are left alone.
+// Reset gives x the values of [NewSnapshotHeaderRecordData], and forgets the bodies that
+// x borrows from. The arrays that x made are no longer valid; slices that were assigned
+// to it are left alone.
 //
 // It keeps the memory of CopyTo and BorrowTo.
 //

@@ -9,7 +9,8 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/encode"
 )
 
-// VotersRecordData is a VotersRecord to write. Its zero value has Kafka's defaults.
+// VotersRecordData is a VotersRecord to write. Its zero value equals the result of
+// NewVotersRecordData.
 type VotersRecordData struct {
 	// VersionField is the version of this record. Kafka's Version.
 	VersionField int16 `kafka:"Version"`
@@ -24,8 +25,8 @@ type VotersRecordData struct {
 // NewVotersRecordData returns a VotersRecordData with Kafka's defaults.
 func NewVotersRecordData() VotersRecordData { return VotersRecordData{} }
 
-// VotersRecordVoterData is a VotersRecordVoter to write. Its zero value has Kafka's
-// defaults.
+// VotersRecordVoterData is a VotersRecordVoter to write. Its zero value equals the
+// result of NewVotersRecordVoterData.
 type VotersRecordVoterData struct {
 	// VoterID is the node ID of the voter.
 	VoterID int32 `kafka:"VoterId"`
@@ -43,8 +44,8 @@ type VotersRecordVoterData struct {
 // NewVotersRecordVoterData returns a VotersRecordVoterData with Kafka's defaults.
 func NewVotersRecordVoterData() VotersRecordVoterData { return VotersRecordVoterData{} }
 
-// VotersRecordEndpointData is a VotersRecordEndpoint to write. Its zero value has
-// Kafka's defaults.
+// VotersRecordEndpointData is a VotersRecordEndpoint to write. Its zero value equals the
+// result of NewVotersRecordEndpointData.
 type VotersRecordEndpointData struct {
 	// Name is the name of the listener, such as CONTROLLER.
 	Name []byte `kafka:"Name string"`
@@ -60,7 +61,7 @@ type VotersRecordEndpointData struct {
 func NewVotersRecordEndpointData() VotersRecordEndpointData { return VotersRecordEndpointData{} }
 
 // VotersRecordKRaftVersionFeatureData is a VotersRecordKRaftVersionFeature to write. Its
-// zero value has Kafka's defaults.
+// zero value equals the result of NewVotersRecordKRaftVersionFeatureData.
 type VotersRecordKRaftVersionFeatureData struct {
 	// MinSupportedVersion is the lowest level of the feature that the node supports.
 	MinSupportedVersion int16
@@ -196,8 +197,9 @@ func (x *VotersRecordData) resetMemory() *memoryVotersRecord {
 	return mem
 }
 
-// Reset gives x Kafka's defaults, and forgets the bodies that x borrows from. The arrays
-// that x made are no longer valid; slices that were assigned to it are left alone.
+// Reset gives x the values of [NewVotersRecordData], and forgets the bodies that x
+// borrows from. The arrays that x made are no longer valid; slices that were assigned to
+// it are left alone.
 //
 // It keeps the memory of CopyTo and BorrowTo, and leaves room to append to Voters.
 // Appending to any other array allocates, unless you use arena.Append.

@@ -277,18 +277,14 @@ func append_Fetched_v0(b []byte, x *Fetched) []byte {
 	}
 	if (x.Result.Code != 0) && !(func() bool {
 		for i := range x.Topics {
-			if x := &x.Topics[i]; x == nil {
-				return false
-			} else if func() bool {
+			if x := &x.Topics[i]; !(x == nil) && (func() bool {
 				for i := range x.Partitions {
-					if x := x.Partitions[i]; x == nil || x.Result == nil {
-						return false
-					} else if x.Result.Code != 0 {
+					if x := x.Partitions[i]; !(x == nil || x.Result == nil) && (x.Result.Code != 0) {
 						return true
 					}
 				}
 				return false
-			}() {
+			}()) {
 				return true
 			}
 		}
@@ -313,18 +309,14 @@ func append_Fetched_v1(b []byte, x *Fetched) []byte {
 	}
 	if (x.Result.Code != 0) && !(func() bool {
 		for i := range x.Topics {
-			if x := &x.Topics[i]; x == nil {
-				return false
-			} else if func() bool {
+			if x := &x.Topics[i]; !(x == nil) && (func() bool {
 				for i := range x.Partitions {
-					if x := x.Partitions[i]; x == nil || x.Result == nil {
-						return false
-					} else if x.Result.Code != 0 {
+					if x := x.Partitions[i]; !(x == nil || x.Result == nil) && (x.Result.Code != 0) {
 						return true
 					}
 				}
 				return false
-			}() {
+			}()) {
 				return true
 			}
 		}
@@ -418,18 +410,14 @@ func append_Fetched_v4(b []byte, x *Fetched) []byte {
 	}
 	if (x.Result.Code != 0) && !(func() bool {
 		for i := range x.Topics {
-			if x := &x.Topics[i]; x == nil {
-				return false
-			} else if func() bool {
+			if x := &x.Topics[i]; !(x == nil) && (func() bool {
 				for i := range x.Partitions {
-					if x := x.Partitions[i]; x == nil || x.Result == nil {
-						return false
-					} else if x.Result.Code != 0 {
+					if x := x.Partitions[i]; !(x == nil || x.Result == nil) && (x.Result.Code != 0) {
 						return true
 					}
 				}
 				return false
-			}() {
+			}()) {
 				return true
 			}
 		}
@@ -511,18 +499,14 @@ func append_Fetched_v5(b []byte, x *Fetched) []byte {
 	}
 	if (x.Result.Code != 0) && !(func() bool {
 		for i := range x.Topics {
-			if x := &x.Topics[i]; x == nil {
-				return false
-			} else if func() bool {
+			if x := &x.Topics[i]; !(x == nil) && (func() bool {
 				for i := range x.Partitions {
-					if x := x.Partitions[i]; x == nil || x.Result == nil {
-						return false
-					} else if x.Result.Code != 0 {
+					if x := x.Partitions[i]; !(x == nil || x.Result == nil) && (x.Result.Code != 0) {
 						return true
 					}
 				}
 				return false
-			}() {
+			}()) {
 				return true
 			}
 		}

@@ -10,7 +10,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/generated"
 )
 
-// RequestData is a Request to write. Its zero value has Kafka's defaults.
+// RequestData is a Request to write. Its zero value equals the result of NewRequestData.
 type RequestData struct {
 	// Transactions are the transactions, with their partitions. From version 4.
 	Transactions []RequestTransactionData `kafka:"Transactions 4+"`
@@ -31,8 +31,8 @@ type RequestData struct {
 // NewRequestData returns a RequestData with Kafka's defaults.
 func NewRequestData() RequestData { return RequestData{} }
 
-// RequestTransactionData is a RequestTransaction to write. Its zero value has Kafka's
-// defaults.
+// RequestTransactionData is a RequestTransaction to write. Its zero value equals the
+// result of NewRequestTransactionData.
 type RequestTransactionData struct {
 	// TransactionalID is the transactional.id of the producer.
 	TransactionalID []byte `kafka:"TransactionalId string"`
@@ -52,7 +52,8 @@ type RequestTransactionData struct {
 // NewRequestTransactionData returns a RequestTransactionData with Kafka's defaults.
 func NewRequestTransactionData() RequestTransactionData { return RequestTransactionData{} }
 
-// RequestTopicData is a RequestTopic to write. Its zero value has Kafka's defaults.
+// RequestTopicData is a RequestTopic to write. Its zero value equals the result of
+// NewRequestTopicData.
 type RequestTopicData struct {
 	// Topic is the name of the topic. Kafka's Name.
 	Topic []byte `kafka:"Name string"`
@@ -238,8 +239,9 @@ func (x *RequestData) resetMemory() *memoryRequest {
 	return mem
 }
 
-// Reset gives x Kafka's defaults, and forgets the bodies that x borrows from. The arrays
-// that x made are no longer valid; slices that were assigned to it are left alone.
+// Reset gives x the values of [NewRequestData], and forgets the bodies that x borrows
+// from. The arrays that x made are no longer valid; slices that were assigned to it are
+// left alone.
 //
 // It keeps the memory of CopyTo and BorrowTo, and leaves room to append to Transactions
 // and V3AndBelowTopics. Appending to any other array allocates, unless you use

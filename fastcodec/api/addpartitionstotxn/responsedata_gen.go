@@ -10,13 +10,15 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/generated"
 )
 
-// ResponseData is a Response to write. Its zero value has Kafka's defaults.
+// ResponseData is a Response to write. Its zero value equals the result of
+// NewResponseData.
 type ResponseData struct {
 	// ThrottleTimeMs is the time that the client must wait before its next request, in ms; 0
 	// unless it exceeded a quota.
 	ThrottleTimeMs int32
 	// ErrorCode is the error that affects the whole request; 0 if there is none. From
-	// version 4.
+	// version 4. If it is set, other versions need
+	// ResultsByTopicV3AndBelow.Partitions.PartitionErrorCode to be set.
 	ErrorCode fastcodec.ErrorCode `kafka:"ErrorCode 4+ ignorable kept ErrorCode twin ResultsByTopicV3AndBelow.Partitions.PartitionErrorCode"`
 	// ResultsByTransaction holds the transactions, with their results. From version 4.
 	ResultsByTransaction []ResponseTransactionData `kafka:"ResultsByTransaction 4+"`
@@ -32,8 +34,8 @@ type ResponseData struct {
 // NewResponseData returns a ResponseData with Kafka's defaults.
 func NewResponseData() ResponseData { return ResponseData{} }
 
-// ResponseTransactionData is a ResponseTransaction to write. Its zero value has Kafka's
-// defaults.
+// ResponseTransactionData is a ResponseTransaction to write. Its zero value equals the
+// result of NewResponseTransactionData.
 type ResponseTransactionData struct {
 	// TransactionalID is the transactional.id of the producer.
 	TransactionalID []byte `kafka:"TransactionalId string"`
@@ -46,7 +48,7 @@ type ResponseTransactionData struct {
 // NewResponseTransactionData returns a ResponseTransactionData with Kafka's defaults.
 func NewResponseTransactionData() ResponseTransactionData { return ResponseTransactionData{} }
 
-// AddPartition appends a ResponsePartitionData with Kafka's defaults, and a
+// AddPartition appends the result of [NewResponsePartitionData], and a
 // ResponseTopicResultData before it unless the last one is of the same topic. The result
 // is valid until the next call. It keeps the slice topic, so leave that unchanged until
 // x is written. Like append, it uses the spare capacity of an array that you assigned.
@@ -66,8 +68,8 @@ func (x *ResponseTransactionData) AddPartition(topic []byte, partition int32) *R
 	return p
 }
 
-// ResponseTopicResultData is a ResponseTopicResult to write. Its zero value has Kafka's
-// defaults.
+// ResponseTopicResultData is a ResponseTopicResult to write. Its zero value equals the
+// result of NewResponseTopicResultData.
 type ResponseTopicResultData struct {
 	// Topic is the name of the topic. Kafka's Name.
 	Topic []byte `kafka:"Name string"`
@@ -80,8 +82,8 @@ type ResponseTopicResultData struct {
 // NewResponseTopicResultData returns a ResponseTopicResultData with Kafka's defaults.
 func NewResponseTopicResultData() ResponseTopicResultData { return ResponseTopicResultData{} }
 
-// ResponsePartitionData is a ResponsePartition to write. Its zero value has Kafka's
-// defaults.
+// ResponsePartitionData is a ResponsePartition to write. Its zero value equals the
+// result of NewResponsePartitionData.
 type ResponsePartitionData struct {
 	// Partition is the number of the partition, counted from 0 within its topic. Kafka's
 	// PartitionIndex.
@@ -254,8 +256,9 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 	return mem
 }
 
-// Reset gives x Kafka's defaults, and forgets the bodies that x borrows from. The arrays
-// that x made are no longer valid; slices that were assigned to it are left alone.
+// Reset gives x the values of [NewResponseData], and forgets the bodies that x borrows
+// from. The arrays that x made are no longer valid; slices that were assigned to it are
+// left alone.
 //
 // It keeps the memory of CopyTo and BorrowTo, and leaves room to append to
 // ResultsByTransaction and ResultsByTopicV3AndBelow. Appending to any other array

@@ -10,8 +10,8 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/generated"
 )
 
-// RequestData is a Request to write. Its zero value has Kafka's defaults except for
-// ClusterID and AckWhenCommitted, which NewRequestData sets.
+// RequestData is a Request to write. Its zero value lacks the ClusterID and
+// AckWhenCommitted that NewRequestData sets.
 type RequestData struct {
 	// ClusterID is the ID of the cluster, which the receiver compares with its own; null
 	// skips this check, but an empty ID fails it.
@@ -44,8 +44,8 @@ func NewRequestData() RequestData {
 	}
 }
 
-// RequestListenerData is a RequestListener to write. Its zero value has Kafka's
-// defaults.
+// RequestListenerData is a RequestListener to write. Its zero value equals the result of
+// NewRequestListenerData.
 type RequestListenerData struct {
 	// Name is the name of the listener, such as CONTROLLER.
 	Name []byte `kafka:"Name string"`
@@ -174,9 +174,9 @@ func (x *RequestData) resetMemory() *memoryRequest {
 	return mem
 }
 
-// Reset gives x Kafka's defaults, and forgets the bodies that x borrows from. The arrays
-// that x made are no longer valid; slices that were assigned to it are left alone.
-// [NewRequestData] names the defaults that need care.
+// Reset gives x the values of [NewRequestData], and forgets the bodies that x borrows
+// from. The arrays that x made are no longer valid; slices that were assigned to it are
+// left alone.
 //
 // It keeps the memory of CopyTo and BorrowTo, and leaves room to append to Listeners.
 //

@@ -184,12 +184,12 @@ func defaults(t *testing.T) {
 func notInVersion(t *testing.T) {
 	dropped, refused := 0, 0
 	structFields(t, func(f *field) {
-		if f.there {
+		if f.there || len(f.schema.Twins) > 0 { // TestKeptValueNeedsItsTwin has those
 			return
 		}
 		before := f.encode()
 		f.value.Set(f.other())
-		if f.schema.Ignorable {
+		if f.schema.Ignorable && !f.schema.Kept {
 			dropped++
 			if after := f.encode(); !bytes.Equal(before, after) {
 				t.Errorf("%v: %s: ignorable, but %x becomes %x", f.Message, f.path, before, after)

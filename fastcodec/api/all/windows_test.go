@@ -35,7 +35,7 @@ func TestPlainPartitionsKeepTheRulesOfTheirVersion(t *testing.T) {
 			change(f, value)
 			got, err := data.AppendTo(room, m.Version)
 			switch there := f.Versions.Has(m.Version); {
-			case !there && !f.Ignorable:
+			case !there && (!f.Ignorable || f.Kept):
 				if !errors.Is(err, fastcodec.ErrNotInVersion) {
 					t.Errorf("%v: %s%s, which the version lacks: error %v", m, path, f.Name, err)
 				}

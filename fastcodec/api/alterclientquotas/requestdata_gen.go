@@ -11,7 +11,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/generated"
 )
 
-// RequestData is a Request to write. Its zero value has Kafka's defaults.
+// RequestData is a Request to write. Its zero value equals the result of NewRequestData.
 type RequestData struct {
 	// Entries are the quotas to change, by owner.
 	Entries []RequestEntryData
@@ -26,7 +26,8 @@ type RequestData struct {
 // NewRequestData returns a RequestData with Kafka's defaults.
 func NewRequestData() RequestData { return RequestData{} }
 
-// RequestEntryData is a RequestEntry to write. Its zero value has Kafka's defaults.
+// RequestEntryData is a RequestEntry to write. Its zero value equals the result of
+// NewRequestEntryData.
 type RequestEntryData struct {
 	// Entity holds the parts that identify the owner of the quotas, such as a user and a
 	// client ID.
@@ -40,8 +41,8 @@ type RequestEntryData struct {
 // NewRequestEntryData returns a RequestEntryData with Kafka's defaults.
 func NewRequestEntryData() RequestEntryData { return RequestEntryData{} }
 
-// RequestEntityData is a RequestEntity to write. Its zero value has Kafka's defaults
-// except for EntityName, which NewRequestEntityData sets.
+// RequestEntityData is a RequestEntity to write. Its zero value lacks the EntityName
+// that NewRequestEntityData sets.
 type RequestEntityData struct {
 	// EntityType is the type of the name: user, client-id or ip.
 	EntityType []byte `kafka:"EntityType string"`
@@ -55,7 +56,8 @@ type RequestEntityData struct {
 // NewRequestEntityData returns a RequestEntityData with Kafka's defaults.
 func NewRequestEntityData() RequestEntityData { return RequestEntityData{EntityName: []byte{}} }
 
-// RequestOpData is a RequestOp to write. Its zero value has Kafka's defaults.
+// RequestOpData is a RequestOp to write. Its zero value equals the result of
+// NewRequestOpData.
 type RequestOpData struct {
 	// Key is the name of the quota, such as producer_byte_rate or request_percentage.
 	Key []byte `kafka:"Key string"`
@@ -251,8 +253,9 @@ func (x *RequestData) resetMemory() *memoryRequest {
 	return mem
 }
 
-// Reset gives x Kafka's defaults, and forgets the bodies that x borrows from. The arrays
-// that x made are no longer valid; slices that were assigned to it are left alone.
+// Reset gives x the values of [NewRequestData], and forgets the bodies that x borrows
+// from. The arrays that x made are no longer valid; slices that were assigned to it are
+// left alone.
 //
 // It keeps the memory of CopyTo and BorrowTo, and leaves room to append to Entries.
 // Appending to any other array allocates, unless you use arena.Append.

@@ -10,7 +10,8 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/generated"
 )
 
-// ResponseData is a Response to write. Its zero value has Kafka's defaults.
+// ResponseData is a Response to write. Its zero value equals the result of
+// NewResponseData.
 type ResponseData struct {
 	// ThrottleTimeMs is the time that the client must wait before its next request, in ms; 0
 	// unless it exceeded a quota.
@@ -26,8 +27,8 @@ type ResponseData struct {
 // NewResponseData returns a ResponseData with Kafka's defaults.
 func NewResponseData() ResponseData { return ResponseData{} }
 
-// ResponseEntryData is a ResponseEntry to write. Its zero value has Kafka's defaults
-// except for ErrorMessage, which NewResponseEntryData sets.
+// ResponseEntryData is a ResponseEntry to write. Its zero value lacks the ErrorMessage
+// that NewResponseEntryData sets.
 type ResponseEntryData struct {
 	// ErrorCode is the error, or 0; after an error, other fields might hold just their
 	// defaults.
@@ -44,8 +45,8 @@ type ResponseEntryData struct {
 // NewResponseEntryData returns a ResponseEntryData with Kafka's defaults.
 func NewResponseEntryData() ResponseEntryData { return ResponseEntryData{ErrorMessage: []byte{}} }
 
-// ResponseEntityData is a ResponseEntity to write. Its zero value has Kafka's defaults
-// except for EntityName, which NewResponseEntityData sets.
+// ResponseEntityData is a ResponseEntity to write. Its zero value lacks the EntityName
+// that NewResponseEntityData sets.
 type ResponseEntityData struct {
 	// EntityType is the type of the name: user, client-id or ip.
 	EntityType []byte `kafka:"EntityType string"`
@@ -193,8 +194,9 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 	return mem
 }
 
-// Reset gives x Kafka's defaults, and forgets the bodies that x borrows from. The arrays
-// that x made are no longer valid; slices that were assigned to it are left alone.
+// Reset gives x the values of [NewResponseData], and forgets the bodies that x borrows
+// from. The arrays that x made are no longer valid; slices that were assigned to it are
+// left alone.
 //
 // It keeps the memory of CopyTo and BorrowTo, and leaves room to append to Entries.
 // Appending to any other array allocates, unless you use arena.Append.

@@ -10,7 +10,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/generated"
 )
 
-// RequestData is a Request to write. Its zero value has Kafka's defaults.
+// RequestData is a Request to write. Its zero value equals the result of NewRequestData.
 type RequestData struct {
 	// Resources are the resources to change.
 	Resources []RequestResourceData
@@ -25,8 +25,8 @@ type RequestData struct {
 // NewRequestData returns a RequestData with Kafka's defaults.
 func NewRequestData() RequestData { return RequestData{} }
 
-// RequestResourceData is a RequestResource to write. Its zero value has Kafka's
-// defaults.
+// RequestResourceData is a RequestResource to write. Its zero value equals the result of
+// NewRequestResourceData.
 type RequestResourceData struct {
 	// ResourceType is the type of the resource, such as 2 topic, 4 broker, 16 client metrics
 	// or 32 group. See the constants such as [fastcodec.ConfigResourceTopic].
@@ -45,8 +45,8 @@ type RequestResourceData struct {
 // and a broker acts on that.
 func NewRequestResourceData() RequestResourceData { return RequestResourceData{} }
 
-// RequestConfigData is a RequestConfig to write. Its zero value has Kafka's defaults
-// except for Value, which NewRequestConfigData sets.
+// RequestConfigData is a RequestConfig to write. Its zero value lacks the Value that
+// NewRequestConfigData sets.
 type RequestConfigData struct {
 	// Name is the name of the setting, such as retention.ms.
 	Name []byte `kafka:"Name string"`
@@ -199,8 +199,9 @@ func (x *RequestData) resetMemory() *memoryRequest {
 	return mem
 }
 
-// Reset gives x Kafka's defaults, and forgets the bodies that x borrows from. The arrays
-// that x made are no longer valid; slices that were assigned to it are left alone.
+// Reset gives x the values of [NewRequestData], and forgets the bodies that x borrows
+// from. The arrays that x made are no longer valid; slices that were assigned to it are
+// left alone.
 //
 // It keeps the memory of CopyTo and BorrowTo, and leaves room to append to Resources.
 // Appending to any other array allocates, unless you use arena.Append.

@@ -10,7 +10,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/generated"
 )
 
-// RequestData is a Request to write. Its zero value has Kafka's defaults.
+// RequestData is a Request to write. Its zero value equals the result of NewRequestData.
 type RequestData struct {
 	// Dirs are the log directories, with the replicas that they should hold.
 	Dirs []RequestDirData
@@ -23,7 +23,8 @@ type RequestData struct {
 // NewRequestData returns a RequestData with Kafka's defaults.
 func NewRequestData() RequestData { return RequestData{} }
 
-// RequestDirData is a RequestDir to write. Its zero value has Kafka's defaults.
+// RequestDirData is a RequestDir to write. Its zero value equals the result of
+// NewRequestDirData.
 type RequestDirData struct {
 	// Path is the absolute path of the log directory.
 	Path []byte `kafka:"Path string"`
@@ -36,7 +37,8 @@ type RequestDirData struct {
 // NewRequestDirData returns a RequestDirData with Kafka's defaults.
 func NewRequestDirData() RequestDirData { return RequestDirData{} }
 
-// RequestTopicData is a RequestTopic to write. Its zero value has Kafka's defaults.
+// RequestTopicData is a RequestTopic to write. Its zero value equals the result of
+// NewRequestTopicData.
 type RequestTopicData struct {
 	// Topic is the name of the topic. Kafka's Name.
 	Topic []byte `kafka:"Name string"`
@@ -186,8 +188,9 @@ func (x *RequestData) resetMemory() *memoryRequest {
 	return mem
 }
 
-// Reset gives x Kafka's defaults, and forgets the bodies that x borrows from. The arrays
-// that x made are no longer valid; slices that were assigned to it are left alone.
+// Reset gives x the values of [NewRequestData], and forgets the bodies that x borrows
+// from. The arrays that x made are no longer valid; slices that were assigned to it are
+// left alone.
 //
 // It keeps the memory of CopyTo and BorrowTo, and leaves room to append to Dirs.
 // Appending to any other array allocates, unless you use arena.Append.

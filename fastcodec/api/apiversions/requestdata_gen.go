@@ -10,8 +10,8 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/generated"
 )
 
-// RequestData is a Request to write. Its zero value has Kafka's defaults except for
-// NodeID, which NewRequestData sets.
+// RequestData is a Request to write. Its zero value lacks the NodeID that NewRequestData
+// sets.
 type RequestData struct {
 	// ClientSoftwareName is the name of the client library, such as apache-kafka-java; it
 	// must consist of letters and digits, with any dots or hyphens between them. From
@@ -112,9 +112,9 @@ func (x *RequestData) resetMemory() *memoryRequest {
 	return mem
 }
 
-// Reset gives x Kafka's defaults, and forgets the bodies that x borrows from. The arrays
-// that x made are no longer valid; slices that were assigned to it are left alone.
-// [NewRequestData] names the defaults that need care.
+// Reset gives x the values of [NewRequestData], and forgets the bodies that x borrows
+// from. The arrays that x made are no longer valid; slices that were assigned to it are
+// left alone.
 //
 // It keeps the memory of CopyTo and BorrowTo.
 //

@@ -10,8 +10,8 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/generated"
 )
 
-// ResponseData is a Response to write. Its zero value has Kafka's defaults except for
-// FinalizedFeaturesEpoch, which NewResponseData sets.
+// ResponseData is a Response to write. Its zero value lacks the FinalizedFeaturesEpoch
+// that NewResponseData sets.
 type ResponseData struct {
 	// ErrorCode is the error, or 0; UNSUPPORTED_VERSION comes in a version 0 response that
 	// lists only the versions of ApiVersions itself.
@@ -43,7 +43,8 @@ type ResponseData struct {
 // NewResponseData returns a ResponseData with Kafka's defaults.
 func NewResponseData() ResponseData { return ResponseData{FinalizedFeaturesEpoch: -1} }
 
-// ResponseAPIKeyData is a ResponseAPIKey to write. Its zero value has Kafka's defaults.
+// ResponseAPIKeyData is a ResponseAPIKey to write. Its zero value equals the result of
+// NewResponseAPIKeyData.
 type ResponseAPIKeyData struct {
 	// APIKey is the key of the API, as in request headers.
 	APIKey fastcodec.APIKey `kafka:"ApiKey"`
@@ -60,7 +61,7 @@ type ResponseAPIKeyData struct {
 func NewResponseAPIKeyData() ResponseAPIKeyData { return ResponseAPIKeyData{} }
 
 // ResponseSupportedFeatureData is a ResponseSupportedFeature to write. Its zero value
-// has Kafka's defaults.
+// equals the result of NewResponseSupportedFeatureData.
 type ResponseSupportedFeatureData struct {
 	// Name is the name of the feature, such as metadata.version.
 	Name []byte `kafka:"Name string"`
@@ -79,7 +80,7 @@ func NewResponseSupportedFeatureData() ResponseSupportedFeatureData {
 }
 
 // ResponseFinalizedFeatureData is a ResponseFinalizedFeature to write. Its zero value
-// has Kafka's defaults.
+// equals the result of NewResponseFinalizedFeatureData.
 type ResponseFinalizedFeatureData struct {
 	// Name is the name of the feature, such as metadata.version.
 	Name []byte `kafka:"Name string"`
@@ -334,8 +335,9 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 	return mem
 }
 
-// Reset gives x Kafka's defaults, and forgets the bodies that x borrows from. The arrays
-// that x made are no longer valid; slices that were assigned to it are left alone.
+// Reset gives x the values of [NewResponseData], and forgets the bodies that x borrows
+// from. The arrays that x made are no longer valid; slices that were assigned to it are
+// left alone.
 //
 // It keeps the memory of CopyTo and BorrowTo, and leaves room to append to APIKeys,
 // SupportedFeatures and FinalizedFeatures.

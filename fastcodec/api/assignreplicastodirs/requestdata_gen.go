@@ -10,8 +10,8 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/generated"
 )
 
-// RequestData is a Request to write. Its zero value has Kafka's defaults except for
-// BrokerEpoch, which NewRequestData sets.
+// RequestData is a Request to write. Its zero value lacks the BrokerEpoch that
+// NewRequestData sets.
 type RequestData struct {
 	// BrokerID is the broker that holds the replicas.
 	BrokerID int32 `kafka:"BrokerId"`
@@ -29,8 +29,8 @@ type RequestData struct {
 // NewRequestData returns a RequestData with Kafka's defaults.
 func NewRequestData() RequestData { return RequestData{BrokerEpoch: -1} }
 
-// RequestDirectoryData is a RequestDirectory to write. Its zero value has Kafka's
-// defaults.
+// RequestDirectoryData is a RequestDirectory to write. Its zero value equals the result
+// of NewRequestDirectoryData.
 type RequestDirectoryData struct {
 	// ID is the ID of the log directory.
 	ID fastcodec.UUID `kafka:"Id"`
@@ -43,10 +43,9 @@ type RequestDirectoryData struct {
 // NewRequestDirectoryData returns a RequestDirectoryData with Kafka's defaults.
 func NewRequestDirectoryData() RequestDirectoryData { return RequestDirectoryData{} }
 
-// AddPartition appends a RequestPartitionData with Kafka's defaults, and a
-// RequestTopicData before it unless the last one is of the same topic. The result is
-// valid until the next call. Like append, it uses the spare capacity of an array that
-// you assigned.
+// AddPartition appends the result of [NewRequestPartitionData], and a RequestTopicData
+// before it unless the last one is of the same topic. The result is valid until the next
+// call. Like append, it uses the spare capacity of an array that you assigned.
 //
 // It allocates when an array is full, also after the message's Reset. To avoid that,
 // fill the arrays with arena.Append.
@@ -63,7 +62,8 @@ func (x *RequestDirectoryData) AddPartition(id fastcodec.UUID, partition int32) 
 	return p
 }
 
-// RequestTopicData is a RequestTopic to write. Its zero value has Kafka's defaults.
+// RequestTopicData is a RequestTopic to write. Its zero value equals the result of
+// NewRequestTopicData.
 type RequestTopicData struct {
 	// TopicID is the UUID of the topic; a topic that is deleted and created again receives a
 	// new one.
@@ -77,8 +77,8 @@ type RequestTopicData struct {
 // NewRequestTopicData returns a RequestTopicData with Kafka's defaults.
 func NewRequestTopicData() RequestTopicData { return RequestTopicData{} }
 
-// RequestPartitionData is a RequestPartition to write. Its zero value has Kafka's
-// defaults.
+// RequestPartitionData is a RequestPartition to write. Its zero value equals the result
+// of NewRequestPartitionData.
 type RequestPartitionData struct {
 	// Partition is the number of the partition, counted from 0 within its topic. Kafka's
 	// PartitionIndex.
@@ -191,8 +191,9 @@ func (x *RequestData) resetMemory() *memoryRequest {
 	return mem
 }
 
-// Reset gives x Kafka's defaults, and forgets the bodies that x borrows from. The arrays
-// that x made are no longer valid; slices that were assigned to it are left alone.
+// Reset gives x the values of [NewRequestData], and forgets the bodies that x borrows
+// from. The arrays that x made are no longer valid; slices that were assigned to it are
+// left alone.
 //
 // It keeps the memory of CopyTo and BorrowTo, and leaves room to append to Directories.
 // Appending to any other array allocates, unless you use arena.Append.

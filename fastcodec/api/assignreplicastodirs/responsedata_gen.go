@@ -10,7 +10,8 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/generated"
 )
 
-// ResponseData is a Response to write. Its zero value has Kafka's defaults.
+// ResponseData is a Response to write. Its zero value equals the result of
+// NewResponseData.
 type ResponseData struct {
 	// ThrottleTimeMs is the time that the client must wait before its next request, in ms; 0
 	// unless it exceeded a quota.
@@ -28,8 +29,8 @@ type ResponseData struct {
 // NewResponseData returns a ResponseData with Kafka's defaults.
 func NewResponseData() ResponseData { return ResponseData{} }
 
-// ResponseDirectoryData is a ResponseDirectory to write. Its zero value has Kafka's
-// defaults.
+// ResponseDirectoryData is a ResponseDirectory to write. Its zero value equals the
+// result of NewResponseDirectoryData.
 type ResponseDirectoryData struct {
 	// ID is the ID of the log directory.
 	ID fastcodec.UUID `kafka:"Id"`
@@ -42,10 +43,9 @@ type ResponseDirectoryData struct {
 // NewResponseDirectoryData returns a ResponseDirectoryData with Kafka's defaults.
 func NewResponseDirectoryData() ResponseDirectoryData { return ResponseDirectoryData{} }
 
-// AddPartition appends a ResponsePartitionData with Kafka's defaults, and a
-// ResponseTopicData before it unless the last one is of the same topic. The result is
-// valid until the next call. Like append, it uses the spare capacity of an array that
-// you assigned.
+// AddPartition appends the result of [NewResponsePartitionData], and a ResponseTopicData
+// before it unless the last one is of the same topic. The result is valid until the next
+// call. Like append, it uses the spare capacity of an array that you assigned.
 //
 // It allocates when an array is full, also after the message's Reset. To avoid that,
 // fill the arrays with arena.Append.
@@ -62,7 +62,8 @@ func (x *ResponseDirectoryData) AddPartition(id fastcodec.UUID, partition int32)
 	return p
 }
 
-// ResponseTopicData is a ResponseTopic to write. Its zero value has Kafka's defaults.
+// ResponseTopicData is a ResponseTopic to write. Its zero value equals the result of
+// NewResponseTopicData.
 type ResponseTopicData struct {
 	// TopicID is the UUID of the topic; a topic that is deleted and created again receives a
 	// new one.
@@ -76,8 +77,8 @@ type ResponseTopicData struct {
 // NewResponseTopicData returns a ResponseTopicData with Kafka's defaults.
 func NewResponseTopicData() ResponseTopicData { return ResponseTopicData{} }
 
-// ResponsePartitionData is a ResponsePartition to write. Its zero value has Kafka's
-// defaults.
+// ResponsePartitionData is a ResponsePartition to write. Its zero value equals the
+// result of NewResponsePartitionData.
 type ResponsePartitionData struct {
 	// Partition is the number of the partition, counted from 0 within its topic. Kafka's
 	// PartitionIndex.
@@ -195,8 +196,9 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 	return mem
 }
 
-// Reset gives x Kafka's defaults, and forgets the bodies that x borrows from. The arrays
-// that x made are no longer valid; slices that were assigned to it are left alone.
+// Reset gives x the values of [NewResponseData], and forgets the bodies that x borrows
+// from. The arrays that x made are no longer valid; slices that were assigned to it are
+// left alone.
 //
 // It keeps the memory of CopyTo and BorrowTo, and leaves room to append to Directories.
 // Appending to any other array allocates, unless you use arena.Append.

@@ -10,8 +10,8 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/generated"
 )
 
-// RequestData is a Request to write. Its zero value has Kafka's defaults except for Rack
-// and PreviousBrokerEpoch, which NewRequestData sets.
+// RequestData is a Request to write. Its zero value lacks the Rack and
+// PreviousBrokerEpoch that NewRequestData sets.
 type RequestData struct {
 	// BrokerID is the ID of the broker that starts (node.id).
 	BrokerID int32 `kafka:"BrokerId"`
@@ -50,8 +50,8 @@ func NewRequestData() RequestData {
 	}
 }
 
-// RequestListenerData is a RequestListener to write. Its zero value has Kafka's
-// defaults.
+// RequestListenerData is a RequestListener to write. Its zero value equals the result of
+// NewRequestListenerData.
 type RequestListenerData struct {
 	// Name is the name of the listener, such as EXTERNAL.
 	Name []byte `kafka:"Name string"`
@@ -69,7 +69,8 @@ type RequestListenerData struct {
 // NewRequestListenerData returns a RequestListenerData with Kafka's defaults.
 func NewRequestListenerData() RequestListenerData { return RequestListenerData{} }
 
-// RequestFeatureData is a RequestFeature to write. Its zero value has Kafka's defaults.
+// RequestFeatureData is a RequestFeature to write. Its zero value equals the result of
+// NewRequestFeatureData.
 type RequestFeatureData struct {
 	// Name is the name of the feature, such as metadata.version.
 	Name []byte `kafka:"Name string"`
@@ -256,9 +257,9 @@ func (x *RequestData) resetMemory() *memoryRequest {
 	return mem
 }
 
-// Reset gives x Kafka's defaults, and forgets the bodies that x borrows from. The arrays
-// that x made are no longer valid; slices that were assigned to it are left alone.
-// [NewRequestData] names the defaults that need care.
+// Reset gives x the values of [NewRequestData], and forgets the bodies that x borrows
+// from. The arrays that x made are no longer valid; slices that were assigned to it are
+// left alone.
 //
 // It keeps the memory of CopyTo and BorrowTo, and leaves room to append to Listeners,
 // Features and LogDirs.

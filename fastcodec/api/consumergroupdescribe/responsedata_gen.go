@@ -10,7 +10,8 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/generated"
 )
 
-// ResponseData is a Response to write. Its zero value has Kafka's defaults.
+// ResponseData is a Response to write. Its zero value equals the result of
+// NewResponseData.
 type ResponseData struct {
 	// ThrottleTimeMs is the time that the client must wait before its next request, in ms; 0
 	// unless it exceeded a quota.
@@ -26,8 +27,8 @@ type ResponseData struct {
 // NewResponseData returns a ResponseData with Kafka's defaults.
 func NewResponseData() ResponseData { return ResponseData{} }
 
-// ResponseGroupData is a ResponseGroup to write. Its zero value has Kafka's defaults
-// except for AuthorizedOperations, which NewResponseGroupData sets.
+// ResponseGroupData is a ResponseGroup to write. Its zero value lacks the
+// AuthorizedOperations that NewResponseGroupData sets.
 type ResponseGroupData struct {
 	// ErrorCode is the error, or 0; after an error, other fields might hold just their
 	// defaults.
@@ -59,8 +60,8 @@ func NewResponseGroupData() ResponseGroupData {
 	return ResponseGroupData{AuthorizedOperations: -2147483648}
 }
 
-// ResponseMemberData is a ResponseMember to write. Its zero value has Kafka's defaults
-// except for MemberType, which NewResponseMemberData sets.
+// ResponseMemberData is a ResponseMember to write. Its zero value lacks the MemberType
+// that NewResponseMemberData sets.
 type ResponseMemberData struct {
 	// MemberID is the ID of the member, unique within its group.
 	MemberID []byte `kafka:"MemberId string"`
@@ -96,8 +97,8 @@ type ResponseMemberData struct {
 // NewResponseMemberData returns a ResponseMemberData with Kafka's defaults.
 func NewResponseMemberData() ResponseMemberData { return ResponseMemberData{MemberType: -1} }
 
-// ResponseAssignmentData is a ResponseAssignment to write. Its zero value has Kafka's
-// defaults.
+// ResponseAssignmentData is a ResponseAssignment to write. Its zero value equals the
+// result of NewResponseAssignmentData.
 type ResponseAssignmentData struct {
 	// Topics are the partitions, by topic. Kafka's TopicPartitions.
 	Topics []ResponseTopicData `kafka:"TopicPartitions"`
@@ -108,7 +109,8 @@ type ResponseAssignmentData struct {
 // NewResponseAssignmentData returns a ResponseAssignmentData with Kafka's defaults.
 func NewResponseAssignmentData() ResponseAssignmentData { return ResponseAssignmentData{} }
 
-// ResponseTopicData is a ResponseTopic to write. Its zero value has Kafka's defaults.
+// ResponseTopicData is a ResponseTopic to write. Its zero value equals the result of
+// NewResponseTopicData.
 type ResponseTopicData struct {
 	// TopicID is the UUID of the topic; a topic that is deleted and created again receives a
 	// new one.
@@ -329,8 +331,9 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 	return mem
 }
 
-// Reset gives x Kafka's defaults, and forgets the bodies that x borrows from. The arrays
-// that x made are no longer valid; slices that were assigned to it are left alone.
+// Reset gives x the values of [NewResponseData], and forgets the bodies that x borrows
+// from. The arrays that x made are no longer valid; slices that were assigned to it are
+// left alone.
 //
 // It keeps the memory of CopyTo and BorrowTo, and leaves room to append to Groups.
 // Appending to any other array allocates, unless you use arena.Append.

@@ -10,8 +10,8 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/generated"
 )
 
-// RequestData is a Request to write. Its zero value has Kafka's defaults except for
-// RebalanceTimeoutMs, which NewRequestData sets.
+// RequestData is a Request to write. Its zero value lacks the RebalanceTimeoutMs that
+// NewRequestData sets.
 type RequestData struct {
 	// GroupID is the ID of the group (group.id).
 	GroupID []byte `kafka:"GroupId string"`
@@ -52,7 +52,8 @@ type RequestData struct {
 // NewRequestData returns a RequestData with Kafka's defaults.
 func NewRequestData() RequestData { return RequestData{RebalanceTimeoutMs: -1} }
 
-// RequestTopicData is a RequestTopic to write. Its zero value has Kafka's defaults.
+// RequestTopicData is a RequestTopic to write. Its zero value equals the result of
+// NewRequestTopicData.
 type RequestTopicData struct {
 	// TopicID is the UUID of the topic; a topic that is deleted and created again receives a
 	// new one.
@@ -214,8 +215,9 @@ func (x *RequestData) resetMemory() *memoryRequest {
 	return mem
 }
 
-// Reset gives x Kafka's defaults, and forgets the bodies that x borrows from. The arrays
-// that x made are no longer valid; slices that were assigned to it are left alone.
+// Reset gives x the values of [NewRequestData], and forgets the bodies that x borrows
+// from. The arrays that x made are no longer valid; slices that were assigned to it are
+// left alone.
 //
 // It keeps the memory of CopyTo and BorrowTo. Appending to an array allocates, unless
 // you use arena.Append.

@@ -10,7 +10,8 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/generated"
 )
 
-// ResponseData is a Response to write. Its zero value has Kafka's defaults.
+// ResponseData is a Response to write. Its zero value equals the result of
+// NewResponseData.
 type ResponseData struct {
 	// ThrottleTimeMs is the time that the client must wait before its next request, in ms; 0
 	// unless it exceeded a quota.
@@ -39,8 +40,8 @@ type ResponseData struct {
 // NewResponseData returns a ResponseData with Kafka's defaults.
 func NewResponseData() ResponseData { return ResponseData{} }
 
-// ResponseAssignmentData is a ResponseAssignment to write. Its zero value has Kafka's
-// defaults.
+// ResponseAssignmentData is a ResponseAssignment to write. Its zero value equals the
+// result of NewResponseAssignmentData.
 type ResponseAssignmentData struct {
 	// Topics are the partitions, by topic; the member must release all others. Kafka's
 	// TopicPartitions.
@@ -52,7 +53,8 @@ type ResponseAssignmentData struct {
 // NewResponseAssignmentData returns a ResponseAssignmentData with Kafka's defaults.
 func NewResponseAssignmentData() ResponseAssignmentData { return ResponseAssignmentData{} }
 
-// ResponseTopicData is a ResponseTopic to write. Its zero value has Kafka's defaults.
+// ResponseTopicData is a ResponseTopic to write. Its zero value equals the result of
+// NewResponseTopicData.
 type ResponseTopicData struct {
 	// TopicID is the UUID of the topic; a topic that is deleted and created again receives a
 	// new one.
@@ -193,8 +195,9 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 	return mem
 }
 
-// Reset gives x Kafka's defaults, and forgets the bodies that x borrows from. The arrays
-// that x made are no longer valid; slices that were assigned to it are left alone.
+// Reset gives x the values of [NewResponseData], and forgets the bodies that x borrows
+// from. The arrays that x made are no longer valid; slices that were assigned to it are
+// left alone.
 //
 // It keeps the memory of CopyTo and BorrowTo. Appending to an array allocates, unless
 // you use arena.Append.

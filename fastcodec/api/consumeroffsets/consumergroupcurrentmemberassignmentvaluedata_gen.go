@@ -10,8 +10,8 @@ import (
 )
 
 // ConsumerGroupCurrentMemberAssignmentValueData is a
-// ConsumerGroupCurrentMemberAssignmentValue to write. Its zero value has Kafka's
-// defaults.
+// ConsumerGroupCurrentMemberAssignmentValue to write. Its zero value equals the result
+// of NewConsumerGroupCurrentMemberAssignmentValueData.
 type ConsumerGroupCurrentMemberAssignmentValueData struct {
 	// MemberEpoch is the epoch of the member's assignment; -2 while a static member is away.
 	MemberEpoch int32
@@ -39,8 +39,8 @@ func NewConsumerGroupCurrentMemberAssignmentValueData() ConsumerGroupCurrentMemb
 }
 
 // ConsumerGroupCurrentMemberAssignmentValueTopicPartitionData is a
-// ConsumerGroupCurrentMemberAssignmentValueTopicPartition to write. Its zero value has
-// Kafka's defaults except for AssignmentEpochs, which
+// ConsumerGroupCurrentMemberAssignmentValueTopicPartition to write. Its zero value lacks
+// the AssignmentEpochs that
 // NewConsumerGroupCurrentMemberAssignmentValueTopicPartitionData sets.
 type ConsumerGroupCurrentMemberAssignmentValueTopicPartitionData struct {
 	// TopicID is the UUID of the topic; a topic that is deleted and created again receives a
@@ -198,8 +198,9 @@ func (x *ConsumerGroupCurrentMemberAssignmentValueData) resetMemory() *memoryCon
 	return mem
 }
 
-// Reset gives x Kafka's defaults, and forgets the bodies that x borrows from. The arrays
-// that x made are no longer valid; slices that were assigned to it are left alone.
+// Reset gives x the values of [NewConsumerGroupCurrentMemberAssignmentValueData], and
+// forgets the bodies that x borrows from. The arrays that x made are no longer valid;
+// slices that were assigned to it are left alone.
 //
 // It keeps the memory of CopyTo and BorrowTo, and leaves room to append to
 // AssignedPartitions and PartitionsPendingRevocation. Appending to any other array

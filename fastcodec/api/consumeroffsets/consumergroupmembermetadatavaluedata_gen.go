@@ -10,9 +10,9 @@ import (
 )
 
 // ConsumerGroupMemberMetadataValueData is a ConsumerGroupMemberMetadataValue to write.
-// Its zero value has Kafka's defaults except for InstanceID, RackID,
-// SubscribedTopicRegex, RebalanceTimeoutMs, ServerAssignor and ClassicMemberMetadata,
-// which NewConsumerGroupMemberMetadataValueData sets.
+// Its zero value lacks the InstanceID, RackID, SubscribedTopicRegex, RebalanceTimeoutMs,
+// ServerAssignor and ClassicMemberMetadata that NewConsumerGroupMemberMetadataValueData
+// sets.
 type ConsumerGroupMemberMetadataValueData struct {
 	// InstanceID is the member's group.instance.id, which lets it keep its assignment over a
 	// restart; null if it has none.
@@ -58,8 +58,8 @@ func NewConsumerGroupMemberMetadataValueData() ConsumerGroupMemberMetadataValueD
 }
 
 // ConsumerGroupMemberMetadataValueClassicMemberMetadataData is a
-// ConsumerGroupMemberMetadataValueClassicMemberMetadata to write. Its zero value has
-// Kafka's defaults.
+// ConsumerGroupMemberMetadataValueClassicMemberMetadata to write. Its zero value equals
+// the result of NewConsumerGroupMemberMetadataValueClassicMemberMetadataData.
 type ConsumerGroupMemberMetadataValueClassicMemberMetadataData struct {
 	// SessionTimeoutMs is the time without a heartbeat after which the coordinator removes
 	// the member, in ms.
@@ -78,8 +78,8 @@ func NewConsumerGroupMemberMetadataValueClassicMemberMetadataData() ConsumerGrou
 }
 
 // ConsumerGroupMemberMetadataValueSupportedProtocolData is a
-// ConsumerGroupMemberMetadataValueSupportedProtocol to write. Its zero value has Kafka's
-// defaults.
+// ConsumerGroupMemberMetadataValueSupportedProtocol to write. Its zero value equals the
+// result of NewConsumerGroupMemberMetadataValueSupportedProtocolData.
 type ConsumerGroupMemberMetadataValueSupportedProtocolData struct {
 	// Name is the name of the strategy, such as range or cooperative-sticky.
 	Name []byte `kafka:"Name string"`
@@ -250,8 +250,9 @@ func (x *ConsumerGroupMemberMetadataValueData) resetMemory() *memoryConsumerGrou
 	return mem
 }
 
-// Reset gives x Kafka's defaults, and forgets the bodies that x borrows from. The arrays
-// that x made are no longer valid; slices that were assigned to it are left alone.
+// Reset gives x the values of [NewConsumerGroupMemberMetadataValueData], and forgets the
+// bodies that x borrows from. The arrays that x made are no longer valid; slices that
+// were assigned to it are left alone.
 //
 // It keeps the memory of CopyTo and BorrowTo, and leaves room to append to
 // SubscribedTopicNames. Appending to any other array allocates, unless you use

@@ -8,7 +8,7 @@ import (
 )
 
 // ConsumerGroupMetadataKeyData is a ConsumerGroupMetadataKey to write. Its zero value
-// has Kafka's defaults.
+// equals the result of NewConsumerGroupMetadataKeyData.
 type ConsumerGroupMetadataKeyData struct {
 	// GroupID is the ID of the group (group.id).
 	GroupID []byte `kafka:"GroupId string"`
@@ -67,8 +67,9 @@ func (x *ConsumerGroupMetadataKeyData) resetMemory() *memoryConsumerGroupMetadat
 	return mem
 }
 
-// Reset gives x Kafka's defaults, and forgets the bodies that x borrows from. The arrays
-// that x made are no longer valid; slices that were assigned to it are left alone.
+// Reset gives x the values of [NewConsumerGroupMetadataKeyData], and forgets the bodies
+// that x borrows from. The arrays that x made are no longer valid; slices that were
+// assigned to it are left alone.
 //
 // It keeps the memory of CopyTo and BorrowTo.
 //

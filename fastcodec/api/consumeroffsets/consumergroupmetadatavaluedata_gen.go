@@ -10,7 +10,7 @@ import (
 )
 
 // ConsumerGroupMetadataValueData is a ConsumerGroupMetadataValue to write. Its zero
-// value has Kafka's defaults.
+// value equals the result of NewConsumerGroupMetadataValueData.
 type ConsumerGroupMetadataValueData struct {
 	// Epoch is the group epoch, which increases when the group needs a new assignment.
 	Epoch int32
@@ -95,8 +95,9 @@ func (x *ConsumerGroupMetadataValueData) resetMemory() *memoryConsumerGroupMetad
 	return mem
 }
 
-// Reset gives x Kafka's defaults, and forgets the bodies that x borrows from. The arrays
-// that x made are no longer valid; slices that were assigned to it are left alone.
+// Reset gives x the values of [NewConsumerGroupMetadataValueData], and forgets the
+// bodies that x borrows from. The arrays that x made are no longer valid; slices that
+// were assigned to it are left alone.
 //
 // It keeps the memory of CopyTo and BorrowTo.
 //

@@ -8,7 +8,7 @@ import (
 )
 
 // ConsumerGroupPartitionMetadataKeyData is a ConsumerGroupPartitionMetadataKey to write.
-// Its zero value has Kafka's defaults.
+// Its zero value equals the result of NewConsumerGroupPartitionMetadataKeyData.
 type ConsumerGroupPartitionMetadataKeyData struct {
 	// GroupID is the ID of the group (group.id).
 	GroupID []byte `kafka:"GroupId string"`
@@ -69,8 +69,9 @@ func (x *ConsumerGroupPartitionMetadataKeyData) resetMemory() *memoryConsumerGro
 	return mem
 }
 
-// Reset gives x Kafka's defaults, and forgets the bodies that x borrows from. The arrays
-// that x made are no longer valid; slices that were assigned to it are left alone.
+// Reset gives x the values of [NewConsumerGroupPartitionMetadataKeyData], and forgets
+// the bodies that x borrows from. The arrays that x made are no longer valid; slices
+// that were assigned to it are left alone.
 //
 // It keeps the memory of CopyTo and BorrowTo.
 //

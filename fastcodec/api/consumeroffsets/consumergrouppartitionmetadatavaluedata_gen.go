@@ -10,7 +10,7 @@ import (
 )
 
 // ConsumerGroupPartitionMetadataValueData is a ConsumerGroupPartitionMetadataValue to
-// write. Its zero value has Kafka's defaults.
+// write. Its zero value equals the result of NewConsumerGroupPartitionMetadataValueData.
 type ConsumerGroupPartitionMetadataValueData struct {
 	// Topics are the subscribed topics, with the number of their partitions.
 	Topics []ConsumerGroupPartitionMetadataValueTopicData
@@ -26,12 +26,13 @@ func NewConsumerGroupPartitionMetadataValueData() ConsumerGroupPartitionMetadata
 	return ConsumerGroupPartitionMetadataValueData{}
 }
 
-// AddPartition appends a ConsumerGroupPartitionMetadataValuePartitionData with Kafka's
-// defaults, and a ConsumerGroupPartitionMetadataValueTopicData before it unless the last
-// one is of the same topic. The result is valid until the next call. It keeps the slice
-// topic, so leave that unchanged until x is written. Like append, it uses the spare
-// capacity of an array that you assigned. After AddPartitionOf and until the next Reset,
-// CopyTo or BorrowTo, it finds its topic anywhere in x.
+// AddPartition appends the result of
+// [NewConsumerGroupPartitionMetadataValuePartitionData], and a
+// ConsumerGroupPartitionMetadataValueTopicData before it unless the last one is of the
+// same topic. The result is valid until the next call. It keeps the slice topic, so
+// leave that unchanged until x is written. Like append, it uses the spare capacity of an
+// array that you assigned. After AddPartitionOf and until the next Reset, CopyTo or
+// BorrowTo, it finds its topic anywhere in x.
 //
 // To set other fields of a topic, append it to Topics just before its partitions:
 // AddPartition fills it if given the same id and topic.
@@ -245,8 +246,8 @@ func (x *ConsumerGroupPartitionMetadataValueData) addTopic() *ConsumerGroupParti
 }
 
 // ConsumerGroupPartitionMetadataValueTopicData is a
-// ConsumerGroupPartitionMetadataValueTopic to write. Its zero value has Kafka's
-// defaults.
+// ConsumerGroupPartitionMetadataValueTopic to write. Its zero value equals the result of
+// NewConsumerGroupPartitionMetadataValueTopicData.
 type ConsumerGroupPartitionMetadataValueTopicData struct {
 	// TopicID is the UUID of the topic; a topic that is deleted and created again receives a
 	// new one.
@@ -269,8 +270,8 @@ func NewConsumerGroupPartitionMetadataValueTopicData() ConsumerGroupPartitionMet
 }
 
 // ConsumerGroupPartitionMetadataValuePartitionData is a
-// ConsumerGroupPartitionMetadataValuePartition to write. Its zero value has Kafka's
-// defaults.
+// ConsumerGroupPartitionMetadataValuePartition to write. Its zero value equals the
+// result of NewConsumerGroupPartitionMetadataValuePartitionData.
 type ConsumerGroupPartitionMetadataValuePartitionData struct {
 	// Partition is the number of the partition, counted from 0 within its topic.
 	Partition int32
@@ -384,8 +385,9 @@ func (x *ConsumerGroupPartitionMetadataValueData) resetMemory() *memoryConsumerG
 	return mem
 }
 
-// Reset gives x Kafka's defaults, and forgets the bodies that x borrows from. The arrays
-// that x made are no longer valid; slices that were assigned to it are left alone.
+// Reset gives x the values of [NewConsumerGroupPartitionMetadataValueData], and forgets
+// the bodies that x borrows from. The arrays that x made are no longer valid; slices
+// that were assigned to it are left alone.
 //
 // It keeps the memory of CopyTo, BorrowTo and AddPartition, and leaves room to append to
 // Topics. Appending to any other array allocates, unless you use arena.Append.

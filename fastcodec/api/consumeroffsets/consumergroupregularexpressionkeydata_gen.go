@@ -10,7 +10,7 @@ import (
 )
 
 // ConsumerGroupRegularExpressionKeyData is a ConsumerGroupRegularExpressionKey to write.
-// Its zero value has Kafka's defaults.
+// Its zero value equals the result of NewConsumerGroupRegularExpressionKeyData.
 type ConsumerGroupRegularExpressionKeyData struct {
 	// GroupID is the ID of the group (group.id).
 	GroupID []byte `kafka:"GroupId string"`
@@ -87,8 +87,9 @@ func (x *ConsumerGroupRegularExpressionKeyData) resetMemory() *memoryConsumerGro
 	return mem
 }
 
-// Reset gives x Kafka's defaults, and forgets the bodies that x borrows from. The arrays
-// that x made are no longer valid; slices that were assigned to it are left alone.
+// Reset gives x the values of [NewConsumerGroupRegularExpressionKeyData], and forgets
+// the bodies that x borrows from. The arrays that x made are no longer valid; slices
+// that were assigned to it are left alone.
 //
 // It keeps the memory of CopyTo and BorrowTo.
 //

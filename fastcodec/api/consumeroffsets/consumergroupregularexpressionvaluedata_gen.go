@@ -10,7 +10,7 @@ import (
 )
 
 // ConsumerGroupRegularExpressionValueData is a ConsumerGroupRegularExpressionValue to
-// write. Its zero value has Kafka's defaults.
+// write. Its zero value equals the result of NewConsumerGroupRegularExpressionValueData.
 type ConsumerGroupRegularExpressionValueData struct {
 	// Topics are the names of the topics that match, except those that the member whose
 	// heartbeat started the matching may not describe.
@@ -89,8 +89,9 @@ func (x *ConsumerGroupRegularExpressionValueData) resetMemory() *memoryConsumerG
 	return mem
 }
 
-// Reset gives x Kafka's defaults, and forgets the bodies that x borrows from. The arrays
-// that x made are no longer valid; slices that were assigned to it are left alone.
+// Reset gives x the values of [NewConsumerGroupRegularExpressionValueData], and forgets
+// the bodies that x borrows from. The arrays that x made are no longer valid; slices
+// that were assigned to it are left alone.
 //
 // It keeps the memory of CopyTo and BorrowTo, and leaves room to append to Topics.
 //

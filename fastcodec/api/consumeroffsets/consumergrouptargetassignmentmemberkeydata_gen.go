@@ -10,7 +10,8 @@ import (
 )
 
 // ConsumerGroupTargetAssignmentMemberKeyData is a ConsumerGroupTargetAssignmentMemberKey
-// to write. Its zero value has Kafka's defaults.
+// to write. Its zero value equals the result of
+// NewConsumerGroupTargetAssignmentMemberKeyData.
 type ConsumerGroupTargetAssignmentMemberKeyData struct {
 	// GroupID is the ID of the group (group.id).
 	GroupID []byte `kafka:"GroupId string"`
@@ -89,8 +90,9 @@ func (x *ConsumerGroupTargetAssignmentMemberKeyData) resetMemory() *memoryConsum
 	return mem
 }
 
-// Reset gives x Kafka's defaults, and forgets the bodies that x borrows from. The arrays
-// that x made are no longer valid; slices that were assigned to it are left alone.
+// Reset gives x the values of [NewConsumerGroupTargetAssignmentMemberKeyData], and
+// forgets the bodies that x borrows from. The arrays that x made are no longer valid;
+// slices that were assigned to it are left alone.
 //
 // It keeps the memory of CopyTo and BorrowTo.
 //

@@ -10,8 +10,8 @@ import (
 )
 
 // ConsumerGroupTargetAssignmentMemberValueData is a
-// ConsumerGroupTargetAssignmentMemberValue to write. Its zero value has Kafka's
-// defaults.
+// ConsumerGroupTargetAssignmentMemberValue to write. Its zero value equals the result of
+// NewConsumerGroupTargetAssignmentMemberValueData.
 type ConsumerGroupTargetAssignmentMemberValueData struct {
 	// Topics are the partitions, by topic. Kafka's TopicPartitions.
 	Topics []ConsumerGroupTargetAssignmentMemberValueTopicData `kafka:"TopicPartitions"`
@@ -28,8 +28,8 @@ func NewConsumerGroupTargetAssignmentMemberValueData() ConsumerGroupTargetAssign
 }
 
 // ConsumerGroupTargetAssignmentMemberValueTopicData is a
-// ConsumerGroupTargetAssignmentMemberValueTopic to write. Its zero value has Kafka's
-// defaults.
+// ConsumerGroupTargetAssignmentMemberValueTopic to write. Its zero value equals the
+// result of NewConsumerGroupTargetAssignmentMemberValueTopicData.
 type ConsumerGroupTargetAssignmentMemberValueTopicData struct {
 	// TopicID is the UUID of the topic; a topic that is deleted and created again receives a
 	// new one.
@@ -145,8 +145,9 @@ func (x *ConsumerGroupTargetAssignmentMemberValueData) resetMemory() *memoryCons
 	return mem
 }
 
-// Reset gives x Kafka's defaults, and forgets the bodies that x borrows from. The arrays
-// that x made are no longer valid; slices that were assigned to it are left alone.
+// Reset gives x the values of [NewConsumerGroupTargetAssignmentMemberValueData], and
+// forgets the bodies that x borrows from. The arrays that x made are no longer valid;
+// slices that were assigned to it are left alone.
 //
 // It keeps the memory of CopyTo and BorrowTo, and leaves room to append to Topics.
 // Appending to any other array allocates, unless you use arena.Append.

@@ -8,8 +8,8 @@ import (
 )
 
 // ConsumerGroupTargetAssignmentMetadataKeyData is a
-// ConsumerGroupTargetAssignmentMetadataKey to write. Its zero value has Kafka's
-// defaults.
+// ConsumerGroupTargetAssignmentMetadataKey to write. Its zero value equals the result of
+// NewConsumerGroupTargetAssignmentMetadataKeyData.
 type ConsumerGroupTargetAssignmentMetadataKeyData struct {
 	// GroupID is the ID of the group (group.id).
 	GroupID []byte `kafka:"GroupId string"`
@@ -72,8 +72,9 @@ func (x *ConsumerGroupTargetAssignmentMetadataKeyData) resetMemory() *memoryCons
 	return mem
 }
 
-// Reset gives x Kafka's defaults, and forgets the bodies that x borrows from. The arrays
-// that x made are no longer valid; slices that were assigned to it are left alone.
+// Reset gives x the values of [NewConsumerGroupTargetAssignmentMetadataKeyData], and
+// forgets the bodies that x borrows from. The arrays that x made are no longer valid;
+// slices that were assigned to it are left alone.
 //
 // It keeps the memory of CopyTo and BorrowTo.
 //

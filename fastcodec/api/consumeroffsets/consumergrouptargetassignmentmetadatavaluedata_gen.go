@@ -10,8 +10,8 @@ import (
 )
 
 // ConsumerGroupTargetAssignmentMetadataValueData is a
-// ConsumerGroupTargetAssignmentMetadataValue to write. Its zero value has Kafka's
-// defaults.
+// ConsumerGroupTargetAssignmentMetadataValue to write. Its zero value equals the result
+// of NewConsumerGroupTargetAssignmentMetadataValueData.
 type ConsumerGroupTargetAssignmentMetadataValueData struct {
 	// AssignmentEpoch is the group epoch that the target assignment was computed for.
 	AssignmentEpoch int32
@@ -100,8 +100,9 @@ func (x *ConsumerGroupTargetAssignmentMetadataValueData) resetMemory() *memoryCo
 	return mem
 }
 
-// Reset gives x Kafka's defaults, and forgets the bodies that x borrows from. The arrays
-// that x made are no longer valid; slices that were assigned to it are left alone.
+// Reset gives x the values of [NewConsumerGroupTargetAssignmentMetadataValueData], and
+// forgets the bodies that x borrows from. The arrays that x made are no longer valid;
+// slices that were assigned to it are left alone.
 //
 // It keeps the memory of CopyTo and BorrowTo.
 //

@@ -7,8 +7,8 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/encode"
 )
 
-// GroupMetadataKeyData is a GroupMetadataKey to write. Its zero value has Kafka's
-// defaults.
+// GroupMetadataKeyData is a GroupMetadataKey to write. Its zero value equals the result
+// of NewGroupMetadataKeyData.
 type GroupMetadataKeyData struct {
 	// Group is the ID of the group (group.id).
 	Group []byte `kafka:"group string"`
@@ -64,8 +64,9 @@ func (x *GroupMetadataKeyData) resetMemory() *memoryGroupMetadataKey {
 	return mem
 }
 
-// Reset gives x Kafka's defaults, and forgets the bodies that x borrows from. The arrays
-// that x made are no longer valid; slices that were assigned to it are left alone.
+// Reset gives x the values of [NewGroupMetadataKeyData], and forgets the bodies that x
+// borrows from. The arrays that x made are no longer valid; slices that were assigned to
+// it are left alone.
 //
 // It keeps the memory of CopyTo and BorrowTo.
 //

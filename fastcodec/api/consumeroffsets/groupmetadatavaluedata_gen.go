@@ -9,9 +9,8 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/encode"
 )
 
-// GroupMetadataValueData is a GroupMetadataValue to write. Its zero value has Kafka's
-// defaults except for Protocol, Leader and CurrentStateTimestamp, which
-// NewGroupMetadataValueData sets.
+// GroupMetadataValueData is a GroupMetadataValue to write. Its zero value lacks the
+// Protocol, Leader and CurrentStateTimestamp that NewGroupMetadataValueData sets.
 type GroupMetadataValueData struct {
 	// ProtocolType is the kind of group, such as consumer or connect; empty until a member
 	// has joined.
@@ -45,8 +44,7 @@ func NewGroupMetadataValueData() GroupMetadataValueData {
 }
 
 // GroupMetadataValueMemberData is a GroupMetadataValueMember to write. Its zero value
-// has Kafka's defaults except for RebalanceTimeout, which
-// NewGroupMetadataValueMemberData sets.
+// lacks the RebalanceTimeout that NewGroupMetadataValueMemberData sets.
 type GroupMetadataValueMemberData struct {
 	// MemberID is the ID of the member, unique within its group.
 	MemberID []byte `kafka:"memberId string"`
@@ -241,8 +239,9 @@ func (x *GroupMetadataValueData) resetMemory() *memoryGroupMetadataValue {
 	return mem
 }
 
-// Reset gives x Kafka's defaults, and forgets the bodies that x borrows from. The arrays
-// that x made are no longer valid; slices that were assigned to it are left alone.
+// Reset gives x the values of [NewGroupMetadataValueData], and forgets the bodies that x
+// borrows from. The arrays that x made are no longer valid; slices that were assigned to
+// it are left alone.
 //
 // It keeps the memory of CopyTo and BorrowTo, and leaves room to append to Members.
 //

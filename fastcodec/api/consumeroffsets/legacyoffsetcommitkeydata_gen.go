@@ -9,8 +9,8 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/encode"
 )
 
-// LegacyOffsetCommitKeyData is a LegacyOffsetCommitKey to write. Its zero value has
-// Kafka's defaults.
+// LegacyOffsetCommitKeyData is a LegacyOffsetCommitKey to write. Its zero value equals
+// the result of NewLegacyOffsetCommitKeyData.
 type LegacyOffsetCommitKeyData struct {
 	// Group is the ID of the group (group.id).
 	Group []byte `kafka:"group string"`
@@ -87,8 +87,9 @@ func (x *LegacyOffsetCommitKeyData) resetMemory() *memoryLegacyOffsetCommitKey {
 	return mem
 }
 
-// Reset gives x Kafka's defaults, and forgets the bodies that x borrows from. The arrays
-// that x made are no longer valid; slices that were assigned to it are left alone.
+// Reset gives x the values of [NewLegacyOffsetCommitKeyData], and forgets the bodies
+// that x borrows from. The arrays that x made are no longer valid; slices that were
+// assigned to it are left alone.
 //
 // It keeps the memory of CopyTo and BorrowTo.
 //

@@ -9,8 +9,8 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/encode"
 )
 
-// LegacyOffsetCommitValueData is a LegacyOffsetCommitValue to write. Its zero value has
-// Kafka's defaults.
+// LegacyOffsetCommitValueData is a LegacyOffsetCommitValue to write. Its zero value
+// equals the result of NewLegacyOffsetCommitValueData.
 type LegacyOffsetCommitValueData struct {
 	// Offset is the offset of the next record to read.
 	Offset int64 `kafka:"offset"`
@@ -75,8 +75,9 @@ func (x *LegacyOffsetCommitValueData) resetMemory() *memoryLegacyOffsetCommitVal
 	return mem
 }
 
-// Reset gives x Kafka's defaults, and forgets the bodies that x borrows from. The arrays
-// that x made are no longer valid; slices that were assigned to it are left alone.
+// Reset gives x the values of [NewLegacyOffsetCommitValueData], and forgets the bodies
+// that x borrows from. The arrays that x made are no longer valid; slices that were
+// assigned to it are left alone.
 //
 // It keeps the memory of CopyTo and BorrowTo.
 //

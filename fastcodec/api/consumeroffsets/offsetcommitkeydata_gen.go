@@ -9,8 +9,8 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/encode"
 )
 
-// OffsetCommitKeyData is an OffsetCommitKey to write. Its zero value has Kafka's
-// defaults.
+// OffsetCommitKeyData is an OffsetCommitKey to write. Its zero value equals the result
+// of NewOffsetCommitKeyData.
 type OffsetCommitKeyData struct {
 	// Group is the ID of the group (group.id).
 	Group []byte `kafka:"group string"`
@@ -86,8 +86,9 @@ func (x *OffsetCommitKeyData) resetMemory() *memoryOffsetCommitKey {
 	return mem
 }
 
-// Reset gives x Kafka's defaults, and forgets the bodies that x borrows from. The arrays
-// that x made are no longer valid; slices that were assigned to it are left alone.
+// Reset gives x the values of [NewOffsetCommitKeyData], and forgets the bodies that x
+// borrows from. The arrays that x made are no longer valid; slices that were assigned to
+// it are left alone.
 //
 // It keeps the memory of CopyTo and BorrowTo.
 //

@@ -9,9 +9,8 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/encode"
 )
 
-// OffsetCommitValueData is an OffsetCommitValue to write. Its zero value has Kafka's
-// defaults except for LeaderEpoch and ExpireTimestamp, which NewOffsetCommitValueData
-// sets.
+// OffsetCommitValueData is an OffsetCommitValue to write. Its zero value lacks the
+// LeaderEpoch and ExpireTimestamp that NewOffsetCommitValueData sets.
 type OffsetCommitValueData struct {
 	// Offset is the offset of the next record to read.
 	Offset int64 `kafka:"offset"`
@@ -146,8 +145,9 @@ func (x *OffsetCommitValueData) resetMemory() *memoryOffsetCommitValue {
 	return mem
 }
 
-// Reset gives x Kafka's defaults, and forgets the bodies that x borrows from. The arrays
-// that x made are no longer valid; slices that were assigned to it are left alone.
+// Reset gives x the values of [NewOffsetCommitValueData], and forgets the bodies that x
+// borrows from. The arrays that x made are no longer valid; slices that were assigned to
+// it are left alone.
 //
 // It keeps the memory of CopyTo and BorrowTo.
 //

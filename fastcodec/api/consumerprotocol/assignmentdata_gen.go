@@ -9,7 +9,8 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/encode"
 )
 
-// AssignmentData is an Assignment to write. Its zero value has Kafka's defaults.
+// AssignmentData is an Assignment to write. Its zero value equals the result of
+// NewAssignmentData.
 type AssignmentData struct {
 	// Topics are the partitions that the consumer should read, by topic. Kafka's
 	// AssignedPartitions.
@@ -23,8 +24,8 @@ type AssignmentData struct {
 // NewAssignmentData returns an AssignmentData with Kafka's defaults.
 func NewAssignmentData() AssignmentData { return AssignmentData{} }
 
-// AssignmentTopicData is an AssignmentTopic to write. Its zero value has Kafka's
-// defaults.
+// AssignmentTopicData is an AssignmentTopic to write. Its zero value equals the result
+// of NewAssignmentTopicData.
 type AssignmentTopicData struct {
 	// Topic is the name of the topic.
 	Topic []byte `kafka:"Topic string"`
@@ -129,8 +130,9 @@ func (x *AssignmentData) resetMemory() *memoryAssignment {
 	return mem
 }
 
-// Reset gives x Kafka's defaults, and forgets the bodies that x borrows from. The arrays
-// that x made are no longer valid; slices that were assigned to it are left alone.
+// Reset gives x the values of [NewAssignmentData], and forgets the bodies that x borrows
+// from. The arrays that x made are no longer valid; slices that were assigned to it are
+// left alone.
 //
 // It keeps the memory of CopyTo and BorrowTo, and leaves room to append to Topics.
 // Appending to any other array allocates, unless you use arena.Append.

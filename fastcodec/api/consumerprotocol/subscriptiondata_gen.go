@@ -9,8 +9,8 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/encode"
 )
 
-// SubscriptionData is a Subscription to write. Its zero value has Kafka's defaults
-// except for GenerationID, which NewSubscriptionData sets.
+// SubscriptionData is a Subscription to write. Its zero value lacks the GenerationID
+// that NewSubscriptionData sets.
 type SubscriptionData struct {
 	// Topics are the names of the topics that the consumer wants to read.
 	Topics [][]byte `kafka:"Topics string"`
@@ -33,7 +33,7 @@ type SubscriptionData struct {
 func NewSubscriptionData() SubscriptionData { return SubscriptionData{GenerationID: -1} }
 
 // SubscriptionOwnedPartitionData is a SubscriptionOwnedPartition to write. Its zero
-// value has Kafka's defaults.
+// value equals the result of NewSubscriptionOwnedPartitionData.
 type SubscriptionOwnedPartitionData struct {
 	// Topic is the name of the topic.
 	Topic []byte `kafka:"Topic string"`
@@ -159,8 +159,9 @@ func (x *SubscriptionData) resetMemory() *memorySubscription {
 	return mem
 }
 
-// Reset gives x Kafka's defaults, and forgets the bodies that x borrows from. The arrays
-// that x made are no longer valid; slices that were assigned to it are left alone.
+// Reset gives x the values of [NewSubscriptionData], and forgets the bodies that x
+// borrows from. The arrays that x made are no longer valid; slices that were assigned to
+// it are left alone.
 //
 // It keeps the memory of CopyTo and BorrowTo, and leaves room to append to Topics and
 // OwnedPartitions. Appending to any other array allocates, unless you use arena.Append.

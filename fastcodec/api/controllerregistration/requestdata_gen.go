@@ -10,7 +10,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/generated"
 )
 
-// RequestData is a Request to write. Its zero value has Kafka's defaults.
+// RequestData is a Request to write. Its zero value equals the result of NewRequestData.
 type RequestData struct {
 	// ControllerID is the ID of the controller that starts (node.id).
 	ControllerID int32 `kafka:"ControllerId"`
@@ -32,8 +32,8 @@ type RequestData struct {
 // NewRequestData returns a RequestData with Kafka's defaults.
 func NewRequestData() RequestData { return RequestData{} }
 
-// RequestListenerData is a RequestListener to write. Its zero value has Kafka's
-// defaults.
+// RequestListenerData is a RequestListener to write. Its zero value equals the result of
+// NewRequestListenerData.
 type RequestListenerData struct {
 	// Name is the name of the listener, such as CONTROLLER.
 	Name []byte `kafka:"Name string"`
@@ -51,7 +51,8 @@ type RequestListenerData struct {
 // NewRequestListenerData returns a RequestListenerData with Kafka's defaults.
 func NewRequestListenerData() RequestListenerData { return RequestListenerData{} }
 
-// RequestFeatureData is a RequestFeature to write. Its zero value has Kafka's defaults.
+// RequestFeatureData is a RequestFeature to write. Its zero value equals the result of
+// NewRequestFeatureData.
 type RequestFeatureData struct {
 	// Name is the name of the feature, such as metadata.version.
 	Name []byte `kafka:"Name string"`
@@ -216,8 +217,9 @@ func (x *RequestData) resetMemory() *memoryRequest {
 	return mem
 }
 
-// Reset gives x Kafka's defaults, and forgets the bodies that x borrows from. The arrays
-// that x made are no longer valid; slices that were assigned to it are left alone.
+// Reset gives x the values of [NewRequestData], and forgets the bodies that x borrows
+// from. The arrays that x made are no longer valid; slices that were assigned to it are
+// left alone.
 //
 // It keeps the memory of CopyTo and BorrowTo, and leaves room to append to Listeners and
 // Features.

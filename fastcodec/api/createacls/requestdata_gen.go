@@ -10,7 +10,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/generated"
 )
 
-// RequestData is a Request to write. Its zero value has Kafka's defaults.
+// RequestData is a Request to write. Its zero value equals the result of NewRequestData.
 type RequestData struct {
 	// Creations are the ACLs to create.
 	Creations []RequestCreationData
@@ -23,8 +23,8 @@ type RequestData struct {
 // NewRequestData returns a RequestData with Kafka's defaults.
 func NewRequestData() RequestData { return RequestData{} }
 
-// RequestCreationData is a RequestCreation to write. Its zero value has Kafka's defaults
-// except for ResourcePatternType, which NewRequestCreationData sets.
+// RequestCreationData is a RequestCreation to write. Its zero value lacks the
+// ResourcePatternType that NewRequestCreationData sets.
 type RequestCreationData struct {
 	// ResourceType is the type of the resource: 2 topic, 3 group, 4 cluster, 5 transactional
 	// ID, 6 delegation token, 7 user. See the constants such as [fastcodec.ACLResourceAny].
@@ -195,8 +195,9 @@ func (x *RequestData) resetMemory() *memoryRequest {
 	return mem
 }
 
-// Reset gives x Kafka's defaults, and forgets the bodies that x borrows from. The arrays
-// that x made are no longer valid; slices that were assigned to it are left alone.
+// Reset gives x the values of [NewRequestData], and forgets the bodies that x borrows
+// from. The arrays that x made are no longer valid; slices that were assigned to it are
+// left alone.
 //
 // It keeps the memory of CopyTo and BorrowTo, and leaves room to append to Creations.
 //

@@ -10,8 +10,8 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/generated"
 )
 
-// RequestData is a Request to write. Its zero value has Kafka's defaults except for
-// OwnerPrincipalType and OwnerPrincipalName, which NewRequestData sets.
+// RequestData is a Request to write. Its zero value lacks the OwnerPrincipalType and
+// OwnerPrincipalName that NewRequestData sets.
 type RequestData struct {
 	// OwnerPrincipalType is the type of the token's owner, usually User; required if
 	// OwnerPrincipalName is set, otherwise ignored and can be null. Version 3 only.
@@ -40,7 +40,8 @@ func NewRequestData() RequestData {
 	}
 }
 
-// RequestRenewerData is a RequestRenewer to write. Its zero value has Kafka's defaults.
+// RequestRenewerData is a RequestRenewer to write. Its zero value equals the result of
+// NewRequestRenewerData.
 type RequestRenewerData struct {
 	// PrincipalType is the type of the principal, which must be User.
 	PrincipalType []byte `kafka:"PrincipalType string"`
@@ -181,9 +182,9 @@ func (x *RequestData) resetMemory() *memoryRequest {
 	return mem
 }
 
-// Reset gives x Kafka's defaults, and forgets the bodies that x borrows from. The arrays
-// that x made are no longer valid; slices that were assigned to it are left alone.
-// [NewRequestData] names the defaults that need care.
+// Reset gives x the values of [NewRequestData], and forgets the bodies that x borrows
+// from. The arrays that x made are no longer valid; slices that were assigned to it are
+// left alone.
 //
 // It keeps the memory of CopyTo and BorrowTo, and leaves room to append to Renewers.
 //

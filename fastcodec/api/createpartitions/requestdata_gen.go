@@ -10,8 +10,8 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/generated"
 )
 
-// RequestData is a Request to write. Its zero value has Kafka's defaults except for
-// TimeoutMs, which NewRequestData sets.
+// RequestData is a Request to write. Its zero value lacks the TimeoutMs that
+// NewRequestData sets.
 type RequestData struct {
 	// Topics are the topics to add partitions to.
 	Topics []RequestTopicData
@@ -26,11 +26,12 @@ type RequestData struct {
 	mem []memoryRequest // see encode.Hidden
 }
 
-// NewRequestData returns a RequestData with Kafka's defaults. Unlike in Kafka's schema,
-// TimeoutMs is 30000.
+// NewRequestData returns a RequestData with Kafka's defaults, except that TimeoutMs is
+// 30000.
 func NewRequestData() RequestData { return RequestData{TimeoutMs: 30000} }
 
-// RequestTopicData is a RequestTopic to write. Its zero value has Kafka's defaults.
+// RequestTopicData is a RequestTopic to write. Its zero value equals the result of
+// NewRequestTopicData.
 type RequestTopicData struct {
 	// Topic is the name of the topic. Kafka's Name.
 	Topic []byte `kafka:"Name string"`
@@ -42,12 +43,12 @@ type RequestTopicData struct {
 	UnknownTags []fastcodec.Tag
 }
 
-// NewRequestTopicData returns a RequestTopicData with Kafka's defaults. Unlike in
-// Kafka's schema, Assignments is nil.
+// NewRequestTopicData returns a RequestTopicData with Kafka's defaults, except that
+// Assignments is nil.
 func NewRequestTopicData() RequestTopicData { return RequestTopicData{} }
 
-// RequestAssignmentData is a RequestAssignment to write. Its zero value has Kafka's
-// defaults.
+// RequestAssignmentData is a RequestAssignment to write. Its zero value equals the
+// result of NewRequestAssignmentData.
 type RequestAssignmentData struct {
 	// BrokerIDs are the brokers that hold a replica, the preferred leader first.
 	BrokerIDs []int32 `kafka:"BrokerIds"`
@@ -193,9 +194,9 @@ func (x *RequestData) resetMemory() *memoryRequest {
 	return mem
 }
 
-// Reset gives x Kafka's defaults, and forgets the bodies that x borrows from. The arrays
-// that x made are no longer valid; slices that were assigned to it are left alone.
-// [NewRequestData] names the defaults that need care.
+// Reset gives x the values of [NewRequestData], and forgets the bodies that x borrows
+// from. The arrays that x made are no longer valid; slices that were assigned to it are
+// left alone.
 //
 // It keeps the memory of CopyTo and BorrowTo, and leaves room to append to Topics.
 // Appending to any other array allocates, unless you use arena.Append.

@@ -10,8 +10,8 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/generated"
 )
 
-// RequestData is a Request to write. Its zero value has Kafka's defaults except for
-// TimeoutMs, which NewRequestData sets.
+// RequestData is a Request to write. Its zero value lacks the TimeoutMs that
+// NewRequestData sets.
 type RequestData struct {
 	// Topics are the topics to create.
 	Topics []RequestTopicData
@@ -30,12 +30,11 @@ type RequestData struct {
 // NewRequestData returns a RequestData with Kafka's defaults.
 func NewRequestData() RequestData { return RequestData{TimeoutMs: 60000} }
 
-// AddPartition appends a RequestPartitionData with Kafka's defaults, and a
-// RequestTopicData before it unless the last one is of the same topic. The result is
-// valid until the next call. It keeps the slice topic, so leave that unchanged until x
-// is written. Like append, it uses the spare capacity of an array that you assigned.
-// After AddPartitionOf and until the next Reset, CopyTo or BorrowTo, it finds its topic
-// anywhere in x.
+// AddPartition appends the result of [NewRequestPartitionData], and a RequestTopicData
+// before it unless the last one is of the same topic. The result is valid until the next
+// call. It keeps the slice topic, so leave that unchanged until x is written. Like
+// append, it uses the spare capacity of an array that you assigned. After AddPartitionOf
+// and until the next Reset, CopyTo or BorrowTo, it finds its topic anywhere in x.
 //
 // To set other fields of a topic, append it to Topics just before its partitions:
 // AddPartition fills it if given the same topic.
@@ -249,7 +248,8 @@ func (x *RequestData) addTopic() *RequestTopicData {
 	return t
 }
 
-// RequestTopicData is a RequestTopic to write. Its zero value has Kafka's defaults.
+// RequestTopicData is a RequestTopic to write. Its zero value equals the result of
+// NewRequestTopicData.
 type RequestTopicData struct {
 	// Topic is the name of the topic. Kafka's Name.
 	Topic []byte `kafka:"Name string"`
@@ -272,8 +272,8 @@ type RequestTopicData struct {
 // no value of your own, set NumPartitions to -1 and ReplicationFactor to -1.
 func NewRequestTopicData() RequestTopicData { return RequestTopicData{} }
 
-// RequestPartitionData is a RequestPartition to write. Its zero value has Kafka's
-// defaults.
+// RequestPartitionData is a RequestPartition to write. Its zero value equals the result
+// of NewRequestPartitionData.
 type RequestPartitionData struct {
 	// Partition is the number of the partition, counted from 0 within its topic. Kafka's
 	// PartitionIndex.
@@ -287,8 +287,8 @@ type RequestPartitionData struct {
 // NewRequestPartitionData returns a RequestPartitionData with Kafka's defaults.
 func NewRequestPartitionData() RequestPartitionData { return RequestPartitionData{} }
 
-// RequestConfigData is a RequestConfig to write. Its zero value has Kafka's defaults
-// except for Value, which NewRequestConfigData sets.
+// RequestConfigData is a RequestConfig to write. Its zero value lacks the Value that
+// NewRequestConfigData sets.
 type RequestConfigData struct {
 	// Name is the name of the setting, such as retention.ms.
 	Name []byte `kafka:"Name string"`
@@ -485,8 +485,9 @@ func (x *RequestData) resetMemory() *memoryRequest {
 	return mem
 }
 
-// Reset gives x Kafka's defaults, and forgets the bodies that x borrows from. The arrays
-// that x made are no longer valid; slices that were assigned to it are left alone.
+// Reset gives x the values of [NewRequestData], and forgets the bodies that x borrows
+// from. The arrays that x made are no longer valid; slices that were assigned to it are
+// left alone.
 //
 // It keeps the memory of CopyTo, BorrowTo and AddPartition, and leaves room to append to
 // Topics. Appending to any other array allocates, unless you use arena.Append.

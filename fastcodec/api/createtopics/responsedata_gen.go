@@ -10,7 +10,8 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/generated"
 )
 
-// ResponseData is a Response to write. Its zero value has Kafka's defaults.
+// ResponseData is a Response to write. Its zero value equals the result of
+// NewResponseData.
 type ResponseData struct {
 	// ThrottleTimeMs is the time that the client must wait before its next request, in ms; 0
 	// unless it exceeded a quota. From version 2.
@@ -26,9 +27,8 @@ type ResponseData struct {
 // NewResponseData returns a ResponseData with Kafka's defaults.
 func NewResponseData() ResponseData { return ResponseData{} }
 
-// ResponseTopicData is a ResponseTopic to write. Its zero value has Kafka's defaults
-// except for ErrorMessage, NumPartitions, ReplicationFactor and Configs, which
-// NewResponseTopicData sets.
+// ResponseTopicData is a ResponseTopic to write. Its zero value lacks the ErrorMessage,
+// NumPartitions, ReplicationFactor and Configs that NewResponseTopicData sets.
 type ResponseTopicData struct {
 	// Topic is the name of the topic. Kafka's Name.
 	Topic []byte `kafka:"Name string"`
@@ -67,8 +67,8 @@ func NewResponseTopicData() ResponseTopicData {
 	}
 }
 
-// ResponseConfigData is a ResponseConfig to write. Its zero value has Kafka's defaults
-// except for Value and ConfigSource, which NewResponseConfigData sets.
+// ResponseConfigData is a ResponseConfig to write. Its zero value lacks the Value and
+// ConfigSource that NewResponseConfigData sets.
 type ResponseConfigData struct {
 	// Name is the name of the setting, such as retention.ms.
 	Name []byte `kafka:"Name string"`
@@ -269,8 +269,9 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 	return mem
 }
 
-// Reset gives x Kafka's defaults, and forgets the bodies that x borrows from. The arrays
-// that x made are no longer valid; slices that were assigned to it are left alone.
+// Reset gives x the values of [NewResponseData], and forgets the bodies that x borrows
+// from. The arrays that x made are no longer valid; slices that were assigned to it are
+// left alone.
 //
 // It keeps the memory of CopyTo and BorrowTo, and leaves room to append to Topics.
 // Appending to any other array allocates, unless you use arena.Append.

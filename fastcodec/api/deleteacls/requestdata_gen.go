@@ -10,7 +10,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/generated"
 )
 
-// RequestData is a Request to write. Its zero value has Kafka's defaults.
+// RequestData is a Request to write. Its zero value equals the result of NewRequestData.
 type RequestData struct {
 	// Filters are the filters; an ACL that matches any of them is deleted.
 	Filters []RequestFilterData
@@ -23,9 +23,9 @@ type RequestData struct {
 // NewRequestData returns a RequestData with Kafka's defaults.
 func NewRequestData() RequestData { return RequestData{} }
 
-// RequestFilterData is a RequestFilter to write. Its zero value has Kafka's defaults
-// except for ResourceNameFilter, PatternTypeFilter, PrincipalFilter and HostFilter,
-// which NewRequestFilterData sets.
+// RequestFilterData is a RequestFilter to write. Its zero value lacks the
+// ResourceNameFilter, PatternTypeFilter, PrincipalFilter and HostFilter that
+// NewRequestFilterData sets.
 type RequestFilterData struct {
 	// ResourceTypeFilter is the resource type to match: 1 any, 2 topic, 3 group, 4 cluster,
 	// 5 transactional ID, 6 delegation token, 7 user. See the constants such as
@@ -206,8 +206,9 @@ func (x *RequestData) resetMemory() *memoryRequest {
 	return mem
 }
 
-// Reset gives x Kafka's defaults, and forgets the bodies that x borrows from. The arrays
-// that x made are no longer valid; slices that were assigned to it are left alone.
+// Reset gives x the values of [NewRequestData], and forgets the bodies that x borrows
+// from. The arrays that x made are no longer valid; slices that were assigned to it are
+// left alone.
 //
 // It keeps the memory of CopyTo and BorrowTo, and leaves room to append to Filters.
 //

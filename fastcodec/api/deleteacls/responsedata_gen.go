@@ -10,7 +10,8 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/generated"
 )
 
-// ResponseData is a Response to write. Its zero value has Kafka's defaults.
+// ResponseData is a Response to write. Its zero value equals the result of
+// NewResponseData.
 type ResponseData struct {
 	// ThrottleTimeMs is the time that the client must wait before its next request, in ms; 0
 	// unless it exceeded a quota.
@@ -26,8 +27,8 @@ type ResponseData struct {
 // NewResponseData returns a ResponseData with Kafka's defaults.
 func NewResponseData() ResponseData { return ResponseData{} }
 
-// ResponseFilterResultData is a ResponseFilterResult to write. Its zero value has
-// Kafka's defaults except for ErrorMessage, which NewResponseFilterResultData sets.
+// ResponseFilterResultData is a ResponseFilterResult to write. Its zero value lacks the
+// ErrorMessage that NewResponseFilterResultData sets.
 type ResponseFilterResultData struct {
 	// ErrorCode is the error, or 0; after an error, other fields might hold just their
 	// defaults.
@@ -45,9 +46,8 @@ func NewResponseFilterResultData() ResponseFilterResultData {
 	return ResponseFilterResultData{ErrorMessage: []byte{}}
 }
 
-// ResponseMatchingACLData is a ResponseMatchingACL to write. Its zero value has Kafka's
-// defaults except for ErrorMessage and PatternType, which NewResponseMatchingACLData
-// sets.
+// ResponseMatchingACLData is a ResponseMatchingACL to write. Its zero value lacks the
+// ErrorMessage and PatternType that NewResponseMatchingACLData sets.
 type ResponseMatchingACLData struct {
 	// ErrorCode is the reason why the ACL was not deleted; 0 if it was.
 	ErrorCode fastcodec.ErrorCode
@@ -256,8 +256,9 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 	return mem
 }
 
-// Reset gives x Kafka's defaults, and forgets the bodies that x borrows from. The arrays
-// that x made are no longer valid; slices that were assigned to it are left alone.
+// Reset gives x the values of [NewResponseData], and forgets the bodies that x borrows
+// from. The arrays that x made are no longer valid; slices that were assigned to it are
+// left alone.
 //
 // It keeps the memory of CopyTo and BorrowTo, and leaves room to append to
 // FilterResults. Appending to any other array allocates, unless you use arena.Append.

@@ -10,8 +10,8 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/generated"
 )
 
-// RequestData is a Request to write. Its zero value has Kafka's defaults except for
-// PatternTypeFilter, which NewRequestData sets.
+// RequestData is a Request to write. Its zero value lacks the PatternTypeFilter that
+// NewRequestData sets.
 type RequestData struct {
 	// ResourceTypeFilter is the resource type to match: 1 any, 2 topic, 3 group, 4 cluster,
 	// 5 transactional ID, 6 delegation token, 7 user. See the constants such as
@@ -41,11 +41,10 @@ type RequestData struct {
 	mem []memoryRequest // see encode.Hidden
 }
 
-// NewRequestData returns a RequestData with Kafka's defaults. Unlike in Kafka's schema,
-// ResourceNameFilter is nil. Unlike in Kafka's schema, PrincipalFilter is nil. Unlike in
-// Kafka's schema, HostFilter is nil. Where you have no value of your own, set
-// ResourceTypeFilter to 1, PatternTypeFilter to 1, Operation to 1 and PermissionType to
-// 1.
+// NewRequestData returns a RequestData with Kafka's defaults, except that
+// ResourceNameFilter is nil, PrincipalFilter is nil and HostFilter is nil. Where you
+// have no value of your own, set ResourceTypeFilter to 1, PatternTypeFilter to 1,
+// Operation to 1 and PermissionType to 1.
 func NewRequestData() RequestData { return RequestData{PatternTypeFilter: 3} }
 
 // APIKey returns fastcodec.DescribeACLs.
@@ -152,9 +151,9 @@ func (x *RequestData) resetMemory() *memoryRequest {
 	return mem
 }
 
-// Reset gives x Kafka's defaults, and forgets the bodies that x borrows from. The arrays
-// that x made are no longer valid; slices that were assigned to it are left alone.
-// [NewRequestData] names the defaults that need care.
+// Reset gives x the values of [NewRequestData], and forgets the bodies that x borrows
+// from. The arrays that x made are no longer valid; slices that were assigned to it are
+// left alone.
 //
 // It keeps the memory of CopyTo and BorrowTo.
 //

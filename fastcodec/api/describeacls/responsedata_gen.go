@@ -10,8 +10,8 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/generated"
 )
 
-// ResponseData is a Response to write. Its zero value has Kafka's defaults except for
-// ErrorMessage, which NewResponseData sets.
+// ResponseData is a Response to write. Its zero value lacks the ErrorMessage that
+// NewResponseData sets.
 type ResponseData struct {
 	// ThrottleTimeMs is the time that the client must wait before its next request, in ms; 0
 	// unless it exceeded a quota.
@@ -32,8 +32,8 @@ type ResponseData struct {
 // NewResponseData returns a ResponseData with Kafka's defaults.
 func NewResponseData() ResponseData { return ResponseData{ErrorMessage: []byte{}} }
 
-// ResponseResourceData is a ResponseResource to write. Its zero value has Kafka's
-// defaults except for PatternType, which NewResponseResourceData sets.
+// ResponseResourceData is a ResponseResource to write. Its zero value lacks the
+// PatternType that NewResponseResourceData sets.
 type ResponseResourceData struct {
 	// ResourceType is the type of the resource: 2 topic, 3 group, 4 cluster, 5 transactional
 	// ID, 6 delegation token, 7 user. See the constants such as [fastcodec.ACLResourceAny].
@@ -53,7 +53,8 @@ type ResponseResourceData struct {
 // NewResponseResourceData returns a ResponseResourceData with Kafka's defaults.
 func NewResponseResourceData() ResponseResourceData { return ResponseResourceData{PatternType: 3} }
 
-// ResponseACLData is a ResponseACL to write. Its zero value has Kafka's defaults.
+// ResponseACLData is a ResponseACL to write. Its zero value equals the result of
+// NewResponseACLData.
 type ResponseACLData struct {
 	// Principal is the principal that the rule applies to, such as User:alice; User:* for
 	// all.
@@ -238,8 +239,9 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 	return mem
 }
 
-// Reset gives x Kafka's defaults, and forgets the bodies that x borrows from. The arrays
-// that x made are no longer valid; slices that were assigned to it are left alone.
+// Reset gives x the values of [NewResponseData], and forgets the bodies that x borrows
+// from. The arrays that x made are no longer valid; slices that were assigned to it are
+// left alone.
 //
 // It keeps the memory of CopyTo and BorrowTo, and leaves room to append to Resources.
 // Appending to any other array allocates, unless you use arena.Append.

@@ -10,7 +10,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/generated"
 )
 
-// RequestData is a Request to write. Its zero value has Kafka's defaults.
+// RequestData is a Request to write. Its zero value equals the result of NewRequestData.
 type RequestData struct {
 	// Components are the conditions that the owner of a quota must meet; empty for all
 	// quotas, if Strict is false.
@@ -27,8 +27,8 @@ type RequestData struct {
 // NewRequestData returns a RequestData with Kafka's defaults.
 func NewRequestData() RequestData { return RequestData{} }
 
-// RequestComponentData is a RequestComponent to write. Its zero value has Kafka's
-// defaults except for Match, which NewRequestComponentData sets.
+// RequestComponentData is a RequestComponent to write. Its zero value lacks the Match
+// that NewRequestComponentData sets.
 type RequestComponentData struct {
 	// EntityType is the type of the name: user, client-id or ip.
 	EntityType []byte `kafka:"EntityType string"`
@@ -160,8 +160,9 @@ func (x *RequestData) resetMemory() *memoryRequest {
 	return mem
 }
 
-// Reset gives x Kafka's defaults, and forgets the bodies that x borrows from. The arrays
-// that x made are no longer valid; slices that were assigned to it are left alone.
+// Reset gives x the values of [NewRequestData], and forgets the bodies that x borrows
+// from. The arrays that x made are no longer valid; slices that were assigned to it are
+// left alone.
 //
 // It keeps the memory of CopyTo and BorrowTo, and leaves room to append to Components.
 //

@@ -11,8 +11,8 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/generated"
 )
 
-// ResponseData is a Response to write. Its zero value has Kafka's defaults except for
-// ErrorMessage and Entries, which NewResponseData sets.
+// ResponseData is a Response to write. Its zero value lacks the ErrorMessage and Entries
+// that NewResponseData sets.
 type ResponseData struct {
 	// ThrottleTimeMs is the time that the client must wait before its next request, in ms; 0
 	// unless it exceeded a quota.
@@ -38,7 +38,8 @@ func NewResponseData() ResponseData {
 	}
 }
 
-// ResponseEntryData is a ResponseEntry to write. Its zero value has Kafka's defaults.
+// ResponseEntryData is a ResponseEntry to write. Its zero value equals the result of
+// NewResponseEntryData.
 type ResponseEntryData struct {
 	// Entity holds the parts that identify the owner of the quotas, such as a user and a
 	// client ID.
@@ -52,8 +53,8 @@ type ResponseEntryData struct {
 // NewResponseEntryData returns a ResponseEntryData with Kafka's defaults.
 func NewResponseEntryData() ResponseEntryData { return ResponseEntryData{} }
 
-// ResponseEntityData is a ResponseEntity to write. Its zero value has Kafka's defaults
-// except for EntityName, which NewResponseEntityData sets.
+// ResponseEntityData is a ResponseEntity to write. Its zero value lacks the EntityName
+// that NewResponseEntityData sets.
 type ResponseEntityData struct {
 	// EntityType is the type of the name: user, client-id or ip.
 	EntityType []byte `kafka:"EntityType string"`
@@ -67,7 +68,8 @@ type ResponseEntityData struct {
 // NewResponseEntityData returns a ResponseEntityData with Kafka's defaults.
 func NewResponseEntityData() ResponseEntityData { return ResponseEntityData{EntityName: []byte{}} }
 
-// ResponseValueData is a ResponseValue to write. Its zero value has Kafka's defaults.
+// ResponseValueData is a ResponseValue to write. Its zero value equals the result of
+// NewResponseValueData.
 type ResponseValueData struct {
 	// Key is the name of the quota, such as producer_byte_rate or request_percentage.
 	Key []byte `kafka:"Key string"`
@@ -265,8 +267,9 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 	return mem
 }
 
-// Reset gives x Kafka's defaults, and forgets the bodies that x borrows from. The arrays
-// that x made are no longer valid; slices that were assigned to it are left alone.
+// Reset gives x the values of [NewResponseData], and forgets the bodies that x borrows
+// from. The arrays that x made are no longer valid; slices that were assigned to it are
+// left alone.
 //
 // It keeps the memory of CopyTo and BorrowTo, and leaves room to append to Entries.
 // Appending to any other array allocates, unless you use arena.Append.

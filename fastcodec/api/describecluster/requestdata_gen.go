@@ -8,8 +8,8 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/generated"
 )
 
-// RequestData is a Request to write. Its zero value has Kafka's defaults except for
-// EndpointType, which NewRequestData sets.
+// RequestData is a Request to write. Its zero value lacks the EndpointType that
+// NewRequestData sets.
 type RequestData struct {
 	// IncludeClusterAuthorizedOperations reports whether the response should contain
 	// ClusterAuthorizedOperations.
@@ -105,8 +105,9 @@ func (x *RequestData) resetMemory() *memoryRequest {
 	return mem
 }
 
-// Reset gives x Kafka's defaults, and forgets the bodies that x borrows from. The arrays
-// that x made are no longer valid; slices that were assigned to it are left alone.
+// Reset gives x the values of [NewRequestData], and forgets the bodies that x borrows
+// from. The arrays that x made are no longer valid; slices that were assigned to it are
+// left alone.
 //
 // It keeps the memory of CopyTo and BorrowTo.
 //

@@ -10,9 +10,8 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/generated"
 )
 
-// ResponseData is a Response to write. Its zero value has Kafka's defaults except for
-// EndpointType, ControllerID and ClusterAuthorizedOperations, which NewResponseData
-// sets.
+// ResponseData is a Response to write. Its zero value lacks the EndpointType,
+// ControllerID and ClusterAuthorizedOperations that NewResponseData sets.
 type ResponseData struct {
 	// ThrottleTimeMs is the time that the client must wait before its next request, in ms; 0
 	// unless it exceeded a quota.
@@ -51,7 +50,8 @@ func NewResponseData() ResponseData {
 	}
 }
 
-// ResponseBrokerData is a ResponseBroker to write. Its zero value has Kafka's defaults.
+// ResponseBrokerData is a ResponseBroker to write. Its zero value equals the result of
+// NewResponseBrokerData.
 type ResponseBrokerData struct {
 	// BrokerID is the ID of the broker or controller (node.id).
 	BrokerID int32 `kafka:"BrokerId"`
@@ -201,8 +201,9 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 	return mem
 }
 
-// Reset gives x Kafka's defaults, and forgets the bodies that x borrows from. The arrays
-// that x made are no longer valid; slices that were assigned to it are left alone.
+// Reset gives x the values of [NewResponseData], and forgets the bodies that x borrows
+// from. The arrays that x made are no longer valid; slices that were assigned to it are
+// left alone.
 //
 // It keeps the memory of CopyTo and BorrowTo, and leaves room to append to Brokers.
 //

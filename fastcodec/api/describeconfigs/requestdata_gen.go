@@ -10,7 +10,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/generated"
 )
 
-// RequestData is a Request to write. Its zero value has Kafka's defaults.
+// RequestData is a Request to write. Its zero value equals the result of NewRequestData.
 type RequestData struct {
 	// Resources are the resources to return the settings of.
 	Resources []RequestResourceData
@@ -28,8 +28,8 @@ type RequestData struct {
 // NewRequestData returns a RequestData with Kafka's defaults.
 func NewRequestData() RequestData { return RequestData{} }
 
-// RequestResourceData is a RequestResource to write. Its zero value has Kafka's defaults
-// except for ConfigurationKeys, which NewRequestResourceData sets.
+// RequestResourceData is a RequestResource to write. Its zero value lacks the
+// ConfigurationKeys that NewRequestResourceData sets.
 type RequestResourceData struct {
 	// ResourceType is the type of the resource: 2 topic, 4 broker, 8 broker logger, 16
 	// client metrics, 32 group. See the constants such as [fastcodec.ConfigResourceTopic].
@@ -138,8 +138,9 @@ func (x *RequestData) resetMemory() *memoryRequest {
 	return mem
 }
 
-// Reset gives x Kafka's defaults, and forgets the bodies that x borrows from. The arrays
-// that x made are no longer valid; slices that were assigned to it are left alone.
+// Reset gives x the values of [NewRequestData], and forgets the bodies that x borrows
+// from. The arrays that x made are no longer valid; slices that were assigned to it are
+// left alone.
 //
 // It keeps the memory of CopyTo and BorrowTo, and leaves room to append to Resources.
 // Appending to any other array allocates, unless you use arena.Append.

@@ -10,7 +10,8 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/generated"
 )
 
-// ResponseData is a Response to write. Its zero value has Kafka's defaults.
+// ResponseData is a Response to write. Its zero value equals the result of
+// NewResponseData.
 type ResponseData struct {
 	// ThrottleTimeMs is the time that the client must wait before its next request, in ms; 0
 	// unless it exceeded a quota.
@@ -26,8 +27,8 @@ type ResponseData struct {
 // NewResponseData returns a ResponseData with Kafka's defaults.
 func NewResponseData() ResponseData { return ResponseData{} }
 
-// ResponseResultData is a ResponseResult to write. Its zero value has Kafka's defaults
-// except for ErrorMessage, which NewResponseResultData sets.
+// ResponseResultData is a ResponseResult to write. Its zero value lacks the ErrorMessage
+// that NewResponseResultData sets.
 type ResponseResultData struct {
 	// ErrorCode is the error, or 0; after an error, other fields might hold just their
 	// defaults.
@@ -49,8 +50,8 @@ type ResponseResultData struct {
 // NewResponseResultData returns a ResponseResultData with Kafka's defaults.
 func NewResponseResultData() ResponseResultData { return ResponseResultData{ErrorMessage: []byte{}} }
 
-// ResponseConfigData is a ResponseConfig to write. Its zero value has Kafka's defaults
-// except for Value, ConfigSource and Documentation, which NewResponseConfigData sets.
+// ResponseConfigData is a ResponseConfig to write. Its zero value lacks the Value,
+// ConfigSource and Documentation that NewResponseConfigData sets.
 type ResponseConfigData struct {
 	// Name is the name of the setting, such as retention.ms.
 	Name []byte `kafka:"Name string"`
@@ -91,8 +92,8 @@ func NewResponseConfigData() ResponseConfigData {
 	}
 }
 
-// ResponseSynonymData is a ResponseSynonym to write. Its zero value has Kafka's defaults
-// except for Value, which NewResponseSynonymData sets.
+// ResponseSynonymData is a ResponseSynonym to write. Its zero value lacks the Value that
+// NewResponseSynonymData sets.
 type ResponseSynonymData struct {
 	// Name is the name of the setting at this place, such as log.retention.ms for
 	// retention.ms.
@@ -334,8 +335,9 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 	return mem
 }
 
-// Reset gives x Kafka's defaults, and forgets the bodies that x borrows from. The arrays
-// that x made are no longer valid; slices that were assigned to it are left alone.
+// Reset gives x the values of [NewResponseData], and forgets the bodies that x borrows
+// from. The arrays that x made are no longer valid; slices that were assigned to it are
+// left alone.
 //
 // It keeps the memory of CopyTo and BorrowTo, and leaves room to append to Results.
 // Appending to any other array allocates, unless you use arena.Append.

@@ -10,8 +10,8 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/generated"
 )
 
-// RequestData is a Request to write. Its zero value has Kafka's defaults except for
-// Owners, which NewRequestData sets.
+// RequestData is a Request to write. Its zero value lacks the Owners that NewRequestData
+// sets.
 type RequestData struct {
 	// Owners are the principals whose tokens to list, including tokens that they only
 	// requested or may renew; null for all.
@@ -26,7 +26,8 @@ type RequestData struct {
 // than nil, which selects none.
 func NewRequestData() RequestData { return RequestData{Owners: []RequestOwnerData{}} }
 
-// RequestOwnerData is a RequestOwner to write. Its zero value has Kafka's defaults.
+// RequestOwnerData is a RequestOwner to write. Its zero value equals the result of
+// NewRequestOwnerData.
 type RequestOwnerData struct {
 	// PrincipalType is the type of the principal, usually User.
 	PrincipalType []byte `kafka:"PrincipalType string"`
@@ -150,9 +151,9 @@ func (x *RequestData) resetMemory() *memoryRequest {
 	return mem
 }
 
-// Reset gives x Kafka's defaults, and forgets the bodies that x borrows from. The arrays
-// that x made are no longer valid; slices that were assigned to it are left alone.
-// [NewRequestData] names the defaults that need care.
+// Reset gives x the values of [NewRequestData], and forgets the bodies that x borrows
+// from. The arrays that x made are no longer valid; slices that were assigned to it are
+// left alone.
 //
 // It keeps the memory of CopyTo and BorrowTo, and leaves room to append to Owners.
 //

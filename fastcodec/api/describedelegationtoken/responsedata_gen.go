@@ -10,7 +10,8 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/generated"
 )
 
-// ResponseData is a Response to write. Its zero value has Kafka's defaults.
+// ResponseData is a Response to write. Its zero value equals the result of
+// NewResponseData.
 type ResponseData struct {
 	// ErrorCode is the error, or 0; after an error, other fields might hold just their
 	// defaults.
@@ -29,7 +30,8 @@ type ResponseData struct {
 // NewResponseData returns a ResponseData with Kafka's defaults.
 func NewResponseData() ResponseData { return ResponseData{} }
 
-// ResponseTokenData is a ResponseToken to write. Its zero value has Kafka's defaults.
+// ResponseTokenData is a ResponseToken to write. Its zero value equals the result of
+// NewResponseTokenData.
 type ResponseTokenData struct {
 	// PrincipalType is the type of the token's owner, usually User.
 	PrincipalType []byte `kafka:"PrincipalType string"`
@@ -61,8 +63,8 @@ type ResponseTokenData struct {
 // NewResponseTokenData returns a ResponseTokenData with Kafka's defaults.
 func NewResponseTokenData() ResponseTokenData { return ResponseTokenData{} }
 
-// ResponseRenewerData is a ResponseRenewer to write. Its zero value has Kafka's
-// defaults.
+// ResponseRenewerData is a ResponseRenewer to write. Its zero value equals the result of
+// NewResponseRenewerData.
 type ResponseRenewerData struct {
 	// PrincipalType is the type of the principal, usually User.
 	PrincipalType []byte `kafka:"PrincipalType string"`
@@ -283,8 +285,9 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 	return mem
 }
 
-// Reset gives x Kafka's defaults, and forgets the bodies that x borrows from. The arrays
-// that x made are no longer valid; slices that were assigned to it are left alone.
+// Reset gives x the values of [NewResponseData], and forgets the bodies that x borrows
+// from. The arrays that x made are no longer valid; slices that were assigned to it are
+// left alone.
 //
 // It keeps the memory of CopyTo and BorrowTo, and leaves room to append to Tokens.
 // Appending to any other array allocates, unless you use arena.Append.

@@ -10,7 +10,8 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/generated"
 )
 
-// ResponseData is a Response to write. Its zero value has Kafka's defaults.
+// ResponseData is a Response to write. Its zero value equals the result of
+// NewResponseData.
 type ResponseData struct {
 	// ThrottleTimeMs is the time that the client must wait before its next request, in ms; 0
 	// unless it exceeded a quota. From version 1.
@@ -26,8 +27,8 @@ type ResponseData struct {
 // NewResponseData returns a ResponseData with Kafka's defaults.
 func NewResponseData() ResponseData { return ResponseData{} }
 
-// ResponseGroupData is a ResponseGroup to write. Its zero value has Kafka's defaults
-// except for AuthorizedOperations, which NewResponseGroupData sets.
+// ResponseGroupData is a ResponseGroup to write. Its zero value lacks the
+// AuthorizedOperations that NewResponseGroupData sets.
 type ResponseGroupData struct {
 	// ErrorCode is the error, or 0; after an error, other fields might hold just their
 	// defaults.
@@ -61,7 +62,8 @@ func NewResponseGroupData() ResponseGroupData {
 	return ResponseGroupData{AuthorizedOperations: -2147483648}
 }
 
-// ResponseMemberData is a ResponseMember to write. Its zero value has Kafka's defaults.
+// ResponseMemberData is a ResponseMember to write. Its zero value equals the result of
+// NewResponseMemberData.
 type ResponseMemberData struct {
 	// MemberID is the ID of the member, unique within its group.
 	MemberID []byte `kafka:"MemberId string"`
@@ -307,8 +309,9 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 	return mem
 }
 
-// Reset gives x Kafka's defaults, and forgets the bodies that x borrows from. The arrays
-// that x made are no longer valid; slices that were assigned to it are left alone.
+// Reset gives x the values of [NewResponseData], and forgets the bodies that x borrows
+// from. The arrays that x made are no longer valid; slices that were assigned to it are
+// left alone.
 //
 // It keeps the memory of CopyTo and BorrowTo, and leaves room to append to Groups.
 // Appending to any other array allocates, unless you use arena.Append.

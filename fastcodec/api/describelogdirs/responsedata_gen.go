@@ -10,13 +10,14 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/generated"
 )
 
-// ResponseData is a Response to write. Its zero value has Kafka's defaults.
+// ResponseData is a Response to write. Its zero value equals the result of
+// NewResponseData.
 type ResponseData struct {
 	// ThrottleTimeMs is the time that the client must wait before its next request, in ms; 0
 	// unless it exceeded a quota.
 	ThrottleTimeMs int32
 	// ErrorCode is the error that affects the whole request; 0 if there is none. From
-	// version 3.
+	// version 3. If it is set, other versions need Results.ErrorCode to be set.
 	ErrorCode fastcodec.ErrorCode `kafka:"ErrorCode 3+ ignorable kept ErrorCode twin Results.ErrorCode"`
 	// Results are the log directories of the broker.
 	Results []ResponseResultData
@@ -29,8 +30,8 @@ type ResponseData struct {
 // NewResponseData returns a ResponseData with Kafka's defaults.
 func NewResponseData() ResponseData { return ResponseData{} }
 
-// ResponseResultData is a ResponseResult to write. Its zero value has Kafka's defaults
-// except for TotalBytes and UsableBytes, which NewResponseResultData sets.
+// ResponseResultData is a ResponseResult to write. Its zero value lacks the TotalBytes
+// and UsableBytes that NewResponseResultData sets.
 type ResponseResultData struct {
 	// ErrorCode is the error, or 0; KAFKA_STORAGE_ERROR if the directory is offline.
 	ErrorCode fastcodec.ErrorCode
@@ -59,10 +60,10 @@ func NewResponseResultData() ResponseResultData {
 	}
 }
 
-// AddPartition appends a ResponsePartitionData with Kafka's defaults, and a
-// ResponseTopicData before it unless the last one is of the same topic. The result is
-// valid until the next call. It keeps the slice topic, so leave that unchanged until x
-// is written. Like append, it uses the spare capacity of an array that you assigned.
+// AddPartition appends the result of [NewResponsePartitionData], and a ResponseTopicData
+// before it unless the last one is of the same topic. The result is valid until the next
+// call. It keeps the slice topic, so leave that unchanged until x is written. Like
+// append, it uses the spare capacity of an array that you assigned.
 //
 // It allocates when an array is full, also after the message's Reset. To avoid that,
 // fill the arrays with arena.Append.
@@ -79,7 +80,8 @@ func (x *ResponseResultData) AddPartition(topic []byte, partition int32) *Respon
 	return p
 }
 
-// ResponseTopicData is a ResponseTopic to write. Its zero value has Kafka's defaults.
+// ResponseTopicData is a ResponseTopic to write. Its zero value equals the result of
+// NewResponseTopicData.
 type ResponseTopicData struct {
 	// Topic is the name of the topic. Kafka's Name.
 	Topic []byte `kafka:"Name string"`
@@ -92,8 +94,8 @@ type ResponseTopicData struct {
 // NewResponseTopicData returns a ResponseTopicData with Kafka's defaults.
 func NewResponseTopicData() ResponseTopicData { return ResponseTopicData{} }
 
-// ResponsePartitionData is a ResponsePartition to write. Its zero value has Kafka's
-// defaults.
+// ResponsePartitionData is a ResponsePartition to write. Its zero value equals the
+// result of NewResponsePartitionData.
 type ResponsePartitionData struct {
 	// Partition is the number of the partition, counted from 0 within its topic. Kafka's
 	// PartitionIndex.
@@ -289,8 +291,9 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 	return mem
 }
 
-// Reset gives x Kafka's defaults, and forgets the bodies that x borrows from. The arrays
-// that x made are no longer valid; slices that were assigned to it are left alone.
+// Reset gives x the values of [NewResponseData], and forgets the bodies that x borrows
+// from. The arrays that x made are no longer valid; slices that were assigned to it are
+// left alone.
 //
 // It keeps the memory of CopyTo and BorrowTo, and leaves room to append to Results.
 // Appending to any other array allocates, unless you use arena.Append.

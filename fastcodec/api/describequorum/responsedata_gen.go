@@ -10,8 +10,8 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/generated"
 )
 
-// ResponseData is a Response to write. Its zero value has Kafka's defaults except for
-// ErrorMessage, which NewResponseData sets.
+// ResponseData is a Response to write. Its zero value lacks the ErrorMessage that
+// NewResponseData sets.
 type ResponseData struct {
 	// ErrorCode is the error of the whole request, or 0; check the partition's too; after 60
 	// s without a leader, a broker sends REQUEST_TIMED_OUT and no topics.
@@ -33,12 +33,11 @@ type ResponseData struct {
 // NewResponseData returns a ResponseData with Kafka's defaults.
 func NewResponseData() ResponseData { return ResponseData{ErrorMessage: []byte{}} }
 
-// AddPartition appends a ResponsePartitionData with Kafka's defaults, and a
-// ResponseTopicData before it unless the last one is of the same topic. The result is
-// valid until the next call. It keeps the slice topic, so leave that unchanged until x
-// is written. Like append, it uses the spare capacity of an array that you assigned.
-// After AddPartitionOf and until the next Reset, CopyTo or BorrowTo, it finds its topic
-// anywhere in x.
+// AddPartition appends the result of [NewResponsePartitionData], and a ResponseTopicData
+// before it unless the last one is of the same topic. The result is valid until the next
+// call. It keeps the slice topic, so leave that unchanged until x is written. Like
+// append, it uses the spare capacity of an array that you assigned. After AddPartitionOf
+// and until the next Reset, CopyTo or BorrowTo, it finds its topic anywhere in x.
 //
 // To set other fields of a topic, append it to Topics just before its partitions:
 // AddPartition fills it if given the same topic.
@@ -238,7 +237,8 @@ func (x *ResponseData) addTopic() *ResponseTopicData {
 	return t
 }
 
-// ResponseTopicData is a ResponseTopic to write. Its zero value has Kafka's defaults.
+// ResponseTopicData is a ResponseTopic to write. Its zero value equals the result of
+// NewResponseTopicData.
 type ResponseTopicData struct {
 	// Topic is the name of the topic. Kafka's TopicName.
 	Topic []byte `kafka:"TopicName string"`
@@ -251,8 +251,8 @@ type ResponseTopicData struct {
 // NewResponseTopicData returns a ResponseTopicData with Kafka's defaults.
 func NewResponseTopicData() ResponseTopicData { return ResponseTopicData{} }
 
-// ResponsePartitionData is a ResponsePartition to write. Its zero value has Kafka's
-// defaults except for ErrorMessage, which NewResponsePartitionData sets.
+// ResponsePartitionData is a ResponsePartition to write. Its zero value lacks the
+// ErrorMessage that NewResponsePartitionData sets.
 type ResponsePartitionData struct {
 	// Partition is the number of the partition, counted from 0 within its topic. Kafka's
 	// PartitionIndex.
@@ -286,9 +286,8 @@ func NewResponsePartitionData() ResponsePartitionData {
 	return ResponsePartitionData{ErrorMessage: []byte{}}
 }
 
-// ResponseReplicaStateData is a ResponseReplicaState to write. Its zero value has
-// Kafka's defaults except for LastFetchTimestamp and LastCaughtUpTimestamp, which
-// NewResponseReplicaStateData sets.
+// ResponseReplicaStateData is a ResponseReplicaState to write. Its zero value lacks the
+// LastFetchTimestamp and LastCaughtUpTimestamp that NewResponseReplicaStateData sets.
 type ResponseReplicaStateData struct {
 	// ReplicaID is the node ID of the voter or observer.
 	ReplicaID int32 `kafka:"ReplicaId"`
@@ -316,7 +315,8 @@ func NewResponseReplicaStateData() ResponseReplicaStateData {
 	}
 }
 
-// ResponseNodeData is a ResponseNode to write. Its zero value has Kafka's defaults.
+// ResponseNodeData is a ResponseNode to write. Its zero value equals the result of
+// NewResponseNodeData.
 type ResponseNodeData struct {
 	// NodeID is the ID of the node (node.id).
 	NodeID int32 `kafka:"NodeId"`
@@ -330,8 +330,8 @@ type ResponseNodeData struct {
 // NewResponseNodeData returns a ResponseNodeData with Kafka's defaults.
 func NewResponseNodeData() ResponseNodeData { return ResponseNodeData{} }
 
-// ResponseListenerData is a ResponseListener to write. Its zero value has Kafka's
-// defaults.
+// ResponseListenerData is a ResponseListener to write. Its zero value equals the result
+// of NewResponseListenerData.
 type ResponseListenerData struct {
 	// Name is the name of the listener, such as CONTROLLER.
 	Name []byte `kafka:"Name string"`
@@ -598,8 +598,9 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 	return mem
 }
 
-// Reset gives x Kafka's defaults, and forgets the bodies that x borrows from. The arrays
-// that x made are no longer valid; slices that were assigned to it are left alone.
+// Reset gives x the values of [NewResponseData], and forgets the bodies that x borrows
+// from. The arrays that x made are no longer valid; slices that were assigned to it are
+// left alone.
 //
 // It keeps the memory of CopyTo, BorrowTo and AddPartition, and leaves room to append to
 // Topics and Nodes. Appending to any other array allocates, unless you use arena.Append.

@@ -8,7 +8,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/generated"
 )
 
-// RequestData is a Request to write. Its zero value has Kafka's defaults.
+// RequestData is a Request to write. Its zero value equals the result of NewRequestData.
 type RequestData struct {
 	// Groups are the share groups to describe.
 	Groups []RequestGroupData
@@ -21,8 +21,8 @@ type RequestData struct {
 // NewRequestData returns a RequestData with Kafka's defaults.
 func NewRequestData() RequestData { return RequestData{} }
 
-// RequestGroupData is a RequestGroup to write. Its zero value has Kafka's defaults
-// except for Topics, which NewRequestGroupData sets.
+// RequestGroupData is a RequestGroup to write. Its zero value lacks the Topics that
+// NewRequestGroupData sets.
 type RequestGroupData struct {
 	// GroupID is the ID of the group (group.id).
 	GroupID []byte `kafka:"GroupId string"`
@@ -37,7 +37,8 @@ type RequestGroupData struct {
 // which selects none; nil selects all.
 func NewRequestGroupData() RequestGroupData { return RequestGroupData{Topics: []RequestTopicData{}} }
 
-// RequestTopicData is a RequestTopic to write. Its zero value has Kafka's defaults.
+// RequestTopicData is a RequestTopic to write. Its zero value equals the result of
+// NewRequestTopicData.
 type RequestTopicData struct {
 	// Topic is the name of the topic. Kafka's TopicName.
 	Topic []byte `kafka:"TopicName string"`
@@ -163,8 +164,9 @@ func (x *RequestData) resetMemory() *memoryRequest {
 	return mem
 }
 
-// Reset gives x Kafka's defaults, and forgets the bodies that x borrows from. The arrays
-// that x made are no longer valid; slices that were assigned to it are left alone.
+// Reset gives x the values of [NewRequestData], and forgets the bodies that x borrows
+// from. The arrays that x made are no longer valid; slices that were assigned to it are
+// left alone.
 //
 // It keeps the memory of CopyTo and BorrowTo, and leaves room to append to Groups.
 // Appending to any other array allocates, unless you use arena.Append.

@@ -11,7 +11,8 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/view"
 )
 
-// ResponseData is a Response to write. Its zero value has Kafka's defaults.
+// ResponseData is a Response to write. Its zero value equals the result of
+// NewResponseData.
 type ResponseData struct {
 	// ThrottleTimeMs is the time that the client must wait before its next request, in ms; 0
 	// unless it exceeded a quota.
@@ -27,7 +28,8 @@ type ResponseData struct {
 // NewResponseData returns a ResponseData with Kafka's defaults.
 func NewResponseData() ResponseData { return ResponseData{} }
 
-// ResponseGroupData is a ResponseGroup to write. Its zero value has Kafka's defaults.
+// ResponseGroupData is a ResponseGroup to write. Its zero value equals the result of
+// NewResponseGroupData.
 type ResponseGroupData struct {
 	// GroupID is the ID of the group (group.id).
 	GroupID []byte `kafka:"GroupId string"`
@@ -44,10 +46,10 @@ type ResponseGroupData struct {
 // NewResponseGroupData returns a ResponseGroupData with Kafka's defaults.
 func NewResponseGroupData() ResponseGroupData { return ResponseGroupData{} }
 
-// AddPartition appends a ResponsePartitionData with Kafka's defaults, and a
-// ResponseTopicData before it unless the last one is of the same topic. The result is
-// valid until the next call. It keeps the slice topic, so leave that unchanged until x
-// is written. Like append, it uses the spare capacity of an array that you assigned.
+// AddPartition appends the result of [NewResponsePartitionData], and a ResponseTopicData
+// before it unless the last one is of the same topic. The result is valid until the next
+// call. It keeps the slice topic, so leave that unchanged until x is written. Like
+// append, it uses the spare capacity of an array that you assigned.
 //
 // It allocates when an array is full, also after the message's Reset. To avoid that,
 // fill the arrays with arena.Append.
@@ -64,7 +66,8 @@ func (x *ResponseGroupData) AddPartition(topic []byte, id fastcodec.UUID, partit
 	return p
 }
 
-// ResponseTopicData is a ResponseTopic to write. Its zero value has Kafka's defaults.
+// ResponseTopicData is a ResponseTopic to write. Its zero value equals the result of
+// NewResponseTopicData.
 type ResponseTopicData struct {
 	// Topic is the name of the topic. Kafka's TopicName.
 	Topic []byte `kafka:"TopicName string"`
@@ -80,8 +83,8 @@ type ResponseTopicData struct {
 // NewResponseTopicData returns a ResponseTopicData with Kafka's defaults.
 func NewResponseTopicData() ResponseTopicData { return ResponseTopicData{} }
 
-// ResponsePartitionData is a ResponsePartition to write. Its zero value has Kafka's
-// defaults except for Lag, which NewResponsePartitionData sets.
+// ResponsePartitionData is a ResponsePartition to write. Its zero value lacks the Lag
+// that NewResponsePartitionData sets.
 type ResponsePartitionData struct {
 	// Partition is the number of the partition, counted from 0 within its topic. Kafka's
 	// PartitionIndex.
@@ -263,8 +266,9 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 	return mem
 }
 
-// Reset gives x Kafka's defaults, and forgets the bodies that x borrows from. The arrays
-// that x made are no longer valid; slices that were assigned to it are left alone.
+// Reset gives x the values of [NewResponseData], and forgets the bodies that x borrows
+// from. The arrays that x made are no longer valid; slices that were assigned to it are
+// left alone.
 //
 // It keeps the memory of CopyTo and BorrowTo, and leaves room to append to Groups.
 // Appending to any other array allocates, unless you use arena.Append.

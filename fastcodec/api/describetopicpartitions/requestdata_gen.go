@@ -10,8 +10,8 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/generated"
 )
 
-// RequestData is a Request to write. Its zero value has Kafka's defaults except for
-// ResponsePartitionLimit, which NewRequestData sets.
+// RequestData is a Request to write. Its zero value lacks the ResponsePartitionLimit
+// that NewRequestData sets.
 type RequestData struct {
 	// Topics are the topics to describe; empty for all.
 	Topics []RequestTopicData
@@ -31,7 +31,8 @@ type RequestData struct {
 // selects all.
 func NewRequestData() RequestData { return RequestData{ResponsePartitionLimit: 2000} }
 
-// RequestTopicData is a RequestTopic to write. Its zero value has Kafka's defaults.
+// RequestTopicData is a RequestTopic to write. Its zero value equals the result of
+// NewRequestTopicData.
 type RequestTopicData struct {
 	// Topic is the name of the topic. Kafka's Name.
 	Topic []byte `kafka:"Name string"`
@@ -42,7 +43,8 @@ type RequestTopicData struct {
 // NewRequestTopicData returns a RequestTopicData with Kafka's defaults.
 func NewRequestTopicData() RequestTopicData { return RequestTopicData{} }
 
-// RequestCursorData is a RequestCursor to write. Its zero value has Kafka's defaults.
+// RequestCursorData is a RequestCursor to write. Its zero value equals the result of
+// NewRequestCursorData.
 type RequestCursorData struct {
 	// Topic is the topic to start with. Kafka's TopicName.
 	Topic []byte `kafka:"TopicName string"`
@@ -163,9 +165,9 @@ func (x *RequestData) resetMemory() *memoryRequest {
 	return mem
 }
 
-// Reset gives x Kafka's defaults, and forgets the bodies that x borrows from. The arrays
-// that x made are no longer valid; slices that were assigned to it are left alone.
-// [NewRequestData] names the defaults that need care.
+// Reset gives x the values of [NewRequestData], and forgets the bodies that x borrows
+// from. The arrays that x made are no longer valid; slices that were assigned to it are
+// left alone.
 //
 // It keeps the memory of CopyTo and BorrowTo, and leaves room to append to Topics.
 //

@@ -10,7 +10,8 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/generated"
 )
 
-// ResponseData is a Response to write. Its zero value has Kafka's defaults.
+// ResponseData is a Response to write. Its zero value equals the result of
+// NewResponseData.
 type ResponseData struct {
 	// ThrottleTimeMs is the time that the client must wait before its next request, in ms; 0
 	// unless it exceeded a quota.
@@ -27,7 +28,7 @@ type ResponseData struct {
 func NewResponseData() ResponseData { return ResponseData{} }
 
 // ResponseTransactionStateData is a ResponseTransactionState to write. Its zero value
-// has Kafka's defaults.
+// equals the result of NewResponseTransactionStateData.
 type ResponseTransactionStateData struct {
 	// ErrorCode is the error, or 0; after an error, other fields might hold just their
 	// defaults.
@@ -60,7 +61,8 @@ func NewResponseTransactionStateData() ResponseTransactionStateData {
 	return ResponseTransactionStateData{}
 }
 
-// ResponseTopicData is a ResponseTopic to write. Its zero value has Kafka's defaults.
+// ResponseTopicData is a ResponseTopic to write. Its zero value equals the result of
+// NewResponseTopicData.
 type ResponseTopicData struct {
 	// Topic is the name of the topic.
 	Topic []byte `kafka:"Topic string"`
@@ -203,8 +205,9 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 	return mem
 }
 
-// Reset gives x Kafka's defaults, and forgets the bodies that x borrows from. The arrays
-// that x made are no longer valid; slices that were assigned to it are left alone.
+// Reset gives x the values of [NewResponseData], and forgets the bodies that x borrows
+// from. The arrays that x made are no longer valid; slices that were assigned to it are
+// left alone.
 //
 // It keeps the memory of CopyTo and BorrowTo, and leaves room to append to
 // TransactionStates. Appending to any other array allocates, unless you use

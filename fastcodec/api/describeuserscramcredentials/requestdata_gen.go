@@ -8,8 +8,8 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/generated"
 )
 
-// RequestData is a Request to write. Its zero value has Kafka's defaults except for
-// Users, which NewRequestData sets.
+// RequestData is a Request to write. Its zero value lacks the Users that NewRequestData
+// sets.
 type RequestData struct {
 	// Users are the users to describe; null or empty for all.
 	Users []RequestUserData `kafka:"Users null"`
@@ -22,7 +22,8 @@ type RequestData struct {
 // NewRequestData returns a RequestData with Kafka's defaults.
 func NewRequestData() RequestData { return RequestData{Users: []RequestUserData{}} }
 
-// RequestUserData is a RequestUser to write. Its zero value has Kafka's defaults.
+// RequestUserData is a RequestUser to write. Its zero value equals the result of
+// NewRequestUserData.
 type RequestUserData struct {
 	// Name is the name of the user.
 	Name []byte `kafka:"Name string"`
@@ -122,8 +123,9 @@ func (x *RequestData) resetMemory() *memoryRequest {
 	return mem
 }
 
-// Reset gives x Kafka's defaults, and forgets the bodies that x borrows from. The arrays
-// that x made are no longer valid; slices that were assigned to it are left alone.
+// Reset gives x the values of [NewRequestData], and forgets the bodies that x borrows
+// from. The arrays that x made are no longer valid; slices that were assigned to it are
+// left alone.
 //
 // It keeps the memory of CopyTo and BorrowTo, and leaves room to append to Users.
 //

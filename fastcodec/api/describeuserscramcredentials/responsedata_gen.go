@@ -10,8 +10,8 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/generated"
 )
 
-// ResponseData is a Response to write. Its zero value has Kafka's defaults except for
-// ErrorMessage, which NewResponseData sets.
+// ResponseData is a Response to write. Its zero value lacks the ErrorMessage that
+// NewResponseData sets.
 type ResponseData struct {
 	// ThrottleTimeMs is the time that the client must wait before its next request, in ms; 0
 	// unless it exceeded a quota.
@@ -31,8 +31,8 @@ type ResponseData struct {
 // NewResponseData returns a ResponseData with Kafka's defaults.
 func NewResponseData() ResponseData { return ResponseData{ErrorMessage: []byte{}} }
 
-// ResponseResultData is a ResponseResult to write. Its zero value has Kafka's defaults
-// except for ErrorMessage, which NewResponseResultData sets.
+// ResponseResultData is a ResponseResult to write. Its zero value lacks the ErrorMessage
+// that NewResponseResultData sets.
 type ResponseResultData struct {
 	// User is the name of the user.
 	User []byte `kafka:"User string"`
@@ -49,8 +49,8 @@ type ResponseResultData struct {
 // NewResponseResultData returns a ResponseResultData with Kafka's defaults.
 func NewResponseResultData() ResponseResultData { return ResponseResultData{ErrorMessage: []byte{}} }
 
-// ResponseCredentialInfoData is a ResponseCredentialInfo to write. Its zero value has
-// Kafka's defaults.
+// ResponseCredentialInfoData is a ResponseCredentialInfo to write. Its zero value equals
+// the result of NewResponseCredentialInfoData.
 type ResponseCredentialInfoData struct {
 	// Mechanism is the SCRAM mechanism: 1 SCRAM-SHA-256, 2 SCRAM-SHA-512.
 	Mechanism int8
@@ -179,8 +179,9 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 	return mem
 }
 
-// Reset gives x Kafka's defaults, and forgets the bodies that x borrows from. The arrays
-// that x made are no longer valid; slices that were assigned to it are left alone.
+// Reset gives x the values of [NewResponseData], and forgets the bodies that x borrows
+// from. The arrays that x made are no longer valid; slices that were assigned to it are
+// left alone.
 //
 // It keeps the memory of CopyTo and BorrowTo, and leaves room to append to Results.
 // Appending to any other array allocates, unless you use arena.Append.

@@ -10,8 +10,8 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/generated"
 )
 
-// RequestData is a Request to write. Its zero value has Kafka's defaults except for
-// Topics and TimeoutMs, which NewRequestData sets.
+// RequestData is a Request to write. Its zero value lacks the Topics and TimeoutMs that
+// NewRequestData sets.
 type RequestData struct {
 	// ElectionType is the type of election: 0 elects the preferred leader; 1 elects any live
 	// replica if there is no leader, which can lose records. From version 1. See the
@@ -37,7 +37,8 @@ func NewRequestData() RequestData {
 	}
 }
 
-// RequestTopicData is a RequestTopic to write. Its zero value has Kafka's defaults.
+// RequestTopicData is a RequestTopic to write. Its zero value equals the result of
+// NewRequestTopicData.
 type RequestTopicData struct {
 	// Topic is the name of the topic.
 	Topic []byte `kafka:"Topic string"`
@@ -177,9 +178,9 @@ func (x *RequestData) resetMemory() *memoryRequest {
 	return mem
 }
 
-// Reset gives x Kafka's defaults, and forgets the bodies that x borrows from. The arrays
-// that x made are no longer valid; slices that were assigned to it are left alone.
-// [NewRequestData] names the defaults that need care.
+// Reset gives x the values of [NewRequestData], and forgets the bodies that x borrows
+// from. The arrays that x made are no longer valid; slices that were assigned to it are
+// left alone.
 //
 // It keeps the memory of CopyTo and BorrowTo, and leaves room to append to Topics.
 // Appending to any other array allocates, unless you use arena.Append.

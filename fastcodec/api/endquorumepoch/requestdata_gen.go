@@ -10,7 +10,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/generated"
 )
 
-// RequestData is a Request to write. Its zero value has Kafka's defaults.
+// RequestData is a Request to write. Its zero value equals the result of NewRequestData.
 type RequestData struct {
 	// ClusterID is the ID of the cluster, which the receiver compares with its own; null to
 	// skip this check.
@@ -29,12 +29,11 @@ type RequestData struct {
 // NewRequestData returns a RequestData with Kafka's defaults.
 func NewRequestData() RequestData { return RequestData{} }
 
-// AddPartition appends a RequestPartitionData with Kafka's defaults, and a
-// RequestTopicData before it unless the last one is of the same topic. The result is
-// valid until the next call. It keeps the slice topic, so leave that unchanged until x
-// is written. Like append, it uses the spare capacity of an array that you assigned.
-// After AddPartitionOf and until the next Reset, CopyTo or BorrowTo, it finds its topic
-// anywhere in x.
+// AddPartition appends the result of [NewRequestPartitionData], and a RequestTopicData
+// before it unless the last one is of the same topic. The result is valid until the next
+// call. It keeps the slice topic, so leave that unchanged until x is written. Like
+// append, it uses the spare capacity of an array that you assigned. After AddPartitionOf
+// and until the next Reset, CopyTo or BorrowTo, it finds its topic anywhere in x.
 //
 // To set other fields of a topic, append it to Topics just before its partitions:
 // AddPartition fills it if given the same topic.
@@ -233,7 +232,8 @@ func (x *RequestData) addTopic() *RequestTopicData {
 	return t
 }
 
-// RequestTopicData is a RequestTopic to write. Its zero value has Kafka's defaults.
+// RequestTopicData is a RequestTopic to write. Its zero value equals the result of
+// NewRequestTopicData.
 type RequestTopicData struct {
 	// Topic is the name of the topic. Kafka's TopicName.
 	Topic []byte `kafka:"TopicName string"`
@@ -246,8 +246,8 @@ type RequestTopicData struct {
 // NewRequestTopicData returns a RequestTopicData with Kafka's defaults.
 func NewRequestTopicData() RequestTopicData { return RequestTopicData{} }
 
-// RequestPartitionData is a RequestPartition to write. Its zero value has Kafka's
-// defaults.
+// RequestPartitionData is a RequestPartition to write. Its zero value equals the result
+// of NewRequestPartitionData.
 type RequestPartitionData struct {
 	// Partition is the number of the partition, counted from 0 within its topic. Kafka's
 	// PartitionIndex.
@@ -257,10 +257,12 @@ type RequestPartitionData struct {
 	// LeaderEpoch is the epoch that ends.
 	LeaderEpoch int32
 	// PreferredSuccessors are the node IDs of the voters that should become candidates,
-	// those with the longest log first. Version 0 only.
+	// those with the longest log first. Version 0 only. If it is set, other versions need
+	// PreferredCandidates to be set.
 	PreferredSuccessors []int32 `kafka:"PreferredSuccessors 0 ignorable kept PreferredSuccessors twin PreferredCandidates"`
 	// PreferredCandidates are the voters that should become candidates, those with the
-	// longest log first. Version 1 only.
+	// longest log first. Version 1 only. If it is set, other versions need
+	// PreferredSuccessors to be set.
 	PreferredCandidates []RequestPreferredCandidateData `kafka:"PreferredCandidates 1+ ignorable kept PreferredCandidates twin PreferredSuccessors"`
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
@@ -270,7 +272,7 @@ type RequestPartitionData struct {
 func NewRequestPartitionData() RequestPartitionData { return RequestPartitionData{} }
 
 // RequestPreferredCandidateData is a RequestPreferredCandidate to write. Its zero value
-// has Kafka's defaults.
+// equals the result of NewRequestPreferredCandidateData.
 type RequestPreferredCandidateData struct {
 	// CandidateID is the node ID of the voter.
 	CandidateID int32 `kafka:"CandidateId"`
@@ -287,8 +289,8 @@ func NewRequestPreferredCandidateData() RequestPreferredCandidateData {
 	return RequestPreferredCandidateData{}
 }
 
-// RequestLeaderEndpointData is a RequestLeaderEndpoint to write. Its zero value has
-// Kafka's defaults.
+// RequestLeaderEndpointData is a RequestLeaderEndpoint to write. Its zero value equals
+// the result of NewRequestLeaderEndpointData.
 type RequestLeaderEndpointData struct {
 	// Name is the name of the listener, such as CONTROLLER.
 	Name []byte `kafka:"Name string"`
@@ -527,8 +529,9 @@ func (x *RequestData) resetMemory() *memoryRequest {
 	return mem
 }
 
-// Reset gives x Kafka's defaults, and forgets the bodies that x borrows from. The arrays
-// that x made are no longer valid; slices that were assigned to it are left alone.
+// Reset gives x the values of [NewRequestData], and forgets the bodies that x borrows
+// from. The arrays that x made are no longer valid; slices that were assigned to it are
+// left alone.
 //
 // It keeps the memory of CopyTo, BorrowTo and AddPartition, and leaves room to append to
 // Topics and LeaderEndpoints. Appending to any other array allocates, unless you use

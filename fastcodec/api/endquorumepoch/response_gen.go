@@ -98,9 +98,9 @@ func (m *Response) Trailing() []byte { return m.c.Trailing() }
 // SetStrict sets whether Parse refuses trailing bytes, with fastcodec.ErrTrailing.
 func (m *Response) SetStrict(strict bool) { m.c.Strict = strict }
 
-// SetIndexLimit replaces the default bound of Parse: see [fastcodec.ErrIndexLimit]. A
-// body may then have n small elements, and an index of n words of 4 bytes. 0 restores
-// the default.
+// SetIndexLimit replaces the default bound of Parse, which [fastcodec.ErrIndexLimit]
+// describes. To accept any body of up to k elements, pass 40*(k+1). 0 restores the
+// default. See [fastcodec.Message] for the memory that n allows.
 func (m *Response) SetIndexLimit(n int) { m.c.SetLimit(n) }
 
 // ResponseTopic is the topic of the metadata log. It is Kafka's TopicData.

@@ -7,8 +7,8 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/encode"
 )
 
-// DefaultPrincipalData is a DefaultPrincipal to write. Its zero value has Kafka's
-// defaults.
+// DefaultPrincipalData is a DefaultPrincipal to write. Its zero value equals the result
+// of NewDefaultPrincipalData.
 type DefaultPrincipalData struct {
 	// Type is the type of the principal, usually User.
 	Type []byte `kafka:"Type string"`
@@ -88,8 +88,9 @@ func (x *DefaultPrincipalData) resetMemory() *memoryDefaultPrincipal {
 	return mem
 }
 
-// Reset gives x Kafka's defaults, and forgets the bodies that x borrows from. The arrays
-// that x made are no longer valid; slices that were assigned to it are left alone.
+// Reset gives x the values of [NewDefaultPrincipalData], and forgets the bodies that x
+// borrows from. The arrays that x made are no longer valid; slices that were assigned to
+// it are left alone.
 //
 // It keeps the memory of CopyTo and BorrowTo.
 //

@@ -10,8 +10,8 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/generated"
 )
 
-// RequestData is a Request to write. Its zero value has Kafka's defaults except for
-// ReplicaID, ReplicaState, MaxBytes and SessionEpoch, which NewRequestData sets.
+// RequestData is a Request to write. Its zero value lacks the ReplicaID, ReplicaState,
+// MaxBytes and SessionEpoch that NewRequestData sets.
 type RequestData struct {
 	// ClusterID is the cluster that the sender belongs to, sent by replicas of the metadata
 	// log; null if unknown. From version 12, tag 0.
@@ -32,11 +32,12 @@ type RequestData struct {
 	MaxBytes int32 `kafka:"MaxBytes 3+ = 2147483647 ignorable"`
 	// IsolationLevel is the consumer's isolation level: 0 reads up to HighWatermark, 1 up to
 	// LastStableOffset; with 1, the consumer must drop aborted records itself. From version
-	// 4. See the constants such as [fastcodec.IsolationReadCommitted].
-	IsolationLevel int8 `kafka:"IsolationLevel 4+"`
+	// 4. If it is set, other versions can't be written. See the constants such as
+	// [fastcodec.IsolationReadCommitted].
+	IsolationLevel int8 `kafka:"IsolationLevel 4+ kept IsolationLevel"`
 	// SessionID is the ID of the fetch session to continue, or to close if SessionEpoch is 0
-	// or -1; 0 for none. From version 7.
-	SessionID int32 `kafka:"SessionId 7+"`
+	// or -1; 0 for none. From version 7. If it is set, other versions can't be written.
+	SessionID int32 `kafka:"SessionId 7+ kept SessionID"`
 	// SessionEpoch is the number of this request within its fetch session; 0 asks for a new
 	// session, as after a lost response; -1 closes it or uses none. From version 7, default
 	// -1.
@@ -67,12 +68,11 @@ func NewRequestData() RequestData {
 	}
 }
 
-// AddPartition appends a RequestPartitionData with Kafka's defaults, and a
-// RequestTopicData before it unless the last one is of the same topic. The result is
-// valid until the next call. It keeps the slice topic, so leave that unchanged until x
-// is written. Like append, it uses the spare capacity of an array that you assigned.
-// After AddPartitionOf and until the next Reset, CopyTo or BorrowTo, it finds its topic
-// anywhere in x.
+// AddPartition appends the result of [NewRequestPartitionData], and a RequestTopicData
+// before it unless the last one is of the same topic. The result is valid until the next
+// call. It keeps the slice topic, so leave that unchanged until x is written. Like
+// append, it uses the spare capacity of an array that you assigned. After AddPartitionOf
+// and until the next Reset, CopyTo or BorrowTo, it finds its topic anywhere in x.
 //
 // To set other fields of a topic, append it to Topics just before its partitions:
 // AddPartition fills it if given the same topic and id.
@@ -280,8 +280,8 @@ func (x *RequestData) addTopic() *RequestTopicData {
 	return t
 }
 
-// RequestReplicaStateData is a RequestReplicaState to write. Its zero value has Kafka's
-// defaults except for ReplicaID and ReplicaEpoch, which NewRequestReplicaStateData sets.
+// RequestReplicaStateData is a RequestReplicaState to write. Its zero value lacks the
+// ReplicaID and ReplicaEpoch that NewRequestReplicaStateData sets.
 type RequestReplicaStateData struct {
 	// ReplicaID is the node ID of the follower; -1 for consumers, -2 for debugging. Default
 	// -1.
@@ -301,10 +301,10 @@ func NewRequestReplicaStateData() RequestReplicaStateData {
 	}
 }
 
-// RequestTopicData is a RequestTopic to write. Its zero value has Kafka's defaults.
+// RequestTopicData is a RequestTopic to write. Its zero value equals the result of
+// NewRequestTopicData.
 type RequestTopicData struct {
-	// Topic is the name of the topic. Up to version 12. Later versions have only the topic's
-	// id, so also set TopicID.
+	// Topic is the name of the topic. Up to version 12. Later versions need TopicID.
 	Topic []byte `kafka:"Topic string 0-12 ignorable or TopicID"`
 	// TopicID is the UUID of the topic; a topic that is deleted and created again receives a
 	// new one. From version 13.
@@ -318,9 +318,9 @@ type RequestTopicData struct {
 // NewRequestTopicData returns a RequestTopicData with Kafka's defaults.
 func NewRequestTopicData() RequestTopicData { return RequestTopicData{} }
 
-// RequestPartitionData is a RequestPartition to write. Its zero value has Kafka's
-// defaults except for CurrentLeaderEpoch, LastFetchedEpoch, LogStartOffset,
-// PartitionMaxBytes and HighWatermark, which NewRequestPartitionData sets.
+// RequestPartitionData is a RequestPartition to write. Its zero value lacks the
+// CurrentLeaderEpoch, LastFetchedEpoch, LogStartOffset, PartitionMaxBytes and
+// HighWatermark that NewRequestPartitionData sets.
 type RequestPartitionData struct {
 	// Partition is the number of the partition, counted from 0 within its topic.
 	Partition int32
@@ -350,8 +350,8 @@ type RequestPartitionData struct {
 	UnknownTags []fastcodec.Tag
 }
 
-// NewRequestPartitionData returns a RequestPartitionData with Kafka's defaults. Unlike
-// in Kafka's schema, PartitionMaxBytes is 1048576.
+// NewRequestPartitionData returns a RequestPartitionData with Kafka's defaults, except
+// that PartitionMaxBytes is 1048576.
 func NewRequestPartitionData() RequestPartitionData {
 	return RequestPartitionData{
 		CurrentLeaderEpoch: -1,
@@ -362,11 +362,10 @@ func NewRequestPartitionData() RequestPartitionData {
 	}
 }
 
-// RequestForgottenTopicData is a RequestForgottenTopic to write. Its zero value has
-// Kafka's defaults.
+// RequestForgottenTopicData is a RequestForgottenTopic to write. Its zero value equals
+// the result of NewRequestForgottenTopicData.
 type RequestForgottenTopicData struct {
-	// Topic is the name of the topic. Up to version 12. Later versions have only the topic's
-	// id, so also set TopicID.
+	// Topic is the name of the topic. Up to version 12. Later versions need TopicID.
 	Topic []byte `kafka:"Topic string 7-12 ignorable or TopicID"`
 	// TopicID is the UUID of the topic; a topic that is deleted and created again receives a
 	// new one. From version 13.
@@ -741,9 +740,9 @@ func (x *RequestData) resetMemory() *memoryRequest {
 	return mem
 }
 
-// Reset gives x Kafka's defaults, and forgets the bodies that x borrows from. The arrays
-// that x made are no longer valid; slices that were assigned to it are left alone.
-// [NewRequestData] names the defaults that need care.
+// Reset gives x the values of [NewRequestData], and forgets the bodies that x borrows
+// from. The arrays that x made are no longer valid; slices that were assigned to it are
+// left alone.
 //
 // It keeps the memory of CopyTo, BorrowTo and AddPartition, and leaves room to append to
 // Topics and ForgottenTopicsData. Appending to any other array allocates, unless you use
@@ -847,7 +846,8 @@ func (m *Request) BorrowTo(d *RequestData) {
 
 func (d *RequestData) fill(v *Request, mem *memoryRequest) {
 	d.ClusterID = v.ClusterID()
-	if d.ReplicaID = -1; v.Version() <= 14 {
+	d.ReplicaID = -1
+	if v.Version() <= 14 {
 		d.ReplicaID = v.ReplicaID()
 	}
 	d.ReplicaState.fill(v.ReplicaState(), mem)

@@ -10,13 +10,14 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/generated"
 )
 
-// ResponseData is a Response to write. Its zero value has Kafka's defaults.
+// ResponseData is a Response to write. Its zero value equals the result of
+// NewResponseData.
 type ResponseData struct {
 	// ThrottleTimeMs is the time that the client must wait before its next request, in ms; 0
 	// unless it exceeded a quota. From version 1.
 	ThrottleTimeMs int32 `kafka:"ThrottleTimeMs 1+ ignorable"`
 	// ErrorCode is the error of the request or its session; 0 if there is none. From version
-	// 7.
+	// 7. If it is set, other versions need Topics.Partitions.ErrorCode to be set.
 	ErrorCode fastcodec.ErrorCode `kafka:"ErrorCode 7+ ignorable kept ErrorCode twin Topics.Partitions.ErrorCode"`
 	// SessionID is the ID of the fetch session to use in the next request; 0 if there is
 	// none, so that the next SessionEpoch must be 0 or -1. From version 7.
@@ -36,12 +37,11 @@ type ResponseData struct {
 // NewResponseData returns a ResponseData with Kafka's defaults.
 func NewResponseData() ResponseData { return ResponseData{} }
 
-// AddPartition appends a ResponsePartitionData with Kafka's defaults, and a
-// ResponseTopicData before it unless the last one is of the same topic. The result is
-// valid until the next call. It keeps the slice topic, so leave that unchanged until x
-// is written. Like append, it uses the spare capacity of an array that you assigned.
-// After AddPartitionOf and until the next Reset, CopyTo or BorrowTo, it finds its topic
-// anywhere in x.
+// AddPartition appends the result of [NewResponsePartitionData], and a ResponseTopicData
+// before it unless the last one is of the same topic. The result is valid until the next
+// call. It keeps the slice topic, so leave that unchanged until x is written. Like
+// append, it uses the spare capacity of an array that you assigned. After AddPartitionOf
+// and until the next Reset, CopyTo or BorrowTo, it finds its topic anywhere in x.
 //
 // To set other fields of a topic, append it to Topics just before its partitions:
 // AddPartition fills it if given the same topic and id.
@@ -255,10 +255,10 @@ func (x *ResponseData) addTopic() *ResponseTopicData {
 	return t
 }
 
-// ResponseTopicData is a ResponseTopic to write. Its zero value has Kafka's defaults.
+// ResponseTopicData is a ResponseTopic to write. Its zero value equals the result of
+// NewResponseTopicData.
 type ResponseTopicData struct {
-	// Topic is the name of the topic. Up to version 12. Later versions have only the topic's
-	// id, so also set TopicID.
+	// Topic is the name of the topic. Up to version 12. Later versions need TopicID.
 	Topic []byte `kafka:"Topic string 0-12 ignorable or TopicID"`
 	// TopicID is the UUID of the topic; a topic that is deleted and created again receives a
 	// new one. From version 13.
@@ -272,10 +272,10 @@ type ResponseTopicData struct {
 // NewResponseTopicData returns a ResponseTopicData with Kafka's defaults.
 func NewResponseTopicData() ResponseTopicData { return ResponseTopicData{} }
 
-// ResponsePartitionData is a ResponsePartition to write. Its zero value has Kafka's
-// defaults except for LastStableOffset, LogStartOffset, DivergingEpoch, CurrentLeader,
-// SnapshotID, AbortedTransactions, PreferredReadReplica and Records, which
-// NewResponsePartitionData sets.
+// ResponsePartitionData is a ResponsePartition to write. Its zero value lacks the
+// LastStableOffset, LogStartOffset, DivergingEpoch, CurrentLeader, SnapshotID,
+// AbortedTransactions, PreferredReadReplica and Records that NewResponsePartitionData
+// sets.
 type ResponsePartitionData struct {
 	// Partition is the number of the partition, counted from 0 within its topic. Kafka's
 	// PartitionIndex.
@@ -314,7 +314,8 @@ type ResponsePartitionData struct {
 	UnknownTags []fastcodec.Tag
 }
 
-// NewResponsePartitionData returns a ResponsePartitionData with Kafka's defaults.
+// NewResponsePartitionData returns a ResponsePartitionData with Kafka's defaults, except
+// that Records is empty.
 func NewResponsePartitionData() ResponsePartitionData {
 	return ResponsePartitionData{
 		LastStableOffset:     -1,
@@ -341,9 +342,8 @@ func (x *ResponsePartitionData) BorrowRecords(batches [][]byte) {
 	x.Records = encode.Join(batches)
 }
 
-// ResponseDivergingEpochData is a ResponseDivergingEpoch to write. Its zero value has
-// Kafka's defaults except for Epoch and EndOffset, which NewResponseDivergingEpochData
-// sets.
+// ResponseDivergingEpochData is a ResponseDivergingEpoch to write. Its zero value lacks
+// the Epoch and EndOffset that NewResponseDivergingEpochData sets.
 type ResponseDivergingEpochData struct {
 	// Epoch is the epoch that ends at EndOffset, at most LastFetchedEpoch; -1 if no
 	// difference was found. Default -1.
@@ -364,9 +364,8 @@ func NewResponseDivergingEpochData() ResponseDivergingEpochData {
 	}
 }
 
-// ResponseCurrentLeaderData is a ResponseCurrentLeader to write. Its zero value has
-// Kafka's defaults except for LeaderID and LeaderEpoch, which
-// NewResponseCurrentLeaderData sets.
+// ResponseCurrentLeaderData is a ResponseCurrentLeader to write. Its zero value lacks
+// the LeaderID and LeaderEpoch that NewResponseCurrentLeaderData sets.
 type ResponseCurrentLeaderData struct {
 	// LeaderID is the node that leads the partition; -1 if there is none or it is unknown.
 	// Default -1.
@@ -387,8 +386,8 @@ func NewResponseCurrentLeaderData() ResponseCurrentLeaderData {
 	}
 }
 
-// ResponseSnapshotIDData is a ResponseSnapshotID to write. Its zero value has Kafka's
-// defaults except for EndOffset and Epoch, which NewResponseSnapshotIDData sets.
+// ResponseSnapshotIDData is a ResponseSnapshotID to write. Its zero value lacks the
+// EndOffset and Epoch that NewResponseSnapshotIDData sets.
 type ResponseSnapshotIDData struct {
 	// EndOffset is the offset after the last record that the snapshot covers; -1 for no
 	// snapshot. Default -1.
@@ -409,7 +408,7 @@ func NewResponseSnapshotIDData() ResponseSnapshotIDData {
 }
 
 // ResponseAbortedTransactionData is a ResponseAbortedTransaction to write. Its zero
-// value has Kafka's defaults.
+// value equals the result of NewResponseAbortedTransactionData.
 type ResponseAbortedTransactionData struct {
 	// ProducerID is the producer whose records the consumer must skip, from FirstOffset to
 	// its next abort marker.
@@ -426,8 +425,8 @@ func NewResponseAbortedTransactionData() ResponseAbortedTransactionData {
 	return ResponseAbortedTransactionData{}
 }
 
-// ResponseNodeEndpointData is a ResponseNodeEndpoint to write. Its zero value has
-// Kafka's defaults.
+// ResponseNodeEndpointData is a ResponseNodeEndpoint to write. Its zero value equals the
+// result of NewResponseNodeEndpointData.
 type ResponseNodeEndpointData struct {
 	// NodeID is the ID of the node (node.id).
 	NodeID int32 `kafka:"NodeId"`
@@ -805,8 +804,9 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 	return mem
 }
 
-// Reset gives x Kafka's defaults, and forgets the bodies that x borrows from. The arrays
-// that x made are no longer valid; slices that were assigned to it are left alone.
+// Reset gives x the values of [NewResponseData], and forgets the bodies that x borrows
+// from. The arrays that x made are no longer valid; slices that were assigned to it are
+// left alone.
 //
 // It keeps the memory of CopyTo, BorrowTo and AddPartition, and leaves room to append to
 // Topics and NodeEndpoints. Appending to any other array allocates, unless you use

@@ -10,7 +10,8 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/generated"
 )
 
-// ResponseData is a Response to write. Its zero value has Kafka's defaults.
+// ResponseData is a Response to write. Its zero value equals the result of
+// NewResponseData.
 type ResponseData struct {
 	// ThrottleTimeMs is the time that the client must wait before its next request, in ms; 0
 	// unless it exceeded a quota.
@@ -32,12 +33,11 @@ type ResponseData struct {
 // NewResponseData returns a ResponseData with Kafka's defaults.
 func NewResponseData() ResponseData { return ResponseData{} }
 
-// AddPartition appends a ResponsePartitionData with Kafka's defaults, and a
-// ResponseTopicData before it unless the last one is of the same topic. The result is
-// valid until the next call. It keeps the slice topic, so leave that unchanged until x
-// is written. Like append, it uses the spare capacity of an array that you assigned.
-// After AddPartitionOf and until the next Reset, CopyTo or BorrowTo, it finds its topic
-// anywhere in x.
+// AddPartition appends the result of [NewResponsePartitionData], and a ResponseTopicData
+// before it unless the last one is of the same topic. The result is valid until the next
+// call. It keeps the slice topic, so leave that unchanged until x is written. Like
+// append, it uses the spare capacity of an array that you assigned. After AddPartitionOf
+// and until the next Reset, CopyTo or BorrowTo, it finds its topic anywhere in x.
 //
 // To set other fields of a topic, append it to Topics just before its partitions:
 // AddPartition fills it if given the same topic.
@@ -236,7 +236,8 @@ func (x *ResponseData) addTopic() *ResponseTopicData {
 	return t
 }
 
-// ResponseTopicData is a ResponseTopic to write. Its zero value has Kafka's defaults.
+// ResponseTopicData is a ResponseTopic to write. Its zero value equals the result of
+// NewResponseTopicData.
 type ResponseTopicData struct {
 	// Topic is the name of the topic. Kafka's Name.
 	Topic []byte `kafka:"Name string"`
@@ -249,8 +250,8 @@ type ResponseTopicData struct {
 // NewResponseTopicData returns a ResponseTopicData with Kafka's defaults.
 func NewResponseTopicData() ResponseTopicData { return ResponseTopicData{} }
 
-// ResponsePartitionData is a ResponsePartition to write. Its zero value has Kafka's
-// defaults.
+// ResponsePartitionData is a ResponsePartition to write. Its zero value equals the
+// result of NewResponsePartitionData.
 type ResponsePartitionData struct {
 	// Partition is the number of the partition, counted from 0 within its topic. Kafka's
 	// Index.
@@ -290,8 +291,8 @@ func (x *ResponsePartitionData) BorrowRecords(batches [][]byte) {
 	x.UnalignedRecords = encode.Join(batches)
 }
 
-// ResponseSnapshotIDData is a ResponseSnapshotID to write. Its zero value has Kafka's
-// defaults.
+// ResponseSnapshotIDData is a ResponseSnapshotID to write. Its zero value equals the
+// result of NewResponseSnapshotIDData.
 type ResponseSnapshotIDData struct {
 	// EndOffset is the offset after the last record that the snapshot covers.
 	EndOffset int64
@@ -304,8 +305,8 @@ type ResponseSnapshotIDData struct {
 // NewResponseSnapshotIDData returns a ResponseSnapshotIDData with Kafka's defaults.
 func NewResponseSnapshotIDData() ResponseSnapshotIDData { return ResponseSnapshotIDData{} }
 
-// ResponseCurrentLeaderData is a ResponseCurrentLeader to write. Its zero value has
-// Kafka's defaults.
+// ResponseCurrentLeaderData is a ResponseCurrentLeader to write. Its zero value equals
+// the result of NewResponseCurrentLeaderData.
 type ResponseCurrentLeaderData struct {
 	// LeaderID is the node ID of the quorum's leader; -1 if the responding controller knows
 	// none.
@@ -320,8 +321,8 @@ type ResponseCurrentLeaderData struct {
 // defaults.
 func NewResponseCurrentLeaderData() ResponseCurrentLeaderData { return ResponseCurrentLeaderData{} }
 
-// ResponseNodeEndpointData is a ResponseNodeEndpoint to write. Its zero value has
-// Kafka's defaults.
+// ResponseNodeEndpointData is a ResponseNodeEndpoint to write. Its zero value equals the
+// result of NewResponseNodeEndpointData.
 type ResponseNodeEndpointData struct {
 	// NodeID is the ID of the node (node.id).
 	NodeID int32 `kafka:"NodeId"`
@@ -513,8 +514,9 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 	return mem
 }
 
-// Reset gives x Kafka's defaults, and forgets the bodies that x borrows from. The arrays
-// that x made are no longer valid; slices that were assigned to it are left alone.
+// Reset gives x the values of [NewResponseData], and forgets the bodies that x borrows
+// from. The arrays that x made are no longer valid; slices that were assigned to it are
+// left alone.
 //
 // It keeps the memory of CopyTo, BorrowTo and AddPartition, and leaves room to append to
 // Topics and NodeEndpoints. Appending to any other array allocates, unless you use

@@ -10,8 +10,8 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/generated"
 )
 
-// RequestData is a Request to write. Its zero value has Kafka's defaults except for
-// ProducerID and ProducerEpoch, which NewRequestData sets.
+// RequestData is a Request to write. Its zero value lacks the ProducerID and
+// ProducerEpoch that NewRequestData sets.
 type RequestData struct {
 	// TransactionalID is the transactional.id of the producer; null if it uses no
 	// transactions.
@@ -37,7 +37,7 @@ type RequestData struct {
 	mem []memoryRequest // see encode.Hidden
 }
 
-// NewRequestData returns a RequestData with Kafka's defaults. Unlike in Kafka's schema,
+// NewRequestData returns a RequestData with Kafka's defaults, except that
 // TransactionalID is nil. Where you have no value of your own, set TransactionTimeoutMs
 // to 60000.
 func NewRequestData() RequestData {
@@ -139,9 +139,9 @@ func (x *RequestData) resetMemory() *memoryRequest {
 	return mem
 }
 
-// Reset gives x Kafka's defaults, and forgets the bodies that x borrows from. The arrays
-// that x made are no longer valid; slices that were assigned to it are left alone.
-// [NewRequestData] names the defaults that need care.
+// Reset gives x the values of [NewRequestData], and forgets the bodies that x borrows
+// from. The arrays that x made are no longer valid; slices that were assigned to it are
+// left alone.
 //
 // It keeps the memory of CopyTo and BorrowTo.
 //

@@ -61,7 +61,8 @@ func (m *Request) GroupID() []byte { return m.c.Bytes(m.s[0], m.s[1]) }
 func (m *Request) SessionTimeoutMs() int32 { return m.c.Int32(m.s[1]) }
 
 // RebalanceTimeoutMs is the time that the member may need to rejoin during a rebalance,
-// in ms; version 0 uses SessionTimeoutMs instead. From version 1, default -1.
+// in ms; version 0 uses SessionTimeoutMs instead. From version 1, default -1. At other
+// versions, it returns SessionTimeoutMs.
 func (m *Request) RebalanceTimeoutMs() int32 {
 	if m.c.Version < 1 {
 		return m.SessionTimeoutMs()
@@ -118,9 +119,9 @@ func (m *Request) Trailing() []byte { return m.c.Trailing() }
 // SetStrict sets whether Parse refuses trailing bytes, with fastcodec.ErrTrailing.
 func (m *Request) SetStrict(strict bool) { m.c.Strict = strict }
 
-// SetIndexLimit replaces the default bound of Parse: see [fastcodec.ErrIndexLimit]. A
-// body may then have n small elements, and an index of n words of 4 bytes. 0 restores
-// the default.
+// SetIndexLimit replaces the default bound of Parse, which [fastcodec.ErrIndexLimit]
+// describes. To accept any body of up to k elements, pass 40*(k+1). 0 restores the
+// default. See [fastcodec.Message] for the memory that n allows.
 func (m *Request) SetIndexLimit(n int) { m.c.SetLimit(n) }
 
 // RequestProtocol is an assignment strategy, with the member's data for it. It is

@@ -10,8 +10,8 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/generated"
 )
 
-// RequestData is a Request to write. Its zero value has Kafka's defaults except for
-// RebalanceTimeoutMs, which NewRequestData sets.
+// RequestData is a Request to write. Its zero value lacks the RebalanceTimeoutMs that
+// NewRequestData sets.
 type RequestData struct {
 	// GroupID is the ID of the group (group.id).
 	GroupID []byte `kafka:"GroupId string"`
@@ -41,13 +41,13 @@ type RequestData struct {
 	mem []memoryRequest // see encode.Hidden
 }
 
-// NewRequestData returns a RequestData with Kafka's defaults. Unlike in Kafka's schema,
+// NewRequestData returns a RequestData with Kafka's defaults, except that
 // RebalanceTimeoutMs is 300000. Where you have no value of your own, set
 // SessionTimeoutMs to 45000.
 func NewRequestData() RequestData { return RequestData{RebalanceTimeoutMs: 300000} }
 
-// RequestProtocolData is a RequestProtocol to write. Its zero value has Kafka's
-// defaults.
+// RequestProtocolData is a RequestProtocol to write. Its zero value equals the result of
+// NewRequestProtocolData.
 type RequestProtocolData struct {
 	// Name is the name of the strategy, such as range or cooperative-sticky.
 	Name []byte `kafka:"Name string"`
@@ -195,9 +195,9 @@ func (x *RequestData) resetMemory() *memoryRequest {
 	return mem
 }
 
-// Reset gives x Kafka's defaults, and forgets the bodies that x borrows from. The arrays
-// that x made are no longer valid; slices that were assigned to it are left alone.
-// [NewRequestData] names the defaults that need care.
+// Reset gives x the values of [NewRequestData], and forgets the bodies that x borrows
+// from. The arrays that x made are no longer valid; slices that were assigned to it are
+// left alone.
 //
 // It keeps the memory of CopyTo and BorrowTo, and leaves room to append to Protocols.
 //

@@ -10,8 +10,8 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/generated"
 )
 
-// RequestData is a Request to write. Its zero value has Kafka's defaults except for
-// BrokerEpoch, which NewRequestData sets.
+// RequestData is a Request to write. Its zero value lacks the BrokerEpoch that
+// NewRequestData sets.
 type RequestData struct {
 	// ControllerID is the node ID of the controller.
 	ControllerID int32 `kafka:"ControllerId"`
@@ -43,8 +43,8 @@ type RequestData struct {
 // NewRequestData returns a RequestData with Kafka's defaults.
 func NewRequestData() RequestData { return RequestData{BrokerEpoch: -1} }
 
-// RequestPartitionStateData is a RequestPartitionState to write. Its zero value has
-// Kafka's defaults.
+// RequestPartitionStateData is a RequestPartitionState to write. Its zero value equals
+// the result of NewRequestPartitionStateData.
 type RequestPartitionStateData struct {
 	// Topic is the name of the topic. Kafka's TopicName, up to version 1.
 	Topic []byte `kafka:"TopicName string 0-1 ignorable"`
@@ -82,8 +82,8 @@ type RequestPartitionStateData struct {
 // defaults.
 func NewRequestPartitionStateData() RequestPartitionStateData { return RequestPartitionStateData{} }
 
-// RequestTopicStateData is a RequestTopicState to write. Its zero value has Kafka's
-// defaults.
+// RequestTopicStateData is a RequestTopicState to write. Its zero value equals the
+// result of NewRequestTopicStateData.
 type RequestTopicStateData struct {
 	// Topic is the name of the topic. Kafka's TopicName.
 	Topic []byte `kafka:"TopicName string"`
@@ -99,8 +99,8 @@ type RequestTopicStateData struct {
 // NewRequestTopicStateData returns a RequestTopicStateData with Kafka's defaults.
 func NewRequestTopicStateData() RequestTopicStateData { return RequestTopicStateData{} }
 
-// RequestLiveLeaderData is a RequestLiveLeader to write. Its zero value has Kafka's
-// defaults.
+// RequestLiveLeaderData is a RequestLiveLeader to write. Its zero value equals the
+// result of NewRequestLiveLeaderData.
 type RequestLiveLeaderData struct {
 	// BrokerID is the ID of the broker (broker.id).
 	BrokerID int32 `kafka:"BrokerId"`
@@ -466,8 +466,9 @@ func (x *RequestData) resetMemory() *memoryRequest {
 	return mem
 }
 
-// Reset gives x Kafka's defaults, and forgets the bodies that x borrows from. The arrays
-// that x made are no longer valid; slices that were assigned to it are left alone.
+// Reset gives x the values of [NewRequestData], and forgets the bodies that x borrows
+// from. The arrays that x made are no longer valid; slices that were assigned to it are
+// left alone.
 //
 // It keeps the memory of CopyTo and BorrowTo, and leaves room to append to
 // UngroupedPartitionStates, TopicStates and LiveLeaders. Appending to any other array

@@ -10,7 +10,8 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/generated"
 )
 
-// ResponseData is a Response to write. Its zero value has Kafka's defaults.
+// ResponseData is a Response to write. Its zero value equals the result of
+// NewResponseData.
 type ResponseData struct {
 	// ErrorCode is the error, or 0; after an error, other fields might hold just their
 	// defaults.
@@ -29,8 +30,8 @@ type ResponseData struct {
 // NewResponseData returns a ResponseData with Kafka's defaults.
 func NewResponseData() ResponseData { return ResponseData{} }
 
-// ResponsePartitionErrorData is a ResponsePartitionError to write. Its zero value has
-// Kafka's defaults.
+// ResponsePartitionErrorData is a ResponsePartitionError to write. Its zero value equals
+// the result of NewResponsePartitionErrorData.
 type ResponsePartitionErrorData struct {
 	// Topic is the name of the topic; empty from version 5, which has only the topic's id:
 	// look the name up with fastcodec.TopicNames. Kafka's TopicName, up to version 4.
@@ -49,7 +50,8 @@ type ResponsePartitionErrorData struct {
 // defaults.
 func NewResponsePartitionErrorData() ResponsePartitionErrorData { return ResponsePartitionErrorData{} }
 
-// ResponseTopicData is a ResponseTopic to write. Its zero value has Kafka's defaults.
+// ResponseTopicData is a ResponseTopic to write. Its zero value equals the result of
+// NewResponseTopicData.
 type ResponseTopicData struct {
 	// TopicID is the UUID of the topic; a topic that is deleted and created again receives a
 	// new one.
@@ -199,8 +201,9 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 	return mem
 }
 
-// Reset gives x Kafka's defaults, and forgets the bodies that x borrows from. The arrays
-// that x made are no longer valid; slices that were assigned to it are left alone.
+// Reset gives x the values of [NewResponseData], and forgets the bodies that x borrows
+// from. The arrays that x made are no longer valid; slices that were assigned to it are
+// left alone.
 //
 // It keeps the memory of CopyTo and BorrowTo, and leaves room to append to
 // PartitionErrors and Topics. Appending to any other array allocates, unless you use

@@ -10,7 +10,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/generated"
 )
 
-// RequestData is a Request to write. Its zero value has Kafka's defaults.
+// RequestData is a Request to write. Its zero value equals the result of NewRequestData.
 type RequestData struct {
 	// GroupID is the ID of the group (group.id).
 	GroupID []byte `kafka:"GroupId string"`
@@ -27,7 +27,8 @@ type RequestData struct {
 // NewRequestData returns a RequestData with Kafka's defaults.
 func NewRequestData() RequestData { return RequestData{} }
 
-// RequestMemberData is a RequestMember to write. Its zero value has Kafka's defaults.
+// RequestMemberData is a RequestMember to write. Its zero value equals the result of
+// NewRequestMemberData.
 type RequestMemberData struct {
 	// MemberID is the ID of the member; empty to identify a static member by its
 	// group.instance.id.
@@ -183,8 +184,9 @@ func (x *RequestData) resetMemory() *memoryRequest {
 	return mem
 }
 
-// Reset gives x Kafka's defaults, and forgets the bodies that x borrows from. The arrays
-// that x made are no longer valid; slices that were assigned to it are left alone.
+// Reset gives x the values of [NewRequestData], and forgets the bodies that x borrows
+// from. The arrays that x made are no longer valid; slices that were assigned to it are
+// left alone.
 //
 // It keeps the memory of CopyTo and BorrowTo, and leaves room to append to Members.
 //

@@ -8,7 +8,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/generated"
 )
 
-// RequestData is a Request to write. Its zero value has Kafka's defaults.
+// RequestData is a Request to write. Its zero value equals the result of NewRequestData.
 type RequestData struct {
 	// ResourceTypes are the types to list: 2 topic, 4 broker, 8 broker logger, 16 client
 	// metrics, 32 group; empty for all. Version 1 only. See the constants such as
@@ -83,8 +83,9 @@ func (x *RequestData) resetMemory() *memoryRequest {
 	return mem
 }
 
-// Reset gives x Kafka's defaults, and forgets the bodies that x borrows from. The arrays
-// that x made are no longer valid; slices that were assigned to it are left alone.
+// Reset gives x the values of [NewRequestData], and forgets the bodies that x borrows
+// from. The arrays that x made are no longer valid; slices that were assigned to it are
+// left alone.
 //
 // It keeps the memory of CopyTo and BorrowTo, and leaves room to append to
 // ResourceTypes.

@@ -10,7 +10,8 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/generated"
 )
 
-// ResponseData is a Response to write. Its zero value has Kafka's defaults.
+// ResponseData is a Response to write. Its zero value equals the result of
+// NewResponseData.
 type ResponseData struct {
 	// ThrottleTimeMs is the time that the client must wait before its next request, in ms; 0
 	// unless it exceeded a quota.
@@ -30,16 +31,16 @@ type ResponseData struct {
 // NewResponseData returns a ResponseData with Kafka's defaults.
 func NewResponseData() ResponseData { return ResponseData{} }
 
-// ResponseConfigResourceData is a ResponseConfigResource to write. Its zero value has
-// Kafka's defaults except for ResourceType, which NewResponseConfigResourceData sets.
+// ResponseConfigResourceData is a ResponseConfigResource to write. Its zero value lacks
+// the ResourceType that NewResponseConfigResourceData sets.
 type ResponseConfigResourceData struct {
 	// ResourceName is the name of the topic, group or client metrics subscription, or the ID
 	// of the broker.
 	ResourceName []byte `kafka:"ResourceName string"`
 	// ResourceType is the type of the resource: 2 topic, 4 broker, 8 broker logger, 16
-	// client metrics, 32 group. Version 1 only, default 16. See the constants such as
-	// [fastcodec.ConfigResourceTopic].
-	ResourceType int8 `kafka:"ResourceType 1+ = 16 zero-ignorable"`
+	// client metrics, 32 group. Version 1 only, default 16. If it is set, other versions
+	// can't be written. See the constants such as [fastcodec.ConfigResourceTopic].
+	ResourceType int8 `kafka:"ResourceType 1+ = 16 spare 0 kept ResourceType"`
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
 }
@@ -150,8 +151,9 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 	return mem
 }
 
-// Reset gives x Kafka's defaults, and forgets the bodies that x borrows from. The arrays
-// that x made are no longer valid; slices that were assigned to it are left alone.
+// Reset gives x the values of [NewResponseData], and forgets the bodies that x borrows
+// from. The arrays that x made are no longer valid; slices that were assigned to it are
+// left alone.
 //
 // It keeps the memory of CopyTo and BorrowTo, and leaves room to append to
 // ConfigResources.

@@ -10,8 +10,8 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/generated"
 )
 
-// ResponseData is a Response to write. Its zero value has Kafka's defaults except for
-// ControllerID and ClusterAuthorizedOperations, which NewResponseData sets.
+// ResponseData is a Response to write. Its zero value lacks the ControllerID and
+// ClusterAuthorizedOperations that NewResponseData sets.
 type ResponseData struct {
 	// ThrottleTimeMs is the time that the client must wait before its next request, in ms; 0
 	// unless it exceeded a quota. From version 3.
@@ -30,7 +30,8 @@ type ResponseData struct {
 	// Versions 8 to 10, default -2147483648.
 	ClusterAuthorizedOperations int32 `kafka:"ClusterAuthorizedOperations 8-10 = -2147483648"`
 	// ErrorCode is the error that affects the whole request; 0 if there is none;
-	// REBOOTSTRAP_REQUIRED tells the client to bootstrap again. Version 13 only.
+	// REBOOTSTRAP_REQUIRED tells the client to bootstrap again. Version 13 only. If it is
+	// set, other versions need Topics.ErrorCode to be set.
 	ErrorCode fastcodec.ErrorCode `kafka:"ErrorCode 13+ ignorable kept ErrorCode twin Topics.ErrorCode"`
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
@@ -46,12 +47,11 @@ func NewResponseData() ResponseData {
 	}
 }
 
-// AddPartition appends a ResponsePartitionData with Kafka's defaults, and a
-// ResponseTopicData before it unless the last one is of the same topic. The result is
-// valid until the next call. It keeps the slice topic, so leave that unchanged until x
-// is written. Like append, it uses the spare capacity of an array that you assigned.
-// After AddPartitionOf and until the next Reset, CopyTo or BorrowTo, it finds its topic
-// anywhere in x.
+// AddPartition appends the result of [NewResponsePartitionData], and a ResponseTopicData
+// before it unless the last one is of the same topic. The result is valid until the next
+// call. It keeps the slice topic, so leave that unchanged until x is written. Like
+// append, it uses the spare capacity of an array that you assigned. After AddPartitionOf
+// and until the next Reset, CopyTo or BorrowTo, it finds its topic anywhere in x.
 //
 // To set other fields of a topic, append it to Topics just before its partitions:
 // AddPartition fills it if given the same topic and id.
@@ -266,7 +266,8 @@ func (x *ResponseData) addTopic() *ResponseTopicData {
 	return t
 }
 
-// ResponseBrokerData is a ResponseBroker to write. Its zero value has Kafka's defaults.
+// ResponseBrokerData is a ResponseBroker to write. Its zero value equals the result of
+// NewResponseBrokerData.
 type ResponseBrokerData struct {
 	// NodeID is the ID of the node (node.id).
 	NodeID int32 `kafka:"NodeId"`
@@ -283,8 +284,8 @@ type ResponseBrokerData struct {
 // NewResponseBrokerData returns a ResponseBrokerData with Kafka's defaults.
 func NewResponseBrokerData() ResponseBrokerData { return ResponseBrokerData{} }
 
-// ResponseTopicData is a ResponseTopic to write. Its zero value has Kafka's defaults
-// except for Topic and TopicAuthorizedOperations, which NewResponseTopicData sets.
+// ResponseTopicData is a ResponseTopic to write. Its zero value lacks the Topic and
+// TopicAuthorizedOperations that NewResponseTopicData sets.
 type ResponseTopicData struct {
 	// ErrorCode is the error, or 0; after an error, other fields might hold just their
 	// defaults.
@@ -316,8 +317,8 @@ func NewResponseTopicData() ResponseTopicData {
 	}
 }
 
-// ResponsePartitionData is a ResponsePartition to write. Its zero value has Kafka's
-// defaults except for LeaderEpoch, which NewResponsePartitionData sets.
+// ResponsePartitionData is a ResponsePartition to write. Its zero value lacks the
+// LeaderEpoch that NewResponsePartitionData sets.
 type ResponsePartitionData struct {
 	// ErrorCode is the error, or 0; after an error, other fields might hold just their
 	// defaults.
@@ -657,8 +658,9 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 	return mem
 }
 
-// Reset gives x Kafka's defaults, and forgets the bodies that x borrows from. The arrays
-// that x made are no longer valid; slices that were assigned to it are left alone.
+// Reset gives x the values of [NewResponseData], and forgets the bodies that x borrows
+// from. The arrays that x made are no longer valid; slices that were assigned to it are
+// left alone.
 //
 // It keeps the memory of CopyTo, BorrowTo and AddPartition, and leaves room to append to
 // Brokers and Topics. Appending to any other array allocates, unless you use

@@ -10,15 +10,15 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/generated"
 )
 
-// RequestData is a Request to write. Its zero value has Kafka's defaults except for
-// GenerationIDOrMemberEpoch and RetentionTimeMs, which NewRequestData sets.
+// RequestData is a Request to write. Its zero value lacks the GenerationIDOrMemberEpoch
+// and RetentionTimeMs that NewRequestData sets.
 type RequestData struct {
 	// GroupID is the ID of the group (group.id).
 	GroupID []byte `kafka:"GroupId string"`
 	// GenerationIDOrMemberEpoch is the generation of a classic member, or from version 9 a
 	// member's epoch; -1 for a non-member, which can commit only while the group is empty.
-	// From version 1, default -1.
-	GenerationIDOrMemberEpoch int32 `kafka:"GenerationIdOrMemberEpoch 1+ = -1 zero-ignorable"`
+	// From version 1, default -1. If it is set, other versions can't be written.
+	GenerationIDOrMemberEpoch int32 `kafka:"GenerationIdOrMemberEpoch 1+ = -1 spare 0 kept GenerationIDOrMemberEpoch"`
 	// MemberID is the ID of the member that commits; a non-member can leave it empty. From
 	// version 1.
 	MemberID []byte `kafka:"MemberId string 1+ ignorable"`
@@ -26,8 +26,9 @@ type RequestData struct {
 	// over a restart; null if it has none. From version 7.
 	GroupInstanceID []byte `kafka:"GroupInstanceId string 7+ null = null"`
 	// RetentionTimeMs is the time after which the offsets can expire, in ms; -1 for the
-	// broker's default. Versions 2 to 4, default -1.
-	RetentionTimeMs int64 `kafka:"RetentionTimeMs 2-4 = -1 zero-ignorable"`
+	// broker's default. Versions 2 to 4, default -1. If it is set, other versions can't be
+	// written.
+	RetentionTimeMs int64 `kafka:"RetentionTimeMs 2-4 = -1 spare 0 kept RetentionTimeMs"`
 	// Topics are the topics, with the offsets to store.
 	Topics []RequestTopicData
 	// UnknownTags are tagged fields that the schema lacks.
@@ -44,12 +45,11 @@ func NewRequestData() RequestData {
 	}
 }
 
-// AddPartition appends a RequestPartitionData with Kafka's defaults, and a
-// RequestTopicData before it unless the last one is of the same topic. The result is
-// valid until the next call. It keeps the slice topic, so leave that unchanged until x
-// is written. Like append, it uses the spare capacity of an array that you assigned.
-// After AddPartitionOf and until the next Reset, CopyTo or BorrowTo, it finds its topic
-// anywhere in x.
+// AddPartition appends the result of [NewRequestPartitionData], and a RequestTopicData
+// before it unless the last one is of the same topic. The result is valid until the next
+// call. It keeps the slice topic, so leave that unchanged until x is written. Like
+// append, it uses the spare capacity of an array that you assigned. After AddPartitionOf
+// and until the next Reset, CopyTo or BorrowTo, it finds its topic anywhere in x.
 //
 // To set other fields of a topic, append it to Topics just before its partitions:
 // AddPartition fills it if given the same topic and id.
@@ -255,10 +255,11 @@ func (x *RequestData) addTopic() *RequestTopicData {
 	return t
 }
 
-// RequestTopicData is a RequestTopic to write. Its zero value has Kafka's defaults.
+// RequestTopicData is a RequestTopic to write. Its zero value equals the result of
+// NewRequestTopicData.
 type RequestTopicData struct {
-	// Topic is the name of the topic. Kafka's Name, up to version 9. Later versions have
-	// only the topic's id, so also set TopicID.
+	// Topic is the name of the topic. Kafka's Name, up to version 9. Later versions need
+	// TopicID.
 	Topic []byte `kafka:"Name string 0-9 ignorable or TopicID"`
 	// TopicID is the UUID of the topic; a topic that is deleted and created again receives a
 	// new one. Version 10 only.
@@ -272,8 +273,8 @@ type RequestTopicData struct {
 // NewRequestTopicData returns a RequestTopicData with Kafka's defaults.
 func NewRequestTopicData() RequestTopicData { return RequestTopicData{} }
 
-// RequestPartitionData is a RequestPartition to write. Its zero value has Kafka's
-// defaults except for CommittedLeaderEpoch, CommitTimestamp and CommittedMetadata, which
+// RequestPartitionData is a RequestPartition to write. Its zero value lacks the
+// CommittedLeaderEpoch, CommitTimestamp and CommittedMetadata that
 // NewRequestPartitionData sets.
 type RequestPartitionData struct {
 	// Partition is the number of the partition, counted from 0 within its topic. Kafka's
@@ -499,8 +500,9 @@ func (x *RequestData) resetMemory() *memoryRequest {
 	return mem
 }
 
-// Reset gives x Kafka's defaults, and forgets the bodies that x borrows from. The arrays
-// that x made are no longer valid; slices that were assigned to it are left alone.
+// Reset gives x the values of [NewRequestData], and forgets the bodies that x borrows
+// from. The arrays that x made are no longer valid; slices that were assigned to it are
+// left alone.
 //
 // It keeps the memory of CopyTo, BorrowTo and AddPartition, and leaves room to append to
 // Topics. Appending to any other array allocates, unless you use arena.Append.

@@ -10,14 +10,14 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/generated"
 )
 
-// RequestData is a Request to write. Its zero value has Kafka's defaults except for
-// Topics, which NewRequestData sets.
+// RequestData is a Request to write. Its zero value lacks the Topics that NewRequestData
+// sets.
 type RequestData struct {
 	// GroupID is the group to read the offsets of. Up to version 7.
 	GroupID []byte `kafka:"GroupId string 0-7"`
 	// Topics are the topics, with the partitions to return; null for all that have an offset
 	// and that the client may describe. Up to version 7, can be null from version 2.
-	Topics []RequestTopicData `kafka:"Topics 0-7 null 2-7 kept Topics twin Groups not-nil 0-1"`
+	Topics []RequestTopicData `kafka:"Topics 0-7 null 2-7 spare null kept Topics twin Groups not-nil 0-1"`
 	// Groups are the groups to read the offsets of. From version 8.
 	Groups []RequestGroupData `kafka:"Groups 8+"`
 	// RequireStable reports whether to return an error while a transaction is about to
@@ -30,13 +30,14 @@ type RequestData struct {
 }
 
 // NewRequestData returns a RequestData with Kafka's defaults. Topics is empty, which
-// selects none; nil selects all. It can be null only in versions 2 to 7.
+// selects none; nil selects all. Nil needs versions 2 to 7.
 func NewRequestData() RequestData { return RequestData{Topics: []RequestTopicData{}} }
 
-// RequestTopicData is a RequestTopic to write. Its zero value has Kafka's defaults.
+// RequestTopicData is a RequestTopic to write. Its zero value equals the result of
+// NewRequestTopicData.
 type RequestTopicData struct {
-	// Topic is the name of the topic. Kafka's Name, up to version 9. Later versions have
-	// only the topic's id, so also set TopicID.
+	// Topic is the name of the topic. Kafka's Name, up to version 9. Later versions need
+	// TopicID.
 	Topic []byte `kafka:"Name string 0-9 ignorable or TopicID"`
 	// TopicID is the UUID of the topic; a topic that is deleted and created again receives a
 	// new one. Version 10 only.
@@ -50,8 +51,8 @@ type RequestTopicData struct {
 // NewRequestTopicData returns a RequestTopicData with Kafka's defaults.
 func NewRequestTopicData() RequestTopicData { return RequestTopicData{} }
 
-// RequestGroupData is a RequestGroup to write. Its zero value has Kafka's defaults
-// except for MemberEpoch and Topics, which NewRequestGroupData sets.
+// RequestGroupData is a RequestGroup to write. Its zero value lacks the MemberEpoch and
+// Topics that NewRequestGroupData sets.
 type RequestGroupData struct {
 	// GroupID is the ID of the group (group.id).
 	GroupID []byte `kafka:"GroupId string"`
@@ -101,10 +102,11 @@ func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 	if version >= 0 && version <= 10 && !e.Failed {
 		dst := dst
 		if e.Version > 7 && len(x.GroupID) > 0 ||
+			e.Version > 7 && len(x.Topics) > 0 ||
 			e.Version < 8 && len(x.Groups) > 0 ||
 			e.Version < 7 && x.RequireStable ||
 			e.Version <= 1 && x.Topics == nil ||
-			e.Version > 7 && (len(x.Topics) > 0 || x.Topics == nil && !(len(x.Groups) > 0)) {
+			e.Version > 7 && (x.Topics == nil || len(x.Topics) > 0) && !(len(x.Groups) > 0) {
 			e.Failed = true
 		}
 		if f0, n := x.GroupID, len(dst)+70; uint(n) <= uint(cap(dst)) && e.Version <= 5 && len(f0) <= 64 && len(x.Topics) < 127 {
@@ -259,9 +261,9 @@ func (x *RequestData) resetMemory() *memoryRequest {
 	return mem
 }
 
-// Reset gives x Kafka's defaults, and forgets the bodies that x borrows from. The arrays
-// that x made are no longer valid; slices that were assigned to it are left alone.
-// [NewRequestData] names the defaults that need care.
+// Reset gives x the values of [NewRequestData], and forgets the bodies that x borrows
+// from. The arrays that x made are no longer valid; slices that were assigned to it are
+// left alone.
 //
 // It keeps the memory of CopyTo and BorrowTo, and leaves room to append to Topics and
 // Groups. Appending to any other array allocates, unless you use arena.Append.

@@ -10,7 +10,8 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/generated"
 )
 
-// ResponseData is a Response to write. Its zero value has Kafka's defaults.
+// ResponseData is a Response to write. Its zero value equals the result of
+// NewResponseData.
 type ResponseData struct {
 	// ThrottleTimeMs is the time that the client must wait before its next request, in ms; 0
 	// unless it exceeded a quota. From version 2.
@@ -26,12 +27,11 @@ type ResponseData struct {
 // NewResponseData returns a ResponseData with Kafka's defaults.
 func NewResponseData() ResponseData { return ResponseData{} }
 
-// AddPartition appends a ResponsePartitionData with Kafka's defaults, and a
-// ResponseTopicData before it unless the last one is of the same topic. The result is
-// valid until the next call. It keeps the slice topic, so leave that unchanged until x
-// is written. Like append, it uses the spare capacity of an array that you assigned.
-// After AddPartitionOf and until the next Reset, CopyTo or BorrowTo, it finds its topic
-// anywhere in x.
+// AddPartition appends the result of [NewResponsePartitionData], and a ResponseTopicData
+// before it unless the last one is of the same topic. The result is valid until the next
+// call. It keeps the slice topic, so leave that unchanged until x is written. Like
+// append, it uses the spare capacity of an array that you assigned. After AddPartitionOf
+// and until the next Reset, CopyTo or BorrowTo, it finds its topic anywhere in x.
 //
 // To set other fields of a topic, append it to Topics just before its partitions:
 // AddPartition fills it if given the same topic.
@@ -232,7 +232,8 @@ func (x *ResponseData) addTopic() *ResponseTopicData {
 	return t
 }
 
-// ResponseTopicData is a ResponseTopic to write. Its zero value has Kafka's defaults.
+// ResponseTopicData is a ResponseTopic to write. Its zero value equals the result of
+// NewResponseTopicData.
 type ResponseTopicData struct {
 	// Topic is the name of the topic.
 	Topic []byte `kafka:"Topic string"`
@@ -245,8 +246,8 @@ type ResponseTopicData struct {
 // NewResponseTopicData returns a ResponseTopicData with Kafka's defaults.
 func NewResponseTopicData() ResponseTopicData { return ResponseTopicData{} }
 
-// ResponsePartitionData is a ResponsePartition to write. Its zero value has Kafka's
-// defaults except for LeaderEpoch and EndOffset, which NewResponsePartitionData sets.
+// ResponsePartitionData is a ResponsePartition to write. Its zero value lacks the
+// LeaderEpoch and EndOffset that NewResponsePartitionData sets.
 type ResponsePartitionData struct {
 	// ErrorCode is the error, or 0; after an error, other fields might hold just their
 	// defaults.
@@ -402,8 +403,9 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 	return mem
 }
 
-// Reset gives x Kafka's defaults, and forgets the bodies that x borrows from. The arrays
-// that x made are no longer valid; slices that were assigned to it are left alone.
+// Reset gives x the values of [NewResponseData], and forgets the bodies that x borrows
+// from. The arrays that x made are no longer valid; slices that were assigned to it are
+// left alone.
 //
 // It keeps the memory of CopyTo, BorrowTo and AddPartition, and leaves room to append to
 // Topics. Appending to any other array allocates, unless you use arena.Append.

@@ -10,8 +10,8 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/generated"
 )
 
-// RequestData is a Request to write. Its zero value has Kafka's defaults except for Acks
-// and TimeoutMs, which NewRequestData sets.
+// RequestData is a Request to write. Its zero value lacks the Acks and TimeoutMs that
+// NewRequestData sets.
 type RequestData struct {
 	// TransactionalID is the transactional.id of the producer; null if the records belong to
 	// no transaction. From version 3.
@@ -29,8 +29,8 @@ type RequestData struct {
 	mem []memoryRequest // see encode.Hidden
 }
 
-// NewRequestData returns a RequestData with Kafka's defaults. Unlike in Kafka's schema,
-// Acks is -1. Unlike in Kafka's schema, TimeoutMs is 30000.
+// NewRequestData returns a RequestData with Kafka's defaults, except that Acks is -1 and
+// TimeoutMs is 30000.
 func NewRequestData() RequestData {
 	return RequestData{
 		Acks:      -1,
@@ -38,12 +38,11 @@ func NewRequestData() RequestData {
 	}
 }
 
-// AddPartition appends a RequestPartitionData with Kafka's defaults, and a
-// RequestTopicData before it unless the last one is of the same topic. The result is
-// valid until the next call. It keeps the slice topic, so leave that unchanged until x
-// is written. Like append, it uses the spare capacity of an array that you assigned.
-// After AddPartitionOf and until the next Reset, CopyTo or BorrowTo, it finds its topic
-// anywhere in x.
+// AddPartition appends the result of [NewRequestPartitionData], and a RequestTopicData
+// before it unless the last one is of the same topic. The result is valid until the next
+// call. It keeps the slice topic, so leave that unchanged until x is written. Like
+// append, it uses the spare capacity of an array that you assigned. After AddPartitionOf
+// and until the next Reset, CopyTo or BorrowTo, it finds its topic anywhere in x.
 //
 // To set other fields of a topic, append it to Topics just before its partitions:
 // AddPartition fills it if given the same topic and id.
@@ -252,10 +251,11 @@ func (x *RequestData) addTopic() *RequestTopicData {
 	return t
 }
 
-// RequestTopicData is a RequestTopic to write. Its zero value has Kafka's defaults.
+// RequestTopicData is a RequestTopic to write. Its zero value equals the result of
+// NewRequestTopicData.
 type RequestTopicData struct {
-	// Topic is the name of the topic. Kafka's Name, up to version 12. Later versions have
-	// only the topic's id, so also set TopicID.
+	// Topic is the name of the topic. Kafka's Name, up to version 12. Later versions need
+	// TopicID.
 	Topic []byte `kafka:"Name string 0-12 ignorable or TopicID"`
 	// TopicID is the UUID of the topic; a topic that is deleted and created again receives a
 	// new one. Version 13 only.
@@ -269,8 +269,8 @@ type RequestTopicData struct {
 // NewRequestTopicData returns a RequestTopicData with Kafka's defaults.
 func NewRequestTopicData() RequestTopicData { return RequestTopicData{} }
 
-// RequestPartitionData is a RequestPartition to write. Its zero value has Kafka's
-// defaults.
+// RequestPartitionData is a RequestPartition to write. Its zero value equals the result
+// of NewRequestPartitionData.
 type RequestPartitionData struct {
 	// Partition is the number of the partition, counted from 0 within its topic. Kafka's
 	// Index.
@@ -409,9 +409,9 @@ func (x *RequestData) resetMemory() *memoryRequest {
 	return mem
 }
 
-// Reset gives x Kafka's defaults, and forgets the bodies that x borrows from. The arrays
-// that x made are no longer valid; slices that were assigned to it are left alone.
-// [NewRequestData] names the defaults that need care.
+// Reset gives x the values of [NewRequestData], and forgets the bodies that x borrows
+// from. The arrays that x made are no longer valid; slices that were assigned to it are
+// left alone.
 //
 // It keeps the memory of CopyTo, BorrowTo and AddPartition, and leaves room to append to
 // Topics. Appending to any other array allocates, unless you use arena.Append.

@@ -11,7 +11,8 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/view"
 )
 
-// ResponseData is a Response to write. Its zero value has Kafka's defaults.
+// ResponseData is a Response to write. Its zero value equals the result of
+// NewResponseData.
 type ResponseData struct {
 	// Topics are the topics, with their results, not always in the order of the request.
 	// Kafka's Responses.
@@ -31,12 +32,11 @@ type ResponseData struct {
 // NewResponseData returns a ResponseData with Kafka's defaults.
 func NewResponseData() ResponseData { return ResponseData{} }
 
-// AddPartition appends a ResponsePartitionData with Kafka's defaults, and a
-// ResponseTopicData before it unless the last one is of the same topic. The result is
-// valid until the next call. It keeps the slice topic, so leave that unchanged until x
-// is written. Like append, it uses the spare capacity of an array that you assigned.
-// After AddPartitionOf and until the next Reset, CopyTo or BorrowTo, it finds its topic
-// anywhere in x.
+// AddPartition appends the result of [NewResponsePartitionData], and a ResponseTopicData
+// before it unless the last one is of the same topic. The result is valid until the next
+// call. It keeps the slice topic, so leave that unchanged until x is written. Like
+// append, it uses the spare capacity of an array that you assigned. After AddPartitionOf
+// and until the next Reset, CopyTo or BorrowTo, it finds its topic anywhere in x.
 //
 // To set other fields of a topic, append it to Topics just before its partitions:
 // AddPartition fills it if given the same topic and id.
@@ -243,10 +243,11 @@ func (x *ResponseData) addTopic() *ResponseTopicData {
 	return t
 }
 
-// ResponseTopicData is a ResponseTopic to write. Its zero value has Kafka's defaults.
+// ResponseTopicData is a ResponseTopic to write. Its zero value equals the result of
+// NewResponseTopicData.
 type ResponseTopicData struct {
-	// Topic is the name of the topic. Kafka's Name, up to version 12. Later versions have
-	// only the topic's id, so also set TopicID.
+	// Topic is the name of the topic. Kafka's Name, up to version 12. Later versions need
+	// TopicID.
 	Topic []byte `kafka:"Name string 0-12 ignorable or TopicID"`
 	// TopicID is the UUID of the topic; a topic that is deleted and created again receives a
 	// new one. Version 13 only.
@@ -261,9 +262,8 @@ type ResponseTopicData struct {
 // NewResponseTopicData returns a ResponseTopicData with Kafka's defaults.
 func NewResponseTopicData() ResponseTopicData { return ResponseTopicData{} }
 
-// ResponsePartitionData is a ResponsePartition to write. Its zero value has Kafka's
-// defaults except for LogAppendTimeMs, LogStartOffset and CurrentLeader, which
-// NewResponsePartitionData sets.
+// ResponsePartitionData is a ResponsePartition to write. Its zero value lacks the
+// LogAppendTimeMs, LogStartOffset and CurrentLeader that NewResponsePartitionData sets.
 type ResponsePartitionData struct {
 	// Partition is the number of the partition, counted from 0 within its topic. Kafka's
 	// Index.
@@ -302,8 +302,8 @@ func NewResponsePartitionData() ResponsePartitionData {
 	}
 }
 
-// ResponseRecordErrorData is a ResponseRecordError to write. Its zero value has Kafka's
-// defaults.
+// ResponseRecordErrorData is a ResponseRecordError to write. Its zero value equals the
+// result of NewResponseRecordErrorData.
 type ResponseRecordErrorData struct {
 	// BatchIndex is the position of the record in its batch, counted from 0.
 	BatchIndex int32
@@ -317,9 +317,8 @@ type ResponseRecordErrorData struct {
 // NewResponseRecordErrorData returns a ResponseRecordErrorData with Kafka's defaults.
 func NewResponseRecordErrorData() ResponseRecordErrorData { return ResponseRecordErrorData{} }
 
-// ResponseCurrentLeaderData is a ResponseCurrentLeader to write. Its zero value has
-// Kafka's defaults except for LeaderID and LeaderEpoch, which
-// NewResponseCurrentLeaderData sets.
+// ResponseCurrentLeaderData is a ResponseCurrentLeader to write. Its zero value lacks
+// the LeaderID and LeaderEpoch that NewResponseCurrentLeaderData sets.
 type ResponseCurrentLeaderData struct {
 	// LeaderID is the node that leads the partition; -1 if there is none or it is unknown.
 	// Default -1.
@@ -340,8 +339,8 @@ func NewResponseCurrentLeaderData() ResponseCurrentLeaderData {
 	}
 }
 
-// ResponseNodeEndpointData is a ResponseNodeEndpoint to write. Its zero value has
-// Kafka's defaults.
+// ResponseNodeEndpointData is a ResponseNodeEndpoint to write. Its zero value equals the
+// result of NewResponseNodeEndpointData.
 type ResponseNodeEndpointData struct {
 	// NodeID is the ID of the node (node.id).
 	NodeID int32 `kafka:"NodeId"`
@@ -616,8 +615,9 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 	return mem
 }
 
-// Reset gives x Kafka's defaults, and forgets the bodies that x borrows from. The arrays
-// that x made are no longer valid; slices that were assigned to it are left alone.
+// Reset gives x the values of [NewResponseData], and forgets the bodies that x borrows
+// from. The arrays that x made are no longer valid; slices that were assigned to it are
+// left alone.
 //
 // It keeps the memory of CopyTo, BorrowTo and AddPartition, and leaves room to append to
 // Topics and NodeEndpoints. Appending to any other array allocates, unless you use

@@ -10,7 +10,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/generated"
 )
 
-// RequestData is a Request to write. Its zero value has Kafka's defaults.
+// RequestData is a Request to write. Its zero value equals the result of NewRequestData.
 type RequestData struct {
 	// GroupID is the ID of the group (group.id).
 	GroupID []byte `kafka:"GroupId string"`
@@ -25,11 +25,11 @@ type RequestData struct {
 // NewRequestData returns a RequestData with Kafka's defaults.
 func NewRequestData() RequestData { return RequestData{} }
 
-// AddPartition appends a RequestPartitionData with Kafka's defaults, and a
-// RequestTopicData before it unless the last one is of the same topic. The result is
-// valid until the next call. Like append, it uses the spare capacity of an array that
-// you assigned. After AddPartitionOf and until the next Reset, CopyTo or BorrowTo, it
-// finds its topic anywhere in x.
+// AddPartition appends the result of [NewRequestPartitionData], and a RequestTopicData
+// before it unless the last one is of the same topic. The result is valid until the next
+// call. Like append, it uses the spare capacity of an array that you assigned. After
+// AddPartitionOf and until the next Reset, CopyTo or BorrowTo, it finds its topic
+// anywhere in x.
 //
 // To set other fields of a topic, append it to Topics just before its partitions:
 // AddPartition fills it if given the same id.
@@ -234,7 +234,8 @@ func (x *RequestData) addTopic() *RequestTopicData {
 	return t
 }
 
-// RequestTopicData is a RequestTopic to write. Its zero value has Kafka's defaults.
+// RequestTopicData is a RequestTopic to write. Its zero value equals the result of
+// NewRequestTopicData.
 type RequestTopicData struct {
 	// TopicID is the UUID of the topic; a topic that is deleted and created again receives a
 	// new one.
@@ -248,8 +249,8 @@ type RequestTopicData struct {
 // NewRequestTopicData returns a RequestTopicData with Kafka's defaults.
 func NewRequestTopicData() RequestTopicData { return RequestTopicData{} }
 
-// RequestPartitionData is a RequestPartition to write. Its zero value has Kafka's
-// defaults.
+// RequestPartitionData is a RequestPartition to write. Its zero value equals the result
+// of NewRequestPartitionData.
 type RequestPartitionData struct {
 	// Partition is the number of the partition, counted from 0 within its topic.
 	Partition int32
@@ -364,8 +365,9 @@ func (x *RequestData) resetMemory() *memoryRequest {
 	return mem
 }
 
-// Reset gives x Kafka's defaults, and forgets the bodies that x borrows from. The arrays
-// that x made are no longer valid; slices that were assigned to it are left alone.
+// Reset gives x the values of [NewRequestData], and forgets the bodies that x borrows
+// from. The arrays that x made are no longer valid; slices that were assigned to it are
+// left alone.
 //
 // It keeps the memory of CopyTo, BorrowTo and AddPartition, and leaves room to append to
 // Topics. Appending to any other array allocates, unless you use arena.Append.

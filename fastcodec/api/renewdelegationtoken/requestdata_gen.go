@@ -10,7 +10,8 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/generated"
 )
 
-// RequestData is a Request to write. Its zero value has Kafka's defaults.
+// RequestData is a Request to write. Its zero value lacks the RenewPeriodMs that
+// NewRequestData sets.
 type RequestData struct {
 	// Hmac is the secret part of the token, which also identifies it.
 	Hmac []byte `kafka:"Hmac bytes"`
@@ -23,9 +24,9 @@ type RequestData struct {
 	mem []memoryRequest // see encode.Hidden
 }
 
-// NewRequestData returns a RequestData with Kafka's defaults. Where you have no value of
-// your own, set RenewPeriodMs to -1.
-func NewRequestData() RequestData { return RequestData{} }
+// NewRequestData returns a RequestData with Kafka's defaults, except that RenewPeriodMs
+// is -1.
+func NewRequestData() RequestData { return RequestData{RenewPeriodMs: -1} }
 
 // APIKey returns fastcodec.RenewDelegationToken.
 func (x *RequestData) APIKey() fastcodec.APIKey { return fastcodec.RenewDelegationToken }
@@ -77,9 +78,9 @@ func (x *RequestData) resetMemory() *memoryRequest {
 	return mem
 }
 
-// Reset gives x Kafka's defaults, and forgets the bodies that x borrows from. The arrays
-// that x made are no longer valid; slices that were assigned to it are left alone.
-// [NewRequestData] names the defaults that need care.
+// Reset gives x the values of [NewRequestData], and forgets the bodies that x borrows
+// from. The arrays that x made are no longer valid; slices that were assigned to it are
+// left alone.
 //
 // It keeps the memory of CopyTo and BorrowTo.
 //
@@ -92,6 +93,7 @@ func (x *RequestData) Reset() {
 	}
 	kept := x.mem
 	*x = RequestData{}
+	x.RenewPeriodMs = -1
 	x.mem = kept
 }
 

@@ -10,7 +10,8 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/generated"
 )
 
-// ResponseData is a Response to write. Its zero value has Kafka's defaults.
+// ResponseData is a Response to write. Its zero value equals the result of
+// NewResponseData.
 type ResponseData struct {
 	// ThrottleTimeMs is the time that the client must wait before its next request, in ms; 0
 	// unless it exceeded a quota.
@@ -36,11 +37,11 @@ type ResponseData struct {
 // NewResponseData returns a ResponseData with Kafka's defaults.
 func NewResponseData() ResponseData { return ResponseData{} }
 
-// AddPartition appends a ResponsePartitionData with Kafka's defaults, and a
-// ResponseTopicData before it unless the last one is of the same topic. The result is
-// valid until the next call. Like append, it uses the spare capacity of an array that
-// you assigned. After AddPartitionOf and until the next Reset, CopyTo or BorrowTo, it
-// finds its topic anywhere in x.
+// AddPartition appends the result of [NewResponsePartitionData], and a ResponseTopicData
+// before it unless the last one is of the same topic. The result is valid until the next
+// call. Like append, it uses the spare capacity of an array that you assigned. After
+// AddPartitionOf and until the next Reset, CopyTo or BorrowTo, it finds its topic
+// anywhere in x.
 //
 // To set other fields of a topic, append it to Topics just before its partitions:
 // AddPartition fills it if given the same id.
@@ -239,7 +240,8 @@ func (x *ResponseData) addTopic() *ResponseTopicData {
 	return t
 }
 
-// ResponseTopicData is a ResponseTopic to write. Its zero value has Kafka's defaults.
+// ResponseTopicData is a ResponseTopic to write. Its zero value equals the result of
+// NewResponseTopicData.
 type ResponseTopicData struct {
 	// TopicID is the UUID of the topic; a topic that is deleted and created again receives a
 	// new one.
@@ -253,8 +255,8 @@ type ResponseTopicData struct {
 // NewResponseTopicData returns a ResponseTopicData with Kafka's defaults.
 func NewResponseTopicData() ResponseTopicData { return ResponseTopicData{} }
 
-// ResponsePartitionData is a ResponsePartition to write. Its zero value has Kafka's
-// defaults.
+// ResponsePartitionData is a ResponsePartition to write. Its zero value equals the
+// result of NewResponsePartitionData.
 type ResponsePartitionData struct {
 	// Partition is the number of the partition, counted from 0 within its topic. Kafka's
 	// PartitionIndex.
@@ -274,8 +276,8 @@ type ResponsePartitionData struct {
 // NewResponsePartitionData returns a ResponsePartitionData with Kafka's defaults.
 func NewResponsePartitionData() ResponsePartitionData { return ResponsePartitionData{} }
 
-// ResponseCurrentLeaderData is a ResponseCurrentLeader to write. Its zero value has
-// Kafka's defaults.
+// ResponseCurrentLeaderData is a ResponseCurrentLeader to write. Its zero value equals
+// the result of NewResponseCurrentLeaderData.
 type ResponseCurrentLeaderData struct {
 	// LeaderID is the ID of the leader, or -1 if unknown; a meaningless 0 unless the
 	// partition's ErrorCode is NOT_LEADER_OR_FOLLOWER or FENCED_LEADER_EPOCH.
@@ -291,8 +293,8 @@ type ResponseCurrentLeaderData struct {
 // defaults.
 func NewResponseCurrentLeaderData() ResponseCurrentLeaderData { return ResponseCurrentLeaderData{} }
 
-// ResponseNodeEndpointData is a ResponseNodeEndpoint to write. Its zero value has
-// Kafka's defaults.
+// ResponseNodeEndpointData is a ResponseNodeEndpoint to write. Its zero value equals the
+// result of NewResponseNodeEndpointData.
 type ResponseNodeEndpointData struct {
 	// NodeID is the ID of the node (node.id).
 	NodeID int32 `kafka:"NodeId"`
@@ -460,8 +462,9 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 	return mem
 }
 
-// Reset gives x Kafka's defaults, and forgets the bodies that x borrows from. The arrays
-// that x made are no longer valid; slices that were assigned to it are left alone.
+// Reset gives x the values of [NewResponseData], and forgets the bodies that x borrows
+// from. The arrays that x made are no longer valid; slices that were assigned to it are
+// left alone.
 //
 // It keeps the memory of CopyTo, BorrowTo and AddPartition, and leaves room to append to
 // Topics and NodeEndpoints. Appending to any other array allocates, unless you use

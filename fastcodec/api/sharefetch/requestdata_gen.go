@@ -10,8 +10,8 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/generated"
 )
 
-// RequestData is a Request to write. Its zero value has Kafka's defaults except for
-// MemberID and MaxBytes, which NewRequestData sets.
+// RequestData is a Request to write. Its zero value lacks the MemberID, MaxBytes and
+// MaxRecords that NewRequestData sets.
 type RequestData struct {
 	// GroupID is the ID of the share group; null is invalid.
 	GroupID []byte `kafka:"GroupId string null = null"`
@@ -29,13 +29,13 @@ type RequestData struct {
 	MaxBytes int32 `kafka:"MaxBytes = 2147483647"`
 	// MaxRecords is the limit for the number of records to lock; it can be exceeded unless
 	// ShareAcquireMode is 1; 0 locks none. From version 1.
-	MaxRecords int32 `kafka:"MaxRecords 1+"`
+	MaxRecords int32 `kafka:"MaxRecords 1+ spare 500"`
 	// BatchSize is the preferred number of records per element of AcquiredRecords; ignored
 	// if ShareAcquireMode is 1. From version 1.
 	BatchSize int32 `kafka:"BatchSize 1+"`
 	// ShareAcquireMode is the way to apply MaxRecords: 0 may exceed it to complete a batch,
-	// 1 never locks more. Version 2 only.
-	ShareAcquireMode int8 `kafka:"ShareAcquireMode 2+"`
+	// 1 never locks more. Version 2 only. If it is set, other versions can't be written.
+	ShareAcquireMode int8 `kafka:"ShareAcquireMode 2+ kept ShareAcquireMode"`
 	// IsRenewAck reports whether the request renews locks; it then reads no records, and
 	// MaxWaitMs, MinBytes, MaxBytes and MaxRecords must be 0. Version 2 only.
 	IsRenewAck bool `kafka:"IsRenewAck 2+"`
@@ -51,21 +51,22 @@ type RequestData struct {
 	mem []memoryRequest // see encode.Hidden
 }
 
-// NewRequestData returns a RequestData with Kafka's defaults. Where you have no value of
-// your own, set MaxWaitMs to 500, MinBytes to 1, MaxBytes to 52428800, MaxRecords to 500
-// and BatchSize to 500.
+// NewRequestData returns a RequestData with Kafka's defaults, except that MaxRecords is
+// 500. Where you have no value of your own, set MaxWaitMs to 500, MinBytes to 1,
+// MaxBytes to 52428800 and BatchSize to 500.
 func NewRequestData() RequestData {
 	return RequestData{
-		MemberID: []byte{},
-		MaxBytes: 2147483647,
+		MemberID:   []byte{},
+		MaxBytes:   2147483647,
+		MaxRecords: 500,
 	}
 }
 
-// AddPartition appends a RequestPartitionData with Kafka's defaults, and a
-// RequestTopicData before it unless the last one is of the same topic. The result is
-// valid until the next call. Like append, it uses the spare capacity of an array that
-// you assigned. After AddPartitionOf and until the next Reset, CopyTo or BorrowTo, it
-// finds its topic anywhere in x.
+// AddPartition appends the result of [NewRequestPartitionData], and a RequestTopicData
+// before it unless the last one is of the same topic. The result is valid until the next
+// call. Like append, it uses the spare capacity of an array that you assigned. After
+// AddPartitionOf and until the next Reset, CopyTo or BorrowTo, it finds its topic
+// anywhere in x.
 //
 // To set other fields of a topic, append it to Topics just before its partitions:
 // AddPartition fills it if given the same id.
@@ -264,7 +265,8 @@ func (x *RequestData) addTopic() *RequestTopicData {
 	return t
 }
 
-// RequestTopicData is a RequestTopic to write. Its zero value has Kafka's defaults.
+// RequestTopicData is a RequestTopic to write. Its zero value equals the result of
+// NewRequestTopicData.
 type RequestTopicData struct {
 	// TopicID is the UUID of the topic; a topic that is deleted and created again receives a
 	// new one.
@@ -278,8 +280,8 @@ type RequestTopicData struct {
 // NewRequestTopicData returns a RequestTopicData with Kafka's defaults.
 func NewRequestTopicData() RequestTopicData { return RequestTopicData{} }
 
-// RequestPartitionData is a RequestPartition to write. Its zero value has Kafka's
-// defaults.
+// RequestPartitionData is a RequestPartition to write. Its zero value equals the result
+// of NewRequestPartitionData.
 type RequestPartitionData struct {
 	// Partition is the number of the partition, counted from 0 within its topic. Kafka's
 	// PartitionIndex.
@@ -299,7 +301,7 @@ type RequestPartitionData struct {
 func NewRequestPartitionData() RequestPartitionData { return RequestPartitionData{} }
 
 // RequestAcknowledgementBatchData is a RequestAcknowledgementBatch to write. Its zero
-// value has Kafka's defaults.
+// value equals the result of NewRequestAcknowledgementBatchData.
 type RequestAcknowledgementBatchData struct {
 	// FirstOffset is the offset of the first record.
 	FirstOffset int64
@@ -319,8 +321,8 @@ func NewRequestAcknowledgementBatchData() RequestAcknowledgementBatchData {
 	return RequestAcknowledgementBatchData{}
 }
 
-// RequestForgottenTopicData is a RequestForgottenTopic to write. Its zero value has
-// Kafka's defaults.
+// RequestForgottenTopicData is a RequestForgottenTopic to write. Its zero value equals
+// the result of NewRequestForgottenTopicData.
 type RequestForgottenTopicData struct {
 	// TopicID is the UUID of the topic; a topic that is deleted and created again receives a
 	// new one.
@@ -358,7 +360,7 @@ func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 	}
 	if version >= 0 && version <= 2 && !e.Failed {
 		dst := dst
-		if e.Version < 1 && x.MaxRecords != 0 ||
+		if e.Version < 1 && x.MaxRecords != 0 && x.MaxRecords != 500 ||
 			e.Version < 1 && x.BatchSize != 0 ||
 			e.Version < 2 && x.ShareAcquireMode != 0 ||
 			e.Version < 2 && x.IsRenewAck {
@@ -546,9 +548,9 @@ func (x *RequestData) resetMemory() *memoryRequest {
 	return mem
 }
 
-// Reset gives x Kafka's defaults, and forgets the bodies that x borrows from. The arrays
-// that x made are no longer valid; slices that were assigned to it are left alone.
-// [NewRequestData] names the defaults that need care.
+// Reset gives x the values of [NewRequestData], and forgets the bodies that x borrows
+// from. The arrays that x made are no longer valid; slices that were assigned to it are
+// left alone.
 //
 // It keeps the memory of CopyTo, BorrowTo and AddPartition, and leaves room to append to
 // Topics and ForgottenTopicsData. Appending to any other array allocates, unless you use
@@ -578,6 +580,7 @@ func (x *RequestData) Reset() {
 	*x = RequestData{}
 	x.MemberID = []byte{}
 	x.MaxBytes = 2147483647
+	x.MaxRecords = 500
 	x.mem = kept
 	if oldTopics > 0 || mem.spareTopics.Used != nil {
 		x.Topics = encode.Room(&mem.slabRequestTopic, &mem.spareTopics, oldTopics)

@@ -10,8 +10,8 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/generated"
 )
 
-// RequestData is a Request to write. Its zero value has Kafka's defaults except for
-// BrokerEpoch, which NewRequestData sets.
+// RequestData is a Request to write. Its zero value lacks the BrokerEpoch that
+// NewRequestData sets.
 type RequestData struct {
 	// ControllerID is the node ID of the controller.
 	ControllerID int32 `kafka:"ControllerId"`
@@ -44,7 +44,7 @@ type RequestData struct {
 func NewRequestData() RequestData { return RequestData{BrokerEpoch: -1} }
 
 // RequestUngroupedPartitionData is a RequestUngroupedPartition to write. Its zero value
-// has Kafka's defaults.
+// equals the result of NewRequestUngroupedPartitionData.
 type RequestUngroupedPartitionData struct {
 	// Topic is the name of the topic. Kafka's TopicName.
 	Topic []byte `kafka:"TopicName string"`
@@ -61,7 +61,8 @@ func NewRequestUngroupedPartitionData() RequestUngroupedPartitionData {
 	return RequestUngroupedPartitionData{}
 }
 
-// RequestTopicData is a RequestTopic to write. Its zero value has Kafka's defaults.
+// RequestTopicData is a RequestTopic to write. Its zero value equals the result of
+// NewRequestTopicData.
 type RequestTopicData struct {
 	// Topic is the name of the topic. Kafka's Name.
 	Topic []byte `kafka:"Name string"`
@@ -74,8 +75,8 @@ type RequestTopicData struct {
 // NewRequestTopicData returns a RequestTopicData with Kafka's defaults.
 func NewRequestTopicData() RequestTopicData { return RequestTopicData{} }
 
-// RequestTopicStateData is a RequestTopicState to write. Its zero value has Kafka's
-// defaults.
+// RequestTopicStateData is a RequestTopicState to write. Its zero value equals the
+// result of NewRequestTopicStateData.
 type RequestTopicStateData struct {
 	// Topic is the name of the topic. Kafka's TopicName.
 	Topic []byte `kafka:"TopicName string"`
@@ -88,8 +89,8 @@ type RequestTopicStateData struct {
 // NewRequestTopicStateData returns a RequestTopicStateData with Kafka's defaults.
 func NewRequestTopicStateData() RequestTopicStateData { return RequestTopicStateData{} }
 
-// RequestPartitionData is a RequestPartition to write. Its zero value has Kafka's
-// defaults except for LeaderEpoch, which NewRequestPartitionData sets.
+// RequestPartitionData is a RequestPartition to write. Its zero value lacks the
+// LeaderEpoch that NewRequestPartitionData sets.
 type RequestPartitionData struct {
 	// Partition is the number of the partition, counted from 0 within its topic. Kafka's
 	// PartitionIndex.
@@ -366,8 +367,9 @@ func (x *RequestData) resetMemory() *memoryRequest {
 	return mem
 }
 
-// Reset gives x Kafka's defaults, and forgets the bodies that x borrows from. The arrays
-// that x made are no longer valid; slices that were assigned to it are left alone.
+// Reset gives x the values of [NewRequestData], and forgets the bodies that x borrows
+// from. The arrays that x made are no longer valid; slices that were assigned to it are
+// left alone.
 //
 // It keeps the memory of CopyTo and BorrowTo, and leaves room to append to
 // UngroupedPartitions, Topics and TopicStates. Appending to any other array allocates,

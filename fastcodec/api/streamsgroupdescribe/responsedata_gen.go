@@ -10,7 +10,8 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/generated"
 )
 
-// ResponseData is a Response to write. Its zero value has Kafka's defaults.
+// ResponseData is a Response to write. Its zero value equals the result of
+// NewResponseData.
 type ResponseData struct {
 	// ThrottleTimeMs is the time that the client must wait before its next request, in ms; 0
 	// unless it exceeded a quota.
@@ -26,8 +27,8 @@ type ResponseData struct {
 // NewResponseData returns a ResponseData with Kafka's defaults.
 func NewResponseData() ResponseData { return ResponseData{} }
 
-// ResponseGroupData is a ResponseGroup to write. Its zero value has Kafka's defaults
-// except for AuthorizedOperations, which NewResponseGroupData sets.
+// ResponseGroupData is a ResponseGroup to write. Its zero value lacks the
+// AuthorizedOperations that NewResponseGroupData sets.
 type ResponseGroupData struct {
 	// ErrorCode is the error, or 0; after an error, other fields might hold just their
 	// defaults.
@@ -69,8 +70,8 @@ func NewResponseGroupData() ResponseGroupData {
 	return ResponseGroupData{AuthorizedOperations: -2147483648}
 }
 
-// ResponseTopologyData is a ResponseTopology to write. Its zero value has Kafka's
-// defaults.
+// ResponseTopologyData is a ResponseTopology to write. Its zero value equals the result
+// of NewResponseTopologyData.
 type ResponseTopologyData struct {
 	// Epoch is the version of the topology.
 	Epoch int32
@@ -84,7 +85,7 @@ type ResponseTopologyData struct {
 func NewResponseTopologyData() ResponseTopologyData { return ResponseTopologyData{} }
 
 // ResponseTopologySubtopologyData is a ResponseTopologySubtopology to write. Its zero
-// value has Kafka's defaults.
+// value equals the result of NewResponseTopologySubtopologyData.
 type ResponseTopologySubtopologyData struct {
 	// SubtopologyID is the ID of the subtopology.
 	SubtopologyID []byte `kafka:"SubtopologyId string"`
@@ -106,8 +107,8 @@ func NewResponseTopologySubtopologyData() ResponseTopologySubtopologyData {
 	return ResponseTopologySubtopologyData{}
 }
 
-// ResponseTopicInfoData is a ResponseTopicInfo to write. Its zero value has Kafka's
-// defaults.
+// ResponseTopicInfoData is a ResponseTopicInfo to write. Its zero value equals the
+// result of NewResponseTopicInfoData.
 type ResponseTopicInfoData struct {
 	// Topic is the name of the topic. Kafka's Name.
 	Topic []byte `kafka:"Name string"`
@@ -126,8 +127,8 @@ type ResponseTopicInfoData struct {
 // NewResponseTopicInfoData returns a ResponseTopicInfoData with Kafka's defaults.
 func NewResponseTopicInfoData() ResponseTopicInfoData { return ResponseTopicInfoData{} }
 
-// ResponseKeyValueData is a ResponseKeyValue to write. Its zero value has Kafka's
-// defaults.
+// ResponseKeyValueData is a ResponseKeyValue to write. Its zero value equals the result
+// of NewResponseKeyValueData.
 type ResponseKeyValueData struct {
 	// Key is the name of the setting or tag.
 	Key []byte `kafka:"Key string"`
@@ -140,7 +141,8 @@ type ResponseKeyValueData struct {
 // NewResponseKeyValueData returns a ResponseKeyValueData with Kafka's defaults.
 func NewResponseKeyValueData() ResponseKeyValueData { return ResponseKeyValueData{} }
 
-// ResponseMemberData is a ResponseMember to write. Its zero value has Kafka's defaults.
+// ResponseMemberData is a ResponseMember to write. Its zero value equals the result of
+// NewResponseMemberData.
 type ResponseMemberData struct {
 	// MemberID is the ID of the member, unique within its group.
 	MemberID []byte `kafka:"MemberId string"`
@@ -184,8 +186,8 @@ type ResponseMemberData struct {
 // NewResponseMemberData returns a ResponseMemberData with Kafka's defaults.
 func NewResponseMemberData() ResponseMemberData { return ResponseMemberData{} }
 
-// ResponseUserEndpointData is a ResponseUserEndpoint to write. Its zero value has
-// Kafka's defaults.
+// ResponseUserEndpointData is a ResponseUserEndpoint to write. Its zero value equals the
+// result of NewResponseUserEndpointData.
 type ResponseUserEndpointData struct {
 	// Host is the host name or IP address to connect to.
 	Host []byte `kafka:"Host string"`
@@ -198,8 +200,8 @@ type ResponseUserEndpointData struct {
 // NewResponseUserEndpointData returns a ResponseUserEndpointData with Kafka's defaults.
 func NewResponseUserEndpointData() ResponseUserEndpointData { return ResponseUserEndpointData{} }
 
-// ResponseTaskOffsetData is a ResponseTaskOffset to write. Its zero value has Kafka's
-// defaults.
+// ResponseTaskOffsetData is a ResponseTaskOffset to write. Its zero value equals the
+// result of NewResponseTaskOffsetData.
 type ResponseTaskOffsetData struct {
 	// SubtopologyID is the ID of the subtopology.
 	SubtopologyID []byte `kafka:"SubtopologyId string"`
@@ -215,8 +217,8 @@ type ResponseTaskOffsetData struct {
 // NewResponseTaskOffsetData returns a ResponseTaskOffsetData with Kafka's defaults.
 func NewResponseTaskOffsetData() ResponseTaskOffsetData { return ResponseTaskOffsetData{} }
 
-// ResponseAssignmentData is a ResponseAssignment to write. Its zero value has Kafka's
-// defaults.
+// ResponseAssignmentData is a ResponseAssignment to write. Its zero value equals the
+// result of NewResponseAssignmentData.
 type ResponseAssignmentData struct {
 	// ActiveTasks are the tasks that the member should process.
 	ActiveTasks []ResponseTaskIDData
@@ -232,7 +234,8 @@ type ResponseAssignmentData struct {
 // NewResponseAssignmentData returns a ResponseAssignmentData with Kafka's defaults.
 func NewResponseAssignmentData() ResponseAssignmentData { return ResponseAssignmentData{} }
 
-// ResponseTaskIDData is a ResponseTaskID to write. Its zero value has Kafka's defaults.
+// ResponseTaskIDData is a ResponseTaskID to write. Its zero value equals the result of
+// NewResponseTaskIDData.
 type ResponseTaskIDData struct {
 	// SubtopologyID is the ID of the subtopology.
 	SubtopologyID []byte `kafka:"SubtopologyId string"`
@@ -246,7 +249,7 @@ type ResponseTaskIDData struct {
 func NewResponseTaskIDData() ResponseTaskIDData { return ResponseTaskIDData{} }
 
 // ResponseTopologyDescriptionData is a ResponseTopologyDescription to write. Its zero
-// value has Kafka's defaults.
+// value equals the result of NewResponseTopologyDescriptionData.
 type ResponseTopologyDescriptionData struct {
 	// Subtopologies are the parts of the graph, each with its own tasks.
 	Subtopologies []ResponseTopologyDescriptionSubtopologyData
@@ -263,7 +266,8 @@ func NewResponseTopologyDescriptionData() ResponseTopologyDescriptionData {
 }
 
 // ResponseTopologyDescriptionSubtopologyData is a ResponseTopologyDescriptionSubtopology
-// to write. Its zero value has Kafka's defaults.
+// to write. Its zero value equals the result of
+// NewResponseTopologyDescriptionSubtopologyData.
 type ResponseTopologyDescriptionSubtopologyData struct {
 	// SubtopologyID is the ID of the subtopology.
 	SubtopologyID []byte `kafka:"SubtopologyId string"`
@@ -280,7 +284,7 @@ func NewResponseTopologyDescriptionSubtopologyData() ResponseTopologyDescription
 }
 
 // ResponseTopologyDescriptionNodeData is a ResponseTopologyDescriptionNode to write. Its
-// zero value has Kafka's defaults.
+// zero value equals the result of NewResponseTopologyDescriptionNodeData.
 type ResponseTopologyDescriptionNodeData struct {
 	// Name is the name of the node, such as KSTREAM-SOURCE-0000000000.
 	Name []byte `kafka:"Name string"`
@@ -306,8 +310,8 @@ func NewResponseTopologyDescriptionNodeData() ResponseTopologyDescriptionNodeDat
 	return ResponseTopologyDescriptionNodeData{}
 }
 
-// ResponseGlobalStoreData is a ResponseGlobalStore to write. Its zero value has Kafka's
-// defaults.
+// ResponseGlobalStoreData is a ResponseGlobalStore to write. Its zero value equals the
+// result of NewResponseGlobalStoreData.
 type ResponseGlobalStoreData struct {
 	// Source is the source that the store is filled from.
 	Source ResponseTopologyDescriptionNodeData
@@ -826,8 +830,9 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 	return mem
 }
 
-// Reset gives x Kafka's defaults, and forgets the bodies that x borrows from. The arrays
-// that x made are no longer valid; slices that were assigned to it are left alone.
+// Reset gives x the values of [NewResponseData], and forgets the bodies that x borrows
+// from. The arrays that x made are no longer valid; slices that were assigned to it are
+// left alone.
 //
 // It keeps the memory of CopyTo and BorrowTo, and leaves room to append to Groups.
 // Appending to any other array allocates, unless you use arena.Append.

@@ -10,8 +10,8 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/generated"
 )
 
-// RequestData is a Request to write. Its zero value has Kafka's defaults except for
-// RebalanceTimeoutMs, which NewRequestData sets.
+// RequestData is a Request to write. Its zero value lacks the RebalanceTimeoutMs that
+// NewRequestData sets.
 type RequestData struct {
 	// GroupID is the ID of the group (group.id).
 	GroupID []byte `kafka:"GroupId string"`
@@ -71,8 +71,8 @@ type RequestData struct {
 // NewRequestData returns a RequestData with Kafka's defaults.
 func NewRequestData() RequestData { return RequestData{RebalanceTimeoutMs: -1} }
 
-// RequestTopologyData is a RequestTopology to write. Its zero value has Kafka's
-// defaults.
+// RequestTopologyData is a RequestTopology to write. Its zero value equals the result of
+// NewRequestTopologyData.
 type RequestTopologyData struct {
 	// Epoch is the version of the topology.
 	Epoch int32
@@ -85,8 +85,8 @@ type RequestTopologyData struct {
 // NewRequestTopologyData returns a RequestTopologyData with Kafka's defaults.
 func NewRequestTopologyData() RequestTopologyData { return RequestTopologyData{} }
 
-// RequestSubtopologyData is a RequestSubtopology to write. Its zero value has Kafka's
-// defaults.
+// RequestSubtopologyData is a RequestSubtopology to write. Its zero value equals the
+// result of NewRequestSubtopologyData.
 type RequestSubtopologyData struct {
 	// SubtopologyID is the ID of the subtopology.
 	SubtopologyID []byte `kafka:"SubtopologyId string"`
@@ -113,8 +113,8 @@ type RequestSubtopologyData struct {
 // NewRequestSubtopologyData returns a RequestSubtopologyData with Kafka's defaults.
 func NewRequestSubtopologyData() RequestSubtopologyData { return RequestSubtopologyData{} }
 
-// RequestTopicInfoData is a RequestTopicInfo to write. Its zero value has Kafka's
-// defaults.
+// RequestTopicInfoData is a RequestTopicInfo to write. Its zero value equals the result
+// of NewRequestTopicInfoData.
 type RequestTopicInfoData struct {
 	// Topic is the name of the topic. Kafka's Name.
 	Topic []byte `kafka:"Name string"`
@@ -133,8 +133,8 @@ type RequestTopicInfoData struct {
 // NewRequestTopicInfoData returns a RequestTopicInfoData with Kafka's defaults.
 func NewRequestTopicInfoData() RequestTopicInfoData { return RequestTopicInfoData{} }
 
-// RequestKeyValueData is a RequestKeyValue to write. Its zero value has Kafka's
-// defaults.
+// RequestKeyValueData is a RequestKeyValue to write. Its zero value equals the result of
+// NewRequestKeyValueData.
 type RequestKeyValueData struct {
 	// Key is the name of the setting or tag.
 	Key []byte `kafka:"Key string"`
@@ -147,8 +147,8 @@ type RequestKeyValueData struct {
 // NewRequestKeyValueData returns a RequestKeyValueData with Kafka's defaults.
 func NewRequestKeyValueData() RequestKeyValueData { return RequestKeyValueData{} }
 
-// RequestCopartitionGroupData is a RequestCopartitionGroup to write. Its zero value has
-// Kafka's defaults.
+// RequestCopartitionGroupData is a RequestCopartitionGroup to write. Its zero value
+// equals the result of NewRequestCopartitionGroupData.
 type RequestCopartitionGroupData struct {
 	// SourceTopics are the positions of the topics in the subtopology's SourceTopics,
 	// counted from 0.
@@ -169,7 +169,8 @@ func NewRequestCopartitionGroupData() RequestCopartitionGroupData {
 	return RequestCopartitionGroupData{}
 }
 
-// RequestTaskIDData is a RequestTaskID to write. Its zero value has Kafka's defaults.
+// RequestTaskIDData is a RequestTaskID to write. Its zero value equals the result of
+// NewRequestTaskIDData.
 type RequestTaskIDData struct {
 	// SubtopologyID is the ID of the subtopology.
 	SubtopologyID []byte `kafka:"SubtopologyId string"`
@@ -182,8 +183,8 @@ type RequestTaskIDData struct {
 // NewRequestTaskIDData returns a RequestTaskIDData with Kafka's defaults.
 func NewRequestTaskIDData() RequestTaskIDData { return RequestTaskIDData{} }
 
-// RequestUserEndpointData is a RequestUserEndpoint to write. Its zero value has Kafka's
-// defaults.
+// RequestUserEndpointData is a RequestUserEndpoint to write. Its zero value equals the
+// result of NewRequestUserEndpointData.
 type RequestUserEndpointData struct {
 	// Host is the host name or IP address to connect to.
 	Host []byte `kafka:"Host string"`
@@ -196,8 +197,8 @@ type RequestUserEndpointData struct {
 // NewRequestUserEndpointData returns a RequestUserEndpointData with Kafka's defaults.
 func NewRequestUserEndpointData() RequestUserEndpointData { return RequestUserEndpointData{} }
 
-// RequestTaskOffsetData is a RequestTaskOffset to write. Its zero value has Kafka's
-// defaults.
+// RequestTaskOffsetData is a RequestTaskOffset to write. Its zero value equals the
+// result of NewRequestTaskOffsetData.
 type RequestTaskOffsetData struct {
 	// SubtopologyID is the ID of the subtopology.
 	SubtopologyID []byte `kafka:"SubtopologyId string"`
@@ -595,8 +596,9 @@ func (x *RequestData) resetMemory() *memoryRequest {
 	return mem
 }
 
-// Reset gives x Kafka's defaults, and forgets the bodies that x borrows from. The arrays
-// that x made are no longer valid; slices that were assigned to it are left alone.
+// Reset gives x the values of [NewRequestData], and forgets the bodies that x borrows
+// from. The arrays that x made are no longer valid; slices that were assigned to it are
+// left alone.
 //
 // It keeps the memory of CopyTo and BorrowTo. Appending to an array allocates, unless
 // you use arena.Append.

@@ -10,8 +10,8 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/generated"
 )
 
-// ResponseData is a Response to write. Its zero value has Kafka's defaults except for
-// AcceptableRecoveryLag and Status, which NewResponseData sets.
+// ResponseData is a Response to write. Its zero value lacks the AcceptableRecoveryLag
+// and Status that NewResponseData sets.
 type ResponseData struct {
 	// ThrottleTimeMs is the time that the client must wait before its next request, in ms; 0
 	// unless it exceeded a quota.
@@ -72,7 +72,8 @@ func NewResponseData() ResponseData {
 	}
 }
 
-// ResponseStatusData is a ResponseStatus to write. Its zero value has Kafka's defaults.
+// ResponseStatusData is a ResponseStatus to write. Its zero value equals the result of
+// NewResponseStatusData.
 type ResponseStatusData struct {
 	// StatusCode is the problem: 0 old topology, 1 to 3 missing or unsuitable topics, 4
 	// shutdown, 5 delayed assignment, 6 missing tags.
@@ -86,7 +87,8 @@ type ResponseStatusData struct {
 // NewResponseStatusData returns a ResponseStatusData with Kafka's defaults.
 func NewResponseStatusData() ResponseStatusData { return ResponseStatusData{} }
 
-// ResponseTaskIDData is a ResponseTaskID to write. Its zero value has Kafka's defaults.
+// ResponseTaskIDData is a ResponseTaskID to write. Its zero value equals the result of
+// NewResponseTaskIDData.
 type ResponseTaskIDData struct {
 	// SubtopologyID is the ID of the subtopology.
 	SubtopologyID []byte `kafka:"SubtopologyId string"`
@@ -100,7 +102,7 @@ type ResponseTaskIDData struct {
 func NewResponseTaskIDData() ResponseTaskIDData { return ResponseTaskIDData{} }
 
 // ResponsePartitionsByUserEndpointData is a ResponsePartitionsByUserEndpoint to write.
-// Its zero value has Kafka's defaults.
+// Its zero value equals the result of NewResponsePartitionsByUserEndpointData.
 type ResponsePartitionsByUserEndpointData struct {
 	// UserEndpoint is the address for queries of the member's state stores
 	// (application.server); members of one process share it.
@@ -120,8 +122,8 @@ func NewResponsePartitionsByUserEndpointData() ResponsePartitionsByUserEndpointD
 	return ResponsePartitionsByUserEndpointData{}
 }
 
-// ResponseUserEndpointData is a ResponseUserEndpoint to write. Its zero value has
-// Kafka's defaults.
+// ResponseUserEndpointData is a ResponseUserEndpoint to write. Its zero value equals the
+// result of NewResponseUserEndpointData.
 type ResponseUserEndpointData struct {
 	// Host is the host name or IP address to connect to.
 	Host []byte `kafka:"Host string"`
@@ -134,8 +136,8 @@ type ResponseUserEndpointData struct {
 // NewResponseUserEndpointData returns a ResponseUserEndpointData with Kafka's defaults.
 func NewResponseUserEndpointData() ResponseUserEndpointData { return ResponseUserEndpointData{} }
 
-// ResponseTopicPartitionData is a ResponseTopicPartition to write. Its zero value has
-// Kafka's defaults.
+// ResponseTopicPartitionData is a ResponseTopicPartition to write. Its zero value equals
+// the result of NewResponseTopicPartitionData.
 type ResponseTopicPartitionData struct {
 	// Topic is the name of the topic.
 	Topic []byte `kafka:"Topic string"`
@@ -435,8 +437,9 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 	return mem
 }
 
-// Reset gives x Kafka's defaults, and forgets the bodies that x borrows from. The arrays
-// that x made are no longer valid; slices that were assigned to it are left alone.
+// Reset gives x the values of [NewResponseData], and forgets the bodies that x borrows
+// from. The arrays that x made are no longer valid; slices that were assigned to it are
+// left alone.
 //
 // It keeps the memory of CopyTo and BorrowTo, and leaves room to append to Status.
 // Appending to any other array allocates, unless you use arena.Append.

@@ -10,7 +10,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/generated"
 )
 
-// RequestData is a Request to write. Its zero value has Kafka's defaults.
+// RequestData is a Request to write. Its zero value equals the result of NewRequestData.
 type RequestData struct {
 	// GroupID is the ID of the group (group.id).
 	GroupID []byte `kafka:"GroupId string"`
@@ -30,7 +30,7 @@ type RequestData struct {
 func NewRequestData() RequestData { return RequestData{} }
 
 // RequestTopologyDescriptionData is a RequestTopologyDescription to write. Its zero
-// value has Kafka's defaults.
+// value equals the result of NewRequestTopologyDescriptionData.
 type RequestTopologyDescriptionData struct {
 	// Subtopologies are the parts of the graph, each with its own tasks.
 	Subtopologies []RequestSubtopologyData
@@ -46,8 +46,8 @@ func NewRequestTopologyDescriptionData() RequestTopologyDescriptionData {
 	return RequestTopologyDescriptionData{}
 }
 
-// RequestSubtopologyData is a RequestSubtopology to write. Its zero value has Kafka's
-// defaults.
+// RequestSubtopologyData is a RequestSubtopology to write. Its zero value equals the
+// result of NewRequestSubtopologyData.
 type RequestSubtopologyData struct {
 	// SubtopologyID is the ID of the subtopology.
 	SubtopologyID []byte `kafka:"SubtopologyId string"`
@@ -61,7 +61,7 @@ type RequestSubtopologyData struct {
 func NewRequestSubtopologyData() RequestSubtopologyData { return RequestSubtopologyData{} }
 
 // RequestTopologyDescriptionNodeData is a RequestTopologyDescriptionNode to write. Its
-// zero value has Kafka's defaults.
+// zero value equals the result of NewRequestTopologyDescriptionNodeData.
 type RequestTopologyDescriptionNodeData struct {
 	// Name is the name of the node, such as KSTREAM-SOURCE-0000000000.
 	Name []byte `kafka:"Name string"`
@@ -87,8 +87,8 @@ func NewRequestTopologyDescriptionNodeData() RequestTopologyDescriptionNodeData 
 	return RequestTopologyDescriptionNodeData{}
 }
 
-// RequestGlobalStoreData is a RequestGlobalStore to write. Its zero value has Kafka's
-// defaults.
+// RequestGlobalStoreData is a RequestGlobalStore to write. Its zero value equals the
+// result of NewRequestGlobalStoreData.
 type RequestGlobalStoreData struct {
 	// Source is the source that the store is filled from.
 	Source RequestTopologyDescriptionNodeData
@@ -236,8 +236,9 @@ func (x *RequestData) resetMemory() *memoryRequest {
 	return mem
 }
 
-// Reset gives x Kafka's defaults, and forgets the bodies that x borrows from. The arrays
-// that x made are no longer valid; slices that were assigned to it are left alone.
+// Reset gives x the values of [NewRequestData], and forgets the bodies that x borrows
+// from. The arrays that x made are no longer valid; slices that were assigned to it are
+// left alone.
 //
 // It keeps the memory of CopyTo and BorrowTo. Appending to an array allocates, unless
 // you use arena.Append.

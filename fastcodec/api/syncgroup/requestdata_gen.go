@@ -10,7 +10,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/generated"
 )
 
-// RequestData is a Request to write. Its zero value has Kafka's defaults.
+// RequestData is a Request to write. Its zero value equals the result of NewRequestData.
 type RequestData struct {
 	// GroupID is the ID of the group (group.id).
 	GroupID []byte `kafka:"GroupId string"`
@@ -38,8 +38,8 @@ type RequestData struct {
 // NewRequestData returns a RequestData with Kafka's defaults.
 func NewRequestData() RequestData { return RequestData{} }
 
-// RequestAssignmentData is a RequestAssignment to write. Its zero value has Kafka's
-// defaults.
+// RequestAssignmentData is a RequestAssignment to write. Its zero value equals the
+// result of NewRequestAssignmentData.
 type RequestAssignmentData struct {
 	// MemberID is the ID of the member that receives the assignment.
 	MemberID []byte `kafka:"MemberId string"`
@@ -189,8 +189,9 @@ func (x *RequestData) resetMemory() *memoryRequest {
 	return mem
 }
 
-// Reset gives x Kafka's defaults, and forgets the bodies that x borrows from. The arrays
-// that x made are no longer valid; slices that were assigned to it are left alone.
+// Reset gives x the values of [NewRequestData], and forgets the bodies that x borrows
+// from. The arrays that x made are no longer valid; slices that were assigned to it are
+// left alone.
 //
 // It keeps the memory of CopyTo and BorrowTo, and leaves room to append to Assignments.
 //

@@ -7,8 +7,8 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/encode"
 )
 
-// TransactionLogKeyData is a TransactionLogKey to write. Its zero value has Kafka's
-// defaults.
+// TransactionLogKeyData is a TransactionLogKey to write. Its zero value equals the
+// result of NewTransactionLogKeyData.
 type TransactionLogKeyData struct {
 	// TransactionalID is the transactional.id of the producer.
 	TransactionalID []byte `kafka:"TransactionalId string"`
@@ -64,8 +64,9 @@ func (x *TransactionLogKeyData) resetMemory() *memoryTransactionLogKey {
 	return mem
 }
 
-// Reset gives x Kafka's defaults, and forgets the bodies that x borrows from. The arrays
-// that x made are no longer valid; slices that were assigned to it are left alone.
+// Reset gives x the values of [NewTransactionLogKeyData], and forgets the bodies that x
+// borrows from. The arrays that x made are no longer valid; slices that were assigned to
+// it are left alone.
 //
 // It keeps the memory of CopyTo and BorrowTo.
 //

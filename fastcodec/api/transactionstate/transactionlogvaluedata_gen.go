@@ -9,9 +9,9 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/encode"
 )
 
-// TransactionLogValueData is a TransactionLogValue to write. Its zero value has Kafka's
-// defaults except for PreviousProducerID, NextProducerID, NextProducerEpoch and Topics,
-// which NewTransactionLogValueData sets.
+// TransactionLogValueData is a TransactionLogValue to write. Its zero value lacks the
+// PreviousProducerID, NextProducerID, NextProducerEpoch and Topics that
+// NewTransactionLogValueData sets.
 type TransactionLogValueData struct {
 	// ProducerID is the current ID of the producer.
 	ProducerID int64 `kafka:"ProducerId"`
@@ -61,7 +61,7 @@ func NewTransactionLogValueData() TransactionLogValueData {
 }
 
 // TransactionLogValueTopicData is a TransactionLogValueTopic to write. Its zero value
-// has Kafka's defaults.
+// equals the result of NewTransactionLogValueTopicData.
 type TransactionLogValueTopicData struct {
 	// Topic is the name of the topic.
 	Topic []byte `kafka:"Topic string"`
@@ -258,8 +258,9 @@ func (x *TransactionLogValueData) resetMemory() *memoryTransactionLogValue {
 	return mem
 }
 
-// Reset gives x Kafka's defaults, and forgets the bodies that x borrows from. The arrays
-// that x made are no longer valid; slices that were assigned to it are left alone.
+// Reset gives x the values of [NewTransactionLogValueData], and forgets the bodies that
+// x borrows from. The arrays that x made are no longer valid; slices that were assigned
+// to it are left alone.
 //
 // It keeps the memory of CopyTo and BorrowTo, and leaves room to append to Topics.
 // Appending to any other array allocates, unless you use arena.Append.

@@ -10,8 +10,8 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/generated"
 )
 
-// ResponseData is a Response to write. Its zero value has Kafka's defaults except for
-// ErrorMessage, which NewResponseData sets.
+// ResponseData is a Response to write. Its zero value lacks the ErrorMessage that
+// NewResponseData sets.
 type ResponseData struct {
 	// ThrottleTimeMs is the time that the client must wait before its next request, in ms; 0
 	// unless it exceeded a quota.
@@ -21,7 +21,8 @@ type ResponseData struct {
 	// ErrorMessage is the server's text for the error code, if it gives one. Can be null.
 	ErrorMessage []byte `kafka:"ErrorMessage string null"`
 	// Results are the features, with their results; the list can be empty after an error, so
-	// check ErrorCode first. Up to version 1.
+	// check ErrorCode first. Up to version 1. If an element has an error, other versions
+	// need ErrorCode to be set.
 	Results []ResponseResultData `kafka:"Results 0-1 ignorable kept Results.ErrorCode twin ErrorCode"`
 	// UnknownTags are tagged fields that the schema lacks.
 	UnknownTags []fastcodec.Tag
@@ -32,8 +33,8 @@ type ResponseData struct {
 // NewResponseData returns a ResponseData with Kafka's defaults.
 func NewResponseData() ResponseData { return ResponseData{ErrorMessage: []byte{}} }
 
-// ResponseResultData is a ResponseResult to write. Its zero value has Kafka's defaults
-// except for ErrorMessage, which NewResponseResultData sets.
+// ResponseResultData is a ResponseResult to write. Its zero value lacks the ErrorMessage
+// that NewResponseResultData sets.
 type ResponseResultData struct {
 	// Feature is the name of the feature.
 	Feature []byte `kafka:"Feature string"`
@@ -154,8 +155,9 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 	return mem
 }
 
-// Reset gives x Kafka's defaults, and forgets the bodies that x borrows from. The arrays
-// that x made are no longer valid; slices that were assigned to it are left alone.
+// Reset gives x the values of [NewResponseData], and forgets the bodies that x borrows
+// from. The arrays that x made are no longer valid; slices that were assigned to it are
+// left alone.
 //
 // It keeps the memory of CopyTo and BorrowTo, and leaves room to append to Results.
 //

@@ -10,8 +10,8 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/generated"
 )
 
-// RequestData is a Request to write. Its zero value has Kafka's defaults except for
-// BrokerEpoch, which NewRequestData sets.
+// RequestData is a Request to write. Its zero value lacks the BrokerEpoch that
+// NewRequestData sets.
 type RequestData struct {
 	// ControllerID is the node ID of the controller.
 	ControllerID int32 `kafka:"ControllerId"`
@@ -43,8 +43,8 @@ type RequestData struct {
 // NewRequestData returns a RequestData with Kafka's defaults.
 func NewRequestData() RequestData { return RequestData{BrokerEpoch: -1} }
 
-// RequestPartitionStateData is a RequestPartitionState to write. Its zero value has
-// Kafka's defaults.
+// RequestPartitionStateData is a RequestPartitionState to write. Its zero value equals
+// the result of NewRequestPartitionStateData.
 type RequestPartitionStateData struct {
 	// Topic is the name of the topic. Kafka's TopicName, up to version 4.
 	Topic []byte `kafka:"TopicName string 0-4 ignorable"`
@@ -75,8 +75,8 @@ type RequestPartitionStateData struct {
 // defaults.
 func NewRequestPartitionStateData() RequestPartitionStateData { return RequestPartitionStateData{} }
 
-// RequestTopicStateData is a RequestTopicState to write. Its zero value has Kafka's
-// defaults.
+// RequestTopicStateData is a RequestTopicState to write. Its zero value equals the
+// result of NewRequestTopicStateData.
 type RequestTopicStateData struct {
 	// Topic is the name of the topic. Kafka's TopicName.
 	Topic []byte `kafka:"TopicName string"`
@@ -92,17 +92,18 @@ type RequestTopicStateData struct {
 // NewRequestTopicStateData returns a RequestTopicStateData with Kafka's defaults.
 func NewRequestTopicStateData() RequestTopicStateData { return RequestTopicStateData{} }
 
-// RequestLiveBrokerData is a RequestLiveBroker to write. Its zero value has Kafka's
-// defaults except for Rack, which NewRequestLiveBrokerData sets.
+// RequestLiveBrokerData is a RequestLiveBroker to write. Its zero value lacks the Rack
+// that NewRequestLiveBrokerData sets.
 type RequestLiveBrokerData struct {
 	// ID is the ID of the broker (broker.id).
 	ID int32 `kafka:"Id"`
 	// V0Host is the host name or IP address of the broker's PLAINTEXT listener. Version 0
-	// only.
+	// only. If it is set, other versions need Endpoints to be set.
 	V0Host []byte `kafka:"V0Host string 0 ignorable kept V0Host twin Endpoints"`
 	// V0Port is the TCP port of the broker's PLAINTEXT listener. Version 0 only.
 	V0Port int32 `kafka:"V0Port 0 ignorable"`
-	// Endpoints are the addresses of the broker, one per listener. From version 1.
+	// Endpoints are the addresses of the broker, one per listener. From version 1. If it is
+	// set, other versions need V0Host to be set.
 	Endpoints []RequestEndpointData `kafka:"Endpoints 1+ ignorable kept Endpoints twin V0Host"`
 	// Rack is the rack of the broker (broker.rack); null if not set. From version 2.
 	Rack []byte `kafka:"Rack string 2+ null ignorable"`
@@ -114,8 +115,8 @@ type RequestLiveBrokerData struct {
 // you have no value of your own, set Rack to nil.
 func NewRequestLiveBrokerData() RequestLiveBrokerData { return RequestLiveBrokerData{Rack: []byte{}} }
 
-// RequestEndpointData is a RequestEndpoint to write. Its zero value has Kafka's
-// defaults.
+// RequestEndpointData is a RequestEndpoint to write. Its zero value equals the result of
+// NewRequestEndpointData.
 type RequestEndpointData struct {
 	// Port is the TCP port to connect to.
 	Port int32
@@ -514,8 +515,9 @@ func (x *RequestData) resetMemory() *memoryRequest {
 	return mem
 }
 
-// Reset gives x Kafka's defaults, and forgets the bodies that x borrows from. The arrays
-// that x made are no longer valid; slices that were assigned to it are left alone.
+// Reset gives x the values of [NewRequestData], and forgets the bodies that x borrows
+// from. The arrays that x made are no longer valid; slices that were assigned to it are
+// left alone.
 //
 // It keeps the memory of CopyTo and BorrowTo, and leaves room to append to
 // UngroupedPartitionStates, TopicStates and LiveBrokers. Appending to any other array

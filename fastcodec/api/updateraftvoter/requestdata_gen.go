@@ -10,8 +10,8 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/generated"
 )
 
-// RequestData is a Request to write. Its zero value has Kafka's defaults except for
-// ClusterID, which NewRequestData sets.
+// RequestData is a Request to write. Its zero value lacks the ClusterID that
+// NewRequestData sets.
 type RequestData struct {
 	// ClusterID is the ID of the cluster, which the receiver compares with its own; null
 	// skips this check, but an empty ID fails it.
@@ -37,8 +37,8 @@ type RequestData struct {
 // your own, set ClusterID to nil.
 func NewRequestData() RequestData { return RequestData{ClusterID: []byte{}} }
 
-// RequestListenerData is a RequestListener to write. Its zero value has Kafka's
-// defaults.
+// RequestListenerData is a RequestListener to write. Its zero value equals the result of
+// NewRequestListenerData.
 type RequestListenerData struct {
 	// Name is the name of the listener, such as CONTROLLER.
 	Name []byte `kafka:"Name string"`
@@ -54,7 +54,7 @@ type RequestListenerData struct {
 func NewRequestListenerData() RequestListenerData { return RequestListenerData{} }
 
 // RequestKRaftVersionFeatureData is a RequestKRaftVersionFeature to write. Its zero
-// value has Kafka's defaults.
+// value equals the result of NewRequestKRaftVersionFeatureData.
 type RequestKRaftVersionFeatureData struct {
 	// MinSupportedVersion is the lowest level of the feature that the node supports.
 	MinSupportedVersion int16
@@ -186,9 +186,9 @@ func (x *RequestData) resetMemory() *memoryRequest {
 	return mem
 }
 
-// Reset gives x Kafka's defaults, and forgets the bodies that x borrows from. The arrays
-// that x made are no longer valid; slices that were assigned to it are left alone.
-// [NewRequestData] names the defaults that need care.
+// Reset gives x the values of [NewRequestData], and forgets the bodies that x borrows
+// from. The arrays that x made are no longer valid; slices that were assigned to it are
+// left alone.
 //
 // It keeps the memory of CopyTo and BorrowTo, and leaves room to append to Listeners.
 //

@@ -10,8 +10,8 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/generated"
 )
 
-// ResponseData is a Response to write. Its zero value has Kafka's defaults except for
-// CurrentLeader, which NewResponseData sets.
+// ResponseData is a Response to write. Its zero value lacks the CurrentLeader that
+// NewResponseData sets.
 type ResponseData struct {
 	// ThrottleTimeMs is the time that the client must wait before its next request, in ms; 0
 	// unless it exceeded a quota.
@@ -32,9 +32,8 @@ func NewResponseData() ResponseData {
 	return ResponseData{CurrentLeader: NewResponseCurrentLeaderData()}
 }
 
-// ResponseCurrentLeaderData is a ResponseCurrentLeader to write. Its zero value has
-// Kafka's defaults except for LeaderID and LeaderEpoch, which
-// NewResponseCurrentLeaderData sets.
+// ResponseCurrentLeaderData is a ResponseCurrentLeader to write. Its zero value lacks
+// the LeaderID and LeaderEpoch that NewResponseCurrentLeaderData sets.
 type ResponseCurrentLeaderData struct {
 	// LeaderID is the node ID of the leader; -1 if unknown. Default -1.
 	LeaderID int32 `kafka:"LeaderId = -1"`
@@ -144,8 +143,9 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 	return mem
 }
 
-// Reset gives x Kafka's defaults, and forgets the bodies that x borrows from. The arrays
-// that x made are no longer valid; slices that were assigned to it are left alone.
+// Reset gives x the values of [NewResponseData], and forgets the bodies that x borrows
+// from. The arrays that x made are no longer valid; slices that were assigned to it are
+// left alone.
 //
 // It keeps the memory of CopyTo and BorrowTo.
 //

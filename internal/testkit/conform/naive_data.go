@@ -24,13 +24,15 @@ func (c *converter) faultIf(bad bool, reason error) {
 
 func (c *converter) structure(s *Struct, p *plan, goPlan *structPlan, data reflect.Value) Value {
 	v := Value{Fields: make([]Value, len(s.Fields)), Known: make([]*Value, len(s.Tags))}
+	c.faultIf(losesTopic(p, data), fastcodec.ErrNotInVersion)
 	for i := range p.fields {
 		q, f := &p.fields[i], &goPlan.fields[i]
 		field := data.Field(f.index)
 		switch {
 		case q.naive == nil:
-			c.faultIf(!q.schema.Ignorable && !c.isDefault(f, field), fastcodec.ErrNotInVersion)
+			c.faultIf(c.isLost(goPlan, f, data), fastcodec.ErrNotInVersion)
 		case !q.tagged:
+			c.faultIf(changesMeaning(q.schema, field, c.m.Version), fastcodec.ErrNotInVersion)
 			v.Fields[q.at] = c.field(q, f, field)
 		case !c.isDefault(f, field):
 			v.Known[q.at] = new(c.field(q, f, field))
