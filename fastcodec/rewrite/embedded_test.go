@@ -182,7 +182,7 @@ func TestCapturedConsumers(t *testing.T) {
 // TestCapturesThereAndBack: in real conversations, edits that keep every value change no
 // byte, and the reverse edits restore a frame.
 func TestCapturesThereAndBack(t *testing.T) {
-	unname := func(old, scratch []byte) ([]byte, Action) { return append(scratch, old[2:]...), Replace }
+	unname := func(old, scratch []byte) ([]byte, Action) { return append(scratch, old[min(2, len(old)):]...), Replace }
 	unnamed := Names{Request: unname, Response: unname, Prefixes: true}
 	unshift := func(id int64) int64 { return (id - 100) & 0x7fffffff }
 	readdress := func(e Endpoint) ([]byte, int32) { return append([]byte("x"), e.Host...), e.Port ^ 1 }

@@ -140,10 +140,8 @@ func (c *compiler) markEntity(n *node, at int, f *field, e *schema.Entity) {
 		n.touch()
 		return
 	case cond.Form == schema.IndexForm:
-		if m, i, _ := find(n.parent, n.at, cond.Arg); i >= 0 {
-			m.fields[i].edit.indexed = true
-		} else {
-			c.fail(f.Schema, "no array "+cond.Arg)
+		if c.response { // a request with a hidden name is refused
+			c.fail(f.Schema, "positions in an array whose elements can be hidden")
 		}
 		return
 	case cond.Form == schema.EmbeddedForm && !isMessage && cond.Arg != inBatches:
@@ -152,6 +150,12 @@ func (c *compiler) markEntity(n *node, at int, f *field, e *schema.Entity) {
 	}
 
 	r := c.newRule(cond.Form, e.Kind)
+	// A client sends a cursor back. A fetch session can have topics that requests don't
+	// name, and that the edits have begun to refuse. Without NamesOnly, it can have ids anyway.
+	fetched := c.plan.key == fastcodec.Fetch && c.r.edits.Versions.NamesOnly && e.Kind == "topic"
+	if c.response && (fetched || f.Schema.Role == schema.RoleCursor) {
+		r.name, r.named = reachableTopics, true
+	}
 	if f.Schema.Role == schema.RoleCursor {
 		f.code, f.edit.rules = editCursor, []rule{r}
 		n.touch()
@@ -177,9 +181,7 @@ func (c *compiler) markEntity(n *node, at int, f *field, e *schema.Entity) {
 			f.edit.anyType = &test{how: byNumber, field: r.test.field, number: fastcodec.ACLResourceAny}
 		}
 	}
-	if r.form != schema.ConfigValue || c.response { // a request must not succeed without one of its configs
-		r.element = f.Schema.Array || r.named && r.form != schema.EmbeddedForm && n.hide()
-	}
+	r.element = f.Schema.Array || r.named && r.form != schema.EmbeddedForm && n.hide()
 	f.edit.rules = append(f.edit.rules, r)
 	f.edit.always = len(f.edit.rules) == 1 && r.test.how == always && r.form == schema.Plain
 	f.code = c.codeOf(f, &cond)
@@ -250,7 +252,7 @@ func (c *compiler) editsOf(kind string) (names *Names, ids *IDs, active bool) {
 	case "producer":
 		ids = &e.Producers
 	case "any":
-		return nil, nil, c.r.isolates
+		return nil, nil, e.isolates()
 	}
 	return names, ids, names != nil && names.active() || ids != nil && ids.active()
 }

@@ -3,8 +3,6 @@
 package rewrite
 
 import (
-	"slices"
-
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/message"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/partial"
@@ -31,7 +29,7 @@ func (c *compiler) markWide(n *node, f *field, r *rule) {
 	}
 }
 
-// noElements checks the array b[off:end], which has no elements, or only hidden ones.
+// noElements checks the array b[off:end], which has no elements.
 func (e *editor) noElements(b []byte, o *message.Op, off, end int) int {
 	means := o.Edit.(*edit).all
 	if means == (all{}) {
@@ -77,13 +75,8 @@ func (e *editor) cursor(b []byte, o *message.Op, off int) int {
 		return end
 	}
 	r.element = r.response
-	if !r.response || e.comesBack(name, off) {
-		if !r.named {
-			return end
-		}
-		if next := e.replace(o, &r, off, start, end); next != hidden {
-			return next
-		}
+	if next := e.replace(o, &r, off, start, end); next != hidden {
+		return next
 	}
 	sealed := e.rewriter.cursors.Seal(e.scratch(off, 3*len(name)), name)
 	if len(sealed) > fastcodec.MaxString {
@@ -91,25 +84,4 @@ func (e *editor) cursor(b []byte, o *message.Op, off int) int {
 	}
 	e.splice(o, off, start, end, sealed)
 	return end
-}
-
-// comesBack reports false if the topic that a response has at off would get a request refused.
-// Package proxy also passes Refuse for names that are hidden in requests.
-func (e *editor) comesBack(name []byte, off int) bool {
-	topics := &e.rewriter.edits.Topics
-	if topics.Request == nil {
-		return true
-	}
-	scratch := e.scratch(off, 2*len(name)+minScratch)
-	if topics.Response != nil {
-		shown, action := topics.Response(name, scratch)
-		if action == Replace {
-			name = append(scratch, shown...)
-			name, scratch = slices.Clip(name), slices.Grow(name[len(name):], len(name)+minScratch)
-		} else if action != Keep {
-			return true // the client doesn't get it
-		}
-	}
-	_, action := topics.Request(name, scratch)
-	return action != Refuse
 }

@@ -45,6 +45,7 @@ type model struct {
 	lastNode int64  // the last node id that belongs to addresses
 	shift    int    // the bytes that edits have added before the current field
 	sealed   []byte // the name of a cursor that the client must get encrypted
+	inCursor bool   // the current field is the cursor of a response
 	unsure   bool   // damage has made a pattern, a batch or an embedded message that the model can't predict
 
 	old, result conform.Value
@@ -68,6 +69,7 @@ func predict(in *input, e *edits, known memory) *model {
 	}
 	m.reader.Budget = e.Records.Budget
 	m.reader.Strict = e.Records.Strict && !m.response
+	m.reader.IgnoreCRC = true // only a batch that changes is verified
 	defer m.reader.Release()
 	m.result, m.failure = m.structure(in.Naive, v, nil)
 	if m.failure == nil && m.limited() {
@@ -158,21 +160,19 @@ func (m *model) field(in *scope, f *conform.Field, v *conform.Value) (bad *failu
 
 // array edits an array. index is that of the element that fails, or -1.
 func (m *model) array(in *scope, f *conform.Field, v *conform.Value) (index int, bad *failure) {
-	if m.key == fastcodec.ElectLeaders && v.Null && m.Topics.Request != nil {
+	if m.key == fastcodec.ElectLeaders && v.Null && m.editsNames("topic") {
 		return -1, refuses(fastcodec.CodeClusterAuthorizationFailed)
 	}
 	if marks := meanings[f].marks; len(marks) > 0 && marks[0].Form == schema.Pattern && len(v.Items) > 0 && m.has("topic") {
 		return -1, refuses(fastcodec.CodeInvalidRegularExpression)
 	}
-	byPosition := m.key == fastcodec.StreamsGroupHeartbeat && (f.Name == "SourceTopics" || f.Name == "RepartitionSourceTopics")
 	items := slices.Clone(v.Items)
 	kept := items[:0]
 	for i := range items {
 		switch bad := m.value(in, f, &items[i]); {
 		case bad == nil:
 			kept = append(kept, items[i])
-		case !bad.hides || byPosition:
-			bad.hides = false
+		case !bad.hides:
 			return i, bad
 		case m.limited():
 			m.shift -= len(f.Struct.Write(&v.Items[i], nil))
