@@ -68,6 +68,10 @@ func (b *broker) respond(h *fastcodec.RequestHeader, body []byte) (fastcodec.App
 		close(b.shutDown)
 	}
 	b.last = q.serial
+	b.checkTurn(q)
+	if q.key == fastcodec.Fetch && (m.epoch >= 0) != (q.inSession && !b.canDenyFetches()) {
+		b.t.Errorf("%v has the session epoch %d", q, m.epoch)
+	}
 	if q.key == fastcodec.Fetch && m.epoch >= 0 {
 		b.updateSession(q, m)
 		m.session, m.elements = b.session.id, b.session.elements
@@ -79,6 +83,15 @@ func (b *broker) respond(h *fastcodec.RequestHeader, body []byte) (fastcodec.App
 	response := b.answer(atBroker, q, m.elements)
 	response.session = m.session
 	return encodeResponse(q.key, response), nil
+}
+
+// checkTurn checks that no link has decided on a fetch that follows q, before q has its response.
+func (b *broker) checkTurn(q *request) {
+	for _, later := range q.client.script {
+		if !q.noAcks && later.serial > q.serial && later.fetches() && later.seen.Load() {
+			b.t.Errorf("a link has seen %v before the response to %v", later, q)
+		}
+	}
 }
 
 func (b *broker) updateSession(q *request, m message) {

@@ -2,6 +2,7 @@ package modeltest
 
 import (
 	"errors"
+	"fmt"
 	"net"
 	"os"
 	"runtime"
@@ -90,9 +91,13 @@ func (w *world) frame(q *request, s fetchSession) []byte {
 		}
 		body = encodeRequest(q.key, m)
 	}
-	h := fastcodec.RequestHeaderData{Key: q.key, Version: q.version, CorrelationID: w.correlation(q), ClientID: []byte("model")}
-	return must(fastcodec.AppendRequest(nil, &h, body))
+	h := fastcodec.RequestHeaderData{Key: q.key, Version: q.version, CorrelationID: w.correlation(q), ClientID: []byte(q.client.id())}
+	frame := must(fastcodec.AppendRequest(nil, &h, body))
+	q.size = len(frame)
+	return frame
 }
+
+func (c *client) id() string { return fmt.Sprint("client-", c.script[0].serial) }
 
 // of returns the session that a request continues. Another login begins a new one.
 func (s fetchSession) of(q *request) fetchSession {
@@ -140,6 +145,7 @@ func (c *client) receive(conn net.Conn, socket *net.TCPConn) (unacknowledged []*
 		case err == nil && ends:
 			c.t.Errorf("%v with acks 0 was refused, but the connection stays", q)
 		case err == nil:
+			q.gotResponse = true
 			c.check(q, frame, want)
 			continue
 		case !ends && !c.disturbed && (c.shutDown == nil || q.arrived.Load()):

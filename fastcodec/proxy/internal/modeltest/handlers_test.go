@@ -27,15 +27,27 @@ func (w *world) options() proxy.Options {
 		chain = append(chain, handler{l, w, i}.build())
 	}
 	o := proxy.Options{Handler: proxy.Chain(chain...), SASL: true, Limits: w.limits}
+	if w.observes {
+		o.Observe = w.audit.observe
+	}
+	var own rewrite.Records
 	if w.editsRecords {
 		o.Edits.Records = rewrite.Records{Request: w.recordsFunc(atEdits, false), Response: w.recordsFunc(atEdits, true)}
 	}
-	if w.tenants {
-		o.EditsFor = func(s *proxy.Session) (rewrite.Edits, error) {
-			return rewrite.Edits{Topics: w.topicEdits(s.Principal().Name + ".")}, nil
-		}
-	} else if w.secret != rewrite.Keep {
+	if w.recordsPerClient {
+		own.Request, o.Edits.Records.Request = o.Edits.Records.Request, nil
+	}
+	if !w.tenants {
 		o.Edits.Topics = w.topicEdits("")
+	}
+	if w.tenants || w.recordsPerClient {
+		o.EditsFor = func(s *proxy.Session) (rewrite.Edits, error) {
+			edits := rewrite.Edits{Records: own}
+			if w.tenants {
+				edits.Topics = w.topicEdits(s.Principal().Name + ".")
+			}
+			return edits, nil
+		}
 	}
 	return o
 }
@@ -44,7 +56,7 @@ func (w *world) topicEdits(prefix string) (names rewrite.Names) {
 	if prefix != "" {
 		names = rewrite.Prefix(prefix)
 	}
-	if w.secret != rewrite.Keep {
+	if w.secret != rewrite.Keep && !w.onlyInResponses {
 		names.Request = except(names.Request, secretTopic, w.secret)
 	}
 	if w.secretInResponses {
@@ -155,16 +167,25 @@ func (h handler) request(r *proxy.Request) {
 
 	if code := w.requestCode(h.index, q); h.refusesAll && code != 0 {
 		r.Refuse(given(code), "no")
+		if h.triesToUndo {
+			r.Replace(new(fastcodec.Raw(r.Body())))
+			r.Answer(encodeResponse(q.key, w.answer(h.index, q, m.elements)))
+		}
 		return
 	}
-	answers := h.answers && w.answers(h.index, q)
-	if answers {
+	if h.answers && w.answers(h.index, q) {
 		r.Answer(encodeResponse(q.key, w.answer(h.index, q, m.elements)))
+		if h.triesToUndo {
+			r.Replace(new(fastcodec.Raw(r.Body())))
+		}
 	} else {
 		h.edit(r)
 	}
+	if h.refusesNames {
+		r.RefuseNames(func(n layout.Name) fastcodec.ErrorCode { return h.checkName(r.Session(), r.Key(), n) })
+	}
 	for _, p := range q.partitions {
-		byName := !answers && h.refusesNames && w.topicCode(h.index, q.user, p.topic) != 0
+		byName := h.refusesNames && w.topicCode(h.index, q.user, p.topic) != 0
 		if code := w.partitionCode(h.index, q, p); h.refusesPartitions && code != 0 && !byName {
 			r.RefusePartition(p.topic, p.index, given(code))
 		}
@@ -177,9 +198,6 @@ func (h handler) edit(r *proxy.Request) {
 	}
 	if h.editsRecords {
 		r.EditRecords(h.w.recordsFunc(h.index, false))
-	}
-	if h.refusesNames {
-		r.RefuseNames(func(n layout.Name) fastcodec.ErrorCode { return h.checkName(r.Session(), r.Key(), n) })
 	}
 }
 

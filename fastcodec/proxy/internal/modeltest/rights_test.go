@@ -6,7 +6,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"math/rand/v2"
 	"net"
 	"slices"
 	"strings"
@@ -57,7 +56,7 @@ type member struct {
 func TestRefusalsEndWhenRightsAreGranted(t *testing.T) {
 	end := *firstSeed + cmp.Or(*seeds, uint64(testenv.Scale(12, 60)))
 	for seed := *firstSeed; seed < end; seed++ {
-		m := &member{dice: dice{rand.New(rand.NewPCG(seed, 0))}, policy: policies[seed%uint64(len(policies))]}
+		m := &member{dice: newDice(seed), policy: policies[seed%uint64(len(policies))]}
 		t.Run(fmt.Sprint(seed, " ", m.policy), m.run)
 	}
 }
@@ -234,13 +233,12 @@ func (m *member) shareFetch() {
 	}
 }
 
-// fetch expects all records of the allowed partitions. A revoked one can deliver once more if it is
-// in a session, since only the next request names it.
+// fetch expects all records of the allowed partitions, and none of the others, also in a session.
 func (m *member) fetch() {
-	req, named := fetch.NewRequestData(), map[partition]bool{}
+	req := fetch.NewRequestData()
 	req.SessionID, req.SessionEpoch = m.fetchID, m.fetchEpoch
 	for _, p := range allPartitions {
-		if named[p] = m.fetchEpoch == 0 || m.told[p] != m.position[p]; named[p] {
+		if m.fetchEpoch == 0 || m.told[p] != m.position[p] {
 			req.AddPartition([]byte(p.topic), m.broker.id(p), p.index).FetchOffset, m.told[p] = m.position[p], m.position[p]
 		}
 	}
@@ -254,7 +252,7 @@ func (m *member) fetch() {
 	}
 	for result := range resp.Partitions() {
 		if p := m.broker.partition(result.Topic(), result.TopicID(), result.Partition()); result.ErrorCode() == 0 {
-			if m.position[p] = result.HighWatermark(); m.denies(p.topic) && named[p] {
+			if m.position[p] = result.HighWatermark(); m.denies(p.topic) {
 				m.t.Fatalf("%v is revoked, but was fetched", p)
 			}
 		}

@@ -8,12 +8,19 @@
 //   - Each success comes from the broker or from a Handler's own answer.
 //   - Each partition of a request gets one result, and a refused one never reaches the broker.
 //   - Requests arrive once and in order, and records have exactly the chain's edits.
+//   - No call undoes a refusal or an answer, and a client's edits add to the shared ones.
+//   - A function decides on a fetch only when the earlier requests are answered, and sees all its partitions.
+//   - Observe gets each request that is forwarded or answered, once.
 //   - No buffer, goroutine or descriptor is left.
 //
 // A second model revokes and grants rights at random. Meanwhile a client keeps getting its error, or
 // isn't shown the topic. Afterwards it gets every record.
 //
-// A seed fixes the input but not the timing, so repeat one that has failed:
+// In a third, clients queue requests, misuse sessions and try to change the cluster. Behind each way
+// to deny or mask, they get no more than Kafka's ACLs would give them. Three small models check that
+// edits and refusals neither lose records nor reorder them.
+//
+// In the first model, a seed fixes the input but not the timing, so repeat one that has failed:
 //
 //	go test ./fastcodec/proxy/internal/modeltest -seed 17 -seeds 1 -count 50
 package modeltest
@@ -91,6 +98,9 @@ func (w *world) run() {
 	err := s.Shutdown(ctx)
 	<-done
 	w.checkShutdown(err)
+	if w.observes {
+		w.checkAudit()
+	}
 
 	if m := s.Memory(); m.Held != 0 || m.Waiting != 0 || m.Evicted != 0 || s.Connections() != 0 {
 		w.t.Errorf("after Shutdown: %+v, %d connections", m, s.Connections())
