@@ -96,9 +96,12 @@ func (x *interop) ask() error {
 	return err
 }
 
+// askBodies returns the body of a request, or "" if it needs none.
+type askBodies func(key fastcodec.APIKey, version int16) string
+
 // askPrepare creates a topic and a SCRAM-SHA-512 user. It
 // returns the bodies of requests that need a subject.
-func (x *interop) askPrepare(address string) (map[fastcodec.APIKey]string, error) {
+func (x *interop) askPrepare(address string) (askBodies, error) {
 	salted, err := pbkdf2.Key(sha512.New, password, []byte("salt"), 4096, sha512.Size)
 	if err != nil {
 		return nil, err
@@ -108,25 +111,37 @@ func (x *interop) askPrepare(address string) (map[fastcodec.APIKey]string, error
 		return nil, err
 	}
 	id, err := x.runCommand("ask", "-bootstrap", address, "-path", "Topics[0].TopicId", "CreateTopics",
-		`{"topics":[{"name":"ask","assignments":[{"brokerIds":[1]}]}]}`)
-	return map[fastcodec.APIKey]string{
-		fastcodec.Fetch:                 fmt.Sprintf(`{"maxWaitMs":0,"topics":[{"topic":"ask","topicId":%q,"partitions":[{}]}]}`, strings.TrimSpace(string(id))),
-		fastcodec.ListOffsets:           `{"topics":[{"name":"ask","partitions":[{"timestamp":-1}]}]}`,
-		fastcodec.OffsetForLeaderEpoch:  `{"topics":[{"topic":"ask","partitions":[{}]}]}`,
-		fastcodec.DescribeProducers:     `{"topics":[{"name":"ask","partitionIndexes":[0]}]}`,
-		fastcodec.DescribeConfigs:       `{"resources":[{"resourceType":2,"resourceName":"ask"}]}`,
-		fastcodec.DescribeGroups:        `{"groups":["ask"]}`,
-		fastcodec.ConsumerGroupDescribe: `{"groupIds":["ask"]}`,
-		fastcodec.DescribeTransactions:  `{"transactionalIds":["ask"]}`,
-		fastcodec.FetchSnapshot:         `{}`,
-		fastcodec.FindCoordinator:       `{}`,
-		fastcodec.ReadShareGroupState:   `{}`,
+		`{"topics":[{"name":"ask","assignments":[{"partitionIndex":0,"brokerIds":[1]}]}]}`)
+	bodies := map[fastcodec.APIKey]string{
+		fastcodec.DescribeDelegationToken: `{"owners":null}`,
+		fastcodec.ListOffsets:             `{"topics":[{"name":"ask","partitions":[{"timestamp":-1}]}]}`,
+		fastcodec.OffsetForLeaderEpoch:    `{"topics":[{"topic":"ask","partitions":[{}]}]}`,
+		fastcodec.DescribeProducers:       `{"topics":[{"name":"ask","partitionIndexes":[0]}]}`,
+		fastcodec.DescribeConfigs:         `{"resources":[{"resourceType":2,"resourceName":"ask"}]}`,
+		fastcodec.DescribeGroups:          `{"groups":["ask"]}`,
+		fastcodec.ConsumerGroupDescribe:   `{"groupIds":["ask"]}`,
+		fastcodec.DescribeTransactions:    `{"transactionalIds":["ask"]}`,
+		fastcodec.FetchSnapshot:           `{}`,
+		fastcodec.FindCoordinator:         `{}`,
+		fastcodec.ReadShareGroupState:     `{}`,
+	}
+	return func(key fastcodec.APIKey, version int16) string {
+		const fetch = `{"maxWaitMs":0,"topics":[{%q:%q,"partitions":[{}]}]}`
+		switch {
+		case key == fastcodec.Fetch && version < 13:
+			return fmt.Sprintf(fetch, "topic", "ask")
+		case key == fastcodec.Fetch:
+			return fmt.Sprintf(fetch, "topicId", strings.TrimSpace(string(id)))
+		case key == fastcodec.OffsetFetch && version < 2: // it can't ask for all topics
+			return `{"groupId":"ask","topics":[{"name":"ask","partitionIndexes":[0]}]}`
+		}
+		return bodies[key]
 	}, err
 }
 
 // askAll tries every API that the peer serves. The command itself refuses those that can
 // change a cluster. A response with an error code counts as parsed.
-func (x *interop) askAll(address, config string, bodies map[fastcodec.APIKey]string) (apis, responses int, err error) {
+func (x *interop) askAll(address, config string, bodies askBodies) (apis, responses int, err error) {
 	type line struct {
 		API     fastcodec.APIKey
 		Version int16
@@ -140,7 +155,7 @@ func (x *interop) askAll(address, config string, bodies map[fastcodec.APIKey]str
 	}
 	send := func(key fastcodec.APIKey, version int16) (l line, _ error) {
 		args := []string{"ask", "-bootstrap", address, "-config", config, "-json", "-version", fmt.Sprint(version), key.String()}
-		if body := bodies[key]; body != "" {
+		if body := bodies(key, version); body != "" {
 			args = append(args, body)
 		}
 		out, err := x.runCommand(args...)

@@ -48,7 +48,7 @@ func TestAskTakesWithheldConfigsForNoFailure(t *testing.T) {
 		}}
 		address := brokertest.Listen(t, b.Serve)
 		for _, version := range []string{"5", "6", "7"} {
-			code, stdout, stderr := kafkawire("", "ask", "-bootstrap", address, "-version", version, "-json", "CreateTopics", "{}")
+			code, stdout, stderr := kafkawire("", "ask", "-bootstrap", address, "-version", version, "-json", "CreateTopics", `{"topics":[{"name":"t"}]}`)
 			if code != c.failures || strings.Contains(stderr, `"created`) ||
 				strings.Count(stderr, `topic "denied": TOPIC_AUTHORIZATION_FAILED`) != c.failures {
 				t.Errorf("v%s, %v: exit code %d, want %d\n%s", version, c.topics, code, c.failures, stderr)

@@ -1,82 +1,53 @@
 package main
 
 import (
-	"bytes"
-	"encoding/json"
+	"fmt"
+	"io"
 	"net"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 
 	"github.com/kafkawire/kafkawire/internal/testkit/brokertest"
 )
 
-func TestEmptyTLSFlagsGetAWarning(t *testing.T) {
-	const (
-		oneFile        = ": name a file or, if this is intended, omit the flag"
-		twoFiles       = ": name the files or, if this is intended, omit the flags"
-		anyClient      = "-tls-client-ca is empty, so clients need no certificate" + oneFile
-		plainClients   = "-tls-cert and -tls-key are empty, so clients connect in plaintext" + twoFiles
-		plainByCA      = "-broker-ca is empty, so brokers are reached in plaintext" + oneFile
-		plainByCert    = "-broker-cert and -broker-key are empty, so brokers are reached in plaintext" + twoFiles
-		systemCAs      = "-broker-ca is empty, so the system's CAs are trusted" + oneFile
-		anonymousProxy = "-broker-cert and -broker-key are empty, so the proxy shows brokers no certificate" + twoFiles
-		secure         = "-tls-cert=CERT -tls-key=KEY "
-	)
+func TestEmptyTLSFlagsAreErrors(t *testing.T) {
+	const secure = "-tls-cert=CERT -tls-key=KEY "
 	cert, key := certificateFiles(t, "*.kafka.test")
-	expand := strings.NewReplacer("CERT", cert, "KEY", key, `""`, "")
-	for _, test := range []struct {
-		flags string
-		want  []string
-	}{
-		{secure + `-tls-client-ca ""`, []string{anyClient}},
-		{secure + "-tls-client-ca=CERT -tls-client-ca=", []string{anyClient}},
-		{secure + "-tls-client-ca= -tls-client-ca= -sasl", []string{anyClient}},
-		{"-tls-cert= -tls-key=", []string{plainClients}},
-		{"-tls-key=", []string{"-tls-key is empty, so clients connect in plaintext" + twoFiles}},
-		{"-broker-ca=", []string{plainByCA}},
-		{"-broker-cert= -broker-key=", []string{plainByCert}},
-		{"-broker-key=", []string{"-broker-key is empty, so brokers are reached in plaintext" + twoFiles}},
-		{"-broker-tls -broker-ca=", []string{systemCAs}},
-		{"-broker-verify=cn -broker-ca=", []string{systemCAs}},
-		{"-broker-cert=CERT -broker-key=KEY -sasl -broker-ca=", []string{systemCAs}},
-		{"-broker-ca=CERT -broker-cert= -broker-key=", []string{anonymousProxy}},
-		{"-tls-cert= -tls-key= -tls-client-ca= -broker-ca= -broker-cert= -broker-key=", []string{plainClients, anyClient, plainByCA, plainByCert}},
+	expand := strings.NewReplacer("CERT", cert, "KEY", key, "BLANK", saved(t, ""), `""`, "")
+	for flags, want := range map[string]string{
+		secure + `-tls-client-ca ""`:                   "-tls-client-ca is empty: name a file, or omit the flag",
+		secure + "-tls-client-ca=CERT -tls-client-ca=": "-tls-client-ca is empty",
+		"-tls-cert= -tls-key=":                         "-tls-cert is empty",
+		"-tls-key=":                                    "-tls-key is empty",
+		"-broker-ca=":                                  "-broker-ca is empty",
+		"-broker-tls -broker-ca=":                      "-broker-ca is empty",
+		"-broker-key=":                                 "-broker-key is empty",
+		"-broker-ca=CERT -broker-cert= -broker-key=":   "-broker-cert is empty",
+		secure + "-tls-client-ca=BLANK":                "BLANK",
+		"-broker-ca=BLANK":                             "BLANK",
 
-		{"", nil},
-		{secure, nil},
-		{"-broker-tls", nil},
-		{secure + "-tls-client-ca= -tls-client-ca=CERT", nil},
-		{"-tls-cert= -tls-key= " + secure, nil},
-		{"-monitor= -advertise= -cluster-id=", nil},
-		{"-broker-ca=CERT -broker-cert=CERT -broker-key=KEY -sasl", nil},
+		"":                                   "",
+		secure:                               "",
+		"-broker-tls":                        "",
+		"-tls-cert= -tls-key= " + secure:     "",
+		"-monitor= -advertise= -cluster-id=": "",
+		secure + "-tls-client-ca= -tls-client-ca=CERT":            "",
+		"-broker-ca=CERT -broker-cert=CERT -broker-key=KEY -sasl": "",
 	} {
-		args := strings.Fields("-listen 127.0.0.1:0 -bootstrap 127.0.0.1:1 -log-level warn -log-json " + test.flags)
+		args := strings.Fields("-listen 127.0.0.1:0 -bootstrap 127.0.0.1:1 " + flags)
 		for i, arg := range args {
 			args[i] = expand.Replace(arg)
 		}
-		var log bytes.Buffer
-		p, _, err := parseProxyFlags(&log, args...)
-		if err == nil {
-			err = p.readTLS() // SIGHUP must not repeat the warnings
-		}
-		var got []string
-		for line := range bytes.Lines(log.Bytes()) {
-			var entry struct{ Msg string }
-			if err := json.Unmarshal(line, &entry); err != nil {
-				t.Fatal(err)
-			}
-			got = append(got, entry.Msg)
-		}
-		if err != nil || !slices.Equal(got, test.want) {
-			t.Errorf("%s: error %v, warnings %q, want %q", test.flags, err, got, test.want)
+		_, _, err := parseProxyFlags(io.Discard, args...)
+		if want = expand.Replace(want); (err == nil) != (want == "") || !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("%s: error %v, want %q", flags, err, want)
 		}
 	}
 }
 
-func TestEmptyPropertiesGetAWarning(t *testing.T) {
-	// Nothing answers at this address. The warnings come before the first connection.
+func TestUnsafePropertiesAreErrors(t *testing.T) {
+	// Nothing answers at this address. The errors come before the first connection.
 	silent, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -96,62 +67,54 @@ func TestEmptyPropertiesGetAWarning(t *testing.T) {
 		ssl       = "security.protocol=SSL\n"
 		provider  = "config.providers=env\nconfig.providers.env.class=org.apache.kafka.common.config.provider.EnvVarConfigProvider\n"
 		algorithm = "ssl.endpoint.identification.algorithm"
-		systemCAs = ", so the system's CAs are trusted: name a trust store or, if this is intended, remove ssl.truststore.*"
+		systemCAs = ": name a trust store, or remove ssl.truststore.* to trust the system's CAs"
 		location  = "ssl.truststore.location is empty" + systemCAs
 		inline    = "ssl.truststore.certificates is empty" + systemCAs
 		password  = "ssl.truststore.password is set without a store" + systemCAs
-		anyHost   = algorithm + " gets an empty value from its config provider, so any host name is accepted: " +
-			"make the provider give https or, if this is intended, leave the value empty in the file"
-		anyValue  = " is empty, so it doesn't limit what the provider reads: set it or, if this is intended, remove it"
+		anyHost   = algorithm + " gets an empty value from its config provider"
+		anyValue  = " is empty: give it a value, or remove it to allow all"
 		inJAAS    = "sasl.jaas.config, for the token endpoint: "
-		plaintext = "an address names a TLS listener, but security.protocol is SASL_PLAINTEXT: " +
-			"all is sent in plaintext, passwords included; for TLS, set SSL or SASL_SSL"
+		plaintext = "an address names a TLS listener, but security.protocol is SASL_PLAINTEXT"
 	)
 	for _, test := range []struct {
 		text string
-		want []string
+		want string
 	}{
-		{ssl + "ssl.truststore.location=", []string{location}},
-		{ssl + "ssl.truststore.location = \r\nssl.truststore.certificates=\r\nssl.truststore.password=hunter2", []string{location}},
-		{ssl + "ssl.truststore.certificates=", []string{inline}},
-		{ssl + "ssl.truststore.password=hunter2", []string{password}},
-		{ssl + "ssl.truststore.password=", []string{password}},
-		{ssl + provider + algorithm + "=${env:EMPTY}", []string{anyHost}},
-		{oauth("SASL_SSL", "https", `ssl.truststore.location=""`), []string{inJAAS + location}},
-		{oauth("SASL_SSL", "HTTPS", `ssl.truststore.password="hunter2"`), []string{inJAAS + password}},
-		{oauth("SASL_SSL", "https", `ssl.truststore.certificates=""`) + "ssl.truststore.location=", []string{location, inJAAS + inline}},
-		{oauth("SASL_SSL", "https", algorithm+`="${env:EMPTY}"`) + provider, []string{inJAAS + anyHost}},
-		{oauth("SASL_PLAINTEXT", "https", `ssl.truststore.location=""`) + "bootstrap.servers=SSL://" + address, []string{plaintext, inJAAS + location}},
-		{provider + "config.providers.env.param.allowlist.pattern=", []string{`"config.providers.env.param.allowlist.pattern"` + anyValue}},
-		{"config.providers=dir, file\nconfig.providers.file.param.allowed.paths=", []string{`"config.providers.file.param.allowed.paths"` + anyValue}},
+		{ssl + "ssl.truststore.location=", location},
+		{ssl + "ssl.truststore.location = \r\nssl.truststore.certificates=\r\nssl.truststore.password=hunter2", location},
+		{ssl + "ssl.truststore.certificates=", inline},
+		{ssl + "ssl.truststore.password=hunter2", password},
+		{ssl + "ssl.truststore.password=", password},
+		{ssl + provider + algorithm + "=${env:EMPTY}", anyHost},
+		{oauth("SASL_SSL", "https", `ssl.truststore.location=""`), inJAAS + location},
+		{oauth("SASL_SSL", "HTTPS", `ssl.truststore.password="hunter2"`), inJAAS + password},
+		{oauth("SASL_SSL", "https", `ssl.truststore.certificates=""`) + "ssl.truststore.location=", location},
+		{oauth("SASL_SSL", "https", algorithm+`="${env:EMPTY}"`) + provider, inJAAS + anyHost},
+		{oauth("SASL_PLAINTEXT", "https", `ssl.truststore.location=""`) + "bootstrap.servers=SSL://" + address, plaintext},
+		{provider + "config.providers.env.param.allowlist.pattern=", `"config.providers.env.param.allowlist.pattern"` + anyValue},
+		{"config.providers=dir, file\nconfig.providers.file.param.allowed.paths=", `"config.providers.file.param.allowed.paths"` + anyValue},
 
-		{provider + "config.providers.env.param.allowlist.pattern=KAFKA_.*", nil},
-		{provider + "config.providers.unused.param.allowed.paths=", nil},
-		{ssl, nil},
-		{ssl + "ssl.truststore.type=PEM", nil},
-		{ssl + "ssl.truststore.certificates=\nssl.truststore.password=\nssl.truststore.location=" + cert, nil},
-		{ssl + "ssl.truststore.location=\nssl.truststore.certificates=" + inlineCertificate(t), nil},
-		{ssl + "ssl.truststore.location=\nssl.truststore.location=" + cert, nil},
-		{ssl + algorithm + "=", nil},
-		{ssl + algorithm + `=\t`, nil},
-		{ssl + provider + algorithm + "=${env:ALGORITHM}", nil},
-		{"security.protocol=PLAINTEXT\nssl.truststore.location=", nil},
-		{oauth("SASL_SSL", "https", ""), nil},
-		{oauth("SASL_SSL", "https", algorithm+`="" ssl.truststore.location="`+cert+`"`), nil},
-		{oauth("SASL_SSL", "http", `ssl.truststore.location=""`), nil},
-		{oauth("SSL", "https", `ssl.truststore.location=""`), nil},
+		{provider + "config.providers.env.param.allowlist.pattern=KAFKA_.*", ""},
+		{provider + "config.providers.unused.param.allowed.paths=", ""},
+		{ssl, ""},
+		{ssl + "ssl.truststore.type=PEM", ""},
+		{ssl + "ssl.truststore.certificates=\nssl.truststore.password=\nssl.truststore.location=" + cert, ""},
+		{ssl + "ssl.truststore.location=\nssl.truststore.certificates=" + inlineCertificate(t), ""},
+		{ssl + "ssl.truststore.location=\nssl.truststore.location=" + cert, ""},
+		{ssl + algorithm + "=", ""},
+		{ssl + algorithm + `=\t`, ""},
+		{ssl + provider + algorithm + "=${env:ALGORITHM}", ""},
+		{"security.protocol=PLAINTEXT\nssl.truststore.location=", ""},
+		{oauth("SASL_SSL", "https", ""), ""},
+		{oauth("SASL_SSL", "https", algorithm+`="" ssl.truststore.location="`+cert+`"`), ""},
+		{oauth("SASL_SSL", "http", `ssl.truststore.location=""`), ""},
+		{oauth("SSL", "https", `ssl.truststore.location=""`), ""},
 	} {
 		for _, command := range []string{"quorum", "ask Metadata"} {
 			_, out, stderr := kafkawire("bootstrap.servers="+address+"\n"+test.text, strings.Fields(command+" -timeout 1ms -config -")...)
-			var got []string
-			for line := range strings.SplitSeq(stderr, "\n") {
-				if warning, ok := strings.CutPrefix(line, "warning: "); ok {
-					got = append(got, warning)
-				}
-			}
-			refused := strings.Contains(stderr, "kafkawire: -: ")
-			if refused || out != "" || !slices.Equal(got, test.want) {
-				t.Errorf("%s with %q: stdout %q, stderr %q, want the warnings %q", command, test.text, out, stderr, test.want)
+			_, cause, refused := strings.Cut(stderr, "kafkawire: -: ")
+			if refused != (test.want != "") || !strings.HasPrefix(cause, test.want) || out != "" || strings.Contains(stderr, "hunter") {
+				t.Errorf("%s with %q: stdout %q, stderr %q, want %q", command, test.text, out, stderr, test.want)
 			}
 		}
 	}

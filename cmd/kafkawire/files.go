@@ -116,9 +116,9 @@ func groupIntoSeries(files []*inputFile) (all [][]*inputFile) {
 
 // readSeries calls read for each file of one capture.
 func (e *env) readSeries(files []*inputFile, read func(index int)) {
-	e.series = new(input.Series)
+	e.series = &input.Series{Apart: slices.ContainsFunc(files, func(f *inputFile) bool { return f.apart })}
 	for i, f := range files {
-		e.pipe, e.series.GoesOn, e.series.Apart = f.pipe, i+1 < len(files), f.apart
+		e.pipe, e.series.GoesOn = f.pipe, i+1 < len(files)
 		read(f.index)
 	}
 }

@@ -189,12 +189,15 @@ func TestLossInASeriesNamesItsFileOrTheSeries(t *testing.T) {
 	}
 }
 
-func TestHelpSaysWhatAMissingRotatedFileGives(t *testing.T) {
+func TestMissingRotatedFileIsAnError(t *testing.T) {
 	files := oneSeries(t, 3, 0)
 	wantApart(t, files[2], 4, "", files[0], files[2])
-	for _, command := range frameCommands {
-		if help := succeed(t, "", command[0], "-h"); !strings.Contains(help, "A missing rotated file") {
-			t.Errorf("%s -h doesn't mention it", command[0])
+	for _, command := range append(frameCommands, []string{"talk"}) {
+		if code, _, errs := kafkawire("", append(command, files[0], files[2])...); code != 1 || !strings.Contains(errs, "name all rotated files") {
+			t.Errorf("%s: exit code %d, %s", command[0], code, errs)
+		}
+		if code, _, errs := kafkawire("", append(command, files[2], files[0], files[1])...); code != 0 {
+			t.Errorf("%s with all files: exit code %d, %s", command[0], code, errs)
 		}
 	}
 }

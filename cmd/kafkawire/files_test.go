@@ -177,8 +177,8 @@ func wantFrames(t *testing.T, name string, code, frames int, stdin string, files
 func wantApart(t *testing.T, apart string, frames int, stdin string, files ...string) {
 	t.Helper()
 	code, out, errs := kafkawire(stdin, append([]string{"verify"}, files...)...)
-	if code != 0 || !strings.Contains(out, fmt.Sprintf("verify: %d frames", frames)) || !strings.HasPrefix(errs, apart+": read apart") || strings.Count(errs, "\n") != 1 {
-		t.Errorf("exit code %d, want 0, %d frames and a warning of %s\n%s%s", code, frames, apart, out, errs)
+	if code != 1 || !strings.Contains(out, fmt.Sprintf("verify: %d frames", frames)) || !strings.HasPrefix(errs, "kafkawire: "+apart) || strings.Count(errs, ": read apart") != 1 {
+		t.Errorf("exit code %d, want 1, %d frames and an error of %s\n%s%s", code, frames, apart, out, errs)
 	}
 }
 
@@ -350,7 +350,7 @@ func TestLargePipeIsNotJoinedToALaterCapture(t *testing.T) {
 	first := pcapOf(t, idle[:firstSaid(idle, 2)]) + beyondLookahead(pcapOf(t, busy[:firstSaid(busy, 2)]))[fileHeader:]
 	second := saved(t, pcapOf(t, busy[firstSaid(busy, 4):], again))
 	code, out, errs := kafkawire(first, "verify", "-", second)
-	if code != 0 || !strings.Contains(errs, "read apart") {
-		t.Errorf("exit code %d, want 0 and a warning:\n%s%s", code, out, errs)
+	if code != 1 || !strings.Contains(errs, "read apart") {
+		t.Errorf("exit code %d, want 1 and an error:\n%s%s", code, out, errs)
 	}
 }

@@ -21,7 +21,7 @@ func TestOneWriterCanFillNamedPipesInTurn(t *testing.T) {
 	verifyPipesInTurn(t, packets, "verify: 20 frames", 1)
 }
 
-func verifyPipesInTurn(t *testing.T, content, want string, warnings int) {
+func verifyPipesInTurn(t *testing.T, content, want string, errors int) {
 	pipes := []string{filepath.Join(t.TempDir(), "first"), filepath.Join(t.TempDir(), "second")}
 	for _, name := range pipes {
 		succeeds(t, syscall.Mkfifo(name, 0o600))
@@ -38,7 +38,7 @@ func verifyPipesInTurn(t *testing.T, content, want string, warnings int) {
 	}()
 	select {
 	case out := <-printed:
-		if !strings.Contains(out, want) || strings.Count(out, "read apart") != warnings {
+		if !strings.Contains(out, want) || strings.Count(out, "read apart") != errors {
 			t.Error(out)
 		}
 	case <-time.After(20 * time.Second):

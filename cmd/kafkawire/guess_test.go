@@ -3,6 +3,7 @@ package main
 import (
 	"bytes"
 	"encoding/binary"
+	"fmt"
 	"regexp"
 	"slices"
 	"strings"
@@ -17,8 +18,6 @@ const (
 	// A Metadata v6 response with the replicas 1 and 2. As v7, it has the epoch 2 and the replica 2.
 	metadataV6OrV7    = "000000530000002900000000000000010000000100016200002384ffffffff0000000100000001000000017400000000010000000000000000000100000002000000010000000200000002000000010000000200000000"
 	metadataV6Request = "000000100003000600000029000161ffffffff00"
-	metadataV7Warning = "kafkawire: Metadata response v7 is a guess: 1 other message as likely; choose with -key and -version\n"
-	capturedV7Warning = "kafkawire: stdin: frame 1: Metadata response v7 is a guess: 1 other message as likely; its request isn't in the capture\n"
 	metadataV7Note    = "Several versions fit, with different fields: Metadata v7, Metadata v5 to v6."
 )
 
@@ -63,22 +62,22 @@ func TestVersionsWithDifferentFieldsAreListedApart(t *testing.T) {
 	v7First := []string{"Metadata v7", "Metadata v5 to v6"}
 	for _, test := range []struct {
 		name, input, flags string
-		version, warning   string // of json
+		likeliest          string // that json names in its error
 		choices            []string
 	}{
-		{"v6", metadataV6OrV7, "", "7", metadataV7Warning, v7First},
-		{"v7", "0000004f0000002a00000000000000010000000100016200002384ffffffff00000001000000010000000174000000000100000000000000000001000000020000000100000001000000010000000100000000", "", "7", metadataV7Warning, v7First},
-		{"v7 is less likely", "0000004b0000002b00000000000000010000000000016200002384ffffffff000000000000000100000001740000000001000000000000000000000000000100000000000000010000000000000000", "", "6", "", []string{"Metadata v5 to v6", "Metadata v7"}},
-		{"known API", metadataV6OrV7, "-response -key Metadata", "7", metadataV7Warning, v7First},
-		{"known version", metadataV6OrV7, "-key Metadata -version 6", "6", "", nil},
-		{"no size", metadataV6OrV7[8:], "", "7", metadataV7Warning, v7First},
-		{"large", withManyBrokers(), "", "7", metadataV7Warning, v7First},
-		{"packets", joinedLate(t), "-key Metadata", "7", capturedV7Warning, v7First},
+		{"v6", metadataV6OrV7, "", "Metadata v7", v7First},
+		{"v7", "0000004f0000002a00000000000000010000000100016200002384ffffffff00000001000000010000000174000000000100000000000000000001000000020000000100000001000000010000000100000000", "", "Metadata v7", v7First},
+		{"v7 is less likely", "0000004b0000002b00000000000000010000000000016200002384ffffffff000000000000000100000001740000000001000000000000000000000000000100000000000000010000000000000000", "", "Metadata v5 to v6", []string{"Metadata v5 to v6", "Metadata v7"}},
+		{"known API", metadataV6OrV7, "-response -key Metadata", "Metadata v7", v7First},
+		{"known version", metadataV6OrV7, "-key Metadata -version 6", "", nil},
+		{"no size", metadataV6OrV7[8:], "", "Metadata v7", v7First},
+		{"large", withManyBrokers(), "", "Metadata v7", v7First},
+		{"packets", joinedLate(t), "-key Metadata", "", v7First},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			code, out, warning := kafkawire(test.input, strings.Fields("json - "+test.flags)...)
-			if code != 0 || warning != test.warning || !strings.Contains(out, `"Metadata","kind":"response","version":`+test.version) {
-				t.Errorf("json: exit %d, stderr %q, stdout %.80s", code, warning, out)
+			code, out, stderr := kafkawire(test.input, strings.Fields("json - "+test.flags)...)
+			if failed := test.likeliest != ""; (code == 1) != failed || (out == "") != failed || failed && !strings.Contains(stderr, "the likeliest is "+test.likeliest+",") {
+				t.Errorf("json: exit %d, stderr %q, stdout %.80s", code, stderr, out)
 			}
 			for command, choice := range map[string]*regexp.Regexp{"explain": explainChoice, "page": pageChoice} {
 				_, out, _ := kafkawire(test.input, strings.Fields(command+" - "+test.flags)...)
@@ -95,37 +94,43 @@ func TestVersionsWithDifferentFieldsAreListedApart(t *testing.T) {
 
 func TestPageOfSeveralFramesNamesOtherVersions(t *testing.T) {
 	_, out, _ := kafkawire(lines(apiVersions35, metadataV6OrV7), "page", "-")
-	if want := "<p>Frame 2: The request is unknown. " + metadataV7Note + "</p>"; !strings.Contains(out, want) {
+	if !strings.Contains(out, "Frame 1: The request is unknown. Responses of ") {
+		t.Error("the page doesn't say that the first frame is a guess")
+	}
+	if want := "Frame 2: The request is unknown. " + metadataV7Note + "</p>"; !strings.Contains(out, want) {
 		t.Errorf("the page lacks %q", want)
 	}
 }
 
-func TestFramesWithOneReadingGetNoWarning(t *testing.T) {
+func TestRequestsOfUnknownVersionsAreGuessesOnlyIfAResponseFits(t *testing.T) {
 	for _, test := range []struct {
 		input, want string // want is in the output of explain
-		code        int
+		rival       bool
 	}{
-		{"0000005b0000002c00000000000000010000000100016200002384ffffffff00000001000000010000000174000000000100000000000000000003000000030000000300000001000000020000000300000003000000010000000200000000", "Only a response of Metadata v5 to v6 fits", 0},
-		{metadataV6Request + metadataV6OrV7, "MetadataResponse message v6", 0},
-		{"00000011001204d200000005000361626300010100", "request_api_version int16 = 1234", 0},
-		{"000000160012674a6f75ef810006746573746572000274023100", "request_api_version int16 = 26442", 0},
-		{"0000000c271200000000000900026162", "request_api_key int16 = 10002", 0},
-		{"0000000f000303e7000000000000ffffffff00", "request_api_version int16 = 999", 0},
-		{"000000110003000f00000002000261620001000000", "request_api_version int16 = 15", 0},
-		{"000493e000000000000000000000000100", "size int32 = 300000", 1},
+		{metadataV6Request + metadataV6OrV7, "MetadataResponse message v6", false},
+		{"00000011001204d200000005000361626300010100", "request_api_version int16 = 1234", false},
+		{"000000160012674a6f75ef810006746573746572000274023100", "request_api_version int16 = 26442", false},
+		{"000000110012006300000007000161000261023100", "request_api_version int16 = 99", false},
+		{"0000000c271200000000000900026162", "request_api_key int16 = 10002", false},
+		{"0000000f000303e7000000000000ffffffff00", "request_api_version int16 = 999", true},
+		{"000000110003000f00000002000261620001000000", "request_api_version int16 = 15", false},
+		{"0000000a00162010000000000000", "request_api_version int16 = 8208", true}, // or Heartbeat with the id 1,450,000
 	} {
 		code, out, _ := kafkawire(test.input, "explain", "-")
-		if code != test.code || !strings.Contains(out, test.want) || explainChoice.MatchString(out) {
-			t.Errorf("explain %s: exit %d, want %q and no choice in\n%s", test.input, code, test.want, out)
+		if code != 0 || !strings.Contains(out, test.want) || strings.Contains(out, "fits too") != test.rival {
+			t.Errorf("explain %s: exit %d, want %q in\n%s", test.input, code, test.want, out)
 		}
 		code, _, stderr := kafkawire(test.input, "json", "-")
-		if code != test.code || strings.Contains(stderr, "is a guess") {
+		if (code == 1) != test.rival || strings.Contains(stderr, "choose with -kind request") != test.rival {
 			t.Errorf("json %s: exit %d, stderr %q", test.input, code, stderr)
+		}
+		if test.rival {
+			succeed(t, test.input, "json", "-kind", "request", "-")
 		}
 	}
 }
 
-func TestDoubtfulResponsesGetAWarning(t *testing.T) {
+func TestOutputForProgramsHasNoGuess(t *testing.T) {
 	const (
 		// A DescribeQuorum v0 response whose header lacks its count of tags.
 		damaged = "000000430000003a000002135f5f636c75737465725f6d657461646174610200000000000000000002000000020000000000000002020000000200000000000000020001000000"
@@ -136,36 +141,58 @@ func TestDoubtfulResponsesGetAWarning(t *testing.T) {
 		syncGroup = "00000039000000060000000000000000002b00000000000200027264000000020000000000000001000372643200000002000000000000000100000000"
 		// A Metadata v0 response with one broker and no topics.
 		metadataV0 = "0000001900000029000000010000000100036162630000238400000000"
-
-		misfit   = "it doesn't fit completely"
-		otherAPI = "another API fits too"
+		// The body of a ListOffsets response with the offset 42.
+		listOffsets = "000000000000000100017400000001000000000000ffffffffffffffff000000000000002a00000003"
 	)
-	warning := regexp.MustCompile(`(?m)^kafkawire: (?:.*; )?\w+ response v\d+ is a guess: (.*); choose with -key and -version$`)
 	for _, test := range []struct {
 		name, input, flags string
-		code               int
-		want               []string
+		json, path         int // the exit codes
 	}{
-		{"damaged", damaged, "", 0, []string{misfit}},
-		{"trailing bytes, known API", "0000001a" + metadataV0[8:] + "ff", "-response -key Metadata", 1, []string{misfit}},
-		{"two APIs", alterConfigs, "", 0, []string{otherAPI}},
-		{"only an error code", apiVersions35, "", 0, []string{otherAPI}},
-		{"two APIs, known version", alterConfigs, "-version 0", 0, []string{otherAPI}},
+		{"damaged", damaged, "", 1, 1},
+		{"only a body", listOffsets, "", 1, 1},
+		{"trailing bytes, known API", "0000001a" + metadataV0[8:] + "ff", "-response -key Metadata", 1, 1},
+		{"two APIs", alterConfigs, "", 1, 1},
+		{"only an error code", apiVersions35, "", 1, 1},
+		{"two APIs, known version", alterConfigs, "-version 0", 1, 1},
+		{"one API", metadataV0, "", 1, 1},
+		{"known API, versions with different fields", syncGroup, "-response -key SyncGroup", 1, 1},
+		{"known API, versions with the same fields", alterConfigs, "-key AlterConfigs", 1, 0},
 
-		{"one API", metadataV0, "", 0, nil},
-		{"known API", alterConfigs, "-key AlterConfigs", 0, nil},
-		{"known API, two versions", syncGroup, "-response -key SyncGroup", 0, nil},
-		{"known request", alterConfigsRequest + alterConfigs, "", 0, nil},
-		{"trailing bytes, known message", "0000001a" + metadataV0[8:] + "ff", "-key Metadata -version 0", 0, nil},
-		{"request with trailing bytes", "00000010" + alterConfigsRequest[8:] + "ff", "", 0, nil},
+		{"known API, one version", metadataV0, "-key Metadata", 0, 0},
+		{"known message", alterConfigs, "-key AlterConfigs -version 1", 0, 0},
+		{"known request", alterConfigsRequest + alterConfigs, "", 0, 0},
+		{"trailing bytes, known message", "0000001a" + metadataV0[8:] + "ff", "-key Metadata -version 0", 0, 0},
+		{"request with trailing bytes", "00000010" + alterConfigsRequest[8:] + "ff", "", 0, 0},
 	} {
-		for _, command := range []string{"json", "explain -path correlation_id"} {
+		for command, want := range map[string]int{"json": test.json, "explain -path correlation_id": test.path} {
 			code, out, stderr := kafkawire(test.input, strings.Fields(command+" - "+test.flags)...)
-			got := choicesIn(stderr, warning)
-			if code != test.code || !slices.Equal(got, test.want) || strings.Count(out+stderr, "guess") != len(test.want) {
-				t.Errorf("%s: %s: exit %d, stderr %q, want exit %d and %q", test.name, command, code, stderr, test.code, test.want)
+			advised := strings.Contains(stderr, "the likeliest is ") && strings.Contains(stderr, "choose with -key and -version\n")
+			if failed := want == 1; code != want || (out == "") != failed || advised != failed || strings.Contains(stderr, "nearest") {
+				t.Errorf("%s: %s: exit %d, want %d\n%s%s", test.name, command, code, want, out, stderr)
 			}
 		}
+	}
+}
+
+// Clients count their correlation ids up, so in time these look like any key and version.
+func TestRecordedResponseAloneIsNeverPrintedAsJSON(t *testing.T) {
+	seen := map[string]bool{}
+	for _, c := range recorded(t) {
+		name := fmt.Sprint(c.Key, c.Version)
+		if c.Dir != "s2c" || seen[name] || len(c.Frame) > 1000 {
+			continue
+		}
+		seen[name] = true
+		frame := bytes.Clone(c.Frame)
+		for _, id := range []uint32{7, 1000, 70_000, 1_450_000, 2_000_000_000} {
+			binary.BigEndian.PutUint32(frame[4:], id)
+			if code, out, _ := kafkawire(string(frame), "json", "-"); code != 1 || out != "" {
+				t.Errorf("%s with the id %d: exit %d, %s", &c, id, code, out)
+			}
+		}
+	}
+	if len(seen) < 100 {
+		t.Errorf("only %d responses", len(seen))
 	}
 }
 
@@ -174,9 +201,9 @@ func TestAdviceForAGuessInALogHelps(t *testing.T) {
 	heartbeat := lines("0000001f000c0004000000080003617070000862696c6c696e6700000001036d310000", "0000000c000000080000000000000000")
 	for number, log := range map[string]string{"1": lines(createACLs) + heartbeat, "3": heartbeat + lines(createACLs)} {
 		advice := "-line " + number + ", -key and -version"
-		for _, command := range []string{"json", "explain -path correlation_id", "page"} {
+		for _, command := range []string{"json", "explain -path correlation_id"} {
 			code, _, stderr := kafkawire(log, strings.Fields(command+" -")...)
-			if code != 0 || !strings.HasSuffix(stderr, "; choose with "+advice+"\n") || strings.Count(stderr, "\n") != 1 {
+			if code != 1 || !strings.HasSuffix(stderr, "; choose with "+advice+"\n") || strings.Count(stderr, "\n") != 1 {
 				t.Errorf("%s: exit %d, stderr %q, want %q", command, code, stderr, advice)
 			}
 		}
@@ -190,37 +217,40 @@ func TestAdviceForAGuessInALogHelps(t *testing.T) {
 	}
 }
 
-func TestGuessInACaptureAdvisesNoFlag(t *testing.T) {
-	for _, command := range []string{"json", "explain", "explain -path correlation_id", "page"} {
-		_, out, stderr := kafkawire(joinedLate(t), strings.Fields(command+" -")...)
-		if command == "explain" {
-			stderr = out
-		}
-		if !strings.Contains(stderr, "request isn't in the capture") || strings.Contains(stderr, "-key") {
-			t.Errorf("%s: %s", command, stderr)
-		}
+func TestUnpairedResponseInACaptureIsOpaque(t *testing.T) {
+	file := joinedLate(t)
+	out := succeed(t, file, "json", "-")
+	if strings.Contains(out, "Metadata") || strings.Count(out, `"opaque"`) != 1 || strings.Count(out, `"ApiVersions"`) != 2 {
+		t.Errorf("json: %s", out)
+	}
+	if again := succeed(t, out, "encode", "-"); !strings.Contains(again, metadataV6OrV7) {
+		t.Errorf("encode: %s", again)
+	}
+	if out := succeed(t, file, "explain", "-path", "correlation_id", "-"); out != "42\n41\n42\n" {
+		t.Errorf("-path of the header: %s", out)
+	}
+	code, out, stderr := kafkawire(file, "explain", "-path", "Brokers.Host", "-")
+	if code != 1 || out != "" || !strings.Contains(stderr, "isn't in the capture; the likeliest is Metadata v7") || strings.Count(stderr, "\n") != 1 {
+		t.Errorf("-path of the likeliest body: exit %d, %s%s", code, out, stderr)
+	}
+	if out := succeed(t, file, "explain", "-"); !strings.Contains(out, "request isn't in the capture") || strings.Contains(out, "-key") {
+		t.Errorf("explain: %s", out)
 	}
 }
 
-func TestDoubtsKeepToTheLimitOfErrorsInARow(t *testing.T) {
-	const failing, doubtful, sure = "0000000b0000000700000000000000\n", metadataV6OrV7 + "\n", "0000000a001200000000002affff\n"
+func TestGuessesKeepToTheLimitOfErrorsInARow(t *testing.T) {
+	const guessed, sure = metadataV6OrV7 + "\n", "0000000a001200000000002affff\n"
 	for _, test := range []struct {
-		name, log     string
-		code          int
+		log           string
 		frames, lines int // of stdout and stderr
-		doubts        int
 		last          string
 	}{
-		{"errors", strings.Repeat(failing, 500), 1, 0, 21, 20, "... and 480 more errors in a row\n"},
-		{"warnings", strings.Repeat(doubtful, 1001), 0, 1001, 21, 20, "... and 981 more warnings in a row\n"},
-		{"two rows", strings.Repeat(doubtful, 21) + sure + strings.Repeat(doubtful, 20), 0, 42, 41, 40, "-line 42, -key and -version\n"},
-		{"an error after warnings", strings.Repeat(doubtful, 30) + failing, 1, 30, 22, 21, "-line 31, -key and -version\n"},
-		{"a warning after errors", strings.Repeat(failing, 30) + doubtful, 1, 1, 22, 21, "-line 31, -key and -version\n"},
+		{strings.Repeat(guessed, 500), 0, 21, "... and 480 more errors in a row\n"},
+		{strings.Repeat(guessed, 21) + sure + strings.Repeat(guessed, 20), 1, 41, "-line 42, -key and -version\n"},
 	} {
 		code, out, stderr := kafkawire(test.log, "json", "-")
-		if code != test.code || strings.Count(out, "\n") != test.frames || strings.Count(stderr, "\n") != test.lines ||
-			strings.Count(stderr, "is a guess") != test.doubts || !strings.HasSuffix(stderr, test.last) {
-			t.Errorf("%s: exit %d, %d frames, %d lines of stderr:\n%.3000s", test.name, code, strings.Count(out, "\n"), strings.Count(stderr, "\n"), stderr)
+		if code != 1 || strings.Count(out, "\n") != test.frames || strings.Count(stderr, "\n") != test.lines || !strings.HasSuffix(stderr, test.last) {
+			t.Errorf("exit %d, %d frames, %d lines of stderr:\n%.3000s", code, strings.Count(out, "\n"), strings.Count(stderr, "\n"), stderr)
 		}
 	}
 }

@@ -62,11 +62,11 @@ func TestCommandsSayOnceThatNATDoublesConnections(t *testing.T) {
 	} {
 		for _, command := range []string{"talk", "talk -errors", "talk -json", "explain", "json", "json -line 2", "page", "records", "records -count", "records -json", "replay -repeat 0", "verify"} {
 			code, out, stderr := kafkawire(c.file, append(strings.Fields(command), "-")...)
-			said := stderr
+			said, want := stderr, c.notes
 			if strings.HasPrefix(command, "talk") {
-				said = out
+				said, want = out, 0
 			}
-			if code != 0 || strings.Count(said, natNote) != c.notes || strings.Count(out+stderr, "capture on one interface") != c.notes {
+			if code != want || strings.Count(said, natNote) != c.notes || strings.Count(out+stderr, "capture on one interface") != c.notes {
 				t.Errorf("%s, %s: want %d notes; exit %d, %s%.2000s", c.name, command, c.notes, code, stderr, out)
 			}
 		}
@@ -74,7 +74,7 @@ func TestCommandsSayOnceThatNATDoublesConnections(t *testing.T) {
 
 	half := slices.IndexFunc(doubled, func(p talktest.Packet) bool { return p.Said == 1 }) // at the first response
 	code, out, stderr := kafkawire("", "records", written(t, []byte(pcapOf(t, doubled[:half]))), written(t, []byte(pcapOf(t, doubled[half:]))))
-	if code != 0 || strings.Count(stderr, natNote) != 1 || !strings.Contains(out, " 12 records") {
+	if code != 1 || strings.Count(stderr, natNote) != 1 || !strings.Contains(out, " 12 records") {
 		t.Errorf("two files: want one note, and the records of both copies; exit %d, %s%s", code, stderr, out)
 	}
 	file := pcapOf(t, doubled)

@@ -47,8 +47,8 @@ func TestPage(t *testing.T) {
 
 // TestPageOfGuess: a response can be another message than the page shows.
 func TestPageOfGuess(t *testing.T) {
-	if code, _, err := kafkawire("", "page", "-bytes", "0000000a00000007000000000000"); code != 0 || !strings.Contains(err, "Heartbeat response v3 is a guess") {
-		t.Errorf("exit %d, %s", code, err)
+	if out := succeed(t, "", "page", "-bytes", "0000000a00000007000000000000"); !strings.Contains(out, "The request is unknown. Responses of ") {
+		t.Error("the page doesn't say that it guesses")
 	}
 }
 

@@ -202,7 +202,7 @@ func symlink(t *testing.T, target, name string) {
 	}
 }
 
-func TestLinkedPartitionsAreNamed(t *testing.T) {
+func TestLinkedPartitionsAreErrorsUnlessNamed(t *testing.T) {
 	t.Chdir(t.TempDir())
 	for _, dir := range []string{"logs/orders-0", "disk/orders-1"} {
 		succeeds(t, os.MkdirAll(dir, 0o755))
@@ -214,15 +214,52 @@ func TestLinkedPartitionsAreNamed(t *testing.T) {
 	symlink(t, "orders-0/"+logName(0), "logs/file")
 	want := ""
 	for _, name := range []string{"orders-1", "orders-2", "other"} {
-		want += filepath.Join("logs", name) + ": a symbolic link, skipped unless you also give it as an argument\n"
+		want += "kafkawire: " + filepath.Join("logs", name) + ": a symbolic link, skipped unless you also give it as an argument\n"
 	}
 	for _, args := range []string{"logs", "-count logs", "-json logs"} {
 		code, out, stderr := kafkawire("", strings.Fields("records "+args)...)
-		if code != 0 || stderr != want || strings.Contains(out, "orders-1") {
+		if code != 1 || stderr != want || strings.Contains(out, "orders-1") {
 			t.Errorf("%s: exit %d, %s%s", args, code, stderr, out)
 		}
 	}
 	if out := succeed(t, "", "records", "logs/orders-1"); !strings.Contains(out, "records: 1 batch") {
 		t.Errorf("the link as an argument: %s", out)
 	}
+	succeeds(t, os.Remove("logs/orders-2"))
+	succeeds(t, os.Remove("logs/other"))
+	for _, name := range []string{"logs/orders-1", "./logs/orders-1/", "disk/orders-1"} {
+		if out := succeed(t, "", "records", "logs", name); !strings.Contains(out, "records: 2 batches") {
+			t.Errorf("with %s: %s", name, out)
+		}
+	}
+}
+
+func TestLeftoverCopiesCountOnlyIfNamed(t *testing.T) {
+	t.Chdir(t.TempDir())
+	const id = ".0123456789abcdef0123456789abcdef"
+	segment := filepath.Join("logs", "t-0", logName(0))
+	copies := []string{segment + ".deleted", segment + ".cleaned", segment + ".swap"}
+	for _, suffix := range []string{"-delete", "-future", "-stray"} {
+		copies = append(copies, filepath.Join("logs", "t-0"+id+suffix, logName(0)))
+	}
+	for _, name := range append(copies, segment) {
+		succeeds(t, os.MkdirAll(filepath.Dir(name), 0o755))
+		succeeds(t, os.WriteFile(name, oneBatch(t, 1, nil, []byte("value")), 0o644))
+	}
+	wantOne := func(name string) (out string) {
+		t.Helper()
+		if out = succeed(t, "", "records", name); !strings.Contains(out, " 1 records") {
+			t.Errorf("%s: %s", name, out)
+		}
+		return out
+	}
+	if out := wantOne("logs"); strings.Count(out, "skipped unless you name it") != len(copies) {
+		t.Errorf("not all copies are named:\n%s", out)
+	}
+	for _, name := range copies {
+		wantOne(name)
+		wantOne(filepath.Dir(name))
+	}
+	succeeds(t, os.Remove(segment))
+	wantOne("logs") // after a crash, only the .swap file has the record
 }

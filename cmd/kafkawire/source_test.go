@@ -131,15 +131,34 @@ func TestPaths(t *testing.T) {
 	}
 }
 
-// TestGuessedJSON: a guess among equals is said on stderr.
-func TestGuessedJSON(t *testing.T) {
-	code, out, stderr := kafkawire("", "json", "-bytes", "0000000a00000007000000000000")
-	if code != 0 || !strings.Contains(out, `"name":"Heartbeat"`) || !strings.Contains(stderr, "Heartbeat response v3 is a guess") {
-		t.Errorf("exit %d, %s%s", code, out, stderr)
+func TestPathFailsIfAVersionLacksTheField(t *testing.T) {
+	const (
+		v1  = "00000012000300010000000700016100000001000174"
+		v12 = "000000230003000c00000008000161000200000000000000000000000000000007027400000000"
+	)
+	for _, test := range []struct{ frames, stdout, stderr string }{
+		{v1, "", "MetadataRequest v1 lacks Topics[*].TopicId, which is only in versions 10-"},
+		{v12 + v1, "00000000-0000-0000-0000-000000000007\n", "MetadataRequest v1 lacks"},
+		{v12, "00000000-0000-0000-0000-000000000007\n", ""},
+		{v12 + "0000000b0003006300000009000161", "00000000-0000-0000-0000-000000000007\n", "MetadataRequest v99 lacks"},
+	} {
+		code, out, stderr := kafkawire(test.frames, "explain", "-kind", "request", "-path", "Topics[*].TopicId", "-")
+		if code != min(len(test.stderr), 1) || out != test.stdout || !strings.Contains(stderr, test.stderr) {
+			t.Errorf("%s: exit %d, %q, %s", test.frames, code, out, stderr)
+		}
 	}
-	if _, _, stderr := kafkawire("", "json", "-key", "EndTxn", "-bytes", "0000000a00000007000000000000"); stderr != "" {
-		t.Error(stderr)
+}
+
+func TestPathFailsIfTheLastPageIsMissing(t *testing.T) {
+	page := func(cursor string) string {
+		return `{"api":75,"kind":"response","version":0,"header":{"correlationId":7},"body":{"throttleTimeMs":0,"topics":[],"nextCursor":` + cursor + "}}\n"
 	}
+	first, last := page(`{"topicName":"u","partitionIndex":0}`), page("null")
+	if code, _, stderr := kafkawire(first, "explain", "-path", "Topics.Name", "-"); code != 1 || !strings.Contains(stderr, "only one page") {
+		t.Errorf("exit %d, %s", code, stderr)
+	}
+	succeed(t, first+last, "explain", "-path", "Topics.Name", "-")
+	succeed(t, first, "explain", "-path", "correlation_id", "-")
 }
 
 // oddProduce is a Produce v7 request with a line break in the topic's name.

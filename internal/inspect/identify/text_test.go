@@ -195,3 +195,15 @@ func TestCheckProtocol(t *testing.T) {
 		}
 	}
 }
+
+func TestSizeTellsAStringOfCFromOneOfRust(t *testing.T) {
+	for text, want := range map[string]string{
+		`"\0\0\0\x0a\0\x12\0\0\0\0\0\012\xff\xff"`:   "\x00\x00\x00\x0a\x00\x12\x00\x00\x00\x00\x00\n\xff\xff",
+		`b"\0\0\0\x0c\0\x12\0\0\0\0\0\x07\0\x02\01"`: "\x00\x00\x00\x0c\x00\x12\x00\x00\x00\x00\x00\x07\x00\x02\x001",
+		`b"\0\0\0\n\0\t\0\0\0\0\01\0\0"`:             "\x00\x00\x00\n\x00\t\x00\x00\x00\x00\x001\x00\x00", // without \x
+	} {
+		if got, err := Decode([]byte(text)); err != nil || string(got) != want {
+			t.Errorf("%s: got %x, %v; want %x", text, got, err, want)
+		}
+	}
+}

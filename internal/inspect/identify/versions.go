@@ -10,11 +10,11 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/layout"
 )
 
-// firstPerAPI removes all but the first reading of each API.
+// firstPerAPI removes all but the first reading of each API's request or response.
 func firstPerAPI(all []Reading) []Reading {
 	kept := all[:0]
 	for _, x := range all {
-		if !slices.ContainsFunc(kept, func(y Reading) bool { return y.Key == x.Key }) {
+		if !slices.ContainsFunc(kept, func(y Reading) bool { return y.Key == x.Key && y.Response == x.Response }) {
 			kept = append(kept, x)
 		}
 	}

@@ -96,6 +96,7 @@ func (c *conn) enterPart() {
 func (c *conn) missPart() {
 	for i := c.entered + 1; i <= c.part; i++ {
 		c.t.parts[i].paused = true
+		c.t.Stats.Paused = true
 	}
 }
 

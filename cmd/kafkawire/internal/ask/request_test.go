@@ -3,6 +3,7 @@ package ask
 import (
 	"bytes"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -27,14 +28,19 @@ func TestEveryVersionHasATemplateAndKafkasDefaultsUnlessMarked(t *testing.T) {
 				}
 				return body
 			}
-			want, _ := all.Request(key).Data.AppendTo(nil, version)
+			template, _ := Template(key, version)
+			if r, err := FromJSON(key, version, template); !errors.Is(err, errCreates) {
+				write(r, err)
+			}
 			r, err := FromJSON(key, version, []byte(" {}\n"))
-			marked := slices.ContainsFunc(r.schema.Root.Fields, func(f *schema.Field) bool { return f.Usual != "" })
+			if _, missing := errors.AsType[missingError](err); missing {
+				continue
+			}
+			want, _ := all.Request(key).Data.AppendTo(nil, version)
+			marked := slices.ContainsFunc(r.schema.Root.Fields, func(f *schema.Field) bool { return f.Usual != "" || f.Initially != "" })
 			if got := write(r, err); !marked && !bytes.Equal(got, want) {
 				t.Errorf("%v v%d: {} is %x, want %x", key, version, got, want)
 			}
-			template, _ := Template(key, version)
-			write(FromJSON(key, version, template))
 			if slices.Contains(readOnly, key) {
 				write(WithoutJSON(key, version))
 			}
@@ -47,30 +53,34 @@ var bodies = []struct {
 	served     int16
 	body, want string
 }{
-	{fastcodec.Produce, 13, `{"topicData":[{"name":"t"}]}`, "chose v12"},
-	{fastcodec.Produce, 13, `{"topicData":[{"name":"t","topicId":"AAAAAAAAAAAAAAAAAAAAAA"}]}`, "chose v12"},
-	{fastcodec.Produce, 13, `{"topicData":[{"name":"t","topicId":"00000000-0000-0000-0000-000000000000"}]}`, "chose v12"},
-	{fastcodec.Produce, 13, `{"topicData":[{"name":"t","topicId":"AAAAAAAAAAAAAAAAAAAAAg"}]}`, "chose v13"},
-	{fastcodec.Produce, 9, `{"topicData":[{"topicId":"AAAAAAAAAAAAAAAAAAAAAg"}]}`, "topicData[0].topicId: not in this version, only in 13+"},
+	{fastcodec.Produce, 13, `{"topicData":[{"name":"t","partitionData":[]}]}`, "chose v12"},
+	{fastcodec.Produce, 13, `{"topicData":[{"name":"t","topicId":"AAAAAAAAAAAAAAAAAAAAAA","partitionData":[]}]}`, "chose v12"},
+	{fastcodec.Produce, 13, `{"topicData":[{"name":"t","topicId":"00000000-0000-0000-0000-000000000000","partitionData":[]}]}`, "chose v12"},
+	{fastcodec.Produce, 13, `{"topicData":[{"name":"t","topicId":"AAAAAAAAAAAAAAAAAAAAAg","partitionData":[]}]}`, "name: not in this version, only in 0-12; give either it or topicId"},
+	{fastcodec.Produce, 13, `{"topicData":[{"topicId":"AAAAAAAAAAAAAAAAAAAAAg","partitionData":[]}]}`, "chose v13"},
+	{fastcodec.OffsetCommit, 10, `{"groupId":"g","topics":[{"name":"t","topicId":"AAAAAAAAAAAAAAAAAAAAAg","partitions":[]}]}`, "give either it or topicId"},
+	{fastcodec.Metadata, 13, `{"topics":[{"name":"t"},{"topicId":"AAAAAAAAAAAAAAAAAAAAAg"}]}`, "topics: a broker ignores the elements without topicId"},
+	{fastcodec.Metadata, 13, `{"topics":[{"name":"t"},{"name":"u"}]}`, "chose v13"},
+	{fastcodec.Produce, 9, `{"topicData":[{"topicId":"AAAAAAAAAAAAAAAAAAAAAg","partitionData":[]}]}`, "topicData[0].topicId: not in this version, only in 13+"},
 	{fastcodec.Produce, 13, `{"topicData":[{"name":"t","partitionData":[{"index":"0"}]}]}`, "want an integer"},
 	{fastcodec.Produce, 13, `{"topics":[]}`, `the nearest is "topicData"`},
 	{fastcodec.Produce, 13, `{"timeout_ms":1}`, `the nearest is "timeoutMs"`},
 	{fastcodec.Produce, 13, `{"acks":1,"acks":0}`, "given twice"},
-	{fastcodec.Produce, 13, `{"unknownTags":[{"tag":9,"data":""}]}`, "chose v13"},
+	{fastcodec.Produce, 13, `{"topicData":[],"unknownTags":[{"tag":9,"data":""}]}`, "chose v13"},
 	{fastcodec.DeleteTopics, 6, `{"topicNames":["a"]}`, "chose v5"},
 	{fastcodec.DeleteTopics, 6, `{"topicNames":["a"],"topics":[{"name":"b"}]}`, "topicNames: not in this version"},
-	{fastcodec.CreateTopics, 0, `{"validateOnly":true}`, "validateOnly: not in this version"},
+	{fastcodec.CreateTopics, 0, `{"topics":[],"validateOnly":true}`, "validateOnly: not in this version"},
 	{fastcodec.Fetch, 3, `{"isolationLevel":1}`, "isolationLevel: not in this version"},
 	{fastcodec.Fetch, 11, `{"replicaState":{"replicaId":-1}}`, "chose v11"},
 	{fastcodec.ListOffsets, 9, `{"topics":[{"partitions":[{"partition":0}]}]}`, `"topics[0].partitions[0].partition"; the nearest is "partitionIndex"`},
 	{fastcodec.ListOffsets, 9, `{"timeoutMs":30000}`, "chose v9"},
 	{fastcodec.ListOffsets, 9, `{"timeoutMs":5}`, "timeoutMs: not in this version"},
 	{fastcodec.IncrementalAlterConfigs, 1, `{"resources":[{"resourceType":4}]}`, "resources[0].resourceName is missing"},
-	{fastcodec.IncrementalAlterConfigs, 1, `{"resources":[{"resourceType":4,"resourceName":""}]}`, "chose v1"},
+	{fastcodec.IncrementalAlterConfigs, 1, `{"resources":[{"resourceType":4,"resourceName":"","configs":[]}]}`, "chose v1"},
 	{fastcodec.AlterPartitionReassignments, 0, `{"topics":[{"name":"t","partitions":[{"partitionIndex":0}]}]}`, "replicas is missing"},
-	{fastcodec.OffsetCommit, 9, `{"topics":[{"name":"t","partitions":[{"partitionIndex":0}]}]}`, "committedOffset is missing"},
-	{fastcodec.TxnOffsetCommit, 4, `{"topics":[{"name":"t","partitions":[{"partitionIndex":0}]}]}`, "committedOffset is missing"},
-	{fastcodec.AlterShareGroupOffsets, 0, `{"topics":[{"topicName":"t","partitions":[{"partitionIndex":0}]}]}`, "startOffset is missing"},
+	{fastcodec.OffsetCommit, 9, `{"groupId":"g","topics":[{"name":"t","partitions":[{"partitionIndex":0}]}]}`, "committedOffset is missing"},
+	{fastcodec.TxnOffsetCommit, 4, `{"transactionalId":"x","groupId":"g","producerId":1,"producerEpoch":0,"topics":[{"name":"t","partitions":[{"partitionIndex":0}]}]}`, "committedOffset is missing"},
+	{fastcodec.AlterShareGroupOffsets, 0, `{"groupId":"g","topics":[{"topicName":"t","partitions":[{"partitionIndex":0}]}]}`, "startOffset is missing"},
 	{fastcodec.AlterConfigs, 2, `{"resources":[{"resourceType":2,"resourceName":"t"}]}`, "resources[0].configs is missing"},
 	{fastcodec.Metadata, 13, `{"topics":["t"]}`, "want an object"},
 	{fastcodec.ElectLeaders, 2, `null`, "want an object"},

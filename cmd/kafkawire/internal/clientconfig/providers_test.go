@@ -37,12 +37,12 @@ func TestTrustStoreThatExpandsToNothingIsAnError(t *testing.T) {
 	t.Setenv("EMPTY", "")
 	const env = "config.providers=env\nconfig.providers.env.class=org.apache.kafka.common.config.provider.EnvVarConfigProvider\n"
 	for text, want := range map[string]string{
-		"SSL\nssl.truststore.location=${env:EMPTY}":       "empty value",
-		"SSL\nssl.truststore.certificates=${env:EMPTY}":   "empty value",
-		"SSL\nssl.truststore.location=":                   "",
+		"SSL\nssl.truststore.location=${env:EMPTY}":       "is empty",
+		"SSL\nssl.truststore.certificates=${env:EMPTY}":   "is empty",
+		"SSL\nssl.truststore.location=":                   "is empty",
 		"PLAINTEXT\nssl.truststore.location=${env:EMPTY}": "",
 
-		"SASL_SSL\nsasl.jaas.config=M required ssl.truststore.location='${env:EMPTY}';": "empty value",
+		"SASL_SSL\nsasl.oauthbearer.token.endpoint.url=https://idp.test\nsasl.jaas.config=M required ssl.truststore.location='${env:EMPTY}';": "is empty",
 	} {
 		_, err := Parse([]byte(env+"security.protocol="+text), "")
 		checkError(t, text, err, want)

@@ -13,7 +13,6 @@ import (
 type storedCheck struct {
 	next       int64 // the lowest offset that the following batch may have
 	mayRestart bool  // the input can be several logs, or a producer's batches, which all begin at 0
-	piped      bool  // nothing shows where a log ends, so the next one can begin at any offset
 	restarted  bool
 
 	// These describe the current batch.
@@ -32,7 +31,7 @@ func (l *Lister) newStoredCheck(o *origin, c content) *storedCheck {
 		return &storedCheck{next: l.segment.lowestOffset(l.previous)}
 	}
 	oneLog := o.api != "" || kindOf(o.file) == segmentKind || strings.Contains(filepath.Base(o.file), ".log")
-	return &storedCheck{mayRestart: !oneLog, piped: c.piped}
+	return &storedCheck{mayRestart: !oneLog}
 }
 
 // begin checks the header of the next batch. One that isn't intact has been reported, and its
@@ -46,7 +45,7 @@ func (c *storedCheck) begin(b records.Batch, intact bool) {
 		c.next = 0
 		return
 	}
-	if c.piped || c.mayRestart && c.base == 0 {
+	if c.mayRestart && c.base == 0 {
 		c.next, c.restarted = 0, c.restarted || c.base < c.next
 	}
 	c.low, c.high = c.base, b.LastOffset()

@@ -12,8 +12,9 @@ import (
 	"github.com/kafkawire/kafkawire/internal/schema"
 )
 
-// appendBatch appends the line of a batch, which is at the given offset.
-func appendBatch(dst []byte, b records.Batch, at int) []byte {
+// appendBatch appends the line of a batch, which is at the given offset. intact says that its
+// checksum is right.
+func appendBatch(dst []byte, b records.Batch, at int, intact bool) []byte {
 	put := func(format string, args ...any) { dst = fmt.Appendf(append(dst, ' '), format, args...) }
 	dst = append(dst, "batch"...)
 	if b.Magic() == records.Magic2 {
@@ -47,7 +48,7 @@ func appendBatch(dst []byte, b records.Batch, at int) []byte {
 	if ms, ok := b.DeleteHorizon(); ok {
 		put("delete-horizon=%s", layout.AppendTime(nil, ms))
 	}
-	if b.CheckCRC() == nil {
+	if intact {
 		put("crc=right")
 	} else {
 		put("crc=wrong")

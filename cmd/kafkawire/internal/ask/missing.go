@@ -1,0 +1,180 @@
+package ask
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/internal/jsonline"
+	"github.com/kafkawire/kafkawire/internal/schema"
+)
+
+// readOnly has the APIs that may be sent without JSON.
+var readOnly = []fastcodec.APIKey{
+	fastcodec.APIVersions,
+	fastcodec.ConsumerGroupDescribe,
+	fastcodec.DescribeACLs,
+	fastcodec.DescribeClientQuotas,
+	fastcodec.DescribeCluster,
+	fastcodec.DescribeConfigs,
+	fastcodec.DescribeDelegationToken,
+	fastcodec.DescribeGroups,
+	fastcodec.DescribeLogDirs,
+	fastcodec.DescribeProducers,
+	fastcodec.DescribeQuorum,
+	fastcodec.DescribeShareGroupOffsets,
+	fastcodec.DescribeTopicPartitions,
+	fastcodec.DescribeTransactions,
+	fastcodec.DescribeUserScramCredentials,
+	fastcodec.Fetch,
+	fastcodec.ListConfigResources,
+	fastcodec.ListGroups,
+	fastcodec.ListOffsets,
+	fastcodec.ListPartitionReassignments,
+	fastcodec.ListTransactions,
+	fastcodec.Metadata,
+	fastcodec.OffsetFetch,
+	fastcodec.OffsetForLeaderEpoch,
+	fastcodec.ReadShareGroupStateSummary,
+	fastcodec.ShareGroupDescribe,
+	fastcodec.StreamsGroupDescribe,
+}
+
+// withoutTarget has the other APIs whose fields choose no change. FindCoordinator, for example,
+// can create an internal topic, but does so for any key.
+var withoutTarget = []fastcodec.APIKey{
+	fastcodec.FetchSnapshot,
+	fastcodec.FindCoordinator,
+	fastcodec.GetTelemetrySubscriptions,
+	fastcodec.ReadShareGroupState,
+	fastcodec.SaslAuthenticate,
+	fastcodec.SaslHandshake,
+}
+
+// isChange reports whether the fields of an API's request choose what changes.
+func isChange(key fastcodec.APIKey) bool {
+	return !slices.Contains(readOnly, key) && !slices.Contains(withoutTarget, key)
+}
+
+// optional has the fields of changes that ordinary clients leave at their zero value. Every other
+// field without a default or a usual value must be given, so a new API is safe before it is listed.
+var optional = map[fastcodec.APIKey][]string{
+	fastcodec.AddPartitionsToTxn:      {"verifyOnly"},
+	fastcodec.AlterClientQuotas:       {"remove", "validateOnly"},
+	fastcodec.AlterConfigs:            {"validateOnly"},
+	fastcodec.ConsumerGroupHeartbeat:  {"memberId", "memberEpoch"},
+	fastcodec.CreatePartitions:        {"validateOnly"},
+	fastcodec.CreateTopics:            {"validateOnly"},
+	fastcodec.ElectLeaders:            {"electionType"},
+	fastcodec.IncrementalAlterConfigs: {"configOperation", "validateOnly"},
+	fastcodec.InitProducerID:          {"enable2Pc", "keepPreparedTxn"},
+	fastcodec.JoinGroup:               {"memberId"},
+	fastcodec.OffsetCommit:            {"memberId", "committedMetadata"},
+	fastcodec.PushTelemetry:           {"terminating", "compressionType"},
+	fastcodec.ShareAcknowledge:        {"isRenewAck"},
+	fastcodec.ShareFetch:              {"shareSessionEpoch", "shareAcquireMode", "isRenewAck", "topics"},
+	fastcodec.ShareGroupHeartbeat:     {"memberEpoch"},
+	fastcodec.StreamsGroupHeartbeat:   {"memberEpoch", "endpointInformationEpoch", "shutdownApplication"},
+	fastcodec.SyncGroup:               {"assignments"},
+	fastcodec.TxnOffsetCommit:         {"memberId", "committedMetadata"},
+	fastcodec.UpdateFeatures:          {"allowDowngrade", "validateOnly"},
+	fastcodec.WriteTxnMarkers:         {"transactionVersion"},
+}
+
+// misleading has the fields that must be given although they have a default or a usual value.
+var misleading = map[fastcodec.APIKey][]string{
+	fastcodec.AlterConfigs:            {"value"},
+	fastcodec.CreateTopics:            {"value"},
+	fastcodec.DeleteACLs:              {"patternTypeFilter"}, // its default spares prefixed ACLs
+	fastcodec.IncrementalAlterConfigs: {"value"},             // a controller deletes a config that is set to null
+	fastcodec.ShareAcknowledge:        {"groupId"},
+	fastcodec.ShareFetch:              {"groupId"},
+}
+
+// object is a struct with the values that the user has given for its fields.
+type object struct {
+	*schema.Struct
+	given []jsonline.Value // by field; nil for a missing one
+}
+
+// get returns the JSON of the field with a name, or "" if it is missing.
+func (o object) get(name string) string {
+	if i := fieldIndex(o.Struct, []byte(name)); i >= 0 {
+		return string(o.given[i])
+	}
+	return ""
+}
+
+// has reports whether the field with a name has another value than its default.
+func (o object) has(name string) bool {
+	i := fieldIndex(o.Struct, []byte(name))
+	return i >= 0 && !isDefault(o.Fields[i], o.given[i])
+}
+
+// isRequired reports whether the user must give a field of o. That is so if a filled-in value would
+// choose the target or the new value of a change, or would silently select nothing.
+func isRequired(key fastcodec.APIKey, version int16, field *schema.Field, o object) bool {
+	name, usual := schema.JSONName(field.Name), usualOf(field, version)
+	switch {
+	case field.Required || field.Selects && usual == "":
+		return true
+	case !isChange(key) || slices.Contains(optional[key], name) || isNeedless(key, name, o):
+		return false
+	case field.DefaultNamesBroker() || slices.Contains(misleading[key], name):
+		return true
+	}
+	return usual == "" && field.Default == "" && !field.IsTagged()
+}
+
+// isNeedless reports whether another field of o takes the place of the field with a name.
+func isNeedless(key fastcodec.APIKey, name string, o object) bool {
+	switch key {
+	case fastcodec.AlterClientQuotas:
+		return name == "value" && o.has("remove")
+	case fastcodec.AlterUserScramCredentials:
+		return name == "upsertions" && o.has("deletions")
+	case fastcodec.DeleteTopics:
+		return name == "topicId" && o.has("name")
+	case fastcodec.IncrementalAlterConfigs:
+		return name == "value" && o.get("configOperation") == fmt.Sprint(int(fastcodec.ConfigOperationDelete))
+	case fastcodec.LeaveGroup:
+		return name == "memberId" && o.has("groupInstanceId")
+	}
+	return false
+}
+
+// autoCreation is the field by which Metadata creates the topics that it asks about.
+const autoCreation = "allowAutoTopicCreation"
+
+// usualOf returns the JSON of what an ordinary client sends in a field, or "" for its default.
+// The marks in internal/schema/import/marks.tsv give these values.
+func usualOf(field *schema.Field, version int16) string {
+	usual := cmp.Or(field.Usual, field.Initially)
+	switch {
+	case schema.JSONName(field.Name) == autoCreation: // as in kafka-topics --describe
+		return `false`
+	case usual == `null` && !field.Nullable.Has(version):
+		return ""
+	}
+	return usual
+}
+
+// missingError is the error for a field that the user must give.
+type missingError string
+
+func (e missingError) Error() string { return string(e) }
+
+// errMissing returns the error for a required field of s. all are the versions of the message.
+func errMissing(path string, field *schema.Field, s *schema.Struct, all schema.Versions) error {
+	text := path + schema.JSONName(field.Name) + " is missing, and is never filled in"
+	for _, other := range s.Fields {
+		if s.OtherKey(other, all) == field || field.IsTopicID() && other.IsTopicName() {
+			return missingError(text + "; give it, or " + schema.JSONName(other.Name))
+		}
+	}
+	if field.Selects && !field.Nullable.Empty() {
+		text += "; null selects all"
+	}
+	return missingError(text)
+}

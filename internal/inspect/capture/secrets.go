@@ -1,0 +1,136 @@
+package capture
+
+import (
+	"bytes"
+	"slices"
+
+	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/layout"
+)
+
+// StarsNote says that a frame isn't shown as it is.
+const StarsNote = "Stars stand for bytes that may be secret. kafkawire json and ask -json show them"
+
+// NodesWithoutSecrets is like Nodes, but each byte of a password, token or key is a star.
+// If there is one, starred is a copy of f.Data with the same stars. Otherwise it is nil.
+//
+// Bytes are hidden if they are secret by any of f.Guesses that fits the whole frame.
+func (f *Frame) NodesWithoutSecrets() (nodes []layout.Node, starred []byte, err error) {
+	nodes, err = f.Nodes()
+	secrets := f.secretsIn(nodes, err != nil)
+	for _, g := range f.Guesses {
+		if g.Whole && hasSecrets(g.Key, g.Response) {
+			other := Frame{Frame: layout.Frame{Data: f.Data, Response: g.Response, Key: g.Key, Version: g.Version}}
+			otherNodes, _ := other.Nodes() // it is whole, and f has reported too many fields
+			secrets = append(secrets, other.secretsIn(otherNodes, false)...)
+		}
+	}
+	if len(secrets) == 0 {
+		return nodes, nil, err
+	}
+	// The copy is read before it is changed, so that lengths and checksums are shown as they were.
+	clone := *f
+	clone.Data = bytes.Clone(f.Data)
+	nodes, err = clone.Nodes()
+	for _, s := range secrets {
+		star(clone.Data[s.from:s.to])
+	}
+	starUnpacked(nodes)
+	return nodes, clone.Data, err
+}
+
+// span is a range of the bytes of a frame.
+type span struct{ from, to int }
+
+// secretsIn returns where f has secrets, given its nodes. failed says that they end at a fault.
+func (f *Frame) secretsIn(nodes []layout.Node, failed bool) (secrets []span) {
+	if len(nodes) == 0 {
+		return nil
+	}
+	// In a message that can hold a secret, so can all bytes that no field explains.
+	suspect := f.Message == nil && hasSecrets(f.Key, f.Response) || f.Message != nil && f.Message.Has(layout.EntitySecret)
+	var finder secretFinder
+	var outer span // of the last node outside compressed records, which encloses the following ones inside
+	explained := 0 // the end of the last complete field
+	for i := range nodes {
+		n := &nodes[i]
+		if !n.Unpacked {
+			outer = span{n.Offset, n.Offset + n.Size}
+		}
+		switch secret := finder.isSecret(n); {
+		case secret && n.Unpacked:
+			secrets = append(secrets, outer)
+		case secret, suspect && n.Kind == layout.Rest:
+			from := n.Offset + n.LengthSize
+			secrets = append(secrets, span{from, from + len(n.Content)})
+		}
+		if suspect && !n.Cut && (i+1 == len(nodes) || nodes[i+1].Depth <= n.Depth) {
+			explained = outer.to
+		}
+	}
+	if suspect && failed && explained < len(f.Data) {
+		secrets = append(secrets, span{explained, len(f.Data)})
+	}
+	return slices.Compact(secrets)
+}
+
+// secretFinder follows the nodes of a frame.
+type secretFinder struct {
+	public bool // the current resource has no secret configs
+}
+
+// isSecret reports whether the content of the next node is secret.
+func (s *secretFinder) isSecret(n *layout.Node) bool {
+	switch n.Kind {
+	case layout.Part:
+		s.public = false
+	case layout.Int8:
+		if n.Name == "ResourceType" {
+			s.public = slices.Contains(publicConfigs, n.Value)
+		}
+	case layout.String, layout.Bytes:
+		return !s.public && len(n.Content) > 0 && n.Entity() == layout.EntitySecret
+	}
+	return false
+}
+
+// publicConfigs has the types of resources for which Kafka defines no config that is a password.
+var publicConfigs = []int64{
+	fastcodec.ConfigResourceTopic,
+	fastcodec.ConfigResourceBrokerLogger,
+	fastcodec.ConfigResourceClientMetrics,
+	fastcodec.ConfigResourceGroup,
+}
+
+// starUnpacked hides the secrets in compressed records, whose nodes have their own copies of them.
+func starUnpacked(nodes []layout.Node) {
+	var finder secretFinder
+	var value []byte // of the current record, which has the secret as well
+	for i := range nodes {
+		n := &nodes[i]
+		switch secret := finder.isSecret(n); {
+		case !n.Unpacked:
+		case secret:
+			star(n.Content)
+			star(value)
+		case n.Kind == layout.Bytes && i+1 < len(nodes) && nodes[i+1].Depth > n.Depth:
+			value = n.Content
+		}
+	}
+}
+
+func star(b []byte) {
+	for i := range b {
+		b[i] = '*'
+	}
+}
+
+// hasSecrets reports whether the latest version of a request or response has a secret field.
+func hasSecrets(key fastcodec.APIKey, response bool) bool {
+	_, latest, known := key.Versions()
+	if !known {
+		return false
+	}
+	m, err := layout.For(key, response, latest)
+	return err == nil && m.Has(layout.EntitySecret)
+}
