@@ -163,7 +163,7 @@ type recordChecker struct {
 func (c *recordChecker) check(t *testing.T, field []byte) {
 	c.r.MaxDecompressed, c.again.MaxDecompressed, c.mapper.MaxDecompressed = unpackLimit, unpackLimit, unpackLimit
 	c.r.Budget, c.again.Budget, c.mapper.Budget = math.MaxInt, math.MaxInt, math.MaxInt
-	c.mapper.IgnoreCRC = true
+	c.r.IgnoreCRC, c.mapper.IgnoreCRC = true, true // or hardly any mutation would reach the records
 	inBatches := 0
 	want, left := naiveBatches(field)
 	it := records.Batches(field)
@@ -207,6 +207,12 @@ func (c *recordChecker) check(t *testing.T, field []byte) {
 func (c *recordChecker) batch(t *testing.T, b records.Batch, w *naiveBatch) int {
 	if b.Size() != w.size || b.BaseOffset() != int64(binary.BigEndian.Uint64(b.Bytes())) {
 		t.Fatalf("size %d, want %d", b.Size(), w.size)
+	}
+	if b.CheckCRC() != nil {
+		var r records.Reader
+		if r.OpenBatch(b); r.Next() || !errors.Is(r.Err(), records.ErrCRC) {
+			t.Fatalf("a default Reader ends a damaged batch with %v", r.Err())
+		}
 	}
 	got, err := c.read(t, &c.r, b)
 	naive, naiveErr := naiveRecords(b.Bytes())

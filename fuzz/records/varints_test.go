@@ -30,7 +30,7 @@ func FuzzRecordVarints(f *testing.F) {
 		binary.BigEndian.PutUint32(batch[8:], uint32(len(batch)-12))
 		batch[16], batch[records.BatchHeaderSize-1] = 2, 2 // magic and count
 
-		var r records.Reader
+		r := records.Reader{IgnoreCRC: true} // the batch has none
 		defer r.Release()
 		read := 0
 		for r.Open(batch); r.Next(); read++ {
