@@ -68,7 +68,7 @@ func (s *Server) Serve(conn io.ReadWriter) error {
 }
 
 func (s *Server) serve(conn io.ReadWriter, out *fastcodec.Encoder, readSends bool) error {
-	frames := fastcodec.NewReader(conn, fastcodec.Limits{Frame: 1 << 20}) // raise it if you take records
+	frames := fastcodec.NewReader(conn, fastcodec.Limits{})
 	for {
 		frame, err := frames.Next()
 		if err == nil {

@@ -153,9 +153,9 @@ func produceSides() []side {
 	}))
 }
 
-// segmentSides reads the records of a log segment.
+// segmentSides reads the records of a log segment, without verifying checksums.
 func segmentSides(segment []byte) []side {
-	var r records.Reader
+	r := records.Reader{IgnoreCRC: true}
 	return withKmsg(func() {
 		r.Open(segment)
 		sink = iterate(&r)

@@ -80,19 +80,14 @@ func BenchmarkRecords(b *testing.B) {
 			return iterate(r)
 		}
 	}
-	var reader records.Reader
-	compare(b, in("read"), []side{
-		{kafkawire, sumOf(plain, read(&reader))}, {"kgo", sumOf(plain, kgoIterate)}, {"kafka-go", sumOf(plain, segmentioIterate)},
-	})
-	compare(b, in("verify and read"), withScalar(sumOf(plain, func(data []byte) uint64 {
-		batch := parseBatch(data)
-		must(batch.CheckCRC())
-		reader.OpenBatch(batch)
-		return iterate(&reader)
-	}), sumOf(plain, func(data []byte) uint64 {
+	// Either all sides of a row verify checksums, or none.
+	reader, verifying := records.Reader{IgnoreCRC: true}, records.Reader{}
+	compare(b, in("read"), []side{{kafkawire, sumOf(plain, read(&reader))}, {"kgo", sumOf(plain, kgoIterate)}})
+	verified := withScalar(sumOf(plain, read(&verifying)), sumOf(plain, func(data []byte) uint64 {
 		checkCRC(data)
 		return kmsgIterate(data)
-	})))
+	}))
+	compare(b, in("verify and read"), append(verified, side{"kafka-go", sumOf(plain, segmentioIterate)}))
 	ours, theirs := builders()
 	compare(b, in("build"), withScalar(sumOf(ours, storedCRC), sumOf(theirs, storedCRC)))
 	compare(b, in("add a header"), addHeaderSides(plain))
@@ -101,7 +96,7 @@ func BenchmarkRecords(b *testing.B) {
 		data := encodedBatches(codec)
 		compare(b, in("read "+codec.String()), []side{{kafkawire, sumOf(data, read(&reader))}, {"kgo", sumOf(data, kgoIterate)}})
 		if codec == records.Snappy || codec == records.LZ4 {
-			strict := records.Reader{Strict: true}
+			strict := records.Reader{Strict: true, IgnoreCRC: true}
 			compare(b, in("Strict "+codec.String()), []side{{kafkawire, sumOf(data, read(&strict))}, {"plain reading", sumOf(data, read(&reader))}})
 		}
 	}

@@ -9,7 +9,6 @@ func kafkawireJobs(s set) map[string]job {
 		for _, data := range s.batches {
 			batch, err := records.ParseBatch(data)
 			must(err)
-			must(batch.CheckCRC())
 			for r.OpenBatch(batch); r.Next(); {
 				x := r.Record()
 				sum += recordSum(x.Offset(), x.Timestamp(), x.Key(), x.Value(), x.Headers().Len())

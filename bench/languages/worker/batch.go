@@ -19,7 +19,6 @@ func batchJob(body []byte) job {
 	read := func() (sum uint64) {
 		batch, err := records.ParseBatch(body)
 		must(err)
-		must(batch.CheckCRC())
 		for r.OpenBatch(batch); r.Next(); {
 			x := r.Record()
 			sum += number(x.Offset()) + number(x.Timestamp()) + size(x.Key()) + size(x.Value())
