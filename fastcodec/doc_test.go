@@ -14,7 +14,7 @@ import (
 // serve is the loop of the package's comment.
 func serve(conn io.ReadWriter, generation int32) error {
 	var (
-		frames = fastcodec.NewReader(conn, fastcodec.Limits{Frame: 1 << 20})
+		frames = fastcodec.NewReader(conn, fastcodec.Limits{})
 		req    heartbeat.Request
 		resp   heartbeat.ResponseData
 		out    fastcodec.Encoder

@@ -26,7 +26,7 @@ func (s *TunedServer) Serve(conn io.ReadWriter) error {
 // JoinGroup and SyncGroup may have to wait. Pass conn to their handlers, and call send before
 // waiting, or the earlier responses wait too.
 func (s *TunedServer) serve(conn io.ReadWriter, out *fastcodec.Encoder, readSends bool) error {
-	frames := fastcodec.NewReader(conn, fastcodec.Limits{Frame: 1 << 20}) // raise it if you take records
+	frames := fastcodec.NewReader(conn, fastcodec.Limits{})
 	for {
 		frame, err := frames.Next()
 		if err == nil {

@@ -4,8 +4,8 @@ import (
 	"bytes"
 	"fmt"
 	"io"
+	"runtime"
 	"slices"
-	"strings"
 	"testing"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
@@ -40,54 +40,48 @@ func (x dense) frame(acks int16) []byte {
 	return must(fastcodec.AppendRequest(nil, &h, &d))
 }
 
-// denseRequests has requests of exactly 250,000 topics, partitions and tags.
-var denseRequests = map[string]dense{
-	"topics":             {version: 9, topics: 250_000},
-	"topics at v3":       {version: 3, topics: 250_000},
-	"partitions":         {version: 9, topics: 1, partitions: 249_999},
-	"tags of the header": {version: 9, headerTags: 250_000},
-	"tags of the body":   {version: 9, requestTags: 250_000},
-	"tags of topics":     {version: 9, topics: 2000, topicTags: 124},
-	"tags of partitions": {version: 9, topics: 1, partitions: 2049, partitionTags: 121, requestTags: 21},
-	"some of each":       {version: 13, headerTags: 50_000, requestTags: 50_000, topics: 30_000, topicTags: 2, partitions: 1, partitionTags: 1},
+func TestForwardRequestsEditsDenseRequests(t *testing.T) {
+	for name, x := range map[string]dense{
+		"topics":             {version: 9, topics: 300_000},
+		"topics at v3":       {version: 3, topics: 300_000},
+		"partitions":         {version: 9, topics: 1, partitions: 300_000},
+		"tags of the header": {version: 9, headerTags: 10_000},
+		"tags of the body":   {version: 9, requestTags: 300_000},
+		"some of each":       {version: 13, headerTags: 5000, requestTags: 50_000, topics: 30_000, topicTags: 2, partitions: 1, partitionTags: 1},
+	} {
+		t.Run(name, func(t *testing.T) { wantForwarded(t, x.frame(1), x.frame(-1), io.EOF) })
+	}
 }
 
-func TestForwardRequestsCopiesAtMost250000Elements(t *testing.T) {
+func TestForwardRequestsEndsAtTooManyElements(t *testing.T) {
 	good := produceWithAcks(t, 9, 0, 9)
-	for name, x := range denseRequests {
-		t.Run(name, func(t *testing.T) {
-			wantForwarded(t, x.frame(1), x.frame(-1), io.EOF)
-			if x.version >= 9 {
-				x.requestTags++
-			} else {
-				x.topics++
-			}
-			var got bytes.Buffer
-			err := ForwardRequests(&got, bytes.NewReader(slices.Concat(good, x.frame(1), good)))
-			if !strings.Contains(fmt.Sprint(err), "over 250,000 topics, partitions and tags") || !bytes.Equal(got.Bytes(), good) {
-				t.Errorf("with one more: forwards %d bytes with error %v, want %d bytes and the limit", got.Len(), err, len(good))
-			}
-		})
+	for _, x := range []dense{{version: 9, topics: 10_000, topicTags: 127}, {version: 9, headerTags: 10_001}} {
+		wantForwarded(t, slices.Concat(good, x.frame(1), good), good, fastcodec.ErrIndexLimit)
 	}
 }
 
-func TestForwardRequestsRefusesBeforeItCopies(t *testing.T) {
-	for _, x := range []dense{{version: 9, topics: 2000, topicTags: 127}, {version: 9, headerTags: 254_000}} {
-		allocations := func(acks int16) int {
-			frame := x.frame(acks)
-			return testenv.Allocations(1, func() { ForwardRequests(io.Discard, bytes.NewReader(frame)) })
-		}
-		const ofError = 1
-		if uncopied, refused := allocations(0), allocations(1); refused > uncopied+ofError && testenv.Plain {
-			t.Errorf("%+v: %d allocations, and %d with acks 0", x, refused, uncopied)
-		}
-	}
+// An idleClient notes the live heap when it is asked for another request.
+type idleClient struct{ heap int64 }
+
+func (c *idleClient) Read([]byte) (int, error) {
+	c.heap = testenv.LiveHeap()
+	return 0, io.EOF
 }
 
-func TestForwardRequestsPassesDenseRequestsThatItDoesNotCopy(t *testing.T) {
-	x := dense{version: 9, headerTags: 250_001, topics: 250_001}
-	in := slices.Concat(x.frame(0), x.frame(-1))
-	wantForwarded(t, in, in, io.EOF)
+func TestIdleForwardRequestsKeepsNoMemoryOfADenseRequest(t *testing.T) {
+	if !testenv.Plain {
+		t.Skip("checked builds keep more")
+	}
+	frame := dense{version: 9, topics: testenv.Scale(200_000, 1_000_000)}.frame(1)
+	var idle idleClient
+	before := testenv.LiveHeap()
+	if err := ForwardRequests(io.Discard, io.MultiReader(bytes.NewReader(frame), &idle)); err != io.EOF {
+		t.Fatal(err)
+	}
+	if kept := idle.heap - before; kept > 256<<10 {
+		t.Errorf("%d KiB stay", kept>>10)
+	}
+	runtime.KeepAlive(frame)
 }
 
 func TestForwardRequestsCopiesManyLongNames(t *testing.T) {
