@@ -404,6 +404,7 @@ func TestControllerGetsNoMetadataRequest(t *testing.T) {
 	})).Addr())
 	o := b.options()
 	o.Controllers, o.ListenFunc, o.Edits.Topics = PortRange{1, 5}, listenAnywhere, rewrite.Prefix("a.")
+	o.Edits.Groups = rewrite.Prefix("a.") // only a tenant with its own groups may set dead-letter topics
 	_, log := startServer(t, o)
 	send := func(req fastcodec.Appender, version int16) parcel {
 		frame, err := fastcodec.AppendRequest(nil, &fastcodec.RequestHeaderData{Key: req.APIKey(), Version: version}, req)

@@ -13,12 +13,13 @@ import (
 
 // reachesBroker returns how many of six requests for the configs of a node are forwarded.
 func reachesBroker(t *testing.T, denies func(layout.Name) bool, node string) (forwarded int) {
-	c := newTrial(t, newProxy(t, Options{Handler: Authorize(func(_ *Session, _ fastcodec.APIKey, n layout.Name) fastcodec.ErrorCode {
+	mayChangeCluster := Permit(func(*Session, layout.Action) bool { return true })
+	c := newTrial(t, newProxy(t, Options{Handler: Chain(Authorize(func(_ *Session, _ fastcodec.APIKey, n layout.Name) fastcodec.ErrorCode {
 		if denies(n) {
 			return fastcodec.CodeClusterAuthorizationFailed
 		}
 		return 0
-	})}))
+	}), mayChangeCluster)}))
 	name := []byte(node)
 	for _, kind := range []int8{fastcodec.ConfigResourceBroker, fastcodec.ConfigResourceBrokerLogger} {
 		for key, req := range map[fastcodec.APIKey]fastcodec.Appender{

@@ -111,21 +111,25 @@ func TestOnlyObserveDoesNotWaitForResponsesToUnknownVersions(t *testing.T) {
 		c.up(requestFrame(fastcodec.Produce, 9999, 7, "acks 0"))
 	}
 	c.exchange(fastcodec.Heartbeat, 0, "", "")
-	c.wantObserved(fastcodec.APIVersions, fastcodec.Heartbeat)
+	produced := slices.Repeat([]fastcodec.APIKey{fastcodec.Produce}, 10)
+	c.wantObserved(slices.Concat([]fastcodec.APIKey{fastcodec.APIVersions}, produced, []fastcodec.APIKey{fastcodec.Heartbeat})...)
 }
 
-func TestOnlyObserveForwardsWhatItCannotFollow(t *testing.T) {
+// Otherwise a client could turn the audit log off for its connection.
+func TestOnlyObserveEndsAConnectionThatItCannotFollow(t *testing.T) {
 	for name, odd := range map[string]func(*observed){
-		"short request":     func(c *observed) { c.up(sized("ab")) },
-		"negative size":     func(c *observed) { c.up([]byte{0xff, 0, 0, 0}) },
-		"malformed Produce": func(c *observed) { c.exchange(fastcodec.Produce, 9, "", "") },
-		"extra response":    func(c *observed) { c.down(sized("extra")) },
-		"other correlation": func(c *observed) { c.up(requestFrame(fastcodec.Heartbeat, 0, 2, "")); c.down(sized("other")) },
-		"later SASL":        func(c *observed) { c.exchange(fastcodec.SaslHandshake, 9999, "new", "new") },
+		"short request":     func(c *observed) { c.client.Write(sized("ab")) },
+		"negative size":     func(c *observed) { c.client.Write([]byte{0xff, 0, 0, 0}) },
+		"malformed Produce": func(c *observed) { c.client.Write(requestFrame(fastcodec.Produce, 9, 1, "")) },
+		"extra response":    func(c *observed) { c.broker.Write(sized("extra")) },
+		"later SASL":        func(c *observed) { c.client.Write(requestFrame(fastcodec.SaslHandshake, 9999, 1, "new")) },
+		"other correlation": func(c *observed) {
+			c.up(requestFrame(fastcodec.Heartbeat, 0, 2, ""))
+			c.broker.Write(sized("other"))
+		},
 		"unknown mechanism": func(c *observed) {
-			c.exchange(fastcodec.SaslHandshake, 0, "\x00\x03OWN", "\x00\x00\x00\x00\x00\x00")
-			c.up(sized("token"))
-			c.down(sized(""))
+			c.up(requestFrame(fastcodec.SaslHandshake, 0, 1, "\x00\x03OWN"))
+			c.broker.Write(sized("\x00\x00\x00\x01\x00\x00\x00\x00\x00\x00"))
 		},
 		"refused login": func(c *observed) {
 			c.exchange(fastcodec.SaslHandshake, 1, "\x00\x05PLAIN", "\x00\x00\x00\x00\x00\x00")
@@ -133,16 +137,15 @@ func TestOnlyObserveForwardsWhatItCannotFollow(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			c := newObserved(t, proxy.Options{Limits: proxy.Limits{InFlight: 2}})
+			c := newObserved(t, proxy.Options{})
 			c.exchange(fastcodec.Heartbeat, 0, "", "")
-			c.wantObserved(fastcodec.Heartbeat)
 			odd(c)
-			for range 5 {
-				c.exchange(fastcodec.Heartbeat, 0, "", "")
+			if err := <-c.done; err == nil {
+				t.Error("the connection ended without an error")
 			}
-			c.client.Close()
-			if err := <-c.done; err != nil {
-				t.Error(err)
+			go c.client.Write(requestFrame(fastcodec.DeleteTopics, 0, 3, ""))
+			if got, _ := io.ReadAll(c.broker); len(got) > 0 {
+				t.Errorf("the broker got %x", got)
 			}
 		})
 	}

@@ -9,6 +9,7 @@ import (
 	"net"
 	"runtime"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -167,7 +168,14 @@ func TestNothingIsForwardedWhileAFailedConnectionDiscardsInput(t *testing.T) {
 func TestServeConnReturnsWhileANameFunctionBlocks(t *testing.T) {
 	for _, inResponse := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
-			block := func(_, _ []byte) ([]byte, rewrite.Action) { <-t.Context().Done(); return nil, rewrite.Keep }
+			var blocks atomic.Bool // a function for responses is also asked about the names in requests
+			blocks.Store(!inResponse)
+			block := func(_, _ []byte) ([]byte, rewrite.Action) {
+				if blocks.Load() {
+					<-t.Context().Done()
+				}
+				return nil, rewrite.Keep
+			}
 			groups := rewrite.Names{Request: block}
 			if inResponse {
 				groups = rewrite.Names{Response: block}
@@ -183,6 +191,7 @@ func TestServeConnReturnsWhileANameFunctionBlocks(t *testing.T) {
 				time.Sleep(time.Second) // until no goroutine waits for a mutex, which would stop the clock
 				client.Write(frame[frameFixed:])
 				if time.Sleep(time.Second); inResponse { // the request's watchdog has stopped
+					blocks.Store(true)
 					broker.Write(parcel{t, fastcodec.DeleteGroups, 0, true, []byte("\x00\x00\x00\x00" + names + "\x00\x00")}.frame(1))
 				}
 			}()
