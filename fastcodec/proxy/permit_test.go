@@ -635,3 +635,19 @@ func TestGroupWithADeniedTopicThatHasOnlyAnIDIsRefused(t *testing.T) {
 		}
 	}
 }
+
+func TestDenyTopicsAlsoDeniesWhatCouldRevealTheirRecords(t *testing.T) {
+	c := newTrial(t, newProxy(t, Options{Handler: DenyTopics("payroll", "ledger")}))
+	for topic, want := range map[string]int{
+		"payroll": 29, "ledger": 29, "dlq.any": 29, "__consumer_offsets": 29, "__transaction_state": 29, "__share_group_state": 29,
+		"payroll2": 7, "dlq": 7, "orders": 7,
+	} {
+		topics := `[{"topic":"` + topic + `","partitions":[{}]}]`
+		c.askJSON(fastcodec.Fetch, 12, `{"topics":`+topics+`}`).wantResults(fmt.Sprint(topic, "=", want))
+		c.askJSON(fastcodec.DeleteTopics, 5, `{"topicNames":["`+topic+`"]}`).wantResults(fmt.Sprint(topic, "=", want))
+	}
+	c.askJSON(fastcodec.UnregisterBroker, 0, `{}`).wantResults("=31")
+	if c.askJSON(fastcodec.InitProducerID, 4, `{"transactionalId":null}`); len(c.seen) != 1 {
+		t.Error("an idempotent producer is refused")
+	}
+}
