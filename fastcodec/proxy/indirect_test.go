@@ -62,7 +62,7 @@ func TestOnlyGroupsThatEnableDeadLettersAreRefused(t *testing.T) {
 	const topic, copies = "errors.deadletterqueue.topic.name", "errors.deadletterqueue.copy.record.enable"
 	mask := Options{Edits: rewrite.Edits{Records: rewrite.Records{Response: masks}}}
 	for _, x := range []struct{ name, value, want string }{
-		{topic, `"mine"`, "g=30 h=7"}, {topic, `"\u00a0"`, "g=30 h=7"}, {copies, `"true"`, "g=30 h=7"}, {copies, `" TRUE"`, "g=30 h=7"},
+		{topic, `"mine"`, "h=7 g=30"}, {topic, `"\u00a0"`, "h=7 g=30"}, {copies, `"true"`, "h=7 g=30"}, {copies, `" TRUE"`, "h=7 g=30"},
 		{topic, `" "`, "g=7 h=7"}, {topic, `null`, "g=7 h=7"}, {copies, `"false"`, "g=7 h=7"},
 		{"share.isolation.level", `"` + topic + `"`, "g=7 h=7"},
 	} {

@@ -15,11 +15,19 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/proxy/internal/topicid"
 )
 
-// omittedMost is how many omitted ids a session remembers.
-const omittedMost = 1000
+const (
+	omittedMost = 1000 // omitted ids that a session remembers
+	// pinnedMost is the number of pinned names that a session keeps room for, so that steady requests
+	// allocate nothing. A map never shrinks, and this one then takes about 600 KB.
+	pinnedMost = 10_000
+)
 
-// nameLookup holds the state of a Session's lookups. At most one is in flight.
-type nameLookup struct {
+// lookups holds what a connection knows and asks about the brokers' names of topic ids. Most names are in the
+// Proxy, which its methods get. At most one lookup is in flight. Usually all maps are nil.
+type lookups struct {
+	pinned map[fastcodec.UUID]string // names for requests in flight, which the Proxy may forget
+	missed topicid.Set               // unknown ids in responses, to ask for next
+
 	key   fastcodec.APIKey // of the request that waits
 	asked topicid.Set      // nil unless a lookup is in flight
 	all   bool             // the latest lookup has asked for all topics
@@ -29,22 +37,100 @@ type nameLookup struct {
 	listHelps bool        // a list has named an id that it had left out
 }
 
-// askForNames sends a lookup. The current request, of the given API, waits for it. silent says that it has acks 0.
-func (s *Session) askForNames(b *batch, key fastcodec.APIKey, ids []fastcodec.UUID, silent bool) {
-	l := &s.ids.lookup
-	l.key = key
-	hasNew := slices.ContainsFunc(ids, func(id fastcodec.UUID) bool { return !l.omitted[id] })
-	s.sendLookup(b, ids, !hasNew && !silent)
+// A warnFunc is [Session.warn].
+type warnFunc func(text string, err error)
+
+// name returns the brokers' name of a topic. known is false if a broker has to be asked for it.
+func (l *lookups) name(p *Proxy, id fastcodec.UUID) (name string, known bool) {
+	if name, known = l.pinned[id]; known {
+		return name, true
+	}
+	if name, known = p.topics.Lookup(id); known {
+		l.pin(p, id, name)
+	}
+	return name, known
 }
 
-// askForAll asks for all topics if a lookup by id has left some out, and reports whether it did.
+func (l *lookups) knows(p *Proxy, id fastcodec.UUID) bool {
+	_, known := l.name(p, id)
+	return known
+}
+
+// mayForget reports whether the Proxy may have to forget names to learn those of one lookup.
+func (p *Proxy) mayForget() bool { return p.learned.Load()+unknownMost >= int64(p.limits.Topics) }
+
+// pin keeps a name until unpin is called, if the Proxy is about to forget some.
+func (l *lookups) pin(p *Proxy, id fastcodec.UUID, name string) {
+	if !p.mayForget() {
+		return
+	}
+	if l.pinned == nil {
+		l.pinned = make(map[fastcodec.UUID]string)
+	}
+	l.pinned[id] = name
+}
+
+// unpin releases all names. It is called while no request is in flight.
+func (l *lookups) unpin() {
+	if len(l.pinned) > pinnedMost {
+		l.pinned = nil
+	}
+	clear(l.pinned)
+}
+
+// miss notes an id of a response, to be asked for before the next request with ids.
+func (l *lookups) miss(id fastcodec.UUID) {
+	if len(l.missed) < unknownMost && !id.IsZero() {
+		l.missed.Add(id)
+	}
+}
+
+// takeMissed appends the missed ids that are still unknown to ask, except those in skip.
+func (l *lookups) takeMissed(p *Proxy, ask []fastcodec.UUID, skip topicid.Set) []fastcodec.UUID {
+	for id := range l.missed {
+		if !l.knows(p, id) && !skip[id] {
+			ask = append(ask, id)
+		}
+	}
+	l.missed = nil
+	return ask
+}
+
+// learnAll remembers the topics that a Metadata response names. needed is as for learn.
+func (l *lookups) learnAll(p *Proxy, body []byte, version int16, needed bool) error {
+	return topicid.Names(body, version, func(name []byte, id fastcodec.UUID, _ fastcodec.ErrorCode) {
+		l.learn(p, name, id, needed)
+	})
+}
+
+// learn remembers the name of a topic, unless it is empty. needed says that the current request waits for it.
+func (l *lookups) learn(p *Proxy, name []byte, id fastcodec.UUID, needed bool) {
+	if len(name) == 0 {
+		return
+	}
+	if known, _ := p.topics.Lookup(id); known != string(name) {
+		p.learned.Add(1)
+		p.topics.Learn(name, id)
+	}
+	if needed {
+		l.pin(p, id, string(name))
+	}
+}
+
+// ask returns the frame of a lookup, for which a request of the given API waits. silent says that it has acks 0.
+func (l *lookups) ask(key fastcodec.APIKey, ids []fastcodec.UUID, silent bool) []byte {
+	l.key = key
+	hasNew := slices.ContainsFunc(ids, func(id fastcodec.UUID) bool { return !l.omitted[id] })
+	return l.begin(ids, !hasNew && !silent)
+}
+
+// askAgain returns the frame of a lookup of all topics if one by id has left some out, or else nil.
 // An id that is left out for the first time may be deleted, so it waits until the client tries again.
 // The exceptions are acks 0, a broker whose list has helped before, and too many ids to remember.
-func (s *Session) askForAll(b *batch, silent bool) bool {
-	l := &s.ids.lookup
+func (l *lookups) askAgain(silent bool) []byte {
 	ids := l.left
 	if ids == nil {
-		return false
+		return nil
 	}
 	l.left = nil
 	switch {
@@ -54,15 +140,13 @@ func (s *Session) askForAll(b *batch, silent bool) bool {
 		for _, id := range ids {
 			l.omitted.Add(id)
 		}
-		return false
+		return nil
 	}
-	s.sendLookup(b, ids, true)
-	return true
+	return l.begin(ids, true)
 }
 
-// sendLookup asks for the names of ids, by id or by asking for all topics.
-func (s *Session) sendLookup(b *batch, ids []fastcodec.UUID, all bool) {
-	l := &s.ids.lookup
+// begin returns the frame that asks for the names of ids, by id or by asking for all topics.
+func (l *lookups) begin(ids []fastcodec.UUID, all bool) []byte {
 	l.all = all
 	for _, id := range ids {
 		l.asked.Add(id)
@@ -73,25 +157,24 @@ func (s *Session) sendLookup(b *batch, ids []fastcodec.UUID, all bool) {
 	if all {
 		ids = nil
 	}
-	s.lookUp(b, topicid.Question(ids))
+	return topicid.Question(ids)
 }
 
-// isNameLookup reports whether an entry is that of sendLookup.
-func (s *Session) isNameLookup(e *entry) bool { return e.rule.has(lookup) && s.ids.lookup.asked != nil }
+// owns reports whether an entry is that of a lookup.
+func (l *lookups) owns(e *entry) bool { return e.rule.has(lookup) && l.asked != nil }
 
-// readLookup learns the names in the response to a lookup, and notes the ids that it lacks.
-func (s *Session) readLookup(body []byte) error {
-	l := &s.ids.lookup
+// read learns the names in the response to a lookup, and notes the ids that it lacks.
+func (l *lookups) read(p *Proxy, body []byte, warn warnFunc) error {
 	listed := false
 	err := topicid.Names(body, topicid.QuestionVersion, func(name []byte, id fastcodec.UUID, code fastcodec.ErrorCode) {
 		listed = true
 		if l.asked[id] {
 			delete(l.asked, id)
 			l.listHelps = l.listHelps || l.all
-			s.learnTopic(name, id, true)
-			s.checkNamed(id, code)
-		} else if !s.proxy.mayForget() { // a list must not displace the names in use
-			s.learnTopic(name, id, false)
+			l.learn(p, name, id, true)
+			l.checkNamed(p, id, code, warn)
+		} else if !p.mayForget() { // a list must not displace the names in use
+			l.learn(p, name, id, false)
 		}
 	})
 	if err != nil {
@@ -101,66 +184,66 @@ func (s *Session) readLookup(body []byte) error {
 	if l.all && !listed {
 		reaction = "lists no topic ids"
 	}
-	s.endLookup(reaction)
+	l.end(p, reaction, warn)
 	return nil
 }
 
-// skipList drops a list of all topics that exceeds Limits.Response, as it arrives. The client hasn't
-// asked for it, and so keeps its connection. size is that of the payload.
-func (s *Session) skipList(size int) {
-	s.skipUnasked(size)
-	s.endLookup("omits it, and has a list of topics that exceeds Limits.Response, which you can raise")
-	s.requests.pause.end()
+// skip gives up a lookup whose response exceeds Limits.Response, if that is a list of all topics, and
+// reports whether it did. The client hasn't asked for the list, and so keeps its connection.
+func (l *lookups) skip(p *Proxy, e *entry, warn warnFunc) bool {
+	if !l.owns(e) || !l.all {
+		return false
+	}
+	l.end(p, "omits it, and has a list of topics that exceeds Limits.Response, which you can raise", warn)
+	return true
 }
 
-// endLookup notes the ids that the broker hasn't answered. It warns of them if reaction isn't empty.
-func (s *Session) endLookup(reaction string) {
-	l := &s.ids.lookup
+// end notes the ids that the broker hasn't answered. It warns of them if reaction isn't empty.
+func (l *lookups) end(p *Proxy, reaction string, warn warnFunc) {
 	for id := range l.asked {
-		if _, known := s.topicText(id); known {
+		if l.knows(p, id) {
 			continue
 		}
 		if !l.all {
 			l.left = append(l.left, id)
 		}
 		if reaction != "" {
-			s.warnOfLookup(id, reaction)
+			l.warnOf(id, reaction, warn)
 		}
 	}
 	l.asked = nil
 }
 
 // checkNamed warns if an id that the broker has answered with a code still has no name.
-func (s *Session) checkNamed(id fastcodec.UUID, code fastcodec.ErrorCode) {
-	switch _, known := s.topicText(id); {
-	case known:
+func (l *lookups) checkNamed(p *Proxy, id fastcodec.UUID, code fastcodec.ErrorCode, warn warnFunc) {
+	switch {
+	case l.knows(p, id):
 	case code == fastcodec.CodeUnknownTopicID, code == fastcodec.CodeUnknownTopicOrPartition:
 		// The topic is deleted, or too new.
 	case code == 0:
-		s.warnOfLookup(id, "gives no name")
+		l.warnOf(id, "gives no name", warn)
 	default:
-		s.warnOfLookup(id, "answers "+code.String())
+		l.warnOf(id, "answers "+code.String(), warn)
 	}
 }
 
-// checkUnansweredLookup warns if the client gave up while the broker owed the response to a lookup.
+// checkUnanswered warns if the client gave up while the broker owed the response to a lookup.
 // cause is the error that has ended the connection.
-func (s *Session) checkUnansweredLookup(cause error) {
-	for id := range s.ids.lookup.asked {
-		if errors.Is(cause, errLeft) && s.inflight.front().rule.has(lookup) {
-			s.warnOfLookup(id, "doesn't answer")
+func (l *lookups) checkUnanswered(q *inflight, cause error, warn warnFunc) {
+	for id := range l.asked {
+		if errors.Is(cause, errLeft) && q.front().rule.has(lookup) {
+			l.warnOf(id, "doesn't answer", warn)
 			return
 		}
 	}
 }
 
-// warnOfLookup logs what the broker did in place of naming a topic, if that costs the client records.
-func (s *Session) warnOfLookup(id fastcodec.UUID, reaction string) {
-	key := s.ids.lookup.key
-	if !fetches(key) && key != fastcodec.Produce {
+// warnOf logs what the broker did in place of naming a topic, if that costs the client records.
+func (l *lookups) warnOf(id fastcodec.UUID, reaction string, warn warnFunc) {
+	if !fetches(l.key) && l.key != fastcodec.Produce {
 		return
 	}
-	s.warn("records can't pass without their topic's name", fmt.Errorf("%v: the proxy asked for the name of topic %v, and the broker %s: "+
+	warn("records can't pass without their topic's name", fmt.Errorf("%v: the proxy asked for the name of topic %v, and the broker %s: "+
 		"give the client's user DESCRIBE on the topic, and let the broker answer Metadata v%d; "+
-		"or set Handler.NoLookups if only response functions that count or log cause the lookup", key, id, reaction, topicid.QuestionVersion))
+		"or set Handler.NoLookups if only response functions that count or log cause the lookup", l.key, id, reaction, topicid.QuestionVersion))
 }

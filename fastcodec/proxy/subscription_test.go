@@ -118,7 +118,7 @@ func TestMemberGetsNoSecondErrorAfterTheSessionHasForgottenIt(t *testing.T) {
 	c := new(coordinator).connect(t, cuttingWhile(new(bool))["Permit"])
 	c.wantBeat("first", beatUnchanged, notCoordinator)
 	for other := range uint64(cutMembersMost + 1) {
-		c.s.subscriptions.set(other, byName)
+		c.s.assignments.subscribe(other, byName)
 	}
 	c.wantBeat("second", beatUnchanged, "")
 }
