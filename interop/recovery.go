@@ -199,13 +199,15 @@ func (r *recoveryRun) await(ctx context.Context, slow []string, topic string, ke
 	})
 }
 
-var slowToRecover []string
+// slowToRecover has the group that rejoins without the topic, and finds it only after metadata.max.age.ms.
+var slowToRecover = []string{"Hide-java-classic"}
 
+// denyAndAllow writes a record to each topic before, during and after a denial, and checks who gets it.
 func (r *recoveryRun) denyAndAllow(ctx context.Context) error {
 	if err := r.write(ctx, "before"); err != nil {
 		return err
 	}
-	if err := errors.Join(r.await(ctx, nil, "-open", append(r.readers, "before")...), r.await(ctx, nil, "-secret", "before")); err != nil {
+	if err := errors.Join(r.await(ctx, nil, "-open", append([]string{"before"}, r.readers...)...), r.await(ctx, nil, "-secret", "before")); err != nil {
 		return err
 	}
 	banning := slices.DeleteFunc(slices.Clone(r.gates), func(g gate) bool { return g.ban == nil })
@@ -228,7 +230,7 @@ func (r *recoveryRun) denyAndAllow(ctx context.Context) error {
 	if err := r.write(ctx, "after"); err != nil {
 		return err
 	}
-	if err := errors.Join(r.await(ctx, slowToRecover, "-secret", "during", "after"), r.await(ctx, slowToRecover, "-open", "during", "after")); err != nil {
+	if err := errors.Join(r.await(ctx, slowToRecover, "-secret", "during", "after"), r.await(ctx, nil, "-open", "during", "after")); err != nil {
 		return fmt.Errorf("%w\nduring the denial, the other topic paused in %v", err, paused)
 	}
 	recovered, stuck := r.groups(r.gates, "-secret", "during", "after")
