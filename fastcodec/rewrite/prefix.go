@@ -9,7 +9,8 @@ import (
 )
 
 // Tenant returns Edits that give a client's topics, groups and transactional ids the prefix name + ".".
-// So several tenants can share a cluster without seeing each other's names.
+// So several tenants can share a cluster without seeing each other's names. Package proxy also keeps
+// them from changing the cluster's settings. With a Rewriter alone, the brokers' ACLs must do that.
 //
 // The name must not be empty, and can have only ASCII letters, digits and "-". With a dot, the
 // tenant "shop" would reach the names of "shop.eu". Kafka doesn't create "shop_eu.orders" if
