@@ -122,6 +122,10 @@ func TestStarsChangeNothingElse(t *testing.T) {
 			t.Errorf("%v: the page has the bytes of the record", codec)
 		}
 	}
+	padded := string(frameOf(configChange(t, 2, "n", "v")[fastcodec.SizePrefix:] + "\x00"))
+	if out := succeed(t, padded, "explain", "-"); !strings.Contains(out, "trailing bytes = 0x00") || strings.Contains(out, starsNote) {
+		t.Errorf("a trailing zero is hidden:\n%s", out)
+	}
 	for _, resourceType := range []int{2, 8, 16, 32} { // topics, loggers, client metrics and groups
 		for _, command := range []string{"explain", "page"} {
 			if out := succeed(t, configChange(t, resourceType, "n", "86400000"), command, "-"); !strings.Contains(out, "86400000") || strings.Contains(out, starsNote) {

@@ -41,6 +41,8 @@ The line before it counts the accepted differences from Kafka:
   D3  a known tagged field that is repeated is an error; Kafka uses the last one
   D4  a known tag at a version that lacks it is kept; Kafka refuses it
   D5  a string that isn't UTF-8 is kept; Kafka replaces the invalid bytes
+  D6  a body of over about a million tiny elements is an error; Kafka limits only each array.
+      It is listed only if there is one. Without a verdict of Kafka, such a frame fails
 
 Records files have a line of their own. With files of both kinds, it is the last one:
 

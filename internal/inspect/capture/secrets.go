@@ -60,7 +60,7 @@ func (f *Frame) secretsIn(nodes []layout.Node, failed bool) (secrets []span) {
 		switch secret := finder.isSecret(n); {
 		case secret && n.Unpacked:
 			secrets = append(secrets, outer)
-		case secret, suspect && n.Kind == layout.Rest:
+		case secret, suspect && n.Kind == layout.Rest && !isPadding(n.Content):
 			from := n.Offset + n.LengthSize
 			secrets = append(secrets, span{from, from + len(n.Content)})
 		}
@@ -73,6 +73,9 @@ func (f *Frame) secretsIn(nodes []layout.Node, failed bool) (secrets []span) {
 	}
 	return slices.Compact(secrets)
 }
+
+// isPadding reports whether b has only zeros, as the trailing bytes of librdkafka do.
+func isPadding(b []byte) bool { return len(bytes.TrimLeft(b, "\x00")) == 0 }
 
 // secretFinder follows the nodes of a frame.
 type secretFinder struct {

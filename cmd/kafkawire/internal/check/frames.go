@@ -95,7 +95,7 @@ func (v *Verifier) agree(typed, generic error) error {
 		return nil
 	case typed == nil:
 		return fmt.Errorf("the view accepts it, the layout does not: %w", generic)
-	case generic == nil:
+	case generic == nil && !errors.Is(typed, fastcodec.ErrIndexLimit):
 		return fmt.Errorf("the layout accepts it, the view does not: %w", typed)
 	}
 	return typed
@@ -143,6 +143,9 @@ func (v *Verifier) compare(m *layout.Message, body []byte, want json.RawMessage)
 
 // parseJSON returns the parsed JSON of a message and of the reference, which must be equal.
 func (v *Verifier) parseJSON(m *layout.Message, body []byte, reference json.RawMessage) (ours, want any, err error) {
+	if err := m.CheckFields(body); err != nil { // parsed JSON takes far more memory than its text
+		return nil, nil, err
+	}
 	if v.text, _, err = m.AppendJSON(v.text[:0], body); err != nil {
 		return nil, nil, err
 	}

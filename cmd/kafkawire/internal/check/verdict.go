@@ -55,6 +55,9 @@ func (v *Verifier) judged(f *capture.Frame) error {
 	_, generic := m.Check(body)
 	err := v.agree(typed, generic)
 	switch {
+	case generic == nil && want.accepted && errors.Is(typed, fastcodec.ErrIndexLimit): // a layout needs no index
+		v.verdict++
+		v.rules[verify.D6]++
 	case (typed == nil) != (generic == nil):
 		v.problem("verdict", err)
 	case (err == nil) != want.accepted:

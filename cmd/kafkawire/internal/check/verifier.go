@@ -41,7 +41,11 @@ func (v *Verifier) Fail() { v.frames.failed++ }
 // Report prints the results. It returns the number of frames that are unknown.
 func (v *Verifier) Report(w io.Writer) (opaque int) {
 	if r := &v.rules; v.frames != (tally{}) {
-		fmt.Fprintf(w, "classes: D1 %d, D2 %d, D3 %d, D4 %d, D5 %d\n", r[verify.D1], r[verify.D2], r[verify.D3], r[verify.D4], r[verify.D5])
+		fmt.Fprintf(w, "classes: D1 %d, D2 %d, D3 %d, D4 %d, D5 %d", r[verify.D1], r[verify.D2], r[verify.D3], r[verify.D4], r[verify.D5])
+		if r[verify.D6] > 0 {
+			fmt.Fprintf(w, ", D6 %d", r[verify.D6])
+		}
+		fmt.Fprintln(w)
 		fmt.Fprintf(w, "verify: %d frames, header %d, json %d, from-json %d, from-struct %d, verdict %d, opaque %d, trailing %d, failed %d\n",
 			v.frames.lines, v.header, v.json, v.fromJSON, v.fromStruct, v.verdict, v.opaque, v.trailing, v.frames.failed)
 	}

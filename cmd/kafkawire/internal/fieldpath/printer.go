@@ -145,13 +145,13 @@ func (v visitor) Leaf(n *layout.Node) {
 // part sees a frame, its header, or a message in its records. Their types end with their version.
 // That of the body doesn't, but the frame has the same name.
 func (v visitor) part(n *layout.Node) {
-	version, err := strconv.ParseInt(n.Type[strings.LastIndexByte(n.Type, 'v')+1:], 10, 16)
-	switch {
-	case err != nil:
-	case n.Depth == 0:
-		v.inBody = v.see(n.Name, int16(version))
-	default:
-		v.see(n.Name, int16(version))
+	number, ok := strings.CutPrefix(strings.TrimPrefix(n.Type, "message "), "v")
+	if !ok {
+		return
+	}
+	version, _ := strconv.ParseInt(number, 10, 16) // package layout has printed it
+	if has := v.see(n.Name, int16(version)); n.Depth == 0 {
+		v.inBody = has
 	}
 }
 
