@@ -120,7 +120,7 @@ func TestStrictEditsChangeNoResult(t *testing.T) {
 		TestRecordsBesideAHiddenTopicAreEditedOnce,
 		TestCursorAtAHiddenTopicKeepsTheConnection,
 		TestRefusedTopicIDGetsANullName,
-		TestNoBatchOvertakesAFirstOneThatWasRefusedWithARetriableCode,
+		TestNoBatchOvertakesOneThatWasRefusedWithARetriableCode,
 		TestTopicThatIsRevokedDuringAShareFetchKeepsTheResultOfItsAcknowledgements,
 		TestTopicThatIsHiddenFromAnotherResponseEndsNoShareSession,
 		TestTopicThatIsRevokedDuringAShareAcknowledgeKeepsItsResult,
