@@ -43,7 +43,7 @@ const auditUnit = 1000
 var auditKinds = []string{"forwarded", "answered", "held", "acks 0", "acks 0 answered", "by id", "split"}
 
 var auditEndings = []string{
-	"all answered", "client closes", "client resets", "broker closes", "broker resets", "broker stalls", "wrong response",
+	"all answered", "client closes", "client resets", "broker closes", "broker resets", "broker stalls", "malformed response",
 	"Close", "response Close", "panic", "response panic", "Goexit", "response Goexit", "Observe panics",
 	"Hold", "response Hold", "refused part", "refused part answered", "cancel", "drain",
 }
@@ -173,8 +173,8 @@ func (x *auditRun) serve(conn net.Conn) {
 		case x.endsAt(i, "broker closes", "broker resets"):
 			endAsBroker(conn, x.ending == "broker resets")
 			return
-		case x.endsAt(i, "wrong response"):
-			conn.Write(response(-7, 0, 0, 0, 0))
+		case x.endsAt(i, "malformed response"):
+			conn.Write([]byte{0xff, 0, 0, 0}) // a negative size
 		case x.endsAt(i, "client closes", "client resets", "broker stalls", "cancel"):
 			stalled = true
 		case !stalled && (q.key != fastcodec.Produce || acks != 0):

@@ -2,7 +2,9 @@ package proxy
 
 import (
 	"context"
+	"encoding/binary"
 	"fmt"
+	"io"
 	"math/rand/v2"
 	"net"
 	"slices"
@@ -154,12 +156,13 @@ func TestSplitRequestIsObservedOnceAndAllocatesNothing(t *testing.T) {
 	var req produce.RequestData
 	req.AddPartition([]byte(ownTopic), ownID, 0).Records = numberedBatch(t, records.None, 1000, 1000)
 	frame := parcel{t, fastcodec.Produce, 12, false, encoded(t, &req, 12)}.frame(1)
-	pieces := fastcodec.NewReader(e.broker, fastcodec.Limits{})
+	piece := make([]byte, 2*kafkaBatchLimit)
 	n := testenv.Allocations(5, func() {
 		e.client.Write(frame)
 		sent++
 		for range 2 {
-			if _, err := pieces.Next(); err != nil {
+			io.ReadFull(e.broker, piece[:fastcodec.SizePrefix])
+			if _, err := io.ReadFull(e.broker, piece[:binary.BigEndian.Uint32(piece)]); err != nil {
 				t.Fatal(err)
 			}
 		}
