@@ -7,7 +7,9 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"crypto/x509/pkix"
+	"errors"
 	"fmt"
+	"io"
 	"net"
 	"slices"
 	"sync/atomic"
@@ -51,12 +53,12 @@ func presenting(cert *tls.Certificate, server *tls.Config) *tls.Config {
 	}
 }
 
-// tellsPrincipal accepts any login, and answers a Heartbeat with the client's principal.
+// tellsPrincipal answers a Heartbeat with the client's principal.
 func tellsPrincipal() *Handler {
-	return Chain(acceptsAll(), handle(fastcodec.Heartbeat, func(r *Request) {
+	return handle(fastcodec.Heartbeat, func(r *Request) {
 		who := r.Session().Principal()
 		r.Answer(new(fastcodec.Raw(who.Mechanism + "/" + who.Name)))
-	}))
+	})
 }
 
 const noPrincipal = "/"
@@ -66,6 +68,16 @@ func wantToldPrincipal(t *testing.T, c net.Conn, want string) {
 	if got := string(ask(t, c, beatOf(1))[responseFixed:]); got != want {
 		t.Errorf("got the principal %q, want %q", got, want)
 	}
+}
+
+// wantEndedWith checks that a client isn't served, and that the log says why.
+func wantEndedWith(t *testing.T, c net.Conn, log *lines, cause error) {
+	t.Helper()
+	c.Write(beatOf(1))
+	if got, _ := io.ReadAll(c); len(got) > 0 {
+		t.Errorf("the client got %q", got)
+	}
+	eventually(t, "the cause in the log", func() bool { return log.count(cause.Error()) > 0 })
 }
 
 func TestOnlyVerifiedCertificateGivesAPrincipal(t *testing.T) {
@@ -86,7 +98,7 @@ func TestOnlyVerifiedCertificateGivesAPrincipal(t *testing.T) {
 	for _, bootstrap := range [][]string{nil, {b.Addr().String()}} {
 		for _, mode := range []tls.ClientAuthType{tls.RequestClientCert, tls.RequireAnyClientCert} {
 			config := brokertest.TLS(t, "proxy")
-			config.ClientAuth = mode
+			config.ClientAuth, config.ClientCAs = mode, x509.NewCertPool()
 			config.ClientCAs.AddCert(ca.Leaf)
 			s, log := startServer(t, ServerOptions{Options: Options{Handler: tellsPrincipal()}, Bootstrap: bootstrap, TLS: config})
 			for name, x := range clients {
@@ -100,13 +112,12 @@ func TestOnlyVerifiedCertificateGivesAPrincipal(t *testing.T) {
 							if c.ConnectionState().DidResume != resumes && name != "expired" { // package tls needn't resume that
 								t.Errorf("DidResume isn't %t", resumes)
 							}
-							wantToldPrincipal(t, withLogin(t, c), "PLAIN/a")
 						}
 					})
 				}
 			}
-			if n := log.count("RequireAndVerifyClientCert"); n != 1 {
-				t.Errorf("%v: got %d warnings, want 1", mode, n)
+			if n := log.count("WARN"); n != 0 {
+				t.Errorf("%v: got %d warnings", mode, n)
 			}
 		}
 	}
@@ -133,34 +144,84 @@ func (l wrapsAccepted) Accept() (net.Conn, error) {
 	return l.wrap(c), nil
 }
 
-func TestProgramThatCanVerifyCertificatesIsTrusted(t *testing.T) {
+func TestServerThatCanVerifyCertificatesIsTrusted(t *testing.T) {
 	cert := issueCertificate(t, "admin", nil, time.Hour)
-	for _, way := range []string{"VerifyConnection", "VerifyPeerCertificate", "ListenFunc", "ClientAuth", "no way"} {
-		t.Run(way, func(t *testing.T) {
-			config := brokertest.TLS(t, "proxy")
-			config.ClientAuth, config.ClientCAs = tls.RequireAnyClientCert, nil
-			o := ServerOptions{Options: Options{Handler: tellsPrincipal()}, TLS: config}
-			want, warnings := "SSL/CN=admin", 0
-			switch way {
-			case "VerifyConnection":
-				config.VerifyConnection = func(tls.ConnectionState) error { return nil }
-			case "VerifyPeerCertificate":
-				config.VerifyPeerCertificate = func([][]byte, [][]*x509.Certificate) error { return nil }
-			case "ListenFunc":
-				o.TLS = nil
-				o.ListenFunc = listenWrapped(func(c net.Conn) net.Conn { return tls.Server(c, config) })
-			case "ClientAuth":
-				config.ClientAuth, config.ClientCAs = tls.RequireAndVerifyClientCert, x509.NewCertPool()
-				config.ClientCAs.AddCert(cert.Leaf)
-			default:
-				want, warnings = noPrincipal, 1
-			}
-			s, log := startServer(t, o)
-			wantToldPrincipal(t, tls.Client(connect(t, s.Addr()), presenting(cert, config)), want)
-			if n := log.count("WARN"); n != warnings {
-				t.Errorf("got %d warnings, want %d", n, warnings)
+	pool := x509.NewCertPool()
+	pool.AddCert(cert.Leaf)
+	base := withClientAuth(brokertest.TLS(t, "proxy"), tls.RequireAnyClientCert, nil)
+	byCertificate := base.Clone()
+	byCertificate.VerifyPeerCertificate = func([][]byte, [][]*x509.Certificate) error { return nil }
+	for name, config := range map[string]*tls.Config{
+		"VerifyConnection":           withVerifier(base),
+		"VerifyPeerCertificate":      byCertificate,
+		"RequireAndVerifyClientCert": withClientAuth(base, tls.RequireAndVerifyClientCert, pool),
+		"VerifyClientCertIfGiven":    withClientAuth(base, tls.VerifyClientCertIfGiven, pool),
+	} {
+		t.Run(name, func(t *testing.T) {
+			s, _ := startServer(t, ServerOptions{Options: Options{Handler: tellsPrincipal()}, TLS: config})
+			wantToldPrincipal(t, tls.Client(connect(t, s.Addr()), presenting(cert, config)), "SSL/CN=admin")
+		})
+	}
+}
+
+// vouches is the wrapper of a program that has verified the certificate by itself.
+type vouches struct{ *tls.Conn }
+
+func (c vouches) ConnectionState() tls.ConnectionState {
+	state := c.Conn.ConnectionState()
+	state.VerifiedChains = [][]*x509.Certificate{state.PeerCertificates}
+	return state
+}
+
+func TestProgramsOwnTLSNeedsVerifiedChains(t *testing.T) {
+	base := brokertest.TLS(t, "proxy")
+	cert, none := &base.Certificates[0], new(tls.Certificate)
+	strict := withClientAuth(base, tls.RequireAndVerifyClientCert, base.RootCAs)
+	lax := withClientAuth(base, tls.RequestClientCert, base.RootCAs)
+	itself := func(c *tls.Conn) net.Conn { return c }
+	wrapped := func(c *tls.Conn) net.Conn { return struct{ *tls.Conn }{c} }
+	const ends = ""
+	for name, x := range map[string]struct {
+		config *tls.Config
+		wrap   func(*tls.Conn) net.Conn
+		cert   *tls.Certificate
+		want   string
+	}{
+		"verified":            {strict, itself, cert, "SSL/CN=proxy"},
+		"verified, wrapped":   {strict, wrapped, cert, "SSL/CN=proxy"},
+		"unverified":          {lax, itself, cert, ends},
+		"unverified, wrapped": {lax, wrapped, cert, ends},
+		"callback":            {withVerifier(lax), itself, cert, ends},
+		"wrapper with chains": {withVerifier(lax), func(c *tls.Conn) net.Conn { return vouches{c} }, cert, "SSL/CN=proxy"},
+		"no certificate":      {lax, itself, none, noPrincipal},
+	} {
+		t.Run(name, func(t *testing.T) {
+			listen := listenWrapped(func(c net.Conn) net.Conn { return x.wrap(tls.Server(c, x.config)) })
+			s, log := startServer(t, ServerOptions{Options: Options{Handler: tellsPrincipal()}, ListenFunc: listen})
+			if c := tls.Client(connect(t, s.Addr()), presenting(x.cert, base)); x.want == ends {
+				wantEndedWith(t, c, log, errUnverified)
+			} else {
+				wantToldPrincipal(t, c, x.want)
 			}
 		})
+	}
+}
+
+func TestLoginFollowsAnyCertificate(t *testing.T) {
+	base := brokertest.TLS(t, "proxy")
+	for mode, before := range map[tls.ClientAuthType]string{tls.RequireAndVerifyClientCert: "CN=proxy", tls.RequireAnyClientCert: ""} {
+		config := withClientAuth(base, mode, base.RootCAs)
+		checksName := handle(fastcodec.SaslAuthenticate, func(r *Request) {
+			if name := r.Session().Principal().Name; name != before {
+				t.Errorf("%v: the name before the login is %q, want %q", mode, name, before)
+			}
+		})
+		s, _ := startServer(t, ServerOptions{
+			Options:    Options{SASL: true, Handler: Chain(checksName, acceptsAll(), tellsPrincipal())},
+			ListenFunc: listenWrapped(func(c net.Conn) net.Conn { return tls.Server(c, config) }),
+		})
+		c := tls.Client(connect(t, s.Addr()), presenting(&base.Certificates[0], base))
+		wantToldPrincipal(t, withLogin(t, c), "PLAIN/a")
 	}
 }
 
@@ -192,23 +253,22 @@ func TestCertificateIsJudgedByTheConfigOfItsHandshake(t *testing.T) {
 	honest := issueCertificate(t, "admin", ca, time.Hour)
 	selfSigned := issueCertificate(t, "admin", nil, time.Hour)
 	base := brokertest.TLS(t, "proxy")
-	base.ClientCAs.AddCert(ca.Leaf)
-	withCA := withClientAuth(base, tls.RequestClientCert, base.ClientCAs)
+	pool := x509.NewCertPool()
+	pool.AddCert(ca.Leaf)
+	withCA := withClientAuth(base, tls.RequestClientCert, pool)
 	noCAs := withClientAuth(base, tls.RequireAnyClientCert, nil)
 	emptyPool := withClientAuth(base, tls.RequireAnyClientCert, x509.NewCertPool())
 	for name, x := range map[string]struct {
 		outer, chosen      *tls.Config
 		honest, selfSigned string
-		warnings           int
 	}{
-		"none is chosen":            {withCA, nil, admin, noPrincipal, 1},
-		"chosen has the CA":         {new(tls.Config), withCA, admin, noPrincipal, 1},
-		"only outer has the CA":     {withCA, noCAs, admin, noPrincipal, 1},
-		"chosen has an empty pool":  {withCA, emptyPool, noPrincipal, noPrincipal, 1},
-		"neither has a CA":          {noCAs, noCAs, noPrincipal, noPrincipal, 1},
-		"only outer has a callback": {withVerifier(withCA), withCA, admin, noPrincipal, 1},
-		"chosen has a callback":     {noCAs, withVerifier(noCAs), admin, admin, 0},
-		"callback, none is chosen":  {withVerifier(noCAs), nil, admin, admin, 0},
+		"none is chosen":            {withCA, nil, admin, noPrincipal},
+		"chosen has the CA":         {new(tls.Config), withCA, admin, noPrincipal},
+		"only outer has the CA":     {withCA, noCAs, admin, noPrincipal},
+		"chosen has an empty pool":  {withCA, emptyPool, noPrincipal, noPrincipal},
+		"only outer has a callback": {withVerifier(withCA), withCA, admin, noPrincipal},
+		"chosen has a callback":     {noCAs, withVerifier(noCAs), admin, admin},
+		"callback, none is chosen":  {withVerifier(noCAs), nil, admin, admin},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s, log := startServer(t, ServerOptions{Options: Options{Handler: tellsPrincipal()}, TLS: choosing(x.outer, x.chosen)})
@@ -225,15 +285,15 @@ func TestCertificateIsJudgedByTheConfigOfItsHandshake(t *testing.T) {
 					}
 				}
 			}
-			if n := log.count("WARN"); n != x.warnings {
-				t.Errorf("got %d warnings, want %d", n, x.warnings)
+			if n := log.count("WARN"); n != 0 {
+				t.Errorf("got %d warnings", n)
 			}
 		})
 	}
 }
 
 func TestReloadDoesNotChangeHowAnEarlierHandshakeIsJudged(t *testing.T) {
-	lax := withClientAuth(brokertest.TLS(t, "proxy"), tls.RequireAnyClientCert, nil)
+	lax := withClientAuth(brokertest.TLS(t, "proxy"), tls.RequireAnyClientCert, x509.NewCertPool())
 	var current atomic.Pointer[tls.Config]
 	current.Store(lax)
 	reloading := &tls.Config{GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) { return current.Load(), nil }}
@@ -248,35 +308,44 @@ func TestReloadDoesNotChangeHowAnEarlierHandshakeIsJudged(t *testing.T) {
 	wantToldPrincipal(t, early, noPrincipal)
 }
 
-func TestVerifyingModeWithoutClientCAsGetsOneWarning(t *testing.T) {
+func TestHalfOfClientAuthIsAnError(t *testing.T) {
 	base := brokertest.TLS(t, "proxy")
-	withCA := withClientAuth(base, tls.VerifyClientCertIfGiven, base.ClientCAs)
-	noCAs := withClientAuth(base, tls.VerifyClientCertIfGiven, nil)
+	withCA := withClientAuth(base, tls.RequireAndVerifyClientCert, base.RootCAs)
+	onlyCAs := withClientAuth(base, tls.NoClientCert, base.RootCAs)
 	for name, x := range map[string]struct {
-		config            *tls.Config
-		clients, warnings int
+		config, outer *tls.Config
+		want          error
 	}{
-		"at the start":           {withClientAuth(base, tls.RequireAndVerifyClientCert, nil), 0, 1},
-		"no CAs":                 {noCAs, 2, 1},
-		"chosen has no CAs":      {choosing(withCA, noCAs), 2, 1},
-		"chosen has a CA":        {choosing(noCAs, withCA), 2, 0},
-		"callback":               {withVerifier(noCAs), 2, 0},
-		"no client certificates": {withClientAuth(base, tls.NoClientCert, nil), 2, 0},
+		"ClientCAs":                  {onlyCAs, base, errNoClientAuth},
+		"ClientCAs and a callback":   {withVerifier(onlyCAs), base, errNoClientAuth},
+		"RequestClientCert":          {withClientAuth(base, tls.RequestClientCert, nil), base, errNoClientCAs},
+		"RequireAnyClientCert":       {withClientAuth(base, tls.RequireAnyClientCert, nil), base, errNoClientCAs},
+		"VerifyClientCertIfGiven":    {withClientAuth(base, tls.VerifyClientCertIfGiven, nil), withCA, errNoClientCAs},
+		"RequireAndVerifyClientCert": {withClientAuth(base, tls.RequireAndVerifyClientCert, nil), withCA, errNoClientCAs},
 	} {
-		s, log := startServer(t, ServerOptions{Options: Options{Handler: tellsPrincipal()}, TLS: x.config})
-		for range x.clients {
-			wantToldPrincipal(t, tls.Client(connect(t, s.Addr()), presenting(new(tls.Certificate), base)), noPrincipal)
-		}
-		if n := log.count("every CA that this system trusts"); n != x.warnings {
-			t.Errorf("%s: got %d warnings, want %d", name, n, x.warnings)
-		}
+		t.Run(name, func(t *testing.T) {
+			o := ServerOptions{Options: Options{Handler: tellsPrincipal()}, Listen: "127.0.0.1:0", TLS: x.config}
+			if _, err := NewServer(o); !errors.Is(err, x.want) {
+				t.Errorf("got %v, want %v", err, x.want)
+			}
+			cert := &base.Certificates[0]
+			switch x.config.ClientAuth {
+			case tls.RequireAndVerifyClientCert:
+				return // only a certificate of one of the system's CAs passes the handshake
+			case tls.VerifyClientCertIfGiven:
+				cert = new(tls.Certificate)
+			}
+			o.TLS = choosing(x.outer, x.config)
+			s, log := startServer(t, o)
+			wantEndedWith(t, tls.Client(connect(t, s.Addr()), presenting(cert, base)), log, x.want)
+		})
 	}
 }
 
 func TestPrincipalOutlastsItsCertificate(t *testing.T) {
 	var elapsed atomic.Int64
 	config := brokertest.TLS(t, "proxy")
-	config.ClientAuth = tls.RequestClientCert
+	config.ClientAuth, config.ClientCAs = tls.RequestClientCert, config.RootCAs
 	config.Time = func() time.Time { return time.Now().Add(time.Duration(elapsed.Load())) }
 	s, _ := startServer(t, ServerOptions{Options: Options{Handler: tellsPrincipal()}, TLS: config})
 	wantToldPrincipal(t, tls.Client(connect(t, s.Addr()), presenting(new(tls.Certificate), config)), noPrincipal)
@@ -287,21 +356,4 @@ func TestPrincipalOutlastsItsCertificate(t *testing.T) {
 	elapsed.Store(int64(2 * time.Hour))
 	wantToldPrincipal(t, c, "SSL/CN=proxy")
 	wantToldPrincipal(t, tls.Client(connect(t, s.Addr()), own), noPrincipal)
-}
-
-// A login that refuses a second user would refuse everybody if the proxy looked through the wrapper.
-func TestWrappedTLSGivesALoginNoEarlierPrincipal(t *testing.T) {
-	config := brokertest.TLS(t, "proxy")
-	config.ClientAuth = tls.RequireAndVerifyClientCert
-	sameUser := handle(fastcodec.SaslAuthenticate, func(r *Request) {
-		if name := r.Session().Principal().Name; name != "" && name != "a" {
-			r.Refuse(fastcodec.CodeSaslAuthenticationFailed, "another user")
-		}
-	})
-	s, _ := startServer(t, ServerOptions{
-		Options:    Options{SASL: true, Handler: Chain(sameUser, tellsPrincipal())},
-		ListenFunc: listenWrapped(func(c net.Conn) net.Conn { return struct{ *tls.Conn }{tls.Server(c, config)} }),
-	})
-	c := tls.Client(connect(t, s.Addr()), presenting(&config.Certificates[0], config))
-	wantToldPrincipal(t, withLogin(t, c), "PLAIN/a")
 }

@@ -56,15 +56,18 @@ func newLoginRigs(t *testing.T) map[string]*loginRig {
 	return rigs
 }
 
-// eachLogin calls try for a first and a second login, with and without Options.SASL.
-func eachLogin(t *testing.T, g *loginRig, name string, try func(*testing.T, *loginRig, *wire)) {
+// eachLogin calls try for a user's first and second login, with Options.SASL and, where the broker answers, without.
+func eachLogin(t *testing.T, g *loginRig, name, user string, try func(*testing.T, *loginRig, *wire)) {
 	for _, required := range []bool{true, false} {
+		if !required && g.party == "answering Handler" {
+			continue
+		}
 		for _, second := range []bool{false, true} {
 			t.Run(fmt.Sprintf("%s/%s/required=%v/second=%v", name, g.party, required, second), func(t *testing.T) {
 				g.proxy.sasl = required
 				w := newWire(g.proxy, nil)
 				if second {
-					g.play(w, 1, completeLogins["olga"]...)
+					g.play(w, 1, loginStep{mechanism: "PLAIN"}, loginStep{token: "\x00" + user + "\x00secret"})
 				}
 				try(t, g, w)
 			})
@@ -110,12 +113,12 @@ func TestBearerMessageNeedsExactlyOneToken(t *testing.T) {
 			}
 		}
 		for _, party := range loginParties {
-			eachLogin(t, rigs[party], m.text, func(t *testing.T, g *loginRig, w *wire) {
+			eachLogin(t, rigs[party], m.text, "valid", func(t *testing.T, g *loginRig, w *wire) {
 				g.play(w, int16(i%3), loginStep{mechanism: "OAUTHBEARER"}, loginStep{token: expandBearer(m.text)})
 				check(t, w)
 			})
 		}
-		eachLogin(t, rigs["broker"], m.text+"/SaslHandshake v0", func(t *testing.T, _ *loginRig, w *wire) {
+		eachLogin(t, rigs["broker"], m.text+"/SaslHandshake v0", "olga", func(t *testing.T, _ *loginRig, w *wire) {
 			w.fromClient(handshake(0, 1, "OAUTHBEARER"))
 			w.fromBroker(accepted(1))
 			w.toClient = nil
@@ -138,7 +141,7 @@ func TestJWTBesideAnOpaqueTokenGivesNoName(t *testing.T) {
 		"n,,|auth=VALID||":                "valid",
 		"n,,|auth=Bearer  VALID\n||":      "valid",
 	} {
-		eachLogin(t, rigs["answering Handler"], text, func(t *testing.T, g *loginRig, w *wire) {
+		eachLogin(t, rigs["answering Handler"], text, want, func(t *testing.T, g *loginRig, w *wire) {
 			g.play(w, 1, loginStep{mechanism: "OAUTHBEARER"}, loginStep{token: expandBearer(text)})
 			wantLogin(t, w, want)
 		})
@@ -160,7 +163,7 @@ func TestHandlerCannotAcceptSeveralSCRAMNames(t *testing.T) {
 		steps := slices.Clone(completeLogins["sam"])
 		steps[1].token = m.text
 		for _, party := range loginParties {
-			eachLogin(t, rigs[party], m.text, func(t *testing.T, g *loginRig, w *wire) {
+			eachLogin(t, rigs[party], m.text, m.name, func(t *testing.T, g *loginRig, w *wire) {
 				g.play(w, 1, steps[:2]...)
 				if m.several && party == "answering Handler" {
 					wantFailedLogin(t, w, scramCause)
@@ -182,7 +185,7 @@ func TestRefusalOfAnAmbiguousLoginReachesTheClient(t *testing.T) {
 		"SCRAM":      {{mechanism: "SCRAM-SHA-512"}, {token: "n,,n=other,r=1,n=valid", reply: "e=unknown-user"}},
 	} {
 		for _, party := range []string{"broker", "answering Handler"} {
-			eachLogin(t, rigs[party], name, func(t *testing.T, g *loginRig, w *wire) {
+			eachLogin(t, rigs[party], name, "olga", func(t *testing.T, g *loginRig, w *wire) {
 				g.play(w, 1, steps...)
 				equal(t, "the response", w.toClient, steps[1].response(1))
 			})

@@ -3,15 +3,15 @@
 package proxy
 
 import (
-	"log/slog"
-	"strings"
+	"bytes"
+	"errors"
 	"testing"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/layout"
 )
 
-func TestSkippedLoginFunctionIsLoggedOnce(t *testing.T) {
+func TestBareTokenSkipsNoFunctionForSaslAuthenticate(t *testing.T) {
 	onRequest := handle(fastcodec.SaslAuthenticate, func(*Request) {})
 	var onResponse, closesResponse Handler
 	onResponse.HandleResponse(fastcodec.SaslAuthenticate, func(*Response) {})
@@ -29,7 +29,9 @@ func TestSkippedLoginFunctionIsLoggedOnce(t *testing.T) {
 	kerberos := func(w *wire) {
 		w.fromClient(handshake(0, 1, "GSSAPI"))
 		w.fromBroker(accepted(1))
+		w.fromClient(bare("\x60a"))
 	}
+	noHandshake := func(w *wire) { w.fromClient(bare("\x60a")) }
 	unsupported := func(w *wire) {
 		w.fromClient(handshake(0, 1, "PLAIN"))
 		w.fromBroker(loginStep{mechanism: "PLAIN", code: fastcodec.CodeUnsupportedSaslMechanism}.response(0))
@@ -37,34 +39,31 @@ func TestSkippedLoginFunctionIsLoggedOnce(t *testing.T) {
 	v1 := func(w *wire) { new(loginRig).play(w, 0, completeLogins["pat"]...) }
 
 	for name, x := range map[string]struct {
-		handler  *Handler
-		login    func(*wire)
-		user     string
-		warnings int
+		handler *Handler
+		login   func(*wire)
+		user    string
+		err     error
 	}{
-		"request function":  {onRequest, v0, "pat", 1},
-		"response function": {&onResponse, v0, "pat", 1},
-		"chain":             {Chain(permit, onRequest, &onResponse), v0, "pat", 1},
-		"Kerberos":          {onRequest, kerberos, "", 1},
-		"SaslHandshake v1":  {onRequest, v1, "pat", 0},
-		"AnyAPI":            {handle(AnyAPI, func(*Request) {}), v0, "pat", 0},
-		"Permit":            {permit, v0, "pat", 0},
-		"Authorize":         {authorize, v0, "pat", 0},
-		"refused by broker": {onRequest, unsupported, "", 0},
-		"closed request":    {Chain(closesRequest, onRequest), v0, "", 0},
-		"closed response":   {Chain(&closesResponse, onRequest), v0, "", 0},
+		"request function":  {onRequest, v0, "", errTokens},
+		"response function": {&onResponse, v0, "", errTokens},
+		"chain":             {Chain(permit, onRequest, &onResponse), v0, "", errTokens},
+		"Kerberos":          {onRequest, kerberos, "", errTokens},
+		"no handshake":      {onRequest, noHandshake, "", errTokens},
+		"SaslHandshake v1":  {onRequest, v1, "pat", nil},
+		"AnyAPI":            {handle(AnyAPI, func(*Request) {}), v0, "pat", nil},
+		"Permit":            {permit, v0, "pat", nil},
+		"Authorize":         {authorize, v0, "pat", nil},
+		"refused by broker": {onRequest, unsupported, "", errLoginRefused},
+		"closed request":    {Chain(closesRequest, onRequest), v0, "", ErrRefused},
+		"closed response":   {Chain(&closesResponse, onRequest), v0, "", ErrRefused},
 	} {
-		var log strings.Builder
-		p := newProxy(t, Options{SASL: true, Handler: x.handler, logger: slog.New(slog.NewTextHandler(&log, nil))})
-		for range 2 {
-			w := newWire(p, nil)
-			x.login(w)
-			if user := w.s.Principal().Name; user != x.user || user != "" && w.err != nil {
-				t.Errorf("%s: user %q, %v; want %q", name, user, w.err, x.user)
-			}
+		w := newWire(newProxy(t, Options{SASL: true, Handler: x.handler}), nil)
+		x.login(w)
+		if user := w.s.Principal().Name; user != x.user || !errors.Is(w.err, x.err) {
+			t.Errorf("%s: user %q, %v; want %q, %v", name, user, w.err, x.user, x.err)
 		}
-		if n := strings.Count(log.String(), "SaslHandshake v0"); n != x.warnings {
-			t.Errorf("%s: got %d warnings, want %d", name, n, x.warnings)
+		if x.err != nil && (bytes.Contains(w.toBroker, []byte("secret")) || bytes.Contains(w.toBroker, []byte("\x60a"))) {
+			t.Errorf("%s: the broker got the token", name)
 		}
 	}
 }

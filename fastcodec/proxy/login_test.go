@@ -55,9 +55,14 @@ var completeLogins = map[string][]loginStep{
 }
 
 // provenBy is the model: steps prove a name if they consist of complete exchanges alone.
-func provenBy(steps []loginStep) string {
+// With oneUser, all those must prove the same name.
+func provenBy(steps []loginStep, oneUser bool) string {
 	for name, login := range completeLogins {
-		if n := len(steps) - len(login); n >= 0 && slices.Equal(steps[n:], login) && (n == 0 || provenBy(steps[:n]) != "") {
+		n := len(steps) - len(login)
+		if n < 0 || !slices.Equal(steps[n:], login) {
+			continue
+		}
+		if earlier := provenBy(steps[:n], oneUser); n == 0 || earlier == name || earlier != "" && !oneUser {
 			return name
 		}
 	}
@@ -126,6 +131,7 @@ func TestOnlyCompleteExchangesLogIn(t *testing.T) {
 	for _, party := range loginParties {
 		t.Run(party, func(t *testing.T) {
 			g := newLoginRig(t, party)
+			provenBy := func(steps []loginStep) string { return provenBy(steps, party == "answering Handler") }
 			var try func(steps []loginStep, version int16)
 			try = func(steps []loginStep, version int16) {
 				w := newWire(g.proxy, nil)
@@ -201,6 +207,7 @@ func TestLastLifetimeThatAHandlerGivesApplies(t *testing.T) {
 			var last Handler
 			last.HandleResponse(fastcodec.SaslAuthenticate, func(r *Response) {
 				r.Replace(new(fastcodec.Raw(r.Body()))) // at version 0, it gives no lifetime
+				r.Parse(new(saslauthenticate.Response))
 				r.Replace(loginStep{lifetime: x.last}.answer())
 			})
 			first := handle(fastcodec.SaslAuthenticate, func(r *Request) { r.Answer(loginStep{lifetime: x.first}.answer()) })
@@ -230,7 +237,7 @@ func TestHandlerAndBrokerShareNoExchange(t *testing.T) {
 		{true, refused, "B", errLoginRefused},
 		{false, refused, "B", nil}, // as from a listener without SASL
 		{false, refused, "H", errLoginRefused},
-		{false, unknownLogin, "HH", nil},
+		{false, unknownLogin, "HH", errOptionalLogin},
 	} {
 		var i int
 		w := newWire(newProxy(t, Options{SASL: x.required, Handler: handle(AnyAPI, func(r *Request) {
@@ -359,15 +366,145 @@ func prefixOfUser(s *Session) (rewrite.Edits, error) {
 	return rewrite.Edits{Topics: rewrite.Prefix(s.Principal().Name + ".")}, nil
 }
 
+// wantRefusal checks that the client's last token got SASL_AUTHENTICATION_FAILED, and that the connection has ended.
+func wantRefusal(t *testing.T, w *wire, version int16, cause error) {
+	t.Helper()
+	want, err := fastcodec.AppendResponse(nil, &fastcodec.ResponseHeaderData{Key: fastcodec.SaslAuthenticate, Version: version, CorrelationID: 1},
+		&saslauthenticate.ResponseData{ErrorCode: 58, ErrorMessage: []byte(cause.Error())})
+	if err != nil {
+		t.Fatal(err)
+	}
+	equal(t, "the refusal", w.toClient, want)
+	if !errors.Is(w.err, cause) || w.s.Principal() != (Principal{}) {
+		t.Errorf("principal %+v, %v; want none, %v", w.s.Principal(), w.err, cause)
+	}
+	if w.err = nil; isServed(w) {
+		t.Error("served after the refusal")
+	}
+}
+
+func TestLoginAtAHandlerIsNotOptional(t *testing.T) {
+	for version := range int16(3) {
+		for _, steps := range completeLogins {
+			g := newLoginRig(t, "answering Handler")
+			g.proxy.sasl = false
+			w := newWire(g.proxy, nil)
+			g.play(w, version, steps[:2]...)
+			wantRefusal(t, w, version, errOptionalLogin)
+		}
+	}
+}
+
+func TestHandlerCanRequireTheLogin(t *testing.T) {
+	h := acceptsAll()
+	h.SASL = true
+	o := Options{Handler: Chain(nil, Chain(h), tellsPrincipal())}
+	w := newWire(newProxy(t, o), nil)
+	if w.fromClient(beatWith("")); !errors.Is(w.err, errUnauthenticated) {
+		t.Errorf("got %v, want %v", w.err, errUnauthenticated)
+	}
+	s, _ := startServer(t, ServerOptions{Options: o})
+	wantToldPrincipal(t, withLogin(t, connect(t, s.Addr())), "PLAIN/a")
+	if !s.options.SASL {
+		t.Error("the Server would ask its brokers without a login")
+	}
+}
+
+func TestSecondLoginAtAHandlerCannotChangeTheUser(t *testing.T) {
+	g := newLoginRig(t, "answering Handler")
+	for version := range int16(3) {
+		for first, firstSteps := range completeLogins {
+			for second, secondSteps := range completeLogins {
+				w := newWire(g.proxy, nil)
+				if g.play(w, version, slices.Concat(firstSteps, secondSteps)...); first != second {
+					wantRefusal(t, w, version, errOtherUser)
+				} else if !isServed(w) {
+					t.Errorf("%s can't log in again: %v", first, w.err)
+				}
+			}
+		}
+	}
+}
+
+// A broker takes a login for the first if a Handler has answered the earlier one.
+func TestUserCannotChangeBetweenHandlerAndBroker(t *testing.T) {
+	pat, sam, olga := completeLogins["pat"], completeLogins["sam"], completeLogins["olga"]
+	nameless := []loginStep{olga[0], {token: "n,,\x01auth=Bearer opaque\x01\x01"}}
+	patByToken := []loginStep{sam[0], {token: "n,,n=pat,r=a,tokenauth=true", reply: sam[1].reply}, sam[2]}
+	patBySCRAM := []loginStep{sam[0], {token: "n,,n=pat,r=a", reply: sam[1].reply}, sam[2]}
+	for name, x := range map[string]struct {
+		steps   []loginStep
+		parties string // who answers each step: the Handler or the broker
+		want    error
+	}{
+		"Handler, then broker": {slices.Concat(pat, olga), "HHBB", errOtherUser},
+		"broker, then Handler": {slices.Concat(pat, olga), "BBHH", errOtherUser},
+		"no name first":        {slices.Concat(nameless, pat), "HHHH", errOtherUser},
+		"no name second":       {slices.Concat(pat, nameless), "HHHH", errOtherUser},
+		"unknown mechanism":    {slices.Concat(pat, unknownLogin[:1]), "HHB", errOtherUser},
+		"delegation token":     {slices.Concat(pat, patByToken), "HHHHH", errOtherUser},
+		"another mechanism":    {slices.Concat(pat, patBySCRAM), "HHBBB", nil},
+		"the broker alone":     {slices.Concat(pat, olga), "BBBB", nil},
+	} {
+		var i int
+		w := newWire(newProxy(t, Options{SASL: true, Handler: handle(AnyAPI, func(r *Request) {
+			if r.Key() != fastcodec.Heartbeat && x.parties[i] == 'H' {
+				r.Answer(x.steps[i].answer())
+			}
+		})}), nil)
+		for i = range x.steps {
+			new(loginRig).play(w, 1, x.steps[i])
+		}
+		if served := isServed(w); served != (x.want == nil) || !errors.Is(w.err, x.want) {
+			t.Errorf("%s: served: %v, %v", name, served, w.err)
+		}
+	}
+}
+
+func TestBareTokensCannotChangeAHandlersUser(t *testing.T) {
+	w := newWire(newProxy(t, Options{SASL: true, Handler: handle(AnyAPI, func(r *Request) {
+		if r.Version() == 1 {
+			r.Answer(map[fastcodec.APIKey]fastcodec.Appender{
+				fastcodec.SaslHandshake:    new(saslhandshake.ResponseData),
+				fastcodec.SaslAuthenticate: new(saslauthenticate.ResponseData),
+			}[r.Key()])
+		}
+	})}), nil)
+	w.fromClient(join(loginOf("a"), handshake(0, 4, "PLAIN")))
+	w.fromBroker(accepted(4))
+	w.fromClient(bare("\x00b\x00password"))
+	if w.fromBroker(bare("")); !errors.Is(w.err, errOtherUser) {
+		t.Errorf("got %v, want %v", w.err, errOtherUser)
+	}
+}
+
+func TestRefusedLoginNamesItsMechanismAndCode(t *testing.T) {
+	g := newLoginRig(t, "broker")
+	w := newWire(g.proxy, nil)
+	g.play(w, 1, loginStep{mechanism: "PLAIN"}, loginStep{token: "\x00pat\x00guess", code: 58})
+	const want = `the client's login was refused: mechanism "PLAIN": SASL_AUTHENTICATION_FAILED`
+	if fmt.Sprint(w.err) != want {
+		t.Errorf("got %v, want %s", w.err, want)
+	}
+}
+
+// loginAtBroker logs in at a broker that accepts every user.
+func loginAtBroker(w *wire, user string) {
+	new(loginRig).play(w, 1, loginStep{mechanism: "PLAIN"}, loginStep{token: "\x00" + user + "\x00password"})
+	w.toBroker = nil
+}
+
 func TestResponseBeforeASecondLoginHasTheFirstPrincipal(t *testing.T) {
 	h := acceptsAll()
 	h.HandleResponse(fastcodec.Heartbeat, func(r *Response) { r.Replace(new(fastcodec.Raw(r.Session().Principal().Name))) })
-	e := openEnds(t, newProxy(t, Options{SASL: true, Handler: h}), overTCP)
-	loggedIn := join(response(2, 0, 0, 0, 0, 0, 0), authenticated(1, 3, 0, ""))
-	carry(t, e.client, e.broker, join(loginOf("a"), beatWith(""), loginOf("b"), beatWith("")), beatWith(""))
-	carry(t, e.broker, e.client, beatenWith(""), join(loggedIn, beatenWith("a"), loggedIn))
-	carry(t, e.client, e.broker, nil, beatWith(""))
-	carry(t, e.broker, e.client, beatenWith(""), beatenWith("b"))
+	w := newWire(newProxy(t, Options{SASL: true, Handler: h}), nil)
+	w.fromClient(join(loginOf("a"), beatWith(""), loginOf("b"), beatWith("")))
+	w.fromBroker(beatenWith(""))
+	equal(t, "the requests", w.toBroker, beatWith(""))
+	loggedIn := join(accepted(2), authenticated(1, 3, 0, ""))
+	if want := join(loggedIn, beatenWith("a")); !bytes.HasPrefix(w.toClient, want) || !errors.Is(w.err, errOtherUser) {
+		t.Errorf("got %x and %v, want %x first, and %v", w.toClient, w.err, want, errOtherUser)
+	}
 }
 
 func TestPrincipalIsTheOneThatTheAnsweringHandlerAccepted(t *testing.T) {
@@ -381,12 +518,12 @@ func TestPrincipalIsTheOneThatTheAnsweringHandlerAccepted(t *testing.T) {
 }
 
 func TestSecondPrincipalCannotContinueTheFetchSessionOfTheFirst(t *testing.T) {
-	c := newTrial(t, newProxy(t, Options{SASL: true, Handler: acceptsAll(), EditsFor: prefixOfUser}))
+	c := newTrial(t, newProxy(t, Options{SASL: true, EditsFor: prefixOfUser}))
 	c.broker = withRecord
-	c.fromClient(loginOf("a"))
+	loginAtBroker(c.wire, "a")
 	c.ask(fastcodec.Fetch, 15, fetchIn(0, 0, ownID))
-	c.fromClient(loginOf("a"))
+	loginAtBroker(c.wire, "a")
 	c.ask(fastcodec.Fetch, 15, fetchIn(9, 1)).wantResults("")
-	c.fromClient(loginOf("b"))
+	loginAtBroker(c.wire, "b")
 	c.ask(fastcodec.Fetch, 15, fetchIn(9, 2)).wantResults("=70")
 }

@@ -36,7 +36,7 @@ func TestResetBeforeTheFirstRequestIsNoError(t *testing.T) {
 	config := brokertest.TLS(t, "proxy")
 	config.ServerName = "proxy"
 	mutual := config.Clone()
-	mutual.ClientAuth = tls.VerifyClientCertIfGiven
+	mutual.ClientAuth, mutual.ClientCAs = tls.VerifyClientCertIfGiven, config.RootCAs
 	for name, x := range map[string]struct {
 		server    *tls.Config
 		handshake uint16 // its version, if the client makes one
@@ -113,7 +113,7 @@ func TestServeConnTellsALostTicketFromAFailedHandshake(t *testing.T) {
 			client := server.Clone()
 			client.ServerName = "proxy"
 			client.ClientSessionCache = tls.NewLRUClientSessionCache(1)
-			server.ClientAuth = tls.RequireAndVerifyClientCert
+			server.ClientAuth, server.ClientCAs = tls.RequireAndVerifyClientCert, server.RootCAs
 			if lost != "first hello" {
 				server.CurvePreferences = []tls.CurveID{tls.CurveP384} // for which the client sends a key only on request
 			}
@@ -153,7 +153,7 @@ func TestNetworkErrorOfATLSCallbackIsLogged(t *testing.T) {
 		{"wrapped", dial},
 	} {
 		config := brokertest.TLS(t, "proxy")
-		config.ClientAuth = tls.RequireAndVerifyClientCert
+		config.ClientAuth, config.ClientCAs = tls.RequireAndVerifyClientCert, config.RootCAs
 		config.VerifyConnection = func(tls.ConnectionState) error { return fmt.Errorf("revocation service: %w", x.err) }
 		o := ServerOptions{Options: Options{Handler: tellsPrincipal()}}
 		switch x.way {

@@ -58,5 +58,5 @@ func TLS(t testing.TB, dnsNames ...string) *tls.Config {
 	}
 	pool := x509.NewCertPool()
 	pool.AddCert(pair.Leaf)
-	return &tls.Config{Certificates: []tls.Certificate{pair}, RootCAs: pool, ClientCAs: pool}
+	return &tls.Config{Certificates: []tls.Certificate{pair}, RootCAs: pool}
 }
