@@ -77,7 +77,7 @@ func withStrictEdits(t testing.TB, o Options) Options {
 	return o
 }
 
-// Tests of regular expressions can't be among these: they need the functions of Prefix itself.
+// Tests of regular expressions or fetch sessions can't be among these: they need the functions of Prefix itself.
 func TestStrictEditsChangeNoResult(t *testing.T) {
 	for _, test := range []func(*testing.T){
 		TestResponseToAcks0IsNotTakenForThatToAQuestion,
@@ -105,7 +105,6 @@ func TestStrictEditsChangeNoResult(t *testing.T) {
 		TestUnreadable,
 		TestBrokerThatRefusesAnEnlargedBatchIsLogged,
 		TestFilterSeesNoRecordsOfATopicThatIsHiddenDuringASession,
-		TestSecondPrincipalCannotContinueTheFetchSessionOfTheFirst,
 		TestOddMemberDoesNotStopDescribeGroups,
 		TestOddMemberDoesNotStopItsGroup,
 		TestRefusedTopicOfAMemberStillEndsTheConnection,
@@ -131,7 +130,6 @@ func TestStrictEditsChangeNoResult(t *testing.T) {
 		TestGroupWithARegularExpressionIsDescribedWithoutIt,
 		TestEditsForSeparatesTheClientsOfOneProxy,
 		TestOffsetsOfAllTopicsShowNoHiddenID,
-		TestTenantCannotContinueTheFetchSessionOfAnotherConnection,
 		TestOffsetsOfUnknownIDsPassIfNothingHidesTopics,
 		TestUnknownIDLeavesNoSubstituteInASession,
 		TestIDReachesTheBrokerOnlyIfTheEditsShowAName,

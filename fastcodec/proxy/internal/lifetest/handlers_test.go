@@ -114,7 +114,12 @@ func TestHandlers(t *testing.T) {
 	o := proxy.Options{Observe: func(x proxy.Exchange) { observed.Store(x.Key, x) }}
 	o.Handler = proxy.Chain(first, proxy.Permit(func(_ *proxy.Session, a layout.Action) bool { return string(a.Name) != "denied" }),
 		proxy.Authorize(func(_ *proxy.Session, _ fastcodec.APIKey, n layout.Name) fastcodec.ErrorCode { return 0 }), second)
-	o.Edits.Topics.Request = func(old, _ []byte) ([]byte, rewrite.Action) { return old, rewrite.Replace }
+	o.Edits.Topics.Request = func(old, scratch []byte) ([]byte, rewrite.Action) {
+		if string(old) == "yes" {
+			return append(scratch, "yes!"...), rewrite.Replace
+		}
+		return old, rewrite.Replace
+	}
 	o.Edits.Topics.Response = func(old, _ []byte) ([]byte, rewrite.Action) {
 		return bytes.TrimSuffix(old, []byte("!")), rewrite.Replace
 	}
@@ -135,7 +140,7 @@ func TestHandlers(t *testing.T) {
 			same(t, got, "attbtt")
 		}
 		var v metadata.Response
-		do(metadataOf("yes!", "no", "denied"), &v)
+		do(metadataOf("yes", "no", "denied"), &v)
 		var got []string
 		for x := range v.Topics().All() {
 			got = append(got, fmt.Sprint(string(x.Topic()), int(x.ErrorCode())))
