@@ -32,9 +32,9 @@ func (s *Session) discardReused() {
 	life.Discard(&s.ids.stack)
 	life.Discard(&s.ids.scratch)
 	if !s.requests.resumes() {
-		s.handledRequest, s.handledAnswer = nil, nil
+		s.handled.request, s.handled.answer = nil, nil
 	}
 	if !s.responses.resumes() {
-		s.handledResponse = nil
+		s.handled.response = nil
 	}
 }

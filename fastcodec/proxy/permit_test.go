@@ -407,7 +407,7 @@ func TestLogLevelOfAControllerNeedsClusterAction(t *testing.T) {
 
 func TestControllerDescribesLogLevelsWithoutClusterAction(t *testing.T) {
 	c := newTrial(t, newProxy(t, Options{Handler: permitting("DESCRIBE_CONFIGS on CLUSTER")}))
-	c.s.atController = true
+	c.s.upstream.controller = true
 	c.askJSON(fastcodec.DescribeConfigs, 4, `{"resources":[{"resourceType":8,"resourceName":"1"}]}`).wantResults("1=7")
 }
 

@@ -43,7 +43,7 @@ func TestConnectionThatEndsForItsOwnReasonFailsNoShutdown(t *testing.T) {
 		}
 		done := make(chan error)
 		go func() { done <- s.Shutdown(context.Background()) }()
-		eventually(t, "the shutdown has begun", func() bool { return session.draining.Load() || session.Context().Err() != nil })
+		eventually(t, "the shutdown has begun", func() bool { return session.drain.asked.Load() || session.Context().Err() != nil })
 		close(release)
 		c.CloseWrite()
 		if err := <-done; err != nil {
@@ -154,7 +154,7 @@ func TestShutdownForwardsWhatItHasReadOrFails(t *testing.T) {
 		eventually(t, "the request is read", served(func(c *conn) bool { return c.begun.Load() }))
 		done := make(chan error)
 		go func() { done <- s.Shutdown(t.Context()) }()
-		eventually(t, "the shutdown has begun", served(func(c *conn) bool { return c.session.draining.Load() }))
+		eventually(t, "the shutdown has begun", served(func(c *conn) bool { return c.session.drain.asked.Load() }))
 		c.Write(rest)
 		close(release)
 		for during == "endless requests" {
