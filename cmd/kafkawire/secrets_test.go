@@ -74,6 +74,9 @@ func TestTreesAndPagesHideSecretsAndSaySo(t *testing.T) {
 	changed := func(at int, to byte) string { return login[:at] + string([]byte{to}) + login[at+1:] }
 	token := framed(t, fastcodec.CreateDelegationToken, "response", 1, `{"errorCode":0,"principalType":"User","principalName":"ann",
 		"issueTimestampMs":1,"expiryTimestampMs":2,"maxTimestampMs":3,"tokenId":"id","hmac":"$CANARY","throttleTimeMs":0}`)
+	handshake := framed(t, fastcodec.SaslHandshake, "request", 0, `{"mechanism":"PLAIN"}`) +
+		framed(t, fastcodec.SaslHandshake, "response", 0, `{"errorCode":0,"mechanisms":["PLAIN"]}`)
+	bare := handshake + string(frameOf("\x00ann\x00"+canary))
 	plain, _ := metadataFetch(t, records.None)
 	compressed, _ := metadataFetch(t, records.Snappy)
 	for name, input := range map[string]string{
@@ -83,6 +86,7 @@ func TestTreesAndPagesHideSecretsAndSaySo(t *testing.T) {
 		"a login with too low a length":  changed(length, 0),
 		"a login with too high a length": changed(length, 99),
 		"the second frame":               string(conform.Unhex(metadataV6Request)) + login,
+		"a token without a header":       bare,
 		"a guessed response":             token,
 		"a broker's config":              configChange(t, 4, "listener.name.x.ssl.key.password", canary),
 		"a config of an unknown type":    configChange(t, 64, "key", canary),
@@ -102,6 +106,9 @@ func TestTreesAndPagesHideSecretsAndSaySo(t *testing.T) {
 				t.Errorf("%s doesn't say that it hides the secret in %s: %s", command, name, stderr)
 			}
 		}
+	}
+	if out := succeed(t, bare+string(conform.Unhex(metadataV6Request+metadataV6OrV7+apiVersions35)), "explain", "-"); strings.Count(out, starsNote) != 1 {
+		t.Errorf("frames after the login are hidden:\n%s", out)
 	}
 	if out := succeed(t, login, "explain", "-path", "AuthBytes", "-"); out != hex.EncodeToString([]byte(canary))+"\n" {
 		t.Errorf("-path: %s", out)

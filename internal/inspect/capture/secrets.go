@@ -16,6 +16,12 @@ const StarsNote = "Stars stand for bytes that may be secret. kafkawire json and 
 //
 // Bytes are hidden if they are secret by any of f.Guesses that fits the whole frame.
 func (f *Frame) NodesWithoutSecrets() (nodes []layout.Node, starred []byte, err error) {
+	if f.Token && len(f.Data) > fastcodec.SizePrefix { // its bytes would be shown as numbers, too
+		token := Frame{Frame: layout.Frame{Data: bytes.Clone(f.Data), Response: true, Key: fastcodec.NoAPI}}
+		star(token.Data[fastcodec.SizePrefix:])
+		nodes, err = token.Nodes()
+		return nodes, token.Data, err
+	}
 	nodes, err = f.Nodes()
 	secrets := f.secretsIn(nodes, err != nil)
 	for _, g := range f.Guesses {
