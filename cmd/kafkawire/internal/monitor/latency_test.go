@@ -36,3 +36,23 @@ func TestRequestsWithAcks0HaveNoLatency(t *testing.T) {
 		}
 	}
 }
+
+func TestUnansweredRequestsAreCountedAsRequestsAndTheirConnectionOnce(t *testing.T) {
+	var o proxy.ServerOptions
+	m := New(&o)
+	failure := &proxy.FrameError{FromBroker: true, Known: true, Key: fastcodec.DeleteTopics, Err: proxy.ErrCorrelation}
+	for range 3 {
+		o.Observe(proxy.Exchange{Key: fastcodec.DeleteTopics, Request: 20, Err: failure})
+	}
+	o.Observe(proxy.Exchange{Key: fastcodec.NoAPI, Err: failure})
+	_, text := get(m, "/metrics")
+	for _, want := range []string{
+		`kafkawire_requests_total{api="DeleteTopics"} 3`,
+		`kafkawire_errors_total{api="DeleteTopics"} 1`,
+		`kafkawire_latency_seconds_count{api="DeleteTopics"} 0`,
+	} {
+		if !strings.Contains(text, want+"\n") {
+			t.Errorf("%s is missing", want)
+		}
+	}
+}
