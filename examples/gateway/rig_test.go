@@ -21,7 +21,11 @@ type rig struct {
 }
 
 func newRig(t *testing.T, rate int, sources ...keySource) *rig {
-	p, err := proxy.New(options(demoPasswords, rate, sources))
+	o, err := options(demoPasswords, rate, sources)
+	if err != nil {
+		t.Fatal(err)
+	}
+	p, err := proxy.New(o)
 	if err != nil {
 		t.Fatal(err)
 	}
