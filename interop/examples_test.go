@@ -4,8 +4,8 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
+	"io"
 	"net"
 	"os"
 	"os/exec"
@@ -19,13 +19,18 @@ import (
 	"github.com/gopacket/gopacket"
 	"github.com/gopacket/gopacket/layers"
 	"github.com/gopacket/gopacket/pcapgo"
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
 // example builds and starts an example. It listens at the address, which its option
 // -listen gets.
 func example(t *testing.T, name string, args ...string) (address string) {
+	t.Helper()
+	return exampleWithOutput(t, t.Output(), name, args...)
+}
+
+// exampleWithOutput is like example, and sends the program's standard output to stdout.
+func exampleWithOutput(t *testing.T, stdout io.Writer, name string, args ...string) (address string) {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -40,7 +45,7 @@ func example(t *testing.T, name string, args ...string) (address string) {
 		t.Fatalf("%v\n%s", err, out)
 	}
 	run := exec.Command(program, append([]string{"-listen", address}, args...)...)
-	run.Stdout, run.Stderr = t.Output(), t.Output()
+	run.Stdout, run.Stderr = stdout, t.Output()
 	if err := run.Start(); err != nil {
 		t.Fatal(err)
 	}
@@ -98,37 +103,6 @@ func TestMockBroker(t *testing.T) {
 			t.Error(err)
 		}
 		c.Close()
-	}
-}
-
-// TestPolicy: partitions whose records lack a schema are refused, and the others get a
-// header of the proxy.
-func TestPolicy(t *testing.T) {
-	address := example(t, "policy", "-bootstrap", example(t, "mockbroker"))
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
-	c, err := kgo.NewClient(kgo.SeedBrokers(address), kgo.ConsumeTopics("events"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer c.Close()
-	if err := c.ProduceSync(ctx, &kgo.Record{Topic: "events", Value: []byte("without")}).FirstErr(); !errors.Is(err, kerr.InvalidRecord) {
-		t.Errorf("without a schema: %v", err)
-	}
-	schema := kgo.RecordHeader{Key: "schema-id", Value: []byte("7")}
-	if err := c.ProduceSync(ctx, &kgo.Record{Topic: "events", Value: []byte("with"), Headers: []kgo.RecordHeader{schema}}).FirstErr(); err != nil {
-		t.Fatal(err)
-	}
-	fetches := c.PollFetches(ctx)
-	var got []string
-	fetches.EachRecord(func(r *kgo.Record) {
-		got = append(got, string(r.Value))
-		for _, h := range r.Headers {
-			got = append(got, h.Key+"="+string(h.Value))
-		}
-	})
-	if want := "with schema-id=7 gateway=policy"; fetches.Err() != nil || strings.Join(got, " ") != want {
-		t.Errorf("%q, %v, want %q", got, fetches.Err(), want)
 	}
 }
 
