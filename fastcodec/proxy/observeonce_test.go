@@ -156,7 +156,7 @@ func (x *auditRun) kinds() *Handler {
 	return h
 }
 
-// serve plays the broker. After the run's last request it answers nothing, unless all is to be answered.
+// serve plays the broker. Some endings make it stall, so that requests stay in flight.
 func (x *auditRun) serve(conn net.Conn) {
 	defer conn.Close()
 	frames, stalled := fastcodec.NewReader(conn, fastcodec.Limits{}), false
@@ -290,12 +290,10 @@ func TestServerObservesTheRequestsThatAStalledBrokerHasGot(t *testing.T) {
 		case "hang-up":
 			c.SetLinger(0)
 			c.Close()
-			s.Shutdown(t.Context())
 		case "Shutdown":
 			ended, cancel := context.WithCancel(t.Context())
 			cancel()
 			s.Shutdown(ended)
-			s.Close() // Shutdown waits only for a moment then
 		case "Close":
 			s.Close()
 		}
