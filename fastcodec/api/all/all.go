@@ -8,7 +8,7 @@ import "github.com/kafkawire/kafkawire/fastcodec"
 // Codec reads and writes one kind of message.
 type Codec struct {
 	View fastcodec.Message  // to parse
-	Data fastcodec.Appender // to write, with Kafka's defaults
+	Data fastcodec.Appender // to write, as its constructor returns it
 	copy func()
 }
 
