@@ -160,10 +160,13 @@ func TestUnreadableBatchStopsOnlyItsPartition(t *testing.T) {
 	read := func(rewrite.Topic) func(records.Record, *records.Edit) { return func(records.Record, *records.Edit) {} }
 	c, log := loggedTrial(t, Options{Edits: rewrite.Edits{Records: rewrite.Records{Response: read}}})
 	good := batchOf(t, "plain")
-	c.broker = func(parcel) []byte { return fetched(0, odd, join(good, odd, good), good) }
-	got := c.ask(fastcodec.Fetch, 12, new(fetch.NewRequestData())).body
-	if want := fetched(fastcodec.CodeCorruptMessage, []byte{}, good, good); !bytes.Equal(got, want) {
-		t.Errorf("got %q, want %q", got, want)
+	damaged := bytes.Replace(good, []byte("plain"), []byte("slain"), 1)
+	for _, bad := range [][]byte{odd, damaged} {
+		c.broker = func(parcel) []byte { return fetched(0, bad, join(good, bad, good), good) }
+		got := c.ask(fastcodec.Fetch, 12, new(fetch.NewRequestData())).body
+		if want := fetched(fastcodec.CodeCorruptMessage, []byte{}, good, good); !bytes.Equal(got, want) {
+			t.Errorf("got %q, want %q", got, want)
+		}
 	}
 	if log.count("a stored batch can't be read") == 0 {
 		t.Error("no warning")

@@ -105,3 +105,23 @@ func TestProducedRecordsAreVerifiedOnce(t *testing.T) {
 		}
 	}
 }
+
+// Otherwise damage could hide a record from a mask, and a client that ignores checksums would read it.
+func TestMapperShowsNoRecordOfADamagedBatch(t *testing.T) {
+	asControl := batchOfValue(t, "pay 100")
+	asControl[atAttributes+1] |= byte(ControlBit)
+	for name, field := range map[string][]byte{
+		"batch":       bytes.Replace(batchOfValue(t, "pay 100"), []byte("pay"), []byte("say"), 1),
+		"message":     bytes.Replace(messageOfValue(t, "pay 100"), []byte("pay"), []byte("say"), 1),
+		"control bit": asControl,
+	} {
+		var m Mapper
+		out, _, err := m.Map(nil, field, func(r Record, _ *Edit) bool {
+			t.Errorf("%s: the function sees %q", name, r.Value())
+			return true
+		})
+		if out != nil || !errors.Is(err, ErrCRC) {
+			t.Errorf("%s: %d bytes, %v", name, len(out), err)
+		}
+	}
+}

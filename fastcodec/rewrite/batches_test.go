@@ -90,11 +90,17 @@ func TestResponseHasOnlyOneReserveAboveItsBudget(t *testing.T) {
 	}
 }
 
+// sealed sets the size and checksum of a batch that was changed.
+func sealed(batch []byte) []byte {
+	binary.BigEndian.PutUint32(batch[8:], uint32(len(batch)-12))
+	binary.BigEndian.PutUint32(batch[17:], crc32.Checksum(batch[21:], crc32.MakeTable(crc32.Castagnoli)))
+	return batch
+}
+
 func TestStrictRefusesOnlyProducedBatchesThatKafkaCannotRead(t *testing.T) {
 	// Kafka can't read lz4 data that begins with a skippable frame.
 	batch := slices.Insert(batchOf(t, 2, records.LZ4, false), records.BatchHeaderSize, 0x50, 0x2a, 0x4d, 0x18, 0, 0, 0, 0)
-	binary.BigEndian.PutUint32(batch[8:], uint32(len(batch)-12))
-	binary.BigEndian.PutUint32(batch[17:], crc32.Checksum(batch[21:], crc32.MakeTable(crc32.Castagnoli)))
+	batch = sealed(batch)
 	for _, c := range []struct {
 		key    fastcodec.APIKey
 		strict bool
@@ -191,18 +197,20 @@ func TestRefusedPartitionsOfARequestLeaveTheOthersEdited(t *testing.T) {
 	good, marked := batchOf(t, 2, records.None, false), batchOf(t, 2, records.None, true)
 	unreadable := batchOf(t, 2, records.Gzip, false)
 	unreadable[records.BatchHeaderSize]++
-	frame := withRecords(t, fastcodec.Produce, 9, [][]byte{good, logOf(t, records.None, 0, 2), logOf(t, records.Zstd, 0, 1), unreadable}, [][]byte{good})
+	damaged := bytes.Clone(good)
+	damaged[17]++
+	frame := withRecords(t, fastcodec.Produce, 9, [][]byte{good, logOf(t, records.None, 0, 2), logOf(t, records.Zstd, 0, 1), sealed(unreadable), damaged}, [][]byte{good})
 	out, _, err := compiled(t, edits, false).Request(nil, frame, nil)
 	var some *partial.PartitionsError
 	if len(out) > 0 || !errors.Is(err, fastcodec.CodeCorruptMessage.Err()) || !errors.As(err, &some) {
 		t.Fatal(err)
 	}
-	if r := some.Refused; len(r) != 3 || r[1].Code != fastcodec.CodeMessageTooLarge || r[2].Code != fastcodec.CodeInvalidRecord {
+	if r := some.Refused; len(r) != 4 || r[1].Code != fastcodec.CodeMessageTooLarge || r[2].Code != fastcodec.CodeInvalidRecord || r[3].Code != fastcodec.CodeCorruptMessage {
 		t.Fatalf("refused: %v", r)
 	}
 	// The offset is that of the field's length, in the body.
 	if at := bytes.Index(frame[bodyOf(t, frame, fastcodec.Produce, 9, false):], fastcodec.AppendCompactBytes(nil, unreadable)); some.Refused[2].Offset != at {
-		t.Errorf("refused: %v, want the last one at %d", some.Refused, at)
+		t.Errorf("refused: %v, want the third one at %d", some.Refused, at)
 	}
 	if want := withRecords(t, fastcodec.Produce, 9, [][]byte{marked}, [][]byte{good}); !bytes.Equal(some.Rest, want) {
 		t.Errorf("got  %x\nwant %x", some.Rest, want)

@@ -69,7 +69,6 @@ func predict(in *input, e *edits, known memory) *model {
 	}
 	m.reader.Budget = e.Records.Budget
 	m.reader.Strict = e.Records.Strict && !m.response
-	m.reader.IgnoreCRC = true // only a batch that changes is verified
 	defer m.reader.Release()
 	m.result, m.failure = m.structure(in.Naive, v, nil)
 	if m.failure == nil && m.limited() {

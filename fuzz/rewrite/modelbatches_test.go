@@ -147,6 +147,9 @@ func (m *model) produce(field []byte, judge func(records.Record) verdict) (out [
 	it := records.Batches(field)
 	for it.Next() {
 		b, err := m.batch(it.Batch(), judge)
+		if errors.Is(err, records.ErrCRC) {
+			return nil, fastcodec.CodeCorruptMessage.Err()
+		}
 		if m.Records.Strict && errors.Is(err, records.ErrCompressed) {
 			return nil, fastcodec.CodeInvalidRecord.Err()
 		}
@@ -251,10 +254,10 @@ func build(h records.BatchHeader, level int, all []records.RecordData) []byte {
 
 // batch edits the records of one batch.
 func (m *model) batch(old records.Batch, judge func(records.Record) verdict) (batch, error) {
-	b := batch{old: old, bytes: old.Bytes(), empty: old.Count() == 0 && old.CheckCRC() == nil}
+	b := batch{old: old, bytes: old.Bytes(), empty: old.Count() == 0}
 	if old.Control() {
 		b.empty = b.empty && !m.Records.NoMarkers
-		return b, nil
+		return b, old.CheckCRC()
 	}
 	var kept []records.RecordData
 	changed := false
@@ -269,8 +272,6 @@ func (m *model) batch(old records.Batch, judge func(records.Record) verdict) (ba
 			return b, v.err
 		case v.err != nil:
 			return b, recordError{v.err, r.Index()}
-		case changed && old.CheckCRC() != nil:
-			return b, records.ErrCRC
 		case v.drop && !m.response:
 			return b, recordError{fastcodec.CodeInvalidRecord.Err(), r.Index()}
 		case v.drop:
