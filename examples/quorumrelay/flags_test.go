@@ -21,7 +21,7 @@ func TestMain(m *testing.M) {
 
 // command runs the relay as a process, and returns the first line that it prints.
 func command(t *testing.T, args ...string) string {
-	cmd := exec.CommandContext(t.Context(), must(os.Executable()), append(args, "-listen=127.0.0.1:0")...)
+	cmd := exec.CommandContext(t.Context(), must(os.Executable()), append([]string{"-listen=127.0.0.1:0"}, args...)...)
 	cmd.Env = append(os.Environ(), "QUORUMRELAY_MAIN=1")
 	stderr := must(cmd.StderrPipe())
 	if err := cmd.Start(); err != nil {
@@ -31,28 +31,25 @@ func command(t *testing.T, args ...string) string {
 	return must(bufio.NewReader(stderr).ReadString('\n'))
 }
 
-func TestCommandReplacesTheAddressOrWarns(t *testing.T) {
-	for _, c := range []struct {
-		args  []string
-		warns bool
-		want  node
-	}{
-		{nil, true, broker0},
-		{[]string{"-advertise", relayAddress}, false, relay0},
-	} {
+func TestCommandReplacesTheAddress(t *testing.T) {
+	for _, args := range [][]string{nil, {"-advertise", relayAddress}} {
 		l := listen(t)
-		line := command(t, append(c.args, "-broker", l.Addr().String())...)
-		rest, ok := strings.CutPrefix(line, "listening at ")
-		if !ok || strings.Contains(line, "clients bypass the relay unless the broker advertises it") != c.warns {
-			t.Fatalf("%q: got %q", c.args, line)
+		line := command(t, append(args, "-broker", l.Addr().String())...)
+		address, ok := strings.CutPrefix(strings.TrimSpace(line), "listening at ")
+		if !ok {
+			t.Fatalf("%q: got %q", args, line)
 		}
-		client := must(net.Dial("tcp", strings.Fields(rest)[0]))
+		client := must(net.Dial("tcp", address))
+		want := relay0
+		if args == nil {
+			want.host, want.port = "127.0.0.1", client.RemoteAddr().(*net.TCPAddr).Port
+		}
 		broker := must(l.Accept())
 		io.WriteString(client, metadata12)
 		expect(t, broker, metadata12)
 		io.WriteString(broker, brokers(broker0))
 		broker.Close()
-		expect(t, client, brokers(c.want))
+		expect(t, client, brokers(want))
 		client.Close()
 	}
 }
@@ -73,5 +70,11 @@ func TestUnusableAddressIsRefusedAtTheStart(t *testing.T) {
 		if line := command(t, "-advertise", address); !strings.Contains(line, want) {
 			t.Errorf("%q: got %q, want %s", address, line, want)
 		}
+	}
+}
+
+func TestWildcardListenerNeedsAnAddress(t *testing.T) {
+	if line := command(t, "-listen", ":0"); !strings.Contains(line, "needs -advertise") {
+		t.Errorf("got %q", line)
 	}
 }
