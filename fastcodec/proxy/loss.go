@@ -21,7 +21,7 @@ func (c *conn) warnOfLoss() {
 	}
 	switch {
 	case c.err == errLeft:
-		s.warn(text, fmt.Errorf("%w: use acks 1, shorten the wait, or raise Limits.Idle", c.err))
+		s.warn(text, fmt.Errorf("%w: use acks 1, or shorten the wait", c.err))
 	case s.delayed: // the backlog outlasts the Hold
 		s.warn(text, fmt.Errorf("the connection ended after a Hold had delayed its requests: %w", cmp.Or(c.err, io.EOF)))
 	}

@@ -21,11 +21,11 @@ func TestLossOfDelayedRecordsWithoutAcksIsLogged(t *testing.T) {
 		refuses           bool
 		arrived, warnings int
 	}{
-		{name: "a Hold outlasts Idle", hold: time.Hour, warnings: 1},
+		{name: "a Hold outlasts 10 minutes", hold: time.Hour, warnings: 1},
 		// The Hold lets the other direction begin to read. Waiting for the session's mutex would stop the fake clock.
 		{name: "a function outlasts Idle", hold: time.Second, block: 15 * time.Second, warnings: 1},
 		{name: "the broker leaves during a Hold", hold: 5 * time.Second, brokerLeaves: true, warnings: 1},
-		{name: "each Hold ends in time", hold: 9 * time.Second, arrived: sent},
+		{name: "each Hold ends in time", hold: 9 * time.Minute, arrived: sent},
 		{name: "acks 1", acks: 1, hold: time.Hour},
 		{name: "a refusal after a Hold", hold: time.Second, refuses: true},
 	} {
@@ -43,7 +43,7 @@ func TestLossOfDelayedRecordsWithoutAcksIsLogged(t *testing.T) {
 			log := new(lines)
 			p.log.log = slog.New(slog.NewTextHandler(log, nil))
 			e := openEnds(t, p, inMemory)
-			e.broker.SetDeadline(time.Now().Add(time.Minute))
+			e.broker.SetDeadline(time.Now().Add(30 * time.Minute))
 			frame := request(fastcodec.Produce, 7, 1, "me", produceBody(7, test.acks, "null")...)
 			e.client.Write(bytes.Repeat(frame, sent))
 			synctest.Wait()

@@ -207,3 +207,72 @@ func TestShutdownClosesAnIdleProducerAtOnce(t *testing.T) {
 type closesWhole struct{ net.Conn }
 
 func (c closesWhole) CloseWrite() error { return c.Close() }
+
+func TestShutdownGivesUpOnlyResponsesThatCanBeAskedForAgain(t *testing.T) {
+	of := func(key fastcodec.APIKey) []byte { return request(key, 1, 1, "me") }
+	produce := func(acks int16) []byte {
+		return request(fastcodec.Produce, 7, 2, "me", produceBody(7, acks, "null")...)
+	}
+	fetch, unread := request(fastcodec.Fetch, 12, 1, "me", 0), response(1, 0, 0, 0, 0)
+	for name, test := range map[string]struct {
+		requests, responses []byte // the client reads nothing
+		ends                bool
+	}{
+		"JoinGroup":                  {of(fastcodec.JoinGroup), nil, true},
+		"SyncGroup":                  {of(fastcodec.SyncGroup), nil, true},
+		"Fetch":                      {fetch, nil, true},
+		"stalled consumer":           {fetch, unread, true},
+		"stalled producer":           {produce(1), response(2, emptyProduce1...), false},
+		"ShareFetch":                 {request(fastcodec.ShareFetch, 1, 1, "me", 0), nil, false},
+		"Produce after a Fetch":      {join(fetch, produce(1)), nil, false},
+		"acks 0 after a Fetch":       {join(fetch, produce(0)), nil, false},
+		"half a request after Fetch": {join(fetch, produce(1)[:6]), nil, false},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			client, front := net.Pipe()
+			broker, back := net.Pipe()
+			c := newProxy(t, Options{Observe: func(Exchange) {}}).newConn(t.Context(), front)
+			done := make(chan error)
+			go func() { done <- c.serve(t.Context(), func(context.Context) (net.Conn, error) { return back, nil }) }()
+			go io.Copy(io.Discard, broker)
+			client.Write(test.requests)
+			synctest.Wait()
+			if test.responses != nil {
+				// The goroutine of requests would wait for a mutex, which stops the fake clock.
+				c.drain()
+				synctest.Wait()
+				broker.Write(test.responses)
+			}
+			go c.shutDown()
+			if time.Sleep(time.Second); c.hasEnded() {
+				t.Errorf("%s: the connection has ended after a second", name)
+			}
+			if time.Sleep(2 * time.Second); c.hasEnded() != test.ends {
+				t.Errorf("%s: ended after 3 seconds: %t", name, !test.ends)
+			}
+			c.end(net.ErrClosed)
+			if <-done; test.ends && c.dropped.Load() {
+				t.Errorf("%s: the shutdown would fail", name)
+			}
+		})
+	}
+}
+
+func TestShutdownEndsWithoutAnErrorDuringARebalance(t *testing.T) {
+	t.Parallel() // it mostly waits
+	joined := make(chan struct{})
+	b := startBroker(t, answers(func(key fastcodec.APIKey, _ int16, _ []byte) []byte {
+		if key == fastcodec.JoinGroup {
+			close(joined)
+		}
+		return nil
+	}))
+	s, _ := startServer(t, ServerOptions{Bootstrap: []string{b.Addr().String()}})
+	connect(t, s.Addr()).Write(request(fastcodec.JoinGroup, 1, 1, "me"))
+	<-joined
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	if err := s.Shutdown(ctx); err != nil {
+		t.Error(err)
+	}
+}

@@ -59,6 +59,37 @@ func TestHeldRecordsWithoutAcksArriveAfterTheProducerLeft(t *testing.T) {
 	})
 }
 
+func TestRecordsWithoutAcksArriveAfterAHoldOfAnotherRequest(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		e := openEnds(t, newProxy(t, Options{Handler: handle(fastcodec.Heartbeat, func(r *Request) {
+			if r.Value == nil {
+				r.Value = time.AfterFunc(time.Minute, r.Hold())
+			}
+		})}), inMemory)
+		sent := join(request(fastcodec.Heartbeat, 0, 1, "me"), request(fastcodec.Produce, 7, 2, "me", produceBody(7, 0, "null")...))
+		e.client.Write(sent)
+		e.client.Close()
+		expectBytes(t, e.broker, sent)
+	})
+}
+
+func TestProducersThatLeftDuringAHoldGiveWayToNewClients(t *testing.T) {
+	t.Parallel() // it mostly waits
+	held := make(chan struct{})
+	h := handle(fastcodec.Produce, func(r *Request) {
+		r.Hold()
+		held <- struct{}{}
+	})
+	s, _ := startServer(t, ServerOptions{MaxConnections: 3, Options: Options{Handler: h, Limits: Limits{Idle: watchEvery}}})
+	for range 3 {
+		c := connect(t, s.Addr())
+		c.Write(request(fastcodec.Produce, 7, 1, "me", produceBody(7, 0, "null")...))
+		<-held
+		c.Close()
+	}
+	eventually(t, "there is room", func() bool { return s.Connections() < 3 })
+}
+
 func TestStuckFunctionsCostNoConnectionOrMemoryOnceTheClientLeft(t *testing.T) {
 	if runtime.GOOS != "linux" {
 		t.Skip("only Linux tells of a hangup without a read")
