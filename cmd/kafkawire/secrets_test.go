@@ -6,6 +6,7 @@ import (
 	"encoding/hex"
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -45,22 +46,28 @@ func shownText(t *testing.T, out string) string {
 	return out
 }
 
-// metadataFetch returns a capture line with a record that sets a broker's password.
-func metadataFetch(t *testing.T, codec records.Codec) (line string, batch []byte) {
+// passwordBatch returns a batch with a ConfigRecord of a version, which sets a broker's password.
+func passwordBatch(t *testing.T, codec records.Codec, version byte) []byte {
 	t.Helper()
-	const configRecord = "\x01\x04\x00" + "\x04\x021\x11ssl.key.password\x0a" + canary + "\x00"
+	const configRecord = "\x04\x021\x11ssl.key.password\x0a" + canary + "\x00"
 	h := records.NewBatchHeader()
 	h.Attributes = h.Attributes.WithCodec(codec)
 	var b records.Builder
 	b.Begin(h)
-	b.Append(0, nil, []byte(configRecord))
+	b.Append(0, nil, append([]byte{1, 4, version}, configRecord...))
 	batch, err := b.Finish()
 	succeeds(t, err)
+	return batch
+}
+
+// metadataFetch returns a capture line with records of the metadata log.
+func metadataFetch(t *testing.T, version int16, batch []byte) string {
+	t.Helper()
 	resp := fetch.NewResponseData()
-	resp.AddPartition([]byte("__cluster_metadata"), fastcodec.UUID{}, 0).Records = batch
-	frame, err := fastcodec.AppendResponse(nil, &fastcodec.ResponseHeaderData{Key: fastcodec.Fetch, Version: 12}, &resp)
+	resp.AddPartition([]byte("__cluster_metadata"), fastcodec.UUID{Lo: 1}, 0).Records = batch
+	frame, err := fastcodec.AppendResponse(nil, &fastcodec.ResponseHeaderData{Key: fastcodec.Fetch, Version: version}, &resp)
 	succeeds(t, err)
-	return fmt.Sprintf(`{"conn":0,"seq":0,"dir":"s2c","t":1,"key":1,"version":12,"frame":"%x"}`, frame), batch
+	return fmt.Sprintf(`{"conn":0,"seq":0,"dir":"s2c","t":1,"key":1,"version":%d,"frame":"%x"}`, version, frame)
 }
 
 func configChange(t *testing.T, resourceType int, name, value string) string {
@@ -77,8 +84,10 @@ func TestTreesAndPagesHideSecretsAndSaySo(t *testing.T) {
 	handshake := framed(t, fastcodec.SaslHandshake, "request", 0, `{"mechanism":"PLAIN"}`) +
 		framed(t, fastcodec.SaslHandshake, "response", 0, `{"errorCode":0,"mechanisms":["PLAIN"]}`)
 	bare := handshake + string(frameOf("\x00ann\x00"+canary))
-	plain, _ := metadataFetch(t, records.None)
-	compressed, _ := metadataFetch(t, records.Snappy)
+	batch := passwordBatch(t, records.None, 0)
+	plain := metadataFetch(t, 12, batch)
+	piece := framed(t, fastcodec.FetchSnapshot, "response", 0, `{"throttleTimeMs":0,"errorCode":0,"topics":[{"name":"__cluster_metadata",
+		"partitions":[{"index":0,"errorCode":0,"snapshotId":{"endOffset":1,"epoch":1},"size":99,"position":9,"unalignedRecords":"$CANARY"}]}]}`)
 	for name, input := range map[string]string{
 		"a login":                        login,
 		"a cut login":                    login[:len(login)-1],
@@ -88,13 +97,26 @@ func TestTreesAndPagesHideSecretsAndSaySo(t *testing.T) {
 		"the second frame":               string(conform.Unhex(metadataV6Request)) + login,
 		"a token without a header":       bare,
 		"a guessed response":             token,
+		"a cut response, in any reading": token[:len(token)-5],
 		"a broker's config":              configChange(t, 4, "listener.name.x.ssl.key.password", canary),
 		"a config of an unknown type":    configChange(t, 64, "key", canary),
 		"a SCRAM credential": framed(t, fastcodec.AlterUserScramCredentials, "request", 0,
 			`{"deletions":[],"upsertions":[{"name":"ann","mechanism":1,"iterations":4096,"salt":"$CANARY","saltedPassword":"$CANARY"}]}`),
 		"an Envelope":                 framed(t, fastcodec.Envelope, "request", 0, `{"requestData":"$CANARY","requestPrincipal":null,"clientHostAddress":""}`),
 		"the metadata log":            plain,
-		"the compressed metadata log": compressed,
+		"the compressed metadata log": metadataFetch(t, 12, passwordBatch(t, records.Snappy, 0)),
+		"the metadata log by its id":  metadataFetch(t, 13, batch),
+		"an incomplete batch of it":   metadataFetch(t, 13, batch[:len(batch)-1]),
+		"a broken batch of it":        metadataFetch(t, 12, slices.Concat(batch[:16], []byte{7}, batch[17:])),
+		"a cut frame with it":         strings.Replace(plain, `0000000000"}`, `"}`, 1),
+		"a record of a later version": metadataFetch(t, 12, passwordBatch(t, records.None, 9)),
+		"the same, compressed":        metadataFetch(t, 12, passwordBatch(t, records.Snappy, 9)),
+		"a piece of a snapshot":       piece,
+		"a token alone":               string(frameOf("\x00ann\x00" + canary)),
+		"a token in a capture line":   fmt.Sprintf(`{"conn":0,"seq":2,"dir":"c2s","t":1,"key":97,"version":28270,"frame":"%x"}`, frameOf("\x00ann\x00"+canary)),
+		"a bare OAUTHBEARER token":    string(frameOf("n,,\x01auth=Bearer " + canary + "\x01\x01")),
+		"a bare SCRAM proof":          string(frameOf("c=biws,r=abc,p=" + canary)),
+		"a bare Kerberos token":       string(frameOf("\x60\x82\x02\x00\x06\x09\x2a\x86\x48\x86\xf7\x12\x01\x02\x02\x01\x00" + canary)),
 	} {
 		for _, command := range []string{"explain", "page"} {
 			_, out, stderr := kafkawire(input, command, "-")
@@ -120,7 +142,8 @@ func TestTreesAndPagesHideSecretsAndSaySo(t *testing.T) {
 
 func TestStarsChangeNothingElse(t *testing.T) {
 	for _, codec := range []records.Codec{records.None, records.Gzip} {
-		line, batch := metadataFetch(t, codec)
+		batch := passwordBatch(t, codec, 0)
+		line := metadataFetch(t, 12, batch)
 		out := succeed(t, line, "explain", "-")
 		if !strings.Contains(out, `"ssl.key.password"`) || !strings.Contains(out, `"*********"`) || !strings.Contains(out, "(right)") {
 			t.Errorf("%v: want the name, stars and a right checksum in\n%s", codec, out)
@@ -128,6 +151,10 @@ func TestStarsChangeNothingElse(t *testing.T) {
 		if page := shownText(t, succeed(t, line, "page", "-")); bytes.Contains([]byte(page), batch[records.BatchHeaderSize:]) {
 			t.Errorf("%v: the page has the bytes of the record", codec)
 		}
+	}
+	batch := passwordBatch(t, records.None, 0)
+	if out := succeed(t, fetchedLine(t, batch[:len(batch)-1]), "page", "-"); !strings.Contains(shownText(t, out), canary) {
+		t.Error("page hides the records of another topic")
 	}
 	padded := string(frameOf(configChange(t, 2, "n", "v")[fastcodec.SizePrefix:] + "\x00"))
 	if out := succeed(t, padded, "explain", "-"); !strings.Contains(out, "trailing bytes = 0x00") || strings.Contains(out, starsNote) {

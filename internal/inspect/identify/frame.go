@@ -29,11 +29,9 @@ func (r *Reader) Next(data []byte) (f *capture.Frame, rest []byte) {
 	}
 	readings := r.readings(payload, len(payload)+missing)
 	if len(readings) == 0 {
-		f.Token = r.tokens
 		return f, rest
 	}
 	best := readings[0]
-	f.Token = r.isToken(best)
 	f.Response, f.Key, f.Version = best.Response, best.Key, best.Version
 	isKnown := best.Answer || r.Key != fastcodec.NoAPI && r.Version != fastcodec.NoVersion
 	switch {
@@ -44,17 +42,4 @@ func (r *Reader) Next(data []byte) (f *capture.Frame, rest []byte) {
 		f.Guesses = splitByFields(payload, readings)
 	}
 	return f, rest
-}
-
-// isToken takes the reading of the next frame, and reports whether that is probably a bare SASL
-// token. Those follow the response to SaslHandshake v0, up to the next request.
-func (r *Reader) isToken(x Reading) bool {
-	switch {
-	case x.Answer && x.Whole:
-		r.tokens = r.tokens || x.Key == fastcodec.SaslHandshake && x.Version == 0
-		return false
-	case !x.Response && x.Whole:
-		r.tokens = false
-	}
-	return r.tokens
 }
