@@ -79,8 +79,19 @@ func TestTalkReadsFilesInTheOrderOfTheirTimes(t *testing.T) {
 func TestCommandsSayThatTheTimeGoesBack(t *testing.T) {
 	_, thirds := ringOf()
 	joined := pcap(t, thirds[1]) + pcap(t, thirds[2]) + pcap(t, thirds[0])
-	for command, want := range map[string]int{"talk": 0, "explain": 1, "json": 1, "records": 1, "replay": 1, "verify": 1, "page": 1} {
-		if code, stdout, stderr := kafkawire(joined, command, "-"); code != want || !strings.Contains(stdout+stderr, "the time goes back") {
+	for _, command := range []string{"talk", "explain", "json", "records", "replay", "verify", "page"} {
+		if code, stdout, stderr := kafkawire(joined, command, "-"); code != 1 || !strings.Contains(stdout+stderr, "the time goes back") {
+			t.Errorf("%s: exit code %d, %s", command, code, stderr)
+		}
+	}
+}
+
+func TestGapWithinAFileFails(t *testing.T) {
+	_, thirds := ringOf()
+	const fileHeader = 24
+	gap := pcap(t, thirds[0]) + pcap(t, thirds[2])[fileHeader:]
+	for _, command := range []string{"talk", "explain", "json", "records", "verify", "page"} {
+		if code, stdout, stderr := kafkawire(gap, command, "-"); code != 1 || stdout == "" || !strings.Contains(stderr, "not all requests and responses could be read") {
 			t.Errorf("%s: exit code %d, %s", command, code, stderr)
 		}
 	}
