@@ -12,8 +12,8 @@ import (
 // misread. A nil storedCheck finds nothing.
 type storedCheck struct {
 	next       int64 // the lowest offset that the following batch may have
-	mayRestart bool  // the input can be several logs, or a producer's batches, which all begin at 0
-	restarted  bool
+	mayRestart bool  // the input can be a producer's batches, which all begin at 0
+	restarted  bool  // it was taken for those
 
 	// These describe the current batch.
 	intact    bool
@@ -45,7 +45,7 @@ func (c *storedCheck) begin(b records.Batch, intact bool) {
 		c.next = 0
 		return
 	}
-	if c.mayRestart && c.base == 0 {
+	if c.mayRestart = c.mayRestart && c.base == 0; c.mayRestart {
 		c.next, c.restarted = 0, c.restarted || c.base < c.next
 	}
 	c.low, c.high = c.base, b.LastOffset()
@@ -57,6 +57,9 @@ func (c *storedCheck) begin(b records.Batch, intact bool) {
 	switch {
 	case b.Count() == 0 && b.Codec() != records.None:
 		c.fail("it has no records but names the codec %v, which stops consumers", b.Codec())
+	case c.restarted && c.base != 0:
+		c.restarted = false
+		c.fail("the preceding batches all begin at 0, which makes consumers skip records")
 	case c.base < c.next:
 		c.fail("offsets repeat or fall, which makes consumers skip records: want %d or more", c.next)
 	case b.NextOffset() < c.base:
