@@ -45,11 +45,14 @@ func withManyBrokers() string {
 }
 
 // joinedLate returns a packet capture that begins after the request for metadataV6OrV7.
-func joinedLate(t *testing.T) string {
+func joinedLate(t *testing.T) string { return joinedAt(t, metadataV6OrV7) }
+
+// joinedAt returns a packet capture that begins after the request for a response, which is in hex.
+func joinedAt(t *testing.T, response string) string {
 	var packets talktest.Capture
 	conn := packets.Join("10.0.0.1:40000", "10.0.0.2:9092")
 	conn.Say(time.Unix(1, 0), false, conform.Unhex("0000000b001200000000002a000161"))
-	conn.Say(time.Unix(2, 0), true, conform.Unhex(metadataV6OrV7))
+	conn.Say(time.Unix(2, 0), true, conform.Unhex(response))
 	conn.Say(time.Unix(3, 0), true, conform.Unhex("0000000a0000002a000000000000"))
 	var file strings.Builder
 	if err := packets.WriteNg(&file); err != nil {

@@ -24,7 +24,6 @@ func TestPage(t *testing.T) {
 		{[]string{capture}, "<h1>Kafka frames</h1>"},
 		{[]string{"-bytes", "0000000c271000010000000700026162"}, `["part","Request",`},
 		{[]string{"-bytes", "0000000a00000007000000000000"}, `value="LeaveGroup v1 to v2"`},
-		{[]string{"-bytes", "00000015003700020000000000000002036162"}, `"fault":"incomplete frame`},
 		{[]string{"-sample", "OffsetCommitValue", "-version", "3"}, `"frames":[[{"version":3,`},
 		{[]string{"-bytes", apiVersions35, "-response", "-key=18", "-version=4"}, `"frames":[[{"version":0,`},
 	} {
@@ -42,6 +41,14 @@ func TestPage(t *testing.T) {
 		if text, err := os.ReadFile(file); err != nil || string(text) != out {
 			t.Errorf("%s: -o writes another page, %v", test.args, err)
 		}
+	}
+}
+
+func TestPageOfACutFrameIsWrittenAndFails(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "page.html")
+	code, _, stderr := kafkawire("", "page", "-o", file, "-bytes", "00000015003700020000000000000002036162")
+	if text, err := os.ReadFile(file); code != 1 || !strings.Contains(string(text), `"fault":"incomplete frame`) {
+		t.Errorf("exit %d, %s, %v", code, stderr, err)
 	}
 }
 

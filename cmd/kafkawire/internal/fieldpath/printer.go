@@ -2,6 +2,7 @@ package fieldpath
 
 import (
 	"bufio"
+	"cmp"
 	"encoding/hex"
 	"errors"
 	"fmt"
@@ -20,17 +21,23 @@ type Printer struct {
 	text     string
 	path     fieldPath
 	out      *bufio.Writer
-	messages map[string]message // those so far, by name
+	messages map[string]message // those so far
 
 	known   bool  // a message has the path
 	inBody  bool  // the current frame's body has it
 	lack    error // of the first message that has it only in other versions
 	partial bool  // the last response with the path has a cursor for a further page
+
+	inRecords bool  // a message in records has the path
+	unread    error // of the first records that are damaged or beyond a limit
 }
 
 // message is what a Printer knows of a message in all its versions.
 type message struct {
+	name     string
 	fields   []*schema.Field
+	outer    []string        // the path of the records field that has it, or nil
+	path     fieldPath       // the rest of the Printer's path, or nil if that leads elsewhere
 	versions schema.Versions // that have the path
 }
 
@@ -44,7 +51,7 @@ func Parse(text string) (*Printer, error) {
 func (p *Printer) Print(out *bufio.Writer, f *capture.Frame) error {
 	p.out = out
 	if f.Message != nil {
-		p.inBody = p.see(f.Message.Name(), f.Message.Version())
+		p.inBody = p.see(p.lookUp(f.Message.Name()), f.Message.Version())
 	}
 	return f.Walk(visitor{p})
 }
@@ -58,6 +65,8 @@ func (p *Printer) Err() error {
 		return p.lack
 	case !p.known:
 		return p.errUnknown()
+	case p.inRecords && p.unread != nil:
+		return fmt.Errorf("values may be missing: %w", p.unread)
 	case p.partial:
 		return errPage
 	}
@@ -68,14 +77,32 @@ func (p *Printer) errUnknown() error {
 	return fmt.Errorf("no version of these messages has %s; the nearest is %s", p.text, p.path.nearest(p.messages))
 }
 
-// InResponse reports whether some version of the body of an API's response has the path.
-func (p *Printer) InResponse(key fastcodec.APIKey) bool {
-	return !p.lookUp(key.String() + "Response").versions.Empty()
+// InResponseHeader reports whether the header of responses has the path.
+func (p *Printer) InResponseHeader() bool { return !p.lookUp("ResponseHeader").versions.Empty() }
+
+// InAnyGuess reports whether one of the guesses about a frame has a value at the path.
+func (p *Printer) InAnyGuess(f *capture.Frame) bool {
+	v := finder{path: p.path}
+	for _, g := range f.Guesses {
+		guess := layout.Frame{Data: f.Data, Response: g.Response, Key: g.Key, Version: g.Version, Topics: f.Topics}
+		_, _ = guess.Walk(&v) // the values before a fault count too
+	}
+	return v.found
 }
+
+// finder is a visitor that looks for a value at a path.
+type finder struct {
+	path  fieldPath
+	found bool
+}
+
+func (v *finder) Open(n *layout.Node) { v.Leaf(n) }
+func (v *finder) Close(*layout.Node)  {}
+func (v *finder) Leaf(n *layout.Node) { v.found = v.found || v.path.selects(n) }
 
 // CheckAPI returns an error if no response of an API has the path.
 func (p *Printer) CheckAPI(key fastcodec.APIKey) error {
-	if !p.InResponse(key) && p.lookUp("ResponseHeader").versions.Empty() {
+	if p.lookUp(key.String()+"Response").versions.Empty() && !p.InResponseHeader() {
 		return p.errUnknown()
 	}
 	return nil
@@ -83,41 +110,52 @@ func (p *Printer) CheckAPI(key fastcodec.APIKey) error {
 
 // CheckResponse returns an error if an API's response has the path only in other versions.
 func (p *Printer) CheckResponse(key fastcodec.APIKey, version int16) error {
-	return p.check(key.String()+"Response", version)
+	return p.check(p.lookUp(key.String()+"Response"), version)
 }
 
 // check returns an error if a message has the path only in other versions.
-func (p *Printer) check(name string, version int16) error {
-	m := p.lookUp(name)
-	if m.versions.Empty() || m.versions.Has(version) && p.path.in(m.fields, version) {
+func (p *Printer) check(m message, version int16) error {
+	if m.versions.Empty() || m.versions.Has(version) && m.path.in(m.fields, version) {
 		return nil
 	}
 	if m.versions.Has(version) {
-		return fmt.Errorf("%s v%d lacks %s, which v%d has", name, version, p.text, m.versions.Max)
+		return fmt.Errorf("%s v%d lacks %s, which v%d has", m.name, version, p.text, m.versions.Max)
 	}
-	return fmt.Errorf("%s v%d lacks %s, which is only in versions %v", name, version, p.text, m.versions)
+	return fmt.Errorf("%s v%d lacks %s, which is only in versions %v", m.name, version, p.text, m.versions)
 }
 
-func (p *Printer) lookUp(name string) message {
-	m, seen := p.messages[name]
-	if !seen {
-		m.versions = schema.None
-		if of, err := schema.ByName(name); err == nil { // else it is the size prefix, or of an unknown API
-			m = message{of.Root.Fields, p.path.versions(of)}
-		}
-		p.messages[name] = m
+// lookUp returns the message with a name. outer leads to the records field that has it, if any.
+func (p *Printer) lookUp(name string, outer ...fastcodec.PathStep) message {
+	key := name
+	if len(outer) > 0 {
+		key += outer[0].Name // the same message can be in Produce and in Fetch
 	}
+	m, seen := p.messages[key]
+	if seen {
+		return m
+	}
+	m = message{name: name, versions: schema.None}
+	for _, step := range outer {
+		m.outer = append(m.outer, step.Name)
+	}
+	if of, err := schema.ByName(name); err == nil { // else it is the size prefix, or of an unknown API
+		m.fields = of.Root.Fields
+		if m.path = p.path.after(m.outer); m.path != nil {
+			m.versions = m.path.versions(of)
+		}
+	}
+	p.messages[key] = m
 	return m
 }
 
 // see notes a message in a frame, and reports whether some version of it has the path.
-func (p *Printer) see(name string, version int16) bool {
-	if p.lookUp(name).versions.Empty() {
+func (p *Printer) see(m message, version int16) bool {
+	if m.versions.Empty() {
 		return false
 	}
 	p.known = true
 	if p.lack == nil {
-		p.lack = p.check(name, version)
+		p.lack = p.check(m, version)
 	}
 	return true
 }
@@ -130,14 +168,21 @@ type visitor struct{ *Printer }
 func (v visitor) Open(n *layout.Node) { v.Leaf(n) }
 func (v visitor) Close(*layout.Node)  {}
 
+var errLimit = errors.New("a frame has more records than explain reads; the command records lists all")
+
 func (v visitor) Leaf(n *layout.Node) {
+	if v.unread == nil {
+		v.unread = capture.DamageAt(n)
+	}
 	switch {
+	case n.Kind == layout.Rest && n.Name == "more":
+		v.unread = cmp.Or(v.unread, errLimit)
 	case n.Kind == layout.Part:
 		v.part(n)
 	case n.Kind == layout.Struct && v.inBody && n.Name == cursor:
 		v.partial = !n.Null && !strings.EqualFold(v.path[0].Name, cursor)
 	case v.path.selects(n):
-		v.known = true // also a field of a message in records
+		v.known = true // also a field of a header whose version is unknown
 		v.out.Write(append(appendPlain(v.out.AvailableBuffer(), n), '\n'))
 	}
 }
@@ -150,8 +195,11 @@ func (v visitor) part(n *layout.Node) {
 		return
 	}
 	version, _ := strconv.ParseInt(number, 10, 16) // package layout has printed it
-	if has := v.see(n.Name, int16(version)); n.Depth == 0 {
+	switch has := v.see(v.lookUp(n.Name, n.Path...), int16(version)); {
+	case n.Depth == 0:
 		v.inBody = has
+	case len(n.Path) > 0 && has:
+		v.inRecords = true
 	}
 }
 

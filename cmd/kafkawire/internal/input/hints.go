@@ -10,9 +10,9 @@ import (
 	"github.com/kafkawire/kafkawire/internal/inspect/identify"
 )
 
-// AdviseOnFirstBytes says which bytes to put first, if the input may be a message without its size
-// or header. Each calls it if a frame has failed.
-func (in *Input) AdviseOnFirstBytes() {
+// adviseOnFirstBytes says which bytes to put first, if the input may be a message without its size
+// or header.
+func (in *Input) adviseOnFirstBytes() {
 	for _, hint := range in.hints {
 		if hint != nil {
 			in.advise(hint)
