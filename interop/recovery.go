@@ -190,17 +190,19 @@ func (r *recoveryRun) groups(gates []gate, topic string, keys ...string) (having
 	return having, lacking
 }
 
-// await waits until all groups have the records, except those in slow.
-func (r *recoveryRun) await(ctx context.Context, slow []string, topic string, keys ...string) error {
+// await waits until all groups have the records, except the exempt ones.
+func (r *recoveryRun) await(ctx context.Context, exempt []string, topic string, keys ...string) error {
 	return until(ctx, fmt.Sprintf("records %v of NAME%s", keys, topic), func(context.Context) (bool, error) {
 		_, lacking := r.groups(r.gates, topic, keys...)
-		lacking = slices.DeleteFunc(lacking, func(group string) bool { return slices.Contains(slow, group) })
+		lacking = slices.DeleteFunc(lacking, func(group string) bool { return slices.Contains(exempt, group) })
 		return len(lacking) == 0, fmt.Errorf("missing in %s", strings.Join(lacking, ", "))
 	})
 }
 
-// slowToRecover has the group that rejoins without the topic, and finds it only after metadata.max.age.ms.
-var slowToRecover = []string{"Hide-java-classic"}
+// mayNotRecover has the group that Hide keeps from rejoining, as docs/edits.md says. It finds the hidden topic
+// only after metadata.max.age.ms. And if a Metadata error interrupts the start of its rebalance, Java leaves its
+// partitions "pending for revocation", and fetches them no more.
+var mayNotRecover = []string{"Hide-java-classic"}
 
 // denyAndAllow writes a record to each topic before, during and after a denial, and checks who gets it.
 func (r *recoveryRun) denyAndAllow(ctx context.Context) error {
@@ -230,7 +232,7 @@ func (r *recoveryRun) denyAndAllow(ctx context.Context) error {
 	if err := r.write(ctx, "after"); err != nil {
 		return err
 	}
-	if err := errors.Join(r.await(ctx, slowToRecover, "-secret", "during", "after"), r.await(ctx, nil, "-open", "during", "after")); err != nil {
+	if err := errors.Join(r.await(ctx, mayNotRecover, "-secret", "during", "after"), r.await(ctx, mayNotRecover, "-open", "during", "after")); err != nil {
 		return fmt.Errorf("%w\nduring the denial, the other topic paused in %v", err, paused)
 	}
 	recovered, stuck := r.groups(r.gates, "-secret", "during", "after")
