@@ -1,6 +1,9 @@
 package proxy
 
 import (
+	"bytes"
+	"context"
+	"errors"
 	"fmt"
 	"testing"
 	"testing/synctest"
@@ -45,7 +48,11 @@ func (x *redelivery) poll(user, group string, ids ...fastcodec.UUID) string {
 		}
 		return encoded(x.t, &resp, q.version)
 	}
-	return c.ask(fastcodec.ShareFetch, 1, req).shared()
+	resp := c.try(fastcodec.ShareFetch, 1, req)
+	if c.err != nil {
+		return c.err.Error()
+	}
+	return resp.shared()
 }
 
 func (x *redelivery) wantCounts(want string) {
@@ -193,4 +200,50 @@ func TestStopsAreLimitedAndKeepTheGroupsThatAsk(t *testing.T) {
 	if n := len(all.recent) + len(all.older); n > 2*stopsMost || all.code(absent) != 0 {
 		t.Errorf("%d stops are kept; the absent group has the code %d", n, all.code(absent))
 	}
+}
+
+// A consumer reconnects at once, and the broker then delivers the same records.
+func TestRecordsThatEndTheConnectionAreNotUsedUp(t *testing.T) {
+	editing := func(f func(*records.Edit)) rewrite.RecordsFunc {
+		return func(rewrite.Topic) func(records.Record, *records.Edit) {
+			return func(_ records.Record, e *records.Edit) { f(e) }
+		}
+	}
+	fails := editing(func(e *records.Edit) { e.Fail(errors.New("no key")) })
+	panics := editing(func(*records.Edit) { panic("bad record") })
+	closes := func(r *Response) {
+		if bytes.Contains(r.Body(), []byte("value")) {
+			r.Close(nil)
+		}
+	}
+	for name, o := range map[string]Options{
+		"Fail in Edits":       {Edits: rewrite.Edits{Records: rewrite.Records{Response: fails}}},
+		"Fail in EditRecords": {Handler: onResponses(func(r *Response) { r.EditRecords(fails) }, bothFetches...)},
+		"panic":               {Edits: rewrite.Edits{Records: rewrite.Records{Response: panics}}},
+		"Close":               {Handler: onResponses(closes, bothFetches...)},
+	} {
+		x := newRedelivery(t, o)
+		var got string
+		for range 8 {
+			got = x.poll("", "g", ownID)
+		}
+		x.wantCounts("g a.own:2")
+		if got != "#a1-0 error 56" || x.log.count("share group stopped") != 1 {
+			t.Errorf("%s: got %s; log %q", name, got, x.log.b.String())
+		}
+	}
+}
+
+func TestConsumerThatLeavesStopsNoGroup(t *testing.T) {
+	givesUp := onResponses(func(r *Response) {
+		ctx, leave := context.WithCancel(t.Context())
+		r.session.ctx = ctx
+		leave()
+		r.Close(ctx.Err())
+	}, bothFetches...)
+	x := newRedelivery(t, Options{Handler: givesUp})
+	for range 3 {
+		x.poll("", "g", ownID)
+	}
+	x.wantCounts("g a.own:3")
 }
