@@ -58,6 +58,17 @@ func TestPolicyOnNamesLetsOnlyChangesToNamedTopicsPass(t *testing.T) {
 	}
 }
 
+// A token's id is a new principal, which a rule for the token's owner would miss.
+func TestPolicyThatKnowsTheUserLetsNoneCreateAToken(t *testing.T) {
+	for name, o := range policiesOnNames() {
+		c := newTrial(t, newProxy(t, o))
+		c.askJSON(fastcodec.CreateDelegationToken, 3, `{}`)
+		if passes, sameForAll := len(c.seen) > 0, o.Handler == nil && o.EditsFor == nil; passes != sameForAll {
+			t.Errorf("%s: the request reaches the broker: %v", name, passes)
+		}
+	}
+}
+
 func TestOnlyGroupsThatEnableDeadLettersAreRefused(t *testing.T) {
 	const topic, copies = "errors.deadletterqueue.topic.name", "errors.deadletterqueue.copy.record.enable"
 	mask := Options{Edits: rewrite.Edits{Records: rewrite.Records{Response: masks}}}
