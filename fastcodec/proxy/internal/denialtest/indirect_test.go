@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/api/alteruserscramcredentials"
@@ -49,6 +50,29 @@ func TestDenialInResponsesStopsWritesAndDeletions(t *testing.T) {
 			t.Errorf("the hidden topic reaches the broker in %v", k.got)
 		}
 	})
+}
+
+// Kafka decides on a request when its turn comes, and a Fetch can delay that for weeks.
+func TestDenialStopsAQueuedDeletion(t *testing.T) {
+	for _, way := range []string{"expiry", "Permit", "Authorize", "RefuseNames", "Request.Refuse", "Hide"} {
+		withBroker(t, way, func(t *testing.T, k *broker) {
+			var c *client
+			if way == "expiry" {
+				c = k.proxy(withLogin(proxy.Options{}, 5000))("bob")
+			} else {
+				c = k.proxy(k.policy(way))("")
+			}
+			name, waits := []byte(topics[secretID]), fetchSecret(-1, 0)
+			waits.MaxWaitMs = 1 << 30
+			c.send(12, waits)
+			c.send(5, &deletetopics.RequestData{TopicNames: [][]byte{name}})
+			time.Sleep(6 * time.Second)
+			k.denied.Store(true)
+			if k.write(); bytes.Contains(k.bodies, name) {
+				t.Error("the topic is deleted after the denial")
+			}
+		})
+	}
 }
 
 func changeCluster(dial func(string) *client) {
