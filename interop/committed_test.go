@@ -1,4 +1,4 @@
-// The code of docs/records.md for committed records, compared with franz-go.
+// The Example of package records for committed records, compared with franz-go.
 
 package main
 

@@ -1,4 +1,4 @@
-// The code of docs/records.md at a broker. readCommitted is in committed_test.go.
+// The code of docs/records.md and its Examples at a broker. readCommitted is in committed_test.go.
 
 package main
 

@@ -11,7 +11,7 @@ import (
 )
 
 // Fetch a partition from its leader, and print the records. They include those of aborted
-// transactions; docs/records.md shows how to read only committed ones.
+// transactions; the example ReadCommitted leaves those out.
 func Example_fetch() {
 	const version = 12 // later versions have a topic's id instead of its name
 	offset := int64(101)

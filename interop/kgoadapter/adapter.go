@@ -1,4 +1,15 @@
-// Package kgoadapter sends kafkawire's requests through franz-go's client. docs/kmsg.md has its limits.
+// Package kgoadapter sends kafkawire's requests through franz-go's client.
+// Copy this file, and call Do(ctx, cl.Broker(id), &req, &resp). It allocates for each request.
+//
+// kgo treats these requests as unknown types:
+//
+//   - It doesn't route or split them, so choose the leader, coordinator or controller yourself.
+//   - It doesn't see error codes or throttle times, so it neither retries nor pauses for them.
+//   - It waits only for kgo.RequestTimeoutOverhead. Raise that for long fetches and JoinGroup.
+//   - Produce needs acks 1 or -1, and a client without kgo.NoAck.
+//   - ApiVersions and the SASL requests remain kgo's job.
+//   - It doesn't choose a protocol of transactions for them. Use kgo.MaxVersions, with the
+//     versions in docs/client.md.
 package kgoadapter
 
 import (
