@@ -332,3 +332,29 @@ func TestReplaceAfterEditRecordsAllocatesNothing(t *testing.T) {
 		t.Errorf("%d allocations", n)
 	}
 }
+
+func TestReplaceDoesNotRenameWhatIsRefused(t *testing.T) {
+	byName := func(r *Request) {
+		r.RefuseNames(func(n layout.Name) fastcodec.ErrorCode {
+			return map[string]fastcodec.ErrorCode{othersTopic: 29}[string(n.Text)]
+		})
+	}
+	byPartition := func(r *Request) { r.RefusePartition(othersTopic, 0, 29) }
+	for _, refuse := range []func(*Request){byName, byPartition} {
+		for i, want := range []struct {
+			stored string
+			err    error
+		}{{"[renamed=plain]", nil}, {"[]", errRenamed}} {
+			c := newTrial(t, newProxy(t, Options{Handler: handle(fastcodec.Produce, func(r *Request) {
+				refuse(r)
+				data := parsedProduce(r)
+				data.Topics[i].Topic = []byte("renamed")
+				r.Replace(data)
+			})}))
+			c.try(fastcodec.Produce, 12, produceToBoth(t))
+			if got := fmt.Sprint(c.storedValues()); got != want.stored || !errors.Is(c.err, want.err) {
+				t.Errorf("topic %d: the broker stores %s, and the error is %v; want %v", i, got, c.err, want)
+			}
+		}
+	}
+}
