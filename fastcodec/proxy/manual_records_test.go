@@ -74,57 +74,6 @@ func TestMaskPayroll(t *testing.T) {
 	}
 }
 
-func ownRecords() *proxy.Handler {
-	var h proxy.Handler
-	h.HandleResponse(fastcodec.Fetch, filterInbox)
-	h.HandleResponse(fastcodec.ShareFetch, filterInbox)
-	return &h
-}
-
-func filterInbox(r *proxy.Response) {
-	f := filters.Get().(*filter)
-	defer filters.Put(f)
-	f.user = r.Session().Principal().Name
-	f.share = r.Key() == fastcodec.ShareFetch
-	r.EditRecords(f.choose)
-}
-
-// A filter edits one response at a time.
-type filter struct {
-	user   string // empty if unknown
-	share  bool
-	choose rewrite.RecordsFunc
-}
-
-var filters = sync.Pool{New: func() any {
-	f := new(filter)
-	edit := f.edit // this allocates, so do it once
-	f.choose = func(t rewrite.Topic) func(records.Record, *records.Edit) {
-		if t.Name != "inbox" && !strings.HasPrefix(t.Name, "dlq.") {
-			return nil
-		}
-		return edit
-	}
-	return f
-}}
-
-func (f *filter) edit(r records.Record, e *records.Edit) {
-	if f.user != "" && string(r.Key()) == f.user {
-		return
-	}
-	if f.share {
-		blank(e) // Drop stalls share consumers; see below
-	} else {
-		e.Drop()
-	}
-}
-
-func blank(e *records.Edit) {
-	e.ReplaceKey(nil)
-	e.ReplaceValue(nil)
-	e.ReplaceHeaders(nil)
-}
-
 func TestOwnRecordsLetsNoClientChooseADeadLetterTopic(t *testing.T) {
 	config := incrementalalterconfigs.RequestConfigData{Name: []byte("errors.deadletterqueue.topic.name"), Value: []byte("dlq.mine")}
 	req := incrementalalterconfigs.RequestData{Resources: []incrementalalterconfigs.RequestResourceData{
