@@ -5,6 +5,7 @@ package proxy
 
 import (
 	"encoding/binary"
+	"sync"
 	"sync/atomic"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
@@ -13,7 +14,16 @@ import (
 // leastFetch is the MaxBytes that remains however many consumers there are.
 const leastFetch = 256 << 10
 
-// A fetchShare is a session's part of Proxy.fetching.
+// A fetchTotal is the sum of the fetchShares of a Proxy.
+type fetchTotal struct {
+	mu    sync.Mutex
+	bytes int64
+}
+
+// set sets a field of a fetchShare. The caller holds mu.
+func (t *fetchTotal) set(part *atomic.Int64, size int64) { t.bytes += size - part.Swap(size) }
+
+// A fetchShare has the sizes of a session's responses to fetches.
 type fetchShare struct {
 	expected atomic.Int64 // size of the response that the broker owes
 	arrived  atomic.Int64 // size of the response that is being read, edited or written
@@ -31,17 +41,18 @@ func (s *Session) limitFetch(e *entry, body []byte) {
 	}
 	p, f := s.proxy, &s.fetch
 	isBehind := f.latest >= f.limit/2 // also before the first response
-	p.countFetch(&f.expected, 0)
-	most := p.fetchRoom(p.fetching.Load() - f.arrived.Load())
+	p.fetching.mu.Lock()
+	defer p.fetching.mu.Unlock()
+	most := p.fetchRoom(p.fetching.bytes - f.expected.Load() - f.arrived.Load())
 	if lowerInt32(body[at+4:], most) {
 		lowerInt32(body[at:], most) // or the broker could wait for more than it may send
 		e.rule |= changedFrame
 	}
 	f.limit = max(0, int64(int32(binary.BigEndian.Uint32(body[at+4:]))))
 	if isBehind {
-		p.countFetch(&f.expected, f.limit)
+		p.fetching.set(&f.expected, f.limit)
 	} else {
-		p.countFetch(&f.expected, min(f.latest, f.limit)) // so that idle consumers leave their room to others
+		p.fetching.set(&f.expected, min(f.latest, f.limit)) // so that idle consumers leave their room to others
 	}
 }
 
@@ -60,22 +71,28 @@ func (p *Proxy) fetchRoom(others int64) int64 {
 
 // noteFetched notes the size of a response that will be held, before it waits for memory.
 func (s *Session) noteFetched(size int) {
-	f := &s.fetch
-	f.latest = int64(size)
-	s.proxy.countFetch(&f.arrived, f.latest)
-	s.proxy.countFetch(&f.expected, 0)
+	s.fetch.latest = int64(size)
+	s.replaceShare(int64(size))
 }
 
 // endFetches returns the share of a session that has ended. Any goroutine may call it.
-func (s *Session) endFetches() {
-	s.proxy.countFetch(&s.fetch.arrived, 0)
-	s.proxy.countFetch(&s.fetch.expected, 0)
+func (s *Session) endFetches() { s.replaceShare(0) }
+
+// replaceShare counts a response that has arrived in place of the expected one.
+func (s *Session) replaceShare(arrived int64) {
+	total := &s.proxy.fetching
+	total.mu.Lock()
+	defer total.mu.Unlock()
+	total.set(&s.fetch.arrived, arrived)
+	total.set(&s.fetch.expected, 0)
 }
 
-// countFetch sets a field of a fetchShare.
-func (p *Proxy) countFetch(part *atomic.Int64, size int64) {
-	if part.Load() != size {
-		p.fetching.Add(size - part.Swap(size))
+// noteWritten returns the share of a response that the client has got. It doesn't need the session's lock.
+func (s *Session) noteWritten() {
+	if total := &s.proxy.fetching; s.fetch.arrived.Load() > 0 {
+		total.mu.Lock()
+		defer total.mu.Unlock()
+		total.set(&s.fetch.arrived, 0)
 	}
 }
 
