@@ -68,9 +68,13 @@ func TestLengthsAreTheSameWithAndWithoutRoom(t *testing.T) {
 func TestTagSizeGoesBeforeThePayload(t *testing.T) {
 	for _, n := range []int{0, 127, 128, 129, 16383, 16384} {
 		payload := bytes.Repeat([]byte("abc"), n)[:n]
-		want := slices.Concat(binary.AppendUvarint([]byte(">"), uint64(n)), payload)
-		if got := SetTagSize(append([]byte(">?"), payload...), 2); !bytes.Equal(got, want) {
+		want := slices.Concat(binary.AppendUvarint([]byte{0xee}, uint64(n)), payload)
+		buf := bytes.Repeat([]byte{0xee}, len(want)+4)
+		if got := SetTagSize(append(buf[:2], payload...), 2); !bytes.Equal(got, want) {
 			t.Errorf("%d bytes: got %.20x, want %.20x", n, got, want)
+		}
+		if rest := buf[len(want):]; string(rest) != "\xee\xee\xee\xee" {
+			t.Errorf("%d bytes: the result is followed by %x", n, rest)
 		}
 	}
 }
