@@ -1046,6 +1046,47 @@ func (x *metadataAnswer) AppendTo(dst []byte, version int16) ([]byte, error) {
 	return b, nil
 }
 
+// AppendFrame is like fastcodec.AppendResponse with x as the body, but faster.
+// A local x stays on the stack.
+func (x *metadataAnswer) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]byte, error) {
+	if b := kwPutResponseHeader(dst, h, fastcodec.Metadata, 0, 9, 13); b != nil {
+		switch h.Version {
+		case 0:
+			b = append_metadataAnswer_v0(b, x)
+		case 1:
+			b = append_metadataAnswer_v1(b, x)
+		case 2:
+			b = append_metadataAnswer_v2(b, x)
+		case 3, 4:
+			b = append_metadataAnswer_v3(b, x)
+		case 5, 6:
+			b = append_metadataAnswer_v5(b, x)
+		case 7:
+			b = append_metadataAnswer_v7(b, x)
+		case 8:
+			b = append_metadataAnswer_v8(b, x)
+		case 9:
+			b = append_metadataAnswer_v9(b, x)
+		case 10:
+			b = append_metadataAnswer_v10(b, x)
+		case 11:
+			b = append_metadataAnswer_v11(b, x)
+		case 12:
+			b = append_metadataAnswer_v12(b, x)
+		case 13:
+			b = append_metadataAnswer_v13(b, x)
+		}
+		if kwPutSize(b, len(dst)) {
+			return b, nil
+		}
+	}
+	b, err := fastcodec.AppendResponse(dst, h, kwEmptyBody(fastcodec.Metadata))
+	if err == nil {
+		b, err = x.AppendTo(b, h.Version)
+	}
+	return kwEndFrame(b, len(dst), err)
+}
+
 // append_metadataAnswer_fallback writes x through the library's struct, which knows later versions and explains errors.
 func append_metadataAnswer_fallback(dst []byte, x *metadataAnswer, version int16) ([]byte, error) {
 	d := metadata.NewResponseData()
@@ -1097,7 +1138,7 @@ func fill_metadataAnswer_Topics(d *metadata.ResponseTopicData, x *metadataTopic,
 		return kwNilError("a struct")
 	}
 	d.ErrorCode = x.Code
-	d.Topic = x.Name
+	d.Topic = kwClone(x.Name)
 	kwMake(&d.Partitions, x.Partitions)
 	for i := range x.Partitions {
 		d.Partitions[i] = metadata.NewResponsePartitionData()
@@ -1441,6 +1482,91 @@ func (*produceAnswer) MessageName() string { return "ProduceResponse" }
 // it returns dst as it was, and an error that names the field. No slice in x may lie in the
 // spare capacity of dst.
 func (x *produceAnswer) AppendTo(dst []byte, version int16) ([]byte, error) {
+	switch version {
+	case 9, 10, 11, 12:
+		end := len(dst) + 168
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[168]byte)(dst[len(dst):end:end]), 0
+		v[o+0] = 2 // one element
+		o += 1
+		{
+			x := &x.Topics[0]
+			_ = x
+			{
+				s := x.Name
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			v[o+0] = 2 // one element
+			o += 1
+			{
+				x := &x.Partitions[0]
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Code))
+				binary.BigEndian.PutUint64(v[o+6:o+14], uint64(x.Offset))
+				binary.BigEndian.PutUint64(v[o+14:o+22], 0xffffffffffffffff) // LogAppendTimeMs
+				binary.BigEndian.PutUint64(v[o+22:o+30], uint64(x.Start))
+				v[o+30] = 1 // RecordErrors is empty
+				v[o+31] = 0 // ErrorMessage is null
+				v[o+32] = 0 // no tagged fields
+				o += 33
+			}
+			v[o+0] = 0 // no tagged fields
+			o += 1
+		}
+		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ThrottleTimeMs
+		v[o+4] = 0                                // no tagged fields
+		o += 5
+		b = b[:len(b)+o]
+		return b, nil
+	case 13:
+		end := len(dst) + 57
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[57]byte)(dst[len(dst):end:end]), 0
+		v[o+0] = 2 // one element
+		o += 1
+		{
+			x := &x.Topics[0]
+			_ = x
+			if len(x.Name) > 0 {
+				break
+			}
+			binary.BigEndian.PutUint64(v[o+0:o+8], 0)  // TopicID
+			binary.BigEndian.PutUint64(v[o+8:o+16], 0) // TopicID
+			v[o+16] = 2                                // one element
+			o += 17
+			{
+				x := &x.Partitions[0]
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Code))
+				binary.BigEndian.PutUint64(v[o+6:o+14], uint64(x.Offset))
+				binary.BigEndian.PutUint64(v[o+14:o+22], 0xffffffffffffffff) // LogAppendTimeMs
+				binary.BigEndian.PutUint64(v[o+22:o+30], uint64(x.Start))
+				v[o+30] = 1 // RecordErrors is empty
+				v[o+31] = 0 // ErrorMessage is null
+				v[o+32] = 0 // no tagged fields
+				o += 33
+			}
+			v[o+0] = 0 // no tagged fields
+			o += 1
+		}
+		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ThrottleTimeMs
+		v[o+4] = 0                                // no tagged fields
+		o += 5
+		b = b[:len(b)+o]
+		return b, nil
+	}
 	var b []byte // stays nil if a field can't be written
 	switch version {
 	case 0:
@@ -1462,6 +1588,128 @@ func (x *produceAnswer) AppendTo(dst []byte, version int16) ([]byte, error) {
 		return append_produceAnswer_fallback(dst, x, version)
 	}
 	return b, nil
+}
+
+// AppendFrame is like fastcodec.AppendResponse with x as the body, but faster.
+// A local x stays on the stack.
+func (x *produceAnswer) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]byte, error) {
+	switch h.Version {
+	case 9, 10, 11, 12:
+		end := len(dst) + 177
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Produce || len(h.UnknownTags) > 0 || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[177]byte)(dst[len(dst):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(h.CorrelationID))
+		v[o+8] = 0 // no tagged fields in the header
+		v[o+9] = 2 // one element
+		o += 10
+		{
+			x := &x.Topics[0]
+			_ = x
+			{
+				s := x.Name
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			v[o+0] = 2 // one element
+			o += 1
+			{
+				x := &x.Partitions[0]
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Code))
+				binary.BigEndian.PutUint64(v[o+6:o+14], uint64(x.Offset))
+				binary.BigEndian.PutUint64(v[o+14:o+22], 0xffffffffffffffff) // LogAppendTimeMs
+				binary.BigEndian.PutUint64(v[o+22:o+30], uint64(x.Start))
+				v[o+30] = 1 // RecordErrors is empty
+				v[o+31] = 0 // ErrorMessage is null
+				v[o+32] = 0 // no tagged fields
+				o += 33
+			}
+			v[o+0] = 0 // no tagged fields
+			o += 1
+		}
+		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ThrottleTimeMs
+		v[o+4] = 0                                // no tagged fields
+		o += 5
+		b = b[:len(b)+o]
+		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
+		return b, nil
+	case 13:
+		end := len(dst) + 66
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Produce || len(h.UnknownTags) > 0 || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[66]byte)(dst[len(dst):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(h.CorrelationID))
+		v[o+8] = 0 // no tagged fields in the header
+		v[o+9] = 2 // one element
+		o += 10
+		{
+			x := &x.Topics[0]
+			_ = x
+			if len(x.Name) > 0 {
+				break
+			}
+			binary.BigEndian.PutUint64(v[o+0:o+8], 0)  // TopicID
+			binary.BigEndian.PutUint64(v[o+8:o+16], 0) // TopicID
+			v[o+16] = 2                                // one element
+			o += 17
+			{
+				x := &x.Partitions[0]
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Code))
+				binary.BigEndian.PutUint64(v[o+6:o+14], uint64(x.Offset))
+				binary.BigEndian.PutUint64(v[o+14:o+22], 0xffffffffffffffff) // LogAppendTimeMs
+				binary.BigEndian.PutUint64(v[o+22:o+30], uint64(x.Start))
+				v[o+30] = 1 // RecordErrors is empty
+				v[o+31] = 0 // ErrorMessage is null
+				v[o+32] = 0 // no tagged fields
+				o += 33
+			}
+			v[o+0] = 0 // no tagged fields
+			o += 1
+		}
+		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ThrottleTimeMs
+		v[o+4] = 0                                // no tagged fields
+		o += 5
+		b = b[:len(b)+o]
+		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
+		return b, nil
+	}
+	if b := kwPutResponseHeader(dst, h, fastcodec.Produce, 0, 9, 13); b != nil {
+		switch h.Version {
+		case 0:
+			b = append_produceAnswer_v0(b, x)
+		case 1:
+			b = append_produceAnswer_v1(b, x)
+		case 2, 3, 4:
+			b = append_produceAnswer_v2(b, x)
+		case 5, 6, 7:
+			b = append_produceAnswer_v5(b, x)
+		case 8:
+			b = append_produceAnswer_v8(b, x)
+		case 9, 10, 11, 12:
+			b = append_produceAnswer_v9(b, x)
+		case 13:
+			b = append_produceAnswer_v13(b, x)
+		}
+		if kwPutSize(b, len(dst)) {
+			return b, nil
+		}
+	}
+	b, err := fastcodec.AppendResponse(dst, h, kwEmptyBody(fastcodec.Produce))
+	if err == nil {
+		b, err = x.AppendTo(b, h.Version)
+	}
+	return kwEndFrame(b, len(dst), err)
 }
 
 // append_produceAnswer_fallback writes x through the library's struct, which knows later versions and explains errors.
@@ -1493,7 +1741,7 @@ func fill_produceAnswer_Topics(d *produce.ResponseTopicData, x *topicOf[produced
 	if x == nil {
 		return kwNilError("a struct")
 	}
-	d.Topic = x.Name
+	d.Topic = kwClone(x.Name)
 	kwMake(&d.Partitions, x.Partitions)
 	for i := range x.Partitions {
 		d.Partitions[i] = produce.NewResponsePartitionData()
@@ -1526,7 +1774,7 @@ func append_fetchAnswer_Topics_Partitions_v0(b []byte, all []fetched) []byte {
 		binary.BigEndian.PutUint64(w[6:14], uint64(x.End))
 		binary.BigEndian.PutUint32(w[14:18], uint32(len(x.Records)))
 		if len(x.Records) > 0 {
-			if b = kwBytes(b, x.Records); b == nil {
+			if b = kwBytes(b, x.Records, false); b == nil {
 				return nil
 			}
 		}
@@ -1629,7 +1877,7 @@ func append_fetchAnswer_Topics_Partitions_v4(b []byte, all []fetched) []byte {
 		binary.BigEndian.PutUint32(w[22:26], 0) // AbortedTransactions is empty
 		binary.BigEndian.PutUint32(w[26:30], uint32(len(x.Records)))
 		if len(x.Records) > 0 {
-			if b = kwBytes(b, x.Records); b == nil {
+			if b = kwBytes(b, x.Records, false); b == nil {
 				return nil
 			}
 		}
@@ -1701,7 +1949,7 @@ func append_fetchAnswer_Topics_Partitions_v5(b []byte, all []fetched) []byte {
 		binary.BigEndian.PutUint32(w[30:34], 0) // AbortedTransactions is empty
 		binary.BigEndian.PutUint32(w[34:38], uint32(len(x.Records)))
 		if len(x.Records) > 0 {
-			if b = kwBytes(b, x.Records); b == nil {
+			if b = kwBytes(b, x.Records, false); b == nil {
 				return nil
 			}
 		}
@@ -1792,7 +2040,7 @@ func append_fetchAnswer_Topics_Partitions_v11(b []byte, all []fetched) []byte {
 		binary.BigEndian.PutUint32(w[34:38], 0xffffffff) // PreferredReadReplica
 		binary.BigEndian.PutUint32(w[38:42], uint32(len(x.Records)))
 		if len(x.Records) > 0 {
-			if b = kwBytes(b, x.Records); b == nil {
+			if b = kwBytes(b, x.Records, false); b == nil {
 				return nil
 			}
 		}
@@ -1849,9 +2097,8 @@ func append_fetchAnswer_Topics_Partitions_v12(b []byte, all []fetched) []byte {
 		w[30] = 1                                        // AbortedTransactions is empty
 		binary.BigEndian.PutUint32(w[31:35], 0xffffffff) // PreferredReadReplica
 		w[35] = byte(len(x.Records) + 1)
-		b = kwWiden(b, len(x.Records))
 		if len(x.Records) > 0 {
-			if b = kwBytes(b, x.Records); b == nil {
+			if b = kwBytes(b, x.Records, true); b == nil {
 				return nil
 			}
 		}
@@ -1950,6 +2197,101 @@ func (*fetchAnswer) MessageName() string { return "FetchResponse" }
 // it returns dst as it was, and an error that names the field. No slice in x may lie in the
 // spare capacity of dst.
 func (x *fetchAnswer) AppendTo(dst []byte, version int16) ([]byte, error) {
+	switch version {
+	case 12:
+		end := len(dst) + 176
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[176]byte)(dst[len(dst):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Code))
+		binary.BigEndian.PutUint32(v[o+6:o+10], 0) // SessionID
+		v[o+10] = 2                                // one element
+		o += 11
+		{
+			x := &x.Topics[0]
+			_ = x
+			{
+				s := x.Name
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			v[o+0] = 2 // one element
+			o += 1
+			{
+				x := &x.Partitions[0]
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Code))
+				binary.BigEndian.PutUint64(v[o+6:o+14], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+14:o+22], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+22:o+30], uint64(x.Start))
+				v[o+30] = 1                                          // AbortedTransactions is empty
+				binary.BigEndian.PutUint32(v[o+31:o+35], 0xffffffff) // PreferredReadReplica
+				o += 35
+				if len(x.Records) > 16382 {
+					break
+				}
+				o += kwPutLength((*[2]byte)(v[o:]), len(x.Records))
+				b = b[:len(b)+o]
+				b = append(b, x.Records...)
+				b = append(b, 0) // no tagged fields
+			}
+			b = append(b, 0) // no tagged fields
+		}
+		b = append(b, 0) // no tagged fields
+		return b, nil
+	case 13, 14, 15, 16, 17, 18:
+		end := len(dst) + 65
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[65]byte)(dst[len(dst):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Code))
+		binary.BigEndian.PutUint32(v[o+6:o+10], 0) // SessionID
+		v[o+10] = 2                                // one element
+		o += 11
+		{
+			x := &x.Topics[0]
+			_ = x
+			if len(x.Name) > 0 {
+				break
+			}
+			binary.BigEndian.PutUint64(v[o+0:o+8], 0)  // TopicID
+			binary.BigEndian.PutUint64(v[o+8:o+16], 0) // TopicID
+			v[o+16] = 2                                // one element
+			o += 17
+			{
+				x := &x.Partitions[0]
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Code))
+				binary.BigEndian.PutUint64(v[o+6:o+14], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+14:o+22], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+22:o+30], uint64(x.Start))
+				v[o+30] = 1                                          // AbortedTransactions is empty
+				binary.BigEndian.PutUint32(v[o+31:o+35], 0xffffffff) // PreferredReadReplica
+				o += 35
+				if len(x.Records) > 16382 {
+					break
+				}
+				o += kwPutLength((*[2]byte)(v[o:]), len(x.Records))
+				b = b[:len(b)+o]
+				b = append(b, x.Records...)
+				b = append(b, 0) // no tagged fields
+			}
+			b = append(b, 0) // no tagged fields
+		}
+		b = append(b, 0) // no tagged fields
+		return b, nil
+	}
 	var b []byte // stays nil if a field can't be written
 	switch version {
 	case 0:
@@ -1973,6 +2315,140 @@ func (x *fetchAnswer) AppendTo(dst []byte, version int16) ([]byte, error) {
 		return append_fetchAnswer_fallback(dst, x, version)
 	}
 	return b, nil
+}
+
+// AppendFrame is like fastcodec.AppendResponse with x as the body, but faster.
+// A local x stays on the stack.
+func (x *fetchAnswer) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]byte, error) {
+	switch h.Version {
+	case 12:
+		end := len(dst) + 185
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Fetch || len(h.UnknownTags) > 0 || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[185]byte)(dst[len(dst):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(h.CorrelationID))
+		v[o+8] = 0                                 // no tagged fields in the header
+		binary.BigEndian.PutUint32(v[o+9:o+13], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint16(v[o+13:o+15], uint16(x.Code))
+		binary.BigEndian.PutUint32(v[o+15:o+19], 0) // SessionID
+		v[o+19] = 2                                 // one element
+		o += 20
+		{
+			x := &x.Topics[0]
+			_ = x
+			{
+				s := x.Name
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			v[o+0] = 2 // one element
+			o += 1
+			{
+				x := &x.Partitions[0]
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Code))
+				binary.BigEndian.PutUint64(v[o+6:o+14], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+14:o+22], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+22:o+30], uint64(x.Start))
+				v[o+30] = 1                                          // AbortedTransactions is empty
+				binary.BigEndian.PutUint32(v[o+31:o+35], 0xffffffff) // PreferredReadReplica
+				o += 35
+				if len(x.Records) > 16382 {
+					break
+				}
+				o += kwPutLength((*[2]byte)(v[o:]), len(x.Records))
+				b = b[:len(b)+o]
+				b = append(b, x.Records...)
+				b = append(b, 0) // no tagged fields
+			}
+			b = append(b, 0) // no tagged fields
+		}
+		b = append(b, 0) // no tagged fields
+		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
+		return b, nil
+	case 13, 14, 15, 16, 17, 18:
+		end := len(dst) + 74
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Fetch || len(h.UnknownTags) > 0 || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[74]byte)(dst[len(dst):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(h.CorrelationID))
+		v[o+8] = 0                                 // no tagged fields in the header
+		binary.BigEndian.PutUint32(v[o+9:o+13], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint16(v[o+13:o+15], uint16(x.Code))
+		binary.BigEndian.PutUint32(v[o+15:o+19], 0) // SessionID
+		v[o+19] = 2                                 // one element
+		o += 20
+		{
+			x := &x.Topics[0]
+			_ = x
+			if len(x.Name) > 0 {
+				break
+			}
+			binary.BigEndian.PutUint64(v[o+0:o+8], 0)  // TopicID
+			binary.BigEndian.PutUint64(v[o+8:o+16], 0) // TopicID
+			v[o+16] = 2                                // one element
+			o += 17
+			{
+				x := &x.Partitions[0]
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Code))
+				binary.BigEndian.PutUint64(v[o+6:o+14], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+14:o+22], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+22:o+30], uint64(x.Start))
+				v[o+30] = 1                                          // AbortedTransactions is empty
+				binary.BigEndian.PutUint32(v[o+31:o+35], 0xffffffff) // PreferredReadReplica
+				o += 35
+				if len(x.Records) > 16382 {
+					break
+				}
+				o += kwPutLength((*[2]byte)(v[o:]), len(x.Records))
+				b = b[:len(b)+o]
+				b = append(b, x.Records...)
+				b = append(b, 0) // no tagged fields
+			}
+			b = append(b, 0) // no tagged fields
+		}
+		b = append(b, 0) // no tagged fields
+		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
+		return b, nil
+	}
+	if b := kwPutResponseHeader(dst, h, fastcodec.Fetch, 0, 12, 18); b != nil {
+		switch h.Version {
+		case 0:
+			b = append_fetchAnswer_v0(b, x)
+		case 1, 2, 3:
+			b = append_fetchAnswer_v1(b, x)
+		case 4:
+			b = append_fetchAnswer_v4(b, x)
+		case 5, 6:
+			b = append_fetchAnswer_v5(b, x)
+		case 7, 8, 9, 10:
+			b = append_fetchAnswer_v7(b, x)
+		case 11:
+			b = append_fetchAnswer_v11(b, x)
+		case 12:
+			b = append_fetchAnswer_v12(b, x)
+		case 13, 14, 15, 16, 17, 18:
+			b = append_fetchAnswer_v13(b, x)
+		}
+		if kwPutSize(b, len(dst)) {
+			return b, nil
+		}
+	}
+	b, err := fastcodec.AppendResponse(dst, h, kwEmptyBody(fastcodec.Fetch))
+	if err == nil {
+		b, err = x.AppendTo(b, h.Version)
+	}
+	return kwEndFrame(b, len(dst), err)
 }
 
 // append_fetchAnswer_fallback writes x through the library's struct, which knows later versions and explains errors.
@@ -2005,7 +2481,7 @@ func fill_fetchAnswer_Topics(d *fetch.ResponseTopicData, x *topicOf[fetched], ve
 	if x == nil {
 		return kwNilError("a struct")
 	}
-	d.Topic = x.Name
+	d.Topic = kwClone(x.Name)
 	kwMake(&d.Partitions, x.Partitions)
 	for i := range x.Partitions {
 		d.Partitions[i] = fetch.NewResponsePartitionData()
@@ -2202,6 +2678,158 @@ func (*listAnswer) MessageName() string { return "ListGroupsResponse" }
 // it returns dst as it was, and an error that names the field. No slice in x may lie in the
 // spare capacity of dst.
 func (x *listAnswer) AppendTo(dst []byte, version int16) ([]byte, error) {
+	switch version {
+	case 3:
+		end := len(dst) + 263
+		if x == nil || len(x.Groups) != 1 || x.Groups[0] == nil || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[263]byte)(dst[len(dst):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Code))
+		v[o+6] = 2 // one element
+		o += 7
+		{
+			x := x.Groups[0]
+			_ = x
+			{
+				s := []byte(x.ID)
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			{
+				s := []byte(x.ProtocolType)
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			v[o+0] = 0 // no tagged fields
+			o += 1
+		}
+		v[o+0] = 0 // no tagged fields
+		o += 1
+		b = b[:len(b)+o]
+		return b, nil
+	case 4:
+		end := len(dst) + 390
+		if x == nil || len(x.Groups) != 1 || x.Groups[0] == nil || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[390]byte)(dst[len(dst):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Code))
+		v[o+6] = 2 // one element
+		o += 7
+		{
+			x := x.Groups[0]
+			_ = x
+			{
+				s := []byte(x.ID)
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			{
+				s := []byte(x.ProtocolType)
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			{
+				s := []byte(x.State)
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			v[o+0] = 0 // no tagged fields
+			o += 1
+		}
+		v[o+0] = 0 // no tagged fields
+		o += 1
+		b = b[:len(b)+o]
+		return b, nil
+	case 5:
+		end := len(dst) + 517
+		if x == nil || len(x.Groups) != 1 || x.Groups[0] == nil || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[517]byte)(dst[len(dst):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Code))
+		v[o+6] = 2 // one element
+		o += 7
+		{
+			x := x.Groups[0]
+			_ = x
+			{
+				s := []byte(x.ID)
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			{
+				s := []byte(x.ProtocolType)
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			{
+				s := []byte(x.State)
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			{
+				s := []byte(x.Type)
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			v[o+0] = 0 // no tagged fields
+			o += 1
+		}
+		v[o+0] = 0 // no tagged fields
+		o += 1
+		b = b[:len(b)+o]
+		return b, nil
+	}
 	var b []byte // stays nil if a field can't be written
 	switch version {
 	case 0:
@@ -2219,6 +2847,194 @@ func (x *listAnswer) AppendTo(dst []byte, version int16) ([]byte, error) {
 		return append_listAnswer_fallback(dst, x, version)
 	}
 	return b, nil
+}
+
+// AppendFrame is like fastcodec.AppendResponse with x as the body, but faster.
+// A local x stays on the stack.
+func (x *listAnswer) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]byte, error) {
+	switch h.Version {
+	case 3:
+		end := len(dst) + 272
+		if x == nil || len(x.Groups) != 1 || x.Groups[0] == nil || h.Key != fastcodec.ListGroups || len(h.UnknownTags) > 0 || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[272]byte)(dst[len(dst):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(h.CorrelationID))
+		v[o+8] = 0                                 // no tagged fields in the header
+		binary.BigEndian.PutUint32(v[o+9:o+13], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint16(v[o+13:o+15], uint16(x.Code))
+		v[o+15] = 2 // one element
+		o += 16
+		{
+			x := x.Groups[0]
+			_ = x
+			{
+				s := []byte(x.ID)
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			{
+				s := []byte(x.ProtocolType)
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			v[o+0] = 0 // no tagged fields
+			o += 1
+		}
+		v[o+0] = 0 // no tagged fields
+		o += 1
+		b = b[:len(b)+o]
+		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
+		return b, nil
+	case 4:
+		end := len(dst) + 399
+		if x == nil || len(x.Groups) != 1 || x.Groups[0] == nil || h.Key != fastcodec.ListGroups || len(h.UnknownTags) > 0 || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[399]byte)(dst[len(dst):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(h.CorrelationID))
+		v[o+8] = 0                                 // no tagged fields in the header
+		binary.BigEndian.PutUint32(v[o+9:o+13], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint16(v[o+13:o+15], uint16(x.Code))
+		v[o+15] = 2 // one element
+		o += 16
+		{
+			x := x.Groups[0]
+			_ = x
+			{
+				s := []byte(x.ID)
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			{
+				s := []byte(x.ProtocolType)
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			{
+				s := []byte(x.State)
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			v[o+0] = 0 // no tagged fields
+			o += 1
+		}
+		v[o+0] = 0 // no tagged fields
+		o += 1
+		b = b[:len(b)+o]
+		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
+		return b, nil
+	case 5:
+		end := len(dst) + 526
+		if x == nil || len(x.Groups) != 1 || x.Groups[0] == nil || h.Key != fastcodec.ListGroups || len(h.UnknownTags) > 0 || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[526]byte)(dst[len(dst):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(h.CorrelationID))
+		v[o+8] = 0                                 // no tagged fields in the header
+		binary.BigEndian.PutUint32(v[o+9:o+13], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint16(v[o+13:o+15], uint16(x.Code))
+		v[o+15] = 2 // one element
+		o += 16
+		{
+			x := x.Groups[0]
+			_ = x
+			{
+				s := []byte(x.ID)
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			{
+				s := []byte(x.ProtocolType)
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			{
+				s := []byte(x.State)
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			{
+				s := []byte(x.Type)
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			v[o+0] = 0 // no tagged fields
+			o += 1
+		}
+		v[o+0] = 0 // no tagged fields
+		o += 1
+		b = b[:len(b)+o]
+		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
+		return b, nil
+	}
+	if b := kwPutResponseHeader(dst, h, fastcodec.ListGroups, 0, 3, 5); b != nil {
+		switch h.Version {
+		case 0:
+			b = append_listAnswer_v0(b, x)
+		case 1, 2:
+			b = append_listAnswer_v1(b, x)
+		case 3:
+			b = append_listAnswer_v3(b, x)
+		case 4:
+			b = append_listAnswer_v4(b, x)
+		case 5:
+			b = append_listAnswer_v5(b, x)
+		}
+		if kwPutSize(b, len(dst)) {
+			return b, nil
+		}
+	}
+	b, err := fastcodec.AppendResponse(dst, h, kwEmptyBody(fastcodec.ListGroups))
+	if err == nil {
+		b, err = x.AppendTo(b, h.Version)
+	}
+	return kwEndFrame(b, len(dst), err)
 }
 
 // append_listAnswer_fallback writes x through the library's struct, which knows later versions and explains errors.
@@ -2301,6 +3117,20 @@ func (*heartbeatAnswer) MessageName() string { return "HeartbeatResponse" }
 // it returns dst as it was, and an error that names the field. No slice in x may lie in the
 // spare capacity of dst.
 func (x *heartbeatAnswer) AppendTo(dst []byte, version int16) ([]byte, error) {
+	switch version {
+	case 4:
+		end := len(dst) + 7
+		if x == nil || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[7]byte)(dst[len(dst):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Code))
+		v[o+6] = 0 // no tagged fields
+		o += 7
+		b = b[:len(b)+o]
+		return b, nil
+	}
 	var b []byte // stays nil if a field can't be written
 	switch version {
 	case 0:
@@ -2314,6 +3144,46 @@ func (x *heartbeatAnswer) AppendTo(dst []byte, version int16) ([]byte, error) {
 		return append_heartbeatAnswer_fallback(dst, x, version)
 	}
 	return b, nil
+}
+
+// AppendFrame is like fastcodec.AppendResponse with x as the body, but faster.
+// A local x stays on the stack.
+func (x *heartbeatAnswer) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]byte, error) {
+	switch h.Version {
+	case 4:
+		end := len(dst) + 16
+		if x == nil || h.Key != fastcodec.Heartbeat || len(h.UnknownTags) > 0 || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[16]byte)(dst[len(dst):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(h.CorrelationID))
+		v[o+8] = 0                                 // no tagged fields in the header
+		binary.BigEndian.PutUint32(v[o+9:o+13], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint16(v[o+13:o+15], uint16(x.Code))
+		v[o+15] = 0 // no tagged fields
+		o += 16
+		b = b[:len(b)+o]
+		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
+		return b, nil
+	}
+	if b := kwPutResponseHeader(dst, h, fastcodec.Heartbeat, 0, 4, 4); b != nil {
+		switch h.Version {
+		case 0:
+			b = append_heartbeatAnswer_v0(b, x)
+		case 1, 2, 3:
+			b = append_heartbeatAnswer_v1(b, x)
+		case 4:
+			b = append_heartbeatAnswer_v4(b, x)
+		}
+		if kwPutSize(b, len(dst)) {
+			return b, nil
+		}
+	}
+	b, err := fastcodec.AppendResponse(dst, h, kwEmptyBody(fastcodec.Heartbeat))
+	if err == nil {
+		b, err = x.AppendTo(b, h.Version)
+	}
+	return kwEndFrame(b, len(dst), err)
 }
 
 // append_heartbeatAnswer_fallback writes x through the library's struct, which knows later versions and explains errors.
@@ -2390,8 +3260,51 @@ func kwString(b, s []byte, compact bool) []byte {
 	})
 }
 
+// kwPut copies s, which must fit, to d. It is for headers and small messages, and takes all strings
+// whose compact length has one byte. In kwString, it would add a tenth to the instructions for a list.
+func kwPut(d *[126]byte, s []byte) {
+	kwInlineAgain(func() {
+		switch n := len(s); {
+		case n > 16:
+			*(*[16]byte)(d[:]) = [16]byte(s)
+			if n > 32 {
+				*(*[16]byte)(d[16:]) = [16]byte(s[16:])
+				if n > 64 {
+					*(*[16]byte)(d[32:]) = [16]byte(s[32:])
+					*(*[16]byte)(d[48:]) = [16]byte(s[48:])
+					*(*[16]byte)(d[n-64 : n]) = [16]byte(s[n-64:])
+					*(*[16]byte)(d[n-48 : n]) = [16]byte(s[n-48:])
+				}
+				*(*[16]byte)(d[n-32 : n]) = [16]byte(s[n-32:])
+			}
+			*(*[16]byte)(d[n-16 : n]) = [16]byte(s[n-16:])
+		case n > 8:
+			*(*[8]byte)(d[:]) = [8]byte(s)
+			*(*[8]byte)(d[n-8 : n]) = [8]byte(s[n-8:])
+		case n >= 4:
+			*(*[4]byte)(d[:]) = [4]byte(s)
+			*(*[4]byte)(d[n-4 : n]) = [4]byte(s[n-4:])
+		case n > 0:
+			d[0], d[n/2], d[n-1] = s[0], s[n/2], s[n-1]
+		}
+	})
+}
+
 // kwInline lets its caller be inlined: the compiler has a larger budget for a function literal.
 func kwInline(f func() []byte) []byte { return f() }
+
+// kwInlineAgain is like kwInline. The compiler doesn't inline a function into itself.
+func kwInlineAgain(f func()) { f() }
+
+// kwPutLength stores the compact form of a length below 16,383, and returns its size.
+func kwPutLength(d *[2]byte, n int) int {
+	if n++; n < 128 {
+		d[0] = byte(n)
+		return 1
+	}
+	d[0], d[1] = byte(n)|0x80, byte(n>>7)
+	return 2
+}
 
 //go:noinline
 func kwAnyString(b, s []byte, compact bool) []byte {
@@ -2406,12 +3319,22 @@ func kwAnyString(b, s []byte, compact bool) []byte {
 	return append(b, s...)
 }
 
-// kwBytes appends s, or returns nil if no frame could hold the result.
-func kwBytes(b, s []byte) []byte {
-	if len(s) > math.MaxInt32-len(b) {
-		return nil
-	}
-	return append(b, s...)
+// kwBytes appends s, or returns nil if no frame could hold the result. If compact is set, it first
+// does what kwWiden does, but without a call for the two bytes that most batches need.
+func kwBytes(b, s []byte, compact bool) []byte {
+	return kwInline(func() []byte {
+		switch n := len(s); {
+		case n > math.MaxInt32-len(b):
+			return nil
+		case !compact || n < 127:
+		case n < 16383:
+			b[len(b)-1] |= 0x80
+			b = append(b, byte((n+1)>>7))
+		default:
+			b = kwCompactLength(b[:len(b)-1], n)
+		}
+		return append(b, s...)
+	})
 }
 
 // kwSetSize writes the size of the tagged field b[start:] before it, where one byte is reserved.
@@ -2424,6 +3347,80 @@ func kwSetSize(b []byte, start int) []byte {
 	}
 	binary.PutUvarint(b[start-1:], uint64(size))
 	return b
+}
+
+// kwPutRequestHeader appends a gap for the size of a frame, and h. It returns nil if h is unusual,
+// or if b has little room. The usual versions are first to last, with a tag section from tagged on.
+func kwPutRequestHeader(b []byte, h *fastcodec.RequestHeaderData, key fastcodec.APIKey, first, tagged, last int16) []byte {
+	return kwInline(func() []byte {
+		version, id, end := h.Version, h.ClientID, len(b)+141
+		if h.Key != key || version < first || version > last || kwTagged(h) || len(id) > 126 || uint(end) > uint(cap(b)) {
+			return nil
+		}
+		w := (*[141]byte)(b[len(b):end:end])
+		binary.BigEndian.PutUint16(w[4:], uint16(key))
+		binary.BigEndian.PutUint16(w[6:], uint16(version))
+		binary.BigEndian.PutUint32(w[8:], uint32(h.CorrelationID))
+		binary.BigEndian.PutUint16(w[12:], uint16(len(id)-kwBit(id == nil)))
+		kwPut((*[126]byte)(w[14:]), id)
+		n := 14 + len(id)
+		if version >= tagged {
+			w[n] = 0
+			n++
+		}
+		return b[:len(b)+n]
+	})
+}
+
+// kwPutResponseHeader is like kwPutRequestHeader for a response.
+func kwPutResponseHeader(b []byte, h *fastcodec.ResponseHeaderData, key fastcodec.APIKey, first, tagged, last int16) []byte {
+	return kwInline(func() []byte {
+		version, end := h.Version, len(b)+9
+		if h.Key != key || version < first || version > last || len(h.UnknownTags) > 0 || uint(end) > uint(cap(b)) {
+			return nil
+		}
+		w := (*[9]byte)(b[len(b):end:end])
+		binary.BigEndian.PutUint32(w[4:], uint32(h.CorrelationID))
+		if version >= tagged {
+			w[8] = 0
+		} else {
+			end--
+		}
+		return b[:end]
+	})
+}
+
+// kwTagged reports whether h has a tagged field to write.
+func kwTagged(h *fastcodec.RequestHeaderData) bool {
+	return uint64(len(h.UnknownTags))|h.ClientInstanceID.Hi|h.ClientInstanceID.Lo != 0
+}
+
+// A kwEmptyBody stands for a body of an API, so that the library can write or refuse any header.
+// The body itself would escape to the heap.
+type kwEmptyBody fastcodec.APIKey
+
+func (b kwEmptyBody) APIKey() fastcodec.APIKey                     { return fastcodec.APIKey(b) }
+func (b kwEmptyBody) AppendTo(dst []byte, _ int16) ([]byte, error) { return dst, nil }
+
+// kwPutSize sets the size of the frame b[start:]. It reports false if b is nil, or the frame is too large.
+func kwPutSize(b []byte, start int) bool {
+	size := len(b) - start - 4
+	if uint(size) > math.MaxInt32 {
+		return false
+	}
+	binary.BigEndian.PutUint32(b[start:start+4], uint32(size))
+	return true
+}
+
+// kwEndFrame sets the size of the frame b[start:], or removes the frame after an error.
+func kwEndFrame(b []byte, start int, err error) ([]byte, error) {
+	if err == nil && !kwPutSize(b, start) {
+		_, err = fastcodec.AppendFrame(nil, b[start+4:]) // words the error, and copies nothing
+	}
+	if err != nil {
+		return b[:start], err
+	}
+	return b, nil
 }
 
 func kwBit(b bool) int {
@@ -2446,6 +3443,14 @@ func kwNullable[S ~string](s *S) []byte {
 		return nil
 	}
 	return []byte(*s)
+}
+
+// kwClone copies s. If the library's struct referred to s, everything beside s would escape to the heap.
+func kwClone(s []byte) []byte {
+	if s == nil {
+		return nil
+	}
+	return append([]byte{}, s...)
 }
 
 func kwNotNull(s []byte) []byte {

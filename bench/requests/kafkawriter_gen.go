@@ -163,6 +163,45 @@ func (*quorumRequest) MessageName() string { return "DescribeQuorumRequest" }
 // it returns dst as it was, and an error that names the field. No slice in x may lie in the
 // spare capacity of dst.
 func (x *quorumRequest) AppendTo(dst []byte, version int16) ([]byte, error) {
+	switch version {
+	case 0, 1, 2:
+		end := len(dst) + 136
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[136]byte)(dst[len(dst):end:end]), 0
+		v[o+0] = 2 // one element
+		o += 1
+		{
+			x := &x.Topics[0]
+			_ = x
+			{
+				s := []byte(x.Name)
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			v[o+0] = 2 // one element
+			o += 1
+			{
+				x := &x.Partitions[0]
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
+				v[o+4] = 0 // no tagged fields
+				o += 5
+			}
+			v[o+0] = 0 // no tagged fields
+			o += 1
+		}
+		v[o+0] = 0 // no tagged fields
+		o += 1
+		b = b[:len(b)+o]
+		return b, nil
+	}
 	var b []byte // stays nil if a field can't be written
 	switch version {
 	case 0, 1, 2:
@@ -172,6 +211,79 @@ func (x *quorumRequest) AppendTo(dst []byte, version int16) ([]byte, error) {
 		return append_quorumRequest_fallback(dst, x, version)
 	}
 	return b, nil
+}
+
+// AppendFrame is like fastcodec.AppendRequest with x as the body, but faster.
+// A local x stays on the stack.
+func (x *quorumRequest) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte, error) {
+	switch h.Version {
+	case 0, 1, 2:
+		end := len(dst) + 277
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.DescribeQuorum || kwTagged(h) || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[277]byte)(dst[len(dst):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:o+8], 55<<16|uint32(h.Version))
+		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(h.CorrelationID))
+		o += 12
+		{
+			s := h.ClientID
+			if len(s) > 126 {
+				break
+			}
+			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)-kwBit(s == nil)))
+			o += 2
+			kwPut((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		v[o+0] = 0 // no tagged fields in the header
+		v[o+1] = 2 // one element
+		o += 2
+		{
+			x := &x.Topics[0]
+			_ = x
+			{
+				s := []byte(x.Name)
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			v[o+0] = 2 // one element
+			o += 1
+			{
+				x := &x.Partitions[0]
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
+				v[o+4] = 0 // no tagged fields
+				o += 5
+			}
+			v[o+0] = 0 // no tagged fields
+			o += 1
+		}
+		v[o+0] = 0 // no tagged fields
+		o += 1
+		b = b[:len(b)+o]
+		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
+		return b, nil
+	}
+	if b := kwPutRequestHeader(dst, h, fastcodec.DescribeQuorum, 0, 0, 2); b != nil {
+		switch h.Version {
+		case 0, 1, 2:
+			b = append_quorumRequest_v0(b, x)
+		}
+		if kwPutSize(b, len(dst)) {
+			return b, nil
+		}
+	}
+	b, err := fastcodec.AppendRequest(dst, h, kwEmptyBody(fastcodec.DescribeQuorum))
+	if err == nil {
+		b, err = x.AppendTo(b, h.Version)
+	}
+	return kwEndFrame(b, len(dst), err)
 }
 
 // append_quorumRequest_fallback writes x through the library's struct, which knows later versions and explains errors.
@@ -236,7 +348,7 @@ func append_produceRequest_Topics_Partitions_v0(b []byte, all []batch) []byte {
 			b, w = kwExtend(b, 4)
 			binary.BigEndian.PutUint32(w[0:4], uint32(len(x.Records)))
 			if len(x.Records) > 0 {
-				if b = kwBytes(b, x.Records); b == nil {
+				if b = kwBytes(b, x.Records, false); b == nil {
 					return nil
 				}
 			}
@@ -311,9 +423,8 @@ func append_produceRequest_Topics_Partitions_v9(b []byte, all []batch) []byte {
 			b = append(b, 0) // Records is null
 		} else {
 			b = append(b, byte(len(x.Records)+1))
-			b = kwWiden(b, len(x.Records))
 			if len(x.Records) > 0 {
-				if b = kwBytes(b, x.Records); b == nil {
+				if b = kwBytes(b, x.Records, true); b == nil {
 					return nil
 				}
 			}
@@ -415,6 +526,97 @@ func (*produceRequest) MessageName() string { return "ProduceRequest" }
 // it returns dst as it was, and an error that names the field. No slice in x may lie in the
 // spare capacity of dst.
 func (x *produceRequest) AppendTo(dst []byte, version int16) ([]byte, error) {
+	switch version {
+	case 9, 10, 11, 12:
+		end := len(dst) + 142
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[142]byte)(dst[len(dst):end:end]), 0
+		v[o+0] = 0 // TransactionalID is null
+		binary.BigEndian.PutUint16(v[o+1:o+3], uint16(x.Acks))
+		binary.BigEndian.PutUint32(v[o+3:o+7], uint32(x.TimeoutMs))
+		v[o+7] = 2 // one element
+		o += 8
+		{
+			x := &x.Topics[0]
+			_ = x
+			if !(len(x.Name) > 0) && x.ID != [16]byte{} {
+				break
+			}
+			{
+				s := []byte(x.Name)
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			v[o+0] = 2 // one element
+			o += 1
+			{
+				x := &x.Partitions[0]
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.Partition))
+				o += 4
+				if len(x.Records) > 16382 {
+					break
+				}
+				if x.Records == nil {
+					break
+				}
+				o += kwPutLength((*[2]byte)(v[o:]), len(x.Records))
+				b = b[:len(b)+o]
+				b = append(b, x.Records...)
+				b = append(b, 0) // no tagged fields
+			}
+			b = append(b, 0) // no tagged fields
+		}
+		b = append(b, 0) // no tagged fields
+		return b, nil
+	case 13:
+		end := len(dst) + 31
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[31]byte)(dst[len(dst):end:end]), 0
+		v[o+0] = 0 // TransactionalID is null
+		binary.BigEndian.PutUint16(v[o+1:o+3], uint16(x.Acks))
+		binary.BigEndian.PutUint32(v[o+3:o+7], uint32(x.TimeoutMs))
+		v[o+7] = 2 // one element
+		o += 8
+		{
+			x := &x.Topics[0]
+			_ = x
+			if !(x.ID != [16]byte{}) && len(x.Name) > 0 {
+				break
+			}
+			*(*[16]byte)(v[o+0 : o+16]) = x.ID
+			v[o+16] = 2 // one element
+			o += 17
+			{
+				x := &x.Partitions[0]
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.Partition))
+				o += 4
+				if len(x.Records) > 16382 {
+					break
+				}
+				if x.Records == nil {
+					break
+				}
+				o += kwPutLength((*[2]byte)(v[o:]), len(x.Records))
+				b = b[:len(b)+o]
+				b = append(b, x.Records...)
+				b = append(b, 0) // no tagged fields
+			}
+			b = append(b, 0) // no tagged fields
+		}
+		b = append(b, 0) // no tagged fields
+		return b, nil
+	}
 	var b []byte // stays nil if a field can't be written
 	switch version {
 	case 0, 1, 2:
@@ -430,6 +632,152 @@ func (x *produceRequest) AppendTo(dst []byte, version int16) ([]byte, error) {
 		return append_produceRequest_fallback(dst, x, version)
 	}
 	return b, nil
+}
+
+// AppendFrame is like fastcodec.AppendRequest with x as the body, but faster.
+// A local x stays on the stack.
+func (x *produceRequest) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte, error) {
+	switch h.Version {
+	case 9, 10, 11, 12:
+		end := len(dst) + 283
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Produce || kwTagged(h) || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[283]byte)(dst[len(dst):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:o+8], 0<<16|uint32(h.Version))
+		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(h.CorrelationID))
+		o += 12
+		{
+			s := h.ClientID
+			if len(s) > 126 {
+				break
+			}
+			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)-kwBit(s == nil)))
+			o += 2
+			kwPut((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		v[o+0] = 0 // no tagged fields in the header
+		v[o+1] = 0 // TransactionalID is null
+		binary.BigEndian.PutUint16(v[o+2:o+4], uint16(x.Acks))
+		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(x.TimeoutMs))
+		v[o+8] = 2 // one element
+		o += 9
+		{
+			x := &x.Topics[0]
+			_ = x
+			if !(len(x.Name) > 0) && x.ID != [16]byte{} {
+				break
+			}
+			{
+				s := []byte(x.Name)
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			v[o+0] = 2 // one element
+			o += 1
+			{
+				x := &x.Partitions[0]
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.Partition))
+				o += 4
+				if len(x.Records) > 16382 {
+					break
+				}
+				if x.Records == nil {
+					break
+				}
+				o += kwPutLength((*[2]byte)(v[o:]), len(x.Records))
+				b = b[:len(b)+o]
+				b = append(b, x.Records...)
+				b = append(b, 0) // no tagged fields
+			}
+			b = append(b, 0) // no tagged fields
+		}
+		b = append(b, 0) // no tagged fields
+		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
+		return b, nil
+	case 13:
+		end := len(dst) + 172
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Produce || kwTagged(h) || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[172]byte)(dst[len(dst):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:o+8], 0<<16|uint32(h.Version))
+		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(h.CorrelationID))
+		o += 12
+		{
+			s := h.ClientID
+			if len(s) > 126 {
+				break
+			}
+			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)-kwBit(s == nil)))
+			o += 2
+			kwPut((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		v[o+0] = 0 // no tagged fields in the header
+		v[o+1] = 0 // TransactionalID is null
+		binary.BigEndian.PutUint16(v[o+2:o+4], uint16(x.Acks))
+		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(x.TimeoutMs))
+		v[o+8] = 2 // one element
+		o += 9
+		{
+			x := &x.Topics[0]
+			_ = x
+			if !(x.ID != [16]byte{}) && len(x.Name) > 0 {
+				break
+			}
+			*(*[16]byte)(v[o+0 : o+16]) = x.ID
+			v[o+16] = 2 // one element
+			o += 17
+			{
+				x := &x.Partitions[0]
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.Partition))
+				o += 4
+				if len(x.Records) > 16382 {
+					break
+				}
+				if x.Records == nil {
+					break
+				}
+				o += kwPutLength((*[2]byte)(v[o:]), len(x.Records))
+				b = b[:len(b)+o]
+				b = append(b, x.Records...)
+				b = append(b, 0) // no tagged fields
+			}
+			b = append(b, 0) // no tagged fields
+		}
+		b = append(b, 0) // no tagged fields
+		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
+		return b, nil
+	}
+	if b := kwPutRequestHeader(dst, h, fastcodec.Produce, 0, 9, 13); b != nil {
+		switch h.Version {
+		case 0, 1, 2:
+			b = append_produceRequest_v0(b, x)
+		case 3, 4, 5, 6, 7, 8:
+			b = append_produceRequest_v3(b, x)
+		case 9, 10, 11, 12:
+			b = append_produceRequest_v9(b, x)
+		case 13:
+			b = append_produceRequest_v13(b, x)
+		}
+		if kwPutSize(b, len(dst)) {
+			return b, nil
+		}
+	}
+	b, err := fastcodec.AppendRequest(dst, h, kwEmptyBody(fastcodec.Produce))
+	if err == nil {
+		b, err = x.AppendTo(b, h.Version)
+	}
+	return kwEndFrame(b, len(dst), err)
 }
 
 // append_produceRequest_fallback writes x through the library's struct, which knows later versions and explains errors.
@@ -902,6 +1250,181 @@ func (*fetchRequest) MessageName() string { return "FetchRequest" }
 // it returns dst as it was, and an error that names the field. No slice in x may lie in the
 // spare capacity of dst.
 func (x *fetchRequest) AppendTo(dst []byte, version int16) ([]byte, error) {
+	switch version {
+	case 12:
+		end := len(dst) + 317
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[317]byte)(dst[len(dst):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+0:o+4], 0xffffffff) // ReplicaID
+		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(x.MaxWaitMs))
+		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(x.MinBytes))
+		binary.BigEndian.PutUint32(v[o+12:o+16], uint32(x.MaxBytes))
+		v[o+16] = 0 // IsolationLevel
+		binary.BigEndian.PutUint32(v[o+17:o+21], uint32(x.Session))
+		binary.BigEndian.PutUint32(v[o+21:o+25], uint32(x.Epoch))
+		v[o+25] = 2 // one element
+		o += 26
+		{
+			x := &x.Topics[0]
+			_ = x
+			if !(len(x.Name) > 0) && x.ID != [16]byte{} {
+				break
+			}
+			{
+				s := []byte(x.Name)
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			v[o+0] = 2 // one element
+			o += 1
+			{
+				x := &x.Partitions[0]
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.Partition))
+				binary.BigEndian.PutUint32(v[o+4:o+8], uint32(x.Epoch))
+				binary.BigEndian.PutUint64(v[o+8:o+16], uint64(x.Offset))
+				binary.BigEndian.PutUint32(v[o+16:o+20], 0xffffffff)         // LastFetchedEpoch
+				binary.BigEndian.PutUint64(v[o+20:o+28], 0xffffffffffffffff) // LogStartOffset
+				binary.BigEndian.PutUint32(v[o+28:o+32], uint32(x.MaxBytes))
+				v[o+32] = 0 // no tagged fields
+				o += 33
+			}
+			v[o+0] = 0 // no tagged fields
+			o += 1
+		}
+		v[o+0] = 1 // ForgottenTopicsData is empty
+		o += 1
+		{
+			s := []byte(x.Rack)
+			if len(s) > 126 {
+				break
+			}
+			v[o+0] = byte(len(s) + 1)
+			o += 1
+			kwPut((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		v[o+0] = 0 // no tagged fields
+		o += 1
+		b = b[:len(b)+o]
+		return b, nil
+	case 13, 14:
+		end := len(dst) + 206
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[206]byte)(dst[len(dst):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+0:o+4], 0xffffffff) // ReplicaID
+		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(x.MaxWaitMs))
+		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(x.MinBytes))
+		binary.BigEndian.PutUint32(v[o+12:o+16], uint32(x.MaxBytes))
+		v[o+16] = 0 // IsolationLevel
+		binary.BigEndian.PutUint32(v[o+17:o+21], uint32(x.Session))
+		binary.BigEndian.PutUint32(v[o+21:o+25], uint32(x.Epoch))
+		v[o+25] = 2 // one element
+		o += 26
+		{
+			x := &x.Topics[0]
+			_ = x
+			if !(x.ID != [16]byte{}) && len(x.Name) > 0 {
+				break
+			}
+			*(*[16]byte)(v[o+0 : o+16]) = x.ID
+			v[o+16] = 2 // one element
+			o += 17
+			{
+				x := &x.Partitions[0]
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.Partition))
+				binary.BigEndian.PutUint32(v[o+4:o+8], uint32(x.Epoch))
+				binary.BigEndian.PutUint64(v[o+8:o+16], uint64(x.Offset))
+				binary.BigEndian.PutUint32(v[o+16:o+20], 0xffffffff)         // LastFetchedEpoch
+				binary.BigEndian.PutUint64(v[o+20:o+28], 0xffffffffffffffff) // LogStartOffset
+				binary.BigEndian.PutUint32(v[o+28:o+32], uint32(x.MaxBytes))
+				v[o+32] = 0 // no tagged fields
+				o += 33
+			}
+			v[o+0] = 0 // no tagged fields
+			o += 1
+		}
+		v[o+0] = 1 // ForgottenTopicsData is empty
+		o += 1
+		{
+			s := []byte(x.Rack)
+			if len(s) > 126 {
+				break
+			}
+			v[o+0] = byte(len(s) + 1)
+			o += 1
+			kwPut((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		v[o+0] = 0 // no tagged fields
+		o += 1
+		b = b[:len(b)+o]
+		return b, nil
+	case 15, 16, 17, 18:
+		end := len(dst) + 202
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[202]byte)(dst[len(dst):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.MaxWaitMs))
+		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(x.MinBytes))
+		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(x.MaxBytes))
+		v[o+12] = 0 // IsolationLevel
+		binary.BigEndian.PutUint32(v[o+13:o+17], uint32(x.Session))
+		binary.BigEndian.PutUint32(v[o+17:o+21], uint32(x.Epoch))
+		v[o+21] = 2 // one element
+		o += 22
+		{
+			x := &x.Topics[0]
+			_ = x
+			if !(x.ID != [16]byte{}) && len(x.Name) > 0 {
+				break
+			}
+			*(*[16]byte)(v[o+0 : o+16]) = x.ID
+			v[o+16] = 2 // one element
+			o += 17
+			{
+				x := &x.Partitions[0]
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.Partition))
+				binary.BigEndian.PutUint32(v[o+4:o+8], uint32(x.Epoch))
+				binary.BigEndian.PutUint64(v[o+8:o+16], uint64(x.Offset))
+				binary.BigEndian.PutUint32(v[o+16:o+20], 0xffffffff)         // LastFetchedEpoch
+				binary.BigEndian.PutUint64(v[o+20:o+28], 0xffffffffffffffff) // LogStartOffset
+				binary.BigEndian.PutUint32(v[o+28:o+32], uint32(x.MaxBytes))
+				v[o+32] = 0 // no tagged fields
+				o += 33
+			}
+			v[o+0] = 0 // no tagged fields
+			o += 1
+		}
+		v[o+0] = 1 // ForgottenTopicsData is empty
+		o += 1
+		{
+			s := []byte(x.Rack)
+			if len(s) > 126 {
+				break
+			}
+			v[o+0] = byte(len(s) + 1)
+			o += 1
+			kwPut((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		v[o+0] = 0 // no tagged fields
+		o += 1
+		b = b[:len(b)+o]
+		return b, nil
+	}
 	var b []byte // stays nil if a field can't be written
 	switch version {
 	case 0, 1, 2:
@@ -929,6 +1452,263 @@ func (x *fetchRequest) AppendTo(dst []byte, version int16) ([]byte, error) {
 		return append_fetchRequest_fallback(dst, x, version)
 	}
 	return b, nil
+}
+
+// AppendFrame is like fastcodec.AppendRequest with x as the body, but faster.
+// A local x stays on the stack.
+func (x *fetchRequest) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte, error) {
+	switch h.Version {
+	case 12:
+		end := len(dst) + 458
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Fetch || kwTagged(h) || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[458]byte)(dst[len(dst):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:o+8], 1<<16|uint32(h.Version))
+		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(h.CorrelationID))
+		o += 12
+		{
+			s := h.ClientID
+			if len(s) > 126 {
+				break
+			}
+			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)-kwBit(s == nil)))
+			o += 2
+			kwPut((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		v[o+0] = 0                                         // no tagged fields in the header
+		binary.BigEndian.PutUint32(v[o+1:o+5], 0xffffffff) // ReplicaID
+		binary.BigEndian.PutUint32(v[o+5:o+9], uint32(x.MaxWaitMs))
+		binary.BigEndian.PutUint32(v[o+9:o+13], uint32(x.MinBytes))
+		binary.BigEndian.PutUint32(v[o+13:o+17], uint32(x.MaxBytes))
+		v[o+17] = 0 // IsolationLevel
+		binary.BigEndian.PutUint32(v[o+18:o+22], uint32(x.Session))
+		binary.BigEndian.PutUint32(v[o+22:o+26], uint32(x.Epoch))
+		v[o+26] = 2 // one element
+		o += 27
+		{
+			x := &x.Topics[0]
+			_ = x
+			if !(len(x.Name) > 0) && x.ID != [16]byte{} {
+				break
+			}
+			{
+				s := []byte(x.Name)
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			v[o+0] = 2 // one element
+			o += 1
+			{
+				x := &x.Partitions[0]
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.Partition))
+				binary.BigEndian.PutUint32(v[o+4:o+8], uint32(x.Epoch))
+				binary.BigEndian.PutUint64(v[o+8:o+16], uint64(x.Offset))
+				binary.BigEndian.PutUint32(v[o+16:o+20], 0xffffffff)         // LastFetchedEpoch
+				binary.BigEndian.PutUint64(v[o+20:o+28], 0xffffffffffffffff) // LogStartOffset
+				binary.BigEndian.PutUint32(v[o+28:o+32], uint32(x.MaxBytes))
+				v[o+32] = 0 // no tagged fields
+				o += 33
+			}
+			v[o+0] = 0 // no tagged fields
+			o += 1
+		}
+		v[o+0] = 1 // ForgottenTopicsData is empty
+		o += 1
+		{
+			s := []byte(x.Rack)
+			if len(s) > 126 {
+				break
+			}
+			v[o+0] = byte(len(s) + 1)
+			o += 1
+			kwPut((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		v[o+0] = 0 // no tagged fields
+		o += 1
+		b = b[:len(b)+o]
+		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
+		return b, nil
+	case 13, 14:
+		end := len(dst) + 347
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Fetch || kwTagged(h) || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[347]byte)(dst[len(dst):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:o+8], 1<<16|uint32(h.Version))
+		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(h.CorrelationID))
+		o += 12
+		{
+			s := h.ClientID
+			if len(s) > 126 {
+				break
+			}
+			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)-kwBit(s == nil)))
+			o += 2
+			kwPut((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		v[o+0] = 0                                         // no tagged fields in the header
+		binary.BigEndian.PutUint32(v[o+1:o+5], 0xffffffff) // ReplicaID
+		binary.BigEndian.PutUint32(v[o+5:o+9], uint32(x.MaxWaitMs))
+		binary.BigEndian.PutUint32(v[o+9:o+13], uint32(x.MinBytes))
+		binary.BigEndian.PutUint32(v[o+13:o+17], uint32(x.MaxBytes))
+		v[o+17] = 0 // IsolationLevel
+		binary.BigEndian.PutUint32(v[o+18:o+22], uint32(x.Session))
+		binary.BigEndian.PutUint32(v[o+22:o+26], uint32(x.Epoch))
+		v[o+26] = 2 // one element
+		o += 27
+		{
+			x := &x.Topics[0]
+			_ = x
+			if !(x.ID != [16]byte{}) && len(x.Name) > 0 {
+				break
+			}
+			*(*[16]byte)(v[o+0 : o+16]) = x.ID
+			v[o+16] = 2 // one element
+			o += 17
+			{
+				x := &x.Partitions[0]
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.Partition))
+				binary.BigEndian.PutUint32(v[o+4:o+8], uint32(x.Epoch))
+				binary.BigEndian.PutUint64(v[o+8:o+16], uint64(x.Offset))
+				binary.BigEndian.PutUint32(v[o+16:o+20], 0xffffffff)         // LastFetchedEpoch
+				binary.BigEndian.PutUint64(v[o+20:o+28], 0xffffffffffffffff) // LogStartOffset
+				binary.BigEndian.PutUint32(v[o+28:o+32], uint32(x.MaxBytes))
+				v[o+32] = 0 // no tagged fields
+				o += 33
+			}
+			v[o+0] = 0 // no tagged fields
+			o += 1
+		}
+		v[o+0] = 1 // ForgottenTopicsData is empty
+		o += 1
+		{
+			s := []byte(x.Rack)
+			if len(s) > 126 {
+				break
+			}
+			v[o+0] = byte(len(s) + 1)
+			o += 1
+			kwPut((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		v[o+0] = 0 // no tagged fields
+		o += 1
+		b = b[:len(b)+o]
+		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
+		return b, nil
+	case 15, 16, 17, 18:
+		end := len(dst) + 343
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Fetch || kwTagged(h) || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[343]byte)(dst[len(dst):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:o+8], 1<<16|uint32(h.Version))
+		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(h.CorrelationID))
+		o += 12
+		{
+			s := h.ClientID
+			if len(s) > 126 {
+				break
+			}
+			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)-kwBit(s == nil)))
+			o += 2
+			kwPut((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		v[o+0] = 0 // no tagged fields in the header
+		binary.BigEndian.PutUint32(v[o+1:o+5], uint32(x.MaxWaitMs))
+		binary.BigEndian.PutUint32(v[o+5:o+9], uint32(x.MinBytes))
+		binary.BigEndian.PutUint32(v[o+9:o+13], uint32(x.MaxBytes))
+		v[o+13] = 0 // IsolationLevel
+		binary.BigEndian.PutUint32(v[o+14:o+18], uint32(x.Session))
+		binary.BigEndian.PutUint32(v[o+18:o+22], uint32(x.Epoch))
+		v[o+22] = 2 // one element
+		o += 23
+		{
+			x := &x.Topics[0]
+			_ = x
+			if !(x.ID != [16]byte{}) && len(x.Name) > 0 {
+				break
+			}
+			*(*[16]byte)(v[o+0 : o+16]) = x.ID
+			v[o+16] = 2 // one element
+			o += 17
+			{
+				x := &x.Partitions[0]
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.Partition))
+				binary.BigEndian.PutUint32(v[o+4:o+8], uint32(x.Epoch))
+				binary.BigEndian.PutUint64(v[o+8:o+16], uint64(x.Offset))
+				binary.BigEndian.PutUint32(v[o+16:o+20], 0xffffffff)         // LastFetchedEpoch
+				binary.BigEndian.PutUint64(v[o+20:o+28], 0xffffffffffffffff) // LogStartOffset
+				binary.BigEndian.PutUint32(v[o+28:o+32], uint32(x.MaxBytes))
+				v[o+32] = 0 // no tagged fields
+				o += 33
+			}
+			v[o+0] = 0 // no tagged fields
+			o += 1
+		}
+		v[o+0] = 1 // ForgottenTopicsData is empty
+		o += 1
+		{
+			s := []byte(x.Rack)
+			if len(s) > 126 {
+				break
+			}
+			v[o+0] = byte(len(s) + 1)
+			o += 1
+			kwPut((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		v[o+0] = 0 // no tagged fields
+		o += 1
+		b = b[:len(b)+o]
+		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
+		return b, nil
+	}
+	if b := kwPutRequestHeader(dst, h, fastcodec.Fetch, 0, 12, 18); b != nil {
+		switch h.Version {
+		case 0, 1, 2:
+			b = append_fetchRequest_v0(b, x)
+		case 3:
+			b = append_fetchRequest_v3(b, x)
+		case 4:
+			b = append_fetchRequest_v4(b, x)
+		case 5, 6:
+			b = append_fetchRequest_v5(b, x)
+		case 7, 8:
+			b = append_fetchRequest_v7(b, x)
+		case 9, 10:
+			b = append_fetchRequest_v9(b, x)
+		case 11:
+			b = append_fetchRequest_v11(b, x)
+		case 12:
+			b = append_fetchRequest_v12(b, x)
+		case 13, 14:
+			b = append_fetchRequest_v13(b, x)
+		case 15, 16, 17, 18:
+			b = append_fetchRequest_v15(b, x)
+		}
+		if kwPutSize(b, len(dst)) {
+			return b, nil
+		}
+	}
+	b, err := fastcodec.AppendRequest(dst, h, kwEmptyBody(fastcodec.Fetch))
+	if err == nil {
+		b, err = x.AppendTo(b, h.Version)
+	}
+	return kwEndFrame(b, len(dst), err)
 }
 
 // append_fetchRequest_fallback writes x through the library's struct, which knows later versions and explains errors.
@@ -1053,6 +1833,41 @@ func (*heartbeatRequest) MessageName() string { return "HeartbeatRequest" }
 // it returns dst as it was, and an error that names the field. No slice in x may lie in the
 // spare capacity of dst.
 func (x *heartbeatRequest) AppendTo(dst []byte, version int16) ([]byte, error) {
+	switch version {
+	case 4:
+		end := len(dst) + 260
+		if x == nil || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[260]byte)(dst[len(dst):end:end]), 0
+		{
+			s := []byte(x.Group)
+			if len(s) > 126 {
+				break
+			}
+			v[o+0] = byte(len(s) + 1)
+			o += 1
+			kwPut((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.Generation))
+		o += 4
+		{
+			s := []byte(x.Member)
+			if len(s) > 126 {
+				break
+			}
+			v[o+0] = byte(len(s) + 1)
+			o += 1
+			kwPut((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		v[o+0] = 0 // GroupInstanceID is null
+		v[o+1] = 0 // no tagged fields
+		o += 2
+		b = b[:len(b)+o]
+		return b, nil
+	}
 	var b []byte // stays nil if a field can't be written
 	switch version {
 	case 0, 1, 2:
@@ -1066,6 +1881,80 @@ func (x *heartbeatRequest) AppendTo(dst []byte, version int16) ([]byte, error) {
 		return append_heartbeatRequest_fallback(dst, x, version)
 	}
 	return b, nil
+}
+
+// AppendFrame is like fastcodec.AppendRequest with x as the body, but faster.
+// A local x stays on the stack.
+func (x *heartbeatRequest) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte, error) {
+	switch h.Version {
+	case 4:
+		end := len(dst) + 401
+		if x == nil || h.Key != fastcodec.Heartbeat || kwTagged(h) || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[401]byte)(dst[len(dst):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:o+8], 12<<16|uint32(h.Version))
+		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(h.CorrelationID))
+		o += 12
+		{
+			s := h.ClientID
+			if len(s) > 126 {
+				break
+			}
+			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)-kwBit(s == nil)))
+			o += 2
+			kwPut((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		v[o+0] = 0 // no tagged fields in the header
+		o += 1
+		{
+			s := []byte(x.Group)
+			if len(s) > 126 {
+				break
+			}
+			v[o+0] = byte(len(s) + 1)
+			o += 1
+			kwPut((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.Generation))
+		o += 4
+		{
+			s := []byte(x.Member)
+			if len(s) > 126 {
+				break
+			}
+			v[o+0] = byte(len(s) + 1)
+			o += 1
+			kwPut((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		v[o+0] = 0 // GroupInstanceID is null
+		v[o+1] = 0 // no tagged fields
+		o += 2
+		b = b[:len(b)+o]
+		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
+		return b, nil
+	}
+	if b := kwPutRequestHeader(dst, h, fastcodec.Heartbeat, 0, 4, 4); b != nil {
+		switch h.Version {
+		case 0, 1, 2:
+			b = append_heartbeatRequest_v0(b, x)
+		case 3:
+			b = append_heartbeatRequest_v3(b, x)
+		case 4:
+			b = append_heartbeatRequest_v4(b, x)
+		}
+		if kwPutSize(b, len(dst)) {
+			return b, nil
+		}
+	}
+	b, err := fastcodec.AppendRequest(dst, h, kwEmptyBody(fastcodec.Heartbeat))
+	if err == nil {
+		b, err = x.AppendTo(b, h.Version)
+	}
+	return kwEndFrame(b, len(dst), err)
 }
 
 // append_heartbeatRequest_fallback writes x through the library's struct, which knows later versions and explains errors.
@@ -1144,8 +2033,51 @@ func kwString(b, s []byte, compact bool) []byte {
 	})
 }
 
+// kwPut copies s, which must fit, to d. It is for headers and small messages, and takes all strings
+// whose compact length has one byte. In kwString, it would add a tenth to the instructions for a list.
+func kwPut(d *[126]byte, s []byte) {
+	kwInlineAgain(func() {
+		switch n := len(s); {
+		case n > 16:
+			*(*[16]byte)(d[:]) = [16]byte(s)
+			if n > 32 {
+				*(*[16]byte)(d[16:]) = [16]byte(s[16:])
+				if n > 64 {
+					*(*[16]byte)(d[32:]) = [16]byte(s[32:])
+					*(*[16]byte)(d[48:]) = [16]byte(s[48:])
+					*(*[16]byte)(d[n-64 : n]) = [16]byte(s[n-64:])
+					*(*[16]byte)(d[n-48 : n]) = [16]byte(s[n-48:])
+				}
+				*(*[16]byte)(d[n-32 : n]) = [16]byte(s[n-32:])
+			}
+			*(*[16]byte)(d[n-16 : n]) = [16]byte(s[n-16:])
+		case n > 8:
+			*(*[8]byte)(d[:]) = [8]byte(s)
+			*(*[8]byte)(d[n-8 : n]) = [8]byte(s[n-8:])
+		case n >= 4:
+			*(*[4]byte)(d[:]) = [4]byte(s)
+			*(*[4]byte)(d[n-4 : n]) = [4]byte(s[n-4:])
+		case n > 0:
+			d[0], d[n/2], d[n-1] = s[0], s[n/2], s[n-1]
+		}
+	})
+}
+
 // kwInline lets its caller be inlined: the compiler has a larger budget for a function literal.
 func kwInline(f func() []byte) []byte { return f() }
+
+// kwInlineAgain is like kwInline. The compiler doesn't inline a function into itself.
+func kwInlineAgain(f func()) { f() }
+
+// kwPutLength stores the compact form of a length below 16,383, and returns its size.
+func kwPutLength(d *[2]byte, n int) int {
+	if n++; n < 128 {
+		d[0] = byte(n)
+		return 1
+	}
+	d[0], d[1] = byte(n)|0x80, byte(n>>7)
+	return 2
+}
 
 //go:noinline
 func kwAnyString(b, s []byte, compact bool) []byte {
@@ -1160,12 +2092,22 @@ func kwAnyString(b, s []byte, compact bool) []byte {
 	return append(b, s...)
 }
 
-// kwBytes appends s, or returns nil if no frame could hold the result.
-func kwBytes(b, s []byte) []byte {
-	if len(s) > math.MaxInt32-len(b) {
-		return nil
-	}
-	return append(b, s...)
+// kwBytes appends s, or returns nil if no frame could hold the result. If compact is set, it first
+// does what kwWiden does, but without a call for the two bytes that most batches need.
+func kwBytes(b, s []byte, compact bool) []byte {
+	return kwInline(func() []byte {
+		switch n := len(s); {
+		case n > math.MaxInt32-len(b):
+			return nil
+		case !compact || n < 127:
+		case n < 16383:
+			b[len(b)-1] |= 0x80
+			b = append(b, byte((n+1)>>7))
+		default:
+			b = kwCompactLength(b[:len(b)-1], n)
+		}
+		return append(b, s...)
+	})
 }
 
 // kwSetSize writes the size of the tagged field b[start:] before it, where one byte is reserved.
@@ -1178,6 +2120,80 @@ func kwSetSize(b []byte, start int) []byte {
 	}
 	binary.PutUvarint(b[start-1:], uint64(size))
 	return b
+}
+
+// kwPutRequestHeader appends a gap for the size of a frame, and h. It returns nil if h is unusual,
+// or if b has little room. The usual versions are first to last, with a tag section from tagged on.
+func kwPutRequestHeader(b []byte, h *fastcodec.RequestHeaderData, key fastcodec.APIKey, first, tagged, last int16) []byte {
+	return kwInline(func() []byte {
+		version, id, end := h.Version, h.ClientID, len(b)+141
+		if h.Key != key || version < first || version > last || kwTagged(h) || len(id) > 126 || uint(end) > uint(cap(b)) {
+			return nil
+		}
+		w := (*[141]byte)(b[len(b):end:end])
+		binary.BigEndian.PutUint16(w[4:], uint16(key))
+		binary.BigEndian.PutUint16(w[6:], uint16(version))
+		binary.BigEndian.PutUint32(w[8:], uint32(h.CorrelationID))
+		binary.BigEndian.PutUint16(w[12:], uint16(len(id)-kwBit(id == nil)))
+		kwPut((*[126]byte)(w[14:]), id)
+		n := 14 + len(id)
+		if version >= tagged {
+			w[n] = 0
+			n++
+		}
+		return b[:len(b)+n]
+	})
+}
+
+// kwPutResponseHeader is like kwPutRequestHeader for a response.
+func kwPutResponseHeader(b []byte, h *fastcodec.ResponseHeaderData, key fastcodec.APIKey, first, tagged, last int16) []byte {
+	return kwInline(func() []byte {
+		version, end := h.Version, len(b)+9
+		if h.Key != key || version < first || version > last || len(h.UnknownTags) > 0 || uint(end) > uint(cap(b)) {
+			return nil
+		}
+		w := (*[9]byte)(b[len(b):end:end])
+		binary.BigEndian.PutUint32(w[4:], uint32(h.CorrelationID))
+		if version >= tagged {
+			w[8] = 0
+		} else {
+			end--
+		}
+		return b[:end]
+	})
+}
+
+// kwTagged reports whether h has a tagged field to write.
+func kwTagged(h *fastcodec.RequestHeaderData) bool {
+	return uint64(len(h.UnknownTags))|h.ClientInstanceID.Hi|h.ClientInstanceID.Lo != 0
+}
+
+// A kwEmptyBody stands for a body of an API, so that the library can write or refuse any header.
+// The body itself would escape to the heap.
+type kwEmptyBody fastcodec.APIKey
+
+func (b kwEmptyBody) APIKey() fastcodec.APIKey                     { return fastcodec.APIKey(b) }
+func (b kwEmptyBody) AppendTo(dst []byte, _ int16) ([]byte, error) { return dst, nil }
+
+// kwPutSize sets the size of the frame b[start:]. It reports false if b is nil, or the frame is too large.
+func kwPutSize(b []byte, start int) bool {
+	size := len(b) - start - 4
+	if uint(size) > math.MaxInt32 {
+		return false
+	}
+	binary.BigEndian.PutUint32(b[start:start+4], uint32(size))
+	return true
+}
+
+// kwEndFrame sets the size of the frame b[start:], or removes the frame after an error.
+func kwEndFrame(b []byte, start int, err error) ([]byte, error) {
+	if err == nil && !kwPutSize(b, start) {
+		_, err = fastcodec.AppendFrame(nil, b[start+4:]) // words the error, and copies nothing
+	}
+	if err != nil {
+		return b[:start], err
+	}
+	return b, nil
 }
 
 func kwBit(b bool) int {
@@ -1200,6 +2216,14 @@ func kwNullable[S ~string](s *S) []byte {
 		return nil
 	}
 	return []byte(*s)
+}
+
+// kwClone copies s. If the library's struct referred to s, everything beside s would escape to the heap.
+func kwClone(s []byte) []byte {
+	if s == nil {
+		return nil
+	}
+	return append([]byte{}, s...)
 }
 
 func kwNotNull(s []byte) []byte {

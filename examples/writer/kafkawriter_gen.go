@@ -455,6 +455,29 @@ func (x *Answer) AppendTo(dst []byte, version int16) ([]byte, error) {
 	return b, nil
 }
 
+// AppendFrame is like fastcodec.AppendResponse with x as the body, but faster.
+// A local x stays on the stack.
+func (x *Answer) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]byte, error) {
+	if b := kwPutResponseHeader(dst, h, fastcodec.DescribeQuorum, 0, 0, 2); b != nil {
+		switch h.Version {
+		case 0:
+			b = append_Answer_v0(b, x)
+		case 1:
+			b = append_Answer_v1(b, x)
+		case 2:
+			b = append_Answer_v2(b, x)
+		}
+		if kwPutSize(b, len(dst)) {
+			return b, nil
+		}
+	}
+	b, err := fastcodec.AppendResponse(dst, h, kwEmptyBody(fastcodec.DescribeQuorum))
+	if err == nil {
+		b, err = x.AppendTo(b, h.Version)
+	}
+	return kwEndFrame(b, len(dst), err)
+}
+
 // append_Answer_fallback writes x through the library's struct, which knows later versions and explains errors.
 func append_Answer_fallback(dst []byte, x *Answer, version int16) ([]byte, error) {
 	d := describequorum.NewResponseData()
@@ -495,7 +518,7 @@ func fill_Answer_Topics(d *describequorum.ResponseTopicData, x *Topic, version i
 	if x == nil {
 		return kwNilError("a struct")
 	}
-	d.Topic = x.Name
+	d.Topic = kwClone(x.Name)
 	kwMake(&d.Partitions, x.Partitions)
 	for i := range x.Partitions {
 		d.Partitions[i] = describequorum.NewResponsePartitionData()
@@ -925,6 +948,111 @@ func (*Commit) MessageName() string { return "OffsetCommitRequest" }
 // it returns dst as it was, and an error that names the field. No slice in x may lie in the
 // spare capacity of dst.
 func (x *Commit) AppendTo(dst []byte, version int16) ([]byte, error) {
+	switch version {
+	case 8, 9:
+		end := len(dst) + 282
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[282]byte)(dst[len(dst):end:end]), 0
+		{
+			s := []byte(x.Group)
+			if len(s) > 126 {
+				break
+			}
+			v[o+0] = byte(len(s) + 1)
+			o += 1
+			kwPut((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		binary.BigEndian.PutUint32(v[o+0:o+4], 0xffffffff) // GenerationIDOrMemberEpoch
+		v[o+4] = 1                                         // MemberID is empty
+		v[o+5] = 0                                         // GroupInstanceID is null
+		v[o+6] = 2                                         // one element
+		o += 7
+		{
+			x := &x.Topics[0]
+			_ = x
+			if !(len(x.Name) > 0) && x.ID != [16]byte{} {
+				break
+			}
+			{
+				s := []byte(x.Name)
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			v[o+0] = 2 // one element
+			o += 1
+			{
+				x := &x.Partitions[0]
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
+				binary.BigEndian.PutUint64(v[o+4:o+12], uint64(x.Next))
+				binary.BigEndian.PutUint32(v[o+12:o+16], 0xffffffff) // CommittedLeaderEpoch
+				v[o+16] = 1                                          // CommittedMetadata is empty
+				v[o+17] = 0                                          // no tagged fields
+				o += 18
+			}
+			v[o+0] = 0 // no tagged fields
+			o += 1
+		}
+		v[o+0] = 0 // no tagged fields
+		o += 1
+		b = b[:len(b)+o]
+		return b, nil
+	case 10:
+		end := len(dst) + 171
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[171]byte)(dst[len(dst):end:end]), 0
+		{
+			s := []byte(x.Group)
+			if len(s) > 126 {
+				break
+			}
+			v[o+0] = byte(len(s) + 1)
+			o += 1
+			kwPut((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		binary.BigEndian.PutUint32(v[o+0:o+4], 0xffffffff) // GenerationIDOrMemberEpoch
+		v[o+4] = 1                                         // MemberID is empty
+		v[o+5] = 0                                         // GroupInstanceID is null
+		v[o+6] = 2                                         // one element
+		o += 7
+		{
+			x := &x.Topics[0]
+			_ = x
+			if !(x.ID != [16]byte{}) && len(x.Name) > 0 {
+				break
+			}
+			*(*[16]byte)(v[o+0 : o+16]) = x.ID
+			v[o+16] = 2 // one element
+			o += 17
+			{
+				x := &x.Partitions[0]
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
+				binary.BigEndian.PutUint64(v[o+4:o+12], uint64(x.Next))
+				binary.BigEndian.PutUint32(v[o+12:o+16], 0xffffffff) // CommittedLeaderEpoch
+				v[o+16] = 1                                          // CommittedMetadata is empty
+				v[o+17] = 0                                          // no tagged fields
+				o += 18
+			}
+			v[o+0] = 0 // no tagged fields
+			o += 1
+		}
+		v[o+0] = 0 // no tagged fields
+		o += 1
+		b = b[:len(b)+o]
+		return b, nil
+	}
 	var b []byte // stays nil if a field can't be written
 	switch version {
 	case 0:
@@ -948,6 +1076,176 @@ func (x *Commit) AppendTo(dst []byte, version int16) ([]byte, error) {
 		return append_Commit_fallback(dst, x, version)
 	}
 	return b, nil
+}
+
+// AppendFrame is like fastcodec.AppendRequest with x as the body, but faster.
+// A local x stays on the stack.
+func (x *Commit) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte, error) {
+	switch h.Version {
+	case 8, 9:
+		end := len(dst) + 423
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.OffsetCommit || kwTagged(h) || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[423]byte)(dst[len(dst):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:o+8], 8<<16|uint32(h.Version))
+		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(h.CorrelationID))
+		o += 12
+		{
+			s := h.ClientID
+			if len(s) > 126 {
+				break
+			}
+			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)-kwBit(s == nil)))
+			o += 2
+			kwPut((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		v[o+0] = 0 // no tagged fields in the header
+		o += 1
+		{
+			s := []byte(x.Group)
+			if len(s) > 126 {
+				break
+			}
+			v[o+0] = byte(len(s) + 1)
+			o += 1
+			kwPut((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		binary.BigEndian.PutUint32(v[o+0:o+4], 0xffffffff) // GenerationIDOrMemberEpoch
+		v[o+4] = 1                                         // MemberID is empty
+		v[o+5] = 0                                         // GroupInstanceID is null
+		v[o+6] = 2                                         // one element
+		o += 7
+		{
+			x := &x.Topics[0]
+			_ = x
+			if !(len(x.Name) > 0) && x.ID != [16]byte{} {
+				break
+			}
+			{
+				s := []byte(x.Name)
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			v[o+0] = 2 // one element
+			o += 1
+			{
+				x := &x.Partitions[0]
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
+				binary.BigEndian.PutUint64(v[o+4:o+12], uint64(x.Next))
+				binary.BigEndian.PutUint32(v[o+12:o+16], 0xffffffff) // CommittedLeaderEpoch
+				v[o+16] = 1                                          // CommittedMetadata is empty
+				v[o+17] = 0                                          // no tagged fields
+				o += 18
+			}
+			v[o+0] = 0 // no tagged fields
+			o += 1
+		}
+		v[o+0] = 0 // no tagged fields
+		o += 1
+		b = b[:len(b)+o]
+		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
+		return b, nil
+	case 10:
+		end := len(dst) + 312
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.OffsetCommit || kwTagged(h) || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[312]byte)(dst[len(dst):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:o+8], 8<<16|uint32(h.Version))
+		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(h.CorrelationID))
+		o += 12
+		{
+			s := h.ClientID
+			if len(s) > 126 {
+				break
+			}
+			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)-kwBit(s == nil)))
+			o += 2
+			kwPut((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		v[o+0] = 0 // no tagged fields in the header
+		o += 1
+		{
+			s := []byte(x.Group)
+			if len(s) > 126 {
+				break
+			}
+			v[o+0] = byte(len(s) + 1)
+			o += 1
+			kwPut((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		binary.BigEndian.PutUint32(v[o+0:o+4], 0xffffffff) // GenerationIDOrMemberEpoch
+		v[o+4] = 1                                         // MemberID is empty
+		v[o+5] = 0                                         // GroupInstanceID is null
+		v[o+6] = 2                                         // one element
+		o += 7
+		{
+			x := &x.Topics[0]
+			_ = x
+			if !(x.ID != [16]byte{}) && len(x.Name) > 0 {
+				break
+			}
+			*(*[16]byte)(v[o+0 : o+16]) = x.ID
+			v[o+16] = 2 // one element
+			o += 17
+			{
+				x := &x.Partitions[0]
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
+				binary.BigEndian.PutUint64(v[o+4:o+12], uint64(x.Next))
+				binary.BigEndian.PutUint32(v[o+12:o+16], 0xffffffff) // CommittedLeaderEpoch
+				v[o+16] = 1                                          // CommittedMetadata is empty
+				v[o+17] = 0                                          // no tagged fields
+				o += 18
+			}
+			v[o+0] = 0 // no tagged fields
+			o += 1
+		}
+		v[o+0] = 0 // no tagged fields
+		o += 1
+		b = b[:len(b)+o]
+		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
+		return b, nil
+	}
+	if b := kwPutRequestHeader(dst, h, fastcodec.OffsetCommit, 0, 8, 10); b != nil {
+		switch h.Version {
+		case 0:
+			b = append_Commit_v0(b, x)
+		case 1:
+			b = append_Commit_v1(b, x)
+		case 2, 3, 4:
+			b = append_Commit_v2(b, x)
+		case 5:
+			b = append_Commit_v5(b, x)
+		case 6:
+			b = append_Commit_v6(b, x)
+		case 7:
+			b = append_Commit_v7(b, x)
+		case 8, 9:
+			b = append_Commit_v8(b, x)
+		case 10:
+			b = append_Commit_v10(b, x)
+		}
+		if kwPutSize(b, len(dst)) {
+			return b, nil
+		}
+	}
+	b, err := fastcodec.AppendRequest(dst, h, kwEmptyBody(fastcodec.OffsetCommit))
+	if err == nil {
+		b, err = x.AppendTo(b, h.Version)
+	}
+	return kwEndFrame(b, len(dst), err)
 }
 
 // append_Commit_fallback writes x through the library's struct, which knows later versions and explains errors.
@@ -1058,8 +1356,51 @@ func kwString(b, s []byte, compact bool) []byte {
 	})
 }
 
+// kwPut copies s, which must fit, to d. It is for headers and small messages, and takes all strings
+// whose compact length has one byte. In kwString, it would add a tenth to the instructions for a list.
+func kwPut(d *[126]byte, s []byte) {
+	kwInlineAgain(func() {
+		switch n := len(s); {
+		case n > 16:
+			*(*[16]byte)(d[:]) = [16]byte(s)
+			if n > 32 {
+				*(*[16]byte)(d[16:]) = [16]byte(s[16:])
+				if n > 64 {
+					*(*[16]byte)(d[32:]) = [16]byte(s[32:])
+					*(*[16]byte)(d[48:]) = [16]byte(s[48:])
+					*(*[16]byte)(d[n-64 : n]) = [16]byte(s[n-64:])
+					*(*[16]byte)(d[n-48 : n]) = [16]byte(s[n-48:])
+				}
+				*(*[16]byte)(d[n-32 : n]) = [16]byte(s[n-32:])
+			}
+			*(*[16]byte)(d[n-16 : n]) = [16]byte(s[n-16:])
+		case n > 8:
+			*(*[8]byte)(d[:]) = [8]byte(s)
+			*(*[8]byte)(d[n-8 : n]) = [8]byte(s[n-8:])
+		case n >= 4:
+			*(*[4]byte)(d[:]) = [4]byte(s)
+			*(*[4]byte)(d[n-4 : n]) = [4]byte(s[n-4:])
+		case n > 0:
+			d[0], d[n/2], d[n-1] = s[0], s[n/2], s[n-1]
+		}
+	})
+}
+
 // kwInline lets its caller be inlined: the compiler has a larger budget for a function literal.
 func kwInline(f func() []byte) []byte { return f() }
+
+// kwInlineAgain is like kwInline. The compiler doesn't inline a function into itself.
+func kwInlineAgain(f func()) { f() }
+
+// kwPutLength stores the compact form of a length below 16,383, and returns its size.
+func kwPutLength(d *[2]byte, n int) int {
+	if n++; n < 128 {
+		d[0] = byte(n)
+		return 1
+	}
+	d[0], d[1] = byte(n)|0x80, byte(n>>7)
+	return 2
+}
 
 //go:noinline
 func kwAnyString(b, s []byte, compact bool) []byte {
@@ -1074,12 +1415,22 @@ func kwAnyString(b, s []byte, compact bool) []byte {
 	return append(b, s...)
 }
 
-// kwBytes appends s, or returns nil if no frame could hold the result.
-func kwBytes(b, s []byte) []byte {
-	if len(s) > math.MaxInt32-len(b) {
-		return nil
-	}
-	return append(b, s...)
+// kwBytes appends s, or returns nil if no frame could hold the result. If compact is set, it first
+// does what kwWiden does, but without a call for the two bytes that most batches need.
+func kwBytes(b, s []byte, compact bool) []byte {
+	return kwInline(func() []byte {
+		switch n := len(s); {
+		case n > math.MaxInt32-len(b):
+			return nil
+		case !compact || n < 127:
+		case n < 16383:
+			b[len(b)-1] |= 0x80
+			b = append(b, byte((n+1)>>7))
+		default:
+			b = kwCompactLength(b[:len(b)-1], n)
+		}
+		return append(b, s...)
+	})
 }
 
 // kwSetSize writes the size of the tagged field b[start:] before it, where one byte is reserved.
@@ -1092,6 +1443,80 @@ func kwSetSize(b []byte, start int) []byte {
 	}
 	binary.PutUvarint(b[start-1:], uint64(size))
 	return b
+}
+
+// kwPutRequestHeader appends a gap for the size of a frame, and h. It returns nil if h is unusual,
+// or if b has little room. The usual versions are first to last, with a tag section from tagged on.
+func kwPutRequestHeader(b []byte, h *fastcodec.RequestHeaderData, key fastcodec.APIKey, first, tagged, last int16) []byte {
+	return kwInline(func() []byte {
+		version, id, end := h.Version, h.ClientID, len(b)+141
+		if h.Key != key || version < first || version > last || kwTagged(h) || len(id) > 126 || uint(end) > uint(cap(b)) {
+			return nil
+		}
+		w := (*[141]byte)(b[len(b):end:end])
+		binary.BigEndian.PutUint16(w[4:], uint16(key))
+		binary.BigEndian.PutUint16(w[6:], uint16(version))
+		binary.BigEndian.PutUint32(w[8:], uint32(h.CorrelationID))
+		binary.BigEndian.PutUint16(w[12:], uint16(len(id)-kwBit(id == nil)))
+		kwPut((*[126]byte)(w[14:]), id)
+		n := 14 + len(id)
+		if version >= tagged {
+			w[n] = 0
+			n++
+		}
+		return b[:len(b)+n]
+	})
+}
+
+// kwPutResponseHeader is like kwPutRequestHeader for a response.
+func kwPutResponseHeader(b []byte, h *fastcodec.ResponseHeaderData, key fastcodec.APIKey, first, tagged, last int16) []byte {
+	return kwInline(func() []byte {
+		version, end := h.Version, len(b)+9
+		if h.Key != key || version < first || version > last || len(h.UnknownTags) > 0 || uint(end) > uint(cap(b)) {
+			return nil
+		}
+		w := (*[9]byte)(b[len(b):end:end])
+		binary.BigEndian.PutUint32(w[4:], uint32(h.CorrelationID))
+		if version >= tagged {
+			w[8] = 0
+		} else {
+			end--
+		}
+		return b[:end]
+	})
+}
+
+// kwTagged reports whether h has a tagged field to write.
+func kwTagged(h *fastcodec.RequestHeaderData) bool {
+	return uint64(len(h.UnknownTags))|h.ClientInstanceID.Hi|h.ClientInstanceID.Lo != 0
+}
+
+// A kwEmptyBody stands for a body of an API, so that the library can write or refuse any header.
+// The body itself would escape to the heap.
+type kwEmptyBody fastcodec.APIKey
+
+func (b kwEmptyBody) APIKey() fastcodec.APIKey                     { return fastcodec.APIKey(b) }
+func (b kwEmptyBody) AppendTo(dst []byte, _ int16) ([]byte, error) { return dst, nil }
+
+// kwPutSize sets the size of the frame b[start:]. It reports false if b is nil, or the frame is too large.
+func kwPutSize(b []byte, start int) bool {
+	size := len(b) - start - 4
+	if uint(size) > math.MaxInt32 {
+		return false
+	}
+	binary.BigEndian.PutUint32(b[start:start+4], uint32(size))
+	return true
+}
+
+// kwEndFrame sets the size of the frame b[start:], or removes the frame after an error.
+func kwEndFrame(b []byte, start int, err error) ([]byte, error) {
+	if err == nil && !kwPutSize(b, start) {
+		_, err = fastcodec.AppendFrame(nil, b[start+4:]) // words the error, and copies nothing
+	}
+	if err != nil {
+		return b[:start], err
+	}
+	return b, nil
 }
 
 func kwBit(b bool) int {
@@ -1114,6 +1539,14 @@ func kwNullable[S ~string](s *S) []byte {
 		return nil
 	}
 	return []byte(*s)
+}
+
+// kwClone copies s. If the library's struct referred to s, everything beside s would escape to the heap.
+func kwClone(s []byte) []byte {
+	if s == nil {
+		return nil
+	}
+	return append([]byte{}, s...)
 }
 
 func kwNotNull(s []byte) []byte {

@@ -56,8 +56,11 @@ func (x *AbortedTxnData) AppendTo(dst []byte, version int16) ([]byte, error) {
 			return dst, nil
 		}
 	}
-	y := *x // a copy, so that x can stay on the caller's stack
-	return e.Finish(&y, dst, "AbortedTxn", 0, 0, 32767)
+	if e.InTheWay {
+		body, err := x.AppendTo(nil, version)
+		return e.AppendApart(x, dst, body, err, "AbortedTxn")
+	}
+	return e.Finish(x, dst, "AbortedTxn", 0, 0, 32767)
 }
 
 type memoryAbortedTxn struct {

@@ -50,8 +50,11 @@ func (x *ControlRecordTypeSchemaData) AppendTo(dst []byte, version int16) ([]byt
 			return dst, nil
 		}
 	}
-	y := *x // a copy, so that x can stay on the caller's stack
-	return e.Finish(&y, dst, "ControlRecordTypeSchema", 0, 0, 32767)
+	if e.InTheWay {
+		body, err := x.AppendTo(nil, version)
+		return e.AppendApart(x, dst, body, err, "ControlRecordTypeSchema")
+	}
+	return e.Finish(x, dst, "ControlRecordTypeSchema", 0, 0, 32767)
 }
 
 type memoryControlRecordTypeSchema struct {

@@ -46,8 +46,11 @@ func (x *EndTxnMarkerData) AppendTo(dst []byte, version int16) ([]byte, error) {
 			return dst, nil
 		}
 	}
-	y := *x // a copy, so that x can stay on the caller's stack
-	return e.Finish(&y, dst, "EndTxnMarker", 0, 0, 32767)
+	if e.InTheWay {
+		body, err := x.AppendTo(nil, version)
+		return e.AppendApart(x, dst, body, err, "EndTxnMarker")
+	}
+	return e.Finish(x, dst, "EndTxnMarker", 0, 0, 32767)
 }
 
 type memoryEndTxnMarker struct {

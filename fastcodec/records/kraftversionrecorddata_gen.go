@@ -53,8 +53,11 @@ func (x *KRaftVersionRecordData) AppendTo(dst []byte, version int16) ([]byte, er
 			return dst, nil
 		}
 	}
-	y := *x // a copy, so that x can stay on the caller's stack
-	return e.Finish(&y, dst, "KRaftVersionRecord", 0, 0, 0)
+	if e.InTheWay {
+		body, err := x.AppendTo(nil, version)
+		return e.AppendApart(x, dst, body, err, "KRaftVersionRecord")
+	}
+	return e.Finish(x, dst, "KRaftVersionRecord", 0, 0, 0)
 }
 
 type memoryKRaftVersionRecord struct {

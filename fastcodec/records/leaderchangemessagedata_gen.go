@@ -96,8 +96,11 @@ func (x *LeaderChangeMessageData) AppendTo(dst []byte, version int16) ([]byte, e
 			return dst, nil
 		}
 	}
-	y := *x // a copy, so that x can stay on the caller's stack
-	return e.Finish(&y, dst, "LeaderChangeMessage", 0, 1, 0)
+	if e.InTheWay {
+		body, err := x.AppendTo(nil, version)
+		return e.AppendApart(x, dst, body, err, "LeaderChangeMessage")
+	}
+	return e.Finish(x, dst, "LeaderChangeMessage", 0, 1, 0)
 }
 
 func appendLeaderChangeMessageVoters(dst []byte, all []LeaderChangeMessageVoterData, e *encode.Encoder) []byte {

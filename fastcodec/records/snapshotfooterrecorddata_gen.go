@@ -49,8 +49,11 @@ func (x *SnapshotFooterRecordData) AppendTo(dst []byte, version int16) ([]byte, 
 			return dst, nil
 		}
 	}
-	y := *x // a copy, so that x can stay on the caller's stack
-	return e.Finish(&y, dst, "SnapshotFooterRecord", 0, 0, 0)
+	if e.InTheWay {
+		body, err := x.AppendTo(nil, version)
+		return e.AppendApart(x, dst, body, err, "SnapshotFooterRecord")
+	}
+	return e.Finish(x, dst, "SnapshotFooterRecord", 0, 0, 0)
 }
 
 type memorySnapshotFooterRecord struct {

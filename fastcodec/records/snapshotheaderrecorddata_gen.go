@@ -53,8 +53,11 @@ func (x *SnapshotHeaderRecordData) AppendTo(dst []byte, version int16) ([]byte, 
 			return dst, nil
 		}
 	}
-	y := *x // a copy, so that x can stay on the caller's stack
-	return e.Finish(&y, dst, "SnapshotHeaderRecord", 0, 0, 0)
+	if e.InTheWay {
+		body, err := x.AppendTo(nil, version)
+		return e.AppendApart(x, dst, body, err, "SnapshotHeaderRecord")
+	}
+	return e.Finish(x, dst, "SnapshotHeaderRecord", 0, 0, 0)
 }
 
 type memorySnapshotHeaderRecord struct {

@@ -147,8 +147,11 @@ func (x *VotersRecordData) AppendTo(dst []byte, version int16) ([]byte, error) {
 			return dst, nil
 		}
 	}
-	y := *x // a copy, so that x can stay on the caller's stack
-	return e.Finish(&y, dst, "VotersRecord", 0, 0, 0)
+	if e.InTheWay {
+		body, err := x.AppendTo(nil, version)
+		return e.AppendApart(x, dst, body, err, "VotersRecord")
+	}
+	return e.Finish(x, dst, "VotersRecord", 0, 0, 0)
 }
 
 func (x *VotersRecordEndpointData) append(dst []byte, e *encode.Encoder) []byte {

@@ -10,8 +10,10 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/api/deletetopics"
 	"github.com/kafkawire/kafkawire/fastcodec/api/describetopicpartitions"
 	"github.com/kafkawire/kafkawire/fastcodec/api/fetch"
+	"github.com/kafkawire/kafkawire/fastcodec/api/heartbeat"
 	"github.com/kafkawire/kafkawire/fastcodec/api/joingroup"
 	"github.com/kafkawire/kafkawire/fastcodec/api/metadata"
+	"github.com/kafkawire/kafkawire/fastcodec/api/produce"
 )
 
 // If the following doesn't compile, a struct has changed: run "go generate -run kafkawriter".
@@ -223,6 +225,43 @@ func kwUnchanged_Asking[Stale_RunGoGenerate ~struct {
 }](*Stale_RunGoGenerate) {
 }
 
+var _ func(*Producing) = kwUnchanged_Producing
+
+func kwUnchanged_Producing[Stale_RunGoGenerate ~struct {
+	Transaction []byte          `kafka:"TransactionalID"`
+	Acks        int16           `kafka:"Acks"`
+	Timeout     int32           `kafka:"TimeoutMs"`
+	Topics      []Wanted[Batch] `kafka:"Topics"`
+}](*Stale_RunGoGenerate) {
+}
+
+var _ func(*Wanted[Batch]) = kwUnchanged_Wanted_Batch
+
+func kwUnchanged_Wanted_Batch[Stale_RunGoGenerate ~struct {
+	Name       T1      `kafka:"Topic"`
+	ID         T2      `kafka:"TopicID"`
+	Partitions []Batch `kafka:"Partitions"`
+}, T1 ~string, T2 ~[16]byte](*Stale_RunGoGenerate) {
+}
+
+var _ func(*Batch) = kwUnchanged_Batch
+
+func kwUnchanged_Batch[Stale_RunGoGenerate ~struct {
+	ID      int32  `kafka:"Partition"`
+	Records []byte `kafka:"Records"`
+}](*Stale_RunGoGenerate) {
+}
+
+var _ func(*Beating) = kwUnchanged_Beating
+
+func kwUnchanged_Beating[Stale_RunGoGenerate ~struct {
+	Group      string  `kafka:"GroupID"`
+	Generation int32   `kafka:"GenerationID"`
+	Member     []byte  `kafka:"MemberID"`
+	Instance   *string `kafka:"GroupInstanceID"`
+}](*Stale_RunGoGenerate) {
+}
+
 func append_Fetched_Topics_Partitions_v0(b []byte, all []*Served) []byte {
 	for _, x := range all {
 		var w []byte
@@ -241,7 +280,7 @@ func append_Fetched_Topics_Partitions_v0(b []byte, all []*Served) []byte {
 		binary.BigEndian.PutUint64(w[6:14], uint64(x.End))
 		binary.BigEndian.PutUint32(w[14:18], uint32(len(x.Records)))
 		if len(x.Records) > 0 {
-			if b = kwBytes(b, x.Records); b == nil {
+			if b = kwBytes(b, x.Records, false); b == nil {
 				return nil
 			}
 		}
@@ -374,7 +413,7 @@ func append_Fetched_Topics_Partitions_v4(b []byte, all []*Served) []byte {
 		b, w = kwExtend(b, 4)
 		binary.BigEndian.PutUint32(w[0:4], uint32(len(x.Records)))
 		if len(x.Records) > 0 {
-			if b = kwBytes(b, x.Records); b == nil {
+			if b = kwBytes(b, x.Records, false); b == nil {
 				return nil
 			}
 		}
@@ -463,7 +502,7 @@ func append_Fetched_Topics_Partitions_v5(b []byte, all []*Served) []byte {
 		b, w = kwExtend(b, 4)
 		binary.BigEndian.PutUint32(w[0:4], uint32(len(x.Records)))
 		if len(x.Records) > 0 {
-			if b = kwBytes(b, x.Records); b == nil {
+			if b = kwBytes(b, x.Records, false); b == nil {
 				return nil
 			}
 		}
@@ -571,7 +610,7 @@ func append_Fetched_Topics_Partitions_v11(b []byte, all []*Served) []byte {
 		binary.BigEndian.PutUint32(w[0:4], 0xffffffff) // PreferredReadReplica
 		binary.BigEndian.PutUint32(w[4:8], uint32(len(x.Records)))
 		if len(x.Records) > 0 {
-			if b = kwBytes(b, x.Records); b == nil {
+			if b = kwBytes(b, x.Records, false); b == nil {
 				return nil
 			}
 		}
@@ -672,9 +711,8 @@ func append_Fetched_Topics_Partitions_v12(b []byte, all []*Served) []byte {
 		b, w = kwExtend(b, 5)
 		binary.BigEndian.PutUint32(w[0:4], 0xffffffff) // PreferredReadReplica
 		w[4] = byte(len(x.Records) + 1)
-		b = kwWiden(b, len(x.Records))
 		if len(x.Records) > 0 {
-			if b = kwBytes(b, x.Records); b == nil {
+			if b = kwBytes(b, x.Records, true); b == nil {
 				return nil
 			}
 		}
@@ -843,6 +881,196 @@ func (*Fetched) MessageName() string { return "FetchResponse" }
 // it returns dst as it was, and an error that names the field. No slice in x may lie in the
 // spare capacity of dst.
 func (x *Fetched) AppendTo(dst []byte, version int16) ([]byte, error) {
+	switch version {
+	case 12:
+		end := len(dst) + 193
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || x.Topics[0].Partitions[0] == nil || x.Topics[0].Partitions[0].Result == nil || len(x.Topics[0].Partitions[0].Aborted) != 1 || x.Topics[0].Partitions[0].Aborted[0] == nil || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[193]byte)(dst[len(dst):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Result.Code))
+		binary.BigEndian.PutUint32(v[o+6:o+10], 0) // SessionID
+		v[o+10] = 2                                // one element
+		o += 11
+		{
+			x := &x.Topics[0]
+			_ = x
+			if !(len(x.Name) > 0) && !x.ID.IsZero() {
+				break
+			}
+			{
+				s := x.Name
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			v[o+0] = 2 // one element
+			o += 1
+			{
+				x := x.Partitions[0]
+				_ = x
+				if x.Result == nil {
+					break
+				}
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Result.Code))
+				binary.BigEndian.PutUint64(v[o+6:o+14], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+14:o+22], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+22:o+30], 0xffffffffffffffff) // LogStartOffset
+				v[o+30] = 2                                                  // one element
+				o += 31
+				{
+					x := x.Aborted[0]
+					_ = x
+					binary.BigEndian.PutUint64(v[o+0:o+8], uint64(x.Producer))
+					binary.BigEndian.PutUint64(v[o+8:o+16], uint64(x.First))
+					v[o+16] = 0 // no tagged fields
+					o += 17
+				}
+				binary.BigEndian.PutUint32(v[o+0:o+4], 0xffffffff) // PreferredReadReplica
+				o += 4
+				if len(x.Records) > 16382 {
+					break
+				}
+				o += kwPutLength((*[2]byte)(v[o:]), len(x.Records))
+				b = b[:len(b)+o]
+				b = append(b, x.Records...)
+				if x.Leader != nil && (x.Leader.Leader == nil || x.Leader.Leader.ID != -1 || x.Leader.Leader.Epoch != -1) {
+					break
+				}
+				b = append(b, 0) // no tagged fields
+			}
+			b = append(b, 0) // no tagged fields
+		}
+		b = append(b, 0) // no tagged fields
+		return b, nil
+	case 13, 14, 15:
+		end := len(dst) + 82
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || x.Topics[0].Partitions[0] == nil || x.Topics[0].Partitions[0].Result == nil || len(x.Topics[0].Partitions[0].Aborted) != 1 || x.Topics[0].Partitions[0].Aborted[0] == nil || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[82]byte)(dst[len(dst):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Result.Code))
+		binary.BigEndian.PutUint32(v[o+6:o+10], 0) // SessionID
+		v[o+10] = 2                                // one element
+		o += 11
+		{
+			x := &x.Topics[0]
+			_ = x
+			if x.ID.IsZero() && len(x.Name) > 0 {
+				break
+			}
+			binary.BigEndian.PutUint64(v[o+0:o+8], uint64(x.ID.Hi))
+			binary.BigEndian.PutUint64(v[o+8:o+16], uint64(x.ID.Lo))
+			v[o+16] = 2 // one element
+			o += 17
+			{
+				x := x.Partitions[0]
+				_ = x
+				if x.Result == nil {
+					break
+				}
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Result.Code))
+				binary.BigEndian.PutUint64(v[o+6:o+14], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+14:o+22], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+22:o+30], 0xffffffffffffffff) // LogStartOffset
+				v[o+30] = 2                                                  // one element
+				o += 31
+				{
+					x := x.Aborted[0]
+					_ = x
+					binary.BigEndian.PutUint64(v[o+0:o+8], uint64(x.Producer))
+					binary.BigEndian.PutUint64(v[o+8:o+16], uint64(x.First))
+					v[o+16] = 0 // no tagged fields
+					o += 17
+				}
+				binary.BigEndian.PutUint32(v[o+0:o+4], 0xffffffff) // PreferredReadReplica
+				o += 4
+				if len(x.Records) > 16382 {
+					break
+				}
+				o += kwPutLength((*[2]byte)(v[o:]), len(x.Records))
+				b = b[:len(b)+o]
+				b = append(b, x.Records...)
+				if x.Leader != nil && (x.Leader.Leader == nil || x.Leader.Leader.ID != -1 || x.Leader.Leader.Epoch != -1) {
+					break
+				}
+				b = append(b, 0) // no tagged fields
+			}
+			b = append(b, 0) // no tagged fields
+		}
+		b = append(b, 0) // no tagged fields
+		return b, nil
+	case 16, 17, 18:
+		end := len(dst) + 82
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || x.Topics[0].Partitions[0] == nil || x.Topics[0].Partitions[0].Result == nil || len(x.Topics[0].Partitions[0].Aborted) != 1 || x.Topics[0].Partitions[0].Aborted[0] == nil || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[82]byte)(dst[len(dst):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Result.Code))
+		binary.BigEndian.PutUint32(v[o+6:o+10], 0) // SessionID
+		v[o+10] = 2                                // one element
+		o += 11
+		{
+			x := &x.Topics[0]
+			_ = x
+			if x.ID.IsZero() && len(x.Name) > 0 {
+				break
+			}
+			binary.BigEndian.PutUint64(v[o+0:o+8], uint64(x.ID.Hi))
+			binary.BigEndian.PutUint64(v[o+8:o+16], uint64(x.ID.Lo))
+			v[o+16] = 2 // one element
+			o += 17
+			{
+				x := x.Partitions[0]
+				_ = x
+				if x.Result == nil {
+					break
+				}
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Result.Code))
+				binary.BigEndian.PutUint64(v[o+6:o+14], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+14:o+22], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+22:o+30], 0xffffffffffffffff) // LogStartOffset
+				v[o+30] = 2                                                  // one element
+				o += 31
+				{
+					x := x.Aborted[0]
+					_ = x
+					binary.BigEndian.PutUint64(v[o+0:o+8], uint64(x.Producer))
+					binary.BigEndian.PutUint64(v[o+8:o+16], uint64(x.First))
+					v[o+16] = 0 // no tagged fields
+					o += 17
+				}
+				binary.BigEndian.PutUint32(v[o+0:o+4], 0xffffffff) // PreferredReadReplica
+				o += 4
+				if len(x.Records) > 16382 {
+					break
+				}
+				o += kwPutLength((*[2]byte)(v[o:]), len(x.Records))
+				b = b[:len(b)+o]
+				b = append(b, x.Records...)
+				if x.Leader != nil && (x.Leader.Leader == nil || x.Leader.Leader.ID != -1 || x.Leader.Leader.Epoch != -1) {
+					break
+				}
+				b = append(b, 0) // no tagged fields
+			}
+			b = append(b, 0) // no tagged fields
+		}
+		if len(x.Endpoints) > 0 {
+			break
+		}
+		b = append(b, 0) // no tagged fields
+		return b, nil
+	}
 	var b []byte // stays nil if a field can't be written
 	switch version {
 	case 0:
@@ -868,6 +1096,240 @@ func (x *Fetched) AppendTo(dst []byte, version int16) ([]byte, error) {
 		return append_Fetched_fallback(dst, x, version)
 	}
 	return b, nil
+}
+
+// AppendFrame is like fastcodec.AppendResponse with x as the body, but faster.
+// A local x stays on the stack.
+func (x *Fetched) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]byte, error) {
+	switch h.Version {
+	case 12:
+		end := len(dst) + 202
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || x.Topics[0].Partitions[0] == nil || x.Topics[0].Partitions[0].Result == nil || len(x.Topics[0].Partitions[0].Aborted) != 1 || x.Topics[0].Partitions[0].Aborted[0] == nil || h.Key != fastcodec.Fetch || len(h.UnknownTags) > 0 || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[202]byte)(dst[len(dst):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(h.CorrelationID))
+		v[o+8] = 0                                 // no tagged fields in the header
+		binary.BigEndian.PutUint32(v[o+9:o+13], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint16(v[o+13:o+15], uint16(x.Result.Code))
+		binary.BigEndian.PutUint32(v[o+15:o+19], 0) // SessionID
+		v[o+19] = 2                                 // one element
+		o += 20
+		{
+			x := &x.Topics[0]
+			_ = x
+			if !(len(x.Name) > 0) && !x.ID.IsZero() {
+				break
+			}
+			{
+				s := x.Name
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			v[o+0] = 2 // one element
+			o += 1
+			{
+				x := x.Partitions[0]
+				_ = x
+				if x.Result == nil {
+					break
+				}
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Result.Code))
+				binary.BigEndian.PutUint64(v[o+6:o+14], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+14:o+22], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+22:o+30], 0xffffffffffffffff) // LogStartOffset
+				v[o+30] = 2                                                  // one element
+				o += 31
+				{
+					x := x.Aborted[0]
+					_ = x
+					binary.BigEndian.PutUint64(v[o+0:o+8], uint64(x.Producer))
+					binary.BigEndian.PutUint64(v[o+8:o+16], uint64(x.First))
+					v[o+16] = 0 // no tagged fields
+					o += 17
+				}
+				binary.BigEndian.PutUint32(v[o+0:o+4], 0xffffffff) // PreferredReadReplica
+				o += 4
+				if len(x.Records) > 16382 {
+					break
+				}
+				o += kwPutLength((*[2]byte)(v[o:]), len(x.Records))
+				b = b[:len(b)+o]
+				b = append(b, x.Records...)
+				if x.Leader != nil && (x.Leader.Leader == nil || x.Leader.Leader.ID != -1 || x.Leader.Leader.Epoch != -1) {
+					break
+				}
+				b = append(b, 0) // no tagged fields
+			}
+			b = append(b, 0) // no tagged fields
+		}
+		b = append(b, 0) // no tagged fields
+		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
+		return b, nil
+	case 13, 14, 15:
+		end := len(dst) + 91
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || x.Topics[0].Partitions[0] == nil || x.Topics[0].Partitions[0].Result == nil || len(x.Topics[0].Partitions[0].Aborted) != 1 || x.Topics[0].Partitions[0].Aborted[0] == nil || h.Key != fastcodec.Fetch || len(h.UnknownTags) > 0 || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[91]byte)(dst[len(dst):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(h.CorrelationID))
+		v[o+8] = 0                                 // no tagged fields in the header
+		binary.BigEndian.PutUint32(v[o+9:o+13], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint16(v[o+13:o+15], uint16(x.Result.Code))
+		binary.BigEndian.PutUint32(v[o+15:o+19], 0) // SessionID
+		v[o+19] = 2                                 // one element
+		o += 20
+		{
+			x := &x.Topics[0]
+			_ = x
+			if x.ID.IsZero() && len(x.Name) > 0 {
+				break
+			}
+			binary.BigEndian.PutUint64(v[o+0:o+8], uint64(x.ID.Hi))
+			binary.BigEndian.PutUint64(v[o+8:o+16], uint64(x.ID.Lo))
+			v[o+16] = 2 // one element
+			o += 17
+			{
+				x := x.Partitions[0]
+				_ = x
+				if x.Result == nil {
+					break
+				}
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Result.Code))
+				binary.BigEndian.PutUint64(v[o+6:o+14], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+14:o+22], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+22:o+30], 0xffffffffffffffff) // LogStartOffset
+				v[o+30] = 2                                                  // one element
+				o += 31
+				{
+					x := x.Aborted[0]
+					_ = x
+					binary.BigEndian.PutUint64(v[o+0:o+8], uint64(x.Producer))
+					binary.BigEndian.PutUint64(v[o+8:o+16], uint64(x.First))
+					v[o+16] = 0 // no tagged fields
+					o += 17
+				}
+				binary.BigEndian.PutUint32(v[o+0:o+4], 0xffffffff) // PreferredReadReplica
+				o += 4
+				if len(x.Records) > 16382 {
+					break
+				}
+				o += kwPutLength((*[2]byte)(v[o:]), len(x.Records))
+				b = b[:len(b)+o]
+				b = append(b, x.Records...)
+				if x.Leader != nil && (x.Leader.Leader == nil || x.Leader.Leader.ID != -1 || x.Leader.Leader.Epoch != -1) {
+					break
+				}
+				b = append(b, 0) // no tagged fields
+			}
+			b = append(b, 0) // no tagged fields
+		}
+		b = append(b, 0) // no tagged fields
+		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
+		return b, nil
+	case 16, 17, 18:
+		end := len(dst) + 91
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || x.Topics[0].Partitions[0] == nil || x.Topics[0].Partitions[0].Result == nil || len(x.Topics[0].Partitions[0].Aborted) != 1 || x.Topics[0].Partitions[0].Aborted[0] == nil || h.Key != fastcodec.Fetch || len(h.UnknownTags) > 0 || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[91]byte)(dst[len(dst):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(h.CorrelationID))
+		v[o+8] = 0                                 // no tagged fields in the header
+		binary.BigEndian.PutUint32(v[o+9:o+13], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint16(v[o+13:o+15], uint16(x.Result.Code))
+		binary.BigEndian.PutUint32(v[o+15:o+19], 0) // SessionID
+		v[o+19] = 2                                 // one element
+		o += 20
+		{
+			x := &x.Topics[0]
+			_ = x
+			if x.ID.IsZero() && len(x.Name) > 0 {
+				break
+			}
+			binary.BigEndian.PutUint64(v[o+0:o+8], uint64(x.ID.Hi))
+			binary.BigEndian.PutUint64(v[o+8:o+16], uint64(x.ID.Lo))
+			v[o+16] = 2 // one element
+			o += 17
+			{
+				x := x.Partitions[0]
+				_ = x
+				if x.Result == nil {
+					break
+				}
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
+				binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Result.Code))
+				binary.BigEndian.PutUint64(v[o+6:o+14], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+14:o+22], uint64(x.End))
+				binary.BigEndian.PutUint64(v[o+22:o+30], 0xffffffffffffffff) // LogStartOffset
+				v[o+30] = 2                                                  // one element
+				o += 31
+				{
+					x := x.Aborted[0]
+					_ = x
+					binary.BigEndian.PutUint64(v[o+0:o+8], uint64(x.Producer))
+					binary.BigEndian.PutUint64(v[o+8:o+16], uint64(x.First))
+					v[o+16] = 0 // no tagged fields
+					o += 17
+				}
+				binary.BigEndian.PutUint32(v[o+0:o+4], 0xffffffff) // PreferredReadReplica
+				o += 4
+				if len(x.Records) > 16382 {
+					break
+				}
+				o += kwPutLength((*[2]byte)(v[o:]), len(x.Records))
+				b = b[:len(b)+o]
+				b = append(b, x.Records...)
+				if x.Leader != nil && (x.Leader.Leader == nil || x.Leader.Leader.ID != -1 || x.Leader.Leader.Epoch != -1) {
+					break
+				}
+				b = append(b, 0) // no tagged fields
+			}
+			b = append(b, 0) // no tagged fields
+		}
+		if len(x.Endpoints) > 0 {
+			break
+		}
+		b = append(b, 0) // no tagged fields
+		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
+		return b, nil
+	}
+	if b := kwPutResponseHeader(dst, h, fastcodec.Fetch, 0, 12, 18); b != nil {
+		switch h.Version {
+		case 0:
+			b = append_Fetched_v0(b, x)
+		case 1, 2, 3:
+			b = append_Fetched_v1(b, x)
+		case 4:
+			b = append_Fetched_v4(b, x)
+		case 5, 6:
+			b = append_Fetched_v5(b, x)
+		case 7, 8, 9, 10:
+			b = append_Fetched_v7(b, x)
+		case 11:
+			b = append_Fetched_v11(b, x)
+		case 12:
+			b = append_Fetched_v12(b, x)
+		case 13, 14, 15:
+			b = append_Fetched_v13(b, x)
+		case 16, 17, 18:
+			b = append_Fetched_v16(b, x)
+		}
+		if kwPutSize(b, len(dst)) {
+			return b, nil
+		}
+	}
+	b, err := fastcodec.AppendResponse(dst, h, kwEmptyBody(fastcodec.Fetch))
+	if err == nil {
+		b, err = x.AppendTo(b, h.Version)
+	}
+	return kwEndFrame(b, len(dst), err)
 }
 
 // append_Fetched_fallback writes x through the library's struct, which knows later versions and explains errors.
@@ -910,7 +1372,7 @@ func fill_Fetched_Topics(d *fetch.ResponseTopicData, x *Topic[*Served, fastcodec
 	if x == nil {
 		return kwNilError("a struct")
 	}
-	d.Topic = x.Name
+	d.Topic = kwClone(x.Name)
 	d.TopicID = x.ID
 	kwMake(&d.Partitions, x.Partitions)
 	for i := range x.Partitions {
@@ -1155,6 +1617,25 @@ func (x *Described) AppendTo(dst []byte, version int16) ([]byte, error) {
 	return b, nil
 }
 
+// AppendFrame is like fastcodec.AppendResponse with x as the body, but faster.
+// A local x stays on the stack.
+func (x *Described) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]byte, error) {
+	if b := kwPutResponseHeader(dst, h, fastcodec.DescribeTopicPartitions, 0, 0, 0); b != nil {
+		switch h.Version {
+		case 0:
+			b = append_Described_v0(b, x)
+		}
+		if kwPutSize(b, len(dst)) {
+			return b, nil
+		}
+	}
+	b, err := fastcodec.AppendResponse(dst, h, kwEmptyBody(fastcodec.DescribeTopicPartitions))
+	if err == nil {
+		b, err = x.AppendTo(b, h.Version)
+	}
+	return kwEndFrame(b, len(dst), err)
+}
+
 // append_Described_fallback writes x through the library's struct, which knows later versions and explains errors.
 func append_Described_fallback(dst []byte, x *Described, version int16) ([]byte, error) {
 	d := describetopicpartitions.NewResponseData()
@@ -1192,7 +1673,7 @@ func fill_Described_Topics(d *describetopicpartitions.ResponseTopicData, x *Topi
 	if x == nil {
 		return kwNilError("a struct")
 	}
-	d.Topic = x.Name
+	d.Topic = kwClone(x.Name)
 	d.TopicID = fastcodec.UUIDFrom(x.ID)
 	d.IsInternal = x.Internal
 	kwMake(&d.Partitions, x.Partitions)
@@ -1255,7 +1736,7 @@ func append_Joined_Members_v0(b []byte, all []Member) []byte {
 		b, w = kwExtend(b, 4)
 		binary.BigEndian.PutUint32(w[0:4], uint32(len([]byte(x.Metadata))))
 		if len([]byte(x.Metadata)) > 0 {
-			if b = kwBytes(b, []byte(x.Metadata)); b == nil {
+			if b = kwBytes(b, []byte(x.Metadata), false); b == nil {
 				return nil
 			}
 		}
@@ -1350,7 +1831,7 @@ func append_Joined_Members_v5(b []byte, all []Member) []byte {
 		b, w = kwExtend(b, 4)
 		binary.BigEndian.PutUint32(w[0:4], uint32(len([]byte(x.Metadata))))
 		if len([]byte(x.Metadata)) > 0 {
-			if b = kwBytes(b, []byte(x.Metadata)); b == nil {
+			if b = kwBytes(b, []byte(x.Metadata), false); b == nil {
 				return nil
 			}
 		}
@@ -1407,9 +1888,8 @@ func append_Joined_Members_v6(b []byte, all []Member) []byte {
 			}
 		}
 		b = append(b, byte(len([]byte(x.Metadata))+1))
-		b = kwWiden(b, len([]byte(x.Metadata)))
 		if len([]byte(x.Metadata)) > 0 {
-			if b = kwBytes(b, []byte(x.Metadata)); b == nil {
+			if b = kwBytes(b, []byte(x.Metadata), true); b == nil {
 				return nil
 			}
 		}
@@ -1535,6 +2015,287 @@ func (*Joined) MessageName() string { return "JoinGroupResponse" }
 // it returns dst as it was, and an error that names the field. No slice in x may lie in the
 // spare capacity of dst.
 func (x *Joined) AppendTo(dst []byte, version int16) ([]byte, error) {
+	switch version {
+	case 6:
+		end := len(dst) + 651
+		if x == nil || len(x.Members) != 1 || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[651]byte)(dst[len(dst):end:end]), 0
+		if x.Skip != false {
+			break
+		}
+		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Result.Code))
+		binary.BigEndian.PutUint32(v[o+6:o+10], 0xffffffff) // GenerationID
+		o += 10
+		if x.Protocol == nil {
+			v[o+0] = 1 // ProtocolName is empty
+			o += 1
+		} else {
+			{
+				s := []byte(*x.Protocol)
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+		}
+		v[o+0] = 1 // Leader is empty
+		o += 1
+		{
+			s := []byte(x.ID)
+			if len(s) > 126 {
+				break
+			}
+			v[o+0] = byte(len(s) + 1)
+			o += 1
+			kwPut((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		v[o+0] = 2 // one element
+		o += 1
+		{
+			x := &x.Members[0]
+			_ = x
+			{
+				s := x.ID
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			if x.Instance == nil {
+				v[o+0] = 0 // GroupInstanceID is null
+				o += 1
+			} else {
+				{
+					s := x.Instance
+					if len(s) > 126 {
+						break
+					}
+					v[o+0] = byte(len(s) + 1)
+					o += 1
+					kwPut((*[126]byte)(v[o:]), s)
+					o += len(s)
+				}
+			}
+			{
+				s := []byte(x.Metadata)
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			v[o+0] = 0 // no tagged fields
+			o += 1
+		}
+		v[o+0] = 0 // no tagged fields
+		o += 1
+		b = b[:len(b)+o]
+		return b, nil
+	case 7, 8:
+		end := len(dst) + 778
+		if x == nil || len(x.Members) != 1 || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[778]byte)(dst[len(dst):end:end]), 0
+		if x.Skip != false {
+			break
+		}
+		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Result.Code))
+		binary.BigEndian.PutUint32(v[o+6:o+10], 0xffffffff) // GenerationID
+		o += 10
+		{
+			s := []byte(x.Type)
+			if len(s) > 126 {
+				break
+			}
+			v[o+0] = byte(len(s) + 1)
+			o += 1
+			kwPut((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		if x.Protocol == nil {
+			v[o+0] = 0 // ProtocolName is null
+			o += 1
+		} else {
+			{
+				s := []byte(*x.Protocol)
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+		}
+		v[o+0] = 1 // Leader is empty
+		o += 1
+		{
+			s := []byte(x.ID)
+			if len(s) > 126 {
+				break
+			}
+			v[o+0] = byte(len(s) + 1)
+			o += 1
+			kwPut((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		v[o+0] = 2 // one element
+		o += 1
+		{
+			x := &x.Members[0]
+			_ = x
+			{
+				s := x.ID
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			if x.Instance == nil {
+				v[o+0] = 0 // GroupInstanceID is null
+				o += 1
+			} else {
+				{
+					s := x.Instance
+					if len(s) > 126 {
+						break
+					}
+					v[o+0] = byte(len(s) + 1)
+					o += 1
+					kwPut((*[126]byte)(v[o:]), s)
+					o += len(s)
+				}
+			}
+			{
+				s := []byte(x.Metadata)
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			v[o+0] = 0 // no tagged fields
+			o += 1
+		}
+		v[o+0] = 0 // no tagged fields
+		o += 1
+		b = b[:len(b)+o]
+		return b, nil
+	case 9:
+		end := len(dst) + 779
+		if x == nil || len(x.Members) != 1 || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[779]byte)(dst[len(dst):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Result.Code))
+		binary.BigEndian.PutUint32(v[o+6:o+10], 0xffffffff) // GenerationID
+		o += 10
+		{
+			s := []byte(x.Type)
+			if len(s) > 126 {
+				break
+			}
+			v[o+0] = byte(len(s) + 1)
+			o += 1
+			kwPut((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		if x.Protocol == nil {
+			v[o+0] = 0 // ProtocolName is null
+			o += 1
+		} else {
+			{
+				s := []byte(*x.Protocol)
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+		}
+		v[o+0] = 1 // Leader is empty
+		v[o+1] = byte(kwBit(x.Skip))
+		o += 2
+		{
+			s := []byte(x.ID)
+			if len(s) > 126 {
+				break
+			}
+			v[o+0] = byte(len(s) + 1)
+			o += 1
+			kwPut((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		v[o+0] = 2 // one element
+		o += 1
+		{
+			x := &x.Members[0]
+			_ = x
+			{
+				s := x.ID
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			if x.Instance == nil {
+				v[o+0] = 0 // GroupInstanceID is null
+				o += 1
+			} else {
+				{
+					s := x.Instance
+					if len(s) > 126 {
+						break
+					}
+					v[o+0] = byte(len(s) + 1)
+					o += 1
+					kwPut((*[126]byte)(v[o:]), s)
+					o += len(s)
+				}
+			}
+			{
+				s := []byte(x.Metadata)
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			v[o+0] = 0 // no tagged fields
+			o += 1
+		}
+		v[o+0] = 0 // no tagged fields
+		o += 1
+		b = b[:len(b)+o]
+		return b, nil
+	}
 	var b []byte // stays nil if a field can't be written
 	switch version {
 	case 0, 1:
@@ -1554,6 +2315,327 @@ func (x *Joined) AppendTo(dst []byte, version int16) ([]byte, error) {
 		return append_Joined_fallback(dst, x, version)
 	}
 	return b, nil
+}
+
+// AppendFrame is like fastcodec.AppendResponse with x as the body, but faster.
+// A local x stays on the stack.
+func (x *Joined) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]byte, error) {
+	switch h.Version {
+	case 6:
+		end := len(dst) + 660
+		if x == nil || len(x.Members) != 1 || h.Key != fastcodec.JoinGroup || len(h.UnknownTags) > 0 || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[660]byte)(dst[len(dst):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(h.CorrelationID))
+		v[o+8] = 0 // no tagged fields in the header
+		o += 9
+		if x.Skip != false {
+			break
+		}
+		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Result.Code))
+		binary.BigEndian.PutUint32(v[o+6:o+10], 0xffffffff) // GenerationID
+		o += 10
+		if x.Protocol == nil {
+			v[o+0] = 1 // ProtocolName is empty
+			o += 1
+		} else {
+			{
+				s := []byte(*x.Protocol)
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+		}
+		v[o+0] = 1 // Leader is empty
+		o += 1
+		{
+			s := []byte(x.ID)
+			if len(s) > 126 {
+				break
+			}
+			v[o+0] = byte(len(s) + 1)
+			o += 1
+			kwPut((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		v[o+0] = 2 // one element
+		o += 1
+		{
+			x := &x.Members[0]
+			_ = x
+			{
+				s := x.ID
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			if x.Instance == nil {
+				v[o+0] = 0 // GroupInstanceID is null
+				o += 1
+			} else {
+				{
+					s := x.Instance
+					if len(s) > 126 {
+						break
+					}
+					v[o+0] = byte(len(s) + 1)
+					o += 1
+					kwPut((*[126]byte)(v[o:]), s)
+					o += len(s)
+				}
+			}
+			{
+				s := []byte(x.Metadata)
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			v[o+0] = 0 // no tagged fields
+			o += 1
+		}
+		v[o+0] = 0 // no tagged fields
+		o += 1
+		b = b[:len(b)+o]
+		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
+		return b, nil
+	case 7, 8:
+		end := len(dst) + 787
+		if x == nil || len(x.Members) != 1 || h.Key != fastcodec.JoinGroup || len(h.UnknownTags) > 0 || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[787]byte)(dst[len(dst):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(h.CorrelationID))
+		v[o+8] = 0 // no tagged fields in the header
+		o += 9
+		if x.Skip != false {
+			break
+		}
+		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Result.Code))
+		binary.BigEndian.PutUint32(v[o+6:o+10], 0xffffffff) // GenerationID
+		o += 10
+		{
+			s := []byte(x.Type)
+			if len(s) > 126 {
+				break
+			}
+			v[o+0] = byte(len(s) + 1)
+			o += 1
+			kwPut((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		if x.Protocol == nil {
+			v[o+0] = 0 // ProtocolName is null
+			o += 1
+		} else {
+			{
+				s := []byte(*x.Protocol)
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+		}
+		v[o+0] = 1 // Leader is empty
+		o += 1
+		{
+			s := []byte(x.ID)
+			if len(s) > 126 {
+				break
+			}
+			v[o+0] = byte(len(s) + 1)
+			o += 1
+			kwPut((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		v[o+0] = 2 // one element
+		o += 1
+		{
+			x := &x.Members[0]
+			_ = x
+			{
+				s := x.ID
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			if x.Instance == nil {
+				v[o+0] = 0 // GroupInstanceID is null
+				o += 1
+			} else {
+				{
+					s := x.Instance
+					if len(s) > 126 {
+						break
+					}
+					v[o+0] = byte(len(s) + 1)
+					o += 1
+					kwPut((*[126]byte)(v[o:]), s)
+					o += len(s)
+				}
+			}
+			{
+				s := []byte(x.Metadata)
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			v[o+0] = 0 // no tagged fields
+			o += 1
+		}
+		v[o+0] = 0 // no tagged fields
+		o += 1
+		b = b[:len(b)+o]
+		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
+		return b, nil
+	case 9:
+		end := len(dst) + 788
+		if x == nil || len(x.Members) != 1 || h.Key != fastcodec.JoinGroup || len(h.UnknownTags) > 0 || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[788]byte)(dst[len(dst):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(h.CorrelationID))
+		v[o+8] = 0                                 // no tagged fields in the header
+		binary.BigEndian.PutUint32(v[o+9:o+13], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint16(v[o+13:o+15], uint16(x.Result.Code))
+		binary.BigEndian.PutUint32(v[o+15:o+19], 0xffffffff) // GenerationID
+		o += 19
+		{
+			s := []byte(x.Type)
+			if len(s) > 126 {
+				break
+			}
+			v[o+0] = byte(len(s) + 1)
+			o += 1
+			kwPut((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		if x.Protocol == nil {
+			v[o+0] = 0 // ProtocolName is null
+			o += 1
+		} else {
+			{
+				s := []byte(*x.Protocol)
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+		}
+		v[o+0] = 1 // Leader is empty
+		v[o+1] = byte(kwBit(x.Skip))
+		o += 2
+		{
+			s := []byte(x.ID)
+			if len(s) > 126 {
+				break
+			}
+			v[o+0] = byte(len(s) + 1)
+			o += 1
+			kwPut((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		v[o+0] = 2 // one element
+		o += 1
+		{
+			x := &x.Members[0]
+			_ = x
+			{
+				s := x.ID
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			if x.Instance == nil {
+				v[o+0] = 0 // GroupInstanceID is null
+				o += 1
+			} else {
+				{
+					s := x.Instance
+					if len(s) > 126 {
+						break
+					}
+					v[o+0] = byte(len(s) + 1)
+					o += 1
+					kwPut((*[126]byte)(v[o:]), s)
+					o += len(s)
+				}
+			}
+			{
+				s := []byte(x.Metadata)
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			v[o+0] = 0 // no tagged fields
+			o += 1
+		}
+		v[o+0] = 0 // no tagged fields
+		o += 1
+		b = b[:len(b)+o]
+		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
+		return b, nil
+	}
+	if b := kwPutResponseHeader(dst, h, fastcodec.JoinGroup, 0, 6, 9); b != nil {
+		switch h.Version {
+		case 0, 1:
+			b = append_Joined_v0(b, x)
+		case 2, 3, 4:
+			b = append_Joined_v2(b, x)
+		case 5:
+			b = append_Joined_v5(b, x)
+		case 6:
+			b = append_Joined_v6(b, x)
+		case 7, 8:
+			b = append_Joined_v7(b, x)
+		case 9:
+			b = append_Joined_v9(b, x)
+		}
+		if kwPutSize(b, len(dst)) {
+			return b, nil
+		}
+	}
+	b, err := fastcodec.AppendResponse(dst, h, kwEmptyBody(fastcodec.JoinGroup))
+	if err == nil {
+		b, err = x.AppendTo(b, h.Version)
+	}
+	return kwEndFrame(b, len(dst), err)
 }
 
 // append_Joined_fallback writes x through the library's struct, which knows later versions and explains errors.
@@ -1590,8 +2672,8 @@ func fill_Joined_Members(d *joingroup.ResponseMemberData, x *Member, version int
 	if x == nil {
 		return kwNilError("a struct")
 	}
-	d.MemberID = x.ID
-	d.GroupInstanceID = x.Instance
+	d.MemberID = kwClone(x.ID)
+	d.GroupInstanceID = kwClone(x.Instance)
 	d.Metadata = []byte(x.Metadata)
 	return nil
 }
@@ -2454,6 +3536,47 @@ func (x *Fetching) AppendTo(dst []byte, version int16) ([]byte, error) {
 	return b, nil
 }
 
+// AppendFrame is like fastcodec.AppendRequest with x as the body, but faster.
+// A local x stays on the stack.
+func (x *Fetching) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte, error) {
+	if b := kwPutRequestHeader(dst, h, fastcodec.Fetch, 0, 12, 18); b != nil {
+		switch h.Version {
+		case 0, 1, 2:
+			b = append_Fetching_v0(b, x)
+		case 3:
+			b = append_Fetching_v3(b, x)
+		case 4:
+			b = append_Fetching_v4(b, x)
+		case 5, 6:
+			b = append_Fetching_v5(b, x)
+		case 7, 8:
+			b = append_Fetching_v7(b, x)
+		case 9, 10:
+			b = append_Fetching_v9(b, x)
+		case 11:
+			b = append_Fetching_v11(b, x)
+		case 12:
+			b = append_Fetching_v12(b, x)
+		case 13, 14:
+			b = append_Fetching_v13(b, x)
+		case 15, 16:
+			b = append_Fetching_v15(b, x)
+		case 17:
+			b = append_Fetching_v17(b, x)
+		case 18:
+			b = append_Fetching_v18(b, x)
+		}
+		if kwPutSize(b, len(dst)) {
+			return b, nil
+		}
+	}
+	b, err := fastcodec.AppendRequest(dst, h, kwEmptyBody(fastcodec.Fetch))
+	if err == nil {
+		b, err = x.AppendTo(b, h.Version)
+	}
+	return kwEndFrame(b, len(dst), err)
+}
+
 // append_Fetching_fallback writes x through the library's struct, which knows later versions and explains errors.
 func append_Fetching_fallback(dst []byte, x *Fetching, version int16) ([]byte, error) {
 	d := fetch.NewRequestData()
@@ -2633,6 +3756,68 @@ func (*Deleting) MessageName() string { return "DeleteTopicsRequest" }
 // it returns dst as it was, and an error that names the field. No slice in x may lie in the
 // spare capacity of dst.
 func (x *Deleting) AppendTo(dst []byte, version int16) ([]byte, error) {
+	switch version {
+	case 4, 5:
+		end := len(dst) + 133
+		if x == nil || len(x.Names) != 1 || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[133]byte)(dst[len(dst):end:end]), 0
+		if len(x.Topics) > 0 {
+			break
+		}
+		v[o+0] = 2 // one element
+		o += 1
+		{
+			s := []byte(x.Names[0])
+			if len(s) > 126 {
+				break
+			}
+			v[o+0] = byte(len(s) + 1)
+			o += 1
+			kwPut((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		binary.BigEndian.PutUint32(v[o+0:o+4], 30000) // TimeoutMs
+		v[o+4] = 0                                    // no tagged fields
+		o += 5
+		b = b[:len(b)+o]
+		return b, nil
+	case 6:
+		end := len(dst) + 150
+		if x == nil || len(x.Topics) != 1 || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[150]byte)(dst[len(dst):end:end]), 0
+		if len(x.Names) > len(x.Topics) {
+			break
+		}
+		v[o+0] = 2 // one element
+		o += 1
+		{
+			x := &x.Topics[0]
+			_ = x
+			{
+				s := x.Name
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint64(v[o+0:o+8], uint64(x.ID.Hi))
+			binary.BigEndian.PutUint64(v[o+8:o+16], uint64(x.ID.Lo))
+			v[o+16] = 0 // no tagged fields
+			o += 17
+		}
+		binary.BigEndian.PutUint32(v[o+0:o+4], 30000) // TimeoutMs
+		v[o+4] = 0                                    // no tagged fields
+		o += 5
+		b = b[:len(b)+o]
+		return b, nil
+	}
 	var b []byte // stays nil if a field can't be written
 	switch version {
 	case 0, 1, 2, 3:
@@ -2646,6 +3831,123 @@ func (x *Deleting) AppendTo(dst []byte, version int16) ([]byte, error) {
 		return append_Deleting_fallback(dst, x, version)
 	}
 	return b, nil
+}
+
+// AppendFrame is like fastcodec.AppendRequest with x as the body, but faster.
+// A local x stays on the stack.
+func (x *Deleting) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte, error) {
+	switch h.Version {
+	case 4, 5:
+		end := len(dst) + 274
+		if x == nil || len(x.Names) != 1 || h.Key != fastcodec.DeleteTopics || kwTagged(h) || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[274]byte)(dst[len(dst):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:o+8], 20<<16|uint32(h.Version))
+		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(h.CorrelationID))
+		o += 12
+		{
+			s := h.ClientID
+			if len(s) > 126 {
+				break
+			}
+			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)-kwBit(s == nil)))
+			o += 2
+			kwPut((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		v[o+0] = 0 // no tagged fields in the header
+		o += 1
+		if len(x.Topics) > 0 {
+			break
+		}
+		v[o+0] = 2 // one element
+		o += 1
+		{
+			s := []byte(x.Names[0])
+			if len(s) > 126 {
+				break
+			}
+			v[o+0] = byte(len(s) + 1)
+			o += 1
+			kwPut((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		binary.BigEndian.PutUint32(v[o+0:o+4], 30000) // TimeoutMs
+		v[o+4] = 0                                    // no tagged fields
+		o += 5
+		b = b[:len(b)+o]
+		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
+		return b, nil
+	case 6:
+		end := len(dst) + 291
+		if x == nil || len(x.Topics) != 1 || h.Key != fastcodec.DeleteTopics || kwTagged(h) || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[291]byte)(dst[len(dst):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:o+8], 20<<16|uint32(h.Version))
+		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(h.CorrelationID))
+		o += 12
+		{
+			s := h.ClientID
+			if len(s) > 126 {
+				break
+			}
+			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)-kwBit(s == nil)))
+			o += 2
+			kwPut((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		v[o+0] = 0 // no tagged fields in the header
+		o += 1
+		if len(x.Names) > len(x.Topics) {
+			break
+		}
+		v[o+0] = 2 // one element
+		o += 1
+		{
+			x := &x.Topics[0]
+			_ = x
+			{
+				s := x.Name
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			binary.BigEndian.PutUint64(v[o+0:o+8], uint64(x.ID.Hi))
+			binary.BigEndian.PutUint64(v[o+8:o+16], uint64(x.ID.Lo))
+			v[o+16] = 0 // no tagged fields
+			o += 17
+		}
+		binary.BigEndian.PutUint32(v[o+0:o+4], 30000) // TimeoutMs
+		v[o+4] = 0                                    // no tagged fields
+		o += 5
+		b = b[:len(b)+o]
+		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
+		return b, nil
+	}
+	if b := kwPutRequestHeader(dst, h, fastcodec.DeleteTopics, 0, 4, 6); b != nil {
+		switch h.Version {
+		case 0, 1, 2, 3:
+			b = append_Deleting_v0(b, x)
+		case 4, 5:
+			b = append_Deleting_v4(b, x)
+		case 6:
+			b = append_Deleting_v6(b, x)
+		}
+		if kwPutSize(b, len(dst)) {
+			return b, nil
+		}
+	}
+	b, err := fastcodec.AppendRequest(dst, h, kwEmptyBody(fastcodec.DeleteTopics))
+	if err == nil {
+		b, err = x.AppendTo(b, h.Version)
+	}
+	return kwEndFrame(b, len(dst), err)
 }
 
 // append_Deleting_fallback writes x through the library's struct, which knows later versions and explains errors.
@@ -2681,7 +3983,7 @@ func fill_Deleting_Topics(d *deletetopics.RequestTopicData, x *Named, version in
 	if x == nil {
 		return kwNilError("a struct")
 	}
-	d.Topic = kwNotNull(x.Name)
+	d.Topic = kwNotNull(kwClone(x.Name))
 	d.TopicID = x.ID
 	return nil
 }
@@ -2865,6 +4167,109 @@ func (*Asking) MessageName() string { return "MetadataRequest" }
 // it returns dst as it was, and an error that names the field. No slice in x may lie in the
 // spare capacity of dst.
 func (x *Asking) AppendTo(dst []byte, version int16) ([]byte, error) {
+	switch version {
+	case 9:
+		end := len(dst) + 133
+		if x == nil || len(x.Topics) != 1 || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[133]byte)(dst[len(dst):end:end]), 0
+		v[o+0] = 2 // one element
+		o += 1
+		{
+			x := &x.Topics[0]
+			_ = x
+			if !(len(x.Name) > 0) && !x.ID.IsZero() {
+				break
+			}
+			{
+				s := x.Name
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			v[o+0] = 0 // no tagged fields
+			o += 1
+		}
+		v[o+0] = 1 // AllowAutoTopicCreation
+		v[o+1] = 0 // IncludeClusterAuthorizedOperations
+		v[o+2] = 0 // IncludeTopicAuthorizedOperations
+		v[o+3] = 0 // no tagged fields
+		o += 4
+		b = b[:len(b)+o]
+		return b, nil
+	case 10:
+		end := len(dst) + 149
+		if x == nil || len(x.Topics) != 1 || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[149]byte)(dst[len(dst):end:end]), 0
+		v[o+0] = 2 // one element
+		o += 1
+		{
+			x := &x.Topics[0]
+			_ = x
+			binary.BigEndian.PutUint64(v[o+0:o+8], uint64(x.ID.Hi))
+			binary.BigEndian.PutUint64(v[o+8:o+16], uint64(x.ID.Lo))
+			o += 16
+			{
+				s := x.Name
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			v[o+0] = 0 // no tagged fields
+			o += 1
+		}
+		v[o+0] = 1 // AllowAutoTopicCreation
+		v[o+1] = 0 // IncludeClusterAuthorizedOperations
+		v[o+2] = 0 // IncludeTopicAuthorizedOperations
+		v[o+3] = 0 // no tagged fields
+		o += 4
+		b = b[:len(b)+o]
+		return b, nil
+	case 11, 12, 13:
+		end := len(dst) + 148
+		if x == nil || len(x.Topics) != 1 || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[148]byte)(dst[len(dst):end:end]), 0
+		v[o+0] = 2 // one element
+		o += 1
+		{
+			x := &x.Topics[0]
+			_ = x
+			binary.BigEndian.PutUint64(v[o+0:o+8], uint64(x.ID.Hi))
+			binary.BigEndian.PutUint64(v[o+8:o+16], uint64(x.ID.Lo))
+			o += 16
+			{
+				s := x.Name
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			v[o+0] = 0 // no tagged fields
+			o += 1
+		}
+		v[o+0] = 1 // AllowAutoTopicCreation
+		v[o+1] = 0 // IncludeTopicAuthorizedOperations
+		v[o+2] = 0 // no tagged fields
+		o += 3
+		b = b[:len(b)+o]
+		return b, nil
+	}
 	var b []byte // stays nil if a field can't be written
 	switch version {
 	case 0:
@@ -2886,6 +4291,185 @@ func (x *Asking) AppendTo(dst []byte, version int16) ([]byte, error) {
 		return append_Asking_fallback(dst, x, version)
 	}
 	return b, nil
+}
+
+// AppendFrame is like fastcodec.AppendRequest with x as the body, but faster.
+// A local x stays on the stack.
+func (x *Asking) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte, error) {
+	switch h.Version {
+	case 9:
+		end := len(dst) + 274
+		if x == nil || len(x.Topics) != 1 || h.Key != fastcodec.Metadata || kwTagged(h) || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[274]byte)(dst[len(dst):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:o+8], 3<<16|uint32(h.Version))
+		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(h.CorrelationID))
+		o += 12
+		{
+			s := h.ClientID
+			if len(s) > 126 {
+				break
+			}
+			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)-kwBit(s == nil)))
+			o += 2
+			kwPut((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		v[o+0] = 0 // no tagged fields in the header
+		v[o+1] = 2 // one element
+		o += 2
+		{
+			x := &x.Topics[0]
+			_ = x
+			if !(len(x.Name) > 0) && !x.ID.IsZero() {
+				break
+			}
+			{
+				s := x.Name
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			v[o+0] = 0 // no tagged fields
+			o += 1
+		}
+		v[o+0] = 1 // AllowAutoTopicCreation
+		v[o+1] = 0 // IncludeClusterAuthorizedOperations
+		v[o+2] = 0 // IncludeTopicAuthorizedOperations
+		v[o+3] = 0 // no tagged fields
+		o += 4
+		b = b[:len(b)+o]
+		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
+		return b, nil
+	case 10:
+		end := len(dst) + 290
+		if x == nil || len(x.Topics) != 1 || h.Key != fastcodec.Metadata || kwTagged(h) || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[290]byte)(dst[len(dst):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:o+8], 3<<16|uint32(h.Version))
+		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(h.CorrelationID))
+		o += 12
+		{
+			s := h.ClientID
+			if len(s) > 126 {
+				break
+			}
+			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)-kwBit(s == nil)))
+			o += 2
+			kwPut((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		v[o+0] = 0 // no tagged fields in the header
+		v[o+1] = 2 // one element
+		o += 2
+		{
+			x := &x.Topics[0]
+			_ = x
+			binary.BigEndian.PutUint64(v[o+0:o+8], uint64(x.ID.Hi))
+			binary.BigEndian.PutUint64(v[o+8:o+16], uint64(x.ID.Lo))
+			o += 16
+			{
+				s := x.Name
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			v[o+0] = 0 // no tagged fields
+			o += 1
+		}
+		v[o+0] = 1 // AllowAutoTopicCreation
+		v[o+1] = 0 // IncludeClusterAuthorizedOperations
+		v[o+2] = 0 // IncludeTopicAuthorizedOperations
+		v[o+3] = 0 // no tagged fields
+		o += 4
+		b = b[:len(b)+o]
+		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
+		return b, nil
+	case 11, 12, 13:
+		end := len(dst) + 289
+		if x == nil || len(x.Topics) != 1 || h.Key != fastcodec.Metadata || kwTagged(h) || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[289]byte)(dst[len(dst):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:o+8], 3<<16|uint32(h.Version))
+		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(h.CorrelationID))
+		o += 12
+		{
+			s := h.ClientID
+			if len(s) > 126 {
+				break
+			}
+			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)-kwBit(s == nil)))
+			o += 2
+			kwPut((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		v[o+0] = 0 // no tagged fields in the header
+		v[o+1] = 2 // one element
+		o += 2
+		{
+			x := &x.Topics[0]
+			_ = x
+			binary.BigEndian.PutUint64(v[o+0:o+8], uint64(x.ID.Hi))
+			binary.BigEndian.PutUint64(v[o+8:o+16], uint64(x.ID.Lo))
+			o += 16
+			{
+				s := x.Name
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			v[o+0] = 0 // no tagged fields
+			o += 1
+		}
+		v[o+0] = 1 // AllowAutoTopicCreation
+		v[o+1] = 0 // IncludeTopicAuthorizedOperations
+		v[o+2] = 0 // no tagged fields
+		o += 3
+		b = b[:len(b)+o]
+		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
+		return b, nil
+	}
+	if b := kwPutRequestHeader(dst, h, fastcodec.Metadata, 0, 9, 13); b != nil {
+		switch h.Version {
+		case 0:
+			b = append_Asking_v0(b, x)
+		case 1, 2, 3:
+			b = append_Asking_v1(b, x)
+		case 4, 5, 6, 7:
+			b = append_Asking_v4(b, x)
+		case 8:
+			b = append_Asking_v8(b, x)
+		case 9:
+			b = append_Asking_v9(b, x)
+		case 10:
+			b = append_Asking_v10(b, x)
+		case 11, 12, 13:
+			b = append_Asking_v11(b, x)
+		}
+		if kwPutSize(b, len(dst)) {
+			return b, nil
+		}
+	}
+	b, err := fastcodec.AppendRequest(dst, h, kwEmptyBody(fastcodec.Metadata))
+	if err == nil {
+		b, err = x.AppendTo(b, h.Version)
+	}
+	return kwEndFrame(b, len(dst), err)
 }
 
 // append_Asking_fallback writes x through the library's struct, which knows later versions and explains errors.
@@ -2918,7 +4502,836 @@ func fill_Asking_Topics(d *metadata.RequestTopicData, x *Named, version int16) *
 		return kwNilError("a struct")
 	}
 	d.TopicID = x.ID
-	d.Topic = kwNotNull(x.Name)
+	d.Topic = kwNotNull(kwClone(x.Name))
+	return nil
+}
+
+func append_Producing_Topics_Partitions_v0(b []byte, all []Batch) []byte {
+	for i := range all {
+		x := &all[i]
+		var w []byte
+		b, w = kwExtend(b, 4)
+		binary.BigEndian.PutUint32(w[0:4], uint32(x.ID))
+		if x.Records == nil {
+			b, w = kwExtend(b, 4)
+			binary.BigEndian.PutUint32(w[0:4], 0xffffffff) // Records is null
+		} else {
+			b, w = kwExtend(b, 4)
+			binary.BigEndian.PutUint32(w[0:4], uint32(len(x.Records)))
+			if len(x.Records) > 0 {
+				if b = kwBytes(b, x.Records, false); b == nil {
+					return nil
+				}
+			}
+		}
+	}
+	return b
+}
+
+func append_Producing_Topics_v0(b []byte, all []Wanted[Batch]) []byte {
+	for i := range all {
+		x := &all[i]
+		var w []byte
+		if !(len(x.Name) > 0) && x.ID != [16]byte{} {
+			return nil
+		}
+		if b = kwString(b, []byte(x.Name), false); b == nil {
+			return nil
+		}
+		b, w = kwExtend(b, 4)
+		binary.BigEndian.PutUint32(w[0:4], uint32(len(x.Partitions)))
+		if len(x.Partitions) > 0 {
+			if b = append_Producing_Topics_Partitions_v0(b, x.Partitions); b == nil {
+				return nil
+			}
+		}
+	}
+	return b
+}
+
+func append_Producing_v0(b []byte, x *Producing) []byte {
+	var w []byte
+	if x == nil {
+		return nil
+	}
+	if x.Transaction != nil {
+		return nil
+	}
+	b, w = kwExtend(b, 10)
+	binary.BigEndian.PutUint16(w[0:2], uint16(x.Acks))
+	binary.BigEndian.PutUint32(w[2:6], uint32(x.Timeout))
+	binary.BigEndian.PutUint32(w[6:10], uint32(len(x.Topics)))
+	if len(x.Topics) > 0 {
+		if b = append_Producing_Topics_v0(b, x.Topics); b == nil {
+			return nil
+		}
+	}
+	return b
+}
+
+func append_Producing_v3(b []byte, x *Producing) []byte {
+	var w []byte
+	if x == nil {
+		return nil
+	}
+	if x.Transaction == nil {
+		b, w = kwExtend(b, 2)
+		binary.BigEndian.PutUint16(w[0:2], 0xffff) // TransactionalID is null
+	} else {
+		if b = kwString(b, x.Transaction, false); b == nil {
+			return nil
+		}
+	}
+	b, w = kwExtend(b, 10)
+	binary.BigEndian.PutUint16(w[0:2], uint16(x.Acks))
+	binary.BigEndian.PutUint32(w[2:6], uint32(x.Timeout))
+	binary.BigEndian.PutUint32(w[6:10], uint32(len(x.Topics)))
+	if len(x.Topics) > 0 {
+		if b = append_Producing_Topics_v0(b, x.Topics); b == nil {
+			return nil
+		}
+	}
+	return b
+}
+
+func append_Producing_Topics_Partitions_v9(b []byte, all []Batch) []byte {
+	for i := range all {
+		x := &all[i]
+		var w []byte
+		b, w = kwExtend(b, 4)
+		binary.BigEndian.PutUint32(w[0:4], uint32(x.ID))
+		if x.Records == nil {
+			b = append(b, 0) // Records is null
+		} else {
+			b = append(b, byte(len(x.Records)+1))
+			if len(x.Records) > 0 {
+				if b = kwBytes(b, x.Records, true); b == nil {
+					return nil
+				}
+			}
+		}
+		b = append(b, 0) // no tagged fields
+	}
+	return b
+}
+
+func append_Producing_Topics_v9(b []byte, all []Wanted[Batch]) []byte {
+	for i := range all {
+		x := &all[i]
+		if !(len(x.Name) > 0) && x.ID != [16]byte{} {
+			return nil
+		}
+		if b = kwString(b, []byte(x.Name), true); b == nil {
+			return nil
+		}
+		b = append(b, byte(len(x.Partitions)+1))
+		b = kwWiden(b, len(x.Partitions))
+		if len(x.Partitions) > 0 {
+			if b = append_Producing_Topics_Partitions_v9(b, x.Partitions); b == nil {
+				return nil
+			}
+		}
+		b = append(b, 0) // no tagged fields
+	}
+	return b
+}
+
+func append_Producing_v9(b []byte, x *Producing) []byte {
+	var w []byte
+	if x == nil {
+		return nil
+	}
+	if x.Transaction == nil {
+		b = append(b, 0) // TransactionalID is null
+	} else {
+		if b = kwString(b, x.Transaction, true); b == nil {
+			return nil
+		}
+	}
+	b, w = kwExtend(b, 7)
+	binary.BigEndian.PutUint16(w[0:2], uint16(x.Acks))
+	binary.BigEndian.PutUint32(w[2:6], uint32(x.Timeout))
+	w[6] = byte(len(x.Topics) + 1)
+	b = kwWiden(b, len(x.Topics))
+	if len(x.Topics) > 0 {
+		if b = append_Producing_Topics_v9(b, x.Topics); b == nil {
+			return nil
+		}
+	}
+	b = append(b, 0) // no tagged fields
+	return b
+}
+
+func append_Producing_Topics_v13(b []byte, all []Wanted[Batch]) []byte {
+	for i := range all {
+		x := &all[i]
+		var w []byte
+		if !(x.ID != [16]byte{}) && len(x.Name) > 0 {
+			return nil
+		}
+		b, w = kwExtend(b, 17)
+		*(*[16]byte)(w[0:16]) = x.ID
+		w[16] = byte(len(x.Partitions) + 1)
+		b = kwWiden(b, len(x.Partitions))
+		if len(x.Partitions) > 0 {
+			if b = append_Producing_Topics_Partitions_v9(b, x.Partitions); b == nil {
+				return nil
+			}
+		}
+		b = append(b, 0) // no tagged fields
+	}
+	return b
+}
+
+func append_Producing_v13(b []byte, x *Producing) []byte {
+	var w []byte
+	if x == nil {
+		return nil
+	}
+	if x.Transaction == nil {
+		b = append(b, 0) // TransactionalID is null
+	} else {
+		if b = kwString(b, x.Transaction, true); b == nil {
+			return nil
+		}
+	}
+	b, w = kwExtend(b, 7)
+	binary.BigEndian.PutUint16(w[0:2], uint16(x.Acks))
+	binary.BigEndian.PutUint32(w[2:6], uint32(x.Timeout))
+	w[6] = byte(len(x.Topics) + 1)
+	b = kwWiden(b, len(x.Topics))
+	if len(x.Topics) > 0 {
+		if b = append_Producing_Topics_v13(b, x.Topics); b == nil {
+			return nil
+		}
+	}
+	b = append(b, 0) // no tagged fields
+	return b
+}
+
+// APIKey returns fastcodec.Produce.
+func (*Producing) APIKey() fastcodec.APIKey { return fastcodec.Produce }
+
+// MessageName returns Kafka's name of the message.
+func (*Producing) MessageName() string { return "ProduceRequest" }
+
+// AppendTo appends the message's body at the given version to dst. If a field can't be written,
+// it returns dst as it was, and an error that names the field. No slice in x may lie in the
+// spare capacity of dst.
+func (x *Producing) AppendTo(dst []byte, version int16) ([]byte, error) {
+	switch version {
+	case 9, 10, 11, 12:
+		end := len(dst) + 269
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[269]byte)(dst[len(dst):end:end]), 0
+		if x.Transaction == nil {
+			v[o+0] = 0 // TransactionalID is null
+			o += 1
+		} else {
+			{
+				s := x.Transaction
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+		}
+		binary.BigEndian.PutUint16(v[o+0:o+2], uint16(x.Acks))
+		binary.BigEndian.PutUint32(v[o+2:o+6], uint32(x.Timeout))
+		v[o+6] = 2 // one element
+		o += 7
+		{
+			x := &x.Topics[0]
+			_ = x
+			if !(len(x.Name) > 0) && x.ID != [16]byte{} {
+				break
+			}
+			{
+				s := []byte(x.Name)
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			v[o+0] = 2 // one element
+			o += 1
+			{
+				x := &x.Partitions[0]
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
+				o += 4
+				if len(x.Records) > 16382 {
+					break
+				}
+				if x.Records == nil {
+					break
+				}
+				o += kwPutLength((*[2]byte)(v[o:]), len(x.Records))
+				b = b[:len(b)+o]
+				b = append(b, x.Records...)
+				b = append(b, 0) // no tagged fields
+			}
+			b = append(b, 0) // no tagged fields
+		}
+		b = append(b, 0) // no tagged fields
+		return b, nil
+	case 13:
+		end := len(dst) + 158
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[158]byte)(dst[len(dst):end:end]), 0
+		if x.Transaction == nil {
+			v[o+0] = 0 // TransactionalID is null
+			o += 1
+		} else {
+			{
+				s := x.Transaction
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+		}
+		binary.BigEndian.PutUint16(v[o+0:o+2], uint16(x.Acks))
+		binary.BigEndian.PutUint32(v[o+2:o+6], uint32(x.Timeout))
+		v[o+6] = 2 // one element
+		o += 7
+		{
+			x := &x.Topics[0]
+			_ = x
+			if !(x.ID != [16]byte{}) && len(x.Name) > 0 {
+				break
+			}
+			*(*[16]byte)(v[o+0 : o+16]) = x.ID
+			v[o+16] = 2 // one element
+			o += 17
+			{
+				x := &x.Partitions[0]
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
+				o += 4
+				if len(x.Records) > 16382 {
+					break
+				}
+				if x.Records == nil {
+					break
+				}
+				o += kwPutLength((*[2]byte)(v[o:]), len(x.Records))
+				b = b[:len(b)+o]
+				b = append(b, x.Records...)
+				b = append(b, 0) // no tagged fields
+			}
+			b = append(b, 0) // no tagged fields
+		}
+		b = append(b, 0) // no tagged fields
+		return b, nil
+	}
+	var b []byte // stays nil if a field can't be written
+	switch version {
+	case 0, 1, 2:
+		b = append_Producing_v0(dst, x)
+	case 3, 4, 5, 6, 7, 8:
+		b = append_Producing_v3(dst, x)
+	case 9, 10, 11, 12:
+		b = append_Producing_v9(dst, x)
+	case 13:
+		b = append_Producing_v13(dst, x)
+	}
+	if b == nil {
+		return append_Producing_fallback(dst, x, version)
+	}
+	return b, nil
+}
+
+// AppendFrame is like fastcodec.AppendRequest with x as the body, but faster.
+// A local x stays on the stack.
+func (x *Producing) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte, error) {
+	switch h.Version {
+	case 9, 10, 11, 12:
+		end := len(dst) + 410
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Produce || kwTagged(h) || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[410]byte)(dst[len(dst):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:o+8], 0<<16|uint32(h.Version))
+		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(h.CorrelationID))
+		o += 12
+		{
+			s := h.ClientID
+			if len(s) > 126 {
+				break
+			}
+			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)-kwBit(s == nil)))
+			o += 2
+			kwPut((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		v[o+0] = 0 // no tagged fields in the header
+		o += 1
+		if x.Transaction == nil {
+			v[o+0] = 0 // TransactionalID is null
+			o += 1
+		} else {
+			{
+				s := x.Transaction
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+		}
+		binary.BigEndian.PutUint16(v[o+0:o+2], uint16(x.Acks))
+		binary.BigEndian.PutUint32(v[o+2:o+6], uint32(x.Timeout))
+		v[o+6] = 2 // one element
+		o += 7
+		{
+			x := &x.Topics[0]
+			_ = x
+			if !(len(x.Name) > 0) && x.ID != [16]byte{} {
+				break
+			}
+			{
+				s := []byte(x.Name)
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+			v[o+0] = 2 // one element
+			o += 1
+			{
+				x := &x.Partitions[0]
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
+				o += 4
+				if len(x.Records) > 16382 {
+					break
+				}
+				if x.Records == nil {
+					break
+				}
+				o += kwPutLength((*[2]byte)(v[o:]), len(x.Records))
+				b = b[:len(b)+o]
+				b = append(b, x.Records...)
+				b = append(b, 0) // no tagged fields
+			}
+			b = append(b, 0) // no tagged fields
+		}
+		b = append(b, 0) // no tagged fields
+		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
+		return b, nil
+	case 13:
+		end := len(dst) + 299
+		if x == nil || len(x.Topics) != 1 || len(x.Topics[0].Partitions) != 1 || h.Key != fastcodec.Produce || kwTagged(h) || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[299]byte)(dst[len(dst):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:o+8], 0<<16|uint32(h.Version))
+		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(h.CorrelationID))
+		o += 12
+		{
+			s := h.ClientID
+			if len(s) > 126 {
+				break
+			}
+			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)-kwBit(s == nil)))
+			o += 2
+			kwPut((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		v[o+0] = 0 // no tagged fields in the header
+		o += 1
+		if x.Transaction == nil {
+			v[o+0] = 0 // TransactionalID is null
+			o += 1
+		} else {
+			{
+				s := x.Transaction
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+		}
+		binary.BigEndian.PutUint16(v[o+0:o+2], uint16(x.Acks))
+		binary.BigEndian.PutUint32(v[o+2:o+6], uint32(x.Timeout))
+		v[o+6] = 2 // one element
+		o += 7
+		{
+			x := &x.Topics[0]
+			_ = x
+			if !(x.ID != [16]byte{}) && len(x.Name) > 0 {
+				break
+			}
+			*(*[16]byte)(v[o+0 : o+16]) = x.ID
+			v[o+16] = 2 // one element
+			o += 17
+			{
+				x := &x.Partitions[0]
+				_ = x
+				binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.ID))
+				o += 4
+				if len(x.Records) > 16382 {
+					break
+				}
+				if x.Records == nil {
+					break
+				}
+				o += kwPutLength((*[2]byte)(v[o:]), len(x.Records))
+				b = b[:len(b)+o]
+				b = append(b, x.Records...)
+				b = append(b, 0) // no tagged fields
+			}
+			b = append(b, 0) // no tagged fields
+		}
+		b = append(b, 0) // no tagged fields
+		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
+		return b, nil
+	}
+	if b := kwPutRequestHeader(dst, h, fastcodec.Produce, 0, 9, 13); b != nil {
+		switch h.Version {
+		case 0, 1, 2:
+			b = append_Producing_v0(b, x)
+		case 3, 4, 5, 6, 7, 8:
+			b = append_Producing_v3(b, x)
+		case 9, 10, 11, 12:
+			b = append_Producing_v9(b, x)
+		case 13:
+			b = append_Producing_v13(b, x)
+		}
+		if kwPutSize(b, len(dst)) {
+			return b, nil
+		}
+	}
+	b, err := fastcodec.AppendRequest(dst, h, kwEmptyBody(fastcodec.Produce))
+	if err == nil {
+		b, err = x.AppendTo(b, h.Version)
+	}
+	return kwEndFrame(b, len(dst), err)
+}
+
+// append_Producing_fallback writes x through the library's struct, which knows later versions and explains errors.
+func append_Producing_fallback(dst []byte, x *Producing, version int16) ([]byte, error) {
+	d := produce.NewRequestData()
+	if err := fill_Producing(&d, x, version); err != nil {
+		err.Message, err.Version = x.MessageName(), version
+		return dst, err
+	}
+	return d.AppendTo(dst, version)
+}
+
+func fill_Producing(d *produce.RequestData, x *Producing, version int16) *fastcodec.Error {
+	if x == nil {
+		return kwNilError("a struct")
+	}
+	d.TransactionalID = kwClone(x.Transaction)
+	d.Acks = x.Acks
+	d.TimeoutMs = x.Timeout
+	kwMake(&d.Topics, x.Topics)
+	for i := range x.Topics {
+		d.Topics[i] = produce.NewRequestTopicData()
+		if err := fill_Producing_Topics(&d.Topics[i], &x.Topics[i], version); err != nil {
+			err.Path.Prepend("TopicData", i)
+			return err
+		}
+	}
+	return nil
+}
+
+func fill_Producing_Topics(d *produce.RequestTopicData, x *Wanted[Batch], version int16) *fastcodec.Error {
+	if x == nil {
+		return kwNilError("a struct")
+	}
+	d.Topic = []byte(x.Name)
+	d.TopicID = fastcodec.UUIDFrom(x.ID)
+	kwMake(&d.Partitions, x.Partitions)
+	for i := range x.Partitions {
+		d.Partitions[i] = produce.NewRequestPartitionData()
+		if err := fill_Producing_Topics_Partitions(&d.Partitions[i], &x.Partitions[i], version); err != nil {
+			err.Path.Prepend("PartitionData", i)
+			return err
+		}
+	}
+	return nil
+}
+
+func fill_Producing_Topics_Partitions(d *produce.RequestPartitionData, x *Batch, version int16) *fastcodec.Error {
+	if x == nil {
+		return kwNilError("a struct")
+	}
+	d.Partition = x.ID
+	d.Records = x.Records
+	return nil
+}
+
+func append_Beating_v0(b []byte, x *Beating) []byte {
+	var w []byte
+	if x == nil {
+		return nil
+	}
+	if x.Instance != nil {
+		return nil
+	}
+	if b = kwString(b, []byte(x.Group), false); b == nil {
+		return nil
+	}
+	b, w = kwExtend(b, 4)
+	binary.BigEndian.PutUint32(w[0:4], uint32(x.Generation))
+	if b = kwString(b, x.Member, false); b == nil {
+		return nil
+	}
+	return b
+}
+
+func append_Beating_v3(b []byte, x *Beating) []byte {
+	var w []byte
+	if x == nil {
+		return nil
+	}
+	if b = kwString(b, []byte(x.Group), false); b == nil {
+		return nil
+	}
+	b, w = kwExtend(b, 4)
+	binary.BigEndian.PutUint32(w[0:4], uint32(x.Generation))
+	if b = kwString(b, x.Member, false); b == nil {
+		return nil
+	}
+	if x.Instance == nil {
+		b, w = kwExtend(b, 2)
+		binary.BigEndian.PutUint16(w[0:2], 0xffff) // GroupInstanceID is null
+	} else {
+		if b = kwString(b, []byte(*x.Instance), false); b == nil {
+			return nil
+		}
+	}
+	return b
+}
+
+func append_Beating_v4(b []byte, x *Beating) []byte {
+	var w []byte
+	if x == nil {
+		return nil
+	}
+	if b = kwString(b, []byte(x.Group), true); b == nil {
+		return nil
+	}
+	b, w = kwExtend(b, 4)
+	binary.BigEndian.PutUint32(w[0:4], uint32(x.Generation))
+	if b = kwString(b, x.Member, true); b == nil {
+		return nil
+	}
+	if x.Instance == nil {
+		b = append(b, 0) // GroupInstanceID is null
+	} else {
+		if b = kwString(b, []byte(*x.Instance), true); b == nil {
+			return nil
+		}
+	}
+	b = append(b, 0) // no tagged fields
+	return b
+}
+
+// APIKey returns fastcodec.Heartbeat.
+func (*Beating) APIKey() fastcodec.APIKey { return fastcodec.Heartbeat }
+
+// MessageName returns Kafka's name of the message.
+func (*Beating) MessageName() string { return "HeartbeatRequest" }
+
+// AppendTo appends the message's body at the given version to dst. If a field can't be written,
+// it returns dst as it was, and an error that names the field. No slice in x may lie in the
+// spare capacity of dst.
+func (x *Beating) AppendTo(dst []byte, version int16) ([]byte, error) {
+	switch version {
+	case 4:
+		end := len(dst) + 387
+		if x == nil || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[387]byte)(dst[len(dst):end:end]), 0
+		{
+			s := []byte(x.Group)
+			if len(s) > 126 {
+				break
+			}
+			v[o+0] = byte(len(s) + 1)
+			o += 1
+			kwPut((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.Generation))
+		o += 4
+		{
+			s := x.Member
+			if len(s) > 126 {
+				break
+			}
+			v[o+0] = byte(len(s) + 1)
+			o += 1
+			kwPut((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		if x.Instance == nil {
+			v[o+0] = 0 // GroupInstanceID is null
+			o += 1
+		} else {
+			{
+				s := []byte(*x.Instance)
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+		}
+		v[o+0] = 0 // no tagged fields
+		o += 1
+		b = b[:len(b)+o]
+		return b, nil
+	}
+	var b []byte // stays nil if a field can't be written
+	switch version {
+	case 0, 1, 2:
+		b = append_Beating_v0(dst, x)
+	case 3:
+		b = append_Beating_v3(dst, x)
+	case 4:
+		b = append_Beating_v4(dst, x)
+	}
+	if b == nil {
+		return append_Beating_fallback(dst, x, version)
+	}
+	return b, nil
+}
+
+// AppendFrame is like fastcodec.AppendRequest with x as the body, but faster.
+// A local x stays on the stack.
+func (x *Beating) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte, error) {
+	switch h.Version {
+	case 4:
+		end := len(dst) + 528
+		if x == nil || h.Key != fastcodec.Heartbeat || kwTagged(h) || uint(end) > uint(cap(dst)) {
+			break
+		}
+		b, v, o := dst, (*[528]byte)(dst[len(dst):end:end]), 0
+		binary.BigEndian.PutUint32(v[o+4:o+8], 12<<16|uint32(h.Version))
+		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(h.CorrelationID))
+		o += 12
+		{
+			s := h.ClientID
+			if len(s) > 126 {
+				break
+			}
+			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)-kwBit(s == nil)))
+			o += 2
+			kwPut((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		v[o+0] = 0 // no tagged fields in the header
+		o += 1
+		{
+			s := []byte(x.Group)
+			if len(s) > 126 {
+				break
+			}
+			v[o+0] = byte(len(s) + 1)
+			o += 1
+			kwPut((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.Generation))
+		o += 4
+		{
+			s := x.Member
+			if len(s) > 126 {
+				break
+			}
+			v[o+0] = byte(len(s) + 1)
+			o += 1
+			kwPut((*[126]byte)(v[o:]), s)
+			o += len(s)
+		}
+		if x.Instance == nil {
+			v[o+0] = 0 // GroupInstanceID is null
+			o += 1
+		} else {
+			{
+				s := []byte(*x.Instance)
+				if len(s) > 126 {
+					break
+				}
+				v[o+0] = byte(len(s) + 1)
+				o += 1
+				kwPut((*[126]byte)(v[o:]), s)
+				o += len(s)
+			}
+		}
+		v[o+0] = 0 // no tagged fields
+		o += 1
+		b = b[:len(b)+o]
+		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
+		return b, nil
+	}
+	if b := kwPutRequestHeader(dst, h, fastcodec.Heartbeat, 0, 4, 4); b != nil {
+		switch h.Version {
+		case 0, 1, 2:
+			b = append_Beating_v0(b, x)
+		case 3:
+			b = append_Beating_v3(b, x)
+		case 4:
+			b = append_Beating_v4(b, x)
+		}
+		if kwPutSize(b, len(dst)) {
+			return b, nil
+		}
+	}
+	b, err := fastcodec.AppendRequest(dst, h, kwEmptyBody(fastcodec.Heartbeat))
+	if err == nil {
+		b, err = x.AppendTo(b, h.Version)
+	}
+	return kwEndFrame(b, len(dst), err)
+}
+
+// append_Beating_fallback writes x through the library's struct, which knows later versions and explains errors.
+func append_Beating_fallback(dst []byte, x *Beating, version int16) ([]byte, error) {
+	d := heartbeat.NewRequestData()
+	if err := fill_Beating(&d, x, version); err != nil {
+		err.Message, err.Version = x.MessageName(), version
+		return dst, err
+	}
+	return d.AppendTo(dst, version)
+}
+
+func fill_Beating(d *heartbeat.RequestData, x *Beating, version int16) *fastcodec.Error {
+	if x == nil {
+		return kwNilError("a struct")
+	}
+	d.GroupID = []byte(x.Group)
+	d.GenerationID = x.Generation
+	d.MemberID = kwClone(x.Member)
+	d.GroupInstanceID = kwNullable(x.Instance)
 	return nil
 }
 
@@ -2978,8 +5391,51 @@ func kwString(b, s []byte, compact bool) []byte {
 	})
 }
 
+// kwPut copies s, which must fit, to d. It is for headers and small messages, and takes all strings
+// whose compact length has one byte. In kwString, it would add a tenth to the instructions for a list.
+func kwPut(d *[126]byte, s []byte) {
+	kwInlineAgain(func() {
+		switch n := len(s); {
+		case n > 16:
+			*(*[16]byte)(d[:]) = [16]byte(s)
+			if n > 32 {
+				*(*[16]byte)(d[16:]) = [16]byte(s[16:])
+				if n > 64 {
+					*(*[16]byte)(d[32:]) = [16]byte(s[32:])
+					*(*[16]byte)(d[48:]) = [16]byte(s[48:])
+					*(*[16]byte)(d[n-64 : n]) = [16]byte(s[n-64:])
+					*(*[16]byte)(d[n-48 : n]) = [16]byte(s[n-48:])
+				}
+				*(*[16]byte)(d[n-32 : n]) = [16]byte(s[n-32:])
+			}
+			*(*[16]byte)(d[n-16 : n]) = [16]byte(s[n-16:])
+		case n > 8:
+			*(*[8]byte)(d[:]) = [8]byte(s)
+			*(*[8]byte)(d[n-8 : n]) = [8]byte(s[n-8:])
+		case n >= 4:
+			*(*[4]byte)(d[:]) = [4]byte(s)
+			*(*[4]byte)(d[n-4 : n]) = [4]byte(s[n-4:])
+		case n > 0:
+			d[0], d[n/2], d[n-1] = s[0], s[n/2], s[n-1]
+		}
+	})
+}
+
 // kwInline lets its caller be inlined: the compiler has a larger budget for a function literal.
 func kwInline(f func() []byte) []byte { return f() }
+
+// kwInlineAgain is like kwInline. The compiler doesn't inline a function into itself.
+func kwInlineAgain(f func()) { f() }
+
+// kwPutLength stores the compact form of a length below 16,383, and returns its size.
+func kwPutLength(d *[2]byte, n int) int {
+	if n++; n < 128 {
+		d[0] = byte(n)
+		return 1
+	}
+	d[0], d[1] = byte(n)|0x80, byte(n>>7)
+	return 2
+}
 
 //go:noinline
 func kwAnyString(b, s []byte, compact bool) []byte {
@@ -2994,12 +5450,22 @@ func kwAnyString(b, s []byte, compact bool) []byte {
 	return append(b, s...)
 }
 
-// kwBytes appends s, or returns nil if no frame could hold the result.
-func kwBytes(b, s []byte) []byte {
-	if len(s) > math.MaxInt32-len(b) {
-		return nil
-	}
-	return append(b, s...)
+// kwBytes appends s, or returns nil if no frame could hold the result. If compact is set, it first
+// does what kwWiden does, but without a call for the two bytes that most batches need.
+func kwBytes(b, s []byte, compact bool) []byte {
+	return kwInline(func() []byte {
+		switch n := len(s); {
+		case n > math.MaxInt32-len(b):
+			return nil
+		case !compact || n < 127:
+		case n < 16383:
+			b[len(b)-1] |= 0x80
+			b = append(b, byte((n+1)>>7))
+		default:
+			b = kwCompactLength(b[:len(b)-1], n)
+		}
+		return append(b, s...)
+	})
 }
 
 // kwSetSize writes the size of the tagged field b[start:] before it, where one byte is reserved.
@@ -3012,6 +5478,80 @@ func kwSetSize(b []byte, start int) []byte {
 	}
 	binary.PutUvarint(b[start-1:], uint64(size))
 	return b
+}
+
+// kwPutRequestHeader appends a gap for the size of a frame, and h. It returns nil if h is unusual,
+// or if b has little room. The usual versions are first to last, with a tag section from tagged on.
+func kwPutRequestHeader(b []byte, h *fastcodec.RequestHeaderData, key fastcodec.APIKey, first, tagged, last int16) []byte {
+	return kwInline(func() []byte {
+		version, id, end := h.Version, h.ClientID, len(b)+141
+		if h.Key != key || version < first || version > last || kwTagged(h) || len(id) > 126 || uint(end) > uint(cap(b)) {
+			return nil
+		}
+		w := (*[141]byte)(b[len(b):end:end])
+		binary.BigEndian.PutUint16(w[4:], uint16(key))
+		binary.BigEndian.PutUint16(w[6:], uint16(version))
+		binary.BigEndian.PutUint32(w[8:], uint32(h.CorrelationID))
+		binary.BigEndian.PutUint16(w[12:], uint16(len(id)-kwBit(id == nil)))
+		kwPut((*[126]byte)(w[14:]), id)
+		n := 14 + len(id)
+		if version >= tagged {
+			w[n] = 0
+			n++
+		}
+		return b[:len(b)+n]
+	})
+}
+
+// kwPutResponseHeader is like kwPutRequestHeader for a response.
+func kwPutResponseHeader(b []byte, h *fastcodec.ResponseHeaderData, key fastcodec.APIKey, first, tagged, last int16) []byte {
+	return kwInline(func() []byte {
+		version, end := h.Version, len(b)+9
+		if h.Key != key || version < first || version > last || len(h.UnknownTags) > 0 || uint(end) > uint(cap(b)) {
+			return nil
+		}
+		w := (*[9]byte)(b[len(b):end:end])
+		binary.BigEndian.PutUint32(w[4:], uint32(h.CorrelationID))
+		if version >= tagged {
+			w[8] = 0
+		} else {
+			end--
+		}
+		return b[:end]
+	})
+}
+
+// kwTagged reports whether h has a tagged field to write.
+func kwTagged(h *fastcodec.RequestHeaderData) bool {
+	return uint64(len(h.UnknownTags))|h.ClientInstanceID.Hi|h.ClientInstanceID.Lo != 0
+}
+
+// A kwEmptyBody stands for a body of an API, so that the library can write or refuse any header.
+// The body itself would escape to the heap.
+type kwEmptyBody fastcodec.APIKey
+
+func (b kwEmptyBody) APIKey() fastcodec.APIKey                     { return fastcodec.APIKey(b) }
+func (b kwEmptyBody) AppendTo(dst []byte, _ int16) ([]byte, error) { return dst, nil }
+
+// kwPutSize sets the size of the frame b[start:]. It reports false if b is nil, or the frame is too large.
+func kwPutSize(b []byte, start int) bool {
+	size := len(b) - start - 4
+	if uint(size) > math.MaxInt32 {
+		return false
+	}
+	binary.BigEndian.PutUint32(b[start:start+4], uint32(size))
+	return true
+}
+
+// kwEndFrame sets the size of the frame b[start:], or removes the frame after an error.
+func kwEndFrame(b []byte, start int, err error) ([]byte, error) {
+	if err == nil && !kwPutSize(b, start) {
+		_, err = fastcodec.AppendFrame(nil, b[start+4:]) // words the error, and copies nothing
+	}
+	if err != nil {
+		return b[:start], err
+	}
+	return b, nil
 }
 
 func kwBit(b bool) int {
@@ -3034,6 +5574,14 @@ func kwNullable[S ~string](s *S) []byte {
 		return nil
 	}
 	return []byte(*s)
+}
+
+// kwClone copies s. If the library's struct referred to s, everything beside s would escape to the heap.
+func kwClone(s []byte) []byte {
+	if s == nil {
+		return nil
+	}
+	return append([]byte{}, s...)
 }
 
 func kwNotNull(s []byte) []byte {

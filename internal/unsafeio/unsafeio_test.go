@@ -1,6 +1,7 @@
 package unsafeio
 
 import (
+	"reflect"
 	"testing"
 
 	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
@@ -52,6 +53,14 @@ func TestIsZeroSeesEveryField(t *testing.T) {
 	for _, e := range []element{{flag: true}, {name: []byte{}}, {last: 256}} {
 		if IsZero(&e) {
 			t.Errorf("%+v is zero", e)
+		}
+	}
+}
+
+func TestLenIsThatOfTheSlice(t *testing.T) {
+	for _, s := range [][]int32{nil, make([]int32, 0, 4), make([]int32, 3, 7)} {
+		if got := Len(reflect.ValueOf(&s).Elem()); got != len(s) {
+			t.Errorf("got %d, want %d", got, len(s))
 		}
 	}
 }

@@ -74,8 +74,34 @@ func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 			return dst, nil
 		}
 	}
-	y := *x // a copy, so that x can stay on the caller's stack
-	return e.Finish(&y, dst, "AllocateProducerIdsResponse", 0, 0, 0)
+	if e.InTheWay {
+		body, err := x.AppendTo(nil, version)
+		return e.AppendApart(x, dst, body, err, "AllocateProducerIdsResponse")
+	}
+	return e.Finish(x, dst, "AllocateProducerIdsResponse", 0, 0, 0)
+}
+
+// AppendFrame is like [fastcodec.AppendResponse] with x as the body. A local x stays on
+// the stack, with its slice literals, and Go copies no []byte(s) in it.
+func (x *ResponseData) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]byte, error) {
+	if n := len(dst) + 28; uint(n) <= uint(cap(dst)) && h.Key == fastcodec.AllocateProducerIDs && h.Version >= 0 && h.Version <= 0 && !encode.Debug && (cap(x.mem) == 0 || !encode.Hidden(x.mem).common.Near(dst)) && len(h.UnknownTags) == 0 && len(x.UnknownTags) == 0 {
+		w := dst[len(dst):n:n]
+		binary.BigEndian.PutUint32(w[4:8], uint32(h.CorrelationID))
+		w[8] = 0 // no tagged fields
+		binary.BigEndian.PutUint32(w[9:13], uint32(x.ThrottleTimeMs))
+		binary.BigEndian.PutUint16(w[13:15], uint16(x.ErrorCode))
+		binary.BigEndian.PutUint64(w[15:23], uint64(x.ProducerIDStart))
+		binary.BigEndian.PutUint32(w[23:27], uint32(x.ProducerIDLen))
+		w[27] = 0 // no tagged fields
+		binary.BigEndian.PutUint32(w, uint32(24))
+		dst = dst[:len(dst)+28]
+		return dst, nil
+	}
+	b, err := encode.BeginResponse(dst, h, fastcodec.AllocateProducerIDs)
+	if err == nil {
+		b, err = x.AppendTo(b, h.Version)
+	}
+	return encode.EndFrame(b, len(dst), err)
 }
 
 type memoryResponse struct {

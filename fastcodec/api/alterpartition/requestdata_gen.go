@@ -388,8 +388,74 @@ func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 			return dst, nil
 		}
 	}
-	y := *x // a copy, so that x can stay on the caller's stack
-	return e.Finish(&y, dst, "AlterPartitionRequest", 0, 3, 0)
+	if e.InTheWay {
+		body, err := x.AppendTo(nil, version)
+		return e.AppendApart(x, dst, body, err, "AlterPartitionRequest")
+	}
+	return e.Finish(x, dst, "AlterPartitionRequest", 0, 3, 0)
+}
+
+// AppendFrame is like [fastcodec.AppendRequest] with x as the body. A local x stays on
+// the stack, with its slice literals, and Go copies no []byte(s) in it.
+func (x *RequestData) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte, error) {
+	if len(x.Topics) == 1 {
+		x1 := &x.Topics[0]
+		if len(x1.Partitions) == 1 {
+			x2 := &x1.Partitions[0]
+			if f0, f1, f2, n := h.ClientID, x1.Topic, x2.NewIsr, len(dst)+348; uint(n) <= uint(cap(dst)) && h.Key == fastcodec.AlterPartition && h.Version >= 0 && h.Version <= 3 && !encode.Debug && (cap(x.mem) == 0 || !encode.Hidden(x.mem).common.Near(dst)) && encode.Untagged(h) && len(f0) <= 126 && len(x.UnknownTags) == 0 && !(h.Version > 1 && x1.TopicID == (fastcodec.UUID{}) && len(x1.Topic) > 0) && !(h.Version < 2 && len(x1.Topic) == 0 && x1.TopicID != (fastcodec.UUID{})) && len(x1.UnknownTags) == 0 && len(f1) <= 126 && (h.Version <= 2 || len(x2.NewIsr) == 0) && (h.Version >= 3 || len(x2.NewIsrWithEpochs) == 0) && (h.Version >= 1 || x2.LeaderRecoveryState == 0) && len(x2.UnknownTags) == 0 && len(f2) <= 8 && len(x2.NewIsrWithEpochs) == 0 {
+				w := dst[len(dst):n:n]
+				binary.BigEndian.PutUint32(w[4:8], 56<<16|uint32(h.Version))
+				binary.BigEndian.PutUint32(w[8:12], uint32(h.CorrelationID))
+				binary.BigEndian.PutUint16(w[12:14], uint16(encode.Len(f0, true)))
+				encode.PutText((*[126]byte)(w[14:140]), f0)
+				o := 14 + len(f0)
+				w[o] = 0 // no tagged fields
+				binary.BigEndian.PutUint32(w[o+1:o+5], uint32(x.BrokerID))
+				binary.BigEndian.PutUint64(w[o+5:o+13], uint64(x.BrokerEpoch))
+				w[o+13] = 2 // one element
+				o += 14
+				if h.Version <= 1 {
+					w[o] = byte(len(f1) + 1)
+					encode.PutText((*[126]byte)(w[o+1:o+127]), f1)
+					o += 1 + len(f1)
+				}
+				if h.Version >= 2 {
+					binary.BigEndian.PutUint64(w[o:o+8], x1.TopicID.Hi)
+					binary.BigEndian.PutUint64(w[o+8:o+16], x1.TopicID.Lo)
+					o += 16
+				}
+				w[o] = 2 // one element
+				binary.BigEndian.PutUint32(w[o+1:o+5], uint32(x2.Partition))
+				binary.BigEndian.PutUint32(w[o+5:o+9], uint32(x2.LeaderEpoch))
+				o += 9
+				if h.Version <= 2 {
+					w[o] = byte(len(f2) + 1)
+					encode.PutInt32s((*[32]byte)(w[o+1:o+33]), f2)
+					o += 1 + 4*len(f2)
+				}
+				if h.Version >= 3 {
+					w[o] = byte(len(x2.NewIsrWithEpochs) + 1)
+					o += 1
+				}
+				if h.Version >= 1 {
+					w[o] = byte(x2.LeaderRecoveryState)
+					o += 1
+				}
+				binary.BigEndian.PutUint32(w[o:o+4], uint32(x2.PartitionEpoch))
+				w[o+4] = 0 // no tagged fields
+				w[o+5] = 0 // no tagged fields
+				w[o+6] = 0 // no tagged fields
+				binary.BigEndian.PutUint32(w, uint32(o+3))
+				dst = dst[:len(dst)+o+7]
+				return dst, nil
+			}
+		}
+	}
+	b, err := encode.BeginRequest(dst, h, fastcodec.AlterPartition)
+	if err == nil {
+		b, err = x.AppendTo(b, h.Version)
+	}
+	return encode.EndFrame(b, len(dst), err)
 }
 
 func (x *RequestNewIsrWithEpochData) append(dst []byte, e *encode.Encoder) []byte {

@@ -355,8 +355,54 @@ func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 			return dst, nil
 		}
 	}
-	y := *x // a copy, so that x can stay on the caller's stack
-	return e.Finish(&y, dst, "AlterPartitionReassignmentsResponse", 0, 1, 0)
+	if e.InTheWay {
+		body, err := x.AppendTo(nil, version)
+		return e.AppendApart(x, dst, body, err, "AlterPartitionReassignmentsResponse")
+	}
+	return e.Finish(x, dst, "AlterPartitionReassignmentsResponse", 0, 1, 0)
+}
+
+// AppendFrame is like [fastcodec.AppendResponse] with x as the body. A local x stays on
+// the stack, with its slice literals, and Go copies no []byte(s) in it.
+func (x *ResponseData) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]byte, error) {
+	if len(x.Topics) == 1 {
+		x1 := &x.Topics[0]
+		if len(x1.Partitions) == 1 {
+			x2 := &x1.Partitions[0]
+			if f0, n := x1.Topic, len(dst)+156; uint(n) <= uint(cap(dst)) && h.Key == fastcodec.AlterPartitionReassignments && h.Version >= 0 && h.Version <= 1 && !encode.Debug && (cap(x.mem) == 0 || !encode.Hidden(x.mem).common.Near(dst)) && len(h.UnknownTags) == 0 && len(x.UnknownTags) == 0 && len(x.ErrorMessage) == 0 && len(x1.UnknownTags) == 0 && len(f0) <= 126 && len(x2.UnknownTags) == 0 && len(x2.ErrorMessage) == 0 {
+				w := dst[len(dst):n:n]
+				binary.BigEndian.PutUint32(w[4:8], uint32(h.CorrelationID))
+				w[8] = 0 // no tagged fields
+				binary.BigEndian.PutUint32(w[9:13], uint32(x.ThrottleTimeMs))
+				o := 13
+				if h.Version >= 1 {
+					w[o] = encode.Bit(x.AllowReplicationFactorChange)
+					o += 1
+				}
+				binary.BigEndian.PutUint16(w[o:o+2], uint16(x.ErrorCode))
+				w[o+2] = byte(encode.Len(x.ErrorMessage, true) + 1)
+				w[o+3] = 2 // one element
+				w[o+4] = byte(len(f0) + 1)
+				encode.PutText((*[126]byte)(w[o+5:o+131]), f0)
+				o += 5 + len(f0)
+				w[o] = 2 // one element
+				binary.BigEndian.PutUint32(w[o+1:o+5], uint32(x2.Partition))
+				binary.BigEndian.PutUint16(w[o+5:o+7], uint16(x2.ErrorCode))
+				w[o+7] = byte(encode.Len(x2.ErrorMessage, true) + 1)
+				w[o+8] = 0  // no tagged fields
+				w[o+9] = 0  // no tagged fields
+				w[o+10] = 0 // no tagged fields
+				binary.BigEndian.PutUint32(w, uint32(o+7))
+				dst = dst[:len(dst)+o+11]
+				return dst, nil
+			}
+		}
+	}
+	b, err := encode.BeginResponse(dst, h, fastcodec.AlterPartitionReassignments)
+	if err == nil {
+		b, err = x.AppendTo(b, h.Version)
+	}
+	return encode.EndFrame(b, len(dst), err)
 }
 
 func (x *ResponsePartitionData) append(dst []byte, e *encode.Encoder) []byte {

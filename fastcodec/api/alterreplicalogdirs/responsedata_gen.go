@@ -339,8 +339,46 @@ func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 			return dst, nil
 		}
 	}
-	y := *x // a copy, so that x can stay on the caller's stack
-	return e.Finish(&y, dst, "AlterReplicaLogDirsResponse", 0, 2, 2)
+	if e.InTheWay {
+		body, err := x.AppendTo(nil, version)
+		return e.AppendApart(x, dst, body, err, "AlterReplicaLogDirsResponse")
+	}
+	return e.Finish(x, dst, "AlterReplicaLogDirsResponse", 0, 2, 2)
+}
+
+// AppendFrame is like [fastcodec.AppendResponse] with x as the body. A local x stays on
+// the stack, with its slice literals, and Go copies no []byte(s) in it.
+func (x *ResponseData) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]byte, error) {
+	if len(x.Topics) == 1 {
+		x1 := &x.Topics[0]
+		if len(x1.Partitions) == 1 {
+			x2 := &x1.Partitions[0]
+			if f0, n := x1.Topic, len(dst)+151; uint(n) <= uint(cap(dst)) && h.Key == fastcodec.AlterReplicaLogDirs && h.Version >= 2 && h.Version <= 2 && !encode.Debug && (cap(x.mem) == 0 || !encode.Hidden(x.mem).common.Near(dst)) && len(h.UnknownTags) == 0 && len(x.UnknownTags) == 0 && len(x1.UnknownTags) == 0 && len(f0) <= 126 && len(x2.UnknownTags) == 0 {
+				w := dst[len(dst):n:n]
+				binary.BigEndian.PutUint32(w[4:8], uint32(h.CorrelationID))
+				w[8] = 0 // no tagged fields
+				binary.BigEndian.PutUint32(w[9:13], uint32(x.ThrottleTimeMs))
+				w[13] = 2 // one element
+				w[14] = byte(len(f0) + 1)
+				encode.PutText((*[126]byte)(w[15:141]), f0)
+				o := 15 + len(f0)
+				w[o] = 2 // one element
+				binary.BigEndian.PutUint32(w[o+1:o+5], uint32(x2.Partition))
+				binary.BigEndian.PutUint16(w[o+5:o+7], uint16(x2.ErrorCode))
+				w[o+7] = 0 // no tagged fields
+				w[o+8] = 0 // no tagged fields
+				w[o+9] = 0 // no tagged fields
+				binary.BigEndian.PutUint32(w, uint32(o+6))
+				dst = dst[:len(dst)+o+10]
+				return dst, nil
+			}
+		}
+	}
+	b, err := encode.BeginResponse(dst, h, fastcodec.AlterReplicaLogDirs)
+	if err == nil {
+		b, err = x.AppendTo(b, h.Version)
+	}
+	return encode.EndFrame(b, len(dst), err)
 }
 
 func (x *ResponsePartitionData) append(dst []byte, e *encode.Encoder) []byte {

@@ -332,8 +332,52 @@ func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 			return dst, nil
 		}
 	}
-	y := *x // a copy, so that x can stay on the caller's stack
-	return e.Finish(&y, dst, "AlterShareGroupOffsetsRequest", 0, 0, 0)
+	if e.InTheWay {
+		body, err := x.AppendTo(nil, version)
+		return e.AppendApart(x, dst, body, err, "AlterShareGroupOffsetsRequest")
+	}
+	return e.Finish(x, dst, "AlterShareGroupOffsetsRequest", 0, 0, 0)
+}
+
+// AppendFrame is like [fastcodec.AppendRequest] with x as the body. A local x stays on
+// the stack, with its slice literals, and Go copies no []byte(s) in it.
+func (x *RequestData) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte, error) {
+	if len(x.Topics) == 1 {
+		x1 := &x.Topics[0]
+		if len(x1.Partitions) == 1 {
+			x2 := &x1.Partitions[0]
+			if f0, f1, f2, n := h.ClientID, x.GroupID, x1.Topic, len(dst)+412; uint(n) <= uint(cap(dst)) && h.Key == fastcodec.AlterShareGroupOffsets && h.Version >= 0 && h.Version <= 0 && !encode.Debug && (cap(x.mem) == 0 || !encode.Hidden(x.mem).common.Near(dst)) && encode.Untagged(h) && len(f0) <= 126 && len(x.UnknownTags) == 0 && len(f1) <= 126 && len(x1.UnknownTags) == 0 && len(f2) <= 126 && len(x2.UnknownTags) == 0 {
+				w := dst[len(dst):n:n]
+				binary.BigEndian.PutUint32(w[4:8], 91<<16|uint32(h.Version))
+				binary.BigEndian.PutUint32(w[8:12], uint32(h.CorrelationID))
+				binary.BigEndian.PutUint16(w[12:14], uint16(encode.Len(f0, true)))
+				encode.PutText((*[126]byte)(w[14:140]), f0)
+				o := 14 + len(f0)
+				w[o] = 0 // no tagged fields
+				w[o+1] = byte(len(f1) + 1)
+				encode.PutText((*[126]byte)(w[o+2:o+128]), f1)
+				o += 2 + len(f1)
+				w[o] = 2 // one element
+				w[o+1] = byte(len(f2) + 1)
+				encode.PutText((*[126]byte)(w[o+2:o+128]), f2)
+				o += 2 + len(f2)
+				w[o] = 2 // one element
+				binary.BigEndian.PutUint32(w[o+1:o+5], uint32(x2.Partition))
+				binary.BigEndian.PutUint64(w[o+5:o+13], uint64(x2.StartOffset))
+				w[o+13] = 0 // no tagged fields
+				w[o+14] = 0 // no tagged fields
+				w[o+15] = 0 // no tagged fields
+				binary.BigEndian.PutUint32(w, uint32(o+12))
+				dst = dst[:len(dst)+o+16]
+				return dst, nil
+			}
+		}
+	}
+	b, err := encode.BeginRequest(dst, h, fastcodec.AlterShareGroupOffsets)
+	if err == nil {
+		b, err = x.AppendTo(b, h.Version)
+	}
+	return encode.EndFrame(b, len(dst), err)
 }
 
 func (x *RequestPartitionData) append(dst []byte, e *encode.Encoder) []byte {

@@ -92,8 +92,45 @@ func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 			return dst, nil
 		}
 	}
-	y := *x // a copy, so that x can stay on the caller's stack
-	return e.Finish(&y, dst, "ApiVersionsRequest", 0, 5, 3)
+	if e.InTheWay {
+		body, err := x.AppendTo(nil, version)
+		return e.AppendApart(x, dst, body, err, "ApiVersionsRequest")
+	}
+	return e.Finish(x, dst, "ApiVersionsRequest", 0, 5, 3)
+}
+
+// AppendFrame is like [fastcodec.AppendRequest] with x as the body. A local x stays on
+// the stack, with its slice literals, and Go copies no []byte(s) in it.
+func (x *RequestData) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte, error) {
+	if f0, f1, f2, n := h.ClientID, x.ClientSoftwareName, x.ClientSoftwareVersion, len(dst)+401; uint(n) <= uint(cap(dst)) && h.Key == fastcodec.APIVersions && h.Version >= 3 && h.Version <= 5 && !encode.Debug && (cap(x.mem) == 0 || !encode.Hidden(x.mem).common.Near(dst)) && encode.Untagged(h) && len(f0) <= 126 && len(x.UnknownTags) == 0 && len(f1) <= 126 && len(f2) <= 126 && len(x.ClusterID) == 0 {
+		w := dst[len(dst):n:n]
+		binary.BigEndian.PutUint32(w[4:8], 18<<16|uint32(h.Version))
+		binary.BigEndian.PutUint32(w[8:12], uint32(h.CorrelationID))
+		binary.BigEndian.PutUint16(w[12:14], uint16(encode.Len(f0, true)))
+		encode.PutText((*[126]byte)(w[14:140]), f0)
+		o := 14 + len(f0)
+		w[o] = 0 // no tagged fields
+		w[o+1] = byte(len(f1) + 1)
+		encode.PutText((*[126]byte)(w[o+2:o+128]), f1)
+		o += 2 + len(f1)
+		w[o] = byte(len(f2) + 1)
+		encode.PutText((*[126]byte)(w[o+1:o+127]), f2)
+		o += 1 + len(f2)
+		if h.Version >= 5 {
+			w[o] = byte(encode.Len(x.ClusterID, true) + 1)
+			binary.BigEndian.PutUint32(w[o+1:o+5], uint32(x.NodeID))
+			o += 5
+		}
+		w[o] = 0 // no tagged fields
+		binary.BigEndian.PutUint32(w, uint32(o-3))
+		dst = dst[:len(dst)+o+1]
+		return dst, nil
+	}
+	b, err := encode.BeginRequest(dst, h, fastcodec.APIVersions)
+	if err == nil {
+		b, err = x.AppendTo(b, h.Version)
+	}
+	return encode.EndFrame(b, len(dst), err)
 }
 
 type memoryRequest struct {

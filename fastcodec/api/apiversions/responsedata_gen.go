@@ -155,8 +155,21 @@ func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 			return dst, nil
 		}
 	}
-	y := *x // a copy, so that x can stay on the caller's stack
-	return e.Finish(&y, dst, "ApiVersionsResponse", 0, 5, 3)
+	if e.InTheWay {
+		body, err := x.AppendTo(nil, version)
+		return e.AppendApart(x, dst, body, err, "ApiVersionsResponse")
+	}
+	return e.Finish(x, dst, "ApiVersionsResponse", 0, 5, 3)
+}
+
+// AppendFrame is like [fastcodec.AppendResponse] with x as the body. A local x stays on
+// the stack, with its slice literals, and Go copies no []byte(s) in it.
+func (x *ResponseData) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]byte, error) {
+	b, err := encode.BeginResponse(dst, h, fastcodec.APIVersions)
+	if err == nil {
+		b, err = x.AppendTo(b, h.Version)
+	}
+	return encode.EndFrame(b, len(dst), err)
 }
 
 func (x *ResponseData) appendTags(dst []byte, e *encode.Encoder) []byte {
@@ -175,7 +188,7 @@ func (x *ResponseData) appendTags(dst []byte, e *encode.Encoder) []byte {
 	}
 	dst, m := e.StartTags(dst, x.UnknownTags, 15, count)
 	if e.Version >= 3 && len(x.SupportedFeatures) > 0 {
-		dst = append(m.Below(dst, 0), 0, 0)
+		dst = append(m.Below(dst, x.UnknownTags, 0), 0, 0)
 		at := len(dst)
 		dst = e.Count(dst, len(x.SupportedFeatures))
 		if len(x.SupportedFeatures) > 0 {
@@ -184,13 +197,13 @@ func (x *ResponseData) appendTags(dst []byte, e *encode.Encoder) []byte {
 		dst = encode.SetTagSize(dst, at)
 	}
 	if e.Version >= 3 && x.FinalizedFeaturesEpoch != -1 {
-		dst = append(m.Below(dst, 1), 1, 0)
+		dst = append(m.Below(dst, x.UnknownTags, 1), 1, 0)
 		at := len(dst)
 		dst = binary.BigEndian.AppendUint64(dst, uint64(x.FinalizedFeaturesEpoch))
 		dst = encode.SetTagSize(dst, at)
 	}
 	if e.Version >= 3 && len(x.FinalizedFeatures) > 0 {
-		dst = append(m.Below(dst, 2), 2, 0)
+		dst = append(m.Below(dst, x.UnknownTags, 2), 2, 0)
 		at := len(dst)
 		dst = e.Count(dst, len(x.FinalizedFeatures))
 		if len(x.FinalizedFeatures) > 0 {
@@ -199,12 +212,12 @@ func (x *ResponseData) appendTags(dst []byte, e *encode.Encoder) []byte {
 		dst = encode.SetTagSize(dst, at)
 	}
 	if e.Version >= 3 && x.ZkMigrationReady {
-		dst = append(m.Below(dst, 3), 3, 0)
+		dst = append(m.Below(dst, x.UnknownTags, 3), 3, 0)
 		at := len(dst)
 		dst = append(dst, encode.Bit(x.ZkMigrationReady))
 		dst = encode.SetTagSize(dst, at)
 	}
-	return m.Rest(dst)
+	return m.Rest(dst, x.UnknownTags)
 }
 
 func appendResponseAPIKeys(dst []byte, all []ResponseAPIKeyData, e *encode.Encoder) []byte {

@@ -391,8 +391,55 @@ func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 			return dst, nil
 		}
 	}
-	y := *x // a copy, so that x can stay on the caller's stack
-	return e.Finish(&y, dst, "BeginQuorumEpochRequest", 0, 1, 1)
+	if e.InTheWay {
+		body, err := x.AppendTo(nil, version)
+		return e.AppendApart(x, dst, body, err, "BeginQuorumEpochRequest")
+	}
+	return e.Finish(x, dst, "BeginQuorumEpochRequest", 0, 1, 1)
+}
+
+// AppendFrame is like [fastcodec.AppendRequest] with x as the body. A local x stays on
+// the stack, with its slice literals, and Go copies no []byte(s) in it.
+func (x *RequestData) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte, error) {
+	if len(x.Topics) == 1 {
+		x1 := &x.Topics[0]
+		if len(x1.Partitions) == 1 {
+			x2 := &x1.Partitions[0]
+			if f0, f1, n := h.ClientID, x1.Topic, len(dst)+307; uint(n) <= uint(cap(dst)) && h.Key == fastcodec.BeginQuorumEpoch && h.Version >= 1 && h.Version <= 1 && !encode.Debug && (cap(x.mem) == 0 || !encode.Hidden(x.mem).common.Near(dst)) && encode.Untagged(h) && len(f0) <= 126 && len(x.UnknownTags) == 0 && len(x.ClusterID) == 0 && len(x1.UnknownTags) == 0 && len(f1) <= 126 && len(x2.UnknownTags) == 0 && len(x.LeaderEndpoints) == 0 {
+				w := dst[len(dst):n:n]
+				binary.BigEndian.PutUint32(w[4:8], 53<<16|uint32(h.Version))
+				binary.BigEndian.PutUint32(w[8:12], uint32(h.CorrelationID))
+				binary.BigEndian.PutUint16(w[12:14], uint16(encode.Len(f0, true)))
+				encode.PutText((*[126]byte)(w[14:140]), f0)
+				o := 14 + len(f0)
+				w[o] = 0 // no tagged fields
+				w[o+1] = byte(encode.Len(x.ClusterID, true) + 1)
+				binary.BigEndian.PutUint32(w[o+2:o+6], uint32(x.VoterID))
+				w[o+6] = 2 // one element
+				w[o+7] = byte(len(f1) + 1)
+				encode.PutText((*[126]byte)(w[o+8:o+134]), f1)
+				o += 8 + len(f1)
+				w[o] = 2 // one element
+				binary.BigEndian.PutUint32(w[o+1:o+5], uint32(x2.Partition))
+				binary.BigEndian.PutUint64(w[o+5:o+13], x2.VoterDirectoryID.Hi)
+				binary.BigEndian.PutUint64(w[o+13:o+21], x2.VoterDirectoryID.Lo)
+				binary.BigEndian.PutUint32(w[o+21:o+25], uint32(x2.LeaderID))
+				binary.BigEndian.PutUint32(w[o+25:o+29], uint32(x2.LeaderEpoch))
+				w[o+29] = 0 // no tagged fields
+				w[o+30] = 0 // no tagged fields
+				w[o+31] = byte(len(x.LeaderEndpoints) + 1)
+				w[o+32] = 0 // no tagged fields
+				binary.BigEndian.PutUint32(w, uint32(o+29))
+				dst = dst[:len(dst)+o+33]
+				return dst, nil
+			}
+		}
+	}
+	b, err := encode.BeginRequest(dst, h, fastcodec.BeginQuorumEpoch)
+	if err == nil {
+		b, err = x.AppendTo(b, h.Version)
+	}
+	return encode.EndFrame(b, len(dst), err)
 }
 
 func (x *RequestPartitionData) append(dst []byte, e *encode.Encoder) []byte {

@@ -368,8 +368,48 @@ func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 			return dst, nil
 		}
 	}
-	y := *x // a copy, so that x can stay on the caller's stack
-	return e.Finish(&y, dst, "BeginQuorumEpochResponse", 0, 1, 1)
+	if e.InTheWay {
+		body, err := x.AppendTo(nil, version)
+		return e.AppendApart(x, dst, body, err, "BeginQuorumEpochResponse")
+	}
+	return e.Finish(x, dst, "BeginQuorumEpochResponse", 0, 1, 1)
+}
+
+// AppendFrame is like [fastcodec.AppendResponse] with x as the body. A local x stays on
+// the stack, with its slice literals, and Go copies no []byte(s) in it.
+func (x *ResponseData) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]byte, error) {
+	if len(x.Topics) == 1 {
+		x1 := &x.Topics[0]
+		if len(x1.Partitions) == 1 {
+			x2 := &x1.Partitions[0]
+			if f0, n := x1.Topic, len(dst)+157; uint(n) <= uint(cap(dst)) && h.Key == fastcodec.BeginQuorumEpoch && h.Version >= 1 && h.Version <= 1 && !encode.Debug && (cap(x.mem) == 0 || !encode.Hidden(x.mem).common.Near(dst)) && len(h.UnknownTags) == 0 && len(x.NodeEndpoints) == 0 && len(x.UnknownTags) == 0 && len(x1.UnknownTags) == 0 && len(f0) <= 126 && len(x2.UnknownTags) == 0 {
+				w := dst[len(dst):n:n]
+				binary.BigEndian.PutUint32(w[4:8], uint32(h.CorrelationID))
+				w[8] = 0 // no tagged fields
+				binary.BigEndian.PutUint16(w[9:11], uint16(x.ErrorCode))
+				w[11] = 2 // one element
+				w[12] = byte(len(f0) + 1)
+				encode.PutText((*[126]byte)(w[13:139]), f0)
+				o := 13 + len(f0)
+				w[o] = 2 // one element
+				binary.BigEndian.PutUint32(w[o+1:o+5], uint32(x2.Partition))
+				binary.BigEndian.PutUint16(w[o+5:o+7], uint16(x2.ErrorCode))
+				binary.BigEndian.PutUint32(w[o+7:o+11], uint32(x2.LeaderID))
+				binary.BigEndian.PutUint32(w[o+11:o+15], uint32(x2.LeaderEpoch))
+				w[o+15] = 0 // no tagged fields
+				w[o+16] = 0 // no tagged fields
+				w[o+17] = 0 // no tagged fields
+				binary.BigEndian.PutUint32(w, uint32(o+14))
+				dst = dst[:len(dst)+o+18]
+				return dst, nil
+			}
+		}
+	}
+	b, err := encode.BeginResponse(dst, h, fastcodec.BeginQuorumEpoch)
+	if err == nil {
+		b, err = x.AppendTo(b, h.Version)
+	}
+	return encode.EndFrame(b, len(dst), err)
 }
 
 func (x *ResponseData) appendTags(dst []byte, e *encode.Encoder) []byte {
@@ -379,7 +419,7 @@ func (x *ResponseData) appendTags(dst []byte, e *encode.Encoder) []byte {
 	}
 	dst, m := e.StartTags(dst, x.UnknownTags, 1, count)
 	if e.Version >= 1 && len(x.NodeEndpoints) > 0 {
-		dst = append(m.Below(dst, 0), 0, 0)
+		dst = append(m.Below(dst, x.UnknownTags, 0), 0, 0)
 		at := len(dst)
 		dst = e.Count(dst, len(x.NodeEndpoints))
 		for i := range x.NodeEndpoints {
@@ -387,7 +427,7 @@ func (x *ResponseData) appendTags(dst []byte, e *encode.Encoder) []byte {
 		}
 		dst = encode.SetTagSize(dst, at)
 	}
-	return m.Rest(dst)
+	return m.Rest(dst, x.UnknownTags)
 }
 
 func (x *ResponsePartitionData) append(dst []byte, e *encode.Encoder) []byte {

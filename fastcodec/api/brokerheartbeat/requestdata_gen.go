@@ -85,8 +85,39 @@ func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 			return dst, nil
 		}
 	}
-	y := *x // a copy, so that x can stay on the caller's stack
-	return e.Finish(&y, dst, "BrokerHeartbeatRequest", 0, 2, 0)
+	if e.InTheWay {
+		body, err := x.AppendTo(nil, version)
+		return e.AppendApart(x, dst, body, err, "BrokerHeartbeatRequest")
+	}
+	return e.Finish(x, dst, "BrokerHeartbeatRequest", 0, 2, 0)
+}
+
+// AppendFrame is like [fastcodec.AppendRequest] with x as the body. A local x stays on
+// the stack, with its slice literals, and Go copies no []byte(s) in it.
+func (x *RequestData) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte, error) {
+	if f0, n := h.ClientID, len(dst)+164; uint(n) <= uint(cap(dst)) && h.Key == fastcodec.BrokerHeartbeat && h.Version >= 0 && h.Version <= 2 && !encode.Debug && (cap(x.mem) == 0 || !encode.Hidden(x.mem).common.Near(dst)) && encode.Untagged(h) && len(f0) <= 126 && len(x.OfflineLogDirs) == 0 && x.CordonedLogDirs == nil && len(x.UnknownTags) == 0 {
+		w := dst[len(dst):n:n]
+		binary.BigEndian.PutUint32(w[4:8], 63<<16|uint32(h.Version))
+		binary.BigEndian.PutUint32(w[8:12], uint32(h.CorrelationID))
+		binary.BigEndian.PutUint16(w[12:14], uint16(encode.Len(f0, true)))
+		encode.PutText((*[126]byte)(w[14:140]), f0)
+		o := 14 + len(f0)
+		w[o] = 0 // no tagged fields
+		binary.BigEndian.PutUint32(w[o+1:o+5], uint32(x.BrokerID))
+		binary.BigEndian.PutUint64(w[o+5:o+13], uint64(x.BrokerEpoch))
+		binary.BigEndian.PutUint64(w[o+13:o+21], uint64(x.CurrentMetadataOffset))
+		w[o+21] = encode.Bit(x.WantFence)
+		w[o+22] = encode.Bit(x.WantShutDown)
+		w[o+23] = 0 // no tagged fields
+		binary.BigEndian.PutUint32(w, uint32(o+20))
+		dst = dst[:len(dst)+o+24]
+		return dst, nil
+	}
+	b, err := encode.BeginRequest(dst, h, fastcodec.BrokerHeartbeat)
+	if err == nil {
+		b, err = x.AppendTo(b, h.Version)
+	}
+	return encode.EndFrame(b, len(dst), err)
 }
 
 func (x *RequestData) appendTags(dst []byte, e *encode.Encoder) []byte {
@@ -106,18 +137,18 @@ func (x *RequestData) appendTags(dst []byte, e *encode.Encoder) []byte {
 	}
 	dst, m := e.StartTags(dst, x.UnknownTags, known, count)
 	if e.Version >= 1 && len(x.OfflineLogDirs) > 0 {
-		dst = append(m.Below(dst, 0), 0, 0)
+		dst = append(m.Below(dst, x.UnknownTags, 0), 0, 0)
 		at := len(dst)
 		dst = e.UUIDs(dst, x.OfflineLogDirs, false)
 		dst = encode.SetTagSize(dst, at)
 	}
 	if e.Version >= 2 && x.CordonedLogDirs != nil {
-		dst = append(m.Below(dst, 1), 1, 0)
+		dst = append(m.Below(dst, x.UnknownTags, 1), 1, 0)
 		at := len(dst)
 		dst = e.UUIDs(dst, x.CordonedLogDirs, true)
 		dst = encode.SetTagSize(dst, at)
 	}
-	return m.Rest(dst)
+	return m.Rest(dst, x.UnknownTags)
 }
 
 type memoryRequest struct {

@@ -70,8 +70,11 @@ func (x *ConsumerGroupCurrentMemberAssignmentKeyData) AppendTo(dst []byte, versi
 			return dst, nil
 		}
 	}
-	y := *x // a copy, so that x can stay on the caller's stack
-	return e.Finish(&y, dst, "ConsumerGroupCurrentMemberAssignmentKey", 0, 0, 32767)
+	if e.InTheWay {
+		body, err := x.AppendTo(nil, version)
+		return e.AppendApart(x, dst, body, err, "ConsumerGroupCurrentMemberAssignmentKey")
+	}
+	return e.Finish(x, dst, "ConsumerGroupCurrentMemberAssignmentKey", 0, 0, 32767)
 }
 
 type memoryConsumerGroupCurrentMemberAssignmentKey struct {

@@ -117,8 +117,11 @@ func (x *ConsumerGroupCurrentMemberAssignmentValueData) AppendTo(dst []byte, ver
 			return dst, nil
 		}
 	}
-	y := *x // a copy, so that x can stay on the caller's stack
-	return e.Finish(&y, dst, "ConsumerGroupCurrentMemberAssignmentValue", 0, 0, 0)
+	if e.InTheWay {
+		body, err := x.AppendTo(nil, version)
+		return e.AppendApart(x, dst, body, err, "ConsumerGroupCurrentMemberAssignmentValue")
+	}
+	return e.Finish(x, dst, "ConsumerGroupCurrentMemberAssignmentValue", 0, 0, 0)
 }
 
 func appendConsumerGroupCurrentMemberAssignmentValueTopicPartitions(dst []byte, all []ConsumerGroupCurrentMemberAssignmentValueTopicPartitionData, e *encode.Encoder) []byte {
@@ -159,12 +162,12 @@ func (x *ConsumerGroupCurrentMemberAssignmentValueTopicPartitionData) appendTags
 	}
 	dst, m := e.StartTags(dst, x.UnknownTags, 1, count)
 	if x.AssignmentEpochs == nil || len(x.AssignmentEpochs) > 0 {
-		dst = append(m.Below(dst, 0), 0, 0)
+		dst = append(m.Below(dst, x.UnknownTags, 0), 0, 0)
 		at := len(dst)
 		dst = e.Int32s(dst, x.AssignmentEpochs, true)
 		dst = encode.SetTagSize(dst, at)
 	}
-	return m.Rest(dst)
+	return m.Rest(dst, x.UnknownTags)
 }
 
 type memoryConsumerGroupCurrentMemberAssignmentValue struct {

@@ -67,8 +67,11 @@ func (x *ConsumerGroupMemberMetadataKeyData) AppendTo(dst []byte, version int16)
 			return dst, nil
 		}
 	}
-	y := *x // a copy, so that x can stay on the caller's stack
-	return e.Finish(&y, dst, "ConsumerGroupMemberMetadataKey", 0, 0, 32767)
+	if e.InTheWay {
+		body, err := x.AppendTo(nil, version)
+		return e.AppendApart(x, dst, body, err, "ConsumerGroupMemberMetadataKey")
+	}
+	return e.Finish(x, dst, "ConsumerGroupMemberMetadataKey", 0, 0, 32767)
 }
 
 type memoryConsumerGroupMemberMetadataKey struct {

@@ -171,8 +171,11 @@ func (x *ConsumerGroupMemberMetadataValueData) AppendTo(dst []byte, version int1
 			return dst, nil
 		}
 	}
-	y := *x // a copy, so that x can stay on the caller's stack
-	return e.Finish(&y, dst, "ConsumerGroupMemberMetadataValue", 0, 0, 0)
+	if e.InTheWay {
+		body, err := x.AppendTo(nil, version)
+		return e.AppendApart(x, dst, body, err, "ConsumerGroupMemberMetadataValue")
+	}
+	return e.Finish(x, dst, "ConsumerGroupMemberMetadataValue", 0, 0, 0)
 }
 
 func (x *ConsumerGroupMemberMetadataValueData) appendTags(dst []byte, e *encode.Encoder) []byte {
@@ -182,7 +185,7 @@ func (x *ConsumerGroupMemberMetadataValueData) appendTags(dst []byte, e *encode.
 	}
 	dst, m := e.StartTags(dst, x.UnknownTags, 1, count)
 	if x.ClassicMemberMetadata == nil || !x.ClassicMemberMetadata.isDefault() {
-		dst = append(m.Below(dst, 0), 0, 0)
+		dst = append(m.Below(dst, x.UnknownTags, 0), 0, 0)
 		at := len(dst)
 		if x.ClassicMemberMetadata != nil {
 			dst = x.ClassicMemberMetadata.append(append(dst, 1), e)
@@ -191,7 +194,7 @@ func (x *ConsumerGroupMemberMetadataValueData) appendTags(dst []byte, e *encode.
 		}
 		dst = encode.SetTagSize(dst, at)
 	}
-	return m.Rest(dst)
+	return m.Rest(dst, x.UnknownTags)
 }
 
 func (x *ConsumerGroupMemberMetadataValueClassicMemberMetadataData) append(dst []byte, e *encode.Encoder) []byte {

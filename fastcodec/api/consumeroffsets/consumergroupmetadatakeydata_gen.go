@@ -47,8 +47,11 @@ func (x *ConsumerGroupMetadataKeyData) AppendTo(dst []byte, version int16) ([]by
 			return dst, nil
 		}
 	}
-	y := *x // a copy, so that x can stay on the caller's stack
-	return e.Finish(&y, dst, "ConsumerGroupMetadataKey", 0, 0, 32767)
+	if e.InTheWay {
+		body, err := x.AppendTo(nil, version)
+		return e.AppendApart(x, dst, body, err, "ConsumerGroupMetadataKey")
+	}
+	return e.Finish(x, dst, "ConsumerGroupMetadataKey", 0, 0, 32767)
 }
 
 type memoryConsumerGroupMetadataKey struct {

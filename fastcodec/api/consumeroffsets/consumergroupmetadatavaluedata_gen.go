@@ -60,8 +60,11 @@ func (x *ConsumerGroupMetadataValueData) AppendTo(dst []byte, version int16) ([]
 			return dst, nil
 		}
 	}
-	y := *x // a copy, so that x can stay on the caller's stack
-	return e.Finish(&y, dst, "ConsumerGroupMetadataValue", 0, 0, 0)
+	if e.InTheWay {
+		body, err := x.AppendTo(nil, version)
+		return e.AppendApart(x, dst, body, err, "ConsumerGroupMetadataValue")
+	}
+	return e.Finish(x, dst, "ConsumerGroupMetadataValue", 0, 0, 0)
 }
 
 func (x *ConsumerGroupMetadataValueData) appendTags(dst []byte, e *encode.Encoder) []byte {
@@ -71,12 +74,12 @@ func (x *ConsumerGroupMetadataValueData) appendTags(dst []byte, e *encode.Encode
 	}
 	dst, m := e.StartTags(dst, x.UnknownTags, 1, count)
 	if x.MetadataHash != 0 {
-		dst = append(m.Below(dst, 0), 0, 0)
+		dst = append(m.Below(dst, x.UnknownTags, 0), 0, 0)
 		at := len(dst)
 		dst = binary.BigEndian.AppendUint64(dst, uint64(x.MetadataHash))
 		dst = encode.SetTagSize(dst, at)
 	}
-	return m.Rest(dst)
+	return m.Rest(dst, x.UnknownTags)
 }
 
 type memoryConsumerGroupMetadataValue struct {

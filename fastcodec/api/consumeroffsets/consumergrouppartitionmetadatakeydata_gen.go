@@ -49,8 +49,11 @@ func (x *ConsumerGroupPartitionMetadataKeyData) AppendTo(dst []byte, version int
 			return dst, nil
 		}
 	}
-	y := *x // a copy, so that x can stay on the caller's stack
-	return e.Finish(&y, dst, "ConsumerGroupPartitionMetadataKey", 0, 0, 32767)
+	if e.InTheWay {
+		body, err := x.AppendTo(nil, version)
+		return e.AppendApart(x, dst, body, err, "ConsumerGroupPartitionMetadataKey")
+	}
+	return e.Finish(x, dst, "ConsumerGroupPartitionMetadataKey", 0, 0, 32767)
 }
 
 type memoryConsumerGroupPartitionMetadataKey struct {

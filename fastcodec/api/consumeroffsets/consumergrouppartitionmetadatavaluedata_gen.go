@@ -342,8 +342,11 @@ func (x *ConsumerGroupPartitionMetadataValueData) AppendTo(dst []byte, version i
 			return dst, nil
 		}
 	}
-	y := *x // a copy, so that x can stay on the caller's stack
-	return e.Finish(&y, dst, "ConsumerGroupPartitionMetadataValue", 0, 0, 0)
+	if e.InTheWay {
+		body, err := x.AppendTo(nil, version)
+		return e.AppendApart(x, dst, body, err, "ConsumerGroupPartitionMetadataValue")
+	}
+	return e.Finish(x, dst, "ConsumerGroupPartitionMetadataValue", 0, 0, 0)
 }
 
 type memoryConsumerGroupPartitionMetadataValue struct {

@@ -67,8 +67,11 @@ func (x *ConsumerGroupRegularExpressionKeyData) AppendTo(dst []byte, version int
 			return dst, nil
 		}
 	}
-	y := *x // a copy, so that x can stay on the caller's stack
-	return e.Finish(&y, dst, "ConsumerGroupRegularExpressionKey", 0, 0, 32767)
+	if e.InTheWay {
+		body, err := x.AppendTo(nil, version)
+		return e.AppendApart(x, dst, body, err, "ConsumerGroupRegularExpressionKey")
+	}
+	return e.Finish(x, dst, "ConsumerGroupRegularExpressionKey", 0, 0, 32767)
 }
 
 type memoryConsumerGroupRegularExpressionKey struct {

@@ -62,8 +62,11 @@ func (x *ConsumerGroupRegularExpressionValueData) AppendTo(dst []byte, version i
 			return dst, nil
 		}
 	}
-	y := *x // a copy, so that x can stay on the caller's stack
-	return e.Finish(&y, dst, "ConsumerGroupRegularExpressionValue", 0, 0, 0)
+	if e.InTheWay {
+		body, err := x.AppendTo(nil, version)
+		return e.AppendApart(x, dst, body, err, "ConsumerGroupRegularExpressionValue")
+	}
+	return e.Finish(x, dst, "ConsumerGroupRegularExpressionValue", 0, 0, 0)
 }
 
 type memoryConsumerGroupRegularExpressionValue struct {

@@ -70,8 +70,11 @@ func (x *ConsumerGroupTargetAssignmentMemberKeyData) AppendTo(dst []byte, versio
 			return dst, nil
 		}
 	}
-	y := *x // a copy, so that x can stay on the caller's stack
-	return e.Finish(&y, dst, "ConsumerGroupTargetAssignmentMemberKey", 0, 0, 32767)
+	if e.InTheWay {
+		body, err := x.AppendTo(nil, version)
+		return e.AppendApart(x, dst, body, err, "ConsumerGroupTargetAssignmentMemberKey")
+	}
+	return e.Finish(x, dst, "ConsumerGroupTargetAssignmentMemberKey", 0, 0, 32767)
 }
 
 type memoryConsumerGroupTargetAssignmentMemberKey struct {

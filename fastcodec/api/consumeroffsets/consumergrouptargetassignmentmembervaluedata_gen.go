@@ -85,8 +85,11 @@ func (x *ConsumerGroupTargetAssignmentMemberValueData) AppendTo(dst []byte, vers
 			return dst, nil
 		}
 	}
-	y := *x // a copy, so that x can stay on the caller's stack
-	return e.Finish(&y, dst, "ConsumerGroupTargetAssignmentMemberValue", 0, 0, 0)
+	if e.InTheWay {
+		body, err := x.AppendTo(nil, version)
+		return e.AppendApart(x, dst, body, err, "ConsumerGroupTargetAssignmentMemberValue")
+	}
+	return e.Finish(x, dst, "ConsumerGroupTargetAssignmentMemberValue", 0, 0, 0)
 }
 
 func appendConsumerGroupTargetAssignmentMemberValueTopics(dst []byte, all []ConsumerGroupTargetAssignmentMemberValueTopicData, e *encode.Encoder) []byte {

@@ -52,8 +52,11 @@ func (x *ConsumerGroupTargetAssignmentMetadataKeyData) AppendTo(dst []byte, vers
 			return dst, nil
 		}
 	}
-	y := *x // a copy, so that x can stay on the caller's stack
-	return e.Finish(&y, dst, "ConsumerGroupTargetAssignmentMetadataKey", 0, 0, 32767)
+	if e.InTheWay {
+		body, err := x.AppendTo(nil, version)
+		return e.AppendApart(x, dst, body, err, "ConsumerGroupTargetAssignmentMetadataKey")
+	}
+	return e.Finish(x, dst, "ConsumerGroupTargetAssignmentMetadataKey", 0, 0, 32767)
 }
 
 type memoryConsumerGroupTargetAssignmentMetadataKey struct {

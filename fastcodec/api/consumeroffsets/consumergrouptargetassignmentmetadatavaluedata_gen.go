@@ -65,8 +65,11 @@ func (x *ConsumerGroupTargetAssignmentMetadataValueData) AppendTo(dst []byte, ve
 			return dst, nil
 		}
 	}
-	y := *x // a copy, so that x can stay on the caller's stack
-	return e.Finish(&y, dst, "ConsumerGroupTargetAssignmentMetadataValue", 0, 0, 0)
+	if e.InTheWay {
+		body, err := x.AppendTo(nil, version)
+		return e.AppendApart(x, dst, body, err, "ConsumerGroupTargetAssignmentMetadataValue")
+	}
+	return e.Finish(x, dst, "ConsumerGroupTargetAssignmentMetadataValue", 0, 0, 0)
 }
 
 func (x *ConsumerGroupTargetAssignmentMetadataValueData) appendTags(dst []byte, e *encode.Encoder) []byte {
@@ -76,12 +79,12 @@ func (x *ConsumerGroupTargetAssignmentMetadataValueData) appendTags(dst []byte, 
 	}
 	dst, m := e.StartTags(dst, x.UnknownTags, 1, count)
 	if x.AssignmentTimestamp != 0 {
-		dst = append(m.Below(dst, 0), 0, 0)
+		dst = append(m.Below(dst, x.UnknownTags, 0), 0, 0)
 		at := len(dst)
 		dst = binary.BigEndian.AppendUint64(dst, uint64(x.AssignmentTimestamp))
 		dst = encode.SetTagSize(dst, at)
 	}
-	return m.Rest(dst)
+	return m.Rest(dst, x.UnknownTags)
 }
 
 type memoryConsumerGroupTargetAssignmentMetadataValue struct {

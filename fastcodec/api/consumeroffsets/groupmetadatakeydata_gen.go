@@ -44,8 +44,11 @@ func (x *GroupMetadataKeyData) AppendTo(dst []byte, version int16) ([]byte, erro
 			return dst, nil
 		}
 	}
-	y := *x // a copy, so that x can stay on the caller's stack
-	return e.Finish(&y, dst, "GroupMetadataKey", 0, 0, 32767)
+	if e.InTheWay {
+		body, err := x.AppendTo(nil, version)
+		return e.AppendApart(x, dst, body, err, "GroupMetadataKey")
+	}
+	return e.Finish(x, dst, "GroupMetadataKey", 0, 0, 32767)
 }
 
 type memoryGroupMetadataKey struct {

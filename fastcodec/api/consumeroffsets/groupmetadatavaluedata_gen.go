@@ -212,8 +212,11 @@ func (x *GroupMetadataValueData) AppendTo(dst []byte, version int16) ([]byte, er
 			return dst, nil
 		}
 	}
-	y := *x // a copy, so that x can stay on the caller's stack
-	return e.Finish(&y, dst, "GroupMetadataValue", 0, 4, 4)
+	if e.InTheWay {
+		body, err := x.AppendTo(nil, version)
+		return e.AppendApart(x, dst, body, err, "GroupMetadataValue")
+	}
+	return e.Finish(x, dst, "GroupMetadataValue", 0, 4, 4)
 }
 
 type memoryGroupMetadataValue struct {

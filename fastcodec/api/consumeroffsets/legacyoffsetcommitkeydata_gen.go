@@ -67,8 +67,11 @@ func (x *LegacyOffsetCommitKeyData) AppendTo(dst []byte, version int16) ([]byte,
 			return dst, nil
 		}
 	}
-	y := *x // a copy, so that x can stay on the caller's stack
-	return e.Finish(&y, dst, "LegacyOffsetCommitKey", 0, 0, 32767)
+	if e.InTheWay {
+		body, err := x.AppendTo(nil, version)
+		return e.AppendApart(x, dst, body, err, "LegacyOffsetCommitKey")
+	}
+	return e.Finish(x, dst, "LegacyOffsetCommitKey", 0, 0, 32767)
 }
 
 type memoryLegacyOffsetCommitKey struct {

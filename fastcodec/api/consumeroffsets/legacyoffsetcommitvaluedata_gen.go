@@ -55,8 +55,11 @@ func (x *LegacyOffsetCommitValueData) AppendTo(dst []byte, version int16) ([]byt
 			return dst, nil
 		}
 	}
-	y := *x // a copy, so that x can stay on the caller's stack
-	return e.Finish(&y, dst, "LegacyOffsetCommitValue", 0, 0, 32767)
+	if e.InTheWay {
+		body, err := x.AppendTo(nil, version)
+		return e.AppendApart(x, dst, body, err, "LegacyOffsetCommitValue")
+	}
+	return e.Finish(x, dst, "LegacyOffsetCommitValue", 0, 0, 32767)
 }
 
 type memoryLegacyOffsetCommitValue struct {

@@ -66,8 +66,11 @@ func (x *OffsetCommitKeyData) AppendTo(dst []byte, version int16) ([]byte, error
 			return dst, nil
 		}
 	}
-	y := *x // a copy, so that x can stay on the caller's stack
-	return e.Finish(&y, dst, "OffsetCommitKey", 0, 0, 32767)
+	if e.InTheWay {
+		body, err := x.AppendTo(nil, version)
+		return e.AppendApart(x, dst, body, err, "OffsetCommitKey")
+	}
+	return e.Finish(x, dst, "OffsetCommitKey", 0, 0, 32767)
 }
 
 type memoryOffsetCommitKey struct {

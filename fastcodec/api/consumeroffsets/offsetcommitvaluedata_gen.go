@@ -110,8 +110,11 @@ func (x *OffsetCommitValueData) AppendTo(dst []byte, version int16) ([]byte, err
 			return dst, nil
 		}
 	}
-	y := *x // a copy, so that x can stay on the caller's stack
-	return e.Finish(&y, dst, "OffsetCommitValue", 0, 4, 4)
+	if e.InTheWay {
+		body, err := x.AppendTo(nil, version)
+		return e.AppendApart(x, dst, body, err, "OffsetCommitValue")
+	}
+	return e.Finish(x, dst, "OffsetCommitValue", 0, 4, 4)
 }
 
 func (x *OffsetCommitValueData) appendTags(dst []byte, e *encode.Encoder) []byte {
@@ -121,12 +124,12 @@ func (x *OffsetCommitValueData) appendTags(dst []byte, e *encode.Encoder) []byte
 	}
 	dst, m := e.StartTags(dst, x.UnknownTags, 1, count)
 	if e.Version >= 4 && x.TopicID != (fastcodec.UUID{}) {
-		dst = append(m.Below(dst, 0), 0, 0)
+		dst = append(m.Below(dst, x.UnknownTags, 0), 0, 0)
 		at := len(dst)
 		dst = fastcodec.AppendUUID(dst, x.TopicID)
 		dst = encode.SetTagSize(dst, at)
 	}
-	return m.Rest(dst)
+	return m.Rest(dst, x.UnknownTags)
 }
 
 type memoryOffsetCommitValue struct {

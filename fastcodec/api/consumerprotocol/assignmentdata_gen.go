@@ -72,8 +72,11 @@ func (x *AssignmentData) AppendTo(dst []byte, version int16) ([]byte, error) {
 			return dst, nil
 		}
 	}
-	y := *x // a copy, so that x can stay on the caller's stack
-	return e.Finish(&y, dst, "ConsumerProtocolAssignment", 0, 3, 32767)
+	if e.InTheWay {
+		body, err := x.AppendTo(nil, version)
+		return e.AppendApart(x, dst, body, err, "ConsumerProtocolAssignment")
+	}
+	return e.Finish(x, dst, "ConsumerProtocolAssignment", 0, 3, 32767)
 }
 
 func appendAssignmentTopics(dst []byte, all []AssignmentTopicData, e *encode.Encoder) []byte {

@@ -94,8 +94,11 @@ func (x *SubscriptionData) AppendTo(dst []byte, version int16) ([]byte, error) {
 			return dst, nil
 		}
 	}
-	y := *x // a copy, so that x can stay on the caller's stack
-	return e.Finish(&y, dst, "ConsumerProtocolSubscription", 0, 3, 32767)
+	if e.InTheWay {
+		body, err := x.AppendTo(nil, version)
+		return e.AppendApart(x, dst, body, err, "ConsumerProtocolSubscription")
+	}
+	return e.Finish(x, dst, "ConsumerProtocolSubscription", 0, 3, 32767)
 }
 
 func appendSubscriptionOwnedPartitions(dst []byte, all []SubscriptionOwnedPartitionData, e *encode.Encoder) []byte {

@@ -60,8 +60,36 @@ func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 			return dst, nil
 		}
 	}
-	y := *x // a copy, so that x can stay on the caller's stack
-	return e.Finish(&y, dst, "ControlledShutdownRequest", 0, 3, 3)
+	if e.InTheWay {
+		body, err := x.AppendTo(nil, version)
+		return e.AppendApart(x, dst, body, err, "ControlledShutdownRequest")
+	}
+	return e.Finish(x, dst, "ControlledShutdownRequest", 0, 3, 3)
+}
+
+// AppendFrame is like [fastcodec.AppendRequest] with x as the body. A local x stays on
+// the stack, with its slice literals, and Go copies no []byte(s) in it.
+func (x *RequestData) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte, error) {
+	if f0, n := h.ClientID, len(dst)+154; uint(n) <= uint(cap(dst)) && h.Key == fastcodec.ControlledShutdown && h.Version >= 3 && h.Version <= 3 && !encode.Debug && (cap(x.mem) == 0 || !encode.Hidden(x.mem).common.Near(dst)) && encode.Untagged(h) && len(f0) <= 126 && len(x.UnknownTags) == 0 {
+		w := dst[len(dst):n:n]
+		binary.BigEndian.PutUint32(w[4:8], 7<<16|uint32(h.Version))
+		binary.BigEndian.PutUint32(w[8:12], uint32(h.CorrelationID))
+		binary.BigEndian.PutUint16(w[12:14], uint16(encode.Len(f0, true)))
+		encode.PutText((*[126]byte)(w[14:140]), f0)
+		o := 14 + len(f0)
+		w[o] = 0 // no tagged fields
+		binary.BigEndian.PutUint32(w[o+1:o+5], uint32(x.BrokerID))
+		binary.BigEndian.PutUint64(w[o+5:o+13], uint64(x.BrokerEpoch))
+		w[o+13] = 0 // no tagged fields
+		binary.BigEndian.PutUint32(w, uint32(o+10))
+		dst = dst[:len(dst)+o+14]
+		return dst, nil
+	}
+	b, err := encode.BeginRequest(dst, h, fastcodec.ControlledShutdown)
+	if err == nil {
+		b, err = x.AppendTo(b, h.Version)
+	}
+	return encode.EndFrame(b, len(dst), err)
 }
 
 type memoryRequest struct {

@@ -122,8 +122,21 @@ func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 			return dst, nil
 		}
 	}
-	y := *x // a copy, so that x can stay on the caller's stack
-	return e.Finish(&y, dst, "ControllerRegistrationRequest", 0, 0, 0)
+	if e.InTheWay {
+		body, err := x.AppendTo(nil, version)
+		return e.AppendApart(x, dst, body, err, "ControllerRegistrationRequest")
+	}
+	return e.Finish(x, dst, "ControllerRegistrationRequest", 0, 0, 0)
+}
+
+// AppendFrame is like [fastcodec.AppendRequest] with x as the body. A local x stays on
+// the stack, with its slice literals, and Go copies no []byte(s) in it.
+func (x *RequestData) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte, error) {
+	b, err := encode.BeginRequest(dst, h, fastcodec.ControllerRegistration)
+	if err == nil {
+		b, err = x.AppendTo(b, h.Version)
+	}
+	return encode.EndFrame(b, len(dst), err)
 }
 
 func appendRequestListeners(dst []byte, all []RequestListenerData, e *encode.Encoder) []byte {

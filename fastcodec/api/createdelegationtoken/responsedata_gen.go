@@ -161,8 +161,55 @@ func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 			return dst, nil
 		}
 	}
-	y := *x // a copy, so that x can stay on the caller's stack
-	return e.Finish(&y, dst, "CreateDelegationTokenResponse", 0, 3, 2)
+	if e.InTheWay {
+		body, err := x.AppendTo(nil, version)
+		return e.AppendApart(x, dst, body, err, "CreateDelegationTokenResponse")
+	}
+	return e.Finish(x, dst, "CreateDelegationTokenResponse", 0, 3, 2)
+}
+
+// AppendFrame is like [fastcodec.AppendResponse] with x as the body. A local x stays on
+// the stack, with its slice literals, and Go copies no []byte(s) in it.
+func (x *ResponseData) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]byte, error) {
+	if f0, f1, f2, f3, f4, f5, n := x.PrincipalType, x.PrincipalName, x.TokenRequesterPrincipalType, x.TokenRequesterPrincipalName, x.TokenID, x.Hmac, len(dst)+802; uint(n) <= uint(cap(dst)) && h.Key == fastcodec.CreateDelegationToken && h.Version >= 2 && h.Version <= 3 && !encode.Debug && (cap(x.mem) == 0 || !encode.Hidden(x.mem).common.Near(dst)) && len(h.UnknownTags) == 0 && (h.Version >= 3 || len(x.TokenRequesterPrincipalType) == 0) && (h.Version >= 3 || len(x.TokenRequesterPrincipalName) == 0) && len(x.UnknownTags) == 0 && len(f0) <= 126 && len(f1) <= 126 && len(f2) <= 126 && len(f3) <= 126 && len(f4) <= 126 && len(f5) <= 126 {
+		w := dst[len(dst):n:n]
+		binary.BigEndian.PutUint32(w[4:8], uint32(h.CorrelationID))
+		w[8] = 0 // no tagged fields
+		binary.BigEndian.PutUint16(w[9:11], uint16(x.ErrorCode))
+		w[11] = byte(len(f0) + 1)
+		encode.PutText((*[126]byte)(w[12:138]), f0)
+		o := 12 + len(f0)
+		w[o] = byte(len(f1) + 1)
+		encode.PutText((*[126]byte)(w[o+1:o+127]), f1)
+		o += 1 + len(f1)
+		if h.Version >= 3 {
+			w[o] = byte(len(f2) + 1)
+			encode.PutText((*[126]byte)(w[o+1:o+127]), f2)
+			o += 1 + len(f2)
+			w[o] = byte(len(f3) + 1)
+			encode.PutText((*[126]byte)(w[o+1:o+127]), f3)
+			o += 1 + len(f3)
+		}
+		binary.BigEndian.PutUint64(w[o:o+8], uint64(x.IssueTimestampMs))
+		binary.BigEndian.PutUint64(w[o+8:o+16], uint64(x.ExpiryTimestampMs))
+		binary.BigEndian.PutUint64(w[o+16:o+24], uint64(x.MaxTimestampMs))
+		w[o+24] = byte(len(f4) + 1)
+		encode.PutText((*[126]byte)(w[o+25:o+151]), f4)
+		o += 25 + len(f4)
+		w[o] = byte(len(f5) + 1)
+		encode.PutText((*[126]byte)(w[o+1:o+127]), f5)
+		o += 1 + len(f5)
+		binary.BigEndian.PutUint32(w[o:o+4], uint32(x.ThrottleTimeMs))
+		w[o+4] = 0 // no tagged fields
+		binary.BigEndian.PutUint32(w, uint32(o+1))
+		dst = dst[:len(dst)+o+5]
+		return dst, nil
+	}
+	b, err := encode.BeginResponse(dst, h, fastcodec.CreateDelegationToken)
+	if err == nil {
+		b, err = x.AppendTo(b, h.Version)
+	}
+	return encode.EndFrame(b, len(dst), err)
 }
 
 type memoryResponse struct {

@@ -423,8 +423,56 @@ func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 			return dst, nil
 		}
 	}
-	y := *x // a copy, so that x can stay on the caller's stack
-	return e.Finish(&y, dst, "CreateTopicsRequest", 0, 7, 5)
+	if e.InTheWay {
+		body, err := x.AppendTo(nil, version)
+		return e.AppendApart(x, dst, body, err, "CreateTopicsRequest")
+	}
+	return e.Finish(x, dst, "CreateTopicsRequest", 0, 7, 5)
+}
+
+// AppendFrame is like [fastcodec.AppendRequest] with x as the body. A local x stays on
+// the stack, with its slice literals, and Go copies no []byte(s) in it.
+func (x *RequestData) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte, error) {
+	if len(x.Topics) == 1 {
+		x1 := &x.Topics[0]
+		if len(x1.Partitions) == 1 {
+			x2 := &x1.Partitions[0]
+			if f0, f1, f2, n := h.ClientID, x1.Topic, x2.BrokerIDs, len(dst)+322; uint(n) <= uint(cap(dst)) && h.Key == fastcodec.CreateTopics && h.Version >= 5 && h.Version <= 7 && !encode.Debug && (cap(x.mem) == 0 || !encode.Hidden(x.mem).common.Near(dst)) && encode.Untagged(h) && len(f0) <= 126 && len(x.UnknownTags) == 0 && len(x1.UnknownTags) == 0 && len(f1) <= 126 && len(x2.UnknownTags) == 0 && len(f2) <= 8 && len(x1.Configs) == 0 {
+				w := dst[len(dst):n:n]
+				binary.BigEndian.PutUint32(w[4:8], 19<<16|uint32(h.Version))
+				binary.BigEndian.PutUint32(w[8:12], uint32(h.CorrelationID))
+				binary.BigEndian.PutUint16(w[12:14], uint16(encode.Len(f0, true)))
+				encode.PutText((*[126]byte)(w[14:140]), f0)
+				o := 14 + len(f0)
+				w[o] = 0   // no tagged fields
+				w[o+1] = 2 // one element
+				w[o+2] = byte(len(f1) + 1)
+				encode.PutText((*[126]byte)(w[o+3:o+129]), f1)
+				o += 3 + len(f1)
+				binary.BigEndian.PutUint32(w[o:o+4], uint32(x1.NumPartitions))
+				binary.BigEndian.PutUint16(w[o+4:o+6], uint16(x1.ReplicationFactor))
+				w[o+6] = 2 // one element
+				binary.BigEndian.PutUint32(w[o+7:o+11], uint32(x2.Partition))
+				w[o+11] = byte(len(f2) + 1)
+				encode.PutInt32s((*[32]byte)(w[o+12:o+44]), f2)
+				o += 12 + 4*len(f2)
+				w[o] = 0 // no tagged fields
+				w[o+1] = byte(len(x1.Configs) + 1)
+				w[o+2] = 0 // no tagged fields
+				binary.BigEndian.PutUint32(w[o+3:o+7], uint32(x.TimeoutMs))
+				w[o+7] = encode.Bit(x.ValidateOnly)
+				w[o+8] = 0 // no tagged fields
+				binary.BigEndian.PutUint32(w, uint32(o+5))
+				dst = dst[:len(dst)+o+9]
+				return dst, nil
+			}
+		}
+	}
+	b, err := encode.BeginRequest(dst, h, fastcodec.CreateTopics)
+	if err == nil {
+		b, err = x.AppendTo(b, h.Version)
+	}
+	return encode.EndFrame(b, len(dst), err)
 }
 
 func (x *RequestPartitionData) append(dst []byte, e *encode.Encoder) []byte {

@@ -145,8 +145,21 @@ func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 			return dst, nil
 		}
 	}
-	y := *x // a copy, so that x can stay on the caller's stack
-	return e.Finish(&y, dst, "CreateTopicsResponse", 0, 7, 5)
+	if e.InTheWay {
+		body, err := x.AppendTo(nil, version)
+		return e.AppendApart(x, dst, body, err, "CreateTopicsResponse")
+	}
+	return e.Finish(x, dst, "CreateTopicsResponse", 0, 7, 5)
+}
+
+// AppendFrame is like [fastcodec.AppendResponse] with x as the body. A local x stays on
+// the stack, with its slice literals, and Go copies no []byte(s) in it.
+func (x *ResponseData) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]byte, error) {
+	b, err := encode.BeginResponse(dst, h, fastcodec.CreateTopics)
+	if err == nil {
+		b, err = x.AppendTo(b, h.Version)
+	}
+	return encode.EndFrame(b, len(dst), err)
 }
 
 func appendResponseTopics(dst []byte, all []ResponseTopicData, e *encode.Encoder) []byte {
@@ -222,12 +235,12 @@ func (x *ResponseTopicData) appendTags(dst []byte, e *encode.Encoder) []byte {
 	}
 	dst, m := e.StartTags(dst, x.UnknownTags, 1, count)
 	if e.Version >= 5 && x.TopicConfigErrorCode != 0 {
-		dst = append(m.Below(dst, 0), 0, 0)
+		dst = append(m.Below(dst, x.UnknownTags, 0), 0, 0)
 		at := len(dst)
 		dst = binary.BigEndian.AppendUint16(dst, uint16(x.TopicConfigErrorCode))
 		dst = encode.SetTagSize(dst, at)
 	}
-	return m.Rest(dst)
+	return m.Rest(dst, x.UnknownTags)
 }
 
 func (x *ResponseConfigData) append(dst []byte, e *encode.Encoder) []byte {

@@ -338,8 +338,50 @@ func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 			return dst, nil
 		}
 	}
-	y := *x // a copy, so that x can stay on the caller's stack
-	return e.Finish(&y, dst, "DeleteRecordsRequest", 0, 2, 2)
+	if e.InTheWay {
+		body, err := x.AppendTo(nil, version)
+		return e.AppendApart(x, dst, body, err, "DeleteRecordsRequest")
+	}
+	return e.Finish(x, dst, "DeleteRecordsRequest", 0, 2, 2)
+}
+
+// AppendFrame is like [fastcodec.AppendRequest] with x as the body. A local x stays on
+// the stack, with its slice literals, and Go copies no []byte(s) in it.
+func (x *RequestData) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte, error) {
+	if len(x.Topics) == 1 {
+		x1 := &x.Topics[0]
+		if len(x1.Partitions) == 1 {
+			x2 := &x1.Partitions[0]
+			if f0, f1, n := h.ClientID, x1.Topic, len(dst)+289; uint(n) <= uint(cap(dst)) && h.Key == fastcodec.DeleteRecords && h.Version >= 2 && h.Version <= 2 && !encode.Debug && (cap(x.mem) == 0 || !encode.Hidden(x.mem).common.Near(dst)) && encode.Untagged(h) && len(f0) <= 126 && len(x.UnknownTags) == 0 && len(x1.UnknownTags) == 0 && len(f1) <= 126 && len(x2.UnknownTags) == 0 {
+				w := dst[len(dst):n:n]
+				binary.BigEndian.PutUint32(w[4:8], 21<<16|uint32(h.Version))
+				binary.BigEndian.PutUint32(w[8:12], uint32(h.CorrelationID))
+				binary.BigEndian.PutUint16(w[12:14], uint16(encode.Len(f0, true)))
+				encode.PutText((*[126]byte)(w[14:140]), f0)
+				o := 14 + len(f0)
+				w[o] = 0   // no tagged fields
+				w[o+1] = 2 // one element
+				w[o+2] = byte(len(f1) + 1)
+				encode.PutText((*[126]byte)(w[o+3:o+129]), f1)
+				o += 3 + len(f1)
+				w[o] = 2 // one element
+				binary.BigEndian.PutUint32(w[o+1:o+5], uint32(x2.Partition))
+				binary.BigEndian.PutUint64(w[o+5:o+13], uint64(x2.Offset))
+				w[o+13] = 0 // no tagged fields
+				w[o+14] = 0 // no tagged fields
+				binary.BigEndian.PutUint32(w[o+15:o+19], uint32(x.TimeoutMs))
+				w[o+19] = 0 // no tagged fields
+				binary.BigEndian.PutUint32(w, uint32(o+16))
+				dst = dst[:len(dst)+o+20]
+				return dst, nil
+			}
+		}
+	}
+	b, err := encode.BeginRequest(dst, h, fastcodec.DeleteRecords)
+	if err == nil {
+		b, err = x.AppendTo(b, h.Version)
+	}
+	return encode.EndFrame(b, len(dst), err)
 }
 
 func (x *RequestPartitionData) append(dst []byte, e *encode.Encoder) []byte {

@@ -307,8 +307,45 @@ func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 			return dst, nil
 		}
 	}
-	y := *x // a copy, so that x can stay on the caller's stack
-	return e.Finish(&y, dst, "DeleteShareGroupStateResponse", 0, 0, 0)
+	if e.InTheWay {
+		body, err := x.AppendTo(nil, version)
+		return e.AppendApart(x, dst, body, err, "DeleteShareGroupStateResponse")
+	}
+	return e.Finish(x, dst, "DeleteShareGroupStateResponse", 0, 0, 0)
+}
+
+// AppendFrame is like [fastcodec.AppendResponse] with x as the body. A local x stays on
+// the stack, with its slice literals, and Go copies no []byte(s) in it.
+func (x *ResponseData) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]byte, error) {
+	if len(x.Topics) == 1 {
+		x1 := &x.Topics[0]
+		if len(x1.Partitions) == 1 {
+			x2 := &x1.Partitions[0]
+			if n := len(dst) + 37; uint(n) <= uint(cap(dst)) && h.Key == fastcodec.DeleteShareGroupState && h.Version >= 0 && h.Version <= 0 && !encode.Debug && (cap(x.mem) == 0 || !encode.Hidden(x.mem).common.Near(dst)) && len(h.UnknownTags) == 0 && len(x.UnknownTags) == 0 && len(x1.UnknownTags) == 0 && len(x2.UnknownTags) == 0 && len(x2.ErrorMessage) == 0 {
+				w := dst[len(dst):n:n]
+				binary.BigEndian.PutUint32(w[4:8], uint32(h.CorrelationID))
+				w[8] = 0 // no tagged fields
+				w[9] = 2 // one element
+				binary.BigEndian.PutUint64(w[10:18], x1.TopicID.Hi)
+				binary.BigEndian.PutUint64(w[18:26], x1.TopicID.Lo)
+				w[26] = 2 // one element
+				binary.BigEndian.PutUint32(w[27:31], uint32(x2.Partition))
+				binary.BigEndian.PutUint16(w[31:33], uint16(x2.ErrorCode))
+				w[33] = byte(encode.Len(x2.ErrorMessage, true) + 1)
+				w[34] = 0 // no tagged fields
+				w[35] = 0 // no tagged fields
+				w[36] = 0 // no tagged fields
+				binary.BigEndian.PutUint32(w, uint32(33))
+				dst = dst[:len(dst)+37]
+				return dst, nil
+			}
+		}
+	}
+	b, err := encode.BeginResponse(dst, h, fastcodec.DeleteShareGroupState)
+	if err == nil {
+		b, err = x.AppendTo(b, h.Version)
+	}
+	return encode.EndFrame(b, len(dst), err)
 }
 
 func (x *ResponsePartitionData) append(dst []byte, e *encode.Encoder) []byte {

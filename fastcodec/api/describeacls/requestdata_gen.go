@@ -131,8 +131,47 @@ func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 			return dst, nil
 		}
 	}
-	y := *x // a copy, so that x can stay on the caller's stack
-	return e.Finish(&y, dst, "DescribeAclsRequest", 0, 3, 2)
+	if e.InTheWay {
+		body, err := x.AppendTo(nil, version)
+		return e.AppendApart(x, dst, body, err, "DescribeAclsRequest")
+	}
+	return e.Finish(x, dst, "DescribeAclsRequest", 0, 3, 2)
+}
+
+// AppendFrame is like [fastcodec.AppendRequest] with x as the body. A local x stays on
+// the stack, with its slice literals, and Go copies no []byte(s) in it.
+func (x *RequestData) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte, error) {
+	if f0, f1, f2, f3, n := h.ClientID, x.ResourceNameFilter, x.PrincipalFilter, x.HostFilter, len(dst)+527; uint(n) <= uint(cap(dst)) && h.Key == fastcodec.DescribeACLs && h.Version >= 2 && h.Version <= 3 && !encode.Debug && (cap(x.mem) == 0 || !encode.Hidden(x.mem).common.Near(dst)) && encode.Untagged(h) && len(f0) <= 126 && len(x.UnknownTags) == 0 && len(f1) <= 126 && len(f2) <= 126 && len(f3) <= 126 {
+		w := dst[len(dst):n:n]
+		binary.BigEndian.PutUint32(w[4:8], 29<<16|uint32(h.Version))
+		binary.BigEndian.PutUint32(w[8:12], uint32(h.CorrelationID))
+		binary.BigEndian.PutUint16(w[12:14], uint16(encode.Len(f0, true)))
+		encode.PutText((*[126]byte)(w[14:140]), f0)
+		o := 14 + len(f0)
+		w[o] = 0 // no tagged fields
+		w[o+1] = byte(x.ResourceTypeFilter)
+		w[o+2] = byte(encode.Len(f1, true) + 1)
+		encode.PutText((*[126]byte)(w[o+3:o+129]), f1)
+		o += 3 + len(f1)
+		w[o] = byte(x.PatternTypeFilter)
+		w[o+1] = byte(encode.Len(f2, true) + 1)
+		encode.PutText((*[126]byte)(w[o+2:o+128]), f2)
+		o += 2 + len(f2)
+		w[o] = byte(encode.Len(f3, true) + 1)
+		encode.PutText((*[126]byte)(w[o+1:o+127]), f3)
+		o += 1 + len(f3)
+		w[o] = byte(x.Operation)
+		w[o+1] = byte(x.PermissionType)
+		w[o+2] = 0 // no tagged fields
+		binary.BigEndian.PutUint32(w, uint32(o-1))
+		dst = dst[:len(dst)+o+3]
+		return dst, nil
+	}
+	b, err := encode.BeginRequest(dst, h, fastcodec.DescribeACLs)
+	if err == nil {
+		b, err = x.AppendTo(b, h.Version)
+	}
+	return encode.EndFrame(b, len(dst), err)
 }
 
 type memoryRequest struct {

@@ -3,6 +3,8 @@
 package describecluster
 
 import (
+	"encoding/binary"
+
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/encode"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/generated"
@@ -85,8 +87,44 @@ func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 			return dst, nil
 		}
 	}
-	y := *x // a copy, so that x can stay on the caller's stack
-	return e.Finish(&y, dst, "DescribeClusterRequest", 0, 2, 0)
+	if e.InTheWay {
+		body, err := x.AppendTo(nil, version)
+		return e.AppendApart(x, dst, body, err, "DescribeClusterRequest")
+	}
+	return e.Finish(x, dst, "DescribeClusterRequest", 0, 2, 0)
+}
+
+// AppendFrame is like [fastcodec.AppendRequest] with x as the body. A local x stays on
+// the stack, with its slice literals, and Go copies no []byte(s) in it.
+func (x *RequestData) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte, error) {
+	if f0, n := h.ClientID, len(dst)+145; uint(n) <= uint(cap(dst)) && h.Key == fastcodec.DescribeCluster && h.Version >= 0 && h.Version <= 2 && !encode.Debug && (cap(x.mem) == 0 || !encode.Hidden(x.mem).common.Near(dst)) && encode.Untagged(h) && len(f0) <= 126 && (h.Version >= 1 || x.EndpointType == 1) && (h.Version >= 2 || !x.IncludeFencedBrokers) && len(x.UnknownTags) == 0 {
+		w := dst[len(dst):n:n]
+		binary.BigEndian.PutUint32(w[4:8], 60<<16|uint32(h.Version))
+		binary.BigEndian.PutUint32(w[8:12], uint32(h.CorrelationID))
+		binary.BigEndian.PutUint16(w[12:14], uint16(encode.Len(f0, true)))
+		encode.PutText((*[126]byte)(w[14:140]), f0)
+		o := 14 + len(f0)
+		w[o] = 0 // no tagged fields
+		w[o+1] = encode.Bit(x.IncludeClusterAuthorizedOperations)
+		o += 2
+		if h.Version >= 1 {
+			w[o] = byte(x.EndpointType)
+			o += 1
+		}
+		if h.Version >= 2 {
+			w[o] = encode.Bit(x.IncludeFencedBrokers)
+			o += 1
+		}
+		w[o] = 0 // no tagged fields
+		binary.BigEndian.PutUint32(w, uint32(o-3))
+		dst = dst[:len(dst)+o+1]
+		return dst, nil
+	}
+	b, err := encode.BeginRequest(dst, h, fastcodec.DescribeCluster)
+	if err == nil {
+		b, err = x.AppendTo(b, h.Version)
+	}
+	return encode.EndFrame(b, len(dst), err)
 }
 
 type memoryRequest struct {

@@ -81,8 +81,21 @@ func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 			return dst, nil
 		}
 	}
-	y := *x // a copy, so that x can stay on the caller's stack
-	return e.Finish(&y, dst, "DescribeLogDirsRequest", 0, 5, 2)
+	if e.InTheWay {
+		body, err := x.AppendTo(nil, version)
+		return e.AppendApart(x, dst, body, err, "DescribeLogDirsRequest")
+	}
+	return e.Finish(x, dst, "DescribeLogDirsRequest", 0, 5, 2)
+}
+
+// AppendFrame is like [fastcodec.AppendRequest] with x as the body. A local x stays on
+// the stack, with its slice literals, and Go copies no []byte(s) in it.
+func (x *RequestData) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte, error) {
+	b, err := encode.BeginRequest(dst, h, fastcodec.DescribeLogDirs)
+	if err == nil {
+		b, err = x.AppendTo(b, h.Version)
+	}
+	return encode.EndFrame(b, len(dst), err)
 }
 
 func appendRequestTopics(dst []byte, all []RequestTopicData, e *encode.Encoder) []byte {

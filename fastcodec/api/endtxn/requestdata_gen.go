@@ -84,8 +84,40 @@ func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 			return dst, nil
 		}
 	}
-	y := *x // a copy, so that x can stay on the caller's stack
-	return e.Finish(&y, dst, "EndTxnRequest", 0, 5, 3)
+	if e.InTheWay {
+		body, err := x.AppendTo(nil, version)
+		return e.AppendApart(x, dst, body, err, "EndTxnRequest")
+	}
+	return e.Finish(x, dst, "EndTxnRequest", 0, 5, 3)
+}
+
+// AppendFrame is like [fastcodec.AppendRequest] with x as the body. A local x stays on
+// the stack, with its slice literals, and Go copies no []byte(s) in it.
+func (x *RequestData) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte, error) {
+	if f0, f1, n := h.ClientID, x.TransactionalID, len(dst)+280; uint(n) <= uint(cap(dst)) && h.Key == fastcodec.EndTxn && h.Version >= 3 && h.Version <= 5 && !encode.Debug && (cap(x.mem) == 0 || !encode.Hidden(x.mem).common.Near(dst)) && encode.Untagged(h) && len(f0) <= 126 && len(x.UnknownTags) == 0 && len(f1) <= 126 {
+		w := dst[len(dst):n:n]
+		binary.BigEndian.PutUint32(w[4:8], 26<<16|uint32(h.Version))
+		binary.BigEndian.PutUint32(w[8:12], uint32(h.CorrelationID))
+		binary.BigEndian.PutUint16(w[12:14], uint16(encode.Len(f0, true)))
+		encode.PutText((*[126]byte)(w[14:140]), f0)
+		o := 14 + len(f0)
+		w[o] = 0 // no tagged fields
+		w[o+1] = byte(len(f1) + 1)
+		encode.PutText((*[126]byte)(w[o+2:o+128]), f1)
+		o += 2 + len(f1)
+		binary.BigEndian.PutUint64(w[o:o+8], uint64(x.ProducerID))
+		binary.BigEndian.PutUint16(w[o+8:o+10], uint16(x.ProducerEpoch))
+		w[o+10] = encode.Bit(x.Committed)
+		w[o+11] = 0 // no tagged fields
+		binary.BigEndian.PutUint32(w, uint32(o+8))
+		dst = dst[:len(dst)+o+12]
+		return dst, nil
+	}
+	b, err := encode.BeginRequest(dst, h, fastcodec.EndTxn)
+	if err == nil {
+		b, err = x.AppendTo(b, h.Version)
+	}
+	return encode.EndFrame(b, len(dst), err)
 }
 
 type memoryRequest struct {

@@ -68,8 +68,11 @@ func (x *DefaultPrincipalData) AppendTo(dst []byte, version int16) ([]byte, erro
 			return dst, nil
 		}
 	}
-	y := *x // a copy, so that x can stay on the caller's stack
-	return e.Finish(&y, dst, "DefaultPrincipalData", 0, 0, 0)
+	if e.InTheWay {
+		body, err := x.AppendTo(nil, version)
+		return e.AppendApart(x, dst, body, err, "DefaultPrincipalData")
+	}
+	return e.Finish(x, dst, "DefaultPrincipalData", 0, 0, 0)
 }
 
 type memoryDefaultPrincipal struct {

@@ -58,8 +58,34 @@ func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 			return dst, nil
 		}
 	}
-	y := *x // a copy, so that x can stay on the caller's stack
-	return e.Finish(&y, dst, "EnvelopeResponse", 0, 0, 0)
+	if e.InTheWay {
+		body, err := x.AppendTo(nil, version)
+		return e.AppendApart(x, dst, body, err, "EnvelopeResponse")
+	}
+	return e.Finish(x, dst, "EnvelopeResponse", 0, 0, 0)
+}
+
+// AppendFrame is like [fastcodec.AppendResponse] with x as the body. A local x stays on
+// the stack, with its slice literals, and Go copies no []byte(s) in it.
+func (x *ResponseData) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]byte, error) {
+	if f0, n := x.ResponseData, len(dst)+139; uint(n) <= uint(cap(dst)) && h.Key == fastcodec.Envelope && h.Version >= 0 && h.Version <= 0 && !encode.Debug && (cap(x.mem) == 0 || !encode.Hidden(x.mem).common.Near(dst)) && len(h.UnknownTags) == 0 && len(x.UnknownTags) == 0 && len(f0) <= 126 {
+		w := dst[len(dst):n:n]
+		binary.BigEndian.PutUint32(w[4:8], uint32(h.CorrelationID))
+		w[8] = 0 // no tagged fields
+		w[9] = byte(encode.Len(f0, true) + 1)
+		encode.PutText((*[126]byte)(w[10:136]), f0)
+		o := 10 + len(f0)
+		binary.BigEndian.PutUint16(w[o:o+2], uint16(x.ErrorCode))
+		w[o+2] = 0 // no tagged fields
+		binary.BigEndian.PutUint32(w, uint32(o-1))
+		dst = dst[:len(dst)+o+3]
+		return dst, nil
+	}
+	b, err := encode.BeginResponse(dst, h, fastcodec.Envelope)
+	if err == nil {
+		b, err = x.AppendTo(b, h.Version)
+	}
+	return encode.EndFrame(b, len(dst), err)
 }
 
 type memoryResponse struct {

@@ -70,8 +70,33 @@ func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 			return dst, nil
 		}
 	}
-	y := *x // a copy, so that x can stay on the caller's stack
-	return e.Finish(&y, dst, "ExpireDelegationTokenResponse", 0, 2, 2)
+	if e.InTheWay {
+		body, err := x.AppendTo(nil, version)
+		return e.AppendApart(x, dst, body, err, "ExpireDelegationTokenResponse")
+	}
+	return e.Finish(x, dst, "ExpireDelegationTokenResponse", 0, 2, 2)
+}
+
+// AppendFrame is like [fastcodec.AppendResponse] with x as the body. A local x stays on
+// the stack, with its slice literals, and Go copies no []byte(s) in it.
+func (x *ResponseData) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]byte, error) {
+	if n := len(dst) + 24; uint(n) <= uint(cap(dst)) && h.Key == fastcodec.ExpireDelegationToken && h.Version >= 2 && h.Version <= 2 && !encode.Debug && (cap(x.mem) == 0 || !encode.Hidden(x.mem).common.Near(dst)) && len(h.UnknownTags) == 0 && len(x.UnknownTags) == 0 {
+		w := dst[len(dst):n:n]
+		binary.BigEndian.PutUint32(w[4:8], uint32(h.CorrelationID))
+		w[8] = 0 // no tagged fields
+		binary.BigEndian.PutUint16(w[9:11], uint16(x.ErrorCode))
+		binary.BigEndian.PutUint64(w[11:19], uint64(x.ExpiryTimestampMs))
+		binary.BigEndian.PutUint32(w[19:23], uint32(x.ThrottleTimeMs))
+		w[23] = 0 // no tagged fields
+		binary.BigEndian.PutUint32(w, uint32(20))
+		dst = dst[:len(dst)+24]
+		return dst, nil
+	}
+	b, err := encode.BeginResponse(dst, h, fastcodec.ExpireDelegationToken)
+	if err == nil {
+		b, err = x.AppendTo(b, h.Version)
+	}
+	return encode.EndFrame(b, len(dst), err)
 }
 
 type memoryResponse struct {

@@ -441,11 +441,8 @@ func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 			}
 			if e.Version >= 7 {
 				binary.BigEndian.PutUint32(w[o:o+4], uint32(x.SessionID))
-				o += 4
-			}
-			if e.Version >= 7 {
-				binary.BigEndian.PutUint32(w[o:o+4], uint32(x.SessionEpoch))
-				o += 4
+				binary.BigEndian.PutUint32(w[o+4:o+8], uint32(x.SessionEpoch))
+				o += 8
 			}
 			binary.BigEndian.PutUint32(w[o:o+4], uint32(len(x.Topics)))
 			dst = dst[:len(dst)+o+4]
@@ -546,8 +543,76 @@ func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 			return dst, nil
 		}
 	}
-	y := *x // a copy, so that x can stay on the caller's stack
-	return e.Finish(&y, dst, "FetchRequest", 0, 18, 12)
+	if e.InTheWay {
+		body, err := x.AppendTo(nil, version)
+		return e.AppendApart(x, dst, body, err, "FetchRequest")
+	}
+	return e.Finish(x, dst, "FetchRequest", 0, 18, 12)
+}
+
+// AppendFrame is like [fastcodec.AppendRequest] with x as the body. A local x stays on
+// the stack, with its slice literals, and Go copies no []byte(s) in it.
+func (x *RequestData) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte, error) {
+	if len(x.Topics) == 1 {
+		x1 := &x.Topics[0]
+		if len(x1.Partitions) == 1 {
+			x2 := &x1.Partitions[0]
+			if f0, f1, f2, n := h.ClientID, x1.Topic, x.RackID, len(dst)+474; uint(n) <= uint(cap(dst)) && h.Key == fastcodec.Fetch && h.Version >= 12 && h.Version <= 18 && !encode.Debug && (cap(x.mem) == 0 || !encode.Hidden(x.mem).common.Near(dst)) && encode.Untagged(h) && len(f0) <= 126 && x.ClusterID == nil && (h.Version <= 14 || x.ReplicaID == -1) && x.ReplicaState.isDefault() && len(x.UnknownTags) == 0 && !(h.Version > 12 && x1.TopicID == (fastcodec.UUID{}) && len(x1.Topic) > 0) && !(h.Version < 13 && len(x1.Topic) == 0 && x1.TopicID != (fastcodec.UUID{})) && len(x1.UnknownTags) == 0 && len(f1) <= 126 && x2.ReplicaDirectoryID == (fastcodec.UUID{}) && x2.HighWatermark == 9223372036854775807 && len(x2.UnknownTags) == 0 && len(x.ForgottenTopicsData) == 0 && len(f2) <= 126 {
+				w := dst[len(dst):n:n]
+				binary.BigEndian.PutUint32(w[4:8], 1<<16|uint32(h.Version))
+				binary.BigEndian.PutUint32(w[8:12], uint32(h.CorrelationID))
+				binary.BigEndian.PutUint16(w[12:14], uint16(encode.Len(f0, true)))
+				encode.PutText((*[126]byte)(w[14:140]), f0)
+				o := 14 + len(f0)
+				w[o] = 0 // no tagged fields
+				o += 1
+				if h.Version <= 14 {
+					binary.BigEndian.PutUint32(w[o:o+4], uint32(x.ReplicaID))
+					o += 4
+				}
+				binary.BigEndian.PutUint32(w[o:o+4], uint32(x.MaxWaitMs))
+				binary.BigEndian.PutUint32(w[o+4:o+8], uint32(x.MinBytes))
+				binary.BigEndian.PutUint32(w[o+8:o+12], uint32(x.MaxBytes))
+				w[o+12] = byte(x.IsolationLevel)
+				binary.BigEndian.PutUint32(w[o+13:o+17], uint32(x.SessionID))
+				binary.BigEndian.PutUint32(w[o+17:o+21], uint32(x.SessionEpoch))
+				w[o+21] = 2 // one element
+				o += 22
+				if h.Version <= 12 {
+					w[o] = byte(len(f1) + 1)
+					encode.PutText((*[126]byte)(w[o+1:o+127]), f1)
+					o += 1 + len(f1)
+				}
+				if h.Version >= 13 {
+					binary.BigEndian.PutUint64(w[o:o+8], x1.TopicID.Hi)
+					binary.BigEndian.PutUint64(w[o+8:o+16], x1.TopicID.Lo)
+					o += 16
+				}
+				w[o] = 2 // one element
+				binary.BigEndian.PutUint32(w[o+1:o+5], uint32(x2.Partition))
+				binary.BigEndian.PutUint32(w[o+5:o+9], uint32(x2.CurrentLeaderEpoch))
+				binary.BigEndian.PutUint64(w[o+9:o+17], uint64(x2.FetchOffset))
+				binary.BigEndian.PutUint32(w[o+17:o+21], uint32(x2.LastFetchedEpoch))
+				binary.BigEndian.PutUint64(w[o+21:o+29], uint64(x2.LogStartOffset))
+				binary.BigEndian.PutUint32(w[o+29:o+33], uint32(x2.PartitionMaxBytes))
+				w[o+33] = 0 // no tagged fields
+				w[o+34] = 0 // no tagged fields
+				w[o+35] = byte(len(x.ForgottenTopicsData) + 1)
+				w[o+36] = byte(len(f2) + 1)
+				encode.PutText((*[126]byte)(w[o+37:o+163]), f2)
+				o += 37 + len(f2)
+				w[o] = 0 // no tagged fields
+				binary.BigEndian.PutUint32(w, uint32(o-3))
+				dst = dst[:len(dst)+o+1]
+				return dst, nil
+			}
+		}
+	}
+	b, err := encode.BeginRequest(dst, h, fastcodec.Fetch)
+	if err == nil {
+		b, err = x.AppendTo(b, h.Version)
+	}
+	return encode.EndFrame(b, len(dst), err)
 }
 
 func (x *RequestData) appendTags(dst []byte, e *encode.Encoder) []byte {
@@ -564,18 +629,18 @@ func (x *RequestData) appendTags(dst []byte, e *encode.Encoder) []byte {
 	}
 	dst, m := e.StartTags(dst, x.UnknownTags, known, count)
 	if e.Version >= 12 && x.ClusterID != nil {
-		dst = append(m.Below(dst, 0), 0, 0)
+		dst = append(m.Below(dst, x.UnknownTags, 0), 0, 0)
 		at := len(dst)
 		dst = e.String(dst, x.ClusterID, true)
 		dst = encode.SetTagSize(dst, at)
 	}
 	if e.Version >= 15 && !x.ReplicaState.isDefault() {
-		dst = append(m.Below(dst, 1), 1, 0)
+		dst = append(m.Below(dst, x.UnknownTags, 1), 1, 0)
 		at := len(dst)
 		dst = x.ReplicaState.append(dst, e)
 		dst = encode.SetTagSize(dst, at)
 	}
-	return m.Rest(dst)
+	return m.Rest(dst, x.UnknownTags)
 }
 
 func (x *RequestReplicaStateData) append(dst []byte, e *encode.Encoder) []byte {
@@ -628,18 +693,18 @@ func (x *RequestPartitionData) appendTags(dst []byte, e *encode.Encoder) []byte 
 	}
 	dst, m := e.StartTags(dst, x.UnknownTags, known, count)
 	if e.Version >= 17 && x.ReplicaDirectoryID != (fastcodec.UUID{}) {
-		dst = append(m.Below(dst, 0), 0, 0)
+		dst = append(m.Below(dst, x.UnknownTags, 0), 0, 0)
 		at := len(dst)
 		dst = fastcodec.AppendUUID(dst, x.ReplicaDirectoryID)
 		dst = encode.SetTagSize(dst, at)
 	}
 	if e.Version >= 18 && x.HighWatermark != 9223372036854775807 {
-		dst = append(m.Below(dst, 1), 1, 0)
+		dst = append(m.Below(dst, x.UnknownTags, 1), 1, 0)
 		at := len(dst)
 		dst = binary.BigEndian.AppendUint64(dst, uint64(x.HighWatermark))
 		dst = encode.SetTagSize(dst, at)
 	}
-	return m.Rest(dst)
+	return m.Rest(dst, x.UnknownTags)
 }
 
 func appendRequestForgottenTopics(dst []byte, all []RequestForgottenTopicData, e *encode.Encoder) []byte {

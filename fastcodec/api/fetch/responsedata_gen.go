@@ -489,11 +489,8 @@ func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 			}
 			if e.Version >= 7 {
 				binary.BigEndian.PutUint16(w[o:o+2], uint16(x.ErrorCode))
-				o += 2
-			}
-			if e.Version >= 7 {
-				binary.BigEndian.PutUint32(w[o:o+4], uint32(x.SessionID))
-				o += 4
+				binary.BigEndian.PutUint32(w[o+2:o+6], uint32(x.SessionID))
+				o += 6
 			}
 			binary.BigEndian.PutUint32(w[o:o+4], uint32(len(x.Topics)))
 			dst = dst[:len(dst)+o+4]
@@ -651,8 +648,60 @@ func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 			return dst, nil
 		}
 	}
-	y := *x // a copy, so that x can stay on the caller's stack
-	return e.Finish(&y, dst, "FetchResponse", 0, 18, 12)
+	if e.InTheWay {
+		body, err := x.AppendTo(nil, version)
+		return e.AppendApart(x, dst, body, err, "FetchResponse")
+	}
+	return e.Finish(x, dst, "FetchResponse", 0, 18, 12)
+}
+
+// AppendFrame is like [fastcodec.AppendResponse] with x as the body. A local x stays on
+// the stack, with its slice literals, and Go copies no []byte(s) in it.
+func (x *ResponseData) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]byte, error) {
+	if len(x.Topics) == 1 {
+		x1 := &x.Topics[0]
+		if len(x1.Partitions) == 1 {
+			x2 := &x1.Partitions[0]
+			if f0, n := x1.Topic, len(dst)+201; uint(n) <= uint(cap(dst)) && h.Key == fastcodec.Fetch && h.Version >= 12 && h.Version <= 18 && !encode.Debug && (cap(x.mem) == 0 || !encode.Hidden(x.mem).common.Near(dst)) && len(h.UnknownTags) == 0 && len(x.NodeEndpoints) == 0 && len(x.UnknownTags) == 0 && !(h.Version > 12 && x1.TopicID == (fastcodec.UUID{}) && len(x1.Topic) > 0) && !(h.Version < 13 && len(x1.Topic) == 0 && x1.TopicID != (fastcodec.UUID{})) && len(x1.UnknownTags) == 0 && len(f0) <= 126 && x2.DivergingEpoch.isDefault() && x2.CurrentLeader.isDefault() && x2.SnapshotID.isDefault() && len(x2.UnknownTags) == 0 && len(x2.AbortedTransactions) == 0 && len(x2.Records) <= 16382 {
+				w := dst[len(dst):n:n]
+				binary.BigEndian.PutUint32(w[4:8], uint32(h.CorrelationID))
+				w[8] = 0 // no tagged fields
+				binary.BigEndian.PutUint32(w[9:13], uint32(x.ThrottleTimeMs))
+				binary.BigEndian.PutUint16(w[13:15], uint16(x.ErrorCode))
+				binary.BigEndian.PutUint32(w[15:19], uint32(x.SessionID))
+				w[19] = 2 // one element
+				o := 20
+				if h.Version <= 12 {
+					w[o] = byte(len(f0) + 1)
+					encode.PutText((*[126]byte)(w[o+1:o+127]), f0)
+					o += 1 + len(f0)
+				}
+				if h.Version >= 13 {
+					binary.BigEndian.PutUint64(w[o:o+8], x1.TopicID.Hi)
+					binary.BigEndian.PutUint64(w[o+8:o+16], x1.TopicID.Lo)
+					o += 16
+				}
+				w[o] = 2 // one element
+				binary.BigEndian.PutUint32(w[o+1:o+5], uint32(x2.Partition))
+				binary.BigEndian.PutUint16(w[o+5:o+7], uint16(x2.ErrorCode))
+				binary.BigEndian.PutUint64(w[o+7:o+15], uint64(x2.HighWatermark))
+				binary.BigEndian.PutUint64(w[o+15:o+23], uint64(x2.LastStableOffset))
+				binary.BigEndian.PutUint64(w[o+23:o+31], uint64(x2.LogStartOffset))
+				w[o+31] = byte(encode.Len(x2.AbortedTransactions, true) + 1)
+				binary.BigEndian.PutUint32(w[o+32:o+36], uint32(x2.PreferredReadReplica))
+				o += 36 + encode.PutLength((*[2]byte)(w[o+36:o+38]), encode.Len(x2.Records, true))
+				binary.BigEndian.PutUint32(w, uint32(o-1+len(x2.Records)))
+				dst = dst[:len(dst)+o]
+				dst = append(dst, x2.Records...)
+				return append(dst, 0, 0, 0), nil
+			}
+		}
+	}
+	b, err := encode.BeginResponse(dst, h, fastcodec.Fetch)
+	if err == nil {
+		b, err = x.AppendTo(b, h.Version)
+	}
+	return encode.EndFrame(b, len(dst), err)
 }
 
 func (x *ResponseData) appendTags(dst []byte, e *encode.Encoder) []byte {
@@ -666,7 +715,7 @@ func (x *ResponseData) appendTags(dst []byte, e *encode.Encoder) []byte {
 	}
 	dst, m := e.StartTags(dst, x.UnknownTags, known, count)
 	if e.Version >= 16 && len(x.NodeEndpoints) > 0 {
-		dst = append(m.Below(dst, 0), 0, 0)
+		dst = append(m.Below(dst, x.UnknownTags, 0), 0, 0)
 		at := len(dst)
 		dst = e.Count(dst, len(x.NodeEndpoints))
 		for i := range x.NodeEndpoints {
@@ -674,7 +723,7 @@ func (x *ResponseData) appendTags(dst []byte, e *encode.Encoder) []byte {
 		}
 		dst = encode.SetTagSize(dst, at)
 	}
-	return m.Rest(dst)
+	return m.Rest(dst, x.UnknownTags)
 }
 
 func (x *ResponsePartitionData) appendTags(dst []byte, e *encode.Encoder) []byte {
@@ -690,24 +739,24 @@ func (x *ResponsePartitionData) appendTags(dst []byte, e *encode.Encoder) []byte
 	}
 	dst, m := e.StartTags(dst, x.UnknownTags, 7, count)
 	if e.Version >= 12 && !x.DivergingEpoch.isDefault() {
-		dst = append(m.Below(dst, 0), 0, 0)
+		dst = append(m.Below(dst, x.UnknownTags, 0), 0, 0)
 		at := len(dst)
 		dst = x.DivergingEpoch.append(dst, e)
 		dst = encode.SetTagSize(dst, at)
 	}
 	if e.Version >= 12 && !x.CurrentLeader.isDefault() {
-		dst = append(m.Below(dst, 1), 1, 0)
+		dst = append(m.Below(dst, x.UnknownTags, 1), 1, 0)
 		at := len(dst)
 		dst = x.CurrentLeader.append(dst, e)
 		dst = encode.SetTagSize(dst, at)
 	}
 	if e.Version >= 12 && !x.SnapshotID.isDefault() {
-		dst = append(m.Below(dst, 2), 2, 0)
+		dst = append(m.Below(dst, x.UnknownTags, 2), 2, 0)
 		at := len(dst)
 		dst = x.SnapshotID.append(dst, e)
 		dst = encode.SetTagSize(dst, at)
 	}
-	return m.Rest(dst)
+	return m.Rest(dst, x.UnknownTags)
 }
 
 func (x *ResponseDivergingEpochData) append(dst []byte, e *encode.Encoder) []byte {

@@ -354,8 +354,21 @@ func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 			return dst, nil
 		}
 	}
-	y := *x // a copy, so that x can stay on the caller's stack
-	return e.Finish(&y, dst, "FetchSnapshotRequest", 0, 1, 0)
+	if e.InTheWay {
+		body, err := x.AppendTo(nil, version)
+		return e.AppendApart(x, dst, body, err, "FetchSnapshotRequest")
+	}
+	return e.Finish(x, dst, "FetchSnapshotRequest", 0, 1, 0)
+}
+
+// AppendFrame is like [fastcodec.AppendRequest] with x as the body. A local x stays on
+// the stack, with its slice literals, and Go copies no []byte(s) in it.
+func (x *RequestData) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte, error) {
+	b, err := encode.BeginRequest(dst, h, fastcodec.FetchSnapshot)
+	if err == nil {
+		b, err = x.AppendTo(b, h.Version)
+	}
+	return encode.EndFrame(b, len(dst), err)
 }
 
 func (x *RequestData) appendTags(dst []byte, e *encode.Encoder) []byte {
@@ -365,12 +378,12 @@ func (x *RequestData) appendTags(dst []byte, e *encode.Encoder) []byte {
 	}
 	dst, m := e.StartTags(dst, x.UnknownTags, 1, count)
 	if x.ClusterID != nil {
-		dst = append(m.Below(dst, 0), 0, 0)
+		dst = append(m.Below(dst, x.UnknownTags, 0), 0, 0)
 		at := len(dst)
 		dst = e.String(dst, x.ClusterID, true)
 		dst = encode.SetTagSize(dst, at)
 	}
-	return m.Rest(dst)
+	return m.Rest(dst, x.UnknownTags)
 }
 
 func (x *RequestPartitionData) appendTags(dst []byte, e *encode.Encoder) []byte {
@@ -384,12 +397,12 @@ func (x *RequestPartitionData) appendTags(dst []byte, e *encode.Encoder) []byte 
 	}
 	dst, m := e.StartTags(dst, x.UnknownTags, known, count)
 	if e.Version >= 1 && x.ReplicaDirectoryID != (fastcodec.UUID{}) {
-		dst = append(m.Below(dst, 0), 0, 0)
+		dst = append(m.Below(dst, x.UnknownTags, 0), 0, 0)
 		at := len(dst)
 		dst = fastcodec.AppendUUID(dst, x.ReplicaDirectoryID)
 		dst = encode.SetTagSize(dst, at)
 	}
-	return m.Rest(dst)
+	return m.Rest(dst, x.UnknownTags)
 }
 
 func (x *RequestSnapshotIDData) append(dst []byte, e *encode.Encoder) []byte {

@@ -407,8 +407,21 @@ func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 			return dst, nil
 		}
 	}
-	y := *x // a copy, so that x can stay on the caller's stack
-	return e.Finish(&y, dst, "FetchSnapshotResponse", 0, 1, 0)
+	if e.InTheWay {
+		body, err := x.AppendTo(nil, version)
+		return e.AppendApart(x, dst, body, err, "FetchSnapshotResponse")
+	}
+	return e.Finish(x, dst, "FetchSnapshotResponse", 0, 1, 0)
+}
+
+// AppendFrame is like [fastcodec.AppendResponse] with x as the body. A local x stays on
+// the stack, with its slice literals, and Go copies no []byte(s) in it.
+func (x *ResponseData) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]byte, error) {
+	b, err := encode.BeginResponse(dst, h, fastcodec.FetchSnapshot)
+	if err == nil {
+		b, err = x.AppendTo(b, h.Version)
+	}
+	return encode.EndFrame(b, len(dst), err)
 }
 
 func (x *ResponseData) appendTags(dst []byte, e *encode.Encoder) []byte {
@@ -422,7 +435,7 @@ func (x *ResponseData) appendTags(dst []byte, e *encode.Encoder) []byte {
 	}
 	dst, m := e.StartTags(dst, x.UnknownTags, known, count)
 	if e.Version >= 1 && len(x.NodeEndpoints) > 0 {
-		dst = append(m.Below(dst, 0), 0, 0)
+		dst = append(m.Below(dst, x.UnknownTags, 0), 0, 0)
 		at := len(dst)
 		dst = e.Count(dst, len(x.NodeEndpoints))
 		for i := range x.NodeEndpoints {
@@ -430,7 +443,7 @@ func (x *ResponseData) appendTags(dst []byte, e *encode.Encoder) []byte {
 		}
 		dst = encode.SetTagSize(dst, at)
 	}
-	return m.Rest(dst)
+	return m.Rest(dst, x.UnknownTags)
 }
 
 func (x *ResponsePartitionData) appendTags(dst []byte, e *encode.Encoder) []byte {
@@ -440,12 +453,12 @@ func (x *ResponsePartitionData) appendTags(dst []byte, e *encode.Encoder) []byte
 	}
 	dst, m := e.StartTags(dst, x.UnknownTags, 1, count)
 	if !x.CurrentLeader.isDefault() {
-		dst = append(m.Below(dst, 0), 0, 0)
+		dst = append(m.Below(dst, x.UnknownTags, 0), 0, 0)
 		at := len(dst)
 		dst = x.CurrentLeader.append(dst, e)
 		dst = encode.SetTagSize(dst, at)
 	}
-	return m.Rest(dst)
+	return m.Rest(dst, x.UnknownTags)
 }
 
 func (x *ResponseSnapshotIDData) append(dst []byte, e *encode.Encoder) []byte {

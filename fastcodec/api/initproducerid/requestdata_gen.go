@@ -86,19 +86,13 @@ func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 			o += 4
 			if e.Version >= 3 {
 				binary.BigEndian.PutUint64(w[o:o+8], uint64(x.ProducerID))
-				o += 8
-			}
-			if e.Version >= 3 {
-				binary.BigEndian.PutUint16(w[o:o+2], uint16(x.ProducerEpoch))
-				o += 2
+				binary.BigEndian.PutUint16(w[o+8:o+10], uint16(x.ProducerEpoch))
+				o += 10
 			}
 			if e.Version >= 6 {
 				w[o] = encode.Bit(x.Enable2Pc)
-				o += 1
-			}
-			if e.Version >= 6 {
-				w[o] = encode.Bit(x.KeepPreparedTxn)
-				o += 1
+				w[o+1] = encode.Bit(x.KeepPreparedTxn)
+				o += 2
 			}
 			w[o] = 0 // no tagged fields
 			dst = dst[:len(dst)+o+1]
@@ -119,8 +113,49 @@ func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 			return dst, nil
 		}
 	}
-	y := *x // a copy, so that x can stay on the caller's stack
-	return e.Finish(&y, dst, "InitProducerIdRequest", 0, 6, 2)
+	if e.InTheWay {
+		body, err := x.AppendTo(nil, version)
+		return e.AppendApart(x, dst, body, err, "InitProducerIdRequest")
+	}
+	return e.Finish(x, dst, "InitProducerIdRequest", 0, 6, 2)
+}
+
+// AppendFrame is like [fastcodec.AppendRequest] with x as the body. A local x stays on
+// the stack, with its slice literals, and Go copies no []byte(s) in it.
+func (x *RequestData) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte, error) {
+	if f0, f1, n := h.ClientID, x.TransactionalID, len(dst)+285; uint(n) <= uint(cap(dst)) && h.Key == fastcodec.InitProducerID && h.Version >= 2 && h.Version <= 6 && !encode.Debug && (cap(x.mem) == 0 || !encode.Hidden(x.mem).common.Near(dst)) && encode.Untagged(h) && len(f0) <= 126 && (h.Version >= 3 || x.ProducerID == -1) && (h.Version >= 3 || x.ProducerEpoch == -1) && (h.Version >= 6 || !x.Enable2Pc) && (h.Version >= 6 || !x.KeepPreparedTxn) && len(x.UnknownTags) == 0 && len(f1) <= 126 {
+		w := dst[len(dst):n:n]
+		binary.BigEndian.PutUint32(w[4:8], 22<<16|uint32(h.Version))
+		binary.BigEndian.PutUint32(w[8:12], uint32(h.CorrelationID))
+		binary.BigEndian.PutUint16(w[12:14], uint16(encode.Len(f0, true)))
+		encode.PutText((*[126]byte)(w[14:140]), f0)
+		o := 14 + len(f0)
+		w[o] = 0 // no tagged fields
+		w[o+1] = byte(encode.Len(f1, true) + 1)
+		encode.PutText((*[126]byte)(w[o+2:o+128]), f1)
+		o += 2 + len(f1)
+		binary.BigEndian.PutUint32(w[o:o+4], uint32(x.TransactionTimeoutMs))
+		o += 4
+		if h.Version >= 3 {
+			binary.BigEndian.PutUint64(w[o:o+8], uint64(x.ProducerID))
+			binary.BigEndian.PutUint16(w[o+8:o+10], uint16(x.ProducerEpoch))
+			o += 10
+		}
+		if h.Version >= 6 {
+			w[o] = encode.Bit(x.Enable2Pc)
+			w[o+1] = encode.Bit(x.KeepPreparedTxn)
+			o += 2
+		}
+		w[o] = 0 // no tagged fields
+		binary.BigEndian.PutUint32(w, uint32(o-3))
+		dst = dst[:len(dst)+o+1]
+		return dst, nil
+	}
+	b, err := encode.BeginRequest(dst, h, fastcodec.InitProducerID)
+	if err == nil {
+		b, err = x.AppendTo(b, h.Version)
+	}
+	return encode.EndFrame(b, len(dst), err)
 }
 
 type memoryRequest struct {

@@ -80,11 +80,8 @@ func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 			o := 16
 			if e.Version >= 6 {
 				binary.BigEndian.PutUint64(w[o:o+8], uint64(x.OngoingTxnProducerID))
-				o += 8
-			}
-			if e.Version >= 6 {
-				binary.BigEndian.PutUint16(w[o:o+2], uint16(x.OngoingTxnProducerEpoch))
-				o += 2
+				binary.BigEndian.PutUint16(w[o+8:o+10], uint16(x.OngoingTxnProducerEpoch))
+				o += 10
 			}
 			w[o] = 0 // no tagged fields
 			dst = dst[:len(dst)+o+1]
@@ -103,8 +100,40 @@ func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 			return dst, nil
 		}
 	}
-	y := *x // a copy, so that x can stay on the caller's stack
-	return e.Finish(&y, dst, "InitProducerIdResponse", 0, 6, 2)
+	if e.InTheWay {
+		body, err := x.AppendTo(nil, version)
+		return e.AppendApart(x, dst, body, err, "InitProducerIdResponse")
+	}
+	return e.Finish(x, dst, "InitProducerIdResponse", 0, 6, 2)
+}
+
+// AppendFrame is like [fastcodec.AppendResponse] with x as the body. A local x stays on
+// the stack, with its slice literals, and Go copies no []byte(s) in it.
+func (x *ResponseData) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]byte, error) {
+	if n := len(dst) + 36; uint(n) <= uint(cap(dst)) && h.Key == fastcodec.InitProducerID && h.Version >= 2 && h.Version <= 6 && !encode.Debug && (cap(x.mem) == 0 || !encode.Hidden(x.mem).common.Near(dst)) && len(h.UnknownTags) == 0 && (h.Version >= 6 || x.OngoingTxnProducerID == -1) && (h.Version >= 6 || x.OngoingTxnProducerEpoch == -1) && len(x.UnknownTags) == 0 {
+		w := dst[len(dst):n:n]
+		binary.BigEndian.PutUint32(w[4:8], uint32(h.CorrelationID))
+		w[8] = 0 // no tagged fields
+		binary.BigEndian.PutUint32(w[9:13], uint32(x.ThrottleTimeMs))
+		binary.BigEndian.PutUint16(w[13:15], uint16(x.ErrorCode))
+		binary.BigEndian.PutUint64(w[15:23], uint64(x.ProducerID))
+		binary.BigEndian.PutUint16(w[23:25], uint16(x.ProducerEpoch))
+		o := 25
+		if h.Version >= 6 {
+			binary.BigEndian.PutUint64(w[o:o+8], uint64(x.OngoingTxnProducerID))
+			binary.BigEndian.PutUint16(w[o+8:o+10], uint16(x.OngoingTxnProducerEpoch))
+			o += 10
+		}
+		w[o] = 0 // no tagged fields
+		binary.BigEndian.PutUint32(w, uint32(o-3))
+		dst = dst[:len(dst)+o+1]
+		return dst, nil
+	}
+	b, err := encode.BeginResponse(dst, h, fastcodec.InitProducerID)
+	if err == nil {
+		b, err = x.AppendTo(b, h.Version)
+	}
+	return encode.EndFrame(b, len(dst), err)
 }
 
 type memoryResponse struct {

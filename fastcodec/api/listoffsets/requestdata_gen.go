@@ -375,8 +375,57 @@ func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 			return dst, nil
 		}
 	}
-	y := *x // a copy, so that x can stay on the caller's stack
-	return e.Finish(&y, dst, "ListOffsetsRequest", 0, 11, 6)
+	if e.InTheWay {
+		body, err := x.AppendTo(nil, version)
+		return e.AppendApart(x, dst, body, err, "ListOffsetsRequest")
+	}
+	return e.Finish(x, dst, "ListOffsetsRequest", 0, 11, 6)
+}
+
+// AppendFrame is like [fastcodec.AppendRequest] with x as the body. A local x stays on
+// the stack, with its slice literals, and Go copies no []byte(s) in it.
+func (x *RequestData) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte, error) {
+	if len(x.Topics) == 1 {
+		x1 := &x.Topics[0]
+		if len(x1.Partitions) == 1 {
+			x2 := &x1.Partitions[0]
+			if f0, f1, n := h.ClientID, x1.Topic, len(dst)+298; uint(n) <= uint(cap(dst)) && h.Key == fastcodec.ListOffsets && h.Version >= 6 && h.Version <= 11 && !encode.Debug && (cap(x.mem) == 0 || !encode.Hidden(x.mem).common.Near(dst)) && encode.Untagged(h) && len(f0) <= 126 && len(x.UnknownTags) == 0 && len(x1.UnknownTags) == 0 && len(f1) <= 126 && x2.MaxNumOffsets == 1 && len(x2.UnknownTags) == 0 {
+				w := dst[len(dst):n:n]
+				binary.BigEndian.PutUint32(w[4:8], 2<<16|uint32(h.Version))
+				binary.BigEndian.PutUint32(w[8:12], uint32(h.CorrelationID))
+				binary.BigEndian.PutUint16(w[12:14], uint16(encode.Len(f0, true)))
+				encode.PutText((*[126]byte)(w[14:140]), f0)
+				o := 14 + len(f0)
+				w[o] = 0 // no tagged fields
+				binary.BigEndian.PutUint32(w[o+1:o+5], uint32(x.ReplicaID))
+				w[o+5] = byte(x.IsolationLevel)
+				w[o+6] = 2 // one element
+				w[o+7] = byte(len(f1) + 1)
+				encode.PutText((*[126]byte)(w[o+8:o+134]), f1)
+				o += 8 + len(f1)
+				w[o] = 2 // one element
+				binary.BigEndian.PutUint32(w[o+1:o+5], uint32(x2.Partition))
+				binary.BigEndian.PutUint32(w[o+5:o+9], uint32(x2.CurrentLeaderEpoch))
+				binary.BigEndian.PutUint64(w[o+9:o+17], uint64(x2.Timestamp))
+				w[o+17] = 0 // no tagged fields
+				w[o+18] = 0 // no tagged fields
+				o += 19
+				if h.Version >= 10 {
+					binary.BigEndian.PutUint32(w[o:o+4], uint32(x.TimeoutMs))
+					o += 4
+				}
+				w[o] = 0 // no tagged fields
+				binary.BigEndian.PutUint32(w, uint32(o-3))
+				dst = dst[:len(dst)+o+1]
+				return dst, nil
+			}
+		}
+	}
+	b, err := encode.BeginRequest(dst, h, fastcodec.ListOffsets)
+	if err == nil {
+		b, err = x.AppendTo(b, h.Version)
+	}
+	return encode.EndFrame(b, len(dst), err)
 }
 
 func (x *RequestPartitionData) append(dst []byte, e *encode.Encoder) []byte {

@@ -346,8 +346,56 @@ func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 			return dst, nil
 		}
 	}
-	y := *x // a copy, so that x can stay on the caller's stack
-	return e.Finish(&y, dst, "ListPartitionReassignmentsResponse", 0, 0, 0)
+	if e.InTheWay {
+		body, err := x.AppendTo(nil, version)
+		return e.AppendApart(x, dst, body, err, "ListPartitionReassignmentsResponse")
+	}
+	return e.Finish(x, dst, "ListPartitionReassignmentsResponse", 0, 0, 0)
+}
+
+// AppendFrame is like [fastcodec.AppendResponse] with x as the body. A local x stays on
+// the stack, with its slice literals, and Go copies no []byte(s) in it.
+func (x *ResponseData) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]byte, error) {
+	if len(x.Topics) == 1 {
+		x1 := &x.Topics[0]
+		if len(x1.Partitions) == 1 {
+			x2 := &x1.Partitions[0]
+			if f0, f1, f2, f3, n := x1.Topic, x2.Replicas, x2.AddingReplicas, x2.RemovingReplicas, len(dst)+251; uint(n) <= uint(cap(dst)) && h.Key == fastcodec.ListPartitionReassignments && h.Version >= 0 && h.Version <= 0 && !encode.Debug && (cap(x.mem) == 0 || !encode.Hidden(x.mem).common.Near(dst)) && len(h.UnknownTags) == 0 && len(x.UnknownTags) == 0 && len(x.ErrorMessage) == 0 && len(x1.UnknownTags) == 0 && len(f0) <= 126 && len(x2.UnknownTags) == 0 && len(f1) <= 8 && len(f2) <= 8 && len(f3) <= 8 {
+				w := dst[len(dst):n:n]
+				binary.BigEndian.PutUint32(w[4:8], uint32(h.CorrelationID))
+				w[8] = 0 // no tagged fields
+				binary.BigEndian.PutUint32(w[9:13], uint32(x.ThrottleTimeMs))
+				binary.BigEndian.PutUint16(w[13:15], uint16(x.ErrorCode))
+				w[15] = byte(encode.Len(x.ErrorMessage, true) + 1)
+				w[16] = 2 // one element
+				w[17] = byte(len(f0) + 1)
+				encode.PutText((*[126]byte)(w[18:144]), f0)
+				o := 18 + len(f0)
+				w[o] = 2 // one element
+				binary.BigEndian.PutUint32(w[o+1:o+5], uint32(x2.Partition))
+				w[o+5] = byte(len(f1) + 1)
+				encode.PutInt32s((*[32]byte)(w[o+6:o+38]), f1)
+				o += 6 + 4*len(f1)
+				w[o] = byte(len(f2) + 1)
+				encode.PutInt32s((*[32]byte)(w[o+1:o+33]), f2)
+				o += 1 + 4*len(f2)
+				w[o] = byte(len(f3) + 1)
+				encode.PutInt32s((*[32]byte)(w[o+1:o+33]), f3)
+				o += 1 + 4*len(f3)
+				w[o] = 0   // no tagged fields
+				w[o+1] = 0 // no tagged fields
+				w[o+2] = 0 // no tagged fields
+				binary.BigEndian.PutUint32(w, uint32(o-1))
+				dst = dst[:len(dst)+o+3]
+				return dst, nil
+			}
+		}
+	}
+	b, err := encode.BeginResponse(dst, h, fastcodec.ListPartitionReassignments)
+	if err == nil {
+		b, err = x.AppendTo(b, h.Version)
+	}
+	return encode.EndFrame(b, len(dst), err)
 }
 
 func (x *ResponsePartitionData) append(dst []byte, e *encode.Encoder) []byte {

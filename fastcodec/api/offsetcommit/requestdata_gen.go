@@ -448,8 +448,69 @@ func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 			return dst, nil
 		}
 	}
-	y := *x // a copy, so that x can stay on the caller's stack
-	return e.Finish(&y, dst, "OffsetCommitRequest", 0, 10, 8)
+	if e.InTheWay {
+		body, err := x.AppendTo(nil, version)
+		return e.AppendApart(x, dst, body, err, "OffsetCommitRequest")
+	}
+	return e.Finish(x, dst, "OffsetCommitRequest", 0, 10, 8)
+}
+
+// AppendFrame is like [fastcodec.AppendRequest] with x as the body. A local x stays on
+// the stack, with its slice literals, and Go copies no []byte(s) in it.
+func (x *RequestData) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte, error) {
+	if len(x.Topics) == 1 {
+		x1 := &x.Topics[0]
+		if len(x1.Partitions) == 1 {
+			x2 := &x1.Partitions[0]
+			if f0, f1, f2, f3, f4, n := h.ClientID, x.GroupID, x.MemberID, x1.Topic, x2.CommittedMetadata, len(dst)+691; uint(n) <= uint(cap(dst)) && h.Key == fastcodec.OffsetCommit && h.Version >= 8 && h.Version <= 10 && !encode.Debug && (cap(x.mem) == 0 || !encode.Hidden(x.mem).common.Near(dst)) && encode.Untagged(h) && len(f0) <= 126 && x.RetentionTimeMs == -1 && len(x.UnknownTags) == 0 && len(f1) <= 126 && len(f2) <= 126 && len(x.GroupInstanceID) == 0 && !(h.Version > 9 && x1.TopicID == (fastcodec.UUID{}) && len(x1.Topic) > 0) && !(h.Version < 10 && len(x1.Topic) == 0 && x1.TopicID != (fastcodec.UUID{})) && len(x1.UnknownTags) == 0 && len(f3) <= 126 && x2.CommitTimestamp == -1 && len(x2.UnknownTags) == 0 && len(f4) <= 126 {
+				w := dst[len(dst):n:n]
+				binary.BigEndian.PutUint32(w[4:8], 8<<16|uint32(h.Version))
+				binary.BigEndian.PutUint32(w[8:12], uint32(h.CorrelationID))
+				binary.BigEndian.PutUint16(w[12:14], uint16(encode.Len(f0, true)))
+				encode.PutText((*[126]byte)(w[14:140]), f0)
+				o := 14 + len(f0)
+				w[o] = 0 // no tagged fields
+				w[o+1] = byte(len(f1) + 1)
+				encode.PutText((*[126]byte)(w[o+2:o+128]), f1)
+				o += 2 + len(f1)
+				binary.BigEndian.PutUint32(w[o:o+4], uint32(x.GenerationIDOrMemberEpoch))
+				w[o+4] = byte(len(f2) + 1)
+				encode.PutText((*[126]byte)(w[o+5:o+131]), f2)
+				o += 5 + len(f2)
+				w[o] = byte(encode.Len(x.GroupInstanceID, true) + 1)
+				w[o+1] = 2 // one element
+				o += 2
+				if h.Version <= 9 {
+					w[o] = byte(len(f3) + 1)
+					encode.PutText((*[126]byte)(w[o+1:o+127]), f3)
+					o += 1 + len(f3)
+				}
+				if h.Version >= 10 {
+					binary.BigEndian.PutUint64(w[o:o+8], x1.TopicID.Hi)
+					binary.BigEndian.PutUint64(w[o+8:o+16], x1.TopicID.Lo)
+					o += 16
+				}
+				w[o] = 2 // one element
+				binary.BigEndian.PutUint32(w[o+1:o+5], uint32(x2.Partition))
+				binary.BigEndian.PutUint64(w[o+5:o+13], uint64(x2.CommittedOffset))
+				binary.BigEndian.PutUint32(w[o+13:o+17], uint32(x2.CommittedLeaderEpoch))
+				w[o+17] = byte(encode.Len(f4, true) + 1)
+				encode.PutText((*[126]byte)(w[o+18:o+144]), f4)
+				o += 18 + len(f4)
+				w[o] = 0   // no tagged fields
+				w[o+1] = 0 // no tagged fields
+				w[o+2] = 0 // no tagged fields
+				binary.BigEndian.PutUint32(w, uint32(o-1))
+				dst = dst[:len(dst)+o+3]
+				return dst, nil
+			}
+		}
+	}
+	b, err := encode.BeginRequest(dst, h, fastcodec.OffsetCommit)
+	if err == nil {
+		b, err = x.AppendTo(b, h.Version)
+	}
+	return encode.EndFrame(b, len(dst), err)
 }
 
 func (x *RequestPartitionData) append(dst []byte, e *encode.Encoder) []byte {

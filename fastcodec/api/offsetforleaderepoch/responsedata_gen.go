@@ -355,8 +355,48 @@ func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 			return dst, nil
 		}
 	}
-	y := *x // a copy, so that x can stay on the caller's stack
-	return e.Finish(&y, dst, "OffsetForLeaderEpochResponse", 0, 4, 4)
+	if e.InTheWay {
+		body, err := x.AppendTo(nil, version)
+		return e.AppendApart(x, dst, body, err, "OffsetForLeaderEpochResponse")
+	}
+	return e.Finish(x, dst, "OffsetForLeaderEpochResponse", 0, 4, 4)
+}
+
+// AppendFrame is like [fastcodec.AppendResponse] with x as the body. A local x stays on
+// the stack, with its slice literals, and Go copies no []byte(s) in it.
+func (x *ResponseData) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]byte, error) {
+	if len(x.Topics) == 1 {
+		x1 := &x.Topics[0]
+		if len(x1.Partitions) == 1 {
+			x2 := &x1.Partitions[0]
+			if f0, n := x1.Topic, len(dst)+163; uint(n) <= uint(cap(dst)) && h.Key == fastcodec.OffsetForLeaderEpoch && h.Version >= 4 && h.Version <= 4 && !encode.Debug && (cap(x.mem) == 0 || !encode.Hidden(x.mem).common.Near(dst)) && len(h.UnknownTags) == 0 && len(x.UnknownTags) == 0 && len(x1.UnknownTags) == 0 && len(f0) <= 126 && len(x2.UnknownTags) == 0 {
+				w := dst[len(dst):n:n]
+				binary.BigEndian.PutUint32(w[4:8], uint32(h.CorrelationID))
+				w[8] = 0 // no tagged fields
+				binary.BigEndian.PutUint32(w[9:13], uint32(x.ThrottleTimeMs))
+				w[13] = 2 // one element
+				w[14] = byte(len(f0) + 1)
+				encode.PutText((*[126]byte)(w[15:141]), f0)
+				o := 15 + len(f0)
+				w[o] = 2 // one element
+				binary.BigEndian.PutUint16(w[o+1:o+3], uint16(x2.ErrorCode))
+				binary.BigEndian.PutUint32(w[o+3:o+7], uint32(x2.Partition))
+				binary.BigEndian.PutUint32(w[o+7:o+11], uint32(x2.LeaderEpoch))
+				binary.BigEndian.PutUint64(w[o+11:o+19], uint64(x2.EndOffset))
+				w[o+19] = 0 // no tagged fields
+				w[o+20] = 0 // no tagged fields
+				w[o+21] = 0 // no tagged fields
+				binary.BigEndian.PutUint32(w, uint32(o+18))
+				dst = dst[:len(dst)+o+22]
+				return dst, nil
+			}
+		}
+	}
+	b, err := encode.BeginResponse(dst, h, fastcodec.OffsetForLeaderEpoch)
+	if err == nil {
+		b, err = x.AppendTo(b, h.Version)
+	}
+	return encode.EndFrame(b, len(dst), err)
 }
 
 func (x *ResponsePartitionData) append(dst []byte, e *encode.Encoder) []byte {

@@ -374,8 +374,58 @@ func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 			return dst, nil
 		}
 	}
-	y := *x // a copy, so that x can stay on the caller's stack
-	return e.Finish(&y, dst, "ProduceRequest", 0, 13, 9)
+	if e.InTheWay {
+		body, err := x.AppendTo(nil, version)
+		return e.AppendApart(x, dst, body, err, "ProduceRequest")
+	}
+	return e.Finish(x, dst, "ProduceRequest", 0, 13, 9)
+}
+
+// AppendFrame is like [fastcodec.AppendRequest] with x as the body. A local x stays on
+// the stack, with its slice literals, and Go copies no []byte(s) in it.
+func (x *RequestData) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte, error) {
+	if len(x.Topics) == 1 {
+		x1 := &x.Topics[0]
+		if len(x1.Partitions) == 1 {
+			x2 := &x1.Partitions[0]
+			if f0, f1, n := h.ClientID, x1.Topic, len(dst)+299; uint(n) <= uint(cap(dst)) && h.Key == fastcodec.Produce && h.Version >= 9 && h.Version <= 13 && !encode.Debug && (cap(x.mem) == 0 || !encode.Hidden(x.mem).common.Near(dst)) && encode.Untagged(h) && len(f0) <= 126 && len(x.UnknownTags) == 0 && len(x.TransactionalID) == 0 && !(h.Version > 12 && x1.TopicID == (fastcodec.UUID{}) && len(x1.Topic) > 0) && !(h.Version < 13 && len(x1.Topic) == 0 && x1.TopicID != (fastcodec.UUID{})) && len(x1.UnknownTags) == 0 && len(f1) <= 126 && len(x2.UnknownTags) == 0 && len(x2.Records) <= 16382 {
+				w := dst[len(dst):n:n]
+				binary.BigEndian.PutUint32(w[4:8], 0<<16|uint32(h.Version))
+				binary.BigEndian.PutUint32(w[8:12], uint32(h.CorrelationID))
+				binary.BigEndian.PutUint16(w[12:14], uint16(encode.Len(f0, true)))
+				encode.PutText((*[126]byte)(w[14:140]), f0)
+				o := 14 + len(f0)
+				w[o] = 0 // no tagged fields
+				w[o+1] = byte(encode.Len(x.TransactionalID, true) + 1)
+				binary.BigEndian.PutUint16(w[o+2:o+4], uint16(x.Acks))
+				binary.BigEndian.PutUint32(w[o+4:o+8], uint32(x.TimeoutMs))
+				w[o+8] = 2 // one element
+				o += 9
+				if h.Version <= 12 {
+					w[o] = byte(len(f1) + 1)
+					encode.PutText((*[126]byte)(w[o+1:o+127]), f1)
+					o += 1 + len(f1)
+				}
+				if h.Version >= 13 {
+					binary.BigEndian.PutUint64(w[o:o+8], x1.TopicID.Hi)
+					binary.BigEndian.PutUint64(w[o+8:o+16], x1.TopicID.Lo)
+					o += 16
+				}
+				w[o] = 2 // one element
+				binary.BigEndian.PutUint32(w[o+1:o+5], uint32(x2.Partition))
+				o += 5 + encode.PutLength((*[2]byte)(w[o+5:o+7]), encode.Len(x2.Records, true))
+				binary.BigEndian.PutUint32(w, uint32(o-1+len(x2.Records)))
+				dst = dst[:len(dst)+o]
+				dst = append(dst, x2.Records...)
+				return append(dst, 0, 0, 0), nil
+			}
+		}
+	}
+	b, err := encode.BeginRequest(dst, h, fastcodec.Produce)
+	if err == nil {
+		b, err = x.AppendTo(b, h.Version)
+	}
+	return encode.EndFrame(b, len(dst), err)
 }
 
 type memoryRequest struct {

@@ -468,8 +468,59 @@ func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 			return dst, nil
 		}
 	}
-	y := *x // a copy, so that x can stay on the caller's stack
-	return e.Finish(&y, dst, "ProduceResponse", 0, 13, 9)
+	if e.InTheWay {
+		body, err := x.AppendTo(nil, version)
+		return e.AppendApart(x, dst, body, err, "ProduceResponse")
+	}
+	return e.Finish(x, dst, "ProduceResponse", 0, 13, 9)
+}
+
+// AppendFrame is like [fastcodec.AppendResponse] with x as the body. A local x stays on
+// the stack, with its slice literals, and Go copies no []byte(s) in it.
+func (x *ResponseData) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]byte, error) {
+	if len(x.Topics) == 1 {
+		x1 := &x.Topics[0]
+		if len(x1.Partitions) == 1 {
+			x2 := &x1.Partitions[0]
+			if f0, n := x1.Topic, len(dst)+193; uint(n) <= uint(cap(dst)) && h.Key == fastcodec.Produce && h.Version >= 9 && h.Version <= 13 && !encode.Debug && (cap(x.mem) == 0 || !encode.Hidden(x.mem).common.Near(dst)) && len(h.UnknownTags) == 0 && len(x.NodeEndpoints) == 0 && len(x.UnknownTags) == 0 && !(h.Version > 12 && x1.TopicID == (fastcodec.UUID{}) && len(x1.Topic) > 0) && !(h.Version < 13 && len(x1.Topic) == 0 && x1.TopicID != (fastcodec.UUID{})) && len(x1.UnknownTags) == 0 && len(f0) <= 126 && x2.CurrentLeader.isDefault() && len(x2.UnknownTags) == 0 && len(x2.RecordErrors) == 0 && len(x2.ErrorMessage) == 0 {
+				w := dst[len(dst):n:n]
+				binary.BigEndian.PutUint32(w[4:8], uint32(h.CorrelationID))
+				w[8] = 0 // no tagged fields
+				w[9] = 2 // one element
+				o := 10
+				if h.Version <= 12 {
+					w[o] = byte(len(f0) + 1)
+					encode.PutText((*[126]byte)(w[o+1:o+127]), f0)
+					o += 1 + len(f0)
+				}
+				if h.Version >= 13 {
+					binary.BigEndian.PutUint64(w[o:o+8], x1.TopicID.Hi)
+					binary.BigEndian.PutUint64(w[o+8:o+16], x1.TopicID.Lo)
+					o += 16
+				}
+				w[o] = 2 // one element
+				binary.BigEndian.PutUint32(w[o+1:o+5], uint32(x2.Partition))
+				binary.BigEndian.PutUint16(w[o+5:o+7], uint16(x2.ErrorCode))
+				binary.BigEndian.PutUint64(w[o+7:o+15], uint64(x2.BaseOffset))
+				binary.BigEndian.PutUint64(w[o+15:o+23], uint64(x2.LogAppendTimeMs))
+				binary.BigEndian.PutUint64(w[o+23:o+31], uint64(x2.LogStartOffset))
+				w[o+31] = byte(len(x2.RecordErrors) + 1)
+				w[o+32] = byte(encode.Len(x2.ErrorMessage, true) + 1)
+				w[o+33] = 0 // no tagged fields
+				w[o+34] = 0 // no tagged fields
+				binary.BigEndian.PutUint32(w[o+35:o+39], uint32(x.ThrottleTimeMs))
+				w[o+39] = 0 // no tagged fields
+				binary.BigEndian.PutUint32(w, uint32(o+36))
+				dst = dst[:len(dst)+o+40]
+				return dst, nil
+			}
+		}
+	}
+	b, err := encode.BeginResponse(dst, h, fastcodec.Produce)
+	if err == nil {
+		b, err = x.AppendTo(b, h.Version)
+	}
+	return encode.EndFrame(b, len(dst), err)
 }
 
 func (x *ResponseData) appendTags(dst []byte, e *encode.Encoder) []byte {
@@ -483,7 +534,7 @@ func (x *ResponseData) appendTags(dst []byte, e *encode.Encoder) []byte {
 	}
 	dst, m := e.StartTags(dst, x.UnknownTags, known, count)
 	if e.Version >= 10 && len(x.NodeEndpoints) > 0 {
-		dst = append(m.Below(dst, 0), 0, 0)
+		dst = append(m.Below(dst, x.UnknownTags, 0), 0, 0)
 		at := len(dst)
 		dst = e.Count(dst, len(x.NodeEndpoints))
 		for i := range x.NodeEndpoints {
@@ -491,7 +542,7 @@ func (x *ResponseData) appendTags(dst []byte, e *encode.Encoder) []byte {
 		}
 		dst = encode.SetTagSize(dst, at)
 	}
-	return m.Rest(dst)
+	return m.Rest(dst, x.UnknownTags)
 }
 
 func (x *ResponsePartitionData) append(dst []byte, e *encode.Encoder) []byte {
@@ -539,12 +590,12 @@ func (x *ResponsePartitionData) appendTags(dst []byte, e *encode.Encoder) []byte
 	}
 	dst, m := e.StartTags(dst, x.UnknownTags, known, count)
 	if e.Version >= 10 && !x.CurrentLeader.isDefault() {
-		dst = append(m.Below(dst, 0), 0, 0)
+		dst = append(m.Below(dst, x.UnknownTags, 0), 0, 0)
 		at := len(dst)
 		dst = x.CurrentLeader.append(dst, e)
 		dst = encode.SetTagSize(dst, at)
 	}
-	return m.Rest(dst)
+	return m.Rest(dst, x.UnknownTags)
 }
 
 func (x *ResponseCurrentLeaderData) append(dst []byte, e *encode.Encoder) []byte {

@@ -65,8 +65,42 @@ func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 			return dst, nil
 		}
 	}
-	y := *x // a copy, so that x can stay on the caller's stack
-	return e.Finish(&y, dst, "PushTelemetryRequest", 0, 0, 0)
+	if e.InTheWay {
+		body, err := x.AppendTo(nil, version)
+		return e.AppendApart(x, dst, body, err, "PushTelemetryRequest")
+	}
+	return e.Finish(x, dst, "PushTelemetryRequest", 0, 0, 0)
+}
+
+// AppendFrame is like [fastcodec.AppendRequest] with x as the body. A local x stays on
+// the stack, with its slice literals, and Go copies no []byte(s) in it.
+func (x *RequestData) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte, error) {
+	if f0, f1, n := h.ClientID, x.Metrics, len(dst)+291; uint(n) <= uint(cap(dst)) && h.Key == fastcodec.PushTelemetry && h.Version >= 0 && h.Version <= 0 && !encode.Debug && (cap(x.mem) == 0 || !encode.Hidden(x.mem).common.Near(dst)) && encode.Untagged(h) && len(f0) <= 126 && len(x.UnknownTags) == 0 && len(f1) <= 126 {
+		w := dst[len(dst):n:n]
+		binary.BigEndian.PutUint32(w[4:8], 72<<16|uint32(h.Version))
+		binary.BigEndian.PutUint32(w[8:12], uint32(h.CorrelationID))
+		binary.BigEndian.PutUint16(w[12:14], uint16(encode.Len(f0, true)))
+		encode.PutText((*[126]byte)(w[14:140]), f0)
+		o := 14 + len(f0)
+		w[o] = 0 // no tagged fields
+		binary.BigEndian.PutUint64(w[o+1:o+9], x.ClientInstanceID.Hi)
+		binary.BigEndian.PutUint64(w[o+9:o+17], x.ClientInstanceID.Lo)
+		binary.BigEndian.PutUint32(w[o+17:o+21], uint32(x.SubscriptionID))
+		w[o+21] = encode.Bit(x.Terminating)
+		w[o+22] = byte(x.CompressionType)
+		w[o+23] = byte(len(f1) + 1)
+		encode.PutText((*[126]byte)(w[o+24:o+150]), f1)
+		o += 24 + len(f1)
+		w[o] = 0 // no tagged fields
+		binary.BigEndian.PutUint32(w, uint32(o-3))
+		dst = dst[:len(dst)+o+1]
+		return dst, nil
+	}
+	b, err := encode.BeginRequest(dst, h, fastcodec.PushTelemetry)
+	if err == nil {
+		b, err = x.AppendTo(b, h.Version)
+	}
+	return encode.EndFrame(b, len(dst), err)
 }
 
 type memoryRequest struct {

@@ -321,8 +321,51 @@ func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 			return dst, nil
 		}
 	}
-	y := *x // a copy, so that x can stay on the caller's stack
-	return e.Finish(&y, dst, "ReadShareGroupStateSummaryRequest", 0, 1, 0)
+	if e.InTheWay {
+		body, err := x.AppendTo(nil, version)
+		return e.AppendApart(x, dst, body, err, "ReadShareGroupStateSummaryRequest")
+	}
+	return e.Finish(x, dst, "ReadShareGroupStateSummaryRequest", 0, 1, 0)
+}
+
+// AppendFrame is like [fastcodec.AppendRequest] with x as the body. A local x stays on
+// the stack, with its slice literals, and Go copies no []byte(s) in it.
+func (x *RequestData) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte, error) {
+	if len(x.Topics) == 1 {
+		x1 := &x.Topics[0]
+		if len(x1.Partitions) == 1 {
+			x2 := &x1.Partitions[0]
+			if f0, f1, n := h.ClientID, x.GroupID, len(dst)+297; uint(n) <= uint(cap(dst)) && h.Key == fastcodec.ReadShareGroupStateSummary && h.Version >= 0 && h.Version <= 1 && !encode.Debug && (cap(x.mem) == 0 || !encode.Hidden(x.mem).common.Near(dst)) && encode.Untagged(h) && len(f0) <= 126 && len(x.UnknownTags) == 0 && len(f1) <= 126 && len(x1.UnknownTags) == 0 && len(x2.UnknownTags) == 0 {
+				w := dst[len(dst):n:n]
+				binary.BigEndian.PutUint32(w[4:8], 87<<16|uint32(h.Version))
+				binary.BigEndian.PutUint32(w[8:12], uint32(h.CorrelationID))
+				binary.BigEndian.PutUint16(w[12:14], uint16(encode.Len(f0, true)))
+				encode.PutText((*[126]byte)(w[14:140]), f0)
+				o := 14 + len(f0)
+				w[o] = 0 // no tagged fields
+				w[o+1] = byte(len(f1) + 1)
+				encode.PutText((*[126]byte)(w[o+2:o+128]), f1)
+				o += 2 + len(f1)
+				w[o] = 2 // one element
+				binary.BigEndian.PutUint64(w[o+1:o+9], x1.TopicID.Hi)
+				binary.BigEndian.PutUint64(w[o+9:o+17], x1.TopicID.Lo)
+				w[o+17] = 2 // one element
+				binary.BigEndian.PutUint32(w[o+18:o+22], uint32(x2.Partition))
+				binary.BigEndian.PutUint32(w[o+22:o+26], uint32(x2.LeaderEpoch))
+				w[o+26] = 0 // no tagged fields
+				w[o+27] = 0 // no tagged fields
+				w[o+28] = 0 // no tagged fields
+				binary.BigEndian.PutUint32(w, uint32(o+25))
+				dst = dst[:len(dst)+o+29]
+				return dst, nil
+			}
+		}
+	}
+	b, err := encode.BeginRequest(dst, h, fastcodec.ReadShareGroupStateSummary)
+	if err == nil {
+		b, err = x.AppendTo(b, h.Version)
+	}
+	return encode.EndFrame(b, len(dst), err)
 }
 
 func (x *RequestPartitionData) append(dst []byte, e *encode.Encoder) []byte {

@@ -338,8 +338,53 @@ func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 			return dst, nil
 		}
 	}
-	y := *x // a copy, so that x can stay on the caller's stack
-	return e.Finish(&y, dst, "ReadShareGroupStateSummaryResponse", 0, 1, 0)
+	if e.InTheWay {
+		body, err := x.AppendTo(nil, version)
+		return e.AppendApart(x, dst, body, err, "ReadShareGroupStateSummaryResponse")
+	}
+	return e.Finish(x, dst, "ReadShareGroupStateSummaryResponse", 0, 1, 0)
+}
+
+// AppendFrame is like [fastcodec.AppendResponse] with x as the body. A local x stays on
+// the stack, with its slice literals, and Go copies no []byte(s) in it.
+func (x *ResponseData) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]byte, error) {
+	if len(x.Topics) == 1 {
+		x1 := &x.Topics[0]
+		if len(x1.Partitions) == 1 {
+			x2 := &x1.Partitions[0]
+			if n := len(dst) + 57; uint(n) <= uint(cap(dst)) && h.Key == fastcodec.ReadShareGroupStateSummary && h.Version >= 0 && h.Version <= 1 && !encode.Debug && (cap(x.mem) == 0 || !encode.Hidden(x.mem).common.Near(dst)) && len(h.UnknownTags) == 0 && len(x.UnknownTags) == 0 && len(x1.UnknownTags) == 0 && len(x2.UnknownTags) == 0 && len(x2.ErrorMessage) == 0 {
+				w := dst[len(dst):n:n]
+				binary.BigEndian.PutUint32(w[4:8], uint32(h.CorrelationID))
+				w[8] = 0 // no tagged fields
+				w[9] = 2 // one element
+				binary.BigEndian.PutUint64(w[10:18], x1.TopicID.Hi)
+				binary.BigEndian.PutUint64(w[18:26], x1.TopicID.Lo)
+				w[26] = 2 // one element
+				binary.BigEndian.PutUint32(w[27:31], uint32(x2.Partition))
+				binary.BigEndian.PutUint16(w[31:33], uint16(x2.ErrorCode))
+				w[33] = byte(encode.Len(x2.ErrorMessage, true) + 1)
+				binary.BigEndian.PutUint32(w[34:38], uint32(x2.StateEpoch))
+				binary.BigEndian.PutUint32(w[38:42], uint32(x2.LeaderEpoch))
+				binary.BigEndian.PutUint64(w[42:50], uint64(x2.StartOffset))
+				o := 50
+				if h.Version >= 1 {
+					binary.BigEndian.PutUint32(w[o:o+4], uint32(x2.DeliveryCompleteCount))
+					o += 4
+				}
+				w[o] = 0   // no tagged fields
+				w[o+1] = 0 // no tagged fields
+				w[o+2] = 0 // no tagged fields
+				binary.BigEndian.PutUint32(w, uint32(o-1))
+				dst = dst[:len(dst)+o+3]
+				return dst, nil
+			}
+		}
+	}
+	b, err := encode.BeginResponse(dst, h, fastcodec.ReadShareGroupStateSummary)
+	if err == nil {
+		b, err = x.AppendTo(b, h.Version)
+	}
+	return encode.EndFrame(b, len(dst), err)
 }
 
 func (x *ResponsePartitionData) append(dst []byte, e *encode.Encoder) []byte {

@@ -74,8 +74,40 @@ func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 			return dst, nil
 		}
 	}
-	y := *x // a copy, so that x can stay on the caller's stack
-	return e.Finish(&y, dst, "RemoveRaftVoterRequest", 0, 0, 0)
+	if e.InTheWay {
+		body, err := x.AppendTo(nil, version)
+		return e.AppendApart(x, dst, body, err, "RemoveRaftVoterRequest")
+	}
+	return e.Finish(x, dst, "RemoveRaftVoterRequest", 0, 0, 0)
+}
+
+// AppendFrame is like [fastcodec.AppendRequest] with x as the body. A local x stays on
+// the stack, with its slice literals, and Go copies no []byte(s) in it.
+func (x *RequestData) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte, error) {
+	if f0, f1, n := h.ClientID, x.ClusterID, len(dst)+289; uint(n) <= uint(cap(dst)) && h.Key == fastcodec.RemoveRaftVoter && h.Version >= 0 && h.Version <= 0 && !encode.Debug && (cap(x.mem) == 0 || !encode.Hidden(x.mem).common.Near(dst)) && encode.Untagged(h) && len(f0) <= 126 && len(x.UnknownTags) == 0 && len(f1) <= 126 {
+		w := dst[len(dst):n:n]
+		binary.BigEndian.PutUint32(w[4:8], 81<<16|uint32(h.Version))
+		binary.BigEndian.PutUint32(w[8:12], uint32(h.CorrelationID))
+		binary.BigEndian.PutUint16(w[12:14], uint16(encode.Len(f0, true)))
+		encode.PutText((*[126]byte)(w[14:140]), f0)
+		o := 14 + len(f0)
+		w[o] = 0 // no tagged fields
+		w[o+1] = byte(encode.Len(f1, true) + 1)
+		encode.PutText((*[126]byte)(w[o+2:o+128]), f1)
+		o += 2 + len(f1)
+		binary.BigEndian.PutUint32(w[o:o+4], uint32(x.VoterID))
+		binary.BigEndian.PutUint64(w[o+4:o+12], x.VoterDirectoryID.Hi)
+		binary.BigEndian.PutUint64(w[o+12:o+20], x.VoterDirectoryID.Lo)
+		w[o+20] = 0 // no tagged fields
+		binary.BigEndian.PutUint32(w, uint32(o+17))
+		dst = dst[:len(dst)+o+21]
+		return dst, nil
+	}
+	b, err := encode.BeginRequest(dst, h, fastcodec.RemoveRaftVoter)
+	if err == nil {
+		b, err = x.AppendTo(b, h.Version)
+	}
+	return encode.EndFrame(b, len(dst), err)
 }
 
 type memoryRequest struct {

@@ -66,8 +66,36 @@ func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 			return dst, nil
 		}
 	}
-	y := *x // a copy, so that x can stay on the caller's stack
-	return e.Finish(&y, dst, "SaslAuthenticateResponse", 0, 2, 2)
+	if e.InTheWay {
+		body, err := x.AppendTo(nil, version)
+		return e.AppendApart(x, dst, body, err, "SaslAuthenticateResponse")
+	}
+	return e.Finish(x, dst, "SaslAuthenticateResponse", 0, 2, 2)
+}
+
+// AppendFrame is like [fastcodec.AppendResponse] with x as the body. A local x stays on
+// the stack, with its slice literals, and Go copies no []byte(s) in it.
+func (x *ResponseData) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]byte, error) {
+	if f0, n := x.AuthBytes, len(dst)+148; uint(n) <= uint(cap(dst)) && h.Key == fastcodec.SaslAuthenticate && h.Version >= 2 && h.Version <= 2 && !encode.Debug && (cap(x.mem) == 0 || !encode.Hidden(x.mem).common.Near(dst)) && len(h.UnknownTags) == 0 && len(x.UnknownTags) == 0 && len(x.ErrorMessage) == 0 && len(f0) <= 126 {
+		w := dst[len(dst):n:n]
+		binary.BigEndian.PutUint32(w[4:8], uint32(h.CorrelationID))
+		w[8] = 0 // no tagged fields
+		binary.BigEndian.PutUint16(w[9:11], uint16(x.ErrorCode))
+		w[11] = byte(encode.Len(x.ErrorMessage, true) + 1)
+		w[12] = byte(len(f0) + 1)
+		encode.PutText((*[126]byte)(w[13:139]), f0)
+		o := 13 + len(f0)
+		binary.BigEndian.PutUint64(w[o:o+8], uint64(x.SessionLifetimeMs))
+		w[o+8] = 0 // no tagged fields
+		binary.BigEndian.PutUint32(w, uint32(o+5))
+		dst = dst[:len(dst)+o+9]
+		return dst, nil
+	}
+	b, err := encode.BeginResponse(dst, h, fastcodec.SaslAuthenticate)
+	if err == nil {
+		b, err = x.AppendTo(b, h.Version)
+	}
+	return encode.EndFrame(b, len(dst), err)
 }
 
 type memoryResponse struct {

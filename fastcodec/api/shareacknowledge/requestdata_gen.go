@@ -381,8 +381,58 @@ func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 			return dst, nil
 		}
 	}
-	y := *x // a copy, so that x can stay on the caller's stack
-	return e.Finish(&y, dst, "ShareAcknowledgeRequest", 0, 2, 0)
+	if e.InTheWay {
+		body, err := x.AppendTo(nil, version)
+		return e.AppendApart(x, dst, body, err, "ShareAcknowledgeRequest")
+	}
+	return e.Finish(x, dst, "ShareAcknowledgeRequest", 0, 2, 0)
+}
+
+// AppendFrame is like [fastcodec.AppendRequest] with x as the body. A local x stays on
+// the stack, with its slice literals, and Go copies no []byte(s) in it.
+func (x *RequestData) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte, error) {
+	if len(x.Topics) == 1 {
+		x1 := &x.Topics[0]
+		if len(x1.Partitions) == 1 {
+			x2 := &x1.Partitions[0]
+			if f0, f1, n := h.ClientID, x.MemberID, len(dst)+300; uint(n) <= uint(cap(dst)) && h.Key == fastcodec.ShareAcknowledge && h.Version >= 0 && h.Version <= 2 && !encode.Debug && (cap(x.mem) == 0 || !encode.Hidden(x.mem).common.Near(dst)) && encode.Untagged(h) && len(f0) <= 126 && (h.Version >= 2 || !x.IsRenewAck) && len(x.UnknownTags) == 0 && len(x.GroupID) == 0 && len(f1) <= 126 && len(x1.UnknownTags) == 0 && len(x2.UnknownTags) == 0 && len(x2.AcknowledgementBatches) == 0 {
+				w := dst[len(dst):n:n]
+				binary.BigEndian.PutUint32(w[4:8], 79<<16|uint32(h.Version))
+				binary.BigEndian.PutUint32(w[8:12], uint32(h.CorrelationID))
+				binary.BigEndian.PutUint16(w[12:14], uint16(encode.Len(f0, true)))
+				encode.PutText((*[126]byte)(w[14:140]), f0)
+				o := 14 + len(f0)
+				w[o] = 0 // no tagged fields
+				w[o+1] = byte(encode.Len(x.GroupID, true) + 1)
+				w[o+2] = byte(encode.Len(f1, true) + 1)
+				encode.PutText((*[126]byte)(w[o+3:o+129]), f1)
+				o += 3 + len(f1)
+				binary.BigEndian.PutUint32(w[o:o+4], uint32(x.ShareSessionEpoch))
+				o += 4
+				if h.Version >= 2 {
+					w[o] = encode.Bit(x.IsRenewAck)
+					o += 1
+				}
+				w[o] = 2 // one element
+				binary.BigEndian.PutUint64(w[o+1:o+9], x1.TopicID.Hi)
+				binary.BigEndian.PutUint64(w[o+9:o+17], x1.TopicID.Lo)
+				w[o+17] = 2 // one element
+				binary.BigEndian.PutUint32(w[o+18:o+22], uint32(x2.Partition))
+				w[o+22] = byte(len(x2.AcknowledgementBatches) + 1)
+				w[o+23] = 0 // no tagged fields
+				w[o+24] = 0 // no tagged fields
+				w[o+25] = 0 // no tagged fields
+				binary.BigEndian.PutUint32(w, uint32(o+22))
+				dst = dst[:len(dst)+o+26]
+				return dst, nil
+			}
+		}
+	}
+	b, err := encode.BeginRequest(dst, h, fastcodec.ShareAcknowledge)
+	if err == nil {
+		b, err = x.AppendTo(b, h.Version)
+	}
+	return encode.EndFrame(b, len(dst), err)
 }
 
 type memoryRequest struct {

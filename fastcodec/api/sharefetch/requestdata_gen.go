@@ -383,19 +383,13 @@ func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 			o += 16
 			if e.Version >= 1 {
 				binary.BigEndian.PutUint32(w[o:o+4], uint32(x.MaxRecords))
-				o += 4
-			}
-			if e.Version >= 1 {
-				binary.BigEndian.PutUint32(w[o:o+4], uint32(x.BatchSize))
-				o += 4
+				binary.BigEndian.PutUint32(w[o+4:o+8], uint32(x.BatchSize))
+				o += 8
 			}
 			if e.Version >= 2 {
 				w[o] = byte(x.ShareAcquireMode)
-				o += 1
-			}
-			if e.Version >= 2 {
-				w[o] = encode.Bit(x.IsRenewAck)
-				o += 1
+				w[o+1] = encode.Bit(x.IsRenewAck)
+				o += 2
 			}
 			w[o] = byte(len(x.Topics) + 1)
 			dst = dst[:len(dst)+o+1]
@@ -462,8 +456,73 @@ func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 			return dst, nil
 		}
 	}
-	y := *x // a copy, so that x can stay on the caller's stack
-	return e.Finish(&y, dst, "ShareFetchRequest", 0, 2, 0)
+	if e.InTheWay {
+		body, err := x.AppendTo(nil, version)
+		return e.AppendApart(x, dst, body, err, "ShareFetchRequest")
+	}
+	return e.Finish(x, dst, "ShareFetchRequest", 0, 2, 0)
+}
+
+// AppendFrame is like [fastcodec.AppendRequest] with x as the body. A local x stays on
+// the stack, with its slice literals, and Go copies no []byte(s) in it.
+func (x *RequestData) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte, error) {
+	if len(x.Topics) == 1 {
+		x1 := &x.Topics[0]
+		if len(x1.Partitions) == 1 {
+			x2 := &x1.Partitions[0]
+			if f0, f1, n := h.ClientID, x.MemberID, len(dst)+326; uint(n) <= uint(cap(dst)) && h.Key == fastcodec.ShareFetch && h.Version >= 0 && h.Version <= 2 && !encode.Debug && (cap(x.mem) == 0 || !encode.Hidden(x.mem).common.Near(dst)) && encode.Untagged(h) && len(f0) <= 126 && (h.Version >= 1 || x.MaxRecords == 0) && (h.Version >= 1 || x.BatchSize == 0) && (h.Version >= 2 || x.ShareAcquireMode == 0) && (h.Version >= 2 || !x.IsRenewAck) && len(x.UnknownTags) == 0 && len(x.GroupID) == 0 && len(f1) <= 126 && len(x1.UnknownTags) == 0 && (h.Version <= 0 || x2.PartitionMaxBytes == 0) && len(x2.UnknownTags) == 0 && len(x2.AcknowledgementBatches) == 0 && len(x.ForgottenTopicsData) == 0 {
+				w := dst[len(dst):n:n]
+				binary.BigEndian.PutUint32(w[4:8], 78<<16|uint32(h.Version))
+				binary.BigEndian.PutUint32(w[8:12], uint32(h.CorrelationID))
+				binary.BigEndian.PutUint16(w[12:14], uint16(encode.Len(f0, true)))
+				encode.PutText((*[126]byte)(w[14:140]), f0)
+				o := 14 + len(f0)
+				w[o] = 0 // no tagged fields
+				w[o+1] = byte(encode.Len(x.GroupID, true) + 1)
+				w[o+2] = byte(encode.Len(f1, true) + 1)
+				encode.PutText((*[126]byte)(w[o+3:o+129]), f1)
+				o += 3 + len(f1)
+				binary.BigEndian.PutUint32(w[o:o+4], uint32(x.ShareSessionEpoch))
+				binary.BigEndian.PutUint32(w[o+4:o+8], uint32(x.MaxWaitMs))
+				binary.BigEndian.PutUint32(w[o+8:o+12], uint32(x.MinBytes))
+				binary.BigEndian.PutUint32(w[o+12:o+16], uint32(x.MaxBytes))
+				o += 16
+				if h.Version >= 1 {
+					binary.BigEndian.PutUint32(w[o:o+4], uint32(x.MaxRecords))
+					binary.BigEndian.PutUint32(w[o+4:o+8], uint32(x.BatchSize))
+					o += 8
+				}
+				if h.Version >= 2 {
+					w[o] = byte(x.ShareAcquireMode)
+					w[o+1] = encode.Bit(x.IsRenewAck)
+					o += 2
+				}
+				w[o] = 2 // one element
+				binary.BigEndian.PutUint64(w[o+1:o+9], x1.TopicID.Hi)
+				binary.BigEndian.PutUint64(w[o+9:o+17], x1.TopicID.Lo)
+				w[o+17] = 2 // one element
+				binary.BigEndian.PutUint32(w[o+18:o+22], uint32(x2.Partition))
+				o += 22
+				if h.Version <= 0 {
+					binary.BigEndian.PutUint32(w[o:o+4], uint32(x2.PartitionMaxBytes))
+					o += 4
+				}
+				w[o] = byte(len(x2.AcknowledgementBatches) + 1)
+				w[o+1] = 0 // no tagged fields
+				w[o+2] = 0 // no tagged fields
+				w[o+3] = byte(len(x.ForgottenTopicsData) + 1)
+				w[o+4] = 0 // no tagged fields
+				binary.BigEndian.PutUint32(w, uint32(o+1))
+				dst = dst[:len(dst)+o+5]
+				return dst, nil
+			}
+		}
+	}
+	b, err := encode.BeginRequest(dst, h, fastcodec.ShareFetch)
+	if err == nil {
+		b, err = x.AppendTo(b, h.Version)
+	}
+	return encode.EndFrame(b, len(dst), err)
 }
 
 func appendRequestForgottenTopics(dst []byte, all []RequestForgottenTopicData, e *encode.Encoder) []byte {

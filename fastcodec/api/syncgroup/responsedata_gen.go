@@ -89,8 +89,41 @@ func (x *ResponseData) AppendTo(dst []byte, version int16) ([]byte, error) {
 			return dst, nil
 		}
 	}
-	y := *x // a copy, so that x can stay on the caller's stack
-	return e.Finish(&y, dst, "SyncGroupResponse", 0, 5, 4)
+	if e.InTheWay {
+		body, err := x.AppendTo(nil, version)
+		return e.AppendApart(x, dst, body, err, "SyncGroupResponse")
+	}
+	return e.Finish(x, dst, "SyncGroupResponse", 0, 5, 4)
+}
+
+// AppendFrame is like [fastcodec.AppendResponse] with x as the body. A local x stays on
+// the stack, with its slice literals, and Go copies no []byte(s) in it.
+func (x *ResponseData) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]byte, error) {
+	if f0, n := x.Assignment, len(dst)+145; uint(n) <= uint(cap(dst)) && h.Key == fastcodec.SyncGroup && h.Version >= 4 && h.Version <= 5 && !encode.Debug && (cap(x.mem) == 0 || !encode.Hidden(x.mem).common.Near(dst)) && len(h.UnknownTags) == 0 && len(x.UnknownTags) == 0 && len(x.ProtocolType) == 0 && len(x.ProtocolName) == 0 && len(f0) <= 126 {
+		w := dst[len(dst):n:n]
+		binary.BigEndian.PutUint32(w[4:8], uint32(h.CorrelationID))
+		w[8] = 0 // no tagged fields
+		binary.BigEndian.PutUint32(w[9:13], uint32(x.ThrottleTimeMs))
+		binary.BigEndian.PutUint16(w[13:15], uint16(x.ErrorCode))
+		o := 15
+		if h.Version >= 5 {
+			w[o] = byte(encode.Len(x.ProtocolType, true) + 1)
+			w[o+1] = byte(encode.Len(x.ProtocolName, true) + 1)
+			o += 2
+		}
+		w[o] = byte(len(f0) + 1)
+		encode.PutText((*[126]byte)(w[o+1:o+127]), f0)
+		o += 1 + len(f0)
+		w[o] = 0 // no tagged fields
+		binary.BigEndian.PutUint32(w, uint32(o-3))
+		dst = dst[:len(dst)+o+1]
+		return dst, nil
+	}
+	b, err := encode.BeginResponse(dst, h, fastcodec.SyncGroup)
+	if err == nil {
+		b, err = x.AppendTo(b, h.Version)
+	}
+	return encode.EndFrame(b, len(dst), err)
 }
 
 type memoryResponse struct {

@@ -44,8 +44,11 @@ func (x *TransactionLogKeyData) AppendTo(dst []byte, version int16) ([]byte, err
 			return dst, nil
 		}
 	}
-	y := *x // a copy, so that x can stay on the caller's stack
-	return e.Finish(&y, dst, "TransactionLogKey", 0, 0, 32767)
+	if e.InTheWay {
+		body, err := x.AppendTo(nil, version)
+		return e.AppendApart(x, dst, body, err, "TransactionLogKey")
+	}
+	return e.Finish(x, dst, "TransactionLogKey", 0, 0, 32767)
 }
 
 type memoryTransactionLogKey struct {

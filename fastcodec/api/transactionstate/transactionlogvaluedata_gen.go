@@ -144,8 +144,11 @@ func (x *TransactionLogValueData) AppendTo(dst []byte, version int16) ([]byte, e
 			return dst, nil
 		}
 	}
-	y := *x // a copy, so that x can stay on the caller's stack
-	return e.Finish(&y, dst, "TransactionLogValue", 0, 1, 1)
+	if e.InTheWay {
+		body, err := x.AppendTo(nil, version)
+		return e.AppendApart(x, dst, body, err, "TransactionLogValue")
+	}
+	return e.Finish(x, dst, "TransactionLogValue", 0, 1, 1)
 }
 
 func (x *TransactionLogValueData) appendTags(dst []byte, e *encode.Encoder) []byte {
@@ -164,30 +167,30 @@ func (x *TransactionLogValueData) appendTags(dst []byte, e *encode.Encoder) []by
 	}
 	dst, m := e.StartTags(dst, x.UnknownTags, 15, count)
 	if e.Version >= 1 && x.PreviousProducerID != -1 {
-		dst = append(m.Below(dst, 0), 0, 0)
+		dst = append(m.Below(dst, x.UnknownTags, 0), 0, 0)
 		at := len(dst)
 		dst = binary.BigEndian.AppendUint64(dst, uint64(x.PreviousProducerID))
 		dst = encode.SetTagSize(dst, at)
 	}
 	if e.Version >= 1 && x.NextProducerID != -1 {
-		dst = append(m.Below(dst, 1), 1, 0)
+		dst = append(m.Below(dst, x.UnknownTags, 1), 1, 0)
 		at := len(dst)
 		dst = binary.BigEndian.AppendUint64(dst, uint64(x.NextProducerID))
 		dst = encode.SetTagSize(dst, at)
 	}
 	if e.Version >= 1 && x.ClientTransactionVersion != 0 {
-		dst = append(m.Below(dst, 2), 2, 0)
+		dst = append(m.Below(dst, x.UnknownTags, 2), 2, 0)
 		at := len(dst)
 		dst = binary.BigEndian.AppendUint16(dst, uint16(x.ClientTransactionVersion))
 		dst = encode.SetTagSize(dst, at)
 	}
 	if e.Version >= 1 && x.NextProducerEpoch != -1 {
-		dst = append(m.Below(dst, 3), 3, 0)
+		dst = append(m.Below(dst, x.UnknownTags, 3), 3, 0)
 		at := len(dst)
 		dst = binary.BigEndian.AppendUint16(dst, uint16(x.NextProducerEpoch))
 		dst = encode.SetTagSize(dst, at)
 	}
-	return m.Rest(dst)
+	return m.Rest(dst, x.UnknownTags)
 }
 
 func appendTransactionLogValueTopics(dst []byte, all []TransactionLogValueTopicData, e *encode.Encoder) []byte {

@@ -436,8 +436,74 @@ func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 			return dst, nil
 		}
 	}
-	y := *x // a copy, so that x can stay on the caller's stack
-	return e.Finish(&y, dst, "TxnOffsetCommitRequest", 0, 6, 3)
+	if e.InTheWay {
+		body, err := x.AppendTo(nil, version)
+		return e.AppendApart(x, dst, body, err, "TxnOffsetCommitRequest")
+	}
+	return e.Finish(x, dst, "TxnOffsetCommitRequest", 0, 6, 3)
+}
+
+// AppendFrame is like [fastcodec.AppendRequest] with x as the body. A local x stays on
+// the stack, with its slice literals, and Go copies no []byte(s) in it.
+func (x *RequestData) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte, error) {
+	if len(x.Topics) == 1 {
+		x1 := &x.Topics[0]
+		if len(x1.Partitions) == 1 {
+			x2 := &x1.Partitions[0]
+			if f0, f1, f2, f3, f4, f5, n := h.ClientID, x.TransactionalID, x.GroupID, x.MemberID, x1.Topic, x2.CommittedMetadata, len(dst)+828; uint(n) <= uint(cap(dst)) && h.Key == fastcodec.TxnOffsetCommit && h.Version >= 3 && h.Version <= 6 && !encode.Debug && (cap(x.mem) == 0 || !encode.Hidden(x.mem).common.Near(dst)) && encode.Untagged(h) && len(f0) <= 126 && len(x.UnknownTags) == 0 && len(f1) <= 126 && len(f2) <= 126 && len(f3) <= 126 && len(x.GroupInstanceID) == 0 && !(h.Version > 5 && x1.TopicID == (fastcodec.UUID{}) && len(x1.Topic) > 0) && !(h.Version < 6 && len(x1.Topic) == 0 && x1.TopicID != (fastcodec.UUID{})) && len(x1.UnknownTags) == 0 && len(f4) <= 126 && len(x2.UnknownTags) == 0 && len(f5) <= 126 {
+				w := dst[len(dst):n:n]
+				binary.BigEndian.PutUint32(w[4:8], 28<<16|uint32(h.Version))
+				binary.BigEndian.PutUint32(w[8:12], uint32(h.CorrelationID))
+				binary.BigEndian.PutUint16(w[12:14], uint16(encode.Len(f0, true)))
+				encode.PutText((*[126]byte)(w[14:140]), f0)
+				o := 14 + len(f0)
+				w[o] = 0 // no tagged fields
+				w[o+1] = byte(len(f1) + 1)
+				encode.PutText((*[126]byte)(w[o+2:o+128]), f1)
+				o += 2 + len(f1)
+				w[o] = byte(len(f2) + 1)
+				encode.PutText((*[126]byte)(w[o+1:o+127]), f2)
+				o += 1 + len(f2)
+				binary.BigEndian.PutUint64(w[o:o+8], uint64(x.ProducerID))
+				binary.BigEndian.PutUint16(w[o+8:o+10], uint16(x.ProducerEpoch))
+				binary.BigEndian.PutUint32(w[o+10:o+14], uint32(x.GenerationID))
+				w[o+14] = byte(len(f3) + 1)
+				encode.PutText((*[126]byte)(w[o+15:o+141]), f3)
+				o += 15 + len(f3)
+				w[o] = byte(encode.Len(x.GroupInstanceID, true) + 1)
+				w[o+1] = 2 // one element
+				o += 2
+				if h.Version <= 5 {
+					w[o] = byte(len(f4) + 1)
+					encode.PutText((*[126]byte)(w[o+1:o+127]), f4)
+					o += 1 + len(f4)
+				}
+				if h.Version >= 6 {
+					binary.BigEndian.PutUint64(w[o:o+8], x1.TopicID.Hi)
+					binary.BigEndian.PutUint64(w[o+8:o+16], x1.TopicID.Lo)
+					o += 16
+				}
+				w[o] = 2 // one element
+				binary.BigEndian.PutUint32(w[o+1:o+5], uint32(x2.Partition))
+				binary.BigEndian.PutUint64(w[o+5:o+13], uint64(x2.CommittedOffset))
+				binary.BigEndian.PutUint32(w[o+13:o+17], uint32(x2.CommittedLeaderEpoch))
+				w[o+17] = byte(encode.Len(f5, true) + 1)
+				encode.PutText((*[126]byte)(w[o+18:o+144]), f5)
+				o += 18 + len(f5)
+				w[o] = 0   // no tagged fields
+				w[o+1] = 0 // no tagged fields
+				w[o+2] = 0 // no tagged fields
+				binary.BigEndian.PutUint32(w, uint32(o-1))
+				dst = dst[:len(dst)+o+3]
+				return dst, nil
+			}
+		}
+	}
+	b, err := encode.BeginRequest(dst, h, fastcodec.TxnOffsetCommit)
+	if err == nil {
+		b, err = x.AppendTo(b, h.Version)
+	}
+	return encode.EndFrame(b, len(dst), err)
 }
 
 func (x *RequestPartitionData) append(dst []byte, e *encode.Encoder) []byte {

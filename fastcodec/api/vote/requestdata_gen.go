@@ -387,8 +387,71 @@ func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 			return dst, nil
 		}
 	}
-	y := *x // a copy, so that x can stay on the caller's stack
-	return e.Finish(&y, dst, "VoteRequest", 0, 2, 0)
+	if e.InTheWay {
+		body, err := x.AppendTo(nil, version)
+		return e.AppendApart(x, dst, body, err, "VoteRequest")
+	}
+	return e.Finish(x, dst, "VoteRequest", 0, 2, 0)
+}
+
+// AppendFrame is like [fastcodec.AppendRequest] with x as the body. A local x stays on
+// the stack, with its slice literals, and Go copies no []byte(s) in it.
+func (x *RequestData) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte, error) {
+	if len(x.Topics) == 1 {
+		x1 := &x.Topics[0]
+		if len(x1.Partitions) == 1 {
+			x2 := &x1.Partitions[0]
+			if f0, f1, n := h.ClientID, x1.Topic, len(dst)+335; uint(n) <= uint(cap(dst)) && h.Key == fastcodec.Vote && h.Version >= 0 && h.Version <= 2 && !encode.Debug && (cap(x.mem) == 0 || !encode.Hidden(x.mem).common.Near(dst)) && encode.Untagged(h) && len(f0) <= 126 && len(x.UnknownTags) == 0 && len(x.ClusterID) == 0 && len(x1.UnknownTags) == 0 && len(f1) <= 126 && (h.Version >= 2 || !x2.PreVote) && len(x2.UnknownTags) == 0 {
+				w := dst[len(dst):n:n]
+				binary.BigEndian.PutUint32(w[4:8], 52<<16|uint32(h.Version))
+				binary.BigEndian.PutUint32(w[8:12], uint32(h.CorrelationID))
+				binary.BigEndian.PutUint16(w[12:14], uint16(encode.Len(f0, true)))
+				encode.PutText((*[126]byte)(w[14:140]), f0)
+				o := 14 + len(f0)
+				w[o] = 0 // no tagged fields
+				w[o+1] = byte(encode.Len(x.ClusterID, true) + 1)
+				o += 2
+				if h.Version >= 1 {
+					binary.BigEndian.PutUint32(w[o:o+4], uint32(x.VoterID))
+					o += 4
+				}
+				w[o] = 2 // one element
+				w[o+1] = byte(len(f1) + 1)
+				encode.PutText((*[126]byte)(w[o+2:o+128]), f1)
+				o += 2 + len(f1)
+				w[o] = 2 // one element
+				binary.BigEndian.PutUint32(w[o+1:o+5], uint32(x2.Partition))
+				binary.BigEndian.PutUint32(w[o+5:o+9], uint32(x2.CandidateEpoch))
+				binary.BigEndian.PutUint32(w[o+9:o+13], uint32(x2.CandidateID))
+				o += 13
+				if h.Version >= 1 {
+					binary.BigEndian.PutUint64(w[o:o+8], x2.CandidateDirectoryID.Hi)
+					binary.BigEndian.PutUint64(w[o+8:o+16], x2.CandidateDirectoryID.Lo)
+					binary.BigEndian.PutUint64(w[o+16:o+24], x2.VoterDirectoryID.Hi)
+					binary.BigEndian.PutUint64(w[o+24:o+32], x2.VoterDirectoryID.Lo)
+					o += 32
+				}
+				binary.BigEndian.PutUint32(w[o:o+4], uint32(x2.LastOffsetEpoch))
+				binary.BigEndian.PutUint64(w[o+4:o+12], uint64(x2.LastOffset))
+				o += 12
+				if h.Version >= 2 {
+					w[o] = encode.Bit(x2.PreVote)
+					o += 1
+				}
+				w[o] = 0   // no tagged fields
+				w[o+1] = 0 // no tagged fields
+				w[o+2] = 0 // no tagged fields
+				binary.BigEndian.PutUint32(w, uint32(o-1))
+				dst = dst[:len(dst)+o+3]
+				return dst, nil
+			}
+		}
+	}
+	b, err := encode.BeginRequest(dst, h, fastcodec.Vote)
+	if err == nil {
+		b, err = x.AppendTo(b, h.Version)
+	}
+	return encode.EndFrame(b, len(dst), err)
 }
 
 func (x *RequestPartitionData) append(dst []byte, e *encode.Encoder) []byte {

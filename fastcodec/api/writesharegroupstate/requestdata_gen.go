@@ -378,8 +378,59 @@ func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 			return dst, nil
 		}
 	}
-	y := *x // a copy, so that x can stay on the caller's stack
-	return e.Finish(&y, dst, "WriteShareGroupStateRequest", 0, 1, 0)
+	if e.InTheWay {
+		body, err := x.AppendTo(nil, version)
+		return e.AppendApart(x, dst, body, err, "WriteShareGroupStateRequest")
+	}
+	return e.Finish(x, dst, "WriteShareGroupStateRequest", 0, 1, 0)
+}
+
+// AppendFrame is like [fastcodec.AppendRequest] with x as the body. A local x stays on
+// the stack, with its slice literals, and Go copies no []byte(s) in it.
+func (x *RequestData) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte, error) {
+	if len(x.Topics) == 1 {
+		x1 := &x.Topics[0]
+		if len(x1.Partitions) == 1 {
+			x2 := &x1.Partitions[0]
+			if f0, f1, n := h.ClientID, x.GroupID, len(dst)+314; uint(n) <= uint(cap(dst)) && h.Key == fastcodec.WriteShareGroupState && h.Version >= 0 && h.Version <= 1 && !encode.Debug && (cap(x.mem) == 0 || !encode.Hidden(x.mem).common.Near(dst)) && encode.Untagged(h) && len(f0) <= 126 && len(x.UnknownTags) == 0 && len(f1) <= 126 && len(x1.UnknownTags) == 0 && len(x2.UnknownTags) == 0 && len(x2.StateBatches) == 0 {
+				w := dst[len(dst):n:n]
+				binary.BigEndian.PutUint32(w[4:8], 85<<16|uint32(h.Version))
+				binary.BigEndian.PutUint32(w[8:12], uint32(h.CorrelationID))
+				binary.BigEndian.PutUint16(w[12:14], uint16(encode.Len(f0, true)))
+				encode.PutText((*[126]byte)(w[14:140]), f0)
+				o := 14 + len(f0)
+				w[o] = 0 // no tagged fields
+				w[o+1] = byte(len(f1) + 1)
+				encode.PutText((*[126]byte)(w[o+2:o+128]), f1)
+				o += 2 + len(f1)
+				w[o] = 2 // one element
+				binary.BigEndian.PutUint64(w[o+1:o+9], x1.TopicID.Hi)
+				binary.BigEndian.PutUint64(w[o+9:o+17], x1.TopicID.Lo)
+				w[o+17] = 2 // one element
+				binary.BigEndian.PutUint32(w[o+18:o+22], uint32(x2.Partition))
+				binary.BigEndian.PutUint32(w[o+22:o+26], uint32(x2.StateEpoch))
+				binary.BigEndian.PutUint32(w[o+26:o+30], uint32(x2.LeaderEpoch))
+				binary.BigEndian.PutUint64(w[o+30:o+38], uint64(x2.StartOffset))
+				o += 38
+				if h.Version >= 1 {
+					binary.BigEndian.PutUint32(w[o:o+4], uint32(x2.DeliveryCompleteCount))
+					o += 4
+				}
+				w[o] = byte(len(x2.StateBatches) + 1)
+				w[o+1] = 0 // no tagged fields
+				w[o+2] = 0 // no tagged fields
+				w[o+3] = 0 // no tagged fields
+				binary.BigEndian.PutUint32(w, uint32(o))
+				dst = dst[:len(dst)+o+4]
+				return dst, nil
+			}
+		}
+	}
+	b, err := encode.BeginRequest(dst, h, fastcodec.WriteShareGroupState)
+	if err == nil {
+		b, err = x.AppendTo(b, h.Version)
+	}
+	return encode.EndFrame(b, len(dst), err)
 }
 
 func (x *RequestStateBatchData) append(dst []byte, e *encode.Encoder) []byte {

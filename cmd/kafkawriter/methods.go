@@ -1,0 +1,107 @@
+package main
+
+// The methods of each TYPE.
+
+import (
+	"fmt"
+	"go/types"
+	"strings"
+
+	"github.com/kafkawire/kafkawire/internal/schema"
+)
+
+// methodNames lists the methods that the output declares.
+var methodNames = []string{"APIKey", "MessageName", "AppendTo", "AppendFrame"}
+
+// key returns the expression for the API of a TYPE.
+func (o *output) key(t *target) string { return o.codec + "." + schema.GoName(t.message.API.Name) }
+
+// methods writes the methods of a TYPE, after the functions for its stable versions.
+func (o *output) methods(t *target) {
+	stable := t.message.Valid
+	if t.message.API.Unstable {
+		stable.Max-- // a later release of the library may write it differently
+	}
+	// general returns the statement that sets b to a buffer with the body appended, or to nil.
+	general := func(version, buffer string) string {
+		return switchOf(version, stable, func(v int16) string {
+			return fmt.Sprintf("b = %s(%s, x)", o.appendFunction(t, t.root, types.NewPointer(t.typ), v), buffer)
+		})
+	}
+	first, tagged := t.message.UsualHeaders()
+	o.WriteString(strings.NewReplacer(
+		"$TYPE", t.name,
+		"$KEY", o.key(t),
+		"$NAME", t.message.Name,
+		"$SIDE", sideOf(t.message),
+		"$HEADERS", fmt.Sprintf("%d, %d, %d", first, tagged, stable.Max),
+		"$FALLBACK", t.fallbackName(),
+		"$SMALL_BODY\n", switchOf("version", stable, func(v int16) string { return o.smallCase(t, v, false) }),
+		"$SMALL_FRAME\n", switchOf("h.Version", stable, func(v int16) string { return o.smallCase(t, v, true) }),
+		"$BODY\n", general("version", "dst"),
+		"$FRAME_BODY\n", general("h.Version", "b"),
+		"fastcodec.", o.codec+".",
+	).Replace(methodsForm))
+}
+
+const methodsForm = `// APIKey returns $KEY.
+func (*$TYPE) APIKey() fastcodec.APIKey { return $KEY }
+
+// MessageName returns Kafka's name of the message.
+func (*$TYPE) MessageName() string { return "$NAME" }
+
+// AppendTo appends the message's body at the given version to dst. If a field can't be written,
+// it returns dst as it was, and an error that names the field. No slice in x may lie in the
+// spare capacity of dst.
+func (x *$TYPE) AppendTo(dst []byte, version int16) ([]byte, error) {
+	$SMALL_BODY
+	var b []byte // stays nil if a field can't be written
+	$BODY
+	if b == nil {
+		return $FALLBACK(dst, x, version)
+	}
+	return b, nil
+}
+
+// AppendFrame is like fastcodec.Append$SIDE with x as the body, but faster.
+// A local x stays on the stack.
+func (x *$TYPE) AppendFrame(dst []byte, h *fastcodec.$SIDEHeaderData) ([]byte, error) {
+	$SMALL_FRAME
+	if b := kwPut$SIDEHeader(dst, h, $KEY, $HEADERS); b != nil {
+		$FRAME_BODY
+		if kwPutSize(b, len(dst)) {
+			return b, nil
+		}
+	}
+	b, err := fastcodec.Append$SIDE(dst, h, kwEmptyBody($KEY))
+	if err == nil {
+		b, err = x.AppendTo(b, h.Version)
+	}
+	return kwEndFrame(b, len(dst), err)
+}
+
+`
+
+// switchOf returns a switch on a version, or "" if no version has statements. Versions share a case
+// if their statements are the same.
+func switchOf(version string, all schema.Versions, statements func(version int16) string) string {
+	var texts []string
+	versions := map[string][]string{}
+	for v := all.Min; v <= all.Max; v++ {
+		text := statements(v)
+		if versions[text] == nil && text != "" {
+			texts = append(texts, text)
+		}
+		versions[text] = append(versions[text], fmt.Sprint(v))
+	}
+	if texts == nil {
+		return ""
+	}
+	var c code
+	c.line("switch %s {", version)
+	for _, text := range texts {
+		c.line("case %s:\n%s", strings.Join(versions[text], ", "), text)
+	}
+	c.line("}")
+	return c.String()
+}
