@@ -22,6 +22,10 @@ func BenchmarkAnswer(b *testing.B) {
 		compare(b, in, []side{{kafkawire, passOver(api.Structs, api.Requests)}, plain, tuned})
 		in.name = api.Name + ", generated writer"
 		compare(b, in, []side{{kafkawire, passOver(api.Writer, api.Requests)}, plain, tuned})
+		if api.Pooled != nil {
+			in.name = api.Name + ", structs and pool"
+			compare(b, in, []side{{kafkawire, passOver(api.Pooled, api.Requests)}, plain, {"tuned kmsg", passOver(api.PooledKmsg, api.Requests)}})
+		}
 	}
 }
 
@@ -34,7 +38,7 @@ func passOver(handle answers.Handler, requests []answers.Request) func() {
 	}
 }
 
-func TestBothWaysOfAnsweringWriteTheBytesOfKmsg(t *testing.T) {
+func TestAllWaysOfAnsweringWriteTheBytesOfKmsg(t *testing.T) {
 	for _, api := range answers.APIs(300) {
 		t.Run(api.Name, func(t *testing.T) { sameAnswers(t, &api) })
 	}
@@ -54,6 +58,9 @@ func sameAnswers(t testing.TB, api *answers.API) (size int) {
 		}
 		if got = api.Writer(got[:0], r); !bytes.Equal(got, want) {
 			t.Fatalf("%v request %d: the generated writer writes\n%x, want\n%x", api.Name, i, got, want)
+		}
+		if api.Pooled != nil && !(bytes.Equal(api.Pooled(nil, r), want) && bytes.Equal(api.PooledKmsg(nil, r), want)) {
+			t.Fatalf("%v request %d: a pooled buffer has other bytes", api.Name, i)
 		}
 		size += len(want)
 	}

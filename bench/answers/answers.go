@@ -21,12 +21,13 @@ type Request struct {
 // A Handler parses a request, and appends the frame of its response to dst.
 type Handler func(dst []byte, r *Request) []byte
 
-// An API has four Handlers that write the same bytes.
+// An API has Handlers that write the same bytes.
 type API struct {
 	Name                 string // of its row in the results
 	Requests             []Request
 	Structs, Writer      Handler
 	PlainKmsg, TunedKmsg Handler
+	Pooled, PooledKmsg   Handler // like Structs and TunedKmsg; nil for most APIs
 }
 
 // APIs returns each API with n requests, which are the same for each call.
@@ -45,22 +46,24 @@ func APIs(n int) []API {
 	}
 	s, w := &structServer{model: m}, &writerServer{model: m}
 	p, k := &plainServer{model: m}, &kmsgServer{model: m}
+	pooled := &pooledServer{structServer: structServer{model: m}}
 	return []API{
 		quorumAPI("DescribeQuorum", requests(2, quorumRequest), m),
 		quorumAPI("DescribeQuorum of three voters", requests(2, quorumRequest), newSmallModel(n)),
-		{"Metadata", requests(12, metadataRequest), s.metadata, w.metadata, p.metadata, k.metadata},
-		{"Produce", requests(12, m.produceRequest), s.produce, w.produce, p.produce, k.produce},
-		{"Fetch", requests(12, m.fetchRequest), s.fetch, w.fetch, p.fetch, k.fetch},
-		{"ListGroups", requests(5, listRequest), s.listGroups, w.listGroups, p.listGroups, k.listGroups},
-		{"ListGroups v4", requests(4, listRequest), s.listGroups, w.listGroups, p.listGroups, k.listGroups},
-		{"Heartbeat", requests(4, m.heartbeatRequest), s.heartbeat, w.heartbeat, p.heartbeat, k.heartbeat},
+		{"Metadata", requests(12, metadataRequest), s.metadata, w.metadata, p.metadata, k.metadata, nil, nil},
+		{"Produce", requests(12, m.produceRequest), s.produce, w.produce, p.produce, k.produce, nil, nil},
+		{"Fetch", requests(12, m.fetchRequest), s.fetch, w.fetch, p.fetch, k.fetch, nil, nil},
+		{"ListGroups", requests(5, listRequest), s.listGroups, w.listGroups, p.listGroups, k.listGroups, nil, nil},
+		{"ListGroups v4", requests(4, listRequest), s.listGroups, w.listGroups, p.listGroups, k.listGroups, nil, nil},
+		{"Heartbeat", requests(4, m.heartbeatRequest), s.heartbeat, w.heartbeat, p.heartbeat, k.heartbeat, pooled.heartbeat, withPool(k.heartbeat)},
 	}
 }
 
 func quorumAPI(name string, requests []Request, m *model) API {
 	s, w := &structServer{model: m}, &writerServer{model: m}
 	p, k := &plainServer{model: m}, &kmsgServer{model: m}
-	return API{name, requests, s.describeQuorum, w.describeQuorum, p.describeQuorum, k.describeQuorum}
+	pooled := &pooledServer{structServer: structServer{model: m}}
+	return API{name, requests, s.describeQuorum, w.describeQuorum, p.describeQuorum, k.describeQuorum, pooled.describeQuorum, withPool(k.describeQuorum)}
 }
 
 // pack moves the bodies side by side, as if they had come from a socket.

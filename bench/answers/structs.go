@@ -116,9 +116,13 @@ func (s *structServer) listGroups(dst []byte, r *Request) []byte {
 }
 
 func (s *structServer) heartbeat(dst []byte, r *Request) []byte {
+	return mustFrame(fastcodec.AppendResponse(dst, r.reply(fastcodec.Heartbeat), s.answerHeartbeat(r)))
+}
+
+func (s *structServer) answerHeartbeat(r *Request) *heartbeat.ResponseData {
 	req, resp := &s.req.heartbeat, &s.resp.heartbeat
 	must(req.Parse(r.body, r.version))
 	resp.Reset()
 	resp.ErrorCode = s.groups[string(req.GroupID())].check(req.GenerationID())
-	return mustFrame(fastcodec.AppendResponse(dst, r.reply(fastcodec.Heartbeat), resp))
+	return resp
 }

@@ -28,7 +28,7 @@ type writerServer struct {
 func (s *writerServer) describeQuorum(dst []byte, r *Request) []byte {
 	resp, err := s.quorum.Answer(&s.taggedQuorums[r.client], r.body, r.version)
 	must(err)
-	return mustFrame(fastcodec.AppendResponse(dst, r.reply(fastcodec.DescribeQuorum), resp))
+	return mustFrame(resp.AppendFrame(dst, r.reply(fastcodec.DescribeQuorum)))
 }
 
 type metadataAnswer struct {
@@ -55,7 +55,7 @@ func (s *writerServer) metadata(dst []byte, r *Request) []byte {
 		name := t.Topic()
 		resp.Topics = append(resp.Topics, metadataTopic{Name: name, Partitions: s.topics[string(name)]})
 	}
-	return mustFrame(fastcodec.AppendResponse(dst, r.reply(fastcodec.Metadata), resp))
+	return mustFrame(resp.AppendFrame(dst, r.reply(fastcodec.Metadata)))
 }
 
 // topicOf has no id, so it serves Produce and Fetch only up to v12.
@@ -91,7 +91,7 @@ func (s *writerServer) produce(dst []byte, r *Request) []byte {
 		}
 		resp.Topics = append(resp.Topics, topicOf[produced]{Name: name, Partitions: s.produced[first:]})
 	}
-	return mustFrame(fastcodec.AppendResponse(dst, r.reply(fastcodec.Produce), resp))
+	return mustFrame(resp.AppendFrame(dst, r.reply(fastcodec.Produce)))
 }
 
 type fetchAnswer struct {
@@ -122,7 +122,7 @@ func (s *writerServer) fetch(dst []byte, r *Request) []byte {
 		}
 		resp.Topics = append(resp.Topics, topicOf[fetched]{Name: name, Partitions: s.fetched[first:]})
 	}
-	return mustFrame(fastcodec.AppendResponse(dst, r.reply(fastcodec.Fetch), resp))
+	return mustFrame(resp.AppendFrame(dst, r.reply(fastcodec.Fetch)))
 }
 
 type listAnswer struct {
@@ -135,7 +135,7 @@ func (s *writerServer) listGroups(dst []byte, r *Request) []byte {
 	req, resp := &s.req.listGroups, &s.resp.listGroups
 	must(req.Parse(r.body, r.version))
 	resp.Groups = s.visibleGroups[r.client]
-	return mustFrame(fastcodec.AppendResponse(dst, r.reply(fastcodec.ListGroups), resp))
+	return mustFrame(resp.AppendFrame(dst, r.reply(fastcodec.ListGroups)))
 }
 
 type heartbeatAnswer struct {
@@ -147,5 +147,5 @@ func (s *writerServer) heartbeat(dst []byte, r *Request) []byte {
 	req, resp := &s.req.heartbeat, &s.resp.heartbeat
 	must(req.Parse(r.body, r.version))
 	resp.Code = s.groups[string(req.GroupID())].check(req.GenerationID())
-	return mustFrame(fastcodec.AppendResponse(dst, r.reply(fastcodec.Heartbeat), resp))
+	return mustFrame(resp.AppendFrame(dst, r.reply(fastcodec.Heartbeat)))
 }

@@ -1,5 +1,6 @@
 // Package requests builds the requests of four APIs from a model of ordinary Go types. It does so with
-// the library's structs, with generated writers, by repeating a request, and with plain and tuned kmsg.
+// the library's structs, reused or local, with generated writers, by repeating a request, and with plain
+// and tuned kmsg.
 //
 // Any error causes a panic.
 package requests
@@ -51,25 +52,33 @@ func APIs(n int) []API {
 	s, w, k := new(structBuilder), new(writerBuilder), newKmsgBuilder()
 	ours := &repeater{each(quorum, newQuorum), each(produce, newProduce), each(heartbeat, newHeartbeat)}
 	theirs := &kmsgRepeater{each(quorum, newKmsgQuorum), each(produce, newKmsgProduce), each(heartbeat, newKmsgHeartbeat)}
-	const structs, writer, repeated = "structs", "generated writer", "repeated"
+	const structs, local, repeated = "structs", "local struct", "repeated"
+	const writer, byInterface = "generated writer", "writer by AppendRequest"
 	return []API{
 		{fastcodec.DescribeQuorum, quorum, plainQuorum, []Way{
 			{structs, s.describeQuorum, k.describeQuorum},
+			{local, s.localDescribeQuorum, k.describeQuorum},
 			{writer, w.describeQuorum, k.describeQuorum},
+			{byInterface, w.describeQuorumByInterface, k.describeQuorum},
 			{repeated, ours.describeQuorum, theirs.describeQuorum},
 		}},
 		{fastcodec.Produce, produce, plainProduce, []Way{
 			{structs, s.produce, k.produce},
+			{local, s.localProduce, k.produce},
 			{writer, w.produce, k.produce},
+			{byInterface, w.produceByInterface, k.produce},
 			{repeated, ours.produce, theirs.produce},
 		}},
 		{fastcodec.Fetch, fetch, plainFetch, []Way{
 			{structs, s.fetch, k.fetch},
 			{writer, w.fetch, k.fetch},
+			{byInterface, w.fetchByInterface, k.fetch},
 		}},
 		{fastcodec.Heartbeat, heartbeat, plainHeartbeat, []Way{
 			{structs, s.heartbeat, k.heartbeat},
+			{local, s.localHeartbeat, k.heartbeat},
 			{writer, w.heartbeat, k.heartbeat},
+			{byInterface, w.heartbeatByInterface, k.heartbeat},
 			{repeated, ours.heartbeat, theirs.heartbeat},
 		}},
 	}

@@ -18,10 +18,18 @@ type quorumRequest struct {
 	Topics []topic[partition] `kafka:"Topics"`
 }
 
-func (b *writerBuilder) describeQuorum(dst []byte, c *Client) []byte {
+func (b *writerBuilder) fillDescribeQuorum(c *Client) *quorumRequest {
 	req := &b.req.quorum
 	req.Topics = c.quorums
-	return must(fastcodec.AppendRequest(dst, c.header(fastcodec.DescribeQuorum, quorumVersion), req))
+	return req
+}
+
+func (b *writerBuilder) describeQuorum(dst []byte, c *Client) []byte {
+	return must(b.fillDescribeQuorum(c).AppendFrame(dst, c.header(fastcodec.DescribeQuorum, quorumVersion)))
+}
+
+func (b *writerBuilder) describeQuorumByInterface(dst []byte, c *Client) []byte {
+	return must(fastcodec.AppendRequest(dst, c.header(fastcodec.DescribeQuorum, quorumVersion), b.fillDescribeQuorum(c)))
 }
 
 type produceRequest struct {
@@ -31,10 +39,18 @@ type produceRequest struct {
 	Topics    []topic[batch] `kafka:"Topics"`
 }
 
-func (b *writerBuilder) produce(dst []byte, c *Client) []byte {
+func (b *writerBuilder) fillProduce(c *Client) *produceRequest {
 	req := &b.req.produce
 	req.Acks, req.TimeoutMs, req.Topics = allReplicas, timeoutMs, c.batches
-	return must(fastcodec.AppendRequest(dst, c.header(fastcodec.Produce, produceVersion), req))
+	return req
+}
+
+func (b *writerBuilder) produce(dst []byte, c *Client) []byte {
+	return must(b.fillProduce(c).AppendFrame(dst, c.header(fastcodec.Produce, produceVersion)))
+}
+
+func (b *writerBuilder) produceByInterface(dst []byte, c *Client) []byte {
+	return must(fastcodec.AppendRequest(dst, c.header(fastcodec.Produce, produceVersion), b.fillProduce(c)))
 }
 
 type fetchRequest struct {
@@ -48,11 +64,19 @@ type fetchRequest struct {
 	Rack      string            `kafka:"RackID"`
 }
 
-func (b *writerBuilder) fetch(dst []byte, c *Client) []byte {
+func (b *writerBuilder) fillFetch(c *Client) *fetchRequest {
 	req := &b.req.fetch
 	req.MaxWaitMs, req.MinBytes, req.MaxBytes = maxWaitMs, minBytes, maxBytes
 	req.Session, req.Epoch, req.Rack, req.Topics = c.session, c.epoch, c.rack, c.positions
-	return must(fastcodec.AppendRequest(dst, c.header(fastcodec.Fetch, fetchVersion), req))
+	return req
+}
+
+func (b *writerBuilder) fetch(dst []byte, c *Client) []byte {
+	return must(b.fillFetch(c).AppendFrame(dst, c.header(fastcodec.Fetch, fetchVersion)))
+}
+
+func (b *writerBuilder) fetchByInterface(dst []byte, c *Client) []byte {
+	return must(fastcodec.AppendRequest(dst, c.header(fastcodec.Fetch, fetchVersion), b.fillFetch(c)))
 }
 
 type heartbeatRequest struct {
@@ -62,8 +86,16 @@ type heartbeatRequest struct {
 	Member     string   `kafka:"MemberID"`
 }
 
-func (b *writerBuilder) heartbeat(dst []byte, c *Client) []byte {
+func (b *writerBuilder) fillHeartbeat(c *Client) *heartbeatRequest {
 	req := &b.req.heartbeat
 	req.Group, req.Generation, req.Member = c.group, c.generation, c.member
-	return must(fastcodec.AppendRequest(dst, c.header(fastcodec.Heartbeat, heartbeatVersion), req))
+	return req
+}
+
+func (b *writerBuilder) heartbeat(dst []byte, c *Client) []byte {
+	return must(b.fillHeartbeat(c).AppendFrame(dst, c.header(fastcodec.Heartbeat, heartbeatVersion)))
+}
+
+func (b *writerBuilder) heartbeatByInterface(dst []byte, c *Client) []byte {
+	return must(fastcodec.AppendRequest(dst, c.header(fastcodec.Heartbeat, heartbeatVersion), b.fillHeartbeat(c)))
 }
