@@ -13,6 +13,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/api/listgroups"
 	"github.com/kafkawire/kafkawire/fastcodec/api/metadata"
 	"github.com/kafkawire/kafkawire/fastcodec/api/offsetfetch"
+	"github.com/kafkawire/kafkawire/fastcodec/api/sharefetch"
 	"github.com/kafkawire/kafkawire/fastcodec/api/streamsgroupheartbeat"
 	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
 )
@@ -159,6 +160,17 @@ func TestReusedStructForgetsALargeMessage(t *testing.T) {
 	checkKept(t, 2, func(d *offsetfetch.RequestData) {
 		large.BorrowTo(d)
 		small.BorrowTo(d)
+	})
+}
+
+// A topic that has only an id refers to no frame, but to the chunk of its partitions.
+func TestOldTopicKeepsNoChunkAlive(t *testing.T) {
+	checkKept(t, 4, func(d *sharefetch.ResponseData) {
+		d.Reset()
+		for index := range int32(100_000) {
+			d.AddPartition(fastcodec.UUID{Lo: 2}, index)
+		}
+		d.Reset()
 	})
 }
 

@@ -185,7 +185,6 @@ func (x *RequestData) resetMemory() *memoryRequest {
 	}
 	if mem.common.Parsed {
 		clear(mem.slabRequestDirectory.Used)
-		clear(mem.slabRequestTopic.Used)
 		clear(mem.slabRequestPartition.Used)
 	}
 	mem.common.Reset()
@@ -193,6 +192,7 @@ func (x *RequestData) resetMemory() *memoryRequest {
 		mem.slabRequestDirectory.Park(&mem.common)
 	}
 	mem.slabRequestDirectory.Used, mem.slabRequestDirectory.Old, mem.slabRequestDirectory.Gaps = mem.slabRequestDirectory.Used[:0], nil, 0
+	clear(mem.slabRequestTopic.Used)
 	if mem.slabRequestTopic.Large != nil {
 		mem.slabRequestTopic.Park(&mem.common)
 	}

@@ -190,7 +190,6 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 	}
 	if mem.common.Parsed {
 		clear(mem.slabResponseDirectory.Used)
-		clear(mem.slabResponseTopic.Used)
 		clear(mem.slabResponsePartition.Used)
 	}
 	mem.common.Reset()
@@ -198,6 +197,7 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 		mem.slabResponseDirectory.Park(&mem.common)
 	}
 	mem.slabResponseDirectory.Used, mem.slabResponseDirectory.Old, mem.slabResponseDirectory.Gaps = mem.slabResponseDirectory.Used[:0], nil, 0
+	clear(mem.slabResponseTopic.Used)
 	if mem.slabResponseTopic.Large != nil {
 		mem.slabResponseTopic.Park(&mem.common)
 	}

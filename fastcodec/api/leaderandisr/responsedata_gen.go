@@ -198,15 +198,13 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 		x.mem = []memoryResponse{{owner: x}}[:0]
 		mem = encode.Hidden(x.mem)
 	}
-	if mem.common.Parsed {
-		clear(mem.slabResponseTopic.Used)
-	}
 	mem.common.Reset()
 	clear(mem.slabResponsePartitionError.Used)
 	if mem.slabResponsePartitionError.Large != nil {
 		mem.slabResponsePartitionError.Park(&mem.common)
 	}
 	mem.slabResponsePartitionError.Used, mem.slabResponsePartitionError.Old, mem.slabResponsePartitionError.Gaps = mem.slabResponsePartitionError.Used[:0], nil, 0
+	clear(mem.slabResponseTopic.Used)
 	if mem.slabResponseTopic.Large != nil {
 		mem.slabResponseTopic.Park(&mem.common)
 	}

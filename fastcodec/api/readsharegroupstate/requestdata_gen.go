@@ -393,11 +393,11 @@ func (x *RequestData) resetMemory() *memoryRequest {
 		mem = encode.Hidden(x.mem)
 	}
 	if mem.common.Parsed {
-		clear(mem.slabRequestTopic.Used)
 		clear(mem.slabRequestPartition.Used)
 	}
 	mem.common.Reset()
 	mem.topics.Reset()
+	clear(mem.slabRequestTopic.Used)
 	if mem.slabRequestTopic.Large != nil {
 		mem.slabRequestTopic.Park(&mem.common)
 	}
@@ -424,6 +424,7 @@ func (x *RequestData) Reset() {
 		mem = x.resetMemory()
 	} else {
 		mem.topics.Waste = encode.Waste{}
+		clear(mem.slabRequestTopic.Used)
 		if mem.slabRequestTopic.Large != nil {
 			mem.slabRequestTopic.Park(&mem.common)
 		}

@@ -401,12 +401,12 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 		mem = encode.Hidden(x.mem)
 	}
 	if mem.common.Parsed {
-		clear(mem.slabResponseTopic.Used)
 		clear(mem.slabResponsePartition.Used)
 		clear(mem.slabResponseStateBatch.Used)
 	}
 	mem.common.Reset()
 	mem.topics.Reset()
+	clear(mem.slabResponseTopic.Used)
 	if mem.slabResponseTopic.Large != nil {
 		mem.slabResponseTopic.Park(&mem.common)
 	}
@@ -437,6 +437,7 @@ func (x *ResponseData) Reset() {
 		mem = x.resetMemory()
 	} else {
 		mem.topics.Waste = encode.Waste{}
+		clear(mem.slabResponseTopic.Used)
 		if mem.slabResponseTopic.Large != nil {
 			mem.slabResponseTopic.Park(&mem.common)
 		}

@@ -454,12 +454,12 @@ func (x *RequestData) resetMemory() *memoryRequest {
 		mem = encode.Hidden(x.mem)
 	}
 	if mem.common.Parsed {
-		clear(mem.slabRequestTopic.Used)
 		clear(mem.slabRequestPartition.Used)
 		clear(mem.slabRequestAcknowledgementBatch.Used)
 	}
 	mem.common.Reset()
 	mem.topics.Reset()
+	clear(mem.slabRequestTopic.Used)
 	if mem.slabRequestTopic.Large != nil {
 		mem.slabRequestTopic.Park(&mem.common)
 	}
@@ -494,6 +494,7 @@ func (x *RequestData) Reset() {
 		mem = x.resetMemory()
 	} else {
 		mem.topics.Waste = encode.Waste{}
+		clear(mem.slabRequestTopic.Used)
 		if mem.slabRequestTopic.Large != nil {
 			mem.slabRequestTopic.Park(&mem.common)
 		}

@@ -454,11 +454,11 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 		mem = encode.Hidden(x.mem)
 	}
 	if mem.common.Parsed {
-		clear(mem.slabResponseTopic.Used)
 		clear(mem.slabResponsePartition.Used)
 	}
 	mem.common.Reset()
 	mem.topics.Reset()
+	clear(mem.slabResponseTopic.Used)
 	if mem.slabResponseTopic.Large != nil {
 		mem.slabResponseTopic.Park(&mem.common)
 	}
@@ -491,6 +491,7 @@ func (x *ResponseData) Reset() {
 		mem = x.resetMemory()
 	} else {
 		mem.topics.Waste = encode.Waste{}
+		clear(mem.slabResponseTopic.Used)
 		if mem.slabResponseTopic.Large != nil {
 			mem.slabResponseTopic.Park(&mem.common)
 		}

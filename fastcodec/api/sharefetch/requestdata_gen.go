@@ -573,13 +573,13 @@ func (x *RequestData) resetMemory() *memoryRequest {
 		mem = encode.Hidden(x.mem)
 	}
 	if mem.common.Parsed {
-		clear(mem.slabRequestTopic.Used)
 		clear(mem.slabRequestForgottenTopic.Used)
 		clear(mem.slabRequestPartition.Used)
 		clear(mem.slabRequestAcknowledgementBatch.Used)
 	}
 	mem.common.Reset()
 	mem.topics.Reset()
+	clear(mem.slabRequestTopic.Used)
 	if mem.slabRequestTopic.Large != nil {
 		mem.slabRequestTopic.Park(&mem.common)
 	}
@@ -623,6 +623,7 @@ func (x *RequestData) Reset() {
 		mem = x.resetMemory()
 	} else {
 		mem.topics.Waste = encode.Waste{}
+		clear(mem.slabRequestTopic.Used)
 		if mem.slabRequestTopic.Large != nil {
 			mem.slabRequestTopic.Park(&mem.common)
 		}

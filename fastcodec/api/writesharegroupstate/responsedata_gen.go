@@ -373,11 +373,11 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 		mem = encode.Hidden(x.mem)
 	}
 	if mem.common.Parsed {
-		clear(mem.slabResponseTopic.Used)
 		clear(mem.slabResponsePartition.Used)
 	}
 	mem.common.Reset()
 	mem.topics.Reset()
+	clear(mem.slabResponseTopic.Used)
 	if mem.slabResponseTopic.Large != nil {
 		mem.slabResponseTopic.Park(&mem.common)
 	}
@@ -404,6 +404,7 @@ func (x *ResponseData) Reset() {
 		mem = x.resetMemory()
 	} else {
 		mem.topics.Waste = encode.Waste{}
+		clear(mem.slabResponseTopic.Used)
 		if mem.slabResponseTopic.Large != nil {
 			mem.slabResponseTopic.Park(&mem.common)
 		}
