@@ -25,7 +25,7 @@ func (m *EndTxnMarker) Parse(body []byte, version int16) error {
 	}
 	m.c.End = parseEndTxnMarkerLegacy(&m.c, &m.s)
 	if m.c.End < 0 || m.c.Strict && m.c.End < len(body) || m.c.Cost > view.FreeCost {
-		return m.c.Failed("EndTxnMarker")
+		return m.c.Finish("EndTxnMarker")
 	}
 	return nil
 }

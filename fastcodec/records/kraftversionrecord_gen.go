@@ -26,7 +26,7 @@ func (m *KRaftVersionRecord) Parse(body []byte, version int16) error {
 	}
 	m.c.End = parseKRaftVersionRecordFlexible(&m.c, &m.s)
 	if m.c.End < 0 || m.c.Strict && m.c.End < len(body) || m.c.Cost > view.FreeCost {
-		return m.c.Failed("KRaftVersionRecord")
+		return m.c.Finish("KRaftVersionRecord")
 	}
 	return nil
 }

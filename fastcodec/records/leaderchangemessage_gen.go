@@ -31,7 +31,7 @@ func (m *LeaderChangeMessage) Parse(body []byte, version int16) error {
 	}
 	m.c.End = parseLeaderChangeMessageFlexible(&m.c, &m.s)
 	if m.c.End < 0 || m.c.Strict && m.c.End < len(body) || m.c.Cost > view.FreeCost {
-		return m.c.Failed("LeaderChangeMessage")
+		return m.c.Finish("LeaderChangeMessage")
 	}
 	return nil
 }

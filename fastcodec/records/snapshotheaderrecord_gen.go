@@ -26,7 +26,7 @@ func (m *SnapshotHeaderRecord) Parse(body []byte, version int16) error {
 	}
 	m.c.End = parseSnapshotHeaderRecordFlexible(&m.c, &m.s)
 	if m.c.End < 0 || m.c.Strict && m.c.End < len(body) || m.c.Cost > view.FreeCost {
-		return m.c.Failed("SnapshotHeaderRecord")
+		return m.c.Finish("SnapshotHeaderRecord")
 	}
 	return nil
 }

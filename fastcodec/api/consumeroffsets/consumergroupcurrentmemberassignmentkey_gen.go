@@ -29,7 +29,7 @@ func (m *ConsumerGroupCurrentMemberAssignmentKey) Parse(body []byte, version int
 	}
 	m.c.End = parseConsumerGroupCurrentMemberAssignmentKeyLegacy(&m.c, &m.s)
 	if m.c.End < 0 || m.c.Strict && m.c.End < len(body) || m.c.Cost > view.FreeCost {
-		return m.c.Failed("ConsumerGroupCurrentMemberAssignmentKey")
+		return m.c.Finish("ConsumerGroupCurrentMemberAssignmentKey")
 	}
 	return nil
 }

@@ -33,7 +33,7 @@ func (m *ConsumerGroupCurrentMemberAssignmentValue) Parse(body []byte, version i
 	}
 	m.c.End = parseConsumerGroupCurrentMemberAssignmentValueFlexible(&m.c, &m.s)
 	if m.c.End < 0 || m.c.Strict && m.c.End < len(body) || m.c.Cost > view.FreeCost {
-		return m.c.Failed("ConsumerGroupCurrentMemberAssignmentValue")
+		return m.c.Finish("ConsumerGroupCurrentMemberAssignmentValue")
 	}
 	return nil
 }

@@ -28,7 +28,7 @@ func (m *ConsumerGroupMemberMetadataKey) Parse(body []byte, version int16) error
 	}
 	m.c.End = parseConsumerGroupMemberMetadataKeyLegacy(&m.c, &m.s)
 	if m.c.End < 0 || m.c.Strict && m.c.End < len(body) || m.c.Cost > view.FreeCost {
-		return m.c.Failed("ConsumerGroupMemberMetadataKey")
+		return m.c.Finish("ConsumerGroupMemberMetadataKey")
 	}
 	return nil
 }

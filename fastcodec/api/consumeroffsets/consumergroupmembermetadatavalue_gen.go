@@ -37,7 +37,7 @@ func (m *ConsumerGroupMemberMetadataValue) Parse(body []byte, version int16) err
 	}
 	m.c.End = parseConsumerGroupMemberMetadataValueFlexible(&m.c, &m.s)
 	if m.c.End < 0 || m.c.Strict && m.c.End < len(body) || m.c.Cost > view.FreeCost {
-		return m.c.Failed("ConsumerGroupMemberMetadataValue")
+		return m.c.Finish("ConsumerGroupMemberMetadataValue")
 	}
 	return nil
 }

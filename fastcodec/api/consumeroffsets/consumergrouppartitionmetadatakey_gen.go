@@ -27,7 +27,7 @@ func (m *ConsumerGroupPartitionMetadataKey) Parse(body []byte, version int16) er
 	}
 	m.c.End = parseConsumerGroupPartitionMetadataKeyLegacy(&m.c, &m.s)
 	if m.c.End < 0 || m.c.Strict && m.c.End < len(body) || m.c.Cost > view.FreeCost {
-		return m.c.Failed("ConsumerGroupPartitionMetadataKey")
+		return m.c.Finish("ConsumerGroupPartitionMetadataKey")
 	}
 	return nil
 }

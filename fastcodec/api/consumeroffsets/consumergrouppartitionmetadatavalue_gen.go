@@ -30,7 +30,7 @@ func (m *ConsumerGroupPartitionMetadataValue) Parse(body []byte, version int16) 
 	}
 	m.c.End = parseConsumerGroupPartitionMetadataValueFlexible(&m.c, &m.s)
 	if m.c.End < 0 || m.c.Strict && m.c.End < len(body) || m.c.Cost > view.FreeCost {
-		return m.c.Failed("ConsumerGroupPartitionMetadataValue")
+		return m.c.Finish("ConsumerGroupPartitionMetadataValue")
 	}
 	return nil
 }

@@ -29,7 +29,7 @@ func (m *ConsumerGroupRegularExpressionKey) Parse(body []byte, version int16) er
 	}
 	m.c.End = parseConsumerGroupRegularExpressionKeyLegacy(&m.c, &m.s)
 	if m.c.End < 0 || m.c.Strict && m.c.End < len(body) || m.c.Cost > view.FreeCost {
-		return m.c.Failed("ConsumerGroupRegularExpressionKey")
+		return m.c.Finish("ConsumerGroupRegularExpressionKey")
 	}
 	return nil
 }

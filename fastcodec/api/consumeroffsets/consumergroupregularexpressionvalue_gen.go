@@ -29,7 +29,7 @@ func (m *ConsumerGroupRegularExpressionValue) Parse(body []byte, version int16) 
 	}
 	m.c.End = parseConsumerGroupRegularExpressionValueFlexible(&m.c, &m.s)
 	if m.c.End < 0 || m.c.Strict && m.c.End < len(body) || m.c.Cost > view.FreeCost {
-		return m.c.Failed("ConsumerGroupRegularExpressionValue")
+		return m.c.Finish("ConsumerGroupRegularExpressionValue")
 	}
 	return nil
 }

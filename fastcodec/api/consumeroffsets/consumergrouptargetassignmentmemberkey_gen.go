@@ -28,7 +28,7 @@ func (m *ConsumerGroupTargetAssignmentMemberKey) Parse(body []byte, version int1
 	}
 	m.c.End = parseConsumerGroupTargetAssignmentMemberKeyLegacy(&m.c, &m.s)
 	if m.c.End < 0 || m.c.Strict && m.c.End < len(body) || m.c.Cost > view.FreeCost {
-		return m.c.Failed("ConsumerGroupTargetAssignmentMemberKey")
+		return m.c.Finish("ConsumerGroupTargetAssignmentMemberKey")
 	}
 	return nil
 }

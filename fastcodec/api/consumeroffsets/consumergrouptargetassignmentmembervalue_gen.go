@@ -30,7 +30,7 @@ func (m *ConsumerGroupTargetAssignmentMemberValue) Parse(body []byte, version in
 	}
 	m.c.End = parseConsumerGroupTargetAssignmentMemberValueFlexible(&m.c, &m.s)
 	if m.c.End < 0 || m.c.Strict && m.c.End < len(body) || m.c.Cost > view.FreeCost {
-		return m.c.Failed("ConsumerGroupTargetAssignmentMemberValue")
+		return m.c.Finish("ConsumerGroupTargetAssignmentMemberValue")
 	}
 	return nil
 }

@@ -27,7 +27,7 @@ func (m *ConsumerGroupTargetAssignmentMetadataKey) Parse(body []byte, version in
 	}
 	m.c.End = parseConsumerGroupTargetAssignmentMetadataKeyLegacy(&m.c, &m.s)
 	if m.c.End < 0 || m.c.Strict && m.c.End < len(body) || m.c.Cost > view.FreeCost {
-		return m.c.Failed("ConsumerGroupTargetAssignmentMetadataKey")
+		return m.c.Finish("ConsumerGroupTargetAssignmentMetadataKey")
 	}
 	return nil
 }

@@ -28,7 +28,7 @@ func (m *ConsumerGroupTargetAssignmentMetadataValue) Parse(body []byte, version 
 	}
 	m.c.End = parseConsumerGroupTargetAssignmentMetadataValueFlexible(&m.c, &m.s)
 	if m.c.End < 0 || m.c.Strict && m.c.End < len(body) || m.c.Cost > view.FreeCost {
-		return m.c.Failed("ConsumerGroupTargetAssignmentMetadataValue")
+		return m.c.Finish("ConsumerGroupTargetAssignmentMetadataValue")
 	}
 	return nil
 }

@@ -27,7 +27,7 @@ func (m *GroupMetadataKey) Parse(body []byte, version int16) error {
 	}
 	m.c.End = parseGroupMetadataKeyLegacy(&m.c, &m.s)
 	if m.c.End < 0 || m.c.Strict && m.c.End < len(body) || m.c.Cost > view.FreeCost {
-		return m.c.Failed("GroupMetadataKey")
+		return m.c.Finish("GroupMetadataKey")
 	}
 	return nil
 }

@@ -29,7 +29,7 @@ func (m *LegacyOffsetCommitKey) Parse(body []byte, version int16) error {
 	}
 	m.c.End = parseLegacyOffsetCommitKeyLegacy(&m.c, &m.s)
 	if m.c.End < 0 || m.c.Strict && m.c.End < len(body) || m.c.Cost > view.FreeCost {
-		return m.c.Failed("LegacyOffsetCommitKey")
+		return m.c.Finish("LegacyOffsetCommitKey")
 	}
 	return nil
 }

@@ -34,7 +34,7 @@ func (m *Request) Parse(body []byte, version int16) error {
 	}
 	m.c.End = parseRequestFlexible(&m.c, &m.s)
 	if m.c.End < 0 || m.c.Strict && m.c.End < len(body) || m.c.Cost > view.FreeCost {
-		return m.c.Failed("StreamsGroupDescribeRequest")
+		return m.c.Finish("StreamsGroupDescribeRequest")
 	}
 	return nil
 }

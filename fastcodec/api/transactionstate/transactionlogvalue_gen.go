@@ -43,7 +43,7 @@ func (m *TransactionLogValue) Parse(body []byte, version int16) error {
 		m.c.End = parseTransactionLogValueLegacy(&m.c, &m.s)
 	}
 	if m.c.End < 0 || m.c.Strict && m.c.End < len(body) || m.c.Cost > view.FreeCost {
-		return m.c.Failed("TransactionLogValue")
+		return m.c.Finish("TransactionLogValue")
 	}
 	return nil
 }

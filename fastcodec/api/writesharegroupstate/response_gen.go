@@ -28,7 +28,7 @@ func (m *Response) Parse(body []byte, version int16) error {
 	}
 	m.c.End = parseResponseFlexible(&m.c, &m.s)
 	if m.c.End < 0 || m.c.Strict && m.c.End < len(body) || m.c.Cost > view.FreeCost {
-		return m.c.Failed("WriteShareGroupStateResponse")
+		return m.c.Finish("WriteShareGroupStateResponse")
 	}
 	return nil
 }
