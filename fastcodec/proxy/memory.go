@@ -1,14 +1,19 @@
-// What a program can learn of the memory for large frames.
+// What a program can learn of the memory that clients take.
 
 package proxy
 
 import "time"
 
-// MemoryStats describes the memory for large frames, which [Limits].Held bounds.
+// MemoryStats describes the memory that clients take, which [Limits].Held bounds.
 type MemoryStats struct {
 	// Held is the size of the buffers that hold frames, and Spare that of the buffers
 	// that are kept for reuse, in bytes.
 	Held, Spare int
+	// Work is the memory that is reserved to parse, split or refuse large messages, in bytes.
+	Work int
+	// Kept is what connections keep besides large frames, in bytes: read buffers, unread answers, queued
+	// requests and sessions. Above three eighths of Limits.Held, clients may queue only a few requests.
+	Kept int
 	// Waiting is the number of frames that wait for memory.
 	Waiting int
 	// Waited is the total time of all waits that have ended.
@@ -20,13 +25,13 @@ type MemoryStats struct {
 	Evicted uint64
 }
 
-// Memory returns the current state of the memory for large frames.
+// Memory returns the current state of the memory that clients take.
 func (p *Proxy) Memory() MemoryStats {
 	stats, _ := p.memory.Stats()
 	return MemoryStats(stats)
 }
 
-// Memory returns the current state of the memory for large frames.
+// Memory returns the current state of the memory that clients take.
 func (s *Server) Memory() MemoryStats { return s.proxy.Memory() }
 
 // Held returns the memory that frames take which are held as a whole, in bytes. It is part

@@ -20,12 +20,13 @@ type Program struct {
 type Op struct {
 	Code     Code
 	Nullable bool
-	Compact  bool  // the length or count is a uvarint
-	Size     uint8 // bytes of a number
-	fixed    int32 // bytes of fixed size before the field
-	Limit    int32 // the most bytes of a string, bytes or records, or elements of an array
-	MinSize  int32 // arrays: bytes of the smallest element
-	skip     int32 // null markers: operations to skip if the struct is null
+	Compact  bool    // the length or count is a uvarint
+	Size     uint8   // bytes of a number
+	fixed    int32   // bytes of fixed size before the field
+	Limit    int32   // the most bytes of a string, bytes or records, or elements of an array
+	MinSize  int32   // arrays: bytes of the smallest element
+	skip     int32   // null markers: operations to skip if the struct is null
+	content  content // for Weigh
 	Elements *Program
 	Edit     any // for the Editor
 }
@@ -142,12 +143,17 @@ func NewOp(f *Field) Op {
 		o.Elements = elements.Program()
 	case f.Schema.Array && f.Size == 0:
 		o.Code = structs
-		text := NewOp(&Field{Schema: &schema.Field{Type: schema.String}, Compact: f.Compact})
-		o.Elements = &Program{ops: []Op{text}}
+		element := NewOp(&Field{Schema: &schema.Field{Type: schema.String}, Compact: f.Compact})
+		o.Elements = &Program{ops: []Op{element}}
 	case f.Schema.Array:
 		o.Code = numbers
+		if f.Schema.IsPartitions() {
+			o.content = partitionNumbers
+		}
 	case f.Schema.Type == schema.String:
-		o.Code, o.Limit = shortSpan, fastcodec.MaxString
+		o.Code, o.Limit, o.content = shortSpan, fastcodec.MaxString, text
+	case f.Schema.Type == schema.Bytes:
+		o.Code, o.content = longSpan, embedded
 	default:
 		o.Code = longSpan
 	}

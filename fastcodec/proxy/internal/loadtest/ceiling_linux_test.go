@@ -1,0 +1,169 @@
+package loadtest
+
+import (
+	"bytes"
+	"crypto/ecdsa"
+	"crypto/elliptic"
+	"crypto/rand"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/binary"
+	"encoding/pem"
+	"fmt"
+	"math/big"
+	"net"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
+)
+
+func (p *process) wantNewClientServed(t *testing.T) {
+	t.Helper()
+	if _, err := ask(must(dial(t, new(net.Dialer), p.address)), beat); err != nil {
+		t.Error("a new client isn't served:", err)
+	}
+}
+
+func (p *process) wantLogged(t *testing.T, text string) {
+	t.Helper()
+	if !strings.Contains(p.logged(), text) {
+		t.Errorf("the log lacks %q", text)
+	}
+}
+
+// stalledBothWays returns the requests of a client whose responses fill its socket, and half of another request.
+func stalledBothWays() []byte { return append(bytes.Repeat(fetchOf(1), 3), unfinished(16_000)...) }
+
+func TestGuardedServerStaysBelowTheCeiling(t *testing.T) {
+	testenv.Load(t)
+	for _, test := range []struct {
+		name   string
+		floods []flood
+	}{
+		{"a million new topics", []flood{{32, newTopics(1_000_000)}}},
+		{"90,000 new topics", []flood{{200, newTopics(90_000)}}},
+		{"unread refusals", []flood{{1500, deniedGroups(25_000)}}},
+		{"share sessions", []flood{{600, shareSession(99_000)}}},
+		{"denied topics", []flood{{150, deniedTopics(100_000)}}},
+		{"subscriptions", []flood{{60, frozen(subscription(1_300_000))}}},
+		{"long names", []flood{{9000, longNames()}}},
+		{"stalled both ways", []flood{{8800, stalledBothWays()}, {200, deniedGroups(200_000)}}},
+		{"eight kinds", []flood{
+			{3000, unfinished(64_000)}, {3000, stalledBothWays()}, {1500, longNames()}, {1000, deniedGroups(25_000)},
+			{300, shareSession(99_000)}, {100, newTopics(90_000)}, {80, deniedTopics(100_000)}, {20, frozen(subscription(1_300_000))},
+		}},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			p := startGuarded(t)
+			p.send(t, test.floods...)
+			p.wantBounded(t)
+			p.wantNewClientServed(t)
+		})
+	}
+}
+
+func TestFullQueuesStayBelowTheCeiling(t *testing.T) {
+	testenv.Load(t)
+	p := startCommand(t)
+	p.send(t, flood{4000, unanswered(8200)})
+	p.wantBounded(t)
+	p.wantNewClientServed(t)
+	p.wantLogged(t, "waiting for memory")
+	if strings.Contains(p.logged(), "connection failed") {
+		t.Error("clients have lost their connections to a broker that stalls")
+	}
+}
+
+func TestSilentClientsStayBelowTheCeiling(t *testing.T) {
+	testenv.Load(t)
+	p := startCommand(t)
+	p.send(t, flood{17_000, []byte{0, 0}})
+	p.wantBounded(t)
+	if open := len(must(os.ReadDir(fmt.Sprintf("/proc/%d/fd", p.pid)))); open > 10_100 {
+		t.Errorf("%d descriptors are open", open)
+	}
+	p.wantNewClientServed(t)
+}
+
+// selfSigned returns a certificate, and the name of a PEM file that has it and its key.
+func selfSigned(t *testing.T) (tls.Certificate, string) {
+	key := must(ecdsa.GenerateKey(elliptic.P256(), rand.Reader))
+	template := &x509.Certificate{SerialNumber: big.NewInt(1), IPAddresses: []net.IP{{127, 0, 0, 1}}, NotAfter: time.Now().Add(time.Hour)}
+	text := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: must(x509.CreateCertificate(rand.Reader, template, template, &key.PublicKey, key))})
+	text = append(text, pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: must(x509.MarshalPKCS8PrivateKey(key))})...)
+	path := filepath.Join(t.TempDir(), "both.pem")
+	if err := os.WriteFile(path, text, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return must(tls.X509KeyPair(text, text)), path
+}
+
+// unfinishedCertificate returns the hello of TLS 1.2, and size bytes of a longer certificate.
+func unfinishedCertificate(size int) []byte {
+	near, far := net.Pipe()
+	defer far.Close()
+	go tls.Client(near, &tls.Config{ServerName: "proxy", MaxVersion: tls.VersionTLS12}).Handshake()
+	data := make([]byte, 4096)
+	data = data[:must(far.Read(data))]
+	const handshake, certificate = 22, 11
+	for record := range slices.Chunk(append([]byte{certificate, 3, 0xff, 0}, make([]byte, size)...), 16<<10) {
+		data = append(binary.BigEndian.AppendUint16(append(data, handshake, 3, 3), uint16(len(record))), record...)
+	}
+	return data
+}
+
+// Nobody needs a certificate to begin sending one. The smaller size is the largest that isn't counted.
+func TestUnfinishedHandshakesStayBelowTheCeiling(t *testing.T) {
+	testenv.Load(t)
+	for _, size := range []int{250_000, 16_500} {
+		t.Run(fmt.Sprint(size), func(t *testing.T) {
+			cert, file := selfSigned(t)
+			p := startCommand(t, "-tls-cert", file, "-tls-key", file, "-tls-client-ca", file)
+			p.send(t, flood{10_000, unfinishedCertificate(size)})
+			p.wantBounded(t)
+			config := &tls.Config{RootCAs: x509.NewCertPool(), ServerName: "127.0.0.1", Certificates: []tls.Certificate{cert}}
+			config.RootCAs.AddCert(cert.Leaf)
+			if _, err := ask(tls.Client(must(dial(t, new(net.Dialer), p.address)), config), beat); err != nil {
+				t.Error("a new client isn't served:", err)
+			}
+		})
+	}
+}
+
+func TestLargeOrdinaryRequestsPass(t *testing.T) {
+	testenv.Load(t)
+	p := startGuarded(t)
+	c := must(dial(t, new(net.Dialer), p.address))
+	for name, frame := range map[string][]byte{
+		"Produce of 99 MiB":           produceOf(99 << 20),
+		"Fetch of 50,000 partitions":  fetchOf(50_000),
+		"Metadata for 100,000 topics": newTopics(100_000),
+	} {
+		if _, err := ask(c, frame); err != nil {
+			t.Fatalf("%s: %v", name, err)
+		}
+	}
+	p.wantBounded(t)
+}
+
+func TestManyOrdinaryClientsStay(t *testing.T) {
+	testenv.Load(t)
+	p := startGuarded(t)
+	var clients []net.Conn
+	for range 5000 {
+		clients = append(clients, must(dial(t, new(net.Dialer), p.address)))
+	}
+	for _, c := range slices.Repeat(clients, 2) {
+		if _, err := ask(c, beat); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if p.wantBounded(t); p.measure() > 200 {
+		t.Error("an idle client takes over 40 KiB")
+	}
+}
