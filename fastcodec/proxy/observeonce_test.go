@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
-	"github.com/kafkawire/kafkawire/fastcodec/api/deletetopics"
+	"github.com/kafkawire/kafkawire/fastcodec/api/describegroups"
 	"github.com/kafkawire/kafkawire/fastcodec/api/metadata"
 	"github.com/kafkawire/kafkawire/fastcodec/api/produce"
 	"github.com/kafkawire/kafkawire/fastcodec/records"
@@ -54,7 +54,8 @@ func (x *auditRun) request(i int, kind string) []byte {
 	var m fastcodec.Appender = data
 	switch kind {
 	case "forwarded", "answered", "held":
-		h.Key, h.Version, m = fastcodec.DeleteTopics, 4, &deletetopics.RequestData{TopicNames: [][]byte{[]byte(kind)}}
+		// Not an API that waits for its turn: as at Kafka, a stalled broker would then hide that the client has left.
+		h.Key, h.Version, m = fastcodec.DescribeGroups, 5, &describegroups.RequestData{Groups: [][]byte{[]byte(kind)}}
 	case "by id":
 		h.Version, m = 13, produceTo(x.t, fastcodec.UUID{Hi: 1, Lo: uint64(i)})
 	case "acks 0":
@@ -132,10 +133,10 @@ func (x *auditRun) faults() *Handler {
 
 // kinds returns a Handler that answers, holds and enlarges the requests that ask for it.
 func (x *auditRun) kinds() *Handler {
-	h := handle(fastcodec.DeleteTopics, func(r *Request) {
-		var view deletetopics.Request
+	h := handle(fastcodec.DescribeGroups, func(r *Request) {
+		var view describegroups.Request
 		r.Parse(&view)
-		switch kind := string(view.TopicNames().At(0)); {
+		switch kind := string(view.Groups().At(0)); {
 		case kind == "answered":
 			x.note(len(r.ClientID()) / auditUnit)
 			r.Refuse(fastcodec.CodePolicyViolation, "")
