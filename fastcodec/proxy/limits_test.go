@@ -1,4 +1,4 @@
-// The limits that SECURITY.md lists, as far as no other file tests them.
+// The limits that docs/memory.md lists, as far as no other file tests them.
 
 package proxy
 
