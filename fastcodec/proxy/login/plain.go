@@ -16,7 +16,7 @@ func Passwords(byUser map[string]string) func(s *proxy.Session, user, password s
 	return func(_ *proxy.Session, user, password string) error {
 		want := byUser[user]
 		if want == "" {
-			return errors.New("unknown user")
+			return errUnknownUser
 		}
 		if subtle.ConstantTimeCompare([]byte(password), []byte(want)) != 1 {
 			return errWrongPassword
@@ -25,7 +25,10 @@ func Passwords(byUser map[string]string) func(s *proxy.Session, user, password s
 	}
 }
 
-var errWrongPassword = errors.New("wrong password")
+var (
+	errUnknownUser   = errors.New("unknown user")
+	errWrongPassword = errors.New("wrong password")
+)
 
 // plain checks a message of PLAIN: an optional authorization id, the user and the password (RFC 4616).
 func (o Options) plain(s *proxy.Session, message string) (reply, *refusal) {

@@ -55,6 +55,15 @@ func TestPasswordsAcceptsOnlyItsOwn(t *testing.T) {
 	}
 }
 
+func TestPasswordsGivesItsReasonWhateverTheGuess(t *testing.T) {
+	check := Passwords(map[string]string{"alice": "s3cret"})
+	for message, cause := range map[string]string{"\x00alice\x00password": "wrong password", "\x00bob\x00user": "unknown user"} {
+		run(t, cause, func(t *testing.T) {
+			connectPlain(t, check).login("PLAIN", message).wantRefusedFor("wrong user or password", cause)
+		})
+	}
+}
+
 func TestErrorThatRepeatsThePasswordIsLeftOut(t *testing.T) {
 	for _, format := range []string{"no row for %s", "no row for %q"} {
 		synctest.Test(t, func(t *testing.T) {
