@@ -11,7 +11,8 @@ import (
 )
 
 // A request is in memory as a whole, and can have 100 MiB, as at a broker. A lower limit would stop
-// some producers, so large requests take turns. In all, requests have at most 1,400 MiB.
+// some producers, so large requests take turns. In all, their frames have at most 1,400 MiB.
+// What the program parses or copies from a frame comes on top.
 const (
 	maxClients   = 1000
 	smallRequest = 1 << 20 // needs no turn
