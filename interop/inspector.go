@@ -58,7 +58,11 @@ func startInspector(folder string, hidden ...string) (*inspector, error) {
 		x.hidden = append(x.hidden, []byte(h))
 	}
 	var h proxy.Handler
-	h.HandleResponse(proxy.AnyAPI, x.response)
+	for key := range fastcodec.APIKeys() {
+		if key != fastcodec.SaslAuthenticate { // a function for it would keep out clients with SaslHandshake v0
+			h.HandleResponse(key, x.response)
+		}
+	}
 	var err error
 	if x.proxy, err = proxy.New(proxy.Options{Handler: &h}); err != nil {
 		return nil, err

@@ -44,18 +44,22 @@ func TestBareTokenSkipsNoFunctionForSaslAuthenticate(t *testing.T) {
 		user    string
 		err     error
 	}{
-		"request function":  {onRequest, v0, "", errTokens},
-		"response function": {&onResponse, v0, "", errTokens},
-		"chain":             {Chain(permit, onRequest, &onResponse), v0, "", errTokens},
-		"Kerberos":          {onRequest, kerberos, "", errTokens},
-		"no handshake":      {onRequest, noHandshake, "", errTokens},
-		"SaslHandshake v1":  {onRequest, v1, "pat", nil},
-		"AnyAPI":            {handle(AnyAPI, func(*Request) {}), v0, "pat", nil},
-		"Permit":            {permit, v0, "pat", nil},
-		"Authorize":         {authorize, v0, "pat", nil},
-		"refused by broker": {onRequest, unsupported, "", errLoginRefused},
-		"closed request":    {Chain(closesRequest, onRequest), v0, "", ErrRefused},
-		"closed response":   {Chain(&closesResponse, onRequest), v0, "", ErrRefused},
+		"request function":   {onRequest, v0, "", errTokens},
+		"response function":  {&onResponse, v0, "", errTokens},
+		"chain":              {Chain(permit, onRequest, &onResponse), v0, "", errTokens},
+		"Kerberos":           {onRequest, kerberos, "", errTokens},
+		"no handshake":       {onRequest, noHandshake, "", errTokens},
+		"SaslHandshake v1":   {onRequest, v1, "pat", nil},
+		"AnyAPI":             {handle(AnyAPI, func(*Request) {}), v0, "", errTokens},
+		"AnyAPI's responses": {onResponses(func(*Response) {}, AnyAPI), v0, "", errTokens},
+		"AnyAPI, v1":         {handle(AnyAPI, func(*Request) {}), v1, "pat", nil},
+		"another API":        {handle(fastcodec.Produce, func(*Request) {}), v0, "pat", nil},
+		"DenyTopics":         {DenyTopics("ledger"), v0, "pat", nil},
+		"Permit":             {permit, v0, "pat", nil},
+		"Authorize":          {authorize, v0, "pat", nil},
+		"refused by broker":  {onRequest, unsupported, "", errLoginRefused},
+		"closed request":     {Chain(closesRequest, onRequest), v0, "", ErrRefused},
+		"closed response":    {Chain(&closesResponse, onRequest), v0, "", ErrRefused},
 	} {
 		w := newWire(newProxy(t, Options{SASL: true, Handler: x.handler}), nil)
 		x.login(w)

@@ -473,8 +473,8 @@ func TestBareTokensCannotChangeAHandlersUser(t *testing.T) {
 	w.fromClient(join(loginOf("a"), handshake(0, 4, "PLAIN")))
 	w.fromBroker(accepted(4))
 	w.fromClient(bare("\x00b\x00password"))
-	if w.fromBroker(bare("")); !errors.Is(w.err, errOtherUser) {
-		t.Errorf("got %v, want %v", w.err, errOtherUser)
+	if user := w.s.Principal().Name; user != "a" || !errors.Is(w.err, errTokens) {
+		t.Errorf("user %q, %v; want a, %v", user, w.err, errTokens)
 	}
 }
 
