@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/message"
@@ -44,6 +45,22 @@ var messages sync.Map // *layout.Message -> *Message
 
 // For returns the request or response of an API at a version.
 func For(key fastcodec.APIKey, response bool, version int16) (*Message, error) {
+	if response || uint(key) >= uint(len(requests)) || uint(version) >= uint(len(requests[0])) {
+		return find(key, response, version)
+	}
+	slot := &requests[key][version]
+	if m := slot.Load(); m != nil {
+		return m, nil
+	}
+	m, err := find(key, false, version)
+	slot.Store(m)
+	return m, err
+}
+
+// requests saves two lookups in maps, since a proxy weighs most requests that it reads.
+var requests [128][32]atomic.Pointer[Message]
+
+func find(key fastcodec.APIKey, response bool, version int16) (*Message, error) {
 	l, err := layout.For(key, response, version)
 	if err != nil {
 		return nil, err
