@@ -1049,41 +1049,48 @@ func (x *metadataAnswer) AppendTo(dst []byte, version int16) ([]byte, error) {
 // AppendFrame is like fastcodec.AppendResponse with x as the body, but faster.
 // A local x stays on the stack.
 func (x *metadataAnswer) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]byte, error) {
-	if b := kwPutResponseHeader(dst, h, fastcodec.Metadata, 0, 9, 13); b != nil {
-		switch h.Version {
-		case 0:
-			b = append_metadataAnswer_v0(b, x)
-		case 1:
-			b = append_metadataAnswer_v1(b, x)
-		case 2:
-			b = append_metadataAnswer_v2(b, x)
-		case 3, 4:
-			b = append_metadataAnswer_v3(b, x)
-		case 5, 6:
-			b = append_metadataAnswer_v5(b, x)
-		case 7:
-			b = append_metadataAnswer_v7(b, x)
-		case 8:
-			b = append_metadataAnswer_v8(b, x)
-		case 9:
-			b = append_metadataAnswer_v9(b, x)
-		case 10:
-			b = append_metadataAnswer_v10(b, x)
-		case 11:
-			b = append_metadataAnswer_v11(b, x)
-		case 12:
-			b = append_metadataAnswer_v12(b, x)
-		case 13:
-			b = append_metadataAnswer_v13(b, x)
-		}
-		if kwPutSize(b, len(dst)) {
-			return b, nil
+	stored := 0 // the header is written only once, since its fields may lie in dst
+	head := dst[:len(dst)+stored]
+	if stored == 0 {
+		head = kwPutResponseHeader(dst, h, fastcodec.Metadata, 0, 9, 13)
+	}
+	if head == nil {
+		var err error
+		if head, err = fastcodec.AppendResponse(dst, h, kwEmptyBody(fastcodec.Metadata)); err != nil {
+			return head, err
 		}
 	}
-	b, err := fastcodec.AppendResponse(dst, h, kwEmptyBody(fastcodec.Metadata))
-	if err == nil {
-		b, err = x.AppendTo(b, h.Version)
+	var b []byte // stays nil if a field can't be written
+	switch h.Version {
+	case 0:
+		b = append_metadataAnswer_v0(head, x)
+	case 1:
+		b = append_metadataAnswer_v1(head, x)
+	case 2:
+		b = append_metadataAnswer_v2(head, x)
+	case 3, 4:
+		b = append_metadataAnswer_v3(head, x)
+	case 5, 6:
+		b = append_metadataAnswer_v5(head, x)
+	case 7:
+		b = append_metadataAnswer_v7(head, x)
+	case 8:
+		b = append_metadataAnswer_v8(head, x)
+	case 9:
+		b = append_metadataAnswer_v9(head, x)
+	case 10:
+		b = append_metadataAnswer_v10(head, x)
+	case 11:
+		b = append_metadataAnswer_v11(head, x)
+	case 12:
+		b = append_metadataAnswer_v12(head, x)
+	case 13:
+		b = append_metadataAnswer_v13(head, x)
 	}
+	if kwPutSize(b, len(dst)) {
+		return b, nil
+	}
+	b, err := x.AppendTo(head, h.Version)
 	return kwEndFrame(b, len(dst), err)
 }
 
@@ -1593,6 +1600,7 @@ func (x *produceAnswer) AppendTo(dst []byte, version int16) ([]byte, error) {
 // AppendFrame is like fastcodec.AppendResponse with x as the body, but faster.
 // A local x stays on the stack.
 func (x *produceAnswer) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]byte, error) {
+	stored := 0 // the header is written only once, since its fields may lie in dst
 	switch h.Version {
 	case 9, 10, 11, 12:
 		end := len(dst) + 177
@@ -1602,8 +1610,10 @@ func (x *produceAnswer) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData)
 		b, v, o := dst, (*[177]byte)(dst[len(dst):end:end]), 0
 		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(h.CorrelationID))
 		v[o+8] = 0 // no tagged fields in the header
-		v[o+9] = 2 // one element
-		o += 10
+		o += 9
+		stored = o
+		v[o+0] = 2 // one element
+		o += 1
 		{
 			x := &x.Topics[0]
 			_ = x
@@ -1649,8 +1659,10 @@ func (x *produceAnswer) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData)
 		b, v, o := dst, (*[66]byte)(dst[len(dst):end:end]), 0
 		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(h.CorrelationID))
 		v[o+8] = 0 // no tagged fields in the header
-		v[o+9] = 2 // one element
-		o += 10
+		o += 9
+		stored = o
+		v[o+0] = 2 // one element
+		o += 1
 		{
 			x := &x.Topics[0]
 			_ = x
@@ -1684,31 +1696,37 @@ func (x *produceAnswer) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData)
 		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
 		return b, nil
 	}
-	if b := kwPutResponseHeader(dst, h, fastcodec.Produce, 0, 9, 13); b != nil {
-		switch h.Version {
-		case 0:
-			b = append_produceAnswer_v0(b, x)
-		case 1:
-			b = append_produceAnswer_v1(b, x)
-		case 2, 3, 4:
-			b = append_produceAnswer_v2(b, x)
-		case 5, 6, 7:
-			b = append_produceAnswer_v5(b, x)
-		case 8:
-			b = append_produceAnswer_v8(b, x)
-		case 9, 10, 11, 12:
-			b = append_produceAnswer_v9(b, x)
-		case 13:
-			b = append_produceAnswer_v13(b, x)
-		}
-		if kwPutSize(b, len(dst)) {
-			return b, nil
+	head := dst[:len(dst)+stored]
+	if stored == 0 {
+		head = kwPutResponseHeader(dst, h, fastcodec.Produce, 0, 9, 13)
+	}
+	if head == nil {
+		var err error
+		if head, err = fastcodec.AppendResponse(dst, h, kwEmptyBody(fastcodec.Produce)); err != nil {
+			return head, err
 		}
 	}
-	b, err := fastcodec.AppendResponse(dst, h, kwEmptyBody(fastcodec.Produce))
-	if err == nil {
-		b, err = x.AppendTo(b, h.Version)
+	var b []byte // stays nil if a field can't be written
+	switch h.Version {
+	case 0:
+		b = append_produceAnswer_v0(head, x)
+	case 1:
+		b = append_produceAnswer_v1(head, x)
+	case 2, 3, 4:
+		b = append_produceAnswer_v2(head, x)
+	case 5, 6, 7:
+		b = append_produceAnswer_v5(head, x)
+	case 8:
+		b = append_produceAnswer_v8(head, x)
+	case 9, 10, 11, 12:
+		b = append_produceAnswer_v9(head, x)
+	case 13:
+		b = append_produceAnswer_v13(head, x)
 	}
+	if kwPutSize(b, len(dst)) {
+		return b, nil
+	}
+	b, err := x.AppendTo(head, h.Version)
 	return kwEndFrame(b, len(dst), err)
 }
 
@@ -2320,6 +2338,7 @@ func (x *fetchAnswer) AppendTo(dst []byte, version int16) ([]byte, error) {
 // AppendFrame is like fastcodec.AppendResponse with x as the body, but faster.
 // A local x stays on the stack.
 func (x *fetchAnswer) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]byte, error) {
+	stored := 0 // the header is written only once, since its fields may lie in dst
 	switch h.Version {
 	case 12:
 		end := len(dst) + 185
@@ -2328,12 +2347,14 @@ func (x *fetchAnswer) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) (
 		}
 		b, v, o := dst, (*[185]byte)(dst[len(dst):end:end]), 0
 		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(h.CorrelationID))
-		v[o+8] = 0                                 // no tagged fields in the header
-		binary.BigEndian.PutUint32(v[o+9:o+13], 0) // ThrottleTimeMs
-		binary.BigEndian.PutUint16(v[o+13:o+15], uint16(x.Code))
-		binary.BigEndian.PutUint32(v[o+15:o+19], 0) // SessionID
-		v[o+19] = 2                                 // one element
-		o += 20
+		v[o+8] = 0 // no tagged fields in the header
+		o += 9
+		stored = o
+		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Code))
+		binary.BigEndian.PutUint32(v[o+6:o+10], 0) // SessionID
+		v[o+10] = 2                                // one element
+		o += 11
 		{
 			x := &x.Topics[0]
 			_ = x
@@ -2380,12 +2401,14 @@ func (x *fetchAnswer) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) (
 		}
 		b, v, o := dst, (*[74]byte)(dst[len(dst):end:end]), 0
 		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(h.CorrelationID))
-		v[o+8] = 0                                 // no tagged fields in the header
-		binary.BigEndian.PutUint32(v[o+9:o+13], 0) // ThrottleTimeMs
-		binary.BigEndian.PutUint16(v[o+13:o+15], uint16(x.Code))
-		binary.BigEndian.PutUint32(v[o+15:o+19], 0) // SessionID
-		v[o+19] = 2                                 // one element
-		o += 20
+		v[o+8] = 0 // no tagged fields in the header
+		o += 9
+		stored = o
+		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Code))
+		binary.BigEndian.PutUint32(v[o+6:o+10], 0) // SessionID
+		v[o+10] = 2                                // one element
+		o += 11
 		{
 			x := &x.Topics[0]
 			_ = x
@@ -2421,33 +2444,39 @@ func (x *fetchAnswer) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) (
 		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
 		return b, nil
 	}
-	if b := kwPutResponseHeader(dst, h, fastcodec.Fetch, 0, 12, 18); b != nil {
-		switch h.Version {
-		case 0:
-			b = append_fetchAnswer_v0(b, x)
-		case 1, 2, 3:
-			b = append_fetchAnswer_v1(b, x)
-		case 4:
-			b = append_fetchAnswer_v4(b, x)
-		case 5, 6:
-			b = append_fetchAnswer_v5(b, x)
-		case 7, 8, 9, 10:
-			b = append_fetchAnswer_v7(b, x)
-		case 11:
-			b = append_fetchAnswer_v11(b, x)
-		case 12:
-			b = append_fetchAnswer_v12(b, x)
-		case 13, 14, 15, 16, 17, 18:
-			b = append_fetchAnswer_v13(b, x)
-		}
-		if kwPutSize(b, len(dst)) {
-			return b, nil
+	head := dst[:len(dst)+stored]
+	if stored == 0 {
+		head = kwPutResponseHeader(dst, h, fastcodec.Fetch, 0, 12, 18)
+	}
+	if head == nil {
+		var err error
+		if head, err = fastcodec.AppendResponse(dst, h, kwEmptyBody(fastcodec.Fetch)); err != nil {
+			return head, err
 		}
 	}
-	b, err := fastcodec.AppendResponse(dst, h, kwEmptyBody(fastcodec.Fetch))
-	if err == nil {
-		b, err = x.AppendTo(b, h.Version)
+	var b []byte // stays nil if a field can't be written
+	switch h.Version {
+	case 0:
+		b = append_fetchAnswer_v0(head, x)
+	case 1, 2, 3:
+		b = append_fetchAnswer_v1(head, x)
+	case 4:
+		b = append_fetchAnswer_v4(head, x)
+	case 5, 6:
+		b = append_fetchAnswer_v5(head, x)
+	case 7, 8, 9, 10:
+		b = append_fetchAnswer_v7(head, x)
+	case 11:
+		b = append_fetchAnswer_v11(head, x)
+	case 12:
+		b = append_fetchAnswer_v12(head, x)
+	case 13, 14, 15, 16, 17, 18:
+		b = append_fetchAnswer_v13(head, x)
 	}
+	if kwPutSize(b, len(dst)) {
+		return b, nil
+	}
+	b, err := x.AppendTo(head, h.Version)
 	return kwEndFrame(b, len(dst), err)
 }
 
@@ -2852,6 +2881,7 @@ func (x *listAnswer) AppendTo(dst []byte, version int16) ([]byte, error) {
 // AppendFrame is like fastcodec.AppendResponse with x as the body, but faster.
 // A local x stays on the stack.
 func (x *listAnswer) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]byte, error) {
+	stored := 0 // the header is written only once, since its fields may lie in dst
 	switch h.Version {
 	case 3:
 		end := len(dst) + 272
@@ -2860,11 +2890,13 @@ func (x *listAnswer) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([
 		}
 		b, v, o := dst, (*[272]byte)(dst[len(dst):end:end]), 0
 		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(h.CorrelationID))
-		v[o+8] = 0                                 // no tagged fields in the header
-		binary.BigEndian.PutUint32(v[o+9:o+13], 0) // ThrottleTimeMs
-		binary.BigEndian.PutUint16(v[o+13:o+15], uint16(x.Code))
-		v[o+15] = 2 // one element
-		o += 16
+		v[o+8] = 0 // no tagged fields in the header
+		o += 9
+		stored = o
+		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Code))
+		v[o+6] = 2 // one element
+		o += 7
 		{
 			x := x.Groups[0]
 			_ = x
@@ -2903,11 +2935,13 @@ func (x *listAnswer) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([
 		}
 		b, v, o := dst, (*[399]byte)(dst[len(dst):end:end]), 0
 		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(h.CorrelationID))
-		v[o+8] = 0                                 // no tagged fields in the header
-		binary.BigEndian.PutUint32(v[o+9:o+13], 0) // ThrottleTimeMs
-		binary.BigEndian.PutUint16(v[o+13:o+15], uint16(x.Code))
-		v[o+15] = 2 // one element
-		o += 16
+		v[o+8] = 0 // no tagged fields in the header
+		o += 9
+		stored = o
+		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Code))
+		v[o+6] = 2 // one element
+		o += 7
 		{
 			x := x.Groups[0]
 			_ = x
@@ -2956,11 +2990,13 @@ func (x *listAnswer) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([
 		}
 		b, v, o := dst, (*[526]byte)(dst[len(dst):end:end]), 0
 		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(h.CorrelationID))
-		v[o+8] = 0                                 // no tagged fields in the header
-		binary.BigEndian.PutUint32(v[o+9:o+13], 0) // ThrottleTimeMs
-		binary.BigEndian.PutUint16(v[o+13:o+15], uint16(x.Code))
-		v[o+15] = 2 // one element
-		o += 16
+		v[o+8] = 0 // no tagged fields in the header
+		o += 9
+		stored = o
+		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Code))
+		v[o+6] = 2 // one element
+		o += 7
 		{
 			x := x.Groups[0]
 			_ = x
@@ -3013,27 +3049,33 @@ func (x *listAnswer) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([
 		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
 		return b, nil
 	}
-	if b := kwPutResponseHeader(dst, h, fastcodec.ListGroups, 0, 3, 5); b != nil {
-		switch h.Version {
-		case 0:
-			b = append_listAnswer_v0(b, x)
-		case 1, 2:
-			b = append_listAnswer_v1(b, x)
-		case 3:
-			b = append_listAnswer_v3(b, x)
-		case 4:
-			b = append_listAnswer_v4(b, x)
-		case 5:
-			b = append_listAnswer_v5(b, x)
-		}
-		if kwPutSize(b, len(dst)) {
-			return b, nil
+	head := dst[:len(dst)+stored]
+	if stored == 0 {
+		head = kwPutResponseHeader(dst, h, fastcodec.ListGroups, 0, 3, 5)
+	}
+	if head == nil {
+		var err error
+		if head, err = fastcodec.AppendResponse(dst, h, kwEmptyBody(fastcodec.ListGroups)); err != nil {
+			return head, err
 		}
 	}
-	b, err := fastcodec.AppendResponse(dst, h, kwEmptyBody(fastcodec.ListGroups))
-	if err == nil {
-		b, err = x.AppendTo(b, h.Version)
+	var b []byte // stays nil if a field can't be written
+	switch h.Version {
+	case 0:
+		b = append_listAnswer_v0(head, x)
+	case 1, 2:
+		b = append_listAnswer_v1(head, x)
+	case 3:
+		b = append_listAnswer_v3(head, x)
+	case 4:
+		b = append_listAnswer_v4(head, x)
+	case 5:
+		b = append_listAnswer_v5(head, x)
 	}
+	if kwPutSize(b, len(dst)) {
+		return b, nil
+	}
+	b, err := x.AppendTo(head, h.Version)
 	return kwEndFrame(b, len(dst), err)
 }
 
@@ -3149,6 +3191,7 @@ func (x *heartbeatAnswer) AppendTo(dst []byte, version int16) ([]byte, error) {
 // AppendFrame is like fastcodec.AppendResponse with x as the body, but faster.
 // A local x stays on the stack.
 func (x *heartbeatAnswer) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]byte, error) {
+	stored := 0 // the header is written only once, since its fields may lie in dst
 	switch h.Version {
 	case 4:
 		end := len(dst) + 16
@@ -3157,32 +3200,40 @@ func (x *heartbeatAnswer) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderDat
 		}
 		b, v, o := dst, (*[16]byte)(dst[len(dst):end:end]), 0
 		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(h.CorrelationID))
-		v[o+8] = 0                                 // no tagged fields in the header
-		binary.BigEndian.PutUint32(v[o+9:o+13], 0) // ThrottleTimeMs
-		binary.BigEndian.PutUint16(v[o+13:o+15], uint16(x.Code))
-		v[o+15] = 0 // no tagged fields
-		o += 16
+		v[o+8] = 0 // no tagged fields in the header
+		o += 9
+		stored = o
+		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Code))
+		v[o+6] = 0 // no tagged fields
+		o += 7
 		b = b[:len(b)+o]
 		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
 		return b, nil
 	}
-	if b := kwPutResponseHeader(dst, h, fastcodec.Heartbeat, 0, 4, 4); b != nil {
-		switch h.Version {
-		case 0:
-			b = append_heartbeatAnswer_v0(b, x)
-		case 1, 2, 3:
-			b = append_heartbeatAnswer_v1(b, x)
-		case 4:
-			b = append_heartbeatAnswer_v4(b, x)
-		}
-		if kwPutSize(b, len(dst)) {
-			return b, nil
+	head := dst[:len(dst)+stored]
+	if stored == 0 {
+		head = kwPutResponseHeader(dst, h, fastcodec.Heartbeat, 0, 4, 4)
+	}
+	if head == nil {
+		var err error
+		if head, err = fastcodec.AppendResponse(dst, h, kwEmptyBody(fastcodec.Heartbeat)); err != nil {
+			return head, err
 		}
 	}
-	b, err := fastcodec.AppendResponse(dst, h, kwEmptyBody(fastcodec.Heartbeat))
-	if err == nil {
-		b, err = x.AppendTo(b, h.Version)
+	var b []byte // stays nil if a field can't be written
+	switch h.Version {
+	case 0:
+		b = append_heartbeatAnswer_v0(head, x)
+	case 1, 2, 3:
+		b = append_heartbeatAnswer_v1(head, x)
+	case 4:
+		b = append_heartbeatAnswer_v4(head, x)
 	}
+	if kwPutSize(b, len(dst)) {
+		return b, nil
+	}
+	b, err := x.AppendTo(head, h.Version)
 	return kwEndFrame(b, len(dst), err)
 }
 
@@ -3260,7 +3311,7 @@ func kwString(b, s []byte, compact bool) []byte {
 	})
 }
 
-// kwPut copies s, which must fit, to d. It is for headers and small messages, and takes all strings
+// kwPut copies s, which must fit, to d. It is for small messages, and takes all strings
 // whose compact length has one byte. In kwString, it would add a tenth to the instructions for a list.
 func kwPut(d *[126]byte, s []byte) {
 	kwInlineAgain(func() {
@@ -3286,6 +3337,33 @@ func kwPut(d *[126]byte, s []byte) {
 			*(*[4]byte)(d[n-4 : n]) = [4]byte(s[n-4:])
 		case n > 0:
 			d[0], d[n/2], d[n-1] = s[0], s[n/2], s[n-1]
+		}
+	})
+}
+
+// kwPutID is like kwPut for a client id, which may overlap d: a relay may write over the frame that it has read.
+func kwPutID(d *[126]byte, id []byte) {
+	kwInlineAgain(func() {
+		order := binary.NativeEndian
+		switch n := len(id); {
+		case n > 32:
+			copy(d[:], id)
+		case n >= 16:
+			w, x, y, z := order.Uint64(id), order.Uint64(id[8:16]), order.Uint64(id[n-16:n]), order.Uint64(id[n-8:n])
+			order.PutUint64(d[:], w)
+			order.PutUint64(d[8:], x)
+			order.PutUint64(d[n-16:], y)
+			order.PutUint64(d[n-8:], z)
+		case n >= 8:
+			first, last := order.Uint64(id), order.Uint64(id[n-8:])
+			order.PutUint64(d[:], first)
+			order.PutUint64(d[n-8:], last)
+		case n >= 4:
+			first, last := order.Uint32(id), order.Uint32(id[n-4:])
+			order.PutUint32(d[:], first)
+			order.PutUint32(d[n-4:], last)
+		case n > 0:
+			d[0], d[n/2], d[n-1] = id[0], id[n/2], id[n-1]
 		}
 	})
 }
@@ -3362,7 +3440,7 @@ func kwPutRequestHeader(b []byte, h *fastcodec.RequestHeaderData, key fastcodec.
 		binary.BigEndian.PutUint16(w[6:], uint16(version))
 		binary.BigEndian.PutUint32(w[8:], uint32(h.CorrelationID))
 		binary.BigEndian.PutUint16(w[12:], uint16(len(id)-kwBit(id == nil)))
-		kwPut((*[126]byte)(w[14:]), id)
+		kwPutID((*[126]byte)(w[14:]), id)
 		n := 14 + len(id)
 		if version >= tagged {
 			w[n] = 0

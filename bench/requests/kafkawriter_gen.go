@@ -216,6 +216,7 @@ func (x *quorumRequest) AppendTo(dst []byte, version int16) ([]byte, error) {
 // AppendFrame is like fastcodec.AppendRequest with x as the body, but faster.
 // A local x stays on the stack.
 func (x *quorumRequest) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte, error) {
+	stored := 0 // the header is written only once, since its fields may lie in dst
 	switch h.Version {
 	case 0, 1, 2:
 		end := len(dst) + 277
@@ -233,12 +234,14 @@ func (x *quorumRequest) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) 
 			}
 			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)-kwBit(s == nil)))
 			o += 2
-			kwPut((*[126]byte)(v[o:]), s)
+			kwPutID((*[126]byte)(v[o:]), s)
 			o += len(s)
 		}
 		v[o+0] = 0 // no tagged fields in the header
-		v[o+1] = 2 // one element
-		o += 2
+		o += 1
+		stored = o
+		v[o+0] = 2 // one element
+		o += 1
 		{
 			x := &x.Topics[0]
 			_ = x
@@ -270,19 +273,25 @@ func (x *quorumRequest) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) 
 		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
 		return b, nil
 	}
-	if b := kwPutRequestHeader(dst, h, fastcodec.DescribeQuorum, 0, 0, 2); b != nil {
-		switch h.Version {
-		case 0, 1, 2:
-			b = append_quorumRequest_v0(b, x)
-		}
-		if kwPutSize(b, len(dst)) {
-			return b, nil
+	head := dst[:len(dst)+stored]
+	if stored == 0 {
+		head = kwPutRequestHeader(dst, h, fastcodec.DescribeQuorum, 0, 0, 2)
+	}
+	if head == nil {
+		var err error
+		if head, err = fastcodec.AppendRequest(dst, h, kwEmptyBody(fastcodec.DescribeQuorum)); err != nil {
+			return head, err
 		}
 	}
-	b, err := fastcodec.AppendRequest(dst, h, kwEmptyBody(fastcodec.DescribeQuorum))
-	if err == nil {
-		b, err = x.AppendTo(b, h.Version)
+	var b []byte // stays nil if a field can't be written
+	switch h.Version {
+	case 0, 1, 2:
+		b = append_quorumRequest_v0(head, x)
 	}
+	if kwPutSize(b, len(dst)) {
+		return b, nil
+	}
+	b, err := x.AppendTo(head, h.Version)
 	return kwEndFrame(b, len(dst), err)
 }
 
@@ -637,6 +646,7 @@ func (x *produceRequest) AppendTo(dst []byte, version int16) ([]byte, error) {
 // AppendFrame is like fastcodec.AppendRequest with x as the body, but faster.
 // A local x stays on the stack.
 func (x *produceRequest) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte, error) {
+	stored := 0 // the header is written only once, since its fields may lie in dst
 	switch h.Version {
 	case 9, 10, 11, 12:
 		end := len(dst) + 283
@@ -654,15 +664,17 @@ func (x *produceRequest) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData)
 			}
 			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)-kwBit(s == nil)))
 			o += 2
-			kwPut((*[126]byte)(v[o:]), s)
+			kwPutID((*[126]byte)(v[o:]), s)
 			o += len(s)
 		}
 		v[o+0] = 0 // no tagged fields in the header
-		v[o+1] = 0 // TransactionalID is null
-		binary.BigEndian.PutUint16(v[o+2:o+4], uint16(x.Acks))
-		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(x.TimeoutMs))
-		v[o+8] = 2 // one element
-		o += 9
+		o += 1
+		stored = o
+		v[o+0] = 0 // TransactionalID is null
+		binary.BigEndian.PutUint16(v[o+1:o+3], uint16(x.Acks))
+		binary.BigEndian.PutUint32(v[o+3:o+7], uint32(x.TimeoutMs))
+		v[o+7] = 2 // one element
+		o += 8
 		{
 			x := &x.Topics[0]
 			_ = x
@@ -718,15 +730,17 @@ func (x *produceRequest) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData)
 			}
 			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)-kwBit(s == nil)))
 			o += 2
-			kwPut((*[126]byte)(v[o:]), s)
+			kwPutID((*[126]byte)(v[o:]), s)
 			o += len(s)
 		}
 		v[o+0] = 0 // no tagged fields in the header
-		v[o+1] = 0 // TransactionalID is null
-		binary.BigEndian.PutUint16(v[o+2:o+4], uint16(x.Acks))
-		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(x.TimeoutMs))
-		v[o+8] = 2 // one element
-		o += 9
+		o += 1
+		stored = o
+		v[o+0] = 0 // TransactionalID is null
+		binary.BigEndian.PutUint16(v[o+1:o+3], uint16(x.Acks))
+		binary.BigEndian.PutUint32(v[o+3:o+7], uint32(x.TimeoutMs))
+		v[o+7] = 2 // one element
+		o += 8
 		{
 			x := &x.Topics[0]
 			_ = x
@@ -758,25 +772,31 @@ func (x *produceRequest) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData)
 		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
 		return b, nil
 	}
-	if b := kwPutRequestHeader(dst, h, fastcodec.Produce, 0, 9, 13); b != nil {
-		switch h.Version {
-		case 0, 1, 2:
-			b = append_produceRequest_v0(b, x)
-		case 3, 4, 5, 6, 7, 8:
-			b = append_produceRequest_v3(b, x)
-		case 9, 10, 11, 12:
-			b = append_produceRequest_v9(b, x)
-		case 13:
-			b = append_produceRequest_v13(b, x)
-		}
-		if kwPutSize(b, len(dst)) {
-			return b, nil
+	head := dst[:len(dst)+stored]
+	if stored == 0 {
+		head = kwPutRequestHeader(dst, h, fastcodec.Produce, 0, 9, 13)
+	}
+	if head == nil {
+		var err error
+		if head, err = fastcodec.AppendRequest(dst, h, kwEmptyBody(fastcodec.Produce)); err != nil {
+			return head, err
 		}
 	}
-	b, err := fastcodec.AppendRequest(dst, h, kwEmptyBody(fastcodec.Produce))
-	if err == nil {
-		b, err = x.AppendTo(b, h.Version)
+	var b []byte // stays nil if a field can't be written
+	switch h.Version {
+	case 0, 1, 2:
+		b = append_produceRequest_v0(head, x)
+	case 3, 4, 5, 6, 7, 8:
+		b = append_produceRequest_v3(head, x)
+	case 9, 10, 11, 12:
+		b = append_produceRequest_v9(head, x)
+	case 13:
+		b = append_produceRequest_v13(head, x)
 	}
+	if kwPutSize(b, len(dst)) {
+		return b, nil
+	}
+	b, err := x.AppendTo(head, h.Version)
 	return kwEndFrame(b, len(dst), err)
 }
 
@@ -1457,6 +1477,7 @@ func (x *fetchRequest) AppendTo(dst []byte, version int16) ([]byte, error) {
 // AppendFrame is like fastcodec.AppendRequest with x as the body, but faster.
 // A local x stays on the stack.
 func (x *fetchRequest) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte, error) {
+	stored := 0 // the header is written only once, since its fields may lie in dst
 	switch h.Version {
 	case 12:
 		end := len(dst) + 458
@@ -1474,19 +1495,21 @@ func (x *fetchRequest) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) (
 			}
 			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)-kwBit(s == nil)))
 			o += 2
-			kwPut((*[126]byte)(v[o:]), s)
+			kwPutID((*[126]byte)(v[o:]), s)
 			o += len(s)
 		}
-		v[o+0] = 0                                         // no tagged fields in the header
-		binary.BigEndian.PutUint32(v[o+1:o+5], 0xffffffff) // ReplicaID
-		binary.BigEndian.PutUint32(v[o+5:o+9], uint32(x.MaxWaitMs))
-		binary.BigEndian.PutUint32(v[o+9:o+13], uint32(x.MinBytes))
-		binary.BigEndian.PutUint32(v[o+13:o+17], uint32(x.MaxBytes))
-		v[o+17] = 0 // IsolationLevel
-		binary.BigEndian.PutUint32(v[o+18:o+22], uint32(x.Session))
-		binary.BigEndian.PutUint32(v[o+22:o+26], uint32(x.Epoch))
-		v[o+26] = 2 // one element
-		o += 27
+		v[o+0] = 0 // no tagged fields in the header
+		o += 1
+		stored = o
+		binary.BigEndian.PutUint32(v[o+0:o+4], 0xffffffff) // ReplicaID
+		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(x.MaxWaitMs))
+		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(x.MinBytes))
+		binary.BigEndian.PutUint32(v[o+12:o+16], uint32(x.MaxBytes))
+		v[o+16] = 0 // IsolationLevel
+		binary.BigEndian.PutUint32(v[o+17:o+21], uint32(x.Session))
+		binary.BigEndian.PutUint32(v[o+21:o+25], uint32(x.Epoch))
+		v[o+25] = 2 // one element
+		o += 26
 		{
 			x := &x.Topics[0]
 			_ = x
@@ -1553,19 +1576,21 @@ func (x *fetchRequest) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) (
 			}
 			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)-kwBit(s == nil)))
 			o += 2
-			kwPut((*[126]byte)(v[o:]), s)
+			kwPutID((*[126]byte)(v[o:]), s)
 			o += len(s)
 		}
-		v[o+0] = 0                                         // no tagged fields in the header
-		binary.BigEndian.PutUint32(v[o+1:o+5], 0xffffffff) // ReplicaID
-		binary.BigEndian.PutUint32(v[o+5:o+9], uint32(x.MaxWaitMs))
-		binary.BigEndian.PutUint32(v[o+9:o+13], uint32(x.MinBytes))
-		binary.BigEndian.PutUint32(v[o+13:o+17], uint32(x.MaxBytes))
-		v[o+17] = 0 // IsolationLevel
-		binary.BigEndian.PutUint32(v[o+18:o+22], uint32(x.Session))
-		binary.BigEndian.PutUint32(v[o+22:o+26], uint32(x.Epoch))
-		v[o+26] = 2 // one element
-		o += 27
+		v[o+0] = 0 // no tagged fields in the header
+		o += 1
+		stored = o
+		binary.BigEndian.PutUint32(v[o+0:o+4], 0xffffffff) // ReplicaID
+		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(x.MaxWaitMs))
+		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(x.MinBytes))
+		binary.BigEndian.PutUint32(v[o+12:o+16], uint32(x.MaxBytes))
+		v[o+16] = 0 // IsolationLevel
+		binary.BigEndian.PutUint32(v[o+17:o+21], uint32(x.Session))
+		binary.BigEndian.PutUint32(v[o+21:o+25], uint32(x.Epoch))
+		v[o+25] = 2 // one element
+		o += 26
 		{
 			x := &x.Topics[0]
 			_ = x
@@ -1623,18 +1648,20 @@ func (x *fetchRequest) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) (
 			}
 			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)-kwBit(s == nil)))
 			o += 2
-			kwPut((*[126]byte)(v[o:]), s)
+			kwPutID((*[126]byte)(v[o:]), s)
 			o += len(s)
 		}
 		v[o+0] = 0 // no tagged fields in the header
-		binary.BigEndian.PutUint32(v[o+1:o+5], uint32(x.MaxWaitMs))
-		binary.BigEndian.PutUint32(v[o+5:o+9], uint32(x.MinBytes))
-		binary.BigEndian.PutUint32(v[o+9:o+13], uint32(x.MaxBytes))
-		v[o+13] = 0 // IsolationLevel
-		binary.BigEndian.PutUint32(v[o+14:o+18], uint32(x.Session))
-		binary.BigEndian.PutUint32(v[o+18:o+22], uint32(x.Epoch))
-		v[o+22] = 2 // one element
-		o += 23
+		o += 1
+		stored = o
+		binary.BigEndian.PutUint32(v[o+0:o+4], uint32(x.MaxWaitMs))
+		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(x.MinBytes))
+		binary.BigEndian.PutUint32(v[o+8:o+12], uint32(x.MaxBytes))
+		v[o+12] = 0 // IsolationLevel
+		binary.BigEndian.PutUint32(v[o+13:o+17], uint32(x.Session))
+		binary.BigEndian.PutUint32(v[o+17:o+21], uint32(x.Epoch))
+		v[o+21] = 2 // one element
+		o += 22
 		{
 			x := &x.Topics[0]
 			_ = x
@@ -1677,37 +1704,43 @@ func (x *fetchRequest) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) (
 		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
 		return b, nil
 	}
-	if b := kwPutRequestHeader(dst, h, fastcodec.Fetch, 0, 12, 18); b != nil {
-		switch h.Version {
-		case 0, 1, 2:
-			b = append_fetchRequest_v0(b, x)
-		case 3:
-			b = append_fetchRequest_v3(b, x)
-		case 4:
-			b = append_fetchRequest_v4(b, x)
-		case 5, 6:
-			b = append_fetchRequest_v5(b, x)
-		case 7, 8:
-			b = append_fetchRequest_v7(b, x)
-		case 9, 10:
-			b = append_fetchRequest_v9(b, x)
-		case 11:
-			b = append_fetchRequest_v11(b, x)
-		case 12:
-			b = append_fetchRequest_v12(b, x)
-		case 13, 14:
-			b = append_fetchRequest_v13(b, x)
-		case 15, 16, 17, 18:
-			b = append_fetchRequest_v15(b, x)
-		}
-		if kwPutSize(b, len(dst)) {
-			return b, nil
+	head := dst[:len(dst)+stored]
+	if stored == 0 {
+		head = kwPutRequestHeader(dst, h, fastcodec.Fetch, 0, 12, 18)
+	}
+	if head == nil {
+		var err error
+		if head, err = fastcodec.AppendRequest(dst, h, kwEmptyBody(fastcodec.Fetch)); err != nil {
+			return head, err
 		}
 	}
-	b, err := fastcodec.AppendRequest(dst, h, kwEmptyBody(fastcodec.Fetch))
-	if err == nil {
-		b, err = x.AppendTo(b, h.Version)
+	var b []byte // stays nil if a field can't be written
+	switch h.Version {
+	case 0, 1, 2:
+		b = append_fetchRequest_v0(head, x)
+	case 3:
+		b = append_fetchRequest_v3(head, x)
+	case 4:
+		b = append_fetchRequest_v4(head, x)
+	case 5, 6:
+		b = append_fetchRequest_v5(head, x)
+	case 7, 8:
+		b = append_fetchRequest_v7(head, x)
+	case 9, 10:
+		b = append_fetchRequest_v9(head, x)
+	case 11:
+		b = append_fetchRequest_v11(head, x)
+	case 12:
+		b = append_fetchRequest_v12(head, x)
+	case 13, 14:
+		b = append_fetchRequest_v13(head, x)
+	case 15, 16, 17, 18:
+		b = append_fetchRequest_v15(head, x)
 	}
+	if kwPutSize(b, len(dst)) {
+		return b, nil
+	}
+	b, err := x.AppendTo(head, h.Version)
 	return kwEndFrame(b, len(dst), err)
 }
 
@@ -1886,6 +1919,7 @@ func (x *heartbeatRequest) AppendTo(dst []byte, version int16) ([]byte, error) {
 // AppendFrame is like fastcodec.AppendRequest with x as the body, but faster.
 // A local x stays on the stack.
 func (x *heartbeatRequest) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte, error) {
+	stored := 0 // the header is written only once, since its fields may lie in dst
 	switch h.Version {
 	case 4:
 		end := len(dst) + 401
@@ -1903,11 +1937,12 @@ func (x *heartbeatRequest) AppendFrame(dst []byte, h *fastcodec.RequestHeaderDat
 			}
 			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)-kwBit(s == nil)))
 			o += 2
-			kwPut((*[126]byte)(v[o:]), s)
+			kwPutID((*[126]byte)(v[o:]), s)
 			o += len(s)
 		}
 		v[o+0] = 0 // no tagged fields in the header
 		o += 1
+		stored = o
 		{
 			s := []byte(x.Group)
 			if len(s) > 126 {
@@ -1937,23 +1972,29 @@ func (x *heartbeatRequest) AppendFrame(dst []byte, h *fastcodec.RequestHeaderDat
 		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
 		return b, nil
 	}
-	if b := kwPutRequestHeader(dst, h, fastcodec.Heartbeat, 0, 4, 4); b != nil {
-		switch h.Version {
-		case 0, 1, 2:
-			b = append_heartbeatRequest_v0(b, x)
-		case 3:
-			b = append_heartbeatRequest_v3(b, x)
-		case 4:
-			b = append_heartbeatRequest_v4(b, x)
-		}
-		if kwPutSize(b, len(dst)) {
-			return b, nil
+	head := dst[:len(dst)+stored]
+	if stored == 0 {
+		head = kwPutRequestHeader(dst, h, fastcodec.Heartbeat, 0, 4, 4)
+	}
+	if head == nil {
+		var err error
+		if head, err = fastcodec.AppendRequest(dst, h, kwEmptyBody(fastcodec.Heartbeat)); err != nil {
+			return head, err
 		}
 	}
-	b, err := fastcodec.AppendRequest(dst, h, kwEmptyBody(fastcodec.Heartbeat))
-	if err == nil {
-		b, err = x.AppendTo(b, h.Version)
+	var b []byte // stays nil if a field can't be written
+	switch h.Version {
+	case 0, 1, 2:
+		b = append_heartbeatRequest_v0(head, x)
+	case 3:
+		b = append_heartbeatRequest_v3(head, x)
+	case 4:
+		b = append_heartbeatRequest_v4(head, x)
 	}
+	if kwPutSize(b, len(dst)) {
+		return b, nil
+	}
+	b, err := x.AppendTo(head, h.Version)
 	return kwEndFrame(b, len(dst), err)
 }
 
@@ -2033,7 +2074,7 @@ func kwString(b, s []byte, compact bool) []byte {
 	})
 }
 
-// kwPut copies s, which must fit, to d. It is for headers and small messages, and takes all strings
+// kwPut copies s, which must fit, to d. It is for small messages, and takes all strings
 // whose compact length has one byte. In kwString, it would add a tenth to the instructions for a list.
 func kwPut(d *[126]byte, s []byte) {
 	kwInlineAgain(func() {
@@ -2059,6 +2100,33 @@ func kwPut(d *[126]byte, s []byte) {
 			*(*[4]byte)(d[n-4 : n]) = [4]byte(s[n-4:])
 		case n > 0:
 			d[0], d[n/2], d[n-1] = s[0], s[n/2], s[n-1]
+		}
+	})
+}
+
+// kwPutID is like kwPut for a client id, which may overlap d: a relay may write over the frame that it has read.
+func kwPutID(d *[126]byte, id []byte) {
+	kwInlineAgain(func() {
+		order := binary.NativeEndian
+		switch n := len(id); {
+		case n > 32:
+			copy(d[:], id)
+		case n >= 16:
+			w, x, y, z := order.Uint64(id), order.Uint64(id[8:16]), order.Uint64(id[n-16:n]), order.Uint64(id[n-8:n])
+			order.PutUint64(d[:], w)
+			order.PutUint64(d[8:], x)
+			order.PutUint64(d[n-16:], y)
+			order.PutUint64(d[n-8:], z)
+		case n >= 8:
+			first, last := order.Uint64(id), order.Uint64(id[n-8:])
+			order.PutUint64(d[:], first)
+			order.PutUint64(d[n-8:], last)
+		case n >= 4:
+			first, last := order.Uint32(id), order.Uint32(id[n-4:])
+			order.PutUint32(d[:], first)
+			order.PutUint32(d[n-4:], last)
+		case n > 0:
+			d[0], d[n/2], d[n-1] = id[0], id[n/2], id[n-1]
 		}
 	})
 }
@@ -2135,7 +2203,7 @@ func kwPutRequestHeader(b []byte, h *fastcodec.RequestHeaderData, key fastcodec.
 		binary.BigEndian.PutUint16(w[6:], uint16(version))
 		binary.BigEndian.PutUint32(w[8:], uint32(h.CorrelationID))
 		binary.BigEndian.PutUint16(w[12:], uint16(len(id)-kwBit(id == nil)))
-		kwPut((*[126]byte)(w[14:]), id)
+		kwPutID((*[126]byte)(w[14:]), id)
 		n := 14 + len(id)
 		if version >= tagged {
 			w[n] = 0

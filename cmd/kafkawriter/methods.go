@@ -39,7 +39,7 @@ func (o *output) methods(t *target) {
 		"$SMALL_BODY\n", switchOf("version", stable, func(v int16) string { return o.smallCase(t, v, false) }),
 		"$SMALL_FRAME\n", switchOf("h.Version", stable, func(v int16) string { return o.smallCase(t, v, true) }),
 		"$BODY\n", general("version", "dst"),
-		"$FRAME_BODY\n", general("h.Version", "b"),
+		"$FRAME_BODY\n", general("h.Version", "head"),
 		"fastcodec.", o.codec+".",
 	).Replace(methodsForm))
 }
@@ -66,17 +66,24 @@ func (x *$TYPE) AppendTo(dst []byte, version int16) ([]byte, error) {
 // AppendFrame is like fastcodec.Append$SIDE with x as the body, but faster.
 // A local x stays on the stack.
 func (x *$TYPE) AppendFrame(dst []byte, h *fastcodec.$SIDEHeaderData) ([]byte, error) {
+	stored := 0 // the header is written only once, since its fields may lie in dst
 	$SMALL_FRAME
-	if b := kwPut$SIDEHeader(dst, h, $KEY, $HEADERS); b != nil {
-		$FRAME_BODY
-		if kwPutSize(b, len(dst)) {
-			return b, nil
+	head := dst[:len(dst)+stored]
+	if stored == 0 {
+		head = kwPut$SIDEHeader(dst, h, $KEY, $HEADERS)
+	}
+	if head == nil {
+		var err error
+		if head, err = fastcodec.Append$SIDE(dst, h, kwEmptyBody($KEY)); err != nil {
+			return head, err
 		}
 	}
-	b, err := fastcodec.Append$SIDE(dst, h, kwEmptyBody($KEY))
-	if err == nil {
-		b, err = x.AppendTo(b, h.Version)
+	var b []byte // stays nil if a field can't be written
+	$FRAME_BODY
+	if kwPutSize(b, len(dst)) {
+		return b, nil
 	}
+	b, err := x.AppendTo(head, h.Version)
 	return kwEndFrame(b, len(dst), err)
 }
 

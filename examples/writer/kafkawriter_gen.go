@@ -458,23 +458,30 @@ func (x *Answer) AppendTo(dst []byte, version int16) ([]byte, error) {
 // AppendFrame is like fastcodec.AppendResponse with x as the body, but faster.
 // A local x stays on the stack.
 func (x *Answer) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]byte, error) {
-	if b := kwPutResponseHeader(dst, h, fastcodec.DescribeQuorum, 0, 0, 2); b != nil {
-		switch h.Version {
-		case 0:
-			b = append_Answer_v0(b, x)
-		case 1:
-			b = append_Answer_v1(b, x)
-		case 2:
-			b = append_Answer_v2(b, x)
-		}
-		if kwPutSize(b, len(dst)) {
-			return b, nil
+	stored := 0 // the header is written only once, since its fields may lie in dst
+	head := dst[:len(dst)+stored]
+	if stored == 0 {
+		head = kwPutResponseHeader(dst, h, fastcodec.DescribeQuorum, 0, 0, 2)
+	}
+	if head == nil {
+		var err error
+		if head, err = fastcodec.AppendResponse(dst, h, kwEmptyBody(fastcodec.DescribeQuorum)); err != nil {
+			return head, err
 		}
 	}
-	b, err := fastcodec.AppendResponse(dst, h, kwEmptyBody(fastcodec.DescribeQuorum))
-	if err == nil {
-		b, err = x.AppendTo(b, h.Version)
+	var b []byte // stays nil if a field can't be written
+	switch h.Version {
+	case 0:
+		b = append_Answer_v0(head, x)
+	case 1:
+		b = append_Answer_v1(head, x)
+	case 2:
+		b = append_Answer_v2(head, x)
 	}
+	if kwPutSize(b, len(dst)) {
+		return b, nil
+	}
+	b, err := x.AppendTo(head, h.Version)
 	return kwEndFrame(b, len(dst), err)
 }
 
@@ -1081,6 +1088,7 @@ func (x *Commit) AppendTo(dst []byte, version int16) ([]byte, error) {
 // AppendFrame is like fastcodec.AppendRequest with x as the body, but faster.
 // A local x stays on the stack.
 func (x *Commit) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte, error) {
+	stored := 0 // the header is written only once, since its fields may lie in dst
 	switch h.Version {
 	case 8, 9:
 		end := len(dst) + 423
@@ -1098,11 +1106,12 @@ func (x *Commit) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte
 			}
 			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)-kwBit(s == nil)))
 			o += 2
-			kwPut((*[126]byte)(v[o:]), s)
+			kwPutID((*[126]byte)(v[o:]), s)
 			o += len(s)
 		}
 		v[o+0] = 0 // no tagged fields in the header
 		o += 1
+		stored = o
 		{
 			s := []byte(x.Group)
 			if len(s) > 126 {
@@ -1170,11 +1179,12 @@ func (x *Commit) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte
 			}
 			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)-kwBit(s == nil)))
 			o += 2
-			kwPut((*[126]byte)(v[o:]), s)
+			kwPutID((*[126]byte)(v[o:]), s)
 			o += len(s)
 		}
 		v[o+0] = 0 // no tagged fields in the header
 		o += 1
+		stored = o
 		{
 			s := []byte(x.Group)
 			if len(s) > 126 {
@@ -1218,33 +1228,39 @@ func (x *Commit) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte
 		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
 		return b, nil
 	}
-	if b := kwPutRequestHeader(dst, h, fastcodec.OffsetCommit, 0, 8, 10); b != nil {
-		switch h.Version {
-		case 0:
-			b = append_Commit_v0(b, x)
-		case 1:
-			b = append_Commit_v1(b, x)
-		case 2, 3, 4:
-			b = append_Commit_v2(b, x)
-		case 5:
-			b = append_Commit_v5(b, x)
-		case 6:
-			b = append_Commit_v6(b, x)
-		case 7:
-			b = append_Commit_v7(b, x)
-		case 8, 9:
-			b = append_Commit_v8(b, x)
-		case 10:
-			b = append_Commit_v10(b, x)
-		}
-		if kwPutSize(b, len(dst)) {
-			return b, nil
+	head := dst[:len(dst)+stored]
+	if stored == 0 {
+		head = kwPutRequestHeader(dst, h, fastcodec.OffsetCommit, 0, 8, 10)
+	}
+	if head == nil {
+		var err error
+		if head, err = fastcodec.AppendRequest(dst, h, kwEmptyBody(fastcodec.OffsetCommit)); err != nil {
+			return head, err
 		}
 	}
-	b, err := fastcodec.AppendRequest(dst, h, kwEmptyBody(fastcodec.OffsetCommit))
-	if err == nil {
-		b, err = x.AppendTo(b, h.Version)
+	var b []byte // stays nil if a field can't be written
+	switch h.Version {
+	case 0:
+		b = append_Commit_v0(head, x)
+	case 1:
+		b = append_Commit_v1(head, x)
+	case 2, 3, 4:
+		b = append_Commit_v2(head, x)
+	case 5:
+		b = append_Commit_v5(head, x)
+	case 6:
+		b = append_Commit_v6(head, x)
+	case 7:
+		b = append_Commit_v7(head, x)
+	case 8, 9:
+		b = append_Commit_v8(head, x)
+	case 10:
+		b = append_Commit_v10(head, x)
 	}
+	if kwPutSize(b, len(dst)) {
+		return b, nil
+	}
+	b, err := x.AppendTo(head, h.Version)
 	return kwEndFrame(b, len(dst), err)
 }
 
@@ -1356,7 +1372,7 @@ func kwString(b, s []byte, compact bool) []byte {
 	})
 }
 
-// kwPut copies s, which must fit, to d. It is for headers and small messages, and takes all strings
+// kwPut copies s, which must fit, to d. It is for small messages, and takes all strings
 // whose compact length has one byte. In kwString, it would add a tenth to the instructions for a list.
 func kwPut(d *[126]byte, s []byte) {
 	kwInlineAgain(func() {
@@ -1382,6 +1398,33 @@ func kwPut(d *[126]byte, s []byte) {
 			*(*[4]byte)(d[n-4 : n]) = [4]byte(s[n-4:])
 		case n > 0:
 			d[0], d[n/2], d[n-1] = s[0], s[n/2], s[n-1]
+		}
+	})
+}
+
+// kwPutID is like kwPut for a client id, which may overlap d: a relay may write over the frame that it has read.
+func kwPutID(d *[126]byte, id []byte) {
+	kwInlineAgain(func() {
+		order := binary.NativeEndian
+		switch n := len(id); {
+		case n > 32:
+			copy(d[:], id)
+		case n >= 16:
+			w, x, y, z := order.Uint64(id), order.Uint64(id[8:16]), order.Uint64(id[n-16:n]), order.Uint64(id[n-8:n])
+			order.PutUint64(d[:], w)
+			order.PutUint64(d[8:], x)
+			order.PutUint64(d[n-16:], y)
+			order.PutUint64(d[n-8:], z)
+		case n >= 8:
+			first, last := order.Uint64(id), order.Uint64(id[n-8:])
+			order.PutUint64(d[:], first)
+			order.PutUint64(d[n-8:], last)
+		case n >= 4:
+			first, last := order.Uint32(id), order.Uint32(id[n-4:])
+			order.PutUint32(d[:], first)
+			order.PutUint32(d[n-4:], last)
+		case n > 0:
+			d[0], d[n/2], d[n-1] = id[0], id[n/2], id[n-1]
 		}
 	})
 }
@@ -1458,7 +1501,7 @@ func kwPutRequestHeader(b []byte, h *fastcodec.RequestHeaderData, key fastcodec.
 		binary.BigEndian.PutUint16(w[6:], uint16(version))
 		binary.BigEndian.PutUint32(w[8:], uint32(h.CorrelationID))
 		binary.BigEndian.PutUint16(w[12:], uint16(len(id)-kwBit(id == nil)))
-		kwPut((*[126]byte)(w[14:]), id)
+		kwPutID((*[126]byte)(w[14:]), id)
 		n := 14 + len(id)
 		if version >= tagged {
 			w[n] = 0

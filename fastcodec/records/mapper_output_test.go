@@ -2,7 +2,9 @@ package records_test
 
 import (
 	"bytes"
+	"encoding/base64"
 	"fmt"
+	"math/rand/v2"
 	"testing"
 
 	"github.com/kafkawire/kafkawire/fastcodec/records"
@@ -50,6 +52,52 @@ func TestMappedBatchThatFitsStaysInDst(t *testing.T) {
 		dst := make([]byte, len(want), len(want)+1024)
 		if got := mapTo(dst[:0]); &got[0] != &dst[0] || !bytes.Equal(got, want) {
 			t.Errorf("%v: the result has moved or differs", codec)
+		}
+	}
+}
+
+func TestMapperChangesNoByteAfterItsResult(t *testing.T) {
+	r := rand.New(rand.NewPCG(1, 2))
+	noise := make([]byte, 6000)
+	for i := range noise {
+		noise[i] = byte(r.Uint32())
+	}
+	values := [][]byte{sampleValue, noise, []byte(base64.StdEncoding.EncodeToString(noise))} // gzip compresses the last twice
+	edits := map[string]func(records.Record, *records.Edit) bool{
+		"keep":      func(records.Record, *records.Edit) bool { return true },
+		"drop all":  func(records.Record, *records.Edit) bool { return false },
+		"drop last": func(r records.Record, _ *records.Edit) bool { return r.Offset() == 0 },
+		"set key": func(_ records.Record, e *records.Edit) bool {
+			e.ReplaceKey([]byte("key"))
+			return true
+		},
+		"add header": func(_ records.Record, e *records.Edit) bool {
+			e.AddHeader([]byte("a"), noise[:9])
+			return true
+		},
+	}
+	var b records.Builder
+	defer b.Release()
+	m := records.Mapper{Level: 1}
+	defer m.Release()
+	for _, codec := range codecsOf(records.Magic2) {
+		for i, value := range values {
+			h := records.NewBatchHeader()
+			h.Attributes = h.Attributes.WithCodec(codec)
+			b.Begin(h)
+			b.Append(0, nil, value)
+			b.Append(0, nil, sampleValue)
+			field, err := b.Finish()
+			if err != nil {
+				t.Fatal(err)
+			}
+			for name, edit := range edits {
+				buf := bytes.Repeat([]byte{0xee}, 20_000)
+				out, _, err := m.Map(buf[:0], field, edit)
+				if n := len(buf) - len(out) - bytes.Count(buf[len(out):], []byte{0xee}); err != nil || n > 0 {
+					t.Errorf("%v, value %d, %s: error %v, and %d bytes after the result", codec, i, name, err, n)
+				}
+			}
 		}
 	}
 }

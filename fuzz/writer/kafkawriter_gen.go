@@ -1101,6 +1101,7 @@ func (x *Fetched) AppendTo(dst []byte, version int16) ([]byte, error) {
 // AppendFrame is like fastcodec.AppendResponse with x as the body, but faster.
 // A local x stays on the stack.
 func (x *Fetched) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]byte, error) {
+	stored := 0 // the header is written only once, since its fields may lie in dst
 	switch h.Version {
 	case 12:
 		end := len(dst) + 202
@@ -1109,12 +1110,14 @@ func (x *Fetched) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]by
 		}
 		b, v, o := dst, (*[202]byte)(dst[len(dst):end:end]), 0
 		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(h.CorrelationID))
-		v[o+8] = 0                                 // no tagged fields in the header
-		binary.BigEndian.PutUint32(v[o+9:o+13], 0) // ThrottleTimeMs
-		binary.BigEndian.PutUint16(v[o+13:o+15], uint16(x.Result.Code))
-		binary.BigEndian.PutUint32(v[o+15:o+19], 0) // SessionID
-		v[o+19] = 2                                 // one element
-		o += 20
+		v[o+8] = 0 // no tagged fields in the header
+		o += 9
+		stored = o
+		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Result.Code))
+		binary.BigEndian.PutUint32(v[o+6:o+10], 0) // SessionID
+		v[o+10] = 2                                // one element
+		o += 11
 		{
 			x := &x.Topics[0]
 			_ = x
@@ -1179,12 +1182,14 @@ func (x *Fetched) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]by
 		}
 		b, v, o := dst, (*[91]byte)(dst[len(dst):end:end]), 0
 		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(h.CorrelationID))
-		v[o+8] = 0                                 // no tagged fields in the header
-		binary.BigEndian.PutUint32(v[o+9:o+13], 0) // ThrottleTimeMs
-		binary.BigEndian.PutUint16(v[o+13:o+15], uint16(x.Result.Code))
-		binary.BigEndian.PutUint32(v[o+15:o+19], 0) // SessionID
-		v[o+19] = 2                                 // one element
-		o += 20
+		v[o+8] = 0 // no tagged fields in the header
+		o += 9
+		stored = o
+		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Result.Code))
+		binary.BigEndian.PutUint32(v[o+6:o+10], 0) // SessionID
+		v[o+10] = 2                                // one element
+		o += 11
 		{
 			x := &x.Topics[0]
 			_ = x
@@ -1241,12 +1246,14 @@ func (x *Fetched) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]by
 		}
 		b, v, o := dst, (*[91]byte)(dst[len(dst):end:end]), 0
 		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(h.CorrelationID))
-		v[o+8] = 0                                 // no tagged fields in the header
-		binary.BigEndian.PutUint32(v[o+9:o+13], 0) // ThrottleTimeMs
-		binary.BigEndian.PutUint16(v[o+13:o+15], uint16(x.Result.Code))
-		binary.BigEndian.PutUint32(v[o+15:o+19], 0) // SessionID
-		v[o+19] = 2                                 // one element
-		o += 20
+		v[o+8] = 0 // no tagged fields in the header
+		o += 9
+		stored = o
+		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Result.Code))
+		binary.BigEndian.PutUint32(v[o+6:o+10], 0) // SessionID
+		v[o+10] = 2                                // one element
+		o += 11
 		{
 			x := &x.Topics[0]
 			_ = x
@@ -1300,35 +1307,41 @@ func (x *Fetched) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]by
 		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
 		return b, nil
 	}
-	if b := kwPutResponseHeader(dst, h, fastcodec.Fetch, 0, 12, 18); b != nil {
-		switch h.Version {
-		case 0:
-			b = append_Fetched_v0(b, x)
-		case 1, 2, 3:
-			b = append_Fetched_v1(b, x)
-		case 4:
-			b = append_Fetched_v4(b, x)
-		case 5, 6:
-			b = append_Fetched_v5(b, x)
-		case 7, 8, 9, 10:
-			b = append_Fetched_v7(b, x)
-		case 11:
-			b = append_Fetched_v11(b, x)
-		case 12:
-			b = append_Fetched_v12(b, x)
-		case 13, 14, 15:
-			b = append_Fetched_v13(b, x)
-		case 16, 17, 18:
-			b = append_Fetched_v16(b, x)
-		}
-		if kwPutSize(b, len(dst)) {
-			return b, nil
+	head := dst[:len(dst)+stored]
+	if stored == 0 {
+		head = kwPutResponseHeader(dst, h, fastcodec.Fetch, 0, 12, 18)
+	}
+	if head == nil {
+		var err error
+		if head, err = fastcodec.AppendResponse(dst, h, kwEmptyBody(fastcodec.Fetch)); err != nil {
+			return head, err
 		}
 	}
-	b, err := fastcodec.AppendResponse(dst, h, kwEmptyBody(fastcodec.Fetch))
-	if err == nil {
-		b, err = x.AppendTo(b, h.Version)
+	var b []byte // stays nil if a field can't be written
+	switch h.Version {
+	case 0:
+		b = append_Fetched_v0(head, x)
+	case 1, 2, 3:
+		b = append_Fetched_v1(head, x)
+	case 4:
+		b = append_Fetched_v4(head, x)
+	case 5, 6:
+		b = append_Fetched_v5(head, x)
+	case 7, 8, 9, 10:
+		b = append_Fetched_v7(head, x)
+	case 11:
+		b = append_Fetched_v11(head, x)
+	case 12:
+		b = append_Fetched_v12(head, x)
+	case 13, 14, 15:
+		b = append_Fetched_v13(head, x)
+	case 16, 17, 18:
+		b = append_Fetched_v16(head, x)
 	}
+	if kwPutSize(b, len(dst)) {
+		return b, nil
+	}
+	b, err := x.AppendTo(head, h.Version)
 	return kwEndFrame(b, len(dst), err)
 }
 
@@ -1620,19 +1633,26 @@ func (x *Described) AppendTo(dst []byte, version int16) ([]byte, error) {
 // AppendFrame is like fastcodec.AppendResponse with x as the body, but faster.
 // A local x stays on the stack.
 func (x *Described) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]byte, error) {
-	if b := kwPutResponseHeader(dst, h, fastcodec.DescribeTopicPartitions, 0, 0, 0); b != nil {
-		switch h.Version {
-		case 0:
-			b = append_Described_v0(b, x)
-		}
-		if kwPutSize(b, len(dst)) {
-			return b, nil
+	stored := 0 // the header is written only once, since its fields may lie in dst
+	head := dst[:len(dst)+stored]
+	if stored == 0 {
+		head = kwPutResponseHeader(dst, h, fastcodec.DescribeTopicPartitions, 0, 0, 0)
+	}
+	if head == nil {
+		var err error
+		if head, err = fastcodec.AppendResponse(dst, h, kwEmptyBody(fastcodec.DescribeTopicPartitions)); err != nil {
+			return head, err
 		}
 	}
-	b, err := fastcodec.AppendResponse(dst, h, kwEmptyBody(fastcodec.DescribeTopicPartitions))
-	if err == nil {
-		b, err = x.AppendTo(b, h.Version)
+	var b []byte // stays nil if a field can't be written
+	switch h.Version {
+	case 0:
+		b = append_Described_v0(head, x)
 	}
+	if kwPutSize(b, len(dst)) {
+		return b, nil
+	}
+	b, err := x.AppendTo(head, h.Version)
 	return kwEndFrame(b, len(dst), err)
 }
 
@@ -2320,6 +2340,7 @@ func (x *Joined) AppendTo(dst []byte, version int16) ([]byte, error) {
 // AppendFrame is like fastcodec.AppendResponse with x as the body, but faster.
 // A local x stays on the stack.
 func (x *Joined) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]byte, error) {
+	stored := 0 // the header is written only once, since its fields may lie in dst
 	switch h.Version {
 	case 6:
 		end := len(dst) + 660
@@ -2330,6 +2351,7 @@ func (x *Joined) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]byt
 		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(h.CorrelationID))
 		v[o+8] = 0 // no tagged fields in the header
 		o += 9
+		stored = o
 		if x.Skip != false {
 			break
 		}
@@ -2421,6 +2443,7 @@ func (x *Joined) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]byt
 		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(h.CorrelationID))
 		v[o+8] = 0 // no tagged fields in the header
 		o += 9
+		stored = o
 		if x.Skip != false {
 			break
 		}
@@ -2520,11 +2543,13 @@ func (x *Joined) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]byt
 		}
 		b, v, o := dst, (*[788]byte)(dst[len(dst):end:end]), 0
 		binary.BigEndian.PutUint32(v[o+4:o+8], uint32(h.CorrelationID))
-		v[o+8] = 0                                 // no tagged fields in the header
-		binary.BigEndian.PutUint32(v[o+9:o+13], 0) // ThrottleTimeMs
-		binary.BigEndian.PutUint16(v[o+13:o+15], uint16(x.Result.Code))
-		binary.BigEndian.PutUint32(v[o+15:o+19], 0xffffffff) // GenerationID
-		o += 19
+		v[o+8] = 0 // no tagged fields in the header
+		o += 9
+		stored = o
+		binary.BigEndian.PutUint32(v[o+0:o+4], 0) // ThrottleTimeMs
+		binary.BigEndian.PutUint16(v[o+4:o+6], uint16(x.Result.Code))
+		binary.BigEndian.PutUint32(v[o+6:o+10], 0xffffffff) // GenerationID
+		o += 10
 		{
 			s := []byte(x.Type)
 			if len(s) > 126 {
@@ -2612,29 +2637,35 @@ func (x *Joined) AppendFrame(dst []byte, h *fastcodec.ResponseHeaderData) ([]byt
 		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
 		return b, nil
 	}
-	if b := kwPutResponseHeader(dst, h, fastcodec.JoinGroup, 0, 6, 9); b != nil {
-		switch h.Version {
-		case 0, 1:
-			b = append_Joined_v0(b, x)
-		case 2, 3, 4:
-			b = append_Joined_v2(b, x)
-		case 5:
-			b = append_Joined_v5(b, x)
-		case 6:
-			b = append_Joined_v6(b, x)
-		case 7, 8:
-			b = append_Joined_v7(b, x)
-		case 9:
-			b = append_Joined_v9(b, x)
-		}
-		if kwPutSize(b, len(dst)) {
-			return b, nil
+	head := dst[:len(dst)+stored]
+	if stored == 0 {
+		head = kwPutResponseHeader(dst, h, fastcodec.JoinGroup, 0, 6, 9)
+	}
+	if head == nil {
+		var err error
+		if head, err = fastcodec.AppendResponse(dst, h, kwEmptyBody(fastcodec.JoinGroup)); err != nil {
+			return head, err
 		}
 	}
-	b, err := fastcodec.AppendResponse(dst, h, kwEmptyBody(fastcodec.JoinGroup))
-	if err == nil {
-		b, err = x.AppendTo(b, h.Version)
+	var b []byte // stays nil if a field can't be written
+	switch h.Version {
+	case 0, 1:
+		b = append_Joined_v0(head, x)
+	case 2, 3, 4:
+		b = append_Joined_v2(head, x)
+	case 5:
+		b = append_Joined_v5(head, x)
+	case 6:
+		b = append_Joined_v6(head, x)
+	case 7, 8:
+		b = append_Joined_v7(head, x)
+	case 9:
+		b = append_Joined_v9(head, x)
 	}
+	if kwPutSize(b, len(dst)) {
+		return b, nil
+	}
+	b, err := x.AppendTo(head, h.Version)
 	return kwEndFrame(b, len(dst), err)
 }
 
@@ -3539,41 +3570,48 @@ func (x *Fetching) AppendTo(dst []byte, version int16) ([]byte, error) {
 // AppendFrame is like fastcodec.AppendRequest with x as the body, but faster.
 // A local x stays on the stack.
 func (x *Fetching) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte, error) {
-	if b := kwPutRequestHeader(dst, h, fastcodec.Fetch, 0, 12, 18); b != nil {
-		switch h.Version {
-		case 0, 1, 2:
-			b = append_Fetching_v0(b, x)
-		case 3:
-			b = append_Fetching_v3(b, x)
-		case 4:
-			b = append_Fetching_v4(b, x)
-		case 5, 6:
-			b = append_Fetching_v5(b, x)
-		case 7, 8:
-			b = append_Fetching_v7(b, x)
-		case 9, 10:
-			b = append_Fetching_v9(b, x)
-		case 11:
-			b = append_Fetching_v11(b, x)
-		case 12:
-			b = append_Fetching_v12(b, x)
-		case 13, 14:
-			b = append_Fetching_v13(b, x)
-		case 15, 16:
-			b = append_Fetching_v15(b, x)
-		case 17:
-			b = append_Fetching_v17(b, x)
-		case 18:
-			b = append_Fetching_v18(b, x)
-		}
-		if kwPutSize(b, len(dst)) {
-			return b, nil
+	stored := 0 // the header is written only once, since its fields may lie in dst
+	head := dst[:len(dst)+stored]
+	if stored == 0 {
+		head = kwPutRequestHeader(dst, h, fastcodec.Fetch, 0, 12, 18)
+	}
+	if head == nil {
+		var err error
+		if head, err = fastcodec.AppendRequest(dst, h, kwEmptyBody(fastcodec.Fetch)); err != nil {
+			return head, err
 		}
 	}
-	b, err := fastcodec.AppendRequest(dst, h, kwEmptyBody(fastcodec.Fetch))
-	if err == nil {
-		b, err = x.AppendTo(b, h.Version)
+	var b []byte // stays nil if a field can't be written
+	switch h.Version {
+	case 0, 1, 2:
+		b = append_Fetching_v0(head, x)
+	case 3:
+		b = append_Fetching_v3(head, x)
+	case 4:
+		b = append_Fetching_v4(head, x)
+	case 5, 6:
+		b = append_Fetching_v5(head, x)
+	case 7, 8:
+		b = append_Fetching_v7(head, x)
+	case 9, 10:
+		b = append_Fetching_v9(head, x)
+	case 11:
+		b = append_Fetching_v11(head, x)
+	case 12:
+		b = append_Fetching_v12(head, x)
+	case 13, 14:
+		b = append_Fetching_v13(head, x)
+	case 15, 16:
+		b = append_Fetching_v15(head, x)
+	case 17:
+		b = append_Fetching_v17(head, x)
+	case 18:
+		b = append_Fetching_v18(head, x)
 	}
+	if kwPutSize(b, len(dst)) {
+		return b, nil
+	}
+	b, err := x.AppendTo(head, h.Version)
 	return kwEndFrame(b, len(dst), err)
 }
 
@@ -3836,6 +3874,7 @@ func (x *Deleting) AppendTo(dst []byte, version int16) ([]byte, error) {
 // AppendFrame is like fastcodec.AppendRequest with x as the body, but faster.
 // A local x stays on the stack.
 func (x *Deleting) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte, error) {
+	stored := 0 // the header is written only once, since its fields may lie in dst
 	switch h.Version {
 	case 4, 5:
 		end := len(dst) + 274
@@ -3853,11 +3892,12 @@ func (x *Deleting) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]by
 			}
 			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)-kwBit(s == nil)))
 			o += 2
-			kwPut((*[126]byte)(v[o:]), s)
+			kwPutID((*[126]byte)(v[o:]), s)
 			o += len(s)
 		}
 		v[o+0] = 0 // no tagged fields in the header
 		o += 1
+		stored = o
 		if len(x.Topics) > 0 {
 			break
 		}
@@ -3895,11 +3935,12 @@ func (x *Deleting) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]by
 			}
 			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)-kwBit(s == nil)))
 			o += 2
-			kwPut((*[126]byte)(v[o:]), s)
+			kwPutID((*[126]byte)(v[o:]), s)
 			o += len(s)
 		}
 		v[o+0] = 0 // no tagged fields in the header
 		o += 1
+		stored = o
 		if len(x.Names) > len(x.Topics) {
 			break
 		}
@@ -3930,23 +3971,29 @@ func (x *Deleting) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]by
 		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
 		return b, nil
 	}
-	if b := kwPutRequestHeader(dst, h, fastcodec.DeleteTopics, 0, 4, 6); b != nil {
-		switch h.Version {
-		case 0, 1, 2, 3:
-			b = append_Deleting_v0(b, x)
-		case 4, 5:
-			b = append_Deleting_v4(b, x)
-		case 6:
-			b = append_Deleting_v6(b, x)
-		}
-		if kwPutSize(b, len(dst)) {
-			return b, nil
+	head := dst[:len(dst)+stored]
+	if stored == 0 {
+		head = kwPutRequestHeader(dst, h, fastcodec.DeleteTopics, 0, 4, 6)
+	}
+	if head == nil {
+		var err error
+		if head, err = fastcodec.AppendRequest(dst, h, kwEmptyBody(fastcodec.DeleteTopics)); err != nil {
+			return head, err
 		}
 	}
-	b, err := fastcodec.AppendRequest(dst, h, kwEmptyBody(fastcodec.DeleteTopics))
-	if err == nil {
-		b, err = x.AppendTo(b, h.Version)
+	var b []byte // stays nil if a field can't be written
+	switch h.Version {
+	case 0, 1, 2, 3:
+		b = append_Deleting_v0(head, x)
+	case 4, 5:
+		b = append_Deleting_v4(head, x)
+	case 6:
+		b = append_Deleting_v6(head, x)
 	}
+	if kwPutSize(b, len(dst)) {
+		return b, nil
+	}
+	b, err := x.AppendTo(head, h.Version)
 	return kwEndFrame(b, len(dst), err)
 }
 
@@ -4296,6 +4343,7 @@ func (x *Asking) AppendTo(dst []byte, version int16) ([]byte, error) {
 // AppendFrame is like fastcodec.AppendRequest with x as the body, but faster.
 // A local x stays on the stack.
 func (x *Asking) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte, error) {
+	stored := 0 // the header is written only once, since its fields may lie in dst
 	switch h.Version {
 	case 9:
 		end := len(dst) + 274
@@ -4313,12 +4361,14 @@ func (x *Asking) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte
 			}
 			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)-kwBit(s == nil)))
 			o += 2
-			kwPut((*[126]byte)(v[o:]), s)
+			kwPutID((*[126]byte)(v[o:]), s)
 			o += len(s)
 		}
 		v[o+0] = 0 // no tagged fields in the header
-		v[o+1] = 2 // one element
-		o += 2
+		o += 1
+		stored = o
+		v[o+0] = 2 // one element
+		o += 1
 		{
 			x := &x.Topics[0]
 			_ = x
@@ -4362,12 +4412,14 @@ func (x *Asking) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte
 			}
 			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)-kwBit(s == nil)))
 			o += 2
-			kwPut((*[126]byte)(v[o:]), s)
+			kwPutID((*[126]byte)(v[o:]), s)
 			o += len(s)
 		}
 		v[o+0] = 0 // no tagged fields in the header
-		v[o+1] = 2 // one element
-		o += 2
+		o += 1
+		stored = o
+		v[o+0] = 2 // one element
+		o += 1
 		{
 			x := &x.Topics[0]
 			_ = x
@@ -4411,12 +4463,14 @@ func (x *Asking) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte
 			}
 			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)-kwBit(s == nil)))
 			o += 2
-			kwPut((*[126]byte)(v[o:]), s)
+			kwPutID((*[126]byte)(v[o:]), s)
 			o += len(s)
 		}
 		v[o+0] = 0 // no tagged fields in the header
-		v[o+1] = 2 // one element
-		o += 2
+		o += 1
+		stored = o
+		v[o+0] = 2 // one element
+		o += 1
 		{
 			x := &x.Topics[0]
 			_ = x
@@ -4444,31 +4498,37 @@ func (x *Asking) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte
 		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
 		return b, nil
 	}
-	if b := kwPutRequestHeader(dst, h, fastcodec.Metadata, 0, 9, 13); b != nil {
-		switch h.Version {
-		case 0:
-			b = append_Asking_v0(b, x)
-		case 1, 2, 3:
-			b = append_Asking_v1(b, x)
-		case 4, 5, 6, 7:
-			b = append_Asking_v4(b, x)
-		case 8:
-			b = append_Asking_v8(b, x)
-		case 9:
-			b = append_Asking_v9(b, x)
-		case 10:
-			b = append_Asking_v10(b, x)
-		case 11, 12, 13:
-			b = append_Asking_v11(b, x)
-		}
-		if kwPutSize(b, len(dst)) {
-			return b, nil
+	head := dst[:len(dst)+stored]
+	if stored == 0 {
+		head = kwPutRequestHeader(dst, h, fastcodec.Metadata, 0, 9, 13)
+	}
+	if head == nil {
+		var err error
+		if head, err = fastcodec.AppendRequest(dst, h, kwEmptyBody(fastcodec.Metadata)); err != nil {
+			return head, err
 		}
 	}
-	b, err := fastcodec.AppendRequest(dst, h, kwEmptyBody(fastcodec.Metadata))
-	if err == nil {
-		b, err = x.AppendTo(b, h.Version)
+	var b []byte // stays nil if a field can't be written
+	switch h.Version {
+	case 0:
+		b = append_Asking_v0(head, x)
+	case 1, 2, 3:
+		b = append_Asking_v1(head, x)
+	case 4, 5, 6, 7:
+		b = append_Asking_v4(head, x)
+	case 8:
+		b = append_Asking_v8(head, x)
+	case 9:
+		b = append_Asking_v9(head, x)
+	case 10:
+		b = append_Asking_v10(head, x)
+	case 11, 12, 13:
+		b = append_Asking_v11(head, x)
 	}
+	if kwPutSize(b, len(dst)) {
+		return b, nil
+	}
+	b, err := x.AppendTo(head, h.Version)
 	return kwEndFrame(b, len(dst), err)
 }
 
@@ -4858,6 +4918,7 @@ func (x *Producing) AppendTo(dst []byte, version int16) ([]byte, error) {
 // AppendFrame is like fastcodec.AppendRequest with x as the body, but faster.
 // A local x stays on the stack.
 func (x *Producing) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte, error) {
+	stored := 0 // the header is written only once, since its fields may lie in dst
 	switch h.Version {
 	case 9, 10, 11, 12:
 		end := len(dst) + 410
@@ -4875,11 +4936,12 @@ func (x *Producing) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]b
 			}
 			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)-kwBit(s == nil)))
 			o += 2
-			kwPut((*[126]byte)(v[o:]), s)
+			kwPutID((*[126]byte)(v[o:]), s)
 			o += len(s)
 		}
 		v[o+0] = 0 // no tagged fields in the header
 		o += 1
+		stored = o
 		if x.Transaction == nil {
 			v[o+0] = 0 // TransactionalID is null
 			o += 1
@@ -4954,11 +5016,12 @@ func (x *Producing) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]b
 			}
 			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)-kwBit(s == nil)))
 			o += 2
-			kwPut((*[126]byte)(v[o:]), s)
+			kwPutID((*[126]byte)(v[o:]), s)
 			o += len(s)
 		}
 		v[o+0] = 0 // no tagged fields in the header
 		o += 1
+		stored = o
 		if x.Transaction == nil {
 			v[o+0] = 0 // TransactionalID is null
 			o += 1
@@ -5009,25 +5072,31 @@ func (x *Producing) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]b
 		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
 		return b, nil
 	}
-	if b := kwPutRequestHeader(dst, h, fastcodec.Produce, 0, 9, 13); b != nil {
-		switch h.Version {
-		case 0, 1, 2:
-			b = append_Producing_v0(b, x)
-		case 3, 4, 5, 6, 7, 8:
-			b = append_Producing_v3(b, x)
-		case 9, 10, 11, 12:
-			b = append_Producing_v9(b, x)
-		case 13:
-			b = append_Producing_v13(b, x)
-		}
-		if kwPutSize(b, len(dst)) {
-			return b, nil
+	head := dst[:len(dst)+stored]
+	if stored == 0 {
+		head = kwPutRequestHeader(dst, h, fastcodec.Produce, 0, 9, 13)
+	}
+	if head == nil {
+		var err error
+		if head, err = fastcodec.AppendRequest(dst, h, kwEmptyBody(fastcodec.Produce)); err != nil {
+			return head, err
 		}
 	}
-	b, err := fastcodec.AppendRequest(dst, h, kwEmptyBody(fastcodec.Produce))
-	if err == nil {
-		b, err = x.AppendTo(b, h.Version)
+	var b []byte // stays nil if a field can't be written
+	switch h.Version {
+	case 0, 1, 2:
+		b = append_Producing_v0(head, x)
+	case 3, 4, 5, 6, 7, 8:
+		b = append_Producing_v3(head, x)
+	case 9, 10, 11, 12:
+		b = append_Producing_v9(head, x)
+	case 13:
+		b = append_Producing_v13(head, x)
 	}
+	if kwPutSize(b, len(dst)) {
+		return b, nil
+	}
+	b, err := x.AppendTo(head, h.Version)
 	return kwEndFrame(b, len(dst), err)
 }
 
@@ -5229,6 +5298,7 @@ func (x *Beating) AppendTo(dst []byte, version int16) ([]byte, error) {
 // AppendFrame is like fastcodec.AppendRequest with x as the body, but faster.
 // A local x stays on the stack.
 func (x *Beating) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte, error) {
+	stored := 0 // the header is written only once, since its fields may lie in dst
 	switch h.Version {
 	case 4:
 		end := len(dst) + 528
@@ -5246,11 +5316,12 @@ func (x *Beating) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byt
 			}
 			binary.BigEndian.PutUint16(v[o+0:o+2], uint16(len(s)-kwBit(s == nil)))
 			o += 2
-			kwPut((*[126]byte)(v[o:]), s)
+			kwPutID((*[126]byte)(v[o:]), s)
 			o += len(s)
 		}
 		v[o+0] = 0 // no tagged fields in the header
 		o += 1
+		stored = o
 		{
 			s := []byte(x.Group)
 			if len(s) > 126 {
@@ -5294,23 +5365,29 @@ func (x *Beating) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byt
 		binary.BigEndian.PutUint32(b[len(dst):len(dst)+4], uint32(len(b)-len(dst)-4))
 		return b, nil
 	}
-	if b := kwPutRequestHeader(dst, h, fastcodec.Heartbeat, 0, 4, 4); b != nil {
-		switch h.Version {
-		case 0, 1, 2:
-			b = append_Beating_v0(b, x)
-		case 3:
-			b = append_Beating_v3(b, x)
-		case 4:
-			b = append_Beating_v4(b, x)
-		}
-		if kwPutSize(b, len(dst)) {
-			return b, nil
+	head := dst[:len(dst)+stored]
+	if stored == 0 {
+		head = kwPutRequestHeader(dst, h, fastcodec.Heartbeat, 0, 4, 4)
+	}
+	if head == nil {
+		var err error
+		if head, err = fastcodec.AppendRequest(dst, h, kwEmptyBody(fastcodec.Heartbeat)); err != nil {
+			return head, err
 		}
 	}
-	b, err := fastcodec.AppendRequest(dst, h, kwEmptyBody(fastcodec.Heartbeat))
-	if err == nil {
-		b, err = x.AppendTo(b, h.Version)
+	var b []byte // stays nil if a field can't be written
+	switch h.Version {
+	case 0, 1, 2:
+		b = append_Beating_v0(head, x)
+	case 3:
+		b = append_Beating_v3(head, x)
+	case 4:
+		b = append_Beating_v4(head, x)
 	}
+	if kwPutSize(b, len(dst)) {
+		return b, nil
+	}
+	b, err := x.AppendTo(head, h.Version)
 	return kwEndFrame(b, len(dst), err)
 }
 
@@ -5391,7 +5468,7 @@ func kwString(b, s []byte, compact bool) []byte {
 	})
 }
 
-// kwPut copies s, which must fit, to d. It is for headers and small messages, and takes all strings
+// kwPut copies s, which must fit, to d. It is for small messages, and takes all strings
 // whose compact length has one byte. In kwString, it would add a tenth to the instructions for a list.
 func kwPut(d *[126]byte, s []byte) {
 	kwInlineAgain(func() {
@@ -5417,6 +5494,33 @@ func kwPut(d *[126]byte, s []byte) {
 			*(*[4]byte)(d[n-4 : n]) = [4]byte(s[n-4:])
 		case n > 0:
 			d[0], d[n/2], d[n-1] = s[0], s[n/2], s[n-1]
+		}
+	})
+}
+
+// kwPutID is like kwPut for a client id, which may overlap d: a relay may write over the frame that it has read.
+func kwPutID(d *[126]byte, id []byte) {
+	kwInlineAgain(func() {
+		order := binary.NativeEndian
+		switch n := len(id); {
+		case n > 32:
+			copy(d[:], id)
+		case n >= 16:
+			w, x, y, z := order.Uint64(id), order.Uint64(id[8:16]), order.Uint64(id[n-16:n]), order.Uint64(id[n-8:n])
+			order.PutUint64(d[:], w)
+			order.PutUint64(d[8:], x)
+			order.PutUint64(d[n-16:], y)
+			order.PutUint64(d[n-8:], z)
+		case n >= 8:
+			first, last := order.Uint64(id), order.Uint64(id[n-8:])
+			order.PutUint64(d[:], first)
+			order.PutUint64(d[n-8:], last)
+		case n >= 4:
+			first, last := order.Uint32(id), order.Uint32(id[n-4:])
+			order.PutUint32(d[:], first)
+			order.PutUint32(d[n-4:], last)
+		case n > 0:
+			d[0], d[n/2], d[n-1] = id[0], id[n/2], id[n-1]
 		}
 	})
 }
@@ -5493,7 +5597,7 @@ func kwPutRequestHeader(b []byte, h *fastcodec.RequestHeaderData, key fastcodec.
 		binary.BigEndian.PutUint16(w[6:], uint16(version))
 		binary.BigEndian.PutUint32(w[8:], uint32(h.CorrelationID))
 		binary.BigEndian.PutUint16(w[12:], uint16(len(id)-kwBit(id == nil)))
-		kwPut((*[126]byte)(w[14:]), id)
+		kwPutID((*[126]byte)(w[14:]), id)
 		n := 14 + len(id)
 		if version >= tagged {
 			w[n] = 0

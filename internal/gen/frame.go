@@ -81,15 +81,15 @@ func (f *smallFrame) header(m *schema.Message) {
 		f.p("binary.BigEndian.PutUint32(w[8:12], uint32(h.CorrelationID))")
 		f.p("binary.BigEndian.PutUint16(w[12:14], uint16(encode.Len(%s, true)))", id)
 		f.skip(10)
-		f.text(id)
+		f.text("generated.PutClientID", id)
 	}
 	f.noTags()
 }
 
-// text writes the bytes of the variable x.
-func (f *smallFrame) text(x string) {
+// text writes the bytes of the variable x, by the function copier.
+func (f *smallFrame) text(copier, x string) {
 	f.needs = append(f.needs, fmt.Sprintf("len(%s) <= %d", x, smallText))
-	f.p("encode.PutText(%s, %s)", f.array(smallText), x)
+	f.p("%s(%s, %s)", copier, f.array(smallText), x)
 	f.room += smallText
 	f.settle(" + len(" + x + ")")
 }
@@ -155,7 +155,7 @@ func (g *writer) smallField(f *smallFrame, s *slots.Struct, field *slots.Field, 
 	default:
 		x = f.variable(x)
 		f.length(sf, x)
-		f.text(x)
+		f.text("encode.PutText", x)
 	}
 	return true
 }

@@ -475,7 +475,7 @@ func (x *RequestData) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([
 				binary.BigEndian.PutUint32(w[4:8], 78<<16|uint32(h.Version))
 				binary.BigEndian.PutUint32(w[8:12], uint32(h.CorrelationID))
 				binary.BigEndian.PutUint16(w[12:14], uint16(encode.Len(f0, true)))
-				encode.PutText((*[126]byte)(w[14:140]), f0)
+				generated.PutClientID((*[126]byte)(w[14:140]), f0)
 				o := 14 + len(f0)
 				w[o] = 0 // no tagged fields
 				w[o+1] = byte(encode.Len(x.GroupID, true) + 1)

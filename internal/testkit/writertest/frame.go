@@ -17,6 +17,7 @@ type Frame struct {
 	name    string
 	want    []byte // empty if there is an error
 	wantErr error
+	id      *[]byte // the client id in a request's header
 	ways    map[string]func(dst []byte) ([]byte, error)
 }
 
@@ -40,7 +41,7 @@ func NewFrame(r *rand.Rand, body fastcodec.Appender, response bool, version int1
 		addWays(f, h, body, fastcodec.AppendResponseHeader, fastcodec.AppendResponse)
 	} else {
 		h := &fastcodec.RequestHeaderData{Key: key, Version: version, CorrelationID: int32(r.Uint32()), UnknownTags: tags}
-		h.ClientID = (&filler{Rand: r}).text()
+		h.ClientID, f.id = (&filler{Rand: r}).text(), &h.ClientID
 		if rarely() {
 			h.ClientInstanceID = testenv.Pick(r, fastcodec.UUID{Hi: 1}, fastcodec.UUID{Lo: 1})
 		}
@@ -85,6 +86,23 @@ func (f *Frame) Compare(t *testing.T, earlier, spare int) {
 		}
 		if err == nil && len(want) <= len(buf) && !onlyHas(buf, want) {
 			t.Fatalf("%s, %s, room for %d: the buffer has %.300x, want %.300x", f.name, way, spare, buf, want)
+		}
+	}
+	if f.id != nil && len(*f.id) > 0 {
+		f.compareOverID(t, spare)
+	}
+}
+
+// compareOverID writes the frame over its own client id, as a relay does that has cut a prefix off the id.
+func (f *Frame) compareOverID(t *testing.T, spare int) {
+	const idAt = 14
+	id, at := *f.id, idAt+spare%20
+	defer func() { *f.id = id }()
+	for way, write := range f.ways {
+		buf := make([]byte, max(spare, at+len(id)))
+		*f.id = append(buf[at:at], id...)
+		if got, err := write(buf[:0]); !bytes.Equal(got, f.want) || fmt.Sprint(err) != fmt.Sprint(f.wantErr) {
+			t.Fatalf("%s, %s, over the client id at %d:\n got %.300x, %v\nwant %.300x, %v", f.name, way, at, got, err, f.want, f.wantErr)
 		}
 	}
 }
