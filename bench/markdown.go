@@ -44,6 +44,7 @@ var recordWork = regexp.MustCompile(`Record|Batch|CRC|Checksum|Stored`)
 
 // markdown returns BENCHMARKS.md. A row appears in at most one table.
 func (r *results) markdown() []byte {
+	r = r.withoutRepeats()
 	var varints, reads, messages, newValues, rewrites, readers, records, jobs, languages table
 	for _, x := range r.rows {
 		switch {

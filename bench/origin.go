@@ -52,7 +52,7 @@ func worksIn(raw string) (works []string) {
 var sections = [][2]string{
 	{"go test -bench .", "ParseMessage EncodeMessage ParseLengths EncodeLengths AnswerParallel HeartbeatParallel TopicNamesParallel EncodeGenerated"},
 	{"Messages", "Read NewValues Encoder Write Edit Forward Rewrite Reader"},
-	{"Varints and compact lengths", "UvarintConsume CompactLengthConsume UvarintAppend"},
+	{"Varints and compact lengths", "UvarintConsume CompactLengthConsume UvarintAppend UvarintAppendAtEightPlaces"},
 	{"Whole jobs", "Answer Request Job"},
 	{"Other codecs and languages", "Languages"},
 	{"Records", "Records CRC Stored"},

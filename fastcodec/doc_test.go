@@ -66,3 +66,39 @@ func TestLoopOfThePackageComment(t *testing.T) {
 		}
 	}
 }
+
+// relay is the edit of the package's comment.
+type relay struct {
+	header fastcodec.RequestHeaderData
+	req    heartbeat.Request
+	data   heartbeat.RequestData
+	out    fastcodec.Encoder
+}
+
+func (r *relay) forward(broker io.Writer, h fastcodec.RequestHeader, body []byte) error {
+	if err := r.req.Parse(body, h.Version()); err != nil {
+		return err
+	}
+	h.CopyTo(&r.header)
+	r.req.BorrowTo(&r.data)
+	r.data.GenerationID = 7
+	defer r.out.Release()
+	if err := r.out.Request(&r.header, &r.data); err != nil {
+		return err
+	}
+	_, err := broker.Write(r.out.Bytes())
+	return err
+}
+
+func TestEditOfThePackageComment(t *testing.T) {
+	const header = "\x00\x0c\x00\x00\x00\x00\x00\x01\x00\x01c"
+	h, body, err := fastcodec.ParseRequest([]byte(header + "\x00\x01g\x00\x00\x00\x06\x00\x01m"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	want := frameOf(header, "\x00\x01g\x00\x00\x00\x07\x00\x01m")
+	var got bytes.Buffer
+	if err := new(relay).forward(&got, h, body); err != nil || got.String() != want {
+		t.Errorf("got %x, %v; want %x", got.Bytes(), err, want)
+	}
+}
