@@ -29,9 +29,12 @@ type canonical struct {
 	sections []section // enclosing tagged field sections
 	payloads []payload // of the tagged fields of those sections
 	scratch  []byte
+	aside    aside
 }
 
-func (c *canonical) size() int64 { return int64(len(c.dst)) + tagBytes*int64(len(c.payloads)) }
+func (c *canonical) size() int64 {
+	return int64(len(c.aside.outer)) + int64(len(c.dst)) + tagBytes*int64(len(c.payloads))
+}
 
 // section is a tagged field section. Its payloads stand in dst until it closes.
 type section struct {
@@ -87,6 +90,7 @@ func (c *canonical) Open(n *Node) {
 	case TagSection:
 		c.sections = append(c.sections, section{len(c.dst), len(c.payloads)})
 	case TagField:
+		c.dst = c.aside.enter(c.dst)
 		c.payloads = append(c.payloads, payload{number: uint32(n.Value), start: len(c.dst)})
 	}
 }
@@ -96,10 +100,13 @@ func (c *canonical) Close(n *Node) {
 	case TagField:
 		last := len(c.payloads) - 1
 		p := &c.payloads[last]
-		p.end = len(c.dst)
 		if n.field != nil && !n.Cut && atDefault(n.field, c.dst[p.start:]) {
-			c.dst, c.payloads = c.dst[:p.start], c.payloads[:last]
+			c.dst, c.payloads = c.aside.leave(c.dst[:p.start]), c.payloads[:last]
+			return
 		}
+		size := len(c.dst) - p.start
+		c.dst = c.aside.leave(c.dst)
+		p.start, p.end = len(c.dst)-size, len(c.dst)
 	case TagSection:
 		s := c.sections[len(c.sections)-1]
 		c.sections = c.sections[:len(c.sections)-1]
