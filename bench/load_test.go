@@ -117,6 +117,7 @@ func (l load) fetchRequest(r *rand.Rand, size int) fastcodec.Appender {
 		sizes[i] = int32(size / filled)
 	}
 	d := fetch.NewRequestData()
+	d.MaxBytes = int32(size) // the proxy may lower a higher limit, and the relays must send the same bytes
 	l.eachPartition(r, func(topic []byte, partition int32) {
 		p := d.AddPartition(topic, fastcodec.UUID{}, partition)
 		p.PartitionMaxBytes, sizes = sizes[0], sizes[1:]

@@ -74,7 +74,7 @@ func (m *Core) exceeds(n int) bool {
 
 // wantedLimit returns the text of an error that says what the bound is, and how to raise it.
 func (m *Core) wantedLimit() string {
-	enough := "; " + strconv.Itoa(limitPerElement) + " per element is enough"
+	enough := "; pass it " + strconv.Itoa(limitPerElement) + " times the number of elements, if you can spare their memory"
 	if m.limit > 0 {
 		return "fewer, or a SetIndexLimit above " + strconv.Itoa(m.limit) + enough
 	}
