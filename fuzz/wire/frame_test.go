@@ -56,6 +56,19 @@ func headerVersion(key fastcodec.APIKey, version int16, kind schema.Kind) (int16
 	return 0, fastcodec.ErrUnknownAPI
 }
 
+// rawHeaderVersion returns the version of the header before a Raw body whose API or version is unknown.
+// It ends with the client id or the correlation id, except for a later version of ApiVersions.
+func rawHeaderVersion(key fastcodec.APIKey, version int16, kind schema.Kind) int16 {
+	if kind == schema.Response {
+		return 0
+	}
+	if key != fastcodec.APIVersions || version < 0 {
+		return 1
+	}
+	header, _ := headerVersion(key, schemas()[key][0].Valid.Max, kind)
+	return header
+}
+
 // frame is a frame to write, and the expected result.
 type frame struct {
 	name     string
@@ -87,6 +100,9 @@ func randomFrame(t *testing.T, r *rand.Rand, content []byte) (f frame) {
 	kind := testenv.Pick(r, schema.Request, schema.Response)
 	key, version, body := randomBody(r, &f, kind, content)
 	header, err := headerVersion(key, version, kind)
+	if _, raw := body.(*fastcodec.Raw); raw && err != nil {
+		header, err = rawHeaderVersion(key, version, kind), nil
+	}
 	f.faultIf(err != nil, err)
 	f.name = fmt.Sprintf("%T with key %d v%d", body, key, version)
 

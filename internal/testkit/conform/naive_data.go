@@ -24,7 +24,7 @@ func (c *converter) faultIf(bad bool, reason error) {
 
 func (c *converter) structure(s *Struct, p *plan, goPlan *structPlan, data reflect.Value) Value {
 	v := Value{Fields: make([]Value, len(s.Fields)), Known: make([]*Value, len(s.Tags))}
-	c.faultIf(losesTopic(p, data), fastcodec.ErrNotInVersion)
+	c.faultIf(losesTopic(p, goPlan, data), fastcodec.ErrNotInVersion)
 	for i := range p.fields {
 		q, f := &p.fields[i], &goPlan.fields[i]
 		field := data.Field(f.index)
