@@ -226,3 +226,36 @@ func TestEncoderLearnsTheSizeOfGeneratedBodies(t *testing.T) {
 		t.Errorf("%v allocations", n)
 	}
 }
+
+// ownRequest and ownResponse override AppendTo. Their promoted AppendFrame doesn't call it.
+type (
+	ownRequest  struct{ saslauthenticate.RequestData }
+	ownResponse struct{ saslauthenticate.ResponseData }
+)
+
+func (*ownRequest) AppendTo(dst []byte, _ int16) ([]byte, error)  { return append(dst, "own"...), nil }
+func (*ownResponse) AppendTo(dst []byte, _ int16) ([]byte, error) { return append(dst, "own"...), nil }
+
+func TestBodyThatEmbedsAStructIsWrittenByItsOwnAppendTo(t *testing.T) {
+	request := fastcodec.RequestHeaderData{Key: fastcodec.SaslAuthenticate, CorrelationID: 7}
+	response := fastcodec.ResponseHeaderData{Key: fastcodec.SaslAuthenticate, CorrelationID: 7}
+	q, r := new(ownRequest), new(ownResponse)
+	want := frameOf("\x00\x24\x00\x00\x00\x00\x00\x07\xff\xff", "own") + frameOf("\x00\x00\x00\x07", "own")
+	var e fastcodec.Encoder
+	defer e.Release()
+	// The first frame of a struct makes its type known, and later ones take a faster path.
+	if err := errors.Join(e.Request(&request, &q.RequestData), e.Response(&response, &r.ResponseData)); err != nil {
+		t.Fatal(err)
+	}
+	for _, room := range []int{0, 2000} {
+		got, requestErr := fastcodec.AppendRequest(dirty(room), &request, q)
+		got, responseErr := fastcodec.AppendResponse(got, &response, r)
+		if err := errors.Join(requestErr, responseErr); string(got) != "before"+want || err != nil {
+			t.Errorf("room for %d: %q, %v; want %q", room, got, err, "before"+want)
+		}
+		e.Reset()
+		if err := errors.Join(e.Request(&request, q), e.Response(&response, r)); string(e.Bytes()) != want || err != nil {
+			t.Errorf("Encoder: %q, %v; want %q", e.Bytes(), err, want)
+		}
+	}
+}
