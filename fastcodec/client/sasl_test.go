@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/api/produce"
 	"github.com/kafkawire/kafkawire/fastcodec/api/saslauthenticate"
 	"github.com/kafkawire/kafkawire/fastcodec/client"
 	"github.com/kafkawire/kafkawire/internal/testkit/brokertest"
@@ -35,6 +36,66 @@ func TestDialContextReturnsAnAuthenticatedConnection(t *testing.T) {
 	must(t, ping(t.Context(), c, "group"))
 	if text := fmt.Sprintf("%+v %+v", o, o.SASL); strings.Contains(text, "hunter2") {
 		t.Errorf("printed options show the password: %s", text)
+	}
+}
+
+// noDeadlines refuses deadlines, as an SSH channel does.
+type noDeadlines struct{ net.Conn }
+
+func (noDeadlines) SetDeadline(time.Time) error { return errors.ErrUnsupported }
+
+// Kafka drops the first request after the end of a session, and with acks 0 nobody would notice.
+func TestConnectionOfDialContextEndsBeforeItsSession(t *testing.T) {
+	for _, tt := range []struct {
+		name       string
+		lifetimeMs int64
+		deadlines  bool
+	}{
+		{"limited", 10000, true},
+		{"limited, without deadlines", 10000, false},
+		{"unlimited", 0, true},
+		{"unlimited, without deadlines", 0, false},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			b := plainBroker()
+			b.LifetimeMs = tt.lifetimeMs
+			o := client.Options{SASL: client.Plain("alice", "hunter2")}
+			o.DialFunc = func(ctx context.Context, network, address string) (net.Conn, error) {
+				conn, err := b.Pipe(ctx, network, address)
+				if !tt.deadlines {
+					conn = noDeadlines{conn}
+				}
+				return conn, err
+			}
+			conn, err := o.DialContext(t.Context(), "tcp", "broker:9092")
+			must(t, err)
+			defer conn.Close()
+			ended := make(chan struct{})
+			go func() { // as a proxy waits for responses
+				conn.Read(make([]byte, 1))
+				close(ended)
+			}()
+			frame, err := fastcodec.AppendRequest(nil, &fastcodec.RequestHeaderData{Key: fastcodec.Produce, Version: 9}, &produce.RequestData{Acks: 0})
+			must(t, err)
+			time.Sleep(7 * time.Second)
+			_, err = conn.Write(frame)
+			must(t, err)
+			time.Sleep(2 * time.Second)
+			limited := tt.lifetimeMs > 0
+			select {
+			case <-ended:
+				if !limited {
+					t.Errorf("%s: Read has returned", tt.name)
+				}
+			default:
+				if limited {
+					t.Errorf("%s: Read still waits", tt.name)
+				}
+			}
+			if _, err := conn.Write(frame); (err != nil) != limited {
+				t.Errorf("%s: the late Write returns %v", tt.name, err)
+			}
+		})
 	}
 }
 
