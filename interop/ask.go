@@ -196,6 +196,7 @@ func (x *interop) outliveSession(address string) error {
 	if err != nil {
 		return err
 	}
+	conn.SetDeadline(time.Time{}) // leave the end to the broker
 	expiring, err := client.New(ctx, conn, client.Options{})
 	if err != nil {
 		return err
