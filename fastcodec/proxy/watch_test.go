@@ -90,6 +90,35 @@ func TestProducersThatLeftDuringAHoldGiveWayToNewClients(t *testing.T) {
 	eventually(t, "there is room", func() bool { return s.Connections() < 3 })
 }
 
+func TestOtherClientsAtMaxConnectionsCostNoHeldRecords(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const most = 20
+		s, err := NewServer(ServerOptions{Listen: "127.0.0.1:0", MaxConnections: most, Options: Options{Handler: acceptsAll()}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer s.cancel()
+		for range most {
+			s.admit(new(conn))
+		}
+		p := newProxy(t, Options{Handler: handle(fastcodec.Produce, func(r *Request) {
+			if r.Value == nil {
+				r.Value = time.AfterFunc(time.Minute, r.Hold())
+			}
+		})})
+		p.isFull = s.isFull
+		for range most { // those that have ended no longer count
+			e := openEnds(t, p, inMemory)
+			sent := request(fastcodec.Produce, 7, 1, "me", produceBody(7, 0, "null")...)
+			e.client.Write(sent)
+			e.client.Close()
+			expectBytes(t, e.broker, sent)
+			e.broker.Close()
+			<-e.result
+		}
+	})
+}
+
 func TestStuckFunctionsCostNoConnectionOrMemoryOnceTheClientLeft(t *testing.T) {
 	if runtime.GOOS != "linux" {
 		t.Skip("only Linux tells of a hangup without a read")
