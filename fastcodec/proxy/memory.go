@@ -12,7 +12,8 @@ type MemoryStats struct {
 	// Work is the memory that is reserved to parse, split or refuse large messages, in bytes.
 	Work int
 	// Kept is what connections keep besides large frames, in bytes: read buffers, unread answers, queued
-	// requests and sessions. Above three eighths of Limits.Held, clients may queue only a few requests.
+	// requests and sessions. Above three eighths of Limits.Held, or 32 MiB if that is more, clients may
+	// queue only a few requests.
 	Kept int
 	// Waiting is the number of frames that wait for memory.
 	Waiting int
