@@ -304,3 +304,21 @@ func TestServerHasALimitOnConnectionsUnlessItIsNegative(t *testing.T) {
 		}
 	}
 }
+
+// Only Limits.InFlight gives up a request that may have no response.
+func TestShortMemoryForgetsNoRequestOfAnUnknownVersion(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const requests = 40
+		p := newProxy(t, Options{Observe: func(Exchange) {}})
+		others := p.newConn(t.Context(), nil).session.requests.Account
+		others.Set(new(budget.Part), 100<<20)
+		e := openEnds(t, p, inMemory)
+		for id := range int32(requests) {
+			sent := request(fastcodec.Heartbeat, 99, id, "me")
+			carry(t, e.client, e.broker, sent, sent)
+		}
+		for id := range int32(requests) {
+			carry(t, e.broker, e.client, response(id, beaten...), response(id, beaten...))
+		}
+	})
+}
