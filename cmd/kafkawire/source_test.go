@@ -82,7 +82,8 @@ func TestDamagedFrames(t *testing.T) {
 		}
 		if code != 0 {
 			failed++
-			if !strings.Contains(out, " cut\n") && !strings.Contains(stderr, "incomplete frame") {
+			whole := strings.Contains(stderr, "wrong checksum") // such a frame can be read to its end
+			if !whole && !strings.Contains(out, " cut\n") && !strings.Contains(stderr, "incomplete frame") {
 				t.Errorf("%s: %x: the tree doesn't end at the fault: %s%s", c, frame, out, stderr)
 			}
 		}

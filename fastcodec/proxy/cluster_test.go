@@ -197,7 +197,8 @@ func TestDialFuncThatLogsInAtTheProxyItselfEnds(t *testing.T) {
 	login := kafka.Options{SASL: kafka.Plain("proxy", "secret"), DialFunc: n.dial}
 	s, _ := startServer(t, ServerOptions{Options: Options{SASL: true}, Bootstrap: []string{"self.test:1"}, DialFunc: login.DialContext})
 	n.hosts.Store("self.test:1", s.Addr())
-	if wantHangUp(t, connect(t, s.Addr()), askVersionsV0); n.dials.Load() >= 400 {
+	// 256 dials can be in progress. As the loop ends, those that wait can take the free places.
+	if wantHangUp(t, connect(t, s.Addr()), askVersionsV0); n.dials.Load() > 2*256 {
 		t.Errorf("%d dials", n.dials.Load())
 	}
 }
