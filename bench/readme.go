@@ -22,6 +22,8 @@ var readmeRows = []readmeRow{
 	{"answer ListGroups v4 with the library's structs", "Answer", "ListGroups v4, structs", "tuned kmsg"},
 	{"edit recorded bodies of 0 to 15 bytes", "Edit", "bodies of 0 to 15 bytes", "reused kmsg"},
 	{"build a Heartbeat request with the library's structs", "Request", "Heartbeat, structs", "tuned kmsg"},
+	{"build a Heartbeat request with a local struct", "Request", "Heartbeat, local struct", "tuned kmsg"},
+	{"build a Produce request with a generated writer", "Request", "Produce, generated writer", "tuned kmsg"},
 }
 
 // readmePatterns returns the patterns that run both sides of these rows, and nothing else.
