@@ -152,7 +152,7 @@ func (x *LeaderChangeMessageData) resetMemory() *memoryLeaderChangeMessage {
 	}
 	mem.common.Reset()
 	if mem.slabLeaderChangeMessageVoter.Large != nil {
-		mem.slabLeaderChangeMessageVoter.Park(&mem.common)
+		encode.Park(&mem.slabLeaderChangeMessageVoter, &mem.common)
 	}
 	mem.slabLeaderChangeMessageVoter.Used, mem.slabLeaderChangeMessageVoter.Old, mem.slabLeaderChangeMessageVoter.Gaps = mem.slabLeaderChangeMessageVoter.Used[:0], nil, 0
 	return mem

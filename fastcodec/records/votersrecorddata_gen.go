@@ -189,12 +189,12 @@ func (x *VotersRecordData) resetMemory() *memoryVotersRecord {
 	}
 	mem.common.Reset()
 	if mem.slabVotersRecordVoter.Large != nil {
-		mem.slabVotersRecordVoter.Park(&mem.common)
+		encode.Park(&mem.slabVotersRecordVoter, &mem.common)
 	}
 	mem.slabVotersRecordVoter.Used, mem.slabVotersRecordVoter.Old, mem.slabVotersRecordVoter.Gaps = mem.slabVotersRecordVoter.Used[:0], nil, 0
 	clear(mem.slabVotersRecordEndpoint.Used)
 	if mem.slabVotersRecordEndpoint.Large != nil {
-		mem.slabVotersRecordEndpoint.Park(&mem.common)
+		encode.Park(&mem.slabVotersRecordEndpoint, &mem.common)
 	}
 	mem.slabVotersRecordEndpoint.Used, mem.slabVotersRecordEndpoint.Old, mem.slabVotersRecordEndpoint.Gaps = mem.slabVotersRecordEndpoint.Used[:0], nil, 0
 	return mem

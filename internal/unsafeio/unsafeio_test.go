@@ -41,6 +41,16 @@ func TestTypeOf(t *testing.T) {
 	}
 }
 
+func TestSizeOfCountsPadding(t *testing.T) {
+	type padded struct {
+		_ int32
+		_ bool
+	}
+	if got := SizeOf[padded](); got != 8 {
+		t.Errorf("got %d, want 8", got)
+	}
+}
+
 func TestIsZeroSeesEveryField(t *testing.T) {
 	type element struct {
 		flag bool

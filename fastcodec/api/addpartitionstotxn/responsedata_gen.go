@@ -254,16 +254,16 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 	mem.common.Reset()
 	clear(mem.slabResponseTransaction.Used)
 	if mem.slabResponseTransaction.Large != nil {
-		mem.slabResponseTransaction.Park(&mem.common)
+		encode.Park(&mem.slabResponseTransaction, &mem.common)
 	}
 	mem.slabResponseTransaction.Used, mem.slabResponseTransaction.Old, mem.slabResponseTransaction.Gaps = mem.slabResponseTransaction.Used[:0], nil, 0
 	clear(mem.slabResponseTopicResult.Used)
 	if mem.slabResponseTopicResult.Large != nil {
-		mem.slabResponseTopicResult.Park(&mem.common)
+		encode.Park(&mem.slabResponseTopicResult, &mem.common)
 	}
 	mem.slabResponseTopicResult.Used, mem.slabResponseTopicResult.Old, mem.slabResponseTopicResult.Gaps = mem.slabResponseTopicResult.Used[:0], nil, 0
 	if mem.slabResponsePartition.Large != nil {
-		mem.slabResponsePartition.Park(&mem.common)
+		encode.Park(&mem.slabResponsePartition, &mem.common)
 	}
 	mem.slabResponsePartition.Used, mem.slabResponsePartition.Old, mem.slabResponsePartition.Gaps = mem.slabResponsePartition.Used[:0], nil, 0
 	return mem

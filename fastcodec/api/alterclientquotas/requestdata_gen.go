@@ -250,17 +250,17 @@ func (x *RequestData) resetMemory() *memoryRequest {
 	}
 	mem.common.Reset()
 	if mem.slabRequestEntry.Large != nil {
-		mem.slabRequestEntry.Park(&mem.common)
+		encode.Park(&mem.slabRequestEntry, &mem.common)
 	}
 	mem.slabRequestEntry.Used, mem.slabRequestEntry.Old, mem.slabRequestEntry.Gaps = mem.slabRequestEntry.Used[:0], nil, 0
 	clear(mem.slabRequestEntity.Used)
 	if mem.slabRequestEntity.Large != nil {
-		mem.slabRequestEntity.Park(&mem.common)
+		encode.Park(&mem.slabRequestEntity, &mem.common)
 	}
 	mem.slabRequestEntity.Used, mem.slabRequestEntity.Old, mem.slabRequestEntity.Gaps = mem.slabRequestEntity.Used[:0], nil, 0
 	clear(mem.slabRequestOp.Used)
 	if mem.slabRequestOp.Large != nil {
-		mem.slabRequestOp.Park(&mem.common)
+		encode.Park(&mem.slabRequestOp, &mem.common)
 	}
 	mem.slabRequestOp.Used, mem.slabRequestOp.Old, mem.slabRequestOp.Gaps = mem.slabRequestOp.Used[:0], nil, 0
 	return mem

@@ -171,7 +171,7 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 	mem.common.Reset()
 	clear(mem.slabResponseResponse.Used)
 	if mem.slabResponseResponse.Large != nil {
-		mem.slabResponseResponse.Park(&mem.common)
+		encode.Park(&mem.slabResponseResponse, &mem.common)
 	}
 	mem.slabResponseResponse.Used, mem.slabResponseResponse.Old, mem.slabResponseResponse.Gaps = mem.slabResponseResponse.Used[:0], nil, 0
 	return mem

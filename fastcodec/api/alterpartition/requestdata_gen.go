@@ -491,19 +491,19 @@ func (x *RequestData) resetMemory() *memoryRequest {
 	mem.topics.Reset()
 	clear(mem.slabRequestTopic.Used)
 	if mem.slabRequestTopic.Large != nil {
-		mem.slabRequestTopic.Park(&mem.common)
+		encode.Park(&mem.slabRequestTopic, &mem.common)
 	}
 	mem.slabRequestTopic.Used, mem.slabRequestTopic.Old, mem.slabRequestTopic.Gaps = mem.slabRequestTopic.Used[:0], nil, 0
 	if mem.slabRequestPartition.Large != nil {
-		mem.slabRequestPartition.Park(&mem.common)
+		encode.Park(&mem.slabRequestPartition, &mem.common)
 	}
 	mem.slabRequestPartition.Used, mem.slabRequestPartition.Old, mem.slabRequestPartition.Gaps = mem.slabRequestPartition.Used[:0], nil, 0
 	if mem.slabInt32.Large != nil {
-		mem.slabInt32.Park(&mem.common)
+		encode.Park(&mem.slabInt32, &mem.common)
 	}
 	mem.slabInt32.Used, mem.slabInt32.Old, mem.slabInt32.Gaps = mem.slabInt32.Used[:0], nil, 0
 	if mem.slabRequestNewIsrWithEpoch.Large != nil {
-		mem.slabRequestNewIsrWithEpoch.Park(&mem.common)
+		encode.Park(&mem.slabRequestNewIsrWithEpoch, &mem.common)
 	}
 	mem.slabRequestNewIsrWithEpoch.Used, mem.slabRequestNewIsrWithEpoch.Old, mem.slabRequestNewIsrWithEpoch.Gaps = mem.slabRequestNewIsrWithEpoch.Used[:0], nil, 0
 	return mem
@@ -526,11 +526,11 @@ func (x *RequestData) Reset() {
 		mem.topics.Waste = encode.Waste{}
 		clear(mem.slabRequestTopic.Used)
 		if mem.slabRequestTopic.Large != nil {
-			mem.slabRequestTopic.Park(&mem.common)
+			encode.Park(&mem.slabRequestTopic, &mem.common)
 		}
 		mem.slabRequestTopic.Used, mem.slabRequestTopic.Old, mem.slabRequestTopic.Gaps = mem.slabRequestTopic.Used[:0], nil, 0
 		if mem.slabRequestPartition.Large != nil {
-			mem.slabRequestPartition.Park(&mem.common)
+			encode.Park(&mem.slabRequestPartition, &mem.common)
 		}
 		mem.slabRequestPartition.Used, mem.slabRequestPartition.Old, mem.slabRequestPartition.Gaps = mem.slabRequestPartition.Used[:0], nil, 0
 	}

@@ -332,17 +332,17 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 	}
 	mem.common.Reset()
 	if mem.slabResponseAPIKey.Large != nil {
-		mem.slabResponseAPIKey.Park(&mem.common)
+		encode.Park(&mem.slabResponseAPIKey, &mem.common)
 	}
 	mem.slabResponseAPIKey.Used, mem.slabResponseAPIKey.Old, mem.slabResponseAPIKey.Gaps = mem.slabResponseAPIKey.Used[:0], nil, 0
 	clear(mem.slabResponseSupportedFeature.Used)
 	if mem.slabResponseSupportedFeature.Large != nil {
-		mem.slabResponseSupportedFeature.Park(&mem.common)
+		encode.Park(&mem.slabResponseSupportedFeature, &mem.common)
 	}
 	mem.slabResponseSupportedFeature.Used, mem.slabResponseSupportedFeature.Old, mem.slabResponseSupportedFeature.Gaps = mem.slabResponseSupportedFeature.Used[:0], nil, 0
 	clear(mem.slabResponseFinalizedFeature.Used)
 	if mem.slabResponseFinalizedFeature.Large != nil {
-		mem.slabResponseFinalizedFeature.Park(&mem.common)
+		encode.Park(&mem.slabResponseFinalizedFeature, &mem.common)
 	}
 	mem.slabResponseFinalizedFeature.Used, mem.slabResponseFinalizedFeature.Old, mem.slabResponseFinalizedFeature.Gaps = mem.slabResponseFinalizedFeature.Used[:0], nil, 0
 	return mem

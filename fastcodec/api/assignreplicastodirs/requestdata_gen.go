@@ -189,16 +189,16 @@ func (x *RequestData) resetMemory() *memoryRequest {
 	}
 	mem.common.Reset()
 	if mem.slabRequestDirectory.Large != nil {
-		mem.slabRequestDirectory.Park(&mem.common)
+		encode.Park(&mem.slabRequestDirectory, &mem.common)
 	}
 	mem.slabRequestDirectory.Used, mem.slabRequestDirectory.Old, mem.slabRequestDirectory.Gaps = mem.slabRequestDirectory.Used[:0], nil, 0
 	clear(mem.slabRequestTopic.Used)
 	if mem.slabRequestTopic.Large != nil {
-		mem.slabRequestTopic.Park(&mem.common)
+		encode.Park(&mem.slabRequestTopic, &mem.common)
 	}
 	mem.slabRequestTopic.Used, mem.slabRequestTopic.Old, mem.slabRequestTopic.Gaps = mem.slabRequestTopic.Used[:0], nil, 0
 	if mem.slabRequestPartition.Large != nil {
-		mem.slabRequestPartition.Park(&mem.common)
+		encode.Park(&mem.slabRequestPartition, &mem.common)
 	}
 	mem.slabRequestPartition.Used, mem.slabRequestPartition.Old, mem.slabRequestPartition.Gaps = mem.slabRequestPartition.Used[:0], nil, 0
 	return mem

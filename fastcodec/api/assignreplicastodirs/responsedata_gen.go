@@ -194,16 +194,16 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 	}
 	mem.common.Reset()
 	if mem.slabResponseDirectory.Large != nil {
-		mem.slabResponseDirectory.Park(&mem.common)
+		encode.Park(&mem.slabResponseDirectory, &mem.common)
 	}
 	mem.slabResponseDirectory.Used, mem.slabResponseDirectory.Old, mem.slabResponseDirectory.Gaps = mem.slabResponseDirectory.Used[:0], nil, 0
 	clear(mem.slabResponseTopic.Used)
 	if mem.slabResponseTopic.Large != nil {
-		mem.slabResponseTopic.Park(&mem.common)
+		encode.Park(&mem.slabResponseTopic, &mem.common)
 	}
 	mem.slabResponseTopic.Used, mem.slabResponseTopic.Old, mem.slabResponseTopic.Gaps = mem.slabResponseTopic.Used[:0], nil, 0
 	if mem.slabResponsePartition.Large != nil {
-		mem.slabResponsePartition.Park(&mem.common)
+		encode.Park(&mem.slabResponsePartition, &mem.common)
 	}
 	mem.slabResponsePartition.Used, mem.slabResponsePartition.Old, mem.slabResponsePartition.Gaps = mem.slabResponsePartition.Used[:0], nil, 0
 	return mem

@@ -472,16 +472,16 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 	mem.topics.Reset()
 	clear(mem.slabResponseTopic.Used)
 	if mem.slabResponseTopic.Large != nil {
-		mem.slabResponseTopic.Park(&mem.common)
+		encode.Park(&mem.slabResponseTopic, &mem.common)
 	}
 	mem.slabResponseTopic.Used, mem.slabResponseTopic.Old, mem.slabResponseTopic.Gaps = mem.slabResponseTopic.Used[:0], nil, 0
 	clear(mem.slabResponseNodeEndpoint.Used)
 	if mem.slabResponseNodeEndpoint.Large != nil {
-		mem.slabResponseNodeEndpoint.Park(&mem.common)
+		encode.Park(&mem.slabResponseNodeEndpoint, &mem.common)
 	}
 	mem.slabResponseNodeEndpoint.Used, mem.slabResponseNodeEndpoint.Old, mem.slabResponseNodeEndpoint.Gaps = mem.slabResponseNodeEndpoint.Used[:0], nil, 0
 	if mem.slabResponsePartition.Large != nil {
-		mem.slabResponsePartition.Park(&mem.common)
+		encode.Park(&mem.slabResponsePartition, &mem.common)
 	}
 	mem.slabResponsePartition.Used, mem.slabResponsePartition.Old, mem.slabResponsePartition.Gaps = mem.slabResponsePartition.Used[:0], nil, 0
 	return mem
@@ -505,11 +505,11 @@ func (x *ResponseData) Reset() {
 		mem.topics.Waste = encode.Waste{}
 		clear(mem.slabResponseTopic.Used)
 		if mem.slabResponseTopic.Large != nil {
-			mem.slabResponseTopic.Park(&mem.common)
+			encode.Park(&mem.slabResponseTopic, &mem.common)
 		}
 		mem.slabResponseTopic.Used, mem.slabResponseTopic.Old, mem.slabResponseTopic.Gaps = mem.slabResponseTopic.Used[:0], nil, 0
 		if mem.slabResponsePartition.Large != nil {
-			mem.slabResponsePartition.Park(&mem.common)
+			encode.Park(&mem.slabResponsePartition, &mem.common)
 		}
 		mem.slabResponsePartition.Used, mem.slabResponsePartition.Old, mem.slabResponsePartition.Gaps = mem.slabResponsePartition.Used[:0], nil, 0
 		mem.slabResponseNodeEndpoint.Old = nil

@@ -167,7 +167,7 @@ func (x *RequestData) resetMemory() *memoryRequest {
 	}
 	mem.common.Reset()
 	if mem.slabUUID.Large != nil {
-		mem.slabUUID.Park(&mem.common)
+		encode.Park(&mem.slabUUID, &mem.common)
 	}
 	mem.slabUUID.Used, mem.slabUUID.Old, mem.slabUUID.Gaps = mem.slabUUID.Used[:0], nil, 0
 	return mem

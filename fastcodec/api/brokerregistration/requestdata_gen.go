@@ -255,16 +255,16 @@ func (x *RequestData) resetMemory() *memoryRequest {
 	mem.common.Reset()
 	clear(mem.slabRequestListener.Used)
 	if mem.slabRequestListener.Large != nil {
-		mem.slabRequestListener.Park(&mem.common)
+		encode.Park(&mem.slabRequestListener, &mem.common)
 	}
 	mem.slabRequestListener.Used, mem.slabRequestListener.Old, mem.slabRequestListener.Gaps = mem.slabRequestListener.Used[:0], nil, 0
 	clear(mem.slabRequestFeature.Used)
 	if mem.slabRequestFeature.Large != nil {
-		mem.slabRequestFeature.Park(&mem.common)
+		encode.Park(&mem.slabRequestFeature, &mem.common)
 	}
 	mem.slabRequestFeature.Used, mem.slabRequestFeature.Old, mem.slabRequestFeature.Gaps = mem.slabRequestFeature.Used[:0], nil, 0
 	if mem.slabUUID.Large != nil {
-		mem.slabUUID.Park(&mem.common)
+		encode.Park(&mem.slabUUID, &mem.common)
 	}
 	mem.slabUUID.Used, mem.slabUUID.Old, mem.slabUUID.Gaps = mem.slabUUID.Used[:0], nil, 0
 	return mem

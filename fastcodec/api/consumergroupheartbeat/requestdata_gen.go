@@ -214,15 +214,15 @@ func (x *RequestData) resetMemory() *memoryRequest {
 	mem.common.Reset()
 	clear(mem.slabString.Used)
 	if mem.slabString.Large != nil {
-		mem.slabString.Park(&mem.common)
+		encode.Park(&mem.slabString, &mem.common)
 	}
 	mem.slabString.Used, mem.slabString.Old, mem.slabString.Gaps = mem.slabString.Used[:0], nil, 0
 	if mem.slabRequestTopic.Large != nil {
-		mem.slabRequestTopic.Park(&mem.common)
+		encode.Park(&mem.slabRequestTopic, &mem.common)
 	}
 	mem.slabRequestTopic.Used, mem.slabRequestTopic.Old, mem.slabRequestTopic.Gaps = mem.slabRequestTopic.Used[:0], nil, 0
 	if mem.slabInt32.Large != nil {
-		mem.slabInt32.Park(&mem.common)
+		encode.Park(&mem.slabInt32, &mem.common)
 	}
 	mem.slabInt32.Used, mem.slabInt32.Old, mem.slabInt32.Gaps = mem.slabInt32.Used[:0], nil, 0
 	return mem

@@ -191,11 +191,11 @@ func (x *ConsumerGroupCurrentMemberAssignmentValueData) resetMemory() *memoryCon
 	}
 	mem.common.Reset()
 	if mem.slabConsumerGroupCurrentMemberAssignmentValueTopicPartition.Large != nil {
-		mem.slabConsumerGroupCurrentMemberAssignmentValueTopicPartition.Park(&mem.common)
+		encode.Park(&mem.slabConsumerGroupCurrentMemberAssignmentValueTopicPartition, &mem.common)
 	}
 	mem.slabConsumerGroupCurrentMemberAssignmentValueTopicPartition.Used, mem.slabConsumerGroupCurrentMemberAssignmentValueTopicPartition.Old, mem.slabConsumerGroupCurrentMemberAssignmentValueTopicPartition.Gaps = mem.slabConsumerGroupCurrentMemberAssignmentValueTopicPartition.Used[:0], nil, 0
 	if mem.slabInt32.Large != nil {
-		mem.slabInt32.Park(&mem.common)
+		encode.Park(&mem.slabInt32, &mem.common)
 	}
 	mem.slabInt32.Used, mem.slabInt32.Old, mem.slabInt32.Gaps = mem.slabInt32.Used[:0], nil, 0
 	return mem

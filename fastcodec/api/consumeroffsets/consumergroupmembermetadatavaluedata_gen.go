@@ -238,16 +238,16 @@ func (x *ConsumerGroupMemberMetadataValueData) resetMemory() *memoryConsumerGrou
 	mem.common.Reset()
 	clear(mem.slabString.Used)
 	if mem.slabString.Large != nil {
-		mem.slabString.Park(&mem.common)
+		encode.Park(&mem.slabString, &mem.common)
 	}
 	mem.slabString.Used, mem.slabString.Old, mem.slabString.Gaps = mem.slabString.Used[:0], nil, 0
 	if mem.slabConsumerGroupMemberMetadataValueClassicMemberMetadata.Large != nil {
-		mem.slabConsumerGroupMemberMetadataValueClassicMemberMetadata.Park(&mem.common)
+		encode.Park(&mem.slabConsumerGroupMemberMetadataValueClassicMemberMetadata, &mem.common)
 	}
 	mem.slabConsumerGroupMemberMetadataValueClassicMemberMetadata.Used, mem.slabConsumerGroupMemberMetadataValueClassicMemberMetadata.Old, mem.slabConsumerGroupMemberMetadataValueClassicMemberMetadata.Gaps = mem.slabConsumerGroupMemberMetadataValueClassicMemberMetadata.Used[:0], nil, 0
 	clear(mem.slabConsumerGroupMemberMetadataValueSupportedProtocol.Used)
 	if mem.slabConsumerGroupMemberMetadataValueSupportedProtocol.Large != nil {
-		mem.slabConsumerGroupMemberMetadataValueSupportedProtocol.Park(&mem.common)
+		encode.Park(&mem.slabConsumerGroupMemberMetadataValueSupportedProtocol, &mem.common)
 	}
 	mem.slabConsumerGroupMemberMetadataValueSupportedProtocol.Used, mem.slabConsumerGroupMemberMetadataValueSupportedProtocol.Old, mem.slabConsumerGroupMemberMetadataValueSupportedProtocol.Gaps = mem.slabConsumerGroupMemberMetadataValueSupportedProtocol.Used[:0], nil, 0
 	return mem

@@ -373,16 +373,16 @@ func (x *ConsumerGroupPartitionMetadataValueData) resetMemory() *memoryConsumerG
 	mem.topics.Reset()
 	clear(mem.slabConsumerGroupPartitionMetadataValueTopic.Used)
 	if mem.slabConsumerGroupPartitionMetadataValueTopic.Large != nil {
-		mem.slabConsumerGroupPartitionMetadataValueTopic.Park(&mem.common)
+		encode.Park(&mem.slabConsumerGroupPartitionMetadataValueTopic, &mem.common)
 	}
 	mem.slabConsumerGroupPartitionMetadataValueTopic.Used, mem.slabConsumerGroupPartitionMetadataValueTopic.Old, mem.slabConsumerGroupPartitionMetadataValueTopic.Gaps = mem.slabConsumerGroupPartitionMetadataValueTopic.Used[:0], nil, 0
 	if mem.slabConsumerGroupPartitionMetadataValuePartition.Large != nil {
-		mem.slabConsumerGroupPartitionMetadataValuePartition.Park(&mem.common)
+		encode.Park(&mem.slabConsumerGroupPartitionMetadataValuePartition, &mem.common)
 	}
 	mem.slabConsumerGroupPartitionMetadataValuePartition.Used, mem.slabConsumerGroupPartitionMetadataValuePartition.Old, mem.slabConsumerGroupPartitionMetadataValuePartition.Gaps = mem.slabConsumerGroupPartitionMetadataValuePartition.Used[:0], nil, 0
 	clear(mem.slabString.Used)
 	if mem.slabString.Large != nil {
-		mem.slabString.Park(&mem.common)
+		encode.Park(&mem.slabString, &mem.common)
 	}
 	mem.slabString.Used, mem.slabString.Old, mem.slabString.Gaps = mem.slabString.Used[:0], nil, 0
 	return mem
@@ -405,11 +405,11 @@ func (x *ConsumerGroupPartitionMetadataValueData) Reset() {
 		mem.topics.Waste = encode.Waste{}
 		clear(mem.slabConsumerGroupPartitionMetadataValueTopic.Used)
 		if mem.slabConsumerGroupPartitionMetadataValueTopic.Large != nil {
-			mem.slabConsumerGroupPartitionMetadataValueTopic.Park(&mem.common)
+			encode.Park(&mem.slabConsumerGroupPartitionMetadataValueTopic, &mem.common)
 		}
 		mem.slabConsumerGroupPartitionMetadataValueTopic.Used, mem.slabConsumerGroupPartitionMetadataValueTopic.Old, mem.slabConsumerGroupPartitionMetadataValueTopic.Gaps = mem.slabConsumerGroupPartitionMetadataValueTopic.Used[:0], nil, 0
 		if mem.slabConsumerGroupPartitionMetadataValuePartition.Large != nil {
-			mem.slabConsumerGroupPartitionMetadataValuePartition.Park(&mem.common)
+			encode.Park(&mem.slabConsumerGroupPartitionMetadataValuePartition, &mem.common)
 		}
 		mem.slabConsumerGroupPartitionMetadataValuePartition.Used, mem.slabConsumerGroupPartitionMetadataValuePartition.Old, mem.slabConsumerGroupPartitionMetadataValuePartition.Gaps = mem.slabConsumerGroupPartitionMetadataValuePartition.Used[:0], nil, 0
 	}

@@ -138,11 +138,11 @@ func (x *ConsumerGroupTargetAssignmentMemberValueData) resetMemory() *memoryCons
 	}
 	mem.common.Reset()
 	if mem.slabConsumerGroupTargetAssignmentMemberValueTopic.Large != nil {
-		mem.slabConsumerGroupTargetAssignmentMemberValueTopic.Park(&mem.common)
+		encode.Park(&mem.slabConsumerGroupTargetAssignmentMemberValueTopic, &mem.common)
 	}
 	mem.slabConsumerGroupTargetAssignmentMemberValueTopic.Used, mem.slabConsumerGroupTargetAssignmentMemberValueTopic.Old, mem.slabConsumerGroupTargetAssignmentMemberValueTopic.Gaps = mem.slabConsumerGroupTargetAssignmentMemberValueTopic.Used[:0], nil, 0
 	if mem.slabInt32.Large != nil {
-		mem.slabInt32.Park(&mem.common)
+		encode.Park(&mem.slabInt32, &mem.common)
 	}
 	mem.slabInt32.Used, mem.slabInt32.Old, mem.slabInt32.Gaps = mem.slabInt32.Used[:0], nil, 0
 	return mem

@@ -236,7 +236,7 @@ func (x *GroupMetadataValueData) resetMemory() *memoryGroupMetadataValue {
 	mem.common.Reset()
 	clear(mem.slabGroupMetadataValueMember.Used)
 	if mem.slabGroupMetadataValueMember.Large != nil {
-		mem.slabGroupMetadataValueMember.Park(&mem.common)
+		encode.Park(&mem.slabGroupMetadataValueMember, &mem.common)
 	}
 	mem.slabGroupMetadataValueMember.Used, mem.slabGroupMetadataValueMember.Old, mem.slabGroupMetadataValueMember.Gaps = mem.slabGroupMetadataValueMember.Used[:0], nil, 0
 	return mem

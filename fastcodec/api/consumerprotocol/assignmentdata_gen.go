@@ -123,11 +123,11 @@ func (x *AssignmentData) resetMemory() *memoryAssignment {
 	mem.common.Reset()
 	clear(mem.slabAssignmentTopic.Used)
 	if mem.slabAssignmentTopic.Large != nil {
-		mem.slabAssignmentTopic.Park(&mem.common)
+		encode.Park(&mem.slabAssignmentTopic, &mem.common)
 	}
 	mem.slabAssignmentTopic.Used, mem.slabAssignmentTopic.Old, mem.slabAssignmentTopic.Gaps = mem.slabAssignmentTopic.Used[:0], nil, 0
 	if mem.slabInt32.Large != nil {
-		mem.slabInt32.Park(&mem.common)
+		encode.Park(&mem.slabInt32, &mem.common)
 	}
 	mem.slabInt32.Used, mem.slabInt32.Old, mem.slabInt32.Gaps = mem.slabInt32.Used[:0], nil, 0
 	return mem

@@ -147,16 +147,16 @@ func (x *SubscriptionData) resetMemory() *memorySubscription {
 	mem.common.Reset()
 	clear(mem.slabString.Used)
 	if mem.slabString.Large != nil {
-		mem.slabString.Park(&mem.common)
+		encode.Park(&mem.slabString, &mem.common)
 	}
 	mem.slabString.Used, mem.slabString.Old, mem.slabString.Gaps = mem.slabString.Used[:0], nil, 0
 	clear(mem.slabSubscriptionOwnedPartition.Used)
 	if mem.slabSubscriptionOwnedPartition.Large != nil {
-		mem.slabSubscriptionOwnedPartition.Park(&mem.common)
+		encode.Park(&mem.slabSubscriptionOwnedPartition, &mem.common)
 	}
 	mem.slabSubscriptionOwnedPartition.Used, mem.slabSubscriptionOwnedPartition.Old, mem.slabSubscriptionOwnedPartition.Gaps = mem.slabSubscriptionOwnedPartition.Used[:0], nil, 0
 	if mem.slabInt32.Large != nil {
-		mem.slabInt32.Park(&mem.common)
+		encode.Park(&mem.slabInt32, &mem.common)
 	}
 	mem.slabInt32.Used, mem.slabInt32.Old, mem.slabInt32.Gaps = mem.slabInt32.Used[:0], nil, 0
 	return mem

@@ -149,7 +149,7 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 	mem.common.Reset()
 	clear(mem.slabResponseRemainingPartition.Used)
 	if mem.slabResponseRemainingPartition.Large != nil {
-		mem.slabResponseRemainingPartition.Park(&mem.common)
+		encode.Park(&mem.slabResponseRemainingPartition, &mem.common)
 	}
 	mem.slabResponseRemainingPartition.Used, mem.slabResponseRemainingPartition.Old, mem.slabResponseRemainingPartition.Gaps = mem.slabResponseRemainingPartition.Used[:0], nil, 0
 	return mem

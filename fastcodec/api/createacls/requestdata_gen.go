@@ -202,7 +202,7 @@ func (x *RequestData) resetMemory() *memoryRequest {
 	mem.common.Reset()
 	clear(mem.slabRequestCreation.Used)
 	if mem.slabRequestCreation.Large != nil {
-		mem.slabRequestCreation.Park(&mem.common)
+		encode.Park(&mem.slabRequestCreation, &mem.common)
 	}
 	mem.slabRequestCreation.Used, mem.slabRequestCreation.Old, mem.slabRequestCreation.Gaps = mem.slabRequestCreation.Used[:0], nil, 0
 	return mem

@@ -189,7 +189,7 @@ func (x *RequestData) resetMemory() *memoryRequest {
 	mem.common.Reset()
 	clear(mem.slabRequestRenewer.Used)
 	if mem.slabRequestRenewer.Large != nil {
-		mem.slabRequestRenewer.Park(&mem.common)
+		encode.Park(&mem.slabRequestRenewer, &mem.common)
 	}
 	mem.slabRequestRenewer.Used, mem.slabRequestRenewer.Old, mem.slabRequestRenewer.Gaps = mem.slabRequestRenewer.Used[:0], nil, 0
 	return mem

@@ -271,12 +271,12 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 	mem.common.Reset()
 	clear(mem.slabResponseTopic.Used)
 	if mem.slabResponseTopic.Large != nil {
-		mem.slabResponseTopic.Park(&mem.common)
+		encode.Park(&mem.slabResponseTopic, &mem.common)
 	}
 	mem.slabResponseTopic.Used, mem.slabResponseTopic.Old, mem.slabResponseTopic.Gaps = mem.slabResponseTopic.Used[:0], nil, 0
 	clear(mem.slabResponseConfig.Used)
 	if mem.slabResponseConfig.Large != nil {
-		mem.slabResponseConfig.Park(&mem.common)
+		encode.Park(&mem.slabResponseConfig, &mem.common)
 	}
 	mem.slabResponseConfig.Used, mem.slabResponseConfig.Old, mem.slabResponseConfig.Gaps = mem.slabResponseConfig.Used[:0], nil, 0
 	return mem

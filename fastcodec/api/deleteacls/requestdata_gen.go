@@ -213,7 +213,7 @@ func (x *RequestData) resetMemory() *memoryRequest {
 	mem.common.Reset()
 	clear(mem.slabRequestFilter.Used)
 	if mem.slabRequestFilter.Large != nil {
-		mem.slabRequestFilter.Park(&mem.common)
+		encode.Park(&mem.slabRequestFilter, &mem.common)
 	}
 	mem.slabRequestFilter.Used, mem.slabRequestFilter.Old, mem.slabRequestFilter.Gaps = mem.slabRequestFilter.Used[:0], nil, 0
 	return mem

@@ -258,12 +258,12 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 	mem.common.Reset()
 	clear(mem.slabResponseFilterResult.Used)
 	if mem.slabResponseFilterResult.Large != nil {
-		mem.slabResponseFilterResult.Park(&mem.common)
+		encode.Park(&mem.slabResponseFilterResult, &mem.common)
 	}
 	mem.slabResponseFilterResult.Used, mem.slabResponseFilterResult.Old, mem.slabResponseFilterResult.Gaps = mem.slabResponseFilterResult.Used[:0], nil, 0
 	clear(mem.slabResponseMatchingACL.Used)
 	if mem.slabResponseMatchingACL.Large != nil {
-		mem.slabResponseMatchingACL.Park(&mem.common)
+		encode.Park(&mem.slabResponseMatchingACL, &mem.common)
 	}
 	mem.slabResponseMatchingACL.Used, mem.slabResponseMatchingACL.Old, mem.slabResponseMatchingACL.Gaps = mem.slabResponseMatchingACL.Used[:0], nil, 0
 	return mem

@@ -164,7 +164,7 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 	mem.common.Reset()
 	clear(mem.slabResponseResult.Used)
 	if mem.slabResponseResult.Large != nil {
-		mem.slabResponseResult.Park(&mem.common)
+		encode.Park(&mem.slabResponseResult, &mem.common)
 	}
 	mem.slabResponseResult.Used, mem.slabResponseResult.Old, mem.slabResponseResult.Gaps = mem.slabResponseResult.Used[:0], nil, 0
 	return mem

@@ -136,7 +136,7 @@ func (x *RequestData) resetMemory() *memoryRequest {
 	mem.common.Reset()
 	clear(mem.slabRequestTopic.Used)
 	if mem.slabRequestTopic.Large != nil {
-		mem.slabRequestTopic.Park(&mem.common)
+		encode.Park(&mem.slabRequestTopic, &mem.common)
 	}
 	mem.slabRequestTopic.Used, mem.slabRequestTopic.Old, mem.slabRequestTopic.Gaps = mem.slabRequestTopic.Used[:0], nil, 0
 	return mem

@@ -241,12 +241,12 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 	mem.common.Reset()
 	clear(mem.slabResponseResource.Used)
 	if mem.slabResponseResource.Large != nil {
-		mem.slabResponseResource.Park(&mem.common)
+		encode.Park(&mem.slabResponseResource, &mem.common)
 	}
 	mem.slabResponseResource.Used, mem.slabResponseResource.Old, mem.slabResponseResource.Gaps = mem.slabResponseResource.Used[:0], nil, 0
 	clear(mem.slabResponseACL.Used)
 	if mem.slabResponseACL.Large != nil {
-		mem.slabResponseACL.Park(&mem.common)
+		encode.Park(&mem.slabResponseACL, &mem.common)
 	}
 	mem.slabResponseACL.Used, mem.slabResponseACL.Old, mem.slabResponseACL.Gaps = mem.slabResponseACL.Used[:0], nil, 0
 	return mem

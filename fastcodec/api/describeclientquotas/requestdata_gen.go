@@ -167,7 +167,7 @@ func (x *RequestData) resetMemory() *memoryRequest {
 	mem.common.Reset()
 	clear(mem.slabRequestComponent.Used)
 	if mem.slabRequestComponent.Large != nil {
-		mem.slabRequestComponent.Park(&mem.common)
+		encode.Park(&mem.slabRequestComponent, &mem.common)
 	}
 	mem.slabRequestComponent.Used, mem.slabRequestComponent.Old, mem.slabRequestComponent.Gaps = mem.slabRequestComponent.Used[:0], nil, 0
 	return mem

@@ -264,17 +264,17 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 	}
 	mem.common.Reset()
 	if mem.slabResponseEntry.Large != nil {
-		mem.slabResponseEntry.Park(&mem.common)
+		encode.Park(&mem.slabResponseEntry, &mem.common)
 	}
 	mem.slabResponseEntry.Used, mem.slabResponseEntry.Old, mem.slabResponseEntry.Gaps = mem.slabResponseEntry.Used[:0], nil, 0
 	clear(mem.slabResponseEntity.Used)
 	if mem.slabResponseEntity.Large != nil {
-		mem.slabResponseEntity.Park(&mem.common)
+		encode.Park(&mem.slabResponseEntity, &mem.common)
 	}
 	mem.slabResponseEntity.Used, mem.slabResponseEntity.Old, mem.slabResponseEntity.Gaps = mem.slabResponseEntity.Used[:0], nil, 0
 	clear(mem.slabResponseValue.Used)
 	if mem.slabResponseValue.Large != nil {
-		mem.slabResponseValue.Park(&mem.common)
+		encode.Park(&mem.slabResponseValue, &mem.common)
 	}
 	mem.slabResponseValue.Used, mem.slabResponseValue.Old, mem.slabResponseValue.Gaps = mem.slabResponseValue.Used[:0], nil, 0
 	return mem

@@ -208,7 +208,7 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 	mem.common.Reset()
 	clear(mem.slabResponseBroker.Used)
 	if mem.slabResponseBroker.Large != nil {
-		mem.slabResponseBroker.Park(&mem.common)
+		encode.Park(&mem.slabResponseBroker, &mem.common)
 	}
 	mem.slabResponseBroker.Used, mem.slabResponseBroker.Old, mem.slabResponseBroker.Gaps = mem.slabResponseBroker.Used[:0], nil, 0
 	return mem

@@ -140,12 +140,12 @@ func (x *RequestData) resetMemory() *memoryRequest {
 	mem.common.Reset()
 	clear(mem.slabRequestResource.Used)
 	if mem.slabRequestResource.Large != nil {
-		mem.slabRequestResource.Park(&mem.common)
+		encode.Park(&mem.slabRequestResource, &mem.common)
 	}
 	mem.slabRequestResource.Used, mem.slabRequestResource.Old, mem.slabRequestResource.Gaps = mem.slabRequestResource.Used[:0], nil, 0
 	clear(mem.slabString.Used)
 	if mem.slabString.Large != nil {
-		mem.slabString.Park(&mem.common)
+		encode.Park(&mem.slabString, &mem.common)
 	}
 	mem.slabString.Used, mem.slabString.Old, mem.slabString.Gaps = mem.slabString.Used[:0], nil, 0
 	return mem

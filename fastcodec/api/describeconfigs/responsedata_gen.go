@@ -332,17 +332,17 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 	mem.common.Reset()
 	clear(mem.slabResponseResult.Used)
 	if mem.slabResponseResult.Large != nil {
-		mem.slabResponseResult.Park(&mem.common)
+		encode.Park(&mem.slabResponseResult, &mem.common)
 	}
 	mem.slabResponseResult.Used, mem.slabResponseResult.Old, mem.slabResponseResult.Gaps = mem.slabResponseResult.Used[:0], nil, 0
 	clear(mem.slabResponseConfig.Used)
 	if mem.slabResponseConfig.Large != nil {
-		mem.slabResponseConfig.Park(&mem.common)
+		encode.Park(&mem.slabResponseConfig, &mem.common)
 	}
 	mem.slabResponseConfig.Used, mem.slabResponseConfig.Old, mem.slabResponseConfig.Gaps = mem.slabResponseConfig.Used[:0], nil, 0
 	clear(mem.slabResponseSynonym.Used)
 	if mem.slabResponseSynonym.Large != nil {
-		mem.slabResponseSynonym.Park(&mem.common)
+		encode.Park(&mem.slabResponseSynonym, &mem.common)
 	}
 	mem.slabResponseSynonym.Used, mem.slabResponseSynonym.Old, mem.slabResponseSynonym.Gaps = mem.slabResponseSynonym.Used[:0], nil, 0
 	return mem

@@ -158,7 +158,7 @@ func (x *RequestData) resetMemory() *memoryRequest {
 	mem.common.Reset()
 	clear(mem.slabRequestOwner.Used)
 	if mem.slabRequestOwner.Large != nil {
-		mem.slabRequestOwner.Park(&mem.common)
+		encode.Park(&mem.slabRequestOwner, &mem.common)
 	}
 	mem.slabRequestOwner.Used, mem.slabRequestOwner.Old, mem.slabRequestOwner.Gaps = mem.slabRequestOwner.Used[:0], nil, 0
 	return mem

@@ -287,12 +287,12 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 	mem.common.Reset()
 	clear(mem.slabResponseToken.Used)
 	if mem.slabResponseToken.Large != nil {
-		mem.slabResponseToken.Park(&mem.common)
+		encode.Park(&mem.slabResponseToken, &mem.common)
 	}
 	mem.slabResponseToken.Used, mem.slabResponseToken.Old, mem.slabResponseToken.Gaps = mem.slabResponseToken.Used[:0], nil, 0
 	clear(mem.slabResponseRenewer.Used)
 	if mem.slabResponseRenewer.Large != nil {
-		mem.slabResponseRenewer.Park(&mem.common)
+		encode.Park(&mem.slabResponseRenewer, &mem.common)
 	}
 	mem.slabResponseRenewer.Used, mem.slabResponseRenewer.Old, mem.slabResponseRenewer.Gaps = mem.slabResponseRenewer.Used[:0], nil, 0
 	return mem

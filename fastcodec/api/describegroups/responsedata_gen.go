@@ -311,12 +311,12 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 	mem.common.Reset()
 	clear(mem.slabResponseGroup.Used)
 	if mem.slabResponseGroup.Large != nil {
-		mem.slabResponseGroup.Park(&mem.common)
+		encode.Park(&mem.slabResponseGroup, &mem.common)
 	}
 	mem.slabResponseGroup.Used, mem.slabResponseGroup.Old, mem.slabResponseGroup.Gaps = mem.slabResponseGroup.Used[:0], nil, 0
 	clear(mem.slabResponseMember.Used)
 	if mem.slabResponseMember.Large != nil {
-		mem.slabResponseMember.Park(&mem.common)
+		encode.Park(&mem.slabResponseMember, &mem.common)
 	}
 	mem.slabResponseMember.Used, mem.slabResponseMember.Old, mem.slabResponseMember.Gaps = mem.slabResponseMember.Used[:0], nil, 0
 	return mem

@@ -289,16 +289,16 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 	mem.common.Reset()
 	clear(mem.slabResponseResult.Used)
 	if mem.slabResponseResult.Large != nil {
-		mem.slabResponseResult.Park(&mem.common)
+		encode.Park(&mem.slabResponseResult, &mem.common)
 	}
 	mem.slabResponseResult.Used, mem.slabResponseResult.Old, mem.slabResponseResult.Gaps = mem.slabResponseResult.Used[:0], nil, 0
 	clear(mem.slabResponseTopic.Used)
 	if mem.slabResponseTopic.Large != nil {
-		mem.slabResponseTopic.Park(&mem.common)
+		encode.Park(&mem.slabResponseTopic, &mem.common)
 	}
 	mem.slabResponseTopic.Used, mem.slabResponseTopic.Old, mem.slabResponseTopic.Gaps = mem.slabResponseTopic.Used[:0], nil, 0
 	if mem.slabResponsePartition.Large != nil {
-		mem.slabResponsePartition.Park(&mem.common)
+		encode.Park(&mem.slabResponsePartition, &mem.common)
 	}
 	mem.slabResponsePartition.Used, mem.slabResponsePartition.Old, mem.slabResponsePartition.Gaps = mem.slabResponsePartition.Used[:0], nil, 0
 	return mem

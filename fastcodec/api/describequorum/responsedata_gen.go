@@ -587,25 +587,25 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 	mem.topics.Reset()
 	clear(mem.slabResponseTopic.Used)
 	if mem.slabResponseTopic.Large != nil {
-		mem.slabResponseTopic.Park(&mem.common)
+		encode.Park(&mem.slabResponseTopic, &mem.common)
 	}
 	mem.slabResponseTopic.Used, mem.slabResponseTopic.Old, mem.slabResponseTopic.Gaps = mem.slabResponseTopic.Used[:0], nil, 0
 	if mem.slabResponseNode.Large != nil {
-		mem.slabResponseNode.Park(&mem.common)
+		encode.Park(&mem.slabResponseNode, &mem.common)
 	}
 	mem.slabResponseNode.Used, mem.slabResponseNode.Old, mem.slabResponseNode.Gaps = mem.slabResponseNode.Used[:0], nil, 0
 	clear(mem.slabResponsePartition.Used)
 	if mem.slabResponsePartition.Large != nil {
-		mem.slabResponsePartition.Park(&mem.common)
+		encode.Park(&mem.slabResponsePartition, &mem.common)
 	}
 	mem.slabResponsePartition.Used, mem.slabResponsePartition.Old, mem.slabResponsePartition.Gaps = mem.slabResponsePartition.Used[:0], nil, 0
 	if mem.slabResponseReplicaState.Large != nil {
-		mem.slabResponseReplicaState.Park(&mem.common)
+		encode.Park(&mem.slabResponseReplicaState, &mem.common)
 	}
 	mem.slabResponseReplicaState.Used, mem.slabResponseReplicaState.Old, mem.slabResponseReplicaState.Gaps = mem.slabResponseReplicaState.Used[:0], nil, 0
 	clear(mem.slabResponseListener.Used)
 	if mem.slabResponseListener.Large != nil {
-		mem.slabResponseListener.Park(&mem.common)
+		encode.Park(&mem.slabResponseListener, &mem.common)
 	}
 	mem.slabResponseListener.Used, mem.slabResponseListener.Old, mem.slabResponseListener.Gaps = mem.slabResponseListener.Used[:0], nil, 0
 	return mem
@@ -628,12 +628,12 @@ func (x *ResponseData) Reset() {
 		mem.topics.Waste = encode.Waste{}
 		clear(mem.slabResponseTopic.Used)
 		if mem.slabResponseTopic.Large != nil {
-			mem.slabResponseTopic.Park(&mem.common)
+			encode.Park(&mem.slabResponseTopic, &mem.common)
 		}
 		mem.slabResponseTopic.Used, mem.slabResponseTopic.Old, mem.slabResponseTopic.Gaps = mem.slabResponseTopic.Used[:0], nil, 0
 		clear(mem.slabResponsePartition.Used)
 		if mem.slabResponsePartition.Large != nil {
-			mem.slabResponsePartition.Park(&mem.common)
+			encode.Park(&mem.slabResponsePartition, &mem.common)
 		}
 		mem.slabResponsePartition.Used, mem.slabResponsePartition.Old, mem.slabResponsePartition.Gaps = mem.slabResponsePartition.Used[:0], nil, 0
 		mem.slabResponseNode.Old = nil

@@ -167,12 +167,12 @@ func (x *RequestData) resetMemory() *memoryRequest {
 	mem.common.Reset()
 	clear(mem.slabRequestTopic.Used)
 	if mem.slabRequestTopic.Large != nil {
-		mem.slabRequestTopic.Park(&mem.common)
+		encode.Park(&mem.slabRequestTopic, &mem.common)
 	}
 	mem.slabRequestTopic.Used, mem.slabRequestTopic.Old, mem.slabRequestTopic.Gaps = mem.slabRequestTopic.Used[:0], nil, 0
 	clear(mem.slabRequestCursor.Used)
 	if mem.slabRequestCursor.Large != nil {
-		mem.slabRequestCursor.Park(&mem.common)
+		encode.Park(&mem.slabRequestCursor, &mem.common)
 	}
 	mem.slabRequestCursor.Used, mem.slabRequestCursor.Old, mem.slabRequestCursor.Gaps = mem.slabRequestCursor.Used[:0], nil, 0
 	return mem

@@ -203,16 +203,16 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 	mem.common.Reset()
 	clear(mem.slabResponseTransactionState.Used)
 	if mem.slabResponseTransactionState.Large != nil {
-		mem.slabResponseTransactionState.Park(&mem.common)
+		encode.Park(&mem.slabResponseTransactionState, &mem.common)
 	}
 	mem.slabResponseTransactionState.Used, mem.slabResponseTransactionState.Old, mem.slabResponseTransactionState.Gaps = mem.slabResponseTransactionState.Used[:0], nil, 0
 	clear(mem.slabResponseTopic.Used)
 	if mem.slabResponseTopic.Large != nil {
-		mem.slabResponseTopic.Park(&mem.common)
+		encode.Park(&mem.slabResponseTopic, &mem.common)
 	}
 	mem.slabResponseTopic.Used, mem.slabResponseTopic.Old, mem.slabResponseTopic.Gaps = mem.slabResponseTopic.Used[:0], nil, 0
 	if mem.slabInt32.Large != nil {
-		mem.slabInt32.Park(&mem.common)
+		encode.Park(&mem.slabInt32, &mem.common)
 	}
 	mem.slabInt32.Used, mem.slabInt32.Old, mem.slabInt32.Gaps = mem.slabInt32.Used[:0], nil, 0
 	return mem

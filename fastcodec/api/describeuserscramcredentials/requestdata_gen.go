@@ -130,7 +130,7 @@ func (x *RequestData) resetMemory() *memoryRequest {
 	mem.common.Reset()
 	clear(mem.slabRequestUser.Used)
 	if mem.slabRequestUser.Large != nil {
-		mem.slabRequestUser.Park(&mem.common)
+		encode.Park(&mem.slabRequestUser, &mem.common)
 	}
 	mem.slabRequestUser.Used, mem.slabRequestUser.Old, mem.slabRequestUser.Gaps = mem.slabRequestUser.Used[:0], nil, 0
 	return mem

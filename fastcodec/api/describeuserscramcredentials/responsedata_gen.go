@@ -182,11 +182,11 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 	mem.common.Reset()
 	clear(mem.slabResponseResult.Used)
 	if mem.slabResponseResult.Large != nil {
-		mem.slabResponseResult.Park(&mem.common)
+		encode.Park(&mem.slabResponseResult, &mem.common)
 	}
 	mem.slabResponseResult.Used, mem.slabResponseResult.Old, mem.slabResponseResult.Gaps = mem.slabResponseResult.Used[:0], nil, 0
 	if mem.slabResponseCredentialInfo.Large != nil {
-		mem.slabResponseCredentialInfo.Park(&mem.common)
+		encode.Park(&mem.slabResponseCredentialInfo, &mem.common)
 	}
 	mem.slabResponseCredentialInfo.Used, mem.slabResponseCredentialInfo.Old, mem.slabResponseCredentialInfo.Gaps = mem.slabResponseCredentialInfo.Used[:0], nil, 0
 	return mem

@@ -551,24 +551,24 @@ func (x *RequestData) resetMemory() *memoryRequest {
 	mem.topics.Reset()
 	clear(mem.slabRequestTopic.Used)
 	if mem.slabRequestTopic.Large != nil {
-		mem.slabRequestTopic.Park(&mem.common)
+		encode.Park(&mem.slabRequestTopic, &mem.common)
 	}
 	mem.slabRequestTopic.Used, mem.slabRequestTopic.Old, mem.slabRequestTopic.Gaps = mem.slabRequestTopic.Used[:0], nil, 0
 	clear(mem.slabRequestLeaderEndpoint.Used)
 	if mem.slabRequestLeaderEndpoint.Large != nil {
-		mem.slabRequestLeaderEndpoint.Park(&mem.common)
+		encode.Park(&mem.slabRequestLeaderEndpoint, &mem.common)
 	}
 	mem.slabRequestLeaderEndpoint.Used, mem.slabRequestLeaderEndpoint.Old, mem.slabRequestLeaderEndpoint.Gaps = mem.slabRequestLeaderEndpoint.Used[:0], nil, 0
 	if mem.slabRequestPartition.Large != nil {
-		mem.slabRequestPartition.Park(&mem.common)
+		encode.Park(&mem.slabRequestPartition, &mem.common)
 	}
 	mem.slabRequestPartition.Used, mem.slabRequestPartition.Old, mem.slabRequestPartition.Gaps = mem.slabRequestPartition.Used[:0], nil, 0
 	if mem.slabInt32.Large != nil {
-		mem.slabInt32.Park(&mem.common)
+		encode.Park(&mem.slabInt32, &mem.common)
 	}
 	mem.slabInt32.Used, mem.slabInt32.Old, mem.slabInt32.Gaps = mem.slabInt32.Used[:0], nil, 0
 	if mem.slabRequestPreferredCandidate.Large != nil {
-		mem.slabRequestPreferredCandidate.Park(&mem.common)
+		encode.Park(&mem.slabRequestPreferredCandidate, &mem.common)
 	}
 	mem.slabRequestPreferredCandidate.Used, mem.slabRequestPreferredCandidate.Old, mem.slabRequestPreferredCandidate.Gaps = mem.slabRequestPreferredCandidate.Used[:0], nil, 0
 	return mem
@@ -592,11 +592,11 @@ func (x *RequestData) Reset() {
 		mem.topics.Waste = encode.Waste{}
 		clear(mem.slabRequestTopic.Used)
 		if mem.slabRequestTopic.Large != nil {
-			mem.slabRequestTopic.Park(&mem.common)
+			encode.Park(&mem.slabRequestTopic, &mem.common)
 		}
 		mem.slabRequestTopic.Used, mem.slabRequestTopic.Old, mem.slabRequestTopic.Gaps = mem.slabRequestTopic.Used[:0], nil, 0
 		if mem.slabRequestPartition.Large != nil {
-			mem.slabRequestPartition.Park(&mem.common)
+			encode.Park(&mem.slabRequestPartition, &mem.common)
 		}
 		mem.slabRequestPartition.Used, mem.slabRequestPartition.Old, mem.slabRequestPartition.Gaps = mem.slabRequestPartition.Used[:0], nil, 0
 		mem.slabRequestLeaderEndpoint.Old = nil

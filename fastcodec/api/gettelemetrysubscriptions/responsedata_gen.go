@@ -117,12 +117,12 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 	}
 	mem.common.Reset()
 	if mem.slabInt8.Large != nil {
-		mem.slabInt8.Park(&mem.common)
+		encode.Park(&mem.slabInt8, &mem.common)
 	}
 	mem.slabInt8.Used, mem.slabInt8.Old, mem.slabInt8.Gaps = mem.slabInt8.Used[:0], nil, 0
 	clear(mem.slabString.Used)
 	if mem.slabString.Large != nil {
-		mem.slabString.Park(&mem.common)
+		encode.Park(&mem.slabString, &mem.common)
 	}
 	mem.slabString.Used, mem.slabString.Old, mem.slabString.Gaps = mem.slabString.Used[:0], nil, 0
 	return mem

@@ -207,12 +207,12 @@ func (x *RequestData) resetMemory() *memoryRequest {
 	mem.common.Reset()
 	clear(mem.slabRequestResource.Used)
 	if mem.slabRequestResource.Large != nil {
-		mem.slabRequestResource.Park(&mem.common)
+		encode.Park(&mem.slabRequestResource, &mem.common)
 	}
 	mem.slabRequestResource.Used, mem.slabRequestResource.Old, mem.slabRequestResource.Gaps = mem.slabRequestResource.Used[:0], nil, 0
 	clear(mem.slabRequestConfig.Used)
 	if mem.slabRequestConfig.Large != nil {
-		mem.slabRequestConfig.Park(&mem.common)
+		encode.Park(&mem.slabRequestConfig, &mem.common)
 	}
 	mem.slabRequestConfig.Used, mem.slabRequestConfig.Old, mem.slabRequestConfig.Gaps = mem.slabRequestConfig.Used[:0], nil, 0
 	return mem

@@ -202,7 +202,7 @@ func (x *RequestData) resetMemory() *memoryRequest {
 	mem.common.Reset()
 	clear(mem.slabRequestProtocol.Used)
 	if mem.slabRequestProtocol.Large != nil {
-		mem.slabRequestProtocol.Park(&mem.common)
+		encode.Park(&mem.slabRequestProtocol, &mem.common)
 	}
 	mem.slabRequestProtocol.Used, mem.slabRequestProtocol.Old, mem.slabRequestProtocol.Gaps = mem.slabRequestProtocol.Used[:0], nil, 0
 	return mem

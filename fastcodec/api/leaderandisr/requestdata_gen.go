@@ -459,21 +459,21 @@ func (x *RequestData) resetMemory() *memoryRequest {
 	mem.common.Reset()
 	clear(mem.slabRequestPartitionState.Used)
 	if mem.slabRequestPartitionState.Large != nil {
-		mem.slabRequestPartitionState.Park(&mem.common)
+		encode.Park(&mem.slabRequestPartitionState, &mem.common)
 	}
 	mem.slabRequestPartitionState.Used, mem.slabRequestPartitionState.Old, mem.slabRequestPartitionState.Gaps = mem.slabRequestPartitionState.Used[:0], nil, 0
 	clear(mem.slabRequestTopicState.Used)
 	if mem.slabRequestTopicState.Large != nil {
-		mem.slabRequestTopicState.Park(&mem.common)
+		encode.Park(&mem.slabRequestTopicState, &mem.common)
 	}
 	mem.slabRequestTopicState.Used, mem.slabRequestTopicState.Old, mem.slabRequestTopicState.Gaps = mem.slabRequestTopicState.Used[:0], nil, 0
 	clear(mem.slabRequestLiveLeader.Used)
 	if mem.slabRequestLiveLeader.Large != nil {
-		mem.slabRequestLiveLeader.Park(&mem.common)
+		encode.Park(&mem.slabRequestLiveLeader, &mem.common)
 	}
 	mem.slabRequestLiveLeader.Used, mem.slabRequestLiveLeader.Old, mem.slabRequestLiveLeader.Gaps = mem.slabRequestLiveLeader.Used[:0], nil, 0
 	if mem.slabInt32.Large != nil {
-		mem.slabInt32.Park(&mem.common)
+		encode.Park(&mem.slabInt32, &mem.common)
 	}
 	mem.slabInt32.Used, mem.slabInt32.Old, mem.slabInt32.Gaps = mem.slabInt32.Used[:0], nil, 0
 	return mem

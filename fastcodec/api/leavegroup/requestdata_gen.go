@@ -191,7 +191,7 @@ func (x *RequestData) resetMemory() *memoryRequest {
 	mem.common.Reset()
 	clear(mem.slabRequestMember.Used)
 	if mem.slabRequestMember.Large != nil {
-		mem.slabRequestMember.Park(&mem.common)
+		encode.Park(&mem.slabRequestMember, &mem.common)
 	}
 	mem.slabRequestMember.Used, mem.slabRequestMember.Old, mem.slabRequestMember.Gaps = mem.slabRequestMember.Used[:0], nil, 0
 	return mem

@@ -183,7 +183,7 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 	mem.common.Reset()
 	clear(mem.slabResponseMember.Used)
 	if mem.slabResponseMember.Large != nil {
-		mem.slabResponseMember.Park(&mem.common)
+		encode.Park(&mem.slabResponseMember, &mem.common)
 	}
 	mem.slabResponseMember.Used, mem.slabResponseMember.Old, mem.slabResponseMember.Gaps = mem.slabResponseMember.Used[:0], nil, 0
 	return mem

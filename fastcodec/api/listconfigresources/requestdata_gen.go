@@ -90,7 +90,7 @@ func (x *RequestData) resetMemory() *memoryRequest {
 	}
 	mem.common.Reset()
 	if mem.slabInt8.Large != nil {
-		mem.slabInt8.Park(&mem.common)
+		encode.Park(&mem.slabInt8, &mem.common)
 	}
 	mem.slabInt8.Used, mem.slabInt8.Old, mem.slabInt8.Gaps = mem.slabInt8.Used[:0], nil, 0
 	return mem

@@ -158,7 +158,7 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 	mem.common.Reset()
 	clear(mem.slabResponseConfigResource.Used)
 	if mem.slabResponseConfigResource.Large != nil {
-		mem.slabResponseConfigResource.Park(&mem.common)
+		encode.Park(&mem.slabResponseConfigResource, &mem.common)
 	}
 	mem.slabResponseConfigResource.Used, mem.slabResponseConfigResource.Old, mem.slabResponseConfigResource.Gaps = mem.slabResponseConfigResource.Used[:0], nil, 0
 	return mem

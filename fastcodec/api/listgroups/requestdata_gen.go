@@ -98,7 +98,7 @@ func (x *RequestData) resetMemory() *memoryRequest {
 	mem.common.Reset()
 	clear(mem.slabString.Used)
 	if mem.slabString.Large != nil {
-		mem.slabString.Park(&mem.common)
+		encode.Park(&mem.slabString, &mem.common)
 	}
 	mem.slabString.Used, mem.slabString.Old, mem.slabString.Gaps = mem.slabString.Used[:0], nil, 0
 	return mem

@@ -467,11 +467,11 @@ func (x *RequestData) resetMemory() *memoryRequest {
 	mem.topics.Reset()
 	clear(mem.slabRequestTopic.Used)
 	if mem.slabRequestTopic.Large != nil {
-		mem.slabRequestTopic.Park(&mem.common)
+		encode.Park(&mem.slabRequestTopic, &mem.common)
 	}
 	mem.slabRequestTopic.Used, mem.slabRequestTopic.Old, mem.slabRequestTopic.Gaps = mem.slabRequestTopic.Used[:0], nil, 0
 	if mem.slabRequestPartition.Large != nil {
-		mem.slabRequestPartition.Park(&mem.common)
+		encode.Park(&mem.slabRequestPartition, &mem.common)
 	}
 	mem.slabRequestPartition.Used, mem.slabRequestPartition.Old, mem.slabRequestPartition.Gaps = mem.slabRequestPartition.Used[:0], nil, 0
 	return mem
@@ -494,11 +494,11 @@ func (x *RequestData) Reset() {
 		mem.topics.Waste = encode.Waste{}
 		clear(mem.slabRequestTopic.Used)
 		if mem.slabRequestTopic.Large != nil {
-			mem.slabRequestTopic.Park(&mem.common)
+			encode.Park(&mem.slabRequestTopic, &mem.common)
 		}
 		mem.slabRequestTopic.Used, mem.slabRequestTopic.Old, mem.slabRequestTopic.Gaps = mem.slabRequestTopic.Used[:0], nil, 0
 		if mem.slabRequestPartition.Large != nil {
-			mem.slabRequestPartition.Park(&mem.common)
+			encode.Park(&mem.slabRequestPartition, &mem.common)
 		}
 		mem.slabRequestPartition.Used, mem.slabRequestPartition.Old, mem.slabRequestPartition.Gaps = mem.slabRequestPartition.Used[:0], nil, 0
 	}

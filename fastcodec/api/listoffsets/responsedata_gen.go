@@ -459,15 +459,15 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 	mem.topics.Reset()
 	clear(mem.slabResponseTopic.Used)
 	if mem.slabResponseTopic.Large != nil {
-		mem.slabResponseTopic.Park(&mem.common)
+		encode.Park(&mem.slabResponseTopic, &mem.common)
 	}
 	mem.slabResponseTopic.Used, mem.slabResponseTopic.Old, mem.slabResponseTopic.Gaps = mem.slabResponseTopic.Used[:0], nil, 0
 	if mem.slabResponsePartition.Large != nil {
-		mem.slabResponsePartition.Park(&mem.common)
+		encode.Park(&mem.slabResponsePartition, &mem.common)
 	}
 	mem.slabResponsePartition.Used, mem.slabResponsePartition.Old, mem.slabResponsePartition.Gaps = mem.slabResponsePartition.Used[:0], nil, 0
 	if mem.slabInt64.Large != nil {
-		mem.slabInt64.Park(&mem.common)
+		encode.Park(&mem.slabInt64, &mem.common)
 	}
 	mem.slabInt64.Used, mem.slabInt64.Old, mem.slabInt64.Gaps = mem.slabInt64.Used[:0], nil, 0
 	return mem
@@ -490,11 +490,11 @@ func (x *ResponseData) Reset() {
 		mem.topics.Waste = encode.Waste{}
 		clear(mem.slabResponseTopic.Used)
 		if mem.slabResponseTopic.Large != nil {
-			mem.slabResponseTopic.Park(&mem.common)
+			encode.Park(&mem.slabResponseTopic, &mem.common)
 		}
 		mem.slabResponseTopic.Used, mem.slabResponseTopic.Old, mem.slabResponseTopic.Gaps = mem.slabResponseTopic.Used[:0], nil, 0
 		if mem.slabResponsePartition.Large != nil {
-			mem.slabResponsePartition.Park(&mem.common)
+			encode.Park(&mem.slabResponsePartition, &mem.common)
 		}
 		mem.slabResponsePartition.Used, mem.slabResponsePartition.Old, mem.slabResponsePartition.Gaps = mem.slabResponsePartition.Used[:0], nil, 0
 	}

@@ -120,11 +120,11 @@ func (x *RequestData) resetMemory() *memoryRequest {
 	mem.common.Reset()
 	clear(mem.slabString.Used)
 	if mem.slabString.Large != nil {
-		mem.slabString.Park(&mem.common)
+		encode.Park(&mem.slabString, &mem.common)
 	}
 	mem.slabString.Used, mem.slabString.Old, mem.slabString.Gaps = mem.slabString.Used[:0], nil, 0
 	if mem.slabInt64.Large != nil {
-		mem.slabInt64.Park(&mem.common)
+		encode.Park(&mem.slabInt64, &mem.common)
 	}
 	mem.slabInt64.Used, mem.slabInt64.Old, mem.slabInt64.Gaps = mem.slabInt64.Used[:0], nil, 0
 	return mem

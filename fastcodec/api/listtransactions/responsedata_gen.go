@@ -161,12 +161,12 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 	mem.common.Reset()
 	clear(mem.slabString.Used)
 	if mem.slabString.Large != nil {
-		mem.slabString.Park(&mem.common)
+		encode.Park(&mem.slabString, &mem.common)
 	}
 	mem.slabString.Used, mem.slabString.Old, mem.slabString.Gaps = mem.slabString.Used[:0], nil, 0
 	clear(mem.slabResponseTransactionState.Used)
 	if mem.slabResponseTransactionState.Large != nil {
-		mem.slabResponseTransactionState.Park(&mem.common)
+		encode.Park(&mem.slabResponseTransactionState, &mem.common)
 	}
 	mem.slabResponseTransactionState.Used, mem.slabResponseTransactionState.Old, mem.slabResponseTransactionState.Gaps = mem.slabResponseTransactionState.Used[:0], nil, 0
 	return mem

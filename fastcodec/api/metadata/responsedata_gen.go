@@ -652,20 +652,20 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 	mem.topics.Reset()
 	clear(mem.slabResponseBroker.Used)
 	if mem.slabResponseBroker.Large != nil {
-		mem.slabResponseBroker.Park(&mem.common)
+		encode.Park(&mem.slabResponseBroker, &mem.common)
 	}
 	mem.slabResponseBroker.Used, mem.slabResponseBroker.Old, mem.slabResponseBroker.Gaps = mem.slabResponseBroker.Used[:0], nil, 0
 	clear(mem.slabResponseTopic.Used)
 	if mem.slabResponseTopic.Large != nil {
-		mem.slabResponseTopic.Park(&mem.common)
+		encode.Park(&mem.slabResponseTopic, &mem.common)
 	}
 	mem.slabResponseTopic.Used, mem.slabResponseTopic.Old, mem.slabResponseTopic.Gaps = mem.slabResponseTopic.Used[:0], nil, 0
 	if mem.slabResponsePartition.Large != nil {
-		mem.slabResponsePartition.Park(&mem.common)
+		encode.Park(&mem.slabResponsePartition, &mem.common)
 	}
 	mem.slabResponsePartition.Used, mem.slabResponsePartition.Old, mem.slabResponsePartition.Gaps = mem.slabResponsePartition.Used[:0], nil, 0
 	if mem.slabInt32.Large != nil {
-		mem.slabInt32.Park(&mem.common)
+		encode.Park(&mem.slabInt32, &mem.common)
 	}
 	mem.slabInt32.Used, mem.slabInt32.Old, mem.slabInt32.Gaps = mem.slabInt32.Used[:0], nil, 0
 	return mem
@@ -689,11 +689,11 @@ func (x *ResponseData) Reset() {
 		mem.topics.Waste = encode.Waste{}
 		clear(mem.slabResponseTopic.Used)
 		if mem.slabResponseTopic.Large != nil {
-			mem.slabResponseTopic.Park(&mem.common)
+			encode.Park(&mem.slabResponseTopic, &mem.common)
 		}
 		mem.slabResponseTopic.Used, mem.slabResponseTopic.Old, mem.slabResponseTopic.Gaps = mem.slabResponseTopic.Used[:0], nil, 0
 		if mem.slabResponsePartition.Large != nil {
-			mem.slabResponsePartition.Park(&mem.common)
+			encode.Park(&mem.slabResponsePartition, &mem.common)
 		}
 		mem.slabResponsePartition.Used, mem.slabResponsePartition.Old, mem.slabResponsePartition.Gaps = mem.slabResponsePartition.Used[:0], nil, 0
 		mem.slabResponseBroker.Old = nil

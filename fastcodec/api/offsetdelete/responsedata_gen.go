@@ -356,11 +356,11 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 	mem.topics.Reset()
 	clear(mem.slabResponseTopic.Used)
 	if mem.slabResponseTopic.Large != nil {
-		mem.slabResponseTopic.Park(&mem.common)
+		encode.Park(&mem.slabResponseTopic, &mem.common)
 	}
 	mem.slabResponseTopic.Used, mem.slabResponseTopic.Old, mem.slabResponseTopic.Gaps = mem.slabResponseTopic.Used[:0], nil, 0
 	if mem.slabResponsePartition.Large != nil {
-		mem.slabResponsePartition.Park(&mem.common)
+		encode.Park(&mem.slabResponsePartition, &mem.common)
 	}
 	mem.slabResponsePartition.Used, mem.slabResponsePartition.Old, mem.slabResponsePartition.Gaps = mem.slabResponsePartition.Used[:0], nil, 0
 	return mem
@@ -383,11 +383,11 @@ func (x *ResponseData) Reset() {
 		mem.topics.Waste = encode.Waste{}
 		clear(mem.slabResponseTopic.Used)
 		if mem.slabResponseTopic.Large != nil {
-			mem.slabResponseTopic.Park(&mem.common)
+			encode.Park(&mem.slabResponseTopic, &mem.common)
 		}
 		mem.slabResponseTopic.Used, mem.slabResponseTopic.Old, mem.slabResponseTopic.Gaps = mem.slabResponseTopic.Used[:0], nil, 0
 		if mem.slabResponsePartition.Large != nil {
-			mem.slabResponsePartition.Park(&mem.common)
+			encode.Park(&mem.slabResponsePartition, &mem.common)
 		}
 		mem.slabResponsePartition.Used, mem.slabResponsePartition.Old, mem.slabResponsePartition.Gaps = mem.slabResponsePartition.Used[:0], nil, 0
 	}

@@ -461,19 +461,19 @@ func (x *RequestData) resetMemory() *memoryRequest {
 	mem.topics.Reset()
 	clear(mem.slabRequestTopic.Used)
 	if mem.slabRequestTopic.Large != nil {
-		mem.slabRequestTopic.Park(&mem.common)
+		encode.Park(&mem.slabRequestTopic, &mem.common)
 	}
 	mem.slabRequestTopic.Used, mem.slabRequestTopic.Old, mem.slabRequestTopic.Gaps = mem.slabRequestTopic.Used[:0], nil, 0
 	if mem.slabRequestPartition.Large != nil {
-		mem.slabRequestPartition.Park(&mem.common)
+		encode.Park(&mem.slabRequestPartition, &mem.common)
 	}
 	mem.slabRequestPartition.Used, mem.slabRequestPartition.Old, mem.slabRequestPartition.Gaps = mem.slabRequestPartition.Used[:0], nil, 0
 	if mem.slabRequestAcknowledgementBatch.Large != nil {
-		mem.slabRequestAcknowledgementBatch.Park(&mem.common)
+		encode.Park(&mem.slabRequestAcknowledgementBatch, &mem.common)
 	}
 	mem.slabRequestAcknowledgementBatch.Used, mem.slabRequestAcknowledgementBatch.Old, mem.slabRequestAcknowledgementBatch.Gaps = mem.slabRequestAcknowledgementBatch.Used[:0], nil, 0
 	if mem.slabInt8.Large != nil {
-		mem.slabInt8.Park(&mem.common)
+		encode.Park(&mem.slabInt8, &mem.common)
 	}
 	mem.slabInt8.Used, mem.slabInt8.Old, mem.slabInt8.Gaps = mem.slabInt8.Used[:0], nil, 0
 	return mem
@@ -496,11 +496,11 @@ func (x *RequestData) Reset() {
 		mem.topics.Waste = encode.Waste{}
 		clear(mem.slabRequestTopic.Used)
 		if mem.slabRequestTopic.Large != nil {
-			mem.slabRequestTopic.Park(&mem.common)
+			encode.Park(&mem.slabRequestTopic, &mem.common)
 		}
 		mem.slabRequestTopic.Used, mem.slabRequestTopic.Old, mem.slabRequestTopic.Gaps = mem.slabRequestTopic.Used[:0], nil, 0
 		if mem.slabRequestPartition.Large != nil {
-			mem.slabRequestPartition.Park(&mem.common)
+			encode.Park(&mem.slabRequestPartition, &mem.common)
 		}
 		mem.slabRequestPartition.Used, mem.slabRequestPartition.Old, mem.slabRequestPartition.Gaps = mem.slabRequestPartition.Used[:0], nil, 0
 	}

@@ -297,26 +297,26 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 	mem.common.Reset()
 	clear(mem.slabResponseGroup.Used)
 	if mem.slabResponseGroup.Large != nil {
-		mem.slabResponseGroup.Park(&mem.common)
+		encode.Park(&mem.slabResponseGroup, &mem.common)
 	}
 	mem.slabResponseGroup.Used, mem.slabResponseGroup.Old, mem.slabResponseGroup.Gaps = mem.slabResponseGroup.Used[:0], nil, 0
 	clear(mem.slabResponseMember.Used)
 	if mem.slabResponseMember.Large != nil {
-		mem.slabResponseMember.Park(&mem.common)
+		encode.Park(&mem.slabResponseMember, &mem.common)
 	}
 	mem.slabResponseMember.Used, mem.slabResponseMember.Old, mem.slabResponseMember.Gaps = mem.slabResponseMember.Used[:0], nil, 0
 	clear(mem.slabString.Used)
 	if mem.slabString.Large != nil {
-		mem.slabString.Park(&mem.common)
+		encode.Park(&mem.slabString, &mem.common)
 	}
 	mem.slabString.Used, mem.slabString.Old, mem.slabString.Gaps = mem.slabString.Used[:0], nil, 0
 	clear(mem.slabResponseTopic.Used)
 	if mem.slabResponseTopic.Large != nil {
-		mem.slabResponseTopic.Park(&mem.common)
+		encode.Park(&mem.slabResponseTopic, &mem.common)
 	}
 	mem.slabResponseTopic.Used, mem.slabResponseTopic.Old, mem.slabResponseTopic.Gaps = mem.slabResponseTopic.Used[:0], nil, 0
 	if mem.slabInt32.Large != nil {
-		mem.slabInt32.Park(&mem.common)
+		encode.Park(&mem.slabInt32, &mem.common)
 	}
 	mem.slabInt32.Used, mem.slabInt32.Old, mem.slabInt32.Gaps = mem.slabInt32.Used[:0], nil, 0
 	return mem

@@ -191,15 +191,15 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 	}
 	mem.common.Reset()
 	if mem.slabResponseAssignment.Large != nil {
-		mem.slabResponseAssignment.Park(&mem.common)
+		encode.Park(&mem.slabResponseAssignment, &mem.common)
 	}
 	mem.slabResponseAssignment.Used, mem.slabResponseAssignment.Old, mem.slabResponseAssignment.Gaps = mem.slabResponseAssignment.Used[:0], nil, 0
 	if mem.slabResponseTopic.Large != nil {
-		mem.slabResponseTopic.Park(&mem.common)
+		encode.Park(&mem.slabResponseTopic, &mem.common)
 	}
 	mem.slabResponseTopic.Used, mem.slabResponseTopic.Old, mem.slabResponseTopic.Gaps = mem.slabResponseTopic.Used[:0], nil, 0
 	if mem.slabInt32.Large != nil {
-		mem.slabInt32.Park(&mem.common)
+		encode.Park(&mem.slabInt32, &mem.common)
 	}
 	mem.slabInt32.Used, mem.slabInt32.Old, mem.slabInt32.Gaps = mem.slabInt32.Used[:0], nil, 0
 	return mem

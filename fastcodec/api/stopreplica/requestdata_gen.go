@@ -356,25 +356,25 @@ func (x *RequestData) resetMemory() *memoryRequest {
 	mem.common.Reset()
 	clear(mem.slabRequestUngroupedPartition.Used)
 	if mem.slabRequestUngroupedPartition.Large != nil {
-		mem.slabRequestUngroupedPartition.Park(&mem.common)
+		encode.Park(&mem.slabRequestUngroupedPartition, &mem.common)
 	}
 	mem.slabRequestUngroupedPartition.Used, mem.slabRequestUngroupedPartition.Old, mem.slabRequestUngroupedPartition.Gaps = mem.slabRequestUngroupedPartition.Used[:0], nil, 0
 	clear(mem.slabRequestTopic.Used)
 	if mem.slabRequestTopic.Large != nil {
-		mem.slabRequestTopic.Park(&mem.common)
+		encode.Park(&mem.slabRequestTopic, &mem.common)
 	}
 	mem.slabRequestTopic.Used, mem.slabRequestTopic.Old, mem.slabRequestTopic.Gaps = mem.slabRequestTopic.Used[:0], nil, 0
 	clear(mem.slabRequestTopicState.Used)
 	if mem.slabRequestTopicState.Large != nil {
-		mem.slabRequestTopicState.Park(&mem.common)
+		encode.Park(&mem.slabRequestTopicState, &mem.common)
 	}
 	mem.slabRequestTopicState.Used, mem.slabRequestTopicState.Old, mem.slabRequestTopicState.Gaps = mem.slabRequestTopicState.Used[:0], nil, 0
 	if mem.slabInt32.Large != nil {
-		mem.slabInt32.Park(&mem.common)
+		encode.Park(&mem.slabInt32, &mem.common)
 	}
 	mem.slabInt32.Used, mem.slabInt32.Old, mem.slabInt32.Gaps = mem.slabInt32.Used[:0], nil, 0
 	if mem.slabRequestPartition.Large != nil {
-		mem.slabRequestPartition.Park(&mem.common)
+		encode.Park(&mem.slabRequestPartition, &mem.common)
 	}
 	mem.slabRequestPartition.Used, mem.slabRequestPartition.Old, mem.slabRequestPartition.Gaps = mem.slabRequestPartition.Used[:0], nil, 0
 	return mem

@@ -152,7 +152,7 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 	mem.common.Reset()
 	clear(mem.slabResponsePartitionError.Used)
 	if mem.slabResponsePartitionError.Large != nil {
-		mem.slabResponsePartitionError.Park(&mem.common)
+		encode.Park(&mem.slabResponsePartitionError, &mem.common)
 	}
 	mem.slabResponsePartitionError.Used, mem.slabResponsePartitionError.Old, mem.slabResponsePartitionError.Gaps = mem.slabResponsePartitionError.Used[:0], nil, 0
 	return mem

@@ -770,74 +770,74 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 	mem.common.Reset()
 	clear(mem.slabResponseGroup.Used)
 	if mem.slabResponseGroup.Large != nil {
-		mem.slabResponseGroup.Park(&mem.common)
+		encode.Park(&mem.slabResponseGroup, &mem.common)
 	}
 	mem.slabResponseGroup.Used, mem.slabResponseGroup.Old, mem.slabResponseGroup.Gaps = mem.slabResponseGroup.Used[:0], nil, 0
 	if mem.slabResponseTopology.Large != nil {
-		mem.slabResponseTopology.Park(&mem.common)
+		encode.Park(&mem.slabResponseTopology, &mem.common)
 	}
 	mem.slabResponseTopology.Used, mem.slabResponseTopology.Old, mem.slabResponseTopology.Gaps = mem.slabResponseTopology.Used[:0], nil, 0
 	clear(mem.slabResponseMember.Used)
 	if mem.slabResponseMember.Large != nil {
-		mem.slabResponseMember.Park(&mem.common)
+		encode.Park(&mem.slabResponseMember, &mem.common)
 	}
 	mem.slabResponseMember.Used, mem.slabResponseMember.Old, mem.slabResponseMember.Gaps = mem.slabResponseMember.Used[:0], nil, 0
 	if mem.slabResponseTopologyDescription.Large != nil {
-		mem.slabResponseTopologyDescription.Park(&mem.common)
+		encode.Park(&mem.slabResponseTopologyDescription, &mem.common)
 	}
 	mem.slabResponseTopologyDescription.Used, mem.slabResponseTopologyDescription.Old, mem.slabResponseTopologyDescription.Gaps = mem.slabResponseTopologyDescription.Used[:0], nil, 0
 	clear(mem.slabResponseTopologySubtopology.Used)
 	if mem.slabResponseTopologySubtopology.Large != nil {
-		mem.slabResponseTopologySubtopology.Park(&mem.common)
+		encode.Park(&mem.slabResponseTopologySubtopology, &mem.common)
 	}
 	mem.slabResponseTopologySubtopology.Used, mem.slabResponseTopologySubtopology.Old, mem.slabResponseTopologySubtopology.Gaps = mem.slabResponseTopologySubtopology.Used[:0], nil, 0
 	clear(mem.slabString.Used)
 	if mem.slabString.Large != nil {
-		mem.slabString.Park(&mem.common)
+		encode.Park(&mem.slabString, &mem.common)
 	}
 	mem.slabString.Used, mem.slabString.Old, mem.slabString.Gaps = mem.slabString.Used[:0], nil, 0
 	clear(mem.slabResponseTopicInfo.Used)
 	if mem.slabResponseTopicInfo.Large != nil {
-		mem.slabResponseTopicInfo.Park(&mem.common)
+		encode.Park(&mem.slabResponseTopicInfo, &mem.common)
 	}
 	mem.slabResponseTopicInfo.Used, mem.slabResponseTopicInfo.Old, mem.slabResponseTopicInfo.Gaps = mem.slabResponseTopicInfo.Used[:0], nil, 0
 	clear(mem.slabResponseKeyValue.Used)
 	if mem.slabResponseKeyValue.Large != nil {
-		mem.slabResponseKeyValue.Park(&mem.common)
+		encode.Park(&mem.slabResponseKeyValue, &mem.common)
 	}
 	mem.slabResponseKeyValue.Used, mem.slabResponseKeyValue.Old, mem.slabResponseKeyValue.Gaps = mem.slabResponseKeyValue.Used[:0], nil, 0
 	clear(mem.slabResponseUserEndpoint.Used)
 	if mem.slabResponseUserEndpoint.Large != nil {
-		mem.slabResponseUserEndpoint.Park(&mem.common)
+		encode.Park(&mem.slabResponseUserEndpoint, &mem.common)
 	}
 	mem.slabResponseUserEndpoint.Used, mem.slabResponseUserEndpoint.Old, mem.slabResponseUserEndpoint.Gaps = mem.slabResponseUserEndpoint.Used[:0], nil, 0
 	clear(mem.slabResponseTaskOffset.Used)
 	if mem.slabResponseTaskOffset.Large != nil {
-		mem.slabResponseTaskOffset.Park(&mem.common)
+		encode.Park(&mem.slabResponseTaskOffset, &mem.common)
 	}
 	mem.slabResponseTaskOffset.Used, mem.slabResponseTaskOffset.Old, mem.slabResponseTaskOffset.Gaps = mem.slabResponseTaskOffset.Used[:0], nil, 0
 	clear(mem.slabResponseTaskID.Used)
 	if mem.slabResponseTaskID.Large != nil {
-		mem.slabResponseTaskID.Park(&mem.common)
+		encode.Park(&mem.slabResponseTaskID, &mem.common)
 	}
 	mem.slabResponseTaskID.Used, mem.slabResponseTaskID.Old, mem.slabResponseTaskID.Gaps = mem.slabResponseTaskID.Used[:0], nil, 0
 	if mem.slabInt32.Large != nil {
-		mem.slabInt32.Park(&mem.common)
+		encode.Park(&mem.slabInt32, &mem.common)
 	}
 	mem.slabInt32.Used, mem.slabInt32.Old, mem.slabInt32.Gaps = mem.slabInt32.Used[:0], nil, 0
 	clear(mem.slabResponseTopologyDescriptionSubtopology.Used)
 	if mem.slabResponseTopologyDescriptionSubtopology.Large != nil {
-		mem.slabResponseTopologyDescriptionSubtopology.Park(&mem.common)
+		encode.Park(&mem.slabResponseTopologyDescriptionSubtopology, &mem.common)
 	}
 	mem.slabResponseTopologyDescriptionSubtopology.Used, mem.slabResponseTopologyDescriptionSubtopology.Old, mem.slabResponseTopologyDescriptionSubtopology.Gaps = mem.slabResponseTopologyDescriptionSubtopology.Used[:0], nil, 0
 	clear(mem.slabResponseGlobalStore.Used)
 	if mem.slabResponseGlobalStore.Large != nil {
-		mem.slabResponseGlobalStore.Park(&mem.common)
+		encode.Park(&mem.slabResponseGlobalStore, &mem.common)
 	}
 	mem.slabResponseGlobalStore.Used, mem.slabResponseGlobalStore.Old, mem.slabResponseGlobalStore.Gaps = mem.slabResponseGlobalStore.Used[:0], nil, 0
 	clear(mem.slabResponseTopologyDescriptionNode.Used)
 	if mem.slabResponseTopologyDescriptionNode.Large != nil {
-		mem.slabResponseTopologyDescriptionNode.Park(&mem.common)
+		encode.Park(&mem.slabResponseTopologyDescriptionNode, &mem.common)
 	}
 	mem.slabResponseTopologyDescriptionNode.Used, mem.slabResponseTopologyDescriptionNode.Old, mem.slabResponseTopologyDescriptionNode.Gaps = mem.slabResponseTopologyDescriptionNode.Used[:0], nil, 0
 	return mem

@@ -556,54 +556,54 @@ func (x *RequestData) resetMemory() *memoryRequest {
 	}
 	mem.common.Reset()
 	if mem.slabRequestTopology.Large != nil {
-		mem.slabRequestTopology.Park(&mem.common)
+		encode.Park(&mem.slabRequestTopology, &mem.common)
 	}
 	mem.slabRequestTopology.Used, mem.slabRequestTopology.Old, mem.slabRequestTopology.Gaps = mem.slabRequestTopology.Used[:0], nil, 0
 	clear(mem.slabRequestTaskID.Used)
 	if mem.slabRequestTaskID.Large != nil {
-		mem.slabRequestTaskID.Park(&mem.common)
+		encode.Park(&mem.slabRequestTaskID, &mem.common)
 	}
 	mem.slabRequestTaskID.Used, mem.slabRequestTaskID.Old, mem.slabRequestTaskID.Gaps = mem.slabRequestTaskID.Used[:0], nil, 0
 	clear(mem.slabRequestUserEndpoint.Used)
 	if mem.slabRequestUserEndpoint.Large != nil {
-		mem.slabRequestUserEndpoint.Park(&mem.common)
+		encode.Park(&mem.slabRequestUserEndpoint, &mem.common)
 	}
 	mem.slabRequestUserEndpoint.Used, mem.slabRequestUserEndpoint.Old, mem.slabRequestUserEndpoint.Gaps = mem.slabRequestUserEndpoint.Used[:0], nil, 0
 	clear(mem.slabRequestKeyValue.Used)
 	if mem.slabRequestKeyValue.Large != nil {
-		mem.slabRequestKeyValue.Park(&mem.common)
+		encode.Park(&mem.slabRequestKeyValue, &mem.common)
 	}
 	mem.slabRequestKeyValue.Used, mem.slabRequestKeyValue.Old, mem.slabRequestKeyValue.Gaps = mem.slabRequestKeyValue.Used[:0], nil, 0
 	clear(mem.slabRequestTaskOffset.Used)
 	if mem.slabRequestTaskOffset.Large != nil {
-		mem.slabRequestTaskOffset.Park(&mem.common)
+		encode.Park(&mem.slabRequestTaskOffset, &mem.common)
 	}
 	mem.slabRequestTaskOffset.Used, mem.slabRequestTaskOffset.Old, mem.slabRequestTaskOffset.Gaps = mem.slabRequestTaskOffset.Used[:0], nil, 0
 	clear(mem.slabRequestSubtopology.Used)
 	if mem.slabRequestSubtopology.Large != nil {
-		mem.slabRequestSubtopology.Park(&mem.common)
+		encode.Park(&mem.slabRequestSubtopology, &mem.common)
 	}
 	mem.slabRequestSubtopology.Used, mem.slabRequestSubtopology.Old, mem.slabRequestSubtopology.Gaps = mem.slabRequestSubtopology.Used[:0], nil, 0
 	clear(mem.slabString.Used)
 	if mem.slabString.Large != nil {
-		mem.slabString.Park(&mem.common)
+		encode.Park(&mem.slabString, &mem.common)
 	}
 	mem.slabString.Used, mem.slabString.Old, mem.slabString.Gaps = mem.slabString.Used[:0], nil, 0
 	clear(mem.slabRequestTopicInfo.Used)
 	if mem.slabRequestTopicInfo.Large != nil {
-		mem.slabRequestTopicInfo.Park(&mem.common)
+		encode.Park(&mem.slabRequestTopicInfo, &mem.common)
 	}
 	mem.slabRequestTopicInfo.Used, mem.slabRequestTopicInfo.Old, mem.slabRequestTopicInfo.Gaps = mem.slabRequestTopicInfo.Used[:0], nil, 0
 	if mem.slabRequestCopartitionGroup.Large != nil {
-		mem.slabRequestCopartitionGroup.Park(&mem.common)
+		encode.Park(&mem.slabRequestCopartitionGroup, &mem.common)
 	}
 	mem.slabRequestCopartitionGroup.Used, mem.slabRequestCopartitionGroup.Old, mem.slabRequestCopartitionGroup.Gaps = mem.slabRequestCopartitionGroup.Used[:0], nil, 0
 	if mem.slabInt16.Large != nil {
-		mem.slabInt16.Park(&mem.common)
+		encode.Park(&mem.slabInt16, &mem.common)
 	}
 	mem.slabInt16.Used, mem.slabInt16.Old, mem.slabInt16.Gaps = mem.slabInt16.Used[:0], nil, 0
 	if mem.slabInt32.Large != nil {
-		mem.slabInt32.Park(&mem.common)
+		encode.Park(&mem.slabInt32, &mem.common)
 	}
 	mem.slabInt32.Used, mem.slabInt32.Old, mem.slabInt32.Gaps = mem.slabInt32.Used[:0], nil, 0
 	return mem

@@ -425,26 +425,26 @@ func (x *ResponseData) resetMemory() *memoryResponse {
 	mem.common.Reset()
 	clear(mem.slabResponseStatus.Used)
 	if mem.slabResponseStatus.Large != nil {
-		mem.slabResponseStatus.Park(&mem.common)
+		encode.Park(&mem.slabResponseStatus, &mem.common)
 	}
 	mem.slabResponseStatus.Used, mem.slabResponseStatus.Old, mem.slabResponseStatus.Gaps = mem.slabResponseStatus.Used[:0], nil, 0
 	clear(mem.slabResponseTaskID.Used)
 	if mem.slabResponseTaskID.Large != nil {
-		mem.slabResponseTaskID.Park(&mem.common)
+		encode.Park(&mem.slabResponseTaskID, &mem.common)
 	}
 	mem.slabResponseTaskID.Used, mem.slabResponseTaskID.Old, mem.slabResponseTaskID.Gaps = mem.slabResponseTaskID.Used[:0], nil, 0
 	clear(mem.slabResponsePartitionsByUserEndpoint.Used)
 	if mem.slabResponsePartitionsByUserEndpoint.Large != nil {
-		mem.slabResponsePartitionsByUserEndpoint.Park(&mem.common)
+		encode.Park(&mem.slabResponsePartitionsByUserEndpoint, &mem.common)
 	}
 	mem.slabResponsePartitionsByUserEndpoint.Used, mem.slabResponsePartitionsByUserEndpoint.Old, mem.slabResponsePartitionsByUserEndpoint.Gaps = mem.slabResponsePartitionsByUserEndpoint.Used[:0], nil, 0
 	if mem.slabInt32.Large != nil {
-		mem.slabInt32.Park(&mem.common)
+		encode.Park(&mem.slabInt32, &mem.common)
 	}
 	mem.slabInt32.Used, mem.slabInt32.Old, mem.slabInt32.Gaps = mem.slabInt32.Used[:0], nil, 0
 	clear(mem.slabResponseTopicPartition.Used)
 	if mem.slabResponseTopicPartition.Large != nil {
-		mem.slabResponseTopicPartition.Park(&mem.common)
+		encode.Park(&mem.slabResponseTopicPartition, &mem.common)
 	}
 	mem.slabResponseTopicPartition.Used, mem.slabResponseTopicPartition.Old, mem.slabResponseTopicPartition.Gaps = mem.slabResponseTopicPartition.Used[:0], nil, 0
 	return mem

@@ -228,22 +228,22 @@ func (x *RequestData) resetMemory() *memoryRequest {
 	mem.common.Reset()
 	clear(mem.slabRequestSubtopology.Used)
 	if mem.slabRequestSubtopology.Large != nil {
-		mem.slabRequestSubtopology.Park(&mem.common)
+		encode.Park(&mem.slabRequestSubtopology, &mem.common)
 	}
 	mem.slabRequestSubtopology.Used, mem.slabRequestSubtopology.Old, mem.slabRequestSubtopology.Gaps = mem.slabRequestSubtopology.Used[:0], nil, 0
 	clear(mem.slabRequestGlobalStore.Used)
 	if mem.slabRequestGlobalStore.Large != nil {
-		mem.slabRequestGlobalStore.Park(&mem.common)
+		encode.Park(&mem.slabRequestGlobalStore, &mem.common)
 	}
 	mem.slabRequestGlobalStore.Used, mem.slabRequestGlobalStore.Old, mem.slabRequestGlobalStore.Gaps = mem.slabRequestGlobalStore.Used[:0], nil, 0
 	clear(mem.slabRequestTopologyDescriptionNode.Used)
 	if mem.slabRequestTopologyDescriptionNode.Large != nil {
-		mem.slabRequestTopologyDescriptionNode.Park(&mem.common)
+		encode.Park(&mem.slabRequestTopologyDescriptionNode, &mem.common)
 	}
 	mem.slabRequestTopologyDescriptionNode.Used, mem.slabRequestTopologyDescriptionNode.Old, mem.slabRequestTopologyDescriptionNode.Gaps = mem.slabRequestTopologyDescriptionNode.Used[:0], nil, 0
 	clear(mem.slabString.Used)
 	if mem.slabString.Large != nil {
-		mem.slabString.Park(&mem.common)
+		encode.Park(&mem.slabString, &mem.common)
 	}
 	mem.slabString.Used, mem.slabString.Old, mem.slabString.Gaps = mem.slabString.Used[:0], nil, 0
 	return mem

@@ -196,7 +196,7 @@ func (x *RequestData) resetMemory() *memoryRequest {
 	mem.common.Reset()
 	clear(mem.slabRequestAssignment.Used)
 	if mem.slabRequestAssignment.Large != nil {
-		mem.slabRequestAssignment.Park(&mem.common)
+		encode.Park(&mem.slabRequestAssignment, &mem.common)
 	}
 	mem.slabRequestAssignment.Used, mem.slabRequestAssignment.Old, mem.slabRequestAssignment.Gaps = mem.slabRequestAssignment.Used[:0], nil, 0
 	return mem

@@ -251,11 +251,11 @@ func (x *TransactionLogValueData) resetMemory() *memoryTransactionLogValue {
 	mem.common.Reset()
 	clear(mem.slabTransactionLogValueTopic.Used)
 	if mem.slabTransactionLogValueTopic.Large != nil {
-		mem.slabTransactionLogValueTopic.Park(&mem.common)
+		encode.Park(&mem.slabTransactionLogValueTopic, &mem.common)
 	}
 	mem.slabTransactionLogValueTopic.Used, mem.slabTransactionLogValueTopic.Old, mem.slabTransactionLogValueTopic.Gaps = mem.slabTransactionLogValueTopic.Used[:0], nil, 0
 	if mem.slabInt32.Large != nil {
-		mem.slabInt32.Park(&mem.common)
+		encode.Park(&mem.slabInt32, &mem.common)
 	}
 	mem.slabInt32.Used, mem.slabInt32.Old, mem.slabInt32.Gaps = mem.slabInt32.Used[:0], nil, 0
 	return mem

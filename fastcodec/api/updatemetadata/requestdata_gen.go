@@ -503,26 +503,26 @@ func (x *RequestData) resetMemory() *memoryRequest {
 	mem.common.Reset()
 	clear(mem.slabRequestPartitionState.Used)
 	if mem.slabRequestPartitionState.Large != nil {
-		mem.slabRequestPartitionState.Park(&mem.common)
+		encode.Park(&mem.slabRequestPartitionState, &mem.common)
 	}
 	mem.slabRequestPartitionState.Used, mem.slabRequestPartitionState.Old, mem.slabRequestPartitionState.Gaps = mem.slabRequestPartitionState.Used[:0], nil, 0
 	clear(mem.slabRequestTopicState.Used)
 	if mem.slabRequestTopicState.Large != nil {
-		mem.slabRequestTopicState.Park(&mem.common)
+		encode.Park(&mem.slabRequestTopicState, &mem.common)
 	}
 	mem.slabRequestTopicState.Used, mem.slabRequestTopicState.Old, mem.slabRequestTopicState.Gaps = mem.slabRequestTopicState.Used[:0], nil, 0
 	clear(mem.slabRequestLiveBroker.Used)
 	if mem.slabRequestLiveBroker.Large != nil {
-		mem.slabRequestLiveBroker.Park(&mem.common)
+		encode.Park(&mem.slabRequestLiveBroker, &mem.common)
 	}
 	mem.slabRequestLiveBroker.Used, mem.slabRequestLiveBroker.Old, mem.slabRequestLiveBroker.Gaps = mem.slabRequestLiveBroker.Used[:0], nil, 0
 	if mem.slabInt32.Large != nil {
-		mem.slabInt32.Park(&mem.common)
+		encode.Park(&mem.slabInt32, &mem.common)
 	}
 	mem.slabInt32.Used, mem.slabInt32.Old, mem.slabInt32.Gaps = mem.slabInt32.Used[:0], nil, 0
 	clear(mem.slabRequestEndpoint.Used)
 	if mem.slabRequestEndpoint.Large != nil {
-		mem.slabRequestEndpoint.Park(&mem.common)
+		encode.Park(&mem.slabRequestEndpoint, &mem.common)
 	}
 	mem.slabRequestEndpoint.Used, mem.slabRequestEndpoint.Old, mem.slabRequestEndpoint.Gaps = mem.slabRequestEndpoint.Used[:0], nil, 0
 	return mem

@@ -193,7 +193,7 @@ func (x *RequestData) resetMemory() *memoryRequest {
 	mem.common.Reset()
 	clear(mem.slabRequestListener.Used)
 	if mem.slabRequestListener.Large != nil {
-		mem.slabRequestListener.Park(&mem.common)
+		encode.Park(&mem.slabRequestListener, &mem.common)
 	}
 	mem.slabRequestListener.Used, mem.slabRequestListener.Old, mem.slabRequestListener.Gaps = mem.slabRequestListener.Used[:0], nil, 0
 	return mem

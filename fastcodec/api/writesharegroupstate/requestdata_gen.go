@@ -467,15 +467,15 @@ func (x *RequestData) resetMemory() *memoryRequest {
 	mem.topics.Reset()
 	clear(mem.slabRequestTopic.Used)
 	if mem.slabRequestTopic.Large != nil {
-		mem.slabRequestTopic.Park(&mem.common)
+		encode.Park(&mem.slabRequestTopic, &mem.common)
 	}
 	mem.slabRequestTopic.Used, mem.slabRequestTopic.Old, mem.slabRequestTopic.Gaps = mem.slabRequestTopic.Used[:0], nil, 0
 	if mem.slabRequestPartition.Large != nil {
-		mem.slabRequestPartition.Park(&mem.common)
+		encode.Park(&mem.slabRequestPartition, &mem.common)
 	}
 	mem.slabRequestPartition.Used, mem.slabRequestPartition.Old, mem.slabRequestPartition.Gaps = mem.slabRequestPartition.Used[:0], nil, 0
 	if mem.slabRequestStateBatch.Large != nil {
-		mem.slabRequestStateBatch.Park(&mem.common)
+		encode.Park(&mem.slabRequestStateBatch, &mem.common)
 	}
 	mem.slabRequestStateBatch.Used, mem.slabRequestStateBatch.Old, mem.slabRequestStateBatch.Gaps = mem.slabRequestStateBatch.Used[:0], nil, 0
 	return mem
@@ -498,11 +498,11 @@ func (x *RequestData) Reset() {
 		mem.topics.Waste = encode.Waste{}
 		clear(mem.slabRequestTopic.Used)
 		if mem.slabRequestTopic.Large != nil {
-			mem.slabRequestTopic.Park(&mem.common)
+			encode.Park(&mem.slabRequestTopic, &mem.common)
 		}
 		mem.slabRequestTopic.Used, mem.slabRequestTopic.Old, mem.slabRequestTopic.Gaps = mem.slabRequestTopic.Used[:0], nil, 0
 		if mem.slabRequestPartition.Large != nil {
-			mem.slabRequestPartition.Park(&mem.common)
+			encode.Park(&mem.slabRequestPartition, &mem.common)
 		}
 		mem.slabRequestPartition.Used, mem.slabRequestPartition.Old, mem.slabRequestPartition.Gaps = mem.slabRequestPartition.Used[:0], nil, 0
 	}
