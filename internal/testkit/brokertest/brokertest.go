@@ -1,4 +1,4 @@
-// Package brokertest has a scripted broker for the tests of package client and its users.
+// Package brokertest has the parts of mock brokers: a loop that serves a connection, a scripted broker, and certificates.
 package brokertest
 
 import (
@@ -14,13 +14,6 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/api/saslauthenticate"
 	"github.com/kafkawire/kafkawire/fastcodec/api/saslhandshake"
 )
-
-// Request is a request that a Broker has received.
-type Request struct {
-	fastcodec.RequestHeader
-	Body []byte
-	Conn net.Conn
-}
 
 // Broker answers ApiVersions and SASL itself, and other requests by Answer.
 type Broker struct {
@@ -78,21 +71,7 @@ func (b *Broker) Serve(conn net.Conn) {
 		conn = tls.Server(conn, b.TLS)
 	}
 	s := session{Broker: b, conn: conn, admitted: b.Mechanism == ""}
-	reader := fastcodec.NewReader(conn, fastcodec.Limits{})
-	var out []byte
-	for {
-		frame, err := reader.Next()
-		if err != nil {
-			return
-		}
-		if out, err = s.respond(out[:0], frame.Payload()); err != nil {
-			return
-		}
-		frame.Release()
-		if len(out) > 0 {
-			conn.Write(out) // after an error, the next read fails
-		}
-	}
+	serveFrames(conn, s.respond)
 }
 
 type session struct {
