@@ -25,7 +25,7 @@ func (p *permit) forbidCreation(r *Request) {
 	r.Value = creationForbidden{}
 }
 
-// kept returns the Value that a request keeps while it is held.
+// kept returns the Value that a request keeps while it is paused.
 func kept[T question | [2]question](r *Request) *T {
 	if r.Value == nil {
 		r.Value = new(T)

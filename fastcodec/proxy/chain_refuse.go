@@ -139,7 +139,7 @@ func (r *Request) RefusePartition(topic string, partition int32, code fastcodec.
 		return
 	}
 	r.acted = true
-	r.refused.Silent = r.silent
+	r.refused.AcksZero = r.acksZero
 	r.refused.AddPartition(topic, partition, partial.Cause{Code: r.failure(code), Message: r.reason})
 }
 
@@ -242,7 +242,7 @@ func (r *Request) split(fields []partial.Refused) partial.Split {
 		r.Close(err)
 	case split.Whole.Code != 0:
 		r.refuseAll(split.Whole.Code, split.Whole.Message)
-	case r.silent:
+	case r.acksZero:
 		r.last = fmt.Errorf("%w with %v %q", ErrRefused, fields[0].Code, fields[0].Message)
 	case split.Part.Body != nil:
 		r.parts, r.reduced = append(r.parts, split.Part), true
@@ -274,7 +274,7 @@ func (r *Request) answerIfEmpty() {
 	r.current()
 	switch {
 	case !r.message().IsEmpty(r.body):
-	case r.silent:
+	case r.acksZero:
 		r.Close(r.last)
 	case r.Key() == fastcodec.Metadata: // the client needs the brokers
 		r.parts[last].Alone, r.emptied = true, true // in version 0, no topics means all

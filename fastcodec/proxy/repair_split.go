@@ -29,7 +29,7 @@ type splitter struct {
 var splitters = sync.Pool{New: func() any { return new(splitter) }}
 
 // splitBatches returns requests with the records of a Produce request, in batches within defaultBatchLimit.
-// If that fails, it returns frame: the broker may have a higher limit, and otherwise checkSilent logs the loss.
+// If that fails, it returns frame: the broker may have a higher limit, and otherwise warnOfUnconfirmed logs the loss.
 func (s *Session) splitBatches(frame []byte, h fastcodec.RequestHeader) []byte {
 	x := splitters.Get().(*splitter)
 	defer splitters.Put(x)

@@ -1,4 +1,4 @@
-// What a Session changes in ShareFetch and ShareAcknowledge requests. sharesession.go says why.
+// What a Session changes in ShareFetch and ShareAcknowledge requests. repair_sharesession.go says why.
 
 package proxy
 

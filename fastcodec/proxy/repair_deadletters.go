@@ -24,7 +24,7 @@ const (
 )
 
 // checkDeadLetters refuses a request if the edits give a dead-letter topic a name that the broker
-// wouldn't write to. It holds the request while the broker is asked.
+// wouldn't write to. It pauses the request while the broker is asked.
 func (r *Request) checkDeadLetters() {
 	p, _ := r.Value.(*deadLetterPrefix)
 	r.Value = nil
@@ -77,7 +77,7 @@ type deadLetterPrefix struct {
 	unknown          bool // as it is without DESCRIBE_CONFIGS on the cluster
 }
 
-// ask reads the setting, or holds r. It asks about each broker: a broker describes only itself, and a
+// ask reads the setting, or pauses r. It asks about each broker: a broker describes only itself, and a
 // session need not know which one it has reached.
 func (p *deadLetterPrefix) ask(r *Request) error {
 	body := r.ask(&p.brokers, &metadata.RequestData{Topics: []metadata.RequestTopicData{}}, brokersVersion)
