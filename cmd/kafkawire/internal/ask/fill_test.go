@@ -10,20 +10,20 @@ import (
 )
 
 func TestReadsGetWhatAClientSendsButSelectNothingInSilence(t *testing.T) {
+	const topics = `"topics":[{"name":"t","partitions":[{"partitionIndex":0}]}]`
 	for _, tt := range []struct {
 		key        fastcodec.APIKey
 		version    int16
 		body, want string
 	}{
-		{fastcodec.ListOffsets, 2, `{"isolationLevel":1}`, `"replicaId":-1`},
-		{fastcodec.ListOffsets, 2, `{"replicaId":0}`, `"replicaId":0`},
-		{fastcodec.ListOffsets, 2, `{"topics":[{"partitions":[{}]}]}`, `"timestamp":-1`},
+		{fastcodec.ListOffsets, 2, `{` + topics + `}`, `"replicaId":-1`},
+		{fastcodec.ListOffsets, 2, `{"replicaId":0,` + topics + `}`, `"replicaId":0`},
+		{fastcodec.ListOffsets, 2, `{` + topics + `}`, `"timestamp":-1`},
 		{fastcodec.ListOffsets, 2, `{"topics":[{"name":"t"}]}`, "topics[0].partitions is missing"},
 		{fastcodec.OffsetFetch, 7, `{"groupId":"g"}`, `"topics":null`},
-		{fastcodec.OffsetFetch, 7, `{"topics":[]}`, `"topics":[]`},
 		{fastcodec.OffsetFetch, 1, `{"groupId":"g"}`, "topics is missing"},
 		{fastcodec.OffsetFetch, 9, `{"groups":[{"groupId":"g"}]}`, `"topics":null`},
-		{fastcodec.DescribeConfigs, 2, `{"resources":[{}]}`, `"configurationKeys":null`},
+		{fastcodec.DescribeConfigs, 2, `{"resources":[{"resourceType":2,"resourceName":"t"}]}`, `"configurationKeys":null`},
 		{fastcodec.Metadata, 0, `{}`, `"topics":[]`},
 		{fastcodec.Metadata, 4, `{}`, `"topics":null`},
 		{fastcodec.DescribeACLs, 3, `{"operation":3}`, `"hostFilter":null,"operation":3,"permissionType":1`},
@@ -62,7 +62,7 @@ func TestTemplatesHaveWhatAClientSends(t *testing.T) {
 		fastcodec.OffsetFetch:      `"topics": null`,
 		fastcodec.CreatePartitions: `"assignments": null`,
 		fastcodec.DeleteTopics:     `"timeoutMs": 30000`,
-		fastcodec.Metadata:         `"name": ""`,
+		fastcodec.Metadata:         `"allowAutoTopicCreation": false`,
 	} {
 		if text, err := Template(key, fastcodec.NoVersion); !strings.Contains(string(text), want) {
 			t.Errorf("%v: %s, %v; want %s", key, text, err, want)
@@ -77,7 +77,7 @@ func TestTemplatesHaveNoBlankElementsInOptionalArrays(t *testing.T) {
 		fastcodec.ShareFetch:                  `"acknowledgementBatches":[]}]}],"forgottenTopicsData":[]`,
 		fastcodec.CreateDelegationToken:       `"renewers":[]`,
 		fastcodec.AlterUserScramCredentials:   `"deletions":[],"upsertions":[{`,
-		fastcodec.AlterPartitionReassignments: `"replicas":[]`, // null would cancel
+		fastcodec.AlterPartitionReassignments: `"replicas":["<fillin:int32>"]`, // null would cancel
 		fastcodec.ConsumerGroupHeartbeat:      `"topicPartitions":null`,
 		fastcodec.StreamsGroupHeartbeat:       `"clientTags":null,"taskOffsets":null`,
 	} {

@@ -57,8 +57,8 @@ func isChange(key fastcodec.APIKey) bool {
 	return !slices.Contains(readOnly, key) && !slices.Contains(withoutTarget, key)
 }
 
-// optional has the fields of changes that ordinary clients leave at their zero value. Every other
-// field without a default or a usual value must be given, so a new API is safe before it is listed.
+// optional has the fields that ordinary clients leave at their zero value. Every other field of a
+// change must be given unless it has a default or a usual value, so a new API is safe before it is listed.
 var optional = map[fastcodec.APIKey][]string{
 	fastcodec.AddPartitionsToTxn:      {"verifyOnly"},
 	fastcodec.AlterClientQuotas:       {"remove", "validateOnly"},
@@ -66,10 +66,13 @@ var optional = map[fastcodec.APIKey][]string{
 	fastcodec.ConsumerGroupHeartbeat:  {"memberId", "memberEpoch"},
 	fastcodec.CreatePartitions:        {"validateOnly"},
 	fastcodec.CreateTopics:            {"validateOnly"},
+	fastcodec.DescribeQuorum:          {"partitionIndex"},
+	fastcodec.DescribeTopicPartitions: {"partitionIndex"}, // of the cursor
 	fastcodec.ElectLeaders:            {"electionType"},
 	fastcodec.IncrementalAlterConfigs: {"configOperation", "validateOnly"},
 	fastcodec.InitProducerID:          {"enable2Pc", "keepPreparedTxn"},
 	fastcodec.JoinGroup:               {"memberId"},
+	fastcodec.Metadata:                {"topicId"},
 	fastcodec.OffsetCommit:            {"memberId", "committedMetadata"},
 	fastcodec.PushTelemetry:           {"terminating", "compressionType"},
 	fastcodec.ShareAcknowledge:        {"isRenewAck"},
@@ -82,14 +85,19 @@ var optional = map[fastcodec.APIKey][]string{
 	fastcodec.WriteTxnMarkers:         {"transactionVersion"},
 }
 
-// misleading has the fields that must be given although they have a default or a usual value.
+// misleading has the fields that must be given although they have a default or a usual value, or
+// although no mark says that they name what a question is about.
 var misleading = map[fastcodec.APIKey][]string{
-	fastcodec.AlterConfigs:            {"value"},
-	fastcodec.CreateTopics:            {"value"},
-	fastcodec.DeleteACLs:              {"patternTypeFilter"}, // its default spares prefixed ACLs
-	fastcodec.IncrementalAlterConfigs: {"value"},             // a controller deletes a config that is set to null
-	fastcodec.ShareAcknowledge:        {"groupId"},
-	fastcodec.ShareFetch:              {"groupId"},
+	fastcodec.AlterConfigs:                 {"value"},
+	fastcodec.CreateTopics:                 {"value"},
+	fastcodec.DeleteACLs:                   {"patternTypeFilter"}, // its default spares prefixed ACLs
+	fastcodec.DescribeClientQuotas:         {"entityType"},
+	fastcodec.DescribeConfigs:              {"resourceType"},
+	fastcodec.DescribeDelegationToken:      {"principalType", "principalName"},
+	fastcodec.DescribeUserScramCredentials: {"name"},
+	fastcodec.IncrementalAlterConfigs:      {"value"}, // a controller deletes a config that is set to null
+	fastcodec.ShareAcknowledge:             {"groupId"},
+	fastcodec.ShareFetch:                   {"groupId"},
 }
 
 // object is a struct with the values that the user has given for its fields.
@@ -113,18 +121,52 @@ func (o object) has(name string) bool {
 }
 
 // isRequired reports whether the user must give a field of o. That is so if a filled-in value would
-// choose the target or the new value of a change, or would silently select nothing.
+// choose the subject of a question, or the target or the new value of a change, or would silently
+// select nothing.
 func isRequired(key fastcodec.APIKey, version int16, field *schema.Field, o object) bool {
 	name, usual := schema.JSONName(field.Name), usualOf(field, version)
 	switch {
 	case field.Required || field.Selects && usual == "":
 		return true
-	case !isChange(key) || slices.Contains(optional[key], name) || isNeedless(key, name, o):
+	case slices.Contains(optional[key], name) || isNeedless(key, name, o):
 		return false
-	case field.DefaultNamesBroker() || slices.Contains(misleading[key], name):
+	case slices.Contains(misleading[key], name) || isChange(key) && field.DefaultNamesBroker():
+		return true
+	case usual != "" || field.Default != "" || field.IsTagged():
+		return false
+	}
+	return isChange(key) || namesSubject(field, version)
+}
+
+// namesSubject reports whether a field or its elements name topics, partitions, groups or
+// transactions, and its empty value doesn't stand for all of them.
+func namesSubject(field *schema.Field, version int16) bool {
+	switch {
+	case field.EmptyMeansAll(version):
+		return false
+	case field.Struct != nil:
+		return slices.ContainsFunc(field.Struct.Fields, func(f *schema.Field) bool { return namesSubject(f, version) })
+	case field.Role == schema.RoleTopicID || field.Role == schema.RolePartition:
 		return true
 	}
-	return usual == "" && field.Default == "" && !field.IsTagged()
+	return slices.ContainsFunc(field.Entities, func(e schema.Entity) bool {
+		return e.Kind == "topic" || e.Kind == "group" || e.Kind == "transaction"
+	})
+}
+
+// matchesNothing reports whether v is an empty list or filter that a broker would answer with an
+// empty result, and without an error.
+func matchesNothing(key fastcodec.APIKey, version int16, field *schema.Field, v jsonline.Value, o object) bool {
+	name := schema.JSONName(field.Name)
+	switch {
+	case !field.Array:
+		return string(v) == `""` && field.Type == schema.String && (field.Selects || key == fastcodec.DescribeACLs)
+	case !v.IsArray() || v.Len() > 0 || isNeedless(key, name, o):
+		return false
+	case name == "topics" && (key == fastcodec.Metadata || key == fastcodec.DescribeLogDirs):
+		return false // the response still has the brokers, or the directories
+	}
+	return field.Selects || !isChange(key) && field.Usual != `[]` && namesSubject(field, version)
 }
 
 // isNeedless reports whether another field of o takes the place of the field with a name.
@@ -136,10 +178,14 @@ func isNeedless(key fastcodec.APIKey, name string, o object) bool {
 		return name == "upsertions" && o.has("deletions")
 	case fastcodec.DeleteTopics:
 		return name == "topicId" && o.has("name")
+	case fastcodec.Fetch:
+		return name == "topics" && o.has("sessionId")
 	case fastcodec.IncrementalAlterConfigs:
 		return name == "value" && o.get("configOperation") == fmt.Sprint(int(fastcodec.ConfigOperationDelete))
 	case fastcodec.LeaveGroup:
 		return name == "memberId" && o.has("groupInstanceId")
+	case fastcodec.Metadata:
+		return name == "name" && o.has("topicId")
 	}
 	return false
 }
@@ -165,16 +211,22 @@ type missingError string
 
 func (e missingError) Error() string { return string(e) }
 
-// errMissing returns the error for a required field of s. all are the versions of the message.
-func errMissing(path string, field *schema.Field, s *schema.Struct, all schema.Versions) error {
-	text := path + schema.JSONName(field.Name) + " is missing, and is never filled in"
-	for _, other := range s.Fields {
-		if s.OtherKey(other, all) == field || field.IsTopicID() && other.IsTopicName() {
+// errChoose returns the error for a field of o that lacks the user's choice. problem says what the
+// field has instead.
+func (f *filler) errChoose(field *schema.Field, o object, path, problem string) error {
+	text := path + schema.JSONName(field.Name) + " " + problem
+	for _, other := range o.Fields {
+		if o.OtherKey(other, f.message.Valid) == field || field.IsTopicID() && other.IsTopicName() {
 			return missingError(text + "; give it, or " + schema.JSONName(other.Name))
 		}
 	}
-	if field.Selects && !field.Nullable.Empty() {
+	if nullSelectsAll(f.key(), f.version, field) {
 		text += "; null selects all"
 	}
 	return missingError(text)
+}
+
+// nullSelectsAll reports whether a field is a filter that null turns off.
+func nullSelectsAll(key fastcodec.APIKey, version int16, field *schema.Field) bool {
+	return field.Nullable.Has(version) && (field.Selects || field.NullMeansAll(version) || key == fastcodec.DescribeACLs)
 }

@@ -286,3 +286,61 @@ func TestAPIThatNeedsOnlyARightToDescribeNeedsNoJSON(t *testing.T) {
 		t.Error("no API needs only a right to describe")
 	}
 }
+
+func TestQuestionWithoutASubjectIsRefusedUnlessItAsksForAll(t *testing.T) {
+	forAll := append([]fastcodec.APIKey{
+		fastcodec.DescribeClientQuotas, fastcodec.DescribeLogDirs, fastcodec.DescribeTopicPartitions,
+		fastcodec.DescribeUserScramCredentials, fastcodec.ListPartitionReassignments, fastcodec.Metadata,
+	}, complete...)
+	for _, key := range append([]fastcodec.APIKey{fastcodec.FetchSnapshot, fastcodec.FindCoordinator, fastcodec.ReadShareGroupState}, readOnly...) {
+		lowest, highest, _ := key.Versions()
+		for version := lowest; version <= highest; version++ {
+			text, _, err := sent(key, fastcodec.NoVersion, version, `{}`)
+			if slices.Contains(forAll, key) && err != nil || !slices.Contains(forAll, key) && !strings.Contains(fmt.Sprint(err), " is missing") {
+				t.Errorf("%v v%d: sent %s, %v", key, version, text, err)
+			}
+		}
+	}
+}
+
+func TestGivenValuePassesUnlessItMatchesNothing(t *testing.T) {
+	const acls = `{"filters":[{"resourceTypeFilter":2,"resourceNameFilter":%s,"patternTypeFilter":3,"principalFilter":%s,"hostFilter":%s,"operation":3,"permissionType":3}]}`
+	for _, tt := range []struct {
+		key        fastcodec.APIKey
+		body, want string // want is in the error, or is ""
+	}{
+		{fastcodec.DeleteACLs, fmt.Sprintf(acls, `""`, `null`, `null`), "filters[0].resourceNameFilter is empty, so it matches nothing; null selects all"},
+		{fastcodec.DeleteACLs, fmt.Sprintf(acls, `"t"`, `""`, `null`), "principalFilter is empty"},
+		{fastcodec.DeleteACLs, fmt.Sprintf(acls, `"t"`, `null`, `""`), "hostFilter is empty"},
+		{fastcodec.DescribeACLs, `{"hostFilter":""}`, "hostFilter is empty, so it matches nothing; null selects all"},
+		{fastcodec.DescribeGroups, `{"groups":[ ]}`, "groups is empty"},
+		{fastcodec.DescribeTransactions, `{"transactionalIds":[]}`, "transactionalIds is empty"},
+		{fastcodec.DescribeDelegationToken, `{"owners":[]}`, "owners is empty"},
+		{fastcodec.DescribeQuorum, `{"topics":[]}`, "topics is empty"},
+		{fastcodec.ListPartitionReassignments, `{"topics":[]}`, "topics is empty, so it matches nothing; null selects all"},
+		{fastcodec.OffsetFetch, `{"groupId":"g","topics":[]}`, "topics is empty"},
+		{fastcodec.DeleteRecords, `{"topics":[{"name":"t","partitions":[]}]}`, "topics[0].partitions is empty"},
+		{fastcodec.OffsetFetch, `{"groups":[{}]}`, "groups[0].groupId is missing"},
+		{fastcodec.ListOffsets, `{"topics":[{"name":"t","partitions":[{"timestamp":-2}]}]}`, "partitions[0].partitionIndex is missing"},
+		{fastcodec.Fetch, `{"topics":[{"topic":"t","partitions":[{"fetchOffset":5}]}]}`, "partitions[0].partition is missing"},
+		{fastcodec.Metadata, `{"topics":[{}]}`, "topics[0].name is missing"},
+
+		{fastcodec.DeleteACLs, fmt.Sprintf(acls, `null`, `null`, `"*"`), ""},
+		{fastcodec.AlterConfigs, `{"resources":[{"resourceType":4,"resourceName":"","configs":[]}]}`, ""},
+		{fastcodec.AlterConfigs, `{"resources":[{"resourceType":2,"resourceName":"t","configs":[{"name":"n","value":""}]}]}`, ""},
+		{fastcodec.DescribeConfigs, `{"resources":[{"resourceType":4,"resourceName":"","configurationKeys":[]}]}`, ""},
+		{fastcodec.DescribeGroups, `{"groups":[""]}`, ""},
+		{fastcodec.DescribeLogDirs, `{"topics":[]}`, ""},
+		{fastcodec.DescribeTopicPartitions, `{"topics":[],"cursor":{"topicName":"t"}}`, ""},
+		{fastcodec.DescribeUserScramCredentials, `{"users":[]}`, ""},
+		{fastcodec.Fetch, `{"sessionId":7,"sessionEpoch":1,"topics":[],"forgottenTopicsData":[]}`, ""},
+		{fastcodec.ListTransactions, `{"producerIdFilters":[],"transactionalIdPattern":""}`, ""},
+		{fastcodec.Metadata, `{"topics":[]}`, ""},
+		{fastcodec.Metadata, `{"topics":[{"topicId":"AAAAAAAAAAAAAAAAAAAAAg"}]}`, ""},
+	} {
+		_, err := FromJSON(tt.key, fastcodec.NoVersion, []byte(tt.body))
+		if (err == nil) != (tt.want == "") || !strings.Contains(fmt.Sprint(err), tt.want) {
+			t.Errorf("%v %s: %v; want %q", tt.key, tt.body, err, tt.want)
+		}
+	}
+}

@@ -15,7 +15,7 @@ import (
 	"github.com/kafkawire/kafkawire/internal/schema"
 )
 
-func TestEveryVersionHasATemplateAndKafkasDefaultsUnlessMarked(t *testing.T) {
+func TestEveryVersionHasKafkasDefaultsUnlessMarked(t *testing.T) {
 	for key := range fastcodec.APIKeys() {
 		lowest, highest, _ := key.Versions()
 		for version := lowest; version <= highest; version++ {
@@ -27,10 +27,6 @@ func TestEveryVersionHasATemplateAndKafkasDefaultsUnlessMarked(t *testing.T) {
 					t.Errorf("%v v%d: %v", key, version, err)
 				}
 				return body
-			}
-			template, _ := Template(key, version)
-			if r, err := FromJSON(key, version, template); !errors.Is(err, errCreates) {
-				write(r, err)
 			}
 			r, err := FromJSON(key, version, []byte(" {}\n"))
 			if _, missing := errors.AsType[missingError](err); missing {
@@ -70,11 +66,11 @@ var bodies = []struct {
 	{fastcodec.DeleteTopics, 6, `{"topicNames":["a"]}`, "chose v5"},
 	{fastcodec.DeleteTopics, 6, `{"topicNames":["a"],"topics":[{"name":"b"}]}`, "topicNames: not in this version"},
 	{fastcodec.CreateTopics, 0, `{"topics":[],"validateOnly":true}`, "validateOnly: not in this version"},
-	{fastcodec.Fetch, 3, `{"isolationLevel":1}`, "isolationLevel: not in this version"},
-	{fastcodec.Fetch, 11, `{"replicaState":{"replicaId":-1}}`, "chose v11"},
+	{fastcodec.Fetch, 3, `{"isolationLevel":1,"topics":[{"topic":"t","partitions":[{"partition":0}]}]}`, "isolationLevel: not in this version"},
+	{fastcodec.Fetch, 11, `{"replicaState":{"replicaId":-1},"sessionId":1}`, "chose v11"},
 	{fastcodec.ListOffsets, 9, `{"topics":[{"partitions":[{"partition":0}]}]}`, `"topics[0].partitions[0].partition"; the nearest is "partitionIndex"`},
-	{fastcodec.ListOffsets, 9, `{"timeoutMs":30000}`, "chose v9"},
-	{fastcodec.ListOffsets, 9, `{"timeoutMs":5}`, "timeoutMs: not in this version"},
+	{fastcodec.ListOffsets, 9, `{"timeoutMs":30000,"topics":[{"name":"t","partitions":[{"partitionIndex":0}]}]}`, "chose v9"},
+	{fastcodec.ListOffsets, 9, `{"timeoutMs":5,"topics":[{"name":"t","partitions":[{"partitionIndex":0}]}]}`, "timeoutMs: not in this version"},
 	{fastcodec.IncrementalAlterConfigs, 1, `{"resources":[{"resourceType":4}]}`, "resources[0].resourceName is missing"},
 	{fastcodec.IncrementalAlterConfigs, 1, `{"resources":[{"resourceType":4,"resourceName":"","configs":[]}]}`, "chose v1"},
 	{fastcodec.AlterPartitionReassignments, 0, `{"topics":[{"name":"t","partitions":[{"partitionIndex":0}]}]}`, "replicas is missing"},
