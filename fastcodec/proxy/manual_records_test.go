@@ -24,6 +24,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/proxy"
 	"github.com/kafkawire/kafkawire/fastcodec/records"
 	"github.com/kafkawire/kafkawire/fastcodec/rewrite"
+	"github.com/kafkawire/kafkawire/internal/testkit/brokertest"
 	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
 )
 
@@ -214,7 +215,7 @@ func loggedIn(t *testing.T, h *proxy.Handler, user string, responses ...fastcode
 		answers[resp.APIKey()] = resp
 	}
 	exchange := exchangeThrough(t, h, func(conn net.Conn) {
-		answerWith(conn, func(h fastcodec.RequestHeader, _ []byte) (fastcodec.Appender, error) { return answers[h.Key()], nil })
+		brokertest.Serve(conn, func(h brokertest.Request) (fastcodec.Appender, error) { return answers[h.Key()], nil })
 	})
 	if user != "" {
 		exchange(frameOf(t, &saslhandshake.RequestData{Mechanism: []byte("PLAIN")}, 1)).Release()

@@ -14,6 +14,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/api/fetch"
 	"github.com/kafkawire/kafkawire/fastcodec/api/sharefetch"
+	"github.com/kafkawire/kafkawire/internal/testkit/brokertest"
 	"github.com/kafkawire/kafkawire/internal/testkit/testenv"
 )
 
@@ -70,22 +71,16 @@ func TestFetchKeepsItsLimitIfItsResponseIsNotHeld(t *testing.T) {
 
 // serveLog answers Fetch v12 with as many bytes as a request allows, up to most. It returns when conn ends.
 func serveLog(t *testing.T, conn net.Conn, most int, asked *atomic.Int32) {
-	for requests := fastcodec.NewReader(conn, fastcodec.Limits{}); ; {
-		f, err := requests.Next()
-		if err != nil {
-			return
-		}
+	brokertest.Serve(conn, func(r brokertest.Request) (fastcodec.Appender, error) {
 		var req fetch.Request
-		_, body, _ := fastcodec.ParseRequest(f.Payload())
-		if err := req.Parse(body, 12); err != nil {
+		if err := req.Parse(r.Body, 12); err != nil {
 			t.Error(err)
 		}
 		asked.Store(req.MaxBytes())
 		resp := fetch.NewResponseData()
 		resp.AddPartition([]byte(ownTopic), ownID, 0).Records = make([]byte, min(most, int(req.MaxBytes())))
-		f.Release()
-		conn.Write(parcel{t, fastcodec.Fetch, 12, true, encoded(t, &resp, 12)}.frame(1))
-	}
+		return &resp, nil
+	})
 }
 
 // consumeAt fetches one response with a default consumer's limit, and reads it at a rate in bytes per second.

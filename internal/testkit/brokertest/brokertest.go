@@ -1,4 +1,5 @@
-// Package brokertest has the parts of mock brokers: a loop that serves a connection, a scripted broker, and certificates.
+// Package brokertest has the parts of mock brokers: a loop that serves a connection, a scripted broker,
+// a network in memory, and certificates.
 package brokertest
 
 import (
@@ -38,6 +39,12 @@ type Broker struct {
 // Listen calls serve for each connection to the returned address, until the test ends.
 func Listen(t testing.TB, serve func(net.Conn)) (address string) {
 	t.Helper()
+	return Listener(t, serve).Addr().String()
+}
+
+// Listener is like Listen but returns the listener, which the test may close.
+func Listener(t testing.TB, serve func(net.Conn)) net.Listener {
+	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -54,7 +61,7 @@ func Listen(t testing.TB, serve func(net.Conn)) (address string) {
 			work.Go(func() { defer conn.Close(); serve(conn) })
 		}
 	})
-	return l.Addr().String()
+	return l
 }
 
 // Pipe is a dial function that connects to the Broker in memory.

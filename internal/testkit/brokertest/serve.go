@@ -19,17 +19,24 @@ type Request struct {
 // Serve closes conn when it returns. The error is that of answer or of a malformed message, or nil if
 // the connection has ended.
 func Serve(conn net.Conn, answer func(Request) (fastcodec.Appender, error)) error {
-	return serveFrames(conn, func(dst, payload []byte) ([]byte, error) {
-		h, body, err := fastcodec.ParseRequest(payload)
-		if err != nil {
-			return nil, err
-		}
-		response, err := answer(Request{h, body, conn})
-		if err != nil || response == nil {
-			return dst, err
-		}
-		return fastcodec.AppendResponse(dst, h.Reply(), response)
-	})
+	return serveFrames(conn, answerer{conn, answer}.respond)
+}
+
+type answerer struct {
+	conn   net.Conn
+	answer func(Request) (fastcodec.Appender, error)
+}
+
+func (a answerer) respond(dst, payload []byte) ([]byte, error) {
+	h, body, err := fastcodec.ParseRequest(payload)
+	if err != nil {
+		return nil, err
+	}
+	response, err := a.answer(Request{h, body, a.conn})
+	if err != nil || response == nil {
+		return dst, err
+	}
+	return fastcodec.AppendResponse(dst, h.Reply(), response)
 }
 
 // serveFrames writes what respond appends for each frame of conn, until either fails. Then it closes conn.

@@ -11,6 +11,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/api/produce"
 	"github.com/kafkawire/kafkawire/fastcodec/client"
 	"github.com/kafkawire/kafkawire/fastcodec/proxy"
+	"github.com/kafkawire/kafkawire/internal/testkit/brokertest"
 )
 
 // do sends a request at version 9, and parses the response.
@@ -22,19 +23,13 @@ var aliceID = fastcodec.UUID{Hi: 7, Lo: 7}
 // broker answers Produce and Metadata with the request's topics, and Fetch with its last records. Its
 // host has the name of the first topic, and a request for all topics gets one with the client's id.
 func broker(conn net.Conn) {
-	defer conn.Close()
 	var stored []byte
-	for frames := fastcodec.NewReader(conn, fastcodec.Limits{}); ; {
-		frame, err := frames.Next()
-		if err != nil {
-			return
-		}
-		h, body, _ := fastcodec.ParseRequest(frame.Payload())
+	check(brokertest.Serve(conn, func(h brokertest.Request) (fastcodec.Appender, error) {
 		var resp fastcodec.Appender
 		switch h.Key() {
 		case fastcodec.Produce:
 			v, d := new(produce.Request), new(produce.ResponseData)
-			check(v.Parse(body, h.Version()))
+			check(v.Parse(h.Body, h.Version()))
 			for p := range v.Partitions() {
 				d.AddPartition(p.Topic(), fastcodec.UUID{}, p.Partition())
 				stored = append(stored[:0], p.Records()...)
@@ -42,14 +37,14 @@ func broker(conn net.Conn) {
 			resp = d
 		case fastcodec.Fetch:
 			v, d := new(fetch.Request), new(fetch.ResponseData)
-			check(v.Parse(body, h.Version()))
+			check(v.Parse(h.Body, h.Version()))
 			for p := range v.Partitions() {
 				d.AddPartition(p.Topic(), p.TopicID(), p.Partition()).Records = stored
 			}
 			resp = d
 		default:
 			v, d := new(metadata.Request), new(metadata.NewResponseData())
-			check(v.Parse(body, h.Version()))
+			check(v.Parse(h.Body, h.Version()))
 			for t := range v.Topics().All() {
 				topic := metadata.ResponseTopicData{Topic: t.Topic()}
 				if t.TopicID() == aliceID {
@@ -63,10 +58,8 @@ func broker(conn net.Conn) {
 			d.Brokers = []metadata.ResponseBrokerData{{NodeID: 1, Host: d.Topics[0].Topic, Port: 1}}
 			resp = d
 		}
-		out := must(fastcodec.AppendResponse(nil, h.Reply(), resp))
-		frame.Release()
-		conn.Write(out)
-	}
+		return resp, nil
+	}))
 }
 
 // through is converse for requests at version 9.

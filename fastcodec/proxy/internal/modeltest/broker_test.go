@@ -1,6 +1,7 @@
 package modeltest
 
 import (
+	"errors"
 	"net"
 	"slices"
 	"strings"
@@ -9,6 +10,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/api/metadata"
 	"github.com/kafkawire/kafkawire/fastcodec/api/saslauthenticate"
 	"github.com/kafkawire/kafkawire/fastcodec/api/saslhandshake"
+	"github.com/kafkawire/kafkawire/internal/testkit/brokertest"
 )
 
 // A broker serves one connection, and checks that requests arrive as the model says.
@@ -25,26 +27,21 @@ type fetchSession struct {
 	elements  []element
 }
 
+// errCut ends a connection within a response.
+var errCut = errors.New("cut")
+
 func (b *broker) serve(c net.Conn) {
-	for frame, err := readFrame(c); err == nil; frame, err = readFrame(c) {
-		h, body, err := fastcodec.ParseRequest(frame)
-		var response fastcodec.Appender
-		if err == nil {
-			response, err = b.respond(&h, body)
+	err := brokertest.Serve(c, func(r brokertest.Request) (fastcodec.Appender, error) {
+		response, err := b.respond(&r.RequestHeader, r.Body)
+		if err != nil || response == nil || b.last < 0 || !b.requests[b.last].cut {
+			return response, err
 		}
-		if err != nil {
-			b.t.Error("broker:", err)
-			return
-		}
-		if response == nil {
-			continue
-		}
-		out := must(fastcodec.AppendResponse(nil, h.Reply(), response))
-		if b.last >= 0 && b.requests[b.last].cut {
-			c.Write(out[:b.roll("cut", b.last).IntN(len(out))])
-			return
-		}
-		c.Write(out)
+		out := must(fastcodec.AppendResponse(nil, r.Reply(), response))
+		c.Write(out[:b.roll("cut", b.last).IntN(len(out))])
+		return nil, errCut
+	})
+	if err != nil && err != errCut {
+		b.t.Error("broker:", err)
 	}
 }
 

@@ -9,12 +9,18 @@ import (
 	"slices"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/api/describeconfigs"
 	"github.com/kafkawire/kafkawire/fastcodec/api/fetch"
+	"github.com/kafkawire/kafkawire/fastcodec/api/saslauthenticate"
+	"github.com/kafkawire/kafkawire/fastcodec/api/saslhandshake"
+	"github.com/kafkawire/kafkawire/fastcodec/api/shareacknowledge"
 	"github.com/kafkawire/kafkawire/fastcodec/api/sharefetch"
 	"github.com/kafkawire/kafkawire/fastcodec/layout"
+	"github.com/kafkawire/kafkawire/fastcodec/proxy"
 	"github.com/kafkawire/kafkawire/fastcodec/records"
 )
 
@@ -25,18 +31,37 @@ const (
 	deniedValue  = "a denied record"
 )
 
-// A cluster has topics with one partition each, which always has a record to fetch.
+// A cluster has topics with one partition each, which has a record to fetch.
 type cluster struct {
 	t       *testing.T
 	policy  policy
 	revoked sync.Map // grant -> true
 
-	mu      sync.Mutex
-	written chan struct{} // closed when waiting fetches get their records
-	fetches []*session    // by id, which begins at 1
-	shares  map[string]*session
-	others  [][]byte // the bodies of other requests
-	faults  []string
+	promptShares bool // a ShareFetch never waits
+
+	mu       sync.Mutex
+	empty    bool          // topics have no record until the next write
+	acquired int           // counts the deliveries of payroll's record to share groups
+	written  chan struct{} // closed when waiting fetches get their records
+	fetches  []*session    // by id, which begins at 1
+	shares   map[string]*session
+	others   [][]byte // the bodies of other requests
+	faults   []string
+}
+
+func newCluster(t *testing.T, p policy) *cluster {
+	return &cluster{t: t, policy: p, written: make(chan struct{}), shares: map[string]*session{}}
+}
+
+// connect connects a client to the cluster through p. A user, if there is one, logs in.
+func (c *cluster) connect(p *proxy.Proxy, user string) *wire {
+	broker := &login{c, user, time.Now()}
+	w := dial(c.t, p, broker.respond)
+	if user != "" {
+		w.ask(1, &saslhandshake.RequestData{Mechanism: []byte("PLAIN")})
+		w.ask(1, &saslauthenticate.RequestData{AuthBytes: []byte("\x00" + user + "\x00password")})
+	}
+	return w
 }
 
 type grant struct{ user, topic string }
@@ -77,12 +102,13 @@ func (l *login) mayNotRead(topic string) bool {
 	return l.denies(l.user, topic) || l.policy.lifetime > 0 && time.Since(l.at) > l.policy.lifetime
 }
 
-// write lets the waiting fetches return.
+// write lets the waiting fetches return, and waits until they have.
 func (c *cluster) write() {
 	c.mu.Lock()
-	defer c.mu.Unlock()
 	close(c.written)
-	c.written = make(chan struct{})
+	c.written, c.empty = make(chan struct{}), false
+	c.mu.Unlock()
+	synctest.Wait()
 }
 
 func (l *login) respond(key fastcodec.APIKey, version int16, body []byte) fastcodec.Appender {
@@ -107,9 +133,19 @@ func (l *login) begin(key fastcodec.APIKey, version int16, body []byte) (respons
 		response, wait = l.fetch(req), req.MaxWaitMs()
 	case fastcodec.ShareFetch:
 		req := must(parse(key, false, body, version)).(*sharefetch.Request)
-		response, wait = l.shareFetch(req), req.MaxWaitMs()
+		response = l.shareFetch(req)
+		if !l.promptShares {
+			wait = req.MaxWaitMs()
+		}
+	case fastcodec.ShareAcknowledge:
+		var req shareacknowledge.Request
+		must(0, req.Parse(body, version))
+		_, code := l.continueShare(string(req.GroupID())+" "+string(req.MemberID()), req.ShareSessionEpoch())
+		response = &shareacknowledge.ResponseData{ErrorCode: code}
+	case fastcodec.DescribeConfigs: // only the proxy asks
+		response = new(describeconfigs.ResponseData)
 	default:
-		l.others = append(l.others, body)
+		l.others = append(l.others, bytes.Clone(body))
 		response = new(fastcodec.Raw(must(layout.For(key, true, version)).AppendSmallest(nil)))
 	}
 	if wait > 0 {
@@ -167,12 +203,11 @@ func (l *login) shareFetch(req *sharefetch.Request) fastcodec.Appender {
 		}
 		l.shares[member] = newSession(l.user)
 	}
-	s := l.shares[member]
-	if s == nil || s.epoch != epoch {
-		resp.ErrorCode = fastcodec.CodeInvalidShareSessionEpoch
+	s, code := l.continueShare(member, epoch)
+	if code != 0 {
+		resp.ErrorCode = code
 		return &resp
 	}
-	s.epoch++
 	for p := range req.Partitions() {
 		s.topics[addressOf(nil, p).topic()] = true
 	}
@@ -181,12 +216,31 @@ func (l *login) shareFetch(req *sharefetch.Request) fastcodec.Appender {
 			delete(s.topics, address{id: t.TopicID()}.topic())
 		}
 	}
+	if l.empty {
+		return &resp
+	}
+	if s.topics[payroll] {
+		l.acquired++
+	}
 	l.checkShared(s)
 	for _, topic := range s.existing() {
 		p := resp.AddPartition(idOf(topic), 0)
 		p.Records, p.AcquiredRecords = l.record(topic), []sharefetch.ResponseAcquiredRecordData{{DeliveryCount: 1}}
 	}
 	return &resp
+}
+
+// continueShare returns a member's share session and advances its epoch, or returns Kafka's error.
+func (c *cluster) continueShare(member string, epoch int32) (*session, fastcodec.ErrorCode) {
+	s := c.shares[member]
+	if s == nil {
+		return nil, fastcodec.CodeShareSessionNotFound
+	}
+	if s.epoch != epoch {
+		return nil, fastcodec.CodeInvalidShareSessionEpoch
+	}
+	s.epoch++
+	return s, 0
 }
 
 // checkShared checks what a ShareFetch acquires. A user can prepare a session while it has the right,
@@ -206,10 +260,13 @@ func (s *session) existing() []string {
 }
 
 func (l *login) record(topic string) []byte {
-	if l.mayNotRead(topic) {
-		return batchOf(records.NewBatchHeader(), deniedValue)
+	switch {
+	case l.empty:
+		return nil
+	case l.mayNotRead(topic):
+		return batchOf(records.NewBatchHeader(), deniedValue+" of "+topic)
 	}
-	return batchOf(records.NewBatchHeader(), allowedValue)
+	return batchOf(records.NewBatchHeader(), allowedValue+" of "+topic)
 }
 
 func batchOf(h records.BatchHeader, values ...string) []byte {

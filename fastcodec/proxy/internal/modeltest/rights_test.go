@@ -169,7 +169,7 @@ func (m *member) connect() {
 	client, front := net.Pipe()
 	back, broker := net.Pipe()
 	client.SetDeadline(time.Now().Add(patience))
-	go m.broker.serve(broker)
+	go serve(broker, m.broker.respond)
 	go m.proxy.ServeConn(m.t.Context(), front, func(context.Context) (net.Conn, error) { return back, nil })
 	m.conn, m.reconnected, m.continues = client, true, m.memberEpoch > 0
 }

@@ -4,7 +4,6 @@ package modeltest
 
 import (
 	"maps"
-	"net"
 	"slices"
 	"strings"
 	"sync"
@@ -36,15 +35,6 @@ func (b *statefulBroker) partition(name []byte, id fastcodec.UUID, index int32) 
 	return partition{strings.TrimPrefix(address{name: string(name), id: id}.topic(), b.prefix), index}
 }
 
-func (b *statefulBroker) serve(c net.Conn) {
-	defer c.Close()
-	for frame, err := readFrame(c); err == nil; frame, err = readFrame(c) {
-		h, body, err := fastcodec.ParseRequest(frame)
-		must(0, err)
-		c.Write(must(fastcodec.AppendResponse(nil, h.Reply(), b.respond(h.Key(), h.Version(), body))))
-	}
-}
-
 func (b *statefulBroker) respond(key fastcodec.APIKey, version int16, body []byte) fastcodec.Appender {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -53,12 +43,10 @@ func (b *statefulBroker) respond(key fastcodec.APIKey, version int16, body []byt
 		return b.shareFetch(must(parse(key, false, body, version)).(*sharefetch.Request))
 	case fastcodec.Fetch:
 		return b.fetch(must(parse(key, false, body, version)).(*fetch.Request))
-	case fastcodec.ConsumerGroupHeartbeat:
-		var req consumergroupheartbeat.Request
-		must(0, req.Parse(body, version))
-		return b.heartbeat(&req)
 	}
-	return must(describeTopics(body, version))
+	var req consumergroupheartbeat.Request
+	must(0, req.Parse(body, version))
+	return b.heartbeat(&req)
 }
 
 func (b *statefulBroker) shareFetch(req *sharefetch.Request) fastcodec.Appender {

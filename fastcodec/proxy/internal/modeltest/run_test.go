@@ -17,8 +17,8 @@
 // isn't shown the topic. Afterwards it gets every record.
 //
 // In a third, clients queue requests, misuse sessions and try to change the cluster. Behind each way
-// to deny or mask, they get no more than Kafka's ACLs would give them. Three small models check that
-// edits and refusals neither lose records nor reorder them.
+// to deny or mask, they get no more than Kafka's ACLs would give them. Scripted cases pin each known
+// detour. Three small models check that edits and refusals neither lose records nor reorder them.
 //
 // In the first model, a seed fixes the input but not the timing, so repeat one that has failed:
 //
@@ -137,7 +137,6 @@ func (w *world) startProxy(config *tls.Config, log *slog.Logger) *proxy.Server {
 		if w.brokerTLS {
 			c = tls.Server(c, config)
 		}
-		defer c.Close()
 		(&broker{world: w, last: -1}).serve(c)
 	})
 	o := proxy.ServerOptions{Options: w.options(), Listen: "127.0.0.1:0", Bootstrap: []string{broker}, Logger: log, DialTimeout: patience}
