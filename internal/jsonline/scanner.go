@@ -116,6 +116,17 @@ func (s *Scanner) object() error {
 				return nil
 			}
 		}
+		if quoted && !escaped {
+			s.readPlain()
+		}
 	}
 	return fmt.Errorf("line of more than %d MiB", s.Max>>20)
+}
+
+// readPlain appends the buffered bytes of a string to text, up to the next one that needs a look.
+func (s *Scanner) readPlain() {
+	buffered, _ := s.R.Peek(min(s.R.Buffered(), s.Max-len(s.text)))
+	plain := buffered[:plainLen(buffered)]
+	s.text = append(s.text, plain...)
+	_, _ = s.R.Discard(len(plain))
 }
