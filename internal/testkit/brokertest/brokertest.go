@@ -9,6 +9,7 @@ import (
 	"net"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/api/apiversions"
@@ -30,7 +31,7 @@ type Broker struct {
 	Token func(token string) (challenge string, err error)
 	// AuthResponse, unless it is nil, is the body of every SaslAuthenticate response.
 	AuthResponse fastcodec.Raw
-	// LifetimeMs is the lifetime of a SASL session.
+	// LifetimeMs is the lifetime of a SASL session. After it, any request but a new login closes the connection.
 	LifetimeMs int64
 	// FeaturesEpoch, unless it is 0, is the epoch of the finalized features in ApiVersions.
 	FeaturesEpoch int64
@@ -85,7 +86,8 @@ type session struct {
 	*Broker
 	conn      net.Conn
 	admitted  bool
-	bareToken bool // the next frame is a token without a header
+	expires   time.Time // zero if the session doesn't
+	bareToken bool      // the next frame is a token without a header
 }
 
 func (s *session) respond(dst, payload []byte) ([]byte, error) {
@@ -116,7 +118,7 @@ func (s *session) respond(dst, payload []byte) ([]byte, error) {
 		answer = s.AuthResponse
 	case h.Key() == fastcodec.SaslAuthenticate:
 		answer = s.authenticate(body, h.Version())
-	case !s.admitted:
+	case !s.admitted, !s.expires.IsZero() && time.Now().After(s.expires):
 		return nil, net.ErrClosed
 	default:
 		if answer = s.Answer(Request{h, body, s.conn}); answer == nil {
@@ -164,6 +166,9 @@ func (s *session) authenticate(body []byte, version int16) fastcodec.Appender {
 	}
 	if s.admitted = err == nil; !s.admitted {
 		return &saslauthenticate.ResponseData{ErrorCode: fastcodec.CodeSaslAuthenticationFailed, ErrorMessage: []byte(err.Error())}
+	}
+	if s.LifetimeMs > 0 {
+		s.expires = time.Now().Add(time.Duration(s.LifetimeMs) * time.Millisecond)
 	}
 	return &saslauthenticate.ResponseData{AuthBytes: []byte(challenge), SessionLifetimeMs: s.LifetimeMs}
 }
