@@ -12,6 +12,7 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"os"
 	"regexp"
 	"runtime/debug"
 	"slices"
@@ -89,8 +90,12 @@ func (b *Benchmark) Run(ctx context.Context) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
+	congestion, err := os.ReadFile("/proc/sys/net/ipv4/tcp_congestion_control")
+	if err != nil {
+		return nil, err
+	}
 	defer debug.SetGCPercent(debug.SetGCPercent(400)) // the load shares the CPUs with the proxies
-	results := bytes.NewBufferString("haproxy: " + version + "\n")
+	results := bytes.NewBufferString("haproxy: " + version + "\ncongestion: " + string(congestion))
 	end := time.Now().Add(b.Time)
 	for i, w := range chosen {
 		if b.Time == 0 {
