@@ -44,7 +44,7 @@ func TestCommandsReadBatchesThatCompressWell(t *testing.T) {
 	}}
 	for _, c := range []struct{ stdin, args, each string }{
 		{produced(t, "logs", field), "explain -", "OffsetDelta varint"},
-		{"", "ask Fetch -version 12 -bootstrap " + brokertest.Listen(t, broker.Serve), "OffsetDelta varint"},
+		{"", `ask Fetch {"topics":[{"topic":"logs","partitions":[{"partition":0}]}]} -version 12 -bootstrap ` + brokertest.Listen(t, broker.Serve), "OffsetDelta varint"},
 		{string(field), "records -", "\n  record "},
 	} {
 		out := succeed(t, c.stdin, strings.Fields(c.args)...)
