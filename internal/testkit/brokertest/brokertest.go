@@ -33,6 +33,8 @@ type Broker struct {
 	AuthResponse fastcodec.Raw
 	// LifetimeMs is the lifetime of a SASL session. After it, any request but a new login closes the connection.
 	LifetimeMs int64
+	// Now, unless it is nil, is the clock for that lifetime.
+	Now func() time.Time
 	// FeaturesEpoch, unless it is 0, is the epoch of the finalized features in ApiVersions.
 	FeaturesEpoch int64
 }
@@ -118,7 +120,7 @@ func (s *session) respond(dst, payload []byte) ([]byte, error) {
 		answer = s.AuthResponse
 	case h.Key() == fastcodec.SaslAuthenticate:
 		answer = s.authenticate(body, h.Version())
-	case !s.admitted, !s.expires.IsZero() && time.Now().After(s.expires):
+	case !s.admitted, !s.expires.IsZero() && s.now().After(s.expires):
 		return nil, net.ErrClosed
 	default:
 		if answer = s.Answer(Request{h, body, s.conn}); answer == nil {
@@ -126,6 +128,13 @@ func (s *session) respond(dst, payload []byte) ([]byte, error) {
 		}
 	}
 	return fastcodec.AppendResponse(dst, reply, answer)
+}
+
+func (b *Broker) now() time.Time {
+	if b.Now != nil {
+		return b.Now()
+	}
+	return time.Now()
 }
 
 func (b *Broker) highest(key fastcodec.APIKey) int16 {
@@ -168,7 +177,7 @@ func (s *session) authenticate(body []byte, version int16) fastcodec.Appender {
 		return &saslauthenticate.ResponseData{ErrorCode: fastcodec.CodeSaslAuthenticationFailed, ErrorMessage: []byte(err.Error())}
 	}
 	if s.LifetimeMs > 0 {
-		s.expires = time.Now().Add(time.Duration(s.LifetimeMs) * time.Millisecond)
+		s.expires = s.now().Add(time.Duration(s.LifetimeMs) * time.Millisecond)
 	}
 	return &saslauthenticate.ResponseData{AuthBytes: []byte(challenge), SessionLifetimeMs: s.LifetimeMs}
 }
