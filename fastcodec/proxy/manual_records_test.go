@@ -90,7 +90,7 @@ func TestOwnRecordsLetsNoClientChooseADeadLetterTopic(t *testing.T) {
 }
 
 func TestOwnRecords(t *testing.T) {
-	for user, inbox := range map[string][]string{"alice": {"a"}, "bob": {"b"}, "carol": nil, "": nil} {
+	for user, inbox := range map[string][]string{"alice": {"a", "", ""}, "bob": {"", "b", ""}, "carol": {"", "", ""}, "": {"", "", ""}} {
 		next := fetcher(t, ownRecords(), user)
 		if got, want := fetchedValues(t, next()), append(inbox, "a", "b", "keyless"); !slices.Equal(got, want) {
 			t.Errorf("user %q gets %q, want %q", user, got, want)

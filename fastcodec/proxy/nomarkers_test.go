@@ -15,9 +15,9 @@ func TestNoMarkersAppliesToAllEditsOfFetchedRecords(t *testing.T) {
 		return func(*Session) (rewrite.Edits, error) { return edits, nil }
 	}
 	for _, noMarkers := range []bool{false, true} {
-		option := rewrite.Edits{Records: rewrite.Records{NoMarkers: noMarkers}}
+		option := rewrite.Edits{Records: rewrite.Records{AllowDrop: true, NoMarkers: noMarkers}}
 		function := rewrite.Edits{Records: rewrite.Records{Response: drops}}
-		both := rewrite.Edits{Records: rewrite.Records{Response: drops, NoMarkers: noMarkers}}
+		both := rewrite.Edits{Records: rewrite.Records{Response: drops, AllowDrop: true, NoMarkers: noMarkers}}
 		for name, o := range map[string]Options{
 			"Edits":                        {Edits: both},
 			"EditsFor":                     {EditsFor: editsFor(both)},
@@ -47,7 +47,7 @@ func TestNoMarkersAppliesWithoutBrokers(t *testing.T) {
 	broker := handle(fastcodec.Fetch, func(r *Request) { r.Answer(fetchedLogs(batchOf(t, "dropped"))) })
 	for _, noMarkers := range []bool{false, true} {
 		o := Options{Handler: Chain(drops, broker)}
-		o.Edits.Records.NoMarkers = noMarkers
+		o.Edits.Records = rewrite.Records{AllowDrop: true, NoMarkers: noMarkers}
 		c, _ := startStandalone(t, o)
 		got := parcel{t, fastcodec.Fetch, 12, true, sendData(t, c, 12, new(fetch.NewRequestData()))}
 		if it := records.Batches(got.partitions()[0].records); !it.Next() || it.Batch().Control() == noMarkers {

@@ -64,6 +64,7 @@ func TestMarkerPassesAChainOfEdits(t *testing.T) {
 		"Chain": {Handler: Chain(editsFetched(drops("a")), editsFetched(drops("b")))},
 		"both":  {Edits: rewrite.Edits{Records: rewrite.Records{Response: drops("a")}}, Handler: editsFetched(drops("b"))},
 	} {
+		options.Edits.Records.AllowDrop = true
 		got := ""
 		for p := range fetchVia(t, newWire(newProxy(t, options), nil), 12, 1<<20, func() *fetch.ResponseData { return resp }).Partitions() {
 			for it := records.Batches(p.Records()); it.Next(); {

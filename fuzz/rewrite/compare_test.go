@@ -20,7 +20,7 @@ import (
 func (c *connection) check(in *input) (*model, result) {
 	if in.response {
 		if c.memory == nil {
-			c.ctx = rewrite.Context{Protocol: c.ctx.Protocol}
+			c.ctx = c.unread(in, c.ctx.Protocol)
 			c.memory = &memory{}
 		}
 		c.ctx.Key, c.ctx.Version = in.key, in.Version
@@ -76,6 +76,16 @@ func (c *connection) check(in *input) (*model, result) {
 	return m, got
 }
 
+// unread returns the Context of a request that was forwarded unread. For Produce v0, that would be the zero
+// Context, which passes only with a flawless response. So the Rewriter gets a request that ends after its header.
+func (c *connection) unread(in *input, protocol rewrite.Protocol) rewrite.Context {
+	ctx := rewrite.Context{Key: in.key, Version: in.Version, Protocol: protocol}
+	if in.key == fastcodec.Produce && in.Version == 0 {
+		c.rewriter.Request(nil, frameOf(make([]byte, 10), nil), &ctx)
+	}
+	return ctx
+}
+
 func (c *connection) fatal(m *model, format string, args ...any) {
 	c.t.Helper()
 	c.t.Fatalf("%v: %s\nbody of %d bytes: %.600x", m.Message, fmt.Sprintf(format, args...), len(m.body), m.body)
@@ -118,7 +128,7 @@ func (c *connection) compareFrame(m *model, got result) {
 
 func (c *connection) compareFailure(m *model, got result) {
 	want := m.failure
-	if !errors.Is(got.err, want.err) {
+	if !errors.Is(got.err, want.err) && !(want.err == errNoDrop && strings.Contains(fmt.Sprint(got.err), errNoDrop.Error())) {
 		c.fatal(m, "the error is %v, want %v at %v", got.err, want.err, want.path)
 	}
 	if !m.response && c.ctx.Refusal() != want.code {

@@ -16,7 +16,7 @@ import (
 
 // checkBadHeader sends a frame with a wrong size, and one that ends inside of its header.
 func (c *connection) checkBadHeader(in *input) {
-	ctx := rewrite.Context{Key: in.key, Version: in.Version}
+	ctx := c.unread(in, rewrite.ProtocolUnknown)
 	frame := in.frame()
 	frame = testenv.Pick(c.r, frame[:c.r.IntN(8)], frame[:len(frame)-1], append(frame, 0))
 	if got := c.send(frame, in.response, &ctx); !errors.Is(got.err, fastcodec.ErrFrameSize) {

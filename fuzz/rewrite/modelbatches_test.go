@@ -62,7 +62,10 @@ type batch struct {
 	emptied bool // by the edit, or it follows such a batch and is empty too
 }
 
-var errNextFetch = errors.New("left for the next fetch")
+var (
+	errNextFetch = errors.New("left for the next fetch")
+	errNoDrop    = errors.New("set Records.AllowDrop") // the Rewriter's error has this text
+)
 
 // codeOf returns the code of an error that concerns only one partition, or 0.
 func codeOf(err error) fastcodec.ErrorCode {
@@ -274,6 +277,8 @@ func (m *model) batch(old records.Batch, judge func(records.Record) verdict) (ba
 			return b, recordError{v.err, r.Index()}
 		case v.drop && !m.response:
 			return b, recordError{fastcodec.CodeInvalidRecord.Err(), r.Index()}
+		case v.drop && !m.Records.AllowDrop:
+			return b, errNoDrop
 		case v.drop:
 			continue
 		}

@@ -34,6 +34,7 @@ func (w *world) options() proxy.Options {
 	if w.editsRecords {
 		o.Edits.Records = rewrite.Records{Request: w.recordsFunc(atEdits, false), Response: w.recordsFunc(atEdits, true)}
 	}
+	o.Edits.Records.AllowDrop = w.allowsDrop
 	if w.recordsPerClient {
 		own.Request, o.Edits.Records.Request = o.Edits.Records.Request, nil
 	}
@@ -89,7 +90,7 @@ func given(code fastcodec.ErrorCode) fastcodec.ErrorCode {
 func (w *world) recordsFunc(link int, fetched bool) rewrite.RecordsFunc {
 	return func(t rewrite.Topic) func(records.Record, *records.Edit) {
 		return func(r records.Record, e *records.Edit) {
-			if !bytes.HasPrefix(r.Key(), []byte(t.Name+"/")) {
+			if r.Key() != nil && !bytes.HasPrefix(r.Key(), []byte(t.Name+"/")) {
 				w.t.Errorf("record %q came as one of topic %q", r.Key(), t.Name)
 			}
 			switch c := w.change(link, string(r.Key()), fetched); {
@@ -97,6 +98,8 @@ func (w *world) recordsFunc(link int, fetched bool) rewrite.RecordsFunc {
 				e.Refuse(given(c.code))
 			case c.drop:
 				e.Drop()
+			case c.clear:
+				e.Clear()
 			case c.suffix != "":
 				e.ReplaceValue(append(bytes.Clone(r.Value()), c.suffix...))
 			}
