@@ -63,7 +63,7 @@ func TestSuggestionsForRequests(t *testing.T) {
 		`"TransactionalID". // sends null; if you always have a value`,
 		`"IsolationLevel".*can be set only in versions 4\+`,
 		`"ValidateOnly".*only in versions 1\+`,
-		`"AllowAutoTopicCreation".*sends true, which can create missing topics`,
+		`"AllowAutoTopicCreation".*sends false`,
 		`"ClusterID,keepzero".*clients usually send null`,
 	} {
 		if !regexp.MustCompile(warning).MatchString(source) {

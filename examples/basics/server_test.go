@@ -125,6 +125,7 @@ func TestMetadataAtEveryVersion(t *testing.T) {
 	_, highest, _ := fastcodec.Metadata.Versions()
 	for version := range highest + 1 {
 		all, some := metadata.NewRequestData(), metadata.NewRequestData()
+		some.AllowAutoTopicCreation = true // older versions can't forbid it
 		all.Topics = nil
 		for _, name := range []string{longName, "missing", longName} {
 			some.Topics = append(some.Topics, metadata.RequestTopicData{Topic: []byte(name)})

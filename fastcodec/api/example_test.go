@@ -39,7 +39,7 @@ func Example_write() {
 		log.Fatal(err)
 	}
 	fmt.Printf("%d bytes: %x\n", len(frame), frame)
-	// Output: 50 bytes: 0000002e0003000c0000000700076578616d706c65000200000000000000000000000000000000076f726465727300010000
+	// Output: 50 bytes: 0000002e0003000c0000000700076578616d706c65000200000000000000000000000000000000076f726465727300000000
 }
 
 // Answer a request, at whatever version the client has sent it.
@@ -76,6 +76,7 @@ func Example_answer() {
 func metadataRequest(version int16) []byte {
 	req := metadata.NewRequestData()
 	req.Topics = []metadata.RequestTopicData{{Topic: []byte("orders")}}
+	req.AllowAutoTopicCreation = true // versions 0 to 3 can't forbid it
 	h := fastcodec.RequestHeaderData{Key: fastcodec.Metadata, Version: version, CorrelationID: 7}
 	frame, err := fastcodec.AppendRequest(nil, &h, &req)
 	if err != nil {

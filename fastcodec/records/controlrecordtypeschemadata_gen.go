@@ -120,6 +120,10 @@ func (m *ControlRecordTypeSchema) CopyTo(d *ControlRecordTypeSchemaData) {
 // Begin edits with BorrowTo. It reuses all arrays that d made, even those that were
 // filtered, replaced or taken out of their fields.
 func (m *ControlRecordTypeSchema) BorrowTo(d *ControlRecordTypeSchemaData) {
+	if cap(d.mem) == 0 && !m.c.MayHaveTags() { // nothing is borrowed
+		d.fill(m, nil)
+		return
+	}
 	mem := d.resetMemory()
 	mem.common.Borrow(m.Body())
 	d.fill(m, mem)

@@ -116,6 +116,10 @@ func (m *EndTxnMarker) CopyTo(d *EndTxnMarkerData) {
 // Begin edits with BorrowTo. It reuses all arrays that d made, even those that were
 // filtered, replaced or taken out of their fields.
 func (m *EndTxnMarker) BorrowTo(d *EndTxnMarkerData) {
+	if cap(d.mem) == 0 && !m.c.MayHaveTags() { // nothing is borrowed
+		d.fill(m, nil)
+		return
+	}
 	mem := d.resetMemory()
 	mem.common.Borrow(m.Body())
 	d.fill(m, mem)

@@ -123,6 +123,10 @@ func (m *KRaftVersionRecord) CopyTo(d *KRaftVersionRecordData) {
 // Begin edits with BorrowTo. It reuses all arrays that d made, even those that were
 // filtered, replaced or taken out of their fields.
 func (m *KRaftVersionRecord) BorrowTo(d *KRaftVersionRecordData) {
+	if cap(d.mem) == 0 && !m.c.MayHaveTags() { // nothing is borrowed
+		d.fill(m, nil)
+		return
+	}
 	mem := d.resetMemory()
 	mem.common.Borrow(m.Body())
 	d.fill(m, mem)
@@ -132,7 +136,9 @@ func (d *KRaftVersionRecordData) fill(v *KRaftVersionRecord, mem *memoryKRaftVer
 	d.VersionField = v.VersionField()
 	d.KRaftVersion = v.KRaftVersion()
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.c.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }

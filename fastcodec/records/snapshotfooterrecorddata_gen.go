@@ -119,6 +119,10 @@ func (m *SnapshotFooterRecord) CopyTo(d *SnapshotFooterRecordData) {
 // Begin edits with BorrowTo. It reuses all arrays that d made, even those that were
 // filtered, replaced or taken out of their fields.
 func (m *SnapshotFooterRecord) BorrowTo(d *SnapshotFooterRecordData) {
+	if cap(d.mem) == 0 && !m.c.MayHaveTags() { // nothing is borrowed
+		d.fill(m, nil)
+		return
+	}
 	mem := d.resetMemory()
 	mem.common.Borrow(m.Body())
 	d.fill(m, mem)
@@ -127,7 +131,9 @@ func (m *SnapshotFooterRecord) BorrowTo(d *SnapshotFooterRecordData) {
 func (d *SnapshotFooterRecordData) fill(v *SnapshotFooterRecord, mem *memorySnapshotFooterRecord) {
 	d.VersionField = v.VersionField()
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.c.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }

@@ -123,6 +123,10 @@ func (m *SnapshotHeaderRecord) CopyTo(d *SnapshotHeaderRecordData) {
 // Begin edits with BorrowTo. It reuses all arrays that d made, even those that were
 // filtered, replaced or taken out of their fields.
 func (m *SnapshotHeaderRecord) BorrowTo(d *SnapshotHeaderRecordData) {
+	if cap(d.mem) == 0 && !m.c.MayHaveTags() { // nothing is borrowed
+		d.fill(m, nil)
+		return
+	}
 	mem := d.resetMemory()
 	mem.common.Borrow(m.Body())
 	d.fill(m, mem)
@@ -132,7 +136,9 @@ func (d *SnapshotHeaderRecordData) fill(v *SnapshotHeaderRecord, mem *memorySnap
 	d.VersionField = v.VersionField()
 	d.LastContainedLogTimestamp = v.LastContainedLogTimestamp()
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.c.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }

@@ -279,8 +279,10 @@ func (d *VotersRecordData) fill(v *VotersRecord, mem *memoryVotersRecord) {
 		d.Voters[i].fill(v.Voters().At(i), mem)
 	}
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.c.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }
 
@@ -293,8 +295,10 @@ func (d *VotersRecordVoterData) fill(v VotersRecordVoter, mem *memoryVotersRecor
 	}
 	d.KRaftVersionFeature.fill(v.KRaftVersionFeature(), mem)
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }
 
@@ -303,8 +307,10 @@ func (d *VotersRecordEndpointData) fill(v VotersRecordEndpoint, mem *memoryVoter
 	d.Host = v.Host()
 	d.Port = v.Port()
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }
 
@@ -312,7 +318,9 @@ func (d *VotersRecordKRaftVersionFeatureData) fill(v VotersRecordKRaftVersionFea
 	d.MinSupportedVersion = v.MinSupportedVersion()
 	d.MaxSupportedVersion = v.MaxSupportedVersion()
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }

@@ -4053,6 +4053,9 @@ func append_Asking_v0(b []byte, x *Asking) []byte {
 	if x == nil {
 		return nil
 	}
+	if len(x.Topics) > 0 {
+		return nil
+	}
 	if x.Topics != nil && len(x.Topics) == 0 {
 		return nil
 	}
@@ -4069,6 +4072,9 @@ func append_Asking_v0(b []byte, x *Asking) []byte {
 func append_Asking_v1(b []byte, x *Asking) []byte {
 	var w []byte
 	if x == nil {
+		return nil
+	}
+	if len(x.Topics) > 0 {
 		return nil
 	}
 	b, w = kwExtend(b, 4)
@@ -4093,7 +4099,7 @@ func append_Asking_v4(b []byte, x *Asking) []byte {
 			return nil
 		}
 	}
-	b = append(b, 1) // AllowAutoTopicCreation
+	b = append(b, 0) // AllowAutoTopicCreation
 	return b
 }
 
@@ -4110,7 +4116,7 @@ func append_Asking_v8(b []byte, x *Asking) []byte {
 		}
 	}
 	b, w = kwExtend(b, 3)
-	w[0] = 1 // AllowAutoTopicCreation
+	w[0] = 0 // AllowAutoTopicCreation
 	w[1] = 0 // IncludeClusterAuthorizedOperations
 	w[2] = 0 // IncludeTopicAuthorizedOperations
 	return b
@@ -4143,7 +4149,7 @@ func append_Asking_v9(b []byte, x *Asking) []byte {
 		}
 	}
 	b, w = kwExtend(b, 4)
-	w[0] = 1 // AllowAutoTopicCreation
+	w[0] = 0 // AllowAutoTopicCreation
 	w[1] = 0 // IncludeClusterAuthorizedOperations
 	w[2] = 0 // IncludeTopicAuthorizedOperations
 	w[3] = 0 // no tagged fields
@@ -4178,7 +4184,7 @@ func append_Asking_v10(b []byte, x *Asking) []byte {
 		}
 	}
 	b, w = kwExtend(b, 4)
-	w[0] = 1 // AllowAutoTopicCreation
+	w[0] = 0 // AllowAutoTopicCreation
 	w[1] = 0 // IncludeClusterAuthorizedOperations
 	w[2] = 0 // IncludeTopicAuthorizedOperations
 	w[3] = 0 // no tagged fields
@@ -4198,7 +4204,7 @@ func append_Asking_v11(b []byte, x *Asking) []byte {
 		}
 	}
 	b, w = kwExtend(b, 3)
-	w[0] = 1 // AllowAutoTopicCreation
+	w[0] = 0 // AllowAutoTopicCreation
 	w[1] = 0 // IncludeTopicAuthorizedOperations
 	w[2] = 0 // no tagged fields
 	return b
@@ -4242,7 +4248,7 @@ func (x *Asking) AppendTo(dst []byte, version int16) ([]byte, error) {
 			v[o+0] = 0 // no tagged fields
 			o += 1
 		}
-		v[o+0] = 1 // AllowAutoTopicCreation
+		v[o+0] = 0 // AllowAutoTopicCreation
 		v[o+1] = 0 // IncludeClusterAuthorizedOperations
 		v[o+2] = 0 // IncludeTopicAuthorizedOperations
 		v[o+3] = 0 // no tagged fields
@@ -4276,7 +4282,7 @@ func (x *Asking) AppendTo(dst []byte, version int16) ([]byte, error) {
 			v[o+0] = 0 // no tagged fields
 			o += 1
 		}
-		v[o+0] = 1 // AllowAutoTopicCreation
+		v[o+0] = 0 // AllowAutoTopicCreation
 		v[o+1] = 0 // IncludeClusterAuthorizedOperations
 		v[o+2] = 0 // IncludeTopicAuthorizedOperations
 		v[o+3] = 0 // no tagged fields
@@ -4310,7 +4316,7 @@ func (x *Asking) AppendTo(dst []byte, version int16) ([]byte, error) {
 			v[o+0] = 0 // no tagged fields
 			o += 1
 		}
-		v[o+0] = 1 // AllowAutoTopicCreation
+		v[o+0] = 0 // AllowAutoTopicCreation
 		v[o+1] = 0 // IncludeTopicAuthorizedOperations
 		v[o+2] = 0 // no tagged fields
 		o += 3
@@ -4388,7 +4394,7 @@ func (x *Asking) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte
 			v[o+0] = 0 // no tagged fields
 			o += 1
 		}
-		v[o+0] = 1 // AllowAutoTopicCreation
+		v[o+0] = 0 // AllowAutoTopicCreation
 		v[o+1] = 0 // IncludeClusterAuthorizedOperations
 		v[o+2] = 0 // IncludeTopicAuthorizedOperations
 		v[o+3] = 0 // no tagged fields
@@ -4439,7 +4445,7 @@ func (x *Asking) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte
 			v[o+0] = 0 // no tagged fields
 			o += 1
 		}
-		v[o+0] = 1 // AllowAutoTopicCreation
+		v[o+0] = 0 // AllowAutoTopicCreation
 		v[o+1] = 0 // IncludeClusterAuthorizedOperations
 		v[o+2] = 0 // IncludeTopicAuthorizedOperations
 		v[o+3] = 0 // no tagged fields
@@ -4490,7 +4496,7 @@ func (x *Asking) AppendFrame(dst []byte, h *fastcodec.RequestHeaderData) ([]byte
 			v[o+0] = 0 // no tagged fields
 			o += 1
 		}
-		v[o+0] = 1 // AllowAutoTopicCreation
+		v[o+0] = 0 // AllowAutoTopicCreation
 		v[o+1] = 0 // IncludeTopicAuthorizedOperations
 		v[o+2] = 0 // no tagged fields
 		o += 3

@@ -202,7 +202,9 @@ func (d *RequestData) fill(v *Request, mem *memoryRequest) {
 	d.ProducerEpoch = v.ProducerEpoch()
 	d.GroupID = v.GroupID()
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.c.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }

@@ -286,8 +286,10 @@ func (d *ResponseData) fill(v *Response, mem *memoryResponse) {
 		d.Entries[i].fill(v.Entries().At(i), mem)
 	}
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.c.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }
 
@@ -299,8 +301,10 @@ func (d *ResponseEntryData) fill(v ResponseEntry, mem *memoryResponse) {
 		d.Entity[i].fill(v.Entity().At(i), mem)
 	}
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }
 
@@ -308,7 +312,9 @@ func (d *ResponseEntityData) fill(v ResponseEntity, mem *memoryResponse) {
 	d.EntityType = v.EntityType()
 	d.EntityName = v.EntityName()
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }

@@ -291,8 +291,10 @@ func (d *RequestData) fill(v *Request, mem *memoryRequest) {
 	}
 	d.ValidateOnly = v.ValidateOnly()
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.c.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }
 
@@ -304,8 +306,10 @@ func (d *RequestResourceData) fill(v RequestResource, mem *memoryRequest) {
 		d.Configs[i].fill(v.Configs().At(i), mem)
 	}
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }
 
@@ -313,7 +317,9 @@ func (d *RequestConfigData) fill(v RequestConfig, mem *memoryRequest) {
 	d.Name = v.Name()
 	d.Value = v.Value()
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }

@@ -287,8 +287,10 @@ func (d *RequestData) fill(v *Request, mem *memoryRequest) {
 		d.Dirs[i].fill(v.Dirs().At(i), mem)
 	}
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.c.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }
 
@@ -299,8 +301,10 @@ func (d *RequestDirData) fill(v RequestDir, mem *memoryRequest) {
 		d.Topics[i].fill(v.Topics().At(i), mem)
 	}
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }
 
@@ -311,7 +315,9 @@ func (d *RequestTopicData) fill(v RequestTopic, mem *memoryRequest) {
 		d.Partitions = encode.Int32s(&mem.slabInt32, v)
 	}
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }

@@ -449,8 +449,10 @@ func (d *ResponseData) fill(v *Response, mem *memoryResponse) {
 	}
 	d.ZkMigrationReady = v.ZkMigrationReady()
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.c.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }
 
@@ -459,8 +461,10 @@ func (d *ResponseAPIKeyData) fill(v ResponseAPIKey, mem *memoryResponse) {
 	d.MinVersion = v.MinVersion()
 	d.MaxVersion = v.MaxVersion()
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }
 
@@ -469,8 +473,10 @@ func (d *ResponseSupportedFeatureData) fill(v ResponseSupportedFeature, mem *mem
 	d.MinVersion = v.MinVersion()
 	d.MaxVersion = v.MaxVersion()
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }
 
@@ -479,7 +485,9 @@ func (d *ResponseFinalizedFeatureData) fill(v ResponseFinalizedFeature, mem *mem
 	d.MaxVersionLevel = v.MaxVersionLevel()
 	d.MinVersionLevel = v.MinVersionLevel()
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }

@@ -291,8 +291,10 @@ func (d *ConsumerGroupCurrentMemberAssignmentValueData) fill(v *ConsumerGroupCur
 		d.PartitionsPendingRevocation[i].fill(v.PartitionsPendingRevocation().At(i), mem)
 	}
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.c.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }
 
@@ -307,7 +309,9 @@ func (d *ConsumerGroupCurrentMemberAssignmentValueTopicPartitionData) fill(v Con
 		d.AssignmentEpochs = encode.Int32s(&mem.slabInt32, v)
 	}
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }

@@ -358,8 +358,10 @@ func (d *ConsumerGroupMemberMetadataValueData) fill(v *ConsumerGroupMemberMetada
 		d.ClassicMemberMetadata.fill(v, mem)
 	}
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.c.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }
 
@@ -370,8 +372,10 @@ func (d *ConsumerGroupMemberMetadataValueClassicMemberMetadataData) fill(v Consu
 		d.SupportedProtocols[i].fill(v.SupportedProtocols().At(i), mem)
 	}
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }
 
@@ -379,7 +383,9 @@ func (d *ConsumerGroupMemberMetadataValueSupportedProtocolData) fill(v ConsumerG
 	d.Name = v.Name()
 	d.Metadata = v.Metadata()
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }

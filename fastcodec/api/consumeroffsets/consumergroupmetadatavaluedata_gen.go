@@ -145,6 +145,10 @@ func (m *ConsumerGroupMetadataValue) CopyTo(d *ConsumerGroupMetadataValueData) {
 // Begin edits with BorrowTo. It reuses all arrays that d made, even those that were
 // filtered, replaced or taken out of their fields.
 func (m *ConsumerGroupMetadataValue) BorrowTo(d *ConsumerGroupMetadataValueData) {
+	if cap(d.mem) == 0 && !m.c.MayHaveTags() { // nothing is borrowed
+		d.fill(m, nil)
+		return
+	}
 	mem := d.resetMemory()
 	mem.common.Borrow(m.Body())
 	d.fill(m, mem)
@@ -154,7 +158,9 @@ func (d *ConsumerGroupMetadataValueData) fill(v *ConsumerGroupMetadataValue, mem
 	d.Epoch = v.Epoch()
 	d.MetadataHash = v.MetadataHash()
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.c.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }

@@ -139,8 +139,10 @@ func (x *ConsumerGroupPartitionMetadataValueData) AddPartitionOf(v ConsumerGroup
 		d.Racks = all
 	}
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 	if mem.topics.Due(1, len(x.Topics)) {
 		x.dropWaste(mem)
@@ -174,8 +176,10 @@ func (x *ConsumerGroupPartitionMetadataValueData) topicOf(v ConsumerGroupPartiti
 	d.TopicID, d.Topic = id, topic
 	d.NumPartitions = v.NumPartitions()
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 	d.Partitions = encode.Take(&mem.slabConsumerGroupPartitionMetadataValuePartition, min(v.Partitions().Len(), 6))[:0]
 	return d, mem
@@ -483,8 +487,10 @@ func (d *ConsumerGroupPartitionMetadataValueData) fill(v *ConsumerGroupPartition
 		d.Topics[i].fill(v.Topics().At(i), mem)
 	}
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.c.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }
 
@@ -497,8 +503,10 @@ func (d *ConsumerGroupPartitionMetadataValueTopicData) fill(v ConsumerGroupParti
 		d.Partitions[i].fill(v.Partitions().At(i), mem)
 	}
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }
 
@@ -513,7 +521,9 @@ func (d *ConsumerGroupPartitionMetadataValuePartitionData) fill(v ConsumerGroupP
 		d.Racks = all
 	}
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }

@@ -167,7 +167,9 @@ func (d *ConsumerGroupRegularExpressionValueData) fill(v *ConsumerGroupRegularEx
 	d.VersionField = v.VersionField()
 	d.Timestamp = v.Timestamp()
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.c.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }

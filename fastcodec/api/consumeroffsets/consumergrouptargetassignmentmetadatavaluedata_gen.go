@@ -150,6 +150,10 @@ func (m *ConsumerGroupTargetAssignmentMetadataValue) CopyTo(d *ConsumerGroupTarg
 // Begin edits with BorrowTo. It reuses all arrays that d made, even those that were
 // filtered, replaced or taken out of their fields.
 func (m *ConsumerGroupTargetAssignmentMetadataValue) BorrowTo(d *ConsumerGroupTargetAssignmentMetadataValueData) {
+	if cap(d.mem) == 0 && !m.c.MayHaveTags() { // nothing is borrowed
+		d.fill(m, nil)
+		return
+	}
 	mem := d.resetMemory()
 	mem.common.Borrow(m.Body())
 	d.fill(m, mem)
@@ -159,7 +163,9 @@ func (d *ConsumerGroupTargetAssignmentMetadataValueData) fill(v *ConsumerGroupTa
 	d.AssignmentEpoch = v.AssignmentEpoch()
 	d.AssignmentTimestamp = v.AssignmentTimestamp()
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.c.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }

@@ -319,8 +319,10 @@ func (d *GroupMetadataValueData) fill(v *GroupMetadataValue, mem *memoryGroupMet
 		d.Members[i].fill(v.Members().At(i), mem)
 	}
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.c.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }
 
@@ -334,7 +336,9 @@ func (d *GroupMetadataValueMemberData) fill(v GroupMetadataValueMember, mem *mem
 	d.Subscription = v.Subscription()
 	d.Assignment = v.Assignment()
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }

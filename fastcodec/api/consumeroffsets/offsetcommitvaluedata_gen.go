@@ -210,7 +210,9 @@ func (d *OffsetCommitValueData) fill(v *OffsetCommitValue, mem *memoryOffsetComm
 	d.ExpireTimestamp = v.ExpireTimestamp()
 	d.TopicID = v.TopicID()
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.c.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }

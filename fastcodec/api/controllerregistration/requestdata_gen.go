@@ -316,8 +316,10 @@ func (d *RequestData) fill(v *Request, mem *memoryRequest) {
 		d.Features[i].fill(v.Features().At(i), mem)
 	}
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.c.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }
 
@@ -327,8 +329,10 @@ func (d *RequestListenerData) fill(v RequestListener, mem *memoryRequest) {
 	d.Port = v.Port()
 	d.SecurityProtocol = v.SecurityProtocol()
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }
 
@@ -337,7 +341,9 @@ func (d *RequestFeatureData) fill(v RequestFeature, mem *memoryRequest) {
 	d.MinSupportedVersion = v.MinSupportedVersion()
 	d.MaxSupportedVersion = v.MaxSupportedVersion()
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }

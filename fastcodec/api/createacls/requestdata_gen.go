@@ -277,8 +277,10 @@ func (d *RequestData) fill(v *Request, mem *memoryRequest) {
 		d.Creations[i].fill(v.Creations().At(i), mem)
 	}
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.c.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }
 
@@ -291,7 +293,9 @@ func (d *RequestCreationData) fill(v RequestCreation, mem *memoryRequest) {
 	d.Operation = v.Operation()
 	d.PermissionType = v.PermissionType()
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }

@@ -269,8 +269,10 @@ func (d *RequestData) fill(v *Request, mem *memoryRequest) {
 	}
 	d.MaxLifetimeMs = v.MaxLifetimeMs()
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.c.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }
 
@@ -278,7 +280,9 @@ func (d *RequestRenewerData) fill(v RequestRenewer, mem *memoryRequest) {
 	d.PrincipalType = v.PrincipalType()
 	d.PrincipalName = v.PrincipalName()
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }

@@ -293,7 +293,9 @@ func (d *ResponseData) fill(v *Response, mem *memoryResponse) {
 	d.Hmac = v.Hmac()
 	d.ThrottleTimeMs = v.ThrottleTimeMs()
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.c.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }

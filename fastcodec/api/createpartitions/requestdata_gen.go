@@ -296,8 +296,10 @@ func (d *RequestData) fill(v *Request, mem *memoryRequest) {
 	d.TimeoutMs = v.TimeoutMs()
 	d.ValidateOnly = v.ValidateOnly()
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.c.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }
 
@@ -313,8 +315,10 @@ func (d *RequestTopicData) fill(v RequestTopic, mem *memoryRequest) {
 		d.Assignments = all
 	}
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }
 
@@ -324,7 +328,9 @@ func (d *RequestAssignmentData) fill(v RequestAssignment, mem *memoryRequest) {
 		d.BrokerIDs = encode.Int32s(&mem.slabInt32, v)
 	}
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }

@@ -288,8 +288,10 @@ func (d *RequestData) fill(v *Request, mem *memoryRequest) {
 		d.Filters[i].fill(v.Filters().At(i), mem)
 	}
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.c.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }
 
@@ -302,7 +304,9 @@ func (d *RequestFilterData) fill(v RequestFilter, mem *memoryRequest) {
 	d.Operation = v.Operation()
 	d.PermissionType = v.PermissionType()
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }

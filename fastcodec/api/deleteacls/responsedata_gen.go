@@ -348,8 +348,10 @@ func (d *ResponseData) fill(v *Response, mem *memoryResponse) {
 		d.FilterResults[i].fill(v.FilterResults().At(i), mem)
 	}
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.c.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }
 
@@ -361,8 +363,10 @@ func (d *ResponseFilterResultData) fill(v ResponseFilterResult, mem *memoryRespo
 		d.MatchingACLs[i].fill(v.MatchingACLs().At(i), mem)
 	}
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }
 
@@ -377,7 +381,9 @@ func (d *ResponseMatchingACLData) fill(v ResponseMatchingACL, mem *memoryRespons
 	d.Operation = v.Operation()
 	d.PermissionType = v.PermissionType()
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }

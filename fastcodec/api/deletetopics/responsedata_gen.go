@@ -8,6 +8,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/encode"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/generated"
+	"github.com/kafkawire/kafkawire/fastcodec/internal/view"
 )
 
 // ResponseData is a Response to write. Its zero value equals the result of
@@ -168,6 +169,7 @@ func (x *ResponseTopicData) append(dst []byte, e *encode.Encoder) []byte {
 type memoryResponse struct {
 	owner             *ResponseData // a copy of the struct gets its own memory
 	common            encode.Memory
+	names             *view.Names // for CopyTo
 	slabResponseTopic encode.Slab[ResponseTopicData]
 	spareTopics       encode.Slab[ResponseTopicData]
 }
@@ -235,6 +237,10 @@ func (m *Response) CopyTo(d *ResponseData) {
 		}
 	}
 	mem, v := d.resetMemory(), *(*Response)(m) // the conversion hides this copy from vet
+	if v.c.Named {
+		mem.names = v.c.Names.CopyTo(mem.names)
+		v.c.Names = mem.names
+	}
 	v.c.Rebase(mem.common.Copy(m.Body()))
 	d.fill(&v, mem)
 }
@@ -258,8 +264,10 @@ func (d *ResponseData) fill(v *Response, mem *memoryResponse) {
 		d.Topics[i].fill(v.Topics().At(i), mem)
 	}
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.c.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }
 
@@ -269,7 +277,16 @@ func (d *ResponseTopicData) fill(v ResponseTopic, mem *memoryResponse) {
 	d.ErrorCode = v.ErrorCode()
 	d.ErrorMessage = v.ErrorMessage()
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
+	}
+}
+
+func (x *ResponseData) visitResponseTopics(version int16, to view.TopicVisitor) {
+	for i := range x.Topics {
+		x := &x.Topics[i]
+		to.Visit(&x.Topic, x.TopicID, true)
 	}
 }

@@ -334,8 +334,10 @@ func (d *ResponseData) fill(v *Response, mem *memoryResponse) {
 		d.Resources[i].fill(v.Resources().At(i), mem)
 	}
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.c.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }
 
@@ -348,8 +350,10 @@ func (d *ResponseResourceData) fill(v ResponseResource, mem *memoryResponse) {
 		d.ACLs[i].fill(v.ACLs().At(i), mem)
 	}
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }
 
@@ -359,7 +363,9 @@ func (d *ResponseACLData) fill(v ResponseACL, mem *memoryResponse) {
 	d.Operation = v.Operation()
 	d.PermissionType = v.PermissionType()
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }

@@ -243,8 +243,10 @@ func (d *RequestData) fill(v *Request, mem *memoryRequest) {
 	}
 	d.Strict = v.Strict()
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.c.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }
 
@@ -253,7 +255,9 @@ func (d *RequestComponentData) fill(v RequestComponent, mem *memoryRequest) {
 	d.MatchType = v.MatchType()
 	d.Match = v.Match()
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }

@@ -371,8 +371,10 @@ func (d *ResponseData) fill(v *Response, mem *memoryResponse) {
 		d.Entries = all
 	}
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.c.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }
 
@@ -386,8 +388,10 @@ func (d *ResponseEntryData) fill(v ResponseEntry, mem *memoryResponse) {
 		d.Values[i].fill(v.Values().At(i), mem)
 	}
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }
 
@@ -395,8 +399,10 @@ func (d *ResponseEntityData) fill(v ResponseEntity, mem *memoryResponse) {
 	d.EntityType = v.EntityType()
 	d.EntityName = v.EntityName()
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }
 
@@ -404,7 +410,9 @@ func (d *ResponseValueData) fill(v ResponseValue, mem *memoryResponse) {
 	d.Key = v.Key()
 	d.Value = v.Value()
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }

@@ -293,8 +293,10 @@ func (d *ResponseData) fill(v *Response, mem *memoryResponse) {
 	}
 	d.ClusterAuthorizedOperations = v.ClusterAuthorizedOperations()
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.c.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }
 
@@ -305,7 +307,9 @@ func (d *ResponseBrokerData) fill(v ResponseBroker, mem *memoryResponse) {
 	d.Rack = v.Rack()
 	d.IsFenced = v.IsFenced()
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }

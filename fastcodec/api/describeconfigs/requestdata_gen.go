@@ -231,8 +231,10 @@ func (d *RequestData) fill(v *Request, mem *memoryRequest) {
 	d.IncludeSynonyms = v.IncludeSynonyms()
 	d.IncludeDocumentation = v.IncludeDocumentation()
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.c.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }
 
@@ -248,7 +250,9 @@ func (d *RequestResourceData) fill(v RequestResource, mem *memoryRequest) {
 		d.ConfigurationKeys = all
 	}
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }

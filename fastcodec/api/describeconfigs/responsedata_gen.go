@@ -435,8 +435,10 @@ func (d *ResponseData) fill(v *Response, mem *memoryResponse) {
 		d.Results[i].fill(v.Results().At(i), mem)
 	}
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.c.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }
 
@@ -450,8 +452,10 @@ func (d *ResponseResultData) fill(v ResponseResult, mem *memoryResponse) {
 		d.Configs[i].fill(v.Configs().At(i), mem)
 	}
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }
 
@@ -469,8 +473,10 @@ func (d *ResponseConfigData) fill(v ResponseConfig, mem *memoryResponse) {
 	d.ConfigType = v.ConfigType()
 	d.Documentation = v.Documentation()
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }
 
@@ -479,7 +485,9 @@ func (d *ResponseSynonymData) fill(v ResponseSynonym, mem *memoryResponse) {
 	d.Value = v.Value()
 	d.Source = v.Source()
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }

@@ -238,8 +238,10 @@ func (d *RequestData) fill(v *Request, mem *memoryRequest) {
 		d.Owners = all
 	}
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.c.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }
 
@@ -247,7 +249,9 @@ func (d *RequestOwnerData) fill(v RequestOwner, mem *memoryRequest) {
 	d.PrincipalType = v.PrincipalType()
 	d.PrincipalName = v.PrincipalName()
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }

@@ -378,8 +378,10 @@ func (d *ResponseData) fill(v *Response, mem *memoryResponse) {
 	}
 	d.ThrottleTimeMs = v.ThrottleTimeMs()
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.c.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }
 
@@ -398,8 +400,10 @@ func (d *ResponseTokenData) fill(v ResponseToken, mem *memoryResponse) {
 		d.Renewers[i].fill(v.Renewers().At(i), mem)
 	}
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }
 
@@ -407,7 +411,9 @@ func (d *ResponseRenewerData) fill(v ResponseRenewer, mem *memoryResponse) {
 	d.PrincipalType = v.PrincipalType()
 	d.PrincipalName = v.PrincipalName()
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }

@@ -401,8 +401,10 @@ func (d *ResponseData) fill(v *Response, mem *memoryResponse) {
 		d.Groups[i].fill(v.Groups().At(i), mem)
 	}
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.c.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }
 
@@ -419,8 +421,10 @@ func (d *ResponseGroupData) fill(v ResponseGroup, mem *memoryResponse) {
 	}
 	d.AuthorizedOperations = v.AuthorizedOperations()
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }
 
@@ -432,7 +436,9 @@ func (d *ResponseMemberData) fill(v ResponseMember, mem *memoryResponse) {
 	d.MemberMetadata = v.MemberMetadata()
 	d.MemberAssignment = v.MemberAssignment()
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }

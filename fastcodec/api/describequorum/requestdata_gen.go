@@ -126,8 +126,10 @@ func (x *RequestData) AddPartitionOf(v RequestPartition) *RequestPartitionData {
 	d := p
 	d.Partition = v.Partition()
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 	if mem.topics.Due(1, len(x.Topics)) {
 		x.dropWaste(mem)
@@ -160,8 +162,10 @@ func (x *RequestData) topicOf(v RequestTopic) (*RequestTopicData, *memoryRequest
 	d := x.addTopic()
 	d.Topic = topic
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 	d.Partitions = encode.Take(&mem.slabRequestPartition, min(v.Partitions().Len(), 6))[:0]
 	return d, mem
@@ -485,8 +489,10 @@ func (d *RequestData) fill(v *Request, mem *memoryRequest) {
 		d.Topics[i].fill(v.Topics().At(i), mem)
 	}
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.c.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }
 
@@ -497,15 +503,19 @@ func (d *RequestTopicData) fill(v RequestTopic, mem *memoryRequest) {
 		d.Partitions[i].fill(v.Partitions().At(i), mem)
 	}
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }
 
 func (d *RequestPartitionData) fill(v RequestPartition, mem *memoryRequest) {
 	d.Partition = v.Partition()
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }

@@ -166,8 +166,10 @@ func (x *ResponseData) topicOf(v ResponseTopic) (*ResponseTopicData, *memoryResp
 	d := x.addTopic()
 	d.Topic = topic
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 	d.Partitions = encode.Take(&mem.slabResponsePartition, min(4*v.Partitions().Len(), 16))[:0]
 	return d, mem
@@ -731,8 +733,10 @@ func (d *ResponseData) fill(v *Response, mem *memoryResponse) {
 		d.Nodes[i].fill(v.Nodes().At(i), mem)
 	}
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.c.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }
 
@@ -743,8 +747,10 @@ func (d *ResponseTopicData) fill(v ResponseTopic, mem *memoryResponse) {
 		d.Partitions[i].fill(v.Partitions().At(i), mem)
 	}
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }
 
@@ -764,8 +770,10 @@ func (d *ResponsePartitionData) fill(v ResponsePartition, mem *memoryResponse) {
 		d.Observers[i].fill(v.Observers().At(i), mem)
 	}
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }
 
@@ -776,8 +784,10 @@ func (d *ResponseReplicaStateData) fill(v ResponseReplicaState, mem *memoryRespo
 	d.LastFetchTimestamp = v.LastFetchTimestamp()
 	d.LastCaughtUpTimestamp = v.LastCaughtUpTimestamp()
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }
 
@@ -788,8 +798,10 @@ func (d *ResponseNodeData) fill(v ResponseNode, mem *memoryResponse) {
 		d.Listeners[i].fill(v.Listeners().At(i), mem)
 	}
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }
 
@@ -798,7 +810,9 @@ func (d *ResponseListenerData) fill(v ResponseListener, mem *memoryResponse) {
 	d.Host = v.Host()
 	d.Port = v.Port()
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }

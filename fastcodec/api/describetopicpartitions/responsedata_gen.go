@@ -174,8 +174,10 @@ func (x *ResponseData) topicOf(v ResponseTopic) (*ResponseTopicData, *memoryResp
 	d.IsInternal = v.IsInternal()
 	d.TopicAuthorizedOperations = v.TopicAuthorizedOperations()
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 	d.Partitions = encode.Take(&mem.slabResponsePartition, min(4*v.Partitions().Len(), 16))[:0]
 	return d, mem
@@ -632,8 +634,10 @@ func (d *ResponseData) fill(v *Response, mem *memoryResponse) {
 		d.NextCursor.fill(v, mem)
 	}
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.c.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }
 
@@ -648,8 +652,10 @@ func (d *ResponseTopicData) fill(v ResponseTopic, mem *memoryResponse) {
 	}
 	d.TopicAuthorizedOperations = v.TopicAuthorizedOperations()
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }
 
@@ -679,8 +685,10 @@ func (d *ResponsePartitionData) fill(v ResponsePartition, mem *memoryResponse) {
 		d.OfflineReplicas = encode.Int32s(&mem.slabInt32, v)
 	}
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }
 
@@ -688,7 +696,9 @@ func (d *ResponseNextCursorData) fill(v ResponseNextCursor, mem *memoryResponse)
 	d.Topic = v.Topic()
 	d.Partition = v.Partition()
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }

@@ -306,8 +306,10 @@ func (d *ResponseData) fill(v *Response, mem *memoryResponse) {
 		d.TransactionStates[i].fill(v.TransactionStates().At(i), mem)
 	}
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.c.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }
 
@@ -324,8 +326,10 @@ func (d *ResponseTransactionStateData) fill(v ResponseTransactionState, mem *mem
 		d.Topics[i].fill(v.Topics().At(i), mem)
 	}
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }
 
@@ -336,7 +340,9 @@ func (d *ResponseTopicData) fill(v ResponseTopic, mem *memoryResponse) {
 		d.Partitions = encode.Int32s(&mem.slabInt32, v)
 	}
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }

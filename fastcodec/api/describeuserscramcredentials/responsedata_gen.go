@@ -274,8 +274,10 @@ func (d *ResponseData) fill(v *Response, mem *memoryResponse) {
 		d.Results[i].fill(v.Results().At(i), mem)
 	}
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.c.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }
 
@@ -288,8 +290,10 @@ func (d *ResponseResultData) fill(v ResponseResult, mem *memoryResponse) {
 		d.CredentialInfos[i].fill(v.CredentialInfos().At(i), mem)
 	}
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }
 
@@ -297,7 +301,9 @@ func (d *ResponseCredentialInfoData) fill(v ResponseCredentialInfo, mem *memoryR
 	d.Mechanism = v.Mechanism()
 	d.Iterations = v.Iterations()
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }

@@ -148,7 +148,9 @@ func (d *DefaultPrincipalData) fill(v *DefaultPrincipal, mem *memoryDefaultPrinc
 	d.Name = v.Name()
 	d.TokenAuthenticated = v.TokenAuthenticated()
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.c.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }

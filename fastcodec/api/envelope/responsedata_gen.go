@@ -160,7 +160,9 @@ func (d *ResponseData) fill(v *Response, mem *memoryResponse) {
 	d.ResponseData = v.ResponseData()
 	d.ErrorCode = v.ErrorCode()
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.c.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }

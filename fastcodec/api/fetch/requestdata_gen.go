@@ -8,6 +8,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/encode"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/generated"
+	"github.com/kafkawire/kafkawire/fastcodec/internal/view"
 )
 
 // RequestData is a Request to write. Its zero value lacks the ReplicaID, ReplicaState,
@@ -209,8 +210,10 @@ func (x *RequestData) topicOf(v RequestTopic) (*RequestTopicData, *memoryRequest
 	d := x.addTopic()
 	d.Topic, d.TopicID = topic, id
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 	d.Partitions = encode.Take(&mem.slabRequestPartition, min(v.Partitions().Len(), 6))[:0]
 	return d, mem
@@ -764,6 +767,7 @@ type memoryRequest struct {
 	owner                     *RequestData // a copy of the struct gets its own memory
 	common                    encode.Memory
 	topics                    encode.Topics
+	names                     *view.Names // for CopyTo
 	slabRequestTopic          encode.Slab[RequestTopicData]
 	slabRequestForgottenTopic encode.Slab[RequestForgottenTopicData]
 	slabRequestPartition      encode.Slab[RequestPartitionData]
@@ -893,6 +897,10 @@ func (m *Request) CopyTo(d *RequestData) {
 		}
 	}
 	mem, v := d.resetMemory(), *(*Request)(m) // the conversion hides this copy from vet
+	if v.c.Named {
+		mem.names = v.c.Names.CopyTo(mem.names)
+		v.c.Names = mem.names
+	}
 	v.c.Rebase(mem.common.Copy(m.Body()))
 	d.fill(&v, mem)
 }
@@ -932,8 +940,10 @@ func (d *RequestData) fill(v *Request, mem *memoryRequest) {
 	}
 	d.RackID = v.RackID()
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.c.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }
 
@@ -941,8 +951,10 @@ func (d *RequestReplicaStateData) fill(v RequestReplicaState, mem *memoryRequest
 	d.ReplicaID = v.ReplicaID()
 	d.ReplicaEpoch = v.ReplicaEpoch()
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }
 
@@ -954,8 +966,10 @@ func (d *RequestTopicData) fill(v RequestTopic, mem *memoryRequest) {
 		d.Partitions[i].fill(v.Partitions().At(i), mem)
 	}
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }
 
@@ -982,8 +996,10 @@ func (d *RequestPartitionData) fill(v RequestPartition, mem *memoryRequest) {
 	d.ReplicaDirectoryID = v.ReplicaDirectoryID()
 	d.HighWatermark = v.HighWatermark()
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }
 
@@ -995,7 +1011,24 @@ func (d *RequestForgottenTopicData) fill(v RequestForgottenTopic, mem *memoryReq
 		d.Partitions = encode.Int32s(&mem.slabInt32, v)
 	}
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
+	}
+}
+
+func (x *RequestData) visitRequestTopics(version int16, to view.TopicVisitor) {
+	for i := range x.Topics {
+		x := &x.Topics[i]
+		if version > 12 {
+			to.Visit(&x.Topic, x.TopicID, false)
+		}
+	}
+	for i := range x.ForgottenTopicsData {
+		x := &x.ForgottenTopicsData[i]
+		if version > 12 {
+			to.Visit(&x.Topic, x.TopicID, false)
+		}
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/encode"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/generated"
+	"github.com/kafkawire/kafkawire/fastcodec/internal/view"
 )
 
 // ResponseData is a Response to write. Its zero value equals the result of
@@ -184,8 +185,10 @@ func (x *ResponseData) topicOf(v ResponseTopic) (*ResponseTopicData, *memoryResp
 	d := x.addTopic()
 	d.Topic, d.TopicID = topic, id
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 	d.Partitions = encode.Take(&mem.slabResponsePartition, min(4*v.Partitions().Len(), 16))[:0]
 	return d, mem
@@ -811,6 +814,7 @@ type memoryResponse struct {
 	owner                          *ResponseData // a copy of the struct gets its own memory
 	common                         encode.Memory
 	topics                         encode.Topics
+	names                          *view.Names // for CopyTo
 	slabResponseTopic              encode.Slab[ResponseTopicData]
 	slabResponseNodeEndpoint       encode.Slab[ResponseNodeEndpointData]
 	slabResponsePartition          encode.Slab[ResponsePartitionData]
@@ -937,6 +941,10 @@ func (m *Response) CopyTo(d *ResponseData) {
 		}
 	}
 	mem, v := d.resetMemory(), *(*Response)(m) // the conversion hides this copy from vet
+	if v.c.Named {
+		mem.names = v.c.Names.CopyTo(mem.names)
+		v.c.Names = mem.names
+	}
 	v.c.Rebase(mem.common.Copy(m.Body()))
 	d.fill(&v, mem)
 }
@@ -970,8 +978,10 @@ func (d *ResponseData) fill(v *Response, mem *memoryResponse) {
 		d.NodeEndpoints = all
 	}
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.c.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }
 
@@ -983,8 +993,10 @@ func (d *ResponseTopicData) fill(v ResponseTopic, mem *memoryResponse) {
 		d.Partitions[i].fill(v.Partitions().At(i), mem)
 	}
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }
 
@@ -1021,8 +1033,10 @@ func (d *ResponsePartitionData) fill(v ResponsePartition, mem *memoryResponse) {
 	d.CurrentLeader.fill(v.CurrentLeader(), mem)
 	d.SnapshotID.fill(v.SnapshotID(), mem)
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }
 
@@ -1030,8 +1044,10 @@ func (d *ResponseDivergingEpochData) fill(v ResponseDivergingEpoch, mem *memoryR
 	d.Epoch = v.Epoch()
 	d.EndOffset = v.EndOffset()
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }
 
@@ -1039,8 +1055,10 @@ func (d *ResponseCurrentLeaderData) fill(v ResponseCurrentLeader, mem *memoryRes
 	d.LeaderID = v.LeaderID()
 	d.LeaderEpoch = v.LeaderEpoch()
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }
 
@@ -1048,8 +1066,10 @@ func (d *ResponseSnapshotIDData) fill(v ResponseSnapshotID, mem *memoryResponse)
 	d.EndOffset = v.EndOffset()
 	d.Epoch = v.Epoch()
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }
 
@@ -1057,8 +1077,10 @@ func (d *ResponseAbortedTransactionData) fill(v ResponseAbortedTransaction, mem 
 	d.ProducerID = v.ProducerID()
 	d.FirstOffset = v.FirstOffset()
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }
 
@@ -1068,7 +1090,18 @@ func (d *ResponseNodeEndpointData) fill(v ResponseNodeEndpoint, mem *memoryRespo
 	d.Port = v.Port()
 	d.Rack = v.Rack()
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
+	}
+}
+
+func (x *ResponseData) visitResponseTopics(version int16, to view.TopicVisitor) {
+	for i := range x.Topics {
+		x := &x.Topics[i]
+		if version > 12 {
+			to.Visit(&x.Topic, x.TopicID, false)
+		}
 	}
 }

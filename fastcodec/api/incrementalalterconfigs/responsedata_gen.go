@@ -247,8 +247,10 @@ func (d *ResponseData) fill(v *Response, mem *memoryResponse) {
 		d.Responses[i].fill(v.Responses().At(i), mem)
 	}
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.c.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }
 
@@ -258,7 +260,9 @@ func (d *ResponseResponseData) fill(v ResponseResponse, mem *memoryResponse) {
 	d.ResourceType = v.ResourceType()
 	d.ResourceName = v.ResourceName()
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }

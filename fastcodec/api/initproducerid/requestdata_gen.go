@@ -236,7 +236,9 @@ func (d *RequestData) fill(v *Request, mem *memoryRequest) {
 	d.Enable2Pc = v.Enable2Pc()
 	d.KeepPreparedTxn = v.KeepPreparedTxn()
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.c.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }

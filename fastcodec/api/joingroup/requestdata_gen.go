@@ -285,8 +285,10 @@ func (d *RequestData) fill(v *Request, mem *memoryRequest) {
 	}
 	d.Reason = v.Reason()
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.c.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }
 
@@ -294,7 +296,9 @@ func (d *RequestProtocolData) fill(v RequestProtocol, mem *memoryRequest) {
 	d.Name = v.Name()
 	d.Metadata = v.Metadata()
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }

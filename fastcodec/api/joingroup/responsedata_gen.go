@@ -338,8 +338,10 @@ func (d *ResponseData) fill(v *Response, mem *memoryResponse) {
 		d.Members[i].fill(v.Members().At(i), mem)
 	}
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.c.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }
 
@@ -348,7 +350,9 @@ func (d *ResponseMemberData) fill(v ResponseMember, mem *memoryResponse) {
 	d.GroupInstanceID = v.GroupInstanceID()
 	d.Metadata = v.Metadata()
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }

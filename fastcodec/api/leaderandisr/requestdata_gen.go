@@ -594,8 +594,10 @@ func (d *RequestData) fill(v *Request, mem *memoryRequest) {
 		d.LiveLeaders[i].fill(v.LiveLeaders().At(i), mem)
 	}
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.c.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }
 
@@ -627,8 +629,10 @@ func (d *RequestPartitionStateData) fill(v RequestPartitionState, mem *memoryReq
 	d.IsNew = v.IsNew()
 	d.LeaderRecoveryState = v.LeaderRecoveryState()
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }
 
@@ -640,8 +644,10 @@ func (d *RequestTopicStateData) fill(v RequestTopicState, mem *memoryRequest) {
 		d.Partitions[i].fill(v.Partitions().At(i), mem)
 	}
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }
 
@@ -650,7 +656,9 @@ func (d *RequestLiveLeaderData) fill(v RequestLiveLeader, mem *memoryRequest) {
 	d.HostName = v.HostName()
 	d.Port = v.Port()
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }

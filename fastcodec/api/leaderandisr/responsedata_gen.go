@@ -8,6 +8,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/encode"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/generated"
+	"github.com/kafkawire/kafkawire/fastcodec/internal/view"
 )
 
 // ResponseData is a Response to write. Its zero value equals the result of
@@ -33,8 +34,7 @@ func NewResponseData() ResponseData { return ResponseData{} }
 // ResponsePartitionErrorData is a ResponsePartitionError to write. Its zero value equals
 // the result of NewResponsePartitionErrorData.
 type ResponsePartitionErrorData struct {
-	// Topic is the name of the topic; empty from version 5, which has only the topic's id:
-	// look the name up with fastcodec.TopicNames. Kafka's TopicName, up to version 4.
+	// Topic is the name of the topic. Kafka's TopicName, up to version 4.
 	Topic []byte `kafka:"TopicName string 0-4 ignorable"`
 	// Partition is the number of the partition, counted from 0 within its topic. Kafka's
 	// PartitionIndex.
@@ -185,6 +185,7 @@ func (x *ResponsePartitionErrorData) append(dst []byte, e *encode.Encoder) []byt
 type memoryResponse struct {
 	owner                      *ResponseData // a copy of the struct gets its own memory
 	common                     encode.Memory
+	names                      *view.Names // for CopyTo
 	slabResponsePartitionError encode.Slab[ResponsePartitionErrorData]
 	slabResponseTopic          encode.Slab[ResponseTopicData]
 	sparePartitionErrors       encode.Slab[ResponsePartitionErrorData]
@@ -274,6 +275,10 @@ func (m *Response) CopyTo(d *ResponseData) {
 		}
 	}
 	mem, v := d.resetMemory(), *(*Response)(m) // the conversion hides this copy from vet
+	if v.c.Named {
+		mem.names = v.c.Names.CopyTo(mem.names)
+		v.c.Names = mem.names
+	}
 	v.c.Rebase(mem.common.Copy(m.Body()))
 	d.fill(&v, mem)
 }
@@ -301,8 +306,10 @@ func (d *ResponseData) fill(v *Response, mem *memoryResponse) {
 		d.Topics[i].fill(v.Topics().At(i), mem)
 	}
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.c.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }
 
@@ -311,8 +318,10 @@ func (d *ResponsePartitionErrorData) fill(v ResponsePartitionError, mem *memoryR
 	d.Partition = v.Partition()
 	d.ErrorCode = v.ErrorCode()
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }
 
@@ -323,7 +332,22 @@ func (d *ResponseTopicData) fill(v ResponseTopic, mem *memoryResponse) {
 		d.Partitions[i].fill(v.Partitions().At(i), mem)
 	}
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
+	}
+}
+
+func (x *ResponseData) visitResponseTopics(version int16, to view.TopicVisitor) {
+	for i := range x.Topics {
+		x := &x.Topics[i]
+		for i := range x.Partitions {
+			topic := x
+			x := &x.Partitions[i]
+			if version > 4 {
+				to.Visit(&x.Topic, topic.TopicID, false)
+			}
+		}
 	}
 }

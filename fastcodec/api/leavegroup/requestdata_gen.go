@@ -268,8 +268,10 @@ func (d *RequestData) fill(v *Request, mem *memoryRequest) {
 		d.Members[i].fill(v.Members().At(i), mem)
 	}
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.c.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }
 
@@ -278,7 +280,9 @@ func (d *RequestMemberData) fill(v RequestMember, mem *memoryRequest) {
 	d.GroupInstanceID = v.GroupInstanceID()
 	d.Reason = v.Reason()
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }

@@ -260,8 +260,10 @@ func (d *ResponseData) fill(v *Response, mem *memoryResponse) {
 		d.Members[i].fill(v.Members().At(i), mem)
 	}
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.c.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }
 
@@ -270,7 +272,9 @@ func (d *ResponseMemberData) fill(v ResponseMember, mem *memoryResponse) {
 	d.GroupInstanceID = v.GroupInstanceID()
 	d.ErrorCode = v.ErrorCode()
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }

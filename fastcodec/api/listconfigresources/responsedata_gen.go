@@ -236,8 +236,10 @@ func (d *ResponseData) fill(v *Response, mem *memoryResponse) {
 		d.ConfigResources[i].fill(v.ConfigResources().At(i), mem)
 	}
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.c.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }
 
@@ -245,7 +247,9 @@ func (d *ResponseConfigResourceData) fill(v ResponseConfigResource, mem *memoryR
 	d.ResourceName = v.ResourceName()
 	d.ResourceType = v.ResourceType()
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }

@@ -224,7 +224,9 @@ func (d *RequestData) fill(v *Request, mem *memoryRequest) {
 	d.DurationFilter = v.DurationFilter()
 	d.TransactionalIDPattern = v.TransactionalIDPattern()
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.c.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }

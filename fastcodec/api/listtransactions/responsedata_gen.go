@@ -261,8 +261,10 @@ func (d *ResponseData) fill(v *Response, mem *memoryResponse) {
 		d.TransactionStates[i].fill(v.TransactionStates().At(i), mem)
 	}
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.c.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }
 
@@ -271,7 +273,9 @@ func (d *ResponseTransactionStateData) fill(v ResponseTransactionState, mem *mem
 	d.ProducerID = v.ProducerID()
 	d.TransactionState = v.TransactionState()
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }

@@ -13,7 +13,6 @@ func Example() {
 	const version = 12
 	req := metadata.NewRequestData()
 	req.Topics = []metadata.RequestTopicData{{Topic: []byte("orders")}} // nil asks for all topics
-	req.AllowAutoTopicCreation = false
 
 	var resp metadata.Response
 	if err := resp.Parse(send(&req, version), version); err != nil {

@@ -8,6 +8,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/encode"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/generated"
+	"github.com/kafkawire/kafkawire/fastcodec/internal/view"
 )
 
 // RequestData is a Request to write. Its zero value lacks the Topics that NewRequestData
@@ -242,6 +243,7 @@ func (x *RequestTopicData) append(dst []byte, e *encode.Encoder) []byte {
 type memoryRequest struct {
 	owner            *RequestData // a copy of the struct gets its own memory
 	common           encode.Memory
+	names            *view.Names // for CopyTo
 	slabRequestTopic encode.Slab[RequestTopicData]
 	slabRequestGroup encode.Slab[RequestGroupData]
 	slabInt32        encode.Slab[int32]
@@ -344,6 +346,10 @@ func (m *Request) CopyTo(d *RequestData) {
 		}
 	}
 	mem, v := d.resetMemory(), *(*Request)(m) // the conversion hides this copy from vet
+	if v.c.Named {
+		mem.names = v.c.Names.CopyTo(mem.names)
+		v.c.Names = mem.names
+	}
 	v.c.Rebase(mem.common.Copy(m.Body()))
 	d.fill(&v, mem)
 }
@@ -376,8 +382,10 @@ func (d *RequestData) fill(v *Request, mem *memoryRequest) {
 	}
 	d.RequireStable = v.RequireStable()
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.c.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }
 
@@ -389,8 +397,10 @@ func (d *RequestTopicData) fill(v RequestTopic, mem *memoryRequest) {
 		d.Partitions = encode.Int32s(&mem.slabInt32, v)
 	}
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }
 
@@ -407,7 +417,21 @@ func (d *RequestGroupData) fill(v RequestGroup, mem *memoryRequest) {
 		d.Topics = all
 	}
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
+	}
+}
+
+func (x *RequestData) visitRequestTopics(version int16, to view.TopicVisitor) {
+	for i := range x.Groups {
+		x := &x.Groups[i]
+		for i := range x.Topics {
+			x := &x.Topics[i]
+			if version > 9 {
+				to.Visit(&x.Topic, x.TopicID, false)
+			}
+		}
 	}
 }

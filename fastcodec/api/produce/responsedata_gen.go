@@ -172,8 +172,10 @@ func (x *ResponseData) topicOf(v ResponseTopic) (*ResponseTopicData, *memoryResp
 	d := x.addTopic()
 	d.Topic, d.TopicID = topic, id
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 	d.Partitions = encode.Take(&mem.slabResponsePartition, min(4*v.Partitions().Len(), 16))[:0]
 	return d, mem
@@ -624,6 +626,7 @@ type memoryResponse struct {
 	owner                    *ResponseData // a copy of the struct gets its own memory
 	common                   encode.Memory
 	topics                   encode.Topics
+	names                    *view.Names // for CopyTo
 	slabResponseTopic        encode.Slab[ResponseTopicData]
 	slabResponseNodeEndpoint encode.Slab[ResponseNodeEndpointData]
 	slabResponsePartition    encode.Slab[ResponsePartitionData]
@@ -749,6 +752,10 @@ func (m *Response) CopyTo(d *ResponseData) {
 		}
 	}
 	mem, v := d.resetMemory(), *(*Response)(m) // the conversion hides this copy from vet
+	if v.c.Named {
+		mem.names = v.c.Names.CopyTo(mem.names)
+		v.c.Names = mem.names
+	}
 	v.c.Rebase(mem.common.Copy(m.Body()))
 	d.fill(&v, mem)
 }
@@ -780,8 +787,10 @@ func (d *ResponseData) fill(v *Response, mem *memoryResponse) {
 		d.NodeEndpoints = all
 	}
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.c.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }
 
@@ -793,8 +802,10 @@ func (d *ResponseTopicData) fill(v ResponseTopic, mem *memoryResponse) {
 		d.Partitions[i].fill(v.Partitions().At(i), mem)
 	}
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }
 
@@ -828,8 +839,10 @@ func (d *ResponsePartitionData) fill(v ResponsePartition, mem *memoryResponse) {
 	d.ErrorMessage = v.ErrorMessage()
 	d.CurrentLeader.fill(v.CurrentLeader(), mem)
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }
 
@@ -837,8 +850,10 @@ func (d *ResponseRecordErrorData) fill(v ResponseRecordError, mem *memoryRespons
 	d.BatchIndex = v.BatchIndex()
 	d.BatchIndexErrorMessage = v.BatchIndexErrorMessage()
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }
 
@@ -846,8 +861,10 @@ func (d *ResponseCurrentLeaderData) fill(v ResponseCurrentLeader, mem *memoryRes
 	d.LeaderID = v.LeaderID()
 	d.LeaderEpoch = v.LeaderEpoch()
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }
 
@@ -857,7 +874,18 @@ func (d *ResponseNodeEndpointData) fill(v ResponseNodeEndpoint, mem *memoryRespo
 	d.Port = v.Port()
 	d.Rack = v.Rack()
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
+	}
+}
+
+func (x *ResponseData) visitResponseTopics(version int16, to view.TopicVisitor) {
+	for i := range x.Topics {
+		x := &x.Topics[i]
+		if version > 12 {
+			to.Visit(&x.Topic, x.TopicID, false)
+		}
 	}
 }

@@ -178,7 +178,9 @@ func (d *RequestData) fill(v *Request, mem *memoryRequest) {
 	d.CompressionType = v.CompressionType()
 	d.Metrics = v.Metrics()
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.c.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }

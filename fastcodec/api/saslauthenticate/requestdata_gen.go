@@ -156,7 +156,9 @@ func (m *Request) BorrowTo(d *RequestData) {
 func (d *RequestData) fill(v *Request, mem *memoryRequest) {
 	d.AuthBytes = v.AuthBytes()
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.c.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }

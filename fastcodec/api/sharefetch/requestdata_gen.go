@@ -10,8 +10,8 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec/internal/generated"
 )
 
-// RequestData is a Request to write. Its zero value lacks the MemberID, MaxBytes and
-// MaxRecords that NewRequestData sets.
+// RequestData is a Request to write. Its zero value lacks the MemberID, MaxBytes,
+// MaxRecords and BatchSize that NewRequestData sets.
 type RequestData struct {
 	// GroupID is the ID of the share group; null is invalid.
 	GroupID []byte `kafka:"GroupId string null = null"`
@@ -32,7 +32,7 @@ type RequestData struct {
 	MaxRecords int32 `kafka:"MaxRecords 1+ spare 500"`
 	// BatchSize is the preferred number of records per element of AcquiredRecords; ignored
 	// if ShareAcquireMode is 1. From version 1.
-	BatchSize int32 `kafka:"BatchSize 1+"`
+	BatchSize int32 `kafka:"BatchSize 1+ spare 500"`
 	// ShareAcquireMode is the way to apply MaxRecords: 0 may exceed it to complete a batch,
 	// 1 never locks more. Version 2 only. If it is set, other versions can't be written.
 	ShareAcquireMode int8 `kafka:"ShareAcquireMode 2+ kept ShareAcquireMode"`
@@ -52,13 +52,14 @@ type RequestData struct {
 }
 
 // NewRequestData returns a RequestData with Kafka's defaults, except that MaxRecords is
-// 500. Where you have no value of your own, set MaxWaitMs to 500, MinBytes to 1,
-// MaxBytes to 52428800 and BatchSize to 500.
+// 500 and BatchSize is 500. Where you have no value of your own, set MaxWaitMs to 500,
+// MinBytes to 1 and MaxBytes to 52428800.
 func NewRequestData() RequestData {
 	return RequestData{
 		MemberID:   []byte{},
 		MaxBytes:   2147483647,
 		MaxRecords: 500,
+		BatchSize:  500,
 	}
 }
 
@@ -194,8 +195,10 @@ func (x *RequestData) topicOf(v RequestTopic) (*RequestTopicData, *memoryRequest
 	d := x.addTopic()
 	d.TopicID = id
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 	d.Partitions = encode.Take(&mem.slabRequestPartition, min(v.Partitions().Len(), 6))[:0]
 	return d, mem
@@ -361,7 +364,7 @@ func (x *RequestData) AppendTo(dst []byte, version int16) ([]byte, error) {
 	if version >= 0 && version <= 2 && !e.Failed {
 		dst := dst
 		if e.Version < 1 && x.MaxRecords != 0 && x.MaxRecords != 500 ||
-			e.Version < 1 && x.BatchSize != 0 ||
+			e.Version < 1 && x.BatchSize != 0 && x.BatchSize != 500 ||
 			e.Version < 2 && x.ShareAcquireMode != 0 ||
 			e.Version < 2 && x.IsRenewAck {
 			e.Failed = true
@@ -641,6 +644,7 @@ func (x *RequestData) Reset() {
 	x.MemberID = []byte{}
 	x.MaxBytes = 2147483647
 	x.MaxRecords = 500
+	x.BatchSize = 500
 	x.mem = kept
 	if oldTopics > 0 || mem.spareTopics.Used != nil {
 		x.Topics = encode.Room(&mem.slabRequestTopic, &mem.spareTopics, oldTopics)
@@ -745,8 +749,10 @@ func (d *RequestData) fill(v *Request, mem *memoryRequest) {
 		d.ForgottenTopicsData[i].fill(v.ForgottenTopicsData().At(i), mem)
 	}
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.c.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }
 
@@ -757,8 +763,10 @@ func (d *RequestTopicData) fill(v RequestTopic, mem *memoryRequest) {
 		d.Partitions[i].fill(v.Partitions().At(i), mem)
 	}
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }
 
@@ -770,8 +778,10 @@ func (d *RequestPartitionData) fill(v RequestPartition, mem *memoryRequest) {
 		d.AcknowledgementBatches[i].fill(v.AcknowledgementBatches().At(i), mem)
 	}
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }
 
@@ -787,8 +797,10 @@ func (d *RequestAcknowledgementBatchData) fill(v RequestAcknowledgementBatch, me
 		d.AcknowledgeTypes = all
 	}
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }
 
@@ -799,7 +811,9 @@ func (d *RequestForgottenTopicData) fill(v RequestForgottenTopic, mem *memoryReq
 		d.Partitions = encode.Int32s(&mem.slabInt32, v)
 	}
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }

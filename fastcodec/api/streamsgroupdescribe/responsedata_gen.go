@@ -1010,8 +1010,10 @@ func (d *ResponseData) fill(v *Response, mem *memoryResponse) {
 		d.Groups[i].fill(v.Groups().At(i), mem)
 	}
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.c.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }
 
@@ -1040,8 +1042,10 @@ func (d *ResponseGroupData) fill(v ResponseGroup, mem *memoryResponse) {
 	d.TopologyDescriptionStatus = v.TopologyDescriptionStatus()
 	d.AssignorName = v.AssignorName()
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }
 
@@ -1056,8 +1060,10 @@ func (d *ResponseTopologyData) fill(v ResponseTopology, mem *memoryResponse) {
 		d.Subtopologies = all
 	}
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }
 
@@ -1088,8 +1094,10 @@ func (d *ResponseTopologySubtopologyData) fill(v ResponseTopologySubtopology, me
 		d.RepartitionSourceTopics[i].fill(v.RepartitionSourceTopics().At(i), mem)
 	}
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }
 
@@ -1102,8 +1110,10 @@ func (d *ResponseTopicInfoData) fill(v ResponseTopicInfo, mem *memoryResponse) {
 		d.TopicConfigs[i].fill(v.TopicConfigs().At(i), mem)
 	}
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }
 
@@ -1111,8 +1121,10 @@ func (d *ResponseKeyValueData) fill(v ResponseKeyValue, mem *memoryResponse) {
 	d.Key = v.Key()
 	d.Value = v.Value()
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }
 
@@ -1146,8 +1158,10 @@ func (d *ResponseMemberData) fill(v ResponseMember, mem *memoryResponse) {
 	d.TargetAssignment.fill(v.TargetAssignment(), mem)
 	d.IsClassic = v.IsClassic()
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }
 
@@ -1155,8 +1169,10 @@ func (d *ResponseUserEndpointData) fill(v ResponseUserEndpoint, mem *memoryRespo
 	d.Host = v.Host()
 	d.Port = v.Port()
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }
 
@@ -1165,8 +1181,10 @@ func (d *ResponseTaskOffsetData) fill(v ResponseTaskOffset, mem *memoryResponse)
 	d.Partition = v.Partition()
 	d.Offset = v.Offset()
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }
 
@@ -1184,8 +1202,10 @@ func (d *ResponseAssignmentData) fill(v ResponseAssignment, mem *memoryResponse)
 		d.WarmupTasks[i].fill(v.WarmupTasks().At(i), mem)
 	}
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }
 
@@ -1196,8 +1216,10 @@ func (d *ResponseTaskIDData) fill(v ResponseTaskID, mem *memoryResponse) {
 		d.Partitions = encode.Int32s(&mem.slabInt32, v)
 	}
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }
 
@@ -1211,8 +1233,10 @@ func (d *ResponseTopologyDescriptionData) fill(v ResponseTopologyDescription, me
 		d.GlobalStores[i].fill(v.GlobalStores().At(i), mem)
 	}
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }
 
@@ -1223,8 +1247,10 @@ func (d *ResponseTopologyDescriptionSubtopologyData) fill(v ResponseTopologyDesc
 		d.Nodes[i].fill(v.Nodes().At(i), mem)
 	}
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }
 
@@ -1257,8 +1283,10 @@ func (d *ResponseTopologyDescriptionNodeData) fill(v ResponseTopologyDescription
 		d.Successors = all
 	}
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }
 
@@ -1266,7 +1294,9 @@ func (d *ResponseGlobalStoreData) fill(v ResponseGlobalStore, mem *memoryRespons
 	d.Source.fill(v.Source(), mem)
 	d.Processor.fill(v.Processor(), mem)
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }

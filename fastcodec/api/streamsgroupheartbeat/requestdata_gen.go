@@ -797,8 +797,10 @@ func (d *RequestData) fill(v *Request, mem *memoryRequest) {
 	}
 	d.ShutdownApplication = v.ShutdownApplication()
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.c.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }
 
@@ -809,8 +811,10 @@ func (d *RequestTopologyData) fill(v RequestTopology, mem *memoryRequest) {
 		d.Subtopologies[i].fill(v.Subtopologies().At(i), mem)
 	}
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }
 
@@ -853,8 +857,10 @@ func (d *RequestSubtopologyData) fill(v RequestSubtopology, mem *memoryRequest) 
 		d.CopartitionGroups[i].fill(v.CopartitionGroups().At(i), mem)
 	}
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }
 
@@ -867,8 +873,10 @@ func (d *RequestTopicInfoData) fill(v RequestTopicInfo, mem *memoryRequest) {
 		d.TopicConfigs[i].fill(v.TopicConfigs().At(i), mem)
 	}
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }
 
@@ -876,8 +884,10 @@ func (d *RequestKeyValueData) fill(v RequestKeyValue, mem *memoryRequest) {
 	d.Key = v.Key()
 	d.Value = v.Value()
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }
 
@@ -907,8 +917,10 @@ func (d *RequestCopartitionGroupData) fill(v RequestCopartitionGroup, mem *memor
 		d.RepartitionSourceTopics = all
 	}
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }
 
@@ -919,8 +931,10 @@ func (d *RequestTaskIDData) fill(v RequestTaskID, mem *memoryRequest) {
 		d.Partitions = encode.Int32s(&mem.slabInt32, v)
 	}
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }
 
@@ -928,8 +942,10 @@ func (d *RequestUserEndpointData) fill(v RequestUserEndpoint, mem *memoryRequest
 	d.Host = v.Host()
 	d.Port = v.Port()
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }
 
@@ -938,7 +954,9 @@ func (d *RequestTaskOffsetData) fill(v RequestTaskOffset, mem *memoryRequest) {
 	d.Partition = v.Partition()
 	d.Offset = v.Offset()
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }

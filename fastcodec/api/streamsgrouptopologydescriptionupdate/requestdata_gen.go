@@ -337,8 +337,10 @@ func (d *RequestData) fill(v *Request, mem *memoryRequest) {
 	d.TopologyEpoch = v.TopologyEpoch()
 	d.TopologyDescription.fill(v.TopologyDescription(), mem)
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.c.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }
 
@@ -352,8 +354,10 @@ func (d *RequestTopologyDescriptionData) fill(v RequestTopologyDescription, mem 
 		d.GlobalStores[i].fill(v.GlobalStores().At(i), mem)
 	}
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }
 
@@ -364,8 +368,10 @@ func (d *RequestSubtopologyData) fill(v RequestSubtopology, mem *memoryRequest) 
 		d.Nodes[i].fill(v.Nodes().At(i), mem)
 	}
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }
 
@@ -398,8 +404,10 @@ func (d *RequestTopologyDescriptionNodeData) fill(v RequestTopologyDescriptionNo
 		d.Successors = all
 	}
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }
 
@@ -407,7 +415,9 @@ func (d *RequestGlobalStoreData) fill(v RequestGlobalStore, mem *memoryRequest) 
 	d.Source.fill(v.Source(), mem)
 	d.Processor.fill(v.Processor(), mem)
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }

@@ -277,8 +277,10 @@ func (d *RequestData) fill(v *Request, mem *memoryRequest) {
 		d.Assignments[i].fill(v.Assignments().At(i), mem)
 	}
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.c.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }
 
@@ -286,7 +288,9 @@ func (d *RequestAssignmentData) fill(v RequestAssignment, mem *memoryRequest) {
 	d.MemberID = v.MemberID()
 	d.Assignment = v.Assignment()
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }

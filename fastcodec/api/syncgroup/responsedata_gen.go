@@ -201,7 +201,9 @@ func (d *ResponseData) fill(v *Response, mem *memoryResponse) {
 	d.ProtocolName = v.ProtocolName()
 	d.Assignment = v.Assignment()
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.c.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }

@@ -357,8 +357,10 @@ func (d *TransactionLogValueData) fill(v *TransactionLogValue, mem *memoryTransa
 	d.TransactionStartTimestampMs = v.TransactionStartTimestampMs()
 	d.ClientTransactionVersion = v.ClientTransactionVersion()
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.c.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }
 
@@ -369,7 +371,9 @@ func (d *TransactionLogValueTopicData) fill(v TransactionLogValueTopic, mem *mem
 		d.Partitions = encode.Int32s(&mem.slabInt32, v)
 	}
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/encode"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/generated"
+	"github.com/kafkawire/kafkawire/fastcodec/internal/view"
 )
 
 // ResponseData is a Response to write. Its zero value equals the result of
@@ -131,8 +132,10 @@ func (x *ResponseData) AddPartitionOf(v ResponsePartition) *ResponsePartitionDat
 	d.Partition = v.Partition()
 	d.ErrorCode = v.ErrorCode()
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 	if mem.topics.Due(1, len(x.Topics)) {
 		x.dropWaste(mem)
@@ -169,8 +172,10 @@ func (x *ResponseData) topicOf(v ResponseTopic) (*ResponseTopicData, *memoryResp
 	d := x.addTopic()
 	d.Topic, d.TopicID = topic, id
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 	d.Partitions = encode.Take(&mem.slabResponsePartition, min(4*v.Partitions().Len(), 16))[:0]
 	return d, mem
@@ -409,6 +414,7 @@ type memoryResponse struct {
 	owner                 *ResponseData // a copy of the struct gets its own memory
 	common                encode.Memory
 	topics                encode.Topics
+	names                 *view.Names // for CopyTo
 	slabResponseTopic     encode.Slab[ResponseTopicData]
 	slabResponsePartition encode.Slab[ResponsePartitionData]
 	spareTopics           encode.Slab[ResponseTopicData]
@@ -503,6 +509,10 @@ func (m *Response) CopyTo(d *ResponseData) {
 		}
 	}
 	mem, v := d.resetMemory(), *(*Response)(m) // the conversion hides this copy from vet
+	if v.c.Named {
+		mem.names = v.c.Names.CopyTo(mem.names)
+		v.c.Names = mem.names
+	}
 	v.c.Rebase(mem.common.Copy(m.Body()))
 	d.fill(&v, mem)
 }
@@ -526,8 +536,10 @@ func (d *ResponseData) fill(v *Response, mem *memoryResponse) {
 		d.Topics[i].fill(v.Topics().At(i), mem)
 	}
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.c.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }
 
@@ -539,8 +551,10 @@ func (d *ResponseTopicData) fill(v ResponseTopic, mem *memoryResponse) {
 		d.Partitions[i].fill(v.Partitions().At(i), mem)
 	}
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }
 
@@ -548,7 +562,18 @@ func (d *ResponsePartitionData) fill(v ResponsePartition, mem *memoryResponse) {
 	d.Partition = v.Partition()
 	d.ErrorCode = v.ErrorCode()
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.m.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
+	}
+}
+
+func (x *ResponseData) visitResponseTopics(version int16, to view.TopicVisitor) {
+	for i := range x.Topics {
+		x := &x.Topics[i]
+		if version > 5 {
+			to.Visit(&x.Topic, x.TopicID, false)
+		}
 	}
 }

@@ -147,6 +147,10 @@ func (m *Request) CopyTo(d *RequestData) {
 // Begin edits with BorrowTo. It reuses all arrays that d made, even those that were
 // filtered, replaced or taken out of their fields.
 func (m *Request) BorrowTo(d *RequestData) {
+	if cap(d.mem) == 0 && !m.c.MayHaveTags() { // nothing is borrowed
+		d.fill(m, nil)
+		return
+	}
 	mem := d.resetMemory()
 	mem.common.Borrow(m.Body())
 	d.fill(m, mem)
@@ -155,7 +159,9 @@ func (m *Request) BorrowTo(d *RequestData) {
 func (d *RequestData) fill(v *Request, mem *memoryRequest) {
 	d.ControllerID = v.ControllerID()
 	d.UnknownTags = nil
-	if t := v.UnknownTags(); t.Len() > 0 {
-		mem.common.Tags(&d.UnknownTags, t)
+	if v.c.MayHaveTags() {
+		if t := v.UnknownTags(); t.Len() > 0 {
+			mem.common.Tags(&d.UnknownTags, t)
+		}
 	}
 }

@@ -197,10 +197,7 @@ const autoCreation = "allowAutoTopicCreation"
 // The marks in internal/schema/import/marks.tsv give these values.
 func usualOf(field *schema.Field, version int16) string {
 	usual := cmp.Or(field.Usual, field.Initially)
-	switch {
-	case schema.JSONName(field.Name) == autoCreation: // as in kafka-topics --describe
-		return `false`
-	case usual == `null` && !field.Nullable.Has(version):
+	if usual == `null` && !field.Nullable.Has(version) {
 		return ""
 	}
 	return usual
