@@ -19,12 +19,12 @@ func (s *Session) showsTopics(e *entry) bool {
 	return len(s.ids.substitutes) > 0 && has(e.key(), true, e.version(), layout.EntityTopicID)
 }
 
-// showTopics returns a response with the ids that serve has replaced, or nil if there are none.
+// showTopics returns a response with the ids that hideTopics has replaced, or nil if there are none.
 func (s *Session) showTopics(e *entry, frame []byte) ([]byte, error) {
 	if !s.showsTopics(e) {
 		return nil, nil
 	}
-	frame = s.responses.Keep(append(s.responses.Room(len(frame)), frame...))
+	frame = s.responses.clone(frame)
 	return frame, s.ids.substitutes.Show(frame, e.key(), e.version())
 }
 
@@ -123,9 +123,9 @@ func (r *Response) hide(hides func(*Response, layout.Name) fastcodec.ErrorCode) 
 // filter is the part of hide that needs a Rewriter: for cursors, and for the bytes of group members.
 func (r *Response) filter(hides func(*Response, layout.Name) fastcodec.ErrorCode) {
 	s, frame := r.session, r.current()
-	s.ids.filter.response, s.ids.filter.hides = r, hides
+	s.topicFilter.response, s.topicFilter.hides = r, hides
 	out, changed, err := s.filterRewriter().Response(r.flow.Room(len(frame)), frame, &rewrite.Context{Key: r.key, Version: r.version})
-	s.ids.filter.response, s.ids.filter.hides = nil, nil
+	s.topicFilter.response, s.topicFilter.hides = nil, nil
 	out, r.err = r.flow.Keep(out), err
 	if changed {
 		r.frame = out
@@ -141,7 +141,7 @@ type topicFilter struct {
 }
 
 func (s *Session) filterRewriter() *rewrite.Rewriter {
-	f := &s.ids.filter
+	f := &s.topicFilter
 	if f.rewriter == nil {
 		f.rewriter = s.proxy.onlyRecords.With(rewrite.Edits{Topics: rewrite.Names{Response: func(name, _ []byte) ([]byte, rewrite.Action) {
 			// A sealed cursor is sealed again, since openCursor opens each once. That call sets no function.
@@ -168,14 +168,12 @@ func (r *Request) dropCursor() {
 		return
 	}
 	var view describetopicpartitions.Request
-	r.current()
 	if r.Parse(&view) == nil {
 		data := describetopicpartitions.NewRequestData()
 		view.CopyTo(&data)
 		if data.Cursor != nil && r.refused.Has(layout.Name{Entity: layout.EntityTopic, Text: data.Cursor.Topic}) {
 			data.Cursor = nil
 			r.Replace(&data)
-			r.current()
 		}
 	}
 }

@@ -27,28 +27,28 @@ func isIndirect(key fastcodec.APIKey) bool {
 // refuseIndirect keeps a client from getting around a policy by way of the cluster's or a group's
 // settings. With Permit, its function has decided instead.
 func (r *Request) refuseIndirect() {
-	c, links := r.session.edits(), r.session.proxy.handler
-	judged := r.judged || links.hides()
+	c := r.session.edits()
+	checksNames := c.checksNames || r.checksNames
 	switch {
-	case links.permits():
+	case c.checksRights:
 	case r.Key() == fastcodec.CreateDelegationToken:
-		if judged || c.chosen {
+		if checksNames || c.chosen {
 			refuseTokens(r) // a token's id is a new principal, which a rule for its owner would miss
 		}
-	case (judged || c.editsNames) && isIndirect(r.Key()) && r.changesCluster(judged):
+	case (checksNames || c.editsNames) && isIndirect(r.Key()) && r.changesCluster(checksNames):
 		r.Refuse(fastcodec.CodeClusterAuthorizationFailed, "a proxy with a policy on names lets no client change the cluster, unless proxy.Permit allows it")
-	case altersConfigs(r.Key()) && (c.guardsRecords || links.seesFetches()):
+	case altersConfigs(r.Key()) && c.guardsRecords:
 		r.refuseGroups(r.deadLetterGroups(), "a dead-letter topic could get records past the proxy's policy: set it at the brokers, or allow CLUSTER_ACTION with proxy.Permit")
 		r.withoutRefusedNames()
 	}
 }
 
 // changesCluster reports whether a request changes more than the topics, groups and transactions that it names.
-// judged says that a function decides on names. Such a function can't tell what a prefix covers, whereas edits confine it.
-func (r *Request) changesCluster(judged bool) bool {
+// checksNames says that a function decides on names. Such a function can't tell what a prefix covers, whereas edits confine it.
+func (r *Request) changesCluster(checksNames bool) bool {
 	named := false
-	for n, err := range r.message().Names(r.body) {
-		confined := n.Match == layout.MatchExact || n.Match == layout.MatchPrefix && !judged
+	for n, err := range r.message().Names(r.body()) {
+		confined := n.Match == layout.MatchExact || n.Match == layout.MatchPrefix && !checksNames
 		covered := n.Entity == layout.EntityTopic || n.Entity == layout.EntityGroup || n.Entity == layout.EntityTransaction
 		if err != nil || !confined || !covered {
 			return true
@@ -79,7 +79,7 @@ func enablesDeadLetters(name, value []byte) bool {
 
 // deadLetterGroups returns the groups for which a request enables dead letters, or nil. It closes a malformed one.
 func (r *Request) deadLetterGroups() (groups map[string]bool) {
-	if !altersConfigs(r.Key()) || !bytes.Contains(r.body, []byte(deadLetterConfigs)) {
+	if !altersConfigs(r.Key()) || !bytes.Contains(r.body(), []byte(deadLetterConfigs)) {
 		return nil
 	}
 	set := func(kind int8, resource, name, value []byte) {
@@ -131,16 +131,6 @@ func (r *Request) refuseGroups(groups map[string]bool, reason string) {
 	})
 }
 
-// permits reports whether the chain has Permit.
-func (c chain) permits() bool {
-	return slices.ContainsFunc(c, func(l link) bool { return l.permits })
-}
-
-// seesFetches reports whether a function can keep fetched records from a client.
-func (c chain) seesFetches() bool {
-	return c.handlesRequest(fastcodec.Fetch) || c.handlesRequest(fastcodec.ShareFetch) || c.needsNames(fastcodec.Fetch) || c.needsNames(fastcodec.ShareFetch)
-}
-
 var errOnlyFetch = errors.New("a Handler has a function for Fetch, and share consumers would get around it: give it one for ShareFetch too")
 
 // coveringShareFetch returns c with a link that refuses ShareFetch, before the first Handler that has
@@ -151,7 +141,7 @@ func (c chain) coveringShareFetch(alone bool) chain {
 		serves := alone && !c[i+1:].handlesRequest(fastcodec.Fetch)
 		missesRequests := !serves && function(l.requests, fastcodec.Fetch) != nil && function(l.requests, fastcodec.ShareFetch) == nil
 		missesResponses := l.needsNames(fastcodec.Fetch) && !l.needsNames(fastcodec.ShareFetch)
-		if !l.hides && (missesRequests || missesResponses) { // Permit and Authorize cover both APIs
+		if !l.builtIn && (missesRequests || missesResponses) { // Permit and Authorize cover both APIs
 			refuses := link{requests: map[fastcodec.APIKey]func(*Request){fastcodec.ShareFetch: refuseShareFetch}}
 			return slices.Insert(slices.Clip(c), i, refuses)
 		}

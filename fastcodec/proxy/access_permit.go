@@ -4,9 +4,14 @@ package proxy
 
 import (
 	"bytes"
+	"cmp"
+	"slices"
 
 	"github.com/kafkawire/kafkawire/fastcodec"
 	"github.com/kafkawire/kafkawire/fastcodec/api/describelogdirs"
+	"github.com/kafkawire/kafkawire/fastcodec/api/metadata"
+	"github.com/kafkawire/kafkawire/fastcodec/api/streamsgroupdescribe"
+	"github.com/kafkawire/kafkawire/fastcodec/api/streamsgroupheartbeat"
 	"github.com/kafkawire/kafkawire/fastcodec/internal/partial"
 	"github.com/kafkawire/kafkawire/fastcodec/layout"
 	"github.com/kafkawire/kafkawire/fastcodec/proxy/internal/rights"
@@ -25,7 +30,7 @@ import (
 //
 // [manual]: https://github.com/kafkawire/kafkawire/blob/main/docs/access.md
 func Permit(allow func(*Session, layout.Action) bool) *Handler {
-	h := &Handler{link: link{hides: true, permits: true}}
+	h := &Handler{link: link{builtIn: true, permits: true}}
 	h.allowsPatterns = func(s *Session) bool {
 		return allow(s, layout.Action{Key: fastcodec.ConsumerGroupHeartbeat, Resource: fastcodec.ACLResourceCluster,
 			Operation: fastcodec.ACLOperationClusterAction, Optional: true, Offset: -1})
@@ -84,67 +89,87 @@ func (p *permit) hidingCode(r *Response, n layout.Name) fastcodec.ErrorCode {
 	return 0
 }
 
+// A ruling is the result of asking for each right that a request needs.
+type ruling struct {
+	denied                  map[int]partial.Cause // by the offset of the name
+	mayCreate, mayNotCreate bool                  // some topic of a Metadata request
+	follower                bool                  // a Fetch has been allowed as that of a broker
+}
+
+// request refuses what the client has no right to, and then makes the checks that single APIs need.
 func (p *permit) request(r *Request) {
-	s := r.session
-	m := p.api.Requests[r.Version()] // only known versions are served
-	var denied map[int]partial.Cause // by offset
-	var mayCreate, mayNotCreate, follower bool
-	for a, err := range m.Actions(r.body, s.reachableTopic) {
-		if err != nil {
-			r.Close(err)
-			return
-		}
-		// Each later heartbeat of a streams group can create its topics, so there the right is a must.
-		a.Optional = a.Optional && a.Key == fastcodec.Metadata
-		switch {
-		case denied != nil && denied[a.Offset].Code != 0:
-		case a.Code != fastcodec.CodeUnknownTopicID && p.of(s).Grants(&a):
-			mayCreate = mayCreate || a.Optional
-			follower = follower || a.Key == fastcodec.Fetch && a.Resource == fastcodec.ACLResourceCluster
-		case a.Optional:
-			mayNotCreate = true
-		case a.Key == fastcodec.DescribeLogDirs && r.Version() < 3:
-			r.Answer(&describelogdirs.ResponseData{}) // Kafka's refusal in the versions without a code
-			return
-		case a.Offset < 0:
-			r.Refuse(a.Code, rights.Reason(a))
-			return
-		default:
-			if denied == nil {
-				denied = make(map[int]partial.Cause)
-			}
-			denied[a.Offset] = partial.Cause{Code: a.Code, Message: rights.Reason(a)}
-		}
+	var x ruling
+	if !p.askRights(r, &x) {
+		return
 	}
-	if denied != nil {
-		r.RefuseNames(func(n layout.Name) fastcodec.ErrorCode {
-			why := denied[n.Offset]
-			if why.Code == 0 && n.Entity == layout.EntityTopic && r.Key() == fastcodec.AddPartitionsToTxn {
-				why.Code = fastcodec.CodeOperationNotAttempted // Kafka adds all partitions or none
-			}
-			r.Reason(why.Message)
-			return why.Code
-		})
+	if x.denied != nil {
+		r.refuseDenied(x.denied)
 	}
 	if groups := r.deadLetterGroups(); groups != nil {
-		if a := clusterAction(r.Key()); !p.allow(s, a) {
+		if a := clusterAction(r.Key()); !p.allow(r.session, a) {
 			r.refuseGroups(groups, "a dead-letter config: "+rights.Reason(a))
 		}
 	}
 	switch {
-	case follower:
+	case x.follower:
 		p.checkFollower(r)
-	case mayNotCreate && (mayCreate || r.Version() < rights.FlagVersion):
+	case x.mayNotCreate && (x.mayCreate || r.Version() < rights.FlagVersion):
 		p.splitMetadata(r)
-	case mayNotCreate:
+	case x.mayNotCreate:
 		p.forbidCreation(r)
-	case r.Key() == fastcodec.StreamsGroupHeartbeat && denied == nil:
+	case r.Key() == fastcodec.StreamsGroupHeartbeat && x.denied == nil:
 		p.checkTopology(r)
-	case r.Key() == fastcodec.IncrementalAlterConfigs && s.upstream.controller:
+	case r.Key() == fastcodec.IncrementalAlterConfigs && r.session.upstream.controller:
 		p.checkLogLevels(r)
 	default:
 		r.openCursor()
 	}
+}
+
+// askRights fills x. It returns false if it has decided on the whole request instead.
+func (p *permit) askRights(r *Request, x *ruling) bool {
+	s := r.session
+	m := p.api.Requests[r.Version()] // only known versions are served
+	for a, err := range m.Actions(r.body(), s.reachableTopic) {
+		if err != nil {
+			r.Close(err)
+			return false
+		}
+		// Each later heartbeat of a streams group can create its topics, so there the right is a must.
+		a.Optional = a.Optional && a.Key == fastcodec.Metadata
+		switch {
+		case x.denied != nil && x.denied[a.Offset].Code != 0:
+		case a.Code != fastcodec.CodeUnknownTopicID && p.of(s).Grants(&a):
+			x.mayCreate = x.mayCreate || a.Optional
+			x.follower = x.follower || a.Key == fastcodec.Fetch && a.Resource == fastcodec.ACLResourceCluster
+		case a.Optional:
+			x.mayNotCreate = true
+		case a.Key == fastcodec.DescribeLogDirs && r.Version() < 3:
+			r.Answer(&describelogdirs.ResponseData{}) // Kafka's refusal in the versions without a code
+			return false
+		case a.Offset < 0:
+			r.Refuse(a.Code, rights.Reason(a))
+			return false
+		default:
+			if x.denied == nil {
+				x.denied = make(map[int]partial.Cause)
+			}
+			x.denied[a.Offset] = partial.Cause{Code: a.Code, Message: rights.Reason(a)}
+		}
+	}
+	return true
+}
+
+// refuseDenied refuses the names at some offsets.
+func (r *Request) refuseDenied(denied map[int]partial.Cause) {
+	r.RefuseNames(func(n layout.Name) fastcodec.ErrorCode {
+		why := denied[n.Offset]
+		if why.Code == 0 && n.Entity == layout.EntityTopic && r.Key() == fastcodec.AddPartitionsToTxn {
+			why.Code = fastcodec.CodeOperationNotAttempted // Kafka adds all partitions or none
+		}
+		r.Reason(why.Message)
+		return why.Code
+	})
 }
 
 func clusterAction(key fastcodec.APIKey) layout.Action {
@@ -213,4 +238,129 @@ func (s *Session) reachableTopic(id fastcodec.UUID) (name []byte) {
 		name, _ = s.topicText(id)
 	}
 	return name
+}
+
+// Topics that a broker creates in passing. Any topic can be missing by the time a request arrives,
+// so Permit forwards none that could create a topic without the right.
+
+// creationForbidden is the Value of a Metadata request whose flag was cleared.
+type creationForbidden struct{}
+
+func (p *permit) forbidCreation(r *Request) {
+	if !r.forwards() {
+		return
+	}
+	r.replaceByCopy()
+	p.api.ForbidCreation(r.body(), r.Version())
+	r.Value = creationForbidden{}
+}
+
+// kept returns the Value that a request keeps while it is paused.
+func kept[T question | [2]question](r *Request) *T {
+	if r.Value == nil {
+		r.Value = new(T)
+	}
+	return r.Value.(*T)
+}
+
+// splitMetadata answers a Metadata request from two others: one that creates nothing, and one for
+// the topics that the client may create. Versions before 4 can't forbid creation, so they are sent as 4.
+func (p *permit) splitMetadata(r *Request) {
+	r.withoutRefusedNames()
+	var view metadata.Request
+	if !r.forwards() || r.Parse(&view) != nil {
+		return
+	}
+	var request metadata.RequestData
+	view.BorrowTo(&request)
+	var topics [2][]metadata.RequestTopicData
+	for _, t := range request.Topics {
+		switch {
+		case !t.TopicID.IsZero(): // Kafka then ignores all names
+			p.forbidCreation(r)
+			return
+		case p.of(r.session).Creates(r.Key(), t.Topic):
+			topics[1] = append(topics[1], t)
+		default:
+			topics[0] = append(topics[0], t)
+		}
+	}
+	var whole metadata.ResponseData
+	questions, version := kept[[2]question](r), max(r.Version(), rights.FlagVersion)
+	for i := range questions {
+		if request.Topics, request.AllowAutoTopicCreation = topics[i], i == 1; request.Topics == nil {
+			continue
+		}
+		body := r.ask(&questions[i], &request, version)
+		if body == nil {
+			return
+		}
+		if !request.AllowAutoTopicCreation {
+			rights.RefuseMissing(body, version)
+		}
+		var response metadata.Response
+		if err := response.Parse(body, version); err != nil {
+			r.Close(err)
+			return
+		}
+		var part metadata.ResponseData
+		response.BorrowTo(&part)
+		part.Topics = append(part.Topics, whole.Topics...)
+		part.ThrottleTimeMs, part.ErrorCode = max(part.ThrottleTimeMs, whole.ThrottleTimeMs), cmp.Or(part.ErrorCode, whole.ErrorCode)
+		whole = part
+	}
+	r.Answer(&whole)
+}
+
+// topology has the internal topics of a streams group, which stay the same during a member's epoch.
+type topology struct {
+	link          int
+	principal     Principal
+	group, member []byte
+	epoch         int32
+	topics        [][]byte
+}
+
+// size returns about how much memory t takes.
+func (t *topology) size() int {
+	size := len(t.group) + len(t.member)
+	for _, name := range t.topics {
+		size += keySize + len(name)
+	}
+	return size
+}
+
+// checkTopology refuses a streams heartbeat unless the client may create the group's internal topics.
+// The broker creates those of the topology that it has stored, whichever one the heartbeat has.
+// So Permit asks for them with StreamsGroupDescribe, once per epoch of the member.
+func (p *permit) checkTopology(r *Request) {
+	s, allow := r.session, p.of(r.session)
+	var beat streamsgroupheartbeat.Request
+	if r.Parse(&beat) != nil || beat.MemberEpoch() < 0 { // the member leaves
+		return
+	}
+	t := s.topology
+	if t == nil || t.link != r.link || t.principal != s.Principal() || t.epoch != beat.MemberEpoch() ||
+		!bytes.Equal(t.group, beat.GroupID()) || !bytes.Equal(t.member, beat.MemberID()) {
+		body := r.ask(kept[question](r), &streamsgroupdescribe.RequestData{GroupIDs: [][]byte{beat.GroupID()}}, 0)
+		if body == nil {
+			return
+		}
+		topics, code, err := rights.InternalTopics(body)
+		if err != nil {
+			r.Close(err)
+			return
+		}
+		if code != 0 {
+			r.Refuse(code, "the proxy couldn't describe the group")
+			return
+		}
+		t = &topology{r.link, s.Principal(), bytes.Clone(beat.GroupID()), bytes.Clone(beat.MemberID()), beat.MemberEpoch(), topics}
+		if topics != nil && t.epoch > 0 {
+			s.topology = t
+		}
+	}
+	if slices.ContainsFunc(t.topics, func(name []byte) bool { return !allow.Creates(r.Key(), name) }) {
+		r.Refuse(fastcodec.CodeTopicAuthorizationFailed, "authorization failed: needs CREATE on the group's internal topics")
+	}
 }

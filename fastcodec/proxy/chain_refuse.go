@@ -43,13 +43,13 @@ func (r *Request) Refuse(code fastcodec.ErrorCode, message string) {
 	}
 	p := r.session.proxy
 	later := p.handler[min(r.link+1, len(p.handler)):]
-	listsBrokers := func(l link) bool { return l.requests[fastcodec.Metadata] != nil && !l.hides }
+	listsBrokers := func(l link) bool { return l.requests[fastcodec.Metadata] != nil && !l.builtIn }
 	if r.Key() == fastcodec.Metadata && (!p.alone || r.emptied || slices.ContainsFunc(later, listsBrokers)) {
 		r.parts = nil // the request is whole again
+		r.rewind()
 		if p.alone {
 			r.refusal = code
 		}
-		r.current()
 		r.RefuseNames(func(layout.Name) fastcodec.ErrorCode { return code })
 		if r.refused.HasNames() || r.emptied {
 			return
@@ -59,9 +59,9 @@ func (r *Request) Refuse(code fastcodec.ErrorCode, message string) {
 }
 
 func (r *Request) refuseAll(code fastcodec.ErrorCode, message string) {
-	body, err := r.message().Refusal(r.body, code, message, r.reduced)
+	body, err := r.message().Refusal(r.body(), code, message, r.reduced)
 	if err == partial.ErrTooLarge && message != "" {
-		body, err = r.message().Refusal(r.body, code, "", r.reduced)
+		body, err = r.message().Refusal(r.body(), code, "", r.reduced)
 		r.warnOfLostMessages(err)
 	}
 	if err != nil {
@@ -85,10 +85,10 @@ func (r *Request) RefuseNames(f func(layout.Name) fastcodec.ErrorCode) {
 	r.check()
 	r.acted = true
 	if links := r.session.proxy.handler; r.link < len(links) && links[r.link].requests[r.Key()] == nil {
-		r.judged = true // by a function for AnyAPI, which is a policy on names; see refuseIndirect
+		r.checksNames = true // by a function for AnyAPI, which is a policy on names; see refuseIndirect
 	}
 	m, _ := layout.For(r.Key(), false, r.Version()) // only known versions are served
-	for n, err := range m.Names(r.body) {
+	for n, err := range m.Names(r.body()) {
 		if err != nil {
 			r.Close(err)
 			return
@@ -173,27 +173,32 @@ func (r *Request) message() *partial.Message {
 func (r *Request) settle() {
 	r.refusal = 0 // it is final now
 	names, partitions := r.refused.HasNames(), r.refused.HasPartitions()
-	if r.Key() == fastcodec.Fetch && r.forwards() && (names || partitions || len(r.parts) > 0 || r.session.proxy.handler.handlesRequest(fastcodec.Fetch)) {
+	if r.Key() == fastcodec.Fetch && r.forwards() && (names || partitions || len(r.parts) > 0 || r.session.proxy.policy.requests.has(fastcodec.Fetch)) {
 		r.withoutSession()
 		if !r.forwards() {
 			return
 		}
 	}
 	r.dropOwned()
-	if names && r.forwards() {
-		r.current()
-	}
-	if names && (r.forwards() || r.verdict == answered) {
-		r.without(r.refused.Names(r.message(), r.body))
+	if names && r.hasResponse() {
+		r.without(r.refused.Names(r.message(), r.body()))
 	}
 	late := len(r.parts)
-	if partitions && r.forwards() {
-		r.current()
+	if partitions && r.hasResponse() {
+		r.without(r.refused.Partitions(r.message(), r.body(), r.session.topicName))
 	}
-	if partitions && (r.forwards() || r.verdict == answered) {
-		r.without(r.refused.Partitions(r.message(), r.body, r.session.topicName))
+	if len(r.parts) > 0 || r.last != nil {
+		r.placeParts(late)
 	}
-	if r.forwards() && (len(r.parts) > 0 || r.last != nil) {
+}
+
+// hasResponse reports whether the request is forwarded or answered.
+func (r *Request) hasResponse() bool { return r.forwards() || r.verdict == answered }
+
+// placeParts merges the responses to refused parts into an answer, or keeps them for the broker's response.
+// The first late ones are those to names.
+func (r *Request) placeParts(late int) {
+	if r.forwards() {
 		r.answerIfEmpty()
 	}
 	if r.forwards() && len(r.parts) > 0 {
@@ -205,7 +210,7 @@ func (r *Request) settle() {
 	}
 }
 
-// without refuses some fields of r.body, and replaces the request by the rest. err is that of
+// without refuses some fields of r.body(), and replaces the request by the rest. err is that of
 // finding them.
 func (r *Request) without(fields []partial.Refused, err error) {
 	if err != nil {
@@ -215,26 +220,25 @@ func (r *Request) without(fields []partial.Refused, err error) {
 		return
 	}
 	if split := r.split(fields); r.forwards() {
-		f, frame := &r.session.requests, r.current()
+		f, frame := &r.session.requests, r.latest
 		frame, err := split.Rest(f.Room(len(frame)), frame)
-		r.decide(replaced, f.Keep(frame), err)
-		r.current()
+		r.replace(f.Keep(frame), err)
 	}
 }
 
 // withoutRefusedNames carries out the refusals of names at once, for a step of the edits that others follow.
 func (r *Request) withoutRefusedNames() {
 	if r.refused.HasNames() && r.forwards() {
-		r.without(r.refused.Names(r.message(), r.body))
+		r.without(r.refused.Names(r.message(), r.body()))
 		r.refused.ClearNames()
 	}
 }
 
-// split notes the response to some fields of r.body, or refuses the whole request.
+// split notes the response to some fields of r.body(), or refuses the whole request.
 func (r *Request) split(fields []partial.Refused) partial.Split {
-	split, err := r.message().Refuse(r.body, fields)
+	split, err := r.message().Refuse(r.body(), fields)
 	if err == partial.ErrTooLarge && dropMessages(fields) {
-		split, err = r.message().Refuse(r.body, fields)
+		split, err = r.message().Refuse(r.body(), fields)
 		r.warnOfLostMessages(err)
 	}
 	switch {
@@ -271,9 +275,8 @@ func (r *Request) warnOfLostMessages(second error) {
 // answerIfEmpty keeps a request from the broker and from later links if all its parts are refused.
 func (r *Request) answerIfEmpty() {
 	last := len(r.parts) - 1
-	r.current()
 	switch {
-	case !r.message().IsEmpty(r.body):
+	case !r.message().IsEmpty(r.body()):
 	case r.acksZero:
 		r.Close(r.last)
 	case r.Key() == fastcodec.Metadata: // the client needs the brokers

@@ -170,7 +170,7 @@ func (x *auditRun) serve(conn net.Conn) {
 		}
 		i := len(h.ClientID()) / auditUnit
 		x.note(i)
-		switch acks, _ := produceAcks(body, q.version); {
+		switch acks, _ := fastcodec.PeekProduceAcks(frame.Payload()); {
 		case x.endsAt(i, "broker closes", "broker resets"):
 			endAsBroker(conn, x.ending == "broker resets")
 			return

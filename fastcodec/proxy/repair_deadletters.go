@@ -28,7 +28,7 @@ const (
 func (r *Request) checkDeadLetters() {
 	p, _ := r.Value.(*deadLetterPrefix)
 	r.Value = nil
-	for n := range r.message().Names(r.body) { // the Rewriter reports a malformed body
+	for n := range r.message().Names(r.body()) { // the Rewriter reports a malformed body
 		if n.Entity != layout.EntityTopic || n.Type != fastcodec.ConfigResourceGroup {
 			continue
 		}

@@ -47,10 +47,10 @@ func hashOf(topic []byte, id fastcodec.UUID, partition int32) partitionHash {
 // and first forgets all earlier ones if there are more. Their batches may then be overtaken.
 const retriesMost = 10_000
 
-// expectRetries notes the batches of r.body that the body of a response refuses with a retriable code.
+// expectRetries notes the batches of a request that the body of a response refuses with a retriable code.
 func (r *Request) expectRetries(response []byte) {
-	ids := &r.session.ids
-	if r.Key() != fastcodec.Produce || r.session.proxy.alone {
+	s := r.session
+	if r.Key() != fastcodec.Produce || s.proxy.alone {
 		return
 	}
 	m, _ := layout.For(r.Key(), true, r.Version()) // only known versions are served
@@ -63,14 +63,14 @@ func (r *Request) expectRetries(response []byte) {
 	if len(codes) == 0 {
 		return
 	}
-	if ids.retries == nil || len(ids.retries) > retriesMost {
-		ids.retries = make(map[partitionHash]retry)
+	if s.retries == nil || len(s.retries) > retriesMost {
+		s.retries = make(map[partitionHash]retry)
 	}
-	r.eachPartition(r.body, func(p produce.RequestPartition) {
+	r.eachPartition(r.body(), func(p produce.RequestPartition) {
 		key := hashOf(p.Topic(), p.TopicID(), p.Partition())
 		b, err := records.ParseBatch(p.Records())
 		if err == nil && codes[key] != 0 && b.ProducerID() >= 0 {
-			ids.retries[key] = retry{b.ProducerID(), b.ProducerEpoch(), codes[key], b.BaseSequence()}
+			s.retries[key] = retry{b.ProducerID(), b.ProducerEpoch(), codes[key], b.BaseSequence()}
 		}
 	})
 }
@@ -78,8 +78,8 @@ func (r *Request) expectRetries(response []byte) {
 // keepOrder refuses the batches that would overtake a retry, until the producer repeats one.
 func (r *Request) keepOrder() {
 	var early partial.Selection
-	retries := r.session.ids.retries
-	r.eachPartition(r.body, func(p produce.RequestPartition) {
+	retries := r.session.retries
+	r.eachPartition(r.body(), func(p produce.RequestPartition) {
 		key := hashOf(p.Topic(), p.TopicID(), p.Partition())
 		last := retries[key]
 		switch b, err := records.ParseBatch(p.Records()); {
@@ -91,6 +91,6 @@ func (r *Request) keepOrder() {
 		}
 	})
 	if early.HasPartitions() {
-		r.without(early.Partitions(r.message(), r.body, r.session.topicName))
+		r.without(early.Partitions(r.message(), r.body(), r.session.topicName))
 	}
 }

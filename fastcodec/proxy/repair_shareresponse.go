@@ -24,11 +24,8 @@ var changedShareResponses = sync.Pool{New: func() any { return new(shareResponse
 func (f *flow) changeShareResponse(frame []byte, version int16, change func([]sharefetch.ResponseTopicData) []sharefetch.ResponseTopicData) ([]byte, error) {
 	r := changedShareResponses.Get().(*shareResponse)
 	defer changedShareResponses.Put(r)
-	header, body, err := fastcodec.ParseResponse(frame[fastcodec.SizePrefix:], fastcodec.ShareFetch, version)
+	header, err := parseResponse(&r.view, frame, fastcodec.ShareFetch, version)
 	if err != nil {
-		return nil, err
-	}
-	if err := r.view.Parse(body, version); err != nil {
 		return nil, err
 	}
 	r.view.BorrowTo(&r.data)
@@ -136,8 +133,7 @@ func (all *shareSessions) withoutForeign(f *flow, e *entry, frame []byte) ([]byt
 	views := shareResponses.Get().(*[2]sharefetch.Response)
 	defer shareResponses.Put(views)
 	view := &views[0]
-	_, body, _ := fastcodec.ParseResponse(frame[fastcodec.SizePrefix:], e.key(), e.version()) // serveResponse has checked it
-	if err := view.Parse(body, e.version()); err != nil {
+	if _, err := parseResponse(view, frame, e.key(), e.version()); err != nil {
 		return nil, err
 	}
 	foreign, empty := false, false
@@ -186,34 +182,6 @@ func acquired(p sharefetch.ResponsePartition) (n int64) {
 		n += r.LastOffset() - r.FirstOffset() + 1
 	}
 	return n
-}
-
-// noteAnswer notes the frame of a response that the proxy has made for a ShareFetch.
-func (all *shareSessions) noteAnswer(frame []byte, version int16) {
-	views := shareResponses.Get().(*[2]sharefetch.Response)
-	defer shareResponses.Put(views)
-	_, body, err := fastcodec.ParseResponse(frame[fastcodec.SizePrefix:], fastcodec.ShareFetch, version)
-	if err == nil && views[0].Parse(body, version) == nil {
-		t := tallyShares(&views[0])
-		all.pace.refused = t.records == 0 && t.failures > 0
-	}
-}
-
-// compare compares the body of a broker's ShareFetch response with the edited one. It calls lose for each
-// partition that has lost acquired records, and reports whether more partitions have failed.
-func (all *shareSessions) compare(before, after []byte, version int16, lose func(withheldShare)) (moreFailed bool) {
-	views := shareResponses.Get().(*[2]sharefetch.Response)
-	defer shareResponses.Put(views)
-	if views[0].Parse(before, version) != nil || views[1].Parse(after, version) != nil {
-		return false
-	}
-	sent, left := tallyShares(&views[0]), tallyShares(&views[1])
-	if left.records < sent.records {
-		eachWithheld(&views[0], &views[1], lose)
-	}
-	moreFailed = left.failures > sent.failures
-	all.pace.refused = moreFailed && left.records == 0
-	return moreFailed
 }
 
 // withheldShare describes the acquired records of a partition that its client doesn't get.

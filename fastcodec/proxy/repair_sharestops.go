@@ -1,4 +1,4 @@
-// Share groups that are kept from a topic because its records are refused.
+// Share consumers that are slowed down, and groups that are kept from a topic, because records are refused.
 //
 // A broker counts each delivery of a record, also one that the proxy withholds. After a few, it gives
 // the record up, along with the valid ones beside it. So the group's requests must stop reaching it.
@@ -6,6 +6,9 @@
 package proxy
 
 import (
+	"cmp"
+	"encoding/binary"
+	"fmt"
 	"hash/maphash"
 	"sync"
 	"sync/atomic"
@@ -100,7 +103,7 @@ func (all *stoppedShares) put(key groupTopic, stop shareStop) {
 // refuse notes the group of a ShareFetch in its session, and refuses the topics for which it is stopped.
 func (all *stoppedShares) refuse(r *Request, session *shareSession) {
 	s := r.session
-	head, _ := readShareHead(r.body) // bindShareMember reports an error
+	head, _ := readShareHead(r.body()) // bindShareMember reports an error
 	// Two tenants can have the same name for different groups.
 	edit, _ := s.requestFunc(layout.Name{Entity: layout.EntityGroup})
 	session.group = maphash.Bytes(topicSeed, s.ids.edited(edit, head.group))
@@ -110,4 +113,55 @@ func (all *stoppedShares) refuse(r *Request, session *shareSession) {
 	r.Reason("the proxy has refused records of this topic repeatedly")
 	r.RefuseNames(func(n layout.Name) fastcodec.ErrorCode { return all.code(groupTopic{session.group, n.ID}) })
 	r.withoutRefusedNames()
+}
+
+// Share consumers repeat a ShareFetch as soon as it is answered, also after an error. They rely on the
+// broker's wait for records. A refusal comes without that wait, so the next request makes up for it.
+
+// sharePace keeps the refused share consumers of a connection from spinning.
+type sharePace struct {
+	due     time.Time // when a broker without records would answer the latest ShareFetch
+	refused bool      // the proxy has given that request an error, and no records
+}
+
+// sharePauseMost is the default of fetch.max.wait.ms. A longer pause could add up with the broker's wait to a timeout.
+const sharePauseMost = 500 * time.Millisecond
+
+// admit returns how long a new ShareFetch still has to wait. If that is 0, it becomes the latest one.
+func (p *sharePace) admit(body []byte) time.Duration {
+	now := time.Now()
+	if p.refused && now.Before(p.due) {
+		return p.due.Sub(now)
+	}
+	*p = sharePace{due: now.Add(min(shareMaxWait(body), sharePauseMost))}
+	return 0
+}
+
+// shareMaxWait returns the MaxWaitMs of a ShareFetch, or 0 if it is malformed.
+func shareMaxWait(body []byte) time.Duration {
+	head, err := readShareHead(body)
+	at := head.end + 4 // ShareSessionEpoch
+	if err != nil || len(body) < at+4 {
+		return 0
+	}
+	return time.Duration(int32(binary.BigEndian.Uint32(body[at:]))) * time.Millisecond
+}
+
+// noteWithheld logs records that a share group has been kept from. If they have been delivered before, it
+// stops the group.
+func (s *Session) noteWithheld(w withheldShare) {
+	topic, _ := s.lookups.name(s.proxy, w.topic)
+	topic = cmp.Or(topic, w.topic.String())
+	text, outlook := "records withheld from a share group", "the broker offers them again when their locks expire"
+	// A topic that is denied or has no name is refused in the next request anyway.
+	code, session := cmp.Or(w.code, fastcodec.ErrorCode(s.handlerRecords.watcher.Withheld)), s.shares.latest
+	if w.delivery > 1 && code != 0 && code != fastcodec.CodeUnknownTopicID && session != nil && session.isForwarded(w.topic, w.partition) {
+		pause := sharePause(code, w.delivery)
+		s.proxy.stoppedShares.add(groupTopic{session.group, w.topic}, code, pause)
+		text, outlook = "share group stopped", fmt.Sprintf("so that the broker keeps them, the group gets %v for this topic until the proxy restarts", code)
+		if pause > 0 {
+			outlook = fmt.Sprintf("so that the broker keeps them, the group gets %v for this topic for %v", code, pause)
+		}
+	}
+	s.warnOfTopic(topic, text, fmt.Errorf("topic %s, partition %d: %d records from offset %d count as delivered: %s", topic, w.partition, w.count, w.offset, outlook))
 }
