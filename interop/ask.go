@@ -112,27 +112,36 @@ func (x *interop) askPrepare(address string) (askBodies, error) {
 	}
 	id, err := x.runCommand("ask", "-bootstrap", address, "-path", "Topics[0].TopicId", "CreateTopics",
 		`{"topics":[{"name":"ask","assignments":[{"partitionIndex":0,"brokerIds":[1]}]}]}`)
+	topicID := strings.TrimSpace(string(id))
+	shareState := fmt.Sprintf(`{"groupId":"ask","topics":[{"topicId":%q,"partitions":[{"partition":0}]}]}`, topicID)
 	bodies := map[fastcodec.APIKey]string{
-		fastcodec.DescribeDelegationToken: `{"owners":null}`,
-		fastcodec.ListOffsets:             `{"topics":[{"name":"ask","partitions":[{"timestamp":-1}]}]}`,
-		fastcodec.OffsetForLeaderEpoch:    `{"topics":[{"topic":"ask","partitions":[{}]}]}`,
-		fastcodec.DescribeProducers:       `{"topics":[{"name":"ask","partitionIndexes":[0]}]}`,
-		fastcodec.DescribeConfigs:         `{"resources":[{"resourceType":2,"resourceName":"ask"}]}`,
-		fastcodec.DescribeGroups:          `{"groups":["ask"]}`,
-		fastcodec.ConsumerGroupDescribe:   `{"groupIds":["ask"]}`,
-		fastcodec.DescribeTransactions:    `{"transactionalIds":["ask"]}`,
-		fastcodec.FetchSnapshot:           `{}`,
-		fastcodec.FindCoordinator:         `{}`,
-		fastcodec.ReadShareGroupState:     `{}`,
+		fastcodec.DescribeDelegationToken:    `{"owners":null}`,
+		fastcodec.ListOffsets:                `{"topics":[{"name":"ask","partitions":[{"partitionIndex":0}]}]}`,
+		fastcodec.OffsetForLeaderEpoch:       `{"topics":[{"topic":"ask","partitions":[{"partition":0}]}]}`,
+		fastcodec.DescribeProducers:          `{"topics":[{"name":"ask","partitionIndexes":[0]}]}`,
+		fastcodec.DescribeConfigs:            `{"resources":[{"resourceType":2,"resourceName":"ask"}]}`,
+		fastcodec.DescribeGroups:             `{"groups":["ask"]}`,
+		fastcodec.ConsumerGroupDescribe:      `{"groupIds":["ask"]}`,
+		fastcodec.ShareGroupDescribe:         `{"groupIds":["ask"]}`,
+		fastcodec.StreamsGroupDescribe:       `{"groupIds":["ask"]}`,
+		fastcodec.DescribeShareGroupOffsets:  `{"groups":[{"groupId":"ask"}]}`,
+		fastcodec.OffsetFetch:                `{"groups":[{"groupId":"ask"}]}`,
+		fastcodec.DescribeTransactions:       `{"transactionalIds":["ask"]}`,
+		fastcodec.FetchSnapshot:              `{"topics":[{"name":"__cluster_metadata","partitions":[{"partition":0}]}]}`,
+		fastcodec.FindCoordinator:            `{"coordinatorKeys":["ask"]}`,
+		fastcodec.ReadShareGroupState:        shareState,
+		fastcodec.ReadShareGroupStateSummary: shareState,
 	}
 	return func(key fastcodec.APIKey, version int16) string {
-		const fetch = `{"maxWaitMs":0,"topics":[{%q:%q,"partitions":[{}]}]}`
+		const fetch = `{"maxWaitMs":0,"topics":[{%q:%q,"partitions":[{"partition":0}]}]}`
 		switch {
 		case key == fastcodec.Fetch && version < 13:
 			return fmt.Sprintf(fetch, "topic", "ask")
 		case key == fastcodec.Fetch:
-			return fmt.Sprintf(fetch, "topicId", strings.TrimSpace(string(id)))
-		case key == fastcodec.OffsetFetch && version < 2: // it can't ask for all topics
+			return fmt.Sprintf(fetch, "topicId", topicID)
+		case key == fastcodec.FindCoordinator && version < 4:
+			return `{"key":"ask"}`
+		case key == fastcodec.OffsetFetch && version < 8:
 			return `{"groupId":"ask","topics":[{"name":"ask","partitionIndexes":[0]}]}`
 		}
 		return bodies[key]
