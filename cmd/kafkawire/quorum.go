@@ -29,6 +29,10 @@ majority of the voters counts before -timeout ends. Before a restart of node 2, 
 
   kafkawire quorum -bootstrap localhost:9092 -check -without 2
 
+With -json, each report has the members healthy and summary. If a leader answered, it also has
+the arrays voters and observers. There an unknown offset or timestamp is -1, and an unknown lag
+or age is null.
+
 ` + configHelp,
 	define: func(fs *flag.FlagSet) func(*env, []string) error {
 		var q quorumFlags
