@@ -11,6 +11,7 @@ import (
 
 	"github.com/kafkawire/kafkawire/examples/embedding"
 	"github.com/kafkawire/kafkawire/fastcodec"
+	"github.com/kafkawire/kafkawire/fastcodec/relay"
 )
 
 const forwardedFrames, forwardThrottle = 24, 250
@@ -23,7 +24,7 @@ var forwardJobs = []struct {
 	stream       func() []byte
 	ours, theirs forwarder
 }{
-	{"1 MB unchanged", produceStream, embedding.ForwardRequests, forwardByKmsg},
+	{"1 MB unchanged", produceStream, raiseAcks, forwardByKmsg},
 	{"1 MB edited in place", fetchStream, throttleInPlace, throttleByKmsg},
 }
 
@@ -121,14 +122,40 @@ func fetchStream() []byte {
 	})
 }
 
+// raiseAcks passes each request through a Link, and then a response to it.
+func raiseAcks(to io.Writer, from io.Reader) error {
+	link := relay.Link[struct{}]{OnRequest: embedding.RaiseAcks}
+	response := fastcodec.AppendVersionReply(nil, 0, 0, 0) // the Link reads only its correlation id
+	return forwardFrames(to, from, func(frame []byte) ([]byte, error) {
+		defer link.FromBroker(response)
+		return link.FromClient(frame)
+	})
+}
+
+// throttleInPlace passes each response through a Link, after an empty request.
 func throttleInPlace(to io.Writer, from io.Reader) error {
+	var link relay.Link[struct{}]
+	link.OnResponse = func(r *relay.Response[struct{}]) error { return embedding.ThrottleFetch(r, forwardThrottle) }
+	request := proxyFormatter.AppendRequest(nil, &kmsg.FetchRequest{Version: exchangeVersion}, 0)
+	return forwardFrames(to, from, func(frame []byte) ([]byte, error) {
+		_, err := link.FromClient(request)
+		must(err)
+		return link.FromBroker(frame)
+	})
+}
+
+// forwardFrames is like forwardEach with a Reader.
+func forwardFrames(to io.Writer, from io.Reader, edit func(frame []byte) ([]byte, error)) error {
 	frames := fastcodec.NewReader(from, fastcodec.Limits{})
 	for {
 		frame, err := frames.Next()
 		if err != nil {
 			return err
 		}
-		must(embedding.ThrottleFetch(to, frame, exchangeVersion, forwardThrottle))
+		out, err := edit(frame.Bytes())
+		must(err)
+		_, err = to.Write(out)
+		must(err)
 		frame.Release()
 	}
 }

@@ -3,7 +3,6 @@ package embedding
 import (
 	"bytes"
 	"fmt"
-	"io"
 	"runtime"
 	"slices"
 	"testing"
@@ -40,7 +39,7 @@ func (x dense) frame(acks int16) []byte {
 	return must(fastcodec.AppendRequest(nil, &h, &d))
 }
 
-func TestForwardRequestsEditsDenseRequests(t *testing.T) {
+func TestRaiseAcksEditsDenseRequests(t *testing.T) {
 	for name, x := range map[string]dense{
 		"topics":             {version: 9, topics: 300_000},
 		"topics at v3":       {version: 3, topics: 300_000},
@@ -49,42 +48,34 @@ func TestForwardRequestsEditsDenseRequests(t *testing.T) {
 		"tags of the body":   {version: 9, requestTags: 300_000},
 		"some of each":       {version: 13, headerTags: 5000, requestTags: 50_000, topics: 30_000, topicTags: 2, partitions: 1, partitionTags: 1},
 	} {
-		t.Run(name, func(t *testing.T) { wantForwarded(t, x.frame(1), x.frame(-1), io.EOF) })
+		t.Run(name, func(t *testing.T) { wantForwarded(t, x.frame(1), x.frame(-1), nil) })
 	}
 }
 
-func TestForwardRequestsEndsAtTooManyElements(t *testing.T) {
-	good := produceWithAcks(t, 9, 0, 9)
+func TestRaiseAcksEndsAtTooManyElements(t *testing.T) {
 	for _, x := range []dense{{version: 9, topics: 10_000, topicTags: 127}, {version: 9, headerTags: 10_001}} {
-		wantForwarded(t, slices.Concat(good, x.frame(1), good), good, fastcodec.ErrIndexLimit)
+		wantForwarded(t, x.frame(1), nil, fastcodec.ErrIndexLimit)
 	}
 }
 
-// An idleClient notes the live heap when it is asked for another request.
-type idleClient struct{ heap int64 }
-
-func (c *idleClient) Read([]byte) (int, error) {
-	c.heap = testenv.LiveHeap()
-	return 0, io.EOF
-}
-
-func TestIdleForwardRequestsKeepsNoMemoryOfADenseRequest(t *testing.T) {
+func TestIdleForwardKeepsNoMemoryOfADenseRequest(t *testing.T) {
 	if !testenv.Plain {
 		t.Skip("checked builds keep more")
 	}
-	frame := dense{version: 9, topics: testenv.Scale(200_000, 1_000_000)}.frame(1)
-	var idle idleClient
+	x := dense{version: 9, topics: testenv.Scale(200_000, 1_000_000)}
+	request, want, exchange := x.frame(1), x.frame(-1), startForward(t)
 	before := testenv.LiveHeap()
-	if err := ForwardRequests(io.Discard, io.MultiReader(bytes.NewReader(frame), &idle)); err != io.EOF {
-		t.Fatal(err)
-	}
-	if kept := idle.heap - before; kept > 256<<10 {
+	exchange(request, want)
+	small := produceWithAcks(t, 9, -1, 9)
+	exchange(small, small) // after this, the dense request has certainly been released
+	if kept := testenv.LiveHeap() - before; kept > 256<<10 {
 		t.Errorf("%d KiB stay", kept>>10)
 	}
-	runtime.KeepAlive(frame)
+	runtime.KeepAlive(request)
+	runtime.KeepAlive(want)
 }
 
-func TestForwardRequestsCopiesManyLongNames(t *testing.T) {
+func TestRaiseAcksCopiesManyLongNames(t *testing.T) {
 	frame := func(acks int16) []byte {
 		d := produce.RequestData{Acks: acks}
 		for i := range 5000 {
@@ -92,5 +83,5 @@ func TestForwardRequestsCopiesManyLongNames(t *testing.T) {
 		}
 		return must(fastcodec.AppendRequest(nil, &fastcodec.RequestHeaderData{Key: fastcodec.Produce, Version: 12}, &d))
 	}
-	wantForwarded(t, frame(1), frame(-1), io.EOF)
+	wantForwarded(t, frame(1), frame(-1), nil)
 }
