@@ -50,7 +50,7 @@ func worksIn(raw string) (works []string) {
 
 // sections has the titles of the page's sections, each with its benchmarks.
 var sections = [][2]string{
-	{"go test -bench .", "ParseMessage EncodeMessage ParseLengths EncodeLengths AnswerParallel HeartbeatParallel TopicNamesParallel EncodeGenerated"},
+	{"go test -bench .", "ParseMessage EncodeMessage ParseLengths EncodeLengths AnswerParallel HeartbeatParallel TopicNamesParallel EncodeGenerated RelayExchange"},
 	{"Messages", "Read NewValues Encoder Write Edit Forward Rewrite Reader"},
 	{"Varints and compact lengths", "UvarintConsume CompactLengthConsume UvarintAppend UvarintAppendAtEightPlaces"},
 	{"Whole jobs", "Answer Request Job"},

@@ -9,7 +9,7 @@ import (
 
 // repeats has, for each benchmark, the inputs that differ from another one only in size.
 var repeats = map[string]*regexp.Regexp{
-	"Read":    regexp.MustCompile(`KB$`),
+	"Read":    regexp.MustCompile(`^Metadata .*KB$`),
 	"Write":   regexp.MustCompile(`KB$`),
 	"Edit":    regexp.MustCompile(`16 to 63`),
 	"Rewrite": regexp.MustCompile(`broker ids$|endpoints?$`),

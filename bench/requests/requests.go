@@ -14,6 +14,7 @@ import (
 )
 
 // A Builder appends the frame of a client's next request to dst, which must be empty for kmsg's formatter.
+// Those with an Encoder return its buffer instead.
 type Builder func(dst []byte, c *Client) []byte
 
 // An API has Builders that all write the same bytes.
@@ -52,12 +53,14 @@ func APIs(n int) []API {
 	s, w, k := new(structBuilder), new(writerBuilder), newKmsgBuilder()
 	ours := &repeater{each(quorum, newQuorum), each(produce, newProduce), each(heartbeat, newHeartbeat)}
 	theirs := &kmsgRepeater{each(quorum, newKmsgQuorum), each(produce, newKmsgProduce), each(heartbeat, newKmsgHeartbeat)}
-	const structs, local, repeated = "structs", "local struct", "repeated"
+	e := &encoderBuilder{structs: s}
+	const structs, local, encoder, repeated = "structs", "local struct", "encoder", "repeated"
 	const writer, byInterface = "generated writer", "writer by AppendRequest"
 	return []API{
 		{fastcodec.DescribeQuorum, quorum, plainQuorum, []Way{
 			{structs, s.describeQuorum, k.describeQuorum},
 			{local, s.localDescribeQuorum, k.describeQuorum},
+			{encoder, e.describeQuorum, k.describeQuorum},
 			{writer, w.describeQuorum, k.describeQuorum},
 			{byInterface, w.describeQuorumByInterface, k.describeQuorum},
 			{repeated, ours.describeQuorum, theirs.describeQuorum},
@@ -65,6 +68,7 @@ func APIs(n int) []API {
 		{fastcodec.Produce, produce, plainProduce, []Way{
 			{structs, s.produce, k.produce},
 			{local, s.localProduce, k.produce},
+			{encoder, e.produce, k.produce},
 			{writer, w.produce, k.produce},
 			{byInterface, w.produceByInterface, k.produce},
 			{repeated, ours.produce, theirs.produce},
@@ -77,6 +81,7 @@ func APIs(n int) []API {
 		{fastcodec.Heartbeat, heartbeat, plainHeartbeat, []Way{
 			{structs, s.heartbeat, k.heartbeat},
 			{local, s.localHeartbeat, k.heartbeat},
+			{encoder, e.heartbeat, k.heartbeat},
 			{writer, w.heartbeat, k.heartbeat},
 			{byInterface, w.heartbeatByInterface, k.heartbeat},
 			{repeated, ours.heartbeat, theirs.heartbeat},
