@@ -160,7 +160,7 @@ func matchesNothing(key fastcodec.APIKey, version int16, field *schema.Field, v 
 	name := schema.JSONName(field.Name)
 	switch {
 	case !field.Array:
-		return string(v) == `""` && field.Type == schema.String && (field.Selects || key == fastcodec.DescribeACLs)
+		return field.Selects && string(v) == `""`
 	case !v.IsArray() || v.Len() > 0 || isNeedless(key, name, o):
 		return false
 	case name == "topics" && (key == fastcodec.Metadata || key == fastcodec.DescribeLogDirs):
@@ -217,13 +217,13 @@ func (f *filler) errChoose(field *schema.Field, o object, path, problem string) 
 			return missingError(text + "; give it, or " + schema.JSONName(other.Name))
 		}
 	}
-	if nullSelectsAll(f.key(), f.version, field) {
+	if nullSelectsAll(field, f.version) {
 		text += "; null selects all"
 	}
 	return missingError(text)
 }
 
 // nullSelectsAll reports whether a field is a filter that null turns off.
-func nullSelectsAll(key fastcodec.APIKey, version int16, field *schema.Field) bool {
-	return field.Nullable.Has(version) && (field.Selects || field.NullMeansAll(version) || key == fastcodec.DescribeACLs)
+func nullSelectsAll(field *schema.Field, version int16) bool {
+	return field.Nullable.Has(version) && (field.Selects || field.NullMeansAll(version))
 }
