@@ -128,7 +128,7 @@ func (p *permit) request(r *Request) {
 
 // askRights fills x. It returns false if it has decided on the whole request instead.
 func (p *permit) askRights(r *Request, x *ruling) bool {
-	s := r.session
+	s, allow := r.session, p.of(r.session)
 	m := p.api.Requests[r.Version()] // only known versions are served
 	for a, err := range m.Actions(r.body(), s.reachableTopic) {
 		if err != nil {
@@ -139,7 +139,7 @@ func (p *permit) askRights(r *Request, x *ruling) bool {
 		a.Optional = a.Optional && a.Key == fastcodec.Metadata
 		switch {
 		case x.denied != nil && x.denied[a.Offset].Code != 0:
-		case a.Code != fastcodec.CodeUnknownTopicID && p.of(s).Grants(&a):
+		case a.Code != fastcodec.CodeUnknownTopicID && allow.Grants(&a):
 			x.mayCreate = x.mayCreate || a.Optional
 			x.follower = x.follower || a.Key == fastcodec.Fetch && a.Resource == fastcodec.ACLResourceCluster
 		case a.Optional:
@@ -234,7 +234,7 @@ func (p *permit) response(r *Response) {
 
 // reachableTopic returns the client's name for a topic id of the current request, or nil.
 func (s *Session) reachableTopic(id fastcodec.UUID) (name []byte) {
-	if s.ids.hide == nil || !s.ids.hide[id] {
+	if !s.ids.hide.Has(id) {
 		name, _ = s.topicText(id)
 	}
 	return name
